@@ -1,39 +1,7 @@
 #!/usr/bin/env bats
 # Manual pages and completions say what the tools do: option lists, exit statuses, and examples that run.
 load ../lib/load
-
-# A store "shop" and the files that examples name.
-fixture() {
-    printf '%s\n' '{"event_type":"OrderPlaced","data":{"total":12}}' '{"event_type":"OrderPaid"}' >orders.jsonl
-    esdb-init shop
-    esdb-append -q -S shop orders-1 <orders.jsonl
-    esdb-append -q -S shop orders-2 <orders.jsonl
-    printf '%s\n' '{"stream_id":"order-1","event_type":"Sent"}' '{"stream_id":"stock","event_type":"Taken"}' >events.jsonl
-    sed -n '/^\.Bd/,/^\.Ed/{/^\./!p}' "$REPO/man/esdb-trace.1" >request.jsonl
-    printf 'one\ntwo\n' >app.log
-    printf '\211PNG\r\n\032\n\0\001' >page.png
-}
-
-# The commands of the EXAMPLES of a page, a line each.
-examples() {
-    sed -n '/^\.Sh EXAMPLES/,/^\.Sh SEE ALSO/s/^\.Dl \$ //p' "$REPO/man/$1" | sed 's/\\e/\\/g; s/\\&//g'
-}
-
-# Runs them in one folder, in order: each must succeed. What follows for ever is given two seconds; its leaks are not
-# looked for, because timeout's signal to the whole process group would end LeakSanitizer's helper and hang the tool.
-run_examples() {
-    local command count=0
-    fixture
-    while IFS= read -r command <&3; do
-        case $command in
-        *'tail -F'* | *esdb-tail*) [[ $command == *--until-end* || $command == *--once* ]] || command="ASAN_OPTIONS=detect_leaks=0 timeout -k 10 2 bash -c $(printf %q "$command") || [ \$? = 124 ]" ;;
-        esac
-        run timeout 60 bash -c "set -o pipefail; $command" </dev/null
-        [ "$status" -eq 0 ] || fail "$1: $command: status $status: $output"
-        count=$((count + 1))
-    done 3< <(examples "$1")
-    [ "$count" -gt 0 ] || fail "$1 has no examples"
-}
+load ../lib/pages
 
 @test "examples of esdb(1) run" { run_examples esdb.1; }
 @test "examples of esdb-init(1) run" { run_examples esdb-init.1; }

@@ -3,67 +3,7 @@
 # README.md and the pages under docs/ say what is so: their commands are run and the output compared, their tables, names
 # and links checked.
 load ../lib/load
-
-# A block of commands to be run stands behind the line "<!-- tested -->"; a block of text directly behind it is what it
-# prints, stdout and stderr, where … stands for anything within a line. Written as NN.sh and NN.out, in order. One behind
-# "<!-- tested with node -->" is run where there is such a command.
-split_blocks() {
-    awk -v node="$(command -v node)" -v go="$(command -v go)" '
-        /^<!-- tested -->$/ { armed = 1; next }
-        /^<!-- tested with / { armed = $4 == "node" ? node != "" : go != ""; next }
-        /^```/ && inside { close(file); was = inside; inside = ""; next }
-        /^```sh$/ && armed { file = sprintf("%02d.sh", ++n); inside = "sh"; printf "" >file; armed = 0; next }
-        /^```text$/ && was == "sh" { file = sprintf("%02d.out", n); inside = "out"; was = ""; next }
-        /^```/ { file = "/dev/null"; inside = "other"; was = ""; next }
-        inside { print >file; next }
-        { was = "" }
-    ' "$REPO/$1"
-}
-
-# matches EXPECTED ACTUAL: two files, line by line.
-# shellcheck disable=SC2034 # actual is used in eval
-matches() {
-    local expected actual pattern rest
-    [ "$(lines_of "$1")" -eq "$(lines_of "$2")" ] || return 1
-    while IFS= read -r expected <&3 && IFS= read -r actual <&4; do
-        pattern='' rest=$expected
-        while [[ $rest == *…* ]]; do
-            pattern+=$(printf %q "${rest%%…*}")'*'
-            rest=${rest#*…}
-        done
-        pattern+=$(printf %q "$rest")
-        eval "case \$actual in $pattern) ;; *) return 1 ;; esac"
-    done 3<"$1" 4<"$2"
-}
-
-# Runs the tested blocks of a page in a directory of its own and compares what they print. Process starts are most of the
-# cost: the blocks of a page share one shell, as somebody at a keyboard would give them; it stops at the first that fails.
-run_page() {
-    local block
-    mkdir blocks work
-    (cd blocks && split_blocks "$1")
-    assert_exists blocks/01.sh
-    cat >session <<'SESSION'
-set -m
-set -o pipefail
-cd work
-for block in ../blocks/*.sh; do
-    . "$block" >"${block%.sh}.actual" 2>&1 3>&- 4>&-
-    echo "$? ${block##*/}"
-done >../statuses
-# What runs on, tail -F, is a job with a process group of its own. Killed, it has no last word in the output.
-for pid in $(jobs -p); do kill -KILL -- "-$pid"; done
-SESSION
-    setsid timeout 60 bash session </dev/null >/dev/null 2>&1 3>&- || fail "$1: the session did not end"
-    for block in blocks/*.sh; do
-        run grep " ${block##*/}" statuses
-        [ "${output%% *}" = 0 ] || [ "${output%% *}" = 141 ] ||
-            fail "$(printf '%s: status %s of:\n' "$1" "$output"; cat "$block" "${block%.sh}.actual")"
-        [ -e "${block%.sh}.out" ] || : >"${block%.sh}.out"
-        matches "${block%.sh}.out" "${block%.sh}.actual" ||
-            fail "$(echo "$1:"; cat "$block"; diff "${block%.sh}.out" "${block%.sh}.actual")"
-    done
-}
+load ../lib/pages
 
 @test "README.md runs and prints what it shows" { run_page README.md; }
 @test "docs/appending.md runs and prints what it shows" { run_page docs/appending.md; }
@@ -84,7 +24,7 @@ SESSION
 
 @test "every page that has tested blocks is run" {
     (cd "$REPO" && grep -l '^<!-- tested -->$' README.md docs/*.md) | sort >tested
-    sed -n 's/^@test .* { run_page \(.*\); }$/\1/p' "$BATS_TEST_FILENAME" | sort >run
+    sed -n 's/^@test .* { run_page \(.*\); }$/\1/p' "$REPO"/tests/*/*.bats | sort >run
     run diff tested run
     assert_output ''
 }

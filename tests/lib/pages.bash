@@ -1,0 +1,96 @@
+# shellcheck disable=SC2154 # status and output are set by run
+# pages.bash: runs the examples of the documentation (run_page) and of the manual pages (run_examples).
+
+# A block of commands to be run stands behind the line "<!-- tested -->"; a block of text directly behind it is what it
+# prints, stdout and stderr, where … stands for anything within a line. Written as NN.sh and NN.out, in order. One behind
+# "<!-- tested with node -->" is run where there is such a command.
+split_blocks() {
+    awk -v node="$(command -v node)" -v go="$(command -v go)" '
+        /^<!-- tested -->$/ { armed = 1; next }
+        /^<!-- tested with / { armed = $4 == "node" ? node != "" : go != ""; next }
+        /^```/ && inside { close(file); was = inside; inside = ""; next }
+        /^```sh$/ && armed { file = sprintf("%02d.sh", ++n); inside = "sh"; printf "" >file; armed = 0; next }
+        /^```text$/ && was == "sh" { file = sprintf("%02d.out", n); inside = "out"; was = ""; next }
+        /^```/ { file = "/dev/null"; inside = "other"; was = ""; next }
+        inside { print >file; next }
+        { was = "" }
+    ' "$REPO/$1"
+}
+
+# matches EXPECTED ACTUAL: two files, line by line.
+# shellcheck disable=SC2034 # actual is used in eval
+matches() {
+    local expected actual pattern rest
+    [ "$(lines_of "$1")" -eq "$(lines_of "$2")" ] || return 1
+    while IFS= read -r expected <&3 && IFS= read -r actual <&4; do
+        pattern='' rest=$expected
+        while [[ $rest == *…* ]]; do
+            pattern+=$(printf %q "${rest%%…*}")'*'
+            rest=${rest#*…}
+        done
+        pattern+=$(printf %q "$rest")
+        eval "case \$actual in $pattern) ;; *) return 1 ;; esac"
+    done 3<"$1" 4<"$2"
+}
+
+# Runs the tested blocks of a page in a directory of its own and compares what they print. Process starts are most of the
+# cost: the blocks of a page share one shell, as somebody at a keyboard would give them; it stops at the first that fails.
+run_page() {
+    local block
+    mkdir blocks work
+    (cd blocks && split_blocks "$1")
+    assert_exists blocks/01.sh
+    cat >session <<'SESSION'
+set -m
+set -o pipefail
+cd work
+for block in ../blocks/*.sh; do
+    . "$block" >"${block%.sh}.actual" 2>&1 3>&- 4>&-
+    echo "$? ${block##*/}"
+done >../statuses
+# What runs on, tail -F, is a job with a process group of its own. Killed, it has no last word in the output.
+for pid in $(jobs -p); do kill -KILL -- "-$pid"; done
+SESSION
+    setsid timeout 60 bash session </dev/null >/dev/null 2>&1 3>&- || fail "$1: the session did not end"
+    for block in blocks/*.sh; do
+        run grep " ${block##*/}" statuses
+        [ "${output%% *}" = 0 ] || [ "${output%% *}" = 141 ] ||
+            fail "$(printf '%s: status %s of:\n' "$1" "$output"; cat "$block" "${block%.sh}.actual")"
+        [ -e "${block%.sh}.out" ] || : >"${block%.sh}.out"
+        matches "${block%.sh}.out" "${block%.sh}.actual" ||
+            fail "$(echo "$1:"; cat "$block"; diff "${block%.sh}.out" "${block%.sh}.actual")"
+    done
+}
+
+# A store "shop" and the files that examples name.
+fixture() {
+    printf '%s\n' '{"event_type":"OrderPlaced","data":{"total":12}}' '{"event_type":"OrderPaid"}' >orders.jsonl
+    esdb-init shop
+    esdb-append -q -S shop orders-1 <orders.jsonl
+    esdb-append -q -S shop orders-2 <orders.jsonl
+    printf '%s\n' '{"stream_id":"order-1","event_type":"Sent"}' '{"stream_id":"stock","event_type":"Taken"}' >events.jsonl
+    sed -n '/^\.Bd/,/^\.Ed/{/^\./!p}' "$REPO/man/esdb-trace.1" >request.jsonl
+    printf 'one\ntwo\n' >app.log
+    printf '\211PNG\r\n\032\n\0\001' >page.png
+}
+
+# The commands of the EXAMPLES of a page, a line each.
+examples() {
+    sed -n '/^\.Sh EXAMPLES/,/^\.Sh SEE ALSO/s/^\.Dl \$ //p' "$REPO/man/$1" | sed 's/\\e/\\/g; s/\\&//g'
+}
+
+# Runs them in one folder, in order: each must succeed. What follows for ever is given two seconds; its leaks are not
+# looked for, because timeout's signal to the whole process group would end LeakSanitizer's helper and hang the tool.
+run_examples() {
+    local command count=0
+    fixture
+    while IFS= read -r command <&3; do
+        case $command in
+        *'tail -F'* | *esdb-tail*) [[ $command == *--until-end* || $command == *--once* ]] || command="ASAN_OPTIONS=detect_leaks=0 timeout -k 10 2 bash -c $(printf %q "$command") || [ \$? = 124 ]" ;;
+        esac
+        run timeout 60 bash -c "set -o pipefail; $command" </dev/null
+        [ "$status" -eq 0 ] || fail "$1: $command: status $status: $output"
+        count=$((count + 1))
+    done 3< <(examples "$1")
+    [ "$count" -gt 0 ] || fail "$1 has no examples"
+}
