@@ -1,5 +1,5 @@
 /* pipeline.c: see pipeline.h. */
-#include "libcore/consumer/pipeline.h"
+#include "libcore/import/pipeline.h"
 
 #include <errno.h>
 #include <pthread.h>
@@ -14,7 +14,7 @@
 #include "libcore/base/buffer.h"
 #include "libcore/base/error.h"
 #include "libcore/base/os.h"
-#include "libcore/consumer/sealer.h"
+#include "libcore/import/sealer.h"
 
 #define QUEUE_FRAMES 8
 #define QUEUE_BYTES (16u << 20)

@@ -5,10 +5,10 @@
 
 #include "format/json.h"
 #include "libcore/base/buffer.h"
-#include "libcore/consumer/event_time.h"
-#include "libcore/consumer/input.h"
-#include "libcore/consumer/metadata_members.h"
-#include "libcore/consumer/rows.h"
+#include "libcore/import/event_time.h"
+#include "libcore/import/input.h"
+#include "libcore/import/metadata_members.h"
+#include "libcore/import/rows.h"
 
 enum es_ingest_result {
     ES_INGEST_EVENT,

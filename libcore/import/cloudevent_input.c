@@ -1,5 +1,5 @@
 /* cloudevent_input.c: see cloudevent_input.h. */
-#include "libcore/consumer/cloudevent_input.h"
+#include "libcore/import/cloudevent_input.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -8,7 +8,7 @@
 #include "format/cloudevent.h"
 #include "format/json_path.h"
 #include "format/limits.h"
-#include "libcore/consumer/event_time.h"
+#include "libcore/import/event_time.h"
 
 __attribute__((format(printf, 2, 3))) static bool wrong(struct es_cloudevent *c, const char *format, ...) {
     va_list args;

@@ -1,5 +1,5 @@
 /* ingest.c: see ingest.h. */
-#include "libcore/consumer/ingest.h"
+#include "libcore/import/ingest.h"
 
 #include <errno.h>
 #include <stdarg.h>
@@ -14,9 +14,9 @@
 #include "format/utf8.h"
 #include "libcore/base/error.h"
 #include "libcore/base/number.h"
-#include "libcore/consumer/cloudevent_input.h"
-#include "libcore/consumer/ingest_inside.h"
-#include "libcore/consumer/mapping.h"
+#include "libcore/import/cloudevent_input.h"
+#include "libcore/import/ingest_inside.h"
+#include "libcore/import/mapping.h"
 
 enum es_ingest_result es_ingest_bad(struct es_ingest *g, const char *at, const char *format, ...) {
     va_list args;

@@ -1,6 +1,6 @@
 /* ingest_rows.c: events from the rows of CSV and TSV. */
 #include "format/encoding.h"
-#include "libcore/consumer/ingest_inside.h"
+#include "libcore/import/ingest_inside.h"
 
 static struct esdb_text rest(const struct es_input *in) {
     return (struct esdb_text){in->at + in->begin, in->end - in->begin};

@@ -1,5 +1,5 @@
 /* mapping.c: see mapping.h. */
-#include "libcore/consumer/mapping.h"
+#include "libcore/import/mapping.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -7,7 +7,7 @@
 
 #include "format/json_path.h"
 #include "libcore/base/error.h"
-#include "libcore/consumer/event_time.h"
+#include "libcore/import/event_time.h"
 
 #define MAPS_MAX 64u
 #define METADATA "metadata."

@@ -1,5 +1,5 @@
 /* rows.c: see rows.h. */
-#include "libcore/consumer/rows.h"
+#include "libcore/import/rows.h"
 
 #include <stdarg.h>
 #include <stdio.h>

@@ -1,5 +1,5 @@
 /* copied_store.c: see copied_store.h. */
-#include "libcore/consumer/copied_store.h"
+#include "libcore/import/copied_store.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -5,7 +5,7 @@
 #include "format/json_path.h"
 #include "format/limits.h"
 #include "format/utf8.h"
-#include "libcore/consumer/ingest_inside.h"
+#include "libcore/import/ingest_inside.h"
 
 /* Converts text to a JSON string; anything that is not UTF-8 stays binary. */
 static void take_text_or_bytes(struct es_ingest *g, const char *at, size_t len, struct esdb_new_event *e) {

@@ -1,4 +1,4 @@
-#include "libcore/consumer/sealer.h"
+#include "libcore/import/sealer.h"
 
 #include <pthread.h>
 #include <stdlib.h>

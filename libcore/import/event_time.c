@@ -1,5 +1,5 @@
 /* event_time.c: see event_time.h. */
-#include "libcore/consumer/event_time.h"
+#include "libcore/import/event_time.h"
 
 #include <stdio.h>
 #include <string.h>

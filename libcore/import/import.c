@@ -6,11 +6,11 @@
 
 #include "libcore/base/error.h"
 #include "libcore/base/os.h"
-#include "libcore/consumer/copied_store.h"
-#include "libcore/consumer/ingest.h"
-#include "libcore/consumer/mapping.h"
-#include "libcore/consumer/pipeline.h"
-#include "libcore/consumer/resume.h"
+#include "libcore/import/copied_store.h"
+#include "libcore/import/ingest.h"
+#include "libcore/import/mapping.h"
+#include "libcore/import/pipeline.h"
+#include "libcore/import/resume.h"
 #include "libcore/index/batch.h"
 
 #define FRAME_BYTES (1u << 20) /* append a frame that has reached this size */

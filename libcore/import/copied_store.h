@@ -4,7 +4,7 @@
 #ifndef ES_COPIED_STORE_H
 #define ES_COPIED_STORE_H
 
-#include "libcore/consumer/ingest.h"
+#include "libcore/import/ingest.h"
 
 struct es_copied_store {
     uint64_t next; /* position of the next event; at first, the end of the store */

@@ -1,5 +1,5 @@
 /* metadata_members.c: see metadata_members.h. */
-#include "libcore/consumer/metadata_members.h"
+#include "libcore/import/metadata_members.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -2,7 +2,7 @@
 #ifndef ES_INGEST_INSIDE_H
 #define ES_INGEST_INSIDE_H
 
-#include "libcore/consumer/ingest.h"
+#include "libcore/import/ingest.h"
 
 /* Maximum length of an event's text, including white space: base64 data is a third longer than the event may be. */
 #define EVENT_TEXT_MAX (FMT_EVENT_SIZE_MAX / 3 * 4 + (64u << 10))

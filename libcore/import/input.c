@@ -1,5 +1,5 @@
 /* input.c: see input.h. */
-#include "libcore/consumer/input.h"
+#include "libcore/import/input.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -1,5 +1,5 @@
 /* resume.c: see resume.h. */
-#include "libcore/consumer/resume.h"
+#include "libcore/import/resume.h"
 
 #include <stdio.h>
 #include <string.h>
