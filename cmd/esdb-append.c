@@ -173,6 +173,18 @@ static void parse_source(struct esdb_import_options *o, const struct cmd_args *a
     o->source = (struct esdb_text){args->value, (size_t)(colon - args->value)};
 }
 
+/* Takes the source event from the environment, if this is a command that esdb-tail runs for it. */
+static void find_source_event(struct esdb_import_options *o) {
+    const char *text = getenv("ESDB_POSITION");
+    uint64_t position;
+
+    if (!o->source.at || !text || !cmd_parse_number(text, &position) || position != o->source_position)
+        return;
+    o->source_stream_id = cmd_text(getenv("ESDB_STREAM_ID"));
+    o->source_event_id = cmd_text(getenv("ESDB_EVENT_ID"));
+    o->correlation_id = cmd_text(getenv("ESDB_CORRELATION_ID"));
+}
+
 static void parse_map(struct parsed *p, const struct cmd_args *args) {
     struct esdb_import_options *o = &p->append.import;
     const char *equals = strchr(args->value, '=');
@@ -198,7 +210,6 @@ static void parse_form(struct esdb_import_options *o, int id) {
 
 static void parse_option(struct parsed *p, const struct cmd_args *args, int id) {
     struct esdb_import_options *o = &p->append.import;
-    uint64_t n;
 
     switch (id) {
     case OPT_LINES:
@@ -230,15 +241,11 @@ static void parse_option(struct parsed *p, const struct cmd_args *args, int id) 
         o->resume = args->value;
         break;
     case OPT_BATCH:
-        n = cmd_number(args);
-        if (n < 1 || n > 1u << 20)
-            cmd_usage_error("%s: %s is outside of 1 .. 1048576", args->option, args->value);
-        o->batch_events = (uint32_t)n;
+        o->batch_events = (uint32_t)cmd_number_in(args, 1, 1u << 20);
         p->has_batch = true;
         break;
     case OPT_LINGER:
-        n = cmd_milliseconds(args);
-        o->linger_ms = n < INT32_MAX ? (uint32_t)n : INT32_MAX;
+        o->linger_ms = (uint32_t)cmd_milliseconds(args);
         p->has_batch = true;
         break;
     case OPT_TIMEOUT:
@@ -248,9 +255,7 @@ static void parse_option(struct parsed *p, const struct cmd_args *args, int id) 
             cmd_usage_error("%s: at most 1 hour", args->option);
         break;
     case OPT_ON_ERROR:
-        if (strcmp(args->value, "stop") != 0 && strcmp(args->value, "skip") != 0)
-            cmd_usage_error("%s: invalid value '%s'; use stop, skip", args->option, args->value);
-        o->skip_bad = args->value[1] == 'k';
+        o->skip_bad = cmd_choice(args, "stop, skip") == 1;
         break;
     }
 }
@@ -277,7 +282,7 @@ static void check(struct parsed *p) {
     cmd_event_options_check(&p->event);
     o->text_columns = p->event.columns;
     o->text_column_count = p->event.column_count;
-    p->append.prompt = !p->has_batch && o->expectation_count == 0;
+    p->append.prompt = !p->append.quiet && !p->has_batch && o->expectation_count == 0;
     if (p->event.given)
         check_event(p);
     if (esdb_import_options_check(o, &err) != 0)
@@ -311,6 +316,7 @@ static void parse(struct parsed *p, struct cmd_args *args) {
             cmd_usage_error("the stream's name is empty");
         o->stream_id = cmd_text(args->operands[0]);
     }
+    find_source_event(o);
     check(p);
 }
 

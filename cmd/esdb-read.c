@@ -126,9 +126,7 @@ static uint64_t clock_us(void) {
 }
 
 static void parse_explain(const struct cmd_args *args, struct answer *a) {
-    if (args->value && strcmp(args->value, "json") != 0 && strcmp(args->value, "text") != 0)
-        cmd_usage_error("%s: invalid value '%s'; use text, json", args->option, args->value);
-    a->explain = args->value && *args->value == 'j' ? EXPLAIN_JSON : EXPLAIN;
+    a->explain = args->value && cmd_choice(args, "text, json") == 1 ? EXPLAIN_JSON : EXPLAIN;
     a->begin_us = clock_us();
 }
 

@@ -4,41 +4,50 @@
 
 #include "cmd/sub/sub.h"
 
-enum { OPT_JSON = 256, OPT_FORCE, OPT_ALL_PARKED, OPT_NAGIOS, OPT_MAX, OPT_WARN, OPT_EXIT_STATUS, OPT_END };
+enum { OPT_JSON = 256, OPT_FORCE, OPT_ALL_PARKED, OPT_NAGIOS, OPT_MAX, OPT_WARN, OPT_EXIT_STATUS, OPT_FROM, OPT_GROUP };
 
 static const struct cmd_option options[] = {
-    {0, "json", NULL, "one JSON object a line: at a terminal too, and what was done", OPT_JSON},
+    {0, "json", NULL, "print JSON objects, even on a terminal and for actions that are otherwise silent", OPT_JSON},
+    {0},
+};
+static const struct cmd_option create_options[] = {
+    {0, "from", "WHERE", "begin at start (default), end, a POSITION or a TIME", OPT_FROM},
+    {0, "group", NULL, "let several processes share it, with esdb-tail --group", OPT_GROUP},
     {0},
 };
 static const struct cmd_option list_options[] = {
-    {0, "exit-status", NULL, "exit 4 when there is none", OPT_EXIT_STATUS},
+    {0, "exit-status", NULL, "exit with status 4 if the list is empty", OPT_EXIT_STATUS},
     {0},
 };
 static const struct cmd_option lag_options[] = {
-    {0, "max", "N", "exit 9 (check --nagios: 2) when one has more than N events to go", OPT_MAX},
-    {0, "warn", "N", "check: warn when one has more than N", OPT_WARN},
-    {0, "nagios", NULL, "check: one line and the exit status of a Nagios plugin", OPT_NAGIOS},
+    {0, "max", "N", "exit with status 9 (--nagios: 2) if a lag exceeds N events", OPT_MAX},
+    {0, "warn", "N", "with check: warn if a lag exceeds N events", OPT_WARN},
+    {0, "nagios", NULL, "with check: act as a Nagios plugin", OPT_NAGIOS},
     {0},
 };
 static const struct cmd_option change_options[] = {
-    {0, "force", NULL, "although a process holds it, which then ends", OPT_FORCE},
+    {0, "force", NULL, "even if a process holds the subscription; that process then exits", OPT_FORCE},
     {0},
 };
 static const struct cmd_option parked_options[] = {
-    {0, "every", NULL, "all that are parked, without naming positions", OPT_ALL_PARKED},
+    {0, "every", NULL, "all parked events, instead of a list of positions", OPT_ALL_PARKED},
     {0},
 };
-static const struct cmd_group groups[] = {{"Options of all", options},
-                                          {"Options of list and parked list", list_options},
-                                          {"Options of lag and check", lag_options},
-                                          {"Options of seek and remove", change_options},
-                                          {"Options of parked retry and parked drop", parked_options},
+static const struct cmd_group groups[] = {{"Options for create", create_options},
+                                          {"Streams, for create", cmd_selection_options},
+                                          {"Filters, for create", cmd_filter_options},
+                                          {"Options for list and parked list", list_options},
+                                          {"Options for lag and check", lag_options},
+                                          {"Options for seek and remove", change_options},
+                                          {"Options for parked retry and parked drop", parked_options},
+                                          {"Options for all actions", options},
                                           CMD_GROUP_STORE,
                                           CMD_GROUP_COLOR,
                                           {0}};
 static const struct cmd_tool tool = {
     .name = "esdb-sub",
-    .synopsis = "list [options]\n"
+    .synopsis = "create [options] NAME STREAM...|--all\n"
+                "list [options]\n"
                 "info [options] NAME...\n"
                 "lag [options] [NAME...]\n"
                 "check [options] [NAME...]\n"
@@ -47,25 +56,29 @@ static const struct cmd_tool tool = {
                 "seek [--force] NAME start|end|pos:N|TIME\n"
                 "remove [--force] NAME...\n"
                 "parked list|show|retry|drop [options] NAME [POSITION...]",
-    .summary = "list, inspect and manage durable subscriptions",
-    .examples = "esdb-sub list\n"
+    .summary = "create, inspect and manage durable subscriptions",
+    .examples = "# Subscribe to new orders; esdb-tail --name mailer delivers them\n"
+                "esdb-sub create mailer 'orders-*' --type OrderPlaced --from end\n"
+                "esdb-sub list\n"
                 "esdb-sub info mailer\n"
-                "# is everybody keeping up?\n"
-                "esdb-sub lag --max 1000 || echo somebody is behind\n"
+                "# Check that all subscriptions keep up\n"
+                "esdb-sub lag --max 1000 || echo lagging\n"
                 "esdb-sub check --nagios --warn 100 --max 1000\n"
-                "# process everything of today once more\n"
+                "# Process today's events again\n"
                 "esdb-sub seek mailer today\n"
-                "# event 41 and all before it are done\n"
+                "# Mark all events up to position 41 as processed\n"
                 "esdb-sub ack mailer 41\n"
-                "# what could not be processed, and why; once more\n"
+                "# List the events that failed, then retry them\n"
                 "esdb-sub parked list mailer\n"
                 "esdb-sub parked retry mailer --every",
-    .notes = "A subscription is made by esdb-tail --name. Its checkpoint is the position before which all is settled.\n"
-             "The lag counts events that match; the store's own events are never behind.\n"
-             "ack never goes back (exit 3); only seek does. While a process holds the subscription, seek and remove\n"
-             "exit 6 and name it, unless --force: then it finds out and ends, with exit 6.\n"
-             "parked retry: whoever holds the subscription, or does so next, delivers the event again.",
+    .notes = "The first esdb-tail --name also creates a subscription. All events before its checkpoint have been\n"
+             "processed or parked. Its lag is the number of matching events after the checkpoint.\n"
+             "\n"
+             "ack only moves forward (otherwise exit status 3); use seek to move back. If a process holds the\n"
+             "subscription, seek and remove fail with status 6, unless --force is given.\n"
+             "After parked retry, the current or next holder delivers the event again.",
     .groups = groups,
+    .newer_groups = 7, /* the first three */
     .statuses = CMD_STATUS_SELECT | CMD_STATUS(3) | CMD_STATUS(9) | CMD_STATUS(10),
 };
 
@@ -75,6 +88,7 @@ static const struct {
     unsigned options; /* bit N: id OPT_JSON + N */
 } actions[SUB_ACTIONS] = {
 #define O(id) (1u << ((id)-OPT_JSON))
+    [CREATE] = {"create", 1, 0, O(OPT_JSON) | O(OPT_FROM) | O(OPT_GROUP)},
     [LIST] = {"list", 0, -1, O(OPT_JSON) | O(OPT_EXIT_STATUS)},
     [INFO] = {"info", 1, 0, O(OPT_JSON)},
     [LAG] = {"lag", 0, 0, O(OPT_JSON) | O(OPT_MAX)},
@@ -87,7 +101,7 @@ static const struct {
 };
 
 static enum sub_action find_action(const struct cmd_args *args) {
-    static const char all[] = "list, info, lag, check, exists, ack, seek, remove or parked";
+    static const char all[] = "create, list, info, lag, check, exists, ack, seek, remove or parked";
 
     if (args->count == 0)
         cmd_usage_error("missing action; use %s", all);
@@ -101,13 +115,12 @@ static void check(const struct sub_request *r, const struct cmd_args *args, unsi
     int count = args->count - 1, max = actions[r->action].max;
     const char *name = actions[r->action].name;
 
-    for (int id = OPT_JSON; id < OPT_END; id++)
-        if (given & O(id) & ~actions[r->action].options)
-            cmd_usage_error("%s does not take this option; see --help", name);
+    if (given & ~actions[r->action].options || (r->action != CREATE && (cmd_selection_given(0) || cmd_range_given())))
+        cmd_usage_error("%s does not take this option; see --help", name);
     if (count < actions[r->action].min)
-        cmd_usage_error("%s: which %s?", name,
+        cmd_usage_error("%s: missing %s", name,
                         r->action == PARKED ? "action (list, show, retry, drop) and NAME"
-                        : r->action == SEEK ? "NAME and place"
+                        : r->action == SEEK ? "NAME and POSITION or TIME"
                         : r->action == ACK  ? "NAME and POSITION"
                                             : "NAME");
     if ((max > 0 && count > max) || (max < 0 && count > 0))
@@ -127,7 +140,10 @@ static void parse(struct sub_request *r, struct cmd_args *args) {
         r->all |= id == OPT_ALL_PARKED;
         r->nagios |= id == OPT_NAGIOS;
         r->exit_status |= id == OPT_EXIT_STATUS;
-        if (id == OPT_MAX) {
+        r->group |= id == OPT_GROUP;
+        if (id == OPT_FROM) {
+            r->from = cmd_tail_parse_from(args->option, args->value);
+        } else if (id == OPT_MAX) {
             r->has_max = true;
             r->max = cmd_number(args);
         } else if (id == OPT_WARN) {
@@ -137,6 +153,12 @@ static void parse(struct sub_request *r, struct cmd_args *args) {
     }
     r->action = find_action(args);
     check(r, args, given);
+    if (r->action != CREATE)
+        return;
+    esdb_query_init(&r->query);
+    cmd_select(&r->query, args->operands + 2, args->count - 2);
+    if (r->group && r->query.partitions > 0)
+        cmd_usage_error("--group and --partition are mutually exclusive");
 }
 
 /* Returns whether this is a call of a Nagios plugin, even if it is otherwise invalid. */
@@ -162,7 +184,7 @@ int main(int argc, char **argv) {
 
     char **operands = args.operands + 1;
     int count = args.count - 1;
-    bool changes = r.action == ACK || r.action == SEEK || r.action == REMOVE ||
+    bool changes = r.action == CREATE || r.action == ACK || r.action == SEEK || r.action == REMOVE ||
                    (r.action == PARKED && strcmp(operands[0], "list") != 0 && strcmp(operands[0], "show") != 0);
     int status = cmd_open_store(changes ? ESDB_APPEND : ESDB_READ, &db);
 

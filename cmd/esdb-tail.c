@@ -1,6 +1,5 @@
 /* esdb-tail: prints the newest events, then every new one as it is appended. */
 #include <stdio.h>
-#include <string.h>
 #include <unistd.h>
 
 #include "cmd/tail/tail.h"
@@ -13,6 +12,7 @@ enum {
     OPT_CHANGE,
     OPT_GROUP,
     OPT_WAIT,
+    OPT_IF_FREE,
     OPT_LEASE,
     OPT_ONCE,
     OPT_ACK_EVERY,
@@ -49,6 +49,7 @@ static const struct cmd_option named_options[] = {
     {0, "change", NULL, "replace its selector, and with --from its position", OPT_CHANGE},
     {0, "group", NULL, "share it with all processes that follow it with --group", OPT_GROUP},
     {0, "wait", NULL, "when another process holds it, wait until it ends, not: exit 6", OPT_WAIT},
+    {0, "if-free", NULL, "if another process holds it, exit 0 without a message; for cron", OPT_IF_FREE | CMD_NEWER},
     {0, "lease", "TIME", "in a cluster: other hosts may take it over so long after this one fell silent; default 15s",
      OPT_LEASE},
     {0, "once", NULL, "stop when what was there at the start is processed", OPT_ONCE},
@@ -108,25 +109,6 @@ static void take_heartbeat(struct tail *t, const struct cmd_args *args) {
     t->heartbeat_ms = args->value ? t->heartbeat_ms * 1000 : HEARTBEAT_MS;
 }
 
-static uint64_t events_that_wait(const struct cmd_args *args) {
-    uint64_t n = cmd_number(args);
-
-    if (n == 0 || n > MAX_QUEUE_MAX)
-        cmd_usage_error("%s: '%s' is outside of 1 .. %d", args->option, args->value, MAX_QUEUE_MAX);
-    return n;
-}
-
-static void take_overflow(struct tail *t, const struct cmd_args *args) {
-    static const char *const words[] = {"block", "drop-oldest", "drop-newest", "error"};
-
-    for (size_t i = 0; i < sizeof words / sizeof *words; i++)
-        if (strcmp(args->value, words[i]) == 0) {
-            t->overflow = (enum es_overflow)i;
-            return;
-        }
-    cmd_usage_error("%s: invalid value '%s'; use block, drop-oldest, drop-newest, error", args->option, args->value);
-}
-
 /* Handles an option of named subscriptions. Keeps the name of the first one for an error message. */
 static void take_named(struct tail *t, const struct cmd_args *args, int id, char named[32]) {
     if (id == OPT_NAME)
@@ -135,6 +117,7 @@ static void take_named(struct tail *t, const struct cmd_args *args, int id, char
         snprintf(named, 32, "%s", args->option);
     t->change |= id == OPT_CHANGE;
     t->wait |= id == OPT_WAIT;
+    t->if_free |= id == OPT_IF_FREE;
     t->group |= id == OPT_GROUP;
     t->once |= id == OPT_ONCE;
     t->exit_status |= id == 'e';
@@ -146,18 +129,16 @@ static void take_named(struct tail *t, const struct cmd_args *args, int id, char
     }
     if (id == OPT_ACK_EVERY)
         take_ack_every(t, args);
-    if (id == OPT_ACK && strcmp(args->value, "stdin") != 0 && strcmp(args->value, "auto") != 0)
-        cmd_usage_error("%s: invalid value '%s'; use auto, stdin", args->option, args->value);
     if (id == OPT_ACK)
-        t->acks_by_stdin = strcmp(args->value, "stdin") == 0;
+        t->acks_by_stdin = cmd_choice(args, "auto, stdin") == 1;
     if (id == OPT_MAX_QUEUE) {
         t->has_max_queue = true;
-        t->max_queue = events_that_wait(args);
+        t->max_queue = cmd_number_in(args, 1, MAX_QUEUE_MAX);
     }
     if (id == OPT_OVERFLOW)
-        take_overflow(t, args);
+        t->overflow = (enum es_overflow)cmd_choice(args, "block, drop-oldest, drop-newest, error");
     if (id == OPT_WARN_AT)
-        t->warn_at = events_that_wait(args);
+        t->warn_at = cmd_number_in(args, 1, MAX_QUEUE_MAX);
 }
 
 /* Rejects options that cannot be used with --name. */
@@ -172,6 +153,8 @@ static void check_named(const struct tail *t, bool has_lines) {
         cmd_usage_error("-e requires --once");
     if (t->command.mode != ES_COMMAND_NONE && (t->acks_by_stdin || t->pull))
         cmd_usage_error("with --exec the command acknowledges: --ack stdin and --pull cannot be used with it");
+    if (t->if_free && (t->wait || t->group))
+        cmd_usage_error("--if-free cannot be used with --wait or --group");
     if (t->group && t->parts)
         cmd_usage_error("--group and --partition are mutually exclusive");
     if (t->parts > ESDB_GROUP_PARTS)

@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "cmd/append/coprocess.h"
 #include "cmd/append/decompress.h"
 #include "cmd/common/internal.h"
 
@@ -25,8 +26,8 @@ struct run {
     bool is_file; /* standard input is a file, which never pauses */
     uint64_t size;
     struct cmd_input input;
-    atomic_bool
-        is_awaited; /* no input came while the last frame was written: the writer is probably waiting for its receipt */
+    bool is_one_line;       /* the input so far */
+    atomic_bool is_awaited; /* no input came while the last frame was written: the writer may wait for receipts */
     struct cmd_progress progress;
     uint64_t begin_ms;
     atomic_ulong receipts;
@@ -95,11 +96,12 @@ static bool wait_for_input(struct run *r) {
     while (n <= 0 && !cmd_stopped) {
         int wait_ms;
 
-        if (r->a->prompt && atomic_load(&r->is_awaited)) {
+        if (r->a->prompt && (atomic_load(&r->is_awaited) || r->is_one_line)) {
             if ((n = poll(&p, 1, TOGETHER_MS)) > 0)
                 break;
-            if (esdb_import_flush(r->import) != 0)
+            if ((atomic_load(&r->is_awaited) || cmd_is_coprocess()) && esdb_import_flush(r->import) != 0)
                 return false;
+            r->is_one_line = false;
         }
         if (esdb_import_pause(r->import, &wait_ms) != 0)
             return false;
@@ -126,6 +128,7 @@ static void read_all(struct run *r) {
             tell(r, text);
             return;
         }
+        r->is_one_line = n > 0 && (size_t)n == r->input.read && memchr(at, '\n', (size_t)n) == at + n - 1;
         if (esdb_import_put(r->import, at, (size_t)n) != 0 || n == 0)
             return;
         if (r->is_file || r->a->quiet || r->receipts > RECEIPTS_SHOWN || !cmd_stdout()->terminal)

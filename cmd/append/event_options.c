@@ -113,22 +113,14 @@ void cmd_event_options_check(struct cmd_event_options *e) {
 /* Adds the correlation id of the cause or, if there is none, the id of the cause. -m correlation_id=... takes
  * precedence. */
 static void add_correlation(struct cmd_event_options *e, const struct esdb_event *cause) {
-    struct esdb_text metadata = cause->metadata, value;
-    struct esdb_text own = cause->event_id;
-    char *text;
+    struct esdb_text value;
 
-    if (!metadata.at || !fmt_json_member(metadata, (struct esdb_text){"correlation_id", 14}, &value) ||
-        value.at[0] == 'n') {
-        add_string(&e->metadata, "correlation_id", own);
-        return;
-    }
-    if (value.at[0] != '"') { /* a number is stored as a string */
+    if (!fmt_json_member(cause->metadata, cmd_text("correlation_id"), &value) || *value.at == 'n')
+        add_string(&e->metadata, "correlation_id", cause->event_id);
+    else if (*value.at == '"')
+        cmd_object_add(&e->metadata, cmd_text("correlation_id"), value);
+    else /* a number is stored as a string */
         add_string(&e->metadata, "correlation_id", value);
-        return;
-    }
-    text = cmd_alloc(value.len);
-    add_string(&e->metadata, "correlation_id", (struct esdb_text){text, fmt_json_decode(value, text, value.len)});
-    free(text);
 }
 
 int cmd_event_find_cause(struct cmd_event_options *e, esdb *db) {

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "cmd/common/internal.h"
@@ -81,6 +82,13 @@ void *cmd_grow(void *at, size_t size) {
         exit(1);
     }
     return at;
+}
+
+uint64_t cmd_epoch_us(void) {
+    struct timespec now;
+
+    clock_gettime(CLOCK_REALTIME, &now);
+    return (uint64_t)now.tv_sec * 1000000 + (uint64_t)now.tv_nsec / 1000;
 }
 
 /* ---- messages ---- */

@@ -1,7 +1,7 @@
 /*
  * cmd.h: what the tools share. A main parses with cmd_next_option(), calls libcore, and ends with cmd_finish().
  *
- * Only code in cmd/ prints or exits. stdout carries data only; messages go to stderr with the tool's name before them.
+ * Only code in cmd/ prints or exits. stdout carries data only; messages go to stderr, prefixed with the tool's name.
  * Functions marked "exits" end the process after their message; all others return.
  *
  *   static const struct cmd_option options[] = {{'n', "limit", "N", "print at most N events", 0}, {0}};
@@ -96,7 +96,8 @@ struct cmd_tool {
     const char *examples; /* as typed, one per line, with "# comment" lines in between */
     const char *notes;    /* after the options in --help; NULL: none */
     const struct cmd_group *groups;
-    unsigned statuses; /* CMD_STATUS bits */
+    unsigned statuses;     /* CMD_STATUS bits */
+    unsigned newer_groups; /* bit N: all options of groups[N] count as CMD_NEWER */
 };
 
 /* The command line while it is parsed. */
@@ -128,7 +129,13 @@ int cmd_next_option(struct cmd_args *args);
 uint64_t cmd_number(const struct cmd_args *args);
 uint64_t cmd_position(const struct cmd_args *args);     /* "5" or "pos:5" */
 uint64_t cmd_size(const struct cmd_args *args);         /* bytes, with K, M or G (powers of 1024) */
-uint64_t cmd_milliseconds(const struct cmd_args *args); /* "250", "250ms", "2s", "1min" */
+uint64_t cmd_milliseconds(const struct cmd_args *args); /* "250", "250ms", "2s", "1min", "1h" */
+
+/* Likewise for a number in a range. */
+uint64_t cmd_number_in(const struct cmd_args *args, uint64_t least, uint64_t most);
+
+/* Returns the index of the current option's argument in a list like "stop, skip". Exits 2 if it is not in the list. */
+int cmd_choice(const struct cmd_args *args, const char *choices);
 
 /* Parses a position, with or without "pos:" before it. */
 bool cmd_parse_position(const char *text, uint64_t *out);
@@ -337,7 +344,8 @@ void cmd_put_finding(const struct esdb_finding *f, bool json);
 
 /* ---- miscellaneous ---- */
 
-uint64_t cmd_now_ms(void); /* of a monotonic clock */
+uint64_t cmd_now_ms(void);   /* of a monotonic clock */
+uint64_t cmd_epoch_us(void); /* the time of day */
 
 /* Prints a UUID: 8-4-4-4-12 hexadecimal digits. */
 void cmd_uuid_text(const unsigned char at[16], char out[37]);

@@ -22,6 +22,7 @@ static const struct cmd_option common_options[] = {
 /* The groups of a tool in one list, and the tables that getopt_long needs. */
 struct table {
     const struct cmd_option *option[OPTIONS_MAX];
+    bool is_newer[OPTIONS_MAX];
     int count;
     int operands; /* found so far: moved to the beginning of argv, in order */
     struct option longs[OPTIONS_MAX + 1];
@@ -45,12 +46,13 @@ static bool has_long(const struct table *t, const char *name) {
     return false;
 }
 
-static void add_options(struct table *t, const struct cmd_option *o) {
+static void add_options(struct table *t, const struct cmd_option *o, bool is_newer) {
     for (; o->short_name != 0 || o->long_name; o++) {
         if ((o->id == OPT_VERSION || o->id == CMD_OPT_JSON) && has_long(t, o->long_name))
             continue; /* the tool has its own --version N, see refuse(), or a --json that does more */
         if (t->count == OPTIONS_MAX)
             abort();
+        t->is_newer[t->count] = is_newer || o->id & CMD_NEWER;
         t->option[t->count++] = o;
     }
 }
@@ -176,8 +178,7 @@ static void print_usage(struct cmd_out *out, const struct cmd_tool *tool) {
     }
 }
 
-/* Descriptions of the exit statuses, from the table in DESIGN.md section 7. Those of started commands are the ones of
- * xargs(1). */
+/* Descriptions of the exit statuses, as in esdb(7). Those from 123 on are the same as in xargs(1). */
 static const char *const status_texts[] = {
     "done",
     "system or I/O error, or a poisoned store",
@@ -269,8 +270,8 @@ void cmd_begin_action(const struct cmd_tool *tool, struct cmd_args *args, int ar
     the_tool = tool;
     *t = (struct table){0};
     for (const struct cmd_group *g = tool->groups; g && g->title; g++)
-        add_options(t, g->options);
-    add_options(t, common_options);
+        add_options(t, g->options, tool->newer_groups >> (g - tool->groups) & 1);
+    add_options(t, common_options, false);
     prepare(t);
     *args = (struct cmd_args){.argc = argc, .argv = argv, .table = t};
     optind = 0;
@@ -345,7 +346,7 @@ static void expand(const struct cmd_args *args, const struct table *t) {
             continue;
         if (o->long_name[len - 2] == '\0')
             return;
-        if (o->id & CMD_NEWER) {
+        if (t->is_newer[i]) {
             newer++;
         } else {
             older++;
@@ -426,6 +427,28 @@ uint64_t cmd_number(const struct cmd_args *args) {
     return n;
 }
 
+uint64_t cmd_number_in(const struct cmd_args *args, uint64_t least, uint64_t most) {
+    uint64_t n = cmd_number(args);
+
+    if (n < least || n > most)
+        cmd_usage_error("%s: '%s' is out of range (%llu .. %llu)", args->option, args->value, (unsigned long long)least,
+                        (unsigned long long)most);
+    return n;
+}
+
+int cmd_choice(const struct cmd_args *args, const char *choices) {
+    int i = 0;
+
+    for (const char *at = choices; *at; at += strspn(at, ", "), i++) {
+        size_t len = strcspn(at, ",");
+
+        if (len == strlen(args->value) && memcmp(at, args->value, len) == 0)
+            return i;
+        at += len;
+    }
+    cmd_usage_error("%s: invalid value '%s'; use %s", args->option, args->value, choices);
+}
+
 bool cmd_parse_position(const char *text, uint64_t *out) {
     return cmd_parse_number(strncmp(text, "pos:", 4) == 0 ? text + 4 : text, out);
 }
@@ -466,8 +489,8 @@ uint64_t cmd_size(const struct cmd_args *args) {
 }
 
 uint64_t cmd_milliseconds(const struct cmd_args *args) {
-    static const char *const units[] = {"", "ms", "s", "min", NULL};
-    static const uint64_t factors[] = {1, 1, 1000, 60000};
+    static const char *const units[] = {"", "ms", "s", "min", "h", NULL};
+    static const uint64_t factors[] = {1, 1, 1000, 60000, 3600000};
     uint64_t n;
 
     if (!parse_with_unit(args->value, units, factors, &n) || n > INT32_MAX)

@@ -1,7 +1,6 @@
 /* query_options.c: options that select events: streams, filters, times. See cmd.h. */
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #include "cmd/common/internal.h"
 
@@ -100,12 +99,9 @@ static void take_select_file(const struct cmd_args *args) {
 
 uint64_t cmd_time(const struct cmd_args *args) {
     struct esdb_error err = {0};
-    struct timespec now;
     uint64_t us;
 
-    clock_gettime(CLOCK_REALTIME, &now);
-    if (esdb_time_parse(cmd_text(args->value), (uint64_t)now.tv_sec * 1000000 + (uint64_t)now.tv_nsec / 1000, &us,
-                        &err) != 0)
+    if (esdb_time_parse(cmd_text(args->value), cmd_epoch_us(), &us, &err) != 0)
         cmd_usage_error("%s: '%s': %s", args->option, args->value, err.text);
     return us;
 }

@@ -2,9 +2,9 @@
 #ifndef CMD_SUB_H
 #define CMD_SUB_H
 
-#include "cmd/common/cmd.h"
+#include "cmd/tail/tail.h"
 
-enum sub_action { LIST, INFO, LAG, ACK, SEEK, EXISTS, REMOVE, PARKED, CHECK, SUB_ACTIONS };
+enum sub_action { LIST, INFO, LAG, ACK, SEEK, EXISTS, REMOVE, PARKED, CHECK, CREATE, SUB_ACTIONS };
 
 /* The parsed command line. */
 struct sub_request {
@@ -12,13 +12,16 @@ struct sub_request {
     bool json, force, all, nagios, exit_status;
     bool has_max, has_warn;
     uint64_t max, warn;
+    struct esdb_query query; /* create: the selector */
+    struct tail_from from;   /* create */
+    bool group;
 };
 
 /* list, info, lag, check, exists */
 int cmd_sub_show(esdb *db, const struct sub_request *r, char **names, int count);
 int cmd_sub_exists(esdb *db, const struct sub_request *r, char **names, int count);
 
-/* ack, seek, remove */
+/* create, ack, seek, remove */
 int cmd_sub_change(esdb *db, const struct sub_request *r, char **operands, int count);
 
 /* parked list|show|retry|drop NAME [POSITION...] */

@@ -1,15 +1,31 @@
-/* sub_change.c: esdb-sub ack, seek, remove and parked. */
+/* sub_change.c: esdb-sub create, ack, seek, remove and parked. */
 #include <stdlib.h>
 #include <string.h>
 
 #include "cmd/sub/sub.h"
-#include "cmd/tail/tail.h"
 
 /* Begins a JSON object that reports what was done, for --json. */
 static void say(const char *name, const char *done) {
     cmd_out_text(cmd_stdout(), "{\"name\":");
     cmd_out_json(cmd_stdout(), cmd_text(name));
     cmd_out_printf(cmd_stdout(), ",\"done\":\"%s\"", done);
+}
+
+static int create(esdb *db, const struct sub_request *r, const char *name) {
+    struct esdb_error err = {0};
+    esdb_subscription *s = NULL;
+    uint64_t start;
+    int rc = cmd_tail_find_from(db, &r->from, &start, &err);
+
+    if (rc == 0)
+        rc = esdb_subscription_create(db, cmd_text(name), &r->query, start,
+                                      r->group ? ESDB_GROUP_PARTS : r->query.partitions, r->group, &s, &err);
+    esdb_subscription_close(s);
+    if (rc == 0 && r->json) {
+        say(name, "create");
+        cmd_out_printf(cmd_stdout(), ",\"checkpoint\":%llu}\n", (unsigned long long)start);
+    }
+    return cmd_report(rc, &err);
 }
 
 static int remove_one(esdb *db, const struct sub_request *r, const char *name) {
@@ -63,6 +79,8 @@ int cmd_sub_change(esdb *db, const struct sub_request *r, char **operands, int c
     uint64_t position = 0;
     int status = 0;
 
+    if (r->action == CREATE)
+        return create(db, r, operands[0]);
     if (r->action == REMOVE) {
         for (int i = 0; i < count; i++) {
             int failed = remove_one(db, r, operands[i]);

@@ -1,7 +1,6 @@
 /* sub_show.c: esdb-sub list, info, lag, check and exists. */
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #include "cmd/common/internal.h"
 #include "cmd/sub/sub.h"
@@ -25,15 +24,9 @@ static void put_member(struct cmd_out *out, const char *key, uint64_t n) {
 }
 
 static uint64_t seconds_behind(const struct esdb_subscription_lag *lag) {
-    struct timespec now;
+    uint64_t now = cmd_epoch_us();
 
-    if (lag->epoch_us == 0)
-        return 0;
-    clock_gettime(CLOCK_REALTIME, &now);
-
-    uint64_t us = (uint64_t)now.tv_sec * 1000000 + (uint64_t)now.tv_nsec / 1000;
-
-    return us > lag->epoch_us ? (us - lag->epoch_us) / 1000000 : 0;
+    return lag->epoch_us > 0 && now > lag->epoch_us ? (now - lag->epoch_us) / 1000000 : 0;
 }
 
 /* ---- one subscription ---- */

@@ -1,6 +1,4 @@
 /* exec_options.c: options of esdb-tail that pass events to a command. See tail.h. */
-#include <string.h>
-
 #include "cmd/tail/tail.h"
 
 enum {
@@ -52,29 +50,6 @@ void cmd_exec_options_init(struct tail *t) {
     t->backoff_max_ms = 60000;
 }
 
-static uint32_t number(const struct cmd_args *args, uint32_t least, uint32_t most) {
-    uint64_t n = cmd_number(args);
-
-    if (n < least || n > most)
-        cmd_usage_error("%s: '%s' is not in %u .. %u", args->option, args->value, (unsigned)least, (unsigned)most);
-    return (uint32_t)n;
-}
-
-/* Returns the index of the argument among the words, which are separated by spaces. */
-static int word(const struct cmd_args *args, const char *words) {
-    size_t len = strlen(args->value);
-    int i = 0;
-
-    for (const char *at = words; *at; at += strspn(at, " "), i++) {
-        size_t n = strcspn(at, " ");
-
-        if (n == len && memcmp(at, args->value, n) == 0)
-            return i;
-        at += n;
-    }
-    cmd_usage_error("%s: invalid value '%s'; use %s", args->option, args->value, words);
-}
-
 static bool timing_option(struct tail *t, const struct cmd_args *args, int id) {
     switch (id) {
     case OPT_BACKOFF:
@@ -109,19 +84,19 @@ bool cmd_exec_option(struct tail *t, const struct cmd_args *args, int id) {
     }
     other_given = cmd_exec_option_list[id - OPT_EXEC].long_name;
     if (id == OPT_BATCH) {
-        t->command.batch = number(args, 1, BATCH_MAX);
+        t->command.batch = (uint32_t)cmd_number_in(args, 1, BATCH_MAX);
         batch_given = other_given;
     } else if (id == OPT_WINDOW) {
-        t->command.window = number(args, 1, WINDOW_MAX);
+        t->command.window = (uint32_t)cmd_number_in(args, 1, WINDOW_MAX);
         window_given = other_given;
     } else if (id == OPT_WORKERS) {
-        t->command.workers = number(args, 1, WORKERS_MAX);
+        t->command.workers = (uint32_t)cmd_number_in(args, 1, WORKERS_MAX);
     } else if (id == OPT_RETRIES) {
-        t->retries = number(args, 0, RETRIES_MAX);
+        t->retries = (uint32_t)cmd_number_in(args, 0, RETRIES_MAX);
     } else if (id == OPT_ORDER) {
-        t->command.any_order = word(args, "stream none") == 1;
+        t->command.any_order = cmd_choice(args, "stream, none") == 1;
     } else if (id == OPT_PARK) {
-        int what = word(args, "event stream stop");
+        int what = cmd_choice(args, "event, stream, stop");
 
         t->park_stream = what == 1;
         t->command.park_stops = what == 2;

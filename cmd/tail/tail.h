@@ -40,7 +40,7 @@ struct tail {
     /* a named subscription */
     const char *name; /* NULL: none */
     bool selects;     /* streams or filters were given */
-    bool change, wait, once, exit_status, group;
+    bool change, wait, if_free, once, exit_status, group;
     uint32_t part, parts; /* --partition; 0: not given */
     uint64_t lease_ms;
     bool has_from;

@@ -72,7 +72,7 @@ static struct es_delivery *find(const struct acked *a, struct esdb_text word) {
     bool number;
 
     memcpy(digits, word.at, word.len < sizeof digits ? word.len : 0);
-    number = word.len < sizeof digits && cmd_parse_number(digits, &position);
+    number = word.len < sizeof digits && cmd_parse_position(digits, &position);
     for (struct es_delivery *d = a->p->flight.oldest; d; d = d->newer)
         if (d->client && ((number && d->position == position) ||
                           (d->event_id.len == word.len && memcmp(d->event_id.at, word.at, word.len) == 0)))

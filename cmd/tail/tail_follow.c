@@ -1,18 +1,9 @@
 /* tail_follow.c: esdb-tail without a name: prints the last events, then new ones, or passes them to a command. See
  * tail.h. */
-#include <time.h>
-
 #include "cmd/tail/tail.h"
 
 #define SAVE_EVENTS 10000 /* events between two updates of the cursor file */
 #define SLICE_MS 1000     /* maximum wait, in case a signal arrives between checking and waiting */
-
-static uint64_t clock_us(clockid_t id) {
-    struct timespec t;
-
-    clock_gettime(id, &t);
-    return (uint64_t)t.tv_sec * 1000000 + (uint64_t)t.tv_nsec / 1000;
-}
 
 /* Reports an error of the cursor. Returns true if reading continues after it. */
 static bool go_on(struct tail *t, const esdb_cursor *cursor, int rc, struct esdb_error *err) {
@@ -61,7 +52,7 @@ static int find_last(struct tail *t, esdb *db, uint64_t end, struct esdb_error *
 
 static void print_heartbeat(const esdb_cursor *cursor) {
     cmd_out_printf(cmd_stdout(), "{\"heartbeat\":true,\"position\":%llu,\"epoch_us\":%llu}\n",
-                   (unsigned long long)esdb_cursor_position(cursor), (unsigned long long)clock_us(CLOCK_REALTIME));
+                   (unsigned long long)esdb_cursor_position(cursor), (unsigned long long)cmd_epoch_us());
 }
 
 /* Saves the position in the cursor file, after everything before it was written out. False: that failed. */
@@ -86,7 +77,7 @@ static bool wait_for_more(struct tail *t, esdb_cursor *cursor, uint64_t *next_he
 
     cmd_print_flush(cmd_stdout());
     do {
-        uint64_t now = clock_us(CLOCK_MONOTONIC) / 1000;
+        uint64_t now = cmd_now_ms();
 
         if (t->heartbeat && now >= *next_heartbeat) {
             print_heartbeat(cursor);

@@ -1,6 +1,5 @@
 /* tail_from.c: parses start, end, pos:N or a time. See tail.h. */
 #include <string.h>
-#include <time.h>
 
 #include "cmd/tail/tail.h"
 
@@ -12,7 +11,6 @@ static bool is_number(const char *text) {
 struct tail_from cmd_tail_parse_from(const char *what, const char *text) {
     struct tail_from from = {TAIL_FROM_START, 0};
     struct esdb_error err = {0};
-    struct timespec now;
 
     if (strcmp(text, "start") == 0)
         return from;
@@ -22,10 +20,8 @@ struct tail_from cmd_tail_parse_from(const char *what, const char *text) {
     if (cmd_parse_position(text, &from.value) && from.value <= INT64_MAX)
         return from;
     from.kind = TAIL_FROM_TIME;
-    clock_gettime(CLOCK_REALTIME, &now);
     if (is_number(text) || /* an invalid position; "-1" does not mean a second ago */
-        esdb_time_parse(cmd_text(text), (uint64_t)now.tv_sec * 1000000 + (uint64_t)now.tv_nsec / 1000, &from.value,
-                        &err) != 0)
+        esdb_time_parse(cmd_text(text), cmd_epoch_us(), &from.value, &err) != 0)
         cmd_usage_error("%s: invalid value '%s'; use start, end, POSITION, TIME", what, text);
     return from;
 }

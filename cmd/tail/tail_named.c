@@ -229,7 +229,7 @@ static int keep_lease(void *context) {
     return cmd_lease_keep(context);
 }
 
-/* Explains why the subscription does not match the request, and what to do. Returns an exit status. */
+/* Explains why the subscription cannot be followed, and what to do. Returns an exit status. */
 static int explain(struct named *n, int rc) {
     struct esdb_subscription_info info;
     const char *name = n->t->name;
@@ -239,6 +239,8 @@ static int explain(struct named *n, int rc) {
         cmd_message("%s: no such subscription; to create it, name streams or use --all", name);
         return 4;
     }
+    if (n->p.c.refusal == ES_REFUSED_HELD)
+        return n->t->if_free ? 0 : cmd_named_status(n, rc);
     if (n->p.c.refusal == ES_NOT_REFUSED || esdb_subscription_info(n->p.c.sub, &info, NULL) != 0)
         return cmd_named_status(n, rc);
     if (n->p.c.refusal == ES_REFUSED_SELECTOR) {

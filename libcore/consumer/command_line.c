@@ -7,14 +7,27 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "format/json_path.h"
 #include "libcore/base/os_child.h"
 #include "libcore/consumer/command_worker.h"
 
 extern char **environ;
 
-enum { VARIABLES_MAX = 12, VARIABLES_ROOM = 4096, VALUE_ROOM = 600 };
+enum { VARIABLES_MAX = 12, VARIABLES_ROOM = 4096, VALUE_ROOM = ES_CORRELATION_MAX + 1 };
 
-enum field { POSITION, STREAM_ID, VERSION, EVENT_ID, EVENT_TYPE, EPOCH_US, SUBSCRIPTION, ATTEMPT, SOURCE, FIELDS };
+enum field {
+    POSITION,
+    STREAM_ID,
+    VERSION,
+    EVENT_ID,
+    EVENT_TYPE,
+    EPOCH_US,
+    CORRELATION_ID,
+    SUBSCRIPTION,
+    ATTEMPT,
+    SOURCE,
+    FIELDS
+};
 
 static const struct {
     const char *placeholder, *variable;
@@ -25,6 +38,7 @@ static const struct {
     [EVENT_ID] = {"event_id", "ESDB_EVENT_ID"},
     [EVENT_TYPE] = {"event_type", "ESDB_EVENT_TYPE"},
     [EPOCH_US] = {"epoch_us", "ESDB_EPOCH_US"},
+    [CORRELATION_ID] = {"correlation_id", "ESDB_CORRELATION_ID"},
     [SUBSCRIPTION] = {"subscription", "ESDB_SUBSCRIPTION"},
     [ATTEMPT] = {"attempt", "ESDB_ATTEMPT"},
     [SOURCE] = {"source", "ESDB_SOURCE"},
@@ -33,10 +47,26 @@ static const struct {
 static const char *const batch_variables[] = {"ESDB_COUNT", "ESDB_FIRST_POSITION", "ESDB_LAST_POSITION"};
 enum { BATCH_VARIABLES = 3 };
 
+int es_command_note(struct es_commands *s, struct es_worker *w, const struct esdb_event *e) {
+    struct esdb_text id = {NULL, 0};
+    size_t len = 0;
+
+    if (fmt_json_member(e->metadata, (struct esdb_text){"correlation_id", 14}, &id) && id.len <= ES_CORRELATION_MAX) {
+        if (*id.at == '"')
+            len = fmt_json_decode(id, w->correlation, ES_CORRELATION_MAX);
+        else if (*id.at != 'n')
+            memcpy(w->correlation, id.at, len = id.len);
+    }
+    if (len == 0 || memchr(w->correlation, '\0', len))
+        memcpy(w->correlation, e->event_id.at, len = e->event_id.len);
+    w->correlation[len] = '\0';
+    return s->t->c.o->name ? esdb_fork_of(s->t->c.db, e->position, &w->fork, &s->t->c.err) : 0;
+}
+
 /* Writes the field's value to `out` (VALUE_ROOM). Returns its length. */
-static size_t value(const struct es_commands *s, enum field field, const struct es_delivery *e, char *out) {
+static size_t value(const struct es_commands *s, enum field field, const struct es_worker *w, char *out) {
+    const struct es_delivery *e = field == SUBSCRIPTION ? NULL : w->given[w->first].event; /* a loop may have none */
     const char *name = s->t->c.o->name ? s->t->c.o->name : "";
-    uint64_t fork = 0;
     int n = 0;
 
     switch (field) {
@@ -61,14 +91,16 @@ static size_t value(const struct es_commands *s, enum field field, const struct 
     case EVENT_TYPE:
         n = snprintf(out, VALUE_ROOM, "%.*s", (int)e->event_type.len, e->event_type.at);
         break;
+    case CORRELATION_ID:
+        n = snprintf(out, VALUE_ROOM, "%s", w->correlation);
+        break;
     case SUBSCRIPTION:
         n = snprintf(out, VALUE_ROOM, "%s", name);
         break;
     case SOURCE:
-        (void)esdb_fork_of(s->t->c.db, e->position, &fork, NULL); /* reading reports damage */
-        n = fork ? snprintf(out, VALUE_ROOM, "%s@%llx:%llu", name, (unsigned long long)fork,
-                            (unsigned long long)e->position)
-                 : snprintf(out, VALUE_ROOM, "%s:%llu", name, (unsigned long long)e->position);
+        n = w->fork ? snprintf(out, VALUE_ROOM, "%s@%llx:%llu", name, (unsigned long long)w->fork,
+                               (unsigned long long)e->position)
+                    : snprintf(out, VALUE_ROOM, "%s:%llu", name, (unsigned long long)e->position);
         break;
     case FIELDS:
         break;
@@ -126,7 +158,7 @@ static int check_argument(struct es_commands *s, const char *text) {
 }
 
 /* Returns the argument with its placeholders replaced; owned by the caller. NULL: out of memory. */
-static char *expand(const struct es_commands *s, const char *text, const struct es_delivery *e) {
+static char *expand(const struct es_commands *s, const char *text, const struct es_worker *w) {
     size_t used = 0, room = strlen(text) + VALUE_ROOM;
     char *out = malloc(room), *grown;
 
@@ -146,7 +178,7 @@ static char *expand(const struct es_commands *s, const char *text, const struct 
             out[used++] = '{';
             text += 2;
         } else if (field != FIELDS) {
-            used += value(s, field, e, out + used);
+            used += value(s, field, w, out + used);
             text += len;
         } else {
             out[used++] = *text++;
@@ -278,7 +310,7 @@ static void set_variables(const struct es_commands *s, const struct es_worker *w
     if (s->o->mode == ES_COMMAND_EVENT) {
         for (int i = 0; i < FIELDS; i++)
             if (name || (i != SUBSCRIPTION && i != SOURCE))
-                set(v, fields[i].variable, text, value(s, (enum field)i, given->event, text));
+                set(v, fields[i].variable, text, value(s, (enum field)i, w, text));
     } else if (name) {
         set(v, fields[SUBSCRIPTION].variable, name, strlen(name));
     }
@@ -299,7 +331,6 @@ static void free_arguments(char **argv) {
 
 /* Returns all arguments with their placeholders replaced; owned by the caller. NULL: out of memory. */
 static char **expand_all(const struct es_commands *s, const struct es_worker *w) {
-    const struct es_delivery *e = w->count > 0 ? w->given[w->first].event : NULL;
     size_t count = 0;
     char **argv;
 
@@ -308,7 +339,7 @@ static char **expand_all(const struct es_commands *s, const struct es_worker *w)
     if (!(argv = calloc(count + 1, sizeof *argv)))
         return NULL;
     for (size_t i = 0; i < count; i++)
-        if (!(argv[i] = expand(s, s->o->argv[i], e))) {
+        if (!(argv[i] = expand(s, s->o->argv[i], w))) {
             free_arguments(argv);
             return NULL;
         }

@@ -17,6 +17,7 @@
 enum {
     ES_STDERR_TAIL = 4096,     /* kept for a failure; fits into the event that parks it */
     ES_REASON_MAX = 1024,      /* of "fail REASON" */
+    ES_CORRELATION_MAX = 1024, /* a longer correlation id is not passed on */
     ES_REPLY_MAX = 16 << 10,   /* a longer line is not a valid answer */
     ES_INPUT_BYTES = 64 << 20, /* maximum input of a worker, except for a single event */
 };
@@ -49,6 +50,8 @@ struct es_worker {
     bool answered;     /* loop: the child has answered at least once */
     uint32_t deaths;   /* loop: consecutive exits without an answer */
     uint64_t start_ms; /* loop: earliest time of the next start */
+    uint64_t fork;     /* single event: see esdb_fork_of() */
+    char correlation[ES_CORRELATION_MAX + 1]; /* single event: its correlation id */
     size_t reply_len, line_len, tail_len;
     char reply[ES_REPLY_MAX];  /* loop */
     char line[ES_STDERR_TAIL]; /* beginning of a line for our stderr */
@@ -117,6 +120,8 @@ void es_loop_disconnect(struct es_worker *w);
 /* Looks up the command and checks the placeholders. Returns 0, or an exit status after a message. */
 int es_command_line_open(struct es_commands *s);
 void es_command_line_close(struct es_commands *s);
+/* Notes what the environment says about the worker's single event, beyond its es_delivery. 0 or a code. */
+int es_command_note(struct es_commands *s, struct es_worker *w, const struct esdb_event *e);
 /* Starts the command with arguments and environment for the worker's events, and with `fds` as descriptors 0, 1 (-1:
  * ours) and 2. Returns 0 or an errno. */
 int es_command_spawn(struct es_commands *s, struct es_worker *w, const int fds[3]);

@@ -127,17 +127,22 @@ static int give(struct es_commands *s, struct es_worker *w) {
     uint64_t begin = w->written + w->input.len - w->sent;
     struct es_delivery *d;
     struct esdb_event e;
+    size_t len = 0;
     int rc = make_room(w);
 
     if (rc == 0)
         rc = es_pull_take(s->t, w->client, UINT64_MAX, joins ? w->given[w->first].event : NULL, &d, &e);
     if (rc != 0)
         return rc;
-    if ((rc = es_buffer_reserve(&w->input, esdb_event_json_room(&e) + 1)) != 0) {
+    if ((rc = es_buffer_reserve(&w->input, esdb_event_json_room(&e) + 1)) == 0) {
+        len = esdb_event_json(&e, (char *)w->input.at + w->input.len);
+        rc = s->o->mode == ES_COMMAND_EVENT ? es_command_note(s, w, &e) : 0;
+    }
+    if (rc != 0) {
         answer(s, d, ESDB_STOP, NULL);
         return rc;
     }
-    w->input.len += esdb_event_json(&e, (char *)w->input.at + w->input.len);
+    w->input.len += len;
     w->input.at[w->input.len++] = '\n';
     if (w->count == 0)
         w->began_ms = es_monotonic_ms();

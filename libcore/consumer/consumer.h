@@ -31,8 +31,8 @@ struct es_queue_options {
     uint64_t warn_at; /* 0: never */
 };
 
-/* Why the subscription does not match the request. */
-enum es_refusal { ES_NOT_REFUSED, ES_REFUSED_ABSENT, ES_REFUSED_SELECTOR, ES_REFUSED_PARTS };
+/* Why the subscription cannot be followed as requested. */
+enum es_refusal { ES_NOT_REFUSED, ES_REFUSED_ABSENT, ES_REFUSED_SELECTOR, ES_REFUSED_PARTS, ES_REFUSED_HELD };
 
 struct es_consumer {
     /* Set by the caller before opening; everything else is zero. */

@@ -1,9 +1,11 @@
 /* consumer_open.c: finds or creates the requested subscription, and becomes its holder. See consumer.h. */
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "libcore/base/error.h"
 #include "libcore/consumer/consumer.h"
+#include "libcore/log/store.h"
 
 static int refuse(struct es_consumer *c, enum es_refusal why, int code, const char *text) {
     c->refusal = why;
@@ -102,9 +104,19 @@ int es_consumer_take(struct es_consumer *c, int (*take)(esdb_subscription *s, in
     return rc == 0 && c->held ? c->held(c->context) : rc;
 }
 
+/* Returns whether taking the subscription failed because of its holder, and not because a cluster is unavailable. */
+static bool is_held(struct es_consumer *c) {
+    struct esdb_subscription_info info;
+
+    return !c->db->settings.replicated ||
+           (esdb_subscription_info(c->sub, &info, NULL) == 0 && info.held && info.pid != (uint64_t)getpid());
+}
+
 static int hold(struct es_consumer *c) {
     int rc = es_consumer_take(c, esdb_subscription_hold);
 
+    if (rc == ESDB_EUNAVAILABLE && is_held(c))
+        c->refusal = ES_REFUSED_HELD;
     if (rc != 0 || es_consumer_stopped(c) || c->o->once) /* the first change records the holder */
         return rc;
     return esdb_subscription_claim(c->sub, &c->err);

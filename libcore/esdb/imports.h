@@ -19,11 +19,10 @@ struct esdb_import_expectation {
     int64_t expected;           /* as for esdb_batch_expect(), for the first frame that has the stream */
 };
 
-/* Where to find a part of an event in JSON that is not an event of esdb, or in a row: see --map in esdb-append(1). */
+/* Where to find a part of an event in arbitrary JSON, or in a row: see --map in esdb-append(1). */
 struct esdb_import_map {
-    struct esdb_text key; /* event_type, stream_id, event_id, epoch_us, or metadata.NAME */
-    struct esdb_text
-        from; /* a path, ".kind", whose member is moved; or text with paths, "host-{.host}", which are copied */
+    struct esdb_text key;  /* event_type, stream_id, event_id, epoch_us, or metadata.NAME */
+    struct esdb_text from; /* a path, ".kind", which is moved; or a template, "host-{.host}", which copies */
 };
 
 /* Pointers are borrowed until esdb_import_close(). */
@@ -51,6 +50,9 @@ struct esdb_import_options {
      * Implies atomic, and repeating the import writes nothing. */
     struct esdb_text source;
     uint64_t source_position;
+    /* With `source`: the event at that position, if known, and its correlation id (len 0: its own id). They set
+     * causation_id and correlation_id in the metadata, and a repeat is recognized only for the same source event. */
+    struct esdb_text source_stream_id, source_event_id, correlation_id;
     const char *resume; /* 1 .. 240 bytes: skip what earlier imports with this name have written; NULL: do not */
 
     /* Receives receipts for durable frames as lines of JSON, in the format of esdb-append. They are valid during the

@@ -11,6 +11,7 @@
 #include "libcore/import/mapping.h"
 #include "libcore/import/pipeline.h"
 #include "libcore/import/resume.h"
+#include "libcore/import/source_event.h"
 #include "libcore/index/batch.h"
 
 #define FRAME_BYTES (1u << 20) /* append a frame that has reached this size */
@@ -29,6 +30,7 @@ struct esdb_import {
     bool has_cloudevents;
     bool has_warned; /* about a line that is stored differently than expected */
     struct es_resume resume;
+    struct es_source_event source;
     const struct esdb_import_expectation *unnamed; /* applies to the input's only stream; NULL: none */
     char *only;                                    /* that stream; owned */
     size_t only_len;
@@ -408,6 +410,7 @@ static int expect(struct esdb_import *i) {
 static void release(struct esdb_import *i) {
     esdb_batch_close(i->batch);
     es_ingest_release(&i->ingest);
+    es_source_event_release(&i->source);
     free(i->only);
     free(i);
 }
@@ -426,7 +429,12 @@ int esdb_import_open(esdb *db, const struct esdb_import_options *o, esdb_import 
         i->o.batch_events--; /* the progress record takes a place in the frame */
     i->looked = true;
     i->passed = !o->resume;
-    rc = es_ingest_init(&i->ingest, &i->o, err);
+    rc = es_members_check(o->metadata, err);
+    if (rc == 0)
+        rc = es_source_event_init(&i->source, db, &i->o, err);
+    if (rc == 0)
+        rc = es_ingest_init(&i->ingest, &i->o, err);
+    i->ingest.needs_object = o->metadata.at != NULL;
     if (rc == 0 && o->resume)
         rc = es_resume_load(db, o->resume, &i->resume, err);
     if (rc == 0 && (o->preserve || es_mapping_gives(o, FMT_KEY_EPOCH_US)))

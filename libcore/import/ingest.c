@@ -17,6 +17,7 @@
 #include "libcore/import/cloudevent_input.h"
 #include "libcore/import/ingest_inside.h"
 #include "libcore/import/mapping.h"
+#include "libcore/import/source_event.h"
 
 enum es_ingest_result es_ingest_bad(struct es_ingest *g, const char *at, const char *format, ...) {
     va_list args;
@@ -40,7 +41,7 @@ enum es_ingest_result es_ingest_bad_syntax(struct es_ingest *g, const char *at, 
 
 int es_ingest_init(struct es_ingest *g, const struct esdb_import_options *o, struct esdb_error *err) {
     *g = (struct es_ingest){.o = o, .rows.o = o};
-    return es_members_init(&g->members, o->metadata, err);
+    return es_members_init(&g->members, o->metadata, o->source_event_id.len > 0 ? ES_SOURCE_KEY : NULL, err);
 }
 
 void es_ingest_release(struct es_ingest *g) {
@@ -51,7 +52,6 @@ void es_ingest_release(struct es_ingest *g) {
     es_members_release(&g->members);
 }
 
-/* Adds the members that the object lacks. `object` is the last text kept, or absent. */
 struct esdb_text es_ingest_merge_members(struct es_ingest *g, struct esdb_text object) {
     if (!object.at) {
         memcpy(es_ingest_room_end(g), "{}", 2);
@@ -110,11 +110,11 @@ struct esdb_text es_ingest_take_json(struct es_ingest *g, const struct fmt_json_
 }
 
 static const char *take_metadata(struct es_ingest *g, const struct fmt_json_value *v, struct esdb_text *out) {
-    if (v->at && g->members.count > 0) {
-        if (v->kind != '{')
-            return "must be an object, because -m adds to it";
+    if (v->at && v->kind != '{' && g->members.count > 0 && g->needs_object)
+        return "must be an object, because -m adds to it";
+    if (v->at && v->kind == '{' && g->members.count > 0) {
         *out = es_ingest_merge_members(g, es_ingest_keep(g, fmt_json_strip(v, es_ingest_room_end(g))));
-    } else if (g->members.count > 0) {
+    } else if (!v->at && g->members.count > 0) {
         *out = es_ingest_merge_members(g, (struct esdb_text){NULL, 0});
     } else if (v->at) {
         *out = es_ingest_take_json(g, v);
@@ -276,7 +276,6 @@ static enum es_ingest_result take_keys(struct es_ingest *g, struct esdb_new_even
     return ES_INGEST_EVENT;
 }
 
-/* Makes an event from another JSON object without white space, according to the maps. */
 enum es_ingest_result es_ingest_take_mapped(struct es_ingest *g, struct esdb_text object, struct esdb_new_event *e) {
     size_t room = es_mapping_room(g->o, object.len);
     struct es_mapped m;

@@ -21,6 +21,7 @@ enum es_ingest_result {
 struct es_ingest {
     const struct esdb_import_options *o;
     struct es_members members; /* for the metadata of every event */
+    bool needs_object;         /* other metadata is an error; otherwise it is kept without the members */
 
     struct es_input in;
     bool discarding; /* skip input up to the next newline */

@@ -5,8 +5,10 @@
 #include "libcore/esdb.h"
 
 struct es_member {
-    struct esdb_text key;  /* as text; owned */
-    struct esdb_text json; /* "key":value; in the object that they come from */
+    struct esdb_text key;   /* as text; owned */
+    struct esdb_text json;  /* "key":value; in the object that they come from */
+    struct esdb_text value; /* the end of that */
+    bool replaces;          /* an event's own member with this key */
 };
 
 struct es_members {
@@ -15,9 +17,12 @@ struct es_members {
     size_t size; /* how much longer the metadata may become */
 };
 
-/* Finds the members of a JSON object without white space, which is borrowed. 0, ESDB_EUSAGE or -ENOMEM; release it
- * either way. */
-int es_members_init(struct es_members *m, struct esdb_text object, struct esdb_error *err);
+/* Checks that the text is absent, or a JSON object without white space. 0 or ESDB_EUSAGE. */
+int es_members_check(struct esdb_text object, struct esdb_error *err);
+
+/* Finds the members of such an object, which is borrowed. `replacing`: the key of the member that replaces an event's
+ * own; may be NULL. 0 or -ENOMEM; release it either way. */
+int es_members_init(struct es_members *m, struct esdb_text object, const char *replacing, struct esdb_error *err);
 void es_members_release(struct es_members *m);
 
 /* Adds the members that the object lacks. The object has `len` bytes, and enough room after them. Returns its new

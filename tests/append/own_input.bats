@@ -168,6 +168,24 @@ esdb-append: [0-9]+ events written, up to line ([0-9]+): go on with line"
     assert_equal "$(jq -c .count receipts)" 4
 }
 
+# lingers: whether the process in the file "trace" waited for more than 1 ms before it wrote its first receipt.
+lingers() {
+    sed '/^write(1/q' trace | grep -Eq '^p?poll\(.*(, 1, ([2-9]|[1-4][0-9]|50)\)|tv_nsec=([2-9]|[1-4][0-9]|50)000000\})'
+}
+
+@test "a coprocess gets its first receipt without lingering" {
+    skip_if_variant
+    command -v strace >/dev/null || skip 'needs strace'
+    coproc APPEND { exec strace -qq -o trace -e trace=/poll,write esdb-append s 3>&-; }
+    pid=$APPEND_PID
+    echo '{"event_type":"A"}' >&"${APPEND[1]}"
+    read -r receipt <&"${APPEND[0]}"
+    eval "exec ${APPEND[1]}>&-"
+    wait "$pid"
+    assert_equal "$(jq .count <<<"$receipt")" 1
+    refute lingers
+}
+
 # at_terminal COMMAND: runs it in a shell whose three descriptors are a terminal. Output without CR.
 at_terminal() {
     run script -qec "$1" /dev/null </dev/null

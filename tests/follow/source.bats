@@ -221,3 +221,123 @@ SH
     sleep 0.3 # orphans of killed tails may still write, if only what is there
     assert_equal "$(esdb-read mails --output data | jq .to | sort -n | paste -sd' ')" "$(seq 60 | paste -sd' ')"
 }
+
+# ---- the source event ----
+
+# order N: appends an order to the source store.
+order() { esdb-append -q -t Placed -d n="$1" "${@:2}" orders; }
+
+# mail [JQ]: runs a handler that appends one event to the store "out" for each order.
+mail() {
+    [ -d out ] || esdb-init out >/dev/null
+    # shellcheck disable=SC2016
+    esdb-tail --name mailer orders --once --exec --retries 0 -- \
+        sh -c 'jq -c "$1" | esdb-append -q -S out --source "$ESDB_SOURCE" mails' - "${1:-$MAIL}"
+}
+MAIL='{event_type: "Mailed", data}'
+
+# assert_mails TEXT [JQ]: the mails are those of these orders, and handling all orders again adds none.
+assert_mails() {
+    assert_equal "$(esdb-read -S out mails --jq .data.n | paste -sd' ')" "$1"
+    esdb-sub seek mailer start
+    mail "${@:2}"
+    assert_equal "$(esdb-read -S out mails --jq .data.n | paste -sd' ')" "$1"
+}
+
+@test "--source in a handler sets causation and correlation" {
+    order 1 --event-id a
+    order 2 --event-id b -m 'correlation_id=c "1"'
+    esdb-append -q orders <<<'{"event_type":"Placed","event_id":"c","metadata":{"correlation_id":7}}'
+    mail
+    run esdb-read -S out mails --jq '[.metadata.causation_id, .metadata.correlation_id]'
+    assert_output '["a","a"]
+["b","c \"1\""]
+["c","7"]'
+    # shellcheck disable=SC2016
+    run esdb-tail orders --from start --until-end --exec -- sh -c 'echo "$ESDB_CORRELATION_ID=$1"' - '{correlation_id}'
+    assert_output 'a=a
+c "1"=c "1"
+7=7'
+}
+
+@test "a correlation id that the environment cannot hold is replaced by the event's id" {
+    order 1 --event-id a -m correlation_id="$(printf 'x%.0s' {1..2000})"
+    esdb-append -q orders <<<'{"event_type":"Placed","event_id":"b","metadata":{"correlation_id":"x\u0000y"}}'
+    run esdb-tail orders --from start --until-end --exec -- echo '{correlation_id}'
+    assert_output $'a\nb'
+}
+
+@test "--source in a handler keeps the event's own metadata, even if it is not an object" {
+    order 1 --event-id a
+    mail '{event_type: "A", metadata: {causation_id: "own"}}, {event_type: "B", metadata: [1]}'
+    run esdb-read -S out mails --jq '.metadata | del(.source_fingerprint)? // .'
+    assert_output '{"causation_id":"own","correlation_id":"a"}
+[1]'
+}
+
+@test "--source for another position than the handler's sets no metadata" {
+    ESDB_POSITION=4 ESDB_EVENT_ID=a esdb-append -q --source mail:5 -t A --no-data s
+    assert_equal "$(esdb-read s --fields metadata)" '{}'
+}
+
+@test "a new event at a reused position is not taken for a repeat: restored twice, copied back, created again" {
+    order 1
+    mail
+    esdb-backup -q backup
+    cp -a store copy
+    order 2
+    mail
+    for n in 3 4; do
+        rm -r store
+        esdb-backup -q restore backup store
+        order $n
+        mail
+    done
+    assert_mails '1 2 3 4'
+    rm -r store
+    mv copy store
+    order 5
+    mail
+    assert_mails '1 2 3 4 5'
+    rm -r store
+    new_store
+    order 6
+    mail
+    assert_mails '1 2 3 4 5 6'
+}
+
+@test "a repeat in the second history is recognized after the first history's events were deleted" {
+    order 1
+    mail
+    rm -r store
+    new_store
+    order 2
+    mail
+    esdb-stream -S out truncate mails --before 1 >/dev/null
+    esdb-scavenge -S out -q --all
+    assert_mails 2
+}
+
+@test "events without a fingerprint, as version 0.1 wrote them, are recognized, but not after a restore" {
+    esdb-sub create mailer orders
+    order 1
+    esdb-backup -q backup
+    order 2
+    for n in 1 2; do esdb-append -q -S out --create --source "mailer:$n" -t Mailed -d n=$n mails; done
+    mail
+    assert_mails '1 2'
+    rm -r store
+    esdb-backup -q restore backup store
+    order 3
+    mail
+    assert_mails '1 2 3'
+}
+
+@test "a fingerprint that a handler copies from its event is replaced" {
+    order 1 -m source_fingerprint=short -m by=ann
+    order 2 -m source_fingerprint=longer-than-sixteen-digits
+    mail '{event_type, data, metadata}'
+    assert_mails '1 2' '{event_type, data, metadata}'
+    run esdb-read -S out mails --jq '[(.metadata.source_fingerprint | test("^[0-9a-f]{16}$")), .metadata.by]'
+    assert_output $'[true,"ann"]\n[true,null]'
+}

@@ -399,3 +399,58 @@ END
     assert_output 'esdb-sub: a\x7cb: no such subscription
 ESDB UNKNOWN - 0 subscriptions, greatest lag 0, 0 parked | lag=0;; parked=0'
 }
+
+@test "create records a selector and a start, and delivers nothing" {
+    events 2 new | esdb-append -q
+    end=$(($(esdb-read -a --system -r -n 1 --jq .position) + 1))
+    run esdb-sub create late 'ne*' -t Odd --from end --json
+    assert_output "{\"name\":\"late\",\"done\":\"create\",\"checkpoint\":$end}"
+    run esdb-sub create early new
+    assert_success
+    assert_output ''
+    events 2 new 2 | esdb-append -q
+    assert_equal "$(esdb-tail --name late 'ne*' -t Odd --once --jq .data.n)" 3
+    assert_equal "$(esdb-tail --name early --once --jq .data.n | paste -sd' ')" '0 1 2 3'
+    run_split esdb-sub create early other
+    assert_message 3 'esdb-sub: early: subscription already exists'
+}
+
+@test "create makes groups and partitions as esdb-tail does" {
+    for stream in new-1 new-2 new-3 new-4; do events 1 $stream; done | esdb-append -q
+    esdb-sub create shared 'new-*' --group
+    esdb-sub create halves 'new-*' --partition 1/2
+    assert_equal "$(esdb-tail --name shared 'new-*' --group --once | lines_of)" 4
+    assert_equal "$(for k in 1 2; do esdb-tail --name halves 'new-*' --partition $k/2 --once; done | lines_of)" 4
+}
+
+@test "create rejects invalid requests and records nothing; its options break no abbreviation" {
+    for arguments in 'create x' 'create x s --select .[' 'create x s --group --partition 1/2' 'create x s --partition 1/65' \
+        'create x s --force' 'list --all' 'list -t A' 'list --from end' 'list --partition 1/2'; do
+        read -ra words <<<"$arguments"
+        run esdb-sub "${words[@]}"
+        assert_failure 2
+    done
+    run esdb-sub create x s --from 1000000
+    assert_failure 4
+    run esdb-sub exists x
+    assert_failure 4
+    esdb-sub create x s
+    esdb-sub --s "$ESDB_STORE" check --m 1000 --w 1000 x
+    esdb-sub remove --f x
+}
+
+@test "--if-free exits 0 without a message while another process holds the subscription" {
+    events 1 new | esdb-append -q
+    esdb-tail --name cron new --ack-every 1 >first 3>&- &
+    holder=$!
+    wait_for 60 test -s first
+    run_split esdb-tail --name cron --once --if-free
+    run_status=$status
+    esdb-tail --name cron other --once --if-free 2>refused || echo "status $?" >>refused
+    kill "$holder"
+    wait "$holder"
+    assert_equal "$run_status:$output:$stderr" '0::'
+    assert_equal "$(tail -n 1 refused)" 'status 2'
+    events 1 new 1 | esdb-append -q
+    assert_equal "$(esdb-tail --name cron --once --if-free --jq .data.n)" 1
+}

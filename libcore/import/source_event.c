@@ -1,0 +1,103 @@
+/* source_event.c: see source_event.h. */
+#include "libcore/import/source_event.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "format/checksum.h"
+#include "format/json.h"
+#include "format/json_path.h"
+#include "format/utf8.h"
+#include "libcore/base/error.h"
+
+static struct esdb_text text_of(const char *s) {
+    return (struct esdb_text){s, strlen(s)};
+}
+
+/* Adds a string to the JSON object in *b, unless it has the key. The caller has reserved the room. */
+static void add_member(struct es_buffer *b, const char *key, struct esdb_text value) {
+    char *object = (char *)b->at, *p = object + b->len - 1;
+    struct esdb_text own;
+
+    if (fmt_json_member((struct esdb_text){object, b->len}, text_of(key), &own))
+        return;
+    p += snprintf(p, b->room - b->len, "%s\"%s\":\"", b->len > 2 ? "," : "", key);
+    p += fmt_json_escape(value.at, value.len, p);
+    *p++ = '"';
+    *p++ = '}';
+    b->len = (size_t)(p - object);
+}
+
+static int complete_metadata(struct es_source_event *s, struct esdb_import_options *o) {
+    struct esdb_text given = o->metadata.at ? o->metadata : text_of("{}");
+    struct esdb_text correlation = o->correlation_id.len > 0 ? o->correlation_id : o->source_event_id;
+
+    if (es_buffer_add(&s->metadata, given.at, given.len) != 0 ||
+        es_buffer_reserve(&s->metadata, 6 * (o->source_event_id.len + correlation.len) + 128) != 0)
+        return -ENOMEM;
+    add_member(&s->metadata, "causation_id", o->source_event_id);
+    add_member(&s->metadata, "correlation_id", correlation);
+    add_member(&s->metadata, ES_SOURCE_KEY, text_of(s->fingerprint));
+    o->metadata = (struct esdb_text){(char *)s->metadata.at, s->metadata.len};
+    return 0;
+}
+
+static bool has_other_source(const struct es_source_event *s, const struct esdb_event *e) {
+    struct esdb_text value;
+
+    return fmt_json_member(e->metadata, text_of(ES_SOURCE_KEY), &value) && *value.at == '"' &&
+           !fmt_json_string_equal(value, text_of(s->fingerprint));
+}
+
+/* Switches to s->name if the usual ids belong to another source event, or if an earlier attempt has switched. */
+static int choose_name(const struct es_source_event *s, esdb *db, struct esdb_import_options *o,
+                       struct esdb_error *err) {
+    char usual[37], other[37];
+    struct esdb_text ids[] = {{usual, 36}, {other, 36}};
+    struct esdb_query q;
+    struct esdb_event e;
+    esdb_cursor *cursor;
+    int rc;
+
+    esdb_query_init(&q);
+    q.flags = ESDB_ALL | ESDB_WITH_SYSTEM;
+    q.ids = ids;
+    q.id_count = 2;
+    if ((rc = esdb_source_id(o->source, o->source_position, 1, usual, err)) != 0 ||
+        (rc = esdb_source_id(text_of(s->name), o->source_position, 1, other, err)) != 0 ||
+        (rc = esdb_cursor_open(db, &q, &cursor, err)) != 0)
+        return rc;
+    while ((rc = esdb_cursor_next(cursor, &e, err)) == 0)
+        if (memcmp(e.event_id.at, other, 36) == 0 || has_other_source(s, &e))
+            o->source = text_of(s->name);
+    esdb_cursor_close(cursor);
+    return rc == ESDB_END ? 0 : rc;
+}
+
+static bool is_utf8(struct esdb_text text) {
+    return text.len == 0 || fmt_utf8_valid(text.at, text.len, NULL);
+}
+
+int es_source_event_init(struct es_source_event *s, esdb *db, struct esdb_import_options *o, struct esdb_error *err) {
+    char id[37];
+    int rc;
+
+    if (!o->source.at || o->source_event_id.len == 0)
+        return 0;
+    if (!is_utf8(o->source_event_id) || !is_utf8(o->correlation_id))
+        return es_fail(err, ESDB_EUSAGE, "the id or correlation id of the source event is not valid UTF-8");
+    if ((rc = esdb_cloudevent_id(o->source_stream_id.at ? o->source_stream_id : text_of(""), o->source_event_id, id,
+                                 err)) != 0)
+        return rc;
+    snprintf(s->fingerprint, sizeof s->fingerprint, "%016" PRIx64, fmt_checksum(id, 36));
+    snprintf(s->name, sizeof s->name, "%016" PRIx64 "@%s", fmt_checksum(o->source.at, o->source.len), s->fingerprint);
+    if (complete_metadata(s, o) != 0)
+        return es_fail(err, -ENOMEM, "metadata");
+    return choose_name(s, db, o, err);
+}
+
+void es_source_event_release(struct es_source_event *s) {
+    es_buffer_release(&s->metadata);
+}
