@@ -35,7 +35,7 @@ SIM_SRC := $(wildcard tests/sim/*.c)
 
 # The libraries of each tool beyond libesdb and libc, linked from their .a. LIBS_lib are those of libesdb itself.
 # A tool named in DYNAMIC_TOOLS is never linked statically (it needs the name service, or a library without .a).
-LIBS_lib := yaml zstd
+LIBS_lib := yaml zstd sodium
 LIBS_esdb-append := z
 LIBS_esdb-bench := m
 LIBS_esdb-jq := jq
@@ -44,8 +44,10 @@ LIBS_esdb-tar := archive
 LIBS_fuzz_json := jq
 LIBS_test_predicate_jq := jq
 # libuv's archive has two names, by its version.
-LIBS_replicate := raft sodium $(if $(findstring /,$(shell $(CC) -print-file-name=libuv_a.a 2>/dev/null)),uv_a,uv)
-DYNAMIC_TOOLS := esdb-raftd
+LIBS_replicate := raft $(if $(findstring /,$(shell $(CC) -print-file-name=libuv_a.a 2>/dev/null)),uv_a,uv)
+DYNAMIC_TOOLS := esdb-raftd esdb-httpd
+# Linked dynamically, so that security updates of TLS reach a server without a rebuild.
+SHARED_LIBS_esdb-httpd := microhttpd
 # Tools, tests and fuzz targets of replication: linked with replicate/ and its libraries.
 REPLICATED := esdb-raftd $(patsubst tests/unit/%.c,%,$(shell grep -l '^\#include "replicate/' tests/unit/test_*.c 2>/dev/null)) \
     $(patsubst tests/fuzz/%.c,%,$(shell grep -l '^\#include "replicate/' tests/fuzz/fuzz_*.c 2>/dev/null))
@@ -184,7 +186,8 @@ $(TOOLS): $(BUILD)/bin/%: $(BUILD)/obj/cmd/%.o $(CMD_LIB) $(STATIC_LIB)
 	@mkdir -p $(@D)
 	$(call say,LD,$@)
 	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) $(if $(filter $*,$(DYNAMIC_TOOLS)),-pie,$(LINK_TOOL)) -o $@ \
-	    $(filter %.o,$^) $(CMD_LIB) $(call replicate_libs,$*) $(STATIC_LIB) $(call static_libs,$(LIBS_lib) $(LIBS_$*))
+	    $(filter %.o,$^) $(CMD_LIB) $(call replicate_libs,$*) $(STATIC_LIB) $(call static_libs,$(LIBS_lib) $(LIBS_$*)) \
+	    $(addprefix -l,$(SHARED_LIBS_$*))
 
 # Locked in with a limit on memory, which no sanitizer and no coverage counter survives: built plainly in every variant.
 LIBEXEC_FLAGS = $(filter-out -fsanitize% -fno-sanitize% --coverage,$(CFLAGS_ALL))
