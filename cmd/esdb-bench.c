@@ -65,7 +65,7 @@ static const struct cmd_tool tool = {
                 "esdb-bench read --kind stream --events 10000 --reads 1000\n"
                 "# delay from an acknowledged append to its arrival in another process\n"
                 "esdb-bench tail --events 200 --json",
-    .notes = "By default, a temporary store is created and removed again. With -S (but not $ESDB_STORE), that store is "
+    .notes = "By default, a temporary store is created and removed afterwards. With -S (but not $ESDB_STORE), that store is "
              "used: append and\n"
              "tail add events to its streams bench-N, and read uses the existing events.\n"
              "All processes open the store before they start together. The rate is the number of events divided by the "

@@ -1,6 +1,6 @@
-/* esdb-jq: runs a jq program on JSON texts for libcore/filter/jq_child.c, which starts it and is the only one to talk to it
- * (libcore/filter/jq_wire.h). The one program that links libjq. Nothing here is trusted: libjq aborts when memory fails, and
- * programs may crash it or loop; that is why the process is locked in (sandbox.c) before the program is even compiled.
+/* esdb-jq: runs a jq program on JSON texts for its only client, libcore/filter/jq_child.c (protocol: jq_wire.h). It is
+ * the only program that links libjq. Nothing here is trusted: libjq aborts when allocation fails, and programs can crash
+ * it or loop forever. The process is therefore sandboxed (sandbox.c) before the program is even compiled.
  *
  * Works with jq 1.6 and 1.7.
  */
@@ -23,13 +23,13 @@
 
 #define COMPILE_MS 5000u /* processor time that a program may take to compile */
 
-/* Bytes that grow. */
+/* A growable buffer. */
 struct bytes {
     char *at;
     size_t len, room;
 };
 
-/* The work, and the answer under construction. */
+/* The current batch, and the reply under construction. */
 static struct es_jq_start start;
 static jq_state *jq;
 static jv_parser *parser;
@@ -40,7 +40,7 @@ static char text[ES_JQ_TEXT_MAX]; /* the first message of the compiler, or of a 
 static size_t text_len;
 static struct es_jq_answer answer;
 
-/* ---- ends ---- */
+/* ---- termination ---- */
 
 static void on_timer(int signal_number) {
     (void)signal_number;
@@ -52,7 +52,7 @@ static void on_no_memory(void *unused) {
     _exit(ES_JQ_EXIT_MEMORY);
 }
 
-/* Ends the process when it has used so much processor time from now on. */
+/* Terminates the process once it has used this much more processor time. */
 static void set_timer(uint64_t ms) {
     struct itimerval t = {.it_value = {.tv_sec = (time_t)(ms / 1000), .tv_usec = (suseconds_t)(ms % 1000 * 1000)}};
 
@@ -91,7 +91,7 @@ static void reply(uint32_t kind) {
 
 /* ---- messages ---- */
 
-/* Takes a text as one line; a character that does not fit whole is left out. */
+/* Stores a message as one line, truncated at a character boundary. */
 static void set_text(const char *at, size_t len) {
     text_len = len < sizeof text ? len : sizeof text;
     if (text_len < len)
@@ -103,7 +103,7 @@ static void set_text(const char *at, size_t len) {
             text[i] = ' ';
 }
 
-/* Consumes what error() was given: a string is the message, anything else is shown as JSON. */
+/* Consumes the argument of error(): a string is the message, anything else is shown as JSON. */
 static void set_message(jv message) {
     static const char no_input[] = "No more inputs"; /* 1.6 says "break" */
 
@@ -116,7 +116,7 @@ static void set_message(jv message) {
     jv_free(message);
 }
 
-/* The compiler's first message, without what jq says to users of its command line:
+/* The compiler's first message, without the hints for users of jq's command line:
  * "jq: error: syntax error, unexpected '|' (Unix shell quoting issues?) at <top-level>, line 1:\n.a ||" */
 static void on_compile_error(void *unused, jv message) {
     static const char prefix[] = "jq: error: ", shell[] = " (Unix shell quoting issues?)",
@@ -147,7 +147,7 @@ static void on_compile_error(void *unused, jv message) {
 
 /* ---- one input ---- */
 
-/* The value of a line, invalid with a message when it is none that libjq takes (nested deeper than it allows). */
+/* Parses a line. Returns an invalid value with a message if libjq cannot, as when it is nested too deeply. */
 static jv parse(const char *line, size_t len) {
     jv value;
 
@@ -167,7 +167,7 @@ static jv parse(const char *line, size_t len) {
     return jv_invalid_with_msg(jv_string("not a JSON text"));
 }
 
-/* Why the program gave no (more) value: NULL, it was done; else consumed into a message. */
+/* Handles the end of the output. NULL: the program finished; otherwise its error becomes the message. */
 static bool failed(jv last) {
     if (jq_halted(jq)) {
         jv_free(last);
@@ -358,8 +358,8 @@ int main(void) {
     sigaction(SIGPROF, &timer, NULL);
     environ = zone;
     if (zone[0])
-        tzset(); /* reads its data while files can be read; the C library keeps them as long as TZ stays */
-    mallopt(M_TRIM_THRESHOLD, 64 << 20); /* what a batch gives back the next one takes */
+        tzset(); /* load the time zone while files can still be read; libc caches it as long as TZ is unchanged */
+    mallopt(M_TRIM_THRESHOLD, 64 << 20); /* reuse freed memory across batches */
     mallopt(M_MMAP_THRESHOLD, 32 << 20);
     jv_nomem_handler(on_no_memory, NULL);
     what = sandbox_enter(start.memory_max);

@@ -1,9 +1,8 @@
-/* esdb-tar: makes and reads the files of esdb-archive, tar compressed by zstd, for libcore/archive/archive_child.c, which starts it
- * and is the only one to talk to it (libcore/archive/archive_wire.h). The one program that links libarchive. An archive may come
- * from anywhere; that is why the process is locked in (sandbox.c) before it looks at the first byte. It opens no file: what
- * it finds goes to the parent, as bytes.
+/* esdb-tar: writes and reads archive files, zstd-compressed tar, for its only client, libcore/archive/archive_child.c
+ * (protocol: archive_wire.h). It is the only program that links libarchive. An archive may come from anywhere, so the
+ * process is sandboxed (sandbox.c) before it reads the first byte. It opens no files: contents go to the parent.
  *
- * Only what FORMAT allows is let through: regular files with plain names, one behind the other. */
+ * It accepts only what ARCHIVE.md allows: a sequence of regular files with plain names. */
 #include <archive.h>
 #include <archive_entry.h>
 #include <errno.h>
@@ -22,7 +21,7 @@
 #include "libexec/socket.h"
 
 static struct es_tar_start start;
-static char bytes[ES_TAR_DATA_MAX]; /* of the message that came last */
+static char bytes[ES_TAR_DATA_MAX]; /* of the latest message */
 static bool input_ended;
 
 static void on_timer(int signal_number) {
@@ -54,7 +53,7 @@ static void put_data(const char *at, size_t len) {
     }
 }
 
-/* Says why, and ends. The parent may still be sending: what it sends is read, so that it comes to listen. */
+/* Reports the error and exits. Drains the input first, so that a parent that is still sending gets to read the reply. */
 static void __attribute__((noreturn, format(printf, 1, 2))) fail(const char *format, ...) {
     char text[ES_TAR_TEXT_MAX];
     va_list args;
@@ -157,7 +156,7 @@ static const char *kind_of(struct archive_entry *entry) {
     }
 }
 
-/* The parent knows which names there may be. What is strange in itself ends here. */
+/* Rejects unsafe members. The parent checks their names. */
 static void check(struct archive_entry *entry, struct es_tar_member *m) {
     const char *name = archive_entry_pathname(entry), *kind = kind_of(entry);
     if (!name || strlen(name) >= sizeof m->name)
@@ -199,7 +198,7 @@ static void unpack(void) {
     int rc;
     if (!a)
         fail("no memory");
-    /* To the very end: what lies behind the end of the tar is looked at too. */
+    /* Read to the very end, to detect trailing data. */
     if (archive_read_support_filter_zstd(a) != ARCHIVE_OK || archive_read_support_format_tar(a) != ARCHIVE_OK ||
         archive_read_set_options(a, "read_concatenated_archives") != ARCHIVE_OK ||
         archive_read_open(a, NULL, NULL, on_wanted, NULL) != ARCHIVE_OK)
@@ -238,7 +237,7 @@ int main(void) {
     sigaction(SIGPROF, &timer, NULL);
     const char *what = sandbox_enter(ES_TAR_MEMORY);
     if (what)
-        fail("this kernel cannot lock in what reads archives: %s: %s", what, strerror(errno));
+        fail("cannot sandbox the archive reader on this kernel: %s: %s", what, strerror(errno));
     setitimer(ITIMER_PROF, &limit, NULL);
     put_message(ES_TAR_READY, NULL, 0);
     if (start.unpack)

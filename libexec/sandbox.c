@@ -1,6 +1,6 @@
-/* sandbox.c: see sandbox.h. What is left to the process: reading and writing descriptor 0, memory that cannot be executed,
- * the clock, a timer on itself, signals to itself, who its parent is, and ending. Asking for a file gets EACCES (libjq then says "module
- * not found" and such); any other system call kills. */
+/* A sandboxed process may only read and write descriptor 0, allocate non-executable memory, read the clock, set a timer,
+ * signal itself, ask for its parent, and exit. Opening a file fails with EACCES (libjq then reports "module not found");
+ * any other system call kills the process. */
 #include "sandbox.h"
 
 #include <errno.h>
@@ -36,26 +36,26 @@
 #error "sandbox.c does not know how seccomp names this processor"
 #endif
 
-/* ---- beginning ---- */
+/* ---- start-up ---- */
 
 static pid_t parent;
 
-/* The kernel sends the signal when the thread that started this process ends: another one of the parent may need it. Then it
- * is sent again when that one ends. */
+/* The kernel sends the signal when the thread that started this process exits, although another thread of the parent
+ * may still need it. It is sent again when that thread exits. */
 static void on_parent(int number) {
     (void)number;
     if (getppid() != parent)
         _exit(0);
 }
 
-/* When the machine runs out of memory, this process goes first. Failing changes nothing else. */
+/* Asks the OOM killer to take this process first. Failure is harmless. */
 static void go_first(void) {
     int fd = open("/proc/self/oom_score_adj", O_WRONLY | O_CLOEXEC);
 
     if (fd < 0)
         return;
     if (write(fd, "1000", 4) < 0) {
-        /* not allowed: it stays as it is */
+        /* not permitted: keep the current value */
     }
     close(fd);
 }
@@ -68,7 +68,7 @@ bool sandbox_begin(void) {
     sigset_t none;
 
     go_first();        /* before the process hides from /proc */
-    environ = nothing; /* not clearenv(): libjq walks through environ without looking whether it is NULL */
+    environ = nothing; /* not clearenv(): libjq walks through environ without checking for NULL */
     parent = getppid();
     for (int s = 1; s < NSIG; s++)
         signal(s, SIG_DFL);
@@ -112,7 +112,7 @@ static const char *enter_limits(uint64_t memory_max) {
 
 /* ---- landlock ---- */
 
-/* As in linux/landlock.h of Linux 6.12; a kernel takes a larger structure when what it does not know is zero. */
+/* As in linux/landlock.h of Linux 6.12; older kernels accept a larger structure if the unknown fields are zero. */
 struct ruleset {
     uint64_t files, network, scopes;
 };
@@ -167,13 +167,13 @@ static size_t argument(unsigned i) {
     return __BYTE_ORDER__ == __ORDER_BIG_ENDIAN__ ? at + 4 : at;
 }
 
-/* A call of this number gets that answer. */
+/* Adds a rule: the action for a system call. */
 static void call(struct rules *r, long number, uint32_t what) {
     rule(r, BPF_JMP | BPF_JEQ | BPF_K, (uint32_t)number, 0, 1);
     answer(r, what);
 }
 
-/* A call gets `yes` or `no`, as its argument i is (BPF_JEQ), or has a bit of (BPF_JSET), `value`. */
+/* Adds a rule: `yes` if argument i equals (BPF_JEQ) or shares a bit with (BPF_JSET) `value`, otherwise `no`. */
 static void call_if(struct rules *r, long number, unsigned i, unsigned short test, uint32_t value, uint32_t yes,
                     uint32_t no) {
     rule(r, BPF_JMP | BPF_JEQ | BPF_K, (uint32_t)number, 0, 4);
@@ -222,7 +222,7 @@ static const int allowed[] = {
     SYS_getrandom,
 };
 
-/* What libjq and libc ask for on the way to a harmless "no". */
+/* Calls that libjq and libc make and that fail with an error instead of killing the process. */
 static const int refused[] = {
     SYS_openat,     SYS_faccessat, SYS_readlinkat,        SYS_fstat,
     SYS_lseek,      SYS_getcwd,    SYS_getdents64,        SYS_rt_sigaction,
@@ -272,7 +272,7 @@ static void make_rules(struct rules *r) {
     for (size_t i = 0; i < sizeof allowed / sizeof *allowed; i++)
         call(r, allowed[i], SECCOMP_RET_ALLOW);
 #if defined(__s390x__)
-    call(r, SYS_mmap, SECCOMP_RET_ALLOW); /* its arguments stand in memory, where a filter cannot see them */
+    call(r, SYS_mmap, SECCOMP_RET_ALLOW); /* its arguments are in memory, where a filter cannot see them */
 #elif !defined(SYS_mmap2)
     call_if(r, SYS_mmap, 2, BPF_JSET, PROT_EXEC, SECCOMP_RET_KILL_PROCESS, SECCOMP_RET_ALLOW);
 #else

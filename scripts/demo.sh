@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # demo.sh: esdb at work on real input. `make demo` builds the tools and calls it.
 #
-# The input is this machine's package log, one stream a package; where there is none, the history of this repository,
-# one stream a top-level directory; where there is none either (a tarball), the list of files in this source tree.
-# Needs nothing beyond what every Debian machine has. Ends non-zero when a step does not do what is said about it.
+# The input is this machine's package log, one stream per package; where there is none, the history of this repository,
+# one stream per top-level directory; where there is none either (a tarball), the list of files in this source tree.
+# Needs nothing beyond what every Debian machine has. Exits non-zero if a step fails.
 # From the environment: BUILD (build), DEMO_DIR (a new or empty directory, kept at the end), DEMO_LOG
 # (/var/log/dpkg.log), DEMO_LINES (how many of the newest lines of the log are taken, 100000).
 set -euo pipefail
@@ -241,7 +241,7 @@ say "Input: $what." \
     'input.txt holds the lines.'
 
 title '1. What a line of input becomes: an event'
-say "events.awk ($(wc -l <events.awk) lines of awk) makes JSON of each line."
+say "events.awk ($(wc -l <events.awk) lines of awk) converts each line to JSON."
 run "sed -n $sample input.txt"
 run "sed -n $sample input.txt | awk -f events.awk | fold -w 78"
 
@@ -300,10 +300,10 @@ tail_pid=''
 title '6. Expected versions: of two who decide at once, one wins'
 version=$(esdb-stream version "$stream")
 run "esdb-stream version $stream"
-say "Two programs have read version $version and append what follows from it:"
+say "Two programs have read version $version and both try to append:"
 run "echo '{\"data\":\"first\"}' | esdb-append -q -t $live -e $version $stream"
 run "echo '{\"data\":\"second\"}' | esdb-append -q -t $live -e $version $stream" 3
-say 'The second one ended with status 3: nothing was written, look again.'
+say 'The second one exited with status 3 and wrote nothing: it must read again.'
 
 title '7. Verifying: every byte of the store is read and checked'
 run 'esdb-verify'
@@ -316,9 +316,9 @@ run 'esdb-read --all -S ./copy | cmp - events.jsonl && echo same'
 step='the end'
 say ''
 if [ -n "${DEMO_DIR:-}" ]; then
-    say 'The store and the files are kept. To go on:' \
+    say 'The store and the files are kept. To continue:' \
         "  export PATH=\"$bin:\$PATH\" ESDB_STORE=\"$dir/store\""
 else
-    say 'All that was made is removed again; DEMO_DIR=some/where make demo keeps it.'
+    say 'The demo files are removed; DEMO_DIR=some/where make demo keeps them.'
 fi
-say 'Next: make check runs all tests; README.md and docs/ tell what the tools can do.'
+say 'Next: make check runs all tests; README.md and docs/ describe the tools.'

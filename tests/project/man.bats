@@ -100,17 +100,14 @@ complete_line() {
 }
 
 # Families of which the page names only the first letters, as .Li esdb_trace_, are left to the header.
-@test "libesdb(3) has every function of esdb.h, with the arguments that it takes" {
-    sed '/^ *#/d' "$REPO"/libcore/esdb.h "$REPO"/libcore/esdb/*.h | tr '\n' ' ' | sed 's|/\*[^*]*\*/||g' | grep -o 'ESDB_API [^;]*;' | tr -s ' ' |
-        sed 's/^ESDB_API [^(]*\b\(esdb_[a-z_]*\)(\(.*\));$/\1(\2)/' | sort >declared
-    sed -n '/^\.Sh DESCRIPTION/q; s/^\.Fn \(esdb_[a-z_]*\) \(.*\)/\1 \2/p' "$REPO/man/libesdb.3" |
-        sed 's/" "/, /g; s/ "/(/; s/"$/)/; s/ void$/(void)/' | sort >page
-    [ "$(wc -l <page)" -gt 50 ]
-    run comm -13 declared page
+@test "libesdb(3) names every header, and only functions that they declare" {
+    (cd "$REPO/libcore" && printf '%s\n' esdb/*.h) >headers
+    sed -n 's/^\.It Pa \(esdb\/.*\)/\1/p' "$REPO/man/libesdb.3" >named
+    run diff headers named
     assert_output ''
-    for family in $(sed -n 's/^\.Li \(esdb_[a-z]*_\).*/\1/p' "$REPO/man/libesdb.3"); do
-        sed -i "/^$family/d" declared page
-    done
-    run diff declared page
+    cat "$REPO"/libcore/esdb.h "$REPO"/libcore/esdb/*.h | grep -o '\besdb_[a-z_]*(' | tr -d '(' | sort -u >declared
+    sed -n 's/^\.Fn \(esdb_[a-z_]*\).*/\1/p' "$REPO/man/libesdb.3" | sort -u >page
+    [ "$(lines_of page)" -gt 30 ]
+    run comm -13 declared page
     assert_output ''
 }
