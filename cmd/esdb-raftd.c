@@ -58,7 +58,7 @@ static void alive(void) {
 static int keygen(const char *file) {
     struct rd_identity id;
     struct esdb_error err = {0};
-    char text[RD_KEY_TEXT_ROOM];
+    char text[RD_KEY_TEXT_SIZE];
     int rc = rd_key_create(file, &id, &err);
 
     if (rc < 0)
@@ -85,7 +85,7 @@ static int check_self(const struct rd_config *c, const struct rd_identity *id) {
 }
 
 static int check_only(const struct rd_identity *id) {
-    char text[RD_KEY_TEXT_ROOM];
+    char text[RD_KEY_TEXT_SIZE];
 
     rd_key_print(id->public_key, text);
     cmd_out_printf(cmd_stdout(), "%s\n", text);

@@ -35,7 +35,7 @@ struct client {
 struct rd_clients {
     struct rd_daemon *d;
     uv_pipe_t listener;
-    char path[RD_PATH_ROOM + 16];
+    char path[RD_PATH_SIZE + 16];
     struct client *first;
     size_t count, max;
     bool listening, waiting; /* a client has connected and will be accepted later */
@@ -71,7 +71,7 @@ static void close_client(struct client *c) {
     uv_close((uv_handle_t *)&c->pipe, client_closed);
 }
 
-static void give_memory(uv_handle_t *h, size_t suggested, uv_buf_t *buf) {
+static void allocate(uv_handle_t *h, size_t suggested, uv_buf_t *buf) {
     struct client *c = h->data;
     (void)suggested;
     *buf = uv_buf_init(c->all->memory, sizeof c->all->memory);
@@ -227,7 +227,7 @@ static void accept_next(struct rd_clients *all) {
     all->first = c;
     c->surplus = ++all->count > all->max;
     if (uv_accept((uv_stream_t *)&all->listener, (uv_stream_t *)&c->pipe) < 0 ||
-        uv_read_start((uv_stream_t *)&c->pipe, give_memory, got_bytes) < 0)
+        uv_read_start((uv_stream_t *)&c->pipe, allocate, got_bytes) < 0)
         close_client(c);
 }
 

@@ -1,4 +1,4 @@
-/* removed_nodes.c: what leaders must know about earlier ones, stored as events of the stream "$cluster", which all
+/* cluster_events.c: what leaders must know about earlier ones, stored as events of the stream "$cluster", which all
  * nodes have.
  *
  *   NodeRemoved, NodeAdded   written by `esdb-cluster remove` and `add`. The leader adapts the membership to these and to its
@@ -14,7 +14,7 @@
 
 #define EVERY_MS 200u
 #define WRITING_MS 1000u
-#define ID_ROOM 32u
+#define ID_SIZE 32u
 
 static const struct esdb_text stream = {RD_CLUSTER_STREAM, sizeof RD_CLUSTER_STREAM - 1};
 
@@ -32,13 +32,13 @@ static bool name_of(const struct esdb_event *e, char out[RD_NAME_MAX + 1]) {
 }
 
 bool rd_is_removed(const struct rd_daemon *d, const char *name) {
-    for (size_t i = 0; i < d->intents.removed_count; i++)
-        if (strcmp(d->intents.removed[i], name) == 0)
+    for (size_t i = 0; i < d->cluster.removed_count; i++)
+        if (strcmp(d->cluster.removed[i], name) == 0)
             return true;
     return false;
 }
 
-static void note(struct rd_intents *w, const char *name, bool removed) {
+static void note(struct rd_cluster_events *w, const char *name, bool removed) {
     size_t i = 0;
     while (i < w->removed_count && strcmp(w->removed[i], name) != 0)
         i++;
@@ -49,19 +49,19 @@ static void note(struct rd_intents *w, const char *name, bool removed) {
 }
 
 /* The event id of ClusterFormed in this history. */
-static struct esdb_text formed_id(const struct rd_daemon *d, char out[ID_ROOM]) {
+static struct esdb_text formed_id(const struct rd_daemon *d, char out[ID_SIZE]) {
     struct rd_log_about about;
     rd_log_about(d->log, &about);
-    int n = snprintf(out, ID_ROOM, "formed-%016llx", (unsigned long long)about.incarnation);
+    int n = snprintf(out, ID_SIZE, "formed-%016llx", (unsigned long long)about.incarnation);
     return (struct esdb_text){out, (size_t)n};
 }
 
 static bool read_events(struct rd_daemon *d) {
-    struct rd_intents *w = &d->intents;
+    struct rd_cluster_events *w = &d->cluster;
     struct esdb_query q;
     esdb_cursor *c;
     struct esdb_event e;
-    char formed[ID_ROOM];
+    char formed[ID_SIZE];
     struct esdb_text id = formed_id(d, formed);
     if (!w->db && esdb_open(d->options->store, ESDB_READ, &w->db, NULL) < 0)
         return false;
@@ -84,8 +84,8 @@ static bool read_events(struct rd_daemon *d) {
     return rc == ESDB_END;
 }
 
-bool rd_intents_known(struct rd_daemon *d) {
-    struct rd_intents *w = &d->intents;
+bool rd_cluster_events_known(struct rd_daemon *d) {
+    struct rd_cluster_events *w = &d->cluster;
     uint64_t committed = rep_committed(d->driver), now = rd_now(d);
     if (d->ready && w->term != d->term &&
         w->least_term != d->term) { /* events accepted by earlier leaders must be visible */
@@ -106,17 +106,17 @@ bool rd_intents_known(struct rd_daemon *d) {
     return w->term == d->term;
 }
 
-void rd_intents_formed(struct rd_daemon *d) {
-    char id[ID_ROOM];
+void rd_cluster_events_record_formed(struct rd_daemon *d) {
+    char id[ID_SIZE];
     const struct esdb_new_event e = {
         .stream_id = stream, .event_type = {"ClusterFormed", 13}, .event_id = formed_id(d, id), .system = true};
-    if (rd_now(d) < d->intents.writing_until)
+    if (rd_now(d) < d->cluster.writing_until)
         return;
-    d->intents.writing_until = rd_now(d) + WRITING_MS;
+    d->cluster.writing_until = rd_now(d) + WRITING_MS;
     rd_requests_add_own(d->requests, &e, WRITING_MS);
 }
 
-void rd_intents_close(struct rd_daemon *d) {
-    esdb_close(d->intents.db);
-    d->intents.db = NULL;
+void rd_cluster_events_close(struct rd_daemon *d) {
+    esdb_close(d->cluster.db);
+    d->cluster.db = NULL;
 }

@@ -1,5 +1,5 @@
-/* consistent_reads.c: linearizable reads. A question is answered once this node can read everything that was committed
- * anywhere before the question.
+/* consistent_reads.c: linearizable reads. A request is answered once this node can read everything that was committed
+ * anywhere before the request.
  *
  *     ASKING --- this node leads: asks a majority ---> PROBING --- they still follow ---+
  *       |  ^                        | lost, or too late |                               v
@@ -7,8 +7,9 @@
  *       v  |                        |                                                   ^
  *     another node leads: FORWARDED +--- its commit index ------------------------------+
  *
- * Nothing is written, so questions can be repeated at any time. They then get a new number, since the answer to an
- * earlier question is no proof for a later one. */
+ * Nothing is written, so requests can be repeated at any time. They then get a new number, since the answer to an
+ * earlier request is no proof for a later one. */
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -17,7 +18,7 @@
 #include "replicate/daemon/daemon_internal.h"
 
 #define AGAIN_MS 250        /* messages may get lost */
-#define PROBES_AT_ONCE 8u   /* questions that arrive in the meantime share the next probe */
+#define PROBES_AT_ONCE 8u   /* requests that arrive in the meantime share the next probe */
 #define READS_MAX 4096u     /* of all clients and peers */
 #define PEER_PATIENCE 10000 /* ms: the client has timed out by then */
 
@@ -27,10 +28,10 @@ struct read {
     struct read *next;
     enum state state;
     void *client;    /* NULL: from a peer */
-    size_t peer;     /* the peer; for a forwarded question, the leader */
+    size_t peer;     /* the peer; for a forwarded request, the leader */
     uint64_t origin; /* raft id of the peer that asked */
     uint64_t client_number,
-        number; /* number of the question at its origin, and ours: of the driver (PROBING) or the message (FORWARDED) */
+        number; /* number of the request at its origin, and ours: of the driver (PROBING) or the message (FORWARDED) */
     uint64_t deadline, asked_at;
     uint64_t index; /* WAITING */
 };
@@ -45,7 +46,7 @@ struct rd_reads {
 int rd_reads_open(struct rd_daemon *d, struct rd_reads **out) {
     *out = calloc(1, sizeof **out);
     if (!*out)
-        return -12;
+        return -ENOMEM;
     (*out)->d = d;
     return 0;
 }
@@ -102,7 +103,7 @@ static void tell_client(struct rd_daemon *d, const struct read *q, int code) {
     rd_client_text(q->client, q->client_number, code, text);
 }
 
-/* ---- new and closed questions ---- */
+/* ---- new and closed requests ---- */
 
 void rd_reads_add(struct rd_reads *r, void *client, uint64_t number, uint64_t timeout_ms) {
     struct read *q = add(r, number, timeout_ms);
@@ -215,7 +216,7 @@ void rd_reads_tick(struct rd_reads *r) {
 
 /* ---- asking ---- */
 
-/* All waiting questions share one probe. */
+/* All waiting requests share one probe. */
 static void ask_majority(struct rd_reads *r) {
     struct rd_daemon *d = r->d;
     uint64_t number = 0, newest = 0;

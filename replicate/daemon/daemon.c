@@ -64,7 +64,7 @@ static void close_handles(struct rd_daemon *d) {
     d->options->notify("STOPPING=1");
     rd_clients_close(d->clients);
     rd_metrics_close(d->metrics);
-    rd_give_close(d->give);
+    rd_segment_server_close(d->segment_server);
     d->scrub_stop = true;
     if (d->net)
         rd_net_close(d->net, net_closed);
@@ -114,13 +114,13 @@ static void begin_sync(struct rd_daemon *d) {
     d->sync_error = (struct esdb_error){0};
     if (uv_queue_work(&d->loop, &d->sync, sync_work, sync_done) < 0) {
         d->syncing = false;
-        rd_daemon_stop(d, es_fail(d->err, -EAGAIN, "no thread for syncs"));
+        rd_daemon_stop(d, es_fail(d->err, -EAGAIN, "cannot start the sync thread"));
     }
 }
 
 /* ---- actions of the driver ---- */
 
-static void tell_manager(const struct rd_daemon *d) {
+static void notify_manager(const struct rd_daemon *d) {
     char text[160];
     if (d->leads)
         snprintf(text, sizeof text, "STATUS=leads in term %llu%s", (unsigned long long)d->term,
@@ -145,7 +145,7 @@ static void new_role(struct rd_daemon *d, const struct rep_action *a) {
     else if (changed && a->leader == 0)
         rd_say(d, "no known leader in term %llu", (unsigned long long)a->term);
     if (changed && !d->stopping)
-        tell_manager(d);
+        notify_manager(d);
     rd_requests_role(d->requests);
     rd_reads_role(d->reads);
 }
@@ -188,8 +188,8 @@ static int act(struct rd_daemon *d, const struct rep_action *a) {
         return 0;
     case REP_ACT_ADOPT:
         d->epoch = a->epoch;
-        d->adopted = true;
-        return rd_fetch_adopt(d->fetch, a->index, d->err);
+        d->installed = true;
+        return rd_fetch_install(d->fetch, a->index, d->err);
     case REP_ACT_PROBED:
         rd_reads_probed(d->reads, a->number, a->result, a->index);
         return 0;
@@ -214,8 +214,8 @@ void rd_daemon_act(struct rd_daemon *d, int rc) {
         return;
     }
     arm(d);
-    if (d->adopted && !d->stopping) {
-        d->adopted = false;
+    if (d->installed && !d->stopping) {
+        d->installed = false;
         rd_daemon_act(d, rep_installed(d->driver, rd_now(d)));
     }
 }
@@ -288,7 +288,7 @@ static void keep_indexes(struct rd_daemon *d) {
     d->sealing = uv_queue_work(&d->loop, &d->seal, seal_work, seal_done) == 0;
 }
 
-static void keep_house(uv_timer_t *timer) {
+static void housekeeping(uv_timer_t *timer) {
     struct rd_daemon *d = timer->data;
     d->options->alive();
     rd_metrics_tick(d->metrics);
@@ -355,7 +355,7 @@ static size_t size_max(void *context, unsigned type) {
         return RD_CLOCK_SIZE;
     if (type == RD_FORWARD || type == ES_WIRE_ANSWER)
         return ES_WIRE_SIZE_MAX + (type == RD_FORWARD ? RD_FORWARD_HEAD : 0);
-    return rd_piece_size_max(type) ? rd_piece_size_max(type) : rep_message_size_max(type);
+    return rd_segment_message_size_max(type) ? rd_segment_message_size_max(type) : rep_message_size_max(type);
 }
 
 static bool took_message(void *context, size_t peer, const unsigned char *bytes, size_t len, const char **why) {
@@ -376,9 +376,9 @@ static bool took_message(void *context, size_t peer, const unsigned char *bytes,
         return rd_requests_take(d->requests, peer, bytes, len, why);
     if (type == RD_ASK_COMMITTED || type == RD_COMMITTED)
         return rd_reads_take(d->reads, peer, bytes, len, why);
-    if (type == RD_ASK_MANIFEST || type == RD_ASK_PIECE)
-        return rd_give_take(d->give, peer, bytes, len, type, why);
-    if (type == RD_MANIFEST || type == RD_PIECE)
+    if (type == RD_ASK_MANIFEST || type == RD_ASK_CHUNK)
+        return rd_segment_server_take(d->segment_server, peer, bytes, len, type, why);
+    if (type == RD_MANIFEST || type == RD_CHUNK)
         return rd_fetch_take(d->fetch, peer, bytes, len, type, why);
     struct rep_message m;
     *why = rep_message_decode(bytes, len, &m);
@@ -474,7 +474,7 @@ void rd_daemon_join(struct rd_daemon *d, uint64_t incarnation) {
 
 /* Keeps the untrusted store under another name, for inspection. */
 static int set_aside(struct rd_daemon *d) {
-    char to[RD_PATH_ROOM + 32];
+    char to[RD_PATH_SIZE + 32];
     int rc = rd_log_set_aside(d->options->store, d->config->store_id, to, sizeof to, d->err);
     if (rc == 0 && to[0])
         rd_say(d, "the old store was renamed to %s; this node starts over with a new raft id", to);
@@ -492,7 +492,7 @@ static int begin(struct rd_daemon *d) {
     if (rc == 0)
         rc = rd_fetch_open(d, &d->fetch);
     if (rc == 0)
-        rc = rd_give_open(d, &d->give);
+        rc = rd_segment_server_open(d, &d->segment_server);
     if (rc == 0 && d->options->rejoin)
         rc = set_aside(d);
     if (rc == 0 && d->options->bootstrap)
@@ -516,7 +516,7 @@ static int begin(struct rd_daemon *d) {
     uv_signal_start(&d->terminate, got_signal, SIGTERM);
     uv_signal_start(&d->interrupt, got_signal, SIGINT);
     uv_prepare_start(&d->before_sleep, pump);
-    uv_timer_start(&d->housekeeping, keep_house, HOUSEKEEPING_MS, HOUSEKEEPING_MS);
+    uv_timer_start(&d->housekeeping, housekeeping, HOUSEKEEPING_MS, HOUSEKEEPING_MS);
     return 0;
 }
 
@@ -546,10 +546,10 @@ int rd_daemon_run(const struct rd_daemon_options *o, struct esdb_error *err) {
                "this node's log is damaged, so it no longer participates. To rebuild its store from the other nodes: "
                "esdb-raftd --rejoin");
     rd_fetch_free(d->fetch);
-    rd_give_free(d->give);
+    rd_segment_server_free(d->segment_server);
     free(d->clients);
     free(d->metrics);
-    rd_intents_close(d);
+    rd_cluster_events_close(d);
     rd_requests_close(d->requests);
     rd_reads_close(d->reads);
     rd_health_close(d->health);

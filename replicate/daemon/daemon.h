@@ -3,7 +3,7 @@
  *   daemon.c    the event loop: actions of the driver, syncs in a thread, timers, shutdown
  *   members.c   peers and membership changes
  *   requests.c  appends in progress, here or forwarded to the leader
- *   removed_nodes.c   which nodes have been removed
+ *   cluster_events.c   which nodes have been removed
  *   metrics.c   metrics for Prometheus
  *   disk_space.c      handling a full disk
  *   consistent_reads.c     linearizable reads
@@ -26,7 +26,7 @@ struct rd_daemon_options {
     const struct rd_identity *self;
     const char *store;
     bool rejoin;    /* move the store aside and fetch everything from the other nodes, as a new node */
-    bool bootstrap; /* become the first voter, of a new store or of an existing single one */
+    bool bootstrap; /* become the first voter, of a new store or of an standalone one */
     bool json;      /* log as JSON lines */
     /* Receives a line of the log, without newline. */
     void (*log)(const char *line);

@@ -38,7 +38,7 @@ struct rd_metrics;
 struct rd_reads;
 struct rd_health;
 struct rd_fetch;
-struct rd_give;
+struct rd_segment_server;
 struct rd_requests;
 
 struct rd_peer {
@@ -51,7 +51,7 @@ struct rd_peer {
 #define RD_REMOVED_MAX 64u
 #define RD_CLUSTER_STREAM "$cluster"
 
-struct rd_intents {
+struct rd_cluster_events {
     esdb *db;
     uint64_t version;            /* next version of "$cluster" */
     uint64_t committed, read_at; /* when it was last read */
@@ -82,8 +82,8 @@ struct rd_daemon {
     struct rd_reads *reads;
     struct rd_health *health;
     struct rd_fetch *fetch;
-    struct rd_give *give;
-    bool adopted; /* rep_installed must be called */
+    struct rd_segment_server *segment_server;
+    bool installed; /* rep_installed must be called */
     uv_thread_t scrub;
     bool scrubs;
     _Atomic bool scrub_stop, scrub_done;
@@ -99,7 +99,7 @@ struct rd_daemon {
     int sync_code;
     struct esdb_error sync_error;
     struct rd_peer peers[REP_SERVERS_MAX];
-    struct rd_intents intents;
+    struct rd_cluster_events cluster;
     struct rd_metrics *metrics; /* may be NULL */
     struct {
         uint64_t elections, appends, events, refusals, frames, bytes;
@@ -127,7 +127,7 @@ void rd_daemon_act(struct rd_daemon *d, int rc);
 /* Stops the daemon with a code; d->err has the first cause. */
 void rd_daemon_stop(struct rd_daemon *d, int code);
 
-/* This node has no store yet, and a peer has told it the history: creates the store and joins. */
+/* This node has no store yet, and a peer has sent its incarnation: creates the store and joins. */
 void rd_daemon_join(struct rd_daemon *d, uint64_t incarnation);
 
 /* ---- outgoing.c ---- */
@@ -154,14 +154,14 @@ void rd_members_missing(const struct rd_daemon *d, char *out, size_t room);
 /* Returns the number of configured nodes, including this one, that have not been removed. */
 size_t rd_members_wanted(const struct rd_daemon *d);
 
-/* ---- removed_nodes.c ---- */
+/* ---- cluster_events.c ---- */
 
 /* Periodically, on any node. True: this leader knows all requests made to earlier ones. */
-bool rd_intents_known(struct rd_daemon *d);
+bool rd_cluster_events_known(struct rd_daemon *d);
 bool rd_is_removed(const struct rd_daemon *d, const char *name);
-/* On the leader, periodically until intents.formed: records that all configured nodes are voters. */
-void rd_intents_formed(struct rd_daemon *d);
-void rd_intents_close(struct rd_daemon *d);
+/* On the leader, periodically until cluster.formed: records that all configured nodes are voters. */
+void rd_cluster_events_record_formed(struct rd_daemon *d);
+void rd_cluster_events_close(struct rd_daemon *d);
 
 /* ---- disk_space.c ---- */
 
@@ -169,13 +169,13 @@ void rd_intents_close(struct rd_daemon *d);
 bool rd_is_full(int code);
 /* Returns whether there is space for `len` bytes of frames and for everything that raft must be able to write. False:
  * the disk is full, or an error has stopped the daemon. */
-bool rd_room(struct rd_daemon *d, size_t len);
+bool rd_has_space(struct rd_daemon *d, size_t len);
 /* Records whether a leader had space for more than the frame of an append. */
-void rd_room_refused(struct rd_daemon *d, bool refused);
+void rd_note_refusal(struct rd_daemon *d, bool refused);
 /* Returns whether the disk is known to be full. */
-bool rd_room_lacks(const struct rd_daemon *d);
-/* rd_room for a client's frame, with the flags of its append. */
-bool rd_room_for_client(struct rd_daemon *d, size_t len, unsigned flags);
+bool rd_disk_is_full(const struct rd_daemon *d);
+/* rd_has_space for a client's frame, with the flags of its append. */
+bool rd_has_space_for_client(struct rd_daemon *d, size_t len, unsigned flags);
 /* The callbacks with which the driver checks for space. */
 struct rep_disk rd_disk(struct rd_daemon *d);
 
@@ -203,13 +203,13 @@ void rd_explain(const struct rd_daemon *d, char *out, size_t room);
 
 /* ---- dedup.c ---- */
 
-struct rd_repeats;
-struct rd_repeats *rd_repeats_open(void); /* NULL: out of memory */
-void rd_repeats_close(struct rd_repeats *r);
+struct rd_dedup;
+struct rd_dedup *rd_dedup_open(void); /* NULL: out of memory */
+void rd_dedup_close(struct rd_dedup *r);
 /* Records the event ids of a batch that is about to be written, after they were looked up. */
-void rd_repeats_note(struct rd_repeats *r, const struct esdb_batch *b, uint64_t now);
+void rd_dedup_note(struct rd_dedup *r, const struct esdb_batch *b, uint64_t now);
 /* Returns whether one of its ids may have been recorded at or after that time. */
-bool rd_repeats_since(struct rd_repeats *r, const struct esdb_batch *b, uint64_t began);
+bool rd_dedup_since(struct rd_dedup *r, const struct esdb_batch *b, uint64_t began);
 
 /* ---- consistent_reads.c ---- */
 
@@ -239,26 +239,26 @@ void rd_health_tick(struct rd_health *h);
 
 /* ---- segment_client.c: fetching missing segments ---- */
 
-#define RD_WINDOW 16u /* pieces requested concurrently */
+#define RD_WINDOW 16u /* chunks requested concurrently */
 
 int rd_fetch_open(struct rd_daemon *d, struct rd_fetch **out);
 void rd_fetch_free(struct rd_fetch *f); /* after the event loop has ended; NULL is allowed */
-void rd_fetch_want(struct rd_fetch *f, const struct rep_install *install);      /* REP_ACT_INSTALL */
-int rd_fetch_adopt(struct rd_fetch *f, uint64_t index, struct esdb_error *err); /* REP_ACT_ADOPT */
+void rd_fetch_want(struct rd_fetch *f, const struct rep_install *install);        /* REP_ACT_INSTALL */
+int rd_fetch_install(struct rd_fetch *f, uint64_t index, struct esdb_error *err); /* REP_ACT_ADOPT */
 void rd_fetch_tick(struct rd_fetch *f);
 void rd_fetch_down(struct rd_fetch *f, size_t peer); /* the connection to it was lost */
-/* A manifest or a piece. */
+/* A manifest or a chunk. */
 bool rd_fetch_take(struct rd_fetch *f, size_t peer, const unsigned char *bytes, size_t len, unsigned type,
                    const char **why);
 
 /* ---- segment_server.c: serving segments to peers ---- */
 
-int rd_give_open(struct rd_daemon *d, struct rd_give **out);
-void rd_give_close(struct rd_give *g); /* closes its handles; NULL is allowed */
-void rd_give_free(struct rd_give *g);  /* after the event loop has ended */
-/* Handles a request for a manifest or a piece. */
-bool rd_give_take(struct rd_give *g, size_t peer, const unsigned char *bytes, size_t len, unsigned type,
-                  const char **why);
+int rd_segment_server_open(struct rd_daemon *d, struct rd_segment_server **out);
+void rd_segment_server_close(struct rd_segment_server *g); /* closes its handles; NULL is allowed */
+void rd_segment_server_free(struct rd_segment_server *g);  /* after the event loop has ended */
+/* Handles a request for a manifest or a chunk. */
+bool rd_segment_server_take(struct rd_segment_server *g, size_t peer, const unsigned char *bytes, size_t len,
+                            unsigned type, const char **why);
 
 /* ---- status.c ---- */
 

@@ -5,9 +5,9 @@
 
 #include "replicate/daemon/daemon_internal.h"
 
-#define KEPT (8u << 10)          /* a barrier and a membership */
-#define KEPT_CLIENTS (64u << 10) /* what clients leave free for operations that free space (ESDB_USE_RESERVE) */
-#define REFUSED_MS 5000u         /* how long the result of a rejected append is taken as the state of the disk */
+#define RESERVED (8u << 10)          /* a barrier and a membership */
+#define RESERVED_CLIENTS (64u << 10) /* what clients leave free for operations that free space (ESDB_USE_RESERVE) */
+#define REFUSED_MS 5000u             /* how long the result of a rejected append is taken as the state of the disk */
 
 bool rd_is_full(int code) {
     return code == -ENOSPC || code == -EDQUOT || code == -EFBIG;
@@ -24,11 +24,11 @@ static void note(struct rd_daemon *d, bool full, size_t len) {
     d->full = full;
 }
 
-bool rd_room(struct rd_daemon *d, size_t len) {
+bool rd_has_space(struct rd_daemon *d, size_t len) {
     struct esdb_error err = {0};
-    int rc = rd_log_reserve(d->log, len + KEPT, &err);
+    int rc = rd_log_reserve(d->log, len + RESERVED, &err);
     if (rc == 0 || rd_is_full(rc)) {
-        note(d, rc != 0, len + KEPT);
+        note(d, rc != 0, len + RESERVED);
         return rc == 0;
     }
     *d->err = err;
@@ -36,22 +36,22 @@ bool rd_room(struct rd_daemon *d, size_t len) {
     return false;
 }
 
-void rd_room_refused(struct rd_daemon *d, bool refused) {
+void rd_note_refusal(struct rd_daemon *d, bool refused) {
     if (refused != (d->refused_at != 0))
         rd_say(d, refused ? "disk full: refusing appends until there is space" : "accepting appends again");
     d->refused_at = refused ? rd_now(d) : 0;
 }
 
-bool rd_room_lacks(const struct rd_daemon *d) {
+bool rd_disk_is_full(const struct rd_daemon *d) {
     return d->full || (d->leads && d->refused_at != 0 && rd_now(d) - d->refused_at < REFUSED_MS);
 }
 
-bool rd_room_for_client(struct rd_daemon *d, size_t len, unsigned flags) {
-    return rd_room(d, len + (flags & ESDB_USE_RESERVE ? 0 : KEPT_CLIENTS));
+bool rd_has_space_for_client(struct rd_daemon *d, size_t len, unsigned flags) {
+    return rd_has_space(d, len + (flags & ESDB_USE_RESERVE ? 0 : RESERVED_CLIENTS));
 }
 
-static bool has_room(void *daemon, size_t len) {
-    return rd_room(daemon, len);
+static bool has_space(void *daemon, size_t len) {
+    return rd_has_space(daemon, len);
 }
 
 static bool act(void *daemon) {
@@ -61,5 +61,5 @@ static bool act(void *daemon) {
 }
 
 struct rep_disk rd_disk(struct rd_daemon *d) {
-    return (struct rep_disk){d, has_room, act};
+    return (struct rep_disk){d, has_space, act};
 }

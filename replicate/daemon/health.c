@@ -1,9 +1,10 @@
 /* health.c: implements "health" for esdb-cluster wait: whether every voter has everything that was committed when the
- * question arrived.
+ * request arrived.
  *
  * The node that was asked queries the committed index of each voter (RD_ASK_COMMITTED). Since this includes the leader,
  * the highest of the first answers covers everything committed by then; voters with less are queried again. Followers
  * of an earlier version do not report it; if this node leads, it then uses what it knows as the leader. */
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -23,7 +24,7 @@ struct check {
     struct check *next;
     void *client;
     uint64_t client_number, number, began, asked_at;
-    uint64_t own; /* committed here when the question arrived */
+    uint64_t own; /* committed here when the request arrived */
     struct answer answer[REP_SERVERS_MAX];
 };
 
@@ -36,7 +37,7 @@ struct rd_health {
 int rd_health_open(struct rd_daemon *d, struct rd_health **out) {
     *out = calloc(1, sizeof **out);
     if (!*out)
-        return -12;
+        return -ENOMEM;
     (*out)->d = d;
     return 0;
 }
@@ -124,7 +125,7 @@ static void ask_voters(struct rd_health *h, struct check *q) {
     each_voter(h->d, q, ask);
 }
 
-/* Answers the questions that can be answered. */
+/* Answers the requests that can be answered. */
 static void settle(struct rd_health *h) {
     for (struct check **at = &h->first; *at;) {
         struct check *q = *at;

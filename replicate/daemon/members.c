@@ -113,7 +113,7 @@ static bool change_for(struct rd_daemon *d, size_t peer) {
         return false;
     if (s && s->id == id && s->role == REP_VOTER)
         return false;
-    if (rd_is_removed(d, name) || !rd_room(d, 0))
+    if (rd_is_removed(d, name) || !rd_has_space(d, 0))
         return false;
     uint64_t old = s ? s->id : 0; /* s refers to memory that is only valid during this event */
     if (!s) {
@@ -141,7 +141,7 @@ static bool remove_unwanted(struct rd_daemon *d) {
     const struct rep_server *s;
     size_t count = rep_members(d->driver, &s);
     for (size_t i = 0; i < count; i++) {
-        if (!rd_is_removed(d, s[i].address) || !rd_room(d, 0))
+        if (!rd_is_removed(d, s[i].address) || !rd_has_space(d, 0))
             continue;
         bool self = s[i].id == d->raft_id;
         char name[REP_ADDRESS_MAX + 1];
@@ -157,10 +157,10 @@ static bool remove_unwanted(struct rd_daemon *d) {
 }
 
 void rd_members_change(struct rd_daemon *d) {
-    if (!rd_intents_known(d) || !d->ready)
+    if (!rd_cluster_events_known(d) || !d->ready)
         return;
-    if (!d->intents.formed && rd_members_joined(d)) { /* before any change, since the next leader must know */
-        rd_intents_formed(d);
+    if (!d->cluster.formed && rd_members_joined(d)) { /* before any change, since the next leader must know */
+        rd_cluster_events_record_formed(d);
         return;
     }
     if (remove_unwanted(d))
@@ -190,7 +190,7 @@ static const char *next_missing(const struct rd_daemon *d, size_t *at) {
 
 bool rd_members_joined(const struct rd_daemon *d) {
     size_t at = 0;
-    return d->intents.formed || !next_missing(d, &at);
+    return d->cluster.formed || !next_missing(d, &at);
 }
 
 void rd_members_missing(const struct rd_daemon *d, char *out, size_t room) {

@@ -107,7 +107,7 @@ static void put_metrics(const struct rd_daemon *d, struct es_buffer *out) {
     put_one(out, "esdb_raft_committed_index", "gauge", "Newest frame that is committed and durable on this node.",
             rep_committed(d->driver));
     put_one(out, "esdb_raft_last_index", "gauge", "Newest frame in this node's log.", rep_next_index(d->driver) - 1);
-    put_one(out, "esdb_raft_disk_full", "gauge", "Whether the disk is full.", rd_room_lacks(d));
+    put_one(out, "esdb_raft_disk_full", "gauge", "Whether the disk is full.", rd_disk_is_full(d));
     put_one(out, "esdb_raft_elections_total", "counter", "Number of times this node became leader.",
             d->counted.elections);
     put_one(out, "esdb_requests_waiting", "gauge", "Appends not yet answered.", rd_requests_count(d->requests));
@@ -152,7 +152,7 @@ static void answer(struct scraper *s) {
         close_scraper(s);
 }
 
-static void give_memory(uv_handle_t *h, size_t suggested, uv_buf_t *buf) {
+static void allocate(uv_handle_t *h, size_t suggested, uv_buf_t *buf) {
     struct scraper *s = h->data;
     (void)suggested;
     *buf = uv_buf_init(s->in + s->len, (unsigned)(REQUEST_MAX - s->len));
@@ -188,7 +188,7 @@ static void accept_scraper(uv_stream_t *listener, int status) {
     m->first = s;
     m->count++;
     if (uv_accept(listener, (uv_stream_t *)&s->tcp) < 0 || m->count > SCRAPERS_MAX ||
-        uv_read_start((uv_stream_t *)&s->tcp, give_memory, got_bytes) < 0)
+        uv_read_start((uv_stream_t *)&s->tcp, allocate, got_bytes) < 0)
         close_scraper(s);
 }
 

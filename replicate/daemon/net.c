@@ -78,7 +78,7 @@ __attribute__((format(printf, 2, 3))) static void tell(struct rd_net *net, const
     net->events.log(net->events.context, text);
 }
 
-/* Failed connection attempts are logged at a limited rate, so that strangers cannot fill the disk. */
+/* Failed connection attempts are logged at a limited rate, so that unauthenticated clients cannot fill the disk. */
 static void tell_refused(struct connection *c, const char *why) {
     struct rd_net *net = c->net;
     net->counts.handshakes_failed++;
@@ -323,7 +323,7 @@ static bool take_handshake(struct connection *c, const unsigned char **at, size_
     return true;
 }
 
-static void give_memory(uv_handle_t *h, size_t suggested, uv_buf_t *buf) {
+static void allocate(uv_handle_t *h, size_t suggested, uv_buf_t *buf) {
     struct connection *c = h->data;
     (void)suggested;
     *buf = uv_buf_init((char *)c->net->scratch, sizeof c->net->scratch); /* processed before the next read */
@@ -405,13 +405,13 @@ static void accept_one(uv_stream_t *listener, int status) {
     name_address(&address, c->from, sizeof c->from);
     if (net->counts.connections > net->config->connections_max) {
         net->counts.refused++;
-        close_connection(c); /* strangers must not lock out peers for longer than the handshake timeout */
+        close_connection(c); /* unauthenticated clients must not lock out peers for longer than the handshake timeout */
         return;
     }
     net->counts.accepted++;
     tune(c);
     rd_handshake_accept(&c->handshake, net->self, net->config->store_id, net->known[0], net->config->peer_count);
-    if (uv_read_start((uv_stream_t *)&c->tcp, give_memory, got_bytes) < 0)
+    if (uv_read_start((uv_stream_t *)&c->tcp, allocate, got_bytes) < 0)
         close_connection(c);
 }
 
@@ -426,7 +426,7 @@ static void connected(uv_connect_t *request, int status) {
     }
     tune(c);
     rd_handshake_start(&c->handshake, c->net->self, c->net->config->store_id, c->net->known[c->peer]);
-    if (uv_read_start((uv_stream_t *)&c->tcp, give_memory, got_bytes) < 0 || !send_handshake(c))
+    if (uv_read_start((uv_stream_t *)&c->tcp, allocate, got_bytes) < 0 || !send_handshake(c))
         close_connection(c);
 }
 

@@ -195,8 +195,8 @@ static bool take_size(const char *text, uint64_t *out) {
     return take_number(text, unit, factor, 4, out);
 }
 
-void rd_key_print(const unsigned char key[RD_KEY_SIZE], char out[RD_KEY_TEXT_ROOM]) {
-    sodium_bin2base64(out, RD_KEY_TEXT_ROOM, key, RD_KEY_SIZE, sodium_base64_VARIANT_ORIGINAL);
+void rd_key_print(const unsigned char key[RD_KEY_SIZE], char out[RD_KEY_TEXT_SIZE]) {
+    sodium_bin2base64(out, RD_KEY_TEXT_SIZE, key, RD_KEY_SIZE, sodium_base64_VARIANT_ORIGINAL);
 }
 
 bool rd_key_parse(const char *text, unsigned char out[RD_KEY_SIZE]) {
@@ -208,11 +208,11 @@ bool rd_key_parse(const char *text, unsigned char out[RD_KEY_SIZE]) {
 }
 
 /* Resolves a path relative to the directory of the configuration file. */
-static bool take_path(const char *file, const char *text, char out[RD_PATH_ROOM]) {
+static bool take_path(const char *file, const char *text, char out[RD_PATH_SIZE]) {
     const char *slash = strrchr(file, '/');
     int dir = text[0] == '/' || !slash ? 0 : (int)(slash - file + 1);
-    int n = snprintf(out, RD_PATH_ROOM, "%.*s%s", dir, file, text);
-    return text[0] != '\0' && n > 0 && (size_t)n < RD_PATH_ROOM;
+    int n = snprintf(out, RD_PATH_SIZE, "%.*s%s", dir, file, text);
+    return text[0] != '\0' && n > 0 && (size_t)n < RD_PATH_SIZE;
 }
 
 static int set_number(struct reader *r, const struct field *f, const char *value, bool parsed, uint64_t n, void *at) {
@@ -451,7 +451,7 @@ int rd_config_load(const char *file, struct rd_config *out, struct esdb_error *e
     char *text = malloc(RD_CONFIG_SIZE_MAX);
     int rc = text ? 0 : es_fail(err, -ENOMEM, "%s", file);
     if (rc == 0 && fstat(fd, &st) == 0 && S_ISREG(st.st_mode) && (st.st_mode & S_IWOTH))
-        rc = es_fail(err, ESDB_EDENIED, "%s: is world-writable: refused (chmod o-w)", file);
+        rc = es_fail(err, ESDB_EDENIED, "%s: is world-writable; run chmod o-w on it (chmod o-w)", file);
     ssize_t n = rc == 0 ? read_all(fd, text, RD_CONFIG_SIZE_MAX) : 0;
     if (rc == 0)
         rc = n < 0 ? es_fail(err, ESDB_EUSAGE, "%s: %s", file, strerror((int)-n))
@@ -464,7 +464,7 @@ int rd_config_load(const char *file, struct rd_config *out, struct esdb_error *e
 /* ---- the key file: a header line, then the 32 bytes of the seed in base64 ---- */
 
 static const char key_title[] = "esdb secret key 1\n";
-#define KEY_FILE_SIZE (sizeof key_title - 1 + RD_KEY_TEXT_ROOM) /* the newline replaces the terminating NUL */
+#define KEY_FILE_SIZE (sizeof key_title - 1 + RD_KEY_TEXT_SIZE) /* the newline replaces the terminating NUL */
 
 static int write_key(int fd, const unsigned char seed[RD_KEY_SIZE]) {
     char text[KEY_FILE_SIZE];

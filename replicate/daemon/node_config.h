@@ -10,7 +10,7 @@
 #define RD_CONFIG_SIZE_MAX (64u << 10)
 #define RD_NAME_MAX 63u    /* a domain name label; used as the address in the membership (REP_ADDRESS_MAX) */
 #define RD_HOST_MAX 255u   /* RFC 1035 */
-#define RD_PATH_ROOM 1024u /* of a file named in the configuration, including the NUL */
+#define RD_PATH_SIZE 1024u /* of a file named in the configuration, including the NUL */
 
 /* HOST:PORT, [IPV6]:PORT. */
 struct rd_address {
@@ -26,8 +26,8 @@ struct rd_peer_config {
 
 struct rd_config {
     char node[RD_NAME_MAX + 1];
-    char store[RD_PATH_ROOM];    /* "": not set, use -S */
-    char key_file[RD_PATH_ROOM]; /* file with the node's secret key */
+    char store[RD_PATH_SIZE];    /* "": not set, use -S */
+    char key_file[RD_PATH_SIZE]; /* file with the node's secret key */
     unsigned char store_id[16];
     struct rd_address listen;
     struct rd_address metrics; /* a loopback address; host "": none */
@@ -60,8 +60,8 @@ bool rd_address_loopback(const struct rd_address *a, struct sockaddr_storage *ou
 
 /* ---- keys ---- */
 
-#define RD_KEY_TEXT_ROOM sodium_base64_ENCODED_LEN(RD_KEY_SIZE, sodium_base64_VARIANT_ORIGINAL)
-void rd_key_print(const unsigned char key[RD_KEY_SIZE], char out[RD_KEY_TEXT_ROOM]);
+#define RD_KEY_TEXT_SIZE sodium_base64_ENCODED_LEN(RD_KEY_SIZE, sodium_base64_VARIANT_ORIGINAL)
+void rd_key_print(const unsigned char key[RD_KEY_SIZE], char out[RD_KEY_TEXT_SIZE]);
 bool rd_key_parse(const char *text, unsigned char out[RD_KEY_SIZE]);
 
 /* Generates an identity and writes its secret key to `file`, which must not exist, durably and with mode 0600. */

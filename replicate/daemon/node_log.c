@@ -31,7 +31,7 @@ struct rd_log {
     struct es_replica *replica;
     struct es_replica_syncer *syncer;
     struct rep_past *past; /* result of rd_log_start; freed by the next call of any function */
-    size_t past_count, past_room;
+    size_t past_count, past_capacity;
     struct es_buffer payloads; /* in past */
     struct es_buffer pending;  /* struct membership, by index */
     struct es_buffer read;
@@ -176,7 +176,7 @@ int rd_log_open(const char *path, const unsigned char store_id[16], struct rd_lo
 static void forget_past(struct rd_log *l) {
     free(l->past);
     l->past = NULL;
-    l->past_count = l->past_room = 0;
+    l->past_count = l->past_capacity = 0;
     es_buffer_release(&l->payloads);
 }
 
@@ -333,13 +333,13 @@ static int add_past(void *context, const struct fmt_frame *f, const unsigned cha
     }
     if (fmt_frame_is_hole(f))
         return 0;
-    if (l->past_count == l->past_room) {
-        size_t room = l->past_room ? l->past_room * 2 : 1024;
+    if (l->past_count == l->past_capacity) {
+        size_t room = l->past_capacity ? l->past_capacity * 2 : 1024;
         struct rep_past *more = realloc(l->past, room * sizeof *more);
         if (!more)
             return -ENOMEM;
         l->past = more;
-        l->past_room = room;
+        l->past_capacity = room;
     }
     bool membership = f->kind == FMT_FRAME_CONFIGURATION;
     l->past[l->past_count++] = (struct rep_past){.term = f->term, .kind = f->kind, .payload_len = membership ? len : 0};
@@ -410,7 +410,7 @@ void rd_log_lacks(struct rd_log *l, uint64_t *segment, struct es_part_begin *out
     es_replica_lacks(l->replica, segment, out);
 }
 
-int rd_log_adopt(struct rd_log *l, const struct es_part *parts, size_t count, struct esdb_error *err) {
+int rd_log_install(struct rd_log *l, const struct es_part *parts, size_t count, struct esdb_error *err) {
     int rc = es_replica_adopt(l->replica, parts, count, err);
     l->pending.len = 0; /* everything present is committed and in raft/state */
     return rc;

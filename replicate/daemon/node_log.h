@@ -15,7 +15,7 @@ struct rd_log_about {
     uint64_t committed;   /* newest frame known to be committed */
 };
 
-/* What exists at the path. */
+/* The kind of store at the path. */
 enum rd_log_state {
     RD_LOG_NOTHING,    /* no store: it will be created once a peer has named its history */
     RD_LOG_STANDALONE, /* a store that is not replicated */
@@ -67,7 +67,7 @@ int rd_log_publish(struct rd_log *l, uint64_t committed, struct esdb_error *err)
 struct es_part;
 struct es_part_begin;
 void rd_log_lacks(struct rd_log *l, uint64_t *segment, struct es_part_begin *out);
-int rd_log_adopt(struct rd_log *l, const struct es_part *parts, size_t count, struct esdb_error *err);
+int rd_log_install(struct rd_log *l, const struct es_part *parts, size_t count, struct esdb_error *err);
 const char *rd_log_path(const struct rd_log *l);
 esdb *rd_log_db(const struct rd_log *l);
 

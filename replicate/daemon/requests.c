@@ -65,7 +65,7 @@ struct request {
 
 struct rd_requests {
     struct rd_daemon *d;
-    struct rd_repeats *repeats;
+    struct rd_dedup *dedup;
     struct request *first, **last;
     size_t count;
     uint64_t number;
@@ -80,8 +80,8 @@ int rd_requests_open(struct rd_daemon *d, struct rd_requests **out) {
     r->d = d;
     r->last = &r->first;
     *out = r;
-    r->repeats = rd_repeats_open();
-    return r->repeats ? 0 : -ENOMEM;
+    r->dedup = rd_dedup_open();
+    return r->dedup ? 0 : -ENOMEM;
 }
 
 static void free_request(struct request *q) {
@@ -98,7 +98,7 @@ void rd_requests_close(struct rd_requests *r) {
         free_request(q);
     }
     if (r)
-        rd_repeats_close(r->repeats);
+        rd_dedup_close(r->dedup);
     free(r);
 }
 
@@ -236,7 +236,7 @@ static bool put_barrier(struct rd_requests *r, uint8_t flags) {
     return rc == 0;
 }
 
-static bool no_room(struct request *q) {
+static bool refuse_for_space(struct request *q) {
     if (q->all->d->stopping)
         return false;
     refuse(q, -ENOSPC, "%s: cannot allocate space for the log on the leader, %s; the frame was not written: %s",
@@ -248,8 +248,8 @@ static bool no_room(struct request *q) {
 static bool end_segment(struct request *q) {
     struct rd_daemon *d = q->all->d;
     struct esdb_receipt receipt = {0};
-    if (!rd_room_for_client(d, 2 * FMT_FRAME_HEADER_SIZE, q->flags))
-        return no_room(q);
+    if (!rd_has_space_for_client(d, 2 * FMT_FRAME_HEADER_SIZE, q->flags))
+        return refuse_for_space(q);
     if (!put_barrier(q->all, FMT_FRAME_ROLLS) || !put_barrier(q->all, 0))
         return false;
     receipt.frame_index = rep_next_index(d->driver) - 1;
@@ -282,12 +282,12 @@ static bool submit(struct request *q) {
     }
     if (q->ends_segment)
         return end_segment(q);
-    if (!(flags & BY_ID) && (q->repeated || rd_repeats_since(q->all->repeats, q->batch, q->began)))
+    if (!(flags & BY_ID) && (q->repeated || rd_dedup_since(q->all->dedup, q->batch, q->began)))
         flags |= ESDB_IDEMPOTENT;
     int rc = rd_log_prepare(d->log, q->batch, flags, rep_term(d->driver), &entry, &receipt, &rests, &err);
     if (rc == RD_LOG_ROLL) {
-        if (!rd_room_for_client(d, FMT_FRAME_HEADER_SIZE, flags))
-            return no_room(q);
+        if (!rd_has_space_for_client(d, FMT_FRAME_HEADER_SIZE, flags))
+            return refuse_for_space(q);
         if (!put_barrier(q->all, FMT_FRAME_ROLLS))
             return false;
         rc = rd_log_prepare(d->log, q->batch, flags, rep_term(d->driver), &entry, &receipt, &rests, &err);
@@ -295,7 +295,7 @@ static bool submit(struct request *q) {
             return false;
     }
     if (rc == 0 || rd_is_full(rc))
-        rd_room_refused(d, rc != 0);
+        rd_note_refusal(d, rc != 0);
     if (is_own_damage(rc)) {
         *d->err = err;
         rd_daemon_stop(d, rc);
@@ -307,10 +307,10 @@ static bool submit(struct request *q) {
         wait_for(q, rc == ESDB_END ? 0 : rc, &receipt, &err, rests);
         return true;
     }
-    if (!rd_room_for_client(d, entry.frame_len, flags))
-        return no_room(q);
+    if (!rd_has_space_for_client(d, entry.frame_len, flags))
+        return refuse_for_space(q);
     if (flags & BY_ID)
-        rd_repeats_note(q->all->repeats, q->batch, rd_now(d));
+        rd_dedup_note(q->all->dedup, q->batch, rd_now(d));
     q->index = entry.index;
     q->state = SUBMITTED; /* before submitting, since the result may arrive immediately */
     rc = rep_submit(d->driver, rd_now(d), &entry, 1, (void *)(uintptr_t)q->number);

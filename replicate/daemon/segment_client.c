@@ -23,7 +23,7 @@
 #define TELL_MS 5000u
 #define WAIT_MS 1000u                       /* initially, for a connection to a node that is not the leader */
 #define WRITE_BYTES (512u << 10)            /* written at a time, which bounds the delay of an append's fdatasync */
-#define WINDOW (RD_WINDOW * RD_PIECE_BYTES) /* bytes requested, or waiting to be written */
+#define WINDOW (RD_WINDOW * RD_CHUNK_BYTES) /* bytes requested, or waiting to be written */
 
 enum state { IDLE, ASKING, FETCHING, DONE };
 
@@ -38,7 +38,7 @@ struct rd_fetch {
     struct es_outline *outline; /* of the manifest */
     size_t count, at;           /* at: the current segment */
     struct es_part *part;       /* verified parts */
-    size_t part_count, part_room;
+    size_t part_count, part_capacity;
     struct es_part_begin begin;    /* start of the first part that is not verified */
     int folder, fd;                /* fd: the current part */
     uint64_t base, size;           /* of the current part: its start, and its final size */
@@ -51,7 +51,7 @@ struct rd_fetch {
     /* for the writing thread */
     uv_work_t writer;
     bool writing;
-    unsigned char *inbox, *outbox; /* pieces that arrived, and pieces being written */
+    unsigned char *inbox, *outbox; /* chunks that arrived, and chunks being written */
     size_t inbox_len, outbox_len;
     uint64_t outbox_at;
     int code;
@@ -69,7 +69,7 @@ static void go_on(struct rd_fetch *f);
 int rd_fetch_open(struct rd_daemon *d, struct rd_fetch **out) {
     struct rd_fetch *f = calloc(1, sizeof *f);
     if (!f)
-        return -12;
+        return -ENOMEM;
     f->d = d;
     f->folder = f->fd = f->checked_fd = -1;
     f->writer.data = f->checker.data = f;
@@ -225,7 +225,7 @@ static void write_done(uv_work_t *work, int status) {
         go_on(f);
 }
 
-/* Passes the received pieces to the writing thread. */
+/* Passes the received chunks to the writing thread. */
 static void write_on(struct rd_fetch *f) {
     if (f->writing || !f->begun_segment || f->inbox_len == 0)
         return;
@@ -255,13 +255,13 @@ static struct es_part_begin after(const struct es_part *p) {
 }
 
 static bool keep_part(struct rd_fetch *f) {
-    if (f->part_count == f->part_room) {
-        size_t room = f->part_room ? f->part_room * 2 : 64;
+    if (f->part_count == f->part_capacity) {
+        size_t room = f->part_capacity ? f->part_capacity * 2 : 64;
         struct es_part *more = realloc(f->part, room * sizeof *more);
         if (!more)
             return false;
         f->part = more;
-        f->part_room = room;
+        f->part_capacity = room;
     }
     f->part[f->part_count++] = f->checked;
     return true;
@@ -359,13 +359,13 @@ static bool begin_segment(struct rd_fetch *f) {
     return true;
 }
 
-static void ask_pieces(struct rd_fetch *f) {
+static void ask_chunks(struct rd_fetch *f) {
     struct rd_daemon *d = f->d;
-    while (f->asked < f->size && f->asked - f->written + RD_PIECE_BYTES <= WINDOW) {
+    while (f->asked < f->size && f->asked - f->written + RD_CHUNK_BYTES <= WINDOW) {
         unsigned char m[RD_ASK_SIZE];
         uint64_t left = f->size - f->asked;
-        uint32_t len = left < RD_PIECE_BYTES ? (uint32_t)left : RD_PIECE_BYTES;
-        rd_ask_piece_encode(&(struct rd_ask_piece){f->number, f->outline[f->at].first_index, f->asked, len}, m);
+        uint32_t len = left < RD_CHUNK_BYTES ? (uint32_t)left : RD_CHUNK_BYTES;
+        rd_ask_chunk_encode(&(struct rd_ask_chunk){f->number, f->outline[f->at].first_index, f->asked, len}, m);
         if (!rd_net_send(d->net, f->peer, &(struct rep_bytes){m, sizeof m}, 1))
             return;
         f->asked += len;
@@ -385,7 +385,7 @@ static uint64_t copied(const struct rd_fetch *f) {
 static void finished(struct rd_fetch *f) {
     struct rd_daemon *d = f->d;
     f->rest_until = 0;
-    if (!rd_room(d, copied(f))) {
+    if (!rd_has_space(d, copied(f))) {
         f->heard = rd_now(d);
         f->rest_until = f->heard + FULL_MS;
         return;
@@ -423,13 +423,13 @@ static void go_on(struct rd_fetch *f) {
         }
         if (!f->begun_segment && !begin_segment(f))
             return;
-        ask_pieces(f);
+        ask_chunks(f);
         write_on(f);
     } while (check_on(f));
     tell_progress(f);
 }
 
-static bool take_piece(struct rd_fetch *f, const struct rd_piece *p) {
+static bool take_chunk(struct rd_fetch *f, const struct rd_chunk *p) {
     if (f->state != FETCHING || !f->begun_segment || p->number != f->number ||
         p->segment != f->outline[f->at].first_index || p->offset != f->came || p->offset + p->len > f->asked)
         return true; /* late, or not what was requested */
@@ -511,14 +511,14 @@ static void took_manifest(struct rd_fetch *f, const struct rd_manifest *m) {
 bool rd_fetch_take(struct rd_fetch *f, size_t peer, const unsigned char *bytes, size_t len, unsigned type,
                    const char **why) {
     struct rd_manifest m;
-    struct rd_piece p;
-    *why = type == RD_MANIFEST ? rd_manifest_decode(bytes, len, &m) : rd_piece_decode(bytes, len, &p);
+    struct rd_chunk p;
+    *why = type == RD_MANIFEST ? rd_manifest_decode(bytes, len, &m) : rd_chunk_decode(bytes, len, &p);
     if (*why)
         return false;
     if (peer != f->peer)
         return true;
-    if (type == RD_PIECE)
-        return take_piece(f, &p);
+    if (type == RD_CHUNK)
+        return take_chunk(f, &p);
     took_manifest(f, &m);
     return true;
 }
@@ -580,14 +580,14 @@ void rd_fetch_down(struct rd_fetch *f, size_t peer) {
         try_another(f);
 }
 
-int rd_fetch_adopt(struct rd_fetch *f, uint64_t index, struct esdb_error *err) {
+int rd_fetch_install(struct rd_fetch *f, uint64_t index, struct esdb_error *err) {
     struct rd_daemon *d = f->d;
     if (f->state != DONE || f->part_count == 0 || f->part[f->part_count - 1].end.index != index)
         return es_fail(err, ESDB_ECORRUPT, "%s: frame %llu was not fetched", d->options->store,
                        (unsigned long long)index);
     uint64_t began = rd_now(d);
     es_close(&f->folder);
-    int rc = rd_log_adopt(d->log, f->part, f->part_count, err);
+    int rc = rd_log_install(d->log, f->part, f->part_count, err);
     if (rc == 0) /* now, while no quorum depends on this node */
         rc = rd_log_index(d->log, err);
     if (rc == 0)

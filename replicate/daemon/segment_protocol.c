@@ -9,18 +9,18 @@
  *    MANIFEST      16 u64 upto      24 u32 count     28 u32 zero       32 outlines, 48 bytes each:
  *                   0 u64 first_index   8 u64 first_position  16 u64 prev_checksum
  *                  24 u64 last_epoch_us 32 u64 last_term      40 u64 size
- *    ASK_PIECE     16 u64 segment   24 u64 offset    32 u32 len        36 u32 zero
- *    PIECE         16 u64 segment   24 u64 offset    32 u32 len        36 u32 zero    40 bytes */
+ *    ASK_CHUNK     16 u64 segment   24 u64 offset    32 u32 len        36 u32 zero
+ *    CHUNK         16 u64 segment   24 u64 offset    32 u32 len        36 u32 zero    40 bytes */
 
-size_t rd_piece_size_max(unsigned type) {
+size_t rd_segment_message_size_max(unsigned type) {
     switch (type) {
     case RD_ASK_MANIFEST:
-    case RD_ASK_PIECE:
+    case RD_ASK_CHUNK:
         return RD_ASK_SIZE;
     case RD_MANIFEST:
         return RD_MANIFEST_HEAD + (size_t)RD_MANIFEST_SEGMENTS_MAX * RD_OUTLINE_SIZE;
-    case RD_PIECE:
-        return RD_PIECE_HEAD + RD_PIECE_BYTES;
+    case RD_CHUNK:
+        return RD_CHUNK_HEAD + RD_CHUNK_BYTES;
     }
     return 0;
 }
@@ -80,7 +80,7 @@ void rd_outline_decode(const struct rd_manifest *m, uint32_t i, struct es_outlin
 }
 
 const char *rd_manifest_decode(const unsigned char *at, size_t len, struct rd_manifest *out) {
-    const char *wrong = check_head(at, len, RD_MANIFEST, RD_MANIFEST_HEAD, rd_piece_size_max(RD_MANIFEST));
+    const char *wrong = check_head(at, len, RD_MANIFEST, RD_MANIFEST_HEAD, rd_segment_message_size_max(RD_MANIFEST));
     if (wrong)
         return wrong;
     struct rd_manifest m = {fmt_get64(at + 8), fmt_get64(at + 16), fmt_get32(at + 24), at + RD_MANIFEST_HEAD};
@@ -99,8 +99,8 @@ const char *rd_manifest_decode(const unsigned char *at, size_t len, struct rd_ma
     return NULL;
 }
 
-void rd_ask_piece_encode(const struct rd_ask_piece *m, unsigned char out[RD_ASK_SIZE]) {
-    put_head(out, RD_ASK_PIECE, RD_ASK_SIZE, m->number);
+void rd_ask_chunk_encode(const struct rd_ask_chunk *m, unsigned char out[RD_ASK_SIZE]) {
+    put_head(out, RD_ASK_CHUNK, RD_ASK_SIZE, m->number);
     fmt_put64(out + 16, m->segment);
     fmt_put64(out + 24, m->offset);
     fmt_put32(out + 32, m->len);
@@ -111,34 +111,34 @@ static const char *possible_place(uint64_t segment, uint64_t offset) {
     return segment == 0 || offset > RD_SEGMENT_SIZE_MAX ? "sent an invalid range of bytes" : NULL;
 }
 
-const char *rd_ask_piece_decode(const unsigned char *at, size_t len, struct rd_ask_piece *out) {
-    const char *wrong = check_head(at, len, RD_ASK_PIECE, RD_ASK_SIZE, RD_ASK_SIZE);
+const char *rd_ask_chunk_decode(const unsigned char *at, size_t len, struct rd_ask_chunk *out) {
+    const char *wrong = check_head(at, len, RD_ASK_CHUNK, RD_ASK_SIZE, RD_ASK_SIZE);
     if (wrong)
         return wrong;
-    *out = (struct rd_ask_piece){fmt_get64(at + 8), fmt_get64(at + 16), fmt_get64(at + 24), fmt_get32(at + 32)};
-    if (out->len == 0 || out->len > RD_PIECE_BYTES || fmt_get32(at + 36) != 0)
-        return "requested a piece of invalid size";
+    *out = (struct rd_ask_chunk){fmt_get64(at + 8), fmt_get64(at + 16), fmt_get64(at + 24), fmt_get32(at + 32)};
+    if (out->len == 0 || out->len > RD_CHUNK_BYTES || fmt_get32(at + 36) != 0)
+        return "requested a chunk of invalid size";
     return possible_place(out->segment, out->offset);
 }
 
-void rd_piece_head(const struct rd_piece *m, unsigned char out[RD_PIECE_HEAD]) {
-    put_head(out, RD_PIECE, RD_PIECE_HEAD + (size_t)m->len, m->number);
+void rd_chunk_head(const struct rd_chunk *m, unsigned char out[RD_CHUNK_HEAD]) {
+    put_head(out, RD_CHUNK, RD_CHUNK_HEAD + (size_t)m->len, m->number);
     fmt_put64(out + 16, m->segment);
     fmt_put64(out + 24, m->offset);
     fmt_put32(out + 32, m->len);
     fmt_put32(out + 36, 0);
 }
 
-const char *rd_piece_decode(const unsigned char *at, size_t len, struct rd_piece *out) {
-    const char *wrong = check_head(at, len, RD_PIECE, RD_PIECE_HEAD, RD_PIECE_HEAD + RD_PIECE_BYTES);
+const char *rd_chunk_decode(const unsigned char *at, size_t len, struct rd_chunk *out) {
+    const char *wrong = check_head(at, len, RD_CHUNK, RD_CHUNK_HEAD, RD_CHUNK_HEAD + RD_CHUNK_BYTES);
     if (wrong)
         return wrong;
-    *out = (struct rd_piece){.number = fmt_get64(at + 8),
+    *out = (struct rd_chunk){.number = fmt_get64(at + 8),
                              .segment = fmt_get64(at + 16),
                              .offset = fmt_get64(at + 24),
-                             .at = at + RD_PIECE_HEAD,
+                             .at = at + RD_CHUNK_HEAD,
                              .len = fmt_get32(at + 32)};
-    if (out->len != len - RD_PIECE_HEAD || fmt_get32(at + 36) != 0)
-        return "sent a piece of the wrong size";
+    if (out->len != len - RD_CHUNK_HEAD || fmt_get32(at + 36) != 0)
+        return "sent a chunk of the wrong size";
     return possible_place(out->segment, out->offset);
 }

@@ -1,4 +1,4 @@
-/* segment_server.c: serves segments to peers that lack them. One thread reads one piece at a time, with a handle of its
+/* segment_server.c: serves segments to peers that lack them. One thread reads one chunk at a time, with a handle of its
  * own, and all peers together get at most `limits.fetch_rate` bytes per second, to leave resources for appends.
  * Requests beyond a peer's limit are ignored, and the peer repeats them. */
 #include <stdlib.h>
@@ -17,10 +17,10 @@ struct question {
     size_t peer;
     bool manifest;
     struct rd_ask_manifest ask_manifest;
-    struct rd_ask_piece ask_piece;
+    struct rd_ask_chunk ask_chunk;
 };
 
-struct rd_give {
+struct rd_segment_server {
     struct rd_daemon *d;
     esdb *db; /* of the thread */
     struct question asked[ASKED_MAX];
@@ -35,15 +35,15 @@ struct rd_give {
     size_t outline_count;
     ssize_t got; /* bytes, or an error code */
     struct esdb_error err;
-    unsigned char bytes[RD_PIECE_BYTES];
+    unsigned char bytes[RD_CHUNK_BYTES];
 };
 
-static void next_question(struct rd_give *g);
+static void next_question(struct rd_segment_server *g);
 
-int rd_give_open(struct rd_daemon *d, struct rd_give **out) {
-    struct rd_give *g = calloc(1, sizeof *g);
+int rd_segment_server_open(struct rd_daemon *d, struct rd_segment_server **out) {
+    struct rd_segment_server *g = calloc(1, sizeof *g);
     if (!g)
-        return -12;
+        return -ENOMEM;
     g->d = d;
     uv_timer_init(&d->loop, &g->later);
     g->later.data = g->work.data = g;
@@ -51,12 +51,12 @@ int rd_give_open(struct rd_daemon *d, struct rd_give **out) {
     return 0;
 }
 
-void rd_give_close(struct rd_give *g) {
+void rd_segment_server_close(struct rd_segment_server *g) {
     if (g)
         uv_close((uv_handle_t *)&g->later, NULL);
 }
 
-void rd_give_free(struct rd_give *g) {
+void rd_segment_server_free(struct rd_segment_server *g) {
     if (!g)
         return;
     esdb_close(g->db);
@@ -66,7 +66,7 @@ void rd_give_free(struct rd_give *g) {
 
 /* ---- answers ---- */
 
-static void send_manifest(struct rd_give *g) {
+static void send_manifest(struct rd_segment_server *g) {
     struct rd_manifest m = {.number = g->now.ask_manifest.number, .upto = g->now.ask_manifest.upto};
     unsigned char head[RD_MANIFEST_HEAD], *outlines = NULL;
     if (g->got == 0 && g->outline_count <= RD_MANIFEST_SEGMENTS_MAX)
@@ -83,19 +83,19 @@ static void send_manifest(struct rd_give *g) {
     g->outline = NULL;
 }
 
-static void send_piece(struct rd_give *g) {
-    const struct rd_ask_piece *a = &g->now.ask_piece;
-    struct rd_piece m = {
+static void send_chunk(struct rd_segment_server *g) {
+    const struct rd_ask_chunk *a = &g->now.ask_chunk;
+    struct rd_chunk m = {
         .number = a->number, .segment = a->segment, .offset = a->offset, .len = g->got > 0 ? (uint32_t)g->got : 0};
-    unsigned char head[RD_PIECE_HEAD];
-    rd_piece_head(&m, head);
+    unsigned char head[RD_CHUNK_HEAD];
+    rd_chunk_head(&m, head);
     rd_net_send(g->d->net, g->now.peer, (const struct rep_bytes[]){{head, sizeof head}, {g->bytes, m.len}}, 2);
 }
 
 /* ---- in the thread ---- */
 
 static void read_work(uv_work_t *work) {
-    struct rd_give *g = work->data;
+    struct rd_segment_server *g = work->data;
     const struct question *q = &g->now;
     g->err = (struct esdb_error){0};
     int rc = g->db ? 0 : esdb_open(g->d->options->store, ESDB_READ, &g->db, &g->err);
@@ -104,11 +104,11 @@ static void read_work(uv_work_t *work) {
                         &g->outline_count, &g->err);
     g->got = rc;
     if (rc == 0 && !q->manifest)
-        g->got = es_outline_read(g->db, q->ask_piece.segment, q->ask_piece.offset, g->bytes, q->ask_piece.len, &g->err);
+        g->got = es_outline_read(g->db, q->ask_chunk.segment, q->ask_chunk.offset, g->bytes, q->ask_chunk.len, &g->err);
 }
 
 static void read_done(uv_work_t *work, int status) {
-    struct rd_give *g = work->data;
+    struct rd_segment_server *g = work->data;
     struct rd_daemon *d = g->d;
     (void)status;
     g->working = false;
@@ -119,7 +119,7 @@ static void read_done(uv_work_t *work, int status) {
     if (g->now.manifest)
         send_manifest(g);
     else
-        send_piece(g);
+        send_chunk(g);
     next_question(g);
 }
 
@@ -127,7 +127,7 @@ static void later(uv_timer_t *timer) {
     next_question(timer->data);
 }
 
-static void next_question(struct rd_give *g) {
+static void next_question(struct rd_segment_server *g) {
     struct rd_daemon *d = g->d;
     uint64_t now = uv_hrtime() / 1000, burst = BURST_MS * 1000;
     if (g->working || g->count == 0 || d->stopping)
@@ -142,17 +142,17 @@ static void next_question(struct rd_give *g) {
     if (g->free_at_us + LATE_MS * 1000 < now)
         g->free_at_us = now - LATE_MS * 1000;
     if (!g->now.manifest)
-        g->free_at_us += (uint64_t)g->now.ask_piece.len * 1000000 / d->config->fetch_rate_bytes;
+        g->free_at_us += (uint64_t)g->now.ask_chunk.len * 1000000 / d->config->fetch_rate_bytes;
     g->working = uv_queue_work(&d->loop, &g->work, read_work, read_done) == 0;
 }
 
 /* ---- requests ---- */
 
-bool rd_give_take(struct rd_give *g, size_t peer, const unsigned char *bytes, size_t len, unsigned type,
-                  const char **why) {
+bool rd_segment_server_take(struct rd_segment_server *g, size_t peer, const unsigned char *bytes, size_t len,
+                            unsigned type, const char **why) {
     struct question q = {.peer = peer, .manifest = type == RD_ASK_MANIFEST};
     *why = q.manifest ? rd_ask_manifest_decode(bytes, len, &q.ask_manifest)
-                      : rd_ask_piece_decode(bytes, len, &q.ask_piece);
+                      : rd_ask_chunk_decode(bytes, len, &q.ask_chunk);
     if (*why)
         return false;
     size_t of_peer = 0;

@@ -46,7 +46,7 @@ const char *rd_trouble(const struct rd_daemon *d) {
     for (size_t i = 0; i < d->config->peer_count; i++)
         if (i != d->config->self && !rd_is_removed(d, d->config->peers[i].name) && !rd_net_is_up(d->net, i))
             return "a node cannot be reached";
-    if (rd_room_lacks(d))
+    if (rd_disk_is_full(d))
         return "this node's disk is full";
     for (size_t i = 0; i < count; i++)
         if (missing(d, &s[i]))

@@ -81,7 +81,7 @@ bool rep_look(const struct rep_driver *d, uint64_t index, struct rep_frame *out)
             return false;
         *out = (struct rep_frame){.index = index,
                                   .term = e->term,
-                                  .checksum = f.checksum, /* 0: to be built by the shell */
+                                  .checksum = f.checksum, /* 0: to be built by the host */
                                   .position_end = f.first_position + f.count,
                                   .kind = e->kind};
         return true;
@@ -136,7 +136,7 @@ bool rep_outgoing(const struct rep_driver *d, const struct rep_message *m) {
     return m->append.prev_index == 0 || (rep_look(d, m->append.prev_index, &f) && f.term == m->append.prev_term);
 }
 
-/* ---- consequences common to all events ---- */
+/* ---- post-processing of every event ---- */
 
 static void tell_role(struct rep_driver *d) {
     uint64_t term = rep_term(d), leader = rep_leader(d);
@@ -238,7 +238,7 @@ int rep_settle(struct rep_driver *d) {
         check(d);
     }
     if (d->actions.failed && !d->stopped) {
-        rep_stop(d, -ENOMEM, "out of memory in consensus");
+        rep_stop(d, -ENOMEM, "raft: out of memory");
     }
     return d->stopped ? REP_ESTOPPED : 0;
 }

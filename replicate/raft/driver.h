@@ -1,16 +1,16 @@
 /* driver.h: the consensus of one node as a pure state machine over libraft's raft_step(). It performs no
- * I/O and reads no clock: a shell (the daemon or the simulator) passes it events and carries out its actions in order.
+ * I/O and reads no clock: a host (the daemon or the simulator) passes it events and carries out its actions in order.
  *
  *     rep_start, rep_tick, rep_receive, rep_persisted, ...      events in; they return 0, or a negative code
  *     rep_next                                                  actions out, until it returns NULL
  *     rep_deadline                                              latest time for the next rep_tick
  *
- * After each event, the shell must take and carry out all actions, until rep_next returns NULL, before it passes the
+ * After each event, the host must take and carry out all actions, until rep_next returns NULL, before it passes the
  * next event. Pointers in events and actions are borrowed: memory passed with an event must stay valid until its
  * actions are done.
  *
  * An entry of the raft log is a frame of the event log. The driver never holds frames: it refers to them by index and
- * term, and gets their checksums from the shell (struct rep_log). Times are milliseconds of a monotonic clock. */
+ * term, and gets their checksums from the host (struct rep_log). Times are milliseconds of a monotonic clock. */
 #ifndef REP_DRIVER_H
 #define REP_DRIVER_H
 
@@ -94,12 +94,12 @@ enum rep_action_type {
     REP_ACT_STOP, /* this node must stop immediately, for the reason in `text`, and pass no more events */
 };
 
-/* A frame to write. It is either complete, or described by its contents, and then built by the shell. For a frame from
+/* A frame to write. It is either complete, or described by its contents, and then built by the host. For a frame from
  * a peer, the driver has already verified header, payload and chain. */
 struct rep_entry {
     uint64_t index, term;
     uint8_t kind;               /* FMT_FRAME_EVENTS, _BARRIER, _CONFIGURATION, ... */
-    uint8_t flags;              /* FMT_FRAME_ROLLS; set by the shell if frame is NULL */
+    uint8_t flags;              /* FMT_FRAME_ROLLS; set by the host if frame is NULL */
     const unsigned char *frame; /* header and payload; NULL: build it */
     size_t frame_len;
     const unsigned char *payload; /* contents of a frame to be built, or of one from a peer */
@@ -158,12 +158,12 @@ int rep_tick(struct rep_driver *d, uint64_t now);
 /* A message from an authenticated peer. REP_EREFUSED: it is malformed, and the connection should be closed. */
 int rep_receive(struct rep_driver *d, uint64_t now, uint64_t peer, const struct rep_message *m);
 
-/* The same two events while the disk may be full (full_disk.c). room: returns whether there is space for `len` bytes of
+/* The same two events while the disk may be full (full_disk.c). has_space: returns whether there is space for `len` bytes of
  * frames in addition to the barrier of a new leader. act: carries out the actions between the parts of an append;
  * false: this node has stopped. */
 struct rep_disk {
     void *context;
-    bool (*room)(void *context, size_t len);
+    bool (*has_space)(void *context, size_t len);
     bool (*act)(void *context);
 };
 /* False: this node must not become the leader now, and rep_tick must be postponed. */
@@ -188,7 +188,7 @@ int rep_installed(struct rep_driver *d, uint64_t now);
 /* Submits a client's entries, one per frame. Requires rep_ready. Frames must be built for rep_next_index and rep_term,
  * in order, complete (or with frame NULL for a barrier), and continue the chain. On success, REP_ACT_APPEND writes
  * them, and REP_ACT_ANSWER with `token` (NULL: no answer) follows when the last of them is decided, possibly after this
- * node has lost leadership. This can take arbitrarily long, so the shell needs a timeout. On failure, nothing was
+ * node has lost leadership. This can take arbitrarily long, so the host needs a timeout. On failure, nothing was
  * appended. */
 int rep_submit(struct rep_driver *d, uint64_t now, const struct rep_entry *entries, size_t count, void *token);
 
@@ -227,7 +227,7 @@ bool rep_match(const struct rep_driver *d, uint64_t id, uint64_t *index);
 
 /* Returns whether an append requested by REP_ACT_SEND is still valid, which it is not after a change of term or role,
  * or a truncation. Check this when filling in and sending the message, which may happen later. m->append.frames.count
- * is the requested number of frames. The shell fills in frames and prev_checksum from the log; it may send fewer
+ * is the requested number of frames. The host fills in frames and prev_checksum from the log; it may send fewer
  * frames, or several messages. */
 bool rep_outgoing(const struct rep_driver *d, const struct rep_message *m);
 

@@ -1,6 +1,6 @@
 /* driver_internal.h: interfaces between the parts of the driver.
  *
- *   actions.c     the list of actions for the shell, and the memory they refer to
+ *   actions.c     the list of actions for the host, and the memory they refer to
  *   raft_adapter.c  all calls of raft_step, and its rules of ownership
  *   install.c     catching up from far behind, by fetching segments
  *   membership.c  configurations: encoding, validation, changes

@@ -1,4 +1,4 @@
-/* install.c: catching up when the log ends before the oldest frame that the leader still sends. The shell fetches what
+/* install.c: catching up when the log ends before the oldest frame that the leader still sends. The host fetches what
  * is missing from any peer while this node continues as before. Only then is libraft told, which discards its knowledge
  * of the log. */
 #include <string.h>

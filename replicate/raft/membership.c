@@ -154,7 +154,7 @@ int rep_change_add(struct rep_driver *d, uint64_t id, const char *address) {
     if (rc != 0)
         return rc;
     if (d->member_count >= REP_SERVERS_MAX)
-        return rep_refuse(d, "at most %u servers are possible", REP_SERVERS_MAX);
+        return rep_refuse(d, "at most %u servers are allowed", REP_SERVERS_MAX);
     memcpy(servers, d->members, d->member_count * sizeof *servers);
     servers[d->member_count] = (struct rep_server){.id = id, .address = address, .role = REP_STANDBY};
     return change(d, servers, d->member_count + 1);

@@ -198,7 +198,7 @@ static int step(struct rep_driver *d, struct raft_event *e, const struct source 
         return 0;
     int rc = raft_step(&d->raft, e, u);
     if (rc == RAFT_NOMEM)
-        rep_stop(d, -12 /* ENOMEM */, "out of memory in consensus");
+        rep_stop(d, -12 /* ENOMEM */, "raft: out of memory");
     else if (rc == RAFT_SHUTDOWN)
         rep_stop(d, ESDB_ECORRUPT, "the leader's log conflicts with frames committed here");
     else if (rc != 0)
@@ -251,7 +251,7 @@ int rep_step_start(struct rep_driver *d, const struct rep_start *s, uint64_t ter
         if (!entries || !batch) {
             raft_free(entries);
             raft_free(batch);
-            return rep_stop(d, -12, "out of memory in consensus");
+            return rep_stop(d, -12, "raft: out of memory");
         }
         for (size_t i = 0; i < s->past_count; i++)
             entries[i] = (struct raft_entry){.term = s->past[i].term,
@@ -312,7 +312,7 @@ int rep_step_configuration(struct rep_driver *d, uint64_t index) {
     struct raft_event e = {.type = RAFT_CONFIGURATION, .configuration = {.index = index}};
     struct raft_update u;
     if (to_raft(d->members, d->member_count, &e.configuration.conf) != 0)
-        return rep_stop(d, -12, "out of memory in consensus");
+        return rep_stop(d, -12, "raft: out of memory");
     return step(d, &e, NULL, &u);
 }
 
@@ -335,7 +335,7 @@ int rep_step_snapshot(struct rep_driver *d, uint64_t index, unsigned keep) {
     d->snapshot_configuration_index = d->raft.configuration_committed_index;
     d->snapshot_configuration_len = rep_configuration_encode(servers, count, d->snapshot_configuration);
     if (to_raft(servers, count, &e.snapshot.metadata.configuration) != 0)
-        return rep_stop(d, -12, "out of memory in consensus");
+        return rep_stop(d, -12, "raft: out of memory");
     return step(d, &e, NULL, &u);
 }
 
@@ -438,7 +438,7 @@ int rep_step_install(struct rep_driver *d, uint64_t peer, const struct rep_messa
                                         .conf_index = m->install.configuration_index};
     raft_configuration_init(&a->conf);
     if (!has && bytes_to_raft(m->install.configuration, m->install.configuration_len, &a->conf) != 0)
-        return rep_stop(d, -12, "out of memory in consensus");
+        return rep_stop(d, -12, "raft: out of memory");
     struct source src = {.stale_term_of = m->term < d->raft.current_term ? peer : 0};
     int rc = step(d, &e, &src, &u);
     *begins = rc == 0 && (u.flags & RAFT_UPDATE_SNAPSHOT);
@@ -457,7 +457,7 @@ int rep_step_installed(struct rep_driver *d) {
     m->term = d->install.last_term;
     m->configuration_index = d->install.configuration_index;
     if (bytes_to_raft(d->install_configuration, d->install.configuration_len, &m->configuration) != 0)
-        return rep_stop(d, -12, "out of memory in consensus");
+        return rep_stop(d, -12, "raft: out of memory");
     return step(d, &e, NULL, &u);
 }
 

@@ -25,23 +25,23 @@ static void check_manifest(const uint8_t *data, const struct rd_manifest *m) {
 static const char *take(const uint8_t *data, size_t size, unsigned type) {
     struct rd_ask_manifest am;
     struct rd_manifest m;
-    struct rd_ask_piece ap;
-    struct rd_piece p;
+    struct rd_ask_chunk ap;
+    struct rd_chunk p;
     unsigned char again[RD_ASK_SIZE];
     const char *wrong;
     if (type == RD_ASK_MANIFEST && !(wrong = rd_ask_manifest_decode(data, size, &am))) {
         rd_ask_manifest_encode(&am, again);
         assert(memcmp(again, data, size) == 0);
-    } else if (type == RD_ASK_PIECE && !(wrong = rd_ask_piece_decode(data, size, &ap))) {
-        rd_ask_piece_encode(&ap, again);
+    } else if (type == RD_ASK_CHUNK && !(wrong = rd_ask_chunk_decode(data, size, &ap))) {
+        rd_ask_chunk_encode(&ap, again);
         assert(memcmp(again, data, size) == 0);
     } else if (type == RD_MANIFEST && !(wrong = rd_manifest_decode(data, size, &m)))
         check_manifest(data, &m);
-    else if (type == RD_PIECE && !(wrong = rd_piece_decode(data, size, &p))) {
-        rd_piece_head(&p, again);
-        assert(memcmp(again, data, RD_PIECE_HEAD) == 0 && p.at + p.len == data + size);
+    else if (type == RD_CHUNK && !(wrong = rd_chunk_decode(data, size, &p))) {
+        rd_chunk_head(&p, again);
+        assert(memcmp(again, data, RD_CHUNK_HEAD) == 0 && p.at + p.len == data + size);
     } else
-        return type < RD_ASK_MANIFEST || type > RD_PIECE ? "another type" : wrong;
+        return type < RD_ASK_MANIFEST || type > RD_CHUNK ? "another type" : wrong;
     return NULL;
 }
 
@@ -51,6 +51,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     unsigned type = fmt_get16(data);
     const char *wrong = take(data, size, type);
     assert(!wrong || wrong[0]);
-    assert(wrong || size <= rd_piece_size_max(type));
+    assert(wrong || size <= rd_segment_message_size_max(type));
     return 0;
 }

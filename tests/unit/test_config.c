@@ -122,7 +122,7 @@ static void test_places(void **state) {
 
 static void test_too_many(void **state) {
     (void)state;
-    char text[8192], key[RD_KEY_TEXT_ROOM];
+    char text[8192], key[RD_KEY_TEXT_SIZE];
     unsigned char bytes[RD_KEY_SIZE] = {0};
     size_t n = (size_t)snprintf(text, sizeof text, "%s", HEAD);
     for (int i = 2; i <= 16; i++) {

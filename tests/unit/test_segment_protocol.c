@@ -25,37 +25,37 @@ static void test_ask_manifest(void **state) {
     assert_non_null(rd_ask_manifest_decode(bytes, sizeof bytes, &out));
 }
 
-static void test_ask_piece(void **state) {
+static void test_ask_chunk(void **state) {
     (void)state;
-    struct rd_ask_piece out, m = {7, 10, 4096, RD_PIECE_BYTES};
+    struct rd_ask_chunk out, m = {7, 10, 4096, RD_CHUNK_BYTES};
     unsigned char bytes[RD_ASK_SIZE];
-    rd_ask_piece_encode(&m, bytes);
-    assert_null(rd_ask_piece_decode(bytes, sizeof bytes, &out));
+    rd_ask_chunk_encode(&m, bytes);
+    assert_null(rd_ask_chunk_decode(bytes, sizeof bytes, &out));
     assert_int_equal(out.offset, 4096);
-    assert_int_equal(out.len, RD_PIECE_BYTES);
-    fmt_put32(bytes + 32, RD_PIECE_BYTES + 1);
-    assert_non_null(rd_ask_piece_decode(bytes, sizeof bytes, &out));
+    assert_int_equal(out.len, RD_CHUNK_BYTES);
+    fmt_put32(bytes + 32, RD_CHUNK_BYTES + 1);
+    assert_non_null(rd_ask_chunk_decode(bytes, sizeof bytes, &out));
     fmt_put32(bytes + 32, 0);
-    assert_non_null(rd_ask_piece_decode(bytes, sizeof bytes, &out));
+    assert_non_null(rd_ask_chunk_decode(bytes, sizeof bytes, &out));
     m.offset = RD_SEGMENT_SIZE_MAX + 1;
-    rd_ask_piece_encode(&m, bytes);
-    assert_string_equal(rd_ask_piece_decode(bytes, sizeof bytes, &out), "sent an invalid range of bytes");
+    rd_ask_chunk_encode(&m, bytes);
+    assert_string_equal(rd_ask_chunk_decode(bytes, sizeof bytes, &out), "sent an invalid range of bytes");
 }
 
-static void test_piece(void **state) {
+static void test_chunk(void **state) {
     (void)state;
-    unsigned char bytes[RD_PIECE_HEAD + 5] = {0};
-    struct rd_piece out;
-    memcpy(bytes + RD_PIECE_HEAD, "hello", 5);
-    rd_piece_head(&(struct rd_piece){.number = 3, .segment = 1, .offset = 9, .len = 5}, bytes);
-    assert_null(rd_piece_decode(bytes, sizeof bytes, &out));
+    unsigned char bytes[RD_CHUNK_HEAD + 5] = {0};
+    struct rd_chunk out;
+    memcpy(bytes + RD_CHUNK_HEAD, "hello", 5);
+    rd_chunk_head(&(struct rd_chunk){.number = 3, .segment = 1, .offset = 9, .len = 5}, bytes);
+    assert_null(rd_chunk_decode(bytes, sizeof bytes, &out));
     assert_int_equal(out.len, 5);
     assert_memory_equal(out.at, "hello", 5);
     fmt_put32(bytes + 32, 6);
-    assert_string_equal(rd_piece_decode(bytes, sizeof bytes, &out), "sent a piece of the wrong size");
+    assert_string_equal(rd_chunk_decode(bytes, sizeof bytes, &out), "sent a chunk of the wrong size");
     fmt_put32(bytes + 32, 5);
     bytes[2] = 1;
-    assert_string_equal(rd_piece_decode(bytes, sizeof bytes, &out), "sent a message with a non-zero reserved field");
+    assert_string_equal(rd_chunk_decode(bytes, sizeof bytes, &out), "sent a message with a non-zero reserved field");
 }
 
 static unsigned char *manifest(const struct es_outline *o, uint32_t count, uint64_t upto, size_t *len) {
@@ -104,15 +104,15 @@ static void test_manifest(void **state) {
 
 static void test_sizes(void **state) {
     (void)state;
-    assert_int_equal(rd_piece_size_max(63), 0);
-    assert_int_equal(rd_piece_size_max(68), 0);
-    assert_true(rd_piece_size_max(RD_MANIFEST) <= REP_INSTALL_SIZE_MAX);
-    assert_int_equal(rd_piece_size_max(RD_PIECE), RD_PIECE_HEAD + RD_PIECE_BYTES);
+    assert_int_equal(rd_segment_message_size_max(63), 0);
+    assert_int_equal(rd_segment_message_size_max(68), 0);
+    assert_true(rd_segment_message_size_max(RD_MANIFEST) <= REP_INSTALL_SIZE_MAX);
+    assert_int_equal(rd_segment_message_size_max(RD_CHUNK), RD_CHUNK_HEAD + RD_CHUNK_BYTES);
 }
 
 int main(void) {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_ask_manifest), cmocka_unit_test(test_ask_piece), cmocka_unit_test(test_piece),
+        cmocka_unit_test(test_ask_manifest), cmocka_unit_test(test_ask_chunk), cmocka_unit_test(test_chunk),
         cmocka_unit_test(test_manifest),     cmocka_unit_test(test_sizes),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
