@@ -1,0 +1,28 @@
+/* event_file.h: splits a file or standard input into JSON objects, which may span lines. */
+#ifndef CMD_EVENT_FILE_H
+#define CMD_EVENT_FILE_H
+
+#include "cmd/common/cmd.h"
+#include "format/json.h"
+
+struct cmd_event_file {
+    const char *name; /* for messages */
+    int fd;
+    bool ended;
+    char *at; /* owned; begin .. end was read and not returned yet */
+    size_t begin, end, room;
+    uint64_t line; /* of at[begin], from 1 */
+};
+
+/* "-" is standard input. Returns 0, or an exit status after a message. */
+int cmd_event_file_open(struct cmd_event_file *f, const char *path);
+void cmd_event_file_close(struct cmd_event_file *f);
+
+/* Reads more input, which invalidates the objects returned so far. Returns 0, or an exit status after a message. */
+int cmd_event_file_read(struct cmd_event_file *f);
+
+/* Finds the next object of what was read, and its first line. Returns FMT_JSON_OK, FMT_JSON_MORE (read more),
+ * FMT_JSON_EMPTY (the end), or FMT_JSON_ERROR with the line of the error, and *what. */
+int cmd_event_file_next(struct cmd_event_file *f, struct fmt_envelope *out, uint64_t *line, const char **what);
+
+#endif

@@ -1,0 +1,169 @@
+/* schema_filter.c: esdb-schema check and upcast, which read events from files. An event that fails is reported with its
+ * line, and the others continue. */
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "cmd/common/internal.h"
+#include "cmd/schema/event_file.h"
+#include "cmd/schema/schema_actions.h"
+
+#define BATCH 1024u
+
+struct filter {
+    esdb_schemas *schemas;
+    const struct cmd_schema_request *request;
+    bool upcast;
+    struct cmd_event_file file;
+    uint64_t valid, invalid, without_schema;
+    size_t count; /* of the batch */
+    struct esdb_event events[BATCH];
+    const char *failures[BATCH];
+    struct {
+        struct fmt_envelope envelope;
+        uint64_t line;
+        char *room; /* owned; the texts of the event */
+    } input[BATCH];
+};
+
+static void report(struct filter *f, uint64_t line, struct esdb_text type, const char *text) {
+    cmd_out_flush(cmd_stdout());
+    cmd_message("%s: line %" PRIu64 ": %.*s%s%s", f->file.name, line, (int)type.len, type.len ? type.at : "",
+                type.len ? ": " : "", text);
+    f->invalid++;
+}
+
+static void print_key(struct cmd_out *out, const char **before, enum fmt_envelope_key key) {
+    cmd_out_printf(out, "%s\"%s\":", *before, fmt_envelope_key_name(key));
+    *before = ",";
+}
+
+/* Prints the members in the order of esdb-read, but no place or identity that the input did not have. */
+static void print_event(struct cmd_out *out, const struct fmt_envelope *input, const struct esdb_event *e) {
+    static const enum fmt_envelope_key order[] = {FMT_KEY_POSITION, FMT_KEY_STREAM_ID,  FMT_KEY_VERSION,
+                                                  FMT_KEY_EVENT_ID, FMT_KEY_EVENT_TYPE, FMT_KEY_EPOCH_US};
+    const char *before = "{";
+
+    for (size_t i = 0; i < sizeof order / sizeof *order; i++) {
+        const struct fmt_json_value *v = &input->key[order[i]];
+
+        if (order[i] == FMT_KEY_EVENT_TYPE) {
+            print_key(out, &before, order[i]);
+            cmd_out_json(out, e->event_type);
+        } else if (v->at) {
+            print_key(out, &before, order[i]);
+            cmd_out_stored_json(out, (struct esdb_text){v->at, v->len});
+        }
+    }
+    if (e->data.at && e->binary) {
+        cmd_out_text(out, ",\"data_base64\":\"");
+        cmd_out_base64(out, e->data);
+        cmd_out_text(out, "\"");
+    } else if (e->data.at) {
+        print_key(out, &before, FMT_KEY_DATA);
+        cmd_out_stored_json(out, e->data);
+    }
+    if (e->metadata.at) {
+        print_key(out, &before, FMT_KEY_METADATA);
+        cmd_out_stored_json(out, e->metadata);
+    }
+    if (e->data_content_type.len > 0) {
+        print_key(out, &before, FMT_KEY_DATA_CONTENT_TYPE);
+        cmd_out_json(out, e->data_content_type);
+    }
+    if (e->metadata_content_type.len > 0) {
+        print_key(out, &before, FMT_KEY_METADATA_CONTENT_TYPE);
+        cmd_out_json(out, e->metadata_content_type);
+    }
+    cmd_out_text(out, "}\n");
+}
+
+/* Processes and empties the batch. The input may be a pipe that lives longer than a schema. */
+static int flush(struct filter *f) {
+    struct esdb_error err = {0};
+    int rc = f->count > 0 ? esdb_schemas_refresh(f->schemas, &err) : 0;
+
+    if (rc == 0)
+        rc = f->upcast ? esdb_schemas_upcast(f->schemas, f->events, f->count, f->failures, &err)
+                       : esdb_schemas_check(f->schemas, f->events, f->count, f->failures, &err);
+    for (size_t i = 0; i < f->count; i++) {
+        if (rc == 0 && f->failures[i])
+            report(f, f->input[i].line, f->events[i].event_type, f->failures[i]);
+        else if (rc == 0 && f->upcast)
+            print_event(cmd_stdout(), &f->input[i].envelope, &f->events[i]);
+        else if (rc == 0 && esdb_schemas_find(f->schemas, f->events[i].event_type))
+            f->valid++;
+        else if (rc == 0)
+            f->without_schema++;
+        free(f->input[i].room);
+    }
+    f->count = 0;
+    return rc < 0 ? cmd_report(rc, &err) : cmd_out_flush(cmd_stdout());
+}
+
+/* Adds the object that was found for the next place of the batch. */
+static int add(struct filter *f, uint64_t line) {
+    struct fmt_span json = f->input[f->count].envelope.whole;
+    struct esdb_event *e = &f->events[f->count];
+    struct esdb_error err = {0};
+    char *room = cmd_grow(NULL, json.len);
+    int status, rc = esdb_event_parse((struct esdb_text){json.at, json.len}, room, e, &err);
+
+    if (rc == 0 && !e->event_type.at)
+        e->event_type = f->request->type;
+    if (rc == 0 && e->event_type.len > 0) {
+        f->input[f->count].line = line;
+        f->input[f->count++].room = room;
+        return f->count == BATCH ? flush(f) : 0;
+    }
+    free(room);
+    status = flush(f);
+    report(f, line, (struct esdb_text){0}, rc < 0 ? err.text : "event_type is missing; -t gives a default");
+    return status;
+}
+
+static int filter_file(struct filter *f) {
+    for (;;) {
+        const char *what;
+        uint64_t line;
+        int rc = cmd_event_file_next(&f->file, &f->input[f->count].envelope, &line, &what);
+        int status = rc == FMT_JSON_OK ? add(f, line) : flush(f);
+
+        if (status == 0 && rc == FMT_JSON_MORE)
+            status = cmd_event_file_read(&f->file);
+        if (status == 0 && rc == FMT_JSON_ERROR)
+            report(f, line, cmd_text("invalid JSON; the rest is not read"), what);
+        if (status != 0 || rc == FMT_JSON_ERROR || rc == FMT_JSON_EMPTY)
+            return status;
+    }
+}
+
+static int filter_files(esdb_schemas *s, const struct cmd_schema_request *r, bool upcast) {
+    struct filter *f = cmd_alloc(sizeof *f);
+    int status = 0;
+
+    f->schemas = s;
+    f->request = r;
+    f->upcast = upcast;
+    for (int i = 0; status == 0 && i < (r->count ? r->count : 1); i++) {
+        if ((status = cmd_event_file_open(&f->file, r->count ? r->operands[i] : "-")) != 0)
+            break;
+        status = filter_file(f);
+        cmd_event_file_close(&f->file);
+    }
+    if (status == 0 && !upcast && !r->quiet)
+        cmd_out_printf(cmd_stdout(), "{\"valid\":%" PRIu64 ",\"invalid\":%" PRIu64 ",\"without_schema\":%" PRIu64 "}\n",
+                       f->valid, f->invalid, f->without_schema);
+    if (status == 0 && f->invalid > 0)
+        status = 8;
+    free(f);
+    return status;
+}
+
+int cmd_schema_check(esdb_schemas *s, const struct cmd_schema_request *r) {
+    return filter_files(s, r, false);
+}
+
+int cmd_schema_upcast(esdb_schemas *s, const struct cmd_schema_request *r) {
+    return filter_files(s, r, true);
+}

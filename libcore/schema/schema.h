@@ -1,0 +1,132 @@
+/* schema.h: versions of event types. The public interface is esdb/schemas.h.
+ *
+ *   schema_record.c    a definition: its rules, and its JSON
+ *   schema_set.c       all schemas of a store at one position
+ *   schema_change.c    registering, unregistering, enforcing
+ *   schema_apply.c     upcasting and checking events, by way of
+ *   schema_jq.c        steps and checks in jq, and
+ *   schema_command.c   checks by a command of this host
+ *   upcaster.c         reading through all of that
+ *
+ * The newest event of "$schema:TYPE" is the whole schema. Every change also appends the list of enforced patterns to
+ * "$schemas", and expects its version. So changes are serialized, and one version tells a reader or an appender whether
+ * anything has changed. "$meta:$enforced" gets an event whenever that list stops or starts being empty: its version is
+ * even while something is enforced, and the head page tells appenders if there are no "$meta:" streams to look at. */
+#ifndef ES_SCHEMA_H
+#define ES_SCHEMA_H
+
+#include "libcore/esdb.h"
+
+#include "libcore/base/buffer.h"
+#include "libcore/base/error.h"
+#include "libcore/esdb/schemas.h"
+
+#define ES_SCHEMA_PREFIX "$schema:"
+#define ES_SCHEMA_REGISTERED "$schema-registered"
+#define ES_SCHEMA_UNREGISTERED "$schema-unregistered"
+#define ES_SCHEMAS_STREAM "$schemas"
+#define ES_ENFORCED_STREAM "$meta:$enforced"
+
+#define ES_SCHEMA_RECORD_MAX (512u << 10) /* all steps form one program, of which jq accepts 1 MiB */
+#define ES_SCHEMA_BATCH_EVENTS 1024u      /* with ES_JQ_BATCH_SIZE: how much is given to a program at once */
+
+#define ES_TEXT(literal) ((struct esdb_text){(literal), sizeof(literal) - 1})
+
+static inline bool es_same_text(struct esdb_text a, struct esdb_text b) {
+    return a.len == b.len && (a.len == 0 || memcmp(a.at, b.at, a.len) == 0);
+}
+
+/* Allocations that are freed together. All zero: none. */
+struct es_pool {
+    struct es_buffer blocks; /* void *, owned */
+};
+void *es_pool_alloc(struct es_pool *p, size_t size); /* NULL: out of memory */
+void es_pool_release(struct es_pool *p);
+
+enum es_program_kind { ES_STEPS, ES_CHECK, ES_PROGRAM_KINDS };
+
+struct es_schema {
+    struct esdb_schema def;
+    struct es_jq *jq[ES_PROGRAM_KINDS]; /* owned; NULL: not running */
+};
+
+/* A current or former name of a type. */
+struct es_schema_name {
+    struct esdb_text text;
+    struct es_schema *schema;
+};
+
+struct esdb_schemas {
+    esdb *db;
+    uint64_t as_of;
+    uint64_t end_position; /* every change before it is included */
+    int64_t version;       /* of "$schemas"; -1: it has no events */
+    struct es_schema *schemas;
+    size_t count;
+    struct es_schema_name *names; /* by length, then in byte order */
+    size_t name_count;
+    const struct esdb_text *enforced;
+    size_t enforced_count;
+    struct es_pool memory;  /* of all the above */
+    struct es_pool results; /* of the last upcast or check */
+    unsigned running;       /* jq processes */
+};
+
+/* ---- schema_record.c ---- */
+
+/* Checks all that can be checked without running a program. ESDB_EUSAGE. */
+int es_schema_validate(const struct esdb_schema *def, struct esdb_error *err);
+
+/* Add the data of a "$schema-registered" event, and an array of strings. 0 or -ENOMEM. */
+int es_schema_encode(const struct esdb_schema *def, struct es_buffer *out);
+int es_strings_encode(const struct esdb_text *strings, size_t count, struct es_buffer *out);
+
+/* Decode them into the pool; def->event_type must be set. 0, -ENOMEM, or ESDB_EINVALID: not of that form. */
+int es_schema_decode(struct esdb_text data, struct es_pool *pool, struct esdb_schema *def);
+int es_strings_decode(struct esdb_text array, struct es_pool *pool, const struct esdb_text **out, size_t *count);
+
+/* Returns whether the type is the current or a former name. */
+bool es_schema_has_name(const struct esdb_schema *def, struct esdb_text type);
+
+/* ---- schema_set.c ---- */
+
+/* Builds s->names from s->schemas. 0 or -ENOMEM. */
+int es_schemas_index(esdb_schemas *s);
+void es_schemas_release(esdb_schemas *s);
+struct es_schema *es_schema_of(const esdb_schemas *s, struct esdb_text type);
+
+/* Returns whether the pattern matches the current or a former name. */
+bool es_schema_matches(const struct esdb_schema *def, struct esdb_text pattern);
+
+/* ---- schema_apply.c ---- */
+
+/* Returns whether upcasting leaves the event as it is, without failing. */
+bool es_schemas_is_current(const esdb_schemas *s, const struct esdb_event *e);
+
+/* ---- schema_jq.c, schema_command.c ----
+ *
+ * Both take `count` lines, and add one line of JSON to `answers` for each: a string, which says why the event failed;
+ * or else the upcast event, or `true` from a check. The input of a step is [VERSION, EVENT], that of a check EVENT. */
+
+int es_schema_run_jq(esdb_schemas *s, struct es_schema *schema, enum es_program_kind kind, struct esdb_text lines,
+                     uint32_t count, struct es_buffer *answers, struct esdb_error *err);
+int es_schema_run_command(struct esdb_text name, struct esdb_text lines, uint32_t count, struct es_buffer *answers,
+                          struct esdb_error *err);
+
+/* Compiles each program by itself, so that none can depend on the text around it. Errors as for es_jq_open(). */
+int es_schema_compile(const struct esdb_schema *def, struct esdb_error *err);
+
+/* Removes the first line from the text and returns it, without its newline. */
+static inline struct esdb_text es_take_line(struct esdb_text *lines) {
+    const char *newline = memchr(lines->at, '\n', lines->len);
+    struct esdb_text line = {lines->at, newline ? (size_t)(newline - lines->at) : lines->len};
+    size_t taken = line.len + (newline != NULL);
+    *lines = (struct esdb_text){lines->at + taken, lines->len - taken};
+    return line;
+}
+
+static inline struct esdb_text es_buffer_text(const struct es_buffer *b) {
+    return (struct esdb_text){b->at ? (const char *)b->at : "", b->len};
+}
+
+#endif

@@ -1,0 +1,264 @@
+/* schema_change.c: tests, registers, unregisters and enforces schemas. Each change is decided on the current schemas and
+ * written as one frame that expects their version; after a conflict it is decided again. */
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "format/utf8.h"
+#include "libcore/base/json_put.h"
+#include "libcore/base/os.h"
+#include "libcore/log/store.h"
+#include "libcore/schema/schema.h"
+
+/* ---- testing ---- */
+
+static int parse_example(const struct esdb_schema *def, size_t i, struct es_pool *pool, struct esdb_event *e,
+                         struct esdb_error *err) {
+    struct esdb_error why = {0};
+    char *room = es_pool_alloc(pool, def->examples[i].len);
+    if (!room)
+        return -ENOMEM;
+    if (esdb_event_parse(def->examples[i], room, e, &why) < 0)
+        return es_fail_stream(err, ESDB_EINVALID, def->event_type, "example %zu: %s", i + 1, why.text);
+    if (!e->event_type.at)
+        e->event_type = def->event_type;
+    if (!es_schema_has_name(def, e->event_type))
+        return es_fail_stream(err, ESDB_EINVALID, def->event_type, "example %zu is of another type", i + 1);
+    return 0;
+}
+
+static int test_examples(const struct esdb_schema *def, struct esdb_error *err) {
+    struct es_schema schema = {.def = *def};
+    struct esdb_schemas s = {.schemas = &schema, .count = 1};
+    struct esdb_event *events = es_pool_alloc(&s.memory, def->example_count * sizeof *events);
+    const char **failures = es_pool_alloc(&s.memory, def->example_count * sizeof *failures);
+    int rc = events && failures ? es_schemas_index(&s) : -ENOMEM;
+    for (size_t i = 0; rc == 0 && i < def->example_count; i++)
+        rc = parse_example(def, i, &s.memory, &events[i], err);
+    if (rc == 0)
+        rc = esdb_schemas_check(&s, events, def->example_count, failures, err);
+    for (size_t i = 0; rc == 0 && i < def->example_count; i++)
+        if (failures[i])
+            rc = es_fail_stream(err, ESDB_EINVALID, def->event_type, "example %zu: %s", i + 1, failures[i]);
+    es_schemas_release(&s);
+    return rc;
+}
+
+int esdb_schema_test(const struct esdb_schema *schema, struct esdb_error *err) {
+    struct es_buffer record = {0};
+    int rc = es_schema_validate(schema, err);
+    if (rc == 0)
+        rc = es_schema_encode(schema, &record);
+    if (rc == 0 && record.len > ES_SCHEMA_RECORD_MAX)
+        rc = es_fail_stream(err, ESDB_EUSAGE, schema->event_type, "programs and examples are larger than %u KiB",
+                            ES_SCHEMA_RECORD_MAX >> 10);
+    es_buffer_release(&record);
+    if (rc == 0)
+        rc = es_schema_compile(schema, err);
+    if (rc == 0)
+        rc = test_examples(schema, err);
+    return rc < 0 ? es_fail(err, rc, "testing a schema") : 0;
+}
+
+/* ---- any change ---- */
+
+struct change {
+    /* Adds the events of the change to the batch, the last of them by add_change(); none if it is not needed. */
+    int (*decide)(struct change *c, const esdb_schemas *now, struct esdb_error *err);
+    const struct esdb_schema *def; /* register */
+    bool replace;
+    struct esdb_text name; /* unregister, enforce */
+    bool on;
+    esdb_batch *batch;
+    struct es_buffer data;
+    bool changed;
+};
+
+static int add_event(struct change *c, struct esdb_text stream, const char *type, struct esdb_text data,
+                     struct esdb_error *err) {
+    struct esdb_new_event e = {.stream_id = stream, .event_type = {type, strlen(type)}, .data = data, .system = true};
+    return esdb_batch_add(c->batch, &e, err);
+}
+
+static int add_record(struct change *c, struct esdb_text event_type, const char *type, struct esdb_text data,
+                      struct esdb_error *err) {
+    char name[FMT_STREAM_NAME_MAX + 1];
+    snprintf(name, sizeof name, ES_SCHEMA_PREFIX "%.*s", (int)event_type.len, event_type.at);
+    return add_event(c, (struct esdb_text){name, strlen(name)}, type, data, err);
+}
+
+/* Records the change, and what is enforced after it. */
+static int add_change(struct change *c, const esdb_schemas *now, const struct esdb_text *enforced, size_t count,
+                      struct esdb_error *err) {
+    int rc = 0;
+    c->data.len = 0;
+    if (es_put_text(&c->data, "{\"enforced\":") || es_strings_encode(enforced, count, &c->data) ||
+        es_put_text(&c->data, "}"))
+        return -ENOMEM;
+    if ((count > 0) != (now->enforced_count > 0))
+        rc = add_event(c, ES_TEXT(ES_ENFORCED_STREAM), count > 0 ? "$enforcement-began" : "$enforcement-ended",
+                       (struct esdb_text){0}, err);
+    if (rc == 0)
+        rc = add_event(c, ES_TEXT(ES_SCHEMAS_STREAM), "$schemas-changed", es_buffer_text(&c->data), err);
+    return rc < 0 ? rc : esdb_batch_expect(c->batch, ES_TEXT(ES_SCHEMAS_STREAM), now->version, err);
+}
+
+/* Sets *raced if another change came first. */
+static int attempt(esdb *db, struct change *c, bool *raced, struct esdb_error *err) {
+    struct esdb_receipt receipt;
+    esdb_schemas *now;
+    int rc = esdb_confirm(db, db->lock_timeout_ms, err); /* a node of a cluster may be behind */
+    if (rc == 0)
+        rc = esdb_schemas_open(db, UINT64_MAX, &now, err);
+    if (rc < 0)
+        return rc;
+    esdb_batch_clear(c->batch);
+    c->data.len = 0;
+    rc = c->decide(c, now, err);
+    esdb_schemas_close(now);
+    c->changed = esdb_batch_count(c->batch) > 0;
+    if (rc < 0 || !c->changed)
+        return rc;
+    rc = esdb_append(db, c->batch, 0, &receipt, err);
+    *raced = rc == ESDB_ECONFLICT;
+    return rc;
+}
+
+static int commit(esdb *db, struct change *c, struct esdb_error *err) {
+    uint64_t deadline = es_monotonic_ms() + (uint64_t)db->lock_timeout_ms;
+    struct esdb_error why = {0};
+    int rc = esdb_batch_open(&c->batch);
+    for (bool raced = rc == 0; raced;) {
+        raced = false;
+        why = (struct esdb_error){0};
+        rc = attempt(db, c, &raced, &why);
+        if (raced && es_monotonic_ms() > deadline) {
+            rc = why.code = ESDB_EUNAVAILABLE;
+            break;
+        }
+    }
+    esdb_batch_close(c->batch);
+    es_buffer_release(&c->data);
+    if (rc < 0 && err && err->code == 0)
+        *err = why;
+    return rc < 0 ? es_fail(err, rc, "changing schemas") : 0;
+}
+
+/* ---- registering ---- */
+
+/* Returns 1 if the data is the record of that schema, 0 if not, or -ENOMEM. */
+static int is_record_of(const struct esdb_schema *def, struct esdb_text data) {
+    struct es_buffer record = {0};
+    int rc = def->version > 0 ? es_schema_encode(def, &record) : 0;
+    if (rc == 0)
+        rc = es_same_text(es_buffer_text(&record), data);
+    es_buffer_release(&record);
+    return rc;
+}
+
+/* Checks that the new schema may take over from one that has one of its names. */
+static int may_succeed(const struct change *c, const struct esdb_schema *old, struct esdb_error *err) {
+    const struct esdb_schema *def = c->def;
+    struct esdb_text type = old->event_type;
+    if (!es_schema_has_name(def, type))
+        return es_fail_stream(err, ESDB_ECONFLICT, def->event_type, "uses a former name of %.*s", (int)type.len,
+                              type.at);
+    if (def->version < old->version)
+        return es_fail_stream(err, ESDB_ECONFLICT, type, "version %u is registered; versions must rise", old->version);
+    if (def->version == old->version && !c->replace)
+        return es_fail_stream(err, ESDB_ECONFLICT, type,
+                              "version %u is registered with another definition; raise the version, or use --replace",
+                              old->version);
+    for (size_t i = 0; !c->replace && i < old->former_type_count; i++)
+        if (!es_schema_has_name(def, old->former_types[i]))
+            return es_fail_stream(err, ESDB_ECONFLICT, type, "the former name %.*s is missing from the new definition",
+                                  (int)old->former_types[i].len, old->former_types[i].at);
+    return 0;
+}
+
+static int decide_register(struct change *c, const esdb_schemas *now, struct esdb_error *err) {
+    const struct esdb_schema *def = c->def, *old = esdb_schemas_find(now, def->event_type);
+    int rc = es_schema_encode(def, &c->data);
+    if (rc == 0 && old && es_same_text(old->event_type, def->event_type))
+        rc = is_record_of(old, es_buffer_text(&c->data));
+    if (rc != 0)
+        return rc < 0 ? rc : 0;
+    if (old)
+        rc = may_succeed(c, old, err);
+    for (size_t i = 0; rc == 0 && i < def->former_type_count; i++) {
+        if (!(old = esdb_schemas_find(now, def->former_types[i])))
+            continue;
+        rc = may_succeed(c, old, err);
+        if (rc == 0 && es_same_text(old->event_type, def->former_types[i]))
+            rc = add_record(c, old->event_type, ES_SCHEMA_UNREGISTERED, (struct esdb_text){0}, err);
+    }
+    if (rc == 0)
+        rc = add_record(c, def->event_type, ES_SCHEMA_REGISTERED, es_buffer_text(&c->data), err);
+    return rc < 0 ? rc : add_change(c, now, now->enforced, now->enforced_count, err);
+}
+
+int esdb_schema_register(esdb *db, const struct esdb_schema *schema, bool replace, bool *changed,
+                         struct esdb_error *err) {
+    struct change c = {.decide = decide_register, .def = schema, .replace = replace};
+    int rc = esdb_schema_test(schema, err);
+    if (rc == 0)
+        rc = commit(db, &c, err);
+    if (rc == 0)
+        *changed = c.changed;
+    return rc;
+}
+
+/* ---- unregistering ---- */
+
+static int decide_unregister(struct change *c, const esdb_schemas *now, struct esdb_error *err) {
+    const struct esdb_schema *def = esdb_schemas_find(now, c->name);
+    if (!def)
+        return es_fail_stream(err, ESDB_ENOTFOUND, c->name, "no such schema");
+    if (!es_same_text(def->event_type, c->name))
+        return es_fail_stream(err, ESDB_ENOTFOUND, c->name, "no such schema; it was renamed to %.*s",
+                              (int)def->event_type.len, def->event_type.at);
+    for (size_t i = 0; i < now->enforced_count; i++)
+        if (es_schema_has_name(def, now->enforced[i]))
+            return es_fail_stream(err, ESDB_ECONFLICT, now->enforced[i], "is enforced; end that first (enforce --off)");
+    int rc = add_record(c, c->name, ES_SCHEMA_UNREGISTERED, (struct esdb_text){0}, err);
+    return rc < 0 ? rc : add_change(c, now, now->enforced, now->enforced_count, err);
+}
+
+int esdb_schema_unregister(esdb *db, struct esdb_text event_type, struct esdb_error *err) {
+    return commit(db, &(struct change){.decide = decide_unregister, .name = event_type}, err);
+}
+
+/* ---- enforcing ---- */
+
+static int add_enforced(struct change *c, const esdb_schemas *now, struct esdb_error *err) {
+    struct esdb_text *list = malloc((now->enforced_count + 1) * sizeof *list);
+    size_t count = 0;
+    if (!list)
+        return -ENOMEM;
+    for (size_t i = 0; i < now->enforced_count; i++)
+        if (!es_same_text(now->enforced[i], c->name))
+            list[count++] = now->enforced[i];
+    if (c->on)
+        list[count++] = c->name;
+    int rc = add_change(c, now, list, count, err);
+    free(list);
+    return rc;
+}
+
+static int decide_enforce(struct change *c, const esdb_schemas *now, struct esdb_error *err) {
+    bool listed = false, wildcard = memchr(c->name.at, '*', c->name.len) || memchr(c->name.at, '?', c->name.len);
+    for (size_t i = 0; i < now->enforced_count; i++)
+        listed |= es_same_text(now->enforced[i], c->name);
+    if (!c->on && !listed)
+        return es_fail_stream(err, ESDB_ENOTFOUND, c->name, "is not among the enforced types and patterns");
+    if (c->on && !wildcard && !esdb_schemas_find(now, c->name))
+        return es_fail_stream(err, ESDB_ENOTFOUND, c->name, "no such schema");
+    return c->on && listed ? 0 : add_enforced(c, now, err);
+}
+
+int esdb_schema_enforce(esdb *db, struct esdb_text pattern, bool on, struct esdb_error *err) {
+    size_t bad;
+    if (pattern.len == 0 || pattern.len > FMT_EVENT_TYPE_MAX || !fmt_utf8_valid(pattern.at, pattern.len, &bad))
+        return es_fail(err, ESDB_EUSAGE, "a pattern must be 1 to %u bytes of UTF-8", FMT_EVENT_TYPE_MAX);
+    return commit(db, &(struct change){.decide = decide_enforce, .name = pattern, .on = on}, err);
+}

@@ -1,0 +1,172 @@
+/* schema_record.c: the rules for a schema, and the data of its event:
+ *
+ *   {"version":3,"steps":["JQ","JQ"],"former_types":["NAME"],"examples":["EVENT"],"check":"JQ","check_with":"NAME"}
+ */
+#include <errno.h>
+
+#include "format/json_path.h"
+#include "format/utf8.h"
+#include "libcore/base/json_put.h"
+#include "libcore/base/number.h"
+#include "libcore/schema/schema.h"
+
+#define CHECK_NAME_MAX 64u
+
+/* ---- rules ---- */
+
+static bool is_utf8(struct esdb_text t) {
+    size_t bad;
+    return t.at && fmt_utf8_valid(t.at, t.len, &bad);
+}
+
+static int validate_type(struct esdb_text t, struct esdb_error *err) {
+    if (t.len == 0 || t.len > FMT_STREAM_ID_MAX || !is_utf8(t) || fmt_has_control(t.at, t.len))
+        return es_fail(err, ESDB_EUSAGE, "the type of a schema must be 1 to %u bytes of printable UTF-8",
+                       FMT_STREAM_ID_MAX);
+    if (t.at[0] == '$' || memchr(t.at, '*', t.len) || memchr(t.at, '?', t.len) || memchr(t.at, '\\', t.len))
+        return es_fail(err, ESDB_EUSAGE, "%.*s: the type of a schema cannot begin with '$' or contain '*', '?' or '\\'",
+                       (int)t.len, t.at);
+    return 0;
+}
+
+/* The name comes out of the log and becomes part of a path, so it must not be able to leave its directory. */
+static bool is_check_name(struct esdb_text t) {
+    for (size_t i = 0; i < t.len; i++) {
+        char c = t.at[i];
+        bool alphanumeric = (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
+        if (!alphanumeric && (i == 0 || (c != '.' && c != '_' && c != '-')))
+            return false;
+    }
+    return t.len > 0 && t.len <= CHECK_NAME_MAX;
+}
+
+bool es_schema_has_name(const struct esdb_schema *def, struct esdb_text type) {
+    for (size_t i = 0; i < def->former_type_count; i++)
+        if (es_same_text(def->former_types[i], type))
+            return true;
+    return es_same_text(def->event_type, type);
+}
+
+static int validate_names(const struct esdb_schema *def, struct esdb_error *err) {
+    struct esdb_schema so_far = {.event_type = def->event_type, .former_types = def->former_types};
+    int rc = validate_type(def->event_type, err);
+    for (; rc == 0 && so_far.former_type_count < def->former_type_count; so_far.former_type_count++) {
+        struct esdb_text name = def->former_types[so_far.former_type_count];
+        rc = validate_type(name, err);
+        if (rc == 0 && es_schema_has_name(&so_far, name))
+            rc = es_fail(err, ESDB_EUSAGE, "%.*s: duplicate name of the type", (int)name.len, name.at);
+    }
+    return rc;
+}
+
+int es_schema_validate(const struct esdb_schema *def, struct esdb_error *err) {
+    int rc = validate_names(def, err);
+    if (rc < 0)
+        return rc;
+    if (def->version < 1 || def->version > ESDB_SCHEMA_VERSION_MAX)
+        return es_fail(err, ESDB_EUSAGE, "the version must be from 1 to %u", ESDB_SCHEMA_VERSION_MAX);
+    for (uint32_t from = 1; from < def->version; from++) {
+        if (!def->steps || def->steps[from - 1].len == 0)
+            return es_fail(err, ESDB_EUSAGE, "missing step %u, from version %u to %u", from, from, from + 1);
+        if (!is_utf8(def->steps[from - 1]))
+            return es_fail(err, ESDB_EUSAGE, "step %u is not UTF-8", from);
+    }
+    for (size_t i = 0; i < def->example_count; i++)
+        if (!is_utf8(def->examples[i]))
+            return es_fail(err, ESDB_EUSAGE, "example %zu is not UTF-8", i + 1);
+    if (def->check.at && def->check_with.at)
+        return es_fail(err, ESDB_EUSAGE, "a check is either a jq program or a command, not both");
+    if (def->check.at && (def->check.len == 0 || !is_utf8(def->check)))
+        return es_fail(err, ESDB_EUSAGE, "the check is empty or not UTF-8");
+    if (def->check_with.at && !is_check_name(def->check_with))
+        return es_fail(err, ESDB_EUSAGE,
+                       "the name of a check is not a path or a command line: use a letter or digit, then up to %u "
+                       "letters, digits, '.', '_' and '-'",
+                       CHECK_NAME_MAX - 1);
+    return 0;
+}
+
+/* ---- encoding ---- */
+
+int es_strings_encode(const struct esdb_text *strings, size_t count, struct es_buffer *out) {
+    bool failed = es_put_text(out, "[") < 0;
+    for (size_t i = 0; !failed && i < count; i++)
+        failed = (i > 0 && es_put_text(out, ",") < 0) || es_put_string(out, strings[i]) < 0;
+    return failed ? -ENOMEM : es_put_text(out, "]");
+}
+
+int es_schema_encode(const struct esdb_schema *def, struct es_buffer *out) {
+    if (es_put_text(out, "{\"version\":") || es_put_number(out, def->version) || es_put_text(out, ",\"steps\":") ||
+        es_strings_encode(def->steps, def->version - 1, out) || es_put_text(out, ",\"former_types\":") ||
+        es_strings_encode(def->former_types, def->former_type_count, out) || es_put_text(out, ",\"examples\":") ||
+        es_strings_encode(def->examples, def->example_count, out))
+        return -ENOMEM;
+    if (def->check.at && (es_put_text(out, ",\"check\":") || es_put_string(out, def->check)))
+        return -ENOMEM;
+    if (def->check_with.at && (es_put_text(out, ",\"check_with\":") || es_put_string(out, def->check_with)))
+        return -ENOMEM;
+    return es_put_text(out, "}");
+}
+
+/* ---- decoding ---- */
+
+static struct esdb_text member(struct esdb_text object, const char *key) {
+    struct esdb_text value = {0};
+    (void)fmt_json_member(object, (struct esdb_text){key, strlen(key)}, &value);
+    return value;
+}
+
+/* An absent string stays absent. */
+static int decode_string(struct esdb_text json, struct es_pool *pool, struct esdb_text *out) {
+    if (!json.at)
+        return 0;
+    if (json.len < 2 || json.at[0] != '"')
+        return ESDB_EINVALID;
+    char *text = es_pool_alloc(pool, json.len);
+    if (!text)
+        return -ENOMEM;
+    *out = (struct esdb_text){text, fmt_json_decode(json, text, json.len)};
+    return out->len <= json.len ? 0 : ESDB_EINVALID;
+}
+
+int es_strings_decode(struct esdb_text array, struct es_pool *pool, const struct esdb_text **out, size_t *count) {
+    struct fmt_json_walk w;
+    struct esdb_text element;
+    if (array.len == 0 || array.at[0] != '[')
+        return ESDB_EINVALID;
+    size_t room = fmt_json_count(array), n = 0;
+    struct esdb_text *strings = es_pool_alloc(pool, room * sizeof *strings);
+    int rc = strings ? 0 : -ENOMEM;
+    fmt_json_walk_init(&w, array);
+    while (rc == 0 && n < room && fmt_json_element(&w, &element))
+        rc = decode_string(element, pool, &strings[n++]);
+    if (rc < 0)
+        return rc;
+    *out = strings;
+    *count = n;
+    return 0;
+}
+
+int es_schema_decode(struct esdb_text data, struct es_pool *pool, struct esdb_schema *def) {
+    struct esdb_schema d = *def;
+    uint64_t version;
+    size_t steps;
+    if (!data.at || !es_digits_parse(member(data, "version"), &version))
+        return ESDB_EINVALID;
+    int rc = es_strings_decode(member(data, "steps"), pool, &d.steps, &steps);
+    if (rc == 0)
+        rc = es_strings_decode(member(data, "former_types"), pool, &d.former_types, &d.former_type_count);
+    if (rc == 0)
+        rc = es_strings_decode(member(data, "examples"), pool, &d.examples, &d.example_count);
+    if (rc == 0)
+        rc = decode_string(member(data, "check"), pool, &d.check);
+    if (rc == 0)
+        rc = decode_string(member(data, "check_with"), pool, &d.check_with);
+    if (rc < 0)
+        return rc;
+    d.version = (uint32_t)version;
+    if (version != steps + 1 || es_schema_validate(&d, NULL) < 0)
+        return ESDB_EINVALID;
+    *def = d;
+    return 0;
+}

@@ -1,0 +1,259 @@
+/* upcaster.c: reads events in their current version.
+ *
+ *   source --> current? ---------------------yes--> filters of the query --> caller
+ *                 \--no--> queue --> steps in jq --/
+ *
+ * The first event that is not current starts a queue. The events after it join the queue, current or not, which keeps
+ * their order. Queues start short, for an early first result, and grow. */
+#include <errno.h>
+#include <stdlib.h>
+
+#include "libcore/filter/jq_filter.h"
+#include "libcore/schema/schema.h"
+
+#define QUEUE_FIRST 16u
+
+struct queue {
+    struct esdb_event events[ES_SCHEMA_BATCH_EVENTS];
+    const char *failures[ES_SCHEMA_BATCH_EVENTS];
+    size_t count, given;
+    size_t room;           /* number of events in the next queue */
+    struct es_pool copies; /* the texts of the stored events */
+    int rc;                /* what the source returned after them; 0: it has more */
+    struct esdb_error err;
+};
+
+struct esdb_upcaster {
+    esdb_schemas *schemas;
+    struct es_pool types; /* of the stored query */
+    struct es_filter filter;
+    struct es_select select;
+    uint64_t left, given;
+    uint64_t step_max;      /* of the query */
+    uint64_t next_position; /* after the last event that was returned, or reported as a failure */
+    esdb_event_source source;
+    void *context;
+    struct queue queue;
+};
+
+/* ---- the two queries ---- */
+
+/* Adds a copy of each name of a schema that one of the query's types matches by any name. */
+static int add_names(esdb_upcaster *u, const struct esdb_query *q, struct esdb_text *types, size_t *count) {
+    for (size_t i = 0; i < u->schemas->name_count; i++) {
+        const struct es_schema_name *name = &u->schemas->names[i];
+        bool wanted = false;
+        for (size_t k = 0; !wanted && k < q->type_count; k++)
+            wanted = es_schema_matches(&name->schema->def, q->types[k]);
+        if (!wanted || name->schema->def.former_type_count == 0)
+            continue;
+        char *copy = es_pool_alloc(&u->types, name->text.len);
+        if (!copy)
+            return -ENOMEM;
+        types[(*count)++] = (struct esdb_text){memcpy(copy, name->text.at, name->text.len), name->text.len};
+    }
+    return 0;
+}
+
+static int add_former_types(esdb_upcaster *u, struct esdb_query *q) {
+    size_t count = q->type_count;
+    struct esdb_text *types = es_pool_alloc(&u->types, (count + u->schemas->name_count) * sizeof *types);
+    if (!types || add_names(u, q, types, &count) < 0)
+        return -ENOMEM;
+    for (size_t i = 0; i < q->type_count; i++)
+        types[i] = q->types[i];
+    q->types = types;
+    q->type_count = count;
+    return 0;
+}
+
+/* Types and ids stay with the cursor, which has indexes for them, unless all filters are inverted together. */
+static void split(struct esdb_query *stored, struct esdb_query *results) {
+    struct esdb_query *without_keys = stored->flags & ESDB_INVERT ? stored : results;
+    without_keys->type_count = without_keys->id_count = 0;
+    stored->where_count = stored->tag_count = 0;
+    stored->match = stored->select = (struct esdb_text){0};
+    stored->flags &= ~(unsigned)(ESDB_INVERT | ESDB_ALL_TAGS);
+    stored->limit = UINT64_MAX;
+}
+
+int esdb_upcaster_open(esdb *db, const struct esdb_query *q, struct esdb_query *stored, esdb_upcaster **out,
+                       struct esdb_error *err) {
+    struct esdb_query results = *q, rest;
+    esdb_upcaster *u = calloc(1, sizeof *u);
+    if (!u)
+        return es_fail(err, -ENOMEM, "upcasting");
+    u->left = q->limit;
+    u->step_max = q->step_max;
+    u->next_position = q->from_position;
+    u->queue.room = QUEUE_FIRST;
+    es_select_init(&u->select, &u->filter, q->select_timeout_ms);
+    int rc = esdb_schemas_open(db, q->as_of, &u->schemas, err);
+    if (rc == 0)
+        rc = add_former_types(u, &results);
+    rest = results;
+    split(&rest, &results);
+    if (rc == 0)
+        rc = es_filter_init(&u->filter, &results, err);
+    if (rc == 0 && u->filter.asks_always)
+        rc = es_select_start(&u->select, err);
+    if (rc < 0) {
+        esdb_upcaster_close(u);
+        return es_fail(err, rc, "upcasting");
+    }
+    *stored = rest;
+    *out = u;
+    return 0;
+}
+
+void esdb_upcaster_close(esdb_upcaster *u) {
+    if (!u)
+        return;
+    es_select_release(&u->select);
+    es_filter_release(&u->filter);
+    esdb_schemas_close(u->schemas);
+    es_pool_release(&u->types);
+    es_pool_release(&u->queue.copies);
+    free(u);
+}
+
+/* ---- the queue ---- */
+
+/* Copies the event, and adds its size to *size. */
+static int enqueue(struct queue *q, const struct esdb_event *event, size_t *size) {
+    struct esdb_event *e = &q->events[q->count];
+    struct esdb_text *texts[] = {&e->stream_id,         &e->event_type,           &e->event_id, &e->data, &e->metadata,
+                                 &e->data_content_type, &e->metadata_content_type};
+    size_t len = 0;
+    *e = *event;
+    for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
+        len += texts[i]->len;
+    char *at = es_pool_alloc(&q->copies, len);
+    if (!at)
+        return -ENOMEM;
+    for (size_t i = 0; i < sizeof texts / sizeof *texts; at += texts[i++]->len)
+        if (texts[i]->at)
+            texts[i]->at = memcpy(at, texts[i]->at, texts[i]->len);
+    *size += len;
+    q->count++;
+    return 0;
+}
+
+/* An event that is newer than the loaded schemas may depend on a change of them. */
+static int catch_up(esdb_upcaster *u, uint64_t position, struct esdb_error *err) {
+    return position < u->schemas->end_position ? 0 : esdb_schemas_refresh(u->schemas, err);
+}
+
+static int fill(esdb_upcaster *u, const struct esdb_event *first, struct esdb_error *err) {
+    struct queue *q = &u->queue;
+    struct esdb_event e;
+    size_t size = 0;
+    es_pool_release(&q->copies);
+    q->count = q->given = 0;
+    q->err = (struct esdb_error){0};
+    int rc = enqueue(q, first, &size);
+    while (rc == 0 && q->count < q->room && size < ES_JQ_BATCH_SIZE &&
+           (q->rc = u->source(u->context, &e, &q->err)) == 0)
+        rc = enqueue(q, &e, &size);
+    if (q->room < ES_SCHEMA_BATCH_EVENTS)
+        q->room *= 2;
+    if (rc == 0)
+        rc = catch_up(u, q->events[q->count - 1].position, err);
+    if (rc == 0)
+        rc = esdb_schemas_upcast(u->schemas, q->events, q->count, q->failures, err);
+    if (rc == 0)
+        return 0;
+    q->count = 0; /* none of them may be returned as if it was upcast */
+    return es_fail(err, rc, "upcasting");
+}
+
+static int dequeue(struct queue *q, struct esdb_event *out, struct esdb_error *err) {
+    const char *failure = q->failures[q->given];
+    *out = q->events[q->given++];
+    if (failure && err->code == 0) {
+        es_fail_stream(err, ESDB_EINVALID, out->stream_id, "cannot upcast %.*s at position %llu: %s",
+                       (int)out->event_type.len, out->event_type.at, (unsigned long long)out->position, failure);
+        err->offset = out->position;
+    }
+    return failure ? ESDB_EINVALID : 0;
+}
+
+static int next_upcast(esdb_upcaster *u, struct esdb_event *out, struct esdb_error *err) {
+    struct queue *q = &u->queue;
+    if (q->given < q->count)
+        return dequeue(q, out, err);
+    int rc = q->rc;
+    q->rc = 0;
+    if (rc < 0 && err->code == 0)
+        *err = q->err;
+    if (rc == 0)
+        rc = u->source(u->context, out, err);
+    if (rc == 0)
+        rc = catch_up(u, out->position, err);
+    if (rc != 0 || es_schemas_is_current(u->schemas, out))
+        return rc;
+    rc = fill(u, out, err);
+    return rc < 0 ? rc : dequeue(q, out, err);
+}
+
+/* ---- reading ---- */
+
+/* An es_select_source. */
+static int next_candidate(void *context, struct esdb_event *out, enum es_verdict *verdict, struct esdb_error *err) {
+    esdb_upcaster *u = context;
+    for (uint64_t examined = 0; u->step_max == 0 || examined < u->step_max; examined++) {
+        int rc = next_upcast(u, out, err);
+        if (rc != 0 || (*verdict = es_filter_judge(&u->filter, out)) != ES_VERDICT_NO)
+            return rc;
+    }
+    return ESDB_PAUSED;
+}
+
+int esdb_upcaster_next(esdb_upcaster *u, esdb_event_source source, void *context, struct esdb_event *out,
+                       struct esdb_error *err) {
+    enum es_verdict verdict = ES_VERDICT_YES;
+    struct esdb_error why; /* the position of a failure is needed here, even if the caller has no room for it */
+    if (u->left == 0)
+        return ESDB_END;
+    if (!err || err->code != 0)
+        *(err = &why) = (struct esdb_error){0};
+    u->source = source;
+    u->context = context;
+    bool waiting = es_select_waiting(&u->select);
+    int rc = waiting ? 0 : next_candidate(u, out, &verdict, err);
+    if (rc == 0 && (waiting || verdict == ES_VERDICT_ASK)) {
+        struct esdb_event first = *out;
+        rc = es_select_next(&u->select, waiting ? NULL : &first, next_candidate, u, out, err);
+    }
+    if (rc == ESDB_EINVALID)
+        u->next_position = err->offset + 1;
+    if (rc != 0)
+        return rc;
+    u->next_position = out->position + 1;
+    u->left--;
+    u->given++;
+    return 0;
+}
+
+static int from_cursor(void *cursor, struct esdb_event *out, struct esdb_error *err) {
+    return esdb_cursor_next(cursor, out, err);
+}
+
+int esdb_upcaster_read(esdb_upcaster *u, esdb_cursor *c, struct esdb_event *out, struct esdb_error *err) {
+    return esdb_upcaster_next(u, from_cursor, c, out, err);
+}
+
+uint64_t esdb_upcaster_position(const esdb_upcaster *u, const esdb_cursor *c) {
+    bool ahead = u->queue.given < u->queue.count || u->queue.rc < 0 || es_select_waiting(&u->select);
+    return ahead ? u->next_position : esdb_cursor_position(c);
+}
+
+void esdb_upcaster_explain(const esdb_upcaster *u, struct esdb_explain *x) {
+    x->events = u->given;
+    x->asked_jq = u->select.asked;
+    x->failed = u->select.failed;
+    x->failed_position = u->select.failed_position;
+    memcpy(x->failure, u->select.failure, sizeof x->failure);
+    if (u->filter.program.at)
+        x->select = u->filter.asks_always ? "jq" : u->select.asked ? "native, else jq" : "native";
+}
