@@ -1,0 +1,177 @@
+/* esdb-link: defines, runs and inspects links, which derive streams from other streams. */
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "cmd/common/internal.h"
+#include "cmd/link/link_actions.h"
+
+enum {
+    OPT_JQ = 256,
+    OPT_JQ_FILE,
+    OPT_JQ_TIMEOUT,
+    OPT_FROM,
+    OPT_ONCE,
+    OPT_LEASE,
+    OPT_JSON,
+    OPT_SKIPPED,
+    OPT_WITH_STREAM
+};
+#define BIT(id) (1u << ((id)-OPT_JQ))
+#define DAY_MS 86400000u
+
+static const struct cmd_option create_options[] = {
+    {0, "jq", "PROGRAM", "copy the event that this jq program makes of each selected event", OPT_JQ},
+    {0, "jq-file", "FILE", "the same, with the program in this file", OPT_JQ_FILE},
+    {0, "jq-timeout", "TIME", "processor time for a batch of events, as 500ms, 2s; default 1s", OPT_JQ_TIMEOUT},
+    {0, "from", "WHERE", "begin at start (the default), end, pos:N or a TIME", OPT_FROM},
+    {0},
+};
+static const struct cmd_option run_options[] = {
+    {0, "once", NULL, "process the events that exist now, then exit", OPT_ONCE},
+    {0, "lease", "TIME", "in a cluster, how long other nodes wait for a silent runner; default 15s", OPT_LEASE},
+    {0},
+};
+static const struct cmd_option show_options[] = {
+    {0, "json", NULL, "print JSON lines, at a terminal too", OPT_JSON},
+    {0, "skipped", NULL, "info: list the skipped events with their reasons, as JSON lines", OPT_SKIPPED},
+    {0},
+};
+static const struct cmd_option delete_options[] = {
+    {0, "with-stream", NULL, "delete the link's copies too", OPT_WITH_STREAM},
+    {0},
+};
+static const struct cmd_group groups[] = {{"Options of create", create_options},
+                                          CMD_GROUP_SELECTION,
+                                          CMD_GROUP_FILTER,
+                                          {"Options of run", run_options},
+                                          {"Options of list and info", show_options},
+                                          {"Options of delete", delete_options},
+                                          CMD_GROUP_STORE,
+                                          {0}};
+static const struct cmd_tool tool = {
+    .name = "esdb-link",
+    .synopsis = "create [options] NAME STREAM...|--all\n"
+                "run [--once] [--lease TIME] [NAME...]\n"
+                "start|stop NAME...\n"
+                "list [--json]\n"
+                "info [--json] [--skipped] NAME...\n"
+                "delete [--with-stream] NAME...",
+    .summary = "derive streams from other streams",
+    .examples = "# a stream of large orders, without the customers' addresses\n"
+                "esdb-link create large 'order-*' -t Placed --select '.data.total > 100' --jq 'del(.data.address)'\n"
+                "# keep all links up to date; or catch up and exit\n"
+                "esdb-link run\n"
+                "esdb-link run --once\n"
+                "esdb-read '$link:large'\n"
+                "esdb-link info large\n"
+                "# on which events did the program fail, and why?\n"
+                "esdb-link info --skipped large\n"
+                "esdb-link delete --with-stream large",
+    .notes = "A runner copies each selected event exactly once, in order, to the stream $link:NAME. The program gives\n"
+             "one event or none. An event on which it fails is skipped and counted; run --once then exits 8.\n"
+             "A link without a program stores only its selection and copies nothing.\n"
+             "A new link is started. Its definition cannot be changed: create another link.",
+    .groups = groups,
+    .statuses = CMD_STATUS_SELECT | CMD_STATUS(3) | CMD_STATUS(9) | CMD_STATUS(10),
+};
+
+static const struct action {
+    const char *name;
+    int (*run)(esdb *db, const struct link_request *r);
+    unsigned open_flags, options;
+    int min, max; /* number of operands */
+} actions[] = {
+    {"create", cmd_link_create, ESDB_APPEND, BIT(OPT_JQ) | BIT(OPT_JQ_FILE) | BIT(OPT_JQ_TIMEOUT) | BIT(OPT_FROM), 1,
+     INT_MAX},
+    {"run", cmd_link_run, ESDB_APPEND, BIT(OPT_ONCE) | BIT(OPT_LEASE), 0, INT_MAX},
+    {"start", cmd_link_start, ESDB_APPEND, 0, 1, INT_MAX},
+    {"stop", cmd_link_stop, ESDB_APPEND, 0, 1, INT_MAX},
+    {"list", cmd_link_list, ESDB_READ, BIT(OPT_JSON), 0, 0},
+    {"info", cmd_link_info, ESDB_READ, BIT(OPT_JSON) | BIT(OPT_SKIPPED), 1, INT_MAX},
+    {"delete", cmd_link_delete, ESDB_APPEND, BIT(OPT_WITH_STREAM), 1, INT_MAX},
+};
+
+static char *program_file; /* its contents */
+
+static uint64_t duration(const struct cmd_args *args, uint64_t min_ms) {
+    uint64_t ms = cmd_milliseconds(args);
+
+    if (ms < min_ms || ms > DAY_MS)
+        cmd_usage_error("%s: from %ums to 24h", args->option, (unsigned)min_ms);
+    return ms;
+}
+
+static void take_option(struct link_request *r, const struct cmd_args *args, int id) {
+    if ((id == OPT_JQ || id == OPT_JQ_FILE) && r->program)
+        cmd_usage_error("a link has one program; give --jq or --jq-file once");
+    if (id == OPT_JQ)
+        r->program = args->value;
+    else if (id == OPT_JQ_FILE)
+        r->program = program_file = cmd_read_program(args);
+    else if (id == OPT_JQ_TIMEOUT)
+        r->timeout_ms = duration(args, 1);
+    else if (id == OPT_LEASE)
+        r->lease_ms = duration(args, 500);
+    else if (id == OPT_FROM)
+        r->from = cmd_tail_parse_from(args->option, args->value);
+    r->once |= id == OPT_ONCE;
+    r->json |= id == OPT_JSON;
+    r->skipped |= id == OPT_SKIPPED;
+    r->with_stream |= id == OPT_WITH_STREAM;
+}
+
+static const struct action *find_action(const struct cmd_args *args) {
+    static const char all[] = "create, run, start, stop, list, info or delete";
+
+    if (args->count == 0)
+        cmd_usage_error("missing action; use %s", all);
+    for (size_t i = 0; i < sizeof actions / sizeof *actions; i++)
+        if (strcmp(args->operands[0], actions[i].name) == 0)
+            return &actions[i];
+    cmd_usage_error("unknown action '%s'; use %s", args->operands[0], all);
+}
+
+static const struct action *parse(struct link_request *r, struct cmd_args *args) {
+    const struct action *a;
+    unsigned given = 0;
+    int id;
+
+    while ((id = cmd_next_option(args)) != 0) {
+        given |= BIT(id);
+        take_option(r, args, id);
+    }
+    a = find_action(args);
+    r->names = args->operands + 1;
+    r->count = args->count - 1;
+    if (given & ~a->options || (a->run != cmd_link_create && (cmd_selection_given(0) || cmd_range_given())))
+        cmd_usage_error("%s does not take this option; see --help", a->name);
+    if (r->count < a->min)
+        cmd_usage_error("%s: missing NAME", a->name);
+    if (r->count > a->max)
+        cmd_usage_error("%s: too many arguments", a->name);
+    if (r->timeout_ms > 0 && !r->program)
+        cmd_usage_error("--jq-timeout needs --jq or --jq-file");
+    esdb_query_init(&r->selection);
+    if (a->run == cmd_link_create)
+        cmd_select(&r->selection, r->names + 1, r->count - 1);
+    return a;
+}
+
+int main(int argc, char **argv) {
+    struct link_request r = {0};
+    struct cmd_args args;
+    esdb *db;
+
+    cmd_begin(&tool, &args, argc, argv);
+
+    const struct action *a = parse(&r, &args);
+    int status = cmd_open_store(a->open_flags, &db);
+
+    if (status == 0) {
+        status = a->run(db, &r);
+        cmd_leave_store(db);
+    }
+    free(program_file);
+    return cmd_finish(status);
+}

@@ -1,0 +1,33 @@
+/* link_actions.h: the actions of esdb-link. Each returns an exit status, after its messages. */
+#ifndef CMD_LINK_ACTIONS_H
+#define CMD_LINK_ACTIONS_H
+
+#include "cmd/tail/tail.h"
+
+#include "libcore/esdb/links.h"
+
+/* The parsed command line. */
+struct link_request {
+    char **names;
+    int count;
+    struct esdb_query selection;
+    struct tail_from from;
+    const char *program; /* NULL: none */
+    uint64_t timeout_ms, lease_ms;
+    bool json, once, skipped, with_stream;
+};
+
+/* link_edit.c */
+int cmd_link_create(esdb *db, const struct link_request *r);
+int cmd_link_start(esdb *db, const struct link_request *r);
+int cmd_link_stop(esdb *db, const struct link_request *r);
+int cmd_link_delete(esdb *db, const struct link_request *r);
+
+/* link_run.c */
+int cmd_link_run(esdb *db, const struct link_request *r);
+
+/* link_show.c */
+int cmd_link_list(esdb *db, const struct link_request *r);
+int cmd_link_info(esdb *db, const struct link_request *r);
+
+#endif

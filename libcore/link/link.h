@@ -1,0 +1,126 @@
+/* link.h: links (esdb/links.h) and their records. FORMAT.md, "Links".
+ *
+ *   $link-def:NAME       the definition, and whether it is started, stopped or deleted; the newest event says it all
+ *   $link-state:NAME     checkpoints; the newest event says it all
+ *   $link:NAME           the copies
+ *   $parked:$link:NAME   the events that were skipped, and why
+ *
+ * Copies, skipped events and the checkpoint after them are one frame, which expects the versions of the definition and
+ * of the previous checkpoint. That alone makes a link exactly-once: a crash or a restore keeps both or neither, and a
+ * second runner, or one whose link was stopped, gets a conflict. The lock byte and the lease (link_claim.c) only keep
+ * runners from wasting each other's work. */
+#ifndef ES_LINK_H
+#define ES_LINK_H
+
+#include "libcore/base/buffer.h"
+#include "libcore/base/error.h"
+#include "libcore/log/store.h"
+
+#include "libcore/esdb/links.h"
+
+#define ES_LINK_PREFIX "$link:"
+#define ES_LINK_DEFINITION_PREFIX "$link-def:"
+
+enum es_link_stream { ES_LINK_DEFINITIONS, ES_LINK_CHECKPOINTS, ES_LINK_COPIES, ES_LINK_SKIPS, ES_LINK_STREAMS };
+enum es_link_kind { ES_LINK_CREATED, ES_LINK_STARTED, ES_LINK_STOPPED, ES_LINK_DELETED, ES_LINK_KINDS };
+
+/* An event of "$link-def:NAME". */
+struct es_link_record {
+    int64_t version; /* of that event; -1: there is none, and kind is ES_LINK_DELETED */
+    enum es_link_kind kind;
+    struct esdb_text selector; /* JSON */
+    struct esdb_text program;  /* at == NULL: none */
+    uint64_t timeout_ms, start, created_us;
+    uint64_t first_copy, first_skip; /* lower versions in those streams belong to earlier links of the same name */
+};
+
+/* An event of "$link-state:NAME". */
+struct es_link_checkpoint {
+    int64_t version;               /* of that event; -1: there is none */
+    uint64_t saved_us;             /* likewise */
+    uint64_t position;             /* everything before it was processed */
+    uint64_t next_copy, next_skip; /* the next versions of those streams */
+    uint64_t last_position, last_epoch_us;
+    uint64_t events_per_second;
+    char host[65]; /* of the runner; "": none */
+    uint64_t pid;
+    uint64_t node, lease_ms; /* in a replicated store: the runner's raft id, and its lease from this event on */
+};
+
+struct esdb_link {
+    esdb *db;
+    char name[ESDB_LINK_NAME_MAX + 1];
+    char stream_names[ES_LINK_STREAMS][FMT_STREAM_NAME_MAX + 1];
+    struct esdb_text stream[ES_LINK_STREAMS];
+    struct es_link_record record;
+    struct es_link_checkpoint checkpoint;
+    char *texts;             /* of the record; owned */
+    esdb_selector *selector; /* owned; NULL: the link does not exist */
+};
+
+static inline struct esdb_text es_link_text(const char *s) {
+    return (struct esdb_text){s, strlen(s)};
+}
+
+static inline bool es_link_has_prefix(struct esdb_text name, const char *prefix) {
+    return name.len >= strlen(prefix) && memcmp(name.at, prefix, strlen(prefix)) == 0;
+}
+
+static inline bool es_link_exists(const esdb_link *l) {
+    return l->record.kind != ES_LINK_DELETED;
+}
+
+/* Returns whether a runner should serve the link. */
+static inline bool es_link_is_started(const esdb_link *l) {
+    return l->record.program.at && (l->record.kind == ES_LINK_CREATED || l->record.kind == ES_LINK_STARTED);
+}
+
+/* ---- link_record.c ---- */
+
+/* Like esdb_link_open(), but also succeeds if the link does not exist. */
+int es_link_load(esdb *db, struct esdb_text name, esdb_link **out, struct esdb_error *err);
+
+/* Fail with ESDB_ENOTFOUND if the link does not exist; the second also with ESDB_EUSAGE if it has no program. */
+int es_link_must_exist(const esdb_link *l, struct esdb_error *err);
+int es_link_must_have_program(const esdb_link *l, struct esdb_error *err);
+
+/* Adds an event to a system stream. */
+int es_link_add_event(esdb_batch *b, struct esdb_text stream, const char *type, struct esdb_text data,
+                      struct esdb_error *err);
+
+/* Add the next definition, or the next checkpoint, to a batch that then expects what `l` has loaded: the first its
+ * definition, the second both. */
+int es_link_add_record(esdb_batch *b, const esdb_link *l, const struct es_link_record *r, struct esdb_error *err);
+int es_link_add_checkpoint(esdb_batch *b, const esdb_link *l, const struct es_link_checkpoint *c,
+                           struct esdb_error *err);
+
+/* ---- link_info.c ---- */
+
+/* The events that a link with a program passes to jq, from `position` on. --select is left to jq: link_program.h. */
+void es_link_source_query(const esdb_link *l, uint64_t position, struct esdb_query *out);
+
+/* ---- link_sources.c ---- */
+
+/* Checks that a link with a program may read these streams, and would not feed itself. ESDB_EUSAGE. */
+int es_link_check_sources(const esdb_link *l, const struct esdb_query *q, struct esdb_error *err);
+
+/* Returns 1, with a text in err, if events of the selected streams from `start` on were truncated, or may have been. */
+int es_link_lacks_history(esdb *db, const struct esdb_query *q, uint64_t start, struct esdb_error *err);
+
+/* ---- link_claim.c ---- */
+
+/* Take and release the link's lock byte on this host. False: another process has it. */
+bool es_link_lock(esdb *db, const char *name);
+void es_link_unlock(esdb *db, const char *name);
+
+/* Finds the raft id of this node; 0: the store is not replicated. */
+int es_link_find_node(esdb *db, uint64_t *out, struct esdb_error *err);
+
+/* Returns whether the checkpoint has a lease of a node other than `node`; and whether that lease still lasts according
+ * to the clocks of both. */
+bool es_link_has_foreign_lease(const esdb_link *l, uint64_t node);
+bool es_link_lease_lasts(const esdb_link *l);
+
+enum esdb_link_state es_link_state(const esdb_link *l);
+
+#endif

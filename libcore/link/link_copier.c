@@ -1,0 +1,327 @@
+#include "libcore/link/link_copier.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "libcore/base/event_json.h"
+#include "libcore/base/os.h"
+#include "libcore/link/link_program.h"
+
+#define BATCH_EVENTS 4096u    /* for jq */
+#define FRAME_SIZE (1u << 20) /* a frame is written at this size, so the largest event still fits */
+#define STEP_EVENTS 65536u    /* examined by the cursor at a time */
+#define STEP_MS 100u          /* a link's turn ends after this time */
+#define SAVE_MS 1000u         /* a checkpoint without copies is written at most this often, */
+#define SAVE_POSITIONS 4096u  /* and for events that were not selected only after so many */
+#define SPEED_MS 1000u        /* the speed is measured over this time */
+#define OUTDATED 1            /* result: something was erased, so the events that were read must be read again */
+
+/* An event in jq. Its id, type and origin are in the batch's `texts`. */
+struct pending {
+    uint64_t position, epoch_us;
+    size_t at, id_len, type_len, origin_len;
+};
+
+/* A batch in jq. */
+struct in_jq {
+    struct es_buffer events; /* struct pending */
+    struct es_buffer texts;
+    uint64_t end; /* position of the cursor after it */
+};
+
+struct es_link_copier {
+    esdb_link *link;
+    struct es_link_watch *watch;
+    esdb_cursor *cursor; /* owned */
+    struct es_jq *jq;    /* owned */
+    struct in_jq ring[ES_JQ_IN_FLIGHT];
+    unsigned first, count;
+    struct es_buffer lines, scratch;
+    uint64_t single_until; /* events before this position go to jq one at a time, to find the one that kills it */
+    uint64_t erasures;     /* of the watch, when the oldest unsaved event was read */
+
+    esdb_batch *frame;              /* owned */
+    struct es_link_checkpoint next; /* including the frame */
+    uint64_t unsaved;               /* events processed since the last checkpoint */
+    uint64_t saved_ms;
+    uint64_t speed_events, speed_since_ms;
+};
+
+/* ---- writing ---- */
+
+static void measure_speed(struct es_link_copier *c, uint64_t now) {
+    uint64_t ms = now - c->speed_since_ms;
+    c->speed_events += c->unsaved;
+    if (ms < SPEED_MS)
+        return;
+    c->next.events_per_second = c->speed_events * 1000 / ms;
+    c->speed_events = 0;
+    c->speed_since_ms = now;
+}
+
+/* Appends the frame with its checkpoint. Returns OUTDATED instead if it may contain what was erased since it was read. */
+static int save(struct es_link_copier *c, struct esdb_error *err) {
+    struct esdb_receipt receipt;
+    uint64_t now = es_monotonic_ms();
+    int rc = es_link_watch_catch_up(c->watch, err);
+    if (rc < 0)
+        return rc;
+    if (c->watch->erasures != c->erasures && esdb_batch_count(c->frame) > 0)
+        return OUTDATED;
+    measure_speed(c, now);
+    rc = es_link_add_checkpoint(c->frame, c->link, &c->next, err);
+    if (rc == 0)
+        rc = esdb_append(c->link->db, c->frame, 0, &receipt, err);
+    if (rc < 0)
+        return rc;
+    c->next.version++;
+    c->link->checkpoint = c->next;
+    c->unsaved = 0;
+    c->saved_ms = now;
+    esdb_batch_clear(c->frame);
+    return 0;
+}
+
+/* Checkpoints are events too: if every event that passes called for one, links would keep each other busy for ever. */
+static bool is_due(const struct es_link_copier *c) {
+    uint64_t ms = es_monotonic_ms() - c->saved_ms;
+    if (esdb_batch_count(c->frame) > 0 || (c->next.lease_ms > 0 && ms >= c->next.lease_ms / 4))
+        return true;
+    return ms >= SAVE_MS && (c->unsaved > 0 || c->next.position - c->link->checkpoint.position >= SAVE_POSITIONS);
+}
+
+/* ---- the answers of jq ---- */
+
+static struct in_jq *batch_at(struct es_link_copier *c, unsigned nth) {
+    return &c->ring[(c->first + nth) % ES_JQ_IN_FLIGHT];
+}
+
+static struct es_link_source source_at(const struct in_jq *b, size_t i) {
+    const struct pending *p = (const struct pending *)(const void *)b->events.at + i;
+    const char *at = (const char *)b->texts.at + p->at;
+    return (struct es_link_source){.position = p->position,
+                                   .epoch_us = p->epoch_us,
+                                   .event_id = {at, p->id_len},
+                                   .event_type = {at + p->id_len, p->type_len},
+                                   .origin = {at + p->id_len + p->type_len, p->origin_len}};
+}
+
+/* Records the outcome for one event. */
+static int settle(struct es_link_copier *c, const struct es_link_source *s, int outcome, const char *reason,
+                  struct esdb_error *err) {
+    int rc = outcome == ES_LINK_FAILED ? es_link_add_skip(c->frame, c->link, s, reason, &c->scratch, err) : outcome;
+    if (rc < 0)
+        return rc;
+    c->next.next_skip += outcome == ES_LINK_FAILED;
+    if (outcome == ES_LINK_COPIED) {
+        c->next.next_copy++;
+        c->next.last_position = s->position;
+        c->next.last_epoch_us = s->epoch_us;
+    }
+    c->next.position = s->position + 1;
+    c->unsaved++;
+    return esdb_batch_size(c->frame) >= FRAME_SIZE ? save(c, err) : 0;
+}
+
+/* Takes `count` lines from the output, and returns the first. */
+static struct esdb_text take_lines(struct esdb_text *output, uint32_t count) {
+    struct esdb_text first = {"", 0};
+    for (uint32_t i = 0; i < count && output->len > 0; i++) {
+        const char *end = memchr(output->at, '\n', output->len);
+        size_t len = end ? (size_t)(end - output->at) : output->len - 1;
+        if (i == 0)
+            first = (struct esdb_text){output->at, len};
+        *output = (struct esdb_text){output->at + len + 1, output->len - len - 1};
+    }
+    return first;
+}
+
+static int take_results(struct es_link_copier *c, const struct in_jq *b, const struct es_jq_results *r,
+                        struct esdb_error *err) {
+    struct esdb_text output = r->output;
+    char reason[ES_LINK_REASON_SIZE] = "";
+    int rc = 0;
+    for (uint32_t i = 0; rc == 0 && i < r->count; i++) {
+        struct es_link_source s = source_at(b, i);
+        struct esdb_text answer = take_lines(&output, r->output_count[i]);
+        int outcome = ES_LINK_FAILED;
+        if (r->verdict[i] != ES_JQ_FAILED)
+            outcome = es_link_add_copy(c->frame, c->link, &s, answer, &c->scratch, reason, err);
+        else if (i == r->first_failed) /* beyond the wrapper's reach; only the first has a message */
+            snprintf(reason, sizeof reason, "%.*s", (int)r->failure.len, r->failure.at);
+        else
+            snprintf(reason, sizeof reason, "the program halted, or the event is nested too deeply for jq");
+        rc = settle(c, &s, outcome, reason, err);
+    }
+    return rc;
+}
+
+/* Waits for the oldest batch. Errors of jq go to `jq_err`. */
+static int receive(struct es_link_copier *c, struct esdb_error *jq_err, struct esdb_error *err) {
+    const struct in_jq *b = batch_at(c, 0);
+    struct es_jq_results r;
+    int rc = es_jq_receive(c->jq, &r, jq_err);
+    if (rc < 0)
+        return rc;
+    c->first = (c->first + 1) % ES_JQ_IN_FLIGHT;
+    c->count--;
+    rc = take_results(c, b, &r, err);
+    if (rc == 0)
+        c->next.position = b->end;
+    return rc;
+}
+
+/* ---- reading ---- */
+
+static int add_event(struct es_link_copier *c, struct in_jq *b, const struct esdb_event *e) {
+    struct pending p = {e->position, e->epoch_us, b->texts.len, e->event_id.len, e->event_type.len, 0};
+    if (es_buffer_add(&b->texts, e->event_id.at, p.id_len) || es_buffer_add(&b->texts, e->event_type.at, p.type_len) ||
+        es_link_put_origin(&b->texts, e) || es_event_json(e, &c->lines))
+        return -ENOMEM;
+    p.origin_len = b->texts.len - p.at - p.id_len - p.type_len;
+    return es_buffer_add(&b->events, &p, sizeof p);
+}
+
+static bool is_single(const struct es_link_copier *c) {
+    return c->next.position < c->single_until;
+}
+
+/* Reads a batch and sends it to jq. *more: the cursor may have further events right now. */
+static int send_batch(struct es_link_copier *c, bool *more, struct esdb_error *jq_err, struct esdb_error *err) {
+    struct in_jq *b = batch_at(c, c->count);
+    uint32_t count = 0, most = is_single(c) ? 1 : BATCH_EVENTS;
+    struct esdb_event e;
+    int rc = 0;
+    b->events.len = b->texts.len = c->lines.len = 0;
+    for (; count < most && c->lines.len < ES_JQ_BATCH_SIZE && (rc = esdb_cursor_next(c->cursor, &e, err)) == 0; count++)
+        if (add_event(c, b, &e) < 0)
+            return es_fail(err, -ENOMEM, "%s", c->link->name);
+    if (rc < 0) /* also for damage: a link never passes over an event */
+        return rc;
+    *more = rc == 0;
+    b->end = esdb_cursor_position(c->cursor);
+    if (count == 0 && c->count == 0)
+        c->next.position = b->end;
+    if (count == 0)
+        return 0;
+    c->count++;
+    return es_jq_send(c->jq, &c->lines, count, jq_err);
+}
+
+/* Forgets the batches in jq, and reads on from c->next.position. */
+static int rewind_cursor(struct es_link_copier *c, struct esdb_error *err) {
+    struct esdb_query q;
+    if (c->count > 0) {
+        es_jq_close(c->jq);
+        c->jq = NULL;
+        c->count = 0;
+    }
+    esdb_cursor_close(c->cursor);
+    c->cursor = NULL;
+    es_link_source_query(c->link, c->next.position, &q);
+    q.step_max = STEP_EVENTS;
+    int rc = c->jq ? 0 : es_link_program_open(c->link, &c->jq, err);
+    return rc == 0 ? esdb_cursor_open(c->link->db, &q, &c->cursor, err) : rc;
+}
+
+/* Forgets the frame too. */
+static int read_again(struct es_link_copier *c, struct esdb_error *err) {
+    if (esdb_batch_count(c->frame) > 0) {
+        esdb_batch_clear(c->frame);
+        c->next = c->link->checkpoint;
+        c->unsaved = 0;
+    }
+    c->erasures = c->watch->erasures;
+    return rewind_cursor(c, err);
+}
+
+/* The program ran out of time or memory, or crashed. An event is skipped for that only if it was alone in jq. */
+static int survive_program(struct es_link_copier *c, const char *reason, struct esdb_error *err) {
+    int rc = 0;
+    if (is_single(c) && c->count == 1 && batch_at(c, 0)->events.len == sizeof(struct pending)) {
+        struct es_link_source s = source_at(batch_at(c, 0), 0);
+        rc = settle(c, &s, ES_LINK_FAILED, reason, err);
+    } else {
+        c->single_until = esdb_cursor_position(c->cursor);
+    }
+    return rc == 0 ? rewind_cursor(c, err) : rc;
+}
+
+/* Keeps jq busy, and takes one batch from it. */
+static int advance(struct es_link_copier *c, bool *more, struct esdb_error *err) {
+    struct esdb_error jq_err = {0};
+    int rc = 0;
+    while (rc == 0 && *more && (is_single(c) ? c->count == 0 : es_jq_room(c->jq) > 0))
+        rc = send_batch(c, more, &jq_err, err);
+    if (rc == 0 && c->count > 0)
+        rc = receive(c, &jq_err, err);
+    if (jq_err.code == ESDB_EUSAGE || jq_err.code == ESDB_EDENIED) {
+        *more = true;
+        return survive_program(c, jq_err.text, err);
+    }
+    if (jq_err.code != 0 && err && err->code == 0)
+        *err = jq_err;
+    return rc;
+}
+
+int es_link_copier_step(struct es_link_copier *c, struct esdb_error *err) {
+    uint64_t until = es_monotonic_ms() + STEP_MS;
+    bool more = true;
+    int rc = c->watch->erasures != c->erasures ? read_again(c, err) : 0;
+    do
+        rc = rc == 0 ? advance(c, &more, err) : rc;
+    while (rc == 0 && (more || c->count > 0) && es_monotonic_ms() < until);
+    if (rc == 0 && is_due(c))
+        rc = save(c, err);
+    return rc == OUTDATED ? read_again(c, err) : rc;
+}
+
+uint64_t es_link_copier_position(const struct es_link_copier *c) {
+    return c->next.position;
+}
+
+/* ---- beginning and end ---- */
+
+int es_link_copier_open(esdb_link *l, struct es_link_watch *watch, uint64_t node, uint64_t lease_ms,
+                        struct es_link_copier **out, struct esdb_error *err) {
+    struct es_link_copier *c = malloc(sizeof *c);
+    if (!c)
+        return es_fail(err, -ENOMEM, "%s", l->name);
+    *c = (struct es_link_copier){.link = l, .watch = watch, .next = l->checkpoint, .speed_since_ms = es_monotonic_ms()};
+    es_host_name(c->next.host, sizeof c->next.host);
+    c->next.pid = (uint64_t)es_pid();
+    c->next.node = node;
+    c->next.lease_ms = lease_ms;
+    c->next.events_per_second = 0;
+    int rc = esdb_batch_open(&c->frame) < 0 ? es_fail(err, -ENOMEM, "%s", l->name) : read_again(c, err);
+    if (rc == 0)
+        rc = save(c, err);
+    if (rc < 0) {
+        es_link_copier_close(c);
+        return rc;
+    }
+    *out = c;
+    return 0;
+}
+
+int es_link_copier_finish(struct es_link_copier *c, struct esdb_error *err) {
+    bool due = c->unsaved > 0 || c->next.lease_ms > 0 || c->next.position > c->link->checkpoint.position;
+    c->next.lease_ms = 0;
+    return due ? save(c, err) : 0;
+}
+
+void es_link_copier_close(struct es_link_copier *c) {
+    if (!c)
+        return;
+    for (unsigned i = 0; i < ES_JQ_IN_FLIGHT; i++) {
+        es_buffer_release(&c->ring[i].events);
+        es_buffer_release(&c->ring[i].texts);
+    }
+    es_buffer_release(&c->lines);
+    es_buffer_release(&c->scratch);
+    esdb_batch_close(c->frame);
+    es_jq_close(c->jq);
+    esdb_cursor_close(c->cursor);
+    free(c);
+}

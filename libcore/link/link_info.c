@@ -1,0 +1,125 @@
+/* link_info.c: what readers learn about links. */
+#include <stdlib.h>
+
+#include "libcore/base/os.h"
+#include "libcore/index/stream_names.h"
+#include "libcore/link/link.h"
+#include "libcore/stream/copies.h"
+
+#define SPEED_LASTS_US 5000000u /* a busy runner saves more often than this */
+
+int esdb_link_open(esdb *db, struct esdb_text name, esdb_link **out, struct esdb_error *err) {
+    esdb_link *l;
+    int rc = es_link_load(db, name, &l, err);
+    if (rc < 0)
+        return rc;
+    rc = es_link_must_exist(l, err);
+    if (rc < 0)
+        esdb_link_close(l);
+    else
+        *out = l;
+    return rc;
+}
+
+int esdb_link_names(esdb *db, struct esdb_text **names, size_t *count, struct esdb_error *err) {
+    const struct esdb_text prefix = es_link_text(ES_LINK_DEFINITION_PREFIX);
+    struct esdb_text *all;
+    size_t all_count, kept = 0;
+    int rc = es_stream_names(db, prefix, &all, &all_count, err);
+    if (rc < 0)
+        return rc;
+    for (size_t i = 0; i < all_count; i++) {
+        struct esdb_text name = {all[i].at + prefix.len, all[i].len - prefix.len};
+        esdb_link *l = NULL;
+        rc = esdb_link_open(db, name, &l, NULL);
+        esdb_link_close(l);
+        if (rc != ESDB_ENOTFOUND && rc != ESDB_EINVALID) /* other errors are reported when the link is opened */
+            all[kept++] = name;
+    }
+    *names = all;
+    *count = kept;
+    return 0;
+}
+
+static void stream_query(const esdb_link *l, enum es_link_stream stream, uint64_t from_version,
+                         struct esdb_query *out) {
+    esdb_query_init(out);
+    out->flags = ESDB_LITERAL;
+    out->streams = &l->stream[stream];
+    out->stream_count = 1;
+    out->from_version = from_version;
+}
+
+void esdb_link_query(const esdb_link *l, struct esdb_query *out) {
+    if (l->record.program.at) {
+        stream_query(l, ES_LINK_COPIES, l->record.first_copy, out);
+        return;
+    }
+    *out = *esdb_selector_query(l->selector);
+    out->from_position = l->record.start;
+}
+
+void es_link_source_query(const esdb_link *l, uint64_t position, struct esdb_query *out) {
+    *out = *esdb_selector_query(l->selector);
+    out->from_position = position;
+    out->select = (struct esdb_text){0};
+}
+
+void esdb_link_info(const esdb_link *l, struct esdb_link_info *out) {
+    const struct es_link_record *r = &l->record;
+    const struct es_link_checkpoint *c = &l->checkpoint;
+    *out = (struct esdb_link_info){.name = es_link_text(l->name),
+                                   .selector = r->selector,
+                                   .program = r->program,
+                                   .stream = r->program.at ? l->stream[ES_LINK_COPIES] : (struct esdb_text){0},
+                                   .state = es_link_state(l),
+                                   .start = r->start,
+                                   .created_us = r->created_us,
+                                   .position = c->position,
+                                   .copied = c->next_copy - r->first_copy,
+                                   .skipped = c->next_skip - r->first_skip,
+                                   .last_position = c->last_position,
+                                   .last_epoch_us = c->last_epoch_us,
+                                   .host = es_link_text(c->host),
+                                   .pid = c->pid};
+    bool may_run = out->state == ESDB_LINK_RUNNING || out->state == ESDB_LINK_STARTED;
+    if (may_run && es_clock_us() < c->saved_us + SPEED_LASTS_US)
+        out->events_per_second = c->events_per_second;
+}
+
+int esdb_link_lag(const esdb_link *l, uint64_t *events, uint64_t *epoch_us, struct esdb_error *err) {
+    uint64_t count = 0, first_us = 0;
+    struct esdb_query q;
+    struct esdb_event e;
+    esdb_cursor *c = NULL;
+    es_link_source_query(l, l->checkpoint.position, &q);
+    int rc = l->record.program.at ? esdb_cursor_open(l->db, &q, &c, err) : ESDB_END;
+    while (rc == 0 && (rc = esdb_cursor_next(c, &e, err)) == 0)
+        if (count++ == 0)
+            first_us = e.epoch_us;
+    esdb_cursor_close(c);
+    if (rc < 0)
+        return rc;
+    *events = count;
+    *epoch_us = first_us;
+    return 0;
+}
+
+int esdb_link_skipped(const esdb_link *l, void (*fn)(void *context, struct esdb_text json), void *context,
+                      struct esdb_error *err) {
+    struct es_life *life;
+    struct esdb_query q;
+    struct esdb_event e;
+    esdb_cursor *c = NULL;
+    int rc = es_life_open(l->db, UINT64_MAX, &life, err);
+    if (rc < 0)
+        return rc;
+    stream_query(l, ES_LINK_SKIPS, l->record.first_skip, &q);
+    rc = esdb_cursor_open(l->db, &q, &c, err);
+    while (rc == 0 && (rc = esdb_cursor_next(c, &e, err)) == 0)
+        if (e.data.at && !e.binary && !es_parked_is_stale(life, e.data))
+            fn(context, e.data);
+    esdb_cursor_close(c);
+    es_life_close(life);
+    return rc == ESDB_END ? 0 : rc;
+}

@@ -1,0 +1,205 @@
+#include "libcore/link/link_program.h"
+
+#include <errno.h>
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "format/base64.h"
+#include "format/json.h"
+#include "format/json_path.h"
+#include "format/utf8.h"
+#include "libcore/base/json_put.h"
+
+#define ORIGIN_KEY "link_source"
+
+/* ---- the program ---- */
+
+/* A newline ends each part, since it may end with a comment. */
+static int wrap(struct es_buffer *b, struct esdb_text program, struct esdb_text select) {
+    static const char decide[] =
+        "\n)] as $__answers | if $__answers == [false] then empty elif $__answers - [true, false] != [] then "
+        "error(\"--select gave \\($__answers - [true, false] | .[0] | tojson), which is neither true nor false\") "
+        "elif $__answers - [false] == [] then empty else ";
+    bool failed =
+        es_put_text(b, "try [") ||
+        (select.at && (es_put_text(b, "[(") || es_buffer_add(b, select.at, select.len) || es_put_text(b, decide))) ||
+        es_put_text(b, "(") || es_buffer_add(b, program.at, program.len) ||
+        es_put_text(b, select.at ? "\n) end" : "\n)") || es_put_text(b, "] catch tostring");
+    return failed ? -ENOMEM : 0;
+}
+
+static int open_wrapped(struct esdb_text program, struct esdb_text select, uint32_t timeout_ms, struct es_jq **out,
+                        struct esdb_error *err) {
+    const struct es_jq_options o = {.transform = true, .timeout_ms = timeout_ms, .timeout_option = "--jq-timeout"};
+    struct es_buffer text = {0};
+    int rc = wrap(&text, program, select);
+    rc = rc < 0 ? es_fail(err, rc, "jq") : es_jq_open((struct esdb_text){(char *)text.at, text.len}, &o, out, err);
+    es_buffer_release(&text);
+    return rc;
+}
+
+int es_link_program_check(struct esdb_text program, struct esdb_text select, struct esdb_error *err) {
+    struct es_jq *alone = NULL, *wrapped = NULL;
+    int rc = es_jq_open(program, NULL, &alone, err); /* its messages refer to the text that the user wrote */
+    if (rc == 0)
+        rc = open_wrapped(program, select, 0, &wrapped, err);
+    es_jq_close(wrapped);
+    es_jq_close(alone);
+    return rc;
+}
+
+int es_link_program_open(const esdb_link *l, struct es_jq **out, struct esdb_error *err) {
+    const struct esdb_query *q = esdb_selector_query(l->selector);
+    uint64_t timeout_ms = (l->record.timeout_ms ? l->record.timeout_ms : 1000) + q->select_timeout_ms;
+    return open_wrapped(l->record.program, q->select, timeout_ms < UINT32_MAX ? (uint32_t)timeout_ms : UINT32_MAX, out,
+                        err);
+}
+
+/* ---- copies ---- */
+
+int es_link_put_origin(struct es_buffer *out, const struct esdb_event *e) {
+    struct esdb_text origin;
+    if (es_link_has_prefix(e->stream_id, ES_LINK_PREFIX) && e->metadata.at &&
+        fmt_json_member(e->metadata, es_link_text(ORIGIN_KEY), &origin) && origin.len > 2 && origin.at[0] == '{')
+        return es_buffer_add(out, origin.at, origin.len);
+    bool failed = es_put_text(out, "{\"stream_id\":") || es_put_string(out, e->stream_id) ||
+                  es_put_member(out, "version", e->version) || es_put_member(out, "position", e->position) ||
+                  es_put_text(out, "}");
+    return failed ? -ENOMEM : 0;
+}
+
+__attribute__((format(printf, 2, 3))) static int refuse(char reason[ES_LINK_REASON_SIZE], const char *format, ...) {
+    va_list args;
+    va_start(args, format);
+    vsnprintf(reason, ES_LINK_REASON_SIZE, format, args);
+    va_end(args);
+    return ES_LINK_FAILED;
+}
+
+static bool is_given(const struct fmt_json_value *v) {
+    return v->at && v->kind != 'n';
+}
+
+/* The following functions write to `scratch`, which has room for everything, so that it does not move. */
+
+static struct esdb_text decode(struct es_buffer *scratch, struct esdb_text string) {
+    char *at = (char *)scratch->at + scratch->len;
+    size_t len = fmt_json_decode(string, at, string.len);
+    scratch->len += len;
+    return (struct esdb_text){at, len};
+}
+
+/* The program's metadata, with the origin in place of any that it has. */
+static struct esdb_text put_metadata(struct es_buffer *scratch, const struct fmt_json_value *given,
+                                     struct esdb_text origin) {
+    size_t begin = scratch->len;
+    struct esdb_text key, value;
+    struct fmt_json_walk w;
+    es_put_text(scratch, "{");
+    fmt_json_walk_init(&w, is_given(given) ? (struct esdb_text){given->at, given->len} : es_link_text("{}"));
+    while (fmt_json_next_member(&w, &key, &value))
+        if (!fmt_json_string_equal(key, es_link_text(ORIGIN_KEY))) {
+            es_buffer_add(scratch, key.at, (size_t)(value.at + value.len - key.at));
+            es_put_text(scratch, ",");
+        }
+    es_put_text(scratch, "\"" ORIGIN_KEY "\":");
+    es_buffer_add(scratch, origin.at, origin.len);
+    es_put_text(scratch, "}");
+    return (struct esdb_text){(char *)scratch->at + begin, scratch->len - begin};
+}
+
+/* Takes the members of a copy from the program's output. Its place and identity are not the program's to choose, so
+ * stream_id, event_id, position, version and epoch_us may be present but have no effect. */
+static int take_members(const struct fmt_envelope *v, struct esdb_text origin, struct es_buffer *scratch,
+                        struct esdb_new_event *e, char reason[ES_LINK_REASON_SIZE]) {
+    const struct fmt_json_value *data = &v->key[FMT_KEY_DATA], *metadata = &v->key[FMT_KEY_METADATA];
+    struct esdb_text base64 = {0};
+    const struct {
+        enum fmt_envelope_key key;
+        struct esdb_text *text;
+    } strings[] = {{FMT_KEY_EVENT_TYPE, &e->event_type},
+                   {FMT_KEY_DATA_CONTENT_TYPE, &e->data_content_type},
+                   {FMT_KEY_METADATA_CONTENT_TYPE, &e->metadata_content_type},
+                   {FMT_KEY_DATA_BASE64, &base64}};
+    if (v->unknown)
+        return refuse(reason, "the output is not an event: unknown member \"%.*s\"; put it into data",
+                      (int)(v->unknown_len < 100 ? v->unknown_len : 100), v->unknown);
+    for (size_t i = 0; i < sizeof strings / sizeof *strings; i++) {
+        const struct fmt_json_value *s = &v->key[strings[i].key];
+        if (is_given(s) && s->kind != '"')
+            return refuse(reason, "%s is not a string", fmt_envelope_key_name(strings[i].key));
+        if (is_given(s))
+            *strings[i].text = decode(scratch, (struct esdb_text){s->at, s->len});
+    }
+    if (is_given(metadata) && metadata->kind != '{')
+        return refuse(reason, "metadata is not an object");
+    if (base64.at && is_given(data))
+        return refuse(reason, "data and data_base64 are mutually exclusive");
+    e->metadata = put_metadata(scratch, metadata, origin);
+    e->binary = base64.at != NULL;
+    e->data = e->binary ? base64 : (struct esdb_text){data->at, data->len};
+    if (e->binary && fmt_base64_decode(base64.at, base64.len, (char *)base64.at, &e->data.len, NULL) < 0)
+        return refuse(reason, "data_base64 is not valid base64");
+    return ES_LINK_COPIED;
+}
+
+/* Finds the only output in an answer. */
+static int scan_answer(struct esdb_text answer, struct es_buffer *scratch, struct fmt_envelope *out,
+                       char reason[ES_LINK_REASON_SIZE]) {
+    struct fmt_json_error wrong;
+    size_t used;
+    if (answer.len >= 2 && answer.at[0] == '"') {
+        struct esdb_text text = decode(scratch, answer);
+        return refuse(reason, "%.*s", (int)text.len, text.at);
+    }
+    if (answer.len <= 2)
+        return ES_LINK_NOTHING;
+    if (answer.at[1] != '{')
+        return refuse(reason, "the output is not an event: it is not an object");
+    if (fmt_envelope_scan(answer.at + 1, answer.len - 2, true, &used, out, &wrong) != FMT_JSON_OK)
+        return refuse(reason, "the output is not an event: %s", wrong.what);
+    if (used < answer.len - 2)
+        return refuse(reason, "the program gave %zu outputs; it must give one or none", fmt_json_count(answer));
+    return ES_LINK_COPIED;
+}
+
+int es_link_add_copy(esdb_batch *b, const esdb_link *l, const struct es_link_source *s, struct esdb_text answer,
+                     struct es_buffer *scratch, char reason[ES_LINK_REASON_SIZE], struct esdb_error *err) {
+    struct esdb_new_event e = {
+        .stream_id = l->stream[ES_LINK_COPIES], .event_type = s->event_type, .event_id = s->event_id, .system = true};
+    struct fmt_envelope output;
+    struct esdb_error why;
+    scratch->len = 0;
+    if (es_buffer_reserve(scratch, answer.len + s->origin.len + sizeof "{,\"" ORIGIN_KEY "\":}") < 0)
+        return es_fail(err, -ENOMEM, "%s", l->name);
+    int rc = scan_answer(answer, scratch, &output, reason);
+    if (rc == ES_LINK_COPIED)
+        rc = take_members(&output, s->origin, scratch, &e, reason);
+    if (rc != ES_LINK_COPIED)
+        return rc;
+    why.code = 0;
+    rc = esdb_batch_add(b, &e, &why);
+    if (rc == ESDB_EINVALID)
+        return refuse(reason, "%s", why.text);
+    return rc < 0 ? es_fail(err, rc, "%s", l->name) : ES_LINK_COPIED;
+}
+
+int es_link_add_skip(esdb_batch *b, const esdb_link *l, const struct es_link_source *s, const char *reason,
+                     struct es_buffer *scratch, struct esdb_error *err) {
+    struct esdb_text text = es_link_text(reason);
+    size_t bad;
+    if (!fmt_utf8_valid(text.at, text.len, &bad)) /* it was cut within a character */
+        text.len = bad;
+    scratch->len = 0;
+    if (es_buffer_add(scratch, s->origin.at, s->origin.len - 1) || es_put_text(scratch, ",\"event_id\":") ||
+        es_put_string(scratch, s->event_id) || es_put_text(scratch, ",\"event_type\":") ||
+        es_put_string(scratch, s->event_type) || es_put_text(scratch, ",\"reason\":") || es_put_string(scratch, text) ||
+        es_put_text(scratch, "}"))
+        return es_fail(err, -ENOMEM, "%s", l->name);
+    const struct esdb_new_event e = {.stream_id = l->stream[ES_LINK_SKIPS],
+                                     .event_type = es_link_text("$link-skipped"),
+                                     .event_id = s->event_id,
+                                     .data = {(char *)scratch->at, scratch->len},
+                                     .system = true};
+    return esdb_batch_add(b, &e, err);
+}

@@ -1,0 +1,42 @@
+/* link_program.h: the jq program of a link, and the copies that it makes.
+ *
+ * The program is wrapped so that it answers each event with exactly one line: an array of its outputs, or a string that
+ * says why it failed. The link's --select runs inside the wrapper, so that its failures are recorded with their events
+ * and counted exactly once, like those of the program. */
+#ifndef ES_LINK_PROGRAM_H
+#define ES_LINK_PROGRAM_H
+
+#include "libcore/filter/jq_child.h"
+#include "libcore/link/link.h"
+
+#define ES_LINK_REASON_SIZE 512u
+
+/* Checks that the program compiles, alone and wrapped. Errors as for es_jq_open. */
+int es_link_program_check(struct esdb_text program, struct esdb_text select, struct esdb_error *err);
+
+/* Starts the wrapped program of a link. The caller closes *out. */
+int es_link_program_open(const esdb_link *l, struct es_jq **out, struct esdb_error *err);
+
+/* What a copy needs of the event that it is made from. */
+struct es_link_source {
+    uint64_t position, epoch_us;
+    struct esdb_text event_id, event_type;
+    struct esdb_text origin; /* {"stream_id":…,"version":…,"position":…} */
+};
+
+/* Adds the origin of an event to `out`. The origin of a copy is that of the user's event from which it descends, so
+ * that erasure reaches through a chain of links. 0 or -ENOMEM. */
+int es_link_put_origin(struct es_buffer *out, const struct esdb_event *e);
+
+enum es_link_outcome { ES_LINK_NOTHING, ES_LINK_COPIED, ES_LINK_FAILED };
+
+/* Adds the copy that an answer of the wrapped program describes to the batch. Returns an enum es_link_outcome or an
+ * error; with ES_LINK_FAILED, `reason` is set. `scratch` is reused from call to call. */
+int es_link_add_copy(esdb_batch *b, const esdb_link *l, const struct es_link_source *s, struct esdb_text answer,
+                     struct es_buffer *scratch, char reason[ES_LINK_REASON_SIZE], struct esdb_error *err);
+
+/* Adds the record of a skipped event to the batch. */
+int es_link_add_skip(esdb_batch *b, const esdb_link *l, const struct es_link_source *s, const char *reason,
+                     struct es_buffer *scratch, struct esdb_error *err);
+
+#endif
