@@ -1,0 +1,159 @@
+/* token_trust.c: esdb-token trust, revoke and revocations. */
+#include <stdio.h>
+#include <string.h>
+
+#include "cmd/common/text_table.h"
+#include "cmd/token/token.h"
+
+/* ---- lists ---- */
+
+struct listing {
+    bool revocations, json;
+    uint64_t expired_by; /* omits tokens that had expired at this time */
+};
+
+static void put_json(struct cmd_out *out, const struct esdb_access_entry *e) {
+    cmd_out_text(out, "{\"id\":");
+    cmd_out_json(out, cmd_text(e->id));
+    cmd_out_printf(out, ",\"epoch_us\":%llu", (unsigned long long)e->epoch_us);
+    if (!e->revoked)
+        cmd_out_printf(out, ",\"max_ttl\":%llu", (unsigned long long)e->max_ttl);
+    if (e->expires)
+        cmd_out_printf(out, ",\"expires\":%llu", (unsigned long long)e->expires);
+    if (e->reason) {
+        cmd_out_text(out, ",\"reason\":");
+        cmd_out_json(out, cmd_text(e->reason));
+    }
+    cmd_out_text(out, "}\n");
+}
+
+static void put_issuer(struct cmd_out *out, const struct esdb_access_entry *e) {
+    static const struct cmd_table_column columns[] = {
+        {.title = "ISSUER", .most = ESDB_DID_SIZE, .color = CMD_KEY}, {.title = "TRUSTED"}, {.title = "MAX TTL"}};
+    static const struct {
+        uint64_t seconds;
+        char name;
+    } units[] = {{86400, 'd'}, {3600, 'h'}, {60, 'm'}, {1, 's'}}, *unit;
+    char when[CMD_TIME_ROOM], ttl[24];
+
+    for (unit = units; e->max_ttl % unit->seconds != 0;)
+        unit++;
+    snprintf(ttl, sizeof ttl, "%llu%c", (unsigned long long)(e->max_ttl / unit->seconds), unit->name);
+    const struct esdb_text row[] = {cmd_text(e->id), cmd_token_time(e->epoch_us / 1000000, when), cmd_text(ttl)};
+
+    cmd_table_row(out, columns, 3, row, '\n');
+}
+
+static void put_revocation(struct cmd_out *out, const struct esdb_access_entry *e) {
+    static const struct cmd_table_column columns[] = {
+        {.title = "KEY OR TOKEN", .most = ESDB_TOKEN_ID_SIZE, .color = CMD_KEY},
+        {.title = "REVOKED"},
+        {.title = "REASON"}};
+    char when[CMD_TIME_ROOM];
+    const struct esdb_text row[] = {cmd_text(e->id), cmd_token_time(e->epoch_us / 1000000, when),
+                                    cmd_text(e->reason ? e->reason : "")};
+
+    cmd_table_row(out, columns, 3, row, '\n');
+}
+
+static int put_entry(void *context, const struct esdb_access_entry *e) {
+    const struct listing *l = context;
+
+    if (e->revoked == l->revocations && (e->expires == 0 || e->expires > l->expired_by))
+        (l->json ? put_json : e->revoked ? put_revocation : put_issuer)(cmd_stdout(), e);
+    return 0;
+}
+
+static int list(const struct token_request *r, bool revocations) {
+    struct listing l = {revocations, r->json || !cmd_stdout()->terminal, r->all ? 0 : cmd_epoch_us() / 1000000};
+    struct esdb_error err = {0};
+    struct token_store s;
+    int status = cmd_token_store_open(ESDB_READ, &s);
+
+    if (status != 0)
+        return status;
+    status = cmd_report(esdb_access_list(s.access, put_entry, &l, &err), &err);
+    cmd_token_store_close(&s);
+    return status;
+}
+
+int cmd_token_revocations(const struct token_request *r) {
+    return list(r, true);
+}
+
+/* ---- changes ---- */
+
+/* Applies a change to each operand, even after one has failed. Returns the first failure. */
+static int change_each(const struct token_request *r,
+                       int (*change)(esdb_access *, const struct token_request *, const char *)) {
+    struct token_store s;
+    int status = cmd_token_store_open(ESDB_APPEND, &s);
+
+    if (status != 0)
+        return status;
+    for (int i = 0; i < r->count; i++) {
+        int result = change(s.access, r, r->operands[i]);
+
+        status = status ? status : result;
+    }
+    cmd_token_store_close(&s);
+    return status;
+}
+
+/* Reports the result of a change. Names the operand only if it cannot be a secret. */
+static int report(int rc, const struct esdb_error *err, const char *operand) {
+    if (rc != ESDB_EUSAGE || strncmp(operand, "did:", 4) != 0)
+        return cmd_report(rc, err);
+    cmd_message("%s: %s", operand, err->text);
+    return esdb_exit_status(rc);
+}
+
+static int trust(esdb_access *a, const struct token_request *r, const char *did) {
+    struct esdb_error err = {0};
+    int rc = r->remove ? esdb_access_distrust(a, did, &err) : esdb_access_trust(a, did, r->max_ttl, &err);
+
+    return report(rc, &err, did);
+}
+
+int cmd_token_trust(const struct token_request *r) {
+    if (r->remove && r->max_ttl)
+        cmd_usage_error("--remove and --max-ttl are mutually exclusive");
+    if (r->count == 0 && (r->remove || r->max_ttl))
+        cmd_usage_error("trust: missing DID");
+    if (r->count > 0 && r->json)
+        cmd_usage_error("trust takes --json only without DID");
+    return r->count == 0 ? list(r, false) : change_each(r, trust);
+}
+
+static bool is_id(const char *operand) {
+    return strncmp(operand, "did:", 4) == 0 ||
+           (strlen(operand) == ESDB_TOKEN_ID_SIZE - 1 && strspn(operand, "0123456789abcdef") == strlen(operand));
+}
+
+/* Accepts a token as an argument, unlike the other actions: it is about to become worthless. */
+static int revoke_one(esdb_access *a, const struct token_request *r, const char *operand) {
+    struct esdb_text text = cmd_text(operand);
+    struct esdb_error err = {0};
+    esdb_token *t = NULL;
+
+    if (is_id(operand))
+        return report(esdb_access_revoke(a, operand, r->reason, &err), &err, operand);
+    int status = cmd_token_is_text(operand) ? 0 : cmd_token_read(operand, &text);
+
+    if (status != 0)
+        return status;
+    if (!text.at) {
+        cmd_message("%s: is a key file; revoke the key or its delegation by the id that inspect shows", operand);
+        return esdb_exit_status(ESDB_EUSAGE);
+    }
+    int rc = esdb_token_parse(text, &t, &err);
+
+    if (rc == 0)
+        rc = esdb_access_revoke_token(a, t, r->reason, &err);
+    esdb_token_free(t);
+    return cmd_report(rc, &err);
+}
+
+int cmd_token_revoke(const struct token_request *r) {
+    return change_each(r, revoke_one);
+}
