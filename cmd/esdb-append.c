@@ -29,43 +29,44 @@ enum {
 };
 
 static const struct cmd_option event_options[] = {
-    {'d', "data", "KEY=VALUE", "a member of its data: a number, true, false, null, else text", 'd' | CMD_NEWER},
-    {0, "text", "KEY=VALUE", "the same, always as text", CMD_OPT_TEXT | CMD_NEWER},
-    {0, "data-json", "JSON", "all of its data", CMD_OPT_DATA_JSON | CMD_NEWER},
-    {0, "no-data", NULL, "it has none", CMD_OPT_NO_DATA | CMD_NEWER},
-    {0, "event-id", "ID", "its id; default: a new UUIDv7", CMD_OPT_EVENT_ID | CMD_NEWER},
+    {'d', "data", "KEY=VALUE", "set a member of the data; VALUE is a number, true, false, null or text",
+     'd' | CMD_NEWER},
+    {0, "text", "KEY=VALUE", "the same, always as text; with --csv and --tsv, KEY alone names a text column",
+     CMD_OPT_TEXT | CMD_NEWER},
+    {0, "data-json", "JSON", "set the data to this JSON", CMD_OPT_DATA_JSON | CMD_NEWER},
+    {0, "no-data", NULL, "append an event without data", CMD_OPT_NO_DATA | CMD_NEWER},
+    {0, "event-id", "ID", "set the event id; default: a new UUIDv7", CMD_OPT_EVENT_ID | CMD_NEWER},
     {0, NULL, NULL, NULL, 0},
 };
 static const struct cmd_option input_options[] = {
-    {0, "lines", NULL, "each line is the text data of one event (needs STREAM and -t)", OPT_LINES},
-    {0, "raw", NULL, "all of the input is the data of one event (needs STREAM and -t)", OPT_RAW},
-    {0, "csv", NULL, "a header, then rows: an event for each, with a member for each column", OPT_CSV | CMD_NEWER},
+    {0, "lines", NULL, "append each line as the text of one event (needs STREAM and -t)", OPT_LINES},
+    {0, "raw", NULL, "append the whole input as one event (needs STREAM and -t)", OPT_RAW},
+    {0, "csv", NULL, "append each row of a table with a header as one event", OPT_CSV | CMD_NEWER},
     {0, "tsv", NULL, "the same, separated by tabs", OPT_TSV | CMD_NEWER},
-    {0, "map", "KEY=PATH",
-     "where JSON of your own, or a row, has event_type, stream_id, event_id, epoch_us or metadata.NAME",
+    {0, "map", "KEY=PATH", "take event_type, stream_id, event_id, epoch_us or metadata.NAME from a member or column",
      OPT_MAP | CMD_NEWER},
-    {0, "content-type", "TYPE", "of --lines and --raw data; application/json: it is JSON", OPT_CONTENT_TYPE},
-    {'t', "type", "TYPE", "the event type of events that name none", 0},
-    {'m', "metadata", "KEY=VALUE", "add to each event's metadata; an event's own KEY wins", 0},
-    {0, "tag", "TAG", "add to metadata.tags, which --tag of other tools finds", CMD_OPT_TAG | CMD_NEWER},
-    {0, "caused-by", "EVENT_ID", "add causation_id, and the correlation_id of that event",
-     CMD_OPT_CAUSED_BY | CMD_NEWER},
-    {0, "ignore-unknown", NULL, "unknown keys are left out instead of being an error", OPT_IGNORE_UNKNOWN},
-    {0, "preserve", NULL, "keep epoch_us too (only where it does not go backwards)", OPT_PRESERVE},
-    {0, "system", NULL, "with --preserve: events of system streams ($...) too, to copy a store", OPT_SYSTEM},
-    {0, "on-error", "WHAT", "stop (default) at a bad event, or skip it; exit 8 either way", OPT_ON_ERROR},
+    {0, "content-type", "TYPE", "content type for --lines and --raw; application/json is parsed as JSON",
+     OPT_CONTENT_TYPE},
+    {'t', "type", "TYPE", "default event type", 0},
+    {'m', "metadata", "KEY=VALUE", "add KEY to the metadata of each event that lacks it", 0},
+    {0, "tag", "TAG", "add TAG to metadata.tags", CMD_OPT_TAG | CMD_NEWER},
+    {0, "caused-by", "EVENT_ID", "set causation_id and correlation_id from this event", CMD_OPT_CAUSED_BY | CMD_NEWER},
+    {0, "ignore-unknown", NULL, "drop unknown keys instead of rejecting the event", OPT_IGNORE_UNKNOWN},
+    {0, "preserve", NULL, "keep epoch_us from the input; times must not decrease", OPT_PRESERVE},
+    {0, "system", NULL, "with --preserve: accept system streams ($...), to copy a store", OPT_SYSTEM},
+    {0, "on-error", "WHAT", "stop (default) at an invalid event, or skip it; exit status 8 either way", OPT_ON_ERROR},
     {0, NULL, NULL, NULL, 0},
 };
 static const struct cmd_option append_options[] = {
-    {'e', "expect", "VERSION", "any, no-stream, exists, N, or STREAM=VERSION (several times)", 0},
-    {0, "atomic", NULL, "the whole input in one frame: all of it or nothing", OPT_ATOMIC},
-    {0, "idempotent", NULL, "events whose ids are there already are not written again", OPT_IDEMPOTENT},
-    {0, "source", "NAME:POSITION", "exactly once: ids are made from this; a repeat writes nothing", OPT_SOURCE},
-    {0, "resume", "NAME", "go on where the last run with this NAME ended, however it ended", OPT_RESUME | CMD_NEWER},
-    {0, "create", NULL, "create the store when there is none", OPT_CREATE},
-    {0, "batch", "N", "events in a frame at most, 1 .. 1048576; default 4096", OPT_BATCH},
+    {'e', "expect", "VERSION", "expected version: any, no-stream, exists or N; or STREAM=VERSION, repeatable", 0},
+    {0, "atomic", NULL, "write the whole input as one frame, or nothing", OPT_ATOMIC},
+    {0, "idempotent", NULL, "do not write events again whose ids already exist", OPT_IDEMPOTENT},
+    {0, "source", "NAME:POSITION", "write exactly once: derive the event ids from this source", OPT_SOURCE},
+    {0, "resume", "NAME", "continue where the last import with this NAME stopped", OPT_RESUME | CMD_NEWER},
+    {0, "create", NULL, "create the store if it does not exist", OPT_CREATE},
+    {0, "batch", "N", "maximum number of events per frame, 1 .. 1048576; default 4096", OPT_BATCH},
     {0, "linger", "MS", "how long a frame waits for more input; default 50", OPT_LINGER},
-    {0, "timeout", "TIME", "how long to wait for a lock, or a cluster's majority; default 5s", OPT_TIMEOUT},
+    {0, "timeout", "TIME", "how long to wait for a lock, or for a cluster's majority; default 5s", OPT_TIMEOUT},
     {'q', "quiet", NULL, "print no receipts", 0},
     {0, NULL, NULL, NULL, 0},
 };
@@ -81,50 +82,47 @@ static const struct cmd_tool tool = {
     .summary = "append events from arguments or standard input",
     .examples = "esdb-append -t Placed -d total=12 -d note=late order-1\n"
                 "echo '{\"event_type\":\"Placed\",\"data\":{\"total\":12}}' | esdb-append order-1\n"
-                "# Only when the stream's newest event is version 4\n"
+                "# Append only if the stream is at version 4\n"
                 "esdb-append -t Paid --no-data -e 4 order-1\n"
-                "# JSON of your own; a table, compressed or not\n"
+                "# Import arbitrary JSON, or a table; input may be compressed\n"
                 "esdb-append --map event_type=.kind --map stream_id='host-{.host}' <log.json\n"
                 "esdb-append --csv -t Sale sales <sales.csv.gz\n"
-                "# Into several streams, all or nothing\n"
+                "# Append to several streams atomically\n"
                 "esdb-append --atomic -e a=7 -e b=no-stream <both.jsonl\n"
-                "# A log, line by line, for ever; durable within 50 ms\n"
+                "# Follow a log file; each line is durable within 50 ms\n"
                 "tail -F /var/log/syslog | esdb-append --lines -t Line syslog\n"
                 "esdb-append --raw --content-type image/png -t Scan scans <page.png\n"
-                "# Once, however often it is tried: the answer to event 17 of mailer\n"
+                "# Record mailer's result for event 17 exactly once\n"
                 "esdb-append -t Mailed --no-data --source mailer:17 mails\n"
-                "# A copy of a whole store\n"
+                "# Copy a whole store\n"
                 "esdb-read --all --system | esdb-append -S copy --create --preserve --system\n"
-                "# An import that may be killed: run it again, and it continues\n"
+                "# A resumable import: if it is interrupted, run it again\n"
                 "esdb-append --resume orders <orders.jsonl",
-    .notes =
-        "Input is JSON, also compressed with gzip or zstd: one object an event, with or without newlines between them. "
-        "One that has specversion is\n"
-        "a CloudEvent (see esdb-append(1) for the mapping); another one has the keys:\n"
-        "  event_type             needed, unless -t is given\n"
-        "  stream_id              needed, unless STREAM is given; then it must be the same\n"
-        "  data, metadata         any JSON; kept as it is, without the white space between tokens\n"
-        "  data_base64            binary data instead of data\n"
-        "  event_id               default: a new UUIDv7\n"
-        "  data_content_type, metadata_content_type  default: application/json\n"
-        "  position, version, epoch_us  ignored, so that the output of esdb-read can be appended\n"
-        "\n"
-        "A frame is written whole or not at all; it ends after --batch events, 1 MiB, or the linger time.\n"
-        "For each, when it is durable, a receipt is printed: a line of JSON with frame, first_position,\n"
-        "last_position, count, lines (input lines that are written so far), and stream_id, first_version,\n"
-        "last_version, or stream_count and streams (at most 100 of them).\n"
-        "\n"
-        "--source makes the whole input one frame. Its event ids are UUIDs made from NAME, POSITION and the number of\n"
-        "the event in the input, in place of others. When the store has events with these ids already, in any\n"
-        "stream, nothing is written, and the earlier receipt is printed, with existed; when it has only some of\n"
-        "them, that is a conflict. esdb-tail --name NAME --exec puts NAME:POSITION into ESDB_SOURCE.\n"
-        "\n"
-        "--resume keeps in the store, in the same frame as the events, how much of the input is written.\n"
-        "SIGINT and SIGTERM end the input: what was read is written, and its receipt printed.\n"
-        "\n"
-        "-e without STREAM= means STREAM, or the only stream of the input. It holds for the first frame; each\n"
-        "later one expects what the one before it wrote.\n"
-        "At a bad event, what stands before it is written, unless --atomic is given. What was written is said.",
+    .notes = "The input is a sequence of JSON objects, optionally compressed with gzip or zstd. An object with\n"
+             "specversion is a CloudEvent (see esdb-append(1)); other objects have these keys:\n"
+             "  event_type             required, unless -t is given\n"
+             "  stream_id              required, unless STREAM is given; if both are, they must match\n"
+             "  data, metadata         any JSON; stored unchanged, except for white space between tokens\n"
+             "  data_base64            binary data, instead of data\n"
+             "  event_id               default: a new UUIDv7\n"
+             "  data_content_type, metadata_content_type  default: application/json\n"
+             "  position, version, epoch_us  ignored, so that the output of esdb-read can be appended\n"
+             "\n"
+             "Events are written in atomic frames. A frame ends after --batch events, 1 MiB, or the linger time.\n"
+             "When it is durable, a receipt is printed: a line of JSON with frame, first_position, last_position,\n"
+             "count, lines (input lines written so far), and either stream_id, first_version and last_version, or\n"
+             "stream_count and streams (at most 100).\n"
+             "\n"
+             "--source writes the whole input as one frame, with ids derived from NAME and POSITION. If all of\n"
+             "these ids exist, nothing is written and the earlier receipt is printed, marked \"existed\"; if only\n"
+             "some do, that is a conflict. In a command run by esdb-tail --name, use --source \"$ESDB_SOURCE\":\n"
+             "it also sets causation_id and correlation_id.\n"
+             "\n"
+             "-e without STREAM= applies to STREAM, or to the only stream of the input. It is checked for the\n"
+             "first frame; each later frame expects the version that the previous one wrote.\n"
+             "\n"
+             "An invalid event, SIGINT or SIGTERM ends the input. Earlier events are written, unless --atomic\n"
+             "is given, and a message says how many.",
     .groups = groups,
     .statuses = CMD_STATUS_APPEND | CMD_STATUS(4) | CMD_STATUS(9),
 };
@@ -265,7 +263,7 @@ static void check_event(struct parsed *p) {
     struct esdb_import_options *o = &p->append.import;
 
     if (o->form != ESDB_IMPORT_JSON || o->resume || o->map_count > 0)
-        cmd_usage_error("%s makes an event from arguments: %s cannot be used with it", p->event.given,
+        cmd_usage_error("%s builds an event from arguments: %s cannot be used with it", p->event.given,
                         o->resume          ? "--resume"
                         : o->map_count > 0 ? "--map"
                                            : "--lines, --raw, --csv and --tsv");
@@ -288,7 +286,7 @@ static void check(struct parsed *p) {
     if (esdb_import_options_check(o, &err) != 0)
         cmd_usage_error("%s", err.text);
     if (p->has_batch && (o->atomic || o->source.at))
-        cmd_usage_error("%s makes one frame: --batch and --linger cannot be used with it",
+        cmd_usage_error("%s writes a single frame: --batch and --linger cannot be used with it",
                         o->source.at ? "--source" : "--atomic");
 }
 
@@ -309,8 +307,8 @@ static void parse(struct parsed *p, struct cmd_args *args) {
     }
     if (args->count > 1)
         cmd_usage_error(access(args->operands[args->count - 1], R_OK) == 0
-                            ? "one STREAM at a time; a file is standard input: esdb-append STREAM <FILE"
-                            : "one STREAM at a time; events for several name theirs as stream_id");
+                            ? "too many arguments; to import a file, redirect it: esdb-append STREAM <FILE"
+                            : "too many arguments; for several streams, give each event a stream_id");
     if (args->count == 1) {
         if (args->operands[0][0] == '\0')
             cmd_usage_error("the stream's name is empty");

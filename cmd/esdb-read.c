@@ -35,22 +35,21 @@ static const struct cmd_option range_options[] = {
     {0, "to", "POSITION", "up to this position, inclusive", OPT_TO},
     {0, "versions", "A..B", "only these versions of each stream, inclusive; A.., ..B, N", OPT_VERSIONS},
     {'n', "limit", "N", "print at most N events", 0},
-    {0, "with-archive", "[WHERE]", "also events that were archived: in a folder, exec:CMD or file:URL",
-     OPT_WITH_ARCHIVE},
-    {0, "first", NULL, "the first event only, as -n 1", OPT_FIRST},
+    {0, "with-archive", "[WHERE]", "include archived events, from a directory, exec:CMD or file:URL", OPT_WITH_ARCHIVE},
+    {0, "first", NULL, "print only the first event, like -n 1", OPT_FIRST},
     {'r', "reverse", NULL, "newest first", 0},
     {0, NULL, NULL, NULL, 0},
 };
 static const struct cmd_option answer_options[] = {
     {0, "count", NULL, "print the number of events only", OPT_COUNT},
     {0, "count-by", "KEYS",
-     "count by type, stream, category, day, hour, month, year, a path as .data.city; several: day,type",
+     "count by type, stream, category, hour, day, month, year or a path like .data.city; or by several: day,type",
      OPT_COUNT_BY | CMD_NEWER},
-    {0, "sum", "PATH", "with --count-by: also the sum of the numbers there, as .data.total", OPT_SUM},
-    {0, "any", NULL, "print nothing: exit 0 when an event matches, 4 when none does", OPT_ANY},
-    {0, "exit-status", NULL, "exit 4 when nothing matched", OPT_EXIT_STATUS},
-    {0, "no-pager", NULL, "at a terminal: do not show events through $PAGER", OPT_NO_PAGER | CMD_NEWER},
-    {0, "explain", "[FORM]", "at the end, how it was found, on stderr: text (default) or json", OPT_EXPLAIN},
+    {0, "sum", "PATH", "with --count-by: also add up the numbers at PATH, like .data.total", OPT_SUM},
+    {0, "any", NULL, "print nothing; exit with status 0 if an event matches, otherwise 4", OPT_ANY},
+    {0, "exit-status", NULL, "exit with status 4 if nothing matched", OPT_EXIT_STATUS},
+    {0, "no-pager", NULL, "do not use $PAGER on a terminal", OPT_NO_PAGER | CMD_NEWER},
+    {0, "explain", "[FORM]", "report on stderr how the events were found: text (default) or json", OPT_EXPLAIN},
     {0, NULL, NULL, NULL, 0},
 };
 static const struct cmd_group groups[] = {
@@ -58,7 +57,7 @@ static const struct cmd_group groups[] = {
     CMD_GROUP_FILTER,
     CMD_GROUP_TIME,
     {"Ranges", range_options},
-    {"Answer", answer_options},
+    {"Results", answer_options},
     CMD_GROUP_OUTPUT,
     CMD_GROUP_FRESH,
     CMD_GROUP_STORE,
@@ -85,19 +84,20 @@ static const struct cmd_tool tool = {
                 "esdb-read --consistent orders-1\n"
                 "# The store as it was an hour ago\n"
                 "esdb-read --all --as-of -1h --count",
-    .notes = "STREAM is a name, or a pattern: * stands for any characters, ? for one, \\ escapes them.\n"
-             "\n"
-             "TIME is 2025-11-23, 2025-11-23T15:04:05.123456 with Z, +hh:mm or nothing (local time) behind it,\n"
-             "@SECONDS since 1970, epoch_us (15 to 17 digits), now, today, yesterday, tomorrow (midnight), or a\n"
-             "span: -2h, +5min, '1h30min ago' (us ms s min h d w month y). Both bounds are inclusive instants.\n"
-             "\n"
-             "One JSON object a line, in order of positions: position, stream_id, version, event_id, event_type,\n"
-             "epoch_us, data, metadata, data_content_type, metadata_content_type. What an event lacks is left out;\n"
-             "binary data is data_base64. --output data prints the data alone: text as it was, binary data raw.\n"
-             "\n"
-             "A stream that does not exist exits 4; a range or filter that gives nothing exits 0.\n"
-             "Events for which the expression of --select fails are counted on stderr; then it is exit status 8.\n"
-             "Damaged parts are named on stderr and left out; then the exit status is 5.",
+    .notes =
+        "STREAM is a name, or a pattern: * matches any characters, ? matches one, and \\ escapes them.\n"
+        "\n"
+        "TIME is 2025-11-23, 2025-11-23T15:04:05.123456 followed by Z, +hh:mm or nothing (local time),\n"
+        "@SECONDS since 1970, epoch_us (15 to 17 digits), now, today, yesterday, tomorrow (midnight), or a\n"
+        "span: -2h, +5min, '1h30min ago' (us ms s min h d w month y). Both bounds are inclusive instants.\n"
+        "\n"
+        "Each event is a line of JSON, in order of positions: position, stream_id, version, event_id, event_type,\n"
+        "epoch_us, data, metadata, data_content_type, metadata_content_type. Absent members are omitted;\n"
+        "binary data is data_base64. --output data prints the data alone: text without quotes, binary data unchanged.\n"
+        "\n"
+        "The exit status is 4 if a stream does not exist, but 0 if a range or filter matches nothing.\n"
+        "Events on which --select fails are counted on stderr, and the exit status is 8.\n"
+        "Damaged parts of the log are reported and skipped, and the exit status is 5.",
     .groups = groups,
     .statuses = CMD_STATUS_SELECT | CMD_STATUS(9),
 };
@@ -132,13 +132,13 @@ static void parse_explain(const struct cmd_args *args, struct answer *a) {
 
 static void check_count_by(struct answer *a) {
     if (a->sum && !a->count_by)
-        cmd_usage_error("--sum needs --count-by");
+        cmd_usage_error("--sum needs --count-by; for a single total, use esdb-fold --sum");
     if (!a->count_by)
         return;
     if (a->any || a->count_only)
         cmd_usage_error("--count-by cannot be used with --count or --any");
     if (!cmd_output_is_json())
-        cmd_usage_error("--count-by prints groups: --output, --fields and --jq have no meaning, --json has");
+        cmd_usage_error("--count-by prints groups: --output, --fields and --jq cannot be used with it");
     a->tally = cmd_count_by_begin(a->count_by, a->sum);
 }
 
@@ -158,6 +158,8 @@ static void parse(struct esdb_query *q, struct answer *a, struct cmd_args *args)
         a->no_pager |= id == OPT_NO_PAGER;
         q->flags |= id == 'r' ? ESDB_REVERSE : 0;
         is_short_r |= id == 'r' && strcmp(args->option, "-r") == 0;
+        if ((id == OPT_COUNT_BY && a->count_by) || (id == OPT_SUM && a->sum))
+            cmd_usage_error("%s is given twice", args->option);
         if (id == OPT_COUNT_BY)
             a->count_by = args->value;
         else if (id == OPT_SUM)
@@ -185,7 +187,7 @@ static void parse(struct esdb_query *q, struct answer *a, struct cmd_args *args)
     if (a->any && (a->count_only || a->first || a->has_limit))
         cmd_usage_error("--any cannot be used with --count, --first or -n");
     if ((a->any || a->count_only) && cmd_output_given())
-        cmd_usage_error("%s prints no events: --output, --fields, --jq and -0 have no meaning",
+        cmd_usage_error("%s prints no events: --output, --fields, --jq and -0 cannot be used with it",
                         a->any ? "--any" : "--count");
     check_count_by(a);
     if (a->first || a->any)

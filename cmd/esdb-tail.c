@@ -34,32 +34,31 @@ enum {
 
 static const struct cmd_option options[] = {
     {'n', "lines", "N", "begin with the last N matching events; default 10", 0},
-    {'f', NULL, NULL, "follow, as tail -f: it always does", 0},
+    {'f', NULL, NULL, "ignored, for compatibility with tail: the tool always follows", 0},
     {0, "from", "WHERE", "begin at: start, end, POSITION (or pos:POSITION), TIME", OPT_FROM},
-    {0, "since", "TIME", "begin at this time, as esdb-read takes it: 2025-11-23, @SECONDS, -2h", CMD_OPT_SINCE},
-    {0, "until-end", NULL, "stop where the store ended at the start", OPT_UNTIL_END},
-    {0, "heartbeat", "[SECONDS]", "print a marker line when all is printed, and every SECONDS (10) while idle",
+    {0, "since", "TIME", "begin at this time: 2025-11-23T15:04, @SECONDS, -2h, yesterday", CMD_OPT_SINCE},
+    {0, "until-end", NULL, "stop at the current end of the store", OPT_UNTIL_END},
+    {0, "heartbeat", "[SECONDS]", "print a marker line when caught up, and every SECONDS (10) while idle",
      OPT_HEARTBEAT},
-    {0, "cursor-file", "FILE", "begin where FILE says, if it is there, and keep in it how far this is",
-     OPT_CURSOR_FILE},
+    {0, "cursor-file", "FILE", "save the position in FILE, and resume from it if it exists", OPT_CURSOR_FILE},
     {0, NULL, NULL, NULL, 0},
 };
 static const struct cmd_option named_options[] = {
-    {0, "name", "NAME", "remember under this name what was processed; begin there the next time", OPT_NAME},
-    {0, "change", NULL, "replace its selector, and with --from its position", OPT_CHANGE},
-    {0, "group", NULL, "share it with all processes that follow it with --group", OPT_GROUP},
-    {0, "wait", NULL, "when another process holds it, wait until it ends, not: exit 6", OPT_WAIT},
+    {0, "name", "NAME", "save progress in the store under this name, and resume from it", OPT_NAME},
+    {0, "change", NULL, "replace the subscription's selector and, with --from, its position", OPT_CHANGE},
+    {0, "group", NULL, "share the subscription with other processes that use --group", OPT_GROUP},
+    {0, "wait", NULL, "if another process holds it, wait instead of exiting with status 6", OPT_WAIT},
     {0, "if-free", NULL, "if another process holds it, exit 0 without a message; for cron", OPT_IF_FREE | CMD_NEWER},
-    {0, "lease", "TIME", "in a cluster: other hosts may take it over so long after this one fell silent; default 15s",
-     OPT_LEASE},
-    {0, "once", NULL, "stop when what was there at the start is processed", OPT_ONCE},
-    {'e', "exit-status", NULL, "with --once: exit 4 when there was nothing to do", 0},
-    {0, "ack", "HOW", "processed is: auto, what was written; stdin, what is acknowledged there", OPT_ACK},
-    {0, "max-queue", "N", "print at most N events wait to be taken or acknowledged; default 1000", OPT_MAX_QUEUE},
-    {0, "overflow", "WHAT", "when more wait: block (default), drop-oldest, drop-newest, error", OPT_OVERFLOW},
-    {0, "warn-at", "N", "warn when N events wait", OPT_WARN_AT},
-    {0, "pull", NULL, "print only as many as asked for on standard input: demand N", OPT_PULL},
-    {0, "ack-every", "N|TIME", "save the position after N events, or a TIME; default 10000 and 1s", OPT_ACK_EVERY},
+    {0, "lease", "TIME",
+     "in a cluster: how long this process may be silent before another host takes over; default 15s", OPT_LEASE},
+    {0, "once", NULL, "stop when all events that existed at the start are processed", OPT_ONCE},
+    {'e', "exit-status", NULL, "with --once: exit with status 4 if there was nothing to do", 0},
+    {0, "ack", "HOW", "auto (default): an event is processed once printed; stdin: once acknowledged there", OPT_ACK},
+    {0, "max-queue", "N", "maximum number of waiting or unacknowledged events; default 1000", OPT_MAX_QUEUE},
+    {0, "overflow", "WHAT", "if the queue is full: block (default), drop-oldest, drop-newest, error", OPT_OVERFLOW},
+    {0, "warn-at", "N", "warn when N events are waiting", OPT_WARN_AT},
+    {0, "pull", NULL, "print events only on request: 'demand N' on standard input", OPT_PULL},
+    {0, "ack-every", "N|TIME", "save the checkpoint after N events or a TIME; default 10000 and 1s", OPT_ACK_EVERY},
     {0, NULL, NULL, NULL, 0},
 };
 static const struct cmd_group groups[] = {
@@ -69,7 +68,7 @@ static const struct cmd_group groups[] = {
 static const struct cmd_tool tool = {
     .name = "esdb-tail",
     .synopsis = "[options] STREAM...\n[options] --all\n[options] STREAM...|--all --exec -- COMMAND [ARGUMENT...]",
-    .summary = "follow streams: print the last events, then new ones as they come",
+    .summary = "follow streams: print the last events, then new ones as they are appended",
     .examples = "esdb-tail orders-1\n"
                 "esdb-tail 'orders-*' --type OrderPlaced -n 0\n"
                 "# Everything from the beginning, then live, without gap or repeat\n"
@@ -80,13 +79,15 @@ static const struct cmd_tool tool = {
                 "esdb-tail --all --from 5000 --until-end\n"
                 "# Run a command for each new event\n"
                 "esdb-tail 'orders-*' -n 0 --exec -- ./send-mail {stream_id}",
-    .notes = "History and live events come from one cursor, in order of positions, each once.\n"
+    .notes = "Past and new events come in order of positions, without gaps or duplicates.\n"
              "A stream that does not exist yet is waited for (with --until-end: exit 4).\n"
              "The marker line of --heartbeat is {\"heartbeat\":true,\"position\":N,\"epoch_us\":NOW}: every matching\n"
              "event before position N was printed.\n"
-             "SIGINT, SIGTERM and a reader that goes away end the tool at once; after the signals it exits 0.\n"
-             "--exec: status 0 of the command acknowledges; see esdb-tail(1), GIVING EVENTS TO A COMMAND.\n"
-             "Damaged parts are named on stderr and left out; at the end the exit status is then 5.",
+             "The tool stops when its output is closed, and exits with status 0 on SIGINT and SIGTERM.\n"
+             "With --exec, exit status 0 acknowledges the event. Arguments may contain {position}, {stream_id},\n"
+             "{version}, {event_id}, {event_type}, {epoch_us}, {correlation_id}, {attempt}, {subscription} and\n"
+             "{source}; the environment has the same as ESDB_POSITION and so on.\n"
+             "Damaged parts of the log are reported and skipped, and the exit status is 5.",
     .groups = groups,
     .statuses = CMD_STATUS_SELECT | CMD_STATUS(3) | CMD_STATUS(9) | CMD_STATUS(10) | CMD_STATUS_DELIVERY,
 };
@@ -125,7 +126,7 @@ static void take_named(struct tail *t, const struct cmd_args *args, int id, char
     if (id == OPT_LEASE) {
         t->lease_ms = cmd_milliseconds(args);
         if (t->lease_ms < LEASE_MIN_MS || t->lease_ms > LEASE_MAX_MS)
-            cmd_usage_error("%s: '%s' is outside of 1s .. 1h", args->option, args->value);
+            cmd_usage_error("%s: '%s' is out of range (1s .. 1h)", args->option, args->value);
     }
     if (id == OPT_ACK_EVERY)
         take_ack_every(t, args);
@@ -144,7 +145,7 @@ static void take_named(struct tail *t, const struct cmd_args *args, int id, char
 /* Rejects options that cannot be used with --name. */
 static void check_named(const struct tail *t, bool has_lines) {
     if (has_lines)
-        cmd_usage_error("-n cannot be used with --name: --from says where a subscription begins");
+        cmd_usage_error("-n cannot be used with --name: use --from to set where a subscription begins");
     if (t->until_end)
         cmd_usage_error("--until-end cannot be used with --name: --once does the same");
     if (t->heartbeat || t->cursor_file)
@@ -158,7 +159,7 @@ static void check_named(const struct tail *t, bool has_lines) {
     if (t->group && t->parts)
         cmd_usage_error("--group and --partition are mutually exclusive");
     if (t->parts > ESDB_GROUP_PARTS)
-        cmd_usage_error("--partition: a subscription has at most %u parts", ESDB_GROUP_PARTS);
+        cmd_usage_error("--partition: a subscription has at most %u partitions", ESDB_GROUP_PARTS);
 }
 
 static void parse(struct tail *t, struct cmd_args *args) {
@@ -204,9 +205,9 @@ static void parse(struct tail *t, struct cmd_args *args) {
     if (t->q.since_us > 0 && !has_lines)
         t->from_last = false;
     if (t->command.mode != ES_COMMAND_NONE && !t->name && t->from_last && !has_lines && isatty(STDERR_FILENO))
-        cmd_message(
-            "gives the last %llu events to the command again; -n 0 gives it new ones only, --name remembers them",
-            (unsigned long long)t->last);
+        cmd_message("running the command for the last %llu events first; use -n 0 for new events only, or --name to "
+                    "save progress",
+                    (unsigned long long)t->last);
     if (t->name && t->q.since_us > 0) {
         t->has_from = true;
         t->from = (struct tail_from){TAIL_FROM_TIME, t->q.since_us};
@@ -215,7 +216,7 @@ static void parse(struct tail *t, struct cmd_args *args) {
     if (t->heartbeat && !cmd_output_is_json())
         cmd_usage_error("--heartbeat requires --output json without --fields");
     if (t->command.mode != ES_COMMAND_NONE && t->cursor_file)
-        cmd_usage_error("--cursor-file cannot be used with --exec: --name remembers what the command has done");
+        cmd_usage_error("--cursor-file cannot be used with --exec: use --name to save the command's progress");
     if (t->command.mode != ES_COMMAND_NONE && (t->heartbeat || cmd_output_given()))
         cmd_usage_error(
             "with --exec nothing is printed: --heartbeat, --output, --fields and -0 cannot be used with it");

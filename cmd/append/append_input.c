@@ -157,11 +157,11 @@ static int check_name(const struct cmd_append *a, esdb *db) {
     if (!is_file)
         return 0;
     if (isatty(STDIN_FILENO)) {
-        cmd_message("%s is a file, and no stream: to append what is in it, esdb-append <%s", name.at, name.at);
+        cmd_message("%s is a file, not a stream; to import it, use esdb-append <%s", name.at, name.at);
         return 2;
     }
     if (!is_text) /* a log file and its stream may well have the same name */
-        cmd_message("warning: %s is taken as the name of a new stream; to append what is in the file, esdb-append <%s",
+        cmd_message("warning: %s is taken as the name of a new stream; to import the file, use esdb-append <%s",
                     name.at, name.at);
     return 0;
 }
@@ -191,11 +191,12 @@ static void say_written(const struct esdb_import_options *o, const struct esdb_i
     else if (o->atomic || events == 0)
         cmd_message("nothing was written");
     else if (o->resume && lines > 0)
-        cmd_message("%llu event%s written, up to line %llu: --resume %s goes on there", events, s, lines, o->resume);
+        cmd_message("%llu event%s written, up to line %llu: --resume %s continues from there", events, s, lines,
+                    o->resume);
     else if (lines == 0)
         cmd_message("%llu event%s written", events, s);
     else
-        cmd_message("%llu event%s written, up to line %llu: go on with line %llu", events, s, lines, lines + 1);
+        cmd_message("%llu event%s written, up to line %llu; continue with line %llu", events, s, lines, lines + 1);
 }
 
 /* Returns whether a version is expected of the input's only stream, without its name. */
@@ -209,9 +210,12 @@ static bool expects_unnamed(const struct esdb_import_options *o) {
 /* Reports that the input contained no events. */
 static int tell_empty(const struct esdb_import_options *o) {
     bool is_wrong = expects_unnamed(o);
+    bool is_typed = o->form == ESDB_IMPORT_JSON && o->map_count == 0 && o->stream_id.at && o->event_type.at;
 
     if (is_wrong || !o->resume)
-        cmd_message("no events on standard input%s", is_wrong ? ": --expect needs a STREAM" : "");
+        cmd_message("no events on standard input%s", is_wrong   ? ": --expect needs a STREAM"
+                                                     : is_typed ? "; --no-data appends an event without data"
+                                                                : "");
     return is_wrong ? 2 : 0;
 }
 

@@ -31,6 +31,21 @@ static bool begins(const char *at, size_t len, const unsigned char *magic, size_
     return memcmp(at, magic, len < magic_len ? len : magic_len) == 0;
 }
 
+/* zstd data may begin with a skippable frame (RFC 8878, 3.1.2), as that of pzstd does. */
+static bool may_be_compressed(const char *at, size_t len) {
+    return begins(at, len, gzip_magic, sizeof gzip_magic) || begins(at, len, zstd_magic, sizeof zstd_magic) ||
+           ((*at & 0xf0) == 0x50 && begins(at + 1, len - 1, (const unsigned char *)"\x2a\x4d\x18", 3));
+}
+
+/* Returns why input that begins like this is refused, or NULL. */
+static const char *unsupported(const char *at, size_t len) {
+    if (len >= 6 && memcmp(at, "\3757zXZ", 6) == 0)
+        return "xz data is not supported; pipe it through xz -dc";
+    if (len >= 10 && memcmp(at, "BZh", 3) == 0 && memcmp(at + 4, "1AY&SY", 6) == 0)
+        return "bzip2 data is not supported; pipe it through bzip2 -dc";
+    return NULL;
+}
+
 bool cmd_input_ready(const struct cmd_input *in) {
     return in->d && (in->d->is_pending || in->d->at < in->d->len);
 }
@@ -59,7 +74,7 @@ static const char *inflate_some(struct cmd_decompressor *d, char *at, size_t roo
     d->gzip.next_out = (unsigned char *)at;
     d->gzip.avail_out = room < UINT32_MAX ? (uInt)room : UINT32_MAX;
     if (d->has_ended && d->at < d->len && inflateReset(&d->gzip) != Z_OK)
-        return "cannot begin again";
+        return "cannot reset the decompressor";
     rc = inflate(&d->gzip, Z_NO_FLUSH);
     d->at = d->len - d->gzip.avail_in;
     *made = (size_t)((char *)d->gzip.next_out - at);
@@ -88,7 +103,7 @@ static ssize_t decompress(struct cmd_input *in, char *at, size_t room) {
         ssize_t n = read_some(in, d->input, sizeof d->input);
 
         if (n == 0 && !d->has_ended) {
-            snprintf(text, sizeof text, "the %s data is cut off", name);
+            snprintf(text, sizeof text, "the %s data is truncated", name);
             return fail(in, EBADMSG, text);
         }
         if (n <= 0)
@@ -136,8 +151,8 @@ ssize_t cmd_input_read(struct cmd_input *in, char *at, size_t room) {
         if (n <= 0)
             return len > 0 ? (ssize_t)len : n;
         len += (size_t)n;
-        if (!begins(at, len, gzip_magic, sizeof gzip_magic) && !begins(at, len, zstd_magic, sizeof zstd_magic))
-            return (ssize_t)len;
+        if (!may_be_compressed(at, len))
+            return unsupported(at, len) ? fail(in, EBADMSG, unsupported(at, len)) : (ssize_t)len;
     }
     return begin(in, at, len);
 }

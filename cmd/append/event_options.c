@@ -94,11 +94,11 @@ void cmd_event_options_check(struct cmd_event_options *e) {
     char *room = e->data_json ? cmd_alloc(strlen(e->data_json)) : NULL;
 
     if (e->tags.text.at && !cmd_object_add(&e->metadata, cmd_text("tags"), e->tags.text))
-        cmd_usage_error("-m tags=...: use --tag alone");
+        cmd_usage_error("-m tags=... cannot be used with --tag");
     if ((e->data.text.at != NULL) + (e->data_json != NULL) + e->no_data > 1)
         cmd_usage_error("-d or --text, --data-json and --no-data are mutually exclusive");
     if (e->event_id && !e->given)
-        cmd_usage_error("--event-id is for an event from arguments: give -d, --data-json or --no-data too");
+        cmd_usage_error("--event-id requires -d, --data-json or --no-data");
     if (e->event_id)
         add_string(&e->event, "event_id", cmd_text(e->event_id));
     if (e->data_json)
@@ -141,13 +141,13 @@ int cmd_event_find_cause(struct cmd_event_options *e, esdb *db) {
         return cmd_report(rc, &err);
     rc = esdb_cursor_next(cursor, &cause, &err);
     if (rc == 0 && !add_string(&e->metadata, "causation_id", id))
-        cmd_usage_error("-m causation_id=...: --caused-by gives it");
+        cmd_usage_error("-m causation_id=... cannot be used with --caused-by");
     if (rc == 0)
         add_correlation(e, &cause);
     esdb_cursor_close(cursor);
     if (rc != ESDB_END) /* prints nothing for 0 */
         return cmd_report(rc, &err);
-    cmd_message("--caused-by: no event has the id %s; of one in another store: -m causation_id=%s", e->caused_by,
-                e->caused_by);
+    cmd_message("--caused-by: no event has the id %s; for an event of another store, use -m causation_id=%s",
+                e->caused_by, e->caused_by);
     return 4;
 }

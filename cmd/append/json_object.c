@@ -67,6 +67,8 @@ void cmd_object_add_option(struct cmd_object *o, const struct cmd_args *args, bo
     char *string;
     bool added;
 
+    if (typed && *args->value == '{')
+        cmd_usage_error("%s takes KEY=VALUE; use --data-json for JSON", args->option);
     if (!equals || equals == args->value)
         cmd_usage_error("%s: '%s' must be KEY=VALUE", args->option, args->value);
     if (!fmt_utf8_valid(args->value, len, NULL))
@@ -78,5 +80,5 @@ void cmd_object_add_option(struct cmd_object *o, const struct cmd_args *args, bo
     added = cmd_object_add(o, (struct esdb_text){args->value, (size_t)(equals - args->value)}, value);
     free(string);
     if (!added)
-        cmd_usage_error("%s: '%s' names a key that was given before", args->option, args->value);
+        cmd_usage_error("%s: '%s' repeats a key", args->option, args->value);
 }

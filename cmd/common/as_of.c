@@ -93,6 +93,16 @@ static int find_stream(esdb *db, struct esdb_text name, struct esdb_error *err) 
     return rc == 1 ? 0 : rc; /* 1: unknown, because events were removed */
 }
 
+/* Names the equivalent of a system stream of EventStoreDB. */
+static void suggest(struct esdb_text name) {
+    if (name.len == 4 && memcmp(name.at, "$all", 4) == 0)
+        cmd_message("for all streams, use --all");
+    else if (name.len > 4 && memcmp(name.at, "$ce-", 4) == 0)
+        cmd_message("for a category, use the pattern '%.*s-*'", (int)name.len - 4, name.at + 4);
+    else if (name.len > 4 && memcmp(name.at, "$et-", 4) == 0)
+        cmd_message("for an event type, use --all --type %.*s", (int)name.len - 4, name.at + 4);
+}
+
 int cmd_check_streams(esdb *db, const struct esdb_query *q, const char *text) {
     int status = 0;
 
@@ -109,6 +119,7 @@ int cmd_check_streams(esdb *db, const struct esdb_query *q, const char *text) {
                     cmd_message("%.*s: %s", (int)name.len, name.at, text);
                 else
                     cmd_message("%s", err.text);
+                suggest(name);
                 status = 4;
             } else if (rc != 0 && status == 0) {
                 status = cmd_report(rc, &err);
@@ -156,7 +167,7 @@ int cmd_check_archived(struct esdb_archive *place, const struct esdb_query *q) {
         struct esdb_text name;
 
         if (!a.found[i] && is_single(q, q->streams[i], room, &name)) {
-            cmd_message("%.*s: nothing of it is archived", (int)name.len, name.at);
+            cmd_message("%.*s: no archived events", (int)name.len, name.at);
             status = 4;
         }
         free(room);

@@ -6,10 +6,10 @@
 #define TIMEOUT_MAX_MS 3600000
 
 const struct cmd_option cmd_fresh_options[] = {
-    {0, "consistent", NULL, "with all that was committed anywhere before now: asks a majority of the nodes",
-     CMD_OPT_CONSISTENT},
-    {0, "wait-for", "pos:N", "wait until position N, of a receipt of another host, is here", CMD_OPT_WAIT_FOR},
-    {0, "timeout", "TIME", "how long to wait for these; then exit 6; default 5s", CMD_OPT_FRESH_TIMEOUT},
+    {0, "consistent", NULL, "include everything committed on any node; requires a majority", CMD_OPT_CONSISTENT},
+    {0, "wait-for", "pos:N", "wait until this node has position N, as given in a receipt", CMD_OPT_WAIT_FOR},
+    {0, "timeout", "TIME", "how long --consistent and --wait-for wait before exit status 6; default 5s",
+     CMD_OPT_FRESH_TIMEOUT},
     {0, NULL, NULL, NULL, 0},
 };
 

@@ -11,7 +11,7 @@ enum { OPT_HELP = 1000, OPT_VERSION };
 
 static const struct cmd_option common_options[] = {
     {'h', NULL, NULL, "print a short help", OPT_HELP},
-    {0, "help", "[options]", "print this help; --help=options: the options alone, for programs", OPT_HELP},
+    {0, "help", "[options]", "print this help; with =options, list the options for programs", OPT_HELP},
     {0, "version", NULL, "print the version", OPT_VERSION},
     {0, NULL, NULL, NULL, 0},
 };
@@ -180,19 +180,19 @@ static void print_usage(struct cmd_out *out, const struct cmd_tool *tool) {
 
 /* Descriptions of the exit statuses, as in esdb(7). Those from 123 on are the same as in xargs(1). */
 static const char *const status_texts[] = {
-    "done",
+    "success",
     "system or I/O error, or a poisoned store",
-    "wrong usage or configuration; no such store",
+    "usage or configuration error; no such store",
     "conflict: expected version or event id; nothing of that frame was written",
     "no such stream, or nothing matched",
     "damage was found",
     "unavailable: nothing was written, try again",
-    "denied",
-    "invalid input: which line, which byte, why",
-    "the answer is no, or incomplete",
-    "outcome unknown: retrying with the same event ids is safe",
-    [CMD_STATUS_BIT(123)] = "events failed for good",
-    [CMD_STATUS_BIT(124)] = "the command ended with status 255: stopped",
+    "permission denied",
+    "invalid input; the message gives the line, byte and reason",
+    "negative or incomplete result",
+    "outcome unknown: retrying with the same event ids and --idempotent is safe",
+    [CMD_STATUS_BIT(123)] = "events failed permanently",
+    [CMD_STATUS_BIT(124)] = "the command exited with status 255",
     [CMD_STATUS_BIT(126)] = "the command cannot be run",
     [CMD_STATUS_BIT(127)] = "the command was not found",
 };
@@ -278,12 +278,31 @@ void cmd_begin_action(const struct cmd_tool *tool, struct cmd_args *args, int ar
     opterr = 0;
 }
 
+/* Rejects an option of other programs by naming the equivalent, if the tool has the option `needs`. */
+static void suggest(const struct table *t, const char *word, size_t len) {
+    static const struct {
+        const char *word, *needs, *advice;
+    } habits[] = {
+        {"--grep", "select", "--select '.data | tostring | test(\"TEXT\")'"},
+        {"--follow", "count-by", "esdb-tail"},
+        {"-f", "count-by", "esdb-tail"},
+        {"-o", "output", "--output"},
+        {"--backwards", "reverse", "--reverse"},
+        {"--expected-version", "expect", "--expect"},
+    };
+
+    for (size_t i = 0; i < sizeof habits / sizeof *habits; i++)
+        if (strlen(habits[i].word) == len && memcmp(habits[i].word, word, len) == 0 && has_long(t, habits[i].needs))
+            cmd_usage_error("unknown option %s; use %s", habits[i].word, habits[i].advice);
+}
+
 static void refuse(const struct cmd_args *args, const struct table *t, int answer) {
     const char *word = args->argv[optind > 0 ? optind - 1 : 0];
 
     if (optopt != 0 && optopt < VAL_BASE) {
         if (answer == ':')
             cmd_usage_error("-%c needs an argument", optopt);
+        suggest(t, (char[]){'-', (char)optopt}, 2);
         cmd_usage_error("unknown option -%c", optopt);
     }
     if (optopt >= VAL_BASE) {
@@ -304,6 +323,7 @@ static void refuse(const struct cmd_args *args, const struct table *t, int answe
     for (int i = 0; i < t->count; i++)
         if (t->option[i]->long_name && len > 2 && strncmp(t->option[i]->long_name, word + 2, len - 2) == 0)
             near++;
+    suggest(t, word, len);
     cmd_usage_error("%s option %.*s", near > 1 ? "ambiguous" : "unknown", (int)len, word);
 }
 

@@ -15,12 +15,12 @@ const struct cmd_option cmd_color_options[] = {
 
 const struct cmd_option cmd_output_options[] = {
     {0, "output", "FORMAT", "json (default), data (the data alone), table (columns), cloudevents", CMD_OPT_OUTPUT},
-    {0, "json", NULL, "as --output json, at a terminal too", CMD_OPT_JSON},
-    {0, "fields", "NAMES", "only these, in this order, separated by commas, as event_type,data", CMD_OPT_FIELDS},
-    {0, "jq", "PROGRAM", "print what this jq program makes of each event", CMD_OPT_JQ},
-    {0, "jq-file", "FILE", "the same, with the program in this file", CMD_OPT_JQ_FILE},
-    {0, "jq-timeout", "TIME", "processor time for a batch of events, as 500ms, 2s; default 1s", CMD_OPT_JQ_TIMEOUT},
-    {'R', "raw-output", NULL, "with --jq: strings as text, without their quotes", CMD_OPT_RAW_OUTPUT | CMD_NEWER},
+    {0, "json", NULL, "same as --output json, even on a terminal", CMD_OPT_JSON},
+    {0, "fields", "NAMES", "print only these fields, in this order, like event_type,data", CMD_OPT_FIELDS},
+    {0, "jq", "PROGRAM", "print the output of this jq program for each event", CMD_OPT_JQ},
+    {0, "jq-file", "FILE", "read the program of --jq from FILE", CMD_OPT_JQ_FILE},
+    {0, "jq-timeout", "TIME", "CPU time limit per batch of events; default 1s", CMD_OPT_JQ_TIMEOUT},
+    {'R', "raw-output", NULL, "with --jq: print strings without quotes", CMD_OPT_RAW_OUTPUT | CMD_NEWER},
     {'0', "null", NULL, "end each item with a NUL character instead of a newline", CMD_OPT_NULL},
     {0, "color", "WHEN", "auto (at a terminal, unless $NO_COLOR is set), always, never", CMD_OPT_COLOR},
     {0, NULL, NULL, NULL, 0},
@@ -113,7 +113,7 @@ static void take_fields(const struct cmd_args *args) {
         if (f < 0)
             unknown_field(args->option, at, len);
         if (used[f])
-            cmd_usage_error("%s: %s stands there twice", args->option, field_names[f]);
+            cmd_usage_error("%s: %s appears twice", args->option, field_names[f]);
         used[f] = true;
         fields[field_count++] = (enum field)f;
         at += len;

@@ -43,7 +43,7 @@ char *cmd_read_program(const struct cmd_args *args) {
     if ((encoding = fmt_wide_encoding(text, len)))
         cmd_usage_error("%s: %s: is " FMT_WIDE_TEXT, args->option, args->value, encoding, encoding);
     if (memchr(text, '\0', len))
-        cmd_usage_error("%s: %s: has a NUL, as no program has", args->option, args->value);
+        cmd_usage_error("%s: %s: contains a NUL byte", args->option, args->value);
     if (!fmt_utf8_valid(text, len, &bad)) {
         fmt_utf8_place(text, bad, &line, &column);
         cmd_usage_error("%s: %s: is not UTF-8 (line %zu, column %zu)", args->option, args->value, line, column);

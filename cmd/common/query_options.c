@@ -5,37 +5,38 @@
 #include "cmd/common/internal.h"
 
 const struct cmd_option cmd_selection_options[] = {
-    {'a', "all", NULL, "events of all streams", CMD_OPT_ALL},
-    {0, "system", NULL, "--all and patterns include system streams (their names begin with $)", CMD_OPT_SYSTEM},
-    {0, "literal", NULL, "stream names are no patterns: * and ? stand for themselves", CMD_OPT_LITERAL},
+    {'a', "all", NULL, "select all streams", CMD_OPT_ALL},
+    {0, "system", NULL, "let --all and patterns match system streams ($...)", CMD_OPT_SYSTEM},
+    {0, "literal", NULL, "take stream names literally: *, ? and \\ are ordinary characters", CMD_OPT_LITERAL},
     {0, "regex", NULL, "stream names are POSIX extended regular expressions", CMD_OPT_REGEX},
-    {0, "partition", "K/N", "only streams of part K of N, as esdb-stream partition tells it", CMD_OPT_PARTITION},
+    {0, "partition", "K/N", "only streams in partition K of N; see esdb-stream partition", CMD_OPT_PARTITION},
     {0, NULL, NULL, NULL, 0},
 };
 
 const struct cmd_option cmd_filter_options[] = {
-    {'t', "type", "TYPE", "of this event type, or pattern; several: any of them", CMD_OPT_TYPE},
-    {0, "where", "KEY=VALUE", "with this member in the metadata; several: all of them", CMD_OPT_WHERE},
-    {0, "tag", "TAG", "with this one of metadata.tags; several: any of them", CMD_OPT_TAG},
-    {0, "all-tags", NULL, "all --tag are needed, not just one", CMD_OPT_ALL_TAGS},
-    {0, "id", "EVENT_ID", "with this event id; several: any. Needs no STREAM and no --all", CMD_OPT_ID},
-    {0, "match", "JSON", "that contain this, as {\"data\":{\"total\":{\"$gt\":100}}}", CMD_OPT_MATCH},
-    {0, "select", "EXPR", "for which this jq expression is true, as '.data.total > 100'", CMD_OPT_SELECT},
-    {0, "select-file", "FILE", "the same, with the expression in this file", CMD_OPT_SELECT_FILE},
-    {0, "select-timeout", "TIME", "processor time for a batch of events; default 1s", CMD_OPT_SELECT_TIMEOUT},
+    {'t', "type", "TYPE", "only events of this type or pattern; if repeated, any must match", CMD_OPT_TYPE},
+    {0, "where", "KEY=VALUE", "only events with this metadata member; if repeated, all must match", CMD_OPT_WHERE},
+    {0, "tag", "TAG", "only events with TAG in metadata.tags; if repeated, any must match", CMD_OPT_TAG},
+    {0, "all-tags", NULL, "require all tags instead of any", CMD_OPT_ALL_TAGS},
+    {0, "id", "EVENT_ID", "only events with this id; repeatable; needs neither STREAM nor --all", CMD_OPT_ID},
+    {0, "match", "JSON", "only events that contain this JSON, like {\"data\":{\"total\":{\"$gt\":100}}}",
+     CMD_OPT_MATCH},
+    {0, "select", "EXPR", "only events for which this jq expression is true, like '.data.total > 100'", CMD_OPT_SELECT},
+    {0, "select-file", "FILE", "read the expression of --select from FILE", CMD_OPT_SELECT_FILE},
+    {0, "select-timeout", "TIME", "CPU time limit per batch of events; default 1s", CMD_OPT_SELECT_TIMEOUT},
     {'v', "invert-match", NULL, "only events that do not pass these filters", CMD_OPT_INVERT},
     {0, NULL, NULL, NULL, 0},
 };
 
 const struct cmd_option cmd_time_options[] = {
     {0, "since", "TIME", "from this time on: 2025-11-23T15:04, @SECONDS, -2h, yesterday", CMD_OPT_SINCE},
-    {0, "until", "TIME", "up to this time, inclusive; a date alone is its midnight", CMD_OPT_UNTIL},
-    {0, "as-of", "WHEN", "the store as it was at a TIME, or when pos:N was its newest event", CMD_OPT_AS_OF},
+    {0, "until", "TIME", "up to this time, inclusive; a date alone means 00:00 of that day", CMD_OPT_UNTIL},
+    {0, "as-of", "WHEN", "read the store as it was at a TIME, or when pos:N was its newest event", CMD_OPT_AS_OF},
     {0, NULL, NULL, NULL, 0},
 };
 
 const struct cmd_option cmd_as_of_options[] = {
-    {0, "as-of", "WHEN", "the store as it was at a TIME, or when pos:N was its newest event", CMD_OPT_AS_OF},
+    {0, "as-of", "WHEN", "read the store as it was at a TIME, or when pos:N was its newest event", CMD_OPT_AS_OF},
     {0, NULL, NULL, NULL, 0},
 };
 

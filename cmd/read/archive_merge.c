@@ -10,7 +10,7 @@ int cmd_through_open(struct cmd_through *t, esdb *db, const struct esdb_query *q
     *t = (struct cmd_through){.reverse = q->flags & ESDB_REVERSE, .left = q->limit};
     archived.flags |= ESDB_AS_SHOWN;
     if (cmd_as_of_time(&as_of_us) &&
-        as_of_us < archived.until_us) /* the position of then may be one of removed events */
+        as_of_us < archived.until_us) /* the position at that time may be among removed events */
         archived.until_us = as_of_us;
     int rc = esdb_cursor_open(db, q, &t->store, err);
     if (rc == 0 && with_archive)
@@ -30,17 +30,17 @@ void cmd_through_close(struct cmd_through *t) {
     *t = (struct cmd_through){0};
 }
 
-/* Asks a source that has nothing to give yet. */
+/* Fetches the next event of a source, unless one is pending. */
 static int ask(struct cmd_through *t, int i, struct esdb_error *err) {
     if (t->asked[i])
         return t->rc[i];
     t->rc[i] = i == 0 ? esdb_cursor_next(t->store, &t->event[0], err)
                       : esdb_archive_cursor_next(t->archive, &t->event[1], err);
-    t->asked[i] = t->rc[i] >= 0; /* damage is told, then the next one is asked for */
+    t->asked[i] = t->rc[i] >= 0; /* after reporting damage, fetch again */
     return t->rc[i];
 }
 
-/* Which one comes first; the store's when both have it. */
+/* Chooses the event that comes first; the store's if both have it. */
 static int choose(const struct cmd_through *t) {
     if (t->rc[0] != 0 || t->rc[1] != 0)
         return t->rc[0] != 0;

@@ -1,4 +1,4 @@
-/* archive_merge.h: events of a store, and where --with-archive asks for it those of its archives, as one. */
+/* archive_merge.h: merges the events of a store with those of its archives, for --with-archive. */
 #ifndef CMD_THROUGH_H
 #define CMD_THROUGH_H
 
@@ -8,8 +8,8 @@ struct cmd_through {
     esdb_cursor *store;
     esdb_archive *place;          /* NULL: no archives */
     esdb_archive_cursor *archive; /* likewise */
-    struct esdb_event event[2];   /* of each, when it is there: the next one */
-    int rc[2];                    /* what the source said; 1: it was not asked yet */
+    struct esdb_event event[2];   /* the next event of each source */
+    int rc[2];                    /* the result of each source; 1: not fetched yet */
     bool asked[2], reverse;
     uint64_t left;
 };
@@ -21,7 +21,7 @@ int cmd_through_open(struct cmd_through *t, esdb *db, const struct esdb_query *q
 /* As esdb_cursor_next: in order of positions, each once. */
 int cmd_through_next(struct cmd_through *t, struct esdb_event *out, struct esdb_error *err);
 
-/* Tells whether the expression of --select failed on events. 0, or 8 after the message. */
+/* Reports whether the expression of --select failed on events. 0, or 8 after the message. */
 int cmd_through_report(const struct cmd_through *t);
 void cmd_through_close(struct cmd_through *t);
 

@@ -8,15 +8,16 @@
 
 esdb_tally *cmd_count_by_begin(const char *keys, const char *sum) {
     struct esdb_error err = {0};
-    esdb_tally *t;
-    int rc = esdb_tally_open(cmd_text(keys), sum ? cmd_text(sum) : (struct esdb_text){NULL, 0}, &t, &err);
+    static esdb_tally *t; /* stays reachable at a usage error */
 
-    if (rc != 0)
-        cmd_usage_error("--count-by: %s", err.text);
+    if (esdb_tally_open(cmd_text(keys), cmd_text(sum), &t, &err) != 0)
+        cmd_usage_error("%s: %s",
+                        sum && esdb_tally_open(cmd_text(keys), cmd_text(NULL), &t, NULL) == 0 ? "--sum" : "--count-by",
+                        err.text);
     return t;
 }
 
-/* Count and sum first, as uniq -c has it: they are aligned, keys may be long. */
+/* Prints count and sum first, like uniq -c, because keys may be long. */
 static void print_row(struct cmd_out *out, const struct esdb_tally_group *g) {
     static char titles[CMD_TABLE_COLUMNS_MAX][64]; /* the table keeps them */
     struct cmd_table_column columns[CMD_TABLE_COLUMNS_MAX] = {{.title = "count", .is_number = true}};

@@ -1,4 +1,4 @@
-/* count_by.h: --count-by: how many events have which keys. */
+/* count_by.h: --count-by: counts events by key. */
 #ifndef CMD_COUNT_BY_H
 #define CMD_COUNT_BY_H
 
@@ -7,7 +7,7 @@
 /* keys and sum as esdb_tally_open takes them; sum NULL: none. Exits 2 when they cannot be used. */
 esdb_tally *cmd_count_by_begin(const char *keys, const char *sum);
 
-/* Prints the groups: a JSON object a line, at a terminal a table. 0 or an exit status, after the message. */
+/* Prints the groups as JSON lines, or as a table on a terminal. 0 or an exit status, after the message. */
 int cmd_count_by_print(esdb_tally *t);
 
 #endif

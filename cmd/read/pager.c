@@ -17,7 +17,7 @@ extern char **environ;
 
 static pid_t pager;
 
-/* The reader has left: there is nobody to go on for, and that is no failure. Until the pager has ended the terminal is its. */
+/* The user has quit the pager, which is not a failure. Waits for it, because it still owns the terminal. */
 static void on_end(int signal) {
     int kept = errno;
 
@@ -39,13 +39,13 @@ static void wait_for_end(void) {
 /* Starts the program of $PAGER, which may have arguments, with `in` as its input. False: there is none. */
 static bool start(const char *program, int in) {
     static char sh[] = "sh", c[] = "-c", less[] = "less";
-    char command[4096]; /* a program that is not there has taken nothing of its input: cat shows it */
+    char command[4096]; /* if the program is not found, cat shows the input */
     char *shell[] = {sh, c, command, NULL}, *usual[] = {less, NULL};
     posix_spawn_file_actions_t actions;
 
     if (program && snprintf(command, sizeof command, "%s\n[ $? -ne 127 ] || exec cat", program) >= (int)sizeof command)
         return false;
-    setenv("LESS", "FRX", 0); /* as git: end when all fits the screen, show colours, leave the text there */
+    setenv("LESS", "FRX", 0); /* as in git: quit if one screen, show colours, do not clear */
     setenv("LESSCHARSET", "utf-8", 0);
     posix_spawn_file_actions_init(&actions);
     posix_spawn_file_actions_adddup2(&actions, in, STDIN_FILENO);

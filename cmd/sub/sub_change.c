@@ -222,7 +222,7 @@ int cmd_sub_parked(esdb *db, const struct sub_request *r, char **operands, int c
     if (!prints && as == ESDB_PARKED_RETRY && strcmp(action, "retry") != 0)
         cmd_usage_error("parked: invalid value '%s'; use list, show, retry, drop", action);
     if (!prints && r->all == (count > 2))
-        cmd_usage_error("parked %s: name POSITIONs, or say --every", action);
+        cmd_usage_error("parked %s: give either POSITIONs or --every", action);
     for (int i = 2; i < count; i++)
         (void)parse_position(operands[i]);
     if ((rc = esdb_subscription_open(db, cmd_text(name), 0, &s, &err)) != 0)

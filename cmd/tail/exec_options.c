@@ -24,18 +24,18 @@ enum {
 };
 
 const struct cmd_option cmd_exec_option_list[] = {
-    {0, "exec", NULL, "run COMMAND, which stands behind --, for each event: a JSON line on its stdin", OPT_EXEC},
-    {0, "exec-loop", NULL, "run COMMAND once: it reads event lines and answers ok or fail to each", OPT_EXEC_LOOP},
-    {0, "batch", "N", "with --exec: give up to N events at once", OPT_BATCH},
-    {0, "window", "N", "with --exec-loop: up to N events without an answer (1)", OPT_WINDOW},
-    {0, "workers", "N", "N commands at once (1)", OPT_WORKERS},
-    {0, "order", "WHAT", "among workers keep the order of: stream (default), none", OPT_ORDER},
-    {0, "retries", "N", "give an event that failed up to N times more (5)", OPT_RETRIES},
-    {0, "backoff", "TIME", "before the first retry (1s); doubles with each", OPT_BACKOFF},
-    {0, "backoff-max", "TIME", "the longest time before a retry (1min)", OPT_BACKOFF_MAX},
-    {0, "timeout", "TIME", "an attempt fails when it takes longer; default: no limit", OPT_TIMEOUT},
-    {0, "stop-timeout", "TIME", "what commands have to finish after a signal (10s)", OPT_STOP_TIMEOUT},
-    {0, "park", "WHAT", "after the last retry: event (go on), stream (hold its later events back), stop", OPT_PARK},
+    {0, "exec", NULL, "run the COMMAND after -- for each event, with the event as JSON on stdin", OPT_EXEC},
+    {0, "exec-loop", NULL, "run COMMAND once; it reads events and answers each with ok or fail", OPT_EXEC_LOOP},
+    {0, "batch", "N", "with --exec: pass up to N events to each run", OPT_BATCH},
+    {0, "window", "N", "with --exec-loop: allow N unanswered events; default 1", OPT_WINDOW},
+    {0, "workers", "N", "run N commands concurrently; default 1", OPT_WORKERS},
+    {0, "order", "WHAT", "what order workers keep: stream (default), none", OPT_ORDER},
+    {0, "retries", "N", "retry a failed event up to N times; default 5", OPT_RETRIES},
+    {0, "backoff", "TIME", "delay before the first retry, doubled for each further one; default 1s", OPT_BACKOFF},
+    {0, "backoff-max", "TIME", "maximum delay before a retry; default 1min", OPT_BACKOFF_MAX},
+    {0, "timeout", "TIME", "time limit for an attempt; default: none", OPT_TIMEOUT},
+    {0, "stop-timeout", "TIME", "time for commands to finish after a signal; default 10s", OPT_STOP_TIMEOUT},
+    {0, "park", "WHAT", "after the last retry, park the event (default), its whole stream, or stop", OPT_PARK},
     {0, NULL, NULL, NULL, 0},
 };
 
@@ -113,7 +113,7 @@ void cmd_exec_options_end(struct tail *t, struct cmd_args *args) {
         return;
     }
     if (args->behind == 0)
-        cmd_usage_error("--exec and --exec-loop need a command behind --");
+        cmd_usage_error("--exec and --exec-loop need a command after --");
     if (has_loop && batch_given)
         cmd_usage_error("--batch requires --exec");
     if (!has_loop && window_given)

@@ -57,7 +57,7 @@ struct tail {
 
 extern const struct cmd_option cmd_exec_option_list[]; /* --exec, --exec-loop, --batch, --window, --workers ... */
 #define CMD_GROUP_EXEC \
-    { "Giving events to a command", cmd_exec_option_list }
+    { "Running a command", cmd_exec_option_list }
 
 void cmd_exec_options_init(struct tail *t);
 

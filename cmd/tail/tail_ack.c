@@ -133,7 +133,7 @@ static void take_line(struct acked *a, struct esdb_text line) {
     if (d)
         settle(a, d, !nack, rest.len > 0 ? rest : (struct esdb_text){"nack", 4});
     else
-        cmd_message("standard input: '%.*s' is not an event that waits for an answer", (int)line.len, line.at);
+        cmd_message("standard input: '%.*s' does not name an unacknowledged event", (int)line.len, line.at);
 }
 
 /* Reads the available input and handles its lines. */
@@ -157,7 +157,7 @@ static void take_input(struct acked *a) {
     }
     memmove(a->line, begin, a->line_len);
     if (a->line_len == sizeof a->line) {
-        cmd_message("standard input: a line of more than %d bytes is passed over", LINE_MAX_LEN);
+        cmd_message("standard input: a line of more than %d bytes was ignored", LINE_MAX_LEN);
         a->skips = true;
         a->line_len = 0;
     }

@@ -68,7 +68,7 @@ int cmd_tail_cursor_load(esdb *db, const char *path, bool *found, uint64_t *posi
     if ((rc = esdb_history_check(db, *position, history, &err)) != 0) {
         status = cmd_report(rc, &err);
         if (rc == ESDB_EHISTORY)
-            cmd_message("remove %s and say with --from where to go on", path);
+            cmd_message("remove %s and use --from to choose where to continue", path);
     }
     return status;
 }

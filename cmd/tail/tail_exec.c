@@ -1,4 +1,6 @@
 /* tail_exec.c: esdb-tail --exec without a name. See tail.h. */
+#include <unistd.h>
+
 #include "cmd/tail/tail.h"
 
 void cmd_tail_tell(void *context, const char *text) {
@@ -16,7 +18,8 @@ int cmd_tail_exec(esdb *db, struct tail *t, esdb_cursor *cursor) {
     struct esdb_consumer p = {.c = {.db = db, .o = &o, .cursor = cursor},
                               .max = es_command_in_flight(&t->command, 0),
                               .backoff_max_ms = t->backoff_max_ms,
-                              .holds_streams = t->park_stream};
+                              .holds_streams = t->park_stream,
+                              .is_verbose = isatty(STDERR_FILENO)};
     int status = 0, rc = es_pull_open(&p, es_command_lanes(&t->command));
 
     if (rc == 0)

@@ -13,7 +13,7 @@ static bool go_on(struct tail *t, const esdb_cursor *cursor, int rc, struct esdb
     *err = (struct esdb_error){0};
     if (rc == ESDB_ECORRUPT && t->cursor_file && t->damage == UINT64_MAX) {
         t->damage = esdb_cursor_position(cursor);
-        cmd_message("%s: stays before that", t->cursor_file);
+        cmd_message("%s: not advanced past the damage", t->cursor_file);
     }
     return rc == ESDB_ECORRUPT;
 }
@@ -57,12 +57,14 @@ static void print_heartbeat(const esdb_cursor *cursor) {
 
 /* Saves the position in the cursor file, after everything before it was written out. False: that failed. */
 static bool keep_cursor(struct tail *t, esdb *db, const esdb_cursor *cursor) {
-    uint64_t position = esdb_cursor_position(cursor);
+    uint64_t position = esdb_cursor_position(cursor), end;
 
     if (position > t->damage)
         position = t->damage;
     if (!t->cursor_file || position == t->cursor_saved)
         return true;
+    if (position == t->q.from_position && esdb_end_position(db, &end, NULL) == 0 && position > end)
+        return true; /* --from is beyond the end, which the next run would take for a restored store */
     if (cmd_print_written() != 0 || cmd_tail_cursor_save(db, t->cursor_file, position) != 0) {
         t->status = 1;
         return false;
@@ -136,6 +138,8 @@ static int find_range(struct tail *t, esdb *db, int *missing, struct esdb_error 
     uint64_t end;
     int rc = esdb_end_position(db, &end, err);
 
+    if (t->has_cursor)
+        t->q.since_us = 0; /* it only says where the first run begins */
     if (rc == 0 && t->has_cursor)
         t->q.from_position = t->cursor_saved;
     else if (rc == 0 && t->from_last)

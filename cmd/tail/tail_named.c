@@ -3,6 +3,7 @@
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "cmd/common/notify.h"
 #include "cmd/tail/tail_named.h"
@@ -36,7 +37,7 @@ int cmd_named_cursor_failed(struct named *n, int rc) {
     int status = cmd_named_status(n, rc);
 
     if (rc == ESDB_ECORRUPT)
-        cmd_message("%s: stays before that; 'esdb-sub seek' can send it behind", n->t->name);
+        cmd_message("%s: stopped before the damage; 'esdb-sub seek' can move it past", n->t->name);
     return status;
 }
 
@@ -216,7 +217,7 @@ static void stand_by(void *context, int *timeout_ms) {
     struct named *n = context;
 
     if (!n->stands_by)
-        cmd_notify("READY=1\nSTATUS=stands by: another process holds it");
+        cmd_notify("READY=1\nSTATUS=standing by: another process holds the subscription");
     n->stands_by = true;
     cmd_named_alive(n, timeout_ms);
 }
@@ -255,13 +256,12 @@ static int explain(struct named *n, int rc) {
     if (info.group)
         cmd_message("%s: is shared by a group", name);
     else if (info.parts)
-        cmd_message("%s: is divided into %u parts, which are followed with --partition 1/%u to %u/%u", name, info.parts,
-                    info.parts, info.parts, info.parts);
+        cmd_message("%s: has %u partitions; follow them with --partition 1/%u to %u/%u", name, info.parts, info.parts,
+                    info.parts, info.parts);
     else
-        cmd_message("%s: is not divided", name);
-    cmd_message(
-        "to divide it otherwise, end all that follow it, run 'esdb-sub remove %s', and begin with --from pos:%llu",
-        name, (unsigned long long)info.position);
+        cmd_message("%s: is not partitioned", name);
+    cmd_message("to repartition it, stop all its followers, run 'esdb-sub remove %s', and begin with --from pos:%llu",
+                name, (unsigned long long)info.position);
     return 2;
 }
 
@@ -269,7 +269,7 @@ static int follow(struct named *n) {
     const struct tail *t = n->t;
     int last, status;
 
-    cmd_notify("READY=1\nSTATUS=follows");
+    cmd_notify("READY=1\nSTATUS=following");
     status = t->command.mode != ES_COMMAND_NONE ? deliver(n)
              : t->acks_by_stdin || t->pull      ? cmd_named_acked(n)
                                                 : print_all(n);
@@ -318,9 +318,12 @@ int cmd_tail_named(esdb *db, struct tail *t) {
                                   .alive = alive},
                             .max = t->max_queue,
                             .backoff_max_ms = t->backoff_max_ms,
-                            .holds_streams = t->park_stream}};
+                            .holds_streams = t->park_stream,
+                            .is_verbose = isatty(STDERR_FILENO)}};
     int rc, status;
 
+    if (executes && (status = es_commands_check(&n.p, &t->command)) != 0) /* a typo must not create a subscription */
+        return status;
     if (executes)
         n.p.max = es_command_in_flight(&t->command, t->has_max_queue ? t->max_queue : 0);
     rc = es_pull_open(&n.p, executes ? es_command_lanes(&t->command) : 0);

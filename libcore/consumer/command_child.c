@@ -352,6 +352,13 @@ static void reap(struct es_commands *s, struct es_worker *w) {
     }
 }
 
+/* Returns when to hint that a loop, which has never answered, may be buffering its output. */
+static uint64_t hint_at(const struct es_commands *s, const struct es_worker *w) {
+    bool is_silent = s->o->mode == ES_COMMAND_LOOP && s->answers == 0 && w->count > 0 && w->end == ES_END_NOT;
+
+    return is_silent && s->t->is_verbose && !s->has_hinted ? w->began_ms + ES_SILENCE_MS : ES_NEVER;
+}
+
 /* Returns when working children are told to end. */
 static uint64_t stop_at(const struct es_commands *s) {
     uint64_t before = s->o->stop_before ? s->o->stop_before(s->t->c.context) : ES_NEVER;
@@ -369,6 +376,8 @@ static uint64_t due_ms(const struct es_commands *s, const struct es_worker *w) {
         at = w->next_ms;
     else if (s->o->timeout_ms > 0 && w->count > 0)
         at = w->began_ms + (uint64_t)s->o->timeout_ms;
+    if (hint_at(s, w) < at)
+        at = hint_at(s, w);
     if (s->stopping && w->count > 0 && w->end < ES_END_TERM && stop_at(s) < at)
         at = stop_at(s);
     return at;
@@ -377,7 +386,10 @@ static uint64_t due_ms(const struct es_commands *s, const struct es_worker *w) {
 static void push_on(struct es_commands *s, struct es_worker *w) {
     char why[64];
 
-    if (w->end >= ES_END_TERM)
+    if (es_monotonic_ms() >= hint_at(s, w)) {
+        es_command_say(s, "%s has not answered yet; it must flush its output after each 'ok'", s->o->argv[0]);
+        s->has_hinted = true;
+    } else if (w->end >= ES_END_TERM)
         es_child_end(s, w, ES_END_KILL, NULL);
     else if (s->stopping && w->count > 0 && es_monotonic_ms() >= stop_at(s))
         es_child_end(s, w, ES_END_TERM, NULL);

@@ -140,7 +140,9 @@ static int check_argument(struct es_commands *s, const char *text) {
         }
         field = placeholder(at, &len, &unknown);
         if (unknown) {
-            es_command_say(s, "%s: unknown placeholder %.*s; a literal { is written {{", text, (int)len, at);
+            es_command_say(
+                s, "%s: unknown placeholder %.*s; write {{ for a literal {; the event itself is on standard input",
+                text, (int)len, at);
             return 2;
         }
         if (field == FIELDS)
@@ -150,7 +152,7 @@ static int check_argument(struct es_commands *s, const char *text) {
             return 2;
         }
         if (field != SUBSCRIPTION && s->o->mode != ES_COMMAND_EVENT) {
-            es_command_say(s, "%s: %.*s is for one event; not with --batch and --exec-loop", text, (int)len, at);
+            es_command_say(s, "%s: %.*s cannot be used with --batch or --exec-loop", text, (int)len, at);
             return 2;
         }
     }
@@ -266,6 +268,8 @@ int es_command_line_open(struct es_commands *s) {
         rc = ENOMEM;
     if (rc != 0) {
         es_command_say(s, "%s: %s", s->o->argv[0], strerror(rc));
+        if (rc == ENOENT && strchr(s->o->argv[0], ' '))
+            es_command_say(s, "the command is not run by a shell; use -- sh -c 'COMMAND'");
         free(s->path);
         return rc == ENOENT || rc == ENOTDIR ? 127 : 126;
     }

@@ -18,6 +18,7 @@ enum {
     ES_STDERR_TAIL = 4096,     /* kept for a failure; fits into the event that parks it */
     ES_REASON_MAX = 1024,      /* of "fail REASON" */
     ES_CORRELATION_MAX = 1024, /* a longer correlation id is not passed on */
+    ES_SILENCE_MS = 5000,      /* without a first answer, before a hint is given */
     ES_REPLY_MAX = 16 << 10,   /* a longer line is not a valid answer */
     ES_INPUT_BYTES = 64 << 20, /* maximum input of a worker, except for a single event */
 };
@@ -63,6 +64,7 @@ struct es_commands {
     const struct es_command_options *o;
     int status, rc; /* why it stops */
     bool stopping;
+    bool has_hinted;          /* that a loop may not flush its answers */
     uint64_t stop_ms;         /* when children are told to end */
     uint64_t batches;         /* number of failed batches */
     uint64_t answers;         /* total number */

@@ -287,6 +287,15 @@ static bool one_round(struct es_commands *s) {
     return rc == 0;
 }
 
+int es_commands_check(struct esdb_consumer *t, const struct es_command_options *o) {
+    struct es_commands s = {.t = t, .o = o};
+    int status = es_command_line_open(&s);
+
+    if (status == 0)
+        es_command_line_close(&s);
+    return status;
+}
+
 int es_commands_run(struct esdb_consumer *t, const struct es_command_options *o, int *status) {
     struct es_commands s = {.t = t, .o = o};
     int rc;

@@ -61,8 +61,8 @@ static int check_parts(struct es_consumer *c, const struct esdb_subscription_inf
         return 0;
     return refuse(c, ES_REFUSED_PARTS, ESDB_EUSAGE,
                   info->group   ? "is shared by a group"
-                  : info->parts ? "is divided into another number of parts"
-                                : "is not divided");
+                  : info->parts ? "has a different number of partitions"
+                                : "is not partitioned");
 }
 
 /* Changes the subscription as requested. It must be held or, if it is partitioned, none of its partitions may be

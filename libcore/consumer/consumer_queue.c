@@ -82,7 +82,7 @@ static void warn(struct es_consumer *c) {
         return;
     k->warned = true;
     es_consumer_warned(c, part_at(k, k->first));
-    es_consumer_tell(c, "warning: %llu events wait, from position %llu on", (unsigned long long)k->count,
+    es_consumer_tell(c, "warning: %llu events are waiting, from position %llu on", (unsigned long long)k->count,
                      (unsigned long long)k->ring[k->first]);
 }
 
@@ -96,7 +96,7 @@ static bool may_look(const struct es_consumer_queue *k) {
 }
 
 static int overflowed(struct es_consumer *c) {
-    return es_fail(&c->err, ESDB_EINCOMPLETE, "%s: more than %llu events wait; what was delivered is saved", c->o->name,
+    return es_fail(&c->err, ESDB_EINCOMPLETE, "%s: more than %llu events are waiting; progress was saved", c->o->name,
                    (unsigned long long)c->queue->max);
 }
 

@@ -115,6 +115,10 @@ int es_pull_answer(struct esdb_consumer *t, struct es_delivery *d, enum esdb_han
         return 0;
     }
     if (said == ESDB_FAILED && d->attempts <= t->c.o->retries && !d->alone) {
+        if (t->is_verbose)
+            es_consumer_say(&t->c, "position %llu (%.*s): attempt %u of %u failed: %.*s",
+                            (unsigned long long)d->position, (int)d->stream_id.len, d->stream_id.at, d->attempts,
+                            t->c.o->retries + 1, (int)why->reason.len, why->reason.at);
         es_in_flight_redo_behind(&t->flight, d);
         es_in_flight_return(&t->flight, d, es_pull_back_off(t, d->attempts));
         return 0;

@@ -18,6 +18,7 @@ struct esdb_consumer {
     uint64_t max;         /* limit of events in flight */
     uint64_t backoff_max_ms;
     bool holds_streams; /* park later events of a stream that has a parked event */
+    bool is_verbose;    /* report each failed attempt, and a loop that does not answer */
 
     struct es_in_flight flight;
     struct es_held_streams held;

@@ -52,9 +52,9 @@ static bool add_extension(struct es_cloudevent *c, struct attributes *a, struct 
     }
     for (size_t i = 0; i < a->count; i++)
         if (a->name[i].len == name.len && memcmp(a->name[i].at, name.at, name.len) == 0)
-            return wrong(c, "%.*s stands there twice", shown, name.at);
+            return wrong(c, "%.*s appears twice", shown, name.at);
     if (a->count == FMT_CLOUDEVENT_EXTENSIONS_MAX)
-        return wrong(c, "%.*s is one attribute too many: %u are allowed", shown, name.at,
+        return wrong(c, "%.*s exceeds the number of attributes: %u are allowed", shown, name.at,
                      FMT_CLOUDEVENT_EXTENSIONS_MAX);
     a->name[a->count] = name;
     a->value[a->count++] = value;
@@ -75,9 +75,9 @@ static bool collect(struct esdb_text object, bool ignore_unknown, struct es_clou
         if (*value.at == 'n' && which != FMT_CE_DATA)
             continue; /* null means absent */
         if (which != FMT_CE_ATTRIBUTES && a->known[which].at)
-            return wrong(c, "%s stands there twice", fmt_cloudevent_name(which));
+            return wrong(c, "%s appears twice", fmt_cloudevent_name(which));
         if (which != FMT_CE_ATTRIBUTES && !is_data && (*value.at != '"' || fmt_json_body(value).len == 0))
-            return wrong(c, "%s must be a string that is not empty", fmt_cloudevent_name(which));
+            return wrong(c, "%s must be a non-empty string", fmt_cloudevent_name(which));
         if (which != FMT_CE_ATTRIBUTES)
             a->known[which] = value;
         /* Foreign sources and schemas are also kept in the metadata, in their original order. */
@@ -138,7 +138,7 @@ static bool take_metadata(struct es_cloudevent *c, const struct attributes *a, b
         struct fmt_json_value v;
 
         if (fmt_json_has_lone_surrogate(text))
-            return wrong(c, "esdbmetadata has the escape of half a surrogate pair");
+            return wrong(c, "esdbmetadata contains an unpaired surrogate escape");
         p += fmt_json_decode(text, p, text.len);
         if (fmt_json_scan(room, (size_t)(p - room), &v, &err) != FMT_JSON_OK)
             return wrong(c, "esdbmetadata is not JSON: byte %zu: %s", err.offset + 1, err.what);
@@ -146,7 +146,7 @@ static bool take_metadata(struct es_cloudevent *c, const struct attributes *a, b
         p += fmt_json_strip(&v, p);
         object = (struct esdb_text){start, (size_t)(p - start)};
         if (*object.at != '{' && (a->count > 0 || keep_subject))
-            return wrong(c, "esdbmetadata is not an object, so there is no place for other attributes");
+            return wrong(c, "esdbmetadata is not an object, so it cannot hold the other attributes");
     } else if (a->count == 0 && !keep_subject) {
         return true;
     } else {
@@ -181,7 +181,7 @@ static bool take_long_id(struct es_cloudevent *c, struct attributes *a, char **r
     if (id_text.len <= FMT_EVENT_ID_MAX)
         return true;
     if (fmt_json_has_lone_surrogate(id))
-        return wrong(c, "id has the escape of half a surrogate pair");
+        return wrong(c, "id contains an unpaired surrogate escape");
     c->no_memory = esdb_cloudevent_id(source_text, id_text, made, NULL) != 0;
     if (c->no_memory)
         return false;

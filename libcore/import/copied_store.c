@@ -33,7 +33,8 @@ bool es_copied_store_check(struct es_copied_store *c, const struct es_ingest *g,
     c->moved |= position != c->next;
     if (c->moved && speaks_of_events(e->stream_id)) {
         snprintf(why, 256,
-                 "%" PRIu64 " is %" PRIu64 " in the copy, and %.*s%s would tell of other events there; esdb-backup "
+                 "%" PRIu64 " is %" PRIu64
+                 " in the copy, and %.*s%s would refer to different events there; esdb-backup "
                  "copies a whole store",
                  position, c->next, e->stream_id.len < 60 ? (int)e->stream_id.len : 60, e->stream_id.at,
                  e->stream_id.len < 60 ? "" : "...");

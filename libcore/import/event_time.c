@@ -61,7 +61,7 @@ bool es_event_time_loose(struct esdb_text text, uint64_t *epoch_us, char wrong[E
     *lacks = NULL;
     if (take_number(text, &us)) {
         *epoch_us = us;
-        snprintf(wrong, ES_EVENT_TIME_ROOM, "is not a number of seconds, ms, us or ns since 1970 that lies after 1990");
+        snprintf(wrong, ES_EVENT_TIME_ROOM, "is not a Unix time after 1990 in seconds, ms, us or ns");
         return us >= NUMBER_LEAST_US;
     }
     if (text.len < DATE_LEN || text.len >= sizeof iso || text.at[4] != '-')

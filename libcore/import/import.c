@@ -24,6 +24,7 @@ struct esdb_import {
     struct es_pipeline *pipeline;
     esdb_batch *batch; /* being filled */
     uint64_t begin_ms; /* when its first event arrived */
+    uint64_t last_us;  /* epoch_us of its last event; 0: none was given */
     bool pauses;       /* the program reports pauses, so frames also end by time */
     bool looked;       /* incomplete input was examined since the last bytes came */
     bool passed;       /* input written by earlier runs was skipped */
@@ -53,7 +54,7 @@ static void submit(struct esdb_import *i, bool before_last, bool full) {
     struct es_reached reached = es_ingest_reached(&i->ingest, before_last);
 
     if (i->o.resume && esdb_batch_count(i->batch) > 0)
-        i->rc = es_resume_add(&i->resume, i->batch, reached.bytes, reached.lines, &i->err);
+        i->rc = es_resume_add(&i->resume, i->batch, reached, i->last_us, &i->err);
     if (i->rc != 0)
         return;
     i->rc = es_pipeline_submit(i->pipeline, i->batch, reached.lines, i->has_cloudevents ? ESDB_BY_SOURCE : 0, full);
@@ -108,10 +109,11 @@ static void warn_line(struct esdb_import *i, const struct esdb_new_event *e) {
     i->has_warned = true;
     if (is_old)
         snprintf(text, sizeof text,
-                 "warning: no line feed ends a line, so all of it is one event (tr '\\r' '\\n' makes lines of it)");
+                 "warning: the input has no line feed, so it is stored as one event (tr '\\r' '\\n' converts its line "
+                 "endings)");
     else
         snprintf(text, sizeof text,
-                 "warning: line %llu is not UTF-8 and is kept as binary data; so is each later one like it",
+                 "warning: line %llu is not UTF-8; this and any later such line is stored as binary data",
                  (unsigned long long)line_of_event(i));
     i->o.tell(i->o.context, text);
 }
@@ -148,17 +150,10 @@ static bool check_time(struct esdb_import *i, const struct esdb_new_event *e) {
     }
     es_event_time_put(own, e->epoch_us);
     es_event_time_put(newest, i->newest_us);
-    if (i->is_stores)
-        snprintf(text, sizeof text,
-                 "its time, %s, is before that of the store's newest event, %s: import older history first, into a new "
-                 "store",
-                 own, newest);
-    else
-        snprintf(
-            text, sizeof text,
-            "its time, %s, is before that of the event before it, %s: sort the input by time, or skip such events with "
-            "--on-error skip",
-            own, newest);
+    snprintf(text, sizeof text,
+             "the time %s is before that of %s, %s; %s, or drop --preserve or --map epoch_us to keep all events", own,
+             i->is_stores ? "the store's newest event (system events count, too)" : "the previous event", newest,
+             i->is_stores ? "import older history first, into a new store" : "sort the input by time");
     es_ingest_refuse(&i->ingest, text);
     return false;
 }
@@ -199,6 +194,7 @@ static int add_event(struct esdb_import *i, const struct esdb_new_event *e) {
         i->rc = rc;
         return 0;
     }
+    i->last_us = e->epoch_us;
     i->has_cloudevents |= i->ingest.is_cloudevent && i->o.idempotent;
     if (i->o.form == ESDB_IMPORT_LINES)
         warn_line(i, e);
@@ -252,8 +248,7 @@ static int take(struct esdb_import *i, bool paused) {
 
 /* ---- input ---- */
 
-/* Skips the input that earlier runs have written. If its last line was not terminated then, also skips a newline that
- * was added since. False: more input is needed, or the import has failed. */
+/* Skips the input that earlier runs have written. False: more input is needed, or the import has failed. */
 static bool pass_written(struct esdb_import *i) {
     struct es_input *in = &i->ingest.in;
     uint64_t bytes = i->resume.bytes, here = in->base + in->end;
@@ -265,24 +260,31 @@ static bool pass_written(struct esdb_import *i) {
         return false;
     }
     if (here < bytes) {
-        i->rc = es_fail(&i->err, ESDB_EINVALID,
-                        "--resume %s: %llu bytes are written already, and this input has only %llu: is it another one?",
-                        i->o.resume, (unsigned long long)bytes, (unsigned long long)here);
-        return false;
-    }
-    if (es_resume_is_other(&i->resume)) {
-        i->rc =
-            es_fail(&i->err, ESDB_EHISTORY,
-                    "--resume %s: this input does not begin like the one of which %llu bytes are written; use another "
-                    "NAME for it",
-                    i->o.resume, (unsigned long long)bytes);
+        i->rc = es_fail(
+            &i->err, ESDB_EINVALID,
+            "--resume %s: %llu bytes were imported, but this input has only %llu; use a new NAME for another input",
+            i->o.resume, (unsigned long long)bytes, (unsigned long long)here);
         return false;
     }
     in->begin = (size_t)(bytes - in->base);
-    if (i->o.form == ESDB_IMPORT_LINES && in->begin > 0 && in->at[in->begin - 1] != '\n' && in->begin < in->end &&
-        in->at[in->begin] == '\n')
-        in->begin++;
-    return true;
+    if (es_resume_is_other(&i->resume, es_input_sum(in)))
+        i->rc = es_fail(&i->err, ESDB_EHISTORY,
+                        "--resume %s: this input differs from the %llu bytes that were imported; use a new NAME for it",
+                        i->o.resume, (unsigned long long)bytes);
+    return i->rc == 0;
+}
+
+/* Leaves an unterminated last line to the next run: the file may still be growing. Incomplete JSON is invalid anyway. */
+static void hold_back_partial_line(struct esdb_import *i) {
+    enum esdb_import_form form = i->o.form;
+
+    if ((form != ESDB_IMPORT_LINES && form != ESDB_IMPORT_CSV && form != ESDB_IMPORT_TSV) ||
+        !es_input_drop_partial_line(&i->ingest.in))
+        return;
+    i->ingest.scanned = 0;
+    if (i->o.tell)
+        i->o.tell(i->o.context,
+                  "warning: the last line has no line feed and was not imported; --resume imports it once it has one");
 }
 
 char *esdb_import_room(struct esdb_import *i, size_t *room) {
@@ -299,12 +301,12 @@ int esdb_import_put(struct esdb_import *i, const char *bytes, size_t len) {
     if (i->rc != 0)
         return i->rc;
     i->looked = false;
-    if (i->o.resume)
-        es_resume_take(&i->resume, bytes, len);
     if ((i->rc = es_input_add(&i->ingest.in, bytes, len)) != 0)
         return es_fail(&i->err, i->rc, "the input");
     if (!i->passed)
         i->passed = pass_written(i);
+    if (i->passed && len == 0 && i->o.resume)
+        hold_back_partial_line(i);
     return i->passed ? take(i, false) : i->rc;
 }
 
@@ -340,45 +342,44 @@ int esdb_import_flush(struct esdb_import *i) {
 /* ---- opening and closing ---- */
 
 static const char *wrong_options(const struct esdb_import_options *o) {
-    bool is_json = o->form == ESDB_IMPORT_JSON || o->form == ESDB_IMPORT_EVENT, is_raw = o->form == ESDB_IMPORT_RAW;
-
+    bool is_raw = o->form == ESDB_IMPORT_RAW, is_text = is_raw || o->form == ESDB_IMPORT_LINES;
     bool is_rows = o->form == ESDB_IMPORT_CSV || o->form == ESDB_IMPORT_TSV, is_own = is_rows || o->map_count > 0;
 
     if (is_own && !o->stream_id.at && !es_mapping_gives(o, FMT_KEY_STREAM_ID))
-        return "which stream? Name a STREAM, or where it is found, as in --map stream_id=.user";
+        return "missing stream; name a STREAM, or map one, as in --map stream_id=.user";
     if (o->stream_id.at && es_mapping_gives(o, FMT_KEY_STREAM_ID))
-        return "--map stream_id=... names a stream for each event: give no STREAM";
+        return "--map stream_id=... cannot be used with a STREAM";
     if (is_own && !o->event_type.at && !es_mapping_gives(o, FMT_KEY_EVENT_TYPE))
-        return "which type? Give -t TYPE, or where it is found, as in --map event_type=.kind";
+        return "missing event type; use -t TYPE, or map one, as in --map event_type=.kind";
     if (is_own && (o->ignore_unknown || o->preserve))
-        return "--ignore-unknown and --preserve are for events of esdb; --map epoch_us=.PATH keeps times";
+        return "--ignore-unknown and --preserve apply only to esdb's own format; use --map epoch_us=.PATH to keep "
+               "times";
     if (o->map_count > 0 && !is_rows && o->form != ESDB_IMPORT_JSON)
-        return "--map is for JSON, --csv and --tsv";
+        return "--map requires JSON input, --csv or --tsv";
     if (o->text_column_count > 0 && !is_rows)
-        return "--text: KEY=VALUE is for an event from arguments, a column's name for --csv and --tsv";
-    is_json |= is_rows;
-    if (!is_json && !o->stream_id.at)
+        return "--text takes KEY=VALUE, or a column name with --csv and --tsv";
+    if (is_text && !o->stream_id.at)
         return is_raw ? "--raw needs a STREAM" : "--lines needs a STREAM";
-    if (!is_json && !o->event_type.at)
+    if (is_text && !o->event_type.at)
         return is_raw ? "--raw needs -t TYPE" : "--lines needs -t TYPE";
-    if (!is_json && (o->ignore_unknown || o->preserve))
+    if (is_text && (o->ignore_unknown || o->preserve))
         return is_raw ? "--raw cannot be used with --ignore-unknown or --preserve"
                       : "--lines cannot be used with --ignore-unknown or --preserve";
-    if (is_json && o->content_type.at)
+    if (!is_text && o->content_type.at)
         return "--content-type requires --lines or --raw";
     if (o->system && !o->preserve)
         return "--system requires --preserve";
     if (o->idempotent && o->source.at)
-        return "--source makes the event ids: --idempotent cannot be used with it";
+        return "--source generates the event ids: --idempotent cannot be used with it";
     if (o->resume && (o->idempotent || o->source.at))
-        return "--resume writes each event once: neither --idempotent nor --source goes with it";
+        return "--resume cannot be used with --idempotent or --source";
     if (o->resume && (*o->resume == '\0' || strlen(o->resume) > 240))
-        return "--resume: a NAME has 1 to 240 bytes";
+        return "--resume: NAME must be 1 to 240 bytes long";
     if (o->skip_bad && (o->source.at || o->atomic))
         return o->source.at ? "--source writes all or nothing: --on-error=skip cannot be used with it"
                             : "--atomic writes all or nothing: --on-error=skip cannot be used with it";
     if (o->batch_events < 1 || o->batch_events > BATCH_EVENTS_MAX)
-        return "--batch is outside of 1 .. 1048576";
+        return "--batch is out of range (1 .. 1048576)";
     return o->linger_ms > INT32_MAX ? "--linger is too long" : NULL;
 }
 
@@ -435,8 +436,10 @@ int esdb_import_open(esdb *db, const struct esdb_import_options *o, esdb_import 
     if (rc == 0)
         rc = es_ingest_init(&i->ingest, &i->o, err);
     i->ingest.needs_object = o->metadata.at != NULL;
-    if (rc == 0 && o->resume)
+    if (rc == 0 && o->resume) {
+        es_input_start_sum(&i->ingest.in);
         rc = es_resume_load(db, o->resume, &i->resume, err);
+    }
     if (rc == 0 && (o->preserve || es_mapping_gives(o, FMT_KEY_EPOCH_US)))
         i->is_stores = es_newest_time(db, &i->newest_us);
     if (rc == 0 && o->system)

@@ -72,7 +72,7 @@ static const char *take_text(struct es_ingest *g, const struct fmt_json_value *v
     *out = (struct esdb_text){v->at + 1, v->len - 2};
     if (memchr(out->at, '\\', out->len)) {
         if (fmt_json_unescape(v, es_ingest_room_end(g), &len) != 0)
-            return "has the escape of half a surrogate pair";
+            return "contains an unpaired surrogate escape";
         *out = es_ingest_keep(g, len);
     }
     return out->len == 0 ? "is empty" : NULL;
@@ -128,7 +128,7 @@ static const char *take_json_bytes(struct es_ingest *g, struct esdb_text *data) 
     struct fmt_json_value v;
 
     if (fmt_json_scan(data->at, data->len, &v, &err) != FMT_JSON_OK)
-        return "is not JSON, as datacontenttype says";
+        return "is not JSON, although datacontenttype says so";
     *data = es_ingest_take_json(g, &v);
     return NULL;
 }
@@ -149,7 +149,7 @@ static const char *take_data(struct es_ingest *g, struct esdb_new_event *e, enum
         if (k[FMT_KEY_DATA].at)
             return "and data are mutually exclusive";
         if (equal(e->data_content_type, json_type) && !g->is_cloudevent)
-            return "with data_content_type application/json: give it as data";
+            return "cannot have data_content_type application/json; use data";
         if ((wrong = take_base64(g, &k[*key], &e->data)))
             return wrong;
         e->binary = !equal(e->data_content_type, json_type);
@@ -313,8 +313,8 @@ static enum es_ingest_result take_envelope(struct es_ingest *g, struct esdb_new_
     if (v->unknown && !g->is_cloudevent && !g->o->ignore_unknown)
         return es_ingest_bad(
             g, v->unknown - 1,
-            "unknown key \"%.*s\": JSON of your own belongs into \"data\"; --lines --content-type application/json "
-            "takes whole lines as data",
+            "unknown key \"%.*s\": put it inside \"data\", or import arbitrary JSON with --map or with "
+            "--lines --content-type application/json",
             (int)(v->unknown_len < 100 ? v->unknown_len : 100), v->unknown);
     if (!g->is_cloudevent && /* twice: base 64 may be unescaped, then decoded */
         !es_ingest_make_room(g, 2 * v->whole.len + g->members.size))
@@ -340,7 +340,9 @@ static enum es_ingest_result bad_json(struct es_ingest *g, const char *at, const
         return ES_INGEST_MORE;
     if (len > 0 && in->at[begin] == '[')
         return es_ingest_bad_syntax(g, at, "%s",
-                                    "an array, not one event after another: jq -c '.[]' makes events of its elements");
+                                    "expected a sequence of events, found an array; jq -c '.[]' converts it");
+    if (len > 0 && in->at[begin] != '{' && es_input_place(in, begin).line == 1 && g->o->form == ESDB_IMPORT_JSON)
+        return es_ingest_bad_syntax(g, at, "invalid JSON: %s; for other input, use --lines or --csv", what);
     return es_ingest_bad_syntax(g, at, "invalid JSON: %s", what);
 }
 
@@ -441,7 +443,8 @@ struct es_reached es_ingest_reached(struct es_ingest *g, bool before_last) {
 
     if (before_last && !g->bad.syntax)
         g->in.begin = g->event_at;
-    reached = (struct es_reached){es_input_lines(&g->in), g->in.base + g->in.begin};
+    reached =
+        (struct es_reached){es_input_lines(&g->in), g->in.base + g->in.begin, g->in.has_sum ? es_input_sum(&g->in) : 0};
     g->in.begin = after;
     return reached;
 }

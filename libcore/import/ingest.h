@@ -65,6 +65,7 @@ void es_ingest_refuse_key(struct es_ingest *g, enum fmt_envelope_key key, const 
  * yet: complete lines, and bytes. */
 struct es_reached {
     uint64_t lines, bytes;
+    uint64_t sum; /* of these bytes, if the input keeps one */
 };
 struct es_reached es_ingest_reached(struct es_ingest *g, bool before_last);
 

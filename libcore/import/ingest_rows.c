@@ -63,7 +63,7 @@ enum es_ingest_result es_ingest_next_row(struct es_ingest *g, struct esdb_new_ev
         return in->end - in->begin <= EVENT_TEXT_MAX
                    ? ES_INGEST_MORE
                    : es_ingest_bad_syntax(g, in->at + in->begin, "%s",
-                                          "row larger than 16 MiB: is a quote never closed?");
+                                          "row larger than 16 MiB; a closing quote may be missing");
     case ES_ROWS_END:
         return ES_INGEST_END;
     case ES_ROWS_BAD:

@@ -20,6 +20,8 @@ void es_input_release(struct es_input *in) {
 static void count_lines(struct es_input *in, size_t index) {
     const char *p = in->at + (in->counted - in->base), *end = in->at + index;
 
+    if (in->has_sum && p < end)
+        XXH64_update(&in->sum, p, (size_t)(end - p));
     while (p < end) {
         const char *newline = memchr(p, '\n', (size_t)(end - p));
 
@@ -35,6 +37,7 @@ static void count_lines(struct es_input *in, size_t index) {
 struct es_place es_input_place(const struct es_input *in, size_t index) {
     struct es_input ahead = *in; /* a copy, because the next place may be before this one */
 
+    ahead.has_sum = false;
     count_lines(&ahead, index);
     return (struct es_place){ahead.newlines + 1, in->base + index - ahead.line_start + 1};
 }
@@ -49,6 +52,24 @@ uint64_t es_input_lines(struct es_input *in) {
         if (*p != ' ' && *p != '\t' && *p != '\r')
             return in->newlines;
     return in->newlines + 1;
+}
+
+void es_input_start_sum(struct es_input *in) {
+    in->has_sum = true;
+    XXH64_reset(&in->sum, 0);
+}
+
+uint64_t es_input_sum(struct es_input *in) {
+    count_lines(in, in->begin);
+    return XXH64_digest(&in->sum);
+}
+
+bool es_input_drop_partial_line(struct es_input *in) {
+    size_t end = in->end;
+
+    while (in->end > in->begin && in->at[in->end - 1] != '\n')
+        in->end--;
+    return in->end < end;
 }
 
 static bool resize(struct es_input *in, size_t size) {

@@ -6,6 +6,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "format/checksum.h"
+
 /* Zero-initialized. Bytes begin .. end of `at` were received and not consumed yet. */
 struct es_input {
     bool eof;
@@ -15,6 +17,8 @@ struct es_input {
     uint64_t counted;    /* newlines were counted up to this offset ... */
     uint64_t newlines;   /* ... this many ... */
     uint64_t line_start; /* ... and this is right after the last one */
+    bool has_sum;
+    XXH64_state_t sum; /* of the counted bytes */
 };
 
 /* A place in the input; both count from 1. */
@@ -41,5 +45,14 @@ struct es_place es_input_place(const struct es_input *in, size_t index);
 /* Returns how many lines were consumed completely: "tail -n +N+1" prints the rest of the input. A line with more than
  * white space after `begin` does not count. */
 uint64_t es_input_lines(struct es_input *in);
+
+/* Starts a checksum of the input. Call before the first bytes are added. */
+void es_input_start_sum(struct es_input *in);
+
+/* Returns the checksum of the input before `begin`. */
+uint64_t es_input_sum(struct es_input *in);
+
+/* Discards an unconsumed last line that lacks its line feed. Returns whether there was one. */
+bool es_input_drop_partial_line(struct es_input *in);
 
 #endif

@@ -64,11 +64,16 @@ static bool next_name(struct esdb_text *path, struct esdb_text *name) {
     return name->len > 0;
 }
 
+/* Returns whether an unquoted name looks like part of a jq expression. */
+static bool is_jq(struct esdb_text name) {
+    return memchr(name.at, '|', name.len) || memchr(name.at, '[', name.len) || memmem(name.at, name.len, "//", 2);
+}
+
 static bool path_is_valid(struct esdb_text path) {
     struct esdb_text name;
 
     while (path.len > 0)
-        if (!next_name(&path, &name))
+        if (!next_name(&path, &name) || (name.at[-1] != '"' && is_jq(name)))
             return false;
     return true;
 }
@@ -137,7 +142,7 @@ int es_mapping_check(const struct esdb_import_options *o, struct esdb_error *err
     for (size_t i = 0; i < o->map_count; i++) {
         const struct esdb_import_map *map = &o->maps[i];
         struct esdb_text text = map->from, piece;
-        bool is_path, ok = is_moved(map) ? path_is_valid(text) : text.len > 0;
+        bool is_path, ok = is_moved(map) ? path_is_valid(text) : text.len > 0 && memmem(text.at, text.len, "{.", 2);
 
         if (target_of(map) == FMT_ENVELOPE_KEYS)
             return es_fail(err, ESDB_EUSAGE,
@@ -146,7 +151,8 @@ int es_mapping_check(const struct esdb_import_options *o, struct esdb_error *err
         while (ok && !is_moved(map) && next_piece(&text, &piece, &is_path))
             ok = !is_path || (piece.len > 0 && path_is_valid(piece));
         if (!ok)
-            return es_fail(err, ESDB_EUSAGE, "--map: '%.*s' must be a path like .kind, or text like host-{.host}",
+            return es_fail(err, ESDB_EUSAGE,
+                           "--map: '%.*s' must be a path like .kind or .\"a name\", or a template like host-{.host}",
                            (int)map->from.len, map->from.at);
         for (size_t k = 0; k < i; k++)
             if (o->maps[k].key.len == map->key.len && memcmp(o->maps[k].key.at, map->key.at, map->key.len) == 0)
@@ -199,16 +205,15 @@ static bool take_value(const struct esdb_import_map *map, struct esdb_text objec
 
     *value = (struct esdb_text){NULL, 0};
     if (is_moved(map) && !find(object, text, &found, &member))
-        return target_of(map) != FMT_KEY_EPOCH_US ||
-               wrong(out, "%.*s is missing, which epoch_us needs", (int)text.len, text.at);
+        return true;
     if (is_moved(map) && (is_metadata(map) || *found.at == '"')) {
         *value = found;
         return true;
     }
     *p++ = '"';
     if (is_moved(map) && !put_scalar(&p, found))
-        return wrong(out, "%.*s is not a text or a number, which %.*s needs", (int)text.len, text.at, (int)map->key.len,
-                     map->key.at);
+        return wrong(out, "%.*s is not a string or a number, which %.*s needs", (int)text.len, text.at,
+                     (int)map->key.len, map->key.at);
     while (!is_moved(map) && next_piece(&text, &piece, &is_path)) {
         if (!is_path)
             p += fmt_json_escape(piece.at, piece.len, p);
@@ -216,7 +221,7 @@ static bool take_value(const struct esdb_import_map *map, struct esdb_text objec
             return wrong(out, "%.*s is missing, which %.*s needs", (int)piece.len, piece.at, (int)map->key.len,
                          map->key.at);
         else if (!put_scalar(&p, found))
-            return wrong(out, "%.*s is not a text or a number, which %.*s needs", (int)piece.len, piece.at,
+            return wrong(out, "%.*s is not a string or a number, which %.*s needs", (int)piece.len, piece.at,
                          (int)map->key.len, map->key.at);
     }
     *p++ = '"';
@@ -281,6 +286,10 @@ static char *take_metadata(const struct esdb_import_options *o, struct esdb_text
     return p;
 }
 
+static bool is_required(const struct esdb_import_options *o, enum fmt_envelope_key key) {
+    return key == FMT_KEY_EPOCH_US || key == FMT_KEY_STREAM_ID || (key == FMT_KEY_EVENT_TYPE && !o->event_type.at);
+}
+
 bool es_mapping_take(const struct esdb_import_options *o, struct esdb_text object, char *room, struct es_mapped *out) {
     struct esdb_text data, values[MAPS_MAX];
 
@@ -290,7 +299,10 @@ bool es_mapping_take(const struct esdb_import_options *o, struct esdb_text objec
 
         if (!take_value(&o->maps[i], object, &room, out, &values[i]))
             return false;
-        if (key == FMT_KEY_EPOCH_US && values[i].at && !take_time(&o->maps[i], values[i], room, out))
+        if (!values[i].at && is_required(o, key))
+            return wrong(out, "%.*s is missing, which %s needs%s", (int)o->maps[i].from.len, o->maps[i].from.at,
+                         fmt_envelope_key_name(key), key == FMT_KEY_EVENT_TYPE ? "; -t TYPE gives a default" : "");
+        if (key == FMT_KEY_EPOCH_US && !take_time(&o->maps[i], values[i], room, out))
             return false;
         if (key != FMT_KEY_METADATA && key != FMT_KEY_EPOCH_US && values[i].at)
             out->key[key] = to_value(values[i]);

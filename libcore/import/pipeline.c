@@ -224,6 +224,13 @@ static struct esdb_receipt without_own(const struct es_pipeline *p, const struct
     return shown;
 }
 
+static bool has_stream(const struct esdb_receipt *r, struct esdb_text name) {
+    for (size_t i = 0; i < r->stream_count; i++)
+        if (r->streams[i].stream_id.len == name.len && memcmp(r->streams[i].stream_id.at, name.at, name.len) == 0)
+            return true;
+    return false;
+}
+
 /* Appends one frame. `wait`: returns only when it is durable. */
 static void append(struct es_pipeline *p, const struct frame *f, bool wait) {
     struct pending *d = &p->pending;
@@ -239,6 +246,10 @@ static void append(struct es_pipeline *p, const struct frame *f, bool wait) {
         fail(p, rc, &err);
         return;
     }
+    if (r.existed && p->o->source.at && p->o->tell && p->o->stream_id.at && !has_stream(&r, p->o->stream_id))
+        p->o->tell(p->o->context,
+                   "warning: nothing was written, because this --source was already used for another stream; "
+                   "each append needs its own, as in --source \"stock.$ESDB_SOURCE\"");
     if (!d->any)
         d->since_ms = es_monotonic_ms();
     d->any = true;

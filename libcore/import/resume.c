@@ -1,16 +1,18 @@
 /* resume.c: see resume.h. */
 #include "libcore/import/resume.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
-#include "format/checksum.h"
 #include "format/json_path.h"
 #include "libcore/base/error.h"
 #include "libcore/base/number.h"
+#include "libcore/query/one_event.h"
 
 #define PREFIX "$import:"
-#define TRIES 5 /* more conflicts come from another run that is active */
+#define SUM_MASK 0xffffu /* detects nearly every other input, but cannot confirm a guess of erased content */
+#define TRIES 5          /* more conflicts come from another run that is active */
 
 static struct esdb_text stream_of(const struct es_resume *r) {
     return (struct esdb_text){r->stream, strlen(r->stream)};
@@ -22,35 +24,20 @@ static bool take_number(const struct esdb_event *e, const char *key, uint64_t *o
     return fmt_json_member(e->data, (struct esdb_text){key, strlen(key)}, &value) && es_digits_parse(value, out);
 }
 
-/* Returns a checksum of the beginning of the input, of which `bytes` are written. 16 bits detect nearly every other
- * input, but are too few to confirm a guess of erased content. */
-static uint64_t sum_of(const struct es_resume *r, uint64_t bytes) {
-    return fmt_checksum(r->head, bytes < r->head_len ? (size_t)bytes : r->head_len) & 0xffff;
-}
-
 /* Reads the newest durable event. 0 or a code. */
 static int read_newest(esdb *db, struct es_resume *r, struct esdb_error *err) {
-    struct esdb_text stream = stream_of(r);
-    struct esdb_query q;
     struct esdb_event e;
     esdb_cursor *cursor;
-    int rc;
+    int rc = es_one_event(db, stream_of(r), -1, &cursor, &e, err);
 
-    esdb_query_init(&q);
-    q.flags = ESDB_LITERAL | ESDB_WITH_SYSTEM | ESDB_REVERSE;
-    q.streams = &stream;
-    q.stream_count = 1;
-    q.limit = 1;
-    if ((rc = esdb_cursor_open(db, &q, &cursor, err)) != 0)
-        return rc;
-    if ((rc = esdb_cursor_next(cursor, &e, err)) == 0) {
-        r->version = (int64_t)e.version;
-        r->has_sum = take_number(&e, "head", &r->sum);
-        if (!take_number(&e, "bytes", &r->bytes))
-            rc = es_fail(err, ESDB_EINVALID, "%s: its newest event does not say how much is written", r->stream);
-    }
+    if (rc != 0)
+        return rc == ESDB_END ? 0 : rc;
+    r->version = (int64_t)e.version;
+    r->has_sum = take_number(&e, "sum", &r->sum);
+    if (!take_number(&e, "bytes", &r->bytes))
+        rc = es_fail(err, ESDB_EINVALID, "%s: the newest event is not a progress record", r->stream);
     esdb_cursor_close(cursor);
-    return rc == ESDB_END ? 0 : rc;
+    return rc;
 }
 
 /* Checks that it is also the newest event in the log. A run that was killed may have left frames that are not durable
@@ -84,26 +71,20 @@ int es_resume_load(esdb *db, const char *name, struct es_resume *r, struct esdb_
     return rc;
 }
 
-void es_resume_take(struct es_resume *r, const char *bytes, size_t len) {
-    size_t room = sizeof r->head - r->head_len;
-
-    if (len > room)
-        len = room;
-    if (len > 0)
-        memcpy(r->head + r->head_len, bytes, len);
-    r->head_len += len;
+bool es_resume_is_other(const struct es_resume *r, uint64_t sum) {
+    return r->has_sum && (sum & SUM_MASK) != r->sum;
 }
 
-bool es_resume_is_other(const struct es_resume *r) {
-    return r->has_sum && sum_of(r, r->bytes) != r->sum;
-}
-
-int es_resume_add(const struct es_resume *r, esdb_batch *b, uint64_t bytes, uint64_t lines, struct esdb_error *err) {
+int es_resume_add(const struct es_resume *r, esdb_batch *b, struct es_reached reached, uint64_t epoch_us,
+                  struct esdb_error *err) {
     char data[96];
-    int len = snprintf(data, sizeof data, "{\"bytes\":%llu,\"lines\":%llu,\"head\":%llu}", (unsigned long long)bytes,
-                       (unsigned long long)lines, (unsigned long long)sum_of(r, bytes));
-    struct esdb_new_event e = {
-        .stream_id = stream_of(r), .event_type = {"$imported", 9}, .data = {data, (size_t)len}, .system = true};
+    int len = snprintf(data, sizeof data, "{\"bytes\":%" PRIu64 ",\"lines\":%" PRIu64 ",\"sum\":%" PRIu64 "}",
+                       reached.bytes, reached.lines, reached.sum & SUM_MASK);
+    struct esdb_new_event e = {.stream_id = stream_of(r),
+                               .event_type = {"$imported", 9},
+                               .data = {data, (size_t)len},
+                               .epoch_us = epoch_us,
+                               .system = true};
 
     return esdb_batch_add(b, &e, err);
 }

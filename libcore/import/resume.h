@@ -3,30 +3,25 @@
 #ifndef ES_RESUME_H
 #define ES_RESUME_H
 
-#include "libcore/esdb.h"
-
-#define ES_RESUME_HEAD 4096u /* length of the beginning by which an input is recognized */
+#include "libcore/import/ingest.h"
 
 struct es_resume {
     char stream[256];
     int64_t version; /* of the newest event; ESDB_NO_STREAM: none */
     uint64_t bytes;  /* bytes of the input that are written */
-    bool has_sum;    /* older versions did not record it */
-    uint64_t sum;    /* checksum of the beginning of these bytes */
-    size_t head_len;
-    char head[ES_RESUME_HEAD]; /* beginning of this run's input */
+    bool has_sum;
+    uint64_t sum; /* checksum of these bytes */
 };
 
 /* Reads the recorded progress. The name has at most 240 bytes. 0 or a code. */
 int es_resume_load(esdb *db, const char *name, struct es_resume *r, struct esdb_error *err);
 
-/* Call with all bytes of the input, in order. */
-void es_resume_take(struct es_resume *r, const char *bytes, size_t len);
+/* Returns whether the written bytes differ from those with this checksum (es_input_sum). */
+bool es_resume_is_other(const struct es_resume *r, uint64_t sum);
 
-/* Call when as many bytes have arrived as are written. Returns whether the input begins differently. */
-bool es_resume_is_other(const struct es_resume *r);
-
-/* Adds a progress record to the batch: so much of the input is written with it. 0 or a code. */
-int es_resume_add(const struct es_resume *r, esdb_batch *b, uint64_t bytes, uint64_t lines, struct esdb_error *err);
+/* Adds a progress record to the batch. `epoch_us`: that of the batch's last event, so that the record does not advance
+ * the store's time during an import of old events. 0 or a code. */
+int es_resume_add(const struct es_resume *r, esdb_batch *b, struct es_reached reached, uint64_t epoch_us,
+                  struct esdb_error *err);
 
 #endif

@@ -69,8 +69,7 @@ static enum es_rows_result end_field(struct es_rows *r, struct place *p, struct 
         return ES_ROWS_MORE;
     f->is_last = at == p->end || *at == '\n';
     if (!f->is_last && *at != r->separator)
-        return broken(r, begin,
-                      "a quoted field goes on behind its closing quote: a quote inside is written twice (\"\")");
+        return broken(r, begin, "unexpected text after a closing quote; a quote inside a field must be doubled (\"\")");
     p->at = at < p->end ? at + 1 : at;
     return ES_ROWS_ROW;
 }
@@ -85,10 +84,21 @@ static enum es_rows_result quoted_field(struct es_rows *r, struct place *p, cons
         close += 2;
     }
     if (!close || (close + 1 == p->end && !p->eof))
-        return p->eof ? broken(r, (size_t)(at - p->start), "the quote that opens here is never closed") : ES_ROWS_MORE;
+        return p->eof ? broken(r, (size_t)(at - p->start), "unterminated quoted field") : ES_ROWS_MORE;
     f->text = (struct esdb_text){at + 1, (size_t)(close - at - 1)};
     p->at = close + 1;
     return end_field(r, p, f, (size_t)(at - p->start));
+}
+
+/* Most programs write TSV without quoting, so its quotes count only if they enclose a whole field within one line. */
+static bool take_quoted_in_line(struct es_rows *r, struct place *p, const char *at, struct field *f) {
+    const char *newline = memchr(at, '\n', (size_t)(p->end - at));
+    struct place line = {p->start, p->at, newline ? newline + 1 : p->end, true};
+
+    if (quoted_field(r, &line, at, f) != ES_ROWS_ROW)
+        return false;
+    p->at = line.at;
+    return true;
 }
 
 static enum es_rows_result next_field(struct es_rows *r, struct place *p, struct field *f) {
@@ -97,8 +107,14 @@ static enum es_rows_result next_field(struct es_rows *r, struct place *p, struct
 
     while (at < p->end && *at == ' ')
         at++;
-    if (at < p->end && *at == '"')
-        return quoted_field(r, p, at, f);
+    if (at < p->end && *at == '"') {
+        if (r->o->form != ESDB_IMPORT_TSV)
+            return quoted_field(r, p, at, f);
+        if (!p->eof && !memchr(at, '\n', (size_t)(p->end - at)))
+            return ES_ROWS_MORE;
+        if (take_quoted_in_line(r, p, at, f))
+            return ES_ROWS_ROW;
+    }
     for (stop = p->at; stop < p->end && *stop != r->separator && *stop != '\n'; stop++)
         ;
     if (stop == p->end && !p->eof)
@@ -229,14 +245,14 @@ static enum es_rows_result take_header(struct es_rows *r, struct place *p) {
     if (r->separator == '\0')
         r->separator = find_separator(r->o, (struct esdb_text){p->at, len});
     if (r->separator == '\0')
-        return bad(r, (size_t)(p->at - p->start), "the header has no tab, but other separators: --csv takes them");
+        return bad(r, (size_t)(p->at - p->start), "the header is not separated by tabs; use --csv");
     while (answer == ES_ROWS_ROW && !f.is_last) {
         size_t at = (size_t)(p->at - p->start);
 
         if ((answer = next_field(r, p, &f)) != ES_ROWS_ROW)
             break;
         if (!newline && memchr(f.text.at, '\r', f.text.len))
-            return bad(r, at, "no line feed ends the header: tr '\\r' '\\n' makes lines of it");
+            return bad(r, at, "the header does not end with a line feed: tr '\\r' '\\n' converts its line endings");
         r->is_spaced |= r->count > 0 && f.text.len > 0 && *f.text.at == ' ';
         answer = add_column(r, &f, at);
     }
@@ -253,14 +269,21 @@ static bool is_scalar(struct esdb_text text) {
            fmt_json_scan(text.at, text.len, &v, &err) == FMT_JSON_OK && v.len == text.len; /* no line break after it */
 }
 
-/* Returns whether the text is a number like 12,50 or 1,200, whose comma is ambiguous. */
-static bool has_comma(struct esdb_text text) {
+/* Returns whether the text is a number like 12,50, 1,200 or 1 200, whose separator is ambiguous. */
+static bool has_separator(struct esdb_text text) {
     bool found = false;
 
     for (size_t i = 0; i < text.len; i++) {
-        if (!strchr("0123456789.,-", text.at[i]))
+        const char *at = text.at + i;
+        size_t rest = text.len - i, space = rest == 4 && *at == ' '                          ? 1
+                                            : rest > 2 && memcmp(at, "\xc2\xa0", 2) == 0     ? 2
+                                            : rest > 3 && memcmp(at, "\xe2\x80\xaf", 3) == 0 ? 3
+                                                                                             : 0;
+
+        if (space == 0 && !strchr("0123456789.,-", *at))
             return false;
-        found |= i > 0 && text.at[i] == ',';
+        found |= i > 0 && (space > 0 || *at == ',');
+        i += space > 0 ? space - 1 : 0;
     }
     return found;
 }
@@ -268,18 +291,18 @@ static bool has_comma(struct esdb_text text) {
 /* Warns once about a column whose numbers are partly stored as text, which readers may not expect. */
 static void watch(struct es_rows *r, struct es_column *c, struct esdb_text text, bool is_number) {
     int key_len = (int)(c->len < 100 ? c->len - 1 : 100), name_len = (int)(c->len < 100 ? c->len - 3 : 98);
-    bool was_mixed = c->has_number && c->has_text, is_comma = !is_number && !was_mixed && has_comma(text);
+    bool was_mixed = c->has_number && c->has_text, is_comma = !is_number && !was_mixed && has_separator(text);
 
     if (was_mixed || text.len == 0 || r->warning[0]) /* one warning per row; the next row reports this one */
         return;
     c->has_number |= is_number || is_comma;
     c->has_text |= !is_number;
     if (is_comma)
-        snprintf(r->warning, sizeof r->warning, "column %.*s has numbers with a comma, as in %.*s, which stay text",
-                 key_len, c->key, (int)(text.len < 40 ? text.len : 40), text.at);
-    else if (c->has_number && c->has_text)
         snprintf(r->warning, sizeof r->warning,
-                 "column %.*s has numbers and text, and each field stays what it is; --text %.*s makes all of it text",
+                 "column %.*s has numbers with a comma or space, as in %.*s, which stay text", key_len, c->key,
+                 (int)(text.len < 40 ? text.len : 40), text.at);
+    else if (c->has_number && c->has_text)
+        snprintf(r->warning, sizeof r->warning, "column %.*s mixes numbers and text; --text %.*s makes all of it text",
                  key_len, c->key, name_len, c->key + 1);
 }
 
@@ -343,8 +366,8 @@ static enum es_rows_result take_row(struct es_rows *r, struct place p, const str
     struct field f = {.is_last = false};
 
     if (o->fields != r->count)
-        return bad(r, begin, "%zu field%s, but the header, the first line, has %zu column%s", o->fields,
-                   o->fields == 1 ? "" : "s", r->count, r->count == 1 ? "" : "s");
+        return bad(r, begin, "%zu field%s, but the header has %zu column%s", o->fields, o->fields == 1 ? "" : "s",
+                   r->count, r->count == 1 ? "" : "s");
     if (!fmt_utf8_valid(p.at, len, NULL))
         return bad(r, begin, "the row is not UTF-8: iconv -f WINDOWS-1252 -t UTF-8 may convert the file");
     for (size_t i = 0; i < r->count; i++)
@@ -358,7 +381,7 @@ static enum es_rows_result take_row(struct es_rows *r, struct place p, const str
 
         next_field(r, &p, &f);
         if (!put_field(r, &r->columns[i], &f))
-            return bad(r, at, "column %zu has a value here, but no name in the header, the first line", i + 1);
+            return bad(r, at, "column %zu has a value here, but no name in the header", i + 1);
     }
     r->object.at[r->object.len++] = '}';
     return ES_ROWS_ROW;

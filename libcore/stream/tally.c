@@ -1,4 +1,4 @@
-/* tally.c: how many events have which keys: esdb_tally. One pass, a hash table of the groups; nothing else is kept. */
+/* tally.c: counts events by key (esdb_tally), in one pass, with a hash table of the groups. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -10,16 +10,16 @@
 #include "libcore/stream/fold.h"
 
 #define KEYS_MAX 8u
-#define SIZE_MAX_BYTES (256u << 20) /* of the groups: some 3 million; more are better sorted outside */
-#define QUARTER_US 900000000u       /* no time zone changes its clock in between */
+#define SIZE_MAX_BYTES (256u << 20) /* memory for groups: about 3 million */
+#define QUARTER_US 900000000u       /* zone offsets change only at multiples of 15 minutes */
 
-/* What one part of a key is made of. */
+/* One part of a key. */
 struct part {
     enum { PATH, CATEGORY, TIME } kind;
     struct es_path path;
     const char *format; /* TIME: of strftime */
     char name[128];     /* in the result */
-    uint64_t quarter;   /* TIME: the text is that of this one */
+    uint64_t quarter;   /* TIME: the quarter hour for which the text is cached */
     char text[24];
     uint32_t text_len;
 };
@@ -62,7 +62,7 @@ static const char *time_format(struct esdb_text word) {
     return NULL;
 }
 
-/* A path is called by its last name, or as it stands when that is taken. */
+/* Names a path after its last member, or after the whole path if that name is taken. */
 static void name_part(esdb_tally *t, struct part *p, struct esdb_text text) {
     struct esdb_text name = text;
     if (p->kind == PATH && *text.at == '.') {
@@ -93,9 +93,10 @@ static int add_part(esdb_tally *t, struct esdb_text text, struct esdb_error *err
     else if (is_word(text, "category"))
         p.kind = CATEGORY;
     else if (path.len == 0 || *path.at != '.')
-        return es_fail(err, ESDB_EUSAGE,
-                       "'%.*s' is no key; use type, stream, category, year, month, day, hour, or a path as .data.city",
-                       (int)text.len, text.at);
+        return es_fail(
+            err, ESDB_EUSAGE,
+            "'%.*s' is not a valid key; use type, stream, category, year, month, day, hour, or a path like .data.city",
+            (int)text.len, text.at);
     int rc = p.kind == PATH ? es_path_parse(path, &p.path, err) : 0;
     if (rc < 0)
         return rc;
@@ -104,7 +105,7 @@ static int add_part(esdb_tally *t, struct esdb_text text, struct esdb_error *err
     return 0;
 }
 
-/* Parts stand between commas; one in quotes belongs to a name. */
+/* Splits the keys at commas that are not quoted. */
 static int add_parts(esdb_tally *t, struct esdb_text keys, struct esdb_error *err) {
     bool quoted = false;
     int rc = 0;
@@ -167,7 +168,7 @@ static int put_part(struct es_buffer *key, char kind, const char *at, size_t len
     return 0;
 }
 
-/* A string with escapes is the same as one without. */
+/* Decodes escapes, so that equal strings share a group. */
 static int put_escaped(struct es_buffer *key, struct esdb_text string) {
     char *text = malloc(string.len);
     if (!text)
@@ -177,7 +178,7 @@ static int put_escaped(struct es_buffer *key, struct esdb_text string) {
     return rc;
 }
 
-/* So is 1.50 the same as 1.5. */
+/* Normalizes a number, so that 1.50 and 1.5 share a group. */
 static int put_number(struct es_buffer *key, const struct es_value *v) {
     char room[ES_NUMBER_ROOM], plain[ES_DECIMAL_ROOM];
     struct esdb_text text = es_value_number_text(v, room);
@@ -253,7 +254,7 @@ static int grow(esdb_tally *t) {
     return 0;
 }
 
-/* The group of the key that was made; NULL: *rc says why not. */
+/* Finds or adds the group of the current key. NULL: see *rc. */
 static struct group *find_group(esdb_tally *t, int *rc, struct esdb_error *err) {
     uint64_t hash = fmt_checksum(t->key.at, t->key.len);
     for (size_t s = hash; t->slots > 0; s++) {
@@ -281,6 +282,13 @@ static struct group *find_group(esdb_tally *t, int *rc, struct esdb_error *err) 
     return &t->group[t->count++];
 }
 
+/* An empty field of a CSV file becomes "", which a sum treats as absent. */
+static bool is_empty_string(const struct es_path *p, const struct esdb_event *e) {
+    struct es_value value;
+
+    return es_path_find(p, e, &value) && value.kind == ES_STRING && is_word(value.text, "\"\"");
+}
+
 int esdb_tally_add(esdb_tally *t, const struct esdb_event *e, struct esdb_error *err) {
     struct es_tagged_why why;
     int rc = make_key(t, e);
@@ -290,7 +298,7 @@ int esdb_tally_add(esdb_tally *t, const struct esdb_event *e, struct esdb_error 
     if (!g)
         return rc;
     g->count++;
-    if (t->has_sum && es_path_sum(&t->sum, t->sum_text, e, &g->sum, &why) < 0)
+    if (t->has_sum && es_path_sum(&t->sum, t->sum_text, e, &g->sum, &why) < 0 && !is_empty_string(&t->sum, e))
         return es_fail_stream(err, ESDB_EINVALID, e->stream_id, "version %llu: %s", (unsigned long long)e->version,
                               why.text);
     return 0;
@@ -314,7 +322,7 @@ static double number(struct esdb_text json, char kind) {
     return kind == 'j' ? strtod(text, NULL) : 0;
 }
 
-/* Numbers by their values, before texts by their bytes. */
+/* Sorts numbers by value, and before strings, which sort bytewise. */
 static int order(const void *a, const void *b, void *context) {
     const esdb_tally *t = context;
     const unsigned char *x = t->keys.at + ((const struct group *)a)->at,
@@ -363,7 +371,7 @@ static int put_line(esdb_tally *t, const struct group *g) {
 int esdb_tally_next(esdb_tally *t, struct esdb_tally_group *out, struct esdb_error *err) {
     if (t->next == 0 && t->count > 1) {
         qsort_r(t->group, t->count, sizeof *t->group, order, t);
-        t->slots = 0; /* nothing is found any more */
+        t->slots = 0; /* sorting invalidates the hash table */
     }
     if (t->next == t->count)
         return ESDB_END;

@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# esdb-append: versions, frames, receipts, and the mistakes of the reference system that concern appending.
+# esdb-append: versions, frames, receipts.
 load ../lib/load
 
 setup() {
@@ -77,12 +77,12 @@ one() { for type in "$@"; do printf '{"event_type":"%s"}\n' "$type"; done; }
     assert_output ''
 }
 
-@test "a failed import goes on behind the lines of the last receipt" {
+@test "a failed import continues after the lines of the last receipt" {
     { events 5000 s; echo '{"oops"}'; events 100 s 5000; } >in
     run_split esdb-append --batch 1000 <in
     assert_equal "$status" 8
     assert_equal "$stderr" "esdb-append: line 5001, byte 8: invalid JSON: expected ':' after key
-esdb-append: 5000 events written, up to line 5000: go on with line 5001"
+esdb-append: 5000 events written, up to line 5000; continue with line 5001"
     done_lines=$(tail -1 <<<"$output" | jq .lines)
     tail -n "+$((done_lines + 2))" in | esdb-append -q
     run diff <(esdb-read s --fields stream_id,event_type,data) <(grep -v oops in)
@@ -150,7 +150,7 @@ esdb-append: 5000 events written, up to line 5000: go on with line 5001"
     assert_output 5
 }
 
-@test "reference mistake: another negative expectation is compared literally (it is a usage error)" {
+@test "any other negative expected version is a usage error" {
     for bad in -3 -4 -99 1x '' 9223372036854775808 none; do
         run_split esdb-append -e "$bad" s < <(one A)
         assert_message 2 "esdb-append: -e: invalid value '$bad'; use any (-2), no-stream (-1), exists, a version
@@ -163,7 +163,7 @@ esdb-append: try 'esdb-append --help'"
     assert_output 0
 }
 
-@test "reference mistake: of 20 parallel appends that expect no stream all succeed (one does)" {
+@test "of 20 parallel appends that expect no stream, one succeeds" {
     for i in {1..20}; do
         (
             status=0
@@ -178,7 +178,7 @@ esdb-append: try 'esdb-append --help'"
     assert_output 1
 }
 
-@test "reference mistake: a batch is written event by event (a bad second one leaves nothing with --atomic)" {
+@test "--atomic writes nothing if the second event is invalid" {
     run_split esdb-append --atomic s <<<'{"event_type":"A"}{"event_type":""}'
     assert_message 8 'esdb-append: line 1, byte 33: event_type is empty
 esdb-append: nothing was written'
@@ -420,7 +420,7 @@ esdb-append: nothing was written'
     assert_regex "$stderr" '^esdb-append: .*: poisoned by an I/O error: .*; appends are refused until esdb-verify --repair$'
 }
 
-@test "a wildcard in the name of a new stream is warned of" {
+@test "a wildcard in the name of a new stream gets a warning" {
     run_split esdb-append -q 'order-*' <<<'{"event_type":"A"}'
     assert_message 0 'esdb-append: warning: order-* is taken as the name of a new stream, not as a pattern'
     run_split esdb-append -q 'order-*' <<<'{"event_type":"A"}'
@@ -447,7 +447,7 @@ cut_off() {
 @test "SIGTERM ends the input: what was read whole is written, the receipt printed, and the signal is the end" {
     assert_equal "$(cut_off TERM --linger 1min s)" 143
     assert_equal "$(jq -c '[.count, .lines]' receipts)" '[2,2]'
-    assert_equal "$(cat errors)" 'esdb-append: 2 events written, up to line 2: go on with line 3'
+    assert_equal "$(cat errors)" 'esdb-append: 2 events written, up to line 2; continue with line 3'
     assert_equal "$(esdb-read s --count)" 2
     assert_equal "$(cut_off TERM --atomic t)" 143
     assert_equal "$(cat receipts errors)" 'esdb-append: nothing was written'
@@ -513,18 +513,18 @@ import() {
     esdb-verify
 }
 
-@test "--resume: receipts are about the input; what has grown is appended; a shorter input is refused" {
-    printf 'a\nb' >in
+@test "--resume: receipts describe the input; new lines are appended; a shorter input is refused" {
+    printf 'a\nb\n' >in
     assert_equal "$(esdb-append --resume x --lines -t L s <in | jq -c 'del(.frame)')" \
         '{"first_position":0,"last_position":1,"count":2,"lines":2,"stream_id":"s","first_version":0,"last_version":1}'
     run esdb-append --resume x --lines -t L s <in
     assert_success
     refute_output
-    printf '\nc\n' >>in
+    printf 'c\n' >>in
     assert_equal "$(esdb-append --resume x --lines -t L s <in | jq -c '[.count, .lines]')" '[1,3]'
     assert_equal "$(esdb-read s --output data | paste -sd' ')" 'a b c'
     run_split esdb-append --resume x --lines -t L s <<<a
-    assert_message 8 'esdb-append: --resume x: 6 bytes are written already, and this input has only 2: is it another one?'
+    assert_message 8 'esdb-append: --resume x: 6 bytes were imported, but this input has only 2; use a new NAME for another input'
     run esdb-append --resume '' s <in
     assert_failure 2
     run esdb-append --resume x --idempotent s <in
@@ -539,9 +539,9 @@ import() {
     assert_equal "$output" ''
     assert_equal "$status" 9
     assert_equal "${stderr_lines[0]}" \
-        'esdb-append: --resume x: this input does not begin like the one of which 8893 bytes are written; use another NAME for it'
+        'esdb-append: --resume x: this input differs from the 8893 bytes that were imported; use a new NAME for it'
     assert_equal "$(esdb-read s --count)" 2000
-    # the beginning may come in pieces, and be shorter than what is compared
+    # the beginning may come in pieces
     printf 'a\n' | esdb-append -q --resume y --lines -t L t
     { printf a; sleep 0.1; printf '\nb\n'; } | esdb-append -q --resume y --lines -t L t
     run esdb-append -q --resume y --lines -t L t < <(printf 'b\nb\nc\n')
@@ -551,7 +551,7 @@ import() {
     assert_equal "$(esdb-read s --output data | cmp - in && esdb-read t --output data | paste -sd' ')" 'a b'
 }
 
-@test "--resume: a record without a checksum of the input, as older versions write it, is gone on from" {
+@test "--resume: a record without a checksum of the input, as older versions write it, is accepted" {
     printf '%s\n' '{"stream_id":"$import:x","event_type":"$imported","data":{"bytes":4,"lines":2}}' |
         esdb-append -q --preserve --system
     printf 'a\nb\nc\n' | esdb-append -q --resume x --lines -t L s
@@ -560,14 +560,43 @@ import() {
     assert_failure 9
 }
 
-@test "--resume: a bad line holds the import up until it is mended" {
+@test "--resume: a bad line stops the import until it is fixed" {
     printf '{"event_type":"A"}\n{"event_type":7}\n{"event_type":"C"}\n' >in
     run esdb-append -q --resume x s <in
     assert_failure 8
-    assert_output --partial '1 event written, up to line 1: --resume x goes on there'
+    assert_output --partial '1 event written, up to line 1: --resume x continues from there'
     sed -i 's/7/"B"/' in
     esdb-append -q --resume x s <in
     assert_equal "$(esdb-read s --jq .event_type | paste -sd' ')" '"A" "B" "C"'
+}
+
+@test "--resume: a change anywhere in the imported part is detected" {
+    seq 100000 300000 >in
+    esdb-append -q --resume x --lines -t L s <in
+    seq 300001 300002 >>in
+    run esdb-append -q --resume x --lines -t L s < <(sed 150000d in)
+    assert_failure 9
+    cat in | esdb-append -q --resume x --lines -t L s
+    assert_equal "$(esdb-read s --count)" 200003
+}
+
+@test "--resume leaves a half-written last line to the next run" {
+    printf 'a,b\n1,2\n3,4' >in
+    for form in lines csv; do
+        run_split esdb-append -q --resume $form --$form -t L $form <in
+        assert_message 0 'esdb-append: warning: the last line has no line feed and was not imported; --resume imports it once it has one'
+    done
+    printf '5\n6,7\n' >>in
+    for form in lines csv; do esdb-append -q --resume $form --$form -t L $form <in; done
+    esdb-read lines --output data | cmp - in
+    assert_equal "$(esdb-read csv --jq .data.b | paste -sd' ')" '2 45 7'
+}
+
+@test "--resume imports old events with their times, over several frames and runs" {
+    seq 1600000001 1600000010 | sed 's/.*/{"ts":&}/' >in
+    head -n 5 in | esdb-append -q --resume x --batch 2 -t T --map epoch_us=.ts s
+    esdb-append -q --resume x --batch 2 -t T --map epoch_us=.ts s <in
+    assert_equal "$(esdb-read s --jq '.epoch_us / 1000000')" "$(seq 1600000001 1600000010)"
 }
 
 @test "a host and a container with another boot id append and follow at the same time" {

@@ -14,7 +14,7 @@ usage() {
 esdb-append: try 'esdb-append --help'"
 }
 
-@test "an event from arguments: JSON scalars stay what they are, the rest is text" {
+@test "an event from arguments: JSON scalars keep their type, the rest is text" {
     run_split esdb-append -t Paid -d total=12.50 -d big=123456789012345678901 -d late=true -d by=null -d zip=01234 -d note= \
         -d 'list=[1]' -d 'a "b"=x=y' --text room=12 order-1 < <(sleep 20) # which is not waited for
     assert_success
@@ -47,7 +47,7 @@ esdb-append: try 'esdb-append --help'"
     assert_equal "$(esdb-read -a --tag red --count)" 2
 }
 
-@test "--caused-by: the cause, and what it belongs to" {
+@test "--caused-by: sets causation and correlation" {
     esdb-append -q -t A --no-data --event-id a s
     esdb-append -q -t B --no-data --event-id b --caused-by a s
     esdb-append -q --caused-by b s <<<'{"event_type":"C","event_id":"c"}'
@@ -62,19 +62,19 @@ esdb-append: try 'esdb-append --help'"
 {"event_type":"B"}
 {"event_type":"C"}'
     run_split esdb-append -t E --no-data --caused-by nobody s
-    assert_message 4 'esdb-append: --caused-by: no event has the id nobody; of one in another store: -m causation_id=nobody'
+    assert_message 4 'esdb-append: --caused-by: no event has the id nobody; for an event of another store, use -m causation_id=nobody'
 }
 
-@test "an event from arguments: what is missing or contradicts itself" {
+@test "an event from arguments: missing and conflicting options" {
     usage "-d: 'total' must be KEY=VALUE" -t A -d total s
-    usage "-d: 'a=2' names a key that was given before" -t A -d a=1 -d a=2 s
+    usage "-d: 'a=2' repeats a key" -t A -d a=1 -d a=2 s
     usage "--data-json: byte 2: invalid JSON: expected a key in double quotes" -t A --data-json '{a}' s
     usage '-d or --text, --data-json and --no-data are mutually exclusive' -t A -d a=1 --no-data s
     usage '-d needs -t TYPE' -d a=1 s
     usage '-d needs a STREAM' -t A -d a=1
-    usage '--no-data makes an event from arguments: --lines, --raw, --csv and --tsv cannot be used with it' -t A --no-data --lines s
-    usage '--event-id is for an event from arguments: give -d, --data-json or --no-data too' -t A --event-id a s
-    usage '-m tags=...: use --tag alone' -t A --no-data --tag a -m tags=b s
+    usage '--no-data builds an event from arguments: --lines, --raw, --csv and --tsv cannot be used with it' -t A --no-data --lines s
+    usage '--event-id requires -d, --data-json or --no-data' -t A --event-id a s
+    usage '-m tags=... cannot be used with --tag' -t A --no-data --tag a -m tags=b s
 }
 
 @test "abbreviations of older options keep their meaning beside newer ones" {

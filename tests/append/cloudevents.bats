@@ -57,7 +57,7 @@ EVENT
     assert_equal "$(jq -c 'select(.id == "e") | [has("data"), has("datacontenttype")]' out)" '[false,false]'
 }
 
-@test "CloudEvents go round: the copy is the same, byte for byte" {
+@test "CloudEvents round-trip: the copy is the same, byte for byte" {
     varied | esdb-append -q --preserve
     esdb-read --all --output cloudevents | esdb-append -q -S copy --preserve
     run same copy
@@ -69,7 +69,7 @@ EVENT
     assert_equal "$(jq -c '.existed' <<<"$output")" true
 }
 
-@test "random metadata goes round" {
+@test "random metadata round-trips" {
     seed=${SEED:-$RANDOM}
     echo "SEED=$seed"
     awk -v seed="$seed" 'BEGIN {
@@ -162,7 +162,7 @@ esdb-append: nothing was written'
     assert_equal "$(esdb-read s --fields data,metadata)" '{"data":{"a":1},"metadata":{"x_y":[],"traceid":"q","traceparent":"00-1"}}'
 }
 
-@test "CloudEvents and esdb's own events may stand in one input" {
+@test "CloudEvents and esdb's own events may be mixed in one input" {
     esdb-append -q s <<<'{"event_type":"A"}{"specversion":"1.0","id":"1","source":"s","type":"B"} {"event_type":"C"}'
     assert_equal "$(esdb-read s | jq -r .event_type | paste -sd' ')" 'A B C'
 }
@@ -175,18 +175,18 @@ bad() {
     assert_equal "$(head -n 1 <<<"$stderr")" "esdb-append: line 2, byte 1: CloudEvent: $1"
 }
 
-@test "what is no CloudEvent is refused: line and attribute" {
+@test "an invalid CloudEvent is refused: line and attribute" {
     ok='"specversion":"1.0","id":"1","source":"s","type":"t"'
     bad 'specversion must be "1.0"' '"specversion":"0.3","id":"1","source":"s","type":"t"'
-    bad 'specversion must be a string that is not empty' '"specversion":1.0,"id":"1","source":"s","type":"t"'
+    bad 'specversion must be a non-empty string' '"specversion":1.0,"id":"1","source":"s","type":"t"'
     bad 'id is missing' '"specversion":"1.0","source":"s","type":"t"'
     bad 'source is missing' '"specversion":"1.0","id":"1","type":"t"'
     bad 'type is missing' '"specversion":"1.0","id":"1","source":"s"'
     bad 'type is missing' '"specversion":"1.0","id":"1","source":"s","type":null'
-    bad 'type must be a string that is not empty' '"specversion":"1.0","id":"1","source":"s","type":""'
-    bad 'id must be a string that is not empty' '"specversion":"1.0","id":7,"source":"s","type":"t"'
-    bad 'id stands there twice' "$ok"',"id":"2"'
-    bad 'x stands there twice' "$ok"',"x":"1","x":"2"'
+    bad 'type must be a non-empty string' '"specversion":"1.0","id":"1","source":"s","type":""'
+    bad 'id must be a non-empty string' '"specversion":"1.0","id":7,"source":"s","type":"t"'
+    bad 'id appears twice' "$ok"',"id":"2"'
+    bad 'x appears twice' "$ok"',"x":"1","x":"2"'
     bad 'x must be a string, an integer of 32 bits, true or false' "$ok"',"x":{"a":1}'
     bad 'x must be a string, an integer of 32 bits, true or false' "$ok"',"x":2147483648'
     bad 'x must be a string, an integer of 32 bits, true or false' "$ok"',"x":1.5'
@@ -194,13 +194,13 @@ bad() {
     bad '"a_b" is not a valid attribute name: lower-case letters and digits' "$ok"',"a_b":"1"'
     bad 'data_base64 and data are mutually exclusive' "$ok"',"data":1,"data_base64":"AA=="'
     bad 'data_base64 is not base 64 (RFC 4648, with padding)' "$ok"',"data_base64":"A"'
-    bad 'data_base64 is not JSON, as datacontenttype says' "$ok"',"datacontenttype":"application/json","data_base64":"AA=="'
+    bad 'data_base64 is not JSON, although datacontenttype says so' "$ok"',"datacontenttype":"application/json","data_base64":"AA=="'
     for time in 2018-04-05 2018-04-05T17:31:00 now -2h 1522949460250000; do
         bad 'time must be like 2025-11-23T15:04:05.123456Z (RFC 3339)' "$ok"',"time":"'"$time"'"'
     done
     bad 'time is wrong: byte 6: there is no month 13' "$ok"',"time":"2018-13-05T17:31:00Z"'
     bad 'esdbmetadata is not JSON: byte 2: unexpected end of input' "$ok"',"esdbmetadata":"{"'
-    bad 'esdbmetadata is not an object, so there is no place for other attributes' "$ok"',"esdbmetadata":"[]"'
+    bad 'esdbmetadata is not an object, so it cannot hold the other attributes' "$ok"',"esdbmetadata":"[]"'
     bad 'type is longer than 255 bytes' '"specversion":"1.0","id":"1","source":"s","type":"'"$(printf %0256d 0)"'"'
     esdb-append -q --ignore-unknown t <<<"{$ok"',"Trace":"1","x":[],"y":"2"}'
     assert_equal "$(esdb-read t | jq -c .metadata)" '{"source":"s","y":"2"}'

@@ -82,7 +82,7 @@ JSON
     refused 'line 1, byte 33: data_base64 is not base 64 (RFC 4648, with padding)' s <<<'{"event_type":"A","data_base64":"AAA"}'
     refused 'line 1, byte 42: data_base64 and data are mutually exclusive' s <<<'{"event_type":"A","data":1,"data_base64":"AAAA"}'
     refused 'line 1, byte 33: data_base64 must be a string' s <<<'{"event_type":"A","data_base64":1}'
-    refused 'line 1, byte 33: data_base64 with data_content_type application/json: give it as data' s \
+    refused 'line 1, byte 33: data_base64 cannot have data_content_type application/json; use data' s \
         <<<'{"event_type":"A","data_base64":"AAAA","data_content_type":"application/json"}'
 }
 
@@ -124,21 +124,21 @@ esdb-append: nothing was written'
 {"data":"half\r"}'
 }
 
-@test "--lines: an input whose lines end with CR alone is told to be one event" {
+@test "--lines: an input whose lines end with CR alone is one event, with a warning" {
     run_split esdb-append -q --lines -t Line log < <(printf 'one\rtwo\r')
-    assert_message 0 "esdb-append: warning: no line feed ends a line, so all of it is one event (tr '\\r' '\\n' makes lines of it)"
+    assert_message 0 "esdb-append: warning: the input has no line feed, so it is stored as one event (tr '\\r' '\\n' converts its line endings)"
     run_split esdb-append -q --lines -t Line log < <(printf 'one\r')
     assert_message 0 ''
 }
 
-@test "a byte order mark before an event is passed over, also where files were put together" {
+@test "a byte order mark before an event is ignored, also in concatenated files" {
     printf '\xef\xbb\xbf{"event_type":"A"}\r\n\xef\xbb\xbf\n\xef\xbb\xbf{"event_type":"B"}\r\n\xef\xbb\xbf' | esdb-append -q s
     (printf '\xef'; sleep 0.2; printf '\xbb\xbf{"event_type":"C"}') | esdb-append -q s
     printf '\xef\xbb\xbf{"a":1}' | esdb-append -q --raw --content-type application/json -t D s
     assert_equal "$(esdb-read s | jq -r .event_type | paste -sd' ')" 'A B C D'
 }
 
-@test "UTF-16 and UTF-32 are told by name, with or without a mark" {
+@test "UTF-16 and UTF-32 are refused by name, with or without a mark" {
     for encoding in UTF-16 UTF-16LE UTF-16BE UTF-32; do
         printf '{"event_type":"A"}\r\n' | iconv -t "$encoding" >in
         for options in '' '--lines -t T' '--raw -t T --content-type application/json'; do
@@ -151,8 +151,8 @@ esdb-append: nothing was written'
     assert_success
 }
 
-@test "an array is told from events that follow each other" {
-    refused "line 1, byte 1: an array, not one event after another: jq -c '.[]' makes events of its elements" s \
+@test "an array is refused with a hint" {
+    refused "line 1, byte 1: expected a sequence of events, found an array; jq -c '.[]' converts it" s \
         <<<'[{"event_type":"A"}]'
 }
 
@@ -166,12 +166,12 @@ esdb-append: nothing was written'
     run_split esdb-append --lines --content-type application/json -t J s < <(printf '1\n{"a" 1}\n')
     assert_equal "$status" 8
     assert_equal "$stderr" "esdb-append: line 2, byte 6: invalid JSON: expected ':' after key
-esdb-append: 1 event written, up to line 1: go on with line 2"
+esdb-append: 1 event written, up to line 1; continue with line 2"
 }
 
-@test "--lines: what is not UTF-8 is kept as binary data, and told once" {
+@test "--lines: what is not UTF-8 is kept as binary data, with one warning" {
     run_split esdb-append --lines -q -t L s < <(printf 'fine\ncaf\xe9\r\n\xff\nb\n')
-    assert_message 0 'esdb-append: warning: line 2 is not UTF-8 and is kept as binary data; so is each later one like it'
+    assert_message 0 'esdb-append: warning: line 2 is not UTF-8; this and any later such line is stored as binary data'
     run esdb-read s --fields data,data_content_type
     assert_output '{"data":"fine","data_content_type":"text/plain"}
 {"data_base64":"Y2Fm6Q==","data_content_type":"application/octet-stream"}
@@ -181,7 +181,7 @@ esdb-append: 1 event written, up to line 1: go on with line 2"
     assert_success
 }
 
-@test "--lines with JSON: blank lines are passed over, a bad one is skipped with --on-error=skip" {
+@test "--lines with JSON: blank lines are skipped, a bad one is skipped with --on-error=skip" {
     printf '{"n":1}\r\n\r\n \n{"n":2}\n\n' | esdb-append -q --lines --content-type application/json -t L s
     run esdb-read s --output data
     assert_output '{"n":1}
@@ -251,7 +251,7 @@ esdb-append: 2 events written, 1 bad event skipped'
 }
 
 @test "an unknown key is refused, unless --ignore-unknown is given" {
-    refused 'line 1, byte 19: unknown key "typo": JSON of your own belongs into "data"; --lines --content-type application/json takes whole lines as data' s <<<'{"event_type":"A","typo":1}'
+    refused 'line 1, byte 19: unknown key "typo": put it inside "data", or import arbitrary JSON with --map or with --lines --content-type application/json' s <<<'{"event_type":"A","typo":1}'
     esdb-append -q --ignore-unknown s <<<'{"event_type":"A","typo":1}'
     run esdb-read s --fields event_type,data
     assert_output '{"event_type":"A"}'
@@ -264,7 +264,7 @@ esdb-append: 2 events written, 1 bad event skipped'
     refused 'line 1, byte 1: stream_id is missing, and no STREAM was given' <<<'{"event_type":"A"}'
     refused 'line 1, byte 15: event_type must be a string' s <<<'{"event_type":null}'
     refused 'line 1, byte 14: stream_id is not the STREAM that was given' s <<<'{"stream_id":"t","event_type":"A"}'
-    refused 'line 1, byte 15: event_type has the escape of half a surrogate pair' s <<<'{"event_type":"\ud800"}'
+    refused 'line 1, byte 15: event_type contains an unpaired surrogate escape' s <<<'{"event_type":"\ud800"}'
     refused 'line 1, byte 13: event_id is empty' s <<<'{"event_id":"","event_type":"A"}'
 }
 
@@ -318,12 +318,12 @@ esdb-append: nothing was written'
     assert_output 5
 }
 
-@test "a bad line: what stands before it is written, what stands after it is not" {
+@test "a bad line: earlier events are written, later ones are not" {
     run_split esdb-append s < <(printf '{"event_type":"A"}\n{"event_type":"B"}\n{"event_type":}\n{"event_type":"C"}\n')
     assert_equal "$status" 8
     assert_equal "$(jq -c '[.count,.lines]' <<<"$output")" '[2,2]'
     assert_equal "$stderr" 'esdb-append: line 3, byte 15: invalid JSON: expected a value
-esdb-append: 2 events written, up to line 2: go on with line 3'
+esdb-append: 2 events written, up to line 2; continue with line 3'
     run esdb-read s --fields event_type
     assert_output '{"event_type":"A"}
 {"event_type":"B"}'
@@ -346,7 +346,7 @@ esdb-append: 2 events written, 3 bad events skipped'
     { events 50000 s; printf '{"event_type":"A",   x}\n'; } >in
     run_split esdb-append -q <in
     assert_equal "$stderr" 'esdb-append: line 50001, byte 22: invalid JSON: expected a key in double quotes
-esdb-append: 50000 events written, up to line 50000: go on with line 50001'
+esdb-append: 50000 events written, up to line 50000; continue with line 50001'
 }
 
 @test "waiting for a terminal says so" {

@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# esdb-append: JSON of one's own, CSV, TSV, compressed input, and what it says at a terminal.
+# esdb-append: arbitrary JSON, CSV, TSV, compressed input, and what it says at a terminal.
 load ../lib/load
 
 setup() {
@@ -38,7 +38,7 @@ END
     rm -r store && esdb-init store
     refused 8 "line 1, byte 1: the time 2023-11-14 22:13:20 has no time zone: --map epoch_us='{.ts}Z' takes it as UTC" \
         -t A --map epoch_us=.ts s <<<'{"ts":"2023-11-14 22:13:20"}'
-    refused 8 'line 1, byte 1: the time 20231114 is not a number of seconds, ms, us or ns since 1970 that lies after 1990' \
+    refused 8 'line 1, byte 1: the time 20231114 is not a Unix time after 1990 in seconds, ms, us or ns' \
         -t A --map epoch_us=.ts s <<<'{"ts":20231114}'
     refused 8 'line 2, byte 1: .ts is missing, which epoch_us needs' -t A --map epoch_us=.ts s <<<'
 {"ts":null}'
@@ -46,21 +46,21 @@ END
 {"kind":"a\nb"}'
 }
 
-@test "a time before that of the event before it: the line, and the way out" {
+@test "a time before that of the event before it: the message gives the line and a remedy" {
     printf '{"ts":%d}\n' 1700000003 1700000001 1700000004 >in
     run_split esdb-append -q -t A --map epoch_us=.ts s <in
-    assert_message 3 "esdb-append: line 2, byte 1: its time, 2023-11-14T22:13:21.000000Z, is before that of the event before it, 2023-11-14T22:13:23.000000Z: sort the input by time, or skip such events with --on-error skip
-esdb-append: 1 event written, up to line 1: go on with line 2"
+    assert_message 3 "esdb-append: line 2, byte 1: the time 2023-11-14T22:13:21.000000Z is before that of the previous event, 2023-11-14T22:13:23.000000Z; sort the input by time, or drop --preserve or --map epoch_us to keep all events
+esdb-append: 1 event written, up to line 1; continue with line 2"
     run_split esdb-append -q -t A --map epoch_us=.ts --on-error skip s < <(tail -n +2 in)
     assert_equal "$status" 8
-    assert_regex "$stderr" 'line 1, .* is before that of the store.s newest event, .*: import older history first, into a new store'
+    assert_regex "$stderr" 'line 1, .* is before that of the store.s newest event .*; import older history first, into a new store'
     assert_equal "$(esdb-read s --count)" 2
 }
 
 @test "--csv: quotes, line breaks, CRLF, a byte order mark; numbers stay numbers" {
     printf '\xef\xbb\xbfid, name ,zip,total\r\n1,"Ann ""A"", B",01234,12.50\r\n\r\n,,,\r\n 2 , "x\ny" ,98765,-1e3\r\nid,name,zip,total\r\n3,ä,true,' >in
     run_split esdb-append -q --csv -t Row s <in
-    assert_message 0 'esdb-append: warning: line 5: column "zip" has numbers and text, and each field stays what it is; --text zip makes all of it text'
+    assert_message 0 'esdb-append: warning: line 5: column "zip" mixes numbers and text; --text zip makes all of it text'
     run esdb-read s --fields data
     assert_output '{"data":{"id":1,"name":"Ann \"A\", B","zip":"01234","total":12.50}}
 {"data":{"id":2,"name":"x\ny","zip":98765,"total":-1e3}}
@@ -84,7 +84,7 @@ esdb-append: 1 event written, up to line 1: go on with line 2"
 @test "--csv: a line for Excel, spaces behind separators, numbers with a comma" {
     printf 'sep=;\r\nid; note\r\n1; a b\r\n2; 12,50\r\n3; 1,2\r\n' >in
     run_split esdb-append -q --csv -t Row s <in
-    assert_message 0 'esdb-append: warning: line 4: column "note" has numbers with a comma, as in 12,50, which stay text'
+    assert_message 0 'esdb-append: warning: line 4: column "note" has numbers with a comma or space, as in 12,50, which stay text'
     run esdb-read s --fields data
     assert_output '{"data":{"id":1,"note":"a b"}}
 {"data":{"id":2,"note":"12,50"}}
@@ -103,23 +103,23 @@ esdb-append: 1 event written, up to line 1: go on with line 2"
 {"data":{"word":"word"}}'
 }
 
-@test "--csv: what is wrong is told with its line" {
+@test "--csv: errors name their line" {
     printf 'a,b\n1,2\n3\n4,5,6\n7,8\n' >in
     run_split esdb-append -q --csv -t Row --on-error skip s <in
-    assert_message 8 'esdb-append: line 3, byte 1: 1 field, but the header, the first line, has 2 columns
-esdb-append: line 4, byte 1: 3 fields, but the header, the first line, has 2 columns
+    assert_message 8 'esdb-append: line 3, byte 1: 1 field, but the header has 2 columns
+esdb-append: line 4, byte 1: 3 fields, but the header has 2 columns
 esdb-append: 2 events written, 2 bad events skipped'
     rm -r store && esdb-init store
-    refused 8 'line 2, byte 3: the quote that opens here is never closed' --csv -t Row s < <(printf 'a,b\n1,"2\n3,4\n')
-    refused 8 'line 2, byte 3: a quoted field goes on behind its closing quote: a quote inside is written twice ("")' --csv -t Row s \
+    refused 8 'line 2, byte 3: unterminated quoted field' --csv -t Row s < <(printf 'a,b\n1,"2\n3,4\n')
+    refused 8 'line 2, byte 3: unexpected text after a closing quote; a quote inside a field must be doubled ("")' --csv -t Row s \
         < <(printf 'a,b\n1,"2"x\n')
     refused 8 'line 1, byte 3: the header names column "a" twice' --csv -t Row --on-error skip s < <(printf 'a,a\n1,2\n')
-    refused 8 'line 2, byte 3: column 2 has a value here, but no name in the header, the first line' --csv -t Row s < <(printf 'a,\n1,2\n')
+    refused 8 'line 2, byte 3: column 2 has a value here, but no name in the header' --csv -t Row s < <(printf 'a,\n1,2\n')
     refused 8 'line 2, byte 1: the row is not UTF-8: iconv -f WINDOWS-1252 -t UTF-8 may convert the file' --csv -t Row s \
         < <(printf 'a\n\xe4\n')
     refused 8 'line 1, byte 1: UTF-16LE text, and not UTF-8: convert it with iconv -f UTF-16LE -t UTF-8' --csv -t Row s \
         < <(printf 'a,b\n1,2\n' | iconv -t UTF-16LE)
-    refused 8 'line 1, byte 1: the header has no tab, but other separators: --csv takes them' --tsv -t Row s < <(printf 'a;b\n1;2\n')
+    refused 8 'line 1, byte 1: the header is not separated by tabs; use --csv' --tsv -t Row s < <(printf 'a;b\n1;2\n')
     refused 8 'line 1, byte 1: --text c: the header has no such column' --csv -t Row --text c s < <(printf 'a,b\n1,2\n')
 }
 
@@ -144,8 +144,8 @@ esdb-append: 2 events written, 2 bad events skipped'
         assert_equal "$(esdb-read "${tool%% *}" --count)" 262144
         run_split esdb-append -q --lines -t A "cut-${tool%% *}" < <(head -c -5 two)
         assert_equal "$status" 8
-        assert_regex "$stderr" "^esdb-append: standard input: the ${tool%% *} data is cut off
-esdb-append: [0-9]+ events written, up to line ([0-9]+): go on with line"
+        assert_regex "$stderr" "^esdb-append: standard input: the ${tool%% *} data is truncated
+esdb-append: [0-9]+ events written, up to line ([0-9]+); continue with line"
         assert_equal "$(esdb-read "cut-${tool%% *}" --count)" "${BASH_REMATCH[1]}"
     done
     gzip -c <in | esdb-append -q --raw -t A raw
@@ -192,16 +192,78 @@ at_terminal() {
     output=${output//$'\r'/}
 }
 
-@test "at a terminal: a file's name is no stream, and an import has one summary" {
+@test "at a terminal: a file name is not taken for a stream, and an import has one summary" {
     events 10000 s >events.jsonl
     at_terminal 'esdb-append events.jsonl'
-    assert_output 'esdb-append: events.jsonl is a file, and no stream: to append what is in it, esdb-append <events.jsonl'
+    assert_output 'esdb-append: events.jsonl is a file, not a stream; to import it, use esdb-append <events.jsonl'
     assert_equal "$status" 2
     at_terminal 'esdb-append <events.jsonl'
     assert_regex "$output" '^esdb-append: 10000 events appended in 3 frames, up to position 9999, in [0-9.]+ s$'
     at_terminal 'head -n 1 events.jsonl >one; esdb-append <one'
     assert_regex "$output" '^\{"frame":4,.*\}$'
     run_split esdb-append events.jsonl </dev/null
-    assert_message 0 'esdb-append: warning: events.jsonl is taken as the name of a new stream; to append what is in the file, esdb-append <events.jsonl
+    assert_message 0 'esdb-append: warning: events.jsonl is taken as the name of a new stream; to import the file, use esdb-append <events.jsonl
 esdb-append: no events on standard input'
+}
+
+@test "--map rejects a name without a path and a jq expression, and names a missing member" {
+    for from in kind '.a // .b' '.a | tostring' '.a[0]'; do
+        run esdb-append --map "event_type=$from" s <<<'{"kind":"A"}'
+        assert_failure 2
+    done
+    run esdb-append --map event_type=.kind s <<<'{"a|b":"A"}'
+    assert_failure 8
+    assert_output --partial '.kind is missing, which event_type needs; -t TYPE gives a default'
+    esdb-append -q --map 'event_type=."a|b"' s <<<'{"a|b":"A"}'
+    assert_equal "$(esdb-read s --jq .event_type)" '"A"'
+}
+
+@test "--tsv keeps quotes that do not enclose a field, and never joins rows" {
+    printf 'a\tb\n"Heroes" (live)\t1\n"x\t2\ny\t3\nz"\t4\n"q ""r"""\t5' | esdb-append -q --tsv -t Row s
+    run esdb-read s --jq .data.a -R
+    assert_output '"Heroes" (live)
+"x
+y
+z"
+q "r"'
+}
+
+@test "zstd input may begin with a skippable frame; xz and bzip2 are refused" {
+    { printf '\x50\x2a\x4d\x18\x01\0\0\0x'; seq 3 | zstd -qc; } | esdb-append -q --lines -t L s
+    printf '\xfd7zXZ\0\n' >in.xz
+    printf 'BZh91AY&SY\n' >in.bzip2
+    for tool in xz bzip2; do
+        run_split esdb-append --lines -t L s <in.$tool
+        assert_message 8 "esdb-append: standard input: $tool data is not supported; pipe it through $tool -dc"
+    done
+    assert_equal "$(esdb-read s --output data)" "$(seq 3)"
+}
+
+@test "--csv warns of numbers with spaces between thousands" {
+    for number in '1 200' $'1\xc2\xa0200' $'1\xe2\x80\xaf200.50'; do
+        run_split esdb-append -q --csv -t Row s <<<"n"$'\n'"$number"
+        assert_message 0 "esdb-append: warning: line 2: column \"n\" has numbers with a comma or space, as in $number, which stay text"
+    done
+}
+
+@test "common mistakes get a hint" {
+    run esdb-append -t Closed s </dev/null
+    assert_output --partial '--no-data appends an event without data'
+    run esdb-append -t A -d '{"a":1}' s
+    assert_output --partial 'use --data-json for JSON'
+    run esdb-append s <<<'a,b'
+    assert_output --partial 'use --lines or --csv'
+    run esdb-read s --grep x
+    assert_output --partial 'unknown option --grep; use --select'
+    run esdb-read s -f
+    assert_output --partial 'unknown option -f; use esdb-tail'
+    run esdb-read '$ce-order'
+    assert_output --partial "use the pattern 'order-*'"
+    run esdb-read s --count-by type --sum .data.a --sum .data.b
+    assert_output --partial '--sum is given twice'
+    run esdb-read s --count-by type --sum amount
+    assert_output --partial 'esdb-read: --sum: '
+    esdb-append -q --source m:1 -t A --no-data pay
+    run esdb-append -q --source m:1 -t A --no-data stock
+    assert_output --partial 'this --source was already used for another stream'
 }

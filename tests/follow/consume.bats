@@ -39,7 +39,7 @@ lines_are() { [ "$(lines_of "$1")" -eq "$2" ]; }
     assert_output 3
 }
 
-@test "once: what is there, and nothing twice; esdb-tail goes on there" {
+@test "once: what is there, and nothing twice; esdb-tail continues from there" {
     put T 1 2
     run -0 consume work once
     assert_output $'1\n2'
@@ -129,5 +129,5 @@ lines_are() { [ "$(lines_of "$1")" -eq "$2" ]; }
     run -2 consume work other
     assert_output 'work: exists with a different selector'
     run -2 consume work group
-    assert_output 'work: is not divided'
+    assert_output 'work: is not partitioned'
 }

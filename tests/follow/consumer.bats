@@ -83,7 +83,7 @@ finish() {
     say 'take 1' end
 }
 
-@test "the checkpoint stays before what nobody has answered for" {
+@test "the checkpoint stays before unanswered events" {
     put a 1 2 3 4
     begin
     for n in 1 2 3 4; do say 'take 1' "$n"; done
@@ -98,7 +98,7 @@ finish() {
     assert_equal "$(checkpoint)" 1
 }
 
-@test "what failed is given again, in order, then parked; what is refused is parked at once" {
+@test "what failed is delivered again, in order, then parked; what is refused is parked at once" {
     put a 1 2
     put b 3
     begin
@@ -133,7 +133,7 @@ finish() {
     say 'take 4' 1
 }
 
-@test "the descriptor tells of new events, and of streams that others have given up" {
+@test "the descriptor signals new events and released streams" {
     begin
     say 'take 1' end
     say 'poll 0' ok # it was made just now
@@ -149,7 +149,7 @@ finish() {
     say "handled 2 $position" ok
 }
 
-@test "once: it is over when all is answered for; a group shares what one process does not take" {
+@test "once: it ends when all events are answered; a group shares what one process does not take" {
     put a 1
     begin once
     say 'take 1' 1

@@ -75,6 +75,7 @@ SH
     stream='a b$(id)`id`"'\''\'
     assert_equal "$output" "$stream|xT{x}{y}|{stream_id}|{print \$1}|{}|i-1:0:0:1:$epoch||
 ESDB_ATTEMPT=1
+ESDB_CORRELATION_ID=i-1
 ESDB_EPOCH_US=$epoch
 ESDB_EVENT_ID=i-1
 ESDB_EVENT_TYPE=T{x}
@@ -84,12 +85,12 @@ ESDB_VERSION=0
 $(esdb-read --all)"
 }
 
-@test "placeholders that nobody knows, or that the mode has not, are refused at once" {
+@test "placeholders that are unknown, or unavailable in the mode, are refused at once" {
     events 1 s | esdb-append -q
     run_split deliver --exec -- echo '{streamid}'
-    assert_message 2 'esdb-tail: {streamid}: unknown placeholder {streamid}; a literal { is written {{'
+    assert_message 2 'esdb-tail: {streamid}: unknown placeholder {streamid}; write {{ for a literal {; the event itself is on standard input'
     run_split deliver --exec --batch 2 -- echo '{position}'
-    assert_message 2 'esdb-tail: {position}: {position} is for one event; not with --batch and --exec-loop'
+    assert_message 2 'esdb-tail: {position}: {position} cannot be used with --batch or --exec-loop'
     run_split deliver --exec-loop -- cat '{position}'
     assert_equal "$status" 2
     run_split deliver --exec -- echo 'x{source}'
@@ -102,13 +103,13 @@ $(esdb-read --all)"
     assert_equal "$(cat positions)" "$(seq 0 59)"
 }
 
-@test "streams are before the --, the command behind it" {
+@test "streams come before the --, the command after it" {
     { events 2 s; events 2 t; } | esdb-append -q
     run_split esdb-tail --exec t --from start --until-end -- echo "{stream_id}" --all -S --
     assert_equal "$output" 't --all -S --
 t --all -S --'
     run_split esdb-tail --until-end --all --exec
-    assert_message 2 "esdb-tail: --exec and --exec-loop need a command behind --
+    assert_message 2 "esdb-tail: --exec and --exec-loop need a command after --
 esdb-tail: try 'esdb-tail --help'"
     run_split esdb-tail --until-end --exec -- true
     assert_equal "$status" 2
@@ -121,7 +122,7 @@ esdb-tail: try 'esdb-tail --help'"
     done
 }
 
-@test "without --exec, what stands behind -- are streams" {
+@test "without --exec, arguments after -- are streams" {
     { events 1 s; events 1 t; } | esdb-append -q
     run esdb-tail --until-end s -n 5 -- t
     assert_equal "${#lines[@]}" 2
@@ -214,7 +215,7 @@ SH
 
 # ---- failures ----
 
-@test "a failure is given again after a backoff that doubles, then it failed for good: 123" {
+@test "a failed event is retried with a doubling backoff, then fails permanently: 123" {
     events 3 s | esdb-append -q
     handler bad <<'SH'
 #!/bin/bash
@@ -259,7 +260,7 @@ esdb-tail: position 1 (s, version 1) failed after 4 attempts: exit status 3'
     assert_equal "$stderr" 'esdb-tail: sh: exit status 255: stopping'
 }
 
-@test "a command that is not there: 127; that cannot be run: 126; at once, and no event is taken" {
+@test "a missing command: 127; that cannot be run: 126; at once, and no event is taken" {
     events 3 s | esdb-append -q
     run -127 --separate-stderr deliver --exec -- no-such-command
     assert_message 127 'esdb-tail: no-such-command: No such file or directory'
@@ -281,7 +282,7 @@ esdb-tail: position 1 (s, version 1) failed after 4 attempts: exit status 3'
 }
 
 # Root may search every folder, and run no file that nobody may run.
-@test "a command is looked up as by a shell: a folder of PATH that may not be searched has none" {
+@test "a command is looked up as by a shell: unsearchable directories of PATH are skipped" {
     events 3 s | esdb-append -q
     mkdir -p locked plain 'a folder/tool'
     touch plain/tool
@@ -297,7 +298,7 @@ esdb-tail: position 1 (s, version 1) failed after 4 attempts: exit status 3'
     chmod 700 locked
 }
 
-@test "a command that goes away while it is at work: 127, no storm of retries" {
+@test "a command that is deleted during the run: 127, no storm of retries" {
     events 3 s | esdb-append -q
     handler once <<'SH'
 #!/bin/sh
@@ -393,7 +394,7 @@ esdb-tail: position 5 (s, version 3) failed after 0 attempts: stream parked'
     esdb-read --all | cmp - got
 }
 
-@test "--batch: one that fails is given again as it was, then event by event" {
+@test "--batch: one that fails is delivered again as it was, then event by event" {
     events 7 s | esdb-append -q
     handler bad <<'SH'
 #!/bin/bash
@@ -487,7 +488,7 @@ SH
 
 # ---- a loop ----
 
-@test "--exec-loop: an answer an event, in one life" {
+@test "--exec-loop: one process answers each event" {
     events 100 s | esdb-append -q
     for window in 1 7 256; do
         rm -f handled
@@ -498,7 +499,7 @@ SH
     done
 }
 
-@test "--exec-loop: the reason behind fail is told; the event is given again" {
+@test "--exec-loop: the reason after fail is reported; the event is delivered again" {
     events 4 s | esdb-append -q
     loop_handler work <<'PY'
 if n == 1: answer = "fail no such customer"
@@ -511,7 +512,7 @@ esdb-tail: position 3 (s, version 3) failed after 2 attempts: fail'
     assert_equal "$(cut -d' ' -f1 handled | paste -sd' ')" '0 1 1 2 3 3'
 }
 
-@test "--exec-loop with a window: behind a failure the stream's events are given again, in order" {
+@test "--exec-loop with a window: after a failure the stream's events are delivered again, in order" {
     for i in {0..9}; do events 1 s "$i"; events 1 t "$i"; done | esdb-append -q
     loop_handler work <<'PY'
 if event["stream_id"] == "s" and n == 2 and not os.path.exists("tried"):
@@ -525,7 +526,7 @@ PY
     assert_equal "$(awk '$2 == "t" { print $3 }' handled | paste -sd' ')" '0 1 2 3 4 5 6 7 8 9'
 }
 
-@test "--exec-loop: a child that dies is replaced, and what it had not answered is given again" {
+@test "--exec-loop: a child that dies is replaced, and what it had not answered is delivered again" {
     events 20 s | esdb-append -q
     loop_handler work <<'PY'
 if n == 7 and not os.path.exists("died"):
@@ -537,7 +538,7 @@ PY
     assert_equal "$(cut -d' ' -f1 handled)" "$(seq 0 19)"
 }
 
-@test "--exec-loop: an event that kills its child fails for good, the others do not" {
+@test "--exec-loop: an event that kills its child fails permanently, the others do not" {
     events 10 s | esdb-append -q
     loop_handler work <<'PY'
 if n == 4:
@@ -553,7 +554,7 @@ esdb-tail: position 4 (s, version 4) failed after 3 attempts: exit status 9'
     assert_equal "$(cut -d' ' -f1 handled | paste -sd' ')" '0 1 2 3 5 6 7 8 9'
 }
 
-@test "--exec-loop: a child that ends well after its share is replaced and nothing has failed" {
+@test "--exec-loop: a child that exits with 0 after some events is restarted without a failure" {
     events 20 s | esdb-append -q
     loop_handler work <<<'if seen == 3: sys.exit(0)'
     for window in 1 16; do
@@ -712,7 +713,7 @@ PY
     assert_equal "$(cut -d' ' -f1 handled | head -n 5 | paste -sd' ')" "$(seq 0 4 | head -n "$(lines_of handled)" | paste -sd' ')"
 }
 
-@test "SIGKILL ends the command too: it does not go on beside the next run" {
+@test "SIGKILL ends the command too: it does not keep running beside the next run" {
     events 1 s | esdb-append -q
     for mode in --exec '--exec --batch 2' --exec-loop; do
         # shellcheck disable=SC2086 # words
@@ -775,7 +776,7 @@ later'
     [ $((after - before)) -le 2 ]
 }
 
-@test "damage is told and passed, the rest is given: 5" {
+@test "damage is reported and skipped, the rest is delivered: 5" {
     events 3 s | esdb-append -q
     events 3 t | esdb-append -q
     events 3 u | esdb-append -q

@@ -40,7 +40,7 @@ complete() {
     done
 }
 
-@test "two share the work; one that comes gets its share, one that goes leaves it" {
+@test "two share the work; partitions are rebalanced when a member joins or leaves" {
     put 1 400
     member 1 --all
     wait_for 10 lines_are out.1 400
@@ -67,7 +67,7 @@ complete() {
 
 lines_are() { [ "$(lines_of "$1")" -ge "$2" ]; }
 
-@test "one that is killed leaves its parts to the others, and nothing is lost" {
+@test "one that is killed leaves its partitions to the others, and nothing is lost" {
     member 1 --all
     member 2
     settle 2
@@ -171,7 +171,7 @@ END
     assert_equal "$(lines_of out)" 100
 }
 
-@test "a removed one ends them; a parked event is given again by whoever has its part" {
+@test "a removed one ends them; a parked event is delivered again by the holder of its partition" {
     put 1 100
     member 1 --all --exec --retries 0 -- sh -c '[ "$ESDB_POSITION" != 7 ] || [ -e mended ]'
     member 2 --exec --retries 0 -- sh -c '[ "$ESDB_POSITION" != 7 ] || [ -e mended ]'
@@ -190,7 +190,7 @@ END
     assert_equal "$status" 4
 }
 
-@test "--park stream: who takes over a part holds back the streams that are parked" {
+@test "--park stream: a member that takes over a partition holds back the streams that are parked" {
     member 1 --all --exec --retries 0 --park stream -- false
     # Busy with its first event, it has read none of those that the other one parks.
     member 2 --exec --park stream -- sh -c 'until [ -e go ]; do sleep 0.05; done; echo "$ESDB_STREAM_ID"'
@@ -208,7 +208,7 @@ END
     [ "$(lines_of out.2)" -gt 0 ]
 }
 
-@test "--partition: each part with its own checkpoint; another number is refused with the way out" {
+@test "--partition: each part with its own checkpoint; another number is refused with a remedy" {
     put 1 400
     local k
     for k in 1 2 3; do
@@ -223,7 +223,7 @@ END
     assert_equal "$(esdb-sub info p | jq '.lag > 0 and .parts == 3')" true
     run_split esdb-tail --name p --partition 1/4 --once
     assert_equal "$status" 2
-    [[ $stderr == *'is divided into 3 parts, which are followed with --partition 1/3 to 3/3'* ]]
+    [[ $stderr == *'has 3 partitions; follow them with --partition 1/3 to 3/3'* ]]
     [[ $stderr == *"run 'esdb-sub remove p', and begin with --from pos:"* ]]
     local from=${stderr##*--from }
     for bad in '' '--group' '--partition 1/2'; do
@@ -253,7 +253,7 @@ once() {
     pid[$1]=$!
 }
 
-@test "--once: whoever comes later helps, and all end when everything is done" {
+@test "--once: a member that joins later helps, and all end when everything is done" {
     put 1 120
     once 1 0.05
     wait_for 20 lines_are out.1 3
@@ -317,7 +317,7 @@ once() {
     assert_equal "$(info .lag)" 0
 }
 
-@test "a group of nobody, wrong use" {
+@test "an empty group, and usage errors" {
     run esdb-tail --name g --group --once
     assert_failure 4
     local bad
@@ -329,7 +329,7 @@ once() {
     esdb-tail --name whole --all --once
     run esdb-tail --name whole --group --once
     assert_failure 2
-    assert_output --partial 'is not divided'
+    assert_output --partial 'is not partitioned'
     run esdb-tail s --group
     assert_failure 2
 }

@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# esdb-tail --name as a service: what it tells the service manager (sd_notify), and the units.
+# esdb-tail --name as a service: its notifications to the service manager (sd_notify), and the units.
 load ../lib/load
 
 setup() {
@@ -50,7 +50,7 @@ count_of() { grep -c "$1" heard || true; }
     assert_equal "$(count_of READY=1) $(count_of STOPPING=1)" '1 1'
 }
 
-@test "a socket in the abstract name space; without a watchdog nothing is told in between" {
+@test "a socket in the abstract name space; without a watchdog nothing is sent in between" {
     listen "@esdb-test-$$-$RANDOM"
     esdb-tail --name a s >out 3>&- &
     local tail=$!
@@ -70,7 +70,7 @@ count_of() { grep -c "$1" heard || true; }
     assert_equal "$(count_of WATCHDOG)" 0
 }
 
-@test "with commands: alive while one works, stopping before it has ended; commands do not speak for it" {
+@test "with commands: alive while one works, stopping before it has ended; commands do not inherit the socket" {
     listen "$PWD/notify"
     events 1 s | esdb-append -q
     WATCHDOG_USEC=300000 esdb-tail --name a s --exec -- \
@@ -113,19 +113,19 @@ count_of() { grep -c "$1" heard || true; }
     kill "$tail"
 }
 
-@test "one that stands by (--wait) is ready, and alive" {
+@test "a process that waits (--wait) is ready, and alive" {
     esdb-tail --name a s >out 3>&- &
     local holder=$!
     wait_for 20 sh -c 'esdb-sub info a | jq -e .held'
     listen "$PWD/notify"
     WATCHDOG_USEC=300000 esdb-tail --name a --wait >out2 3>&- &
-    wait_for 20 hears 'READY=1 STATUS=stands by'
+    wait_for 20 hears 'READY=1 STATUS=standing by'
     wait_for 20 alive 3
     kill -9 "$holder"
-    wait_for 20 hears STATUS=follows
+    wait_for 20 hears STATUS=following
 }
 
-@test "nobody listens, or the name is none: it works as ever" {
+@test "it works without a listener, or with an invalid socket name" {
     events 3 s | esdb-append -q
     local name
     for name in "$PWD/nowhere" '' '@' relative "/$(printf 'x%.0s' {1..200})"; do

@@ -61,11 +61,11 @@ dropped_positions() { esdb-read --system "\$sub:a" -t '$sub-dropped' --jq '.data
     assert_equal "$(lines_of out)" 10000
     assert_equal "$(info .dropped)" 0
     run cat errors
-    assert_line --partial 'warning: 100 events wait'
+    assert_line --partial 'warning: 100 events are waiting'
     [ "$(info .warned)" -ge 1 ]
 }
 
-@test "drop-oldest: the newest stay; what is dropped is told, counted and recorded" {
+@test "drop-oldest: the newest stay; what is dropped is reported, counted and recorded" {
     slow --overflow drop-oldest
     flood
     wait_for 5 is .dropped gt 0
@@ -97,7 +97,7 @@ dropped_positions() { esdb-read --system "\$sub:a" -t '$sub-dropped' --jq '.data
     wait "$tail" || status=$?
     assert_equal "$status" 9
     cat <&5 >out
-    grep -q 'more than 5 events wait' errors
+    grep -q 'more than 5 events are waiting' errors
     [ "$(lines_of out)" -lt 2000 ]
     esdb-tail --name a --once >>out
     assert_equal "$(numbers out | sort -n -u | wc -l)" 3000
@@ -105,7 +105,7 @@ dropped_positions() { esdb-read --system "\$sub:a" -t '$sub-dropped' --jq '.data
     assert_equal "$(info .dropped)" 0
 }
 
-@test "what was there at the begin is never dropped" {
+@test "events that existed at the start are never dropped" {
     flood
     slow --overflow drop-oldest
     take_all 3000
@@ -170,7 +170,7 @@ slow_member() {
     wait_for 20 group_is .parts_held eq 64
 }
 
-@test "a group: what is dropped is told, counted and recorded, of each part" {
+@test "a group: what is dropped is reported, counted and recorded, of each part" {
     local how
     for how in oldest newest; do
         slow_member --overflow "drop-$how" --warn-at 4
@@ -198,7 +198,7 @@ slow_member() {
     done
 }
 
-@test "a group: error ends one with status 9, and another goes on with what it had not delivered" {
+@test "a group: error ends one with status 9, and another continues with what it had not delivered" {
     slow_member --overflow error
     spread 1 3000
     local status=0
@@ -244,7 +244,7 @@ slow_member() {
     assert_equal "$(of_group .dropped) $(of_group .delivered)" '0 2000'
 }
 
-@test "wrong use" {
+@test "usage errors" {
     local bad
     for bad in '--overflow nix' '--max-queue 0' '--warn-at 0' '--max-queue 2000000'; do
         # shellcheck disable=SC2086 # words

@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# esdb-append --source: written once, however often, by however many and in whatever order it is tried.
+# esdb-append --source: exactly-once appends despite retries and concurrency.
 load ../lib/load
 
 setup() {
@@ -36,7 +36,7 @@ placed() { echo '{"event_type":"Placed","data":{"n":1}}'; }
     assert_equal "$(esdb-read --all --count)" 3
 }
 
-@test "the receipt of a repeat has the streams of then" {
+@test "the receipt of a repeat has the original streams" {
     printf '%s\n' '{"event_type":"A","stream_id":"a"}' '{"event_type":"A","stream_id":"b"}' '{"event_type":"A","stream_id":"a"}' >in
     esdb-append -q --source s:1 <in
     run bash -c 'sed s/stream_id\":\"./\&x/ in | esdb-append --source s:1'
@@ -44,14 +44,14 @@ placed() { echo '{"event_type":"Placed","data":{"n":1}}'; }
     assert_output '{"first_position":0,"last_position":2,"count":3,"lines":3,"stream_count":2,"streams":[{"stream_id":"a","first_version":0,"last_version":1},{"stream_id":"b","first_version":0,"last_version":0}],"existed":true}'
 }
 
-@test "the ids are UUIDs of version 8 made from XXH3-128, and stay what they are" {
+@test "the ids are UUIDs of version 8 made from XXH3-128, and never change" {
     printf '%s\n' '{"event_type":"A","event_id":"mine"}' '{"event_type":"B"}' | esdb-append -q --source mail:17 x
     run esdb-read x --jq .event_id
     assert_output '"363a9d43-c152-8cd9-932a-1dd702e1bcbf"
 "f0975e09-b613-8cc2-a8c1-78e88d2c851d"'
 }
 
-@test "only some of the events are there: a conflict, and nothing is written" {
+@test "only some of the events exist: a conflict, and nothing is written" {
     placed | esdb-append -q --source mail:17 x
     run bash -c 'printf "%s\n" "{\"event_type\":\"A\"}" "{\"event_type\":\"B\"}" | esdb-append --source mail:17 x'
     assert_failure 3
@@ -68,7 +68,7 @@ placed() { echo '{"event_type":"Placed","data":{"n":1}}'; }
     assert_failure 3
 }
 
-@test "events of deleted and truncated streams are there" {
+@test "events of deleted and truncated streams count as written" {
     placed | esdb-append -q --source mail:1 x
     placed | esdb-append -q --source mail:2 y
     placed | esdb-append -q y
@@ -166,7 +166,7 @@ placed() { echo '{"event_type":"Placed","data":{"n":1}}'; }
     done
 }
 
-@test "what a source cannot be is refused" {
+@test "an invalid source is refused" {
     for source in mail mail: :17 mail:x mail:-1 mail:99999999999999999999 "$(printf 'x%.0s' $(seq 256)):1"; do
         run esdb-append --source "$source" x </dev/null
         assert_failure 2

@@ -47,7 +47,7 @@ made() { esdb-tail --name "$@" --once >/dev/null; }
     assert_equal "$(esdb-sub info a | jq .held)" false
 }
 
-@test "trap: what does not exist is never ok" {
+@test "what does not exist is never ok" {
     local bad
     for bad in 'info nix' 'lag nix' 'ack nix 0' 'seek nix start' 'exists nix' 'remove nix' 'parked list nix' \
         'parked retry nix 1' 'parked drop nix --every' 'check nix'; do
@@ -63,7 +63,7 @@ made() { esdb-tail --name "$@" --once >/dev/null; }
     assert_equal "$(esdb-stream list --system --count)" 1
 }
 
-@test "trap: ack never goes back, only seek does" {
+@test "ack never goes back, only seek does" {
     events 10 s | esdb-append -q
     made a s
     esdb-sub seek a start
@@ -178,7 +178,7 @@ made() { esdb-tail --name "$@" --once >/dev/null; }
     assert_equal "$status ${lines[0]}" '3 esdb-sub: nowhere: no such store (create it with esdb-init)'
 }
 
-@test "the store's own events are no lag" {
+@test "system events do not count as lag" {
     events 2 s | esdb-append -q
     made a --all
     made b --all
@@ -224,7 +224,7 @@ made() { esdb-tail --name "$@" --once >/dev/null; }
     assert_equal "$(jq -c '[.name, .lag]' <<<"$output" | paste -sd' ')" '["all2",1320] ["all2",1320]'
 }
 
-@test "the lag behind damage is told, that before it is an error, also when they are counted together" {
+@test "the lag after damage is reported, that before it is an error, also when they are counted together" {
     events 300 s | esdb-append -q
     made low s
     made high s
@@ -275,7 +275,7 @@ least() {
     [ $((after - before)) -le 1 ]
 }
 
-@test "--json on every action that prints: an object a line" {
+@test "--json on every action that prints: one object per line" {
     events 3 s | esdb-append -q
     esdb-tail --name a s --once --retries 0 --exec -- false 2>/dev/null || true
     local action
@@ -316,7 +316,7 @@ END
     refute_output
 }
 
-@test "wrong usage" {
+@test "usage errors" {
     local bad
     for bad in '' 'nix' 'ack a' 'ack a b' 'seek a' 'seek a nowhere' 'list a' 'info' 'parked' 'parked list' \
         'parked eat a' 'parked retry a' 'parked drop a 1 --every' 'list --force' 'lag --nagios' \
@@ -380,7 +380,7 @@ END
     refute_output --partial "$PWD/units"
 }
 
-@test "check --nagios: a wrong call is UNKNOWN, and no name begins performance data" {
+@test "check --nagios: a usage error is UNKNOWN, and a name cannot start performance data" {
     local bad
     for bad in '--warn 5 --max 1' '--warn x' '--nix' '--force'; do
         # shellcheck disable=SC2086 # words
@@ -453,4 +453,20 @@ ESDB UNKNOWN - 0 subscriptions, greatest lag 0, 0 parked | lag=0;; parked=0'
     assert_equal "$(tail -n 1 refused)" 'status 2'
     events 1 new 1 | esdb-append -q
     assert_equal "$(esdb-tail --name cron --once --if-free --jq .data.n)" 1
+}
+
+@test "a mistyped command creates no subscription" {
+    run -127 esdb-tail --name typo --all --once --exec -- 'echo x | cat'
+    assert_output --partial "use -- sh -c 'COMMAND'"
+    run -2 esdb-tail --name typo --all --once --exec -- echo '{data}'
+    run -4 esdb-sub exists typo
+}
+
+@test "at a terminal, failed attempts and a loop that does not answer are reported" {
+    events 1 new | esdb-append -q
+    run script -qec 'esdb-tail --name a new --once --exec --retries 1 --backoff 1ms -- false' /dev/null </dev/null
+    assert_output --partial '(new): attempt 1 of 2 failed: exit status 1'
+    echo 'read -r _; until grep -q "must flush" screen; do sleep 0.1; done; echo ok' >slow
+    script -qefc 'esdb-tail --name b new --once --exec-loop --timeout 1min --retries 0 -- sh slow' screen </dev/null
+    assert_equal "$(grep -c 'sh has not answered yet' screen)" 1
 }

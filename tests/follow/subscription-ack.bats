@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# esdb-tail --name: who says what was processed: a co-process on standard input, or a command. Parked events.
+# esdb-tail --name: acknowledgements by a coprocess on standard input, or a command. Parked events.
 load ../lib/load
 
 setup() {
@@ -144,15 +144,15 @@ coprocess() {
     assert_equal "$(checkpoint a)" 5
 }
 
-@test "nonsense on standard input is told" {
+@test "invalid lines on standard input are reported" {
     events 1 s | esdb-append -q
     run bash -c 'printf "99\nnack\nhello world\n%05000d\n" 0 | esdb-tail --name a s --ack stdin 2>&1 >/dev/null'
     assert_failure 9
-    assert_output --partial "'hello world' is not an event that waits for an answer"
-    assert_output --partial 'a line of more than 4096 bytes is passed over'
+    assert_output --partial "'hello world' does not name an unacknowledged event"
+    assert_output --partial 'a line of more than 4096 bytes was ignored'
 }
 
-@test "--exec: status 0 settles; what fails is parked, and the rest goes on" {
+@test "--exec: status 0 settles; what fails is parked, and the rest continues" {
     events 5 s | esdb-append -q
     # shellcheck disable=SC2016 # for the child
     run --separate-stderr esdb-tail --name a s --once --retries 1 --backoff 10ms --exec -- \
@@ -182,7 +182,7 @@ a a:1 a a:1'
     assert_failure 2
 }
 
-@test "--park: what waits behind an event that failed, in this life and the next" {
+@test "--park: what waits behind an event that failed, in this run and the next" {
     { events 2 a; events 2 b; } | esdb-append -q
     local failing='test "$ESDB_POSITION" != 0 && echo "$ESDB_POSITION" >>out'
     # event: only it; stream: the later ones of its stream too; stop: nothing more is done
@@ -209,7 +209,7 @@ a a:1 a a:1'
     assert_equal "$(paste -sd' ' out)" "1 2 3 $late"
 }
 
-@test "mistake: the order over workers is not random; a loop with a window settles what it says" {
+@test "the order over workers is not random; a loop with a window settles what it says" {
     seq 400 | awk '{ printf "{\"stream_id\":\"s-%d\",\"event_type\":\"T\"}\n", $1 % 7 }' | esdb-append -q
     # shellcheck disable=SC2016 # for the child
     esdb-tail --name a --all --once --exec --workers 4 -- sh -c 'echo "$ESDB_STREAM_ID $ESDB_VERSION" >>order'
@@ -321,7 +321,7 @@ three_parked() {
     assert_equal "$(esdb-sub parked list a | lines_of)" 0
 }
 
-@test "--park stream: a stream that was deleted is parked still, and nobody's retry is assumed" {
+@test "--park stream: a stream that was deleted is parked still, and no retry is assumed" {
     three_parked a --park stream
     esdb-stream delete s
     events 1 s 5 | esdb-append -q

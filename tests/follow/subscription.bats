@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# esdb-tail --name: durable subscriptions. The traps that others fell into each have a test of their own.
+# esdb-tail --name: durable subscriptions. Includes the classic ways to lose events.
 # shellcheck disable=SC2120,SC2089,SC2090 # optional arguments; words on purpose
 load ../lib/load
 
@@ -29,7 +29,7 @@ numbers() { jq .data.n "${1:-out}" | paste -sd' '; }
 record() { esdb-read "\$sub:$1" | jq -r '"\(.event_type) \(.data.position)"'; }
 checkpoint() { esdb-read "\$sub:$1" --reverse -n 1 | jq .data.position; }
 
-@test "a holder that is killed before its checkpoint is durable does not stand in the way of the next" {
+@test "a holder that is killed before its checkpoint is durable does not block the next" {
     skip_if_variant
     command -v strace >/dev/null || skip 'needs strace'
     events 3 s | esdb-append -q
@@ -44,7 +44,7 @@ checkpoint() { esdb-read "\$sub:$1" --reverse -n 1 | jq .data.position; }
     done
 }
 
-@test "first use creates; the next goes on where the last ended" {
+@test "first use creates; the next continues where the last ended" {
     events 3 s | esdb-append -q
     run esdb-tail --name mail s --once --fields data
     assert_success
@@ -60,7 +60,7 @@ checkpoint() { esdb-read "\$sub:$1" --reverse -n 1 | jq .data.position; }
 {"data":{"n":4}}'
 }
 
-@test "the record says what was asked for, the same choice in the same way" {
+@test "the selector is recorded in canonical form" {
     events 1 s | esdb-append -q
     esdb-tail --name a t s s --type B --type A --where 'k=v"' --tag x --match '{"data": {"n": {"$gt": 5}}}' \
         --select '.data.n > 1' --once
@@ -131,7 +131,7 @@ esdb-tail: given:    {"streams":["s"],"types":["Odd"]}'
     assert_equal "$(esdb-stream list --system '$sub:*' --count)" 0
 }
 
-@test "mistake: a selector without a special character neither crashes nor leaves a dead record" {
+@test "a selector without a special character neither crashes nor leaves a dead record" {
     local given i=0
     for given in plain '--regex plain' '--all --type T' '--all --select true' '--all --match {}' '--all --id x' '--all --tag t'; do
         i=$((i + 1))
@@ -178,19 +178,19 @@ esdb-tail: given:    {"streams":["s"],"types":["Odd"]}'
     esdb-stream exists '$sub:mail/ä #1'
 }
 
-@test "trap: a late subscriber gets what was there before" {
+@test "a late subscriber gets what was there before" {
     events 100 s | esdb-append -q
     esdb-tail --name late s --once >out
     assert_equal "$(numbers)" "$(seq -s ' ' 0 99)"
 }
 
-@test "trap: catching up obeys the selector" {
+@test "catching up obeys the selector" {
     { events 50 s; events 50 t; } | esdb-append -q
     esdb-tail --name odd s --type Odd --once >out
     assert_equal "$(numbers)" "$(seq -s ' ' 1 2 49)"
 }
 
-@test "trap: a filter that never matches does not hold the checkpoint" {
+@test "a filter that never matches does not hold the checkpoint" {
     events 30 s | esdb-append -q
     esdb-tail --name never --all --type Nothing --once
     [ "$(checkpoint never)" -ge 30 ]
@@ -202,7 +202,7 @@ esdb-tail: given:    {"streams":["s"],"types":["Odd"]}'
     [ ! -s out ]
 }
 
-@test "trap: a kill keeps the progress over events that do not match" {
+@test "a kill keeps the progress over events that do not match" {
     events 45000 s | esdb-append -q
     esdb-tail --name never --all --select '.data.n == -1' --once
     # Each of these would have been where to go on.
@@ -213,7 +213,7 @@ esdb-tail: given:    {"streams":["s"],"types":["Odd"]}'
     [ "$(esdb-read --system '$sub:slow' -t '$sub-checkpoint' --count)" -ge 4 ]
 }
 
-@test "trap: between registering and following nothing is lost" {
+@test "between registering and following nothing is lost" {
     local line
     events 200 s >lines
     (while read -r line; do esdb-append -q <<<"$line"; done <lines) &
@@ -224,7 +224,7 @@ esdb-tail: given:    {"streams":["s"],"types":["Odd"]}'
     assert_equal "$(numbers)" "$(seq -s ' ' 0 199)"
 }
 
-@test "trap: after a kill the position is not stale, and nothing is lost" {
+@test "after a kill the position is not stale, and nothing is lost" {
     events 1000 s | esdb-append -q
     follow --name a s --ack-every 100
     wait_for 5 has_lines 1000
@@ -250,7 +250,7 @@ esdb-tail: given:    {"streams":["s"],"types":["Odd"]}'
     assert_equal "$(record c | cut -d ' ' -f 1 | paste -sd' ')" '$sub-created $sub-checkpoint'
 }
 
-@test "one holder at a time: the second is told who, or waits" {
+@test "one holder at a time: the second reports the holder, or waits" {
     events 1 s | esdb-append -q
     follow --name a s
     wait_for 5 has_lines 1
@@ -386,7 +386,7 @@ held_back() {
 
 last_five() { tail -n 5 | paste -sd' '; }
 
-@test "what --jq has not printed yet is no progress: with a name, in a group, in a cursor file" {
+@test "what --jq has not printed yet does not count as progress: with a name, in a group, in a cursor file" {
     held_back s --name a --ack-every 1
     held_back t --name g --group --ack-every 1
     held_back u --cursor-file c
@@ -395,13 +395,13 @@ last_five() { tail -n 5 | paste -sd' '; }
     assert_equal "$(esdb-tail --cursor-file c u --from start --until-end --jq .data.n | last_five)" '1 2 3 4 5'
 }
 
-@test "what --jq prints of an event that comes is there at once" {
+@test "the output of --jq for a new event appears at once" {
     follow --name a s --jq .data.n
     events 1 s | esdb-append -q
     wait_for 20 has_lines 1
 }
 
-@test "a full disk behind standard output is no progress" {
+@test "a full disk behind standard output does not count as progress" {
     events 5 s | esdb-append -q
     local options
     for options in '--name a --once' '--name g --group --once' '--name q --once --max-queue 2' '--cursor-file c --from start --until-end'; do

@@ -42,7 +42,7 @@ numbers() { jq .data.n out | paste -sd' '; }
 {"stream_id":"t","version":29}'
 }
 
-@test "what is to be reported is, also when none of the last events matches" {
+@test "errors are reported even if none of the last events matches" {
     events 15 s | esdb-append -q
     run_split esdb-tail --all --until-end --select '.data.n.x == 1'
     assert_equal "$status" 8
@@ -181,7 +181,7 @@ esdb-tail: try 'esdb-tail --help'"
     done
 }
 
-@test "a signal ends it also while nobody reads its output" {
+@test "a signal ends it also while its output is not read" {
     events 20000 s | esdb-append -q
     mkfifo pipe
     # shellcheck disable=SC2217 # it holds the pipe open and reads nothing
@@ -222,7 +222,7 @@ esdb-tail: try 'esdb-tail --help'"
 esdb-tail: try 'esdb-tail --help'"
 }
 
-@test "--cursor-file: goes on where the last run ended, and moves while it follows" {
+@test "--cursor-file: continues where the last run ended, and moves while it follows" {
     events 5 s | esdb-append -q
     assert_equal "$(esdb-tail s -n 2 --until-end --cursor-file c | jq .data.n | paste -sd' ')" '3 4'
     assert_equal "$(esdb-tail s --until-end --cursor-file c | lines_of)" 0
@@ -245,7 +245,7 @@ esdb-tail: try 'esdb-tail --help'"
     assert_failure
 }
 
-@test "--cursor-file stays before damage, and an empty one is as none" {
+@test "--cursor-file stays before damage, and an empty one is ignored" {
     for name in s t u; do events 3 "$name" | esdb-append -q; done
     : >c
     run_split esdb-tail --all --from start --until-end --cursor-file c
@@ -256,7 +256,7 @@ esdb-tail: try 'esdb-tail --help'"
     printf 'X' | dd of="$(echo store/log/*.log)" bs=1 seek="$offset" conv=notrunc status=none
     for _ in 1 2; do
         run -5 --separate-stderr esdb-tail --all --from start --until-end --cursor-file c
-        assert_regex "$stderr" 'esdb-tail: c: stays before that'
+        assert_regex "$stderr" 'esdb-tail: c: not advanced past the damage'
     done
     rm -r store
     mv whole store # the damage is mended
@@ -295,7 +295,7 @@ esdb-tail: try 'esdb-tail --help'"
     assert_equal "$(esdb-tail a --since @0 --until-end | lines_of)" 15
 }
 
-@test "a follower on another machine goes on when the active segment is compacted" {
+@test "a follower on another machine continues when the active segment is compacted" {
     needs_root
     unshare -m true 2>/dev/null || skip 'needs unshare -m'
     esdb-append -q s <<<'{"event_type":"A","event_id":"first"}'
@@ -307,12 +307,12 @@ esdb-tail: try 'esdb-tail --help'"
     unshare -m sh -c 'mount --bind boot /proc/sys/kernel/random/boot_id && exec "$@"' sh \
         setpriv --reuid=65534 --regid=65534 --clear-groups esdb-tail --all --from start >out 2>errors 3>&- &
     local follower=$!
-    seen() { [ "$(lines_of out)" -eq "$1" ] || ! kill -0 "$follower"; }
+    seen() { [ "$(lines_of out)" -eq "$1" ] || [ ! -d "/proc/$follower" ]; }
     wait_for 10 seen 2
     esdb-scavenge -q --erase first
     local next
     next=$(find store/log -name '*.log' | sort | tail -1)
-    looked() { [ -n "$(find "/proc/$follower/fd" -lname "*${next##*/}" 2>/dev/null)" ] || ! kill -0 "$follower"; }
+    looked() { [ -n "$(find "/proc/$follower/fd" -lname "*${next##*/}" 2>/dev/null)" ] || [ ! -d "/proc/$follower" ]; }
     wait_for 10 looked
     esdb-append -q s <<<'{"event_type":"C"}'
     wait_for 10 seen 3
@@ -320,4 +320,13 @@ esdb-tail: try 'esdb-tail --help'"
     wait "$follower" || true
     assert_equal "$(cat errors)" ''
     assert_equal "$(jq -r .event_type out | paste -sd' ')" 'A B C'
+}
+
+@test "--cursor-file: --since applies to the first run only, and a position beyond the end is not saved" {
+    events 1 late | esdb-append -q
+    esdb-tail late --cursor-file ahead --from 100000 --until-end
+    assert_not_exist ahead
+    esdb-tail late --cursor-file c --since @1 --until-end >/dev/null
+    events 1 late 1 | esdb-append -q
+    assert_equal "$(esdb-tail late --cursor-file c --since tomorrow --until-end --jq .data.n)" 1
 }

@@ -1,5 +1,5 @@
-/* take NAME [once|group]: esdb_consumer_take() and the like for tests: does what is said on stdin, with the subscription NAME of
- * $ESDB_STORE, and prints what comes of it. Each line: take|handled|failed|refused|stop|lease|wait|poll and its numbers. */
+/* take NAME [once|group]: esdb_consumer_take() and the like for tests: runs commands from stdin on the subscription NAME of
+ * $ESDB_STORE, and prints the results. Commands, one per line: take|handled|failed|refused|stop|lease|wait|poll and its numbers. */
 #include <esdb.h>
 #include <inttypes.h>
 #include <poll.h>

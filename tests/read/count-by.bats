@@ -67,10 +67,10 @@ END
         assert_equal "$(head -n 1 <<<"$stderr")" "esdb-read: $1"
         assert_equal "$output" ''
     }
-    refused "--count-by: 'week' is no key; use type, stream, category, year, month, day, hour, or a path as .data.city" --count-by week
-    refused '--sum needs --count-by' --sum .data.n
+    refused "--count-by: 'week' is not a valid key; use type, stream, category, year, month, day, hour, or a path like .data.city" --count-by week
+    refused '--sum needs --count-by; for a single total, use esdb-fold --sum' --sum .data.n
     refused '--count-by cannot be used with --count or --any' --count-by type --count
-    refused '--count-by prints groups: --output, --fields and --jq have no meaning, --json has' --count-by type --output data
+    refused '--count-by prints groups: --output, --fields and --jq cannot be used with it' --count-by type --output data
     refused 's: version 0: .data.n is not a number' --count-by type --sum .data.n
     assert_equal "$status" 8
 }
@@ -82,4 +82,9 @@ END
     assert_failure 2
     assert_equal "$output" ''
     assert_regex "$stderr" 'too many different keys: [0-9]+ take 256 MiB; use a coarser key or fewer events'
+}
+
+@test "--sum ignores the empty fields of a CSV import" {
+    printf 'k,v\na,1\na,\nb,2\n' | esdb-append -q --csv -t T table
+    assert_equal "$(esdb-read table --count-by .data.k --sum .data.v | jq .sum | paste -sd' ')" '1 2'
 }

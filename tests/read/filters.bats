@@ -49,7 +49,7 @@ positions() { esdb-read "$@" | jq .position | paste -sd' '; }
     assert_equal "$(LC_ALL=C positions --regex '^[^a-z]+$')" '2'
 }
 
-@test "reference mistake: ? matches a byte instead of a character" {
+@test "? matches a character, not a byte" {
     esdb-append -q s <<<'{"event_type":"Tö","event_id":"e0"}{"event_type":"Töö"}{"event_type":"T日"}{"event_type":"T😀"}{"event_type":"T"}'
     assert_equal "$(positions --all -t 'T?')" '0 2 3'
     assert_equal "$(positions --all -t 'T??')" '1'
@@ -59,7 +59,7 @@ positions() { esdb-read "$@" | jq .position | paste -sd' '; }
     assert_equal "$(esdb-stream list 'k???t*' --count)" 0
 }
 
-@test "reference mistake: a pattern matches across a trailing newline" {
+@test "a pattern does not match across a trailing newline" {
     esdb-append -q a <<<'{"event_type":"T","event_id":"i","metadata":{"k":"v\n","tags":["t\n"]},"data":{"s":"v\n"}}'
     for newline in a '?' '*a'; do
         run_split esdb-read "$newline"$'\n'
@@ -77,7 +77,7 @@ positions() { esdb-read "$@" | jq .position | paste -sd' '; }
     done
 }
 
-@test "reference mistake: read_all returns only the first batch, types come in no defined order" {
+@test "--all and --type return all events, in order of positions" {
     new_store big --segment-size 64K
     for i in 1 2 3; do
         awk -v i=$i 'BEGIN { for (n = 0; n < 5000; n++)
@@ -201,7 +201,7 @@ positions() { esdb-read "$@" | jq .position | paste -sd' '; }
     assert_message 0 ''
 }
 
-@test "--count and --exit-status go with filters" {
+@test "--count and --exit-status work with filters" {
     shop
     assert_equal "$(esdb-read --all --count -t 'Order*')" 6
     run_split esdb-read --all --count --exit-status -t None
@@ -210,7 +210,7 @@ positions() { esdb-read "$@" | jq .position | paste -sd' '; }
     assert_equal "$status" 0
 }
 
-@test "--explain tells on stderr how the events were found" {
+@test "--explain reports on stderr how the events were found" {
     shop
     run_split esdb-read --all --explain=json --where shop=north --fields position
     assert_equal "$status" 0
@@ -224,7 +224,7 @@ positions() { esdb-read "$@" | jq .position | paste -sd' '; }
     assert_regex "$stderr" 'esdb-read: events: [0-9]+ looked at, 8 matched, [0-9.]+ ms'
 }
 
-@test "an expression that fails on events is told, and is exit status 8" {
+@test "an expression that fails on events is reported, and is exit status 8" {
     shop
     run_split esdb-read --all --fields position --select '.data.total > 1000'
     assert_equal "$status" 8
@@ -254,7 +254,7 @@ positions() { esdb-read "$@" | jq .position | paste -sd' '; }
     assert_regex "$stderr" 'failed on 8 events'
 }
 
-@test "an expression that is none is a usage error" {
+@test "an invalid expression is a usage error" {
     run_split esdb-read --all --select '.data.total >'
     assert_equal "$status" 2
     assert_equal "$output" ''

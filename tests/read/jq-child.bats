@@ -227,7 +227,7 @@ helper_of() {
     assert_message 2 'jqfilter: the jq program produced more than 64 MiB of output for a batch of events'
 }
 
-@test "escape: a regular expression that backtracks for ever" {
+@test "escape: a regular expression that backtracks endlessly" {
     select_one 'test("(x+x+)+(x+x+)+y$")' "\"$(printf 'x%.0s' {1..3000})\"" -m 200
     # Oniguruma gives up by itself after a number of steps, or the time is up.
     if [ "$status" = 4 ]; then
@@ -283,13 +283,13 @@ helper_of() {
     assert_regex "$stderr" 'used more than 256 MiB of memory|crashed'
 }
 
-@test "escape: implode of what is no character" {
+@test "escape: implode of an invalid code point" {
     select_one '[1114112, -1, 55296, 1e300] | implode' null
     assert_regex "$status" '^[024]$'
     [ "$status" != 2 ] || assert_regex "$stderr" 'crashed'
 }
 
-@test "escape: a date that is none" {
+@test "escape: an invalid date" {
     select_one '1e1000 | todate' null
     assert_regex "$status" '^[024]$'
     [ "$status" != 2 ] || assert_regex "$stderr" 'crashed'
@@ -407,7 +407,7 @@ helper_of() {
     wait "$pid" || true
 }
 
-@test "lies of a helper that was taken over are not believed" {
+@test "invalid answers of a compromised helper are rejected" {
     for how in kind ready-again count verdict failed first text text-control huge lines no-newline control; do
         mkdir -p "$how"
         ln -s "$BUILD_DIR/faults/jqliar" "$how/esdb-jq"
@@ -417,7 +417,7 @@ helper_of() {
     done
 }
 
-@test "an answer to a batch that the helper cannot have read is not believed" {
+@test "an answer to a batch that the helper cannot have read is rejected" {
     mkdir early
     ln -s "$BUILD_DIR/faults/jqliar" early/esdb-jq
     head -c 3000000 /dev/zero | tr '\0' 1 >large
@@ -441,7 +441,7 @@ helper_of() {
     assert_output 1
 }
 
-@test "an answer that nobody asked for is not taken for the next one" {
+@test "an unsolicited answer is not taken for the next one" {
     mkdir unasked
     ln -s "$BUILD_DIR/faults/jqliar" unasked/esdb-jq
     ESDB_LIBEXEC=$PWD/unasked run_split timeout 20 jqfilter -t -b 1 -c 1 . <<<$'1\n1\n1'
@@ -486,7 +486,7 @@ helper_of() {
     assert_message 2 "jqfilter: $PWD/broken/esdb-jq cannot be started: is libjq installed?"
 }
 
-@test "esdb-jq started by hand says that it is not for that" {
+@test "esdb-jq started by hand says that it is an internal helper" {
     run_split "$BUILD_DIR/libexec/esdb/esdb-jq" </dev/null
     assert_message 2 "esdb-jq: a part of esdb's tools, not to be started by hand"
 }

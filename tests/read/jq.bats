@@ -9,7 +9,7 @@ shop() {
         '{"event_type":"Paid","data":{"total":7},"metadata":{"n":9007199254740993}}' | esdb-append -q order-1
 }
 
-@test "--jq prints what the program makes of each event, in order" {
+@test "--jq prints the program's output for each event, in order" {
     shop
     run_split esdb-read order-1 --jq '.version, .data.total'
     assert_equal "$status" 0
@@ -19,7 +19,7 @@ shop() {
     assert_equal "$(esdb-read order-1 --jq empty)" ''
 }
 
-@test "--jq goes with filters, -n and -0" {
+@test "--jq works with filters, -n and -0" {
     shop
     assert_equal "$(esdb-read --all -t Paid --jq .data.total)" 7
     assert_equal "$(esdb-read --all -n 1 --jq .data.total)" 5
@@ -34,7 +34,7 @@ shop() {
     assert_files_equal got expected
 }
 
-@test "--jq: events on which the program fails are told; exit status 8" {
+@test "--jq: events on which the program fails are reported; exit status 8" {
     shop
     run_split esdb-read order-1 --jq '.data.total + 1'
     assert_equal "$status" 8
@@ -42,7 +42,7 @@ shop() {
     assert_regex "$stderr" '^esdb-read: --jq: the program failed on 1 event \(first at position 1: .*cannot be added\)$'
 }
 
-@test "--jq: a program that is none is exit status 2, also when there is nothing to print" {
+@test "--jq: an invalid program is exit status 2, also when there is nothing to print" {
     shop
     run_split esdb-read order-1 -t None --jq '.data |'
     assert_equal "$status" 2
@@ -80,7 +80,7 @@ shop() {
     assert_output 1
 }
 
-@test "--explain stands behind what --jq made" {
+@test "--explain follows the output of --jq" {
     shop
     run esdb-read --all --jq .version --explain
     assert_success
@@ -97,14 +97,14 @@ esdb-read: try 'esdb-read --help'"
     refused '--jq-timeout needs --jq or --jq-file' --jq-timeout 1s
     refused '--jq is given twice' --jq . --jq .data
     for option in --output=table --fields=data --jq=. -0; do
-        refused '--count prints no events: --output, --fields, --jq and -0 have no meaning' --count "$option"
-        refused '--any prints no events: --output, --fields, --jq and -0 have no meaning' --any "$option"
+        refused '--count prints no events: --output, --fields, --jq and -0 cannot be used with it' --count "$option"
+        refused '--any prints no events: --output, --fields, --jq and -0 cannot be used with it' --any "$option"
     done
     run_split esdb-tail --all --until-end --jq-timeout 1s
     assert_failure 2
 }
 
-@test "--jq-file and --select-file: programs from files, with comments, as long as no argument can be" {
+@test "--jq-file and --select-file: programs from files, with comments, longer than an argument may be" {
     shop
     printf '#!/usr/bin/env -S jq -f\n# totals\n.data.total\n' >totals.jq
     assert_equal "$(esdb-read order-1 --jq-file totals.jq)" $'5\n"many"\n7'
@@ -136,7 +136,7 @@ esdb-read: try 'esdb-read --help'"
     assert_equal "${stderr%%$'\n'*}" 'esdb-read: --jq-file: latin.jq: is not UTF-8 (line 3, column 4)'
 }
 
-@test "--jq-file and --select-file: what cannot be taken is told" {
+@test "--jq-file and --select-file: unusable files are reported" {
     shop
     refused_file() {
         run_split esdb-read order-1 "${@:2}"
@@ -150,7 +150,7 @@ esdb-read: try 'esdb-read --help'"
     refused_file '--jq-file: none: No such file or directory' --jq-file none
     refused_file '--select-file: .: Is a directory' --select-file .
     refused_file '--select-file: empty: is empty' --select-file empty
-    refused_file '--select-file: nul: has a NUL, as no program has' --select-file nul
+    refused_file '--select-file: nul: contains a NUL byte' --select-file nul
     refused_file '--select-file: large: is larger than 1024 KiB' --select-file large
     refused_file '--jq and --jq-file are mutually exclusive' --jq . --jq-file program
     refused_file '--jq and --jq-file are mutually exclusive' --jq-file program --jq .
@@ -160,7 +160,7 @@ esdb-read: try 'esdb-read --help'"
     refused_file '--select-file is given twice' --select-file program --select-file program
 }
 
-@test "half a surrogate pair makes an event unreadable for jq 1.6: it counts as failed, exit status 8" {
+@test "an unpaired surrogate makes an event unreadable for jq 1.6: it counts as failed, exit status 8" {
     new_store
     printf '%s\n' '{"event_type":"T","data":{"s":"\ud800","n":1}}' '{"event_type":"T","data":{"n":1}}' | esdb-append -q s
     assert_equal "$(esdb-read s --select '.data.n == 1' --fields position)" $'{"position":0}\n{"position":1}'

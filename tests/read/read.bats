@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# esdb-read: what is printed, in which form, and the mistakes of the reference system that concern reading.
+# esdb-read: which events are printed, and in which format.
 load ../lib/load
 
 setup() {
@@ -85,20 +85,20 @@ positions() { esdb-read "$@" | jq .position | paste -sd' '; }
     done
 }
 
-@test "reference mistake: a reverse read from beyond the end counts missing versions (it starts at the last event)" {
+@test "a reverse read from beyond the end starts at the last event" {
     three_streams
     assert_equal "$(positions b -r --versions ..1000 -n 2)" '7 4'
     assert_equal "$(positions --all -r --to 1000000 -n 2)" '8 7'
 }
 
-@test "reference mistake: a limit counts what does not match (it counts events returned)" {
+@test "a limit counts only the events returned" {
     three_streams
     assert_equal "$(positions --all -t T2 -n 2)" '6 7'
     assert_equal "$(positions c -n 2)" '2 5'
     assert_equal "$(positions --all -r -t T0 -n 2)" '2 1'
 }
 
-@test "reference mistake: a missing stream and an empty range look alike (4 and 0 here)" {
+@test "a missing stream is status 4, an empty range 0" {
     three_streams
     run_split esdb-read nope
     assert_message 4 'esdb-read: nope: no such stream'
@@ -116,7 +116,7 @@ positions() { esdb-read "$@" | jq .position | paste -sd' '; }
     assert_equal "$stderr" 'esdb-read: nope: no such stream'
 }
 
-@test "reference mistake: an absent store answers like an empty one" {
+@test "a missing store is an error, unlike an empty one" {
     run_split esdb-read --all
     assert_message 0 ''
     run_split esdb-read -S "$PWD/absent" --all
@@ -250,7 +250,7 @@ COMMANDS
     assert_output 1
 }
 
-@test "marks that turn the direction of writing, and ends of lines, are visible at a terminal" {
+@test "bidirectional marks and line separators are visible at a terminal" {
     printf '{"event_type":"T\u2028","data":["\u202e\u2066x"]}' | esdb-append -q "$(printf 'paid-\u202egpj')"
     cat >commands <<'COMMANDS'
 esdb-read --all

@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # programs of jq; variables of one test; $stderr is of bats
-# What people meet at a terminal: events to read, a pager, options that habit expects. Pipes get JSON, always.
+# Terminal output, the pager, and options familiar from other tools. Pipes get JSON, always.
 load ../lib/load
 
 setup() {

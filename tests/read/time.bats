@@ -58,7 +58,7 @@ positions() { esdb-read "$@" | jq .position | paste -sd' '; }
     assert_equal "$(positions --all --since +5min)" ''
 }
 
-@test "time goes with filters, -n, -r and streams" {
+@test "time works with filters, -n, -r and streams" {
     days
     events 3 later | esdb-append -q
     assert_equal "$(positions s --since 2025-01-03 -n 2)" '2 3'
@@ -101,7 +101,7 @@ positions() { esdb-read "$@" | jq .position | paste -sd' '; }
     assert_message 4 'esdb-read: s: no such stream: it was deleted'
 }
 
-@test "reference mistake: after old events were removed, time queries return nothing" {
+@test "time queries work after old events were removed" {
     days
     esdb-stream truncate --before 5 s
     assert_equal "$(positions --all --since 2025-01-01)" '5 6 7 8 9'
@@ -140,7 +140,7 @@ refused() {
 esdb-read: try 'esdb-read --help'"
 }
 
-@test "what is no time is refused, naming the place" {
+@test "an invalid time is refused, naming the place" {
     refused --since 2025-13-01 ': byte 6: there is no month 13'
     refused --until 2025-02-29 ': byte 9: there is no day 29'
     refused --since '' ': byte 1: expected a time, such as 2025-11-23, 2025-11-23T15:04:05Z, -2h or yesterday'
