@@ -44,35 +44,57 @@ static int complete_metadata(struct es_source_event *s, struct esdb_import_optio
     return 0;
 }
 
-static bool has_other_source(const struct es_source_event *s, const struct esdb_event *e) {
-    struct esdb_text value;
+/* Returns the name without the "@INCARNATION" that esdb-tail adds after a restore. */
+static struct esdb_text without_incarnation(struct esdb_text name) {
+    size_t len = name.len;
 
-    return fmt_json_member(e->metadata, text_of(ES_SOURCE_KEY), &value) && *value.at == '"' &&
-           !fmt_json_string_equal(value, text_of(s->fingerprint));
+    while (len > 0 && name.at[len - 1] != '\0' && strchr("0123456789abcdef", name.at[len - 1]))
+        len--;
+    return len > 1 && name.at[len - 1] == '@' && name.len - len >= 8 ? (struct esdb_text){name.at, len - 1} : name;
 }
 
-/* Switches to s->name if the usual ids belong to another source event, or if an earlier attempt has switched. */
+/* Returns whether the event was made from this source event; `otherwise` if it has no fingerprint. */
+static bool has_source(const struct es_source_event *s, const struct esdb_event *e, bool otherwise) {
+    struct esdb_text value;
+
+    if (!fmt_json_member(e->metadata, text_of(ES_SOURCE_KEY), &value) || *value.at != '"')
+        return otherwise;
+    return fmt_json_string_equal(value, text_of(s->fingerprint));
+}
+
+/* Chooses the name for the ids: the one that an earlier attempt used, else the plain one, unless that is taken or the
+ * source store was restored. */
 static int choose_name(const struct es_source_event *s, esdb *db, struct esdb_import_options *o,
                        struct esdb_error *err) {
-    char usual[37], other[37];
-    struct esdb_text ids[] = {{usual, 36}, {other, 36}};
+    enum { GIVEN, PLAIN, DISTINCT, NAMES };
+    struct esdb_text names[NAMES] = {o->source, without_incarnation(o->source), text_of(s->name)}, ids[NAMES];
+    int used = NAMES, unused = names[PLAIN].len == names[GIVEN].len ? PLAIN : DISTINCT, rc = 0;
+    char text[NAMES][37];
     struct esdb_query q;
     struct esdb_event e;
     esdb_cursor *cursor;
-    int rc;
 
+    for (int i = 0; i < NAMES && rc == 0; i++) {
+        ids[i] = (struct esdb_text){text[i], 36};
+        rc = esdb_source_id(names[i], o->source_position, 1, text[i], err);
+    }
     esdb_query_init(&q);
     q.flags = ESDB_ALL | ESDB_WITH_SYSTEM;
     q.ids = ids;
-    q.id_count = 2;
-    if ((rc = esdb_source_id(o->source, o->source_position, 1, usual, err)) != 0 ||
-        (rc = esdb_source_id(text_of(s->name), o->source_position, 1, other, err)) != 0 ||
-        (rc = esdb_cursor_open(db, &q, &cursor, err)) != 0)
+    q.id_count = NAMES;
+    if (rc != 0 || (rc = esdb_cursor_open(db, &q, &cursor, err)) != 0)
         return rc;
     while ((rc = esdb_cursor_next(cursor, &e, err)) == 0)
-        if (memcmp(e.event_id.at, other, 36) == 0 || has_other_source(s, &e))
-            o->source = text_of(s->name);
+        for (int i = 0; i < NAMES; i++) {
+            if (memcmp(e.event_id.at, text[i], 36) != 0)
+                continue;
+            if (has_source(s, &e, i != PLAIN))
+                used = i;
+            else if (i == PLAIN)
+                unused = DISTINCT;
+        }
     esdb_cursor_close(cursor);
+    o->source = names[used < NAMES ? used : unused];
     return rc == ESDB_END ? 0 : rc;
 }
 
@@ -81,6 +103,7 @@ static bool is_utf8(struct esdb_text text) {
 }
 
 int es_source_event_init(struct es_source_event *s, esdb *db, struct esdb_import_options *o, struct esdb_error *err) {
+    struct esdb_text plain = without_incarnation(o->source);
     char id[37];
     int rc;
 
@@ -92,7 +115,7 @@ int es_source_event_init(struct es_source_event *s, esdb *db, struct esdb_import
                                  err)) != 0)
         return rc;
     snprintf(s->fingerprint, sizeof s->fingerprint, "%016" PRIx64, fmt_checksum(id, 36));
-    snprintf(s->name, sizeof s->name, "%016" PRIx64 "@%s", fmt_checksum(o->source.at, o->source.len), s->fingerprint);
+    snprintf(s->name, sizeof s->name, "%016" PRIx64 "@%s", fmt_checksum(plain.at, plain.len), s->fingerprint);
     if (complete_metadata(s, o) != 0)
         return es_fail(err, -ENOMEM, "metadata");
     return choose_name(s, db, o, err);

@@ -13,6 +13,7 @@
 
 #define PARKED_TYPE "$event-parked"
 #define CONFLICTS_MAX 1000
+#define MARKS_PER_FRAME 4096
 
 static const char *const marks[] = {
     [ESDB_PARKED_RETRY] = "$parked-retry",
@@ -294,4 +295,29 @@ int esdb_parked_mark(esdb *db, struct esdb_text name, uint64_t position, enum es
                ? es_fail(err, ESDB_EUNAVAILABLE, "%.*s: is being changed by other processes; try again", (int)name.len,
                          name.at)
                : rc;
+}
+
+int es_parked_drop_all(esdb *db, struct esdb_text name, struct esdb_error *err) {
+    char room[FMT_STREAM_NAME_MAX + 1], data[64];
+    const char *type = marks[ESDB_PARKED_DROPPED];
+    struct esdb_new_event e = {.stream_id = stream_of(name, room), .event_type = {type, strlen(type)}, .system = true};
+    struct esdb_parked_entry *list = NULL;
+    struct esdb_receipt receipt;
+    esdb_batch *b = NULL;
+    size_t count = 0;
+    int rc = esdb_parked_list(db, name, &list, &count, err);
+    if (rc == 0 && count > 0 && (rc = esdb_batch_open(&b)) < 0)
+        es_fail(err, rc, "%s", db->path);
+    for (size_t i = 0; rc == 0 && i < count; i++) {
+        int len = snprintf(data, sizeof data, "{\"position\":%llu}", (unsigned long long)list[i].position);
+        e.data = (struct esdb_text){data, (size_t)len};
+        rc = esdb_batch_add(b, &e, err);
+        if (rc == 0 && (i + 1 == count || esdb_batch_count(b) == MARKS_PER_FRAME)) {
+            rc = esdb_append(db, b, 0, &receipt, err);
+            esdb_batch_clear(b);
+        }
+    }
+    esdb_batch_close(b);
+    free(list);
+    return rc;
 }

@@ -422,7 +422,7 @@ int esdb_subscription_drop(esdb_subscription *s, uint64_t position, const uint64
     return rc;
 }
 
-/* ---- by anybody ---- */
+/* ---- by any process ---- */
 
 int esdb_subscription_ack(esdb_subscription *s, uint64_t position, struct esdb_error *err) {
     uint64_t end;
@@ -504,10 +504,11 @@ int esdb_subscription_seek(esdb_subscription *s, uint64_t position, unsigned fla
 }
 
 int esdb_subscription_remove(esdb_subscription *s, unsigned flags, struct esdb_error *err) {
-    return intrude(s, &(struct es_sub_change){.kind = ES_SUB_REMOVED, .flags = flags}, err);
+    int rc = intrude(s, &(struct es_sub_change){.kind = ES_SUB_REMOVED, .flags = flags}, err);
+    return rc < 0 ? rc : es_parked_drop_all(s->db, (struct esdb_text){s->name, s->name_len}, err);
 }
 
-/* ---- what is wanted ---- */
+/* ---- the selector ---- */
 
 /* An invalid query must not be recorded. */
 static int try_query(esdb *db, const struct esdb_query *q, struct es_sub_record *record, struct esdb_error *err) {

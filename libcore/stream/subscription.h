@@ -169,6 +169,11 @@ struct es_sub_state es_sub_follow_up(const esdb_subscription *s, enum es_sub_kin
 /* Applies the change. ESDB_EUNAVAILABLE: too many conflicts, or the subscription was taken over. */
 int es_sub_carry_out(esdb_subscription *s, const struct es_sub_change *c, struct esdb_error *err);
 
+/* ---- parked.c ---- */
+
+/* Drops the parked events of a removed subscription, so that a new one of that name does not inherit them. */
+int es_parked_drop_all(esdb *db, struct esdb_text name, struct esdb_error *err);
+
 /* ---- subscription_lease.c ---- */
 
 /* Finds out which node this is, when the store is replicated. */

@@ -341,3 +341,28 @@ c "1"=c "1"
     run esdb-read -S out mails --jq '[(.metadata.source_fingerprint | test("^[0-9a-f]{16}$")), .metadata.by]'
     assert_output $'[true,"ann"]\n[true,null]'
 }
+
+@test "after a restore, deleted results of the old history do not hide a new event" {
+    order 1
+    mail
+    esdb-backup -q backup
+    order 2
+    mail
+    esdb-stream -S out truncate mails --before 2 >/dev/null
+    rm -r store
+    esdb-backup -q restore backup store
+    order 3
+    mail
+    assert_mails 3
+}
+
+@test "a repeat is recognized whether or not its source names an incarnation" {
+    export ESDB_STREAM_ID=orders
+    for names in 'm m@1234abcd5678 1' 'm@1234abcd5678 m 2'; do
+        read -r first second position <<<"$names"
+        for name in "$first" "$second"; do
+            ESDB_POSITION=$position ESDB_EVENT_ID=e$position esdb-append -q --source "$name:$position" -t A --no-data s
+        done
+    done
+    assert_equal "$(esdb-read s --count)" 2
+}

@@ -470,3 +470,11 @@ ESDB UNKNOWN - 0 subscriptions, greatest lag 0, 0 parked | lag=0;; parked=0'
     script -qefc 'esdb-tail --name b new --once --exec-loop --timeout 1min --retries 0 -- sh slow' screen </dev/null
     assert_equal "$(grep -c 'sh has not answered yet' screen)" 1
 }
+
+@test "a new subscription does not inherit the parked events of a removed one" {
+    events 2 new | esdb-append -q
+    run -123 esdb-tail --name again new --once --exec --retries 0 -- false
+    esdb-sub remove again
+    esdb-sub create again new
+    run -4 esdb-sub parked list again --exit-status
+}

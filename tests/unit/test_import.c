@@ -126,12 +126,13 @@ static void test_resume(void **state) {
         assert_done(import(s.db, &o, "one\ntwo\nthr", piece, false, &r, &err), &err);
         assert_int_equal(r.events, 2);
         assert_done(import(s.db, &o, text, piece, true, &r, &err), &err);
-        assert_int_equal(r.events, 2);
+        assert_int_equal(r.events, 1); /* the last line may be incomplete */
         assert_done(import(s.db, &o, "one\ntwo\nthree\nfour\nfive\n", piece, true, &r, &err), &err);
-        assert_int_equal(r.events, 1);
+        assert_int_equal(r.events, 2);
         assert_code(import(s.db, &o, "one\n", piece, true, &r, &err), ESDB_EINVALID, &err);
-        assert_string_equal(err.text,
-                            "--resume r: 24 bytes are written already, and this input has only 4: is it another one?");
+        assert_string_equal(
+            err.text,
+            "--resume r: 24 bytes were imported, but this input has only 4; use a new NAME for another input");
         assert_int_equal(count_stream(s.db, "s"), 5);
         test_store_close(&s);
     }
