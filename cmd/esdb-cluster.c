@@ -6,13 +6,15 @@
 
 #include "cmd/common/cmd.h"
 
+#define TRANSFER_AGAIN_MS 1000u
+
 enum { OPT_JSON = 256, OPT_HEALTHY, OPT_WAIT, OPT_TIMEOUT };
 
 static const struct cmd_option options[] = {
     {0, "json", NULL, "status, members, watch: print JSON objects, one per line", OPT_JSON},
     {0, "healthy", NULL, "wait: until every configured node is a voter and up to date", OPT_HEALTHY},
     {0, "wait", NULL, "add, remove: wait until it is done", OPT_WAIT},
-    {0, "timeout", "TIME", "how long to wait for that, or for the daemon; default 5s", OPT_TIMEOUT},
+    {0, "timeout", "TIME", "how long to wait for the operation, or for the daemon; default 5s", OPT_TIMEOUT},
     {0, NULL, NULL, NULL, 0},
 };
 static const struct cmd_group groups[] = {{"Options", options}, CMD_GROUP_STORE, {NULL, NULL}};
@@ -30,8 +32,9 @@ static const struct cmd_tool tool = {
                 "# Remove a host that will not return\n"
                 "esdb-cluster remove c --wait -S orders",
     .notes = "Queries the store's esdb-raftd on this host. Only the leader knows the progress of the other nodes.\n"
-             "remove takes a node out of the membership; add takes it back, as a standby until it has caught up.\n"
-             "watch prints a line whenever term or leader change, until it is interrupted.",
+             "status exits with 0 even if the cluster is unhealthy; for a health check, use wait --healthy.\n"
+             "remove removes a node from the membership; add re-adds it, as a standby until it has caught up.\n"
+             "watch prints a line whenever the term or leader changes, until it is interrupted.",
     .groups = groups,
     .statuses =
         CMD_STATUS(0) | CMD_STATUS(1) | CMD_STATUS(2) | CMD_STATUS(5) | CMD_STATUS(6) | CMD_STATUS(7) | CMD_STATUS(10),
@@ -115,19 +118,7 @@ static int watch(esdb *db, bool json) {
     return status;
 }
 
-static int transfer(esdb *db, const char *node) {
-    size_t room = strlen(node) + 16;
-    char *question = cmd_alloc(room);
-
-    memcpy(question, "transfer ", 9);
-    memcpy(question + 9, node, strlen(node));
-    int status = ask(db, question);
-
-    free(question);
-    return status;
-}
-
-/* what: "node" asks whether it is a voter, "leave" whether it may leave. Returns a code. */
+/* what: "node" asks whether it is a voter, "leave" whether it may leave, "transfer" makes it the leader. Returns a code. */
 static int ask_node(esdb *db, const char *what, const char *node, char **answer, struct esdb_error *err) {
     size_t room = strlen(what) + strlen(node) + 2;
     char *question = cmd_alloc(room);
@@ -137,6 +128,44 @@ static int ask_node(esdb *db, const char *what, const char *node, char **answer,
 
     free(question);
     return rc;
+}
+
+static bool is_leader(esdb *db, const char *node) {
+    char *answer = NULL, ending[300];
+    snprintf(ending, sizeof ending, "\"leader\":\"%s\"}", node);
+    bool leads = esdb_cluster_ask(db, "leader json", &answer, NULL) == 0 && strstr(answer, ending);
+
+    free(answer);
+    return leads;
+}
+
+/* Repeats the request until it has taken effect: it may be lost, or arrive during an election. */
+static int transfer(esdb *db, const char *node, uint64_t timeout_ms) {
+    uint64_t end = cmd_now_ms() + timeout_ms;
+
+    for (bool first = true;; first = false) {
+        struct esdb_error err = {0};
+        char *answer = NULL;
+        int rc = ask_node(db, "transfer", node, &answer, &err);
+
+        if (rc == 0 && first)
+            cmd_out_text(cmd_stdout(), answer);
+        free(answer);
+        if (rc < 0 && rc != ESDB_EUNAVAILABLE)
+            return cmd_report(rc, &err);
+        for (uint64_t again = cmd_now_ms() + TRANSFER_AGAIN_MS; cmd_now_ms() < again; poll(NULL, 0, 20)) {
+            if (is_leader(db, node))
+                return 0;
+            if (cmd_now_ms() >= end && rc < 0)
+                return cmd_report(rc, &err);
+            if (cmd_now_ms() >= end) {
+                cmd_message(
+                    "timed out: %s is not the leader yet; see esdb-cluster status, or run this command on the leader",
+                    node);
+                return 6;
+            }
+        }
+    }
 }
 
 static int wait_member(esdb *db, const char *node, const char *wanted, uint64_t timeout_ms) {
@@ -149,7 +178,8 @@ static int wait_member(esdb *db, const char *node, const char *wanted, uint64_t 
         bool done = rc == 0 && strcmp(answer, wanted) == 0;
 
         if (!done && cmd_now_ms() >= end && rc == 0)
-            cmd_message("%s is still: %s; continuing in the background", node, answer);
+            cmd_message("timed out: %s is still %s; the change continues in the background", node,
+                        strcmp(answer, "no member") == 0 ? "not a member" : answer);
         free(answer);
         if (done)
             return 0;
@@ -203,7 +233,7 @@ int main(int argc, char **argv) {
         else if (id == OPT_WAIT)
             wait = true;
         else if ((timeout_ms = cmd_milliseconds(&args)) > 3600000)
-            cmd_usage_error("%s: at most 1 hour", args.option);
+            cmd_usage_error("%s: must not exceed 1h", args.option);
     }
     if (args.count == 0)
         cmd_usage_error("missing action; use status, members, wait, transfer, add, remove or watch");
@@ -215,7 +245,9 @@ int main(int argc, char **argv) {
     bool is_change = strcmp(action, "add") == 0 || strcmp(action, "remove") == 0;
 
     if (!is_wait && !is_transfer && !is_change && !is_status && !is_members && !is_watch)
-        cmd_usage_error("unknown action '%s'", action);
+        cmd_usage_error("unknown action '%s'; use status, members, wait, transfer, add, remove or watch (to create a "
+                        "cluster, see esdb-raftd(8))",
+                        action);
     if (args.count != (is_transfer || is_change ? 2 : 1))
         cmd_usage_error(is_transfer ? "transfer: missing NODE"
                         : is_change ? "%s: missing NODE"
@@ -236,7 +268,7 @@ int main(int argc, char **argv) {
     if (is_change)
         status = change(db, action[0] == 'a', args.operands[1], wait, timeout_ms);
     else if (is_transfer)
-        status = transfer(db, args.operands[1]);
+        status = transfer(db, args.operands[1], timeout_ms);
     else if (is_watch)
         status = watch(db, json);
     else

@@ -93,17 +93,17 @@ static int check_only(const struct rd_identity *id) {
 }
 
 /* What the options request. */
-struct wish {
+struct mode {
     bool check, bootstrap, rejoin;
 };
 
-static int run(const char *file, const struct wish *w, struct rd_identity *id) {
+static int run(const char *file, const struct mode *mode, struct rd_identity *id) {
     static struct rd_config config;
     struct esdb_error err = {0};
     struct rd_daemon_options o = {.config = &config,
                                   .self = id,
-                                  .rejoin = w->rejoin,
-                                  .bootstrap = w->bootstrap,
+                                  .rejoin = mode->rejoin,
+                                  .bootstrap = mode->bootstrap,
                                   .json = json,
                                   .log = put_line,
                                   .notify = cmd_notify,
@@ -115,7 +115,7 @@ static int run(const char *file, const struct wish *w, struct rd_identity *id) {
     if (rc < 0)
         return cmd_report(rc, &err);
     status = check_self(&config, id);
-    if (status == 0 && w->check)
+    if (status == 0 && mode->check)
         status = check_only(id);
     else if (status == 0) {
         if (!cmd_store_given() && config.store[0])
@@ -129,15 +129,15 @@ static int run(const char *file, const struct wish *w, struct rd_identity *id) {
     return status;
 }
 
-static int run_with_key(const char *file, const struct wish *w) {
+static int run_with_key(const char *file, const struct mode *mode) {
     struct rd_identity *id = rd_identity_new();
     int status;
 
     if (!id) {
-        cmd_message("out of memory for the key");
+        cmd_message("cannot allocate secure memory for the key");
         return 1;
     }
-    status = run(file, w, id);
+    status = run(file, mode, id);
     rd_identity_free(id);
     return status;
 }
@@ -145,7 +145,7 @@ static int run_with_key(const char *file, const struct wish *w) {
 int main(int argc, char **argv) {
     struct cmd_args args;
     const char *file = NULL, *key = NULL;
-    struct wish w = {false, false, false};
+    struct mode mode = {false, false, false};
     struct esdb_error err = {0};
 
     cmd_begin(&tool, &args, argc, argv);
@@ -155,11 +155,11 @@ int main(int argc, char **argv) {
         else if (id == OPT_KEYGEN)
             key = args.value;
         else if (id == OPT_CHECK)
-            w.check = true;
+            mode.check = true;
         else if (id == OPT_BOOTSTRAP)
-            w.bootstrap = true;
+            mode.bootstrap = true;
         else if (id == OPT_REJOIN)
-            w.rejoin = true;
+            mode.rejoin = true;
         else if (strcmp(args.value, "json") == 0)
             json = true;
         else if (strcmp(args.value, "plain") != 0)
@@ -167,12 +167,12 @@ int main(int argc, char **argv) {
     }
     if (args.count > 0)
         cmd_usage_error("unexpected operand '%s'", args.operands[0]);
-    if (key ? file || w.check || w.bootstrap || w.rejoin : !file)
+    if (key ? file || mode.check || mode.bootstrap || mode.rejoin : !file)
         cmd_usage_error(key ? "--keygen cannot be combined with other options" : "missing --config");
-    if (w.check + w.bootstrap + w.rejoin > 1)
+    if (mode.check + mode.bootstrap + mode.rejoin > 1)
         cmd_usage_error("--check-config, --bootstrap and --rejoin are mutually exclusive");
     int rc = rd_crypto_begin(&err);
     if (rc < 0)
         return cmd_finish(cmd_report(rc, &err));
-    return cmd_finish(key ? keygen(key) : run_with_key(file, &w));
+    return cmd_finish(key ? keygen(key) : run_with_key(file, &mode));
 }

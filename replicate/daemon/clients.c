@@ -277,7 +277,8 @@ int rd_clients_open(struct rd_daemon *d, struct rd_clients **out, struct esdb_er
     *out = c;
     snprintf(c->path, sizeof c->path, "%s/" ES_SOCKET, d->options->store);
     if (strlen(c->path) >= 108)
-        return es_fail(err, ESDB_EUSAGE, "%s: the path is too long for a socket (107 bytes)", c->path);
+        return es_fail(err, ESDB_EUSAGE,
+                       "%s: the path is too long for a socket (107 bytes); use a shorter or a relative path", c->path);
     unlink(c->path); /* left by a daemon that died; this process has locked the store */
     uv_pipe_init(&d->loop, &c->listener, 0);
     c->listener.data = c;

@@ -1,11 +1,12 @@
-/* cluster_events.c: what leaders must know about earlier ones, stored as events of the stream "$cluster", which all
- * nodes have.
+/* cluster_events.c: facts that all nodes must agree on, stored as events of the stream "$cluster".
  *
  *   NodeRemoved, NodeAdded   written by `esdb-cluster remove` and `add`. The leader adapts the membership to these and to its
  *                            configuration (members.c), and its successor continues
  *   ClusterFormed            written by the first leader whose configured nodes are all voters. Clients have to wait for that
  *                            once, but not when nodes are replaced or added later. Its event id contains the incarnation, so
- *                            a store that is bootstrapped again waits again */
+ *                            a store that is bootstrapped again waits again
+ *   HistoryRestored          written by a node whose store was restored from a backup. Nodes that joined it copy the position into
+ *                            their store.yaml, since it determines which history an earlier position belongs to */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -48,12 +49,35 @@ static void note(struct rd_cluster_events *w, const char *name, bool removed) {
         memmove(w->removed[i], w->removed[--w->removed_count], sizeof w->removed[i]);
 }
 
-/* The event id of ClusterFormed in this history. */
-static struct esdb_text formed_id(const struct rd_daemon *d, char out[ID_SIZE]) {
+/* Returns the id of an event that is written once per incarnation. */
+static struct esdb_text unique_id(const struct rd_daemon *d, const char *prefix, char out[ID_SIZE]) {
     struct rd_log_about about;
     rd_log_about(d->log, &about);
-    int n = snprintf(out, ID_SIZE, "formed-%016llx", (unsigned long long)about.incarnation);
+    int n = snprintf(out, ID_SIZE, "%s-%016llx", prefix, (unsigned long long)about.incarnation);
     return (struct esdb_text){out, (size_t)n};
+}
+
+static bool equals(struct esdb_text a, struct esdb_text b) {
+    return a.len == b.len && memcmp(a.at, b.at, a.len) == 0;
+}
+
+/* False: store.yaml could not be written; the event is read again later. */
+static bool take_fork(struct rd_daemon *d, const struct esdb_event *e) {
+    char data[64] = {0};
+    memcpy(data, e->data.at, e->data.len < sizeof data ? e->data.len : sizeof data - 1);
+    const char *colon = strchr(data, ':');
+    if (colon && rd_log_set_fork(d->log, strtoull(colon + 1, NULL, 10), NULL) < 0)
+        return false;
+    d->cluster.fork_recorded = true;
+    d->cluster.writing_until = 0;
+    return true;
+}
+
+/* A removed node receives no more events, so it is informed by a new introduction. */
+static void inform(struct rd_daemon *d, const char *name) {
+    for (size_t i = 0; i < d->config->peer_count; i++)
+        if (strcmp(d->config->peers[i].name, name) == 0)
+            rd_members_introduce(d, i);
 }
 
 static bool read_events(struct rd_daemon *d) {
@@ -61,8 +85,8 @@ static bool read_events(struct rd_daemon *d) {
     struct esdb_query q;
     esdb_cursor *c;
     struct esdb_event e;
-    char formed[ID_SIZE];
-    struct esdb_text id = formed_id(d, formed);
+    char ids[2][ID_SIZE];
+    struct esdb_text formed = unique_id(d, "formed", ids[0]), restored = unique_id(d, "restored", ids[1]);
     if (!w->db && esdb_open(d->options->store, ESDB_READ, &w->db, NULL) < 0)
         return false;
     esdb_query_init(&q);
@@ -75,9 +99,13 @@ static bool read_events(struct rd_daemon *d) {
     while ((rc = esdb_cursor_next(c, &e, NULL)) == 0) {
         char name[RD_NAME_MAX + 1];
         bool removed = e.event_type.len == 11 && memcmp(e.event_type.at, "NodeRemoved", 11) == 0;
-        if (name_of(&e, name))
+        if (equals(e.event_id, restored) && !take_fork(d, &e))
+            break;
+        if (name_of(&e, name)) {
             note(w, name, removed);
-        w->formed = w->formed || (e.event_id.len == id.len && memcmp(e.event_id.at, id.at, id.len) == 0);
+            inform(d, name);
+        }
+        w->formed = w->formed || equals(e.event_id, formed);
         w->version = e.version + 1;
     }
     esdb_cursor_close(c);
@@ -106,14 +134,30 @@ bool rd_cluster_events_known(struct rd_daemon *d) {
     return w->term == d->term;
 }
 
-void rd_cluster_events_record_formed(struct rd_daemon *d) {
+static void record(struct rd_daemon *d, const char *type, const char *id_prefix, struct esdb_text data) {
     char id[ID_SIZE];
-    const struct esdb_new_event e = {
-        .stream_id = stream, .event_type = {"ClusterFormed", 13}, .event_id = formed_id(d, id), .system = true};
     if (rd_now(d) < d->cluster.writing_until)
         return;
+    const struct esdb_new_event e = {.stream_id = stream,
+                                     .event_type = {type, strlen(type)},
+                                     .event_id = unique_id(d, id_prefix, id),
+                                     .data = data,
+                                     .system = true};
     d->cluster.writing_until = rd_now(d) + WRITING_MS;
     rd_requests_add_own(d->requests, &e, WRITING_MS);
+}
+
+void rd_cluster_events_record_formed(struct rd_daemon *d) {
+    record(d, "ClusterFormed", "formed", (struct esdb_text){0});
+}
+
+void rd_cluster_events_record_fork(struct rd_daemon *d) {
+    char data[64];
+    uint64_t position;
+    if (d->cluster.fork_recorded || d->cluster.read_at == 0 || !rd_log_fork(d->log, &position))
+        return;
+    int n = snprintf(data, sizeof data, "{\"position\":%llu}", (unsigned long long)position);
+    record(d, "HistoryRestored", "restored", (struct esdb_text){data, (size_t)n});
 }
 
 void rd_cluster_events_close(struct rd_daemon *d) {

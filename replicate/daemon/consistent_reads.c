@@ -93,13 +93,14 @@ static void tell_peer(struct rd_daemon *d, const struct read *q, int code, uint6
 }
 
 static void tell_client(struct rd_daemon *d, const struct read *q, int code) {
-    char why[200], text[400];
-    rd_explain(d, why, sizeof why);
+    struct rd_diagnosis why;
+    char text[400];
+    rd_explain(d, &why);
     if (code == 0)
         snprintf(text, sizeof text, "%llu\n", (unsigned long long)q->index);
     else
         snprintf(text, sizeof text, "%s: no majority confirmed in time that this node is up to date: %s",
-                 d->options->store, q->state == WAITING ? "committed events have not arrived yet" : why);
+                 d->options->store, q->state == WAITING ? "committed events have not arrived yet" : why.text);
     rd_client_text(q->client, q->client_number, code, text);
 }
 
@@ -244,14 +245,8 @@ static void ask_majority(struct rd_reads *r) {
 
 static void forward(struct rd_reads *r, struct read *q) {
     struct rd_daemon *d = r->d;
-    unsigned char m[RD_ASK_COMMITTED_SIZE] = {0};
     size_t leader = rd_member_peer(d, d->leader);
-    if (leader == d->config->peer_count || !rd_net_is_up(d->net, leader))
-        return;
-    fmt_put16(m, RD_ASK_COMMITTED);
-    fmt_put32(m + 4, sizeof m);
-    fmt_put64(m + 8, ++r->number);
-    if (!rd_net_send(d->net, leader, &(struct rep_bytes){m, sizeof m}, 1))
+    if (!rd_send_number(d, leader, RD_ASK_COMMITTED, ++r->number))
         return;
     q->state = FORWARDED;
     q->peer = leader;

@@ -2,16 +2,15 @@
 
 #include <errno.h>
 #include <signal.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #include "format/bytes.h"
 #include "libcore/append/append_wire.h"
 #include "libcore/base/error.h"
 #include "replicate/daemon/daemon_internal.h"
+#include "replicate/daemon/node_store.h"
 #include "replicate/daemon/segment_protocol.h"
 
 #define HOUSEKEEPING_MS 50
@@ -20,34 +19,6 @@
 uint64_t rd_now(const struct rd_daemon *d) {
     (void)d;
     return uv_hrtime() / 1000000;
-}
-
-void rd_say(struct rd_daemon *d, const char *format, ...) {
-    char text[600], line[1400];
-    va_list args;
-    va_start(args, format);
-    vsnprintf(text, sizeof text, format, args);
-    va_end(args);
-    if (!d->options->json) {
-        d->options->log(text);
-        return;
-    }
-    struct timespec now;
-    char time[32], quoted[1200];
-    struct tm tm;
-    size_t n = 0;
-    clock_gettime(CLOCK_REALTIME, &now);
-    gmtime_r(&now.tv_sec, &tm);
-    strftime(time, sizeof time, "%Y-%m-%dT%H:%M:%S", &tm);
-    for (const char *p = text; *p && n + 8 < sizeof quoted; p++) {
-        if (*p == '"' || *p == '\\')
-            quoted[n++] = '\\';
-        quoted[n++] = (unsigned char)*p < 0x20 ? ' ' : *p;
-    }
-    quoted[n] = '\0';
-    snprintf(line, sizeof line, "{\"time\":\"%s.%03ldZ\",\"node\":\"%s\",\"message\":\"%s\"}", time,
-             now.tv_nsec / 1000000, d->config->node, quoted);
-    d->options->log(line);
 }
 
 /* ---- shutdown ---- */
@@ -123,11 +94,11 @@ static void begin_sync(struct rd_daemon *d) {
 static void notify_manager(const struct rd_daemon *d) {
     char text[160];
     if (d->leads)
-        snprintf(text, sizeof text, "STATUS=leads in term %llu%s", (unsigned long long)d->term,
+        snprintf(text, sizeof text, "STATUS=leader in term %llu%s", (unsigned long long)d->term,
                  d->ready ? "" : ", not ready yet");
     else
-        snprintf(text, sizeof text, "STATUS=%s %s in term %llu", d->leader ? "follows" : "knows",
-                 d->leader ? rd_member_name(d, d->leader) : "no leader", (unsigned long long)d->term);
+        snprintf(text, sizeof text, "STATUS=%s %s in term %llu", d->leader ? "following" : "no",
+                 d->leader ? rd_member_name(d, d->leader) : "leader", (unsigned long long)d->term);
     d->options->notify(text);
 }
 
@@ -139,9 +110,9 @@ static void new_role(struct rd_daemon *d, const struct rep_action *a) {
     d->ready = a->ready;
     d->counted.elections += changed && a->leads && a->ready;
     if (changed && a->leads && a->ready)
-        rd_say(d, "leads in term %llu", (unsigned long long)a->term);
+        rd_say(d, "leader in term %llu", (unsigned long long)a->term);
     else if (changed && !a->leads && a->leader != 0)
-        rd_say(d, "follows %s in term %llu", rd_member_name(d, a->leader), (unsigned long long)a->term);
+        rd_say(d, "following %s in term %llu", rd_member_name(d, a->leader), (unsigned long long)a->term);
     else if (changed && a->leader == 0)
         rd_say(d, "no known leader in term %llu", (unsigned long long)a->term);
     if (changed && !d->stopping)
@@ -337,10 +308,8 @@ static void got_signal(uv_signal_t *handle, int number) {
     }
     d->leaving = true;
     d->leave_deadline = rd_now(d) + LEAVE_MS;
-    int rc = rep_transfer(d->driver, rd_now(d), 0);
-    if (rc != 0)
+    if (rd_transfer(d, 0) != 0)
         d->leave_deadline = 0; /* no node can take over */
-    rd_daemon_act(d, rc == REP_EREFUSED || rc == REP_ENOTLEADER || rc == REP_EBUSY ? 0 : rc);
 }
 
 /* ---- messages from peers ---- */
@@ -349,10 +318,10 @@ static size_t size_max(void *context, unsigned type) {
     (void)context;
     if (type == RD_INTRODUCTION)
         return RD_INTRODUCTION_SIZE;
-    if (type == RD_ASK_COMMITTED || type == RD_COMMITTED)
-        return type == RD_COMMITTED ? RD_COMMITTED_SIZE : RD_ASK_COMMITTED_SIZE;
-    if (type == RD_CLOCK)
-        return RD_CLOCK_SIZE;
+    if (type == RD_COMMITTED)
+        return RD_COMMITTED_SIZE;
+    if (type == RD_CLOCK || type == RD_ASK_COMMITTED || type == RD_TRANSFER)
+        return REP_MESSAGE_HEAD;
     if (type == RD_FORWARD || type == ES_WIRE_ANSWER)
         return ES_WIRE_SIZE_MAX + (type == RD_FORWARD ? RD_FORWARD_HEAD : 0);
     return rd_segment_message_size_max(type) ? rd_segment_message_size_max(type) : rep_message_size_max(type);
@@ -372,7 +341,13 @@ static bool took_message(void *context, size_t peer, const unsigned char *bytes,
         return false;
     }
     d->peers[peer].heard = rd_now(d);
-    if (type == RD_FORWARD || type == RD_CLOCK || type == ES_WIRE_ANSWER)
+    if (type == RD_CLOCK)
+        return rd_clock_take(d, peer, bytes, len, why);
+    if (type == RD_TRANSFER) {
+        rd_transfer(d, fmt_get64(bytes + 8));
+        return true;
+    }
+    if (type == RD_FORWARD || type == ES_WIRE_ANSWER)
         return rd_requests_take(d->requests, peer, bytes, len, why);
     if (type == RD_ASK_COMMITTED || type == RD_COMMITTED)
         return rd_reads_take(d->reads, peer, bytes, len, why);
@@ -404,6 +379,7 @@ static void peer_up(void *context, size_t peer) {
 static void peer_down(void *context, size_t peer) {
     struct rd_daemon *d = context;
     rd_say(d, "lost the connection to %s", d->config->peers[peer].name);
+    d->peers[peer].reports_removal = false;
     rd_requests_down(d->requests, peer);
     rd_reads_down(d->reads, peer);
     rd_fetch_down(d->fetch, peer);
@@ -438,7 +414,7 @@ static int begin_driver(struct rd_daemon *d) {
     rd_say(d, "starting as %s, raft id %016llx, last frame %llu, committed %llu", d->config->node,
            (unsigned long long)d->raft_id, (unsigned long long)about.last, (unsigned long long)start.committed);
     rd_daemon_act(d, rep_start(d->driver, rd_now(d), &start));
-    return d->stopping ? d->code : 0;
+    return d->stopping ? d->code : rd_members_check_self(d);
 }
 
 static void begin_handles(struct rd_daemon *d) {
@@ -464,8 +440,20 @@ static int begin_log(struct rd_daemon *d) {
     return rc;
 }
 
+/* Frames can be fetched again, but archives and quarantined data exist only on this node. */
+static void keep_local_files(struct rd_daemon *d) {
+    int rc = rd_store_has(d->old_store, "archive") ? rd_store_move_archives(d->old_store, d->options->store) : 1;
+    if (rc == 0)
+        rd_say(d, "moved the archives from %s to the new store", d->old_store);
+    else if (rc < 0)
+        rd_say(d, "cannot move %s/archive to %s: %s; move it by hand", d->old_store, d->options->store,
+               esdb_strerror(rc));
+}
+
 void rd_daemon_join(struct rd_daemon *d, uint64_t incarnation) {
-    int rc = rd_log_create(d->options->store, d->config->store_id, incarnation, d->err);
+    int rc = rd_store_create(d->options->store, d->config->store_id, incarnation, d->err);
+    if (rc == 0 && d->old_store[0])
+        keep_local_files(d);
     if (rc == 0)
         rc = begin_log(d);
     if (rc < 0)
@@ -474,16 +462,33 @@ void rd_daemon_join(struct rd_daemon *d, uint64_t incarnation) {
 
 /* Keeps the untrusted store under another name, for inspection. */
 static int set_aside(struct rd_daemon *d) {
-    char to[RD_PATH_SIZE + 32];
-    int rc = rd_log_set_aside(d->options->store, d->config->store_id, to, sizeof to, d->err);
-    if (rc == 0 && to[0])
-        rd_say(d, "the old store was renamed to %s; this node starts over with a new raft id", to);
-    return rc;
+    char *old = d->old_store;
+    int rc = rd_store_set_aside(d->options->store, d->config->store_id, old, sizeof d->old_store, d->err);
+    if (rc < 0 || !old[0])
+        return rc;
+    rd_say(d,
+           "the old store was renamed to %s; this node starts over with a new raft id. Erasures do not apply to the "
+           "old store: delete it when you no longer need it",
+           old);
+    if (rd_store_has(old, "archive"))
+        rd_say(d,
+               "%s/archive exists on no other node; it will be moved to the new store once a peer is reached. If you "
+               "stop the daemon before that, move it yourself after the node has joined",
+               old);
+    if (rd_store_has(old, "quarantine"))
+        rd_say(d, "%s/quarantine exists on no other node; inspect it before you delete the old store", old);
+    return 0;
+}
+
+static int wait_for_peer(struct rd_daemon *d) {
+    rd_say(d, "no store yet; waiting for a peer that has one. To create a new cluster, start exactly one node with "
+              "--bootstrap");
+    return rd_store_prepare(d->options->store, d->err);
 }
 
 static int begin(struct rd_daemon *d) {
     const struct rd_net_events events = {d, size_max, took_message, peer_up, peer_down, net_says};
-    enum rd_log_state state = RD_LOG_NOTHING;
+    enum rd_store_state state = RD_STORE_NONE;
     int rc = rd_requests_open(d, &d->requests);
     if (rc == 0)
         rc = rd_reads_open(d, &d->reads);
@@ -498,18 +503,20 @@ static int begin(struct rd_daemon *d) {
     if (rc == 0 && d->options->bootstrap)
         rc = rd_log_bootstrap(d->options->store, d->config->store_id, d->config->node, d->err);
     if (rc == 0)
-        rc = rd_log_look_at(d->options->store, &state, d->err);
-    if (rc == 0 && state == RD_LOG_STANDALONE)
+        rc = rd_store_look_at(d->options->store, &state, d->err);
+    if (rc == 0 && state == RD_STORE_STANDALONE)
         rc = es_fail(d->err, ESDB_EUSAGE,
-                     "%s: not a replicated store (to convert it, use --bootstrap on one node only)", d->options->store);
+                     "%s: not a replicated store (to start a new cluster with its events, use --bootstrap on this node "
+                     "only; to join an existing cluster, move the directory away)",
+                     d->options->store);
     if (rc == 0)
         rc = rd_net_open(&d->loop, d->config, d->options->self, &events, &d->net, d->err);
     if (rc == 0)
         rc = rd_metrics_open(d, &d->metrics, d->err);
-    if (rc == 0 && state == RD_LOG_REPLICATED)
+    if (rc == 0 && state == RD_STORE_REPLICATED)
         rc = begin_log(d);
     else if (rc == 0)
-        rd_say(d, "no store yet; waiting for a peer that has one");
+        rc = wait_for_peer(d);
     if (rc < 0)
         return rc;
     d->options->notify(d->log ? "READY=1" : "READY=1\nSTATUS=waiting for a peer that has the store");
@@ -542,9 +549,8 @@ int rd_daemon_run(const struct rd_daemon_options *o, struct esdb_error *err) {
     if (d->scrubs)
         uv_thread_join(&d->scrub);
     if (rc == ESDB_ECORRUPT)
-        rd_say(d,
-               "this node's log is damaged, so it no longer participates. To rebuild its store from the other nodes: "
-               "esdb-raftd --rejoin");
+        rd_say(d, "this node's store is damaged, so it no longer participates. To rebuild its store from the other "
+                  "nodes, run esdb-raftd --rejoin with the same configuration");
     rd_fetch_free(d->fetch);
     rd_segment_server_free(d->segment_server);
     free(d->clients);

@@ -1,21 +1,25 @@
 /* daemon.h: the engine of esdb-raftd: a libuv event loop around the driver.
  *
- *   daemon.c    the event loop: actions of the driver, syncs in a thread, timers, shutdown
- *   members.c   peers and membership changes
- *   requests.c  appends in progress, here or forwarded to the leader
- *   cluster_events.c   which nodes have been removed
- *   metrics.c   metrics for Prometheus
- *   disk_space.c      handling a full disk
- *   consistent_reads.c     linearizable reads
- *   health.c    whether every voter is up to date
- *   clients.c   the socket for local tools
- *   net.c       connections between nodes
- *   resolve.c    the name service, which may take long
- *   dial.c      choosing among the addresses of a peer
- *   segment_client.c     fetching missing segments from peers
- *   segment_server.c      serving segments to peers
- *   segment_protocol.c     the messages between them
- *   node_log.c       the store as the driver's log */
+ *   daemon.c            the event loop: actions of the driver, syncs in a thread, timers, startup and shutdown
+ *   node_config.c       the configuration file and keys
+ *   node_log.c          the store as the driver's log; node_store.c creates, identifies and replaces it
+ *   logging.c           the daemon's own log
+ *   disk_space.c        handling a full disk
+ *
+ *   clients.c           the socket for local tools
+ *   requests.c          appends in progress, here or forwarded to the leader; dedup.c and leader_clock.c keep a late
+ *                       copy from being written twice
+ *   consistent_reads.c  linearizable reads
+ *   status.c            answers for esdb-cluster; diagnosis.c names what is wrong, health.c queries every voter
+ *   metrics.c           metrics for Prometheus
+ *
+ *   members.c           peers and membership changes
+ *   cluster_events.c    cluster-wide facts, stored in the stream $cluster
+ *   segment_client.c    fetches missing segments from segment_server.c on a peer, using segment_protocol.c
+ *
+ *   net.c               connections between nodes (../WIRE.md): resolve.c (asynchronous DNS), dial.c (choice of
+ *                       address), handshake.c (authentication, encryption), inbox.c (reassembly of messages)
+ *   outgoing.c          merges and sends consensus messages */
 #ifndef RD_DAEMON_H
 #define RD_DAEMON_H
 

@@ -10,20 +10,15 @@
 /* Message types in addition to those of message.h and libcore/append/append_wire.h; never renumbered. WIRE.md section
  * 5. */
 enum rd_message_type {
-    /* Number in the head: raft id; then u64 incarnation. 0, 0: no store yet. Then, for a receiver that led u64 term:
-     * u64 raft id under which this node confirmed frames up to u64 to it. 0, 0, 0: none. */
-    RD_INTRODUCTION = 32,
-    /* a client's request, forwarded to the leader: u64 term; u64 deadline; u64 time when it arrived; the request as
-     * received through esdb.sock */
-    RD_FORWARD = 33,
-    RD_CLOCK = 34,         /* from a leader; the number in the head is its clock in milliseconds */
-    RD_ASK_COMMITTED = 35, /* only a head: asks for the committed index, confirmed by a majority after the question */
-    RD_COMMITTED = 36,     /* the number of the question; u64 index; i32 0, RD_EFOLLOWS or RD_ENOTLEADER; u32 zero */
+    RD_INTRODUCTION = 32, /* members.c has the layout */
+    RD_FORWARD = 33,      /* 16 u64 term; 24 u64 deadline; 32 u64 arrival time; 40 the request as read from esdb.sock */
+    RD_CLOCK = 34,        /* header only: the leader's clock in milliseconds */
+    RD_ASK_COMMITTED = 35, /* header only: requests the commit index, confirmed by a majority after the request */
+    RD_COMMITTED = 36,     /* the request's number; 16 u64 index; 24 i32 0, RD_EFOLLOWS or RD_ENOTLEADER; 28 u32 zero */
+    RD_TRANSFER = 37,      /* header only: the raft id to which the leader should transfer leadership */
 };
 #define RD_INTRODUCTION_SIZE 48u
 #define RD_FORWARD_HEAD 40u
-#define RD_CLOCK_SIZE 16u
-#define RD_ASK_COMMITTED_SIZE 16u
 #define RD_COMMITTED_SIZE 32u
 
 /* Result code of the leader in addition to those of esdb.h: not the leader, nothing was written. */
@@ -46,6 +41,7 @@ struct rd_peer {
     uint64_t incarnation;
     uint64_t clock, clock_heard; /* the clock it last reported, and when that arrived; 0: none yet */
     uint64_t heard;              /* arrival time of its latest message */
+    bool reports_removal;        /* it says that this node was removed */
 };
 
 #define RD_REMOVED_MAX 64u
@@ -60,7 +56,8 @@ struct rd_cluster_events {
     char removed[RD_REMOVED_MAX][RD_NAME_MAX + 1];
     size_t removed_count;
     bool formed;            /* all configured nodes have been voters */
-    uint64_t writing_until; /* being written */
+    bool fork_recorded;     /* the position at which this history was restored is in the log */
+    uint64_t writing_until; /* an event is being written */
 };
 
 /* Frames to send to a peer at the end of this iteration of the event loop. */
@@ -83,7 +80,8 @@ struct rd_daemon {
     struct rd_health *health;
     struct rd_fetch *fetch;
     struct rd_segment_server *segment_server;
-    bool installed; /* rep_installed must be called */
+    char old_store[RD_PATH_SIZE + 32]; /* where --rejoin has moved the store; "": nowhere */
+    bool installed;                    /* rep_installed must be called */
     uv_thread_t scrub;
     bool scrubs;
     _Atomic bool scrub_stop, scrub_done;
@@ -136,6 +134,15 @@ void rd_daemon_join(struct rd_daemon *d, uint64_t incarnation);
  * are merged. Any later message to the same peer flushes them first. */
 int rd_outgoing_add(struct rd_daemon *d, const struct rep_action *a);
 int rd_outgoing_flush(struct rd_daemon *d);
+/* Sends a message that consists of a header. False: the peer is not connected, or its queue is full. */
+bool rd_send_number(struct rd_daemon *d, size_t peer, enum rd_message_type type, uint64_t number);
+
+/* ---- leader_clock.c ---- */
+
+void rd_clock_broadcast(struct rd_daemon *d); /* does nothing on a follower */
+bool rd_clock_take(struct rd_daemon *d, size_t peer, const unsigned char *bytes, size_t len, const char **why);
+/* Returns a lower bound for the peer's clock at local time `at`. */
+uint64_t rd_clock_at(const struct rd_peer *p, uint64_t at);
 
 /* ---- members.c ---- */
 
@@ -149,7 +156,15 @@ void rd_members_change(struct rd_daemon *d);
 /* Returns whether all configured nodes are voters, or have been since the bootstrap. Clients cannot append before that. */
 bool rd_members_joined(const struct rd_daemon *d);
 /* Writes the names of the nodes still missing for that, as a list. */
-void rd_members_missing(const struct rd_daemon *d, char *out, size_t room);
+#define RD_NAMES_SIZE 100u
+void rd_members_missing(const struct rd_daemon *d, char out[RD_NAMES_SIZE]);
+const struct rep_server *rd_member_named(const struct rd_daemon *d, const char *name); /* NULL: none */
+/* Starts a transfer of leadership to a voter (0: any). Returns the result of rep_transfer. */
+int rd_transfer(struct rd_daemon *d, uint64_t raft_id);
+/* Returns whether this node was removed, according to its own log or to a peer. */
+bool rd_was_removed(const struct rd_daemon *d);
+/* ESDB_EUSAGE: according to the membership, the store belongs to another configured node. */
+int rd_members_check_self(struct rd_daemon *d);
 
 /* Returns the number of configured nodes, including this one, that have not been removed. */
 size_t rd_members_wanted(const struct rd_daemon *d);
@@ -161,6 +176,8 @@ bool rd_cluster_events_known(struct rd_daemon *d);
 bool rd_is_removed(const struct rd_daemon *d, const char *name);
 /* On the leader, periodically until cluster.formed: records that all configured nodes are voters. */
 void rd_cluster_events_record_formed(struct rd_daemon *d);
+/* Periodically, on any node: if its store was restored from a backup, records the position for the other nodes. */
+void rd_cluster_events_record_fork(struct rd_daemon *d);
 void rd_cluster_events_close(struct rd_daemon *d);
 
 /* ---- disk_space.c ---- */
@@ -188,7 +205,7 @@ void rd_requests_add(struct rd_requests *r, void *client, const unsigned char *b
 void rd_requests_forget(struct rd_requests *r, void *client);
 /* Appends an event of this node itself, idempotently, through the current leader. It may get lost. */
 void rd_requests_add_own(struct rd_requests *r, const struct esdb_new_event *e, uint32_t timeout_ms);
-/* Handles messages of a peer: its clock, a forwarded request, or the answer to a request of this node. */
+/* Handles messages of a peer: a forwarded request, or the answer to a request of this node. */
 bool rd_requests_take(struct rd_requests *r, size_t peer, const unsigned char *bytes, size_t len, const char **why);
 void rd_requests_answered(struct rd_requests *r, void *token, enum rep_answer answer);
 void rd_requests_committed(struct rd_requests *r);
@@ -198,8 +215,6 @@ void rd_requests_tick(struct rd_requests *r);              /* checks timeouts; a
 void rd_requests_pump(
     struct rd_requests *r); /* continues requests that can continue; called in every iteration of the event loop */
 size_t rd_requests_count(const struct rd_requests *r);
-/* Describes why nothing can be written or confirmed at the moment. */
-void rd_explain(const struct rd_daemon *d, char *out, size_t room);
 
 /* ---- dedup.c ---- */
 
@@ -260,11 +275,21 @@ void rd_segment_server_free(struct rd_segment_server *g);  /* after the event lo
 bool rd_segment_server_take(struct rd_segment_server *g, size_t peer, const unsigned char *bytes, size_t len,
                             unsigned type, const char **why);
 
+/* ---- diagnosis.c ---- */
+
+struct rd_diagnosis {
+    char text[240];
+};
+/* Sets the text, and returns true. */
+__attribute__((format(printf, 2, 3))) bool rd_diagnose(struct rd_diagnosis *out, const char *format, ...);
+/* False: appends are possible and every configured node takes part, as far as this node knows. */
+bool rd_is_unhealthy(const struct rd_daemon *d, struct rd_diagnosis *out);
+/* Describes why nothing can be written or confirmed at the moment. */
+void rd_explain(const struct rd_daemon *d, struct rd_diagnosis *out);
+
 /* ---- status.c ---- */
 
 /* Adds the answer, as text, to out. Returns 0, or a code with the reason in the text. */
-/* NULL: appends are possible, and every configured node takes part, as far as this node knows; otherwise the reason. */
-const char *rd_trouble(const struct rd_daemon *d);
 int rd_status_answer(struct rd_daemon *d, const char *question, struct es_buffer *out);
 
 /* ---- metrics.c ---- */

@@ -164,7 +164,7 @@ static int take_hello(struct rd_handshake *h, struct esdb_error *err) {
     absorb(h, hello_context, m, 80);
     if (!signed_by_peer(h, hello_context, m + 80))
         return es_fail(err, ESDB_EDENIED,
-                       "has another store, is calling another node, or does not have the key that it claims");
+                       "has a different store_id, is calling another node, or sent an invalid signature");
     absorb(h, hello_context, m + 80, crypto_sign_BYTES);
     uint16_t min = fmt_get16(m + 8), max = fmt_get16(m + 10);
     if (min > max || min > h->version_max || max < h->version_min)

@@ -38,7 +38,6 @@
 #define RD_RECORD_OVERHEAD crypto_secretstream_xchacha20poly1305_ABYTES
 #define RD_RECORD_HEADER 4u
 #define RD_RECORD_DATA_MAX (64u << 10) /* bounds the memory of a connection before it is authenticated */
-#define RD_RECORD_SIZE_MAX (RD_RECORD_HEADER + RD_RECORD_DATA_MAX + RD_RECORD_OVERHEAD)
 
 /* The identity of a node. rd_identity_release wipes the secret key. */
 struct rd_identity {

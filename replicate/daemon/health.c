@@ -63,24 +63,24 @@ void rd_health_forget(struct rd_health *h, void *client) {
     }
 }
 
-/* Calls fn for each voter except this node, until it returns a text. */
-static const char *each_voter(struct rd_daemon *d, struct check *q,
-                              const char *(*fn)(struct rd_daemon *d, struct check *q, size_t peer, uint64_t id)) {
+typedef bool voter_test(struct rd_daemon *d, struct check *q, size_t peer, uint64_t id);
+
+/* Calls fn for each voter except this node, until it returns true. Returns the name of that voter, or NULL. */
+static const char *find_voter(struct rd_daemon *d, struct check *q, voter_test *fn) {
     const struct rep_server *s;
     size_t count = rep_members(d->driver, &s);
-    const char *wrong = NULL;
-    for (size_t i = 0; i < count && !wrong; i++) {
+    for (size_t i = 0; i < count; i++) {
         size_t peer = rd_member_peer(d, s[i].id);
-        if (s[i].role == REP_VOTER && s[i].id != d->raft_id && peer < d->config->peer_count)
-            wrong = fn(d, q, peer, s[i].id);
+        if (s[i].role == REP_VOTER && s[i].id != d->raft_id && peer < d->config->peer_count && fn(d, q, peer, s[i].id))
+            return s[i].address;
     }
-    return wrong;
+    return NULL;
 }
 
-static const char *not_heard(struct rd_daemon *d, struct check *q, size_t peer, uint64_t id) {
+static bool not_heard(struct rd_daemon *d, struct check *q, size_t peer, uint64_t id) {
     (void)d;
     (void)id;
-    return q->answer[peer].heard ? NULL : "a node is not responding";
+    return !q->answer[peer].heard;
 }
 
 static uint64_t wanted(const struct check *q) {
@@ -90,46 +90,43 @@ static uint64_t wanted(const struct check *q) {
     return most;
 }
 
-static const char *lags(struct rd_daemon *d, struct check *q, size_t peer, uint64_t id) {
+static bool lags(struct rd_daemon *d, struct check *q, size_t peer, uint64_t id) {
     const struct answer *a = &q->answer[peer];
     uint64_t match = 0;
     bool has = a->tells   ? a->now >= wanted(q)
                : d->leads ? rep_match(d->driver, id, &match) && match >= wanted(q)
                           : true;
-    return has ? NULL : "a node lags behind";
+    return !has;
 }
 
-/* NULL: healthy. */
-static const char *judge(struct rd_daemon *d, struct check *q) {
-    const char *wrong = rd_trouble(d);
-    if (!wrong)
-        wrong = each_voter(d, q, not_heard);
-    if (!wrong)
-        wrong = each_voter(d, q, lags);
-    return wrong || rep_committed(d->driver) >= wanted(q) ? wrong : "this node lags behind";
+static bool is_unhealthy(struct rd_daemon *d, struct check *q, struct rd_diagnosis *out) {
+    const char *name;
+    if (rd_is_unhealthy(d, out))
+        return true;
+    if ((name = find_voter(d, q, not_heard)) != NULL)
+        return rd_diagnose(out, "a node is not responding: %s", name);
+    if ((name = find_voter(d, q, lags)) != NULL)
+        return rd_diagnose(out, "a node lags behind: %s", name);
+    return rep_committed(d->driver) < wanted(q) && rd_diagnose(out, "this node lags behind");
 }
 
-static const char *ask(struct rd_daemon *d, struct check *q, size_t peer, uint64_t id) {
-    unsigned char m[RD_ASK_COMMITTED_SIZE] = {0};
-    if (q->answer[peer].heard && !lags(d, q, peer, id))
-        return NULL;
-    fmt_put16(m, RD_ASK_COMMITTED);
-    fmt_put32(m + 4, sizeof m);
-    fmt_put64(m + 8, q->number);
-    rd_net_send(d->net, peer, &(struct rep_bytes){m, sizeof m}, 1);
-    return NULL;
+static bool ask(struct rd_daemon *d, struct check *q, size_t peer, uint64_t id) {
+    if (!q->answer[peer].heard || lags(d, q, peer, id))
+        rd_send_number(d, peer, RD_ASK_COMMITTED, q->number);
+    return false;
 }
 
 static void ask_voters(struct rd_health *h, struct check *q) {
     q->asked_at = rd_now(h->d);
-    each_voter(h->d, q, ask);
+    find_voter(h->d, q, ask);
 }
 
 /* Answers the requests that can be answered. */
 static void settle(struct rd_health *h) {
     for (struct check **at = &h->first; *at;) {
         struct check *q = *at;
-        const char *wrong = judge(h->d, q);
+        struct rd_diagnosis why;
+        bool wrong = is_unhealthy(h->d, q, &why);
         if (wrong && rd_now(h->d) - q->began < PATIENCE_MS) {
             at = &q->next;
             continue;
@@ -137,15 +134,16 @@ static void settle(struct rd_health *h) {
         void *client = q->client;
         uint64_t number = q->client_number;
         drop(at);
-        rd_client_text(client, number, wrong ? ESDB_EUNAVAILABLE : 0, wrong ? wrong : "healthy");
+        rd_client_text(client, number, wrong ? ESDB_EUNAVAILABLE : 0, wrong ? why.text : "healthy");
     }
 }
 
 void rd_health_add(struct rd_health *h, void *client, uint64_t number) {
-    const char *wrong = rd_trouble(h->d);
+    struct rd_diagnosis why;
+    bool wrong = rd_is_unhealthy(h->d, &why);
     struct check *q = wrong ? NULL : calloc(1, sizeof *q);
     if (!q) {
-        rd_client_text(client, number, ESDB_EUNAVAILABLE, wrong ? wrong : "no memory");
+        rd_client_text(client, number, ESDB_EUNAVAILABLE, wrong ? why.text : "out of memory");
         return;
     }
     q->client = client;

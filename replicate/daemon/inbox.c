@@ -18,7 +18,7 @@ static void begin_message(struct rd_inbox *in) {
 static int read_head(struct rd_inbox *in, size_t len, rd_size_max *size_max, void *context, struct esdb_error *err) {
     unsigned type;
     if (len < REP_MESSAGE_HEAD)
-        return es_fail(err, ESDB_EDENIED, "sent a message without a head");
+        return es_fail(err, ESDB_EDENIED, "sent a message without a header");
     size_t size = rep_message_peek(in->plain, &type), max = size_max(context, type);
     if (size == 0 || size > max)
         return es_fail(err, ESDB_EDENIED, "sent a message of type %u with %zu bytes, the maximum is %zu", type, size,

@@ -32,6 +32,14 @@ const char *rd_member_name(const struct rd_daemon *d, uint64_t raft_id) {
     return peer < d->config->peer_count ? d->config->peers[peer].name : "?";
 }
 
+/* An introduction:
+ *     8  u64  the sender's raft id; 0: it has no store yet
+ *    16  u64  its incarnation; 0 likewise
+ *    24  u64  from a leader: the raft id under which the receiver has confirmed frames to it; otherwise 0
+ *    32  u64  the last of those frames; otherwise 0
+ *    40  u64  the term of that leader; otherwise 0, or YOU_WERE_REMOVED, which version 0.1 ignores */
+#define YOU_WERE_REMOVED UINT64_MAX
+
 void rd_members_introduce(struct rd_daemon *d, size_t peer) {
     unsigned char m[RD_INTRODUCTION_SIZE] = {0};
     struct rd_log_about about = {0};
@@ -44,7 +52,9 @@ void rd_members_introduce(struct rd_daemon *d, size_t peer) {
     fmt_put64(m + 8, d->raft_id);
     fmt_put64(m + 16, about.incarnation);
     uint64_t match = 0;
-    if (d->leads && rep_match(d->driver, d->peers[peer].raft_id, &match) && match > 0) {
+    if (rd_is_removed(d, d->config->peers[peer].name))
+        fmt_put64(m + 40, YOU_WERE_REMOVED);
+    else if (d->leads && rep_match(d->driver, d->peers[peer].raft_id, &match) && match > 0) {
         fmt_put64(m + 24, d->peers[peer].raft_id);
         fmt_put64(m + 32, match);
         fmt_put64(m + 40, d->term);
@@ -82,19 +92,22 @@ bool rd_members_introduced(struct rd_daemon *d, size_t peer, const unsigned char
         if (i != peer && d->peers[i].raft_id == id)
             return false;
     if (incarnation != 0 && about.incarnation != 0 && incarnation != about.incarnation) {
-        *why = "has another history of this store (incarnation): it was bootstrapped or restored separately";
+        *why = "has a different incarnation of this store, because it was bootstrapped or restored separately (run "
+               "esdb-raftd --rejoin on the nodes whose data you want to discard)";
         return false;
     }
     if (d->peers[peer].raft_id != id && id != 0)
         rd_say(d, "%s connected, raft id %016llx", d->config->peers[peer].name, (unsigned long long)id);
-    d->peers[peer] = (struct rd_peer){.raft_id = id, .incarnation = incarnation, .heard = rd_now(d)};
+    d->peers[peer] = (struct rd_peer){.raft_id = id,
+                                      .incarnation = incarnation,
+                                      .heard = rd_now(d),
+                                      .reports_removal = fmt_get64(bytes + 40) == YOU_WERE_REMOVED};
     if (!d->log && incarnation != 0)
         rd_daemon_join(d, incarnation);
     return true;
 }
 
-/* Returns the member with this name; NULL: none. */
-static const struct rep_server *member_named(const struct rd_daemon *d, const char *name) {
+const struct rep_server *rd_member_named(const struct rd_daemon *d, const char *name) {
     const struct rep_server *s;
     size_t count = rep_members(d->driver, &s);
     for (size_t i = 0; i < count; i++)
@@ -103,11 +116,34 @@ static const struct rep_server *member_named(const struct rd_daemon *d, const ch
     return NULL;
 }
 
+bool rd_was_removed(const struct rd_daemon *d) {
+    bool removed = rd_is_removed(d, d->config->node);
+    for (size_t i = 0; i < d->config->peer_count; i++) /* a node that was offline has not received the event */
+        removed = removed || (d->peers[i].reports_removal && (d->leader == 0 || d->leader == d->peers[i].raft_id));
+    return removed;
+}
+
+int rd_members_check_self(struct rd_daemon *d) {
+    size_t owner = rd_member_peer(d, d->raft_id);
+    if (owner == d->config->peer_count || owner == d->config->self)
+        return 0;
+    return es_fail(d->err, ESDB_EUSAGE,
+                   "%s: this is the store of node %s, or a copy of it, but this node is %s; put %s's own store here, "
+                   "or fetch a new one with esdb-raftd --rejoin",
+                   d->options->store, d->config->peers[owner].name, d->config->node, d->config->node);
+}
+
+int rd_transfer(struct rd_daemon *d, uint64_t raft_id) {
+    int rc = rep_transfer(d->driver, rd_now(d), raft_id);
+    rd_daemon_act(d, rc == REP_EREFUSED || rc == REP_ENOTLEADER || rc == REP_EBUSY ? 0 : rc);
+    return rc;
+}
+
 /* Determines the change that a peer needs. False: none, or not possible now. */
 static bool change_for(struct rd_daemon *d, size_t peer) {
     const char *name = d->config->peers[peer].name;
     uint64_t id = d->peers[peer].raft_id;
-    const struct rep_server *s = member_named(d, name);
+    const struct rep_server *s = rd_member_named(d, name);
     int rc;
     if (id == 0 || peer == d->config->self || !rd_net_is_up(d->net, peer))
         return false;
@@ -130,7 +166,7 @@ static bool change_for(struct rd_daemon *d, size_t peer) {
             rd_say(d, "making %s a voter as soon as it has caught up", name);
     }
     if (rc == REP_EREFUSED)
-        rd_say(d, "%s cannot be changed: %s", name, rep_error(d->driver));
+        rd_say(d, "cannot change the membership of %s: %s", name, rep_error(d->driver));
     bool done = rc == 0;
     rd_daemon_act(d, rc == REP_EREFUSED || rc == REP_EBUSY || rc == REP_ENOTLEADER ? 0 : rc);
     return done;
@@ -157,7 +193,9 @@ static bool remove_unwanted(struct rd_daemon *d) {
 }
 
 void rd_members_change(struct rd_daemon *d) {
-    if (!rd_cluster_events_known(d) || !d->ready)
+    bool known = rd_cluster_events_known(d);
+    rd_cluster_events_record_fork(d);
+    if (!known || !d->ready)
         return;
     if (!d->cluster.formed && rd_members_joined(d)) { /* before any change, since the next leader must know */
         rd_cluster_events_record_formed(d);
@@ -181,7 +219,7 @@ size_t rd_members_wanted(const struct rd_daemon *d) {
 static const char *next_missing(const struct rd_daemon *d, size_t *at) {
     while (*at < d->config->peer_count) {
         const char *name = d->config->peers[(*at)++].name;
-        const struct rep_server *s = member_named(d, name);
+        const struct rep_server *s = rd_member_named(d, name);
         if ((!s || s->role != REP_VOTER) && !rd_is_removed(d, name))
             return name;
     }
@@ -193,10 +231,10 @@ bool rd_members_joined(const struct rd_daemon *d) {
     return d->cluster.formed || !next_missing(d, &at);
 }
 
-void rd_members_missing(const struct rd_daemon *d, char *out, size_t room) {
+void rd_members_missing(const struct rd_daemon *d, char out[RD_NAMES_SIZE]) {
     const char *name;
     size_t at = 0, len = 0;
     out[0] = '\0';
-    while (len < room && (name = next_missing(d, &at)) != NULL)
-        len += (size_t)snprintf(out + len, room - len, "%s%s", len ? ", " : "", name);
+    while (len < RD_NAMES_SIZE && (name = next_missing(d, &at)) != NULL)
+        len += (size_t)snprintf(out + len, RD_NAMES_SIZE - len, "%s%s", len ? ", " : "", name);
 }

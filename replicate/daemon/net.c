@@ -485,7 +485,8 @@ static void retry_later(struct outgoing *o) {
     }
     const char *why = rd_dial_complaint(&o->dial, uv_now(net->loop));
     if (why)
-        tell(net, "cannot connect to %s: %s", net->config->peers[o->peer].name, why);
+        tell(net, "cannot connect to %s (port %u): %s", net->config->peers[o->peer].name,
+             net->config->peers[o->peer].address.port, why);
     unsigned wait = o->wait_ms / 2 + randombytes_uniform(o->wait_ms / 2 + 1);
     uv_timer_start(&o->retry, call_peer, wait, 0);
     o->wait_ms = o->wait_ms * 2 > RETRY_MAX_MS ? RETRY_MAX_MS : o->wait_ms * 2;
@@ -539,15 +540,6 @@ int rd_net_open(uv_loop_t *loop, const struct rd_config *config, const struct rd
             uv_timer_start(&o->retry, call_peer, 0, 0);
     }
     return rc; /* the caller must close the net even after an error, since libuv still has the handles */
-}
-
-uint16_t rd_net_port(const struct rd_net *net) {
-    struct sockaddr_storage a = {0};
-    int len = sizeof a;
-    if (uv_tcp_getsockname(&net->listener, (struct sockaddr *)&a, &len) < 0)
-        return 0;
-    return ntohs(a.ss_family == AF_INET6 ? ((struct sockaddr_in6 *)&a)->sin6_port
-                                         : ((struct sockaddr_in *)&a)->sin_port);
 }
 
 bool rd_net_is_up(const struct rd_net *net, size_t peer) {

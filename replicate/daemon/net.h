@@ -34,9 +34,6 @@ struct rd_net_events {
 int rd_net_open(uv_loop_t *loop, const struct rd_config *config, const struct rd_identity *self,
                 const struct rd_net_events *events, struct rd_net **out, struct esdb_error *err);
 
-/* Returns the port it listens on, which differs from the configured one if that was 0. */
-uint16_t rd_net_port(const struct rd_net *net);
-
 /* Sends the concatenated parts, which are copied, as one message. False: not connected, or too much data is queued for
  * this peer. */
 bool rd_net_send(struct rd_net *net, size_t peer, const struct rep_bytes *parts, size_t count);

@@ -1,20 +1,19 @@
 #include "replicate/daemon/node_log.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 
 #include "format/frame.h"
-#include "format/head.h"
 #include "libcore/append/open.h"
 #include "libcore/base/error.h"
 #include "libcore/base/number.h"
 #include "libcore/base/os.h"
 #include "libcore/replica/replica.h"
 #include "libcore/replica/segment_check.h"
+#include "replicate/daemon/node_store.h"
 
 /* Frames before the committed one from which slow peers can catch up; 72 bytes each at startup. */
 #define TRAIL_FRAMES UINT64_C(1000000)
@@ -42,106 +41,7 @@ struct rd_log {
     esdb *sealer;         /* the handle of rd_log_seal; NULL: not open yet */
 };
 
-/* ---- creating and identifying stores ---- */
-
-int rd_log_look_at(const char *path, enum rd_log_state *out, struct esdb_error *err) {
-    struct es_settings s;
-    struct stat st;
-    int dir = es_open_directory(path);
-    if (dir == -ENOENT) {
-        *out = RD_LOG_NOTHING;
-        return 0;
-    }
-    if (dir < 0)
-        return es_fail(err, dir, "%s", path);
-    int rc = es_fstatat(dir, "store.yaml", &st);
-    *out = RD_LOG_NOTHING;
-    if (rc == 0 && (rc = es_settings_load(dir, path, &s, err)) == 0)
-        *out = s.replicated ? RD_LOG_REPLICATED : RD_LOG_STANDALONE;
-    else if (rc == -ENOENT)
-        rc = 0;
-    es_close(&dir);
-    return rc;
-}
-
-static int draw(uint64_t max, uint64_t *out, struct esdb_error *err) {
-    int rc = es_random(out, sizeof *out);
-    *out = 1 + *out % max;
-    return rc < 0 ? es_fail(err, rc, "random numbers") : 0;
-}
-
-/* Checks that it is the configured store and not in use. It may be damaged otherwise. */
-static int check_aside(int dir, const char *path, const unsigned char store_id[16], struct esdb_error *err) {
-    struct es_settings s;
-    int rc = es_settings_load(dir, path, &s, err);
-    if (rc == 0 && (memcmp(s.user.store_id, store_id, 16) != 0 || !s.replicated))
-        return es_fail(err, ESDB_EUSAGE, "%s: not the replicated store named in the configuration", path);
-    int lock = rc == 0 ? es_openat(dir, "lock", O_RDWR, 0) : -ENOENT;
-    bool taken = lock >= 0 && es_is_locked(lock, ES_LOCK_APPEND);
-    es_close(&lock);
-    return rc == 0 && taken ? es_fail(err, ESDB_EUNAVAILABLE, "%s: another process is writing to it", path) : rc;
-}
-
-/* Creates an empty directory in place of one with this owner and mode, so that access to the next store is the same. */
-static int make_place(const char *path, const struct stat *was) {
-    int rc = es_mkdir(path, 0700), dir = rc < 0 ? rc : es_open_directory(path);
-    rc = dir;
-    if (dir >= 0)
-        rc = es_uid() == 0 ? es_set_owner(dir, was->st_uid, was->st_gid) : 0;
-    if (rc == 0)
-        rc = es_set_mode(dir, was->st_mode & 07777);
-    es_close(&dir);
-    return rc;
-}
-
-int rd_log_set_aside(const char *path, const unsigned char store_id[16], char *out, size_t room,
-                     struct esdb_error *err) {
-    struct stat st, was;
-    char parent[4096], own[4096];
-    int dir = es_open_directory(path), up = -1;
-    out[0] = '\0';
-    if (dir == -ENOENT)
-        return 0;
-    if (dir < 0)
-        return es_fail(err, dir, "%s", path);
-    int rc = es_fstatat(dir, "store.yaml", &st) == -ENOENT ? 1 : check_aside(dir, path, store_id, err);
-    if (rc == 0 && (rc = es_fstat(dir, &was)) < 0)
-        es_fail(err, rc, "%s", path);
-    es_close(&dir);
-    if (rc != 0)
-        return rc < 0 ? rc : 0;
-    size_t len = strlen(path);
-    while (len > 1 && path[len - 1] == '/')
-        len--;
-    int n = snprintf(own, sizeof own, "%.*s", (int)len, path);
-    int m = snprintf(out, room, "%s.damaged-%llu", own, (unsigned long long)(es_clock_us() / 1000000));
-    if (n < 0 || (size_t)n >= sizeof own || m < 0 || (size_t)m >= room)
-        return es_fail(err, -ENAMETOOLONG, "%s", path);
-    const char *slash = strrchr(own, '/');
-    snprintf(parent, sizeof parent, "%.*s", slash ? (int)(slash - own) + 1 : 1, slash ? own : ".");
-    rc = es_renameat(AT_FDCWD, own, out);
-    if (rc == 0)
-        rc = make_place(own, &was);
-    up = rc == 0 ? es_open_directory(parent) : -1;
-    if (up >= 0)
-        rc = es_fsync(up);
-    es_close(&up);
-    return rc < 0 ? es_fail(err, rc, "%s: renaming it to %s", own, out) : 0;
-}
-
-static int convert(const char *path, uint64_t incarnation, struct esdb_error *err) {
-    struct es_raft_state state = {0};
-    int rc = draw(INT64_MAX, &state.node, err);
-    return rc == 0 ? es_replica_convert(path, incarnation, &state, err) : rc;
-}
-
-int rd_log_create(const char *path, const unsigned char store_id[16], uint64_t incarnation, struct esdb_error *err) {
-    struct esdb_settings s = {0};
-    struct es_raft_state state = {0};
-    memcpy(s.store_id, store_id, sizeof s.store_id);
-    int rc = draw(INT64_MAX, &state.node, err);
-    return rc == 0 ? es_create(path, &s, incarnation, &state, err) : rc;
-}
+/* ---- opening ---- */
 
 static int check_id(const struct rd_log *l, const unsigned char store_id[16], struct esdb_error *err) {
     const esdb *db = es_replica_db(l->replica);
@@ -150,7 +50,9 @@ static int check_id(const struct rd_log *l, const unsigned char store_id[16], st
         return 0;
     es_uuid_print(db->settings.user.store_id, here);
     es_uuid_print(store_id, wanted);
-    return es_fail(err, ESDB_EUSAGE, "%s: store_id is %s, but the configuration has %s", db->path, here, wanted);
+    return es_fail(err, ESDB_EUSAGE,
+                   "%s: store_id is %s, but the configuration has %s; correct store or store_id there", db->path, here,
+                   wanted);
 }
 
 int rd_log_open(const char *path, const unsigned char store_id[16], struct rd_log **out, struct esdb_error *err) {
@@ -200,6 +102,23 @@ void rd_log_about(const struct rd_log *l, struct rd_log_about *out) {
                                  .committed = es_replica_committed(l->replica)};
 }
 
+bool rd_log_fork(const struct rd_log *l, uint64_t *position) {
+    const struct es_settings *s = &es_replica_db(l->replica)->settings;
+    *position = s->restored_position;
+    return s->restored;
+}
+
+int rd_log_set_fork(struct rd_log *l, uint64_t position, struct esdb_error *err) {
+    esdb *db = es_replica_db(l->replica);
+    if (db->settings.restored)
+        return 0;
+    db->settings.restored = true;
+    db->settings.restored_position = position;
+    int rc = es_settings_create(db, err);
+    db->settings.restored = rc == 0;
+    return rc;
+}
+
 /* ---- bootstrap ---- */
 
 /* Memberships of an earlier incarnation came with a backup. */
@@ -234,24 +153,23 @@ static int write_first(struct rd_log *l, const char *name, struct esdb_error *er
 }
 
 int rd_log_bootstrap(const char *path, const unsigned char store_id[16], const char *name, struct esdb_error *err) {
-    enum rd_log_state state;
+    enum rd_store_state state;
     struct esdb_settings settings = {0};
     struct rd_log *l = NULL;
     uint64_t incarnation = 0;
     memcpy(settings.store_id, store_id, sizeof settings.store_id);
-    int rc = rd_log_look_at(path, &state, err);
-    if (rc == 0 && state == RD_LOG_NOTHING)
+    int rc = rd_store_look_at(path, &state, err);
+    if (rc == 0 && state == RD_STORE_NONE)
         rc = esdb_create(path, &settings, err);
-    if (rc == 0 && state != RD_LOG_REPLICATED) {
+    if (rc == 0 && state != RD_STORE_REPLICATED) {
         esdb *db = NULL; /* leave another store untouched */
         rc = esdb_open(path, ESDB_APPEND, &db, err);
         if (rc == 0 && memcmp(db->settings.user.store_id, store_id, 16) != 0)
-            rc = es_fail(err, ESDB_EUSAGE, "%s: store_id does not match the configuration", path);
+            rc = es_fail(err, ESDB_EUSAGE,
+                         "%s: store_id does not match the configuration; use the one that esdb-stat shows", path);
         esdb_close(db);
         if (rc == 0)
-            rc = draw(FMT_WORD_MAX, &incarnation, err);
-        if (rc == 0)
-            rc = convert(path, incarnation, err);
+            rc = rd_store_convert(path, err);
     }
     if (rc == 0)
         rc = rd_log_open(path, store_id, &l, err);
@@ -414,10 +332,6 @@ int rd_log_install(struct rd_log *l, const struct es_part *parts, size_t count, 
     int rc = es_replica_adopt(l->replica, parts, count, err);
     l->pending.len = 0; /* everything present is committed and in raft/state */
     return rc;
-}
-
-const char *rd_log_path(const struct rd_log *l) {
-    return es_replica_db(l->replica)->path;
 }
 
 esdb *rd_log_db(const struct rd_log *l) {

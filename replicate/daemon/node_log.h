@@ -15,32 +15,21 @@ struct rd_log_about {
     uint64_t committed;   /* newest frame known to be committed */
 };
 
-/* The kind of store at the path. */
-enum rd_log_state {
-    RD_LOG_NOTHING,    /* no store: it will be created once a peer has named its history */
-    RD_LOG_STANDALONE, /* a store that is not replicated */
-    RD_LOG_REPLICATED,
-};
-int rd_log_look_at(const char *path, enum rd_log_state *out, struct esdb_error *err);
-
-/* Creates an empty store that joins the history `incarnation` under a new raft id. */
-int rd_log_create(const char *path, const unsigned char store_id[16], uint64_t incarnation, struct esdb_error *err);
-
 /* Turns the store at path, or a new one, into the beginning of a replicated store with a new incarnation and node
  * `name` as its only voter. Completes an earlier interrupted attempt. ESDB_EUSAGE: it already has members, or is
  * another store. */
 int rd_log_bootstrap(const char *path, const unsigned char store_id[16], const char *name, struct esdb_error *err);
-
-/* Renames an untrusted store to PATH.damaged-TIME, returned in out ("" if there was no store). It must not be open for
- * appending. ESDB_EUSAGE: it is another store, or not replicated. */
-int rd_log_set_aside(const char *path, const unsigned char store_id[16], char *out, size_t room,
-                     struct esdb_error *err);
 
 /* Opens a replicated store for exclusive writing by this process. ESDB_EUSAGE: it is another store; ESDB_EUNAVAILABLE:
  * another daemon has it open. */
 int rd_log_open(const char *path, const unsigned char store_id[16], struct rd_log **out, struct esdb_error *err);
 void rd_log_close(struct rd_log *l); /* NULL is allowed */
 void rd_log_about(const struct rd_log *l, struct rd_log_about *out);
+
+/* Returns whether the store descends from a restored backup, and restored_position (FORMAT.md, store.yaml). */
+bool rd_log_fork(const struct rd_log *l, uint64_t *position);
+/* Saves that position on a node that does not know it yet. */
+int rd_log_set_fork(struct rd_log *l, uint64_t position, struct esdb_error *err);
 
 /* Returns the driver's initial state, owned by the log and valid until the next call. trail: approximate number of
  * bytes at the end of the log to be remembered by the driver. Their frames are fully verified: ESDB_ECORRUPT. */
@@ -68,7 +57,6 @@ struct es_part;
 struct es_part_begin;
 void rd_log_lacks(struct rd_log *l, uint64_t *segment, struct es_part_begin *out);
 int rd_log_install(struct rd_log *l, const struct es_part *parts, size_t count, struct esdb_error *err);
-const char *rd_log_path(const struct rd_log *l);
 esdb *rd_log_db(const struct rd_log *l);
 
 /* Runs in another thread: reads the whole log slowly, until *stop is set. ESDB_ECORRUPT: the text names the place. */

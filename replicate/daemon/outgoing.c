@@ -1,4 +1,5 @@
 /* outgoing.c: sends consensus messages to peers. */
+#include "format/bytes.h"
 #include "replicate/daemon/daemon_internal.h"
 
 #define APPEND_BYTES (1u << 20) /* size of the frames in one message, unless a single frame is larger */
@@ -9,8 +10,8 @@ static int send_encoded(struct rd_daemon *d, size_t peer, const struct rep_messa
     struct rep_encoded e;
     if (!rep_message_encode(m, &e))
         return 0;
-    const struct rep_bytes parts[] = {{e.head, e.head_len}, e.part[0], e.part[1]};
-    rd_net_send(d->net, peer, parts, 3);
+    const struct rep_bytes parts[] = {{e.head, e.head_len}, e.body};
+    rd_net_send(d->net, peer, parts, 2);
     return 0;
 }
 
@@ -75,4 +76,12 @@ int rd_outgoing_flush(struct rd_daemon *d) {
     for (size_t i = 0; rc == 0 && i < d->config->peer_count; i++)
         rc = flush_peer(d, i);
     return rc;
+}
+
+bool rd_send_number(struct rd_daemon *d, size_t peer, enum rd_message_type type, uint64_t number) {
+    unsigned char m[REP_MESSAGE_HEAD] = {0};
+    fmt_put16(m, (uint16_t)type);
+    fmt_put32(m + 4, sizeof m);
+    fmt_put64(m + 8, number);
+    return peer < d->config->peer_count && rd_net_send(d->net, peer, &(struct rep_bytes){m, sizeof m}, 1);
 }

@@ -5,9 +5,10 @@
  *       |  +-----------------------------------------------------+
  *       |  +-- lost its connection, or its leader: again, by event ids --+
  *       v  |                                                             |
- *     another node leads: FORWARDED ------------------------------------+--- answer of the leader --> answered
+ *     another node leads: FORWARDED ------------------------------------+--- answer of the leader --> PUBLISHING
  *
  *     WAITING: the answer is known, but depends on frames that are not committed yet (a conflict, or existing events).
+ *     PUBLISHING: the leader has committed it. The client is answered once this node has too, so that it can read its own write.
  *
  * Only the node that received a request from its client repeats it. If another node may already have written it, it is
  * repeated with ESDB_IDEMPOTENT, so that it is written only once. If it times out before that is decided, the outcome
@@ -16,8 +17,7 @@
  * A forwarded copy may arrive late, after another copy, or a retry by the client through another node, was written, and
  * could not be recognized as a duplicate. It is therefore valid only in one term, in which the leader knows everything
  * written before, and only until the client is told that the outcome is unknown. That deadline refers to the leader's
- * clock, which the leader broadcasts continuously: the last value received plus the time since then never exceeds its
- * actual clock.
+ * clock (leader_clock.c).
  *
  * If a client dies, its user may retry immediately. A request not yet sent to a leader is then dropped. For a copy
  * already in transit, the leader knows when the request began: if an idempotent request has written one of its event
@@ -36,9 +36,10 @@
 
 #define FORWARD_MARGIN_MS 100
 #define TIMEOUT_MAX_MS 3600000u
+#define PUBLISH_MS 5000u /* how long a receipt waits for this node to catch up */
 #define BY_ID ((unsigned)ESDB_IDEMPOTENT | (unsigned)ESDB_IDEMPOTENT_ANYWHERE)
 
-enum state { QUEUED, SUBMITTED, FORWARDED, WAITING, GONE };
+enum state { QUEUED, SUBMITTED, FORWARDED, WAITING, PUBLISHING, GONE };
 
 struct request {
     struct request *next;
@@ -50,17 +51,17 @@ struct request {
     uint64_t origin;                /* raft id of the sending peer; a node with another id would not know the request */
     uint64_t client_number, number; /* number of the request at its origin, and ours */
     uint64_t began, deadline;
-    uint64_t term; /* from a peer: the only term in which it may be written */
+    uint64_t term; /* from a peer, or forwarded: the only term in which it may be written */
     unsigned flags;
     bool repeated;     /* another node may have written it */
     bool ends_segment; /* has no events: struct es_append_request */
     esdb_batch *batch;
     struct es_buffer bytes;  /* the request, for forwarding */
     uint64_t index;          /* SUBMITTED: index of its frame */
-    struct es_buffer answer; /* WAITING */
+    struct es_buffer answer; /* WAITING, PUBLISHING */
     int code;                /* of that answer */
     uint32_t events;
-    uint64_t rests; /* WAITING: answer when this is committed */
+    uint64_t rests; /* answer when this is committed */
 };
 
 struct rd_requests {
@@ -69,6 +70,7 @@ struct rd_requests {
     struct request *first, **last;
     size_t count;
     uint64_t number;
+    uint64_t overdue; /* a frame that was not published in time; receipts do not wait again until it is */
     unsigned walking; /* the list is being walked: finished requests stay in it until then */
     bool any_gone;
 };
@@ -180,22 +182,28 @@ __attribute__((format(printf, 3, 4))) static void refuse(struct request *q, int 
     answer(q, code, NULL, &err);
 }
 
-void rd_explain(const struct rd_daemon *d, char *out, size_t room) {
-    if (d->leader == 0 && rd_is_removed(d, d->config->node))
-        snprintf(out, room, "this node, %s, was removed from the store's nodes", d->config->node);
-    else if (d->leader == 0)
-        snprintf(out, room, "no leader: %s cannot reach a majority of the nodes", d->config->node);
-    else
-        snprintf(out, room, "the leader, %s, did not accept it in time", rd_member_name(d, d->leader));
+/* Delivers the answer that was kept while WAITING or PUBLISHING. */
+static void deliver_kept(struct request *q) {
+    count(q, q->code, q->events);
+    deliver(q, q->answer.at, q->answer.len);
 }
 
 static void time_is_up(struct request *q) {
     const struct rd_daemon *d = q->all->d;
-    char why[200], names[100];
-    rd_explain(d, why, sizeof why);
+    struct rd_diagnosis why;
+    char names[RD_NAMES_SIZE];
+    if (q->state == PUBLISHING) { /* it is committed, so it has succeeded */
+        q->all->overdue = q->rests;
+        deliver_kept(q);
+        return;
+    }
+    rd_explain(d, &why);
     if (d->ready && !rd_members_joined(d)) {
-        rd_members_missing(d, names, sizeof names);
-        snprintf(why, sizeof why, "appends are waiting for configured nodes that have not joined yet: %s", names);
+        rd_members_missing(d, names);
+        rd_diagnose(&why,
+                    "appends are waiting for configured nodes that have not joined yet: %s (start them, or run "
+                    "esdb-cluster remove NODE)",
+                    names);
     }
     if (q->repeated || q->state == SUBMITTED || q->state == FORWARDED)
         refuse(
@@ -204,25 +212,28 @@ static void time_is_up(struct request *q) {
             "same event_id and --idempotent is safe)",
             q->all->d->options->store);
     else
-        refuse(q, ESDB_EUNAVAILABLE, "%s: %s; nothing was written", q->all->d->options->store, why);
+        refuse(q, ESDB_EUNAVAILABLE, "%s: %s; nothing was written", q->all->d->options->store, why.text);
 }
 
 /* ---- on the leader ---- */
 
-/* The answer is decided, but must wait until the frames it depends on are committed. */
-static void wait_for(struct request *q, int code, const struct esdb_receipt *receipt, const struct esdb_error *err,
-                     uint64_t rests) {
-    if (rep_committed(q->all->d->driver) >= rests) {
-        answer(q, code, receipt, err);
-        return;
-    }
+/* Keeps the answer until frame `rests` is committed here. False: out of memory. */
+static bool keep_answer(struct request *q, int code, const struct esdb_receipt *receipt, const struct esdb_error *err,
+                        uint64_t rests) {
     q->answer.len = 0;
-    if (es_answer_encode(q->client_number, code, receipt, err, &q->answer) < 0)
-        return; /* stays queued for another attempt */
-    q->state = WAITING;
     q->rests = rests;
     q->code = code;
     q->events = receipt ? receipt->count : 0;
+    return es_answer_encode(q->client_number, code, receipt, err, &q->answer) == 0;
+}
+
+/* The answer is decided, but must wait until the frames it depends on are committed. */
+static void wait_for(struct request *q, int code, const struct esdb_receipt *receipt, const struct esdb_error *err,
+                     uint64_t rests) {
+    if (rep_committed(q->all->d->driver) >= rests)
+        answer(q, code, receipt, err);
+    else if (keep_answer(q, code, receipt, err, rests)) /* otherwise it stays queued for another attempt */
+        q->state = WAITING;
 }
 
 /* flags: FMT_FRAME_ROLLS ends the segment. False: not now. */
@@ -343,22 +354,12 @@ void rd_requests_answered(struct rd_requests *r, void *token, enum rep_answer re
 void rd_requests_committed(struct rd_requests *r) {
     uint64_t committed = rep_committed(r->d->driver);
     for (struct request *q = walk(r); q; q = q->next)
-        if (q->state == WAITING && q->rests <= committed) {
-            count(q, q->code, q->events);
-            deliver(q, q->answer.at, q->answer.len);
-        }
+        if ((q->state == WAITING || q->state == PUBLISHING) && q->rests <= committed)
+            deliver_kept(q);
     walked(r);
 }
 
 /* ---- to the leader ---- */
-
-/* Returns a lower bound for the leader's clock at that time. */
-static uint64_t clock_then(const struct rd_peer *p, uint64_t at) {
-    if (at >= p->clock_heard)
-        return p->clock + (at - p->clock_heard);
-    uint64_t before = p->clock_heard - at;
-    return p->clock > before ? p->clock - before : 0;
-}
 
 /* False: the leader cannot be reached now. */
 static bool forward(struct request *q) {
@@ -379,13 +380,14 @@ static bool forward(struct request *q) {
     fmt_put32(head + 4, (uint32_t)(sizeof head + q->bytes.len));
     fmt_put64(head + 8, q->number);
     fmt_put64(head + 16, d->term);
-    fmt_put64(head + 24, clock_then(p, q->deadline) - margin);
-    fmt_put64(head + 32, clock_then(p, q->began));
+    fmt_put64(head + 24, rd_clock_at(p, q->deadline) - margin);
+    fmt_put64(head + 32, rd_clock_at(p, q->began));
     const struct rep_bytes parts[] = {{head, sizeof head}, {q->bytes.at, q->bytes.len}};
     if (!rd_net_send(d->net, leader, parts, 2))
         return false;
     q->state = FORWARDED;
     q->peer = leader;
+    q->term = d->term;
     return true;
 }
 
@@ -401,19 +403,9 @@ void rd_requests_down(struct rd_requests *r, size_t peer) {
             again(q);
 }
 
-static void tell_clock(struct rd_daemon *d) {
-    unsigned char m[RD_CLOCK_SIZE] = {0};
-    fmt_put16(m, RD_CLOCK);
-    fmt_put32(m + 4, sizeof m);
-    fmt_put64(m + 8, rd_now(d));
-    for (size_t i = 0; d->leads && i < d->config->peer_count; i++)
-        if (rd_net_is_up(d->net, i))
-            rd_net_send(d->net, i, &(struct rep_bytes){m, sizeof m}, 1);
-}
-
 void rd_requests_role(struct rd_requests *r) {
     size_t leader = rd_member_peer(r->d, r->d->leader);
-    tell_clock(r->d);
+    rd_clock_broadcast(r->d);
     for (struct request *q = r->first; q; q = q->next) {
         if (q->state == FORWARDED && r->d->leader != 0 && q->peer != leader)
             again(q);
@@ -513,13 +505,19 @@ static bool take_request(struct rd_requests *r, size_t peer, const unsigned char
     return true;
 }
 
-static bool take_clock(struct rd_daemon *d, size_t peer, const unsigned char *bytes, size_t len, const char **why) {
-    *why = "sent an invalid clock";
-    if (len != RD_CLOCK_SIZE || fmt_get64(bytes + 8) == 0)
-        return false;
-    d->peers[peer].clock = fmt_get64(bytes + 8);
-    d->peers[peer].clock_heard = rd_now(d);
-    return true;
+/* The leader has committed the frame, but readers on this node do not see it until this node has, too. A node that
+ * cannot catch up soon answers at once. */
+static void answer_when_published(struct request *q, const struct esdb_receipt *receipt) {
+    struct rd_daemon *d = q->all->d;
+    uint64_t index = receipt->frame_index, latest = rd_now(d) + PUBLISH_MS;
+    bool behind = d->full || rep_committed(d->driver) < q->all->overdue;
+    if (behind || rep_committed(d->driver) >= index || !keep_answer(q, 0, receipt, NULL, index)) {
+        answer(q, 0, receipt, NULL);
+        return;
+    }
+    q->state = PUBLISHING;
+    q->deadline = q->deadline < latest ? q->deadline : latest;
+    rd_daemon_act(d, rep_learn_commit(d->driver, rd_now(d), q->term, index));
 }
 
 static bool take_answer(struct rd_requests *r, const unsigned char *bytes, size_t len) {
@@ -543,23 +541,24 @@ static bool take_answer(struct rd_requests *r, const unsigned char *bytes, size_
     }
     if (code == 0 && q->repeated && !(q->flags & BY_ID))
         receipt.existed = false;
-    answer(q, code, &receipt, &err);
+    if (code == 0)
+        answer_when_published(q, &receipt);
+    else
+        answer(q, code, NULL, &err);
     return true;
 }
 
 bool rd_requests_take(struct rd_requests *r, size_t peer, const unsigned char *bytes, size_t len, const char **why) {
     if (fmt_get16(bytes) == RD_FORWARD)
         return take_request(r, peer, bytes, len, why);
-    if (fmt_get16(bytes) == RD_CLOCK)
-        return take_clock(r->d, peer, bytes, len, why);
     return take_answer(r, bytes, len);
 }
 
 void rd_requests_tick(struct rd_requests *r) {
     uint64_t now = rd_now(r->d);
-    tell_clock(r->d);
+    rd_clock_broadcast(r->d);
     for (struct request *q = walk(r); q; q = q->next)
-        if (q->state != GONE && q->deadline <= now)
+        if (q->state != GONE && (q->deadline <= now || (q->state == PUBLISHING && r->d->full)))
             time_is_up(q);
     walked(r);
 }
@@ -587,7 +586,7 @@ void rd_requests_pump(struct rd_requests *r) {
             go_on = !may_write(q) || submit(q);
         else if (!q->local)
             refuse(q, RD_ENOTLEADER, "not the leader");
-        else if (d->leader != 0 && !d->leads)
+        else if (d->leader != 0 && !d->leads && !rd_was_removed(d))
             go_on = forward(q);
     }
     walked(r);

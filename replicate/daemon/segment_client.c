@@ -312,7 +312,7 @@ static void check_done(uv_work_t *work, int status) {
         return;
     }
     if (!keep_part(f)) {
-        rd_daemon_stop(d, es_fail(d->err, -12, "%s: out of memory for fetched data", d->options->store));
+        rd_daemon_stop(d, es_fail(d->err, -ENOMEM, "%s: out of memory for fetched data", d->options->store));
         return;
     }
     f->begin = after(&f->checked);
@@ -528,10 +528,10 @@ bool rd_fetch_take(struct rd_fetch *f, size_t peer, const unsigned char *bytes, 
 void rd_fetch_want(struct rd_fetch *f, const struct rep_install *install) {
     bool new = f->want.last_index != install->last_index || f->want.last_checksum != install->last_checksum;
     f->want = *install;
-    f->want.configuration = f->want.manifest = NULL;
+    f->want.configuration = NULL;
     if (f->state == IDLE || (f->state == DONE && new)) {
         f->tried = 0;
-        f->wait_until = rd_now(f->d) + WAIT_MS; /* appends wait for what the leader does */
+        f->wait_until = rd_now(f->d) + WAIT_MS; /* prefer a follower: load on the leader delays appends */
         f->bytes = f->state == IDLE ? 0 : f->bytes;
         f->state = ASKING;
         ask(f);

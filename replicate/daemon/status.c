@@ -6,9 +6,6 @@
 #include "libcore/base/error.h"
 #include "replicate/daemon/daemon_internal.h"
 
-#define SILENT_MS 1000u /* a leader hears from every node after each heartbeat, */
-#define SILENT_BEATS 4u /* though some may take longer */
-
 __attribute__((format(printf, 2, 3))) static void put(struct es_buffer *out, const char *format, ...) {
     char text[512];
     va_list args;
@@ -22,51 +19,14 @@ static const char *role_of(const struct rd_daemon *d) {
     return d->leads ? "leader" : d->leader ? "follower" : "candidate";
 }
 
-/* Of a voter: whether the connected node is the one with this raft id. */
-static const char *missing(const struct rd_daemon *d, const struct rep_server *s) {
-    size_t at = rd_member_peer(d, s->id);
-    if (at == d->config->peer_count || s->id == d->raft_id || d->peers[at].raft_id == s->id)
-        return NULL;
-    return d->peers[at].raft_id ? "a node came back without its store, and is being replaced"
-                                : "a node cannot be reached";
-}
-
-const char *rd_trouble(const struct rd_daemon *d) {
-    const struct rep_server *s;
-    size_t count = rep_members(d->driver, &s), voters = 0;
-    size_t nodes = rd_members_wanted(d);
-    for (size_t i = 0; i < count; i++)
-        voters += s[i].role == REP_VOTER;
-    if (d->leader == 0)
-        return rd_is_removed(d, d->config->node)
-                   ? "this node was removed (add it again with esdb-cluster add on another node)"
-                   : "there is no leader";
-    if (voters < nodes)
-        return "not every configured node is a voter";
-    for (size_t i = 0; i < d->config->peer_count; i++)
-        if (i != d->config->self && !rd_is_removed(d, d->config->peers[i].name) && !rd_net_is_up(d->net, i))
-            return "a node cannot be reached";
-    if (rd_disk_is_full(d))
-        return "this node's disk is full";
-    for (size_t i = 0; i < count; i++)
-        if (missing(d, &s[i]))
-            return missing(d, &s[i]);
-    if (!d->leads)
-        return NULL; /* only the leader knows the progress of the others */
-    if (!d->ready)
-        return "the leader is not ready yet";
-    uint64_t committed = rep_committed(d->driver), beats = SILENT_BEATS * d->config->heartbeat_ms;
-    uint64_t silent = beats > SILENT_MS ? beats : SILENT_MS;
-    for (size_t i = 0; i < count; i++) {
-        uint64_t match = 0;
-        size_t at = rd_member_peer(d, s[i].id);
-        const struct rd_peer *p = at < d->config->peer_count && s[i].id != d->raft_id ? &d->peers[at] : NULL;
-        if (p && rd_now(d) - p->heard > silent)
-            return "a node is not responding";
-        if (s[i].id != d->raft_id && (!rep_match(d->driver, s[i].id, &match) || match < committed))
-            return "a node lags behind";
-    }
-    return NULL;
+/* Puts the configured address of a peer, if it has one. */
+static void put_address(const struct rd_daemon *d, size_t peer, const char *before, const char *after,
+                        struct es_buffer *out) {
+    if (peer == d->config->peer_count)
+        return;
+    const struct rd_address *a = &d->config->peers[peer].address;
+    bool ipv6 = strchr(a->host, ':') != NULL;
+    put(out, "%s%s%s%s:%u%s", before, ipv6 ? "[" : "", a->host, ipv6 ? "]" : "", a->port, after);
 }
 
 static void put_member(const struct rd_daemon *d, const struct rep_server *s, bool json, struct es_buffer *out) {
@@ -85,13 +45,36 @@ static void put_member(const struct rd_daemon *d, const struct rep_server *s, bo
             put(out, ",\"match\":%llu,\"lag\":%llu,\"lag_bytes\":%llu,\"queued_bytes\":%zu", (unsigned long long)match,
                 (unsigned long long)(last - match), (unsigned long long)rd_log_behind(d->log, match),
                 peer < d->config->peer_count ? rd_net_queued(d->net, peer) : 0);
+        put_address(d, peer, ",\"address\":\"", "\"", out);
         put(out, "}");
         return;
     }
-    put(out, "%-16s %-8s %-12s", s->address, role, self ? "this node" : up ? "connected" : "unreachable");
-    if (known)
+    put(out, "%-16s %-8s %-12s", s->address, self && rd_was_removed(d) ? "removed" : role,
+        self ? "this node"
+        : up ? "connected"
+             : "unreachable");
+    if (known && match == 0 && !up) /* it has not answered this leader yet */
+        put(out, " progress unknown");
+    else if (known)
         put(out, " match %llu, lag %llu (%llu bytes)", (unsigned long long)match, (unsigned long long)(last - match),
             (unsigned long long)rd_log_behind(d->log, match));
+    put_address(d, peer, " at ", "", out);
+}
+
+/* Lists the configured nodes that should be members but are not. */
+static void put_absent(const struct rd_daemon *d, bool json, struct es_buffer *out) {
+    size_t count = 0;
+    for (size_t i = 0; i < d->config->peer_count; i++) {
+        const char *name = d->config->peers[i].name;
+        if (rd_member_named(d, name) || rd_is_removed(d, name))
+            continue;
+        if (json) {
+            put(out, "%s\"%s\"", count++ ? "," : "", name);
+            continue;
+        }
+        put(out, "%-16s %-8s %-12s", name, "-", "not joined");
+        put_address(d, i, " at ", "\n", out);
+    }
 }
 
 static void put_members(const struct rd_daemon *d, bool json, const char *between, struct es_buffer *out) {
@@ -105,58 +88,67 @@ static void put_members(const struct rd_daemon *d, bool json, const char *betwee
 }
 
 static void put_status(const struct rd_daemon *d, bool json, struct es_buffer *out) {
-    const char *wrong = rd_trouble(d), *leader = d->leader ? rd_member_name(d, d->leader) : "";
+    struct rd_diagnosis why = {""};
+    bool wrong = rd_is_unhealthy(d, &why);
+    const char *leader = d->leader ? rd_member_name(d, d->leader) : "";
     unsigned long long term = rep_term(d->driver), commit = rep_committed(d->driver),
                        last = rep_next_index(d->driver) - 1;
     if (json) {
         put(out, "{\"node\":\"%s\",\"role\":\"%s\",\"leader\":\"%s\",\"term\":%llu,\"commit\":%llu,\"last\":%llu,",
             d->config->node, role_of(d), leader, term, commit, last);
-        put(out, "\"healthy\":%s,\"trouble\":\"%s\",\"members\":[", wrong ? "false" : "true", wrong ? wrong : "");
+        put(out, "\"healthy\":%s,\"trouble\":\"%s\",\"members\":[", wrong ? "false" : "true", why.text);
         put_members(d, true, ",", out);
+        put(out, "],\"not_joined\":[");
+        put_absent(d, true, out);
         put(out, "]}\n");
         return;
     }
     put(out, "node %s: %s, leader %s, term %llu, commit %llu, last %llu\n", d->config->node, role_of(d),
         d->leader ? leader : "none", term, commit, last);
-    put(out, "%s%s\n", wrong ? "not healthy: " : "healthy", wrong ? wrong : "");
+    put(out, "%s%s\n", wrong ? "not healthy: " : "healthy", why.text);
     put_members(d, false, "\n", out);
     put(out, "\n");
+    put_absent(d, false, out);
 }
 
 static int transfer(struct rd_daemon *d, const char *name, struct es_buffer *out) {
-    const struct rep_server *s;
-    size_t count = rep_members(d->driver, &s);
-    uint64_t id = 0;
-    for (size_t i = 0; i < count; i++)
-        if (strcmp(s[i].address, name) == 0 && s[i].role == REP_VOTER)
-            id = s[i].id;
-    if (!d->leads) {
-        put(out, "%s is not the leader; ask %s", d->config->node,
-            d->leader ? rd_member_name(d, d->leader) : "again later");
+    const struct rep_server *s = rd_member_named(d, name);
+    struct rd_diagnosis why;
+    if (d->leader == 0 || rd_was_removed(d)) {
+        rd_explain(d, &why);
+        put(out, "%s", why.text);
         return ESDB_EUNAVAILABLE;
     }
-    if (id == 0 || id == d->raft_id) {
-        put(out, id ? "%s is already the leader\n" : "%s is not a voter of this store", name);
-        return id ? 0 : ESDB_EUSAGE;
+    if (!s || s->role != REP_VOTER) {
+        put(out, "%s is not a voter of this store (see esdb-cluster members)", name);
+        return ESDB_EUSAGE;
     }
-    int rc = rep_transfer(d->driver, rd_now(d), id);
-    if (rc != 0)
-        put(out, "cannot transfer leadership now: %s",
-            rc == REP_EREFUSED ? rep_error(d->driver) : "a change is in progress");
-    rd_daemon_act(d, rc == REP_EREFUSED || rc == REP_ENOTLEADER || rc == REP_EBUSY ? 0 : rc);
-    return rc == 0 ? 0 : ESDB_EUNAVAILABLE;
+    if (s->id == d->leader) {
+        put(out, "%s is already the leader\n", name);
+        return 0;
+    }
+    size_t peer = rd_member_peer(d, s->id);
+    if (d->leads && (peer == d->config->peer_count || !rd_net_is_up(d->net, peer))) {
+        put(out, "cannot transfer leadership: %s cannot be reached", name);
+        return ESDB_EUNAVAILABLE;
+    }
+    if (d->leads ? rd_transfer(d, s->id) == 0 : rd_send_number(d, rd_member_peer(d, d->leader), RD_TRANSFER, s->id))
+        return 0;
+    put(out, "cannot transfer leadership now: %s",
+        d->leads ? "a change is in progress" : "the leader cannot be reached");
+    return ESDB_EUNAVAILABLE;
 }
 
-/* Returns "voter", "standby" or "no member" for a configured node or a member. */
+/* Answers "voter", "standby" or "no member" for a configured node or a member. esdb-cluster compares these words. */
 static int put_node(const struct rd_daemon *d, const char *name, struct es_buffer *out) {
     const struct rep_server *s;
     size_t count = rep_members(d->driver, &s);
     bool known = strcmp(d->config->node, name) == 0;
     for (size_t i = 0; i < count; i++)
         if (strcmp(s[i].address, name) == 0) {
-            bool left = d->leader == 0 && s[i].id == d->raft_id && rd_is_removed(d, name);
+            bool left = s[i].id == d->raft_id && rd_was_removed(d);
             put(out, "%s%s", s[i].role == REP_VOTER ? "voter" : "standby",
-                left ? ", according to its own knowledge (ask another node)" : "");
+                left ? " as far as it knows itself (ask another node)" : "");
             return 0;
         }
     for (size_t i = 0; i < d->config->peer_count; i++)
@@ -202,6 +194,6 @@ int rd_status_answer(struct rd_daemon *d, const char *question, struct es_buffer
     }
     if (strncmp(question, "transfer ", 9) == 0)
         return transfer(d, question + 9, out);
-    put(out, "unknown question");
+    put(out, "unknown request; restart esdb-raftd if the tools were upgraded");
     return ESDB_EUSAGE;
 }

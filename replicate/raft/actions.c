@@ -1,3 +1,4 @@
+/* actions.c: the queue of actions that an event produces, and the memory they refer to until the next event. */
 #include <stdlib.h>
 #include <string.h>
 

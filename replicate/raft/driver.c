@@ -184,7 +184,8 @@ static void publish(struct rep_driver *d) {
 }
 
 /* A leader can only commit with an entry of its own term. libraft writes one only if it believes that something is
- * uncommitted. */
+ * uncommitted. Always writing one also closes the known flaw of single-server membership changes: without it, two
+ * leaders' uncommitted changes can form disjoint majorities. */
 static void ensure_barrier(struct rep_driver *d) {
     if (!leads(d) || d->barrier_term == rep_term(d) || raft_transferee(&d->raft) != 0)
         return;
@@ -554,6 +555,20 @@ static int receive(struct rep_driver *d, uint64_t peer, const struct rep_message
         return rep_receive_install(d, peer, m);
     }
     return rep_refuse(d, "message of unknown type");
+}
+
+/* Passes libraft the heartbeat that the leader would send next. A frame of its term came from it, so it is the frame
+ * that it has committed (Raft's log matching property). */
+int rep_learn_commit(struct rep_driver *d, uint64_t now, uint64_t term, uint64_t index) {
+    struct rep_frame f;
+    if (!rep_begin(d, now))
+        return REP_ESTOPPED;
+    if (term == rep_term(d) && !leads(d) && rep_leader(d) != 0 && index > d->committed && rep_look(d, index, &f) &&
+        f.term == term) {
+        const struct rep_message m = {.type = REP_APPEND, .term = term, .append = {.commit = index}};
+        rep_step_append(d, rep_leader(d), &m, index, term, NULL, 0);
+    }
+    return rep_settle(d);
 }
 
 int rep_receive(struct rep_driver *d, uint64_t now, uint64_t peer, const struct rep_message *m) {

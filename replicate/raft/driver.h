@@ -10,7 +10,19 @@
  * actions are done.
  *
  * An entry of the raft log is a frame of the event log. The driver never holds frames: it refers to them by index and
- * term, and gets their checksums from the host (struct rep_log). Times are milliseconds of a monotonic clock. */
+ * term, and gets their checksums from the host (struct rep_log). Times are milliseconds of a monotonic clock.
+ *
+ * Distributions build libraft with NDEBUG, so a violated precondition corrupts its state silently. The driver therefore
+ * checks every precondition itself, and tests/sim/asserts runs it against a build with assertions.
+ *
+ *   driver.c        events, and validation of everything passed to libraft
+ *   raft_adapter.c  all calls of raft_step
+ *   actions.c       the queue of actions
+ *   membership.c    membership changes
+ *   install.c       catching up by segments, which libraft sees as installing a snapshot
+ *   probe.c         confirmation of leadership for linearizable reads
+ *   full_disk.c     receiving frames when space is short
+ *   message.c       the encoding of messages */
 #ifndef REP_DRIVER_H
 #define REP_DRIVER_H
 
@@ -158,12 +170,16 @@ int rep_tick(struct rep_driver *d, uint64_t now);
 /* A message from an authenticated peer. REP_EREFUSED: it is malformed, and the connection should be closed. */
 int rep_receive(struct rep_driver *d, uint64_t now, uint64_t peer, const struct rep_message *m);
 
-/* The same two events while the disk may be full (full_disk.c). has_space: returns whether there is space for `len` bytes of
+/* The leader of `term` has reported, in the answer to a forwarded append, that frame `index` is committed. This saves
+ * waiting for its next heartbeat. Has no effect unless this node has that frame and is still in that term. */
+int rep_learn_commit(struct rep_driver *d, uint64_t now, uint64_t term, uint64_t index);
+
+/* rep_tick and rep_receive while the disk may be full (full_disk.c). room: returns whether there is space for `len` bytes of
  * frames in addition to the barrier of a new leader. act: carries out the actions between the parts of an append;
  * false: this node has stopped. */
 struct rep_disk {
     void *context;
-    bool (*has_space)(void *context, size_t len);
+    bool (*room)(void *context, size_t len);
     bool (*act)(void *context);
 };
 /* False: this node must not become the leader now, and rep_tick must be postponed. */

@@ -28,7 +28,7 @@ static int receive_append(struct rep_driver *d, uint64_t now, uint64_t peer, con
         struct fmt_frame last = {0};
         struct rep_frames *p = &part.append.frames;
         *p = first_part(&all, &last);
-        if (p->count > 0 && !disk->has_space(disk->context, p->len))
+        if (p->count > 0 && !disk->room(disk->context, p->len))
             *p = all = (struct rep_frames){0};
         bool whole = p->count == all.count;
         all = (struct rep_frames){all.at + p->len, all.len - p->len, all.count - p->count};
@@ -44,7 +44,7 @@ static int receive_append(struct rep_driver *d, uint64_t now, uint64_t peer, con
 }
 
 bool rep_may_lead(const struct rep_driver *d, const struct rep_disk *disk) {
-    return rep_leader(d) == d->options.id || disk->has_space(disk->context, 0);
+    return rep_leader(d) == d->options.id || disk->room(disk->context, 0);
 }
 
 int rep_receive_to(struct rep_driver *d, uint64_t now, uint64_t peer, const struct rep_message *m,

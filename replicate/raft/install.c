@@ -70,7 +70,7 @@ int rep_receive_install(struct rep_driver *d, uint64_t peer, const struct rep_me
     bool same = d->install.last_index == i->last_index && d->install.last_term == i->last_term &&
                 d->install.last_checksum == i->last_checksum;
     d->install = *i;
-    d->install.configuration = d->install.manifest = NULL;
+    d->install.configuration = NULL;
     memcpy(d->install_configuration, i->configuration, i->configuration_len);
     if (same && d->fetched) {
         rep_step_install(d, peer, m, false, &begins);

@@ -1,3 +1,5 @@
+/* membership.c: encodes and changes the membership. Servers are voters or standbys; libraft's SPARE role is not used,
+ * because the leader's timer for such a server goes stale. */
 #include <string.h>
 
 #include "format/bytes.h"
@@ -95,7 +97,8 @@ bool rep_is_sole_voter(const struct rep_driver *d) {
 
 /* ---- changes ---- */
 
-/* Submits a membership that differs in one server. */
+/* Submits a membership that differs in one server. It is submitted alone: a change that libraft rejects in the middle
+ * of a batch leaves a phantom entry in its log. */
 static int change(struct rep_driver *d, const struct rep_server *servers, size_t count) {
     unsigned char *bytes = rep_memory(d, REP_CONFIGURATION_MAX);
     struct rep_entry *e = rep_memory(d, sizeof *e);

@@ -16,7 +16,7 @@
  *    VOTE_RESULT    16 u32 1 granted, 2 pre   20 u32 zero
  *    TIMEOUT_NOW    16 u64 last_index   24 u64 last_term
  *    INSTALL        16 u64 last_index   24 u64 last_term   32 u64 last_checksum   40 u64 configuration_index
- *                   48 u32 configuration_len  52 u32 manifest_len  56 configuration, manifest
+ *                   48 u32 configuration_len  52 u32 zero  56 configuration
  *    PROBE          16 u64 number
  *    PROBE_RESULT   16 u64 number       24 u32 1 follows   28 u32 zero
  * Numbers are little-endian; reserved fields must be zero. */
@@ -74,7 +74,6 @@ static void put_body(const struct rep_message *m, unsigned char *at) {
         fmt_put64(at + 32, m->install.last_checksum);
         fmt_put64(at + 40, m->install.configuration_index);
         fmt_put32(at + 48, (uint32_t)m->install.configuration_len);
-        fmt_put32(at + 52, (uint32_t)m->install.manifest_len);
         break;
     case REP_PROBE:
         fmt_put64(at + 16, m->probe.number);
@@ -92,17 +91,15 @@ bool rep_message_encode(const struct rep_message *m, struct rep_encoded *out) {
         return false;
     out->head_len = shape[m->type].head;
     if (m->type == REP_APPEND) {
-        out->part[0] = (struct rep_bytes){m->append.frames.at, m->append.frames.len};
+        out->body = (struct rep_bytes){m->append.frames.at, m->append.frames.len};
     } else if (m->type == REP_INSTALL) {
         if (m->install.configuration_len > REP_CONFIGURATION_MAX)
             return false;
-        out->part[0] = (struct rep_bytes){m->install.configuration, m->install.configuration_len};
-        out->part[1] = (struct rep_bytes){m->install.manifest, m->install.manifest_len};
+        out->body = (struct rep_bytes){m->install.configuration, m->install.configuration_len};
     }
-    size_t room = shape[m->type].size_max - out->head_len;
-    if (out->part[0].len > room || out->part[1].len > room - out->part[0].len)
+    if (out->body.len > shape[m->type].size_max - out->head_len)
         return false;
-    out->size = out->head_len + out->part[0].len + out->part[1].len;
+    out->size = out->head_len + out->body.len;
     fmt_put16(out->head, (uint16_t)m->type);
     fmt_put32(out->head + 4, (uint32_t)out->size);
     fmt_put64(out->head + 8, m->term);
@@ -140,15 +137,14 @@ static const char *take_install(const unsigned char *at, size_t len, struct rep_
                               .last_term = fmt_get64(at + 24),
                               .last_checksum = fmt_get64(at + 32),
                               .configuration_index = fmt_get64(at + 40),
-                              .configuration_len = fmt_get32(at + 48),
-                              .manifest_len = fmt_get32(at + 52)};
-    size_t rest = len - INSTALL_HEAD;
+                              .configuration_len = fmt_get32(at + 48)};
+    if (fmt_get32(at + 52) != 0)
+        return "a reserved field is not zero";
     if (i->configuration_len > REP_CONFIGURATION_MAX)
         return "the membership is too large";
-    if (i->configuration_len > rest || i->manifest_len != rest - i->configuration_len)
+    if (i->configuration_len != len - INSTALL_HEAD)
         return "its parts do not add up to its size";
     i->configuration = i->configuration_len ? at + INSTALL_HEAD : NULL;
-    i->manifest = i->manifest_len ? at + INSTALL_HEAD + i->configuration_len : NULL;
     return NULL;
 }
 

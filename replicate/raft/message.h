@@ -60,15 +60,13 @@ struct rep_timeout_now {
 };
 
 /* The receiver's log ends before the oldest frame that the leader still sends: everything up to last_index must be
- * fetched. The manifest lists the available segments, and is opaque to the driver. */
+ * fetched. */
 struct rep_install {
     uint64_t last_index, last_term;
     uint64_t last_checksum;       /* of frame last_index */
     uint64_t configuration_index; /* of the newest membership at or below last_index */
     const unsigned char *configuration;
     size_t configuration_len; /* at most REP_CONFIGURATION_MAX */
-    const unsigned char *manifest;
-    size_t manifest_len;
 };
 
 /* Asks whether the sender still leads this term, for linearizable reads. */
@@ -115,11 +113,11 @@ struct rep_bytes {
     size_t len;
 };
 
-/* An encoded message: a head, followed by parts that refer to the message's memory. */
+/* An encoded message: a header, followed by a body that refers to the message's memory. */
 struct rep_encoded {
     unsigned char head[REP_ENCODED_HEAD_MAX];
     size_t head_len;
-    struct rep_bytes part[2];
+    struct rep_bytes body;
     size_t size; /* total size */
 };
 

@@ -8,7 +8,10 @@
  *   START, PERSISTED_SNAPSHOT, SNAPSHOT, CONFIGURATION: the configuration is the library's afterwards
  *   update.messages                    the library's, until the next step; addresses until the next change of membership
  *
- * A batch represents data that libraft never reads, since it is in the log; only configurations are decoded. */
+ * A batch represents data that libraft never reads, since it is in the log; only configurations are decoded.
+ *
+ * Later revisions that also report version 0.22.1 have different ownership rules. Run the tests under ASan before
+ * linking another build. */
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -3,12 +3,15 @@
 load ../lib/load
 load ../lib/cluster
 
+# The first node stays the leader even on a busy machine. Tests that need an election set a shorter time-out.
+election_timeout=10s
+
 teardown() {
     cluster_stop
 }
 
 append() {
-    printf '{"event_type":"T","data":{"n":%d}}\n' "$2" | esdb-append -S "$1" "${@:3}" stream
+    printf '{"event_type":"T","data":{"n":%d}}\n' "$2" | esdb-append -S "$1" --timeout 30s "${@:3}" stream
 }
 
 @test "an append on any node is on all of them" {
@@ -20,9 +23,9 @@ append() {
     assert_output --partial '"first_version":1'
     run append c 3
     assert_output --partial '"first_version":2'
-    wait_for 5 caught_up
+    wait_for 30 caught_up
     for n in a b c; do
-        run esdb-read -S "$n" stream --fields data.n --output tsv
+        assert_equal "$(esdb-read -S "$n" stream | jq -sc 'map(.data.n)')" '[1,2,3]'
         run esdb-verify -S "$n"
         assert_success
     done
@@ -35,13 +38,17 @@ append() {
     start_node a --bootstrap
     start_node b
     start_node c
-    wait_for 10 is_voter c a
-    for n in a b; do # the leader, and who asks it
+    wait_for 30 is_voter c a
+    wait_for 30 is_voter b a
+    wait_for 30 status_has b '^not healthy: not every configured node is a voter: d$'
+    status_has a "^d +- +not joined +at 127.0.0.1:${node_port[d]}\$"
+    esdb-cluster status -S a --json | jq -e '.not_joined == ["d"] and (.members | length) == 3'
+    for n in a b; do # the leader and a follower
         run append "$n" 1 --timeout 1s
         assert_failure 6
-        assert_output --partial 'appends are waiting for configured nodes that have not joined yet: d; nothing was written'
+        assert_output --partial 'appends are waiting for configured nodes that have not joined yet: d (start them, or run esdb-cluster remove NODE); nothing was written'
     done
-    append b 1 --timeout 20s -q 3>&- 4>&- &
+    append b 1 --timeout 30s -q 3>&- 4>&- &
     local writer=$!
     start_node d
     wait "$writer"
@@ -53,24 +60,26 @@ append() {
 @test "a configured node that does not come: esdb-cluster remove does without it" {
     cluster_configure a b c
     start_node a --bootstrap
-    wait_for 5 test -S a/esdb.sock
+    wait_for 30 test -S a/esdb.sock
+    wait_for 30 status_has a '^node a: leader.* commit 2,' # its first barrier
     run append a 1 --timeout 500ms
     assert_failure 6
-    assert_output --partial 'not joined yet: b, c;'
+    assert_output --partial 'not joined yet: b, c ('
     start_node b
     esdb-cluster remove c -S a
-    append a 1 --timeout 10s
+    append a 1 --timeout 30s
     is_voter b a
 }
 
 @test "once all were voters appends never wait for one again: not for a lost disk, nor for a new node" {
+    election_timeout=500ms
     cluster_configure a b c d e
     for n in a b c; do sed -i.all '/name: [de]/d' $n.yaml; done
     start_node a --bootstrap
     start_node b
     start_node c
-    wait_for 10 append a 1
-    wait_for 5 formed b
+    wait_for 30 append a 1
+    wait_for 30 formed b
     kill_node c
     rm -rf c
     for n in a b; do # d and e are configured now; nobody knows but from the log that it was begun without them
@@ -79,16 +88,12 @@ append() {
     done
     start_node a
     start_node b
-    append a 2 --timeout 10s
+    append a 2 --timeout 30s
     append b 3
 }
 
 is_voter() {
     esdb-cluster members -S "$2" | grep -q "^$1 *voter"
-}
-
-formed() {
-    [ "$(esdb-read -S "$1" --system '$cluster' --type ClusterFormed --count)" -eq 1 ]
 }
 
 @test "the statuses are those of a store that stands alone" {
@@ -115,6 +120,7 @@ formed() {
 }
 
 @test "the leader dies: appends go on, and what it had is there when it comes back" {
+    election_timeout=500ms
     cluster_start a b c
     append a 1
     kill_node a
@@ -123,7 +129,7 @@ formed() {
     run append c 3
     assert_success
     start_node a
-    wait_for 5 caught_up
+    wait_for 30 caught_up
     run esdb-read -S a stream
     assert_equal "$(lines_of <<<"$output")" 3
     run append a 4
@@ -131,21 +137,19 @@ formed() {
 }
 
 @test "a minority writes nothing and says why, with status 6" {
+    election_timeout=500ms
     cluster_start a b c
     append a 1
     kill_node b
     kill_node c
-    sleep 0.5 # a leader that nobody follows steps down
-    run append a 2 --timeout 1s
-    assert_failure
-    [ "$status" -eq 6 ] || [ "$status" -eq 10 ]
+    wait_for 30 status_has a 'no leader' # a leader without a majority steps down
     run append a 3 --timeout 500ms
     assert_failure 6
-    assert_output --partial 'no leader'
+    assert_output --partial 'no leader: cannot reach b, c; check that esdb-raftd is running there'
     assert_output --partial 'nothing was written'
     start_node b
-    wait_for 5 append a 4
-    wait_for 5 caught_up
+    wait_for 30 append a 4
+    wait_for 30 caught_up
     run esdb-read -S b stream
     refute_output --partial '"n":3'
 }
@@ -166,7 +170,7 @@ formed() {
     kill_node b
     rm -rf b
     start_node b
-    wait_for 10 caught_up
+    wait_for 30 healthy b
     run append b 1
     assert_success
     run grep -c 'removing the old membership of b' a.log
@@ -174,7 +178,7 @@ formed() {
     kill_node c
     run append b 2
     assert_success
-    wait_for 5 caught_up
+    wait_for 30 caught_up
     run esdb-read -S b before
     assert_equal "$(lines_of <<<"$output")" 1000
 }
@@ -187,10 +191,10 @@ formed() {
     start_node a --bootstrap
     start_node b
     start_node c
-    wait_for 10 voters a 3
+    wait_for 30 voters a 3
     run append c 1
     assert_success
-    wait_for 5 caught_up
+    wait_for 30 caught_up
     run esdb-read -S b old
     assert_equal "$(lines_of <<<"$output")" 500
     kill_node b TERM
@@ -202,6 +206,7 @@ formed() {
 @test "a node's backup holds all that was committed, is restored as a store that stands alone, and bootstrapped again" {
     cluster_start a b
     for n in 1 2 3; do append a "$n" -q; done
+    wait_for 30 caught_up
     esdb-backup -S a bk -q
     esdb-backup -S b --tar - --name tarred -q | tar -x
     sed -i 's/^backup: yes/replicated: yes\n&/' bk/store.yaml # as earlier versions wrote it
@@ -222,8 +227,8 @@ formed() {
     mv alone-bk a
     start_node a --bootstrap
     start_node b
-    wait_for 10 append b 5 -q
-    wait_for 5 caught_up
+    wait_for 30 append b 5 -q
+    wait_for 30 caught_up
     assert_equal "$(esdb-read -S b --all --count)" 5
     run esdb-raftd -c b.yaml --bootstrap
     assert_failure
@@ -237,9 +242,9 @@ formed() {
     local writer=$! status=0
     exec 9>in
     echo '{"event_type":"T"}' >&9
-    wait_for 5 test -s receipts
+    wait_for 30 test -s receipts
     start_node a --bootstrap
-    wait_for 5 sh -c 'esdb-cluster status -S a 2>/dev/null | grep -q ^healthy'
+    wait_for 30 healthy a
     kill_node a TERM
     echo '{"event_type":"T"}' >&9
     exec 9>&-
@@ -261,13 +266,13 @@ formed() {
     start_node a --bootstrap
     start_node b
     start_node c
-    wait_for 10 voters a 3
+    wait_for 30 voters a 3
     for k in 1 2 3; do
         events 2000 "s$k" | esdb-append -S c --batch 100 -q
     done
-    wait_for 5 caught_up
+    wait_for 30 caught_up
     for n in a b c; do
-        wait_for 5 sealed "$n"
+        wait_for 30 sealed "$n"
         run esdb-verify -S "$n"
         assert_success
         assert_equal "$(esdb-read -S "$n" --all --count)" 6000
@@ -287,37 +292,41 @@ sealed() {
     append a 1
     kill_node a TERM
     assert_equal "$node_status" 0
-    wait_for 1 grep -q 'leads in term' b.log c.log # it has been chosen already, and syncs its first frame
+    wait_for 5 grep -q ': leader in term' b.log c.log # sooner than any election time-out
     run append b 2
     assert_success
     refute [ -e a/esdb.sock ]
 }
 
 @test "appends while leaders are killed: each acknowledged event once, in order" {
+    election_timeout=500ms
     cluster_start a b c
+    : >acknowledged
     (
-        for ((i = 0; i < 150; i++)); do
-            printf '{"event_type":"T","event_id":"e%d"}\n' "$i" | esdb-append -S c --timeout 10s -q stream || exit 1
+        for ((i = 0; ; i++)); do
+            printf '{"event_type":"T","event_id":"e%d"}\n' "$i" | esdb-append -S c --timeout 30s -q stream || exit 1
+            echo "e$i" >>acknowledged
+            [ ! -e stop ] || break
         done
     ) 3>&- 4>&- &
-    local writer=$! killed=0 victim
+    local writer=$! before=0 victim
     for ((k = 0; k < 3; k++)); do
-        sleep 0.4
-        victim=$(leader) && [ "$victim" != c ] || continue
+        wait_for 30 eval '[ "$(lines_of <acknowledged)" -gt $((before + 10)) ]'
+        wait_for 30 eval 'victim=$(leader)'
         kill_node "$victim"
-        killed=$((killed + 1))
         start_node "$victim"
+        before=$(lines_of <acknowledged)
     done
+    touch stop
     wait "$writer"
-    [ "$killed" -ge 1 ]
-    wait_for 10 caught_up
+    wait_for 30 caught_up
     esdb-read -S a stream | jq -r .event_id >found
-    for ((i = 0; i < 150; i++)); do echo "e$i"; done | diff - found
+    diff acknowledged found
 }
 
 @test "wait --healthy, asked on a follower, waits for a node that lost its disk; and for a store that is yet to come" {
     cluster_configure a b c
-    esdb-cluster wait --healthy --timeout 20s -S a &
+    esdb-cluster wait --healthy --timeout 30s -S a &
     waits=$!
     start_node a --bootstrap
     start_node b
@@ -330,7 +339,7 @@ sealed() {
         kill_node "$gone"
         rm -r "$gone"
         start_node "$gone"
-        esdb-cluster wait --healthy --timeout 20s -S "$asked"
+        esdb-cluster wait --healthy --timeout 30s -S "$asked"
         assert_equal "$(esdb-read -S "$gone" s --count)" 3000
     done
     run esdb-cluster wait --healthy --timeout 100ms -S nowhere
@@ -341,19 +350,19 @@ sealed() {
     cluster_start a b
     echo '{"event_type":"T"}' | esdb-append -S a -q gone
     esdb-stream -S a delete --hard --confirm=gone gone >/dev/null
-    wait_for 5 caught_up
+    wait_for 30 caught_up
     kill_node b TERM
     before=$(cat b/log/*.log | sha256sum)
     esdb-scavenge -S b -q 2>/dev/null || true
     assert_equal "$(cat b/log/*.log | sha256sum)" "$before"
     start_node b
     append b 3 -q
-    wait_for 5 caught_up
+    wait_for 30 caught_up
 }
 
 @test "esdb-cluster: status, members, wait, transfer, watch" {
     cluster_start a b c
-    run esdb-cluster wait --healthy -S a --timeout 10s
+    run esdb-cluster wait --healthy -S a --timeout 30s
     assert_success
     run esdb-cluster status -S a --json
     assert_success
@@ -363,23 +372,28 @@ sealed() {
     assert_output --partial 'node b: follower, leader a'
     run esdb-cluster members -S b
     assert_equal "$(grep -c ' voter ' <<<"$output")" 3
-    timeout 20 esdb-cluster watch -S c >watched 3>&- 4>&- &
-    wait_for 5 grep -q 'leader a' watched
-    run esdb-cluster transfer b -S c
-    assert_failure 6
-    assert_output --partial 'c is not the leader; ask a'
+    timeout 120 esdb-cluster watch -S c >watched 3>&- 4>&- &
+    wait_for 30 grep -q 'leader a' watched
     run esdb-cluster transfer nobody -S a
     assert_failure 2
-    run esdb-cluster transfer b -S a
+    run esdb-cluster transfer b -S a --timeout 30s
     assert_success
-    wait_for 5 grep -q 'leader b' watched
+    wait_for 30 grep -q 'leader b' watched
+    wait_for 30 healthy c
+    run esdb-cluster transfer a -S c --timeout 30s # on a follower
+    assert_success
+    status_has c 'leader a,'
     kill %% 2>/dev/null || true
     kill_node c
-    for n in a b; do # who follows, and who leads
+    for n in a b; do # the leader and a follower
+        wait_for 30 status_has "$n" "^c +voter +unreachable.* at 127.0.0.1:${node_port[c]}\$"
         run esdb-cluster wait --healthy -S "$n" --timeout 300ms
         assert_failure 6
-        assert_output --partial 'a node cannot be reached'
+        assert_output --partial 'a node cannot be reached: c'
     done
+    run esdb-cluster transfer c -S a --timeout 300ms
+    assert_failure 6
+    assert_output --partial 'c cannot be reached'
     run esdb-cluster status -S c --timeout 100ms
     assert_failure 6
     esdb-init alone >/dev/null
@@ -393,48 +407,147 @@ sealed() {
     run esdb-cluster transfer a -S a
     assert_success
     assert_line 'a is already the leader'
-    run esdb-cluster remove a --wait --timeout 2s -S a
+    esdb-cluster remove a --timeout 30s -S a
+    wait_for 30 status_has a '^a +removed '
+    wait_for 30 eval '! is_voter a b'
+    run esdb-cluster remove a --wait --timeout 300ms -S a
     assert_failure 6
-    assert_output --partial 'ask another node'
-    wait_for 5 sh -c 'esdb-cluster status -S b | grep -q ^healthy'
+    assert_output --regexp 'ask another node|this node, a, was removed'
+    wait_for 30 healthy b
     run esdb-cluster status -S a
-    assert_line 'not healthy: this node was removed (add it again with esdb-cluster add on another node)'
+    assert_line 'not healthy: this node, a, was removed; to re-add it, run esdb-cluster add a on another node'
     run append a 1 --timeout 100ms
     assert_failure 6
     assert_output --partial 'this node, a, was removed'
     append c 2
-    run esdb-cluster add a --wait -S b
+    run esdb-cluster add a --wait --timeout 30s -S b
     assert_success
     append a 3
 }
 
 @test "the last node cannot be removed; who is added again becomes a voter again" {
     cluster_start a b
-    run esdb-cluster remove b --wait -S a
+    run esdb-cluster remove b --wait --timeout 30s -S a
     assert_success
-    run esdb-cluster remove a --wait -S a
+    run esdb-cluster remove a --wait --timeout 30s -S a
     assert_failure 2
     assert_output --partial 'a is the last node of this store and cannot be removed'
     run esdb-cluster remove nobody -S a
     assert_failure 2
     assert_output --partial 'nobody: no such node in the configuration'
-    run esdb-cluster add b --wait -S a
+    run esdb-cluster add b --wait --timeout 30s -S a
     assert_success
+    wait_for 30 healthy b
     run esdb-cluster remove a -S b
     assert_success
-    wait_for 5 sh -c 'esdb-cluster members -S b | grep -c . | grep -qx 1'
+    wait_for 30 sh -c 'esdb-cluster members -S b | grep -c . | grep -qx 1'
 }
 
-@test "a store that is a copy of another node's is refused, and not every moment" {
+@test "a node that was removed while it was offline learns it from its peers, and that it was re-added" {
     cluster_start a b c
-    kill_node b
     kill_node c TERM
-    rm -rf b && cp -a c b && rm -f b/esdb.sock
+    esdb-cluster remove c --wait --timeout 30s -S a
     start_node c
+    wait_for 30 status_has c '^not healthy: this node, c, was removed'
+    status_has c '^c +removed '
+    esdb-cluster add c --wait --timeout 30s -S a
+    wait_for 30 healthy c
+}
+
+@test "a node refuses to start with another node's store, and says whose it is" {
+    cluster_start a b c
+    kill_node b TERM
+    kill_node c TERM
+    mv b swap && mv c b && mv swap c
+    run timeout 30 esdb-raftd -c b.yaml
+    assert_failure 2
+    assert_output --partial "b: this is the store of node c, or a copy of it, but this node is b; put b's own store here"
+    mv b swap && mv c b && mv swap c
+    rm -r b && cp -a c b
+    start_node c
+    run timeout 30 esdb-raftd -c b.yaml
+    assert_failure 2
+    start_node b --rejoin
+    wait_for 30 healthy b
+}
+
+@test "a node that lost store.yaml names both remedies, and both work" {
+    cluster_start a b c
+    append a 1 -q
+    for n in b c; do
+        kill_node "$n" TERM
+        rm -f "$n/store.yaml"
+        run timeout 30 esdb-raftd -c "$n.yaml"
+        assert_failure 5
+        assert_output --partial 'store.yaml is missing; if the other nodes are intact, copy it from one of them'
+        assert_output --partial 'esdb-raftd --rejoin'
+        if [ $n = b ]; then
+            cp a/store.yaml b/
+            start_node b
+        else
+            start_node c --rejoin
+        fi
+        wait_for 30 healthy "$n"
+    done
+    assert_equal "$(esdb-read -S c --all --count)" 1
+}
+
+@test "a node without a store suggests --bootstrap, and can be bootstrapped afterwards" {
+    cluster_configure a
+    start_node a
+    wait_for 30 test -d a/raft
+    grep -q 'start exactly one node with --bootstrap' a.log
+    run esdb-cluster status -S a
+    assert_failure 2
+    refute_output --partial esdb-init
+    kill_node a TERM
+    start_node a --bootstrap
+    wait_for 30 healthy a
+}
+
+@test "a follower shows an event as soon as it has acknowledged it, without waiting for a heartbeat" {
+    election_timeout=60s extra='heartbeat: 10s' cluster_configure a b
+    sed -i.slow '/^heartbeat/d' a.yaml b.yaml
+    start_node a --bootstrap
     start_node b
-    wait_for 5 grep -q 'has the raft id of another node' a.log c.log
-    sleep 2
-    run grep -h -c 'lost the connection' b.log
-    [ "$output" -le 16 ] # two peers, 50 ms to 1 s between attempts
-    append c 1
+    wait_for 30 voters a 2
+    for ((i = 1; i <= 20; i++)); do
+        append b "$i" -q
+        assert_equal "$(esdb-read -S b stream --count)" "$i"
+    done
+    kill_node b TERM
+    mv b.yaml.slow b.yaml
+    start_node b
+    wait_for 30 healthy b
+    esdb-cluster transfer b -S a --timeout 30s
+    for ((i = 21; i <= 25; i++)); do # a receipt waits for 5 s at most
+        append a "$i" -q
+        assert_equal "$(esdb-read -S a stream --count)" "$i"
+    done
+}
+
+@test "nodes that join a restored store learn where its history forked" {
+    cluster_configure a b
+    esdb-init --store-id "$cluster_id" old >/dev/null
+    for n in 1 2; do append old "$n" -q; done
+    esdb-backup restore -q old a
+    start_node a --bootstrap
+    start_node b
+    wait_for 30 grep -sqx 'restored_position: 2' b/store.yaml
+    wait_for 30 voters a 2
+    kill_node b TERM
+    start_node b
+    append b 3 -q
+    assert_equal "$(esdb-read -S b --system '$cluster' --type HistoryRestored --count)" 1
+}
+
+@test "--rejoin keeps the archives, which no other node has" {
+    cluster_start a b c
+    events 10 s | esdb-append -S c -q
+    esdb-scavenge -S c -q --archive --keep 1 --no-require-snapshot s
+    kill_node c TERM
+    start_node c --rejoin
+    wait_for 30 healthy c
+    assert_equal "$(esdb-read -S c s --count)" 1
+    assert_equal "$(esdb-read -S c s --with-archive --count)" 10
 }

@@ -3,6 +3,9 @@
 load ../lib/load
 load ../lib/cluster
 
+# The first node stays the leader even on a busy machine. Tests that need an election set a shorter time-out.
+election_timeout=10s
+
 teardown() {
     cluster_stop
     ! mountpoint -q "$PWD/disk" || umount -l disk
@@ -18,11 +21,21 @@ big_cluster() {
     cluster_configure "${@:2}"
     events $(($1 * 180)) before | esdb-append -S "$first" -q --batch 20
     start_node "$first" --bootstrap
-    wait_for 5 test -S "$first/esdb.sock"
+    wait_for 30 test -S "$first/esdb.sock"
+}
+
+# A second per segment, which leaves a test time to interfere with a fetch.
+slow=$'\n  fetch_rate: 64K'
+
+# unthrottle NODE: restarts it without that limit.
+unthrottle() {
+    kill_node "$1" TERM
+    sed -i '/fetch_rate:/d' "$1.yaml"
+    start_node "$1"
 }
 
 append() {
-    printf '{"event_type":"T","data":{"n":%d}}\n' "$2" | esdb-append -S "$1" "${@:3}" stream
+    printf '{"event_type":"T","data":{"n":%d}}\n' "$2" | esdb-append -S "$1" --timeout 30s "${@:3}" stream
 }
 
 same_frames() {
@@ -34,10 +47,11 @@ same_frames() {
 }
 
 @test "nodes with empty directories join a store of many segments: they fetch it, and hold the same" {
+    election_timeout=1s
     big_cluster 12 a b c
     start_node b
     start_node c
-    wait_for 20 voters a 3
+    wait_for 30 voters a 3
     assert [ "$(find a/log -name '*.log' | wc -l)" -ge 5 ]
     run grep -c 'installed fetched frames' b.log c.log
     assert_line b.log:1
@@ -48,23 +62,23 @@ same_frames() {
         assert [ ! -e "$n/fetch" ]
     done
     append b 1
-    wait_for 5 caught_up
+    wait_for 30 caught_up
     kill_node a
-    wait_for 5 append c 2
+    wait_for 30 append c 2
 }
 
 @test "what one node erases is hidden on all, and scavenging removes it from each one's disk" {
     cluster_start a b c
     printf '{"event_type":"T","event_id":"e%d","data":"jellyfish%d"}\n' 1 1 2 2 | esdb-append -q -S b s
-    wait_for 5 caught_up
+    wait_for 30 caught_up
     esdb-scavenge -q -S c --erase e1
-    wait_for 5 caught_up
+    wait_for 30 caught_up
     assert_equal "$(esdb-read -S a s | jq -r .event_id)" e2
     for n in a b; do esdb-scavenge -q -S "$n"; done
     run grep -rla jellyfish1 a b c
     assert_output ''
     append a 3
-    wait_for 5 caught_up
+    wait_for 30 caught_up
     for n in a b c; do esdb-verify -q -S "$n"; done
     # nothing is left to do: no segment ends for it
     before=$(find a/log -name '*.log' | wc -l)
@@ -78,14 +92,14 @@ same_frames() {
     assert_equal "$(od -An -tu1 -j24 -N1 a/log/0000000000000001.log | tr -d ' ')" 1
     start_node b
     start_node c
-    wait_for 20 voters a 3
+    wait_for 30 voters a 3
     assert_equal "$(grep -c 'installed fetched frames' b.log c.log | sort | tr '\n' ' ')" 'b.log:1 c.log:1 '
-    wait_for 5 caught_up
+    wait_for 30 caught_up
     esdb-scavenge -S c --compress -q
     assert_equal "$(od -An -tu1 -j24 -N1 c/log/0000000000000001.log | tr -d ' ')" 1
     assert_equal "$(od -An -tu1 -j24 -N1 b/log/0000000000000001.log | tr -d ' ')" 0
     append b 1
-    wait_for 5 caught_up
+    wait_for 30 caught_up
     same_frames a b c
     for n in a b c; do
         run esdb-verify -S "$n"
@@ -94,7 +108,7 @@ same_frames() {
     kill_node c
     append a 2
     start_node c
-    wait_for 10 caught_up
+    wait_for 30 caught_up
     same_frames a c
 }
 
@@ -111,59 +125,63 @@ scavenged_cluster() {
 @test "a new node joins a store from which something was scavenged, and who follows it there misses nothing" {
     scavenged_cluster
     start_node b
-    wait_for 10 test -S b/esdb.sock
+    wait_for 30 test -S b/esdb.sock
     esdb-tail -S b --all -n 0 >tailed 2>said 3>&- &
     tail=$!
-    wait_for 20 grep -q 'installed fetched frames' b.log
-    wait_for 10 append a 1 -q
-    wait_for 10 caught_up
+    wait_for 30 grep -q 'installed fetched frames' b.log
+    wait_for 30 append a 1 -q
+    wait_for 30 caught_up
     assert_equal "$(esdb-read -S b s --count)" 1000
     run esdb-verify -S b
     assert_success
-    wait_for 5 sh -c '[ "$(wc -l <tailed)" -eq 1001 ]'
+    wait_for 30 sh -c '[ "$(wc -l <tailed)" -eq 1001 ]'
     kill "$tail"
     assert_equal "$(cat said)" ''
     kill_node b TERM
     start_node b
-    wait_for 10 append b 2 -q
+    wait_for 30 append b 2 -q
 }
 
 @test "a node that was away while the others compacted what it lacks says so, and comes back by --rejoin" {
+    election_timeout=1s
     cluster_configure a b c
     esdb-init --segment-size 64K --store-id "$cluster_id" a >/dev/null
     start_node a --bootstrap
     start_node b
     start_node c
-    wait_for 10 voters a 3
+    wait_for 30 voters a 3
     append a 1 -q
-    wait_for 5 caught_up
+    wait_for 30 caught_up
     kill_node c TERM
     events 2000 s | esdb-append -S a -q --batch 50
+    wait_for 30 caught_up
     for n in a b; do
+        wait_for 30 esdb-read -S "$n" --consistent --all --count
         esdb-scavenge -S "$n" -q --before-version 1500 --no-require-snapshot s
         kill_node "$n" TERM # or it remembers the frames as they were
         start_node "$n"
     done
-    wait_for 10 append a 2 -q
-    run timeout 20 esdb-raftd -c c.yaml
+    wait_for 30 append a 2 -q
+    run timeout 60 esdb-raftd -c c.yaml
     assert_failure 6
     assert_output --partial 'was compacted on the other node'
     start_node c --rejoin
-    wait_for 20 caught_up
+    wait_for 30 caught_up
     assert_equal "$(esdb-read -S c s --count)" 500
 }
 
 @test "only what is missing travels, and a fetch that breaks off goes on where it was" {
-    more=$'\n  fetch_rate: 400K' big_cluster 20 a b
+    election_timeout=2s
+    more=$slow big_cluster 20 a b
     start_node b
-    wait_for 20 test -e b/fetch
-    wait_for 10 parts_of b 3
+    wait_for 30 parts_of b 3
     kill_node b
     kept=$(du -sb b/fetch | cut -f 1)
     assert [ "$kept" -ge 100000 ]
+    unthrottle a
     start_node b
-    wait_for 20 grep -q 'installed fetched frames' b.log
-    wait_for 5 caught_up
+    wait_for 30 grep -q 'installed fetched frames' b.log
+    wait_for 30 caught_up
     # what the second run says it fetched is what was left
     left=$(grep ' fetched [0-9]* KB' b.log | tail -n 1 | grep -o '[0-9]* KB' | cut -d ' ' -f 1)
     all=$(find a/log -name '*.log' -printf '%s\n' | awk '{ n += $1 } END { print int(n / 1024) }')
@@ -174,23 +192,25 @@ scavenged_cluster() {
     kill_node b
     events 1500 later | esdb-append -S a -q --batch 20 --timeout 300ms || true
     start_node b
-    wait_for 10 append a 1
-    events 3000 later | esdb-append -S a -q --batch 20
-    wait_for 10 caught_up
+    wait_for 30 append a 1
+    events 3000 later | esdb-append -S a -q --timeout 30s --batch 20
+    wait_for 30 caught_up
     run esdb-verify -S b
     assert_success
 }
 
+# parts_of NODE COUNT: it has begun to fetch at least COUNT segments; COUNT is 2 or more.
 parts_of() {
-    [ "$(find "$1/fetch" -name '*.part' | wc -l)" -ge "$2" ]
+    local parts=("$1"/fetch/*.part)
+    [ "${#parts[@]}" -ge "$2" ]
 }
 
 @test "bytes that are not what was written: the node stops with status 5, says where, and takes no part" {
     big_cluster 6 a b c
     start_node b
     start_node c
-    wait_for 20 voters a 3
-    wait_for 5 caught_up
+    wait_for 30 voters a 3
+    wait_for 30 caught_up
     for place in trail old; do
         kill_node b TERM
         if [ $place = trail ]; then
@@ -204,7 +224,7 @@ parts_of() {
         chmod u+w "$victim"
         printf '\377\377\377' | dd of="$victim" bs=1 seek=$offset conv=notrunc status=none
         start_node b
-        wait_for 10 ended b
+        wait_for 30 ended b
         node_status=0
         wait "${node_pid[b]}" || node_status=$?
         unset 'node_pid[b]'
@@ -214,20 +234,23 @@ parts_of() {
         assert_output --partial 'no longer participates'
         cp before "$victim"
         start_node b
-        wait_for 5 append b 1
-        wait_for 5 caught_up
+        wait_for 30 append b 1
+        wait_for 30 caught_up
     done
     run esdb-cluster members -S a
     assert_output --regexp 'b +voter'
 }
 
 @test "a leader that finds damage while it looks an event up ends, and the next leader does what was asked for" {
+    election_timeout=1s
     cluster_start a b c
     printf '{"event_type":"T","event_id":"%s","data":{"at":"place-%s"}}\n' x x y y | esdb-append -S a -q --batch 1 stream
+    wait_for 30 caught_up
+    esdb-cluster transfer a -S a --timeout 30s
     victim=$(find a/log -name '*.log')
     offset=$(grep -abo place-x "$victim" | cut -d : -f 1)
     printf P | dd of="$victim" bs=1 seek="$offset" conv=notrunc status=none
-    run esdb-append -S b --idempotent stream <<<'{"event_type":"T","event_id":"x","data":{"at":"place-x"}}'
+    run esdb-append -S b --timeout 30s --idempotent stream <<<'{"event_type":"T","event_id":"x","data":{"at":"place-x"}}'
     assert_success
     assert_output --partial '"first_version":0,"last_version":0,"existed":true'
     node_status=0
@@ -247,21 +270,22 @@ parts_of() {
     ln -s disk/store b
     big_cluster 80 a b
     start_node b
-    wait_for 10 grep -q 'disk full: fetching will resume' b.log
+    wait_for 30 grep -q 'disk full: fetching will resume' b.log
     sleep 1.5 # it tries again meanwhile
     kill -0 "${node_pid[b]}"
     mount -o remount,size=64m disk
-    wait_for 20 caught_up
+    wait_for 30 caught_up
     run esdb-verify -S b
     assert_success
 }
 
 @test "a node that ends while it installs goes on with a store whose first frames are older than the cluster" {
-    more=$'\n  fetch_rate: 400K' big_cluster 12 a b
+    more=$slow big_cluster 20 a b
     start_node b
-    wait_for 10 parts_of b 2
+    wait_for 30 parts_of b 2
     third=$(find a/log -name '*.log' | sort | sed -n 3p)
     mkdir "b/log/$(basename "$third")" # installing gets as far as that
+    unthrottle a
     wait "${node_pid[b]}" || true
     unset 'node_pid[b]'
     run tail -n 1 b.log
@@ -269,8 +293,8 @@ parts_of() {
     rmdir "b/log/$(basename "$third")"
     esdb-verify -S b --repair
     start_node b
-    wait_for 10 grep -q 'committed [1-9]' b.log
-    wait_for 20 caught_up
+    wait_for 30 grep -q 'committed [1-9]' b.log
+    wait_for 30 caught_up
     run esdb-verify -S b
     assert_success
 }
@@ -280,12 +304,13 @@ ended() {
 }
 
 @test "--rejoin: the damaged store is kept aside, the node comes back as another one and has everything" {
+    election_timeout=1s
     big_cluster 6 a b c
     start_node b
     start_node c
-    wait_for 20 voters a 3
+    wait_for 30 voters a 3
     append a 1
-    wait_for 5 caught_up
+    wait_for 30 caught_up
     kill_node b TERM
     id=$(id_of b)
     victim=$(find b/log -name '*.log' | sort | head -n 1)
@@ -301,32 +326,28 @@ ended() {
     assert_output --partial 'cannot tell what it voted for'
     assert_output --partial 'esdb-raftd --rejoin'
     start_node b --rejoin
-    wait_for 20 grep -q 'removing the old membership of b' a.log
-    wait_for 20 caught_up
-    wait_for 10 append b 2
+    wait_for 30 grep -q 'removing the old membership of b' a.log c.log
+    wait_for 30 caught_up
+    wait_for 30 append b 2
     run ls -d b.damaged-*
     assert_success
     assert [ "$(id_of b)" != "$id" ]
     run esdb-verify -S b
     assert_success
-    wait_for 10 health b
+    wait_for 30 healthy b
     kill_node a
-    wait_for 5 append b 3
-    wait_for 5 caught_up
+    wait_for 30 append b 3
+    wait_for 30 caught_up
 }
 
 id_of() {
     grep -o 'starting as .*, raft id [0-9a-f]*' "$1.log" | tail -n 1 | grep -o '[0-9a-f]*$'
 }
 
-health() {
-    esdb-cluster status -S a | grep -q '^healthy'
-}
-
 @test "a daemon that runs keeps its store from --rejoin; another store is not touched" {
     cluster_configure a b
     start_node a --bootstrap
-    wait_for 5 test -S a/esdb.sock
+    wait_for 30 test -S a/esdb.sock
     free_port again
     sed "s/^listen.*/listen: 127.0.0.1:$again/" a.yaml >again.yaml
     run timeout 10 esdb-raftd -c again.yaml --rejoin
@@ -341,11 +362,11 @@ health() {
 @test "a peer whose segment is damaged: what it gave is thrown away, and another one is asked" {
     big_cluster 12 a b c
     start_node b
-    wait_for 20 voters a 2
+    wait_for 30 voters a 2
     victim=$(find b/log -name '*.log' | sort | sed -n 3p)
     flip "$victim" 30000
     start_node c # asks b, which does not lead
-    wait_for 20 grep -q 'installed fetched frames' c.log
+    wait_for 30 grep -q 'installed fetched frames' c.log
     run cat c.log
     assert_output --partial "b sent damaged data: c/fetch/$(basename "$victim" .log).part, offset"
     run esdb-verify -S c
@@ -356,27 +377,27 @@ health() {
 @test "a node that fetches loses its peer, and is stopped in the middle: it goes on with what it has" {
     more=$'\n  fetch_rate: 400K' big_cluster 20 a b c
     start_node b
-    wait_for 20 voters a 2
+    wait_for 30 voters a 2
     start_node c
-    wait_for 10 parts_of c 2
+    wait_for 30 parts_of c 2
     kill_node b
-    wait_for 10 parts_of c 5
+    wait_for 30 parts_of c 5
     kill_node c TERM
     assert_equal "$node_status" 0
     start_node b
     start_node c
     wait_for 30 grep -q 'installed fetched frames' c.log
-    wait_for 10 caught_up
+    wait_for 30 caught_up
     run esdb-verify -S c
     assert_success
 }
 
 @test "a disk that fails while segments come: the node stops, and what the disk did not take is fetched again" {
-    more=$'\n  fetch_rate: 400K' big_cluster 20 a b
+    more=$slow big_cluster 20 a b
     EIO_SWITCH=$PWD/eio LD_PRELOAD=$BUILD_DIR/faults/eioshim.so start_node b
-    wait_for 10 parts_of b 3
+    wait_for 30 parts_of b 3
     : >eio
-    wait_for 10 gone b
+    wait_for 30 gone b
     node_status=0
     wait "${node_pid[b]}" || node_status=$?
     unset 'node_pid[b]'
@@ -384,6 +405,7 @@ health() {
     for part in b/fetch/*.part; do # what is left was synced whole
         cmp "$part" "a/log/$(basename "$part" .part).log"
     done
+    unthrottle a
     start_node b
     wait_for 30 caught_up
     run esdb-verify -S b
@@ -394,31 +416,25 @@ gone() {
     ! kill -0 "${node_pid[$1]}" 2>/dev/null
 }
 
-# leads NODE FORMER: the leadership was handed over.
-leads() {
-    esdb-cluster transfer "$1" -S "$2"
-    esdb-cluster status -S "$1" | grep -q "^node $1: leader"
-}
-
 @test "what was fetched is removed when another leader still had the missing frames" {
-    more=$'\n  fetch_rate: 400K' big_cluster 20 a b c
+    more=$slow big_cluster 20 a b c
     kill_node a TERM
     sed -i '/trail:/d' a.yaml # b remembers less than a
     start_node a
     start_node b
-    wait_for 10 caught_up
+    wait_for 30 voters a 2
     kill_node b TERM
     start_node b
     for restart in no yes; do
-        wait_for 10 leads b a
+        esdb-cluster transfer b -S a --timeout 30s
         start_node c
-        wait_for 10 parts_of c 2
+        wait_for 30 parts_of c 2
         [ $restart = no ] || kill_node c
-        wait_for 10 leads a b
+        esdb-cluster transfer a -S b --timeout 30s
         [ $restart = no ] || start_node c
-        wait_for 10 caught_up
+        wait_for 30 caught_up
         append a 1 -q
-        wait_for 5 test ! -e c/fetch
+        wait_for 30 test ! -e c/fetch
         kill_node c
         rm -rf c
     done

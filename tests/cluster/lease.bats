@@ -4,6 +4,9 @@ load ../lib/load
 load ../lib/cluster
 load ../lib/consume
 
+# The first node stays the leader even on a busy machine. Tests that need an election set a shorter time-out.
+election_timeout=10s
+
 teardown() {
     local pid
     for pid in "${tails[@]}"; do
@@ -16,7 +19,7 @@ teardown() {
 tails=()
 
 append() {
-    printf '{"event_type":"T","event_id":"e%d"}\n' "$2" | esdb-append -S "$1" -q "${@:3}" stream
+    printf '{"event_type":"T","event_id":"e%d"}\n' "$2" | esdb-append -S "$1" -q --timeout 30s "${@:3}" stream
 }
 
 # tail_on NODE OUTPUT [OPTION...]: $tail is its process.
@@ -42,21 +45,19 @@ held() {
 
 @test "a named tail may begin on a node that does not lead" {
     cluster_start a b c
-    local led node
-    led=$(leader)
-    for node in a b c; do [ "$node" = "$led" ] || break; done
-    append "$node" 1
-    run -0 esdb-tail -S "$node" stream --name begun --once
+    append b 1
+    run -0 esdb-tail -S b stream --name begun --once
     assert_equal "$(jq -r .event_id <<<"$output")" e1
-    esdb-sub exists begun -S "$led"
+    esdb-sub exists begun -S a
 }
 
 @test "another host is refused, the holder named; when it ends, the other goes on where it was" {
     cluster_start a b c
     append a 1
     tail_on a on_a
-    wait_for 5 has_ids on_a 1 1
-    wait_for 5 held b
+    wait_for 30 has_ids on_a 1 1
+    wait_for 30 held b
+    wait_for 30 held c
     run esdb-tail -S b stream --name work --lease 2s
     assert_failure 6
     assert_output --partial "process $tail on"
@@ -71,11 +72,13 @@ held() {
     assert [ ! -s on_b ]
     kill -0 "$first"
     append c 2
-    wait_for 5 has_ids on_a 2 2
+    wait_for 30 has_ids on_a 2 2
     kill -TERM "$first"
     wait "$first"
+    run esdb-sub info work -S a --json
+    jq -e --argjson old "$first" '(.held | not) or .holder.pid != $old' <<<"$output" # released, not left to expire
     append c 3
-    wait_for 2 has_ids on_b 3 3 # at once: it was given back
+    wait_for 30 has_ids on_b 3 3
     run grep -c e2 on_b
     assert_output 0
 }
@@ -84,23 +87,24 @@ held() {
     cluster_start a b c
     append a 1
     tail_on a on_a
-    wait_for 5 has_ids on_a 1 1
-    tail_on b on_b --wait
+    wait_for 30 has_ids on_a 1 1
     kill -KILL "${tails[0]}"
-    tail_on a again
+    wait "${tails[0]}" || true
+    tail_on a again # without --wait, it would be refused if it had to wait for the lease
     append a 2
-    wait_for 2 has_ids again 2 2
-    kill -KILL "$tail"
+    wait_for 30 has_ids again 2 2
+    tail_on b on_b --wait
+    kill -KILL "${tails[1]}"
     append a 3
-    wait_for 6 has_ids on_b 3 3
-    esdb-sub info work -S a --json | jq -e '.held'
+    wait_for 30 has_ids on_b 3 3
+    wait_for 30 held a
 }
 
 @test "a host that is cut off stops before another takes over, and nothing is lost" {
     cluster_start a b c
     append a 1
     tail_on c on_c
-    wait_for 5 has_ids on_c 1 1
+    wait_for 30 has_ids on_c 1 1
     cut_off=$tail
     tail_on b on_b --wait
     kill -STOP "${node_pid[c]}"
@@ -109,11 +113,11 @@ held() {
         ! ended "$cut_off" || touch was_over
         [ -e was_over ] || assert [ ! -s on_b ]
     done
-    wait_for 6 ended "$cut_off"
+    wait_for 30 ended "$cut_off"
     status=0
     wait "$cut_off" || status=$?
     assert_equal "$status" 6
-    wait_for 6 has_ids on_b 2 39
+    wait_for 30 has_ids on_b 2 39
     kill -CONT "${node_pid[c]}"
     run grep -c '"e2"' on_c
     assert_output 0
@@ -123,12 +127,12 @@ held() {
     cluster_start a b c
     append a 1
     tail_on a on_a
-    wait_for 5 has_ids on_a 1 1
+    wait_for 30 has_ids on_a 1 1
     stopped=$tail
     kill -STOP "$stopped"
     tail_on b on_b --wait
     append a 2
-    wait_for 8 has_ids on_b 2 2
+    wait_for 30 has_ids on_b 2 2
     kill -CONT "$stopped"
     status=0
     wait "$stopped" || status=$?
@@ -136,7 +140,7 @@ held() {
     run grep -c '"e2"' on_a
     assert_output 0
     append a 3
-    wait_for 3 has_ids on_b 3 3
+    wait_for 30 has_ids on_b 3 3
 }
 
 @test "a C program keeps its lease, and is given nothing more when another host has it" {
@@ -147,16 +151,16 @@ held() {
     ESDB_STORE=a consume work lease >on_a 2>errors 3>&- 4>&- &
     program=$!
     tails+=("$program")
-    wait_for 5 test -s on_a
+    wait_for 30 test -s on_a
     esdb-tail -S b --name work --lease 2s --wait >on_b 3>&- 4>&- &
     tails+=("$!")
     sleep 3 # longer than a lease
     assert [ ! -s on_b ]
     append b 2
-    wait_for 3 grep -q e2 on_a
+    wait_for 30 grep -q e2 on_a
     kill -STOP "$program"
     append a 3
-    wait_for 8 has_ids on_b 3 3
+    wait_for 30 has_ids on_b 3 3
     kill -CONT "$program"
     status=0
     wait "$program" || status=$?
@@ -170,7 +174,7 @@ held() {
     mkfifo pipe
     tail_on a pipe &
     exec 5<pipe
-    wait_for 5 held b
+    wait_for 30 held b
     sleep 3
     run esdb-tail -S b --name work --lease 2s
     assert_failure 6
@@ -180,9 +184,9 @@ held() {
 @test "groups work on one host at a time, parts each where they are held" {
     cluster_start a b
     tail_on a group1 --group
-    wait_for 5 held b
+    wait_for 30 held b
     tail_on a group2 --group
-    wait_for 5 eval '[ "$(esdb-sub info work -S a --json | jq .members)" = 2 ]'
+    wait_for 30 eval '[ "$(esdb-sub info work -S a --json | jq .members)" = 2 ]'
     run esdb-tail -S b --name work --group --lease 2s --once
     assert_failure 6
     kill -KILL "${tails[@]}"
@@ -192,7 +196,7 @@ held() {
     assert_output --partial e1
     esdb-tail -S a stream --from start --name parts --partition 1/2 --lease 2s >p1 3>&- 4>&- &
     tails+=($!)
-    wait_for 5 eval '[ "$(esdb-sub info parts -S b --json | jq .parts_held)" = 1 ]'
+    wait_for 30 eval '[ "$(esdb-sub info parts -S b --json | jq .parts_held)" = 1 ]'
     run esdb-tail -S b --name parts --partition 1/2 --lease 2s --once
     assert_failure 6
     run esdb-tail -S b --name parts --partition 2/2 --lease 2s --once

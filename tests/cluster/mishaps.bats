@@ -3,6 +3,9 @@
 load ../lib/load
 load ../lib/cluster
 
+# The first node stays the leader even on a busy machine. Tests that need an election set a shorter time-out.
+election_timeout=10s
+
 teardown() {
     cluster_stop
     if [ -n "${relay:-}" ]; then
@@ -12,7 +15,7 @@ teardown() {
 }
 
 append() {
-    printf '{"event_type":"T","data":{"n":%d}}\n' "$2" | esdb-append -S "$1" "${@:3}" stream
+    printf '{"event_type":"T","data":{"n":%d}}\n' "$2" | esdb-append -S "$1" --timeout 30s "${@:3}" stream
 }
 
 # b reaches a by a relay, $relay, which can be stopped.
@@ -27,12 +30,12 @@ relayed_cluster() {
     start_node a --bootstrap
     start_node b
     start_node c
-    wait_for 10 voters a 3
+    wait_for 30 voters a 3
 }
 
 # An append of `event` on b whose client is killed soon after.
 append_and_die() {
-    esdb-append -S b --timeout 20s stream <event 3>&- 4>&- &
+    esdb-append -S b --timeout 30s stream <event 3>&- 4>&- &
     local client=$!
     sleep 0.3
     kill -KILL "$client"
@@ -53,42 +56,42 @@ append_and_die() {
 }
 
 @test "what no leader was asked for ends with its client" {
+    election_timeout=500ms
     cluster_start a b c
     kill_node a
     kill_node c
-    sleep 0.5
+    wait_for 30 status_has b 'no leader'
     echo '{"event_type":"T","event_id":"once"}' >event
     append_and_die
     start_node a
-    wait_for 10 append b 1 -q
+    wait_for 30 append b 1 -q
     assert_equal "$(esdb-read -S b --consistent --count stream)" 1
 }
 
 @test "a node whose store was set back to an older copy ends with status 5, and comes back with --rejoin" {
     cluster_start a b c
     append a 1 -q
-    wait_for 5 caught_up
+    wait_for 30 caught_up
     kill_node b TERM
     cp -a b older
     start_node b
     append a 2 -q
-    wait_for 5 caught_up
+    wait_for 30 healthy a
     kill_node b TERM
     rm -r b
     mv older b
     start_node b
-    wait_for 5 grep -q 'no longer participates' b.log
+    wait_for 30 grep -q 'no longer participates' b.log
     local status=0
     wait "${node_pid[b]}" || status=$?
     unset 'node_pid[b]'
     assert_equal "$status" 5
     run cat b.log
     assert_output --regexp 'b: this node confirmed frames up to [0-9]+ to [ac], but has only those up to [0-9]+: this is an older copy'
-    run esdb-cluster status -S a
-    assert_line 'not healthy: a node cannot be reached'
+    wait_for 30 status_has a '^not healthy: a node cannot be reached: b$'
     start_node b --rejoin
-    wait_for 10 sh -c 'esdb-cluster status -S a | grep -q ^healthy'
-    wait_for 5 caught_up
+    wait_for 30 healthy b
+    wait_for 30 caught_up
     assert_equal "$(esdb-read -S b --count stream)" 2
 }
 
@@ -110,7 +113,7 @@ while True:
     extra=$'limits:\n  clients: 2' cluster_start a b c
     local clients=() k
     for ((k = 0; k < 20; k++)); do
-        append b "$k" -q --timeout 20s 3>&- 4>&- &
+        append b "$k" -q --timeout 30s 3>&- 4>&- &
         clients+=($!)
     done
     for k in "${clients[@]}"; do wait "$k"; done
@@ -120,16 +123,16 @@ while True:
     esdb-append -S b -q --batch 1 stream <two 3>&- 4>&- &
     exec 8>one 9>two
     echo '{"event_type":"T"}' | tee /dev/fd/8 >&9 # both are connected now, and stay so
-    wait_for 5 sh -c 'test "$(esdb-read -S b --count stream)" = 22'
+    wait_for 30 sh -c 'test "$(esdb-read -S b --count stream)" = 22'
     run append b 1 --timeout 300ms
     assert_failure 6
     assert_output --partial 'b: esdb-raftd already has 2 clients; nothing was written'
-    run esdb-cluster status -S b --timeout 300ms
+    wait_for 30 eval 'run esdb-cluster status -S b --timeout 300ms; [[ $output == *"has 2 clients" ]]'
     assert_failure 6
     assert_output 'esdb-cluster: b: esdb-raftd already has 2 clients'
     python3 -c "$crowd" b/esdb.sock 3>&- 4>&- &
     local many=$!
-    wait_for 20 eval 'run esdb-cluster status -S b --timeout 1ms; [[ $output == *"has too many clients" ]]'
+    wait_for 30 eval 'run esdb-cluster status -S b --timeout 1ms; [[ $output == *"has too many clients" ]]'
     kill "$many"
     wait "$many" || true
     exec 8>&- 9>&-
@@ -149,6 +152,6 @@ while True:
         assert_equal "$node_status" 6
         mv away "$what"
         start_node b
-        wait_for 10 caught_up
+        wait_for 30 healthy a
     done
 }

@@ -68,13 +68,15 @@ load ../lib/cluster
     mkdir -m 750 a
     chown 64001:64001 a
     start_node a --bootstrap
-    wait_for 5 test -S a/esdb.sock
+    wait_for 30 test -S a/esdb.sock
     echo '{"event_type":"T"}' | esdb-append -S a -q s
     kill_node a TERM
     run find a ! -user 64001
     assert_output ''
-    run timeout 1 esdb-raftd -c a.yaml --rejoin # has no store now, and waits for a peer
-    assert_output --partial 'a.damaged-'
+    start_node a --rejoin # has no store now, and waits for a peer
+    wait_for 30 grep -q 'no store yet' a.log
+    kill_node a TERM
+    grep -q 'a.damaged-' a.log
     assert_equal "$(stat -c '%u %g %a' a)" '64001 64001 750'
 }
 
@@ -89,7 +91,7 @@ load ../lib/cluster
         exec esdb-raftd -c ../a.yaml --bootstrap 2>../a.log 3>&- 4>&-
     ) &
     node_pid[a]=$!
-    wait_for 5 test -S a/esdb.sock
+    wait_for 30 test -S a/esdb.sock
     kill_node a ABRT
     core=$(ls -d cores/core* 2>/dev/null | head -n 1)
     [ -n "$core" ] || skip 'this system writes none'
@@ -119,16 +121,17 @@ print(open(sys.argv[1], "rb").read().count(seed))' "$core"
     run esdb-raftd -c a.yaml
     assert_failure 2
     assert_output --partial 'not a replicated store'
+    assert_output --partial 'to join an existing cluster, move the directory away'
     run esdb-raftd -c a.yaml --bootstrap
     assert_failure 2
     assert_output --partial 'store_id'
     echo '{"event_type":"T"}' | esdb-append -S a -q s
 }
 
-@test "strangers get nothing but a closed connection, and are logged once" {
+@test "unauthenticated clients get nothing but a closed connection, and are logged once" {
     cluster_configure a b
     start_node a --bootstrap --log json
-    wait_for 5 test -S a/esdb.sock
+    wait_for 30 test -S a/esdb.sock
     for ((i = 0; i < 20; i++)); do
         printf 'GET / HTTP/1.0\r\n\r\n' | timeout 5 bash -c 'exec 3<>"/dev/tcp/127.0.0.1/$1"; cat >&3; cat <&3' - "${node_port[a]}" >>answer 2>/dev/null || true
     done
@@ -142,7 +145,7 @@ print(open(sys.argv[1], "rb").read().count(seed))' "$core"
 @test "a second daemon for the same store is refused" {
     cluster_configure a b
     start_node a --bootstrap
-    wait_for 5 test -S a/esdb.sock
+    wait_for 30 test -S a/esdb.sock
     free_port again
     sed "s/^listen.*/listen: 127.0.0.1:$again/" a.yaml >again.yaml
     run timeout 10 esdb-raftd -c again.yaml
@@ -154,7 +157,7 @@ print(open(sys.argv[1], "rb").read().count(seed))' "$core"
 @test "no secret in arguments, environment or log" {
     cluster_configure a b
     start_node a --bootstrap
-    wait_for 5 test -S a/esdb.sock
+    wait_for 30 test -S a/esdb.sock
     secret=$(tail -n 1 a.key)
     run grep -l -F -e "$secret" "/proc/${node_pid[a]}/cmdline" "/proc/${node_pid[a]}/environ" a.log
     assert_failure

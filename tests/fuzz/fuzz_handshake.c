@@ -47,7 +47,7 @@ static void forged(const uint8_t *data, size_t size) {
     pass(&r, &i);
     pass(&i, &r);
     pass(&r, &i);
-    if (size <= RD_RECORD_SIZE_MAX)
+    if (size <= RD_RECORD_HEADER + RD_RECORD_DATA_MAX + RD_RECORD_OVERHEAD)
         assert(rd_channel_open(&r.channel, data, size, out, &len, &last, NULL) == ESDB_EDENIED);
 }
 

@@ -20,10 +20,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     assert(rep_message_encode(&m, &e) && e.size == size);
     assert(memcmp(e.head, data, e.head_len) == 0);
     size_t at = e.head_len;
-    for (int i = 0; i < 2; i++) {
-        assert(e.part[i].len == 0 || memcmp(e.part[i].at, data + at, e.part[i].len) == 0);
-        at += e.part[i].len;
-    }
+    assert(e.body.len == 0 || memcmp(e.body.at, data + at, e.body.len) == 0);
+    at += e.body.len;
     assert(at == size);
     return 0;
 }

@@ -3,8 +3,8 @@
 cluster_id=0190d3a8-6e4b-7c1f-9a3e-0123456789ab
 declare -gA node_port node_pid
 
-# free_port VARIABLE: a port that nobody listens on, and no other test gets before this one ends: a lock on a file of its number.
-# Below what the kernel gives to outgoing connections (32768), one of which could have it just when the node begins.
+# free_port VARIABLE: an unused port, reserved against other tests by a lock on a file named after it. It lies below the
+# ephemeral range (32768), so that no outgoing connection can take it before the node starts.
 free_port() {
     local number lock
     mkdir -p "${TMPDIR:-/tmp}/esdb-test-ports.$UID"
@@ -19,7 +19,8 @@ free_port() {
     printf -v "$1" %s "$number"
 }
 
-# cluster_configure NODE...: keys and configurations. $extra: more lines for each.
+# cluster_configure NODE...: keys and configurations. $extra: more lines for each. $election_timeout: with the default, a busy
+# machine can cause an election at any time, so a test that expects the first node to stay the leader sets a long one.
 cluster_configure() {
     local n m port
     for n in "$@"; do
@@ -30,6 +31,7 @@ cluster_configure() {
     for n in "$@"; do
         {
             printf 'node: %s\nstore: %s\nstore_id: %s\nkey_file: %s.key\n' "$n" "$n" "$cluster_id" "$n"
+            [ -z "${election_timeout:-}" ] || printf 'election_timeout: %s\n' "$election_timeout"
             printf 'listen: 127.0.0.1:%s\n%s\npeers:\n' "${node_port[$n]}" "${extra:-}"
             for m in "$@"; do
                 printf '  - {name: %s, address: "127.0.0.1:%s", public_key: %s}\n' "$m" "${node_port[$m]}" "$(cat "$m.pub")"
@@ -54,16 +56,12 @@ kill_node() {
     unset "node_pid[$1]"
 }
 
-# The node that leads, by what the logs say last; fails when none does.
+# Prints the running node that is the leader in the highest term; fails if there is none.
 leader() {
     local n
     for n in "${!node_pid[@]}"; do
-        if tail -n 50 "$n.log" | grep -E ' (leads|follows|starting as)' | tail -n 1 | grep -q ' leads in term'; then
-            echo "$n"
-            return 0
-        fi
-    done
-    return 1
+        esdb-cluster status -S "$n" --json --timeout 1s 2>/dev/null || true
+    done | jq -ers 'map(select(.role == "leader")) | max_by(.term) | .node // empty'
 }
 
 # cluster_start NODE...: the first is bootstrapped. All are voters at the end.
@@ -72,11 +70,31 @@ cluster_start() {
     cluster_configure "$@" || return 1
     start_node "$1" --bootstrap
     for n in "${@:2}"; do start_node "$n"; done
-    wait_for 10 voters "$1" $#
+    wait_for 30 voters "$1" $#
 }
 
+# voters NODE COUNT: NODE knows of COUNT voters, and all running nodes show the same events. If those are all configured nodes,
+# the cluster has also recorded that it is formed, so it writes nothing more by itself.
 voters() {
-    [ "$(grep -c 'a voter as soon as' "$1.log")" -ge $(($2 - 1)) ] && caught_up
+    [ "$(esdb-cluster members -S "$1" 2>/dev/null | grep -c ' voter ')" -ge "$2" ] || return 1
+    if [ "$2" -eq "$(grep -c '{name:' "$1.yaml")" ]; then
+        formed "$1" && healthy "$1" || return 1
+    fi
+    caught_up
+}
+
+formed() {
+    [ "$(esdb-read -S "$1" --system '$cluster' --type ClusterFormed --count 2>/dev/null)" -ge 1 ] 2>/dev/null
+}
+
+# healthy NODE: every configured node is a voter and has everything that is committed.
+healthy() {
+    esdb-cluster wait --healthy -S "$1" --timeout 1s 2>/dev/null
+}
+
+# status_has NODE REGEX: a line of its status matches.
+status_has() {
+    grep -Eq -- "$2" <<<"$(esdb-cluster status -S "$1" 2>/dev/null)"
 }
 
 # Every node that runs shows the same events.

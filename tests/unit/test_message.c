@@ -19,11 +19,9 @@ static unsigned char *flat(const struct rep_message *m, size_t *len) {
     assert_non_null(at);
     memcpy(at, e.head, e.head_len);
     size_t n = e.head_len;
-    for (int i = 0; i < 2; i++) {
-        if (e.part[i].len)
-            memcpy(at + n, e.part[i].at, e.part[i].len);
-        n += e.part[i].len;
-    }
+    if (e.body.len)
+        memcpy(at + n, e.body.at, e.body.len);
+    n += e.body.len;
     assert_int_equal(n, e.size);
     *len = n;
     return at;
@@ -54,10 +52,8 @@ static void each(void (*check)(const struct rep_message *m)) {
         {.type = REP_VOTE_RESULT, .term = 6, .vote_result = {true, false}},
         {.type = REP_VOTE_RESULT, .term = 6, .vote_result = {false, true}},
         {.type = REP_TIMEOUT_NOW, .term = 6, .timeout_now = {10, 20}},
-        {.type = REP_INSTALL,
-         .term = 6,
-         .install = {9, 8, 7, 6, (const unsigned char *)"conf", 4, (const unsigned char *)"manifest", 8}},
-        {.type = REP_INSTALL, .term = 6, .install = {9, 8, 7, 6, NULL, 0, NULL, 0}},
+        {.type = REP_INSTALL, .term = 6, .install = {9, 8, 7, 6, (const unsigned char *)"conf", 4}},
+        {.type = REP_INSTALL, .term = 6, .install = {9, 8, 7, 6, NULL, 0}},
         {.type = REP_PROBE, .term = 1, .probe = {77}},
         {.type = REP_PROBE_RESULT, .term = 1, .probe_result = {77, true}},
     };
@@ -126,8 +122,7 @@ static void check_cut(const struct rep_message *m) {
     memcpy(more, at, len);
     assert_non_null(rep_message_decode(more, len + 1, &back));
     fmt_put32(more + 4, (uint32_t)len + 1);
-    if (m->type != REP_INSTALL &&
-        m->type != REP_APPEND) /* its manifest would be longer, but then its length does not fit */
+    if (m->type != REP_APPEND) /* the driver checks the size of its frames */
         assert_non_null(rep_message_decode(more, len + 1, &back));
     free(more);
     free(at);
@@ -158,7 +153,7 @@ static void test_refused(void **state) {
     size_t len = frames(8, 2, frame_bytes);
     struct rep_message append = {.type = REP_APPEND, .append = {7, 4, 99, 6, {frame_bytes, len, 2}}};
     struct rep_message vote = {.type = REP_VOTE, .vote = {1, 2, 3, true, true}};
-    struct rep_message install = {.type = REP_INSTALL, .install = {9, 8, 7, 6, frame_bytes, 100, frame_bytes, 20}};
+    struct rep_message install = {.type = REP_INSTALL, .install = {9, 8, 7, 6, frame_bytes, 100}};
     assert_string_equal(changed(&append, 0, 0, 2), "its type is unknown");
     assert_string_equal(changed(&append, 0, 9, 2), "its type is unknown");
     assert_string_equal(changed(&append, 0, 65535, 2), "its type is unknown");
@@ -173,7 +168,7 @@ static void test_refused(void **state) {
     assert_string_equal(changed(&install, 48, 99, 4), "its parts do not add up to its size");
     assert_string_equal(changed(&install, 48, 121, 4), "its parts do not add up to its size");
     assert_string_equal(changed(&install, 48, UINT32_MAX, 4), "the membership is too large");
-    assert_string_equal(changed(&install, 52, UINT32_MAX, 4), "its parts do not add up to its size");
+    assert_string_equal(changed(&install, 52, UINT32_MAX, 4), "a reserved field is not zero");
 }
 
 static void test_limits(void **state) {
@@ -186,8 +181,6 @@ static void test_limits(void **state) {
     m.append.frames.len++;
     assert_false(rep_message_encode(&m, &e));
     m = (struct rep_message){.type = REP_INSTALL, .install = {.configuration_len = REP_CONFIGURATION_MAX + 1}};
-    assert_false(rep_message_encode(&m, &e));
-    m = (struct rep_message){.type = REP_INSTALL, .install = {.configuration_len = 10, .manifest_len = SIZE_MAX}};
     assert_false(rep_message_encode(&m, &e));
     m = (struct rep_message){.type = (enum rep_message_type)200};
     assert_false(rep_message_encode(&m, &e));

@@ -342,9 +342,10 @@ static void test_unreachable(void **state) {
     open_node(1);
     assert_true(run_until(&node[0].ups, 2));
     assert_int_equal(node[0].logs, 2);
-    assert_non_null(
-        strstr(node[0].logged, "cannot connect to n1: ::1: connection refused; 127.0.0.1: connection refused"));
-    assert_non_null(strstr(node[0].logged, "cannot connect to n2: none.example: Name or service not known"));
+    assert_non_null(strstr(node[0].logged, "): ::1: connection refused; 127.0.0.1: connection refused"));
+    assert_non_null(strstr(node[0].logged, "): none.example: Name or service not known"));
+    assert_non_null(strstr(node[0].logged, "cannot connect to n1 (port "));
+    assert_non_null(strstr(node[0].logged, "cannot connect to n2 (port "));
     end(3);
 }
 

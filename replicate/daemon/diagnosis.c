@@ -1,0 +1,95 @@
+/* diagnosis.c: explains why the cluster is unhealthy or unavailable, naming the nodes concerned. */
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "replicate/daemon/daemon_internal.h"
+
+#define SILENT_MS 1000u /* a leader hears from every node after each heartbeat, */
+#define SILENT_BEATS 4u /* though some may take longer */
+
+bool rd_diagnose(struct rd_diagnosis *out, const char *format, ...) {
+    va_list args;
+    va_start(args, format);
+    vsnprintf(out->text, sizeof out->text, format, args);
+    va_end(args);
+    return true;
+}
+
+static bool is_unreachable(const struct rd_daemon *d, size_t peer) {
+    return peer != d->config->self && !rd_is_removed(d, d->config->peers[peer].name) && !rd_net_is_up(d->net, peer);
+}
+
+/* Lists the configured nodes without a connection. Returns whether there are any. */
+static bool list_unreachable(const struct rd_daemon *d, char out[RD_NAMES_SIZE]) {
+    size_t len = 0;
+    out[0] = '\0';
+    for (size_t i = 0; i < d->config->peer_count && len < RD_NAMES_SIZE; i++)
+        if (is_unreachable(d, i))
+            len += (size_t)snprintf(out + len, RD_NAMES_SIZE - len, "%s%s", len ? ", " : "", d->config->peers[i].name);
+    return len > 0;
+}
+
+/* Whether this node was removed or has no leader. */
+static bool is_isolated(const struct rd_daemon *d, struct rd_diagnosis *out) {
+    char names[RD_NAMES_SIZE];
+    if (rd_was_removed(d))
+        return rd_diagnose(out, "this node, %s, was removed; to re-add it, run esdb-cluster add %s on another node",
+                           d->config->node, d->config->node);
+    if (d->leader != 0)
+        return false;
+    if (list_unreachable(d, names))
+        return rd_diagnose(out, "there is no leader: cannot reach %s; check that esdb-raftd is running there", names);
+    return rd_diagnose(out, "there is no leader yet; if this persists, see the log of esdb-raftd on each node");
+}
+
+void rd_explain(const struct rd_daemon *d, struct rd_diagnosis *out) {
+    if (!is_isolated(d, out))
+        rd_diagnose(out, "the leader, %s, did not accept it in time (see esdb-cluster status)",
+                    rd_member_name(d, d->leader));
+}
+
+static bool has_wrong_identity(const struct rd_daemon *d, const struct rep_server *s, struct rd_diagnosis *out) {
+    size_t at = rd_member_peer(d, s->id);
+    if (at == d->config->peer_count || s->id == d->raft_id || d->peers[at].raft_id == s->id)
+        return false;
+    if (d->peers[at].raft_id == 0)
+        return rd_diagnose(out, "a node cannot be reached: %s", s->address);
+    return rd_diagnose(out, "a node came back without its store, and is being replaced: %s", s->address);
+}
+
+/* Only the leader knows the progress of the others. */
+static bool is_behind(const struct rd_daemon *d, const struct rep_server *s, struct rd_diagnosis *out) {
+    uint64_t match = 0, beats = SILENT_BEATS * d->config->heartbeat_ms;
+    size_t at = rd_member_peer(d, s->id);
+    if (!d->leads || s->id == d->raft_id)
+        return false;
+    if (at < d->config->peer_count && rd_now(d) - d->peers[at].heard > (beats > SILENT_MS ? beats : SILENT_MS))
+        return rd_diagnose(out, "a node is not responding: %s", s->address);
+    if (!rep_match(d->driver, s->id, &match) || match < rep_committed(d->driver))
+        return rd_diagnose(out, "a node lags behind: %s", s->address);
+    return false;
+}
+
+bool rd_is_unhealthy(const struct rd_daemon *d, struct rd_diagnosis *out) {
+    const struct rep_server *s;
+    size_t count = rep_members(d->driver, &s);
+    char names[RD_NAMES_SIZE];
+    if (is_isolated(d, out))
+        return true;
+    rd_members_missing(d, names);
+    if (names[0])
+        return rd_diagnose(out, "not every configured node is a voter: %s", names);
+    if (list_unreachable(d, names))
+        return rd_diagnose(out, "a node cannot be reached: %s", names);
+    if (rd_disk_is_full(d))
+        return rd_diagnose(out, "this node's disk is full");
+    for (size_t i = 0; i < count; i++)
+        if (has_wrong_identity(d, &s[i], out))
+            return true;
+    if (d->leads && !d->ready)
+        return rd_diagnose(out, "the leader is not ready yet");
+    for (size_t i = 0; i < count; i++)
+        if (is_behind(d, &s[i], out))
+            return true;
+    return false;
+}

@@ -1,0 +1,35 @@
+/* node_store.h: the store's directory before it is opened: identifying, creating, converting and replacing it. */
+#ifndef RD_NODE_STORE_H
+#define RD_NODE_STORE_H
+
+#include "libcore/esdb.h"
+
+enum rd_store_state {
+    RD_STORE_NONE, /* it will be created once a peer has sent its incarnation */
+    RD_STORE_STANDALONE,
+    RD_STORE_REPLICATED,
+};
+/* ESDB_ECORRUPT: there is a log, but no store.yaml. */
+int rd_store_look_at(const char *path, enum rd_store_state *out, struct esdb_error *err);
+
+/* Creates the directory with an empty raft/ in it, by which other tools recognize a node that is waiting to join. */
+int rd_store_prepare(const char *path, struct esdb_error *err);
+
+/* Creates an empty store that joins the history `incarnation` under a new raft id. */
+int rd_store_create(const char *path, const unsigned char store_id[16], uint64_t incarnation, struct esdb_error *err);
+
+/* Makes a standalone store a replicated one, with a new incarnation and raft id. */
+int rd_store_convert(const char *path, struct esdb_error *err);
+
+/* Renames an untrusted store to PATH.damaged-TIME, returned in out ("" if there was no store). It must not be open for
+ * appending. ESDB_EUSAGE: it is another store, or not replicated. */
+int rd_store_set_aside(const char *path, const unsigned char store_id[16], char *out, size_t room,
+                       struct esdb_error *err);
+
+/* Returns whether a store that was set aside has a directory `name` that is not empty. */
+bool rd_store_has(const char *old, const char *name);
+
+/* Moves archive/ from a store that was set aside to its replacement: other nodes have no copy. Returns 0 or -errno. */
+int rd_store_move_archives(const char *old, const char *path);
+
+#endif
