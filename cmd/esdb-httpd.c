@@ -1,0 +1,118 @@
+/* esdb-httpd: serves stores over HTTP. */
+#include <string.h>
+
+#include "cmd/httpd/http_openapi.h"
+#include "cmd/httpd/http_server.h"
+
+enum {
+    OPT_LISTEN = 256,
+    OPT_TLS_CERT,
+    OPT_TLS_KEY,
+    OPT_ORIGIN,
+    OPT_READ_ONLY,
+    OPT_NO_TLS,
+    OPT_NO_TOKEN,
+    OPT_CONNECTIONS,
+    OPT_TIMEOUT,
+    OPT_ROUTES,
+};
+
+#define CONNECTIONS 20000
+#define TIMEOUT_MS 60000
+
+static const struct cmd_option listen_options[] = {
+    {0, "listen", "ADDRESS", "ADDRESS:PORT (port 0: any) or unix:PATH; repeatable; default 127.0.0.1:7480", OPT_LISTEN},
+    {0, "tls-cert", "FILE", "serve HTTPS with this certificate chain, in PEM", OPT_TLS_CERT},
+    {0, "tls-key", "FILE", "its private key, in PEM", OPT_TLS_KEY},
+    {0, "max-connections", "N", "for each address; further clients wait; default 20000", OPT_CONNECTIONS},
+    {0, "timeout", "TIME", "close connections that neither send nor receive for this long; default 60s", OPT_TIMEOUT},
+    {'v', "verbose", NULL, "print a line for each request on standard error", 0},
+    {0, "routes", NULL, "print all routes with their parameters, and exit", OPT_ROUTES},
+    {0},
+};
+static const struct cmd_option access_options[] = {
+    {0, "allow-origin", "ORIGIN", "let pages of this origin call the server (CORS); repeatable", OPT_ORIGIN},
+    {0, "read-only", NULL, "refuse everything that would change a store", OPT_READ_ONLY},
+    {0, "insecure-no-tls", NULL, "serve other hosts without TLS, as behind a proxy", OPT_NO_TLS},
+    {0, "insecure-no-token", NULL, "let anyone who can connect do everything", OPT_NO_TOKEN},
+    {0},
+};
+static const struct cmd_group groups[] = {
+    {"Options", listen_options}, {"Access", access_options}, CMD_GROUP_STORE, {0}};
+static const struct cmd_tool tool = {
+    .name = "esdb-httpd",
+    .synopsis = "[options]",
+    .summary = "serve stores over HTTP",
+    .examples = "esdb-httpd -S shop &\n"
+                "curl -d '{\"event_type\":\"Placed\"}' localhost:7480/streams/order-1\n"
+                "curl 'localhost:7480/events?stream=order-*&follow'\n"
+                "# for other hosts, which need tokens: see esdb-token\n"
+                "esdb-httpd -S shop --listen '[::]:7480' --tls-cert cert.pem --tls-key key.pem",
+    .notes =
+        "A path names what a tool's argument names, parameters have the names of the tool's options, and bodies are\n"
+        "the lines that the tools read and print. --routes and /openapi.json list them.\n"
+        "\n"
+        "Without a token, only the server's own user on this host is served.\n"
+        "Each address is printed on standard output once it accepts connections.\n"
+        "SIGHUP reloads the certificate and the stores. After SIGTERM or SIGINT, running requests have 10 s to end.",
+    .groups = groups,
+    .statuses = CMD_STATUS(0) | CMD_STATUS(1) | CMD_STATUS(2) | CMD_STATUS(5) | CMD_STATUS(6) | CMD_STATUS(7),
+};
+
+static void add(const struct cmd_args *args, const char **list, size_t *count, size_t max) {
+    if (*count == max)
+        cmd_usage_error("%s: at most %zu times", args->option, max);
+    list[(*count)++] = args->value;
+}
+
+static void take_origin(struct http_options *o, const struct cmd_args *args) {
+    const char *host = strstr(args->value, "://");
+
+    if (!host || host == args->value || host[3] == '\0' || strpbrk(host + 3, "/* "))
+        cmd_usage_error("%s: '%s' must be SCHEME://HOST[:PORT], as in https://shop.example", args->option, args->value);
+    add(args, o->origins, &o->origin_count, HTTP_ORIGINS_MAX);
+}
+
+static void take(struct http_options *o, const struct cmd_args *args, int id) {
+    o->read_only |= id == OPT_READ_ONLY;
+    o->without_tls |= id == OPT_NO_TLS;
+    o->without_token |= id == OPT_NO_TOKEN;
+    o->verbose |= id == 'v';
+    if (id == OPT_LISTEN)
+        add(args, o->listen, &o->listen_count, HTTP_LISTEN_MAX);
+    else if (id == OPT_ORIGIN)
+        take_origin(o, args);
+    else if (id == OPT_TLS_CERT)
+        o->tls_cert = args->value;
+    else if (id == OPT_TLS_KEY)
+        o->tls_key = args->value;
+    else if (id == OPT_CONNECTIONS && (cmd_number(args) < 1 || cmd_number(args) > 1000000))
+        cmd_usage_error("%s: %s is outside of 1 .. 1000000", args->option, args->value);
+    else if (id == OPT_CONNECTIONS)
+        o->connections_max = (unsigned)cmd_number(args);
+    else if (id == OPT_TIMEOUT && (o->timeout_ms = (unsigned)cmd_milliseconds(args)) < 1000)
+        cmd_usage_error("%s: at least 1s", args->option);
+}
+
+int main(int argc, char **argv) {
+    struct http_options *o = &cmd_http_options;
+    struct cmd_args args;
+    int id, status;
+
+    cmd_begin(&tool, &args, argc, argv);
+    *o = (struct http_options){.connections_max = CONNECTIONS, .timeout_ms = TIMEOUT_MS};
+    while ((id = cmd_next_option(&args)) != 0) {
+        if (id == OPT_ROUTES) {
+            cmd_http_print_routes(cmd_stdout());
+            return cmd_finish(0);
+        }
+        take(o, &args, id);
+    }
+    if (args.count > 0)
+        cmd_usage_error("unexpected argument '%s'; name the store with -S", args.operands[0]);
+    if (!o->tls_cert != !o->tls_key)
+        cmd_usage_error("--tls-cert and --tls-key must be given together");
+    if ((status = cmd_store_path(&o->store)) != 0)
+        return cmd_finish(status);
+    return cmd_finish(cmd_http_serve());
+}

@@ -1,0 +1,114 @@
+/* http_stores.c: the stores that are served. See http_server.h. */
+#include <sys/stat.h>
+
+#include "cmd/httpd/http_server.h"
+
+#define APPENDS_AT_ONCE 1024
+#define REPLICATED_WRITERS 32 /* each waits for the daemon's answer; the daemon shares the syncs */
+
+static struct http_served *stores[HTTP_STORES_MAX];
+static size_t store_count;
+
+struct http_served *cmd_http_store_at(size_t index) {
+    return index < store_count ? stores[index] : NULL;
+}
+
+struct http_served *cmd_http_find_store(const char *name) {
+    for (size_t i = 0; i < store_count; i++) {
+        const char *its = stores[i]->store.name;
+
+        if (stores[i]->is_listed && (its && name ? strcmp(its, name) == 0 : its == name))
+            return stores[i];
+    }
+    return NULL;
+}
+
+/* Returns whether the path leads to another directory than at the last call. */
+static bool is_replaced(struct http_served *s) {
+    struct stat st = {0};
+    bool is_same;
+
+    stat(s->store.path, &st);
+    is_same = st.st_dev == s->device && st.st_ino == s->inode;
+    s->device = st.st_dev;
+    s->inode = st.st_ino;
+    return !is_same;
+}
+
+static bool is_replicated(esdb *db) {
+    char *answer = NULL;
+    int rc;
+
+    esdb_set_lock_timeout(db, 0);
+    rc = esdb_cluster_ask(db, "leader", &answer, NULL);
+    free(answer);
+    return rc != ESDB_EUSAGE;
+}
+
+static char *copy(const char *text) {
+    return text ? memcpy(cmd_alloc(strlen(text) + 1), text, strlen(text)) : NULL;
+}
+
+static int add(const char *name, const char *path, esdb *db, const unsigned char id[16]) {
+    struct http_pool *writers;
+    struct http_served *s;
+
+    if (store_count == HTTP_STORES_MAX) {
+        cmd_message("%s: more than %d stores", path, HTTP_STORES_MAX);
+        return 2;
+    }
+    writers = is_replicated(db) ? cmd_http_start_pool(REPLICATED_WRITERS, 1) : cmd_http_start_pool(1, APPENDS_AT_ONCE);
+    if (!writers)
+        return 1;
+    s = cmd_alloc(sizeof *s);
+    s->store = (struct http_store){copy(name), copy(path), {0}};
+    memcpy(s->store.id, id, sizeof s->store.id);
+    s->index = store_count;
+    s->is_listed = true;
+    s->writers = writers;
+    is_replaced(s);
+    stores[store_count++] = s;
+    return 0;
+}
+
+/* Serves the store at `path` under the name, instead of the one that had it so far. */
+static int serve(const char *name, const char *path) {
+    struct http_served *old = cmd_http_find_store(name);
+    struct esdb_settings settings;
+    struct esdb_error err = {0};
+    esdb *db;
+    int status = 0, rc = esdb_open(path, cmd_http_options.read_only ? ESDB_READ : ESDB_APPEND, &db, &err);
+
+    if (rc != 0)
+        return cmd_report(rc, &err);
+    esdb_get_settings(db, &settings);
+    if (old && strcmp(old->store.path, path) == 0 &&
+        memcmp(old->store.id, settings.store_id, sizeof old->store.id) == 0)
+        old->generation++;
+    else if ((status = add(name, path, db, settings.store_id)) == 0 && old)
+        old->is_listed = false;
+    esdb_close(db);
+    return status;
+}
+
+int cmd_http_load_stores(void) {
+    return serve(NULL, cmd_http_options.store);
+}
+
+void cmd_http_check_stores(void) {
+    for (size_t i = 0; i < store_count; i++)
+        if (stores[i]->is_listed && is_replaced(stores[i]))
+            stores[i]->generation++;
+}
+
+void cmd_http_close_stores(void) {
+    while (store_count > 0) {
+        struct http_served *s = stores[--store_count];
+
+        cmd_http_stop_watch(s->watch);
+        cmd_http_stop_pool(s->writers);
+        free(s->store.name);
+        free(s->store.path);
+        free(s);
+    }
+}

@@ -1,0 +1,235 @@
+/* http_tool.c: answers a request by running a tool. See cmd_http_run_tool() in httpd.h.
+ *
+ * The answer is then exactly what the tool prints, and neither a runaway program nor a crash affects the server. No shell is
+ * involved, only listed parameters become options, each as one word --NAME=VALUE, and operands follow "--". The pipe
+ * stops the tool while the client is behind; if the client goes away, the tool is killed. */
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <spawn.h>
+#include <sys/mman.h>
+#include <sys/resource.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "cmd/httpd/http_server.h"
+
+#define TOOLS_MAX 64 /* at the same time */
+#define TURN_MS 20
+#define PATIENCE_MS 5000        /* for a turn */
+#define MEMORY_MAX (2ull << 30) /* of each */
+#define MESSAGES_MAX 4096
+#define PREFIX "esdb-"
+
+struct child {
+    pid_t pid;            /* 0: none */
+    int output, messages; /* -1: none */
+    bool has_turn;
+};
+
+/* ---- the command line ---- */
+
+/* Adds a word, made of up to three texts, with a NUL. */
+static void add_word(struct http_buffer *words, size_t *count, const char *a, const char *b, const char *c) {
+    cmd_http_printf(words, "%s%s%s%s", a, b, c ? "=" : "", c ? c : "");
+    cmd_http_add(words, "", 1);
+    ++*count;
+}
+
+static void add_parameters(const struct http_request *r, bool operands, struct http_buffer *words, size_t *count) {
+    for (size_t i = 0; i < r->target.pair_count; i++) {
+        const struct http_pair *p = &r->target.pairs[i];
+
+        if (!(cmd_http_find_parameter(r->route, p->name)->flags & HTTP_OPERAND) == operands)
+            continue;
+        if (operands)
+            add_word(words, count, "", p->value, NULL);
+        else
+            add_word(words, count, "--", p->name, p->value);
+    }
+}
+
+/* Returns the arguments, which point into *words. A word of the route that ends in '=' takes the first name. */
+static char **make_arguments(const struct http_request *r, struct http_buffer *words) {
+    size_t count = 0, name = 0;
+    char **argv;
+
+    for (const char *at = r->route->tool; *at; at += strspn(at, " ")) {
+        size_t len = strcspn(at, " ");
+
+        cmd_http_add(words, at, len);
+        at += len;
+        add_word(words, &count, "", at[-1] == '=' ? r->names[name++] : "", NULL);
+    }
+    add_word(words, &count, "--", "store", r->store->path);
+    if (r->route->resource == HTTP_ON_STREAMS && cmd_http_find_parameter(r->route, "literal") &&
+        cmd_http_find_parameter(r->route, "all") && !cmd_http_parameter(r, "stream"))
+        add_word(words, &count, "--", "all", NULL);
+    add_parameters(r, false, words, &count);
+    add_word(words, &count, "--", "", NULL);
+    for (; name < 2 && r->names[name]; name++)
+        add_word(words, &count, "", r->names[name], NULL);
+    add_parameters(r, true, words, &count);
+    argv = cmd_alloc((count + 1) * sizeof *argv);
+    for (size_t i = 0; i < count; i++)
+        argv[i] = i == 0 ? words->at : argv[i - 1] + strlen(argv[i - 1]) + 1;
+    return argv;
+}
+
+/* ---- the process ---- */
+
+/* Starts the tool of that name beside this program. 0 or an errno. */
+static int spawn(char **argv, const int fds[3], pid_t *pid) {
+    posix_spawn_file_actions_t actions;
+    posix_spawnattr_t attr;
+    char path[PATH_MAX + 32] = "";
+    sigset_t set;
+    int rc;
+
+    if (readlink("/proc/self/exe", path, PATH_MAX) < 0)
+        return errno;
+    snprintf(strrchr(path, '/') + 1, 32, "%s", argv[0]);
+    posix_spawn_file_actions_init(&actions);
+    for (int i = 0; i < 3; i++)
+        posix_spawn_file_actions_adddup2(&actions, fds[i], i);
+    posix_spawnattr_init(&attr);
+    sigemptyset(&set);
+    posix_spawnattr_setsigmask(&attr, &set);
+    sigaddset(&set, SIGPIPE);
+    posix_spawnattr_setsigdefault(&attr, &set);
+    posix_spawnattr_setflags(&attr, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF | POSIX_SPAWN_SETPGROUP);
+    rc = posix_spawn(pid, path, &actions, &attr, argv, environ);
+    posix_spawnattr_destroy(&attr);
+    posix_spawn_file_actions_destroy(&actions);
+#ifndef __SANITIZE_ADDRESS__
+    if (rc == 0)
+        prlimit(*pid, RLIMIT_DATA, &(struct rlimit){MEMORY_MAX, MEMORY_MAX}, NULL);
+#endif
+    return rc;
+}
+
+/* 0 or an errno. */
+static int start(struct http_request *r, struct child *c) {
+    int input = memfd_create("body", MFD_CLOEXEC), ends[2], rc;
+    struct http_buffer words = {0};
+    char **argv;
+
+    if (input < 0)
+        return errno;
+    if ((r->body.len > 0 && pwrite(input, r->body.at, r->body.len, 0) != (ssize_t)r->body.len) ||
+        (c->messages = memfd_create("messages", MFD_CLOEXEC)) < 0 || pipe2(ends, O_CLOEXEC) != 0) {
+        rc = errno ? errno : ENOMEM;
+        close(input);
+        return rc;
+    }
+    cmd_http_release_buffer(&r->body);
+    c->output = ends[0];
+    fcntl(c->output, F_SETFL, O_NONBLOCK);
+    argv = make_arguments(r, &words);
+    rc = spawn(argv, (const int[]){input, ends[1], c->messages}, &c->pid);
+    free(argv);
+    cmd_http_release_buffer(&words);
+    close(ends[1]);
+    close(input);
+    return rc;
+}
+
+static void release(struct http_request *r) {
+    struct child *c = r->state;
+
+    if (c->pid > 0) {
+        kill(c->pid, SIGKILL);
+        waitpid(c->pid, NULL, 0);
+    }
+    if (c->output >= 0)
+        close(c->output);
+    if (c->messages >= 0)
+        close(c->messages);
+    cmd_http_counts.tools -= c->has_turn;
+    free(c);
+    r->release = NULL;
+}
+
+/* ---- the answer ---- */
+
+/* Reads the tool's messages without its name before each, and without the advice to try --help. */
+static void read_messages(const struct child *c, char out[MESSAGES_MAX]) {
+    char text[MESSAGES_MAX], *rest = text, *line;
+    ssize_t n = pread(c->messages, text, sizeof text - 1, 0);
+    size_t len = 0;
+
+    text[n > 0 ? n : 0] = out[0] = '\0';
+    while ((line = strsep(&rest, "\n")) != NULL) {
+        if (strncmp(line, PREFIX, strlen(PREFIX)) == 0 && strstr(line, ": "))
+            line = strstr(line, ": ") + 2;
+        if (*line && strncmp(line, "try '" PREFIX, strlen("try '" PREFIX)) != 0)
+            len += (size_t)snprintf(out + len, MESSAGES_MAX - len, "%s%s", len > 0 ? "\n" : "", line);
+    }
+}
+
+static void conclude(struct http_request *r) {
+    struct child *c = r->state;
+    char messages[MESSAGES_MAX];
+    int how = 0;
+
+    waitpid(c->pid, &how, 0);
+    c->pid = 0;
+    read_messages(c, messages);
+    release(r);
+    cmd_http_unpin(r);
+    if (WIFSIGNALED(how))
+        cmd_http_problem(r, 500, 1, "%.*s was ended by signal %d", (int)strcspn(r->route->tool, " "), r->route->tool,
+                         WTERMSIG(how));
+    else if (WEXITSTATUS(how) != 0)
+        cmd_http_problem(r, cmd_http_status_of(WEXITSTATUS(how)), WEXITSTATUS(how), "%s", messages);
+    else if (messages[0] != '\0')
+        cmd_http_warn(r, messages);
+}
+
+static void relay(struct http_request *r) {
+    struct child *c = r->state;
+    ssize_t n = 1;
+
+    while (r->out.len < HTTP_PART_SIZE && (n = read(c->output, cmd_http_reserve(&r->out, 16384), 16384)) > 0)
+        r->out.len += (size_t)n;
+    if (n == 0) {
+        conclude(r);
+        return;
+    }
+    if (r->out.len >= HTTP_PART_SIZE)
+        cmd_http_stream(r);
+    cmd_http_await_fd(r, c->output, relay);
+}
+
+static void take_turn(struct http_request *r) {
+    struct child *c = r->state;
+    int rc;
+
+    if (!(c->has_turn = ++cmd_http_counts.tools <= TOOLS_MAX)) {
+        cmd_http_counts.tools--;
+        if (r->stopping || cmd_now_ms() - cmd_http_exchange(r)->began_ms > PATIENCE_MS)
+            cmd_http_problem(r, 503, 6, "the server is already running %d tools", TOOLS_MAX);
+        else
+            cmd_http_await(r, cmd_text(NULL), UINT64_MAX, TURN_MS, take_turn);
+        return;
+    }
+    cmd_http_pin(r); /* so that release(), which waits for the process, does not run on the event loop */
+    if ((rc = start(r, c)) != 0)
+        cmd_http_problem(r, 500, 1, "cannot run %.*s: %s", (int)strcspn(r->route->tool, " "), r->route->tool,
+                         strerror(rc));
+    else
+        cmd_http_await_fd(r, c->output, relay);
+}
+
+void cmd_http_run_tool(struct http_request *r) {
+    struct child *c;
+
+    if (r->route->takes && !r->body_ended) {
+        cmd_http_read_body(r, cmd_http_run_tool);
+        return;
+    }
+    r->state = c = cmd_alloc(sizeof *c);
+    r->release = release;
+    c->output = c->messages = -1;
+    cmd_http_work(r, take_turn);
+}

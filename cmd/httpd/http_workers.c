@@ -1,0 +1,345 @@
+/* http_workers.c: the threads that use stores. See httpd.h.
+ *
+ * A pool has a queue that any of its workers may take from, and each worker has one for requests that need this very
+ * worker. A writer takes all that is queued at once, appends each batch without waiting, and syncs once. */
+#include <errno.h>
+#include <pthread.h>
+#include <time.h>
+
+#include "cmd/httpd/http_server.h"
+
+#define READERS 8 /* more than processors, since they also wait for the disk, for jq and for a cluster's leader */
+#define HOLDERS 4 /* of subscriptions */
+#define CHORE_MS 250
+#define IMPORT_EVENTS 64 /* the library defers indexing from this size of a frame on */
+
+/* An open store. It is closed when its worker has replaced it and no request is pinned to it any more. */
+struct http_handle {
+    esdb *db;
+    esdb_access *access; /* NULL: not needed yet */
+    struct http_worker *worker;
+    unsigned generation, users;
+};
+
+struct queue {
+    struct http_exchange *first, *last;
+};
+
+struct http_worker {
+    struct http_pool *pool;
+    pthread_t thread;
+    pthread_cond_t work;
+    struct queue own;
+    bool is_idle;
+    struct http_handle *handles[HTTP_STORES_MAX];
+    bool (*chore)(bool is_last);
+    uint64_t chore_ms;
+};
+
+struct http_pool {
+    pthread_mutex_t mutex;
+    struct queue shared;
+    bool is_closing;
+    unsigned jobs_at_once, count;
+    struct http_worker workers[];
+};
+
+static struct http_pool *readers, *holders;
+static _Thread_local struct http_worker *self;
+
+static pthread_mutex_t returned_mutex = PTHREAD_MUTEX_INITIALIZER;
+static struct queue returned;
+
+static void push(struct queue *q, struct http_exchange *x) {
+    x->queued = NULL;
+    *(q->first ? &q->last->queued : &q->first) = x;
+    q->last = x;
+}
+
+static struct http_exchange *pop(struct queue *q) {
+    struct http_exchange *x = q->first;
+
+    if (x)
+        q->first = x->queued;
+    return x;
+}
+
+/* ---- handles ---- */
+
+static void drop_handle(struct http_handle *h) {
+    if (!h || --h->users > 0)
+        return;
+    esdb_access_close(h->access);
+    esdb_close(h->db);
+    free(h);
+}
+
+/* Sets x->handle and r->db. False: the answer is a problem. */
+static bool open_handle(struct http_exchange *x) {
+    struct http_served *s = cmd_http_served(x);
+    struct http_handle **h = &self->handles[s->index];
+    unsigned generation = s->generation;
+
+    if (!x->pinned && (!*h || (*h)->generation != generation)) {
+        struct esdb_error err = {0};
+        struct esdb_settings settings;
+        esdb *db;
+
+        if (esdb_open(s->store.path, cmd_http_options.read_only ? ESDB_READ : ESDB_APPEND, &db, &err) != 0)
+            return cmd_http_problem(&x->r, 503, 6, "%s", err.text);
+        esdb_get_settings(db, &settings);
+        if (memcmp(settings.store_id, s->store.id, sizeof s->store.id) != 0) {
+            esdb_close(db);
+            return cmd_http_problem(&x->r, 503, 6, "%s: is another store now; reload the server", s->store.path);
+        }
+        drop_handle(*h);
+        *h = cmd_alloc(sizeof **h);
+        **h = (struct http_handle){db, NULL, self, generation, 1};
+    }
+    x->handle = x->pinned ? x->pinned : *h;
+    x->r.db = x->handle->db;
+    return true;
+}
+
+esdb_access *cmd_http_access_of(struct http_exchange *x) {
+    struct esdb_error err = {0};
+    int rc = x->handle->access ? 0 : esdb_access_open(x->handle->db, &x->handle->access, &err);
+
+    if (rc != 0)
+        cmd_http_fail(&x->r, rc, &err);
+    return x->handle->access;
+}
+
+void cmd_http_pin(struct http_request *r) {
+    struct http_exchange *x = cmd_http_exchange(r);
+
+    if (!x->pinned)
+        (x->pinned = x->handle)->users++;
+}
+
+void cmd_http_unpin(struct http_request *r) {
+    struct http_exchange *x = cmd_http_exchange(r);
+
+    drop_handle(x->pinned);
+    x->pinned = NULL;
+}
+
+/* ---- jobs ---- */
+
+static void run_step(struct http_exchange *x) {
+    x->next.kind = HTTP_DONE;
+    if (open_handle(x) && (x->is_releasing || cmd_http_is_still_admitted(x)))
+        x->next.step(&x->r);
+    x->r.db = NULL;
+    x->r.timed_out = false;
+}
+
+/* Appends without waiting for the disk. False: it was not attempted, and the answer is a problem. */
+static bool write_batch(struct http_exchange *x) {
+    struct http_request *r = &x->r;
+    uint64_t now = cmd_now_ms();
+
+    if (!open_handle(x) || !cmd_http_is_still_admitted(x))
+        return false;
+    esdb_set_lock_timeout(r->db, x->due_ms > now ? (int)(x->due_ms - now) : 0);
+    r->appended->rc =
+        esdb_append(r->db, x->next.batch, x->next.flags | ESDB_NO_WAIT, &r->appended->receipt, &r->appended->err);
+    esdb_set_lock_timeout(r->db, HTTP_LOCK_MS);
+    return true;
+}
+
+/* The first commit syncs for all; the others find their frames durable. */
+static void commit_batch(struct http_exchange *x) {
+    struct http_request *r = &x->r;
+
+    if (r->appended->rc == 0)
+        r->appended->rc = esdb_commit(r->db, &r->appended->receipt, &r->appended->err);
+    if (r->appended->rc == 0 && r->appended->receipt.frame_index != 0) {
+        cmd_http_counts.appends++;
+        cmd_http_counts.events += r->appended->receipt.count;
+        if (r->appended->receipt.count >= IMPORT_EVENTS)
+            esdb_catch_up(r->db, NULL); /* on failure, the next append does it */
+    }
+    x->next.kind = HTTP_DONE;
+    x->next.step(r);
+}
+
+static void append_all(const struct queue *jobs, unsigned count) {
+    struct http_appended *results = cmd_alloc(count * sizeof *results), *result = results;
+
+    for (struct http_exchange *x = jobs->first; x; x = x->queued, result++) {
+        x->r.appended = result;
+        if (write_batch(x))
+            x->handle->users++; /* the next job may replace the handle */
+        else
+            x->r.appended = NULL;
+    }
+    cmd_http_counts.syncs++;
+    for (struct http_exchange *x = jobs->first; x; x = x->queued) {
+        if (x->r.appended) {
+            commit_batch(x);
+            drop_handle(x->handle);
+        }
+        x->r.appended = NULL;
+        x->r.db = NULL;
+    }
+    free(results);
+}
+
+static void give_back(const struct queue *jobs) {
+    bool was_empty;
+
+    pthread_mutex_lock(&returned_mutex);
+    was_empty = !returned.first;
+    *(was_empty ? &returned.first : &returned.last->queued) = jobs->first;
+    returned.last = jobs->last;
+    pthread_mutex_unlock(&returned_mutex);
+    if (was_empty)
+        cmd_http_wake_loop();
+}
+
+void cmd_http_collect(void) {
+    struct queue jobs;
+
+    pthread_mutex_lock(&returned_mutex);
+    jobs = returned;
+    returned.first = NULL;
+    pthread_mutex_unlock(&returned_mutex);
+    for (struct http_exchange *x; (x = pop(&jobs)) != NULL;)
+        cmd_http_proceed(x);
+}
+
+/* ---- threads ---- */
+
+void cmd_http_set_chore(bool (*chore)(bool is_last)) {
+    self->chore = chore;
+}
+
+/* Waits for jobs, or for the time of the chore. Returns their number; -1: the pool is closing. */
+static int take(struct http_worker *w, struct queue *jobs) {
+    struct timespec until = {(time_t)(w->chore_ms / 1000), (long)(w->chore_ms % 1000) * 1000000};
+    struct http_pool *p = w->pool;
+    struct http_exchange *x;
+    int count = 0, rc = 0;
+
+    pthread_mutex_lock(&p->mutex);
+    while (!w->own.first && !p->shared.first && !p->is_closing && rc == 0) {
+        w->is_idle = true;
+        rc = w->chore ? pthread_cond_timedwait(&w->work, &p->mutex, &until) : pthread_cond_wait(&w->work, &p->mutex);
+    }
+    w->is_idle = false;
+    /* From both queues, so that neither starves the other. */
+    while ((unsigned)count < p->jobs_at_once && (x = pop(&p->shared)) != NULL) {
+        push(jobs, x);
+        count++;
+    }
+    if ((x = pop(&w->own)) != NULL) {
+        push(jobs, x);
+        count++;
+    }
+    if (count == 0 && p->is_closing)
+        count = -1;
+    pthread_mutex_unlock(&p->mutex);
+    return count;
+}
+
+static void *work(void *context) {
+    self = context;
+    for (;;) {
+        struct queue jobs = {0};
+        int count = take(self, &jobs);
+
+        if (count < 0)
+            break;
+        if (count > 0 && jobs.first->next.kind == HTTP_APPEND)
+            append_all(&jobs, (unsigned)count);
+        else
+            for (struct http_exchange *x = jobs.first; x; x = x->queued)
+                run_step(x);
+        if (count > 0)
+            give_back(&jobs);
+        if (self->chore && cmd_now_ms() >= self->chore_ms) {
+            self->chore = self->chore(false) ? self->chore : NULL;
+            self->chore_ms = cmd_now_ms() + CHORE_MS;
+        }
+    }
+    if (self->chore)
+        self->chore(true);
+    for (size_t i = 0; i < HTTP_STORES_MAX; i++)
+        drop_handle(self->handles[i]);
+    return NULL;
+}
+
+void cmd_http_work_on(struct http_request *r, const char *name, http_step *then) {
+    cmd_http_work(r, then);
+    cmd_http_exchange(r)->next.worker = &holders->workers[cmd_http_hash(HTTP_HASH_START, name, strlen(name)) % HOLDERS];
+}
+
+void cmd_http_submit(struct http_exchange *x) {
+    bool appends = x->next.kind == HTTP_APPEND;
+    struct http_worker *w = appends ? NULL : x->pinned ? x->pinned->worker : x->next.worker;
+    struct http_pool *p = appends ? cmd_http_served(x)->writers : w ? w->pool : readers;
+
+    if (appends)
+        x->due_ms = cmd_now_ms() + (uint64_t)x->next.timeout_ms;
+    pthread_mutex_lock(&p->mutex);
+    push(w ? &w->own : &p->shared, x);
+    for (unsigned i = 0; !w && i < p->count; i++) /* the first that is idle, whose caches are warm */
+        if (p->workers[i].is_idle)
+            w = &p->workers[i];
+    if (w && w->is_idle)
+        w->is_idle = false;
+    else
+        w = NULL;
+    pthread_mutex_unlock(&p->mutex);
+    if (w)
+        pthread_cond_signal(&w->work);
+}
+
+struct http_pool *cmd_http_start_pool(unsigned threads, unsigned jobs_at_once) {
+    struct http_pool *p = cmd_alloc(sizeof *p + threads * sizeof *p->workers);
+    pthread_condattr_t attr;
+    int rc = 0;
+
+    pthread_mutex_init(&p->mutex, NULL);
+    pthread_condattr_init(&attr);
+    pthread_condattr_setclock(&attr, CLOCK_MONOTONIC);
+    p->jobs_at_once = jobs_at_once;
+    while (p->count < threads && rc == 0) {
+        struct http_worker *w = &p->workers[p->count];
+
+        w->pool = p;
+        pthread_cond_init(&w->work, &attr);
+        p->count += (rc = pthread_create(&w->thread, NULL, work, w)) == 0;
+    }
+    pthread_condattr_destroy(&attr);
+    if (rc == 0)
+        return p;
+    cmd_message("cannot start a thread: %s", strerror(rc));
+    cmd_http_stop_pool(p);
+    return NULL;
+}
+
+void cmd_http_stop_pool(struct http_pool *p) {
+    if (!p)
+        return;
+    pthread_mutex_lock(&p->mutex);
+    p->is_closing = true;
+    pthread_mutex_unlock(&p->mutex);
+    for (unsigned i = 0; i < p->count; i++) {
+        pthread_cond_signal(&p->workers[i].work);
+        pthread_join(p->workers[i].thread, NULL);
+        pthread_cond_destroy(&p->workers[i].work);
+    }
+    pthread_mutex_destroy(&p->mutex);
+    free(p);
+}
+
+int cmd_http_start_workers(void) {
+    return (readers = cmd_http_start_pool(READERS, 1)) && (holders = cmd_http_start_pool(HOLDERS, 1)) ? 0 : 1;
+}
+
+void cmd_http_stop_workers(void) {
+    cmd_http_stop_pool(readers);
+    cmd_http_stop_pool(holders);
+}

@@ -1,0 +1,304 @@
+/* route_follow.c: following events, as server-sent events or as JSON lines.
+ *
+ * A follower has a cursor only while it has events to send. In between it is a position, which waits in the event loop.
+ *
+ * The id of a server-sent event is a mark (http_syntax.h): the position after the event, and its time. */
+#include <inttypes.h>
+#include <time.h>
+
+#include "cmd/httpd/route_read.h"
+
+#define HEARTBEAT_S 10
+
+struct follower {
+    struct http_query query; /* from_position and limit advance */
+    struct http_from from;
+    struct http_mark resumed; /* Last-Event-ID */
+    bool resumes, is_sse, until_end;
+    uint64_t lines; /* UINT64_MAX: not given */
+    esdb_cursor *cursor;
+    uint64_t heartbeat_ms; /* 0: none */
+    uint64_t next_heartbeat_ms, sent_ms;
+};
+
+static void release(struct http_request *r) {
+    struct follower *f = r->state;
+
+    esdb_cursor_close(f->cursor);
+    cmd_http_release_query(&f->query);
+    free(f);
+}
+
+static void close_cursor(struct http_request *r) {
+    struct follower *f = r->state;
+
+    esdb_cursor_close(f->cursor);
+    f->cursor = NULL;
+    cmd_http_unpin(r);
+}
+
+/* ---- sending ---- */
+
+static void put_id(struct http_request *r, uint64_t position, uint64_t epoch_us) {
+    char mark[HTTP_MARK_ROOM];
+
+    cmd_http_text(&r->out, "id: ");
+    cmd_http_add(&r->out, mark, cmd_http_put_mark(mark, position, r->store->id, epoch_us));
+    cmd_http_text(&r->out, "\n");
+}
+
+static void put_event(struct http_request *r, const struct esdb_event *e) {
+    const struct follower *f = r->state;
+
+    if (f->is_sse) {
+        put_id(r, e->position + 1, e->epoch_us);
+        cmd_http_text(&r->out, "data: ");
+    }
+    cmd_http_event(&r->out, e);
+    cmd_http_text(&r->out, f->is_sse ? "\n\n" : "\n");
+}
+
+static void put_heartbeat(struct http_request *r) {
+    struct follower *f = r->state;
+    struct timespec now;
+
+    clock_gettime(CLOCK_REALTIME, &now);
+    cmd_http_printf(&r->out, "%s{\"heartbeat\":true,\"position\":%" PRIu64 ",\"epoch_us\":%" PRIu64 "}\n%s",
+                    f->is_sse ? "event: heartbeat\ndata: " : "", f->query.q.from_position,
+                    (uint64_t)now.tv_sec * 1000000 + (uint64_t)now.tv_nsec / 1000, f->is_sse ? "\n" : "");
+    f->next_heartbeat_ms = cmd_now_ms() + f->heartbeat_ms;
+}
+
+/* Sends a comment, or an empty line, if nothing was sent for a while. Returns when that is due next. */
+static uint64_t keep_alive(struct http_request *r, uint64_t now) {
+    struct follower *f = r->state;
+
+    if (r->out.len == 0 && now >= f->sent_ms + HTTP_KEEP_ALIVE_MS)
+        cmd_http_text(&r->out, f->is_sse ? ":\n\n" : "\n");
+    if (r->out.len > 0)
+        f->sent_ms = now;
+    return f->sent_ms + HTTP_KEEP_ALIVE_MS;
+}
+
+static void send_events(struct http_request *r);
+
+static void wait_for_more(struct http_request *r) {
+    struct follower *f = r->state;
+    const struct esdb_query *q = &f->query.q;
+    uint64_t now = cmd_now_ms(), due_ms;
+
+    if (f->heartbeat_ms > 0 && now >= f->next_heartbeat_ms)
+        put_heartbeat(r);
+    due_ms = keep_alive(r, now);
+    if (f->heartbeat_ms > 0 && f->next_heartbeat_ms < due_ms)
+        due_ms = f->next_heartbeat_ms;
+    cmd_http_await(r, cmd_http_is_single(q) ? q->streams[0] : cmd_text(NULL), q->from_position, (int)(due_ms - now),
+                   send_events);
+}
+
+/* At the current end of the log. */
+static void caught_up(struct http_request *r) {
+    struct follower *f = r->state;
+    struct esdb_error err = {0};
+    struct esdb_explain x = {.failed = 0};
+    int rc;
+
+    f->query.q.from_position = esdb_cursor_position(f->cursor);
+    if (f->query.q.select.at)
+        esdb_cursor_explain(f->cursor, &x);
+    rc = f->until_end ? ESDB_ENOTFOUND : esdb_cursor_wait(f->cursor, 0, &err);
+    close_cursor(r);
+    if (x.failed > 0) {
+        cmd_http_problem(r, 400, 8,
+                         "--select: the expression failed on %" PRIu64 " event%s (first at position %" PRIu64 ": %s)",
+                         x.failed, x.failed == 1 ? "" : "s", x.failed_position, x.failure);
+    } else if (rc == ESDB_ENOTFOUND || f->query.q.from_position > f->query.q.to_position) {
+        if (f->heartbeat_ms > 0)
+            put_heartbeat(r);
+    } else if (rc < 0) {
+        cmd_http_fail(r, rc, &err);
+    } else {
+        wait_for_more(r);
+    }
+}
+
+/* Damage ends the answer: the client must not get an id that lies beyond it without having been told. */
+static void send_events(struct http_request *r) {
+    struct follower *f = r->state;
+    struct esdb_query *q = &f->query.q;
+    struct esdb_error err = {0};
+    struct esdb_event e;
+    int rc = f->cursor ? 0 : esdb_cursor_open(r->db, q, &f->cursor, &err);
+
+    cmd_http_pin(r);
+    while (rc == 0 && !r->stopping && r->out.len < HTTP_PART_SIZE &&
+           (rc = esdb_cursor_next(f->cursor, &e, &err)) == 0) {
+        put_event(r, &e);
+        q->limit -= q->limit != UINT64_MAX;
+    }
+    if (rc < 0) {
+        cmd_http_fail(r, rc, &err);
+    } else if (r->stopping) {
+        cmd_http_problem(r, 503, 6, "the server is shutting down");
+    } else if (rc == ESDB_END) {
+        cmd_http_stream(r);
+        caught_up(r);
+    } else {
+        cmd_http_stream(r);
+        keep_alive(r, cmd_now_ms());
+        cmd_http_work(r, send_events);
+    }
+}
+
+/* ---- where to begin ---- */
+
+/* Finds the time of the event before a position, even if it was deleted since. 0: it is not in the log. */
+static int time_before(esdb *db, uint64_t position, uint64_t *epoch_us, struct esdb_error *err) {
+    struct esdb_query q;
+    struct esdb_event e;
+    esdb_cursor *cursor;
+    int rc;
+
+    *epoch_us = 0;
+    if (position == 0)
+        return 0;
+    esdb_query_init(&q);
+    q.flags = ESDB_ALL | ESDB_WITH_SYSTEM;
+    q.from_position = q.as_of = position - 1;
+    if ((rc = esdb_cursor_open(db, &q, &cursor, err)) != 0)
+        return rc;
+    if (esdb_cursor_next(cursor, &e, NULL) == 0)
+        *epoch_us = e.epoch_us;
+    esdb_cursor_close(cursor);
+    return 0;
+}
+
+/* Checks that the events before the client's mark are those that it has seen. If the last of them was removed, it is
+ * enough that no later time comes before it. */
+static bool check_history(struct http_request *r, uint64_t end) {
+    const struct http_mark *m = &((struct follower *)r->state)->resumed;
+    struct esdb_error err = {0};
+    uint64_t epoch_us, later = m->number;
+    int rc = esdb_history_check(r->db, m->number, NULL, &err);
+
+    if (rc == 0 && m->has_history && m->number > end) /* only possible in a cluster */
+        return cmd_http_problem(r, 503, 6, "this node has not reached position %" PRIu64 " yet", m->number);
+    if (rc == 0 && (rc = time_before(r->db, m->number, &epoch_us, &err)) == 0 && epoch_us == 0 && m->epoch_us != 0)
+        rc = esdb_position_at(r->db, m->epoch_us + 1, &later, &err);
+    if (rc != 0)
+        return cmd_http_fail(r, rc, &err);
+    if (m->has_history && (!cmd_http_is_mark_of(m, r->store->id) || later < m->number ||
+                           (epoch_us != 0 && m->epoch_us != 0 && epoch_us != m->epoch_us)))
+        return cmd_http_problem(
+            r, 409, esdb_exit_status(ESDB_EHISTORY),
+            "Last-Event-ID: position %" PRIu64 " is of another store, or another history of this one", m->number);
+    return true;
+}
+
+/* The first id lets a client that has received no event yet reconnect without a gap. */
+static void start_sending(struct http_request *r) {
+    struct follower *f = r->state;
+    struct esdb_error err = {0};
+    uint64_t epoch_us;
+    int rc = f->is_sse ? time_before(r->db, f->query.q.from_position, &epoch_us, &err) : 0;
+
+    if (rc == 0)
+        rc = esdb_cursor_open(r->db, &f->query.q, &f->cursor, &err);
+    if (rc != 0) {
+        cmd_http_fail(r, rc, &err);
+        return;
+    }
+    if (f->is_sse) {
+        put_id(r, f->query.q.from_position, epoch_us);
+        cmd_http_text(&r->out, "\n");
+    }
+    cmd_http_set_header(r, "X-Accel-Buffering", "no");
+    f->sent_ms = cmd_now_ms();
+    send_events(r);
+}
+
+/* Moves from_position back over the last matching events. */
+static void search_back(struct http_request *r) {
+    struct follower *f = r->state;
+    struct esdb_error err = {0};
+    struct esdb_event e;
+    int rc = 0;
+
+    for (int n = 0; n < HTTP_STEP_EVENTS && (rc = esdb_cursor_next(f->cursor, &e, &err)) == 0; n++)
+        f->query.q.from_position = e.position;
+    if (rc == 0 || rc == ESDB_PAUSED) {
+        cmd_http_work(r, search_back);
+        return;
+    }
+    close_cursor(r);
+    if (rc < 0)
+        cmd_http_fail(r, rc, &err);
+    else
+        start_sending(r);
+}
+
+static int open_backwards(struct http_request *r, uint64_t end, struct esdb_error *err) {
+    struct follower *f = r->state;
+    struct esdb_query back = f->query.q;
+
+    back.flags |= ESDB_REVERSE;
+    back.from_position = 0;
+    back.to_position = back.to_position < end ? back.to_position : end - 1;
+    back.limit = f->lines;
+    f->query.q.from_position = end;
+    cmd_http_pin(r);
+    return esdb_cursor_open(r->db, &back, &f->cursor, err);
+}
+
+static void find_start(struct http_request *r) {
+    struct follower *f = r->state;
+    struct esdb_query *q = &f->query.q;
+    struct esdb_error err = {0};
+    uint64_t end = 0;
+    int rc = esdb_end_position(r->db, &end, &err);
+
+    if (rc == 0 && ((f->resumes && !check_history(r, end)) || (f->until_end && !cmd_http_check_streams(r, q))))
+        return;
+    if (f->until_end && end == 0)
+        q->limit = 0;
+    else if (f->until_end && end <= q->to_position)
+        q->to_position = end - 1;
+    q->from_position = f->resumes ? f->resumed.number : f->from.position == ESDB_FROM_END ? end : f->from.position;
+    if (rc == 0 && !f->resumes && f->from.epoch_us != 0)
+        rc = esdb_position_at(r->db, f->from.epoch_us, &q->from_position, &err);
+    if (rc == 0 && !f->resumes && f->lines != UINT64_MAX && end > 0)
+        rc = open_backwards(r, end, &err);
+    if (rc != 0)
+        cmd_http_fail(r, rc, &err);
+    else
+        (f->cursor ? search_back : start_sending)(r);
+}
+
+static bool parse(struct http_request *r, struct follower *f) {
+    const char *id = cmd_http_header(r, "Last-Event-ID"), *heartbeat = cmd_http_parameter(r, "heartbeat");
+    const char *refused = cmd_http_parameter(r, "reverse") ? "reverse" : cmd_http_tool_parameter(r, "select");
+    uint64_t seconds = heartbeat ? HEARTBEAT_S : 0;
+
+    if (refused)
+        return cmd_http_invalid(r, "%s cannot be used when following", refused);
+    if (cmd_http_parameter(r, "lines") && cmd_http_parameter(r, "from"))
+        return cmd_http_invalid(r, "-n and --from are mutually exclusive");
+    if ((f->resumes = id && *id) && (!(id = cmd_http_parse_mark(id, &f->resumed)) || *id != '\0'))
+        return cmd_http_invalid(r, "Last-Event-ID: not the id of an event of this server");
+    if (heartbeat && *heartbeat && !cmd_http_number(r, "heartbeat", 1, 86400, &seconds))
+        return false;
+    f->heartbeat_ms = 1000 * seconds;
+    f->until_end = cmd_http_parameter(r, "until-end");
+    f->lines = UINT64_MAX;
+    return cmd_http_parse_query(r, r->names[0], &f->query) && cmd_http_parse_range(r, &f->query.q) &&
+           cmd_http_parse_from(r, &f->from) && cmd_http_number(r, "lines", 0, UINT64_MAX - 1, &f->lines);
+}
+
+void cmd_http_follow(struct http_request *r) {
+    struct follower *f = r->state = cmd_alloc(sizeof *f);
+
+    r->release = release;
+    f->is_sse = strcmp(r->type, HTTP_EVENT_STREAM) == 0;
+    if (parse(r, f))
+        cmd_http_work(r, find_start);
+}

@@ -1,0 +1,18 @@
+/* route_read.h: what reading (route_read.c) and following (route_follow.c) share. */
+#ifndef CMD_ROUTE_READ_H
+#define CMD_ROUTE_READ_H
+
+#include "cmd/httpd/http_query.h"
+
+#define HTTP_STEP_EVENTS 20000 /* examined in one step */
+
+/* Completes a query with to, versions, limit and first. False: the answer is a problem. */
+bool cmd_http_parse_range(struct http_request *r, struct esdb_query *q);
+
+/* Checks that the streams exist that the query names without wildcards. False: the answer is a problem. */
+bool cmd_http_check_streams(struct http_request *r, const struct esdb_query *q);
+
+/* The first step of following; r->type says in which form. */
+void cmd_http_follow(struct http_request *r);
+
+#endif

@@ -1,0 +1,101 @@
+# shellcheck disable=SC2034,SC2154 # variables for the tests; status and output are set by run
+# http.bash: for tests of esdb-httpd. Load it after lib/load. Its setup makes a store, its teardown ends what was started.
+
+unset http_proxy https_proxy all_proxy HTTP_PROXY HTTPS_PROXY ALL_PROXY
+
+setup() {
+    esdb_setup
+    new_store
+}
+
+teardown() {
+    local pid
+    for pid in "${CLIENTS[@]}"; do kill "$pid" 2>/dev/null || true; done
+    stop_server
+}
+
+# start_server [OPTION…]: serves on a free port. Sets SERVER to its process id and URL to its first address. Its messages are
+# in the file server.err.
+start_server() {
+    [[ $* == *--listen* ]] || set -- --listen 127.0.0.1:0 "$@"
+    rm -f server.out
+    mkfifo server.out
+    esdb-httpd "$@" >server.out 2>>server.err 3>&- &
+    SERVER=$!
+    read -r -t 60 URL <server.out || fail "esdb-httpd did not start: $(cat server.err)"
+}
+
+# Ends the server, which must exit with status 0: with sanitizers, that means without leaks.
+stop_server() {
+    local pid=${SERVER:-} code=0
+    [ -n "$pid" ] || return 0
+    SERVER=''
+    kill "$pid"
+    wait "$pid" || code=$?
+    [ "$code" -eq 0 ] || fail "esdb-httpd ended with status $code: $(cat server.err)"
+}
+
+kill_server() {
+    kill -KILL "$SERVER"
+    wait "$SERVER" 2>/dev/null || true
+    SERVER=''
+}
+
+# http METHOD PATH [CURL-OPTION…]: makes a request, with $TOKEN if that is set. Sets CODE, and the body as $output.
+http() {
+    local method=(-X "$1") path=$2
+    [ "$1" != HEAD ] || method=(--head)
+    shift 2
+    : >body
+    CODE=$(curl -gsS --max-time 60 --path-as-is -o body -D headers -w '%{http_code}' "${method[@]}" \
+        ${TOKEN:+-H "Authorization: Bearer $TOKEN"} "$@" "$URL$path")
+    output=$(<body)
+}
+
+# expect CODE METHOD PATH [CURL-OPTION…]
+expect() {
+    local code=$1
+    shift
+    http "$@"
+    [ "$CODE" = "$code" ] || fail "$1 $2: status $CODE instead of $code: $output"
+}
+
+# header NAME: prints a header of the last response.
+header() {
+    sed -n "s/^$1: \(.*\)\r\$/\1/Ip" headers
+}
+
+# assert_json FILTER EXPECTED: applies a jq filter to the last response.
+assert_json() {
+    assert_equal "$(jq -rc "$1" body)" "$2"
+}
+
+# assert_problem EXIT-STATUS DETAIL: the last response is a problem document.
+assert_problem() {
+    assert_equal "$(header Content-Type)" application/problem+json
+    assert_json '"\(.status) \(.exit_status) \(.detail)"' "$CODE $1 $2"
+}
+
+# follow FILE PATH [CURL-OPTION…]: receives server-sent events in the background, and waits until they have begun.
+follow() {
+    local file=$1 path=$2
+    shift 2
+    curl -gsN -H 'Accept: text/event-stream' ${TOKEN:+-H "Authorization: Bearer $TOKEN"} "$@" "$URL$path" >"$file" 3>&- &
+    CLIENTS+=($!)
+    wait_for 60 grep -qs '^id: ' "$file"
+}
+
+# data_of FILE: prints the data of server-sent events.
+data_of() {
+    sed -n 's/^data: //p' "$1"
+}
+
+# has_events FILE N
+has_events() {
+    [ "$(grep -c '^data: ' "$1")" -ge "$2" ]
+}
+
+# metric NAME VALUE: succeeds if /metrics has this value.
+metric() {
+    curl -s "$URL/metrics" | grep -x "esdb_$1 $2" >/dev/null
+}
