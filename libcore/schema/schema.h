@@ -8,9 +8,9 @@
  *   schema_command.c   checks by a command of this host
  *   upcaster.c         reading through all of that
  *
- * The newest event of "$schema:TYPE" is the whole schema. Every change also appends the list of enforced patterns to
+ * The newest event of "$schema:TYPE" is the whole schema. Every change also appends the lists of types and of enforced patterns to
  * "$schemas", and expects its version. So changes are serialized, and one version tells a reader or an appender whether
- * anything has changed. "$meta:$enforced" gets an event whenever that list stops or starts being empty: its version is
+ * anything has changed. "$meta:$enforced" gets an event whenever the second list stops or starts being empty: its version is
  * even while something is enforced, and the head page tells appenders if there are no "$meta:" streams to look at. */
 #ifndef ES_SCHEMA_H
 #define ES_SCHEMA_H
@@ -67,6 +67,8 @@ struct esdb_schemas {
     size_t name_count;
     const struct esdb_text *enforced;
     size_t enforced_count;
+    const struct esdb_text *types; /* as listed in "$schemas": listing streams by prefix would walk the live index */
+    size_t type_count;
     struct es_pool memory;  /* of all the above */
     struct es_pool results; /* of the last upcast or check */
     unsigned running;       /* jq processes */

@@ -68,7 +68,7 @@ struct change {
     const struct esdb_schema *def; /* register */
     bool replace;
     struct esdb_text name; /* unregister, enforce */
-    bool on;
+    bool removes, on;
     esdb_batch *batch;
     struct es_buffer data;
     bool changed;
@@ -87,13 +87,38 @@ static int add_record(struct change *c, struct esdb_text event_type, const char 
     return add_event(c, (struct esdb_text){name, strlen(name)}, type, data, err);
 }
 
-/* Records the change, and what is enforced after it. */
+static int in_byte_order(const void *a, const void *b) {
+    const struct esdb_text *x = a, *y = b;
+    int order = memcmp(x->at, y->at, x->len < y->len ? x->len : y->len);
+    return order ? order : (x->len > y->len) - (x->len < y->len);
+}
+
+/* Adds the types that have a schema after the change. */
+static int put_types(struct change *c, const esdb_schemas *now) {
+    struct esdb_text *types = malloc((now->count + 1) * sizeof *types);
+    size_t count = 0;
+    if (!types)
+        return -ENOMEM;
+    for (size_t i = 0; i < now->count; i++) {
+        struct esdb_text type = now->schemas[i].def.event_type;
+        if (c->def ? !es_schema_has_name(c->def, type) : !(c->removes && es_same_text(c->name, type)))
+            types[count++] = type;
+    }
+    if (c->def)
+        types[count++] = c->def->event_type;
+    qsort(types, count, sizeof *types, in_byte_order);
+    int rc = es_strings_encode(types, count, &c->data);
+    free(types);
+    return rc;
+}
+
+/* Records the change, and what is registered and enforced after it. */
 static int add_change(struct change *c, const esdb_schemas *now, const struct esdb_text *enforced, size_t count,
                       struct esdb_error *err) {
     int rc = 0;
     c->data.len = 0;
     if (es_put_text(&c->data, "{\"enforced\":") || es_strings_encode(enforced, count, &c->data) ||
-        es_put_text(&c->data, "}"))
+        es_put_text(&c->data, ",\"types\":") || put_types(c, now) || es_put_text(&c->data, "}"))
         return -ENOMEM;
     if ((count > 0) != (now->enforced_count > 0))
         rc = add_event(c, ES_TEXT(ES_ENFORCED_STREAM), count > 0 ? "$enforcement-began" : "$enforcement-ended",
@@ -225,7 +250,7 @@ static int decide_unregister(struct change *c, const esdb_schemas *now, struct e
 }
 
 int esdb_schema_unregister(esdb *db, struct esdb_text event_type, struct esdb_error *err) {
-    return commit(db, &(struct change){.decide = decide_unregister, .name = event_type}, err);
+    return commit(db, &(struct change){.decide = decide_unregister, .name = event_type, .removes = true}, err);
 }
 
 /* ---- enforcing ---- */

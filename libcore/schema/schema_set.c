@@ -1,10 +1,10 @@
 /* schema_set.c: loads all schemas of a store as of one position, and finds them by the names of their types. */
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "format/json_path.h"
 #include "libcore/filter/jq_child.h"
-#include "libcore/index/stream_names.h"
 #include "libcore/query/one_event.h"
 #include "libcore/schema/schema.h"
 
@@ -80,12 +80,16 @@ static int newest(const esdb_schemas *s, struct esdb_text stream, esdb_cursor **
 }
 
 /* A record that is not valid enforces everything rather than nothing. */
-static int take_enforced(esdb_schemas *s, const struct esdb_event *e) {
+static int take_lists(esdb_schemas *s, const struct esdb_event *e) {
     static const struct esdb_text everything = {"*", 1};
     struct esdb_text list;
     int rc = ESDB_EINVALID;
     if (e->data.at && !e->binary && fmt_json_member(e->data, ES_TEXT("enforced"), &list))
         rc = es_strings_decode(list, &s->memory, &s->enforced, &s->enforced_count);
+    if (rc == 0)
+        rc = fmt_json_member(e->data, ES_TEXT("types"), &list)
+                 ? es_strings_decode(list, &s->memory, &s->types, &s->type_count)
+                 : ESDB_EINVALID;
     if (rc != ESDB_EINVALID)
         return rc;
     s->enforced = &everything;
@@ -107,43 +111,34 @@ static int load_change(esdb_schemas *s, struct esdb_error *err) {
     if (rc != 0)
         return rc == ESDB_END ? 0 : rc;
     s->version = (int64_t)e.version;
-    rc = take_enforced(s, &e);
+    rc = take_lists(s, &e);
     esdb_cursor_close(c);
     return rc;
 }
 
 /* A record that is not valid gives a schema of version 0, which no event passes and which can be replaced. */
-static int add_schema(esdb_schemas *s, const struct esdb_event *e) {
-    size_t prefix = strlen(ES_SCHEMA_PREFIX), len = e->stream_id.len - prefix;
-    char *type = es_pool_alloc(&s->memory, len);
-    if (!type)
-        return -ENOMEM;
-    memcpy(type, e->stream_id.at + prefix, len);
+static int add_schema(esdb_schemas *s, struct esdb_text type, const struct esdb_event *e) {
     struct esdb_schema *def = &s->schemas[s->count++].def;
-    *def = (struct esdb_schema){.event_type = {type, len}, .position = e->position, .epoch_us = e->epoch_us};
+    *def = (struct esdb_schema){.event_type = type, .position = e->position, .epoch_us = e->epoch_us};
     if (e->binary || !es_same_text(e->event_type, ES_TEXT(ES_SCHEMA_REGISTERED)))
         return 0;
     return es_schema_decode(e->data, &s->memory, def) == -ENOMEM ? -ENOMEM : 0;
 }
 
 static int load_schemas(esdb_schemas *s, struct esdb_error *err) {
-    struct esdb_text *streams;
-    size_t count;
-    int rc = es_stream_names(s->db, ES_TEXT(ES_SCHEMA_PREFIX), &streams, &count, err);
-    if (rc < 0)
-        return rc;
-    if (!(s->schemas = es_pool_alloc(&s->memory, count * sizeof *s->schemas)))
-        rc = -ENOMEM;
-    for (size_t i = 0; rc >= 0 && i < count; i++) {
+    int rc = 0;
+    if (!(s->schemas = es_pool_alloc(&s->memory, s->type_count * sizeof *s->schemas)))
+        return -ENOMEM;
+    for (size_t i = 0; rc >= 0 && i < s->type_count; i++) {
+        char stream[FMT_STREAM_NAME_MAX + 1];
         struct esdb_event e;
         esdb_cursor *c;
-        if ((rc = newest(s, streams[i], &c, &e, err)) != 0)
+        snprintf(stream, sizeof stream, ES_SCHEMA_PREFIX "%.*s", (int)s->types[i].len, s->types[i].at);
+        if ((rc = newest(s, (struct esdb_text){stream, strlen(stream)}, &c, &e, err)) != 0)
             continue;
-        if (!es_same_text(e.event_type, ES_TEXT(ES_SCHEMA_UNREGISTERED)))
-            rc = add_schema(s, &e);
+        rc = add_schema(s, s->types[i], &e);
         esdb_cursor_close(c);
     }
-    free(streams);
     return rc < 0 ? rc : es_schemas_index(s);
 }
 

@@ -133,6 +133,7 @@ END
 
 @test "a record that is not valid passes no event, runs no command, and can be replaced" {
     install_check x 'touch ran'
+    esdb-schema register -q T --version 1
     esdb-append -q --preserve --system <<'END'
 {"stream_id":"$schema:T","event_type":"$schema-registered","data":{"version":1,"steps":[],"former_types":[],"examples":[],"check_with":"../checks/x"}}
 END
