@@ -155,6 +155,8 @@ int es_link_lacks_history(esdb *db, const struct esdb_query *q, uint64_t start, 
         if (!e->name_len || e->first_version == UINT64_MAX)
             continue;
         struct esdb_text stream = {(const char *)now->names.at + e->name_at, e->name_len};
+        if (stream.at[0] == '$') /* the copies of a deleted link are not the history of its successor */
+            continue;
         rc = es_stream_filter_wants(&f, stream) && lacks(db, then, stream, e->truncated_before, start);
         if (rc && err)
             snprintf(err->text, sizeof err->text, "%.*s was truncated before version %llu", (int)stream.len, stream.at,
