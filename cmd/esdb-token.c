@@ -190,7 +190,7 @@ static const struct action *find_action(const struct cmd_args *args) {
 }
 
 int main(int argc, char **argv) {
-    struct token_request r = {.at = cmd_epoch_us() / 1000000};
+    struct token_request r = {0};
     struct cmd_args args;
     unsigned given = 0;
     int id;

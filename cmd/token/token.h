@@ -11,7 +11,7 @@ struct token_request {
     int count;
     bool json, remove, all;
     const char *key_file, *action, *resource, *reason;
-    uint64_t at;                       /* the time of verify, in seconds */
+    uint64_t at;                       /* --at, in seconds; 0: not given */
     uint64_t max_ttl;                  /* 0: not given */
     struct esdb_token_request signing; /* without store_id */
     struct esdb_grant grants[ESDB_TOKEN_GRANTS_MAX];

@@ -111,9 +111,10 @@ static bool is_allowed(const esdb_token *t, enum esdb_action action, const char 
 
 static int verify(const struct token_store *s, const struct token_request *r, struct esdb_text text) {
     const char *resource = r->resource ? r->resource : "store";
+    uint64_t now = r->at ? r->at : cmd_epoch_us() / 1000000; /* only now: the token may have come late through a pipe */
     struct esdb_error err = {0};
     esdb_token *t;
-    int rc = esdb_token_verify(s->access, text, r->at, &t, &err), status = cmd_report(rc, &err);
+    int rc = esdb_token_verify(s->access, text, now, &t, &err), status = cmd_report(rc, &err);
 
     if (rc < 0)
         return status;

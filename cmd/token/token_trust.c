@@ -29,7 +29,7 @@ static void put_json(struct cmd_out *out, const struct esdb_access_entry *e) {
 
 static void put_issuer(struct cmd_out *out, const struct esdb_access_entry *e) {
     static const struct cmd_table_column columns[] = {
-        {.title = "ISSUER", .most = ESDB_DID_SIZE, .color = CMD_KEY}, {.title = "TRUSTED"}, {.title = "MAX TTL"}};
+        {.title = "ISSUER", .most = ESDB_DID_SIZE, .color = CMD_KEY}, {.title = "MAX TTL"}, {.title = "TRUSTED"}};
     static const struct {
         uint64_t seconds;
         char name;
@@ -39,21 +39,25 @@ static void put_issuer(struct cmd_out *out, const struct esdb_access_entry *e) {
     for (unit = units; e->max_ttl % unit->seconds != 0;)
         unit++;
     snprintf(ttl, sizeof ttl, "%llu%c", (unsigned long long)(e->max_ttl / unit->seconds), unit->name);
-    const struct esdb_text row[] = {cmd_text(e->id), cmd_token_time(e->epoch_us / 1000000, when), cmd_text(ttl)};
+    const struct esdb_text row[] = {cmd_text(e->id), cmd_text(ttl), cmd_token_time(e->epoch_us / 1000000, when)};
 
     cmd_table_row(out, columns, 3, row, '\n');
 }
 
+/* Two lines, because an id leaves no room for columns. */
 static void put_revocation(struct cmd_out *out, const struct esdb_access_entry *e) {
-    static const struct cmd_table_column columns[] = {
-        {.title = "KEY OR TOKEN", .most = ESDB_TOKEN_ID_SIZE, .color = CMD_KEY},
-        {.title = "REVOKED"},
-        {.title = "REASON"}};
     char when[CMD_TIME_ROOM];
-    const struct esdb_text row[] = {cmd_text(e->id), cmd_token_time(e->epoch_us / 1000000, when),
-                                    cmd_text(e->reason ? e->reason : "")};
 
-    cmd_table_row(out, columns, 3, row, '\n');
+    cmd_out_color(out, CMD_KEY);
+    cmd_out_plain(out, cmd_text(e->id));
+    cmd_out_color(out, CMD_PLAIN);
+    cmd_out_text(out, "\n    revoked ");
+    cmd_out_plain(out, cmd_token_time(e->epoch_us / 1000000, when));
+    if (e->reason) {
+        cmd_out_text(out, ": ");
+        cmd_out_plain(out, cmd_text(e->reason));
+    }
+    cmd_out_text(out, "\n");
 }
 
 static int put_entry(void *context, const struct esdb_access_entry *e) {
@@ -100,9 +104,9 @@ static int change_each(const struct token_request *r,
     return status;
 }
 
-/* Reports the result of a change. Names the operand only if it cannot be a secret. */
+/* Reports the result of a change. Names a faulty operand, unless it may be a secret. */
 static int report(int rc, const struct esdb_error *err, const char *operand) {
-    if (rc != ESDB_EUSAGE || strncmp(operand, "did:", 4) != 0)
+    if ((rc != ESDB_EUSAGE && rc != ESDB_EINVALID) || cmd_token_is_text(operand))
         return cmd_report(rc, err);
     cmd_message("%s: %s", operand, err->text);
     return esdb_exit_status(rc);
@@ -151,7 +155,7 @@ static int revoke_one(esdb_access *a, const struct token_request *r, const char 
     if (rc == 0)
         rc = esdb_access_revoke_token(a, t, r->reason, &err);
     esdb_token_free(t);
-    return cmd_report(rc, &err);
+    return report(rc, &err, operand);
 }
 
 int cmd_token_revoke(const struct token_request *r) {

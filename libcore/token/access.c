@@ -26,14 +26,13 @@
 /* What the records say about one key or token. */
 struct subject {
     struct esdb_access_entry entry; /* entry.reason is owned */
-    enum { UNTRUSTED, IS_TRUSTED, SUSPENDED /* trusted before a record was lost */ } trust;
+    bool trusted;
 };
 
 struct esdb_access {
     esdb *db;
     char store[ES_STORE_URI_LEN + 1];
     esdb_cursor *cursor;       /* NULL: nothing is loaded */
-    uint64_t next_version;     /* of the stream */
     struct es_buffer subjects; /* struct subject */
     struct es_hash_index by_id;
 };
@@ -89,7 +88,6 @@ static void unload(esdb_access *a) {
     es_buffer_release(&a->subjects);
     es_hash_index_release(&a->by_id);
     a->cursor = NULL;
-    a->next_version = 0;
 }
 
 /* ---- reading records ---- */
@@ -114,18 +112,9 @@ static uint64_t read_seconds(const struct esdb_event *e, const char *key) {
                                                                                                                   : 0;
 }
 
-static void suspend_trust(esdb_access *a) {
-    for (uint32_t i = 0; i < subject_count(a); i++)
-        if (subject_at(a, i)->trust == IS_TRUSTED)
-            subject_at(a, i)->trust = SUSPENDED;
-}
-
 static int apply(esdb_access *a, const struct esdb_event *e) {
     char id[ESDB_TOKEN_ID_SIZE] = "", store[sizeof a->store], reason[REASON_MAX + 1];
     bool revokes = is_type(e, REVOKED), trusts = is_type(e, TRUSTED);
-    if (e->version != a->next_version)
-        suspend_trust(a);
-    a->next_version = e->version + 1;
     read_string(e, "id", id, sizeof id);
     read_string(e, "store", store, sizeof store);
     /* A copy of another store's events brings its revocations along, but not its trust. */
@@ -134,7 +123,7 @@ static int apply(esdb_access *a, const struct esdb_event *e) {
     struct subject *s = find_or_add(a, id);
     if (!s || s->entry.revoked)
         return s ? 0 : -ENOMEM;
-    s->trust = trusts ? IS_TRUSTED : UNTRUSTED;
+    s->trusted = trusts;
     s->entry.revoked = revokes;
     s->entry.epoch_us = e->epoch_us;
     s->entry.max_ttl = read_seconds(e, "max_ttl");
@@ -187,7 +176,7 @@ int esdb_access_list(esdb_access *a, int (*fn)(void *context, const struct esdb_
                      struct esdb_error *err) {
     int rc = refresh(a, err);
     for (uint32_t i = 0; rc == 0 && i < subject_count(a); i++)
-        if (subject_at(a, i)->entry.revoked || subject_at(a, i)->trust == IS_TRUSTED)
+        if (subject_at(a, i)->entry.revoked || subject_at(a, i)->trusted)
             rc = fn(context, &subject_at(a, i)->entry);
     return rc;
 }
@@ -217,9 +206,7 @@ static int check_records(const esdb_access *a, const esdb_token *t, struct esdb_
     }
     const char *root = t->jwt[t->count - 1].link.issuer;
     const struct subject *s = find(a, root);
-    if (s && s->trust == SUSPENDED)
-        return es_fail(err, ESDB_EDENIED, "issuer %s must be trusted again: the store may have lost revocations", root);
-    if (!s || s->trust != IS_TRUSTED)
+    if (!s || !s->trusted)
         return es_fail(err, ESDB_EDENIED, "issuer %s is not trusted", root);
     if (t->jwt[0].link.expires - t->jwt[0].link.not_before > s->entry.max_ttl + ES_TOKEN_BACKDATING)
         return es_fail(err, ESDB_EDENIED, "token lives longer than the %" PRIu64 " seconds that the store allows",
@@ -304,7 +291,7 @@ int esdb_access_trust(esdb_access *a, const char *did, uint64_t max_ttl, struct 
     if (details.max_ttl < ESDB_TOKEN_TTL_MIN || details.max_ttl > ES_TOKEN_TIME_MAX)
         return es_fail(err, ESDB_EUSAGE, "the longest lifetime must be between 60 seconds and 8000 years");
     int rc = find_issuer(a, did, &s, err);
-    if (rc < 0 || (s && s->trust == IS_TRUSTED && s->entry.max_ttl == details.max_ttl))
+    if (rc < 0 || (s && s->trusted && s->entry.max_ttl == details.max_ttl))
         return rc;
     if (s && s->entry.revoked)
         return es_fail(err, ESDB_ECONFLICT, "key %s was revoked and cannot be trusted again", did);
@@ -314,7 +301,7 @@ int esdb_access_trust(esdb_access *a, const char *did, uint64_t max_ttl, struct 
 int esdb_access_distrust(esdb_access *a, const char *did, struct esdb_error *err) {
     const struct subject *s;
     int rc = find_issuer(a, did, &s, err);
-    if (rc == 0 && (!s || s->trust == UNTRUSTED))
+    if (rc == 0 && (!s || !s->trusted))
         rc = es_fail(err, ESDB_ENOTFOUND, "issuer %s is not trusted", did);
     return rc < 0 ? rc : append_record(a, DISTRUSTED, did, &(struct esdb_access_entry){0}, err);
 }
@@ -350,14 +337,14 @@ static int take(esdb_access *to, const struct subject *later, struct esdb_error 
     const struct subject *s = find(to, e->id);
     if (e->revoked)
         return s && s->entry.revoked ? 0 : append_record(to, REVOKED, e->id, e, err);
-    if (!s || s->trust != IS_TRUSTED)
+    if (!s || !s->trusted)
         return 0;
-    if (later->trust != IS_TRUSTED)
+    if (!later->trusted)
         return append_record(to, DISTRUSTED, e->id, &(struct esdb_access_entry){0}, err);
     return e->max_ttl < s->entry.max_ttl ? append_record(to, TRUSTED, e->id, e, err) : 0;
 }
 
-int es_revocations_take(esdb *from, esdb *to, bool *guarded, struct esdb_error *err) {
+int es_revocations_take(esdb *from, esdb *to, struct esdb_error *err) {
     esdb_access *source = NULL, *target = NULL;
     int rc = esdb_access_open(from, &source, err);
     if (rc == 0)
@@ -368,11 +355,6 @@ int es_revocations_take(esdb *from, esdb *to, bool *guarded, struct esdb_error *
         rc = refresh(target, err);
     for (uint32_t i = 0; rc == 0 && i < subject_count(source); i++)
         rc = take(target, subject_at(source, i), err);
-    if (rc == 0)
-        rc = refresh(target, err);
-    *guarded = false;
-    for (uint32_t i = 0; rc == 0 && i < subject_count(target); i++)
-        *guarded |= subject_at(target, i)->trust == IS_TRUSTED;
     esdb_access_close(source);
     esdb_access_close(target);
     return rc;

@@ -1,14 +1,12 @@
 /* access.h: a store's trusted issuers and revocations: the events of "$tokens" (FORMAT.md, "Trust and revocations").
- *
- * Scavenging never removes them. A gap in their versions therefore means that damage destroyed a record, which may have
- * been a revocation: issuers that were trusted before the gap must then be trusted again. */
+ * Scavenging never removes them. */
 #ifndef ES_ACCESS_H
 #define ES_ACCESS_H
 
 #include "libcore/token/did_key.h"
 
 /* Applies to `to`, which is open for appending, the revocations of `from`, and withdraws or shortens the trust that was
- * withdrawn or shortened there. Never adds trust. *guarded: `to` still trusts an issuer. */
-int es_revocations_take(esdb *from, esdb *to, bool *guarded, struct esdb_error *err);
+ * withdrawn or shortened there. Never adds trust. */
+int es_revocations_take(esdb *from, esdb *to, struct esdb_error *err);
 
 #endif

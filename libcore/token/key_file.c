@@ -14,8 +14,9 @@
 #include "libcore/base/os.h"
 #include "libcore/token/jwt.h"
 
-#define BEGIN "-----BEGIN PRIVATE KEY-----"
-#define END "-----END PRIVATE KEY-----"
+#define LABEL "PRIVATE KEY"
+#define BEGIN "-----BEGIN " LABEL "-----"
+#define END "-----END " LABEL "-----"
 #define FILE_SIZE_MAX (1 << 20) /* years of daily renewals */
 #define SPACE " \t\r\n"
 
@@ -103,7 +104,7 @@ static int open_file(const char *path, struct stat *st) {
 
 /* The name is not repeated if it is a key or a token that was passed by mistake: messages end up in logs. */
 static int fail_open(const char *path, int rc, struct esdb_error *err) {
-    if (strstr(path, "PRIVATE KEY") || strncmp(path, "MC4CAQAw", 8) == 0 || strncmp(path, "eyJ", 3) == 0)
+    if (strstr(path, LABEL) || strncmp(path, "MC4CAQAw", 8) == 0 || strncmp(path, "eyJ", 3) == 0)
         return es_fail(err, ESDB_EUSAGE, "expected the name of a key file, not its contents");
     if (rc == -ENOENT)
         return es_fail(err, ESDB_EUSAGE, "%s: no such key file (create one with esdb-token keygen)", path);
