@@ -33,6 +33,7 @@ struct esdb_access {
     esdb *db;
     char store[ES_STORE_URI_LEN + 1];
     esdb_cursor *cursor;       /* NULL: nothing is loaded */
+    uint64_t end_position;     /* with a cursor: all records before it are loaded */
     struct es_buffer subjects; /* struct subject */
     struct es_hash_index by_id;
 };
@@ -137,6 +138,8 @@ static int refresh(esdb_access *a, struct esdb_error *err) {
     struct es_visible visible;
     struct esdb_event e;
     int rc = es_visible_all(a->db, &visible, err); /* a revocation beyond damage would be missed */
+    if (rc == 0 && a->cursor && visible.end_position == a->end_position)
+        return 0;
     if (rc == 0 && !a->cursor) {
         const struct esdb_text stream = text_of(STREAM);
         struct esdb_query q;
@@ -148,8 +151,10 @@ static int refresh(esdb_access *a, struct esdb_error *err) {
     }
     while (rc == 0 && (rc = esdb_cursor_next(a->cursor, &e, err)) == 0)
         rc = apply(a, &e);
-    if (rc == ESDB_END)
+    if (rc == ESDB_END) {
+        a->end_position = visible.end_position;
         return 0;
+    }
     unload(a);
     return es_fail(err, rc, "%s: " STREAM, esdb_path(a->db));
 }

@@ -1,10 +1,4 @@
-/* libcore/token: capability tokens, as specified in docs/tokens.md.
- *
- *   did_key     public keys as text         jwt      decoding and chains, without a store
- *   grant       what a grant covers         access   a store's trust and revocations; verification
- *   key_file    secret keys                 issue    signing
- *
- * libsodium is initialized on first use, so programs that use no token do not pay for it. */
+/* jwt.h: a decoded token, and the checks that need no store. */
 #ifndef ES_JWT_H
 #define ES_JWT_H
 

@@ -172,14 +172,16 @@ static void alg_none_is_refused(void **state) {
 
 static void another_key_type_is_refused(void **state) {
     (void)state;
-    static const char *const issuers[] = {"did:key:z6LSeu9HkTHSfLLeUs2nnzUSNedgDUevfNQgQjQC23ZCit6F",  /* X25519 */
-                                          "did:key:zQ3shokFTS3brHcDQrn82RUDfCZESWL1ZdCEJwekUDPQiYBme", /* secp256k1 */
-                                          "did:key:zDnaerDaTF5BXEavCrfRZEk316dpbLsfPDZ3WJ5hRTPFU2169", /* P-256 */
-                                          "did:key:z6MktwupdmLXVVqTzCw4i46r4uGyosGXRnR3XjN4Zq7oMMs0",  /* not base 58 */
-                                          "did:web:example.org",
-                                          "@0#key-1",
-                                          " @0",
-                                          "@0\\u0000"};
+    static const char *const issuers[] = {
+        "did:key:z6LSeu9HkTHSfLLeUs2nnzUSNedgDUevfNQgQjQC23ZCit6F",  /* X25519 */
+        "did:key:zQ3shokFTS3brHcDQrn82RUDfCZESWL1ZdCEJwekUDPQiYBme", /* secp256k1 */
+        "did:key:zDnaerDaTF5BXEavCrfRZEk316dpbLsfPDZ3WJ5hRTPFU2169", /* P-256 */
+        "did:key:z6MktwupdmLXVVqTzCw4i46r4uGyosGXRnR3XjN4Zq7oMMs0",  /* not base 58 */
+        "did:key:zC9R9wTE24DFeZEvtjp65xNGiPRGs3u3ciyB9R1N2giHdgcq",  /* a valid one plus 2^272 */
+        "did:web:example.org",
+        "@0#key-1",
+        " @0",
+        "@0\\u0000"};
     for (size_t i = 0; i < COUNT(issuers); i++)
         refused(forge(0, HEADER, text("{'iss':'%s','aud':'@S'," TIMES ",'att':[" ORDERS "]}", issuers[i]), NULL),
                 "iss must be");
