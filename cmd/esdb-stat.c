@@ -19,10 +19,9 @@ static const struct cmd_tool tool = {
     .examples = "esdb-stat shop\n"
                 "# for a monitoring script\n"
                 "esdb-stat -S shop --json | jq .end_position",
-    .notes = "A stale or damaged head is shown as found, and then repaired, as by every reader that may write. "
-             "then puts\n"
-             "it right. A store that is poisoned after an I/O error, and a clock that is behind the newest event, are\n"
-             "warnings on the page; the exit status tells whether the store could be read.",
+    .notes = "The state of the head page is shown as it was found; a stale or damaged one is then rebuilt.\n"
+             "A store that is poisoned after an I/O error, and a clock that is behind the newest event, are shown as\n"
+             "warnings. They do not affect the exit status.",
     .groups = groups,
     .statuses = CMD_STATUS(0) | CMD_STATUS(1) | CMD_STATUS(2) | CMD_STATUS(5) | CMD_STATUS(7),
 };

@@ -8,7 +8,7 @@
 enum { OPT_JSON = 256, OPT_REPAIR, OPT_REBUILD, OPT_RESTORE };
 
 static const struct cmd_option options[] = {
-    {0, "repair", NULL, "after an I/O error: verify the log on disk and allow appends again", OPT_REPAIR},
+    {0, "repair", NULL, "allow appends again after an I/O error; restore damaged segment headers", OPT_REPAIR},
     {0, "rebuild", NULL, "rebuild head, indexes and tables from the log", OPT_REBUILD},
     {0, "restore-quarantined", NULL, "append complete events from quarantine/ again", OPT_RESTORE},
     {'q', "quiet", NULL, "print findings only, without a summary", 0},
@@ -27,17 +27,13 @@ static const struct cmd_tool tool = {
                 "esdb-verify --repair shop\n"
                 "# restore events that recovery took for an incomplete append\n"
                 "esdb-verify --restore-quarantined shop",
-    .notes =
-        "Prints one line per finding: damage (data is lost), torn (an incomplete append, which the next append "
-        "removes, "
-        "and\n"
-        "keeping a copy), derived (an index or table that --rebuild can rebuild), note (including files in "
-        "quarantine/).\n"
-        "A summary follows. The exit status is 5 if there is damage, otherwise 0.\n"
-        "Only --repair, --rebuild and --restore-quarantined modify the store; verification follows.\n"
-        "--repair never removes events known to have been acknowledged: if one of these is damaged, it changes\n"
-        "nothing and exits with status 5. Any other damaged append at the end of the log is moved to quarantine/.\n"
-        "--restore-quarantined keeps event ids and skips events that already exist in their stream.",
+    .notes = "Prints one line per finding: damage (data is lost), torn (an incomplete append, which the next append\n"
+             "moves to quarantine/), derived (an index or table that --rebuild can rebuild), or note.\n"
+             "A summary follows. The exit status is 5 if there is damage, otherwise 0.\n"
+             "Only --repair, --rebuild and --restore-quarantined modify the store; verification follows.\n"
+             "--repair never removes events known to have been acknowledged: if one of these is damaged, it exits\n"
+             "with status 5. Any other damaged append at the end of the log is moved to quarantine/.\n"
+             "--restore-quarantined keeps event ids and skips events that already exist in their stream.",
     .groups = groups,
     .statuses = CMD_STATUS(0) | CMD_STATUS(1) | CMD_STATUS(2) | CMD_STATUS(5) | CMD_STATUS(6) | CMD_STATUS(7),
 };

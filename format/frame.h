@@ -132,7 +132,7 @@ uint32_t fmt_frame_ordinal(const struct fmt_frame_events *e, uint32_t i);
 /* Returns the size of a thinned frame's payload before its events. */
 size_t fmt_thinned_head_size(uint32_t runs);
 
-/* Writes that part. Each run is set by fmt_thinned_run(), before or after. fmt_thinned_seal() comes last and returns
+/* Writes that part. Each run is set by fmt_thinned_run(), before or after. fmt_thinned_head_seal() comes last and returns
  * the checksum. */
 void fmt_thinned_run(unsigned char *payload, uint32_t i, uint32_t first, uint32_t ordinal);
 uint64_t fmt_thinned_head_seal(const struct fmt_hole *h, uint32_t runs, unsigned char *payload);

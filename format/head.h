@@ -31,7 +31,7 @@
 #define FMT_WORD_MAX ((1ull << 48) - 1) /* half of this is 10^14 frames, enough for 44 years at 100,000 per second */
 #define FMT_COMMITTED_IS_SYNCED FMT_WORD_MAX
 
-/* The end of the log after frame `index`, so that nobody has to scan for it. `check` covers the other members. */
+/* The end of the log after frame `index`, so that no process has to scan for it. `check` covers the other members. */
 struct fmt_mark {
     uint64_t index;         /*  0 */
     uint64_t segment;       /* 8 first frame index of the segment with the frame, which is its name */

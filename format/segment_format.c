@@ -64,14 +64,16 @@ static const char *check_compressed(const struct fmt_segment *s) {
     return NULL;
 }
 
+bool fmt_segment_header_damaged(const unsigned char at[FMT_SEGMENT_HEADER_SIZE]) {
+    return memcmp(at, FMT_SEGMENT_MAGIC, 8) != 0 || fmt_checksum(at, AT_CHECKSUM) != fmt_get64(at + AT_CHECKSUM);
+}
+
 const char *fmt_segment_decode(const unsigned char *at, size_t room, struct fmt_segment *out, bool *newer) {
     *newer = false;
     if (room < FMT_SEGMENT_HEADER_SIZE)
         return "truncated segment header";
-    if (memcmp(at, FMT_SEGMENT_MAGIC, 8) != 0)
-        return "invalid segment magic";
-    if (fmt_checksum(at, AT_CHECKSUM) != fmt_get64(at + AT_CHECKSUM))
-        return "segment header checksum is wrong";
+    if (fmt_segment_header_damaged(at))
+        return memcmp(at, FMT_SEGMENT_MAGIC, 8) != 0 ? "invalid segment magic" : "segment header checksum is wrong";
     struct fmt_segment s = {
         .header_len = fmt_get32(at + AT_HEADER_LEN),
         .version = fmt_get32(at + AT_VERSION),

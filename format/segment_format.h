@@ -52,6 +52,9 @@ void fmt_segment_encode(const struct fmt_segment *s, unsigned char out[FMT_SEGME
  * set if the only fault is a newer version or an unknown required feature. */
 const char *fmt_segment_decode(const unsigned char *at, size_t room, struct fmt_segment *out, bool *newer);
 
+/* Returns whether the magic or the checksum of a header is wrong. */
+bool fmt_segment_header_damaged(const unsigned char at[FMT_SEGMENT_HEADER_SIZE]);
+
 /* Iterates over the frames of a segment in memory. It accepts a frame only if it continues the chain: index, position
  * and prev_checksum must match the previous frame. */
 struct fmt_walk {

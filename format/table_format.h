@@ -57,7 +57,7 @@ enum fmt_table_section {
     FMT_SECTION_POSTINGS = 3, /* array of {u32 ordinal, u32 offset8} of events, grouped by stream, ascending */
     FMT_SECTION_STREAMS = 4,  /* keys: stream_id; value: kind SEGMENT {u64 first_version, u32 count, u32 first_posting},
                                  kind DIRECTORY {u32 first_place, u32 places} */
-    /* 5 was IDS, in a format that was never released */
+    /* 5 is reserved */
     FMT_SECTION_PLACES = 6, /* kind DIRECTORY: array of {u64 segment, u64 first_version, u32 count,
                                  u32 first_posting + 1, u64 log_rewritten_us} */
     /* kind SEGMENT: array of {u64 offset, u32 first event, u32 events}, ascending: parts of the segment that were

@@ -39,7 +39,7 @@ static int choose_settings(const struct esdb_settings *wanted, struct es_setting
 
 static int refuse_foreign(void *context, const char *name) {
     (void)context;
-    static const char *const ours[] = {"store.yaml", "log", "tables", "lock", "head", "requests", "raft"};
+    static const char *const ours[] = {"store.yaml", "log", "tables", "lock", "head", "requests", "raft", "lost+found"};
     for (size_t i = 0; i < sizeof ours / sizeof *ours; i++)
         if (strcmp(name, ours[i]) == 0)
             return 0;

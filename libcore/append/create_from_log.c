@@ -10,8 +10,9 @@
 #include "libcore/log/lock.h"
 #include "libcore/log/segment.h"
 
-/* Takes the incarnation from the last frame of the segment, if it has one. */
+/* Takes the incarnation from the segment's frames. Where it first changes, the store was restored from a backup. */
 static int learn_segment(esdb *db, uint64_t name, struct esdb_error *err) {
+    struct es_settings *s = &db->settings;
     struct es_segment *seg;
     struct fmt_walk w;
     struct fmt_frame f;
@@ -20,9 +21,14 @@ static int learn_segment(esdb *db, uint64_t name, struct esdb_error *err) {
         return rc;
     es_segment_walk(seg, &w);
     while (fmt_walk_peek(&w, &f) == FMT_OK) {
-        db->settings.incarnation = f.incarnation;
+        if (!s->restored && s->incarnation != 0 && f.incarnation != s->incarnation) {
+            s->restored = true;
+            s->restored_position = f.first_position;
+        }
+        s->incarnation = f.incarnation;
         fmt_walk_pass(&w, &f);
     }
+    es_segment_close(db, name);
     return 0;
 }
 
@@ -74,8 +80,11 @@ static int learn(esdb *db, const struct esdb_settings *wanted, struct esdb_error
     rc = count ? learn_id(db, names[0], wanted, err) : es_fail(err, ESDB_EUSAGE, "%s: has no log", db->path);
     if (rc == 0)
         rc = learn_size(db, names, count, err);
-    for (size_t i = count; rc == 0 && i > 0 && db->settings.incarnation == 0; i--)
-        rc = learn_segment(db, names[i - 1], err);
+    for (size_t i = 0; rc == 0 && i < count; i++) {
+        bool last = i + 1 == count; /* other segments may be damaged */
+        int learned = learn_segment(db, names[i], last ? err : NULL);
+        rc = last ? learned : 0;
+    }
     free(names);
     if (rc == 0 && db->settings.incarnation == 0)
         rc = es_fail(err, ESDB_EUSAGE, "%s: its log holds no events; esdb-init makes a new store of it", db->path);
@@ -85,7 +94,7 @@ static int learn(esdb *db, const struct esdb_settings *wanted, struct esdb_error
 /* Refuses directories that a store.yaml alone would turn into something else. */
 static int refuse_others(const esdb *db, struct esdb_error *err) {
     struct stat st;
-    if (es_fstatat(db->dir, "store.yaml", &st) == 0)
+    if (es_fstatat(db->dir, "store.yaml", &st) == 0 && st.st_size > 0)
         return es_fail(err, -EEXIST, "%s: is already an esdb store", db->path);
     if (es_fstatat(db->dir, "backup.manifest", &st) == 0)
         return es_fail(err, ESDB_EUSAGE, "%s: is a backup: its store.yaml can only be taken from another backup",
@@ -109,6 +118,10 @@ int esdb_create_from_log(const char *path, const struct esdb_settings *settings,
             rc = learn(db, settings, err);
         if (rc == 0)
             rc = es_settings_create(db, err);
+        if (rc == 0)
+            es_notice("%s: the log does not record its settings; using segment size %llu, durability %s, shared %s",
+                      path, (unsigned long long)db->settings.user.segment_size,
+                      settings->durability == ESDB_DURABLE ? "fsync" : "none", settings->shared_group ? "group" : "no");
         es_unlock(db->lock, ES_LOCK_APPEND);
     }
     esdb_close(db);

@@ -1,3 +1,4 @@
+/* repair.c: esdb_rebuild and esdb_repair. FORMAT.md section 11. */
 #include <errno.h>
 #include <stdlib.h>
 
@@ -8,6 +9,7 @@
 #include "libcore/index/segment_view.h"
 #include "libcore/log/active_segment.h"
 #include "libcore/log/file_names.h"
+#include "libcore/log/header_repair.h"
 #include "libcore/log/live_handle.h"
 #include "libcore/log/lock.h"
 #include "libcore/log/recover.h"
@@ -105,7 +107,9 @@ static int forget_cache(esdb *db, struct esdb_error *err) {
 /* Repairs the log and removes the poison mark. Append and sync lock held. */
 static int repair_locked(esdb *db, struct esdb_error *err) {
     struct es_repair repair = {es_head_valid(db)};
-    int rc = forget_cache(db, err);
+    int rc = es_repair_headers(db, err);
+    if (rc == 0)
+        rc = forget_cache(db, err);
     if (rc < 0)
         return rc;
     es_head_invalidate(db);

@@ -1,3 +1,4 @@
+/* verify.c: esdb_verify, which checks every checksum and invariant of the log and of the derived files. */
 #include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -12,6 +13,7 @@
 #include "libcore/index/live.h"
 #include "libcore/index/sealed_index.h"
 #include "libcore/index/segment_view.h"
+#include "libcore/log/backup_end.h"
 #include "libcore/log/lock.h"
 #include "libcore/log/recover.h"
 #include "libcore/log/shared_head.h"
@@ -479,6 +481,8 @@ static int run(struct check *c, struct esdb_error *err) {
         rc = check_directory(c, names[count - 1]);
     if (rc == 0)
         rc = check_head(c);
+    if (rc == 0 && es_backup_is_unfinished(c->db))
+        rc = find(c, ESDB_FINDING_DAMAGE, "store.yaml", 0, "%s", es_unfinished_backup);
     free(names);
     c->r.streams = c->versions.used;
     return rc;

@@ -60,6 +60,24 @@ int es_fail_open(struct esdb_error *err, int code, const char *store, const char
     return es_fail_at(err, code, file, 0, "%s/%s", store, file);
 }
 
+static void (*notice)(void *context, const char *text);
+static void *notice_context;
+
+void esdb_on_notice(void (*tell)(void *context, const char *text), void *context) {
+    notice = tell;
+    notice_context = context;
+}
+
+void es_notice(const char *format, ...) {
+    char text[600];
+    va_list args;
+    va_start(args, format);
+    vsnprintf(text, sizeof text, format, args);
+    va_end(args);
+    if (notice)
+        notice(notice_context, text);
+}
+
 const char *esdb_strerror(int code) {
     switch (code) {
     case 0:

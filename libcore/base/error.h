@@ -1,4 +1,4 @@
-/* error.h: the first cause of a failure, with its place. */
+/* error.h: records the first cause of a failure, with its location; reports notices. */
 #ifndef ES_ERROR_H
 #define ES_ERROR_H
 
@@ -18,5 +18,8 @@ int es_fail_at(struct esdb_error *err, int code, const char *file, uint64_t offs
 
 /* For a file of a store that cannot be opened: links and odd files are refused (ESDB_EDENIED), the rest is -errno. */
 int es_fail_open(struct esdb_error *err, int code, const char *store, const char *file);
+
+/* Reports something that is not an error to the callback of esdb_on_notice, if there is one. */
+void es_notice(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
 #endif

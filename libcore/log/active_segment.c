@@ -64,6 +64,8 @@ int es_active_open(esdb *db, uint64_t name, struct esdb_error *err) {
     return 0;
 }
 
+/* Syncing a small append takes a third less time in preallocated space than in a growing file. The size is set too (no
+ * FALLOC_FL_KEEP_SIZE), so that zeros within the file mark the end of the log. */
 int es_active_allocate(esdb *db, uint64_t need) {
     struct es_active *a = &db->active;
     if (need <= a->allocated)

@@ -178,9 +178,7 @@ static int clear_rest(esdb *db, const struct es_tail *t, struct esdb_error *err)
     struct es_tail_scan s;
     if (!es_may_recover(db))
         return es_fail(err, ESDB_EUNAVAILABLE, "%s: its log ends with an unfinished append", db->path);
-    int rc = es_segment_get(db, t->mark.segment, &seg, err);
-    if (rc == 0)
-        rc = es_segment_grow(db, seg, err);
+    int rc = es_segment_get_current(db, t->mark.segment, &seg, err);
     if (rc < 0)
         return rc;
     es_scan_behind(seg, &t->mark, t->term, db->settings.incarnation, &s);

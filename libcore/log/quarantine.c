@@ -7,16 +7,6 @@
 
 #include "libcore/base/os.h"
 
-static void (*notice)(void *context, const char *text);
-static void *notice_context;
-
-void esdb_on_notice(void (*tell)(void *context, const char *text), void *context) {
-    notice = tell;
-    notice_context = context;
-}
-
-/* ---- writing to quarantine ---- */
-
 struct content {
     const esdb *db;
     const struct es_tail_scan *scan;
@@ -58,18 +48,6 @@ static void choose_name(int dir, const struct fmt_mark *end, char name[ES_NAME_S
     }
 }
 
-static void tell(const esdb *db, const struct content *c, const char *name) {
-    char text[600], path[ES_NAME_SIZE];
-    const struct fmt_mark *end = &c->scan->end;
-    es_segment_path(end->segment, ES_NAME_LOG, path);
-    snprintf(text, sizeof text,
-             "%s/%s, offset %" PRIu64 ": an append that never ended (%s): its %" PRIu64
-             " bytes are kept in " ES_QUARANTINE "/%s; see esdb-verify",
-             db->path, path, end->end_offset, c->reason, c->scan->rest_end - end->end_offset, name);
-    if (notice)
-        notice(notice_context, text);
-}
-
 int es_set_aside(esdb *db, const struct es_tail_scan *s, struct esdb_error *err) {
     const struct fmt_mark *end = &s->end;
     struct content c = {db, s, s->fault ? s->fault : "zeros followed by other data"};
@@ -87,6 +65,17 @@ int es_set_aside(esdb *db, const struct es_tail_scan *s, struct esdb_error *err)
     es_close(&dir);
     if (rc < 0)
         return es_fail(err, rc, "%s/" ES_QUARANTINE ": keeping what an unfinished append has left", db->path);
-    tell(db, &c, name);
+    es_notice("%s/log/%016" PRIx64 ".log, offset %" PRIu64 ": incomplete append (%s); moved its %" PRIu64
+              " bytes to " ES_QUARANTINE "/%s; see esdb-verify",
+              db->path, end->segment, end->end_offset, c.reason, s->rest_end - end->end_offset, name);
     return 0;
+}
+
+void es_notice_hidden_frames(esdb *db, const struct es_tail_scan *s) {
+    if (s->last.index <= s->end.index || db->noticed_index == s->last.index)
+        return;
+    db->noticed_index = s->last.index;
+    es_notice("%s/log/%016" PRIx64 ".log, offset %" PRIu64 ": incomplete append; frames %" PRIu64 " to %" PRIu64
+              " are not shown, although some are intact; the next append moves them to " ES_QUARANTINE "/",
+              db->path, s->end.segment, s->end.end_offset, s->end.index + 1, s->last.index);
 }

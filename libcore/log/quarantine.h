@@ -15,6 +15,10 @@
  * them. */
 int es_set_aside(esdb *db, const struct es_tail_scan *s, struct esdb_error *err);
 
+/* For readers that stop at an unfinished append: reports, once, if intact frames follow it. A power cut can cause that,
+ * but so can damage to a copy that has no head page, and then those frames were acknowledged. */
+void es_notice_hidden_frames(esdb *db, const struct es_tail_scan *s);
+
 /* Erases events in quarantine too: overwrites those that `goes` selects. In a file with such an event, or with `text`,
  * also overwrites everything else but complete events and headers of frames. Adds the number of erased events to
  * *count. Needs no lock. */

@@ -3,11 +3,13 @@
 #include <stdlib.h>
 
 #include "libcore/base/os.h"
+#include "libcore/log/backup_end.h"
 #include "libcore/log/commit.h"
 #include "libcore/log/lock.h"
 #include "libcore/log/log_tail.h"
 #include "libcore/log/moved.h"
 #include "libcore/log/poison.h"
+#include "libcore/log/quarantine.h"
 #include "libcore/log/recover.h"
 #include "libcore/log/shared_head.h"
 #include "libcore/log/tail_scan.h"
@@ -20,6 +22,7 @@ static struct es_visible up_to(const struct fmt_mark *m) {
                                .segment = m->segment,
                                .end_offset = m->end_offset,
                                .end_position = m->end_position,
+                               .checksum = m->checksum,
                                .last_epoch_us = m->last_epoch_us};
 }
 
@@ -28,16 +31,13 @@ static int walk_to(esdb *db, uint64_t index, struct es_visible *out, struct esdb
     uint64_t *names;
     size_t count;
     struct es_segment *seg;
-    int rc = es_segment_list(db, &names, &count, err);
+    int rc = es_segment_list_some(db, &names, &count, err);
     if (rc < 0)
         return rc;
     while (count > 1 && names[count - 1] > index)
         count--;
-    rc = count ? es_segment_get(db, names[count - 1], &seg, err)
-               : es_fail_at(err, ESDB_ECORRUPT, "log", 0, "%s/log: holds no segment", db->path);
+    rc = es_segment_get_current(db, names[count - 1], &seg, err);
     free(names);
-    if (rc == 0)
-        rc = es_segment_grow(db, seg, err);
     if (rc < 0)
         return rc;
     struct fmt_mark m = es_mark_after(seg, index);
@@ -84,23 +84,20 @@ static int visible_by_head(esdb *db, struct es_visible *out, struct esdb_error *
     return walk_to(db, es_head_committed(db), out, err);
 }
 
-/* Finds the newest segment with an intact header; *lost: the segment after it, whose header is damaged, or 0. */
-static int last_readable(esdb *db, uint64_t *name, uint64_t *lost, struct esdb_error *err) {
+/* Opens the newest segment with an intact header; *lost: the segment after it, whose header is damaged, or 0. */
+static int last_readable(esdb *db, struct es_segment **seg, uint64_t *lost, struct esdb_error *err) {
     uint64_t *names;
     size_t count;
-    int rc = es_segment_list(db, &names, &count, err);
+    int rc = es_segment_list_some(db, &names, &count, err);
     if (rc < 0)
         return rc;
-    struct es_segment *seg;
     size_t at = count;
-    while (at > 1 && es_segment_get(db, names[at - 1], &seg, NULL) == ESDB_ECORRUPT)
+    while (at > 1 && es_segment_get(db, names[at - 1], seg, NULL) == ESDB_ECORRUPT)
         at--;
-    if (count) {
-        *name = names[at - 1];
-        *lost = at < count ? names[at] : 0;
-    }
+    *lost = at < count ? names[at] : 0;
+    rc = es_segment_get_current(db, names[at - 1], seg, err);
     free(names);
-    return count ? 0 : es_fail_at(err, ESDB_ECORRUPT, "log", 0, "%s/log: holds no segment", db->path);
+    return rc;
 }
 
 /* For a log that is damaged after s->end, or whose next segment is: everything intact is visible, and readers that
@@ -120,13 +117,9 @@ static struct es_visible up_to_damage(const struct es_tail_scan *s, uint64_t los
  * written since the machine booted or the store was copied here: writers make it valid first. If it is damaged, a
  * writer may be between writing and syncing: frames count once they are proven durable. */
 static int visible_by_walk(esdb *db, struct es_visible *out, struct esdb_error *err) {
-    uint64_t name = 0, lost = 0;
+    uint64_t lost = 0;
     struct es_segment *seg;
-    int rc = last_readable(db, &name, &lost, err);
-    if (rc == 0)
-        rc = es_segment_get(db, name, &seg, err);
-    if (rc == 0)
-        rc = es_segment_grow(db, seg, err);
+    int rc = last_readable(db, &seg, &lost, err);
     if (rc < 0)
         return rc;
     enum esdb_head_state head = es_head_state(db);
@@ -141,6 +134,8 @@ static int visible_by_walk(esdb *db, struct es_visible *out, struct esdb_error *
     if (es_head_valid(db) && visible_by_head(db, out, err) == 0 && !head_is_old(db, out))
         return 0;
     bool damaged = lost || es_tail_damaged(db, &s); /* a later segment proves that this one was complete */
+    if (!damaged && !s.newer && !db->settings.replicated && (at_rest || db->confirmed_index >= s.end.index))
+        es_notice_hidden_frames(db, &s);
     if (damaged && !s.newer)
         *out = up_to_damage(&s, lost);
     else if (db->settings.replicated && !s.newer) /* frames that are durable here may not be committed */
@@ -149,6 +144,10 @@ static int visible_by_walk(esdb *db, struct es_visible *out, struct esdb_error *
         *out = up_to(&s.end);
     else
         return walk_to(db, s.proof, out, err);
+    if (!damaged && es_backup_is_unfinished(db)) {
+        out->damage = es_unfinished_backup;
+        out->damage_offset = out->end_offset;
+    }
     out->newer = s.newer ? s.fault : NULL;
     out->newer_offset = s.fault_offset;
     return 0;
@@ -216,14 +215,10 @@ int es_visible(esdb *db, struct es_visible *out, struct esdb_error *err) {
 
 /* Finds the newest frame in the log, visible or not. */
 static int newest_frame(esdb *db, uint64_t *index, struct esdb_error *err) {
-    uint64_t name, lost;
+    uint64_t lost;
     struct es_segment *seg;
     struct es_tail_scan s;
-    int rc = last_readable(db, &name, &lost, err);
-    if (rc == 0)
-        rc = es_segment_get(db, name, &seg, err);
-    if (rc == 0)
-        rc = es_segment_grow(db, seg, err);
+    int rc = last_readable(db, &seg, &lost, err);
     if (rc < 0)
         return rc;
     rc = es_scan_tail_unlocked(db, seg, &s, err);

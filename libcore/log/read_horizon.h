@@ -10,6 +10,7 @@ struct es_visible {
     uint64_t segment;      /* name of the segment that contains it */
     uint64_t end_offset;   /* just past it */
     uint64_t end_position; /* position of the next event */
+    uint64_t checksum;     /* of that frame */
     uint64_t last_epoch_us;
     uint64_t
         lost_segment;   /* 0, or a newer segment that is not visible: damaged header, or frames before it are missing */

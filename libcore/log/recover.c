@@ -14,17 +14,15 @@
 #include "libcore/log/shared_head.h"
 #include "libcore/log/tail_scan.h"
 
-/* Finds the name of the newest segment. */
-static int last_segment(const esdb *db, uint64_t *name, struct esdb_error *err) {
+static int open_last_segment(esdb *db, struct es_segment **seg, struct esdb_error *err) {
     uint64_t *names;
     size_t count;
-    int rc = es_segment_list(db, &names, &count, err);
+    int rc = es_segment_list_some(db, &names, &count, err);
     if (rc < 0)
         return rc;
-    if (count)
-        *name = names[count - 1];
+    rc = es_segment_get_current(db, names[count - 1], seg, err);
     free(names);
-    return count ? 0 : es_fail_at(err, ESDB_ECORRUPT, "log", 0, "%s/log: holds no segment", db->path);
+    return rc;
 }
 
 int es_rewrite(esdb *db, const struct fmt_mark *from, uint64_t upto, struct esdb_error *err) {
@@ -77,8 +75,7 @@ uint64_t es_known_committed(esdb *db, const struct es_segment *seg, uint64_t by_
         struct es_tail_scan s;
         while (count > 0 && names[count - 1] >= seg->name)
             count--;
-        if (count > 0 && es_segment_get(db, names[count - 1], &before, NULL) == 0 &&
-            es_segment_grow(db, before, NULL) == 0) {
+        if (count > 0 && es_segment_get_current(db, names[count - 1], &before, NULL) == 0) {
             es_scan_tail(before, db->settings.incarnation, &s);
             if (s.committed > committed)
                 committed = s.committed;
@@ -182,21 +179,16 @@ static bool may_set_aside(const esdb *db, const struct es_repair *repair, const 
 }
 
 int es_renew(esdb *db, const struct es_repair *repair, struct esdb_error *err) {
-    uint64_t name = 0;
     struct es_segment *seg;
     struct es_tail_scan s;
-    int rc = last_segment(db, &name, err);
-    if (rc == 0)
-        rc = es_segment_get(db, name, &seg, err);
-    if (rc == 0)
-        rc = es_segment_grow(db, seg, err);
+    int rc = open_last_segment(db, &seg, err);
     if (rc < 0)
         return rc;
     rc = es_scan_tail_unlocked(db, seg, &s, err);
     if (rc < 0)
         return rc;
     if (s.newer)
-        return es_fail_newer(db, name, s.fault_offset, s.fault, err);
+        return es_fail_newer(db, seg->name, s.fault_offset, s.fault, err);
     if (es_tail_damaged(db, &s) && !may_set_aside(db, repair, &s))
         return es_fail_lost(db, &s, err);
     if (!db->settings.replicated && (rc = es_check_chain(db, err)) < 0)

@@ -91,6 +91,11 @@ int es_segment_list(const esdb *db, uint64_t **out, size_t *count, struct esdb_e
     return 0;
 }
 
+int es_segment_list_some(const esdb *db, uint64_t **out, size_t *count, struct esdb_error *err) {
+    int rc = es_segment_list(db, out, count, err);
+    return rc == 0 && *count == 0 ? es_fail_at(err, ESDB_ECORRUPT, "log", 0, "%s/log: holds no segment", db->path) : rc;
+}
+
 /* ---- opening ---- */
 
 int es_segment_open_file(const esdb *db, uint64_t name, int flags, int *out, struct stat *st, struct esdb_error *err) {
@@ -137,10 +142,11 @@ int es_segment_read_header(const esdb *db, int fd, uint64_t name, struct fmt_seg
         wrong = "segment has the name of another one";
     if (!wrong && memcmp(out->store_id, db->settings.user.store_id, sizeof out->store_id) != 0)
         wrong = "segment belongs to another store";
-    if (wrong)
-        return es_fail_at(err, newer ? ESDB_EUSAGE : ESDB_ECORRUPT, path, 0, "%s/%s, offset 0: %s", db->path, path,
-                          wrong);
-    return 0;
+    if (!wrong)
+        return 0;
+    bool damaged = n == (ssize_t)sizeof bytes && fmt_segment_header_damaged(bytes);
+    return es_fail_at(err, newer ? ESDB_EUSAGE : ESDB_ECORRUPT, path, 0, "%s/%s, offset 0: %s%s", db->path, path, wrong,
+                      damaged ? " (try esdb-verify --repair)" : "");
 }
 
 static void learn_file(struct es_segment *s, const struct stat *st) {
@@ -310,6 +316,11 @@ int es_segment_get(esdb *db, uint64_t name, struct es_segment **out, struct esdb
     if (rc == 0)
         *out = s;
     return rc;
+}
+
+int es_segment_get_current(esdb *db, uint64_t name, struct es_segment **out, struct esdb_error *err) {
+    int rc = es_segment_get(db, name, out, err);
+    return rc == 0 ? es_segment_grow(db, *out, err) : rc;
 }
 
 void es_segment_walk(struct es_segment *s, struct fmt_walk *w) {

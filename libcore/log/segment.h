@@ -41,6 +41,9 @@ struct es_segment {
 /* Lists the names of all segments in ascending order; the caller frees *out. An empty log gives count 0. */
 int es_segment_list(const esdb *db, uint64_t **out, size_t *count, struct esdb_error *err);
 
+/* The same, but an empty log is ESDB_ECORRUPT. */
+int es_segment_list_some(const esdb *db, uint64_t **out, size_t *count, struct esdb_error *err);
+
 /* Opens a segment and checks its header. *out is borrowed. ESDB_ECORRUPT: there is no such file, or its header is
  * damaged; ESDB_EDENIED: it is a link or not a regular file. */
 int es_segment_open(esdb *db, uint64_t name, struct es_segment **out, struct esdb_error *err);
@@ -51,6 +54,9 @@ bool es_segment_is_open(esdb *db, uint64_t name);
 /* Maps the segment, which costs more than reading a few events; es_segment_get opens and maps it. */
 int es_segment_map(esdb *db, struct es_segment *s, struct esdb_error *err);
 int es_segment_get(esdb *db, uint64_t name, struct es_segment **out, struct esdb_error *err);
+
+/* es_segment_get, then es_segment_grow. */
+int es_segment_get_current(esdb *db, uint64_t name, struct es_segment **out, struct esdb_error *err);
 
 /* Call this before reading bytes from .. from + len of a mapped segment: s->map contains them until others, at least 16
  * MiB, were requested. Does nothing for plain segments. */

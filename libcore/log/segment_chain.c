@@ -87,7 +87,7 @@ static bool end_by_index(const esdb *db, uint64_t name, struct end *out) {
 static bool end_by_walk(esdb *db, uint64_t name, struct end *out) {
     struct es_segment *seg;
     struct es_tail_scan s;
-    if (es_segment_get(db, name, &seg, NULL) < 0 || es_segment_grow(db, seg, NULL) < 0)
+    if (es_segment_get_current(db, name, &seg, NULL) < 0)
         return false;
     es_scan_tail(seg, db->settings.incarnation, &s);
     *out = (struct end){s.end.index, s.end.checksum};

@@ -235,23 +235,30 @@ int es_settings_parse(const unsigned char *text, size_t len, const char *path, s
     return rc;
 }
 
+static bool is_backup(const unsigned char *text, ssize_t len) {
+    struct es_settings s;
+    return len > 0 && parse_printed((const char *)text, (size_t)len, &s) && s.backup;
+}
+
 int es_settings_load(int dir, const char *path, struct es_settings *out, struct esdb_error *err) {
     struct es_buffer text = {0}; /* not an array of the maximum size: each process would touch its stack pages */
     struct stat st;
     int fd = es_openat_stat(dir, STORE_YAML, O_RDONLY, 0, &st);
-    if (fd == -ENOENT && es_log_holds_frames(dir) == 1)
+    if ((fd == -ENOENT || (fd >= 0 && st.st_size == 0)) && es_log_holds_frames(dir) == 1) {
+        es_close(&fd);
         return es_fail_lost_settings(path, err);
+    }
     if (fd == -ENOENT)
         return es_fail(err, ESDB_EUSAGE, "%s: not an esdb store (it has no " STORE_YAML ")", path);
     if (fd < 0)
         return es_fail_open(err, fd, path, STORE_YAML);
     bool large = (uint64_t)st.st_size >= FMT_SETTINGS_SIZE_MAX;
-    ssize_t n = st.st_nlink > 1 ? -EMLINK : large ? 0 : es_buffer_reserve(&text, (size_t)st.st_size + 1);
+    ssize_t n = large ? 0 : es_buffer_reserve(&text, (size_t)st.st_size + 1);
     if (n == 0 && !large)
         n = es_pread(fd, text.at, (size_t)st.st_size, 0);
     es_close(&fd);
     int rc;
-    if (n == -EMLINK)
+    if (st.st_nlink > 1 && !is_backup(text.at, n)) /* rsync --link-dest links all files of a backup */
         rc = es_fail_open(err, -EMLINK, path, STORE_YAML);
     else if (n < 0)
         rc = es_fail(err, (int)n, "%s/" STORE_YAML, path);

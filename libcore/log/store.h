@@ -128,6 +128,7 @@ struct esdb {
     uint64_t tail_generation; /* of the head page with which this handle last checked for segments after the tail */
     uint64_t checked_index;   /* newest frame whose bytes this handle wrote or checked */
     uint64_t confirmed_index; /* newest frame that this reader has made durable without a valid head page */
+    uint64_t noticed_index;   /* newest frame that es_notice_hidden_frames has reported */
     int daemon;               /* of a replicated store: connection to its daemon; -1: none yet */
     uint64_t daemon_requests;
     unsigned borrowers;        /* cursors and others that keep pointers into a segment between calls */

@@ -2,6 +2,7 @@
 
 #include "format/bytes.h"
 #include "libcore/base/os.h"
+#include "libcore/log/backup_end.h"
 #include "libcore/log/raft_state.h"
 #include "libcore/log/segment_chain.h"
 #include "libcore/log/shared_head.h"
@@ -73,7 +74,7 @@ static void look_beyond(struct es_tail_scan *s, struct fmt_walk *w, uint64_t seg
 static void scan(const struct es_segment *seg, struct fmt_walk *walk, uint64_t incarnation, struct es_tail_scan *s) {
     struct fmt_walk w = *walk;
     uint64_t segment = seg->name;
-    *s = (struct es_tail_scan){.end = mark_of(&w, segment, 0)};
+    *s = (struct es_tail_scan){.end = mark_of(&w, segment, 0), .size = w.size};
     s->from = s->end;
     struct fmt_mark next = s->end; /* becomes `from` once it is proven */
     struct fmt_frame f;
@@ -169,8 +170,21 @@ static uint64_t proof_of_raft(const esdb *db) {
     return db->settings.replicated && es_raft_state_load(db, &state, NULL) == 0 ? state.committed : 0;
 }
 
+/* Returns the newest frame that a copied head page proves to be missing, or 0. Normally such a page proves nothing,
+ * because it may have been copied after the log. But then the copied segment would end with preallocated space. */
+static uint64_t proof_of_copy(const esdb *db, const struct es_tail_scan *s) {
+    struct fmt_mark newest;
+    bool truncated = !db->settings.replicated && s->size - s->rest_end < FMT_FRAME_HEADER_SIZE &&
+                     es_head_was_copied(db) && es_head_newest(db, &newest) && newest.segment == s->end.segment &&
+                     newest.end_offset > s->size && !s->closed;
+    return truncated ? newest.index : 0;
+}
+
 uint64_t es_tail_proof(const esdb *db, const struct es_tail_scan *s) {
     uint64_t proof = es_head_proof(db), by_raft = proof_of_raft(db);
+    uint64_t by_copy = db->settings.backup ? es_backup_end(db) : proof_of_copy(db, s);
+    if (by_copy > s->end.index) /* whatever the durability of the original */
+        return by_copy;
     if (db->settings.user.durability == ESDB_NOT_DURABLE)
         return 0;
     proof = proof > s->proof ? proof : s->proof;

@@ -18,6 +18,7 @@ struct es_tail_scan {
     bool newer;        /* that frame is not damaged, but has a newer format */
     uint64_t fault_offset;
     uint64_t rest_end; /* just past the last non-zero byte; end.end_offset: nothing follows `end` */
+    uint64_t size;     /* of the segment */
     bool closed;       /* `end` ends the segment, and no space is allocated after it: segment_chain.h */
     bool unfinished;   /* the bytes after `end` look like an unfinished append, not like damage */
 };
@@ -36,8 +37,8 @@ int es_scan_tail_unlocked(esdb *db, struct es_segment *seg, struct es_tail_scan 
 /* Returns the mark after frame `index` of the segment; frame_offset is 0 at the beginning of the segment. */
 struct fmt_mark es_mark_after(struct es_segment *seg, uint64_t index);
 
-/* Returns the newest frame that is proven to have been durable, by the log, the head page or raft/state; 0 in a store
- * that is not durable. */
+/* Returns the newest frame that is proven to have been durable, by the log, the head page, raft/state or the manifest
+ * of a backup. In a store that is not durable, only an incomplete copy proves anything. */
 uint64_t es_tail_proof(const esdb *db, const struct es_tail_scan *s);
 
 /* Returns whether bytes after `end` are damaged: proven to have been durable, or of a form that no unfinished append

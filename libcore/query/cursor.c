@@ -1,3 +1,4 @@
+/* cursor.c: esdb_cursor, which chooses an access path for a query, filters its events and follows the log. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -35,7 +36,8 @@ struct esdb_cursor {
     unsigned flags;
     struct es_stream_filter streams;
     struct es_filter filter;
-    struct es_life *life; /* owned; a merge handles deletions itself, but not erasures */
+    struct es_life *life;    /* owned; a merge handles deletions itself, but not erasures */
+    struct es_life *present; /* owned; with as_of: the present life, because erasures apply to the past too */
     uint64_t from_position, to_position, from_version, to_version, since_us, until_us;
     uint64_t life_end; /* ignore deletions from this position on */
     uint64_t left;     /* remaining number of events to return */
@@ -84,6 +86,14 @@ static int bound_by_time(struct esdb_cursor *c, const struct es_visible *v, stru
     return 0;
 }
 
+static int open_life(struct esdb_cursor *c, const struct es_visible *v, struct esdb_error *err) {
+    bool past = c->life_end < v->end_position;
+    int rc = es_life_open(c->db, past ? c->life_end : v->end_position, &c->life, err);
+    if (rc == 0 && past && !(c->flags & ES_WITH_HIDDEN))
+        rc = es_life_open(c->db, v->end_position, &c->present, err);
+    return rc;
+}
+
 static int open_merge(struct esdb_cursor *c, const struct es_visible *v, const struct esdb_text *names, size_t count,
                       struct esdb_error *err) {
     c->explain.path = "streams";
@@ -97,7 +107,7 @@ static int open_merge(struct esdb_cursor *c, const struct es_visible *v, const s
                                     .reverse = c->flags & ESDB_REVERSE};
     int rc = es_merge_init(&c->merge, c->db, names, count, &range, v, err);
     bool by_event = c->merge.erased || c->merge.damage.code != 0; /* with damage, a merge may not know all deletions */
-    return rc == 0 && by_event ? es_life_open(c->db, range.life_end, &c->life, err) : rc;
+    return rc == 0 && by_event ? open_life(c, v, err) : rc;
 }
 
 static int open_keys(struct esdb_cursor *c, const struct es_visible *v, const uint64_t *hashes, size_t count,
@@ -131,7 +141,7 @@ static int choose(struct esdb_cursor *c, const struct es_visible *v, struct esdb
     if (rc == 0 && history && (!names || c->filter.ids.count > 0))
         rc = es_filter_keys(&c->filter, &hashes, &hash_count, &key);
     if (rc == 0 && (hash_count > 0 || !names))
-        rc = es_life_open(c->db, c->life_end < v->end_position ? c->life_end : v->end_position, &c->life, err);
+        rc = open_life(c, v, err);
     if (rc < 0)
         es_fail(err, rc, "%s", c->db->path);
     else if (hash_count > 0)
@@ -200,6 +210,7 @@ void esdb_cursor_close(esdb_cursor *c) {
     es_stream_filter_release(&c->streams);
     es_filter_release(&c->filter);
     es_life_close(c->life);
+    es_life_close(c->present);
     es_merge_release(&c->merge);
     es_key_scan_release(&c->keys);
     es_scan_release(&c->scan);
@@ -271,7 +282,7 @@ static bool beyond(const struct esdb_cursor *c, const struct fmt_event *e, uint6
 static bool wanted(struct esdb_cursor *c, const struct fmt_event *e, uint64_t position) {
     if (position < c->from_position || position > c->to_position || e->version < c->from_version ||
         e->version > c->to_version || e->epoch_us < c->since_us || e->epoch_us > c->until_us ||
-        e->flags & FMT_EVENT_ERASED)
+        e->flags & FMT_EVENT_ERASED || (c->present && es_life_erased(c->present, e->stream_id, e->version)))
         return false;
     return (c->state == MERGE || es_stream_filter_wants(&c->streams, e->stream_id)) &&
            !es_life_hides(c->life, e->stream_id, e->version);
@@ -379,9 +390,11 @@ static void await_head(esdb *db, int timeout_ms) {
     } while (!es_head_valid(db) && es_monotonic_ms() < until);
 }
 
-/* If the store was overwritten with an older copy, events that were read are missing, and new ones belong to another history. */
+/* If the store was overwritten with an older copy, events that were read are missing, and new ones belong to another
+ * history. */
 static int check_not_older(const esdb_cursor *c, const struct es_visible *v, struct esdb_error *err) {
-    if (v->index >= c->scan.visible.index || c->db->settings.replicated)
+    const struct es_visible *was = &c->scan.visible;
+    if (v->index > was->index || (v->index == was->index && v->checksum == was->checksum) || c->db->settings.replicated)
         return 0;
     return es_fail(err, ESDB_EUNAVAILABLE,
                    "%s: events that were already read are missing: the store was overwritten with an older copy; "
@@ -409,7 +422,8 @@ int esdb_cursor_wait(esdb_cursor *c, int timeout_ms, struct esdb_error *err) {
             return 0;
         if (es_time_to_look(c->db)) {
             es_head_look_again(c->db); /* the file may be another one by now */
-            if ((rc = es_check_directory(c->db, err)) < 0 || (sure && (rc = check_not_older(c, &v, err)) < 0))
+            if ((rc = es_check_directory(c->db, err)) < 0 || (rc = es_check_read(c->db, err)) < 0 ||
+                (sure && (rc = check_not_older(c, &v, err)) < 0))
                 return rc;
         }
         bool valid = head && head == c->db->head && es_head_valid(c->db);

@@ -47,11 +47,15 @@ static void choose_places(struct es_stream_reader *r) {
     }
 }
 
+static bool is_past(const struct es_stream_reader *r) {
+    return r->range.life_end < r->visible.end_position;
+}
+
 /* If the stream's deletion may have been in a damaged part, intact events are returned and *damage is set. */
-static int find_life(struct es_stream_reader *r, struct esdb_text name, struct es_stream_life *life,
+static int find_life(struct es_stream_reader *r, struct esdb_text name, uint64_t end, struct es_stream_life *life,
                      struct esdb_error *damage, struct esdb_error *err) {
     struct esdb_error why = {0};
-    int rc = es_life_of(r->db, name, r->range.life_end, life, &why);
+    int rc = es_life_of(r->db, name, end, life, &why);
     if (rc == ESDB_ECORRUPT) {
         *life = (struct es_stream_life){.meta_version = -1};
         *damage = why;
@@ -94,7 +98,7 @@ static int find_places(const struct es_stream_reader *r, struct esdb_text name, 
 
 static int reader_init(struct es_stream_reader *r, struct esdb_text name, struct esdb_error *damage,
                        struct esdb_error *err) {
-    struct es_stream_life life;
+    struct es_stream_life life, present = {0};
     struct es_place *places = NULL;
     size_t count = 0;
     r->name = strndup(name.at, name.len);
@@ -103,13 +107,15 @@ static int reader_init(struct es_stream_reader *r, struct esdb_text name, struct
     if (!r->name || !r->piece)
         return es_fail(err, -ENOMEM, "%s", r->db->path);
     int rc = find_places(r, name, &places, &count, err);
+    if (rc == 0 && is_past(r))
+        rc = find_life(r, name, r->visible.end_position, &present, damage, err);
     if (rc == 0)
-        rc = find_life(r, name, &life, damage, err);
+        rc = find_life(r, name, r->range.life_end, &life, damage, err);
     if (rc < 0) {
         free(places);
         return rc;
     }
-    r->erased = life.erased.len > 0;
+    r->erased = life.erased.len > 0 || present.erased.len > 0;
     if (life.first_version > r->range.from_version)
         r->range.from_version = life.first_version;
     r->places = realloc(places, (count + 1) * sizeof *places);
@@ -260,8 +266,8 @@ static int fetch_piece(struct es_stream_reader *r, struct esdb_error *err) {
     return rc;
 }
 
-/* Advances to the next event. Returns 0, ESDB_END, or an error, after which the next call continues. */
-static int reader_next(struct es_stream_reader *r, struct esdb_error *err) {
+/* Reads the next event. Returns 0, ESDB_END, or an error, after which the next call continues. */
+static int read_next(struct es_stream_reader *r, struct esdb_error *err) {
     for (;;) {
         if (r->open && r->from >= r->to)
             r->open = false;
@@ -297,7 +303,34 @@ static int reader_next(struct es_stream_reader *r, struct esdb_error *err) {
     }
 }
 
-/* ---- all of them ---- */
+/* Returns ESDB_EINCOMPLETE if a version that was visible when reading began has been truncated since. */
+static int check_not_truncated(const struct es_stream_reader *r, uint64_t version, struct esdb_error *err) {
+    struct esdb_text name = {r->name, r->name_len};
+    struct es_stream_life now;
+    if (is_past(r) || es_life_of(r->db, name, UINT64_MAX, &now, NULL) < 0 || version >= now.first_version)
+        return 0;
+    return es_fail_stream(err, ESDB_EINCOMPLETE, name, "retention removed version %llu while the stream was being read",
+                          (unsigned long long)version);
+}
+
+/* The same as read_next, but notices when compaction has overtaken the reader. */
+static int reader_next(struct es_stream_reader *r, struct esdb_error *err) {
+    uint64_t last = r->event.version;
+    bool started = r->started, reverse = r->range.reverse;
+    int rc = read_next(r, err), removed = 0;
+    r->started = rc == 0;
+    uint64_t wanted = reverse ? last - 1 : last + 1;
+    bool ends_early = rc == ESDB_END && reverse && last > r->range.from_version && r->range.from_position == 0;
+    if (started && (ends_early || (rc == 0 && r->event.version != wanted)))
+        removed = check_not_truncated(r, wanted, err);
+    if (removed < 0) { /* the rest would be a stream with a gap */
+        r->started = r->open = false;
+        r->place = r->place_count;
+    }
+    return removed < 0 ? removed : rc;
+}
+
+/* ---- all streams ---- */
 
 static bool before(const struct es_merge *m, size_t a, size_t b) {
     uint64_t x = m->reader[a].position, y = m->reader[b].position;

@@ -1,4 +1,4 @@
-/* merge.h: the events of some streams in order of positions, through the indexes. */
+/* merge.h: reads the events of named streams in position order, using the indexes. */
 #ifndef ES_MERGE_H
 #define ES_MERGE_H
 
@@ -6,11 +6,11 @@
 #include "libcore/index/point_read.h"
 #include "libcore/log/recover.h"
 
-/* What of the streams is read; all bounds are inclusive. */
+/* The part of the streams to read; all bounds are inclusive. */
 struct es_stream_range {
     uint64_t from_version, to_version;
     uint64_t from_position, to_position;
-    uint64_t life_end; /* deletions from this position on do not count */
+    uint64_t life_end; /* deletions from this position on are ignored */
     bool reverse;
 };
 
@@ -23,39 +23,41 @@ struct es_stream_reader {
     struct es_visible visible;
     struct es_place *places;   /* sealed segments that hold the stream, then the active one; owned */
     size_t place_count, place; /* place: next to open */
-    bool erased;               /* some of its events were */
-    uint64_t *segments;        /* counts those that were looked into; borrowed */
-    bool told;                 /* that the index of a place is not whole */
+    bool erased;               /* the stream has erased events */
+    uint64_t *segments;        /* counts the segments read; borrowed */
+    bool told;                 /* damage listed in the index of a place was reported */
     bool open;
+    bool started; /* `event` was read without an error */
     struct es_view view;
     struct es_view_stream slot;
-    uint64_t from, to;            /* events of the slot still to come: from .. to-1 */
+    uint64_t from, to;            /* events of the slot not read yet: from .. to-1 */
     struct es_event_place *piece; /* some of them; owned */
     uint64_t piece_from, piece_to;
     uint64_t touched8; /* bytes / 8 of mapped files that this reader may have brought into memory */
-    uint64_t position; /* of the event that `event` shows */
+    uint64_t position; /* of `event` */
     struct es_window window;
-    struct fmt_event event; /* may lead into the window */
+    struct fmt_event event; /* may point into the window */
 };
 
-/* Readers in a heap: the next event of all of them is that of the first. */
+/* Readers in a heap: the first one has the next event. */
 struct es_merge {
-    struct esdb_error damage; /* code 0, or why deletions of a stream may be missing: told with the first event */
+    struct esdb_error damage; /* code 0, or why deletions of a stream may be missing; reported with the first event */
     struct es_stream_reader *reader; /* owned */
     size_t count;                    /* readers that have an event */
     size_t room;
-    size_t stale;      /* readers behind those that have not looked for their first event yet */
-    bool told;         /* whether the indexes are whole */
-    uint64_t segments; /* that were looked into, by all readers */
-    bool erased;       /* one of the streams has erased events: they are not left out here */
-    bool given;        /* the first reader's event was given out: it moves on at the next call */
+    size_t stale;      /* further readers, which have not read their first event yet */
+    bool told;         /* damage in the indexes was reported */
+    uint64_t segments; /* number of segments read by all readers */
+    bool erased;       /* one of the streams has erased events, which the caller must filter out */
+    bool given;        /* the first reader's event was returned; the next call advances it */
 };
 
 /* names: literal stream names. Reads what is visible. */
 int es_merge_init(struct es_merge *m, esdb *db, const struct esdb_text *names, size_t count,
                   const struct es_stream_range *range, const struct es_visible *visible, struct esdb_error *err);
 
-/* 0, ESDB_END, ESDB_ECORRUPT (an event or a segment is damaged, passed over by the next call), other errors. */
+/* Returns 0, ESDB_END, ESDB_ECORRUPT (damage, which the next call skips), ESDB_EINCOMPLETE (retention has removed events
+ * that were still to be read) or another error. */
 int es_merge_next(struct es_merge *m, struct fmt_event *out, uint64_t *position, struct esdb_error *err);
 void es_merge_release(struct es_merge *m);
 

@@ -152,11 +152,11 @@ int es_scan_init(struct es_scan *s, esdb *db, uint64_t position, const struct es
             es_scan_release(s);
             return es_scan_init(s, db, position, &now, err);
         }
+        s->walk.index = visible->index + 1;
         if (rc == 0) {
             s->walk.offset = (size_t)visible->end_offset;
-            s->walk.index = visible->index + 1;
             s->walk.position = visible->end_position;
-            s->joins = true;
+            s->walk.prev_checksum = visible->checksum;
             if (visible->end_offset > s->seg->size) /* earlier events were durable */
                 rc = damage(s, s->seg->size, "the segment ends too early", err);
         }
@@ -171,7 +171,7 @@ int es_scan_init(struct es_scan *s, esdb *db, uint64_t position, const struct es
     uint64_t name = s->count ? s->names[at] : visible->segment;
     if (s->visible.lost_segment == 0 && !db->settings.replicated)
         s->visible.lost_segment = unconnected(db, visible, s->names, s->count);
-    if (at == 0 && name > 1) { /* the beginning is missing: es_scan_next tells it */
+    if (at == 0 && name > 1) { /* the beginning is missing: es_scan_next reports it */
         s->walk.index = 1;
         return 0;
     }
@@ -193,7 +193,7 @@ static int newer(const struct es_scan *s, uint64_t offset, const char *what, str
     return ESDB_EUSAGE;
 }
 
-/* The first of the names that are known which is >= index; 0: none. */
+/* Returns the first listed name that is >= index; 0: none. */
 static uint64_t known_from(const struct es_scan *s, uint64_t index) {
     size_t low = 0, high = s->count;
     while (low < high) {
@@ -206,7 +206,7 @@ static uint64_t known_from(const struct es_scan *s, uint64_t index) {
     return low < s->count ? s->names[low] : 0;
 }
 
-/* The first segment whose name is >= index; 0: none. Looks into the directory only when the names that are known do not lead on. */
+/* Finds the first segment whose name is >= index; 0: none. Lists the directory only if the known names are outdated. */
 static int segment_from(struct es_scan *s, uint64_t index, uint64_t *out, struct esdb_error *err) {
     char file[ES_NAME_SIZE];
     struct stat st;
@@ -238,6 +238,8 @@ static int next_segment(struct es_scan *s, struct esdb_error *err) {
         s->seg = NULL;
         return es_fail_unconnected(s->db, name, want - 1, err);
     }
+    if (name == 0 && s->visible.index >= want && s->skipped) /* the unreadable segment was the last one */
+        want = s->walk.index = s->visible.index + 1;
     if (name == 0 && s->visible.index >= want) {
         s->walk.index = s->visible.index + 1; /* report it once */
         return es_fail_at(err, ESDB_ECORRUPT, path, s->walk.offset, "%s/%s: the segment after it is missing",
@@ -250,8 +252,10 @@ static int next_segment(struct es_scan *s, struct esdb_error *err) {
         return ESDB_END;
     }
     uint64_t old_end = s->walk.offset;
+    bool reported = s->skipped;
     rc = enter(s, name, err);
-    if (rc == ESDB_ECORRUPT) { /* its header is damaged: the next call continues after it */
+    s->skipped = rc == ESDB_ECORRUPT;
+    if (s->skipped) { /* its header is damaged: the next call continues after it */
         s->seg = NULL;
         s->walk.index = name + 1;
         return rc;
@@ -259,6 +263,8 @@ static int next_segment(struct es_scan *s, struct esdb_error *err) {
     if (rc < 0)
         return rc;
     s->joins = false;
+    if (reported)
+        return 0;
     if (name != want)
         return es_fail_at(err, ESDB_ECORRUPT, path, old_end, "%s/%s, offset %llu: frames %llu to %llu are missing",
                           s->db->path, path, (unsigned long long)old_end, (unsigned long long)want,

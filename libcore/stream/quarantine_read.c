@@ -179,6 +179,8 @@ struct restoring {
     esdb_batch *batch;
     struct esdb_receipt last;
     uint64_t restored, left_out;
+    size_t partial_end; /* of the first frame in the current file, which is the incomplete one */
+    uint64_t partial;   /* events restored from that frame */
     struct esdb_error *err;
 };
 
@@ -186,7 +188,6 @@ static int restore_event(void *context, const struct kept *k, size_t offset, con
     struct restoring *r = context;
     struct esdb_error why = {0};
     struct esdb_receipt receipt;
-    (void)offset;
     if (!whole || e->flags & FMT_EVENT_ERASED)
         return 0;
     struct esdb_new_event event = {.stream_id = e->stream_id,
@@ -206,6 +207,7 @@ static int restore_event(void *context, const struct kept *k, size_t offset, con
     if (rc == 0)
         r->last = receipt;
     r->restored += rc == 0 && !receipt.existed;
+    r->partial += rc == 0 && !receipt.existed && offset < r->partial_end;
     r->left_out += rc == ESDB_ECONFLICT || (rc == 0 && receipt.existed);
     if (rc < 0 && rc != ESDB_ECONFLICT && r->err && r->err->code == 0)
         *r->err = why;
@@ -213,7 +215,16 @@ static int restore_event(void *context, const struct kept *k, size_t offset, con
 }
 
 static int restore_one(void *context, struct kept *k) {
-    return each_event_of(k, restore_event, context);
+    struct restoring *r = context;
+    struct fmt_frame f = {0};
+    bool known = !fmt_frame_decode(k->at + ES_QUARANTINE_HEADER, k->size - ES_QUARANTINE_HEADER, &f);
+    r->partial_end = known ? ES_QUARANTINE_HEADER + f.frame_len : 0;
+    r->partial = 0;
+    int rc = each_event_of(k, restore_event, r);
+    if (r->partial > 0 && r->partial < f.count)
+        es_notice("%s/" ES_QUARANTINE "/%s: restored only %llu of the %u events of an atomic append", k->db->path,
+                  k->name, (unsigned long long)r->partial, f.count);
+    return rc;
 }
 
 int esdb_quarantine_restore(esdb *db, uint64_t *restored, uint64_t *left_out, struct esdb_error *err) {

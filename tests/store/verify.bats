@@ -125,7 +125,7 @@ copied_with_damage() {
     events 1000 a | esdb-append -q --batch 1000 --linger 60000
     copied_with_damage '"n":700'
     run -0 esdb-verify --repair copy
-    assert_line --partial 'are kept in quarantine/0000000000000001-0000000000000080.1'
+    assert_line --partial 'bytes to quarantine/0000000000000001-0000000000000080.1'
     assert_line --regexp '^note: quarantine/0000000000000001-0000000000000080.1: 0: .* with 999 whole events$'
     assert_equal "$(esdb-stat --json copy | jq -c '[.end_position, .quarantine_files, .quarantine_events]')" '[0,1,999]'
     run -0 esdb-stat copy

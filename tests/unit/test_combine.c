@@ -7,6 +7,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "format/bytes.h"
 #include "format/event.h"
 #include "format/frame.h"
 #include "libcore/append/append.h"
@@ -338,6 +339,75 @@ static void the_requests_of_the_dead_are_cleared(void **state) {
     test_store_close(&s);
 }
 
+static void joining_clears_only_the_request_that_it_claims(void **state) {
+    (void)state;
+    struct test_store s;
+    test_store_open(&s, TEST_SMALL_SEGMENT);
+    test_append(&s, "a", "{}");
+    join(s.db);
+    struct fmt_requests *shared = map_requests(&s);
+    const struct fmt_request *left = plant(shared, s.db, "b");
+    for (int i = 0; i < 3; i++) /* the first one has a living owner */
+        memcpy(&shared->request[i], left, sizeof *left);
+    esdb *second = test_open(s.path, ESDB_APPEND);
+    join(second);
+    for (int i = 0; i < 3; i++) {
+        const struct fmt_request *r = &shared->request[i];
+        assert_int_equal(r->state, i == 1 ? FMT_REQUEST_NONE : FMT_REQUEST_WAITS);
+        assert_int_equal(fmt_all_zero(r->records, sizeof r->records), i == 1);
+    }
+    assert_int_equal(events(s.db), 1);
+    esdb_close(second);
+    munmap(shared, sizeof *shared);
+    test_store_close(&s);
+}
+
+static void a_file_of_another_format_is_neither_used_nor_cleared(void **state) {
+    (void)state;
+    struct test_store s;
+    struct esdb_error err = {0};
+    char path[TEST_PATH];
+    static unsigned char foreign[sizeof(struct fmt_requests) + 1];
+    test_store_open(&s, TEST_SMALL_SEGMENT);
+    test_append(&s, "a", "{}");
+    test_path(path, &s, "requests");
+    memset(foreign, 'x', sizeof foreign);
+    for (size_t len = sizeof foreign - 1, now; len <= sizeof foreign; len++) { /* another magic, then another size */
+        test_file_write(path, foreign, len);
+        s.db->meetings = UINT_MAX / 2;
+        test_append(&s, "a", "{}");
+        assert_null(s.db->requests);
+        assert_done(es_combine_clear(s.db, &err), &err);
+        unsigned char *bytes = test_file_read(path, &now);
+        assert_int_equal(now, len);
+        assert_memory_equal(bytes, foreign, len);
+        free(bytes);
+        memcpy(foreign, FMT_REQUESTS_MAGIC, 8);
+    }
+    test_store_close(&s);
+}
+
+/* No process uses the file there, but it may hold events from before the store was replicated. */
+static void a_replicated_store_removes_the_file(void **state) {
+    (void)state;
+    struct test_store s;
+    struct esdb_error err = {0};
+    char path[TEST_PATH];
+    test_store_open(&s, TEST_SMALL_SEGMENT);
+    test_append(&s, "a", "{}");
+    join(s.db);
+    test_path(path, &s, "requests");
+    assert_done(es_combine_clear(s.db, &err), &err);
+    assert_int_equal(access(path, F_OK), 0);
+    s.db->settings.replicated = true;
+    assert_done(es_combine_clear(s.db, &err), &err);
+    s.db->settings.replicated = false;
+    assert_int_equal(access(path, F_OK), -1);
+    assert_int_equal(events(s.db), 1);
+    test_verify_clean(s.path);
+    test_store_close(&s);
+}
+
 static ssize_t (*real_pwrite)(int fd, const void *buf, size_t len, off_t at);
 static unsigned calls; /* since a frame was written */
 
@@ -377,6 +447,9 @@ int main(void) {
         cmocka_unit_test(what_a_stopped_combiner_has_is_unknown),
         cmocka_unit_test(who_is_answered_waits_for_no_lock),
         cmocka_unit_test(the_requests_of_the_dead_are_cleared),
+        cmocka_unit_test(joining_clears_only_the_request_that_it_claims),
+        cmocka_unit_test(a_file_of_another_format_is_neither_used_nor_cleared),
+        cmocka_unit_test(a_replicated_store_removes_the_file),
         cmocka_unit_test(what_a_full_disk_leaves_in_doubt_is_there_once),
     };
     test_seed();

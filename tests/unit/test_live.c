@@ -14,7 +14,9 @@
 #include "libcore/index/live.h"
 #include "libcore/index/live_internal.h"
 #include "libcore/index/segment_view.h"
+#include "libcore/log/live_handle.h"
 #include "libcore/log/lock.h"
+#include "libcore/log/shared_head.h"
 
 static void append_frame(struct test_store *s, struct test_model *m, uint32_t events, uint32_t streams) {
     struct esdb_error err = {0};
@@ -339,6 +341,48 @@ static void a_larger_index_is_seen_by_other_handles(void **state) {
     test_model_release(&m);
 }
 
+/* After a rebuild of the head page, frames that the index describes may no longer exist. */
+static void discarding_retires_the_index_and_removes_no_other_file(void **state) {
+    (void)state;
+    struct test_store s;
+    struct test_model m = {0};
+    struct esdb_error err = {0};
+    char live[TEST_PATH], other[TEST_PATH];
+    _Atomic uint64_t word;
+    uint64_t retired = 0;
+    test_store_open(&s, 1u << 20);
+    append_frame(&s, &m, 10, 4);
+    test_segment_file(live, &s, 1, "live");
+    test_segment_file(other, &s, 1, "live.bak");
+    test_file_write(other, "x", 1);
+    esdb *reader = test_open(s.path, ESDB_READ);
+    check_answers(reader, &m, "reader", 0);
+    int fd = open(live, O_RDONLY | O_CLOEXEC); /* as another process has it open */
+
+    assert_done(es_lock_append(s.db, &err), &err);
+    es_live_discard(s.db, 2);
+    assert_true(es_live_serves(s.db, 1));
+    assert_int_equal(access(live, F_OK), 0);
+    es_live_discard(s.db, 1);
+    assert_false(es_live_serves(s.db, 1));
+    es_unlock_append(s.db);
+    assert_int_equal(access(live, F_OK), -1);
+    assert_int_equal(access(other, F_OK), 0);
+    assert_int_equal(pread(fd, &word, sizeof word, offsetof(struct fmt_live_header, retired)), sizeof word);
+    assert_true(es_word_get(&word, &retired));
+    assert_int_equal(retired, 1);
+    close(fd);
+
+    check_answers(reader, &m, "discarded", 0);
+    append_frame(&s, &m, 10, 4);
+    assert_int_equal(access(live, F_OK), 0);
+    check_answers(reader, &m, "rebuilt", 0);
+    esdb_close(reader);
+    test_model_check(&m, s.path, m.count);
+    test_store_close(&s);
+    test_model_release(&m);
+}
+
 /* An append that fails: it catches up for others all the same. */
 static void conflict(esdb *db, esdb_batch *b) {
     struct esdb_error err = {0};
@@ -515,6 +559,7 @@ int main(void) {
         cmocka_unit_test(every_zeroed_sector_is_harmless),
         cmocka_unit_test(a_file_of_another_size_is_made_anew),
         cmocka_unit_test(a_larger_index_is_seen_by_other_handles),
+        cmocka_unit_test(discarding_retires_the_index_and_removes_no_other_file),
         cmocka_unit_test(imports_of_several_handles_go_on_where_others_caught_up),
         cmocka_unit_test(an_import_takes_no_places_along_into_the_next_segment),
         cmocka_unit_test(a_table_made_during_an_import_says_nothing_of_later_frames),
