@@ -8,7 +8,7 @@ segments() {
     new_store store --segment-size 64K
     local stream
     for stream in a b c; do
-        events 700 $stream | esdb-append -q --batch 20
+        events 700 $stream | esdb-append -q --batch 20 --linger 60000
     done
     logs=(store/log/*.log)
     [ "${#logs[@]}" -ge 4 ]
@@ -27,7 +27,7 @@ overwrite() {
 @test "--repair restores a segment header with one changed byte exactly, in any segment" {
     segments
     esdb-scavenge -q --compress
-    events 700 d | esdb-append -q --batch 20
+    events 700 d | esdb-append -q --batch 20 --linger 60000
     esdb-read --all >all
     logs=(store/log/*.log)
     local log before offset=0
@@ -143,7 +143,7 @@ overwrite() {
 @test "a copy whose last segment is truncated is damaged; one whose head page was copied last is not" {
     segments
     cp -a store early
-    events 100 c 700 | esdb-append -q --batch 20
+    events 100 c 700 | esdb-append -q --batch 20 --linger 60000
     local size
     for size in 128 4096; do
         rm -rf copy
@@ -190,7 +190,7 @@ overwrite() {
 @test "esdb-init --from-log replaces an empty store.yaml, and finds where the store was restored" {
     segments
     esdb-backup -q restore store restored
-    events 700 d | esdb-append -q -S restored --batch 20
+    events 700 d | esdb-append -q -S restored --batch 20 --linger 60000
     cp restored/store.yaml expected
     : >restored/store.yaml
     run -5 esdb-read -S restored --all
