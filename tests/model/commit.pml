@@ -186,7 +186,7 @@ byte generations; /* stands for "random": a generation never comes twice */
 #define HEAD_VALID (head_boot == boot && WORDS_VALID)
 #endif
 
-/* rot hits only what a later frame proves to have been synced; for the rest there is no remedy (DESIGN.md) */
+/* rot hits only what a later frame proves to have been synced; for the rest there is no remedy (FORMAT.md section 11) */
 #define CAN_ROT(s) (WHOLE(disk[(s) + 1]) && !dirty[(s) + 1] && frame_synced[disk[(s) + 1]] >= (s))
 
 /* ---- what is promised ------------------------------------------------------------------------------- */
