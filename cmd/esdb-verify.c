@@ -12,7 +12,7 @@ static const struct cmd_option options[] = {
     {0, "rebuild", NULL, "rebuild head, indexes and tables from the log", OPT_REBUILD},
     {0, "restore-quarantined", NULL, "append complete events from quarantine/ again", OPT_RESTORE},
     {'q', "quiet", NULL, "print findings only, without a summary", 0},
-    {0, "json", NULL, "one JSON object a line", OPT_JSON},
+    {0, "json", NULL, "print one JSON object per line", OPT_JSON},
     {0},
 };
 static const struct cmd_group groups[] = {{"Options", options}, CMD_GROUP_STORE, CMD_GROUP_COLOR, {0}};

@@ -58,7 +58,7 @@ const char *fmt_packed_find(const struct fmt_segment *s, const unsigned char *fi
         return "the file ends before its entry";
     if (b.stored_len == 0 || b.stored_len > b.len || b.offset < s->header_len ||
         !fmt_inside(b.offset, b.stored_len, limit))
-        return "its place is out of range";
+        return "its offset is out of range";
     if (fmt_packed_checksum(file + b.offset, b.stored_len, i) != b.checksum)
         return "its checksum is wrong";
     *out = b;

@@ -207,7 +207,7 @@ const char *fmt_frame_find_events(const struct fmt_frame *f, const unsigned char
         return "number of runs is out of range";
     out->chain = fmt_get64(payload + size - 8);
     if (fmt_checksum(payload, size - 8) != out->chain)
-        return "checksum of what was removed is wrong";
+        return "checksum of the thinned frame's runs is wrong";
     const char *wrong = check_hole(f, frame, &h);
     if (wrong)
         return wrong;

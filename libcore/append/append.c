@@ -140,8 +140,8 @@ static int check_times(const esdb_batch *b, uint64_t last_epoch_us, uint64_t clo
         if (kept != 0 && kept < last_epoch_us)
             return es_fail(
                 err, ESDB_ECONFLICT,
-                "event %u of the frame: epoch_us %llu is before the newest event's %llu: order would not hold", i + 1,
-                (unsigned long long)kept, (unsigned long long)last_epoch_us);
+                "event %u of the frame: epoch_us %llu is before the newest event's %llu; times must not decrease",
+                i + 1, (unsigned long long)kept, (unsigned long long)last_epoch_us);
         if (kept != 0)
             last_epoch_us = kept;
     }
@@ -203,8 +203,9 @@ int es_write_frame(esdb *db, const unsigned char *bytes, const struct fmt_frame 
             return rc;
         if (err) /* only zeros at its end may be missing: then the frame is valid after all */
             *err = (struct esdb_error){0};
-        return es_fail(err, ESDB_EUNKNOWN, "%s: whether frame %llu was stored is unknown: half of it could be written",
-                       db->path, (unsigned long long)f->index);
+        return es_fail(err, ESDB_EUNKNOWN,
+                       "%s: whether frame %llu was stored is unknown: it may have been partly written", db->path,
+                       (unsigned long long)f->index);
     }
     if (b && !es_live_add(db, b, f, m->end_offset)) /* the next append indexes it: places are unknown */
         forget_places(b, ES_LAST_UNKNOWN);

@@ -166,7 +166,7 @@ static int take_events(struct rest *records, const unsigned char *times, uint32_
             return rc;
         take(records, e.event_len);
     }
-    return records->len == 0 ? 0 : malformed(err, "bytes behind the events");
+    return records->len == 0 ? 0 : malformed(err, "trailing bytes after the events");
 }
 
 static int take_expectations(struct rest *r, uint32_t count, esdb_batch *b, struct esdb_error *err) {
@@ -180,7 +180,7 @@ static int take_expectations(struct rest *r, uint32_t count, esdb_batch *b, stru
         if (rc < 0)
             return rc;
     }
-    return r->len == 0 ? 0 : malformed(err, "bytes behind its end");
+    return r->len == 0 ? 0 : malformed(err, "trailing bytes after its end");
 }
 
 int es_append_decode(const unsigned char *at, size_t len, struct es_append_request *out, esdb_batch *b,

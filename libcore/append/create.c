@@ -120,7 +120,7 @@ static int create_in(esdb *db, bool made, struct es_raft_state *state, struct es
     if (rc < 0)
         return es_fail(err, rc, "%s", db->path);
     if (db->settings.user.shared_group && (rc = es_set_mode(db->dir, 02770)) < 0)
-        return es_fail(err, rc, "%s: making it shared", db->path);
+        return es_fail(err, rc, "%s: setting group permissions", db->path);
     rc = es_learn_owner(db, err);
     if (rc == 0)
         rc = es_open_lock(db, err);
@@ -136,7 +136,7 @@ static int create_in(esdb *db, bool made, struct es_raft_state *state, struct es
         take_back(db);
     es_unlock(db->lock, ES_LOCK_APPEND);
     if (rc == 0 && (rc = sync_parent(db->path)) < 0)
-        es_fail(err, rc, "%s: syncing the directory above", db->path);
+        es_fail(err, rc, "%s: syncing the parent directory", db->path);
     return rc;
 }
 

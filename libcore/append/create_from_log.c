@@ -49,7 +49,7 @@ static int learn_id(esdb *db, uint64_t name, const struct esdb_settings *wanted,
     if (wrong)
         return es_fail_at(err, ESDB_ECORRUPT, path, 0, "%s/%s: %s", db->path, path, wrong);
     if (memcmp(wanted->store_id, none, sizeof none) != 0 && memcmp(wanted->store_id, header.store_id, sizeof none) != 0)
-        return es_fail(err, ESDB_EUSAGE, "%s: the log is of a store with another id", db->path);
+        return es_fail(err, ESDB_EUSAGE, "%s: the log belongs to a store with a different id", db->path);
     memcpy(db->settings.user.store_id, header.store_id, sizeof header.store_id);
     db->settings.created_us = header.created_us;
     return 0;
@@ -87,7 +87,7 @@ static int learn(esdb *db, const struct esdb_settings *wanted, struct esdb_error
     }
     free(names);
     if (rc == 0 && db->settings.incarnation == 0)
-        rc = es_fail(err, ESDB_EUSAGE, "%s: its log holds no events; esdb-init makes a new store of it", db->path);
+        rc = es_fail(err, ESDB_EUSAGE, "%s: the log contains no events; run esdb-init without --from-log", db->path);
     return rc;
 }
 
@@ -97,11 +97,10 @@ static int refuse_others(const esdb *db, struct esdb_error *err) {
     if (es_fstatat(db->dir, "store.yaml", &st) == 0 && st.st_size > 0)
         return es_fail(err, -EEXIST, "%s: is already an esdb store", db->path);
     if (es_fstatat(db->dir, "backup.manifest", &st) == 0)
-        return es_fail(err, ESDB_EUSAGE, "%s: is a backup: its store.yaml can only be taken from another backup",
-                       db->path);
+        return es_fail(err, ESDB_EUSAGE, "%s: is a backup: copy store.yaml from another backup", db->path);
     if (es_fstatat(db->dir, "raft", &st) == 0)
         return es_fail(err, ESDB_EUSAGE,
-                       "%s: is a node of a replicated store: move it aside, and esdb-raftd fetches the log anew",
+                       "%s: is a node of a replicated store: move it aside, and esdb-raftd will fetch the log again",
                        db->path);
     return 0;
 }

@@ -171,7 +171,7 @@ static void note(struct es_batch_stream *s, const struct lookup *l, bool first, 
 }
 
 static int only_some(uint32_t found, uint32_t count, struct esdb_error *err) {
-    return es_fail(err, ESDB_ECONFLICT, "%u of %u events of the frame are there already, the others are not", found,
+    return es_fail(err, ESDB_ECONFLICT, "%u of %u events of the frame already exist, but the others do not", found,
                    count);
 }
 

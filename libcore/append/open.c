@@ -119,7 +119,8 @@ int es_open_lock(esdb *db, struct esdb_error *err) {
     bool must = db->flags & ESDB_APPEND;
     if (db->settings.backup && must)
         return es_fail(err, ESDB_EDENIED,
-                       "%s: is a backup, which nobody may change (esdb-backup restore makes a store of it)", db->path);
+                       "%s: is a backup and cannot be modified (use esdb-backup restore to create a store from it)",
+                       db->path);
     if (db->flags & ESDB_EXAMINE || db->settings.backup)
         return 0;
     enum es_fs fs = es_fs_of(db->dir);

@@ -21,7 +21,7 @@ static int unavailable(esdb *db, int code, bool asks, struct esdb_error *err) {
     const char *nothing = asks ? "" : "; nothing was written";
     if (code == -EAGAIN) /* the socket's queue of clients is full */
         return es_fail(err, ESDB_EUNAVAILABLE, "%s: esdb-raftd has too many clients%s", db->path, nothing);
-    return es_fail(err, ESDB_EUNAVAILABLE, "%s/" ES_SOCKET ": %s: esdb-raftd does not run here%s", db->path,
+    return es_fail(err, ESDB_EUNAVAILABLE, "%s/" ES_SOCKET ": %s: esdb-raftd is not running here%s", db->path,
                    esdb_strerror(code), nothing);
 }
 
@@ -208,7 +208,7 @@ static int ask(esdb *db, const char *question, uint64_t grace, char **answer, st
     if (!db->settings.replicated)
         return es_fail(err, ESDB_EUSAGE, "%s: is not a replicated store", db->path);
     if (strlen(question) > ES_WIRE_QUESTION_MAX)
-        return es_fail(err, ESDB_EUSAGE, "the question is too long");
+        return es_fail(err, ESDB_EUSAGE, "the request is too long");
     do {
         why = (struct esdb_error){0};
         rc = ask_once(db, question, deadline, grace, answer, &why);

@@ -35,7 +35,7 @@ static int write_barrier(esdb *db, struct es_tail *tail, uint8_t flags, struct e
     unsigned char bytes[FMT_FRAME_HEADER_SIZE];
     const struct fmt_mark *m = &tail->mark;
     if (db->settings.replicated) /* the other nodes would never get that frame */
-        return es_fail(err, ESDB_EUNAVAILABLE, "%s: only its esdb-raftd may write into the log; nothing was written",
+        return es_fail(err, ESDB_EUNAVAILABLE, "%s: only esdb-raftd may write to the log; nothing was written",
                        db->path);
     struct fmt_frame f =
         fmt_frame_after(m, es_next_term(tail), db->settings.incarnation, es_head_committed(db), es_clock_us());

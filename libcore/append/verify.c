@@ -131,7 +131,7 @@ static int check_version(struct check *c, const char *path, uint64_t offset, con
     int rc = 0;
     bool gap = e->version > *next && (c->holes || c->r.damaged > 0); /* after damage, gaps are its consequence */
     if (e->version != *next && !gap)
-        rc = find(c, ESDB_FINDING_DAMAGE, path, offset, "%.*s: version %llu where %llu should be",
+        rc = find(c, ESDB_FINDING_DAMAGE, path, offset, "%.*s: found version %llu, expected %llu",
                   (int)e->stream_id.len, e->stream_id.at, (unsigned long long)e->version, (unsigned long long)*next);
     *next = e->version + 1;
     return rc;
@@ -195,7 +195,7 @@ static bool is_unfinished(const struct check *c) {
 static int find_unfinished(struct check *c, const char *path) {
     uint64_t offset = c->walk.fault ? c->walk.fault_offset : c->walk.offset;
     c->walk.offset = c->walk.size;
-    return find(c, ESDB_FINDING_TORN, path, offset, "an unfinished append: %s",
+    return find(c, ESDB_FINDING_TORN, path, offset, "incomplete append: %s",
                 c->walk.fault ? c->walk.fault : "bytes after the last frame");
 }
 
@@ -242,8 +242,8 @@ static int check_frame(struct check *c, const char *path, const struct fmt_frame
         rc = find(c, ESDB_FINDING_DAMAGE, path, at + 96, "frame %llu: checksum of synced_index is wrong",
                   (unsigned long long)f->index);
     if (rc == 0 && f->incarnation != c->db->settings.incarnation && f->incarnation != c->incarnation)
-        rc =
-            find(c, ESDB_FINDING_NOTE, path, at, "frame %llu: of an earlier incarnation", (unsigned long long)f->index);
+        rc = find(c, ESDB_FINDING_NOTE, path, at, "frame %llu: from an earlier incarnation",
+                  (unsigned long long)f->index);
     c->incarnation = f->incarnation; /* reported once, where it begins */
     c->r.frames++;
     fmt_walk_pass(&c->walk, f);
@@ -395,11 +395,11 @@ static int check_index(struct check *c, uint64_t name) {
     es_segment_path(name, ES_NAME_INDEX, path);
     int rc = es_table_open(c->db->log, file, &t);
     if (rc == -ENOENT)
-        return find(c, ESDB_FINDING_DERIVED, path, 0, "is missing (esdb-verify --rebuild makes it)");
+        return find(c, ESDB_FINDING_DERIVED, path, 0, "is missing (run esdb-verify --rebuild)");
     if (rc < 0 && rc != ESDB_ECORRUPT && rc != -EINVAL && rc != -ELOOP)
         return es_fail_at(c->err, rc, path, 0, "%s/%s", c->db->path, path);
     if (rc < 0)
-        return find(c, ESDB_FINDING_DERIVED, path, 0, "is damaged (esdb-verify --rebuild makes it anew)");
+        return find(c, ESDB_FINDING_DERIVED, path, 0, "is damaged (run esdb-verify --rebuild)");
     uint32_t bad = 0;
     const char *wrong = fmt_table_verify(&t.table, &bad);
     rc = es_segment_get(c->db, name, &s, c->err);
@@ -408,9 +408,9 @@ static int check_index(struct check *c, uint64_t name) {
     if (rc < 0 && rc != ESDB_ECORRUPT)
         es_fail(c->err, rc, "%s", path);
     if (rc == 0 && !wrong && (image.len != t.table.size || memcmp(image.at, t.table.base, image.len) != 0))
-        wrong = "does not agree with the log";
+        wrong = "does not match the log";
     rc = rc == 0 && wrong      ? find(c, ESDB_FINDING_DERIVED, path, (uint64_t)bad * FMT_BLOCK_SIZE,
-                                      "%s (esdb-verify --rebuild makes it anew)", wrong)
+                                      "%s (run esdb-verify --rebuild)", wrong)
          : rc == ESDB_ECORRUPT ? 0
                                : rc;
     es_buffer_release(&image);
@@ -438,7 +438,7 @@ static int check_head(struct check *c) {
     if (state == ESDB_HEAD_BAD)
         return find(c, ESDB_FINDING_DERIVED, "head", 0, "is damaged (the next append rebuilds it)");
     if (state == ESDB_HEAD_STALE)
-        return find(c, ESDB_FINDING_NOTE, "head", 0, "is of another boot or place (the next append rebuilds it)");
+        return find(c, ESDB_FINDING_NOTE, "head", 0, "is from another boot or location (the next append rebuilds it)");
     return 0;
 }
 
@@ -502,6 +502,6 @@ int esdb_verify(esdb *db, const struct esdb_verify_options *o, struct esdb_verif
         return rc;
     *out = c.r;
     if (c.r.damaged)
-        return es_fail(err, ESDB_ECORRUPT, "%s: %llu damaged places", db->path, (unsigned long long)c.r.damaged);
+        return es_fail(err, ESDB_ECORRUPT, "%s: damaged in %llu places", db->path, (unsigned long long)c.r.damaged);
     return 0;
 }

@@ -461,7 +461,7 @@ int es_jq_send(struct es_jq *jq, struct es_buffer *lines, uint32_t count, struct
     if (es_jq_room(jq) == 0)
         return -EAGAIN;
     if (lines->len > ES_JQ_BATCH_MAX || count > ES_JQ_COUNT_MAX)
-        return es_fail(err, ESDB_EINVALID, "%u events of %zu bytes are too many for a batch", count, lines->len);
+        return es_fail(err, ESDB_EINVALID, "%u events of %zu bytes exceed the batch limit", count, lines->len);
     unsigned helper = choose_helper(jq);
     struct slot *s = &jq->slot[jq->end % SLOTS];
     struct es_buffer spare = s->lines;

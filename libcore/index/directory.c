@@ -250,7 +250,8 @@ int es_unit_mend(struct es_directory *d, size_t i, int code, struct esdb_error *
         return rc;
     u->again = true;
     if (!belongs(d, u, &t->header))
-        return es_fail(err, ESDB_ECORRUPT, "index of segment %016" PRIx64 " is another's", d->sealed[u->from]);
+        return es_fail(err, ESDB_ECORRUPT, "index of segment %016" PRIx64 " belongs to another segment",
+                       d->sealed[u->from]);
     u->table = t;
     return ES_PLAN_CHANGED;
 }
@@ -369,7 +370,7 @@ int es_directory_verify(struct es_directory *d, struct esdb_error *err) {
         if (rc == -ENOENT)
             continue; /* merged meanwhile */
         if (rc < 0)
-            return es_fail_at(err, rc, file, 0, "table header is damaged, or of another log");
+            return es_fail_at(err, rc, file, 0, "table header is damaged or belongs to another log");
         const char *wrong = fmt_table_verify(u.table, &block);
         if (wrong)
             return es_fail_at(err, ESDB_ECORRUPT, file, (uint64_t)block * FMT_BLOCK_SIZE, "%s", wrong);

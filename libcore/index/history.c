@@ -38,7 +38,8 @@ static int find_segment(esdb *db, uint64_t position, struct es_segment **out, st
             high = middle;
     }
     free(names);
-    return rc == 0 && !*out ? es_fail_at(err, ESDB_ECORRUPT, "log", 0, "%s/log: begins too late", db->path) : rc;
+    return rc == 0 && !*out ? es_fail_at(err, ESDB_ECORRUPT, "log", 0, "%s/log: the beginning is missing", db->path)
+                            : rc;
 }
 
 /* Reads the frame, or the hole, at the offset. ESDB_END: the position is after it. */
@@ -136,7 +137,7 @@ int esdb_history_check(esdb *db, uint64_t position, const char *history, struct 
     struct es_frame_at at;
     struct es_visible v;
     if (history && !parse(history, &h))
-        return es_fail(err, ESDB_EUSAGE, "'%s' is no history mark", history);
+        return es_fail(err, ESDB_EUSAGE, "'%s' is not a history identifier", history);
     if (history && memcmp(h.store_id, db->settings.user.store_id, sizeof h.store_id) != 0)
         return es_fail(err, ESDB_EHISTORY, "%s: position %" PRIu64 " is of another store", db->path, position);
     bool same = h.incarnation == db->settings.incarnation;
@@ -146,7 +147,7 @@ int esdb_history_check(esdb *db, uint64_t position, const char *history, struct 
     if (position > v.end_position && db->settings.replicated && (same || !history))
         return 0; /* this node lags behind the one that reported the position */
     if (position > v.end_position)
-        return other(db, position, "the store ends before it, as one that was restored from an older copy", err);
+        return other(db, position, "the store ends before it; it may have been restored from an older copy", err);
     if (!history)
         return 0;
     rc = es_frame_at(db, position - 1, &at, err);
@@ -156,5 +157,5 @@ int esdb_history_check(esdb *db, uint64_t position, const char *history, struct 
         return 0;
     if (same && fmt_frame_is_hole(&at.frame) && h.index >= at.frame.index && h.index < at.last_index)
         return 0; /* the frame was removed together with later ones, and only the last one's checksum is left */
-    return other(db, position, "the events before it are others, as after a restore from an older copy", err);
+    return other(db, position, "the events before it differ; the store may have been restored from an older copy", err);
 }

@@ -409,7 +409,7 @@ int es_live_prepare(esdb *db, const struct es_tail *tail, uint32_t more_events, 
     if (rc == ESDB_ECORRUPT)
         return es_fail_at(err, rc, path, at, "%s/%s, offset %llu: a frame is damaged; nothing was written", db->path,
                           path, (unsigned long long)at);
-    return must ? es_fail(err, rc, "%s: making room in the index; this frame was not written", db->path) : 0;
+    return must ? es_fail(err, rc, "%s: growing the index; this frame was not written", db->path) : 0;
 }
 
 /* ---- a new frame, whose batch knows its streams ---- */

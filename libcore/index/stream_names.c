@@ -66,7 +66,7 @@ int es_stream_names(esdb *db, struct esdb_text prefix, struct esdb_text **names,
         n++;
     struct esdb_text *list = rc == 0 ? malloc(n * sizeof *list + found.len + 1) : NULL;
     if (rc == 0 && !list)
-        rc = es_fail(err, -ENOMEM, "names of streams");
+        rc = es_fail(err, -ENOMEM, "listing streams");
     if (rc == 0 && n > 0) {
         char *bytes = (char *)(list + n);
         size_t i = 0;

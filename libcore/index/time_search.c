@@ -88,7 +88,7 @@ static int find_segment(esdb *db, uint64_t time_us, const struct es_visible *vis
         found = names[0];
     free(names);
     *out = found;
-    return found ? 0 : es_fail_at(err, ESDB_ECORRUPT, "log", 0, "%s/log: holds no segment", db->path);
+    return found ? 0 : es_fail_at(err, ESDB_ECORRUPT, "log", 0, "%s/log: contains no segment", db->path);
 }
 
 int esdb_position_at(esdb *db, uint64_t epoch_us, uint64_t *out, struct esdb_error *err) {

@@ -284,7 +284,7 @@ const char *es_packed_check(const struct es_packed *p, struct es_block_memory *m
     if (wrong)
         return wrong;
     struct slot *s = free_slot(memory, p->header.block_size);
-    return s ? decompress(p, memory, &b, s->bytes) : "there is no memory to decompress it";
+    return s ? decompress(p, memory, &b, s->bytes) : "out of memory while decompressing it";
 }
 
 /* ---- a single file ---- */
@@ -294,7 +294,7 @@ int es_segment_file_open(int fd, uint64_t size, struct es_segment_file *out, con
     struct fmt_segment header;
     bool newer = false;
     void *map = NULL;
-    *wrong = size < FMT_SEGMENT_HEADER_SIZE || size > FMT_SEGMENT_FILE_MAX ? "is no segment" : NULL;
+    *wrong = size < FMT_SEGMENT_HEADER_SIZE || size > FMT_SEGMENT_FILE_MAX ? "is not a segment" : NULL;
     int rc = *wrong ? ESDB_ECORRUPT : es_mmap(fd, (size_t)size, false, &map);
     if (rc < 0)
         return rc;

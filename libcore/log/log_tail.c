@@ -149,7 +149,7 @@ static int check_tail(esdb *db, struct window *w, struct es_tail *t, struct esdb
         free(bytes);
     }
     if (!whole)
-        return es_poison(db, "the last frame of the log is not whole any more", -EIO, err);
+        return es_poison(db, "the last frame of the log is no longer intact", -EIO, err);
     t->rolled = f.flags & FMT_FRAME_ROLLS;
     t->term = f.term;
     db->checked_index = m->index;
@@ -167,7 +167,7 @@ static int load_mark(esdb *db, struct fmt_mark *m, struct esdb_error *err) {
         if (rc < 0)
             return rc;
     }
-    return es_fail(err, ESDB_EUNAVAILABLE, "%s/head: changes while it is rebuilt", db->path);
+    return es_fail(err, ESDB_EUNAVAILABLE, "%s/head: changed while it was being rebuilt", db->path);
 }
 
 /* Zeroes the bytes after the tail. The head page is valid, so none of them were acknowledged. What a dead writer left
@@ -177,7 +177,7 @@ static int clear_rest(esdb *db, const struct es_tail *t, struct esdb_error *err)
     struct es_segment *seg;
     struct es_tail_scan s;
     if (!es_may_recover(db))
-        return es_fail(err, ESDB_EUNAVAILABLE, "%s: its log ends with an unfinished append", db->path);
+        return es_fail(err, ESDB_EUNAVAILABLE, "%s: the log ends with an incomplete append", db->path);
     int rc = es_segment_get_current(db, t->mark.segment, &seg, err);
     if (rc < 0)
         return rc;
@@ -187,7 +187,7 @@ static int clear_rest(esdb *db, const struct es_tail *t, struct esdb_error *err)
     if (!s.unfinished && (rc = es_set_aside(db, &s, err)) < 0)
         return rc;
     rc = es_zero_rest(db, t->mark.end_offset);
-    return rc < 0 ? es_write_failed(db, "zeroing an unfinished append", rc, err) : 0;
+    return rc < 0 ? es_write_failed(db, "zeroing an incomplete append", rc, err) : 0;
 }
 
 int es_tail_load(esdb *db, struct es_tail *tail, struct esdb_error *err) {

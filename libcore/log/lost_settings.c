@@ -41,7 +41,7 @@ int es_log_holds_frames(int dir) {
 
 int es_fail_lost_settings(const char *path, struct esdb_error *err) {
     return es_fail_at(err, ESDB_ECORRUPT, "store.yaml", 0,
-                      "%s: damaged store: log/ holds events, but store.yaml is missing. Put it back from a copy, or "
-                      "make it from the log: esdb-init --from-log",
+                      "%s: damaged store: log/ contains events, but store.yaml is missing or empty; restore it from a "
+                      "copy, or run esdb-init --from-log",
                       path);
 }

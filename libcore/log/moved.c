@@ -45,7 +45,7 @@ static int leads_to(const char *path, dev_t device, ino_t inode) {
 
 static int moved(const esdb *db, struct esdb_error *err) {
     return es_fail(err, ESDB_EUNAVAILABLE,
-                   "%s: the store was moved away or replaced since this process opened it, which must begin anew",
+                   "%s: the store was moved away or replaced since this process opened it; restart the process",
                    db->path);
 }
 
@@ -72,8 +72,8 @@ int es_check_place(const esdb *db, struct esdb_error *err) {
     int rc = es_check_directory(db, err);
     return rc < 0 ? rc
                   : es_fail(err, ESDB_EUNAVAILABLE,
-                            "%s/lock: was removed or replaced since this process opened the store, which must begin "
-                            "anew; nothing was written",
+                            "%s/lock: was removed or replaced since this process opened the store; nothing was "
+                            "written; restart the process",
                             db->path);
 }
 
@@ -86,8 +86,7 @@ int es_check_active(const esdb *db, struct esdb_error *err) {
     if (rc == 0 ? st.st_dev == a->device && st.st_ino == a->inode : rc != -ENOENT && rc != -ENOTDIR)
         return 0;
     return es_fail(err, ESDB_EUNAVAILABLE,
-                   "%s/%s: was removed or replaced since this process opened it, which must begin anew", db->path,
-                   path);
+                   "%s/%s: was removed or replaced since this process opened it; restart the process", db->path, path);
 }
 
 /* Returns whether compaction has replaced a closed segment with a rewritten one. */
@@ -114,7 +113,7 @@ int es_check_read(const esdb *db, struct esdb_error *err) {
     if (es_fstatat(db->dir, path, &st) != 0 || (st.st_dev == newest->device && st.st_ino == newest->inode) ||
         was_rewritten(db, newest))
         return 0;
-    return es_fail(err, ESDB_EUNAVAILABLE, "%s/%s: was replaced since this process opened it, which must begin anew",
+    return es_fail(err, ESDB_EUNAVAILABLE, "%s/%s: was replaced since this process opened it; restart the process",
                    db->path, path);
 }
 
@@ -157,9 +156,10 @@ int es_begin_appending(esdb *db, struct esdb_error *err) {
     do {
         seen = h->appender;
         if (es_head_valid(db) && other_appends(db))
-            return es_fail(err, ESDB_EUNAVAILABLE,
-                           "%s/lock: was replaced while process %u appends by the old one; nothing was written",
-                           db->path, (unsigned)h->appender_pid);
+            return es_fail(
+                err, ESDB_EUNAVAILABLE,
+                "%s/lock: was replaced while process %u was appending under the old lock; nothing was written",
+                db->path, (unsigned)h->appender_pid);
     } while (!atomic_compare_exchange_strong(&h->appender, &seen, own_word(db)));
     h->appender_pid = (uint32_t)es_pid(); /* before the check: a process that recreates the lock file sees it */
     return es_check_place(db, err);

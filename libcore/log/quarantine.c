@@ -19,7 +19,7 @@ static int fill(void *context, int fd) {
     unsigned char block[64 << 10];
     memset(block, '\n', ES_QUARANTINE_HEADER);
     int len = snprintf((char *)block, ES_QUARANTINE_HEADER,
-                       "esdb quarantine: bytes of a log, as they were, from byte %u of this file on\n"
+                       "esdb quarantine: the original log bytes start at offset %u of this file\n"
                        "segment: %016" PRIx64 "\noffset: %" PRIu64 "\nlength: %" PRIu64 "\nframe: %" PRIu64
                        "\nreason: %s\nset_aside_us: %" PRIu64 "\n",
                        ES_QUARANTINE_HEADER, end->segment, end->end_offset, c->scan->rest_end - end->end_offset,
@@ -64,7 +64,7 @@ int es_set_aside(esdb *db, const struct es_tail_scan *s, struct esdb_error *err)
         rc = es_fsync(db->dir); /* the folder may be new */
     es_close(&dir);
     if (rc < 0)
-        return es_fail(err, rc, "%s/" ES_QUARANTINE ": keeping what an unfinished append has left", db->path);
+        return es_fail(err, rc, "%s/" ES_QUARANTINE ": saving an incomplete append", db->path);
     es_notice("%s/log/%016" PRIx64 ".log, offset %" PRIu64 ": incomplete append (%s); moved its %" PRIu64
               " bytes to " ES_QUARANTINE "/%s; see esdb-verify",
               db->path, end->segment, end->end_offset, c.reason, s->rest_end - end->end_offset, name);

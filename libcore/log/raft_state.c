@@ -69,7 +69,7 @@ int es_raft_state_load(const esdb *db, struct es_raft_state *out, struct esdb_er
     int folder = open_folder(db), fd = folder < 0 ? folder : es_openat(folder, "state", O_RDONLY, 0);
     es_close(&folder);
     if (fd == -ENOENT)
-        return es_fail(err, ESDB_ENOTFOUND, "%s/" STATE ": there is none", db->path);
+        return es_fail(err, ESDB_ENOTFOUND, "%s/" STATE ": is missing", db->path);
     ssize_t n = fd < 0 ? fd : es_pread(fd, bytes, sizeof bytes, 0);
     es_close(&fd);
     if (n < 0)
@@ -77,8 +77,8 @@ int es_raft_state_load(const esdb *db, struct es_raft_state *out, struct esdb_er
     struct es_raft_state a, b;
     bool first = decode(db, bytes, &a), second = decode(db, bytes + ES_RAFT_SLOT_SIZE, &b);
     if (!first && !second)
-        return es_fail_at(err, ESDB_ECORRUPT, STATE, 0,
-                          "%s/" STATE ": damaged: this node cannot tell what it voted for any more", db->path);
+        return es_fail_at(err, ESDB_ECORRUPT, STATE, 0, "%s/" STATE ": damaged: this node no longer knows how it voted",
+                          db->path);
     *out = first && (!second || a.number > b.number) ? a : b;
     return 0;
 }

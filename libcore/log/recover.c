@@ -49,7 +49,7 @@ int es_rewrite(esdb *db, const struct fmt_mark *from, uint64_t upto, struct esdb
         if (!wrong)
             wrong = fmt_frame_check(&f, b.at, &bad);
         if (wrong) {
-            rc = es_poison(db, "a frame that was appended is not whole any more", -EIO, err);
+            rc = es_poison(db, "an appended frame is no longer intact", -EIO, err);
             break;
         }
         rc = es_pwrite(db->active.fd, b.at, f.frame_len, m.end_offset);
@@ -95,7 +95,7 @@ static int recover_log(esdb *db, struct es_segment *seg, const struct es_tail_sc
         return rc;
     rc = es_zero_rest(db, s->end.end_offset);
     if (rc < 0)
-        return es_write_failed(db, "zeroing an unfinished append", rc, err);
+        return es_write_failed(db, "zeroing an incomplete append", rc, err);
     rc = es_rewrite(db, durable ? &s->from : &begin, s->end.index, err);
     if (rc < 0 || !durable) /* after a bad frame nothing is published, head stays invalid (model: OLD_REBUILDPOISON) */
         return rc;
@@ -118,7 +118,7 @@ static int confirm_log(esdb *db, struct es_segment *seg, const struct es_tail_sc
     es_drop_cache(db->active.fd);
     rc = es_scan_tail_unlocked(db, seg, &again, err);
     if (rc == 0 && (again.end.index != s->end.index || again.end.checksum != s->end.checksum))
-        rc = es_fail(err, ESDB_EUNAVAILABLE, "%s: the disk does not hold all of its log", db->path);
+        rc = es_fail(err, ESDB_EUNAVAILABLE, "%s: the log on disk is incomplete", db->path);
     return rc;
 }
 
@@ -132,7 +132,7 @@ static int confirm_before_rest(esdb *db, struct es_segment *seg, const struct es
     if (rc < 0)
         return rc;
     db->confirmed_index = s->end.index;
-    return es_fail(err, ESDB_EUNAVAILABLE, "%s: its log ends with an unfinished append", db->path);
+    return es_fail(err, ESDB_EUNAVAILABLE, "%s: the log ends with an incomplete append", db->path);
 }
 
 /* Rebuilds the head page after a scan that found no damage. The sync lock is held too. */

@@ -93,7 +93,8 @@ int es_segment_list(const esdb *db, uint64_t **out, size_t *count, struct esdb_e
 
 int es_segment_list_some(const esdb *db, uint64_t **out, size_t *count, struct esdb_error *err) {
     int rc = es_segment_list(db, out, count, err);
-    return rc == 0 && *count == 0 ? es_fail_at(err, ESDB_ECORRUPT, "log", 0, "%s/log: holds no segment", db->path) : rc;
+    return rc == 0 && *count == 0 ? es_fail_at(err, ESDB_ECORRUPT, "log", 0, "%s/log: contains no segment", db->path)
+                                  : rc;
 }
 
 /* ---- opening ---- */
@@ -123,7 +124,7 @@ int es_segment_open_file(const esdb *db, uint64_t name, int flags, int *out, str
         return es_fail_open(err, fd, db->path, path);
     if ((uint64_t)st->st_size > FMT_SEGMENT_FILE_MAX) {
         es_close(&fd);
-        return es_fail_at(err, ESDB_ECORRUPT, path, 0, "%s/%s: larger than a segment can be", db->path, path);
+        return es_fail_at(err, ESDB_ECORRUPT, path, 0, "%s/%s: exceeds the maximum segment size", db->path, path);
     }
     *out = fd;
     return 0;
@@ -139,7 +140,7 @@ int es_segment_read_header(const esdb *db, int fd, uint64_t name, struct fmt_seg
     bool newer;
     const char *wrong = fmt_segment_decode(bytes, (size_t)n, out, &newer);
     if (!wrong && out->first_index != name)
-        wrong = "segment has the name of another one";
+        wrong = "segment header does not match the file name";
     if (!wrong && memcmp(out->store_id, db->settings.user.store_id, sizeof out->store_id) != 0)
         wrong = "segment belongs to another store";
     if (!wrong)
@@ -212,7 +213,7 @@ static int reopen(const esdb *db, const struct es_segment *s, int *fd, struct st
         return rc;
     es_close(fd);
     es_segment_path(s->name, ES_NAME_LOG, path);
-    return es_fail_at(err, -ESTALE, path, 0, "%s/%s: another file has taken its place", db->path, path);
+    return es_fail_at(err, -ESTALE, path, 0, "%s/%s: the file was replaced", db->path, path);
 }
 
 int es_segment_descriptor(esdb *db, struct es_segment *s, struct esdb_error *err) {
@@ -412,7 +413,7 @@ int es_segment_grow(esdb *db, struct es_segment *s, struct esdb_error *err) {
     if (rc == -ESTALE) /* replaced as a whole: the mapped file was closed before that, and does not grow */
         return 0;
     if (rc < 0)
-        return es_fail(err, rc, "%s: looking at a segment", db->path);
+        return es_fail(err, rc, "%s: checking the size of a segment", db->path);
     if (st.st_nlink == 0 && s->fd >= 0 && has_no_frame(s))
         return exchange_empty(db, s, err);
     s->size = (uint64_t)st.st_size < s->map_len ? (uint64_t)st.st_size : s->map_len;

@@ -133,12 +133,12 @@ static const char *parse(yaml_parser_t *parser, struct es_settings *s, size_t *l
         case YAML_SCALAR_EVENT: {
             const char *text = (const char *)e.data.scalar.value;
             if (depth == 0 || e.data.scalar.anchor || e.data.scalar.tag)
-                wrong = "something other than plain settings";
+                wrong = "expected a flat mapping of settings";
             else if (!key[0])
                 snprintf(key, sizeof key, "%s", text);
             else {
                 if (!set(s, key, text))
-                    wrong = "a setting has a value that cannot be";
+                    wrong = "invalid value for a setting";
                 key[0] = '\0';
             }
             break;
@@ -163,7 +163,7 @@ static const char *parse(yaml_parser_t *parser, struct es_settings *s, size_t *l
 static int check(const struct es_settings *s, const char *path, struct esdb_error *err) {
     if (s->version > FMT_VERSION || s->features_required != 0)
         return es_fail(err, ESDB_EUSAGE,
-                       "%s: the store has format %u (features 0x%llx), this esdb knows format %u only", path,
+                       "%s: the store has format %u (features 0x%llx), but this esdb supports only format %u", path,
                        s->version, (unsigned long long)s->features_required, FMT_VERSION);
     if (s->version == 0 || s->incarnation == 0 || s->user.segment_size < FMT_SEGMENT_SIZE_MIN ||
         s->user.segment_size > FMT_SEGMENT_SIZE_MAX)

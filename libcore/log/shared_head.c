@@ -294,7 +294,7 @@ int es_head_renew(esdb *db, const struct fmt_mark *appended, uint64_t committed,
     uint64_t chance;
     int rc = es_random(&chance, sizeof chance);
     if (rc < 0)
-        return es_fail(err, rc, "%s/head: random numbers", db->path);
+        return es_fail(err, rc, "%s/head: getting random numbers", db->path);
     memcpy(h->magic, FMT_HEAD_MAGIC, sizeof h->magic);
     h->version = FMT_HEAD_VERSION;
     h->zero = 0;

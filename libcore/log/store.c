@@ -121,7 +121,7 @@ int es_check_stands_alone(esdb *db, struct esdb_error *err) {
         return rc;
     if (now.replicated)
         return es_fail(err, ESDB_EUNAVAILABLE,
-                       "%s: has become replicated since this process opened it, which must begin anew", db->path);
+                       "%s: has become replicated since this process opened it; restart the process", db->path);
     db->settings_inode = st.st_ino;
     return 0;
 }

@@ -227,7 +227,7 @@ int es_fail_unconnected(const esdb *db, uint64_t segment, uint64_t last, struct 
                           db->path, path);
     if (last >= segment)
         return es_fail_at(err, ESDB_ECORRUPT, path, 0,
-                          "%s/%s: the segment before it holds frame %llu too; was an older copy put over the store?",
+                          "%s/%s: the previous segment contains frame %llu too; was an older copy put over the store?",
                           db->path, path, (unsigned long long)segment);
     return es_fail_at(err, ESDB_ECORRUPT, path, 0,
                       "%s/%s: frames %llu to %llu before it are missing; was an older copy put over the store?",
@@ -250,10 +250,10 @@ int es_fail_lost(const esdb *db, const struct es_tail_scan *s, struct esdb_error
     if (!s->fault && es_next_is_missing(db, s))
         return es_fail_at(err, ESDB_ECORRUPT, path, at, "%s/%s: the segment after it is missing", db->path, path);
     if (proof > s->end.index)
-        return es_fail_at(err, ESDB_ECORRUPT, path, at,
-                          "%s/%s, offset %llu: %s; frames up to %llu were durable, only those up to %llu are whole",
-                          db->path, path, (unsigned long long)at, what, (unsigned long long)proof,
-                          (unsigned long long)s->end.index);
+        return es_fail_at(
+            err, ESDB_ECORRUPT, path, at,
+            "%s/%s, offset %llu: %s; frames up to %llu were durable, but only those up to %llu are intact", db->path,
+            path, (unsigned long long)at, what, (unsigned long long)proof, (unsigned long long)s->end.index);
     return es_fail_at(err, ESDB_ECORRUPT, path, at, "%s/%s, offset %llu: %s; frame %llu is damaged", db->path, path,
                       (unsigned long long)at, what, (unsigned long long)s->end.index + 1);
 }

@@ -222,7 +222,7 @@ static int load(struct es_replica *r, struct esdb_error *err) {
         return rc;
     r->ring_first = last > 0 ? first : 0;
     if (r->committed > last)
-        return es_fail(err, ESDB_ECORRUPT, "%s: frames up to %llu were committed, only those up to %llu are there",
+        return es_fail(err, ESDB_ECORRUPT, "%s: frames up to %llu were committed, but the log ends at frame %llu",
                        db->path, (unsigned long long)r->committed, (unsigned long long)last);
     struct es_replica_frame f;
     if (r->committed > 0 && es_replica_look(r, r->committed, &f))
@@ -369,7 +369,7 @@ int es_replica_append(struct es_replica *r, const unsigned char *frame, size_t l
     unsigned char *copy;
     const char *wrong = fmt_frame_decode(frame, len, &f);
     if (!wrong && f.frame_len != len)
-        wrong = "frame has another length";
+        wrong = "frame length does not match";
     if (!wrong &&
         (f.index != t->mark.index + 1 || f.prev_checksum != t->mark.checksum ||
          f.first_position != t->mark.end_position || f.last_epoch_us < t->mark.last_epoch_us || f.term < t->term))
@@ -466,7 +466,7 @@ static int cut_to(struct es_replica *r, const struct fmt_mark *m, struct esdb_er
     if (rc == 0)
         rc = es_fdatasync(db->active.fd);
     if (rc < 0)
-        return es_poison(db, "cutting what was not committed", rc, err);
+        return es_poison(db, "truncating uncommitted frames", rc, err);
     char name[ES_NAME_SIZE];
     es_segment_name(m->segment, ES_NAME_INDEX, name);
     es_unlinkat(db->log, name);
@@ -491,7 +491,7 @@ static void forget(struct es_replica *r) {
 int es_replica_cut(struct es_replica *r, uint64_t index, struct esdb_error *err) {
     struct es_replica_frame keep, committed;
     if (index <= r->committed || index > r->tail.mark.index)
-        return es_fail(err, ESDB_ECORRUPT, "%s: frame %llu is to be cut, %llu are committed, %llu are there",
+        return es_fail(err, ESDB_ECORRUPT, "%s: cannot truncate from frame %llu: %llu frames are committed, %llu exist",
                        r->db->path, (unsigned long long)index, (unsigned long long)r->committed,
                        (unsigned long long)r->tail.mark.index);
     if (index == 1) { /* nothing remains */

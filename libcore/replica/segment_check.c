@@ -177,7 +177,7 @@ static const char *begin_walk(const esdb *db, const unsigned char *map, uint64_t
     if (wrong)
         return wrong;
     if (b->base == 0 && (h.first_index != segment || memcmp(h.store_id, db->settings.user.store_id, 16) != 0))
-        return "is another segment, or of another store";
+        return "is a different segment, or belongs to another store";
     if (h.first_index != b->index + 1 || h.first_position != b->position || h.prev_checksum != b->checksum)
         return "does not continue the previous segment";
     fmt_walk_init(w, &h, map, (size_t)size);
@@ -232,7 +232,7 @@ int es_part_check(const esdb *db, int fd, uint64_t segment, uint64_t size, const
     if (rc == 0)
         rc = es_fdatasync(fd);
     if (rc < 0)
-        return es_fail(err, rc, "%s/" FOLDER ": syncing what was fetched", db->path);
+        return es_fail(err, rc, "%s/" FOLDER ": syncing the fetched segment", db->path);
     p.end = (struct fmt_mark){.index = w.index - 1,
                               .segment = segment,
                               .frame_offset = at,

@@ -84,7 +84,7 @@ static int adopt_frames(struct es_replica *r, const struct es_part *p, unsigned 
     int rc = 0;
     if (p->holes)
         return es_fail(err, ESDB_EUNAVAILABLE,
-                       "%s: what it lacks of segment %016llx was compacted on the other node (esdb-raftd --rejoin "
+                       "%s: the missing part of segment %016llx was compacted on the other node (esdb-raftd --rejoin "
                        "fetches everything)",
                        r->db->path, (unsigned long long)p->segment);
     while (rc == 0 && at < p->size) {

@@ -28,7 +28,7 @@ load ../lib/load
 esdb-init: try 'esdb-init --help'"
 }
 
-@test "esdb-init refuses a store and a directory with something in it" {
+@test "esdb-init refuses a store and a non-empty directory" {
     esdb-init store
     run_split esdb-init store
     assert_message 2 'esdb-init: store: already an event store'
@@ -60,7 +60,7 @@ esdb-init: try 'esdb-init --help'"
     done
 }
 
-@test "durability none is said loudly" {
+@test "durability none prints a warning" {
     run_split esdb-init --durability none store
     assert_success
     assert_output ''
@@ -197,7 +197,7 @@ esdb-init: try 'esdb-init --help'"
     assert_output 'beside: x'
 }
 
-@test "esdb with an unknown tool names the near ones" {
+@test "esdb with an unknown tool suggests similar ones" {
     run_split esdb raed
     assert_message 2 "esdb: unknown tool 'raed'
 esdb: did you mean: read, raftd?"

@@ -41,7 +41,7 @@ def content_of(segment, b, damage):
 def block(b, begin, i, offset, stored_len, check, size):
     """What is wrong with block i, or None, and its bytes."""
     if not (0 < stored_len <= size and begin <= offset and offset + stored_len <= len(b)):
-        return "its place is out of range", None
+        return "its offset is out of range", None
     stored = b[offset:offset + stored_len]
     if fold(checksum(stored), i) != check:
         return "its checksum is wrong", None

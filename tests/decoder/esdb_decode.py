@@ -80,7 +80,7 @@ class Segment:
                  "size before compression is out of range"),
                 (not self.compressed or self.header_len <= self.table_offset <= 1088 << 20,
                  "table of compressed blocks is out of range"),
-                (self.first_index == name != 0, "segment has the name of another one"),
+                (self.first_index == name != 0, "segment header does not match the file name"),
                 (owner == store_id, "segment belongs to another store"))
 
 
@@ -166,7 +166,7 @@ class Frame:
         if not 1 <= runs <= self.count or at > self.at + self.frame_len:
             return [(start, "number of runs is out of range")], [], at
         if checksum(b[start:at - 8]) != r64(b, at - 8):
-            return [(start, "checksum of what was removed is wrong")], [], at
+            return [(start, "checksum of the thinned frame's runs is wrong")], [], at
         firsts, places = zip(*(struct.unpack_from("<II", b, start + 56 + 8 * i) for i in range(runs)))
         lengths = [end - first for first, end in zip(firsts, (*firsts[1:], self.count))]
         ends = [place + n for place, n in zip(places, lengths)]
@@ -397,7 +397,7 @@ class Log:
         if frame.synced_index >= frame.index or frame.committed_index >= frame.index:
             self.damage(path, frame.at, "a watermark is ahead of its frame")  # I9
         if frame.incarnation not in (self.settings["incarnation"], self.incarnation):
-            self.tell("note", path, frame.at, f"frame {frame.index}: of an earlier incarnation")
+            self.tell("note", path, frame.at, f"frame {frame.index}: from an earlier incarnation")
         self.proof, self.incarnation = max(self.proof, frame.synced_index), frame.incarnation
         self.gaps = self.gaps or frame.kind in (HOLE, THINNED)
         epoch_us = expected.epoch_us

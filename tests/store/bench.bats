@@ -83,7 +83,7 @@ value() {
     assert_output --regexp 'p50 +p90 +p99 +p99\.9 +max'
 }
 
-@test "--dir says where; a place that is not there is an error" {
+@test "--dir says where; a missing directory is an error" {
     mkdir there
     bench append --events 5 --dir there
     assert_success
@@ -104,7 +104,7 @@ value() {
     assert_equal "$(ls -A tmp)" ''
 }
 
-@test "a full disk is an error that is told once for each process, and nothing stays" {
+@test "a full disk is an error that is reported once per process, and leaves nothing behind" {
     needs_root
     mkdir small
     mount -t tmpfs -o size=600k none small 2>/dev/null || skip 'cannot mount'
@@ -116,7 +116,7 @@ value() {
     assert_regex "$text" 'No space left'
 }
 
-@test "options that mean nothing for an action are usage mistakes" {
+@test "options that do not apply to an action are usage errors" {
     bench
     assert_failure 2
     bench run

@@ -143,7 +143,7 @@ frame_at() {
         <<<"$output")" '912,6,1'
 }
 
-@test "damage is told in place, and the walk goes on behind it" {
+@test "damage is reported in place, and output continues after it" {
     bad=$(frame_at 2)
     next=$(frame_at 3)
     flip $log $((bad + 16))
@@ -209,7 +209,7 @@ frame_at() {
     assert_equal "$(records frame .index | tr '\n' ' ')" '1 2 3 4 '
 }
 
-@test "truncated, empty and foreign files are told" {
+@test "truncated, empty and foreign files are reported" {
     head -c 100 $log >short.log
     run esdb-dump short.log
     assert_failure 5
@@ -231,7 +231,7 @@ frame_at() {
     assert_equal "$stderr" 'esdb-dump: none: No such file or directory'
 }
 
-@test "golden stores: torn, damaged, of a newer format and whole are told apart" {
+@test "golden stores: torn, damaged, of a newer format and whole are distinguished" {
     count=0
     for folder in "$REPO"/tests/golden/*/store; do
         name=$(basename "$(dirname "$folder")")
@@ -288,7 +288,7 @@ PY
     assert_output --partial 'events=5'
 }
 
-@test "a user who may only read can dump, and nothing is written" {
+@test "a read-only user can dump, and nothing is written" {
     needs_root
     open_to_others
     as_nobody test -r $log || skip 'the folder is closed to others'
@@ -298,7 +298,7 @@ PY
     assert_equal "$(find store -type f -exec sha256sum {} + | sort)" "$before"
 }
 
-@test "wrong ranges are usage mistakes" {
+@test "invalid ranges are usage errors" {
     for range in 5 a..b 9..3 ..x 1..2..3; do
         run_split esdb-dump --bytes "$range" $log
         assert_equal "$range $status" "$range 2"

@@ -25,11 +25,11 @@ row() {
     row kill-syscalls 10 '^roll$'
 }
 
-@test "a full disk, or an interrupted call, at any place of a scavenge loses nothing that stays" {
+@test "a full disk, or an interrupted call, at any point of a scavenge loses no retained event" {
     row scavenge 100 '^full$'
 }
 
-@test "a full disk at any place of a compression loses nothing" {
+@test "a full disk at any point of a compression loses nothing" {
     row scavenge 100 '^compress-(full|packed)-full$'
 }
 
@@ -42,11 +42,11 @@ row() {
     row kill-steps 10 '^append$'
 }
 
-@test "writers that are killed at random lose nothing and block nobody" {
+@test "writers that are killed at random lose nothing and block no other writer" {
     row kill-random 15
 }
 
-@test "writers that write for each other, and are killed, write each event once" {
+@test "combining writers that are killed write each event once" {
     row together 30
 }
 
@@ -54,15 +54,15 @@ row() {
     STATES=20 row power-loss 10 '^many$'
 }
 
-@test "a power cut while a store is made leaves none, or a whole one" {
+@test "a power cut during creation leaves no store or a complete one" {
     row power-loss 20 '^init$'
 }
 
-@test "an I/O error at any write or sync is told, loses nothing, and is lifted by repair" {
+@test "an I/O error at any write or sync is reported, loses nothing, and is lifted by repair" {
     row io-errors 10 'EIO append|evict|group'
 }
 
-@test "a full disk is told, writes nothing half, and all works when there is space" {
+@test "a full disk is reported, leaves no partial write, and appends resume once there is space" {
     row io-errors 10 'ENOSPC (append|roll)|limited'
 }
 
@@ -78,7 +78,7 @@ row() {
     row flips 25 'every|tail'
 }
 
-@test "of several with the same expected version one wins; followers miss nothing" {
+@test "of several appends with the same expected version, one wins; followers miss nothing" {
     row races 10
 }
 

@@ -22,7 +22,7 @@ overlay() {
 
 as_nobody=(setpriv --reuid 65534 --regid 65534 --clear-groups)
 
-@test "overlayfs: who followed a store of a lower layer before the first append sees that and all others" {
+@test "overlayfs: a follower of a lower-layer store sees the first append and all later ones" {
     mkdir none
     overlay none image
     esdb-init mounted/store
@@ -69,7 +69,7 @@ as_nobody=(setpriv --reuid 65534 --regid 65534 --clear-groups)
     assert_equal "$(ls -A mounted)" bk
 }
 
-@test "a full btrfs is told as that, and all works when there is space" {
+@test "a full btrfs is reported as full, and appends resume once there is space" {
     command -v mkfs.btrfs >/dev/null || skip 'needs mkfs.btrfs'
     truncate -s 128M image
     mkfs.btrfs -q image >/dev/null

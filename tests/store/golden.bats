@@ -72,7 +72,7 @@ known() {
 @test "good: a compressed segment" { golden compressed; }
 @test "damaged: blocks of a compressed segment, their frames are lost and no others" { golden compressed-block; }
 @test "damaged: an entry of the table of blocks, no other block is lost" { golden compressed-entry; }
-@test "damaged: a compressed segment that ends amid its table" { golden compressed-cut; }
+@test "damaged: a compressed segment that ends inside its table" { golden compressed-cut; }
 
 @test "good: snapshots, whichever form they have" { golden snapshots; }
 
@@ -142,7 +142,7 @@ loaded() {
 @test "damaged: frame header in the active segment, proven" { golden proven-header; }
 @test "damaged: frame that became zeros, proven" { golden proven-zeros; }
 @test "damaged: synced_index proves nothing, its frame is good" { golden synced-field; }
-@test "damaged: zeros that are no missing sector before whole frames" { golden torn-zeros; }
+@test "damaged: zeros that are not a missing sector before whole frames" { golden torn-zeros; }
 @test "damaged: other bytes before whole frames" { golden torn-sector; }
 @test "damaged: event before whole frames, with durability none" { golden not-durable; }
 @test "damaged: event in the last frame, unproven" { golden last-event; }
@@ -161,7 +161,7 @@ loaded() {
 @test "damaged: sealed segment cut inside a frame" { golden truncated; }
 @test "damaged: sealed segment cut between frames" { golden shortened; }
 @test "damaged: segment in the middle is missing" { golden missing-segment; }
-@test "damaged: bytes behind the frame that closes a segment" { golden after-roll; }
+@test "damaged: bytes after the frame that closes a segment" { golden after-roll; }
 @test "damaged: versions of a stream jump" { golden version-gap; }
 
 @test "a store of release 0.1.0 opens whole and unchanged, before and after an append" {

@@ -20,7 +20,7 @@ assert_ends() {
     assert_equal "$rc" "$1"
 }
 
-@test "a log without store.yaml is a damaged store: nobody makes a new one of it" {
+@test "a log without store.yaml is a damaged store: no tool replaces it with a new one" {
     esdb-init --segment-size 64K s
     events 2000 a | esdb-append -q -S s --batch 100
     [ "$(ls s/log/*.log | lines_of)" -gt 1 ]
@@ -30,7 +30,7 @@ assert_ends() {
     for command in 'esdb-init s' 'esdb-init --if-missing s' 'esdb-append -S s --create b' 'esdb-read -S s --all'; do
         run_split bash -c "echo '{\"event_type\":\"A\"}' | $command"
         assert_equal "$command: $status" "$command: 5"
-        assert_regex "$stderr" 'damaged store: log/ holds events, but store.yaml is missing'
+        assert_regex "$stderr" 'damaged store: log/ contains events, but store.yaml is missing'
     done
     assert_equal "$(cat s/log/*.log | cksum)" "$before"
     esdb-init --from-log --segment-size 64K s
@@ -40,27 +40,27 @@ assert_ends() {
     esdb-verify -q s
 }
 
-@test "esdb-init --from-log is for a log that lost its store.yaml alone" {
+@test "esdb-init --from-log accepts only a log that has lost nothing but its store.yaml" {
     esdb-init s
     run_split esdb-init --from-log s
     assert_message 2 'esdb-init: s: already an event store'
     rm s/store.yaml
     run_split esdb-init --from-log s
-    assert_message 2 'esdb-init: s: its log holds no events; esdb-init makes a new store of it'
+    assert_message 2 'esdb-init: s: the log contains no events; run esdb-init without --from-log'
     esdb-init s # as after a creator that died
     echo '{"event_type":"A"}' | esdb-append -q -S s a
     esdb-backup -q -S s b
     rm s/store.yaml b/store.yaml
     run_split esdb-init --from-log --store-id 01234567-89ab-cdef-0123-456789abcdef s
-    assert_message 2 'esdb-init: s: the log is of a store with another id'
+    assert_message 2 'esdb-init: s: the log belongs to a store with a different id'
     run_split esdb-init --from-log b
-    assert_message 2 'esdb-init: b: is a backup: its store.yaml can only be taken from another backup'
+    assert_message 2 'esdb-init: b: is a backup: copy store.yaml from another backup'
     mkdir empty
     run_split esdb-init --from-log empty
     assert_equal "$status" 1
 }
 
-@test "who may only read cannot open the lock file, in stores that are there already neither" {
+@test "a read-only user cannot open the lock file, even in older stores" {
     umask 022
     esdb-init s
     assert_equal "$(stat -c %a s/lock s/head 2>/dev/null | head -n 1)" 600
@@ -86,7 +86,7 @@ assert_ends() {
     assert_equal "$(esdb-read -S away --all --count)" 1
 }
 
-@test "a producer whose lock file was removed stops, and others go on" {
+@test "a producer whose lock file was removed stops, and others continue" {
     new_store s
     producer s
     rm s/lock
@@ -111,7 +111,7 @@ assert_ends() {
     done
 }
 
-@test "a producer goes on when a directory above its store is renamed" {
+@test "a producer continues when a directory above its store is renamed" {
     mkdir above
     new_store above/s
     cd above
@@ -169,7 +169,7 @@ assert_ends() {
     assert_output ''
 }
 
-@test "a copy that went on by itself, over a store that did too: no segment is passed over" {
+@test "a diverged copy over a store: no segment is skipped" {
     esdb-init --segment-size 64K s
     events 300 a | esdb-append -q -S s --batch 10
     cp -r s copy
@@ -180,13 +180,13 @@ assert_ends() {
     run_split esdb-read -S s --all --count
     assert_equal "$status" 5
     assert_output 900
-    assert_regex "$stderr" 'the segment before it holds frame [0-9]+ too; was an older copy put over the store\?'
+    assert_regex "$stderr" 'the previous segment contains frame [0-9]+ too; was an older copy put over the store\?'
     run_split bash -c 'echo "{\"event_type\":\"A\"}" | esdb-append -S s b'
     assert_equal "$status" 5
     assert_output ''
 }
 
-@test "--cursor-file of another history is told: nothing is skipped" {
+@test "--cursor-file of another history is reported: nothing is skipped" {
     new_store s
     export ESDB_STORE=$PWD/s
     events 2 a | esdb-append -q
@@ -209,7 +209,7 @@ assert_ends() {
     assert_equal "$(esdb-tail --all --cursor-file old --until-end | lines_of)" 1
 }
 
-@test "a cursor from before the backup goes on in the restored store" {
+@test "a cursor from before the backup resumes in the restored store" {
     new_store s
     export ESDB_STORE=$PWD/s
     events 2 a | esdb-append -q
@@ -221,7 +221,7 @@ assert_ends() {
     assert_equal "$(esdb-tail --all --cursor-file c --until-end | jq .data.n)" 2
 }
 
-@test "events at positions that are used again make other ids with --source" {
+@test "events at reused positions get different ids with --source" {
     new_store s
     export ESDB_STORE=$PWD/s
     events 1 a | esdb-append -q
@@ -304,7 +304,7 @@ assert_incomplete() {
     assert_equal "$(cat s/log/*.log | cksum)" "$before"
 }
 
-@test "a copy that lacks log files is told from a whole one, with and without its head" {
+@test "a copy that lacks log files is distinguished from a whole one, with and without its head" {
     esdb-init --segment-size 64K whole
     events 2500 a | esdb-append -q -S whole --batch 10 a
     local head names
@@ -328,7 +328,7 @@ assert_incomplete() {
     done
 }
 
-@test "the log files of another history in place of the store's own are no store with fewer events" {
+@test "the log files of another history in place of the store's own are damage, not a shorter store" {
     esdb-init --segment-size 64K one
     events 500 a | esdb-append -q -S one --batch 10 a
     cp -r one other
@@ -357,7 +357,7 @@ assert_incomplete() {
     echo '{"event_type":"A"}' | esdb-append -q -S s a
 }
 
-@test "zeros amid the last appends of a copy are damage, not the end of the log" {
+@test "zeros within the last appends of a copy are damage, not the end of the log" {
     new_store whole
     events 60 a | esdb-append -q -S whole --batch 1 a
     copy_of whole
@@ -372,7 +372,7 @@ assert_incomplete() {
     assert_not_exists s/quarantine
 }
 
-@test "an older segment in the place of a newer one is told by every way to read" {
+@test "an older segment in the place of a newer one is reported by every kind of read" {
     new_store s
     events 100 a | esdb-append -q -S s --batch 10 a
     cp s/log/0000000000000001.log old

@@ -15,7 +15,7 @@ check() {
     assert_line --partial 'all answers are right'
 }
 
-@test "a wrong answer is told with the shortest script that gives it" {
+@test "a wrong answer is reported with the shortest script that gives it" {
     mkdir tools
     # esdb-read that takes --to for the first position that is not wanted
     cat >tools/esdb-read <<'END'

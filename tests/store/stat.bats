@@ -6,7 +6,7 @@ stat_of() {
     jq -r "$1" <<<"$output"
 }
 
-@test "the page of a store says how much is in it" {
+@test "the summary shows the size of a store" {
     new_store shop
     events 5 orders-1 | esdb-append -q
     run esdb-stat shop
@@ -42,7 +42,7 @@ stat_of() {
     assert_equal "$(stat_of '.log_used < .log_size')" true
 }
 
-@test "an empty store has a page too" {
+@test "an empty store has a summary too" {
     new_store shop
     run esdb-stat
     assert_success
@@ -79,7 +79,7 @@ stat_of() {
     assert_equal "$(stat_of '.clock_behind_us > 3500000000')" true
 }
 
-@test "a user who may only read sees a state, and changes nothing" {
+@test "a read-only user sees a state, and changes nothing" {
     needs_root
     new_store shop
     events 3 a | esdb-append -q
@@ -99,7 +99,7 @@ stat_of() {
     assert_equal "$(find shop -type f -exec sha256sum {} + | sort)" "$before"
 }
 
-@test "a store without head is what it was" {
+@test "a store without head reports the same state" {
     new_store shop
     events 3 a | esdb-append -q
     rm shop/head

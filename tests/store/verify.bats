@@ -14,7 +14,7 @@ sealed_store() {
         esdb-append -q --batch 25
 }
 
-@test "a whole store is ok: one summary line, status 0, nothing written" {
+@test "an intact store is ok: one summary line, status 0, nothing written" {
     new_store
     events 5 a | esdb-append -q --batch 2
     before=$(sums)
@@ -78,7 +78,7 @@ sealed_store() {
     assert_success
 }
 
-@test "an append that never ended is torn: told, and status 0" {
+@test "an incomplete append is reported as torn, with status 0" {
     new_store
     events 2 a | esdb-append -q --batch 1
     end=$(esdb-dump --json store/log/0000000000000001.log | jq -s 'map(select(.what == "frame")) | last | .offset + .length')
@@ -103,7 +103,7 @@ copied_with_damage() {
     sha256sum copy/log/*.log >sum
 }
 
-@test "reading a damaged copy tells it, shows the rest, and changes nothing" {
+@test "reading a damaged copy reports the damage, shows the rest, and changes nothing" {
     new_store
     events 3000 a | esdb-append -q --batch 3000 --linger 60000
     copied_with_damage '"n":2000'
@@ -120,7 +120,7 @@ copied_with_damage() {
     esdb-stat copy
 }
 
-@test "what a repair takes from the log is kept, listed and brought back" {
+@test "data that a repair removes is quarantined, listed and can be restored" {
     new_store
     events 1000 a | esdb-append -q --batch 1000 --linger 60000
     copied_with_damage '"n":700'
@@ -141,7 +141,7 @@ copied_with_damage() {
     assert_equal "$(grep -c '^[<>]' difference)" 1
 }
 
-@test "erasing reaches what recovery has set aside" {
+@test "erasure reaches quarantined events" {
     new_store
     echo '{"event_id":"gone-1","event_type":"T","data":"secret-one"}
         {"event_id":"stays-1","event_type":"T","data":"harmless"}
@@ -197,7 +197,7 @@ copied_with_damage() {
     assert_equal "$output" ''
 }
 
-@test "a damaged index of a sealed segment is derived: status 0, and --rebuild makes it anew" {
+@test "a damaged index of a sealed segment is derived: status 0, and --rebuild rebuilds it" {
     sealed_store
     index=$(find store/log -name '*.idx' | sort | head -n 1)
     flip "$index" 5000
@@ -214,7 +214,7 @@ copied_with_damage() {
 @test "a table of the stream directory whose blocks do not all fit the memory for them is whole" {
     new_store store --segment-size 64K
     for _ in {1..9}; do # a segment each; few of the long names share a block
-        seq 200 | awk '{ printf "{\"stream_id\":\"%0200d\",\"event_type\":\"T\"}\n", $1 }' | esdb-append -q
+        seq 200 | awk '{ printf "{\"stream_id\":\"%0200d\",\"event_type\":\"T\"}\n", $1 }' | esdb-append -q --atomic
     done
     assert_file_exist store/tables/0000000000000001-0000000000000008.tbl
     run esdb-verify store
@@ -222,7 +222,7 @@ copied_with_damage() {
     assert_output --regexp '^ok: 1800 events of 200 streams in 9 frames and 9 segments, [0-9]+ bytes$'
 }
 
-@test "--rebuild makes everything derived anew, and answers stay the same" {
+@test "--rebuild recreates all derived files, and answers stay the same" {
     sealed_store
     before=$(esdb-stream list; esdb-read s-7)
     rm -rf store/head store/tables store/log/*.idx
@@ -247,7 +247,7 @@ copied_with_damage() {
     esdb-verify -q store
 }
 
-@test "--repair of a whole store changes nothing that matters" {
+@test "--repair of an intact store changes nothing that matters" {
     new_store
     events 3 a | esdb-append -q
     before=$(esdb-read a)
@@ -292,7 +292,7 @@ copied_with_damage() {
     assert_equal "$(sha256sum store/log/*.log)" "$before"
 }
 
-@test "a user who may only read can verify, and nothing is written" {
+@test "a read-only user can verify, and nothing is written" {
     needs_root
     sealed_store
     open_to_others
@@ -314,7 +314,7 @@ copied_with_damage() {
     assert_equal "$status" 2
 }
 
-@test "an index that tells of damage is not used once the log is whole again" {
+@test "an index that lists damage is not used once the log is whole again" {
     esdb-init --segment-size 64K s
     events 2000 a | esdb-append -q -S s --batch 10
     log=s/log/0000000000000001.log

@@ -250,7 +250,7 @@ static void only_some_ids_present_is_a_conflict(void **state) {
     assert_done(append_again(&s, &r, &err), &err);
     fill_pair(&s, "id-3", "2");
     assert_code(append_again(&s, &r, &err), ESDB_ECONFLICT, &err);
-    assert_string_equal(err.text, "1 of 2 events of the frame are there already, the others are not");
+    assert_string_equal(err.text, "1 of 2 events of the frame already exist, but the others do not");
     /* an id counts within its stream */
     esdb_batch_clear(s.batch);
     test_add(s.batch, "c", "t", "id-1", "other");
@@ -327,8 +327,8 @@ static void times_are_kept_when_asked_and_never_go_back(void **state) {
     assert_int_equal(r.epoch_us, 1000);
     assert_done(append_at(&s, 1000, &r, &err), &err);
     assert_code(append_at(&s, 999, &r, &err), ESDB_ECONFLICT, &err);
-    assert_string_equal(err.text,
-                        "event 1 of the frame: epoch_us 999 is before the newest event's 1000: order would not hold");
+    assert_string_equal(
+        err.text, "event 1 of the frame: epoch_us 999 is before the newest event's 1000; times must not decrease");
     uint64_t before = es_clock_us();
     assert_done(append_at(&s, 0, &r, &err), &err);
     assert_in_range(r.epoch_us, before, es_clock_us());

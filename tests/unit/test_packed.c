@@ -283,14 +283,14 @@ static void blocks_of_another_place_or_file_are_not_taken(void **state) {
     memcpy(table + FMT_PACKED_ENTRY_SIZE, table + 2 * FMT_PACKED_ENTRY_SIZE, sizeof keep);
     assert_string_equal(fmt_packed_find(&s, file, written, 1, &b), "its checksum is wrong");
     fmt_put32(table, 8); /* into the header */
-    assert_string_equal(fmt_packed_find(&s, file, written, 0, &b), "its place is out of range");
+    assert_string_equal(fmt_packed_find(&s, file, written, 0, &b), "its offset is out of range");
     fmt_put32(table, (uint32_t)s.table_offset); /* into the table */
-    assert_string_equal(fmt_packed_find(&s, file, written, 0, &b), "its place is out of range");
+    assert_string_equal(fmt_packed_find(&s, file, written, 0, &b), "its offset is out of range");
     memcpy(table, keep, sizeof keep);
     fmt_put32(table + 4, 0);
-    assert_string_equal(fmt_packed_find(&s, file, written, 0, &b), "its place is out of range");
+    assert_string_equal(fmt_packed_find(&s, file, written, 0, &b), "its offset is out of range");
     fmt_put32(table + 4, UINT32_MAX);
-    assert_string_equal(fmt_packed_find(&s, file, written, 0, &b), "its place is out of range");
+    assert_string_equal(fmt_packed_find(&s, file, written, 0, &b), "its offset is out of range");
     assert_string_equal(fmt_packed_find(&s, file, (size_t)s.table_offset + 8, 0, &b), "the file ends before its entry");
     assert_string_equal(fmt_packed_table_check(&s, file, written - 1), "truncated table of blocks");
     free(file);

@@ -267,7 +267,7 @@ static void whole_segments_in_the_wrong_place_are_found(void **state) {
     test_segment_file(path[0], &s[1], names[1], "log");
     test_file_write(path[0], other, len);
     assert_int_equal(verify(&s[1], &f, &r), ESDB_ECORRUPT);
-    assert_non_null(strstr(f.first.text, "segment has the name of another one"));
+    assert_non_null(strstr(f.first.text, "segment header does not match the file name"));
     free(other);
     for (int i = 0; i < 2; i++) {
         test_store_close(&s[i]);
