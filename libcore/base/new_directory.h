@@ -1,5 +1,5 @@
-/* new_directory.h: a directory that appears whole or not at all. It is filled beside its place, under a temporary name,
- * made durable, then renamed; one that is there already is exchanged for the new one.
+/* new_directory.h: creates a directory atomically. It is filled next to its destination, under a temporary name,
+ * made durable, then renamed; an existing one is exchanged for the new one.
  *
  *   .NAME.esdb-new   being filled, under a lock; left by a process that died: emptied by the next
  *   NAME             the directory
@@ -16,38 +16,38 @@
 
 #include "libcore/base/error.h"
 
-/* Is that the name of a file or folder that esdb makes in such a directory? `folder`: "" for the directory itself. Nothing else
+/* Returns whether esdb creates files of that name in such a directory. `folder`: "" for the directory itself. Nothing else
  * is removed. */
 typedef bool es_is_own(const char *folder, const char *name);
 
 struct es_new_directory {
     const char *path; /* of the place, as given; borrowed */
     char *temporary;  /* path of what is being filled; owned */
-    uid_t owner;      /* whose directories are taken for ours, too */
+    uid_t owner;      /* directories of this user are trusted too */
     es_is_own *is_own;
     int parent, dir; /* open directories; dir is the one being filled */
     char name[NAME_MAX + 1], new_name[NAME_MAX + 1], old_name[NAME_MAX + 1], next_name[NAME_MAX + 1];
 };
 
-/* Opens an empty directory to be filled. ESDB_EUSAGE: the path names no place for a directory, or one inside a store;
- * ESDB_EUNAVAILABLE: another process is filling it; ESDB_EDENIED: somebody has made it who is neither this user nor `owner`,
- * where everybody may. Ended by es_new_directory_commit or es_new_directory_abort. */
+/* Opens an empty directory to be filled. ESDB_EUSAGE: the path is invalid, or inside a store;
+ * ESDB_EUNAVAILABLE: another process is filling it; ESDB_EDENIED: it belongs to neither this user nor `owner`,
+ * and its parent is world-writable. Follow with es_new_directory_commit or es_new_directory_abort. */
 int es_new_directory_begin(struct es_new_directory *n, const char *path, uid_t owner, es_is_own *is_own,
                            struct esdb_error *err);
 
-/* What is at the place now, opened to be read: a descriptor, -ENOENT (nothing, or an empty directory), or an error that is
+/* Opens the existing destination for reading. Returns a descriptor, -ENOENT (nothing, or an empty directory), or an error that is
  * in err. */
 int es_new_directory_existing(const struct es_new_directory *n, struct esdb_error *err);
 
 /* Makes the directory durable and puts it in its place; `replace`: instead of the one that is there, of which all
  * that is_own names is removed.
- * All that was made inside must be durable. On failure the place is as it was, and es_new_directory_abort is still due. */
+ * All that was made inside must be durable. On failure the place is as it was, and es_new_directory_abort must still be called. */
 int es_new_directory_commit(struct es_new_directory *n, bool replace, struct esdb_error *err);
 
-/* Removes what was filled in so far. Fine after an es_new_directory_begin that failed. */
+/* Removes what was filled in so far. May be called after es_new_directory_begin has failed. */
 void es_new_directory_abort(struct es_new_directory *n);
 
-/* A folder inside, with the mode of the directory: its descriptor, or -errno. */
+/* Creates a subdirectory with the same mode. Returns its descriptor, or -errno. */
 int es_new_directory_folder(const struct es_new_directory *n, const char *name);
 
 #endif

@@ -33,14 +33,14 @@ extern struct es_os es_os;
 /* Opens below dir without following any symbolic link (openat2 RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS). Regular files
  * only (-EINVAL); -ELOOP: a symbolic link; -EMLINK: a file to be written has several names. O_CLOEXEC is added. */
 int es_openat(int dir, const char *path, int flags, mode_t mode);
-int es_openat_stat(int dir, const char *path, int flags, mode_t mode, struct stat *out); /* as es_fstat tells it */
+int es_openat_stat(int dir, const char *path, int flags, mode_t mode, struct stat *out); /* *out as for es_fstat */
 int es_opendirat(int dir, const char *path);                                             /* a directory, to read */
-int es_open_directory(const char *path); /* wherever it is, links followed: the user named it */
+int es_open_directory(const char *path); /* follows links: the user named the path */
 int es_dup(int fd);
 int es_mkdir(const char *path, mode_t mode);
 void es_close(int *fd); /* closes and sets -1; -1 is fine */
 
-/* Whole reads and writes: loop over short ones and EINTR. es_pread returns how much was there before the end of file. */
+/* These retry after short transfers and EINTR. es_pread returns fewer bytes only at the end of the file. */
 ssize_t es_pread(int fd, void *buf, size_t len, uint64_t at);
 int es_pwrite(int fd, const void *buf, size_t len, uint64_t at);
 
@@ -57,16 +57,16 @@ int es_unlinkat(int dir, const char *path);
 int es_mkdirat(int dir, const char *path, mode_t mode);
 int es_rmdirat(int dir, const char *path);                                 /* an empty directory */
 int es_linkat(int from_dir, const char *from, int to_dir, const char *to); /* another name; links are not followed */
-/* The bytes of `from` become those of the empty file `to`, shared on the disk. -EOPNOTSUPP, -EXDEV and others: not here. */
+/* Makes the empty file `to` a reflink copy of `from`. -EOPNOTSUPP, -EXDEV and others: not supported. */
 int es_clone(int from, int to);
-/* Two names of a directory exchange what they name, at once. -EINVAL, -ENOSYS: this file system cannot. */
+/* Atomically exchanges two directory entries. -EINVAL, -ENOSYS: not supported by this file system. */
 int es_swapat(int dir, const char *a, const char *b);
-/* Locks an open directory, or file, for as long as it is open (flock). -EAGAIN: somebody else has it. */
+/* Locks an open directory, or file, for as long as it is open (flock). -EAGAIN: another process holds it. */
 int es_lock_directory(int fd);
 int es_mmap(int fd, size_t len, bool writable, void **out);
-/* Addresses that become zeroed memory when they are written to; `large`: in large pages, where the system has some. */
+/* Maps zeroed anonymous memory; `large`: uses huge pages where available. */
 int es_map_memory(size_t len, bool large, void **out);
-/* Addresses that read as zeros and count for no limit of a process's data; es_make_writable makes memory of their beginning. */
+/* Reserves address space that reads as zeros and does not count towards RLIMIT_DATA; es_make_writable commits a prefix. */
 int es_reserve_memory(size_t len, void **out);
 int es_make_writable(void *at, size_t len);
 #define ES_LARGE_PAGE ((size_t)2 << 20)
@@ -79,14 +79,14 @@ int es_fstatat(int dir, const char *path, struct stat *out); /* does not follow 
 int es_set_owner(int fd, uid_t uid, gid_t gid);
 int es_set_mode(int fd, mode_t mode);
 enum es_fs { ES_FS_LOCAL, ES_FS_READ_ONLY, ES_FS_NETWORK, ES_FS_FUSE /* perhaps a network behind it */ };
-enum es_fs es_fs_of(int fd); /* a read-only one is told as that, whatever else it is */
+enum es_fs es_fs_of(int fd); /* ES_FS_READ_ONLY takes precedence */
 /* overlayfs: a file of a lower layer is copied when it is first opened to be written. Its inode stays the same, es_pread reads the
- * new file, and an older mapping shows the old one for ever. */
+ * new file, and an older mapping keeps showing the old one. */
 bool es_copies_up(int fd);
-/* Maps the file, to read, in the place of an older mapping. */
+/* Replaces an older mapping with a read-only mapping of the file. */
 int es_map_again(int fd, void *at, size_t len);
 void es_write_ahead(int fd, uint64_t at, uint64_t len); /* sync_file_range: starts writing, reports nothing */
-/* Waits until the disk has taken it, too. Not durable: only fdatasync is. It gets the only report of an error, as fdatasync does. */
+/* Also waits for the write-back, which is not durable. Like fdatasync, it consumes the only report of an I/O error. */
 int es_write_through(int fd, uint64_t at, uint64_t len);
 void es_drop_cache(int fd);   /* posix_fadvise DONTNEED */
 void es_no_readahead(int fd); /* posix_fadvise RANDOM */
@@ -94,29 +94,29 @@ void es_no_readahead(int fd); /* posix_fadvise RANDOM */
  * to where. */
 size_t es_forget_pages(void *map, size_t from, size_t to);
 
-/* Locks of one byte, owned by the open file (F_OFD_SETLK). 0, or -EAGAIN when somebody else holds it. */
+/* Locks of one byte, owned by the open file (F_OFD_SETLK). 0, or -EAGAIN if another open file holds it. */
 int es_try_lock(int fd, uint64_t byte);
-int es_share_lock(int fd, uint64_t byte); /* with others who share it */
+int es_share_lock(int fd, uint64_t byte); /* a shared lock */
 void es_unlock(int fd, uint64_t byte);
 bool es_is_locked(int fd, uint64_t byte); /* by another open file; needs no right to write */
 
-/* Names in a directory, one call each; fn returns non-zero to stop, which is handed back. */
+/* Calls fn for each name in a directory. A non-zero result stops the listing and is returned. */
 int es_list_dir(int dir, const char *path, int (*fn)(void *context, const char *name), void *context);
 int es_list_all(int dir, const char *path, int (*fn)(void *context, const char *name),
                 void *context); /* hidden ones too */
 
-/* Local stream sockets. connect: `name` in `dir`, not blocking afterwards. The others go on until all is done, or the
+/* Local stream sockets. connect: `name` in `dir`, not blocking afterwards. The others continue until all is transferred, or the
  * deadline (es_monotonic_ms) has passed: -ETIMEDOUT. -EPIPE: the other end has closed. */
 int es_connect_local(int dir, const char *name);
 int es_send_all(int fd, const void *at, size_t len, uint64_t deadline);
 int es_receive_all(int fd, void *at, size_t len, uint64_t deadline);
-/* Waits first, for what is not there yet; then as many bytes as there are, at least one. */
+/* Waits for data, then returns the available bytes, at least one. */
 ssize_t es_receive_some(int fd, void *at, size_t room, uint64_t deadline);
 
 uint64_t es_clock_us(void);     /* wall clock, microseconds since 1970 */
 uint64_t es_monotonic_ms(void); /* for time-outs */
 uint64_t es_monotonic_us(void);
-uint64_t es_boottime_ms(void); /* goes on while the machine sleeps */
+uint64_t es_boottime_ms(void); /* includes time in suspend */
 void es_sleep_ms(int ms);
 int es_random(void *buf, size_t len);
 int es_boot_id(unsigned char out[16]);
@@ -124,8 +124,8 @@ uid_t es_uid(void);
 pid_t es_pid(void);
 void es_host_name(char *out, size_t room); /* "localhost" when it has none */
 
-/* Shared futex. wait: 0 woken or the value differs, -ETIMEDOUT, -EINTR. timeout_ms < 0: for ever. Sleepers are woken by
- * whoever names one of their bits. */
+/* Shared futex. wait: 0 woken or the value differs, -ETIMEDOUT, -EINTR. timeout_ms < 0: no limit. Sleepers are woken by
+ * a wake-up with one of their bits. */
 int es_futex_wait(const _Atomic uint32_t *word, uint32_t value, uint32_t bits, int timeout_ms);
 void es_futex_wake(_Atomic uint32_t *word, int waiters, uint32_t bits);
 

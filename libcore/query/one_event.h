@@ -4,8 +4,8 @@
 
 #include "libcore/esdb.h"
 
-/* The newest event of a stream, or with version >= 0 that one. *cursor is the caller's, *out leads into it. 0; ESDB_END: there is
- * none; or an error. Only with 0 is there a cursor. */
+/* Reads the newest event of a stream, or the given version if it is >= 0. Returns 0, ESDB_END if there is
+ * none, or an error. On success the caller must close *cursor, into which *out points. */
 int es_one_event(esdb *db, struct esdb_text stream, int64_t version, esdb_cursor **cursor, struct esdb_event *out,
                  struct esdb_error *err);
 

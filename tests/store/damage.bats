@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # Damaged stores and incomplete copies: what readers and appends do, and what esdb-verify --repair restores.
+# shellcheck disable=SC2154 # run --separate-stderr sets $stderr
 load ../lib/load
 
 # segments: a store with the streams a, b and c, one after the other. Sets `logs` to its segments, and keeps all events
@@ -97,12 +98,12 @@ overwrite() {
 
 @test "--repair does not write to a backup that links to the damaged segment" {
     segments
-    ln "${logs[0]}" link
-    overwrite link 40 1 x
+    ln "${logs[0]}" linked
+    overwrite linked 40 1 x
     local before
-    before=$(cksum <link)
+    before=$(cksum <linked)
     run -0 esdb-verify --repair
-    assert_equal "$(cksum <link)" "$before"
+    assert_equal "$(cksum <linked)" "$before"
 }
 
 @test "with an earlier segment damaged or missing, an append gets the right version or is refused" {
@@ -183,7 +184,7 @@ overwrite() {
     esdb-backup -q --verify linked
     esdb-backup -q restore linked restored
     esdb-read -S restored --all | cmp - all
-    ln store/store.yaml link
+    ln store/store.yaml linked
     run -7 esdb-read --all
 }
 
