@@ -1,4 +1,4 @@
 # what: the checksum of a segment's header is not tested
 # file: format/segment_format.c
 # row: flips every
-s/if \(fmt_checksum\(at, AT_CHECKSUM\) != .*/if (0)/
+s/ \|\| fmt_checksum\(at, AT_CHECKSUM\) != .*/;/
