@@ -3,7 +3,7 @@
 
 #include "cmd/backup/backup_actions.h"
 
-enum { OPT_COPY = 256, OPT_NAME, OPT_VERIFY, OPT_JSON, OPT_TO, OPT_ERASURES };
+enum { OPT_COPY = 256, OPT_NAME, OPT_VERIFY, OPT_JSON, OPT_TO, OPT_ERASURES, OPT_SALVAGE };
 
 static const struct cmd_option options[] = {
     {0, "copy", NULL, "share nothing with the store: no hard links, no common blocks", OPT_COPY},
@@ -17,6 +17,7 @@ static const struct cmd_option options[] = {
 static const struct cmd_option restore_options[] = {
     {0, "to", "WHEN", "up to a TIME, or up to the event at pos:N; default: all", OPT_TO},
     {0, "erasures", "STORE", "erase again what this store has erased since", OPT_ERASURES},
+    {0, "salvage", NULL, "recover the intact events of a damaged backup or store", OPT_SALVAGE | CMD_NEWER},
     {0},
 };
 static const struct cmd_group groups[] = {
@@ -26,7 +27,8 @@ static const struct cmd_tool tool = {
     .synopsis = "[options] TARGET\n"
                 "[options] --tar FILE\n"
                 "--verify BACKUP\n"
-                "restore [--to WHEN] [--erasures STORE] [--copy] BACKUP TARGET",
+                "restore [--to WHEN] [--erasures STORE] [--copy] BACKUP TARGET\n"
+                "restore --salvage [--erasures STORE] DAMAGED TARGET",
     .summary = "make and restore backups of a store in use",
     .examples = "esdb-backup -S shop shop.backup\n"
                 "# again: only what is new since\n"
@@ -51,7 +53,7 @@ static const struct cmd_tool tool = {
 
 /* The parsed command line. */
 struct request {
-    bool copy, verify, quiet, json, restore, has_to;
+    bool copy, verify, quiet, json, restore, has_to, salvage;
     const char *tar, *name;
     struct esdb_restore_options to;
     struct cmd_progress progress;
@@ -65,7 +67,7 @@ static void show_progress(void *context, uint64_t done, uint64_t total) {
 static int finish(struct request *q, int rc, const struct esdb_backup_result *r, const struct esdb_error *err) {
     cmd_progress_end(&q->progress);
     if (rc != 0)
-        return cmd_report(rc, err);
+        return q->salvage ? cmd_report(rc, err) : cmd_backup_report(rc, err);
     if (!q->quiet)
         cmd_backup_summary(r, q->restore ? "restored" : "backed up", q->json);
     return 0;
@@ -79,6 +81,7 @@ static int back_up(struct request *q, const char *target) {
     int status = cmd_open_store(ESDB_READ, &db);
     if (status != 0)
         return status;
+    cmd_backup_catch_up(db);
     cmd_progress_begin(&q->progress, "backed up");
     int rc = esdb_backup(db, target, &o, &r, &err);
     status = finish(q, rc, &r, &err);
@@ -111,6 +114,24 @@ static int restore(struct request *q, const char *backup, const char *target) {
     return status == 0 && q->has_to ? check_restored(backup, r.end_position) : status;
 }
 
+static int show_loss(void *context, const struct esdb_finding *f) {
+    ++*(uint64_t *)context;
+    if (f->file[0])
+        cmd_message("%s, offset %llu: %s", f->file, (unsigned long long)f->offset, f->text);
+    else
+        cmd_message("%s", f->text);
+    return 0;
+}
+
+static int salvage(struct request *q, const char *damaged, const char *target) {
+    struct esdb_backup_result r = {0};
+    struct esdb_error err = {0};
+    uint64_t losses = 0;
+    const struct esdb_verify_options o = {.finding = show_loss, .context = &losses};
+    int status = finish(q, esdb_salvage(damaged, target, q->to.erasures, &o, &r, &err), &r, &err);
+    return status == 0 && losses > 0 ? 9 : status;
+}
+
 static void parse_to(struct request *q, const struct cmd_args *args) {
     q->has_to = true;
     uint64_t value;
@@ -128,6 +149,7 @@ static void parse(struct request *q, struct cmd_args *args) {
     q->to = (struct esdb_restore_options){.to_position = UINT64_MAX, .until_us = UINT64_MAX};
     while ((id = cmd_next_option(args)) != 0) {
         q->copy |= id == OPT_COPY;
+        q->salvage |= id == OPT_SALVAGE;
         q->verify |= id == OPT_VERIFY;
         q->quiet |= id == 'q';
         q->json |= id == OPT_JSON;
@@ -151,8 +173,12 @@ static void check(const struct request *q, const struct cmd_args *args) {
         cmd_usage_error("%s does not belong to restore", q->tar ? "--tar" : q->name ? "--name" : "--verify");
     if (q->restore && cmd_store_given())
         cmd_usage_error("restore takes BACKUP and TARGET, no --store");
-    if ((q->has_to || q->to.erasures) && !q->restore)
-        cmd_usage_error("%s belongs to restore", q->has_to ? "--to" : "--erasures");
+    if ((q->has_to || q->to.erasures || q->salvage) && !q->restore)
+        cmd_usage_error("%s can only be used with restore", q->has_to    ? "--to"
+                                                            : q->salvage ? "--salvage"
+                                                                         : "--erasures");
+    if (q->salvage && (q->has_to || q->copy))
+        cmd_usage_error("--salvage cannot be used with --to or --copy");
     if (q->verify && (q->tar || q->name || q->copy || cmd_store_given()))
         cmd_usage_error("--verify takes a BACKUP, and goes with --json and --quiet only");
     if (q->verify && args->count != 1)
@@ -178,7 +204,7 @@ int main(int argc, char **argv) {
     parse(&q, &args);
     check(&q, &args);
     if (q.restore)
-        status = restore(&q, args.operands[1], args.operands[2]);
+        status = (q.salvage ? salvage : restore)(&q, args.operands[1], args.operands[2]);
     else if (q.verify)
         status = cmd_backup_verify(args.operands[0], q.json, q.quiet);
     else if (q.tar)

@@ -1,6 +1,7 @@
 /* esdb-fold: folds events into state. */
 #include <string.h>
 
+#include "cmd/common/archive_option.h"
 #include "cmd/common/internal.h"
 #include "cmd/fold/fold_run.h"
 
@@ -26,6 +27,7 @@ enum {
     OPT_ABSENT,
     OPT_NAME,
     OPT_CHANGE,
+    OPT_WITH_ARCHIVE,
 };
 
 static const struct cmd_option how_options[] = {
@@ -37,6 +39,8 @@ static const struct cmd_option how_options[] = {
      OPT_SKIP_INVALID},
     {0, "per-stream", NULL, "a state for each stream: a line with stream_id, version, events, state", OPT_PER_STREAM},
     {0, "absent", "JSON", "the state of a stream that does not exist, at version -1; else exit 4", OPT_ABSENT},
+    {0, "with-archive", "[WHERE]", "include archived events, from a directory, exec:CMD or file:URL",
+     OPT_WITH_ARCHIVE | CMD_NEWER},
     {0, "exit-status", NULL, "exit 4 when there was nothing to fold", OPT_EXIT_STATUS},
     {0},
 };
@@ -152,6 +156,10 @@ static void take(struct cmd_fold_request *r, const struct cmd_args *args, int id
     case OPT_ABSENT:
         r->absent = cmd_fold_json(args);
         break;
+    case OPT_WITH_ARCHIVE:
+        r->with_archive = true;
+        r->where = cmd_archive_where(args);
+        break;
     case OPT_NAME:
         r->name = args->value;
         break;
@@ -223,7 +231,7 @@ static void check_input(const struct cmd_fold_request *r, int operands) {
     if (r->merge && r->finalize_only)
         cmd_usage_error("--merge and --finalize-only are mutually exclusive");
     if (operands > 0 || r->query.flags || r->name || r->absent.at || r->has_upto || r->save_every || r->has_kind ||
-        r->exit_status || r->options.flags & ~(unsigned)(ESDB_FOLD_DEEP | ESDB_FOLD_KEEP_TAGS))
+        r->exit_status || r->with_archive || r->options.flags & ~(unsigned)(ESDB_FOLD_DEEP | ESDB_FOLD_KEEP_TAGS))
         cmd_usage_error("%s reads states from standard input: of the other options it takes --deep%s", name,
                         r->merge ? ", --init and --no-finalize" : "");
     if (r->finalize_only && (r->options.init.at || r->options.flags & ESDB_FOLD_KEEP_TAGS))
@@ -252,7 +260,11 @@ int main(int argc, char **argv) {
     if ((status = cmd_open_store(r.save_every || r.name ? ESDB_APPEND : ESDB_READ, &db)) != 0 ||
         (status = cmd_select_as_of(db, &r.query)) != 0)
         return cmd_finish(status);
-    status = cmd_fold_events(db, &r);
+    if (r.with_archive)
+        status = cmd_archive_open(db, r.where, ESDB_READ, &r.archive);
+    if (status == 0)
+        status = cmd_fold_events(db, &r);
+    esdb_archive_close(r.archive);
     cmd_leave_store(db);
     return cmd_finish(status);
 }

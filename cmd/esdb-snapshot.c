@@ -5,12 +5,14 @@
 
 #include "cmd/snapshot/snapshot_actions.h"
 
-enum { OPT_VERSION_N = 256, OPT_RAW, OPT_AT, OPT_UPTO, OPT_JSON, OPT_KEEP, OPT_END };
+enum { OPT_VERSION_N = 256, OPT_RAW, OPT_AT, OPT_UPTO, OPT_JSON, OPT_KEEP, OPT_HISTORY, OPT_END };
 
 static const struct cmd_option save_options[] = {
     {0, "version", "N", "version of the last event included in the state", OPT_VERSION_N},
     {'m', "metadata", "KEY=VALUE", "metadata to save with it, shown by list; repeatable", 0},
     {0, "raw", NULL, "save the bytes unchanged, even if they are JSON", OPT_RAW},
+    {0, "history", "MARK", "exit 9 unless the store has the history that load --json reported",
+     OPT_HISTORY | CMD_NEWER},
     {0},
 };
 static const struct cmd_option choice_options[] = {
@@ -63,7 +65,7 @@ static const struct cmd_tool tool = {
         "has\n"
         "what was deleted. Deleting a stream also deletes its snapshots.",
     .groups = groups,
-    .statuses = CMD_STATUS_READ | CMD_STATUS(3) | CMD_STATUS(8) | CMD_STATUS(10),
+    .statuses = CMD_STATUS_READ | CMD_STATUS(3) | CMD_STATUS(8) | CMD_STATUS(9) | CMD_STATUS(10),
 };
 
 static const char *const actions[SNAPSHOT_ACTIONS] = {
@@ -75,6 +77,7 @@ static unsigned actions_of(int option) {
     switch (option) {
     case OPT_VERSION_N:
     case OPT_RAW:
+    case OPT_HISTORY:
     case 'm':
         return 1u << SAVE;
     case OPT_AT:
@@ -144,6 +147,9 @@ static void take(struct cmd_snapshot_request *r, const struct cmd_args *args, in
     case OPT_KEEP:
         r->has_keep = true;
         r->keep = cmd_number(args);
+        break;
+    case OPT_HISTORY:
+        r->history = args->value;
         break;
     case 'm':
         add_metadata(r, args);

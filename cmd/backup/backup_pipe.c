@@ -5,6 +5,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "cmd/backup/backup_actions.h"
@@ -64,7 +66,23 @@ static int write_archive(esdb *db, struct archive *a, const char *name, struct e
     cmd_progress_end(&a->progress);
     if (a->fd < 0 && cmd_stdout()->failed)
         return 1; /* already reported */
-    return cmd_report(rc, &err);
+    return cmd_backup_report(rc, &err);
+}
+
+/* Opens and locks the temporary file, so that two runs never write to the same one. Returns an exit status. */
+static int claim(const char *temporary, int *out) {
+    struct stat opened, named;
+    int fd = open(temporary, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+    bool busy = fd >= 0 && ((flock(fd, LOCK_EX | LOCK_NB) < 0 && errno == EWOULDBLOCK) || fstat(fd, &opened) < 0 ||
+                            lstat(temporary, &named) < 0 || opened.st_ino != named.st_ino);
+    if (fd >= 0 && !busy && ftruncate(fd, 0) == 0) {
+        *out = fd;
+        return 0;
+    }
+    cmd_message("%s: %s", temporary, busy ? "is being written by another process" : strerror(errno));
+    if (fd >= 0)
+        close(fd);
+    return busy ? 6 : 1;
 }
 
 static int write_file(esdb *db, struct archive *a, const char *file, const char *name, struct esdb_backup_result *r) {
@@ -72,12 +90,10 @@ static int write_file(esdb *db, struct archive *a, const char *file, const char 
     int n = snprintf(temporary, sizeof temporary, "%s.esdb-new", file);
     if (n < 0 || (size_t)n >= sizeof temporary)
         cmd_usage_error("--tar: the path is too long");
-    a->fd = open(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
-    if (a->fd < 0) {
-        cmd_message("%s: %s", temporary, strerror(errno));
-        return 1;
-    }
-    int status = write_archive(db, a, name, r);
+    int status = claim(temporary, &a->fd);
+    if (status != 0)
+        return status;
+    status = write_archive(db, a, name, r);
     bool done = status != 0 || (fsync(a->fd) == 0 && rename(temporary, file) == 0 && sync_directory(file) == 0);
     if (!done) {
         cmd_message("%s: %s", file, strerror(errno));
@@ -102,6 +118,7 @@ int cmd_backup_tar(const char *file, const char *name, bool json, bool quiet) {
     int status = cmd_open_store(ESDB_READ, &db);
     if (status != 0)
         return status;
+    cmd_backup_catch_up(db);
     if (!name)
         name = name_of(esdb_path(db), real);
     status = to_stdout ? write_archive(db, &a, name, &r) : write_file(db, &a, file, name, &r);

@@ -1,7 +1,23 @@
-/* backup_summary.c: prints the summary of esdb-backup. */
+/* backup_summary.c: the summary and the warnings of esdb-backup. */
 #include <inttypes.h>
+#include <string.h>
 
 #include "cmd/backup/backup_actions.h"
+
+#define CONFIRM_MS 5000
+
+void cmd_backup_catch_up(esdb *db) {
+    struct esdb_error err = {0};
+    if (esdb_confirm(db, CONFIRM_MS, &err) < 0)
+        cmd_message("warning: the backup may lack the newest events of the cluster: %s", err.text);
+}
+
+int cmd_backup_report(int rc, const struct esdb_error *err) {
+    int status = cmd_report(rc, err);
+    if (rc == ESDB_ECORRUPT && strstr(err->file, "log"))
+        cmd_message("to recover the intact events: esdb-backup restore --salvage DAMAGED TARGET");
+    return status;
+}
 
 void cmd_backup_summary(const struct esdb_backup_result *r, const char *what, bool json) {
     struct cmd_out *out = cmd_stdout();

@@ -56,7 +56,8 @@ static int print_states(esdb *db, const struct cmd_fold_request *r, esdb_fold *f
     while (((rc = esdb_fold_next(fold, &result, &err)) == 0 || rc == ESDB_EINCOMPLETE) && !cmd_stdout()->failed) {
         if (rc == ESDB_EINCOMPLETE) {
             cmd_out_flush(cmd_stdout());
-            cmd_message("%s (--no-snapshot folds what is left)", err.text);
+            cmd_message("%s (%s--no-snapshot folds the remaining events)", err.text,
+                        r->archive ? "" : "--with-archive includes archives; ");
             status = esdb_exit_status(rc);
             err = (struct esdb_error){0};
             continue;
@@ -135,8 +136,13 @@ int cmd_fold_events(esdb *db, struct cmd_fold_request *r) {
     if (rc != 0)
         return cmd_report(rc, &err);
     esdb_fold_on_progress(fold, show_progress, &r->progress);
+    uint64_t as_of_us;
+    if (r->archive)
+        esdb_fold_use_archive(fold, r->archive, cmd_as_of_time(&as_of_us) ? as_of_us : UINT64_MAX);
     rc = fold_all(db, r, fold, &err);
-    if (rc == ESDB_EUSAGE && r->name && err.stream_id[0])
+    if (rc == ESDB_EINCOMPLETE && r->name)
+        cmd_message("--with-archive includes archived events; --change starts over from the remaining ones");
+    else if (rc == ESDB_EUSAGE && r->name && err.stream_id[0])
         cmd_message("--change begins again, with what is given now");
     else if (rc == ESDB_EUSAGE && r->options.init.at && err.stream_id[0])
         cmd_message("--init and a snapshot are mutually exclusive: --no-snapshot passes it over");
@@ -151,7 +157,9 @@ int cmd_fold_events(esdb *db, struct cmd_fold_request *r) {
         missing && !(r->options.flags & ESDB_FOLD_PER_STREAM) ? missing : print_states(db, r, fold, &from_snapshots);
     skipped = report_skipped(fold);
     esdb_fold_close(fold);
-    past = (missing || !from_snapshots) && (status == 0 || status == 4) ? cmd_check_past(db, &r->query) : 0;
+    past = (missing || !from_snapshots) && (status == 0 || status == 4)
+               ? cmd_check_past_archived(db, r->archive, &r->query)
+               : 0;
     return past ? past : status ? status : missing ? missing : skipped;
 }
 

@@ -120,14 +120,27 @@ static void print_receipt(const struct cmd_snapshot_request *r, const struct esd
                    s->version, receipt->first_position, receipt->epoch_us, s->state.len);
 }
 
+/* Checks --history. *end: the end of the store when the state's events were read, as far as it is known. */
+static int check_history(esdb *db, const char *history, uint64_t *end, struct esdb_error *err) {
+    char *mark;
+
+    if (!history)
+        return esdb_end_position(db, end, err); /* a pipeline that computes the state starts at about this time */
+    *end = strtoull(history, &mark, 10);
+    if (history[0] < '0' || history[0] > '9' || *mark != ':')
+        cmd_usage_error("--history: invalid mark '%s'; use the one that load --json prints", history);
+    return esdb_history_check(db, *end, mark + 1, err);
+}
+
 int cmd_snapshot_save(esdb *db, const struct cmd_snapshot_request *r) {
     struct esdb_new_snapshot s = {.version = r->version};
     struct esdb_receipt receipt;
     struct esdb_error err = {0};
     char *input = NULL;
-    uint64_t begin; /* whoever makes the state in this pipeline reads its events from about now on */
+    uint64_t begin;
     size_t len = 0;
-    int rc = esdb_end_position(db, &begin, &err), status = rc < 0 ? cmd_report(rc, &err) : read_state(&input, &len);
+    int rc = check_history(db, r->history, &begin, &err),
+        status = rc < 0 ? cmd_report(rc, &err) : read_state(&input, &len);
 
     if (status == 0)
         status = take_state(r, input, len, &s);
@@ -158,7 +171,15 @@ static void print_members(struct cmd_out *out, const struct esdb_snapshot *s) {
     }
 }
 
-static void print_loaded(const struct cmd_snapshot_request *r, const struct esdb_snapshot *s) {
+/* Prints the history of the store up to the snapshot, for save --history. */
+static void print_history(esdb *db, const struct esdb_snapshot *s) {
+    char mark[ESDB_HISTORY_SIZE];
+
+    if (esdb_history(db, s->position + 1, mark, NULL) == 0)
+        cmd_out_printf(cmd_stdout(), ",\"history\":\"%" PRIu64 ":%s\"", s->position + 1, mark);
+}
+
+static void print_loaded(esdb *db, const struct cmd_snapshot_request *r, const struct esdb_snapshot *s) {
     struct cmd_out *out = cmd_stdout();
 
     if (r->json) {
@@ -166,6 +187,7 @@ static void print_loaded(const struct cmd_snapshot_request *r, const struct esdb
         cmd_out_json(out, r->stream);
         cmd_out_text(out, ",");
         print_members(out, s);
+        print_history(db, s);
         cmd_out_text(out, s->json ? ",\"state\":" : ",\"state_base64\":\"");
     }
     if (s->json)
@@ -202,7 +224,7 @@ int cmd_snapshot_load(esdb *db, const struct cmd_snapshot_request *r) {
     if (rc != 0)
         return cmd_report(rc, &err);
     if (r->action == LOAD)
-        print_loaded(r, &s);
+        print_loaded(db, r, &s);
     esdb_snapshot_release(&s);
     return 0;
 }

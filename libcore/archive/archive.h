@@ -8,6 +8,7 @@
  *   archive_note.c       records in the store where archives are kept
  *   archive_cut.c        archives what scavenging removes, and erases events in archives
  *   archive_read.c       lists archives, and reads their events with a cursor
+ *   archive_fold.c       feeds archived events to a fold
  *   archive_restore.c    appends archived events to a log again */
 #ifndef ES_ARCHIVE_H
 #define ES_ARCHIVE_H
@@ -33,6 +34,8 @@ struct esdb_archive {
     int dir;       /* -1: does not exist yet, or a command is used */
     bool own;      /* the store's own folder, in which other users may create links */
     bool writable;
+    void (*saved)(void *context, struct esdb_text stream_id, const char *key); /* may be NULL */
+    void *context;
 };
 
 /* ---- unnamed temporary files ---- */

@@ -4,9 +4,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "format/json.h"
 #include "format/utf8.h"
 #include "libcore/archive/archive.h"
+#include "libcore/base/json_put.h"
 #include "libcore/base/os.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/query/hidden.h"
@@ -51,6 +51,11 @@ static int cut(esdb_archive *a, struct esdb_text stream, esdb_cursor *c, struct 
         d.manifest.has_incarnation = true;
         if (rc == 0)
             rc = es_draft_save(&d, a, NULL, err);
+        if (rc == 0 && a->saved) {
+            char key[FMT_ARCHIVE_KEY_ROOM];
+            fmt_archive_key(stream, d.manifest.from, d.manifest.to, key);
+            a->saved(a->context, stream, key);
+        }
         es_draft_release(&d);
     }
     return rc;
@@ -95,6 +100,12 @@ static int cut_deleted(esdb_archive *a, struct esdb_text stream, uint64_t from, 
 int es_archive_cut(esdb_archive *a, struct esdb_text stream, uint64_t from, uint64_t before, struct esdb_error *err) {
     int rc = from > 0 ? cut_deleted(a, stream, from, err) : 0;
     return rc == 0 ? cut_range(a, stream, from, before, 0, (struct esdb_text){NULL, 0}, err) : rc;
+}
+
+void esdb_archive_on_save(esdb_archive *a, void (*fn)(void *context, struct esdb_text stream_id, const char *key),
+                          void *context) {
+    a->saved = fn;
+    a->context = context;
 }
 
 /* ---- erasing ---- */
@@ -154,15 +165,8 @@ static int note(struct erasing *x, uint64_t version) {
     int len = snprintf(text, sizeof text, "%s{\"version\":%" PRIu64 ",\"epoch_us\":%" PRIu64, x->notes.len ? "," : "",
                        version, es_clock_us());
     int rc = es_buffer_add(&x->notes, text, (size_t)len);
-    if (rc == 0 && x->reason.len > 0) {
-        rc = es_buffer_add(&x->notes, ",\"reason\":\"", 11);
-        if (rc == 0)
-            rc = es_buffer_reserve(&x->notes, 6 * x->reason.len + 2);
-        if (rc < 0)
-            return rc;
-        x->notes.len += fmt_json_escape(x->reason.at, x->reason.len, (char *)x->notes.at + x->notes.len);
-        rc = es_buffer_add(&x->notes, "\"", 1);
-    }
+    if (rc == 0 && x->reason.len > 0 && (rc = es_put_text(&x->notes, ",\"reason\":")) == 0)
+        rc = es_put_string(&x->notes, x->reason);
     return rc == 0 ? es_buffer_add(&x->notes, "}", 1) : rc;
 }
 

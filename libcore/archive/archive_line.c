@@ -3,19 +3,10 @@
 #include "format/base64.h"
 #include "format/json.h"
 #include "libcore/archive/archive.h"
+#include "libcore/base/number.h"
 
 static bool take_number(const struct fmt_json_value *v, uint64_t *out) {
-    uint64_t n = 0;
-    if (!v->at || v->kind != '0' || v->len > 20)
-        return false;
-    for (size_t i = 0; i < v->len; i++) {
-        unsigned digit = (unsigned)(v->at[i] - '0');
-        if (digit > 9 || n > (UINT64_MAX - digit) / 10)
-            return false;
-        n = n * 10 + digit;
-    }
-    *out = n;
-    return true;
+    return v->at && v->kind == '0' && es_digits_parse((struct esdb_text){v->at, v->len}, out);
 }
 
 /* Decodes a string; an absent one is empty. The caller has reserved enough room. */

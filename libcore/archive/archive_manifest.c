@@ -58,17 +58,7 @@ static bool member(struct esdb_text object, const char *key, struct esdb_text *o
 
 static bool number(struct esdb_text object, const char *key, uint64_t *out) {
     struct esdb_text v;
-    uint64_t n = 0;
-    if (!member(object, key, &v) || v.len == 0 || v.len > 20)
-        return false;
-    for (size_t i = 0; i < v.len; i++) {
-        unsigned digit = (unsigned)(v.at[i] - '0');
-        if (digit > 9 || n > (UINT64_MAX - digit) / 10)
-            return false;
-        n = n * 10 + digit;
-    }
-    *out = n;
-    return true;
+    return member(object, key, &v) && es_digits_parse(v, out);
 }
 
 /* Copies at most room - 1 bytes and a NUL. */

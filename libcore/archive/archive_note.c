@@ -10,6 +10,8 @@
 #include "format/json_path.h"
 #include "format/utf8.h"
 #include "libcore/archive/archive.h"
+#include "libcore/base/json_put.h"
+#include "libcore/stream/erased_event.h"
 
 #define STREAM "$archives"
 #define TYPE "$archive-place"
@@ -40,21 +42,16 @@ static int append_note(esdb *db, const char *place, struct esdb_error *err) {
     int rc = esdb_batch_open(&b);
     if (rc < 0)
         return es_fail(err, rc, "%s", db->path);
-    rc = es_buffer_add(&data, "{\"where\":\"", 10);
-    if (rc == 0)
-        rc = es_buffer_reserve(&data, 6 * len + 2);
-    if (rc < 0) {
-        esdb_batch_close(b);
-        return es_fail(err, rc, "%s", db->path);
-    }
-    data.len += fmt_json_escape(place, len, (char *)data.at + data.len);
-    es_buffer_add(&data, "\"}", 2);
+    if (es_put_text(&data, "{\"where\":") < 0 || es_put_string(&data, (struct esdb_text){place, len}) < 0 ||
+        es_put_text(&data, "}") < 0)
+        rc = es_fail(err, -ENOMEM, "%s", db->path);
     struct esdb_new_event e = {.stream_id = {STREAM, sizeof STREAM - 1},
                                .event_type = {TYPE, sizeof TYPE - 1},
                                .event_id = {id, strlen(id)},
                                .data = {(const char *)data.at, data.len},
                                .system = true};
-    rc = esdb_batch_add(b, &e, err);
+    if (rc == 0)
+        rc = esdb_batch_add(b, &e, err);
     if (rc == 0)
         rc = esdb_append(db, b, ESDB_IDEMPOTENT | ESDB_USE_RESERVE, &r, err);
     es_buffer_release(&data);
@@ -80,15 +77,10 @@ int es_archive_note(esdb_archive *a, struct esdb_error *err) {
 int esdb_archive_places(esdb *db, const char *except, int (*fn)(void *context, const char *where), void *context,
                         struct esdb_error *err) {
     struct esdb_text stream = {STREAM, sizeof STREAM - 1};
-    struct esdb_query q;
     struct esdb_event e;
     esdb_cursor *c;
     char *known = spelt(except ? except : "");
-    esdb_query_init(&q);
-    q.flags = ESDB_LITERAL;
-    q.streams = &stream;
-    q.stream_count = 1;
-    int rc = known ? esdb_cursor_open(db, &q, &c, err) : es_fail(err, -ENOMEM, "%s", db->path);
+    int rc = known ? es_open_streams(db, &stream, 1, &c, err) : es_fail(err, -ENOMEM, "%s", db->path);
     if (rc < 0) {
         free(known);
         return rc;

@@ -11,6 +11,7 @@
 #include "libcore/index/history.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/log/read_horizon.h"
+#include "libcore/stream/origin.h"
 
 #define WHERE_ROOM 256 /* for the name of a place in messages */
 #define TRIES 5        /* attempts to read archives while they are being rewritten */
@@ -137,7 +138,9 @@ struct esdb_archive_cursor {
     struct es_stream_life
         life;               /* of the stream whose archive is being read; used to skip events that were erased since */
     uint64_t first_version; /* of that stream: older events were already hidden at as_of */
-    bool never_cut;         /* the archive being read contains events that this store has not removed */
+    struct es_buffer origins; /* of the store */
+    uint64_t origin;          /* name of that stream in them */
+    bool never_cut;           /* the archive being read contains events that this store has not removed */
     char other[WHERE_ROOM + FMT_ARCHIVE_KEY_ROOM]; /* the first archive with events of another history; "": none */
     struct es_scratch lines;
     struct es_buffer places; /* struct place */
@@ -156,7 +159,8 @@ static int take(void *context, const struct esdb_event *e, struct esdb_text line
     if (e->position < q->from_position || e->position > q->to_position || e->position > q->as_of ||
         e->version < q->from_version || e->version > q->to_version || e->epoch_us < q->since_us ||
         e->epoch_us > q->until_us || e->version < c->first_version || c->life.closed ||
-        es_life_in_ranges(c->life.erased, e->version))
+        es_life_in_ranges(c->life.erased, e->version) ||
+        es_origin_is_erased(&c->origins, c->origin, e->version, e->epoch_us))
         return 0;
     enum es_verdict verdict = es_filter_judge(&c->filter, e);
     if (verdict == ES_VERDICT_NO)
@@ -176,6 +180,7 @@ static int look_at_life(esdb_archive_cursor *c, esdb *db, struct esdb_text strea
     struct es_stream_life then;
     int rc = es_life_of(db, stream, UINT64_MAX, &c->life, err);
     c->first_version = 0;
+    c->origin = es_origin_name(db->settings.user.store_id, stream);
     if (rc < 0 || !(c->q.flags & ESDB_AS_SHOWN))
         return rc;
     rc = es_life_of(db, stream, c->q.as_of < UINT64_MAX ? c->q.as_of + 1 : UINT64_MAX, &then, err);
@@ -305,6 +310,8 @@ int esdb_archive_cursor_open(esdb_archive *a, const struct esdb_query *q, esdb_a
     if (c->filter.program.at)
         rc = c->filter.asks_always ? es_select_start(&c->select, err) : 0;
     if (rc == 0)
+        rc = es_origins_load(a->db, &c->origins, err);
+    if (rc == 0)
         rc = gather_all(c, a, err);
     if (rc < 0) {
         esdb_archive_cursor_close(c);
@@ -322,6 +329,7 @@ void esdb_archive_cursor_close(esdb_archive_cursor *c) {
     es_filter_release(&c->filter);
     es_stream_filter_release(&c->streams);
     es_scratch_release(&c->lines);
+    es_buffer_release(&c->origins);
     es_buffer_release(&c->places);
     es_buffer_release(&c->line);
     es_buffer_release(&c->room);

@@ -5,7 +5,8 @@
  * "$meta:STREAM" likewise records it as truncated up to there.
  *
  * Events that the store has erased, and streams that it has permanently deleted, are not restored from an older
- * archive; such events are only replaced by events without content. */
+ * archive; such events are only replaced by events without content. Copies that get another name or time are linked to
+ * their originals for that purpose (origin.h). */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -19,6 +20,7 @@
 #include "libcore/log/recover.h"
 #include "libcore/query/one_event.h"
 #include "libcore/stream/erased_event.h"
+#include "libcore/stream/origin.h"
 
 #define TRIES 10 /* attempts while other processes erase events of the stream */
 #define FRAME_BYTES (4u << 20)
@@ -81,27 +83,41 @@ static int read_event(struct restoring *r, size_t i, struct esdb_event *out, str
 
 /* ---- events erased since ---- */
 
-/* Returns whether the events erased with this version are known, and all differ from this one. */
-static bool is_spared(const struct place *p, const struct es_buffer *events) {
+/* Returns whether the events erased with this version all differ from this one. In the archive's own store, an erasure
+ * that records no time counts as a match; in another store, only an equal time does. */
+static bool is_spared(const struct place *p, const struct es_buffer *events, bool own) {
     const struct es_erased_event *x = (const struct es_erased_event *)(const void *)events->at;
     bool known = false;
     for (size_t i = 0; i < events->len / sizeof *x; i++)
-        if (x[i].version == p->version && es_erased_event_is(&x[i], p->epoch_us, 0))
+        if (x[i].version == p->version && (own || x[i].epoch_us) && es_erased_event_is(&x[i], p->epoch_us, 0))
             return false;
         else
             known |= x[i].version == p->version;
-    return known;
+    return known || !own;
 }
 
-/* Marks the events that `by` has erased, if the archive belongs to that store. */
+/* Marks the events of which `by` has erased a copy. */
+static int mark_erased_copies(struct restoring *r, esdb *by, struct esdb_error *err) {
+    struct es_buffer origins = {0};
+    struct place *p = (struct place *)(void *)r->places.at;
+    uint64_t name = es_origin_name(r->m.store_id, (struct esdb_text){r->m.stream, r->m.stream_len});
+    int rc = es_origins_load(by, &origins, err);
+    for (size_t i = 0; rc == 0 && i < place_count(r); i++)
+        p[i].erased |= es_origin_is_erased(&origins, name, p[i].version, p[i].epoch_us);
+    es_buffer_release(&origins);
+    return rc;
+}
+
+/* Marks the events that `by` has erased. */
 static int mark_erased(struct restoring *r, esdb *by, struct esdb_error *err) {
     struct es_stream_life life;
     struct place *p = (struct place *)(void *)r->places.at;
     struct esdb_text source = {r->m.stream, r->m.stream_len};
-    if (memcmp(r->m.store_id, by->settings.user.store_id, sizeof r->m.store_id) != 0)
-        return 0;
-    int rc = es_life_of(by, source, UINT64_MAX, &life, err);
-    if (rc == 0 && life.closed)
+    bool own = memcmp(r->m.store_id, by->settings.user.store_id, sizeof r->m.store_id) == 0;
+    int rc = mark_erased_copies(r, by, err);
+    if (rc == 0)
+        rc = es_life_of(by, source, UINT64_MAX, &life, err);
+    if (rc == 0 && own && life.closed)
         return es_fail_stream(err, ESDB_ECONFLICT, source, "was permanently deleted; its events cannot be restored");
     struct es_buffer events = {0};
     bool any = rc == 0 && life.erased.len > 0;
@@ -110,9 +126,9 @@ static int mark_erased(struct restoring *r, esdb *by, struct esdb_error *err) {
     if (any)
         rc = es_erased_events(by, source, &events, err);
     for (size_t i = 0; rc == 0 && any && i < place_count(r); i++)
-        p[i].erased |= p[i].marked && !is_spared(&p[i], &events);
+        p[i].erased |= p[i].marked && !is_spared(&p[i], &events, own);
     es_buffer_release(&events);
-    if (rc == 0 && by == r->db) {
+    if (rc == 0 && own && by == r->db) {
         r->own = true;
         r->source_meta = life.meta_version;
     }
@@ -237,6 +253,24 @@ static int compare(struct restoring *r, size_t *next, struct esdb_error *err) {
     return rc;
 }
 
+/* Refuses to continue a stream whose last event is newer than the archive of this store and was not restored itself: the
+ * store was restored from an older copy, and the archive continues different events. */
+static int check_history(struct restoring *r, struct esdb_error *err) {
+    struct es_buffer origins = {0};
+    struct es_event_trace last;
+    if (!r->own || !same_name(r->stream, (struct esdb_text){r->m.stream, r->m.stream_len}))
+        return 0;
+    int rc = es_stream_trace(r->db, r->stream, (uint64_t)r->last, &last, err);
+    if (rc < 0 || last.epoch_us <= r->m.first_epoch_us)
+        return rc == ESDB_ENOTFOUND ? 0 : rc;
+    rc = es_origins_load(r->db, &origins, err);
+    if (rc == 0 && !es_origin_is_copy(&origins, es_origin_name(r->m.store_id, r->stream), (uint64_t)r->last))
+        rc = es_fail_stream(err, ESDB_EHISTORY, r->stream,
+                            "has diverged from the history of the archive; restore it into another stream");
+    es_buffer_release(&origins);
+    return rc;
+}
+
 /* Checks that the archive fits the stream. *next: the first event to append. */
 static int check_order(struct restoring *r, size_t *next, struct esdb_error *err) {
     *next = 0;
@@ -247,7 +281,7 @@ static int check_order(struct restoring *r, size_t *next, struct esdb_error *err
     if ((uint64_t)r->last + 1 < r->m.from)
         return es_fail_stream(err, ESDB_ECONFLICT, r->stream,
                               "ends at version %" PRId64 ", the archive begins at %" PRIu64, r->last, r->m.from);
-    return (uint64_t)r->last >= r->m.from ? compare(r, next, err) : 0;
+    return (uint64_t)r->last >= r->m.from ? compare(r, next, err) : check_history(r, err);
 }
 
 /* ---- writing ---- */
@@ -363,6 +397,21 @@ static int add_events(struct restoring *r, size_t next, size_t end, uint64_t ver
     return rc;
 }
 
+/* Links the events next .. end - 1 to their originals, unless their stream and times already do. */
+static int add_origin(struct restoring *r, size_t next, size_t end, struct esdb_error *err) {
+    const struct esdb_text source = {r->m.stream, r->m.stream_len};
+    const struct place *first = place_at(r, next), *last = place_at(r, end - 1);
+    const struct es_origin o = {.origin = es_origin_name(r->m.store_id, source),
+                                .into = es_origin_name(r->db->settings.user.store_id, r->stream),
+                                .from = first->version,
+                                .to = last->version,
+                                .first_epoch_us = first->epoch_us,
+                                .last_epoch_us = last->epoch_us};
+    if (!r->new_times && same_name(source, r->stream))
+        return 0;
+    return es_origin_add(r->batch, &o, r->new_times ? 0 : last->epoch_us, err);
+}
+
 /* Makes a frame of the events from *next on, and advances *next. */
 static int fill(struct restoring *r, size_t *next, struct esdb_error *err) {
     bool begins = r->last < 0 && r->m.from > 0;
@@ -385,6 +434,8 @@ static int fill(struct restoring *r, size_t *next, struct esdb_error *err) {
         rc = add_life(r, r->new_times ? 0 : first.epoch_us, err);
     if (rc == 0)
         rc = add_events(r, *next, end, version, err);
+    if (rc == 0)
+        rc = add_origin(r, *next, end, err);
     *next = end;
     return rc;
 }

@@ -163,26 +163,19 @@ static int look_at_place(struct backup *b) {
 
 /* ---- segments ---- */
 
-static void count_taken(struct esdb_backup_result *r, enum es_taken how, uint64_t size) {
-    r->linked += how == ES_LINKED;
-    r->cloned += how == ES_CLONED;
-    r->copied += how == ES_COPIED;
-    r->new_bytes += how == ES_LINKED ? 0 : size;
-}
-
 static int add_segment(struct backup *b, const struct es_backup_segment *s) {
-    b->r.segments++;
-    b->r.bytes += s->size;
     if (b->o->progress)
         b->o->progress(b->o->context, b->r.bytes, b->total);
     return es_buffer_add(&b->is.segments, s, sizeof *s);
 }
 
-/* Returns whether a file of the earlier backup matches its manifest. Reads it only if its turn has come. */
-static bool is_whole(const struct backup *b, const char *file, const struct es_backup_segment *s) {
+/* Returns whether a file of the earlier backup matches its manifest. Reads it only if its turn has come, or if it was
+ * modified since: a program that writes to the store's file also changes a hard link to it. */
+static bool is_whole(const struct backup *b, const char *file, const struct es_backup_segment *s,
+                     const struct stat *st) {
     size_t n = es_manifest_count(&b->was), nth = (size_t)(s - es_manifest_segment(&b->was, 0));
     uint64_t digest = 0;
-    if ((nth + n - b->reread) % n >= b->rereads)
+    if ((nth + n - b->reread) % n >= b->rereads && (uint64_t)st->st_mtime < b->was.made_us / 1000000)
         return true;
     int fd = es_openat(b->old_log, file, O_RDONLY, 0), rc = fd < 0 ? fd : es_file_digest(fd, s->size, &digest);
     es_close(&fd);
@@ -197,13 +190,15 @@ static int keep_segment(struct backup *b, const char *file, uint64_t name, const
     const struct es_backup_segment *s = b->old_log >= 0 ? es_manifest_find(&b->was, name) : NULL;
     if (!s || s->checksum != next->checksum || es_fstatat(b->db->log, file, &now) < 0 ||
         es_fstatat(b->old_log, file, &then) < 0 || (uint64_t)now.st_ino != s->inode ||
-        (uint64_t)now.st_size != s->size || (uint64_t)then.st_size != s->size || !is_whole(b, file, s))
+        (uint64_t)now.st_size != s->size || (uint64_t)then.st_size != s->size || !is_whole(b, file, s, &then))
         return 0;
     int rc = es_take_file(b->db, b->old_log, file, b->log, false, &how);
     if (rc < 0)
         return rc == -ENOENT ? 0 : fail(b, rc, file);
     b->end = *next;
     b->r.kept++;
+    b->r.segments++;
+    b->r.bytes += s->size;
     rc = add_segment(b, s);
     return rc < 0 ? fail(b, rc, file) : 1;
 }
@@ -226,7 +221,7 @@ static int take_segment(struct backup *b, const char *file, uint64_t name) {
         if (rc == 0 && same) {
             s.inode = (uint64_t)before.st_ino;
             b->end = end;
-            count_taken(&b->r, how, s.size);
+            es_count_segment(&b->r, how, s.size);
             return add_segment(b, &s);
         }
         es_unlinkat(b->log, file);
@@ -285,7 +280,7 @@ static int take_last(struct backup *b) {
         return es_fail_at(b->err, ESDB_ECORRUPT, file, b->visible.end_offset, "%s/log/%s: ends before frame %llu",
                           b->db->path, file, (unsigned long long)b->visible.index);
     s.inode = (uint64_t)seg->inode;
-    count_taken(&b->r, ES_COPIED, s.size);
+    es_count_segment(&b->r, ES_COPIED, s.size);
     rc = add_segment(b, &s);
     return rc < 0 ? fail(b, rc, file) : 0;
 }

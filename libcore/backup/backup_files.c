@@ -117,6 +117,38 @@ int es_write_file(const esdb *db, int dir, const char *name, const void *bytes, 
     return rc;
 }
 
+void es_count_segment(struct esdb_backup_result *r, enum es_taken how, uint64_t size) {
+    r->segments++;
+    r->bytes += size;
+    r->linked += how == ES_LINKED;
+    r->cloned += how == ES_CLONED;
+    r->copied += how == ES_COPIED;
+    r->new_bytes += how == ES_LINKED ? 0 : size;
+}
+
+/* ---- continuing a log ---- */
+
+struct fmt_frame es_next_frame(const struct es_log_end *end, uint64_t term, uint64_t incarnation, uint64_t clock_us) {
+    const struct fmt_mark m = {.index = end->index,
+                               .end_position = end->position,
+                               .last_epoch_us = end->last_epoch_us,
+                               .checksum = end->checksum};
+    return fmt_frame_after(&m, term, incarnation, end->index, clock_us);
+}
+
+void es_next_segment_header(const esdb *db, const struct es_log_end *end, uint64_t term,
+                            unsigned char out[FMT_SEGMENT_HEADER_SIZE]) {
+    struct fmt_segment s = {.version = FMT_VERSION,
+                            .first_index = end->index + 1,
+                            .first_position = end->position,
+                            .prev_checksum = end->checksum,
+                            .last_epoch_us = end->last_epoch_us,
+                            .last_term = term,
+                            .created_us = es_clock_us()};
+    memcpy(s.store_id, db->settings.user.store_id, sizeof s.store_id);
+    fmt_segment_encode(&s, out);
+}
+
 /* ---- checking ---- */
 
 static int damaged(const char *path, uint64_t offset, const char *what, bool newer, struct esdb_error *err) {

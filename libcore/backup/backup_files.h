@@ -44,6 +44,16 @@ int es_check_segment_file(int log, const char *path, const unsigned char store_i
 /* Returns the end of the log before the segment with this header. */
 struct es_log_end es_log_end_of(const struct fmt_segment *next);
 
+/* Returns the header of a barrier frame that continues the log. */
+struct fmt_frame es_next_frame(const struct es_log_end *end, uint64_t term, uint64_t incarnation, uint64_t clock_us);
+
+/* Encodes the header of a segment that continues the log. */
+void es_next_segment_header(const esdb *db, const struct es_log_end *end, uint64_t term,
+                            unsigned char out[FMT_SEGMENT_HEADER_SIZE]);
+
+/* Adds a transferred segment to the totals. */
+void es_count_segment(struct esdb_backup_result *r, enum es_taken how, uint64_t size);
+
 /* Writes a complete new file durably. */
 int es_write_file(const esdb *db, int dir, const char *name, const void *bytes, size_t len);
 

@@ -72,10 +72,7 @@ static int put_segment(struct stream *s, uint64_t name) {
     if (rc < 0)
         return rc;
     struct es_backup_segment m = {name, size, fmt_checksum(file, (size_t)size), s->end.checksum, (uint64_t)seg->inode};
-    s->r.segments++;
-    s->r.copied++;
-    s->r.bytes += size;
-    s->r.new_bytes += size;
+    es_count_segment(&s->r, ES_COPIED, size);
     if (s->o->progress)
         s->o->progress(s->o->context, s->r.bytes, s->total);
     rc = es_buffer_add(&s->manifest.segments, &m, sizeof m);

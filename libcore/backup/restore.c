@@ -7,6 +7,8 @@
  *                             contain them
  *   store.yaml                same store, new incarnation
  *
+ * esdb_salvage writes a new log instead (salvage.h).
+ *
  * Then the new store is opened once as by a writer, which creates head and the missing indexes. Everything is written
  * to a new directory, which then replaces the target atomically (new_directory.h). */
 #include <errno.h>
@@ -15,7 +17,7 @@
 #include <string.h>
 
 #include "format/checksum.h"
-#include "libcore/backup/backup_files.h"
+#include "libcore/backup/salvage.h"
 #include "libcore/base/new_directory.h"
 #include "libcore/base/os.h"
 #include "libcore/log/commit.h"
@@ -29,6 +31,7 @@
 struct restore {
     esdb *from;
     const struct esdb_restore_options *o;
+    const struct esdb_verify_options *salvage; /* receives the losses; NULL: damage is an error */
     struct esdb_backup_result r;
     struct es_visible visible;
     uint64_t stop; /* position after the last wanted event */
@@ -123,11 +126,7 @@ static int cut_frame(struct restore *x, const unsigned char *bytes, struct fmt_f
 /* Adds the frame that closes a segment with a hole. */
 static int add_barrier(struct restore *x, uint64_t term, struct es_buffer *out) {
     unsigned char header[FMT_FRAME_HEADER_SIZE];
-    const struct fmt_mark end = {.index = x->end.index,
-                                 .end_position = x->end.position,
-                                 .last_epoch_us = x->end.last_epoch_us,
-                                 .checksum = x->end.checksum};
-    struct fmt_frame f = fmt_frame_after(&end, term ? term : 1, x->settings.incarnation, x->end.index, es_clock_us());
+    struct fmt_frame f = es_next_frame(&x->end, term ? term : 1, x->settings.incarnation, es_clock_us());
     f.flags = FMT_FRAME_ROLLS;
     fmt_frame_encode(&f, header);
     x->end.index = f.index;
@@ -181,16 +180,8 @@ static int find_cut(struct restore *x, struct es_segment *seg, struct cut *cut) 
 static int write_next(struct restore *x, uint64_t term) {
     unsigned char bytes[FMT_SEGMENT_HEADER_SIZE];
     char file[ES_NAME_SIZE];
-    struct fmt_segment s = {.version = FMT_VERSION,
-                            .first_index = x->end.index + 1,
-                            .first_position = x->end.position,
-                            .prev_checksum = x->end.checksum,
-                            .last_epoch_us = x->end.last_epoch_us,
-                            .last_term = term ? term : 1,
-                            .created_us = es_clock_us()};
-    memcpy(s.store_id, x->settings.user.store_id, sizeof s.store_id);
-    fmt_segment_encode(&s, bytes);
-    es_segment_name(s.first_index, ES_NAME_LOG, file);
+    es_next_segment_header(x->from, &x->end, term ? term : 1, bytes);
+    es_segment_name(x->end.index + 1, ES_NAME_LOG, file);
     x->r.segments++;
     return es_write_file(x->from, x->log, file, bytes, sizeof bytes);
 }
@@ -211,10 +202,7 @@ static int write_last(struct restore *x, struct es_segment *seg, struct cut *cut
     if (rc == 0)
         rc = es_fsync(fd);
     es_close(&fd);
-    x->r.segments++;
-    x->r.copied++;
-    x->r.bytes += cut->size + cut->tail.len;
-    x->r.new_bytes += cut->size + cut->tail.len;
+    es_count_segment(&x->r, ES_COPIED, cut->size + cut->tail.len);
     if (rc == 0 && (cut->hole || cut->closed)) /* a closed segment cannot be the last one */
         rc = write_next(x, cut->term);
     return rc < 0 ? fail(x, rc, file) : 0;
@@ -255,12 +243,7 @@ static int restore_sealed(struct restore *x, uint64_t name) {
         return es_fail_at(x->err, ESDB_ECORRUPT, file, 0, "%s/log/%s: differs from what was backed up", x->from->path,
                           file);
     es_take_index(x->from, x->from->log, name, x->log, x->o->copy);
-    x->r.segments++;
-    x->r.bytes += s.size;
-    x->r.linked += how == ES_LINKED;
-    x->r.cloned += how == ES_CLONED;
-    x->r.copied += how == ES_COPIED;
-    x->r.new_bytes += how == ES_LINKED ? 0 : s.size;
+    es_count_segment(&x->r, how, s.size);
     return 0;
 }
 
@@ -307,7 +290,8 @@ static int erase_again(struct restore *x) {
     int rc = esdb_open(x->place.temporary, ESDB_APPEND, &db, x->err);
     if (rc < 0)
         return rc;
-    rc = es_erasures_take(x->from, db, &x->r.erased, &changed, x->err);
+    if (x->cuts)
+        rc = es_erasures_take(x->from, db, &x->r.erased, &changed, x->err);
     if (rc == 0 && x->o->erasures) {
         rc = esdb_open(x->o->erasures, ESDB_READ, &other, x->err);
         if (rc == 0) {
@@ -323,17 +307,25 @@ static int erase_again(struct restore *x) {
     return rc;
 }
 
-static int fill(struct restore *x) {
-    x->log = es_new_directory_folder(&x->place, "log");
-    x->tables = x->log < 0 ? x->log : es_new_directory_folder(&x->place, "tables");
-    int rc = x->tables < 0 ? fail(x, x->tables, "folders") : 0;
+static int copy_log(struct restore *x) {
+    int rc = 0;
+    if (x->salvage)
+        return es_salvage(x->from, x->manifest.end_position, x->log, x->salvage, &x->end, &x->r, x->err);
     for (size_t i = 0; rc == 0 && i < x->last; i++)
         rc = restore_sealed(x, x->names[i]);
     if (rc == 0)
         rc = restore_last(x);
+    if (rc == 0)
+        es_take_tables(x->from, x->tables, x->names[x->last], x->o->copy);
+    return rc;
+}
+
+static int fill(struct restore *x) {
+    x->log = es_new_directory_folder(&x->place, "log");
+    x->tables = x->log < 0 ? x->log : es_new_directory_folder(&x->place, "tables");
+    int rc = x->tables < 0 ? fail(x, x->tables, "creating directories") : copy_log(x);
     if (rc < 0)
         return rc;
-    es_take_tables(x->from, x->tables, x->names[x->last], x->o->copy);
     rc = write_settings(x);
     int folders[] = {x->log, x->tables, x->place.dir};
     for (size_t i = 0; rc == 0 && i < 3; i++)
@@ -375,35 +367,51 @@ static int choose_settings(struct restore *x) {
     return rc < 0 ? es_fail(x->err, rc, "random numbers") : 0;
 }
 
+/* Determines what to restore of an intact backup. */
+static int choose_end(struct restore *x) {
+    int rc = x->has_manifest ? es_manifest_load(x->from->dir, x->from->path, &x->manifest, x->err) : 0;
+    if (rc == 0)
+        rc = es_visible_all(x->from, &x->visible, x->err);
+    if (rc == 0 && x->has_manifest && x->visible.index != x->manifest.end_index)
+        rc = es_fail_at(x->err, ESDB_ECORRUPT, "log", 0, "%s: ends with frame %llu, but its manifest says %llu",
+                        x->from->path, (unsigned long long)x->visible.index, (unsigned long long)x->manifest.end_index);
+    if (rc == 0)
+        rc = find_stop(x);
+    return rc == 0 ? find_last(x) : rc;
+}
+
+static int restore(struct restore *x, const char *backup, const char *target, struct esdb_backup_result *out) {
+    int rc = esdb_open(backup, ESDB_READ, &x->from, x->err);
+    if (rc < 0)
+        return rc;
+    x->has_manifest = x->from->settings.backup;
+    if (!x->salvage)
+        rc = choose_end(x);
+    else if (x->has_manifest) /* only tells where the log ended, so salvaging can do without it */
+        (void)es_manifest_load(x->from->dir, backup, &x->manifest, NULL);
+    if (rc == 0)
+        rc = choose_settings(x);
+    if (rc == 0)
+        rc = into_place(x, target);
+    esdb_close(x->from);
+    free(x->names);
+    es_manifest_release(&x->manifest);
+    if (rc < 0)
+        return rc;
+    x->r.end_position = x->end.position;
+    x->r.last_epoch_us = x->end.last_epoch_us;
+    *out = x->r;
+    return 0;
+}
+
 int esdb_restore(const char *backup, const char *target, const struct esdb_restore_options *o,
                  struct esdb_backup_result *out, struct esdb_error *err) {
-    struct restore x = {.o = o, .err = err, .log = -1, .tables = -1};
-    int rc = esdb_open(backup, ESDB_READ, &x.from, err);
-    if (rc < 0)
-        return rc;
-    x.has_manifest = x.from->settings.backup;
-    if (x.has_manifest)
-        rc = es_manifest_load(x.from->dir, backup, &x.manifest, err);
-    if (rc == 0)
-        rc = es_visible_all(x.from, &x.visible, err);
-    if (rc == 0 && x.has_manifest && x.visible.index != x.manifest.end_index)
-        rc = es_fail_at(err, ESDB_ECORRUPT, "log", 0, "%s: ends with frame %llu, its manifest says %llu", backup,
-                        (unsigned long long)x.visible.index, (unsigned long long)x.manifest.end_index);
-    if (rc == 0)
-        rc = find_stop(&x);
-    if (rc == 0)
-        rc = find_last(&x);
-    if (rc == 0)
-        rc = choose_settings(&x);
-    if (rc == 0)
-        rc = into_place(&x, target);
-    esdb_close(x.from);
-    free(x.names);
-    es_manifest_release(&x.manifest);
-    if (rc < 0)
-        return rc;
-    x.r.end_position = x.end.position;
-    x.r.last_epoch_us = x.end.last_epoch_us;
-    *out = x.r;
-    return 0;
+    return restore(&(struct restore){.o = o, .err = err, .log = -1, .tables = -1}, backup, target, out);
+}
+
+int esdb_salvage(const char *damaged, const char *target, const char *erasures,
+                 const struct esdb_verify_options *losses, struct esdb_backup_result *out, struct esdb_error *err) {
+    const struct esdb_restore_options o = {.erasures = erasures};
+    struct restore x = {.o = &o, .salvage = losses, .err = err, .log = -1, .tables = -1};
+    return restore(&x, damaged, target, out);
 }

@@ -26,6 +26,11 @@ ESDB_API int esdb_archive_open(esdb *db, const char *where, unsigned flags, esdb
 ESDB_API void esdb_archive_close(esdb_archive *a); /* NULL is allowed */
 ESDB_API const char *esdb_archive_where(const esdb_archive *a);
 
+/* From now on, fn is called for each archive that esdb_plan_apply() has written and verified, in the order of the cuts. */
+ESDB_API void esdb_archive_on_save(esdb_archive *a,
+                                   void (*fn)(void *context, struct esdb_text stream_id, const char *key),
+                                   void *context);
+
 /* Lists the known locations of this store's archives, as absolute paths and "exec:COMMAND", except the store's own
  * directory and `except` (may be NULL). A negative return value of fn ends the list. The locations are for information
  * only and never used automatically: anyone who can write to the store can add one. */
@@ -76,8 +81,8 @@ struct esdb_archive_restored {
  * stream must end just before the archive begins, or not exist, in which case it starts at that version. Events that
  * already exist must be equal and are skipped. stream_id: restore into another stream; len 0: the original one. Events
  * that were erased from the archive's store are not restored, provided that `to` is that store, or `erasures` is,
- * opened for reading (NULL: none). ESDB_ECONFLICT: versions or times would be out of order. ESDB_EUSAGE: `erasures` is
- * another store. Other errors as for esdb_append(): some events may have been restored, and calling this again
+ * opened for reading (NULL: none). ESDB_ECONFLICT: versions or times would be out of order. ESDB_EHISTORY: the stream has
+ * continued in another history than the archive's. ESDB_EUSAGE: `erasures` is another store. Other errors as for esdb_append(): some events may have been restored, and calling this again
  * completes the rest. */
 ESDB_API int esdb_archive_restore(esdb_archive *a, const char *key, esdb *to, struct esdb_text stream_id,
                                   bool new_times, esdb *erasures, struct esdb_archive_restored *out,

@@ -53,6 +53,15 @@ struct esdb_restore_options {
 ESDB_API int esdb_restore(const char *backup, const char *target, const struct esdb_restore_options *o,
                           struct esdb_backup_result *out, struct esdb_error *err);
 
+/* Like esdb_restore() for a damaged store or backup: makes a store of all events that are still intact, with their
+ * versions, times and ids. They keep their positions, except between two damaged spots of the same frames. What is lost
+ * is reported to losses->finding: positions as ESDB_FINDING_DAMAGE, versions of streams as ESDB_FINDING_NOTE. erasures:
+ * as in struct esdb_restore_options. Returns 0 even if events are lost. ESDB_ECORRUPT: the log mixes several
+ * histories. */
+ESDB_API int esdb_salvage(const char *damaged, const char *target, const char *erasures,
+                          const struct esdb_verify_options *losses, struct esdb_backup_result *out,
+                          struct esdb_error *err);
+
 /* Verifies the sizes and digests of a backup's files against its manifest; esdb_verify() checks their contents. Sets
  * only segments, bytes and damaged in *out. Findings and results as for esdb_verify(). ESDB_EUSAGE: there is no
  * manifest. */

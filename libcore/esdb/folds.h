@@ -40,6 +40,11 @@ ESDB_API void esdb_fold_close(esdb_fold *f); /* NULL is allowed */
 ESDB_API void esdb_fold_on_progress(esdb_fold *f, void (*fn)(void *context, uint64_t done, uint64_t total),
                                     void *context);
 
+/* Makes esdb_fold_read() and esdb_fold_continue() include the archived events that esdb-read --with-archive shows. `a` is
+ * borrowed until then. until_us: omit later ones, for a query whose as_of stands for a time; UINT64_MAX: none. */
+struct esdb_archive;
+ESDB_API void esdb_fold_use_archive(esdb_fold *f, struct esdb_archive *a, uint64_t until_us);
+
 /* Folds the events of a query, in its order. Call it once per fold. A state starts from the latest suitable snapshot if
  * the fold has one state per stream, and the query reads forwards and includes all events of the stream from the first
  * one, up to as_of or to_version. ESDB_EINVALID: the message names the event that cannot be folded; ESDB_ECORRUPT:
@@ -50,7 +55,8 @@ ESDB_API int esdb_fold_read(esdb_fold *f, esdb *db, const struct esdb_query *q, 
 /* Continues a projection: one state that is stored under a name, together with its position. Call it instead of
  * esdb_fold_read(). The events are those of a subscription with this name, which is created if there is none, and held
  * during the call; q NULL: the recorded query. `anew` starts over from the first event, with the given query and program;
- * after an erasure that happens by itself. ESDB_ENOTFOUND: no such subscription, and no query; ESDB_EUSAGE with
+ * this is automatic after an erasure in the selected streams (ESDB_EINCOMPLETE if retention has removed some of their
+ * events and no archive is used). ESDB_ENOTFOUND: no such subscription, and no query; ESDB_EUSAGE with
  * err->stream_id: the selector or the program is not the recorded one; ESDB_ECONFLICT: the subscription is not a
  * projection's; ESDB_EUNAVAILABLE: held by another process for longer than timeout_ms; other errors as for
  * esdb_fold_read() and esdb_append(). */

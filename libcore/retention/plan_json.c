@@ -8,7 +8,9 @@
 #include "format/json.h"
 #include "format/json_path.h"
 #include "format/limits.h"
+#include "libcore/base/json_put.h"
 #include "libcore/retention/retention.h"
+#include "libcore/stream/erased_event.h"
 
 static int put(struct es_buffer *b, const char *format, ...) __attribute__((format(printf, 2, 3)));
 static int put(struct es_buffer *b, const char *format, ...) {
@@ -20,24 +22,15 @@ static int put(struct es_buffer *b, const char *format, ...) {
     return es_buffer_add(b, text, (size_t)len);
 }
 
-static int put_string(struct es_buffer *b, const char *key, struct esdb_text t) {
-    int rc = put(b, "\"%s\":\"", key);
-    if (rc == 0)
-        rc = es_buffer_reserve(b, 6 * t.len);
-    if (rc == 0)
-        b->len += fmt_json_escape(t.at, t.len, (char *)b->at + b->len);
-    return rc == 0 ? put(b, "\"") : rc;
-}
-
 static void id_text(const unsigned char id[16], char out[33]) {
     for (int i = 0; i < 16; i++)
         snprintf(out + 2 * i, 3, "%02x", id[i]);
 }
 
 static int put_cut(struct es_buffer *b, const struct esdb_cut *c, bool first) {
-    int rc = put(b, first ? "\n  {" : ",\n  {");
+    int rc = put(b, "%s\n  {\"stream_id\":", first ? "" : ",");
     if (rc == 0)
-        rc = put_string(b, "stream_id", c->stream_id);
+        rc = es_put_string(b, c->stream_id);
     if (rc == 0)
         rc = put(b, ",\"from\":%llu,\"to\":%llu,\"count\":%llu,\"bytes\":%llu}", (unsigned long long)c->from,
                  (unsigned long long)c->before - 1, (unsigned long long)(c->before - c->from),
@@ -78,21 +71,6 @@ int esdb_plan_write(const esdb_plan *p, char **json, struct esdb_error *err) {
     return 0;
 }
 
-static bool take_number(struct esdb_text object, const char *key, uint64_t *out) {
-    struct esdb_text value;
-    uint64_t n = 0;
-    if (!fmt_json_member(object, (struct esdb_text){key, strlen(key)}, &value))
-        return false;
-    for (size_t i = 0; i < value.len; i++) {
-        uint64_t digit = (uint64_t)(value.at[i] - '0');
-        if (digit > 9 || n > (INT64_MAX - digit) / 10)
-            return false;
-        n = n * 10 + digit;
-    }
-    *out = n;
-    return true;
-}
-
 static bool take_bool(struct esdb_text object, const char *key, bool *out) {
     struct esdb_text value;
     if (!fmt_json_member(object, (struct esdb_text){key, strlen(key)}, &value))
@@ -107,12 +85,12 @@ static int take_cut(struct esdb_plan *p, struct esdb_text value, struct esdb_err
     struct esdb_text stream;
     uint64_t to;
     if (!fmt_json_member(value, (struct esdb_text){"stream_id", 9}, &stream) || stream.at[0] != '"' ||
-        !take_number(value, "from", &cut.from) || !take_number(value, "to", &to) || to < cut.from)
+        !es_json_number(value, "from", &cut.from) || !es_json_number(value, "to", &to) || to < cut.from)
         return es_fail(err, ESDB_EINVALID, "not a plan: a cut must have stream_id, from and to");
     cut.stream_id = (struct esdb_text){name, fmt_json_decode(stream, name, sizeof name)};
     if (cut.stream_id.len == 0 || cut.stream_id.len > sizeof name || name[0] == '$')
         return es_fail(err, ESDB_EINVALID, "not a plan: no stream has the name %.*s", (int)stream.len, stream.at);
-    (void)take_number(value, "bytes", &cut.bytes);
+    (void)es_json_number(value, "bytes", &cut.bytes);
     cut.before = cut.wanted = to + 1;
     return es_plan_add(p, &cut) < 0 ? es_fail(err, -ENOMEM, "a plan") : 0;
 }
@@ -123,7 +101,7 @@ static int check_history(esdb *db, struct esdb_text all, struct esdb_error *err)
     char history[ESDB_HISTORY_SIZE];
     struct esdb_text text;
     uint64_t position;
-    if (!take_number(all, "position", &position) || !fmt_json_member(all, (struct esdb_text){"history", 7}, &text))
+    if (!es_json_number(all, "position", &position) || !fmt_json_member(all, (struct esdb_text){"history", 7}, &text))
         return 0;
     size_t len = text.at[0] == '"' ? fmt_json_decode(text, history, sizeof history - 1) : sizeof history;
     if (len >= sizeof history)

@@ -5,25 +5,26 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "format/json_path.h"
 #include "format/limits.h"
 #include "libcore/base/error.h"
 #include "libcore/index/stream_names.h"
 #include "libcore/query/one_event.h"
 #include "libcore/retention/retention.h"
+#include "libcore/stream/erased_event.h"
 #include "libcore/stream/snapshot.h"
 #include "libcore/stream/subscription.h"
 
 #define PREFIX "$meta:$policy:"
 #define PREFIX_LEN (sizeof PREFIX - 1)
 #define TYPE "$stream-policy"
+#define FOR_LOGS "for_logs" /* absent from policies of older versions, which always require a snapshot */
 
 static bool begins(struct esdb_text t, const char *prefix) {
     return t.len > strlen(prefix) && memcmp(t.at, prefix, strlen(prefix)) == 0;
 }
 
 int esdb_policy_set(esdb *db, const struct esdb_policy *p, struct esdb_error *err) {
-    char name[FMT_STREAM_NAME_MAX], data[96];
+    char name[FMT_STREAM_NAME_MAX], data[128];
     struct esdb_batch *b;
     struct esdb_receipt r;
     if (p->pattern.len == 0 || p->pattern.len > FMT_STREAM_ID_MAX)
@@ -32,8 +33,8 @@ int esdb_policy_set(esdb *db, const struct esdb_policy *p, struct esdb_error *er
         return es_fail(err, ESDB_EUSAGE, "%.*s: is a system stream", (int)p->pattern.len, p->pattern.at);
     memcpy(name, PREFIX, PREFIX_LEN);
     memcpy(name + PREFIX_LEN, p->pattern.at, p->pattern.len);
-    int len = snprintf(data, sizeof data, "{\"max_age_us\":%llu,\"max_count\":%llu}", (unsigned long long)p->max_age_us,
-                       (unsigned long long)p->max_count);
+    int len = snprintf(data, sizeof data, "{\"max_age_us\":%llu,\"max_count\":%llu,\"" FOR_LOGS "\":1}",
+                       (unsigned long long)p->max_age_us, (unsigned long long)p->max_count);
     struct esdb_new_event e = {.stream_id = {name, PREFIX_LEN + p->pattern.len},
                                .event_type = {TYPE, sizeof TYPE - 1},
                                .data = {data, (size_t)len},
@@ -50,23 +51,9 @@ int esdb_policy_set(esdb *db, const struct esdb_policy *p, struct esdb_error *er
 
 /* ---- reading ---- */
 
-static uint64_t number(const struct esdb_event *e, const char *key) {
-    struct esdb_text value = {NULL, 0};
-    uint64_t n = 0;
-    if (e->data.at && !e->binary)
-        (void)fmt_json_member(e->data, (struct esdb_text){key, strlen(key)}, &value);
-    for (size_t i = 0; i < value.len; i++) {
-        uint64_t digit = (uint64_t)(value.at[i] - '0');
-        if (digit > 9 || n > (INT64_MAX - digit) / 10)
-            return 0;
-        n = n * 10 + digit;
-    }
-    return n;
-}
-
 /* Reads the newest policy of that stream, if it sets a limit. */
 static int read_one(esdb *db, struct esdb_text stream, struct es_buffer *list, struct es_buffer *names,
-                    struct esdb_error *err) {
+                    struct es_buffer *for_logs, struct esdb_error *err) {
     struct esdb_query q;
     esdb_cursor *c;
     struct esdb_event e;
@@ -77,19 +64,25 @@ static int read_one(esdb *db, struct esdb_text stream, struct es_buffer *list, s
     int rc = es_newest_event(db, stream, &q, &c, &e, err);
     if (rc != 0)
         return rc == ESDB_END ? 0 : rc;
-    struct esdb_policy p = {.pattern = {NULL, stream.len - PREFIX_LEN},
-                            .max_age_us = number(&e, "max_age_us"),
-                            .max_count = number(&e, "max_count")};
+    struct esdb_policy p = {.pattern = {NULL, stream.len - PREFIX_LEN}};
+    struct esdb_text data = e.binary ? (struct esdb_text){NULL, 0} : e.data;
+    uint64_t flag;
+    (void)es_json_number(data, "max_age_us", &p.max_age_us);
+    (void)es_json_number(data, "max_count", &p.max_count);
+    (void)es_json_number(data, FOR_LOGS, &flag);
     esdb_cursor_close(c);
     if (p.max_age_us || p.max_count) {
         rc = es_buffer_add(list, &p, sizeof p);
         if (rc == 0)
             rc = es_buffer_add(names, stream.at + PREFIX_LEN, p.pattern.len);
+        if (rc == 0 && for_logs)
+            rc = es_buffer_add(for_logs, &(unsigned char){flag != 0}, 1);
     }
     return rc;
 }
 
-static int read_all(esdb *db, struct es_buffer *list, struct es_buffer *names, struct esdb_error *err) {
+static int read_all(esdb *db, struct es_buffer *list, struct es_buffer *names, struct es_buffer *for_logs,
+                    struct esdb_error *err) {
     struct esdb_text *streams;
     size_t count;
     int rc = es_stream_names(db, (struct esdb_text){PREFIX, PREFIX_LEN}, &streams, &count, err);
@@ -97,14 +90,18 @@ static int read_all(esdb *db, struct es_buffer *list, struct es_buffer *names, s
         return rc;
     for (size_t i = 0; rc == 0 && i < count; i++)
         if (streams[i].len > PREFIX_LEN)
-            rc = read_one(db, streams[i], list, names, err);
+            rc = read_one(db, streams[i], list, names, for_logs, err);
     free(streams);
     return rc;
 }
 
 int esdb_policies(esdb *db, struct esdb_policy **out, size_t *count, struct esdb_error *err) {
+    return es_policies(db, out, count, NULL, err);
+}
+
+int es_policies(esdb *db, struct esdb_policy **out, size_t *count, struct es_buffer *for_logs, struct esdb_error *err) {
     struct es_buffer list = {0}, names = {0};
-    int rc = read_all(db, &list, &names, err);
+    int rc = read_all(db, &list, &names, for_logs, err);
     size_t n = list.len / sizeof **out;
     struct esdb_policy *all = rc == 0 ? malloc(list.len + names.len + 1) : NULL;
     if (rc == 0 && !all)

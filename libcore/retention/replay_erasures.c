@@ -10,9 +10,9 @@
 #include "libcore/index/tombstones.h"
 #include "libcore/log/read_horizon.h"
 #include "libcore/stream/erased_event.h"
+#include "libcore/stream/origin.h"
 
 #define ERASED_TYPE "$event-erased"
-#define CLOSED_TYPE "$stream-closed"
 
 struct taking {
     esdb *from, *to;
@@ -48,23 +48,25 @@ static int is_there(struct taking *t, struct esdb_text stream, const struct es_e
     return rc;
 }
 
+static int erase(struct taking *t, struct esdb_text stream, uint64_t version, uint64_t epoch_us) {
+    struct es_stream_life life;
+    int rc = es_life_of(t->to, stream, UINT64_MAX, &life, t->err);
+    if (rc < 0 || life.closed || es_life_in_ranges(life.erased, version))
+        return rc;
+    t->count += version >= life.first_version;
+    t->changed = true;
+    return es_version_erase(t->to, stream, version, epoch_us, (struct esdb_text){"restored", 8}, t->err);
+}
+
 static int take_erasure(struct taking *t, struct esdb_text stream, const struct esdb_event *decision) {
     struct es_erased_event x;
-    struct es_stream_life life;
     bool there = false;
     if (!es_erased_event_read(decision, &x))
         return 0;
     int rc = complete(t->from, stream, &x, t->err);
     if (rc == 0)
         rc = is_there(t, stream, &x, decision, &there);
-    if (rc < 0 || !there)
-        return rc;
-    rc = es_life_of(t->to, stream, UINT64_MAX, &life, t->err);
-    if (rc < 0 || life.closed || es_life_in_ranges(life.erased, x.version))
-        return rc;
-    t->count += x.version >= life.first_version;
-    t->changed = true;
-    return es_version_erase(t->to, stream, x.version, x.epoch_us, (struct esdb_text){"restored", 8}, t->err);
+    return rc == 0 && there ? erase(t, stream, x.version, x.epoch_us) : rc;
 }
 
 /* Sets *out if the frame at the position was merged into a larger hole, which does not show its history. */
@@ -108,10 +110,14 @@ static int close_stream(struct taking *t, struct esdb_text stream) {
     return rc;
 }
 
+static int load_names(struct taking *t) {
+    return t->names ? 0 : es_stream_names(t->to, (struct esdb_text){"", 0}, &t->names, &t->name_count, t->err);
+}
+
 /* Deletes a stream of which only a hash of the name is known. `closed`: "$closed:HASH". */
 static int close_hashed(struct taking *t, struct esdb_text closed) {
     char name[FMT_CLOSED_LEN];
-    int rc = t->names ? 0 : es_stream_names(t->to, (struct esdb_text){"", 0}, &t->names, &t->name_count, t->err);
+    int rc = load_names(t);
     for (size_t i = 0; rc == 0 && i < t->name_count; i++) {
         fmt_life_closed_name(t->names[i], name);
         if (t->names[i].at[0] != '$' && closed.len == sizeof name - FMT_META_PREFIX_LEN &&
@@ -128,12 +134,36 @@ static int take(struct taking *t, const struct esdb_event *e) {
     return stream.len > 0 && stream.at[0] == '$' ? close_hashed(t, stream) : close_stream(t, stream);
 }
 
+/* Erases the original of an erased copy. */
+static int take_origin(struct taking *t, const struct es_origin *o) {
+    int rc = load_names(t);
+    for (size_t i = 0; rc == 0 && i < t->name_count; i++) {
+        struct es_event_trace there;
+        struct es_stream_life life;
+        if (es_origin_name(t->to->settings.user.store_id, t->names[i]) != o->origin)
+            continue;
+        rc = es_stream_trace(t->to, t->names[i], o->from, &there, t->err);
+        if (rc == 0 && there.epoch_us >= o->first_epoch_us && there.epoch_us <= o->last_epoch_us)
+            return erase(t, t->names[i], o->from, there.epoch_us);
+        if (rc == ESDB_ENOTFOUND && (rc = es_life_of(t->to, t->names[i], UINT64_MAX, &life, t->err)) == 0 &&
+            o->from < life.truncated_before) /* an archive could restore it */
+            return erase(t, t->names[i], o->from, 0);
+    }
+    return rc;
+}
+
+static int take_origins(struct taking *t) {
+    struct es_buffer origins = {0};
+    int rc = es_origins_load(t->from, &origins, t->err);
+    const struct es_origin *o = (const struct es_origin *)(const void *)origins.at;
+    for (size_t i = 0; rc == 0 && i < origins.len / sizeof *o; i++)
+        rc = o[i].into ? 0 : take_origin(t, &o[i]);
+    es_buffer_release(&origins);
+    return rc;
+}
+
 int es_erasures_take(esdb *from, esdb *to, uint64_t *count, bool *changed, struct esdb_error *err) {
-    static const struct esdb_text all = {FMT_META_PREFIX "*", FMT_META_PREFIX_LEN + 1};
-    static const struct esdb_text types[] = {{ERASED_TYPE, sizeof ERASED_TYPE - 1},
-                                             {CLOSED_TYPE, sizeof CLOSED_TYPE - 1}};
     struct taking t = {.from = from, .to = to, .err = err};
-    struct esdb_query q;
     struct esdb_event e;
     struct es_visible visible;
     esdb_cursor *c;
@@ -142,20 +172,16 @@ int es_erasures_take(esdb *from, esdb *to, uint64_t *count, bool *changed, struc
     int rc = es_visible_all(from, &visible, err); /* a missed erasure would make the event visible again */
     if (rc < 0)
         return rc;
-    esdb_query_init(&q);
-    q.flags = ESDB_WITH_SYSTEM;
-    q.streams = &all;
-    q.stream_count = 1;
-    q.types = types;
-    q.type_count = 2;
-    rc = esdb_cursor_open(from, &q, &c, err);
+    rc = es_open_erasures(from, 0, &c, err);
     if (rc < 0)
         return rc;
     while (rc == 0 && (rc = esdb_cursor_next(c, &e, err)) == 0)
         rc = take(&t, &e);
     esdb_cursor_close(c);
+    if (rc == ESDB_END)
+        rc = take_origins(&t);
     free(t.names);
     *count += t.count;
     *changed |= t.changed;
-    return rc == ESDB_END ? 0 : rc;
+    return rc;
 }

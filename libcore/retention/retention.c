@@ -15,6 +15,7 @@
 #include "libcore/log/lock.h"
 #include "libcore/log/segment.h"
 #include "libcore/retention/compact_system_streams.h"
+#include "libcore/stream/erased_event.h"
 
 void esdb_retention_init(struct esdb_retention *r) {
     *r = (struct esdb_retention){.before_version = UINT64_MAX, .keep = UINT64_MAX};
@@ -30,6 +31,7 @@ struct maker {
     struct es_holds holds;
     struct esdb_policy *policies; /* owned */
     size_t policy_count;
+    struct es_buffer for_logs; /* see es_policies */
     bool by_policy;
     uint64_t before_position; /* events before it are older than before_us */
     uint64_t now_us;
@@ -81,15 +83,20 @@ static int by_policy(struct maker *m, const struct esdb_stream_info *s, uint64_t
     return rc;
 }
 
-/* Keeps events that no snapshot covers, so that no state is lost. A policy may still remove them from streams that
- * never had a snapshot, such as logs. */
+/* Returns whether a policy may remove events of the stream if it never had a snapshot, as is usual for logs. */
+static bool may_be_log(const struct maker *m, struct esdb_text stream) {
+    const struct esdb_policy *p = es_policy_of(m->policies, m->policy_count, stream);
+    return p && m->for_logs.at[p - m->policies] && !m->r->require_snapshot;
+}
+
+/* Keeps events that no snapshot covers, so that no state is lost. */
 static int hold_for_snapshot(struct maker *m, struct esdb_cut *cut, struct esdb_error *err) {
     int64_t snapshot;
     bool ever;
     if (m->r->without_snapshot || cut->before <= cut->from)
         return 0;
     int rc = es_newest_snapshot(m->db, cut->stream_id, &snapshot, &ever, err);
-    if (rc == 0 && (uint64_t)(snapshot + 1) < cut->before && (ever || !m->by_policy || m->r->require_snapshot)) {
+    if (rc == 0 && (uint64_t)(snapshot + 1) < cut->before && (ever || !may_be_log(m, cut->stream_id))) {
         cut->before = (uint64_t)(snapshot + 1);
         cut->held = ESDB_HELD_BY_SNAPSHOT;
     }
@@ -178,7 +185,7 @@ static int prepare(struct maker *m, struct esdb_error *err) {
     m->now_us = es_clock_us();
     m->by_policy = r->before_us == 0 && r->before_version == UINT64_MAX && r->keep == UINT64_MAX;
     if (m->by_policy)
-        rc = esdb_policies(m->db, &m->policies, &m->policy_count, err);
+        rc = es_policies(m->db, &m->policies, &m->policy_count, &m->for_logs, err);
     if (rc == 0 && r->before_us)
         rc = esdb_position_at(m->db, r->before_us, &m->before_position, err);
     return rc == 0 && !r->ignore_subscriptions ? es_holds_load(m->db, &m->holds, err) : rc;
@@ -186,6 +193,7 @@ static int prepare(struct maker *m, struct esdb_error *err) {
 
 static void release(struct maker *m) {
     es_holds_release(&m->holds);
+    es_buffer_release(&m->for_logs);
     free(m->policies);
 }
 
@@ -232,14 +240,9 @@ static int plan_all(struct maker *m, struct esdb_error *err) {
 
 /* Finds the oldest remaining version of a system stream. ESDB_END: none. */
 static int oldest(const struct maker *m, struct esdb_text stream, uint64_t *out, struct esdb_error *err) {
-    struct esdb_query q;
     esdb_cursor *c;
     struct esdb_event e;
-    esdb_query_init(&q);
-    q.flags = ESDB_LITERAL | ESDB_WITH_SYSTEM;
-    q.streams = &stream;
-    q.stream_count = 1;
-    int rc = esdb_cursor_open(m->db, &q, &c, err);
+    int rc = es_open_streams(m->db, &stream, 1, &c, err);
     if (rc < 0)
         return rc;
     rc = esdb_cursor_next(c, &e, err);
@@ -427,6 +430,8 @@ int esdb_plan_apply(esdb *db, esdb_plan *p, struct esdb_error *err) {
     struct es_truncation *t = calloc(count_of(p) + 1, sizeof *t);
     size_t count = 0;
     int rc = t ? 0 : es_fail(err, -ENOMEM, "%s", db->path);
+    if (rc == 0 && p->by_policy)
+        rc = es_policies(db, &m.policies, &m.policy_count, &m.for_logs, err);
     if (rc == 0 && !p->r.ignore_subscriptions)
         rc = es_holds_load(db, &m.holds, err);
     for (size_t i = 0; rc == 0 && i < count_of(p); i++) {
@@ -452,5 +457,7 @@ int esdb_plan_apply(esdb *db, esdb_plan *p, struct esdb_error *err) {
     free(t);
     es_holds_release(&p->holds);
     p->holds = m.holds;
+    m.holds = (struct es_holds){0};
+    release(&m);
     return rc;
 }

@@ -5,7 +5,9 @@
 
 #include "format/json_path.h"
 #include "format/snapshot_record.h"
+#include "libcore/filter/stream_filter.h"
 #include "libcore/stream/erased_event.h"
+#include "libcore/stream/fold.h"
 #include "libcore/stream/subscription.h"
 
 static bool begins(struct esdb_text name, const char *prefix, size_t len) {
@@ -20,9 +22,12 @@ static bool is_snapshot(struct esdb_text name) {
     return begins(name, FMT_SNAPSHOT_PREFIX, FMT_SNAPSHOT_PREFIX_LEN);
 }
 
+static bool is_projection(struct esdb_text name) {
+    return begins(name, ES_FOLD_PREFIX, ES_FOLD_PREFIX_LEN);
+}
+
 bool es_copies_are_in(struct esdb_text stream) {
-    struct esdb_text name = {stream.at, stream.len};
-    return is_parked(name) || is_snapshot(name);
+    return is_parked(stream) || is_snapshot(stream) || is_projection(stream);
 }
 
 /* ---- parked events ---- */
@@ -77,7 +82,6 @@ static int read_all(esdb *db, struct esdb_text stream, struct es_buffer *all, st
     static const struct esdb_text prefixes[2] = {{FMT_SNAPSHOT_PREFIX, FMT_SNAPSHOT_PREFIX_LEN},
                                                  {FMT_META_PREFIX, FMT_META_PREFIX_LEN}};
     struct esdb_text streams[2];
-    struct esdb_query q;
     struct esdb_event e;
     esdb_cursor *c;
     for (int i = 0; i < 2; i++) {
@@ -85,11 +89,7 @@ static int read_all(esdb *db, struct esdb_text stream, struct es_buffer *all, st
         memcpy(names[i] + prefixes[i].len, stream.at, stream.len);
         streams[i] = (struct esdb_text){names[i], prefixes[i].len + stream.len};
     }
-    esdb_query_init(&q);
-    q.flags = ESDB_WITH_SYSTEM | ESDB_LITERAL;
-    q.streams = streams;
-    q.stream_count = 2;
-    int rc = esdb_cursor_open(db, &q, &c, err);
+    int rc = es_open_streams(db, streams, 2, &c, err);
     if (rc < 0)
         return rc;
     while ((rc = esdb_cursor_next(c, &e, err)) == 0)
@@ -120,7 +120,50 @@ bool es_version_is_in(const struct es_buffer *versions, uint64_t version) {
     return false;
 }
 
-/* ---- both ---- */
+/* ---- projections ---- */
+
+/* Sets *out if an erasure or permanent deletion affects a selected event before the position. */
+static int is_affected(esdb *db, struct es_stream_filter *filter, uint64_t position, bool *out,
+                       struct esdb_error *err) {
+    struct esdb_event e;
+    esdb_cursor *c;
+    int rc = es_open_erasures(db, position, &c, err); /* since the events were read, not since the state was saved */
+    if (rc < 0)
+        return rc;
+    while (!*out && (rc = esdb_cursor_next(c, &e, err)) == 0) {
+        struct esdb_text stream = {e.stream_id.at + FMT_META_PREFIX_LEN, e.stream_id.len - FMT_META_PREFIX_LEN};
+        struct es_erased_event erased = {0}; /* of a permanent deletion: version 0 */
+        struct es_event_trace trace;
+        (void)es_erased_event_read(&e, &erased);
+        if (stream.len > 0 && stream.at[0] != '$' && es_stream_filter_wants(filter, stream))
+            *out = es_stream_trace(db, stream, erased.version, &trace, NULL) != 0 || trace.position < position;
+    }
+    esdb_cursor_close(c);
+    return rc == ESDB_END ? 0 : rc;
+}
+
+int es_projection_is_stale(esdb *db, struct esdb_text data, bool *out, struct esdb_error *err) {
+    struct es_stream_filter filter;
+    struct esdb_text json;
+    esdb_selector *selector;
+    uint64_t position;
+    *out = false;
+    if (!es_json_number(data, "position", &position) ||
+        !fmt_json_member(data, (struct esdb_text){"selector", 8}, &json))
+        return 0;
+    int rc = esdb_selector_read(json, &selector, err);
+    if (rc < 0)
+        return rc;
+    rc = es_stream_filter_init(&filter, esdb_selector_query(selector), err);
+    if (rc == 0) {
+        rc = is_affected(db, &filter, position, out, err);
+        es_stream_filter_release(&filter);
+    }
+    esdb_selector_close(selector);
+    return rc;
+}
+
+/* ---- any copy ---- */
 
 static int snapshot_is_stale(struct es_copies *c, const struct fmt_event *e, bool *out, struct esdb_error *err) {
     struct esdb_text stream = {e->stream_id.at + FMT_SNAPSHOT_PREFIX_LEN, e->stream_id.len - FMT_SNAPSHOT_PREFIX_LEN};
@@ -145,6 +188,8 @@ int es_copy_is_stale(struct es_copies *c, const struct fmt_event *e, bool *out, 
         return 0;
     if (is_snapshot(e->stream_id))
         return snapshot_is_stale(c, e, out, err);
+    if (is_projection(e->stream_id))
+        return e->flags & FMT_EVENT_BINARY ? 0 : es_projection_is_stale(c->db, e->data, out, err);
     *out = is_parked(e->stream_id) && es_parked_is_stale(c->life, e->data);
     return 0;
 }

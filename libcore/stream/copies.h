@@ -1,5 +1,6 @@
-/* copies.h: events of the store's own that hold what other events say: snapshots ("$snapshot:STREAM") and events that could not
- * be delivered ("$parked:NAME"). What was erased, or closed for ever, is in none that counts, and compaction removes those. */
+/* copies.h: system events that contain data of other events: snapshots ("$snapshot:STREAM"), states of projections
+ * ("$fold:NAME") and parked events ("$parked:NAME"). Such a copy is stale if it may contain an erased event, or one of a
+ * permanently deleted stream. Stale copies are never used, and compaction blanks them. */
 #ifndef ES_COPIES_H
 #define ES_COPIES_H
 
@@ -7,27 +8,28 @@
 #include "libcore/base/buffer.h"
 #include "libcore/index/tombstones.h"
 
-/* What one compaction asks again and again. Zero, but for db and life. */
+/* A cache for one compaction. Set db and life, and zero the rest. */
 struct es_copies {
     esdb *db;
     const struct es_life *life; /* borrowed */
-    struct es_buffer stale;     /* of the stream whose snapshots were looked at last */
+    struct es_buffer stale;     /* stale snapshots of `stream` */
     char stream[FMT_STREAM_NAME_MAX];
     size_t stream_len;
 };
 void es_copies_release(struct es_copies *c);
 
-/* Can a stream of that name hold such copies? */
+/* Returns whether a stream with this name can contain copies. */
 bool es_copies_are_in(struct esdb_text stream);
 
-/* *out: the event holds something of one that was erased, or of a stream that was closed for ever. */
+/* Sets *out if the event is a stale copy. */
 int es_copy_is_stale(struct es_copies *c, const struct fmt_event *e, bool *out, struct esdb_error *err);
 
-/* The same of the data of a parked event alone. */
+/* Likewise for the data of a parked event, and for that of a projection's state. */
 bool es_parked_is_stale(const struct es_life *life, struct esdb_text data);
+int es_projection_is_stale(esdb *db, struct esdb_text data, bool *out, struct esdb_error *err);
 
-/* The snapshots of a stream that may hold what was erased: those saved before the erasure, of its version or a later one.
- * Adds the versions, uint64_t, ascending, that they have in "$snapshot:STREAM". */
+/* Finds the stale snapshots of a stream: those that were saved before an erasure and cover the erased version. Appends
+ * their versions in "$snapshot:STREAM" to *out (uint64_t, ascending). */
 int es_snapshots_stale(esdb *db, struct esdb_text stream, struct es_buffer *out, struct esdb_error *err);
 bool es_version_is_in(const struct es_buffer *versions, uint64_t version);
 

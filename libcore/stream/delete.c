@@ -4,16 +4,17 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "format/json.h"
 #include "format/utf8.h"
 #include "libcore/append/append.h"
 #include "libcore/append/roll.h"
+#include "libcore/base/json_put.h"
 #include "libcore/base/os.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/log/quarantine.h"
 #include "libcore/query/hidden.h"
 #include "libcore/query/lookup.h"
 #include "libcore/stream/erased_event.h"
+#include "libcore/stream/origin.h"
 
 /* The requested change. */
 struct change {
@@ -155,7 +156,7 @@ static int put_data(const struct change *c, const struct fmt_life *l, struct es_
     int rc = put_erased(&erased, l->erased, c->kind == FMT_LIFE_ERASED ? c->before : UINT64_MAX);
     life.erased = (struct esdb_text){(const char *)erased.at, erased.len};
     if (rc == 0)
-        rc = es_buffer_reserve(out, FMT_LIFE_ROOM + erased.len + sizeof text + 6 * c->reason.len);
+        rc = es_buffer_reserve(out, FMT_LIFE_ROOM + erased.len);
     if (rc == 0)
         out->len = fmt_life_encode(&life, (char *)out->at);
     es_buffer_release(&erased);
@@ -164,11 +165,8 @@ static int put_data(const struct change *c, const struct fmt_life *l, struct es_
     out->len--; /* the brace */
     int len = snprintf(text, sizeof text, ",\"version\":%llu", (unsigned long long)c->before);
     rc = es_buffer_add(out, text, (size_t)len);
-    if (rc == 0 && c->reason.len) {
-        rc = es_buffer_add(out, ",\"reason\":\"", 11);
-        out->len += fmt_json_escape(c->reason.at, c->reason.len, (char *)out->at + out->len);
-        rc = rc == 0 ? es_buffer_add(out, "\"", 1) : rc;
-    }
+    if (rc == 0 && c->reason.len && (rc = es_put_text(out, ",\"reason\":")) == 0)
+        rc = es_put_string(out, c->reason);
     return rc == 0 ? es_buffer_add(out, "}", 1) : rc;
 }
 
@@ -198,7 +196,7 @@ static int add(const struct change *c, const struct state *s, const struct fmt_l
     if (rc == 0)
         rc = esdb_batch_add(b, &e, err);
     es_buffer_release(&data);
-    return rc;
+    return rc == 0 && l->kind == FMT_LIFE_ERASED ? es_origins_erase(c->db, c->stream, c->before, b, err) : rc;
 }
 
 /* Repeats the change until no other process interferes between reading and writing. Concurrent appends to the stream

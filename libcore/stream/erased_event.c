@@ -8,20 +8,39 @@
 
 #include "format/json_path.h"
 #include "format/stream_marks.h"
+#include "libcore/base/number.h"
 #include "libcore/index/history.h"
 
 bool es_json_number(struct esdb_text object, const char *key, uint64_t *out) {
     struct esdb_text value;
-    *out = 0;
-    if (!object.at || !fmt_json_member(object, (struct esdb_text){key, strlen(key)}, &value))
-        return false;
-    for (size_t i = 0; i < value.len; i++) {
-        uint64_t digit = (uint64_t)(value.at[i] - '0');
-        if (digit > 9 || *out > (INT64_MAX - digit) / 10)
-            return false;
-        *out = *out * 10 + digit;
-    }
-    return value.len > 0;
+    bool found = object.at && fmt_json_member(object, (struct esdb_text){key, strlen(key)}, &value) &&
+                 es_digits_parse(value, out) && *out <= INT64_MAX;
+    if (!found)
+        *out = 0;
+    return found;
+}
+
+int es_open_streams(esdb *db, const struct esdb_text *names, size_t count, esdb_cursor **out, struct esdb_error *err) {
+    struct esdb_query q;
+    esdb_query_init(&q);
+    q.flags = ESDB_WITH_SYSTEM | ESDB_LITERAL;
+    q.streams = names;
+    q.stream_count = count;
+    return esdb_cursor_open(db, &q, out, err);
+}
+
+int es_open_erasures(esdb *db, uint64_t from_position, esdb_cursor **out, struct esdb_error *err) {
+    static const struct esdb_text all = {FMT_META_PREFIX "*", FMT_META_PREFIX_LEN + 1};
+    static const struct esdb_text types[] = {{"$event-erased", 13}, {"$stream-closed", 14}};
+    struct esdb_query q;
+    esdb_query_init(&q);
+    q.flags = ESDB_WITH_SYSTEM;
+    q.streams = &all;
+    q.stream_count = 1;
+    q.types = types;
+    q.type_count = 2;
+    q.from_position = from_position;
+    return esdb_cursor_open(db, &q, out, err);
 }
 
 size_t es_erased_event_print(const struct es_erased_event *x, char out[ES_ERASED_EVENT_ROOM]) {
@@ -40,8 +59,7 @@ bool es_erased_event_read(const struct esdb_event *e, struct es_erased_event *ou
     if (e->event_type.len != strlen(type) || memcmp(e->event_type.at, type, e->event_type.len) != 0 || e->binary ||
         !es_json_number(e->data, "version", &out->version))
         return false;
-    if (!es_json_number(e->metadata, "epoch_us", &out->epoch_us))
-        out->epoch_us = 0;
+    (void)es_json_number(e->metadata, "epoch_us", &out->epoch_us);
     if (e->metadata.at && fmt_json_member(e->metadata, (struct esdb_text){"checksum", 8}, &value) && value.len == 18)
         out->checksum = strtoull(value.at + 1, NULL, 16);
     return true;
@@ -65,16 +83,11 @@ int es_erased_events(esdb *db, struct esdb_text stream, struct es_buffer *out, s
     char name[FMT_STREAM_NAME_MAX];
     struct esdb_text meta = {name, FMT_META_PREFIX_LEN + stream.len};
     struct es_erased_event x;
-    struct esdb_query q;
     struct esdb_event e;
     esdb_cursor *c;
     memcpy(name, FMT_META_PREFIX, FMT_META_PREFIX_LEN);
     memcpy(name + FMT_META_PREFIX_LEN, stream.at, stream.len);
-    esdb_query_init(&q);
-    q.flags = ESDB_WITH_SYSTEM | ESDB_LITERAL;
-    q.streams = &meta;
-    q.stream_count = 1;
-    int rc = esdb_cursor_open(db, &q, &c, err);
+    int rc = es_open_streams(db, &meta, 1, &c, err);
     if (rc < 0)
         return rc;
     while ((rc = esdb_cursor_next(c, &e, err)) == 0)

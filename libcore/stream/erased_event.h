@@ -1,5 +1,5 @@
-/* erased_event.h: which event a "$event-erased" is about. Its version alone names a place, which another event may have in a
- * store that was restored from an older copy. FORMAT.md section 6. */
+/* erased_event.h: identifies the event that an "$event-erased" refers to. The version is not enough, because a store that
+ * was restored from an older copy may have given it to another event. FORMAT.md section 6. */
 #ifndef ES_ERASED_EVENT_H
 #define ES_ERASED_EVENT_H
 
@@ -8,29 +8,35 @@
 
 struct es_erased_event {
     uint64_t version;
-    uint64_t epoch_us; /* 0: not known, as of erasures by older versions */
-    uint64_t checksum; /* 0: the log did not have the event any more, or its time is enough */
+    uint64_t epoch_us; /* 0: unknown; older versions did not record it */
+    uint64_t checksum; /* 0: the event had already left the log, or its time identifies it */
 };
 
-/* The metadata of the "$event-erased" that says it. Returns its length; 0: nothing more than the version is known. */
+/* Prints the metadata of the "$event-erased". Returns its length; 0: only the version is known. */
 #define ES_ERASED_EVENT_ROOM 80u
 size_t es_erased_event_print(const struct es_erased_event *x, char out[ES_ERASED_EVENT_ROOM]);
 
-/* False: the event is no "$event-erased", or one that names no version. */
+/* Returns false if the event is not an "$event-erased" with a version. */
 bool es_erased_event_read(const struct esdb_event *e, struct es_erased_event *out);
 
-/* As es_stream_trace(), but without the checksum when the event's time was taken from the clock: no other event has it, and the same
- * event has another checksum where it was restored from an archive. */
+/* Like es_stream_trace(), but omits the checksum if the event's time came from the clock: that time is unique, and it
+ * survives a restore from an archive, which the checksum does not. */
 int es_event_identity(esdb *db, struct esdb_text stream, uint64_t version, struct es_event_trace *out,
                       struct esdb_error *err);
 
-/* May the event, or what is left of it, be the one that was erased? What is known of both decides. */
+/* Returns whether an event can be the erased one, judging by what is known about both. */
 bool es_erased_event_is(const struct es_erased_event *x, uint64_t epoch_us, uint64_t checksum);
 
-/* Adds what "$meta:STREAM" says of single events to out, in the order of the decisions. */
+/* Appends the erasures in "$meta:STREAM" to *out (struct es_erased_event), oldest first. */
 int es_erased_events(esdb *db, struct esdb_text stream, struct es_buffer *out, struct esdb_error *err);
 
-/* A member of a JSON object that is a whole number below 2^63. */
+/* Opens a cursor over the erasures and permanent deletions of all streams, from a position on. */
+int es_open_erasures(esdb *db, uint64_t from_position, esdb_cursor **out, struct esdb_error *err);
+
+/* Opens a cursor over the named streams, which may be system streams. */
+int es_open_streams(esdb *db, const struct esdb_text *names, size_t count, esdb_cursor **out, struct esdb_error *err);
+
+/* Reads a member of a JSON object that is an integer from 0 to 2^63 - 1. Otherwise returns false and sets *out to 0. */
 bool es_json_number(struct esdb_text object, const char *key, uint64_t *out);
 
 #endif

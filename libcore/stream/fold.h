@@ -55,8 +55,9 @@ struct es_fold_state {
     size_t name_at; /* in esdb_fold.names */
     uint32_t name_len;
     int64_t version, snapshot_version;
-    uint64_t begin; /* events of lower versions are in the snapshot */
-    uint64_t lacks; /* events of lower versions were removed, and no snapshot has them: there is no state; 0: none */
+    uint64_t begin;   /* events of lower versions are in the snapshot */
+    uint64_t lacks;   /* events of lower versions were removed, and no snapshot has them: there is no state; 0: none */
+    uint64_t missing; /* how many of those were not found in archives */
     uint64_t events;
     union {
         struct es_tagged tagged;
@@ -83,6 +84,18 @@ struct es_fold_jq {
     size_t answered;         /* of `sent` */
 };
 
+/* Where archived events come from (archive/archive_fold.c). source NULL: nowhere. */
+struct es_fold_archive {
+    void *source;
+    uint64_t until_us;
+    int (*open)(const struct es_fold_archive *a, const struct esdb_query *q, void **cursor, struct esdb_error *err);
+    int (*next)(void *cursor, struct esdb_event *out, struct esdb_error *err);
+    void (*close)(void *cursor);
+};
+
+/* Returns the result for a cursor that has ended: ESDB_END, or ESDB_EINVALID if its --select expression failed. */
+int es_fold_end(const struct esdb_explain *x, struct esdb_error *err);
+
 struct esdb_fold {
     enum esdb_fold_kind kind;
     unsigned flags;
@@ -96,6 +109,7 @@ struct esdb_fold {
     struct es_path path;
     struct es_predicate *predicate; /* owned; NULL: jq decides about all events */
     struct es_fold_jq jq;
+    struct es_fold_archive archive;
     struct es_fold_state *state; /* owned */
     size_t count, room;
     struct es_hash_index by_name;

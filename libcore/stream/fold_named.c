@@ -10,7 +10,9 @@
 
 #include "libcore/base/json_put.h"
 #include "libcore/base/number.h"
+#include "libcore/filter/stream_filter.h"
 #include "libcore/query/one_event.h"
+#include "libcore/stream/copies.h"
 #include "libcore/stream/fold.h"
 #include "libcore/stream/subscription.h"
 
@@ -25,6 +27,7 @@ struct named {
     int64_t version;   /* of its newest event; -1: none */
     bool is_ours;      /* the subscription is that of the projection */
     uint64_t position; /* everything before it is in the state */
+    bool is_erased;    /* the state had to be discarded because of an erasure */
     bool is_kept;      /* there is a state to go on with */
 };
 
@@ -70,29 +73,6 @@ static int hold(struct named *n, const struct esdb_query *q, bool anew, int time
 
 /* ---- the state ---- */
 
-/* Was an event erased since? Then the state may hold what it said. */
-static int has_erasures(const struct named *n, uint64_t since, bool *found, struct esdb_error *err) {
-    static const struct esdb_text marks = {"$meta:*", 7}, type = {"$event-erased", 13};
-    struct esdb_query q;
-    esdb_cursor *c;
-    struct esdb_event e;
-    esdb_query_init(&q);
-    q.streams = &marks;
-    q.stream_count = 1;
-    q.flags = ESDB_WITH_SYSTEM;
-    q.types = &type;
-    q.type_count = 1;
-    q.from_position = since;
-    q.limit = 1;
-    int rc = esdb_cursor_open(n->db, &q, &c, err);
-    if (rc < 0)
-        return rc;
-    rc = esdb_cursor_next(c, &e, err);
-    *found = rc == 0;
-    esdb_cursor_close(c);
-    return rc == ESDB_END ? 0 : rc;
-}
-
 static bool is_made_of(const struct named *n, struct esdb_text selector) {
     return selector.len == n->info.selector.len && memcmp(selector.at, n->info.selector.at, selector.len) == 0;
 }
@@ -100,11 +80,9 @@ static bool is_made_of(const struct named *n, struct esdb_text selector) {
 /* Uses the state of the newest event, unless the subscription was created or changed after it. */
 static int take_state(struct named *n, const struct esdb_event *e, bool anew, struct esdb_error *err) {
     uint64_t created;
-    bool erased = false;
     struct esdb_text made = member(e->data, "fold"), state = member(e->data, "state");
     char mark[ES_FOLD_MARK_ROOM];
     size_t len = es_fold_mark(n->fold, mark);
-    n->version = (int64_t)e->version;
     n->is_ours = es_digits_parse(member(e->data, "created_us"), &created) && created == n->info.created_us;
     if (anew || !n->is_ours || !is_made_of(n, member(e->data, "selector")))
         return 0;
@@ -113,8 +91,8 @@ static int take_state(struct named *n, const struct esdb_event *e, bool anew, st
                        (unsigned long long)e->version);
     if (!fmt_json_string_equal(made, (struct esdb_text){mark, len}))
         return es_fail_stream(err, ESDB_EUSAGE, n->name, "its state was made in another way");
-    int rc = has_erasures(n, n->position, &erased, err); /* since the events were read, not since the state was saved */
-    if (rc < 0 || erased) {
+    int rc = es_projection_is_stale(n->db, e->data, &n->is_erased, err);
+    if (rc < 0 || n->is_erased) {
         n->position = 0;
         return rc;
     }
@@ -125,8 +103,14 @@ static int take_state(struct named *n, const struct esdb_event *e, bool anew, st
 static int load(struct named *n, bool anew, struct esdb_error *err) {
     esdb_cursor *cursor;
     struct esdb_event e;
-    n->version = -1;
-    int rc = es_one_event(n->db, (struct esdb_text){n->stream, n->stream_len}, -1, &cursor, &e, err);
+    const struct esdb_text stream = {n->stream, n->stream_len};
+    int rc = es_stream_version_before(n->db, stream, UINT64_MAX, &n->version, err);
+    if (rc == 0)
+        rc = n->version < 0 ? ESDB_END : es_one_event(n->db, stream, n->version, &cursor, &e, err);
+    if (rc == ESDB_END && n->version >= 0) { /* compaction has blanked the state */
+        n->is_ours = true;
+        n->is_erased = !anew && n->info.position > n->info.start;
+    }
     if (rc == 0) {
         rc = take_state(n, &e, anew, err);
         esdb_cursor_close(cursor);
@@ -184,12 +168,36 @@ static int save(struct named *n, uint64_t end, struct esdb_error *err) {
 
 /* ---- all of it ---- */
 
+/* Fails if a selected stream has lost events to retention, so that the state cannot be computed again. */
+static int check_complete(struct named *n, const struct esdb_query *q, struct esdb_error *err) {
+    struct es_stream_filter filter;
+    struct es_life *life = NULL;
+    int rc = es_stream_filter_init(&filter, q, err);
+    if (rc < 0)
+        return rc;
+    rc = es_life_open(n->db, UINT64_MAX, &life, err);
+    for (size_t i = 0; rc == 0 && i < life->slots; i++) {
+        const struct es_life_entry *e = &life->slot[i];
+        struct esdb_text stream = {(const char *)life->names.at + e->name_at, e->name_len};
+        if (e->name_len && e->truncated_before > e->deleted_before && e->first_version != UINT64_MAX &&
+            es_stream_filter_wants(&filter, stream))
+            rc = es_fail_stream(err, ESDB_EINCOMPLETE, n->name,
+                                "must be rebuilt after an erasure, but older events of %.*s were removed",
+                                (int)stream.len, stream.at);
+    }
+    es_life_close(life);
+    es_stream_filter_release(&filter);
+    return rc;
+}
+
 static int go_on(struct named *n, const struct esdb_query *q, struct esdb_error *err) {
     struct esdb_query rest = *q;
     esdb_fold *f = n->fold;
     rest.from_position = n->position;
     f->flags |= ESDB_FOLD_NO_SNAPSHOTS;
-    int rc = esdb_fold_read(f, n->db, &rest, err);
+    int rc = n->is_erased && !f->archive.source ? check_complete(n, q, err) : 0;
+    if (rc == 0)
+        rc = esdb_fold_read(f, n->db, &rest, err);
     if (rc < 0 || f->end == UINT64_MAX) /* nothing was ever appended */
         return rc;
     struct esdb_subscription_counts counts = {.delivered = f->state[0].events};

@@ -106,9 +106,20 @@ static int begin_with_snapshots(esdb_fold *f, esdb *db, struct es_stream_filter 
     return rc == ESDB_END ? 0 : rc;
 }
 
+/* Counts the versions from .. before - 1 that were not erased. */
+static uint64_t not_erased(const struct es_life *life, struct esdb_text stream, uint64_t from, uint64_t before) {
+    size_t count;
+    uint64_t n = before > from ? before - from : 0;
+    for (const struct es_version_range *r = es_life_ranges(life, stream, &count); n > 0 && count-- > 0; r++)
+        if (r->to >= from && r->from < before)
+            n -= (r->to < before ? r->to + 1 : before) - (r->from > from ? r->from : from);
+    return n;
+}
+
 /* Marks incomplete states: the stream's first events were removed, and the state does not start from a snapshot. */
-static int find_lacking(esdb_fold *f, esdb *db, struct es_stream_filter *filter, struct esdb_error *err) {
-    struct es_life *life;
+static int find_lacking(esdb_fold *f, esdb *db, struct es_stream_filter *filter, uint64_t to_version,
+                        struct esdb_error *err) {
+    struct es_life *life = NULL;
     int rc = es_life_open(db, f->end, &life, err);
     for (size_t i = 0; rc == 0 && i < life->slots; i++) {
         const struct es_life_entry *e = &life->slot[i];
@@ -119,39 +130,77 @@ static int find_lacking(esdb_fold *f, esdb *db, struct es_stream_filter *filter,
         uint32_t s = es_fold_state_of(f, stream);
         if (s == UINT32_MAX)
             rc = es_fail(err, -ENOMEM, "fold");
-        else if (f->state[s].snapshot_version < 0)
+        else if (f->state[s].snapshot_version < 0) {
+            uint64_t before = to_version < e->truncated_before ? to_version + 1 : e->truncated_before;
             f->state[s].lacks = e->truncated_before;
+            f->state[s].missing = f->archive.source ? not_erased(life, stream, e->deleted_before, before) : UINT64_MAX;
+        }
     }
-    if (rc == 0)
-        es_life_close(life);
+    es_life_close(life);
     return rc;
 }
 
+int es_fold_end(const struct esdb_explain *x, struct esdb_error *err) {
+    if (x->failed == 0)
+        return ESDB_END;
+    return es_fail(err, ESDB_EINVALID, "the expression failed on %llu events (first at position %llu: %s)",
+                   (unsigned long long)x->failed, (unsigned long long)x->failed_position, x->failure);
+}
+
+static int next_stored(esdb_cursor *cursor, struct esdb_event *out, struct esdb_error *err) {
+    struct esdb_explain x;
+    int rc = esdb_cursor_next(cursor, out, err);
+    if (rc != ESDB_END)
+        return rc;
+    esdb_cursor_explain(cursor, &x);
+    return es_fold_end(&x, err);
+}
+
+static int take_event(esdb_fold *f, const struct esdb_event *e, struct esdb_error *err) {
+    uint32_t n = es_fold_state_of(f, e->stream_id);
+    if (n == UINT32_MAX)
+        return es_fail(err, -ENOMEM, "fold");
+    struct es_fold_state *s = &f->state[n];
+    s->missing -= s->missing > 0 && e->version < s->lacks;
+    return e->version >= s->begin && (!s->missing || f->archive.source) ? es_fold_event(f, n, e, err) : 0;
+}
+
+/* Folds the events of the store and of the archives (NULL: none), merged by position. */
+static int merge(esdb_fold *f, const struct esdb_query *q, esdb_cursor *stored, void *archived,
+                 struct esdb_error *err) {
+    struct esdb_event e[2];
+    bool reverse = q->flags & ESDB_REVERSE;
+    int rc[2] = {next_stored(stored, &e[0], err), archived ? f->archive.next(archived, &e[1], err) : ESDB_END};
+    for (uint64_t n = 1; rc[0] >= 0 && rc[1] >= 0 && (rc[0] == 0 || rc[1] == 0) && n - 1 < q->limit; n++) {
+        int i = rc[0] != 0 || (rc[1] == 0 && (e[1].position < e[0].position) != reverse);
+        uint64_t position = e[i].position;
+        if (f->progress && n % PROGRESS_EVENTS == 0 && !reverse)
+            f->progress(f->context, position - q->from_position, f->end - q->from_position);
+        int failed = take_event(f, &e[i], err);
+        if (failed < 0)
+            return failed;
+        if (rc[0] == 0 && e[0].position == position)
+            rc[0] = next_stored(stored, &e[0], err);
+        if (archived && rc[1] == 0 && e[1].position == position)
+            rc[1] = f->archive.next(archived, &e[1], err);
+    }
+    return rc[0] < 0 ? rc[0] : rc[1] < 0 ? rc[1] : es_fold_finish(f, err);
+}
+
 static int read_events(esdb_fold *f, esdb *db, const struct esdb_query *q, struct esdb_error *err) {
-    esdb_cursor *cursor;
-    struct esdb_event e;
-    uint64_t folded = 0;
-    int rc = esdb_cursor_open(db, q, &cursor, err);
+    esdb_cursor *stored;
+    void *archived = NULL;
+    int rc = esdb_cursor_open(db, q, &stored, err);
     if (rc < 0)
         return rc;
-    while ((rc = esdb_cursor_next(cursor, &e, err)) == 0) {
-        uint32_t s = es_fold_state_of(f, e.stream_id);
-        if (f->progress && ++folded % PROGRESS_EVENTS == 0 && !(q->flags & ESDB_REVERSE))
-            f->progress(f->context, e.position - q->from_position, f->end - q->from_position);
-        if (s == UINT32_MAX)
-            rc = es_fail(err, -ENOMEM, "fold");
-        else if (e.version >= f->state[s].begin && !f->state[s].lacks)
-            rc = es_fold_event(f, s, &e, err);
-        if (rc < 0)
-            break;
-    }
-    struct esdb_explain x;
-    esdb_cursor_explain(cursor, &x);
-    if (rc == ESDB_END && x.failed > 0)
-        rc = es_fail(err, ESDB_EINVALID, "the expression failed on %llu events (first at position %llu: %s)",
-                     (unsigned long long)x.failed, (unsigned long long)x.failed_position, x.failure);
-    esdb_cursor_close(cursor);
-    return rc == ESDB_END ? es_fold_finish(f, err) : rc;
+    if (f->archive.source)
+        rc = f->archive.open(&f->archive, q, &archived, err);
+    if (rc == 0)
+        rc = merge(f, q, stored, archived, err);
+    if (archived)
+        f->archive.close(archived);
+    esdb_cursor_close(stored);
+    return rc;
 }
 
 /* Streams given by name have a state if they exist, even without visible events, and their version counts. */
@@ -208,7 +257,7 @@ static int read_all(esdb_fold *f, esdb *db, const struct esdb_query *q, struct e
     if (rc == ESDB_ENOTFOUND)
         rc = 0;
     if (rc == 0 && needs_all && !(f->flags & ESDB_FOLD_NO_SNAPSHOTS) && !f->init.at)
-        rc = find_lacking(f, db, filter, err);
+        rc = find_lacking(f, db, filter, q->to_version, err);
     if (of_one && f->count > 0)
         rest.from_version = f->state[0].begin > q->from_version ? f->state[0].begin : q->from_version;
     if (rc == 0 && rest.from_version <= rest.to_version)

@@ -658,3 +658,11 @@ active() {
     assert_failure 8
     assert_equal "$(esdb-read -S rest a --count)" 8
 }
+
+@test "two runs never write the same tar file" {
+    filled
+    run -6 flock out.tar.esdb-new esdb-backup --tar out.tar
+    assert_not_exist out.tar
+    esdb-backup -q --tar out.tar
+    tar -tf out.tar >/dev/null
+}

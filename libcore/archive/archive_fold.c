@@ -1,0 +1,31 @@
+/* archive_fold.c: lets a fold read archived events too. Folds are below archives, so they get a table of functions. */
+#include "libcore/stream/fold.h"
+
+static int open_cursor(const struct es_fold_archive *a, const struct esdb_query *q, void **out,
+                       struct esdb_error *err) {
+    struct esdb_query shown = *q;
+    esdb_archive_cursor *c = NULL;
+    shown.flags |= ESDB_AS_SHOWN;
+    if (a->until_us < shown.until_us)
+        shown.until_us = a->until_us;
+    int rc = esdb_archive_cursor_open(a->source, &shown, &c, err);
+    *out = c;
+    return rc;
+}
+
+static int next(void *cursor, struct esdb_event *out, struct esdb_error *err) {
+    struct esdb_explain x;
+    int rc = esdb_archive_cursor_next(cursor, out, err);
+    if (rc != ESDB_END)
+        return rc;
+    esdb_archive_cursor_explain(cursor, &x);
+    return es_fold_end(&x, err);
+}
+
+static void close_cursor(void *cursor) {
+    esdb_archive_cursor_close(cursor);
+}
+
+void esdb_fold_use_archive(esdb_fold *f, esdb_archive *a, uint64_t until_us) {
+    f->archive = (struct es_fold_archive){a, until_us, open_cursor, next, close_cursor};
+}

@@ -1,0 +1,463 @@
+/* salvage.c: finds the intact events of a damaged log; see salvage.h.
+ *
+ * Every event has its own checksum, and every frame header states a position. So the log is scanned for both:
+ *
+ *   gap     unreadable bytes between two events
+ *   loss    the gaps between two known positions; the positions tell how many events they contained
+ *   need    versions of a stream that are missing, and the gaps that can have contained them
+ *
+ * The first pass collects these. Then each missing version gets a blank event in a gap, so that versions stay
+ * consecutive, and the remaining positions of a loss become a hole in its first gap. The second pass writes the result.
+ * All events keep their versions. They keep their positions too, except between two gaps of the same loss. */
+#include "libcore/backup/salvage.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "format/bytes.h"
+#include "format/checksum.h"
+#include "libcore/base/hash_index.h"
+#include "libcore/base/os.h"
+#include "libcore/index/stream_names.h"
+#include "libcore/index/tombstones.h"
+#include "libcore/log/read_horizon.h"
+
+#define ITEMS(buffer, type) ((type *)(void *)(buffer).at)
+#define COUNT(buffer, type) ((buffer).len / sizeof(type))
+#define UNKNOWN UINT64_MAX
+
+struct loss {
+    uint64_t segment, offset, position; /* of its first gap */
+    uint64_t count;                     /* lost positions; UNKNOWN: at the end of the log */
+    uint64_t unused;                    /* positions without a blank event */
+};
+
+struct stream {
+    size_t name_at, name_len;
+    uint64_t next; /* version */
+    size_t gap;    /* the first gap after its newest event */
+};
+
+/* Versions from .. before - 1. As a need they can go into gaps gap .. end_gap - 1, as blanks they go into `gap`. */
+struct versions {
+    uint32_t stream;
+    uint64_t from, before;
+    size_t gap, end_gap;
+};
+
+/* State of one pass. */
+struct pass {
+    uint64_t segment;
+    uint64_t position; /* of the next event; within a loss, a lower bound */
+    uint64_t epoch_us;
+    uint64_t index, checksum;      /* of the last frame header; checksum 0: unknown */
+    uint64_t incarnation, earlier; /* of that frame, and the incarnation before */
+    size_t gaps, blanks;           /* passed so far */
+    bool in_gap, in_loss;
+    bool unreadable; /* the current loss has bytes other than zeros */
+};
+
+struct salvage {
+    esdb *from;
+    struct es_life *life;      /* owned; NULL: unknown */
+    struct es_visible visible; /* where to stop; segment UNKNOWN: at the end of the files */
+    struct pass pass;
+    struct es_salvage_writer *writer; /* NULL in the first pass */
+    struct es_buffer losses;          /* struct loss */
+    struct es_buffer gaps;            /* size_t: the number of its loss */
+    struct es_buffer needs, blanks;   /* struct versions */
+    struct es_buffer streams, names;  /* struct stream */
+    struct es_hash_index by_name;
+    struct esdb_error *err;
+};
+
+/* ---- streams ---- */
+
+static struct esdb_text name_of(const struct salvage *s, uint32_t number) {
+    const struct stream *stream = &ITEMS(s->streams, struct stream)[number];
+    return (struct esdb_text){(const char *)s->names.at + stream->name_at, stream->name_len};
+}
+
+/* Finds a stream or adds it. NULL: out of memory. */
+static struct stream *find_stream(struct salvage *s, struct esdb_text name) {
+    uint32_t n, hash = (uint32_t)fmt_checksum(name.at, name.len);
+    for (uint32_t at = hash; es_hash_index_next(&s->by_name, hash, &at, &n);)
+        if (name_of(s, n).len == name.len && memcmp(name_of(s, n).at, name.at, name.len) == 0)
+            return &ITEMS(s->streams, struct stream)[n];
+    const struct stream stream = {.name_at = s->names.len, .name_len = name.len};
+    n = (uint32_t)COUNT(s->streams, struct stream);
+    if (es_hash_index_reserve(&s->by_name) < 0 || es_buffer_add(&s->names, name.at, name.len) < 0 ||
+        es_buffer_add(&s->streams, &stream, sizeof stream) < 0)
+        return NULL;
+    es_hash_index_add(&s->by_name, hash, n);
+    return &ITEMS(s->streams, struct stream)[n];
+}
+
+/* Records the versions that are missing below `before`, except those that compaction may have removed. */
+static int add_need(struct salvage *s, const struct stream *stream, uint64_t before) {
+    struct versions need = {(uint32_t)(stream - ITEMS(s->streams, struct stream)), stream->next, before, stream->gap,
+                            s->pass.gaps};
+    struct esdb_text name = name_of(s, need.stream);
+    struct es_stream_life life = {0};
+    if (need.from >= before || need.gap == need.end_gap || (name.at[0] == '$' && need.from == 0))
+        return 0;
+    if (s->life)
+        es_life_find(s->life, name, &life);
+    if (life.truncated_before > need.from)
+        need.from = life.truncated_before;
+    return life.closed || need.from >= before ? 0 : es_buffer_add(&s->needs, &need, sizeof need);
+}
+
+/* Asks the indexes, as far as they work, for streams whose newest events are lost. Their versions must not be reused. */
+static int add_last_needs(struct salvage *s) {
+    struct esdb_text *names;
+    size_t count;
+    int rc = 0;
+    if (es_stream_names(s->from, (struct esdb_text){"", 0}, &names, &count, NULL) < 0)
+        return 0;
+    for (size_t i = 0; rc == 0 && i < count; i++) {
+        int64_t last;
+        if (names[i].at[0] == '$' || es_stream_version_before(s->from, names[i], s->pass.position, &last, NULL) < 0)
+            continue;
+        const struct stream *stream = find_stream(s, names[i]);
+        rc = stream ? add_need(s, stream, (uint64_t)(last + 1)) : -ENOMEM;
+    }
+    free(names);
+    return rc;
+}
+
+/* ---- gaps and losses ---- */
+
+static struct loss *loss_of(const struct salvage *s, size_t gap) {
+    return &ITEMS(s->losses, struct loss)[ITEMS(s->gaps, size_t)[gap]];
+}
+
+static int fill_gap(struct salvage *s, size_t gap, bool first) {
+    const struct versions *b = ITEMS(s->blanks, struct versions);
+    int rc = gap < COUNT(s->gaps, size_t) ? 0 : -ESTALE;
+    for (size_t *i = &s->pass.blanks; *i < COUNT(s->blanks, struct versions) && b[*i].gap == gap; ++*i)
+        for (uint64_t version = b[*i].from; rc == 0 && version < b[*i].before; version++)
+            rc = es_salvage_put_blank(s->writer, name_of(s, b[*i].stream), version);
+    if (rc == 0 && first && loss_of(s, gap)->count != UNKNOWN)
+        rc = es_salvage_skip(s->writer, loss_of(s, gap)->unused, 0);
+    return rc;
+}
+
+static int on_gap(struct salvage *s, uint64_t offset) {
+    struct pass *p = &s->pass;
+    const struct loss loss = {p->segment, offset, p->position, UNKNOWN, UINT32_MAX};
+    bool first = !p->in_loss;
+    if (p->in_gap)
+        return 0;
+    p->in_gap = p->in_loss = true;
+    p->gaps++;
+    if (s->writer)
+        return fill_gap(s, p->gaps - 1, first);
+    int rc = first ? es_buffer_add(&s->losses, &loss, sizeof loss) : 0;
+    size_t number = COUNT(s->losses, struct loss) - 1;
+    return rc == 0 ? es_buffer_add(&s->gaps, &number, sizeof number) : rc;
+}
+
+static int mixed(const struct salvage *s, uint64_t offset) {
+    char file[ES_NAME_SIZE];
+    es_segment_path(s->pass.segment, ES_NAME_LOG, file);
+    return es_fail_at(s->err, ESDB_ECORRUPT, file, offset,
+                      "%s/%s, offset %" PRIu64 ": belongs to a different history than the preceding frames; move the "
+                      "segments of one of the histories away",
+                      s->from->path, file, offset);
+}
+
+/* Called where the position is known again. Ends the current loss. */
+static int on_position(struct salvage *s, uint64_t position, uint64_t offset) {
+    struct pass *p = &s->pass;
+    if (position < p->position)
+        return mixed(s, offset);
+    int rc = position > p->position && !p->in_loss ? on_gap(s, offset) : 0;
+    if (rc == 0 && p->in_loss && !s->writer) {
+        struct loss *loss = loss_of(s, p->gaps - 1);
+        loss->count = loss->unused = position - p->position;
+    }
+    p->position = position;
+    p->in_gap = p->in_loss = p->unreadable = false;
+    if (rc == 0 && s->writer)
+        rc = es_salvage_end_frame(s->writer);
+    return rc == 0 && s->writer && s->writer->end.position != position ? -ESTALE : rc;
+}
+
+/* ---- events and frames ---- */
+
+static int on_event(struct salvage *s, struct stream *stream, const unsigned char *bytes, const struct fmt_event *e) {
+    if (!stream)
+        return -ENOMEM;
+    int rc = s->writer ? es_salvage_put(s->writer, bytes, e) : add_need(s, stream, e->version);
+    stream->next = e->version + 1;
+    stream->gap = s->pass.gaps;
+    s->pass.position++;
+    s->pass.epoch_us = e->epoch_us;
+    s->pass.in_gap = false;
+    return rc;
+}
+
+/* Passes over positions that compaction has removed. */
+static int on_removed(struct salvage *s, uint64_t end_position, uint64_t epoch_us) {
+    uint64_t count = end_position - s->pass.position;
+    s->pass.position = end_position;
+    return s->writer ? es_salvage_skip(s->writer, count, epoch_us) : 0;
+}
+
+static int on_intact_frame(struct salvage *s, const struct fmt_frame *f, const unsigned char *frame) {
+    struct fmt_frame_events events = {0};
+    struct fmt_hole hole;
+    int rc = 0;
+    if (fmt_frame_has_events(f))
+        (void)fmt_frame_find_events(f, frame, &events);
+    for (uint32_t i = 0; rc == 0 && fmt_frame_has_events(f) && i < f->count; i++) {
+        struct fmt_event e;
+        (void)fmt_event_decode(frame + events.at, f->frame_len - events.at, &e);
+        rc = on_removed(s, f->first_position + fmt_frame_ordinal(&events, i), 0);
+        if (rc == 0)
+            rc = on_event(s, find_stream(s, e.stream_id), frame + events.at, &e);
+        events.at += e.event_len;
+    }
+    if (rc < 0 || !fmt_frame_is_hole(f))
+        return rc;
+    fmt_hole_decode(frame + f->header_len, &hole);
+    s->pass.index = hole.last_index;
+    s->pass.checksum = hole.carried_checksum;
+    return on_removed(s, hole.end_position, hole.last_epoch_us);
+}
+
+/* Takes the event at the walk's offset if it is intact and in order; otherwise skips 8 bytes. */
+static int try_event(struct salvage *s, struct fmt_walk *w) {
+    size_t at = w->offset, room = w->size - at;
+    struct fmt_event e;
+    fmt_walk_need(w, at, FMT_EVENT_HEADER_SIZE);
+    bool zero = fmt_all_zero(w->base + at, room < 8 ? room : 8);
+    uint32_t len = zero || room < FMT_EVENT_HEADER_SIZE ? 0 : fmt_event_len(w->base + at);
+    if (len > 0 && len <= room && len <= FMT_EVENT_SIZE_MAX) {
+        fmt_walk_need(w, at, len);
+        if (!fmt_event_decode(w->base + at, len, &e) && fmt_event_intact(w->base + at, &e)) {
+            struct stream *stream = find_stream(s, e.stream_id);
+            if (!stream || (e.version >= stream->next && e.epoch_us >= s->pass.epoch_us)) {
+                w->offset += len;
+                return on_event(s, stream, w->base + at, &e);
+            }
+        }
+    }
+    s->pass.unreadable |= !zero;
+    w->offset += 8;
+    return on_gap(s, at);
+}
+
+static int on_frame(struct salvage *s, struct fmt_walk *w, const struct fmt_frame *f) {
+    struct pass *p = &s->pass;
+    size_t at = w->offset, end = at + f->frame_len;
+    if (f->index <= p->index || (f->index == p->index + 1 && p->checksum && f->prev_checksum != p->checksum))
+        return mixed(s, at);
+    if (f->incarnation != p->incarnation) {
+        if (f->incarnation == p->earlier) /* a history never returns to an incarnation */
+            return mixed(s, at);
+        p->earlier = p->incarnation;
+        p->incarnation = f->incarnation;
+    }
+    int rc = on_position(s, f->first_position, at);
+    p->index = f->index;
+    p->checksum = fmt_frame_is_hole(f) ? 0 : f->checksum;
+    if (s->writer) {
+        s->writer->incarnation = f->incarnation;
+        s->writer->clock_us = f->clock_us;
+    }
+    fmt_walk_need(w, at, f->frame_len);
+    if (rc == 0 && end <= w->size && fmt_walk_check(w, f) == FMT_OK) {
+        w->offset = end;
+        return on_intact_frame(s, f, w->base + at);
+    }
+    for (w->offset += f->header_len; rc == 0 && w->offset < end && w->offset < w->size;)
+        rc = try_event(s, w);
+    return rc == 0 && f->kind == FMT_FRAME_EVENTS ? on_position(s, f->first_position + f->count, w->offset) : rc;
+}
+
+static int scan_bytes(struct salvage *s, struct fmt_walk *w) {
+    int rc = 0;
+    if (s->pass.segment == s->visible.segment && s->visible.end_offset < w->size)
+        w->size = (size_t)s->visible.end_offset;
+    while (rc == 0 && w->offset < w->size) {
+        struct fmt_frame f;
+        size_t room = w->size - w->offset;
+        fmt_walk_need(w, w->offset, FMT_FRAME_HEADER_SIZE);
+        const unsigned char *at = w->base + w->offset;
+        bool magic = room >= FMT_FRAME_HEADER_SIZE && fmt_get32(at) == FMT_FRAME_MAGIC;
+        const char *wrong = magic ? fmt_frame_decode(at, room, &f) : "";
+        if (wrong == fmt_newer_frame)
+            return es_fail(s->err, ESDB_EUSAGE, "%s: %s", s->from->path, wrong);
+        rc = wrong ? try_event(s, w) : on_frame(s, w, &f);
+    }
+    return rc;
+}
+
+/* Scans the raw bytes of a file whose header is damaged. */
+static int scan_headless(struct salvage *s, int fd, size_t size) {
+    void *map;
+    int rc = size > FMT_SEGMENT_HEADER_SIZE ? es_mmap(fd, size, false, &map) : ESDB_END;
+    if (rc != 0)
+        return rc == ESDB_END ? on_gap(s, 0) : rc;
+    rc = scan_bytes(s, &(struct fmt_walk){.base = map, .size = size, .offset = FMT_SEGMENT_HEADER_SIZE});
+    es_munmap(map, size);
+    return rc;
+}
+
+static int scan_file(struct salvage *s, struct es_segment_file *file) {
+    struct fmt_walk w;
+    if (memcmp(file->header.store_id, s->from->settings.user.store_id, sizeof file->header.store_id) != 0)
+        return mixed(s, 0);
+    es_segment_file_walk(file, &w);
+    int rc = on_position(s, file->header.first_position, 0);
+    return rc == 0 ? scan_bytes(s, &w) : rc;
+}
+
+static int scan_segment(struct salvage *s, uint64_t name) {
+    struct es_segment_file file = {0};
+    struct stat st;
+    const char *wrong = NULL;
+    int fd, rc = es_segment_open_file(s->from, name, O_RDONLY, &fd, &st, s->err);
+    if (rc < 0)
+        return rc;
+    s->pass.segment = name;
+    rc = es_segment_file_open(fd, (uint64_t)st.st_size, &file, &wrong);
+    if (rc == 0) {
+        rc = scan_file(s, &file);
+        es_segment_file_close(&file);
+    } else if (wrong) {
+        rc = rc == ESDB_EUSAGE ? es_fail(s->err, rc, "%s: %s", s->from->path, wrong)
+                               : scan_headless(s, fd, (size_t)st.st_size);
+    }
+    es_close(&fd);
+    return rc == 0 && s->writer ? es_salvage_end_segment(s->writer) : rc;
+}
+
+static int scan_log(struct salvage *s, const uint64_t *names, size_t count, uint64_t known_end) {
+    int rc = 0;
+    s->pass = (struct pass){0};
+    for (size_t i = 0; i < COUNT(s->streams, struct stream); i++)
+        ITEMS(s->streams, struct stream)[i].next = 0;
+    for (size_t i = 0; rc == 0 && i < count && names[i] <= s->visible.segment; i++)
+        rc = scan_segment(s, names[i]);
+    if (rc == 0 && known_end >= s->pass.position && (known_end > s->pass.position || s->visible.segment != UNKNOWN))
+        rc = on_position(s, known_end, 0);
+    return rc;
+}
+
+/* ---- between the passes ---- */
+
+/* Puts a need into the earliest gaps with room. Needs are ordered by their last gap, so this finds room for all of
+ * them if there is any. Otherwise the lowest versions are left out. */
+static int place(struct salvage *s, struct versions *need) {
+    uint64_t room = 0;
+    int rc = 0;
+    for (size_t g = need->gap; g < need->end_gap; g++)
+        room += g > need->gap && loss_of(s, g) == loss_of(s, g - 1) ? 0 : loss_of(s, g)->unused;
+    if (need->before - need->from > room)
+        need->from = need->before - room;
+    struct versions b = {.stream = need->stream, .before = need->from};
+    for (b.gap = need->gap; rc == 0 && b.before < need->before; b.gap++) {
+        uint64_t *unused = &loss_of(s, b.gap)->unused;
+        b.from = b.before;
+        b.before = need->before - b.from > *unused ? b.from + *unused : need->before;
+        *unused -= b.before - b.from;
+        rc = b.before > b.from ? es_buffer_add(&s->blanks, &b, sizeof b) : 0;
+    }
+    return rc;
+}
+
+static int by_gap(const void *a, const void *b) {
+    const struct versions *x = a, *y = b;
+    return x->gap != y->gap ? (x->gap > y->gap) - (x->gap < y->gap) : (x->from > y->from) - (x->from < y->from);
+}
+
+static int place_all(struct salvage *s) {
+    int rc = add_last_needs(s);
+    for (size_t i = 0; rc == 0 && i < COUNT(s->needs, struct versions); i++)
+        rc = place(s, &ITEMS(s->needs, struct versions)[i]);
+    if (rc == 0 && s->blanks.len > 0)
+        qsort(s->blanks.at, COUNT(s->blanks, struct versions), sizeof(struct versions), by_gap);
+    return rc;
+}
+
+static int report(const struct salvage *s, bool end_is_lost, const struct esdb_verify_options *o) {
+    int rc = 0;
+    for (size_t i = 0; rc == 0 && i < COUNT(s->losses, struct loss); i++) {
+        const struct loss *l = &ITEMS(s->losses, struct loss)[i];
+        struct esdb_finding f = {.kind = ESDB_FINDING_DAMAGE, .offset = l->offset};
+        if (l->count == 0 || l->count == UNKNOWN)
+            continue;
+        es_segment_path(l->segment, ES_NAME_LOG, f.file);
+        snprintf(f.text, sizeof f.text, "lost %" PRIu64 " event%s at position %" PRIu64, l->count,
+                 l->count == 1 ? "" : "s", l->position);
+        rc = o->finding(o->context, &f);
+    }
+    for (size_t i = 0; rc == 0 && i < COUNT(s->needs, struct versions); i++) {
+        const struct versions *v = &ITEMS(s->needs, struct versions)[i];
+        struct esdb_finding f = {.kind = ESDB_FINDING_NOTE};
+        struct esdb_text name = name_of(s, v->stream);
+        if (v->from == v->before)
+            continue;
+        snprintf(f.text, sizeof f.text, "%.*s: lost versions %" PRIu64 "..%" PRIu64, (int)name.len, name.at, v->from,
+                 v->before - 1);
+        rc = o->finding(o->context, &f);
+    }
+    if (rc == 0 && end_is_lost) {
+        struct esdb_finding f = {.kind = ESDB_FINDING_DAMAGE};
+        snprintf(f.text, sizeof f.text, "the end of the log is damaged; an unknown number of events may be lost");
+        rc = o->finding(o->context, &f);
+    }
+    return rc;
+}
+
+/* ---- both passes ---- */
+
+static int run(struct salvage *s, uint64_t known_end, struct es_salvage_writer *writer,
+               const struct esdb_verify_options *o) {
+    uint64_t *names;
+    size_t count;
+    bool bounded = es_visible_all(s->from, &s->visible, NULL) == 0 && s->visible.end_position >= known_end;
+    if (bounded)
+        known_end = s->visible.end_position;
+    else
+        s->visible.segment = UNKNOWN;
+    int rc = es_segment_list(s->from, &names, &count, s->err);
+    if (rc < 0)
+        return rc;
+    if (es_life_open(s->from, UINT64_MAX, &s->life, NULL) < 0)
+        s->life = NULL;
+    rc = scan_log(s, names, count, known_end);
+    bool end_is_lost = !bounded && (known_end == 0 || s->pass.unreadable);
+    if (rc == 0)
+        rc = place_all(s);
+    s->writer = writer;
+    if (rc == 0)
+        rc = scan_log(s, names, count, known_end);
+    free(names);
+    if (rc == 0)
+        rc = es_salvage_end_log(writer);
+    return rc == 0 && o->finding ? report(s, end_is_lost, o) : rc;
+}
+
+int es_salvage(esdb *from, uint64_t known_end, int log, const struct esdb_verify_options *o, struct es_log_end *end,
+               struct esdb_backup_result *r, struct esdb_error *err) {
+    struct salvage s = {.from = from, .err = err};
+    struct es_salvage_writer writer = {.like = from, .log = log, .result = r};
+    struct es_buffer *buffers[] = {&s.losses, &s.gaps, &s.needs, &s.blanks, &s.streams, &s.names};
+    int rc = run(&s, known_end, &writer, o);
+    *end = writer.end;
+    es_salvage_writer_release(&writer);
+    for (size_t i = 0; i < sizeof buffers / sizeof *buffers; i++)
+        es_buffer_release(buffers[i]);
+    es_hash_index_release(&s.by_name);
+    es_life_close(s.life);
+    if (rc == -ESTALE)
+        return es_fail(err, ESDB_EUNAVAILABLE, "%s: changed while it was being salvaged; try again", from->path);
+    return rc < 0 ? es_fail(err, rc, "salvaging %s", from->path) : 0;
+}

@@ -1,0 +1,90 @@
+#include "libcore/stream/origin.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "format/checksum.h"
+#include "libcore/stream/erased_event.h"
+
+static const struct esdb_text origins_stream = {"$origins", 8};
+
+static struct es_origin *records(const struct es_buffer *origins, size_t *count) {
+    *count = origins->len / sizeof(struct es_origin);
+    return (struct es_origin *)(void *)origins->at;
+}
+
+uint64_t es_origin_name(const unsigned char store_id[16], struct esdb_text stream) {
+    /* 53 bits, so that every JSON parser keeps the number */
+    return fmt_fold(fmt_checksum(store_id, 16), fmt_checksum(stream.at, stream.len)) >> 11 | 1;
+}
+
+int es_origin_add(esdb_batch *b, const struct es_origin *o, uint64_t epoch_us, struct esdb_error *err) {
+    char data[256];
+    const char *type = o->into ? "$restored" : "$origin-erased";
+    int len = snprintf(data, sizeof data,
+                       "{\"origin\":%" PRIu64 ",\"into\":%" PRIu64 ",\"from\":%" PRIu64 ",\"to\":%" PRIu64
+                       ",\"first_epoch_us\":%" PRIu64 ",\"last_epoch_us\":%" PRIu64 "}",
+                       o->origin, o->into, o->from, o->to, o->first_epoch_us, o->last_epoch_us);
+    const struct esdb_new_event e = {.stream_id = origins_stream,
+                                     .event_type = {type, strlen(type)},
+                                     .data = {data, (size_t)len},
+                                     .system = true,
+                                     .epoch_us = epoch_us};
+    return esdb_batch_add(b, &e, err);
+}
+
+static bool decode(const struct esdb_event *e, struct es_origin *o) {
+    return !e->binary && es_json_number(e->data, "origin", &o->origin) && es_json_number(e->data, "into", &o->into) &&
+           es_json_number(e->data, "from", &o->from) && es_json_number(e->data, "to", &o->to) &&
+           es_json_number(e->data, "first_epoch_us", &o->first_epoch_us) &&
+           es_json_number(e->data, "last_epoch_us", &o->last_epoch_us);
+}
+
+int es_origins_load(esdb *db, struct es_buffer *out, struct esdb_error *err) {
+    struct es_origin o;
+    struct esdb_event e;
+    esdb_cursor *c;
+    int rc = es_open_streams(db, &origins_stream, 1, &c, err);
+    if (rc < 0)
+        return rc;
+    while (rc == 0 && (rc = esdb_cursor_next(c, &e, err)) == 0)
+        if (decode(&e, &o) && es_buffer_add(out, &o, sizeof o) < 0)
+            rc = es_fail(err, -ENOMEM, "%s", db->path);
+    esdb_cursor_close(c);
+    return rc == ESDB_END ? 0 : rc;
+}
+
+int es_origins_erase(esdb *db, struct esdb_text stream, uint64_t version, esdb_batch *b, struct esdb_error *err) {
+    struct es_buffer origins = {0};
+    uint64_t name = es_origin_name(db->settings.user.store_id, stream);
+    size_t count;
+    int rc = es_origins_load(db, &origins, err);
+    for (struct es_origin *o = records(&origins, &count); rc == 0 && count-- > 0;) { /* from the copy to the original */
+        if (o[count].into != name || version < o[count].from || version > o[count].to)
+            continue;
+        name = o[count].origin;
+        o[count].into = 0;
+        o[count].from = o[count].to = version;
+        rc = es_origin_add(b, &o[count], 0, err);
+    }
+    es_buffer_release(&origins);
+    return rc;
+}
+
+bool es_origin_is_erased(const struct es_buffer *origins, uint64_t name, uint64_t version, uint64_t epoch_us) {
+    size_t count;
+    for (const struct es_origin *o = records(origins, &count); count-- > 0; o++)
+        if (!o->into && o->origin == name && o->from == version && epoch_us >= o->first_epoch_us &&
+            epoch_us <= o->last_epoch_us)
+            return true;
+    return false;
+}
+
+bool es_origin_is_copy(const struct es_buffer *origins, uint64_t name, uint64_t version) {
+    size_t count;
+    for (const struct es_origin *o = records(origins, &count); count-- > 0; o++)
+        if (o->into == name && version >= o->from && version <= o->to)
+            return true;
+    return false;
+}
