@@ -1,8 +1,7 @@
 /* esdb-archive: lists, reads, verifies, restores and deletes archived events. */
-#include <inttypes.h>
-#include <stdlib.h>
 #include <string.h>
 
+#include "cmd/archive/archive_actions.h"
 #include "cmd/common/archive_option.h"
 
 enum {
@@ -81,31 +80,19 @@ static const struct cmd_tool tool = {
     .statuses = CMD_STATUS_SELECT | CMD_STATUS(3) | CMD_STATUS(10),
 };
 
-enum action { LIST, READ, VERIFY, RESTORE, EXISTS, DELETE, PARSE_KEY, ACTIONS };
 static const char *const actions[ACTIONS] = {"list", "read", "verify", "restore", "exists", "delete", "parse-key"};
 
-/* The parsed command line. */
-struct request {
-    enum action action;
-    const char *archive, *into, *erasures;
-    bool new_times, quiet, json, count_only, exit_status, read_option;
-    const char *foreign; /* an option of read that was given */
-    struct esdb_query q;
-};
-
-/* ---- options ---- */
-
-static enum action find_action(const struct cmd_args *args) {
+static enum cmd_archive_action find_action(const struct cmd_args *args) {
     static const char all[] = "list, read, verify, restore, exists, delete or parse-key";
     if (args->count == 0)
         cmd_usage_error("missing action; use %s", all);
     for (int i = 0; i < ACTIONS; i++)
         if (strcmp(args->operands[0], actions[i]) == 0)
-            return (enum action)i;
+            return (enum cmd_archive_action)i;
     cmd_usage_error("unknown action '%s'; use %s", args->operands[0], all);
 }
 
-static void check(struct request *r, struct cmd_args *args) {
+static void check(struct cmd_archive_request *r, struct cmd_args *args) {
     r->action = find_action(args);
     int count = args->count - 1;
     const char *name = actions[r->action];
@@ -135,7 +122,7 @@ static void check(struct request *r, struct cmd_args *args) {
         cmd_select(&r->q, args->operands + 1, count);
 }
 
-static void take_read_option(struct request *r, const struct cmd_args *args, int id) {
+static void take_read_option(struct cmd_archive_request *r, const struct cmd_args *args, int id) {
     if (id != 'q' && id != OPT_JSON && id != OPT_ARCHIVE && id != OPT_INTO && id != OPT_NEW_TIMES && id != OPT_ERASURES)
         r->foreign = args->option;
     if (id == OPT_FROM)
@@ -151,7 +138,7 @@ static void take_read_option(struct request *r, const struct cmd_args *args, int
     r->exit_status |= id == OPT_EXIT_STATUS;
 }
 
-static void parse(struct request *r, struct cmd_args *args) {
+static void parse(struct cmd_archive_request *r, struct cmd_args *args) {
     int id;
     esdb_query_init(&r->q);
     while ((id = cmd_next_option(args)) != 0) {
@@ -169,195 +156,8 @@ static void parse(struct request *r, struct cmd_args *args) {
     check(r, args);
 }
 
-/* ---- actions ---- */
-
-static void put_key(const char *key, struct esdb_text stream, uint64_t from, uint64_t to, bool json) {
-    struct cmd_out *out = cmd_stdout();
-    if (!json) {
-        cmd_out_plain(out, cmd_text(key));
-        cmd_out_add(out, "\n", 1);
-        return;
-    }
-    cmd_out_text(out, "{\"key\":");
-    cmd_out_json(out, cmd_text(key));
-    cmd_out_text(out, ",\"stream_id\":");
-    cmd_out_json(out, stream);
-    cmd_out_printf(out, ",\"from\":%" PRIu64 ",\"to\":%" PRIu64 "}\n", from, to);
-}
-
-static int list_one(void *context, const char *key, struct esdb_text stream, uint64_t from, uint64_t to) {
-    const struct request *r = context;
-    put_key(key, stream, from, to, r->json);
-    return 0;
-}
-
-static int list(esdb_archive *a, struct request *r, int count) {
-    struct esdb_error err = {0};
-    bool chosen = count > 0 || cmd_selection_given(count);
-    int rc = esdb_archive_list(a, chosen ? &r->q : NULL, list_one, r, &err);
-    cmd_out_flush(cmd_stdout());
-    return rc < 0 ? cmd_report(rc, &err) : count > 0 ? cmd_check_archived(a, &r->q) : 0;
-}
-
-static int read_archives(esdb *db, esdb_archive *a, struct request *r) {
-    struct esdb_error err = {0};
-    struct esdb_event e;
-    esdb_archive_cursor *c;
-    struct esdb_explain x;
-    uint64_t count = 0;
-    int status = cmd_select_as_of(db, &r->q);
-    if (status != 0)
-        return status;
-    int rc = esdb_archive_cursor_open(a, &r->q, &c, &err);
-    if (rc < 0)
-        return cmd_report(rc, &err);
-    while ((rc = esdb_archive_cursor_next(c, &e, &err)) == 0 && !cmd_stdout()->failed) {
-        count++;
-        if (!r->count_only)
-            cmd_print_event(cmd_stdout(), &e);
-    }
-    esdb_archive_cursor_explain(c, &x);
-    esdb_archive_cursor_close(c);
-    cmd_print_flush(cmd_stdout());
-    if (r->count_only)
-        cmd_out_printf(cmd_stdout(), "%" PRIu64 "\n", count);
-    if (rc < 0)
-        return cmd_report(rc, &err);
-    status = cmd_report_failed_select(&x);
-    cmd_out_flush(cmd_stdout());
-    if (status == 0 &&
-        (count == 0 || r->q.stream_count > 1)) /* an event of the only stream shows that there is an archive */
-        status = cmd_check_archived(a, &r->q);
-    return status == 0 && r->exit_status && count == 0 ? 4 : status;
-}
-
-struct verification {
-    esdb_archive *a;
-    const struct request *r;
-    int status;
-};
-
-static int verify_one(void *context, const char *key, struct esdb_text stream, uint64_t from, uint64_t to) {
-    struct verification *v = context;
-    struct esdb_error err = {0};
-    struct esdb_archive_info info;
-    int rc = esdb_archive_verify(v->a, key, &info, &err);
-    (void)stream;
-    (void)from;
-    (void)to;
-    if (rc < 0) {
-        cmd_out_flush(cmd_stdout());
-        v->status = cmd_report(rc, &err);
-    } else if (!v->r->quiet && v->r->json) {
-        cmd_out_text(cmd_stdout(), "{\"key\":");
-        cmd_out_json(cmd_stdout(), cmd_text(key));
-        cmd_out_printf(cmd_stdout(), ",\"count\":%" PRIu64 ",\"bytes\":%" PRIu64 ",\"own\":%s}\n", info.count,
-                       info.size, info.own ? "true" : "false");
-    } else if (!v->r->quiet) {
-        cmd_out_plain(cmd_stdout(), cmd_text(key));
-        cmd_out_printf(cmd_stdout(), ": ok, %" PRIu64 " events%s\n", info.count, info.own ? "" : " of another store");
-    }
-    return 0;
-}
-
-static int verify(esdb_archive *a, struct request *r, char **keys, int count) {
-    struct verification v = {a, r, 0};
-    struct esdb_error err = {0};
-    int rc = count == 0 ? esdb_archive_list(a, NULL, verify_one, &v, &err) : 0;
-    for (int i = 0; i < count; i++)
-        verify_one(&v, keys[i], (struct esdb_text){0}, 0, 0);
-    return rc < 0 ? cmd_report(rc, &err) : v.status;
-}
-
-static int restore_each(esdb *db, esdb_archive *a, esdb *erasures, struct request *r, char **keys, int count) {
-    for (int i = 0; i < count; i++) {
-        struct esdb_error err = {0};
-        struct esdb_archive_restored done;
-        int rc = esdb_archive_restore(a, keys[i], db, cmd_text(r->into), r->new_times, erasures, &done, &err);
-        if (rc < 0) {
-            int status = cmd_report(rc, &err);
-            if (rc == ESDB_ECONFLICT && !r->new_times && !err.stream_id[0])
-                cmd_message("newer events are in the store already; --new-times gives these the time of now");
-            return status;
-        }
-        if (r->quiet)
-            continue;
-        if (r->json) {
-            cmd_out_text(cmd_stdout(), "{\"key\":");
-            cmd_out_json(cmd_stdout(), cmd_text(keys[i]));
-            cmd_out_printf(cmd_stdout(), ",\"from\":%" PRIu64 ",\"to\":%" PRIu64 ",\"count\":%" PRIu64 "}\n", done.from,
-                           done.to, done.count);
-        } else {
-            cmd_out_plain(cmd_stdout(), cmd_text(keys[i]));
-            cmd_out_printf(cmd_stdout(), ": %" PRIu64 " events restored\n", done.count);
-        }
-    }
-    return 0;
-}
-
-static int restore(esdb *db, esdb_archive *a, struct request *r, char **keys, int count) {
-    struct esdb_error err = {0};
-    esdb *erasures = NULL;
-    int rc = r->erasures ? esdb_open(r->erasures, ESDB_READ, &erasures, &err) : 0;
-    if (rc < 0)
-        return cmd_report(rc, &err);
-    int status = restore_each(db, a, erasures, r, keys, count);
-    esdb_close(erasures);
-    return status;
-}
-
-/* Handles exists and delete. A failure does not affect the other KEYs. */
-static int each(esdb_archive *a, struct request *r, char **keys, int count) {
-    int status = 0;
-    for (int i = 0; i < count; i++) {
-        struct esdb_error err = {0};
-        int rc = (r->action == EXISTS ? esdb_archive_exists : esdb_archive_delete)(a, keys[i], &err);
-        if (rc == ESDB_ENOTFOUND && r->action == EXISTS)
-            status = status ? status : 4;
-        else if (rc < 0)
-            status = cmd_report(rc, &err);
-        else if (r->action == DELETE && !r->quiet && cmd_stdout()->terminal)
-            cmd_out_printf(cmd_stdout(), "%s: deleted\n", keys[i]);
-    }
-    return status;
-}
-
-static int parse_keys(const struct request *r, char **keys, int count) {
-    int status = 0;
-    for (int i = 0; i < count; i++) {
-        struct esdb_error err = {0};
-        char stream[256];
-        uint64_t from, to;
-        int rc = esdb_archive_key_parse(cmd_text(keys[i]), stream, &from, &to, &err);
-        if (rc < 0) {
-            status = cmd_report(rc, &err);
-        } else if (r->json) {
-            put_key(keys[i], cmd_text(stream), from, to, true);
-        } else {
-            cmd_out_plain(cmd_stdout(), cmd_text(stream));
-            cmd_out_printf(cmd_stdout(), "  versions %" PRIu64 " to %" PRIu64 "\n", from, to);
-        }
-    }
-    return status;
-}
-
-static int act(esdb *db, esdb_archive *a, struct request *r, char **operands, int count) {
-    switch (r->action) {
-    case LIST:
-        return list(a, r, count);
-    case READ:
-        return read_archives(db, a, r);
-    case VERIFY:
-        return verify(a, r, operands, count);
-    case RESTORE:
-        return restore(db, a, r, operands, count);
-    default:
-        return each(a, r, operands, count);
-    }
-}
-
 int main(int argc, char **argv) {
-    struct request r = {0};
+    struct cmd_archive_request r = {0};
     struct cmd_args args;
     esdb_archive *a;
     esdb *db;
@@ -366,7 +166,7 @@ int main(int argc, char **argv) {
     parse(&r, &args);
     r.json = r.json || !cmd_stdout()->terminal;
     if (r.action == PARSE_KEY)
-        return cmd_finish(parse_keys(&r, args.operands + 1, args.count - 1));
+        return cmd_finish(cmd_archive_parse_keys(&r, args.operands + 1, args.count - 1));
     if (r.action == READ)
         cmd_print_begin();
     int status = cmd_open_store(r.action == RESTORE ? ESDB_APPEND : ESDB_READ, &db);
@@ -374,7 +174,7 @@ int main(int argc, char **argv) {
         return cmd_finish(status);
     status = cmd_archive_open(db, r.archive, r.action == DELETE ? ESDB_APPEND : ESDB_READ, &a);
     if (status == 0) {
-        status = act(db, a, &r, args.operands + 1, args.count - 1);
+        status = cmd_archive_act(db, a, &r, args.operands + 1, args.count - 1);
         esdb_archive_close(a);
     }
     cmd_leave_store(db);

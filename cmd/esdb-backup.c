@@ -81,7 +81,7 @@ static int back_up(struct request *q, const char *target) {
     int status = cmd_open_store(ESDB_READ, &db);
     if (status != 0)
         return status;
-    cmd_backup_catch_up(db);
+    cmd_backup_begin(db, q->quiet);
     cmd_progress_begin(&q->progress, "backed up");
     int rc = esdb_backup(db, target, &o, &r, &err);
     status = finish(q, rc, &r, &err);
@@ -191,6 +191,8 @@ static void check(const struct request *q, const struct cmd_args *args) {
         cmd_usage_error("--name requires --tar");
     if (!q->tar && args->count == 0)
         cmd_usage_error("missing TARGET");
+    if (args->count == 2 && strcmp(args->operands[0], "verify") == 0)
+        cmd_usage_error("unknown action 'verify'; use --verify BACKUP");
     if (!q->restore && !q->verify && args->count > 1)
         cmd_usage_error("one TARGET only (a backup named 'restore' is ./restore)");
 }

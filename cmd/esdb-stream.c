@@ -198,6 +198,8 @@ static uint64_t age(const struct cmd_args *args) {
         cmd_usage_error("%s: invalid age '%s'; use e.g. 90d or 12h", args->option, args->value);
     if (strspn(args->value, "0123456789") == strlen(args->value))
         cmd_message("%s %s: seconds; write %sd for days", args->option, args->value, args->value);
+    else if (strcmp(args->value + strspn(args->value, "0123456789"), "m") == 0)
+        cmd_message("%s %s: minutes, not months", args->option, args->value);
     return now - then;
 }
 

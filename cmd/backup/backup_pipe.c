@@ -85,6 +85,20 @@ static int claim(const char *temporary, int *out) {
     return busy ? 6 : 1;
 }
 
+/* Refuses a file in a store's directory, log/ or tables/, where it could replace a file of the store. */
+static void check_outside(const char *file) {
+    const char *slash = strrchr(file, '/');
+    char path[PATH_MAX + 32], real[PATH_MAX];
+    snprintf(path, sizeof path, "%.*s", slash ? (int)(slash - file + 1) : 1, slash ? file : ".");
+    if (!realpath(path, real))
+        return;
+    slash = strrchr(real, '/');
+    snprintf(path, sizeof path, "%s%s/store.yaml", real,
+             strcmp(slash, "/log") && strcmp(slash, "/tables") ? "" : "/..");
+    if (access(path, F_OK) == 0)
+        cmd_usage_error("--tar: %s is inside a store", file);
+}
+
 static int write_file(esdb *db, struct archive *a, const char *file, const char *name, struct esdb_backup_result *r) {
     char temporary[PATH_MAX];
     int n = snprintf(temporary, sizeof temporary, "%s.esdb-new", file);
@@ -115,10 +129,12 @@ int cmd_backup_tar(const char *file, const char *name, bool json, bool quiet) {
         cmd_usage_error("--tar -: an archive is nothing for a terminal");
     if (to_stdout && json)
         cmd_usage_error("--tar -: standard output is taken, there is no place for --json");
+    if (!to_stdout)
+        check_outside(file);
     int status = cmd_open_store(ESDB_READ, &db);
     if (status != 0)
         return status;
-    cmd_backup_catch_up(db);
+    cmd_backup_begin(db, quiet);
     if (!name)
         name = name_of(esdb_path(db), real);
     status = to_stdout ? write_archive(db, &a, name, &r) : write_file(db, &a, file, name, &r);

@@ -140,14 +140,14 @@ int cmd_fold_events(esdb *db, struct cmd_fold_request *r) {
     if (r->archive)
         esdb_fold_use_archive(fold, r->archive, cmd_as_of_time(&as_of_us) ? as_of_us : UINT64_MAX);
     rc = fold_all(db, r, fold, &err);
+    status = rc != 0 ? cmd_report(rc, &err) : 0;
     if (rc == ESDB_EINCOMPLETE && r->name)
         cmd_message("--with-archive includes archived events; --change starts over from the remaining ones");
     else if (rc == ESDB_EUSAGE && r->name && err.stream_id[0])
-        cmd_message("--change begins again, with what is given now");
+        cmd_message("use the same options as before; --change discards the state and starts over");
     else if (rc == ESDB_EUSAGE && r->options.init.at && err.stream_id[0])
         cmd_message("--init and a snapshot are mutually exclusive: --no-snapshot passes it over");
     if (rc != 0) {
-        status = cmd_report(rc, &err);
         esdb_fold_close(fold);
         return status;
     }

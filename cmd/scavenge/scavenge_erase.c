@@ -1,8 +1,7 @@
-#include "cmd/scavenge/scavenge_erase.h"
-
+/* scavenge_erase.c: esdb-scavenge --erase. */
 #include <stdlib.h>
 
-#include "cmd/common/cmd.h"
+#include "cmd/scavenge/scavenge.h"
 #include "format/limits.h"
 
 static void show_failed(void *context, const char *key, const struct esdb_error *why) {
@@ -11,34 +10,35 @@ static void show_failed(void *context, const char *key, const struct esdb_error 
     cmd_message("%s", why->text);
 }
 
-static struct esdb_text source_of(const struct cmd_erasing *q) {
+static struct esdb_text source_of(const struct cmd_scavenge_request *q) {
     return q->source ? cmd_text(q->source) : (struct esdb_text){NULL, 0};
 }
 
 /* Takes events out of archives, too: counts[i] goes up by those with ids[i]. 0, or an exit status after the messages. */
-static int erase_archived(esdb_archive *a, const struct cmd_erasing *q, const struct esdb_text *ids, uint64_t *counts) {
+static int erase_archived(esdb_archive *a, const struct cmd_scavenge_request *q, const struct esdb_text *ids,
+                          uint64_t *counts) {
     struct esdb_error err = {0};
     bool told = false;
-    uint64_t *here = cmd_alloc((q->count + 1) * sizeof *here);
-    int rc =
-        esdb_archive_erase_all(a, ids, q->count, source_of(q), cmd_text(q->reason), here, show_failed, &told, &err);
-    for (size_t i = 0; i < q->count; i++)
+    uint64_t *here = cmd_alloc((q->id_count + 1) * sizeof *here);
+    int rc = esdb_archive_erase_all(a, ids, q->id_count, source_of(q), cmd_text(q->reason ? q->reason : ""), here,
+                                    show_failed, &told, &err);
+    for (size_t i = 0; i < q->id_count; i++)
         counts[i] += here[i];
     free(here);
     if (rc < 0 && !told)
         cmd_report(rc, &err);
     if (rc < 0)
-        cmd_message("%s%s: may still be in archives in %s", q->ids[0], q->count > 1 ? " and others" : "",
+        cmd_message("%s%s: may still be in archives in %s", q->ids[0], q->id_count > 1 ? " and others" : "",
                     esdb_archive_where(a));
     return rc < 0 ? esdb_exit_status(rc) : 0;
 }
 
 /* From the log: all, or those that were in archives. found[i] is set when there was one. */
-static int erase_logged(esdb *db, const struct cmd_erasing *q, const struct esdb_text *ids, const uint64_t *archived,
-                        bool *found, struct esdb_error *err) {
-    struct esdb_text reason = cmd_text(q->reason);
+static int erase_logged(esdb *db, const struct cmd_scavenge_request *q, const struct esdb_text *ids,
+                        const uint64_t *archived, bool *found, struct esdb_error *err) {
+    struct esdb_text reason = cmd_text(q->reason ? q->reason : "");
     int rc = 0;
-    for (size_t i = 0; rc == 0 && i < q->count; i++) {
+    for (size_t i = 0; rc == 0 && i < q->id_count; i++) {
         struct esdb_error why = {0};
         if (archived && archived[i] == 0)
             continue;
@@ -52,13 +52,13 @@ static int erase_logged(esdb *db, const struct cmd_erasing *q, const struct esdb
     return rc;
 }
 
-int cmd_erase_events(esdb *db, esdb_archive *const places[2], const struct cmd_erasing *q, int *status,
+int cmd_erase_events(esdb *db, esdb_archive *const places[2], const struct cmd_scavenge_request *q, int *status,
                      struct esdb_error *err) {
-    struct esdb_text *ids = cmd_alloc(q->count * sizeof *ids);
-    uint64_t *archived = cmd_alloc(q->count * sizeof *archived);
-    bool *found = cmd_alloc(q->count * sizeof *found), missing = false;
-    char(*made)[37] = cmd_alloc(q->count * sizeof *made); /* event_id has no room for long ids of CloudEvents */
-    for (size_t i = 0; i < q->count; i++) {
+    struct esdb_text *ids = cmd_alloc(q->id_count * sizeof *ids);
+    uint64_t *archived = cmd_alloc(q->id_count * sizeof *archived);
+    bool *found = cmd_alloc(q->id_count * sizeof *found), missing = false;
+    char(*made)[37] = cmd_alloc(q->id_count * sizeof *made); /* event_id has no room for long ids of CloudEvents */
+    for (size_t i = 0; i < q->id_count; i++) {
         ids[i] = cmd_text(q->ids[i]);
         if (q->source && ids[i].len > FMT_EVENT_ID_MAX && esdb_cloudevent_id(source_of(q), ids[i], made[i], NULL) == 0)
             ids[i] = cmd_text(made[i]);
@@ -70,7 +70,7 @@ int cmd_erase_events(esdb *db, esdb_archive *const places[2], const struct cmd_e
     }
     if (rc == 0)
         rc = erase_logged(db, q, ids, archived, found, err);
-    for (size_t i = 0; rc == 0 && *status == 0 && i < q->count; i++)
+    for (size_t i = 0; rc == 0 && *status == 0 && i < q->id_count; i++)
         if (!found[i] && archived[i] == 0) {
             missing = true;
             cmd_message("%s: no such event", q->ids[i]);

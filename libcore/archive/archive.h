@@ -82,6 +82,10 @@ int es_archive_manifest_print(const struct es_archive_manifest *m, struct es_buf
 /* Returns NULL, or what is wrong: static text. */
 const char *es_archive_manifest_parse(struct esdb_text text, struct es_archive_manifest *out);
 
+/* Returns whether the archive's last event belongs to another history, because either store was restored from an older
+ * copy in between. If this can no longer be determined, the event counts as this store's own. */
+bool es_archive_diverges(esdb *db, const struct es_archive_manifest *m);
+
 /* ---- files ---- */
 
 /* An archive that is being written. */

@@ -10,6 +10,7 @@
 #include "libcore/base/os.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/query/hidden.h"
+#include "libcore/stream/erased_event.h"
 
 /* ---- before events are truncated ---- */
 
@@ -126,6 +127,7 @@ struct erasing {
     esdb_archive *a;
     struct wanted *ids; /* owned */
     size_t id_count;
+    struct es_buffer recorded; /* without ids: the erasures to apply, struct es_erased_event */
     struct esdb_text source, reason;
     struct es_archive_draft draft;
     struct es_buffer notes;  /* for the manifest */
@@ -145,6 +147,10 @@ static int by_id(const void *a, const void *b) {
 
 static const struct wanted *wanted(const struct erasing *x, const struct esdb_event *e) {
     const struct wanted key = {.id = e->event_id};
+    const struct es_erased_event *r = (const struct es_erased_event *)(const void *)x->recorded.at;
+    for (size_t i = 0; i < x->recorded.len / sizeof *r; i++)
+        if (r[i].version == e->version && r[i].epoch_us == e->epoch_us)
+            return x->ids;
     if (x->source.at && !esdb_event_names(e, (struct esdb_text){"source", 6}, x->source))
         return NULL;
     return bsearch(&key, x->ids, x->id_count, sizeof key, by_id);
@@ -234,7 +240,9 @@ static int erase_in(struct erasing *x, const struct es_archive_entry *entry, str
     x->events.len = 0;
     int rc = es_archive_load(x->a, entry->key, look, x, &m, err);
     const struct found *f = found(x, &count);
-    if (rc == 0 && count > 0)
+    if (rc == 0 && x->id_count == 0 && memcmp(m.store_id, x->a->db->settings.user.store_id, sizeof m.store_id) != 0)
+        count = 0;
+    if (rc == 0 && count > 0 && x->id_count > 0)
         rc = decide(x, entry, &m, err);
     es_archive_manifest_release(&m);
     if (rc == ESDB_ENOTFOUND) /* deleted since it was listed */
@@ -294,10 +302,9 @@ int esdb_archive_erase(esdb_archive *a, struct esdb_text event_id, struct esdb_t
     return esdb_archive_erase_all(a, &event_id, 1, (struct esdb_text){NULL, 0}, reason, count, failed, context, err);
 }
 
-/* ---- permanently deleted streams ---- */
+/* ---- recorded erasures and permanent deletions ---- */
 
-static bool is_closed(void *context, struct esdb_text stream) {
-    const struct es_life *l = context;
+static bool is_closed(const struct es_life *l, struct esdb_text stream) {
     struct es_stream_life life;
     char name[FMT_CLOSED_LEN];
     es_life_find(l, stream, &life);
@@ -305,9 +312,9 @@ static bool is_closed(void *context, struct esdb_text stream) {
     return life.closed || es_life_knows(l, (struct esdb_text){name + FMT_META_PREFIX_LEN, len - FMT_META_PREFIX_LEN});
 }
 
-static bool has_closed(const struct es_life *l) {
+static bool has_erasures(const struct es_life *l) {
     for (size_t i = 0; i < l->slots; i++)
-        if (l->slot[i].name_len && l->slot[i].first_version == UINT64_MAX)
+        if (l->slot[i].name_len && (l->slot[i].first_version == UINT64_MAX || l->slot[i].erased > 0))
             return true;
     return false;
 }
@@ -317,8 +324,30 @@ static int forget_one(esdb_archive *a, const char *key, bool *gone, struct esdb_
     struct es_archive_manifest m;
     int rc = es_archive_load(a, key, NULL, NULL, &m, err);
     *gone = rc == 0 && memcmp(m.store_id, a->db->settings.user.store_id, sizeof m.store_id) == 0;
+    if (*gone && es_archive_diverges(a->db, &m))
+        rc = es_fail(err, ESDB_EHISTORY, "%s/%s: not deleted, because it belongs to another history of the store",
+                     a->where, key);
     es_archive_manifest_release(&m);
-    return *gone ? esdb_archive_delete(a, key, err) : rc;
+    return rc == 0 && *gone ? esdb_archive_delete(a, key, err) : rc;
+}
+
+/* Completes erasures that did not reach an archive: they were interrupted, or made on another node. */
+static int erase_recorded(esdb_archive *a, const struct es_life *life, const struct es_archive_entry *entry,
+                          struct esdb_error *err) {
+    const struct esdb_text stream = {entry->stream, entry->stream_len};
+    uint64_t erased = 0;
+    struct erasing x = {.a = a, .ids = &(struct wanted){.count = &erased}};
+    size_t count;
+    bool overlaps = false;
+    for (const struct es_version_range *r = es_life_ranges(life, stream, &count); count-- > 0; r++)
+        overlaps |= r->from <= entry->to && r->to >= entry->from;
+    int rc = overlaps ? es_erased_events(a->db, stream, &x.recorded, err) : 0;
+    if (rc == 0 && overlaps)
+        rc = erase_in(&x, entry, err);
+    es_buffer_release(&x.recorded);
+    es_buffer_release(&x.notes);
+    es_buffer_release(&x.events);
+    return rc;
 }
 
 int esdb_archive_forget(esdb_archive *a, uint64_t *count, struct esdb_error *err) {
@@ -327,12 +356,14 @@ int esdb_archive_forget(esdb_archive *a, uint64_t *count, struct esdb_error *err
     size_t n = 0;
     *count = 0;
     int first = 0, rc = es_life_open(a->db, UINT64_MAX, &life, err);
-    if (rc == 0 && has_closed(life))
-        rc = es_archive_entries(a, is_closed, life, &list, &n, err);
+    if (rc == 0 && has_erasures(life))
+        rc = es_archive_entries(a, NULL, NULL, &list, &n, err);
     for (size_t i = 0; rc == 0 && i < n; i++) { /* an unreadable archive does not prevent deleting the others */
         struct esdb_error why = {0};
-        bool gone;
-        int one = forget_one(a, list[i].key, &gone, &why);
+        bool gone = false;
+        int one = is_closed(life, (struct esdb_text){list[i].stream, list[i].stream_len})
+                      ? forget_one(a, list[i].key, &gone, &why)
+                      : erase_recorded(a, life, &list[i], &why);
         *count += gone && one == 0;
         if (one < 0 && first == 0) {
             first = one;

@@ -189,9 +189,7 @@ static int look_at_life(esdb_archive_cursor *c, esdb *db, struct esdb_text strea
     return rc;
 }
 
-/* Returns whether the archive's last event belongs to another history, because either store was restored from an older
- * copy in between. If this can no longer be determined, the event counts as this store's own. */
-static bool is_of_other_history(esdb *db, const struct es_archive_manifest *m) {
+bool es_archive_diverges(esdb *db, const struct es_archive_manifest *m) {
     const struct es_settings *s = &db->settings;
     struct es_frame_at at = {.frame = {.incarnation = 0}};
     struct es_visible v;
@@ -201,6 +199,8 @@ static bool is_of_other_history(esdb *db, const struct es_archive_manifest *m) {
         return !s->replicated; /* a node may lag behind */
     if (!m->has_incarnation)
         return false;
+    if (s->restored && m->last_position >= s->restored_position && m->incarnation == 0)
+        return true; /* appended to the original after this store was restored from it */
     if (s->restored && m->last_position >= s->restored_position &&
         (es_frame_at(db, m->last_position, &at, NULL) < 0 || at.last_index != at.frame.index))
         return false; /* one hole replaces several frames */
@@ -239,7 +239,7 @@ static int gather(esdb_archive_cursor *c, esdb_archive *a, struct esdb_error *er
         if (rc == 0 && memcmp(m.store_id, a->db->settings.user.store_id, sizeof m.store_id) != 0) {
             c->places.len = places; /* its positions are those of another store */
             rc = es_scratch_cut(&c->lines, len, err);
-        } else if (rc == 0 && (c->q.flags & ESDB_AS_SHOWN) && is_of_other_history(a->db, &m))
+        } else if (rc == 0 && (c->q.flags & ESDB_AS_SHOWN) && es_archive_diverges(a->db, &m))
             leave_out_others(c, a, list[i].key, places / sizeof(struct place));
         es_archive_manifest_release(&m);
     }

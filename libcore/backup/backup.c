@@ -24,6 +24,7 @@
 
 #define REREAD_SHARE 16u        /* reread at least 1/REREAD_SHARE of the earlier backup, */
 #define REREAD_MIN (1ull << 30) /* and at least this much, which is all of a small one */
+#define ATTEMPTS 20             /* a backup starts over if compaction overtakes it */
 #define TRIES 3                 /* compaction may rewrite a segment while it is copied */
 
 struct backup {
@@ -31,6 +32,7 @@ struct backup {
     const struct esdb_backup_options *o;
     struct esdb_backup_result r;
     struct es_visible visible;
+    struct es_backup_start start;
     uint64_t *names; /* segments up to the visible end; owned */
     size_t count;
     struct es_new_directory place;
@@ -216,7 +218,8 @@ static int take_segment(struct backup *b, const char *file, uint64_t name) {
         if (rc < 0)
             es_fail(&why, rc, "%s/log/%s", b->db->path, file);
         if (rc == 0)
-            rc = es_check_segment_file(b->log, b->db->path, b->db->settings.user.store_id, name, &end, &s, &why);
+            rc = es_check_segment_file(b->log, b->db->path, b->db->settings.user.store_id, name, &b->start, &end, &s,
+                                       &why);
         bool same = es_fstatat(b->db->log, file, &after) == 0 && after.st_ino == before.st_ino;
         if (rc == 0 && same) {
             s.inode = (uint64_t)before.st_ino;
@@ -272,8 +275,8 @@ static int take_last(struct backup *b) {
     es_close(&fd);
     if (rc < 0)
         return fail(b, rc, file);
-    rc = es_check_segment_file(b->log, b->db->path, b->db->settings.user.store_id, b->visible.segment, &b->end, &s,
-                               b->err);
+    rc = es_check_segment_file(b->log, b->db->path, b->db->settings.user.store_id, b->visible.segment, &b->start,
+                               &b->end, &s, b->err);
     if (rc < 0)
         return rc;
     if (b->end.index != b->visible.index)
@@ -352,10 +355,12 @@ static int list_segments(struct backup *b) {
     return 0;
 }
 
-int esdb_backup(esdb *db, const char *target, const struct esdb_backup_options *o, struct esdb_backup_result *out,
-                struct esdb_error *err) {
+static int attempt(esdb *db, const char *target, const struct esdb_backup_options *o, struct esdb_backup_result *out,
+                   bool *overtaken, struct esdb_error *err) {
     struct backup b = {.db = db, .o = o, .err = err, .log = -1, .tables = -1, .old = -1, .old_log = -1};
+    b.start.clock_us = es_clock_us();
     int rc = es_visible_all(db, &b.visible, err);
+    b.start.index = b.visible.index;
     if (rc == 0)
         rc = list_segments(&b);
     if (rc == 0) {
@@ -363,7 +368,7 @@ int esdb_backup(esdb *db, const char *target, const struct esdb_backup_options *
         if (rc == 0)
             rc = look_at_place(&b);
         if (rc == 0)
-            rc = fill(&b);
+            *overtaken = (rc = fill(&b)) == ESDB_EUNAVAILABLE;
         es_close(&b.tables);
         es_close(&b.log);
         es_close(&b.old_log);
@@ -382,4 +387,18 @@ int esdb_backup(esdb *db, const char *target, const struct esdb_backup_options *
     b.r.last_epoch_us = b.end.last_epoch_us;
     *out = b.r;
     return 0;
+}
+
+int esdb_backup(esdb *db, const char *target, const struct esdb_backup_options *o, struct esdb_backup_result *out,
+                struct esdb_error *err) {
+    for (int attempts = 1;; attempts++) {
+        struct esdb_error why = {0};
+        bool overtaken = false;
+        int rc = attempt(db, target, o, out, &overtaken, &why);
+        if (overtaken && attempts < ATTEMPTS)
+            continue;
+        if (rc < 0 && err && err->code == 0)
+            *err = why;
+        return rc;
+    }
 }

@@ -161,8 +161,8 @@ struct es_log_end es_log_end_of(const struct fmt_segment *next) {
 }
 
 int es_check_segment(const struct fmt_segment *header, struct fmt_walk *w, uint64_t name,
-                     const unsigned char store_id[16], const char *path, struct es_log_end *end,
-                     struct esdb_error *err) {
+                     const unsigned char store_id[16], const char *path, const struct es_backup_start *start,
+                     struct es_log_end *end, struct esdb_error *err) {
     struct fmt_frame f;
     const char *wrong = NULL;
     if (header->first_index != name)
@@ -174,9 +174,16 @@ int es_check_segment(const struct fmt_segment *header, struct fmt_walk *w, uint6
         wrong = "does not continue the previous segment";
     if (wrong)
         return damaged(path, 0, wrong, false, err);
+    bool recent = start && header->rewritten_us >= start->clock_us && header->rewritten_us <= es_clock_us();
     int rc;
-    while ((rc = fmt_walk_peek(w, &f)) == FMT_OK && (rc = fmt_walk_check(w, &f)) == FMT_OK)
+    while ((rc = fmt_walk_peek(w, &f)) == FMT_OK && (rc = fmt_walk_check(w, &f)) == FMT_OK) {
+        struct fmt_hole hole = {0};
+        if (recent && fmt_frame_is_hole(&f))
+            fmt_hole_decode(w->base + w->offset + f.header_len, &hole);
+        if (recent && hole.decision_index > start->index)
+            return es_fail(err, ESDB_EUNAVAILABLE, "%s: was compacted during the backup; try again", path);
         fmt_walk_pass(w, &f);
+    }
     if (rc == FMT_BAD)
         return damaged(path, w->fault_offset, w->fault, w->newer, err);
     if (!fmt_walk_rest_is_zero(w))
@@ -192,7 +199,8 @@ static int check_packed(const struct es_segment_file *f, const char *path, struc
 }
 
 int es_check_segment_file(int log, const char *path, const unsigned char store_id[16], uint64_t name,
-                          struct es_log_end *end, struct es_backup_segment *out, struct esdb_error *err) {
+                          const struct es_backup_start *start, struct es_log_end *end, struct es_backup_segment *out,
+                          struct esdb_error *err) {
     char file[ES_NAME_SIZE], where[4096];
     struct es_segment_file f = {0};
     struct fmt_walk w;
@@ -212,7 +220,7 @@ int es_check_segment_file(int log, const char *path, const unsigned char store_i
     es_segment_file_walk(&f, &w);
     rc = check_packed(&f, where, err);
     if (rc == 0)
-        rc = es_check_segment(&f.header, &w, name, store_id, where, end, err);
+        rc = es_check_segment(&f.header, &w, name, store_id, where, start, end, err);
     if (rc == 0)
         *out = (struct es_backup_segment){name, f.map_len, fmt_checksum(f.map, f.map_len), end->checksum,
                                           (uint64_t)st.st_ino};

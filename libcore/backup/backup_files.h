@@ -29,17 +29,25 @@ int es_take_file(const esdb *db, int from, const char *name, int to, bool copy, 
 int es_copy_segment(esdb *db, struct es_segment *seg, uint64_t size, int to, const char *name, int *out,
                     struct esdb_error *err);
 
+/* When a backup began. */
+struct es_backup_start {
+    uint64_t index; /* of its last frame */
+    uint64_t clock_us;
+};
+
 /* Checks every byte of a segment, using the new walk `w`: the header must continue *end, every frame must be valid and
  * chained, and only zeros may follow. Then advances *end. ESDB_ECORRUPT, or ESDB_EUSAGE (newer format), with `path` and
- * the offset. */
+ * the offset. start (may be NULL): ESDB_EUNAVAILABLE if the segment was compacted since, according to frames that the
+ * backup does not include. */
 int es_check_segment(const struct fmt_segment *header, struct fmt_walk *w, uint64_t name,
-                     const unsigned char store_id[16], const char *path, struct es_log_end *end,
-                     struct esdb_error *err);
+                     const unsigned char store_id[16], const char *path, const struct es_backup_start *start,
+                     struct es_log_end *end, struct esdb_error *err);
 
 /* Likewise for a file in the folder `log`; also returns its size and digest in *out. `path`: of the store, for
  * messages. */
 int es_check_segment_file(int log, const char *path, const unsigned char store_id[16], uint64_t name,
-                          struct es_log_end *end, struct es_backup_segment *out, struct esdb_error *err);
+                          const struct es_backup_start *start, struct es_log_end *end, struct es_backup_segment *out,
+                          struct esdb_error *err);
 
 /* Returns the end of the log before the segment with this header. */
 struct es_log_end es_log_end_of(const struct fmt_segment *next);

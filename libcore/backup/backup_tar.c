@@ -22,6 +22,7 @@ struct stream {
     const struct esdb_backup_options *o;
     struct esdb_backup_result r;
     struct es_visible visible;
+    struct es_backup_start start;
     struct es_tar tar;
     struct es_backup_manifest manifest;
     struct es_log_end end;
@@ -62,7 +63,7 @@ static int put_segment(struct stream *s, uint64_t name) {
         return es_fail_at(s->err, ESDB_ECORRUPT, path, seg->size, "%s: the segment ends too early", where);
     es_segment_walk(seg, &w);
     w.size = (size_t)size;
-    rc = es_check_segment(&seg->header, &w, name, s->db->settings.user.store_id, where, &s->end, s->err);
+    rc = es_check_segment(&seg->header, &w, name, s->db->settings.user.store_id, where, &s->start, &s->end, s->err);
     if (seg->is_packed) { /* write it as it is, compressed */
         file = seg->packed.map;
         size = seg->packed.map_len;
@@ -145,7 +146,9 @@ int esdb_backup_tar(esdb *db, const char *name, int (*write)(void *context, cons
     if (len == 0 || len > NAME_MAX_TAR || strchr(name, '/') || strcmp(name, ".") == 0 || strcmp(name, "..") == 0)
         return es_fail(err, ESDB_EUSAGE, "'%s' cannot be the name of the directory in the archive", name);
     s.tar = (struct es_tar){.write = write, .context = o->context};
+    s.start.clock_us = es_clock_us();
     int rc = es_visible_all(db, &s.visible, err);
+    s.start.index = s.visible.index;
     if (rc == 0)
         rc = put_all(&s);
     es_manifest_release(&s.manifest);

@@ -94,20 +94,31 @@ static int find_last(struct restore *x) {
 
 /* ---- the segment of the end ---- */
 
+static int cannot_end(struct restore *x, uint64_t first, uint64_t end, const char *why) {
+    return es_fail(x->err, ESDB_ENOTFOUND,
+                   "%s: positions %llu to %llu %s; restore to the last of them, or to an earlier one", x->from->path,
+                   (unsigned long long)first, (unsigned long long)end - 1, why);
+}
+
 /* Makes a frame with the first events of another one, up to position `stop`, in a buffer. */
 static int cut_frame(struct restore *x, const unsigned char *bytes, struct fmt_frame f, struct es_buffer *out) {
     unsigned char header[FMT_FRAME_HEADER_SIZE];
     size_t at = f.header_len;
     uint64_t chain = 0;
     uint32_t keep = (uint32_t)(x->stop - f.first_position);
+    struct fmt_event e;
     for (uint32_t i = 0; i < keep; i++) { /* already checked with their frame */
-        struct fmt_event e;
         if (fmt_event_decode(bytes + at, f.frame_len - at, &e))
             return fail(x, ESDB_ECORRUPT, "an event of the frame to be cut");
         chain = fmt_fold(chain, e.checksum);
         f.last_epoch_us = e.epoch_us;
         at += e.event_len;
     }
+    for (size_t rest = at; rest < f.frame_len; rest += e.event_len) /* the import would repeat the events that remain */
+        if (!fmt_event_decode(bytes + rest, f.frame_len - rest, &e) && e.stream_id.len > 8 &&
+            memcmp(e.stream_id.at, "$import:", 8) == 0)
+            return cannot_end(x, f.first_position, f.first_position + f.count,
+                              "belong to one batch of a resumable import");
     size_t payload = at - f.header_len;
     const unsigned char *from = bytes + f.header_len;
     f.flags = 0;
@@ -157,9 +168,7 @@ static int find_cut(struct restore *x, struct es_segment *seg, struct cut *cut) 
         struct fmt_walk before = w;
         fmt_walk_pass(&w, &f);
         if (x->cuts && w.position > x->stop && fmt_frame_is_hole(&f))
-            return es_fail(x->err, ESDB_ENOTFOUND,
-                           "%s: from position %llu to %llu events were removed: no store can end amid them",
-                           x->from->path, (unsigned long long)before.position, (unsigned long long)w.position - 1);
+            return cannot_end(x, before.position, w.position, "were compacted together");
         cut->term = f.term;
         if (x->cuts && w.position > x->stop) {
             cut->size = before.offset;
@@ -235,7 +244,7 @@ static int restore_sealed(struct restore *x, uint64_t name) {
     int rc = es_take_file(x->from, x->from->log, file, x->log, x->o->copy, &how);
     if (rc < 0)
         return fail(x, rc, file);
-    rc = es_check_segment_file(x->log, x->from->path, x->settings.user.store_id, name, &x->end, &s, x->err);
+    rc = es_check_segment_file(x->log, x->from->path, x->settings.user.store_id, name, NULL, &x->end, &s, x->err);
     if (rc < 0)
         return rc;
     const struct es_backup_segment *was = x->has_manifest ? es_manifest_find(&x->manifest, name) : NULL;

@@ -113,17 +113,21 @@ static int add_need(struct salvage *s, const struct stream *stream, uint64_t bef
 
 /* Asks the indexes, as far as they work, for streams whose newest events are lost. Their versions must not be reused. */
 static int add_last_needs(struct salvage *s) {
+    struct es_visible v = s->visible;
+    struct es_view active;
     struct esdb_text *names;
     size_t count;
     int rc = 0;
-    if (es_stream_names(s->from, (struct esdb_text){"", 0}, &names, &count, NULL) < 0)
+    if ((v.segment == UNKNOWN && es_visible(s->from, &v, NULL) < 0) || es_stream_names(s->from, (struct esdb_text){"", 0}, &names, &count, NULL) < 0)
         return 0;
+    if (es_view_open(s->from, v.segment, v.end_position, &active, NULL) < 0)
+        count = 0;
     for (size_t i = 0; rc == 0 && i < count; i++) {
-        int64_t last;
-        if (names[i].at[0] == '$' || es_stream_version_before(s->from, names[i], s->pass.position, &last, NULL) < 0)
+        uint64_t last;
+        if (names[i].at[0] == '$' || es_stream_version(&active, names[i], &last, NULL, NULL) != 0)
             continue;
         const struct stream *stream = find_stream(s, names[i]);
-        rc = stream ? add_need(s, stream, (uint64_t)(last + 1)) : -ENOMEM;
+        rc = stream ? add_need(s, stream, last + 1) : -ENOMEM;
     }
     free(names);
     return rc;

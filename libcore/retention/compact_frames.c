@@ -231,6 +231,9 @@ int es_thin(struct es_thinner *t, const unsigned char *base, size_t size, struct
     }
     if (rc == 0 && step == FMT_BAD)
         return damaged(t, err);
+    if (rc == 0 && ((t->next_index && t->w.index != t->next_index) || !fmt_walk_rest_is_zero(&t->w)))
+        return es_fail_at(err, ESDB_ECORRUPT, "", t->w.offset, "offset %zu: frames are missing or unreadable",
+                          t->w.offset);
     if (rc == 0)
         rc = end_run(t);
     return rc < 0 ? es_fail(err, rc, "rewriting a segment") : 0;

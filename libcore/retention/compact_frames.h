@@ -22,6 +22,7 @@ struct es_thinner {
     const unsigned char *(*need)(void *context, size_t from, size_t to);
     void *need_context;
     uint64_t decision_index; /* newest frame whose decisions are applied */
+    uint64_t next_index;     /* first frame of the next segment, which the walk must reach; 0: unknown */
     uint64_t rewritten_us;   /* for the new header */
     /* internal state and results */
     uint64_t events;   /* removed or blanked */

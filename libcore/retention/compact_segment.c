@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stdlib.h>
 
 #include "libcore/base/os.h"
 #include "libcore/log/compress.h"
@@ -123,9 +124,25 @@ static int open_old(struct rewriting *x, const char *file) {
     return wrong ? es_fail(x->err, ESDB_ECORRUPT, "offset 0: %s", wrong) : rc;
 }
 
+/* Finds the name of the next segment, which is the index of its first frame. */
+static int find_next(const struct es_rewrite *r, uint64_t *out) {
+    uint64_t *names;
+    size_t count;
+    int rc = es_segment_list(r->db, &names, &count, NULL);
+    if (rc < 0)
+        return rc;
+    while (count > 0 && names[count - 1] > r->name)
+        *out = names[--count];
+    free(names);
+    return 0;
+}
+
 static int run(struct rewriting *x, const char *file) {
     struct es_rewrite *r = x->r;
-    int rc = open_old(x, file);
+    uint64_t next = 0;
+    int rc = find_next(r, &next);
+    if (rc == 0)
+        rc = open_old(x, file);
     if (rc < 0)
         return rc;
     bool was_packed = x->old.memory != NULL;
@@ -138,6 +155,7 @@ static int run(struct rewriting *x, const char *file) {
                                      .need = was_packed ? es_unpacked_need : NULL,
                                      .need_context = &x->old.unpacked,
                                      .decision_index = r->decision_index,
+                                     .next_index = next,
                                      .rewritten_us = now > before ? now : before + 1};
     rc = es_create_durably(r->db, r->db->log, file, fill, x);
     r->events = x->thinner.events;

@@ -256,7 +256,7 @@ static int read_all(esdb_fold *f, esdb *db, const struct esdb_query *q, struct e
     }
     if (rc == ESDB_ENOTFOUND)
         rc = 0;
-    if (rc == 0 && needs_all && !(f->flags & ESDB_FOLD_NO_SNAPSHOTS) && !f->init.at)
+    if (rc == 0 && needs_all && (!(f->flags & ESDB_FOLD_NO_SNAPSHOTS) || f->flags & ESDB_FOLD_WILL_SAVE) && !f->init.at)
         rc = find_lacking(f, db, filter, q->to_version, err);
     if (of_one && f->count > 0)
         rest.from_version = f->state[0].begin > q->from_version ? f->state[0].begin : q->from_version;

@@ -1,0 +1,23 @@
+/* archive_actions.h: the actions of esdb-archive. Each returns an exit status, after printing any messages. */
+#ifndef CMD_ARCHIVE_ACTIONS_H
+#define CMD_ARCHIVE_ACTIONS_H
+
+#include "cmd/common/cmd.h"
+
+enum cmd_archive_action { LIST, READ, VERIFY, RESTORE, EXISTS, DELETE, PARSE_KEY, ACTIONS };
+
+/* The parsed command line. */
+struct cmd_archive_request {
+    enum cmd_archive_action action;
+    const char *archive, *into, *erasures;
+    bool new_times, quiet, json, count_only, exit_status;
+    const char *foreign; /* an option of read that was given */
+    struct esdb_query q;
+};
+
+int cmd_archive_parse_keys(const struct cmd_archive_request *r, char **keys, int count);
+
+/* Every other action. */
+int cmd_archive_act(esdb *db, esdb_archive *a, struct cmd_archive_request *r, char **operands, int count);
+
+#endif

@@ -1,0 +1,39 @@
+/* scavenge.h: the steps of esdb-scavenge. */
+#ifndef CMD_SCAVENGE_H
+#define CMD_SCAVENGE_H
+
+#include "cmd/common/cmd.h"
+
+/* The parsed command line. */
+struct cmd_scavenge_request {
+    struct esdb_retention r;
+    bool all, dry_run, plan, no_compact, compress, decompress, quiet, json;
+    bool archive;
+    const char *where; /* of archives; NULL: the default */
+    const char *apply, *reason, *source;
+    const char **ids; /* to be erased; owned */
+    size_t id_count;
+    bool has_rule;
+};
+
+/* The archives that a run has written, in the order of the cuts. */
+struct cmd_written {
+    char *where; /* owned */
+    char **keys; /* owned */
+    size_t count;
+};
+
+/* Each returns an exit status, after printing any messages. */
+int cmd_scavenge(esdb *db, const struct cmd_scavenge_request *q);
+int cmd_scavenge_erase(esdb *db, const struct cmd_scavenge_request *q);
+
+/* Erases from the log and from the archives, then from the log again, in case an event was restored in between.
+ * places[1] may be NULL. *status: that of the archives, or 4 if an id was not found. */
+int cmd_erase_events(esdb *db, esdb_archive *const places[2], const struct cmd_scavenge_request *q, int *status,
+                     struct esdb_error *err);
+
+/* Prints the cuts. Returns 9 if some of the events that should be removed remain. */
+int cmd_show_cuts(const struct cmd_scavenge_request *q, const esdb_plan *p, const struct cmd_written *written);
+void cmd_show_compaction(const struct cmd_scavenge_request *q, const struct esdb_compaction *c);
+
+#endif
