@@ -18,15 +18,15 @@ enum {
 };
 
 static const struct cmd_option options[] = {
-    {0, "archive", "WHERE", "a folder, exec:CMD or file:URL; default: the folder archive of the store", OPT_ARCHIVE},
+    {0, "archive", "WHERE", "a directory, exec:CMD or file:URL; default: STORE/archive", OPT_ARCHIVE},
     {'q', "quiet", NULL, "verify, restore, delete: print nothing", 0},
     {0, "json", NULL, "print JSON objects, one per line, even on a terminal", OPT_JSON},
     {0},
 };
 static const struct cmd_option restore_options[] = {
-    {0, "into", "STREAM", "another stream than the archive's", OPT_INTO},
-    {0, "new-times", NULL, "events get the time of now, as when newer ones are in the store", OPT_NEW_TIMES},
-    {0, "erasures", "STORE", "what this store has erased is not restored: that of the archives", OPT_ERASURES},
+    {0, "into", "STREAM", "restore into this stream instead of the original one", OPT_INTO},
+    {0, "new-times", NULL, "use the current time; required if the store has newer events", OPT_NEW_TIMES},
+    {0, "erasures", "STORE", "skip events that STORE, the archives' own store, has erased", OPT_ERASURES},
     {0},
 };
 static const struct cmd_option read_options[] = {
@@ -40,8 +40,8 @@ static const struct cmd_option read_options[] = {
     {0},
 };
 static const struct cmd_group groups[] = {{"Options", options},
-                                          {"Options of restore", restore_options},
-                                          {"Options of read", read_options},
+                                          {"Options for restore", restore_options},
+                                          {"Options for read", read_options},
                                           CMD_GROUP_SELECTION,
                                           CMD_GROUP_FILTER,
                                           CMD_GROUP_TIME,
@@ -58,7 +58,7 @@ static const struct cmd_tool tool = {
                 "exists KEY...\n"
                 "delete KEY...\n"
                 "parse-key KEY...",
-    .summary = "read, check and restore events that were archived",
+    .summary = "read, verify and restore archived events",
     .examples = "# events go into archives when they are scavenged\n"
                 "esdb-scavenge --archive --before-version 2 --no-require-snapshot orders-1\n"
                 "esdb-archive list\n"
@@ -68,16 +68,16 @@ static const struct cmd_tool tool = {
                 "esdb-archive parse-key a%2Fb/0-99.archive\n"
                 "# without esdb\n"
                 "tar -xOf \"$ESDB_STORE\"/archive/orders-1/0-1.archive events.jsonl | jq .data",
-    .notes = "An archive holds some versions of one stream. Its KEY, as list prints it, is its name in the folder:\n"
-             "STREAM/FROM-TO.archive, odd characters as %XX. esdb-scavenge --archive writes archives.\n"
-             "list prints key, stream_id, from and to. STREAM may be a pattern. verify reads archives, all of them\n"
-             "when no KEY is given, and checks everything. read prints as esdb-read does; see there for STREAM, TIME\n"
-             "and filters. esdb-read --with-archive prints archived events and those of the store together.\n"
-             "restore appends the events again, with their versions: where they follow the stream's last one, or\n"
-             "where there is no such stream; else exit 3. exists answers by its exit status.\n"
-             "exec:CMD runs CMD put KEY, get KEY, list, delete KEY or exists KEY: see esdb-archive(1).",
+    .notes =
+        "An archive holds a range of versions of one stream; esdb-scavenge --archive writes it. Its KEY is its path,\n"
+        "STREAM/FROM-TO.archive, with special characters encoded as %XX.\n"
+        "list prints key, stream_id, from and to. STREAM may be a pattern. verify checks the given archives, or all.\n"
+        "read prints events like esdb-read; esdb-read --with-archive merges them with those in the store.\n"
+        "restore appends the events with their original versions. The stream must end just before them, or not\n"
+        "exist; otherwise exit 3. exists only sets the exit status.\n"
+        "exec:CMD runs CMD put KEY, get KEY, list, delete KEY or exists KEY: see esdb-archive(1).",
     .groups = groups,
-    .statuses = CMD_STATUS_SELECT | CMD_STATUS(3) | CMD_STATUS(10),
+    .statuses = CMD_STATUS_SELECT | CMD_STATUS(3) | CMD_STATUS(9) | CMD_STATUS(10),
 };
 
 static const char *const actions[ACTIONS] = {"list", "read", "verify", "restore", "exists", "delete", "parse-key"};
@@ -97,27 +97,28 @@ static void check(struct cmd_archive_request *r, struct cmd_args *args) {
     int count = args->count - 1;
     const char *name = actions[r->action];
     if (r->action != READ && (r->foreign || cmd_output_given()))
-        cmd_usage_error("%s belongs to read, not to %s", r->foreign ? r->foreign : "the form of events", name);
+        cmd_usage_error("%s can only be used with read, not with %s", r->foreign ? r->foreign : "an output option",
+                        name);
     if (r->action != RESTORE && (r->into || r->new_times || r->erasures))
-        cmd_usage_error("%s belongs to restore, not to %s",
+        cmd_usage_error("%s can only be used with restore, not with %s",
                         r->into        ? "--into"
                         : r->new_times ? "--new-times"
                                        : "--erasures",
                         name);
     if (r->quiet && r->action != VERIFY && r->action != RESTORE && r->action != DELETE)
-        cmd_usage_error("-q belongs to verify, restore and delete, not to %s", name);
+        cmd_usage_error("-q can only be used with verify, restore and delete, not with %s", name);
     if (r->json && (r->action == READ || r->action == EXISTS || r->action == DELETE))
-        cmd_usage_error("--json has no meaning with %s", name);
+        cmd_usage_error("--json cannot be used with %s", name);
     if (r->action > VERIFY && count == 0)
         cmd_usage_error("%s: missing KEY", name);
     if (r->action > READ && cmd_selection_given(0))
-        cmd_usage_error("%s takes KEYs, and no choice of events", name);
+        cmd_usage_error("%s takes KEYs and cannot be used with filters", name);
     if (r->q.from_position > r->q.to_position)
         cmd_usage_error("--from is after --to");
     if (r->count_only && cmd_output_given())
-        cmd_usage_error("--count prints no events: --output, --fields, --jq and -0 have no meaning");
+        cmd_usage_error("--count cannot be used with --output, --fields, --jq or -0");
     if (r->into && (r->into[0] == '\0' || r->into[0] == '$'))
-        cmd_usage_error("--into: '%s' is not a stream of a user", r->into);
+        cmd_usage_error("--into: '%s' is empty or a system stream", r->into);
     if (r->action == READ || (r->action == LIST && (count > 0 || cmd_selection_given(count))))
         cmd_select(&r->q, args->operands + 1, count);
 }

@@ -6,22 +6,22 @@
 enum { OPT_COPY = 256, OPT_NAME, OPT_VERIFY, OPT_JSON, OPT_TO, OPT_ERASURES, OPT_SALVAGE };
 
 static const struct cmd_option options[] = {
-    {0, "copy", NULL, "share nothing with the store: no hard links, no common blocks", OPT_COPY},
+    {0, "copy", NULL, "copy all files instead of using hard links or reflinks", OPT_COPY},
     {'o', "tar", "FILE", "write a tar archive instead; - is standard output", 0},
     {0, "name", "NAME", "with --tar: the directory in the archive (default: that of the store)", OPT_NAME},
-    {0, "verify", NULL, "read a backup, and compare it with its manifest", OPT_VERIFY},
+    {0, "verify", NULL, "check a backup against its manifest", OPT_VERIFY},
     {'q', "quiet", NULL, "print no summary", 0},
     {0, "json", NULL, "print the summary as a JSON object", OPT_JSON},
     {0},
 };
 static const struct cmd_option restore_options[] = {
-    {0, "to", "WHEN", "up to a TIME, or up to the event at pos:N; default: all", OPT_TO},
-    {0, "erasures", "STORE", "erase again what this store has erased since", OPT_ERASURES},
+    {0, "to", "WHEN", "restore up to a TIME, or up to the event at pos:N; default: everything", OPT_TO},
+    {0, "erasures", "STORE", "reapply the erasures that STORE has recorded since", OPT_ERASURES},
     {0, "salvage", NULL, "recover the intact events of a damaged backup or store", OPT_SALVAGE | CMD_NEWER},
     {0},
 };
 static const struct cmd_group groups[] = {
-    {"Options", options}, {"Options of restore", restore_options}, CMD_GROUP_STORE, CMD_GROUP_COLOR, {0}};
+    {"Options", options}, {"Options for restore", restore_options}, CMD_GROUP_STORE, CMD_GROUP_COLOR, {0}};
 static const struct cmd_tool tool = {
     .name = "esdb-backup",
     .synopsis = "[options] TARGET\n"
@@ -31,7 +31,7 @@ static const struct cmd_tool tool = {
                 "restore --salvage [--erasures STORE] DAMAGED TARGET",
     .summary = "make and restore backups of a store in use",
     .examples = "esdb-backup -S shop shop.backup\n"
-                "# again: only what is new since\n"
+                "# later runs copy only new data\n"
                 "esdb-backup -S shop shop.backup\n"
                 "esdb-backup --verify shop.backup\n"
                 "# a store as it was after the event at position 2\n"
@@ -39,13 +39,12 @@ static const struct cmd_tool tool = {
                 "# to another machine\n"
                 "esdb-backup -S shop --tar - | ssh backups tar -xf -",
     .notes =
-        "A backup is a directory like a store: every tool reads it, and nobody can append to it. It holds what was\n"
-        "committed when it began; writers go on meanwhile. Closed segments are hard links where that can be, so that "
-        "on\n"
-        "the same file system a backup takes time and space for the new ones only: keep another one on another disk\n"
-        "(or give --copy). What is put into it is checked first; damage is exit 5, and there is no new backup.\n"
-        "TARGET appears whole, or stays as it was. An earlier backup there is replaced, if it is one of the same\n"
-        "history; else exit 3. restore makes a store with a history of its own: it never becomes one with the first.",
+        "A backup is a read-only directory in the format of a store, with everything committed when it began.\n"
+        "Writers can continue meanwhile. On the same file system, sealed segments are hard links, so damage to the\n"
+        "store affects the backup too: keep another one on another disk, or use --copy. Archives are not included.\n"
+        "Everything is verified as it is copied. Damage is exit 5; restore --salvage recovers the intact events.\n"
+        "TARGET is replaced atomically, and only if it is a backup of the same history; otherwise exit 3.\n"
+        "A restored store starts a new history, and cannot be merged with the original.",
     .groups = groups,
     .statuses = CMD_STATUS(0) | CMD_STATUS(1) | CMD_STATUS(2) | CMD_STATUS(3) | CMD_STATUS(4) | CMD_STATUS(5) |
                 CMD_STATUS(9) | CMD_STATUS(6) | CMD_STATUS(7),
@@ -168,11 +167,11 @@ static void parse(struct request *q, struct cmd_args *args) {
 /* Rejects invalid combinations of options and operands. */
 static void check(const struct request *q, const struct cmd_args *args) {
     if (q->restore && args->count != 3)
-        cmd_usage_error("restore: missing BACKUP and TARGET");
+        cmd_usage_error("restore: expected BACKUP and TARGET");
     if (q->restore && (q->tar || q->name || q->verify))
-        cmd_usage_error("%s does not belong to restore", q->tar ? "--tar" : q->name ? "--name" : "--verify");
+        cmd_usage_error("%s cannot be used with restore", q->tar ? "--tar" : q->name ? "--name" : "--verify");
     if (q->restore && cmd_store_given())
-        cmd_usage_error("restore takes BACKUP and TARGET, no --store");
+        cmd_usage_error("--store cannot be used with restore");
     if ((q->has_to || q->to.erasures || q->salvage) && !q->restore)
         cmd_usage_error("%s can only be used with restore", q->has_to    ? "--to"
                                                             : q->salvage ? "--salvage"
@@ -180,13 +179,13 @@ static void check(const struct request *q, const struct cmd_args *args) {
     if (q->salvage && (q->has_to || q->copy))
         cmd_usage_error("--salvage cannot be used with --to or --copy");
     if (q->verify && (q->tar || q->name || q->copy || cmd_store_given()))
-        cmd_usage_error("--verify takes a BACKUP, and goes with --json and --quiet only");
+        cmd_usage_error("--verify can only be combined with --json and --quiet");
     if (q->verify && args->count != 1)
         cmd_usage_error("--verify: missing BACKUP");
     if (q->tar && args->count > 0)
-        cmd_usage_error("either --tar or TARGET");
+        cmd_usage_error("--tar and TARGET are mutually exclusive");
     if (q->tar && q->copy)
-        cmd_usage_error("--copy: an archive shares nothing anyway");
+        cmd_usage_error("--copy cannot be used with --tar");
     if (q->name && !q->tar)
         cmd_usage_error("--name requires --tar");
     if (!q->tar && args->count == 0)
@@ -194,7 +193,7 @@ static void check(const struct request *q, const struct cmd_args *args) {
     if (args->count == 2 && strcmp(args->operands[0], "verify") == 0)
         cmd_usage_error("unknown action 'verify'; use --verify BACKUP");
     if (!q->restore && !q->verify && args->count > 1)
-        cmd_usage_error("one TARGET only (a backup named 'restore' is ./restore)");
+        cmd_usage_error("only one TARGET is allowed (for a backup named 'restore', use ./restore)");
 }
 
 int main(int argc, char **argv) {

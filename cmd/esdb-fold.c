@@ -31,39 +31,38 @@ enum {
 };
 
 static const struct cmd_option how_options[] = {
-    {0, "right", NULL, "newest event first: the oldest plain value stays", OPT_RIGHT},
-    {0, "init", "JSON", "the state to begin with, instead of {} (with --reduce: null)", OPT_INIT},
-    {0, "deep", NULL, "objects in the data are folded member by member, not replaced whole", OPT_DEEP},
+    {0, "right", NULL, "fold the newest event first, so the oldest plain value wins", OPT_RIGHT},
+    {0, "init", "JSON", "the initial state; default: {}, or null with --reduce", OPT_INIT},
+    {0, "deep", NULL, "merge nested objects instead of replacing them", OPT_DEEP},
     {0, "no-finalize", NULL, "print the state with its tags, for --merge", OPT_NO_FINALIZE},
-    {0, "skip-invalid", NULL, "leave out events that cannot be folded, count them; exit 8 at the end",
-     OPT_SKIP_INVALID},
-    {0, "per-stream", NULL, "a state for each stream: a line with stream_id, version, events, state", OPT_PER_STREAM},
+    {0, "skip-invalid", NULL, "skip events that cannot be folded, then exit 8", OPT_SKIP_INVALID},
+    {0, "per-stream", NULL, "one state per stream, with stream_id, version and events", OPT_PER_STREAM},
     {0, "absent", "JSON", "the state of a stream that does not exist, at version -1; else exit 4", OPT_ABSENT},
     {0, "with-archive", "[WHERE]", "include archived events, from a directory, exec:CMD or file:URL",
      OPT_WITH_ARCHIVE | CMD_NEWER},
-    {0, "exit-status", NULL, "exit 4 when there was nothing to fold", OPT_EXIT_STATUS},
+    {0, "exit-status", NULL, "exit with status 4 if there was nothing to fold", OPT_EXIT_STATUS},
     {0},
 };
 static const struct cmd_option instead_options[] = {
     {0, "reduce", "PROGRAM", "a jq program: . and $state are the state, $event the event", OPT_REDUCE},
     {0, "reduce-file", "FILE", "the same, with the program in this file", OPT_REDUCE_FILE | CMD_NEWER},
-    {0, "sum", "PATH", "the sum of the numbers there, as .data.total", OPT_SUM},
-    {0, "count", "EXPR", "how many events this jq expression is true for", OPT_COUNT},
+    {0, "sum", "PATH", "sum the numbers at a path such as .data.total", OPT_SUM},
+    {0, "count", "EXPR", "count the events for which this jq expression is true", OPT_COUNT},
     {0, "stats", NULL, "counts of events, types and members of the data", OPT_STATS},
-    {0, "merge", NULL, "fold states with tags, read from standard input, one a line", OPT_MERGE},
-    {0, "finalize-only", NULL, "print each state of standard input, one a line, without its tags", OPT_FINALIZE_ONLY},
+    {0, "merge", NULL, "merge tagged states from standard input, one per line", OPT_MERGE},
+    {0, "finalize-only", NULL, "remove the tags from states on standard input, one per line", OPT_FINALIZE_ONLY},
     {0, "jq-timeout", "TIME", "processor time for a batch of events; default 1s", OPT_JQ_TIMEOUT},
     {0},
 };
 static const struct cmd_option named_options[] = {
-    {0, "name", "NAME", "keep the state under this name; the next run folds only what came since", OPT_NAME},
-    {0, "change", NULL, "with --name: begin again, with other streams or another program", OPT_CHANGE},
+    {0, "name", "NAME", "store the state under this name; the next run folds only new events", OPT_NAME},
+    {0, "change", NULL, "with --name: start over, with other streams or another program", OPT_CHANGE},
     {0},
 };
 static const struct cmd_option snapshot_options[] = {
     {0, "upto", "VERSION", "fold up to this version of the stream, inclusive", OPT_UPTO},
-    {0, "save-snapshot", "[N]", "save the state when at least N events (1) came after the last snapshot", OPT_SAVE},
-    {0, "no-snapshot", NULL, "fold all events, from the first one on", OPT_NO_SNAPSHOT},
+    {0, "save-snapshot", "[N]", "save the state if at least N events (default 1) follow the last snapshot", OPT_SAVE},
+    {0, "no-snapshot", NULL, "ignore snapshots and fold all events", OPT_NO_SNAPSHOT},
     {0},
 };
 static const struct cmd_group groups[] = {
@@ -96,7 +95,7 @@ static const struct cmd_tool tool = {
                 "esdb-fold --per-stream 'orders-*'\n"
                 "# in parts, then together\n"
                 "esdb-fold --per-stream --no-finalize 'o-*' | jq -c .state | esdb-fold --merge\n"
-                "# a projection: each run goes on where the last one ended\n"
+                "# a projection: each run continues where the last one stopped\n"
                 "esdb-fold --name totals --reduce '.[$event.stream_id] += $event.data.total' \\\n"
                 "  'order-*'\n"
                 "# next time only newer events are read\n"
@@ -104,14 +103,14 @@ static const struct cmd_tool tool = {
     .notes =
         "The data of each event is folded into the state, member by member:\n"
         "  {\"$sum\": N}        adds N to a number, null or nothing; to anything else it is an error\n"
-        "  {\"$overwrite\": V}  takes the place of what was there\n"
+        "  {\"$overwrite\": V}  replaces the previous value\n"
         "  V                  likewise; an object is replaced whole, too, unless --deep\n"
         "Missing members and events without data change nothing. Numbers are added exactly, as decimals of up to\n"
         "38 digits: 0.1 and 0.2 are 0.3. With --reduce, numbers that jq would round are refused.\n"
         "\n"
-        "One stream, or each one with --per-stream, begins with its latest snapshot that a fold of the same kind, or\n"
-        "esdb-snapshot, has saved; not with filters, --right, --since and --until. --init and a snapshot exclude each\n"
-        "other: --no-snapshot passes it over.",
+        "One stream, or each one with --per-stream, starts from the latest snapshot that a fold of the same kind, or\n"
+        "esdb-snapshot, has saved; not with filters, --right, --since and --until. --init cannot be combined with\n"
+        "a snapshot; --no-snapshot ignores it.",
     .groups = groups,
     .statuses = CMD_STATUS_SELECT | CMD_STATUS(9) | CMD_STATUS(3) | CMD_STATUS(10),
 };
@@ -119,7 +118,8 @@ static const struct cmd_tool tool = {
 /* Takes a program, path or expression. Only one of these options is allowed, once. */
 static void take_kind(struct cmd_fold_request *r, const struct cmd_args *args, enum esdb_fold_kind kind) {
     if (r->has_kind)
-        cmd_usage_error("--reduce, --reduce-file, --sum, --count and --stats: one of them, once");
+        cmd_usage_error(
+            "--reduce, --reduce-file, --sum, --count and --stats are mutually exclusive and cannot be repeated");
     r->has_kind = true;
     r->options.kind = kind;
     r->options.program = cmd_text(args->value);
@@ -199,12 +199,12 @@ static void check(const struct cmd_fold_request *r) {
     bool reverse = r->query.flags & ESDB_REVERSE;
 
     if (kind != ESDB_FOLD_TAGGED && flags & (ESDB_FOLD_DEEP | ESDB_FOLD_KEEP_TAGS))
-        cmd_usage_error("--deep and --no-finalize are about tagged values");
+        cmd_usage_error("--deep and --no-finalize only apply to tagged values");
     if (kind != ESDB_FOLD_TAGGED && kind != ESDB_FOLD_REDUCE &&
         (r->options.init.at || r->save_every || reverse || flags & ESDB_FOLD_NO_SNAPSHOTS))
-        cmd_usage_error("--init, --right, --save-snapshot and --no-snapshot go with tagged values and --reduce");
+        cmd_usage_error("--init, --right, --save-snapshot and --no-snapshot only apply to tagged values and --reduce");
     if (r->options.timeout_ms && kind != ESDB_FOLD_REDUCE && kind != ESDB_FOLD_COUNT)
-        cmd_usage_error("--jq-timeout needs --reduce or --count");
+        cmd_usage_error("--jq-timeout requires --reduce or --count");
     if (r->options.init.at && r->save_every)
         cmd_usage_error("--init and --save-snapshot are mutually exclusive");
     if (reverse && r->save_every)
@@ -213,7 +213,7 @@ static void check(const struct cmd_fold_request *r) {
 
 static void check_named(const struct cmd_fold_request *r) {
     if (!r->name && r->change)
-        cmd_usage_error("--change needs --name");
+        cmd_usage_error("--change requires --name");
     if (!r->name)
         return;
     if (r->options.flags & ESDB_FOLD_PER_STREAM)
@@ -232,7 +232,7 @@ static void check_input(const struct cmd_fold_request *r, int operands) {
         cmd_usage_error("--merge and --finalize-only are mutually exclusive");
     if (operands > 0 || r->query.flags || r->name || r->absent.at || r->has_upto || r->save_every || r->has_kind ||
         r->exit_status || r->with_archive || r->options.flags & ~(unsigned)(ESDB_FOLD_DEEP | ESDB_FOLD_KEEP_TAGS))
-        cmd_usage_error("%s reads states from standard input: of the other options it takes --deep%s", name,
+        cmd_usage_error("%s reads states from standard input, and can only be combined with --deep%s", name,
                         r->merge ? ", --init and --no-finalize" : "");
     if (r->finalize_only && (r->options.init.at || r->options.flags & ESDB_FOLD_KEEP_TAGS))
         cmd_usage_error("--finalize-only cannot be used with --init or --no-finalize");

@@ -29,34 +29,35 @@ static const struct cmd_option rules[] = {
     {0, "before", "TIME", "events older than this: 2025-11-23, -90d, @SECONDS", OPT_BEFORE},
     {0, "before-version", "N", "versions 0 to N - 1", OPT_BEFORE_VERSION},
     {0, "keep", "N", "all but the last N events of each stream", OPT_KEEP},
-    {0, "require-snapshot", NULL, "only what a snapshot covers: the default, but for policies on streams without any",
+    {0, "require-snapshot", NULL, "only events covered by a snapshot; the default, except for policies on logs",
      OPT_REQUIRE_SNAPSHOT},
-    {0, "no-require-snapshot", NULL, "also what no snapshot covers", OPT_NO_REQUIRE_SNAPSHOT},
-    {0, "ignore-subscriptions", NULL, "also what a subscription has not processed yet", OPT_IGNORE_SUBSCRIPTIONS},
-    {'a', "all", NULL, "of all streams, without the store's own", 0},
+    {0, "no-require-snapshot", NULL, "include events that no snapshot covers", OPT_NO_REQUIRE_SNAPSHOT},
+    {0, "ignore-subscriptions", NULL, "include events that a subscription has not processed yet",
+     OPT_IGNORE_SUBSCRIPTIONS},
+    {'a', "all", NULL, "all streams except system streams", 0},
     {0, "literal", NULL, "take PATTERN literally: *, ? and \\ are ordinary characters", OPT_LITERAL},
     {0},
 };
 static const struct cmd_option erasing[] = {
-    {0, "erase", "EVENT_ID", "the events with this id; several: each", OPT_ERASE},
+    {0, "erase", "EVENT_ID", "erase the events with this id; repeatable", OPT_ERASE},
     {0, "source", "URI", "with --erase: only CloudEvents of this source", OPT_SOURCE | CMD_NEWER},
-    {0, "reason", "TEXT", "with --erase: why, for the record", OPT_REASON},
+    {0, "reason", "TEXT", "with --erase: the reason to record", OPT_REASON},
     {0},
 };
 static const struct cmd_option steps[] = {
-    {'n', "dry-run", NULL, "only show what would go", 0},
-    {0, "plan", NULL, "only print what would go, for --apply", OPT_PLAN},
-    {0, "apply", "FILE", "carry out a plan; -: from stdin", OPT_APPLY},
-    {0, "archive", "[WHERE]", "first keep what goes: in a folder, exec:CMD or file:URL; default: STORE/archive",
+    {'n', "dry-run", NULL, "only show what would be removed", 0},
+    {0, "plan", NULL, "only print a plan for --apply", OPT_PLAN},
+    {0, "apply", "FILE", "apply a plan; - is standard input", OPT_APPLY},
+    {0, "archive", "[WHERE]", "archive events first: to a directory, exec:CMD or file:URL; default: STORE/archive",
      OPT_ARCHIVE},
     {0, "compress", NULL, "also compress sealed segments: smaller, slower to read", OPT_COMPRESS},
-    {0, "decompress", NULL, "also make compressed segments plain again", OPT_DECOMPRESS},
-    {0, "no-compact", NULL, "only decide: the space is given back another time", OPT_NO_COMPACT},
+    {0, "decompress", NULL, "also decompress compressed segments", OPT_DECOMPRESS},
+    {0, "no-compact", NULL, "only hide the events; a later run reclaims the space", OPT_NO_COMPACT},
     {'q', "quiet", NULL, "print nothing", 0},
     {0, "json", NULL, "print JSON objects, one per line, even on a terminal", OPT_JSON},
     {0},
 };
-static const struct cmd_group groups[] = {{"What goes (each rule that is given must let it go)", rules},
+static const struct cmd_group groups[] = {{"Rules (an event is removed only if it matches all of them)", rules},
                                           {"Single events", erasing},
                                           {"Options", steps},
                                           CMD_GROUP_STORE,
@@ -67,17 +68,17 @@ static const struct cmd_tool tool = {
     .synopsis = "[options] [PATTERN...]\n"
                 "--apply FILE [options]\n"
                 "--erase EVENT_ID [--source URI] [--reason TEXT] [options]",
-    .summary = "remove old events and give their space back",
-    .examples = "# by the standing policies of the streams: esdb-stream set\n"
+    .summary = "remove old events and reclaim their space",
+    .examples = "# apply the retention policies (esdb-stream set)\n"
                 "esdb-scavenge\n"
-                "# what would go of each order?\n"
+                "# show what would be removed from each order\n"
                 "esdb-scavenge --dry-run --keep 1 --no-require-snapshot 'orders-*'\n"
                 "# a plan to be reviewed\n"
                 "esdb-scavenge --plan --before -90d 'orders-*' > plan.json\n"
                 "esdb-scavenge --apply plan.json\n"
                 "# keep everything, in a fifth of the space\n"
                 "esdb-scavenge --compress\n"
-                "# checkpoints of subscriptions that newer ones replace\n"
+                "# obsolete checkpoints of subscriptions\n"
                 "esdb-scavenge --dry-run '$sub:*'\n"
                 "# what should never have been stored\n"
                 "esdb-scavenge --erase 0198c0de-0000-7000-8000-000000000001 \\\n"
@@ -85,12 +86,12 @@ static const struct cmd_tool tool = {
                 "# a CloudEvent, which another source may have given the same id\n"
                 "esdb-scavenge --erase 17 --source https://shop.example/web",
     .notes =
-        "Without a rule, the standing policies of the streams decide, and what was hidden before is removed.\n"
-        "The decision is an event in $meta:STREAM: readers no longer see what goes. Then sealed segments are\n"
-        "rewritten without it, while readers and writers go on. Positions and versions never change.\n"
-        "A snapshot lets go what it covers, a subscription what it has processed; the rest stays. A standing policy\n"
-        "needs no snapshot for a stream that never had one, such as a log. Exit 9: some events stay for either\n"
-        "reason, or erased ones in archives that were not looked at. Exit 4: a stream that was named does not exist.",
+        "Without a rule, the retention policies of the streams apply, and events hidden earlier are removed.\n"
+        "An event in $meta:STREAM first hides the events from readers. Then sealed segments are rewritten without\n"
+        "them, while readers and writers continue. Positions and versions never change.\n"
+        "Events are kept until a snapshot covers them and all subscriptions have processed them. A policy needs no\n"
+        "snapshot for a stream that never had one, such as a log. Exit 9: events were kept for either reason, or\n"
+        "erased events may remain in archives that were not examined. Exit 4: a named stream does not exist.",
     .groups = groups,
     .statuses = CMD_STATUS_READ | CMD_STATUS(3) | CMD_STATUS(8) | CMD_STATUS(9) | CMD_STATUS(10),
 };
@@ -168,25 +169,26 @@ static void check_own(const struct cmd_scavenge_request *q, const char *pattern)
         if (strncmp(pattern, newest[i], strlen(newest[i])) == 0) {
             if (q->has_rule && !keeps_newest)
                 cmd_usage_error(
-                    "'%s': of the store's own streams the newest event stays, and no other: no rule but --keep 1",
+                    "'%s': only the newest event of this system stream is kept; the only valid rule is --keep 1",
                     pattern);
             return;
         }
     for (size_t i = 0; i < sizeof by_policy / sizeof *by_policy; i++)
         if (strncmp(pattern, by_policy[i], strlen(by_policy[i])) == 0) {
             if (q->has_rule)
-                cmd_usage_error("'%s': goes by its policy only (esdb-stream set '%s' --max-count N)", pattern, pattern);
+                cmd_usage_error("'%s': can only be scavenged by a policy (esdb-stream set '%s' --max-count N)", pattern,
+                                pattern);
             return;
         }
     cmd_usage_error(
-        "'%s': of the store's own streams, only $sub:, $subpart:, $link-def:, $parked: and $snapshot: are scavenged",
+        "'%s': only the system streams $sub:, $subpart:, $link-def:, $parked: and $snapshot: can be scavenged",
         pattern);
 }
 
 static void check(const struct cmd_scavenge_request *q, char *const *operands, int patterns) {
     if (q->apply && (patterns > 0 || q->all || q->has_rule || q->plan || q->r.without_snapshot ||
                      q->r.ignore_subscriptions || q->r.flags))
-        cmd_usage_error("--apply: the plan says what goes");
+        cmd_usage_error("--apply cannot be combined with rules or patterns");
     if (q->id_count > 0 && (patterns > 0 || q->all || q->has_rule || q->plan || q->dry_run || q->apply))
         cmd_usage_error("--erase cannot be combined with other rules");
     if (q->reason && q->id_count == 0)
@@ -196,19 +198,19 @@ static void check(const struct cmd_scavenge_request *q, char *const *operands, i
     if (patterns > 0 && q->all)
         cmd_usage_error("--all and a PATTERN are mutually exclusive");
     if (q->has_rule && patterns == 0 && !q->all)
-        cmd_usage_error("of no streams given; name them or use --all");
+        cmd_usage_error("no streams given; name them or use --all");
     for (int i = 0; i < patterns; i++)
         check_own(q, operands[i]);
     if (q->plan && q->dry_run)
         cmd_usage_error("--plan and --dry-run are mutually exclusive");
     if ((q->plan || q->dry_run) && q->archive)
-        cmd_usage_error("--archive: nothing is cut anyway; give it with --apply");
+        cmd_usage_error("--archive has no effect with --plan or --dry-run; use it with --apply");
     if ((q->plan || q->dry_run) && q->no_compact)
-        cmd_usage_error("--no-compact: nothing is changed anyway");
+        cmd_usage_error("--no-compact has no effect with --plan or --dry-run");
     if ((q->plan || q->dry_run) && q->compress)
-        cmd_usage_error("--compress: nothing is changed anyway; give it with --apply");
+        cmd_usage_error("--compress has no effect with --plan or --dry-run; use it with --apply");
     if ((q->plan || q->dry_run) && q->decompress)
-        cmd_usage_error("--decompress: nothing is changed anyway; give it with --apply");
+        cmd_usage_error("--decompress has no effect with --plan or --dry-run; use it with --apply");
     if (q->no_compact + q->compress + q->decompress > 1)
         cmd_usage_error("--compress, --decompress and --no-compact are mutually exclusive");
 }

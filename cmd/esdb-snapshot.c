@@ -53,17 +53,13 @@ static const struct cmd_tool tool = {
                 "esdb-snapshot prune --keep 3 orders-1\n"
                 "esdb-snapshot delete orders-1",
     .notes =
-        "save reads JSON, or any other bytes, from standard input. If the stream has not reached the version, it "
-        "otherwise\n"
-        "exit 3, and exit 4 when there is no such stream. A later snapshot of the same version replaces the earlier "
-        "one.\n"
+        "save reads JSON, or any other bytes, from standard input. Exit 3: the stream has not reached the version;\n"
+        "exit 4: no such stream. A later snapshot of the same version replaces the earlier one.\n"
         "The maximum size is 64 MiB, and 16 MiB as stored (compressed if that helps).\n"
-        "load prints the state of the highest version: JSON on one line, other bytes unchanged. If there is none: exit "
-        "4.\n"
+        "load prints the state of the highest version: JSON on one line, other bytes unchanged; exit 4 if none.\n"
         "list prints JSON objects, one per line, or a table on a terminal, highest version first.\n"
-        "Snapshots are events in $snapshot:STREAM, and so are deletions: the store as of an earlier position still "
-        "has\n"
-        "what was deleted. Deleting a stream also deletes its snapshots.",
+        "Snapshots and their deletions are events in $snapshot:STREAM, so deleted snapshots can still be read as\n"
+        "of an earlier position. Deleting a stream also deletes its snapshots.",
     .groups = groups,
     .statuses = CMD_STATUS_READ | CMD_STATUS(3) | CMD_STATUS(8) | CMD_STATUS(9) | CMD_STATUS(10),
 };

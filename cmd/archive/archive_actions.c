@@ -109,7 +109,7 @@ static int restore_each(esdb *db, esdb_archive *a, esdb *erasures, struct cmd_ar
         if (rc < 0) {
             int status = cmd_report(rc, &err);
             if (rc == ESDB_ECONFLICT && !r->new_times && !err.stream_id[0])
-                cmd_message("newer events are in the store already; --new-times gives these the time of now");
+                cmd_message("the store already has newer events; use --new-times");
             return status;
         }
         if (r->quiet)

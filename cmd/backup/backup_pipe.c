@@ -126,9 +126,9 @@ int cmd_backup_tar(const char *file, const char *name, bool json, bool quiet) {
     bool to_stdout = strcmp(file, "-") == 0;
     esdb *db;
     if (to_stdout && cmd_stdout()->terminal)
-        cmd_usage_error("--tar -: an archive is nothing for a terminal");
+        cmd_usage_error("--tar -: refusing to write an archive to a terminal");
     if (to_stdout && json)
-        cmd_usage_error("--tar -: standard output is taken, there is no place for --json");
+        cmd_usage_error("--json cannot be used with --tar -");
     if (!to_stdout)
         check_outside(file);
     int status = cmd_open_store(ESDB_READ, &db);

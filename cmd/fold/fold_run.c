@@ -46,7 +46,7 @@ static int report_skipped(const esdb_fold *fold) {
 
 /* ---- events ---- */
 
-/* *from_snapshots: each state goes on from a snapshot, which stands for the events before it. */
+/* *from_snapshots: cleared unless every state started from a snapshot. */
 static int print_states(esdb *db, const struct cmd_fold_request *r, esdb_fold *fold, bool *from_snapshots) {
     struct esdb_error err = {0};
     struct esdb_fold_result result;
@@ -86,7 +86,7 @@ struct esdb_text cmd_fold_json(const struct cmd_args *args) {
     return (struct esdb_text){text, fmt_json_strip(&value, text)};
 }
 
-/* Is it there? A pattern always is. */
+/* Returns whether a stream that is given by name does not exist. */
 static bool is_absent(esdb *db, const struct esdb_query *q, struct esdb_text stream) {
     struct esdb_stream_info info;
     bool is_pattern =
@@ -95,7 +95,7 @@ static bool is_absent(esdb *db, const struct esdb_query *q, struct esdb_text str
     return !is_pattern && !(q->flags & ESDB_REGEX) && esdb_stream_info(db, stream, &info, NULL) == ESDB_ENOTFOUND;
 }
 
-/* --absent: prints the first state of the streams that are not there. True: all of them were so. */
+/* --absent: prints the initial state of each missing stream. Returns true if all are missing. */
 static bool print_absent(esdb *db, const struct cmd_fold_request *r) {
     bool all = r->absent.at != NULL;
 
@@ -146,13 +146,13 @@ int cmd_fold_events(esdb *db, struct cmd_fold_request *r) {
     else if (rc == ESDB_EUSAGE && r->name && err.stream_id[0])
         cmd_message("use the same options as before; --change discards the state and starts over");
     else if (rc == ESDB_EUSAGE && r->options.init.at && err.stream_id[0])
-        cmd_message("--init and a snapshot are mutually exclusive: --no-snapshot passes it over");
+        cmd_message("--init and a snapshot are mutually exclusive; --no-snapshot ignores the snapshot");
     if (rc != 0) {
         esdb_fold_close(fold);
         return status;
     }
     missing = r->absent.at || r->name ? 0 : cmd_check_streams(db, &r->query, "no such stream");
-    /* Of one stream that is not there, there is no state. */
+    /* A single missing stream has no state. */
     status =
         missing && !(r->options.flags & ESDB_FOLD_PER_STREAM) ? missing : print_states(db, r, fold, &from_snapshots);
     skipped = report_skipped(fold);
@@ -176,7 +176,7 @@ static int print_one(const struct cmd_fold_request *r, esdb_fold *fold) {
     return 0;
 }
 
-/* One line: into the fold, or into one of its own, which is printed. */
+/* Merges one line into the fold; without a fold, finalizes and prints it. */
 static int fold_line(const struct cmd_fold_request *r, esdb_fold *fold, struct esdb_text line, uint64_t number) {
     struct esdb_error err = {0};
     esdb_fold *own = NULL;

@@ -14,7 +14,7 @@ static struct esdb_text source_of(const struct cmd_scavenge_request *q) {
     return q->source ? cmd_text(q->source) : (struct esdb_text){NULL, 0};
 }
 
-/* Takes events out of archives, too: counts[i] goes up by those with ids[i]. 0, or an exit status after the messages. */
+/* Erases events from archives, and adds the number with ids[i] to counts[i]. Returns an exit status. */
 static int erase_archived(esdb_archive *a, const struct cmd_scavenge_request *q, const struct esdb_text *ids,
                           uint64_t *counts) {
     struct esdb_error err = {0};
@@ -33,7 +33,7 @@ static int erase_archived(esdb_archive *a, const struct cmd_scavenge_request *q,
     return rc < 0 ? esdb_exit_status(rc) : 0;
 }
 
-/* From the log: all, or those that were in archives. found[i] is set when there was one. */
+/* Erases from the log all ids, or only those found in archives. Sets found[i] on a match. */
 static int erase_logged(esdb *db, const struct cmd_scavenge_request *q, const struct esdb_text *ids,
                         const uint64_t *archived, bool *found, struct esdb_error *err) {
     struct esdb_text reason = cmd_text(q->reason ? q->reason : "");

@@ -27,7 +27,7 @@ static void put_row(struct cmd_out *out, const struct esdb_cut *c) {
     if (c->before > c->from)
         cmd_out_printf(out, "  versions %llu to %llu", (unsigned long long)c->from, (unsigned long long)c->before - 1);
     if (c->held != ESDB_HELD_NOT)
-        cmd_out_printf(out, "  (%llu stay: %s)", (unsigned long long)(c->wanted - c->before),
+        cmd_out_printf(out, "  (%llu kept: %s)", (unsigned long long)(c->wanted - c->before),
                        c->held == ESDB_HELD_BY_SNAPSHOT ? "no snapshot covers them" : "a subscription needs them");
 }
 
@@ -94,7 +94,7 @@ void cmd_show_compaction(const struct cmd_scavenge_request *q, const struct esdb
                        (unsigned long long)c->left, (unsigned long long)c->compressed,
                        (unsigned long long)c->decompressed);
     else
-        cmd_out_printf(out, "%llu events removed from %llu segments, %llu bytes given back\n",
+        cmd_out_printf(out, "%llu events removed from %llu segments, %llu bytes reclaimed\n",
                        (unsigned long long)c->events, (unsigned long long)c->segments, freed);
     if (!q->json && q->compress)
         cmd_out_printf(out, "%llu segments compressed\n", (unsigned long long)c->compressed);

@@ -57,7 +57,7 @@ static int compact(esdb *db, const struct cmd_scavenge_request *q, bool *forgot,
     if (rc == 0 || c.segments > 0)
         cmd_show_compaction(q, &c);
     if (c.left > 0)
-        cmd_message("%llu segments stay as they are", (unsigned long long)c.left);
+        cmd_message("%llu segments were not compacted", (unsigned long long)c.left);
     return rc;
 }
 
@@ -77,7 +77,7 @@ static int print_plan(const esdb_plan *p, struct esdb_error *err) {
 
 static int show_place(void *context, const char *where) {
     ++*(unsigned *)context;
-    cmd_message("not looked at: archives in %s (--archive=%s)", where, where);
+    cmd_message("not examined: archives in %s (--archive=%s)", where, where);
     return 0;
 }
 
@@ -123,7 +123,7 @@ int cmd_scavenge_erase(esdb *db, const struct cmd_scavenge_request *q) {
     for (int i = 0; i < 2; i++)
         esdb_archive_close(places[i]);
     int others = rc == 0 ? name_others(db, q) : 0;
-    status = others && (status == 0 || status == 4) ? others : status; /* it may be in an archive out of reach */
+    status = status ? status : others;
     bool forgot;
     if (rc == 0 && !q->no_compact)
         rc = compact(db, q, &forgot, &err);

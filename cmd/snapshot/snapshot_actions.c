@@ -14,7 +14,7 @@
 
 /* ---- saving ---- */
 
-/* All of standard input. Exit status, 0 when done. One byte more than the limit is enough to know. */
+/* Reads standard input until its end, or until it exceeds the limit. Returns an exit status. */
 static int read_state(char **out, size_t *len) {
     size_t room = 64u << 10;
     char *at = cmd_grow(NULL, room);
@@ -46,8 +46,8 @@ static void place_of(const char *at, size_t offset, uint64_t *line, uint64_t *by
     }
 }
 
-/* JSON is JSON, without the white space between its tokens; anything else is bytes. What begins as an object or array and
- * is none was meant to be one. */
+/* Stores JSON without white space, and anything else as bytes. Input that starts like an object or array but is invalid
+ * is rejected. */
 static int take_state(const struct cmd_snapshot_request *r, char *at, size_t len, struct esdb_new_snapshot *s) {
     struct fmt_json_value value;
     struct fmt_json_error wrong;
@@ -68,7 +68,7 @@ static int take_state(const struct cmd_snapshot_request *r, char *at, size_t len
     }
     blank += fmt_space(at + blank, len - blank);
     if (blank == len) {
-        cmd_message("there is no state on standard input: nothing was saved (--raw saves an empty one)");
+        cmd_message("no state on standard input; nothing was saved (--raw saves an empty one)");
         return 8;
     }
     if (fmt_json_scan(at + blank, len - blank, &value, &wrong) == FMT_JSON_OK) {

@@ -292,7 +292,7 @@ int cmd_trace_path(struct cmd_trace_request *r, char **ids) {
         if (status == 0)
             status = report_gaps(r, t);
         if (status == 0 || status == 9) {
-            cmd_message("%s is no %scause of %s", ids[0], status == 9 ? "known " : "", ids[1]);
+            cmd_message("%s is not a %scause of %s", ids[0], status == 9 ? "known " : "", ids[1]);
             status = status ? status : 4;
         }
     } else {

@@ -77,7 +77,7 @@ static int take(struct run *r, const struct es_tar_message *m, const unsigned ch
     bool first = !r->ready;
     r->ready = true;
     if (first != (m->kind == ES_TAR_READY) || r->ended)
-        return refused(r, ESDB_EDENIED, "the helper " HELPER " said something that it must not say", err);
+        return refused(r, ESDB_EDENIED, "the helper " HELPER " sent an invalid message", err);
     if (first)
         return 0;
     r->ended = m->kind == ES_TAR_END;
@@ -85,7 +85,7 @@ static int take(struct run *r, const struct es_tar_message *m, const unsigned ch
         return 0;
     if (m->kind == ES_TAR_DATA || (m->kind == ES_TAR_MEMBER && r->unpack && m->len == sizeof(struct es_tar_member)))
         return r->ends->take(r->ends->context, m->kind, bytes, m->len, err);
-    return refused(r, ESDB_EDENIED, "the helper " HELPER " said something that it must not say", err);
+    return refused(r, ESDB_EDENIED, "the helper " HELPER " sent an invalid message", err);
 }
 
 /* Receives available data. *more is false if the helper closed the connection. */
@@ -105,7 +105,7 @@ static int pull(struct run *r, bool *more, struct esdb_error *err) {
     while (rc == 0 && r->in.len - at >= sizeof m) {
         memcpy(&m, r->in.at + at, sizeof m);
         if (m.len > ES_TAR_DATA_MAX)
-            return refused(r, ESDB_EDENIED, "the helper " HELPER " said something that it must not say", err);
+            return refused(r, ESDB_EDENIED, "the helper " HELPER " sent an invalid message", err);
         if (r->in.len - at < sizeof m + m.len)
             break;
         rc = take(r, &m, r->in.at + at + sizeof m, err);
@@ -124,13 +124,13 @@ static int hung_up(struct run *r, struct esdb_error *err) {
     if (rc == 0 && WIFEXITED(status) && WEXITSTATUS(status) == 127)
         return refused(r, ESDB_EUSAGE, "the helper " HELPER " cannot be started: is libarchive installed?", err);
     if (rc == 0 && WIFEXITED(status) && WEXITSTATUS(status) == ES_TAR_EXIT_PROTOCOL)
-        return refused(r, ESDB_EUSAGE, "the helper " HELPER " is of another release", err);
+        return refused(r, ESDB_EUSAGE, "the helper " HELPER " is from a different release", err);
     int code = r->unpack ? ESDB_ECORRUPT : ESDB_EUNAVAILABLE;
     if (rc == 0 && WIFEXITED(status) && WEXITSTATUS(status) == ES_TAR_EXIT_TIMEOUT)
         return refused(r, code, "takes more than 300 s of processor time", err);
     if (rc == 0 && WIFSIGNALED(status) && WTERMSIG(status) != 9 && WTERMSIG(status) != 15)
-        return refused(r, code, "libarchive crashed, or asked the system for something forbidden", err);
-    return refused(r, ESDB_EUNAVAILABLE, "the helper " HELPER " was ended from outside", err);
+        return refused(r, code, "libarchive crashed or made a forbidden system call", err);
+    return refused(r, ESDB_EUNAVAILABLE, "the helper " HELPER " was killed", err);
 }
 
 static int converse(struct run *r, struct esdb_error *err) {
@@ -151,7 +151,7 @@ static int converse(struct run *r, struct esdb_error *err) {
         if (n > 0)
             heard = es_monotonic_ms();
         else if (es_monotonic_ms() - heard > SILENCE_MS)
-            return refused(r, ESDB_EUNAVAILABLE, "the helper " HELPER " has not been heard of for 60 s", err);
+            return refused(r, ESDB_EUNAVAILABLE, "the helper " HELPER " has not responded for 60 s", err);
         if (n > 0 && p.revents & (POLLIN | POLLHUP | POLLERR))
             rc = pull(r, &more, err);
     }

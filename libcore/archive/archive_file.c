@@ -165,7 +165,7 @@ static int pack(struct packing *p, const char *key, struct esdb_error *err) {
     if (rc == 0 && (!p->chunk || es_archive_manifest_print(&p->draft->manifest, &p->manifest) < 0))
         rc = es_fail(err, -ENOMEM, "%s", key);
     if (rc == 0 && p->manifest.len > CHUNK_SIZE)
-        rc = es_fail(err, ESDB_EUSAGE, "%s: so many events were erased from it that its manifest is too large", key);
+        rc = es_fail(err, ESDB_EUSAGE, "%s: too many erased events for its manifest", key);
     if (rc == 0)
         rc = es_tar_run(false, key, &ends, err);
     return rc == 0 ? es_scratch_flush(&p->packed, err) : rc;
@@ -222,7 +222,7 @@ static int pack_and_put(struct packing *p, esdb_archive *a, const char *key, boo
     if (rc == 0 && damaged && !is_begun(a, key, &p->packed))
         return es_fail(
             err, ESDB_ECORRUPT,
-            "%s/%s: is damaged, and may hold events that are nowhere else; move it away, or archive to another "
+            "%s/%s: is damaged, and may contain events that exist nowhere else; move it away, or archive to another "
             "place",
             a->where, key);
     if (rc == 0)
@@ -299,7 +299,7 @@ static int on_member(struct unpacking *u, const struct es_tar_member *member, st
     if (u->step == NOTHING && (member->size == 0 || member->size > ES_ARCHIVE_MANIFEST_MAX))
         return bad(u, "its manifest is empty or too large", err);
     if (u->step == IN_MANIFEST && member->size != u->m->size)
-        return bad(u, "its events are not as long as its manifest says", err);
+        return bad(u, "the size of its events does not match the manifest", err);
     if (u->step == IN_MANIFEST && (member->size == 0 || member->size > ES_ARCHIVE_SIZE_MAX))
         return bad(u, "its events are too large", err);
     u->left = member->size;
@@ -312,9 +312,9 @@ static int on_manifest(struct unpacking *u, struct esdb_error *err) {
     struct es_archive_manifest said = {0}, *key = u->m;
     const char *wrong = es_archive_manifest_parse((struct esdb_text){(const char *)u->text.at, u->text.len}, &said);
     if (!wrong && (said.stream_len != key->stream_len || memcmp(said.stream, key->stream, key->stream_len) != 0))
-        wrong = "it is of another stream";
+        wrong = "its stream does not match its name";
     if (!wrong && (said.from != key->from || said.to != key->to))
-        wrong = "it has other versions than its name says";
+        wrong = "its versions do not match its name";
     if (wrong) {
         es_archive_manifest_release(&said);
         return bad(u, wrong, err);
@@ -329,12 +329,12 @@ static int on_line(struct unpacking *u, struct esdb_text line, struct esdb_error
     struct esdb_event e;
     const char *wrong = es_archive_line(line, &u->room, &e);
     if (!wrong && (e.stream_id.len != u->m->stream_len || memcmp(e.stream_id.at, u->m->stream, e.stream_id.len) != 0))
-        wrong = "an event is of another stream";
+        wrong = "an event belongs to another stream";
     if (!wrong && s->count > 0 &&
         (e.version <= s->to || e.position <= s->last_position || e.epoch_us < s->last_epoch_us))
         wrong = "its events are out of order";
     if (!wrong && (e.version < u->m->from || e.version > u->m->to))
-        wrong = "an event is not of the versions that its name says";
+        wrong = "an event is outside the versions in its name";
     if (wrong)
         return bad(u, wrong, err);
     if (s->count++ == 0) {
@@ -378,7 +378,7 @@ static int take_unpacked(void *context, uint32_t kind, const void *bytes, size_t
         return on_member(u, &member, err);
     }
     if (len > u->left)
-        return bad(u, "a member is longer than it said", err);
+        return bad(u, "a member is longer than declared", err);
     u->left -= len;
     if (u->step == IN_EVENTS)
         return on_events(u, bytes, len, err);
@@ -393,14 +393,14 @@ static int check_end(struct unpacking *u, struct esdb_error *err) {
     if (u->step != IN_EVENTS)
         return bad(u, "it lacks " ES_ARCHIVE_MANIFEST " or " ES_ARCHIVE_EVENTS, err);
     if (u->left > 0 || u->text.len > 0)
-        return bad(u, "its events are cut short", err);
+        return bad(u, "its events are truncated", err);
     put_digest(u->hash, u->seen.digest);
     if (memcmp(s->digest, m->digest, sizeof s->digest) != 0)
-        return bad(u, "its events are not those of which its manifest has the hash", err);
+        return bad(u, "the hash of its events does not match the manifest", err);
     if (s->count != m->count || s->from != m->from || s->to != m->to || s->first_position != m->first_position ||
         s->last_position != m->last_position || s->first_epoch_us != m->first_epoch_us ||
         s->last_epoch_us != m->last_epoch_us)
-        return bad(u, "its events are not those that its manifest tells of", err);
+        return bad(u, "its events do not match the manifest", err);
     return 0;
 }
 
@@ -428,7 +428,7 @@ int es_archive_load(esdb_archive *a, const char *key, es_archive_take fn, void *
     char *name;
     *m = (struct es_archive_manifest){0};
     if (!fmt_archive_key_parse((struct esdb_text){key, strlen(key)}, m->stream, &m->stream_len, &m->from, &m->to))
-        return es_fail(err, ESDB_EINVALID, "%.300s: is not an archive's key", key);
+        return es_fail(err, ESDB_EINVALID, "%.300s: invalid archive key", key);
     int rc = es_archive_get(a, key, &u.fd, err);
     if (rc < 0)
         return rc;

@@ -61,7 +61,7 @@ const char *es_archive_line(struct esdb_text line, struct es_buffer *room, struc
     if (fmt_envelope_scan(line.at, line.len, true, &used, &v, &wrong) != FMT_JSON_OK || used != line.len || v.unknown)
         return "a line is not an event";
     if (es_buffer_reserve(room, 2 * line.len + 64) < 0)
-        return "there is no memory for an event";
+        return "out of memory";
     const struct fmt_json_value *k = v.key;
     if (!take_number(&k[FMT_KEY_POSITION], &e.position) || !take_number(&k[FMT_KEY_VERSION], &e.version) ||
         !take_number(&k[FMT_KEY_EPOCH_US], &e.epoch_us) || !take_text(&k[FMT_KEY_STREAM_ID], room, &e.stream_id) ||
@@ -70,16 +70,16 @@ const char *es_archive_line(struct esdb_text line, struct es_buffer *room, struc
         !take_text(&k[FMT_KEY_DATA_CONTENT_TYPE], room, &e.data_content_type) ||
         !take_text(&k[FMT_KEY_METADATA_CONTENT_TYPE], room, &e.metadata_content_type) || !take_data(k, room, &e) ||
         !is_named(&e))
-        return "a line is not an event as esdb writes it";
+        return "a line is not a valid event";
     /* The event points into `room`, which must not be reallocated from here on. */
     size_t again = esdb_event_json_room(&e);
     struct es_buffer text = {0};
     if (es_buffer_reserve(&text, again) < 0)
-        return "there is no memory for an event";
+        return "out of memory";
     bool same = esdb_event_json(&e, (char *)text.at) == line.len && memcmp(text.at, line.at, line.len) == 0;
     es_buffer_release(&text);
     if (!same)
-        return "a line is not written as esdb writes it";
+        return "a line is not in canonical form";
     *out = e;
     return NULL;
 }

@@ -11,6 +11,12 @@ void es_archive_manifest_release(struct es_archive_manifest *m) {
     es_buffer_release(&m->erased);
 }
 
+bool es_archive_has_erased(const struct es_archive_manifest *m, uint64_t version) {
+    char text[48];
+    int len = snprintf(text, sizeof text, "{\"version\":%" PRIu64 ",", version);
+    return m->erased.len > 0 && memmem(m->erased.at, m->erased.len, text, (size_t)len);
+}
+
 static int add(struct es_buffer *b, const char *format, ...) __attribute__((format(printf, 2, 3)));
 static int add(struct es_buffer *b, const char *format, ...) {
     char text[512];
@@ -92,19 +98,19 @@ static const char *take(struct esdb_text all, struct es_archive_manifest *m) {
     uint64_t version;
     size_t len;
     if (!number(all, "archive", &version))
-        return "its manifest is none";
+        return "its manifest is invalid";
     if (version != 1)
-        return "it is of a newer version of esdb-archive";
+        return "written by a newer version of esdb-archive";
     if (!string(all, "stream_id", name, sizeof name, &m->stream_len) || !number(all, "from", &m->from) ||
         !number(all, "to", &m->to) || !number(all, "count", &m->count) ||
         !number(all, "first_position", &m->first_position) || !number(all, "last_position", &m->last_position) ||
         !number(all, "first_epoch_us", &m->first_epoch_us) || !number(all, "last_epoch_us", &m->last_epoch_us) ||
         !string(all, "store_id", id, sizeof id, &len) || !es_uuid_parse(id, m->store_id) || !take_file(all, m) ||
         !member(all, "erased", &erased) || erased.at[0] != '[')
-        return "its manifest lacks something";
+        return "its manifest is incomplete";
     memcpy(m->stream, name, m->stream_len);
     m->has_incarnation = number(all, "incarnation", &m->incarnation);
-    return es_buffer_add(&m->erased, erased.at + 1, erased.len - 2) < 0 ? "there is no memory for its manifest" : NULL;
+    return es_buffer_add(&m->erased, erased.at + 1, erased.len - 2) < 0 ? "out of memory" : NULL;
 }
 
 const char *es_archive_manifest_parse(struct esdb_text text, struct es_archive_manifest *out) {
@@ -113,12 +119,12 @@ const char *es_archive_manifest_parse(struct esdb_text text, struct es_archive_m
     struct es_buffer again = {0};
     if (text.len == 0 || text.at[text.len - 1] != '\n' || fmt_json_scan(text.at, text.len, &v, &wrong) != FMT_JSON_OK ||
         v.kind != '{' || v.has_space)
-        return "its manifest is no JSON as esdb writes it";
+        return "its manifest is not compact JSON";
     const char *bad = take((struct esdb_text){v.at, v.len}, out);
     if (!bad && es_archive_manifest_print(out, &again) < 0)
-        bad = "there is no memory for its manifest";
+        bad = "out of memory";
     if (!bad && (again.len != text.len || memcmp(again.at, text.at, text.len) != 0))
-        bad = "its manifest is not written as esdb writes it";
+        bad = "its manifest is not in canonical form";
     es_buffer_release(&again);
     return bad;
 }

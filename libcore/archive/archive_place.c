@@ -102,7 +102,7 @@ static int open_place(esdb_archive *a, bool make, struct esdb_error *err) {
         return es_fail(err, ESDB_EDENIED,
                        "%s: is another user's symbolic link; name the directory: --archive=DIRECTORY", a->where);
     if (a->dir >= 0 && is_of_a_store(a))
-        return es_fail(err, ESDB_EUSAGE, "%s: holds the files of a store, and no archives", a->where);
+        return es_fail(err, ESDB_EUSAGE, "%s: is a directory of a store and cannot hold archives", a->where);
     int rc = a->dir < 0 ? a->dir : a->writable ? lock_place(a) : 0;
     if (rc == -EAGAIN)
         return es_fail(err, ESDB_EUNAVAILABLE, "%s: another process is changing these archives", a->where);
@@ -111,12 +111,11 @@ static int open_place(esdb_archive *a, bool make, struct esdb_error *err) {
 
 int esdb_archive_open(esdb *db, const char *where, unsigned flags, esdb_archive **out, struct esdb_error *err) {
     if (where && (!*where || strcmp(where, EXEC) == 0))
-        return es_fail(err, ESDB_EUSAGE, "archives: the place is empty");
+        return es_fail(err, ESDB_EUSAGE, "the archive location is empty");
     if (where && strncmp(where, EXEC, strlen(EXEC)) != 0 && strstr(where, "://"))
-        return es_fail(
-            err, ESDB_EUSAGE,
-            "%s: archives are in a folder, or kept by a command that knows such places, as rclone does: exec:CMD",
-            where);
+        return es_fail(err, ESDB_EUSAGE,
+                       "%s: unsupported archive location; use a directory, or exec:CMD with a tool such as rclone",
+                       where);
     esdb_archive *a = calloc(1, sizeof *a);
     if (!a || (where ? asprintf(&a->where, "%s", where) : asprintf(&a->where, "%s/archive", db->path)) < 0) {
         free(a);
@@ -130,7 +129,7 @@ int esdb_archive_open(esdb *db, const char *where, unsigned flags, esdb_archive 
         a->command = a->where + strlen(EXEC);
     int rc = a->command ? 0 : open_place(a, false, err);
     if (rc == 0 && where && !a->command && a->dir < 0 && !a->writable)
-        rc = es_fail(err, ESDB_ENOTFOUND, "%s: there is no such folder of archives", where);
+        rc = es_fail(err, ESDB_ENOTFOUND, "%s: no such archive directory", where);
     if (rc < 0) {
         esdb_archive_close(a);
         return rc;
@@ -169,9 +168,9 @@ static int run(esdb_archive *a, const char *verb, const char *key, int in, int o
         (WEXITSTATUS(status) == 4 || WEXITSTATUS(status) == missing))
         return fail_missing(a, key, err);
     if (WIFEXITED(status))
-        return es_fail(err, ESDB_EUNAVAILABLE, "%s: %s %s ended with status %d", a->where, verb, key ? key : "",
+        return es_fail(err, ESDB_EUNAVAILABLE, "%s: %s %s exited with status %d", a->where, verb, key ? key : "",
                        WEXITSTATUS(status));
-    return es_fail(err, ESDB_EUNAVAILABLE, "%s: %s %s was ended by signal %d", a->where, verb, key ? key : "",
+    return es_fail(err, ESDB_EUNAVAILABLE, "%s: %s %s was killed by signal %d", a->where, verb, key ? key : "",
                    WTERMSIG(status));
 }
 
@@ -195,7 +194,7 @@ static int check_key(const char *key, struct esdb_error *err) {
     size_t len;
     if (fmt_archive_key_parse((struct esdb_text){key, strlen(key)}, stream, &len, &from, &to))
         return 0;
-    return es_fail(err, ESDB_EINVALID, "%.300s: is not an archive's key", key);
+    return es_fail(err, ESDB_EINVALID, "%.300s: invalid archive key", key);
 }
 
 int es_archive_get(esdb_archive *a, const char *key, int *fd, struct esdb_error *err) {
@@ -399,6 +398,6 @@ int es_archive_keys(esdb_archive *a, int (*fn)(void *context, const char *key), 
         return list_command(&w, err);
     int rc = a->dir < 0 ? 0 : es_list_dir(a->dir, ".", on_folder, &w);
     if (rc == -ELOOP)
-        return es_fail(err, ESDB_EDENIED, "%s: holds a link where a stream's folder must be", a->where);
+        return es_fail(err, ESDB_EDENIED, "%s: contains a symbolic link in place of a stream's directory", a->where);
     return rc < 0 ? es_fail(err, rc, "%s", a->where) : 0;
 }

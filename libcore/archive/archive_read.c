@@ -33,7 +33,7 @@ int esdb_archive_key_parse(struct esdb_text key, char stream_id[256], uint64_t *
                            struct esdb_error *err) {
     size_t len;
     if (!fmt_archive_key_parse(key, stream_id, &len, from, to))
-        return es_fail(err, ESDB_EINVALID, "%.*s: is not an archive's key", key.len < 300 ? (int)key.len : 300, key.at);
+        return es_fail(err, ESDB_EINVALID, "%.*s: invalid archive key", key.len < 300 ? (int)key.len : 300, key.at);
     stream_id[len] = '\0';
     return 0;
 }
@@ -349,7 +349,7 @@ static int next_candidate(void *context, struct esdb_event *out, enum es_verdict
     ssize_t n = es_pread(c->lines.fd, c->line.at, p->len, p->at);
     const char *wrong = n == (ssize_t)p->len
                             ? es_archive_line((struct esdb_text){(const char *)c->line.at, p->len}, &c->room, out)
-                            : "it was cut short";
+                            : "truncated";
     if (wrong)
         return es_fail(err, n < 0 ? (int)n : -EIO, "a temporary file: %s", wrong);
     *verdict = p->ask ? ES_VERDICT_ASK : ES_VERDICT_YES;
@@ -368,8 +368,8 @@ int esdb_archive_cursor_next(esdb_archive_cursor *c, struct esdb_event *out, str
         rc = es_select_next(&c->select, waiting ? NULL : &first, next_candidate, c, out, err);
     }
     if (rc == ESDB_END && c->other[0]) {
-        rc =
-            es_fail(err, ESDB_EHISTORY, "%s: has events of another history of the store, which are left out", c->other);
+        rc = es_fail(err, ESDB_EHISTORY, "%s: contains events of another history of the store, which were omitted",
+                     c->other);
         c->other[0] = '\0'; /* reported once */
     }
     if (rc == 0)

@@ -37,6 +37,7 @@ struct place {
 };
 
 struct restoring {
+    esdb_archive *archives;
     esdb *db;
     struct esdb_text stream;
     bool new_times;
@@ -77,7 +78,7 @@ static int read_event(struct restoring *r, size_t i, struct esdb_event *out, str
     ssize_t n = es_pread(r->lines.fd, r->line.at, p->len, p->at);
     const char *wrong = n == (ssize_t)p->len
                             ? es_archive_line((struct esdb_text){(const char *)r->line.at, p->len}, &r->room, out)
-                            : "it was cut short";
+                            : "truncated";
     return wrong ? es_fail(err, n < 0 ? (int)n : -EIO, "a temporary file: %s", wrong) : 0;
 }
 
@@ -142,7 +143,7 @@ static int mark_all_erased(struct restoring *r, esdb *erasures, struct esdb_erro
     if (rc < 0 || !erasures)
         return rc;
     if (memcmp(r->m.store_id, erasures->settings.user.store_id, sizeof r->m.store_id) != 0)
-        return es_fail(err, ESDB_EUSAGE, "%s: is another store than that of the archive", erasures->path);
+        return es_fail(err, ESDB_EUSAGE, "%s: is not the store that wrote the archive", erasures->path);
     rc = es_visible_all(erasures, &all, err);
     return rc == 0 ? mark_erased(r, erasures, err) : rc;
 }
@@ -217,7 +218,7 @@ static int erase_restored(struct restoring *r, bool *changed, struct esdb_error 
 
 static int differs(const struct restoring *r, uint64_t version, struct esdb_error *err) {
     return es_fail_stream(err, ESDB_ECONFLICT, r->stream,
-                          "version %" PRIu64 " is there already, hidden or with other content", version);
+                          "version %" PRIu64 " already exists, but is hidden or has different content", version);
 }
 
 /* Compares the events of the archive that the stream already has. *next: the first one that it lacks. */
@@ -271,6 +272,29 @@ static int check_history(struct restoring *r, struct esdb_error *err) {
     return rc;
 }
 
+static bool is_source(void *context, struct esdb_text stream) {
+    const struct restoring *r = context;
+    return same_name(stream, (struct esdb_text){r->m.stream, r->m.stream_len});
+}
+
+/* Returns whether all versions between the stream's last one and the archive were erased from it, or from the archive
+ * before it. */
+static bool gap_was_erased(struct restoring *r) {
+    struct es_archive_manifest before = {0};
+    struct es_archive_entry *list = NULL;
+    size_t count = 0;
+    uint64_t version = (uint64_t)r->last + 1;
+    (void)es_archive_entries(r->archives, is_source, r, &list, &count, NULL);
+    for (size_t i = 0; i < count && before.count == 0; i++)
+        if (list[i].to == (uint64_t)r->last && es_archive_load(r->archives, list[i].key, NULL, NULL, &before, NULL) < 0)
+            before.erased.len = 0;
+    while (version < r->m.from && (es_archive_has_erased(&before, version) || es_archive_has_erased(&r->m, version)))
+        version++;
+    es_archive_manifest_release(&before);
+    free(list);
+    return version == r->m.from;
+}
+
 /* Checks that the archive fits the stream. *next: the first event to append. */
 static int check_order(struct restoring *r, size_t *next, struct esdb_error *err) {
     *next = 0;
@@ -278,7 +302,7 @@ static int check_order(struct restoring *r, size_t *next, struct esdb_error *err
         return es_fail_stream(err, ESDB_ECONFLICT, r->stream, "was permanently deleted; its name cannot be reused");
     if (r->last < 0)
         return 0;
-    if ((uint64_t)r->last + 1 < r->m.from)
+    if ((uint64_t)r->last + 1 < r->m.from && !gap_was_erased(r))
         return es_fail_stream(err, ESDB_ECONFLICT, r->stream,
                               "ends at version %" PRId64 ", the archive begins at %" PRIu64, r->last, r->m.from);
     return (uint64_t)r->last >= r->m.from ? compare(r, next, err) : check_history(r, err);
@@ -465,7 +489,8 @@ static int check_target(const esdb *db, struct esdb_text stream, struct esdb_err
     if (!(db->flags & ESDB_APPEND))
         return es_fail(err, ESDB_EUSAGE, "%s: was not opened for appending", db->path);
     if (stream.len > FMT_STREAM_ID_MAX || (stream.len > 0 && stream.at[0] == '$'))
-        return es_fail(err, ESDB_EUSAGE, "%.*s: events are restored into streams of users", (int)stream.len, stream.at);
+        return es_fail(err, ESDB_EUSAGE, "%.*s: cannot restore into a system stream or an invalid name",
+                       (int)stream.len, stream.at);
     return 0;
 }
 
@@ -501,7 +526,7 @@ static int put_back_surely(struct restoring *r, esdb *erasures, struct esdb_erro
 
 int esdb_archive_restore(esdb_archive *a, const char *key, esdb *to, struct esdb_text stream_id, bool new_times,
                          esdb *erasures, struct esdb_archive_restored *out, struct esdb_error *err) {
-    struct restoring r = {.db = to, .new_times = new_times, .lines = ES_SCRATCH_NONE};
+    struct restoring r = {.archives = a, .db = to, .new_times = new_times, .lines = ES_SCRATCH_NONE};
     int rc = check_target(to, stream_id, err);
     if (rc == 0)
         rc = es_archive_load(a, key, take, &r, &r.m, err);

@@ -102,7 +102,7 @@ static int check_history(struct backup *b) {
     if (memcmp(b->was.store_id, b->db->settings.user.store_id, sizeof b->was.store_id) != 0)
         return fail(b, ESDB_ECONFLICT, "is a backup of another store");
     if (b->was.end_index > b->visible.index)
-        return fail(b, ESDB_ECONFLICT, "has more than the store: a backup of another history");
+        return fail(b, ESDB_ECONFLICT, "is ahead of the store, so it is a backup of another history");
     for (size_t i = 0; i < n; i++) {
         const struct es_backup_segment *s = es_manifest_segment(&b->was, i);
         if (!has_segment(b, s->name))
@@ -120,7 +120,7 @@ static int check_history(struct backup *b) {
         return rc;
     struct fmt_mark m = es_mark_after(seg, b->was.end_index);
     if (m.index > b->was.end_index)
-        return fail(b, ESDB_ECONFLICT, "ends amid frames that were removed from the store since: take another target");
+        return fail(b, ESDB_ECONFLICT, "ends within frames that compaction has since merged; use a new target");
     return m.index == b->was.end_index && m.checksum == b->was.end_checksum ? 0 : fail(b, ESDB_ECONFLICT, other);
 }
 
@@ -149,7 +149,7 @@ static int look_at_place(struct backup *b) {
     b->r.incremental = true;
     int rc = es_manifest_load(b->old, b->place.path, &b->was, b->err);
     if (rc == 0 && es_manifest_count(&b->was) == 0)
-        rc = fail(b, ESDB_ECORRUPT, "the manifest names no segment");
+        rc = fail(b, ESDB_ECORRUPT, "the manifest lists no segments");
     if (rc == 0)
         rc = refuse_foreign_files(b);
     if (rc == 0 && (b->old_log = es_opendirat(b->old, "log")) < 0)
@@ -230,7 +230,7 @@ static int take_segment(struct backup *b, const char *file, uint64_t name) {
         es_unlinkat(b->log, file);
         if (tries == TRIES || (rc < 0 && same))
             return rc < 0 ? es_fail_at(b->err, rc, why.file, why.offset, "%s", why.text)
-                          : fail(b, ESDB_EUNAVAILABLE, "a segment of the store is being rewritten all the time");
+                          : fail(b, ESDB_EUNAVAILABLE, "a segment keeps being rewritten; try again");
     }
 }
 
@@ -250,7 +250,7 @@ static int take_sealed(struct backup *b, uint64_t name, uint64_t next_name) {
         if (rc < 0)
             return es_fail(b->err, rc, "%s/log/%s", b->place.path, file);
         if (b->end.index != end.index || b->end.checksum != end.checksum)
-            return es_fail_at(b->err, ESDB_ECORRUPT, file, 0, "%s/log/%s: the segment after it does not continue it",
+            return es_fail_at(b->err, ESDB_ECORRUPT, file, 0, "%s/log/%s: the next segment does not continue it",
                               b->db->path, file);
     }
     es_take_index(b->db, b->db->log, name, b->log, b->o->copy);
@@ -317,7 +317,7 @@ static int write_manifest(struct backup *b) {
 static int fill(struct backup *b) {
     b->log = es_new_directory_folder(&b->place, "log");
     b->tables = b->log < 0 ? b->log : es_new_directory_folder(&b->place, "tables");
-    int rc = b->tables < 0 ? fail(b, b->tables, "folders") : 0;
+    int rc = b->tables < 0 ? fail(b, b->tables, "creating directories") : 0;
     for (size_t i = 0; rc == 0 && i + 1 < b->count; i++)
         rc = take_sealed(b, b->names[i], b->names[i + 1]);
     if (rc == 0)

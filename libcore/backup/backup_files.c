@@ -166,7 +166,7 @@ int es_check_segment(const struct fmt_segment *header, struct fmt_walk *w, uint6
     struct fmt_frame f;
     const char *wrong = NULL;
     if (header->first_index != name)
-        wrong = "segment has the name of another one";
+        wrong = "segment name does not match its header";
     else if (memcmp(header->store_id, store_id, sizeof header->store_id) != 0)
         wrong = "segment belongs to another store";
     else if (header->first_index != end->index + 1 || header->first_position != end->position ||

@@ -18,7 +18,7 @@
 #define NEEDED 0x1ffu /* bits of the mandatory keys: all but the last one */
 
 static const char no_memory[] = "no memory";
-static const char newer[] = "is of a newer version of esdb-backup";
+static const char newer[] = "was written by a newer version of esdb-backup";
 
 struct es_backup_segment *es_manifest_find(const struct es_backup_manifest *m, uint64_t name) {
     size_t low = 0, high = es_manifest_count(m);
@@ -83,7 +83,7 @@ static const char *parse_segment(const char *value, struct es_backup_manifest *m
     if (sscanf(value, "%16" SCNx64 " %" SCNu64 " %16" SCNx64 " %16" SCNx64 " %" SCNu64 "%n", &s.name, &s.size,
                &s.digest, &s.checksum, &s.inode, &end) != 5 ||
         value[end] != '\0')
-        return "a segment's line cannot be read";
+        return "invalid segment line";
     if (count && s.name <= es_manifest_segment(m, count - 1)->name)
         return "segments are out of order";
     return es_buffer_add(&m->segments, &s, sizeof s) < 0 ? no_memory : NULL;
@@ -107,7 +107,7 @@ static const char *parse_line(const char *line, struct es_backup_manifest *m, un
     if (line[0] == '#')
         return NULL;
     if (!value)
-        return "a line cannot be read";
+        return "invalid line";
     while (key < KEYS &&
            (strlen(keys[key]) != (size_t)(value - line) || strncmp(keys[key], line, strlen(keys[key])) != 0))
         key++;
@@ -118,12 +118,12 @@ static const char *parse_line(const char *line, struct es_backup_manifest *m, un
     if (key == 8)
         return parse_segment(value, m);
     if (key == 1)
-        return es_uuid_parse(value, m->store_id) ? NULL : "the store's id cannot be read";
+        return es_uuid_parse(value, m->store_id) ? NULL : "invalid store id";
     char *end;
     errno = 0;
     *fields[key] = strtoull(value, &end, 0);
     if (value[0] < '0' || value[0] > '9' || errno || *end)
-        return "a number cannot be read";
+        return "invalid number";
     return version != 1 ? newer : NULL;
 }
 
@@ -139,7 +139,7 @@ const char *es_manifest_parse(const char *text, size_t len, struct es_backup_man
         const char *newline = memchr(text + at, '\n', len - at);
         size_t n = newline ? (size_t)(newline - (text + at)) : sizeof line;
         if (n >= sizeof line) {
-            wrong = "a line cannot be read";
+            wrong = "invalid line";
             break;
         }
         memcpy(line, text + at, n);
@@ -148,11 +148,11 @@ const char *es_manifest_parse(const char *text, size_t len, struct es_backup_man
             whole = sscanf(line + sizeof last - 1, "%16" SCNx64, &digest) == 1 && digest == fmt_checksum(text, at) &&
                     at + n + 1 == len;
         if (!whole)
-            wrong = strncmp(line, last, sizeof last - 1) == 0 ? "its digest is wrong" : parse_line(line, &m, &seen);
+            wrong = strncmp(line, last, sizeof last - 1) == 0 ? "checksum mismatch" : parse_line(line, &m, &seen);
         at += n + 1;
     }
     if (!wrong && (!whole || (seen & NEEDED) != NEEDED))
-        wrong = "is not whole";
+        wrong = "is incomplete";
     if (wrong)
         es_manifest_release(&m);
     else

@@ -144,7 +144,7 @@ int esdb_backup_tar(esdb *db, const char *name, int (*write)(void *context, cons
     struct stream s = {.db = db, .name = name, .o = o, .err = err, .mtime = es_clock_us() / 1000000};
     size_t len = strlen(name);
     if (len == 0 || len > NAME_MAX_TAR || strchr(name, '/') || strcmp(name, ".") == 0 || strcmp(name, "..") == 0)
-        return es_fail(err, ESDB_EUSAGE, "'%s' cannot be the name of the directory in the archive", name);
+        return es_fail(err, ESDB_EUSAGE, "'%s' is not a valid directory name for the archive", name);
     s.tar = (struct es_tar){.write = write, .context = o->context};
     s.start.clock_us = es_clock_us();
     int rc = es_visible_all(db, &s.visible, err);

@@ -29,10 +29,10 @@ static int verify_segment(int dir, const struct es_backup_segment *s, const stru
         return es_fail_open(err, fd, "backup", file);
     int rc = 0;
     if ((uint64_t)st.st_size != s->size || s->size == 0)
-        rc = find(o, r, file, "has another size than the manifest says");
+        rc = find(o, r, file, "size does not match the manifest");
     else if ((rc = es_file_digest(fd, s->size, &digest)) == 0) {
         if (digest != s->digest)
-            rc = find(o, r, file, "differs from what was backed up: its digest is another one");
+            rc = find(o, r, file, "differs from what was backed up: checksum mismatch");
         r->bytes += s->size;
     } else
         es_fail(err, rc, "%s", file);
@@ -47,7 +47,7 @@ static int verify_settings(int dir, const struct es_backup_manifest *m, const ch
     if (es_settings_load(dir, path, &s, &why) < 0)
         return find(o, r, "store.yaml", why.text);
     bool same = memcmp(s.user.store_id, m->store_id, sizeof m->store_id) == 0 && s.incarnation == m->incarnation;
-    return same ? 0 : find(o, r, "store.yaml", "is of another store or incarnation than the manifest");
+    return same ? 0 : find(o, r, "store.yaml", "store id or incarnation does not match the manifest");
 }
 
 int esdb_backup_verify(const char *path, const struct esdb_verify_options *o, struct esdb_verify_result *out,
@@ -57,7 +57,7 @@ int esdb_backup_verify(const char *path, const struct esdb_verify_options *o, st
     uint64_t total = 0;
     int dir = es_open_directory(path);
     if (dir < 0)
-        return es_fail(err, dir == -ENOENT || dir == -ENOTDIR ? ESDB_EUSAGE : dir, "%s: there is no such backup", path);
+        return es_fail(err, dir == -ENOENT || dir == -ENOTDIR ? ESDB_EUSAGE : dir, "%s: no such backup", path);
     int rc = es_manifest_load(dir, path, &m, err);
     for (size_t i = 0; rc == 0 && i < es_manifest_count(&m); i++)
         total += es_manifest_segment(&m, i)->size;

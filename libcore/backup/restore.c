@@ -225,7 +225,7 @@ static int restore_last(struct restore *x) {
     if (rc == 0)
         rc = es_segment_grow(x->from, seg, x->err);
     if (rc == 0 && seg->header.prev_checksum != begins)
-        rc = fail(x, ESDB_ECORRUPT, "the segments of the backup do not continue each other");
+        rc = fail(x, ESDB_ECORRUPT, "the segments of the backup are not consecutive");
     if (rc == 0)
         rc = find_cut(x, seg, &cut);
     if (rc == 0)
@@ -284,7 +284,7 @@ static int open_once(struct restore *x) {
             rc = es_commit(db, tail.mark.index, generation, x->err);
     }
     if (rc == 0 && (tail.mark.end_position != x->end.position || tail.mark.index != x->end.index))
-        rc = fail(x, ESDB_ECORRUPT, "the restored store does not end where it should");
+        rc = fail(x, ESDB_ECORRUPT, "the restored store ends at an unexpected position");
     if (rc == 0)
         rc = esdb_seal(db, x->err);
     esdb_close(db);

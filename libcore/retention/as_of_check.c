@@ -164,12 +164,12 @@ static int look(const struct past *p, struct esdb_error *err) {
         if (is_forgotten(stream)) {
             if (p->but_erased || es_life_knows(p->then, stream) || !forgotten_wanted(p, stream))
                 continue;
-            return tell(err, "a stream of then that was deleted for ever since may be missing", (struct esdb_text){0});
+            return tell(err, "a stream that was permanently deleted later may be missing", (struct esdb_text){0});
         }
         if (es_stream_filter_wants(&filter, stream))
             rc = stream_lacks(p, stream, &lacks, err);
         if (rc == 0 && lacks)
-            return tell(err, ": events of then were removed since", stream);
+            return tell(err, ": some events of that time have since been removed", stream);
     }
     return rc;
 }

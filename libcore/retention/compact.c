@@ -394,7 +394,7 @@ static int renew_derived(struct compaction *c, const uint64_t *names, size_t cou
     free(rewritten);
     if (rc == 0)
         es_directory_tidy(c->db, c->visible.segment);
-    return rc < 0 ? es_fail(err, rc, "%s: indexes of what was compacted", c->db->path) : 0;
+    return rc < 0 ? es_fail(err, rc, "%s: rebuilding indexes after compaction", c->db->path) : 0;
 }
 
 /* ---- all segments ---- */
@@ -516,7 +516,7 @@ static int forget_closed(struct compaction *c, const uint64_t *names, size_t cou
             rc = each(c, names, count, err);
     }
     es_buffer_release(&closed);
-    return rc < 0 ? es_fail(err, rc, "%s: names of closed streams", c->db->path) : 0;
+    return rc < 0 ? es_fail(err, rc, "%s: removing the names of permanently deleted streams", c->db->path) : 0;
 }
 
 /* Returns whether the event was erased or belongs to a permanently deleted stream. */

@@ -77,7 +77,7 @@ static const char *compare(struct rewriting *x, struct es_segment_file *made) {
     }
     if (w.offset != w.size || w.index != old->index || w.position != old->position || w.term != old->term ||
         w.prev_checksum != old->prev_checksum || w.last_epoch_us != old->last_epoch_us || w.rolled != old->rolled)
-        return w.fault ? w.fault : "does not end as the old one does";
+        return w.fault ? w.fault : "its end does not match the original";
     return NULL;
 }
 

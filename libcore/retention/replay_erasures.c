@@ -168,7 +168,7 @@ int es_erasures_take(esdb *from, esdb *to, uint64_t *count, bool *changed, struc
     struct es_visible visible;
     esdb_cursor *c;
     if (memcmp(from->settings.user.store_id, to->settings.user.store_id, sizeof from->settings.user.store_id) != 0)
-        return es_fail(err, ESDB_EUSAGE, "%s: is another store, whose erasures mean nothing here", from->path);
+        return es_fail(err, ESDB_EUSAGE, "%s: is a different store; its erasures do not apply", from->path);
     int rc = es_visible_all(from, &visible, err); /* a missed erasure would make the event visible again */
     if (rc < 0)
         return rc;

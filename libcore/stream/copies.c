@@ -56,7 +56,7 @@ struct saved {
     bool stale;
 };
 
-/* An event of either stream, in the order of the log. */
+/* Processes the next event of "$snapshot:STREAM" or "$meta:STREAM". */
 static int follow(struct es_buffer *all, const struct esdb_event *e) {
     struct saved *s = (struct saved *)(void *)all->at;
     struct fmt_event f = {.event_type = {e->event_type.at, e->event_type.len},

@@ -36,7 +36,7 @@ struct state {
     struct es_erased_event event; /* that is to be erased */
 };
 
-/* By more than its version: see erased_event.h. */
+/* Identifies the event to be erased; see erased_event.h. */
 static int identify(const struct change *c, struct es_erased_event *out, struct esdb_error *err) {
     struct es_event_trace t;
     int rc = es_event_identity(c->db, c->stream, c->before, &t, err);
@@ -187,8 +187,7 @@ static int add(const struct change *c, const struct state *s, const struct fmt_l
     size_t event_len = l->kind == FMT_LIFE_ERASED ? es_erased_event_print(&s->event, event) : 0;
     if (event_len)
         e.metadata = (struct esdb_text){event, event_len};
-    int rc =
-        esdb_batch_expect(b, meta, s->life.meta_version, err); /* first: it tells whether the state is the one seen */
+    int rc = esdb_batch_expect(b, meta, s->life.meta_version, err); /* first, so that a conflict names it */
     if (rc == 0 && is_exact(c))
         rc = esdb_batch_expect(b, c->stream, s->last, err);
     else if (rc == 0 && c->expected != ESDB_ANY)
@@ -364,7 +363,7 @@ int es_version_erase(esdb *db, struct esdb_text stream, uint64_t version, uint64
     return change(&c, NULL, err);
 }
 
-/* Which events are meant. */
+/* Selects the events to be erased. */
 struct named {
     struct esdb_text id, source; /* source.at == NULL: any */
 };
@@ -374,7 +373,7 @@ static bool is_from(struct esdb_text metadata, struct esdb_text source) {
     return !source.at || esdb_event_names(&e, (struct esdb_text){"source", 6}, source);
 }
 
-/* Also what is deleted or truncated: the log has it, and may show it again. */
+/* Includes deleted and truncated events, since they are still in the log. */
 static int erase_found(struct es_found *f, struct esdb_text source, struct esdb_text reason, uint64_t *count,
                        struct esdb_error *err) {
     const struct es_life *life = f->lookup->life;
@@ -434,7 +433,7 @@ int esdb_event_erase_from(esdb *db, struct esdb_text event_id, struct esdb_text 
     return rc;
 }
 
-/* ---- what is left of a closed name ---- */
+/* ---- hashes of permanently deleted names ---- */
 
 int es_closed_note(esdb *db, const struct esdb_text *streams, size_t count, struct esdb_error *err) {
     struct fmt_life closed = {.kind = FMT_LIFE_CLOSED};

@@ -409,7 +409,7 @@ int esdb_fold_next(esdb_fold *f, struct esdb_fold_result *out, struct esdb_error
         return es_fail(err, -ENOMEM, "fold");
     f->next++;
     *out = (struct esdb_fold_result){.stream_id = es_fold_name(f, s),
-                                     .version = s->name_len > 0 ? s->version : -1,
+                                     .version = s->name_len > 0 ? s->version + (int64_t)s->erased_after : -1,
                                      .snapshot_version = s->snapshot_version,
                                      .events = s->events,
                                      .state = {(const char *)f->text.at, f->text.len}};

@@ -1,4 +1,4 @@
-/* fold.h: events made into states. The public side is in esdb.h.
+/* fold.h: folds events into states. The public functions are in esdb.h.
  *
  *   fold.c         the handle, the states, events one by one
  *   fold_read.c    where events and snapshots come from, where snapshots go
@@ -34,10 +34,10 @@ struct es_path {
 /* ".data.total", ".data.items[0].price", ".data[\"a key\"]". The text is borrowed. ESDB_EUSAGE. */
 int es_path_parse(struct esdb_text text, struct es_path *out, struct esdb_error *err);
 
-/* What stands there. False: nothing. */
+/* Finds the value at the path. Returns false if there is none. */
 bool es_path_find(const struct es_path *p, const struct esdb_event *e, struct es_value *out);
 
-/* Adds the number that stands there, plain or tagged ({"$sum": N}); nothing and null add nothing. ESDB_EINVALID: it is something
+/* Adds the number at the path, plain or tagged ({"$sum": N}); ignores a missing value or null. ESDB_EINVALID: it is something
  * else, or the sum does not fit. text: the path's. */
 int es_path_sum(const struct es_path *p, struct esdb_text text, const struct esdb_event *e, struct es_decimal *sum,
                 struct es_tagged_why *why);
@@ -55,7 +55,8 @@ struct es_fold_state {
     size_t name_at; /* in esdb_fold.names */
     uint32_t name_len;
     int64_t version, snapshot_version;
-    uint64_t begin;   /* events of lower versions are in the snapshot */
+    uint64_t erased_after; /* erased versions that directly follow `version` */
+    uint64_t begin;        /* events of lower versions are in the snapshot */
     uint64_t lacks;   /* events of lower versions were removed, and no snapshot has them: there is no state; 0: none */
     uint64_t missing; /* how many of those were not found in archives */
     uint64_t events;
@@ -102,7 +103,7 @@ struct esdb_fold {
     struct esdb_text program, init; /* owned */
     uint32_t timeout_ms;
     const char *timeout_option;
-    void (*progress)(void *context, uint64_t done, uint64_t total); /* NULL: nobody wants to know */
+    void (*progress)(void *context, uint64_t done, uint64_t total); /* may be NULL */
     void *context;
     struct es_keys keys;
     struct es_tagged patch;
@@ -128,26 +129,26 @@ struct esdb_fold {
 uint32_t es_fold_state_of(esdb_fold *f, struct esdb_text stream);
 struct esdb_text es_fold_name(const esdb_fold *f, const struct es_fold_state *s);
 
-/* Gives a state that nothing was folded into what a snapshot, or --init, says. ESDB_EINVALID: it does not fit. */
+/* Initialises a state from a snapshot or --init. ESDB_EINVALID: unsuitable for this kind of fold. */
 int es_fold_begin_with(esdb_fold *f, struct es_fold_state *s, struct esdb_text json, struct es_tagged_why *why);
 
-/* What states are made by, as snapshots and projections record it. Returns the length. */
+/* Prints the signature of the fold that snapshots and projections record. Returns its length. */
 #define ES_FOLD_MARK_ROOM 64u
 size_t es_fold_mark(const esdb_fold *f, char out[ES_FOLD_MARK_ROOM]);
 
-/* The state to begin with, instead of any that was given: JSON as it is stored. */
+/* Replaces the initial state with stored JSON. */
 int es_fold_set_init(esdb_fold *f, struct esdb_text state, struct esdb_error *err);
 
 #define ES_FOLD_PREFIX "$fold:"
 #define ES_FOLD_PREFIX_LEN 6u
 
-/* Folds one event into the state, or lets it wait. */
+/* Folds one event into the state, or queues it for jq. */
 int es_fold_event(esdb_fold *f, uint32_t state, const struct esdb_event *e, struct esdb_error *err);
 
-/* Nothing waits any more. */
+/* Processes the events that are still queued for jq. */
 int es_fold_finish(esdb_fold *f, struct esdb_error *err);
 
-/* An event that cannot be folded: counted, or an error. */
+/* Counts an event that cannot be folded, or fails. */
 int es_fold_invalid(esdb_fold *f, struct esdb_text stream, uint64_t version, uint64_t position, const char *what,
                     struct esdb_error *err);
 

@@ -1,7 +1,7 @@
-/* fold_named.c: a projection: one state of many streams, kept under a name with the position that it has got to.
+/* fold_named.c: a projection: one state of many streams, stored under a name together with its position.
  *
- * The subscription NAME says which events are wanted, and its lock who may go on. State and position are one event in
- * "$fold:NAME" (FORMAT.md, "Projections"), so that neither is ever without the other; the subscription follows, for lag and
+ * The subscription NAME selects the events, and its lock admits one process at a time. State and position are one event in
+ * "$fold:NAME" (FORMAT.md, "Projections"), so that they are saved atomically; the subscription's checkpoint follows, for lag and
  * retention. */
 #include <errno.h>
 #include <stdio.h>
@@ -28,7 +28,7 @@ struct named {
     bool is_ours;      /* the subscription is that of the projection */
     uint64_t position; /* everything before it is in the state */
     bool is_erased;    /* the state had to be discarded because of an erasure */
-    bool is_kept;      /* there is a state to go on with */
+    bool is_kept;      /* a saved state was loaded */
 };
 
 static struct esdb_text member(struct esdb_text object, const char *key) {
@@ -39,11 +39,11 @@ static struct esdb_text member(struct esdb_text object, const char *key) {
 
 /* ---- the subscription ---- */
 
-/* Is what was asked for what is recorded? q NULL: nothing was. */
+/* Compares the requested query, if any, with the recorded one. */
 static int compare(struct named *n, const struct esdb_query *q, bool anew, struct esdb_error *err) {
     char *json;
     if (n->info.parts)
-        return es_fail_stream(err, ESDB_ECONFLICT, n->name, "is a subscription that is divided");
+        return es_fail_stream(err, ESDB_ECONFLICT, n->name, "is a partitioned subscription");
     int rc = q ? esdb_selector_write(q, &json, err) : ESDB_END;
     if (rc != 0)
         return rc == ESDB_END ? 0 : rc;
@@ -87,10 +87,11 @@ static int take_state(struct named *n, const struct esdb_event *e, bool anew, st
     if (anew || !n->is_ours || !is_made_of(n, member(e->data, "selector")))
         return 0;
     if (!state.at || !es_digits_parse(member(e->data, "position"), &n->position))
-        return es_fail(err, ESDB_ECORRUPT, "%s: version %llu says nothing of a projection", n->stream,
+        return es_fail(err, ESDB_ECORRUPT, "%s: version %llu is not a valid projection state", n->stream,
                        (unsigned long long)e->version);
     if (!fmt_json_string_equal(made, (struct esdb_text){mark, len}))
-        return es_fail_stream(err, ESDB_EUSAGE, n->name, "its state was made in another way");
+        return es_fail_stream(err, ESDB_EUSAGE, n->name,
+                              "its state was computed with different options or a different program");
     int rc = es_projection_is_stale(n->db, e->data, &n->is_erased, err);
     if (rc < 0 || n->is_erased) {
         n->position = 0;
@@ -118,11 +119,11 @@ static int load(struct named *n, bool anew, struct esdb_error *err) {
     if (rc == ESDB_END)
         rc = 0;
     if (rc == 0 && !n->is_ours && n->info.position > n->info.start)
-        rc = es_fail_stream(err, ESDB_ECONFLICT, n->name, "is a subscription of something else");
+        rc = es_fail_stream(err, ESDB_ECONFLICT, n->name, "is a subscription, not a projection");
     return rc;
 }
 
-/* State and position in one event; whoever came in between would be met. */
+/* Saves state and position in one event. A concurrent save causes a conflict. */
 static int save(struct named *n, uint64_t end, struct esdb_error *err) {
     static const char type[] = "$folded";
     struct es_buffer data = {0};
@@ -211,7 +212,7 @@ int esdb_fold_continue(esdb_fold *f, esdb *db, struct esdb_text name, const stru
     struct named n = {.fold = f, .db = db, .name = name};
     esdb_selector *recorded = NULL;
     if (f->flags & ESDB_FOLD_PER_STREAM || f->kind == ESDB_FOLD_STATS)
-        return es_fail(err, ESDB_EUSAGE, "under a name there is one state, and not one of statistics");
+        return es_fail(err, ESDB_EUSAGE, "a projection has a single state, and cannot compute statistics");
     int rc = es_sub_check_name(name, err);
     if (rc == 0)
         rc = hold(&n, q, anew, timeout_ms, err);

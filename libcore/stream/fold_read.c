@@ -219,9 +219,25 @@ static int complete(esdb_fold *f, esdb *db, const struct esdb_text *names, size_
     return 0;
 }
 
+/* Counts the erased versions at the end of each stream: an append must expect the last of them. */
+static int count_erased_after(esdb_fold *f, esdb *db, uint64_t to_version, struct esdb_error *err) {
+    struct es_life *life = NULL;
+    int rc = es_life_open(db, f->end, &life, err);
+    for (struct es_fold_state *s = f->state; rc == 0 && s < f->state + f->count; s++) {
+        uint64_t next = (uint64_t)(s->version + 1);
+        size_t count;
+        for (const struct es_version_range *r = es_life_ranges(life, es_fold_name(f, s), &count); count-- > 0; r++)
+            if (r->from <= next && next <= r->to && next <= to_version)
+                next = (r->to < to_version ? r->to : to_version) + 1;
+        s->erased_after = next - (uint64_t)(s->version + 1);
+    }
+    es_life_close(life);
+    return rc;
+}
+
 static int not_savable(struct esdb_error *err) {
     return es_fail(err, ESDB_EUSAGE,
-                   "a snapshot can be saved of each stream's events from the first on: of one stream, or for each "
+                   "saving a snapshot requires all events of a stream: one stream, or each "
                    "stream of a pattern, without filters");
 }
 
@@ -264,6 +280,8 @@ static int read_all(esdb_fold *f, esdb *db, const struct esdb_query *q, struct e
         rc = read_events(f, db, &rest, err);
     if (rc == 0 && names && (per_stream || of_one) && q->as_of == UINT64_MAX && q->to_version == UINT64_MAX)
         rc = complete(f, db, names, count, err);
+    if (rc == 0 && needs_all && f->count > 0)
+        rc = count_erased_after(f, db, q->to_version, err);
     return rc;
 }
 

@@ -1,4 +1,4 @@
-/* snapshot.h: the snapshots of a stream, for those inside libcore who choose among them. */
+/* snapshot.h: finding and saving snapshots, for use inside libcore. */
 #ifndef ES_SNAPSHOT_H
 #define ES_SNAPSHOT_H
 
@@ -6,8 +6,8 @@
 #include "libcore/base/buffer.h"
 #include "libcore/index/tombstones.h"
 
-/* Goes through the snapshots of one stream that count, as of a position: the newest saved first, not by version. Of two
- * with one version the first met counts. */
+/* Iterates over the valid snapshots of a stream as of a position, most recently saved first. If two have
+ * the same version, the first one returned wins. */
 struct es_snapshot_walk {
     esdb *db;
     struct esdb_text stream; /* borrowed */
@@ -28,11 +28,11 @@ int es_snapshot_walk_init(struct es_snapshot_walk *w, esdb *db, struct esdb_text
                           struct esdb_error *err);
 void es_snapshot_walk_release(struct es_snapshot_walk *w);
 
-/* The next one: its event, which leads into the cursor until the next step, and what it says. 0, ESDB_END, or an error. */
+/* Returns the next snapshot and its event, valid until the next call. 0, ESDB_END, or an error. */
 int es_snapshot_walk_next(struct es_snapshot_walk *w, struct esdb_event *e, struct fmt_snapshot *s,
                           struct esdb_error *err);
 
-/* The snapshot with the highest version of those that q means and `accept` (NULL: all) takes. As esdb_snapshot_load. */
+/* Like esdb_snapshot_load(), but only considers snapshots that `accept` (NULL: all) approves. */
 int es_snapshot_find(esdb *db, struct esdb_text stream, const struct esdb_snapshot_query *q,
                      bool (*accept)(void *context, struct esdb_text metadata), void *context, struct esdb_snapshot *out,
                      struct esdb_error *err);

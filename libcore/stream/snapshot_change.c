@@ -15,7 +15,7 @@ static int fail(struct esdb_text stream, int code, const char *why, struct esdb_
     return es_fail(err, code, "%.*s: %s", (int)stream.len, stream.at, why);
 }
 
-/* What was deleted and erased of a stream. */
+/* A summary of a stream's deletions and erasures. */
 struct known {
     uint64_t deleted_before;
     uint64_t erased;      /* a checksum of the versions */
@@ -26,8 +26,8 @@ static struct known known_of(const struct es_stream_life *life) {
     return (struct known){life->deleted_before, fmt_checksum(life->erased.at, life->erased.len), life->meta_version};
 }
 
-/* Appends the event; ESDB_ECONFLICT without a word in *err when another came first, or more than `known` was deleted or erased
- * (NULL: that does not matter). */
+/* Appends the event. Returns ESDB_ECONFLICT, without setting *err, after a concurrent change or if `known` is outdated
+ * (NULL: not checked). */
 static int write_event(esdb *db, struct esdb_text stream, const struct fmt_snapshot *s, struct esdb_text data,
                        int64_t stream_version, const struct known *known, esdb_batch *b, struct esdb_receipt *out,
                        struct esdb_error *err) {
@@ -67,7 +67,7 @@ static int write_event(esdb *db, struct esdb_text stream, const struct fmt_snaps
 
 /* ---- saving ---- */
 
-/* Has the stream got so far? What is visible is never taken back: that answer holds for ever. */
+/* Checks that the stream has reached the version. Visible events are never rolled back, so this stays true. */
 static int check_version(esdb *db, struct esdb_text stream, uint64_t wanted, struct known *now,
                          struct esdb_error *err) {
     struct es_visible visible;
@@ -99,17 +99,17 @@ static int check_version(esdb *db, struct esdb_text stream, uint64_t wanted, str
     return 0;
 }
 
-/* A state that holds what was erased or deleted since its events were read is not saved: nobody would know that it does. */
+/* Rejects a state that may contain events that were erased or deleted after they were read. */
 static int check_state(struct esdb_text stream, const struct known *then, const struct known *now,
                        struct esdb_error *err) {
     if (now->deleted_before != then->deleted_before)
         return fail(stream, ESDB_ECONFLICT, "the stream was deleted or undeleted in the meantime", err);
     return now->erased == then->erased
                ? 0
-               : fail(stream, ESDB_ECONFLICT, "an event was erased while it was read: the state is not saved", err);
+               : fail(stream, ESDB_ECONFLICT, "an event was erased in the meantime; the state was not saved", err);
 }
 
-/* What the newest event of "$snapshot:STREAM" says. */
+/* Reads the newest event of "$snapshot:STREAM". */
 static int look(esdb *db, struct esdb_text stream, struct es_snapshot_walk *w, struct esdb_error *err) {
     struct esdb_event e;
     struct fmt_snapshot s;
@@ -150,7 +150,7 @@ static int save(esdb *db, struct esdb_text stream, struct fmt_snapshot *s, const
 
 static int check_sizes(struct esdb_text stream, const struct esdb_new_snapshot *s, struct esdb_error *err) {
     if (s->version > INT64_MAX)
-        return fail(stream, ESDB_EUSAGE, "no stream has such a version", err);
+        return fail(stream, ESDB_EUSAGE, "version is out of range", err);
     if (s->state.len > FMT_SNAPSHOT_STATE_MAX)
         return es_fail(err, ESDB_EINVALID, "%.*s: the state has %zu bytes, the maximum is %u MiB", (int)stream.len,
                        stream.at, s->state.len, FMT_SNAPSHOT_STATE_MAX >> 20);

@@ -1,12 +1,12 @@
-/* tagged.h: states made of tagged values, and how one comes behind another. esdb-fold(1), TAGGED VALUES.
+/* tagged.h: states made of tagged values, and how they are merged. esdb-fold(1), TAGGED VALUES.
  *
  * A state is an object. So is the data of an event, and the same rule holds for both, member by member:
  *
  *   in the later one      does to the earlier one
  *   missing               nothing
  *   {"$sum": N}           adds N to a number, or to nothing (null, missing); anything else is an error
- *   {"$overwrite": V}     takes its place
- *   V, anything else      takes its place; when V is an object and `deep`: its members go into the earlier object
+ *   {"$overwrite": V}     replaces it
+ *   V, anything else      replaces it; when V is an object and `deep`: its members go into the earlier object
  *
  * The rule is associative: events can be folded in groups, and the states of the groups be folded. A state therefore keeps
  * the tags: {"$sum": N} in it still adds to what may come before. Finalized, it has the plain values.
@@ -35,7 +35,7 @@ struct es_keys {
     struct es_hash_index by_text;
 };
 
-/* The number of a key, given as it stands between the quotes. ES_KEY_NONE: no memory. */
+/* The number of a key, given as the escaped text between its quotes. ES_KEY_NONE: no memory. */
 #define ES_KEY_NONE UINT32_MAX
 uint32_t es_key_number(struct es_keys *k, struct esdb_text body);
 /* Its text, escaped; valid until the next es_key_number. */
@@ -69,7 +69,7 @@ struct es_tagged {
     uint32_t count, room;
     struct es_hash_index by_key; /* only for many entries */
     bool whole;                  /* deep: takes the place of what was before */
-    bool borrowed;               /* a patch: texts are somebody else's */
+    bool borrowed;               /* a patch: its texts are borrowed */
 };
 
 void es_tagged_release(struct es_tagged *t); /* empty afterwards, reusable */
@@ -83,12 +83,12 @@ struct es_tagged_why {
 int es_tagged_parse(struct es_keys *k, struct esdb_text object, bool deep, struct es_tagged *patch,
                     struct es_tagged_why *why);
 
-/* Can the patch come behind the state? Completes the patch for es_tagged_apply; the state stays as it is. 0 or
+/* Checks that the patch can be merged into the state. Completes the patch for es_tagged_apply; the state stays as it is. 0 or
  * ESDB_EINVALID. */
 int es_tagged_check(const struct es_keys *k, const struct es_tagged *state, struct es_tagged *patch,
                     struct es_tagged_why *why);
 
-/* Puts a patch that was just checked behind the state. 0, or -ENOMEM: the state is only good for release. */
+/* Merges a patch that was just checked. After -ENOMEM, the state can only be released. */
 int es_tagged_apply(struct es_tagged *state, const struct es_tagged *patch);
 
 /* Adds one to the sum of a key: for counting. 0, -ENOMEM. */

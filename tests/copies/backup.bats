@@ -170,7 +170,7 @@ active() {
     assert_message 3 'esdb-backup: bk: is a backup of another store'
     esdb-backup -q restore --to pos:1000 bk fork
     run_split esdb-backup -S fork bk
-    assert_message 3 'esdb-backup: bk: has more than the store: a backup of another history'
+    assert_message 3 'esdb-backup: bk: is ahead of the store, so it is a backup of another history'
     numbered 1 2000 | esdb-append -q --batch 7 -S fork
     run_split esdb-backup -S fork bk
     assert_message 3 'esdb-backup: bk: is a backup of another history, not of this store'
@@ -250,17 +250,17 @@ active() {
     truncate -s -8 "$first"
     run esdb-backup --verify --json bk
     assert_failure 5
-    assert_equal "$(jq -r .text <<<"${lines[0]}")" 'has another size than the manifest says'
+    assert_equal "$(jq -r .text <<<"${lines[0]}")" 'size does not match the manifest'
     rm -f "$first"
     run esdb-backup --verify bk
     assert_failure 5
     assert_line 'damage: log/0000000000000001.log: 0: is missing'
     sed -i 's/^end_position: 2/end_position: 3/' bk/backup.manifest
     run_split esdb-backup --verify bk
-    assert_message 5 'esdb-backup: bk/backup.manifest: its digest is wrong'
+    assert_message 5 'esdb-backup: bk/backup.manifest: checksum mismatch'
     head -n 5 good/backup.manifest >bk/backup.manifest
     run_split esdb-backup --verify bk
-    assert_message 5 'esdb-backup: bk/backup.manifest: is not whole'
+    assert_message 5 'esdb-backup: bk/backup.manifest: is incomplete'
     run_split esdb-backup restore bk again
     assert_equal "$status" 5
     assert_not_exist again
@@ -637,7 +637,7 @@ active() {
         done
     done
     run_split esdb-backup restore --to pos:3 bk r3
-    assert_message 4 'esdb-backup: bk: from position 1 to 5 events were removed: no store can end amid them'
+    assert_message 4 'esdb-backup: bk: positions 1 to 5 were compacted together; restore to the last of them, or to an earlier one'
     assert_not_exist r3
 }
 

@@ -70,7 +70,7 @@ nothing_half() {
     run_split esdb-scavenge --archive=exec:false --no-require-snapshot -q --keep 2 a
     assert_failure
     run_split esdb-scavenge --archive=s3://bucket --no-require-snapshot -q --keep 2 a
-    assert_message 2 'esdb-scavenge: s3://bucket: archives are in a folder, or kept by a command that knows such places, as rclone does: exec:CMD'
+    assert_message 2 'esdb-scavenge: s3://bucket: unsupported archive location; use a directory, or exec:CMD with a tool such as rclone'
     # a command that keeps something else than it was given
     run -5 esdb-scavenge --archive='exec:keep() { case $1 in get) echo nonsense;; exists) exit 4;; esac; }; keep' \
         --no-require-snapshot -q --keep 2 a
@@ -84,7 +84,7 @@ nothing_half() {
     mkdir -p store/tables
     for place in store store/log store/tables bk "file:$PWD/store/log"; do
         run_split esdb-scavenge --archive="$place" --no-require-snapshot --before-version 3 log
-        assert_message 2 "esdb-scavenge: ${place#file:}: holds the files of a store, and no archives"
+        assert_message 2 "esdb-scavenge: ${place#file:}: is a directory of a store and cannot hold archives"
     done
     assert_equal "$(esdb-read log --count)" 6
     esdb-scavenge -q --archive=store/archive --no-require-snapshot --before-version 3 log
@@ -132,7 +132,7 @@ nothing_half() {
     flip $file $(($(stat -c %s whole) - 20))
     cp $file damaged
     run_split cut_into other
-    assert_message 5 "esdb-scavenge: $file: is damaged, and may hold events that are nowhere else; move it away, or archive to another place"
+    assert_message 5 "esdb-scavenge: $file: is damaged, and may contain events that exist nowhere else; move it away, or archive to another place"
     cmp $file damaged
     assert_equal "$(esdb-read -S other a --count)" 10
     # an upload that was interrupted: the beginning of what is written now
@@ -280,7 +280,7 @@ FILTERS
     esdb-archive delete a/4-8.archive
     run_split esdb-read --all --as-of pos:14 --with-archive
     assert_failure 9
-    assert_equal "$stderr" 'esdb-read: --as-of: a: events of then were removed since'
+    assert_equal "$stderr" 'esdb-read: --as-of: a: some events of that time have since been removed'
     esdb-read b --as-of pos:14 --with-archive | cmp - <(grep '"stream_id":"b"' past)
 }
 
@@ -325,7 +325,7 @@ FILTERS
     assert_equal "$(cat found)" ''
     # what came before cannot follow it
     run_split esdb-archive restore -S copy --archive store/archive a/0-11.archive
-    assert_message 3 'esdb-archive: a: version 0 is there already, hidden or with other content'
+    assert_message 3 'esdb-archive: a: version 0 already exists, but is hidden or has different content'
     # and the stream goes on
     echo '{"event_type":"T"}' | esdb-append -q -S copy --expect 14 a
     esdb-read -S copy a >before
@@ -337,7 +337,7 @@ FILTERS
     events 20 epoch_us | esdb-append -q
     scavenge --before-version 12 epoch_us
     run_split esdb-archive restore epoch_us/0-11.archive
-    assert_message 3 'esdb-archive: epoch_us: version 0 is there already, hidden or with other content'
+    assert_message 3 'esdb-archive: epoch_us: version 0 already exists, but is hidden or has different content'
 }
 
 @test "where order does not hold, restoring is refused and changes nothing" {
@@ -345,7 +345,7 @@ FILTERS
     scavenge --before-version 12 a
     esdb-read --all --system >before
     run_split esdb-archive restore a/0-11.archive
-    assert_message 3 'esdb-archive: a: version 0 is there already, hidden or with other content'
+    assert_message 3 'esdb-archive: a: version 0 already exists, but is hidden or has different content'
     # newer events are there: times would go backwards
     events 1 b | esdb-append -q
     run_split esdb-archive restore --into a-before a/0-11.archive
@@ -444,7 +444,7 @@ SCRIPT
     done
     for bad in s3://bucket https://host/x ssh://host/x; do
         run_split esdb-archive list --archive "$bad"
-        assert_message 2 "esdb-archive: $bad: archives are in a folder, or kept by a command that knows such places, as rclone does: exec:CMD"
+        assert_message 2 "esdb-archive: $bad: unsupported archive location; use a directory, or exec:CMD with a tool such as rclone"
     done
 }
 
@@ -656,7 +656,7 @@ SCRIPT
     esdb-stream delete --hard --confirm walrus walrus
     esdb-init copy >/dev/null
     run_split esdb-archive restore -q -S copy --archive away --erasures copy a/0-7.archive
-    assert_message 2 'esdb-archive: copy: is another store than that of the archive'
+    assert_message 2 'esdb-archive: copy: is not the store that wrote the archive'
     run_split esdb-archive restore -S copy --archive away --erasures nowhere a/0-7.archive
     assert_equal "$status" 2
     run -3 esdb-archive restore -S copy --archive away --erasures store walrus/0-1.archive
@@ -685,7 +685,7 @@ SCRIPT
     esdb-scavenge -S other --archive=store/archive --no-require-snapshot -q --before-version 4 walrus # another store's
     esdb-stream delete --hard --confirm walrus walrus
     run_split esdb-scavenge -q
-    assert_message 9 "esdb-scavenge: not looked at: archives in $PWD/away (--archive=$PWD/away)"
+    assert_message 9 "esdb-scavenge: not examined: archives in $PWD/away (--archive=$PWD/away)"
     assert_equal "$(keys | tr '\n' ' ')" 'a/0-1.archive walrus/0-3.archive '
     assert_exists away/walrus/2-2.archive
     esdb-scavenge -q --archive=away
@@ -717,13 +717,13 @@ SCRIPT
     scavenge --before-version 4 a
     id=$(esdb-read a | head -n 1 | jq -r .event_id)
     run_split esdb-scavenge -q --erase "$id"
-    assert_message 9 "esdb-scavenge: not looked at: archives in $PWD/away (--archive=$PWD/away)"
+    assert_message 9 "esdb-scavenge: not examined: archives in $PWD/away (--archive=$PWD/away)"
     assert_equal "$(esdb-read --all --system | grep -c '"stream_id":"$archives"')" 1
     # the store's own folder is looked at in any case
     esdb-scavenge -q --archive=away --erase "$(esdb-archive read a | jq -r .event_id)"
     assert_equal "$(keys)" ''
     run -4 esdb-scavenge -q --archive=store/archive --erase "$(esdb-archive read --archive away a | head -n 1 | jq -r .event_id)"
-    assert_output --partial 'not looked at: archives in'
+    assert_output --partial 'not examined: archives in'
     run_split esdb-scavenge -q --archive=away --erase "$(esdb-archive read --archive away a | head -n 1 | jq -r .event_id)"
     assert_message 0 ''
     assert_equal "$(keys --archive away | tr '\n' ' ')" 'a/1-1.archive a/2-2.archive '
@@ -887,7 +887,7 @@ hostile_setup() {
     run_split esdb-read -S r --with-archive="$p" --fields version s
     assert_equal "$status" 9
     assert_equal "$(lines_of <<<"$output")" 5
-    assert_regex "$stderr" 's/0-11.archive: has events of another history'
+    assert_regex "$stderr" 's/0-11.archive: contains events of another history'
     # The restored store has other events there, and removes them without an archive.
     events 10 s 200 | esdb-append -q -S r
     esdb-scavenge -q -S r --before-version 8 --no-require-snapshot s

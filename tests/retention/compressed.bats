@@ -328,7 +328,7 @@ PY
 @test "mistaken options" {
     run_split esdb-scavenge --compress --dry-run
     assert_failure 2
-    assert_regex "$stderr" '--compress: nothing is changed anyway; give it with --apply'
+    assert_regex "$stderr" '--compress has no effect with --plan or --dry-run; use it with --apply'
     run_split esdb-scavenge --compress --no-compact
     assert_failure 2
     assert_regex "$stderr" '--compress, --decompress and --no-compact are mutually exclusive'

@@ -102,7 +102,7 @@ scavenge() {
 
 @test "a policy stored by version 0.1 still requires a snapshot" {
     put a 1 5
-    esdb-append -q --system <<<'{"stream_id":"$meta:$policy:a","event_type":"$stream-policy","data":{"max_age_us":0,"max_count":1}}'
+    esdb-append -q --preserve --system <<<'{"stream_id":"$meta:$policy:a","event_type":"$stream-policy","data":{"max_age_us":0,"max_count":1}}'
     run -9 esdb-scavenge
     assert_equal "$(esdb-read a --count)" 5
     esdb-stream set --max-count 1 a
@@ -164,4 +164,15 @@ scavenge() {
     seq 100 | esdb-append -q --resume job --batch 50 --lines -t L a
     run -4 esdb-backup restore --to pos:70 s t
     assert_output --partial 'positions 51 to 101 belong to one batch'
+}
+
+@test "erased events at the end of a stream or an archive do not block appends or restores" {
+    put a 1 10
+    scavenge --archive --keep 7 a
+    scavenge --archive --keep 2 a
+    esdb-scavenge -q --erase a-3 --erase a-4 --erase a-10
+    assert_equal "$(esdb-fold --per-stream --with-archive a | jq .version)" 9
+    esdb-init t
+    esdb-archive -S t restore -q --archive s/archive a/0-1.archive a/4-7.archive
+    assert_equal "$(esdb-read -S t a --jq .version | xargs)" '0 1 4 5 6 7'
 }

@@ -37,7 +37,7 @@ position_time() {
     scavenge
     run_split esdb-read a --as-of "pos:$at"
     assert_failure 9
-    assert_equal "$stderr" 'esdb-read: --as-of: a: events of then were removed since'
+    assert_equal "$stderr" 'esdb-read: --as-of: a: some events of that time have since been removed'
     left=$(wc -l <<<"$output") # 50, and what is in the segment that is written to
     [ "$left" -ge 50 ] && [ "$left" -lt 200 ]
     run esdb-read --all --as-of "pos:$at" --count
@@ -99,7 +99,7 @@ position_time() {
     esdb-fold --save-snapshot a >/dev/null
     esdb-scavenge -q --before-version 100 a
     run_split esdb-fold --reduce '. + 1' a
-    assert_message 9 'esdb-fold: a: events before version 100 were removed, and no snapshot of this kind of fold covers them (--no-snapshot folds what is left)'
+    assert_message 9 'esdb-fold: a: events before version 100 were removed, and no snapshot of this kind of fold covers them (--with-archive includes archives; --no-snapshot folds the remaining events)'
     assert_equal "$output" ''
     run_split esdb-fold --right a
     assert_failure 9
@@ -145,7 +145,7 @@ position_time() {
     run_split esdb-stream version --at "$t" a
     assert_failure 9
     assert_equal "$output" ''
-    assert_equal "$stderr" 'esdb-stream: --at: a: events of then were removed since'
+    assert_equal "$stderr" 'esdb-stream: --at: a: some events of that time have since been removed'
     assert_equal "$(esdb-stream version --at "$t" b)" "$(jq -r --argjson us "$(jq 'select(.position==301)|.epoch_us' before)" \
         'select(.stream_id=="b" and .epoch_us<=$us)|.version' before | tail -n 1)"
     assert_equal "$(esdb-stream version --at @1 a)" -1

@@ -255,7 +255,7 @@ now_us() {
     assert_equal "$(esdb-stream version none --at "$later")" -1
 }
 
-@test "the reference's mistake: version --at after old events were removed is not -1, and time is still searched" {
+@test "version --at after old events were removed is not -1, and time is still searched" {
     start=$(now_us)
     sleep 0.01
     more 5 a

@@ -26,7 +26,7 @@ put() {
     assert_output '{"n":12.5,"z":1,"name":"y","other":null}'
 }
 
-@test "reference mistake: a sum with a non-number wiped the total; it is an error that names the event" {
+@test "a sum with a non-number is an error that names the event" {
     put a '{"n":{"$sum":5}}' '{"n":{"$sum":"many"}}' '{"n":{"$sum":2},"m":1}'
     run_split esdb-fold a
     assert_message 8 'esdb-fold: a: version 1 (position 1): n: $sum of a string: it must be a number'
@@ -43,7 +43,7 @@ put() {
     assert_equal "$stderr" 'esdb-fold: 2 events were left out (first: a: version 1 (position 1): n: $sum of a string: it must be a number)'
 }
 
-@test "reference mistake: nested objects were replaced whole without a word; the page says so, and --deep does not" {
+@test "nested objects are replaced whole, as documented, unless --deep is given" {
     put a '{"o":{"x":1,"deep":{"k":1}}}' '{"o":{"y":2,"deep":{"l":2}}}'
     run esdb-fold a
     assert_output '{"o":{"y":2,"deep":{"l":2}}}'
@@ -57,7 +57,7 @@ put() {
     assert_output '{"o":{"x":1}}'
 }
 
-@test "reference mistake: an event without data folded its envelope; it changes nothing" {
+@test "an event without data changes nothing" {
     printf '%s\n' '{"event_type":"Bare"}' '{"event_type":"Null","data":null}' '{"event_type":"T","data":{"n":1}}' |
         esdb-append -q a
     run esdb-fold a
@@ -72,14 +72,14 @@ put() {
     assert_message 8 'esdb-fold: c: version 0 (position 4): the data is binary'
 }
 
-@test "reference mistake: a snapshot silently overrode --init; both are a usage error" {
+@test "--init together with a snapshot is a usage error" {
     put a '{"n":{"$sum":5}}'
     run esdb-fold --init '{"n":100}' a
     assert_output '{"n":105}'
     esdb-fold --save-snapshot a >/dev/null
     run_split esdb-fold --init '{"n":100}' a
-    assert_message 2 'esdb-fold: --init and a snapshot are mutually exclusive: --no-snapshot passes it over
-esdb-fold: a: has a snapshot of version 0, but an initial state was given, too'
+    assert_message 2 'esdb-fold: a: has a snapshot of version 0, but an initial state was given, too
+esdb-fold: --init and a snapshot are mutually exclusive; --no-snapshot ignores the snapshot'
     run esdb-fold --init '{"n":100}' --no-snapshot a
     assert_output '{"n":105}'
     run_split esdb-fold --init '{}' --save-snapshot a
@@ -189,7 +189,7 @@ esdb-fold: a: has a snapshot of version 0, but an initial state was given, too'
     for selection in 'a b' '-t T a' 'a*' '--all' '--since 2001-01-01 a'; do
         # shellcheck disable=SC2086 # words
         run_split esdb-fold --save-snapshot $selection
-        assert_message 2 "esdb-fold: a snapshot can be saved of each stream's events from the first on: of one stream, or for each stream of a pattern, without filters"
+        assert_message 2 "esdb-fold: saving a snapshot requires all events of a stream: one stream, or each stream of a pattern, without filters"
     done
 }
 

@@ -42,8 +42,8 @@ total='.[$event.stream_id] += $event.data.total'
 @test "another program or selector is refused without --change" {
     esdb-fold --name totals --reduce "$total" 'order-*'
     run_split esdb-fold --name totals --reduce '. + 1'
-    assert_message 2 'esdb-fold: --change begins again, with what is given now
-esdb-fold: totals: its state was made in another way'
+    assert_message 2 'esdb-fold: totals: its state was computed with different options or a different program
+esdb-fold: use the same options as before; --change discards the state and starts over'
     run_split esdb-fold --name totals --reduce "$total" order-1
     assert_failure 2
     assert_regex "$stderr" 'totals: exists with a different selector'
@@ -53,7 +53,7 @@ esdb-fold: totals: its state was made in another way'
     assert_failure 4
     esdb-tail --name seen --all --once >/dev/null
     run_split esdb-fold --name seen --reduce '. + 1'
-    assert_message 3 'esdb-fold: seen: is a subscription of something else'
+    assert_message 3 'esdb-fold: seen: is a subscription, not a projection'
 }
 
 @test "a projection is of all events: a time or a part is refused" {
@@ -83,7 +83,7 @@ esdb-fold: totals: its state was made in another way'
     esdb-tail --name totals --all --once >/dev/null
     esdb-append -q other <<<'{"event_type":"Placed"}'
     run_split esdb-fold --name totals --reduce "$total"
-    assert_message 3 'esdb-fold: totals: is a subscription of something else'
+    assert_message 3 'esdb-fold: totals: is a subscription, not a projection'
     assert_equal "$(esdb-tail --name totals --once | lines_of)" 1
 }
 

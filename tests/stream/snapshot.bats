@@ -106,7 +106,7 @@ esdb-snapshot: try 'esdb-snapshot --help'"
     assert_output --regexp '^esdb-snapshot [0-9.]+$'
 }
 
-@test "list is newest first, also when an older version was saved later (reference: oldest first)" {
+@test "list is newest first, also when an older version was saved later" {
     save 3
     save 8
     save 5
@@ -162,7 +162,7 @@ esdb-snapshot: try 'esdb-snapshot --help'"
     run_split save 2 '{"a":1'
     assert_message 8 'esdb-snapshot: line 1, byte 7: unexpected end of input (--raw saves the state as bytes)'
     run_split save 2 '  '
-    assert_message 8 'esdb-snapshot: there is no state on standard input: nothing was saved (--raw saves an empty one)'
+    assert_message 8 'esdb-snapshot: no state on standard input; nothing was saved (--raw saves an empty one)'
     printf '' | esdb-snapshot save -q --raw --version 2 orders-1
     run esdb-snapshot load orders-1
     assert_success
@@ -295,7 +295,7 @@ esdb-snapshot: try 'esdb-snapshot --help'"
     } >state
     wait $! || status=$?
     assert_equal "$status" 3
-    assert_equal "$(cat said)" 'esdb-snapshot: a: an event was erased while it was read: the state is not saved'
+    assert_equal "$(cat said)" 'esdb-snapshot: a: an event was erased in the meantime; the state was not saved'
     run_split esdb-snapshot list a
     assert_output ''
     echo 1 | esdb-snapshot save -q --version 3 a

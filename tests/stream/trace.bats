@@ -87,7 +87,6 @@ ids() {
     assert_output paid
 }
 
-# The reference system printed the event that was asked for first, and its users had to turn chains round.
 @test "a chain begins with the root" {
     order
     ids chain closed
@@ -97,8 +96,6 @@ ids() {
     assert_output placed
 }
 
-# The reference system took the first event of its (turned) chain, the event itself, for the root; and it listed an edge
-# once for each way that led to it.
 @test "a graph starts at the root and has each edge once" {
     order
     diamond
@@ -115,7 +112,6 @@ ids() {
     assert_equal "$(jq -c '.edges | length == (unique | length)' <<<"$output")" true
 }
 
-# The reference system followed a cycle until its memory was used up.
 @test "a cycle ends, and is named" {
     cycle
     for command in effects\ --all ancestors; do
@@ -166,7 +162,6 @@ ids() {
     assert_message 9 'esdb-trace: self: cannot order a cyclic graph: self -> self'
 }
 
-# The reference system listed what hangs under a diamond once for each way.
 @test "the descendants of a diamond are listed once" {
     diamond
     run esdb-trace effects --all a --fields event_id,stream_id
@@ -196,7 +191,6 @@ depth    3
 cycle    none'
 }
 
-# The reference system looked at the first 10,000 events of each stream.
 @test "effects are found behind 10,000 events of a stream" {
     {
         event first '' big
@@ -213,7 +207,6 @@ cycle    none'
     assert_output 'first last later'
 }
 
-# The reference system wrote ids into DOT as they were: a UUID or a space was a syntax error, a quote anything.
 @test "ids in DOT are quoted and labels escaped" {
     {
         event '0192f7a0-5b1e-7cc3' '' 'a "b"' 'Semi;colon'
