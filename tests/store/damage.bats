@@ -184,7 +184,7 @@ overwrite() {
     esdb-backup -q --verify linked
     esdb-backup -q restore linked restored
     esdb-read -S restored --all | cmp - all
-    ln store/store.yaml linked
+    ln store/store.yaml settings
     run -7 esdb-read --all
 }
 
