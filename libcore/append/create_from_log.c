@@ -25,6 +25,7 @@ static int learn_segment(esdb *db, uint64_t name, struct esdb_error *err) {
             s->restored = true;
             s->restored_position = f.first_position;
         }
+        s->replicated = f.kind == FMT_FRAME_CONFIGURATION || (s->replicated && f.incarnation == s->incarnation);
         s->incarnation = f.incarnation;
         fmt_walk_pass(&w, &f);
     }
@@ -86,6 +87,10 @@ static int learn(esdb *db, const struct esdb_settings *wanted, struct esdb_error
         rc = last ? learned : 0;
     }
     free(names);
+    if (rc == 0 && db->settings.replicated) /* as a standalone store it would fork the cluster's history */
+        rc = es_fail(err, ESDB_EUSAGE,
+                     "%s: the log belongs to a replicated store; copy store.yaml from another node or from a backup",
+                     db->path);
     if (rc == 0 && db->settings.incarnation == 0)
         rc = es_fail(err, ESDB_EUSAGE, "%s: the log contains no events; run esdb-init without --from-log", db->path);
     return rc;

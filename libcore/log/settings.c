@@ -235,6 +235,23 @@ int es_settings_parse(const unsigned char *text, size_t len, const char *path, s
     return rc;
 }
 
+static int fail_missing(int dir, const char *path, struct esdb_error *err) {
+    struct stat st;
+    bool node = es_fstatat(dir, "raft", &st) == 0, frames = es_log_holds_frames(dir) == 1;
+    if (node && frames)
+        return es_fail_at(err, ESDB_ECORRUPT, STORE_YAML, 0,
+                          "%s: damaged node: " STORE_YAML
+                          " is missing or empty; copy it from another node, or run esdb-raftd --rejoin",
+                          path);
+    if (node)
+        return es_fail(err, ESDB_EUSAGE,
+                       "%s: this node has not joined its cluster yet; see the log of esdb-raftd (a new cluster needs "
+                       "--bootstrap on one node)",
+                       path);
+    return frames ? es_fail_lost_settings(path, err)
+                  : es_fail(err, ESDB_EUSAGE, "%s: not an esdb store (it has no " STORE_YAML ")", path);
+}
+
 static bool is_backup(const unsigned char *text, ssize_t len) {
     struct es_settings s;
     return len > 0 && parse_printed((const char *)text, (size_t)len, &s) && s.backup;
@@ -244,12 +261,10 @@ int es_settings_load(int dir, const char *path, struct es_settings *out, struct 
     struct es_buffer text = {0}; /* not an array of the maximum size: each process would touch its stack pages */
     struct stat st;
     int fd = es_openat_stat(dir, STORE_YAML, O_RDONLY, 0, &st);
-    if ((fd == -ENOENT || (fd >= 0 && st.st_size == 0)) && es_log_holds_frames(dir) == 1) {
+    if (fd == -ENOENT || (fd >= 0 && st.st_size == 0 && es_log_holds_frames(dir) == 1)) {
         es_close(&fd);
-        return es_fail_lost_settings(path, err);
+        return fail_missing(dir, path, err);
     }
-    if (fd == -ENOENT)
-        return es_fail(err, ESDB_EUSAGE, "%s: not an esdb store (it has no " STORE_YAML ")", path);
     if (fd < 0)
         return es_fail_open(err, fd, path, STORE_YAML);
     bool large = (uint64_t)st.st_size >= FMT_SETTINGS_SIZE_MAX;

@@ -216,3 +216,16 @@ overwrite() {
     run -0 esdb-verify --restore-quarantined
     assert_output --regexp 'restored only [0-9]+ of the 50 events of an atomic append'
 }
+
+@test "a node without store.yaml is not turned into a standalone store" {
+    cp -R "$REPO/tests/golden/extended/store" store # its log has a membership frame
+    rm store/store.yaml
+    run -2 esdb-init --from-log store
+    assert_output --partial 'the log belongs to a replicated store'
+    mkdir store/raft
+    run -5 esdb-read -S store --all
+    assert_output --partial 'copy it from another node'
+    mkdir -p waiting/raft
+    run -2 esdb-read -S waiting --all
+    assert_output --partial 'has not joined its cluster yet'
+}
