@@ -2,10 +2,11 @@
 #include "cmd/httpd/http_server.h"
 
 /* One line for each file that has routes. The first route that fits is taken. */
-#define TABLES(X)             \
-    X(cmd_http_append_routes) \
-    X(cmd_http_read_routes)   \
-    X(cmd_http_tool_routes)   \
+#define TABLES(X)                   \
+    X(cmd_http_append_routes)       \
+    X(cmd_http_read_routes)         \
+    X(cmd_http_subscription_routes) \
+    X(cmd_http_tool_routes)         \
     X(cmd_http_service_routes)
 
 #define DECLARE(table) extern const struct http_route table[];

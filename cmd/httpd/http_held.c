@@ -1,0 +1,117 @@
+/* http_held.c: see http_held.h. */
+#include "cmd/httpd/http_held.h"
+
+#include "cmd/httpd/http_server.h"
+
+#define IDLE_MS 10000     /* after which other processes, and other nodes, can have it */
+#define RETRIES_MS 300000 /* the same while events wait for a retry, whose number would be forgotten */
+
+struct held {
+    struct held *next;
+    const struct http_store *store;
+    esdb *db; /* its own, which outlives those of the worker */
+    struct es_answers *answers;
+    esdb_selector *selector;
+    uint64_t used_ms;
+    char name[];
+};
+
+static _Thread_local struct held *all;
+
+static void let_go(struct held **link) {
+    struct held *h = *link;
+
+    *link = h->next;
+    es_answers_close(h->answers, NULL); /* every answer that was confirmed is durable already */
+    esdb_selector_close(h->selector);
+    esdb_close(h->db);
+    free(h);
+}
+
+/* Ends leases, saves checkpoints and renews the lease of a replicated store. */
+static bool tend(bool is_last) {
+    for (struct held **link = &all, *h; (h = *link) != NULL;) {
+        struct esdb_error err = {0};
+        int rc = esdb_consumer_wait(es_answers_consumer(h->answers), 0, &err);
+        uint64_t taken, pending = es_answers_pending(h->answers, &taken);
+
+        if (rc < 0)
+            cmd_report(rc, &err);
+        if (rc != 0 || is_last || (taken == 0 && cmd_now_ms() - h->used_ms > (pending > 0 ? RETRIES_MS : IDLE_MS)))
+            let_go(link);
+        else
+            link = &h->next;
+    }
+    return all != NULL;
+}
+
+static struct held **find(const struct http_request *r) {
+    struct held **link = &all;
+
+    while (*link && ((*link)->store != r->store || strcmp((*link)->name, r->names[0]) != 0))
+        link = &(*link)->next;
+    return link;
+}
+
+void cmd_http_let_go(const struct http_request *r) {
+    if (*find(r))
+        let_go(find(r));
+}
+
+static int read_selector(esdb *db, const char *name, esdb_selector **out, struct esdb_error *err) {
+    struct esdb_subscription_info info;
+    esdb_subscription *s;
+    int rc = esdb_subscription_open(db, cmd_text(name), 0, &s, err);
+
+    if (rc != 0)
+        return rc;
+    if ((rc = esdb_subscription_info(s, &info, err)) == 0)
+        rc = esdb_selector_read(info.selector, out, err);
+    esdb_subscription_close(s);
+    return rc;
+}
+
+bool cmd_http_allow_selector(struct http_request *r, bool *exists) {
+    struct esdb_error err = {0};
+    esdb_selector *selector;
+    int rc = read_selector(r->db, r->names[0], &selector, &err);
+    bool is_allowed;
+
+    if (exists)
+        *exists = rc != ESDB_ENOTFOUND;
+    if (rc != 0)
+        return (exists && !*exists) || cmd_http_fail(r, rc, &err);
+    is_allowed = cmd_http_allow_query(r, ESDB_STREAM_READ, esdb_selector_query(selector));
+    esdb_selector_close(selector);
+    return is_allowed;
+}
+
+/* The selector is read again once it is held, since it cannot change unnoticed from then on. */
+static bool take_hold(struct http_request *r, struct held **link) {
+    struct esdb_error err = {0};
+    struct held *h;
+    int rc;
+
+    if (!cmd_http_allow_selector(r, NULL))
+        return false;
+    *link = h = cmd_alloc(sizeof *h + strlen(r->names[0]) + 1);
+    memcpy(h->name, r->names[0], strlen(r->names[0]));
+    h->store = r->store;
+    if ((rc = esdb_open(r->store->path, ESDB_APPEND, &h->db, &err)) != 0 ||
+        (rc = es_answers_open(h->db, h->name, &h->answers, &err)) != 0 ||
+        (rc = read_selector(r->db, h->name, &h->selector, &err)) != 0) {
+        let_go(link);
+        return cmd_http_fail(r, rc, &err);
+    }
+    cmd_http_set_chore(tend);
+    return true;
+}
+
+struct es_answers *cmd_http_hold(struct http_request *r) {
+    struct held **link = find(r);
+
+    if (!*link && !take_hold(r, link))
+        return NULL;
+    (*link)->used_ms = cmd_now_ms();
+    return cmd_http_allow_query(r, ESDB_STREAM_READ, esdb_selector_query((*link)->selector)) ? (*link)->answers : NULL;
+}

@@ -1,0 +1,39 @@
+/* durable_answers.h: makes the answers to a consumer durable even if they come out of order, for servers that confirm
+ * each acknowledgement to a client.
+ *
+ * A checkpoint cannot pass an event without an answer. If later events are settled, an event in "$subacks:NAME" says so:
+ *
+ *   {"state":V,"until":P,"open":[A,B,...]}     all events before position P are settled, except those at A, A+B, ...
+ *
+ * Only the newest one counts, and only while "$sub:NAME" has every version after V, and none of them has created, changed or
+ * moved the subscription. Consumers that do not read it deliver those events again. */
+#ifndef ES_DURABLE_ANSWERS_H
+#define ES_DURABLE_ANSWERS_H
+
+#include "libcore/esdb.h"
+
+struct es_answers;
+
+/* Holds an existing subscription that is not partitioned. `name` is borrowed. Errors as for esdb_consumer_open(). */
+int es_answers_open(esdb *db, const char *name, struct es_answers **out, struct esdb_error *err);
+int es_answers_close(struct es_answers *a, struct esdb_error *err); /* saves the progress; accepts NULL */
+
+/* For esdb_consumer_wait() and esdb_consumer_lease(). */
+esdb_consumer *es_answers_consumer(const struct es_answers *a);
+
+/* Returns the number of events that were read and are not settled; *held: how many of them clients hold. */
+uint64_t es_answers_pending(const struct es_answers *a, uint64_t *held);
+
+/* Like esdb_consumer_take(), but skips events that are settled. ESDB_PAUSED: more of the log must be read; call again. */
+int es_answers_take(struct es_answers *a, uint64_t client, uint64_t lease_ms, struct esdb_event *out,
+                    struct esdb_error *err);
+
+/* Like esdb_consumer_answer(). Succeeds for an event that is settled already, so that an answer can be repeated. ESDB_END:
+ * the answer does not count, since the client does not hold the event, or an earlier one of its stream has failed. */
+int es_answers_give(struct es_answers *a, uint64_t client, uint64_t position, enum esdb_handled answer,
+                    const char *reason, struct esdb_error *err);
+
+/* Makes all answers so far durable. Errors as for esdb_subscription_save(). */
+int es_answers_save(struct es_answers *a, struct esdb_error *err);
+
+#endif
