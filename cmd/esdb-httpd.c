@@ -15,6 +15,7 @@ enum {
     OPT_CONNECTIONS,
     OPT_TIMEOUT,
     OPT_ROUTES,
+    OPT_STORES,
 };
 
 #define CONNECTIONS 20000
@@ -22,6 +23,7 @@ enum {
 
 static const struct cmd_option listen_options[] = {
     {0, "listen", "ADDRESS", "ADDRESS:PORT (port 0: any) or unix:PATH; repeatable; default 127.0.0.1:7480", OPT_LISTEN},
+    {0, "stores", NULL, "serve the stores of config.yaml, each under /stores/NAME/", OPT_STORES},
     {0, "tls-cert", "FILE", "serve HTTPS with this certificate chain, in PEM", OPT_TLS_CERT},
     {0, "tls-key", "FILE", "its private key, in PEM", OPT_TLS_KEY},
     {0, "max-connections", "N", "for each address; further clients wait; default 20000", OPT_CONNECTIONS},
@@ -77,6 +79,7 @@ static void take(struct http_options *o, const struct cmd_args *args, int id) {
     o->read_only |= id == OPT_READ_ONLY;
     o->without_tls |= id == OPT_NO_TLS;
     o->without_token |= id == OPT_NO_TOKEN;
+    o->named_stores |= id == OPT_STORES;
     o->verbose |= id == 'v';
     if (id == OPT_LISTEN)
         add(args, o->listen, &o->listen_count, HTTP_LISTEN_MAX);
@@ -112,7 +115,7 @@ int main(int argc, char **argv) {
         cmd_usage_error("unexpected argument '%s'; name the store with -S", args.operands[0]);
     if (!o->tls_cert != !o->tls_key)
         cmd_usage_error("--tls-cert and --tls-key must be given together");
-    if ((status = cmd_store_path(&o->store)) != 0)
+    if ((!o->named_stores || cmd_store_given()) && (status = cmd_store_path(&o->store)) != 0)
         return cmd_finish(status);
     return cmd_finish(cmd_http_serve());
 }

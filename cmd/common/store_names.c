@@ -18,23 +18,37 @@
 #include <yaml.h>
 
 #include "cmd/common/internal.h"
+#include "cmd/common/store_names.h"
 #include "format/limits.h"
 #include "format/utf8.h"
 
 /* State of the parser. */
 struct reader {
-    const char *file; /* for messages */
-    const char *name; /* the store to find */
-    char *found;      /* its path; owned */
-    unsigned depth;   /* number of open maps and sequences */
-    bool in_stores;   /* inside the map of `stores:` */
-    bool is_value;    /* at depth 1 and, in stores, 2: the next scalar is a value */
-    bool key_is_stores, key_is_name;
+    const char *file;   /* for messages */
+    const char *wanted; /* the only store to report; NULL: all */
+    cmd_named_store *fn;
+    void *context;
+    char *name;     /* the last key in `stores`; owned */
+    unsigned depth; /* number of open maps and sequences */
+    bool in_stores; /* inside the map of `stores:` */
+    bool is_value;  /* at depth 1 and, in stores, 2: the next scalar is a value */
+    bool key_is_stores;
 };
 
 static int bad(const struct reader *r, const yaml_event_t *e, const char *what) {
     cmd_message("%s: line %zu: %s", r->file, e->start_mark.line + 1, what);
     return 2;
+}
+
+/* Replaces a leading "~/". */
+static void take_store(struct reader *r, const char *path) {
+    const char *home = strncmp(path, "~/", 2) == 0 ? getenv("HOME") : NULL;
+    size_t size = (home ? strlen(home) : 0) + strlen(path) + 1;
+    char *full = cmd_alloc(size);
+
+    snprintf(full, size, "%s%s", home ? home : "", path + (home != NULL));
+    r->fn(r->context, r->name, full);
+    free(full);
 }
 
 static int take_scalar(struct reader *r, const yaml_event_t *e) {
@@ -56,13 +70,13 @@ static int take_scalar(struct reader *r, const yaml_event_t *e) {
     } else if (r->depth == 1 && r->key_is_stores && len > 0) {
         return bad(r, e, "stores: must be a map of names to paths");
     } else if (r->in_stores && r->depth == 2) {
-        if (r->is_value && r->key_is_name) {
+        if (r->is_value && (!r->wanted || strcmp(r->name, r->wanted) == 0)) {
             if (text[0] != '/' && strncmp(text, "~/", 2) != 0)
                 return bad(r, e, "the path of a store must begin with '/' or '~/'");
-            free(r->found);
-            r->found = strdup(text);
+            take_store(r, text);
         } else if (!r->is_value) {
-            r->key_is_name = strcmp(text, r->name) == 0;
+            r->name = cmd_grow(r->name, len + 1);
+            memcpy(r->name, text, len + 1);
         }
     }
     r->is_value = !r->is_value;
@@ -191,20 +205,7 @@ void cmd_config_release(void) {
     found = NULL;
 }
 
-/* Replaces a leading "~/". Takes ownership of `path`. */
-static char *expand_home(char *path) {
-    const char *home = getenv("HOME");
-    char *out;
-
-    if (strncmp(path, "~/", 2) != 0 || !home)
-        return path;
-    out = cmd_alloc(strlen(home) + strlen(path));
-    snprintf(out, strlen(home) + strlen(path), "%s%s", home, path + 1);
-    free(path);
-    return out;
-}
-
-int cmd_config_store(const char *name, const char **out) {
+static int each_store(const char *wanted, cmd_named_store *fn, void *context) {
     char files[2][PATH_MAX] = {"", "/etc/esdb/config.yaml"};
     const char *base = getenv("XDG_CONFIG_HOME"), *home = getenv("HOME");
     char *text = cmd_alloc(FMT_SETTINGS_SIZE_MAX + 1);
@@ -215,20 +216,34 @@ int cmd_config_store(const char *name, const char **out) {
     else if (home && home[0] == '/')
         snprintf(files[0], sizeof files[0], "%s/.config/esdb/config.yaml", home);
     for (int i = 0; i < 2; i++) {
-        struct reader r = {.file = files[i], .name = name};
+        struct reader r = {.file = files[i], .wanted = wanted, .fn = fn, .context = context};
         ssize_t len = files[i][0] ? read_file(files[i], text) : -1;
 
         if (len == -1)
             continue;
         status = len < 0 ? 2 : parse(&r, text, (size_t)len);
-        if (status == 0 && r.found) {
-            *out = found = expand_home(r.found);
-            status = CMD_CONFIG_FOUND;
-        } else {
-            free(r.found);
-        }
+        free(r.name);
         break;
     }
     free(text);
     return status;
+}
+
+int cmd_config_stores(cmd_named_store *fn, void *context) {
+    return each_store(NULL, fn, context);
+}
+
+static void keep(void *context, const char *name, const char *path) {
+    (void)context, (void)name;
+    found = memcpy(cmd_grow(found, strlen(path) + 1), path, strlen(path) + 1);
+}
+
+int cmd_config_store(const char *name, const char **out) {
+    int status;
+
+    cmd_config_release();
+    if ((status = each_store(name, keep, NULL)) != 0 || !found)
+        return status;
+    *out = found;
+    return CMD_CONFIG_FOUND;
 }

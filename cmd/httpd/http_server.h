@@ -24,6 +24,7 @@ struct http_options {
     const char *origins[HTTP_ORIGINS_MAX];
     size_t listen_count, origin_count;
     const char *store; /* path of the store at /; NULL: none */
+    bool named_stores; /* those of config.yaml, under /stores/ */
     const char *tls_cert, *tls_key;
     bool without_tls, without_token, read_only, verbose;
     unsigned connections_max, timeout_ms;

@@ -1,6 +1,7 @@
 /* http_stores.c: the stores that are served. See http_server.h. */
 #include <sys/stat.h>
 
+#include "cmd/common/store_names.h"
 #include "cmd/httpd/http_server.h"
 
 #define APPENDS_AT_ONCE 1024
@@ -91,8 +92,50 @@ static int serve(const char *name, const char *path) {
     return status;
 }
 
+/* Collects names and paths, each with its NUL. */
+static void collect(void *context, const char *name, const char *path) {
+    cmd_http_add(context, name, strlen(name) + 1);
+    cmd_http_add(context, path, strlen(path) + 1);
+}
+
+static const char *after(const char *text) {
+    return text + strlen(text) + 1;
+}
+
+static bool has_name(const struct http_buffer *list, const char *name) {
+    for (const char *at = list->at; at && at < list->at + list->len; at = after(after(at)))
+        if (strcmp(at, name) == 0)
+            return true;
+    return false;
+}
+
+static int serve_named(void) {
+    struct http_buffer list = {0};
+    int status = cmd_config_stores(collect, &list);
+
+    if (status == 0 && list.len == 0) {
+        cmd_message("--stores: no store is named in config.yaml; see esdb(7)");
+        status = 2;
+    }
+    if (status != 0)
+        list.len = 0;
+    for (size_t i = 0; i < store_count && status == 0; i++)
+        if (stores[i]->store.name && !has_name(&list, stores[i]->store.name))
+            stores[i]->is_listed = false;
+    for (const char *at = list.at; at && at < list.at + list.len; at = after(after(at))) {
+        int failed = serve(at, after(at));
+
+        status = status != 0 ? status : failed;
+    }
+    cmd_http_release_buffer(&list);
+    return status;
+}
+
 int cmd_http_load_stores(void) {
-    return serve(NULL, cmd_http_options.store);
+    int status = cmd_http_options.store ? serve(NULL, cmd_http_options.store) : 0;
+    int named = cmd_http_options.named_stores ? serve_named() : 0;
+
+    return status != 0 ? status : named;
 }
 
 void cmd_http_check_stores(void) {

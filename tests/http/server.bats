@@ -1,0 +1,146 @@
+#!/usr/bin/env bats
+# esdb-httpd: listening, limits, signals, several stores, and clients in other languages.
+load ../lib/load
+load ../lib/http
+load ../lib/pages
+
+A='{"event_type":"A"}'
+
+@test "addresses that are invalid or in use are reported" {
+    start_server
+    run_split esdb-httpd --listen "${URL#http://}"
+    assert_message 6 "esdb-httpd: ${URL#http://}: address already in use; choose another one with --listen"
+    run_split esdb-httpd --listen 7480
+    assert_message 2 'esdb-httpd: 7480: invalid address; use ADDRESS:PORT, [IPV6]:PORT or unix:PATH'
+    run esdb-httpd -S none --listen 127.0.0.1:0
+    assert_failure 2
+}
+
+@test "a Unix socket replaces that of a killed server, and is removed at the end" {
+    start_server --listen unix:socket
+    assert_equal "$URL" unix:socket
+    kill_server
+    start_server --listen unix:socket
+    run curl -s --unix-socket socket -d "$A" http://shop/streams/s
+    assert_output --partial '"count":1'
+    run esdb-httpd --listen unix:socket
+    assert_failure 6
+    stop_server
+    assert_not_exists socket
+}
+
+@test "systemd passes the socket, and is told when the server is ready and when it stops" {
+    /usr/bin/python3 "$REPO/tests/http/clients.py" systemd
+}
+
+@test "unknown paths, methods and parameters, and bodies that are out of place, are problems" {
+    start_server
+    expect 404 GET /nothing
+    expect 405 PATCH /streams/s
+    assert_equal "$(header Allow)" 'POST, GET, HEAD, DELETE, OPTIONS'
+    expect 400 GET '/events?limit=1&limit=2'
+    expect 400 GET '/events?reverse=maybe'
+    expect 400 POST /streams/s/truncate
+    expect 400 POST /streams/s/truncate?before=1 -d x
+    expect 415 POST /streams/s -d "$A" -H 'Content-Encoding: gzip'
+    expect 414 GET "/streams/$(printf %09000d 0)"
+    expect 431 GET /events -H "X: $(printf %040000d 0)"
+}
+
+@test "half-sent, slow, pipelined and surplus connections are handled" {
+    start_server --timeout 2s
+    /usr/bin/python3 "$REPO/tests/http/clients.py" connections "${URL##*:}"
+    assert_equal "$(esdb-read --all --fields stream_id | uniq -c | xargs)" '3 {stream_id:piped}'
+    stop_server
+    start_server --max-connections 2
+    /usr/bin/python3 "$REPO/tests/http/clients.py" surplus "${URL##*:}"
+}
+
+@test "SIGTERM lets a running append finish, and tells followers to come back" {
+    start_server
+    follow events /events
+    mkfifo pipe
+    curl -sSv -X POST -T - -H 'Expect: 100-continue' --expect100-timeout 60 "$URL/streams/s" <pipe >receipt 2>trace 3>&- &
+    CLIENTS+=($!)
+    exec 5>pipe
+    echo "$A" >&5
+    wait_for 60 grep -qs '100 Continue' trace
+    kill "$SERVER"
+    wait "${CLIENTS[0]}" || true
+    assert_equal "$(data_of events | jq .status)" 503
+    exec 5>&-
+    wait "${CLIENTS[1]}"
+    assert_equal "$(jq .count receipt)" 1
+    wait "$SERVER"
+    SERVER=''
+}
+
+@test "readers that do not read cost a buffer each, and delay nobody" {
+    skip_if_variant
+    events 100000 s | esdb-append -q
+    start_server
+    /usr/bin/python3 "$REPO/tests/http/clients.py" stalled "${URL##*:}" "$SERVER"
+}
+
+@test "--stores serves the stores of config.yaml, and SIGHUP reloads them" {
+    export XDG_CONFIG_HOME=$PWD
+    mkdir esdb
+    esdb-init other
+    printf 'stores:\n  shop: %s/store\n' "$PWD" >esdb/config.yaml
+    start_server --stores
+    expect 200 POST /stores/shop/streams/s -d "$A"
+    expect 200 GET /stores/shop/streams/s/version
+    expect 404 GET /streams/s
+    expect 404 GET /stores/other/events
+    expect 200 GET /health
+    printf 'stores:\n  other: %s/other\n' "$PWD" >esdb/config.yaml
+    kill -HUP "$SERVER"
+    wait_for 60 grep -q reloaded server.err
+    expect 404 GET /stores/shop/events
+    assert_problem 2 'shop: no such store'
+    expect 200 POST /stores/other/streams/t -d "$A"
+    esdb-stream -S other exists t
+}
+
+@test "erased events and a replaced directory are noticed without a restart" {
+    esdb-append -q -t A -d x=secret --event-id e1 s
+    events 1 s | esdb-append -q
+    cp -a store copy
+    start_server
+    expect 200 GET /streams/s
+    tag=$(header ETag)
+    esdb-scavenge --erase e1
+    expect 200 GET /streams/s -H "If-None-Match: $tag"
+    refute_output --partial secret
+    events 1 later | esdb-append -q -S copy
+    mv store old && mv copy store
+    wait_for 60 curl -sf "$URL/streams/later"
+    expect 200 POST /streams/later -d "$A"
+    assert_equal "$(esdb-read later --count)" 2
+}
+
+@test "Python's requests appends, reads, follows and consumes" {
+    start_server
+    /usr/bin/python3 "$REPO/tests/http/clients.py" requests "$URL"
+}
+
+@test "Node's fetch appends, reads and follows" {
+    command -v node >/dev/null || skip 'needs node'
+    start_server
+    node "$REPO/tests/http/fetch.mjs" "$URL"
+}
+
+@test "/openapi.json and --routes list the same routes, and the manual page has them all" {
+    start_server
+    expect 200 GET /openapi.json
+    jq -r '.paths | to_entries[] | .key as $path | .value | keys[] | "\(ascii_upcase) \($path)"' body | sort >described
+    esdb-httpd --routes | grep '^[A-Z]' | sort >listed
+    assert_equal "$(comm -23 described listed)" ''
+    sed 's/^[A-Z]* //; s/{[a-z]*}//g; s|^/traces/.*|/traces/|' described | sort -u >paths
+    sed -n 's/^\.It Li "[A-Z, ]* \(.*\)"$/\1/p' "$REPO/man/esdb-httpd.8" | sed 's/[A-Z]//g; s|^/traces/.*|/traces/|' | sort -u >documented
+    assert_equal "$(comm -23 paths documented)" ''
+}
+
+@test "docs/http.md runs and prints what it shows" { run_page docs/http.md; }
+
+@test "the examples of esdb-httpd(8) run" { run_examples esdb-httpd.8; }
