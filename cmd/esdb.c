@@ -33,6 +33,8 @@ static const struct {
     {"trace", "show causes and effects of events"},
     {"snapshot", "save and load states of streams"},
     {"fold", "fold events into state"},
+    {"link", "derive streams from other streams"},
+    {"schema", "give event types versions, upgrade steps and checks"},
     {"scavenge", "remove old events and reclaim their space"},
     {"archive", "read and restore archived events"},
     {"stat", "show a summary of a store"},
@@ -42,11 +44,13 @@ static const struct {
     {"dump", "explain the contents of a store's files"},
     {"raftd", "run a node of a replicated store"},
     {"cluster", "show and change the nodes of a replicated store"},
+    {"httpd", "serve stores over HTTP"},
+    {"token", "issue, verify and revoke capability tokens"},
     {"bench", "measure the performance of a store on a disk"},
 };
 #define TOOLS (sizeof tools / sizeof *tools)
 
-/* Steps from one word to the other: insert, leave out, replace or swap a letter. Words are short. */
+/* Returns the edit distance of two short words: insertions, deletions, substitutions and transpositions. */
 static unsigned distance(const char *a, const char *b) {
     enum { MOST = 24 };
     unsigned row[MOST + 2][MOST + 2];
@@ -73,7 +77,7 @@ static unsigned distance(const char *a, const char *b) {
     return row[m][n];
 }
 
-/* What others call it. */
+/* Names that other programs use for the same job. */
 static const struct {
     const char *word, *here;
 } elsewhere[] = {

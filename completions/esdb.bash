@@ -1,6 +1,6 @@
 # bash completion of esdb and its tools. Options come from the tools themselves (TOOL --help=options).
 
-# What follows an option, when the value has a known form: prints words, or sets COMPREPLY to paths.
+# Prints the candidates for the argument of an option, if it has a known form.
 _esdb_value() {
     local tool=$1 option=$2 argument=$3 cur=$4
     case $option in
@@ -18,7 +18,8 @@ _esdb_value() {
     --order) echo 'stream none' ;;
     --park) echo 'event stream stop' ;;
     --ack) echo 'auto stdin' ;;
-    --name) _esdb_subscriptions "$cur" ;;
+    --name) _esdb_listed esdb-sub name "$cur" ;;
+    --link) _esdb_listed esdb-link name "$cur" ;;
     --count-by) echo 'type stream category day hour month year' ;;
     --from) [ "$tool" = esdb-tail ] && echo 'start end' ;;
     *) case $argument in
@@ -56,36 +57,37 @@ _esdb_streams() {
     esdb-stream "${store[@]}" list "$prefix*" 2>/dev/null | head -n 100 | sed -n 's/^{"stream_id":"\([^"\\]*\)",.*/\1/p'
 }
 
-# Names of subscriptions that begin with $1, at most 100.
-_esdb_subscriptions() {
-    local store
+# _esdb_listed TOOL KEY PREFIX: the values of KEY in what "TOOL list" prints that begin with PREFIX, at most 100.
+_esdb_listed() {
+    local store name
     mapfile -t store < <(_esdb_store)
-    esdb-sub "${store[@]}" list 2>/dev/null | sed -n 's/^{"name":"\([^"\\]*\)",.*/\1/p' |
-        while IFS= read -r name; do [[ $name == "$1"* ]] && echo "$name"; done | head -n 100
-}
-
-# Keys of archives that begin with $1, at most 100.
-_esdb_keys() {
-    local store
-    mapfile -t store < <(_esdb_store)
-    esdb-archive "${store[@]}" list 2>/dev/null | sed -n 's/^{"key":"\([^"]*\)",.*/\1/p' |
-        while IFS= read -r key; do [[ $key == "$1"* ]] && echo "$key"; done | head -n 100
+    "$1" "${store[@]}" list 2>/dev/null | sed -n 's/^{"'"$2"'":"\([^"\\]*\)",.*/\1/p' |
+        while IFS= read -r name; do [[ $name == "$3"* ]] && echo "$name"; done | head -n 100
 }
 
 _esdb_operand() {
     local tool=$1 nth=$2 cur=$3
     case $tool:$nth in
     esdb-stream:0) compgen -W 'list info version exists delete undelete truncate set partition' -- "$cur" ;;
-    esdb-sub:0) compgen -W 'list info lag check exists ack seek remove parked' -- "$cur" ;;
+    esdb-sub:0) compgen -W 'create list info lag check exists ack seek remove parked' -- "$cur" ;;
     esdb-sub:1) case " ${COMP_WORDS[*]} " in
         *' parked '*) compgen -W 'list show retry drop' -- "$cur" ;;
-        *) _esdb_subscriptions "$cur" ;;
+        *) _esdb_listed esdb-sub name "$cur" ;;
         esac ;;
-    esdb-sub:*) _esdb_subscriptions "$cur" ;;
+    esdb-sub:*) _esdb_listed esdb-sub name "$cur" ;;
     esdb-cluster:0) compgen -W 'status members wait transfer add remove watch' -- "$cur" ;;
     esdb-archive:0) compgen -W 'list read verify restore exists delete parse-key' -- "$cur" ;;
-    esdb-archive:*) case " ${COMP_WORDS[*]} " in *' list '* | *' read '*) _esdb_streams "$cur" ;; *) _esdb_keys "$cur" ;; esac ;;
+    esdb-archive:*) case " ${COMP_WORDS[*]} " in *' list '* | *' read '*) _esdb_streams "$cur" ;; *) _esdb_listed esdb-archive key "$cur" ;; esac ;;
     esdb-trace:0) compgen -W 'effects cause chain ancestors path correlated actor graph dot tree stats topo roots leaves' -- "$cur" ;;
+    esdb-link:0) compgen -W 'create run start stop list info delete' -- "$cur" ;;
+    esdb-link:*) case " ${COMP_WORDS[*]} " in *' create '*) _esdb_streams "$cur" ;; *) _esdb_listed esdb-link name "$cur" ;; esac ;;
+    esdb-schema:0) compgen -W 'register list get version check upcast test unregister enforce' -- "$cur" ;;
+    esdb-schema:*) case " ${COMP_WORDS[*]} " in
+        *' check '* | *' upcast '*) compgen -f -- "$cur" ;;
+        *) _esdb_listed esdb-schema event_type "$cur" ;;
+        esac ;;
+    esdb-token:0) compgen -W 'keygen issue delegate inspect verify trust revoke revocations' -- "$cur" ;;
+    esdb-token:*) compgen -f -- "$cur" ;;
     esdb-bench:0) compgen -W 'append read tail floor' -- "$cur" ;;
     esdb-bench:*) ;;
     esdb-snapshot:0) compgen -W 'save load list exists delete prune' -- "$cur" ;;
@@ -99,7 +101,7 @@ _esdb_operand() {
 
 _esdb() {
     local cur=${COMP_WORDS[COMP_CWORD]} tool=${COMP_WORDS[0]##*/} first=1 i nth=0 short long argument option=
-    local tools='init append read tail sub stream trace snapshot fold scavenge archive stat verify backup diff dump bench raftd cluster'
+    local tools='init append read tail sub stream trace snapshot fold link schema scavenge archive stat verify backup diff dump bench raftd cluster httpd token'
     local -A takes=()
     local options=() found=()
     COMPREPLY=()
@@ -164,4 +166,4 @@ _esdb() {
     if declare -F __ltrim_colon_completions >/dev/null; then __ltrim_colon_completions "$cur"; fi
 }
 
-complete -F _esdb esdb esdb-init esdb-append esdb-read esdb-tail esdb-sub esdb-stream esdb-trace esdb-snapshot esdb-fold esdb-scavenge esdb-archive esdb-stat esdb-verify esdb-backup esdb-diff esdb-dump esdb-bench esdb-raftd esdb-cluster
+complete -F _esdb esdb esdb-init esdb-append esdb-read esdb-tail esdb-sub esdb-stream esdb-trace esdb-snapshot esdb-fold esdb-link esdb-schema esdb-scavenge esdb-archive esdb-stat esdb-verify esdb-backup esdb-diff esdb-dump esdb-bench esdb-raftd esdb-cluster esdb-httpd esdb-token

@@ -2,7 +2,7 @@
 
 if not set -q __esdb_completed
     set -g __esdb_completed yes
-    set -l tools init append read tail sub stream trace snapshot fold scavenge archive stat verify backup diff dump bench raftd cluster
+    set -l tools init append read tail sub stream trace snapshot fold link schema scavenge archive stat verify backup diff dump bench raftd cluster httpd token
 
     # The store that the command line names, as arguments.
     function __esdb_store
@@ -21,10 +21,10 @@ if not set -q __esdb_completed
             string replace -rf '^\{"stream_id":"([^"\\\\]*)",.*' '$1'
     end
 
-    # Names of subscriptions.
-    function __esdb_subscriptions
-        esdb-sub (__esdb_store) list 2>/dev/null | head -n 100 |
-            string replace -rf '^\{"name":"([^"\\\\]*)",.*' '$1'
+    # The values of a key in what "TOOL list" prints, at most 100.
+    function __esdb_listed -a tool key
+        command $tool (__esdb_store) list 2>/dev/null | head -n 100 |
+            string replace -rf '^\{"'$key'":"([^"\\\\]*)",.*' '$1'
     end
 
     # Streams, or keys of archives.
@@ -32,7 +32,7 @@ if not set -q __esdb_completed
         if contains -- list (commandline -opc); or contains -- read (commandline -opc)
             __esdb_streams
         else
-            esdb-archive (__esdb_store) list 2>/dev/null | head -n 100 | string replace -rf '^\{"key":"([^"]*)",.*' '$1'
+            __esdb_listed esdb-archive key
         end
     end
 
@@ -78,7 +78,9 @@ if not set -q __esdb_completed
             case --count-by
                 echo type stream category day hour month year
             case --name
-                echo '(__esdb_subscriptions)'
+                echo '(__esdb_listed esdb-sub name)'
+            case --link
+                echo '(__esdb_listed esdb-link name)'
             case --from
                 test $tool = tail; and echo start end
             case '*'
@@ -91,7 +93,7 @@ if not set -q __esdb_completed
     complete -c esdb -n '__fish_seen_subcommand_from help' -a "$tools"
     for tool in $tools
         set -l kind -f
-        contains -- $tool backup diff dump init scavenge stat verify; and set kind -F
+        contains -- $tool backup diff dump init scavenge schema stat token verify; and set kind -F
         complete -c esdb-$tool $kind
         for line in (esdb-$tool --help=options 2>/dev/null)
             set -l field (string split \t -- $line)
@@ -110,13 +112,18 @@ if not set -q __esdb_completed
         and complete -c esdb -n "__fish_seen_subcommand_from $tool" -a '(__esdb_streams)'
     end
     complete -c esdb-stream -n __fish_use_subcommand -a 'list info version exists delete undelete truncate set partition'
-    complete -c esdb-sub -n __fish_use_subcommand -a 'list info lag check exists ack seek remove parked'
+    complete -c esdb-sub -n __fish_use_subcommand -a 'create list info lag check exists ack seek remove parked'
     complete -c esdb-sub -n '__fish_seen_subcommand_from parked' -a 'list show retry drop'
-    complete -c esdb-sub -a '(__esdb_subscriptions)'
+    complete -c esdb-sub -a '(__esdb_listed esdb-sub name)'
     complete -c esdb-archive -n __fish_use_subcommand -a 'list read verify restore exists delete parse-key'
     complete -c esdb-archive -a '(__esdb_archives)'
     complete -c esdb-snapshot -n __fish_use_subcommand -a 'save load list exists delete prune'
     complete -c esdb-cluster -n __fish_use_subcommand -a 'status members wait transfer add remove watch'
     complete -c esdb-trace -n __fish_use_subcommand -a 'effects cause chain ancestors path correlated actor graph dot tree stats topo roots leaves'
+    complete -c esdb-link -n __fish_use_subcommand -a 'create run start stop list info delete'
+    complete -c esdb-link -a '(__esdb_listed esdb-link name)'
+    complete -c esdb-schema -n __fish_use_subcommand -a 'register list get version check upcast test unregister enforce'
+    complete -c esdb-schema -a '(__esdb_listed esdb-schema event_type)'
+    complete -c esdb-token -n __fish_use_subcommand -a 'keygen issue delegate inspect verify trust revoke revocations'
     complete -c esdb-bench -n __fish_use_subcommand -a 'append read tail floor'
 end
