@@ -260,7 +260,7 @@ esdb-read: try 'esdb-read --help'"
     check "--output: invalid value 'xml'; use json, data, table, cloudevents" --output xml --all
     check "--color: invalid value 'blue'; use auto, always, never" --color blue --all
     check "--fields: there is no field 'foo'" --fields data,foo --all
-    check '--fields: data stands there twice' --fields data,data --all
+    check '--fields: data appears twice' --fields data,data --all
     check "-S: the store's name is empty" -S '' --all
     check '--help=x: only --help=options is known' --help=x
 }

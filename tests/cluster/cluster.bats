@@ -159,7 +159,7 @@ is_voter() {
     kill_node b TERM
     run append b 1 --timeout 200ms
     assert_failure 6
-    assert_output --partial 'esdb-raftd does not run here'
+    assert_output --partial 'esdb-raftd is not running here'
     run esdb-read -S b --all
     assert_success
 }

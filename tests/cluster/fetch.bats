@@ -319,11 +319,11 @@ ended() {
     rm b/raft/state
     run timeout 10 esdb-raftd -c b.yaml
     assert_failure 5
-    assert_output --partial 'b/raft/state: there is none'
+    assert_output --partial 'b/raft/state: is missing'
     : >b/raft/state
     run timeout 10 esdb-raftd -c b.yaml
     assert_failure 5
-    assert_output --partial 'cannot tell what it voted for'
+    assert_output --partial 'no longer knows how it voted'
     assert_output --partial 'esdb-raftd --rejoin'
     start_node b --rejoin
     wait_for 30 grep -q 'removing the old membership of b' a.log c.log

@@ -107,7 +107,7 @@ fill_disk() {
     assert_failure 6
     run esdb-read -S b --consistent --all --timeout 100ms
     assert_failure 6
-    assert_output --partial 'esdb-raftd does not run here'
+    assert_output --partial 'esdb-raftd is not running here'
     refute_output --partial 'nothing was written'
 }
 

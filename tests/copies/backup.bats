@@ -56,7 +56,7 @@ active() {
     esdb-backup -q bk
     before=$(sums bk)
     run_split esdb-append -S bk s-1 <<<'{"event_type":"T"}'
-    assert_message 7 'esdb-append: bk: is a backup, which nobody may change (esdb-backup restore makes a store of it)'
+    assert_message 7 'esdb-append: bk: is a backup and cannot be modified (use esdb-backup restore to create a store from it)'
     run esdb-stream -S bk delete s-1
     assert_failure 7
     run esdb-verify --rebuild bk
@@ -287,7 +287,7 @@ active() {
     assert_failure 4
     run esdb-verify again
     assert_success
-    assert_line 'note: log/0000000000000001.log: 128: frame 1: of an earlier incarnation'
+    assert_line 'note: log/0000000000000001.log: 128: frame 1: from an earlier incarnation'
     assert_equal "${#lines[@]}" 2
     numbered 1 5 | esdb-append -q -S again
     [ "$(esdb-stream -S again version s-1)" = 100 ]
@@ -653,7 +653,7 @@ active() {
     esdb-read --all --system >events.jsonl
     run_split esdb-append -q -S part --create --preserve --system <events.jsonl
     assert_failure 8
-    [[ $stderr == *'position 14 is 9 in the copy, and $meta:a would tell of other events there; esdb-backup copies a whole store'* ]]
+    [[ $stderr == *'position 14 is 9 in the copy, and $meta:a would refer to different events there; esdb-backup copies a whole store'* ]]
     run esdb-append -q -S rest --create --preserve --system --on-error skip <events.jsonl
     assert_failure 8
     assert_equal "$(esdb-read -S rest a --count)" 8

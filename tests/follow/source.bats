@@ -55,7 +55,7 @@ placed() { echo '{"event_type":"Placed","data":{"n":1}}'; }
     placed | esdb-append -q --source mail:17 x
     run bash -c 'printf "%s\n" "{\"event_type\":\"A\"}" "{\"event_type\":\"B\"}" | esdb-append --source mail:17 x'
     assert_failure 3
-    assert_output --partial '1 of 2 events of the frame are there already, the others are not'
+    assert_output --partial '1 of 2 events of the frame already exist, but the others do not'
     assert_equal "$(esdb-read --all --count)" 1
 }
 

@@ -398,7 +398,7 @@ small_segments() {
     for tool in 'esdb-read --all' 'esdb-tail --all' 'esdb-append s'; do
         # shellcheck disable=SC2086
         run_split $tool </dev/null
-        assert_message 2 "${tool%% *}: $ESDB_STORE: the store has format 2 (features 0x0), this esdb knows format 1 only"
+        assert_message 2 "${tool%% *}: $ESDB_STORE: the store has format 2 (features 0x0), but this esdb supports only format 1"
     done
 }
 

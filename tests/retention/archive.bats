@@ -435,7 +435,7 @@ SCRIPT
     for bad in "$file//other/x" file:x file: "$file//"; do
         run_split esdb-archive list --archive "$bad"
         assert_failure 2
-        [[ $stderr == *"names no folder of this host"* ]]
+        [[ $stderr == *"is not a local directory"* ]]
     done
     for bad in "$file/a%2" "$file///a%zz" "$file/a%00b"; do
         run_split esdb-archive list --archive "$bad"
@@ -863,12 +863,12 @@ hostile_setup() {
     { events 3 a && events 3 b; } | esdb-append -q
     scavenge --before-version 2 a
     run_split esdb-archive read typo
-    assert_message 4 'esdb-archive: typo: nothing of it is archived'
+    assert_message 4 'esdb-archive: typo: no archived events'
     run_split esdb-archive read a typo --count
     assert_failure 4
     assert_equal "$output" 2
     run_split esdb-archive list b
-    assert_message 4 'esdb-archive: b: nothing of it is archived'
+    assert_message 4 'esdb-archive: b: no archived events'
     esdb-archive read a -t other
     esdb-archive read 'typo*'
     run esdb-read --with-archive 'a*' typo --count
