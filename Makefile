@@ -65,10 +65,11 @@ ifeq ($(origin CC),default)
 CC := gcc
 endif
 AR ?= ar
-OPT := $(if $(COVERAGE),-O0,-O2)
+# Sanitized builds take half the time with -O1 and line tables only, which is all that their reports need.
+OPT := $(if $(COVERAGE),-O0 -g,$(if $(SANITIZE),-O1 -g1,-O2 -g))
 WARN := -Wall -Wextra -Wshadow -Wstrict-prototypes -Wmissing-prototypes -Wvla -Werror
 CPPFLAGS_ALL := -D_GNU_SOURCE -I. -include format/banned.h $(CPPFLAGS)
-CFLAGS_ALL := -std=c11 $(OPT) -g $(WARN) -fvisibility=hidden -fPIC -pthread
+CFLAGS_ALL := -std=c11 $(OPT) $(WARN) -fvisibility=hidden -fPIC -pthread
 LDFLAGS_ALL := -pthread $(LDFLAGS)
 # Left to itself, gcc clears and copies structures of more than 64 bytes with "rep stos", which takes longer than all that
 # is done with them: without it a bulk append takes 6 % less processor time.
@@ -243,8 +244,8 @@ SUBJOBS := -j$(shell nproc 2>/dev/null || echo 2)
 # A run of make inside make that may use all cores even when the outer one does not.
 SUBMAKE = $(MAKE) $(if $(filter -j%,$(MAKEFLAGS)),,$(SUBJOBS))
 
-DEPS := deps-build deps-test deps-lint deps-bench deps-bench-cluster deps-torture deps-fuzz deps-coverage
-.PHONY: demo demo-cluster check lint bench bench-peers bench-growth bench-cluster torture fuzz coverage fresh-machine format
+DEPS := deps-build deps-test deps-interop deps-lint deps-bench deps-bench-cluster deps-torture deps-fuzz deps-coverage
+.PHONY: demo demo-cluster check interop lint bench bench-peers bench-growth bench-cluster torture fuzz coverage fresh-machine format
 .PHONY: install uninstall clean help $(DEPS)
 
 # Installs what is missing of a group, saying so first; prints nothing when all is there.
@@ -264,6 +265,11 @@ demo-cluster: deps-build
 check: deps-build deps-test
 	+@$(SUBMAKE) all unit helpers
 	@TESTS='$(TESTS)' FILTER='$(FILTER)' scripts/check
+
+# Against other implementations, which come from the npm registry.
+interop: deps-build deps-test deps-interop
+	+@$(SUBMAKE) all
+	@for run in tests/*/npm/run; do "$$run" || exit; done
 
 lint: deps-build deps-test deps-lint
 	+@$(SUBMAKE) all unit

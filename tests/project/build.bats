@@ -34,13 +34,16 @@ setup() {
     assert_output --partial 'Library soname: [libesdb.so.0]'
 }
 
-@test "tools need no shared libraries" {
+@test "tools need no shared libraries, and daemons only their own" {
     skip_if_variant
     for tool in "$BUILD_DIR"/bin/*; do
         run readelf -d "$tool"
-        if [ "${tool##*/}" = esdb-raftd ]; then # asks the name service, which is in libc
-            output=$(grep '(NEEDED)' <<<"$output" | grep -v -E '\[lib(c|m|dl|pthread)\.so\.[0-9]+\]|\[ld-linux' || true)
-        fi
+        case ${tool##*/} in
+        esdb-raftd) needed='c|m|dl|pthread' ;; # to resolve host names
+        esdb-httpd) needed='c|m|dl|pthread|microhttpd' ;;
+        *) needed='' ;;
+        esac
+        [ -z "$needed" ] || output=$(grep '(NEEDED)' <<<"$output" | grep -v -E "\[lib($needed)\.so\.[0-9]+\]|\[ld-linux" || true)
         refute_output --partial '(NEEDED)'
     done
 }
