@@ -289,11 +289,11 @@ struct MHD_Daemon *cmd_http_new_daemon(int fd, const char *cert, const char *key
         {MHD_OPTION_END, 0, NULL},
     };
 
-    return MHD_start_daemon(
-        MHD_USE_EPOLL | MHD_ALLOW_SUSPEND_RESUME | MHD_USE_TURBO | (cert ? MHD_USE_TLS : 0), 0, NULL, NULL, on_request,
-        NULL, MHD_OPTION_LISTEN_SOCKET, fd, MHD_OPTION_URI_LOG_CALLBACK, on_target, NULL, MHD_OPTION_NOTIFY_COMPLETED,
-        on_completed, NULL, MHD_OPTION_NOTIFY_CONNECTION, on_connection, cert, MHD_OPTION_CONNECTION_LIMIT,
-        cmd_http_options.connections_max, MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)CONNECTION_MEMORY,
-        MHD_OPTION_CONNECTION_TIMEOUT, (cmd_http_options.timeout_ms + 999) / 1000, MHD_OPTION_ARRAY,
-        cert ? tls : tls + 3, MHD_OPTION_END);
+    return MHD_start_daemon(MHD_USE_EPOLL | MHD_ALLOW_SUSPEND_RESUME | (cert ? MHD_USE_TLS : 0), 0, NULL, NULL,
+                            on_request, NULL, MHD_OPTION_LISTEN_SOCKET, fd, MHD_OPTION_URI_LOG_CALLBACK, on_target,
+                            NULL, MHD_OPTION_NOTIFY_COMPLETED, on_completed, NULL, MHD_OPTION_NOTIFY_CONNECTION,
+                            on_connection, cert, MHD_OPTION_CONNECTION_LIMIT, cmd_http_options.connections_max,
+                            MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)CONNECTION_MEMORY,
+                            MHD_OPTION_CONNECTION_TIMEOUT, (cmd_http_options.timeout_ms + 999) / 1000, MHD_OPTION_ARRAY,
+                            cert ? tls : tls + 3, MHD_OPTION_END);
 }
