@@ -79,6 +79,8 @@ CFLAGS_ALL += $(shell $(CC) -Werror $(STRUCTURES) -fsyntax-only -x c /dev/null 2
 
 ifneq ($(SANITIZE),)
   CFLAGS_ALL += -fsanitize=$(SANITIZE) -fno-sanitize-recover=all -fno-omit-frame-pointer
+  # gcc's range analysis gives false warnings on instrumented code.
+  CFLAGS_ALL += $(if $(findstring gcc,$(CC)),-Wno-format-truncation -Wno-maybe-uninitialized -Wno-stringop-overflow)
 else ifneq ($(COVERAGE),)
   CFLAGS_ALL += --coverage
 else
@@ -245,7 +247,7 @@ SUBJOBS := -j$(shell nproc 2>/dev/null || echo 2)
 SUBMAKE = $(MAKE) $(if $(filter -j%,$(MAKEFLAGS)),,$(SUBJOBS))
 
 DEPS := deps-build deps-test deps-interop deps-lint deps-bench deps-bench-cluster deps-torture deps-fuzz deps-coverage
-.PHONY: demo demo-cluster check interop lint bench bench-peers bench-growth bench-cluster torture fuzz coverage fresh-machine format
+.PHONY: demo demo-cluster check interop lint bench bench-peers bench-growth bench-http bench-links bench-decisions bench-cluster torture fuzz coverage fresh-machine format
 .PHONY: install uninstall clean help $(DEPS)
 
 # Installs what is missing of a group, saying so first; prints nothing when all is there.
@@ -275,7 +277,7 @@ lint: deps-build deps-test deps-lint
 	+@$(SUBMAKE) all unit
 	@scripts/lint
 
-bench bench-peers bench-growth: deps-build deps-bench
+bench bench-peers bench-growth bench-http bench-links bench-decisions: deps-build deps-bench
 	+@$(SUBMAKE) all helpers
 	@tests/bench/$(if $(filter bench,$@),run,$(@:bench-%=%))
 
