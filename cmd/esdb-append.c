@@ -26,6 +26,7 @@ enum {
     OPT_CSV,
     OPT_TSV,
     OPT_MAP,
+    OPT_CHECK,
 };
 
 static const struct cmd_option event_options[] = {
@@ -59,6 +60,7 @@ static const struct cmd_option input_options[] = {
 };
 static const struct cmd_option append_options[] = {
     {'e', "expect", "VERSION", "expected version: any, no-stream, exists or N; or STREAM=VERSION, repeatable", 0},
+    {0, "check", NULL, "check events against their schemas (esdb-schema), even if not enforced", OPT_CHECK | CMD_NEWER},
     {0, "atomic", NULL, "write the whole input as one frame, or nothing", OPT_ATOMIC},
     {0, "idempotent", NULL, "do not write events again whose ids already exist", OPT_IDEMPOTENT},
     {0, "source", "NAME:POSITION", "write exactly once: derive the event ids from this source", OPT_SOURCE},
@@ -135,6 +137,7 @@ struct parsed {
     struct esdb_import_map *maps; /* owned */
     uint64_t timeout_ms;
     bool has_timeout, has_batch, create;
+    bool check;
 };
 
 static bool equal(struct esdb_text a, struct esdb_text b) {
@@ -301,6 +304,7 @@ static void parse(struct parsed *p, struct cmd_args *args) {
         o->atomic |= id == OPT_ATOMIC;
         o->idempotent |= id == OPT_IDEMPOTENT;
         p->create |= id == OPT_CREATE;
+        p->check |= id == OPT_CHECK;
         p->append.quiet |= id == 'q';
         parse_option(p, args, id);
         cmd_event_option(&p->event, args, id);
@@ -343,6 +347,7 @@ int main(int argc, char **argv) {
     parse(&p, &args);
     if ((status = open_store(p.create, &db)) != 0)
         return cmd_finish(status);
+    esdb_set_checking(db, p.check);
     if (p.has_timeout)
         esdb_set_lock_timeout(db, (int)p.timeout_ms);
     if ((status = cmd_event_find_cause(&p.event, db)) == 0) {

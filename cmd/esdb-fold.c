@@ -72,6 +72,7 @@ static const struct cmd_group groups[] = {
     {"Snapshots", snapshot_options},
     CMD_GROUP_SELECTION,
     CMD_GROUP_FILTER,
+    CMD_GROUP_UPCAST,
     CMD_GROUP_TIME,
     CMD_GROUP_STORE,
     CMD_GROUP_COLOR,

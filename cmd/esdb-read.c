@@ -53,15 +53,8 @@ static const struct cmd_option answer_options[] = {
     {0, NULL, NULL, NULL, 0},
 };
 static const struct cmd_group groups[] = {
-    CMD_GROUP_SELECTION,
-    CMD_GROUP_FILTER,
-    CMD_GROUP_TIME,
-    {"Ranges", range_options},
-    {"Results", answer_options},
-    CMD_GROUP_OUTPUT,
-    CMD_GROUP_FRESH,
-    CMD_GROUP_STORE,
-    {NULL, NULL},
+    CMD_GROUP_SELECTION,         CMD_GROUP_FILTER, CMD_GROUP_UPCAST, CMD_GROUP_TIME,  {"Ranges", range_options},
+    {"Results", answer_options}, CMD_GROUP_OUTPUT, CMD_GROUP_FRESH,  CMD_GROUP_STORE, {NULL, NULL},
 };
 static const struct cmd_tool tool = {
     .name = "esdb-read",
@@ -193,6 +186,8 @@ static void parse(struct esdb_query *q, struct answer *a, struct cmd_args *args)
     if (a->first || a->any)
         q->limit = 1;
     cmd_select(q, args->operands, args->count);
+    if (a->with_archive && q->flags & ESDB_UPCAST)
+        cmd_usage_error("--upcast cannot be used with --with-archive; pipe the events into esdb-schema upcast");
 }
 
 static void explain_json(const struct esdb_explain *x, uint64_t us) {
@@ -289,7 +284,7 @@ static int read_events(esdb *db, struct esdb_query *q, struct answer *a) {
         cmd_print_flush(out);
         cmd_out_flush(out); /* so that messages appear where the damage is */
         status = cmd_report(rc, &err);
-        if (rc != ESDB_ECORRUPT && rc != ESDB_EHISTORY)
+        if (rc != ESDB_ECORRUPT && rc != ESDB_EHISTORY && !(rc == ESDB_EINVALID && q->flags & ESDB_UPCAST))
             break;
         err = (struct esdb_error){0};
     }

@@ -62,8 +62,15 @@ static const struct cmd_option named_options[] = {
     {0, NULL, NULL, NULL, 0},
 };
 static const struct cmd_group groups[] = {
-    CMD_GROUP_SELECTION, CMD_GROUP_FILTER, {"Following", options}, {"Durable subscriptions", named_options},
-    CMD_GROUP_EXEC,      CMD_GROUP_OUTPUT, CMD_GROUP_STORE,        {NULL, NULL},
+    CMD_GROUP_SELECTION,
+    CMD_GROUP_FILTER,
+    CMD_GROUP_UPCAST,
+    {"Following", options},
+    {"Durable subscriptions", named_options},
+    CMD_GROUP_EXEC,
+    CMD_GROUP_OUTPUT,
+    CMD_GROUP_STORE,
+    {NULL, NULL},
 };
 static const struct cmd_tool tool = {
     .name = "esdb-tail",

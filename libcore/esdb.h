@@ -206,7 +206,8 @@ struct esdb_receipt {
 };
 
 /* Appends the batch as one frame and, unless ESDB_NO_WAIT is set, waits until it is durable. The batch is not modified.
- * An empty batch only checks its expectations. Errors: ESDB_ECONFLICT, ESDB_EUNAVAILABLE, ESDB_EPOISONED,
+ * An empty batch only checks its expectations. Events of enforced types are checked as by esdb_schemas_check_batch(),
+ * with its errors. Other errors: ESDB_ECONFLICT, ESDB_EUNAVAILABLE, ESDB_EPOISONED,
  * ESDB_ECORRUPT, ESDB_EUNKNOWN, ESDB_EDENIED, -ENOSPC and other -errno. Nothing was written, except that the frame may
  * exist after ESDB_EUNKNOWN, and after ESDB_EPOISONED if the I/O error followed the write. */
 ESDB_API int esdb_append(esdb *db, esdb_batch *b, unsigned flags, struct esdb_receipt *out, struct esdb_error *err);
@@ -239,6 +240,7 @@ enum esdb_query_flags {
                              are not inverted */
     ESDB_ALL_TAGS = 64,   /* require all the tags instead of any */
     ESDB_AS_SHOWN = 128,  /* archives only: omit events deleted or truncated after they were archived */
+    ESDB_UPCAST = 256,    /* return events in their current version: see esdb_upcaster_open() and _next() */
 };
 
 /* Matches a top-level metadata member whose value is the string `value`, or a number, true, false or null spelled so. */
@@ -462,6 +464,7 @@ ESDB_API int esdb_verify(esdb *db, const struct esdb_verify_options *o, struct e
 #include "esdb/jq.h"
 #include "esdb/repair.h"
 #include "esdb/replication.h"
+#include "esdb/schemas.h"
 #include "esdb/snapshots.h"
 #include "esdb/subscriptions.h"
 #include "esdb/tallies.h"

@@ -62,6 +62,9 @@ extern const struct cmd_option cmd_selection_options[]; /* -a/--all, --system, -
 extern const struct cmd_option cmd_filter_options[];    /* -t/--type, --where, --tag, --id, --match, --select, -v ... */
 extern const struct cmd_option cmd_time_options[];      /* --since, --until, --as-of */
 extern const struct cmd_option cmd_as_of_options[];     /* --as-of alone */
+extern const struct cmd_option cmd_upcast_options[];
+#define CMD_GROUP_UPCAST \
+    { "Schemas", cmd_upcast_options }
 #define CMD_GROUP_STORE \
     { "Store", cmd_store_options }
 #define CMD_GROUP_COLOR \

@@ -32,6 +32,7 @@ enum cmd_shared_option {
     CMD_OPT_INVERT,
     CMD_OPT_UNTIL,
     CMD_OPT_AS_OF,
+    CMD_OPT_UPCAST,
     CMD_OPT_JQ,
     CMD_OPT_JQ_FILE,
     CMD_OPT_JQ_TIMEOUT,

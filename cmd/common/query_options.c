@@ -35,6 +35,12 @@ const struct cmd_option cmd_time_options[] = {
     {0, NULL, NULL, NULL, 0},
 };
 
+const struct cmd_option cmd_upcast_options[] = {
+    {0, "upcast", NULL, "events in their current version (esdb-schema); filters see the result",
+     CMD_OPT_UPCAST | CMD_NEWER},
+    {0, NULL, NULL, NULL, 0},
+};
+
 const struct cmd_option cmd_as_of_options[] = {
     {0, "as-of", "WHEN", "read the store as it was at a TIME, or when pos:N was its newest event", CMD_OPT_AS_OF},
     {0, NULL, NULL, NULL, 0},
@@ -205,6 +211,9 @@ bool cmd_selection_option(const struct cmd_args *args, int id) {
     case CMD_OPT_ALL:
         chosen.flags |= ESDB_ALL;
         return true;
+    case CMD_OPT_UPCAST:
+        chosen.flags |= ESDB_UPCAST;
+        return true;
     case CMD_OPT_SYSTEM:
         chosen.flags |= ESDB_WITH_SYSTEM;
         return true;
@@ -309,7 +318,8 @@ void cmd_select(struct esdb_query *q, char *const *names, int count) {
 }
 
 bool cmd_selection_given(int count) {
-    const unsigned modifiers = ESDB_WITH_SYSTEM | ESDB_LITERAL | ESDB_REGEX | ESDB_INVERT | ESDB_ALL | ESDB_ALL_TAGS;
+    const unsigned modifiers =
+        ESDB_WITH_SYSTEM | ESDB_LITERAL | ESDB_REGEX | ESDB_INVERT | ESDB_ALL | ESDB_ALL_TAGS | ESDB_UPCAST;
 
     return count > 0 || has_filter() || chosen.flags & modifiers || chosen.select_timeout_ms > 0;
 }

@@ -3,7 +3,6 @@
 #define CMD_SCHEMA_ACTIONS_H
 
 #include "cmd/common/cmd.h"
-#include "libcore/esdb/schemas.h"
 
 struct cmd_schema_request {
     char **operands; /* after the action */

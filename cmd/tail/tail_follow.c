@@ -11,11 +11,11 @@ static bool go_on(struct tail *t, const esdb_cursor *cursor, int rc, struct esdb
     cmd_out_flush(cmd_stdout());
     t->status = cmd_report(rc, err);
     *err = (struct esdb_error){0};
-    if (rc == ESDB_ECORRUPT && t->cursor_file && t->damage == UINT64_MAX) {
-        t->damage = esdb_cursor_position(cursor);
-        cmd_message("%s: not advanced past the damage", t->cursor_file);
+    if ((rc == ESDB_ECORRUPT || rc == ESDB_EINVALID) && t->cursor_file && t->damage == UINT64_MAX) {
+        t->damage = esdb_cursor_position(cursor) - (rc == ESDB_EINVALID); /* it has passed what it cannot upcast */
+        cmd_message("%s: not advanced past %s", t->cursor_file, rc == ESDB_EINVALID ? "that event" : "the damage");
     }
-    return rc == ESDB_ECORRUPT;
+    return rc == ESDB_ECORRUPT || rc == ESDB_EINVALID;
 }
 
 /* Sets q.from_position to the first of the last matching events, or to `end` if there are none. 0 or a code. */
@@ -35,10 +35,10 @@ static int find_last(struct tail *t, esdb *db, uint64_t end, struct esdb_error *
     back.to_position = end - 1;
     if ((rc = esdb_cursor_open(db, &back, &cursor, err)) != 0)
         return rc;
-    while ((rc = esdb_cursor_next(cursor, &e, err)) == 0 || rc == ESDB_ECORRUPT) {
+    while ((rc = esdb_cursor_next(cursor, &e, err)) == 0 || rc == ESDB_ECORRUPT || rc == ESDB_EINVALID) {
         if (rc == 0)
             t->q.from_position = e.position;
-        damaged |= rc == ESDB_ECORRUPT;
+        damaged |= rc != 0;
         *err = (struct esdb_error){0};
     }
     /* Errors are reported when reading forwards. If the search covered the whole range without finding enough events,

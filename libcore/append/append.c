@@ -100,6 +100,23 @@ static int current_version(struct es_view *active, struct esdb_text name, struct
     return any_life && name.at[0] != '$' ? current_life(active, name, s, err) : 0;
 }
 
+/* Refuses user events that were not checked, while schemas are enforced: schema/schema_append.c. */
+static int require_check(struct es_view *active, const esdb_batch *b, struct esdb_error *err) {
+    static const struct esdb_text name = {ES_ENFORCED_STREAM, sizeof ES_ENFORCED_STREAM - 1};
+    const struct es_batch_stream *schemas = es_batch_schemas(b);
+    struct es_batch_stream enforced = {.hash = fmt_checksum(name.at, name.len)};
+    bool users = false;
+    for (uint32_t i = 0; !users && i < es_batch_streams(b); i++)
+        users = es_batch_stream_at(b, i)->events > 0 && es_batch_name(b, es_batch_stream_at(b, i)).at[0] != '$';
+    if (!users || (schemas && (schemas->expects || schemas->events > 0)))
+        return 0;
+    int rc = current_version(active, name, &enforced, false, err);
+    if (rc < 0 || enforced.current % 2 != 0)
+        return rc;
+    return es_fail_stream(err, ESDB_ECONFLICT, (struct esdb_text){ES_SCHEMAS_STREAM, strlen(ES_SCHEMAS_STREAM)},
+                          "schemas are enforced, and this program does not check events; upgrade it");
+}
+
 /* Looks up the current version of every stream of the batch, including events not yet synced, and checks expectations.
  * Streams that are not in this handle's cache have not changed since `indexed`. */
 static int number_streams(esdb *db, esdb_batch *b, const struct fmt_mark *indexed, struct esdb_error *err) {
@@ -128,7 +145,7 @@ static int number_streams(esdb *db, esdb_batch *b, const struct fmt_mark *indexe
             s->next = s->begin;
         }
     }
-    return 0;
+    return any_life ? require_check(&active, b, err) : 0;
 }
 
 /* Checks that given times do not go backwards. */
@@ -374,7 +391,7 @@ static int append_somehow(esdb *db, esdb_batch *b, unsigned flags, struct es_tai
     return rc < 0 && rc != ESDB_ECONFLICT ? es_combine_unknown(db, err) : rc;
 }
 
-int esdb_append(esdb *db, esdb_batch *b, unsigned flags, struct esdb_receipt *out, struct esdb_error *err) {
+int es_append(esdb *db, esdb_batch *b, unsigned flags, struct esdb_receipt *out, struct esdb_error *err) {
     struct es_tail tail = {0};
     struct esdb_receipt r = {0};
     if (!(db->flags & ESDB_APPEND))

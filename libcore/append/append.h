@@ -18,6 +18,10 @@ enum es_not_written {
     ES_MUST_ROLL = 2,   /* es_prepare_frame: the segment must end first */
 };
 
+/* esdb_append without checking events. ESDB_ECONFLICT on "$schemas": schemas are enforced, and the batch does not expect
+ * their current version. */
+int es_append(esdb *db, esdb_batch *b, unsigned flags, struct esdb_receipt *out, struct esdb_error *err);
+
 /* Writes the batch as a frame, like esdb_append without waiting; append lock held. 0: *tail is the new end of the log.
  * ES_NOTHING_NEW: *out is the receipt of events that existed already. Errors as for esdb_append. */
 int es_append_locked(esdb *db, esdb_batch *b, unsigned flags, struct es_tail *tail, struct esdb_receipt *out,

@@ -57,6 +57,8 @@ esdb *es_new_handle(const char *path, unsigned flags) {
 void esdb_close(esdb *db) {
     if (!db)
         return;
+    if (db->schemas)
+        db->close_schemas(db->schemas);
     es_directory_close(db->directory);
     es_known_release(db);
     es_combine_leave(db);

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "libcore/consumer/consumer.h"
+#include "libcore/query/hidden.h"
 
 bool es_consumer_is_retry(const struct es_consumer *c, uint64_t position) {
     for (size_t i = 0; i < c->retry_count; i++)
@@ -61,7 +62,7 @@ static int give_event(struct es_consumer *c, uint64_t position, bool (*give)(voi
     int rc;
 
     esdb_query_init(&q);
-    q.flags = ESDB_ALL | ESDB_WITH_SYSTEM;
+    q.flags = es_cursor_flags_again(c->cursor);
     q.from_position = q.to_position = position;
     if ((rc = esdb_cursor_open(c->db, &q, &cursor, &c->err)) != 0)
         return rc;

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "libcore/base/os.h"
+#include "libcore/query/hidden.h"
 
 enum { AHEAD_MAX = 1000 /* events that wait because other clients hold events of their streams */ };
 
@@ -265,7 +266,7 @@ static int read_again(struct esdb_consumer *t, const struct es_delivery *d, stru
     int rc;
 
     esdb_query_init(&q);
-    q.flags = ESDB_ALL | ESDB_WITH_SYSTEM;
+    q.flags = es_cursor_flags_again(t->c.cursor);
     q.from_position = q.to_position = d->position;
     esdb_cursor_close(t->again);
     t->again = NULL;

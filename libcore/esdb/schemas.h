@@ -84,6 +84,9 @@ ESDB_API int esdb_schemas_check(esdb_schemas *s, const struct esdb_event *events
  * ESDB_EINVALID: err names the first invalid event, and err->offset is its index. Other errors as above. */
 ESDB_API int esdb_schemas_check_batch(esdb_schemas *s, const esdb_batch *b, bool all, struct esdb_error *err);
 
+/* Makes appends with this handle check all events that have a schema, not only those of enforced types. */
+ESDB_API void esdb_set_checking(esdb *db, bool all);
+
 /* ---- reading events in their current version ---- */
 
 typedef struct esdb_upcaster esdb_upcaster;

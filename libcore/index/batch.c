@@ -46,7 +46,7 @@ void esdb_batch_clear(esdb_batch *b) {
     b->clock_ms = es_clock_us() / 1000;
     b->events.len = b->streams.len = b->names.len = b->receipt.len = 0;
     b->tells_life = b->keeps = false;
-    b->none_below = 0;
+    b->none_below = b->schemas = 0;
     es_hash_index_clear(&b->by_name);
 }
 
@@ -204,6 +204,8 @@ int es_batch_find_stream(esdb_batch *b, struct esdb_text name, uint32_t *out) {
         return -ENOMEM;
     es_buffer_add(&b->names, name.at, name.len);
     b->tells_life |= name.at[0] == '$' && fmt_is_meta(name);
+    if (name.len == strlen(ES_SCHEMAS_STREAM) && memcmp(name.at, ES_SCHEMAS_STREAM, name.len) == 0)
+        b->schemas = es_batch_streams(b);
     *out = es_batch_streams(b) - 1;
     es_hash_index_add(&b->by_name, (uint32_t)hash, *out);
     return 0;

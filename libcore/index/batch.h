@@ -9,6 +9,10 @@
 
 struct es_known;
 
+/* Appenders must know of schemas: schema/schema.h. */
+#define ES_SCHEMAS_STREAM "$schemas"
+#define ES_ENFORCED_STREAM "$meta:$enforced"
+
 /* A stream of a batch. Its events are numbered, and its expected version is checked, when the batch is appended. */
 struct es_batch_stream {
     size_t name_at; /* in esdb_batch.names */
@@ -45,6 +49,7 @@ struct esdb_batch {
     bool drew;           /* random bytes were requested before */
     uint64_t clock_ms;   /* for event ids: not older than the random bytes */
     bool tells_life;     /* refers to a "$meta:" stream */
+    uint32_t schemas;    /* number of the stream "$schemas" + 1; 0: not in the batch */
     bool keeps;          /* contains a given id or time, or ids that may be in the log already */
     uint64_t none_below; /* no segment before this one contains any of its ids: es_find_settled() */
 };
@@ -54,6 +59,9 @@ static inline uint32_t es_batch_streams(const esdb_batch *b) {
 }
 static inline struct es_batch_stream *es_batch_stream_at(const esdb_batch *b, uint32_t i) {
     return (struct es_batch_stream *)(void *)b->streams.at + i;
+}
+static inline struct es_batch_stream *es_batch_schemas(const esdb_batch *b) {
+    return b->schemas ? es_batch_stream_at(b, b->schemas - 1) : NULL;
 }
 static inline const struct es_batch_event *es_batch_event_at(const esdb_batch *b, uint32_t i) {
     return (const struct es_batch_event *)(const void *)b->events.at + i;

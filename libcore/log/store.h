@@ -131,6 +131,9 @@ struct esdb {
     uint64_t noticed_index;   /* newest frame that es_notice_hidden_frames has reported */
     int daemon;               /* of a replicated store: connection to its daemon; -1: none yet */
     uint64_t daemon_requests;
+    esdb_schemas *schemas; /* owned; for checking appends. NULL: not needed yet */
+    void (*close_schemas)(esdb_schemas *s);
+    bool checks_all;           /* esdb_set_checking() */
     unsigned borrowers;        /* cursors and others that keep pointers into a segment between calls */
     uint64_t indexed_until;    /* all segments before this one have an index file; 0: not checked */
     uint64_t looked_behind_ms; /* last check of es_check_last_segment, which may skip the next looks_saved segments */

@@ -32,6 +32,8 @@ enum state { MERGE, KEYS, SCAN, BACK, DONE };
 
 struct esdb_cursor {
     esdb *db;
+    esdb_upcaster *upcaster; /* ESDB_UPCAST: reads `stored`, and only db and left are used here. Both owned */
+    esdb_cursor *stored;
     enum state state;
     unsigned flags;
     struct es_stream_filter streams;
@@ -168,6 +170,23 @@ static int begin(struct esdb_cursor *c, struct esdb_error *err) {
     return choose(c, &v, err);
 }
 
+static int open_upcasting(struct esdb_cursor *c, const struct esdb_query *q, struct esdb_error *err) {
+    struct esdb_query stored;
+    int rc = esdb_upcaster_open(c->db, q, &stored, &c->upcaster, err);
+    if (rc < 0)
+        return rc;
+    stored.flags &= ~(unsigned)ESDB_UPCAST;
+    return esdb_cursor_open(c->db, &stored, &c->stored, err);
+}
+
+static int open_stored(struct esdb_cursor *c, const struct esdb_query *q, struct esdb_error *err) {
+    int rc = es_stream_filter_init(&c->streams, q, err);
+    if (rc == 0)
+        rc = es_filter_init(&c->filter, q, err);
+    es_select_init(&c->select, &c->filter, q->select_timeout_ms);
+    return rc == 0 ? begin(c, err) : rc;
+}
+
 int esdb_cursor_open(esdb *db, const struct esdb_query *q, esdb_cursor **out, struct esdb_error *err) {
     struct esdb_cursor *c = calloc(1, sizeof *c);
     if (!c)
@@ -188,12 +207,7 @@ int esdb_cursor_open(esdb *db, const struct esdb_query *q, esdb_cursor **out, st
                               .step_max = q->step_max ? q->step_max : UINT64_MAX,
                               .explain = {.path = "", .key = "", .select = ""}};
     db->borrowers++;
-    int rc = es_stream_filter_init(&c->streams, q, err);
-    if (rc == 0)
-        rc = es_filter_init(&c->filter, q, err);
-    es_select_init(&c->select, &c->filter, q->select_timeout_ms);
-    if (rc == 0)
-        rc = begin(c, err);
+    int rc = q->flags & ESDB_UPCAST ? open_upcasting(c, q, err) : open_stored(c, q, err);
     if (rc < 0) {
         esdb_cursor_close(c);
         return rc;
@@ -206,6 +220,8 @@ void esdb_cursor_close(esdb_cursor *c) {
     if (!c)
         return;
     c->db->borrowers--;
+    esdb_cursor_close(c->stored);
+    esdb_upcaster_close(c->upcaster);
     es_select_release(&c->select);
     es_stream_filter_release(&c->streams);
     es_filter_release(&c->filter);
@@ -340,6 +356,11 @@ int esdb_cursor_next(esdb_cursor *c, struct esdb_event *out, struct esdb_error *
         c->state = DONE;
         return ESDB_END;
     }
+    if (c->upcaster) {
+        int rc = esdb_upcaster_read(c->upcaster, c->stored, out, err);
+        c->left -= rc == 0;
+        return rc;
+    }
     enum es_verdict verdict = ES_VERDICT_YES;
     c->stepped = c->late_ms = 0;
     bool waiting = es_select_waiting(&c->select);
@@ -356,13 +377,24 @@ int esdb_cursor_next(esdb_cursor *c, struct esdb_event *out, struct esdb_error *
     return 0;
 }
 
+unsigned es_cursor_flags_again(const esdb_cursor *c) {
+    return ESDB_ALL | ESDB_WITH_SYSTEM | (c ? c->flags & ESDB_UPCAST : 0);
+}
+
 uint64_t esdb_cursor_position(const esdb_cursor *c) {
+    if (c->upcaster)
+        return esdb_upcaster_position(c->upcaster, c->stored);
     return es_select_waiting(&c->select) ? c->given_position + 1 : c->seen;
 }
 
 void esdb_cursor_explain(const esdb_cursor *c, struct esdb_explain *out) {
     uint64_t *names;
     size_t count = 0;
+    if (c->upcaster) {
+        esdb_cursor_explain(c->stored, out);
+        esdb_upcaster_explain(c->upcaster, out);
+        return;
+    }
     *out = c->explain;
     if (es_segment_list(c->db, &names, &count, NULL) == 0)
         free(names);
@@ -407,6 +439,10 @@ int esdb_cursor_wait(esdb_cursor *c, int timeout_ms, struct esdb_error *err) {
         return 0;
     if (c->state == DONE || c->left == 0 || c->flags & ESDB_REVERSE)
         return es_fail(err, ESDB_ENOTFOUND, "the end of the range was reached");
+    if (c->upcaster) /* events that were read ahead need no waiting */
+        return esdb_cursor_position(c) != esdb_cursor_position(c->stored)
+                   ? 0
+                   : esdb_cursor_wait(c->stored, timeout_ms, err);
     if (c->state != SCAN)
         return 0;
     uint64_t deadline = timeout_ms < 0 ? UINT64_MAX : es_monotonic_ms() + (uint64_t)timeout_ms;

@@ -6,6 +6,7 @@
  *   schema_apply.c     upcasting and checking events, by way of
  *   schema_jq.c        steps and checks in jq, and
  *   schema_command.c   checks by a command of this host
+ *   schema_append.c    appending only what passes
  *   upcaster.c         reading through all of that
  *
  * The newest event of "$schema:TYPE" is the whole schema. Every change also appends the lists of types and of enforced patterns to
@@ -15,17 +16,13 @@
 #ifndef ES_SCHEMA_H
 #define ES_SCHEMA_H
 
-#include "libcore/esdb.h"
-
 #include "libcore/base/buffer.h"
 #include "libcore/base/error.h"
-#include "libcore/esdb/schemas.h"
+#include "libcore/index/batch.h"
 
 #define ES_SCHEMA_PREFIX "$schema:"
 #define ES_SCHEMA_REGISTERED "$schema-registered"
 #define ES_SCHEMA_UNREGISTERED "$schema-unregistered"
-#define ES_SCHEMAS_STREAM "$schemas"
-#define ES_ENFORCED_STREAM "$meta:$enforced"
 
 #define ES_SCHEMA_RECORD_MAX (512u << 10) /* all steps form one program, of which jq accepts 1 MiB */
 #define ES_SCHEMA_BATCH_EVENTS 1024u      /* with ES_JQ_BATCH_SIZE: how much is given to a program at once */

@@ -238,7 +238,7 @@ static int count_erased_after(esdb_fold *f, esdb *db, uint64_t to_version, struc
 static int not_savable(struct esdb_error *err) {
     return es_fail(err, ESDB_EUSAGE,
                    "saving a snapshot requires all events of a stream: one stream, or each "
-                   "stream of a pattern, without filters");
+                   "stream of a pattern, without filters or upcasting");
 }
 
 static int read_all(esdb_fold *f, esdb *db, const struct esdb_query *q, struct es_stream_filter *filter,
@@ -247,7 +247,7 @@ static int read_all(esdb_fold *f, esdb *db, const struct esdb_query *q, struct e
     bool of_one = names && count == 1 && *names[0].at != '$', per_stream = f->flags & ESDB_FOLD_PER_STREAM;
     bool makes_state = f->kind == ESDB_FOLD_TAGGED || f->kind == ESDB_FOLD_REDUCE;
     bool needs_all = makes_state && (per_stream || of_one) && es_query_takes_all(q);
-    bool resumable = needs_all && !(q->flags & ESDB_REVERSE);
+    bool resumable = needs_all && !(q->flags & (ESDB_REVERSE | ESDB_UPCAST)); /* a snapshot names no schemas */
     struct esdb_query now;
     int rc = esdb_end_position(db, &f->begun, err);
     if (rc < 0)

@@ -1,8 +1,6 @@
 /* Schemas in the library: reading through an upcaster, and checking batches. */
 #include "tests/unit/store_fixture.h"
 
-#include "libcore/esdb/schemas.h"
-
 static const struct esdb_text steps[] = {{"if .data == 13 then error(\"no\") else .data += 1000 end", 54},
                                          {".data *= 2", 10}};
 static const struct esdb_text old_name = {"Old", 3};
