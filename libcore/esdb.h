@@ -462,6 +462,7 @@ ESDB_API int esdb_verify(esdb *db, const struct esdb_verify_options *o, struct e
 #include "esdb/histories.h"
 #include "esdb/imports.h"
 #include "esdb/jq.h"
+#include "esdb/links.h"
 #include "esdb/repair.h"
 #include "esdb/replication.h"
 #include "esdb/schemas.h"

@@ -4,8 +4,6 @@
 
 #include "cmd/tail/tail.h"
 
-#include "libcore/esdb/links.h"
-
 /* The parsed command line. */
 struct link_request {
     char **names;
