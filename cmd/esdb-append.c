@@ -26,6 +26,7 @@ enum {
     OPT_CSV,
     OPT_TSV,
     OPT_MAP,
+    OPT_SEEN,
     OPT_CHECK,
 };
 
@@ -61,6 +62,8 @@ static const struct cmd_option input_options[] = {
 static const struct cmd_option append_options[] = {
     {'e', "expect", "VERSION", "expected version: any, no-stream, exists or N; or STREAM=VERSION, repeatable", 0},
     {0, "check", NULL, "check events against their schemas (esdb-schema), even if not enforced", OPT_CHECK | CMD_NEWER},
+    {0, "seen", "FILE", "append only if what esdb-read --seen FILE read is unchanged; repeatable; implies --atomic",
+     OPT_SEEN | CMD_NEWER},
     {0, "atomic", NULL, "write the whole input as one frame, or nothing", OPT_ATOMIC},
     {0, "idempotent", NULL, "do not write events again whose ids already exist", OPT_IDEMPOTENT},
     {0, "source", "NAME:POSITION", "write exactly once: derive the event ids from this source", OPT_SOURCE},
@@ -86,6 +89,9 @@ static const struct cmd_tool tool = {
                 "echo '{\"event_type\":\"Placed\",\"data\":{\"total\":12}}' | esdb-append order-1\n"
                 "# Append only if the stream is at version 4\n"
                 "esdb-append -t Paid --no-data -e 4 order-1\n"
+                "# Append only if nobody has registered this address, in any stream\n"
+                "[ \"$(esdb-read --all --tag email:a@b.example --count --seen s)\" = 0 ] &&\n"
+                "    esdb-append --seen s -t Registered --tag email:a@b.example --no-data user-7\n"
                 "# Import arbitrary JSON, or a table; input may be compressed\n"
                 "esdb-append --map event_type=.kind --map stream_id='host-{.host}' <log.json\n"
                 "esdb-append --csv -t Sale sales <sales.csv.gz\n"
@@ -238,6 +244,10 @@ static void parse_option(struct parsed *p, const struct cmd_args *args, int id) 
     case OPT_SOURCE:
         parse_source(o, args);
         break;
+    case OPT_SEEN:
+        p->append.seen = cmd_grow(p->append.seen, (p->append.seen_count + 1) * sizeof *p->append.seen);
+        p->append.seen[p->append.seen_count++] = args->value;
+        break;
     case OPT_RESUME:
         o->resume = args->value;
         break;
@@ -286,6 +296,10 @@ static void check(struct parsed *p) {
     p->append.prompt = !p->append.quiet && !p->has_batch && o->expectation_count == 0;
     if (p->event.given)
         check_event(p);
+    if (p->append.seen && (p->has_batch || o->resume || o->skip_bad))
+        cmd_usage_error("--seen writes a single frame: --batch, --linger, --resume and --on-error=skip cannot be used "
+                        "with it");
+    o->atomic |= p->append.seen != NULL;
     if (esdb_import_options_check(o, &err) != 0)
         cmd_usage_error("%s", err.text);
     if (p->has_batch && (o->atomic || o->source.at))
@@ -357,6 +371,7 @@ int main(int argc, char **argv) {
     cmd_leave_store(db);
     free(p.expectations);
     free(p.maps);
+    free(p.append.seen);
     cmd_event_options_release(&p.event);
     status = cmd_finish(status);
     if (status == 0 && p.append.cut)

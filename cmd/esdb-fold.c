@@ -3,6 +3,7 @@
 
 #include "cmd/common/archive_option.h"
 #include "cmd/common/internal.h"
+#include "cmd/common/seen_option.h"
 #include "cmd/fold/fold_run.h"
 
 enum {
@@ -28,6 +29,7 @@ enum {
     OPT_NAME,
     OPT_CHANGE,
     OPT_WITH_ARCHIVE,
+    OPT_SEEN,
 };
 
 static const struct cmd_option how_options[] = {
@@ -41,6 +43,7 @@ static const struct cmd_option how_options[] = {
     {0, "with-archive", "[WHERE]", "include archived events, from a directory, exec:CMD or file:URL",
      OPT_WITH_ARCHIVE | CMD_NEWER},
     {0, "exit-status", NULL, "exit with status 4 if there was nothing to fold", OPT_EXIT_STATUS},
+    CMD_SEEN_OPTION(OPT_SEEN),
     {0},
 };
 static const struct cmd_option instead_options[] = {
@@ -164,6 +167,10 @@ static void take(struct cmd_fold_request *r, const struct cmd_args *args, int id
     case OPT_NAME:
         r->name = args->value;
         break;
+    case OPT_SEEN:
+        cmd_seen_option(args);
+        r->records_seen = true;
+        break;
     case OPT_SUM:
         take_kind(r, args, ESDB_FOLD_SUM);
         break;
@@ -232,11 +239,24 @@ static void check_input(const struct cmd_fold_request *r, int operands) {
     if (r->merge && r->finalize_only)
         cmd_usage_error("--merge and --finalize-only are mutually exclusive");
     if (operands > 0 || r->query.flags || r->name || r->absent.at || r->has_upto || r->save_every || r->has_kind ||
-        r->exit_status || r->with_archive || r->options.flags & ~(unsigned)(ESDB_FOLD_DEEP | ESDB_FOLD_KEEP_TAGS))
+        r->exit_status || r->with_archive || r->records_seen ||
+        r->options.flags & ~(unsigned)(ESDB_FOLD_DEEP | ESDB_FOLD_KEEP_TAGS))
         cmd_usage_error("%s reads states from standard input, and can only be combined with --deep%s", name,
                         r->merge ? ", --init and --no-finalize" : "");
     if (r->finalize_only && (r->options.init.at || r->options.flags & ESDB_FOLD_KEEP_TAGS))
         cmd_usage_error("--finalize-only cannot be used with --init or --no-finalize");
+}
+
+/* Checks what depends on the selected events, which may be those of a link. */
+static void check_selection(const struct cmd_fold_request *r) {
+    if (r->records_seen && !r->selects)
+        cmd_usage_error("--seen with --name needs the streams and filters of the projection");
+    if (r->name && r->query.from_position > 0)
+        cmd_usage_error("--name folds all events: it cannot be used with a link that was created with --from");
+    if (r->query.flags & ESDB_UPCAST && r->with_archive)
+        cmd_usage_error("--upcast cannot be used with --with-archive");
+    if (r->query.flags & ESDB_UPCAST && r->name)
+        cmd_usage_error("--upcast cannot be used with --name: a saved state would not follow changes of schemas");
 }
 
 int main(int argc, char **argv) {
@@ -258,8 +278,10 @@ int main(int argc, char **argv) {
     r.selects = !r.name || cmd_selection_given(args.count);
     if (r.selects)
         cmd_select(&r.query, args.operands, args.count);
+    check_selection(&r);
+    cmd_seen_clear();
     if ((status = cmd_open_store(r.save_every || r.name ? ESDB_APPEND : ESDB_READ, &db)) != 0 ||
-        (status = cmd_select_as_of(db, &r.query)) != 0)
+        (status = cmd_select_as_of(db, &r.query)) != 0 || (status = cmd_seen_begin(db, &r.query)) != 0)
         return cmd_finish(status);
     if (r.with_archive)
         status = cmd_archive_open(db, r.where, ESDB_READ, &r.archive);
@@ -267,5 +289,5 @@ int main(int argc, char **argv) {
         status = cmd_fold_events(db, &r);
     esdb_archive_close(r.archive);
     cmd_leave_store(db);
-    return cmd_finish(status);
+    return cmd_finish(cmd_seen_end(status));
 }

@@ -44,6 +44,7 @@ static const struct cmd_option delete_options[] = {
 static const struct cmd_group groups[] = {{"Options of create", create_options},
                                           CMD_GROUP_SELECTION,
                                           CMD_GROUP_FILTER,
+                                          CMD_GROUP_UPCAST,
                                           {"Options of run", run_options},
                                           {"Options of list and info", show_options},
                                           {"Options of delete", delete_options},
@@ -63,7 +64,7 @@ static const struct cmd_tool tool = {
                 "# keep all links up to date; or catch up and exit\n"
                 "esdb-link run\n"
                 "esdb-link run --once\n"
-                "esdb-read '$link:large'\n"
+                "esdb-read --link large\n"
                 "esdb-link info large\n"
                 "# on which events did the program fail, and why?\n"
                 "esdb-link info --skipped large\n"

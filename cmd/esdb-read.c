@@ -10,6 +10,8 @@
 #include "cmd/common/archive_option.h"
 #include "cmd/common/consistency.h"
 #include "cmd/common/internal.h"
+#include "cmd/common/link_option.h"
+#include "cmd/common/seen_option.h"
 #include "cmd/read/archive_merge.h"
 #include "cmd/read/count_by.h"
 #include "cmd/read/pager.h"
@@ -27,7 +29,8 @@ enum {
     OPT_WITH_ARCHIVE,
     OPT_NO_PAGER,
     OPT_COUNT_BY,
-    OPT_SUM
+    OPT_SUM,
+    OPT_SEEN
 };
 
 static const struct cmd_option range_options[] = {
@@ -48,6 +51,7 @@ static const struct cmd_option answer_options[] = {
     {0, "sum", "PATH", "with --count-by: also add up the numbers at PATH, like .data.total", OPT_SUM},
     {0, "any", NULL, "print nothing; exit with status 0 if an event matches, otherwise 4", OPT_ANY},
     {0, "exit-status", NULL, "exit with status 4 if nothing matched", OPT_EXIT_STATUS},
+    CMD_SEEN_OPTION(OPT_SEEN),
     {0, "no-pager", NULL, "do not use $PAGER on a terminal", OPT_NO_PAGER | CMD_NEWER},
     {0, "explain", "[FORM]", "report on stderr how the events were found: text (default) or json", OPT_EXPLAIN},
     {0, NULL, NULL, NULL, 0},
@@ -157,6 +161,8 @@ static void parse(struct esdb_query *q, struct answer *a, struct cmd_args *args)
             a->count_by = args->value;
         else if (id == OPT_SUM)
             a->sum = args->value;
+        else if (id == OPT_SEEN)
+            cmd_seen_option(args);
         else if (id == OPT_FROM)
             q->from_position = cmd_position(args);
         else if (id == OPT_TO)
@@ -321,16 +327,17 @@ int main(int argc, char **argv) {
     cmd_begin(&tool, &args, argc, argv);
     esdb_query_init(&q);
     parse(&q, &a, &args);
+    cmd_seen_clear();
     cmd_print_for_people();
     cmd_print_begin();
     if ((status = cmd_open_store(ESDB_READ, &db)) != 0 || (status = cmd_fresh_wait(db)) != 0 ||
-        (status = cmd_select_as_of(db, &q)) != 0)
+        (status = cmd_select_as_of(db, &q)) != 0 || (status = cmd_seen_begin(db, &q)) != 0)
         return cmd_finish(status);
     status = read_events(db, &q, &a);
     cmd_out_flush(cmd_stdout());
     past = check_past(db, &q, &a);
     /* An event of the only stream proves that it exists. */
-    if (past == 0 && !a.any && (a.count == 0 || q.stream_count > 1)) {
+    if (past == 0 && !a.any && !cmd_link_selected() && (a.count == 0 || q.stream_count > 1)) {
         cmd_out_flush(cmd_stdout());
         missing = cmd_check_streams(db, &q, NULL);
     }
@@ -339,5 +346,5 @@ int main(int argc, char **argv) {
     if (status == 0 && (a.exit_status || a.any) && a.count == 0)
         status = 4;
     cmd_leave_store(db);
-    return cmd_finish(status);
+    return cmd_finish(cmd_seen_end(status));
 }

@@ -4,6 +4,7 @@
 
 #include "cmd/append/append_input.h"
 #include "cmd/common/consistency.h"
+#include "cmd/common/link_option.h"
 #include "cmd/stream/stream_actions.h"
 
 enum {
@@ -18,6 +19,7 @@ enum {
     OPT_MAX_AGE,
     OPT_MAX_COUNT,
     OPT_UPDATE,
+    OPT_LINK,
     OPT_BEFORE,
 };
 
@@ -30,6 +32,10 @@ static const struct cmd_option list_options[] = {
 };
 static const struct cmd_option options[] = {
     {0, "json", NULL, "print JSON objects, one per line, even on a terminal", OPT_JSON},
+    {0},
+};
+static const struct cmd_option link_options[] = {
+    {0, "link", "NAME", "instead of STREAM: the stream of this link (esdb-link)", OPT_LINK | CMD_NEWER},
     {0},
 };
 static const struct cmd_option version_options[] = {
@@ -54,6 +60,7 @@ static const struct cmd_option set_options[] = {
 };
 static const struct cmd_group groups[] = {{"Options for list", list_options},
                                           {"Options for list and info", options},
+                                          {"Options for info, version and exists", link_options},
                                           {"Options for version", version_options},
                                           {"Options for delete", delete_options},
                                           {"Options for truncate", truncate_options},
@@ -122,6 +129,8 @@ static unsigned actions_of(int option) {
     switch (option) {
     case OPT_JSON:
         return 1u << LIST | 1u << INFO;
+    case OPT_LINK:
+        return 1u << INFO | 1u << VERSION | 1u << EXISTS;
     case OPT_AT:
         return 1u << VERSION;
     case 'e':
@@ -203,8 +212,19 @@ static uint64_t age(const struct cmd_args *args) {
     return now - then;
 }
 
+/* Makes the stream of a link the operand. */
+static void take_link(struct cmd_args *args, const char *name) {
+    static char *operands[2];
+    if (args->count > 1)
+        cmd_usage_error("--link and STREAM are mutually exclusive");
+    operands[0] = args->operands[0];
+    operands[1] = cmd_link_stream(name);
+    args->operands = operands;
+    args->count = 2;
+}
+
 static void parse(struct cmd_stream_request *r, struct cmd_args *args) {
-    const char *given[OPT_BEFORE + 1] = {NULL}, *confirm = NULL;
+    const char *given[OPT_BEFORE + 1] = {NULL}, *confirm = NULL, *link = NULL;
     int id;
     r->expected = ESDB_ANY;
     while ((id = cmd_next_option(args)) != 0) {
@@ -231,6 +251,8 @@ static void parse(struct cmd_stream_request *r, struct cmd_args *args) {
             r->max_count = cmd_number(args);
         } else if (id == OPT_CONFIRM)
             confirm = args->value;
+        else if (id == OPT_LINK)
+            link = args->value;
         else if (id == 'e')
             r->expected = cmd_expected(args, args->value);
     }
@@ -239,6 +261,8 @@ static void parse(struct cmd_stream_request *r, struct cmd_args *args) {
     for (int i = 0; i <= OPT_BEFORE; i++)
         if (given[i])
             refuse_foreign(r->action, i, given[i]);
+    if (link)
+        take_link(args, link);
     check(r, args, confirm);
 }
 

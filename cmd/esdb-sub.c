@@ -35,6 +35,7 @@ static const struct cmd_option parked_options[] = {
 };
 static const struct cmd_group groups[] = {{"Options for create", create_options},
                                           {"Streams, for create", cmd_selection_options},
+                                          CMD_GROUP_UPCAST,
                                           {"Filters, for create", cmd_filter_options},
                                           {"Options for list and parked list", list_options},
                                           {"Options for lag and check", lag_options},

@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "cmd/common/link_option.h"
 #include "cmd/tail/tail.h"
 
 enum {
@@ -229,6 +230,20 @@ static void parse(struct tail *t, struct cmd_args *args) {
             "with --exec nothing is printed: --heartbeat, --output, --fields and -0 cannot be used with it");
 }
 
+/* A subscription does not store where its link starts, so it must not begin before that. */
+static int run_named(esdb *db, struct tail *t) {
+    struct esdb_error err = {0};
+    uint64_t position;
+    int rc;
+
+    if (cmd_within_link(0) > 0) {
+        if ((rc = cmd_tail_find_from(db, &t->from, &position, &err)) != 0)
+            return cmd_report(rc, &err);
+        t->from = (struct tail_from){TAIL_FROM_POSITION, position};
+    }
+    return cmd_tail_named(db, t);
+}
+
 int main(int argc, char **argv) {
     struct tail t = {.last = 10,
                      .from_last = true,
@@ -254,7 +269,7 @@ int main(int argc, char **argv) {
     cmd_catch_signals();
     if (t.command.mode == ES_COMMAND_NONE)
         cmd_watch_stdout();
-    status = t.name ? cmd_tail_named(db, &t) : cmd_tail_follow(db, &t);
+    status = t.name ? run_named(db, &t) : cmd_tail_follow(db, &t);
     cmd_leave_store(db);
     return cmd_finish(status);
 }

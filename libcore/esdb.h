@@ -458,6 +458,7 @@ ESDB_API int esdb_verify(esdb *db, const struct esdb_verify_options *o, struct e
 #include "esdb/causation.h"
 #include "esdb/compaction.h"
 #include "esdb/consume.h"
+#include "esdb/decisions.h"
 #include "esdb/folds.h"
 #include "esdb/histories.h"
 #include "esdb/imports.h"
@@ -469,6 +470,7 @@ ESDB_API int esdb_verify(esdb *db, const struct esdb_verify_options *o, struct e
 #include "esdb/snapshots.h"
 #include "esdb/subscriptions.h"
 #include "esdb/tallies.h"
+#include "esdb/tokens.h"
 
 #ifdef __cplusplus
 }

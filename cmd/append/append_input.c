@@ -13,6 +13,7 @@
 
 #include "cmd/append/coprocess.h"
 #include "cmd/append/decompress.h"
+#include "cmd/append/seen_files.h"
 #include "cmd/common/internal.h"
 
 #define SLICE_MS 1000 /* maximum wait, in case a signal arrives between checking and waiting */
@@ -275,6 +276,8 @@ int cmd_append(struct cmd_append *a, esdb *db) {
         read_all(&r);
     }
     cmd_input_release(&r.input);
+    for (size_t i = 0; i < a->seen_count; i++)
+        cmd_expect_seen(r.import, a->seen[i], &err);
     rc = esdb_import_close(r.import, &result, &err);
     cmd_progress_end(&r.progress);
     summarize(&r, &result);

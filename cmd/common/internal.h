@@ -33,6 +33,7 @@ enum cmd_shared_option {
     CMD_OPT_UNTIL,
     CMD_OPT_AS_OF,
     CMD_OPT_UPCAST,
+    CMD_OPT_LINK,
     CMD_OPT_JQ,
     CMD_OPT_JQ_FILE,
     CMD_OPT_JQ_TIMEOUT,
@@ -61,6 +62,7 @@ void cmd_print_lines(struct cmd_out *out, struct esdb_text lines);
 /* NULL, or called by cmd_finish() before it closes stdout. The result replaces the exit status if that is 0 or, unless
  * the result is 0, 4 (not found). */
 extern int (*cmd_before_finish)(void);
+int cmd_finish_printing(int status); /* calls it early; returns the new status */
 
 /* --color, before the terminal and the environment are considered. */
 enum cmd_color_when { CMD_COLOR_AUTO, CMD_COLOR_ALWAYS, CMD_COLOR_NEVER };

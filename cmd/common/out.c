@@ -166,7 +166,7 @@ int cmd_out_flush(struct cmd_out *out) {
 
 int (*cmd_before_finish)(void);
 
-int cmd_finish(int status) {
+int cmd_finish_printing(int status) {
     int (*before)(void) = cmd_before_finish;
 
     cmd_before_finish = NULL;
@@ -176,6 +176,11 @@ int cmd_finish(int status) {
         if (status == 0 || (status == 4 && own != 0)) /* events left out matter more than an empty result */
             status = own;
     }
+    return status;
+}
+
+int cmd_finish(int status) {
+    status = cmd_finish_printing(status);
     if (standard.fd >= 0) {
         if (cmd_out_flush(&standard) != 0 && status == 0)
             status = 1;

@@ -3,9 +3,11 @@
 #include <string.h>
 
 #include "cmd/common/internal.h"
+#include "cmd/common/link_option.h"
 
 const struct cmd_option cmd_selection_options[] = {
     {'a', "all", NULL, "select all streams", CMD_OPT_ALL},
+    {0, "link", "NAME", "select the events of this link (esdb-link)", CMD_OPT_LINK | CMD_NEWER},
     {0, "system", NULL, "let --all and patterns match system streams ($...)", CMD_OPT_SYSTEM},
     {0, "literal", NULL, "take stream names literally: *, ? and \\ are ordinary characters", CMD_OPT_LITERAL},
     {0, "regex", NULL, "stream names are POSIX extended regular expressions", CMD_OPT_REGEX},
@@ -58,6 +60,7 @@ static uint64_t as_of_us;
 static struct list types, streams, tags, ids;
 static struct esdb_where *wheres;
 static size_t where_count;
+static const char *link_name;
 static char *select_file; /* the expression in that file; owned */
 
 /* Warns of \d, which means the letter d in a POSIX expression. */
@@ -214,6 +217,11 @@ bool cmd_selection_option(const struct cmd_args *args, int id) {
     case CMD_OPT_UPCAST:
         chosen.flags |= ESDB_UPCAST;
         return true;
+    case CMD_OPT_LINK:
+        if (link_name)
+            cmd_usage_error("%s is given twice", args->option);
+        link_name = take_text(args, "name").at;
+        return true;
     case CMD_OPT_SYSTEM:
         chosen.flags |= ESDB_WITH_SYSTEM;
         return true;
@@ -252,6 +260,7 @@ void cmd_selection_release(void) {
     free(select_file);
     select_file = NULL;
     where_count = 0;
+    cmd_link_option_release();
 }
 
 static void set_filters(struct esdb_query *q) {
@@ -279,7 +288,9 @@ static bool has_filter(void) {
 static void check_options(int stream_count) {
     bool all = chosen.flags & ESDB_ALL, invert = chosen.flags & ESDB_INVERT;
 
-    if (stream_count == 0 && !all && (ids.count == 0 || invert))
+    if (link_name && (stream_count > 0 || chosen.flags & (ESDB_ALL | ESDB_WITH_SYSTEM | ESDB_LITERAL | ESDB_REGEX)))
+        cmd_usage_error("--link cannot be used with a STREAM, --all, --system, --literal or --regex");
+    if (stream_count == 0 && !all && !link_name && (ids.count == 0 || invert))
         cmd_usage_error("no streams given; name them or use --all");
     if (stream_count > 0 && all)
         cmd_usage_error("--all and a stream's name are mutually exclusive");
@@ -314,14 +325,16 @@ void cmd_select(struct esdb_query *q, char *const *names, int count) {
     q->since_us = chosen.since_us;
     q->until_us = chosen.until_us;
     q->as_of = chosen.as_of;
-    q->flags |= chosen.flags | (count == 0 ? ESDB_ALL : 0);
+    q->flags |= chosen.flags | (count == 0 && !link_name ? ESDB_ALL : 0);
+    if (link_name)
+        cmd_select_link(q, link_name);
 }
 
 bool cmd_selection_given(int count) {
     const unsigned modifiers =
         ESDB_WITH_SYSTEM | ESDB_LITERAL | ESDB_REGEX | ESDB_INVERT | ESDB_ALL | ESDB_ALL_TAGS | ESDB_UPCAST;
 
-    return count > 0 || has_filter() || chosen.flags & modifiers || chosen.select_timeout_ms > 0;
+    return count > 0 || link_name || has_filter() || chosen.flags & modifiers || chosen.select_timeout_ms > 0;
 }
 
 bool cmd_range_given(void) {

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "cmd/common/internal.h"
+#include "cmd/common/link_option.h"
 #include "format/encoding.h"
 #include "format/json.h"
 
@@ -151,7 +152,7 @@ int cmd_fold_events(esdb *db, struct cmd_fold_request *r) {
         esdb_fold_close(fold);
         return status;
     }
-    missing = r->absent.at || r->name ? 0 : cmd_check_streams(db, &r->query, "no such stream");
+    missing = r->absent.at || r->name || cmd_link_selected() ? 0 : cmd_check_streams(db, &r->query, "no such stream");
     /* A single missing stream has no state. */
     status =
         missing && !(r->options.flags & ESDB_FOLD_PER_STREAM) ? missing : print_states(db, r, fold, &from_snapshots);

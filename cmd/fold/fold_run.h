@@ -7,7 +7,7 @@
 struct cmd_fold_request {
     struct esdb_fold_options options;
     struct esdb_query query;
-    bool has_kind, has_upto, merge, finalize_only, exit_status;
+    bool has_kind, has_upto, merge, finalize_only, exit_status, records_seen;
     uint64_t save_every;     /* events; 0: no snapshot is saved */
     struct esdb_text absent; /* JSON: the state of a stream that is not there; at == NULL: none */
     const char *name;        /* of a projection; NULL: none */

@@ -1,5 +1,6 @@
 /* tail_follow.c: esdb-tail without a name: prints the last events, then new ones, or passes them to a command. See
  * tail.h. */
+#include "cmd/common/link_option.h"
 #include "cmd/tail/tail.h"
 
 #define SAVE_EVENTS 10000 /* events between two updates of the cursor file */
@@ -141,7 +142,7 @@ static int find_range(struct tail *t, esdb *db, int *missing, struct esdb_error 
     if (t->has_cursor)
         t->q.since_us = 0; /* it only says where the first run begins */
     if (rc == 0 && t->has_cursor)
-        t->q.from_position = t->cursor_saved;
+        t->q.from_position = cmd_within_link(t->cursor_saved);
     else if (rc == 0 && t->from_last)
         rc = find_last(t, db, end, err);
     else if (rc == 0 && t->has_from)
@@ -149,10 +150,11 @@ static int find_range(struct tail *t, esdb *db, int *missing, struct esdb_error 
     if (rc != 0)
         return rc;
     if (!t->until_end) {
-        cmd_check_streams(db, &t->q, "no such stream yet, waiting for it");
+        if (!cmd_link_selected())
+            cmd_check_streams(db, &t->q, "no such stream yet, waiting for it");
         return 0;
     }
-    *missing = cmd_check_streams(db, &t->q, "no such stream");
+    *missing = cmd_link_selected() ? 0 : cmd_check_streams(db, &t->q, "no such stream");
     if (end == 0 || t->q.from_position >= end)
         t->q.limit = 0;
     else

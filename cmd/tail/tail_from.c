@@ -1,6 +1,7 @@
 /* tail_from.c: parses start, end, pos:N or a time. See tail.h. */
 #include <string.h>
 
+#include "cmd/common/link_option.h"
 #include "cmd/tail/tail.h"
 
 static bool is_number(const char *text) {
@@ -26,7 +27,7 @@ struct tail_from cmd_tail_parse_from(const char *what, const char *text) {
     return from;
 }
 
-int cmd_tail_find_from(esdb *db, const struct tail_from *from, uint64_t *position, struct esdb_error *err) {
+static int find(esdb *db, const struct tail_from *from, uint64_t *position, struct esdb_error *err) {
     switch (from->kind) {
     case TAIL_FROM_END:
         return esdb_end_position(db, position, err);
@@ -39,4 +40,12 @@ int cmd_tail_find_from(esdb *db, const struct tail_from *from, uint64_t *positio
         *position = 0;
         return 0;
     }
+}
+
+int cmd_tail_find_from(esdb *db, const struct tail_from *from, uint64_t *position, struct esdb_error *err) {
+    int rc = find(db, from, position, err);
+
+    if (rc == 0)
+        *position = cmd_within_link(*position);
+    return rc;
 }

@@ -7,6 +7,7 @@
 #include "format/checksum.h"
 #include "format/event.h"
 #include "libcore/append/append.h"
+#include "libcore/append/condition.h"
 #include "libcore/append/flat_combining.h"
 #include "libcore/append/idempotent.h"
 #include "libcore/append/remote.h"
@@ -246,7 +247,8 @@ static int allocate(esdb *db, uint64_t end, unsigned flags, struct esdb_error *e
 static int prepare(esdb *db, const esdb_batch *b, unsigned flags, const struct es_tail *tail, bool *import,
                    struct esdb_error *err) {
     bool must = !(flags & ESDB_USE_RESERVE), holds = es_known_holds(db, &tail->mark);
-    *import = esdb_batch_count(b) >= IMPORT_EVENTS && !(flags & (ESDB_IDEMPOTENT | ESDB_IDEMPOTENT_ANYWHERE));
+    *import = esdb_batch_count(b) >= IMPORT_EVENTS && !(flags & (ESDB_IDEMPOTENT | ESDB_IDEMPOTENT_ANYWHERE)) &&
+              b->seen.len == 0;
     if (*import && !holds) {
         int rc = es_live_prepare(db, tail, 0, 0, must, err);
         if (rc < 0)
@@ -280,6 +282,8 @@ int es_append_locked(esdb *db, esdb_batch *b, unsigned flags, struct es_tail *ta
         rc = es_find_anywhere(db, b, &tail->mark, out, err);
     else if (rc == 0 && (flags & ESDB_IDEMPOTENT))
         rc = es_find_existing(db, b, flags, &tail->mark, out, err);
+    if (rc == 0)
+        rc = es_conditions_check(db, b, &tail->mark, err);
     if (rc == 0)
         rc = number_streams(db, b, import ? es_known_base(db) : &tail->mark, err);
     if (rc == 0)
@@ -391,11 +395,28 @@ static int append_somehow(esdb *db, esdb_batch *b, unsigned flags, struct es_tai
     return rc < 0 && rc != ESDB_ECONFLICT ? es_combine_unknown(db, err) : rc;
 }
 
+/* Checks the batch's conditions against what is committed, without a lock. A conflict is final unless the batch may have
+ * been written already, and so be its cause. */
+static int check_early(esdb *db, esdb_batch *b, unsigned flags, struct esdb_error *err) {
+    struct esdb_error why = {0};
+    int rc = es_conditions_check_history(db, b, &why);
+    if (rc == 0)
+        rc = es_conditions_search(db, b, &why);
+    if (rc == ESDB_ECONFLICT && flags & (ESDB_IDEMPOTENT | ESDB_IDEMPOTENT_ANYWHERE))
+        return 0;
+    if (rc < 0 && err && err->code == 0)
+        *err = why;
+    return rc;
+}
+
 int es_append(esdb *db, esdb_batch *b, unsigned flags, struct esdb_receipt *out, struct esdb_error *err) {
     struct es_tail tail = {0};
     struct esdb_receipt r = {0};
     if (!(db->flags & ESDB_APPEND))
         return es_fail(err, ESDB_EUSAGE, "%s: was not opened for appending", db->path);
+    int rc = b->seen.len > 0 ? check_early(db, b, flags, err) : 0;
+    if (rc < 0)
+        return rc;
     if (db->settings.replicated) /* durable and committed when this returns */
         return es_append_remote(db, b, flags, out, err);
     if (flags & ESDB_IDEMPOTENT_ANYWHERE && es_find_settled(db, b, &r)) {
@@ -404,7 +425,7 @@ int es_append(esdb *db, esdb_batch *b, unsigned flags, struct esdb_receipt *out,
     }
     r = (struct esdb_receipt){0};
     uint64_t generation = 0;
-    int rc = append_somehow(db, b, flags, &tail, &generation, &r, err);
+    rc = append_somehow(db, b, flags, &tail, &generation, &r, err);
     if (rc == 0 && !(flags & ESDB_NO_WAIT))
         rc = await(db, r.frame_index, generation, err);
     if ((rc == ESDB_ECONFLICT && !(flags & ES_TRIES_AGAIN)) ||
@@ -434,6 +455,10 @@ int es_prepare_frame(esdb *db, esdb_batch *b, unsigned flags, const struct es_ta
         rc = es_find_anywhere(db, b, &tail->mark, out, err);
     else if (rc == 0 && (flags & ESDB_IDEMPOTENT))
         rc = es_find_existing(db, b, flags, &tail->mark, out, err);
+    if (rc == 0 && b->seen.len > 0)
+        rc = es_conditions_check_history(db, b, err);
+    if (rc == 0)
+        rc = es_conditions_check(db, b, &tail->mark, err);
     if (rc == 0)
         rc = number_streams(db, b, &tail->mark, err);
     if (rc == 0)

@@ -1,5 +1,6 @@
 #include "libcore/append/append_wire.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -11,6 +12,12 @@
 
 #define REQUEST_HEAD 40u
 #define ANSWER_HEAD 88u
+
+#define PREFIX_LEN (sizeof ES_WIRE_SEEN_PREFIX - 1)
+#define PIECE_SIZE 120u /* bytes of the conditions in one expectation */
+static_assert(PREFIX_LEN + 2 * PIECE_SIZE <= FMT_STREAM_NAME_MAX, "a piece must be a valid name");
+
+static const char hex_digits[] = "0123456789abcdef";
 
 size_t es_wire_size(const unsigned char head[ES_WIRE_HEAD], unsigned type) {
     uint32_t size = fmt_get32(head + 4);
@@ -39,10 +46,34 @@ static void put_head(unsigned char *at, unsigned type, size_t size, uint64_t num
     fmt_put64(at + 8, number);
 }
 
+static int add_expectation(struct es_buffer *out, struct esdb_text name, int64_t version) {
+    int rc = add64(out, (uint64_t)version);
+    if (rc == 0)
+        rc = add32(out, (uint32_t)name.len);
+    return rc == 0 ? es_buffer_add(out, name.at, name.len) : rc;
+}
+
+static uint32_t pieces_of(const esdb_batch *b) {
+    return b->seen.len > 0 ? (uint32_t)((8 + b->seen.len + PIECE_SIZE - 1) / PIECE_SIZE) : 0;
+}
+
+static int add_piece(struct es_buffer *out, const esdb_batch *b, size_t nth) {
+    char name[PREFIX_LEN + 2 * PIECE_SIZE] = ES_WIRE_SEEN_PREFIX;
+    unsigned char searched[8];
+    size_t len = PREFIX_LEN;
+    fmt_put64(searched, b->searched);
+    for (size_t at = nth * PIECE_SIZE; len < sizeof name && at < 8 + b->seen.len; at++) {
+        unsigned char byte = at < 8 ? searched[at] : b->seen.at[at - 8];
+        name[len++] = hex_digits[byte >> 4];
+        name[len++] = hex_digits[byte & 15];
+    }
+    return add_expectation(out, (struct esdb_text){name, len}, INT64_MAX);
+}
+
 int es_append_encode(const struct es_append_request *r, const esdb_batch *b, struct es_buffer *out) {
     unsigned char head[REQUEST_HEAD] = {0};
     size_t start = out->len, records = b->frame.len - FMT_FRAME_HEADER_SIZE;
-    uint32_t count = esdb_batch_count(b), expectations = 0;
+    uint32_t count = esdb_batch_count(b), expectations = pieces_of(b);
     bool times = r->ends_segment;
     for (uint32_t i = 0; i < count; i++)
         times |= es_batch_event_at(b, i)->epoch_us != 0;
@@ -61,15 +92,11 @@ int es_append_encode(const struct es_append_request *r, const esdb_batch *b, str
         rc = add64(out, es_batch_event_at(b, i)->epoch_us);
     for (uint32_t i = 0; rc == 0 && i < es_batch_streams(b); i++) {
         const struct es_batch_stream *s = es_batch_stream_at(b, i);
-        struct esdb_text name = es_batch_name(b, s);
-        if (!s->expects)
-            continue;
-        rc = add64(out, (uint64_t)s->expected);
-        if (rc == 0)
-            rc = add32(out, s->name_len);
-        if (rc == 0)
-            rc = es_buffer_add(out, name.at, name.len);
+        if (s->expects)
+            rc = add_expectation(out, es_batch_name(b, s), s->expected);
     }
+    for (uint32_t i = 0; rc == 0 && i < pieces_of(b); i++)
+        rc = add_piece(out, b, i);
     if (rc == 0)
         put_head(out->at + start, ES_WIRE_APPEND, out->len - start, r->number);
     return rc;
@@ -169,6 +196,35 @@ static int take_events(struct rest *records, const unsigned char *times, uint32_
     return records->len == 0 ? 0 : malformed(err, "trailing bytes after the events");
 }
 
+static bool is_piece(struct esdb_text name, int64_t version) {
+    return version == INT64_MAX && name.len > PREFIX_LEN && memcmp(name.at, ES_WIRE_SEEN_PREFIX, PREFIX_LEN) == 0;
+}
+
+static int take_piece(struct esdb_text name, esdb_batch *b, struct esdb_error *err) {
+    for (size_t at = PREFIX_LEN; at < name.len; at += 2) {
+        const char *high = memchr(hex_digits, name.at[at], 16);
+        const char *low = at + 1 < name.len ? memchr(hex_digits, name.at[at + 1], 16) : NULL;
+        if (!high || !low)
+            return malformed(err, "its conditions");
+        unsigned char byte = (unsigned char)((high - hex_digits) << 4 | (low - hex_digits));
+        if (es_buffer_add(&b->seen, &byte, 1) < 0)
+            return es_fail(err, -ENOMEM, "a request");
+    }
+    return 0;
+}
+
+/* Separates the number from the text. The text is parsed when it is checked, so that an error reaches the client. */
+static int join_pieces(esdb_batch *b, struct esdb_error *err) {
+    if (b->seen.len == 0)
+        return 0;
+    if (b->seen.len <= 8 || b->seen.len - 8 > ESDB_SEEN_MAX)
+        return malformed(err, "its conditions");
+    b->searched = fmt_get64(b->seen.at);
+    b->seen.len -= 8;
+    memmove(b->seen.at, b->seen.at + 8, b->seen.len);
+    return 0;
+}
+
 static int take_expectations(struct rest *r, uint32_t count, esdb_batch *b, struct esdb_error *err) {
     for (uint32_t i = 0; i < count; i++) {
         const unsigned char *at = take(r, 12);
@@ -176,11 +232,13 @@ static int take_expectations(struct rest *r, uint32_t count, esdb_batch *b, stru
         const unsigned char *name = at ? take(r, len) : NULL;
         if (!name)
             return malformed(err, "expectations are missing");
-        int rc = esdb_batch_expect(b, (struct esdb_text){(const char *)name, len}, (int64_t)fmt_get64(at), err);
+        struct esdb_text stream = {(const char *)name, len};
+        int64_t version = (int64_t)fmt_get64(at);
+        int rc = is_piece(stream, version) ? take_piece(stream, b, err) : esdb_batch_expect(b, stream, version, err);
         if (rc < 0)
             return rc;
     }
-    return r->len == 0 ? 0 : malformed(err, "trailing bytes after its end");
+    return r->len == 0 ? join_pieces(b, err) : malformed(err, "trailing bytes after its end");
 }
 
 int es_append_decode(const unsigned char *at, size_t len, struct es_append_request *out, esdb_batch *b,

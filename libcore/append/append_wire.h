@@ -11,6 +11,11 @@
  *            48 u64 epoch_us   56 u32 count   60 u32 1: existed   64 i64 expected   72 i64 actual   80 u32 streams
  *            84 u32 bytes of stream_id   88 text, stream_id;
  *                                       streams: u64 first_version, u64 last_version, u32 length, name
+ *
+ * Conditions (condition.h) travel as expectations that no stream can meet, so that a daemon that does not know them
+ * forwards them, and as a leader answers with a conflict: it would close the connection of a peer for anything that it
+ * cannot decode. Each has the version INT64_MAX, and a name of "$seen:" and up to 240 hexadecimal digits. Together, the
+ * digits are u64 searched (struct esdb_batch) and the text of the conditions.
  */
 #ifndef ES_APPEND_WIRE_H
 #define ES_APPEND_WIRE_H
@@ -26,6 +31,7 @@
 /* Code of an answer: the daemon has too many clients, and did nothing. Ask again, through another connection. */
 #define ES_WIRE_BUSY (-20101)
 #define ES_WIRE_HEAD 16u
+#define ES_WIRE_SEEN_PREFIX ESDB_SEEN_STREAM ":" /* of an expectation that carries a piece of the conditions */
 /* Limit: a frame, as many names as it can contain, and their numbers. */
 #define ES_WIRE_SIZE_MAX (160u << 20)
 

@@ -122,6 +122,16 @@ static bool busy_again(esdb *db, uint64_t deadline, unsigned *pause_ms) {
     return true;
 }
 
+/* A leader that does not know conditions reports a conflict (append_wire.h), on which the caller would retry forever. */
+static int refuse_unchecked(const esdb *db, int rc, struct esdb_error *why) {
+    if (rc != ESDB_ECONFLICT || strncmp(why->stream_id, ES_WIRE_SEEN_PREFIX, strlen(ES_WIRE_SEEN_PREFIX)) != 0)
+        return rc;
+    *why = (struct esdb_error){0};
+    return es_fail(why, ESDB_EUSAGE,
+                   "%s: the leader's version of esdb-raftd cannot check conditions; upgrade it. Nothing was written",
+                   db->path);
+}
+
 /* Sends the batch to the daemon. If the daemon goes away before it answers, repeats the request to it or its successor:
  * because of their ids, events are written only once. */
 int es_append_remote(esdb *db, esdb_batch *b, unsigned flags, struct esdb_receipt *out, struct esdb_error *err) {
@@ -134,7 +144,7 @@ int es_append_remote(esdb *db, esdb_batch *b, unsigned flags, struct esdb_receip
         struct esdb_error why = {0};
         bool gone = false, repeated = unknown.code != 0;
         r.timeout_ms = (uint32_t)(deadline > now ? deadline - now : 0);
-        int rc = try_once(db, &r, b, deadline, &gone, out, &why);
+        int rc = refuse_unchecked(db, try_once(db, &r, b, deadline, &gone, out, &why), &why);
         bool again = rc == ES_WIRE_BUSY && busy_again(db, deadline, &pause_ms);
         now = es_monotonic_ms();
         if (again)

@@ -22,12 +22,13 @@ struct esdb_import {
     struct esdb_import_options o;
     struct es_ingest ingest;
     struct es_pipeline *pipeline;
-    esdb_batch *batch; /* being filled */
-    uint64_t begin_ms; /* when its first event arrived */
-    uint64_t last_us;  /* epoch_us of its last event; 0: none was given */
-    bool pauses;       /* the program reports pauses, so frames also end by time */
-    bool looked;       /* incomplete input was examined since the last bytes came */
-    bool passed;       /* input written by earlier runs was skipped */
+    esdb_batch *batch;      /* being filled */
+    struct es_buffer lines; /* u64: the line of each of its events */
+    uint64_t begin_ms;      /* when its first event arrived */
+    uint64_t last_us;       /* epoch_us of its last event; 0: none was given */
+    bool pauses;            /* the program reports pauses, so frames also end by time */
+    bool looked;            /* incomplete input was examined since the last bytes came */
+    bool passed;            /* input written by earlier runs was skipped */
     bool has_cloudevents;
     bool has_warned; /* about a line that is stored differently than expected */
     struct es_resume resume;
@@ -57,7 +58,8 @@ static void submit(struct esdb_import *i, bool before_last, bool full) {
         i->rc = es_resume_add(&i->resume, i->batch, reached, i->last_us, &i->err);
     if (i->rc != 0)
         return;
-    i->rc = es_pipeline_submit(i->pipeline, i->batch, reached.lines, i->has_cloudevents ? ESDB_BY_SOURCE : 0, full);
+    i->rc = es_pipeline_submit(i->pipeline, i->batch, &i->lines, reached.lines, i->has_cloudevents ? ESDB_BY_SOURCE : 0,
+                               full);
     i->batch = es_pipeline_batch(i->pipeline);
     if (!i->batch && i->rc == 0)
         i->rc = es_fail(&i->err, -ENOMEM, "a frame");
@@ -192,6 +194,12 @@ static int add_event(struct esdb_import *i, const struct esdb_new_event *e) {
     if (rc != 0) {
         i->err = err;
         i->rc = rc;
+        return 0;
+    }
+    uint64_t line = es_input_advance(&i->ingest.in, i->ingest.event_at);
+
+    if (es_buffer_add(&i->lines, &line, sizeof line) != 0) {
+        i->rc = es_fail(&i->err, -ENOMEM, "an event");
         return 0;
     }
     i->last_us = e->epoch_us;
@@ -339,6 +347,22 @@ int esdb_import_flush(struct esdb_import *i) {
     return i->rc;
 }
 
+int esdb_import_expect_seen(struct esdb_import *i, struct esdb_text seen, struct esdb_error *err) {
+    struct esdb_error why = {0};
+    int rc;
+
+    if (i->rc != 0) /* esdb_import_close() reports it */
+        return 0;
+    rc = i->o.atomic ? esdb_batch_expect_seen(i->batch, seen, &why)
+                     : es_fail(&why, ESDB_EUSAGE, "conditions require an atomic import");
+    if (rc == 0)
+        return 0;
+    i->err = why;
+    if (err && err->code == 0)
+        *err = why;
+    return i->rc = rc;
+}
+
 /* ---- opening and closing ---- */
 
 static const char *wrong_options(const struct esdb_import_options *o) {
@@ -410,6 +434,7 @@ static int expect(struct esdb_import *i) {
 
 static void release(struct esdb_import *i) {
     esdb_batch_close(i->batch);
+    es_buffer_release(&i->lines);
     es_ingest_release(&i->ingest);
     es_source_event_release(&i->source);
     free(i->only);

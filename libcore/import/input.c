@@ -34,6 +34,11 @@ static void count_lines(struct es_input *in, size_t index) {
     in->counted = in->base + index;
 }
 
+uint64_t es_input_advance(struct es_input *in, size_t index) {
+    count_lines(in, index);
+    return in->newlines + 1;
+}
+
 struct es_place es_input_place(const struct es_input *in, size_t index) {
     struct es_input ahead = *in; /* a copy, because the next place may be before this one */
 

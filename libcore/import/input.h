@@ -39,6 +39,9 @@ int es_input_add(struct es_input *in, const char *bytes, size_t len);
  * were concatenated. Returns false, and consumes nothing, if there is none. */
 bool es_input_pass_marks(struct es_input *in);
 
+/* Returns the line of at[index], in constant time per byte of input. No earlier place can be asked for afterwards. */
+uint64_t es_input_advance(struct es_input *in, size_t index);
+
 /* Returns the place of at[index]. `index` may be before `begin` only if nothing was added since. */
 struct es_place es_input_place(const struct es_input *in, size_t index);
 

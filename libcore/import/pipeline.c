@@ -14,6 +14,7 @@
 #include "libcore/base/buffer.h"
 #include "libcore/base/error.h"
 #include "libcore/base/os.h"
+#include "libcore/import/rejected.h"
 #include "libcore/import/sealer.h"
 
 #define QUEUE_FRAMES 8
@@ -36,6 +37,7 @@ struct frame {
     uint64_t lines;
     size_t size;
     unsigned flags;
+    struct es_buffer event_lines; /* owned */
 };
 
 /* Frames that were appended and are not durable yet. */
@@ -58,7 +60,8 @@ struct es_pipeline {
     struct pending pending;
     bool unindexed; /* frames were appended since the index was updated */
     struct esdb_import_result result;
-    struct esdb_error err;    /* of the failure */
+    struct esdb_error err; /* of the failure */
+    struct es_rejected rejected;
     struct es_sealer *sealer; /* NULL: none */
 
     /* shared */
@@ -231,16 +234,31 @@ static bool has_stream(const struct esdb_receipt *r, struct esdb_text name) {
     return false;
 }
 
+/* Appends what the schemas accept of a frame. */
+static int append_valid(struct es_pipeline *p, struct frame *f, unsigned flags, struct esdb_receipt *r,
+                        struct esdb_error *err) {
+    int rc;
+
+    while ((rc = esdb_append(p->db, f->batch, flags, r, err)) == ESDB_EINVALID &&
+           es_rejected_remove(&p->rejected, p->db, p->o, f->batch, &f->event_lines))
+        *err = (struct esdb_error){0};
+    if (p->rejected.line > 0)
+        f->lines = p->rejected.line - 1;
+    if (p->rejected.line > 0 && rc == ESDB_EINVALID)
+        *err = p->rejected.err;
+    return rc;
+}
+
 /* Appends one frame. `wait`: returns only when it is durable. */
-static void append(struct es_pipeline *p, const struct frame *f, bool wait) {
+static void append(struct es_pipeline *p, struct frame *f, bool wait) {
     struct pending *d = &p->pending;
     struct esdb_error err = {0};
     struct esdb_receipt r, shown;
     int rc = demand(p, f->batch, &err);
 
     if (rc == 0)
-        rc = esdb_append(p->db, f->batch,
-                         p->flags | f->flags | (wait ? 0 : ESDB_NO_WAIT) | (p->sealer ? ESDB_NO_SEAL : 0), &r, &err);
+        rc = append_valid(p, f, p->flags | f->flags | (wait ? 0 : ESDB_NO_WAIT) | (p->sealer ? ESDB_NO_SEAL : 0), &r,
+                          &err);
     if (rc != 0) {
         commit(p); /* earlier frames are valid, and are reported first */
         fail(p, rc, &err);
@@ -263,6 +281,8 @@ static void append(struct es_pipeline *p, const struct frame *f, bool wait) {
         chain(p, &r);
     if (p->o->receipts && shown.count > 0 && (rc = put_receipt(&d->receipts, &shown, f->lines)) != 0)
         fail(p, es_fail(&err, rc, "a receipt"), &err);
+    if (p->rejected.line > 0)
+        fail(p, ESDB_EINVALID, &p->rejected.err);
     if (wait)
         settle(p);
 }
@@ -279,9 +299,10 @@ esdb_batch *es_pipeline_batch(struct es_pipeline *p) {
     return b || esdb_batch_open(&b) == 0 ? b : NULL;
 }
 
-static void give_back(struct es_pipeline *p, const struct frame *f) {
+static void give_back(struct es_pipeline *p, struct frame *f) {
     bool kept;
 
+    es_buffer_release(&f->event_lines);
     esdb_batch_clear(f->batch);
     pthread_mutex_lock(&p->mutex);
     kept = f->size <= KEEP_BYTES && p->spare_count < sizeof p->spare / sizeof *p->spare;
@@ -372,9 +393,11 @@ static bool start(struct es_pipeline *p) {
     return p->has_thread;
 }
 
-int es_pipeline_submit(struct es_pipeline *p, esdb_batch *b, uint64_t lines, unsigned flags, bool full) {
-    struct frame f = {b, lines, esdb_batch_size(b), flags};
+int es_pipeline_submit(struct es_pipeline *p, esdb_batch *b, struct es_buffer *event_lines, uint64_t lines,
+                       unsigned flags, bool full) {
+    struct frame f = {b, lines, esdb_batch_size(b), flags, *event_lines};
 
+    *event_lines = (struct es_buffer){0};
     if (!p->has_thread && !(full && p->pending.bytes >= THREAD_BYTES && start(p))) {
         if (atomic_load(&p->failed) == 0)
             append(p, &f, !full);
@@ -422,6 +445,7 @@ int es_pipeline_close(struct es_pipeline *p, struct esdb_import_result *out, str
     esdb_catch_up(p->db, NULL); /* on failure, the next append does it */
     es_sealer_stop(p->sealer);
     out->events = p->result.events;
+    out->skipped += p->rejected.skipped;
     out->lines = p->result.lines;
     out->last_position = p->result.last_position;
     if ((rc = atomic_load(&p->failed)) != 0 && err && err->code == 0)

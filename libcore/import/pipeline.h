@@ -7,6 +7,7 @@
 #ifndef ES_PIPELINE_H
 #define ES_PIPELINE_H
 
+#include "libcore/base/buffer.h"
 #include "libcore/esdb.h"
 
 struct es_pipeline;
@@ -23,17 +24,20 @@ int es_pipeline_expect(struct es_pipeline *p, struct esdb_text stream_id, int64_
 /* Returns an empty batch, to be passed to es_pipeline_submit(). NULL: out of memory. */
 esdb_batch *es_pipeline_batch(struct es_pipeline *p);
 
-/* Appends the batch as one frame. `lines`: for the receipt. `full`: more input is likely to follow at once; otherwise,
+/* Appends the batch as one frame. *event_lines: as for es_rejected_remove(); it is left empty. `lines`: for the
+ * receipt. `full`: more input is likely to follow at once; otherwise,
  * the frame becomes durable without delay. `flags`: additional ones for this frame. An empty batch only checks
  * expectations. Returns 0, or the code of the append that failed: then nothing more is written, and es_pipeline_close()
  * reports the cause. */
-int es_pipeline_submit(struct es_pipeline *p, esdb_batch *b, uint64_t lines, unsigned flags, bool full);
+int es_pipeline_submit(struct es_pipeline *p, esdb_batch *b, struct es_buffer *event_lines, uint64_t lines,
+                       unsigned flags, bool full);
 
 /* Call when the input pauses: makes the appended frames durable. *busy: the other thread is still doing that. 0 or the
  * code of a failure. */
 int es_pipeline_pause(struct es_pipeline *p, bool *busy);
 
-/* Finishes all frames. Sets events, lines and last_position of *out to what is durable. 0 or the first failure. */
+/* Finishes all frames. Sets events, lines and last_position of *out to what is durable, and adds to `skipped`. 0 or
+ * the first failure. */
 int es_pipeline_close(struct es_pipeline *p, struct esdb_import_result *out, struct esdb_error *err);
 
 #endif

@@ -37,6 +37,7 @@ void esdb_batch_close(esdb_batch *b) {
     es_buffer_release(&b->streams);
     es_buffer_release(&b->names);
     es_buffer_release(&b->receipt);
+    es_buffer_release(&b->seen);
     es_hash_index_release(&b->by_name);
     free(b);
 }
@@ -44,7 +45,7 @@ void esdb_batch_close(esdb_batch *b) {
 void esdb_batch_clear(esdb_batch *b) {
     b->frame.len = FMT_FRAME_HEADER_SIZE;
     b->clock_ms = es_clock_us() / 1000;
-    b->events.len = b->streams.len = b->names.len = b->receipt.len = 0;
+    b->events.len = b->streams.len = b->names.len = b->receipt.len = b->seen.len = 0;
     b->tells_life = b->keeps = false;
     b->none_below = b->schemas = 0;
     es_hash_index_clear(&b->by_name);
@@ -282,9 +283,29 @@ int esdb_batch_add(esdb_batch *b, const struct esdb_new_event *e, struct esdb_er
     return 0;
 }
 
+void es_batch_remove(esdb_batch *b, const bool *removed) {
+    struct es_batch_event *events = (struct es_batch_event *)(void *)b->events.at;
+    uint32_t count = esdb_batch_count(b), kept = 0;
+    b->frame.len = FMT_FRAME_HEADER_SIZE;
+    for (uint32_t i = 0; i < count; i++) {
+        struct es_batch_event e = events[i];
+        uint32_t len = fmt_event_len(b->frame.at + e.offset);
+        if (removed[i]) {
+            es_batch_stream_at(b, e.stream)->events--;
+            continue;
+        }
+        memmove(b->frame.at + b->frame.len, b->frame.at + e.offset, len);
+        e.offset = (uint32_t)b->frame.len;
+        b->frame.len += len;
+        events[kept++] = e;
+    }
+    b->events.len = kept * sizeof *events;
+}
+
 bool es_batch_is_plain(const esdb_batch *b) {
     const struct es_batch_stream *s = es_batch_stream_at(b, 0);
-    return es_batch_streams(b) == 1 && s->events > 0 && !s->expects && !s->begins && !b->tells_life && !b->keeps;
+    return es_batch_streams(b) == 1 && s->events > 0 && !s->expects && !s->begins && !b->tells_life && !b->keeps &&
+           b->seen.len == 0;
 }
 
 static int adopt_event(esdb_batch *b, size_t at, uint32_t *len) {

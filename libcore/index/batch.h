@@ -52,6 +52,9 @@ struct esdb_batch {
     uint32_t schemas;    /* number of the stream "$schemas" + 1; 0: not in the batch */
     bool keeps;          /* contains a given id or time, or ids that may be in the log already */
     uint64_t none_below; /* no segment before this one contains any of its ids: es_find_settled() */
+
+    struct es_buffer seen; /* conditions: append/condition.h */
+    uint64_t searched; /* no event before this position violates them, or the one there does; valid while appending */
 };
 
 static inline uint32_t es_batch_streams(const esdb_batch *b) {
@@ -81,6 +84,9 @@ bool es_batch_is_plain(const esdb_batch *b);
 /* Turns the records after the frame, from `at` on, into events of the batch. ESDB_ECORRUPT (also if there are none),
  * -ENOMEM: the records are removed again. */
 int es_batch_adopt(esdb_batch *b, size_t at);
+
+/* Removes the events whose element of `removed` is true. Their streams keep their expectations. */
+void es_batch_remove(esdb_batch *b, const bool *removed);
 
 /* Finds the number of the stream in the batch; adds the stream if it is new. Returns 0 or -ENOMEM. */
 int es_batch_find_stream(esdb_batch *b, struct esdb_text name, uint32_t *out);

@@ -39,6 +39,7 @@ struct es_link_copier {
     unsigned first, count;
     struct es_buffer lines, scratch;
     uint64_t single_until; /* events before this position go to jq one at a time, to find the one that kills it */
+    struct esdb_error bad; /* code != 0: reading pauses at an event that cannot be upcast, at position `offset` */
     uint64_t erasures;     /* of the watch, when the oldest unsaved event was read */
 
     esdb_batch *frame;              /* owned */
@@ -187,6 +188,38 @@ static bool is_single(const struct es_link_copier *c) {
     return c->next.position < c->single_until;
 }
 
+/* An event that cannot be upcast ends the batch, since it must be recorded after those before it. */
+static int next_event(struct es_link_copier *c, struct esdb_event *out, struct esdb_error *err) {
+    int rc = esdb_cursor_next(c->cursor, out, &c->bad);
+    if (rc == ESDB_EINVALID)
+        return ESDB_END;
+    if (rc < 0 && err && err->code == 0)
+        *err = c->bad;
+    c->bad.code = 0;
+    return rc;
+}
+
+/* Skips that event, once jq has nothing left. It may have been hidden meanwhile. */
+static int skip_bad(struct es_link_copier *c, struct esdb_error *err) {
+    struct in_jq *b = batch_at(c, 0);
+    struct esdb_query q;
+    struct esdb_event e;
+    esdb_cursor *stored = NULL;
+    esdb_query_init(&q);
+    q.flags = ESDB_ALL | ESDB_WITH_SYSTEM;
+    q.from_position = q.to_position = c->bad.offset;
+    b->events.len = b->texts.len = c->lines.len = 0;
+    c->bad.code = 0;
+    int rc = esdb_cursor_open(c->link->db, &q, &stored, err);
+    if (rc == 0 && (rc = esdb_cursor_next(stored, &e, err)) == 0 && add_event(c, b, &e) < 0)
+        rc = es_fail(err, -ENOMEM, "%s", c->link->name);
+    esdb_cursor_close(stored);
+    if (rc != 0)
+        return rc < 0 ? rc : 0;
+    struct es_link_source s = source_at(b, 0);
+    return settle(c, &s, ES_LINK_FAILED, c->bad.text, err);
+}
+
 /* Reads a batch and sends it to jq. *more: the cursor may have further events right now. */
 static int send_batch(struct es_link_copier *c, bool *more, struct esdb_error *jq_err, struct esdb_error *err) {
     struct in_jq *b = batch_at(c, c->count);
@@ -194,13 +227,13 @@ static int send_batch(struct es_link_copier *c, bool *more, struct esdb_error *j
     struct esdb_event e;
     int rc = 0;
     b->events.len = b->texts.len = c->lines.len = 0;
-    for (; count < most && c->lines.len < ES_JQ_BATCH_SIZE && (rc = esdb_cursor_next(c->cursor, &e, err)) == 0; count++)
+    for (; count < most && c->lines.len < ES_JQ_BATCH_SIZE && (rc = next_event(c, &e, err)) == 0; count++)
         if (add_event(c, b, &e) < 0)
             return es_fail(err, -ENOMEM, "%s", c->link->name);
     if (rc < 0) /* also for damage: a link never passes over an event */
         return rc;
-    *more = rc == 0;
-    b->end = esdb_cursor_position(c->cursor);
+    *more = rc == 0 || c->bad.code != 0;
+    b->end = c->bad.code != 0 ? c->bad.offset : esdb_cursor_position(c->cursor);
     if (count == 0 && c->count == 0)
         c->next.position = b->end;
     if (count == 0)
@@ -219,6 +252,7 @@ static int rewind_cursor(struct es_link_copier *c, struct esdb_error *err) {
     }
     esdb_cursor_close(c->cursor);
     c->cursor = NULL;
+    c->bad.code = 0;
     es_link_source_query(c->link, c->next.position, &q);
     q.step_max = STEP_EVENTS;
     int rc = c->jq ? 0 : es_link_program_open(c->link, &c->jq, err);
@@ -251,8 +285,8 @@ static int survive_program(struct es_link_copier *c, const char *reason, struct 
 /* Keeps jq busy, and takes one batch from it. */
 static int advance(struct es_link_copier *c, bool *more, struct esdb_error *err) {
     struct esdb_error jq_err = {0};
-    int rc = 0;
-    while (rc == 0 && *more && (is_single(c) ? c->count == 0 : es_jq_room(c->jq) > 0))
+    int rc = c->bad.code != 0 && c->count == 0 ? skip_bad(c, err) : 0;
+    while (rc == 0 && *more && c->bad.code == 0 && (is_single(c) ? c->count == 0 : es_jq_room(c->jq) > 0))
         rc = send_batch(c, more, &jq_err, err);
     if (rc == 0 && c->count > 0)
         rc = receive(c, &jq_err, err);

@@ -89,14 +89,22 @@ void esdb_link_info(const esdb_link *l, struct esdb_link_info *out) {
 
 int esdb_link_lag(const esdb_link *l, uint64_t *events, uint64_t *epoch_us, struct esdb_error *err) {
     uint64_t count = 0, first_us = 0;
+    struct esdb_error why = {0};
     struct esdb_query q;
     struct esdb_event e;
     esdb_cursor *c = NULL;
     es_link_source_query(l, l->checkpoint.position, &q);
     int rc = l->record.program.at ? esdb_cursor_open(l->db, &q, &c, err) : ESDB_END;
-    while (rc == 0 && (rc = esdb_cursor_next(c, &e, err)) == 0)
-        if (count++ == 0)
+    while (rc == 0) {
+        rc = esdb_cursor_next(c, &e, &why);
+        if (rc == 0 && first_us == 0)
             first_us = e.epoch_us;
+        if (rc == ESDB_EINVALID) /* it cannot be upcast, and is yet to be skipped */
+            rc = why.code = 0;
+        count += rc == 0;
+    }
+    if (why.code != 0 && err && err->code == 0)
+        *err = why;
     esdb_cursor_close(c);
     if (rc < 0)
         return rc;

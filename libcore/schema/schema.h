@@ -102,6 +102,12 @@ bool es_schema_matches(const struct esdb_schema *def, struct esdb_text pattern);
 /* Returns whether upcasting leaves the event as it is, without failing. */
 bool es_schemas_is_current(const esdb_schemas *s, const struct esdb_event *e);
 
+/* Checks a batch like esdb_schemas_check_batch(), and calls fn for each invalid event, in order. A result of fn other
+ * than 0 ends the check, and is returned. */
+typedef int (*es_invalid_fn)(void *context, uint32_t index, const struct esdb_error *why);
+int es_schemas_each_invalid(esdb_schemas *s, const esdb_batch *b, bool all, es_invalid_fn fn, void *context,
+                            struct esdb_error *err);
+
 /* ---- schema_jq.c, schema_command.c ----
  *
  * Both take `count` lines, and add one line of JSON to `answers` for each: a string, which says why the event failed;

@@ -228,23 +228,24 @@ struct part {
     uint32_t index[ES_SCHEMA_BATCH_EVENTS]; /* in the batch */
 };
 
-static int check_part(esdb_schemas *s, struct part *p, size_t count, struct esdb_error *err) {
+static int check_part(esdb_schemas *s, struct part *p, size_t count, es_invalid_fn fn, void *context,
+                      struct esdb_error *err) {
     int rc = apply(s, p->events, count, true, p->failures, err);
     for (size_t i = 0; rc == 0 && i < count; i++) {
         const struct esdb_event *e = &p->events[i];
         if (!p->failures[i])
             continue;
-        if (err && err->code == 0) {
-            es_fail_stream(err, ESDB_EINVALID, e->stream_id, "invalid %.*s: %s", (int)e->event_type.len,
-                           e->event_type.at, p->failures[i]);
-            err->offset = p->index[i];
-        }
-        rc = ESDB_EINVALID;
+        struct esdb_error why = {0};
+        es_fail_stream(&why, ESDB_EINVALID, e->stream_id, "invalid %.*s: %s", (int)e->event_type.len, e->event_type.at,
+                       p->failures[i]);
+        why.offset = p->index[i];
+        rc = fn(context, p->index[i], &why);
     }
     return rc;
 }
 
-int esdb_schemas_check_batch(esdb_schemas *s, const esdb_batch *b, bool all, struct esdb_error *err) {
+int es_schemas_each_invalid(esdb_schemas *s, const esdb_batch *b, bool all, es_invalid_fn fn, void *context,
+                            struct esdb_error *err) {
     if (!all && s->enforced_count == 0)
         return 0;
     struct part *p = malloc(sizeof *p);
@@ -255,8 +256,20 @@ int esdb_schemas_check_batch(esdb_schemas *s, const esdb_batch *b, bool all, str
             p->index[count] = next;
             count += event_to_check(s, b, next, all, &p->events[count]);
         }
-        rc = check_part(s, p, count, err);
+        rc = check_part(s, p, count, fn, context, err);
     }
     free(p);
     return rc;
+}
+
+static int report_first(void *context, uint32_t index, const struct esdb_error *why) {
+    struct esdb_error *err = context;
+    (void)index;
+    if (err && err->code == 0)
+        *err = *why;
+    return ESDB_EINVALID;
+}
+
+int esdb_schemas_check_batch(esdb_schemas *s, const esdb_batch *b, bool all, struct esdb_error *err) {
+    return es_schemas_each_invalid(s, b, all, report_first, err, err);
 }

@@ -84,3 +84,38 @@ teardown() {
     assert_equal "$(esdb-tail --name a --once --jq .data.n | tail -n 2 | xargs)" '0 3' # at least once
     assert_equal "$(esdb-tail s --upcast --until-end --cursor-file cursor --jq .data.n | xargs)" '0 3'
 }
+
+@test "an import stops at the line of an invalid event, after writing those before it" {
+    register_3 --check check.jq
+    run_split esdb-append -q s --check < <(with_n 1 2; echo; with_n 0 3)
+    assert_message 8 $'esdb-append: line 4: s: invalid T: n must be positive\nesdb-append: 2 events written, up to line 3; continue with line 4'
+    run_split esdb-append -q s --check --atomic < <(with_n 4 0)
+    assert_message 8 $'esdb-append: line 2: s: invalid T: n must be positive\nesdb-append: nothing was written'
+    with_n 5 6 7 0 >input
+    run -8 esdb-append -q s --check --resume r --batch 2 <input
+    with_n 5 6 7 8 >input
+    esdb-append -q s --check --resume r <input
+    assert_equal "$(esdb-read s --jq .data.n | xargs)" '1 2 5 6 7 8'
+}
+
+@test "--on-error skip skips events that fail their check" {
+    register_3 --check check.jq
+    esdb-schema enforce T
+    run_split esdb-append -q s --on-error skip --batch 2 -e no-stream < <(with_n 0 1 0 0; echo nonsense; with_n 2 0)
+    assert_equal "$status $(grep -o 'line [0-9]' <<<"$stderr" | cut -c6 | sort | xargs)" '8 1 3 4 5 7'
+    assert_equal "${stderr##*$'\n'}" 'esdb-append: 2 events written, 5 bad events skipped'
+    assert_equal "$(esdb-read s --jq '[.version, .data.n]' | xargs)" '[0,1] [1,2]'
+}
+
+@test "a parked event is upcast when it is retried" {
+    local options
+    with_n 1 | esdb-append -q s
+    register_3
+    for options in '--name a' '--name b --group'; do
+        # shellcheck disable=SC2086
+        run esdb-tail s --upcast $options --once --retries 0 --exec -- false
+        esdb-sub parked retry "${options:7:1}" --every
+        # shellcheck disable=SC2086
+        assert_equal "$(esdb-tail $options --once --exec -- jq .data.n)" 2
+    done
+}

@@ -179,10 +179,40 @@ static void test_refusal(void **state) {
     esdb_batch_close(b);
 }
 
+/* Whatever their length, conditions arrive whole, and as expectations that an older daemon can decode. */
+static void test_conditions(void **state) {
+    (void)state;
+    for (size_t len = 1; len < 400; len++) {
+        struct es_append_request r = {.number = 1};
+        struct es_buffer bytes = {0};
+        esdb_batch *sent, *got, *old;
+        assert_int_equal(esdb_batch_open(&sent) | esdb_batch_open(&got) | esdb_batch_open(&old), 0);
+        for (size_t i = 0; i < len; i++)
+            assert_int_equal(es_buffer_add(&sent->seen, &(unsigned char){(unsigned char)(i * 7)}, 1), 0);
+        sent->searched = UINT64_C(0x0102030405060708);
+        assert_int_equal(es_append_encode(&r, sent, &bytes), 0);
+        assert_int_equal(es_append_decode(bytes.at, bytes.len, &r, got, NULL), 0);
+        assert_int_equal(got->searched, sent->searched);
+        assert_int_equal(got->seen.len, len);
+        assert_memory_equal(got->seen.at, sent->seen.at, len);
+        assert_int_equal(es_batch_streams(got), 0);
+        for (size_t at = 40; at < bytes.len; at += 12 + fmt_get32(bytes.at + at + 8)) {
+            struct esdb_text name = {(const char *)bytes.at + at + 12, fmt_get32(bytes.at + at + 8)};
+            assert_int_equal(fmt_get64(bytes.at + at), INT64_MAX);
+            assert_int_equal(esdb_batch_expect(old, name, INT64_MAX, NULL), 0);
+        }
+        assert_true(es_batch_streams(old) > 0);
+        es_buffer_release(&bytes);
+        esdb_batch_close(sent);
+        esdb_batch_close(got);
+        esdb_batch_close(old);
+    }
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_request), cmocka_unit_test(test_end_of_segment), cmocka_unit_test(test_malformed),
-        cmocka_unit_test(test_receipt), cmocka_unit_test(test_refusal),
+        cmocka_unit_test(test_receipt), cmocka_unit_test(test_refusal),        cmocka_unit_test(test_conditions),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,0 +1,23 @@
+/* link_option.h: --link NAME, which selects the events of a link. */
+#ifndef CMD_LINK_OPTION_H
+#define CMD_LINK_OPTION_H
+
+#include "cmd/common/cmd.h"
+
+/* Gives q, which has no streams, those of the link. A link without a program also adds its filters and its start.
+ * Exits if the link cannot be loaded, or its filters cannot be combined with those of q. The texts are valid until
+ * cmd_finish(). */
+void cmd_select_link(struct esdb_query *q, const char *name);
+
+/* Returns whether that was done. A link exists even if its streams do not. */
+bool cmd_link_selected(void);
+
+/* Returns the position, or the start of the selected link if that is later. */
+uint64_t cmd_within_link(uint64_t position);
+
+/* Returns the name of the stream of a link with a program. Exits as above, and with 2 if it has no program. */
+char *cmd_link_stream(const char *name);
+
+void cmd_link_option_release(void); /* for cmd_finish() */
+
+#endif
