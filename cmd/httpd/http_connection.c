@@ -10,10 +10,11 @@
 
 #include "cmd/httpd/http_server.h"
 
-#define CONNECTION_MEMORY (32u << 10) /* for the headers, with 8 KB of tokens, and later for each chunk */
-#define INCOMING_MAX (1u << 20)       /* of a body, while a step is running */
-#define DRAIN_MAX (1u << 20)          /* a refused body up to this size is read, to keep the connection */
-#define DISCARD_MS 5000               /* how long the rest of a body is read after a failure */
+/* For the headers, with 8 KB of token, and later for each chunk. All of it is resident, even for an idle follower. */
+#define CONNECTION_MEMORY (16u << 10)
+#define INCOMING_MAX (1u << 20) /* of a body, while a step is running */
+#define DRAIN_MAX (1u << 20)    /* a refused body up to this size is read, to keep the connection */
+#define DISCARD_MS 5000         /* how long the rest of a body is read after a failure */
 
 static LIST_HEAD(, http_peer) peers;
 static bool has_resumed;

@@ -1,4 +1,5 @@
 #!/usr/bin/env bats
+# shellcheck disable=SC2154 # stderr is set by run
 # esdb-httpd: who may do what.
 load ../lib/load
 load ../lib/http

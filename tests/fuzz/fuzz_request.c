@@ -1,0 +1,74 @@
+/* Any bytes as the parts of a request that esdb-httpd parses itself: target, headers, and a body that is an array. */
+#include <assert.h>
+
+#include "cmd/httpd/http_syntax.c" /* fuzz targets are not linked with the tools' code */
+#include "format/json.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+/* Whatever is decoded is UTF-8, and there is a segment for each slash of the path. */
+static void try_target(const char *raw) {
+    void *room = malloc(cmd_http_target_room(raw));
+    struct http_target t;
+
+    assert(room);
+    if (!cmd_http_parse_target(raw, room, &t)) {
+        assert(*raw != '/' || t.segment_count == occurrences(raw, '/') - occurrences(strchrnul(raw, '?'), '/'));
+        for (size_t i = 0; i < t.segment_count; i++)
+            assert(fmt_utf8_valid(t.segments[i], strlen(t.segments[i]), NULL));
+        for (size_t i = 0; i < t.pair_count; i++)
+            assert(!t.pairs[i].value || fmt_utf8_valid(t.pairs[i].value, strlen(t.pairs[i].value), NULL));
+    }
+    free(room);
+}
+
+static void try_headers(const char *text) {
+    static const unsigned char id[16] = {[15] = 7};
+    char again[HTTP_MARK_ROOM];
+    struct http_mark m, same;
+
+    assert(cmd_http_quality(text, "application/json") <= 4003);
+    assert(!cmd_http_has_tag(text, "\"7\"") || strstr(text, "\"7\"") || *text == '*');
+    assert(!cmd_http_is_local_host(text) || !strpbrk(text, "@/ "));
+    if (!cmd_http_parse_mark(text, &m))
+        return;
+    assert(cmd_http_put_mark(again, m.number, id, m.epoch_us) < sizeof again);
+    assert(*cmd_http_parse_mark(again, &same) == '\0' && cmd_http_is_mark_of(&same, id));
+    assert(same.number == m.number && same.epoch_us == m.epoch_us);
+}
+
+/* The result does not depend on where pieces end, and an array that is unwrapped into valid events was valid JSON. */
+static void try_array(const char *body, size_t size) {
+    char *whole = malloc(size + 1), *pieces = malloc(size + 1);
+    struct http_array a = {0}, b = {0};
+    struct fmt_json_error err;
+    struct fmt_json_value value;
+    struct fmt_envelope envelope;
+    size_t len, at = 0, consumed;
+    int rc;
+
+    assert(whole && pieces);
+    len = cmd_http_unwrap(&a, memcpy(whole, body, size), size);
+    memcpy(pieces, body, size);
+    while (at < size && cmd_http_unwrap(&b, pieces + at, 1) == 1)
+        at++;
+    assert(at == len && a.state == b.state && memcmp(whole, pieces, size) == 0);
+    for (at = 0; (rc = fmt_envelope_scan(whole + at, len - at, true, &consumed, &envelope, &err)) == FMT_JSON_OK;)
+        at += consumed;
+    if (rc == FMT_JSON_EMPTY && len == size && a.state == HTTP_ARRAY_CLOSED && size < FMT_JSON_DEPTH_MAX)
+        assert(fmt_json_scan(body, size, &value, &err) == FMT_JSON_OK);
+    free(whole);
+    free(pieces);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
+    char *text = size > 0 ? strndup((const char *)data, size) : NULL;
+
+    if (!text)
+        return 0;
+    try_target(text);
+    try_headers(text);
+    try_array((const char *)data, size);
+    free(text);
+    return 0;
+}
