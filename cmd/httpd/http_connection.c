@@ -16,7 +16,8 @@
 #define DRAIN_MAX (1u << 20)    /* a refused body up to this size is read, to keep the connection */
 #define DISCARD_MS 5000         /* how long the rest of a body is read after a failure */
 
-static LIST_HEAD(, http_peer) peers;
+LIST_HEAD(http_peers, http_peer);
+static struct http_peers peers;
 static bool has_resumed;
 
 /* ---- suspending ---- */

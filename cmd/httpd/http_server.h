@@ -112,6 +112,8 @@ struct http_exchange {
     LIST_ENTRY(http_exchange) waiter, all;
 };
 
+LIST_HEAD(http_exchanges, http_exchange);
+
 static inline struct http_exchange *cmd_http_exchange(const struct http_request *r) {
     return (struct http_exchange *)r;
 }

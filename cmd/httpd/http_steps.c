@@ -16,7 +16,7 @@
 
 struct http_counts cmd_http_counts;
 
-static LIST_HEAD(, http_exchange) exchanges;
+static struct http_exchanges exchanges;
 static size_t bodies_size;
 static bool is_stopping;
 

@@ -19,7 +19,7 @@ struct http_watch {
     atomic_uint_fast64_t newest[BUCKETS];
     /* for the event loop */
     uint64_t seen[BUCKETS];
-    LIST_HEAD(, http_exchange) waiters[BUCKETS];
+    struct http_exchanges waiters[BUCKETS];
 };
 
 /* ---- timers: a binary heap, from index 1 ---- */

@@ -44,6 +44,7 @@ A='{"event_type":"A"}'
     expect 400 POST /streams/s/truncate?before=1 -d x
     expect 415 POST /streams/s -d "$A" -H 'Content-Encoding: gzip'
     expect 414 GET "/streams/$(printf %09000d 0)"
+    expect 401 GET "/events?type=$(printf %04000d 0)" -H "Authorization: Bearer $(printf %08192d 0)"
     expect 431 GET /events -H "X: $(printf %040000d 0)"
 }
 
