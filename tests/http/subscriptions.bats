@@ -79,7 +79,8 @@ takes() {
 
 @test "a client that is gone gives its events back after its lease" {
     subscribe
-    takes 'client=x&lease=1' '0 1 2 3 4 5'
+    expect 204 PUT "$S?stream=a&change"
+    takes 'client=x&lease=1&limit=1' 0
     takes 'client=y&wait=60s&limit=1' 0
     expect 409 POST "$S/ack?client=x&position=0"
     expect 204 POST "$S/lease?client=y&lease=0"
