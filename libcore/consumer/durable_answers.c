@@ -127,7 +127,7 @@ static int encode(const struct es_answers *a, struct es_buffer *b) {
     uint64_t read = es_consumer_position(&a->t->c), last = 0;
     const uint64_t *open = (const void *)a->open.at;
     const char *separator = "";
-    int rc = es_put_text(b, "{\"state\":") | es_put_number(b, (uint64_t)esdb_subscription_version(a->t->c.sub)) |
+    int rc = es_put_text(b, "{\"state\":") | es_put_number(b, (uint64_t)a->t->c.sub->state.version) |
              es_put_member(b, "until", a->settled_end) | es_put_text(b, ",\"open\":[");
 
     for (const struct es_delivery *d = a->t->flight.oldest; d; d = d->newer)
@@ -158,8 +158,8 @@ static int write_record(struct es_answers *a) {
     if ((rc = es_consumer_look(c)) == 0 && (rc = encode(a, &data)) == 0 && (rc = esdb_batch_open(&b)) == 0) {
         e.data = (struct esdb_text){(const char *)data.at, data.len};
         if ((rc = esdb_batch_add(b, &e, &c->err)) == 0)
-            rc = esdb_batch_expect(b, (struct esdb_text){c->sub->stream, c->sub->stream_len},
-                                   esdb_subscription_version(c->sub), &c->err);
+            rc = esdb_batch_expect(b, (struct esdb_text){c->sub->stream, c->sub->stream_len}, c->sub->state.version,
+                                   &c->err);
     }
     if (rc == 0)
         rc = esdb_append(c->db, b, ESDB_USE_RESERVE, &receipt, &c->err);

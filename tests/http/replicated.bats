@@ -1,0 +1,39 @@
+#!/usr/bin/env bats
+# shellcheck disable=SC2034 # election_timeout is for lib/cluster
+# esdb-httpd beside a node of a replicated store.
+load ../lib/load
+load ../lib/cluster
+load ../lib/http
+
+election_timeout=10s
+
+setup() {
+    esdb_setup
+}
+
+teardown() {
+    stop_server || { cluster_stop; return 1; }
+    cluster_stop
+}
+
+@test "a server on a follower appends, follows and consumes, and still reads when its node is killed" {
+    cluster_start a b c
+    start_server -S b
+    follow events '/streams/s?limit=2'
+    expect 200 POST '/streams/s?timeout=30s' -d '{"event_type":"A"}' -H 'Idempotency-Key: k'
+    expect 412 POST '/streams/s?timeout=30s' -d '{"event_type":"A"}' -H 'If-None-Match: *'
+    esdb-append -q -S c -t B --no-data --timeout 30s s
+    expect 200 GET '/streams/s?consistent&timeout=30s&count'
+    assert_output 2
+    wait_for 60 has_events events 2
+    expect 201 PUT /subscriptions/m
+    expect 200 POST '/subscriptions/m/take?client=x'
+    expect 204 POST "/subscriptions/m/ack?client=x&position=$(jq -s '.[1].position' body)"
+    expect 200 GET /cluster
+    wait_for 60 curl -sf "$URL/health"
+    expect 200 DELETE /subscriptions/m
+    kill_node b KILL
+    expect 503 POST '/streams/s?timeout=100ms' -d '{"event_type":"A"}'
+    expect 503 GET /health
+    expect 200 GET /streams/s
+}
