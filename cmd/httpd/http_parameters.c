@@ -41,13 +41,19 @@ bool cmd_http_position(struct http_request *r, const char *name, uint64_t *out) 
 }
 
 bool cmd_http_milliseconds(struct http_request *r, const char *name, uint64_t max, uint64_t *out) {
+    static const struct {
+        const char *name;
+        uint64_t ms;
+    } units[] = {{"", 1}, {"ms", 1}, {"s", 1000}, {"min", 60000}, {"h", 3600000}};
     const char *value = cmd_http_parameter(r, name), *unit;
-    uint64_t ms;
+    uint64_t ms = 0;
 
     if (!value)
         return true;
     unit = value + strspn(value, "0123456789");
-    ms = !*unit || !strcasecmp(unit, "ms") ? 1 : !strcasecmp(unit, "s") ? 1000 : !strcasecmp(unit, "min") ? 60000 : 0;
+    for (size_t i = 0; i < sizeof units / sizeof *units; i++)
+        if (strcasecmp(unit, units[i].name) == 0)
+            ms = units[i].ms;
     if (ms == 0 || unit == value || unit - value > 10)
         return cmd_http_invalid(r, "--%s: '%s' is not a time (as 250, 250ms, 2s)", name, value);
     if ((ms *= strtoull(value, NULL, 10)) > max)

@@ -36,7 +36,7 @@ takes() {
     takes limit=1 0
     first=$(header Esdb-Client)
     takes client=y '1 3 5'
-    takes client=z ''
+    takes 'client=z&lease=1h' ''
     expect 409 POST "$S/ack?client=z&position=0"
     assert_json .positions '[0]'
     expect 204 POST "$S/ack?client=$first&position=0"
