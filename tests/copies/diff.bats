@@ -11,7 +11,7 @@ filled() {
     numbered 1 2000 | esdb-append -q --batch 7
 }
 
-@test "a store is the same as itself, as a copy, and as its events in another store" {
+@test "a store equals itself, its copy, and another store with its events" {
     filled
     run_split esdb-diff a a
     assert_success
@@ -27,7 +27,7 @@ filled() {
     assert_equal "$(jq -c '[.same, .equal, .same_segments]' <<<"$output")" '[true,2000,0]'
 }
 
-@test "events that one has alone are counted, and the first is named" {
+@test "events that only one store has are counted, and the first is named" {
     filled
     cp -a a b
     numbered 2001 2010 | esdb-append -q -S b
@@ -39,7 +39,7 @@ filled() {
     assert_equal "$(jq -c '[.same, .only_a, .only_b, .first_position, .what]' <<<"$output")" '[false,10,0,2000,"missing in B"]'
 }
 
-@test "each field counts" {
+@test "every field is compared" {
     event='{"stream_id":"s","event_id":"i","event_type":"T","epoch_us":1700000000000000,"data":{"a":1},"metadata":{"b":1}}'
     new_store a
     esdb-append -q --preserve -S a <<<"$event"
@@ -61,7 +61,7 @@ filled() {
     other data_content_type '.data_content_type = "application/x+json"'
 }
 
-@test "forks differ from where they parted, segments before are skipped" {
+@test "forks differ from the point of divergence; earlier segments are skipped" {
     filled
     esdb-backup restore -q --to pos:1500 a b
     numbered 5001 5499 | esdb-append -q -S b
@@ -71,7 +71,7 @@ filled() {
         '[1501,499,0,0,1501,2]'
 }
 
-@test "-q is silent; wrong use is told" {
+@test "-q is silent; usage errors are reported" {
     filled
     esdb-init b
     run esdb-diff -q a b
@@ -84,7 +84,7 @@ filled() {
     assert_regex "$stderr" 'none: no such store'
 }
 
-@test "damage is told, not compared away" {
+@test "damage is reported, not treated as a difference" {
     filled
     cp -a a b
     flip b/log/0000000000000001.log 5000

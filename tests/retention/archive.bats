@@ -34,7 +34,7 @@ nothing_half() {
 
 # ---- writing ----
 
-@test "what is cut is in an archive, named by the versions that it really holds" {
+@test "removed events are archived under the versions that the archive contains" {
     events 10 orders-1 | esdb-append -q
     esdb-read orders-1 --versions 0..5 >going
     scavenge --before-version 6 orders-1
@@ -62,7 +62,7 @@ nothing_half() {
     assert_equal "$(keys)" a/0-7.archive
 }
 
-@test "what cannot be archived is not cut" {
+@test "events that cannot be archived are not removed" {
     events 10 a | esdb-append -q
     : >file
     run_split esdb-scavenge --archive=file --no-require-snapshot -q --keep 2 a
@@ -78,7 +78,7 @@ nothing_half() {
     assert_equal "$(esdb-read a --count)" 10
 }
 
-@test "the folders of a store are no place for archives" {
+@test "a store's own directories are refused as archive locations" {
     events 6 log | esdb-append -q
     esdb-backup -q bk
     mkdir -p store/tables
@@ -91,7 +91,7 @@ nothing_half() {
     assert_equal "$(keys)" log/0-2.archive
 }
 
-@test "whoever scavenges while another process changes the archives waits, then is told" {
+@test "a scavenge waits while another process changes the archives, then fails" {
     events 6 a | esdb-append -q
     scavenge --before-version 1 a
     flock store/archive sleep 1 &
@@ -110,7 +110,7 @@ nothing_half() {
     assert_equal "$(esdb-read a | versions)" '2 3 4 5 '
 }
 
-@test "the same key with other events is left as it is" {
+@test "an archive with the same key and different events is left unchanged" {
     events 3 a | esdb-append -q
     esdb-init -q other 2>/dev/null || esdb-init other >/dev/null
     events 3 a 7 | esdb-append -q -S other
@@ -155,7 +155,7 @@ nothing_half() {
     cmp arch/a/0-8.archive others
 }
 
-@test "in a store of a group, members archive and erase what others have archived" {
+@test "in a group-shared store, members can archive and erase each other's archives" {
     needs_root
     open_to_others
     member() {
@@ -175,7 +175,7 @@ nothing_half() {
     assert_equal "$(find group/s/archive -type f ! -perm 660)" ''
 }
 
-@test "the store's archive folder may be one's own link" {
+@test "the store's archive directory may be the user's own symbolic link" {
     mkdir away
     ln -s ../away store/archive
     events 4 a | esdb-append -q
@@ -183,7 +183,7 @@ nothing_half() {
     assert_exists away/a/0-1.archive
 }
 
-@test "another user's link in place of the store's archive folder is not followed" {
+@test "another user's symbolic link as the archive directory is not followed" {
     needs_root
     mkdir away
     ln -s ../away store/archive
@@ -223,7 +223,7 @@ nothing_half() {
     esdb-archive verify -q
 }
 
-@test "what is not a key is none" {
+@test "invalid keys are rejected" {
     for key in a a/1 a/0-9 a/0-9.archive/ /0-9.archive a/9-0.archive a/01-2.archive ../0-9.archive a/../0-9.archive \
         a%2f/0-9.archive a%41/0-9.archive a~/0-9.archive a~/b/0-9.archive a//0-9.archive %00/0-9.archive \
         %FF/0-9.archive a/0-18446744073709551616.archive ./a/0-9.archive .a/0-9.archive 'a b/0-9.archive'; do
@@ -236,7 +236,7 @@ nothing_half() {
 
 # ---- reading ----
 
-@test "archived and remaining events are read as one, by all filters" {
+@test "archived and remaining events are read together, with all filters" {
     for s in a b c; do events 10 $s; done | sort -t: -k4 | esdb-append -q
     esdb-read --all >all
     scavenge --keep 4 --all
@@ -267,7 +267,7 @@ FILTERS
     assert_output 4
 }
 
-@test "--as-of with archives: what was archived is not missing, what is in none is" {
+@test "--as-of with archives reports only events that no archive has" {
     events 10 a | esdb-append -q
     events 10 b | esdb-append -q
     esdb-read --all --to 14 >past
@@ -284,7 +284,7 @@ FILTERS
     esdb-read b --as-of pos:14 --with-archive | cmp - <(grep '"stream_id":"b"' past)
 }
 
-@test "binary data, no data, metadata, escapes: an event comes back as it was" {
+@test "binary data, no data, metadata and escapes survive archiving" {
     printf '%s\n' '{"event_type":"T \"q\" \\ \u00e9","data":{"a":[1.50,1e400,"\ud800"],"b":null}}' '{"event_type":"N"}' \
         '{"event_type":"B","data_base64":"AP8B","data_content_type":"image/png"}' '{"event_type":"E","data_base64":""}' \
         '{"event_type":"M","data":"","metadata":{"k":"\u0000"},"metadata_content_type":"x/y"}' | esdb-append -q a
@@ -298,7 +298,7 @@ FILTERS
 
 # ---- restoring ----
 
-@test "restoring keeps versions, ids and times; the same again changes nothing" {
+@test "restoring keeps versions, ids and times, and is idempotent" {
     events 20 a | esdb-append -q
     esdb-read a >all
     scavenge --before-version 12 a
@@ -312,7 +312,7 @@ FILTERS
     esdb-verify -q copy
 }
 
-@test "a stream that never was begins where the archive does" {
+@test "a new stream begins at the archive's first version" {
     events 20 a | esdb-append -q
     scavenge --before-version 12 a
     scavenge --before-version 15 a
@@ -333,14 +333,14 @@ FILTERS
     esdb-read -S copy a | cmp - before
 }
 
-@test "--new-times is recommended for times that are in the way, not for a stream that is called so" {
+@test "--new-times is suggested for conflicting times only, whatever the stream's name" {
     events 20 epoch_us | esdb-append -q
     scavenge --before-version 12 epoch_us
     run_split esdb-archive restore epoch_us/0-11.archive
     assert_message 3 'esdb-archive: epoch_us: version 0 already exists, but is hidden or has different content'
 }
 
-@test "where order does not hold, restoring is refused and changes nothing" {
+@test "a restore that would break the order is refused and changes nothing" {
     events 20 a | esdb-append -q
     scavenge --before-version 12 a
     esdb-read --all --system >before
@@ -365,7 +365,7 @@ FILTERS
     run -4 esdb-archive restore a/0-12.archive
 }
 
-@test "restoring goes on where it was interrupted" {
+@test "an interrupted restore continues where it stopped" {
     for i in {0..2499}; do printf '{"event_type":"T","data":{"n":%d,"pad":"%0200d"}}\n' "$i" "$i"; done | esdb-append -q a
     esdb-read a >all
     scavenge --before-version 2500 a
@@ -396,7 +396,7 @@ SCRIPT
     chmod +x keeper
 }
 
-@test "a command can keep archives" {
+@test "archives can be stored through a command" {
     keeper
     events 10 'a b/c' | esdb-append -q
     esdb-read 'a b/c' >all
@@ -418,7 +418,7 @@ SCRIPT
     run -4 esdb-archive restore -S copy --archive "$where" a%20b%2Fc/0-4.archive
 }
 
-@test "file: URLs are folders of this host; other schemes are refused" {
+@test "file: URLs name local directories; other schemes are refused" {
     events 10 a | esdb-append -q
     esdb-read a >all
     mkdir 'my folder'
@@ -448,7 +448,7 @@ SCRIPT
     done
 }
 
-@test "exists and delete; empty folders go" {
+@test "exists and delete; empty directories are removed" {
     events 4 x/y | esdb-append -q
     scavenge --keep 1 --literal x/y
     esdb-archive exists x%2Fy/0-2.archive
@@ -465,7 +465,7 @@ SCRIPT
 
 # ---- erasing ----
 
-@test "erasing takes an event out of archives too" {
+@test "erasing removes an event from archives too" {
     events 6 a | esdb-append -q
     printf '{"event_type":"T","event_id":"%s","data":"walrus"}\n' leak-1 leak-2 | esdb-append -q a
     events 3 a | esdb-append -q
@@ -500,7 +500,7 @@ SCRIPT
     assert_output --partial '"count":0'
 }
 
-@test "what was erased since does not come back with an archive that was made before" {
+@test "an erased event is not restored from an older archive" {
     events 10 a | esdb-append -q
     esdb-read a >all
     cp -r store before
@@ -550,7 +550,7 @@ SCRIPT
     [ "$(wc -l <counts)" -ge 3 ]
 }
 
-@test "what is erased while archives are restored does not come back" {
+@test "an event erased during a restore from archives does not come back" {
     events 12 a | esdb-append -q
     scavenge --before-version 12 a
     esdb-archive read a | jq -r .event_id >ids
@@ -570,7 +570,7 @@ SCRIPT
     assert_equal "$(esdb-read 'b*' | jq -r .event_id | sort -u | comm -12 - <(head -n 8 ids | sort))" ''
 }
 
-@test "what is erased from archives alone leaves a tombstone in the store, so that no copy of them brings it back" {
+@test "erasing an event that is only archived is recorded in the store, so that no copy restores it" {
     events 10 a | esdb-append -q
     esdb-read a >all
     scavenge --before-version 6 a
@@ -596,7 +596,7 @@ SCRIPT
     esdb-verify -q -S again
 }
 
-@test "what was erased and then truncated does not come back with an older archive" {
+@test "an event that was erased and then truncated is not restored from an older archive" {
     events 10 a | esdb-append -q
     esdb-read a >all
     cp -r store before
@@ -612,7 +612,7 @@ SCRIPT
     esdb-verify -q
 }
 
-@test "restore: an event that has the version of an erased one of another stream or history is spared" {
+@test "restore spares an event that shares its version with an erased one of another stream or history" {
     events 4 a | esdb-append -q
     events 4 b | esdb-append -q
     cp -r store before
@@ -645,7 +645,7 @@ SCRIPT
     assert_equal "$(grep -c 'no such event' <<<"$stderr")" 2
 }
 
-@test "restore --erasures: what the archive's store has erased does not come into another one" {
+@test "restore --erasures applies the erasures of the archive's store to another store" {
     events 10 a | esdb-append -q
     events 2 walrus | esdb-append -q
     esdb-read a >all
@@ -675,7 +675,7 @@ SCRIPT
     assert_equal "$(esdb-read -S copy b --count)" 0
 }
 
-@test "a stream that is deleted for ever goes from archives too, and those out of reach are named" {
+@test "a permanently deleted stream is removed from archives, and unreachable ones are named" {
     events 6 walrus | esdb-append -q
     events 6 a | esdb-append -q
     scavenge --before-version 2 walrus a
@@ -710,7 +710,7 @@ SCRIPT
     assert_equal "$(keys | tr '\n' ' ')" 'a/0-2.archive a/3-3.archive '
 }
 
-@test "places of archives that erasing does not reach are named" {
+@test "archive locations that erasing does not reach are named" {
     events 6 a | esdb-append -q
     esdb-scavenge --archive=away --no-require-snapshot -q --before-version 2 a
     esdb-scavenge --archive=away --no-require-snapshot -q --before-version 3 a
@@ -777,7 +777,7 @@ hostile_setup() {
     nothing_is_written
 }
 
-@test "other forms, and what is cut short or changed anywhere, are refused" {
+@test "other formats, and truncated or modified archives, are refused" {
     hostile_setup
     name='plain tar' && cp good.tar bad/victim/0-9.archive && refused 'not a tar compressed by zstd|Unrecognized'
     name=gzip && gzip <good.tar >bad/victim/0-9.archive && refused 'Unrecognized|not a tar'
@@ -800,14 +800,14 @@ hostile_setup() {
     nothing_is_written
 }
 
-@test "a bomb of zeros costs time, and no memory" {
+@test "a decompression bomb costs time but no memory" {
     skip_if_variant
     hostile_setup
     { cat good.tar && head -c 800M /dev/zero; } | zstd -q -1 >bad/victim/0-9.archive
     (ulimit -v 600000; esdb-archive verify -q --archive bad -S clean victim/0-9.archive) || [ $? -eq 5 ]
 }
 
-@test "links in place of archives are not followed" {
+@test "symbolic links in place of archives are not followed" {
     hostile_setup
     echo secret >secret
     rm bad/victim/0-9.archive && ln -s "$PWD/good" bad/victim/0-9.archive
@@ -825,7 +825,7 @@ hostile_setup() {
     run -7 timeout 10 esdb-archive verify --archive bad -S clean victim/0-9.archive
 }
 
-@test "--with-archive leaves out what was deleted or truncated since; retention alone hides nothing" {
+@test "--with-archive omits events deleted or truncated since; retention alone hides nothing" {
     events 6 a | esdb-append -q
     scavenge --before-version 3 a
     esdb-stream delete a
@@ -842,7 +842,7 @@ hostile_setup() {
     assert_equal "$(esdb-archive read a | versions)" '0 1 2 3 '
 }
 
-@test "versions that were deleted before the stream went on are archived, too, and can be undeleted" {
+@test "deleted versions of a recreated stream are archived too, and can be undeleted" {
     events 6 a | esdb-append -q
     esdb-read a >all
     esdb-stream truncate --before 1 a
@@ -859,7 +859,7 @@ hostile_setup() {
     nothing_half
 }
 
-@test "reading or listing the archives of a stream that has none is status 4, as a missing stream is" {
+@test "reading or listing a stream without archives is status 4, like a missing stream" {
     { events 3 a && events 3 b; } | esdb-append -q
     scavenge --before-version 2 a
     run_split esdb-archive read typo
@@ -875,7 +875,7 @@ hostile_setup() {
     assert_failure 4
 }
 
-@test "what another history of the store has archived is not shown as events of this one" {
+@test "events archived by another history of the store are not shown" {
     local p=$PWD/place
     esdb-init a
     events 5 s | esdb-append -q -S a

@@ -72,7 +72,7 @@ largest_packed() {
     assert_output --regexp '^ok: 4500 events'
 }
 
-@test "a second --compress changes nothing; the table view tells what was done" {
+@test "a second --compress changes nothing; the table shows what was done" {
     compressed
     sha256sum store/log/*.log >sums
     run esdb-scavenge --compress
@@ -81,7 +81,7 @@ largest_packed() {
     sha256sum -c --quiet sums
 }
 
-@test "--decompress: segments are again what they were, and esdb-stat tells which are compressed" {
+@test "--decompress restores the original segments, and esdb-stat shows which are compressed" {
     compressed
     local n
     n=$(packed_count)
@@ -105,7 +105,7 @@ largest_packed() {
     assert_failure 2
 }
 
-@test "without sealed segments, and with bytes that do not become smaller, nothing is compressed" {
+@test "nothing is compressed without sealed segments, or if it would not shrink" {
     events 10 a | esdb-append -q
     run esdb-scavenge --compress --json
     assert_equal "$(jq .compressed <<<"$output")" 0
@@ -118,7 +118,7 @@ largest_packed() {
     esdb-verify
 }
 
-@test "appending goes on; the active segment is never compressed; compressed and plain segments mix" {
+@test "appending continues; the active segment is never compressed; compressed and plain segments mix" {
     compressed
     local n
     n=$(packed_count)
@@ -221,7 +221,7 @@ largest_packed() {
     [ "$(jq .same_segments <<<"$output")" -ge 3 ]
 }
 
-@test "a copy of closed segments alone: it is read, as one that lacks its end, and nobody appends to it" {
+@test "a copy of sealed segments only is read as incomplete, and cannot be appended to" {
     compressed
     local last
     last=$(find store/log -name '*.log' | sort | tail -n 1)
@@ -264,7 +264,7 @@ largest_packed() {
     [ "$(packed_count)" -ge 5 ]
 }
 
-@test "damage: the block and what lies in it are named, the rest is read; --rebuild leaves it as it is" {
+@test "damage: the block and its events are named, the rest is read; --rebuild leaves it unchanged" {
     compressed
     local file at
     file=$(largest_packed)
@@ -306,7 +306,7 @@ SH
     assert_output ''
 }
 
-@test "a bomb: a table that claims 256 MiB costs little" {
+@test "a block table that claims 256 MiB costs little" {
     compressed
     chmod u+w store/log/*.log
     python3 -B - "$(largest_packed)" <<'PY'
@@ -325,7 +325,7 @@ PY
     assert_equal "$status" 5
 }
 
-@test "mistaken options" {
+@test "invalid options are usage errors" {
     run_split esdb-scavenge --compress --dry-run
     assert_failure 2
     assert_regex "$stderr" '--compress has no effect with --plan or --dry-run; use it with --apply'

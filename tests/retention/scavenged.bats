@@ -29,7 +29,7 @@ position_time() {
     jq -r "select(.position==$1)|.epoch_us" before | sed -E 's/(.*)(.{6})$/@\1.\2/'
 }
 
-@test "--as-of behind what was scavenged: what is left, and exit 9" {
+@test "--as-of before a scavenge prints what is left, and exits with 9" {
     at=$(esdb-read --all --system -r -n 1 | jq .position)
     esdb-read --all --as-of "pos:$at" | cmp - before
     scavenge --no-compact --keep 50 a
@@ -52,7 +52,7 @@ position_time() {
     esdb-read b --as-of "pos:$at" --count
 }
 
-@test "--as-of after an event was erased: nothing of then is missing when its place goes too" {
+@test "--as-of after an erasure is complete, even when the erased event's trace is removed" {
     esdb-append -q c <<<'{"event_type":"x","event_id":"c-0"}'
     esdb-scavenge -q --erase c-0
     at=$(esdb-read --all --system -r -n 1 | jq .position)
@@ -62,7 +62,7 @@ position_time() {
     assert_output 0
 }
 
-@test "--as-of before a stream was deleted for ever, or an event erased: exit 9" {
+@test "--as-of before a permanent deletion or an erasure exits with 9" {
     esdb-append -q --create c <<<'{"event_type":"x","event_id":"c-0","data":1}'
     at=$(esdb-read --all -r -n 1 | jq .position)
     esdb-scavenge -q --erase b-7
@@ -79,7 +79,7 @@ position_time() {
     esdb-read a --as-of "pos:$at" --count
 }
 
-@test "a fold goes on from the snapshot that covers what went, now and as of then" {
+@test "a fold starts from the snapshot that covers removed events, with and without --as-of" {
     esdb-fold --sum .data.n a >want
     esdb-fold --save-snapshot a >state
     at=$(esdb-read --all --system -r -n 1 | jq .position)
@@ -95,7 +95,7 @@ position_time() {
     assert_failure 9
 }
 
-@test "a fold of a stream that lost its beginning has no state without a snapshot of its own kind: exit 9" {
+@test "a fold of a stream without its first events needs a snapshot of its own kind, or exits with 9" {
     esdb-fold --save-snapshot a >/dev/null
     esdb-scavenge -q --before-version 100 a
     run_split esdb-fold --reduce '. + 1' a
@@ -112,7 +112,7 @@ position_time() {
     esdb-fold a >/dev/null
 }
 
-@test "--as-of a time of which all was removed: exit 9, and --with-archive has it" {
+@test "--as-of a time whose events were all removed exits with 9; --with-archive has them" {
     t=$(position_time 9)
     scavenge --archive --keep 1 a b
     run esdb-read --all --as-of "$t" --count
@@ -136,7 +136,7 @@ position_time() {
     assert_equal "$(esdb-stream version a)" 299
 }
 
-@test "the version at a time of which nothing is left is not known: exit 9" {
+@test "the version at a time whose events were all removed is unknown: status 9" {
     t=$(position_time 301)
     scavenge --before-version 300 a
     esdb-append -q --create c <<<'{"event_type":"x","data":1}'
@@ -160,7 +160,7 @@ position_time() {
     assert_failure 9
 }
 
-@test "a stream of which all was truncated and removed existed then, at the version that it had" {
+@test "a completely truncated and compacted stream still existed in the past, at its version" {
     scavenge --keep 0 a
     at=$(esdb-read --all --system -r -n 1 --fields position,epoch_us)
     echo '{"event_type":"x"}' | esdb-append -q a
@@ -169,7 +169,7 @@ position_time() {
     assert_equal "$(esdb-stream version a --at "$(jq .epoch_us <<<"$at")")" 299
 }
 
-@test "--versions that are all there, as of then: nothing is missing" {
+@test "--as-of with --versions that all remain is complete" {
     scavenge --before-version 100 a
     assert_equal "$(esdb-read a --versions 100.. --as-of pos:599 --count)" 200
     run esdb-read a --versions 99.. --as-of pos:599 --count
@@ -214,7 +214,7 @@ position_time() {
     assert_equal "$(esdb-trace chain b-9 | wc -l)" 10
 }
 
-@test "a named tail goes on over what is gone" {
+@test "a subscription continues past removed events" {
     esdb-tail --name mail --all --from start --once >first
     cmp first before
     fill 300 310 a b
@@ -237,7 +237,7 @@ no_trace() {
     done
 }
 
-@test "what was erased since does not come back with an older backup, nor from before that in a newer one" {
+@test "an erased event is not restored from an older backup, nor from an earlier point of a newer one" {
     printf '{"stream_id":"%s","event_type":"Leaked","event_id":"%s","data":{"x":"squid"}}\n' a leak-1 walrus leak-2 |
         esdb-append -q --create
     at=$(esdb-read --all -r -n 1 | jq .position)
@@ -265,7 +265,7 @@ no_trace() {
     assert_not_exist never
 }
 
-@test "an erasure is about an event: what another history has at its version and position is spared" {
+@test "an erasure spares the event that another history has at the same version and position" {
     events 3 c | esdb-append -q --create
     esdb-backup -q old
     esdb-backup restore -q old other
@@ -315,7 +315,7 @@ no_trace() {
     run -2 esdb-scavenge --source /web
 }
 
-@test "a stream that has the name of one that was permanently deleted in another history is spared" {
+@test "a stream is spared if its name was permanently deleted in another history" {
     events 3 c | esdb-append -q --create
     esdb-backup -q old
     esdb-backup restore -q old other
@@ -332,7 +332,7 @@ no_trace() {
     done
 }
 
-@test "a stream that was permanently deleted in a restored store does not come back, also when others went around it" {
+@test "a stream permanently deleted in a restored store stays deleted, also when interleaved with others" {
     events 2 c | esdb-append -q --create
     esdb-backup -q old
     esdb-backup restore -q old other
@@ -347,7 +347,7 @@ no_trace() {
     assert_equal "$(esdb-read -S again e --count)" 2
 }
 
-@test "what was restored from an archive and then erased does not come back with the original, nor the other way round" {
+@test "erasing an event restored from an archive also erases its original, and vice versa" {
     events 3 c | esdb-append -q --create
     esdb-backup -q old
     events 3 c | esdb-append -q

@@ -44,7 +44,7 @@ sound() {
     esdb-read --all --system | cmp - decoded
 }
 
-@test "of a subscription's checkpoints those go that newer ones replace, and it goes on as before" {
+@test "superseded checkpoints are removed, and the subscription continues as before" {
     events 5 a | esdb-append -q
     esdb-tail --name mail a --from start --once >/dev/null
     # each claims the subscription and writes a checkpoint
@@ -112,7 +112,7 @@ bytes_of_log() {
     assert_equal "$(cat store/log/*.log | sha256sum)" "$before"
 }
 
-@test "checkpoints in the segment that is written to go, when they are enough of it" {
+@test "checkpoints in the active segment are removed when they make up enough of it" {
     esdb-init --segment-size 64M large >/dev/null
     export ESDB_STORE=large
     esdb-tail --name mail a --from start --once
@@ -126,7 +126,7 @@ bytes_of_log() {
     assert_equal "$(esdb-read --system '$sub:mail' --count)" 11
 }
 
-@test "a tail goes on while its checkpoints are removed; of a removed subscription that it was removed is left" {
+@test "a tail continues while its checkpoints are removed; a removed subscription keeps its last event" {
     esdb-tail --name mail a --from start >got 3>&- &
     tail=$!
     for ((i = 0; i < 20; i++)); do
@@ -147,7 +147,7 @@ bytes_of_log() {
     assert_equal "$(esdb-sub info mail | jq .lag)" 0
 }
 
-@test "whoever looks at a subscription while older states go sees no error" {
+@test "reading a subscription while its older states are removed gives no error" {
     esdb-tail --name mail a --from start --once
     (for i in 1 2 3 4; do
         checkpoints 1 300 | sed "s/\"record\":0/\"record\":$(esdb-read --system '$sub:mail' -r -n 1 | jq .data.record)/" | own
@@ -162,7 +162,7 @@ bytes_of_log() {
     assert_equal "$(esdb-read --system '$sub:mail' --count)" 1
 }
 
-@test "patterns name the store's own streams only where something of them goes" {
+@test "patterns match only those system streams that can be scavenged" {
     run_split esdb-scavenge --keep 2 '$sub:mail'
     assert_equal "$status" 2
     for pattern in '$meta:a' '$schema:x' '$snapshot:a'; do
@@ -176,7 +176,7 @@ bytes_of_log() {
     assert_equal "$(esdb-scavenge --dry-run --json '$sub:*' | jq .count)" 4
 }
 
-@test "of parts and of definitions the newest stays, also when it is alone in its segment" {
+@test "the newest event of partitions and link definitions is kept, even alone in its segment" {
     for i in 1 2 3; do
         printf '{"stream_id":"%s","event_type":"%s","data":{"position":%d,"epoch":1,"record":0}}\n' \
             '$subpart:1/2:m' '$sub-checkpoint' $i '$subpart:2/2:m' '$sub-checkpoint' $i '$link-def:l' '$link-defined' $i
@@ -203,7 +203,7 @@ bytes_of_log() {
     sound
 }
 
-@test "a checkpoint that is damaged, or says nothing, lets none go" {
+@test "a damaged or invalid checkpoint supersedes nothing" {
     printf '{"stream_id":"$sub:m","event_type":"%s","data":%s}\n' '$sub-created' \
         '{"position":0,"epoch":0,"record":0,"selector":{},"start":0,"created_us":1}' \
         '$sub-checkpoint' '{"position":5,"epoch":1,"record":1}' odd '{"position":5,"epoch":1,"record":2}' | own
@@ -213,7 +213,7 @@ bytes_of_log() {
     sound
 }
 
-@test "parked events go by a policy for them, never the newest, and by no other policy" {
+@test "parked events are removed only by their own policy, and never the newest" {
     for i in 1 2 3 4 5; do
         printf '{"stream_id":"%s","event_type":"$event-parked","data":{"position":%d,"stream_id":"a","version":%d,"event_type":"T","event_id":"i%d","epoch_us":1,"reason":"status","attempts":1}}\n' \
             '$parked:m' $i $i $i '$parked:n' $i $i $i
@@ -237,7 +237,7 @@ bytes_of_log() {
     sound
 }
 
-@test "snapshots go by a policy for them; the highest one stays, for it covers what was removed" {
+@test "snapshots are removed by their own policy, except the highest, which covers removed events" {
     for i in 0 1 2 3 4; do
         events 1 a $i | esdb-append -q
         printf '{"n":%d}' $i | esdb-snapshot save --version $i a >/dev/null
@@ -261,7 +261,7 @@ bytes_of_log() {
     sound
 }
 
-@test "policies are for streams of users, parked events and snapshots" {
+@test "policies apply to user streams, parked events and snapshots only" {
     for p in '$sub:*' '$meta:a' '$' '$parked:' '$snapshot'; do
         run_split esdb-stream set --max-count 1 "$p"
         assert_message 2 "esdb-stream: $p: is a system stream"

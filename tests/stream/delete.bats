@@ -56,7 +56,7 @@ now_us() {
     assert_success
 }
 
-@test "after a deletion no-stream and the last version match, exists does not, and versions go on" {
+@test "after a deletion no-stream and the last version match, exists does not, and versions continue" {
     esdb-stream delete a
     run_split more 1 a -e exists
     assert_equal "$status" 3
@@ -94,7 +94,7 @@ now_us() {
     assert_failure 4
 }
 
-@test "deleting what is not there is status 4, also the second time" {
+@test "deleting a missing or already deleted stream is status 4" {
     run_split esdb-stream delete none
     assert_message 4 'esdb-stream: none: no such stream'
     esdb-stream delete a
@@ -107,7 +107,7 @@ now_us() {
     assert_equal "$(esdb-read '$meta:a' | lines_of)" 1
 }
 
-@test "undelete brings everything back, also when new events came since, and after several deletions" {
+@test "undelete restores everything, even after new events and several deletions" {
     esdb-stream delete a
     esdb-stream undelete a
     assert_equal "$(versions a)" '0 1 2 3 4 '
@@ -124,7 +124,7 @@ now_us() {
     assert_message 4 'esdb-stream: none: no such stream'
 }
 
-@test "delete --hard closes the name for ever" {
+@test "delete --hard makes the name permanently unusable" {
     run_split esdb-stream delete --hard a
     assert_equal "$status" 2
     assert_regex "$stderr" '^esdb-stream: --hard is permanent and requires --confirm=a'
@@ -151,7 +151,7 @@ now_us() {
     assert_message 4 'esdb-stream: a: no such stream: it was permanently deleted'
 }
 
-@test "a deleted stream can be closed" {
+@test "a deleted stream can be deleted permanently" {
     esdb-stream delete a
     esdb-stream delete --hard --confirm a a
     run_split more 1 a
@@ -160,7 +160,7 @@ now_us() {
     assert_message 4 'esdb-stream: none: no such stream'
 }
 
-@test "truncate hides what is older; the stream goes on existing" {
+@test "truncate hides older events; the stream still exists" {
     esdb-stream truncate --before 2 a
     assert_equal "$(versions a)" '2 3 4 '
     assert_equal "$(versions -r a)" '4 3 2 '
@@ -192,7 +192,7 @@ now_us() {
     assert_equal "$(versions a)" '5 '
 }
 
-@test "what was truncated while it was deleted stays hidden when the stream is undeleted" {
+@test "events truncated while deleted stay hidden after undelete" {
     esdb-stream delete a
     echo '{"event_type":"Again"}' | esdb-append -q a
     esdb-stream truncate --before 3 a
@@ -200,7 +200,7 @@ now_us() {
     assert_equal "$(esdb-read a | jq -c .version | xargs)" '3 4 5'
 }
 
-@test "truncations and deletions go together: undelete leaves what was truncated hidden" {
+@test "truncations and deletions combine: undelete leaves truncated events hidden" {
     esdb-stream truncate --before 2 a
     esdb-stream delete a
     more 1 a
@@ -222,7 +222,7 @@ now_us() {
     assert_failure 4
 }
 
-@test "--idempotent -e no-stream begins a deleted stream anew, once" {
+@test "--idempotent -e no-stream recreates a deleted stream once" {
     echo '{"event_id":"one","event_type":"T"}' >one
     esdb-append -q --idempotent -e no-stream i <one
     esdb-stream delete i
@@ -231,7 +231,7 @@ now_us() {
     assert_equal "$(versions i)" '1 '
 }
 
-@test "version --at tells the version of then, -1 when there was none" {
+@test "version --at prints the version at that time, or -1 if there was none" {
     start=$(now_us)
     sleep 0.01
     more 2 a
@@ -267,7 +267,7 @@ now_us() {
     assert_equal "$(esdb-stream version a --at @4000000000)" 9
 }
 
-@test "partition tells the part of a stream: all of them in 1 .. N, evenly" {
+@test "partition prints a stream's partition, evenly distributed over 1 .. N" {
     run esdb-stream partition orders-1 1
     assert_output 1
     for i in $(seq 1 60); do esdb-stream partition "s-$i" 3; done | sort | uniq -c >counts
@@ -282,7 +282,7 @@ now_us() {
     done
 }
 
-@test "life is found in sealed segments, after a reboot, and by those who may only read" {
+@test "deletions are found in sealed segments, after a reboot, and with read-only access" {
     new_store many --segment-size 64K
     for _ in 1 2 3 4; do
         seq 1 800 | awk '{printf "{\"stream_id\":\"s-%03d\",\"event_type\":\"T\",\"data\":{\"n\":%d}}\n", $1 % 200, $1}' |
@@ -322,7 +322,7 @@ now_us() {
     rm -rf "$open"
 }
 
-@test "an append that is the first to look, after a reboot, finds what was deleted in sealed segments" {
+@test "the first append after a reboot finds deletions in sealed segments" {
     new_store sealed --segment-size 64K
     events 5 gone | esdb-append -q
     esdb-stream delete gone
@@ -339,7 +339,7 @@ now_us() {
     assert_equal "$(versions gone)" '5 '
 }
 
-@test "concurrent appenders and deletions: whatever was appended before the deletion is hidden, the rest is not" {
+@test "concurrent appends and deletions: exactly the events before the deletion are hidden" {
     for _ in 1 2 3 4; do
         (for i in $(seq 1 60); do events 1 busy | esdb-append -q; done) &
     done
@@ -374,7 +374,7 @@ now_us() {
     assert_equal "$status" 8
 }
 
-@test "usage mistakes are named" {
+@test "usage errors are named" {
     for args in 'delete' 'undelete' 'truncate --before 1' 'partition a' 'delete a b' 'truncate a' 'undelete --hard a' \
         'delete --before 1 a' 'list --expect 1' 'info --at 0 a' 'delete --confirm a a' 'truncate --before -1 a' \
         'version --at noonish a' 'delete --expect x a' 'partition a 3 4'; do
@@ -388,7 +388,7 @@ now_us() {
     assert_equal "$(versions a)" '0 1 2 3 4 '
 }
 
-@test "what is shown is what the second reader shows, on a random store" {
+@test "visible events of a random store match the independent decoder" {
     seed=${SEED:-$RANDOM}
     echo "SEED=$seed"
     new_store random --segment-size 64K
@@ -436,7 +436,7 @@ now_us() {
     done <listed
 }
 
-@test "a deletion that is killed is done or not done" {
+@test "a killed deletion is atomic" {
     for i in $(seq 1 40); do
         timeout -s KILL "0.00$((i % 5))$((RANDOM % 10))" esdb-stream delete a 2>/dev/null || true
         if esdb-stream exists a; then

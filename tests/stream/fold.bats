@@ -86,7 +86,7 @@ esdb-fold: --init and a snapshot are mutually exclusive; --no-snapshot ignores t
     assert_equal "$status" 2
 }
 
-@test "the advice about --init and snapshots comes with that mistake only, whatever a message quotes" {
+@test "the hint about --init and snapshots appears for that error only, whatever a message quotes" {
     put a '{"n":1}'
     run_split esdb-fold --init '{}' --regex 'snapshot('
     assert_equal "$status" 2
@@ -121,7 +121,7 @@ esdb-fold: --init and a snapshot are mutually exclusive; --no-snapshot ignores t
     assert_output '{"stream_id":"b","version":1,"events":2,"state":{"n":5,"last":"b1"}}'
 }
 
-@test "parts and --merge give what one fold gives; --finalize-only takes the tags away" {
+@test "partial folds and --merge equal one fold; --finalize-only removes the tags" {
     put a '{"n":{"$sum":1},"x":{"$overwrite":1}}' '{"n":{"$sum":2},"x":{"$sum":1}}' '{"n":{"$sum":3},"y":null}'
     for v in 0 1 2; do esdb-read a --versions "$v" --output data; done >parts
     run bash -c "sed '1s/^/\xef\xbb\xbf/;s/\$/\r/' parts | esdb-fold --merge"
@@ -163,7 +163,7 @@ esdb-fold: --init and a snapshot are mutually exclusive; --no-snapshot ignores t
     assert_message 4 'esdb-fold: a: no such stream'
 }
 
-@test "--save-snapshot: the next fold begins there; =N waits for N events" {
+@test "--save-snapshot: the next fold starts there; =N waits for N events" {
     put a '{"n":{"$sum":1}}' '{"n":{"$sum":2}}'
     run esdb-fold --save-snapshot=3 a
     assert_output '{"n":3}'
@@ -193,7 +193,7 @@ esdb-fold: --init and a snapshot are mutually exclusive; --no-snapshot ignores t
     done
 }
 
-@test "--per-stream saves and begins with a snapshot for each" {
+@test "--per-stream saves and loads a snapshot for each stream" {
     for s in a b c; do put $s '{"n":{"$sum":1}}'; done
     esdb-fold --per-stream --save-snapshot 'a*' >/dev/null
     esdb-fold --per-stream --save-snapshot 'b*' >/dev/null
@@ -232,7 +232,7 @@ esdb-fold: --init and a snapshot are mutually exclusive; --no-snapshot ignores t
     assert_output '{"stream_id":"a","version":2,"events":2,"state":{"n":102}}'
 }
 
-@test "a snapshot from elsewhere is begun with; one that does not fit is an error" {
+@test "a fold starts from a foreign snapshot; an unsuitable one is an error" {
     put a '{"n":{"$sum":1}}' '{"n":{"$sum":2}}'
     esdb-snapshot save -q --version 0 a <<<'{"n":1000}'
     run esdb-fold a
@@ -257,7 +257,7 @@ esdb-fold: --init and a snapshot are mutually exclusive; --no-snapshot ignores t
     assert_output '{"stream_id":"a","version":2,"events":0,"state":{}}'
 }
 
-@test "a state that was saved while the stream was deleted in part is not gone on from once it is undeleted" {
+@test "a snapshot saved while the stream was partly deleted is not used after undelete" {
     put a '{"n":{"$sum":1}}' '{"n":{"$sum":2}}' '{"n":{"$sum":4}}'
     esdb-fold --save-snapshot --upto 1 a >/dev/null
     esdb-stream delete a
@@ -277,7 +277,7 @@ esdb-fold: --init and a snapshot are mutually exclusive; --no-snapshot ignores t
     assert_equal "$stderr" 'esdb-fold: a: the stream was deleted or undeleted in the meantime'
 }
 
-@test "a state of the past is saved without what was erased since" {
+@test "a snapshot of the past omits events erased since" {
     put a '{"n":{"$sum":1}}' '{"n":{"$sum":2}}' '{"n":{"$sum":4}}' '{"n":{"$sum":8}}'
     esdb-scavenge -q --erase "$(esdb-read a --versions 1 | jq -r .event_id)"
     run_split esdb-fold --as-of pos:2 --save-snapshot a
@@ -287,7 +287,7 @@ esdb-fold: --init and a snapshot are mutually exclusive; --no-snapshot ignores t
     assert_output '{"stream_id":"a","version":3,"events":1,"snapshot_version":2,"state":{"n":13}}'
 }
 
-@test "one huge event among small ones costs what it costs once" {
+@test "one huge event among small ones is paid for only once" {
     { seq 200000 | jq -sc '{event_type: "T", data: (map({key: "k\(.)", value: 1}) | from_entries)}'
         seq 50000 | sed 's/.*/{"event_type":"T","data":{"n":{"$sum":1}}}/'; } | esdb-append -q a
     # 50,000 times a table of 2 MiB to be cleared would take ten seconds and more.
@@ -296,7 +296,7 @@ esdb-fold: --init and a snapshot are mutually exclusive; --no-snapshot ignores t
     assert_output '[50000,200001]'
 }
 
-@test "a stream that is not there: status 4, no state; others are folded" {
+@test "a missing stream is status 4 and has no state; the others are folded" {
     put a '{"n":1}'
     run_split esdb-fold nothing
     assert_message 4 'esdb-fold: nothing: no such stream'
@@ -312,7 +312,7 @@ esdb-fold: --init and a snapshot are mutually exclusive; --no-snapshot ignores t
     assert_output ''
 }
 
-@test "--reduce: a program of your own, with . or \$state, and \$event" {
+@test "--reduce: a custom program, with . or \$state, and \$event" {
     put a '{"n":1}' '{"n":2}' '{"n":3}'
     run esdb-fold --reduce '.sum += $event.data.n | .versions += [$event.version]' a
     assert_output '{"sum":6,"versions":[0,1,2]}'
@@ -328,7 +328,7 @@ esdb-fold: --init and a snapshot are mutually exclusive; --no-snapshot ignores t
 {"stream_id":"b","version":0,"events":1,"state":7}'
 }
 
-@test "--reduce: mistakes are named, with the event" {
+@test "--reduce: errors are named, with the event" {
     put a '{"n":1}' '{"n":"x"}' '{"n":3}'
     run_split esdb-fold --reduce '. +' a
     assert_equal "$status" 2
@@ -384,7 +384,7 @@ esdb-fold: --init and a snapshot are mutually exclusive; --no-snapshot ignores t
     done
 }
 
-@test "--reduce goes on from the snapshots of the same program" {
+@test "--reduce continues from snapshots of the same program" {
     put a '{"n":1}' '{"n":2}'
     esdb-fold --reduce '. + $event.data.n' --save-snapshot a
     put a '{"n":4}'
@@ -476,7 +476,7 @@ esdb-fold: --init and a snapshot are mutually exclusive; --no-snapshot ignores t
 }
 
 # The recipe of esdb(7); that of docs/state.md is run by 02-readme.bats.
-@test "sixteen race to decide on a folded state: never below nothing, each decision counts" {
+@test "sixteen processes decide on a folded state: it never goes negative, and each decision counts" {
     put item '{"left":{"$sum":40}}'
     sed -n '/^#!\/bin\/sh/,/^\.Ed/p' "$REPO/man/esdb.7" | sed '/^\.Ed/d; s/=100/=7/; s/|| status=/2>\/dev\/null &/' >reserve
     chmod +x reserve

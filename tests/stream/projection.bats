@@ -11,7 +11,7 @@ setup() {
 
 total='.[$event.stream_id] += $event.data.total'
 
-@test "--name goes on where it was, and needs its streams once" {
+@test "--name continues where it stopped, and needs its streams only once" {
     run esdb-fold --name totals --reduce "$total" 'order-*'
     assert_output '{"order-1":10,"order-2":20,"order-3":30}'
     assert_equal "$(esdb-sub info --json totals | jq -c '[.delivered, .lag]')" '[3,0]'
@@ -27,7 +27,7 @@ total='.[$event.stream_id] += $event.data.total'
     assert_equal "$(esdb-read --system --literal '$fold:totals' --count)" 2
 }
 
-@test "sums, counts and tagged values have names as well" {
+@test "sums, counts and tagged values can be projections too" {
     for n in 1 2; do
         assert_equal "$(esdb-fold --name sum --sum .data.total 'order-*')" $((n * 60))
         assert_equal "$(esdb-fold --name count --count '.data.total > 10' 'order-*')" $((n * 2))
@@ -56,7 +56,7 @@ esdb-fold: use the same options as before; --change discards the state and start
     assert_message 3 'esdb-fold: seen: is a subscription, not a projection'
 }
 
-@test "a projection is of all events: a time or a part is refused" {
+@test "a projection covers all events: a time or a partition is refused" {
     local option
     for option in '--since 2020-01-01' '--until 2020-01-01' '--as-of 1' '--as-of 2020-01-01' '--partition 1/2'; do
         # shellcheck disable=SC2086 # an option and its value
@@ -67,7 +67,7 @@ esdb-fold: use the same options as before; --change discards the state and start
     assert_failure
 }
 
-@test "a --change that failed leaves no state of what was selected before" {
+@test "a failed --change leaves no state of the previous selector" {
     esdb-append -q bad <<<'{"event_type":"Placed","data":{"total":[]}}'
     esdb-fold --name totals --reduce '. + $event.data.total' 'order-*'
     run esdb-fold --name totals --change --reduce '. + $event.data.total' --all
@@ -87,7 +87,7 @@ esdb-fold: use the same options as before; --change discards the state and start
     assert_equal "$(esdb-tail --name totals --once | lines_of)" 1
 }
 
-@test "one process at a time goes on with a name" {
+@test "only one process at a time runs a projection" {
     esdb-fold --name totals --reduce "$total" 'order-*'
     mkfifo hold
     esdb-tail --name totals --ack stdin <hold >/dev/null &

@@ -54,7 +54,7 @@ versions() {
     save 9
 }
 
-@test "a stream that is not there: status 4, exact message, for save, load, list" {
+@test "a missing stream is status 4, with the exact message, for save, load and list" {
     run_split esdb-snapshot save --version 0 nothing <<<1
     assert_message 4 'esdb-snapshot: nothing: no such stream'
     run_split esdb-snapshot load nothing
@@ -73,7 +73,7 @@ versions() {
     assert_message 2 'esdb-snapshot: $meta:orders-1: is a system stream'
 }
 
-@test "unknown options, missing and foreign ones, are usage errors" {
+@test "unknown, missing and inapplicable options are usage errors" {
     run_split esdb-snapshot save --version 0 --nonsense orders-1
     assert_message 2 "esdb-snapshot: unknown option --nonsense
 esdb-snapshot: try 'esdb-snapshot --help'"
@@ -117,7 +117,7 @@ esdb-snapshot: try 'esdb-snapshot --help'"
     assert_equal "$(versions)" '8 '
 }
 
-@test "list tells version, time, size, form and metadata" {
+@test "list shows version, time, size, format and metadata" {
     save 3 '{"a": [1, 2]}' -m by=me -m 'why=a "quoted" one'
     run esdb-snapshot list orders-1
     assert_equal "$(jq -c 'del(.epoch_us)' <<<"$output")" \
@@ -141,7 +141,7 @@ esdb-snapshot: try 'esdb-snapshot --help'"
     assert_output "$state"
 }
 
-@test "any bytes: as they were, compressed when that helps" {
+@test "arbitrary bytes are kept exactly, and compressed when that helps" {
     head -c 100000 /dev/urandom >random
     yes 'all work and no play' | head -c 1000000 >dull
     esdb-snapshot save -q --version 1 orders-1 <random
@@ -155,7 +155,7 @@ esdb-snapshot: try 'esdb-snapshot --help'"
     esdb-verify >/dev/null
 }
 
-@test "JSON kept as bytes with --raw; what begins like JSON and is none is refused" {
+@test "--raw keeps JSON as bytes; invalid input that looks like JSON is refused" {
     save 1 '{ "a" : 1 }' --raw
     run esdb-snapshot load orders-1
     assert_output '{ "a" : 1 }'
@@ -208,7 +208,7 @@ esdb-snapshot: try 'esdb-snapshot --help'"
     assert_failure 4
 }
 
-@test "delete: one, all; what is not there is status 4" {
+@test "delete: one or all; a missing snapshot is status 4" {
     for v in 1 2 3; do save $v; done
     run esdb-snapshot delete --at 3 orders-1
     assert_output '{"stream_id":"orders-1","deleted":1}'
@@ -235,7 +235,7 @@ esdb-snapshot: try 'esdb-snapshot --help'"
     assert_output '{"stream_id":"orders-1","deleted":0}'
 }
 
-@test "--as-of: the snapshots that were there then" {
+@test "--as-of shows the snapshots of that time" {
     save 2
     esdb-snapshot delete -q orders-1
     save 3
@@ -251,7 +251,7 @@ esdb-snapshot: try 'esdb-snapshot --help'"
     assert_output '{"v":3}'
 }
 
-@test "snapshots go with their stream and come back with it" {
+@test "snapshots are deleted and undeleted with their stream" {
     save 5
     esdb-stream delete orders-1
     run_split esdb-snapshot load orders-1
@@ -263,7 +263,7 @@ esdb-snapshot: try 'esdb-snapshot --help'"
     assert_output '{"v":5}'
 }
 
-@test "what was saved while a stream was deleted in part goes when it is undeleted" {
+@test "a snapshot saved while a stream was partly deleted is hidden after undelete" {
     save 5 '"all"'
     esdb-stream delete orders-1
     events 2 orders-1 | esdb-append -q
@@ -301,7 +301,7 @@ esdb-snapshot: try 'esdb-snapshot --help'"
     echo 1 | esdb-snapshot save -q --version 3 a
 }
 
-@test "a foreign event among the snapshots is passed over" {
+@test "a foreign event among the snapshots is skipped" {
     save 5
     echo '{"event_type":"$snapshot-saved","stream_id":"$snapshot:orders-1","data":{"v":99},"metadata":{"version":99}}' |
         esdb-append -q --preserve --system
@@ -320,7 +320,7 @@ forged() {
         esdb-append -q --preserve --system
 }
 
-@test "a snapshot that is not what it says it is: status 5, by name; the events are still folded without it" {
+@test "an invalid snapshot is named, with status 5; the events are still folded without it" {
     printf '{"n":"%300s' x | zstd -q -o no-json --stream-size=306
     printf '{"n": "%300s"}' x | zstd -q -o spaced --stream-size=309
     printf '{"n":"%300s"}' x | zstd -q -o good --stream-size=308
@@ -342,7 +342,7 @@ forged() {
     assert_output "$(printf '{"n":"%300s"}' x)"
 }
 
-@test "sixteen save at once: each is there" {
+@test "sixteen concurrent saves all succeed" {
     local pids=()
     events 10 orders-1 | esdb-append -q
     for i in $(seq 16); do
@@ -377,7 +377,7 @@ forged() {
     esdb-verify >/dev/null
 }
 
-@test "esdb-append and esdb-read decompress segments; they have no compressor in them" {
+@test "esdb-append and esdb-read can decompress segments, but contain no compressor" {
     skip_if_variant
     for tool in esdb-append esdb-read; do
         run bash -c "nm '$BUILD_DIR/bin/$tool' | grep -ciE 'ZSTD_(create|free)CCtx|ZSTD_compress'"

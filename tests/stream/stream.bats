@@ -31,7 +31,7 @@ names() {
     assert_equal "$(names)" 'orders-1 orders-2 '
 }
 
-@test "--literal and \\ take wildcards for themselves" {
+@test "--literal and \\ disable wildcards" {
     events 1 'axb' | esdb-append -q
     run esdb-stream list 'a*b'
     assert_equal "$(names)" 'a*b axb '
@@ -41,7 +41,7 @@ names() {
     assert_equal "$(names)" 'a*b '
 }
 
-@test "list of nothing is empty; --exit-status makes it status 4" {
+@test "an empty list is status 0, or 4 with --exit-status" {
     run esdb-stream list 'none-*'
     assert_success
     assert_output ''
@@ -106,7 +106,7 @@ names() {
     assert_equal "$(jq '.first_epoch_us <= .last_epoch_us' <<<"$output")" true
 }
 
-@test "info goes on after a missing stream, and ends with status 4" {
+@test "info continues after a missing stream, and exits with status 4" {
     run_split esdb-stream info none orders-2
     assert_equal "$status" 4
     assert_equal "$(jq -r .stream_id <<<"$output")" orders-2
@@ -143,7 +143,7 @@ names() {
     assert_output 1
 }
 
-@test "a terminal gets a table, and --json lines all the same" {
+@test "a terminal gets a table, unless --json is given" {
     run script -qec 'esdb-stream list' /dev/null
     assert_success
     assert_output --regexp 'events +first +last +stream'
@@ -154,7 +154,7 @@ names() {
     assert_output --regexp 'versions +0\.\.2'
 }
 
-@test "the first line comes at once" {
+@test "the first line is printed immediately" {
     mkfifo pipe
     seq 1 20000 | awk '{printf "{\"stream_id\":\"z-%d\",\"event_type\":\"T\"}\n", $1}' | esdb-append -q
     esdb-stream list >pipe &
@@ -164,7 +164,7 @@ names() {
     wait "$reader" || true
 }
 
-@test "usage mistakes are named" {
+@test "usage errors are named" {
     run_split esdb-stream
     assert_equal "$status" 2
     assert_regex "$stderr" '^esdb-stream: missing action'

@@ -191,7 +191,7 @@ depth    3
 cycle    none'
 }
 
-@test "effects are found behind 10,000 events of a stream" {
+@test "effects are found after 10,000 events of a stream" {
     {
         event first '' big
         events 12000 big
@@ -261,7 +261,7 @@ cycle    none'
     assert_output 'orphan child'
 }
 
-@test "no way from one event to another is status 4; a broken chain leaves it open" {
+@test "no path between two events is status 4; a broken chain makes it unknown" {
     order
     run_split esdb-trace path mailed closed
     assert_message 4 'esdb-trace: mailed is no cause of closed'
@@ -279,7 +279,7 @@ cycle    none'
 esdb-trace: placed is no known cause of orphan'
 }
 
-@test "what is not there is status 4" {
+@test "a missing event is status 4" {
     order
     for command in effects effects\ --all cause chain ancestors graph\ --by=event topo\ --by=event; do
         # shellcheck disable=SC2086
@@ -302,7 +302,7 @@ esdb-trace: placed is no known cause of orphan'
     assert_message 4 ''
 }
 
-@test "correlated and actor print in order of positions, either way, as many as wanted" {
+@test "correlated and actor print in order of positions, in either direction, up to a limit" {
     order
     ids correlated request-17
     assert_success
@@ -315,7 +315,7 @@ esdb-trace: placed is no known cause of orphan'
     assert_output shipped
 }
 
-@test "-n and -r go with every command that prints events" {
+@test "-n and -r work with every command that prints events" {
     order
     ids chain closed -r
     assert_output 'closed shipped paid placed'
@@ -346,7 +346,7 @@ esdb-trace: placed is no known cause of orphan'
     assert_output $'0\tplaced\n1\tpaid'
 }
 
-@test "the graph of a correlation holds its events; causes elsewhere are told apart from missing ones" {
+@test "the graph of a correlation has its events; external causes are distinguished from missing ones" {
     {
         event outer ''
         CORRELATION=c event one '"outer"'
@@ -374,7 +374,7 @@ esdb-trace: placed is no known cause of orphan'
     assert_output 'two three'
 }
 
-@test "an id that is an event's and a correlation's is the event's, unless --by says so" {
+@test "an id of both an event and a correlation means the event, unless --by is given" {
     {
         event both ''
         CORRELATION=both event member '"both"'
@@ -418,7 +418,7 @@ esdb-trace: placed is no known cause of orphan'
 {"stream_id":"s4"}'
 }
 
-@test "ids are strings or numbers; null, true, objects and the like are none" {
+@test "ids are strings or numbers; null, true, objects and the like are ignored" {
     {
         event 42 '' s1
         event number 42 s1
@@ -551,7 +551,7 @@ esdb-trace: try 'esdb-trace --help'"
     done
 }
 
-@test "a damaged part is named, what is whole is printed, and the status is 5" {
+@test "damage is named, intact events are printed, and the status is 5" {
     new_store damaged --segment-size 64K
     {
         event root ''
