@@ -16,7 +16,7 @@ static const struct cmd_option options[] = {
 };
 static const struct cmd_option restore_options[] = {
     {0, "to", "WHEN", "restore up to a TIME, or up to the event at pos:N; default: everything", OPT_TO},
-    {0, "erasures", "STORE", "reapply the erasures that STORE has recorded since", OPT_ERASURES},
+    {0, "erasures", "STORE", "reapply the erasures and revocations that STORE has recorded since", OPT_ERASURES},
     {0, "salvage", NULL, "recover the intact events of a damaged backup or store", OPT_SALVAGE | CMD_NEWER},
     {0},
 };
@@ -103,6 +103,30 @@ static int check_restored(const char *backup, uint64_t end_position) {
     return rc == 1 ? 9 : rc < 0 ? cmd_report(rc, &err) : 0;
 }
 
+static int is_trusted_issuer(void *context, const struct esdb_access_entry *e) {
+    (void)context;
+    return !e->revoked;
+}
+
+/* Warns if the restored store accepts tokens, since it cannot know what was revoked after the backup. */
+static int check_revocations(const char *target) {
+    struct esdb_error err = {0};
+    esdb_access *access = NULL;
+    esdb *db = NULL;
+    int rc = esdb_open(target, ESDB_READ, &db, &err);
+    if (rc == 0)
+        rc = esdb_access_open(db, &access, &err);
+    if (rc == 0)
+        rc = esdb_access_list(access, is_trusted_issuer, NULL, &err);
+    esdb_access_close(access);
+    esdb_close(db);
+    if (rc == 1)
+        cmd_message("warning: tokens and keys that were revoked after the backup are valid again in %s; "
+                    "repeat those revocations, or restore with --erasures STORE",
+                    target);
+    return rc < 0 ? cmd_report(rc, &err) : 0;
+}
+
 static int restore(struct request *q, const char *backup, const char *target) {
     struct esdb_backup_result r = {0};
     struct esdb_error err = {0};
@@ -110,6 +134,8 @@ static int restore(struct request *q, const char *backup, const char *target) {
     cmd_progress_begin(&q->progress, "restored");
     int rc = esdb_restore(backup, target, &q->to, &r, &err);
     int status = finish(q, rc, &r, &err);
+    if (status == 0 && !q->to.erasures)
+        status = check_revocations(target);
     return status == 0 && q->has_to ? check_restored(backup, r.end_position) : status;
 }
 

@@ -160,8 +160,8 @@ static void take(struct cmd_scavenge_request *q, const struct cmd_args *args, in
 
 /* Rejects rules for system streams: only events that newer ones have made obsolete are removed from them. */
 static void check_own(const struct cmd_scavenge_request *q, const char *pattern) {
-    static const char *const newest[] = {"$sub:", "$subpart:", "$link-def:"}, *const by_policy[] = {"$parked:",
-                                                                                                    "$snapshot:"};
+    static const char *const newest[] = {"$sub:", "$subpart:", "$link-def:", "$link-state:"};
+    static const char *const by_policy[] = {"$parked:", "$snapshot:"};
     bool keeps_newest = q->r.keep == 1 && !q->r.before_us && q->r.before_version == UINT64_MAX;
     if (pattern[0] != '$')
         return;
@@ -180,9 +180,9 @@ static void check_own(const struct cmd_scavenge_request *q, const char *pattern)
                                 pattern);
             return;
         }
-    cmd_usage_error(
-        "'%s': only the system streams $sub:, $subpart:, $link-def:, $parked: and $snapshot: can be scavenged",
-        pattern);
+    cmd_usage_error("'%s': only the system streams $sub:, $subpart:, $link-def:, $link-state:, $parked: and $snapshot: "
+                    "can be scavenged",
+                    pattern);
 }
 
 static void check(const struct cmd_scavenge_request *q, char *const *operands, int patterns) {

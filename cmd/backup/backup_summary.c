@@ -37,8 +37,8 @@ void cmd_backup_summary(const struct esdb_backup_result *r, const char *what, bo
                        r->copied, r->new_bytes, r->incremental ? "true" : "false", r->erased);
         return;
     }
-    cmd_out_printf(out, "%s: %" PRIu64 " events in %" PRIu64 " segment%s, %" PRIu64 " bytes (", what, r->end_position,
-                   r->segments, r->segments == 1 ? "" : "s", r->bytes);
+    cmd_out_printf(out, "%s: %" PRIu64 " positions in %" PRIu64 " segment%s, %" PRIu64 " bytes (", what,
+                   r->end_position, r->segments, r->segments == 1 ? "" : "s", r->bytes);
     const struct {
         uint64_t n;
         const char *how;

@@ -12,6 +12,7 @@ int cmd_through_open(struct cmd_through *t, esdb *db, const struct esdb_query *q
     if (cmd_as_of_time(&as_of_us) &&
         as_of_us < archived.until_us) /* the position at that time may be among removed events */
         archived.until_us = as_of_us;
+    t->range = archived;
     int rc = esdb_cursor_open(db, q, &t->store, err);
     if (rc == 0 && with_archive)
         rc = esdb_archive_open(db, where, ESDB_READ, &t->place, err);
@@ -63,8 +64,20 @@ int cmd_through_next(struct cmd_through *t, struct esdb_event *out, struct esdb_
     t->asked[i] = false;
     if (i == 0 && t->rc[1] == 0 && t->event[1].position == out->position)
         t->asked[1] = false; /* the same event */
-    t->left--;
+    if (--t->left == 0)      /* nothing beyond this event was asked for */
+        *(t->reverse ? &t->range.from_position : &t->range.to_position) = out->position;
     return 0;
+}
+
+/* Returns 9 after a message if archives are missing. */
+static int check_archives(const struct cmd_through *t) {
+    struct esdb_error err = {0};
+    int rc = t->range.limit > 0 ? esdb_archive_is_whole(t->place, &t->range, &err) : 0;
+    if (rc != 1)
+        return rc < 0 ? cmd_report(rc, &err) : 0;
+    cmd_out_flush(cmd_stdout());
+    cmd_message("%s", err.text);
+    return 9;
 }
 
 int cmd_through_report(const struct cmd_through *t) {
@@ -73,6 +86,6 @@ int cmd_through_report(const struct cmd_through *t) {
     if (!t->archive)
         return status;
     esdb_archive_cursor_explain(t->archive, &x);
-    int archived = cmd_report_failed_select(&x);
-    return status ? status : archived;
+    int archived = cmd_report_failed_select(&x), missing = check_archives(t);
+    return status ? status : archived ? archived : missing;
 }

@@ -12,6 +12,7 @@ struct cmd_through {
     int rc[2];                    /* the result of each source; 1: not fetched yet */
     bool asked[2], reverse;
     uint64_t left;
+    struct esdb_query range; /* of archived events that belong to the answer */
 };
 
 /* Opens both. where: as for esdb_archive_open. 0, or what esdb_cursor_open and the others return. */
@@ -21,7 +22,7 @@ int cmd_through_open(struct cmd_through *t, esdb *db, const struct esdb_query *q
 /* As esdb_cursor_next: in order of positions, each once. */
 int cmd_through_next(struct cmd_through *t, struct esdb_event *out, struct esdb_error *err);
 
-/* Reports whether the expression of --select failed on events. 0, or 8 after the message. */
+/* Reports events on which --select failed (8), and missing archives (9). Returns 0 or that status. */
 int cmd_through_report(const struct cmd_through *t);
 void cmd_through_close(struct cmd_through *t);
 

@@ -1,5 +1,7 @@
 /* scavenge_erase.c: esdb-scavenge --erase. */
+#include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "cmd/scavenge/scavenge.h"
 #include "format/limits.h"
@@ -52,6 +54,55 @@ static int erase_logged(esdb *db, const struct cmd_scavenge_request *q, const st
     return rc;
 }
 
+/* Returns whether the stream has a snapshot that covers all its versions below `before`. */
+static bool is_covered(esdb *db, struct esdb_text stream, uint64_t before) {
+    const struct esdb_snapshot_query q = {before - 1, UINT64_MAX, UINT64_MAX, true};
+    struct esdb_snapshot s;
+    int rc = esdb_snapshot_load(db, stream, &q, &s, NULL);
+    if (rc == 0)
+        esdb_snapshot_release(&s);
+    return rc == 0;
+}
+
+/* Warns if the stream had snapshots, and its state can no longer be computed without archives. */
+static void warn_if_uncovered(esdb *db, struct esdb_text stream) {
+    struct esdb_stream_info info, snapshots;
+    char name[FMT_STREAM_NAME_MAX + 16];
+    snprintf(name, sizeof name, "$snapshot:%.*s", (int)stream.len, stream.at);
+    if (esdb_stream_info(db, stream, &info, NULL) == 0 && info.first_version > 0 &&
+        esdb_stream_info(db, cmd_text(name), &snapshots, NULL) == 0 && !is_covered(db, stream, info.first_version))
+        cmd_message("warning: %.*s: no snapshot is left of the events before version %llu; if they were archived, "
+                    "esdb-fold --with-archive --save-snapshot makes a new one",
+                    (int)stream.len, stream.at, (unsigned long long)info.first_version);
+}
+
+/* Checks the streams in which events were erased from a position on. */
+static void check_snapshots(esdb *db, uint64_t position) {
+    const struct esdb_text all = cmd_text("$meta:*"), type = cmd_text("$event-erased");
+    const size_t prefix = all.len - 1;
+    char last[FMT_STREAM_NAME_MAX];
+    struct esdb_text stream = {last, 0};
+    struct esdb_query q;
+    struct esdb_event e;
+    esdb_cursor *c;
+    esdb_query_init(&q);
+    q.streams = &all;
+    q.types = &type;
+    q.stream_count = q.type_count = 1;
+    q.from_position = position;
+    if (esdb_cursor_open(db, &q, &c, NULL) < 0)
+        return;
+    while (esdb_cursor_next(c, &e, NULL) == 0) {
+        const char *name = e.stream_id.at + prefix;
+        size_t len = e.stream_id.len - prefix;
+        if (len == stream.len && memcmp(name, last, len) == 0)
+            continue;
+        memcpy(last, name, stream.len = len);
+        warn_if_uncovered(db, stream);
+    }
+    esdb_cursor_close(c);
+}
+
 int cmd_erase_events(esdb *db, esdb_archive *const places[2], const struct cmd_scavenge_request *q, int *status,
                      struct esdb_error *err) {
     struct esdb_text *ids = cmd_alloc(q->id_count * sizeof *ids);
@@ -63,7 +114,10 @@ int cmd_erase_events(esdb *db, esdb_archive *const places[2], const struct cmd_s
         if (q->source && ids[i].len > FMT_EVENT_ID_MAX && esdb_cloudevent_id(source_of(q), ids[i], made[i], NULL) == 0)
             ids[i] = cmd_text(made[i]);
     }
-    int rc = erase_logged(db, q, ids, NULL, found, err);
+    uint64_t begin = 0;
+    int rc = esdb_end_position(db, &begin, err);
+    if (rc == 0)
+        rc = erase_logged(db, q, ids, NULL, found, err);
     for (int i = 0; rc == 0 && i < 2 && places[i]; i++) {
         int failed = erase_archived(places[i], q, ids, archived);
         *status = failed ? failed : *status;
@@ -75,6 +129,8 @@ int cmd_erase_events(esdb *db, esdb_archive *const places[2], const struct cmd_s
             missing = true;
             cmd_message("%s: no such event", q->ids[i]);
         }
+    if (rc == 0)
+        check_snapshots(db, begin);
     *status = missing ? 4 : *status;
     free(ids);
     free(made);

@@ -8,6 +8,7 @@
  *   archive_note.c       records in the store where archives are kept
  *   archive_cut.c        archives what scavenging removes, and erases events in archives
  *   archive_read.c       lists archives, and reads their events with a cursor
+ *   archive_check.c      finds archives that are missing
  *   archive_fold.c       feeds archived events to a fold
  *   archive_restore.c    appends archived events to a log again */
 #ifndef ES_ARCHIVE_H

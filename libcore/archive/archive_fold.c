@@ -8,7 +8,11 @@ static int open_cursor(const struct es_fold_archive *a, const struct esdb_query 
     shown.flags |= ESDB_AS_SHOWN;
     if (a->until_us < shown.until_us)
         shown.until_us = a->until_us;
-    int rc = esdb_archive_cursor_open(a->source, &shown, &c, err);
+    int rc = esdb_archive_is_whole(a->source, &shown, err);
+    if (rc == 1)
+        rc = ESDB_EINCOMPLETE;
+    if (rc == 0)
+        rc = esdb_archive_cursor_open(a->source, &shown, &c, err);
     *out = c;
     return rc;
 }

@@ -27,6 +27,7 @@
 #include "libcore/log/read_horizon.h"
 #include "libcore/log/shared_head.h"
 #include "libcore/retention/replay_erasures.h"
+#include "libcore/token/access.h"
 
 struct restore {
     esdb *from;
@@ -291,7 +292,12 @@ static int open_once(struct restore *x) {
     return rc;
 }
 
-/* Applies the erasures that were recorded later, in the rest of the backup or in another store. */
+static int take_decisions(struct restore *x, esdb *from, esdb *db, bool *changed) {
+    int rc = es_erasures_take(from, db, &x->r.erased, changed, x->err);
+    return rc == 0 ? es_revocations_take(from, db, x->err) : rc;
+}
+
+/* Applies the erasures and revocations that were recorded later, in the rest of the backup or in another store. */
 static int erase_again(struct restore *x) {
     struct esdb_compaction c;
     bool changed = false;
@@ -300,11 +306,13 @@ static int erase_again(struct restore *x) {
     if (rc < 0)
         return rc;
     if (x->cuts)
-        rc = es_erasures_take(x->from, db, &x->r.erased, &changed, x->err);
+        rc = take_decisions(x, x->from, db, &changed);
+    if (rc == 0 && x->cuts)
+        rc = es_truncations_take(x->from, db, x->err);
     if (rc == 0 && x->o->erasures) {
         rc = esdb_open(x->o->erasures, ESDB_READ, &other, x->err);
         if (rc == 0) {
-            rc = es_erasures_take(other, db, &x->r.erased, &changed, x->err);
+            rc = take_decisions(x, other, db, &changed);
             esdb_close(other);
         }
     }

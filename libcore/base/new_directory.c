@@ -206,6 +206,7 @@ static int found_one(void *context, const char *name) {
 }
 
 int es_new_directory_existing(const struct es_new_directory *n, struct esdb_error *err) {
+    struct stat st;
     int dir = es_opendirat(n->parent, n->name);
     if (dir == -ENOENT)
         return dir;
@@ -214,6 +215,9 @@ int es_new_directory_existing(const struct es_new_directory *n, struct esdb_erro
     if (dir < 0)
         return es_fail(err, dir, "%s", n->path);
     int rc = refuse_foreign(n, dir, n->name, err);
+    if (rc == 0 && es_fstatat(dir, "lost+found", &st) == 0) /* the root of a file system, which cannot be replaced */
+        rc = es_fail(err, ESDB_EUSAGE, "%s: contains lost+found; if it is a mount point, use a directory inside it",
+                     n->path);
     if (rc == 0)
         rc = es_list_all(dir, ".", found_one, NULL);
     if (rc == 1)

@@ -27,7 +27,16 @@ ESDB_API int esdb_past_is_whole(esdb *db, const struct esdb_query *q, struct esd
  * except for erased events. Returns as esdb_past_is_whole(). */
 ESDB_API int esdb_restorable(esdb *db, uint64_t end_position, struct esdb_error *err);
 
+/* Checks whether a reader that continues at q->from_position has been overtaken by retention. 0: no. 1: events of the
+ * query's streams at or after that position were removed; err->text names the first such stream. Filters by type or
+ * content are not considered, nor is what version 0.1 removed. */
+ESDB_API int esdb_overtaken(esdb *db, const struct esdb_query *q, struct esdb_error *err);
+
 struct esdb_archive;
+
+/* Checks, by their keys, whether the archives contain everything that the store has archived of the query's streams and
+ * ranges. 0: yes. 1: no; err->text names the first missing versions. */
+ESDB_API int esdb_archive_is_whole(struct esdb_archive *a, const struct esdb_query *q, struct esdb_error *err);
 
 /* Like esdb_past_is_whole(), but counts archived events as present. a may be NULL. */
 ESDB_API int esdb_past_is_whole_archived(esdb *db, struct esdb_archive *a, const struct esdb_query *q,

@@ -68,7 +68,7 @@ static struct esdb_text meta_name(struct esdb_text stream, char room[FMT_STREAM_
 }
 
 static bool has_no_life(struct esdb_text stream) {
-    return stream.len == 0 || stream.at[0] == '$' || stream.len > FMT_STREAM_ID_MAX;
+    return stream.len == 0 || (stream.at[0] == '$' && !es_is_link_stream(stream)) || stream.len > FMT_STREAM_ID_MAX;
 }
 
 /* Finds the newest event that records a life, in any segment. ESDB_ENOTFOUND: there is none. */

@@ -10,6 +10,13 @@
 #include "libcore/index/segment_view.h"
 #include "libcore/log/recover.h"
 
+#define ES_LINK_PREFIX "$link:"
+
+/* Returns whether a stream holds the copies of a link. Unlike other system streams, it can be truncated. */
+static inline bool es_is_link_stream(struct esdb_text stream) {
+    return stream.len >= sizeof ES_LINK_PREFIX && memcmp(stream.at, ES_LINK_PREFIX, sizeof ES_LINK_PREFIX - 1) == 0;
+}
+
 /* ---- one stream ---- */
 
 /* The life of one stream. All zero, except that meta_version is -1: nothing was ever deleted. */
@@ -105,7 +112,8 @@ struct es_truncation {
     struct esdb_text stream;
     uint64_t from; /* the expected first visible version: if older ones are visible by now, nothing is truncated */
     uint64_t before;
-    bool passed; /* result: nothing was truncated, for that reason or because the stream no longer exists */
+    bool archived; /* the events were written to an archive */
+    bool passed;   /* result: nothing was truncated, for that reason or because the stream no longer exists */
 };
 
 /* Truncates streams, a thousand per frame. Errors as for esdb_stream_truncate: some streams may be done. */

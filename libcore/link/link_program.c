@@ -10,8 +10,6 @@
 #include "format/utf8.h"
 #include "libcore/base/json_put.h"
 
-#define ORIGIN_KEY "link_source"
-
 /* ---- the program ---- */
 
 /* A newline ends each part, since it may end with a comment. */
@@ -59,8 +57,9 @@ int es_link_program_open(const esdb_link *l, struct es_jq **out, struct esdb_err
 
 int es_link_put_origin(struct es_buffer *out, const struct esdb_event *e) {
     struct esdb_text origin;
-    if (es_link_has_prefix(e->stream_id, ES_LINK_PREFIX) && e->metadata.at &&
-        fmt_json_member(e->metadata, es_link_text(ORIGIN_KEY), &origin) && origin.len > 2 && origin.at[0] == '{')
+    if (es_is_link_stream(e->stream_id) && e->metadata.at &&
+        fmt_json_member(e->metadata, es_link_text(ES_LINK_ORIGIN_KEY), &origin) && origin.len > 2 &&
+        origin.at[0] == '{')
         return es_buffer_add(out, origin.at, origin.len);
     bool failed = es_put_text(out, "{\"stream_id\":") || es_put_string(out, e->stream_id) ||
                   es_put_member(out, "version", e->version) || es_put_member(out, "position", e->position) ||
@@ -98,11 +97,11 @@ static struct esdb_text put_metadata(struct es_buffer *scratch, const struct fmt
     es_put_text(scratch, "{");
     fmt_json_walk_init(&w, is_given(given) ? (struct esdb_text){given->at, given->len} : es_link_text("{}"));
     while (fmt_json_next_member(&w, &key, &value))
-        if (!fmt_json_string_equal(key, es_link_text(ORIGIN_KEY))) {
+        if (!fmt_json_string_equal(key, es_link_text(ES_LINK_ORIGIN_KEY))) {
             es_buffer_add(scratch, key.at, (size_t)(value.at + value.len - key.at));
             es_put_text(scratch, ",");
         }
-    es_put_text(scratch, "\"" ORIGIN_KEY "\":");
+    es_put_text(scratch, "\"" ES_LINK_ORIGIN_KEY "\":");
     es_buffer_add(scratch, origin.at, origin.len);
     es_put_text(scratch, "}");
     return (struct esdb_text){(char *)scratch->at + begin, scratch->len - begin};
@@ -170,7 +169,7 @@ int es_link_add_copy(esdb_batch *b, const esdb_link *l, const struct es_link_sou
     struct fmt_envelope output;
     struct esdb_error why;
     scratch->len = 0;
-    if (es_buffer_reserve(scratch, answer.len + s->origin.len + sizeof "{,\"" ORIGIN_KEY "\":}") < 0)
+    if (es_buffer_reserve(scratch, answer.len + s->origin.len + sizeof "{,\"" ES_LINK_ORIGIN_KEY "\":}") < 0)
         return es_fail(err, -ENOMEM, "%s", l->name);
     int rc = scan_answer(answer, scratch, &output, reason);
     if (rc == ES_LINK_COPIED)

@@ -43,9 +43,7 @@ int es_adopt_directory(const esdb *db, int dir) {
     return rc == 0 ? es_set_mode(dir, (st.st_mode & 07777) | 0700) : rc;
 }
 
-/* Removes a temporary file that a dead process has left. ESDB_EUNAVAILABLE: its creator is alive; the lock file that
- * should have excluded one of the two was removed or replaced. */
-static int remove_left(int dir, const char *temporary) {
+int es_remove_abandoned(int dir, const char *temporary) {
     struct stat own, named;
     int fd = es_openat_stat(dir, temporary, O_RDONLY, 0, &own);
     if (fd == -ENOENT)
@@ -61,7 +59,7 @@ static int remove_left(int dir, const char *temporary) {
 /* Creates and locks a temporary file, so that no other process writes to it or removes it until it has its final
  * name. */
 static int create_locked(const esdb *db, int dir, const char *temporary) {
-    int rc = remove_left(dir, temporary);
+    int rc = es_remove_abandoned(dir, temporary);
     int fd = rc < 0 ? rc : es_openat(dir, temporary, O_RDWR | O_CREAT | O_EXCL, db->mode);
     if (fd == -EEXIST)
         return ESDB_EUNAVAILABLE;

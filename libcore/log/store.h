@@ -173,6 +173,10 @@ int es_adopt_directory(const esdb *db,
  * unchanged. Returns 0 or -errno. */
 int es_make_folder(const esdb *db, const char *name, int *out);
 
+/* Removes a temporary file that es_create_durably() left in a process that died. ESDB_EUNAVAILABLE: its creator is
+ * alive; the lock file that should have excluded one of the two was removed or replaced. */
+int es_remove_abandoned(int dir, const char *temporary);
+
 /* Creates path durably: temporary name in the same directory, written by `fill`, fsync, rename, fsync of the
  * directory. */
 int es_create_durably(const esdb *db, int dir, const char *path, int (*fill)(void *context, int fd), void *context);

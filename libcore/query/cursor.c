@@ -7,12 +7,14 @@
 #include "libcore/filter/filter.h"
 #include "libcore/filter/jq_filter.h"
 #include "libcore/filter/stream_filter.h"
+#include "libcore/index/copy_source.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/log/moved.h"
 #include "libcore/log/shared_head.h"
 #include "libcore/query/hidden.h"
 #include "libcore/query/key_scan.h"
 #include "libcore/query/merge.h"
+#include "libcore/query/removals.h"
 #include "libcore/query/scan.h"
 
 #define WAIT_SLICE_MS 1000 /* the longest sleep, in case a wake-up was missed */
@@ -39,14 +41,16 @@ struct esdb_cursor {
     struct es_stream_filter streams;
     struct es_filter filter;
     struct es_life *life;    /* owned; a merge handles deletions itself, but not erasures */
-    struct es_life *present; /* owned; with as_of: the present life, because erasures apply to the past too */
+    struct es_life *present; /* owned; with as_of: the present life, since what is erased is hidden in the past too */
     uint64_t from_position, to_position, from_version, to_version, since_us, until_us;
-    uint64_t life_end; /* ignore deletions from this position on */
-    uint64_t left;     /* remaining number of events to return */
-    uint64_t step_max; /* maximum number of events examined per call; UINT64_MAX: unlimited */
-    uint64_t stepped;  /* examined by this call */
-    uint64_t late_ms;  /* when this call must end; 0: not set yet */
-    uint64_t seen;     /* everything before this position was considered (forwards) */
+    uint64_t life_end;   /* ignore deletions from this position on */
+    uint64_t left;       /* remaining number of events to return */
+    uint64_t step_max;   /* maximum number of events examined per call; UINT64_MAX: unlimited */
+    uint64_t stepped;    /* examined by this call */
+    uint64_t late_ms;    /* when this call must end; 0: not set yet */
+    uint64_t seen;       /* everything before this position was considered (forwards) */
+    uint64_t first_end;  /* the end of the store when the cursor was opened */
+    uint64_t checked_us; /* segments rewritten up to this time have not overtaken the cursor */
     struct es_merge merge;
     struct es_key_scan keys;
     struct es_scan scan;
@@ -109,6 +113,8 @@ static int open_merge(struct esdb_cursor *c, const struct es_visible *v, const s
                                     .reverse = c->flags & ESDB_REVERSE};
     int rc = es_merge_init(&c->merge, c->db, names, count, &range, v, err);
     bool by_event = c->merge.erased || c->merge.damage.code != 0; /* with damage, a merge may not know all deletions */
+    for (size_t i = 0; i < count; i++)                            /* copies are hidden with their sources */
+        by_event |= es_is_link_stream(names[i]);
     return rc == 0 && by_event ? open_life(c, v, err) : rc;
 }
 
@@ -159,9 +165,12 @@ static int choose(struct esdb_cursor *c, const struct es_visible *v, struct esdb
 
 static int begin(struct esdb_cursor *c, struct esdb_error *err) {
     struct es_visible v;
+    c->checked_us = c->flags & ES_MAY_SKIP ? UINT64_MAX : es_clock_us();
     int rc = es_visible(c->db, &v, err);
-    if (rc == 0)
-        rc = bound_by_time(c, &v, err);
+    if (rc < 0)
+        return rc;
+    c->first_end = v.end_position;
+    rc = bound_by_time(c, &v, err);
     c->seen = c->from_position;
     if (rc < 0 || c->state == DONE)
         return rc;
@@ -266,6 +275,31 @@ static int step(struct esdb_cursor *c, struct fmt_event *e, uint64_t *position, 
     return ESDB_END;
 }
 
+/* On reaching a segment that was compacted after the cursor was opened: ends with ESDB_EINCOMPLETE if retention has
+ * removed events that the cursor had yet to read. A merge notices this by their versions. */
+static int check_not_overtaken(struct esdb_cursor *c, struct esdb_error *err) {
+    uint64_t rewritten_us = c->state == SCAN   ? c->scan.rewritten_us
+                            : c->state == KEYS ? c->keys.rewritten_us
+                                               : c->back.rewritten_us;
+    if (rewritten_us <= c->checked_us)
+        return 0;
+    struct esdb_query unread = {.from_position = c->from_position,
+                                .to_position = c->to_position,
+                                .from_version = c->from_version,
+                                .to_version = c->to_version,
+                                .since_us = c->since_us,
+                                .until_us = c->until_us};
+    if (!(c->flags & ESDB_REVERSE))
+        unread.from_position = c->seen;
+    else if (c->explain.events_read > 0)
+        unread.to_position = c->seen > 1 ? c->seen - 2 : 0;
+    c->checked_us = rewritten_us;
+    int rc = es_removals_check(c->db, &c->streams, &unread, c->first_end, err);
+    if (rc == ESDB_EINCOMPLETE)
+        c->state = DONE;
+    return rc;
+}
+
 /* Everything wanted before `position` was returned. Events after the range were not examined. */
 static void pass_until(struct esdb_cursor *c, uint64_t position) {
     if (position > c->to_position)
@@ -295,13 +329,18 @@ static bool beyond(const struct esdb_cursor *c, const struct fmt_event *e, uint6
                                    : position > c->to_position || e->epoch_us > c->until_us;
 }
 
+static bool is_gone(const struct es_life *life, const struct fmt_event *e) {
+    return es_life_erased(life, e->stream_id, e->version) || es_life_first(life, e->stream_id) == UINT64_MAX;
+}
+
 static bool wanted(struct esdb_cursor *c, const struct fmt_event *e, uint64_t position) {
     if (position < c->from_position || position > c->to_position || e->version < c->from_version ||
         e->version > c->to_version || e->epoch_us < c->since_us || e->epoch_us > c->until_us ||
-        e->flags & FMT_EVENT_ERASED || (c->present && es_life_erased(c->present, e->stream_id, e->version)))
+        e->flags & FMT_EVENT_ERASED || (c->present && is_gone(c->present, e)))
         return false;
     return (c->state == MERGE || es_stream_filter_wants(&c->streams, e->stream_id)) &&
-           !es_life_hides(c->life, e->stream_id, e->version);
+           !es_life_hides(c->life, e->stream_id, e->version) &&
+           !es_life_hides_copy(c->present ? c->present : c->life, e);
 }
 
 /* Returns whether this call has done enough for now. A single event can take long: a --select program, a slow disk. */
@@ -324,7 +363,9 @@ static int next_candidate(void *context, struct esdb_event *out, enum es_verdict
         uint64_t position;
         if (is_enough(c))
             return ESDB_PAUSED;
-        int rc = step(c, &e, &position, err);
+        int rc = step(c, &e, &position, err), overtaken = rc < 0 ? 0 : check_not_overtaken(c, err);
+        if (overtaken < 0)
+            return overtaken;
         if (rc == ESDB_END) {
             rc = at_end(c, err);
             if (rc == 0)

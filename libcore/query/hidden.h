@@ -1,4 +1,4 @@
-/* hidden.h: a flag of struct esdb_query, and of struct esdb_lookup, that the library alone sets. */
+/* hidden.h: flags of struct esdb_query, and of struct esdb_lookup, that the library alone sets. */
 #ifndef ES_HIDDEN_H
 #define ES_HIDDEN_H
 
@@ -9,5 +9,8 @@
 
 /* Returns the flags for a cursor that reads an event of this one again. */
 unsigned es_cursor_flags_again(const esdb_cursor *c);
+
+/* No ESDB_EINCOMPLETE when retention overtakes a scan: for readers that use only some of the streams they select. */
+#define ES_MAY_SKIP (1u << 30)
 
 #endif

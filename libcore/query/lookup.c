@@ -5,6 +5,7 @@
 
 #include "format/checksum.h"
 #include "format/limits.h"
+#include "libcore/index/copy_source.h"
 #include "libcore/query/hidden.h"
 
 static const struct esdb_text members[] = {
@@ -236,7 +237,8 @@ static int read_event(struct esdb_lookup *l, struct es_view *v, uint32_t ordinal
     if (rc < 0)
         return note(l, rc, &wrong, err);
     if ((e.stream_id.len && e.stream_id.at[0] == '$' && !(l->flags & ESDB_WITH_SYSTEM)) || e.flags & FMT_EVENT_ERASED ||
-        (!(l->flags & ES_WITH_HIDDEN) && es_life_hides(l->life, e.stream_id, e.version)))
+        (!(l->flags & ES_WITH_HIDDEN) &&
+         (es_life_hides(l->life, e.stream_id, e.version) || es_life_hides_copy(l->life, &e))))
         return ESDB_ENOTFOUND;
     *out = (struct esdb_event){.position = v->seg->header.first_position + ordinal,
                                .version = e.version,

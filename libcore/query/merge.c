@@ -115,7 +115,7 @@ static int reader_init(struct es_stream_reader *r, struct esdb_text name, struct
         free(places);
         return rc;
     }
-    r->erased = life.erased.len > 0 || present.erased.len > 0;
+    r->erased = life.erased.len > 0 || present.erased.len > 0 || present.closed;
     if (life.first_version > r->range.from_version)
         r->range.from_version = life.first_version;
     r->places = realloc(places, (count + 1) * sizeof *places);

@@ -92,6 +92,8 @@ static int enter(struct es_scan *s, uint64_t name, struct esdb_error *err) {
     s->seg = seg;
     s->opened = !was_open || name == s->visible.segment; /* es_visible opens that one */
     s->segments++;
+    if (seg->header.rewritten_us > s->rewritten_us)
+        s->rewritten_us = seg->header.rewritten_us;
     return set_size(s, err);
 }
 
@@ -459,6 +461,8 @@ static int open_view(struct es_back_scan *s, struct esdb_error *err) {
         s->next = s->below - first;
     s->open = true;
     s->segments++;
+    if (s->view.seg->header.rewritten_us > s->rewritten_us)
+        s->rewritten_us = s->view.seg->header.rewritten_us;
     return 0;
 }
 

@@ -176,10 +176,10 @@ static int look(const struct past *p, struct esdb_error *err) {
 
 static int is_whole(esdb *db, esdb_archive *a, const struct esdb_query *q, bool but_erased, struct esdb_error *err) {
     struct past p = {.db = db, .q = q, .but_erased = but_erased};
-    bool compacted = false;
+    bool compacted = true; /* erased events are missing even before they are compacted */
     if (q->as_of == UINT64_MAX)
         return 0;
-    int rc = was_compacted(&p, &compacted, err);
+    int rc = but_erased ? was_compacted(&p, &compacted, err) : 0;
     if (rc < 0 || !compacted)
         return rc;
     rc = es_stream_filter_init(&p.filter, q, err);

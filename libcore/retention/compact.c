@@ -19,6 +19,7 @@
 #include "libcore/append/flat_combining.h"
 #include "libcore/append/roll.h"
 #include "libcore/base/os.h"
+#include "libcore/index/copy_source.h"
 #include "libcore/index/point_read.h"
 #include "libcore/index/sealed_index.h"
 #include "libcore/index/segment_view.h"
@@ -64,22 +65,6 @@ static int is_newest(struct compaction *c, struct esdb_text stream, uint64_t ver
     return rc == ESDB_ENOTFOUND ? 0 : rc;
 }
 
-/* Returns whether a system stream belongs to a permanently deleted stream. Its $meta: stream is removed last, because
- * until then it hides the remaining events. */
-static bool is_about_closed(const struct compaction *c, struct esdb_text name) {
-    static const struct esdb_text prefixes[] = {{"$snapshot:", 10}, {FMT_META_PREFIX, FMT_META_PREFIX_LEN}};
-    for (size_t i = 0; i < 1u + c->forgets; i++) {
-        struct esdb_text p = prefixes[i];
-        struct es_stream_life life;
-        if (name.len <= p.len || memcmp(name.at, p.at, p.len) != 0 || name.at[p.len] == '$')
-            continue;
-        es_life_find(c->life, (struct esdb_text){name.at + p.len, name.len - p.len}, &life);
-        if (life.closed)
-            return true;
-    }
-    return false;
-}
-
 /* Sets *out if newer events of the same system stream make this one obsolete. */
 static int is_superseded(struct compaction *c, struct esdb_text stream, uint64_t version, bool *out,
                          struct esdb_error *err) {
@@ -97,9 +82,9 @@ static int fate(void *context, const struct fmt_event *e) {
     struct es_stream_life life;
     bool newest = false;
     es_life_find(c->life, e->stream_id, &life);
-    if (life.closed || (e->stream_id.at[0] == '$' && is_about_closed(c, e->stream_id)))
+    if (life.closed || es_is_about_closed(c->life, c->forgets, e->stream_id))
         return ES_REMOVE;
-    if (e->stream_id.at[0] == '$') {
+    if (e->stream_id.at[0] == '$' && e->version >= life.truncated_before) {
         bool stale = false;
         int failed = is_superseded(c, e->stream_id, e->version, &newest, &c->problem);
         if (failed == 0 && !newest)
@@ -166,7 +151,7 @@ static int stream_changes(struct compaction *c, struct es_view *v, struct esdb_t
     struct es_stream_life life;
     bool newest = true, blank;
     es_life_find(c->life, name, &life);
-    *out = life.closed || (name.len > 0 && name.at[0] == '$' && is_about_closed(c, name));
+    *out = life.closed || es_is_about_closed(c->life, c->forgets, name);
     int rc = *out ? 0 : is_superseded(c, name, s->first_version, out, err);
     if (rc == 0 && !*out)
         rc = copies_change(c, v, name, s, out, err);
@@ -399,12 +384,14 @@ static int renew_derived(struct compaction *c, const uint64_t *names, size_t cou
 
 /* ---- all segments ---- */
 
-/* Removes ".NAME.log.tmp" of an interrupted compaction, because it may contain events that must disappear. */
+/* Removes the temporary files of an interrupted compaction, because they may contain what must disappear. */
 static int remove_left_over(void *context, const char *name) {
     const struct compaction *c = context;
     uint64_t segment;
     if (strlen(name) == 25 && name[0] == '.' && strcmp(name + 17, ".log.tmp") == 0 &&
         es_index_parse(name + 1, &segment) && segment < c->visible.segment)
+        es_remove_abandoned(c->db->log, name);
+    else if (es_is_temporary_index(name))
         es_unlinkat(c->db->log, name);
     return 0;
 }
@@ -523,7 +510,8 @@ static int forget_closed(struct compaction *c, const uint64_t *names, size_t cou
 static bool is_gone(void *context, const struct fmt_event *e) {
     const struct es_life *life = context;
     struct esdb_text stream = {e->stream_id.at, e->stream_id.len};
-    return es_life_first(life, stream) == UINT64_MAX || es_life_erased(life, stream, e->version);
+    return es_life_first(life, stream) == UINT64_MAX || es_life_erased(life, stream, e->version) ||
+           es_life_hides_copy(life, e);
 }
 
 static int compact(struct compaction *c, struct esdb_error *err) {
@@ -535,7 +523,7 @@ static int compact(struct compaction *c, struct esdb_error *err) {
     while (rc == 0 && count > 0 && names[count - 1] >= c->visible.segment)
         count--;
     if (rc == 0)
-        es_list_dir(c->db->dir, "log", remove_left_over, c);
+        es_list_all(c->db->dir, "log", remove_left_over, c);
     if (rc == 0)
         rc = es_combine_clear(c->db, err);
     if (rc == 0 && c->life)

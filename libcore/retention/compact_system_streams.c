@@ -18,6 +18,7 @@ static const struct {
 } kinds[] = {{{ES_SUB_PREFIX, ES_SUB_PREFIX_LEN}, STATES},
              {{ES_SUB_PART_PREFIX, sizeof ES_SUB_PART_PREFIX - 1}, NEWEST},
              {{"$link-def:", 10}, NEWEST},
+             {{"$link-state:", 12}, NEWEST},
              {{"$import:", 8}, NEWEST},
              {{ES_FOLD_PREFIX, ES_FOLD_PREFIX_LEN}, NEWEST},
              {{ES_PARKED_PREFIX, ES_PARKED_PREFIX_LEN}, BY_POLICY},
@@ -196,4 +197,21 @@ int es_superseded_count(struct es_superseded *s, struct es_view *v, uint64_t end
 void es_superseded_release(struct es_superseded *s) {
     free(s->policies);
     *s = (struct es_superseded){0};
+}
+
+/* Returns whether the name consists of the prefix and the name of a permanently deleted stream. */
+static bool names_closed(const struct es_life *life, struct esdb_text name, const char *prefix) {
+    size_t len = strlen(prefix);
+    return name.len > len && memcmp(name.at, prefix, len) == 0 && name.at[len] != '$' &&
+           es_life_first(life, (struct esdb_text){name.at + len, name.len - len}) == UINT64_MAX;
+}
+
+bool es_is_about_closed(const struct es_life *life, bool with_meta, struct esdb_text name) {
+    if (name.len == 0 || name.at[0] != '$')
+        return false;
+    if (names_closed(life, name, FMT_SNAPSHOT_PREFIX) || (with_meta && names_closed(life, name, FMT_META_PREFIX)))
+        return true;
+    if (memchr(name.at, '*', name.len) || memchr(name.at, '?', name.len) || memchr(name.at, '\\', name.len))
+        return false; /* as a policy, it also applies to other streams */
+    return names_closed(life, name, ES_POLICY_PREFIX) || names_closed(life, name, ES_POLICY_PREFIX FMT_SNAPSHOT_PREFIX);
 }

@@ -6,6 +6,7 @@
  *                           remains
  *   $subpart:K/N:NAME       keeps the newest state
  *   $link-def:NAME          keeps the newest definition
+ *   $link-state:NAME        keeps the newest checkpoint
  *   $import:NAME            keeps the newest state
  *   $fold:NAME              keeps the newest state
  *   $parked:NAME            removes what a policy for such names allows
@@ -14,6 +15,7 @@
 #define ES_SUPERSEDED_H
 
 #include "libcore/index/segment_view.h"
+#include "libcore/index/tombstones.h"
 #include "libcore/log/store.h"
 
 /* Zero-initialized. Caches the result for the last stream. */
@@ -40,5 +42,9 @@ bool es_superseded_prefix(size_t nth, struct esdb_text *out);
 int es_superseded_count(struct es_superseded *s, struct es_view *v, uint64_t end_position, uint64_t *count,
                         struct esdb_error *err);
 void es_superseded_release(struct es_superseded *s);
+
+/* Returns whether a stream holds snapshots or a policy of a permanently deleted stream or, with_meta, is its $meta:
+ * stream. That one is removed last, because until then it hides the remaining events. */
+bool es_is_about_closed(const struct es_life *life, bool with_meta, struct esdb_text name);
 
 #endif

@@ -14,8 +14,7 @@
 #include "libcore/stream/snapshot.h"
 #include "libcore/stream/subscription.h"
 
-#define PREFIX "$meta:$policy:"
-#define PREFIX_LEN (sizeof PREFIX - 1)
+#define PREFIX_LEN (sizeof ES_POLICY_PREFIX - 1)
 #define TYPE "$stream-policy"
 #define FOR_LOGS "for_logs" /* absent from policies of older versions, which always require a snapshot */
 
@@ -31,7 +30,7 @@ int esdb_policy_set(esdb *db, const struct esdb_policy *p, struct esdb_error *er
         return es_fail(err, ESDB_EINVALID, "a pattern must have 1 to %u bytes", FMT_STREAM_ID_MAX);
     if (p->pattern.at[0] == '$' && !begins(p->pattern, ES_PARKED_PREFIX) && !begins(p->pattern, FMT_SNAPSHOT_PREFIX))
         return es_fail(err, ESDB_EUSAGE, "%.*s: is a system stream", (int)p->pattern.len, p->pattern.at);
-    memcpy(name, PREFIX, PREFIX_LEN);
+    memcpy(name, ES_POLICY_PREFIX, PREFIX_LEN);
     memcpy(name + PREFIX_LEN, p->pattern.at, p->pattern.len);
     int len = snprintf(data, sizeof data, "{\"max_age_us\":%llu,\"max_count\":%llu,\"" FOR_LOGS "\":1}",
                        (unsigned long long)p->max_age_us, (unsigned long long)p->max_count);
@@ -85,7 +84,7 @@ static int read_all(esdb *db, struct es_buffer *list, struct es_buffer *names, s
                     struct esdb_error *err) {
     struct esdb_text *streams;
     size_t count;
-    int rc = es_stream_names(db, (struct esdb_text){PREFIX, PREFIX_LEN}, &streams, &count, err);
+    int rc = es_stream_names(db, (struct esdb_text){ES_POLICY_PREFIX, PREFIX_LEN}, &streams, &count, err);
     if (rc < 0)
         return rc;
     for (size_t i = 0; rc == 0 && i < count; i++)

@@ -9,4 +9,8 @@
  * has something to remove. ESDB_EUSAGE: they are different stores; errors of reading and of esdb_append. */
 int es_erasures_take(esdb *from, esdb *to, uint64_t *count, bool *changed, struct esdb_error *err);
 
+/* Truncates the streams of `to` whose first events are missing because `from` has truncated and removed them
+ * (replay_truncations.c). */
+int es_truncations_take(esdb *from, esdb *to, struct esdb_error *err);
+
 #endif

@@ -434,14 +434,20 @@ int esdb_plan_apply(esdb *db, esdb_plan *p, struct esdb_error *err) {
         rc = es_policies(db, &m.policies, &m.policy_count, &m.for_logs, err);
     if (rc == 0 && !p->r.ignore_subscriptions)
         rc = es_holds_load(db, &m.holds, err);
-    for (size_t i = 0; rc == 0 && i < count_of(p); i++) {
-        struct esdb_cut *cut = &cuts_of(p)[i];
-        rc = look_again(&m, cut, err);
-        if (rc == 0 && cut->before > cut->from)
-            t[count++] = (struct es_truncation){.stream = cut->stream_id, .from = cut->from, .before = cut->before};
-    }
+    for (size_t i = 0; rc == 0 && i < count_of(p); i++)
+        rc = look_again(&m, &cuts_of(p)[i], err);
     if (rc == 0)
         rc = archive_all(p, err);
+    for (size_t i = 0; rc == 0 && i < count_of(p); i++) {
+        struct esdb_cut *cut = &cuts_of(p)[i];
+        if (p->archive) /* archiving can take hours, in which a snapshot may be deleted */
+            rc = hold_for_snapshot(&m, cut, err);
+        if (cut->before < cut->from)
+            cut->before = cut->from;
+        if (cut->before > cut->from)
+            t[count++] = (struct es_truncation){
+                .stream = cut->stream_id, .from = cut->from, .before = cut->before, .archived = p->archive != NULL};
+    }
     if (rc == 0) {
         struct esdb_error why = {0};
         rc = es_streams_truncate(db, t, count, &why);

@@ -5,13 +5,16 @@
 #include <string.h>
 
 #include "format/json_path.h"
+#include "libcore/base/number.h"
 #include "libcore/index/stream_names.h"
+#include "libcore/index/tombstones.h"
 #include "libcore/query/one_event.h"
 #include "libcore/retention/retention.h"
 #include "libcore/stream/snapshot.h"
 
 #define TRIES 5
 #define SUB_PREFIX "$sub:"
+#define LINK_PREFIX "$link-def:"
 #define PART_PREFIX "$subpart:"
 
 static struct esdb_text member(struct esdb_text object, const char *key) {
@@ -22,15 +25,11 @@ static struct esdb_text member(struct esdb_text object, const char *key) {
 }
 
 static bool number(struct esdb_text value, uint64_t *out) {
-    uint64_t n = 0;
-    for (size_t i = 0; i < value.len; i++) {
-        uint64_t digit = (uint64_t)(value.at[i] - '0');
-        if (digit > 9 || n > (INT64_MAX - digit) / 10)
-            return false;
-        n = n * 10 + digit;
-    }
-    *out = n;
-    return value.len > 0;
+    uint64_t n;
+    bool valid = es_digits_parse(value, &n) && n <= INT64_MAX;
+    if (valid)
+        *out = n;
+    return valid;
 }
 
 static bool is_type(const struct esdb_event *e, const char *type) {
@@ -211,17 +210,62 @@ static int load_one(esdb *db, struct es_holds *h, struct esdb_text stream, struc
     return rc;
 }
 
-int es_holds_load(esdb *db, struct es_holds *out, struct esdb_error *err) {
+/* ---- links ----
+ *
+ * A link with a program holds events like a subscription with the name of its stream, even while it is stopped. */
+
+static int link_position(esdb *db, struct esdb_text link, uint64_t *out, struct esdb_error *err) {
+    char name[FMT_STREAM_NAME_MAX + 64];
+    esdb_cursor *cursor;
+    struct esdb_event e;
+    int len = snprintf(name, sizeof name, "$link-state:%.*s", (int)link.len, link.at);
+    int rc = es_one_event(db, (struct esdb_text){name, (size_t)len}, -1, &cursor, &e, err);
+    if (rc != 0)
+        return rc < 0 ? rc : 0;
+    (void)number(member(e.data, "position"), out);
+    esdb_cursor_close(cursor);
+    return 0;
+}
+
+static int load_link(esdb *db, struct es_holds *h, struct esdb_text stream, struct esdb_error *err) {
+    struct esdb_text link = {stream.at + sizeof LINK_PREFIX - 1, stream.len - (sizeof LINK_PREFIX - 1)};
+    struct es_hold hold = {.name_at = h->text.len, .name_len = sizeof ES_LINK_PREFIX - 1 + link.len};
+    esdb_cursor *cursor;
+    struct esdb_event e;
+    int rc = es_one_event(db, stream, -1, &cursor, &e, err);
+    if (rc != 0)
+        return rc < 0 ? rc : 0;
+    if (!is_type(&e, "$link-deleted") && member(e.data, "program").at) {
+        bool failed = es_buffer_add(&h->text, ES_LINK_PREFIX, sizeof ES_LINK_PREFIX - 1) ||
+                      es_buffer_add(&h->text, link.at, link.len) || add_streams(h, &hold, member(e.data, "selector"));
+        rc = failed ? -ENOMEM : link_position(db, link, &hold.position, err);
+        if (rc == 0)
+            rc = es_buffer_add(&h->hold, &hold, sizeof hold);
+    }
+    esdb_cursor_close(cursor);
+    return rc;
+}
+
+static int load_all(esdb *db, struct es_holds *h, const char *prefix,
+                    int (*load)(esdb *db, struct es_holds *h, struct esdb_text stream, struct esdb_error *err),
+                    struct esdb_error *err) {
     struct esdb_text *streams;
     size_t count;
-    *out = (struct es_holds){{0}, {0}};
-    int rc = es_stream_names(db, (struct esdb_text){SUB_PREFIX, sizeof SUB_PREFIX - 1}, &streams, &count, err);
+    int rc = es_stream_names(db, (struct esdb_text){prefix, strlen(prefix)}, &streams, &count, err);
     if (rc < 0)
         return rc;
     for (size_t i = 0; rc == 0 && i < count; i++)
-        rc = load_one(db, out, streams[i], err);
+        rc = load(db, h, streams[i], err);
     free(streams);
-    return rc == -ENOMEM ? es_fail(err, rc, "subscriptions") : rc;
+    return rc;
+}
+
+int es_holds_load(esdb *db, struct es_holds *out, struct esdb_error *err) {
+    *out = (struct es_holds){{0}, {0}};
+    int rc = load_all(db, out, SUB_PREFIX, load_one, err);
+    if (rc == 0)
+        rc = load_all(db, out, LINK_PREFIX, load_link, err);
+    return rc == -ENOMEM ? es_fail(err, rc, "subscriptions and links") : rc;
 }
 
 void es_holds_release(struct es_holds *h) {

@@ -6,6 +6,8 @@
 #include "format/json_path.h"
 #include "format/snapshot_record.h"
 #include "libcore/filter/stream_filter.h"
+#include "libcore/index/copy_source.h"
+#include "libcore/query/one_event.h"
 #include "libcore/stream/erased_event.h"
 #include "libcore/stream/fold.h"
 #include "libcore/stream/subscription.h"
@@ -27,26 +29,30 @@ static bool is_projection(struct esdb_text name) {
 }
 
 bool es_copies_are_in(struct esdb_text stream) {
-    return is_parked(stream) || is_snapshot(stream) || is_projection(stream);
+    return is_parked(stream) || is_snapshot(stream) || is_projection(stream) || es_is_link_stream(stream);
 }
 
 /* ---- parked events ---- */
 
 bool es_parked_is_stale(const struct es_life *life, struct esdb_text data) {
-    char name[FMT_STREAM_NAME_MAX + 1], closed[FMT_CLOSED_LEN];
-    struct esdb_text value;
-    struct es_stream_life found;
-    uint64_t version;
-    if (life->count == 0 || !es_json_number(data, "version", &version) ||
-        !fmt_json_member(data, (struct esdb_text){"stream_id", 9}, &value) || value.len < 2 || value.at[0] != '"')
-        return false;
-    struct esdb_text stream = {name, fmt_json_decode(value, name, sizeof name - 1)};
-    if (stream.len == 0 || stream.len > FMT_STREAM_ID_MAX)
-        return false;
-    es_life_find(life, stream, &found);
-    size_t len = fmt_life_closed_name(stream, closed);
-    return found.closed || es_life_erased(life, stream, version) ||
-           es_life_knows(life, (struct esdb_text){closed + FMT_META_PREFIX_LEN, len - FMT_META_PREFIX_LEN});
+    struct es_copy_source o;
+    return life->count > 0 && es_copy_source_read(data, &o) && es_copy_source_is_gone(life, &o);
+}
+
+/* A parked copy of a link is stale once that copy can no longer be read. */
+static int parked_is_stale(struct es_copies *c, const struct fmt_event *e, bool *out, struct esdb_error *err) {
+    struct es_copy_source o;
+    struct esdb_event copy;
+    esdb_cursor *cursor;
+    *out = es_parked_is_stale(c->life, e->data);
+    if (*out || !es_copy_source_read(e->data, &o) || !es_is_link_stream(es_copy_source_stream(&o)) ||
+        o.version > INT64_MAX)
+        return 0;
+    int rc = es_one_event(c->db, es_copy_source_stream(&o), (int64_t)o.version, &cursor, &copy, err);
+    if (rc == 0)
+        esdb_cursor_close(cursor);
+    *out = rc == ESDB_END;
+    return rc < 0 ? rc : 0;
 }
 
 /* ---- snapshots ---- */
@@ -122,6 +128,14 @@ bool es_version_is_in(const struct es_buffer *versions, uint64_t version) {
 
 /* ---- projections ---- */
 
+/* Returns whether the filter names the stream of a link, whose copies may come from any stream. */
+static bool wants_copies(const struct es_stream_filter *filter) {
+    for (size_t i = 0; i < filter->stream_count; i++)
+        if (es_is_link_stream((struct esdb_text){filter->streams[i].text, filter->streams[i].len}))
+            return true;
+    return false;
+}
+
 /* Sets *out if an erasure or permanent deletion affects a selected event before the position. */
 static int is_affected(esdb *db, struct es_stream_filter *filter, uint64_t position, bool *out,
                        struct esdb_error *err) {
@@ -135,7 +149,7 @@ static int is_affected(esdb *db, struct es_stream_filter *filter, uint64_t posit
         struct es_erased_event erased = {0}; /* of a permanent deletion: version 0 */
         struct es_event_trace trace;
         (void)es_erased_event_read(&e, &erased);
-        if (stream.len > 0 && stream.at[0] != '$' && es_stream_filter_wants(filter, stream))
+        if (stream.len > 0 && stream.at[0] != '$' && (wants_copies(filter) || es_stream_filter_wants(filter, stream)))
             *out = es_stream_trace(db, stream, erased.version, &trace, NULL) != 0 || trace.position < position;
     }
     esdb_cursor_close(c);
@@ -190,7 +204,9 @@ int es_copy_is_stale(struct es_copies *c, const struct fmt_event *e, bool *out, 
         return snapshot_is_stale(c, e, out, err);
     if (is_projection(e->stream_id))
         return e->flags & FMT_EVENT_BINARY ? 0 : es_projection_is_stale(c->db, e->data, out, err);
-    *out = is_parked(e->stream_id) && es_parked_is_stale(c->life, e->data);
+    if (is_parked(e->stream_id))
+        return parked_is_stale(c, e, out, err);
+    *out = es_life_hides_copy(c->life, e);
     return 0;
 }
 

@@ -9,12 +9,15 @@
 #include "libcore/append/roll.h"
 #include "libcore/base/json_put.h"
 #include "libcore/base/os.h"
+#include "libcore/index/copy_source.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/log/quarantine.h"
 #include "libcore/query/hidden.h"
 #include "libcore/query/lookup.h"
+#include "libcore/query/removals.h"
 #include "libcore/stream/erased_event.h"
 #include "libcore/stream/origin.h"
+#include "libcore/stream/subscription.h"
 
 /* The requested change. */
 struct change {
@@ -26,6 +29,7 @@ struct change {
     struct esdb_text reason; /* of an erasure; len 0: none */
     uint64_t epoch_us;       /* likewise: of the event, in case the log has no trace of it */
     bool by_retention;       /* a truncation that leaves archives as they are */
+    bool archived;           /* likewise: the events were archived */
     uint64_t from;           /* likewise: what is older must not go */
 };
 
@@ -170,9 +174,26 @@ static int put_data(const struct change *c, const struct fmt_life *l, struct es_
     return rc == 0 ? es_buffer_add(out, "}", 1) : rc;
 }
 
+/* Prints where the events are that retention truncates; see removals.h. Returns the length; 0: they are already gone. */
+static size_t print_removal(const struct change *c, const struct state *s, char out[ES_REMOVAL_ROOM]) {
+    struct es_event_trace first, last;
+    if (es_stream_trace(c->db, c->stream, c->before - 1, &last, NULL) < 0)
+        return 0;
+    if (es_stream_trace(c->db, c->stream, s->life.truncated_before, &first, NULL) < 0)
+        first = (struct es_event_trace){0};
+    const struct es_removal r = {.first_version = s->life.truncated_before,
+                                 .first_position = first.position,
+                                 .first_epoch_us = first.epoch_us,
+                                 .last_version = c->before - 1,
+                                 .last_position = last.position,
+                                 .last_epoch_us = last.epoch_us,
+                                 .archived = c->archived};
+    return es_removal_print(&r, out);
+}
+
 static int add(const struct change *c, const struct state *s, const struct fmt_life *l, esdb_batch *b,
                struct esdb_error *err) {
-    char name[FMT_STREAM_NAME_MAX], event[ES_ERASED_EVENT_ROOM];
+    char name[FMT_STREAM_NAME_MAX], event[ES_ERASED_EVENT_ROOM + ES_REMOVAL_ROOM];
     struct es_buffer data = {0};
     const char *type = fmt_life_type(l->kind);
     struct esdb_text meta = {name, FMT_META_PREFIX_LEN + c->stream.len};
@@ -184,7 +205,9 @@ static int add(const struct change *c, const struct state *s, const struct fmt_l
         return es_fail(err, -ENOMEM, "%s", c->db->path);
     }
     e.data = (struct esdb_text){(const char *)data.at, data.len};
-    size_t event_len = l->kind == FMT_LIFE_ERASED ? es_erased_event_print(&s->event, event) : 0;
+    size_t event_len = l->kind == FMT_LIFE_ERASED ? es_erased_event_print(&s->event, event)
+                       : c->by_retention          ? print_removal(c, s, event)
+                                                  : 0;
     if (event_len)
         e.metadata = (struct esdb_text){event, event_len};
     int rc = esdb_batch_expect(b, meta, s->life.meta_version, err); /* first, so that a conflict names it */
@@ -286,6 +309,7 @@ static struct change truncation(esdb *db, const struct es_truncation *t) {
                            .expected = ESDB_ANY,
                            .before = t->before,
                            .by_retention = true,
+                           .archived = t->archived,
                            .from = t->from};
 }
 
@@ -373,6 +397,20 @@ static bool is_from(struct esdb_text metadata, struct esdb_text source) {
     return !source.at || esdb_event_names(&e, (struct esdb_text){"source", 6}, source);
 }
 
+/* Finds the user's event to erase for one that has the id: itself, or the source of a link's copy or skipped event, of
+ * which the log may have nothing else. */
+static bool find_target(const struct esdb_event *e, struct es_copy_source *out) {
+    static const char skips[] = ES_PARKED_PREFIX ES_LINK_PREFIX;
+    if (e->stream_id.len >= sizeof skips && memcmp(e->stream_id.at, skips, sizeof skips - 1) == 0)
+        return es_copy_source_read(e->data, out);
+    if (e->stream_id.at[0] == '$' || e->stream_id.len > sizeof out->name)
+        return es_copy_source_of(e->stream_id, e->metadata, out);
+    memcpy(out->name, e->stream_id.at, e->stream_id.len);
+    out->name_len = e->stream_id.len;
+    out->version = e->version;
+    return true;
+}
+
 /* Includes deleted and truncated events, since they are still in the log. */
 static int erase_found(struct es_found *f, struct esdb_text source, struct esdb_text reason, uint64_t *count,
                        struct esdb_error *err) {
@@ -381,13 +419,16 @@ static int erase_found(struct es_found *f, struct esdb_text source, struct esdb_
     struct esdb_event e;
     int rc;
     while ((rc = es_found_next(f, &e, err)) == 0) {
-        char name[FMT_STREAM_NAME_MAX];
-        struct esdb_text stream = {name, e.stream_id.len};
-        if (!is_from(e.metadata, source) || es_life_erased(life, e.stream_id, e.version) ||
-            es_life_first(life, e.stream_id) == UINT64_MAX)
+        struct es_stream_life now;
+        struct es_copy_source o;
+        if (!is_from(e.metadata, source) || !find_target(&e, &o) || es_copy_source_is_gone(life, &o))
             continue;
-        memcpy(name, e.stream_id.at, e.stream_id.len);
-        rc = es_version_erase(db, stream, e.version, e.epoch_us, reason, err);
+        uint64_t epoch_us = e.stream_id.at[0] == '$' ? 0 : e.epoch_us;
+        rc = es_life_of(db, es_copy_source_stream(&o), UINT64_MAX, &now, err);
+        if (rc == 0 && es_life_in_ranges(now.erased, o.version)) /* this is a copy of what was just erased */
+            continue;
+        if (rc == 0)
+            rc = es_version_erase(db, es_copy_source_stream(&o), o.version, epoch_us, reason, err);
         if (rc < 0)
             return rc;
         ++*count;
@@ -417,7 +458,7 @@ int esdb_event_erase_from(esdb *db, struct esdb_text event_id, struct esdb_text 
     int rc = esdb_lookup_open(db, 0, &l, err);
     if (rc < 0)
         return rc;
-    l->flags |= ES_WITH_HIDDEN;
+    l->flags |= ES_WITH_HIDDEN | ESDB_WITH_SYSTEM;
     es_found_open(&f, l, FMT_EVENT_KEY_ID, event_id, false, 0, UINT64_MAX);
     rc = erase_found(&f, source, reason, &erased, err);
     es_found_close(&f);

@@ -191,15 +191,31 @@ static int check_complete(struct named *n, const struct esdb_query *q, struct es
     return rc;
 }
 
+/* Fails if retention has removed events that the saved state does not include yet. */
+static int check_not_overtaken(struct named *n, const struct esdb_query *q, struct esdb_error *err) {
+    struct esdb_error why = {0};
+    struct esdb_query rest = *q;
+    /* A run without new events only advances the checkpoint. */
+    rest.from_position = n->info.position > n->position ? n->info.position : n->position;
+    int rc = esdb_overtaken(n->db, &rest, &why);
+    if (rc == 1)
+        return es_fail_stream(err, ESDB_EINCOMPLETE, n->name, "%s", why.text);
+    return rc < 0 ? es_fail(err, rc, "%s", why.text) : 0;
+}
+
 static int go_on(struct named *n, const struct esdb_query *q, struct esdb_error *err) {
     struct esdb_query rest = *q;
     esdb_fold *f = n->fold;
+    int rc = 0;
     rest.from_position = n->position;
-    f->flags |= ESDB_FOLD_NO_SNAPSHOTS;
-    int rc = n->is_erased && !f->archive.source ? check_complete(n, q, err) : 0;
+    if (!f->archive.source)
+        rc = n->is_kept ? check_not_overtaken(n, q, err) : n->is_erased ? check_complete(n, q, err) : 0;
+    /* A new projection of a stream that has lost its first events needs a snapshot, like any fold of that stream. */
+    if (n->is_kept || f->init.at || check_complete(n, q, NULL) != ESDB_EINCOMPLETE)
+        f->flags |= ESDB_FOLD_NO_SNAPSHOTS;
     if (rc == 0)
         rc = esdb_fold_read(f, n->db, &rest, err);
-    if (rc < 0 || f->end == UINT64_MAX) /* nothing was ever appended */
+    if (rc < 0 || f->end == UINT64_MAX || f->state[0].missing) /* nothing was ever appended, or there is no state */
         return rc;
     struct esdb_subscription_counts counts = {.delivered = f->state[0].events};
     if (counts.delivered > 0 || !n->is_kept)

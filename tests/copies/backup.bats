@@ -31,7 +31,7 @@ active() {
     filled
     run esdb-backup bk
     assert_success
-    assert_output --regexp '^backed up: 2000 events in 5 segments, [0-9]+ bytes \(4 linked, 1 copied\)$'
+    assert_output --regexp '^backed up: 2000 positions in 5 segments, [0-9]+ bytes \(4 linked, 1 copied\)$'
     esdb-read --all >all.jsonl
     esdb-read -S bk --all | cmp - all.jsonl
     esdb-diff shop bk
@@ -42,7 +42,7 @@ active() {
     assert_output 99
 }
 
-@test "an empty store has a backup too, and is restored from it" {
+@test "an empty store can be backed up and restored" {
     new_store
     esdb-backup -q bk
     esdb-backup --verify bk
@@ -51,7 +51,7 @@ active() {
     esdb-verify -q again
 }
 
-@test "nobody appends to a backup, and reading it changes nothing" {
+@test "a backup cannot be appended to, and reading it changes nothing" {
     filled
     esdb-backup -q bk
     before=$(sums bk)
@@ -68,7 +68,7 @@ active() {
     assert_equal "$(sums bk)" "$before"
 }
 
-@test "closed segments are links, read-only; the last one never is" {
+@test "sealed segments are read-only hard links; the last segment is always copied" {
     filled
     esdb-backup -q bk
     for file in bk/log/*.log; do
@@ -92,7 +92,7 @@ active() {
     esdb-diff shop bk
 }
 
-@test "the store goes on as before when closed segments have a second name, also with an old head" {
+@test "the store still works when sealed segments have hard links, even with an old head" {
     filled
     cp -p shop/head old-head
     numbered 2001 3000 | esdb-append -q --batch 7
@@ -107,7 +107,7 @@ active() {
     esdb-backup --verify bk
 }
 
-@test "the next backup keeps what it has, and takes what is new" {
+@test "an incremental backup reuses old segments and copies new ones" {
     filled
     esdb-backup -q bk
     numbered 2001 3000 | esdb-append -q --batch 7
@@ -122,7 +122,7 @@ active() {
     assert_output ''
 }
 
-@test "an incremental backup by copies keeps copies" {
+@test "an incremental backup with --copy keeps the earlier copies" {
     filled
     esdb-backup -q --copy bk
     numbered 2001 3000 | esdb-append -q --batch 7
@@ -133,7 +133,7 @@ active() {
     esdb-diff shop bk
 }
 
-@test "a segment that has rotted in the backup is taken from the store again; when that has rotted too, there is no new backup" {
+@test "a segment damaged in the backup is copied again; if the store's is damaged too, the backup fails" {
     filled
     esdb-backup -q --copy bk
     flip bk/log/0000000000000001.log 20000
@@ -151,7 +151,7 @@ active() {
     assert_equal "$(sums linked)" "$before"
 }
 
-@test "a segment that was replaced in the store since is taken anew" {
+@test "a segment that was rewritten in the store is copied again" {
     filled
     esdb-backup -q --copy bk
     cp -p shop/log/0000000000000001.log new && mv -f new shop/log/0000000000000001.log
@@ -161,7 +161,7 @@ active() {
     esdb-diff shop bk
 }
 
-@test "a target of another store, another history or with other things is refused, unchanged" {
+@test "a target with another store, another history or foreign files is refused and left unchanged" {
     filled
     esdb-backup -q bk
     before=$(sums bk)
@@ -209,7 +209,7 @@ active() {
     assert_output ''
 }
 
-@test "a damaged store has no new backup; the message names the place" {
+@test "a damaged store is not backed up; the message names the location" {
     filled
     esdb-backup -q old
     before=$(sums old)
@@ -228,7 +228,7 @@ active() {
     assert_not_exist archive.tar
 }
 
-@test "bytes behind the last frame of a closed segment are damage" {
+@test "bytes after the last frame of a sealed segment are damage" {
     filled
     chmod u+w shop/log/0000000000000001.log
     printf 'more than nothing' >>shop/log/0000000000000001.log
@@ -268,7 +268,7 @@ active() {
     assert_message 2 'esdb-backup: shop: is not a backup (it has no backup.manifest)'
 }
 
-@test "restoring gives the store back, with another incarnation and the same id" {
+@test "a restored store has the same events and id, and a new incarnation" {
     filled
     echo '{"event_type":"Gone"}' | esdb-append -q gone
     esdb-stream delete gone
@@ -276,7 +276,7 @@ active() {
     esdb-backup -q bk
     run esdb-backup restore bk again
     assert_success
-    assert_output --regexp '^restored: 2002 events in 5 segments, '
+    assert_output --regexp '^restored: 2002 positions in 5 segments, '
     prefix again 2002
     esdb-diff shop again
     [ "$(grep store_id again/store.yaml)" = "$(grep store_id shop/store.yaml)" ]
@@ -318,7 +318,7 @@ active() {
     prefix bk 2000
 }
 
-@test "restoring to a time gives what was there then" {
+@test "restoring to a time gives the events of that time" {
     new_store
     echo '{"event_type":"One"}' | esdb-append -q a
     sleep 0.02
@@ -336,14 +336,14 @@ active() {
     esdb-verify -q before
 }
 
-@test "a store can be restored from too, as it is now" {
+@test "a live store can be the source of a restore" {
     filled
     esdb-read --all >all.jsonl
     esdb-backup restore -q --to pos:700 shop r
     prefix r 701
 }
 
-@test "wrong restores change nothing" {
+@test "invalid restores change nothing" {
     filled
     esdb-backup -q bk
     run_split esdb-backup restore --to pos:2000 bk r
@@ -381,7 +381,7 @@ active() {
     assert_output ''
 }
 
-@test "an archive goes through a pipe, and tar unpacks it to the same backup" {
+@test "a tar backup can be piped, and unpacks to the same backup" {
     filled
     mkdir there
     esdb-backup --tar - | tar -xf - -C there
@@ -402,7 +402,7 @@ active() {
     assert_failure 2
 }
 
-@test "an archive to a full or closed pipe is an error" {
+@test "a tar backup to a full disk or closed pipe is an error" {
     filled
     run bash -c 'esdb-backup --tar - >/dev/full'
     assert_failure 1
@@ -413,7 +413,7 @@ active() {
     assert_not_exist out.tar
 }
 
-@test "an unpacked archive is a base for incremental backups" {
+@test "an unpacked tar backup can be the base of incremental backups" {
     filled
     esdb-backup --tar - --name bk | tar -xf -
     numbered 2001 2500 | esdb-append -q --batch 7
@@ -442,7 +442,7 @@ active() {
     done
 }
 
-@test "backups made while scavenging swaps segments are whole, and hold what is left" {
+@test "backups made during compaction are complete" {
     new_store small --segment-size 64K
     export ESDB_STORE=$PWD/small
     more() { # of stream a much goes, of b nothing
@@ -472,7 +472,7 @@ active() {
     assert_equal "$(cat scavenged)" ''
 }
 
-@test "of two that write the same target one waits for the next time" {
+@test "of two concurrent backups to one target, one is refused" {
     filled
     mkdir .bk.esdb-new
     exec 8<.bk.esdb-new
@@ -484,7 +484,7 @@ active() {
     esdb-backup --verify bk
 }
 
-@test "what a killed backup left is removed by the next one" {
+@test "the leftovers of a killed backup are removed by the next one" {
     filled
     mkdir -p .bk.esdb-new/log
     touch .bk.esdb-new/log/.0000000000000001.log.tmp .bk.esdb-new/store.yaml
@@ -499,7 +499,7 @@ active() {
     assert_output ''
 }
 
-@test "rsync of closed segments, then of all, makes a copy that opens" {
+@test "rsync of sealed segments, then of everything, makes a copy that opens" {
     command -v rsync >/dev/null || skip 'needs rsync'
     filled
     mkdir -p copy
@@ -515,7 +515,7 @@ active() {
     esdb-diff shop r
 }
 
-@test "a backup on a file system without room leaves the one before" {
+@test "a backup that runs out of space keeps the previous one" {
     needs_root
     mkdir disk
     mount -t tmpfs -o size=600k tmpfs disk 2>/dev/null || skip 'cannot mount'
@@ -532,7 +532,7 @@ active() {
     assert_equal "$after" "$before"
 }
 
-@test "what was acknowledged, and nobody can vouch for after an I/O error, is not left out of a copy: there is none" {
+@test "a poisoned store is not backed up without its acknowledged events" {
     filled
     esdb-backup -q bk
     id=$(esdb-read --all --limit 1 | jq -r .event_id)
@@ -560,7 +560,7 @@ active() {
     esdb-diff -q bk saved
 }
 
-@test "nothing is put into a store, or into a backup" {
+@test "a target inside a store or backup is refused" {
     filled
     esdb-backup -q bk
     before=$(sums shop) && was=$(sums bk)
@@ -581,7 +581,7 @@ active() {
     esdb-diff -q shop there
 }
 
-@test "where everybody may write, a stranger's directory is not taken for ours" {
+@test "another user's directory in a world-writable location is refused" {
     needs_root
     filled
     mkdir -m 1777 public
@@ -599,7 +599,7 @@ active() {
     esdb-backup -q public/bk
 }
 
-@test "a user who may only read can make a backup" {
+@test "a user with read-only access can make a backup" {
     needs_root
     filled
     open_to_others
@@ -610,7 +610,7 @@ active() {
     esdb-diff shop theirs/bk
 }
 
-@test "a store with removed frames is backed up, and restored to any position that is left" {
+@test "a compacted store is backed up, and restored to any remaining position" {
     cp -a "$REPO/tests/golden/hole/store" holes
     chmod -R u+w holes
     grep -v '^status' "$REPO/tests/golden/hole/expected.jsonl" >all.jsonl
@@ -641,7 +641,7 @@ active() {
     assert_not_exist r3
 }
 
-@test "a copy by a pipe: what would tell of other events in the copy is refused" {
+@test "a copy by pipe refuses system events that would refer to different events there" {
     new_store s
     events 10 a | esdb-append -q
     esdb-read --all --system | esdb-append -q -S whole --create --preserve --system

@@ -37,7 +37,8 @@ def life_of(events):
 def main():
     end = int(sys.argv[1]) if len(sys.argv) > 1 else float("inf")
     events = [(line, json.loads(line)) for line in sys.stdin]
-    events = [(line, e) for line, e in events if e["position"] < end]
+    closed = {e["stream_id"] for _, e in events if e["event_type"] == "$stream-closed"}  # hidden in the past too
+    events = [(line, e) for line, e in events if e["position"] < end and "$meta:" + e["stream_id"] not in closed]
     life = life_of(events)
     for line, e in events:
         if e["version"] >= life.get(e["stream_id"], 0):

@@ -51,6 +51,16 @@ class Read:
         return (self.first or 0) <= e.position <= (FOREVER if self.last is None else self.last) and \
             (low or 0) <= e.version <= (FOREVER if high is None else high)
 
+    def without_archives(self, model: Model, statuses: frozenset[int]) -> frozenset[int]:
+        """9 if a missing archive has events of the answer. The tool knows only their ranges, so it may also say so if not."""
+        s, end = self.selection, self.selection.end(model)
+        missing = [e for e in model.events if (e.stream, e.version) in model.left_behind and s.has_stream(e.stream)]
+        needed = [e for e in missing if e.version < model.life(e.stream, end).truncated and self.in_range(e) and s.in_time(model, e) and
+                  not model.life(e.stream, end).hides_archived(e.version) and e.version not in model.life(e.stream).erased]
+        if needed and self.limit is None and self.answer != "--any":
+            return frozenset([9])
+        return statuses | {9} if missing else statuses
+
     def expected(self, model: Model) -> Answer:
         s = self.selection
         found = [e for e in s.events(model, self.with_archive) if self.in_range(e)]
@@ -59,6 +69,8 @@ class Read:
         nothing = not found and self.answer in ("--any", "--exit-status")
         status = 4 if nothing or (s.missing(model) and self.answer != "--any") else 0
         statuses = s.statuses(model, status, self.with_archive, (self.versions or (0,))[0] or 0)
+        if self.with_archive:
+            statuses = self.without_archives(model, statuses)
         return Answer(output, frozenset([status]) if self.limit == 0 else statuses)  # then nothing was asked for that can be missing
 
 
@@ -132,7 +144,10 @@ class Version:
         then = Selection((self.name,), literal=True, as_of=self.at)
         end = then.end(model)
         version = model.next_version(self.name, end) - 1 if model.exists(self.name, end) else -1
-        return Answer(f"{version}\n", then.statuses(model, 0, first_version=version + 1))
+        # The store knows the versions that have left a trace, or were hidden then. When a later one was removed, it cannot answer.
+        life = model.life(self.name, end)
+        known = max([life.first - 1, *life.erased, *(e.version for e in model.events[:end] if e.stream == self.name and not e.lost)])
+        return Answer(f"{version}\n", then.statuses(model, 0, first_version=min(known, version) + 1))
 
 
 @dataclass(frozen=True)

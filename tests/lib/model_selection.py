@@ -87,7 +87,7 @@ class Selection:
         return (not self.since or e.epoch_us >= self.since.us(model)) and (not self.until or e.epoch_us <= self.until.us(model))
 
     def events(self, model: Model, with_archive: bool = False) -> list[Event]:
-        found = {e.position: e for e in model.shown(self.end(model)) if not e.removed}
+        found = {e.position: e for e in model.shown(self.end(model)) if not model.is_gone(e)}
         if with_archive:
             found |= {e.position: e for e in model.from_archives(self.end(model))}
         return [e for _, e in sorted(found.items()) if self.has_stream(e.stream) and self.in_time(model, e) and self.passes(e)]
@@ -104,11 +104,11 @@ class Selection:
             return frozenset([status])
         end = self.end(model)
         there = {e.position for e in model.from_archives(FOREVER if with_archive else 0)}
-        gone = [e for e in model.events if e.removed and e.version >= first_version and self.has_stream(e.stream) and
+        gone = [e for e in model.events if model.is_gone(e) and e.version >= first_version and self.has_stream(e.stream) and
                 not e.stream.startswith("$") and e.position not in there]
         shown = {e.position for e in model.shown(end)}
         if any(e.position in shown for e in gone):
             return frozenset([9])
         statuses = {status, 9} if any(e.lost and e.position >= end for e in gone) else {status}
-        unknown = with_archive and any(e.lost and e.position >= end and self.has_stream(e.stream) for e in model.events)
-        return frozenset(statuses | {0} if unknown else statuses)  # whether a stream was there before its archived events
+        unknown = (with_archive or first_version > 0) and any(e.lost and e.position >= end and self.has_stream(e.stream) for e in model.events)
+        return frozenset(statuses | {0} if unknown else statuses)  # whether a stream existed before the events that are read

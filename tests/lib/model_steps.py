@@ -174,7 +174,10 @@ class Restore:
     back: int = 0
 
     def end(self, model: Model) -> int:
-        return max(len(model.events) - self.back, 1)
+        """The whole store if it cannot be restored completely to that point, which other tests cover."""
+        end = max(len(model.events) - self.back, 1)
+        truncated = [e for e in model.shown(end) if e.removed and e.version < model.life(e.stream).truncated]
+        return len(model.events) if truncated or any(e.lost for e in model.events[end - 1:]) else end
 
     def command(self, model: Model) -> Command:
         to = f"--to pos:{self.end(model) - 1} " if model.events else ""

@@ -69,11 +69,16 @@ class Model:
     subscriptions: dict[str, int] = field(default_factory=dict)  # the next position of each
     lives: dict[str, list[Life]] = field(default_factory=dict)
     archived: set[tuple[str, int]] = field(default_factory=set)  # stream and version
+    left_behind: set[tuple[str, int]] = field(default_factory=set)  # likewise, in archives that a restore did not bring
     to_erase: set[tuple[str, int]] = field(default_factory=set)  # likewise, by a store that is restored
 
     def life(self, stream: str, end: int = FOREVER) -> Life:
         """The last one that was said before position `end`."""
         return next((x for x in reversed(self.lives.get(stream, [])) if x.position < end), Life())
+
+    def is_gone(self, e: Event) -> bool:
+        """Is it missing even from the past? An erased event is, before it is compacted."""
+        return e.removed or e.version in self.life(e.stream).erased
 
     def next_version(self, stream: str, end: int = FOREVER) -> int:
         return 1 + max((e.version for e in self.events if e.stream == stream and e.position < end), default=-1)
@@ -107,6 +112,7 @@ class Model:
         del self.events[end:]
         self.snapshots = [s for s in self.snapshots if s.position < end]
         self.lives = {stream: [x for x in lives if x.position < end] for stream, lives in self.lives.items()}
+        self.left_behind = {(s, v) for s, v in self.left_behind | self.archived if v < self.life(s).truncated}
         self.archived.clear()
         self.subscriptions = {}
         self.to_erase = {(s, v) for s, versions in erased.items() for v in versions - self.life(s).erased if v < self.next_version(s)}

@@ -2,25 +2,7 @@
 # shellcheck disable=SC2016 # dollar signs of jq and of system streams
 # Retention, archives, projections and backups together: nothing is lost on a guess, and erased data stays erased.
 load ../lib/load
-
-setup() {
-    esdb_setup
-    new_store s --segment-size 64K
-}
-
-# put STREAM FIRST LAST: events with the ids STREAM-N, each of which adds 1 to .n
-put() {
-    seq "$2" "$3" | awk -v s="$1" '{printf "{\"event_id\":\"%s-%d\",\"event_type\":\"T\",\"data\":{\"n\":{\"$sum\":1}}}\n", s, $1}' |
-        esdb-append -q --batch 50 "$1"
-}
-
-secret() {
-    esdb-append -q -t T --event-id secret -d who=SECRET "$1"
-}
-
-scavenge() {
-    esdb-scavenge -q --no-require-snapshot "$@"
-}
+load counted
 
 @test "compaction leaves a segment alone if zeros or a damaged block hide its frames" {
     put a 1 1500
@@ -175,4 +157,45 @@ scavenge() {
     esdb-init t
     esdb-archive -S t restore -q --archive s/archive a/0-1.archive a/4-7.archive
     assert_equal "$(esdb-read -S t a --jq .version | xargs)" '0 1 4 5 6 7'
+}
+
+@test "a permanently deleted stream's policies are removed with it, unless they are patterns" {
+    for name in SECRET 'x*'; do
+        esdb-append -q -t T --no-data "$name"
+        esdb-stream set --max-count 5 "$name"
+        esdb-stream set --max-count 5 "\$snapshot:$name"
+        esdb-stream delete --hard --confirm "$name" "$name"
+    done
+    esdb-scavenge -q
+    run ! grep -rq SECRET s
+    assert_equal "$(esdb-read '$meta:$policy:*' --jq .stream_id | xargs)" '$meta:$policy:x* $meta:$policy:$snapshot:x*'
+}
+
+@test "compaction removes the temporary files of an interrupted one" {
+    put a 1 1500
+    echo SECRET >s/log/.0000000000000001.log.tmp
+    echo SECRET >s/log/0000000000000001.idx.123.tmp
+    esdb-scavenge -q
+    run ! grep -rq SECRET s
+}
+
+@test "a projection of a link keeps nothing that was erased" {
+    put a 1 3
+    secret a
+    esdb-link create l a --jq .
+    esdb-link run --once
+    run esdb-fold --name f '$link:l'
+    assert_output --partial SECRET
+    esdb-scavenge -q --erase secret
+    run ! grep -rq SECRET s
+    assert_equal "$(esdb-fold --name f)" '{"n":3}'
+}
+
+@test "a mount point is refused as a target, with the remedy" {
+    mkdir -p disk/lost+found
+    run -2 esdb-backup disk
+    assert_output --partial 'if it is a mount point, use a directory inside it'
+    run -2 esdb-backup restore s disk
+    assert_output --partial 'if it is a mount point, use a directory inside it'
+    esdb-backup restore -q s disk/s
 }

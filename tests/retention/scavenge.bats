@@ -93,7 +93,7 @@ system() {
     assert_equal "$(versions a)" '7 8 9 '
 }
 
-@test "past the end everything goes, and the stream keeps its version" {
+@test "a rule beyond the end removes everything, and the stream keeps its version" {
     fill 20 a b
     cp -r store before
     scavenge --before-version 1000 a
@@ -115,7 +115,7 @@ system() {
     decoded
 }
 
-@test "a snapshot unlocks only what it covers, and without one nothing goes" {
+@test "only events that a snapshot covers are removed" {
     events 10 a | esdb-append -q
     run_split esdb-scavenge --keep 1 a
     assert_failure 9
@@ -132,7 +132,7 @@ system() {
     assert_equal "$(versions a)" '7 8 9 '
 }
 
-@test "a snapshot that does not count, since the stream was undeleted, lets nothing go" {
+@test "a snapshot invalidated by an undeletion covers nothing" {
     events 10 a | esdb-append -q
     esdb-stream delete a
     events 5 a | esdb-append -q
@@ -143,7 +143,7 @@ system() {
     assert_equal "$(esdb-read a --count)" 15
 }
 
-@test "a policy needs no snapshot for streams that never had one; a written plan neither" {
+@test "policies and their plans need no snapshot for streams that never had one" {
     events 10 log | esdb-append -q
     events 10 order | esdb-append -q
     esdb-fold --save-snapshot --upto 3 order >/dev/null
@@ -159,7 +159,7 @@ system() {
     assert_failure 9
 }
 
-@test "--before 1970 means a time: nothing goes, and no policy is asked" {
+@test "--before 1970 is a time: nothing is removed, and no policy applies" {
     events 5 a | esdb-append -q
     esdb-stream set --max-count 1 a
     scavenge --before @0 a
@@ -190,7 +190,7 @@ system() {
     assert_equal "$(esdb-read a --count)" 15
 }
 
-@test "a plan removes nothing of a stream that was deleted since and goes on" {
+@test "a plan removes nothing of a stream that was deleted and recreated since" {
     events 10 a | esdb-append -q
     esdb-scavenge --plan --keep 5 --no-require-snapshot a >plan
     esdb-stream delete a
@@ -206,7 +206,7 @@ system() {
     assert_equal "$(esdb-read a --count)" 7
 }
 
-@test "what a subscription has not processed yet stays, unless --ignore-subscriptions" {
+@test "events that a subscription has not processed are kept, unless --ignore-subscriptions" {
     events 10 a | esdb-append -q
     events 10 b | esdb-append -q
     printf '%s\n' '{"stream_id":"$sub:mail","event_type":"$sub-created","data":{"position":0,"epoch":0,"record":0,"holder":null,"counts":{},"selector":{"streams":["a*"]},"start":0,"created_us":1}}' \
@@ -221,7 +221,7 @@ system() {
     assert_equal "$(versions a)" '9 '
 }
 
-@test "a removed subscription holds nothing; one in parts holds by the part that is behind" {
+@test "a removed subscription keeps nothing; a partitioned one keeps events for its slowest partition" {
     events 10 a | esdb-append -q
     printf '%s\n' '{"stream_id":"$sub:m","event_type":"$sub-created","data":{"position":0,"epoch":0,"record":0,"selector":{"all":true},"start":2,"partitions":1,"created_us":1}}' |
         system
@@ -248,7 +248,7 @@ system() {
     (cd store && find . -type f ! -name head -exec sha256sum {} +) | sort | cmp - once
 }
 
-@test "--dry-run and --plan change nothing; the plan does what it says, once" {
+@test "--dry-run and --plan change nothing; a plan is applied exactly, once" {
     fill 60 a b
     cp -r store before
     esdb-scavenge -n --no-require-snapshot --keep 10 'a*' >dry
@@ -266,7 +266,7 @@ system() {
     decoded
 }
 
-@test "a plan that Windows saved is taken, or refused by its encoding" {
+@test "a plan saved on Windows is accepted, or refused with its encoding named" {
     events 5 a | esdb-append -q
     esdb-scavenge --plan --no-require-snapshot --keep 1 a >plan.json
     run_split esdb-scavenge --apply - < <(iconv -t UTF-16 plan.json)
@@ -275,7 +275,7 @@ system() {
     assert_equal "$(versions a)" '4 '
 }
 
-@test "plans that are none, or of another store, are refused" {
+@test "invalid plans, and those of another store, are refused" {
     events 5 a | esdb-append -q
     esdb-scavenge --plan --no-require-snapshot --keep 1 a >plan.json
     for bad in '' '{}' '[]' 'x' '{"store_id":"0","require_snapshot":true,"ignore_subscriptions":false,"cuts":[]}'; do
@@ -291,7 +291,7 @@ system() {
     assert_equal "$(versions a)" '0 1 2 3 4 '
 }
 
-@test "standing policies: by name before patterns, the longer pattern first; either limit lets go" {
+@test "policies: a name beats a pattern, a longer pattern a shorter one; either limit removes events" {
     events 10 a1 | esdb-append -q
     events 10 a2 | esdb-append -q
     events 10 b1 | esdb-append -q
@@ -310,7 +310,7 @@ system() {
     assert_equal "$(versions a2)" '6 7 8 9 '
 }
 
-@test "a limit that is not given ends, which is said; --update keeps it; an age without a unit is seconds" {
+@test "an omitted limit is cleared with a message; --update keeps it; an age without a unit is seconds" {
     esdb-stream set --max-age 90d --max-count 1000 'a*'
     run_split esdb-stream set --max-age 30d 'a*'
     assert_success
@@ -325,7 +325,7 @@ system() {
     assert_failure 2
 }
 
-@test "at a terminal, set says what holds now, and --dry-run ends with the total" {
+@test "at a terminal, set prints the policy, and --dry-run ends with the total" {
     command -v script >/dev/null || skip 'needs script'
     fill 10 a b
     run script -qec "esdb-stream set --max-age 36h --max-count 3 '*'; esdb-scavenge --dry-run" /dev/null
@@ -333,7 +333,7 @@ system() {
     assert_output --regexp '       14  +[0-9]+  in total'
 }
 
-@test "rules without streams, and options that are mutually exclusive, are mistakes" {
+@test "rules without streams, and mutually exclusive options, are usage errors" {
     run esdb-scavenge --keep 1
     assert_failure 2
     run esdb-scavenge --keep 1 --all a
@@ -348,7 +348,7 @@ system() {
 
 # ---- on the disk ----
 
-@test "frames of mixed streams shrink, positions stay, every way of reading agrees" {
+@test "frames with several streams shrink, positions are kept, and all ways of reading agree" {
     fill 300 a b c d
     esdb-read --all >all
     before=$(esdb-stat --json | jq .log_used)
@@ -372,7 +372,7 @@ system() {
     decoded
 }
 
-@test "a hundred random cuts of twenty streams, each as a reader without compaction sees it" {
+@test "a hundred random truncations of twenty streams read the same with and without compaction" {
     for s in 1 2 3 4 5 6 7 8 9 10; do fill 20 "s$s" "t$s"; done
     RANDOM=7
     for ((i = 0; i < 25; i++)); do
@@ -415,7 +415,7 @@ system() {
     assert_failure 4
 }
 
-@test "what was erased is in no saved state: those before it stay, those from it on go, at once and from the disk" {
+@test "snapshots that include an erased event are hidden at once and removed from disk; earlier ones stay" {
     for i in 0 1 2 3; do printf '{"event_type":"P","event_id":"p%d","data":{"secret%d":%d}}\n' $i $i $i; done | esdb-append -q a
     for v in 1 2 3; do esdb-read a --versions 0..$v | jq -c -s 'map(.data) | add' >"state.$v"; esdb-snapshot save -q --version $v a <"state.$v"; done
     seen=$(esdb-read --all --system -r -n 1 | jq .position)
@@ -436,7 +436,7 @@ system() {
     esdb-verify -q
 }
 
-@test "what was erased or deleted for ever is in no record of a parked event" {
+@test "parked records keep nothing that was erased or permanently deleted" {
     printf '%s\n' '{"stream_id":"ann","event_id":"e1","event_type":"T","data":"jellyfish"}' \
         '{"stream_id":"ann","event_id":"e2","event_type":"T","data":"stays"}' \
         '{"stream_id":"walrus","event_id":"e3","event_type":"T","data":"squid"}' | esdb-append -q
@@ -455,7 +455,7 @@ system() {
     esdb-verify -q
 }
 
-@test "a stream deleted for ever is gone with its name, which stays closed" {
+@test "a permanently deleted stream is removed with its name, which cannot be reused" {
     fill 40 a walrus
     printf '%s\n' '{"stream_id":"$snapshot:walrus","event_type":"$snapshot-saved","data":{},"metadata":{"latest":5}}' |
         system
@@ -535,6 +535,8 @@ PYTHON
     tail=$!
     esdb-tail --all --from 0 >whole 2>whole.err &
     whole=$!
+    caught_up() { [ "$(tail -n 1 whole)" = "$(esdb-read --all -r -n 1)" ]; }
+    wait_for 20 caught_up # or the first scavenge might overtake it
     for ((i = 0; i < 30; i++)); do
         fill 3 a b c
         scavenge --keep 20 a b
@@ -553,7 +555,7 @@ PYTHON
     decoded
 }
 
-@test "a segment that is damaged stays as it is, and is named" {
+@test "a damaged segment is left unchanged and named" {
     fill 300 a b
     first=$(find store/log -name '*.log' | sort | head -n 1)
     chmod u+w "$first"
@@ -567,7 +569,7 @@ PYTHON
     assert_failure 5
 }
 
-@test "a store with a full disk can still be scavenged; what there is no room to rewrite stays as it was" {
+@test "a store on a full disk can be scavenged; segments that do not fit stay unchanged" {
     needs_root
     mkdir small
     mount -t tmpfs -o size=1400k none small || skip 'cannot mount'
@@ -593,7 +595,7 @@ PYTHON
     assert_equal "$again" 0
 }
 
-@test "two compactions that a removed lock file does not keep apart leave each other's files alone" {
+@test "two concurrent compactions after the lock file was removed leave each other's files alone" {
     for i in {1..8}; do printf '{"stream_id":"a","event_type":"T","data":"%015000d"}\n' "$i"; done | esdb-append -q --batch 1
     esdb-read a >before
     half=store/log/.0000000000000001.log.tmp

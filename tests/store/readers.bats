@@ -23,6 +23,18 @@ load ../lib/load
     done
 }
 
+@test "--as-of does not show a stream that was permanently deleted later, even before compaction" {
+    new_store
+    events 2 a | esdb-append -q
+    events 3 b | esdb-append -q
+    esdb-stream delete --hard --confirm b b
+    run_split esdb-read b --as-of pos:3 --count
+    assert_equal "$output, status $status" '0, status 9'
+    run_split esdb-read --all --as-of pos:3 --count
+    assert_equal "$output, status $status" '2, status 9'
+    assert_equal "$(esdb-read a --as-of pos:3 --count)" 2
+}
+
 @test "--as-of does not show an event that was erased later, even before compaction" {
     new_store
     esdb-append -q -t T --event-id secret -d who=ann a
@@ -34,7 +46,7 @@ load ../lib/load
         # shellcheck disable=SC2086 # several words
         run_split esdb-read $what --as-of pos:2 --count
         set +f
-        assert_equal "$what: $output" "$what: 2"
+        assert_equal "$what: $output, status $status" "$what: 2, status 9"
     done
 }
 

@@ -96,6 +96,23 @@ esdb-token: none: No such file or directory"
     done
 }
 
+@test "a restore repeats later revocations, or warns that it cannot" {
+    new_store
+    trust_and_issue
+    esdb-token revoke leaked
+    esdb-backup -q backup
+    esdb-token revoke kept
+    run_split esdb-backup -q restore --to pos:0 backup early
+    assert_success
+    assert_regex "$stderr" '^esdb-backup: warning: tokens and keys that were revoked after the backup are valid again in early;'
+    is_revoked -S early leaked
+    esdb-token verify -S early kept
+    run_split esdb-backup -q restore --erasures store backup complete
+    assert_message 0 ''
+    is_revoked -S complete kept
+    esdb-verify complete
+}
+
 @test "a copy by pipe brings revocations into another store, but no trust" {
     new_store
     trust_and_issue

@@ -1,0 +1,94 @@
+/* archive_check.c: finds archives that are missing, by comparing keys with what the store has recorded as archived. */
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "libcore/archive/archive.h"
+#include "libcore/index/tombstones.h"
+#include "libcore/query/removals.h"
+
+struct check {
+    esdb_archive *a;
+    const struct esdb_query *q;
+    bool listed;
+    struct es_archive_entry *entries; /* owned; by stream and version */
+    size_t count;
+};
+
+/* Returns the index of the first entry of the stream, or of the one that would follow it. */
+static size_t first_entry(const struct check *c, struct esdb_text stream) {
+    size_t low = 0, high = c->count;
+    while (low < high) {
+        size_t middle = low + (high - low) / 2;
+        const struct es_archive_entry *e = &c->entries[middle];
+        int order = memcmp(e->stream, stream.at, e->stream_len < stream.len ? e->stream_len : stream.len);
+        if (order < 0 || (order == 0 && e->stream_len < stream.len))
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
+/* Returns the first version at or after `version` that was not erased. */
+static uint64_t skip_erased(struct esdb_text erased, uint64_t version) {
+    for (uint64_t from, to; erased.len > 0 && fmt_life_next_erased(&erased, &from, &to);)
+        if (from <= version && version <= to)
+            version = to + 1;
+    return version;
+}
+
+/* Narrows *first .. *last to the first range in it that no archive has. Returns false if there is none. */
+static bool find_gap(const struct check *c, struct esdb_text stream, struct esdb_text erased, uint64_t *first,
+                     uint64_t *last) {
+    *first = skip_erased(erased, *first);
+    for (size_t i = first_entry(c, stream); i < c->count && *first <= *last; i++) {
+        const struct es_archive_entry *e = &c->entries[i];
+        if (e->stream_len != stream.len || memcmp(e->stream, stream.at, stream.len) != 0 || e->from > *last)
+            break;
+        if (e->from > *first)
+            *last = e->from - 1;
+        else if (e->to >= *first)
+            *first = skip_erased(erased, e->to + 1);
+    }
+    return *first <= *last;
+}
+
+static uint64_t larger(uint64_t a, uint64_t b) {
+    return a > b ? a : b;
+}
+
+static int check_removal(void *context, const struct es_removal *r, struct esdb_error *err) {
+    struct check *c = context;
+    struct es_stream_life then, now;
+    if (!r->archived)
+        return 0;
+    int rc = c->listed ? 0 : es_archive_entries(c->a, NULL, NULL, &c->entries, &c->count, err);
+    c->listed = true;
+    if (rc == 0)
+        rc = es_life_of(c->a->db, r->stream, c->q->as_of < UINT64_MAX ? c->q->as_of + 1 : UINT64_MAX, &then, err);
+    if (rc == 0) /* after listing, since an erasure is recorded before it changes a key */
+        rc = es_life_of(c->a->db, r->stream, UINT64_MAX, &now, err);
+    if (rc < 0 || now.closed)
+        return rc;
+    uint64_t hidden = larger(then.deleted_before, then.archived_from);
+    uint64_t first = larger(larger(r->first_version, c->q->from_version), hidden);
+    uint64_t last = r->last_version < c->q->to_version ? r->last_version : c->q->to_version;
+    if (!find_gap(c, r->stream, now.erased, &first, &last))
+        return 0;
+    return es_fail_stream(err, ESDB_EINCOMPLETE, r->stream,
+                          "versions %" PRIu64 "..%" PRIu64 " were archived, but are not in %s", first, last,
+                          c->a->where);
+}
+
+int esdb_archive_is_whole(esdb_archive *a, const struct esdb_query *q, struct esdb_error *err) {
+    struct check c = {.a = a, .q = q};
+    struct es_stream_filter streams;
+    uint64_t end = 0; /* later removals may have archives that are not listed yet */
+    int rc = esdb_end_position(a->db, &end, err);
+    if (rc < 0 || end == 0 || (rc = es_stream_filter_init(&streams, q, err)) < 0)
+        return rc;
+    rc = es_removals_each(a->db, &streams, q, 0, q->as_of < end ? q->as_of : end - 1, check_removal, &c, err);
+    es_stream_filter_release(&streams);
+    free(c.entries);
+    return rc == ESDB_EINCOMPLETE ? 1 : rc;
+}

@@ -1,0 +1,32 @@
+#include "libcore/index/copy_source.h"
+
+#include "format/json_path.h"
+#include "libcore/base/number.h"
+
+static bool member(struct esdb_text object, const char *key, struct esdb_text *value) {
+    return object.len > 0 && fmt_json_member(object, (struct esdb_text){key, strlen(key)}, value);
+}
+
+bool es_copy_source_read(struct esdb_text object, struct es_copy_source *out) {
+    struct esdb_text stream, version;
+    if (!member(object, "version", &version) || !es_digits_parse(version, &out->version) ||
+        !member(object, "stream_id", &stream) || stream.len < 2 || stream.at[0] != '"')
+        return false;
+    out->name_len = fmt_json_decode(stream, out->name, sizeof out->name);
+    return out->name_len > 0 && out->name_len <= sizeof out->name;
+}
+
+bool es_copy_source_of(struct esdb_text stream, struct esdb_text metadata, struct es_copy_source *out) {
+    struct esdb_text object;
+    return es_is_link_stream(stream) && member(metadata, ES_LINK_ORIGIN_KEY, &object) &&
+           es_copy_source_read(object, out);
+}
+
+bool es_copy_source_is_gone(const struct es_life *life, const struct es_copy_source *o) {
+    struct esdb_text stream = es_copy_source_stream(o);
+    char closed[FMT_CLOSED_LEN];
+    if (es_life_first(life, stream) == UINT64_MAX || es_life_erased(life, stream, o->version))
+        return true;
+    size_t len = fmt_life_closed_name(stream, closed);
+    return es_life_knows(life, (struct esdb_text){closed + FMT_META_PREFIX_LEN, len - FMT_META_PREFIX_LEN});
+}

@@ -1,0 +1,106 @@
+#include "libcore/query/removals.h"
+
+#include <inttypes.h>
+#include <stddef.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "format/json_path.h"
+#include "format/stream_marks.h"
+#include "libcore/base/number.h"
+
+#define MEMBER(name) \
+    { #name, offsetof(struct es_removal, name) }
+
+static const struct {
+    const char *key;
+    size_t at;
+} members[] = {MEMBER(first_version), MEMBER(first_position), MEMBER(first_epoch_us), MEMBER(last_version),
+               MEMBER(last_position), MEMBER(last_epoch_us),  MEMBER(archived)};
+
+size_t es_removal_print(const struct es_removal *r, char out[ES_REMOVAL_ROOM]) {
+    size_t len = 0;
+    for (size_t i = 0; i < sizeof members / sizeof *members; i++) {
+        uint64_t n;
+        memcpy(&n, (const char *)r + members[i].at, sizeof n);
+        len +=
+            (size_t)snprintf(out + len, ES_REMOVAL_ROOM - len, "%c\"%s\":%" PRIu64, i ? ',' : '{', members[i].key, n);
+    }
+    out[len++] = '}';
+    return len;
+}
+
+/* Returns false for truncations that were not made by retention, or by version 0.1. */
+static bool parse(const struct esdb_event *e, struct es_removal *out) {
+    out->stream = (struct esdb_text){e->stream_id.at + FMT_META_PREFIX_LEN, e->stream_id.len - FMT_META_PREFIX_LEN};
+    for (size_t i = 0; i < sizeof members / sizeof *members; i++) {
+        struct esdb_text key = {members[i].key, strlen(members[i].key)}, value;
+        uint64_t n;
+        if (!e->metadata.at || !fmt_json_member(e->metadata, key, &value) || !es_digits_parse(value, &n) ||
+            n > INT64_MAX)
+            return false;
+        memcpy((char *)out + members[i].at, &n, sizeof n);
+    }
+    return out->stream.len > 0;
+}
+
+static bool overlaps(const struct es_removal *r, const struct esdb_query *q) {
+    return r->last_position >= q->from_position && r->first_position <= q->to_position &&
+           r->last_version >= q->from_version && r->first_version <= q->to_version && r->last_epoch_us >= q->since_us &&
+           r->first_epoch_us <= q->until_us;
+}
+
+int es_removals_each(esdb *db, struct es_stream_filter *streams, const struct esdb_query *q, uint64_t from, uint64_t to,
+                     int (*fn)(void *context, const struct es_removal *r, struct esdb_error *err), void *context,
+                     struct esdb_error *err) {
+    static const struct esdb_text all = {FMT_META_PREFIX "*", FMT_META_PREFIX_LEN + 1};
+    const char *name = fmt_life_type(FMT_LIFE_TRUNCATED);
+    struct esdb_text type = {name, strlen(name)};
+    struct esdb_query records;
+    esdb_cursor *c;
+    esdb_query_init(&records);
+    records.flags = ESDB_WITH_SYSTEM;
+    records.streams = &all;
+    records.stream_count = records.type_count = 1;
+    records.types = &type;
+    records.from_position = from > q->from_position ? from : q->from_position; /* a record follows its events */
+    records.to_position = to;
+    int rc = esdb_cursor_open(db, &records, &c, err);
+    if (rc < 0)
+        return rc;
+    while (rc == 0) {
+        struct esdb_error why = {0};
+        struct esdb_event e;
+        struct es_removal r;
+        int next = esdb_cursor_next(c, &e, &why);
+        if (next == ESDB_END)
+            break;
+        if (next < 0 && next != ESDB_ECORRUPT)
+            rc = es_fail(err, next, "%s", why.text);
+        else if (next == 0 && parse(&e, &r) && overlaps(&r, q) && es_stream_filter_wants(streams, r.stream))
+            rc = fn(context, &r, err);
+    }
+    esdb_cursor_close(c);
+    return rc;
+}
+
+static int refuse(void *context, const struct es_removal *r, struct esdb_error *err) {
+    (void)context;
+    return es_fail_stream(err, ESDB_EINCOMPLETE, r->stream,
+                          "retention removed events up to version %" PRIu64 " before they were read", r->last_version);
+}
+
+int es_removals_check(esdb *db, struct es_stream_filter *streams, const struct esdb_query *q, uint64_t from,
+                      struct esdb_error *err) {
+    return es_removals_each(db, streams, q, from, UINT64_MAX, refuse, NULL, err);
+}
+
+int esdb_overtaken(esdb *db, const struct esdb_query *q, struct esdb_error *err) {
+    struct es_stream_filter streams;
+    int rc = es_stream_filter_init(&streams, q, err);
+    if (rc < 0)
+        return rc;
+    rc = es_removals_check(db, &streams, q, 0, err);
+    es_stream_filter_release(&streams);
+    return rc == ESDB_EINCOMPLETE ? 1 : rc;
+}

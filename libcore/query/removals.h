@@ -1,0 +1,31 @@
+/* removals.h: what retention has removed. Compaction leaves no trace of truncated events, so the metadata of the
+ * "$stream-truncated" event records where they were, and whether they were archived. This lets readers notice that
+ * they missed events, or that an archive is missing. FORMAT.md section 6. */
+#ifndef ES_REMOVALS_H
+#define ES_REMOVALS_H
+
+#include "libcore/filter/stream_filter.h"
+#include "libcore/log/store.h"
+
+struct es_removal {
+    struct esdb_text stream;
+    uint64_t first_version, first_position, first_epoch_us; /* position and time are 0 if unknown */
+    uint64_t last_version, last_position, last_epoch_us;
+    uint64_t archived; /* 1 or 0 */
+};
+
+/* Prints the metadata. Returns its length. */
+#define ES_REMOVAL_ROOM 288u
+size_t es_removal_print(const struct es_removal *r, char out[ES_REMOVAL_ROOM]);
+
+/* Calls fn for each removal that was recorded at positions from .. to, concerns a stream of `streams`, and overlaps the
+ * positions, versions and times of q. Stops at the first result other than 0, and returns it. Skips damage. */
+int es_removals_each(esdb *db, struct es_stream_filter *streams, const struct esdb_query *q, uint64_t from, uint64_t to,
+                     int (*fn)(void *context, const struct es_removal *r, struct esdb_error *err), void *context,
+                     struct esdb_error *err);
+
+/* Returns ESDB_EINCOMPLETE if there is such a removal at or after the position `from`. */
+int es_removals_check(esdb *db, struct es_stream_filter *streams, const struct esdb_query *q, uint64_t from,
+                      struct esdb_error *err);
+
+#endif
