@@ -16,7 +16,7 @@
  * With -k, KEEP states are kept in DIR/1, DIR/2, ... with the number of acknowledged events in DIR/N/acks.
  */
 #include "check.h"
-#include "trace.h"
+#include "power_trace.h"
 
 #include <sys/wait.h>
 

@@ -1,12 +1,12 @@
 /* powerrecord TRACE ROOT -- COMMAND...: runs a command and everything that it starts, and writes to TRACE what they do to
- * the files below ROOT (trace.h). The store lies in ROOT/s. Stores through mmap cannot be seen: the shared page ROOT/s/head
+ * the files below ROOT (power_trace.h). The store lies in ROOT/s. Stores through mmap cannot be seen: the shared page ROOT/s/head
  * is looked at before and after each system call instead. Status: that of the command.
  *
  * In the environment: POWER_KILL_RENAME=SUFFIX: the first process that gives a file a name with that ending is killed
  * there. POWER_KILL_SYNC: the first process that calls fdatasync is killed before that.
  */
 #include "check.h"
-#include "trace.h"
+#include "power_trace.h"
 
 #include <sys/ptrace.h>
 #include <sys/syscall.h>

@@ -1,4 +1,4 @@
-/* A store of libcore's own log on the disk of os.c. */
+/* A store of libcore's own log on the disk of sim_os.c. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,7 +11,7 @@
 #include "libcore/log/read_horizon.h"
 #include "libcore/replica/replica.h"
 #include "libcore/replica/segment_check.h"
-#include "tests/sim/os.h"
+#include "tests/sim/sim_os.h"
 
 #define INCARNATION 77u
 #define LOCAL_OFFSET \

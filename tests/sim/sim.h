@@ -2,7 +2,7 @@
  * what was not synced when its node crashes. Everything that happens follows from the seed.
  *
  *   sim.c       time, nodes, what the driver asks for, faults
- *   net.c       messages: delayed, lost, repeated, overtaken, partitioned
+ *   sim_net.c   messages: delayed, lost, repeated, overtaken, partitioned
  *   oracle.c    what must hold, checked at every step
  *   memory.c    a store in memory: frames, and how many of them are durable
  *   disk.c      a store of libcore's own log on a disk that loses unsynced writes */
@@ -178,7 +178,7 @@ struct sim {
 __attribute__((format(printf, 2, 3))) void sim_violation(struct sim *s, const char *format, ...);
 __attribute__((format(printf, 2, 3))) void sim_trace(const struct sim *s, const char *format, ...);
 
-/* ---- net.c ---- */
+/* ---- sim_net.c ---- */
 
 struct sim_packet;
 void sim_send(struct sim_node *from, uint64_t peer, const struct rep_message *m);

@@ -1,4 +1,4 @@
-/* os.h: a disk that forgets. libcore's table of system calls is replaced: files lie in a directory of a real file system
+/* sim_os.h: a disk that forgets. libcore's table of system calls is replaced: files lie in a directory of a real file system
  * (best one in memory), and beside them stands what a disk would hold: what was synced. A power loss leaves of everything
  * else an arbitrary part, sector by sector, and of names that were made, renamed or removed without a sync of their
  * directory the first so many. Derived files (indexes, tables, head) are not watched: they are removed. */

@@ -1,4 +1,4 @@
-#include "tests/sim/os.h"
+#include "tests/sim/sim_os.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -12,7 +12,8 @@
 #include "format/head.h"
 #include "libcore/base/os.h"
 
-#define SECTOR 512u /* what a disk writes as a whole: recovery tells an unfinished append from damage by it (FORMAT.md section 11) */
+#define SECTOR \
+    512u /* what a disk writes as a whole: recovery tells an unfinished append from damage by it (FORMAT.md section 11) */
 #define FDS 4096
 #define NAME 64
 
