@@ -1,12 +1,13 @@
 /*
- * exec_loop: a child for esdb-tail --exec-loop, and the floor for it.
+ * exec_loop: a child process for esdb-tail --exec-loop, and the baseline to compare it with.
  *
  *   exec_loop [FD]
- *       Answers "ok" to each line of stdin, those of one read with one write. FD: gets a newline for each, first.
+ *       Replies "ok" to each line of stdin, with one write per read. If FD is given, first writes one newline to it
+ *       per line.
  *
  *   exec_loop -p COUNT SIZE
- *       Two processes and two pipes: COUNT lines of SIZE bytes there, each answered with "ok" before the next. Prints
- *       how many a second.
+ *       Sends COUNT lines of SIZE bytes between two processes over pipes, waiting for "ok" after each. Prints the
+ *       round trips per second.
  */
 #include <errno.h>
 #include <stdio.h>

@@ -1,18 +1,18 @@
 /*
- * gen_events: the events that the benchmarks use, the same ones every time.
+ * gen_events: generates the benchmarks' events, deterministically.
  *
  *   gen_events [-f json|tsv|resp] [-l] [-p] [-s STREAMS] EVENTS
  *
- *   -f FORMAT    json: about 250 bytes a line, as esdb-append reads it (default)
- *                tsv:  stream, version, type, data, metadata: for COPY of PostgreSQL and for peer_sqlite
- *                resp: an XADD command an event, for redis-cli --pipe
- *   -l           json with what is to be found in it, spread evenly over the log: 1000 events of type Rare; a chain of
- *                causes chain-0 ... chain-999; 100 effects of the event `cause`; 100 events of the correlation
- *                `correlated` (a tenth of all events where that is less than 1000). Times are 1 ms apart, for
+ *   -f FORMAT    json: input for esdb-append, about 250 bytes per line (default)
+ *                tsv:  stream, version, type, data, metadata; for PostgreSQL's COPY and for peer_sqlite
+ *                resp: one XADD command per event, for redis-cli --pipe
+ *   -l           json with lookup targets spread evenly over the log: 1000 events of type Rare; a causation chain
+ *                chain-0 ... chain-999; 100 effects of the event `cause`; 100 events with the correlation id
+ *                `correlated` (a tenth of all events if that is less than 1000). Timestamps are 1 ms apart, for
  *                esdb-append --preserve
- *   -p           with two streams to probe for: the events of probe-adjacent stand together in the middle, those of
- *                probe-scattered evenly over all (100 each, or a tenth of all where that is less)
- *   -s STREAMS   default 10000; event i belongs to stream i * 7919 mod STREAMS, so each has about as many events
+ *   -p           add two probe streams: the events of probe-adjacent are contiguous in the middle of the log, those of
+ *                probe-scattered are spread evenly (100 each, or a tenth of all events if that is less)
+ *   -s STREAMS   default 10000; event i belongs to stream i * 7919 mod STREAMS, so streams are about equally long
  */
 #include <errno.h>
 #include <inttypes.h>

@@ -1,8 +1,8 @@
 /*
- * json_scan: how fast the scanner takes events apart.
+ * json_scan: measures how fast the JSON scanner parses events.
  *
  *   json_scan FILE      a file of events, such as esdb-append reads
- *   json_scan           100,000 made-up events of about 235 bytes
+ *   json_scan           100,000 synthetic events of about 235 bytes
  *
  * Prints events/s and GB/s, medians of five runs over the whole input, with the slowest and the fastest.
  */

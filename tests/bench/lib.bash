@@ -1,7 +1,8 @@
-# lib.bash: what run and peers share. Sourced after `usage` is defined; `begin "$@"` reads the command line.
+# lib.bash: helpers shared by run and peers. Source it after defining `usage`; `begin "$@"` parses the command line.
 #
-# A row is measured in rounds, its floor interleaved with it; `judge` prints medians, the ratio and its spread.
-# From the environment: BUILD (build), BENCH_DIR (where the stores are made, see usage).
+# Each row is measured in rounds, interleaved with its floor; `judge` prints the medians, their ratio and its
+# spread.
+# Environment: BUILD (build), BENCH_DIR (where stores are created, see usage).
 # shellcheck shell=bash disable=SC2034 # the scripts use the variables
 set -u
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)

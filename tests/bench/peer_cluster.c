@@ -1,14 +1,15 @@
 /*
- * peer_cluster: the load of `make bench-cluster` on etcd and on NATS JetStream, in their own protocols.
+ * peer_cluster: runs the workload of `make bench-cluster` against etcd and NATS JetStream, in their native
+ * protocols.
  *
- *   peer_cluster etcd PORT CLIENTS WINDOW EVENTS SIZE   puts (gRPC over HTTP/2) of new keys
- *   peer_cluster nats PORT CLIENTS WINDOW EVENTS SIZE   publishes to bench.* (JetStream's acknowledgement is waited for)
- *   peer_cluster stream PORT                            makes the stream BENCH of bench.*, on files, with three replicas;
- *                                                       prints who leads it
+ *   peer_cluster etcd PORT CLIENTS WINDOW EVENTS SIZE   puts new keys (gRPC over HTTP/2)
+ *   peer_cluster nats PORT CLIENTS WINDOW EVENTS SIZE   publishes to bench.* and waits for JetStream to acknowledge
+ *   peer_cluster stream PORT                            creates the file-backed stream BENCH for bench.*, with three
+ *                                                       replicas, and prints its leader
  *
- * Each client is a connection that stays, with at most WINDOW operations that are not acknowledged. All are served by one
- * thread, which costs the servers' machine less than the clients that their projects give. Prints one JSON object: rate,
- * and percentiles of the latency in microseconds.
+ * Each client is a persistent connection with at most WINDOW unacknowledged operations. One thread drives them all,
+ * which takes less CPU from the servers than the official clients would. Prints one JSON object: the rate, and
+ * latency percentiles in microseconds.
  */
 #include <arpa/inet.h>
 #include <err.h>

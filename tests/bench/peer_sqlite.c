@@ -1,11 +1,11 @@
 /*
- * peer_sqlite: the load of the benchmarks on SQLite (write-ahead log, synchronous=FULL).
+ * peer_sqlite: runs the benchmark workloads against SQLite (write-ahead log, synchronous=FULL).
  *
- *   peer_sqlite check                       status 0 when the library is there
- *   peer_sqlite bulk DB FILE                FILE as `gen_events -f tsv` writes it, in one transaction, into a new DB
- *   peer_sqlite writers DB PROCESSES EVENTS each event a transaction; prints events a second of all processes
+ *   peer_sqlite check                       exits 0 if the library is installed
+ *   peer_sqlite bulk DB FILE                loads FILE (from `gen_events -f tsv`) into a new DB in one transaction
+ *   peer_sqlite writers DB PROCESSES EVENTS one transaction per event; prints the total events per second
  *
- * The library is opened at run time, so that the benchmarks can be built without it.
+ * The library is loaded at run time, so the benchmarks build without it.
  */
 #include <dlfcn.h>
 #include <errno.h>

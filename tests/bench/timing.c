@@ -1,26 +1,25 @@
 /*
- * timing: what a shell cannot measure.
+ * timing: measurements that a shell cannot make.
  *
  *   timing spawn [-n COUNT] [-r ROUNDS] [-i FILE] COMMAND... [-- COMMAND...]...
- *       Starts the commands one after the other, COUNT times in each of ROUNDS rounds, and waits for each. A line a
- *       round: the median time of each command in microseconds, from before its start to after its end.
- *       stdin is FILE from its beginning, or empty; stdout is /dev/null.
+ *       Runs the commands in turn, COUNT times in each of ROUNDS rounds. Prints one line per round: each command's
+ *       median time from spawn to exit, in microseconds. stdin is FILE, rewound, or empty; stdout is /dev/null.
  *
  *   timing run [-p] [-m] [-i FILE] COMMAND...
- *       Runs the command once. One line: seconds; milliseconds to its first output; bytes of output; peak of its
- *       anonymous memory in KiB; seconds of processor time; peak of all its memory in KiB. -p: its output goes through a
- *       pipe to a process that only reads (else to /dev/null, and the second and third figure are 0). -m: looks at the
- *       anonymous memory (else 0) each millisecond, which takes time of its own.
+ *       Runs the command once and prints one line: elapsed seconds; milliseconds to first output; bytes of output;
+ *       peak anonymous memory in KiB; CPU seconds; peak total memory in KiB. -p pipes the output to a process that
+ *       only reads it (otherwise it goes to /dev/null, and the second and third figures are 0). -m samples anonymous
+ *       memory every millisecond, which adds overhead (otherwise that figure is 0).
  *
  *   timing follow [-n EVENTS] [-u PAUSE_US] STORE COMMAND...
- *       The command follows the (new) store and prints a line an event. Appends events one by one; prints the median
- *       time in microseconds from the acknowledgement of an append to the arrival of its line at the reader of a pipe.
+ *       COMMAND follows the (new) store and prints one line per event. Appends events one at a time, and prints the
+ *       median time in microseconds from an append's acknowledgement until its line is read from the pipe.
  *
  *   timing load [-u PAUSE_US] STORE
- *       Appends one event after the other, with a pause between them, until SIGTERM. One line: appends, median and 99th
- *       percentile of their times in microseconds.
+ *       Appends single events, pausing between them, until SIGTERM. Prints one line: the number of appends, and their
+ *       median and 99th percentile latency in microseconds.
  *
- * Status 0; 1 when a command fails or cannot be started; 2 on wrong usage.
+ * Exit status: 0; 1 if a command fails or cannot be started; 2 on a usage error.
  */
 #include <errno.h>
 #include <fcntl.h>

@@ -3,10 +3,10 @@
 
 usage: esdb_decode.py STORE
 
-Prints every event of the store, system streams included, as `esdb-read --all --system` does, and checks everything
-that FORMAT.md lets one check in the log: checksums, the chain, the invariants. It looks at store.yaml and log/*.log and
-at nothing else, and writes nothing. Findings go to stderr, one a line: KIND: FILE: OFFSET: what. KIND is damage, torn
-(an append that never ended) or note. Exit status: 0 done, 2 not a store or a newer format, 5 damage.
+Prints every event of the store, system streams included, as `esdb-read --all --system` does, and checks
+everything that FORMAT.md specifies for the log: checksums, the chain, the invariants. It reads only store.yaml
+and log/*.log, and writes nothing. Findings go to stderr, one per line: KIND: FILE: OFFSET: description. KIND is
+damage, torn (an incomplete append) or note. Exit status: 0 success, 2 not a store or a newer format, 5 damage.
 """
 
 import base64

@@ -1,10 +1,11 @@
 #!/usr/bin/env python3
-"""esdb_snapshots.py: the snapshots of a stream, by "Snapshots" in format/FORMAT.md section 6.
+"""esdb_snapshots.py: lists a stream's snapshots, following "Snapshots" in format/FORMAT.md section 6.
 
 usage: esdb_decode.py STORE | esdb_snapshots.py STREAM [POSITION]
 
-Prints those that count, the highest version first, as of POSITION (events from there on do not count; default: all count):
-what `esdb-snapshot load --json --at VERSION STREAM` prints of each, but for epoch_us. States are decompressed by zstd(1).
+Prints the snapshots in effect, highest version first, ignoring events at or after POSITION if it is given. Each
+line matches `esdb-snapshot load --json --at VERSION STREAM`, except for epoch_us. States are decompressed with
+zstd(1).
 """
 
 import base64

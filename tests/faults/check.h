@@ -1,8 +1,9 @@
-/* check.h: what every program here asks of a store after a fault: is everything that was acknowledged there, is there no
- * half event, is the order whole, does it verify, can it be appended to? Header only: each program is one file.
+/* check.h: the checks that these programs run on a store after a fault: every acknowledged event is present, no
+ * event is partial, the order is intact, the store verifies and accepts appends. Header-only, as each program is one
+ * file.
  *
- * Test events carry {"g":GROUP,"i":I,"of":N} as data: an append writes N events of one GROUP in one frame. So a reader
- * can tell a half frame from a whole one without knowing the format.
+ * Test events have the data {"g":GROUP,"i":I,"of":N}: an append writes the N events of one GROUP in one frame, so a
+ * reader can detect a partial frame without knowing the format.
  */
 #ifndef FAULTS_CHECK_H
 #define FAULTS_CHECK_H

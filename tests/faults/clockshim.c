@@ -1,4 +1,4 @@
-/* LD_PRELOAD: the wall clock is CLOCK_OFFSET seconds off. */
+/* LD_PRELOAD shim: shifts the wall clock by CLOCK_OFFSET seconds. */
 #include <dlfcn.h>
 #include <errno.h>
 #include <stdlib.h>

@@ -1,10 +1,11 @@
-/* A client of a cluster for tests/lib/history.py: appends, appends that expect a version, appends to several streams, repeated
- * ones, reads and such that must not be stale, at random, on any node; each with its times and outcome on stdout.
+/* A cluster client for tests/lib/history.py. Sends random operations to any node: plain, expected-version,
+ * multi-stream and retried appends, and reads, some of which must not be stale. Prints the times and outcome of
+ * each.
  *
  *     clusterclient [-r] [-p MS] NAME SEED OPERATIONS STREAMS NODE=STORE...
  *
- * The first NODE is asked mostly. -r: each append is sent again with the same event id, to another node, until one is
- * acknowledged and once more. -p: a pause after each operation. Ends after that many operations (0: never), or at SIGTERM. */
+ * Most requests go to the first NODE. -r: resend each append to another node with the same event id until it is
+ * acknowledged, then once more. -p: pause after each operation. Exits after OPERATIONS (0: no limit) or on SIGTERM. */
 #include <err.h>
 #include <errno.h>
 #include <inttypes.h>

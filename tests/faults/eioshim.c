@@ -1,4 +1,5 @@
-/* LD_PRELOAD: while the file $EIO_SWITCH exists, writes to files and syncs fail: with EIO, or with what errno the file holds. */
+/* LD_PRELOAD shim: while the file $EIO_SWITCH exists, file writes and syncs fail with EIO, or with the errno that
+ * the file contains. */
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>

@@ -1,29 +1,32 @@
-/* faultpoints: runs a tool again and again, each time with one fault at another system call, and examines the store after
- * each run.
+/* faultpoints: runs a tool repeatedly, injecting one fault at a different system call each time, and checks the
+ * store after each run.
  *
  *   faultpoints [-m MODE] [-e ERRNO] [-s SETUP] [-k KIND] [-i FILE] [-n SAMPLES] [-o EVERY] [-r SEED] [-c PROGRAM]
  *               TEMPLATE WORK -- TOOL ARG...
  *
- * TEMPLATE is a store that is copied to WORK/store before each run, or "-" for none; {} in an ARG stands for that copy.
- * MODE   kill   SIGKILL at the entry and at the exit of every system call
- *        step   SIGKILL after some single instructions that follow a system call: inside sections of shared memory
- *        error  the call fails with ERRNO (EIO, ENOSPC), without having been made; only calls that change files
- *        evict  as error with EIO for the syncs alone, and what was not synced before is gone from the file afterwards
- *        limbo  a sync fails, and the process is killed before it can tell anybody. The kernel has dropped what was not
- *               written and reports nothing more. The tool runs again; then the power goes: the disk holds what was synced
- *               before, and what the second run has written itself
+ * TEMPLATE is a store to copy to WORK/store before each run, or "-" for none; {} in an ARG expands to that copy.
+ * MODE   kill   SIGKILL on entry to and exit from every system call
+ *        step   SIGKILL a few instructions after a system call, to hit shared-memory critical sections
+ *        error  the call is skipped and fails with ERRNO (EIO, ENOSPC); only calls that modify files
+ *        evict  like error with EIO, but only for syncs, and unsynced data then disappears from the file
+ *        limbo  a sync fails, and the process is killed before it can report that. The kernel has dropped the unwritten
+ *               data and reports no further error. The tool runs again, then power is lost: the disk holds what was
+ *               synced earlier plus what the second run wrote itself
  *        short  reads and writes are cut to half their length
  *        eintr  the call fails with EINTR once
- * SETUP  before each run, separated by commas: warm (an append makes head valid), zero (head is zeroed), torn (an
- *        unfinished frame lies at the tail), poison (an I/O error was recorded); between (limbo: head is zeroed before
+ * SETUP  comma-separated steps before each run: warm (an append makes head valid), zero (head is zeroed), torn (the
+ * log
+ *        ends in an incomplete frame), poison (an I/O error was recorded), between (for limbo: head is zeroed before
  *        the second run)
- * KIND   what is examined: store, create (the store is being made), repair, rebuild (esdb-verify does that), scavenge
- *        (events go: PROGRAM alone examines the store)
- * EVERY  of so many calls one is tried (1: all), in steps that differ by SEED
- * PROGRAM  run as PROGRAM before, and PROGRAM after, in WORK: makes what the tool needs beside the store; examines what it
- *        has made there, and prints what is wrong
+ * KIND   what to check: store, create (the store is being created), repair, rebuild (by esdb-verify), scavenge
+ * (events
+ *        are removed, so only PROGRAM checks the store)
+ * EVERY  try one call in EVERY (1: all); SEED varies the stride
+ * PROGRAM  is run in WORK as `PROGRAM before`, to create what the tool needs besides the store, and as `PROGRAM
+ * after`,
+ *        to check the tool's output and print any problems
  *
- * Prints the number of faults and of bad outcomes; each bad one on stderr. Status 0 when none was bad.
+ * Prints the number of faults and of bad outcomes, with details on stderr. Exits 0 if no outcome was bad.
  */
 #include "check.h"
 

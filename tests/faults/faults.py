@@ -1,6 +1,7 @@
-"""What the rows in Python share. A row makes a Row, counts, complains and finishes; lib.bash is the same for the shell.
+"""Helpers shared by the Python rows. A row creates a Row, records counts and failures, and calls finish; lib.bash is
+the shell equivalent.
 
-From the environment: BUILD (build), BOUNDED (the part that continuous integration runs), SCALE (100: per cent of that)."""
+Environment: BUILD (build), BOUNDED (run only the CI subset), SCALE (100: size as a percentage of that)."""
 
 import atexit
 import os

@@ -1,15 +1,15 @@
-/* flips: changes single bytes of a store and asks for everything: answers must be right, or errors.
+/* flips: corrupts single bytes of a store and runs every query; each must return the correct result or an error.
  *
- *   flips every WORK STEP        flips every STEP-th byte of the log of a small store, active and sealed: esdb_verify must
- *                                find each, and readers must never show anything but true events
+ *   flips every WORK STEP        flips every STEP-th byte of a small store's log, active and sealed: esdb_verify must
+ *                                detect each, and readers must return only genuine events
  *   flips tail WORK 1            flips every byte of the last frame: an append must refuse to chain to it
- *   flips stale WORK 1           a frame that was cut comes back behind another one that took its forerunner's place
- *   flips keys WORK STEP         flips every STEP-th byte in use of the live index and of the index of a sealed segment:
- *                                whatever is asked for by id, type or cause is found all the same
+ *   flips stale WORK 1           a truncated frame reappears after the frame that replaced its predecessor
+ *   flips keys WORK STEP         flips every STEP-th used byte of the live index and of a sealed segment's index:
+ *                                lookups by id, type and cause must still succeed
  *   flips random WORK N SEED     N random flips in head, live index, sealed indexes, tables and log of a larger store:
- *                                versions, streams, lists and appends with expectations must be right or refused
+ *                                versions, streams, lists and conditional appends must be correct or refused
  *
- * Prints the counts; each bad outcome on stderr. Status 0 when none was bad.
+ * Prints the counts, and each bad outcome on stderr. Exits 0 if no outcome was bad.
  */
 #include "check.h"
 

@@ -1,15 +1,15 @@
 /*
- * handler: what the followers of the row `followers` give their events to, and what counts what they gave.
+ * handler: the event handler for the row `followers`, and the checker of what it received.
  *
  *   handler quiet|ok|ack NAME RECORD OUTPUT SAMPLE APPEND PAUSE_US
- *       Waits before each read, of few events when it waits at all: what was not given to it in time is many. Each
- *       event line of stdin is work: of every SAMPLE-th event (by data.n; 0: of none) the tool APPEND writes one to the
- *       store OUTPUT, in the stream NAME, with --source NAME:POSITION; then (data.n, life) is added to RECORD; then it is
- *       answered: not at all, "ok", or with its position, those of one read in the opposite order.
+ *       Pauses before each read, and reads only a few events at a time if it pauses, so that a backlog builds up. For
+ *       every SAMPLE-th event on stdin (by data.n; 0: none), the tool APPEND writes an event to stream NAME of the
+ *       store OUTPUT with --source NAME:POSITION. Then (data.n, life) is added to RECORD and the event is acknowledged:
+ *       not at all, with "ok", or with its position, in reverse order within one read.
  *
  *   handler check EVENTS STREAMS MODULUS REST RECORD
- *       Event n of the run is in stream n % STREAMS; those with n % MODULUS == REST were wanted. Of each stream, none may
- *       come before all wanted ones that are before it have come; and to one life each comes once, in order. Prints:
+ *       Event n of the run is in stream n % STREAMS; those with n % MODULUS == REST were selected. No event may arrive
+ *       before all earlier selected events of its stream, and within one life each arrives once, in order. Prints:
  *       delivered, redelivered, missing, skipped, disordered, unwanted.
  */
 #include <errno.h>

@@ -1,14 +1,14 @@
 /*
- * jqfilter: lines of JSON through libcore/filter/jq_child.h, for the tests and for measuring.
+ * jqfilter: filters JSON lines through libcore/filter/jq_child.h, for tests and measurements.
  *
  *   jqfilter [options] PROGRAM <LINES      prints the lines that pass, as `jq -c 'select(PROGRAM)'`
  *
- *   -t           transform: prints what the program makes of them, as `jq -c PROGRAM`
+ *   -t           transform: prints the program's output, as `jq -c PROGRAM`
  *   -q           prints only "COUNT passed, COUNT failed"
- *   -m MS        processor time for a batch (1000)
- *   -w MS        time without a sign of life
- *   -M MIB       memory of a helper (1024)
- *   -c N         helpers (one a core, at most 2)
+ *   -m MS        CPU time limit per batch (1000)
+ *   -w MS        timeout for an unresponsive helper
+ *   -M MIB       memory limit per helper (1024)
+ *   -c N         helpers (one per core, at most 2)
  *   -a JSON      named arguments
  *   -b BYTES     size of a batch (131072)
  *

@@ -1,7 +1,7 @@
 /*
- * jqliar: a jq helper that has been taken over, for the tests of libcore/filter/jq_child.c. It says READY and answers the first
- * batch with a lie; which one is the name of the folder that it is started from ("…/verdict/esdb-jq"). The parent must call
- * it a lie; it must not believe it, crash, or wait for ever.
+ * jqliar: simulates a compromised jq helper, for the tests of libcore/filter/jq_child.c. It sends READY and gives an
+ * invalid reply to the first batch; the name of the directory it is started from selects which
+ * ("…/verdict/esdb-jq"). The parent must reject the reply, and must not crash or hang.
  */
 #include <signal.h>
 #include <stdlib.h>

@@ -1,7 +1,8 @@
-# lib.bash: what the rows share. Sourced; the row's name is that of its script.
+# lib.bash: helpers shared by the rows, which source it. A row is named after its script.
 #
-# From the environment: BUILD (build), BOUNDED=1 (the part that continuous integration runs), SCALE (100: per cent of
-# the usual size of a bounded run), ONLY (a regular expression: the parts of a row to run). A row ends with `finish`, which prints one line: the name and its counts.
+# Environment: BUILD (build), BOUNDED=1 (run only the CI subset), SCALE (100: size as a percentage of a normal
+# bounded run), ONLY (a regular expression that selects parts of a row). A row calls `finish` last, which prints its
+# name and counts on one line.
 # shellcheck shell=bash disable=SC2034 # the rows use the variables
 set -u
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)

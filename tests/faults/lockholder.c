@@ -1,4 +1,4 @@
-/* lockholder FILE BYTE: holds a lock byte of a store until it is killed; prints a line when it has it. */
+/* lockholder FILE BYTE: holds one of a store's lock bytes until killed; prints a line once the lock is acquired. */
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>

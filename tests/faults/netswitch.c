@@ -1,16 +1,16 @@
-/* A network for nodes in network namespaces, with the faults of real ones: what is sent from one node to another is
- * dropped, delayed, reordered or doubled, in one direction or both. In user space, because not every kernel has netem.
+/* A virtual switch for nodes in network namespaces. It drops, delays, reorders or duplicates packets between nodes,
+ * in one direction or both. It runs in user space because not every kernel has netem.
  *
  *     netswitch NAMESPACE...      the first gets 10.77.0.1, the next 10.77.0.2, ...
  *
- * Each namespace gets a device "esdb0", whose packets come here. Prints "ready". Orders come on stdin, a line each; a
- * direction FROM>TO is two numbers from 1, 0 meaning all. Ends at the end of stdin.
+ * Each namespace gets a device "esdb0" connected to this process. Prints "ready", then reads one command per line
+ * from stdin until end of file. FROM and TO are node numbers starting at 1; 0 means all nodes.
  *
- *     cut FROM TO             drops everything of that direction
+ *     cut FROM TO             drops all packets in that direction
  *     loss FROM TO PERCENT    drops some
- *     delay FROM TO MS JITTER each packet by MS plus up to JITTER, by which they pass each other
- *     twice FROM TO PERCENT   doubles some
- *     heal                    all is well again */
+ *     delay FROM TO MS JITTER delays each by MS plus up to JITTER, which reorders them
+ *     twice FROM TO PERCENT   duplicates some
+ *     heal                    clears all faults */
 #include <arpa/inet.h>
 #include <err.h>
 #include <errno.h>

@@ -1,5 +1,5 @@
-/* LD_PRELOAD: allocation number OOM_AT fails (counted from 1). OOM_STICKY: all after it too. OOM_COUNT=FILE: the number of
- * allocations is written to FILE when the program ends. */
+/* LD_PRELOAD shim: allocation number OOM_AT (counting from 1) fails; with OOM_STICKY, so do all later ones. With
+ * OOM_COUNT=FILE, the number of allocations is written to FILE on exit. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdatomic.h>

@@ -1,4 +1,4 @@
-/* power_trace.h: what powerrecord writes and powerloss reads: the changes that a run made to the files of a store, in order.
+/* power_trace.h: the ordered record of a run's file changes, written by powerrecord and read by powerloss.
  * A record is this header and `len` bytes of data. Paths are relative to the recorded root.
  *
  *   CREATE file, data: path         WRITE  file, offset a, data        SYNC_BEGIN id a, file (0: a directory), data: path

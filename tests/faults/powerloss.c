@@ -1,19 +1,20 @@
 /* powerloss [-a EVENTS] [-p] [-s SECTOR] [-m STATES] [-r SEED] [-j JOBS] [-k KEEP -d DIR] BASE TRACE TRUTH WORK
  *
- * What the disk may hold after a power cut at any point of a recorded run, and whether the store comes back from each of
- * these states. BASE: the root as it was before the run, all of it durable. TRACE: from powerrecord. TRUTH: the root
- * after the run; its events are what may come back. EVENTS: how many events of BASE had been acknowledged. -p: BASE is
- * poisoned, and the run lifts that before its first output.
+ * Enumerates the disk states that a power cut could leave at any point of a recorded run, and checks that the store
+ * recovers from each. BASE: the root before the run, fully durable. TRACE: the output of powerrecord. TRUTH: the
+ * root after the run; only its events may be recovered. EVENTS: the number of acknowledged events in BASE. -p: BASE
+ * is poisoned, and the run clears that before its first output.
  *
- * The model, strict: a write is cut into sectors; of each sector the disk holds one of the versions since its last sync,
- * independently of all others. So it is with the size of each file. A sync makes durable what had been done before it
- * began, of that file alone. Names (create, rename, unlink, mkdir) become durable only with a sync of their directory;
- * before that, the directory holds a prefix of its changes. The shared page is never synced and may hold anything:
- * absent, zeros, random bytes, what it held at the cut or earlier, or a mixture, each as another boot finds it.
+ * The model is strict. Writes are split into sectors, and each sector independently holds any of its versions since
+ * the last sync; the same applies to file sizes. A sync makes durable only the changes to that file made before it
+ * began. Name changes (create, rename, unlink, mkdir) become durable only when their directory is synced; until
+ * then, the directory holds a prefix of them. The shared page is never synced and may hold anything after a reboot:
+ * it may be absent, zeros, random bytes, its contents at or before the cut, or a mixture.
  *
- * A state is good when everything acknowledged or shown by then (receipts and lines of esdb-read) comes back, nothing but whole frames of TRUTH in their order,
- * the next append works, and the store verifies. Prints the counts; bad states on stderr. Status 0 when none was bad.
- * With -k, KEEP states are kept in DIR/1, DIR/2, ... with the number of acknowledged events in DIR/N/acks.
+ * A state is good if everything acknowledged or shown by then (receipts and esdb-read output) is recovered, the log
+ * holds only complete frames of TRUTH in order, the next append works, and the store verifies. Prints the counts,
+ * and bad states on stderr. Exits 0 if no state was bad. With -k, KEEP states are saved in DIR/1, DIR/2, ... with
+ * the number of acknowledged events in DIR/N/acks.
  */
 #include "check.h"
 #include "power_trace.h"

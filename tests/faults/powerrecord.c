@@ -1,9 +1,9 @@
-/* powerrecord TRACE ROOT -- COMMAND...: runs a command and everything that it starts, and writes to TRACE what they do to
- * the files below ROOT (power_trace.h). The store lies in ROOT/s. Stores through mmap cannot be seen: the shared page ROOT/s/head
- * is looked at before and after each system call instead. Status: that of the command.
+/* powerrecord TRACE ROOT -- COMMAND...: runs a command and records in TRACE how it and its descendants change the
+ * files under ROOT (power_trace.h). The store is ROOT/s. Writes through mmap are invisible, so the shared page
+ * ROOT/s/head is sampled before and after each system call. Exits with the command's status.
  *
- * In the environment: POWER_KILL_RENAME=SUFFIX: the first process that gives a file a name with that ending is killed
- * there. POWER_KILL_SYNC: the first process that calls fdatasync is killed before that.
+ * Environment: POWER_KILL_RENAME=SUFFIX kills the first process that gives a file a name ending in SUFFIX, at that
+ * call. POWER_KILL_SYNC kills the first process that calls fdatasync, before the call.
  */
 #include "check.h"
 #include "power_trace.h"

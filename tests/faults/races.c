@@ -1,6 +1,6 @@
-/* races expect STORE WRITERS APPENDS: so many processes each append so many events to one stream, each with the expected
- * version that it believes to be current: whoever loses looks again. Every version must have exactly one winner.
- * Prints wins, losses and bad ones. Status 0 when every version was won once and none is missing. */
+/* races expect STORE WRITERS APPENDS: WRITERS processes each append APPENDS events to one stream, expecting the
+ * version they last saw; a loser rereads the version and retries. Prints the number of wins, losses and errors.
+ * Exits 0 if every version has exactly one winner. */
 #include "check.h"
 
 #include <sys/wait.h>

@@ -1,6 +1,6 @@
-/* storecheck STORE [RECEIPTS]: the examination of check.h on one store: the next append works within a second, everything
- * in the receipts of esdb-append is there, frames are whole, positions and versions have no gaps, the store verifies.
- * Prints the number of events. Status 0, or 1 with the reason on stderr. */
+/* storecheck STORE [RECEIPTS]: runs the checks of check.h on one store: the next append works within a second, every
+ * event in esdb-append's receipts is present, frames are complete, positions and versions have no gaps, and the
+ * store verifies. Prints the number of events. Exits 0, or 1 with the reason on stderr. */
 #include "check.h"
 
 int main(int argc, char **argv) {

@@ -1,8 +1,8 @@
-/* together STORE WRITERS KILLS SECONDS: so many processes append one event after the other, each waiting for the answer, so that
- * they write for each other (libcore/append/flat_combining.h). Meanwhile they are stopped for longer than the others wait for a lock, or killed,
- * and others go on in their place. Each event that was acknowledged must be there once, where its receipt says; none of which was
- * said that nothing was written; each other one once or not at all.
- * Prints appends, kills and bad ones. Status 0 when there is none. */
+/* together STORE WRITERS KILLS SECONDS: WRITERS processes append single events synchronously, so that their appends
+ * are combined (libcore/append/flat_combining.h). Meanwhile they are stopped for longer than the lock timeout, or
+ * killed and replaced. Each acknowledged event must appear exactly once, where its receipt says; an event reported
+ * as not written must be absent; any other may appear at most once. Prints the number of appends, kills and errors.
+ * Exits 0 if there were no errors. */
 #include "check.h"
 
 #include <sys/wait.h>

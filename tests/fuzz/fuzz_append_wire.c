@@ -1,4 +1,4 @@
-/* Any bytes as what a daemon is asked, and as what it answers. */
+/* Fuzzes the decoding of requests to the daemon and of its replies. */
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>

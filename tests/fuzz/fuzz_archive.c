@@ -1,4 +1,4 @@
-/* Any bytes as what an archive holds: a line, a manifest, a key. What is taken is written again byte for byte. */
+/* Fuzzes the parsing of archive lines, manifests and keys. Accepted input must round-trip byte for byte. */
 #include <assert.h>
 #include <stdlib.h>
 

@@ -1,6 +1,6 @@
-/* Any bytes as what follows the header of a compressed segment. The first five bytes say: whether checksums are made right (so
- * that the fuzzer gets behind them) and whether the header stands among the bytes too, how long the content is to be, where
- * the table begins. What a reader does: the header, each block, the table. */
+/* Fuzzes the body of a compressed segment. The first five bytes select whether checksums are fixed up (so that the
+ * fuzzer gets past them), whether the input includes the header, the content length, and the table's offset. Reads
+ * the header, each block and the table, as a reader would. */
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>

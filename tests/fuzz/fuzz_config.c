@@ -1,4 +1,5 @@
-/* Any bytes as the configuration of a node: taken with everything in its range, or refused with a place. */
+/* Fuzzes the node configuration parser. Input is either accepted with every value in range, or rejected with a
+ * location. */
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,5 +1,6 @@
-/* Bytes of somebody who has no key, in pieces, to a node that waits for a connection and to one that makes one; then, as the
- * first byte says, bytes of somebody who is inside: changed records. Never done without a key, never an answer to a stranger. */
+/* Fuzzes the handshake: feeds unauthenticated bytes, in pieces, to an accepting and to a connecting node. Depending
+ * on the first byte, it then feeds modified records to an established session. A handshake must never complete
+ * without a key, and an unknown peer must never get a reply. */
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,5 +1,5 @@
-/* Any bytes as a head page. Byte 4095 says how: odd: identity and checksum are made right, so that the fuzzer gets behind
- * them; its second bit: words are too. Whatever it holds, it is taken as a whole or not at all. */
+/* Fuzzes the head page. Byte 4095 selects the mode: bit 0 fixes up the identity and checksum, so that the fuzzer
+ * gets past them; bit 1 fixes up the words too. A page must be accepted entirely or not at all. */
 #include <assert.h>
 #include <string.h>
 

@@ -4,12 +4,12 @@
  * Link with -ljq. The input is tried as one value, and as a stream of events.
  *
  * libjq 1.6 and 1.7 are laxer than RFC 8259 in these ways, and only there may it accept what the scanner refuses:
- *   - a number is whatever strtod takes, white space that JSON does not know included: 01, +1, 1., .5, "\v1"; and nan
+ *   - a number is whatever strtod accepts, including non-JSON white space: 01, +1, 1., .5, "\v1"; and nan
  *   - invalid UTF-8 is replaced by U+FFFD
- *   - control characters stand in strings; NUL bytes stand anywhere, and end a literal
+ *   - control characters may appear in strings; NUL bytes may appear anywhere, and end a literal
  *   - a byte order mark may come first; the record separator of RFC 7464 may follow a value
- * It is stricter in two, which are not compared: its nesting limit is another (1.6 counts an object as two), and 1.6
- * refuses the escape of a high surrogate that no low one follows.
+ * It is stricter in two, which are not compared: its nesting limit differs (1.6 counts an object as two), and 1.6
+ * refuses an escaped high surrogate without a following low surrogate.
  */
 #include <jv.h>
 #include <sanitizer/lsan_interface.h>

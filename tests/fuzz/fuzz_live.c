@@ -1,6 +1,7 @@
-/* Any bytes in a live index that other processes share. The input changes a good one, three bytes each: where (16 bits)
- * and what; the first byte says: 1 every check is made right afterwards, so that the fuzzer gets behind them. Whatever
- * stands there: an end in time, nothing outside of the index and the segment, no ordinal that may not be shown. */
+/* Fuzzes a live index shared with other processes. The input patches a valid index, three bytes per patch: offset
+ * (16 bits) and value. If the first byte has bit 0 set, all checks are fixed up afterwards, so that the fuzzer gets
+ * past them. Lookups must terminate, stay within the index and the segment, and return no ordinal that must not be
+ * visible. */
 #include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>

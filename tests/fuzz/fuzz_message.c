@@ -1,4 +1,4 @@
-/* Any bytes as a message of a peer: what is taken is encoded again as it was, byte for byte. */
+/* Fuzzes the decoding of peer messages. Accepted input must round-trip byte for byte. */
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>

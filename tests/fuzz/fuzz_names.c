@@ -1,5 +1,5 @@
-/* Any bytes as the configuration file of names of stores, of which two are looked up. A path that is found is one that the
- * file may name; an error is told in one message. */
+/* Fuzzes the configuration file of store names, and looks up two names. A returned path must be one that the file is
+ * allowed to specify; an error must produce a single message. */
 #include <assert.h>
 #include <stdarg.h>
 

@@ -1,4 +1,5 @@
-/* A pattern and a text, divided by the first newline: esdb_pattern_match against a plain recursion over the same rules. */
+/* Compares esdb_pattern_match with a simple recursive matcher. The first newline separates the pattern from the
+ * text. */
 #include <assert.h>
 #include <string.h>
 

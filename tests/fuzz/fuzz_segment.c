@@ -1,6 +1,6 @@
-/* Any bytes as the frames of a segment. The first byte says how: 1 checksums, indexes and positions are made right, so that
- * the fuzzer gets behind them; else the bytes stand as they are. What a reader does with them: walk, check, look beyond
- * damage, make an index, ask it. */
+/* Fuzzes the frames of a segment. If the first byte has bit 0 set, checksums, indexes and positions are fixed up, so
+ * that the fuzzer gets past them. Does what a reader would: walks and checks the frames, skips damage, builds an
+ * index and queries it. */
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>

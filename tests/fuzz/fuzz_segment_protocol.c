@@ -1,4 +1,4 @@
-/* Any bytes as one of the messages by which segments are fetched: what is taken is encoded again as it was, byte for byte. */
+/* Fuzzes the decoding of segment transfer messages. Accepted input must round-trip byte for byte. */
 #include <assert.h>
 #include <string.h>
 

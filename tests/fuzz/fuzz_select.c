@@ -1,6 +1,6 @@
-/* An expression and the bytes of an event, divided by the first newline: as --select, and as --match when it is one. The
- * bytes need not be JSON. Nothing is compared (tests/unit/test_predicate_jq.c does that): no crash, no read outside, an
- * end in time. */
+/* Fuzzes --select and, where the expression is valid for it, --match. The first newline separates the expression
+ * from the event, which need not be JSON. Checks only for crashes, out-of-bounds reads and hangs; results are
+ * compared in tests/unit/test_predicate_jq.c. */
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,5 +1,5 @@
-/* Any bytes as store.yaml. What is printed of settings that were taken is taken again and means the same; and what
- * esdb-init wrote, which is read without libyaml, means the same when libyaml reads it. */
+/* Fuzzes the store.yaml parser. Accepted settings must survive printing and reparsing; and a file as esdb-init
+ * writes it, which is parsed without libyaml, must give the same result with libyaml. */
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,6 +1,5 @@
-/* An event of a snapshot: a byte that says of which type and form, then metadata and data, divided by the first newline. What
- * is understood in metadata that is JSON comes back when it is written again; data that is called compressed is
- * decompressed. */
+/* Fuzzes snapshot events. The first byte selects the type and form; the first newline separates metadata from data.
+ * Recognized fields of JSON metadata must round-trip; data marked as compressed is decompressed. */
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,6 +1,6 @@
-/* Any bytes as a table. The first byte says how: 1 the checksums of all blocks are made right, so that the fuzzer gets
- * behind them; 2 with a bitmap of verified blocks; 4 the rest is no table, but changes to a good one: three bytes each,
- * where (16 bits) and what. */
+/* Fuzzes tables. The first byte holds flags: 1 fixes up all block checksums, so that the fuzzer gets past them; 2
+ * uses a bitmap of verified blocks; 4 treats the rest as patches to a valid table, three bytes each: offset (16
+ * bits) and value. */
 #include <assert.h>
 #include <stdlib.h>
 

@@ -1,5 +1,6 @@
-/* Tagged values: a byte that says whether objects are gone into and where groups end, then the data of an event a line. Events
- * one by one and in groups make the same state; a state that was printed with its tags is the same when it is read again. */
+/* Fuzzes tagged values. The first byte selects whether objects are merged recursively and where groups end; each
+ * following line is one event's data. Folding singly and in groups must give the same state, and a state printed
+ * with its tags must read back unchanged. */
 #include <assert.h>
 #include <errno.h>
 #include <stdlib.h>

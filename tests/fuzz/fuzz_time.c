@@ -1,5 +1,5 @@
-/* Any bytes as a TIME of --since and its like. What is taken lies between 1970 and the end of what has 17 digits, and means
- * the same when it is written as epoch_us. */
+/* Fuzzes the TIME argument of --since and similar options. An accepted time must be between 1970 and the largest
+ * 17-digit value, and must round-trip as epoch_us. */
 #include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>

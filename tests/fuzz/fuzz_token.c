@@ -1,5 +1,5 @@
-/* Tokens. The input is parsed as it is. Then its lines are signed as the claims of a chain, which takes the fuzzer past the
- * signatures: "@K" stands for the signing key, "@S" for a store and "@P" for the id of the previous line, the proof.
+/* Fuzzes tokens. The input is parsed as it is. Then its lines are signed as the claims of a chain, which takes the fuzzer past the
+ * signatures: "@K" expands to the signing key, "@S" to a store and "@P" to the id of the previous line, the proof.
  * Whatever the token of a valid chain allows, each of its proofs must cover. */
 #include <assert.h>
 #include <sodium.h>

@@ -1,9 +1,9 @@
-# load.bash: what every bats file loads first:
+# load.bash: common setup, loaded first by every bats file:
 #
-#   load lib/load
+#   load ../lib/load
 #
-# Gives: bats-support, bats-assert, bats-file; the tools of $BUILD on PATH; for each test a fresh working directory
-# and no $ESDB_STORE. A file with a setup of its own calls esdb_setup first.
+# Provides bats-support, bats-assert and bats-file, puts the tools of $BUILD on PATH, and gives each test a fresh
+# working directory with $ESDB_STORE unset. A file that defines its own setup calls esdb_setup first.
 
 bats_require_minimum_version 1.5.0
 

@@ -1,27 +1,27 @@
-/* combine.pml - a SPIN model of writers that append for each other (libcore/append/flat_combining.c; FORMAT.md section 10,
- * "Combining"). What comes after a frame is written is commit.pml's: here a write is one step, and lasts.
+/* combine.pml - a SPIN model of flat combining (libcore/append/flat_combining.c; FORMAT.md section 10, "Combining").
+ * commit.pml models what happens after a frame is written; here a write is atomic and durable.
  *
  * What is modelled
- *   NP writers, each with a request of its own. They ask, wait, become combiners (because there is none, or
- *   because they waited for long), withdraw when the append lock is not to be had, or are told "unknown" when it
- *   is too late for that, and append alone what was refused. A combiner may fail to write (a full disk). kill -9 between any two steps; another process then
- *   takes the dead one's request.
+ *   NP writers, each with its own request. They publish it, wait, become the combiner (if there is none, or after a
+ *   long wait), withdraw if the append lock is unavailable or get "unknown" if it is too late to withdraw, and append
+ *   a refused request on their own. A combiner's write may fail (a full disk). kill -9 can occur between any two
+ *   steps; another process then reuses the dead writer's request.
  *
- * What must hold
+ * Invariants
  *   C1  an event is never in the log twice
- *   C2  an event that was acknowledged is in the log
- *   C3  an event of which was said "nothing was written" is not, and never will be
- *   C4  nothing appears of a dead writer whose request has a new owner
- *   C5  nobody is stuck (else SPIN says "invalid end state")
+ *   C2  an acknowledged event is in the log
+ *   C3  an event reported as "nothing was written" is not in the log, and never will be
+ *   C4  a dead writer's event does not appear once its request has a new owner
+ *   C5  no deadlock (SPIN would report "invalid end state")
  *
  * The rules, each with a switch that breaks it:
- *   BUG_AGAIN     who finds its request taken by a dead combiner appends without looking for the event
+ *   BUG_AGAIN     a writer whose request was taken by a dead combiner appends without looking for the event
  *   BUG_MARKLATE  a request is marked taken after the frame was written
- *   BUG_NOLOCK    a taken request is given up without the append lock: its combiner may live
- *   BUG_COPY      the combiner looks at the state and marks it in two steps: the writer withdraws in between
+ *   BUG_NOLOCK    a taken request is abandoned without the append lock, while its combiner may be alive
+ *   BUG_COPY      the combiner reads the state and marks it in two steps; the writer withdraws in between
  *   BUG_CLAIM     a dead writer's request gets its new owner without the append lock
- *   BUG_NOLATE    nobody becomes the combiner while the mark says that there is one
- *   BUG_REUSE     who was told "unknown" asks again with the request that a stopped combiner still holds
+ *   BUG_NOLATE    no writer takes over as combiner while the combiner mark is set
+ *   BUG_REUSE     a writer that got "unknown" reuses the request that a stopped combiner still holds
  */
 #ifndef NP
 #define NP 2

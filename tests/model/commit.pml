@@ -1,16 +1,16 @@
-/* commit.pml - a SPIN model of esdb's commit protocol, small enough to be searched completely.
+/* commit.pml - a SPIN model of esdb's commit protocol, small enough to be searched exhaustively.
  *
  * What is modelled
- *   Appenders (libcore/append/append.c), the sync leader and those who wait for it (libcore/log/commit.c), rebuilding
+ *   Appenders (libcore/append/append.c), the sync leader and its waiters (libcore/log/commit.c), rebuilding
  *   `head` (libcore/log/shared_head.c, libcore/log/recover.c), roll-over (libcore/append/roll.c), readers with and without
- *   write permission (libcore/log/read_horizon.c), repair, and an environment that does what a machine may do to
- *   them. The functions are the inlines below; they carry the names of the functions in libcore.
+ *   write permission (libcore/log/read_horizon.c), repair, and an environment that injects machine
+ *   faults. The functions are the inlines below; they carry the names of the functions in libcore.
  *
  *   A slot is a frame's place in the log: frame i is in slot i. Slots 1..R are segment 0, the rest is
  *   segment 1; the frame in slot R carries the roll-over flag. A slot has bytes in the page cache and bytes
  *   on disk: 0 is zeros, GARBAGE what a torn write or damage may leave, DAMAGED what only damage leaves, anything else a whole frame. Every attempt to
  *   write gets a frame id of its own; frame_prev[] is the chained checksum, frame_synced[] the synced_index
- *   that stands in the frame. The store is a standalone one: `committed` is `synced`.
+ *   stored in the frame. The store is a standalone one: `committed` is `synced`.
  *
  * What can happen
  *   kill -9 between any two steps; background write-back; a failed write-back (the page becomes clean, ONE
@@ -21,20 +21,20 @@
  *   over it, while in use; esdb-verify --repair. A waiter's time-out is "the sync lock is free again".
  *
  * What is left out: bytes within a frame, several streams, replication, clocks, more than two segments,
- *   event ids (an idempotent receipt takes the way of a conflict: it is answered once durable), failures
+ *   event ids (an idempotent receipt follows the same path as a conflict: it is answered once durable), failures
  *   while a segment is created (they end the append before anything of it is written).
  *
  * What must hold (the assertions name them)
  *   I1  acknowledged is durable: the frame and all before it are on disk, and are never cut or overwritten
  *   I2  shown is durable: the same for whatever a reader was shown
- *   I3  one history: what two observers were told about a slot is the same, for ever
+ *   I3  one history: all observers always see the same contents in a slot
  *   I4  one winner: a slot is acknowledged to the writer whose frame it holds; others get a conflict, and
  *       only once the frame they conflict with is durable
- *   I5  damage: CORRUPT is said only when something rotted, and rot is never taken for a torn write
+ *   I5  damage: CORRUPT is reported only after real corruption, which is never mistaken for a torn write
  *   I6  poison: never without a cause
  *   I8  nothing is destroyed on a guess: bytes that may have held a frame are overwritten only after they were copied, what
  *       is plainly damage never, and a reader writes none at all
- *   I7  nobody is stuck: whoever is killed, the others can go on (else SPIN says "invalid end state"), and a
+ *   I7  no deadlock: if any process is killed, the others can proceed (or SPIN reports "invalid end state"), and a
  *       leader that succeeded has covered its own frame
  *
  * The rules. Each can be left out (OLD_: its first wording, or none) or broken (BUG_: a planted mistake);
@@ -43,16 +43,16 @@
  *   OLD_TAIL           a frame is chained to a tail that went bad after EIO, and can never be read
  *   OLD_GEN            a waiter outlives a rebuild that gave its slot to another frame, and acknowledges that
  *   OLD_VERIFY         a page lost to EIO is written back as the garbage it has become
- *   OLD_REWRITE        a rebuild believes a page cache that the disk has lost, and its sync reports nothing
+ *   OLD_REWRITE        a rebuild trusts a page cache that the disk has lost, and its sync reports nothing
  *   OLD_REBUILDLOCK    a rebuild without the sync lock meets a leader that publishes what was cut
- *   OLD_REBUILDPOISON  a rebuild that found a bad frame and poisoned goes on and publishes `synced`
+ *   OLD_REBUILDPOISON  a rebuild that found a bad frame and poisoned the store still publishes `synced`
  *   OLD_ROLL           a sync at roll-over without sync lock and mark swallows the error and dies with it
  *   OLD_PREV           frames after a bad one prove nothing, as their chain value is not in them
  *   OLD_READER         a scanning reader shows frames that were written while it scanned
- *   OLD_READERZERO     a reader takes a zeroed head for one of another boot, and shows what is not yet synced
- *   BUG_NOCHAIN        stale frames beyond a cut are taken for new ones
- *   BUG_NOBOOT         a head from before the power loss is believed
- *   BUG_NOMARK         a leader dies between fdatasync and telling; the next sync returns 0, data lost
+ *   OLD_READERZERO     a reader mistakes a zeroed head for one from another boot, and shows what is not yet synced
+ *   BUG_NOCHAIN        stale frames beyond a cut are mistaken for new ones
+ *   BUG_NOBOOT         a head from before the power loss is trusted
+ *   BUG_NOMARK         a leader dies before publishing fdatasync's result; the next sync returns 0, data lost
  *   BUG_NOREWRITE      the mark is seen but nothing is written back: the same loss
  *   BUG_INPLACE        the frame is checked in the page cache, evicted, and what is then there is written
  *   BUG_EARLY          `synced` is published before fdatasync returned
@@ -63,7 +63,7 @@
  *   BUG_CONFLICT       a conflict is answered while the winning frame can still be lost
  *   BUG_ROLLNOSYNC     a new segment is begun while the old one is not durable
  *   BUG_NODIR          the new segment's directory entry is not synced
- *   BUG_NODIRAGAIN     a segment found in the directory is taken for durable; its maker died before the sync
+ *   BUG_NODIRAGAIN     a segment found in the directory is assumed durable; its creator died before the sync
  *   BUG_NOBOUND        waiting without a bound: a dead leader leaves its waiters stuck
  *   BUG_NOASIDE        damage that looks like a torn write is zeroed without a copy
  *   BUG_CUTDAMAGE      damage that no torn write leaves is zeroed like one

@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# scripts/demo.sh: each kind of input, each kind of user; what it leaves, and that a failing step fails it.
+# scripts/demo.sh with each kind of input and user: it cleans up after itself, and fails if a step fails.
 load ../lib/load
 
 setup() {

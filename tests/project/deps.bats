@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
-# Where libraft comes from: scripts/backports derives its source from apt's own entries, and the build refuses an old one.
+# The libraft dependency: scripts/backports derives its apt source from existing entries, and the build rejects an
+# old version.
 load ../lib/load
 
 backports() {

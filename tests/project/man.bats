@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# Manual pages and completions say what the tools do: option lists, exit statuses, and examples that run.
+# Manual pages and completions match the tools: option lists, exit statuses, and runnable examples.
 load ../lib/load
 load ../lib/pages
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # shellcheck disable=SC2013,SC2016 # words of pages, and their backquotes
-# README.md and the pages under docs/ say what is so: their commands are run and the output compared, their tables, names
-# and links checked.
+# README.md and the pages under docs/ are accurate: their commands are run and the output compared, and their
+# tables, names and links are checked.
 load ../lib/load
 load ../lib/pages
 

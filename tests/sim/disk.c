@@ -1,4 +1,4 @@
-/* A store of libcore's own log on the disk of sim_os.c. */
+/* A simulated node's store: the real libcore log on the simulated disk of sim_os.c. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>

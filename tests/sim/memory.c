@@ -1,4 +1,5 @@
-/* A store in memory: whole frames, of which the first so many are durable. Client frames are of a kind that readers skip. */
+/* An in-memory store: a list of complete frames, a prefix of which is durable. Client frames use a kind that readers
+ * skip. */
 #include <stdlib.h>
 #include <string.h>
 

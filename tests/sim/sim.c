@@ -2,8 +2,8 @@
  *
  *   sim [--store memory|disk] [--seeds N] [--first SEED] [--jobs N] [--stop N] [--trace] [--directory DIR]
  *
- * Runs N seeds, prints what happened and how many seeds a second; a violation is printed with its seed, and status 1. After
- * N (5) violations it stops. The same seed gives the same run. */
+ * Runs N seeds, prints statistics and the seeds per second. A violation is printed with its seed and gives exit
+ * status 1. Stops after --stop (5) violations. The same seed gives the same run. */
 #include "tests/sim/sim.h"
 
 #include <errno.h>

@@ -1,11 +1,11 @@
-/* sim.h: a cluster in one process: the real driver, a simulated network and clock, and a store for each node that forgets
- * what was not synced when its node crashes. Everything that happens follows from the seed.
+/* sim.h: a cluster in one process: the real driver, a simulated network and clock, and a store for each node that loses
+ * unsynced writes when the node crashes. The seed determines the entire run.
  *
  *   sim.c       time, nodes, what the driver asks for, faults
- *   sim_net.c   messages: delayed, lost, repeated, overtaken, partitioned
- *   oracle.c    what must hold, checked at every step
+ *   sim_net.c   messages: delayed, lost, duplicated, reordered, partitioned
+ *   oracle.c    invariants, checked at every step
  *   memory.c    a store in memory: frames, and how many of them are durable
- *   disk.c      a store of libcore's own log on a disk that loses unsynced writes */
+ *   disk.c      the real libcore log on a disk that loses unsynced writes */
 #ifndef SIM_H
 #define SIM_H
 

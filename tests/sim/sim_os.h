@@ -1,7 +1,7 @@
-/* sim_os.h: a disk that forgets. libcore's table of system calls is replaced: files lie in a directory of a real file system
- * (best one in memory), and beside them stands what a disk would hold: what was synced. A power loss leaves of everything
- * else an arbitrary part, sector by sector, and of names that were made, renamed or removed without a sync of their
- * directory the first so many. Derived files (indexes, tables, head) are not watched: they are removed. */
+/* sim_os.h: a simulated disk that loses unsynced writes. It replaces libcore's system call table: files live in a
+ * directory of a real file system (ideally in memory), and their synced contents are tracked separately. A power
+ * loss keeps an arbitrary subset of the unsynced sectors, and a prefix of the creates, renames and removals since
+ * the directory's last sync. Derived files (indexes, tables, head) are not tracked; they are removed. */
 #ifndef SIM_OS_H
 #define SIM_OS_H
 

@@ -1,4 +1,5 @@
-/* predicate_gen.h: made-up expressions and events that meet each other: few keys, few values, every trap. */
+/* predicate_gen.h: generates random expressions and events, from few keys and values so that they often match, and
+ * covering every edge case. */
 #ifndef TEST_PREDICATE_GEN_H
 #define TEST_PREDICATE_GEN_H
 

@@ -1,4 +1,4 @@
-/* store_fixture.h: stores for tests, and a plain array as the model of what must be in them. */
+/* store_fixture.h: test stores, and a plain array that models their expected contents. */
 #ifndef TEST_STORE_FIXTURE_H
 #define TEST_STORE_FIXTURE_H
 

@@ -1,4 +1,4 @@
-/* Roll-over: when segments end, what stands between them, who may die meanwhile; and full disks. */
+/* Roll-over: when segments end, how they are linked, crashes during roll-over, and full disks. */
 #include "tests/unit/store_fixture.h"
 
 #include <dirent.h>

@@ -1,4 +1,4 @@
-/* Keys of archives: each stream has one for a range, each key one stream, and no key is a path that leads elsewhere. */
+/* Archive keys: each stream and range has one key, each key maps to one stream, and no key allows path traversal. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

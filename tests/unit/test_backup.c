@@ -1,4 +1,4 @@
-/* The manifest of a backup, the tar writer, and the directory that appears whole. */
+/* The backup manifest, the tar writer, and atomic directory creation. */
 #include "tests/unit/store_fixture.h"
 
 #include <errno.h>

@@ -1,4 +1,4 @@
-/* Batches: what an event may look like, the ids that are made, how large a frame may be. */
+/* Batches: event validation, generated ids, and the frame size limit. */
 #include "tests/unit/store_fixture.h"
 
 #include "format/limits.h"

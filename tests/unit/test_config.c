@@ -1,4 +1,4 @@
-/* The configuration of a node: every field, and what messages name. */
+/* Node configuration: every field, and the error messages. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>

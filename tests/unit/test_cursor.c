@@ -1,4 +1,4 @@
-/* Cursors: ends, following, and what may happen to indexes while one is open. Random queries: test_cursor_model.c. */
+/* Cursors: bounds, following, and index changes while a cursor is open. For random queries, see test_cursor_model.c. */
 #include "tests/unit/store_fixture.h"
 
 #include <errno.h>

@@ -1,4 +1,5 @@
-/* Cursors against a plain array: random streams, frames and queries, whatever is there of the derived files. */
+/* Compares cursors with a plain array, over random streams, frames and queries, with any subset of the derived
+ * files. */
 #include "tests/unit/store_fixture.h"
 
 #include <dirent.h>

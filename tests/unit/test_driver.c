@@ -1,4 +1,5 @@
-/* The consensus driver is the one place that checks the frames of a peer whole: what it hands on is written as it is. */
+/* The consensus driver is the only place that fully validates a peer's frames: what it passes on is written
+ * unchecked. */
 #include "tests/unit/store_fixture.h"
 
 #include "format/checksum.h"

@@ -1,4 +1,4 @@
-/* What errors say: a word for each code, the first cause kept, the system's words behind what an errno came with. */
+/* Error reporting: each code has a name, the first cause is kept, and the errno text follows the message. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,5 +1,5 @@
-/* Every system call of libcore fails once, in every scenario: whatever was acknowledged stays, nothing crashes or leaks,
- * errors say something, and afterwards the store works again. */
+/* Fails each of libcore's system calls once in every scenario: acknowledged events survive, nothing crashes or
+ * leaks, errors have a message, and the store works afterwards. */
 #include "tests/unit/store_fixture.h"
 
 #include <dirent.h>

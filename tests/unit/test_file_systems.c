@@ -1,4 +1,4 @@
-/* On which file systems a store is appended to: what fstatfs says is made up. */
+/* Which file systems allow appends, tested with faked fstatfs results. */
 #include "tests/unit/store_fixture.h"
 
 #include <sys/statvfs.h>

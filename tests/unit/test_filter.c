@@ -1,5 +1,5 @@
-/* What a query asks for: each member of struct esdb_query has its place in the table below, so that a new filter is known to
- * esdb_query_has_filter before it is used. */
+/* Query filters: the table below lists every member of struct esdb_query, so that a new filter cannot be added
+ * without updating esdb_query_has_filter. */
 #include "tests/unit/store_fixture.h"
 
 #include "libcore/filter/filter.h"

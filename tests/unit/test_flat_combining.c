@@ -1,4 +1,5 @@
-/* Requests in the shared file: which of them a combiner appends, and what becomes of one whose combiner died. */
+/* Flat combining: which requests in the shared file a combiner appends, and what happens to a request if its
+ * combiner dies. */
 #include "tests/unit/store_fixture.h"
 
 #include <errno.h>

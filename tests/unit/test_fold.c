@@ -1,5 +1,5 @@
-/* Folds over stores: the same state with and without snapshots at any version, forwards and merged, per stream and alone,
- * while streams are truncated, deleted and come back; and snapshots themselves against a model. */
+/* Folds: the state is the same with and without snapshots at any version, forwards and merged, per stream and alone,
+ * while streams are truncated, deleted and recreated. Also compares snapshots with a model. */
 #include "tests/unit/store_fixture.h"
 
 #define STREAMS 4

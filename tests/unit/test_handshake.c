@@ -1,4 +1,4 @@
-/* The handshake of nodes and the records behind it: WIRE.md sections 2 and 3. */
+/* The handshake between nodes and the records that follow it: WIRE.md sections 2 and 3. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-/* The shared head page: marks and words, validity, and what locks do when they are held for long. */
+/* The shared head page: marks and words, validity, and locks that are held for a long time. */
 #include "tests/unit/store_fixture.h"
 
 #include <errno.h>

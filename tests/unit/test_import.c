@@ -1,5 +1,5 @@
-/* The import as a program uses it: bytes cut anywhere, pauses, an end that never comes, a second run. esdb-append's tests
- * have what the forms of input mean. */
+/* The import API: input split at any byte, pauses, input that never ends, and a second run. The input formats are
+ * covered by esdb-append's tests. */
 #include "tests/unit/store_fixture.h"
 
 struct seen {

@@ -1,4 +1,5 @@
-/* jq programs in helpers: order, verdicts, outputs, and how helpers end. tests/read/jq-child.bats has programs that misbehave. */
+/* jq helper processes: ordering, verdicts, output and termination. tests/read/jq-child.bats covers misbehaving
+ * programs. */
 #include "tests/unit/store_fixture.h"
 
 #include <errno.h>

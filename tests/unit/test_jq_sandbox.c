@@ -1,5 +1,5 @@
-/* What a process can still do once libexec/sandbox.c has locked it in: the worst case, in which a jq program has become native
- * code. Each attempt runs in a process of its own; it is killed or told no, and never gets what it wants. */
+/* What a process can still do inside the sandbox of libexec/sandbox.c, assuming the worst case: a jq program that
+ * runs native code. Each attempt runs in its own process, and must be killed or denied. */
 #include "tests/unit/store_fixture.h"
 
 #include <errno.h>

@@ -3,7 +3,7 @@
  * arrays, objects, strings, numbers, encodings, and the cases that RFC 8259 leaves to the implementation.
  *
  * Every case is tried alone (in a heap block of its exact size, so that a sanitizer sees a read past it), with white
- * space around it, as the data of an event, and as the data of an event that much follows, because the scanner
+ * space around it, as the data of an event, and as the data of an event followed by more input, because the scanner
  * reads 16 bytes at a time where it can.
  */
 #include <setjmp.h>

@@ -1,4 +1,4 @@
-/* key_sort: against the plain comparison of whole values, in every size that goes another way. */
+/* Compares key_sort with a plain comparison sort, at every size that takes a different code path. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,4 +1,4 @@
-/* Links below the tool: the query that reads a link, and what fences a copier. */
+/* Links at the library level: the query that reads a link, and fencing of copiers. */
 #include "tests/unit/store_fixture.h"
 
 #include "libcore/link/link_copier.h"

@@ -1,4 +1,4 @@
-/* What nodes say to each other, as bytes. */
+/* The wire encoding of messages between nodes. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdlib.h>

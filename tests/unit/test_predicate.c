@@ -1,5 +1,5 @@
-/* --select: which expressions are answered natively, and how. Whether the answers are jq's is test_predicate_jq's matter;
- * here each form and each trap stands by its name. */
+/* --select: which expressions are evaluated natively, and how, with a named case for each form and pitfall.
+ * test_predicate_jq.c checks that the results match jq's. */
 #include "tests/unit/store_fixture.h"
 
 #include "libcore/base/number.h"

@@ -1,5 +1,5 @@
-/* Native predicates against libjq, which is linked into this test only: the same answer for every made-up expression and
- * event. SEED=N repeats another run, SEED=random makes one up; PAIRS=N sets how many are compared. */
+/* Compares native predicates with libjq, which is linked into this test only, on random expressions and events.
+ * SEED=N sets the seed and SEED=random picks one; PAIRS=N sets the number of comparisons. */
 #include <jq.h>
 #include <jv.h>
 

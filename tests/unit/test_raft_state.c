@@ -1,4 +1,4 @@
-/* raft/state on a disk that loses what a failed sync was to write, as Linux does: the page cache shows it still. */
+/* raft/state on a disk that drops the data of a failed sync while the page cache still shows it, as Linux does. */
 #include <errno.h>
 #include <sys/stat.h>
 

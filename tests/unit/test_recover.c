@@ -1,4 +1,4 @@
-/* Recovery: what a writer that died, a lost head or damage leaves at the end of the log. */
+/* Recovery of the end of the log after a writer crash, a lost head or damage. */
 #include "tests/unit/store_fixture.h"
 
 #include <dirent.h>

@@ -1,4 +1,4 @@
-/* The index of a segment: all that is in the segment is found; damage in the segment is listed, never hidden. */
+/* Segment indexes: every event in the segment is found, and damage is listed, never hidden. */
 #include <errno.h>
 #include <inttypes.h>
 #include <setjmp.h>

@@ -1,4 +1,4 @@
-/* Messages by which segments are fetched: there and back, and what is refused. */
+/* Segment transfer messages: round trips and invalid input. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,4 +1,4 @@
-/* One stream and lists of streams. Random ones: test_cursor_model.c. */
+/* Single streams and stream lists. For random cases, see test_cursor_model.c. */
 #include "tests/unit/store_fixture.h"
 
 #include <inttypes.h>

@@ -1,5 +1,6 @@
-/* Subscriptions below the tools: what a selector is recorded as, what an event says of one, what is parked after any
- * history of marks, and the lag of many, divided ones too, against counting by hand. */
+/* Subscriptions at the library level: how selectors are recorded, how subscription events are parsed, what is parked
+ * after any sequence of marks, and the lag of many subscriptions, partitioned ones included, compared with a direct
+ * count. */
 #include "tests/unit/store_fixture.h"
 
 #include <errno.h>

@@ -1,4 +1,4 @@
-/* Tables: what is built is read back; damage is found at touch; hostile bytes cost an error only. */
+/* Tables: round trips, damage detected on access, and malicious input that causes nothing worse than an error. */
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>

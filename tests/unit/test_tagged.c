@@ -1,5 +1,5 @@
-/* Tagged values: every pair of what may be there and what may come, exact numbers, and that folding in groups gives the
- * same as folding one by one. */
+/* Tagged values: every combination of existing and incoming value, exact numbers, and equal results from folding in
+ * groups and one by one. */
 #include "tests/unit/store_fixture.h"
 
 #include "libcore/stream/tagged.h"

@@ -1,4 +1,4 @@
-/* Points in time as people write them. */
+/* Parsing of human-readable times. */
 #include <time.h>
 
 #include "tests/unit/store_fixture.h"

@@ -1,4 +1,4 @@
-/* Issuing tokens from key files, and what a restored store makes of them. */
+/* Issuing tokens from key files, and how a restored store treats them. */
 #include "tests/unit/store_fixture.h"
 
 #include "libcore/token/access.h"

@@ -1,4 +1,4 @@
-/* The life of streams: the codec, what is hidden as of every position against a model, the word in head, times. */
+/* Tombstones: the codec, hidden events at every position compared with a model, the word in head, and times. */
 #include "tests/unit/store_fixture.h"
 
 #include "format/stream_marks.h"

@@ -1,4 +1,5 @@
-/* Causation: what events say of others, chains and graphs. Random graphs against brute force: tests/stream/trace.bats. */
+/* Causation: references between events, chains and graphs. For random graphs against brute force, see
+ * tests/stream/trace.bats. */
 #include "tests/unit/store_fixture.h"
 
 #include "libcore/query/trace.h"

@@ -1,4 +1,4 @@
-/* Verification: whatever byte of a store is wrong, it is found; and damage never becomes a wrong answer. */
+/* Verification: corruption of any byte of a store is detected, and damage never causes a wrong result. */
 #include "tests/unit/store_fixture.h"
 
 #include <dirent.h>
