@@ -34,7 +34,7 @@ struct plan {
     uint64_t events, streams;
 };
 
-/* Text under construction; who adds knows that it fits. */
+/* A text buffer; the caller ensures that the text fits. */
 struct text {
     char *at;
     size_t len;

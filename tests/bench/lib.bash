@@ -207,7 +207,7 @@ seconds() {
     "$tools/timing" run "$@" | column 1
 }
 
-# Lets the disk finish what earlier rounds left, and tells nobody how long that took.
+# Waits, untimed, for the disk to finish the writes of earlier rounds.
 settle() {
     sync -f "$work"
 }
@@ -232,7 +232,7 @@ new_store() {
     "$tools/gen_events" "$@" "$n" | "$bin/esdb-append" -q -S "$store"
 }
 
-# The text of one event as a line, made once: sets line.
+# Sets line to one event as a JSON line, generated once.
 one_line() {
     line=$work/line.json
     "$tools/gen_events" 1 >"$line"

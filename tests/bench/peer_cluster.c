@@ -210,7 +210,8 @@ static bool nats_send(struct client *c) {
     return true;
 }
 
-/* Of a message: where its text begins and how long it is. 0: not whole yet, or something else; *skip: what to leave behind. */
+/* Finds the offset and length of a message's payload. Returns 0 if it is incomplete or not a message; *skip is the
+ * number of bytes to discard. */
 static size_t nats_message(const unsigned char *at, size_t len, size_t *skip, uint64_t *operation,
                            const unsigned char **text) {
     const unsigned char *end = memmem(at, len, "\r\n", 2);
@@ -294,7 +295,7 @@ static void run(int port) {
         (is_etcd ? etcd_begin : nats_begin)(&clients[i]);
         flush(&clients[i]);
     }
-    nanosleep(&(struct timespec){0, 200000000}, NULL); /* greetings are no part of the load */
+    nanosleep(&(struct timespec){0, 200000000}, NULL); /* the handshake is not part of the load */
     uint64_t t0 = now_ns();
     for (int i = 0; i < client_count; i++)
         send_more(&clients[i]);

@@ -51,7 +51,7 @@ struct options {
     bool pipe, memory;
 };
 
-/* What the process that reads the pipe tells; shared memory. */
+/* Results from the process that reads the pipe, in shared memory. */
 struct heard {
     uint64_t first_ns, end_ns, bytes; /* first_ns == 0: there was nothing */
     _Atomic uint64_t lines;

@@ -7,8 +7,8 @@ from esdb_checksum import checksum, fold, r64
 
 
 def content_of(segment, b, damage):
-    """What the file b of a compressed segment stands for. damage(offset, text) is told of bad blocks, which read as zeros
-    then, and of a bad table."""
+    """Decompresses the segment file b. Calls damage(offset, text) for a bad table and for each bad block, which then
+    reads as zeros."""
     out, end, entries, filled = bytearray(b[:segment.header_len]), segment.header_len, b"", True
     out[24:32], out[104:120] = bytes(8), bytes(16)
     out[120:128] = checksum(bytes(out[:120])).to_bytes(8, "little")

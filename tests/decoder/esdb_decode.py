@@ -237,7 +237,7 @@ class Expected:
                       (f.frame_len <= room, "truncated frame"))
 
     def take_over(self, f):
-        """Goes on with a frame that was found beyond damage."""
+        """Resumes at a frame found after damage."""
         self.index, self.position, self.prev_checksum = f.index, f.first_position, f.prev_checksum
         self.epoch_us, self.term, self.rolled = 0, 0, False
 
@@ -250,7 +250,7 @@ class Expected:
 
 
 def find_header(b, at, min_index):
-    """The next whole header at a multiple of 8 whose frame lies inside b."""
+    """The next valid header at a multiple of 8 whose frame fits inside b."""
     for magic in re.compile(b"ESF1").finditer(b, at):
         if magic.start() % 8 == 0:
             try:
@@ -263,7 +263,7 @@ def find_header(b, at, min_index):
 
 
 def lacks_sector(b, at, end):
-    """Is some sector of 512 bytes, or what of it is behind `at`, still zeros?"""
+    """Is any 512-byte sector, or its part after `at`, still all zeros?"""
     while (following := at // 512 * 512 + 512) <= end:
         if not any(b[at:following]):
             return True
@@ -339,7 +339,7 @@ class Log:
             self.damage(path, 48, "does not continue the previous segment")
 
     def behind(self, b, at, end):
-        """The whole frames after a break, which is behind frame `end`."""
+        """The complete frames beyond a break that follows frame `end`."""
         while f := find_header(b, at, end + 2):
             at = f.at + 8
             try:
@@ -351,7 +351,7 @@ class Log:
                 at = f.at + f.frame_len
 
     def torn(self, b, at, expected):
-        """Is what stands at `at` an append that never ended: nothing proves more, and it lacks a sector or its end?"""
+        """Is the data at `at` an incomplete append: not proven durable, and missing a sector or its end?"""
         behind = list(self.behind(b, at + 8, expected.index - 1))
         if self.settings["durable"] and max([self.proof, *(f.synced_index for f in behind)]) >= expected.index:
             return False

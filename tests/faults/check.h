@@ -483,7 +483,7 @@ CHECK_UNUSED static int check_streams(const char *path, const struct seen_log *l
     return bad;
 }
 
-/* The whole examination after a fault that leaves a store to go on with. `before`: what was there (may be NULL). */
+/* Runs all checks after a fault that leaves the store usable. `before` is its earlier state (may be NULL). */
 CHECK_UNUSED static int check_store(const char *path, const struct ack_list *acks, const struct seen_log *before) {
     struct seen_log l = {0};
     uint64_t position = 0;

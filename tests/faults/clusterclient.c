@@ -63,7 +63,7 @@ static void pause_ms(long ms) {
     nanosleep(&(struct timespec){ms / 1000, ms % 1000 * 1000000}, NULL);
 }
 
-/* ---- the record: a line is written at once, so that it is there whatever happens then ---- */
+/* ---- the history: each line is written immediately, so that it survives a crash ---- */
 
 static char line[8192];
 static size_t line_len;
@@ -209,7 +209,7 @@ static void read_stream(struct node *n, int stream, bool consistent) {
     q.streams = &wanted;
     q.stream_count = 1;
     q.from_version = known[stream] > READ_BACK ? (uint64_t)(known[stream] - READ_BACK) : 0;
-    q.limit = 100; /* then there may be more: it is no answer */
+    q.limit = 100; /* there may be more, so this is inconclusive */
     uint64_t t0 = now_ns(), count = 0;
     if (consistent && esdb_confirm(db, TIMEOUT_MS, NULL) < 0)
         return; /* no answer */

@@ -472,7 +472,7 @@ static size_t count_after(const struct seen_log *l) {
     return n;
 }
 
-/* After an I/O error: readers go on, appends are refused, repair lifts that. */
+/* After an I/O error, reads still work and appends are refused until a repair. */
 static int examine_poison(const struct plan *p, const struct seen_log *before) {
     struct seen_log l = {0};
     struct esdb_error err = {0};
@@ -481,7 +481,7 @@ static int examine_poison(const struct plan *p, const struct seen_log *before) {
         return -1;
     size_t had = l.count;
     seen_release(&l);
-    if (p->kind == REBUILD) /* head was being made anew: a frame that no later one proves cannot be shown */
+    if (p->kind == REBUILD) /* head was being rebuilt: a frame that no later frame proves cannot be shown */
         had++;
     if (before && had < before->count)
         return check_fail("a poisoned store shows %zu events of %zu that were there", had, before->count);
@@ -551,7 +551,7 @@ static int examine(const struct plan *p, const struct run *r, const struct seen_
     return bad ? bad : check_store(p->store, &acks, before);
 }
 
-/* The second run after a sync whose failure nobody was told, and the power cut after that. */
+/* The second run after an unreported sync failure, and the power cut that follows. */
 static int examine_limbo(const struct plan *p, const struct run *r, const struct seen_log *before) {
     struct ack_list acks = {0};
     struct esdb_error err = {0};

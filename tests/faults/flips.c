@@ -328,7 +328,7 @@ static int keys(off_t step) {
 
 /* ---- the last frame ---- */
 
-/* Whoever appends to a damaged tail must say so and write nothing; and the same again for the next one. */
+/* An append to a damaged tail must report the damage and write nothing; so must the next one. */
 static int refuse_tail(void) {
     struct esdb_error err = {0};
     struct esdb_receipt r;
@@ -345,7 +345,7 @@ static int refuse_tail(void) {
     return 0;
 }
 
-/* Flips each byte of the last frame; `h` is the head that goes with it. */
+/* Flips each byte of the last frame; `h` is the matching head. */
 static long flip_tail(const struct fmt_head *h, const char *how, long *count) {
     char path[CHECK_PATH], head[CHECK_PATH], poison[CHECK_PATH];
     long bad = 0;
@@ -355,7 +355,7 @@ static long flip_tail(const struct fmt_head *h, const char *how, long *count) {
     const struct fmt_mark *m = &h->appended_mark[h->appended_mark[1].index > h->appended_mark[0].index];
     for (off_t at = (off_t)m->frame_offset; at < (off_t)m->end_offset; at++) {
         if (at >= (off_t)m->frame_offset + 96 && at < (off_t)m->frame_offset + 112)
-            continue; /* synced_index stands outside the chain */
+            continue; /* synced_index is not covered by the chain */
         spill(head, h, sizeof *h, false);
         flip(path, at, 0x10);
         int wrong = refuse_tail();
@@ -407,8 +407,8 @@ static void append_named(const char *group) {
     esdb_close(db);
 }
 
-/* History A goes on with A1 A2, then is cut back and goes on with B1; A2 still lies behind it, whole, with the right index
- * and position: only that it does not chain tells it from a frame. */
+/* History A appends A1 and A2, is truncated, and continues with B1. A2 is still intact after B1, with the right
+ * index and position: only the broken chain distinguishes it from a valid frame. */
 static int stale_once(bool zero_head) {
     char path[CHECK_PATH], head[CHECK_PATH], zeros[FMT_HEAD_SIZE] = {0};
     struct seen_log l = {0};
@@ -425,7 +425,7 @@ static int stale_once(bool zero_head) {
     unsigned char *b1 = slurp(path, &len);
     remove_tree(store);
     copy_tree(template, store);
-    append_named("a1"); /* later than b1: so that times alone do not tell */
+    append_named("a1"); /* later than b1, so that timestamps do not give it away */
     if (used(path) != from)
         die("frames of different lengths");
     append_named("a2");
@@ -646,7 +646,7 @@ static int batch(unsigned seed) {
         if (wrong)
             fprintf(stderr, "  seed %u, flip %d: %s, byte %lld xor %02x: %s\n", seed, i, path, (long long)at, with,
                     check_why);
-        if (is_log) /* bytes of a log do not heal: an index that was made of them would tell of damage for ever */
+        if (is_log) /* log damage is permanent: an index built from these bytes would keep reporting it */
             break;
     }
     return wrong != 0;

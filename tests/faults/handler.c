@@ -124,7 +124,7 @@ static int work(char **argv) {
         used -= (size_t)(line - block);
         memmove(block, line, used);
     }
-    return 0; /* a line without its end is that of a tail that was killed */
+    return 0; /* an unterminated line comes from a tail that was killed */
 }
 
 /* ---- the check ---- */
@@ -184,6 +184,6 @@ int main(int argc, char **argv) {
                         "       handler check EVENTS STREAMS MODULUS REST RECORD\n");
         return 2;
     }
-    signal(SIGPIPE, SIG_IGN); /* one who is answered may be gone: the work is done, and the rest is still to be */
+    signal(SIGPIPE, SIG_IGN); /* the tail may be gone; this work is done, and the rest must still be processed */
     return work(argv);
 }

@@ -68,7 +68,7 @@ static size_t head_count;
 static struct seen_log truth;
 static uint64_t acked; /* events */
 static bool created;   /* a tool has said so: the store must open */
-static bool poisoned;  /* nobody has said that this is over */
+static bool poisoned;  /* not yet reported as complete */
 static unsigned sector = 512, states_max = 40, seed = 1, jobs = 2, keep, job;
 static const char *keep_dir, *work;
 static char root[CHECK_PATH], store[CHECK_PATH];
@@ -88,7 +88,7 @@ static void image_resize(struct image *i, size_t size) {
     i->size = size;
 }
 
-/* Data beyond the end stays unseen until the size says so; as zeros, because what lies there was never synced. */
+/* Data beyond the end is invisible until the size covers it, and then reads as zeros because it was never synced. */
 static void apply(struct image *i, const struct atom *a) {
     if (a->kind == SIZE && a->at > i->size)
         image_resize(i, a->at);
@@ -253,7 +253,7 @@ static void sync_ends(const struct trace_record *r) {
 
 enum head_kind { ABSENT, ZEROS, CHANCE, NOW, EARLIER, MIXED, HEAD_KINDS };
 
-/* The page as another boot finds it in this place. True when a reader can tell that by it. */
+/* Makes the page look as it would here after a reboot. Returns true if a reader can detect the reboot from it. */
 static bool put_head(enum head_kind kind) {
     struct fmt_head h = {0};
     char path[CHECK_PATH];

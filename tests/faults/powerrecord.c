@@ -138,7 +138,7 @@ static void link_of(pid_t pid, const char *what, long fd, char text[CHECK_PATH])
     text[n > 0 ? n : 0] = '\0';
 }
 
-/* A path argument, relative to the root; NULL when it lies elsewhere. */
+/* A path argument, relative to the root; NULL if it is outside the root. */
 static const char *argument(pid_t pid, int dir, uint64_t at, char text[CHECK_PATH]) {
     char given[CHECK_PATH], base[CHECK_PATH];
     if (!read_string(pid, at, given))

@@ -9,7 +9,7 @@
 
 #define WRITERS_MAX 64
 #define EVENTS_MAX 200000 /* of a writer */
-#define ABSENT UINT64_MAX /* told: nothing was written */
+#define ABSENT UINT64_MAX /* reported as not written */
 #define LOCK_MS 30
 
 struct writer {

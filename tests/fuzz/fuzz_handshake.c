@@ -36,7 +36,7 @@ static void pass(struct rd_handshake *from, struct rd_handshake *to) {
     assert(rc == 0 && used == len);
 }
 
-/* Whoever is between two nodes cannot make up a record. */
+/* A man in the middle cannot forge a record. */
 static void forged(const uint8_t *data, size_t size) {
     static unsigned char out[RD_RECORD_DATA_MAX];
     struct rd_handshake i, r;

@@ -38,7 +38,7 @@ static bool jq_accepts(const char *text, size_t len) {
     return accepted;
 }
 
-/* Is the run of bytes around `at` that are no structure of JSON something that jq takes for a number? */
+/* Does jq parse the run of non-structural bytes around `at` as a number? */
 static bool jq_takes_for_number(const char *text, size_t len, size_t at) {
     static const char structure[] = "[]{}:,\" \t\r\n";
     size_t start = at < len ? at : len, end = start;
@@ -51,7 +51,7 @@ static bool jq_takes_for_number(const char *text, size_t len, size_t at) {
     if (end == start)
         return false;
     if (end - start >= sizeof token)
-        return true; /* too long to be told here */
+        return true; /* too long to decide here */
     memcpy(token, text + start, end - start);
     token[end - start] = '\0';
     strtod(token, &token_end);

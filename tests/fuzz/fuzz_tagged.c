@@ -48,7 +48,7 @@ static void expect_same(const struct es_tagged *a, const struct es_tagged *b) {
     }
 }
 
-/* Puts a group behind what is merged, by way of its text. */
+/* Appends a group to the merged state, via its text form. */
 static void merge(struct es_tagged *merged, struct es_tagged *group, bool deep) {
     struct es_buffer text = print(group, false);
     struct es_tagged again = {0};

@@ -119,7 +119,7 @@ needs_root() {
     [ "$(id -u)" -eq 0 ] || skip 'needs root'
 }
 
-# Lets every user read what is in the test's directory; the folders of bats above it are closed to others.
+# Makes the test's directory readable by all users; bats creates its parent directories as private.
 open_to_others() {
     chmod go+x "$BATS_RUN_TMPDIR" "$BATS_SUITE_TMPDIR" "$BATS_FILE_TMPDIR" "${BATS_TEST_TMPDIR%/*}" &&
         chmod -R go+rX "$BATS_TEST_TMPDIR"

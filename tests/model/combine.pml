@@ -50,7 +50,7 @@ byte kills = KILLS, next_event = 1;
 
 /* ghosts */
 byte in_log[EVENTS + 1];
-bit disowned[EVENTS + 1]; /* C3, C4: nobody expects it any more */
+bit disowned[EVENTS + 1]; /* C3, C4: it must never appear now */
 
 inline lock() {
     atomic { append_lock == 0 -> append_lock = p }
@@ -180,7 +180,7 @@ inline es_combine() {
     od
 }
 
-/* The request of a process that died, or that was given up: nobody is combining while this one has the lock. */
+/* A request that was abandoned, or whose process died: no combiner can run while this process holds the lock. */
 inline claim() {
 #ifndef BUG_CLAIM
     lock();

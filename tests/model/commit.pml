@@ -131,7 +131,7 @@
 #define DAMAGED 13 /* likewise, and no unfinished append looks like it */
 #define INVALID 14 /* a word of head whose own check fails */
 #define READER (NP + 1)
-#define PROCESSES (NP + READERWRITES) /* who can be killed one by one */
+#define PROCESSES (NP + READERWRITES) /* the processes that can be killed individually */
 
 byte cache[N + 2], disk[N + 2]; /* what the slots hold; slot 0 and N+1 stay zero */
 bit dirty[N + 2];
@@ -155,7 +155,7 @@ byte zeros = HEADZERO, olds = HEADOLD, repairs = REPAIR, reads = READS;
 byte acked[N + 2], shown[N + 2]; /* the frame that was promised to be in this slot */
 bit said_corrupt, rotted;
 bit held[N + 2]; /* the slot's bytes are damaged, held a frame, and are kept nowhere else */
-byte generations; /* stands for "random": a generation never comes twice */
+byte generations; /* models a random value: a generation never repeats */
 
 #define SEGMENT(s) ((s) > R)
 #define WHOLE(x) ((x) != 0 && (x) != GARBAGE && (x) != DAMAGED)
@@ -207,7 +207,7 @@ inline assert_durable(s, f) {
     }
 }
 
-/* I3: from now on slots 1..s are known to somebody; they must be what was promised before. */
+/* I3: slots 1..s have now been observed; they must match what was promised earlier. */
 inline promise(ghost_j, s) {
     d_step {
         j = 1;
@@ -235,7 +235,7 @@ inline os_pwrite(s, x) {
     }
 }
 
-/* Sets ok. The error is reported once, to whoever comes first; the pages it is about are clean already. */
+/* Sets ok. The error is reported once, to the first caller; the affected pages are already clean. */
 inline os_fdatasync(segment) {
     d_step {
         ok = !file_error[segment];
@@ -313,7 +313,7 @@ inline es_zero_rest(s) {
     i = 0
 }
 
-/* Tell the waiters. Unlock first: they look at the word, then at the lock. */
+/* Wake the waiters. Unlock first: they check the word, then the lock. */
 inline es_unlock_sync() {
     sync_lock = 0;
     head_wake = (head_wake + 1) % 4
@@ -366,8 +366,8 @@ inline es_recover_scan() {
     }
 }
 
-/* Append lock held, head not valid. Until its last step head stays invalid, which serves as the mark: who
- * finds it so rebuilds again and rewrites again. */
+/* Called with the append lock held and head invalid. head stays invalid until the last step, which serves as the
+ * mark: the next process that finds it invalid repeats the rebuild and the rewrite. */
 inline es_rebuild() {
 #ifndef OLD_REBUILDLOCK
     atomic { sync_lock == 0 -> sync_lock = p };
@@ -421,8 +421,8 @@ inline es_rebuild() {
 #endif
 }
 
-/* The same by a reader, who may write head and not the log: only where nothing is behind the last frame, and when the disk
- * holds what the page cache does. */
+/* The same for a reader, which may write head but not the log: only if nothing follows the last frame and the disk
+ * matches the page cache. */
 inline es_refresh() {
     atomic { sync_lock == 0 -> sync_lock = p };
     es_recover_scan();
@@ -482,7 +482,7 @@ inline es_lead() {
         ok = 1;
 #ifndef BUG_NOREWRITE
         if
-        :: head_mark == 1 -> /* its owner died before it told */
+        :: head_mark == 1 -> /* its owner died before publishing the result */
             d_step {
                 from = head_synced;
                 to = head_appended
@@ -526,7 +526,7 @@ inline es_lead() {
     es_unlock_sync()
 }
 
-/* Wait until `synced` covers target, leading the group where nobody does. Then, and only then, answer. */
+/* Wait until `synced` covers target, leading the group if it has no leader. Only then answer. */
 inline es_commit() {
     do
     :: if

@@ -47,7 +47,7 @@ assert_demo() {
     refute_output --partial 'demo: '
 }
 
-@test "the demo shows the package log of this machine, or what it finds instead, and leaves nothing" {
+@test "the demo shows this machine's package log, or a fallback, and cleans up" {
     unset DEMO_LOG
     begin=$SECONDS
     run "$REPO/scripts/demo.sh" </dev/null
@@ -57,7 +57,7 @@ assert_demo() {
     assert_output ''
 }
 
-@test "a package log becomes one stream a package" {
+@test "a package log becomes one stream per package" {
     package_log >dpkg.log
     export DEMO_DIR="$PWD/kept here"
     run "$REPO/scripts/demo.sh"
@@ -75,7 +75,7 @@ assert_demo() {
     assert_output 6
 }
 
-@test "rotated package logs come first, compressed ones too, and a line that is no package log is left out" {
+@test "rotated package logs come first, compressed ones too, and unrelated lines are skipped" {
     package_log | sed -n 1,6p | gzip >dpkg.log.2.gz
     package_log | sed -n 7,12p >dpkg.log.1
     { echo 'something else'; package_log | sed -n 13,18p; } >dpkg.log
@@ -85,7 +85,7 @@ assert_demo() {
     package_log | sed -n 1,18p | cmp - kept/input.txt
 }
 
-@test "without a package log: the history of the repository" {
+@test "without a package log, the demo uses the repository's history" {
     source_tree tree
     git -C tree init -q
     git -C tree add -A
@@ -99,7 +99,7 @@ assert_demo() {
     assert_output 8
 }
 
-@test "without both: the files of the source tree, whatever their names" {
+@test "without either, the demo uses the files of the source tree, whatever their names" {
     source_tree 'a tree'
     DEMO_DIR=kept run 'a tree/scripts/demo.sh'
     assert_demo
@@ -108,7 +108,7 @@ assert_demo() {
     assert_output $'cmd/a "quoted" back\\slash \t tab\ncmd/not  UTF-8, é is'
 }
 
-@test "the demo works for a user without rights, in a path with a space, without a terminal" {
+@test "the demo works for an unprivileged user, in a path with a space, without a terminal" {
     package_log >dpkg.log
     open_to_others
     as_nobody test -x "$BUILD_DIR/bin/esdb-append" || skip 'another user cannot reach the build directory'
@@ -119,19 +119,19 @@ assert_demo() {
     assert_demo
 }
 
-@test "at a terminal of 80 columns, no line of the demo's own text is longer" {
+@test "the demo's own text fits an 80-column terminal" {
     command -v script >/dev/null || skip 'needs script'
     package_log >dpkg.log
     place=$(mktemp -d /tmp/demo.XXXXXX) # a short path
     NO_COLOR=1 DEMO_DIR=$place run script -qec "stty cols 80; '$REPO/scripts/demo.sh'" /dev/null
     rm -rf "$place"
     assert_success
-    # What is longer is data: lines of JSON, the store's page, and the path that is told at the end.
+    # Longer lines are data: JSON, the store's page, and the path printed at the end.
     run awk '{ sub(/\r$/, ""); gsub(/…/, ".") } length > 80 && !/^(id|log) / && !/^\{/ && !/^  export/' <<<"$output"
     assert_output ''
 }
 
-@test "a step that fails makes the demo fail, and nothing is left" {
+@test "a failing step fails the demo, which still cleans up" {
     package_log >dpkg.log
     mkdir -p broken/bin
     cp "$BUILD_DIR"/bin/* broken/bin/

@@ -23,7 +23,7 @@ END
 deb [ arch=amd64 signed-by=/usr/share/keyrings/d.gpg ] http://mirror.example/debian bookworm-backports main'
 }
 
-@test "backports: a stanza keeps its mirror and its key, also one that stands in it" {
+@test "backports: a stanza keeps its mirror and its key, even an inline one" {
     cat >debian.sources <<'END'
 # a comment
 Types: deb deb-src
@@ -56,7 +56,7 @@ Signed-By:
  mQINBF'
 }
 
-@test "backports: entries that are switched off, or only of sources, do not count" {
+@test "backports: disabled and source-only entries are ignored" {
     printf 'Types: deb-src\nURIs: http://a.example/debian\nSuites: bookworm\nComponents: main\n\n' >a.sources
     printf 'Enabled: no\nTypes: deb\nURIs: http://b.example/debian\nSuites: bookworm\nComponents: main\n' >>a.sources
     backports bookworm a.sources
@@ -64,7 +64,7 @@ Signed-By:
     assert_output ''
 }
 
-@test "backports: nothing to do where they are among the sources" {
+@test "backports: nothing to do if they are already configured" {
     printf 'deb http://mirror.example/debian bookworm main\n' >a.list
     printf 'Types: deb\nURIs: http://mirror.example/debian\nSuites: bookworm bookworm-backports\nComponents: main\n' >b.sources
     backports bookworm a.list b.sources
@@ -72,7 +72,7 @@ Signed-By:
     assert_output ''
 }
 
-@test "backports: of another release there is nothing to derive" {
+@test "backports: nothing is derived from another release's entries" {
     printf 'deb http://mirror.example/debian bookworm main\n' >a.list
     backports trixie a.list
     assert_failure 1

@@ -36,7 +36,7 @@ load ../lib/pages
     assert_output --partial 'orders: '
 }
 
-@test "every tool has a page, and every page says how tools exit and shows examples" {
+@test "every tool has a page, and every page lists exit statuses and examples" {
     for tool in "$BUILD_DIR"/bin/*; do
         page=$REPO/man/$(basename "$tool").1
         [ -e "$page" ] || page=${page%.1}.8
@@ -59,7 +59,7 @@ load ../lib/pages
     assert_output ''
 }
 
-@test "an option or status that a page lacks is found" {
+@test "an option or status missing from a page is detected" {
     mkdir copy
     cp -R "$REPO/scripts" "$REPO/man" "$REPO/completions" copy/
     sed -i '/^\.It Fl -literal$/d; s/^\.It 4$/.It 9/' copy/man/esdb-read.1

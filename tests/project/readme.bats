@@ -110,13 +110,13 @@ broken_links() {
     for page in "$@"; do [ -n "${linked[$page]-}" ] || echo "README.md: no link to $page"; done
 }
 
-@test "links between pages lead somewhere, and README.md has one to each page" {
+@test "links between pages resolve, and README.md links to every page" {
     cd "$REPO"
     run broken_links README.md docs/*.md
     assert_output ''
 }
 
-@test "a link that leads nowhere is found" {
+@test "a broken link is detected" {
     mkdir docs
     printf '# Top\n[a](docs/a.md) [b](docs/b.md)\n' >README.md
     printf '# The `-a` Page\n[x](#the--a-page) [y](../README.md#top) [z](../README.md#end) [w](c.md)\n' >docs/a.md
@@ -128,7 +128,7 @@ docs/a.md: c.md: no such file
 README.md: no link to docs/d.md'
 }
 
-@test "options, tools and make targets that pages name are there" {
+@test "options, tools and make targets named in the pages exist" {
     local tool target
     (cd "$REPO" && cat README.md docs/*.md) >text
     for tool in "$BUILD_DIR"/bin/*; do "$tool" --help; done | grep -o -e '--[a-z][a-z-]*' | sort -u >options
@@ -179,7 +179,7 @@ bars_of() {
     done
 }
 
-@test "figures of a benchmark get into docs/performance.md" {
+@test "benchmark figures are written to docs/performance.md" {
     cp "$REPO/docs/performance.md" page.md
     export PAGE=$PWD/page.md
     "$REPO/tests/bench/page" peers <<'END'
@@ -194,7 +194,7 @@ END
     assert_equal "$(grep -c '^> .' <<<"$output")" 2
 }
 
-@test "the configuration of docs/replication.md is one" {
+@test "the configuration in docs/replication.md is valid" {
     local node
     sed -n '/^```yaml$/,/^```$/{/^```/!p}' "$REPO/docs/replication.md" >orders.yaml
     for node in c b a; do

@@ -50,7 +50,7 @@ static void told(struct disk *d, const char *what, const struct esdb_error *err)
 static bool open_all(struct disk *d) {
     struct esdb_error err = {0};
     int rc = es_replica_open(d->path, &d->replica, &err);
-    if (rc == ESDB_EPOISONED) { /* as whoever runs the node does */
+    if (rc == ESDB_EPOISONED) { /* as an operator would */
         err = (struct esdb_error){0};
         rc = esdb_repair(d->path, &err);
         if (rc == 0)
@@ -467,7 +467,7 @@ static int adopt(void *store, uint64_t upto, uint64_t checksum) {
     }
     int rc = es_replica_adopt(d->replica, d->part, d->part_count, &err);
     d->part_count = 0;
-    if (rc == -ENOSPC && d->sim->node[d->node].full) { /* since it was made sure that there is space */
+    if (rc == -ENOSPC && d->sim->node[d->node].full) { /* since free space was last ensured */
         d->sim->node[d->node].gave_up = true;
         return rc;
     }
@@ -504,11 +504,11 @@ static bool room(void *store, size_t len) {
         told(d, "making room", &err);
         d->sim->node[d->node].gave_up = true;
     } else if (sim_os_dead(d->node) == SIM_ERROR)
-        sim_os_die(d->node, 0, 0); /* a node survives that there is no space, or less than it would have liked */
+        sim_os_die(d->node, 0, 0); /* a node survives a full or nearly full disk */
     return rc == 0;
 }
 
-/* Of a frame that a later one, which is on the disk, proves to have been durable: nobody can take it for a torn write. */
+/* In a frame that a later on-disk frame proves durable, so it cannot be mistaken for a torn write. */
 static bool spoil(void *store) {
     struct disk *d = store;
     struct es_replica_frame at;

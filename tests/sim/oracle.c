@@ -7,7 +7,7 @@
 #define TERMS 4096u
 
 struct oracle {
-    uint64_t max;       /* newest frame that anybody called committed */
+    uint64_t max;       /* newest frame that any node reported as committed */
     uint64_t *checksum; /* of each committed frame, by index */
     uint64_t *term;
     uint64_t *commit_term; /* in which it was, at the latest */
@@ -80,7 +80,7 @@ void oracle_leads(struct sim_node *n, uint64_t term) {
     if (o->leader[term] && o->leader[term] != n->id)
         sim_violation(n->sim, "term %llu has two leaders: %llu and %llu", (unsigned long long)term,
                       (unsigned long long)o->leader[term], (unsigned long long)n->id);
-    if (o->leader[term]) /* told again, with other news */
+    if (o->leader[term]) /* reported again, with a different outcome */
         return;
     n->sim->elections++;
     o->leader[term] = n->id;
@@ -108,8 +108,8 @@ static bool majority(struct sim_node *judge, uint64_t index, uint64_t checksum, 
     return *with > (s->grows || s->wipes ? *voters - 1 : *voters) / 2;
 }
 
-/* A majority of the voters has it on disk, as far as disks themselves tell: by the membership of who publishes it, or by
- * the leader's, which may be one change ahead. */
+/* A majority of the voters has it on disk, according to the disks themselves: under the publishing node's membership
+ * or the leader's, which may be one change ahead. */
 static void check_majority(struct sim_node *n, uint64_t index) {
     struct sim *s = n->sim;
     struct rep_frame own;

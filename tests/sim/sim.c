@@ -319,7 +319,7 @@ static void fetch(struct sim_node *n, const struct rep_install *want) {
     }
 }
 
-/* By segments: some bytes now and then, from whoever has them. Goes on as often as it takes. */
+/* Segment transfer: fetches a few bytes at a time from any node that has them, repeating until done. */
 static void fetch_segments(struct sim_node *n) {
     struct sim *s = n->sim;
     struct rep_frame f;
@@ -407,7 +407,7 @@ static int adopt(struct sim_node *n, uint64_t last) {
 
 /* ---- what the driver asks for ---- */
 
-/* Of several copies one may be written; that all are lost is known when each was told so. */
+/* One of several copies may be written; all are known to be lost only when each has been reported lost. */
 static void answer(struct sim *s, const struct rep_action *a) {
     uint64_t token = (uintptr_t)a->token;
     struct sim_op *op = &s->op[(token & UINT32_MAX) - 1];
@@ -424,7 +424,7 @@ static void answer(struct sim *s, const struct rep_action *a) {
     sim_trace(s, "operation %u %s at %llu", op->number, written ? "written" : "lost", (unsigned long long)a->index);
 }
 
-/* A read that waits for the index must see all that anybody was shown before it was asked for. */
+/* A read that waits for the index must see everything shown to any client before the read was issued. */
 static void confirmed(struct sim_node *n, const struct rep_action *a) {
     struct sim *s = n->sim;
     if (a->result != 0 || n->question[a->number % SIM_QUESTIONS].number != a->number)
@@ -653,7 +653,7 @@ static void ask(struct sim_node *n) {
     sim_after_event(n);
 }
 
-/* Who still leads an earlier term than another one must not confirm anything: always asked, for it soon knows. */
+/* A leader of a stale term must not confirm anything. Always test this, because it soon learns of the new term. */
 static void ask_deposed(struct sim *s) {
     uint64_t newest = 0;
     for (unsigned i = 0; i < s->nodes; i++)
@@ -695,7 +695,7 @@ static void client(struct sim *s) {
         submit(n, op);
 }
 
-/* ---- who keeps the membership as it should be ---- */
+/* ---- the operator who maintains the membership ---- */
 
 static int mend(struct sim *s, struct sim_node *leader) {
     const struct rep_server *members;

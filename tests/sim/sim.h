@@ -66,7 +66,8 @@ struct sim_store_ops {
     /* len 0: an empty log, of a node that is to join. */
     void *(*create)(struct sim *s, unsigned node, uint64_t id, const unsigned char *configuration, size_t len);
     void (*destroy)(void *store);
-    /* After a start or a crash: opens what is there. False: a violation was told. start is the store's until the next call. */
+    /* Opens the store after a start or crash. Returns false if a violation was reported. The store owns start, which
+     * is valid until the next call. */
     bool (*start)(void *store, struct rep_start *start);
     /* The node dies. power: what was not synced is lost, in part. */
     void (*crash)(void *store, bool power);
@@ -89,9 +90,9 @@ struct sim_store_ops {
     uint64_t (*shown)(void *store);
     /* Calls fn for each event up to index. */
     void (*walk)(void *store, uint64_t upto, void (*fn)(void *context, const struct sim_event *e), void *context);
-    /* By segments, as the daemon does it; NULL: by frames. fetch: goes on with what is missing up to frame `upto`, which has
-     * that checksum, from another node's store, at most `pieces` pieces. 0 not whole yet, 1 all is there and checked, or a
-     * code. adopt: makes it the log. */
+    /* Catch-up by segments, as in the daemon; NULL to catch up by frames. fetch copies at most `pieces` more pieces
+     * from another node's store, up to frame `upto` with that checksum. It returns 0 if incomplete, 1 if complete
+     * and verified, or an error code. adopt installs the result as the log. */
     int (*fetch)(void *store, void *from, uint64_t upto, uint64_t checksum, unsigned pieces);
     int (*adopt)(void *store, uint64_t upto, uint64_t checksum);
     /* The calls-th change of the disk from now on fails: with an errno, that one only; 0: the power goes. */
@@ -159,7 +160,7 @@ struct sim {
     struct sim_node node[SIM_NODES_MAX];
     struct sim_faults faults;
     bool healing, grows; /* grows: it begins with one voter */
-    unsigned before;     /* frames that the first node had when it stood alone: none of them a membership */
+    unsigned before;     /* frames that the first node had as a standalone store; none is a membership frame */
     bool retries;        /* clients ask again, and requests are under way for long */
     bool cut_off[SIM_NODES_MAX][SIM_NODES_MAX]; /* from, to */
     struct sim_queue_entry *queue;

@@ -13,7 +13,7 @@
 #include "libcore/base/os.h"
 
 #define SECTOR \
-    512u /* what a disk writes as a whole: recovery tells an unfinished append from damage by it (FORMAT.md section 11) */
+    512u /* the unit of atomic writes; recovery uses it to distinguish a torn append from damage (FORMAT.md section 11) */
 #define FDS 4096
 #define NAME 64
 
@@ -273,7 +273,7 @@ static int sim_ftruncate(int fd, off_t size) {
         if (size < before.st_size)
             nodes[open_file[fd].node - 1].space += (size_t)(before.st_size - size);
         f->resized = true;
-        touch(f, (uint64_t)size, UINT64_MAX); /* what comes back behind it later is zeros */
+        touch(f, (uint64_t)size, UINT64_MAX); /* if the file grows again, the rest reads as zeros */
     }
     return rc;
 }
@@ -311,8 +311,8 @@ static void settle(struct file *f, int fd) {
     f->resized = false;
 }
 
-/* A sync failed: the kernel takes what it could not write for written, and forgets it when it needs the memory. Here that is
- * half of it, at once. */
+/* A sync failed: the kernel marks the unwritten pages clean and evicts them under memory pressure. Here half of them
+ * are evicted immediately. */
 static void evict(struct file *f, int fd) {
     size_t kept = 0;
     struct stat st;
@@ -398,7 +398,7 @@ static int sim_unlinkat(int dir, const char *name) {
     int node;
     char path[NAME];
     bool ours = place(dir, name, &node, path);
-    if (ours && nodes[node].error == 0 && dies(node)) /* leftovers that cannot be removed are nobody's trouble */
+    if (ours && nodes[node].error == 0 && dies(node)) /* leftovers that cannot be removed are harmless */
         return -1;
     struct stat before;
     bool there_was = fstatat(dir, name, &before, AT_SYMLINK_NOFOLLOW) == 0;

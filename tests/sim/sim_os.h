@@ -24,7 +24,7 @@ enum sim_death sim_os_dead(unsigned node);
 /* The disk has that many bytes left for files to grow by; SIZE_MAX: enough. */
 void sim_os_fill(unsigned node, size_t space);
 
-/* Some bits of a byte of a file, by its path in the node's directory, are others: on the disk, and for whoever reads. */
+/* Flips some bits of one byte of a file (path relative to the node's directory), both on disk and in the cache. */
 void sim_os_flip(unsigned node, const char *path, uint64_t offset, unsigned char bits);
 
 #endif

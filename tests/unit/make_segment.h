@@ -24,7 +24,7 @@ void test_segment_event(struct test_segment *s, const char *stream, uint64_t ver
 /* Ends the open frame, or adds a barrier when none is open. */
 void test_segment_frame(struct test_segment *s);
 
-/* Adds a hole that stands for `frames` frames and `events` events. */
+/* Adds a hole that replaces `frames` frames and `events` events. */
 void test_segment_hole(struct test_segment *s, uint64_t frames, uint64_t events);
 
 void test_segment_release(struct test_segment *s);

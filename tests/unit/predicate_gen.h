@@ -30,7 +30,7 @@ struct gen_event {
 };
 void gen_event(struct gen_event *out);
 
-/* Values of every kind, as JSON; NULL ends them. Those before *literals can stand in an expression as literals. */
+/* NULL-terminated JSON values of every kind. Those before *literals can be used as literals in an expression. */
 const char *const *gen_values(size_t *literals);
 
 #endif

@@ -43,7 +43,7 @@ void test_make_dir(char out[TEST_PATH]); /* a new empty directory for a test */
 void test_remove_dir(const char *path);  /* with all that is in it */
 int test_count_fds(void);
 
-/* Whole files. test_file_read: the caller's, to be freed; NULL when there is no such file. */
+/* Whole-file I/O. The caller frees the result of test_file_read, which is NULL if the file does not exist. */
 unsigned char *test_file_read(const char *path, size_t *len);
 void test_file_write(const char *path, const void *bytes, size_t len); /* replaces it, same inode when it exists */
 void test_file_patch(const char *path, uint64_t at, const void *bytes, size_t len);
@@ -90,8 +90,8 @@ void test_model_append(struct test_model *m, struct test_store *s, const char *s
 /* True when the event is the model's at its position. */
 bool test_model_is(const struct test_model *m, const struct esdb_event *e);
 
-/* Fails the test unless the store, opened anew, holds the model's events (at least the first `least`, at most all of
- * them), in order, by position both ways and by stream, and verifies without damage. Returns how many there are. */
+/* Reopens the store and fails the test unless it verifies and holds a prefix of at least `least` of the model's
+ * events, in order: by position in both directions, and by stream. Returns the number of events. */
 size_t test_model_check(const struct test_model *m, const char *path, size_t least);
 
 /* Fails the test unless verification finds neither damage nor anything else but notes. */

@@ -516,7 +516,7 @@ static void many_streams_are_more_than_a_handle_remembers(void **state) {
 static ssize_t (*real_pwrite)(int fd, const void *buf, size_t len, off_t at);
 static unsigned calls; /* since a frame was written */
 
-/* Of the first frame the last byte is missing, and then there is no space for it. */
+/* The first frame lacks its last byte, and there is no space left for it. */
 static ssize_t write_all_but_the_end(int fd, const void *buf, size_t len, off_t at) {
     if (calls == 0 && len < 200) /* no frame */
         return real_pwrite(fd, buf, len, at);
@@ -527,7 +527,7 @@ static ssize_t write_all_but_the_end(int fd, const void *buf, size_t len, off_t 
     return -1;
 }
 
-/* Records end with zeros, and behind the log there are zeros: what is missing does not show. */
+/* Records end in zeros, and so does the space after the log, so the missing part is undetectable. */
 static void a_frame_that_lacks_only_zeros_was_not_written(void **state) {
     (void)state;
     struct test_store s;

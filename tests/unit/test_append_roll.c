@@ -178,7 +178,7 @@ static void the_live_index_of_the_new_segment_stays_in_force(void **state) {
     test_store_close(&s);
 }
 
-/* ---- somebody dies ---- */
+/* ---- crashes ---- */
 
 /* Runs an append in a child that dies at that call on a file whose name ends so. True when it did. */
 static bool child_dies(struct test_store *s, enum fault_call call, const char *suffix, unsigned nth) {
@@ -207,7 +207,7 @@ static bool child_dies(struct test_store *s, enum fault_call call, const char *s
     return WEXITSTATUS(status) == 0;
 }
 
-/* Whoever first uses a segment makes its name durable: its creator may have died before it could. */
+/* The first user of a segment makes its name durable, because its creator may have died before doing so. */
 static void the_name_of_a_dead_writers_segment_is_made_durable(void **state) {
     (void)state;
     for (int zeroed_head = 0; zeroed_head < 2; zeroed_head++) {
@@ -245,7 +245,7 @@ static size_t left_over(const struct test_store *s) {
     return count;
 }
 
-/* A process that died while it wrote an index leaves a file behind; whoever closes the next segment removes it. */
+/* A process that dies while writing an index leaves a file, which is removed when the next segment is closed. */
 static void what_a_dead_process_left_of_an_index_goes_with_the_next_one(void **state) {
     (void)state;
     struct test_store s;
@@ -387,7 +387,7 @@ static void an_index_that_missed_frames_catches_up(void **state) {
     test_model_release(&m);
 }
 
-/* A reader that makes an index of its own has asked for the size of the file; whoever closes the segment then trims it. */
+/* A reader building its own index has read the file's size; closing the segment then trims the file. */
 static void a_reader_that_indexes_does_not_look_behind_the_end(void **state) {
     struct test_store s;
     struct esdb_error err = {0};

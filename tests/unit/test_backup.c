@@ -122,7 +122,7 @@ static bool is_own(const char *folder, const char *name) {
     return strcmp(name, folder[0] ? "one" : "log") == 0 || strcmp(name, "two") == 0 || strcmp(name, ".hidden") == 0;
 }
 
-/* What somebody has put into a directory while it was exchanged, or into what a dead process left, is never removed. */
+/* Foreign files placed in a directory during the exchange, or among a dead process's leftovers, are never removed. */
 static void nothing_foreign_is_removed(void **state) {
     (void)state;
     char dir[TEST_PATH], path[TEST_PATH + 16], left[TEST_PATH + 64], place[TEST_PATH + 64];
@@ -173,7 +173,7 @@ static void a_directory_appears_whole_or_is_exchanged(void **state) {
         close(folder);
         snprintf(file, sizeof file, "%s/log/two", path);
         assert_int_equal(stat(file, &st), i < 2 ? -1 : 0);
-        struct es_new_directory other; /* while one is at work nobody else is */
+        struct es_new_directory other; /* only one at a time */
         struct esdb_error why = {0};
         assert_int_equal(es_new_directory_begin(&other, path, 0, is_own, &why), ESDB_EUNAVAILABLE);
         es_new_directory_abort(&other);

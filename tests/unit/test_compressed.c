@@ -114,7 +114,7 @@ static void memory_is_bounded_in_any_order(void **state) {
         if (n % 1000 == 999)
             assert_true(resident(u[0].at, SIZE) + resident(u[1].at, SIZE) <= 17 * MIB);
     }
-    es_unpacked_need(&u[0], MIB, 41 * MIB); /* at once, as for a large frame */
+    es_unpacked_need(&u[0], MIB, 41 * MIB); /* in one call, as for a large frame */
     assert_memory_equal(u[0].at + MIB, content + MIB, 40 * MIB);
     es_unpacked_close(&u[0]);
     es_unpacked_need(&u[1], 5, 6);

@@ -71,7 +71,7 @@ static void no_stream_is_a_mistake(void **state) {
     test_store_close(&s);
 }
 
-/* Whoever keeps a checkpoint wants to save it although nothing matches: also when jq says so. */
+/* A consumer needs to save its checkpoint even when nothing matches, including with a jq filter. */
 static void a_bounded_step_ends_between_events_that_do_not_match(void **state) {
     (void)state;
     static const char *const selects[] = {".data.n == 1", "[.data.n] == [1]"}; /* the second needs jq */
@@ -351,7 +351,7 @@ static void a_rebuild_under_a_cursor_of_another_handle_is_not_noticed(void **sta
 
 /* ---- damage ---- */
 
-/* What lies at the event at that position, as offsets in the only segment. */
+/* The offsets, in the only segment, of the event at that position. */
 static uint64_t offset_of(const struct test_store *s, const char *needle, unsigned char **bytes, size_t *len) {
     char path[TEST_PATH];
     test_segment_file(path, s, 1, "log");
@@ -361,7 +361,7 @@ static uint64_t offset_of(const struct test_store *s, const char *needle, unsign
     return (uint64_t)(at - *bytes);
 }
 
-/* Reads everything; damage is met at most once. Returns the events, *damage tells whether it was told. */
+/* Reads everything, meeting damage at most once. Returns the events, and sets *damage if damage was reported. */
 static size_t read_past_damage(esdb *db, const struct esdb_query *q, bool *damage) {
     struct esdb_event e;
     esdb_cursor *c = cursor(db, q);
@@ -417,7 +417,7 @@ static void a_damaged_event_is_told_and_the_others_are_given(void **state) {
     test_store_close(&s);
 }
 
-/* Zeros where a durable frame was are no end of the log. */
+/* Zeros in place of a durable frame are not the end of the log. */
 static void zeros_within_the_log_are_damage(void **state) {
     (void)state;
     static const unsigned char zeros[4096];
@@ -528,7 +528,7 @@ static void whoever_waits_is_woken(void **state) {
     test_store_close(&s);
 }
 
-/* head is removed, replaced, zeroed while somebody follows. */
+/* head is removed, replaced or zeroed while a cursor is following. */
 static void following_survives_the_loss_of_head(void **state) {
     (void)state;
     static const unsigned flags[] = {ESDB_READ, ESDB_EXAMINE};
@@ -580,7 +580,7 @@ static void *trim(void *context) {
     return NULL;
 }
 
-/* Without head a reader looks for the end of the log behind it, where a writer may just be taking bytes away. */
+/* Without head, a reader looks past the end of the log, where a writer may be truncating the file. */
 static void a_segment_may_be_trimmed_while_its_end_is_sought(void **state) {
     (void)state;
     struct test_store s;

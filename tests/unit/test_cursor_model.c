@@ -179,7 +179,7 @@ static void check_queries(esdb *db, const struct test_model *m, int count) {
     }
 }
 
-/* Removes files below `folder` whose names end so, each with a chance. */
+/* Randomly removes files under `folder` that have the given suffix. */
 static void lose(const struct test_store *s, const char *folder, const char *suffix, uint32_t one_in) {
     char path[TEST_PATH], file[TEST_PATH + 256];
     test_path(path, s, folder);

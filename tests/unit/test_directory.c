@@ -464,7 +464,7 @@ static void a_table_of_another_log_is_not_believed(void **state) {
     for (size_t i = 0; i < 8; i++)
         add_segment(w, 4);
     merge(w);
-    w->prev_checksum[8] ^= 1; /* as if the log had been written anew from here on */
+    w->prev_checksum[8] ^= 1; /* as if the log had been rewritten from here on */
     struct es_directory *d = directory_open(w);
     struct es_directory_stat st;
     assert_true(check_stream(w, d, 0, false));
@@ -578,7 +578,7 @@ static void damaged_segments_are_not_merged(void **state) {
     struct world *w = world_open();
     for (size_t i = 0; i < 12; i++)
         add_segment(w, 4);
-    /* Index 3 anew, from a segment with a flipped byte: it lists damage. */
+    /* Rebuilds index 3 from a segment with a flipped byte, so that it lists damage. */
     struct test_segment s;
     struct es_buffer image = {0};
     test_segment_begin(&s, NULL);

@@ -115,7 +115,7 @@ static void expect_works(struct run *r, esdb *db, const char *what) {
         fail_msg("%s: %s does not append any more (%s)", where, what, esdb_strerror(rc));
 }
 
-/* Without a valid head (it was lost, and the fault prevents that it is made anew) a reader shows what is proven. */
+/* Without a valid head (it was lost, and the fault prevents a rebuild), a reader shows only proven frames. */
 static bool shows_all(esdb *db) {
     struct esdb_stat st;
     struct esdb_error err = {0};
@@ -125,7 +125,7 @@ static bool shows_all(esdb *db) {
 }
 
 static void check_after(struct run *r) {
-    esdb *db = test_open(r->s.path, ESDB_READ); /* a reader before anybody else */
+    esdb *db = test_open(r->s.path, ESDB_READ); /* a reader opens the store first */
     check_events(r, db, shows_all(db));
     esdb_close(db);
     db = test_open(r->s.path, ESDB_APPEND);
@@ -451,7 +451,7 @@ static const struct scenario scenarios[] = {
 
 static unsigned faults;
 
-enum manner { ONCE, UNNOTICED /* once, and nobody may notice */, LASTING /* from then on */ };
+enum manner { ONCE, UNNOTICED /* once, with no visible effect */, LASTING /* from then on */ };
 
 /* Runs the scenario with a fault at the nth call. False: there are not so many calls. */
 static bool run_once(const struct scenario *sc, enum fault_call call, unsigned nth, int error, enum manner manner) {
@@ -553,7 +553,7 @@ static void after_a_failed_sync_nothing_is_acknowledged_until_repair(void **stat
         struct esdb_stat st;
         assert_done(esdb_stat(other, &st, &err), &err);
         assert_true(st.poisoned);
-        check_events(&r, other, true); /* reading goes on */
+        check_events(&r, other, true); /* reading still works */
         assert_done(esdb_repair(r.s.path, &err), &err);
         assert_int_equal(append_sized(&r, other, "a", 10), 0);
         esdb_close(other);
@@ -581,7 +581,7 @@ static void every_waiter_of_a_failed_sync_is_told(void **state) {
     }
     fault_remove();
     assert_int_equal(esdb_repair(r.s.path, NULL), 0);
-    for (int i = 0; i < 3; i++) /* the log was made anew: nobody knows any more */
+    for (int i = 0; i < 3; i++) /* the log was recreated, so this is no longer known */
         assert_int_equal(esdb_commit(i % 2 ? other : r.s.db, &receipt[i], NULL), ESDB_EUNKNOWN);
     esdb_close(other);
     test_store_close(&r.s);

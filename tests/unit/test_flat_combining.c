@@ -39,7 +39,7 @@ static struct fmt_requests *map_requests(const struct test_store *s) {
     return map;
 }
 
-/* Somebody asks for an event in `stream`. */
+/* Publishes a request to append an event to `stream`. */
 static struct fmt_request *plant(struct fmt_requests *shared, const esdb *db, const char *stream) {
     struct fmt_request *r = &shared->request[OTHER];
     esdb_batch *b;
@@ -125,7 +125,7 @@ static void what_cannot_be_trusted_is_refused(void **state) {
     test_store_close(&s);
 }
 
-/* Nothing of an event stays behind, and a batch may be appended again. */
+/* No trace of an event remains, and a batch may be appended again. */
 static void a_request_is_cleared(void **state) {
     (void)state;
     struct test_store s;
@@ -148,7 +148,7 @@ static void a_request_is_cleared(void **state) {
     test_store_close(&s);
 }
 
-/* Head is made anew by the very append that was asked for. */
+/* The requested append itself rebuilds head. */
 static void a_rebuild_is_no_reason_for_doubt(void **state) {
     (void)state;
     struct test_store s;
@@ -255,7 +255,7 @@ static void do_nothing(struct combiner *c) {
     (void)c;
 }
 
-/* A combiner that stops with the request of somebody else, who cannot wait for ever; then it goes on. */
+/* A combiner stops while holding another writer's request; that writer times out, and the combiner then resumes. */
 static void what_a_stopped_combiner_has_is_unknown(void **state) {
     (void)state;
     struct test_store s;
@@ -272,7 +272,7 @@ static void what_a_stopped_combiner_has_is_unknown(void **state) {
     test_add(s.batch, "a", "t", NULL, "{}");
     assert_code(esdb_append(s.db, s.batch, 0, &receipt, &err), ESDB_EUNKNOWN, &err);
     assert_null(s.db->requests);
-    /* it is the combiner's until somebody has the lock */
+    /* the combiner owns it until another process holds the lock */
     assert_int_equal(shared->request[0].state, FMT_REQUEST_TAKEN);
     stop_combining(&c);
     test_append(&s, "a", "{}");
@@ -412,7 +412,7 @@ static void a_replicated_store_removes_the_file(void **state) {
 static ssize_t (*real_pwrite)(int fd, const void *buf, size_t len, off_t at);
 static unsigned calls; /* since a frame was written */
 
-/* There is no space for the last byte of the first frame, a zero, nor for taking the frame back. */
+/* There is no space for the first frame's last byte, a zero, or for rolling the frame back. */
 static ssize_t write_all_but_the_end(int fd, const void *buf, size_t len, off_t at) {
     if ((calls == 0 && len < 200) || calls == 3)
         return real_pwrite(fd, buf, len, at);

@@ -142,7 +142,7 @@ static void a_frame_comes_back(void **state) {
     assert_true(fmt_frame_absent(bytes, FMT_FRAME_HEADER_SIZE - 1));
 }
 
-/* What stands outside the chain, synced_index, proves nothing when its own checksum is wrong. */
+/* synced_index is not covered by the chain, and proves nothing if its own checksum is wrong. */
 static void every_flipped_byte_of_a_frame_is_found(void **state) {
     (void)state;
     unsigned char bytes[ROOM];

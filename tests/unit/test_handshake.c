@@ -103,7 +103,7 @@ static void test_agree(void **state) {
     rd_handshake_release(&r);
 }
 
-/* Any bit of any message: it fails at once, and what it fails with is silence. */
+/* Flipping any bit of any message makes the handshake fail immediately, without a reply. */
 static void test_every_byte(void **state) {
     (void)state;
     static const size_t size[] = {0, RD_HELLO_SIZE, RD_ANSWER_SIZE, RD_PROOF_SIZE, RD_READY_SIZE};
@@ -155,7 +155,7 @@ static void test_strangers(void **state) {
     rd_handshake_start(&i, &eve, store, bob.public_key);
     rd_handshake_accept(&r, &bob, store, known, 2);
     check_refused(&i, &r, "not configured");
-    /* the node's own key: nobody talks to himself */
+    /* the node's own key: a node never connects to itself */
     rd_handshake_start(&i, &bob, store, bob.public_key);
     rd_handshake_accept(&r, &bob, store, known, 2);
     check_refused(&i, &r, "not configured");
@@ -163,7 +163,7 @@ static void test_strangers(void **state) {
     rd_handshake_start(&i, &ann, other_store, bob.public_key);
     rd_handshake_accept(&r, &bob, store, known, 2);
     check_refused(&i, &r, "another store");
-    /* somebody else was called */
+    /* addressed to another node */
     rd_handshake_start(&i, &ann, store, eve.public_key);
     rd_handshake_accept(&r, &bob, store, known, 2);
     check_refused(&i, &r, "another node");
@@ -173,7 +173,7 @@ static void test_strangers(void **state) {
     rd_handshake_start(&i, &forged, store, bob.public_key);
     rd_handshake_accept(&r, &bob, store, known, 2);
     check_refused(&i, &r, "does not have the key");
-    /* nobody is known */
+    /* no known peers */
     rd_handshake_start(&i, &ann, store, bob.public_key);
     rd_handshake_accept(&r, &bob, store, NULL, 0);
     check_refused(&i, &r, "not configured");
@@ -203,7 +203,7 @@ static void test_replay(void **state) {
     assert_int_equal(pass(&r, &i, NULL), 0);
     memcpy(proof, i.out, sizeof proof);
     assert_int_equal(pass(&i, &r, NULL), 0);
-    /* somebody who heard all of it says it again */
+    /* an eavesdropper replays the whole exchange */
     rd_handshake_accept(&again, &bob, store, known, 2);
     assert_int_equal(rd_handshake_feed(&again, hello, sizeof hello, &used, NULL), 0);
     assert_int_equal(rd_handshake_feed(&again, proof, sizeof proof, &used, &err), ESDB_EDENIED);
@@ -218,7 +218,7 @@ static void test_replay(void **state) {
     assert_int_equal(pass(&r, &i2, NULL), ESDB_EDENIED);
 }
 
-/* Both choose the newest version that both speak, and notice when somebody in between wants an older one. */
+/* Both sides choose the newest common version, and detect a downgrade by a man in the middle. */
 static void test_versions(void **state) {
     (void)state;
     static const struct {
@@ -228,7 +228,7 @@ static void test_versions(void **state) {
         struct rd_handshake i, r;
         struct esdb_error err = {0};
         rd_handshake_start(&i, &ann, store, bob.public_key);
-        /* the initiator's range stands in HELLO, which is signed: begin anew with the range wanted */
+        /* the initiator's range is in HELLO, which is signed: restart with the desired range */
         rd_handshake_accept(&r, &bob, store, known, 2);
         rd_handshake_start_versions(&i, &ann, store, bob.public_key, row[n].i_min, row[n].i_max);
         r.version_min = row[n].r_min;
@@ -245,7 +245,7 @@ static void test_versions(void **state) {
     }
 }
 
-/* Keys that share nothing, as somebody would choose who wants to know the result. */
+/* Keys that yield no shared secret, as an attacker would choose to make the result predictable. */
 static void test_low_order(void **state) {
     (void)state;
     struct rd_handshake r;

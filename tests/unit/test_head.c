@@ -145,7 +145,7 @@ static void a_lock_held_too_long_is_told_and_readers_go_on(void **state) {
     esdb *reader = test_open(s.path, ESDB_READ);
     assert_int_equal(esdb_end_position(reader, &end, NULL), 0);
     assert_int_equal(end, 1);
-    struct fmt_head *h = test_head_map(&s); /* head is lost as well: what is proven is shown, at once */
+    struct fmt_head *h = test_head_map(&s); /* head is lost as well: proven frames are shown immediately */
     memset(h, 0, sizeof *h);
     test_head_unmap(h);
     assert_int_equal(esdb_end_position(reader, &end, NULL), 0);

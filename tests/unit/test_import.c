@@ -138,7 +138,7 @@ static void test_resume(void **state) {
     }
 }
 
-/* The first failure stands, and what is before a bad event is written. */
+/* The first failure is kept, and the events before a bad one are written. */
 static void test_failures(void **state) {
     struct test_store s;
     struct seen seen;

@@ -137,7 +137,7 @@ static void results_come_in_the_order_of_the_batches(void **state) {
     es_jq_close(jq);
 }
 
-/* Both directions are larger than any socket buffer: nobody may wait for the other. */
+/* Both directions exceed any socket buffer, so neither side may block on the other. */
 static void large_batches_both_ways_do_not_lock_up(void **state) {
     (void)state;
     struct es_jq *jq = open_jq("., .", &(struct es_jq_options){.transform = true, .timeout_ms = 30000});

@@ -247,7 +247,7 @@ static void every_truncation_asks_for_more_or_is_an_error_at_the_end(void **stat
     assert_int_equal(consumed, 2);
 }
 
-/* What is wrong must be said at once, not when more input has come: it may never come. */
+/* Errors must be reported immediately, without waiting for more input, which may never come. */
 static void an_error_is_found_before_the_event_is_complete(void **state) {
     (void)state;
     size_t len = sizeof sample - 1, consumed;

@@ -92,7 +92,7 @@ static void check_view(struct es_view *v, const struct test_model *m, uint32_t a
     free(got);
 }
 
-/* As whoever does much with the index. */
+/* As a heavy user of the index would. */
 static void use_mapping(esdb *db) {
     es_live_expect(db, 1u << 20);
     assert_true(db->live.fd < 0 || db->live.map);
@@ -231,13 +231,13 @@ static void every_flipped_byte_is_harmless(void **state) {
     size_t tried = 0;
     for (size_t at = 0; at < len; at++) {
         if (at >= 160 && at < FMT_LIVE_HEADER_SIZE)
-            continue; /* nothing stands there */
+            continue; /* the slot is empty */
         bool used = at < FMT_LIVE_HEADER_SIZE + (m.count + 2) * sizeof(struct fmt_live_entry) ||
                     at >= FMT_LIVE_HEADER_SIZE + 256 * sizeof(struct fmt_live_entry);
         if (!used && at % 7 != 0)
             continue;
         map = map_live(&s, &now_len);
-        if (now_len != len || memcmp(map, copy, 128) != 0) { /* it was made anew: its identity is another one now */
+        if (now_len != len || memcmp(map, copy, 128) != 0) { /* it was rebuilt, so it has a new identity */
             munmap(map, now_len);
             char path[TEST_PATH];
             test_segment_file(path, &s, 1, "live");
@@ -393,7 +393,7 @@ static void conflict(esdb *db, esdb_batch *b) {
     assert_code(esdb_append(db, b, 0, &r, &err), ESDB_ECONFLICT, &err);
 }
 
-/* Frames of an import are indexed later, by whoever comes first; segments are rolled over meanwhile. */
+/* Imported frames are indexed later, by the first handle that needs them; segments roll over meanwhile. */
 static void imports_of_several_handles_go_on_where_others_caught_up(void **state) {
     (void)state;
     struct test_store s;

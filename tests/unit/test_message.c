@@ -11,7 +11,7 @@
 
 #include <cmocka.h>
 
-/* Exactly as large as the message, so that a sanitizer sees what is read behind it. */
+/* Exactly the size of the message, so that a sanitizer catches reads past its end. */
 static unsigned char *flat(const struct rep_message *m, size_t *len) {
     struct rep_encoded e;
     assert_true(rep_message_encode(m, &e));

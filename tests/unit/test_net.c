@@ -32,8 +32,8 @@ static uv_loop_t loop;
 static struct node node[3];
 static int closed;
 
-/* The name service of these tests: two.example has an IPv6 address, where nobody listens, and 127.0.0.1; never.example is not
- * answered; none.example does not exist. */
+/* The resolver for these tests: two.example has an IPv6 address with no listener, and 127.0.0.1; never.example gets
+ * no reply; none.example does not exist. */
 int getaddrinfo(const char *host, const char *port, const struct addrinfo *hints, struct addrinfo **out) {
     int (*real)(const char *, const char *, const struct addrinfo *, struct addrinfo **);
     *(void **)&real = dlsym(RTLD_NEXT, "getaddrinfo");
@@ -88,7 +88,7 @@ static void done(void *context) {
     closed++;
 }
 
-/* Opens node i with a port of its own; peers are told afterwards. */
+/* Opens node i on its own port; peers are configured afterwards. */
 static void configure(int i) {
     struct node *n = &node[i];
     memset(n, 0, sizeof *n);
@@ -234,7 +234,7 @@ static void test_again(void **state) {
     end(2);
 }
 
-/* Too large, of no known type, or refused: the connection ends, the reason is told. */
+/* A message that is too large, of unknown type, or refused closes the connection, and the reason is reported. */
 static void test_refused(void **state) {
     (void)state;
     bool sent;
@@ -258,7 +258,7 @@ static void test_refused(void **state) {
     end(2);
 }
 
-/* Keys that do not fit, another store: nobody gets in, it is told once. */
+/* With mismatched keys or another store, the connection is refused and reported once. */
 static void test_strangers(void **state) {
     (void)state;
     begin(3);
@@ -330,7 +330,7 @@ static void test_addresses(void **state) {
 static void test_unreachable(void **state) {
     (void)state;
     begin(3);
-    name_peer(0, 1, "two.example"); /* where nobody listens */
+    name_peer(0, 1, "two.example"); /* no listener there */
     name_peer(0, 2, "none.example");
     open_node(0);
     assert_false(run_until(&node[0].ups, 1));
@@ -349,7 +349,7 @@ static void test_unreachable(void **state) {
     end(3);
 }
 
-/* A question that the name service does not answer holds nobody up at the end. */
+/* An unanswered DNS query does not block shutdown. */
 static void test_no_answer(void **state) {
     (void)state;
     begin(2);

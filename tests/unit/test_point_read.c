@@ -156,7 +156,7 @@ static void settings_are_the_same_however_they_are_written(void **state) {
     assert_memory_equal(&edited, &made, sizeof made);
 }
 
-/* Bytes of a file that can be told from their offset. */
+/* File contents that can be derived from their offset. */
 static unsigned char byte_at(size_t offset) {
     return (unsigned char)(offset * 2654435761u >> 13);
 }

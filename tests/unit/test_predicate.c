@@ -383,7 +383,7 @@ static void many_walks_are_left_to_jq(void **state) {
         const char *part, *separator;
         size_t most; /* how many are answered natively */
     } cases[] = {
-        {".a", "", 253}, /* behind .data.a */
+        {".a", "", 253}, /* after .data.a */
         {".data.n == 1", " or ", 255},
         {"(.data | contains(\"x\"))", " and ", 255},
         {".data[0]", " > 0 and ", 255},
@@ -446,7 +446,7 @@ static void syntax_errors_are_pointed_at(void **state) {
     }
 }
 
-/* Stored bytes that are no JSON at all: any answer, nothing read outside. */
+/* Stored bytes that are not JSON: any result is allowed, but no out-of-bounds read. */
 static void damaged_data_is_survived(void **state) {
     static const char *const exprs[] = {".data.a == \"x\"",           ".data.a.b[1] > 1.5", "(.data | length) > 1",
                                         ".data.a | contains(\"xy\")", ".data.a == .data.b", ".data.a | IN(1, \"a\")"};

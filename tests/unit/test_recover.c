@@ -147,8 +147,8 @@ static void forget_quarantine(const struct image *i) {
     test_remove_dir(path);
 }
 
-/* Nothing proves that the last frame was durable, and it lacks its end: it is cut, wherever it was torn, what there was of it is
- * kept, and the store goes on. */
+/* The last frame is incomplete and not proven durable. Wherever it was torn, it is truncated, its remains are saved,
+ * and the store stays usable. */
 static void a_torn_last_frame_is_set_aside(void **state) {
     (void)state;
     static const enum head heads[] = {HEAD_GONE, HEAD_ZEROED, HEAD_RANDOM, HEAD_OLD};
@@ -373,8 +373,8 @@ static void a_damaged_event_never_lowers_its_streams_version(void **state) {
     image_close(&i);
 }
 
-/* A power cut has kept a sector of a frame from the disk, and the whole frame behind it was not synced either: both are set
- * aside. Stale bytes beyond the end never come back. */
+/* A power cut lost one sector of a frame, and the complete frame after it was not synced either: both are set aside.
+ * Stale bytes beyond the end never reappear. */
 static void frames_behind_a_missing_sector_are_set_aside(void **state) {
     (void)state;
     static const unsigned char zeros[512];
@@ -405,7 +405,7 @@ static void frames_behind_a_missing_sector_are_set_aside(void **state) {
     image_close(&i);
 }
 
-/* The same frames, but what is wrong is no missing sector: the whole frame behind proves damage. */
+/* The same frames, but the fault is not a missing sector: the complete frame that follows proves damage. */
 static void whole_frames_behind_a_break_prove_damage(void **state) {
     (void)state;
     struct image i;
@@ -576,7 +576,7 @@ static void a_head_that_was_replaced_is_noticed_by_open_handles(void **state) {
     image_close(&i);
 }
 
-/* Whatever stands in head: no acknowledged event is lost, no wrong answer is given. */
+/* Whatever head contains, no acknowledged event is lost and no result is wrong. */
 static void any_byte_of_head_may_be_wrong(void **state) {
     (void)state;
     struct image i;

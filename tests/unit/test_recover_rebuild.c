@@ -24,7 +24,7 @@ static void a_store_that_never_syncs_works_the_same(void **state) {
     assert_int_equal(fault_count(FAULT_FDATASYNC), 0);
     fault_remove();
     test_model_check(&m, s.path, m.count);
-    /* the end of the log was lost with the machine: no proof, no damage; the store goes on */
+    /* the end of the log was lost in a crash: unproven, so not damage; the store stays usable */
     uint64_t name[16];
     char path[TEST_PATH];
     size_t count = test_segments(&s, name, 16);

@@ -229,7 +229,7 @@ static void thirty_events(struct test_segment *s) {
     }
 }
 
-/* What lies in frames that [from, to) does not touch is found where it was; the rest is listed. True when damage is. */
+/* Events in frames outside [from, to) are still found; the rest is listed as damage. Returns true if any is listed. */
 static bool check_damaged(const struct test_segment *s, const struct fmt_table *whole, size_t from, size_t to) {
     struct es_buffer image = {0};
     struct fmt_table t;
@@ -278,7 +278,7 @@ static void every_flipped_byte_of_a_segment_is_listed(void **state) {
             harmless++;
         s.bytes.at[at] = byte;
     }
-    /* synced_index and its checksum stand outside the chain: 16 bytes a frame. */
+    /* synced_index and its checksum are not covered by the chain: 16 bytes per frame. */
     print_message("%zu bytes flipped: %zu listed, %zu harmless\n", s.bytes.len, listed, harmless);
     assert_int_equal(harmless, 10 * 16);
     es_table_close(&whole);

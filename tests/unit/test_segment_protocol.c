@@ -89,7 +89,7 @@ static void test_manifest(void **state) {
     struct es_outline o[3] = {{1, 0, 0, 0, 0, 4096}, {10, 30, 77, 5, 1, 70000}, {20, 60, 78, 6, 2, 200}};
     assert_null(check(o, 3, 25));
     assert_null(check(o, 0, 25));
-    assert_non_null(check(o, 3, 19)); /* the last one begins behind the end */
+    assert_non_null(check(o, 3, 19)); /* the last one starts past the end */
     o[2].first_index = 10;
     assert_string_equal(check(o, 3, 25), "sent an invalid manifest");
     o[2].first_index = 20;

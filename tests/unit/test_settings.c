@@ -217,7 +217,7 @@ static void a_store_is_created_once(void **state) {
     test_remove_dir(dir);
 }
 
-/* Many processes at once: one makes it, the others are told so, and it is whole. */
+/* Of many concurrent creators, one succeeds, the others learn that the store exists, and the store is complete. */
 static void one_of_many_creators_wins(void **state) {
     (void)state;
     for (int round = 0; round < 10; round++) {
@@ -243,7 +243,7 @@ static void one_of_many_creators_wins(void **state) {
     }
 }
 
-/* One that waits for another creator, who dies before there is a store.yaml, makes it itself. */
+/* If the creator it waits for dies before writing store.yaml, a process creates the store itself. */
 static void a_creator_waits_for_another(void **state) {
     (void)state;
     char dir[TEST_PATH], path[TEST_PATH + 16], lock[TEST_PATH + 32];
@@ -330,7 +330,8 @@ static void new_files_get_the_directorys_mode(void **state) {
     test_store_close(&s);
 }
 
-/* Nobody may find the store of a node standing alone first: he would write past the daemon, or read what is not confirmed. */
+/* A node's store must never appear standalone, even briefly: a client could bypass the daemon or read unconfirmed
+ * events. */
 static void a_node_creates_a_store_that_never_stood_alone(void **state) {
     (void)state;
     struct test_store s;

@@ -40,7 +40,7 @@ static void a_stream_says_where_it_begins_and_ends(void **state) {
     test_model_release(&m);
 }
 
-/* What is appended and not yet durable is nobody's business. */
+/* Events that are appended but not yet durable are invisible. */
 static void undurable_events_are_not_counted(void **state) {
     (void)state;
     struct test_store s;

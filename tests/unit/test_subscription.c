@@ -223,7 +223,7 @@ static esdb_subscription *create(struct test_store *s, const char *name, const s
     return sub;
 }
 
-/* What is parked after a history, and the same as a plain list tells it. */
+/* The parked events after a history, compared with a plain list. */
 static void parked_events_are_those_of_a_plain_list(void **state) {
     (void)state;
     enum { POSITIONS = 40 };
@@ -363,7 +363,7 @@ static void the_whole_of_a_divided_one_is_its_parts(void **state) {
     assert_true(info.counts.delivered == PARTS && info.counts.dropped == 2 * PARTS);
     assert_done(esdb_subscription_lag(whole, UINT64_MAX, &lag, &err), &err);
     assert_true(lag.events == sum);
-    /* ack moves those that are behind, and none back */
+    /* ack advances those that lag, and moves none back */
     assert_done(esdb_subscription_ack(whole, lowest + 20, &err), &err);
     assert_done(esdb_subscription_info(whole, &info, &err), &err);
     assert_true(info.position > lowest && info.position <= lowest + 21);
@@ -401,7 +401,7 @@ static void a_holder_that_was_deposed_cannot_move_it(void **state) {
     assert_done(esdb_subscription_save(holder, 5, NULL, 0, &err), &err);
     assert_done(esdb_subscription_open(db, test_text("a"), 0, &other, &err), &err);
     assert_code(esdb_subscription_hold(other, 0, &why), ESDB_EUNAVAILABLE, &why);
-    assert_non_null(strstr(why.text, "process ")); /* who it is */
+    assert_non_null(strstr(why.text, "process ")); /* its identity */
     why = (struct esdb_error){0};
     assert_code(esdb_subscription_seek(other, 1, 0, &why), ESDB_EUNAVAILABLE, &why);
     assert_done(esdb_subscription_seek(other, 1, ESDB_FORCE, &err), &err);

@@ -10,7 +10,7 @@ static struct esdb_text text_of(const char *s) {
     return (struct esdb_text){s, strlen(s)};
 }
 
-/* Puts `json` behind the state. */
+/* Folds `json` into the state. */
 static int add(struct es_tagged *state, const char *json, bool deep, struct es_tagged_why *why) {
     struct es_tagged patch = {0};
     char *copy = strdup(json); /* so that what is still borrowed afterwards is found */
@@ -102,7 +102,7 @@ static void test_every_pair(void **unused) {
         {"{\"a\":{\"$overwrite\":\"x\"}}", "{\"a\":{\"$sum\":2}}", "a: $sum cannot be added to \"x\"", NULL},
         {"{\"a\":{\"$overwrite\":1}}", "{\"a\":{\"$overwrite\":2}}", "{\"a\":{\"$overwrite\":2}}", "{\"a\":2}"},
         {"{}", "{\"\":{\"$sum\":1}}", "{\"\":{\"$sum\":1}}", "{\"\":1}"},
-        /* what is no tag */
+        /* values that are not tags */
         {"{}", "{\"a\":{\"$max\":1}}", "{\"a\":{\"$max\":1}}", "{\"a\":{\"$max\":1}}"},
         {"{}", "{\"a\":\"$sum\"}", "{\"a\":\"$sum\"}", "{\"a\":\"$sum\"}"},
         /* escapes do not make another key, and the last of two members with a name counts */

@@ -104,7 +104,7 @@ static void daylight_saving(void **state) {
     assert_int_equal(parse_at("tomorrow", noon) - parse_at("today", noon), 25 * 3600 * S);
     noon = parse("2023-03-26T12:00:00");
     assert_int_equal(parse_at("tomorrow", noon) - parse_at("today", noon), 23 * 3600 * S);
-    assert_int_equal(parse_at("-1d", noon), noon - 24 * 3600 * S); /* a span is no calendar day */
+    assert_int_equal(parse_at("-1d", noon), noon - 24 * 3600 * S); /* a duration is not a calendar day */
 }
 
 /* Every local time that the C library shows is read back, around changes of the clock and elsewhere. */

@@ -61,7 +61,7 @@ static const char *id_of(const char *token) {
     return sodium_bin2hex(id, sizeof id, hash, sizeof hash);
 }
 
-/* Encodes JSON in which ' stands for ", @S for the store, @0 to @9 for keys and @P for the id of the proof. */
+/* Encodes JSON, replacing ' with ", @S with the store, @0 to @9 with keys and @P with the id of the proof. */
 static void encode(char out[ROOM], const char *json, const char *proof) {
     char plain[ROOM];
     size_t len = 0;

@@ -260,7 +260,7 @@ static void check_times(esdb *db, const struct model *m) {
     assert_int_equal(got, m->end);
 }
 
-/* What is told of a stream's first event is what is read. */
+/* The reported first event of a stream is the first one read. */
 static void check_first(esdb *db, const char *name, const struct esdb_stream_info *i) {
     struct esdb_query q;
     struct esdb_cursor *c;
@@ -378,7 +378,7 @@ static void head_knows_whether_there_is_anything_to_look_for(void **state) {
     atomic_store(&h->life, 12345); /* damaged */
     expect_exists(&s, "a", ESDB_ECONFLICT);
     assert_int_equal(life_word(&s), 3);
-    *h = old; /* a copy from before the deletion, which says that there is none */
+    *h = old; /* a copy from before the deletion, which records no deletion */
     test_store_reopen(&s);
     expect_exists(&s, "a", ESDB_ECONFLICT);
     *h = old;
@@ -392,7 +392,7 @@ static void head_knows_whether_there_is_anything_to_look_for(void **state) {
     assert_int_equal(esdb_stream_info(s.db, test_text("a"), &i, NULL), ESDB_ENOTFOUND);
     test_append(&s, "b", "1");
     struct fmt_head now = *h;
-    *h = old; /* who may not write looks behind it */
+    *h = old; /* a read-only handle looks past it */
     esdb *reader = test_open(s.path, ESDB_EXAMINE);
     assert_int_equal(esdb_stream_info(reader, test_text("a"), &i, NULL), ESDB_ENOTFOUND);
     esdb_close(reader);
@@ -442,7 +442,7 @@ static void an_import_notices_deletions(void **state) {
     test_store_close(&s);
 }
 
-/* What is appended and not yet durable counts for those who append. */
+/* Appenders see events that are appended but not yet durable. */
 static void undurable_events_count_for_a_deletion(void **state) {
     (void)state;
     struct test_store s;
@@ -475,7 +475,7 @@ static void undurable_events_count_for_a_deletion(void **state) {
     test_store_close(&s);
 }
 
-/* Other events in a $meta: stream are somebody else's; the newest that tells counts. */
+/* Unrelated events in a $meta: stream are ignored; the newest relevant one applies. */
 static void other_events_of_a_meta_stream_are_passed_over(void **state) {
     (void)state;
     struct test_store s;
@@ -502,7 +502,7 @@ static void other_events_of_a_meta_stream_are_passed_over(void **state) {
     test_store_close(&s);
 }
 
-/* Somebody truncates between a deletion's look and its write: both hold. */
+/* A truncation lands between a deletion's read and its write; both take effect. */
 static void changes_that_meet_both_hold(void **state) {
     (void)state;
     struct test_store s;

@@ -163,7 +163,7 @@ static void ids_that_no_event_can_have_are_not_found(void **state) {
     test_store_close(&s);
 }
 
-/* A causation_id may be longer than an id: its beginning is told, cut between characters, and it is nobody's. */
+/* A causation_id may be longer than an id: it is reported truncated at a character boundary, and matches no event. */
 static void a_long_cause_is_missing_and_cut(void **state) {
     (void)state;
     struct test_store s;

@@ -160,7 +160,7 @@ static void a_flipped_byte_in_the_active_segment_is_found(void **state) {
             check_nothing_wrong_is_given(&s, &m, at);
         test_file_patch(path, at, bytes + at, 1);
     }
-    test_file_patch(path, end, "ESF1", 4); /* behind the end: an unfinished append, harmless */
+    test_file_patch(path, end, "ESF1", 4); /* past the end: an incomplete append, which is harmless */
     assert_int_equal(verify(&s, &f, &r), 0);
     assert_int_equal(f.count[ESDB_FINDING_TORN], 1);
     free(bytes);
@@ -168,7 +168,7 @@ static void a_flipped_byte_in_the_active_segment_is_found(void **state) {
     test_model_release(&m);
 }
 
-/* Runs fn for the files of a folder of the store whose names end so. */
+/* Runs fn for each file with the given suffix in a directory of the store. */
 static void each_file(const struct test_store *s, const char *folder, const char *suffix, const struct test_model *m,
                       void (*fn)(const struct test_store *s, const struct test_model *m, const char *path)) {
     char dir[TEST_PATH], path[TEST_PATH + 256];
