@@ -59,6 +59,8 @@ void es_scratch_release(struct es_scratch *s);
 int es_archive_get(esdb_archive *a, const char *key, int *fd, struct esdb_error *err);
 /* Stores the file's bytes durably under the key, replacing existing ones. */
 int es_archive_put(esdb_archive *a, const char *key, int fd, uint64_t len, struct esdb_error *err);
+/* Like esdb_archive_delete(), but does not record the deletion in the store. */
+int es_archive_remove(esdb_archive *a, const char *key, struct esdb_error *err);
 /* Creates the folder if it does not exist. */
 int es_archive_make(esdb_archive *a, struct esdb_error *err);
 /* Calls fn for every key, in no particular order; skips names that are not keys. */
@@ -127,6 +129,14 @@ int es_archive_cut(esdb_archive *a, struct esdb_text stream, uint64_t from, uint
 
 /* Records in the store that archives are kept in this place. Called before the first one is written. */
 int es_archive_note(esdb_archive *a, struct esdb_error *err);
+
+/* An archive that was deleted on purpose, so that it does not count as missing. */
+struct es_archive_deletion {
+    uint64_t stream; /* from es_origin_name() */
+    uint64_t from, to;
+};
+/* Appends all that the store has recorded to *out. */
+int es_archive_deletions(esdb *db, struct es_buffer *out, struct esdb_error *err);
 
 /* ---- lists ---- */
 

@@ -5,6 +5,7 @@
 #include "libcore/archive/archive.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/query/removals.h"
+#include "libcore/stream/origin.h"
 
 struct check {
     esdb_archive *a;
@@ -12,6 +13,7 @@ struct check {
     bool listed;
     struct es_archive_entry *entries; /* owned; by stream and version */
     size_t count;
+    struct es_buffer deletions; /* struct es_archive_deletion */
 };
 
 /* Returns the index of the first entry of the stream, or of the one that would follow it. */
@@ -53,6 +55,24 @@ static bool find_gap(const struct check *c, struct esdb_text stream, struct esdb
     return *first <= *last;
 }
 
+/* Like find_gap(), but skips archives that were deleted on purpose. */
+static bool find_missing(const struct check *c, struct esdb_text stream, struct esdb_text erased, uint64_t *first,
+                         uint64_t *last) {
+    const struct es_archive_deletion *d = (const struct es_archive_deletion *)(const void *)c->deletions.at;
+    const size_t count = c->deletions.len / sizeof *d;
+    const uint64_t name = es_origin_name(c->a->db->settings.user.store_id, stream), end = *last;
+    while (find_gap(c, stream, erased, first, last)) {
+        size_t i = 0;
+        while (i < count && (d[i].stream != name || d[i].from > *first || d[i].to < *first))
+            i++;
+        if (i == count)
+            return true;
+        *first = d[i].to + 1;
+        *last = end;
+    }
+    return false;
+}
+
 static uint64_t larger(uint64_t a, uint64_t b) {
     return a > b ? a : b;
 }
@@ -63,6 +83,8 @@ static int check_removal(void *context, const struct es_removal *r, struct esdb_
     if (!r->archived)
         return 0;
     int rc = c->listed ? 0 : es_archive_entries(c->a, NULL, NULL, &c->entries, &c->count, err);
+    if (rc == 0 && !c->listed)
+        rc = es_archive_deletions(c->a->db, &c->deletions, err);
     c->listed = true;
     if (rc == 0)
         rc = es_life_of(c->a->db, r->stream, c->q->as_of < UINT64_MAX ? c->q->as_of + 1 : UINT64_MAX, &then, err);
@@ -73,7 +95,7 @@ static int check_removal(void *context, const struct es_removal *r, struct esdb_
     uint64_t hidden = larger(then.deleted_before, then.archived_from);
     uint64_t first = larger(larger(r->first_version, c->q->from_version), hidden);
     uint64_t last = r->last_version < c->q->to_version ? r->last_version : c->q->to_version;
-    if (!find_gap(c, r->stream, now.erased, &first, &last))
+    if (!find_missing(c, r->stream, now.erased, &first, &last))
         return 0;
     return es_fail_stream(err, ESDB_EINCOMPLETE, r->stream,
                           "versions %" PRIu64 "..%" PRIu64 " were archived, but are not in %s", first, last,
@@ -90,5 +112,6 @@ int esdb_archive_is_whole(esdb_archive *a, const struct esdb_query *q, struct es
     rc = es_removals_each(a->db, &streams, q, 0, q->as_of < end ? q->as_of : end - 1, check_removal, &c, err);
     es_stream_filter_release(&streams);
     free(c.entries);
+    es_buffer_release(&c.deletions);
     return rc == ESDB_EINCOMPLETE ? 1 : rc;
 }

@@ -204,7 +204,7 @@ static int rewrite(struct erasing *x, const struct es_archive_entry *entry, stru
     if (rc == 0 && m->count > 0)
         rc = es_draft_save(&x->draft, x->a, entry->key, err);
     if (rc == 0 && (m->count == 0 || m->from != entry->from || m->to != entry->to))
-        rc = esdb_archive_delete(x->a, entry->key, err);
+        rc = es_archive_remove(x->a, entry->key, err);
     es_draft_release(&x->draft);
     return rc;
 }
@@ -328,7 +328,7 @@ static int forget_one(esdb_archive *a, const char *key, bool *gone, struct esdb_
         rc = es_fail(err, ESDB_EHISTORY, "%s/%s: not deleted, because it belongs to another history of the store",
                      a->where, key);
     es_archive_manifest_release(&m);
-    return rc == 0 && *gone ? esdb_archive_delete(a, key, err) : rc;
+    return rc == 0 && *gone ? es_archive_remove(a, key, err) : rc;
 }
 
 /* Completes erasures that did not reach an archive: they were interrupted, or made on another node. */

@@ -1,8 +1,10 @@
 /* archive_note.c: records in the store where archives are kept, so that erasing can name the places that it does not
  * reach. Each place is one event in the system stream "$archives", whose id is derived from the place; the store's own
  * folder is not recorded. A recorded place is never opened or executed for that reason alone: otherwise, anyone who can
- * write to the store could make other users run commands. */
+ * write to the store could make other users run commands. The same stream records which archives were
+ * deleted on purpose. */
 #include <errno.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -11,10 +13,13 @@
 #include "format/utf8.h"
 #include "libcore/archive/archive.h"
 #include "libcore/base/json_put.h"
+#include "libcore/index/tombstones.h"
 #include "libcore/stream/erased_event.h"
+#include "libcore/stream/origin.h"
 
 #define STREAM "$archives"
 #define TYPE "$archive-place"
+#define DELETED "$archive-deleted"
 
 /* Returns the place in a form that can be compared; the caller frees it. NULL: out of memory. */
 static char *spelt(const char *where) {
@@ -102,5 +107,64 @@ int esdb_archive_places(esdb *db, const char *except, int (*fn)(void *context, c
     }
     esdb_cursor_close(c);
     free(known);
+    return rc == ESDB_END ? 0 : rc;
+}
+
+/* ---- deleted archives ---- */
+
+static void append_deletion(esdb *db, const struct es_archive_deletion *d) {
+    char data[96];
+    struct esdb_receipt r;
+    esdb_batch *b;
+    int len = snprintf(data, sizeof data, "{\"stream\":\"%016" PRIx64 "\",\"from\":%" PRIu64 ",\"to\":%" PRIu64 "}",
+                       d->stream, d->from, d->to);
+    const struct esdb_new_event e = {.stream_id = {STREAM, sizeof STREAM - 1},
+                                     .event_type = {DELETED, sizeof DELETED - 1},
+                                     .data = {data, (size_t)len},
+                                     .system = true};
+    if (esdb_batch_open(&b) < 0)
+        return;
+    if (esdb_batch_add(b, &e, NULL) == 0)
+        (void)esdb_append(db, b, ESDB_USE_RESERVE, &r, NULL);
+    esdb_batch_close(b);
+}
+
+/* Deleting needs no write access to the store. Without it, readers later report the archive as missing. */
+int esdb_archive_delete(esdb_archive *a, const char *key, struct esdb_error *err) {
+    char name[FMT_STREAM_NAME_MAX];
+    struct esdb_text stream = {name, 0};
+    struct es_archive_deletion d;
+    struct es_stream_life life;
+    esdb *db = a->db;
+    int rc = es_archive_remove(a, key, err);
+    if (rc < 0 || !fmt_archive_key_parse((struct esdb_text){key, strlen(key)}, name, &stream.len, &d.from, &d.to) ||
+        es_life_of(db, stream, UINT64_MAX, &life, NULL) < 0 || life.closed || life.truncated_before <= d.from)
+        return rc;
+    d.stream = es_origin_name(db->settings.user.store_id, stream);
+    if (db->flags & ESDB_APPEND || esdb_open(a->db->path, ESDB_APPEND, &db, NULL) == 0) {
+        append_deletion(db, &d);
+        if (db != a->db)
+            esdb_close(db);
+    }
+    return 0;
+}
+
+int es_archive_deletions(esdb *db, struct es_buffer *out, struct esdb_error *err) {
+    struct esdb_text stream = {STREAM, sizeof STREAM - 1}, hash;
+    struct es_archive_deletion d;
+    struct esdb_event e;
+    esdb_cursor *c;
+    int rc = es_open_streams(db, &stream, 1, &c, err);
+    if (rc < 0)
+        return rc;
+    while (rc == 0 && (rc = esdb_cursor_next(c, &e, err)) == 0) {
+        if (e.binary || !es_json_number(e.data, "from", &d.from) || !es_json_number(e.data, "to", &d.to) ||
+            !fmt_json_member(e.data, (struct esdb_text){"stream", 6}, &hash) || hash.len != 18 || hash.at[0] != '"')
+            continue;
+        d.stream = strtoull(hash.at + 1, NULL, 16);
+        if (es_buffer_add(out, &d, sizeof d) < 0)
+            rc = es_fail(err, -ENOMEM, "%s", db->path);
+    }
+    esdb_cursor_close(c);
     return rc == ESDB_END ? 0 : rc;
 }

@@ -306,7 +306,7 @@ static void remove_empty(const esdb_archive *a, const char *key) {
     }
 }
 
-int esdb_archive_delete(esdb_archive *a, const char *key, struct esdb_error *err) {
+int es_archive_remove(esdb_archive *a, const char *key, struct esdb_error *err) {
     const char *name;
     int rc = check_key(key, err);
     if (rc < 0)

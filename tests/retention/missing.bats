@@ -21,8 +21,15 @@ load counted
         # shellcheck disable=SC2086 # several words
         esdb-read $what --with-archive --count
     done
+    esdb-archive delete a/0-29.archive
+    run -9 esdb-read a --with-archive --count
+    assert_output --partial 'versions 30..59 were'
     esdb-stream truncate --before 60 a
-    assert_equal "$(esdb-read a --with-archive --count)" 40
+    run -0 esdb-read a --with-archive --count
+    assert_output 40
+    esdb-archive delete a/60-89.archive
+    run -0 esdb-read a --with-archive --count
+    assert_output 10
 }
 
 @test "a restored store knows that its archives were left behind" {
