@@ -83,9 +83,9 @@ static uint64_t mix(uint64_t n) {
     return n ^ n >> 31;
 }
 
-/* ---- what event i is ---- */
+/* ---- the contents of event i ---- */
 
-/* adjacent: how many events of probe-adjacent there were; those of probe-scattered step over the others. */
+/* adjacent: the number of probe-adjacent events so far. probe-scattered events skip positions that are taken. */
 static void set_stream(struct event *e, const struct plan *plan, uint64_t i, uint64_t *adjacent) {
     uint64_t probes = plan->events / 10 < PROBE_EVENTS ? plan->events / 10 : PROBE_EVENTS;
     uint64_t step = probes ? plan->events / probes : 1;

@@ -14,7 +14,7 @@ esac
 bin=$build/bin
 tools=$build/bench
 program=tests/bench/$(basename "$0")
-# The locale is that of the machine's programs: no sorting or number format of a user's own.
+# Use a fixed locale, so that the user's sort order and number format do not apply.
 export LC_ALL=C
 unset ESDB_STORE
 
@@ -31,7 +31,7 @@ note() {
     printf '%s: %s\n' "$program" "$*" >&2
 }
 
-# ---- the place, and its end ----
+# ---- the work directory and its cleanup ----
 
 cleanup() {
     trap '' INT TERM HUP
@@ -82,7 +82,7 @@ columns() {
     printf '%-26s %16s %16s %8s %15s %8s  %s\n' name measured floor ratio spread bar result
 }
 
-# begin ARGUMENT...: options, the place, the work directory. Sets quick, json, rounds, names.
+# begin ARGUMENT...: parses the options and creates the work directory. Sets quick, json, rounds, names.
 begin() {
     choose_place
     while [ $# -gt 0 ]; do
@@ -116,7 +116,7 @@ begin() {
     trap 'exit 130' INT
     trap 'exit 143' TERM HUP
     mkdir -p "$cache" && work=$(mktemp -d "$place/esdb-bench.XXXXXX") || exit 1
-    # The server of a peer may run as a user of its own.
+    # A peer's server may run as a different user.
     chmod 755 "$work"
 }
 
@@ -130,7 +130,7 @@ finish() {
     exit
 }
 
-# run_groups GROUP...: the groups that were asked for, all when none was; a group is a function group_NAME.
+# run_groups GROUP...: runs the requested groups, or all by default. A group is a function group_NAME.
 run_groups() {
     local group name known
     for name in ${names[@]+"${names[@]}"}; do
@@ -147,9 +147,9 @@ run_groups() {
 
 # ---- rows ----
 
-# judge ROW UNIT min|max BAR MEASURED [FLOOR]: a row from the figures of the rounds, separated by spaces. The bar is on
-# the ratio measured : floor, where there is a floor, else on what was measured; min: not below it, max: not above.
-# A round that gave no figure is a miss.
+# judge ROW UNIT min|max BAR MEASURED [FLOOR]: prints a row from the space-separated figures of the rounds. The bar
+# applies to the ratio measured : floor if there is a floor, otherwise to the measurement; min makes it a lower
+# bound, max an upper bound. A round without a figure is a miss.
 judge() {
     local row=$1 unit=$2 kind=$3 bar=${bars[$1]:-$4} line
     line=$(awk -v row="$row" -v unit="$unit" -v kind="$kind" -v bar="$bar" -v json="$json" -v measured="$5" \
@@ -192,7 +192,7 @@ field() {
     sed -n 's/.*"'"$1"'":\([0-9.]*\).*/\1/p' | head -n 1
 }
 
-# column N: of the lines on stdin, as one line.
+# column N: prints column N of stdin as one line.
 column() {
     awk -v n="$1" '{ printf "%s ", $n }'
 }
@@ -202,7 +202,7 @@ per_second() {
     awk -v count="$1" -v seconds="$2" 'BEGIN { if (seconds > 0) printf "%.1f", count / seconds }'
 }
 
-# seconds ARGUMENT... of timing run: how long a command took; nothing when it failed.
+# seconds ARGUMENT...: the elapsed time from `timing run ARGUMENT...`; prints nothing if the command failed.
 seconds() {
     "$tools/timing" run "$@" | column 1
 }
@@ -214,7 +214,7 @@ settle() {
 
 # ---- stores ----
 
-# The events as JSON lines, made once: sets events_file. events N [OPTION...]
+# events N [OPTION...]: sets events_file to a file of JSON lines, generated once.
 events() {
     local n=$1
     shift
@@ -222,7 +222,7 @@ events() {
     [ -e "$events_file" ] || "$tools/gen_events" "$@" "$n" >"$events_file"
 }
 
-# new_store DIRECTORY [EVENTS [OPTION...]]: a new store, with so many events.
+# new_store DIRECTORY [EVENTS [OPTION...]]: creates a store with EVENTS events.
 new_store() {
     local store=$1 n=${2:-0}
     rm -rf "$store"

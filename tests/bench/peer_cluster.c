@@ -35,8 +35,8 @@ struct client {
     size_t in_len, out_len;
     uint64_t sent, done;     /* operations */
     uint64_t at[WINDOW_MAX]; /* when operation N was sent, at N % WINDOW_MAX */
-    bool ok[WINDOW_MAX];     /* etcd: its answer has come, the end of its stream not yet */
-    int64_t room;            /* etcd: bytes that the server lets us send */
+    bool ok[WINDOW_MAX];     /* etcd: the response has arrived, but not the end of its stream */
+    int64_t room;            /* etcd: the flow-control window */
 };
 
 static struct client clients[CLIENTS_MAX];
@@ -123,7 +123,7 @@ static size_t put_varint(unsigned char *out, size_t n) {
     return len;
 }
 
-/* False: the server lets us send no more for now. */
+/* Returns false if the flow-control window is exhausted. */
 static bool etcd_send(struct client *c) {
     static const unsigned char headers[] = "\x83\x86\x04\x14/etcdserverpb.KV/Put\x01\x09"
                                            "127.0.0.1\x0f\x10\x10"

@@ -22,7 +22,7 @@
 #include <time.h>
 #include <unistd.h>
 
-/* What is used of sqlite3.h (its C interface, sqlite.org/c3ref). */
+/* The parts of sqlite3.h that are used (sqlite.org/c3ref). */
 enum { SQLITE_OK = 0, SQLITE_DONE = 101, BUSY_MS = 60000, FIELDS = 5, PROCESSES_MAX = 500 };
 struct sqlite3;
 struct statement;

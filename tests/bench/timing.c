@@ -121,7 +121,7 @@ static void finish(const char *name, pid_t pid) {
     check_status(name, status);
 }
 
-/* A child that ends when this process does. */
+/* A child that exits with this process. */
 static pid_t fork_child(void) {
     pid_t parent = getpid(), pid = fork();
     if (pid < 0)
@@ -198,7 +198,7 @@ static void read_all(int fd, struct heard *heard) {
     _exit(0);
 }
 
-/* Starts a process that reads the pipe; *out is the end to write to, and the caller's. */
+/* Starts a process that drains the pipe; *out is the write end, which the caller owns. */
 static pid_t start_reader(struct heard *heard, int *out) {
     int ends[2];
     if (pipe2(ends, O_CLOEXEC) != 0)
@@ -213,7 +213,7 @@ static pid_t start_reader(struct heard *heard, int *out) {
     return pid;
 }
 
-/* Anonymous memory that the process holds now, in KiB; 0 when it has ended. */
+/* The process's current anonymous memory, in KiB; 0 if it has exited. */
 static uint64_t anonymous_kib(pid_t pid) {
     char path[64], line[256];
     uint64_t kib = 0;
@@ -350,7 +350,7 @@ static int time_follow(char **argv, const struct options *o) {
     kill(follower, SIGTERM);
     waitpid(follower, NULL, 0);
     finish("the reader", reader);
-    /* The line may come before the acknowledgement: 0 then. */
+    /* The line may arrive before the acknowledgement, which counts as 0. */
     for (uint64_t i = 1; i <= o->count; i++)
         acknowledged[i] = heard->line_ns[i] > acknowledged[i] ? heard->line_ns[i] - acknowledged[i] : 0;
     printf("%.1f\n", median_us(acknowledged + 1, o->count));

@@ -30,7 +30,7 @@ class Newer(Exception):
 
 
 def broken(*rules):
-    """Of rules, each a condition and what is wrong without it: what the first says that does not hold, or None."""
+    """Each rule is a condition and an error message. Returns the message of the first false condition, or None."""
     return next((text for holds, text in rules if not holds), None)
 
 
@@ -221,7 +221,7 @@ def quote(text):
 # ---- the log, sections 6 and 11 ----
 
 class Expected:
-    """What the next frame must say, I1 to I6."""
+    """The values expected in the next frame, I1 to I6."""
 
     def __init__(self, segment):
         self.index, self.position = segment.first_index, segment.first_position
@@ -272,7 +272,7 @@ def lacks_sector(b, at, end):
 
 
 def lacks_end(b, at, end, expected):
-    """Does the frame at `at` end, with the last byte that is not zero, before all of it was written?"""
+    """Is the frame at `at` incomplete, judging by its last nonzero byte?"""
     if end - at < 112:
         return True
     try:
@@ -359,7 +359,7 @@ class Log:
         return lacks_sector(b, at, end) or (not behind and lacks_end(b, at, end, expected))
 
     def step(self, path, b, at, expected, active):
-        """One place where a frame is expected. Returns where the next one is; None: the segment is done."""
+        """Reads one expected frame. Returns the offset of the next, or None at the end of the segment."""
         frame = fault = None
         if not any(b[at:at + 112]):  # absent
             if not any(b[at:]):

@@ -27,7 +27,7 @@ def number(text):
 
 
 def members(text):
-    """The raw text of each member of a JSON object; {} when it is none. Of two with one name the last counts."""
+    """The raw text of each member of a JSON object; {} for any other value. The last duplicate key wins."""
     found, at, decoder = {}, 1, json.JSONDecoder()
     if not text.startswith("{"):
         return found
@@ -50,7 +50,7 @@ def life_of(events, stream):
 
 
 class Snapshot:
-    """What an event says; ValueError: nothing."""
+    """Parses a snapshot event; raises ValueError if it is not one."""
 
     def __init__(self, line, e):
         self.position, self.event_type = e["position"], e["event_type"]
@@ -92,7 +92,7 @@ class Snapshot:
 
 
 def count(events, stream):
-    """{version: snapshot} of those that count (S1, S2)."""
+    """{version: snapshot} for the snapshots in effect (S1, S2)."""
     deleted_before, closed = life_of(events, stream)
     found = {}
     for line, e in events:

@@ -31,7 +31,7 @@
 #define CHECK_UNUSED __attribute__((unused))
 #define CHECK_PATH 4096
 
-static char check_why[1024]; /* the reason of the last failure */
+static char check_why[1024]; /* the reason for the last failure */
 
 CHECK_UNUSED static int check_fail(const char *format, ...) __attribute__((format(printf, 1, 2)));
 static int check_fail(const char *format, ...) {
@@ -141,7 +141,7 @@ CHECK_UNUSED static void copy_tree(const char *from, const char *to) {
         closedir(d);
 }
 
-/* ---- what a store says ---- */
+/* ---- reading a store ---- */
 
 struct seen {
     uint64_t position, version, stream;
@@ -346,7 +346,7 @@ static int first_damage(void *context, const struct esdb_finding *f) {
     return 0;
 }
 
-/* esdb_verify finds no damage and nothing torn. Derived files may be late. */
+/* Checks that esdb_verify finds no damage and nothing torn. Derived files may lag. */
 CHECK_UNUSED static int verify_clean(const char *path) {
     struct esdb_error err = {0};
     struct esdb_verify_result r = {0};
@@ -391,7 +391,7 @@ static void ack_add(struct ack_list *l, const struct ack *a) {
     l->at[l->count++] = *a;
 }
 
-/* Takes the whole receipt lines of esdb-append from a NUL-terminated text. */
+/* Parses the complete esdb-append receipt lines in a NUL-terminated text. */
 CHECK_UNUSED static void acks_from(struct ack_list *l, const char *text) {
     for (const char *end; (end = strchr(text, '\n')) != NULL; text = end + 1) {
         char line[1024];
@@ -408,7 +408,7 @@ CHECK_UNUSED static void acks_from(struct ack_list *l, const char *text) {
     }
 }
 
-/* Everything that was acknowledged is there, where the receipt said. */
+/* Checks that every acknowledged event is where its receipt says. */
 CHECK_UNUSED static int check_acks(const struct ack_list *acks, const struct seen_log *l) {
     for (size_t i = 0; i < acks->count; i++) {
         const struct ack *a = &acks->at[i];
@@ -421,7 +421,7 @@ CHECK_UNUSED static int check_acks(const struct ack_list *acks, const struct see
     return 0;
 }
 
-/* Every stream, asked for by its name, is what the whole log says: its info, and its events newest first. */
+/* Checks that each stream, looked up by name, agrees with the full log: its info, and its events newest first. */
 static int check_stream(esdb *db, const struct seen_log *l, uint64_t stream, struct esdb_text name) {
     struct esdb_query q;
     struct esdb_error err = {0};

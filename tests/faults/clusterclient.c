@@ -31,7 +31,7 @@ struct node {
     ino_t store;
 };
 
-/* One append; sent again, it is the same with another number. */
+/* One append; a retry is identical except for its number. */
 struct append {
     int count; /* events */
     int stream[2];
@@ -152,7 +152,7 @@ static void tell_written(const struct append *a, const struct esdb_receipt *r) {
     add("]");
 }
 
-/* What esdb_append says of it: the outcome as the checker knows it. */
+/* Maps the result of esdb_append to an outcome for the checker. */
 static const char *outcome_of(int rc) {
     if (rc == 0)
         return "ok";
@@ -193,7 +193,7 @@ static int send_append(struct node *n, const struct append *a, bool again) {
     return rc;
 }
 
-/* What has been read is written as one operation: all of the stream from a little before what is known. */
+/* Records a read as one operation: the whole stream, starting shortly before the last known version. */
 static void read_stream(struct node *n, int stream, bool consistent) {
     char id[16];
     struct esdb_query q = {0};

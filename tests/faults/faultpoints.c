@@ -198,7 +198,7 @@ static bool last_segment(const char *store, char out[CHECK_PATH]) {
     return best[0] != '\0';
 }
 
-/* Keeps what the file holds now: that much is on the disk. Returns its inode. */
+/* Records the file's current contents as durable. Returns its inode. */
 static ino_t keep_synced(struct run *r, const char *path) {
     struct stat st;
     size_t i = 0;
@@ -220,7 +220,7 @@ static void file_of(pid_t pid, long long fd, char out[64]) {
     snprintf(out, 64, "/proc/%d/fd/%lld", (int)pid, fd);
 }
 
-/* The call is not made; its exit says `error`. */
+/* Skips the call and makes it return `error`. */
 static void skip_call(pid_t pid, struct user_regs_struct *regs) {
     regs->orig_rax = (unsigned long long)-1;
     ptrace(PTRACE_SETREGS, pid, 0, regs);
@@ -356,7 +356,7 @@ static bool wants(const struct plan *p, const char *what) {
     return strstr(p->setup, what) != NULL;
 }
 
-/* Half a frame at the tail, as a writer leaves it that died while the page cache was full of it. */
+/* Leaves half a frame at the tail, as a writer that died mid-write would. */
 static void tear_tail(const char *store) {
     char path[CHECK_PATH];
     size_t len;
@@ -379,7 +379,7 @@ static void tear_tail(const char *store) {
     close(fd);
 }
 
-/* The program of -c; its status. */
+/* Runs the program given with -c and returns its status. */
 static int run_program(const struct plan *p, const char *argument) {
     int status;
     fflush(NULL);
@@ -425,8 +425,8 @@ static bool exists(const char *store, const char *name) {
     return access(path, F_OK) == 0;
 }
 
-/* What was lost with the failed sync: everything in that file since the last one that worked, but what `later` has written
- * itself. */
+/* Discards what the failed sync lost: all changes to that file since the last successful sync, except those made by
+ * `later`. */
 static void evict(const struct plan *p, const struct run *r, const struct run *later) {
     char dir[CHECK_PATH], path[CHECK_PATH];
     struct stat st;
@@ -572,7 +572,7 @@ static int examine_limbo(const struct plan *p, const struct run *r, const struct
     return check_store(p->store, &acks, before);
 }
 
-/* In a child of its own, so that a crash of the library counts as a bad outcome too. */
+/* Runs in a child process, so that a crash in the library also counts as a bad outcome. */
 static bool is_good(const struct plan *p, const struct run *r, const struct seen_log *before) {
     int status;
     fflush(NULL);

@@ -24,7 +24,7 @@ static struct seen_log truth;
 static _Atomic long *flips_done; /* by all processes */
 static uint64_t name_hash[STREAMS];
 
-/* What an event can be asked for by. */
+/* The keys by which an event can be looked up. */
 struct named {
     char id[48], type[16], cause[16];
 };
@@ -116,7 +116,7 @@ static void learn_truth(const char *path) {
     esdb_close(db);
 }
 
-/* Flips a byte in place; the same call puts it back. False when the file does not have it. */
+/* Flips a byte in place; a second call restores it. Returns false if the offset is beyond the file. */
 static bool flip(const char *path, off_t at, unsigned char with) {
     unsigned char byte;
     (void)chmod(path, 0600); /* closed segments are read-only, also for their owner */
@@ -131,7 +131,7 @@ static bool flip(const char *path, off_t at, unsigned char with) {
     return done;
 }
 
-/* Every event that a reader gets is a true one. Errors are fine; *failed counts them. */
+/* Checks that every event read is genuine. Errors are allowed, and counted in *failed. */
 static int read_subset(esdb *db, const struct esdb_query *q, size_t *seen, size_t *failed) {
     struct esdb_error err = {0};
     struct esdb_event e;
@@ -238,7 +238,7 @@ static int ask_one(esdb *db, const struct esdb_query *q, const char *what, size_
                        : 0;
 }
 
-/* The event by its id, all of its type, and all with its cause. must: without an error. */
+/* Looks up the event by id, and all events with its type and with its cause. must: errors are not allowed. */
 static int ask_keys(esdb *db, size_t position, bool must) {
     struct named *n = &named[position];
     struct esdb_text id = {n->id, strlen(n->id)}, type = {n->type, strlen(n->type)};
@@ -267,7 +267,7 @@ static int ask_keys(esdb *db, size_t position, bool must) {
     return bad || !n->cause[0] ? bad : ask_one(db, &q, n->cause, causes, must);
 }
 
-/* Flips the bytes in use of a file from which answers are taken; one handle asks for every event. */
+/* Flips the used bytes of an index file, and looks up every event through one handle. */
 static long flip_keys(const char *path, off_t step, long *count) {
     size_t len;
     long bad = 0;
@@ -493,7 +493,7 @@ static bool random_file(char out[CHECK_PATH]) {
     return true;
 }
 
-/* The newest version of a stream as it must be; -1: there is none. */
+/* The expected last version of a stream, or -1 if it does not exist. */
 static int64_t true_version(unsigned i) {
     for (size_t at = truth.count; at > 0; at--)
         if (truth.at[at - 1].stream == name_hash[i])
@@ -613,7 +613,8 @@ static unsigned char byte_at(const char *path, off_t at) {
     return byte;
 }
 
-/* Up to BATCH flips in a fresh copy, in a process of its own. All damage stays; one in the log is the last. */
+/* Applies up to BATCH flips to a fresh copy, in a child process. Damage accumulates; a flip in the log ends the
+ * batch. */
 static int batch(unsigned seed) {
     bool stop = false;
     int wrong = 0;

@@ -62,7 +62,7 @@ static struct event parse(const char *line, const char *end) {
     return (struct event){(uint32_t)strtoul(n + 4, NULL, 10), strtoull(line + 12, NULL, 10)};
 }
 
-/* The answer to an event, once, however often it is given. */
+/* Writes the response to an event once, however often the event is delivered. */
 static void append(char **argv, struct event e) {
     char source[128], line[64];
     char *command[] = {argv[6], "-q", "-S", argv[4], "-t", "Done", "--source", source, argv[2], NULL};
@@ -129,7 +129,7 @@ static int work(char **argv) {
 
 /* ---- the check ---- */
 
-/* The last event that a life gave in a stream, by a hash of both; a life is a process, of which there are not many. */
+/* The last event that a life (a process; there are few) handled in a stream, indexed by a hash of both. */
 static uint32_t *last_of(uint32_t life, uint32_t stream, uint32_t streams) {
     enum { LIVES = 1 << 17 };
     static uint32_t lives[LIVES], **last;

@@ -23,7 +23,7 @@
 
 #define KEPT (ES_JQ_IN_FLIGHT + 1)
 
-/* The lines of the batches under way, to print those that pass. */
+/* The lines of the batches in flight, kept in order to print those that pass. */
 static struct es_buffer kept[KEPT];
 static unsigned kept_first, kept_end;
 static size_t batch_size = ES_JQ_BATCH_SIZE;
@@ -36,7 +36,7 @@ static _Noreturn void die(int code, const struct esdb_error *err) {
     exit(esdb_exit_status(code));
 }
 
-/* The next batch from stdin; how many lines. */
+/* Reads the next batch from stdin; returns the number of lines. */
 static uint32_t collect(struct es_buffer *lines) {
     static char *line;
     static size_t room;

@@ -19,7 +19,7 @@ row=$(basename "$0")
 unset ESDB_STORE
 export LC_ALL=C.UTF-8 TZ=UTC
 
-# Memory, not a disk: what is killed here are processes, and thousands of stores are made.
+# Use memory rather than a disk: only processes are killed here, and thousands of stores are created.
 shm=/dev/shm
 [ -w "$shm" ] || shm=${TMPDIR:-/tmp}
 work=$(mktemp -d "$shm/esdb-faults.XXXXXX") || exit 1
@@ -33,7 +33,7 @@ trap 'exit 130' INT TERM
 bad=0
 counts=''
 
-# wanted PART: shall this part of the row run?
+# wanted PART: should this part of the row run?
 wanted() {
     [ -z "${ONLY:-}" ] || [[ $1 =~ $ONLY ]]
 }
@@ -43,7 +43,7 @@ count() {
     counts="$counts${counts:+, }$1 $2"
 }
 
-# complain TEXT...: a bad outcome.
+# complain TEXT...: reports a bad outcome.
 complain() {
     bad=$((bad + 1))
     [ "$bad" -gt "${SHOW:-5}" ] || echo "  $row: $*" >&2
@@ -66,12 +66,12 @@ some() {
     fi
 }
 
-# step N M: one of N places is tried in a full run, one of M in a bounded one, of still fewer where SCALE is small.
+# step N M: the stride: N in a full run, M in a bounded one, and larger still if SCALE is small.
 step() {
     echo $((bounded ? ($2 * 100 + scale - 1) / scale : $1))
 }
 
-# groups FIRST N SIZE [FILL [STREAM]]: N groups of SIZE events as check.h wants them, for --batch SIZE.
+# groups FIRST N SIZE [FILL [STREAM]]: N groups of SIZE events in check.h's format, for --batch SIZE.
 groups() {
     awk -v first="$1" -v n="$2" -v size="$3" -v fill="${4:-20}" -v stream="${5:-s}" 'BEGIN {
         f = sprintf("%" fill "s", ""); gsub(/ /, "x", f)
@@ -122,8 +122,7 @@ faultpoints() {
     fi
 }
 
-# needs_dynamic: $dynamic becomes a build with the dynamic C library, for shims. Built when it is not there, by one row
-# at a time.
+# needs_dynamic: sets $dynamic to a dynamically linked build, for shims. Builds it if needed, one row at a time.
 needs_dynamic() {
     dynamic=$repo/build-dyn
     [ -n "${COVERAGE_RUNS:-}" ] && { dynamic=$build; return; } # which is linked so

@@ -46,7 +46,7 @@ struct packet {
 static struct way ways[NODES_MAX][NODES_MAX];
 static int tuns[NODES_MAX];
 static int nodes;
-static struct packet *queue[QUEUE_MAX]; /* a heap: the one that is due first is at 0 */
+static struct packet *queue[QUEUE_MAX]; /* a min-heap ordered by due time */
 static size_t queued;
 static uint64_t packets;
 
@@ -96,7 +96,7 @@ static int open_tun(const char *name, int number) {
     return fd;
 }
 
-/* ---- packets under way ---- */
+/* ---- packets in flight ---- */
 
 static bool earlier(const struct packet *a, const struct packet *b) {
     return a->due_ns != b->due_ns ? a->due_ns < b->due_ns : a->number < b->number;
@@ -109,7 +109,7 @@ static void swap(size_t i, size_t j) {
 }
 
 static void put(struct packet *p) {
-    if (queued == QUEUE_MAX) { /* a full buffer loses, as a real one does */
+    if (queued == QUEUE_MAX) { /* a full buffer drops packets, as a real one does */
         free(p);
         return;
     }
@@ -163,7 +163,7 @@ static void pass(int from, const unsigned char *bytes, size_t len) {
     }
 }
 
-/* ---- orders ---- */
+/* ---- commands ---- */
 
 static void order(const char *line) {
     char what[16] = "";

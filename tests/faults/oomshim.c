@@ -12,7 +12,7 @@ extern void *__libc_calloc(size_t count, size_t size);
 extern void *__libc_realloc(void *at, size_t size);
 
 static atomic_long done;
-static atomic_long fail_at = -1; /* -1: the environment has not been asked yet */
+static atomic_long fail_at = -1; /* -1: the environment has not been read yet */
 static atomic_bool sticky;
 
 static int fails(void) {

@@ -25,7 +25,7 @@
 #define FILES 8192
 #define HEADS 64 /* earlier pages that are remembered */
 
-/* A change that may or may not be on the disk. Changes of one chain get there in their order. */
+/* A change that may or may not have reached the disk. Changes in one chain reach it in order. */
 struct atom {
     enum { DATA, SIZE, TRUNC, NAME } kind;
     uint32_t file;
@@ -38,7 +38,7 @@ struct atom {
     uint64_t sync;
 };
 
-/* What of a file is on the disk for certain. */
+/* The part of a file that is known to be durable. */
 struct image {
     unsigned char *bytes; /* owned */
     size_t size, room;
@@ -220,7 +220,7 @@ static void add_change(const struct trace_record *r, const unsigned char *data) 
     }
 }
 
-/* What has been done so far to the file, or to the names of the directory, is covered by the sync. */
+/* The sync covers all changes made so far to the file, or to the directory's entries. */
 static void sync_begins(const struct trace_record *r, const unsigned char *data) {
     uint64_t directory = r->file ? 0 : fmt_checksum(data, strlen((const char *)data));
     for (size_t i = 0; i < pending_count; i++) {
@@ -336,7 +336,7 @@ static bool put_state(const bool *kept, enum head_kind head) {
     return put_head(head);
 }
 
-/* A store that never said that it was made: opens or can be made again. */
+/* A store whose creation was never confirmed must either open or be creatable again. */
 static int check_unborn(void) {
     struct esdb_settings s = {.segment_size = 65536};
     struct esdb_error err = {0};
@@ -453,7 +453,7 @@ static bool seen_before(const bool *kept) {
     return false;
 }
 
-/* Nothing is on the disk whose forerunner in its chain is not. */
+/* A change cannot reach the disk before its predecessor in the chain. */
 static void close_chains(bool *kept) {
     for (size_t i = 0; i < pending_count; i++)
         for (size_t j = 0; kept[i] && j < i; j++)

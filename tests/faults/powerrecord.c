@@ -96,7 +96,7 @@ static struct file *new_file(const char *path, ino_t inode) {
     return f;
 }
 
-/* What was there before the recording: powerloss reads the same directory in the same order of names. */
+/* Files that existed before the recording; powerloss reads the same directory in the same name order. */
 static void scan(const char *dir, const char *relative) {
     struct dirent **list;
     int n = scandir(dir, &list, NULL, alphasort);
@@ -120,7 +120,7 @@ static void scan(const char *dir, const char *relative) {
 static bool read_string(pid_t pid, uint64_t at, char text[CHECK_PATH]) {
     struct iovec here = {text, CHECK_PATH - 1}, there = {(void *)(uintptr_t)at, CHECK_PATH - 1};
     ssize_t n = process_vm_readv(pid, &here, 1, &there, 1, 0);
-    if (n <= 0) { /* the string may end just before memory that is not there */
+    if (n <= 0) { /* the string may end just before an unmapped page */
         here.iov_len = there.iov_len = 4096 - at % 4096 < CHECK_PATH - 1 ? 4096 - at % 4096 : CHECK_PATH - 1;
         n = process_vm_readv(pid, &here, 1, &there, 1, 0);
     }

@@ -7,7 +7,7 @@
 
 struct result {
     _Atomic uint64_t wins, losses, bad;
-    _Atomic uint8_t won[]; /* a counter a version */
+    _Atomic uint8_t won[]; /* one counter per version */
 };
 
 static int64_t current(esdb *db) {

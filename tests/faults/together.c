@@ -14,7 +14,7 @@
 
 struct writer {
     _Atomic uint32_t tried;
-    uint64_t told[EVENTS_MAX]; /* position + 1; 0: nothing, or that it is not known */
+    uint64_t told[EVENTS_MAX]; /* position + 1; 0: no result, or outcome unknown */
     uint8_t seen[EVENTS_MAX];
 };
 
@@ -65,7 +65,7 @@ static pid_t start(const char *path, struct shared *shared, long number) {
     return pid;
 }
 
-/* One event of the log: was it tried, is it the first time, is it where the receipt said? */
+/* Checks that an event in the log was attempted, is not a duplicate, and is where its receipt says. */
 static bool is_right(struct shared *shared, long writers, const struct esdb_event *e) {
     long w = -1;
     uint32_t n = 0;

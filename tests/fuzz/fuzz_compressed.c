@@ -37,7 +37,7 @@ static void read_blocks(const struct fmt_segment *s, const unsigned char *file, 
     ZSTD_freeDCtx(d);
 }
 
-/* Entries that lead to bytes get the checksum that belongs to those. */
+/* Fixes up the checksum of each entry that points to valid bytes. */
 static void put_right(const struct fmt_segment *s, unsigned char *file, size_t size) {
     for (uint32_t i = 0; i < fmt_packed_count(s) && i < 64; i++) {
         struct fmt_packed_block b;

@@ -29,7 +29,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
     } while (0)
 
 static bool jq_accepts(const char *text, size_t len) {
-    __lsan_disable(); /* libjq 1.6 loses memory on some errors, such as [0"" */
+    __lsan_disable(); /* libjq 1.6 leaks memory on some errors, such as [0"" */
     jv value = jv_parse_sized(text, (int)len);
     bool accepted = jv_is_valid(value);
 
@@ -86,7 +86,7 @@ static bool jq_may_be_stricter(const char *text, size_t len) {
     return openers > 100;
 }
 
-/* An accepted value: what strip and unescape make of it must be right too. */
+/* For an accepted value, strip and unescape must give correct results too. */
 static void try_accepted(const struct fmt_json_value *v) {
     char *out = malloc(v->len), *again = malloc(6 * v->len + 2);
     struct fmt_json_value stripped;
@@ -132,7 +132,7 @@ static void try_value(const char *text, size_t len) {
     }
 }
 
-/* A prefix of an event may be an error only where the whole is, and the same one. */
+/* A prefix of an event may fail only if the whole event fails, and with the same error. */
 static void try_prefix(const char *text, size_t len, int rc, size_t consumed, const struct fmt_json_error *err) {
     size_t cut = len / 2, taken;
     char *prefix = malloc(cut + 1);

@@ -62,14 +62,14 @@ static void make_store(void) {
     }
     esdb_batch_close(batch);
     assert(es_view_open(store.db, 1, SHOWN, &store.view, &err) == 0 && store.view.live);
-    es_live_expect(store.db, 1u << 20); /* mapped: quickly made good again */
+    es_live_expect(store.db, 1u << 20); /* mapped, so that it can be reset quickly */
     assert(store.db->live.map && es_segment_map(store.db, store.view.seg, &err) == 0);
     store.good = malloc(store.db->live.size);
     assert(store.good);
     memcpy(store.good, store.db->live.map, store.db->live.size);
 }
 
-/* ---- changing ---- */
+/* ---- patching ---- */
 
 static void make_link_right(struct es_live *l, uint64_t place) {
     uint64_t word;
@@ -99,7 +99,7 @@ static void make_checks_right(struct es_live *l) {
     }
 }
 
-/* ---- asking ---- */
+/* ---- lookups ---- */
 
 static void ask_stream(const struct es_live *l, struct esdb_text stream) {
     struct fmt_live_entry e;

@@ -43,7 +43,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     struct esdb_text pattern = {(const char *)data, (size_t)(newline - data)};
     struct esdb_text text = {(const char *)newline + 1, size - pattern.len - 1};
     if (!fmt_utf8_valid(pattern.at, pattern.len, NULL) || !fmt_utf8_valid(text.at, text.len, NULL))
-        return 0; /* names are UTF-8: nothing else is asked */
+        return 0; /* names are UTF-8, so other input is skipped */
     assert(esdb_pattern_match(pattern, text) == matches(pattern.at, pattern.len, text.at, text.len));
     return 0;
 }

@@ -13,10 +13,10 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-/* Offsets of the fields that are put right: frame.h, event.h. */
+/* Offsets of the fields to fix up: frame.h, event.h. */
 enum { FRAME_LEN = 8, COUNT = 12, INDEX = 16, POSITION = 32, PREV = 72, PAYLOAD = 80, CHECKSUM = 88, EVENT_LEN = 40 };
 
-/* Gives the events of a frame their checksums, as far as their lengths lead. Returns the fold. */
+/* Fixes up the checksums of a frame's events, as far as their lengths are valid. Returns the fold. */
 static uint64_t seal_events(unsigned char *frame, size_t frame_len, uint32_t count) {
     uint64_t fold = 0;
     size_t at = FMT_FRAME_HEADER_SIZE;

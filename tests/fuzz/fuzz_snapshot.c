@@ -25,7 +25,7 @@ static bool same(struct esdb_text a, struct esdb_text b) {
     return !a.at == !b.at && a.len == b.len && (a.len == 0 || memcmp(a.at, b.at, a.len) == 0);
 }
 
-/* What was understood is written, and understood again. */
+/* Parsed metadata must round-trip. */
 static void write_again(const struct fmt_event *e, const struct fmt_snapshot *s) {
     size_t room = FMT_SNAPSHOT_ROOM + (s->metadata.at ? s->metadata.len : 0);
     char *out = malloc(room);

@@ -79,7 +79,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
             struct esdb_text event = {stripped, fmt_json_strip(&value, stripped)};
 
             if (add(&forward, event, deep) == 0) {
-                /* What a longer history allows a shorter one allows too, but for sums that end in too many digits. */
+                /* What is valid after a longer history is valid after a shorter one, except for sums with too many
+                 * digits. */
                 if (add(&group, event, deep) != 0) {
                     free(stripped);
                     goto done;

@@ -7,7 +7,7 @@
 
 bats_require_minimum_version 1.5.0
 
-# The files of a library by themselves: its own load.bash starts a process for each, which every test would wait for.
+# Sources a library's files directly: its own load.bash starts a process per file, which slows down every test.
 _esdb_load_library() {
     local dir file
     for dir in ${BATS_LIB_PATH:+"$BATS_LIB_PATH"} /usr/lib/bats /usr/share/bats /usr/local/lib /usr/lib; do
@@ -37,9 +37,9 @@ export REPO BUILD_DIR
 export PATH="$BUILD_DIR/bin:$PATH"
 export LC_ALL=C.UTF-8 TZ=UTC
 unset ESDB_STORE NO_COLOR
-# Where the user installs is not where tests do.
+# Tests must not install into the user's own locations.
 unset PREFIX LIBDIR LIBEXECDIR DESTDIR
-# A report of a sanitizer must not look like one of esdb's own exit statuses.
+# A sanitizer report must not look like one of esdb's own exit statuses.
 export ASAN_OPTIONS="exitcode=99:detect_leaks=1${ASAN_OPTIONS:+:$ASAN_OPTIONS}"
 export UBSAN_OPTIONS="halt_on_error=1:print_stacktrace=1:exitcode=99${UBSAN_OPTIONS:+:$UBSAN_OPTIONS}"
 
@@ -83,12 +83,13 @@ new_store() {
     export ESDB_STORE=$PWD/$name
 }
 
-# run_split COMMAND…: run with $output (stdout) and $stderr apart.
+# run_split COMMAND…: like run, with separate $output (stdout) and $stderr.
 run_split() {
     run --separate-stderr "$@"
 }
 
-# assert_message STATUS TEXT: the last run_split ended with STATUS, printed nothing on stdout and exactly TEXT on stderr.
+# assert_message STATUS TEXT: the last run_split exited with STATUS, and printed nothing on stdout and exactly TEXT
+# on stderr.
 assert_message() {
     assert_equal "$status" "$1"
     assert_equal "$output" ''
@@ -114,7 +115,7 @@ flip() {
     printf %b "\\x$(printf %x $((byte ^ 1)))" | dd of="$1" bs=1 seek="$2" conv=notrunc status=none
 }
 
-# First in a test that becomes another user or mounts a disk. "make check ROOT=1" runs these tests and no others.
+# Call this first in a test that switches user or mounts a disk. "make check ROOT=1" runs only these tests.
 needs_root() {
     [ "$(id -u)" -eq 0 ] || skip 'needs root'
 }
@@ -129,7 +130,7 @@ open_to_others() {
 as_nobody() {
     [ "$(id -u)" -eq 0 ] || { "$@"; return; }
     command -v setpriv >/dev/null || skip 'needs setpriv'
-    # Measuring coverage, its counts go where it may write.
+    # In a coverage build, send the counters to a directory that this user can write.
     [ -z "${COVERAGE_RUNS:-}" ] || set -- env GCOV_PREFIX="$COVERAGE_RUNS/nobody" "$@"
     setpriv --reuid=65534 --regid=65534 --clear-groups -- "$@"
 }

@@ -43,7 +43,7 @@
 byte state[NP + 1], wanted[NP + 1]; /* the requests */
 bit made[NP + 1];
 bit combiner;
-byte append_lock; /* the owner; the kernel frees it at its death */
+byte append_lock; /* the owner; the kernel releases the lock when it dies */
 
 bit kill[NP + 1], busy[NP + 1];
 byte kills = KILLS, next_event = 1;
@@ -143,7 +143,7 @@ inline serve() {
        :: else
        fi;
        append_lock = 0
-    :: append_lock != 0 -> /* the time is over: withdraw */
+    :: append_lock != 0 -> /* timed out: withdraw */
        atomic {
            if
            :: state[p] == WAITS ->
@@ -239,7 +239,7 @@ told:
                busy[p] = 0;
                e = 0
            }
-       } unless { /* another process comes in its place */
+       } unless { /* another process replaces it */
            d_step {
                kill[p] ->
                kill[p] = 0;

@@ -144,7 +144,7 @@ byte boot = 1;
 byte head_boot = 1, head_appended, head_synced, head_mark, head_generation, head_wake;
 bit head_poison;
 
-byte append_lock, sync_lock; /* the owner; the kernel frees them at its death */
+byte append_lock, sync_lock; /* the owner; the kernel releases locks when it dies */
 
 bit busy[NP + 2], kill[NP + 2];
 byte kills = KILLS, powers = POWER, eios = EIO, writebacks = WB, rots = ROT;
@@ -227,7 +227,7 @@ inline promise(ghost_j, s) {
 
 inline os_pwrite(s, x) {
     d_step {
-        assert(damages < DAMAGE || !acked[s] || acked[s] == x); /* I1: what was promised is only ever written as it is */
+        assert(damages < DAMAGE || !acked[s] || acked[s] == x); /* I1: a promised slot is only ever rewritten with the same frame */
         assert(damages < DAMAGE || !shown[s] || shown[s] == x); /* I2 */
         assert(!held[s]);                                       /* I8 */
         cache[s] = x;
@@ -264,8 +264,8 @@ inline es_poison() {
     poison_file = 1
 }
 
-/* Read each frame of after+1..upto once into own memory, check that copy, write that copy. Sets ok; a frame
- * that does not chain poisons. */
+/* Read each frame in after+1..upto once into private memory, check that copy, and write that copy. Sets ok; a frame
+ * that does not chain poisons the store. */
 inline es_rewrite(after, upto) {
     d_step {
         ok = 1;
@@ -319,7 +319,7 @@ inline es_unlock_sync() {
     head_wake = (head_wake + 1) % 4
 }
 
-/* libcore/log/quarantine.c: what is from slot s on is copied, durably. */
+/* libcore/log/quarantine.c: durably copies everything from slot s on. */
 inline es_set_aside(s) {
 #ifndef BUG_NOASIDE
     d_step {
@@ -474,7 +474,7 @@ inline es_refresh() {
 
 /* ---- libcore/log/commit.c: become durable --------------------------------------------------------------- */
 
-/* Sync lock held. Makes everything appended durable, publishes it and gives the lock back. */
+/* Sync lock held. Makes everything appended durable, publishes it and releases the lock. */
 inline es_lead() {
     if
     :: !HEAD_VALID || POISONED -> skip
@@ -597,7 +597,7 @@ inline es_adopt() {
 #endif
 }
 
-/* The last frame carries the roll-over flag: make the old segment durable, then the new one exist. */
+/* The last frame carries the roll-over flag: make the old segment durable, then create the new one. */
 inline es_roll() {
 #ifndef BUG_ROLLNOSYNC
 #ifdef OLD_ROLL
@@ -664,7 +664,7 @@ inline es_write_frame() {
     head_appended = target
 }
 
-/* Leaves target and mine: the slot, and the frame in it, whose durability the answer rests on. */
+/* Sets target and mine: the slot and the frame that must be durable before answering. */
 inline es_append() {
     atomic { append_lock == 0 -> append_lock = p };
     if
@@ -783,8 +783,8 @@ inline forget_reader() {
     ok = 0
 }
 
-/* Read-only: without head, walk the chain. Then look at head again; only if it is an intact one of another
- * boot is everything up to the tail from before that boot, and so durable. */
+/* Read-only: without head, walk the chain, then check head again. Only an intact head from another boot proves that
+ * everything up to the tail predates this boot and is therefore durable. */
 inline es_read_scan() {
     do
     :: e < N ->

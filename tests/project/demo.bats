@@ -36,7 +36,7 @@ source_tree() {
     echo >"$1/cmd/"$'not \xff UTF-8, \xc3\xa9 is'
 }
 
-# The demo ended well: every part was shown, and it says what it did with the directory.
+# The demo succeeded: it showed every part, and said what it did with the directory.
 assert_demo() {
     assert_success
     for part in 1 2 3 4 5 6 7 8; do assert_output --regexp "(^|"$'\n'")$part\. "; done

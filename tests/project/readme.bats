@@ -82,8 +82,8 @@ make check'
         "up to $(($(limit EVENT_SIZE_MAX) >> 20)) MiB, an atomic append $(($(limit FRAME_SIZE_MAX) >> 20)) MiB"
 }
 
-# broken_links PAGE...: the links of pages, which are relative to the working directory, to files or headings that are not
-# there, and pages that README.md does not link to. Headings are named in links as GitHub does it.
+# broken_links PAGE...: prints links to missing files or headings, and pages that README.md does not link to. PAGE
+# is relative to the working directory; heading anchors follow GitHub's rules.
 broken_links() {
     local page link file heading
     local -A headings=() linked=([README.md]=1)
@@ -149,8 +149,8 @@ README.md: no link to docs/d.md'
     assert_output ''
 }
 
-# bars_of SCRIPT: the rows of tests/bench/SCRIPT with a bar, as patterns "NAME min|max BAR". A part of a name that is filled
-# in is any.
+# bars_of SCRIPT: the rows of tests/bench/SCRIPT that have a bar, as patterns "NAME min|max BAR". Variable parts of
+# a name match anything.
 bars_of() {
     sed -n 's/^ *\(if .* then \)*\(samples=1 \)*\(judge\|compare\) "*\([a-z0-9:$-]*\)"* [A-Za-z/]* \(m[inax]*\) \([0-9.]*\)\( .*\|$\)/\4 \5 \6/p
         s/^ *select_row \([a-z-]*\) \([0-9.]*\) .*/\1 min \2/p
@@ -205,7 +205,7 @@ END
     assert_success
 }
 
-# compile_c_program N: the N-th one of docs/c-library.md, as ./program.
+# compile_c_program N: compiles the Nth program of docs/c-library.md to ./program.
 compile_c_program() {
     skip_if_variant
     awk -v n="$1" '/^```/ { inside = /^```c$/ && ++count == n; next } inside' "$REPO/docs/c-library.md" >program.c

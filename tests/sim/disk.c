@@ -86,7 +86,7 @@ static void remember(struct disk *d, uint64_t index, uint64_t checksum) {
     d->checksum[index] = checksum;
 }
 
-/* The first membership is the same on all nodes that begin with one: node 0 makes it. */
+/* All founding nodes share the same first membership, which node 0 creates. */
 static void begin_log(struct disk *d, const unsigned char *configuration, size_t len) {
     static unsigned char first[4096];
     static size_t first_len;
@@ -218,7 +218,7 @@ static void crash(void *store, bool power) {
 static bool look(void *store, uint64_t index, struct rep_frame *out) {
     struct disk *d = store;
     struct es_replica_frame f;
-    if (!d->replica) { /* down: it has what it had, as far as that was durable */
+    if (!d->replica) { /* down: it keeps whatever was durable */
         *out = (struct rep_frame){.index = index, .checksum = index <= d->durable ? d->checksum[index] : 0};
         return index <= d->durable;
     }
@@ -394,7 +394,7 @@ static struct es_part_begin after(const struct es_part *p) {
                                   .term = p->term};
 }
 
-/* Some more bytes of a segment. 1: it is whole and checked. */
+/* Fetches more of a segment. Returns 1 when it is complete and verified. */
 static int fetch_segment(struct disk *d, struct disk *from, int folder, const struct es_outline *o,
                          const struct es_part_begin *begin, unsigned *pieces, struct es_part *out) {
     struct esdb_error err = {0};
@@ -410,7 +410,7 @@ static int fetch_segment(struct disk *d, struct disk *from, int folder, const st
     }
     if (rc == 0 && have >= o->size) {
         rc = es_part_check(d->reader, fd, o->first_index, o->size, begin, out, &err);
-        if (rc == ESDB_ECORRUPT) { /* of before a power loss: again, from its begin */
+        if (rc == ESDB_ECORRUPT) { /* left from before a power loss: start over */
             sim_trace(d->sim, "node %u: %s", d->node + 1, err.text);
             es_part_remove(folder, o->first_index);
         }

@@ -281,7 +281,7 @@ static void walk(void *store, uint64_t upto, void (*fn)(void *context, const str
 
 static void die(void *store, unsigned calls, int error) {
     struct memory *m = store;
-    m->fails_after = error || calls == 0 ? calls : 0; /* power goes between two calls here */
+    m->fails_after = error || calls == 0 ? calls : 0; /* here, power is only lost between calls */
     m->failed = calls ? m->failed : false;
 }
 

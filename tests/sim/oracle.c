@@ -55,7 +55,7 @@ uint64_t oracle_published(const struct sim_node *n) {
     return n->sim->oracle->published[n->number];
 }
 
-/* The node has all that is committed, and nothing else in its place. */
+/* The node has every committed frame, and no conflicting one. */
 static void holds_committed(struct sim_node *n, uint64_t upto, const char *when) {
     struct oracle *o = n->sim->oracle;
     struct rep_frame f;
@@ -84,7 +84,7 @@ void oracle_leads(struct sim_node *n, uint64_t term) {
         return;
     n->sim->elections++;
     o->leader[term] = n->id;
-    uint64_t index = o->max; /* what later leaders have committed it need not have: an election may be won late */
+    uint64_t index = o->max; /* it need not have what later leaders committed: an election may be won late */
     while (index > 1 && o->commit_term[index] >= term)
         index--;
     holds_committed(n, index, "becomes leader");
@@ -104,7 +104,7 @@ static bool majority(struct sim_node *judge, uint64_t index, uint64_t checksum, 
         *with += peer && s->ops->durable(peer->store) >= index &&
                  (peer->spoiled || (s->ops->look(peer->store, index, &f) && f.checksum == checksum));
     }
-    /* While a membership changes it may have been committed by the one before, which had a voter less. */
+    /* During a membership change, it may have been committed under the previous membership, with one voter fewer. */
     return *with > (s->grows || s->wipes ? *voters - 1 : *voters) / 2;
 }
 

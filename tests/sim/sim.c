@@ -18,13 +18,13 @@
 #include "format/frame.h"
 
 #define FAULTY_MS 4000u  /* simulated time with faults */
-#define HEALED_MS 15000u /* and the longest without, until all nodes must be level */
+#define HEALED_MS 15000u /* and the fault-free time in which all nodes must converge */
 #define CLIENT_MS 15u    /* mean time between operations */
 #define OPS_MAX 400u
 #define KEPT (8u << 10) /* what a leader may have to write by itself finds room, as in the daemon (disk_space.c) */
 #define KEPT_CLIENTS (64u << 10) /* what clients leave free */
 
-/* ---- chance: xoshiro256** (Blackman and Vigna, public domain) ---- */
+/* ---- random numbers: xoshiro256** (Blackman and Vigna, public domain) ---- */
 
 static uint64_t rotate(uint64_t x, int k) {
     return x << k | x >> (64 - k);
@@ -58,7 +58,7 @@ bool sim_chance(struct sim *s, unsigned per_ten_thousand) {
     return sim_below(s, 10000) < per_ten_thousand;
 }
 
-/* ---- telling ---- */
+/* ---- reporting ---- */
 
 void sim_violation(struct sim *s, const char *format, ...) {
     va_list args;
@@ -82,7 +82,7 @@ void sim_trace(const struct sim *s, const char *format, ...) {
     putchar('\n');
 }
 
-/* ---- what will happen when: a binary heap ---- */
+/* ---- the event queue: a binary heap ---- */
 
 struct sim_queue_entry {
     uint64_t at, sequence, a, b;
@@ -194,8 +194,8 @@ static void fill(struct sim_node *n, bool full) {
         s->ops->fill(n->store, full);
 }
 
-/* What is written where the store does not know of space itself: it must have been asked for. A leader asked for that of its
- * memberships when a promotion began, and kept it. */
+/* For stores that do not track free space, every write must have been reserved. A leader reserves space for its
+ * membership frames when a promotion begins, and keeps it. */
 static void take_space(struct sim_node *n, const struct rep_entry *entries, size_t count) {
     size_t len = 0;
     for (size_t i = 0; i < count; i++)
@@ -208,9 +208,9 @@ static void take_space(struct sim_node *n, const struct rep_entry *entries, size
     n->space -= len;
 }
 
-/* ---- the end of a node, and what follows ---- */
+/* ---- node crashes and restarts ---- */
 
-/* The node is gone; what its disk keeps, and when it comes back. */
+/* The node has crashed: decides what its disk keeps and when it restarts. */
 static void restart_later(struct sim_node *n, bool power) {
     struct sim *s = n->sim;
     n->up = false;
@@ -223,7 +223,7 @@ static void restart_later(struct sim_node *n, bool power) {
         s->ops->die(n->store, 1 + (unsigned)sim_below(s, 12), 0);
 }
 
-/* The node's store is lost, or given up: it is another node now, without any. */
+/* The node's store is lost or discarded: it becomes a new node with no store. */
 static void begin_anew(struct sim_node *n) {
     struct sim *s = n->sim;
     n->up = false;
@@ -291,7 +291,7 @@ static void crash(struct sim_node *n) {
 
 /* ---- what a node is missing ---- */
 
-/* From any node that has what is wanted, with all before it. */
+/* Fetches from any node that has the wanted frame and all earlier ones. */
 static void fetch(struct sim_node *n, const struct rep_install *want) {
     struct sim *s = n->sim;
     struct rep_frame f;
@@ -573,7 +573,7 @@ static struct sim_node *some_leader(struct sim *s) {
     return NULL;
 }
 
-/* What became of a request is known only as long as no leader has taken it. */
+/* A request's outcome is known only as long as no leader has accepted it. */
 static void not_written(struct sim_op *op, enum sim_outcome outcome) {
     if (op->copies == 0)
         op->outcome = outcome;
@@ -632,8 +632,8 @@ static void submit(struct sim_node *n, struct sim_op *op) {
         not_written(op, SIM_REFUSED);
 }
 
-/* A request that is not answered comes once more: from its client, through another node; or a forwarded one comes late, after
- * the node that sent it is gone. */
+/* An unanswered request arrives again: its client retries through another node, or a forwarded copy arrives late,
+ * after its sender has died. */
 static void retry(struct sim_node *n) {
     struct sim *s = n->sim;
     size_t newest = s->op_count < 16 ? s->op_count : 16;
@@ -740,7 +740,7 @@ static bool whole(struct sim *s) {
     return count == s->nodes && rep_committed(leader->driver) + 1 == rep_next_index(leader->driver);
 }
 
-/* A node loses its disk; under a new id it is added again. One at a time: else what is acknowledged may be gone. */
+/* A node loses its disk and is re-added under a new id. Only one at a time, or acknowledged events could be lost. */
 static void wipe(struct sim_node *n) {
     struct sim *s = n->sim;
     if (!whole(s) || s->nodes < 3)
@@ -753,7 +753,7 @@ static void wipe(struct sim_node *n) {
     begin_anew(n);
 }
 
-/* A byte on a node's disk becomes another one. Never a second node's before the first one is whole again. */
+/* Corrupts a byte on a node's disk. A second node is never corrupted before the first is repaired. */
 static void spoil(struct sim_node *n) {
     struct sim *s = n->sim;
     if (!s->ops->spoil || !whole(s) || s->nodes < 3 || !s->ops->spoil(n->store))

@@ -23,13 +23,13 @@
 struct sim;
 struct sim_node;
 
-/* ---- chance ---- */
+/* ---- random numbers ---- */
 
 uint64_t sim_random(struct sim *s);
 uint64_t sim_below(struct sim *s, uint64_t n); /* 0 .. n - 1 */
 bool sim_chance(struct sim *s, unsigned per_ten_thousand);
 
-/* ---- what clients ask for ---- */
+/* ---- client requests ---- */
 
 enum sim_outcome { SIM_PENDING, SIM_WRITTEN, SIM_LOST, SIM_CONFLICT, SIM_REFUSED, SIM_UNKNOWN };
 
@@ -54,13 +54,8 @@ struct sim_event {
 
 /* ---- a node's store ---- */
 
-/* What was asked for failed, and the node must stop. */
-enum sim_death {
-    SIM_ALIVE,
-    SIM_POWER,
-    SIM_ERROR,
-    SIM_DAMAGED
-}; /* damaged: it found bytes in its log that were not written */
+/* An operation failed, and the node must stop. */
+enum sim_death { SIM_ALIVE, SIM_POWER, SIM_ERROR, SIM_DAMAGED }; /* damaged: it detected corruption in its log */
 
 struct sim_store_ops {
     /* len 0: an empty log, of a node that is to join. */
@@ -69,7 +64,7 @@ struct sim_store_ops {
     /* Opens the store after a start or crash. Returns false if a violation was reported. The store owns start, which
      * is valid until the next call. */
     bool (*start)(void *store, struct rep_start *start);
-    /* The node dies. power: what was not synced is lost, in part. */
+    /* Crashes the node. power: some unsynced writes are lost. */
     void (*crash)(void *store, bool power);
     bool (*look)(void *store, uint64_t index, struct rep_frame *out);
     int (*save)(void *store, uint64_t term, uint64_t vote);
@@ -84,7 +79,7 @@ struct sim_store_ops {
      * barrier that rolls the segment over has to be submitted first; 3: an event with its id is there. Sets op->version. */
     int (*prepare)(void *store, struct sim_op *op, uint64_t index, uint64_t term, const unsigned char **frame,
                    size_t *len);
-    /* How far the disk, not the page cache, has the log. */
+    /* The end of the log on disk, as opposed to in the page cache. */
     uint64_t (*durable)(void *store);
     /* The newest frame that a reader is shown. */
     uint64_t (*shown)(void *store);
@@ -95,13 +90,15 @@ struct sim_store_ops {
      * and verified, or an error code. adopt installs the result as the log. */
     int (*fetch)(void *store, void *from, uint64_t upto, uint64_t checksum, unsigned pieces);
     int (*adopt)(void *store, uint64_t upto, uint64_t checksum);
-    /* The calls-th change of the disk from now on fails: with an errno, that one only; 0: the power goes. */
+    /* Fails the calls-th disk change from now. With an errno, only that call fails; 0 means power loss. */
     void (*die)(void *store, unsigned calls, int error);
     enum sim_death (*dead)(void *store);
-    /* A full disk, and one that has space again. room: does it find some for `len` bytes of frames? NULL: sim.c counts. */
+    /* Fills the disk, or frees space again. room: is there space for `len` bytes of frames? If NULL, sim.c keeps
+     * count. */
     void (*fill)(void *store, bool full);
     bool (*room)(void *store, size_t len);
-    /* A byte of a frame becomes another one, which is to be noticed whatever else is lost. False: there is none. NULL: never. */
+    /* Corrupts a byte of a frame so that it must be detected whatever else is lost. Returns false if no frame
+     * qualifies. NULL: unsupported. */
     bool (*spoil)(void *store);
 };
 extern const struct sim_store_ops sim_memory_ops, sim_disk_ops;
@@ -131,9 +128,9 @@ struct sim_node {
     uint32_t sync_ms; /* usual duration of a sync */
     bool full;
     size_t space; /* of a full disk, where the store does not know it */
-    bool spoiled; /* a byte of its log is another one: it must notice, */
+    bool spoiled; /* a byte of its log is corrupt: it must notice, */
     bool damaged; /* and has */
-    bool gave_up; /* it ended by itself, and is started again */
+    bool gave_up; /* it stopped itself, and will be restarted */
     struct {
         uint64_t number, least; /* what was committed somewhere when it was asked */
     } question[SIM_QUESTIONS];  /* rep_confirm, by number */
@@ -161,7 +158,7 @@ struct sim {
     struct sim_faults faults;
     bool healing, grows; /* grows: it begins with one voter */
     unsigned before;     /* frames that the first node had as a standalone store; none is a membership frame */
-    bool retries;        /* clients ask again, and requests are under way for long */
+    bool retries;        /* clients retry, and requests stay in flight for a long time */
     bool cut_off[SIM_NODES_MAX][SIM_NODES_MAX]; /* from, to */
     struct sim_queue_entry *queue;
     size_t queued, queue_room;
@@ -205,7 +202,7 @@ void sim_schedule(struct sim *s, uint64_t at, enum sim_what what, unsigned node,
 #define SIM_IDS 16u
 struct sim_node *sim_node_of(struct sim *s, uint64_t id); /* NULL: it has that id no more */
 uint64_t sim_clock(const struct sim_node *n);
-void sim_after_event(struct sim_node *n); /* does what the driver asks for */
+void sim_after_event(struct sim_node *n); /* carries out the driver's requests */
 struct rep_disk sim_disk(struct sim_node *n);
 
 /* ---- oracle.c ---- */
@@ -218,7 +215,7 @@ void oracle_committed(struct sim_node *n, uint64_t to);
 void oracle_wiped(struct sim_node *n);
 void oracle_started(struct sim_node *n);
 void oracle_shown(struct sim_node *n);
-void oracle_end(struct sim *s); /* all nodes are level */
+void oracle_end(struct sim *s); /* all nodes have converged */
 uint64_t oracle_max(const struct sim *s);
 uint64_t oracle_published(const struct sim_node *n); /* over all lives of the node */
 

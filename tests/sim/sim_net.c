@@ -3,7 +3,7 @@
 
 #include "tests/sim/sim.h"
 
-/* A message on its way, with all that it points to. */
+/* A message in flight, with copies of everything it points to. */
 struct sim_packet {
     uint64_t from, to; /* ids */
     struct rep_message m;

@@ -37,7 +37,7 @@ struct name {
 };
 
 struct name_change {
-    char from[NAME], to[NAME]; /* from empty: made; to empty: removed */
+    char from[NAME], to[NAME]; /* empty from: created; empty to: removed */
     struct file *file;
 };
 
@@ -47,7 +47,7 @@ struct node {
     struct name_change change[64];
     size_t change_count;
     unsigned dies_after; /* calls; 0: lives on */
-    int error;           /* that the call fails with; 0: the power goes */
+    int error;           /* the errno of the failure; 0: power loss */
     bool failed;
     bool dead;
     bool full;
@@ -161,7 +161,7 @@ static void forget_changes(struct node *n) {
 
 static void change(int node, const char *from, const char *to, struct file *f) {
     struct node *n = &nodes[node];
-    if (n->change_count == 64) { /* journals are written now and then without being asked to */
+    if (n->change_count == 64) { /* file system journals also commit spontaneously */
         apply(n, n->change_count);
         forget_changes(n);
     }
@@ -174,7 +174,7 @@ static void change(int node, const char *from, const char *to, struct file *f) {
 
 /* ---- the calls ---- */
 
-/* Is this the call at which the power goes, or a later one? */
+/* Is this call at or after the power loss? */
 static bool dies(int node) {
     struct node *n = &nodes[node];
     if (!n->dead && (n->dies_after == 0 || --n->dies_after > 0))
@@ -187,7 +187,7 @@ static bool dies(int node) {
     return true;
 }
 
-/* Does a full disk let the file become so long? */
+/* Is there enough space for the file to grow to this size? */
 static bool grows(int fd, uint64_t size) {
     struct node *n = &nodes[open_file[fd].node - 1];
     struct stat st;
@@ -288,7 +288,7 @@ static int sim_fallocate(int fd, off_t at, off_t len) {
     return rc;
 }
 
-/* The disk has what the file holds. */
+/* Makes the file's current contents durable. */
 static void settle(struct file *f, int fd) {
     struct stat st;
     if (f->dirty_count == 0 && !f->resized)
@@ -333,7 +333,7 @@ static void evict(struct file *f, int fd) {
     f->dirty_count = kept;
 }
 
-/* The page is mapped: the kernel writes it when it likes, and when it is asked to. */
+/* The page is mapped: the kernel writes it back at any time, and on request. */
 static void write_head(int node) {
     char path[512];
     snprintf(path, sizeof path, "%s/n%d/head", base, node);
@@ -468,7 +468,7 @@ void sim_os_flip(unsigned node, const char *path, uint64_t offset, unsigned char
 
 /* ---- power ---- */
 
-/* What of a file survives: each sector that was written since the last sync is there or not; so is a change of its size. */
+/* Decides what survives of a file: each sector written since the last sync, and any size change, is kept or lost. */
 static void survive(struct sim *s, unsigned node, const struct name *now, struct file *f, unsigned luck) {
     char path[512];
     snprintf(path, sizeof path, "%s/n%u/%s", base, node, now->path);

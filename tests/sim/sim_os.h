@@ -7,21 +7,21 @@
 
 #include "tests/sim/sim.h"
 
-/* Once a process, before anything is opened below `base`, which holds a directory n0, n1, ... for each node. */
+/* Call once per process, before opening anything under `base`, which holds a directory n0, n1, ... for each node. */
 void sim_os_install(const char *base);
 
-/* All files of the node's directory are closed, and become what the disk would hold. */
+/* Closes all files in the node's directory and reverts them to what the disk would hold. */
 void sim_os_power_loss(struct sim *s, unsigned node);
 
 /* Forgets the node; its directory is removed. */
 void sim_os_forget(unsigned node);
 
-/* The power goes just before the node's `calls`-th call from now that would change its disk: that one and all that follow do
- * nothing and fail, until sim_os_power_loss. 0: it does not. */
+/* Cuts the power just before the node's `calls`-th modifying call from now. That call and all later ones fail
+ * without effect until sim_os_power_loss. 0 disables this. */
 void sim_os_die(unsigned node, unsigned calls, int error);
 enum sim_death sim_os_dead(unsigned node);
 
-/* The disk has that many bytes left for files to grow by; SIZE_MAX: enough. */
+/* Sets the disk's free space in bytes; SIZE_MAX: unlimited. */
 void sim_os_fill(unsigned node, size_t space);
 
 /* Flips some bits of one byte of a file (path relative to the node's directory), both on disk and in the cache. */

@@ -38,7 +38,7 @@ void fault_from(enum fault_call call, unsigned nth, int error);
 void fault_always(enum fault_call call, int error);
 void fault_clear(void);
 
-/* Only calls on files whose names end so count and fail (NULL: all). Borrowed. */
+/* Only calls on files with this suffix count and fail (NULL: all). The string is borrowed. */
 void fault_only(const char *suffix);
 
 bool fault_fired(void);                  /* since fault_at or fault_always */

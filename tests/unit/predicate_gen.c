@@ -18,7 +18,7 @@ void gen_add(struct gen_text *t, const char *s) {
 
 /* ---- what expressions and events have in common ---- */
 
-/* The same number is written in several ways; some differ only to a decimal, some only to a double. */
+/* The same number appears in several notations; some values differ only as decimals, some only as doubles. */
 static const char *const numbers[] = {
     "0",
     "-0",
@@ -185,7 +185,7 @@ static void add_object(struct gen_text *t, int depth) {
     for (uint32_t i = 0; i < n; i++) {
         if (i > 0)
             gen_add(t, ",");
-        gen_add(t, keys[pick_key()].json[test_below(3)]); /* now and then twice the same */
+        gen_add(t, keys[pick_key()].json[test_below(3)]); /* occasionally a duplicate */
         gen_add(t, ":");
         add_value(t, depth + 1);
     }

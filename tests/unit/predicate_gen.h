@@ -8,7 +8,7 @@
 
 #include "libcore/esdb.h"
 
-/* A text that grows. */
+/* A growable string. */
 struct gen_text {
     char at[8192];
     size_t len;
@@ -16,10 +16,10 @@ struct gen_text {
 
 void gen_add(struct gen_text *t, const char *s);
 
-/* An expression of jq: mostly of the forms that are answered natively. Follows test_random. */
+/* A random jq expression, mostly of the natively evaluated forms. Uses test_random. */
 void gen_expression(struct gen_text *out);
 
-/* The same with a mistake: a token left out, doubled or exchanged. */
+/* The same with a syntax error: a token dropped, duplicated or swapped. */
 void gen_broken_expression(struct gen_text *out);
 
 /* An event, with room for what it points to. */

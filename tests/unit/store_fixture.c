@@ -9,7 +9,7 @@
 #include <time.h>
 #include <unistd.h>
 
-/* ---- chance ---- */
+/* ---- random numbers ---- */
 
 static uint64_t random_state = 1;
 

@@ -19,7 +19,7 @@
 #define TEST_SMALL_SEGMENT (64u << 10)
 #define TEST_PATH 256
 
-/* ---- chance: SEED in the environment repeats a run ---- */
+/* ---- random numbers: set SEED in the environment to repeat a run ---- */
 
 void test_seed(void); /* prints SEED=... */
 uint64_t test_random(void);
@@ -97,7 +97,7 @@ size_t test_model_check(const struct test_model *m, const char *path, size_t lea
 /* Fails the test unless verification finds neither damage nor anything else but notes. */
 void test_verify_clean(const char *path);
 
-/* Reads everything a query gives through a new cursor: how many events; *rc is the code it ended with. */
+/* Runs a query through a new cursor. Returns the number of events; *rc is the final return code. */
 size_t test_count(esdb *db, const struct esdb_query *q, int *rc);
 
 /* Asserts rc == 0 and shows the error's text otherwise. */

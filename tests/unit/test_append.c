@@ -186,7 +186,7 @@ static void a_repeated_batch_gets_the_old_receipt(void **state) {
     test_append(&s, "a", "after");
     for (int reopened = 0; reopened < 2; reopened++) {
         fill_pair(&s, "id-2", "2");
-        /* ids are looked up before versions: what was true then need not be true now */
+        /* ids are checked before versions, because the original expectation may no longer hold */
         esdb_batch_expect(s.batch, test_text("a"), ESDB_NO_STREAM, NULL);
         assert_done(append_again(&s, &again, &err), &err);
         assert_true(again.existed);
@@ -251,7 +251,7 @@ static void only_some_ids_present_is_a_conflict(void **state) {
     fill_pair(&s, "id-3", "2");
     assert_code(append_again(&s, &r, &err), ESDB_ECONFLICT, &err);
     assert_string_equal(err.text, "1 of 2 events of the frame already exist, but the others do not");
-    /* an id counts within its stream */
+    /* ids are scoped to their stream */
     esdb_batch_clear(s.batch);
     test_add(s.batch, "c", "t", "id-1", "other");
     assert_done(append_again(&s, &r, &err), &err);
@@ -332,7 +332,7 @@ static void times_are_kept_when_asked_and_never_go_back(void **state) {
     uint64_t before = es_clock_us();
     assert_done(append_at(&s, 0, &r, &err), &err);
     assert_in_range(r.epoch_us, before, es_clock_us());
-    /* a clock that was ahead: its time stays until this clock has caught up. The same as a clock that steps back. */
+    /* after a clock that ran ahead, timestamps hold until this clock catches up, as when a clock steps back */
     uint64_t future = es_clock_us() + 3600ull * 1000000;
     assert_done(append_at(&s, future, &r, &err), &err);
     assert_done(append_at(&s, 0, &r, &err), &err);
@@ -397,7 +397,7 @@ static void an_append_without_waiting_is_shown_after_its_commit(void **state) {
     assert_int_equal(end_position(s.db), 0);
     esdb_write_ahead(s.db);
     assert_done(esdb_commit(s.db, &r[1], &err), &err);
-    assert_int_equal(end_position(reader), 3); /* one sync is for all */
+    assert_int_equal(end_position(reader), 3); /* one sync covers them all */
     assert_done(esdb_commit(s.db, &r[2], &err), &err);
     esdb_close(reader);
     test_store_close(&s);

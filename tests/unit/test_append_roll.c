@@ -180,7 +180,7 @@ static void the_live_index_of_the_new_segment_stays_in_force(void **state) {
 
 /* ---- crashes ---- */
 
-/* Runs an append in a child that dies at that call on a file whose name ends so. True when it did. */
+/* Runs an append in a child that dies at that call on a file with that suffix. Returns true if it died. */
 static bool child_dies(struct test_store *s, enum fault_call call, const char *suffix, unsigned nth) {
     pid_t pid = fork();
     assert_true(pid >= 0);
@@ -352,7 +352,7 @@ static void a_full_disk_refuses_and_works_again(void **state) {
     test_model_release(&m);
 }
 
-/* No space for the live index: system events go into the log all the same, and the index catches up without a mistake. */
+/* With no space for the live index, system events are still written to the log, and the index catches up correctly. */
 static void an_index_that_missed_frames_catches_up(void **state) {
     (void)state;
     struct test_store s;

@@ -17,7 +17,7 @@ static bool parses(const char *key) {
     return fmt_archive_key_parse((struct esdb_text){key, strlen(key)}, name, &len, &from, &to);
 }
 
-/* What a name becomes, and back. */
+/* Names round-trip through their keys. */
 static void comes_back(const char *name, size_t len, uint64_t from, uint64_t to, char key[FMT_ARCHIVE_KEY_ROOM]) {
     char again[FMT_STREAM_NAME_MAX];
     uint64_t first, last;

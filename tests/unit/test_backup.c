@@ -177,7 +177,7 @@ static void a_directory_appears_whole_or_is_exchanged(void **state) {
         struct esdb_error why = {0};
         assert_int_equal(es_new_directory_begin(&other, path, 0, is_own, &why), ESDB_EUNAVAILABLE);
         es_new_directory_abort(&other);
-        if (i == 1) { /* given up: as before */
+        if (i == 1) { /* aborted: nothing has changed */
             es_new_directory_abort(&n);
             assert_int_equal(stat(file, &st), -1);
             assert_int_equal(es_new_directory_begin(&n, path, 0, is_own, &err), 0);
@@ -193,7 +193,7 @@ static void a_directory_appears_whole_or_is_exchanged(void **state) {
     test_remove_dir(dir);
 }
 
-/* Compaction may put another file in the place of a segment whose descriptor was closed, because too many were open. */
+/* Compaction may replace a segment whose descriptor was closed to stay within the open file limit. */
 static void a_segment_is_copied_as_it_was_opened(void **state) {
     (void)state;
     struct test_store s;

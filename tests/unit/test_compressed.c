@@ -20,7 +20,7 @@
 
 enum { HEADER = FMT_SEGMENT_HEADER_SIZE, MIB = 1 << 20 };
 
-/* Content of any size: lines that repeat, and now and then a part that nothing compresses. */
+/* Content of any size: repeating lines, with occasional incompressible parts. */
 static unsigned char *make_content(size_t size) {
     struct fmt_segment s = {.version = FMT_VERSION, .first_index = 1, .rewritten_us = 7};
     unsigned char *at = malloc(size);
@@ -155,7 +155,7 @@ static void single_reads_go_through_a_few_blocks_unless_they_want_the_same_again
     int fd = pack(content, SIZE, &written), rc = 0, reads = 0;
     struct es_block_memory *m = es_block_memory_new();
     open_packed(fd, written, &p);
-    for (size_t at = HEADER; at + sizeof out < SIZE; at += 9973) { /* ascending, over the borders of blocks */
+    for (size_t at = HEADER; at + sizeof out < SIZE; at += 9973) { /* ascending, across block boundaries */
         assert_int_equal(es_packed_read(&p, m, at, sizeof out, out), 0);
         assert_memory_equal(out, content + at, sizeof out);
     }
@@ -213,7 +213,7 @@ static void a_damaged_block_reads_as_zeros_and_costs_no_other(void **state) {
     free(content);
 }
 
-/* What a file of which one bit was changed gives. True: a checker finds that something is wrong. */
+/* Reads a file with one bit flipped. Returns true if a checker detects the damage. */
 static bool is_found(int fd, uint64_t size, const unsigned char *content, size_t content_size) {
     struct es_segment_file f;
     const char *wrong = NULL;
@@ -255,7 +255,7 @@ static void every_changed_bit_is_found_and_gives_no_other_byte(void **state) {
         byte ^= (unsigned char)(1 << bit % 8);
         assert_int_equal(es_pwrite(fd, &byte, 1, bit / 8), 0);
     }
-    for (uint64_t size = 0; size < written; size++) { /* and every end that is missing */
+    for (uint64_t size = 0; size < written; size++) { /* and every truncation */
         assert_int_equal(ftruncate(fd, (off_t)size), 0);
         assert_true(is_found(fd, size, content, SIZE));
         assert_int_equal(ftruncate(fd, 0), 0);
@@ -279,7 +279,7 @@ static void blocks_of_another_place_or_file_are_not_taken(void **state) {
     assert_int_equal(es_pread(fd, file, written, 0), written);
     assert_null(fmt_segment_decode(file, written, &s, &newer));
     unsigned char *table = file + s.table_offset, keep[FMT_PACKED_ENTRY_SIZE];
-    memcpy(keep, table, sizeof keep); /* two entries change places */
+    memcpy(keep, table, sizeof keep); /* swap two entries */
     memcpy(table + FMT_PACKED_ENTRY_SIZE, table + 2 * FMT_PACKED_ENTRY_SIZE, sizeof keep);
     assert_string_equal(fmt_packed_find(&s, file, written, 1, &b), "its checksum is wrong");
     fmt_put32(table, 8); /* into the header */

@@ -105,7 +105,7 @@ static void a_bounded_step_ends_between_events_that_do_not_match(void **state) {
 
 static void an_empty_store_is_read_and_followed(void **state) {
     (void)state;
-    for (int before = 0; before < 3; before++) { /* a handle that may write, that only reads, that changes nothing */
+    for (int before = 0; before < 3; before++) { /* a writable handle, a read-only one, and one that modifies nothing */
         static const unsigned flags[] = {ESDB_APPEND, ESDB_READ, ESDB_EXAMINE};
         struct test_store s;
         struct esdb_error err = {0};
@@ -246,7 +246,7 @@ static void following_from_every_point_misses_and_repeats_nothing(void **state) 
 
 /* ---- indexes that change while a cursor is open ---- */
 
-/* A stream with more events than a cursor fetches at a time; between the pieces its own handle rolls over. */
+/* A stream with more events than a cursor fetches at once; the cursor's own handle rolls over between fetches. */
 static void a_cursor_survives_a_roll_over_of_its_own_handle(void **state) {
     (void)state;
     for (int reverse = 0; reverse < 2; reverse++) {
@@ -635,7 +635,7 @@ static void *replace(void *context) {
     return NULL;
 }
 
-/* On tmpfs, a file that takes another one's place takes another place in the directory, too. */
+/* On tmpfs, a file that replaces another also moves within the directory listing. */
 static void segments_that_are_replaced_while_they_are_listed_are_listed_once(void **state) {
     (void)state;
     struct test_store s;

@@ -23,7 +23,7 @@
 
 enum { SEGMENTS_MAX = 600, STREAMS = 40 };
 
-/* A log of small segments with its indexes, and the truth about it. */
+/* A log of small segments with their indexes, and its expected contents. */
 struct world {
     char path[64];
     int dir;

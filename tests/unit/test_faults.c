@@ -20,7 +20,7 @@ struct run {
     enum outcome outcome[ATTEMPTS_MAX];
     int attempts;
     int failures; /* of calls */
-    bool benign;  /* this fault must not be noticed */
+    bool benign;  /* this fault must have no visible effect */
     int error;
 };
 
@@ -35,7 +35,7 @@ static int show_where(void **state) {
     return 0;
 }
 
-/* Checks a code that a call gave while a fault may have fired. */
+/* Checks the return code of a call during which a fault may have fired. */
 static int note(struct run *r, int rc, const struct esdb_error *err) {
     if (rc >= 0)
         return rc;
@@ -453,7 +453,7 @@ static unsigned faults;
 
 enum manner { ONCE, UNNOTICED /* once, with no visible effect */, LASTING /* from then on */ };
 
-/* Runs the scenario with a fault at the nth call. False: there are not so many calls. */
+/* Runs the scenario with a fault at the nth call. Returns false if there are fewer calls. */
 static bool run_once(const struct scenario *sc, enum fault_call call, unsigned nth, int error, enum manner manner) {
     struct run r = {.error = error};
     snprintf(where, sizeof where, "%s: %s number %u%s gives %d", sc->name, fault_name[call], nth,
@@ -476,7 +476,7 @@ static bool run_once(const struct scenario *sc, enum fault_call call, unsigned n
     return fired;
 }
 
-/* BOUNDED in the environment, as for the rows of the harness: one call of four, others in each run. */
+/* With BOUNDED set, as in tests/faults, tries one call in four, different ones in each run. */
 static void run_all(enum fault_call call, int error, enum manner manner) {
     unsigned step = getenv("BOUNDED") ? 4 : 1;
     for (size_t i = 0; i < sizeof scenarios / sizeof *scenarios; i++) {
@@ -529,7 +529,7 @@ FAULT_TEST(address_space_runs_out, FAULT_MMAP, ENOMEM, LASTING)
 
 /* ---- syncs, in particular ---- */
 
-/* After one failed sync nothing is acknowledged any more, by no handle, until the repair, however often it is tried. */
+/* After a failed sync, no handle acknowledges anything until the repair, however often it retries. */
 static void after_a_failed_sync_nothing_is_acknowledged_until_repair(void **state) {
     (void)state;
     for (int visible = 0; visible < 2; visible++) {
@@ -541,7 +541,7 @@ static void after_a_failed_sync_nothing_is_acknowledged_until_repair(void **stat
         fault_at(FAULT_FDATASYNC, 1, EIO);
         assert_int_equal(append_sized(&r, r.s.db, "a", 10), ESDB_EPOISONED);
         if (visible)
-            fault_always(FAULT_FSYNC, EIO); /* the poison cannot be written down: head knows all the same */
+            fault_always(FAULT_FSYNC, EIO); /* the poison cannot be persisted, but head still records it */
         for (int i = 0; i < 3; i++) {
             assert_int_equal(append_sized(&r, r.s.db, "a", 10), ESDB_EPOISONED);
             assert_int_equal(append_sized(&r, other, "a", 10), ESDB_EPOISONED);

@@ -13,7 +13,7 @@ static int pretend(int fd, struct statfs *out) {
     return 0;
 }
 
-/* A store in `dir`, opened on a file system of that type: what appending and reading say. */
+/* Opens the store in `dir` on a file system of that type, and checks the results of appending and reading. */
 static void try_open(const char *path, long as, int append, const char *message) {
     struct esdb_error err = {0};
     esdb *db = NULL;

@@ -18,7 +18,7 @@
 
 enum { OTHER = 7 }; /* a request that no handle here has */
 
-/* As if others had waited for the lock again and again. */
+/* Simulates repeated contention for the lock. */
 static void join(esdb *db) {
     struct esdb_error err = {0};
     assert_done(es_lock_append(db, &err), &err);
@@ -62,7 +62,7 @@ static uint64_t events(esdb *db) {
     return end;
 }
 
-/* A handle that is open as long as the other's request is to count. */
+/* A handle that stays open for as long as the other writer's request must remain valid. */
 static esdb *open_other(const struct test_store *s) {
     esdb *other = test_open(s->path, ESDB_APPEND);
     assert_int_equal(es_try_lock(other->lock, ES_LOCK_REQUESTS + OTHER), 0);
@@ -165,8 +165,8 @@ static void a_rebuild_is_no_reason_for_doubt(void **state) {
     test_store_close(&s);
 }
 
-/* Another combiner, in this thread: it has the append lock when the own handle asks, and its turn comes while that one waits
- * for the lock, and so looks whether the settings are still the same file. */
+/* Simulates another combiner in this thread. It holds the append lock when our handle publishes its request, and
+ * runs when our handle, waiting for the lock, checks whether the settings file was replaced. */
 struct combiner {
     esdb *db;
     esdb_batch *batch;
@@ -201,7 +201,7 @@ static void begin_to_combine(struct combiner *c, const struct test_store *s, str
 
 static void stop_combining(struct combiner *c) {
     esdb_batch_close(c->batch);
-    esdb_close(c->db); /* which gives the lock back */
+    esdb_close(c->db); /* which releases the lock */
     *c = (struct combiner){0};
 }
 
@@ -319,7 +319,7 @@ static void who_is_answered_waits_for_no_lock(void **state) {
     test_store_close(&s);
 }
 
-/* What a writer left that died is cleared, what others ask for is not. */
+/* A dead writer's leftovers are cleared; other writers' requests are not. */
 static void the_requests_of_the_dead_are_cleared(void **state) {
     (void)state;
     struct test_store s;

@@ -31,7 +31,7 @@ static esdb_fold *folded(esdb *db, const char *stream, unsigned flags, uint64_t 
     return f;
 }
 
-/* The state of one stream, the caller's; NULL: none. */
+/* The state of one stream, or NULL if it has none. The caller frees it. */
 static char *fold(esdb *db, const char *stream, unsigned flags, uint64_t upto, int64_t *snapshot, int64_t *version) {
     struct esdb_fold_result r;
     struct esdb_error err = {0};
@@ -81,7 +81,7 @@ static void compare(esdb *db, const char *stream, uint64_t upto) {
     }
 }
 
-/* Random lives: whatever snapshots there are, each state is the one that all events make. */
+/* Random stream histories: with any set of snapshots, each state equals the fold of all events. */
 static void test_with_and_without_snapshots(void **unused) {
     (void)unused;
     for (int round = 0; round < 12; round++) {
@@ -171,7 +171,7 @@ static void expect_state(esdb *db, const char *stream, const char *wanted, int64
     free(state);
 }
 
-/* A snapshot outlives truncation, as long as it leaves no gap; and it goes and comes back with the stream. */
+/* A snapshot survives truncation that leaves no gap, and is deleted and restored with its stream. */
 static void test_snapshots_and_the_life_of_streams(void **unused) {
     struct esdb_error err = {0};
     struct test_store s;
@@ -211,7 +211,7 @@ static void test_snapshots_and_the_life_of_streams(void **unused) {
     test_store_close(&s);
 }
 
-/* What another reducer has made is passed over. */
+/* Snapshots from another reducer are skipped. */
 static void test_reducers_do_not_mix(void **unused) {
     struct test_store s;
     int64_t snapshot = -1;
@@ -349,7 +349,7 @@ static void erase_first(void *context, uint64_t done, uint64_t total) {
     assert_done(esdb_event_erase(context, test_text("first"), test_text(""), NULL, &err), &err);
 }
 
-/* What is erased after a projection has read it, and before its state is saved, is not in the next state. */
+/* An event erased between a projection's read and its save is absent from the next state. */
 static void test_erased_while_projected(void **unused) {
     struct esdb_fold_options o = {.kind = ESDB_FOLD_SUM, .program = test_text(".data")};
     struct esdb_text a = test_text("a");

@@ -162,7 +162,7 @@ static void every_flipped_byte_of_a_frame_is_found(void **state) {
         }
 }
 
-/* Headers whose checksum is right and whose lengths are not. */
+/* Headers with a valid checksum but invalid lengths. */
 static void hostile_lengths_are_refused(void **state) {
     (void)state;
     static const struct {
@@ -196,7 +196,7 @@ static void random_bytes_never_crash(void **state) {
     struct fmt_frame f;
     size_t len = make_frame(good, &f, 9, 5, 40, 1234);
     for (int i = 0; i < 100000; i++) {
-        unsigned char *bytes = malloc(len); /* just as large: the address sanitizer sees a step too far */
+        unsigned char *bytes = malloc(len); /* exactly sized, so that ASan catches an overrun */
         size_t bad;
         struct fmt_event e;
         memcpy(bytes, good, len);
@@ -301,7 +301,7 @@ static void a_walk_passes_whole_frames_and_stops_at_bad_ones(void **state) {
     assert_int_equal(fmt_walk_resync(&w, w.offset + 8, 13, &got), 0);
 }
 
-/* A frame that is whole in itself and does not belong here. */
+/* A frame that is valid by itself but does not belong here. */
 static void a_frame_that_does_not_chain_is_bad(void **state) {
     (void)state;
     static const char *const faults[] = {"unexpected frame index", "frame does not continue the checksum chain",
@@ -391,7 +391,7 @@ static void a_hole_carries_the_chain_on(void **state) {
 
 /* ---- words ---- */
 
-/* 16 bits of check: a flip of the check is always found, one of the value 65,535 times of 65,536. */
+/* With a 16-bit check, a flip in the check is always detected, and one in the value 65,535 times out of 65,536. */
 static void words_check_themselves(void **state) {
     (void)state;
     uint64_t v = 0;
@@ -429,8 +429,8 @@ static void links_belong_to_their_places(void **state) {
     assert_false(fmt_link_decode(0, 5, &none));
 }
 
-/* As many values as struct fmt_frame has members: with a new one this does not compile until it has its value here, and does
- * not pass until fmt_frame_after sets it. */
+/* One value per member of struct fmt_frame: after adding a member, this compiles only once it has a value here, and
+ * passes only once fmt_frame_after sets it. */
 static void the_next_frame_continues_the_one_before_in_every_member(void **state) {
     (void)state;
     const struct fmt_mark m = {1, 2, 3, 4, 5, 6, 7, 0};

@@ -179,7 +179,7 @@ static void test_strangers(void **state) {
     check_refused(&i, &r, "not configured");
 }
 
-/* Eve sits where Bob should: she can answer, but not as Bob. */
+/* Eve takes Bob's place: she can reply, but cannot authenticate as Bob. */
 static void test_wrong_responder(void **state) {
     (void)state;
     struct rd_handshake i, r;
@@ -208,9 +208,9 @@ static void test_replay(void **state) {
     assert_int_equal(rd_handshake_feed(&again, hello, sizeof hello, &used, NULL), 0);
     assert_int_equal(rd_handshake_feed(&again, proof, sizeof proof, &used, &err), ESDB_EDENIED);
     assert_int_equal(again.state, RD_HANDSHAKE_FAILED);
-    /* what failed stays so */
+    /* failure is permanent */
     assert_int_equal(rd_handshake_feed(&again, hello, sizeof hello, &used, NULL), ESDB_EDENIED);
-    /* the answer of one connection does not serve another */
+    /* a reply cannot be replayed on another connection */
     struct rd_handshake i2, r2;
     start(&i, &r);
     start(&i2, &r2);
@@ -289,7 +289,7 @@ static void test_records(void **state) {
         record[bit / 8] ^= (unsigned char)(1u << bit % 8);
         assert_int_equal(rd_channel_open(&r.channel, record, size, back, &n, &last, &err), ESDB_EDENIED);
     }
-    /* repeated, left out, sent back, cut */
+    /* replayed, dropped, reflected, truncated */
     for (int kind = 0; kind < 4; kind++) {
         struct rd_handshake i, r;
         agree(&i, &r);

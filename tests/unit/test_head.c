@@ -181,7 +181,7 @@ static void locks_exclude_handles_and_processes(void **state) {
     test_store_close(&s);
 }
 
-/* A head file of any size is put right. */
+/* A head file of any size is repaired. */
 static void a_head_of_another_size_is_put_right(void **state) {
     (void)state;
     static const size_t sizes[] = {0, 1, 4095, 4097, 100000};

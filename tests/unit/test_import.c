@@ -27,7 +27,7 @@ static struct esdb_import_options options(struct seen *seen) {
     return o;
 }
 
-/* Puts the text in pieces of `piece` bytes, into the import's own room now and then; `end`: and the end of the input. */
+/* Feeds the text in chunks of `piece` bytes, sometimes through the import's own buffer; `end` also ends the input. */
 static int import(esdb *db, const struct esdb_import_options *o, const char *text, size_t piece, bool end,
                   struct esdb_import_result *result, struct esdb_error *err) {
     esdb_import *i;
@@ -86,7 +86,7 @@ static void test_pieces(void **state) {
     }
 }
 
-/* A program that stops early has its whole events; an atomic import has all or nothing. */
+/* A program that stops early keeps its complete events; an atomic import is all or nothing. */
 static void test_no_end(void **state) {
     struct test_store s;
     struct seen seen;

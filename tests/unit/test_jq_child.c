@@ -104,7 +104,7 @@ static void arguments_are_variables(void **state) {
     assert_string_equal(err.text, "jq: the arguments are no JSON object");
 }
 
-/* Batches of very different cost, with as many under way as there may be: each comes back in its turn, whole. */
+/* Batches of very different cost, with the maximum number in flight, come back complete and in order. */
 static void results_come_in_the_order_of_the_batches(void **state) {
     (void)state;
     struct es_jq_options o = {.transform = true, .helpers = 2};
@@ -174,7 +174,7 @@ static void a_full_handle_says_so_and_takes_nothing(void **state) {
     es_jq_close(jq);
 }
 
-/* While one batch's results are looked at, others are sent: they stay as they are. */
+/* A batch's results stay valid while other batches are sent. */
 static void results_stay_until_the_next_ones(void **state) {
     (void)state;
     struct es_jq *jq = open_jq(".", &(struct es_jq_options){.transform = true});
@@ -236,7 +236,7 @@ static void after_a_failure_the_handle_only_fails(void **state) {
     es_jq_close(jq);
 }
 
-/* Time counts for each batch, not for all. */
+/* The time limit applies to each batch separately. */
 static void many_batches_may_take_longer_than_one(void **state) {
     (void)state;
     struct es_jq *jq = open_jq("last(range(200000))", &(struct es_jq_options){.timeout_ms = 300, .helpers = 1});

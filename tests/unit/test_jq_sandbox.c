@@ -33,7 +33,7 @@ static volatile long parent_id;
 /* An attempt returns what the system call did: -1 is a refusal. */
 typedef long attempt(void);
 
-/* Exit status of a locked-in process that made the attempt: 0 it got what it wanted, 1 refused. */
+/* The exit status of a sandboxed process that made the attempt: 0 if it succeeded, 1 if it was denied. */
 static int run_locked(attempt *a) {
     int pair[2], status;
     assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM, 0, pair), 0);
@@ -123,7 +123,7 @@ ATTEMPT(map_executable_memory, KILLED,
 ATTEMPT(make_memory_executable, KILLED, mprotect(page, 4096, PROT_READ | PROT_EXEC))
 ATTEMPT(make_memory_executable_with_a_key, KILLED, syscall(SYS_pkey_mprotect, page, 4096, PROT_READ | PROT_EXEC, -1))
 ATTEMPT(change_the_personality, KILLED, syscall(SYS_personality, 0x0400000 /* READ_IMPLIES_EXEC */))
-/* rights */
+/* privileges */
 ATTEMPT(raise_a_limit, REFUSED, setrlimit(RLIMIT_NOFILE, &(struct rlimit){1000, 1000}))
 ATTEMPT(become_root, KILLED, syscall(SYS_setuid, 0))
 ATTEMPT(take_capabilities, KILLED, syscall(SYS_capset, page, page))
@@ -198,7 +198,7 @@ static void the_environment_is_empty(void **state) {
     must_fail("environment", environment_is_there, REFUSED);
 }
 
-/* The second guard is there when the first one is not. */
+/* The second guard holds if the first one is missing. */
 static long open_under_landlock(void) {
     return open("/etc/passwd", O_RDONLY);
 }

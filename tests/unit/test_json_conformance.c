@@ -515,7 +515,7 @@ static void exactly_the_eight_escapes_and_hexadecimal_digits_are_known(void **st
     }
 }
 
-/* `depth` arrays or objects in each other. */
+/* Arrays or objects nested `depth` deep. */
 static void try_depth(bool objects, size_t depth, bool accepted) {
     const char *open = objects ? "{\"a\":" : "[", *inner = objects ? "{}" : "[]";
     size_t open_len = strlen(open), len = 0;

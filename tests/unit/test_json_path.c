@@ -254,7 +254,7 @@ static void searching_finds_what_walking_finds(void **state) {
     assert_true(found > 10000);
 }
 
-/* Every prefix and every single changed byte of a value: nothing outside is read, every walk ends. */
+/* For every prefix and single-byte change of a value, each walk terminates without reading out of bounds. */
 static void nonsense_is_survived(void **state) {
     static const char good[] = "{\"a\":[1,{\"b\":\"\\ud83d\\ude00\\\"\"}],\"\\u0061\":\"x\\\\\",\"c\":-1.5e3}";
     static const char changes[] = "\"\\{}[],:u\0\xff";

@@ -15,7 +15,7 @@ static int compare(const void *left, const void *right) {
     return (a > b) - (a < b);
 }
 
-/* Sorts `count` values whose high half is chance & mask. */
+/* Sorts `count` values whose high half is a random number & mask. */
 static void check(size_t count, uint32_t mask) {
     uint64_t *values = calloc(count + 1, sizeof *values), *spare = calloc(count + 1, sizeof *spare);
     uint64_t *expected = calloc(count + 1, sizeof *expected), chance = count * 2 + mask;

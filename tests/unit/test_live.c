@@ -216,7 +216,7 @@ static void check_append(struct test_store *s, esdb *db, const struct test_model
         fail_msg("%s, byte %zu: %s", what, at, err.text);
 }
 
-/* Whatever byte of the file is wrong: right answers, because entries and words check themselves. */
+/* Corrupting any byte of the file leaves results correct, because entries and words are self-checking. */
 static void every_flipped_byte_is_harmless(void **state) {
     (void)state;
     struct test_store s;
@@ -268,7 +268,7 @@ static void every_flipped_byte_is_harmless(void **state) {
     test_model_release(&m);
 }
 
-/* What a lost sector leaves: an empty place in the index must not look like one where nothing ever was. */
+/* After a lost sector, a zeroed slot in the index must not look like one that was never used. */
 static void every_zeroed_sector_is_harmless(void **state) {
     (void)state;
     struct test_store s;
@@ -302,7 +302,7 @@ static void a_file_of_another_size_is_made_anew(void **state) {
     append_frame(&s, &m, 10, 4);
     test_segment_file(path, &s, 1, "live");
     for (size_t i = 0; i < sizeof sizes / sizeof *sizes; i++) {
-        esdb_close(s.db); /* a file that others have mapped must not be cut: that is a signal */
+        esdb_close(s.db); /* truncating a file that others have mapped would raise a signal */
         assert_int_equal(truncate(path, sizes[i]), 0);
         s.db = test_open(s.path, ESDB_APPEND);
         check_answers(s.db, &m, "size", i);
@@ -383,7 +383,7 @@ static void discarding_retires_the_index_and_removes_no_other_file(void **state)
     test_model_release(&m);
 }
 
-/* An append that fails: it catches up for others all the same. */
+/* A failing append still brings the index up to date for others. */
 static void conflict(esdb *db, esdb_batch *b) {
     struct esdb_error err = {0};
     struct esdb_receipt r;
@@ -456,7 +456,7 @@ static void import(struct test_store *s, struct test_model *m, const char *strea
     assert_done(esdb_append(s->db, s->batch, ESDB_NO_SEAL, &r, &err), &err);
 }
 
-/* Where a stream's newest event is in the segment in which an import began says nothing about a later one. */
+/* A stream's newest event in the segment where an import began says nothing about later segments. */
 static void an_import_takes_no_places_along_into_the_next_segment(void **state) {
     (void)state;
     struct test_store s;
@@ -507,7 +507,7 @@ static void write_header(const struct test_store *s, uint32_t count) {
     test_head_unmap(h);
 }
 
-/* A reader that makes a table of its own, because an import is not indexed yet, sees also what is being written. */
+/* A reader that builds its own table, because an import is not indexed yet, also sees frames being written. */
 static void a_table_made_during_an_import_says_nothing_of_later_frames(void **state) {
     (void)state;
     struct test_store s;

@@ -101,7 +101,8 @@ static void test_fields(void **state) {
     free(at);
 }
 
-/* Cut anywhere, or with a byte more: refused, whatever size it says. The frames of an append are checked by the driver. */
+/* A message that is truncated or one byte too long is refused, whatever size it claims. The driver checks an
+ * append's frames. */
 static void check_cut(const struct rep_message *m) {
     size_t len = 0;
     struct rep_message back;

@@ -212,7 +212,7 @@ static void test_messages(void **state) {
     end(3);
 }
 
-/* A node that dies is found again when it is back. */
+/* A node that dies is reconnected when it restarts. */
 static void test_again(void **state) {
     (void)state;
     bool sent;
@@ -263,7 +263,7 @@ static void test_strangers(void **state) {
     (void)state;
     begin(3);
     memcpy(node[2].config.store_id, "another store...", 16);
-    node[1].config.peers[0].public_key[0] ^= 1; /* what n1 takes for n0's key is none */
+    node[1].config.peers[0].public_key[0] ^= 1; /* n1 has an invalid key for n0 */
     for (int i = 0; i < 3; i++)
         open_node(i);
     assert_false(run_until(&node[0].ups, 1));
@@ -280,7 +280,7 @@ static void connected(uv_connect_t *r, int status) {
     (void)status;
 }
 
-/* Connections that say nothing: as many as are allowed, and only for a while; a peer gets in after that. */
+/* Idle connections are limited in number and time out, after which a peer can connect. */
 static void test_idle(void **state) {
     (void)state;
     enum { IDLE = 60 };
@@ -326,7 +326,7 @@ static void test_addresses(void **state) {
     end(2);
 }
 
-/* Why a peer cannot be reached is logged once, each of its addresses with its cause. */
+/* An unreachable peer is logged once, with the cause for each of its addresses. */
 static void test_unreachable(void **state) {
     (void)state;
     begin(3);

@@ -139,7 +139,7 @@ static void a_stream_is_read_whatever_the_size_of_its_events(void **state) {
     test_store_close(&s);
 }
 
-/* What an editor left means the same as what esdb-init wrote. */
+/* A hand-edited file gives the same settings as the one esdb-init wrote. */
 static void settings_are_the_same_however_they_are_written(void **state) {
     (void)state;
     struct es_settings made = {.version = 1, .incarnation = 5, .created_us = 9}, back, edited;

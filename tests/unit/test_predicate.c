@@ -211,7 +211,7 @@ static void operators_bind_as_in_jq(void **state) {
 
 static void and_stops_where_jq_stops(void **state) {
     (void)state;
-    /* An operand after the one that decides is never seen, one before it is. */
+    /* Operands after the deciding one are never evaluated; those before it are. */
     assert_no(".event_type == \"x\" and .data.a.b", "{\"a\":1}");
     assert_ask(".data.a.b and .event_type == \"x\"", "{\"a\":1}");
     assert_yes(".event_type == \"OrderPlaced\" or .data.a.b", "{\"a\":1}");
@@ -286,7 +286,7 @@ static void an_events_own_fields(void **state) {
     assert_int_equal(ask_event(".data_base64 == \"YWJj\"", &e), ES_PREDICATE_ASK);
 }
 
-/* ---- what is not answered here ---- */
+/* ---- expressions that are not evaluated natively ---- */
 
 static const char *const others[] = {
     "",

@@ -16,7 +16,7 @@
 #ifdef __SANITIZE_ADDRESS__
 __attribute__((visibility("default"))) const char *__lsan_default_suppressions(void); /* called by LeakSanitizer */
 
-/* libjq itself loses memory when some expressions fail. */
+/* libjq itself leaks memory when some expressions fail. */
 const char *__lsan_default_suppressions(void) {
     return "leak:libjq\n";
 }
@@ -168,10 +168,10 @@ static void answers_are_those_of_libjq(void **state) {
     assert_true(counts.left < counts.expressions / 5);
 }
 
-/* ---- what decides expressions that jq must understand ---- */
+/* ---- guards for expressions that need jq ---- */
 
-/* An expression of `and` and `or` with a part that only jq knows, and often something that makes the first operands decide
- * nothing. */
+/* An `and`/`or` expression with a part that needs jq, often combined with something that keeps the first operands
+ * from deciding the result. */
 static void gen_guarded(struct gen_text *out) {
     static const char *const joins[] = {" and ", " and ", " or ", " or ", "and", "|", ", ", " // ", " as $x | "};
     static const char *const only_jq[] = {
@@ -401,7 +401,7 @@ static void every_two_values_are_compared_as_in_libjq(void **state) {
 
 /* ---- syntax ---- */
 
-/* What is refused here is refused by libjq, what is accepted here is accepted there. */
+/* This parser and libjq must agree on what they accept and reject. */
 static void mistakes_are_those_of_libjq(void **state) {
     unsigned refused = 0, accepted = 0, left = 0;
 

@@ -188,8 +188,8 @@ static void a_torn_last_frame_is_set_aside(void **state) {
     image_close(&i);
 }
 
-/* Nothing proves that the last frame was durable, but all of it is there, and some of it is wrong: no unfinished append looks
- * like that. It is never cut; a repair sets it aside. */
+/* The last frame is not proven durable, but it is complete and partly wrong, which no incomplete append can cause.
+ * It is never truncated; a repair sets it aside. */
 static void a_damaged_last_frame_is_not_cut(void **state) {
     (void)state;
     static const enum head heads[] = {HEAD_GONE, HEAD_ZEROED, HEAD_RANDOM};
@@ -232,7 +232,7 @@ static void a_damaged_last_frame_is_not_cut(void **state) {
     image_close(&i);
 }
 
-/* Head is intact and says that the last frame was synced, or that of another boot does: it is not cut. */
+/* An intact head, from this boot or another, says that the last frame was synced, so it is not truncated. */
 static void a_durable_last_frame_is_never_cut(void **state) {
     (void)state;
     struct image i;
@@ -330,7 +330,7 @@ static void restore_live(const struct image *i, unsigned char *bytes, size_t len
     test_file_write(i->live_path, bytes, len);
 }
 
-/* The newest event of a stream is damaged, whatever byte of it: its next event gets the right version or none at all. */
+/* Whichever byte of a stream's newest event is damaged, the next append gets the right version or fails. */
 static void a_damaged_event_never_lowers_its_streams_version(void **state) {
     (void)state;
     struct image i;
@@ -430,7 +430,7 @@ static void whole_frames_behind_a_break_prove_damage(void **state) {
 
 /* ---- a writer that died ---- */
 
-/* The frame is whole in the log, head does not know it yet: it is taken as it is. */
+/* A frame that is complete in the log but unknown to head is adopted unchanged. */
 static void a_dead_writers_whole_frames_are_adopted(void **state) {
     (void)state;
     for (int frames = 1; frames < 40; frames += 6) {
@@ -499,7 +499,7 @@ static void a_stale_sync_mark_makes_the_next_leader_write_again(void **state) {
     assert_int_equal(esdb_append(i.s.db, i.s.batch, ESDB_NO_WAIT, &r, NULL), 0);
     test_model_add(&i.m, "a", "t", NULL, "\"not synced\"");
     struct fmt_head *h = test_head_map(&i.s);
-    h->in_progress = fmt_word_encode(1); /* its leader died between fdatasync and telling */
+    h->in_progress = fmt_word_encode(1); /* its leader died between fdatasync and publishing the result */
     fault_install();
     fault_only(".log");
     assert_done(esdb_commit(i.s.db, &r, &err), &err);

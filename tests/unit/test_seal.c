@@ -56,7 +56,7 @@ static bool text_is(struct esdb_text t, const char *want) {
 
 enum { STREAMS = 300, EVENTS = 5000 };
 
-/* A segment with random streams, and the truth about it. */
+/* A segment with random streams, and its expected contents. */
 struct sample {
     struct test_segment s;
     const char *prefix;

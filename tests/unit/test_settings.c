@@ -57,7 +57,7 @@ static void what_is_printed_is_read_back(void **state) {
         assert_int_equal(back.user.segment_size, s.user.segment_size);
         assert_int_equal(back.user.durability, s.user.durability);
         assert_int_equal(back.user.shared_group, s.user.shared_group);
-        assert_int_equal(es_settings_print(&s, text, len), 0); /* no room for the zero */
+        assert_int_equal(es_settings_print(&s, text, len), 0); /* no room for the NUL */
     }
 }
 
@@ -260,7 +260,7 @@ static void a_creator_waits_for_another(void **state) {
         close(fd); /* the lock is the open file's, which the parent has too */
         _exit(esdb_create(path, &settings, NULL) == 0 ? 0 : 1);
     }
-    usleep(300000); /* longer than a waiter goes without a look around */
+    usleep(300000); /* longer than the interval at which a waiter rechecks */
     close(fd);
     assert_int_equal(waitpid(child, &status, 0), child);
     assert_true(WIFEXITED(status) && WEXITSTATUS(status) == 0);

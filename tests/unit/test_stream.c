@@ -69,7 +69,7 @@ static void undurable_events_are_not_counted(void **state) {
     test_store_close(&s);
 }
 
-/* A list is a picture of the store when it was opened, also when segments close and tables merge meanwhile. */
+/* A list is a snapshot of the store at open, even if segments close and tables merge meanwhile. */
 static void a_list_stays_what_it_was_while_the_store_grows(void **state) {
     (void)state;
     struct test_store s;
@@ -145,7 +145,7 @@ static void names_are_listed_in_byte_order(void **state) {
     test_store_close(&s);
 }
 
-/* Names that are prefixes of each other, alike for long, or of any length: each comes once, in byte order. */
+/* Names that are prefixes of each other, share long prefixes, or have any length: each appears once, in byte order. */
 static void names_of_the_active_segment_come_in_order(void **state) {
     (void)state;
     struct test_store s;

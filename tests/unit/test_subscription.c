@@ -35,7 +35,7 @@ static void the_same_choice_has_the_same_text(void **state) {
     p.where_count = q.where_count = 2;
     p.match = test_text(" { \"data\" : 1.0 } ");
     q.match = test_text("{\"data\":1.0}");
-    p.from_position = 7; /* where it begins is not what it chooses */
+    p.from_position = 7; /* the starting point is not part of the selector */
     p.limit = 3;
     p.partition = 1;
     p.partitions = 2;
@@ -194,7 +194,7 @@ static void nonsense_is_no_state(void **state) {
     assert_false(es_sub_decode(
         &(struct esdb_event){.event_type = test_text("$sub-acked"), .data = test_text(good), .binary = true}, &out));
     assert_true(out.version == 42 && record.version == 42); /* outputs only on success */
-    /* A host that does not fit is none. */
+    /* A host name that does not fit is omitted. */
     char *json = malloc(400);
     int len =
         snprintf(json, 400, "{\"position\":1,\"epoch\":1,\"record\":1,\"holder\":{\"host\":\"%0300d\",\"pid\":1}}", 1);

@@ -199,7 +199,7 @@ static void every_flipped_byte_is_found_at_touch(void **state) {
     es_buffer_release(&image);
 }
 
-/* Random bytes changed and the checksums made right again: anything may be answered, nothing may break. */
+/* Random bytes are changed and the checksums fixed up: any result is allowed, but no crash. */
 static void hostile_bytes_do_no_harm(void **state) {
     (void)state;
     struct es_buffer image = {0};

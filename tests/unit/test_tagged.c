@@ -267,8 +267,8 @@ static void put_event(char *out, size_t room, int depth) {
     snprintf(out + len, room - len, "}");
 }
 
-/* Events one by one, and in random groups whose printed states are then put together (in groups again): the same state, with
- * tags and without. Events at fault are left out in both. */
+/* Folding events one by one, or in random groups whose printed states are then merged (again in groups), gives the
+ * same state, with and without tags. Invalid events are skipped in both. */
 static void test_groups_give_the_same(void **unused) {
     (void)unused;
     for (int round = 0; round < 3000; round++) {

@@ -107,7 +107,7 @@ static void daylight_saving(void **state) {
     assert_int_equal(parse_at("-1d", noon), noon - 24 * 3600 * S); /* a duration is not a calendar day */
 }
 
-/* Every local time that the C library shows is read back, around changes of the clock and elsewhere. */
+/* Every local time that the C library prints parses back, around daylight saving changes and elsewhere. */
 static void what_is_shown_is_read_back(void **state) {
     static const char *const names[] = {"Europe/Berlin", "America/St_Johns", "Australia/Lord_Howe", "Asia/Tehran",
                                         "UTC"};
@@ -228,7 +228,7 @@ static void garbage(void **state) {
     refuse("-2h ago", "byte 5: time out of range");
 }
 
-/* Any bytes: an answer or an error, within the text (which is exactly as long as its memory). */
+/* Arbitrary bytes give a result or an error, without reading past the exactly sized buffer. */
 static void any_bytes(void **state) {
     (void)state;
     for (int i = 0; i < 200000; i++) {

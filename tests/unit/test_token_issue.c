@@ -53,7 +53,7 @@ static int delegate(int from, int to, uint64_t ttl, uint64_t now) {
     return fclose(f);
 }
 
-/* Returns what the store says at time `at` to a token that the key signed at NOW. */
+/* Returns the store's verdict at time `at` on a token that the key signed at NOW. */
 static int verdict(esdb_access *a, int key, uint64_t at) {
     esdb_token *t = NULL;
     char *text;

@@ -212,7 +212,7 @@ static void check_as_of(esdb *db, const struct model *m, uint64_t end) {
     es_life_close(all);
 }
 
-/* A scan that begins with what was known at a position, and takes what comes, knows all at the end. */
+/* A scan that starts from the state at a position and applies later events reaches the full final state. */
 static void check_taking(esdb *db, const struct model *m, uint64_t from) {
     struct es_life *l;
     struct esdb_query q;
@@ -408,7 +408,7 @@ static void head_knows_whether_there_is_anything_to_look_for(void **state) {
     test_store_close(&s);
 }
 
-/* A handle remembers the streams of its imports: not what it, or another one, deletes in between. */
+/* A handle caches the streams of its imports, but must notice deletions by itself or by another handle. */
 static void an_import_notices_deletions(void **state) {
     (void)state;
     struct test_store s;
@@ -430,7 +430,8 @@ static void an_import_notices_deletions(void **state) {
         if (other != s.db)
             esdb_close(other);
     }
-    for (int frame = 0; frame < 2; frame++) { /* a deleted stream that is only expected still is none */
+    for (int frame = 0; frame < 2;
+         frame++) { /* a deleted stream that is only named in an expectation still does not exist */
         esdb_batch_clear(s.batch);
         for (int i = 0; i < 100; i++)
             test_add(s.batch, "b", "t", NULL, "1");
@@ -526,7 +527,7 @@ static void changes_that_meet_both_hold(void **state) {
     test_store_close(&s);
 }
 
-/* A damaged segment says nothing; what the others say still holds. */
+/* A damaged segment contributes nothing; the tombstones of the others still apply. */
 static void damage_elsewhere_brings_nothing_back(void **state) {
     (void)state;
     struct test_store s;

@@ -32,7 +32,7 @@ static void a_name_is_a_string_or_a_number(void **state) {
     assert_false(names("", "causation_id", "a"));
 }
 
-/* The library does not check what a program stores: no bytes may mislead it out of the metadata. */
+/* The library does not validate what a program stores, so no bytes may make it read outside the metadata. */
 static void bytes_that_are_no_json_are_no_names(void **state) {
     (void)state;
     static const char pieces[] = "{}[]\"\":,causation_id\\u00ea1-\x01";
@@ -301,7 +301,7 @@ static void paths_are_shortest_and_cycles_have_numbers(void **state) {
     test_store_close(&s);
 }
 
-/* What a lookup gives is what a cursor gives, over several segments, and as of its beginning. */
+/* A lookup matches a cursor, across several segments and as of the lookup's start. */
 static void single_events_are_those_of_a_scan(void **state) {
     (void)state;
     struct test_store s;

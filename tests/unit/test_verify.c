@@ -101,7 +101,7 @@ static void check_nothing_wrong_is_given(const struct test_store *s, const struc
     }
 }
 
-/* Sealed segments: any byte, any flip is damage of that file, found and named. */
+/* In sealed segments, any flip of any byte is detected and attributed to that file. */
 static void a_flipped_byte_in_any_segment_is_found(void **state) {
     (void)state;
     struct test_store s;
