@@ -82,17 +82,6 @@ static int erased_since(const struct past *p, struct esdb_text stream, bool *gon
     return rc;
 }
 
-/* Returns whether archives contain all versions from .. before - 1, according to their keys. */
-static bool is_archived(const struct past *p, struct esdb_text stream, uint64_t from, uint64_t before) {
-    for (size_t i = 0; i < p->archived_count && from < before; i++) {
-        const struct es_archive_entry *a = &p->archived[i];
-        if (a->stream_len == stream.len && memcmp(a->stream, stream.at, stream.len) == 0 && a->from <= from &&
-            a->to >= from)
-            from = a->to + 1;
-    }
-    return from >= before;
-}
-
 /* Returns the first version >= `first` that was not erased at as_of. */
 static uint64_t not_erased(const struct past *p, struct esdb_text stream, uint64_t first) {
     size_t count;
@@ -101,6 +90,17 @@ static uint64_t not_erased(const struct past *p, struct esdb_text stream, uint64
         if (first >= r[i].from && first <= r[i].to)
             first = r[i].to + 1;
     return first;
+}
+
+/* Returns whether archives contain all versions from .. before - 1, according to their keys. */
+static bool is_archived(const struct past *p, struct esdb_text stream, uint64_t from, uint64_t before) {
+    for (size_t i = 0; i < p->archived_count && from < before; i++) {
+        const struct es_archive_entry *a = &p->archived[i];
+        if (a->stream_len == stream.len && memcmp(a->stream, stream.at, stream.len) == 0 && a->from <= from &&
+            a->to >= from)
+            from = not_erased(p, stream, a->to + 1);
+    }
+    return from >= before;
 }
 
 /* Sets *out if events of one stream that were visible at as_of are known to be missing now. */
@@ -118,8 +118,11 @@ static int stream_lacks(const struct past *p, struct esdb_text stream, bool *out
         rc = is_there(p, stream, first, &there, err);
     if (rc == 0 && !there)
         rc = came_later(p, stream, first, &there, err);
-    if (!now.closed && !there)
-        there = is_archived(p, stream, first, now.truncated_before);
+    if (rc == 0 && !now.closed && !there) {
+        bool later; /* the newest event leaves a trace, even if it was erased and never archived */
+        rc = came_later(p, stream, now.truncated_before - 1, &later, err);
+        there = is_archived(p, stream, first, now.truncated_before - later);
+    }
     *out = !there;
     return rc == 0 && there && !p->but_erased ? erased_since(p, stream, out, err) : rc;
 }

@@ -42,6 +42,17 @@ load counted
     assert_output 18
 }
 
+@test "--as-of with archives is complete if an erased event was not visible then" {
+    put a 1 3
+    esdb-scavenge -q --erase a-3
+    scavenge --archive --keep 0 a
+    for position in 1 3; do
+        run -0 esdb-read a --with-archive --as-of "pos:$position" --count
+        assert_output 2
+    done
+    run -9 esdb-read a --with-archive --as-of pos:2 --count
+}
+
 @test "a store restored to before a scavenge knows that the stream lacks its beginning" {
     put a 1 1500
     scavenge --archive --keep 10 a
