@@ -71,7 +71,10 @@ class Read:
         statuses = s.statuses(model, status, self.with_archive, (self.versions or (0,))[0] or 0)
         if self.with_archive:
             statuses = self.without_archives(model, statuses)
-        return Answer(output, frozenset([status]) if self.limit == 0 else statuses)  # then nothing was asked for that can be missing
+        if self.limit == 0:  # nothing can be missing, but removed events can hide whether a stream existed
+            unknown = s.statuses(model, status) != {status} and self.answer != "--exit-status"
+            statuses = frozenset([status, 0] if unknown else [status])
+        return Answer(output, statuses)
 
 
 @dataclass(frozen=True)

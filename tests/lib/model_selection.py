@@ -103,7 +103,7 @@ class Selection:
         if self.as_of is None:
             return frozenset([status])
         end = self.end(model)
-        there = {e.position for e in model.from_archives(FOREVER if with_archive else 0)}
+        there = {e.position for e in model.events if with_archive and (e.stream, e.version) in model.archived}
         gone = [e for e in model.events if model.is_gone(e) and e.version >= first_version and self.has_stream(e.stream) and
                 not e.stream.startswith("$") and e.position not in there]
         shown = {e.position for e in model.shown(end)}

@@ -119,7 +119,7 @@ class Scavenge:
             life, before = model.life(stream), model.next_version(stream) - self.keep
             if model.exists(stream) and before > life.first:
                 if self.archive:
-                    model.archived |= {(stream, v) for v in range(life.first, before) if v not in life.erased}
+                    model.archived |= {(stream, v) for v in range(life.truncated, before) if v not in life.erased}  # deleted ones too
                 live(model, stream, told.pop(stream, []), truncated=before)
         expect(not told, f"events of more streams were removed: {told}")
 
