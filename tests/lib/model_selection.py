@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import esdb_checksum
 import filters_reference as filters
@@ -110,5 +110,7 @@ class Selection:
         if any(e.position in shown for e in gone):
             return frozenset([9])
         statuses = {status, 9} if any(e.lost and e.position >= end for e in gone) else {status}
-        unknown = (with_archive or first_version > 0) and any(e.lost and e.position >= end and self.has_stream(e.stream) for e in model.events)
+        named = replace(self, partition=None)
+        unknown = any(e.lost and e.position >= end and named.has_stream(e.stream) and
+                      (with_archive or first_version > 0 or not self.has_stream(e.stream)) for e in model.events)
         return frozenset(statuses | {0} if unknown else statuses)  # whether a stream existed before the events that are read
