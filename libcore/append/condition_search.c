@@ -16,6 +16,9 @@
 #define SCAN_EVENTS 128u /* reading this many events is faster than walking the postings of a frequent key */
 
 int es_watched_init(struct es_watched *w, const struct esdb_query *q, struct esdb_error *err) {
+    w->has_system = q->flags & ESDB_WITH_SYSTEM;
+    for (size_t i = 0; i < q->stream_count; i++)
+        w->has_system |= q->streams[i].len > 0 && q->streams[i].at[0] == '$';
     int rc = es_stream_filter_init(&w->streams, q, err);
     if (rc == 0 && (rc = es_filter_init(&w->filter, q, err)) < 0)
         es_stream_filter_release(&w->streams);
@@ -58,7 +61,8 @@ static bool changes_selected(struct es_watched *w, const struct fmt_event *e, st
     *stream = (struct esdb_text){e->stream_id.at + FMT_META_PREFIX_LEN, e->stream_id.len - FMT_META_PREFIX_LEN};
     bool is_hash = e->stream_id.len == FMT_CLOSED_LEN &&
                    memcmp(e->stream_id.at, FMT_CLOSED_PREFIX, sizeof FMT_CLOSED_PREFIX - 1) == 0;
-    return is_hash || es_stream_filter_wants(&w->streams, *stream);
+    bool hides_copies = w->has_system && (life.kind == FMT_LIFE_ERASED || life.kind == FMT_LIFE_CLOSED);
+    return is_hash || hides_copies || es_stream_filter_wants(&w->streams, *stream);
 }
 
 static int conflict(const struct fmt_event *e, struct esdb_text stream, uint64_t position, struct esdb_error *err) {

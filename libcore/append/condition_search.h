@@ -10,6 +10,7 @@
 struct es_watched {
     struct es_stream_filter streams;
     struct es_filter filter;
+    bool has_system; /* system streams may be selected, which have copies of other streams' events */
 };
 
 /* ESDB_EUSAGE: no stream, or an invalid regular expression. */

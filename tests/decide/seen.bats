@@ -101,6 +101,17 @@ decides() {
     done
 }
 
+@test "erasing the source of a copy changes what was read of a link" {
+    add s A --event-id first
+    esdb-link create l s --jq .
+    esdb-link run --once
+    see --link l
+    add s A
+    decides 0
+    esdb-scavenge --erase first >/dev/null
+    decides 3
+}
+
 @test "an event conflicts even if it was deleted and scavenged since" {
     add other A
     see --all --tag x

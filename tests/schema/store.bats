@@ -24,6 +24,18 @@ teardown() {
     assert_equal "$(esdb-read s --jq .data.n | xargs)" '0 1 null 0'
 }
 
+@test "contending appenders are checked too" {
+    local n pids=()
+    register_3 --check check.jq
+    esdb-schema enforce T
+    for n in 0 1 0 1; do
+        yes "$(with_n "$n")" | head -n 100 | esdb-append -q s --batch 1 --on-error skip 2>/dev/null &
+        pids+=($!)
+    done
+    for n in 0 1 2 3; do wait "${pids[n]}" || [ $((n % 2)) = 0 ]; done
+    assert_equal "$(esdb-read s --jq .data.n | uniq -c | xargs)" '200 1'
+}
+
 @test "a schema that changes during the check is applied before the event is written" {
     install_check c '[ -e changed ] || { touch changed; esdb-schema register -q T --version 1 --replace --check check.jq; }
         sed s/.*/true/'
