@@ -58,7 +58,8 @@ static void play_round(esdb *db, esdb_batch *b, struct shared *shared, long writ
     q.types = &type;
     q.tags = &tags;
     q.type_count = q.tag_count = 1;
-    if (esdb_seen(db, &q, &seen, &err) < 0)
+    /* Searching all earlier rounds, too, would take quadratic time. */
+    if (esdb_end_position(db, &q.from_position, &err) < 0 || esdb_seen(db, &q, &seen, &err) < 0)
         die(err.text);
     if (count_events(db, &q) != 0)
         die("the seat is booked before its round");
