@@ -162,6 +162,17 @@ static int find_range(struct tail *t, esdb *db, int *missing, struct esdb_error 
     return 0;
 }
 
+/* Returns 9 after a message if retention has removed events after the position in the cursor file. */
+static int check_overtaken(const struct tail *t, esdb *db) {
+    struct esdb_error err = {0};
+    int rc = t->has_cursor ? esdb_overtaken(db, &t->q, &err) : 0;
+
+    if (rc != 1)
+        return rc < 0 ? cmd_report(rc, &err) : 0;
+    cmd_message("%s: %s", t->cursor_file, err.text);
+    return 9;
+}
+
 int cmd_tail_follow(esdb *db, struct tail *t) {
     struct esdb_error err = {0};
     esdb_cursor *cursor;
@@ -171,6 +182,8 @@ int cmd_tail_follow(esdb *db, struct tail *t) {
         return status;
     if ((rc = find_range(t, db, &missing, &err)) != 0 || (rc = esdb_cursor_open(db, &t->q, &cursor, &err)) != 0)
         return cmd_report(rc, &err);
+    if ((status = check_overtaken(t, db)) != 0)
+        missing = status;
     if (t->command.mode == ES_COMMAND_NONE)
         follow(t, db, cursor);
     else

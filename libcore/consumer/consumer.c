@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "libcore/base/os.h"
+#include "libcore/query/hidden.h"
 
 static void tell(const struct es_consumer *c, const char *name, const char *format, va_list args) {
     char text[1024];
@@ -46,6 +47,14 @@ int es_consumer_take_selector(struct es_consumer *c, const struct esdb_subscript
     return 0;
 }
 
+/* Retention keeps a subscription's events, unless it was told to ignore subscriptions. */
+static void warn_if_overtaken(const struct es_consumer *c, const struct esdb_query *q) {
+    struct esdb_error why = {0};
+
+    if (q->from_position > 0 && esdb_overtaken(c->db, q, &why) == 1)
+        es_consumer_tell(c, "warning: %s", why.text);
+}
+
 int es_consumer_open_cursor(struct es_consumer *c, uint64_t from_position) {
     struct esdb_text json = {c->selector, strlen(c->selector)};
     esdb_selector *selector;
@@ -65,6 +74,10 @@ int es_consumer_open_cursor(struct es_consumer *c, uint64_t from_position) {
     q.step_max = ES_CONSUMER_STEP_MAX;
     q.partition = c->o->partition;
     q.partitions = c->o->partitions;
+    if (c->o->group) /* the cursor also passes the streams of other members, which may be further ahead */
+        q.flags |= ES_MAY_SKIP;
+    else
+        warn_if_overtaken(c, &q);
     if ((rc = esdb_cursor_open(c->db, &q, &cursor, &c->err)) == 0) {
         if (c->written > from_position)
             c->written = from_position;

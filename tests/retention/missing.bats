@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# shellcheck disable=SC2016 # dollar signs of jq and of system streams
+# shellcheck disable=SC2154 # run_split sets stderr
 # When events are missing from an answer because of retention, the tool says so.
 load ../lib/load
 load counted
@@ -145,4 +145,24 @@ END
     assert_message 0 ''
     run -0 esdb-scavenge -q --erase a-19
     assert_output --partial 'warning: a: no snapshot is left of the events before version 17'
+}
+
+@test "a cursor file that retention has overtaken is status 9, once; a subscription warns" {
+    put a 1 5
+    put b 1 5
+    esdb-tail --all --cursor-file all --from start --until-end >/dev/null
+    esdb-tail b --cursor-file only-b --from start --until-end >/dev/null
+    esdb-tail --all --name mail --once >/dev/null
+    put a 6 20
+    scavenge --keep 1 --ignore-subscriptions --all
+    run_split esdb-tail --all --cursor-file all --until-end --jq .version
+    assert_equal "$status $output" '9 19'
+    assert_equal "$stderr" 'esdb-tail: all: a: retention removed events up to version 18 before they were read'
+    run_split esdb-tail --all --cursor-file all --until-end
+    assert_message 0 ''
+    run_split esdb-tail b --cursor-file only-b --until-end
+    assert_message 0 ''
+    run_split esdb-tail --name mail --once --jq .version
+    assert_equal "$status $output" '0 19'
+    assert_equal "$stderr" 'esdb-tail: mail: warning: a: retention removed events up to version 18 before they were read'
 }
