@@ -17,8 +17,6 @@
 #include "libcore/index/copy_source.h"
 #include "libcore/log/store.h"
 
-#include "libcore/esdb/links.h"
-
 #define ES_LINK_DEFINITION_PREFIX "$link-def:"
 
 enum es_link_stream { ES_LINK_DEFINITIONS, ES_LINK_CHECKPOINTS, ES_LINK_COPIES, ES_LINK_SKIPS, ES_LINK_STREAMS };
