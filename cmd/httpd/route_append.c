@@ -9,6 +9,7 @@
 
 #include "cmd/httpd/append_parameters.h"
 #include "libcore/import/ingest.h"
+#include "libcore/import/rejected.h"
 
 #define SMALL_BODY (16u << 10)   /* is parsed on the event loop, which takes less time than passing it on */
 #define FRAME_BYTES (1u << 20)   /* with batch=N, as in esdb-append */
@@ -21,6 +22,8 @@ struct appending {
     struct es_ingest ingest;
     struct http_array array;
     esdb_batch *batch;
+    struct es_buffer event_lines; /* u64: the line of each event of the batch */
+    struct es_rejected rejected;  /* by schemas */
     bool is_prepared, has_cloudevents;
     bool is_paused;  /* the client has paused, so what has arrived is appended */
     bool is_cut;     /* the array is invalid after the input that was added */
@@ -38,6 +41,7 @@ static void release(struct http_request *r) {
     cmd_http_release_append(&a->o);
     cmd_http_release_buffer(&a->messages);
     esdb_batch_close(a->batch);
+    es_buffer_release(&a->event_lines);
     free(a->only);
     free(a);
 }
@@ -136,13 +140,27 @@ static void add_message(struct appending *a, const char *text) {
         cmd_http_printf(&a->messages, "line %" PRIu64 ", byte %" PRIu64 ": %s\n", place.line, place.byte, text);
 }
 
+static void note_skipped(void *context, const char *text) {
+    struct appending *a = context;
+
+    a->skipped++;
+    if (a->messages.len < MESSAGES_MAX)
+        cmd_http_printf(&a->messages, "%s\n", text);
+}
+
 static void report_invalid(struct http_request *r) {
     struct appending *a = r->state;
-    struct es_place place = es_input_place(&a->ingest.in, a->ingest.bad.at);
     const char *s = a->events == 1 ? "" : "s";
 
-    if (a->has_failed)
+    if (a->rejected.line > 0) {
+        a->messages.len = 0; /* they are about a later line */
+        cmd_http_printf(&a->messages, "%s\n", a->rejected.err.text);
+        cmd_http_printf(&r->members, ",\"line\":%" PRIu64, a->rejected.line);
+    } else if (a->has_failed) {
+        struct es_place place = es_input_place(&a->ingest.in, a->ingest.bad.at);
+
         cmd_http_printf(&r->members, ",\"line\":%" PRIu64 ",\"byte\":%" PRIu64, place.line, place.byte);
+    }
     if (a->skipped > 0)
         cmd_http_printf(&a->messages, "%" PRIu64 " event%s written, %" PRIu64 " bad event%s skipped", a->events, s,
                         a->skipped, a->skipped == 1 ? "" : "s");
@@ -157,7 +175,7 @@ static void report_invalid(struct http_request *r) {
 static void finish(struct http_request *r) {
     const struct appending *a = r->state;
 
-    if (a->has_failed || a->skipped > 0)
+    if (a->has_failed || a->skipped > 0 || a->rejected.line > 0)
         report_invalid(r);
     else if (r->out.len == 0)
         r->status = 204;
@@ -166,6 +184,7 @@ static void finish(struct http_request *r) {
 /* ---- frames ---- */
 
 static void parse(struct http_request *r);
+static void append(struct http_request *r);
 
 /* Makes the next frame expect the versions that this one wrote. */
 static void chain(struct http_expected *x, const struct esdb_receipt *receipt) {
@@ -187,10 +206,28 @@ static bool check_existing(struct http_request *r) {
     return !a->o.key || !had_more(r) || cmd_http_problem(r, 409, 3, "Idempotency-Key was used with other events");
 }
 
+/* Returns whether schemas have rejected events. Then the request has ended, or the others are appended. */
+static bool take_rejected(struct http_request *r) {
+    struct appending *a = r->state;
+    bool again = es_rejected_remove(&a->rejected, r->db, &a->o.import, a->batch, &a->event_lines);
+
+    if (a->rejected.line > 0) {
+        a->is_last = true;
+        a->batch_lines = a->rejected.line - 1;
+    }
+    if (again)
+        append(r);
+    else if (a->rejected.line > 0)
+        finish(r);
+    return again || a->rejected.line > 0;
+}
+
 static void appended(struct http_request *r) {
     const struct esdb_receipt *receipt = &r->appended->receipt;
     struct appending *a = r->state;
 
+    if (r->appended->rc == ESDB_EINVALID && take_rejected(r))
+        return;
     if (r->appended->rc != 0) {
         cmd_http_fail(r, r->appended->rc, &r->appended->err);
         return;
@@ -212,8 +249,20 @@ static void appended(struct http_request *r) {
     } else {
         chain(&a->o.expected, receipt);
         esdb_batch_clear(a->batch);
+        a->event_lines.len = 0;
         cmd_http_work(r, parse);
     }
+}
+
+static void append(struct http_request *r) {
+    struct appending *a = r->state;
+    const struct http_append_options *o = &a->o;
+
+    cmd_http_append(r, a->batch,
+                    (o->import.idempotent || o->key ? ESDB_IDEMPOTENT : 0) |
+                        (o->import.source.at ? ESDB_IDEMPOTENT_ANYWHERE : 0) |
+                        (a->has_cloudevents && o->import.idempotent ? ESDB_BY_SOURCE : 0),
+                    (int)o->timeout_ms, appended);
 }
 
 /* `before_last`: the event that was read last is not in the batch. An empty batch only checks the expectations. */
@@ -237,11 +286,7 @@ static void submit(struct http_request *r, bool before_last) {
         }
     }
     a->batch_lines = es_ingest_reached(&a->ingest, before_last).lines;
-    cmd_http_append(r, a->batch,
-                    (o->import.idempotent || o->key ? ESDB_IDEMPOTENT : 0) |
-                        (o->import.source.at ? ESDB_IDEMPOTENT_ANYWHERE : 0) |
-                        (a->has_cloudevents && o->import.idempotent ? ESDB_BY_SOURCE : 0),
-                    (int)o->timeout_ms, appended);
+    append(r);
 }
 
 /* ---- events ---- */
@@ -284,6 +329,10 @@ static enum es_ingest_result add_event(struct http_request *r, struct esdb_new_e
         es_ingest_refuse(&a->ingest, err.text);
         return ES_INGEST_BAD;
     }
+    uint64_t line = es_input_advance(&a->ingest.in, a->ingest.event_at);
+
+    if (rc == 0)
+        rc = es_buffer_add(&a->event_lines, &line, sizeof line);
     a->has_cloudevents |= a->ingest.is_cloudevent;
     return rc == 0 || cmd_http_fail(r, rc, &err) ? ES_INGEST_EVENT : ES_INGEST_FAILED;
 }
@@ -409,6 +458,8 @@ static void begin(struct http_request *r) {
     r->release = release;
     if (!cmd_http_parse_append(r, &a->o))
         return;
+    a->o.import.tell = note_skipped;
+    a->o.import.context = a;
     if (a->o.import.atomic) {
         cmd_http_read_body(r, receive);
         return;

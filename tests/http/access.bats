@@ -151,6 +151,30 @@ PYTHON
     assert_equal "$(jq -c '[.status, (.detail | test("expired"))]' <<<"$output")" '[401,true]'
 }
 
+@test "messages name the store's directory only to the server's own user" {
+    trust
+    start_server -S "$PWD/store"
+    expect 400 GET /cluster
+    assert_problem 2 "$PWD/store: is not a replicated store"
+    grant 'store/read=store'
+    expect 400 GET /cluster
+    assert_problem 2 'STORE: is not a replicated store'
+    mv store gone
+    wait_for 60 sh -c "! curl -sf $URL/health"
+    TOKEN='' http GET /health
+    refute_output --partial "$PWD"
+}
+
+@test "options of the tools that lead to other streams or run other programs are not parameters" {
+    start_server
+    for parameter in link=x upcast check check-with=x seen=x system exec=x; do
+        for route in 'GET /events' 'GET /state' 'GET /streams' 'POST /events' 'PUT /subscriptions/x' 'POST /projections/x'; do
+            printf 'next\nrequest=%s\nurl="%s"\n' "${route% *}" "$URL${route#* }?$parameter"
+        done
+    done | sed 1d | curl -s -K - >body
+    assert_equal "$(jq -r .detail body | grep -c '^unknown parameter')" 42
+}
+
 @test "Idempotency-Key belongs to a client" {
     trust
     start_server

@@ -118,6 +118,28 @@ A='{"event_type":"A"}'
     esdb-read big --fields stream_id,event_type,data | cmp - input
 }
 
+@test "an event that fails its schema is invalid input, with its line" {
+    echo '.data.n != 3' >check.jq
+    esdb-schema register -q N --version 1 --check check.jq
+    esdb-schema enforce N
+    seq 5 | jq -c '{event_type: "N", data: {n: .}}' >input
+    start_server
+    expect 400 POST /streams/whole --data-binary @input
+    assert_json '[.exit_status, .line, (.detail | test("^line 3: whole: invalid N: .*\nnothing was written$"))]' '[8,3,true]'
+    expect 404 GET /streams/whole
+    echo broken >>input
+    for batch in 2 100; do
+        expect 400 POST "/streams/stop$batch?batch=$batch&linger=60s&expect=no-stream" --data-binary @input
+        assert_json '[.events, .lines, .line]' '[2,2,3]'
+        assert_equal "$(esdb-read stop$batch --jq .data.n | xargs)" '1 2'
+    done
+    for batch in 1 100; do
+        expect 400 POST "/streams/skip$batch?batch=$batch&on-error=skip&expect=no-stream" --data-binary @input
+        assert_json '.detail | split("\n")[-1]' '4 events written, 2 bad events skipped'
+        assert_equal "$(esdb-read skip$batch --jq .data.n | xargs)" '1 2 4 5'
+    done
+}
+
 @test "with batch, events are durable while the body is still open" {
     start_server
     mkfifo pipe

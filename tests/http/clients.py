@@ -42,7 +42,10 @@ def connections(port):
     for _ in range(300):
         if select.select([slow], [], [], 0.2)[0]:
             return
-        slow.sendall(b"x")
+        try:
+            slow.sendall(b"x")
+        except ConnectionError:  # cut off just now
+            return
     sys.exit("headers that never end were not cut off")
 
 

@@ -126,7 +126,7 @@ A='{"event_type":"A"}'
 }
 
 @test "Node's fetch appends, reads and follows" {
-    command -v node >/dev/null || skip 'needs node'
+    node -e fetch 2>/dev/null || skip 'needs Node 18 or later'
     start_server
     node "$REPO/tests/http/fetch.mjs" "$URL"
 }
