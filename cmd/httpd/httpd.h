@@ -36,7 +36,6 @@
 #include "cmd/common/cmd.h"
 #include "cmd/httpd/http_buffer.h"
 #include "cmd/httpd/http_syntax.h"
-#include "libcore/esdb/tokens.h"
 
 #define HTTP_BODY_MAX (64u << 20)   /* of a frame */
 #define HTTP_PART_SIZE (128u << 10) /* a step of a streamed answer ends once r->out has this size */

@@ -3,7 +3,6 @@
 #define CMD_TOKEN_H
 
 #include "cmd/common/cmd.h"
-#include "libcore/esdb/tokens.h"
 
 /* The command line. */
 struct token_request {

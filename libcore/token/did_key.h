@@ -4,8 +4,6 @@
 
 #include "libcore/esdb.h"
 
-#include "libcore/esdb/tokens.h"
-
 #define ES_PUBLIC_KEY_SIZE 32
 
 void es_did_print(const unsigned char key[ES_PUBLIC_KEY_SIZE], char out[ESDB_DID_SIZE]);
