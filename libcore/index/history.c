@@ -70,7 +70,9 @@ int es_frame_at(esdb *db, uint64_t position, struct es_frame_at *out, struct esd
     struct es_view view;
     uint64_t offset = 0;
     int rc = es_visible(db, &v, err);
-    if (rc == 0)
+    bool is_recent = rc == 0 && position < v.end_position && es_segment_open(db, v.segment, &seg, NULL) == 0 &&
+                     seg->header.first_position <= position;
+    if (rc == 0 && !is_recent) /* listing the segments would take longer than all the rest */
         rc = find_segment(db, position, &seg, err);
     if (rc == 0)
         rc = es_view_open(db, seg->name, seg->name == v.segment ? v.end_position : UINT64_MAX, &view, err);
