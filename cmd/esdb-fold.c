@@ -255,8 +255,6 @@ static void check_selection(const struct cmd_fold_request *r) {
         cmd_usage_error("--name folds all events: it cannot be used with a link that was created with --from");
     if (r->query.flags & ESDB_UPCAST && r->with_archive)
         cmd_usage_error("--upcast cannot be used with --with-archive");
-    if (r->query.flags & ESDB_UPCAST && r->name)
-        cmd_usage_error("--upcast cannot be used with --name: a saved state would not follow changes of schemas");
 }
 
 int main(int argc, char **argv) {

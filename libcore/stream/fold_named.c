@@ -11,6 +11,7 @@
 #include "libcore/base/json_put.h"
 #include "libcore/base/number.h"
 #include "libcore/filter/stream_filter.h"
+#include "libcore/index/batch.h"
 #include "libcore/query/one_event.h"
 #include "libcore/stream/copies.h"
 #include "libcore/stream/fold.h"
@@ -28,7 +29,8 @@ struct named {
     bool is_ours;      /* the subscription is that of the projection */
     uint64_t position; /* everything before it is in the state */
     bool is_erased;    /* the state had to be discarded because of an erasure */
-    bool is_kept;      /* a saved state was loaded */
+    bool upcasts;
+    bool is_kept; /* a saved state was loaded */
 };
 
 static struct esdb_text member(struct esdb_text object, const char *key) {
@@ -77,6 +79,17 @@ static bool is_made_of(const struct named *n, struct esdb_text selector) {
     return selector.len == n->info.selector.len && memcmp(selector.at, n->info.selector.at, selector.len) == 0;
 }
 
+/* Finds out whether schemas have changed from a position on: earlier events may then be upcast differently. */
+static int schemas_changed(esdb *db, uint64_t since, bool *changed, struct esdb_error *err) {
+    static const struct esdb_text stream = {ES_SCHEMAS_STREAM, sizeof ES_SCHEMAS_STREAM - 1};
+    int64_t then, now;
+    int rc = es_stream_version_before(db, stream, since, &then, err);
+    if (rc == 0)
+        rc = es_stream_version_before(db, stream, UINT64_MAX, &now, err);
+    *changed = rc == 0 && then != now;
+    return rc;
+}
+
 /* Uses the state of the newest event, unless the subscription was created or changed after it. */
 static int take_state(struct named *n, const struct esdb_event *e, bool anew, struct esdb_error *err) {
     uint64_t created;
@@ -93,7 +106,10 @@ static int take_state(struct named *n, const struct esdb_event *e, bool anew, st
         return es_fail_stream(err, ESDB_EUSAGE, n->name,
                               "its state was computed with different options or a different program");
     int rc = es_projection_is_stale(n->db, e->data, &n->is_erased, err);
-    if (rc < 0 || n->is_erased) {
+    bool outdated = false;
+    if (rc == 0 && n->upcasts)
+        rc = schemas_changed(n->db, n->position, &outdated, err);
+    if (rc < 0 || n->is_erased || outdated) {
         n->position = 0;
         return rc;
     }
@@ -234,9 +250,10 @@ int esdb_fold_continue(esdb_fold *f, esdb *db, struct esdb_text name, const stru
         rc = hold(&n, q, anew, timeout_ms, err);
     n.stream_len = (size_t)snprintf(n.stream, sizeof n.stream, ES_FOLD_PREFIX "%.*s", (int)name.len, name.at);
     if (rc == 0)
-        rc = load(&n, anew, err);
-    if (rc == 0)
         rc = esdb_selector_read(n.info.selector, &recorded, err);
+    n.upcasts = rc == 0 && esdb_selector_query(recorded)->flags & ESDB_UPCAST;
+    if (rc == 0)
+        rc = load(&n, anew, err);
     if (rc == 0)
         rc = go_on(&n, esdb_selector_query(recorded), err);
     esdb_selector_close(recorded);

@@ -131,3 +131,12 @@ teardown() {
         assert_equal "$(esdb-tail $options --once --exec -- jq .data.n)" 2
     done
 }
+
+@test "a projection that upcasts begins again when a schema changes" {
+    with_n 1 2 | esdb-append -q s
+    assert_equal "$(esdb-fold s --upcast --name total --sum .data.n)" 3
+    register_3
+    assert_equal "$(esdb-fold --name total --sum .data.n)" 6
+    with_n 3 | esdb-append -q s
+    assert_equal "$(esdb-fold --name total --sum .data.n)" 12
+}
