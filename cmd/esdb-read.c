@@ -144,7 +144,7 @@ static void parse(struct esdb_query *q, struct answer *a, struct cmd_args *args)
     int id;
 
     while ((id = cmd_next_option(args)) != 0) {
-        if (cmd_fresh_option(id, args))
+        if (cmd_consistency_option(id, args))
             continue;
         a->has_limit |= id == 'n';
         a->first |= id == OPT_FIRST;
@@ -178,7 +178,7 @@ static void parse(struct esdb_query *q, struct answer *a, struct cmd_args *args)
     }
     if (is_short_r && cmd_transform_wanted() && isatty(STDERR_FILENO))
         cmd_message("-r is --reverse, newest first; jq's -r is -R here: strings without quotes");
-    cmd_fresh_check();
+    cmd_consistency_check();
     if (q->from_position > q->to_position)
         cmd_usage_error("--from is after --to");
     if (a->first && a->has_limit)
@@ -330,7 +330,7 @@ int main(int argc, char **argv) {
     cmd_seen_clear();
     cmd_print_for_people();
     cmd_print_begin();
-    if ((status = cmd_open_store(ESDB_READ, &db)) != 0 || (status = cmd_fresh_wait(db)) != 0 ||
+    if ((status = cmd_open_store(ESDB_READ, &db)) != 0 || (status = cmd_consistency_wait(db)) != 0 ||
         (status = cmd_select_as_of(db, &q)) != 0 || (status = cmd_seen_begin(db, &q)) != 0)
         return cmd_finish(status);
     status = read_events(db, &q, &a);

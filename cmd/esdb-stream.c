@@ -228,7 +228,7 @@ static void parse(struct cmd_stream_request *r, struct cmd_args *args) {
     int id;
     r->expected = ESDB_ANY;
     while ((id = cmd_next_option(args)) != 0) {
-        if (cmd_fresh_option(id, args))
+        if (cmd_consistency_option(id, args))
             continue;
         given[id] = args->option;
         r->json |= id == OPT_JSON;
@@ -257,7 +257,7 @@ static void parse(struct cmd_stream_request *r, struct cmd_args *args) {
             r->expected = cmd_expected(args, args->value);
     }
     r->action = find_action(args);
-    cmd_fresh_check();
+    cmd_consistency_check();
     for (int i = 0; i <= OPT_BEFORE; i++)
         if (given[i])
             refuse_foreign(r->action, i, given[i]);
@@ -289,7 +289,7 @@ int main(int argc, char **argv) {
         r.has_max_age || r.has_max_count || r.action == DELETE || r.action == UNDELETE || r.action == TRUNCATE;
     int status = cmd_open_store(changes ? ESDB_APPEND : ESDB_READ, &db);
     if (status == 0)
-        status = cmd_fresh_wait(db);
+        status = cmd_consistency_wait(db);
     if (status != 0)
         return cmd_finish(status);
     r.json = r.json || !cmd_stdout()->terminal;

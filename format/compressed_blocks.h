@@ -12,29 +12,29 @@
  *
  * The checksum of a block also covers its entry, so a damaged table affects only the blocks whose entries are damaged.
  * Unreadable blocks read as zeros. */
-#ifndef FMT_PACKED_H
-#define FMT_PACKED_H
+#ifndef FMT_COMPRESSED_BLOCKS_H
+#define FMT_COMPRESSED_BLOCKS_H
 
 #include "format/segment_format.h"
 
-#define FMT_PACKED_BLOCK_MIN (16u << 10)
-#define FMT_PACKED_BLOCK_MAX (1u << 20)
+#define FMT_COMPRESSED_BLOCK_MIN (16u << 10)
+#define FMT_COMPRESSED_BLOCK_MAX (1u << 20)
 /* For new files. Compared with 64 KiB blocks: 2.5 % larger, but scattered events take only 60 % of the time to read. */
-#define FMT_PACKED_BLOCK (32u << 10)
-#define FMT_PACKED_ENTRY_SIZE 16u
+#define FMT_COMPRESSED_BLOCK (32u << 10)
+#define FMT_COMPRESSED_ENTRY_SIZE 16u
 
-static inline bool fmt_is_packed(const struct fmt_segment *s) {
+static inline bool fmt_is_compressed(const struct fmt_segment *s) {
     return (s->features_required & FMT_FEATURE_COMPRESSED) != 0;
 }
 
 /* The header of the content. */
-struct fmt_segment fmt_packed_plain(const struct fmt_segment *s);
+struct fmt_segment fmt_compressed_plain(const struct fmt_segment *s);
 
 /* Of a compressed segment: the number of blocks, and the size of the table in bytes. */
-uint32_t fmt_packed_count(const struct fmt_segment *s);
-size_t fmt_packed_table_size(const struct fmt_segment *s);
+uint32_t fmt_compressed_count(const struct fmt_segment *s);
+size_t fmt_compressed_table_size(const struct fmt_segment *s);
 
-struct fmt_packed_block {
+struct fmt_compressed_block {
     uint64_t offset; /* in the file */
     uint32_t stored_len;
     uint64_t checksum;
@@ -44,20 +44,20 @@ struct fmt_packed_block {
 
 /* Locates block i using only its own table entry; `file` holds all `size` bytes of the file. False: the entry is
  * damaged or missing. */
-bool fmt_packed_entry(const struct fmt_segment *s, const unsigned char *file, size_t size, uint32_t i,
-                      struct fmt_packed_block *out);
+bool fmt_compressed_entry(const struct fmt_segment *s, const unsigned char *file, size_t size, uint32_t i,
+                          struct fmt_compressed_block *out);
 
 /* Locates and verifies block i. stored_len == len: it is not compressed. Returns NULL, or a description of the fault. */
-const char *fmt_packed_find(const struct fmt_segment *s, const unsigned char *file, size_t size, uint32_t i,
-                            struct fmt_packed_block *out);
+const char *fmt_compressed_find(const struct fmt_segment *s, const unsigned char *file, size_t size, uint32_t i,
+                                struct fmt_compressed_block *out);
 
 /* Checks the table and the file size. Returns NULL, or a description of the fault, in which case individual blocks may
  * still be intact. */
-const char *fmt_packed_table_check(const struct fmt_segment *s, const unsigned char *file, size_t size);
+const char *fmt_compressed_table_check(const struct fmt_segment *s, const unsigned char *file, size_t size);
 
 /* For writing: the table entry of block number i, stored at offset, and the checksum of the table. */
-void fmt_packed_entry_encode(const struct fmt_packed_block *b, unsigned char out[FMT_PACKED_ENTRY_SIZE]);
-uint64_t fmt_packed_checksum(const unsigned char *stored, size_t len, uint32_t i);
-uint64_t fmt_packed_table_checksum(const unsigned char *entries, size_t len, uint64_t header_checksum);
+void fmt_compressed_entry_encode(const struct fmt_compressed_block *b, unsigned char out[FMT_COMPRESSED_ENTRY_SIZE]);
+uint64_t fmt_compressed_checksum(const unsigned char *stored, size_t len, uint32_t i);
+uint64_t fmt_compressed_table_checksum(const unsigned char *entries, size_t len, uint64_t header_checksum);
 
 #endif

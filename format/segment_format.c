@@ -54,7 +54,7 @@ void fmt_segment_encode(const struct fmt_segment *s, unsigned char out[FMT_SEGME
 
 /* The part that only compressed segments have. */
 static const char *check_compressed(const struct fmt_segment *s) {
-    if (s->block_size < FMT_PACKED_BLOCK_MIN || s->block_size > FMT_PACKED_BLOCK_MAX ||
+    if (s->block_size < FMT_COMPRESSED_BLOCK_MIN || s->block_size > FMT_COMPRESSED_BLOCK_MAX ||
         (s->block_size & (s->block_size - 1)) != 0)
         return "size of compressed blocks is out of range";
     if (s->content_size <= s->header_len || s->content_size > FMT_SEGMENT_FILE_MAX)

@@ -7,17 +7,17 @@
 #define ERASED ",\"erased\":["
 #define ARCHIVED ",\"archived_from\":"
 
-static const char *const types[FMT_LIFE_KINDS] = {
-    [FMT_LIFE_DELETED] = "$stream-deleted",     [FMT_LIFE_UNDELETED] = "$stream-undeleted",
-    [FMT_LIFE_TRUNCATED] = "$stream-truncated", [FMT_LIFE_CLOSED] = "$stream-closed",
-    [FMT_LIFE_ERASED] = "$event-erased",
+static const char *const types[FMT_TOMBSTONE_KINDS] = {
+    [FMT_TOMBSTONE_DELETED] = "$stream-deleted",     [FMT_TOMBSTONE_UNDELETED] = "$stream-undeleted",
+    [FMT_TOMBSTONE_TRUNCATED] = "$stream-truncated", [FMT_TOMBSTONE_CLOSED] = "$stream-closed",
+    [FMT_TOMBSTONE_ERASED] = "$event-erased",
 };
 
 bool fmt_is_meta(struct esdb_text stream_id) {
     return stream_id.len > FMT_META_PREFIX_LEN && memcmp(stream_id.at, FMT_META_PREFIX, FMT_META_PREFIX_LEN) == 0;
 }
 
-const char *fmt_life_type(enum fmt_life_kind kind) {
+const char *fmt_tombstone_type(enum fmt_tombstone_kind kind) {
     return types[kind];
 }
 
@@ -39,7 +39,7 @@ static char *put_text(char *at, struct esdb_text t) {
     return at + t.len;
 }
 
-size_t fmt_life_encode(const struct fmt_life *l, char *out) {
+size_t fmt_tombstone_encode(const struct fmt_tombstone *l, char *out) {
     char *at = put(out, "{\"deleted_before\":", l->deleted_before);
     at = put(at, ",\"truncated_before\":", l->truncated_before);
     if (l->erased.len) {
@@ -76,7 +76,7 @@ static bool take(struct esdb_text *t, const char *word, uint64_t *out) {
     return true;
 }
 
-bool fmt_life_next_erased(struct esdb_text *erased, uint64_t *from, uint64_t *to) {
+bool fmt_tombstone_next_erased(struct esdb_text *erased, uint64_t *from, uint64_t *to) {
     struct esdb_text t = *erased;
     if (t.len > 0 && t.at[0] == ',') {
         t.at++;
@@ -97,7 +97,7 @@ static void take_erased(struct esdb_text *text, struct esdb_text *out) {
     rest.at += sizeof ERASED - 1;
     rest.len -= sizeof ERASED - 1;
     const char *start = rest.at;
-    while (fmt_life_next_erased(&rest, &from, &to) && from >= least)
+    while (fmt_tombstone_next_erased(&rest, &from, &to) && from >= least)
         least = to + 1;
     if (rest.len == 0 || rest.at[0] != ']')
         return;
@@ -105,7 +105,7 @@ static void take_erased(struct esdb_text *text, struct esdb_text *out) {
     *text = (struct esdb_text){rest.at + 1, rest.len - 1};
 }
 
-size_t fmt_life_closed_name(struct esdb_text stream_id, char out[FMT_CLOSED_LEN]) {
+size_t fmt_tombstone_closed_name(struct esdb_text stream_id, char out[FMT_CLOSED_LEN]) {
     uint64_t hash = fmt_checksum(stream_id.at, stream_id.len);
     memcpy(out, FMT_CLOSED_PREFIX, sizeof FMT_CLOSED_PREFIX - 1);
     for (int i = 0; i < 16; i++)
@@ -113,13 +113,13 @@ size_t fmt_life_closed_name(struct esdb_text stream_id, char out[FMT_CLOSED_LEN]
     return FMT_CLOSED_LEN;
 }
 
-bool fmt_life_decode(const struct fmt_event *e, struct fmt_life *out) {
-    struct fmt_life l = {.kind = FMT_LIFE_KINDS};
+bool fmt_tombstone_decode(const struct fmt_event *e, struct fmt_tombstone *out) {
+    struct fmt_tombstone l = {.kind = FMT_TOMBSTONE_KINDS};
     struct esdb_text data = e->data;
-    for (int k = 0; k < FMT_LIFE_KINDS; k++)
+    for (int k = 0; k < FMT_TOMBSTONE_KINDS; k++)
         if (e->event_type.len == strlen(types[k]) && memcmp(e->event_type.at, types[k], e->event_type.len) == 0)
-            l.kind = (enum fmt_life_kind)k;
-    if (l.kind == FMT_LIFE_KINDS || (e->flags & (FMT_EVENT_HAS_DATA | FMT_EVENT_BINARY)) != FMT_EVENT_HAS_DATA ||
+            l.kind = (enum fmt_tombstone_kind)k;
+    if (l.kind == FMT_TOMBSTONE_KINDS || (e->flags & (FMT_EVENT_HAS_DATA | FMT_EVENT_BINARY)) != FMT_EVENT_HAS_DATA ||
         !take(&data, "{\"deleted_before\":", &l.deleted_before) ||
         !take(&data, ",\"truncated_before\":", &l.truncated_before))
         return false;

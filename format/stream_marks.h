@@ -19,25 +19,25 @@
  *
  * Once the events of a closed stream are gone, its name is removed as well, and "$meta:$closed:HASH" records the
  * closing. */
-#ifndef FMT_LIFE_H
-#define FMT_LIFE_H
+#ifndef FMT_STREAM_MARKS_H
+#define FMT_STREAM_MARKS_H
 
 #include "format/event.h"
 
 #define FMT_META_PREFIX "$meta:"
 #define FMT_META_PREFIX_LEN (sizeof FMT_META_PREFIX - 1)
 
-enum fmt_life_kind {
-    FMT_LIFE_DELETED,
-    FMT_LIFE_UNDELETED,
-    FMT_LIFE_TRUNCATED,
-    FMT_LIFE_CLOSED,
-    FMT_LIFE_ERASED,
-    FMT_LIFE_KINDS
+enum fmt_tombstone_kind {
+    FMT_TOMBSTONE_DELETED,
+    FMT_TOMBSTONE_UNDELETED,
+    FMT_TOMBSTONE_TRUNCATED,
+    FMT_TOMBSTONE_CLOSED,
+    FMT_TOMBSTONE_ERASED,
+    FMT_TOMBSTONE_KINDS
 };
 
-struct fmt_life {
-    enum fmt_life_kind kind;
+struct fmt_tombstone {
+    enum fmt_tombstone_kind kind;
     uint64_t deleted_before;   /* lower versions were deleted; 0: none */
     uint64_t truncated_before; /* lower versions were truncated; 0: none */
     struct esdb_text erased;   /* "[3,3],[7,9]": ranges, ascending; refers to the event. len 0: none */
@@ -48,22 +48,22 @@ struct fmt_life {
 bool fmt_is_meta(struct esdb_text stream_id);
 
 /* Returns the event_type of a kind: a static string. */
-const char *fmt_life_type(enum fmt_life_kind kind);
+const char *fmt_tombstone_type(enum fmt_tombstone_kind kind);
 
 /* Writes the data of such an event. Returns its length. */
-#define FMT_LIFE_ROOM 160u /* plus erased.len */
-size_t fmt_life_encode(const struct fmt_life *l, char *out);
+#define FMT_TOMBSTONE_ROOM 160u /* plus erased.len */
+size_t fmt_tombstone_encode(const struct fmt_tombstone *l, char *out);
 
 /* Takes the next range from `erased`. False: none is left. */
-bool fmt_life_next_erased(struct esdb_text *erased, uint64_t *from, uint64_t *to);
+bool fmt_tombstone_next_erased(struct esdb_text *erased, uint64_t *from, uint64_t *to);
 
 /* Writes "$meta:$closed:" and the XXH3-64 of the name as 16 hexadecimal digits. Returns the length. */
 #define FMT_CLOSED_PREFIX FMT_META_PREFIX "$closed:"
 #define FMT_CLOSED_LEN (sizeof FMT_CLOSED_PREFIX - 1 + 16)
-size_t fmt_life_closed_name(struct esdb_text stream_id, char out[FMT_CLOSED_LEN]);
+size_t fmt_tombstone_closed_name(struct esdb_text stream_id, char out[FMT_CLOSED_LEN]);
 
 /* Returns false if the event, of whatever stream, is not of this type or its data is malformed; it then has no effect
  * on the stream. Additional members are skipped, since a later version may add some. */
-bool fmt_life_decode(const struct fmt_event *e, struct fmt_life *out);
+bool fmt_tombstone_decode(const struct fmt_event *e, struct fmt_tombstone *out);
 
 #endif

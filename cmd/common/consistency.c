@@ -5,7 +5,7 @@
 #define TIMEOUT_MS 5000
 #define TIMEOUT_MAX_MS 3600000
 
-const struct cmd_option cmd_fresh_options[] = {
+const struct cmd_option cmd_consistency_options[] = {
     {0, "consistent", NULL, "include everything committed on any node; requires a majority", CMD_OPT_CONSISTENT},
     {0, "wait-for", "pos:N", "wait until this node has position N, as given in a receipt", CMD_OPT_WAIT_FOR},
     {0, "timeout", "TIME", "how long --consistent and --wait-for wait before exit status 6; default 5s",
@@ -18,7 +18,7 @@ static struct {
     uint64_t position, timeout_ms;
 } fresh = {.timeout_ms = TIMEOUT_MS};
 
-bool cmd_fresh_option(int id, const struct cmd_args *args) {
+bool cmd_consistency_option(int id, const struct cmd_args *args) {
     if (id == CMD_OPT_CONSISTENT)
         fresh.consistent = true;
     else if (id == CMD_OPT_WAIT_FOR) {
@@ -35,12 +35,12 @@ bool cmd_fresh_option(int id, const struct cmd_args *args) {
     return true;
 }
 
-void cmd_fresh_check(void) {
+void cmd_consistency_check(void) {
     if (fresh.has_timeout && !fresh.consistent && !fresh.has_position)
         cmd_usage_error("--timeout requires --consistent or --wait-for");
 }
 
-int cmd_fresh_wait(esdb *db) {
+int cmd_consistency_wait(esdb *db) {
     if (!fresh.consistent && !fresh.has_position)
         return 0;
     uint64_t end = cmd_now_ms() + fresh.timeout_ms;

@@ -8,7 +8,7 @@
 #include "format/bytes.h"
 #include "format/compressed_blocks.h"
 
-static void put_block(struct dump *d, uint32_t i, const struct fmt_packed_block *b) {
+static void put_block(struct dump *d, uint32_t i, const struct fmt_compressed_block *b) {
     char range[64];
     snprintf(range, sizeof range, "%llu..%llu", (unsigned long long)b->content_offset,
              (unsigned long long)b->content_offset + b->len - 1);
@@ -28,7 +28,7 @@ static void put_block(struct dump *d, uint32_t i, const struct fmt_packed_block 
 }
 
 /* Decompresses a block. Returns NULL, or a description of the fault. */
-static const char *decompress(ZSTD_DCtx *z, const struct dump *d, const struct fmt_packed_block *b,
+static const char *decompress(ZSTD_DCtx *z, const struct dump *d, const struct fmt_compressed_block *b,
                               unsigned char *out) {
     if (b->stored_len == b->len) {
         memcpy(out, d->base + b->offset, b->len);
@@ -40,24 +40,24 @@ static const char *decompress(ZSTD_DCtx *z, const struct dump *d, const struct f
 
 /* Reports damage of block i, located at the block or, if that is unknown, at its table entry. */
 static void put_bad(struct dump *d, const struct fmt_segment *s, uint32_t i, const char *wrong) {
-    struct fmt_packed_block b = {0};
+    struct fmt_compressed_block b = {0};
     char text[160];
-    bool there = fmt_packed_entry(s, d->base, d->size, i, &b);
+    bool there = fmt_compressed_entry(s, d->base, d->size, i, &b);
     bool placed = there && b.offset >= s->header_len && fmt_inside(b.offset, b.stored_len, d->size);
-    uint64_t entry = s->table_offset + (uint64_t)i * FMT_PACKED_ENTRY_SIZE;
+    uint64_t entry = s->table_offset + (uint64_t)i * FMT_COMPRESSED_ENTRY_SIZE;
     uint64_t from = (uint64_t)i * s->block_size, to = from + s->block_size;
     to = to < s->content_size ? to : s->content_size;
     snprintf(text, sizeof text, "block %u: %s; offsets %llu to %llu are lost", i, wrong, (unsigned long long)from,
              (unsigned long long)to - 1);
-    cmd_dump_damage(d, placed ? b.offset : entry, placed ? b.stored_len : FMT_PACKED_ENTRY_SIZE, text);
+    cmd_dump_damage(d, placed ? b.offset : entry, placed ? b.stored_len : FMT_COMPRESSED_ENTRY_SIZE, text);
 }
 
 /* With --bytes: entries, then their checksum. */
 static void annotate_table(struct dump *d, const struct fmt_segment *s) {
-    uint32_t count = fmt_packed_count(s);
+    uint32_t count = fmt_compressed_count(s);
     for (uint32_t i = 0; i <= count; i++) {
-        uint64_t at = s->table_offset + (uint64_t)i * FMT_PACKED_ENTRY_SIZE;
-        uint64_t len = i < count ? FMT_PACKED_ENTRY_SIZE : 8;
+        uint64_t at = s->table_offset + (uint64_t)i * FMT_COMPRESSED_ENTRY_SIZE;
+        uint64_t len = i < count ? FMT_COMPRESSED_ENTRY_SIZE : 8;
         char name[32];
         snprintf(name, sizeof name, "entry %u", i);
         if (fmt_inside(at, len, d->size) && cmd_dump_wanted(d, at, len))
@@ -67,12 +67,12 @@ static void annotate_table(struct dump *d, const struct fmt_segment *s) {
 }
 
 bool cmd_dump_blocks(struct dump *d, const struct fmt_segment *s, unsigned char *content) {
-    const char *wrong = fmt_packed_table_check(s, d->base, d->size);
+    const char *wrong = fmt_compressed_table_check(s, d->base, d->size);
     ZSTD_DCtx *z = ZSTD_createDCtx();
-    struct fmt_packed_block b;
+    struct fmt_compressed_block b;
     char name[32];
-    for (uint32_t i = 0; z && i < fmt_packed_count(s); i++) {
-        const char *bad = fmt_packed_find(s, d->base, d->size, i, &b);
+    for (uint32_t i = 0; z && i < fmt_compressed_count(s); i++) {
+        const char *bad = fmt_compressed_find(s, d->base, d->size, i, &b);
         if (!bad && d->bytes) {
             snprintf(name, sizeof name, "block %u", i);
             if (cmd_dump_wanted(d, b.offset, b.stored_len))
@@ -83,7 +83,7 @@ bool cmd_dump_blocks(struct dump *d, const struct fmt_segment *s, unsigned char 
             bad = decompress(z, d, &b, content + b.content_offset);
         if (bad && content)
             memset(content + (i ? (size_t)i * s->block_size : s->header_len), 0,
-                   fmt_packed_entry(s, d->base, d->size, i, &b) ? b.len : 0);
+                   fmt_compressed_entry(s, d->base, d->size, i, &b) ? b.len : 0);
         if (bad)
             put_bad(d, s, i, bad);
         else if (!d->bytes)

@@ -395,7 +395,7 @@ static void walk(struct dump *d, const struct fmt_segment *header) {
 static void dump_packed(struct dump *d, const struct fmt_segment *header) {
     const unsigned char *file = d->base;
     size_t size = d->size;
-    struct fmt_segment plain = fmt_packed_plain(header);
+    struct fmt_segment plain = fmt_compressed_plain(header);
     unsigned char *content = d->bytes ? NULL : cmd_alloc((size_t)header->content_size);
     if (content)
         fmt_segment_encode(&plain, memset(content, 0, header->header_len));
@@ -416,7 +416,7 @@ void cmd_dump_segment(struct dump *d) {
     struct fmt_segment header;
     if (!begin(d, &header))
         return;
-    if (fmt_is_packed(&header))
+    if (fmt_is_compressed(&header))
         dump_packed(d, &header);
     else
         walk(d, &header);

@@ -64,11 +64,11 @@ static bool meets(const struct es_batch_stream *s) {
 /* Determines whether the stream exists despite deletions, and refuses names that were permanently deleted. */
 static int current_life(struct es_view *active, struct esdb_text name, struct es_batch_stream *s,
                         struct esdb_error *err) {
-    struct es_stream_life life;
-    int rc = es_life_in_view(active, name, active->end_position, &life, err);
+    struct es_stream_tombstones life;
+    int rc = es_tombstones_in_view(active, name, active->end_position, &life, err);
     if (rc < 0)
         return rc;
-    s->exists = es_life_exists(&life, s->current);
+    s->exists = es_tombstones_exists(&life, s->current);
     if (!life.closed || (s->events == 0 && !s->expects))
         return 0;
     if (err && err->code == 0) {
@@ -82,7 +82,7 @@ static int current_life(struct es_view *active, struct esdb_text name, struct es
  * exists. any_life: some stream may have a life (tombstones.h). */
 static int current_version(struct es_view *active, struct esdb_text name, struct es_batch_stream *s, bool any_life,
                            struct esdb_error *err) {
-    const struct es_known *known = s->known = es_known_find(active->db, s->hash, name);
+    const struct es_cached_stream *known = s->known = es_version_cache_find(active->db, s->hash, name);
     if (known) { /* cached by an append of this handle, and not deleted since */
         s->current = known->version;
         s->last = known->last;
@@ -125,14 +125,14 @@ static int number_streams(esdb *db, esdb_batch *b, const struct fmt_mark *indexe
     bool any_life;
     int rc = es_view_open(db, indexed->segment, indexed->end_position, &active, err);
     if (rc == 0)
-        rc = es_life_any(&active, &any_life, err);
+        rc = es_tombstones_any(&active, &any_life, err);
     if (rc < 0)
         return rc;
     for (uint32_t i = 0; i < es_batch_streams(b); i++) {
         struct es_batch_stream *s = es_batch_stream_at(b, i);
         struct esdb_text name = es_batch_name(b, s);
         if (i + AHEAD < es_batch_streams(b))
-            es_known_expect(db, es_batch_stream_at(b, i + AHEAD)->hash);
+            es_version_cache_expect(db, es_batch_stream_at(b, i + AHEAD)->hash);
         rc = current_version(&active, name, s, any_life, err);
         if (rc < 0)
             return rc;
@@ -246,15 +246,15 @@ static int allocate(esdb *db, uint64_t end, unsigned flags, struct esdb_error *e
  * updated later. */
 static int prepare(esdb *db, const esdb_batch *b, unsigned flags, const struct es_tail *tail, bool *import,
                    struct esdb_error *err) {
-    bool must = !(flags & ESDB_USE_RESERVE), holds = es_known_holds(db, &tail->mark);
+    bool must = !(flags & ESDB_USE_RESERVE), holds = es_version_cache_holds(db, &tail->mark);
     *import = esdb_batch_count(b) >= IMPORT_EVENTS && !(flags & (ESDB_IDEMPOTENT | ESDB_IDEMPOTENT_ANYWHERE)) &&
               b->seen.len == 0;
     if (*import && !holds) {
         int rc = es_live_prepare(db, tail, 0, 0, must, err);
         if (rc < 0)
             return rc;
-        es_known_start(db, &tail->mark);
-        holds = es_known_holds(db, &tail->mark);
+        es_version_cache_start(db, &tail->mark);
+        holds = es_version_cache_holds(db, &tail->mark);
     }
     *import = *import && holds;
     return *import ? 0 : es_live_prepare(db, tail, esdb_batch_count(b), es_live_keys_of(b), must, err);
@@ -285,7 +285,7 @@ int es_append_locked(esdb *db, esdb_batch *b, unsigned flags, struct es_tail *ta
     if (rc == 0)
         rc = es_conditions_check(db, b, &tail->mark, err);
     if (rc == 0)
-        rc = number_streams(db, b, import ? es_known_base(db) : &tail->mark, err);
+        rc = number_streams(db, b, import ? es_version_cache_base(db) : &tail->mark, err);
     if (rc == 0)
         rc = check_times(b, tail->mark.last_epoch_us, clock_us, err);
     if (rc == 0 && esdb_batch_count(b) == 0)
@@ -297,12 +297,12 @@ int es_append_locked(esdb *db, esdb_batch *b, unsigned flags, struct es_tail *ta
     if (rc != 0)
         return rc;
     if (b->tells_life) /* first, so that readers of the frame know that there is something to look for */
-        es_head_set_life(db, tail->mark.end_position + esdb_batch_count(b));
+        es_head_set_tombstones(db, tail->mark.end_position + esdb_batch_count(b));
     struct fmt_frame f;
     seal_frame(db, b, tail, es_next_term(tail), clock_us, &f);
     rc = es_write_frame(db, b->frame.at, &f, import ? NULL : b, tail, err);
     if (rc == 0)
-        es_known_keep(db, b, &tail->mark);
+        es_version_cache_keep(db, b, &tail->mark);
     return rc;
 }
 
@@ -485,7 +485,7 @@ int esdb_catch_up(esdb *db, struct esdb_error *err) {
         return rc;
     rc = es_tail_load(db, &tail, err);
     if (rc == 0) {
-        es_known_holds(db, &tail.mark);
+        es_version_cache_holds(db, &tail.mark);
         rc = es_live_prepare(db, &tail, 0, 0, false, err);
     }
     es_unlock_append(db);

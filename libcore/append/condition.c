@@ -184,9 +184,9 @@ static int search(void *context, const struct condition *c, struct esdb_error *e
 }
 
 int es_conditions_search(esdb *db, esdb_batch *b, struct esdb_error *err) {
-    struct es_visible v;
+    struct es_horizon v;
     b->searched = 0;
-    int rc = es_visible(db, &v, err);
+    int rc = es_horizon(db, &v, err);
     if (rc < 0)
         return rc;
     struct step s = {.search = {.db = db, .segment = v.segment, .end_position = v.end_position, .left = UINT64_MAX}};

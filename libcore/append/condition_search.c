@@ -55,13 +55,13 @@ static bool is_selected(struct es_watched *w, const struct fmt_event *e) {
 /* Returns whether the event hides or shows events of a selected stream, which is *stream. If only a hash of the name is
  * left, it may have been any stream. */
 static bool changes_selected(struct es_watched *w, const struct fmt_event *e, struct esdb_text *stream) {
-    struct fmt_life life;
-    if (!fmt_is_meta(e->stream_id) || !fmt_life_decode(e, &life))
+    struct fmt_tombstone life;
+    if (!fmt_is_meta(e->stream_id) || !fmt_tombstone_decode(e, &life))
         return false;
     *stream = (struct esdb_text){e->stream_id.at + FMT_META_PREFIX_LEN, e->stream_id.len - FMT_META_PREFIX_LEN};
     bool is_hash = e->stream_id.len == FMT_CLOSED_LEN &&
                    memcmp(e->stream_id.at, FMT_CLOSED_PREFIX, sizeof FMT_CLOSED_PREFIX - 1) == 0;
-    bool hides_copies = w->has_system && (life.kind == FMT_LIFE_ERASED || life.kind == FMT_LIFE_CLOSED);
+    bool hides_copies = w->has_system && (life.kind == FMT_TOMBSTONE_ERASED || life.kind == FMT_TOMBSTONE_CLOSED);
     return is_hash || hides_copies || es_stream_filter_wants(&w->streams, *stream);
 }
 
@@ -131,8 +131,8 @@ static int search_view(struct walk *w, struct esdb_error *err) {
         rc = by_name(w, w->names[i], err);
     for (size_t i = 0; rc == 0 && i < w->key_count; i++)
         rc = by_key(w, w->keys[i], err);
-    for (enum fmt_life_kind kind = 0; rc == 0 && kind < FMT_LIFE_KINDS; kind++) {
-        const char *type = fmt_life_type(kind);
+    for (enum fmt_tombstone_kind kind = 0; rc == 0 && kind < FMT_TOMBSTONE_KINDS; kind++) {
+        const char *type = fmt_tombstone_type(kind);
         rc = by_key(w, fmt_event_key_hash(FMT_EVENT_KEY_TYPE, (struct esdb_text){type, strlen(type)}), err);
     }
     return rc;

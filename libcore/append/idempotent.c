@@ -96,15 +96,15 @@ static int look_up(esdb *db, const struct fmt_mark *tail, struct lookup *l, stru
  * count. */
 static int leave_deleted(esdb *db, const struct fmt_mark *tail, struct lookup *l, struct esdb_error *err) {
     struct esdb_text stream = {l->wanted.stream_id.at, l->wanted.stream_id.len};
-    struct es_stream_life life;
+    struct es_stream_tombstones life;
     struct es_view active;
     bool any = false;
     int rc = es_view_open(db, tail->segment, tail->end_position, &active, err);
     if (rc == 0)
-        rc = es_life_any(&active, &any, err);
+        rc = es_tombstones_any(&active, &any, err);
     if (rc < 0 || !any)
         return rc;
-    rc = es_life_in_view(&active, stream, UINT64_MAX, &life, err);
+    rc = es_tombstones_in_view(&active, stream, UINT64_MAX, &life, err);
     l->found = rc == 0 && !life.closed && l->event.version >= life.deleted_before;
     return rc;
 }
@@ -334,9 +334,9 @@ int es_find_anywhere(esdb *db, esdb_batch *b, const struct fmt_mark *tail, struc
 
 bool es_find_settled(esdb *db, esdb_batch *b, struct esdb_receipt *out) {
     struct search s = {.db = db, .batch = b, .count = esdb_batch_count(b), .out = out};
-    struct es_visible visible;
+    struct es_horizon visible;
     b->none_below = 0;
-    if (s.count == 0 || es_check_poison(db, NULL) < 0 || es_visible(db, &visible, NULL) < 0 ||
+    if (s.count == 0 || es_check_poison(db, NULL) < 0 || es_horizon(db, &visible, NULL) < 0 ||
         visible.lost_segment != 0 || refuse_twins(b, true, false, NULL) < 0)
         return 0;
     int rc = begin_search(&s, NULL);

@@ -60,7 +60,7 @@ void esdb_close(esdb *db) {
     if (db->schemas)
         db->close_schemas(db->schemas);
     es_directory_close(db->directory);
-    es_known_release(db);
+    es_version_cache_release(db);
     es_combine_leave(db);
     es_live_close(db);
     es_segments_close(db);

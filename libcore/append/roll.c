@@ -58,7 +58,7 @@ static bool has_index(const esdb *db, uint64_t segment) {
 /* Returns whether an open segment must stay open: the active one, the one closed just before it, the one in which an
  * import began, and those with an index that is only in memory so far. */
 static bool is_needed(esdb *db, const struct es_segment *s) {
-    return s->name >= db->sealed_until || (db->known && s->name == es_known_base(db)->segment) ||
+    return s->name >= db->sealed_until || (db->known && s->name == es_version_cache_base(db)->segment) ||
            (s->has_index && s->index.image.at && !has_index(db, s->name));
 }
 
@@ -133,9 +133,9 @@ static int roll_now(esdb *db, struct es_tail *tail, struct esdb_error *err) {
 
 int es_await_visible(esdb *db, uint64_t index, struct esdb_error *err) {
     uint64_t deadline = es_monotonic_ms() + (uint64_t)db->lock_timeout_ms;
-    struct es_visible visible = {0};
+    struct es_horizon visible = {0};
     int rc;
-    while ((rc = es_visible(db, &visible, err)) == 0 && visible.index < index) {
+    while ((rc = es_horizon(db, &visible, err)) == 0 && visible.index < index) {
         if (es_monotonic_ms() > deadline)
             return es_fail(err, ESDB_EUNAVAILABLE, "%s: this node is behind the leader; try again", db->path);
         es_sleep_ms(POLL_MS);

@@ -37,7 +37,7 @@ static int tally_table(void *context, const char *name) {
     return 0;
 }
 
-static int first_epoch(esdb *db, const struct es_visible *v, uint64_t *out, struct esdb_error *err) {
+static int first_epoch(esdb *db, const struct es_horizon *v, uint64_t *out, struct esdb_error *err) {
     uint64_t *names;
     size_t count;
     struct es_view view;
@@ -55,7 +55,7 @@ static int first_epoch(esdb *db, const struct es_visible *v, uint64_t *out, stru
 /* Counts a compressed segment. Segments that cannot be opened are reported by verification. */
 static void tally_compressed(esdb *db, uint64_t name, struct esdb_stat *out) {
     struct es_segment *seg;
-    if (es_segment_open(db, name, &seg, NULL) < 0 || !seg->is_packed)
+    if (es_segment_open(db, name, &seg, NULL) < 0 || !seg->is_compressed)
         return;
     out->compressed++;
     out->compressed_used += seg->file_size;
@@ -63,7 +63,7 @@ static void tally_compressed(esdb *db, uint64_t name, struct esdb_stat *out) {
 }
 
 /* Adds up the bytes of headers and frames: whole files before the active segment, and its visible part. */
-static int used(esdb *db, const struct es_visible *v, struct esdb_stat *out, struct esdb_error *err) {
+static int used(esdb *db, const struct es_horizon *v, struct esdb_stat *out, struct esdb_error *err) {
     uint64_t *names;
     size_t count;
     int rc = es_segment_list(db, &names, &count, err);
@@ -85,13 +85,13 @@ static int used(esdb *db, const struct es_visible *v, struct esdb_stat *out, str
 }
 
 int esdb_stat(esdb *db, struct esdb_stat *out, struct esdb_error *err) {
-    struct es_visible v;
+    struct es_horizon v;
     struct esdb_error poison = {0};
     struct esdb_stat s = {
         .incarnation = db->settings.incarnation, .created_us = db->settings.created_us, .settings = db->settings.user};
     memcpy(s.store_id, db->settings.user.store_id, sizeof s.store_id);
     s.head = es_head_state(db);
-    int rc = es_visible(db, &v, err);
+    int rc = es_horizon(db, &v, err);
     if (rc < 0)
         return rc;
     s.committed = s.synced = s.appended = v.index;

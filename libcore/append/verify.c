@@ -36,7 +36,7 @@ struct check {
     const struct esdb_verify_options *o;
     struct esdb_verify_result r;
     struct versions versions;
-    struct es_visible visible;
+    struct es_horizon visible;
     uint64_t total, told;
     struct fmt_walk walk;   /* over the current segment */
     struct es_reader bytes; /* of the current segment */
@@ -112,9 +112,10 @@ static int slot_of(struct versions *v, uint64_t hash, uint64_t **out) {
 
 /* Records the first version of a restored stream, which an event before it in the same frame contains. */
 static int note_beginning(struct check *c, const struct fmt_event *e) {
-    struct fmt_life l;
+    struct fmt_tombstone l;
     uint64_t *next;
-    if (e->stream_id.at[0] != '$' || !fmt_is_meta(e->stream_id) || !fmt_life_decode(e, &l) || l.truncated_before == 0)
+    if (e->stream_id.at[0] != '$' || !fmt_is_meta(e->stream_id) || !fmt_tombstone_decode(e, &l) ||
+        l.truncated_before == 0)
         return 0;
     const char *name = e->stream_id.at + FMT_META_PREFIX_LEN;
     if (slot_of(&c->versions, fmt_checksum(name, e->stream_id.len - FMT_META_PREFIX_LEN), &next) < 0)
@@ -255,7 +256,7 @@ static int check_frame(struct check *c, const char *path, const struct fmt_frame
  * because a writer may close and truncate the segment meanwhile. */
 static bool is_left_over(const struct check *c) {
     unsigned char before[FMT_FRAME_HEADER_SIZE], after[sizeof before];
-    if (c->seg->is_packed) /* no process writes to it */
+    if (c->seg->is_compressed) /* no process writes to it */
         return false;
     int fd = es_segment_descriptor(c->db, c->seg, NULL);
     ssize_t n = fd < 0 ? fd : es_pread(fd, before, sizeof before, c->walk.offset);
@@ -314,24 +315,24 @@ static int check_join(struct check *c, const char *path) {
 /* Checks each block of a compressed segment, and its table. Offsets are those in the file; the text has the lost
  * offsets of the segment, which are those of its frames. */
 static int check_blocks(struct check *c, const char *path) {
-    const struct es_packed *p = &c->seg->packed;
+    const struct es_compressed *p = &c->seg->packed;
     const struct fmt_segment *s = &p->header;
     struct es_block_memory *memory = es_block_memory_of(c->db);
     int rc = memory ? 0 : -ENOMEM;
-    for (uint32_t i = 0; rc == 0 && i < fmt_packed_count(s); i++) {
-        struct fmt_packed_block b = {0};
+    for (uint32_t i = 0; rc == 0 && i < fmt_compressed_count(s); i++) {
+        struct fmt_compressed_block b = {0};
         uint64_t from = (uint64_t)i * s->block_size, to = from + s->block_size;
-        const char *wrong = es_packed_check(p, memory, i);
+        const char *wrong = es_compressed_check(p, memory, i);
         if (!wrong)
             continue;
-        bool placed = fmt_packed_entry(s, p->map, p->map_len, i, &b) && b.offset >= s->header_len &&
+        bool placed = fmt_compressed_entry(s, p->map, p->map_len, i, &b) && b.offset >= s->header_len &&
                       fmt_inside(b.offset, b.stored_len, p->map_len);
         to = to < s->content_size ? to : s->content_size;
-        rc = find(c, ESDB_FINDING_DAMAGE, path, placed ? b.offset : s->table_offset + i * FMT_PACKED_ENTRY_SIZE,
+        rc = find(c, ESDB_FINDING_DAMAGE, path, placed ? b.offset : s->table_offset + i * FMT_COMPRESSED_ENTRY_SIZE,
                   "compressed block %u, %u bytes: %s; offsets %llu to %llu of the segment are lost", i,
                   placed ? b.stored_len : 0, wrong, (unsigned long long)from, (unsigned long long)to - 1);
     }
-    const char *wrong = fmt_packed_table_check(s, p->map, p->map_len);
+    const char *wrong = fmt_compressed_table_check(s, p->map, p->map_len);
     return rc == 0 && wrong ? find(c, ESDB_FINDING_DAMAGE, path, s->table_offset, "%s", wrong) : rc;
 }
 
@@ -340,7 +341,7 @@ static int check_segment(struct check *c, uint64_t name) {
     char path[ES_NAME_SIZE];
     es_segment_path(name, ES_NAME_LOG, path);
     int rc = es_segment_open(c->db, name, &c->seg, &err);
-    if (rc == 0 && c->seg->is_packed)
+    if (rc == 0 && c->seg->is_compressed)
         rc = es_segment_map(c->db, c->seg, &err);
     if (rc < 0 && rc != ESDB_ECORRUPT && rc != ESDB_EDENIED)
         return es_fail(c->err, rc, "%s", err.text);
@@ -357,7 +358,7 @@ static int check_segment(struct check *c, uint64_t name) {
         rc = es_examine_tail(c->db, c->seg, &c->end, &c->proof, c->err);
     if (rc == 0)
         rc = check_join(c, path);
-    if (rc == 0 && c->seg->is_packed)
+    if (rc == 0 && c->seg->is_compressed)
         rc = check_blocks(c, path);
     if (rc == 0 && (rc = es_segment_read_walk(c->seg, &c->bytes, &c->walk)) < 0)
         es_fail(c->err, rc, "%s", c->db->path);
@@ -421,7 +422,7 @@ static int check_index(struct check *c, uint64_t name) {
 static int check_directory(struct check *c, uint64_t active) {
     struct es_directory *d;
     struct esdb_error err = {0};
-    int rc = es_directory_fresh(c->db, active, &d, c->err);
+    int rc = es_directory_active(c->db, active, &d, c->err);
     if (rc < 0)
         return rc;
     rc = es_directory_verify(d, &err);
@@ -460,7 +461,7 @@ static int add_size(struct check *c, uint64_t name) {
 static int run(struct check *c, struct esdb_error *err) {
     uint64_t *names;
     size_t count;
-    int rc = es_visible(c->db, &c->visible, err);
+    int rc = es_horizon(c->db, &c->visible, err);
     if (rc == 0)
         rc = es_segment_list(c->db, &names, &count, err);
     if (rc < 0)

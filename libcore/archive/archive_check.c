@@ -33,7 +33,7 @@ static size_t first_entry(const struct check *c, struct esdb_text stream) {
 
 /* Returns the first version at or after `version` that was not erased. */
 static uint64_t skip_erased(struct esdb_text erased, uint64_t version) {
-    for (uint64_t from, to; erased.len > 0 && fmt_life_next_erased(&erased, &from, &to);)
+    for (uint64_t from, to; erased.len > 0 && fmt_tombstone_next_erased(&erased, &from, &to);)
         if (from <= version && version <= to)
             version = to + 1;
     return version;
@@ -79,7 +79,7 @@ static uint64_t larger(uint64_t a, uint64_t b) {
 
 static int check_removal(void *context, const struct es_removal *r, struct esdb_error *err) {
     struct check *c = context;
-    struct es_stream_life then, now;
+    struct es_stream_tombstones then, now;
     if (!r->archived)
         return 0;
     int rc = c->listed ? 0 : es_archive_entries(c->a, NULL, NULL, &c->entries, &c->count, err);
@@ -87,9 +87,9 @@ static int check_removal(void *context, const struct es_removal *r, struct esdb_
         rc = es_archive_deletions(c->a->db, &c->deletions, err);
     c->listed = true;
     if (rc == 0)
-        rc = es_life_of(c->a->db, r->stream, c->q->as_of < UINT64_MAX ? c->q->as_of + 1 : UINT64_MAX, &then, err);
+        rc = es_tombstones_of(c->a->db, r->stream, c->q->as_of < UINT64_MAX ? c->q->as_of + 1 : UINT64_MAX, &then, err);
     if (rc == 0) /* after listing, since an erasure is recorded before it changes a key */
-        rc = es_life_of(c->a->db, r->stream, UINT64_MAX, &now, err);
+        rc = es_tombstones_of(c->a->db, r->stream, UINT64_MAX, &now, err);
     if (rc < 0 || now.closed)
         return rc;
     uint64_t hidden = larger(then.deleted_before, then.archived_from);

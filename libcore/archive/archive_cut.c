@@ -19,7 +19,7 @@ static int next_event(esdb_cursor *c, struct esdb_text erased, struct esdb_event
     int rc;
     do
         rc = esdb_cursor_next(c, e, err);
-    while (rc == 0 && es_life_in_ranges(erased, e->version));
+    while (rc == 0 && es_tombstones_in_ranges(erased, e->version));
     return rc;
 }
 
@@ -85,9 +85,9 @@ static int cut_range(esdb_archive *a, struct esdb_text stream, uint64_t from, ui
 /* Archives versions before `from` that were deleted but not truncated, because undeleting the stream would show
  * them. */
 static int cut_deleted(esdb_archive *a, struct esdb_text stream, uint64_t from, struct esdb_error *err) {
-    struct es_stream_life life;
+    struct es_stream_tombstones life;
     struct es_buffer erased = {0}; /* a copy: life.erased points into the log */
-    int rc = es_life_of(a->db, stream, UINT64_MAX, &life, err);
+    int rc = es_tombstones_of(a->db, stream, UINT64_MAX, &life, err);
     if (rc < 0 || life.truncated_before >= from)
         return rc;
     if (es_buffer_add(&erased, life.erased.at, life.erased.len) < 0)
@@ -215,10 +215,10 @@ static int decide(struct erasing *x, const struct es_archive_entry *entry, const
                   struct esdb_error *err) {
     esdb *db = x->a->db;
     struct esdb_text stream = {entry->stream, entry->stream_len};
-    struct es_stream_life life;
+    struct es_stream_tombstones life;
     if (memcmp(m->store_id, db->settings.user.store_id, sizeof m->store_id) != 0)
         return 0;
-    int rc = es_life_of(db, stream, UINT64_MAX, &life, err);
+    int rc = es_tombstones_of(db, stream, UINT64_MAX, &life, err);
     size_t count;
     const struct found *f = found(x, &count);
     for (size_t i = 0; rc == 0 && i < count; i++) {
@@ -304,15 +304,16 @@ int esdb_archive_erase(esdb_archive *a, struct esdb_text event_id, struct esdb_t
 
 /* ---- recorded erasures and permanent deletions ---- */
 
-static bool is_closed(const struct es_life *l, struct esdb_text stream) {
-    struct es_stream_life life;
+static bool is_closed(const struct es_tombstones *l, struct esdb_text stream) {
+    struct es_stream_tombstones life;
     char name[FMT_CLOSED_LEN];
-    es_life_find(l, stream, &life);
-    size_t len = fmt_life_closed_name(stream, name);
-    return life.closed || es_life_knows(l, (struct esdb_text){name + FMT_META_PREFIX_LEN, len - FMT_META_PREFIX_LEN});
+    es_tombstones_find(l, stream, &life);
+    size_t len = fmt_tombstone_closed_name(stream, name);
+    return life.closed ||
+           es_tombstones_knows(l, (struct esdb_text){name + FMT_META_PREFIX_LEN, len - FMT_META_PREFIX_LEN});
 }
 
-static bool has_erasures(const struct es_life *l) {
+static bool has_erasures(const struct es_tombstones *l) {
     for (size_t i = 0; i < l->slots; i++)
         if (l->slot[i].name_len && (l->slot[i].first_version == UINT64_MAX || l->slot[i].erased > 0))
             return true;
@@ -332,14 +333,14 @@ static int forget_one(esdb_archive *a, const char *key, bool *gone, struct esdb_
 }
 
 /* Completes erasures that did not reach an archive: they were interrupted, or made on another node. */
-static int erase_recorded(esdb_archive *a, const struct es_life *life, const struct es_archive_entry *entry,
+static int erase_recorded(esdb_archive *a, const struct es_tombstones *life, const struct es_archive_entry *entry,
                           struct esdb_error *err) {
     const struct esdb_text stream = {entry->stream, entry->stream_len};
     uint64_t erased = 0;
     struct erasing x = {.a = a, .ids = &(struct wanted){.count = &erased}};
     size_t count;
     bool overlaps = false;
-    for (const struct es_version_range *r = es_life_ranges(life, stream, &count); count-- > 0; r++)
+    for (const struct es_version_range *r = es_tombstones_ranges(life, stream, &count); count-- > 0; r++)
         overlaps |= r->from <= entry->to && r->to >= entry->from;
     int rc = overlaps ? es_erased_events(a->db, stream, &x.recorded, err) : 0;
     if (rc == 0 && overlaps)
@@ -351,11 +352,11 @@ static int erase_recorded(esdb_archive *a, const struct es_life *life, const str
 }
 
 int esdb_archive_forget(esdb_archive *a, uint64_t *count, struct esdb_error *err) {
-    struct es_life *life = NULL;
+    struct es_tombstones *life = NULL;
     struct es_archive_entry *list = NULL;
     size_t n = 0;
     *count = 0;
-    int first = 0, rc = es_life_open(a->db, UINT64_MAX, &life, err);
+    int first = 0, rc = es_tombstones_open(a->db, UINT64_MAX, &life, err);
     if (rc == 0 && has_erasures(life))
         rc = es_archive_entries(a, NULL, NULL, &list, &n, err);
     for (size_t i = 0; rc == 0 && i < n; i++) { /* an unreadable archive does not prevent deleting the others */
@@ -372,6 +373,6 @@ int esdb_archive_forget(esdb_archive *a, uint64_t *count, struct esdb_error *err
         }
     }
     free(list);
-    es_life_close(life);
+    es_tombstones_close(life);
     return rc < 0 ? rc : first;
 }

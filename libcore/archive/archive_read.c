@@ -135,7 +135,7 @@ struct esdb_archive_cursor {
     struct es_stream_filter streams;
     struct es_filter filter;
     struct es_select select;
-    struct es_stream_life
+    struct es_stream_tombstones
         life;               /* of the stream whose archive is being read; used to skip events that were erased since */
     uint64_t first_version; /* of that stream: older events were already hidden at as_of */
     struct es_buffer origins; /* of the store */
@@ -159,7 +159,7 @@ static int take(void *context, const struct esdb_event *e, struct esdb_text line
     if (e->position < q->from_position || e->position > q->to_position || e->position > q->as_of ||
         e->version < q->from_version || e->version > q->to_version || e->epoch_us < q->since_us ||
         e->epoch_us > q->until_us || e->version < c->first_version || c->life.closed ||
-        es_life_in_ranges(c->life.erased, e->version) ||
+        es_tombstones_in_ranges(c->life.erased, e->version) ||
         es_origin_is_erased(&c->origins, c->origin, e->version, e->epoch_us))
         return 0;
     enum es_verdict verdict = es_filter_judge(&c->filter, e);
@@ -177,13 +177,13 @@ static int take(void *context, const struct esdb_event *e, struct esdb_text line
 
 /* Determines which versions of a stream are shown. */
 static int look_at_life(esdb_archive_cursor *c, esdb *db, struct esdb_text stream, struct esdb_error *err) {
-    struct es_stream_life then;
-    int rc = es_life_of(db, stream, UINT64_MAX, &c->life, err);
+    struct es_stream_tombstones then;
+    int rc = es_tombstones_of(db, stream, UINT64_MAX, &c->life, err);
     c->first_version = 0;
     c->origin = es_origin_name(db->settings.user.store_id, stream);
     if (rc < 0 || !(c->q.flags & ESDB_AS_SHOWN))
         return rc;
-    rc = es_life_of(db, stream, c->q.as_of < UINT64_MAX ? c->q.as_of + 1 : UINT64_MAX, &then, err);
+    rc = es_tombstones_of(db, stream, c->q.as_of < UINT64_MAX ? c->q.as_of + 1 : UINT64_MAX, &then, err);
     if (rc == 0)
         c->first_version = then.deleted_before > then.archived_from ? then.deleted_before : then.archived_from;
     return rc;
@@ -192,8 +192,8 @@ static int look_at_life(esdb_archive_cursor *c, esdb *db, struct esdb_text strea
 bool es_archive_diverges(esdb *db, const struct es_archive_manifest *m) {
     const struct es_settings *s = &db->settings;
     struct es_frame_at at = {.frame = {.incarnation = 0}};
-    struct es_visible v;
-    if (es_visible(db, &v, NULL) < 0)
+    struct es_horizon v;
+    if (es_horizon(db, &v, NULL) < 0)
         return false;
     if (m->last_position >= v.end_position)
         return !s->replicated; /* a node may lag behind */

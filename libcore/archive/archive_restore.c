@@ -45,9 +45,9 @@ struct restoring {
     struct es_buffer places;
     struct es_archive_manifest m;
     bool own;            /* the archive is of this store: */
-    int64_t source_meta; /* then es_stream_life.meta_version of its stream when erased events were marked */
+    int64_t source_meta; /* then es_stream_tombstones.meta_version of its stream when erased events were marked */
     int64_t last;        /* newest version of the stream in the store; -1: it never existed */
-    struct es_stream_life life;
+    struct es_stream_tombstones life;
     struct es_buffer erased; /* ranges, including those of the store */
     struct es_buffer line, room;
     esdb_batch *batch;
@@ -111,19 +111,19 @@ static int mark_erased_copies(struct restoring *r, esdb *by, struct esdb_error *
 
 /* Marks the events that `by` has erased. */
 static int mark_erased(struct restoring *r, esdb *by, struct esdb_error *err) {
-    struct es_stream_life life;
+    struct es_stream_tombstones life;
     struct place *p = (struct place *)(void *)r->places.at;
     struct esdb_text source = {r->m.stream, r->m.stream_len};
     bool own = memcmp(r->m.store_id, by->settings.user.store_id, sizeof r->m.store_id) == 0;
     int rc = mark_erased_copies(r, by, err);
     if (rc == 0)
-        rc = es_life_of(by, source, UINT64_MAX, &life, err);
+        rc = es_tombstones_of(by, source, UINT64_MAX, &life, err);
     if (rc == 0 && own && life.closed)
         return es_fail_stream(err, ESDB_ECONFLICT, source, "was permanently deleted; its events cannot be restored");
     struct es_buffer events = {0};
     bool any = rc == 0 && life.erased.len > 0;
     for (size_t i = 0; any && i < place_count(r); i++)
-        p[i].marked = es_life_in_ranges(life.erased, p[i].version);
+        p[i].marked = es_tombstones_in_ranges(life.erased, p[i].version);
     if (any)
         rc = es_erased_events(by, source, &events, err);
     for (size_t i = 0; rc == 0 && any && i < place_count(r); i++)
@@ -138,23 +138,23 @@ static int mark_erased(struct restoring *r, esdb *by, struct esdb_error *err) {
 
 /* Marks the events erased by the store itself and by another one, all of whose erasures must be readable. */
 static int mark_all_erased(struct restoring *r, esdb *erasures, struct esdb_error *err) {
-    struct es_visible all;
+    struct es_horizon all;
     int rc = mark_erased(r, r->db, err);
     if (rc < 0 || !erasures)
         return rc;
     if (memcmp(r->m.store_id, erasures->settings.user.store_id, sizeof r->m.store_id) != 0)
         return es_fail(err, ESDB_EUSAGE, "%s: is not the store that wrote the archive", erasures->path);
-    rc = es_visible_all(erasures, &all, err);
+    rc = es_horizon_all(erasures, &all, err);
     return rc == 0 ? mark_erased(r, erasures, err) : rc;
 }
 
 /* ---- checking the order ---- */
 
 static int look(struct restoring *r, struct esdb_error *err) {
-    struct es_visible vis;
+    struct es_horizon vis;
     struct es_view active;
     uint64_t version = 0;
-    int rc = es_visible(r->db, &vis, err);
+    int rc = es_horizon(r->db, &vis, err);
     if (rc == 0)
         rc = es_view_open(r->db, vis.segment, vis.end_position, &active, err);
     if (rc == 0)
@@ -163,7 +163,7 @@ static int look(struct restoring *r, struct esdb_error *err) {
     r->erased.len = 0;
     if (rc != 0 && rc != ESDB_ENOTFOUND)
         return rc;
-    rc = es_life_in_view(&active, r->stream, vis.end_position, &r->life, err);
+    rc = es_tombstones_in_view(&active, r->stream, vis.end_position, &r->life, err);
     return rc == 0 && es_buffer_add(&r->erased, r->life.erased.at, r->life.erased.len) < 0
                ? es_fail(err, -ENOMEM, "%s", r->db->path)
                : rc;
@@ -207,7 +207,7 @@ static int erase_restored(struct restoring *r, bool *changed, struct esdb_error 
     for (size_t i = 0; rc == 0 && i < place_count(r) && (int64_t)place_at(r, i)->version <= r->last; i++) {
         uint64_t version = place_at(r, i)->version;
         bool there = false;
-        if (place_at(r, i)->erased && version >= r->life.first_version && !es_life_in_ranges(erased, version))
+        if (place_at(r, i)->erased && version >= r->life.first_version && !es_tombstones_in_ranges(erased, version))
             rc = is_restored(r, i, &there, err);
         if (rc == 0 && there)
             rc = es_version_erase(r->db, r->stream, version, 0, (struct esdb_text){"restored", 8}, err);
@@ -319,19 +319,19 @@ static int add_range(struct restoring *r, uint64_t from, uint64_t to) {
 /* Adds the event of "$meta:STREAM" that applies from this frame on. */
 static int add_life(struct restoring *r, uint64_t epoch_us, struct esdb_error *err) {
     char name[FMT_STREAM_NAME_MAX];
-    struct fmt_life life = {.kind = r->erased.len ? FMT_LIFE_ERASED : FMT_LIFE_TRUNCATED,
-                            .deleted_before = r->life.deleted_before,
-                            .truncated_before = r->life.truncated_before,
-                            .erased = {(const char *)r->erased.at, r->erased.len},
-                            .archived_from = r->life.archived_from};
-    const char *type = fmt_life_type(life.kind);
+    struct fmt_tombstone life = {.kind = r->erased.len ? FMT_TOMBSTONE_ERASED : FMT_TOMBSTONE_TRUNCATED,
+                                 .deleted_before = r->life.deleted_before,
+                                 .truncated_before = r->life.truncated_before,
+                                 .erased = {(const char *)r->erased.at, r->erased.len},
+                                 .archived_from = r->life.archived_from};
+    const char *type = fmt_tombstone_type(life.kind);
     struct esdb_text meta = {name, FMT_META_PREFIX_LEN + r->stream.len};
     struct es_buffer data = {0};
     memcpy(name, FMT_META_PREFIX, FMT_META_PREFIX_LEN);
     memcpy(name + FMT_META_PREFIX_LEN, r->stream.at, r->stream.len);
-    if (es_buffer_reserve(&data, FMT_LIFE_ROOM + r->erased.len) < 0)
+    if (es_buffer_reserve(&data, FMT_TOMBSTONE_ROOM + r->erased.len) < 0)
         return es_fail(err, -ENOMEM, "%s", r->db->path);
-    data.len = fmt_life_encode(&life, (char *)data.at);
+    data.len = fmt_tombstone_encode(&life, (char *)data.at);
     struct esdb_new_event e = {.stream_id = meta,
                                .event_type = {type, strlen(type)},
                                .data = {(const char *)data.at, data.len},

@@ -1,6 +1,6 @@
 /* A backup is made in these steps:
  *
- *   committed end       es_visible: the copy ends there, even if events are appended meanwhile
+ *   committed end       es_horizon: the copy ends there, even if events are appended meanwhile
  *   target              new, or an earlier backup, every frame of which must be in this log
  *   sealed segments     taken from the earlier backup if the store's file has not changed since; otherwise from the
  *                       store, and then read and checked. Each backup also rereads some of the kept ones, in rotation,
@@ -31,7 +31,7 @@ struct backup {
     esdb *db;
     const struct esdb_backup_options *o;
     struct esdb_backup_result r;
-    struct es_visible visible;
+    struct es_horizon visible;
     struct es_backup_start start;
     uint64_t *names; /* segments up to the visible end; owned */
     size_t count;
@@ -359,7 +359,7 @@ static int attempt(esdb *db, const char *target, const struct esdb_backup_option
                    bool *overtaken, struct esdb_error *err) {
     struct backup b = {.db = db, .o = o, .err = err, .log = -1, .tables = -1, .old = -1, .old_log = -1};
     b.start.clock_us = es_clock_us();
-    int rc = es_visible_all(db, &b.visible, err);
+    int rc = es_horizon_all(db, &b.visible, err);
     b.start.index = b.visible.index;
     if (rc == 0)
         rc = list_segments(&b);

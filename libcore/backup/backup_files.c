@@ -88,15 +88,15 @@ static int copy_content(esdb *db, struct es_segment *seg, int to, uint64_t size)
 int es_copy_segment(esdb *db, struct es_segment *seg, uint64_t size, int to, const char *name, int *out,
                     struct esdb_error *err) {
     struct esdb_error why = {0};
-    int from = seg->is_packed ? -ESTALE : es_segment_descriptor(db, seg, &why);
+    int from = seg->is_compressed ? -ESTALE : es_segment_descriptor(db, seg, &why);
     if (from < 0 && from != -ESTALE)
         return es_fail(err, from, "%s", why.text);
     int fd = make_file(db, to, name);
     if (fd < 0)
         return fd;
-    int rc = seg->is_packed ? copy_content(db, seg, fd, size)
-             : from < 0     ? copy_mapped(seg, fd, size)
-                            : copy_bytes(from, fd, size);
+    int rc = seg->is_compressed ? copy_content(db, seg, fd, size)
+             : from < 0         ? copy_mapped(seg, fd, size)
+                                : copy_bytes(from, fd, size);
     if (rc < 0) {
         es_close(&fd);
         es_unlinkat(to, name);
@@ -194,7 +194,7 @@ int es_check_segment(const struct fmt_segment *header, struct fmt_walk *w, uint6
 
 /* Checks the frame table of a compressed file, because valid frames do not prove it. */
 static int check_packed(const struct es_segment_file *f, const char *path, struct esdb_error *err) {
-    const char *wrong = f->memory ? fmt_packed_table_check(&f->packed.header, f->map, f->map_len) : NULL;
+    const char *wrong = f->memory ? fmt_compressed_table_check(&f->packed.header, f->map, f->map_len) : NULL;
     return wrong ? damaged(path, f->packed.header.table_offset, wrong, false, err) : 0;
 }
 

@@ -21,7 +21,7 @@ struct stream {
     const char *name;
     const struct esdb_backup_options *o;
     struct esdb_backup_result r;
-    struct es_visible visible;
+    struct es_horizon visible;
     struct es_backup_start start;
     struct es_tar tar;
     struct es_backup_manifest manifest;
@@ -64,7 +64,7 @@ static int put_segment(struct stream *s, uint64_t name) {
     es_segment_walk(seg, &w);
     w.size = (size_t)size;
     rc = es_check_segment(&seg->header, &w, name, s->db->settings.user.store_id, where, &s->start, &s->end, s->err);
-    if (seg->is_packed) { /* write it as it is, compressed */
+    if (seg->is_compressed) { /* write it as it is, compressed */
         file = seg->packed.map;
         size = seg->packed.map_len;
     }
@@ -147,7 +147,7 @@ int esdb_backup_tar(esdb *db, const char *name, int (*write)(void *context, cons
         return es_fail(err, ESDB_EUSAGE, "'%s' is not a valid directory name for the archive", name);
     s.tar = (struct es_tar){.write = write, .context = o->context};
     s.start.clock_us = es_clock_us();
-    int rc = es_visible_all(db, &s.visible, err);
+    int rc = es_horizon_all(db, &s.visible, err);
     s.start.index = s.visible.index;
     if (rc == 0)
         rc = put_all(&s);

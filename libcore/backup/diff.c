@@ -14,8 +14,8 @@
 
 struct diff {
     esdb *db[2];
-    struct es_visible visible[2];
-    struct es_life *life[2]; /* owned */
+    struct es_horizon visible[2];
+    struct es_tombstones *life[2]; /* owned */
     void (*progress)(void *context, uint64_t done, uint64_t total);
     void *context;
     struct esdb_diff_result r;
@@ -128,7 +128,7 @@ static void note(struct diff *d, uint64_t position, const char *what) {
 /* Returns whether both sides hide the event, so that it does not matter if one has removed it. */
 static bool is_hidden(const struct diff *d, const struct fmt_event *e) {
     struct esdb_text stream = {e->stream_id.at, e->stream_id.len};
-    return es_life_hides(d->life[0], stream, e->version) && es_life_hides(d->life[1], stream, e->version);
+    return es_tombstones_hides(d->life[0], stream, e->version) && es_tombstones_hides(d->life[1], stream, e->version);
 }
 
 static int compare_all_events(struct diff *d) {
@@ -170,20 +170,20 @@ int esdb_diff(esdb *a, esdb *b, void (*progress)(void *context, uint64_t done, u
     struct diff d = {.db = {a, b}, .progress = progress, .context = context, .err = err};
     int rc = 0;
     for (int i = 0; rc == 0 && i < 2; i++) {
-        rc = es_visible(d.db[i], &d.visible[i], err);
+        rc = es_horizon(d.db[i], &d.visible[i], err);
         if (rc == 0)
-            rc = es_visible_is_whole(d.db[i], &d.visible[i], err);
+            rc = es_horizon_is_whole(d.db[i], &d.visible[i], err);
         d.r.end_position[i] = d.visible[i].end_position;
     }
     if (rc == 0)
         rc = compare_segments(&d);
     for (int i = 0; rc == 0 && i < 2; i++)
-        rc = es_life_open(d.db[i], UINT64_MAX, &d.life[i], err);
+        rc = es_tombstones_open(d.db[i], UINT64_MAX, &d.life[i], err);
     d.r.equal = d.position; /* positions of removed events count as equal if both sides have removed them */
     if (rc == 0)
         rc = compare_all_events(&d);
-    es_life_close(d.life[0]);
-    es_life_close(d.life[1]);
+    es_tombstones_close(d.life[0]);
+    es_tombstones_close(d.life[1]);
     if (rc < 0)
         return rc;
     d.r.same = d.r.what == NULL;

@@ -34,7 +34,7 @@ struct restore {
     const struct esdb_restore_options *o;
     const struct esdb_verify_options *salvage; /* receives the losses; NULL: damage is an error */
     struct esdb_backup_result r;
-    struct es_visible visible;
+    struct es_horizon visible;
     uint64_t stop; /* position after the last wanted event */
     bool cuts;     /* `stop` is before the end of the backup */
     uint64_t *names;
@@ -388,7 +388,7 @@ static int choose_settings(struct restore *x) {
 static int choose_end(struct restore *x) {
     int rc = x->has_manifest ? es_manifest_load(x->from->dir, x->from->path, &x->manifest, x->err) : 0;
     if (rc == 0)
-        rc = es_visible_all(x->from, &x->visible, x->err);
+        rc = es_horizon_all(x->from, &x->visible, x->err);
     if (rc == 0 && x->has_manifest && x->visible.index != x->manifest.end_index)
         rc = es_fail_at(x->err, ESDB_ECORRUPT, "log", 0, "%s: ends with frame %llu, but its manifest says %llu",
                         x->from->path, (unsigned long long)x->visible.index, (unsigned long long)x->manifest.end_index);

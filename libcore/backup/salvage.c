@@ -62,8 +62,8 @@ struct pass {
 
 struct salvage {
     esdb *from;
-    struct es_life *life;      /* owned; NULL: unknown */
-    struct es_visible visible; /* where to stop; segment UNKNOWN: at the end of the files */
+    struct es_tombstones *life; /* owned; NULL: unknown */
+    struct es_horizon visible;  /* where to stop; segment UNKNOWN: at the end of the files */
     struct pass pass;
     struct es_salvage_writer *writer; /* NULL in the first pass */
     struct es_buffer losses;          /* struct loss */
@@ -101,11 +101,11 @@ static int add_need(struct salvage *s, const struct stream *stream, uint64_t bef
     struct versions need = {(uint32_t)(stream - ITEMS(s->streams, struct stream)), stream->next, before, stream->gap,
                             s->pass.gaps};
     struct esdb_text name = name_of(s, need.stream);
-    struct es_stream_life life = {0};
+    struct es_stream_tombstones life = {0};
     if (need.from >= before || need.gap == need.end_gap || (name.at[0] == '$' && need.from == 0))
         return 0;
     if (s->life)
-        es_life_find(s->life, name, &life);
+        es_tombstones_find(s->life, name, &life);
     if (life.truncated_before > need.from)
         need.from = life.truncated_before;
     return life.closed || need.from >= before ? 0 : es_buffer_add(&s->needs, &need, sizeof need);
@@ -113,12 +113,13 @@ static int add_need(struct salvage *s, const struct stream *stream, uint64_t bef
 
 /* Asks the indexes, as far as they work, for streams whose newest events are lost. Their versions must not be reused. */
 static int add_last_needs(struct salvage *s) {
-    struct es_visible v = s->visible;
+    struct es_horizon v = s->visible;
     struct es_view active;
     struct esdb_text *names;
     size_t count;
     int rc = 0;
-    if ((v.segment == UNKNOWN && es_visible(s->from, &v, NULL) < 0) || es_stream_names(s->from, (struct esdb_text){"", 0}, &names, &count, NULL) < 0)
+    if ((v.segment == UNKNOWN && es_horizon(s->from, &v, NULL) < 0) ||
+        es_stream_names(s->from, (struct esdb_text){"", 0}, &names, &count, NULL) < 0)
         return 0;
     if (es_view_open(s->from, v.segment, v.end_position, &active, NULL) < 0)
         count = 0;
@@ -426,7 +427,7 @@ static int run(struct salvage *s, uint64_t known_end, struct es_salvage_writer *
                const struct esdb_verify_options *o) {
     uint64_t *names;
     size_t count;
-    bool bounded = es_visible_all(s->from, &s->visible, NULL) == 0 && s->visible.end_position >= known_end;
+    bool bounded = es_horizon_all(s->from, &s->visible, NULL) == 0 && s->visible.end_position >= known_end;
     if (bounded)
         known_end = s->visible.end_position;
     else
@@ -434,7 +435,7 @@ static int run(struct salvage *s, uint64_t known_end, struct es_salvage_writer *
     int rc = es_segment_list(s->from, &names, &count, s->err);
     if (rc < 0)
         return rc;
-    if (es_life_open(s->from, UINT64_MAX, &s->life, NULL) < 0)
+    if (es_tombstones_open(s->from, UINT64_MAX, &s->life, NULL) < 0)
         s->life = NULL;
     rc = scan_log(s, names, count, known_end);
     bool end_is_lost = !bounded && (known_end == 0 || s->pass.unreadable);
@@ -460,7 +461,7 @@ int es_salvage(esdb *from, uint64_t known_end, int log, const struct esdb_verify
     for (size_t i = 0; i < sizeof buffers / sizeof *buffers; i++)
         es_buffer_release(buffers[i]);
     es_hash_index_release(&s.by_name);
-    es_life_close(s.life);
+    es_tombstones_close(s.life);
     if (rc == -ESTALE)
         return es_fail(err, ESDB_EUNAVAILABLE, "%s: changed while it was being salvaged; try again", from->path);
     return rc < 0 ? es_fail(err, rc, "salvaging %s", from->path) : 0;

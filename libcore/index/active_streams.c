@@ -12,21 +12,21 @@
 #define NO_STREAM UINT32_MAX
 
 struct list {
-    struct es_buffer streams; /* struct es_fresh_stream; until they are sorted, key[0] is the name's offset in names */
+    struct es_buffer streams; /* struct es_active_stream; until they are sorted, key[0] is the name's offset in names */
     struct es_buffer names;
     struct esdb_error *damage;
 };
 
-static struct es_fresh_stream *stream_at(const struct list *l, size_t i) {
-    return (struct es_fresh_stream *)(void *)l->streams.at + i;
+static struct es_active_stream *stream_at(const struct list *l, size_t i) {
+    return (struct es_active_stream *)(void *)l->streams.at + i;
 }
 
 static size_t count_of(const struct list *l) {
-    return l->streams.len / sizeof(struct es_fresh_stream);
+    return l->streams.len / sizeof(struct es_active_stream);
 }
 
 static int add(struct list *l, struct esdb_text name, uint64_t first_version, uint64_t count) {
-    struct es_fresh_stream s = {{NULL, name.len}, first_version, count, {l->names.len}};
+    struct es_active_stream s = {{NULL, name.len}, first_version, count, {l->names.len}};
     int rc = es_buffer_add(&l->names, name.at, name.len);
     return rc == 0 ? es_buffer_add(&l->streams, &s, sizeof s) : rc;
 }
@@ -115,7 +115,7 @@ static int gather(struct es_view *v, struct list *l, struct esdb_error *err) {
 
 /* Compares the bytes after the common prefix of all names first, so that most comparisons need not read the names. */
 static int compare(const void *a, const void *b) {
-    const struct es_fresh_stream *x = a, *y = b;
+    const struct es_active_stream *x = a, *y = b;
     for (int i = 0; i < 2; i++)
         if (x->key[i] != y->key[i])
             return x->key[i] < y->key[i] ? -1 : 1;
@@ -129,7 +129,7 @@ static size_t common(struct esdb_text a, struct esdb_text b, size_t max) {
     return n;
 }
 
-static void set_key(struct es_fresh_stream *s, size_t skip) {
+static void set_key(struct es_active_stream *s, size_t skip) {
     uint64_t words[2] = {0};
     size_t left = s->name.len - skip;
     memcpy(words, s->name.at + skip, left < sizeof words ? left : sizeof words);
@@ -147,15 +147,15 @@ static int sort(struct list *l) {
     for (size_t i = 0; i < count; i++)
         set_key(stream_at(l, i), skip);
     if (count)
-        qsort(l->streams.at, count, sizeof(struct es_fresh_stream), compare);
+        qsort(l->streams.at, count, sizeof(struct es_active_stream), compare);
     for (size_t i = 1; i < count; i++)
         if (compare(stream_at(l, i - 1), stream_at(l, i)) == 0)
             return ESDB_ECORRUPT;
     return 0;
 }
 
-int es_fresh_streams(esdb *db, const struct es_visible *visible, struct es_fresh_stream **out, size_t *count,
-                     char **names, struct esdb_error *damage, struct esdb_error *err) {
+int es_active_streams(esdb *db, const struct es_horizon *visible, struct es_active_stream **out, size_t *count,
+                      char **names, struct esdb_error *damage, struct esdb_error *err) {
     struct es_view v;
     struct list l = {.damage = damage};
     int rc = es_view_open(db, visible->segment, visible->end_position, &v, err);
@@ -176,7 +176,7 @@ int es_fresh_streams(esdb *db, const struct es_visible *visible, struct es_fresh
         return es_fail(err, rc, "%s", db->path);
     }
     *count = count_of(&l);
-    *out = (struct es_fresh_stream *)(void *)l.streams.at;
+    *out = (struct es_active_stream *)(void *)l.streams.at;
     *names = (char *)l.names.at;
     return 0;
 }

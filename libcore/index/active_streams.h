@@ -5,7 +5,7 @@
 #include "libcore/index/segment_view.h"
 #include "libcore/log/recover.h"
 
-struct es_fresh_stream {
+struct es_active_stream {
     struct esdb_text name;
     uint64_t first_version, count;
     uint64_t key[2]; /* sort key, compared before the names */
@@ -14,7 +14,7 @@ struct es_fresh_stream {
 /* Lists the streams with events in the active segment, as far as visible, in byte order of their names. The caller
  * frees *out and *names, into which the names point; both may be NULL if there are none. Omits streams whose first
  * event there is damaged; *damage keeps the first such event. */
-int es_fresh_streams(esdb *db, const struct es_visible *visible, struct es_fresh_stream **out, size_t *count,
-                     char **names, struct esdb_error *damage, struct esdb_error *err);
+int es_active_streams(esdb *db, const struct es_horizon *visible, struct es_active_stream **out, size_t *count,
+                      char **names, struct esdb_error *damage, struct esdb_error *err);
 
 #endif

@@ -7,7 +7,7 @@
 #include "libcore/base/hash_index.h"
 #include "libcore/esdb.h"
 
-struct es_known;
+struct es_cached_stream;
 
 /* Appenders must know of schemas: schema/schema.h. */
 #define ES_SCHEMAS_STREAM "$schemas"
@@ -23,11 +23,11 @@ struct es_batch_stream {
     bool expects;
     bool begins; /* the first event of the batch must get the version `begin`; a new stream begins there */
     uint64_t begin;
-    int64_t current;        /* version before this batch, -1: none; valid while appending */
-    bool exists;            /* that version exists and was not deleted; valid while appending */
-    uint64_t next;          /* version of the next event */
-    uint32_t last;          /* newest event in the active segment: ordinal + 1; 0: none; ES_LAST_UNKNOWN */
-    struct es_known *known; /* entry in the handle's version cache, NULL: none; valid while appending */
+    int64_t current;                /* version before this batch, -1: none; valid while appending */
+    bool exists;                    /* that version exists and was not deleted; valid while appending */
+    uint64_t next;                  /* version of the next event */
+    uint32_t last;                  /* newest event in the active segment: ordinal + 1; 0: none; ES_LAST_UNKNOWN */
+    struct es_cached_stream *known; /* entry in the handle's version cache, NULL: none; valid while appending */
 };
 #define ES_LAST_UNKNOWN UINT32_MAX
 

@@ -22,11 +22,11 @@ bool es_copy_source_of(struct esdb_text stream, struct esdb_text metadata, struc
            es_copy_source_read(object, out);
 }
 
-bool es_copy_source_is_gone(const struct es_life *life, const struct es_copy_source *o) {
+bool es_copy_source_is_gone(const struct es_tombstones *life, const struct es_copy_source *o) {
     struct esdb_text stream = es_copy_source_stream(o);
     char closed[FMT_CLOSED_LEN];
-    if (es_life_first(life, stream) == UINT64_MAX || es_life_erased(life, stream, o->version))
+    if (es_tombstones_first(life, stream) == UINT64_MAX || es_tombstones_erased(life, stream, o->version))
         return true;
-    size_t len = fmt_life_closed_name(stream, closed);
-    return es_life_knows(life, (struct esdb_text){closed + FMT_META_PREFIX_LEN, len - FMT_META_PREFIX_LEN});
+    size_t len = fmt_tombstone_closed_name(stream, closed);
+    return es_tombstones_knows(life, (struct esdb_text){closed + FMT_META_PREFIX_LEN, len - FMT_META_PREFIX_LEN});
 }

@@ -60,7 +60,7 @@ static int sealed_before(esdb *db, uint64_t active, uint64_t **names, size_t *co
     return rc;
 }
 
-int es_directory_fresh(esdb *db, uint64_t active, struct es_directory **out, struct esdb_error *err) {
+int es_directory_active(esdb *db, uint64_t active, struct es_directory **out, struct esdb_error *err) {
     uint64_t *names = NULL;
     size_t count = 0;
     struct es_directory_source source = source_of(db);
@@ -106,7 +106,7 @@ int es_directory_get(esdb *db, uint64_t active, struct es_directory **out, struc
         struct es_directory *fresh;
         int rc = extend(db, active, &fresh, err);
         if (rc == ESDB_ENOTFOUND)
-            rc = es_directory_fresh(db, active, &fresh, err);
+            rc = es_directory_active(db, active, &fresh, err);
         if (rc < 0)
             return rc;
         es_directory_close(db->directory);

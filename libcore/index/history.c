@@ -66,10 +66,10 @@ static int read_frame(esdb *db, struct es_segment *seg, uint64_t offset, uint64_
 
 int es_frame_at(esdb *db, uint64_t position, struct es_frame_at *out, struct esdb_error *err) {
     struct es_segment *seg = NULL;
-    struct es_visible v;
+    struct es_horizon v;
     struct es_view view;
     uint64_t offset = 0;
-    int rc = es_visible(db, &v, err);
+    int rc = es_horizon(db, &v, err);
     bool is_recent = rc == 0 && position < v.end_position && es_segment_open(db, v.segment, &seg, NULL) == 0 &&
                      seg->header.first_position <= position;
     if (rc == 0 && !is_recent) /* listing the segments would take longer than all the rest */
@@ -137,13 +137,13 @@ static int other(const esdb *db, uint64_t position, const char *why, struct esdb
 int esdb_history_check(esdb *db, uint64_t position, const char *history, struct esdb_error *err) {
     struct history h = {{0}, 0, 0, 0};
     struct es_frame_at at;
-    struct es_visible v;
+    struct es_horizon v;
     if (history && !parse(history, &h))
         return es_fail(err, ESDB_EUSAGE, "'%s' is not a history identifier", history);
     if (history && memcmp(h.store_id, db->settings.user.store_id, sizeof h.store_id) != 0)
         return es_fail(err, ESDB_EHISTORY, "%s: position %" PRIu64 " is of another store", db->path, position);
     bool same = h.incarnation == db->settings.incarnation;
-    int rc = position > 0 ? es_visible(db, &v, err) : 0;
+    int rc = position > 0 ? es_horizon(db, &v, err) : 0;
     if (rc < 0 || position == 0)
         return rc;
     if (position > v.end_position && db->settings.replicated && (same || !history))

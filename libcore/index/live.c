@@ -42,9 +42,9 @@ struct addition {
     struct fmt_event event; /* points into the log or into a batch */
     uint64_t offset, stream_hash;
     uint32_t ordinal, frame_event;
-    uint32_t last;          /* ES_LAST_UNKNOWN, or the stream's newest event in the index: ordinal + 1; 0: none */
-    struct es_known *known; /* may be NULL */
-    uint32_t key_count;     /* FEW_KEYS + 1: more than fit here */
+    uint32_t last; /* ES_LAST_UNKNOWN, or the stream's newest event in the index: ordinal + 1; 0: none */
+    struct es_cached_stream *known; /* may be NULL */
+    uint32_t key_count;             /* FEW_KEYS + 1: more than fit here */
     uint64_t key[8];
 };
 #define FEW_KEYS 8u
@@ -197,7 +197,7 @@ static int pass_frame(esdb *db, uint32_t events, struct key_run *run, const stru
     if (rc < 0)
         return rc;
     struct es_live_extent now = {events, run->added, f->index, offset + f->frame_len, false};
-    es_known_places_pass(db, f->index);
+    es_version_cache_places_pass(db, f->index);
     return es_live_pass(&db->live, &now);
 }
 
@@ -209,7 +209,7 @@ static int see(esdb *db, const struct es_segment *seg, uint64_t end, struct addi
     if (fmt_event_decode(seg->map + next->offset, (size_t)(end - next->offset), &out->event))
         return ESDB_ECORRUPT;
     out->stream_hash = es_live_stream_hash(stream_of(out));
-    out->known = es_known_find(db, out->stream_hash, stream_of(out));
+    out->known = es_version_cache_find(db, out->stream_hash, stream_of(out));
     out->last = out->known ? out->known->last : ES_LAST_UNKNOWN;
     collect_keys(out);
     prefetch(db, out);
@@ -260,7 +260,7 @@ static int replay(esdb *db, struct es_segment *seg, const struct fmt_mark *tail,
     uint64_t offset = now->offset, frames = now->frames;
     if (frames > tail->index || offset > tail->end_offset || offset < seg->header.header_len)
         return ESDB_ECORRUPT;
-    es_known_places_at(db, frames);
+    es_version_cache_places_at(db, frames);
     while (frames < tail->index) {
         struct fmt_frame f;
         size_t bad;
@@ -353,7 +353,7 @@ static int fill(esdb *db, struct es_segment *seg, const struct fmt_mark *tail, u
     uint64_t keys = l->now.keys + more_keys;
     if (l->now.frames == tail->index && l->now.offset == tail->end_offset && l->capacity >= events &&
         l->key_capacity >= keys) {
-        es_known_places_at(db, l->now.frames);
+        es_version_cache_places_at(db, l->now.frames);
         return 0;
     }
     int rc = es_segment_map(db, seg, NULL);
@@ -395,7 +395,7 @@ int es_live_prepare(esdb *db, const struct es_tail *tail, uint32_t more_events, 
         if ((rc = es_check_last_segment(db, segment, tail->mark.index, err)) < 0)
             return rc;
         uint64_t capacity = capacity_for(db, &tail->mark, need);
-        es_known_forget_places(db);
+        es_version_cache_forget_places(db);
         rc = es_live_create(db, segment, capacity, key_capacity_for(capacity, more_keys));
         if (rc == 0)
             rc = fill(db, seg, &tail->mark, need, more_keys, &at);

@@ -47,11 +47,11 @@ static int fill(struct es_window *w, const struct es_view *v, uint64_t offset, s
 /* Reads the whole record, if its header is plausible. */
 static int fetch(struct es_window *w, const struct es_view *v, uint64_t offset) {
     const struct es_segment *seg = v->seg;
-    uint64_t room = seg->size - offset, small = w->lone && !seg->is_packed ? LONE : WINDOW;
+    uint64_t room = seg->size - offset, small = w->lone && !seg->is_compressed ? LONE : WINDOW;
     size_t have = held(w, seg->name, offset);
     if (have < FMT_EVENT_HEADER_SIZE || have < fmt_event_len(w->bytes.at + (offset - w->at))) {
         uint64_t block =
-            seg->is_packed ? seg->packed.header.block_size - offset % seg->packed.header.block_size : small;
+            seg->is_compressed ? seg->packed.header.block_size - offset % seg->packed.header.block_size : small;
         if (block < small) /* reading into the next block costs as much again */
             small = block < FMT_EVENT_HEADER_SIZE ? FMT_EVENT_HEADER_SIZE : block;
         int rc = fill(w, v, offset, (size_t)(room < small ? room : small));
@@ -75,7 +75,7 @@ int es_view_read_at(struct es_view *v, struct es_event_place place, struct es_wi
                     struct esdb_error *err) {
     uint64_t offset = (uint64_t)place.offset8 * 8;
     struct es_segment *seg = v->seg;
-    bool maps = !seg->is_packed && (seg->fd < 0 || (is_mapping_due(seg) && es_segment_map(v->db, seg, NULL) == 0));
+    bool maps = !seg->is_compressed && (seg->fd < 0 || (is_mapping_due(seg) && es_segment_map(v->db, seg, NULL) == 0));
     if (offset == ES_OFFSET_REMOVED || maps) /* if memory is too limited to map it, continue reading */
         return es_view_event_at(v, place, out, err);
     const unsigned char *at = NULL;

@@ -81,7 +81,7 @@ int es_index_is_whole(const esdb *db, struct esdb_error *err);
 int es_directory_get(esdb *db, uint64_t active, struct es_directory **out, struct esdb_error *err);
 
 /* The same, but the caller owns *out, and closes it with es_directory_close. */
-int es_directory_fresh(esdb *db, uint64_t active, struct es_directory **out, struct esdb_error *err);
+int es_directory_active(esdb *db, uint64_t active, struct es_directory **out, struct esdb_error *err);
 
 /* Performs the directory merges that are due; compaction lock held. After a failure, they are done later. */
 void es_directory_tidy(esdb *db, uint64_t active);

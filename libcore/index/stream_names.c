@@ -37,9 +37,9 @@ static int add_name(void *context, const struct es_directory_stream *s) {
 
 /* Collects the names, each as a length byte and the name, unsorted. */
 static int gather(esdb *db, struct esdb_text prefix, struct es_buffer *names, struct esdb_error *err) {
-    struct es_visible vis;
+    struct es_horizon vis;
     struct es_view active;
-    int rc = es_visible(db, &vis, err);
+    int rc = es_horizon(db, &vis, err);
     if (rc == 0)
         rc = es_view_open(db, vis.segment, vis.end_position, &active, err);
     if (rc == 0)
@@ -48,7 +48,7 @@ static int gather(esdb *db, struct esdb_text prefix, struct es_buffer *names, st
         rc = es_each_sealed_stream(db, vis.segment, prefix, add_name, names, err);
     if (rc == 0)
         rc = es_index_is_whole(db, err);
-    return rc < 0 ? rc : es_visible_is_whole(db, &vis, err);
+    return rc < 0 ? rc : es_horizon_is_whole(db, &vis, err);
 }
 
 static int compare(const void *a, const void *b) {

@@ -60,7 +60,7 @@ static int search_view(struct es_view *v, uint64_t time_us, uint64_t *out, struc
 
 /* Finds the segment that contains the first event at or after the time, if there is one: the newest that begins after
  * an older event. Skips segments with damaged headers. */
-static int find_segment(esdb *db, uint64_t time_us, const struct es_visible *vis, uint64_t *out,
+static int find_segment(esdb *db, uint64_t time_us, const struct es_horizon *vis, uint64_t *out,
                         struct esdb_error *err) {
     uint64_t *names;
     size_t count;
@@ -92,10 +92,10 @@ static int find_segment(esdb *db, uint64_t time_us, const struct es_visible *vis
 }
 
 int esdb_position_at(esdb *db, uint64_t epoch_us, uint64_t *out, struct esdb_error *err) {
-    struct es_visible vis;
+    struct es_horizon vis;
     struct es_view v;
     uint64_t name, ordinal;
-    int rc = es_visible(db, &vis, err);
+    int rc = es_horizon(db, &vis, err);
     if (rc == 0 && epoch_us > vis.last_epoch_us) {
         *out = vis.end_position;
         return 0;

@@ -1,8 +1,8 @@
 /* tombstones.h: which events of streams are hidden, as of a position, by deletions, truncations and closed names.
  * Events in "$meta:STREAM" record this (format/stream_marks.h); delete.c writes them. This state is called the life of
  * a stream. System streams have none. */
-#ifndef ES_LIFE_H
-#define ES_LIFE_H
+#ifndef ES_TOMBSTONES_H
+#define ES_TOMBSTONES_H
 
 #include "format/stream_marks.h"
 #include "libcore/base/buffer.h"
@@ -20,7 +20,7 @@ static inline bool es_is_link_stream(struct esdb_text stream) {
 /* ---- one stream ---- */
 
 /* The life of one stream. All zero, except that meta_version is -1: nothing was ever deleted. */
-struct es_stream_life {
+struct es_stream_tombstones {
     uint64_t first_version;    /* lower versions are hidden; UINT64_MAX: all are, permanently */
     uint64_t deleted_before;   /* lower versions are deleted; 0: none */
     uint64_t truncated_before; /* lower versions are truncated; 0: none */
@@ -32,25 +32,25 @@ struct es_stream_life {
 
 /* Finds the life of a stream according to the events before end_position. Returns 0; ESDB_ECORRUPT: the event that
  * records it is damaged. */
-int es_life_of(esdb *db, struct esdb_text stream, uint64_t end_position, struct es_stream_life *out,
-               struct esdb_error *err);
+int es_tombstones_of(esdb *db, struct esdb_text stream, uint64_t end_position, struct es_stream_tombstones *out,
+                     struct esdb_error *err);
 
 /* The same through the view of the active segment, whose end is a limit too; for appenders. */
-int es_life_in_view(struct es_view *active, struct esdb_text stream, uint64_t end_position, struct es_stream_life *out,
-                    struct esdb_error *err);
+int es_tombstones_in_view(struct es_view *active, struct esdb_text stream, uint64_t end_position,
+                          struct es_stream_tombstones *out, struct esdb_error *err);
 
 /* Returns whether a stream whose newest event is version `last` (-1: none) exists. A truncated stream exists even if
  * none of its events is visible. */
-static inline bool es_life_exists(const struct es_stream_life *l, int64_t last) {
+static inline bool es_tombstones_exists(const struct es_stream_tombstones *l, int64_t last) {
     return last >= 0 && !l->closed && (uint64_t)last >= l->deleted_before;
 }
 
 /* Determines whether any stream may have a life; append lock held, the view covers everything appended. Uses the head
  * page; if that does not know, searches the store and updates the head page. */
-int es_life_any(struct es_view *active, bool *any, struct esdb_error *err);
+int es_tombstones_any(struct es_view *active, bool *any, struct esdb_error *err);
 
-/* Returns whether the version is in the ranges of es_stream_life.erased. */
-bool es_life_in_ranges(struct esdb_text erased, uint64_t version);
+/* Returns whether the version is in the ranges of es_stream_tombstones.erased. */
+bool es_tombstones_in_ranges(struct esdb_text erased, uint64_t version);
 
 /* ---- all streams ---- */
 
@@ -58,18 +58,18 @@ struct es_version_range {
     uint64_t from, to; /* inclusive */
 };
 
-struct es_life_entry {
+struct es_tombstones_entry {
     uint64_t hash;
-    uint64_t first_version, deleted_before, truncated_before; /* as in struct es_stream_life */
+    uint64_t first_version, deleted_before, truncated_before; /* as in struct es_stream_tombstones */
     uint64_t meta_version;                                    /* of the event that records this */
     uint32_t name_at;
-    uint32_t erased_at, erased; /* ranges in es_life.erased: the first, how many */
+    uint32_t erased_at, erased; /* ranges in es_tombstones.erased: the first, how many */
     uint8_t name_len;           /* 0: an empty slot */
 };
 
-struct es_life {
+struct es_tombstones {
     size_t count, slots; /* slots: a power of two */
-    struct es_life_entry *slot;
+    struct es_tombstones_entry *slot;
     struct es_buffer names;
     struct es_buffer erased;  /* struct es_version_range */
     bool any;                 /* there is an event in a "$meta:" stream, whatever its contents */
@@ -79,32 +79,33 @@ struct es_life {
 /* Collects what is hidden by the events before end_position. Costs almost nothing if no stream of the store has a life.
  * Damage is not an error: it is recorded in (*out)->damage. The append lock must not be held. The caller closes
  * *out. */
-int es_life_open(esdb *db, uint64_t end_position, struct es_life **out, struct esdb_error *err);
-void es_life_close(struct es_life *l); /* NULL is allowed */
+int es_tombstones_open(esdb *db, uint64_t end_position, struct es_tombstones **out, struct esdb_error *err);
+void es_tombstones_close(struct es_tombstones *l); /* NULL is allowed */
 
 /* Called for every event of a scan: an event of a "$meta:" stream that is newer than the known ones replaces them.
  * Returns 0 or -ENOMEM. */
-int es_life_take(struct es_life *l, const struct fmt_event *e);
+int es_tombstones_take(struct es_tombstones *l, const struct fmt_event *e);
 
 /* Finds the known life of a stream, without erased versions. */
-void es_life_find(const struct es_life *l, struct esdb_text stream, struct es_stream_life *out);
+void es_tombstones_find(const struct es_tombstones *l, struct esdb_text stream, struct es_stream_tombstones *out);
 
 /* Returns whether anything is known about this name, of a stream or "$closed:HASH". */
-bool es_life_knows(const struct es_life *l, struct esdb_text name);
+bool es_tombstones_knows(const struct es_tombstones *l, struct esdb_text name);
 
 /* Returns the first visible version of the stream; UINT64_MAX: none, permanently. */
-uint64_t es_life_first(const struct es_life *l, struct esdb_text stream);
+uint64_t es_tombstones_first(const struct es_tombstones *l, struct esdb_text stream);
 
 /* Returns whether an event is hidden. Called for every event of a scan. l may be NULL. */
-bool es_life_hides_it(const struct es_life *l, struct esdb_text stream, uint64_t version);
-static inline bool es_life_hides(const struct es_life *l, struct esdb_text stream, uint64_t version) {
-    return l && l->count > 0 && es_life_hides_it(l, stream, version);
+bool es_tombstones_hides_it(const struct es_tombstones *l, struct esdb_text stream, uint64_t version);
+static inline bool es_tombstones_hides(const struct es_tombstones *l, struct esdb_text stream, uint64_t version) {
+    return l && l->count > 0 && es_tombstones_hides_it(l, stream, version);
 }
 
 /* Returns whether an event was erased; and the erased versions of a stream: *count ascending ranges in
- * es_life.erased. */
-bool es_life_erased(const struct es_life *l, struct esdb_text stream, uint64_t version);
-const struct es_version_range *es_life_ranges(const struct es_life *l, struct esdb_text stream, size_t *count);
+ * es_tombstones.erased. */
+bool es_tombstones_erased(const struct es_tombstones *l, struct esdb_text stream, uint64_t version);
+const struct es_version_range *es_tombstones_ranges(const struct es_tombstones *l, struct esdb_text stream,
+                                                    size_t *count);
 
 /* ---- bulk operations (delete.c) ---- */
 

@@ -7,8 +7,8 @@
 
 #define KNOWN_MAX 262144u /* streams; at most 32 MiB of slots */
 
-struct es_known_streams {
-    struct es_known *slot;
+struct es_version_cache {
+    struct es_cached_stream *slot;
     size_t slots, used; /* slots: a power of two */
     struct es_buffer names;
     bool holds;
@@ -19,7 +19,7 @@ struct es_known_streams {
     uint64_t indexed;    /* newest frame of its live index when `last` was valid: other processes may add to it too */
 };
 
-static void forget(struct es_known_streams *k) {
+static void forget(struct es_version_cache *k) {
     if (k->used > 0)
         memset(k->slot, 0, k->slots * sizeof *k->slot);
     k->used = 0;
@@ -27,7 +27,7 @@ static void forget(struct es_known_streams *k) {
     k->holds = false;
 }
 
-void es_known_release(esdb *db) {
+void es_version_cache_release(esdb *db) {
     if (!db->known)
         return;
     es_buffer_release(&db->known->names);
@@ -37,7 +37,7 @@ void es_known_release(esdb *db) {
 }
 
 /* Enters another segment: versions stay valid, but places do not, because no stream has an event there yet. */
-static void enter_segment(struct es_known_streams *k, uint64_t segment) {
+static void enter_segment(struct es_version_cache *k, uint64_t segment) {
     if (k->segment == segment)
         return;
     for (size_t i = 0; i < k->slots; i++)
@@ -46,25 +46,25 @@ static void enter_segment(struct es_known_streams *k, uint64_t segment) {
     k->indexed = segment - 1;
 }
 
-void es_known_forget_places(esdb *db) {
-    struct es_known_streams *k = db->known;
+void es_version_cache_forget_places(esdb *db) {
+    struct es_version_cache *k = db->known;
     for (size_t i = 0; k && i < k->slots; i++)
         k->slot[i].last = ES_LAST_UNKNOWN;
 }
 
-void es_known_places_at(esdb *db, uint64_t frames) {
+void es_version_cache_places_at(esdb *db, uint64_t frames) {
     if (db->known && db->known->indexed != frames)
-        es_known_forget_places(db);
-    es_known_places_pass(db, frames);
+        es_version_cache_forget_places(db);
+    es_version_cache_places_pass(db, frames);
 }
 
-void es_known_places_pass(esdb *db, uint64_t frames) {
+void es_version_cache_places_pass(esdb *db, uint64_t frames) {
     if (db->known)
         db->known->indexed = frames;
 }
 
-bool es_known_holds(esdb *db, const struct fmt_mark *tail) {
-    struct es_known_streams *k = db->known;
+bool es_version_cache_holds(esdb *db, const struct fmt_mark *tail) {
+    struct es_version_cache *k = db->known;
     if (!k || !k->holds)
         return false;
     if (k->index != tail->index || k->generation != es_head_generation(db)) {
@@ -75,10 +75,10 @@ bool es_known_holds(esdb *db, const struct fmt_mark *tail) {
     return true;
 }
 
-void es_known_start(esdb *db, const struct fmt_mark *tail) {
+void es_version_cache_start(esdb *db, const struct fmt_mark *tail) {
     if (!db->known && !(db->known = calloc(1, sizeof *db->known)))
         return;
-    struct es_known_streams *k = db->known;
+    struct es_version_cache *k = db->known;
     forget(k);
     k->holds = true;
     k->base = *tail;
@@ -88,12 +88,12 @@ void es_known_start(esdb *db, const struct fmt_mark *tail) {
     k->indexed = tail->index;
 }
 
-const struct fmt_mark *es_known_base(const esdb *db) {
+const struct fmt_mark *es_version_cache_base(const esdb *db) {
     return &db->known->base;
 }
 
 /* Returns the name in a slot. A long name is stored in `names`, at the offset that the slot contains. */
-static const char *name_of(const struct es_known_streams *k, const struct es_known *s) {
+static const char *name_of(const struct es_version_cache *k, const struct es_cached_stream *s) {
     size_t at;
     if (s->name_len <= ES_KNOWN_NAME_MAX)
         return s->name;
@@ -101,7 +101,7 @@ static const char *name_of(const struct es_known_streams *k, const struct es_kno
     return (const char *)k->names.at + at;
 }
 
-static struct es_known *probe(const struct es_known_streams *k, uint64_t hash, struct esdb_text name) {
+static struct es_cached_stream *probe(const struct es_version_cache *k, uint64_t hash, struct esdb_text name) {
     size_t at = hash & (k->slots - 1);
     while (k->slot[at].name_len && (k->slot[at].hash != hash || k->slot[at].name_len != name.len ||
                                     memcmp(name_of(k, &k->slot[at]), name.at, name.len) != 0))
@@ -109,22 +109,22 @@ static struct es_known *probe(const struct es_known_streams *k, uint64_t hash, s
     return &k->slot[at];
 }
 
-struct es_known *es_known_find(const esdb *db, uint64_t hash, struct esdb_text name) {
+struct es_cached_stream *es_version_cache_find(const esdb *db, uint64_t hash, struct esdb_text name) {
     if (!db->known || db->known->used == 0)
         return NULL;
-    struct es_known *found = probe(db->known, hash, name);
+    struct es_cached_stream *found = probe(db->known, hash, name);
     return found->name_len ? found : NULL;
 }
 
-void es_known_expect(const esdb *db, uint64_t hash) {
-    const struct es_known_streams *k = db->known;
+void es_version_cache_expect(const esdb *db, uint64_t hash) {
+    const struct es_version_cache *k = db->known;
     if (k && k->slots)
         __builtin_prefetch(&k->slot[hash & (k->slots - 1)], 1);
 }
 
-static bool grow(struct es_known_streams *k) {
+static bool grow(struct es_version_cache *k) {
     size_t slots = k->slots ? k->slots * 2 : 4096;
-    struct es_known *slot = calloc(slots, sizeof *slot);
+    struct es_cached_stream *slot = calloc(slots, sizeof *slot);
     if (!slot)
         return false;
     for (size_t i = 0; i < k->slots; i++) { /* all names differ, so the first free slot is the right one */
@@ -141,7 +141,7 @@ static bool grow(struct es_known_streams *k) {
 }
 
 /* `slot`: the stream's slot; NULL: unknown. */
-static bool keep(struct es_known_streams *k, const struct es_batch_stream *s, struct es_known *slot,
+static bool keep(struct es_version_cache *k, const struct es_batch_stream *s, struct es_cached_stream *slot,
                  struct esdb_text name) {
     if (!slot && k->used * 2 >= k->slots && (k->used >= KNOWN_MAX || !grow(k)))
         return false;
@@ -151,7 +151,7 @@ static bool keep(struct es_known_streams *k, const struct es_batch_stream *s, st
         size_t at = k->names.len;
         if (name.len > ES_KNOWN_NAME_MAX && es_buffer_add(&k->names, name.at, name.len) < 0)
             return false;
-        *slot = (struct es_known){.hash = s->hash, .name_len = (uint8_t)name.len};
+        *slot = (struct es_cached_stream){.hash = s->hash, .name_len = (uint8_t)name.len};
         if (name.len > ES_KNOWN_NAME_MAX)
             memcpy(slot->name, &at, sizeof at);
         else
@@ -163,8 +163,8 @@ static bool keep(struct es_known_streams *k, const struct es_batch_stream *s, st
     return true;
 }
 
-void es_known_keep(esdb *db, const esdb_batch *b, const struct fmt_mark *tail) {
-    struct es_known_streams *k = db->known;
+void es_version_cache_keep(esdb *db, const esdb_batch *b, const struct fmt_mark *tail) {
+    struct es_version_cache *k = db->known;
     if (!k || !k->holds)
         return;
     if (b->tells_life) { /* it may delete streams that are cached here */
@@ -172,7 +172,7 @@ void es_known_keep(esdb *db, const esdb_batch *b, const struct fmt_mark *tail) {
         return;
     }
     enter_segment(k, tail->segment);
-    const struct es_known *slots = k->slot; /* slots found earlier are valid until the table grows */
+    const struct es_cached_stream *slots = k->slot; /* slots found earlier are valid until the table grows */
     for (uint32_t i = 0; i < es_batch_streams(b); i++) {
         const struct es_batch_stream *s = es_batch_stream_at(b, i);
         if (!s->events && !s->exists) /* deleted, and only expected: it would be mistaken for an existing stream */

@@ -10,7 +10,7 @@
 
 #define ES_KNOWN_NAME_MAX 36u /* longer names are stored elsewhere: a slot is one cache line */
 
-struct es_known {
+struct es_cached_stream {
     uint64_t hash;
     int64_t version;
     uint32_t last;    /* in the live index, as in struct es_batch_stream */
@@ -20,35 +20,35 @@ struct es_known {
 
 /* Returns whether the cache is complete since its base, because no other process has appended; otherwise clears it.
  * Append lock held, *tail is the end of the log. */
-bool es_known_holds(esdb *db, const struct fmt_mark *tail);
+bool es_version_cache_holds(esdb *db, const struct fmt_mark *tail);
 
 /* Makes *tail the base of an empty cache; append lock held. The live index covers everything up to it. */
-void es_known_start(esdb *db, const struct fmt_mark *tail);
+void es_version_cache_start(esdb *db, const struct fmt_mark *tail);
 
-/* Returns the base. Valid while es_known_holds. */
-const struct fmt_mark *es_known_base(const esdb *db);
+/* Returns the base. Valid while es_version_cache_holds. */
+const struct fmt_mark *es_version_cache_base(const esdb *db);
 
-/* Finds a stream; NULL: not cached. Valid until the next es_known_keep. */
-struct es_known *es_known_find(const esdb *db, uint64_t hash, struct esdb_text name);
+/* Finds a stream; NULL: not cached. Valid until the next es_version_cache_keep. */
+struct es_cached_stream *es_version_cache_find(const esdb *db, uint64_t hash, struct esdb_text name);
 
 /* Prefetches the slot of a stream that will be looked up soon. */
-void es_known_expect(const esdb *db, uint64_t hash);
+void es_version_cache_expect(const esdb *db, uint64_t hash);
 
 /* Caches the streams of a batch that was written; append lock held, *tail is the new end of the log. If this is
  * impossible (memory, too many streams), clears the cache. `known` of each stream in the batch must be the result of
- * es_known_find since the last call. */
-void es_known_keep(esdb *db, const esdb_batch *b, const struct fmt_mark *tail);
+ * es_version_cache_find since the last call. */
+void es_version_cache_keep(esdb *db, const esdb_batch *b, const struct fmt_mark *tail);
 
 /* Forgets all places in the live index, because it was rebuilt. */
-void es_known_forget_places(esdb *db);
+void es_version_cache_forget_places(esdb *db);
 
 /* Append lock held, the live index contains the frames up to this one. Forgets all places in it unless this handle has
  * added the last of these frames: another process may have updated the index without an append of its own. */
-void es_known_places_at(esdb *db, uint64_t frames);
+void es_version_cache_places_at(esdb *db, uint64_t frames);
 
 /* Records that this handle has added the frames up to this one. */
-void es_known_places_pass(esdb *db, uint64_t frames);
+void es_version_cache_places_pass(esdb *db, uint64_t frames);
 
-void es_known_release(esdb *db);
+void es_version_cache_release(esdb *db);
 
 #endif

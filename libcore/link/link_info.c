@@ -115,11 +115,11 @@ int esdb_link_lag(const esdb_link *l, uint64_t *events, uint64_t *epoch_us, stru
 
 int esdb_link_skipped(const esdb_link *l, void (*fn)(void *context, struct esdb_text json), void *context,
                       struct esdb_error *err) {
-    struct es_life *life;
+    struct es_tombstones *life;
     struct esdb_query q;
     struct esdb_event e;
     esdb_cursor *c = NULL;
-    int rc = es_life_open(l->db, UINT64_MAX, &life, err);
+    int rc = es_tombstones_open(l->db, UINT64_MAX, &life, err);
     if (rc < 0)
         return rc;
     stream_query(l, ES_LINK_SKIPS, l->record.first_skip, &q);
@@ -128,6 +128,6 @@ int esdb_link_skipped(const esdb_link *l, void (*fn)(void *context, struct esdb_
         if (e.data.at && !e.binary && !es_parked_is_stale(life, e.data))
             fn(context, e.data);
     esdb_cursor_close(c);
-    es_life_close(life);
+    es_tombstones_close(life);
     return rc == ESDB_END ? 0 : rc;
 }

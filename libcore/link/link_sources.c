@@ -130,10 +130,11 @@ int es_link_check_sources(const esdb_link *l, const struct esdb_query *q, struct
 
 /* The versions below `before` are truncated. They all precede `start` if that was so then already, or if the log shows
  * where the last of them, or the next one, was. */
-static bool lacks(esdb *db, const struct es_life *then, struct esdb_text stream, uint64_t before, uint64_t start) {
-    struct es_stream_life life;
+static bool lacks(esdb *db, const struct es_tombstones *then, struct esdb_text stream, uint64_t before,
+                  uint64_t start) {
+    struct es_stream_tombstones life;
     struct es_event_trace trace;
-    es_life_find(then, stream, &life);
+    es_tombstones_find(then, stream, &life);
     if (life.truncated_before >= before)
         return false;
     if (es_stream_trace(db, stream, before - 1, &trace, NULL) == 0)
@@ -142,16 +143,16 @@ static bool lacks(esdb *db, const struct es_life *then, struct esdb_text stream,
 }
 
 int es_link_lacks_history(esdb *db, const struct esdb_query *q, uint64_t start, struct esdb_error *err) {
-    struct es_life *now = NULL, *then = NULL;
+    struct es_tombstones *now = NULL, *then = NULL;
     struct es_stream_filter f;
     int rc = es_stream_filter_init(&f, q, err);
     if (rc < 0)
         return rc;
-    rc = es_life_open(db, UINT64_MAX, &now, err);
+    rc = es_tombstones_open(db, UINT64_MAX, &now, err);
     if (rc == 0)
-        rc = es_life_open(db, start, &then, err);
+        rc = es_tombstones_open(db, start, &then, err);
     for (size_t i = 0; rc == 0 && i < now->slots; i++) {
-        const struct es_life_entry *e = &now->slot[i];
+        const struct es_tombstones_entry *e = &now->slot[i];
         if (!e->name_len || e->first_version == UINT64_MAX)
             continue;
         struct esdb_text stream = {(const char *)now->names.at + e->name_at, e->name_len};
@@ -162,8 +163,8 @@ int es_link_lacks_history(esdb *db, const struct esdb_query *q, uint64_t start, 
             snprintf(err->text, sizeof err->text, "%.*s was truncated before version %llu", (int)stream.len, stream.at,
                      (unsigned long long)e->truncated_before);
     }
-    es_life_close(then);
-    es_life_close(now);
+    es_tombstones_close(then);
+    es_tombstones_close(now);
     es_stream_filter_release(&f);
     return rc;
 }

@@ -4,8 +4,8 @@
 
 int es_link_watch_init(struct es_link_watch *w, esdb *db, struct esdb_error *err) {
     const struct esdb_text streams[] = {es_link_text(ES_LINK_DEFINITION_PREFIX "*"), es_link_text(FMT_META_PREFIX "*")};
-    const struct esdb_text types[] = {es_link_text("$link-*"), es_link_text(fmt_life_type(FMT_LIFE_ERASED)),
-                                      es_link_text(fmt_life_type(FMT_LIFE_CLOSED))};
+    const struct esdb_text types[] = {es_link_text("$link-*"), es_link_text(fmt_tombstone_type(FMT_TOMBSTONE_ERASED)),
+                                      es_link_text(fmt_tombstone_type(FMT_TOMBSTONE_CLOSED))};
     struct esdb_query q;
     *w = (struct es_link_watch){.changed = true};
     esdb_query_init(&q);

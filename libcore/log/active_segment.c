@@ -48,7 +48,7 @@ int es_active_open(esdb *db, uint64_t name, struct esdb_error *err) {
         es_active_close(db);
         return rc;
     }
-    if (fmt_is_packed(&db->active.header)) {
+    if (fmt_is_compressed(&db->active.header)) {
         rc = unpack_active(db, name, err);
         if (rc < 0) {
             es_active_close(db);

@@ -14,14 +14,14 @@
 
 static int begin(struct es_packer *p, const unsigned char *bytes, size_t len) {
     bool newer;
-    if (fmt_segment_decode(bytes, len, &p->header, &newer) || fmt_is_packed(&p->header))
+    if (fmt_segment_decode(bytes, len, &p->header, &newer) || fmt_is_compressed(&p->header))
         return -EINVAL;
     p->header.features_required |= FMT_FEATURE_COMPRESSED;
-    p->header.block_size = FMT_PACKED_BLOCK;
+    p->header.block_size = FMT_COMPRESSED_BLOCK;
     p->compressor = ZSTD_createCCtx();
     if (!p->compressor || ZSTD_isError(ZSTD_CCtx_setParameter(p->compressor, ZSTD_c_compressionLevel, LEVEL)) ||
         ZSTD_isError(ZSTD_CCtx_setParameter(p->compressor, ZSTD_c_minMatch, MATCH_MIN)) ||
-        es_buffer_reserve(&p->block, FMT_PACKED_BLOCK) < 0)
+        es_buffer_reserve(&p->block, FMT_COMPRESSED_BLOCK) < 0)
         return -ENOMEM;
     p->written = p->header.header_len; /* written at the end */
     return 0;
@@ -38,10 +38,10 @@ static int flush(struct es_packer *p) {
 
 /* Compresses the collected content into the next block. */
 static int end_block(struct es_packer *p) {
-    uint32_t i = (uint32_t)(p->table.len / FMT_PACKED_ENTRY_SIZE);
+    uint32_t i = (uint32_t)(p->table.len / FMT_COMPRESSED_ENTRY_SIZE);
     size_t before = i == 0 ? p->header.header_len : 0, len = p->block.len - before, bound = ZSTD_compressBound(len);
     const unsigned char *from = p->block.at + before;
-    unsigned char entry[FMT_PACKED_ENTRY_SIZE];
+    unsigned char entry[FMT_COMPRESSED_ENTRY_SIZE];
     int rc = es_buffer_reserve(&p->pending, bound);
     if (rc < 0)
         return rc;
@@ -53,9 +53,9 @@ static int end_block(struct es_packer *p) {
         memcpy(to, from, len);
         stored = len;
     }
-    struct fmt_packed_block b = {
-        .offset = p->written, .stored_len = (uint32_t)stored, .checksum = fmt_packed_checksum(to, stored, i)};
-    fmt_packed_entry_encode(&b, entry);
+    struct fmt_compressed_block b = {
+        .offset = p->written, .stored_len = (uint32_t)stored, .checksum = fmt_compressed_checksum(to, stored, i)};
+    fmt_compressed_entry_encode(&b, entry);
     p->header.content_size += p->block.len;
     p->block.len = 0;
     p->pending.len += stored;
@@ -67,11 +67,11 @@ static int end_block(struct es_packer *p) {
 int es_packer_put(struct es_packer *p, const unsigned char *bytes, size_t len) {
     int rc = p->compressor ? 0 : begin(p, bytes, len);
     while (rc == 0 && len > 0) {
-        size_t room = FMT_PACKED_BLOCK - p->block.len, step = len < room ? len : room;
+        size_t room = FMT_COMPRESSED_BLOCK - p->block.len, step = len < room ? len : room;
         rc = es_buffer_add(&p->block, bytes, step);
         bytes += step;
         len -= step;
-        if (rc == 0 && p->block.len == FMT_PACKED_BLOCK)
+        if (rc == 0 && p->block.len == FMT_COMPRESSED_BLOCK)
             rc = end_block(p);
     }
     return rc;
@@ -84,7 +84,8 @@ int es_packer_end(struct es_packer *p) {
         return rc;
     p->header.table_offset = p->written;
     fmt_segment_encode(&p->header, header);
-    fmt_put64(checksum, fmt_packed_table_checksum(p->table.at, p->table.len, fmt_get64(header + sizeof header - 8)));
+    fmt_put64(checksum,
+              fmt_compressed_table_checksum(p->table.at, p->table.len, fmt_get64(header + sizeof header - 8)));
     rc = es_buffer_add(&p->pending, p->table.at, p->table.len);
     if (rc == 0)
         rc = es_buffer_add(&p->pending, checksum, sizeof checksum);

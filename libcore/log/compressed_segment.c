@@ -16,16 +16,16 @@
 
 /* ---- the file ---- */
 
-int es_packed_open(int fd, uint64_t size, const struct fmt_segment *header, struct es_packed *out) {
+int es_compressed_open(int fd, uint64_t size, const struct fmt_segment *header, struct es_compressed *out) {
     void *map;
     static _Atomic uint64_t opened;
     int rc = es_mmap(fd, (size_t)size, false, &map);
     if (rc == 0)
-        *out = (struct es_packed){*header, map, (size_t)size, ++opened};
+        *out = (struct es_compressed){*header, map, (size_t)size, ++opened};
     return rc;
 }
 
-void es_packed_close(struct es_packed *p) {
+void es_compressed_close(struct es_compressed *p) {
     es_munmap(p->map, p->map_len);
     p->map = NULL;
 }
@@ -35,7 +35,7 @@ void es_packed_close(struct es_packed *p) {
 /* A queue of the blocks in memory. The oldest is evicted first, unless it was requested again since: then it moves to
  * the end of the queue. */
 struct here {
-    struct es_unpacked *content; /* NULL: closed */
+    struct es_decompressed *content; /* NULL: closed */
     uint32_t block;
     uint64_t since; /* when it was added to the queue */
 };
@@ -47,7 +47,7 @@ struct es_block_memory {
     uint64_t now;              /* counts requests */
     uint64_t bytes, asked_max; /* in memory; the largest single request so far */
     struct slot {
-        uint64_t id, used; /* id of the es_packed, 0: empty; time of the last read */
+        uint64_t id, used; /* id of the es_compressed, 0: empty; time of the last read */
         uint32_t block;
         size_t room;
         unsigned char *bytes; /* owned */
@@ -92,7 +92,7 @@ static bool make_room(struct es_block_memory *m, size_t blocks) {
     return true;
 }
 
-static void enqueue(struct es_block_memory *m, struct es_unpacked *content, uint32_t block) {
+static void enqueue(struct es_block_memory *m, struct es_decompressed *content, uint32_t block) {
     m->queue[(m->first + m->count++) % m->room] = (struct here){content, block, m->now};
 }
 
@@ -114,11 +114,11 @@ static void drop_oldest(struct es_block_memory *m) {
 
 /* ---- the content ---- */
 
-int es_unpacked_open(struct es_unpacked *u, const struct es_packed *from, struct es_block_memory *memory,
-                     bool ascending) {
-    uint32_t count = fmt_packed_count(&from->header);
+int es_decompressed_open(struct es_decompressed *u, const struct es_compressed *from, struct es_block_memory *memory,
+                         bool ascending) {
+    uint32_t count = fmt_compressed_count(&from->header);
     size_t len = (size_t)count * from->header.block_size;
-    struct es_unpacked made = {.from = from, .memory = memory, .ascending = ascending};
+    struct es_decompressed made = {.from = from, .memory = memory, .ascending = ascending};
     void *at;
     int rc = make_room(memory, count) && (made.used = calloc(count, sizeof *made.used))
                  ? es_map_memory(len, ascending, &at)
@@ -132,7 +132,7 @@ int es_unpacked_open(struct es_unpacked *u, const struct es_packed *from, struct
     return 0;
 }
 
-void es_unpacked_close(struct es_unpacked *u) {
+void es_decompressed_close(struct es_decompressed *u) {
     if (!u->at)
         return;
     struct es_block_memory *m = u->memory;
@@ -143,14 +143,14 @@ void es_unpacked_close(struct es_unpacked *u) {
             m->bytes -= u->from->header.block_size;
         }
     }
-    es_munmap(u->at, (size_t)fmt_packed_count(&u->from->header) * u->from->header.block_size);
+    es_munmap(u->at, (size_t)fmt_compressed_count(&u->from->header) * u->from->header.block_size);
     free(u->used);
-    *u = (struct es_unpacked){0};
+    *u = (struct es_decompressed){0};
 }
 
 /* Decompresses a block. Returns NULL or a description of the error. */
-static const char *decompress(const struct es_packed *p, struct es_block_memory *m, const struct fmt_packed_block *b,
-                              unsigned char *out) {
+static const char *decompress(const struct es_compressed *p, struct es_block_memory *m,
+                              const struct fmt_compressed_block *b, unsigned char *out) {
     if (b->stored_len == b->len) {
         memcpy(out, p->map + b->offset, b->len);
         return NULL;
@@ -160,16 +160,16 @@ static const char *decompress(const struct es_packed *p, struct es_block_memory 
 }
 
 /* Writes block i to `out`; the first block includes the segment header. A damaged block becomes zeros. */
-static void read_block(const struct es_packed *p, struct es_block_memory *m, uint32_t i, unsigned char *out) {
+static void read_block(const struct es_compressed *p, struct es_block_memory *m, uint32_t i, unsigned char *out) {
     const struct fmt_segment *s = &p->header;
-    struct fmt_packed_block b;
+    struct fmt_compressed_block b;
     size_t before = i == 0 ? s->header_len : 0;
     if (i == 0) {
-        struct fmt_segment plain = fmt_packed_plain(s);
+        struct fmt_segment plain = fmt_compressed_plain(s);
         memset(out, 0, before);
         fmt_segment_encode(&plain, out);
     }
-    if (fmt_packed_find(s, p->map, p->map_len, i, &b) || decompress(p, m, &b, out + before)) {
+    if (fmt_compressed_find(s, p->map, p->map_len, i, &b) || decompress(p, m, &b, out + before)) {
         uint64_t from = (uint64_t)i * s->block_size, to = from + s->block_size;
         to = to < s->content_size ? to : s->content_size;
         memset(out + before, 0, (size_t)(to - from) - before);
@@ -177,7 +177,7 @@ static void read_block(const struct es_packed *p, struct es_block_memory *m, uin
 }
 
 /* Releases what is more than a large page before `from`. */
-static void forget_passed(struct es_unpacked *u, size_t from) {
+static void forget_passed(struct es_decompressed *u, size_t from) {
     size_t size = u->from->header.block_size, end = from / ES_LARGE_PAGE * ES_LARGE_PAGE;
     end = end < ES_LARGE_PAGE ? 0 : end - ES_LARGE_PAGE;
     if (from < u->passed) { /* the caller went back */
@@ -190,8 +190,8 @@ static void forget_passed(struct es_unpacked *u, size_t from) {
     u->passed = es_forget_pages(u->at, u->passed, end);
 }
 
-const unsigned char *es_unpacked_need(void *context, size_t from, size_t to) {
-    struct es_unpacked *u = context;
+const unsigned char *es_decompressed_need(void *context, size_t from, size_t to) {
+    struct es_decompressed *u = context;
     struct es_block_memory *m = u->memory;
     const struct fmt_segment *s = &u->from->header;
     if (to > s->content_size)
@@ -246,7 +246,7 @@ static struct slot *free_slot(struct es_block_memory *m, size_t room) {
     return s->bytes ? s : NULL;
 }
 
-static struct slot *slot_of(const struct es_packed *p, struct es_block_memory *m, uint32_t block) {
+static struct slot *slot_of(const struct es_compressed *p, struct es_block_memory *m, uint32_t block) {
     for (size_t i = 0; i < SLOTS; i++)
         if (m->slot[i].id == p->id && m->slot[i].block == block)
             return &m->slot[i];
@@ -261,8 +261,8 @@ static struct slot *slot_of(const struct es_packed *p, struct es_block_memory *m
     return s;
 }
 
-int es_packed_read(const struct es_packed *p, struct es_block_memory *memory, uint64_t offset, size_t len,
-                   unsigned char *out) {
+int es_compressed_read(const struct es_compressed *p, struct es_block_memory *memory, uint64_t offset, size_t len,
+                       unsigned char *out) {
     size_t size = p->header.block_size, step;
     if (memory->again >= AGAIN_MAX)
         return 1;
@@ -278,9 +278,9 @@ int es_packed_read(const struct es_packed *p, struct es_block_memory *memory, ui
     return 0;
 }
 
-const char *es_packed_check(const struct es_packed *p, struct es_block_memory *memory, uint32_t i) {
-    struct fmt_packed_block b;
-    const char *wrong = fmt_packed_find(&p->header, p->map, p->map_len, i, &b);
+const char *es_compressed_check(const struct es_compressed *p, struct es_block_memory *memory, uint32_t i) {
+    struct fmt_compressed_block b;
+    const char *wrong = fmt_compressed_find(&p->header, p->map, p->map_len, i, &b);
     if (wrong)
         return wrong;
     struct slot *s = free_slot(memory, p->header.block_size);
@@ -303,15 +303,15 @@ int es_segment_file_open(int fd, uint64_t size, struct es_segment_file *out, con
         es_munmap(map, f.map_len);
         return newer ? ESDB_EUSAGE : ESDB_ECORRUPT;
     }
-    f.header = fmt_packed_plain(&header);
+    f.header = fmt_compressed_plain(&header);
     f.base = f.map;
     f.size = f.map_len;
     *out = f;
-    if (!fmt_is_packed(&header))
+    if (!fmt_is_compressed(&header))
         return 0;
-    out->packed = (struct es_packed){.header = header, .map = f.map, .map_len = f.map_len};
+    out->packed = (struct es_compressed){.header = header, .map = f.map, .map_len = f.map_len};
     out->memory = es_block_memory_new();
-    rc = out->memory ? es_unpacked_open(&out->unpacked, &out->packed, out->memory, true) : -ENOMEM;
+    rc = out->memory ? es_decompressed_open(&out->unpacked, &out->packed, out->memory, true) : -ENOMEM;
     if (rc < 0) {
         es_segment_file_close(out);
         return rc;
@@ -324,7 +324,7 @@ int es_segment_file_open(int fd, uint64_t size, struct es_segment_file *out, con
 void es_segment_file_walk(struct es_segment_file *f, struct fmt_walk *w) {
     fmt_walk_init(w, &f->header, f->base, f->size);
     if (f->memory) {
-        w->need = es_unpacked_need;
+        w->need = es_decompressed_need;
         w->context = &f->unpacked;
     }
 }
@@ -335,7 +335,7 @@ void es_segment_file_passed(struct es_segment_file *f, size_t *forgotten, size_t
 }
 
 void es_segment_file_close(struct es_segment_file *f) {
-    es_unpacked_close(&f->unpacked);
+    es_decompressed_close(&f->unpacked);
     es_block_memory_free(f->memory);
     es_munmap(f->map, f->map_len);
     *f = (struct es_segment_file){0};

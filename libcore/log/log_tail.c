@@ -220,7 +220,7 @@ int es_tail_load(esdb *db, struct es_tail *tail, struct esdb_error *err) {
     if (dirty && (rc = clear_rest(db, &t, err)) < 0)
         return rc;
     if (t.mark.index != had) {
-        es_head_forget_life(db); /* the head page is older than these frames */
+        es_head_forget_tombstones(db); /* the head page is older than these frames */
         es_publish_appended(db, &t.mark);
     }
     *tail = t;

@@ -107,7 +107,7 @@ int es_check_read(const esdb *db, struct esdb_error *err) {
     for (size_t i = 0; i < ES_SEGMENT_CHAINS; i++)
         for (const struct es_segment *s = db->segments[i]; s; s = s->next)
             newest = !newest || s->name > newest->name ? s : newest;
-    if (!newest || newest->is_packed || db->settings.replicated) /* nodes install segments themselves */
+    if (!newest || newest->is_compressed || db->settings.replicated) /* nodes install segments themselves */
         return 0;
     es_segment_path(newest->name, ES_NAME_LOG, path);
     if (es_fstatat(db->dir, path, &st) != 0 || (st.st_dev == newest->device && st.st_ino == newest->inode) ||

@@ -17,8 +17,8 @@
 #define READER_PATIENCE_MS 100 /* readers never wait long for writers, which may be stopped */
 #define POLL_MS 10             /* interval for checking while other processes sync */
 
-static struct es_visible up_to(const struct fmt_mark *m) {
-    return (struct es_visible){.index = m->index,
+static struct es_horizon up_to(const struct fmt_mark *m) {
+    return (struct es_horizon){.index = m->index,
                                .segment = m->segment,
                                .end_offset = m->end_offset,
                                .end_position = m->end_position,
@@ -27,7 +27,7 @@ static struct es_visible up_to(const struct fmt_mark *m) {
 }
 
 /* Finds the end of frame `index` without a mark, by a walk from the beginning of the segment that contains it. */
-static int walk_to(esdb *db, uint64_t index, struct es_visible *out, struct esdb_error *err) {
+static int walk_to(esdb *db, uint64_t index, struct es_horizon *out, struct esdb_error *err) {
     uint64_t *names;
     size_t count;
     struct es_segment *seg;
@@ -49,12 +49,12 @@ static int walk_to(esdb *db, uint64_t index, struct es_visible *out, struct esdb
  * calls synced show this: one of them records a later sync, or is beyond what head calls appended (which is also true,
  * for a moment, of a frame that is being written under the append lock). Usually there are no such frames, or a few
  * that wait for a sync. */
-static bool head_is_old(esdb *db, const struct es_visible *v) {
+static bool head_is_old(esdb *db, const struct es_horizon *v) {
     struct es_segment *seg;
     unsigned char header[FMT_FRAME_HEADER_SIZE];
     struct fmt_frame f;
     uint64_t at = v->end_offset, index = v->index;
-    if (es_segment_open(db, v->segment, &seg, NULL) < 0 || seg->is_packed)
+    if (es_segment_open(db, v->segment, &seg, NULL) < 0 || seg->is_compressed)
         return false;
     int fd = es_segment_descriptor(db, seg, NULL);
     if (fd < 0)
@@ -69,7 +69,7 @@ static bool head_is_old(esdb *db, const struct es_visible *v) {
     return false;
 }
 
-static int visible_by_head(esdb *db, struct es_visible *out, struct esdb_error *err) {
+static int visible_by_head(esdb *db, struct es_horizon *out, struct esdb_error *err) {
     struct fmt_mark m;
     for (int tries = 0; tries < 100; tries++) { /* a writer may be publishing right now */
         uint64_t committed = es_head_committed(db);
@@ -102,9 +102,9 @@ static int last_readable(esdb *db, struct es_segment **seg, uint64_t *lost, stru
 
 /* For a log that is damaged after s->end, or whose next segment is: everything intact is visible, and readers that
  * continue reach the damage. */
-static struct es_visible up_to_damage(const struct es_tail_scan *s, uint64_t lost) {
+static struct es_horizon up_to_damage(const struct es_tail_scan *s, uint64_t lost) {
     bool told = lost || s->last.index > s->end.index || s->bad.index != 0;
-    struct es_visible v = up_to(s->last.index > s->end.index || lost || !s->bad.index ? &s->last : &s->bad);
+    struct es_horizon v = up_to(s->last.index > s->end.index || lost || !s->bad.index ? &s->last : &s->bad);
     v.lost_segment = lost;
     if (!told) {
         v.damage = es_what_is_lost(s);
@@ -116,7 +116,7 @@ static struct es_visible up_to_damage(const struct es_tail_scan *s, uint64_t los
 /* Determines the visible part without a valid head page. If head is absent, or of another boot or place, no process has
  * written since the machine booted or the store was copied here: writers make it valid first. If it is damaged, a
  * writer may be between writing and syncing: frames count once they are proven durable. */
-static int visible_by_walk(esdb *db, struct es_visible *out, struct esdb_error *err) {
+static int visible_by_walk(esdb *db, struct es_horizon *out, struct esdb_error *err) {
     uint64_t lost = 0;
     struct es_segment *seg;
     int rc = last_readable(db, &seg, &lost, err);
@@ -173,7 +173,7 @@ static void revive(esdb *db) {
     db->lock_timeout_ms = patience_ms;
 }
 
-int es_visible_is_whole(esdb *db, const struct es_visible *v, struct esdb_error *err) {
+int es_horizon_is_whole(esdb *db, const struct es_horizon *v, struct esdb_error *err) {
     struct es_segment *lost;
     if (v->newer)
         return es_fail_newer(db, v->segment, v->newer_offset, v->newer, err);
@@ -187,7 +187,7 @@ int es_visible_is_whole(esdb *db, const struct es_visible *v, struct esdb_error 
     return rc == 0 && v->lost_segment ? es_fail_unconnected(db, v->lost_segment, v->index, err) : rc;
 }
 
-int es_visible(esdb *db, struct es_visible *out, struct esdb_error *err) {
+int es_horizon(esdb *db, struct es_horizon *out, struct esdb_error *err) {
     if (db->copies_up || !es_head_valid(db))
         es_head_look_again(db);
     int rc = es_head_valid(db) ? 0 : es_check_read(db, err);
@@ -207,7 +207,7 @@ int es_visible(esdb *db, struct es_visible *out, struct esdb_error *err) {
     rc = visible_by_head(db, out, err);
     if (rc < 0 || !head_is_old(db, out))
         return rc;
-    struct es_visible walked; /* even an old head page is right about what it calls synced */
+    struct es_horizon walked; /* even an old head page is right about what it calls synced */
     if (visible_by_walk(db, &walked, NULL) == 0 && walked.index > out->index)
         *out = walked;
     return 0;
@@ -227,12 +227,12 @@ static int newest_frame(esdb *db, uint64_t *index, struct esdb_error *err) {
     return rc;
 }
 
-int es_visible_all(esdb *db, struct es_visible *out, struct esdb_error *err) {
+int es_horizon_all(esdb *db, struct es_horizon *out, struct esdb_error *err) {
     uint64_t deadline = es_monotonic_ms() + (uint64_t)db->lock_timeout_ms, newest;
     for (;;) {
-        int rc = es_visible(db, out, err);
+        int rc = es_horizon(db, out, err);
         if (rc == 0)
-            rc = es_visible_is_whole(db, out, err);
+            rc = es_horizon_is_whole(db, out, err);
         if (rc < 0 || es_head_valid(db) || db->settings.replicated)
             return rc;
         rc = newest_frame(db, &newest, err);

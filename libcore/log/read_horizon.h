@@ -5,7 +5,7 @@
 #include "libcore/log/store.h"
 
 /* The visible part of the log: everything up to frame `index`. */
-struct es_visible {
+struct es_horizon {
     uint64_t index;
     uint64_t segment;      /* name of the segment that contains it */
     uint64_t end_offset;   /* just past it */
@@ -21,16 +21,16 @@ struct es_visible {
 };
 
 /* Returns ESDB_ECORRUPT or ESDB_EUSAGE, with the location, if something after the visible part cannot be read. */
-int es_visible_is_whole(esdb *db, const struct es_visible *v, struct esdb_error *err);
+int es_horizon_is_whole(esdb *db, const struct es_horizon *v, struct esdb_error *err);
 
 /* Determines the visible part. With a valid head page, uses its watermarks. Otherwise, if this handle may write and the
  * log ends cleanly, makes the head page valid first; else walks the log. Never changes the log, and never fails because
  * of damage: everything readable is visible. */
-int es_visible(esdb *db, struct es_visible *out, struct esdb_error *err);
+int es_horizon(esdb *db, struct es_horizon *out, struct esdb_error *err);
 
 /* The same for callers to which less than everything acknowledged is a wrong result. Without a valid head page this is
  * not known: waits, up to the lock time-out, until another process has made it valid. ESDB_EPOISONED: no process can;
- * ESDB_EUNAVAILABLE: none did. Also returns the errors of es_visible_is_whole. */
-int es_visible_all(esdb *db, struct es_visible *out, struct esdb_error *err);
+ * ESDB_EUNAVAILABLE: none did. Also returns the errors of es_horizon_is_whole. */
+int es_horizon_all(esdb *db, struct es_horizon *out, struct esdb_error *err);
 
 #endif

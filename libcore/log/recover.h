@@ -2,7 +2,7 @@
  *
  *   head valid -----------------------> from its marks                                         es_tail_load
  *   head not valid, we append --------> rebuild: walk, prove, set aside, zero, rewrite, sync   es_rebuild
- *   head not valid, we only read -----> the same when nothing has to be written; else walk     es_visible
+ *   head not valid, we only read -----> the same when nothing has to be written; else walk     es_horizon
  *
  * A bad frame in the active segment is TORN if it looks like an unfinished append and nothing proves that it was ever
  * durable: it is quarantined (quarantine.h), then zeroed. Everything else is CORRUPT and never changed. Only bytes that

@@ -188,10 +188,10 @@ static int open_for_reading(const esdb *db, struct es_segment *s, struct esdb_er
     rc = es_segment_read_header(db, s->fd, s->name, &s->header, err);
     if (rc < 0)
         es_close(&s->fd);
-    if (rc == 0 && fmt_is_packed(&s->header)) {
-        s->is_packed = true;
+    if (rc == 0 && fmt_is_compressed(&s->header)) {
+        s->is_compressed = true;
         s->packed.header = s->header;
-        s->header = fmt_packed_plain(&s->header);
+        s->header = fmt_compressed_plain(&s->header);
         s->size = s->packed.header.content_size;
     }
     return rc;
@@ -283,14 +283,14 @@ struct es_block_memory *es_block_memory_of(esdb *db) {
 /* Maps the file of a compressed segment. */
 static int map_file(struct es_segment *s) {
     struct fmt_segment header = s->packed.header;
-    return s->packed.map ? 0 : es_packed_open(s->fd, s->file_size, &header, &s->packed);
+    return s->packed.map ? 0 : es_compressed_open(s->fd, s->file_size, &header, &s->packed);
 }
 
 static int map_packed(esdb *db, struct es_segment *s) {
     struct es_block_memory *memory = es_block_memory_of(db);
     int rc = memory ? map_file(s) : -ENOMEM;
     if (rc == 0)
-        rc = es_unpacked_open(&s->unpacked, &s->packed, memory, false);
+        rc = es_decompressed_open(&s->unpacked, &s->packed, memory, false);
     if (rc == 0)
         s->map = s->unpacked.at;
     return rc;
@@ -300,8 +300,8 @@ int es_segment_map(esdb *db, struct es_segment *s, struct esdb_error *err) {
     void *map = NULL;
     if (s->map)
         return 0;
-    int rc = s->is_packed ? map_packed(db, s) : es_mmap(s->fd, s->map_len, false, &map);
-    if (rc == 0 && s->is_packed)
+    int rc = s->is_compressed ? map_packed(db, s) : es_mmap(s->fd, s->map_len, false, &map);
+    if (rc == 0 && s->is_compressed)
         return 0;
     if (rc < 0)
         return es_fail(err, rc, "%s: mapping a segment", db->path);
@@ -326,15 +326,15 @@ int es_segment_get_current(esdb *db, uint64_t name, struct es_segment **out, str
 
 void es_segment_walk(struct es_segment *s, struct fmt_walk *w) {
     fmt_walk_init(w, &s->header, s->map, (size_t)s->size);
-    if (s->is_packed) {
-        w->need = es_unpacked_need;
+    if (s->is_compressed) {
+        w->need = es_decompressed_need;
         w->context = &s->unpacked;
     }
 }
 
 int es_segment_read_walk(struct es_segment *s, struct es_reader *r, struct fmt_walk *w) {
     es_segment_walk(s, w);
-    if (s->is_packed || s->fd < 0) /* then use the mapping */
+    if (s->is_compressed || s->fd < 0) /* then use the mapping */
         return 0;
     int rc = es_reader_set(r, s->name, s->fd, w->size);
     if (rc < 0)
@@ -345,11 +345,11 @@ int es_segment_read_walk(struct es_segment *s, struct es_reader *r, struct fmt_w
 }
 
 size_t es_segment_forget(const struct es_segment *s, size_t from, size_t to) {
-    return s->is_packed ? to : es_forget_pages(s->map, from, to);
+    return s->is_compressed ? to : es_forget_pages(s->map, from, to);
 }
 
 ssize_t es_segment_read(esdb *db, struct es_segment *s, void *buf, size_t len, uint64_t offset) {
-    if (!s->is_packed)
+    if (!s->is_compressed)
         return es_pread(s->fd, buf, len, offset);
     struct es_block_memory *memory = es_block_memory_of(db);
     if (offset >= s->size)
@@ -358,7 +358,7 @@ ssize_t es_segment_read(esdb *db, struct es_segment *s, void *buf, size_t len, u
         len = (size_t)(s->size - offset);
     int rc = memory ? map_file(s) : -ENOMEM;
     if (rc == 0)
-        rc = es_packed_read(&s->packed, memory, offset, len, buf);
+        rc = es_compressed_read(&s->packed, memory, offset, len, buf);
     if (rc == 1 && (rc = es_segment_map(db, s, NULL)) == 0) {
         es_segment_need(s, offset, len);
         memcpy(buf, s->map + offset, len);
@@ -406,7 +406,7 @@ static int map_copy(const esdb *db, const struct es_segment *s, struct esdb_erro
 
 int es_segment_grow(esdb *db, struct es_segment *s, struct esdb_error *err) {
     struct stat st;
-    if (s->is_packed) /* closed and complete */
+    if (s->is_compressed) /* closed and complete */
         return 0;
     int fd = -1, rc = s->fd < 0 ? reopen(db, s, &fd, &st, NULL) : es_fstat(s->fd, &st);
     es_close(&fd);
@@ -434,9 +434,9 @@ static void close_first(esdb *db, struct es_segment **list) {
     if (s->has_index)
         es_table_close(&s->index);
     es_segment_forget_spoiled(s);
-    if (s->is_packed) {
-        es_unpacked_close(&s->unpacked);
-        es_packed_close(&s->packed);
+    if (s->is_compressed) {
+        es_decompressed_close(&s->unpacked);
+        es_compressed_close(&s->packed);
     } else
         es_munmap(s->map, s->map_len);
     es_close(&s->fd);

@@ -36,7 +36,7 @@ static bool looks_open(esdb *db, uint64_t name) {
     if (es_fstatat(db->log, file, &st) < 0 ||
         (st.st_size % ES_ALLOCATE_MIN != 0 && (uint64_t)st.st_size < db->settings.user.segment_size))
         return false;
-    return es_segment_open(db, name, &seg, NULL) == 0 && !seg->is_packed && seg->header.rewritten_us == 0 &&
+    return es_segment_open(db, name, &seg, NULL) == 0 && !seg->is_compressed && seg->header.rewritten_us == 0 &&
            es_segment_read(db, seg, last, sizeof last, (uint64_t)st.st_size - sizeof last) == sizeof last &&
            fmt_all_zero(last, sizeof last);
 }
@@ -62,7 +62,7 @@ static bool holds_last(const esdb *db, uint64_t name, const struct fmt_table *t)
         return false;
     bool holds =
         es_segment_read_header(db, fd, name, &header, NULL) == 0 && header.rewritten_us == t->header.log_rewritten_us;
-    if (holds && header.rewritten_us == 0 && !fmt_is_packed(&header))
+    if (holds && header.rewritten_us == 0 && !fmt_is_compressed(&header))
         holds = es_pread(fd, bytes, sizeof bytes, (uint64_t)fmt_get32(at) * 8) == sizeof bytes &&
                 !fmt_frame_decode(bytes, sizeof bytes, &f) && f.checksum == t->header.last_checksum;
     es_close(&fd);

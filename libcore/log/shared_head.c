@@ -195,15 +195,15 @@ bool es_head_poisoned(const esdb *db) {
     return value_or_zero(&db->head->poisoned) != 0;
 }
 
-bool es_head_life(const esdb *db, uint64_t index, uint64_t *end) {
+bool es_head_tombstones(const esdb *db, uint64_t index, uint64_t *end) {
     return db->head && es_head_valid(db) && es_head_appended(db) >= index && es_word_get(&db->head->life, end);
 }
 
-void es_head_set_life(esdb *db, uint64_t end) {
+void es_head_set_tombstones(esdb *db, uint64_t end) {
     es_word_set(&db->head->life, end);
 }
 
-void es_head_forget_life(esdb *db) {
+void es_head_forget_tombstones(esdb *db) {
     atomic_store(&db->head->life, 0);
 }
 
@@ -306,7 +306,7 @@ int es_head_renew(esdb *db, const struct fmt_mark *appended, uint64_t committed,
     memset(h->appended_mark, 0, sizeof h->appended_mark); /* of a head page that outlived its log, they may be wrong */
     memset(h->synced_mark, 0, sizeof h->synced_mark);
     memset(h->committed_mark, 0, sizeof h->committed_mark);
-    es_head_forget_life(db);
+    es_head_forget_tombstones(db);
     es_word_set(&h->in_progress, 0);
     es_word_set(&h->poisoned, poisoned);
     es_word_set(&h->committed, committed);

@@ -49,13 +49,13 @@ bool es_head_poisoned(const esdb *db);
 
 /* Finds the range of events about the life of streams, such as deletions: all have positions below *end; 0: there are
  * none. Returns false if this is unknown, or if the head page is older than frame `index`. */
-bool es_head_life(const esdb *db, uint64_t index, uint64_t *end);
+bool es_head_tombstones(const esdb *db, uint64_t index, uint64_t *end);
 
 /* Append lock held: called before a frame with such an event is written, or after a search for them. */
-void es_head_set_life(esdb *db, uint64_t end);
+void es_head_set_tombstones(esdb *db, uint64_t end);
 
 /* Append lock held: called when frames appear that this head page does not know. */
-void es_head_forget_life(esdb *db);
+void es_head_forget_tombstones(esdb *db);
 
 /* Finds the mark that belongs to `index`, if one of the two does. */
 bool es_mark_find(const struct fmt_mark mark[2], uint64_t index, struct fmt_mark *out);

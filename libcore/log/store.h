@@ -121,7 +121,7 @@ struct esdb {
     struct es_directory *directory;
     uint64_t directory_until;       /* the directory covers the segments before this one */
     uint64_t log_begins;            /* name of the first segment when the directory was built; 0: there was none */
-    struct es_known_streams *known; /* versions known from this handle's own appends: version_cache.h */
+    struct es_version_cache *known; /* versions known from this handle's own appends: version_cache.h */
     struct es_requests *requests;   /* flat_combining.h; NULL: not joined */
     unsigned meetings;              /* how often this handle waited for the append lock, or others for this handle */
     unsigned join_tries;            /* attempts to obtain requests */

@@ -93,7 +93,7 @@ static void scan(const struct es_segment *seg, struct fmt_walk *walk, uint64_t i
         }
     }
     s->last = s->end;
-    s->closed = w.rolled && (seg->is_packed || seg->header.rewritten_us != 0 || w.offset == w.size);
+    s->closed = w.rolled && (seg->is_compressed || seg->header.rewritten_us != 0 || w.offset == w.size);
     if (rc == FMT_BAD) {
         s->fault = w.fault;
         s->newer = w.newer;
@@ -131,7 +131,7 @@ void es_scan_behind(struct es_segment *seg, const struct fmt_mark *m, uint64_t t
 int es_scan_tail_unlocked(esdb *db, struct es_segment *seg, struct es_tail_scan *s, struct esdb_error *err) {
     struct es_reader bytes = {0};
     struct fmt_walk w;
-    int fd = seg->is_packed ? -1 : es_segment_descriptor(db, seg, NULL);
+    int fd = seg->is_compressed ? -1 : es_segment_descriptor(db, seg, NULL);
     if (fd < 0) { /* it was replaced, and therefore closed and truncated before */
         es_scan_tail(seg, db->settings.incarnation, s);
         return 0;

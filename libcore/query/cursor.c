@@ -40,8 +40,9 @@ struct esdb_cursor {
     unsigned flags;
     struct es_stream_filter streams;
     struct es_filter filter;
-    struct es_life *life;    /* owned; a merge handles deletions itself, but not erasures */
-    struct es_life *present; /* owned; with as_of: the present life, since what is erased is hidden in the past too */
+    struct es_tombstones *life; /* owned; a merge handles deletions itself, but not erasures */
+    struct es_tombstones
+        *present; /* owned; with as_of: the present life, since what is erased is hidden in the past too */
     uint64_t from_position, to_position, from_version, to_version, since_us, until_us;
     uint64_t life_end;   /* ignore deletions from this position on */
     uint64_t left;       /* remaining number of events to return */
@@ -71,7 +72,7 @@ void esdb_query_init(struct esdb_query *q) {
 /* ---- opening ---- */
 
 /* Times limit positions. Events later than the newest one are checked when they arrive: see `beyond`. */
-static int bound_by_time(struct esdb_cursor *c, const struct es_visible *v, struct esdb_error *err) {
+static int bound_by_time(struct esdb_cursor *c, const struct es_horizon *v, struct esdb_error *err) {
     uint64_t position;
     if (c->since_us > 0) {
         int rc = esdb_position_at(c->db, c->since_us, &position, err);
@@ -92,15 +93,15 @@ static int bound_by_time(struct esdb_cursor *c, const struct es_visible *v, stru
     return 0;
 }
 
-static int open_life(struct esdb_cursor *c, const struct es_visible *v, struct esdb_error *err) {
+static int open_life(struct esdb_cursor *c, const struct es_horizon *v, struct esdb_error *err) {
     bool past = c->life_end < v->end_position;
-    int rc = es_life_open(c->db, past ? c->life_end : v->end_position, &c->life, err);
+    int rc = es_tombstones_open(c->db, past ? c->life_end : v->end_position, &c->life, err);
     if (rc == 0 && past && !(c->flags & ES_WITH_HIDDEN))
-        rc = es_life_open(c->db, v->end_position, &c->present, err);
+        rc = es_tombstones_open(c->db, v->end_position, &c->present, err);
     return rc;
 }
 
-static int open_merge(struct esdb_cursor *c, const struct es_visible *v, const struct esdb_text *names, size_t count,
+static int open_merge(struct esdb_cursor *c, const struct es_horizon *v, const struct esdb_text *names, size_t count,
                       struct esdb_error *err) {
     c->explain.path = "streams";
     c->state = MERGE;
@@ -118,7 +119,7 @@ static int open_merge(struct esdb_cursor *c, const struct es_visible *v, const s
     return rc == 0 && by_event ? open_life(c, v, err) : rc;
 }
 
-static int open_keys(struct esdb_cursor *c, const struct es_visible *v, const uint64_t *hashes, size_t count,
+static int open_keys(struct esdb_cursor *c, const struct es_horizon *v, const uint64_t *hashes, size_t count,
                      struct esdb_error *err) {
     c->explain.path = "keys";
     c->state = KEYS;
@@ -127,7 +128,7 @@ static int open_keys(struct esdb_cursor *c, const struct es_visible *v, const ui
                             v, err);
 }
 
-static int open_scan(struct esdb_cursor *c, const struct es_visible *v, struct esdb_error *err) {
+static int open_scan(struct esdb_cursor *c, const struct es_horizon *v, struct esdb_error *err) {
     if (c->flags & ESDB_REVERSE) {
         c->explain.path = "backward scan";
         c->state = BACK;
@@ -139,7 +140,7 @@ static int open_scan(struct esdb_cursor *c, const struct es_visible *v, struct e
 }
 
 /* Chooses the method that examines the fewest events: by id, by stream, by another key, or else all of them. */
-static int choose(struct esdb_cursor *c, const struct es_visible *v, struct esdb_error *err) {
+static int choose(struct esdb_cursor *c, const struct es_horizon *v, struct esdb_error *err) {
     struct esdb_text *names = NULL;
     uint64_t *hashes = NULL;
     size_t name_count = 0, hash_count = 0;
@@ -164,9 +165,9 @@ static int choose(struct esdb_cursor *c, const struct es_visible *v, struct esdb
 }
 
 static int begin(struct esdb_cursor *c, struct esdb_error *err) {
-    struct es_visible v;
+    struct es_horizon v;
     c->checked_us = c->flags & ES_MAY_SKIP ? UINT64_MAX : es_clock_us();
-    int rc = es_visible(c->db, &v, err);
+    int rc = es_horizon(c->db, &v, err);
     if (rc < 0)
         return rc;
     c->first_end = v.end_position;
@@ -234,8 +235,8 @@ void esdb_cursor_close(esdb_cursor *c) {
     es_select_release(&c->select);
     es_stream_filter_release(&c->streams);
     es_filter_release(&c->filter);
-    es_life_close(c->life);
-    es_life_close(c->present);
+    es_tombstones_close(c->life);
+    es_tombstones_close(c->present);
     es_merge_release(&c->merge);
     es_key_scan_release(&c->keys);
     es_scan_release(&c->scan);
@@ -311,8 +312,8 @@ static void pass_until(struct esdb_cursor *c, uint64_t position) {
 /* The source has no more events: a forward cursor continues with what is appended later. ESDB_END: no more for now. */
 static int at_end(struct esdb_cursor *c, struct esdb_error *err) {
     if ((c->state == MERGE || c->state == KEYS) && !(c->flags & ESDB_REVERSE)) {
-        struct es_visible v = c->scan.visible;
-        int rc = c->life ? 0 : es_life_open(c->db, v.end_position, &c->life, err);
+        struct es_horizon v = c->scan.visible;
+        int rc = c->life ? 0 : es_tombstones_open(c->db, v.end_position, &c->life, err);
         c->state = SCAN;
         return rc < 0 ? rc : es_scan_init(&c->scan, c->db, v.end_position, &v, err);
     }
@@ -329,8 +330,9 @@ static bool beyond(const struct esdb_cursor *c, const struct fmt_event *e, uint6
                                    : position > c->to_position || e->epoch_us > c->until_us;
 }
 
-static bool is_gone(const struct es_life *life, const struct fmt_event *e) {
-    return es_life_erased(life, e->stream_id, e->version) || es_life_first(life, e->stream_id) == UINT64_MAX;
+static bool is_gone(const struct es_tombstones *life, const struct fmt_event *e) {
+    return es_tombstones_erased(life, e->stream_id, e->version) ||
+           es_tombstones_first(life, e->stream_id) == UINT64_MAX;
 }
 
 static bool wanted(struct esdb_cursor *c, const struct fmt_event *e, uint64_t position) {
@@ -339,8 +341,8 @@ static bool wanted(struct esdb_cursor *c, const struct fmt_event *e, uint64_t po
         e->flags & FMT_EVENT_ERASED || (c->present && is_gone(c->present, e)))
         return false;
     return (c->state == MERGE || es_stream_filter_wants(&c->streams, e->stream_id)) &&
-           !es_life_hides(c->life, e->stream_id, e->version) &&
-           !es_life_hides_copy(c->present ? c->present : c->life, e);
+           !es_tombstones_hides(c->life, e->stream_id, e->version) &&
+           !es_tombstones_hides_copy(c->present ? c->present : c->life, e);
 }
 
 /* Returns whether this call has done enough for now. A single event can take long: a --select program, a slow disk. */
@@ -381,7 +383,7 @@ static int next_candidate(void *context, struct esdb_event *out, enum es_verdict
         }
         c->explain.events_read++;
         c->seen = position + 1;
-        if (c->life && (rc = es_life_take(c->life, &e)) < 0)
+        if (c->life && (rc = es_tombstones_take(c->life, &e)) < 0)
             return es_fail(err, rc, "%s", c->db->path);
         if (!wanted(c, &e, position))
             continue;
@@ -465,8 +467,8 @@ static void await_head(esdb *db, int timeout_ms) {
 
 /* If the store was overwritten with an older copy, events that were read are missing, and new ones belong to another
  * history. */
-static int check_not_older(const esdb_cursor *c, const struct es_visible *v, struct esdb_error *err) {
-    const struct es_visible *was = &c->scan.visible;
+static int check_not_older(const esdb_cursor *c, const struct es_horizon *v, struct esdb_error *err) {
+    const struct es_horizon *was = &c->scan.visible;
     if (v->index > was->index || (v->index == was->index && v->checksum == was->checksum) || c->db->settings.replicated)
         return 0;
     return es_fail(err, ESDB_EUNAVAILABLE,
@@ -488,11 +490,11 @@ int esdb_cursor_wait(esdb_cursor *c, int timeout_ms, struct esdb_error *err) {
         return 0;
     uint64_t deadline = timeout_ms < 0 ? UINT64_MAX : es_monotonic_ms() + (uint64_t)timeout_ms;
     for (;;) {
-        struct es_visible v;
+        struct es_horizon v;
         const struct fmt_head *head = c->db->head;
         uint32_t wake = head ? head->wake : 0;
         bool sure = es_head_valid(c->db); /* else frames that may not be durable are not shown for a while */
-        int rc = es_visible(c->db, &v, err);
+        int rc = es_horizon(c->db, &v, err);
         if (rc < 0)
             return rc;
         if (v.index > c->scan.visible.index)
@@ -520,10 +522,10 @@ int esdb_cursor_wait(esdb_cursor *c, int timeout_ms, struct esdb_error *err) {
 int esdb_wait_position(esdb *db, uint64_t position, int timeout_ms, struct esdb_error *err) {
     uint64_t deadline = es_monotonic_ms() + (uint64_t)timeout_ms;
     for (;;) {
-        struct es_visible v;
+        struct es_horizon v;
         const struct fmt_head *head = db->head;
         uint32_t wake = head ? head->wake : 0;
-        int rc = es_visible(db, &v, err);
+        int rc = es_horizon(db, &v, err);
         if (rc < 0 || v.end_position > position)
             return rc;
         bool valid = head && head == db->head && es_head_valid(db);
@@ -547,8 +549,8 @@ int esdb_wait_position(esdb *db, uint64_t position, int timeout_ms, struct esdb_
 }
 
 int esdb_end_position(esdb *db, uint64_t *out, struct esdb_error *err) {
-    struct es_visible v;
-    int rc = es_visible(db, &v, err);
+    struct es_horizon v;
+    int rc = es_horizon(db, &v, err);
     if (rc == 0)
         *out = v.end_position;
     return rc;

@@ -45,7 +45,7 @@ static void choose_segments(struct es_key_scan *s) {
 }
 
 int es_key_scan_init(struct es_key_scan *s, esdb *db, const uint64_t *hashes, size_t count, bool reverse,
-                     uint64_t from_position, uint64_t to_position, const struct es_visible *visible,
+                     uint64_t from_position, uint64_t to_position, const struct es_horizon *visible,
                      struct esdb_error *err) {
     *s = (struct es_key_scan){.db = db,
                               .hash_count = count,
@@ -158,7 +158,7 @@ int es_key_scan_next(struct es_key_scan *s, struct fmt_event *out, uint64_t *pos
         if (s->told_end || !s->reverse) /* forwards, the following scan reports it */
             return ESDB_END;
         s->told_end = true;
-        int rc = es_visible_is_whole(s->db, &s->visible, err);
+        int rc = es_horizon_is_whole(s->db, &s->visible, err);
         if (rc < 0)
             return rc;
     }

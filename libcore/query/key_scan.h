@@ -13,7 +13,7 @@ struct es_key_scan {
     size_t hash_count;
     bool reverse;
     uint64_t from_position, to_position;
-    struct es_visible visible;
+    struct es_horizon visible;
     uint64_t *names; /* segments, ascending; owned */
     size_t count, seen;
     bool open, told_segment, told_end;
@@ -28,7 +28,7 @@ struct es_key_scan {
 
 /* hashes: copied. Positions are inclusive. */
 int es_key_scan_init(struct es_key_scan *s, esdb *db, const uint64_t *hashes, size_t count, bool reverse,
-                     uint64_t from_position, uint64_t to_position, const struct es_visible *visible,
+                     uint64_t from_position, uint64_t to_position, const struct es_horizon *visible,
                      struct esdb_error *err);
 
 /* 0, ESDB_END, ESDB_ECORRUPT (an event or a segment is damaged, passed over by the next call), other errors. Hashes may

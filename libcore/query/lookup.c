@@ -80,9 +80,9 @@ int esdb_lookup_open(esdb *db, unsigned flags, esdb_lookup **out, struct esdb_er
     l->db = db;
     l->flags = flags & ESDB_WITH_SYSTEM;
     db->borrowers++;
-    int rc = es_visible(db, &l->visible, err);
+    int rc = es_horizon(db, &l->visible, err);
     if (rc == 0)
-        rc = es_life_open(db, l->visible.end_position, &l->life, err);
+        rc = es_tombstones_open(db, l->visible.end_position, &l->life, err);
     if (rc == 0)
         rc = list_segments(l, err);
     if (rc < 0) {
@@ -90,7 +90,7 @@ int esdb_lookup_open(esdb *db, unsigned flags, esdb_lookup **out, struct esdb_er
         return rc;
     }
     l->damage = l->life->damage;
-    (void)es_visible_is_whole(db, &l->visible, &l->damage);
+    (void)es_horizon_is_whole(db, &l->visible, &l->damage);
     *out = l;
     return 0;
 }
@@ -99,7 +99,7 @@ void esdb_lookup_close(esdb_lookup *l) {
     if (!l)
         return;
     l->db->borrowers--;
-    es_life_close(l->life);
+    es_tombstones_close(l->life);
     es_window_release(&l->window);
     es_buffer_release(&l->room);
     for (size_t i = 0; i < l->kept_slots; i++)
@@ -238,7 +238,7 @@ static int read_event(struct esdb_lookup *l, struct es_view *v, uint32_t ordinal
         return note(l, rc, &wrong, err);
     if ((e.stream_id.len && e.stream_id.at[0] == '$' && !(l->flags & ESDB_WITH_SYSTEM)) || e.flags & FMT_EVENT_ERASED ||
         (!(l->flags & ES_WITH_HIDDEN) &&
-         (es_life_hides(l->life, e.stream_id, e.version) || es_life_hides_copy(l->life, &e))))
+         (es_tombstones_hides(l->life, e.stream_id, e.version) || es_tombstones_hides_copy(l->life, &e))))
         return ESDB_ENOTFOUND;
     *out = (struct esdb_event){.position = v->seg->header.first_position + ordinal,
                                .version = e.version,

@@ -23,8 +23,8 @@ struct es_kept {
 struct esdb_lookup {
     esdb *db;
     unsigned flags; /* ESDB_WITH_SYSTEM; ES_WITH_HIDDEN, set after opening */
-    struct es_visible visible;
-    struct es_life *life;
+    struct es_horizon visible;
+    struct es_tombstones *life;
     struct es_lookup_segment *segment; /* ascending; owned */
     size_t count;
     struct es_window window; /* where the last event lies */

@@ -52,12 +52,12 @@ static bool is_past(const struct es_stream_reader *r) {
 }
 
 /* If the stream's deletion may have been in a damaged part, intact events are returned and *damage is set. */
-static int find_life(struct es_stream_reader *r, struct esdb_text name, uint64_t end, struct es_stream_life *life,
+static int find_life(struct es_stream_reader *r, struct esdb_text name, uint64_t end, struct es_stream_tombstones *life,
                      struct esdb_error *damage, struct esdb_error *err) {
     struct esdb_error why = {0};
-    int rc = es_life_of(r->db, name, end, life, &why);
+    int rc = es_tombstones_of(r->db, name, end, life, &why);
     if (rc == ESDB_ECORRUPT) {
-        *life = (struct es_stream_life){.meta_version = -1};
+        *life = (struct es_stream_tombstones){.meta_version = -1};
         *damage = why;
         return 0;
     }
@@ -98,7 +98,7 @@ static int find_places(const struct es_stream_reader *r, struct esdb_text name, 
 
 static int reader_init(struct es_stream_reader *r, struct esdb_text name, struct esdb_error *damage,
                        struct esdb_error *err) {
-    struct es_stream_life life, present = {0};
+    struct es_stream_tombstones life, present = {0};
     struct es_place *places = NULL;
     size_t count = 0;
     r->name = strndup(name.at, name.len);
@@ -306,8 +306,8 @@ static int read_next(struct es_stream_reader *r, struct esdb_error *err) {
 /* Returns ESDB_EINCOMPLETE if a version that was visible when reading began has been truncated since. */
 static int check_not_truncated(const struct es_stream_reader *r, uint64_t version, struct esdb_error *err) {
     struct esdb_text name = {r->name, r->name_len};
-    struct es_stream_life now;
-    if (is_past(r) || es_life_of(r->db, name, UINT64_MAX, &now, NULL) < 0 || version >= now.first_version)
+    struct es_stream_tombstones now;
+    if (is_past(r) || es_tombstones_of(r->db, name, UINT64_MAX, &now, NULL) < 0 || version >= now.first_version)
         return 0;
     return es_fail_stream(err, ESDB_EINCOMPLETE, name, "retention removed version %llu while the stream was being read",
                           (unsigned long long)version);
@@ -376,7 +376,7 @@ static int advance_first(struct es_merge *m, struct esdb_error *err) {
 }
 
 int es_merge_init(struct es_merge *m, esdb *db, const struct esdb_text *names, size_t count,
-                  const struct es_stream_range *range, const struct es_visible *visible, struct esdb_error *err) {
+                  const struct es_stream_range *range, const struct es_horizon *visible, struct esdb_error *err) {
     *m = (struct es_merge){.stale = count};
     m->reader = calloc(count ? count : 1, sizeof *m->reader);
     if (!m->reader)
@@ -433,7 +433,7 @@ int es_merge_next(struct es_merge *m, struct fmt_event *out, uint64_t *position,
                 *err = m->damage;
         }
         if (rc == 0 && (m->reader[0].range.reverse || m->reader[0].visible.damage))
-            rc = es_visible_is_whole(m->reader[0].db, &m->reader[0].visible, err);
+            rc = es_horizon_is_whole(m->reader[0].db, &m->reader[0].visible, err);
     }
     if (rc == 0 && m->given)
         rc = advance_first(m, err);

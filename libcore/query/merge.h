@@ -20,7 +20,7 @@ struct es_stream_reader {
     char *name; /* owned */
     size_t name_len;
     struct es_stream_range range;
-    struct es_visible visible;
+    struct es_horizon visible;
     struct es_place *places;   /* sealed segments that hold the stream, then the active one; owned */
     size_t place_count, place; /* place: next to open */
     bool erased;               /* the stream has erased events */
@@ -54,7 +54,7 @@ struct es_merge {
 
 /* names: literal stream names. Reads what is visible. */
 int es_merge_init(struct es_merge *m, esdb *db, const struct esdb_text *names, size_t count,
-                  const struct es_stream_range *range, const struct es_visible *visible, struct esdb_error *err);
+                  const struct es_stream_range *range, const struct es_horizon *visible, struct esdb_error *err);
 
 /* Returns 0, ESDB_END, ESDB_ECORRUPT (damage, which the next call skips), ESDB_EINCOMPLETE (retention has removed events
  * that were still to be read) or another error. */

@@ -54,7 +54,7 @@ int es_removals_each(esdb *db, struct es_stream_filter *streams, const struct es
                      int (*fn)(void *context, const struct es_removal *r, struct esdb_error *err), void *context,
                      struct esdb_error *err) {
     static const struct esdb_text all = {FMT_META_PREFIX "*", FMT_META_PREFIX_LEN + 1};
-    const char *name = fmt_life_type(FMT_LIFE_TRUNCATED);
+    const char *name = fmt_tombstone_type(FMT_TOMBSTONE_TRUNCATED);
     struct esdb_text type = {name, strlen(name)};
     struct esdb_query records;
     esdb_cursor *c;

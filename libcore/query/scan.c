@@ -50,17 +50,17 @@ static int set_size(struct es_scan *s, struct esdb_error *err) {
     return rc < 0 ? es_fail(err, rc, "%s: reading a segment", s->db->path) : 0;
 }
 
-static int open_content(struct es_scan *s, const struct es_packed *from) {
+static int open_content(struct es_scan *s, const struct es_compressed *from) {
     if (!s->memory)
         s->memory = es_block_memory_new();
-    return s->memory ? es_unpacked_open(&s->content, from, s->memory, true) : -ENOMEM;
+    return s->memory ? es_decompressed_open(&s->content, from, s->memory, true) : -ENOMEM;
 }
 
 /* Starts reading a mapped segment. */
 static int open_bytes(struct es_scan *s, struct es_segment *seg, struct esdb_error *err) {
-    es_unpacked_close(&s->content);
+    es_decompressed_close(&s->content);
     int rc = es_segment_read_walk(seg, &s->reader, &s->walk);
-    if (rc == 0 && seg->is_packed) {
+    if (rc == 0 && seg->is_compressed) {
         rc = open_content(s, &seg->packed);
         s->walk.context = &s->content;
     }
@@ -69,7 +69,7 @@ static int open_bytes(struct es_scan *s, struct es_segment *seg, struct esdb_err
 
 void es_scan_release(struct es_scan *s) {
     es_reader_close(&s->reader);
-    es_unpacked_close(&s->content);
+    es_decompressed_close(&s->content);
     es_block_memory_free(s->memory);
     free(s->names);
     *s = (struct es_scan){0};
@@ -79,7 +79,7 @@ static int enter(struct es_scan *s, uint64_t name, struct esdb_error *err) {
     struct es_segment *seg;
     bool was_open = es_segment_is_open(s->db, name);
     int rc = es_segment_open(s->db, name, &seg, err);
-    if (rc == 0 && seg->is_packed)
+    if (rc == 0 && seg->is_compressed)
         rc = es_segment_map(s->db, seg, err);
     if (rc == 0)
         rc = es_segment_grow(s->db, seg, err);
@@ -90,7 +90,7 @@ static int enter(struct es_scan *s, uint64_t name, struct esdb_error *err) {
     if (s->seg && s->seg != seg)
         es_segment_leave(s->db, s->seg, s->opened);
     s->seg = seg;
-    s->opened = !was_open || name == s->visible.segment; /* es_visible opens that one */
+    s->opened = !was_open || name == s->visible.segment; /* es_horizon opens that one */
     s->segments++;
     if (seg->header.rewritten_us > s->rewritten_us)
         s->rewritten_us = seg->header.rewritten_us;
@@ -126,7 +126,7 @@ static int damage(const struct es_scan *s, uint64_t offset, const char *what, st
 
 /* Returns the first segment after the visible ones if they do not lead to it, because the store was overwritten with an
  * older copy; 0: none. A segment that was created since does not count, because the frames before it exist. */
-static uint64_t unconnected(esdb *db, const struct es_visible *v, const uint64_t *names, size_t count) {
+static uint64_t unconnected(esdb *db, const struct es_horizon *v, const uint64_t *names, size_t count) {
     struct es_segment *seg;
     unsigned char header[FMT_FRAME_HEADER_SIZE];
     struct fmt_frame f;
@@ -143,13 +143,13 @@ static uint64_t unconnected(esdb *db, const struct es_visible *v, const uint64_t
     return index + 1 < next ? next : 0;
 }
 
-int es_scan_init(struct es_scan *s, esdb *db, uint64_t position, const struct es_visible *visible,
+int es_scan_init(struct es_scan *s, esdb *db, uint64_t position, const struct es_horizon *visible,
                  struct esdb_error *err) {
     *s = (struct es_scan){.db = db, .visible = *visible, .position = position};
     if (position >= visible->end_position) { /* the current end of the log */
         int rc = enter(s, visible->segment, err);
-        struct es_visible now;
-        if (rc == 0 && s->seg->header.rewritten_us != 0 && es_visible(db, &now, NULL) == 0 &&
+        struct es_horizon now;
+        if (rc == 0 && s->seg->header.rewritten_us != 0 && es_horizon(db, &now, NULL) == 0 &&
             now.segment != visible->segment) { /* closed, and compacted since */
             es_scan_release(s);
             return es_scan_init(s, db, position, &now, err);
@@ -248,8 +248,8 @@ static int next_segment(struct es_scan *s, struct esdb_error *err) {
                           s->db->path, path);
     }
     if (name == 0) {
-        struct es_visible v; /* so that followers wait for later events */
-        if (es_visible(s->db, &v, NULL) == 0 && v.index < want)
+        struct es_horizon v; /* so that followers wait for later events */
+        if (es_horizon(s->db, &v, NULL) == 0 && v.index < want)
             s->visible = v;
         return ESDB_END;
     }
@@ -312,8 +312,8 @@ static bool is_lost(struct es_scan *s) {
 
 /* Everything visible was read: checks whether there is more by now. */
 static int look_again(struct es_scan *s, struct esdb_error *err) {
-    struct es_visible v;
-    int rc = es_visible(s->db, &v, err);
+    struct es_horizon v;
+    int rc = es_horizon(s->db, &v, err);
     if (rc < 0)
         return rc;
     if (v.index <= s->visible.index)
@@ -351,12 +351,12 @@ static int next_frame(struct es_scan *s, struct esdb_error *err) {
             return newer(s, s->visible.newer_offset, s->visible.newer, err);
         if (rc == FMT_END && s->visible.damage && !s->told_damage) {
             s->told_damage = true;
-            return es_visible_is_whole(s->db, &s->visible, err);
+            return es_horizon_is_whole(s->db, &s->visible, err);
         }
         if (rc == FMT_END &&
             s->visible.lost_segment != s->told_lost) { /* there is a later segment, but it is not visible */
             s->told_lost = s->visible.lost_segment;
-            return es_visible_is_whole(s->db, &s->visible, err);
+            return es_horizon_is_whole(s->db, &s->visible, err);
         }
         if (rc == FMT_END) {
             if ((rc = look_again(s, err)) != 0)
@@ -414,7 +414,7 @@ int es_scan_next(struct es_scan *s, struct fmt_event *out, uint64_t *position, s
 
 /* ---- backwards ---- */
 
-int es_back_scan_init(struct es_back_scan *s, esdb *db, uint64_t to, const struct es_visible *visible,
+int es_back_scan_init(struct es_back_scan *s, esdb *db, uint64_t to, const struct es_horizon *visible,
                       struct esdb_error *err) {
     *s = (struct es_back_scan){
         .db = db, .below = visible->end_position, .whole_from = visible->end_position, .visible = *visible};
@@ -469,7 +469,7 @@ static int open_view(struct es_back_scan *s, struct esdb_error *err) {
 int es_back_scan_next(struct es_back_scan *s, struct fmt_event *out, uint64_t *position, struct esdb_error *err) {
     if (!s->told) {
         s->told = true;
-        int rc = es_visible_is_whole(s->db, &s->visible, err);
+        int rc = es_horizon_is_whole(s->db, &s->visible, err);
         if (rc < 0)
             return rc;
     }
@@ -486,8 +486,8 @@ int es_back_scan_next(struct es_back_scan *s, struct fmt_event *out, uint64_t *p
             continue;
         }
         *position = s->view.seg->header.first_position + --s->next;
-        int rc = s->view.seg->is_packed ? es_view_read(&s->view, (uint32_t)s->next, &s->window, out, err)
-                                        : es_view_event(&s->view, (uint32_t)s->next, out, err);
+        int rc = s->view.seg->is_compressed ? es_view_read(&s->view, (uint32_t)s->next, &s->window, out, err)
+                                            : es_view_event(&s->view, (uint32_t)s->next, out, err);
         if (rc != ESDB_ENOTFOUND) /* otherwise removed by retention */
             return rc;
     }

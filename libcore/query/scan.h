@@ -9,9 +9,9 @@
 /* Forwards. Frames are checked before their first event is returned. */
 struct es_scan {
     esdb *db;
-    struct es_visible visible;
+    struct es_horizon visible;
     struct es_segment *seg; /* NULL: not opened yet */
-    bool opened;            /* by this scan or by es_visible, so the scan may close it */
+    bool opened;            /* by this scan or by es_horizon, so the scan may close it */
     struct fmt_walk walk;
     bool joins;             /* the scan starts at the next frame, so its link to the previous one is not checked */
     struct fmt_frame frame; /* the current frame, while event < frame.count */
@@ -27,14 +27,14 @@ struct es_scan {
     bool skipped; /* the previous segment could not be opened, which was reported */
     /* Private buffers, so that other readers do not invalidate the events returned. */
     struct es_reader reader;
-    struct es_unpacked content;     /* of a compressed segment */
+    struct es_decompressed content; /* of a compressed segment */
     struct es_block_memory *memory; /* for it; owned */
     uint64_t *names;                /* of the segments as last listed, ascending; owned */
     size_t count;
 };
 
 /* Starts at a position, which need not exist yet. */
-int es_scan_init(struct es_scan *s, esdb *db, uint64_t position, const struct es_visible *visible,
+int es_scan_init(struct es_scan *s, esdb *db, uint64_t position, const struct es_horizon *visible,
                  struct esdb_error *err);
 
 void es_scan_release(struct es_scan *s); /* also after es_scan_init has failed, or for {0} */
@@ -58,11 +58,11 @@ struct es_back_scan {
     bool told;               /* damage after the visible end was reported */
     uint64_t whole_from;     /* everything from this position on was read or reported; UINT64_MAX: not known */
     uint64_t below;          /* only positions below this */
-    struct es_visible visible;
+    struct es_horizon visible;
 };
 
 /* Starts with the newest event at or before position `to`. */
-int es_back_scan_init(struct es_back_scan *s, esdb *db, uint64_t to, const struct es_visible *visible,
+int es_back_scan_init(struct es_back_scan *s, esdb *db, uint64_t to, const struct es_horizon *visible,
                       struct esdb_error *err);
 int es_back_scan_next(struct es_back_scan *s, struct fmt_event *out, uint64_t *position, struct esdb_error *err);
 void es_back_scan_release(struct es_back_scan *s);

@@ -20,7 +20,7 @@ uint32_t esdb_partition(struct esdb_text stream_id, uint32_t partitions) {
 struct whereabouts {
     esdb *db;
     struct esdb_text stream;
-    struct es_visible visible;
+    struct es_horizon visible;
     struct es_place *place; /* sealed segments, followed by the active one, which may not contain it; owned */
     size_t count;
     const char *why; /* why the stream no longer exists: static text; NULL */
@@ -29,7 +29,7 @@ struct whereabouts {
 static int find_places(struct whereabouts *w, struct esdb_error *err) {
     struct es_directory *d;
     size_t count = 0;
-    int rc = es_visible(w->db, &w->visible, err);
+    int rc = es_horizon(w->db, &w->visible, err);
     if (rc == 0)
         rc = es_directory_get(w->db, w->visible.segment, &d, err);
     if (rc == 0)
@@ -55,7 +55,7 @@ static int open_place(struct whereabouts *w, size_t i, struct es_view *v, struct
 /* Returns ESDB_ECORRUPT if missing events may have been in a damaged part. */
 static int is_whole(const struct whereabouts *w, struct esdb_error *err) {
     int rc = es_index_is_whole(w->db, err);
-    return rc == 0 ? es_visible_is_whole(w->db, &w->visible, err) : rc;
+    return rc == 0 ? es_horizon_is_whole(w->db, &w->visible, err) : rc;
 }
 
 static int nth_event(struct es_view *v, struct es_view_stream *s, uint64_t nth, struct fmt_event *e, uint64_t *position,
@@ -138,7 +138,7 @@ static void leave_out(struct esdb_stream_info *s, uint64_t from, uint64_t to) {
 /* Describes a stream, considering deletions and truncations. */
 static int describe(struct whereabouts *w, struct esdb_stream_info *out, struct esdb_error *err) {
     struct fmt_event e;
-    struct es_stream_life life;
+    struct es_stream_tombstones life;
     int rc = find_version(w, UINT64_MAX, &e, &out->last_position, err);
     if (rc < 0)
         return rc;
@@ -146,17 +146,17 @@ static int describe(struct whereabouts *w, struct esdb_stream_info *out, struct 
     out->last_epoch_us = e.epoch_us;
     rc = first_of_all(w, &e, &out->first_position, err);
     if (rc == 0)
-        rc = es_life_of(w->db, w->stream, w->visible.end_position, &life, err);
+        rc = es_tombstones_of(w->db, w->stream, w->visible.end_position, &life, err);
     if (rc < 0)
         return rc;
-    if (!es_life_exists(&life, (int64_t)out->last_version)) {
+    if (!es_tombstones_exists(&life, (int64_t)out->last_version)) {
         w->why = life.closed ? ": it was permanently deleted" : ": it was deleted";
         return ESDB_ENOTFOUND;
     }
     out->first_version = e.version > life.first_version ? e.version : life.first_version;
     out->count = out->last_version + 1 - out->first_version;
     bool is_empty = out->count == 0;
-    for (uint64_t from, to; life.erased.len > 0 && fmt_life_next_erased(&life.erased, &from, &to);)
+    for (uint64_t from, to; life.erased.len > 0 && fmt_tombstone_next_erased(&life.erased, &from, &to);)
         leave_out(out, from, to);
     if (is_empty)
         out->first_position = out->last_position;
@@ -217,7 +217,7 @@ int es_stream_trace(esdb *db, struct esdb_text stream_id, uint64_t version, stru
 int esdb_stream_version_at(esdb *db, struct esdb_text stream_id, uint64_t end_position, int64_t *version,
                            struct esdb_error *err) {
     struct whereabouts w = {.db = db, .stream = stream_id};
-    struct es_stream_life life;
+    struct es_stream_tombstones life;
     struct fmt_event e;
     int64_t last = -1;
     int rc = find_places(&w, err);
@@ -230,16 +230,16 @@ int esdb_stream_version_at(esdb *db, struct esdb_text stream_id, uint64_t end_po
     if (rc == 0)
         last = (int64_t)e.version;
     if (rc == 0 || rc == ESDB_ENOTFOUND)
-        rc = es_life_of(db, stream_id, end_position, &life, err);
+        rc = es_tombstones_of(db, stream_id, end_position, &life, err);
     if (rc < 0)
         return rc;
     /* What was hidden then had been there, also when nothing is left of it. */
-    for (uint64_t from, to; life.erased.len > 0 && fmt_life_next_erased(&life.erased, &from, &to);)
+    for (uint64_t from, to; life.erased.len > 0 && fmt_tombstone_next_erased(&life.erased, &from, &to);)
         if (last < (int64_t)to)
             last = (int64_t)to;
     if (!life.closed && last + 1 < (int64_t)life.first_version)
         last = (int64_t)life.first_version - 1;
-    *version = es_life_exists(&life, last) ? last : -1;
+    *version = es_tombstones_exists(&life, last) ? last : -1;
     return 0;
 }
 
@@ -249,15 +249,15 @@ struct esdb_stream_list {
     esdb *db;
     struct es_pattern pattern;
     bool all, with_system;
-    struct es_fresh_stream *fresh; /* sorted by name; owned */
-    char *fresh_names;             /* owned */
+    struct es_active_stream *fresh; /* sorted by name; owned */
+    char *fresh_names;              /* owned */
     size_t fresh_count, next_fresh;
     struct es_directory *directory; /* owned, since the store's own directory may be replaced while the list is read */
     struct es_directory_walk *walk;
     struct es_directory_stream old; /* the current stream of the walk */
     bool has_old;
-    struct es_visible visible;
-    struct es_life *life;           /* owned */
+    struct es_horizon visible;
+    struct es_tombstones *life;     /* owned */
     struct esdb_error damage;       /* the first damaged event */
     bool told;                      /* whether the indexes are complete */
     char name[FMT_STREAM_NAME_MAX]; /* of the last stream returned */
@@ -271,7 +271,7 @@ static int next_old(struct esdb_stream_list *l, struct esdb_error *err) {
 
 int esdb_stream_list_open(esdb *db, struct esdb_text pattern, unsigned flags, esdb_stream_list **out,
                           struct esdb_error *err) {
-    struct es_visible vis = {0};
+    struct es_horizon vis = {0};
     struct esdb_stream_list *l = calloc(1, sizeof *l);
     if (!l)
         return es_fail(err, -ENOMEM, "%s", db->path);
@@ -283,14 +283,14 @@ int esdb_stream_list_open(esdb *db, struct esdb_text pattern, unsigned flags, es
     if (rc < 0)
         es_fail(err, rc, "%s", db->path);
     if (rc == 0)
-        rc = es_visible(db, &vis, err);
+        rc = es_horizon(db, &vis, err);
     l->visible = vis;
     if (rc == 0)
-        rc = es_life_open(db, vis.end_position, &l->life, err);
+        rc = es_tombstones_open(db, vis.end_position, &l->life, err);
     if (rc == 0)
-        rc = es_fresh_streams(db, &vis, &l->fresh, &l->fresh_count, &l->fresh_names, &l->damage, err);
+        rc = es_active_streams(db, &vis, &l->fresh, &l->fresh_count, &l->fresh_names, &l->damage, err);
     if (rc == 0)
-        rc = es_directory_fresh(db, vis.segment, &l->directory, err);
+        rc = es_directory_active(db, vis.segment, &l->directory, err);
     if (rc == 0)
         rc = es_directory_walk_open(l->directory, (struct esdb_text){0}, &l->walk, err);
     if (rc == 0)
@@ -310,7 +310,7 @@ void esdb_stream_list_close(esdb_stream_list *l) {
     es_directory_walk_close(l->walk);
     es_directory_close(l->directory);
     es_pattern_release(&l->pattern);
-    es_life_close(l->life);
+    es_tombstones_close(l->life);
     free(l->fresh);
     free(l->fresh_names);
     free(l);
@@ -319,7 +319,7 @@ void esdb_stream_list_close(esdb_stream_list *l) {
 /* Returns the smaller name of both sources, or both if they are equal. */
 static int take(struct esdb_stream_list *l, struct esdb_stream_info *out, char name[FMT_STREAM_NAME_MAX],
                 struct esdb_error *err) {
-    const struct es_fresh_stream *f = l->next_fresh < l->fresh_count ? &l->fresh[l->next_fresh] : NULL;
+    const struct es_active_stream *f = l->next_fresh < l->fresh_count ? &l->fresh[l->next_fresh] : NULL;
     if (!f && !l->has_old)
         return ESDB_END;
     struct esdb_text old = {l->old.stream_id.at, l->old.stream_id.len};
@@ -344,16 +344,16 @@ static int take(struct esdb_stream_list *l, struct esdb_stream_info *out, char n
 
 /* Applies deletions, truncations and erasures. False: the stream no longer exists. */
 static bool is_alive(const struct esdb_stream_list *l, struct esdb_stream_info *s) {
-    struct es_stream_life life;
-    es_life_find(l->life, s->stream_id, &life);
-    if (!es_life_exists(&life, (int64_t)s->last_version))
+    struct es_stream_tombstones life;
+    es_tombstones_find(l->life, s->stream_id, &life);
+    if (!es_tombstones_exists(&life, (int64_t)s->last_version))
         return false;
     if (life.first_version > s->first_version) {
         s->first_version = life.first_version;
         s->count = s->last_version + 1 - s->first_version;
     }
     size_t count;
-    const struct es_version_range *erased = es_life_ranges(l->life, s->stream_id, &count);
+    const struct es_version_range *erased = es_tombstones_ranges(l->life, s->stream_id, &count);
     for (size_t i = 0; i < count; i++)
         leave_out(s, erased[i].from, erased[i].to);
     return true;
@@ -369,7 +369,7 @@ int esdb_stream_list_next(esdb_stream_list *l, struct esdb_stream_info *out, str
                             ? es_fail_at(err, ESDB_ECORRUPT, damage->file, damage->offset, "%s", damage->text)
                             : es_index_is_whole(l->db, err);
             if (whole == 0)
-                whole = es_visible_is_whole(l->db, &l->visible, err);
+                whole = es_horizon_is_whole(l->db, &l->visible, err);
             rc = whole < 0 ? whole : rc;
         }
         if (rc != 0)

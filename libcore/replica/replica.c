@@ -348,7 +348,7 @@ static void tell_life(struct es_replica *r, const struct fmt_frame *f, const uns
         if (fmt_event_decode(frame + at, f->frame_len - at, &e) != NULL)
             return;
         if (e.stream_id.len > 6 && memcmp(e.stream_id.at, "$meta:", 6) == 0) {
-            es_head_set_life(r->db, f->first_position + f->count);
+            es_head_set_tombstones(r->db, f->first_position + f->count);
             return;
         }
         at += e.event_len;
@@ -383,7 +383,7 @@ int es_replica_append(struct es_replica *r, const unsigned char *frame, size_t l
     if (f.kind == FMT_FRAME_EVENTS && !b)
         tell_life(r, &f, frame);
     else if (b && b->tells_life)
-        es_head_set_life(r->db, f.first_position + f.count);
+        es_head_set_tombstones(r->db, f.first_position + f.count);
     copy = b ? b->frame.at : malloc(len);
     if (!copy)
         return es_fail(err, -ENOMEM, "%s", r->db->path);
@@ -479,7 +479,7 @@ static void forget(struct es_replica *r) {
     esdb *db = r->db;
     r->reading.segment = NULL;
     r->prepared = NULL;
-    es_known_release(db);
+    es_version_cache_release(db);
     es_live_close(db);
     es_segments_close(db);
     es_directory_close(db->directory);

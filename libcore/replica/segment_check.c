@@ -97,13 +97,13 @@ ssize_t es_outline_read(esdb *db, uint64_t segment, uint64_t offset, void *buf, 
     int rc = es_segment_open(db, segment, &seg, err);
     if (rc < 0)
         return rc;
-    if (seg->is_packed)
+    if (seg->is_compressed)
         return read_packed(db, seg, buf, len, offset, err);
     int fd = es_segment_descriptor(db, seg, err);
     if (fd == -ESTALE) { /* compacted meanwhile: read the new file */
         es_segments_close(db);
         rc = es_segment_open(db, segment, &seg, err);
-        if (rc == 0 && seg->is_packed)
+        if (rc == 0 && seg->is_compressed)
             return read_packed(db, seg, buf, len, offset, err);
         fd = rc < 0 ? rc : es_segment_descriptor(db, seg, err);
     }

@@ -16,7 +16,7 @@ struct past {
     esdb *db;
     const struct esdb_query *q;
     struct es_stream_filter filter;
-    struct es_life *then, *now;
+    struct es_tombstones *then, *now;
     struct es_archive_entry *archived; /* owned; by stream and version */
     size_t archived_count;
     bool but_erased; /* ignore erased events */
@@ -72,11 +72,11 @@ static int erased_since(const struct past *p, struct esdb_text stream, bool *gon
     size_t count;
     int64_t last;
     bool there = true;
-    const struct es_version_range *r = es_life_ranges(p->now, stream, &count);
+    const struct es_version_range *r = es_tombstones_ranges(p->now, stream, &count);
     int rc = count > 0 ? es_stream_version_before(p->db, stream, p->q->as_of + 1, &last, err) : 0;
     for (size_t i = 0; rc == 0 && there && i < count; i++)
         for (uint64_t v = r[i].from; rc == 0 && there && v <= r[i].to && (int64_t)v <= last; v++)
-            if (v >= p->q->from_version && !es_life_hides(p->then, stream, v))
+            if (v >= p->q->from_version && !es_tombstones_hides(p->then, stream, v))
                 rc = is_there(p, stream, v, &there, err);
     *gone = !there;
     return rc;
@@ -85,7 +85,7 @@ static int erased_since(const struct past *p, struct esdb_text stream, bool *gon
 /* Returns the first version >= `first` that was not erased at as_of. */
 static uint64_t not_erased(const struct past *p, struct esdb_text stream, uint64_t first) {
     size_t count;
-    const struct es_version_range *r = es_life_ranges(p->then, stream, &count);
+    const struct es_version_range *r = es_tombstones_ranges(p->then, stream, &count);
     for (size_t i = 0; i < count; i++)
         if (first >= r[i].from && first <= r[i].to)
             first = r[i].to + 1;
@@ -105,11 +105,11 @@ static bool is_archived(const struct past *p, struct esdb_text stream, uint64_t 
 
 /* Sets *out if events of one stream that were visible at as_of are known to be missing now. */
 static int stream_lacks(const struct past *p, struct esdb_text stream, bool *out, struct esdb_error *err) {
-    struct es_stream_life then, now;
+    struct es_stream_tombstones then, now;
     bool there = true;
     int rc = 0;
-    es_life_find(p->then, stream, &then);
-    es_life_find(p->now, stream, &now);
+    es_tombstones_find(p->then, stream, &then);
+    es_tombstones_find(p->now, stream, &now);
     if (then.closed || (now.closed && p->but_erased))
         return 0;
     uint64_t first =
@@ -135,7 +135,7 @@ static bool forgotten_wanted(const struct past *p, struct esdb_text closed) {
         const struct es_pattern *w = &p->filter.streams[i];
         if (!w->literal)
             return true;
-        fmt_life_closed_name((struct esdb_text){w->text, w->len}, name);
+        fmt_tombstone_closed_name((struct esdb_text){w->text, w->len}, name);
         if (closed.len == sizeof name - FMT_META_PREFIX_LEN &&
             memcmp(name + FMT_META_PREFIX_LEN, closed.at, closed.len) == 0)
             return true;
@@ -159,13 +159,13 @@ static int look(const struct past *p, struct esdb_error *err) {
     struct es_stream_filter filter = p->filter; /* only its cache changes */
     int rc = 0;
     for (size_t i = 0; rc == 0 && i < p->now->slots; i++) {
-        const struct es_life_entry *e = &p->now->slot[i];
+        const struct es_tombstones_entry *e = &p->now->slot[i];
         struct esdb_text stream = {(const char *)p->now->names.at + e->name_at, e->name_len};
         bool lacks = false;
         if (!e->name_len)
             continue;
         if (is_forgotten(stream)) {
-            if (p->but_erased || es_life_knows(p->then, stream) || !forgotten_wanted(p, stream))
+            if (p->but_erased || es_tombstones_knows(p->then, stream) || !forgotten_wanted(p, stream))
                 continue;
             return tell(err, "a stream that was permanently deleted later may be missing", (struct esdb_text){0});
         }
@@ -188,16 +188,16 @@ static int is_whole(esdb *db, esdb_archive *a, const struct esdb_query *q, bool 
     rc = es_stream_filter_init(&p.filter, q, err);
     if (rc < 0)
         return rc;
-    rc = es_life_open(db, UINT64_MAX, &p.now, err);
+    rc = es_tombstones_open(db, UINT64_MAX, &p.now, err);
     if (rc == 0)
-        rc = es_life_open(db, q->as_of + 1, &p.then, err);
+        rc = es_tombstones_open(db, q->as_of + 1, &p.then, err);
     if (rc == 0 && a)
         rc = es_archive_entries(a, NULL, NULL, &p.archived, &p.archived_count, err);
     if (rc == 0)
         rc = look(&p, err);
     free(p.archived);
-    es_life_close(p.then);
-    es_life_close(p.now);
+    es_tombstones_close(p.then);
+    es_tombstones_close(p.now);
     es_stream_filter_release(&p.filter);
     return rc;
 }

@@ -40,11 +40,11 @@
 /* State of one compaction. */
 struct compaction {
     esdb *db;
-    struct es_visible visible;
+    struct es_horizon visible;
     struct es_view active;
-    struct es_life *life; /* owned */
-    uint64_t rolled;      /* the segment that was closed for this compaction, so it must be rewritten; 0: none */
-    bool unrolled;        /* the disk was too full to close the active segment */
+    struct es_tombstones *life; /* owned */
+    uint64_t rolled;            /* the segment that was closed for this compaction, so it must be rewritten; 0: none */
+    bool unrolled;              /* the disk was too full to close the active segment */
     enum es_rewrite_form form;
     bool forgets; /* final pass: also remove the $meta: streams of permanently deleted streams */
     struct es_superseded superseded;
@@ -76,12 +76,12 @@ static int is_superseded(struct compaction *c, struct esdb_text stream, uint64_t
     return rc;
 }
 
-/* Implements es_thinner.fate. Removes only what cannot become visible again: a deleted stream can be undeleted. */
+/* Implements es_frame_compactor.fate. Removes only what cannot become visible again: a deleted stream can be undeleted. */
 static int fate(void *context, const struct fmt_event *e) {
     struct compaction *c = context;
-    struct es_stream_life life;
+    struct es_stream_tombstones life;
     bool newest = false;
-    es_life_find(c->life, e->stream_id, &life);
+    es_tombstones_find(c->life, e->stream_id, &life);
     if (life.closed || es_is_about_closed(c->life, c->forgets, e->stream_id))
         return ES_REMOVE;
     if (e->stream_id.at[0] == '$' && e->version >= life.truncated_before) {
@@ -92,7 +92,7 @@ static int fate(void *context, const struct fmt_event *e) {
         return failed < 0 ? failed : newest ? ES_REMOVE : stale ? ES_BLANK : ES_KEEP;
     }
     if (e->version >= life.truncated_before)
-        return es_life_erased(c->life, e->stream_id, e->version) ? ES_BLANK : ES_KEEP;
+        return es_tombstones_erased(c->life, e->stream_id, e->version) ? ES_BLANK : ES_KEEP;
     int rc = e->version + 1 < life.truncated_before ? 0 : is_newest(c, e->stream_id, e->version, &newest, &c->problem);
     return rc < 0 ? rc : newest ? ES_BLANK : ES_REMOVE;
 }
@@ -114,7 +114,7 @@ static int is_blank(struct compaction *c, struct es_view *v, const struct es_str
 static int erased_change(struct compaction *c, struct es_view *v, struct esdb_text name, const struct es_stream_slot *s,
                          bool *out, struct esdb_error *err) {
     size_t count;
-    const struct es_version_range *r = es_life_ranges(c->life, name, &count);
+    const struct es_version_range *r = es_tombstones_ranges(c->life, name, &count);
     int rc = 0;
     for (size_t i = 0; rc == 0 && !*out && i < count; i++) {
         uint64_t from = r[i].from > s->first_version ? r[i].from : s->first_version;
@@ -148,9 +148,9 @@ static int copies_change(struct compaction *c, struct es_view *v, struct esdb_te
 /* Sets *out if compaction would change a segment's events of one stream. */
 static int stream_changes(struct compaction *c, struct es_view *v, struct esdb_text name,
                           const struct es_stream_slot *s, bool *out, struct esdb_error *err) {
-    struct es_stream_life life;
+    struct es_stream_tombstones life;
     bool newest = true, blank;
-    es_life_find(c->life, name, &life);
+    es_tombstones_find(c->life, name, &life);
     *out = life.closed || es_is_about_closed(c->life, c->forgets, name);
     int rc = *out ? 0 : is_superseded(c, name, s->first_version, out, err);
     if (rc == 0 && !*out)
@@ -194,7 +194,7 @@ static int segment_changes(struct compaction *c, uint64_t name, bool *out, struc
 }
 
 /* Checks one stream in the active segment: sets *must if an event was erased, adds the truncated ones to *hidden. */
-static int active_stream(struct compaction *c, const struct es_life_entry *e, bool *must, uint64_t *hidden,
+static int active_stream(struct compaction *c, const struct es_tombstones_entry *e, bool *must, uint64_t *hidden,
                          struct esdb_error *err) {
     struct esdb_text name = {(const char *)c->life->names.at + e->name_at, e->name_len};
     struct es_view_stream s;
@@ -210,7 +210,7 @@ static int active_stream(struct compaction *c, const struct es_life_entry *e, bo
         return rc == ESDB_ENOTFOUND ? 0 : rc;
     if (first.version < e->truncated_before)
         *hidden += e->truncated_before - first.version < s.count ? e->truncated_before - first.version : s.count;
-    const struct es_version_range *r = es_life_ranges(c->life, name, &ranges);
+    const struct es_version_range *r = es_tombstones_ranges(c->life, name, &ranges);
     for (size_t k = 0; k < ranges; k++)
         *must |= r[k].to >= first.version; /* the segment has all events of the stream from `first` on */
     return 0;
@@ -248,7 +248,7 @@ static int active_changes(struct compaction *c, bool *out, struct esdb_error *er
     int rc = 0;
     *out = false;
     for (size_t i = 0; rc == 0 && !*out && i < c->life->slots; i++) {
-        const struct es_life_entry *e = &c->life->slot[i];
+        const struct es_tombstones_entry *e = &c->life->slot[i];
         const char *name = (const char *)c->life->names.at + e->name_at;
         if (e->name_len && e->first_version == UINT64_MAX && *name != '$')
             *out = true; /* at least its $meta: stream exists, which contains its name */
@@ -293,7 +293,7 @@ static int form_changes(struct compaction *c, uint64_t name, bool *out, struct e
     if (c->form == ES_AS_IT_WAS || c->forgets)
         return 0;
     int rc = es_segment_open(c->db, name, &seg, err);
-    *out = rc == 0 && seg->is_packed != (c->form == ES_COMPRESSED);
+    *out = rc == 0 && seg->is_compressed != (c->form == ES_COMPRESSED);
     return rc;
 }
 
@@ -399,13 +399,13 @@ static int remove_left_over(void *context, const char *name) {
 /* Reads the current state. Closes the active segment if some of its events must be removed. */
 static int look(struct compaction *c, bool may_roll, struct esdb_error *err) {
     bool roll = false;
-    int rc = es_visible(c->db, &c->visible, err);
+    int rc = es_horizon(c->db, &c->visible, err);
     if (rc == 0)
         rc = es_view_open(c->db, c->visible.segment, c->visible.end_position, &c->active, err);
-    es_life_close(c->life);
+    es_tombstones_close(c->life);
     c->life = NULL;
     if (rc == 0)
-        rc = es_life_open(c->db, c->visible.end_position, &c->life, err);
+        rc = es_tombstones_open(c->db, c->visible.end_position, &c->life, err);
     es_copies_release(&c->copies);
     c->copies = (struct es_copies){.db = c->db, .life = c->life};
     if (rc == 0 && c->life->damage.code != 0) /* it is uncertain which events are hidden */
@@ -480,7 +480,7 @@ static int each(struct compaction *c, const uint64_t *names, size_t count, struc
 static int closed_names(const struct compaction *c, struct es_buffer *out) {
     int rc = 0;
     for (size_t i = 0; rc == 0 && i < c->life->slots; i++) {
-        const struct es_life_entry *e = &c->life->slot[i];
+        const struct es_tombstones_entry *e = &c->life->slot[i];
         struct esdb_text name = {(const char *)c->life->names.at + e->name_at, e->name_len};
         if (e->name_len && e->first_version == UINT64_MAX && name.at[0] != '$')
             rc = es_buffer_add(out, &name, sizeof name);
@@ -508,10 +508,10 @@ static int forget_closed(struct compaction *c, const uint64_t *names, size_t cou
 
 /* Returns whether the event was erased or belongs to a permanently deleted stream. */
 static bool is_gone(void *context, const struct fmt_event *e) {
-    const struct es_life *life = context;
+    const struct es_tombstones *life = context;
     struct esdb_text stream = {e->stream_id.at, e->stream_id.len};
-    return es_life_first(life, stream) == UINT64_MAX || es_life_erased(life, stream, e->version) ||
-           es_life_hides_copy(life, e);
+    return es_tombstones_first(life, stream) == UINT64_MAX || es_tombstones_erased(life, stream, e->version) ||
+           es_tombstones_hides_copy(life, e);
 }
 
 static int compact(struct compaction *c, struct esdb_error *err) {
@@ -568,7 +568,7 @@ static int compact_store(esdb *db, enum es_rewrite_form form, struct esdb_compac
     rc = compact_twice(&c, err);
     db->borrowers--;
     es_unlock(db->lock, ES_LOCK_COMPACTION);
-    es_life_close(c.life);
+    es_tombstones_close(c.life);
     es_superseded_release(&c.superseded);
     es_copies_release(&c.copies);
     es_window_release(&c.window);

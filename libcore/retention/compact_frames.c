@@ -6,7 +6,7 @@
 #include "format/bytes.h"
 #include "format/checksum.h"
 
-static int damaged(const struct es_thinner *t, struct esdb_error *err) {
+static int damaged(const struct es_frame_compactor *t, struct esdb_error *err) {
     return es_fail_at(err, ESDB_ECORRUPT, "", t->w.fault_offset, "offset %llu: %s",
                       (unsigned long long)t->w.fault_offset, t->w.fault);
 }
@@ -14,7 +14,7 @@ static int damaged(const struct es_thinner *t, struct esdb_error *err) {
 /* ---- runs of frames without events ---- */
 
 /* Returns the values that the frame after `f` continues and chains to. */
-static struct fmt_hole hole_of(const struct es_thinner *t, const struct fmt_frame *f) {
+static struct fmt_hole hole_of(const struct es_frame_compactor *t, const struct fmt_frame *f) {
     struct fmt_hole h = {.last_index = f->index,
                          .last_term = f->term,
                          .end_position = f->first_position + f->count,
@@ -26,7 +26,7 @@ static struct fmt_hole hole_of(const struct es_thinner *t, const struct fmt_fram
     return h;
 }
 
-static int put_hole(struct es_thinner *t) {
+static int put_hole(struct es_frame_compactor *t) {
     struct es_thin_run *r = &t->run;
     unsigned char bytes[FMT_FRAME_HEADER_SIZE + FMT_HOLE_SIZE];
     struct fmt_frame f = r->first;
@@ -42,7 +42,7 @@ static int put_hole(struct es_thinner *t) {
 }
 
 /* Writes the current run. A single hole or barrier is copied unchanged, so that compacting again changes nothing. */
-static int end_run(struct es_thinner *t) {
+static int end_run(struct es_frame_compactor *t) {
     struct es_thin_run r = t->run;
     int rc = 0;
     if (r.frames > 0 && !r.removed && r.holes <= 1) /* the walk has advanced since */
@@ -53,7 +53,7 @@ static int end_run(struct es_thinner *t) {
     return rc;
 }
 
-static void add_to_run(struct es_thinner *t, const struct fmt_frame *f) {
+static void add_to_run(struct es_frame_compactor *t, const struct fmt_frame *f) {
     struct es_thin_run *r = &t->run;
     if (r->frames == 0)
         *r = (struct es_thin_run){.first = *f, .from = t->w.offset};
@@ -81,7 +81,7 @@ static int add_blank(struct es_buffer *out, const struct fmt_event *e) {
 }
 
 /* Counts the runs of consecutive events that remain. */
-static uint32_t count_runs(const struct es_thinner *t, const struct fmt_frame *f,
+static uint32_t count_runs(const struct es_frame_compactor *t, const struct fmt_frame *f,
                            const struct fmt_frame_events *events) {
     uint32_t runs = 0, next = UINT32_MAX;
     for (uint32_t i = 0; i < f->count; i++) {
@@ -95,7 +95,7 @@ static uint32_t count_runs(const struct es_thinner *t, const struct fmt_frame *f
 }
 
 /* Reserves space for header, hole and runs of the new frame; the events follow. */
-static int begin_frame(struct es_thinner *t, uint32_t runs) {
+static int begin_frame(struct es_frame_compactor *t, uint32_t runs) {
     size_t head = FMT_FRAME_HEADER_SIZE + fmt_thinned_head_size(runs);
     t->frame.len = 0;
     int rc = es_buffer_reserve(&t->frame, head);
@@ -105,7 +105,7 @@ static int begin_frame(struct es_thinner *t, uint32_t runs) {
 }
 
 /* Adds the remaining events, and the runs with their original ordinals. */
-static int add_events(struct es_thinner *t, const struct fmt_frame *f, const struct fmt_frame_events *events) {
+static int add_events(struct es_frame_compactor *t, const struct fmt_frame *f, const struct fmt_frame_events *events) {
     const unsigned char *frame = t->w.base + t->w.offset;
     uint32_t runs = 0, next = UINT32_MAX, n = 0;
     size_t at = events->at;
@@ -129,7 +129,7 @@ static int add_events(struct es_thinner *t, const struct fmt_frame *f, const str
     return rc;
 }
 
-static int put_thinned(struct es_thinner *t, const struct fmt_frame *f, const struct fmt_frame_events *events,
+static int put_thinned(struct es_frame_compactor *t, const struct fmt_frame *f, const struct fmt_frame_events *events,
                        uint32_t kept) {
     uint32_t runs = count_runs(t, f, events);
     int rc = begin_frame(t, runs);
@@ -152,8 +152,8 @@ static int put_thinned(struct es_thinner *t, const struct fmt_frame *f, const st
 }
 
 /* Determines the fate of each event. *kept: number that remain, blanked or not; *whole: all remain unchanged. */
-static int ask(struct es_thinner *t, const struct fmt_frame *f, const struct fmt_frame_events *events, uint32_t *kept,
-               bool *whole) {
+static int ask(struct es_frame_compactor *t, const struct fmt_frame *f, const struct fmt_frame_events *events,
+               uint32_t *kept, bool *whole) {
     const unsigned char *frame = t->w.base + t->w.offset;
     size_t at = events->at;
     *kept = 0;
@@ -179,7 +179,7 @@ static int ask(struct es_thinner *t, const struct fmt_frame *f, const struct fmt
 
 /* ---- whole segments ---- */
 
-static int take_frame(struct es_thinner *t, const struct fmt_frame *f) {
+static int take_frame(struct es_frame_compactor *t, const struct fmt_frame *f) {
     const unsigned char *frame = t->w.base + t->w.offset;
     struct fmt_frame_events events;
     uint32_t kept = 0;
@@ -203,7 +203,7 @@ static int take_frame(struct es_thinner *t, const struct fmt_frame *f) {
     return rc;
 }
 
-int es_thin(struct es_thinner *t, const unsigned char *base, size_t size, struct esdb_error *err) {
+int es_thin(struct es_frame_compactor *t, const unsigned char *base, size_t size, struct esdb_error *err) {
     struct fmt_segment header;
     struct fmt_frame f;
     unsigned char bytes[FMT_SEGMENT_HEADER_SIZE];
@@ -239,7 +239,7 @@ int es_thin(struct es_thinner *t, const unsigned char *base, size_t size, struct
     return rc < 0 ? es_fail(err, rc, "rewriting a segment") : 0;
 }
 
-void es_thin_release(struct es_thinner *t) {
+void es_thin_release(struct es_frame_compactor *t) {
     es_buffer_release(&t->fates);
     es_buffer_release(&t->frame);
 }

@@ -10,7 +10,7 @@
 
 enum es_fate { ES_KEEP, ES_BLANK /* keep only stream, version and time */, ES_REMOVE };
 
-struct es_thinner {
+struct es_frame_compactor {
     /* Returns the fate of an event: an enum es_fate, or a negative error code, which aborts. */
     int (*fate)(void *context, const struct fmt_event *e);
     /* Receives the bytes of the new segment, in order. */
@@ -40,7 +40,7 @@ struct es_thinner {
 
 /* Passes the new form of a segment of `size` bytes to put. ESDB_ECORRUPT: damaged, or of a newer format; error codes of
  * fate and put; -ENOMEM. Call es_thin_release in any case. */
-int es_thin(struct es_thinner *t, const unsigned char *base, size_t size, struct esdb_error *err);
-void es_thin_release(struct es_thinner *t);
+int es_thin(struct es_frame_compactor *t, const unsigned char *base, size_t size, struct esdb_error *err);
+void es_thin_release(struct es_frame_compactor *t);
 
 #endif

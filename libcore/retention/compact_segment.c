@@ -15,7 +15,7 @@
 
 struct rewriting {
     struct es_rewrite *r;
-    struct es_thinner thinner;
+    struct es_frame_compactor thinner;
     struct es_segment_file old;
     size_t forgotten;
     int fd; /* the new file */
@@ -67,7 +67,7 @@ static const char *compare(struct rewriting *x, struct es_segment_file *made) {
     struct fmt_walk w;
     struct fmt_frame f;
     size_t forgotten = 0;
-    const char *wrong = x->packs ? fmt_packed_table_check(&made->packed.header, made->map, made->map_len) : NULL;
+    const char *wrong = x->packs ? fmt_compressed_table_check(&made->packed.header, made->map, made->map_len) : NULL;
     if (wrong)
         return wrong;
     es_segment_file_walk(made, &w);
@@ -148,15 +148,15 @@ static int run(struct rewriting *x, const char *file) {
     bool was_packed = x->old.memory != NULL;
     uint64_t now = es_clock_us(), before = x->old.header.rewritten_us;
     x->packs = r->form == ES_AS_IT_WAS ? was_packed : r->form == ES_COMPRESSED;
-    x->thinner = (struct es_thinner){.fate = fate_in,
-                                     .put = put,
-                                     .passed = passed,
-                                     .context = x,
-                                     .need = was_packed ? es_unpacked_need : NULL,
-                                     .need_context = &x->old.unpacked,
-                                     .decision_index = r->decision_index,
-                                     .next_index = next,
-                                     .rewritten_us = now > before ? now : before + 1};
+    x->thinner = (struct es_frame_compactor){.fate = fate_in,
+                                             .put = put,
+                                             .passed = passed,
+                                             .context = x,
+                                             .need = was_packed ? es_decompressed_need : NULL,
+                                             .need_context = &x->old.unpacked,
+                                             .decision_index = r->decision_index,
+                                             .next_index = next,
+                                             .rewritten_us = now > before ? now : before + 1};
     rc = es_create_durably(r->db, r->db->log, file, fill, x);
     r->events = x->thinner.events;
     r->bytes_before = x->old.map_len;

@@ -12,7 +12,7 @@ enum es_rewrite_form { ES_AS_IT_WAS, ES_COMPRESSED, ES_PLAIN };
 struct es_rewrite {
     esdb *db;
     uint64_t name;
-    int (*fate)(void *context, const struct fmt_event *e); /* as in es_thinner */
+    int (*fate)(void *context, const struct fmt_event *e); /* as in es_frame_compactor */
     void *context;
     uint64_t decision_index;
     enum es_rewrite_form form;

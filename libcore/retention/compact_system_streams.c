@@ -200,13 +200,13 @@ void es_superseded_release(struct es_superseded *s) {
 }
 
 /* Returns whether the name consists of the prefix and the name of a permanently deleted stream. */
-static bool names_closed(const struct es_life *life, struct esdb_text name, const char *prefix) {
+static bool names_closed(const struct es_tombstones *life, struct esdb_text name, const char *prefix) {
     size_t len = strlen(prefix);
     return name.len > len && memcmp(name.at, prefix, len) == 0 && name.at[len] != '$' &&
-           es_life_first(life, (struct esdb_text){name.at + len, name.len - len}) == UINT64_MAX;
+           es_tombstones_first(life, (struct esdb_text){name.at + len, name.len - len}) == UINT64_MAX;
 }
 
-bool es_is_about_closed(const struct es_life *life, bool with_meta, struct esdb_text name) {
+bool es_is_about_closed(const struct es_tombstones *life, bool with_meta, struct esdb_text name) {
     if (name.len == 0 || name.at[0] != '$')
         return false;
     if (names_closed(life, name, FMT_SNAPSHOT_PREFIX) || (with_meta && names_closed(life, name, FMT_META_PREFIX)))

@@ -45,6 +45,6 @@ void es_superseded_release(struct es_superseded *s);
 
 /* Returns whether a stream holds snapshots or a policy of a permanently deleted stream or, with_meta, is its $meta:
  * stream. That one is removed last, because until then it hides the remaining events. */
-bool es_is_about_closed(const struct es_life *life, bool with_meta, struct esdb_text name);
+bool es_is_about_closed(const struct es_tombstones *life, bool with_meta, struct esdb_text name);
 
 #endif

@@ -37,21 +37,21 @@ static int complete(esdb *from, struct esdb_text stream, struct es_erased_event 
 static int is_there(struct taking *t, struct esdb_text stream, const struct es_erased_event *x,
                     const struct esdb_event *decision, bool *out) {
     struct es_event_trace there;
-    struct es_stream_life life;
+    struct es_stream_tombstones life;
     int rc = es_event_identity(t->to, stream, x->version, &there, t->err);
     *out = rc == 0 && es_erased_event_is(x, there.epoch_us, there.checksum) &&
            (x->epoch_us || (there.position < decision->position && there.epoch_us <= decision->epoch_us));
     if (rc != ESDB_ENOTFOUND)
         return rc;
-    rc = es_life_of(t->to, stream, UINT64_MAX, &life, t->err); /* truncated: an archive could restore it */
+    rc = es_tombstones_of(t->to, stream, UINT64_MAX, &life, t->err); /* truncated: an archive could restore it */
     *out = rc == 0 && !life.closed && x->version < life.truncated_before;
     return rc;
 }
 
 static int erase(struct taking *t, struct esdb_text stream, uint64_t version, uint64_t epoch_us) {
-    struct es_stream_life life;
-    int rc = es_life_of(t->to, stream, UINT64_MAX, &life, t->err);
-    if (rc < 0 || life.closed || es_life_in_ranges(life.erased, version))
+    struct es_stream_tombstones life;
+    int rc = es_tombstones_of(t->to, stream, UINT64_MAX, &life, t->err);
+    if (rc < 0 || life.closed || es_tombstones_in_ranges(life.erased, version))
         return rc;
     t->count += version >= life.first_version;
     t->changed = true;
@@ -119,7 +119,7 @@ static int close_hashed(struct taking *t, struct esdb_text closed) {
     char name[FMT_CLOSED_LEN];
     int rc = load_names(t);
     for (size_t i = 0; rc == 0 && i < t->name_count; i++) {
-        fmt_life_closed_name(t->names[i], name);
+        fmt_tombstone_closed_name(t->names[i], name);
         if (t->names[i].at[0] != '$' && closed.len == sizeof name - FMT_META_PREFIX_LEN &&
             memcmp(closed.at, name + FMT_META_PREFIX_LEN, closed.len) == 0)
             return close_stream(t, t->names[i]);
@@ -139,13 +139,13 @@ static int take_origin(struct taking *t, const struct es_origin *o) {
     int rc = load_names(t);
     for (size_t i = 0; rc == 0 && i < t->name_count; i++) {
         struct es_event_trace there;
-        struct es_stream_life life;
+        struct es_stream_tombstones life;
         if (es_origin_name(t->to->settings.user.store_id, t->names[i]) != o->origin)
             continue;
         rc = es_stream_trace(t->to, t->names[i], o->from, &there, t->err);
         if (rc == 0 && there.epoch_us >= o->first_epoch_us && there.epoch_us <= o->last_epoch_us)
             return erase(t, t->names[i], o->from, there.epoch_us);
-        if (rc == ESDB_ENOTFOUND && (rc = es_life_of(t->to, t->names[i], UINT64_MAX, &life, t->err)) == 0 &&
+        if (rc == ESDB_ENOTFOUND && (rc = es_tombstones_of(t->to, t->names[i], UINT64_MAX, &life, t->err)) == 0 &&
             o->from < life.truncated_before) /* an archive could restore it */
             return erase(t, t->names[i], o->from, 0);
     }
@@ -165,11 +165,11 @@ static int take_origins(struct taking *t) {
 int es_erasures_take(esdb *from, esdb *to, uint64_t *count, bool *changed, struct esdb_error *err) {
     struct taking t = {.from = from, .to = to, .err = err};
     struct esdb_event e;
-    struct es_visible visible;
+    struct es_horizon visible;
     esdb_cursor *c;
     if (memcmp(from->settings.user.store_id, to->settings.user.store_id, sizeof from->settings.user.store_id) != 0)
         return es_fail(err, ESDB_EUSAGE, "%s: is a different store; its erasures do not apply", from->path);
-    int rc = es_visible_all(from, &visible, err); /* a missed erasure would make the event visible again */
+    int rc = es_horizon_all(from, &visible, err); /* a missed erasure would make the event visible again */
     if (rc < 0)
         return rc;
     rc = es_open_erasures(from, 0, &c, err);

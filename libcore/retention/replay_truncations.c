@@ -29,10 +29,10 @@ static int oldest(esdb *db, struct esdb_text stream, uint64_t *out, struct esdb_
 /* Adds a struct es_truncation to *list if visible versions below `before` are missing from the start of the stream. */
 static int find_gap(esdb *db, struct esdb_text stream, uint64_t before, struct es_buffer *list,
                     struct esdb_error *err) {
-    struct es_stream_life life;
+    struct es_stream_tombstones life;
     struct es_event_trace trace;
     uint64_t first = 0;
-    int rc = es_life_of(db, stream, UINT64_MAX, &life, err);
+    int rc = es_tombstones_of(db, stream, UINT64_MAX, &life, err);
     if (rc < 0 || life.first_version >= before)
         return rc;
     if (es_stream_trace(db, stream, life.first_version, &trace, NULL) == 0)
@@ -45,10 +45,10 @@ static int find_gap(esdb *db, struct esdb_text stream, uint64_t before, struct e
 
 int es_truncations_take(esdb *from, esdb *to, struct esdb_error *err) {
     struct es_buffer list = {0};
-    struct es_life *life = NULL;
-    int rc = es_life_open(from, UINT64_MAX, &life, err);
+    struct es_tombstones *life = NULL;
+    int rc = es_tombstones_open(from, UINT64_MAX, &life, err);
     for (size_t i = 0; rc == 0 && i < life->slots; i++) {
-        const struct es_life_entry *e = &life->slot[i];
+        const struct es_tombstones_entry *e = &life->slot[i];
         struct esdb_text stream = {(const char *)life->names.at + e->name_at, e->name_len};
         if (e->name_len && e->truncated_before > 0 && stream.at[0] != '$')
             rc = find_gap(to, stream, e->truncated_before, &list, err);
@@ -57,6 +57,6 @@ int es_truncations_take(esdb *from, esdb *to, struct esdb_error *err) {
         rc = es_streams_truncate(to, (struct es_truncation *)(void *)list.at, list.len / sizeof(struct es_truncation),
                                  err);
     es_buffer_release(&list);
-    es_life_close(life);
+    es_tombstones_close(life);
     return rc;
 }

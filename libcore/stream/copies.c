@@ -34,7 +34,7 @@ bool es_copies_are_in(struct esdb_text stream) {
 
 /* ---- parked events ---- */
 
-bool es_parked_is_stale(const struct es_life *life, struct esdb_text data) {
+bool es_parked_is_stale(const struct es_tombstones *life, struct esdb_text data) {
     struct es_copy_source o;
     return life->count > 0 && es_copy_source_read(data, &o) && es_copy_source_is_gone(life, &o);
 }
@@ -182,7 +182,7 @@ int es_projection_is_stale(esdb *db, struct esdb_text data, bool *out, struct es
 static int snapshot_is_stale(struct es_copies *c, const struct fmt_event *e, bool *out, struct esdb_error *err) {
     struct esdb_text stream = {e->stream_id.at + FMT_SNAPSHOT_PREFIX_LEN, e->stream_id.len - FMT_SNAPSHOT_PREFIX_LEN};
     size_t ranges;
-    es_life_ranges(c->life, stream, &ranges);
+    es_tombstones_ranges(c->life, stream, &ranges);
     if (ranges == 0)
         return 0;
     if (c->stream_len != stream.len || memcmp(c->stream, stream.at, stream.len) != 0) {
@@ -206,7 +206,7 @@ int es_copy_is_stale(struct es_copies *c, const struct fmt_event *e, bool *out, 
         return e->flags & FMT_EVENT_BINARY ? 0 : es_projection_is_stale(c->db, e->data, out, err);
     if (is_parked(e->stream_id))
         return parked_is_stale(c, e, out, err);
-    *out = es_life_hides_copy(c->life, e);
+    *out = es_tombstones_hides_copy(c->life, e);
     return 0;
 }
 

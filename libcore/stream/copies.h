@@ -11,8 +11,8 @@
 /* A cache for one compaction. Set db and life, and zero the rest. */
 struct es_copies {
     esdb *db;
-    const struct es_life *life; /* borrowed */
-    struct es_buffer stale;     /* stale snapshots of `stream` */
+    const struct es_tombstones *life; /* borrowed */
+    struct es_buffer stale;           /* stale snapshots of `stream` */
     char stream[FMT_STREAM_NAME_MAX];
     size_t stream_len;
 };
@@ -25,7 +25,7 @@ bool es_copies_are_in(struct esdb_text stream);
 int es_copy_is_stale(struct es_copies *c, const struct fmt_event *e, bool *out, struct esdb_error *err);
 
 /* Likewise for the data of a parked event, and for that of a projection's state. */
-bool es_parked_is_stale(const struct es_life *life, struct esdb_text data);
+bool es_parked_is_stale(const struct es_tombstones *life, struct esdb_text data);
 int es_projection_is_stale(esdb *db, struct esdb_text data, bool *out, struct esdb_error *err);
 
 /* Finds the stale snapshots of a stream: those that were saved before an erasure and cover the erased version. Appends

@@ -23,7 +23,7 @@
 struct change {
     esdb *db;
     struct esdb_text stream;
-    enum fmt_life_kind kind;
+    enum fmt_tombstone_kind kind;
     int64_t expected;        /* of a deletion */
     uint64_t before;         /* of a truncation; of an erasure, the version */
     struct esdb_text reason; /* of an erasure; len 0: none */
@@ -36,7 +36,7 @@ struct change {
 /* The current state of the stream. */
 struct state {
     int64_t last; /* -1: it never existed */
-    struct es_stream_life life;
+    struct es_stream_tombstones life;
     struct es_erased_event event; /* that is to be erased */
 };
 
@@ -51,55 +51,55 @@ static int identify(const struct change *c, struct es_erased_event *out, struct 
 }
 
 static int look(const struct change *c, struct state *out, struct esdb_error *err) {
-    struct es_visible vis;
+    struct es_horizon vis;
     struct es_view active;
     uint64_t version = 0;
-    int rc = es_visible(c->db, &vis, err);
+    int rc = es_horizon(c->db, &vis, err);
     if (rc == 0)
         rc = es_view_open(c->db, vis.segment, vis.end_position, &active, err);
     if (rc == 0)
         rc = es_stream_version(&active, c->stream, &version, NULL, err);
     out->last = rc == 0 ? (int64_t)version : -1;
     out->event = (struct es_erased_event){0};
-    if (rc == 0 && c->kind == FMT_LIFE_ERASED)
+    if (rc == 0 && c->kind == FMT_TOMBSTONE_ERASED)
         rc = identify(c, &out->event, err);
     if (rc != 0 && rc != ESDB_ENOTFOUND)
         return rc;
-    return es_life_in_view(&active, c->stream, vis.end_position, &out->life, err);
+    return es_tombstones_in_view(&active, c->stream, vis.end_position, &out->life, err);
 }
 
 static int refuse(const struct change *c, int code, const char *why, struct esdb_error *err) {
     return es_fail(err, code, "%.*s: %s", (int)c->stream.len, c->stream.at, why);
 }
 
-bool es_life_in_ranges(struct esdb_text erased, uint64_t version) {
+bool es_tombstones_in_ranges(struct esdb_text erased, uint64_t version) {
     uint64_t from, to;
-    while (erased.len > 0 && fmt_life_next_erased(&erased, &from, &to))
+    while (erased.len > 0 && fmt_tombstone_next_erased(&erased, &from, &to))
         if (version >= from && version <= to)
             return true;
     return false;
 }
 
 /* Determines the contents of the event. Returns 1: nothing to do. */
-static int decide(const struct change *c, const struct state *s, struct fmt_life *out, struct esdb_error *err) {
-    bool exists = es_life_exists(&s->life, s->last);
-    *out = (struct fmt_life){c->kind, s->life.deleted_before, s->life.truncated_before, s->life.erased,
-                             s->life.archived_from};
+static int decide(const struct change *c, const struct state *s, struct fmt_tombstone *out, struct esdb_error *err) {
+    bool exists = es_tombstones_exists(&s->life, s->last);
+    *out = (struct fmt_tombstone){c->kind, s->life.deleted_before, s->life.truncated_before, s->life.erased,
+                                  s->life.archived_from};
     if (s->last < 0)
         return refuse(c, ESDB_ENOTFOUND, "no such stream", err);
-    if (s->life.closed && c->kind == FMT_LIFE_UNDELETED)
+    if (s->life.closed && c->kind == FMT_TOMBSTONE_UNDELETED)
         return refuse(c, ESDB_ECONFLICT, "was permanently deleted and cannot be restored", err);
     if (s->life.closed)
         return refuse(c, ESDB_ENOTFOUND, "no such stream: it was permanently deleted", err);
-    if (c->kind == FMT_LIFE_UNDELETED) {
+    if (c->kind == FMT_TOMBSTONE_UNDELETED) {
         out->deleted_before = 0;
         return s->life.deleted_before ? 0 : refuse(c, ESDB_ENOTFOUND, "has no deleted events", err);
     }
-    if (c->kind == FMT_LIFE_ERASED)
-        return es_life_in_ranges(s->life.erased, c->before);
-    if (!exists && c->kind != FMT_LIFE_CLOSED)
+    if (c->kind == FMT_TOMBSTONE_ERASED)
+        return es_tombstones_in_ranges(s->life.erased, c->before);
+    if (!exists && c->kind != FMT_TOMBSTONE_CLOSED)
         return refuse(c, ESDB_ENOTFOUND, "no such stream: it was deleted", err);
-    if (c->kind != FMT_LIFE_TRUNCATED) {
+    if (c->kind != FMT_TOMBSTONE_TRUNCATED) {
         out->deleted_before = (uint64_t)s->last + 1;
         return 0;
     }
@@ -120,7 +120,7 @@ static int decide(const struct change *c, const struct state *s, struct fmt_life
 /* Returns whether the change depends on the stream's newest event, which is the case if exactly the events up to it are
  * to be hidden. */
 static bool is_exact(const struct change *c) {
-    return c->kind == FMT_LIFE_DELETED && (c->expected == ESDB_ANY || c->expected == ESDB_EXISTS);
+    return c->kind == FMT_TOMBSTONE_DELETED && (c->expected == ESDB_ANY || c->expected == ESDB_EXISTS);
 }
 
 static int put_range(struct es_buffer *b, uint64_t from, uint64_t to) {
@@ -135,7 +135,7 @@ static int put_erased(struct es_buffer *b, struct esdb_text erased, uint64_t mor
     uint64_t from = 0, to = 0, open_from = more, open_to = more;
     bool pending = more != UINT64_MAX;
     int rc = 0;
-    while (rc == 0 && erased.len > 0 && fmt_life_next_erased(&erased, &from, &to)) {
+    while (rc == 0 && erased.len > 0 && fmt_tombstone_next_erased(&erased, &from, &to)) {
         if (pending && to + 1 == open_from) {
             open_from = from;
         } else if (pending && from == open_to + 1) {
@@ -153,18 +153,18 @@ static int put_erased(struct es_buffer *b, struct esdb_text erased, uint64_t mor
 }
 
 /* Writes the event's data: the state and, for an erasure, the erased version and the reason. */
-static int put_data(const struct change *c, const struct fmt_life *l, struct es_buffer *out) {
+static int put_data(const struct change *c, const struct fmt_tombstone *l, struct es_buffer *out) {
     struct es_buffer erased = {0};
-    struct fmt_life life = *l;
+    struct fmt_tombstone life = *l;
     char text[64];
-    int rc = put_erased(&erased, l->erased, c->kind == FMT_LIFE_ERASED ? c->before : UINT64_MAX);
+    int rc = put_erased(&erased, l->erased, c->kind == FMT_TOMBSTONE_ERASED ? c->before : UINT64_MAX);
     life.erased = (struct esdb_text){(const char *)erased.at, erased.len};
     if (rc == 0)
-        rc = es_buffer_reserve(out, FMT_LIFE_ROOM + erased.len);
+        rc = es_buffer_reserve(out, FMT_TOMBSTONE_ROOM + erased.len);
     if (rc == 0)
-        out->len = fmt_life_encode(&life, (char *)out->at);
+        out->len = fmt_tombstone_encode(&life, (char *)out->at);
     es_buffer_release(&erased);
-    if (rc < 0 || c->kind != FMT_LIFE_ERASED)
+    if (rc < 0 || c->kind != FMT_TOMBSTONE_ERASED)
         return rc;
     out->len--; /* the brace */
     int len = snprintf(text, sizeof text, ",\"version\":%llu", (unsigned long long)c->before);
@@ -191,11 +191,11 @@ static size_t print_removal(const struct change *c, const struct state *s, char 
     return es_removal_print(&r, out);
 }
 
-static int add(const struct change *c, const struct state *s, const struct fmt_life *l, esdb_batch *b,
+static int add(const struct change *c, const struct state *s, const struct fmt_tombstone *l, esdb_batch *b,
                struct esdb_error *err) {
     char name[FMT_STREAM_NAME_MAX], event[ES_ERASED_EVENT_ROOM + ES_REMOVAL_ROOM];
     struct es_buffer data = {0};
-    const char *type = fmt_life_type(l->kind);
+    const char *type = fmt_tombstone_type(l->kind);
     struct esdb_text meta = {name, FMT_META_PREFIX_LEN + c->stream.len};
     memcpy(name, FMT_META_PREFIX, FMT_META_PREFIX_LEN);
     memcpy(name + FMT_META_PREFIX_LEN, c->stream.at, c->stream.len);
@@ -205,9 +205,9 @@ static int add(const struct change *c, const struct state *s, const struct fmt_l
         return es_fail(err, -ENOMEM, "%s", c->db->path);
     }
     e.data = (struct esdb_text){(const char *)data.at, data.len};
-    size_t event_len = l->kind == FMT_LIFE_ERASED ? es_erased_event_print(&s->event, event)
-                       : c->by_retention          ? print_removal(c, s, event)
-                                                  : 0;
+    size_t event_len = l->kind == FMT_TOMBSTONE_ERASED ? es_erased_event_print(&s->event, event)
+                       : c->by_retention               ? print_removal(c, s, event)
+                                                       : 0;
     if (event_len)
         e.metadata = (struct esdb_text){event, event_len};
     int rc = esdb_batch_expect(b, meta, s->life.meta_version, err); /* first, so that a conflict names it */
@@ -218,7 +218,7 @@ static int add(const struct change *c, const struct state *s, const struct fmt_l
     if (rc == 0)
         rc = esdb_batch_add(b, &e, err);
     es_buffer_release(&data);
-    return rc == 0 && l->kind == FMT_LIFE_ERASED ? es_origins_erase(c->db, c->stream, c->before, b, err) : rc;
+    return rc == 0 && l->kind == FMT_TOMBSTONE_ERASED ? es_origins_erase(c->db, c->stream, c->before, b, err) : rc;
 }
 
 /* Repeats the change until no other process interferes between reading and writing. Concurrent appends to the stream
@@ -227,7 +227,7 @@ static int add(const struct change *c, const struct state *s, const struct fmt_l
 static int carry_out(const struct change *c, esdb_batch *b, struct esdb_receipt *out, struct esdb_error *err) {
     uint64_t deadline = es_monotonic_ms() + (uint64_t)c->db->lock_timeout_ms;
     struct state s;
-    struct fmt_life l;
+    struct fmt_tombstone l;
     int rc = look(c, &s, err);
     for (unsigned flags = ESDB_USE_RESERVE; rc == 0;) {
         struct esdb_error why = {0};
@@ -282,19 +282,20 @@ static int change(const struct change *c, struct esdb_receipt *out, struct esdb_
 
 int esdb_stream_delete(esdb *db, struct esdb_text stream_id, int64_t expected, bool hard, struct esdb_receipt *out,
                        struct esdb_error *err) {
-    enum fmt_life_kind kind = hard ? FMT_LIFE_CLOSED : FMT_LIFE_DELETED;
+    enum fmt_tombstone_kind kind = hard ? FMT_TOMBSTONE_CLOSED : FMT_TOMBSTONE_DELETED;
     return change(&(struct change){.db = db, .stream = stream_id, .kind = kind, .expected = expected}, out, err);
 }
 
 int esdb_stream_undelete(esdb *db, struct esdb_text stream_id, struct esdb_receipt *out, struct esdb_error *err) {
-    return change(&(struct change){.db = db, .stream = stream_id, .kind = FMT_LIFE_UNDELETED, .expected = ESDB_ANY},
-                  out, err);
+    return change(
+        &(struct change){.db = db, .stream = stream_id, .kind = FMT_TOMBSTONE_UNDELETED, .expected = ESDB_ANY}, out,
+        err);
 }
 
 int esdb_stream_truncate(esdb *db, struct esdb_text stream_id, uint64_t before, struct esdb_receipt *out,
                          struct esdb_error *err) {
     const struct change c = {
-        .db = db, .stream = stream_id, .kind = FMT_LIFE_TRUNCATED, .expected = ESDB_ANY, .before = before};
+        .db = db, .stream = stream_id, .kind = FMT_TOMBSTONE_TRUNCATED, .expected = ESDB_ANY, .before = before};
     return change(&c, out, err);
 }
 
@@ -305,7 +306,7 @@ int esdb_stream_truncate(esdb *db, struct esdb_text stream_id, uint64_t before, 
 static struct change truncation(esdb *db, const struct es_truncation *t) {
     return (struct change){.db = db,
                            .stream = t->stream,
-                           .kind = FMT_LIFE_TRUNCATED,
+                           .kind = FMT_TOMBSTONE_TRUNCATED,
                            .expected = ESDB_ANY,
                            .before = t->before,
                            .by_retention = true,
@@ -320,7 +321,7 @@ static int gather(esdb *db, struct es_truncation *t, size_t count, esdb_batch *b
     for (size_t i = 0; rc >= 0 && i < count; i++) {
         struct change c = truncation(db, &t[i]);
         struct state s;
-        struct fmt_life l;
+        struct fmt_tombstone l;
         struct esdb_error gone = {0};
         rc = look(&c, &s, err);
         if (rc == 0)
@@ -379,7 +380,7 @@ int es_version_erase(esdb *db, struct esdb_text stream, uint64_t version, uint64
                      struct esdb_error *err) {
     const struct change c = {.db = db,
                              .stream = stream,
-                             .kind = FMT_LIFE_ERASED,
+                             .kind = FMT_TOMBSTONE_ERASED,
                              .expected = ESDB_ANY,
                              .before = version,
                              .reason = reason,
@@ -414,18 +415,18 @@ static bool find_target(const struct esdb_event *e, struct es_copy_source *out) 
 /* Includes deleted and truncated events, since they are still in the log. */
 static int erase_found(struct es_found *f, struct esdb_text source, struct esdb_text reason, uint64_t *count,
                        struct esdb_error *err) {
-    const struct es_life *life = f->lookup->life;
+    const struct es_tombstones *life = f->lookup->life;
     esdb *db = f->lookup->db;
     struct esdb_event e;
     int rc;
     while ((rc = es_found_next(f, &e, err)) == 0) {
-        struct es_stream_life now;
+        struct es_stream_tombstones now;
         struct es_copy_source o;
         if (!is_from(e.metadata, source) || !find_target(&e, &o) || es_copy_source_is_gone(life, &o))
             continue;
         uint64_t epoch_us = e.stream_id.at[0] == '$' ? 0 : e.epoch_us;
-        rc = es_life_of(db, es_copy_source_stream(&o), UINT64_MAX, &now, err);
-        if (rc == 0 && es_life_in_ranges(now.erased, o.version)) /* this is a copy of what was just erased */
+        rc = es_tombstones_of(db, es_copy_source_stream(&o), UINT64_MAX, &now, err);
+        if (rc == 0 && es_tombstones_in_ranges(now.erased, o.version)) /* this is a copy of what was just erased */
             continue;
         if (rc == 0)
             rc = es_version_erase(db, es_copy_source_stream(&o), o.version, epoch_us, reason, err);
@@ -477,18 +478,18 @@ int esdb_event_erase_from(esdb *db, struct esdb_text event_id, struct esdb_text 
 /* ---- hashes of permanently deleted names ---- */
 
 int es_closed_note(esdb *db, const struct esdb_text *streams, size_t count, struct esdb_error *err) {
-    struct fmt_life closed = {.kind = FMT_LIFE_CLOSED};
-    const char *type = fmt_life_type(FMT_LIFE_CLOSED);
+    struct fmt_tombstone closed = {.kind = FMT_TOMBSTONE_CLOSED};
+    const char *type = fmt_tombstone_type(FMT_TOMBSTONE_CLOSED);
     struct esdb_receipt r;
     esdb_batch *b;
     int rc = esdb_batch_open(&b);
     if (rc < 0)
         return es_fail(err, rc, "%s", db->path);
     for (size_t i = 0; rc == 0 && i < count; i++) {
-        char name[FMT_CLOSED_LEN], data[FMT_LIFE_ROOM];
-        size_t len = fmt_life_closed_name(streams[i], name);
+        char name[FMT_CLOSED_LEN], data[FMT_TOMBSTONE_ROOM];
+        size_t len = fmt_tombstone_closed_name(streams[i], name);
         struct esdb_new_event e = {.stream_id = {name, len}, .event_type = {type, strlen(type)}, .system = true};
-        e.data = (struct esdb_text){data, fmt_life_encode(&closed, data)};
+        e.data = (struct esdb_text){data, fmt_tombstone_encode(&closed, data)};
         rc = esdb_batch_add(b, &e, err);
         if (rc == 0 && (i + 1 == count || esdb_batch_count(b) == DECISIONS_MAX)) {
             rc = esdb_append(db, b, ESDB_USE_RESERVE, &r, err);

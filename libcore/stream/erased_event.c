@@ -53,7 +53,7 @@ size_t es_erased_event_print(const struct es_erased_event *x, char out[ES_ERASED
 }
 
 bool es_erased_event_read(const struct esdb_event *e, struct es_erased_event *out) {
-    const char *type = fmt_life_type(FMT_LIFE_ERASED);
+    const char *type = fmt_tombstone_type(FMT_TOMBSTONE_ERASED);
     struct esdb_text value;
     *out = (struct es_erased_event){0};
     if (e->event_type.len != strlen(type) || memcmp(e->event_type.at, type, e->event_type.len) != 0 || e->binary ||

@@ -188,13 +188,13 @@ static int save(struct named *n, uint64_t end, struct esdb_error *err) {
 /* Fails if a selected stream has lost events to retention, so that the state cannot be computed again. */
 static int check_complete(struct named *n, const struct esdb_query *q, struct esdb_error *err) {
     struct es_stream_filter filter;
-    struct es_life *life = NULL;
+    struct es_tombstones *life = NULL;
     int rc = es_stream_filter_init(&filter, q, err);
     if (rc < 0)
         return rc;
-    rc = es_life_open(n->db, UINT64_MAX, &life, err);
+    rc = es_tombstones_open(n->db, UINT64_MAX, &life, err);
     for (size_t i = 0; rc == 0 && i < life->slots; i++) {
-        const struct es_life_entry *e = &life->slot[i];
+        const struct es_tombstones_entry *e = &life->slot[i];
         struct esdb_text stream = {(const char *)life->names.at + e->name_at, e->name_len};
         if (e->name_len && e->truncated_before > e->deleted_before && e->first_version != UINT64_MAX &&
             es_stream_filter_wants(&filter, stream))
@@ -202,7 +202,7 @@ static int check_complete(struct named *n, const struct esdb_query *q, struct es
                                 "must be rebuilt after an erasure, but older events of %.*s were removed",
                                 (int)stream.len, stream.at);
     }
-    es_life_close(life);
+    es_tombstones_close(life);
     es_stream_filter_release(&filter);
     return rc;
 }

@@ -47,10 +47,10 @@ static int bad_snapshot(struct esdb_text stream, uint64_t version, const char *w
 static int begin_with_snapshot(esdb_fold *f, esdb *db, struct esdb_text stream, const struct esdb_query *q,
                                struct esdb_error *err) {
     struct esdb_snapshot_query wanted = {.max_version = q->to_version, .as_of = q->as_of};
-    struct es_stream_life life;
+    struct es_stream_tombstones life;
     struct esdb_snapshot s;
     struct es_tagged_why why;
-    int rc = es_life_of(db, stream, q->as_of < UINT64_MAX ? q->as_of + 1 : UINT64_MAX, &life, err);
+    int rc = es_tombstones_of(db, stream, q->as_of < UINT64_MAX ? q->as_of + 1 : UINT64_MAX, &life, err);
     if (rc < 0)
         return rc;
     if (life.truncated_before > 0) /* an older one would leave a gap */
@@ -107,10 +107,10 @@ static int begin_with_snapshots(esdb_fold *f, esdb *db, struct es_stream_filter 
 }
 
 /* Counts the versions from .. before - 1 that were not erased. */
-static uint64_t not_erased(const struct es_life *life, struct esdb_text stream, uint64_t from, uint64_t before) {
+static uint64_t not_erased(const struct es_tombstones *life, struct esdb_text stream, uint64_t from, uint64_t before) {
     size_t count;
     uint64_t n = before > from ? before - from : 0;
-    for (const struct es_version_range *r = es_life_ranges(life, stream, &count); n > 0 && count-- > 0; r++)
+    for (const struct es_version_range *r = es_tombstones_ranges(life, stream, &count); n > 0 && count-- > 0; r++)
         if (r->to >= from && r->from < before)
             n -= (r->to < before ? r->to + 1 : before) - (r->from > from ? r->from : from);
     return n;
@@ -119,10 +119,10 @@ static uint64_t not_erased(const struct es_life *life, struct esdb_text stream, 
 /* Marks incomplete states: the stream's first events were removed, and the state does not start from a snapshot. */
 static int find_lacking(esdb_fold *f, esdb *db, struct es_stream_filter *filter, uint64_t to_version,
                         struct esdb_error *err) {
-    struct es_life *life = NULL;
-    int rc = es_life_open(db, f->end, &life, err);
+    struct es_tombstones *life = NULL;
+    int rc = es_tombstones_open(db, f->end, &life, err);
     for (size_t i = 0; rc == 0 && i < life->slots; i++) {
-        const struct es_life_entry *e = &life->slot[i];
+        const struct es_tombstones_entry *e = &life->slot[i];
         struct esdb_text stream = {(const char *)life->names.at + e->name_at, e->name_len};
         if (!e->name_len || e->truncated_before <= e->deleted_before || e->first_version == UINT64_MAX ||
             !es_stream_filter_wants(filter, stream))
@@ -136,7 +136,7 @@ static int find_lacking(esdb_fold *f, esdb *db, struct es_stream_filter *filter,
             f->state[s].missing = f->archive.source ? not_erased(life, stream, e->deleted_before, before) : UINT64_MAX;
         }
     }
-    es_life_close(life);
+    es_tombstones_close(life);
     return rc;
 }
 
@@ -221,17 +221,18 @@ static int complete(esdb_fold *f, esdb *db, const struct esdb_text *names, size_
 
 /* Counts the erased versions at the end of each stream: an append must expect the last of them. */
 static int count_erased_after(esdb_fold *f, esdb *db, uint64_t to_version, struct esdb_error *err) {
-    struct es_life *life = NULL;
-    int rc = es_life_open(db, f->end, &life, err);
+    struct es_tombstones *life = NULL;
+    int rc = es_tombstones_open(db, f->end, &life, err);
     for (struct es_fold_state *s = f->state; rc == 0 && s < f->state + f->count; s++) {
         uint64_t next = (uint64_t)(s->version + 1);
         size_t count;
-        for (const struct es_version_range *r = es_life_ranges(life, es_fold_name(f, s), &count); count-- > 0; r++)
+        for (const struct es_version_range *r = es_tombstones_ranges(life, es_fold_name(f, s), &count); count-- > 0;
+             r++)
             if (r->from <= next && next <= r->to && next <= to_version)
                 next = (r->to < to_version ? r->to : to_version) + 1;
         s->erased_after = next - (uint64_t)(s->version + 1);
     }
-    es_life_close(life);
+    es_tombstones_close(life);
     return rc;
 }
 

@@ -183,15 +183,15 @@ static int load(esdb *db, struct esdb_text stream, struct es_buffer *list, int64
     q.streams = &stream;
     q.stream_count = 1;
     q.flags = ESDB_WITH_SYSTEM | ESDB_LITERAL;
-    struct es_life *life = NULL;
+    struct es_tombstones *life = NULL;
     /* first: detects conflicts with later events */
     int rc = es_stream_version_before(db, stream, UINT64_MAX, last, err);
     if (rc == 0)
-        rc = es_life_open(db, UINT64_MAX, &life, err);
+        rc = es_tombstones_open(db, UINT64_MAX, &life, err);
     if (rc == 0)
         rc = esdb_cursor_open(db, &q, &cursor, err);
     if (rc < 0) {
-        es_life_close(life);
+        es_tombstones_close(life);
         return rc;
     }
     while ((rc = esdb_cursor_next(cursor, &e, err)) == 0) {
@@ -203,7 +203,7 @@ static int load(esdb *db, struct esdb_text stream, struct es_buffer *list, int64
         }
     }
     esdb_cursor_close(cursor);
-    es_life_close(life);
+    es_tombstones_close(life);
     return rc == ESDB_END ? 0 : rc;
 }
 

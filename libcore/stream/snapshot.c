@@ -21,8 +21,8 @@ int es_snapshot_check_name(struct esdb_text stream, struct esdb_error *err) {
 
 /* Erased data must not be visible in the past either. */
 static int find_stale(struct es_snapshot_walk *w, uint64_t as_of, struct esdb_error *err) {
-    struct es_stream_life now = w->life;
-    int rc = as_of < UINT64_MAX ? es_life_of(w->db, w->stream, UINT64_MAX, &now, err) : 0;
+    struct es_stream_tombstones now = w->life;
+    int rc = as_of < UINT64_MAX ? es_tombstones_of(w->db, w->stream, UINT64_MAX, &now, err) : 0;
     return rc == 0 && now.erased.len > 0 ? es_snapshots_stale(w->db, w->stream, &w->stale, err) : rc;
 }
 
@@ -33,7 +33,7 @@ int es_snapshot_walk_init(struct es_snapshot_walk *w, esdb *db, struct esdb_text
     *w = (struct es_snapshot_walk){.db = db, .stream = stream, .stream_version = -1};
     int rc = es_snapshot_check_name(stream, err);
     if (rc == 0)
-        rc = es_life_of(db, stream, as_of < UINT64_MAX ? as_of + 1 : UINT64_MAX, &w->life, err);
+        rc = es_tombstones_of(db, stream, as_of < UINT64_MAX ? as_of + 1 : UINT64_MAX, &w->life, err);
     if (rc == 0)
         rc = find_stale(w, as_of, err);
     if (rc < 0)

@@ -22,7 +22,7 @@ struct known {
     int64_t meta_version; /* of the event that says so */
 };
 
-static struct known known_of(const struct es_stream_life *life) {
+static struct known known_of(const struct es_stream_tombstones *life) {
     return (struct known){life->deleted_before, fmt_checksum(life->erased.at, life->erased.len), life->meta_version};
 }
 
@@ -70,11 +70,11 @@ static int write_event(esdb *db, struct esdb_text stream, const struct fmt_snaps
 /* Checks that the stream has reached the version. Visible events are never rolled back, so this stays true. */
 static int check_version(esdb *db, struct esdb_text stream, uint64_t wanted, struct known *now,
                          struct esdb_error *err) {
-    struct es_visible visible;
+    struct es_horizon visible;
     struct es_view active;
-    struct es_stream_life life;
+    struct es_stream_tombstones life;
     uint64_t version = 0;
-    int rc = es_visible(db, &visible, err);
+    int rc = es_horizon(db, &visible, err);
     if (rc == 0)
         rc = es_view_open(db, visible.segment, visible.end_position, &active, err);
     if (rc < 0)
@@ -83,10 +83,10 @@ static int check_version(esdb *db, struct esdb_text stream, uint64_t wanted, str
     if (rc == ESDB_ENOTFOUND)
         return fail(stream, rc, "no such stream", err);
     if (rc == 0)
-        rc = es_life_in_view(&active, stream, visible.end_position, &life, err);
+        rc = es_tombstones_in_view(&active, stream, visible.end_position, &life, err);
     if (rc < 0)
         return rc;
-    if (!es_life_exists(&life, (int64_t)version))
+    if (!es_tombstones_exists(&life, (int64_t)version))
         return fail(stream, ESDB_ENOTFOUND, "no such stream: it was deleted", err);
     if (wanted > version)
         return es_fail(err, ESDB_ECONFLICT,
@@ -175,7 +175,7 @@ int esdb_snapshot_save_of(esdb *db, struct esdb_text stream_id, const struct esd
 
 int es_snapshot_save(esdb *db, struct esdb_text stream_id, const struct esdb_new_snapshot *s, uint64_t as_of_end,
                      uint64_t read_end, struct esdb_receipt *out, struct esdb_error *err) {
-    struct es_stream_life life, shown;
+    struct es_stream_tombstones life, shown;
     struct known then = {0};
     struct es_buffer compressed = {0};
     struct esdb_receipt r = {0};
@@ -186,9 +186,9 @@ int es_snapshot_save(esdb *db, struct esdb_text stream_id, const struct esdb_new
     if (rc == 0)
         rc = check_sizes(stream_id, s, err);
     if (rc == 0)
-        rc = es_life_of(db, stream_id, as_of_end, &shown, err);
+        rc = es_tombstones_of(db, stream_id, as_of_end, &shown, err);
     if (rc == 0)
-        rc = es_life_of(db, stream_id, read_end, &life, err);
+        rc = es_tombstones_of(db, stream_id, read_end, &life, err);
     if (rc == 0) {
         then = known_of(&life);
         then.deleted_before = shown.deleted_before;

@@ -135,9 +135,9 @@ static int apply(esdb_access *a, const struct esdb_event *e) {
 
 /* Reads new records. After an error it starts over, so that a damaged record is never skipped. */
 static int refresh(esdb_access *a, struct esdb_error *err) {
-    struct es_visible visible;
+    struct es_horizon visible;
     struct esdb_event e;
-    int rc = es_visible_all(a->db, &visible, err); /* a revocation beyond damage would be missed */
+    int rc = es_horizon_all(a->db, &visible, err); /* a revocation beyond damage would be missed */
     if (rc == 0 && a->cursor && visible.end_position == a->end_position)
         return 0;
     if (rc == 0 && !a->cursor) {

@@ -344,9 +344,9 @@ static uint64_t durable(void *store) {
 
 static uint64_t shown(void *store) {
     struct disk *d = store;
-    struct es_visible v;
+    struct es_horizon v;
     struct esdb_error err = {0};
-    if (es_visible(d->reader, &v, &err) != 0) {
+    if (es_horizon(d->reader, &v, &err) != 0) {
         told(d, "showing", &err);
         return 0;
     }

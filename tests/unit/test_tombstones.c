@@ -19,18 +19,18 @@ static struct fmt_event life_event(const char *type, const char *data) {
 
 static void what_is_written_is_read(void **state) {
     (void)state;
-    for (int kind = 0; kind < FMT_LIFE_KINDS; kind++)
+    for (int kind = 0; kind < FMT_TOMBSTONE_KINDS; kind++)
         for (int i = 0; i < 1000; i++) {
-            char data[FMT_LIFE_ROOM + 1];
-            struct fmt_life l = {(enum fmt_life_kind)kind,
-                                 test_random() >> (1 + test_below(63)),
-                                 test_random() >> (1 + test_below(63)),
-                                 {NULL, 0},
-                                 i % 2 ? test_random() >> (1 + test_below(63)) : 0};
-            struct fmt_life back;
-            data[fmt_life_encode(&l, data)] = '\0';
-            struct fmt_event e = life_event(fmt_life_type(l.kind), data);
-            assert_true(fmt_life_decode(&e, &back));
+            char data[FMT_TOMBSTONE_ROOM + 1];
+            struct fmt_tombstone l = {(enum fmt_tombstone_kind)kind,
+                                      test_random() >> (1 + test_below(63)),
+                                      test_random() >> (1 + test_below(63)),
+                                      {NULL, 0},
+                                      i % 2 ? test_random() >> (1 + test_below(63)) : 0};
+            struct fmt_tombstone back;
+            data[fmt_tombstone_encode(&l, data)] = '\0';
+            struct fmt_event e = life_event(fmt_tombstone_type(l.kind), data);
+            assert_true(fmt_tombstone_decode(&e, &back));
             assert_int_equal(back.kind, l.kind);
             assert_int_equal(back.deleted_before, l.deleted_before);
             assert_int_equal(back.truncated_before, l.truncated_before);
@@ -60,17 +60,17 @@ static void what_is_not_as_specified_says_nothing(void **state) {
         {"$stream-delete", "{\"deleted_before\":1,\"truncated_before\":0}", false},
         {"$stream-deletedd", "{\"deleted_before\":1,\"truncated_before\":0}", false},
     };
-    struct fmt_life l;
+    struct fmt_tombstone l;
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         struct fmt_event e = life_event(cases[i].type, cases[i].data);
-        if (fmt_life_decode(&e, &l) != cases[i].good)
+        if (fmt_tombstone_decode(&e, &l) != cases[i].good)
             fail_msg("%s %s", cases[i].type, cases[i].data);
     }
     struct fmt_event e = life_event(cases[0].type, cases[0].data);
     e.flags |= FMT_EVENT_BINARY;
-    assert_false(fmt_life_decode(&e, &l));
+    assert_false(fmt_tombstone_decode(&e, &l));
     e.flags = 0;
-    assert_false(fmt_life_decode(&e, &l));
+    assert_false(fmt_tombstone_decode(&e, &l));
     assert_true(fmt_is_meta((struct esdb_text){"$meta:a", 7}));
     assert_false(fmt_is_meta((struct esdb_text){"$meta:", 6}));
     assert_false(fmt_is_meta((struct esdb_text){"$metaa:", 7}));
@@ -84,7 +84,7 @@ static void what_is_not_as_specified_says_nothing(void **state) {
 /* After each event of the log: the whole state. */
 struct picture {
     int64_t last[STREAMS];
-    struct es_stream_life life[STREAMS];
+    struct es_stream_tombstones life[STREAMS];
     uint64_t epoch_us;
 };
 
@@ -107,7 +107,7 @@ static void note_life(struct model *m, int stream, const struct esdb_receipt *r,
     if (r->frame_index == 0)
         return;
     assert_int_equal(r->first_position, m->end);
-    struct es_stream_life *l = &next_picture(m, r->epoch_us)->life[stream];
+    struct es_stream_tombstones *l = &next_picture(m, r->epoch_us)->life[stream];
     l->deleted_before = deleted;
     l->truncated_before = truncated;
     l->closed = closed;
@@ -120,7 +120,7 @@ static void step_append(struct test_store *s, struct model *m, int stream) {
     struct esdb_error err = {0};
     const struct picture *p = &m->at[m->end];
     int64_t last = p->last[stream];
-    bool exists = es_life_exists(&p->life[stream], last), fits = true;
+    bool exists = es_tombstones_exists(&p->life[stream], last), fits = true;
     esdb_batch_clear(s->batch);
     test_add(s->batch, names[stream], "t", NULL, test_data(10 + test_below(2000)));
     static const int64_t choices[] = {ESDB_ANY, ESDB_NO_STREAM, ESDB_EXISTS, 0};
@@ -149,9 +149,9 @@ static void step_change(struct test_store *s, struct model *m, int stream, uint3
     struct esdb_receipt r = {0};
     struct esdb_error err = {0};
     struct esdb_text name = test_text(names[stream]);
-    struct es_stream_life l = m->at[m->end].life[stream];
+    struct es_stream_tombstones l = m->at[m->end].life[stream];
     int64_t last = m->at[m->end].last[stream];
-    bool exists = es_life_exists(&l, last);
+    bool exists = es_tombstones_exists(&l, last);
     uint64_t before = test_below((uint32_t)last + 4);
     int rc;
     switch (what) {
@@ -178,7 +178,7 @@ static void step_change(struct test_store *s, struct model *m, int stream, uint3
     }
 }
 
-static void same_life(const struct es_stream_life *a, const struct es_stream_life *b) {
+static void same_life(const struct es_stream_tombstones *a, const struct es_stream_tombstones *b) {
     assert_int_equal(a->first_version, b->first_version);
     assert_int_equal(a->deleted_before, b->deleted_before);
     assert_int_equal(a->truncated_before, b->truncated_before);
@@ -188,39 +188,39 @@ static void same_life(const struct es_stream_life *a, const struct es_stream_lif
 
 /* Everything that is known of all streams as of a position. */
 static void check_as_of(esdb *db, const struct model *m, uint64_t end) {
-    struct es_life *all;
+    struct es_tombstones *all;
     struct esdb_error err = {0};
     const struct picture *p = &m->at[end < m->end ? end : m->end];
-    assert_done(es_life_open(db, end, &all, &err), &err);
+    assert_done(es_tombstones_open(db, end, &all, &err), &err);
     for (int i = 0; i < STREAMS; i++) {
         struct esdb_text name = test_text(names[i]);
-        struct es_stream_life one;
+        struct es_stream_tombstones one;
         int64_t version;
-        assert_done(es_life_of(db, name, end, &one, &err), &err);
+        assert_done(es_tombstones_of(db, name, end, &one, &err), &err);
         same_life(&one, &p->life[i]);
-        assert_int_equal(es_life_first(all, name), one.first_version);
-        es_life_find(all, name, &one);
+        assert_int_equal(es_tombstones_first(all, name), one.first_version);
+        es_tombstones_find(all, name, &one);
         assert_int_equal(one.deleted_before, p->life[i].deleted_before);
         assert_int_equal(one.closed, p->life[i].closed);
         for (uint64_t v = 0; v < 8; v++)
-            assert_int_equal(es_life_hides(all, name, one.first_version + v - 4),
+            assert_int_equal(es_tombstones_hides(all, name, one.first_version + v - 4),
                              one.first_version + v - 4 < one.first_version);
         assert_done(esdb_stream_version_at(db, name, end, &version, &err), &err);
-        assert_int_equal(version, es_life_exists(&p->life[i], p->last[i]) ? p->last[i] : -1);
+        assert_int_equal(version, es_tombstones_exists(&p->life[i], p->last[i]) ? p->last[i] : -1);
     }
     assert_int_equal(all->damage.code, 0);
-    es_life_close(all);
+    es_tombstones_close(all);
 }
 
 /* A scan that starts from the state at a position and applies later events reaches the full final state. */
 static void check_taking(esdb *db, const struct model *m, uint64_t from) {
-    struct es_life *l;
+    struct es_tombstones *l;
     struct esdb_query q;
     struct esdb_cursor *c;
     struct esdb_event e;
     struct esdb_error err = {0};
     int rc;
-    assert_done(es_life_open(db, from, &l, &err), &err);
+    assert_done(es_tombstones_open(db, from, &l, &err), &err);
     esdb_query_init(&q);
     q.flags =
         ESDB_ALL | ESDB_WITH_SYSTEM; /* system streams are always shown, old life events too: they change nothing */
@@ -231,16 +231,16 @@ static void check_taking(esdb *db, const struct model *m, uint64_t from) {
                               .stream_id = {e.stream_id.at, e.stream_id.len},
                               .event_type = {e.event_type.at, e.event_type.len},
                               .data = {e.data.at, e.data.len}};
-        assert_int_equal(es_life_take(l, &f), 0);
+        assert_int_equal(es_tombstones_take(l, &f), 0);
         if (e.position < from) /* what is older than what is known changes nothing */
             for (int i = 0; i < STREAMS; i++)
-                assert_int_equal(es_life_first(l, test_text(names[i])), m->at[from].life[i].first_version);
+                assert_int_equal(es_tombstones_first(l, test_text(names[i])), m->at[from].life[i].first_version);
     }
     assert_code(rc, ESDB_END, &err);
     esdb_cursor_close(c);
     for (int i = 0; i < STREAMS; i++)
-        assert_int_equal(es_life_first(l, test_text(names[i])), m->at[m->end].life[i].first_version);
-    es_life_close(l);
+        assert_int_equal(es_tombstones_first(l, test_text(names[i])), m->at[m->end].life[i].first_version);
+    es_tombstones_close(l);
 }
 
 static void check_times(esdb *db, const struct model *m) {
@@ -286,9 +286,9 @@ static void check_now(esdb *db, const struct model *m) {
     struct esdb_stream_info i;
     int listed = 0, living = 0, rc;
     for (int k = 0; k < STREAMS; k++) {
-        const struct es_stream_life *l = &m->at[m->end].life[k];
+        const struct es_stream_tombstones *l = &m->at[m->end].life[k];
         int64_t last = m->at[m->end].last[k];
-        bool exists = es_life_exists(l, last);
+        bool exists = es_tombstones_exists(l, last);
         rc = esdb_stream_info(db, test_text(names[k]), &i, &err);
         assert_int_equal(rc, exists ? 0 : ESDB_ENOTFOUND);
         err = (struct esdb_error){0};
@@ -353,7 +353,7 @@ static void random_lives_are_those_of_the_model(void **state) {
 
 static uint64_t life_word(struct test_store *s) {
     uint64_t end = 0;
-    return es_head_life(s->db, 0, &end) ? end : UINT64_MAX;
+    return es_head_tombstones(s->db, 0, &end) ? end : UINT64_MAX;
 }
 
 static void expect_exists(struct test_store *s, const char *stream, int code) {
@@ -383,10 +383,10 @@ static void head_knows_whether_there_is_anything_to_look_for(void **state) {
     expect_exists(&s, "a", ESDB_ECONFLICT);
     *h = old;
     test_store_reopen(&s);
-    struct es_life *l;
-    assert_done(es_life_open(s.db, UINT64_MAX, &l, &err), &err); /* adopts, looks, and lets the others know */
+    struct es_tombstones *l;
+    assert_done(es_tombstones_open(s.db, UINT64_MAX, &l, &err), &err); /* adopts, looks, and lets the others know */
     assert_int_equal(l->count, 1);
-    es_life_close(l);
+    es_tombstones_close(l);
     assert_int_equal(life_word(&s), 3);
     struct esdb_stream_info i;
     assert_int_equal(esdb_stream_info(s.db, test_text("a"), &i, NULL), ESDB_ENOTFOUND);
@@ -482,7 +482,7 @@ static void other_events_of_a_meta_stream_are_passed_over(void **state) {
     struct test_store s;
     struct esdb_error err = {0};
     struct esdb_receipt r;
-    struct es_stream_life l;
+    struct es_stream_tombstones l;
     test_store_open(&s, TEST_SMALL_SEGMENT);
     for (int i = 0; i < 3; i++)
         test_append(&s, "a", "1");
@@ -492,11 +492,11 @@ static void other_events_of_a_meta_stream_are_passed_over(void **state) {
     esdb_batch_clear(s.batch);
     assert_done(esdb_batch_add(s.batch, &e, &err), &err);
     assert_done(esdb_append(s.db, s.batch, 0, &r, &err), &err);
-    assert_done(es_life_of(s.db, test_text("a"), UINT64_MAX, &l, &err), &err);
+    assert_done(es_tombstones_of(s.db, test_text("a"), UINT64_MAX, &l, &err), &err);
     assert_int_equal(l.first_version, 2);
     assert_int_equal(l.meta_version, 1);
     assert_done(esdb_stream_delete(s.db, test_text("a"), 2, false, NULL, &err), &err);
-    assert_done(es_life_of(s.db, test_text("a"), UINT64_MAX, &l, &err), &err);
+    assert_done(es_tombstones_of(s.db, test_text("a"), UINT64_MAX, &l, &err), &err);
     assert_int_equal(l.deleted_before, 3);
     assert_int_equal(l.truncated_before, 2);
     assert_int_equal(l.meta_version, 2);
@@ -509,7 +509,7 @@ static void changes_that_meet_both_hold(void **state) {
     struct test_store s;
     struct esdb_error err = {0};
     struct esdb_receipt r;
-    struct es_stream_life l;
+    struct es_stream_tombstones l;
     test_store_open(&s, TEST_SMALL_SEGMENT);
     for (int i = 0; i < 3; i++)
         test_append(&s, "a", "1");
@@ -521,7 +521,7 @@ static void changes_that_meet_both_hold(void **state) {
     assert_done(esdb_append(s.db, s.batch, ESDB_NO_WAIT, &r, &err), &err); /* not visible yet */
     assert_done(esdb_stream_delete(s.db, test_text("a"), ESDB_ANY, false, &r, &err), &err);
     assert_int_equal(r.first_position, 4);
-    assert_done(es_life_of(s.db, test_text("a"), UINT64_MAX, &l, &err), &err);
+    assert_done(es_tombstones_of(s.db, test_text("a"), UINT64_MAX, &l, &err), &err);
     assert_int_equal(l.deleted_before, 3);
     assert_int_equal(l.truncated_before, 2);
     test_store_close(&s);
@@ -532,7 +532,7 @@ static void damage_elsewhere_brings_nothing_back(void **state) {
     (void)state;
     struct test_store s;
     struct esdb_error err = {0};
-    struct es_life *l;
+    struct es_tombstones *l;
     char path[TEST_PATH], table[TEST_PATH];
     uint64_t segments[16];
     test_store_open(&s, TEST_SMALL_SEGMENT);
@@ -556,12 +556,12 @@ static void damage_elsewhere_brings_nothing_back(void **state) {
         test_file_patch(path, 8, "wrong", 5);
         unlink(table);
         esdb *db = test_open(s.path, ESDB_EXAMINE);
-        assert_done(es_life_open(db, UINT64_MAX, &l, &err), &err);
-        uint64_t a = es_life_first(l, test_text("a")), b = es_life_first(l, test_text("b"));
+        assert_done(es_tombstones_open(db, UINT64_MAX, &l, &err), &err);
+        uint64_t a = es_tombstones_first(l, test_text("a")), b = es_tombstones_first(l, test_text("b"));
         assert_true(a == 1 || b == 2);
         missing += (a != 1) + (b != 2);
         assert_int_equal(l->damage.code, ESDB_ECORRUPT);
-        es_life_close(l);
+        es_tombstones_close(l);
         esdb_close(db);
         test_file_write(path, whole, len);
         free(whole);

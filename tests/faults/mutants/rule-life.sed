@@ -1,5 +1,5 @@
 # what: head is not told that a frame hides events of a stream
 # file: libcore/append/append.c
 # row: kill-life
-/^ *es_head_set_life\(db, tail->mark\.end_position/d
-s/^    if \(b->tells_life\) \/\*.*/    (void)es_head_set_life;/
+/^ *es_head_set_tombstones\(db, tail->mark\.end_position/d
+s/^    if \(b->tells_life\) \/\*.*/    (void)es_head_set_tombstones;/
