@@ -20,7 +20,7 @@
 static struct esdb_query widen(const struct esdb_query *q) {
     struct esdb_query wide;
     esdb_query_init(&wide);
-    wide.flags = q->flags & STREAM_FLAGS;
+    wide.flags = q->flags & (STREAM_FLAGS | ESDB_UPCAST);
     wide.streams = q->streams;
     wide.stream_count = q->stream_count;
     if (q->flags & ESDB_INVERT)

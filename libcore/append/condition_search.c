@@ -1,6 +1,7 @@
 /* Two kinds of events change a result: those that the query selects, and those in "$meta:STREAM" that hide or show
  * events of a selected stream. An event that was appended and then removed again needs no search: it was hidden first,
- * and the newest record of that is always kept, if only as "$meta:$closed:HASH". */
+ * and the newest record of that is always kept, if only as "$meta:$closed:HASH". For a query that upcasts, any
+ * change of schemas counts too. */
 #include "libcore/append/condition_search.h"
 
 #include <errno.h>
@@ -10,6 +11,7 @@
 
 #include "format/event_keys.h"
 #include "format/stream_marks.h"
+#include "libcore/index/batch.h"
 #include "libcore/index/point_read.h"
 #include "libcore/index/sealed_index.h"
 
@@ -22,6 +24,7 @@ int es_watched_init(struct es_watched *w, const struct esdb_query *q, struct esd
     int rc = es_stream_filter_init(&w->streams, q, err);
     if (rc == 0 && (rc = es_filter_init(&w->filter, q, err)) < 0)
         es_stream_filter_release(&w->streams);
+    w->upcasts = q->flags & ESDB_UPCAST;
     return rc;
 }
 
@@ -65,6 +68,11 @@ static bool changes_selected(struct es_watched *w, const struct fmt_event *e, st
     return is_hash || hides_copies || es_stream_filter_wants(&w->streams, *stream);
 }
 
+static bool changes_schemas(const struct fmt_event *e) {
+    return e->stream_id.len == strlen(ES_SCHEMAS_STREAM) &&
+           memcmp(e->stream_id.at, ES_SCHEMAS_STREAM, e->stream_id.len) == 0;
+}
+
 static int conflict(const struct fmt_event *e, struct esdb_text stream, uint64_t position, struct esdb_error *err) {
     if (!err || err->code != 0)
         return ESDB_ECONFLICT;
@@ -86,7 +94,8 @@ static int examine(struct walk *w, uint32_t ordinal, struct esdb_error *err) {
     if (rc < 0)
         return rc == ESDB_ENOTFOUND ? 0 : rc; /* removed */
     struct esdb_text stream = e.stream_id;
-    if (!is_selected(w->watched, &e) && !changes_selected(w->watched, &e, &stream))
+    if (!is_selected(w->watched, &e) && !changes_selected(w->watched, &e, &stream) &&
+        !(w->watched->upcasts && changes_schemas(&e)))
         return 0;
     s->found = w->view.seg->header.first_position + ordinal;
     return conflict(&e, stream, s->found, err);
@@ -131,6 +140,8 @@ static int search_view(struct walk *w, struct esdb_error *err) {
         rc = by_name(w, w->names[i], err);
     for (size_t i = 0; rc == 0 && i < w->key_count; i++)
         rc = by_key(w, w->keys[i], err);
+    if (rc == 0 && w->watched->upcasts)
+        rc = by_name(w, (struct esdb_text){ES_SCHEMAS_STREAM, strlen(ES_SCHEMAS_STREAM)}, err);
     for (enum fmt_tombstone_kind kind = 0; rc == 0 && kind < FMT_TOMBSTONE_KINDS; kind++) {
         const char *type = fmt_tombstone_type(kind);
         rc = by_key(w, fmt_event_key_hash(FMT_EVENT_KEY_TYPE, (struct esdb_text){type, strlen(type)}), err);

@@ -8,6 +8,7 @@
 
 /* The streams, types and tags of a condition. */
 struct es_watched {
+    bool upcasts;
     struct es_stream_filter streams;
     struct es_filter filter;
     bool has_system; /* system streams may be selected, which have copies of other streams' events */

@@ -7,6 +7,7 @@
 #include "libcore/base/event_json.h"
 #include "libcore/base/os.h"
 #include "libcore/link/link_program.h"
+#include "libcore/schema/large_numbers.h"
 
 #define BATCH_EVENTS 4096u    /* for jq */
 #define FRAME_SIZE (1u << 20) /* a frame is written at this size, so the largest event still fits */
@@ -17,10 +18,10 @@
 #define SPEED_MS 1000u        /* the speed is measured over this time */
 #define OUTDATED 1            /* result: something was erased, so the events that were read must be read again */
 
-/* An event in jq. Its id, type and origin are in the batch's `texts`. */
+/* An event in jq. Its id, type, origin, schema version and large numbers are in the batch's `texts`. */
 struct pending {
     uint64_t position, epoch_us;
-    size_t at, id_len, type_len, origin_len;
+    size_t at, id_len, type_len, origin_len, version_len, numbers_len;
 };
 
 /* A batch in jq. */
@@ -100,12 +101,14 @@ static struct in_jq *batch_at(struct es_link_copier *c, unsigned nth) {
 
 static struct es_link_source source_at(const struct in_jq *b, size_t i) {
     const struct pending *p = (const struct pending *)(const void *)b->events.at + i;
-    const char *at = (const char *)b->texts.at + p->at;
+    const char *at = (const char *)b->texts.at + p->at, *version = at + p->id_len + p->type_len + p->origin_len;
     return (struct es_link_source){.position = p->position,
                                    .epoch_us = p->epoch_us,
                                    .event_id = {at, p->id_len},
                                    .event_type = {at + p->id_len, p->type_len},
-                                   .origin = {at + p->id_len + p->type_len, p->origin_len}};
+                                   .origin = {at + p->id_len + p->type_len, p->origin_len},
+                                   .schema_version = {version, p->version_len},
+                                   .large_numbers = {version + p->version_len, p->numbers_len}};
 }
 
 /* Records the outcome for one event. */
@@ -176,11 +179,17 @@ static int receive(struct es_link_copier *c, struct esdb_error *jq_err, struct e
 /* ---- reading ---- */
 
 static int add_event(struct es_link_copier *c, struct in_jq *b, const struct esdb_event *e) {
-    struct pending p = {e->position, e->epoch_us, b->texts.len, e->event_id.len, e->event_type.len, 0};
+    struct pending p = {e->position, e->epoch_us, b->texts.len, e->event_id.len, e->event_type.len, 0, 0, 0};
+    struct esdb_text version = es_link_schema_version(e->metadata);
     if (es_buffer_add(&b->texts, e->event_id.at, p.id_len) || es_buffer_add(&b->texts, e->event_type.at, p.type_len) ||
         es_link_put_origin(&b->texts, e) || es_event_json(e, &c->lines))
         return -ENOMEM;
     p.origin_len = b->texts.len - p.at - p.id_len - p.type_len;
+    p.version_len = version.len;
+    size_t numbers_at = b->texts.len + version.len;
+    if (es_buffer_add(&b->texts, version.at, version.len) || es_large_numbers_note(e, &b->texts))
+        return -ENOMEM;
+    p.numbers_len = b->texts.len - numbers_at;
     return es_buffer_add(&b->events, &p, sizeof p);
 }
 

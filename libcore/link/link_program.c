@@ -9,6 +9,9 @@
 #include "format/json_path.h"
 #include "format/utf8.h"
 #include "libcore/base/json_put.h"
+#include "libcore/schema/large_numbers.h"
+
+#define VERSION_KEY "schema_version"
 
 /* ---- the program ---- */
 
@@ -67,6 +70,12 @@ int es_link_put_origin(struct es_buffer *out, const struct esdb_event *e) {
     return failed ? -ENOMEM : 0;
 }
 
+struct esdb_text es_link_schema_version(struct esdb_text metadata) {
+    struct esdb_text version;
+    return metadata.len > 0 && fmt_json_member(metadata, es_link_text(VERSION_KEY), &version) ? version
+                                                                                              : es_link_text("");
+}
+
 __attribute__((format(printf, 2, 3))) static int refuse(char reason[ES_LINK_REASON_SIZE], const char *format, ...) {
     va_list args;
     va_start(args, format);
@@ -88,19 +97,25 @@ static struct esdb_text decode(struct es_buffer *scratch, struct esdb_text strin
     return (struct esdb_text){at, len};
 }
 
-/* The program's metadata, with the origin in place of any that it has. */
+/* The program's metadata, with the origin in place of any that it has, and with `version` unless it has one. */
 static struct esdb_text put_metadata(struct es_buffer *scratch, const struct fmt_json_value *given,
-                                     struct esdb_text origin) {
+                                     struct esdb_text origin, struct esdb_text version) {
+    struct esdb_text members = is_given(given) ? (struct esdb_text){given->at, given->len} : es_link_text("{}");
     size_t begin = scratch->len;
     struct esdb_text key, value;
     struct fmt_json_walk w;
     es_put_text(scratch, "{");
-    fmt_json_walk_init(&w, is_given(given) ? (struct esdb_text){given->at, given->len} : es_link_text("{}"));
+    fmt_json_walk_init(&w, members);
     while (fmt_json_next_member(&w, &key, &value))
         if (!fmt_json_string_equal(key, es_link_text(ES_LINK_ORIGIN_KEY))) {
             es_buffer_add(scratch, key.at, (size_t)(value.at + value.len - key.at));
             es_put_text(scratch, ",");
         }
+    if (version.len > 0 && es_link_schema_version(members).len == 0) {
+        es_put_text(scratch, "\"" VERSION_KEY "\":");
+        es_buffer_add(scratch, version.at, version.len);
+        es_put_text(scratch, ",");
+    }
     es_put_text(scratch, "\"" ES_LINK_ORIGIN_KEY "\":");
     es_buffer_add(scratch, origin.at, origin.len);
     es_put_text(scratch, "}");
@@ -109,7 +124,7 @@ static struct esdb_text put_metadata(struct es_buffer *scratch, const struct fmt
 
 /* Takes the members of a copy from the program's output. Its place and identity are not the program's to choose, so
  * stream_id, event_id, position, version and epoch_us may be present but have no effect. */
-static int take_members(const struct fmt_envelope *v, struct esdb_text origin, struct es_buffer *scratch,
+static int take_members(const struct fmt_envelope *v, const struct es_link_source *source, struct es_buffer *scratch,
                         struct esdb_new_event *e, char reason[ES_LINK_REASON_SIZE]) {
     const struct fmt_json_value *data = &v->key[FMT_KEY_DATA], *metadata = &v->key[FMT_KEY_METADATA];
     struct esdb_text base64 = {0};
@@ -134,7 +149,11 @@ static int take_members(const struct fmt_envelope *v, struct esdb_text origin, s
         return refuse(reason, "metadata is not an object");
     if (base64.at && is_given(data))
         return refuse(reason, "data and data_base64 are mutually exclusive");
-    e->metadata = put_metadata(scratch, metadata, origin);
+    /* Without its version, a copy would count as version 1, and would be upcast again. */
+    bool same_type = e->event_type.len == source->event_type.len &&
+                     memcmp(e->event_type.at, source->event_type.at, e->event_type.len) == 0;
+    e->metadata =
+        put_metadata(scratch, metadata, source->origin, same_type ? source->schema_version : es_link_text(""));
     e->binary = base64.at != NULL;
     e->data = e->binary ? base64 : (struct esdb_text){data->at, data->len};
     if (e->binary && fmt_base64_decode(base64.at, base64.len, (char *)base64.at, &e->data.len, NULL) < 0)
@@ -162,18 +181,19 @@ static int scan_answer(struct esdb_text answer, struct es_buffer *scratch, struc
     return ES_LINK_COPIED;
 }
 
-int es_link_add_copy(esdb_batch *b, const esdb_link *l, const struct es_link_source *s, struct esdb_text answer,
-                     struct es_buffer *scratch, char reason[ES_LINK_REASON_SIZE], struct esdb_error *err) {
+static int add_copy(esdb_batch *b, const esdb_link *l, const struct es_link_source *s, struct esdb_text answer,
+                    struct es_buffer *scratch, char reason[ES_LINK_REASON_SIZE], struct esdb_error *err) {
     struct esdb_new_event e = {
         .stream_id = l->stream[ES_LINK_COPIES], .event_type = s->event_type, .event_id = s->event_id, .system = true};
     struct fmt_envelope output;
     struct esdb_error why;
     scratch->len = 0;
-    if (es_buffer_reserve(scratch, answer.len + s->origin.len + sizeof "{,\"" ES_LINK_ORIGIN_KEY "\":}") < 0)
+    if (es_buffer_reserve(scratch, answer.len + s->origin.len + s->schema_version.len +
+                                       sizeof "{,\"" VERSION_KEY "\":,\"" ES_LINK_ORIGIN_KEY "\":}") < 0)
         return es_fail(err, -ENOMEM, "%s", l->name);
     int rc = scan_answer(answer, scratch, &output, reason);
     if (rc == ES_LINK_COPIED)
-        rc = take_members(&output, s->origin, scratch, &e, reason);
+        rc = take_members(&output, s, scratch, &e, reason);
     if (rc != ES_LINK_COPIED)
         return rc;
     why.code = 0;
@@ -181,6 +201,18 @@ int es_link_add_copy(esdb_batch *b, const esdb_link *l, const struct es_link_sou
     if (rc == ESDB_EINVALID)
         return refuse(reason, "%s", why.text);
     return rc < 0 ? es_fail(err, rc, "%s", l->name) : ES_LINK_COPIED;
+}
+
+int es_link_add_copy(esdb_batch *b, const esdb_link *l, const struct es_link_source *s, struct esdb_text answer,
+                     struct es_buffer *scratch, char reason[ES_LINK_REASON_SIZE], struct esdb_error *err) {
+    struct es_buffer room = {0};
+    int rc = es_large_numbers_restore(s->large_numbers, &answer, &room);
+    if (rc == 0)
+        rc = add_copy(b, l, s, answer, scratch, reason, err);
+    else
+        rc = rc == ESDB_EINVALID ? refuse(reason, ES_LARGE_NUMBERS_MERGED) : es_fail(err, rc, "%s", l->name);
+    es_buffer_release(&room);
+    return rc;
 }
 
 int es_link_add_skip(esdb_batch *b, const esdb_link *l, const struct es_link_source *s, const char *reason,

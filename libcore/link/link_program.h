@@ -21,12 +21,17 @@ int es_link_program_open(const esdb_link *l, struct es_jq **out, struct esdb_err
 struct es_link_source {
     uint64_t position, epoch_us;
     struct esdb_text event_id, event_type;
-    struct esdb_text origin; /* {"stream_id":…,"version":…,"position":…} */
+    struct esdb_text origin;         /* {"stream_id":…,"version":…,"position":…} */
+    struct esdb_text schema_version; /* JSON; empty: none */
+    struct esdb_text large_numbers;  /* see large_numbers.h */
 };
 
 /* Adds the origin of an event to `out`. The origin of a copy is that of the user's event from which it descends, so
  * that erasure reaches through a chain of links. 0 or -ENOMEM. */
 int es_link_put_origin(struct es_buffer *out, const struct esdb_event *e);
+
+/* Returns metadata.schema_version as JSON, or an empty text. */
+struct esdb_text es_link_schema_version(struct esdb_text metadata);
 
 enum es_link_outcome { ES_LINK_NOTHING, ES_LINK_COPIED, ES_LINK_FAILED };
 

@@ -6,6 +6,7 @@
  *   schema_apply.c     upcasting and checking events, by way of
  *   schema_jq.c        steps and checks in jq, and
  *   schema_command.c   checks by a command of this host
+ *   large_numbers.c    integers that jq rounds
  *   schema_append.c    appending only what passes
  *   upcaster.c         reading through all of that
  *

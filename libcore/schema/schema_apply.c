@@ -12,6 +12,7 @@
 #include "libcore/base/number.h"
 #include "libcore/filter/jq_child.h"
 #include "libcore/index/batch.h"
+#include "libcore/schema/large_numbers.h"
 #include "libcore/schema/schema.h"
 
 #define FAILURE_MAX 320u /* leaves room in a struct esdb_error for the name of the event */
@@ -125,9 +126,23 @@ static int take_event(struct job *j, size_t i, const struct esdb_schema *def, st
     return 0;
 }
 
+static int take_upcast(struct job *j, size_t i, const struct esdb_schema *def, struct esdb_text json) {
+    struct es_buffer list = {0}, room = {0};
+    int rc = es_large_numbers_note(&j->events[i], &list);
+    if (rc == 0)
+        rc = es_large_numbers_restore(es_buffer_text(&list), &json, &room);
+    if (rc == 0)
+        rc = take_event(j, i, def, json);
+    else if (rc == ESDB_EINVALID)
+        rc = fail_event(j, i, ES_LARGE_NUMBERS_MERGED);
+    es_buffer_release(&list);
+    es_buffer_release(&room);
+    return rc;
+}
+
 static int take_answer(struct job *j, size_t i, const struct esdb_schema *def, struct esdb_text answer) {
     if (answer.at[0] != '"')
-        return j->kind == ES_STEPS ? take_event(j, i, def, answer) : 0;
+        return j->kind == ES_STEPS ? take_upcast(j, i, def, answer) : 0;
     char *reason = es_pool_alloc(&j->set->results, answer.len);
     if (!reason)
         return -ENOMEM;

@@ -25,7 +25,10 @@ struct queue {
 
 struct esdb_upcaster {
     esdb_schemas *schemas;
-    struct es_pool types; /* of the stored query */
+    struct es_pool types;             /* of the stored query */
+    const struct esdb_text *selected; /* those types */
+    size_t selected_count;
+    bool outdated; /* a selected type has since got a name that they lack */
     struct es_filter filter;
     struct es_select select;
     uint64_t left, given;
@@ -60,11 +63,33 @@ static int add_former_types(esdb_upcaster *u, struct esdb_query *q) {
     struct esdb_text *types = es_pool_alloc(&u->types, (count + u->schemas->name_count) * sizeof *types);
     if (!types || add_names(u, q, types, &count) < 0)
         return -ENOMEM;
-    for (size_t i = 0; i < q->type_count; i++)
-        types[i] = q->types[i];
-    q->types = types;
-    q->type_count = count;
+    for (size_t i = 0; i < q->type_count; i++) {
+        char *copy = es_pool_alloc(&u->types, q->types[i].len);
+        if (!copy)
+            return -ENOMEM;
+        types[i] =
+            (struct esdb_text){q->types[i].len ? memcpy(copy, q->types[i].at, q->types[i].len) : copy, q->types[i].len};
+    }
+    u->selected = q->types = types;
+    u->selected_count = q->type_count = count;
     return 0;
+}
+
+static bool is_selected(const esdb_upcaster *u, struct esdb_text type) {
+    for (size_t i = 0; i < u->selected_count; i++)
+        if (es_same_text(u->selected[i], type) || esdb_pattern_match(u->selected[i], type))
+            return true;
+    return false;
+}
+
+/* Returns whether only some of the names of a type are selected. */
+static bool lacks_names(const esdb_upcaster *u) {
+    for (size_t i = 0; i < u->schemas->name_count; i++) {
+        const struct es_schema_name *name = &u->schemas->names[i];
+        if (is_selected(u, name->text) != is_selected(u, name->schema->def.event_type))
+            return true;
+    }
+    return false;
 }
 
 /* Types and ids stay with the cursor, which has indexes for them, unless all filters are inverted together. */
@@ -139,9 +164,14 @@ static int enqueue(struct queue *q, const struct esdb_event *event, size_t *size
     return 0;
 }
 
-/* An event that is newer than the loaded schemas may depend on a change of them. */
+/* An event that is newer than the loaded schemas may depend on a change of them. The types of the source cannot change,
+ * so after a rename it would pass over events. */
 static int catch_up(esdb_upcaster *u, uint64_t position, struct esdb_error *err) {
-    return position < u->schemas->end_position ? 0 : esdb_schemas_refresh(u->schemas, err);
+    int64_t version = u->schemas->version;
+    int rc = position < u->schemas->end_position ? 0 : esdb_schemas_refresh(u->schemas, err);
+    u->outdated |= u->schemas->version != version && lacks_names(u);
+    return u->outdated ? es_fail(err, ESDB_EUNAVAILABLE, "a selected type was renamed, so reading must start again")
+                       : rc;
 }
 
 static int fill(esdb_upcaster *u, const struct esdb_event *first, struct esdb_error *err) {
@@ -235,16 +265,30 @@ int esdb_upcaster_next(esdb_upcaster *u, esdb_event_source source, void *context
     return 0;
 }
 
-static int from_cursor(void *cursor, struct esdb_event *out, struct esdb_error *err) {
-    return esdb_cursor_next(cursor, out, err);
+struct reading {
+    esdb_upcaster *upcaster;
+    esdb_cursor *cursor;
+};
+
+/* The cursor may also have passed a rename without returning an event. */
+static int from_cursor(void *context, struct esdb_event *out, struct esdb_error *err) {
+    const struct reading *r = context;
+    int rc = esdb_cursor_next(r->cursor, out, err);
+    uint64_t passed = rc > 0 && r->upcaster->selected_count > 0 ? esdb_cursor_position(r->cursor) : 0;
+    int failed = passed > 0 ? catch_up(r->upcaster, passed - 1, err) : 0;
+    return failed < 0 ? failed : rc;
 }
 
 int esdb_upcaster_read(esdb_upcaster *u, esdb_cursor *c, struct esdb_event *out, struct esdb_error *err) {
-    return esdb_upcaster_next(u, from_cursor, c, out, err);
+    struct reading r = {u, c};
+    int rc = esdb_upcaster_next(u, from_cursor, &r, out, err);
+    if (rc > 0)
+        u->next_position = esdb_upcaster_position(u, c);
+    return rc;
 }
 
 uint64_t esdb_upcaster_position(const esdb_upcaster *u, const esdb_cursor *c) {
-    bool ahead = u->queue.given < u->queue.count || u->queue.rc < 0 || es_select_waiting(&u->select);
+    bool ahead = u->outdated || u->queue.given < u->queue.count || u->queue.rc < 0 || es_select_waiting(&u->select);
     return ahead ? u->next_position : esdb_cursor_position(c);
 }
 

@@ -200,6 +200,18 @@ decides() {
     assert_equal "$(esdb-read --all --count)" 0
 }
 
+@test "with --upcast, a change of schemas conflicts" {
+    add s Old
+    esdb-read s -t New --seen plain
+    see s --upcast -t New
+    echo . >1.jq
+    esdb-schema register -q New --version 2 --step 1=1.jq --renamed-from Old
+    decides 3
+    seq 200 | esdb-append -q --lines -t Line other # so that the indexes are used
+    decides 3
+    decides 0 plain
+}
+
 @test "with --upcast, a former name of the type and a tag that a step adds conflict" {
     echo '.metadata.tags = ["x"]' >1.jq
     esdb-schema register -q New --version 2 --step 1=1.jq --renamed-from Old

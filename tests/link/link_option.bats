@@ -76,3 +76,30 @@ numbers() {
     assert_equal "$(esdb-read --link l -R --jq '"\(.event_type):\(.data.n)"' | xargs)" 'New:2 New:4 New:6 New:14'
     assert_equal "$(esdb-link info --skipped l | jq .version | xargs)" '4 5 6 7'
 }
+
+@test "a copy keeps the schema version of its type, so it is not upcast again" {
+    echo '.data.n *= 2' >1.jq
+    esdb-schema register -q T --version 2 --step 1=1.jq
+    esdb-link create same s-1 -t T --upcast --jq '{data}'
+    esdb-link create other s-1 -t T --upcast --jq '{data, event_type: "U"}'
+    esdb-link create given s-1 -t T --upcast --jq '{data, metadata: {schema_version: 1}}'
+    esdb-link run --once
+    assert_equal "$(numbers esdb-read --link same --upcast)" '2 4 6'
+    assert_equal "$(esdb-read --link other --first --jq .metadata.schema_version)" null
+    assert_equal "$(numbers esdb-read --link given --upcast)" '4 8 12'
+}
+
+@test "large integers pass through a link and a step exactly, or the event fails" {
+    local exact='{"a":9007199254740993,"b":[-123456789012345678901234567891,"9007199254740992",1.5,9007199254740993]}'
+    local close='[1798227894041462001,1798227894041462002]'
+    printf '{"event_type":"Big","data":%s}\n' "$exact" "$close" | esdb-append -q big
+    echo . >1.jq
+    esdb-schema register -q Big --version 2 --step 1=1.jq
+    esdb-link create l big --jq .
+    run esdb-link run --once
+    local expected=$exact$'\n'$close # jq 1.7 keeps both
+    [ "$status" = 0 ] || expected=$exact
+    assert_equal "$(esdb-read --link l --output data)" "$expected"
+    assert_equal "$(esdb-read big --upcast --output data 2>/dev/null)" "$expected"
+    [ "$status" = 0 ] || [[ $(esdb-link info --skipped l) == *'jq rounds different integers'* ]]
+}

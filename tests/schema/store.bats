@@ -140,3 +140,16 @@ teardown() {
     with_n 3 | esdb-append -q s
     assert_equal "$(esdb-fold --name total --sum .data.n)" 12
 }
+
+@test "a subscription to a type does not pass over events after a rename" {
+    local pid status=0
+    esdb-append -q -t U -d n=1 -m schema_version=2 s
+    timeout 60 esdb-tail s --upcast -t U --name a --from start --jq .data.n >out 2>log 3>&- 4>&- &
+    pid=$!
+    wait_for 60 test -s out
+    esdb-schema register -q U --version 2 --step 1=1.jq --renamed-from T
+    with_n 2 | esdb-append -q s
+    wait "$pid" || status=$?
+    assert_equal "$status $(cat log)" '6 esdb-tail: a selected type was renamed, so reading must start again'
+    assert_equal "$(esdb-tail --name a --once --jq .data.n | tail -n 1)" 2
+}
