@@ -53,5 +53,9 @@ int rep_receive_to(struct rep_driver *d, uint64_t now, uint64_t peer, const stru
         return receive_append(d, now, peer, m, disk);
     if ((m->type == REP_VOTE_RESULT || m->type == REP_TIMEOUT_NOW) && !rep_may_lead(d, disk))
         return 0;
+    /* This result may complete a promotion, which writes a membership. If the leader has just ended a segment, even the
+     * reserve for that is missing. The host promotes the standby again once there is space. */
+    if (m->type == REP_APPEND_RESULT && peer == d->promoting && !disk->room(disk->context, 0))
+        d->promoting = 0;
     return rep_receive(d, now, peer, m);
 }

@@ -32,6 +32,11 @@ seeds() {
     assert_output --partial ' 0 violations;'
 }
 
+@test "a leader that has ended a segment on a full disk postpones a promotion instead of stopping" {
+    run "$sim" --store disk --directory "$shm" --first 200392 --seeds 1
+    assert_success
+}
+
 @test "a seed is a run: twice the same" {
     for store in memory disk; do
         "$sim" --store "$store" --directory "$shm" --first 7 --trace | sed 's/[0-9.]* s, [0-9.]* seeds.s$//' >one
