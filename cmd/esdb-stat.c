@@ -1,11 +1,14 @@
 /* esdb-stat: a one-page summary of a store. */
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "cmd/common/cmd.h"
 
 enum { OPT_JSON = 256 };
+
+#define DAEMON_TIMEOUT_MS 1000
 
 static const struct cmd_option options[] = {
     {0, "json", NULL, "one JSON object, sizes in bytes, times in microseconds since 1970", OPT_JSON},
@@ -87,6 +90,28 @@ static void put_quarantined(struct cmd_out *out, const struct quarantined *q) {
     cmd_out_color(out, CMD_PLAIN);
 }
 
+enum replication { STANDALONE, DAEMON_ANSWERS, DAEMON_SILENT };
+
+static enum replication find_replication(esdb *db) {
+    char *answer = NULL;
+
+    esdb_set_lock_timeout(db, DAEMON_TIMEOUT_MS);
+    int rc = esdb_cluster_ask(db, "leader", &answer, NULL);
+
+    free(answer);
+    return rc == ESDB_EUSAGE ? STANDALONE : rc == 0 ? DAEMON_ANSWERS : DAEMON_SILENT;
+}
+
+static void put_replication(struct cmd_out *out, enum replication r) {
+    if (r == STANDALONE)
+        return;
+    put_label(out, "replicated");
+    cmd_out_color(out, r == DAEMON_SILENT ? CMD_WARN : CMD_PLAIN);
+    cmd_out_text(out, r == DAEMON_SILENT ? "yes, but esdb-raftd cannot be reached: reads may be out of date\n"
+                                         : "yes; see esdb-cluster status\n");
+    cmd_out_color(out, CMD_PLAIN);
+}
+
 static void put_warnings(struct cmd_out *out, const struct esdb_stat *s) {
     if (s->settings.durability == ESDB_NOT_DURABLE) {
         put_label(out, "warning");
@@ -112,11 +137,11 @@ static void put_warnings(struct cmd_out *out, const struct esdb_stat *s) {
     }
 }
 
-static void put_page(struct cmd_out *out, const char *path, const struct esdb_stat *s, const struct quarantined *q) {
+static void put_page(struct cmd_out *out, esdb *db, const struct esdb_stat *s, const struct quarantined *q) {
     char id[37];
     cmd_uuid_text(s->store_id, id);
     put_label(out, "store");
-    cmd_out_plain(out, cmd_text(path));
+    cmd_out_plain(out, cmd_text(esdb_path(db)));
     cmd_out_text(out, "\n");
     put_label(out, "id");
     cmd_out_printf(out, "%s\n", id);
@@ -166,13 +191,14 @@ static void put_page(struct cmd_out *out, const char *path, const struct esdb_st
     cmd_out_printf(out, " in %" PRIu64 " file%s\n", s->tables, s->tables == 1 ? "" : "s");
     put_label(out, "head");
     cmd_out_printf(out, "%s\n", head_name(s->head));
+    put_replication(out, find_replication(db));
     put_quarantined(out, q);
     put_warnings(out, s);
 }
 
 /* ---- JSON ---- */
 
-static void put_json(struct cmd_out *out, const char *path, const struct esdb_stat *s, const struct quarantined *q) {
+static void put_json(struct cmd_out *out, esdb *db, const struct esdb_stat *s, const struct quarantined *q) {
     const struct {
         const char *key;
         uint64_t value;
@@ -198,7 +224,7 @@ static void put_json(struct cmd_out *out, const char *path, const struct esdb_st
     char id[37];
     cmd_uuid_text(s->store_id, id);
     cmd_out_text(out, "{\"path\":");
-    cmd_out_json(out, cmd_text(path));
+    cmd_out_json(out, cmd_text(esdb_path(db)));
     /* The incarnation is a string, since most JSON readers cannot represent 64-bit numbers. */
     cmd_out_printf(out, ",\"store_id\":\"%s\",\"incarnation\":\"%016" PRIx64 "\",\"durability\":\"%s\",\"shared\":%s",
                    id, s->incarnation, s->settings.durability == ESDB_DURABLE ? "fsync" : "none",
@@ -212,7 +238,9 @@ static void put_json(struct cmd_out *out, const char *path, const struct esdb_st
         cmd_out_json(out, cmd_text(s->poison));
     else
         cmd_out_text(out, "null");
-    cmd_out_text(out, "}\n");
+    enum replication r = find_replication(db);
+    cmd_out_printf(out, ",\"replicated\":%s,\"daemon\":%s}\n", r != STANDALONE ? "true" : "false",
+                   r == DAEMON_ANSWERS ? "true" : "false");
 }
 
 int main(int argc, char **argv) {
@@ -242,9 +270,9 @@ int main(int argc, char **argv) {
     if (rc != 0)
         status = cmd_report(rc, &err);
     else if (json)
-        put_json(cmd_stdout(), esdb_path(db), &stat, &kept);
+        put_json(cmd_stdout(), db, &stat, &kept);
     else
-        put_page(cmd_stdout(), esdb_path(db), &stat, &kept);
+        put_page(cmd_stdout(), db, &stat, &kept);
     cmd_leave_store(db);
     return cmd_finish(status);
 }

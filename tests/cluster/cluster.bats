@@ -162,6 +162,10 @@ is_voter() {
     assert_output --partial 'esdb-raftd is not running here'
     run esdb-read -S b --all
     assert_success
+    run esdb-stat b
+    assert_line --regexp '^replicated +yes, but esdb-raftd cannot be reached'
+    assert_equal "$(esdb-stat --json b | jq -c '[.replicated, .daemon]')" '[true,false]'
+    wait_for 10 eval "esdb-stat --json a | jq -e '.replicated and .daemon'"
 }
 
 @test "a node whose disk was lost comes back as another one, and fetches everything" {
