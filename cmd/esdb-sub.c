@@ -79,7 +79,7 @@ static const struct cmd_tool tool = {
              "subscription, seek and remove fail with status 6, unless --force is given.\n"
              "After parked retry, the current or next holder delivers the event again.",
     .groups = groups,
-    .newer_groups = 7, /* the first three */
+    .newer_groups = 0xf, /* the first four */
     .statuses = CMD_STATUS_SELECT | CMD_STATUS(3) | CMD_STATUS(9) | CMD_STATUS(10),
 };
 
