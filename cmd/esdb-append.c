@@ -91,7 +91,7 @@ static const struct cmd_tool tool = {
                 "esdb-append -t Paid --no-data -e 4 order-1\n"
                 "# Append only if nobody has registered this address, in any stream\n"
                 "[ \"$(esdb-read --all --tag email:a@b.example --count --seen s)\" = 0 ] &&\n"
-                "    esdb-append --seen s -t Registered --tag email:a@b.example --no-data user-7\n"
+                "    esdb-append --seen s -t Joined --tag email:a@b.example --no-data user-7\n"
                 "# Import arbitrary JSON, or a table; input may be compressed\n"
                 "esdb-append --map event_type=.kind --map stream_id='host-{.host}' <log.json\n"
                 "esdb-append --csv -t Sale sales <sales.csv.gz\n"

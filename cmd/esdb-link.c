@@ -60,7 +60,8 @@ static const struct cmd_tool tool = {
                 "delete [--with-stream] NAME...",
     .summary = "derive streams from other streams",
     .examples = "# a stream of large orders, without the customers' addresses\n"
-                "esdb-link create large 'order-*' -t Placed --select '.data.total > 100' --jq 'del(.data.address)'\n"
+                "esdb-link create large 'order-*' -t Placed --select '.data.total > 100' \\\n"
+                "    --jq 'del(.data.address)'\n"
                 "# keep all links up to date; or catch up and exit\n"
                 "esdb-link run\n"
                 "esdb-link run --once\n"

@@ -76,7 +76,7 @@ static const struct cmd_group groups[] = {
 static const struct cmd_tool tool = {
     .name = "esdb-tail",
     .synopsis = "[options] STREAM...\n[options] --all\n[options] STREAM...|--all --exec -- COMMAND [ARGUMENT...]",
-    .summary = "follow streams: print the last events, then new ones as they are appended",
+    .summary = "follow streams: print the last events, then new ones",
     .examples = "esdb-tail orders-1\n"
                 "esdb-tail 'orders-*' --type OrderPlaced -n 0\n"
                 "# Everything from the beginning, then live, without gap or repeat\n"

@@ -27,7 +27,7 @@ ESDB_API int esdb_seen(esdb *db, const struct esdb_query *q, char **out, struct 
  * Appending the batch then fails with ESDB_ECONFLICT if a selected event was appended since, or if a selected stream
  * was deleted, undeleted, truncated, or had an event erased. It fails with ESDB_EHISTORY if a condition is from another
  * store or history, and with ESDB_EUSAGE if the leader of a cluster is too old to check conditions. Like expected
- * versions, conditions do not apply to an idempotent repetition. */
+ * versions, conditions do not apply to an idempotent repetition. With ESDB_UPCAST, a changed schema conflicts too. */
 ESDB_API int esdb_batch_expect_seen(esdb_batch *b, struct esdb_text seen, struct esdb_error *err);
 
 struct esdb_import;

@@ -105,7 +105,7 @@ ESDB_API void esdb_upcaster_close(esdb_upcaster *u); /* NULL is allowed */
 /* Returns the next event of the source, upcast; valid until the next call. Events that are current are not copied; an
  * older one makes the upcaster read ahead, never beyond a result other than 0. Such results are returned in their
  * place. ESDB_EINVALID: the event at position err->offset of err->stream_id cannot be upcast; the next call continues
- * after it. */
+ * after it. ESDB_EUNAVAILABLE: a selected type was renamed; open a new upcaster. */
 ESDB_API int esdb_upcaster_next(esdb_upcaster *u, esdb_event_source source, void *context, struct esdb_event *out,
                                 struct esdb_error *err);
 

@@ -86,7 +86,7 @@ loaded() {
     local stream=$1 version
     shift
     for version in $(esdb-snapshot list "$@" "$stream" | jq .version); do
-        esdb-snapshot load --json "$@" --at "$version" "$stream" | sed 's/"epoch_us":[0-9]*,//'
+        esdb-snapshot load --json "$@" --at "$version" "$stream" | sed 's/"epoch_us":[0-9]*,//; s/"history":"[^"]*",//'
     done
 }
 

@@ -189,7 +189,7 @@ esdb-fold: --init and a snapshot are mutually exclusive; --no-snapshot ignores t
     for selection in 'a b' '-t T a' 'a*' '--all' '--since 2001-01-01 a'; do
         # shellcheck disable=SC2086 # words
         run_split esdb-fold --save-snapshot $selection
-        assert_message 2 "esdb-fold: saving a snapshot requires all events of a stream: one stream, or each stream of a pattern, without filters"
+        assert_message 2 "esdb-fold: saving a snapshot requires all events of a stream: one stream, or each stream of a pattern, without filters or upcasting"
     done
 }
 

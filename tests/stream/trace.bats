@@ -264,9 +264,9 @@ cycle    none'
 @test "no path between two events is status 4; a broken chain makes it unknown" {
     order
     run_split esdb-trace path mailed closed
-    assert_message 4 'esdb-trace: mailed is no cause of closed'
+    assert_message 4 'esdb-trace: mailed is not a cause of closed'
     run_split esdb-trace path closed placed
-    assert_message 4 'esdb-trace: closed is no cause of placed'
+    assert_message 4 'esdb-trace: closed is not a cause of placed'
     run_split esdb-trace path none closed
     assert_message 4 'esdb-trace: none: no such event'
     run_split esdb-trace path placed none
@@ -276,7 +276,7 @@ cycle    none'
     assert_failure 9
     assert_output ''
     assert_equal "$stderr" 'esdb-trace: orphan: its cause gone is not in the store
-esdb-trace: placed is no known cause of orphan'
+esdb-trace: placed is not a known cause of orphan'
 }
 
 @test "a missing event is status 4" {

@@ -162,7 +162,7 @@ static void test_strangers(void **state) {
     /* another store */
     rd_handshake_start(&i, &ann, other_store, bob.public_key);
     rd_handshake_accept(&r, &bob, store, known, 2);
-    check_refused(&i, &r, "another store");
+    check_refused(&i, &r, "a different store_id");
     /* addressed to another node */
     rd_handshake_start(&i, &ann, store, eve.public_key);
     rd_handshake_accept(&r, &bob, store, known, 2);
