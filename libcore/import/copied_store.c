@@ -13,7 +13,7 @@ static bool begins(struct esdb_text name, const char *prefix) {
 
 /* Returns whether the stream's events refer to versions or positions. */
 static bool speaks_of_events(struct esdb_text stream) {
-    static const char *const prefixes[] = {"$sub:", "$subpart:", "$parked:", "$snapshot:", "$fold:"};
+    static const char *const prefixes[] = {"$sub:", "$subpart:", "$parked:", "$snapshot:", "$fold:", "$link"};
 
     for (size_t i = 0; i < sizeof prefixes / sizeof *prefixes; i++)
         if (begins(stream, prefixes[i]))

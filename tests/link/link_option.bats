@@ -103,3 +103,9 @@ numbers() {
     assert_equal "$(esdb-read big --upcast --output data 2>/dev/null)" "$expected"
     [ "$status" = 0 ] || [[ $(esdb-link info --skipped l) == *'jq rounds different integers'* ]]
 }
+
+@test "a copy by pipe refuses a link whose positions would move" {
+    esdb-link create l s-1 --jq .
+    run -8 esdb-append -q -S copy --create --preserve --system < <(esdb-read --all --system --from 1)
+    assert_output --partial 'would refer to different events there'
+}
