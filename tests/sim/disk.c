@@ -258,6 +258,8 @@ static int append(void *store, const struct rep_entry *entries, size_t count) {
         int rc = e->frame
                      ? es_replica_append(d->replica, e->frame, e->frame_len, &err)
                      : es_replica_append_made(d->replica, e->kind, e->flags, e->term, e->payload, e->payload_len, &err);
+        if (rc == -ENOSPC && d->sim->node[d->node].full && d->sim->node[d->node].starting)
+            return rc; /* the process exits */
         if (rc != 0) {
             told(d, "appending", &err);
             return rc;

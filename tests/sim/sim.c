@@ -272,7 +272,9 @@ static void start(struct sim_node *n) {
     if (from.committed > oracle_max(s) && !s->failed)
         sim_violation(s, "node %u starts with %llu committed, committed is %llu", n->number + 1,
                       (unsigned long long)from.committed, (unsigned long long)oracle_max(s));
+    n->starting = true;
     sim_after_event(n);
+    n->starting = false;
 }
 
 static void crash(struct sim_node *n) {
@@ -435,7 +437,8 @@ static void confirmed(struct sim_node *n, const struct rep_action *a) {
                       (unsigned long long)a->index, (unsigned long long)n->question[a->number % SIM_QUESTIONS].least);
 }
 
-static void act(struct sim_node *n, const struct rep_action *a) {
+/* Returns false if the process exits. */
+static bool act(struct sim_node *n, const struct rep_action *a) {
     struct sim *s = n->sim;
     int rc = 0;
     s->steps++;
@@ -505,10 +508,13 @@ static void act(struct sim_node *n, const struct rep_action *a) {
     case REP_ACT_MEMBERS:
         break;
     }
+    if (rc == -ENOSPC && n->full && n->starting) /* a sole voter elects itself as it starts, and needs space for that */
+        return false;
     if (rc != 0 && !s->ops->dead(n->store))
         sim_violation(s, "node %u: its store fails: %d", n->number + 1, rc);
     if (rc == 0 && a->type == REP_ACT_SAVE && s->ops->dead(n->store) == SIM_ERROR)
         sim_violation(s, "node %u: what failed is taken for saved", n->number + 1);
+    return true;
 }
 
 void sim_after_event(struct sim_node *n) {
@@ -521,8 +527,7 @@ void sim_after_event(struct sim_node *n) {
             crash(n);
             return;
         }
-        act(n, a);
-        if (s->ops->dead(n->store)) {
+        if (!act(n, a) || s->ops->dead(n->store)) {
             crash(n);
             return;
         }

@@ -127,10 +127,11 @@ struct sim_node {
     int64_t clock_offset;
     uint32_t sync_ms; /* usual duration of a sync */
     bool full;
-    size_t space; /* of a full disk, where the store does not know it */
-    bool spoiled; /* a byte of its log is corrupt: it must notice, */
-    bool damaged; /* and has */
-    bool gave_up; /* it stopped itself, and will be restarted */
+    bool starting; /* carrying out the actions of rep_start() */
+    size_t space;  /* of a full disk, where the store does not know it */
+    bool spoiled;  /* a byte of its log is corrupt: it must notice, */
+    bool damaged;  /* and has */
+    bool gave_up;  /* it stopped itself, and will be restarted */
     struct {
         uint64_t number, least; /* what was committed somewhere when it was asked */
     } question[SIM_QUESTIONS];  /* rep_confirm, by number */
