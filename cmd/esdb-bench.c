@@ -65,12 +65,13 @@ static const struct cmd_tool tool = {
                 "esdb-bench read --kind stream --events 10000 --reads 1000\n"
                 "# delay from an acknowledged append to its arrival in another process\n"
                 "esdb-bench tail --events 200 --json",
-    .notes = "By default, a temporary store is created and removed afterwards. With -S (but not $ESDB_STORE), that store is "
-             "used: append and\n"
-             "tail add events to its streams bench-N, and read uses the existing events.\n"
-             "All processes open the store before they start together. The rate is the number of events divided by the "
-             "time from the\n"
-             "start to the end of the last process; latencies are those of single operations, in microseconds.",
+    .notes =
+        "By default, a temporary store is created and removed afterwards. With -S (but not $ESDB_STORE), that store is "
+        "used: append and\n"
+        "tail add events to its streams bench-N, and read uses the existing events.\n"
+        "All processes open the store before they start together. The rate is the number of events divided by the "
+        "time from the\n"
+        "start to the end of the last process; latencies are those of single operations, in microseconds.",
     .groups = groups,
     .statuses =
         CMD_STATUS(0) | CMD_STATUS(1) | CMD_STATUS(2) | CMD_STATUS(5) | CMD_STATUS(6) | CMD_STATUS(7) | CMD_STATUS(10),

@@ -21,6 +21,11 @@ int es_process_start(const char *path, struct es_process *out);
 /* Starts a command in a process group of its own, with `fds` as its descriptors 0 to 2 (-1: ours), no blocked signals, and default
  * handlers. Unlike what posix_spawn(3) starts, it is killed when the calling thread ends. 0 or -errno. */
 int es_command_start(const char *path, char *const *argv, char *const *environment, const int fds[3], pid_t *out);
+void es_command_kill(pid_t pid); /* with its whole process group */
+bool es_path_exists(const char *path);
+
+int es_pipe(int fds[2]);                             /* close-on-exec; 0 or -errno */
+ssize_t es_pipe_read(int fd, void *buf, size_t len); /* bytes, 0 at the end, or -errno */
 
 /* How it ended: a wait status. Waits at most timeout_ms for that, then kills. -ECHILD when somebody else has asked. */
 int es_process_wait(struct es_process *p, int timeout_ms, int *status);

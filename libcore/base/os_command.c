@@ -63,3 +63,20 @@ int es_command_start(const char *path, char *const *argv, char *const *environme
         *out = pid;
     return -failed;
 }
+
+void es_command_kill(pid_t pid) {
+    kill(-pid, SIGKILL);
+}
+
+bool es_path_exists(const char *path) {
+    return access(path, F_OK) == 0;
+}
+
+int es_pipe(int fds[2]) {
+    return pipe2(fds, O_CLOEXEC) == 0 ? 0 : -errno;
+}
+
+ssize_t es_pipe_read(int fd, void *buf, size_t len) {
+    ssize_t n = read(fd, buf, len);
+    return n < 0 ? -errno : n;
+}

@@ -5,9 +5,7 @@
  * It reads events, one per line, prints one line for each, "true" or what is wrong, and exits 0. Anything else fails all
  * of its events: a command that crashes, or never looks at its input, lets nothing in. */
 #include <errno.h>
-#include <fcntl.h>
 #include <limits.h>
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/wait.h>
@@ -29,11 +27,11 @@ static int find(struct esdb_text name, char path[PATH_MAX], struct esdb_error *e
         snprintf(own, sizeof own, "%s/esdb/checks/%.*s", base, (int)name.len, name.at);
     else if (home && home[0] == '/')
         snprintf(own, sizeof own, "%s/.config/esdb/checks/%.*s", home, (int)name.len, name.at);
-    if (own[0] && access(own, F_OK) == 0)
+    if (own[0] && es_path_exists(own))
         memcpy(path, own, sizeof own);
     else
         snprintf(path, PATH_MAX, "/etc/esdb/checks/%.*s", (int)name.len, name.at);
-    if (access(path, F_OK) != 0)
+    if (!es_path_exists(path))
         return es_fail(err, ESDB_EUSAGE, "check '%.*s' is not installed on this host: create %s%s%s", (int)name.len,
                        name.at, own, own[0] ? " or " : "", path);
     return 0;
@@ -44,8 +42,8 @@ static int start(char *path, struct esdb_text lines, struct es_process *p) {
     char *argv[] = {path, NULL};
     int out[2] = {-1, -1}, in = es_memory_file("events");
     int rc = in < 0 ? in : es_pwrite(in, lines.at, lines.len, 0);
-    if (rc == 0 && pipe2(out, O_CLOEXEC) != 0)
-        rc = -errno;
+    if (rc == 0)
+        rc = es_pipe(out);
     if (rc == 0)
         rc = es_command_start(path, argv, environ, (const int[]){in, out[1], -1}, &p->pid);
     if (in >= 0)
@@ -67,9 +65,9 @@ static int collect(int fd, uint64_t deadline, struct es_buffer *output) {
             return ready == 0 ? -ETIMEDOUT : ready;
         if (es_buffer_reserve(output, READ_SIZE) < 0)
             return -ENOMEM;
-        ssize_t n = read(fd, output->at + output->len, READ_SIZE);
-        if (n == 0 || (n < 0 && errno != EINTR))
-            return n == 0 ? 0 : -errno;
+        ssize_t n = es_pipe_read(fd, output->at + output->len, READ_SIZE);
+        if (n <= 0 && n != -EINTR)
+            return (int)n;
         output->len += n > 0 ? (size_t)n : 0;
     }
     return 0;
@@ -84,7 +82,7 @@ static int execute(char *path, struct esdb_text lines, struct es_buffer *output,
     }
     rc = collect(p.fd, es_monotonic_ms() + TIMEOUT_MS, output);
     if (rc < 0 || output->len > OUTPUT_MAX)
-        kill(-p.pid, SIGKILL); /* its whole process group */
+        es_command_kill(p.pid);
     es_close(&p.fd);
     int waited = es_process_wait(&p, TIMEOUT_MS, status);
     if (rc == -ETIMEDOUT)

@@ -172,7 +172,7 @@ static void test_strangers(void **state) {
     memcpy(forged.public_key, ann.public_key, RD_KEY_SIZE);
     rd_handshake_start(&i, &forged, store, bob.public_key);
     rd_handshake_accept(&r, &bob, store, known, 2);
-    check_refused(&i, &r, "does not have the key");
+    check_refused(&i, &r, "invalid signature");
     /* no known peers */
     rd_handshake_start(&i, &ann, store, bob.public_key);
     rd_handshake_accept(&r, &bob, store, NULL, 0);
