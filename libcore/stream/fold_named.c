@@ -82,7 +82,7 @@ static bool is_made_of(const struct named *n, struct esdb_text selector) {
 /* Finds out whether schemas have changed from a position on: earlier events may then be upcast differently. */
 static int schemas_changed(esdb *db, uint64_t since, bool *changed, struct esdb_error *err) {
     static const struct esdb_text stream = {ES_SCHEMAS_STREAM, sizeof ES_SCHEMAS_STREAM - 1};
-    int64_t then, now;
+    int64_t then = 0, now = 0;
     int rc = es_stream_version_before(db, stream, since, &then, err);
     if (rc == 0)
         rc = es_stream_version_before(db, stream, UINT64_MAX, &now, err);

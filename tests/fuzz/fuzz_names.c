@@ -1,4 +1,4 @@
-/* Fuzzes the configuration file of store names, and looks up two names. A returned path must be one that the file is
+/* Fuzzes the configuration file of store names, looking up one name, or all. A returned path must be one that the file is
  * allowed to specify; an error must produce a single message. */
 #include <assert.h>
 #include <stdarg.h>
@@ -26,21 +26,27 @@ void *cmd_alloc(size_t size) {
     return at;
 }
 
+static void check_store(void *context, const char *name, const char *path) {
+    const struct reader *r = context;
+
+    assert(!r->wanted || strcmp(name, r->wanted) == 0);
+    assert(path[0] == '/' || strncmp(path, "~/", 2) == 0);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
-    static const char *const names[] = {"orders", "a"};
+    static const char *const names[] = {"orders", "a", NULL};
 
     if (size > FMT_SETTINGS_SIZE_MAX)
         return 0;
     for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
-        struct reader r = {.file = "config.yaml", .name = names[i]};
+        struct reader r = {.file = "config.yaml", .wanted = names[i], .fn = check_store, .context = &r};
         int status;
 
         messages = 0;
         status = parse(&r, (const char *)data, size);
         assert((status != 0) == (messages == 1) && messages <= 1);
-        assert(!r.found || r.found[0] == '/' || strncmp(r.found, "~/", 2) == 0);
         assert(status != 0 || r.depth == 0);
-        free(r.found);
+        free(r.name);
     }
     return 0;
 }
