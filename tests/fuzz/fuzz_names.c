@@ -26,6 +26,13 @@ void *cmd_alloc(size_t size) {
     return at;
 }
 
+void *cmd_grow(void *at, size_t size) {
+    void *grown = realloc(at, size ? size : 1);
+
+    assert(grown);
+    return grown;
+}
+
 static void check_store(void *context, const char *name, const char *path) {
     const struct reader *r = context;
 
