@@ -60,6 +60,8 @@ STATIC ?= 1
 comma := ,
 VARIANT := $(if $(SANITIZE),-san-$(subst $(comma),-,$(SANITIZE)))$(if $(COVERAGE),-cov)$(if $(filter 0,$(STATIC)),-dyn)
 BUILD := build$(VARIANT)
+# STATIC=0 changes only the linking, so it shares its objects.
+COMPILED := $(BUILD:%-dyn=%)
 
 ifeq ($(origin CC),default)
 CC := gcc
@@ -105,7 +107,7 @@ DESTDIR ?=
 
 # ---- names of what is made ------------------------------------------------------------------------------------------
 
-obj = $(patsubst %.c,$(BUILD)/obj/%.o,$(1))
+obj = $(patsubst %.c,$(COMPILED)/obj/%.o,$(1))
 LIB_OBJ := $(call obj,$(FORMAT_SRC) $(LIBCORE_SRC))
 CMD_OBJ := $(call obj,$(CMD_SRC))
 REPLICATE_LIB := $(BUILD)/libreplicate.a
@@ -134,20 +136,20 @@ lib tools unit helpers fuzzers:
 # ---- rules, one a kind of file --------------------------------------------------------------------------------------
 
 # Everything is made again when the flags change.
-FLAGS := $(CC) | $(CPPFLAGS_ALL) | $(CFLAGS_ALL) | $(LDFLAGS_ALL) | $(LINK_TOOL) | $(VERSION)
+FLAGS := $(CC) | $(CPPFLAGS_ALL) | $(CFLAGS_ALL) | $(LDFLAGS_ALL) | $(VERSION)
 .PHONY: force
-$(BUILD)/flags: force
-	@mkdir -p $(BUILD)
+$(COMPILED)/flags: force
+	@mkdir -p $(BUILD) $(COMPILED)
 	@printf '%s\n' '$(subst ','\'',$(FLAGS))' | cmp -s - $@ || printf '%s\n' '$(subst ','\'',$(FLAGS))' >$@
 
-$(BUILD)/obj/%.o: %.c $(BUILD)/flags Makefile
+$(COMPILED)/obj/%.o: %.c $(COMPILED)/flags Makefile
 	@mkdir -p $(@D)
 	$(call say,CC,$@)
 	$(Q)$(CC) $(CPPFLAGS_ALL) $(CFLAGS_ALL) -MMD -MP -c -o $@ $<
 
 # Tools find their helpers beside themselves; programs that use the library elsewhere, where it was to be installed when it
 # was compiled (make PREFIX=... all install), or through $ESDB_LIBEXEC. Another PREFIX at installation compiles nothing anew.
-$(BUILD)/obj/libcore/base/helper.o: CPPFLAGS_ALL += -DESDB_LIBEXECDIR='"$(LIBEXECDIR)"'
+$(COMPILED)/obj/libcore/base/helper.o: CPPFLAGS_ALL += -DESDB_LIBEXECDIR='"$(LIBEXECDIR)"'
 
 $(STATIC_LIB): $(LIB_OBJ)
 	$(call say,AR,$@)
@@ -185,7 +187,7 @@ $(BUILD)/libesdb.so: $(SHARED_LIB)
 replicate_libs = $(if $(filter $(1),$(REPLICATED)),$(REPLICATE_LIB) $(STATIC_LIB) $(call static_libs,$(LIBS_replicate)) -ldl)
 static_libs = $(patsubst %,-l:lib%.a,$(filter-out m,$(1))) $(patsubst %,-l%,$(filter m,$(1)))
 
-$(TOOLS): $(BUILD)/bin/%: $(BUILD)/obj/cmd/%.o $(CMD_LIB) $(STATIC_LIB)
+$(TOOLS): $(BUILD)/bin/%: $(COMPILED)/obj/cmd/%.o $(CMD_LIB) $(STATIC_LIB)
 	@mkdir -p $(@D)
 	$(call say,LD,$@)
 	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) $(if $(filter $*,$(DYNAMIC_TOOLS)),-pie,$(LINK_TOOL)) -o $@ \
@@ -195,18 +197,18 @@ $(TOOLS): $(BUILD)/bin/%: $(BUILD)/obj/cmd/%.o $(CMD_LIB) $(STATIC_LIB)
 # Locked in with a limit on memory, which no sanitizer and no coverage counter survives: built plainly in every variant.
 LIBEXEC_FLAGS = $(filter-out -fsanitize% -fno-sanitize% --coverage,$(CFLAGS_ALL))
 $(call obj,$(LIBEXEC_SRC) $(LIBEXEC_SHARED_SRC)): CFLAGS_ALL := $(LIBEXEC_FLAGS)
-$(LIBEXECS): $(BUILD)/libexec/esdb/%: $(BUILD)/obj/libexec/%.o $(call obj,$(LIBEXEC_SHARED_SRC))
+$(LIBEXECS): $(BUILD)/libexec/esdb/%: $(COMPILED)/obj/libexec/%.o $(call obj,$(LIBEXEC_SHARED_SRC))
 	@mkdir -p $(@D)
 	$(call say,LD,$@)
 	$(Q)$(CC) $(LIBEXEC_FLAGS) $(LDFLAGS_ALL) -pie -o $@ $(filter %.o,$^) $(addprefix -l,$(LIBS_$*))
 
-$(UNIT_TESTS): $(BUILD)/unit/%: $(BUILD)/obj/tests/unit/%.o $(call obj,$(UNIT_SHARED_SRC)) $(STATIC_LIB)
+$(UNIT_TESTS): $(BUILD)/unit/%: $(COMPILED)/obj/tests/unit/%.o $(call obj,$(UNIT_SHARED_SRC)) $(STATIC_LIB)
 	@mkdir -p $(@D)
 	$(call say,LD,$@)
 	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $(filter %.o,$^) $(call replicate_libs,$*) $(STATIC_LIB) -lcmocka $(call static_libs,$(LIBS_lib)) \
 	    $(addprefix -l,$(LIBS_$*))
 
-$(HELPERS): $(BUILD)/%: $(BUILD)/obj/tests/%.o $(STATIC_LIB)
+$(HELPERS): $(BUILD)/%: $(COMPILED)/obj/tests/%.o $(STATIC_LIB)
 	@mkdir -p $(@D)
 	$(call say,LD,$@)
 	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $< $(STATIC_LIB) $(call static_libs,$(LIBS_lib) m)
@@ -218,19 +220,19 @@ $(SIM): $(call obj,$(SIM_SRC)) $(REPLICATE_LIB) $(STATIC_LIB)
 	$(call say,LD,$@)
 	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $(filter %.o,$^) $(REPLICATE_LIB) $(RAFT_LIB) $(STATIC_LIB) $(call static_libs,$(LIBS_lib) m)
 
-$(SHIMS): $(BUILD)/%.so: $(BUILD)/obj/tests/%.o
+$(SHIMS): $(BUILD)/%.so: $(COMPILED)/obj/tests/%.o
 	@mkdir -p $(@D)
 	$(call say,LD,$@)
 	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -shared -o $@ $< -ldl
 
-$(FUZZERS): $(BUILD)/fuzz/%: $(BUILD)/obj/tests/fuzz/%.o $(STATIC_LIB)
+$(FUZZERS): $(BUILD)/fuzz/%: $(COMPILED)/obj/tests/fuzz/%.o $(STATIC_LIB)
 	@mkdir -p $(@D)
 	$(call say,LD,$@)
 	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -fsanitize=fuzzer -o $@ $< $(call replicate_libs,$*) $(STATIC_LIB) $(call static_libs,$(LIBS_lib)) $(addprefix -l,$(LIBS_$*))
 
 $(addprefix $(BUILD)/bin/,$(REPLICATED)) $(addprefix $(BUILD)/unit/,$(REPLICATED)) $(addprefix $(BUILD)/fuzz/,$(REPLICATED)): $(REPLICATE_LIB)
 
-$(BUILD)/esdb.pc: esdb.pc.in $(BUILD)/flags Makefile
+$(BUILD)/esdb.pc: esdb.pc.in $(COMPILED)/flags Makefile
 	$(call say,PC,$@)
 	$(Q)scripts/install pc >$@
 

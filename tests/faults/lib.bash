@@ -126,7 +126,7 @@ faultpoints() {
 needs_dynamic() {
     dynamic=$repo/build-dyn
     [ -n "${COVERAGE_RUNS:-}" ] && { dynamic=$build; return; } # which is linked so
-    flock "$here/lib.bash" make -s -C "$repo" STATIC=0 all helpers >"$work/make" 2>&1 && return
+    flock "$here/lib.bash" make -s -j2 -C "$repo" STATIC=0 all helpers >"$work/make" 2>&1 && return
     echo "  $row: the dynamic build fails: $(tail -n 1 "$work/make")" >&2
     bad=1
     finish
