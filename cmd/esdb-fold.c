@@ -258,7 +258,7 @@ static void check_selection(const struct cmd_fold_request *r) {
 }
 
 int main(int argc, char **argv) {
-    struct cmd_fold_request r = {.options = {.timeout_option = "--jq-timeout"}};
+    static struct cmd_fold_request r = {.options = {.timeout_option = "--jq-timeout"}}; /* owns texts until the exit */
     struct cmd_args args;
     esdb *db;
     int id, status;

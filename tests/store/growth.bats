@@ -22,6 +22,7 @@ calls() {
 }
 
 @test "a store of one event is read, checked and followed in 64 MB of address space" {
+    skip_if_variant # a sanitizer maps memory of its own
     new_store
     esdb-append -q x <<<'{"event_type":"A","data":1}'
     (
@@ -34,6 +35,7 @@ calls() {
 }
 
 @test "a long stream does not fill memory" {
+    skip_if_variant # a sanitizer maps memory of its own
     new_store
     awk 'BEGIN { data = sprintf("%01000d", 0); for (i = 0; i < 70000; i++)
         printf "{\"event_type\":\"A\",\"data\":\"%s\"}\n", data }' | esdb-append -q x
@@ -41,6 +43,7 @@ calls() {
 }
 
 @test "the names of all segments are not listed for each of them" {
+    skip_if_variant # a sanitizer maps memory of its own
     command -v strace >/dev/null || skip 'needs strace'
     new_store store --segment-size 64K
     awk 'BEGIN { data = sprintf("%05000d", 0); data = data data data data data data; for (i = 0; i < 400; i++)
