@@ -256,16 +256,17 @@ static void catch_signals(void) {
 
 int cmd_append(struct cmd_append *a, esdb *db) {
     struct run r = {.a = a, .input.plain = a->import.form == ESDB_IMPORT_RAW, .begin_ms = cmd_now_ms()};
+    struct esdb_import_options options = a->import;
     struct esdb_import_result result;
     struct esdb_error err = {0};
     int rc;
 
-    a->import.receipts = a->quiet ? NULL : print_receipts;
-    a->import.tell = tell;
-    a->import.context = &r;
+    options.receipts = a->quiet ? NULL : print_receipts;
+    options.tell = tell;
+    options.context = &r;
     if ((rc = check_name(a, db)) != 0)
         return rc;
-    if ((rc = esdb_import_open(db, &a->import, &r.import, &err)) != 0)
+    if ((rc = esdb_import_open(db, &options, &r.import, &err)) != 0)
         return cmd_report(rc, &err);
     if (a->event.at) {
         if (esdb_import_put(r.import, a->event.at, a->event.len) == 0)
