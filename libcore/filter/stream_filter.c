@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "format/checksum.h"
+#include "format/limits.h"
 #include "libcore/base/os.h"
 
 #define CACHE_SLOTS 4096u /* a regular expression takes a microsecond, and the same streams recur */
@@ -83,12 +84,15 @@ void es_stream_filter_release(struct es_stream_filter *f) {
 /* ---- matching ---- */
 
 static bool regex_matches(const struct es_stream_filter *f, struct esdb_text stream) {
+    char name[FMT_STREAM_NAME_MAX + 1];
+    if (stream.len >= sizeof name)
+        return false;
+    memcpy(name, stream.at, stream.len);
+    name[stream.len] = '\0';
     locale_t before = f->utf8 ? uselocale(f->utf8) : (locale_t)0;
     bool found = false;
-    for (size_t i = 0; !found && i < f->regex_count; i++) {
-        regmatch_t whole = {.rm_so = 0, .rm_eo = (regoff_t)stream.len};
-        found = regexec(&f->regexes[i], stream.at, 1, &whole, REG_STARTEND) == 0;
-    }
+    for (size_t i = 0; !found && i < f->regex_count; i++)
+        found = regexec(&f->regexes[i], name, 0, NULL, 0) == 0;
     if (f->utf8)
         uselocale(before);
     return found;

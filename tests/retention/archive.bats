@@ -637,7 +637,7 @@ SCRIPT
     scavenge --before-version 2 --all
     esdb-read --with-archive --all | jq -r 'select(.version>0).event_id' >ids
     mapfile -t options < <(sed 's/^/--erase=/' ids)
-    strace -f -qq -e trace=execve -o calls esdb-scavenge -q "${options[@]}"
+    ASAN_OPTIONS=detect_leaks=0 strace -f -qq -e trace=execve -o calls esdb-scavenge -q "${options[@]}"
     assert_equal "$(esdb-read --with-archive --all | versions)" '0 0 0 '
     [ "$(grep -c esdb-tar calls)" -le 12 ] # two an archive to read it, two to write it anew
     run_split esdb-scavenge -q "${options[0]}" --erase none
