@@ -336,24 +336,37 @@ static const struct cmd_option *find_option(const struct table *t, int answer) {
     return NULL;
 }
 
+/* Joins a replacement for a word of the command line. Like argv, it is valid until the process exits. */
+static char *new_word(const char *dashes, const char *name, const char *rest) {
+    static struct word {
+        struct word *next;
+        char text[];
+    } * words;
+    size_t size = strlen(dashes) + strlen(name) + strlen(rest) + 1;
+    struct word *w = cmd_alloc(sizeof *w + size);
+
+    snprintf(w->text, size, "%s%s%s", dashes, name, rest);
+    w->next = words;
+    words = w;
+    return w->text;
+}
+
 /* Treats "-20" as "-n 20", as head and tail do, if the tool has -n. */
 static void take_bare_number(const struct cmd_args *args, const struct table *t) {
     int at = optind > 0 ? optind : 1;
-    char *word = at < args->argc ? args->argv[at] : NULL, *full;
+    char *word = at < args->argc ? args->argv[at] : NULL;
     const struct cmd_option *n = find_option(t, 'n');
 
     if (!n || !n->argument || !word || word[0] != '-' || word[1] < '1' || word[1] > '9' ||
         word[strspn(word + 1, "0123456789") + 1] != '\0')
         return;
-    if (asprintf(&full, "-n%s", word + 1) < 0)
-        exit(1);
-    args->argv[at] = full; /* valid as long as argv */
+    args->argv[at] = new_word("-n", "", word + 1);
 }
 
 /* Expands an abbreviation that matches newer options, too, but only one older one. */
 static void expand(const struct cmd_args *args, const struct table *t) {
     int at = optind > 0 ? optind : 1, older = 0, newer = 0;
-    char *word = at < args->argc ? args->argv[at] : NULL, *full;
+    char *word = at < args->argc ? args->argv[at] : NULL;
     const char *name = NULL;
     size_t len = word ? strcspn(word, "=") : 0;
 
@@ -375,9 +388,7 @@ static void expand(const struct cmd_args *args, const struct table *t) {
     }
     if (older != 1 || newer == 0)
         return;
-    if (asprintf(&full, "--%s%s", name, word + len) < 0)
-        exit(1);
-    args->argv[at] = full; /* valid as long as argv */
+    args->argv[at] = new_word("--", name, word + len);
 }
 
 int cmd_next_option(struct cmd_args *args) {
