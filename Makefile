@@ -142,7 +142,7 @@ $(COMPILED)/flags: force
 	@mkdir -p $(BUILD) $(COMPILED)
 	@printf '%s\n' '$(subst ','\'',$(FLAGS))' | cmp -s - $@ || printf '%s\n' '$(subst ','\'',$(FLAGS))' >$@
 
-$(COMPILED)/obj/%.o: %.c $(COMPILED)/flags Makefile
+$(COMPILED)/obj/%.o: %.c $(COMPILED)/flags
 	@mkdir -p $(@D)
 	$(call say,CC,$@)
 	$(Q)$(CC) $(CPPFLAGS_ALL) $(CFLAGS_ALL) -MMD -MP -c -o $@ $<
