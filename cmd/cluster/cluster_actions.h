@@ -1,0 +1,26 @@
+/* cluster_actions.h: the actions of esdb-cluster. Each returns an exit status, after its messages. */
+#ifndef CMD_CLUSTER_ACTIONS_H
+#define CMD_CLUSTER_ACTIONS_H
+
+#include "cmd/common/cmd.h"
+
+/* The parsed command line. */
+struct cluster_request {
+    char **operands; /* after the action; as many as the action takes */
+    uint64_t timeout_ms;
+    bool json, wait;
+};
+
+/* `db` is open, with the timeout set, unless the table of actions says that the action opens the store itself. */
+typedef int cmd_cluster_action(esdb *db, const struct cluster_request *r);
+
+/* cluster_show.c */
+cmd_cluster_action cmd_cluster_status, cmd_cluster_members, cmd_cluster_watch;
+
+/* cluster_wait.c */
+cmd_cluster_action cmd_cluster_wait;
+
+/* cluster_change.c */
+cmd_cluster_action cmd_cluster_transfer, cmd_cluster_add, cmd_cluster_remove;
+
+#endif
