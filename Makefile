@@ -35,7 +35,7 @@ SIM_SRC := $(wildcard tests/sim/*.c)
 
 # The libraries of each tool beyond libesdb and libc, linked from their .a. LIBS_lib are those of libesdb itself.
 # A tool named in DYNAMIC_TOOLS is never linked statically (it needs the name service, or a library without .a).
-LIBS_lib := yaml zstd sodium
+LIBS_lib := yaml zstd lz4 sodium
 LIBS_esdb-append := z
 LIBS_esdb-bench := m
 LIBS_esdb-jq := jq
@@ -251,6 +251,11 @@ SUBMAKE = $(MAKE) $(if $(filter -j%,$(MAKEFLAGS)),,$(SUBJOBS))
 DEPS := deps-build deps-test deps-interop deps-lint deps-bench deps-bench-cluster deps-torture deps-fuzz deps-coverage
 .PHONY: demo demo-cluster check interop lint bench bench-peers bench-growth bench-http bench-links bench-decisions bench-cluster torture fuzz coverage fresh-machine format
 .PHONY: install uninstall clean help $(DEPS)
+
+# Tests, benchmarks and demonstrations never read the configuration of the machine or of its user.
+ISOLATED := demo demo-cluster check interop lint torture coverage bench $(addprefix bench-,peers growth http links decisions cluster)
+$(ISOLATED): export ESDB_CONFIG := /dev/null
+$(ISOLATED): export ESDB_CONFIG_SYSTEM := /nonexistent/esdb/config.yaml
 
 # Installs what is missing of a group, saying so first; prints nothing when all is there.
 $(DEPS): deps-%:
