@@ -464,12 +464,14 @@ ESDB_API int esdb_verify(esdb *db, const struct esdb_verify_options *o, struct e
 #include "esdb/imports.h"
 #include "esdb/jq.h"
 #include "esdb/links.h"
+#include "esdb/pressure.h"
 #include "esdb/repair.h"
 #include "esdb/replication.h"
 #include "esdb/schemas.h"
 #include "esdb/snapshots.h"
 #include "esdb/subscriptions.h"
 #include "esdb/tallies.h"
+#include "esdb/telemetry.h"
 #include "esdb/tokens.h"
 
 #ifdef __cplusplus

@@ -16,7 +16,8 @@ tools=$build/bench
 program=tests/bench/$(basename "$0")
 # Use a fixed locale, so that the user's sort order and number format do not apply.
 export LC_ALL=C
-unset ESDB_STORE
+unset ESDB_STORE ESDB_TRACE ESDB_TRACE_PARENT
+export ESDB_CONFIG=/dev/null ESDB_CONFIG_SYSTEM=/nonexistent/esdb/config.yaml ESDB_MEMORY_WATCH=no
 
 met=0 missed=0
 quick='' json='' work='' names=()

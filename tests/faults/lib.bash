@@ -16,7 +16,8 @@ faults=$build/faults
 bounded=${BOUNDED:+1}
 scale=${SCALE:-100}
 row=$(basename "$0")
-unset ESDB_STORE
+unset ESDB_STORE ESDB_TRACE ESDB_TRACE_PARENT
+export ESDB_CONFIG=/dev/null ESDB_CONFIG_SYSTEM=/nonexistent/esdb/config.yaml ESDB_MEMORY_WATCH=no
 export LC_ALL=C.UTF-8 TZ=UTC
 
 # Use memory rather than a disk: only processes are killed here, and thousands of stores are created.

@@ -38,8 +38,9 @@ export PATH="$BUILD_DIR/bin:$PATH"
 export LC_ALL=C.UTF-8 TZ=UTC
 unset ESDB_STORE NO_COLOR
 # Tests never read the configuration of the machine or of its user.
-unset ESDB_CONFIG ESDB_TIMEOUT ESDB_OUTPUT ESDB_COLOR ESDB_TRACE
+unset ESDB_CONFIG ESDB_TIMEOUT ESDB_OUTPUT ESDB_COLOR ESDB_TRACE ESDB_TRACE_PARENT
 export ESDB_CONFIG_SYSTEM=/nonexistent/esdb/config.yaml XDG_CONFIG_HOME=/nonexistent
+export ESDB_MEMORY_WATCH=no # real memory pressure must not defer anything
 # Tests must not install into the user's own locations.
 unset PREFIX LIBDIR LIBEXECDIR DESTDIR
 # A sanitizer report must not look like one of esdb's own exit statuses.
