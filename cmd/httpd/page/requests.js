@@ -1,0 +1,127 @@
+// Requests to the server. Paths are relative, so the page also works under /stores/NAME/ and behind a proxy.
+import {queryOf} from './elements.js';
+
+const LINE_MAX = 4096; // characters kept of each line of a list, however large its event
+const POLL_MS = 3000;
+const RETRY_MAX_MS = 5000;
+
+// ---- the token ----
+
+const tokenKey = `token ${location.pathname}`;
+export let token = null;
+
+// Browsers that block storage throw; the token then lasts until the page is reloaded.
+try { token = sessionStorage.getItem(tokenKey); } catch {}
+
+export function setToken(text) {
+  token = text;
+  try { text ? sessionStorage.setItem(tokenKey, text) : sessionStorage.removeItem(tokenKey); } catch {}
+}
+
+export const escapePattern = name => name.replace(/[*?\\]/g, '\\$&');
+
+// Returns patterns for the streams that the token claims it may read; none if that is all of them. The server decides.
+export function readableStreams() {
+  try {
+    const bytes = Uint8Array.from(atob(token.split('.')[1].replaceAll('-', '+').replaceAll('_', '/')), c => c.charCodeAt(0));
+    const names = JSON.parse(new TextDecoder().decode(bytes)).att
+      .filter(grant => ['*', 'stream/*', 'stream/read'].includes(grant.can))
+      .map(grant => grant.with.match(/^esdb:\/\/[^/]+\/(?:stream\/(.+)|(\*))$/)).filter(Boolean).map(m => m[1] ?? m[2]);
+    return names.includes('*') ? [] : names.map(n => n.endsWith('*') ? escapePattern(n.slice(0, -1)) + '*' : escapePattern(n));
+  } catch {
+    return [];
+  }
+}
+
+// ---- requests ----
+
+// A problem document. Status 0: there was no answer.
+export class Problem extends Error {
+  constructor({status, detail, title, exit_status, output}) {
+    super(detail || title);
+    Object.assign(this, {status, exit_status, output});
+  }
+}
+
+export const lostConnection = () => new Problem({status: 0, detail: 'The server does not answer'});
+
+// Yields the lines of an answer, each cut to lineMax, in arrays as they arrive. Leaving the loop ends the request.
+export async function* batches(path, parameters, signal, lineMax = LINE_MAX) {
+  const fail = () => { throw lostConnection(); };
+  const headers = token ? {Authorization: `Bearer ${token}`} : {};
+  const response = await fetch(`${path}?${queryOf(parameters)}`, {headers, signal, cache: 'no-store'}).catch(fail);
+  if (!response.ok)
+    throw new Problem({title: `HTTP status ${response.status}`, ...await response.json().catch(() => ({})), status: response.status});
+  const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
+  let rest = '';
+  try {
+    for (let part; !(part = await reader.read().catch(fail)).done;) {
+      const lines = [];
+      for (const [i, piece] of part.value.split('\n').entries()) {
+        if (i > 0 && rest) lines.push(rest);
+        if (i > 0) rest = '';
+        rest += piece.slice(0, lineMax - rest.length);
+      }
+      if (lines.at(-1)?.startsWith('{"title":')) throw new Problem(JSON.parse(lines.at(-1))); // it failed midway
+      yield lines;
+    }
+  } finally {
+    reader.cancel().catch(() => {});
+  }
+}
+
+// Returns the first `limit` lines that pass `keep`. The rest is not transferred.
+export async function getLines(path, parameters, signal, {limit = Infinity, lineMax, keep = () => true} = {}) {
+  let lines = [];
+  for await (const batch of batches(path, parameters, signal, lineMax))
+    if ((lines = lines.concat(batch.filter(keep))).length >= limit) break;
+  return lines.slice(0, limit);
+}
+
+export const getWhole = (path, parameters, signal) => getLines(path, parameters, signal, {lineMax: Infinity});
+export const getObject = async (path, parameters, signal) => JSON.parse((await getWhole(path, parameters, signal)).join(''));
+
+// ---- repeating ----
+
+// Is told 'problem' when a request has failed, and 'recovered' when the server answers again.
+export const reports = new EventTarget();
+export const recovered = () => reports.dispatchEvent(new Event('recovered'));
+
+function sleep(ms, signal) {
+  return new Promise(resolve => {
+    const timer = setTimeout(wake, ms);
+    function wake() {
+      clearTimeout(timer);
+      signal.removeEventListener('abort', wake);
+      resolve();
+    }
+    signal.addEventListener('abort', wake);
+  });
+}
+
+// Runs load(signal) until it has succeeded, or with `again` until `lifetime` is aborted. It is tried again while the server is
+// away, and neither runs nor holds a connection while the page is hidden. failed() is told of each problem.
+export async function run(lifetime, load, {again = false, failed = () => {}} = {}) {
+  for (let delay = 250; !lifetime.aborted;) {
+    const change = new AbortController(), signal = AbortSignal.any([lifetime, change.signal]), began = Date.now();
+    document.addEventListener('visibilitychange', () => change.abort(), {signal});
+    try {
+      if (!document.hidden) {
+        await load(signal);
+        if (!signal.aborted) recovered();
+        if (!again) return;
+      }
+      if (!signal.aborted) await sleep(POLL_MS, signal);
+    } catch (problem) {
+      if (signal.aborted) continue;
+      const retries = [0, 502, 503, 504].includes(problem.status);
+      failed(problem, retries);
+      reports.dispatchEvent(new CustomEvent('problem', {detail: {problem, retries}}));
+      if (!retries) return;
+      delay = Date.now() - began > RETRY_MAX_MS ? 250 : Math.min(2 * delay, RETRY_MAX_MS);
+      await sleep(delay, signal);
+    } finally {
+      change.abort();
+    }
+  }
+}

@@ -1,0 +1,95 @@
+// One event, with its causes and effects.
+import {el, eventLink, facts, fill, heading, link, size, streamLink, time, typeBadge} from './elements.js';
+import {members, parseEvent, pretty, stringOf} from './json_text.js';
+import {getLines, getWhole, run} from './requests.js';
+
+const SHOWN_MAX = 50000; // characters of data or metadata
+const CAUSES_MAX = 20;
+const EFFECTS_MAX = 200;
+const INDENT_MAX = 12;
+const FIELDS = 'position,stream_id,event_id,event_type,epoch_us,metadata';
+
+function download(name, line) {
+  const href = URL.createObjectURL(new Blob([line, '\n'], {type: 'application/json'}));
+  el('a', {href, download: name}).click();
+  setTimeout(() => URL.revokeObjectURL(href), 60000);
+}
+
+function jsonSection(title, text) {
+  if (text === undefined) return [];
+  const note = text.length > SHOWN_MAX && `This is the beginning of ${size(new Blob([text]).size)}. The download has all of it.`;
+  return [el('h2', title), el('pre.card', {tabIndex: 0}, pretty(text.slice(0, SHOWN_MAX))), note && el('p.warn', note)];
+}
+
+// Returns the events of a trace. What keeps it from being complete is added to `notes`.
+async function trace(command, id, parameters, signal, notes) {
+  try {
+    return (await getLines(`traces/${command}/${encodeURIComponent(id)}`, {...parameters, fields: FIELDS}, signal)).map(parseEvent);
+  } catch (problem) {
+    if (![403, 404, 409].includes(problem.status)) throw problem;
+    notes.add(problem.message);
+    return (problem.output ?? '').split('\n').filter(Boolean).map(parseEvent);
+  }
+}
+
+// Returns [event, depth] for the effects, each below its cause. One whose cause is not among them is put below the root.
+function effectTree(root, effects) {
+  const ids = new Set(effects.map(e => e.event_id)), rows = [], placed = new Set();
+  const causeOf = e => stringOf(members(e.metadata).get('causation_id'));
+  const children = Map.groupBy(effects, e => ids.has(causeOf(e)) ? causeOf(e) : root.event_id);
+  function place(e, depth) {
+    if (placed.has(e)) return;
+    placed.add(e);
+    rows.push([e, depth]);
+    for (const child of children.get(e.event_id) ?? []) place(child, depth + 1);
+  }
+  place(root, 0);
+  for (const e of effects) place(e, 1);
+  return rows;
+}
+
+function linkRow(e, depth, isCurrent) {
+  const row = el('li', {ariaCurrent: isCurrent ? 'true' : null}, eventLink(e, typeBadge(e.event_type)), '  ', streamLink(e.stream_id),
+    el('span.quiet', `  at ${e.position}`));
+  row.style.setProperty('--depth', Math.min(depth, INDENT_MAX));
+  return row;
+}
+
+async function causesAndEffects(e, signal) {
+  if (/^\.\.?$/.test(e.event_id)) return [el('p.quiet', 'A browser cannot put this id in a path; use esdb-trace.')];
+  const notes = new Set(), isOther = other => other.position !== e.position;
+  const causes = (await trace('chain', e.event_id, {reverse: true, limit: CAUSES_MAX + 2}, signal, notes)).filter(isOther);
+  const effects = (await trace('effects', e.event_id, {all: true, limit: EFFECTS_MAX + 1}, signal, notes)).filter(isOther);
+  if (causes.splice(CAUSES_MAX).length > 0) notes.add(`Only the nearest ${CAUSES_MAX} causes are shown.`);
+  if (effects.splice(EFFECTS_MAX).length > 0) notes.add(`Only the first ${EFFECTS_MAX} effects are shown.`);
+  if (causes.length + effects.length + notes.size === 0) notes.add('This event has no cause and no effects.');
+  const rows = [...causes.reverse().map((cause, depth) => linkRow(cause, depth, false)),
+    ...effectTree(e, effects).map(([effect, depth]) => linkRow(effect, causes.length + depth, effect === e))];
+  return [el('ol.links.card', rows), ...[...notes].map(note => el('p.quiet', note))];
+}
+
+function details(line, lifetime) {
+  const e = parseEvent(line), metadata = members(e.metadata), links = el('div', el('p.quiet', 'Loading…'));
+  const sameAs = key => {
+    const id = stringOf(metadata.get(key));
+    return id && link('events', {where: `${key}=${id}`}, id.slice(0, 255));
+  };
+  run(lifetime, async signal => fill(links, await causesAndEffects(e, signal)), {failed: () => fill(links)});
+  return [
+    heading(e.event_type, el('button', {onclick: () => download(`event-${e.position}.json`, line)}, 'Download')),
+    facts([['Stream', streamLink(e.stream_id)], ['Version', e.version], ['Position', e.position], ['Time', time(e.epoch_us)],
+      ['Id', el('code', e.event_id)], ['Correlation', sameAs('correlation_id')], ['Actor', sameAs('actor_id')]]),
+    el('div.columns', el('section', jsonSection('Data', e.data ?? 'null'), jsonSection('Metadata', e.metadata)),
+      el('section', el('h2', 'Causes and effects'), links)),
+  ];
+}
+
+export function eventView({stream, position = '0'}, lifetime) {
+  const content = el('div', heading('Event'), el('p.empty', 'Loading…'));
+  const missing = text => [heading('Event'), el('p.empty.card', text)];
+  run(lifetime, async signal => {
+    const [line] = await getWhole('events', {stream, literal: stream && true, from: position, to: position}, signal);
+    fill(content, line ? details(line, lifetime) : missing(`There is no event at position ${position}. It may have been deleted.`));
+  }, {failed: () => fill(content, missing('The event could not be read.'))});
+  return [content];
+}
