@@ -151,6 +151,9 @@ $(COMPILED)/obj/%.o: %.c $(COMPILED)/flags
 # was compiled (make PREFIX=... all install), or through $ESDB_LIBEXEC. Another PREFIX at installation compiles nothing anew.
 $(COMPILED)/obj/libcore/base/helper.o: CPPFLAGS_ALL += -DESDB_LIBEXECDIR='"$(LIBEXECDIR)"'
 
+# The assembler includes the files of the browser page, so the compiler does not list them as dependencies.
+$(call obj,cmd/httpd/route_page.c): $(wildcard cmd/httpd/page/*)
+
 $(STATIC_LIB): $(LIB_OBJ)
 	$(call say,AR,$@)
 	$(Q)rm -f $@ && $(AR) rcsD $@ $^
