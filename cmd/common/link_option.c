@@ -9,7 +9,7 @@
 /* All owned. The store has a handle of its own, because tools choose their events before they open it. */
 static esdb *db;
 static esdb_link *loaded;
-static struct esdb_where *wheres;
+static struct cmd_joined joined;
 static char *text;
 
 static uint64_t start;
@@ -26,14 +26,9 @@ static void load(const char *name) {
         exit(cmd_finish(cmd_report(rc, &err)));
 }
 
-/* A query has one list of each kind, of which any entry may match, so two lists cannot both apply. */
-static void refuse_both(bool both, const char *name, const char *option) {
-    if (both)
-        cmd_usage_error("--link %s: the link has its own %s; use --select to narrow it down", name, option);
-}
+static void join_wheres(struct cmd_joined *j, struct esdb_query *q, const struct esdb_query *own) {
+    struct esdb_where *wheres = j->wheres = cmd_alloc((q->where_count + own->where_count + 1) * sizeof *wheres);
 
-static void join_wheres(struct esdb_query *q, const struct esdb_query *own) {
-    wheres = cmd_alloc((q->where_count + own->where_count + 1) * sizeof *wheres);
     for (size_t i = 0; i < q->where_count + own->where_count; i++)
         wheres[i] = i < q->where_count ? q->where[i] : own->where[i - q->where_count];
     q->where = wheres;
@@ -41,7 +36,7 @@ static void join_wheres(struct esdb_query *q, const struct esdb_query *own) {
 }
 
 /* Newlines end the parts, which may end with a comment. */
-static void join_selects(struct esdb_query *q, const struct esdb_query *own) {
+static void join_selects(struct cmd_joined *j, struct esdb_query *q, const struct esdb_query *own) {
     size_t room = q->select.len + own->select.len + sizeof "(\n) and (\n)";
 
     if (q->select_timeout_ms < own->select_timeout_ms)
@@ -50,19 +45,29 @@ static void join_selects(struct esdb_query *q, const struct esdb_query *own) {
         q->select = q->select.at ? q->select : own->select;
         return;
     }
-    text = cmd_alloc(room);
-    snprintf(text, room, "(%.*s\n) and (%.*s\n)", (int)own->select.len, own->select.at, (int)q->select.len,
+    j->select = cmd_alloc(room);
+    snprintf(j->select, room, "(%.*s\n) and (%.*s\n)", (int)own->select.len, own->select.at, (int)q->select.len,
              q->select.at);
-    q->select = cmd_text(text);
+    q->select = cmd_text(j->select);
 }
 
-static void join_filters(struct esdb_query *q, const struct esdb_query *own, const char *name) {
+/* A query has one list of each kind, of which any entry may match, so two lists cannot both apply. */
+static const char *why_not(const struct esdb_query *q, const struct esdb_query *own) {
+#define HAS_OWN(option) "the link has its own " option "; use --select to narrow it down"
     if ((q->flags | own->flags) & ESDB_INVERT && esdb_query_has_filter(q) && esdb_query_has_filter(own))
-        cmd_usage_error("--link %s: with -v, the link's filters cannot be combined with others", name);
-    refuse_both(q->type_count && own->type_count, name, "--type");
-    refuse_both(q->tag_count && own->tag_count, name, "--tag");
-    refuse_both(q->id_count && own->id_count, name, "--id");
-    refuse_both(q->match.at && own->match.at, name, "--match");
+        return "with -v, the link's filters cannot be combined with others";
+    return q->type_count && own->type_count ? HAS_OWN("--type")
+           : q->tag_count && own->tag_count ? HAS_OWN("--tag")
+           : q->id_count && own->id_count   ? HAS_OWN("--id")
+           : q->match.at && own->match.at   ? HAS_OWN("--match")
+                                            : NULL;
+}
+
+const char *cmd_join_link(struct cmd_joined *j, struct esdb_query *q, const struct esdb_query *own) {
+    const char *why = why_not(q, own);
+
+    if (why)
+        return why;
     if (own->type_count) {
         q->types = own->types;
         q->type_count = own->type_count;
@@ -77,23 +82,33 @@ static void join_filters(struct esdb_query *q, const struct esdb_query *own, con
     }
     if (own->match.at)
         q->match = own->match;
-    join_wheres(q, own);
-    join_selects(q, own);
+    join_wheres(j, q, own);
+    join_selects(j, q, own);
+    q->flags |= own->flags;
+    q->streams = own->streams;
+    q->stream_count = own->stream_count;
+    if (q->from_position < own->from_position)
+        q->from_position = own->from_position;
+    if (q->from_version < own->from_version)
+        q->from_version = own->from_version;
+    return NULL;
+}
+
+void cmd_joined_release(struct cmd_joined *j) {
+    free(j->wheres);
+    free(j->select);
+    *j = (struct cmd_joined){0};
 }
 
 void cmd_select_link(struct esdb_query *q, const char *name) {
     struct esdb_query own;
+    const char *why;
 
     load(name);
     esdb_link_query(loaded, &own);
-    join_filters(q, &own, name);
-    q->flags |= own.flags;
-    q->streams = own.streams;
-    q->stream_count = own.stream_count;
+    if ((why = cmd_join_link(&joined, q, &own)) != NULL)
+        cmd_usage_error("--link %s: %s", name, why);
     start = own.from_position;
-    q->from_position = cmd_within_link(q->from_position);
-    if (q->from_version < own.from_version)
-        q->from_version = own.from_version;
 }
 
 bool cmd_link_selected(void) {
@@ -118,10 +133,9 @@ char *cmd_link_stream(const char *name) {
 void cmd_link_option_release(void) {
     esdb_link_close(loaded);
     esdb_close(db);
-    free(wheres);
+    cmd_joined_release(&joined);
     free(text);
     loaded = NULL;
     db = NULL;
-    wheres = NULL;
     text = NULL;
 }

@@ -9,7 +9,16 @@
  * cmd_finish(). */
 void cmd_select_link(struct esdb_query *q, const char *name);
 
-/* Returns whether that was done. A link exists even if its streams do not. */
+/* The same for `own`, the query of a link that is loaded. q then refers to it and to *j, which is zero before. Returns
+ * NULL, or why the filters cannot be combined. */
+struct cmd_joined {
+    struct esdb_where *wheres;
+    char *select;
+};
+const char *cmd_join_link(struct cmd_joined *j, struct esdb_query *q, const struct esdb_query *own);
+void cmd_joined_release(struct cmd_joined *j);
+
+/* Returns whether cmd_select_link() was called. A link exists even if its streams do not. */
 bool cmd_link_selected(void);
 
 /* Returns the position, or the start of the selected link if that is later. */

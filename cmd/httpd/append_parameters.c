@@ -1,6 +1,7 @@
 /* append_parameters.c: see append_parameters.h. */
 #include "cmd/httpd/append_parameters.h"
 
+#include "cmd/httpd/http_seen.h"
 #include "format/json_path.h"
 
 #define KEY_MAX 255
@@ -9,6 +10,7 @@ const struct http_parameter cmd_http_append_parameters[] = {
     {"expect", "VERSION", "any, no-stream, exists, N, or STREAM=VERSION", HTTP_MANY},
     {"idempotent", NULL, "events whose ids exist already are not written again", 0},
     {"source", "NAME:POSITION", "exactly once: ids are derived from this, and a repeat writes nothing", 0},
+    {"check", NULL, "check events against their schemas, even if these are not enforced", 0},
     {"atomic", NULL, "the whole body in one frame; the default", 0},
     {"batch", "N", "stream the body, of any size, in frames of at most N events", 0},
     {"linger", "TIME", "with batch: how long a frame waits for more of the body; default 50ms", 0},
@@ -195,6 +197,8 @@ static bool take_frames(struct http_request *r, struct http_append_options *o) {
     i->atomic = !cmd_http_parameter(r, "batch");
     if (i->atomic && (i->skip_bad || cmd_http_parameter(r, "linger")))
         return cmd_http_invalid(r, "linger and on-error=skip require batch=N: otherwise the body is one frame");
+    if (!i->atomic && cmd_http_header(r, HTTP_SEEN))
+        return cmd_http_invalid(r, HTTP_SEEN " makes one frame: --batch and --linger cannot be used with it");
     if (!i->atomic && (i->source.at || o->key || cmd_http_parameter(r, "atomic")))
         return cmd_http_invalid(r, "%s makes one frame: --batch and --linger cannot be used with it",
                                 o->key         ? "Idempotency-Key"

@@ -73,27 +73,71 @@ static bool allow_pattern(struct http_request *r, enum esdb_action action, struc
                             (int)pattern.len, pattern.at);
 }
 
-bool cmd_http_allow_query(struct http_request *r, enum esdb_action action, const struct esdb_query *q) {
+#define LINK_PREFIX "$link:"
+#define LINK_DEPTH_MAX 16 /* of links that select links */
+
+static bool allow_streams(struct http_request *r, enum esdb_action action, const struct esdb_query *q, int depth);
+
+/* A link shows what its sources contain. That it does not exist is only revealed to those who may read everything. */
+static bool allow_link(struct http_request *r, struct esdb_text name, int depth) {
+    struct esdb_error err = {0};
+    struct esdb_link_info info;
+    esdb_selector *sources = NULL;
+    esdb_link *link = NULL;
+    bool is_allowed;
+    int rc;
+
+    if (depth == LINK_DEPTH_MAX)
+        return cmd_http_problem(r, 403, 7, "%.*s: links are nested too deeply", (int)name.len, name.at);
+    if ((rc = esdb_link_open(r->db, name, &link, &err)) == 0) {
+        esdb_link_info(link, &info);
+        rc = esdb_selector_read(info.selector, &sources, &err);
+    }
+    if (rc == 0)
+        is_allowed = allow_streams(r, ESDB_STREAM_READ, esdb_selector_query(sources), depth + 1);
+    else
+        is_allowed = allow_pattern(r, ESDB_STREAM_READ, cmd_text("*")) && cmd_http_fail(r, rc, &err);
+    esdb_selector_close(sources);
+    esdb_link_close(link);
+    return is_allowed;
+}
+
+static bool allow_streams(struct http_request *r, enum esdb_action action, const struct esdb_query *q, int depth) {
+    const size_t prefix = sizeof LINK_PREFIX - 1;
+    bool is_allowed = true;
+
     if (q->flags & ESDB_WITH_SYSTEM)
         return refuse_system(r, cmd_text("--system"));
     if (q->stream_count == 0 || q->flags & (ESDB_ALL | ESDB_REGEX))
-        if (!allow_pattern(r, action, cmd_text("*")))
-            return false;
-    for (size_t i = 0; i < q->stream_count && !(q->flags & ESDB_REGEX); i++)
-        if (!(q->flags & ESDB_LITERAL ? cmd_http_allow : allow_pattern)(r, action, q->streams[i]))
-            return false;
-    return true;
+        is_allowed = allow_pattern(r, action, cmd_text("*"));
+    for (size_t i = 0; is_allowed && i < q->stream_count && !(q->flags & ESDB_REGEX); i++) {
+        struct esdb_text name = q->streams[i];
+
+        if (r->db && action == ESDB_STREAM_READ && name.len > prefix && memcmp(name.at, LINK_PREFIX, prefix) == 0)
+            is_allowed = allow_link(r, (struct esdb_text){name.at + prefix, name.len - prefix}, depth);
+        else
+            is_allowed = (q->flags & ESDB_LITERAL ? cmd_http_allow : allow_pattern)(r, action, name);
+    }
+    return is_allowed;
+}
+
+bool cmd_http_allow_query(struct http_request *r, enum esdb_action action, const struct esdb_query *q) {
+    return allow_streams(r, action, q, 0);
 }
 
 bool cmd_http_allow_named(struct http_request *r, enum esdb_action action) {
     struct esdb_text streams[NAMES_MAX];
     struct esdb_query q = {.streams = streams};
-    const char *name;
+    const char *name, *link = cmd_http_parameter(r, "link");
 
     q.flags = (cmd_http_parameter(r, "all") ? ESDB_ALL : 0) | (cmd_http_parameter(r, "regex") ? ESDB_REGEX : 0) |
               (cmd_http_parameter(r, "literal") ? ESDB_LITERAL : 0);
     if (q.flags & ESDB_REGEX && q.flags & ESDB_LITERAL)
         return cmd_http_invalid(r, "--regex and --literal are mutually exclusive");
+    if (link && (q.flags || cmd_http_parameter(r, "stream")))
+        return cmd_http_invalid(r, "--link cannot be used with a STREAM, --all, --system, --literal or --regex");
+    if (link && r->db && action == ESDB_STREAM_READ)
+        return allow_link(r, cmd_text(link), 0);
     for (size_t at = 0; (name = cmd_http_next_parameter(r, "stream", &at)) != NULL;) {
         if (q.stream_count == NAMES_MAX)
             return cmd_http_invalid(r, "more than %d streams; use a pattern", NAMES_MAX);
@@ -120,9 +164,16 @@ static bool allow_route(struct http_request *r) {
     }
 }
 
+static void begin_with_link(struct http_request *r) {
+    if (allow_route(r))
+        cmd_http_on_loop(r, r->route->begin);
+}
+
 static void begin_route(struct http_request *r) {
     if (cmd_http_options.read_only && !r->is_head && strcmp(r->route->method, "GET") != 0)
         cmd_http_problem(r, 403, 7, "this server is read-only");
+    else if (cmd_http_parameter(r, "link"))
+        cmd_http_work(r, begin_with_link);
     else if (allow_route(r))
         r->route->begin(r);
 }

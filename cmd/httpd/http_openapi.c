@@ -93,7 +93,10 @@ static void put_bodies(struct http_buffer *b, const struct http_route *route) {
         cmd_http_text(b, "\"204\":{\"description\":\"Done\"}}");
         return;
     }
-    cmd_http_text(b, "\"200\":{\"description\":\"Success\",\"content\":{");
+    cmd_http_text(b, "\"200\":{\"description\":\"Success\",");
+    if (route->exposes && !strchr(route->exposes, ','))
+        cmd_http_printf(b, "\"headers\":{\"%s\":{\"schema\":" STRING "}},", route->exposes);
+    cmd_http_text(b, "\"content\":{");
     if (route->negotiates && strcmp(route->gives, HTTP_LINES) == 0)
         cmd_http_text(b, "\"" HTTP_JSON "\":{\"schema\":{\"type\":\"array\",\"items\":" REF("Event") "}},");
     if (cmd_http_find_parameter(route, "follow"))

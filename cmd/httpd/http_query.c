@@ -3,11 +3,13 @@
 
 #include <time.h>
 
+#include "cmd/httpd/http_seen.h"
 #include "cmd/httpd/http_server.h"
 
 const struct http_parameter cmd_http_stream_parameters[] = {
     {"stream", "PATTERN", "name or pattern of streams; default: all", HTTP_MANY | HTTP_OPERAND},
     {"all", NULL, "all streams", 0},
+    {"link", "NAME", "the events of this link, instead of streams", 0},
     {"literal", NULL, "stream names are not patterns", 0},
     {"regex", NULL, "stream names are POSIX extended regular expressions", HTTP_BY_TOOL},
     {0},
@@ -23,6 +25,7 @@ const struct http_parameter cmd_http_filter_parameters[] = {
     {"select", "EXPR", "for which this jq expression is true", HTTP_BY_TOOL},
     {"select-timeout", "TIME", "processor time for a batch of events; default 1s", HTTP_BY_TOOL},
     {"invert-match", NULL, "only events that do not pass these filters", 0},
+    {"upcast", NULL, "events in the current version of their schemas; filters see the result", 0},
     {0},
 };
 
@@ -129,7 +132,9 @@ bool cmd_http_parse_query(struct http_request *r, const char *stream, struct htt
     } else if (!take_list(r, "stream", "name", &next, &q->streams, &q->stream_count)) {
         return false;
     }
-    q->flags = (q->stream_count == 0 ? ESDB_ALL : 0) | (stream || cmd_http_parameter(r, "literal") ? ESDB_LITERAL : 0) |
+    q->flags = (q->stream_count == 0 && !cmd_http_parameter(r, "link") ? ESDB_ALL : 0) |
+               (cmd_http_parameter(r, "upcast") ? ESDB_UPCAST : 0) |
+               (stream || cmd_http_parameter(r, "literal") ? ESDB_LITERAL : 0) |
                (cmd_http_parameter(r, "all-tags") ? ESDB_ALL_TAGS : 0) |
                (cmd_http_parameter(r, "invert-match") ? ESDB_INVERT : 0);
     return take_list(r, "type", "event type", &next, &q->types, &q->type_count) &&
@@ -140,7 +145,48 @@ bool cmd_http_parse_query(struct http_request *r, const char *stream, struct htt
            check(r, q);
 }
 
+/* Copies the query of a link, which must not outlive the worker's handle. */
+static int copy_link(struct http_request *r, const char *name, struct http_query *query, struct esdb_query *own,
+                     struct esdb_error *err) {
+    struct esdb_query borrowed;
+    esdb_link *link;
+    char *json = NULL;
+    int rc = esdb_link_open(r->db, cmd_text(name), &link, err);
+
+    if (rc != 0)
+        return rc;
+    esdb_link_query(link, &borrowed);
+    if ((rc = esdb_selector_write(&borrowed, &json, err)) == 0 &&
+        (rc = esdb_selector_read(cmd_text(json), &query->link, err)) == 0) {
+        *own = *esdb_selector_query(query->link);
+        own->from_position = query->start = borrowed.from_position;
+        own->from_version = borrowed.from_version;
+    }
+    free(json);
+    esdb_link_close(link);
+    return rc;
+}
+
+bool cmd_http_join_link(struct http_request *r, struct http_query *query) {
+    const char *name = cmd_http_parameter(r, "link"), *why;
+    struct esdb_error err = {0};
+    struct esdb_query own;
+    int rc;
+
+    if (!name)
+        return true;
+    if (!cmd_http_allow_named(r, ESDB_STREAM_READ))
+        return false;
+    if ((rc = copy_link(r, name, query, &own, &err)) != 0)
+        return cmd_http_fail(r, rc, &err);
+    if ((why = cmd_join_link(&query->joined, &query->q, &own)) != NULL)
+        return cmd_http_invalid(r, "--link %s: %s", name, why);
+    return cmd_http_allow_query(r, ESDB_STREAM_READ, &query->q); /* it may have been replaced since the request began */
+}
+
 void cmd_http_release_query(struct http_query *query) {
+    esdb_selector_close(query->link);
+    cmd_joined_release(&query->joined);
     free(query->texts);
     free(query->where);
 }
@@ -161,7 +207,12 @@ bool cmd_http_parse_from(struct http_request *r, struct http_from *out) {
 }
 
 bool cmd_http_is_single(const struct esdb_query *q) {
-    return q->stream_count == 1 && (q->flags & ESDB_LITERAL || !strpbrk(q->streams[0].at, "*?\\"));
+    if (q->stream_count != 1 || q->flags & ESDB_REGEX)
+        return false;
+    for (size_t i = 0; i < q->streams[0].len && !(q->flags & ESDB_LITERAL); i++)
+        if (strchr("*?\\", q->streams[0].at[i]))
+            return false;
+    return true;
 }
 
 const char *cmd_http_tool_parameter(const struct http_request *r, const char *except) {
@@ -183,5 +234,5 @@ void cmd_http_print_by_tool(struct http_request *r) {
         r->type = HTTP_TEXT;
     else
         r->type = HTTP_LINES;
-    cmd_http_run_tool(r);
+    cmd_http_see_and_run(r);
 }

@@ -2,9 +2,10 @@
 #ifndef CMD_HTTP_QUERY_H
 #define CMD_HTTP_QUERY_H
 
+#include "cmd/common/link_option.h"
 #include "cmd/httpd/httpd.h"
 
-extern const struct http_parameter cmd_http_stream_parameters[]; /* stream, all, literal, regex */
+extern const struct http_parameter cmd_http_stream_parameters[]; /* stream, all, link ... */
 extern const struct http_parameter cmd_http_filter_parameters[]; /* type, where, tag ... */
 extern const struct http_parameter cmd_http_time_parameters[];   /* since, until, as-of, partition */
 extern const struct http_parameter cmd_http_output_parameters[]; /* output, fields, jq ... */
@@ -14,11 +15,16 @@ struct http_query {
     struct esdb_query q;
     struct esdb_text *texts;  /* owned */
     struct esdb_where *where; /* owned */
+    esdb_selector *link;      /* owned; NULL: none */
+    struct cmd_joined joined;
+    uint64_t start; /* of the link */
 };
 
 /* Makes a query of the filters, since, until, partition, and either `stream` (literal; may be NULL) or the parameters that name
  * streams. It refers to the request. Release it even after a failure. False: the answer is a problem. */
 bool cmd_http_parse_query(struct http_request *r, const char *stream, struct http_query *out);
+/* On a worker: completes the query with the parameter `link`. */
+bool cmd_http_join_link(struct http_request *r, struct http_query *query);
 void cmd_http_release_query(struct http_query *query);
 
 /* Where to begin: start, end, a position or a time. */

@@ -39,8 +39,9 @@ static void add_word(struct http_buffer *words, size_t *count, const char *a, co
 static void add_parameters(const struct http_request *r, bool operands, struct http_buffer *words, size_t *count) {
     for (size_t i = 0; i < r->target.pair_count; i++) {
         const struct http_pair *p = &r->target.pairs[i];
+        unsigned flags = cmd_http_find_parameter(r->route, p->name)->flags;
 
-        if (!(cmd_http_find_parameter(r->route, p->name)->flags & HTTP_OPERAND) == operands)
+        if (!(flags & HTTP_OPERAND) == operands || flags & HTTP_NOT_FOR_TOOL)
             continue;
         if (operands)
             add_word(words, count, "", p->value, NULL);
@@ -63,7 +64,7 @@ static char **make_arguments(const struct http_request *r, struct http_buffer *w
     }
     add_word(words, &count, "--", "store", r->store->path);
     if (r->route->resource == HTTP_ON_STREAMS && cmd_http_find_parameter(r->route, "literal") &&
-        cmd_http_find_parameter(r->route, "all") && !cmd_http_parameter(r, "stream"))
+        cmd_http_find_parameter(r->route, "all") && !cmd_http_parameter(r, "stream") && !cmd_http_parameter(r, "link"))
         add_word(words, &count, "--", "all", NULL);
     add_parameters(r, false, words, &count);
     add_word(words, &count, "--", "", NULL);

@@ -142,8 +142,9 @@ static bool write_batch(struct http_exchange *x) {
     if (!open_handle(x) || !cmd_http_is_still_admitted(x))
         return false;
     esdb_set_lock_timeout(r->db, x->due_ms > now ? (int)(x->due_ms - now) : 0);
-    r->appended->rc =
-        esdb_append(r->db, x->next.batch, x->next.flags | ESDB_NO_WAIT, &r->appended->receipt, &r->appended->err);
+    esdb_set_checking(r->db, x->next.flags & HTTP_CHECK_ALL);
+    r->appended->rc = esdb_append(r->db, x->next.batch, (x->next.flags & ~HTTP_CHECK_ALL) | ESDB_NO_WAIT,
+                                  &r->appended->receipt, &r->appended->err);
     esdb_set_lock_timeout(r->db, HTTP_LOCK_MS);
     return true;
 }
@@ -160,6 +161,7 @@ static void commit_batch(struct http_exchange *x) {
         if (r->appended->receipt.count >= IMPORT_EVENTS)
             esdb_catch_up(r->db, NULL); /* on failure, the next append does it */
     }
+    esdb_set_checking(r->db, x->next.flags & HTTP_CHECK_ALL); /* the step may look for the invalid events */
     x->next.kind = HTTP_DONE;
     x->next.step(r);
 }

@@ -57,6 +57,7 @@ enum http_parameter_flags {
     HTTP_REQUIRED = 2,
     HTTP_OPERAND = 4, /* an operand of the tool, not an option */
     HTTP_BY_TOOL = 8, /* the route passes the request on to its tool if this is given */
+    HTTP_NOT_FOR_TOOL = 16,
 };
 
 /* A query parameter. It has the name of the tool's option. */
@@ -175,6 +176,7 @@ void cmd_http_unpin(struct http_request *r);
 /* Appends the batch, which is borrowed until `then`; flags as for esdb_append(). All batches that wait for the writer
  * share one sync. `then` delays other appends: it should only write the answer, or name another step. */
 #define HTTP_LOCK_MS 5000
+#define HTTP_CHECK_ALL (1u << 31) /* a further flag: as with esdb_set_checking() */
 void cmd_http_append(struct http_request *r, esdb_batch *b, unsigned flags, int timeout_ms, http_step *then);
 
 /* Waits until there is an event at or after `position` in a stream (at == NULL: in any), or in one of its system
@@ -219,11 +221,12 @@ unsigned cmd_http_status_of(int exit_status);
  * system streams. */
 bool cmd_http_may(const struct http_request *r, enum esdb_action action, struct esdb_text name);
 
-/* Likewise, but if not, the answer is a problem. The second is for all streams that a query can match. */
+/* Likewise, but if not, the answer is a problem. The second is for all streams that a query can match; on a
+ * worker, the stream of a link counts as the streams that the link selects. */
 bool cmd_http_allow(struct http_request *r, enum esdb_action action, struct esdb_text name);
 bool cmd_http_allow_query(struct http_request *r, enum esdb_action action, const struct esdb_query *q);
 
-/* Likewise for the parameters stream, all, literal and regex. */
+/* Likewise for the parameters stream, all, literal and regex and, on a worker, link. */
 bool cmd_http_allow_named(struct http_request *r, enum esdb_action action);
 
 /* Identifies the client: the issuer of its token, or "" for the server's own user. */

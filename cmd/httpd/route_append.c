@@ -8,6 +8,7 @@
 #include <inttypes.h>
 
 #include "cmd/httpd/append_parameters.h"
+#include "cmd/httpd/http_seen.h"
 #include "libcore/import/ingest.h"
 #include "libcore/import/rejected.h"
 
@@ -25,11 +26,12 @@ struct appending {
     struct es_buffer event_lines; /* u64: the line of each event of the batch */
     struct es_rejected rejected;  /* by schemas */
     bool is_prepared, has_cloudevents;
-    bool is_paused;  /* the client has paused, so what has arrived is appended */
-    bool is_cut;     /* the array is invalid after the input that was added */
-    bool is_last;    /* the batch is the last one */
-    bool has_failed; /* at an invalid event, which is reported once the batch is appended */
-    char *only;      /* the stream of an expectation without a name; owned */
+    bool has_seen_system; /* see cmd_http_expect_seen() */
+    bool is_paused;       /* the client has paused, so what has arrived is appended */
+    bool is_cut;          /* the array is invalid after the input that was added */
+    bool is_last;         /* the batch is the last one */
+    bool has_failed;      /* at an invalid event, which is reported once the batch is appended */
+    char *only;           /* the stream of an expectation without a name; owned */
     uint64_t found, skipped, events, lines, batch_lines;
     struct http_buffer messages;
 };
@@ -228,6 +230,12 @@ static void appended(struct http_request *r) {
 
     if (r->appended->rc == ESDB_EINVALID && take_rejected(r))
         return;
+    if (r->appended->rc == ESDB_ECONFLICT && strcmp(r->appended->err.stream_id, ESDB_SEEN_STREAM) == 0) {
+        cmd_http_problem(r, 412, 3, "%s",
+                         a->has_seen_system && *cmd_http_client(r) ? "what was read has changed; read again"
+                                                                   : r->appended->err.text);
+        return;
+    }
     if (r->appended->rc != 0) {
         cmd_http_fail(r, r->appended->rc, &r->appended->err);
         return;
@@ -260,6 +268,7 @@ static void append(struct http_request *r) {
 
     cmd_http_append(r, a->batch,
                     (o->import.idempotent || o->key ? ESDB_IDEMPOTENT : 0) |
+                        (cmd_http_parameter(r, "check") ? HTTP_CHECK_ALL : 0) |
                         (o->import.source.at ? ESDB_IDEMPOTENT_ANYWHERE : 0) |
                         (a->has_cloudevents && o->import.idempotent ? ESDB_BY_SOURCE : 0),
                     (int)o->timeout_ms, appended);
@@ -405,7 +414,8 @@ static void parse(struct http_request *r) {
 static bool needs_store(const struct http_request *r) {
     const struct appending *a = r->state;
 
-    return !a->is_prepared && (a->o.expected.mark.has_history || cmd_http_parameter(r, "caused-by"));
+    return !a->is_prepared &&
+           (a->o.expected.mark.has_history || cmd_http_parameter(r, "caused-by") || cmd_http_header(r, HTTP_SEEN));
 }
 
 static bool prepare(struct http_request *r) {
@@ -420,7 +430,7 @@ static bool prepare(struct http_request *r) {
     if ((rc = es_ingest_init(&a->ingest, &a->o.import, &err)) != 0 || (rc = esdb_batch_open(&a->batch)) != 0)
         return cmd_http_fail(r, rc, &err);
     a->ingest.needs_object = true;
-    return true;
+    return cmd_http_expect_seen(r, a->batch, &a->has_seen_system);
 }
 
 static void add_input(struct http_request *r) {
@@ -472,10 +482,11 @@ static void begin(struct http_request *r) {
 const struct http_route cmd_http_append_routes[] = {
     {"POST", "/streams/{stream}", "appendToStream", "Append events to a stream", ESDB_STREAM_APPEND, HTTP_ON_STREAM,
      begin, .parameters = {cmd_http_append_parameters},
-     .headers = (const char *const[]){"If-Match", "If-None-Match", "Idempotency-Key", NULL}, .takes = HTTP_LINES,
-     .gives = HTTP_JSON, .negotiates = true},
-    {"POST", "/events", "appendEvents", "Append events that name their streams", ESDB_STREAM_APPEND, HTTP_ON_BODY,
-     begin, .parameters = {cmd_http_append_parameters}, .headers = (const char *const[]){"Idempotency-Key", NULL},
+     .headers = (const char *const[]){"If-Match", "If-None-Match", "Idempotency-Key", HTTP_SEEN, NULL},
      .takes = HTTP_LINES, .gives = HTTP_JSON, .negotiates = true},
+    {"POST", "/events", "appendEvents", "Append events that name their streams", ESDB_STREAM_APPEND, HTTP_ON_BODY,
+     begin, .parameters = {cmd_http_append_parameters},
+     .headers = (const char *const[]){"Idempotency-Key", HTTP_SEEN, NULL}, .takes = HTTP_LINES, .gives = HTTP_JSON,
+     .negotiates = true},
     {0},
 };

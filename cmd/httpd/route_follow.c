@@ -242,7 +242,7 @@ static int open_backwards(struct http_request *r, uint64_t end, struct esdb_erro
     struct esdb_query back = f->query.q;
 
     back.flags |= ESDB_REVERSE;
-    back.from_position = 0;
+    back.from_position = f->query.start;
     back.to_position = back.to_position < end ? back.to_position : end - 1;
     back.limit = f->lines;
     f->query.q.from_position = end;
@@ -257,7 +257,8 @@ static void find_start(struct http_request *r) {
     uint64_t end = 0;
     int rc = esdb_end_position(r->db, &end, &err);
 
-    if (rc == 0 && ((f->resumes && !check_history(r, end)) || (f->until_end && !cmd_http_check_streams(r, q))))
+    if (rc == 0 && (!cmd_http_join_link(r, &f->query) || (f->resumes && !check_history(r, end)) ||
+                    (f->until_end && !cmd_http_check_streams(r, q))))
         return;
     if (f->until_end && end == 0)
         q->limit = 0;
@@ -266,6 +267,8 @@ static void find_start(struct http_request *r) {
     q->from_position = f->resumes ? f->resumed.number : f->from.position == ESDB_FROM_END ? end : f->from.position;
     if (rc == 0 && !f->resumes && f->from.epoch_us != 0)
         rc = esdb_position_at(r->db, f->from.epoch_us, &q->from_position, &err);
+    if (q->from_position < f->query.start)
+        q->from_position = f->query.start;
     if (rc == 0 && !f->resumes && f->lines != UINT64_MAX && end > 0)
         rc = open_backwards(r, end, &err);
     if (rc != 0)
@@ -276,7 +279,9 @@ static void find_start(struct http_request *r) {
 
 static bool parse(struct http_request *r, struct follower *f) {
     const char *id = cmd_http_header(r, "Last-Event-ID"), *heartbeat = cmd_http_parameter(r, "heartbeat");
-    const char *refused = cmd_http_parameter(r, "reverse") ? "reverse" : cmd_http_tool_parameter(r, "select");
+    const char *refused = cmd_http_parameter(r, "reverse") ? "reverse"
+                          : cmd_http_parameter(r, "seen")  ? "seen"
+                                                           : cmd_http_tool_parameter(r, "select");
     uint64_t seconds = heartbeat ? HEARTBEAT_S : 0;
 
     if (refused)

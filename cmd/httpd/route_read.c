@@ -4,6 +4,7 @@
 
 #include <inttypes.h>
 
+#include "cmd/httpd/http_seen.h"
 #include "cmd/httpd/http_server.h"
 
 static const struct http_parameter range_parameters[] = {
@@ -38,7 +39,7 @@ struct reading {
     esdb_cursor *cursor;
     bool is_array;
     uint64_t count;
-    struct esdb_error damage; /* the first; reported after the events that could be read */
+    struct esdb_error damage; /* the first, or a failure to upcast; reported after the events that could be read */
 };
 
 /* ---- parameters ---- */
@@ -90,6 +91,8 @@ bool cmd_http_check_streams(struct http_request *r, const struct esdb_query *q) 
     struct http_buffer name = {0}, messages = {0};
     int code = 0;
 
+    if (cmd_http_parameter(r, "link")) /* it exists even if its streams do not */
+        return true;
     for (size_t i = 0; i < q->stream_count; i++) {
         struct esdb_error err = {0};
         struct esdb_stream_info info;
@@ -139,7 +142,8 @@ static bool describe(struct http_request *r, struct esdb_query *q) {
         q->to_version = info.last_version;
     mark[cmd_put_number(mark, info.last_version)] = '\0';
     cmd_http_set_header(r, "Esdb-Version", mark);
-    if (q->since_us > 0 || q->until_us < UINT64_MAX) /* they may be relative to now */
+    if (q->since_us > 0 || q->until_us < UINT64_MAX ||
+        q->flags & ESDB_UPCAST) /* may depend on the time, or on schemas */
         return true;
     cmd_http_put_mark(mark, info.last_version, r->store->id, info.last_epoch_us);
     snprintf(tag, sizeof tag, "\"%s.%" PRIx64 "\"", mark, representation(r, &info));
@@ -192,9 +196,11 @@ static void read_part(struct http_request *r) {
         if (!g->is_array)
             cmd_http_add(&r->out, "\n", 1);
     }
-    if (rc == ESDB_ECORRUPT && g->damage.code == 0)
+    bool is_skipped = rc == ESDB_ECORRUPT || (rc == ESDB_EINVALID && g->query.q.flags & ESDB_UPCAST);
+
+    if (is_skipped && g->damage.code == 0)
         g->damage = err;
-    if (rc == ESDB_END || (rc < 0 && rc != ESDB_ECORRUPT)) {
+    if (rc == ESDB_END || (rc < 0 && !is_skipped)) {
         finish(r, rc, &err);
         return;
     }
@@ -208,7 +214,8 @@ static void open_cursor(struct http_request *r) {
     struct esdb_error err = {0};
     int rc;
 
-    if (r->names[0] && !describe(r, &g->query.q))
+    if (!cmd_http_join_link(r, &g->query) || !cmd_http_put_seen(r, &g->query.q) ||
+        (r->names[0] && !describe(r, &g->query.q)))
         return;
     if ((rc = esdb_cursor_open(r->db, &g->query.q, &g->cursor, &err)) != 0) {
         cmd_http_fail(r, rc, &err);
@@ -263,12 +270,14 @@ const struct http_route cmd_http_read_routes[] = {
     {"GET", "/streams/{stream}", "readStream", "Read or follow a stream", ESDB_STREAM_READ, HTTP_ON_STREAM, begin,
      .tool = "esdb-read --literal",
      .parameters = {range_parameters, cmd_http_filter_parameters, cmd_http_time_parameters, cmd_http_output_parameters,
-                    follow_parameters},
-     .headers = (const char *const[]){"If-None-Match", "Last-Event-ID", NULL}, .gives = HTTP_LINES, .negotiates = true},
+                    follow_parameters, cmd_http_seen_parameters},
+     .exposes = HTTP_SEEN, .headers = (const char *const[]){"If-None-Match", "Last-Event-ID", NULL},
+     .gives = HTTP_LINES, .negotiates = true},
     {"GET", "/events", "readEvents", "Read or follow several streams, or all", ESDB_STREAM_READ, HTTP_ON_STREAMS, begin,
      .tool = "esdb-read",
      .parameters = {cmd_http_stream_parameters, range_parameters, cmd_http_filter_parameters, cmd_http_time_parameters,
-                    cmd_http_output_parameters, follow_parameters},
-     .headers = (const char *const[]){"Last-Event-ID", NULL}, .gives = HTTP_LINES, .negotiates = true},
+                    cmd_http_output_parameters, follow_parameters, cmd_http_seen_parameters},
+     .exposes = HTTP_SEEN, .headers = (const char *const[]){"Last-Event-ID", NULL}, .gives = HTTP_LINES,
+     .negotiates = true},
     {0},
 };

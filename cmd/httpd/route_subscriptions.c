@@ -220,6 +220,8 @@ static void define(struct http_request *r, const struct esdb_query *q, const str
     uint64_t start;
     int rc = find_start(r->db, from, &start, &err);
 
+    if (start < q->from_position) /* of a link */
+        start = q->from_position;
     if (rc == 0 && !exists && (rc = esdb_subscription_create(r->db, name, q, start, 0, false, &s, &err)) == 0)
         r->status = 201;
     else if (rc == 0 && (rc = esdb_subscription_open(r->db, name, 0, &s, &err)) == 0)
@@ -239,7 +241,7 @@ static void create(struct http_request *r) {
 
     if (refused)
         cmd_http_invalid(r, "%s cannot be used for a subscription over HTTP", refused);
-    else if (cmd_http_parse_query(r, NULL, &query) && cmd_http_parse_from(r, &from) &&
+    else if (cmd_http_parse_query(r, NULL, &query) && cmd_http_parse_from(r, &from) && cmd_http_join_link(r, &query) &&
              cmd_http_allow_query(r, ESDB_STREAM_READ, &query.q) && cmd_http_allow_selector(r, &exists))
         define(r, &query.q, &from, exists);
     cmd_http_release_query(&query);
@@ -271,7 +273,8 @@ static void show_by_tool(struct http_request *r) {
 
 /* Without streams in the request, the recorded ones are folded. */
 static void project(struct http_request *r) {
-    bool exists, names = cmd_http_parameter(r, "stream") || cmd_http_parameter(r, "all") || cmd_http_parameter(r, "id");
+    bool exists, names = cmd_http_parameter(r, "stream") || cmd_http_parameter(r, "all") ||
+                         cmd_http_parameter(r, "id") || cmd_http_parameter(r, "link");
 
     if (cmd_http_allow_selector(r, &exists) && ((exists && !names) || cmd_http_allow_named(r, ESDB_STREAM_READ)))
         cmd_http_run_tool(r);

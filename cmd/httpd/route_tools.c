@@ -1,6 +1,7 @@
 /* route_tools.c: the routes of esdb-stream, esdb-fold, esdb-snapshot and esdb-trace. */
 #include "cmd/httpd/http_expect.h"
 #include "cmd/httpd/http_query.h"
+#include "cmd/httpd/http_seen.h"
 
 /* ---- streams ---- */
 
@@ -115,7 +116,7 @@ static void fold(struct http_request *r) {
     if (!cmd_http_parameter(r, "save-snapshot") ||
         (r->names[0] ? cmd_http_allow(r, ESDB_SNAPSHOT_WRITE, cmd_text(r->names[0]))
                      : cmd_http_allow_named(r, ESDB_SNAPSHOT_WRITE)))
-        cmd_http_run_tool(r);
+        cmd_http_see_and_run(r);
 }
 
 static void load_snapshot(struct http_request *r) {
@@ -169,16 +170,17 @@ const struct http_route cmd_http_tool_routes[] = {
 
     {"GET", "/state/{stream}", "foldStream", "Fold a stream into its state", ESDB_STREAM_READ, HTTP_ON_STREAM, fold,
      .tool = "esdb-fold --literal",
-     .parameters = {cmd_http_fold_parameters, folding, cmd_http_filter_parameters, cmd_http_time_parameters},
-     .gives = HTTP_JSON},
+     .parameters = {cmd_http_fold_parameters, folding, cmd_http_filter_parameters, cmd_http_time_parameters,
+                    cmd_http_seen_parameters},
+     .exposes = HTTP_SEEN, .gives = HTTP_JSON},
     {"POST", "/state/{stream}", "saveState", "Fold a stream and save its state as a snapshot", ESDB_STREAM_READ,
      HTTP_ON_STREAM, fold, .tool = "esdb-fold --literal", .parameters = {saving, cmd_http_fold_parameters, folding},
      .gives = HTTP_JSON},
     {"GET", "/state", "foldStreams", "Fold several streams, or all", ESDB_STREAM_READ, HTTP_ON_STREAMS, fold,
      .tool = "esdb-fold",
      .parameters = {cmd_http_stream_parameters, cmd_http_fold_parameters, folding, cmd_http_filter_parameters,
-                    cmd_http_time_parameters},
-     .gives = HTTP_JSON, .negotiates = true},
+                    cmd_http_time_parameters, cmd_http_seen_parameters},
+     .exposes = HTTP_SEEN, .gives = HTTP_JSON, .negotiates = true},
     {"POST", "/state", "saveStates", "Fold several streams and save their states as snapshots", ESDB_STREAM_READ,
      HTTP_ON_STREAMS, fold, .tool = "esdb-fold",
      .parameters = {saving, cmd_http_stream_parameters, cmd_http_fold_parameters, folding}, .gives = HTTP_JSON,
