@@ -1,6 +1,7 @@
 /* link_run.c: esdb-link run. */
 #include <stdlib.h>
 
+#include "cmd/common/memory_settings.h"
 #include "cmd/common/notify.h"
 #include "cmd/link/link_actions.h"
 
@@ -34,6 +35,7 @@ int cmd_link_run(esdb *db, const struct link_request *r) {
 
     for (int i = 0; i < r->count; i++)
         names[i] = cmd_text(r->names[i]);
+    cmd_watch_memory();
     cmd_catch_signals();
     status = cmd_report(esdb_links_run(db, &o, &err), &err);
     free(names);

@@ -1,10 +1,13 @@
 /* tail_follow.c: esdb-tail without a name: prints the last events, then new ones, or passes them to a command. See
  * tail.h. */
+#include <poll.h>
+
 #include "cmd/common/link_option.h"
 #include "cmd/tail/tail.h"
 
 #define SAVE_EVENTS 10000 /* events between two updates of the cursor file */
 #define SLICE_MS 1000     /* maximum wait, in case a signal arrives between checking and waiting */
+#define NAP_MS 100        /* while catching up is postponed */
 
 /* Reports an error of the cursor. Returns true if reading continues after it. */
 static bool go_on(struct tail *t, const esdb_cursor *cursor, int rc, struct esdb_error *err) {
@@ -74,8 +77,20 @@ static bool keep_cursor(struct tail *t, esdb *db, const esdb_cursor *cursor) {
     return true;
 }
 
+/* Waits while it is far behind and memory pressure is critical. */
+static void mind_memory(esdb *db, const esdb_cursor *cursor) {
+    static uint64_t next_ms;
+
+    while (!cmd_stopped && esdb_memory_tend(db, esdb_cursor_position(cursor), &next_ms)) {
+        cmd_print_flush(cmd_stdout());
+        cmd_out_flush(cmd_stdout());
+        poll(NULL, 0, NAP_MS);
+    }
+}
+
 /* Waits for more events. Returns false when everything is finished. */
-static bool wait_for_more(struct tail *t, esdb_cursor *cursor, uint64_t *next_heartbeat, struct esdb_error *err) {
+static bool wait_for_more(struct tail *t, esdb *db, esdb_cursor *cursor, uint64_t *next_heartbeat,
+                          struct esdb_error *err) {
     int rc;
 
     cmd_print_flush(cmd_stdout());
@@ -93,6 +108,7 @@ static bool wait_for_more(struct tail *t, esdb_cursor *cursor, uint64_t *next_he
         if (cmd_stopped)
             return false;
         rc = esdb_cursor_wait(cursor, SLICE_MS, err);
+        mind_memory(db, cursor);
     } while (rc == ESDB_END);
     return rc == 0 || (rc != ESDB_ENOTFOUND && go_on(t, cursor, rc, err));
 }
@@ -105,13 +121,17 @@ static void follow(struct tail *t, esdb *db, esdb_cursor *cursor) {
     struct esdb_event e;
     int rc;
 
+    mind_memory(db, cursor);
     while (!cmd_stopped && !out->failed) {
         while ((rc = esdb_cursor_next(cursor, &e, &err)) == 0) {
             cmd_print_event(out, &e);
             if (cmd_stopped || out->failed)
                 break;
-            if (t->cursor_file && ++printed % SAVE_EVENTS == 0 && !keep_cursor(t, db, cursor))
+            if (++printed % SAVE_EVENTS != 0)
+                continue;
+            if (!keep_cursor(t, db, cursor))
                 return;
+            mind_memory(db, cursor);
         }
         if (rc == 0)
             break;
@@ -127,7 +147,7 @@ static void follow(struct tail *t, esdb *db, esdb_cursor *cursor) {
                 print_heartbeat(cursor);
             break;
         }
-        if (!wait_for_more(t, cursor, &next_heartbeat, &err))
+        if (!wait_for_more(t, db, cursor, &next_heartbeat, &err))
             break;
     }
     keep_cursor(t, db, cursor);

@@ -347,6 +347,7 @@ static void reap(struct es_commands *s, struct es_worker *w) {
         kill(-w->pid, SIGKILL);
     }
     if (waitpid(w->pid, &status, WNOHANG) == w->pid) {
+        es_command_exited(s, w, status);
         ended(s, w, status);
         w->pid = 0;
     }

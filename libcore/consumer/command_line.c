@@ -5,10 +5,12 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "format/json_path.h"
 #include "libcore/base/os_child.h"
+#include "libcore/base/spans.h"
 #include "libcore/consumer/command_worker.h"
 
 extern char **environ;
@@ -251,7 +253,7 @@ static bool is_ours(const char *entry) {
     for (int i = 0; i < BATCH_VARIABLES; i++)
         if (strlen(batch_variables[i]) == len && memcmp(batch_variables[i], entry, len) == 0)
             return true;
-    return false;
+    return strlen(ES_PARENT_VARIABLE) == len && memcmp(ES_PARENT_VARIABLE, entry, len) == 0 && esdb_telemetry_is_on();
 }
 
 int es_command_line_open(struct es_commands *s) {
@@ -324,6 +326,10 @@ static void set_variables(const struct es_commands *s, const struct es_worker *w
         set_number(v, batch_variables[2], given[w->count - 1].event->position);
         set_number(v, fields[ATTEMPT].variable, given[0].event->attempts);
     }
+    if (w->span.id != 0) {
+        es_span_id_text(w->span.id, text);
+        set(v, ES_PARENT_VARIABLE, text, strlen(text));
+    }
     v->env[v->count] = NULL;
 }
 
@@ -350,15 +356,38 @@ static char **expand_all(const struct es_commands *s, const struct es_worker *w)
     return argv;
 }
 
+static void start_span(const struct es_commands *s, struct es_worker *w) {
+    const struct es_consumer *c = &s->t->c;
+
+    w->span = (struct esdb_span){
+        .op = "command", .store = esdb_path(c->db), .name = c->span.name, .detached = true, .parent = c->span.id};
+    esdb_span_start(&w->span);
+}
+
 int es_command_spawn(struct es_commands *s, struct es_worker *w, const int fds[3]) {
     struct variables v = {.env = s->env + s->env_count};
     char **expanded = NULL;
     int rc;
 
-    set_variables(s, w, &v);
     if (s->has_placeholders && !(expanded = expand_all(s, w)))
         return ENOMEM;
+    start_span(s, w);
+    set_variables(s, w, &v);
     rc = es_command_start(s->path, expanded ? expanded : s->o->argv, s->env, fds, &w->pid);
     free_arguments(expanded);
-    return -rc;
+    return rc < 0 ? -esdb_span_end(&w->span, rc, NULL) : 0;
+}
+
+void es_command_exited(const struct es_commands *s, struct es_worker *w, int wait_status) {
+    int status = WIFEXITED(wait_status) ? WEXITSTATUS(wait_status) : 128 + WTERMSIG(wait_status);
+
+    if (s->o->mode == ES_COMMAND_LOOP || w->count == 0) {
+        es_span_exited(&w->span, status, NULL);
+        return;
+    }
+    const struct es_delivery *first = w->given[w->first].event;
+
+    es_span_exited(&w->span, status,
+                   ESDB_FIELDS(ES_COUNT("events", w->count), ES_COUNT("position", first->position),
+                               ES_COUNT("attempt", first->attempts)));
 }

@@ -53,6 +53,7 @@ struct es_worker {
     uint64_t start_ms; /* loop: earliest time of the next start */
     uint64_t fork;     /* single event: see esdb_fork_of() */
     char correlation[ES_CORRELATION_MAX + 1]; /* single event: its correlation id */
+    struct esdb_span span;                    /* of the child */
     size_t reply_len, line_len, tail_len;
     char reply[ES_REPLY_MAX];  /* loop */
     char line[ES_STDERR_TAIL]; /* beginning of a line for our stderr */
@@ -127,5 +128,7 @@ int es_command_note(struct es_commands *s, struct es_worker *w, const struct esd
 /* Starts the command with arguments and environment for the worker's events, and with `fds` as descriptors 0, 1 (-1:
  * ours) and 2. Returns 0 or an errno. */
 int es_command_spawn(struct es_commands *s, struct es_worker *w, const int fds[3]);
+/* Ends the child's span. Call it while the worker still has its events. */
+void es_command_exited(const struct es_commands *s, struct es_worker *w, int wait_status);
 
 #endif

@@ -31,6 +31,7 @@ static int result(struct esdb_consumer *t, int rc, struct esdb_error *err) {
     if (rc < 0 && err && err->code == 0 && t->c.err.code != 0)
         *err = t->c.err;
     t->c.err = (struct esdb_error){0};
+    t->c.failure = rc < 0 ? rc : t->c.failure;
     return rc < 0 ? es_fail(err, rc, "%s", t->options.name) : rc;
 }
 
@@ -55,7 +56,11 @@ static int open_lanes(esdb *db, const struct esdb_consume_options *o, uint32_t l
 }
 
 int esdb_consumer_open(esdb *db, const struct esdb_consume_options *o, esdb_consumer **out, struct esdb_error *err) {
-    return open_lanes(db, o, ES_LANES, out, err);
+    int rc = open_lanes(db, o, ES_LANES, out, err);
+
+    if (rc == 0)
+        (*out)->c.is_served = true;
+    return rc;
 }
 
 int esdb_consumer_close(esdb_consumer *t, struct esdb_error *err) {

@@ -7,6 +7,8 @@
 #include <stdlib.h>
 
 #include "libcore/base/os.h"
+#include "libcore/base/pressure_level.h"
+#include "libcore/base/spans.h"
 #include "libcore/query/hidden.h"
 
 static void tell(const struct es_consumer *c, const char *name, const char *format, va_list args) {
@@ -89,7 +91,19 @@ int es_consumer_open_cursor(struct es_consumer *c, uint64_t from_position) {
     return rc;
 }
 
+/* A queue is never postponed: it would drop the events that wait. */
+static void mind_memory(struct es_consumer *c) {
+    if (c->cursor && !c->is_served)
+        c->postponed = esdb_memory_tend(c->db, c->queue ? UINT64_MAX : esdb_cursor_position(c->cursor), &c->memory_ms);
+}
+
 int es_consumer_next(struct es_consumer *c, struct esdb_event *e) {
+    if (c->postponed || c->memory_ms == 0)
+        mind_memory(c);
+    if (c->postponed) {
+        es_sleep_ms(ES_PRESSURE_NAP_MS);
+        return ESDB_PAUSED;
+    }
     return c->group ? es_group_next(c, e) : es_queue_next(c, e);
 }
 
@@ -171,6 +185,7 @@ int es_consumer_save(struct es_consumer *c, uint64_t position) {
 int es_consumer_save_when_due(struct es_consumer *c, uint64_t position, int *timeout_ms) {
     bool full, dropped = es_queue_dropped(c, &full);
 
+    mind_memory(c);
     if (!c->sub)
         return 0;
     if (c->group) {

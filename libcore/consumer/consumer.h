@@ -66,6 +66,12 @@ struct es_consumer {
     struct esdb_subscription_counts more; /* since the checkpoint */
     uint64_t *retries;                    /* positions of parked events that are being delivered again; owned */
     size_t retry_count;
+
+    struct esdb_span span; /* from opening to closing */
+    int failure;           /* what has ended it, for the span; 0: nothing */
+    bool is_served;        /* the program polls it in a loop that must not sleep, and minds memory pressure itself */
+    bool postponed;        /* it is far behind, and memory pressure is critical */
+    uint64_t memory_ms;    /* for esdb_memory_tend() */
 };
 
 static inline struct esdb_text es_consumer_name(const struct es_consumer *c) {

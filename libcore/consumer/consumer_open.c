@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "libcore/base/error.h"
+#include "libcore/base/spans.h"
 #include "libcore/consumer/consumer.h"
 #include "libcore/log/store.h"
 
@@ -158,7 +159,7 @@ static int begin(struct es_consumer *c) {
     return rc;
 }
 
-int es_consumer_open(struct es_consumer *c) {
+static int open_subscription(struct es_consumer *c) {
     struct esdb_subscription_info info;
     int rc = begin(c);
 
@@ -172,11 +173,22 @@ int es_consumer_open(struct es_consumer *c) {
     return es_consumer_open_cursor(c, info.position);
 }
 
+int es_consumer_open(struct es_consumer *c) {
+    int rc;
+
+    c->span =
+        (struct esdb_span){.op = "subscription", .store = c->db->path, .name = es_consumer_name(c), .detached = true};
+    esdb_span_start(&c->span);
+    rc = open_subscription(c);
+    return rc < 0 ? esdb_span_end(&c->span, rc, NULL) : rc;
+}
+
 void es_consumer_close(struct es_consumer *c) {
     es_group_close(c);
     es_queue_close(c);
     esdb_cursor_close(c->cursor);
     esdb_subscription_close(c->sub);
+    esdb_span_end(&c->span, c->failure, ESDB_FIELDS(ES_COUNT("events", c->settled), ES_COUNT("parked", c->parked)));
     free(c->selector);
     free(c->retries);
 }

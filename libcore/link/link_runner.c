@@ -9,6 +9,8 @@
 #include <stdlib.h>
 
 #include "libcore/base/os.h"
+#include "libcore/base/pressure_level.h"
+#include "libcore/base/spans.h"
 #include "libcore/link/link_copier.h"
 
 #define WAIT_MS 1000u        /* longest sleep */
@@ -26,6 +28,8 @@ struct slot {
     int64_t lease_version;         /* the newest checkpoint of another node, */
     uint64_t lease_since_ms;       /* and since when this process has seen it */
     uint64_t skips, tell_skips_ms; /* skipped events that were not reported yet, and when they may be */
+    bool postponed;                /* it is far behind, and memory pressure is critical */
+    uint64_t memory_ms;            /* for esdb_memory_tend() */
 };
 
 struct runner {
@@ -36,6 +40,7 @@ struct runner {
     size_t count;
     uint64_t node, lease_ms; /* 0: the store is not replicated */
     uint64_t copied;
+    uint64_t memory_ms; /* for esdb_memory_tend() */
 };
 
 __attribute__((format(printf, 2, 3))) static void tell(const struct runner *r, const char *format, ...) {
@@ -93,13 +98,24 @@ static int take(struct runner *r, struct slot *s, struct esdb_error *err) {
     return rc;
 }
 
+static bool is_postponed(struct runner *r, struct slot *s) {
+    return s->postponed = esdb_memory_tend(r->db, es_link_copier_position(s->copier), &s->memory_ms);
+}
+
 static int step(struct runner *r, struct slot *s, struct esdb_error *err) {
     const struct es_link_checkpoint *c = &s->link->checkpoint;
     uint64_t copies = c->next_copy, skips = c->next_skip;
+    struct esdb_span span = {.op = "link", .store = r->db->path, .name = es_link_text(s->name)};
+    uint64_t end;
+    if (esdb_telemetry_is_on() && esdb_end_position(r->db, &end, NULL) == 0 && es_link_copier_position(s->copier) < end)
+        esdb_span_start(&span); /* an idle link writes no lines */
     int rc = es_link_copier_step(s->copier, err);
     r->copied += c->next_copy - copies;
     s->skips += c->next_skip - skips;
-    return rc;
+    if (span.id == 0 && (rc < 0 || c->next_copy != copies || c->next_skip != skips))
+        esdb_span_start(&span);
+    return esdb_span_end(
+        &span, rc, ESDB_FIELDS(ES_COUNT("events", c->next_copy - copies), ES_COUNT("skipped", c->next_skip - skips)));
 }
 
 /* Names the link in an error. */
@@ -216,7 +232,7 @@ static void tend(struct runner *r, struct slot *s) {
         s->retry_ms = DORMANT;
         rc = take(r, s, &why);
     }
-    if (s->copier)
+    if (s->copier && !is_postponed(r, s))
         rc = step(r, s, &why);
     if (rc < 0) {
         postpone(r, s, rc, &why);
@@ -233,7 +249,7 @@ static int await_work(const struct runner *r, int wait_ms, struct esdb_error *er
     uint64_t now = es_monotonic_ms(), seen = esdb_cursor_position(r->watch.cursor);
     for (size_t i = 0; i < r->count; i++) {
         const struct slot *s = &r->slots[i];
-        if (s->copier && es_link_copier_position(s->copier) < seen)
+        if (s->copier && !s->postponed && es_link_copier_position(s->copier) < seen)
             return 0;
         if (!s->copier && s->retry_ms < now + (uint64_t)wait_ms)
             wait_ms = s->retry_ms > now ? (int)(s->retry_ms - now) : 0;
@@ -245,6 +261,7 @@ static int await_work(const struct runner *r, int wait_ms, struct esdb_error *er
 static int serve(struct runner *r, struct esdb_error *err) {
     int rc = 0, wait_ms;
     while (rc == 0 && go_on(r, &wait_ms)) {
+        esdb_memory_tend(r->db, UINT64_MAX, &r->memory_ms);
         rc = follow_definitions(r, err);
         for (size_t i = 0; rc == 0 && i < r->count; i++)
             tend(r, &r->slots[i]);
@@ -274,7 +291,10 @@ static int catch_up(struct runner *r, struct slot *s, struct esdb_error *err) {
     if (rc == 0 && !s->copier && r->o->name_count > 0)
         rc = es_fail(err, ESDB_EUNAVAILABLE, "the link is stopped");
     while (rc == 0 && s->copier && es_link_copier_position(s->copier) < end && go_on(r, &wait_ms))
-        rc = step(r, s, err);
+        if (is_postponed(r, s))
+            es_sleep_ms(ES_PRESSURE_NAP_MS);
+        else
+            rc = step(r, s, err);
     return rc;
 }
 

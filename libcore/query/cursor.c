@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "libcore/base/os.h"
+#include "libcore/base/spans.h"
 #include "libcore/filter/filter.h"
 #include "libcore/filter/jq_filter.h"
 #include "libcore/filter/stream_filter.h"
@@ -59,6 +60,8 @@ struct esdb_cursor {
     struct es_select select;
     uint64_t given_position; /* of the last event returned, if events are queued in select */
     struct esdb_explain explain;
+    struct esdb_span span; /* owns its stream */
+    int failure;           /* the last error, for the span */
 };
 
 void esdb_query_init(struct esdb_query *q) {
@@ -197,6 +200,24 @@ static int open_stored(struct esdb_cursor *c, const struct esdb_query *q, struct
     return rc == 0 ? begin(c, err) : rc;
 }
 
+/* The library reads its system streams all the time; such reads are left out. With ESDB_UPCAST, `stored` has the span. */
+static void start_span(struct esdb_cursor *c, const struct esdb_query *q) {
+    struct esdb_text first = q->stream_count > 0 ? q->streams[0] : (struct esdb_text){0};
+    if (!esdb_telemetry_is_on() || q->flags & ESDB_UPCAST ||
+        (q->stream_count == 1 && first.len > 0 && first.at[0] == '$'))
+        return;
+    char *stream = first.len > 0 ? strndup(first.at, first.len) : NULL;
+    c->span = (struct esdb_span){
+        .op = "read", .store = c->db->path, .stream = {stream, stream ? strlen(stream) : 0}, .detached = true};
+    esdb_span_start(&c->span);
+}
+
+static void end_span(struct esdb_cursor *c) {
+    esdb_span_end(&c->span, c->failure,
+                  ESDB_FIELDS(ES_COUNT("events", c->explain.events), ES_COUNT("examined", c->explain.events_read)));
+    free((char *)c->span.stream.at);
+}
+
 int esdb_cursor_open(esdb *db, const struct esdb_query *q, esdb_cursor **out, struct esdb_error *err) {
     struct esdb_cursor *c = calloc(1, sizeof *c);
     if (!c)
@@ -217,8 +238,10 @@ int esdb_cursor_open(esdb *db, const struct esdb_query *q, esdb_cursor **out, st
                               .step_max = q->step_max ? q->step_max : UINT64_MAX,
                               .explain = {.path = "", .key = "", .select = ""}};
     db->borrowers++;
+    start_span(c, q);
     int rc = q->flags & ESDB_UPCAST ? open_upcasting(c, q, err) : open_stored(c, q, err);
     if (rc < 0) {
+        c->failure = rc;
         esdb_cursor_close(c);
         return rc;
     }
@@ -230,6 +253,7 @@ void esdb_cursor_close(esdb_cursor *c) {
     if (!c)
         return;
     c->db->borrowers--;
+    end_span(c);
     esdb_cursor_close(c->stored);
     esdb_upcaster_close(c->upcaster);
     es_select_release(&c->select);
@@ -413,7 +437,7 @@ int esdb_cursor_next(esdb_cursor *c, struct esdb_event *out, struct esdb_error *
         rc = es_select_next(&c->select, waiting ? NULL : &first, next_candidate, c, out, err);
     }
     if (rc != 0)
-        return rc;
+        return rc < 0 ? (c->failure = rc) : rc;
     c->given_position = out->position;
     c->explain.events++;
     c->left--;

@@ -5,6 +5,7 @@
 
 #include "format/checksum.h"
 #include "libcore/base/error.h"
+#include "libcore/base/spans.h"
 
 #define CHUNK_SIZE (64u << 10)
 
@@ -232,9 +233,15 @@ int esdb_trace_open(esdb_lookup *l, const struct esdb_trace_query *q, esdb_trace
         return es_fail(err, -ENOMEM, "%s", esdb_path(l->db));
     t->lookup = l;
     t->event_max = q->event_max;
+    struct esdb_span span = {.op = "causation", .store = esdb_path(l->db)};
+    struct esdb_trace_info info = {0};
+    esdb_span_start(&span);
     int rc = gather(t, q, err);
     if (rc == 0 && (rc = es_trace_make(t)) < 0)
         es_fail(err, rc, "%s", esdb_path(l->db));
+    if (rc == 0)
+        esdb_trace_get_info(t, &info);
+    esdb_span_end(&span, rc, ESDB_FIELDS(ES_COUNT("events", info.events)));
     if (rc < 0) {
         esdb_trace_close(t);
         return rc;

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "libcore/base/error.h"
+#include "libcore/base/spans.h"
 #include "libcore/query/trace.h"
 
 /* Finds the first event with an id within a range, starting from one end. ESDB_END: none. */
@@ -107,13 +108,15 @@ static int finish(struct walk *w, struct esdb_chain *out, struct esdb_error *err
 int esdb_chain(esdb_lookup *l, struct esdb_text event_id, uint64_t event_max, struct esdb_chain *out,
                struct esdb_error *err) {
     struct walk w = {.lookup = l, .event_max = event_max};
+    struct esdb_span span = {.op = "causation", .store = esdb_path(l->db)};
+    esdb_span_start(&span);
     int rc = climb(&w, event_id, err);
     if (rc == 0)
         rc = finish(&w, out, err);
     es_buffer_release(&w.positions);
     es_buffer_release(&w.id);
     es_trace_set_release(&w.seen);
-    return rc;
+    return esdb_span_end(&span, rc, ESDB_FIELDS(ES_COUNT("events", rc == 0 ? out->count : 0)));
 }
 
 void esdb_chain_release(struct esdb_chain *c) {

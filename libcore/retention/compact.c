@@ -19,6 +19,8 @@
 #include "libcore/append/flat_combining.h"
 #include "libcore/append/roll.h"
 #include "libcore/base/os.h"
+#include "libcore/base/pressure_level.h"
+#include "libcore/base/spans.h"
 #include "libcore/index/copy_source.h"
 #include "libcore/index/point_read.h"
 #include "libcore/index/sealed_index.h"
@@ -452,6 +454,7 @@ static int each(struct compaction *c, const uint64_t *names, size_t count, struc
             bool changes = false, other_form = false;
             if (done[i])
                 continue;
+            es_pressure_wait();
             changes = names[i] == c->rolled && !c->forgets;
             if (!changes)
                 rc = segment_changes(c, names[i], &changes, &why);
@@ -560,9 +563,11 @@ static int compact_store(esdb *db, enum es_rewrite_form form, struct esdb_compac
     *out = (struct esdb_compaction){0};
     if (!(db->flags & ESDB_APPEND))
         return es_fail(err, ESDB_EUSAGE, "%s: was not opened for appending", db->path);
+    struct esdb_span span = {.op = "compact", .store = db->path};
+    esdb_span_start(&span);
     int rc = es_lock_compaction(db, err);
     if (rc < 0)
-        return rc;
+        return esdb_span_end(&span, rc, NULL);
     es_subs_restate(db);
     db->borrowers++;
     rc = compact_twice(&c, err);
@@ -572,7 +577,7 @@ static int compact_store(esdb *db, enum es_rewrite_form form, struct esdb_compac
     es_superseded_release(&c.superseded);
     es_copies_release(&c.copies);
     es_window_release(&c.window);
-    return rc;
+    return esdb_span_end(&span, rc, ESDB_FIELDS(ES_COUNT("segments", out->segments), ES_COUNT("events", out->events)));
 }
 
 int esdb_compact(esdb *db, struct esdb_compaction *out, struct esdb_error *err) {

@@ -8,6 +8,7 @@
 #include "format/bytes.h"
 #include "libcore/archive/archive.h"
 #include "libcore/base/os.h"
+#include "libcore/base/spans.h"
 #include "libcore/index/sealed_index.h"
 #include "libcore/index/segment_view.h"
 #include "libcore/index/stream_names.h"
@@ -429,6 +430,9 @@ int esdb_plan_apply(esdb *db, esdb_plan *p, struct esdb_error *err) {
     struct maker m = {.db = db, .r = &p->r, .plan = p, .by_policy = p->by_policy};
     struct es_truncation *t = calloc(count_of(p) + 1, sizeof *t);
     size_t count = 0;
+    uint64_t events = 0;
+    struct esdb_span span = {.op = "scavenge", .store = db->path};
+    esdb_span_start(&span);
     int rc = t ? 0 : es_fail(err, -ENOMEM, "%s", db->path);
     if (rc == 0 && p->by_policy)
         rc = es_policies(db, &m.policies, &m.policy_count, &m.for_logs, err);
@@ -460,10 +464,12 @@ int esdb_plan_apply(esdb *db, esdb_plan *p, struct esdb_error *err) {
     }
     if (rc == 0)
         show_passed(p, t);
+    for (size_t i = 0; rc == 0 && i < count_of(p); i++)
+        events += cuts_of(p)[i].before - cuts_of(p)[i].from;
     free(t);
     es_holds_release(&p->holds);
     p->holds = m.holds;
     m.holds = (struct es_holds){0};
     release(&m);
-    return rc;
+    return esdb_span_end(&span, rc, ESDB_FIELDS(ES_COUNT("events", events)));
 }

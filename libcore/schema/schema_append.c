@@ -4,8 +4,10 @@
  * conflict on "$schemas" unless the batch expects the version of that stream. So the batch is checked here, outside the
  * lock and never in the daemon, and a schema that changes meanwhile causes another check. A store without enforcement
  * never gets beyond the first attempt. */
+#include "format/limits.h"
 #include "libcore/append/append.h"
 #include "libcore/base/os.h"
+#include "libcore/base/spans.h"
 #include "libcore/schema/schema.h"
 
 void esdb_set_checking(esdb *db, bool all) {
@@ -27,7 +29,10 @@ static int load(esdb *db, bool behind, struct esdb_error *err) {
 
 /* The expectation vouches for this attempt only: the caller may add events to the batch and append it again. */
 static int append_checked(esdb *db, esdb_batch *b, unsigned flags, struct esdb_receipt *out, struct esdb_error *err) {
+    struct esdb_span span = {.op = "schema_check", .store = db->path};
+    esdb_span_start(&span);
     int rc = esdb_schemas_check_batch(db->schemas, b, db->checks_all, err);
+    esdb_span_end(&span, rc, ESDB_FIELDS(ES_COUNT("events", esdb_batch_count(b))));
     if (rc == 0)
         rc = esdb_batch_expect(b, ES_TEXT(ES_SCHEMAS_STREAM), db->schemas->version, err);
     if (rc < 0)
@@ -66,7 +71,7 @@ static int append_enforced(esdb *db, esdb_batch *b, unsigned flags, struct esdb_
     return rc;
 }
 
-int esdb_append(esdb *db, esdb_batch *b, unsigned flags, struct esdb_receipt *out, struct esdb_error *err) {
+static int append(esdb *db, esdb_batch *b, unsigned flags, struct esdb_receipt *out, struct esdb_error *err) {
     const struct es_batch_stream *schemas = es_batch_schemas(b);
     struct esdb_error why;
     if (schemas && schemas->events > 0) /* a change of schemas, or a copy of a whole store */
@@ -77,4 +82,25 @@ int esdb_append(esdb *db, esdb_batch *b, unsigned flags, struct esdb_receipt *ou
         *(err = &why) = (struct esdb_error){0};
     err->stream_id[0] = '\0';
     return append_enforced(db, b, flags, out, err);
+}
+
+int esdb_append(esdb *db, esdb_batch *b, unsigned flags, struct esdb_receipt *out, struct esdb_error *err) {
+    if (!esdb_telemetry_is_on())
+        return append(db, b, flags, out, err);
+    char stream[FMT_STREAM_NAME_MAX]; /* a copy: the names of the batch may move */
+    struct esdb_span span = {.op = "append", .store = db->path, .stream = {stream, 0}};
+    uint32_t count = esdb_batch_count(b);
+    size_t bytes = esdb_batch_size(b);
+    if (count > 0) {
+        struct esdb_text first = es_batch_name(b, es_batch_stream_at(b, es_batch_event_at(b, 0)->stream));
+        memcpy(stream, first.at, span.stream.len = first.len);
+    }
+    esdb_span_start(&span);
+    int rc = append(db, b, flags, out, err);
+    if (rc < 0)
+        return esdb_span_end(&span, rc, NULL);
+    return esdb_span_end(&span, 0,
+                         ESDB_FIELDS(ES_COUNT("events", out->existed ? 0 : count),
+                                     ES_COUNT("bytes", out->existed ? 0 : bytes),
+                                     ES_COUNT("position", out->last_position)));
 }

@@ -7,6 +7,7 @@
 #include "format/utf8.h"
 #include "libcore/base/json_put.h"
 #include "libcore/base/os.h"
+#include "libcore/base/spans.h"
 #include "libcore/log/store.h"
 #include "libcore/schema/schema.h"
 
@@ -152,6 +153,8 @@ static int attempt(esdb *db, struct change *c, bool *raced, struct esdb_error *e
 static int commit(esdb *db, struct change *c, struct esdb_error *err) {
     uint64_t deadline = es_monotonic_ms() + (uint64_t)db->lock_timeout_ms;
     struct esdb_error why = {0};
+    struct esdb_span span = {.op = "schema_change", .store = db->path, .name = c->def ? c->def->event_type : c->name};
+    esdb_span_start(&span);
     int rc = esdb_batch_open(&c->batch);
     for (bool raced = rc == 0; raced;) {
         raced = false;
@@ -164,6 +167,7 @@ static int commit(esdb *db, struct change *c, struct esdb_error *err) {
     }
     esdb_batch_close(c->batch);
     es_buffer_release(&c->data);
+    esdb_span_end(&span, rc, NULL);
     if (rc < 0 && err && err->code == 0)
         *err = why;
     return rc < 0 ? es_fail(err, rc, "changing schemas") : 0;

@@ -7,6 +7,7 @@
 #include "format/json_path.h"
 #include "format/utf8.h"
 #include "libcore/base/json_put.h"
+#include "libcore/base/spans.h"
 #include "libcore/query/one_event.h"
 #include "libcore/stream/copies.h"
 #include "libcore/stream/subscription.h"
@@ -94,13 +95,16 @@ int esdb_subscription_park(esdb_subscription *s, const struct esdb_parked *p, st
     char room[FMT_STREAM_NAME_MAX + 1];
     struct esdb_text stream = stream_of((struct esdb_text){s->name, s->name_len}, room);
     struct es_buffer data = {0};
+    struct esdb_span span = {
+        .op = "park", .store = esdb_path(s->db), .stream = p->stream_id, .name = {s->name, s->name_len}};
+    esdb_span_start(&span);
     int rc = encode(&data, p);
     if (rc < 0)
         es_fail(err, rc, "%s", s->name);
     else
         rc = append(s->db, stream, PARKED_TYPE, (struct esdb_text){(char *)data.at, data.len}, ESDB_ANY, err);
     es_buffer_release(&data);
-    return rc;
+    return esdb_span_end(&span, rc, ESDB_FIELDS(ES_COUNT("position", p->position), ES_COUNT("attempt", p->attempts)));
 }
 
 /* ---- what is parked ---- */

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "format/json.h"
+#include "libcore/base/spans.h"
 #include "libcore/stream/copies.h"
 #include "libcore/stream/snapshot_codec.h"
 
@@ -196,12 +197,15 @@ int es_snapshot_find(esdb *db, struct esdb_text stream, const struct esdb_snapsh
     struct es_snapshot_walk w;
     struct esdb_snapshot best = {0};
     bool zstd = false;
+    struct esdb_span span = {.op = "snapshot_load", .store = esdb_path(db), .stream = stream};
+    esdb_span_start(&span);
     int rc = es_snapshot_walk_init(&w, db, stream, q->as_of, err);
     if (rc == 0)
         rc = find(&w, q, accept, context, &best, &zstd, err);
     if (rc == 0 && best.memory && zstd && !q->no_state)
         rc = decompress(&w, &best, err);
     es_snapshot_walk_release(&w);
+    esdb_span_end(&span, rc, ESDB_FIELDS(ES_COUNT("found", best.memory != NULL), ES_COUNT("bytes", best.size)));
     if (rc == 0 && !best.memory)
         rc = ESDB_ENOTFOUND;
     if (rc == 0)

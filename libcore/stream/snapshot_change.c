@@ -8,6 +8,7 @@
 #include "format/checksum.h"
 #include "libcore/append/append.h"
 #include "libcore/base/os.h"
+#include "libcore/base/spans.h"
 #include "libcore/stream/snapshot.h"
 #include "libcore/stream/snapshot_codec.h"
 
@@ -173,8 +174,8 @@ int esdb_snapshot_save_of(esdb *db, struct esdb_text stream_id, const struct esd
     return es_snapshot_save(db, stream_id, s, end_position, end_position, out, err);
 }
 
-int es_snapshot_save(esdb *db, struct esdb_text stream_id, const struct esdb_new_snapshot *s, uint64_t as_of_end,
-                     uint64_t read_end, struct esdb_receipt *out, struct esdb_error *err) {
+static int encode_and_save(esdb *db, struct esdb_text stream_id, const struct esdb_new_snapshot *s, uint64_t as_of_end,
+                           uint64_t read_end, struct esdb_receipt *out, struct esdb_error *err) {
     struct es_stream_tombstones life, shown;
     struct known then = {0};
     struct es_buffer compressed = {0};
@@ -219,6 +220,14 @@ int es_snapshot_save(esdb *db, struct esdb_text stream_id, const struct esdb_new
     if (rc == 0 && out)
         *out = r;
     return rc;
+}
+
+int es_snapshot_save(esdb *db, struct esdb_text stream_id, const struct esdb_new_snapshot *s, uint64_t as_of_end,
+                     uint64_t read_end, struct esdb_receipt *out, struct esdb_error *err) {
+    struct esdb_span span = {.op = "snapshot_save", .store = db->path, .stream = stream_id};
+    esdb_span_start(&span);
+    int rc = encode_and_save(db, stream_id, s, as_of_end, read_end, out, err);
+    return esdb_span_end(&span, rc, ESDB_FIELDS(ES_COUNT("bytes", s->state.len)));
 }
 
 /* ---- deleting ---- */

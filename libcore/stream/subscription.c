@@ -10,6 +10,7 @@
 #include "format/utf8.h"
 #include "libcore/base/json_put.h"
 #include "libcore/base/os.h"
+#include "libcore/base/spans.h"
 #include "libcore/log/commit.h"
 #include "libcore/log/shared_head.h"
 #include "libcore/query/one_event.h"
@@ -389,8 +390,11 @@ int esdb_subscription_save(esdb_subscription *s, uint64_t position, const struct
     }
     if (rc < 0)
         return rc;
-    return es_sub_carry_out(
+    struct esdb_span span = {.op = "checkpoint", .store = esdb_path(s->db), .name = {s->name, s->name_len}};
+    esdb_span_start(&span);
+    rc = es_sub_carry_out(
         s, &(struct es_sub_change){.kind = ES_SUB_CHECKPOINT, .position = position, .more = more, .flags = flags}, err);
+    return esdb_span_end(&span, rc, ESDB_FIELDS(ES_COUNT("position", position)));
 }
 
 int esdb_subscription_drop(esdb_subscription *s, uint64_t position, const uint64_t *dropped, size_t count,

@@ -1,0 +1,305 @@
+/* The first lines of a process are written at once, so a short-lived tool needs no thread. Later ones are collected, and
+ * written by a timer thread or when the buffer is full: two system calls of their own would cost an append too much. */
+#include "libcore/base/os_telemetry.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <poll.h>
+#include <pthread.h>
+#include <signal.h>
+#include <stdatomic.h>
+#include <sys/socket.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#include "libcore/base/os.h"
+#include "libcore/esdb.h"
+
+#define DIRECT_LINES 64u
+#define TICK_MS 50u
+#define IDLE_TICKS 20u  /* without a line, after which the timer sleeps until the next one */
+#define REOPEN_MS 1000u /* follows a rotated file or a restarted collector */
+#define TIMER_STACK (256u << 10)
+
+enum target { TO_FILE, TO_SOCKET, TO_STDERR };
+enum transport { BY_FILE, BY_PIPE, BY_STREAM, BY_DATAGRAM };
+
+static struct {
+    enum target target;
+    char path[PATH_MAX]; /* absolute for a file: the process may change its directory */
+    bool is_open;
+    int fd;
+    enum transport transport;
+    dev_t device; /* of fd: a program that closes all descriptors may get the same number for another file */
+    ino_t inode;
+    uint64_t opened_ms; /* of the last attempt */
+    bool torn;          /* the beginning of the first buffered line was written */
+    uint64_t lines;
+    _Atomic uint64_t dropped;
+    bool has_timer, timer_sleeps, finished;
+    pthread_t timer;
+    size_t len;
+    char buffer[64 << 10];
+} out;
+static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+static pthread_cond_t wake = PTHREAD_COND_INITIALIZER;
+
+/* ---- opening ---- */
+
+static int connect_as(int type) {
+    struct sockaddr_un a = {.sun_family = AF_UNIX};
+    size_t len = strlen(out.path);
+    if (len >= sizeof a.sun_path)
+        return -ENAMETOOLONG;
+    memcpy(a.sun_path, out.path, len);
+    int fd = socket(AF_UNIX, type | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    if (fd >= 0 && connect(fd, (struct sockaddr *)&a, sizeof a) == 0)
+        return fd;
+    int rc = -errno;
+    if (fd >= 0)
+        close(fd);
+    return rc;
+}
+
+static int open_file(const char *path, int flags) {
+    int fd = open(path, flags | O_WRONLY | O_APPEND | O_NONBLOCK | O_NOCTTY | O_CLOEXEC, 0666);
+    return fd < 0 ? -errno : fd;
+}
+
+/* A pipe or terminal is opened again, because O_NONBLOCK must not affect its other users. */
+static int open_stderr(void) {
+    struct stat st;
+    if (fcntl(STDERR_FILENO, F_GETFD) != 0 || fstat(STDERR_FILENO, &st) != 0)
+        return -EBADF; /* it was closed; with close-on-exec, it may be a file of a store by now */
+    int fd = S_ISFIFO(st.st_mode) || S_ISCHR(st.st_mode) ? open_file("/proc/self/fd/2", 0) : -1;
+    if (fd < 0 && (fd = fcntl(STDERR_FILENO, F_DUPFD_CLOEXEC, 3)) < 0)
+        return -errno;
+    return fd;
+}
+
+static int open_target(void) {
+    if (out.target != TO_SOCKET)
+        return out.target == TO_FILE ? open_file(out.path, O_CREAT) : open_stderr();
+    int fd = connect_as(SOCK_STREAM);
+    return fd == -EPROTOTYPE ? connect_as(SOCK_DGRAM) : fd;
+}
+
+static enum transport transport_of(int fd, const struct stat *st) {
+    int type;
+    if (!S_ISSOCK(st->st_mode))
+        return S_ISREG(st->st_mode) ? BY_FILE : BY_PIPE;
+    return getsockopt(fd, SOL_SOCKET, SO_TYPE, &type, &(socklen_t){sizeof type}) == 0 && type == SOCK_STREAM
+               ? BY_STREAM
+               : BY_DATAGRAM;
+}
+
+static size_t first_line(const char *at, size_t len) {
+    return (size_t)((const char *)memchr(at, '\n', len) - at) + 1;
+}
+
+static void consume(size_t len) {
+    out.torn = out.buffer[len - 1] != '\n';
+    memmove(out.buffer, out.buffer + len, out.len -= len);
+}
+
+/* Keeps the old descriptor if there is no new one. */
+static int reopen(void) {
+    struct stat st;
+    int fd = open_target();
+    out.opened_ms = es_monotonic_ms();
+    if (fd < 0)
+        return fd;
+    if (fstat(fd, &st) != 0) {
+        close(fd);
+        return -EIO;
+    }
+    if (out.is_open)
+        close(out.fd);
+    if (out.torn && (st.st_dev != out.device || st.st_ino != out.inode)) {
+        consume(first_line(out.buffer, out.len));
+        out.dropped++;
+    }
+    out.is_open = true;
+    out.fd = fd;
+    out.transport = transport_of(fd, &st);
+    out.device = st.st_dev;
+    out.inode = st.st_ino;
+    return 0;
+}
+
+static bool is_ready(void) {
+    struct stat st;
+    if (out.is_open && (fstat(out.fd, &st) != 0 || st.st_dev != out.device || st.st_ino != out.inode))
+        out.is_open = false;
+    bool may_rotate = out.target == TO_FILE && out.transport == BY_FILE;
+    if ((!out.is_open || may_rotate) && es_monotonic_ms() - out.opened_ms >= REOPEN_MS)
+        reopen();
+    return out.is_open;
+}
+
+/* ---- writing ---- */
+
+/* write(2) without the signals for a closed pipe and for the file size limit. */
+static ssize_t write_quietly(const char *at, size_t len) {
+    sigset_t fatal, before;
+    sigemptyset(&fatal);
+    sigaddset(&fatal, SIGPIPE);
+    sigaddset(&fatal, SIGXFSZ);
+    pthread_sigmask(SIG_BLOCK, &fatal, &before);
+    ssize_t n = write(out.fd, at, len);
+    if (n < 0)
+        n = -errno;
+    if (n == -EPIPE || n == -EFBIG)
+        sigtimedwait(&fatal, NULL, &(struct timespec){0});
+    pthread_sigmask(SIG_SETMASK, &before, NULL);
+    return n;
+}
+
+/* Writes the first of these lines, or several. Returns the number of bytes, or -errno. */
+static ssize_t write_some(const char *at, size_t len) {
+    if (out.transport == BY_FILE)
+        return write_quietly(at, len);
+    if (out.transport == BY_PIPE) {
+        if (len > ES_TELEMETRY_LINE_MAX)
+            len = (size_t)((const char *)memrchr(at, '\n', ES_TELEMETRY_LINE_MAX) - at) + 1;
+        return poll(&(struct pollfd){out.fd, POLLOUT, 0}, 1, 0) == 1 ? write_quietly(at, len) : -EAGAIN;
+    }
+    ssize_t n = send(out.fd, at, out.transport == BY_DATAGRAM ? first_line(at, len) : len, MSG_DONTWAIT | MSG_NOSIGNAL);
+    return n < 0 ? -errno : n;
+}
+
+static void flush(void) {
+    size_t done = 0;
+    ssize_t n = 0;
+    if (out.len == 0 || !is_ready())
+        return;
+    while (done < out.len && (n = write_some(out.buffer + done, out.len - done)) > 0)
+        done += (size_t)n;
+    if (done > 0)
+        consume(done);
+    if (n < 0 && n != -EAGAIN && out.target == TO_SOCKET) {
+        close(out.fd);
+        out.is_open = false;
+    }
+}
+
+static void *tick(void *unused) {
+    (void)unused;
+    pthread_mutex_lock(&lock);
+    for (unsigned idle = 0; !out.finished;) {
+        uint64_t due_ms = es_monotonic_ms() + TICK_MS;
+        struct timespec due = {(time_t)(due_ms / 1000), (long)(due_ms % 1000) * 1000000};
+        out.timer_sleeps = idle >= IDLE_TICKS;
+        if (out.timer_sleeps)
+            pthread_cond_wait(&wake, &lock);
+        else
+            pthread_cond_clockwait(&wake, &lock, CLOCK_MONOTONIC, &due);
+        idle = out.len > 0 ? 0 : idle + 1;
+        flush();
+    }
+    pthread_mutex_unlock(&lock);
+    return NULL;
+}
+
+static bool start_timer(void) {
+    pthread_attr_t attributes;
+    sigset_t all, before;
+    sigfillset(&all); /* the program's signals are not for this thread */
+    pthread_sigmask(SIG_SETMASK, &all, &before);
+    pthread_attr_init(&attributes);
+    pthread_attr_setstacksize(&attributes, TIMER_STACK);
+    int rc = pthread_create(&out.timer, &attributes, tick, NULL);
+    pthread_attr_destroy(&attributes);
+    pthread_sigmask(SIG_SETMASK, &before, NULL);
+    return rc == 0;
+}
+
+void es_telemetry_write(const char *line, size_t len) {
+    pthread_mutex_lock(&lock);
+    if (len <= sizeof out.buffer - out.len) {
+        memcpy(out.buffer + out.len, line, len);
+        out.len += len;
+    } else {
+        out.dropped++;
+    }
+    bool is_filled = out.len >= sizeof out.buffer / 2 && out.len - len < sizeof out.buffer / 2;
+    if (!out.has_timer || is_filled)
+        flush();
+    if (!out.has_timer && !out.finished && (++out.lines >= DIRECT_LINES || out.len > 0))
+        out.has_timer = start_timer();
+    if (out.timer_sleeps)
+        pthread_cond_signal(&wake);
+    pthread_mutex_unlock(&lock);
+}
+
+uint64_t es_telemetry_dropped(void) {
+    return atomic_load_explicit(&out.dropped, memory_order_relaxed);
+}
+
+/* ---- the life of the process ---- */
+
+/* A signal handler that ends the process may have interrupted the holder of the lock. */
+static bool lock_briefly(void) {
+    struct timespec due;
+    clock_gettime(CLOCK_REALTIME, &due);
+    due.tv_sec++;
+    return pthread_mutex_timedlock(&lock, &due) == 0;
+}
+
+void esdb_telemetry_flush(void) {
+    if (!lock_briefly())
+        return;
+    flush();
+    pthread_mutex_unlock(&lock);
+}
+
+void es_telemetry_finish(void) {
+    if (!lock_briefly())
+        return;
+    bool had_timer = out.has_timer;
+    flush();
+    out.finished = true;
+    out.has_timer = false;
+    pthread_cond_signal(&wake);
+    pthread_mutex_unlock(&lock);
+    if (had_timer)
+        pthread_join(out.timer, NULL);
+}
+
+static void before_fork(void) {
+    pthread_mutex_lock(&lock);
+}
+
+static void in_parent(void) {
+    pthread_mutex_unlock(&lock);
+}
+
+/* The buffered lines and the timer remain the parent's, and so does a connection, in which lines could mix. */
+static void in_child(void) {
+    if (out.is_open && out.target == TO_SOCKET) {
+        close(out.fd);
+        out.is_open = false;
+        out.opened_ms = 0;
+    }
+    out.len = out.lines = out.dropped = 0;
+    out.torn = out.has_timer = out.timer_sleeps = false;
+    pthread_cond_init(&wake, NULL);
+    pthread_mutex_unlock(&lock);
+}
+
+int es_telemetry_open(const char *destination) {
+    out.target = strncmp(destination, "unix:", 5) == 0                            ? TO_SOCKET
+                 : strcmp(destination, "1") == 0 || strcmp(destination, "2") == 0 ? TO_STDERR
+                                                                                  : TO_FILE;
+    const char *path = out.target == TO_SOCKET ? destination + 5 : destination;
+    bool is_relative = out.target == TO_FILE && path[0] != '/' && getcwd(out.path, sizeof out.path);
+    size_t len = is_relative ? strlen(out.path) : 0;
+    int n = snprintf(out.path + len, sizeof out.path - len, "%s%s", is_relative ? "/" : "", path);
+    pthread_atfork(before_fork, in_parent, in_child);
+    if (n < 0 || (size_t)n >= sizeof out.path - len) {
+        out.path[0] = '\0';
+        return -ENAMETOOLONG;
+    }
+    return reopen();
+}

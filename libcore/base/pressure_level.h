@@ -1,0 +1,21 @@
+/* pressure_level.h: the decisions of esdb/pressure.h, without measuring. */
+#ifndef ES_PRESSURE_LEVEL_H
+#define ES_PRESSURE_LEVEL_H
+
+#include "libcore/esdb.h"
+
+#define ES_PRESSURE_LOOK_MS 1000u /* between two measurements */
+#define ES_PRESSURE_NAP_MS 100    /* of work that waits, before it asks again */
+
+/* Returns the level for a measurement, given the level before it. */
+enum esdb_memory_level es_pressure_level(const struct esdb_memory_settings *s, const struct esdb_memory *m,
+                                         enum esdb_memory_level before);
+
+/* Returns whether work waits when the level has been critical for that long. It gets a turn now and then: a store that is
+ * always critical must still deliver its events and erase what it has to. */
+bool es_pressure_defers(const struct esdb_memory_settings *s, uint64_t critical_ms);
+
+/* Sleeps while esdb_memory_defers(), after a notice. */
+void es_pressure_wait(void);
+
+#endif
