@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "libcore/base/os.h"
+#include "libcore/base/pressure_level.h"
 #include "libcore/log/segment.h"
 #include "libcore/log/shared_head.h"
 #include "libcore/replica/replica.h"
@@ -35,6 +36,10 @@ static const char *scrub_segment(struct es_segment *seg, struct scrub *s, struct
         looked = w->offset;
         forgotten = es_segment_forget(seg, forgotten, w->offset);
         slow_down(s->began_ms, s->bytes, s->rate);
+        while (!*s->stop && esdb_memory_defers()) {
+            es_sleep_ms(ES_PRESSURE_NAP_MS);
+            s->began_ms += ES_PRESSURE_NAP_MS;
+        }
         if (*s->stop)
             return NULL;
     }
