@@ -196,6 +196,7 @@ struct cmd_out {
     size_t len, room;
     size_t full; /* write out at this size; small at first, so that few pages are ever touched */
     void (*before_flush)(struct cmd_out *out); /* adds output that was held back; NULL: none */
+    void (*sink)(const char *at, size_t len);  /* takes the output instead of the descriptor; NULL: none */
 };
 
 /* stdout, the only one that tools need. Opened at first use, flushed and closed by cmd_finish(). */

@@ -7,6 +7,8 @@
     X(cmd_http_read_routes)         \
     X(cmd_http_subscription_routes) \
     X(cmd_http_tool_routes)         \
+    X(cmd_http_page_routes)         \
+    X(cmd_http_ds_routes)           \
     X(cmd_http_service_routes)
 
 #define DECLARE(table) extern const struct http_route table[];

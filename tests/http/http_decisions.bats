@@ -1,4 +1,5 @@
 #!/usr/bin/env bats
+# shellcheck disable=SC2034 # TOKEN is used by lib/http
 # esdb-httpd: conditions, links and schemas.
 load ../lib/load
 load ../lib/http
