@@ -24,9 +24,12 @@ int es_find_helper(const char *name, const char *whose, char *path, size_t room,
         if (n > 0 && (size_t)n < room && es_can_execute(path))
             return 0;
     }
-    int n = snprintf(path, room, "%s/%s", ESDB_LIBEXECDIR, name);
-    if (n > 0 && (size_t)n < room && es_can_execute(path))
-        return 0;
+    static const char *const installed[] = {ESDB_LIBEXECDIR, "/usr/libexec/esdb"};
+    for (size_t i = 0; i < sizeof installed / sizeof *installed; i++) {
+        int n = snprintf(path, room, "%s/%s", installed[i], name);
+        if (n > 0 && (size_t)n < room && es_can_execute(path))
+            return 0;
+    }
     return es_fail(err, ESDB_EUSAGE,
                    "%s the helper %s, which is neither in ../libexec/esdb relative to this program nor in %s "
                    "(set $ESDB_LIBEXEC to its directory)",
