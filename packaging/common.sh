@@ -1,0 +1,66 @@
+# shellcheck shell=bash
+# What the scripts of this directory share. They are called by the Makefile, which exports the variables.
+set -euo pipefail
+: "${BUILD:?}" "${VERSION:?}" "${OUT:?}"
+export LC_ALL=C TZ=UTC
+umask 022
+
+die() {
+    printf '%s: %s\n' "$0" "$*" >&2
+    exit 1
+}
+
+# All files get the time of the last commit. An unpacked source archive has it as the time of its files.
+if [ -z "${SOURCE_DATE_EPOCH:-}" ]; then
+    if [ -e .git ]; then SOURCE_DATE_EPOCH=$(git log -1 --format=%ct); else SOURCE_DATE_EPOCH=$(stat -c %Y LICENSE); fi
+fi
+export SOURCE_DATE_EPOCH
+
+# Results are made in $work and renamed into $OUT, so a failed run leaves no partial file.
+mkdir -p "$OUT"
+work=$(mktemp -d "$(realpath "$OUT")/.work.XXXXXX")
+trap 'rm -rf "$work"' EXIT
+
+publish() {
+    local file
+    for file in "$@"; do
+        mv -f "$file" "$OUT/"
+        printf '%s\n' "$OUT/${file##*/}"
+    done
+}
+
+# Writes a tar archive that does not depend on who makes it, or when.
+pack() {
+    tar --create --format=gnu --sort=name --mtime="@$SOURCE_DATE_EPOCH" --owner=0 --group=0 --numeric-owner "$@"
+}
+
+# binutils NAME ARGUMENT...: runs that program for the target architecture.
+binutils() {
+    "${CROSS:+$CROSS-}$1" "${@:2}"
+}
+
+# The names of the shared libraries that a file needs. ldd would not work for another architecture.
+needed_libraries() {
+    binutils readelf -d "$1" | sed -n 's/.*(NEEDED).*\[\(.*\)\]/\1/p'
+}
+
+# The file names of the archives that are linked into the programs.
+static_archives() {
+    # shellcheck disable=SC2086 # a list of names
+    printf 'lib%s.a\n' $LINKED_LIBS
+}
+
+# Reads names of files in the target architecture's library directory; prints the Debian packages that contain them.
+owners() {
+    sed "s|^|*/$($CC -print-multiarch)/|" | { xargs -r -d '\n' dpkg-query --search 2>/dev/null || true; } |
+        sed 's/: .*//' | sort -u
+}
+
+# copy_licences DIRECTORY PACKAGE...: whoever distributes a library has to distribute its licence.
+copy_licences() {
+    local package
+    for package in "${@:2}"; do
+        package=${package%:*}
+        [ ! -e "/usr/share/doc/$package/copyright" ] || install -D -m 644 "/usr/share/doc/$package/copyright" "$1/$package"
+    done
+}
