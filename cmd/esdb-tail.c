@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include "cmd/common/link_option.h"
+#include "cmd/common/memory_settings.h"
 #include "cmd/tail/tail.h"
 
 enum {
@@ -266,6 +267,7 @@ int main(int argc, char **argv) {
     cmd_print_begin();
     if ((status = cmd_open_store(t.name ? ESDB_APPEND : ESDB_READ, &db)) != 0)
         return cmd_finish(status);
+    cmd_watch_memory();
     cmd_catch_signals();
     if (t.command.mode == ES_COMMAND_NONE)
         cmd_watch_stdout();

@@ -62,6 +62,8 @@ void cmd_begin(const struct cmd_tool *tool, struct cmd_args *args, int argc, cha
     sigaction(SIGBUS, &bus, NULL);
     sigaction(SIGXFSZ, &ignore, NULL);
     esdb_on_notice(on_notice, NULL);
+    if (strcmp(tool->name, "esdb") != 0) /* it only executes another tool */
+        esdb_telemetry_main();
     cmd_begin_action(tool, args, argc, argv);
 }
 

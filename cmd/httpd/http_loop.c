@@ -106,6 +106,7 @@ static void run(void) {
         if (now >= tick_ms) {
             cmd_http_close_idle(now);
             cmd_http_check_stores();
+            esdb_memory_level(NULL); /* notices a change while there are no requests */
             tick_ms = now + TICK_MS;
         }
         if (stop_ms != 0 && now >= stop_ms)

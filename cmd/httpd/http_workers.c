@@ -34,6 +34,7 @@ struct http_worker {
     struct http_handle *handles[HTTP_STORES_MAX];
     bool (*chore)(bool is_last);
     uint64_t chore_ms;
+    uint64_t memory_ms; /* when to look at memory pressure again */
 };
 
 struct http_pool {
@@ -245,6 +246,16 @@ static int take(struct http_worker *w, struct queue *jobs) {
     return count;
 }
 
+/* Shrinks the caches of this worker's handles under memory pressure. */
+static void mind_memory(void) {
+    if (cmd_now_ms() < self->memory_ms)
+        return;
+    self->memory_ms = cmd_now_ms() + 1000;
+    for (size_t i = 0; esdb_memory_level(NULL) != ESDB_MEMORY_NORMAL && i < HTTP_STORES_MAX; i++)
+        if (self->handles[i])
+            esdb_shrink(self->handles[i]->db);
+}
+
 static void *work(void *context) {
     self = context;
     for (;;) {
@@ -260,6 +271,7 @@ static void *work(void *context) {
                 run_step(x);
         if (count > 0)
             give_back(&jobs);
+        mind_memory();
         if (self->chore && cmd_now_ms() >= self->chore_ms) {
             self->chore = self->chore(false) ? self->chore : NULL;
             self->chore_ms = cmd_now_ms() + CHORE_MS;

@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <time.h>
 
+#include "cmd/httpd/http_memory.h"
 #include "cmd/httpd/route_read.h"
 
 #define HEARTBEAT_S 10
@@ -304,6 +305,6 @@ void cmd_http_follow(struct http_request *r) {
 
     r->release = release;
     f->is_sse = strcmp(r->type, HTTP_EVENT_STREAM) == 0;
-    if (parse(r, f))
+    if (parse(r, f) && cmd_http_admit_follower(r))
         cmd_http_work(r, find_start);
 }

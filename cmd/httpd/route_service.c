@@ -89,6 +89,7 @@ static void release_metrics(struct http_request *r) {
 static void metrics(struct http_request *r) {
     struct http_buffer *b = r->state = cmd_alloc(sizeof *b);
     const struct http_counts *c = &cmd_http_counts;
+    struct esdb_memory memory;
 
     r->release = release_metrics;
     put_head(b, "http_responses_total", "Responses by class of status.");
@@ -100,6 +101,9 @@ static void metrics(struct http_request *r) {
     put_metric(b, "http_appends_total", "Frames appended.", c->appends);
     put_metric(b, "http_appended_events_total", "Events appended.", c->events);
     put_metric(b, "http_commits_total", "Groups of appends that shared a sync.", c->syncs);
+    put_metric(b, "memory_pressure_level", "Memory pressure: 0 normal, 1 elevated, 2 critical.",
+               esdb_memory_level(&memory));
+    put_metric(b, "memory_pressure_changes_total", "Changes of that level.", memory.changes);
     cmd_http_work(r, measure_store);
 }
 

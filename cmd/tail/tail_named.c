@@ -1,5 +1,6 @@
 /* tail_named.c: esdb-tail --name: a durable subscription. The checkpoint advances after the lines before it were
  * written out. */
+#include <errno.h>
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
@@ -16,6 +17,8 @@
 int cmd_named_status(struct named *n, int rc) {
     int status = rc == NOT_WRITTEN ? 1 : rc < 0 ? cmd_report(rc, &n->p.c.err) : 0;
 
+    if (rc < 0)
+        n->p.c.failure = rc == NOT_WRITTEN ? -EIO : rc;
     n->p.c.err = (struct esdb_error){0};
     return status;
 }
