@@ -160,12 +160,15 @@ static void find_fullest(void *context, const char *directory, const struct vers
     f->has_stall = f->has_stall || read_stall(directory, "memory.pressure", f->memory);
 }
 
-static void read_machine(const char *root, struct esdb_memory *m) {
+/* The machine's stalls include those of other groups at their own limits, so they count only if its memory is scarce. */
+static void read_machine(const char *root, bool with_stall, struct esdb_memory *m) {
     char text[TEXT_ROOM];
     if (!read_text(root, "proc/meminfo", text) || !after(text, "MemAvailable:"))
         return;
     uint64_t total = number_after(text, "MemTotal:") << 10, available = number_after(text, "MemAvailable:") << 10;
     keep_fuller(m, "system", minus(total, available), total);
+    if (with_stall && available < total / 2)
+        read_stall(root, "proc/pressure/memory", m);
 }
 
 bool es_pressure_read_below(const char *root, const char *cgroup, struct esdb_memory *out) {
@@ -178,9 +181,7 @@ bool es_pressure_read_below(const char *root, const char *cgroup, struct esdb_me
     }
     struct fullest f = {.memory = out};
     each_group(root, find_fullest, &f);
-    if (!f.has_stall)
-        read_stall(root, "proc/pressure/memory", out);
-    read_machine(root, out);
+    read_machine(root, !f.has_stall, out);
     return true;
 }
 
