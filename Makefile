@@ -44,7 +44,7 @@ LIBS_esdb-tar := archive
 LIBS_fuzz_json := jq
 LIBS_test_predicate_jq := jq
 # libuv's archive has two names, by its version.
-LIBS_replicate := raft $(if $(findstring /,$(shell $(CC) -print-file-name=libuv_a.a 2>/dev/null)),uv_a,uv)
+LIBS_replicate := raft $(if $(findstring /,$(shell $(if $(CROSS),$(CROSS)-gcc,$(CC)) -print-file-name=libuv_a.a 2>/dev/null)),uv_a,uv)
 DYNAMIC_TOOLS := esdb-raftd esdb-httpd
 # Linked dynamically, so that security updates of TLS reach a server without a rebuild.
 SHARED_LIBS_esdb-httpd := microhttpd
@@ -57,8 +57,9 @@ REPLICATED := esdb-raftd $(patsubst tests/unit/%.c,%,$(shell grep -l '^\#include
 SANITIZE ?=
 COVERAGE ?=
 STATIC ?= 1
+CROSS ?=
 comma := ,
-VARIANT := $(if $(SANITIZE),-san-$(subst $(comma),-,$(SANITIZE)))$(if $(COVERAGE),-cov)$(if $(filter 0,$(STATIC)),-dyn)
+VARIANT := $(CROSS:%=-%)$(if $(SANITIZE),-san-$(subst $(comma),-,$(SANITIZE)))$(if $(COVERAGE),-cov)$(if $(filter 0,$(STATIC)),-dyn)
 BUILD := build$(VARIANT)
 # STATIC=0 changes only the linking, so it shares its objects.
 COMPILED := $(BUILD:%-dyn=%)
@@ -67,6 +68,15 @@ ifeq ($(origin CC),default)
 CC := gcc
 endif
 AR ?= ar
+ifneq ($(CROSS),)
+CC := $(CROSS)-gcc
+AR := $(CROSS)-ar
+endif
+PKG_CONFIG := $(CROSS:%=%-)pkg-config
+MACHINE := $(or $(CROSS),$(shell $(CC) -dumpmachine 2>/dev/null))
+ifneq ($(filter arm armv% i%86 mips mipsel powerpc powerpc64 s390x sparc64,$(firstword $(subst -, ,$(MACHINE)))),)
+$(error esdb is 64-bit only, and little-endian: it cannot be built for $(MACHINE). For ARM, use a 64-bit system and CROSS=aarch64-linux-gnu)
+endif
 # Sanitized builds take half the time with -O1 and line tables only, which is all that their reports need.
 OPT := $(if $(COVERAGE),-O0 -g,$(if $(SANITIZE),-O1 -g1,-O2 -g))
 WARN := -Wall -Wextra -Wshadow -Wstrict-prototypes -Wmissing-prototypes -Wvla -Werror
@@ -166,8 +176,8 @@ $(CMD_LIB): $(CMD_OBJ)
 # libraft 0.15 acknowledges commits that one node holds, and commits entries of old terms by counting.
 .PHONY: raft-version
 raft-version:
-	@pkg-config --atleast-version=0.22 raft 2>/dev/null || { \
-	    echo "esdb-raftd needs libraft 0.22 or newer (here: $$(pkg-config --modversion raft 2>/dev/null || echo none)):" >&2; \
+	@$(PKG_CONFIG) --atleast-version=0.22 raft 2>/dev/null || { \
+	    echo "esdb-raftd needs libraft 0.22 or newer (here: $$($(PKG_CONFIG) --modversion raft 2>/dev/null || echo none)):" >&2; \
 	    echo "0.15 acknowledges commits that one node holds and commits entries of old terms by counting, and so loses events." >&2; \
 	    echo "'make deps-build' installs a newer one." >&2; exit 1; }
 $(call obj,$(REPLICATE_SRC)): | raft-version
@@ -196,6 +206,15 @@ $(TOOLS): $(BUILD)/bin/%: $(COMPILED)/obj/cmd/%.o $(CMD_LIB) $(STATIC_LIB)
 	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) $(if $(filter $*,$(DYNAMIC_TOOLS)),-pie,$(LINK_TOOL)) -o $@ \
 	    $(filter %.o,$^) $(CMD_LIB) $(call replicate_libs,$*) $(STATIC_LIB) $(call static_libs,$(LIBS_lib) $(LIBS_$*)) \
 	    $(addprefix -l,$(SHARED_LIBS_$*))
+
+# All static tools as one program, for the container images.
+STATIC_TOOLS := $(filter-out $(DYNAMIC_TOOLS),$(notdir $(TOOLS)))
+TOOL_LIBS := $(LIBS_lib) $(sort $(foreach tool,$(STATIC_TOOLS),$(LIBS_$(tool))))
+MULTICALL := $(BUILD)/multicall/esdb
+$(MULTICALL): $(STATIC_TOOLS:%=$(COMPILED)/obj/cmd/%.o) $(CMD_LIB) $(STATIC_LIB) packaging/multicall.c
+	$(call say,LD,$@)
+	$(Q)packaging/link-multicall $@ '$(filter %.o,$^)' '$(CC)' $(CPPFLAGS_ALL) $(CFLAGS_ALL) $(LDFLAGS_ALL) -static-pie \
+	    $(CMD_LIB) $(STATIC_LIB) $(call static_libs,$(TOOL_LIBS))
 
 # Locked in with a limit on memory, which no sanitizer and no coverage counter survives: built plainly in every variant.
 LIBEXEC_FLAGS = $(filter-out -fsanitize% -fno-sanitize% --coverage,$(CFLAGS_ALL))
@@ -243,7 +262,7 @@ $(BUILD)/esdb.pc: esdb.pc.in $(COMPILED)/flags Makefile
 
 # ---- things to do ---------------------------------------------------------------------------------------------------
 
-export BUILD VERSION SOVERSION SANITIZE COVERAGE CC
+export BUILD VERSION SOVERSION SANITIZE COVERAGE CC CROSS
 export TOOLS := $(TOOLS)
 export LIBEXECS := $(LIBEXECS)
 
@@ -251,9 +270,9 @@ SUBJOBS := -j$(shell nproc 2>/dev/null || echo 2)
 # A run of make inside make that may use all cores even when the outer one does not.
 SUBMAKE = $(MAKE) $(if $(filter -j%,$(MAKEFLAGS)),,$(SUBJOBS))
 
-DEPS := deps-build deps-test deps-interop deps-lint deps-bench deps-bench-cluster deps-torture deps-fuzz deps-coverage
+DEPS := deps-build deps-test deps-interop deps-lint deps-bench deps-bench-cluster deps-torture deps-fuzz deps-coverage deps-deb deps-packages deps-cross
 .PHONY: demo demo-cluster check interop lint bench bench-peers bench-growth bench-http bench-links bench-decisions bench-cluster torture fuzz coverage fresh-machine format
-.PHONY: install uninstall clean help $(DEPS)
+.PHONY: deb dist image image-full check-packages check-cross install uninstall clean help $(DEPS)
 
 # Tests, benchmarks and demonstrations never read the configuration of the machine or of its user.
 ISOLATED := demo demo-cluster check interop lint torture coverage bench $(addprefix bench-,peers growth http links decisions cluster)
@@ -314,6 +333,29 @@ coverage: deps-build deps-test deps-coverage
 format: deps-lint
 	@scripts/lint --fix-format
 
+# Packages go to $(OUT).
+OUT := $(BUILD)/packages
+PACKAGING = OUT='$(OUT)' MULTICALL=$(MULTICALL) STATIC_TOOLS='$(STATIC_TOOLS)' LINKED_LIBS='c $(TOOL_LIBS) $(LIBS_replicate)'
+dist:
+	@$(PACKAGING) packaging/dist
+
+deb: deps-build deps-deb
+	+@$(SUBMAKE) all
+	@$(PACKAGING) packaging/deb
+
+image image-full: deps-build
+	+@$(SUBMAKE) all $(MULTICALL)
+	@$(PACKAGING) packaging/image $(@:image%=esdb%)
+
+# lintian on the Debian packages; the images in a container runtime.
+check-packages: deps-packages deb image image-full
+	@OUT='$(OUT)' tests/packages/inspect
+
+# Tools for 64-bit ARM under qemu, on stores that they share with the native ones.
+check-cross: deps-build deps-cross
+	+@$(SUBMAKE) all
+	+@MAKE='$(SUBMAKE)' tests/packages/cross
+
 # Proves the README's command lines in a new minimal Debian root (needs root and debootstrap).
 fresh-machine:
 	@tests/fresh-machine
@@ -332,7 +374,7 @@ uninstall:
 	@scripts/install uninstall
 
 clean:
-	rm -rf build build-san* build-cov build-dyn build-fuzz
+	rm -rf build build-san* build-cov build-dyn build-fuzz build-*-linux-*
 
 help:
 	@scripts/help

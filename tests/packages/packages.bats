@@ -1,0 +1,123 @@
+#!/usr/bin/env bats
+# The source archive, the image of the tools, and the Debian packages' maintainer scripts. What takes longer is left to
+# "make check-packages" and "make fresh-machine".
+load ../lib/load
+
+# package TARGET DIRECTORY: without the variables that make exports to the tests, but with those of its command line.
+package() {
+    local flags=
+    [[ ${MAKEFLAGS:-} != *' -- '* ]] || flags=" -- ${MAKEFLAGS#* -- }"
+    env -u BUILD -u VERSION -u SOVERSION -u MAKELEVEL -u TOOLS -u LIBEXECS MAKEFLAGS="$flags" \
+        make -s -C "${source:-$REPO}" -o deps-build "$1" OUT="$PWD/$2" >/dev/null
+}
+
+# blob DIGEST: the path of a blob of the unpacked image, whose contents must have that digest.
+blob() {
+    [ "sha256:$(sha256sum <"layout/blobs/${1/://}" | cut -c 1-64)" = "$1" ] && echo "layout/blobs/${1/://}"
+}
+
+# maintainer SCRIPT ARGUMENT...: runs it as dpkg does, on the directory root, where systemd seems to be running. The commands
+# that would change the system are only printed.
+maintainer() {
+    local command
+    mkdir -p root/run/systemd/system fake
+    for command in systemctl deb-systemd-invoke systemd-sysusers install; do
+        printf '#!/bin/sh\necho %s "$@"\n' "$command" >"fake/$command"
+    done
+    chmod +x fake/*
+    sed "s/@UNITS@/'esdb-raftd@*.service'/" "$REPO/packaging/debian/$1" >script
+    PATH=$PWD/fake:$PATH DPKG_ROOT=root DPKG_MAINTSCRIPT_PACKAGE=${package:-esdb-raftd} sh script "${@:2}"
+}
+
+@test "make dist packs the sources, and the unpacked archive packs itself again without git" {
+    skip_if_variant
+    package dist first
+    tar -x -p -f first/esdb-*.tar.gz
+    source=$(echo "$PWD"/esdb-*)
+    assert_equal "esdb ${source##*/esdb-}" "$(esdb --version)"
+    assert_file_executable "$source/scripts/install"
+    assert_not_exist "$source/build"
+    if [ -e "$REPO/.git" ]; then
+        run diff <(git -C "$REPO" ls-files -z | tr '\0' '\n' | sort) <(find "$source" ! -type d -printf '%P\n' | sort)
+        assert_output ''
+    fi
+
+    mkdir "$source/build"
+    touch "$source/build/object.o"
+    package dist second
+    cmp first/* second/*
+}
+
+@test "make image is reproducible, and its one program is every static tool" {
+    skip_if_variant
+    local manifest config layer tool
+    package image first
+    (umask 077 && TZ=Asia/Tokyo package image second)
+    cmp first/* second/*
+
+    mkdir layout root
+    tar -x -C layout -f first/*.oci.tar
+    manifest=$(blob "$(jq -r '.manifests[0].digest' layout/index.json)")
+    config=$(blob "$(jq -r .config.digest "$manifest")")
+    layer=$(blob "$(jq -r '.layers[0].digest' "$manifest")")
+    assert_equal "$(jq '.layers[0].size' "$manifest")" "$(stat -c %s "$layer")"
+    assert_equal "$(jq -r '.rootfs.diff_ids[0]' "$config")" "sha256:$(zcat "$layer" | sha256sum | cut -c 1-64)"
+    assert_equal "$(jq -r '.[0].Layers[0]' layout/manifest.json)" "${layer#layout/}"
+    [ "$(stat -c %s "$layer")" -lt 4000000 ]
+
+    tar -x -p -C root -f "$layer"
+    assert_equal "$(find root -type f -perm /111)" "root$(jq -r '.config.Entrypoint[0]' "$config")"
+    assert_equal "$(stat -c %a "root$(jq -r .config.WorkingDir "$config")")" 1777
+    for tool in "$BUILD_DIR"/bin/*; do
+        readelf -d "$tool" | grep -q NEEDED || assert_equal "$("root/usr/bin/${tool##*/}" --version)" "$("$tool" --version)"
+    done
+    PATH=/nonexistent root/usr/bin/esdb init shop
+    PATH=/nonexistent root/usr/bin/esdb append -q -S shop -t Placed -d total=12 order-1
+    assert_equal "$(esdb-read -S shop order-1 --output data)" '{"total":12}'
+}
+
+@test "installing the tools creates the user and the directory for stores, once" {
+    package=esdb run maintainer postinst configure
+    assert_output 'systemd-sysusers --root=root esdb.conf
+install -d -m 750 -o esdb -g esdb root/var/lib/esdb
+systemctl --system daemon-reload'
+    mkdir -p root/var/lib/esdb
+    package=esdb run maintainer postinst configure 0.1.0-1
+    assert_success
+    refute_output --partial install
+}
+
+@test "an upgrade stops, starts and enables no unit" {
+    mkdir -p root/etc/systemd/system/multi-user.target.wants
+    ln -s unit root/etc/systemd/system/multi-user.target.wants/esdb-raftd@orders.service
+    {
+        maintainer prerm upgrade 0.3.0-1
+        maintainer postrm upgrade 0.3.0-1
+        maintainer postinst configure 0.2.0-1
+    } >commands
+    assert_equal "$(sort -u commands)" 'systemctl --system daemon-reload'
+    assert_equal "$(find root -type l | wc -l)" 1
+}
+
+@test "removal stops the package's units; purging disables them, and keeps stores, keys and drop-ins" {
+    local units=root/etc/systemd/system
+    mkdir -p $units/{multi-user.target.wants,esdb-raftd@orders.service.d} root/{etc/esdb,var/lib/esdb/orders}
+    touch $units/esdb-raftd@orders.service.d/override.conf root/etc/esdb/orders.key root/var/lib/esdb/orders/store.yaml
+    ln -s unit $units/multi-user.target.wants/esdb-raftd@orders.service
+    ln -s unit $units/multi-user.target.wants/esdb-httpd@orders.service
+    find root ! -type d | sort >before
+
+    run maintainer prerm remove
+    assert_output 'deb-systemd-invoke stop esdb-raftd@*.service'
+    maintainer postrm remove
+    find root ! -type d | sort | cmp - before
+    maintainer postrm purge
+    run comm -3 before <(find root ! -type d | sort)
+    assert_output "$units/multi-user.target.wants/esdb-raftd@orders.service"
+}
+
+@test "a 32-bit target is refused before anything is built" {
+    run env -u MAKEFLAGS make -n -C "$REPO" CROSS=arm-linux-gnueabihf
+    assert_failure 2
+    assert_output --partial 'esdb is 64-bit only'
+}
