@@ -38,6 +38,7 @@ SIM_SRC := $(wildcard tests/sim/*.c)
 LIBS_lib := yaml zstd lz4 sodium
 LIBS_esdb-append := z
 LIBS_esdb-bench := m
+LIBS_esdb-http := curl
 LIBS_esdb-jq := jq
 LIBS_esdb-tar := archive
 # Peers that tests compare with: linked as they come.
