@@ -2,13 +2,16 @@
 #include <string.h>
 
 #include "cmd/backup/backup_actions.h"
+#include "cmd/common/retention_options.h"
 
-enum { OPT_COPY = 256, OPT_NAME, OPT_VERIFY, OPT_JSON, OPT_TO, OPT_ERASURES, OPT_SALVAGE };
+enum { OPT_COPY = 256, OPT_NAME, OPT_VERIFY, OPT_JSON, OPT_TO, OPT_ERASURES, OPT_SALVAGE, OPT_COMPRESS };
 
 static const struct cmd_option options[] = {
     {0, "copy", NULL, "copy all files instead of using hard links or reflinks", OPT_COPY},
     {'o', "tar", "FILE", "write a tar archive instead; - is standard output", 0},
     {0, "name", "NAME", "with --tar: the directory in the archive (default: that of the store)", OPT_NAME},
+    {0, "compress", "[CODEC]", "with --tar: compress it with zstd (default) or lz4, optionally with :LEVEL",
+     OPT_COMPRESS | CMD_NEWER},
     {0, "verify", NULL, "check a backup against its manifest", OPT_VERIFY},
     {'q', "quiet", NULL, "print no summary", 0},
     {0, "json", NULL, "print the summary as a JSON object", OPT_JSON},
@@ -36,6 +39,8 @@ static const struct cmd_tool tool = {
                 "esdb-backup --verify shop.backup\n"
                 "# a store as it was after the event at position 2\n"
                 "esdb-backup restore --to pos:2 shop.backup before\n"
+                "# a single compressed file\n"
+                "esdb-backup -S shop --tar shop.tar.lz4 --compress=lz4\n"
                 "# to another machine\n"
                 "esdb-backup -S shop --tar - | ssh backups tar -xf -",
     .notes =
@@ -52,7 +57,8 @@ static const struct cmd_tool tool = {
 
 /* The parsed command line. */
 struct request {
-    bool copy, verify, quiet, json, restore, has_to, salvage;
+    bool copy, verify, quiet, json, restore, has_to, salvage, compress;
+    struct esdb_codec codec;
     const char *tar, *name;
     struct esdb_restore_options to;
     struct cmd_progress progress;
@@ -178,10 +184,13 @@ static void parse(struct request *q, struct cmd_args *args) {
         q->verify |= id == OPT_VERIFY;
         q->quiet |= id == 'q';
         q->json |= id == OPT_JSON;
+        q->compress |= id == OPT_COMPRESS;
         if (id == 'o')
             q->tar = args->value;
         else if (id == OPT_NAME)
             q->name = args->value;
+        else if (id == OPT_COMPRESS)
+            q->codec = cmd_codec(args);
         else if (id == OPT_TO)
             parse_to(q, args);
         else if (id == OPT_ERASURES)
@@ -214,6 +223,8 @@ static void check(const struct request *q, const struct cmd_args *args) {
         cmd_usage_error("--copy cannot be used with --tar");
     if (q->name && !q->tar)
         cmd_usage_error("--name requires --tar");
+    if (q->compress && !q->tar)
+        cmd_usage_error("--compress requires --tar; a directory has the segments as they are in the store");
     if (!q->tar && args->count == 0)
         cmd_usage_error("missing TARGET");
     if (args->count == 2 && strcmp(args->operands[0], "verify") == 0)
@@ -235,7 +246,7 @@ int main(int argc, char **argv) {
     else if (q.verify)
         status = cmd_backup_verify(args.operands[0], q.json, q.quiet);
     else if (q.tar)
-        status = cmd_backup_tar(q.tar, q.name, q.json, q.quiet);
+        status = cmd_backup_tar(q.tar, q.name, q.compress ? &q.codec : NULL, q.json, q.quiet);
     else
         status = back_up(&q, args.operands[0]);
     return cmd_finish(status);

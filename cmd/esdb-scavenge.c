@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "cmd/common/archive_option.h"
+#include "cmd/common/retention_options.h"
 #include "cmd/scavenge/scavenge.h"
 
 enum {
@@ -45,12 +46,13 @@ static const struct cmd_option erasing[] = {
     {0},
 };
 static const struct cmd_option steps[] = {
-    {'n', "dry-run", NULL, "only show what would be removed", 0},
+    {'n', "dry-run", NULL, "only show what would be removed; with --compress, what each codec would save", 0},
     {0, "plan", NULL, "only print a plan for --apply", OPT_PLAN},
     {0, "apply", "FILE", "apply a plan; - is standard input", OPT_APPLY},
     {0, "archive", "[WHERE]", "archive events first: to a directory, exec:CMD or file:URL; default: STORE/archive",
      OPT_ARCHIVE},
-    {0, "compress", NULL, "also compress sealed segments: smaller, slower to read", OPT_COMPRESS},
+    {0, "compress", "[CODEC]",
+     "also compress sealed segments and new archives: zstd (default) or lz4, optionally with :LEVEL", OPT_COMPRESS},
     {0, "decompress", NULL, "also decompress compressed segments", OPT_DECOMPRESS},
     {0, "no-compact", NULL, "only hide the events; a later run reclaims the space", OPT_NO_COMPACT},
     {'q', "quiet", NULL, "print nothing", 0},
@@ -78,6 +80,9 @@ static const struct cmd_tool tool = {
                 "esdb-scavenge --apply plan.json\n"
                 "# keep everything, in a fifth of the space\n"
                 "esdb-scavenge --compress\n"
+                "# what each codec would save; lz4 is faster to write and to read\n"
+                "esdb-scavenge --compress --dry-run\n"
+                "esdb-scavenge --compress=lz4\n"
                 "# obsolete checkpoints of subscriptions\n"
                 "esdb-scavenge --dry-run '$sub:*'\n"
                 "# what should never have been stored\n"
@@ -143,6 +148,8 @@ static void take(struct cmd_scavenge_request *q, const struct cmd_args *args, in
         break;
     case OPT_COMPRESS:
         q->compress = true;
+        q->has_codec = args->value != NULL;
+        q->codec = cmd_codec(args);
         break;
     case OPT_DECOMPRESS:
         q->decompress = true;
@@ -207,11 +214,12 @@ static void check(const struct cmd_scavenge_request *q, char *const *operands, i
         cmd_usage_error("--archive has no effect with --plan or --dry-run; use it with --apply");
     if ((q->plan || q->dry_run) && q->no_compact)
         cmd_usage_error("--no-compact has no effect with --plan or --dry-run");
-    if ((q->plan || q->dry_run) && q->compress)
-        cmd_usage_error("--compress has no effect with --plan or --dry-run; use it with --apply");
+    if (q->plan && q->compress)
+        cmd_usage_error("--compress has no effect with --plan; use it with --apply");
     if ((q->plan || q->dry_run) && q->decompress)
         cmd_usage_error("--decompress has no effect with --plan or --dry-run; use it with --apply");
-    if (q->no_compact + q->compress + q->decompress > 1)
+    bool only_archives = q->no_compact && q->archive && q->has_codec;
+    if (q->no_compact + (q->compress && !only_archives) + q->decompress > 1)
         cmd_usage_error("--compress, --decompress and --no-compact are mutually exclusive");
 }
 

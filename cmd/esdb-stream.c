@@ -5,6 +5,7 @@
 #include "cmd/append/append_input.h"
 #include "cmd/common/consistency.h"
 #include "cmd/common/link_option.h"
+#include "cmd/common/retention_options.h"
 #include "cmd/stream/stream_actions.h"
 
 enum {
@@ -59,7 +60,7 @@ static const struct cmd_option set_options[] = {
     {0},
 };
 static const struct cmd_group groups[] = {{"Options for list", list_options},
-                                          {"Options for list and info", options},
+                                          {"Options for list, info and hash", options},
                                           {"Options for info, version and exists", link_options},
                                           {"Options for version", version_options},
                                           {"Options for delete", delete_options},
@@ -79,7 +80,8 @@ static const struct cmd_tool tool = {
                 "undelete STREAM\n"
                 "truncate --before VERSION STREAM\n"
                 "set [--update] [--max-age AGE] [--max-count N] [PATTERN]\n"
-                "partition STREAM N",
+                "partition STREAM N\n"
+                "hash [--json] STREAM...",
     .summary = "list, describe, delete and truncate streams",
     .examples = "esdb-stream list\n"
                 "esdb-stream list 'orders-*'\n"
@@ -98,7 +100,9 @@ static const struct cmd_tool tool = {
                 "esdb-stream set --update --max-age 30d 'orders-*'\n"
                 "esdb-stream set\n"
                 "# which of 4 partitions the stream belongs to\n"
-                "esdb-stream partition orders-1 4",
+                "esdb-stream partition orders-1 4\n"
+                "# hashes of its name; the partition is xxh3 modulo 4, plus 1\n"
+                "esdb-stream hash orders-1",
     .notes =
         "list prints streams in byte order of their names. In a PATTERN, * matches any characters and ? matches one.\n"
         "The output is a table on a terminal, otherwise a JSON object per line: stream_id, count, first_version, "
@@ -122,13 +126,14 @@ static const struct {
     [LIST] = {"list", 0, 0},         [INFO] = {"info", 1, 0},     [VERSION] = {"version", 1, 1},
     [EXISTS] = {"exists", 1, 0},     [DELETE] = {"delete", 1, 1}, [UNDELETE] = {"undelete", 1, 1},
     [TRUNCATE] = {"truncate", 1, 1}, [SET] = {"set", 0, 1},       [PARTITION] = {"partition", 2, 2},
+    [HASH] = {"hash", 1, 0},
 };
 
 /* The actions that accept an option, one bit each. */
 static unsigned actions_of(int option) {
     switch (option) {
     case OPT_JSON:
-        return 1u << LIST | 1u << INFO;
+        return 1u << LIST | 1u << INFO | 1u << HASH;
     case OPT_LINK:
         return 1u << INFO | 1u << VERSION | 1u << EXISTS;
     case OPT_AT:
@@ -149,7 +154,7 @@ static unsigned actions_of(int option) {
 }
 
 static enum cmd_stream_action find_action(const struct cmd_args *args) {
-    static const char all[] = "list, info, version, exists, delete, undelete, truncate, set or partition";
+    static const char all[] = "list, info, version, exists, delete, undelete, truncate, set, partition or hash";
     if (args->count == 0)
         cmd_usage_error("missing action; use %s", all);
     for (int i = 0; i < STREAM_ACTIONS; i++)
@@ -194,24 +199,6 @@ static void check(const struct cmd_stream_request *r, const struct cmd_args *arg
         cmd_usage_error("--confirm=%s does not match STREAM %s: nothing was deleted", confirm, stream);
 }
 
-/* Parses an age: "90d" is the time "-90d". */
-static uint64_t age(const struct cmd_args *args) {
-    char text[64];
-    struct esdb_error err = {0};
-    uint64_t then, now = UINT64_C(1) << 60;
-    if (strcmp(args->value, "0") == 0)
-        return 0;
-    snprintf(text, sizeof text, "-%s", args->value);
-    if (args->value[0] < '0' || args->value[0] > '9' || esdb_time_parse(cmd_text(text), now, &then, &err) != 0 ||
-        then >= now)
-        cmd_usage_error("%s: invalid age '%s'; use e.g. 90d or 12h", args->option, args->value);
-    if (strspn(args->value, "0123456789") == strlen(args->value))
-        cmd_message("%s %s: seconds; write %sd for days", args->option, args->value, args->value);
-    else if (strcmp(args->value + strspn(args->value, "0123456789"), "m") == 0)
-        cmd_message("%s %s: minutes, not months", args->option, args->value);
-    return now - then;
-}
-
 /* Makes the stream of a link the operand. */
 static void take_link(struct cmd_args *args, const char *name) {
     static char *operands[2];
@@ -245,7 +232,7 @@ static void parse(struct cmd_stream_request *r, struct cmd_args *args) {
             r->before = cmd_number(args);
         } else if (id == OPT_MAX_AGE) {
             r->has_max_age = true;
-            r->max_age_us = age(args);
+            r->max_age_us = cmd_age(args);
         } else if (id == OPT_MAX_COUNT) {
             r->has_max_count = true;
             r->max_count = cmd_number(args);
@@ -285,6 +272,8 @@ int main(int argc, char **argv) {
     parse(&r, &args);
     if (r.action == PARTITION)
         return cmd_finish(partition(&args));
+    if (r.action == HASH)
+        return cmd_finish(cmd_stream_hash(&r, args.operands + 1, args.count - 1));
     bool changes =
         r.has_max_age || r.has_max_count || r.action == DELETE || r.action == UNDELETE || r.action == TRUNCATE;
     int status = cmd_open_store(changes ? ESDB_APPEND : ESDB_READ, &db);

@@ -5,8 +5,8 @@
 
 struct fmt_segment fmt_compressed_plain(const struct fmt_segment *s) {
     struct fmt_segment plain = *s;
-    plain.features_required &= ~FMT_FEATURE_COMPRESSED;
-    plain.content_size = plain.table_offset = plain.block_size = 0;
+    plain.features_required &= ~(FMT_FEATURE_COMPRESSED | FMT_FEATURE_LZ4);
+    plain.content_size = plain.table_offset = plain.block_size = plain.level = 0;
     return plain;
 }
 

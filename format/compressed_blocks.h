@@ -2,7 +2,8 @@
  *
  * A compressed segment represents a plain one, its content. It consists of a header, the blocks, and a table. Block i
  * holds bytes i * block_size .. (i + 1) * block_size of the content; without the header in the first block, and up to
- * the end in the last. It is a zstd frame, or the plain bytes if compression does not help. The table, at table_offset:
+ * the end in the last. It is a zstd frame, with FMT_FEATURE_LZ4 an lz4 block, or the plain bytes if compression does
+ * not help. The table, at table_offset:
  *
  *   0  16 each  blocks
  *        0  u32  offset      in the file, immediately after the previous block
@@ -25,6 +26,10 @@
 
 static inline bool fmt_is_compressed(const struct fmt_segment *s) {
     return (s->features_required & FMT_FEATURE_COMPRESSED) != 0;
+}
+
+static inline bool fmt_is_lz4(const struct fmt_segment *s) {
+    return (s->features_required & FMT_FEATURE_LZ4) != 0;
 }
 
 /* The header of the content. */

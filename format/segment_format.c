@@ -25,6 +25,7 @@ enum {
     AT_CONTENT_SIZE = 104,
     AT_TABLE_OFFSET = 108,
     AT_BLOCK_SIZE = 112,
+    AT_LEVEL = 116,
     AT_CHECKSUM = 120,
 };
 #define STEP (1u << 20) /* bytes made readable at a time if it is unknown how many will be needed */
@@ -49,6 +50,7 @@ void fmt_segment_encode(const struct fmt_segment *s, unsigned char out[FMT_SEGME
     fmt_put32(out + AT_CONTENT_SIZE, (uint32_t)s->content_size);
     fmt_put32(out + AT_TABLE_OFFSET, (uint32_t)s->table_offset);
     fmt_put32(out + AT_BLOCK_SIZE, s->block_size);
+    fmt_put32(out + AT_LEVEL, s->level);
     fmt_put64(out + AT_CHECKSUM, fmt_checksum(out, AT_CHECKSUM));
 }
 
@@ -90,7 +92,8 @@ const char *fmt_segment_decode(const unsigned char *at, size_t room, struct fmt_
     memcpy(s.store_id, at + AT_STORE_ID, sizeof s.store_id);
     if (s.version == 0)
         return "segment version is missing";
-    if (s.version > FMT_VERSION || (s.features_required & ~FMT_FEATURES_REQUIRED_KNOWN)) {
+    if (s.version > FMT_VERSION || (s.features_required & ~FMT_FEATURES_REQUIRED_KNOWN) ||
+        s.features_required == FMT_FEATURE_LZ4) {
         *newer = true;
         return "segment has a newer format";
     }
@@ -102,6 +105,7 @@ const char *fmt_segment_decode(const unsigned char *at, size_t room, struct fmt_
         s.content_size = fmt_get32(at + AT_CONTENT_SIZE);
         s.table_offset = fmt_get32(at + AT_TABLE_OFFSET);
         s.block_size = fmt_get32(at + AT_BLOCK_SIZE);
+        s.level = fmt_get32(at + AT_LEVEL);
         const char *wrong = check_compressed(&s);
         if (wrong)
             return wrong;

@@ -16,7 +16,7 @@
  * 104  u32  content_size        compressed segments (compressed_blocks.h): uncompressed size; otherwise 0
  * 108  u32  table_offset        likewise: offset of the table of blocks
  * 112  u32  block_size          likewise
- * 116  4    zeros
+ * 116  u32  level               likewise: the level of compression; 0: the default. Informative
  * 120  u64  checksum            XXH3-64 of bytes 0 .. 120
  */
 #ifndef FMT_SEGMENT_H
@@ -27,7 +27,8 @@
 #define FMT_SEGMENT_HEADER_SIZE 128u
 #define FMT_SEGMENT_MAGIC "ESDBLOG\n"
 #define FMT_FEATURE_COMPRESSED 1ull
-#define FMT_FEATURES_REQUIRED_KNOWN FMT_FEATURE_COMPRESSED
+#define FMT_FEATURE_LZ4 2ull /* with FMT_FEATURE_COMPRESSED: the blocks are lz4, not zstd */
+#define FMT_FEATURES_REQUIRED_KNOWN (FMT_FEATURE_COMPRESSED | FMT_FEATURE_LZ4)
 
 struct fmt_segment {
     uint32_t header_len;
@@ -42,8 +43,8 @@ struct fmt_segment {
     uint64_t created_us;
     uint64_t last_term;
     uint64_t rewritten_us;
-    uint64_t content_size, table_offset; /* with FMT_FEATURE_COMPRESSED, otherwise 0, like the next one */
-    uint32_t block_size;
+    uint64_t content_size, table_offset; /* with FMT_FEATURE_COMPRESSED, otherwise 0, like the next two */
+    uint32_t block_size, level;
 };
 
 void fmt_segment_encode(const struct fmt_segment *s, unsigned char out[FMT_SEGMENT_HEADER_SIZE]);

@@ -1,4 +1,4 @@
-/* esdb-tar: writes and reads archive files, zstd-compressed tar, for its only client, libcore/archive/archive_child.c
+/* esdb-tar: writes and reads archive files, tar with zstd or lz4, for its only client, libcore/archive/archive_child.c
  * (protocol: archive_wire.h). It is the only program that links libarchive. An archive may come from anywhere, so the
  * process is sandboxed (sandbox.c) before it reads the first byte. It opens no files: contents go to the parent.
  *
@@ -19,6 +19,8 @@
 #include "libcore/archive/archive_wire.h"
 #include "libexec/sandbox.h"
 #include "libexec/socket.h"
+
+#define LZ4_LEVEL_MAX 9u /* that libarchive accepts */
 
 static struct es_tar_start start;
 static char bytes[ES_TAR_DATA_MAX]; /* of the latest message */
@@ -93,12 +95,19 @@ static void begin_member(struct archive *a, struct archive_entry *entry) {
         fail("it cannot be packed: %s", why(a));
 }
 
+static bool add_filter(struct archive *a) {
+    char level[16];
+    snprintf(level, sizeof level, "%u", start.lz4 && start.level > LZ4_LEVEL_MAX ? LZ4_LEVEL_MAX : start.level);
+    return (start.lz4 ? archive_write_add_filter_lz4(a) : archive_write_add_filter_zstd(a)) == ARCHIVE_OK &&
+           (start.level == 0 || archive_write_set_filter_option(a, NULL, "compression-level", level) == ARCHIVE_OK);
+}
+
 static void pack(void) {
     struct archive *a = archive_write_new();
     struct archive_entry *entry = archive_entry_new();
     if (!a || !entry)
         fail("no memory");
-    if (archive_write_set_format_ustar(a) != ARCHIVE_OK || archive_write_add_filter_zstd(a) != ARCHIVE_OK ||
+    if (archive_write_set_format_ustar(a) != ARCHIVE_OK || !add_filter(a) ||
         archive_write_set_bytes_in_last_block(a, 1) != ARCHIVE_OK ||
         archive_write_open2(a, NULL, NULL, on_packed, NULL, NULL) != ARCHIVE_OK)
         fail("it cannot be packed: %s", why(a));
@@ -199,13 +208,15 @@ static void unpack(void) {
     if (!a)
         fail("no memory");
     /* Read to the very end, to detect trailing data. */
-    if (archive_read_support_filter_zstd(a) != ARCHIVE_OK || archive_read_support_format_tar(a) != ARCHIVE_OK ||
+    if (archive_read_support_filter_zstd(a) != ARCHIVE_OK || archive_read_support_filter_lz4(a) != ARCHIVE_OK ||
+        archive_read_support_format_tar(a) != ARCHIVE_OK ||
         archive_read_set_options(a, "read_concatenated_archives") != ARCHIVE_OK ||
         archive_read_open(a, NULL, NULL, on_wanted, NULL) != ARCHIVE_OK)
-        fail("it is not a tar compressed by zstd: %s", why(a));
+        fail("it is not a tar compressed by zstd or lz4: %s", why(a));
     while ((rc = archive_read_next_header(a, &entry)) == ARCHIVE_OK) {
-        if (archive_filter_code(a, 0) != ARCHIVE_FILTER_ZSTD || archive_filter_count(a) != 2)
-            fail("it is not a tar compressed by zstd");
+        int filter = archive_filter_code(a, 0);
+        if ((filter != ARCHIVE_FILTER_ZSTD && filter != ARCHIVE_FILTER_LZ4) || archive_filter_count(a) != 2)
+            fail("it is not a tar compressed by zstd or lz4");
         put_member(a, entry);
     }
     if (rc != ARCHIVE_EOF)

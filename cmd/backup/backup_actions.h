@@ -7,8 +7,8 @@
 /* The actions of esdb-backup. Each returns the exit status. */
 int cmd_backup_verify(const char *backup, bool json, bool quiet);
 
-/* file: a path, or "-". name: of the directory in the archive; NULL: the store's name. */
-int cmd_backup_tar(const char *file, const char *name, bool json, bool quiet);
+/* file: a path, or "-". name: of the directory in the archive; NULL: the store's name. codec NULL: not compressed. */
+int cmd_backup_tar(const char *file, const char *name, const struct esdb_codec *codec, bool json, bool quiet);
 
 /* On a node of a replicated store, waits until it has everything that was committed; warns if that cannot be confirmed. Unless quiet, also points out archives that the backup will not include. */
 void cmd_backup_begin(esdb *db, bool quiet);

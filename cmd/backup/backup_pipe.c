@@ -10,10 +10,13 @@
 #include <unistd.h>
 
 #include "cmd/backup/backup_actions.h"
+#include "cmd/backup/compressor.h"
 
 /* Where the archive goes: standard output, or a file that gets its name once it is complete. */
 struct archive {
-    int fd; /* -1: standard output */
+    int fd;                         /* -1: standard output */
+    const struct esdb_codec *codec; /* NULL: not compressed */
+    struct cmd_compressor compressor;
     struct cmd_progress progress;
 };
 
@@ -34,6 +37,22 @@ static int put(void *context, const void *bytes, size_t len) {
         len -= (size_t)n;
     }
     return 0;
+}
+
+static int put_compressed(void *context, const void *bytes, size_t len) {
+    struct archive *a = context;
+    return cmd_compressor_add(&a->compressor, bytes, len);
+}
+
+static int write_compressed(esdb *db, struct archive *a, const char *name, const struct esdb_backup_options *o,
+                            struct esdb_backup_result *r, struct esdb_error *err) {
+    int rc = cmd_compressor_init(&a->compressor, a->codec, put, a);
+    if (rc == 0)
+        rc = esdb_backup_tar(db, name, put_compressed, o, r, err);
+    if (rc == 0)
+        rc = cmd_compressor_end(&a->compressor);
+    cmd_compressor_release(&a->compressor);
+    return rc;
 }
 
 static void show_progress(void *context, uint64_t done, uint64_t total) {
@@ -62,7 +81,7 @@ static int write_archive(esdb *db, struct archive *a, const char *name, struct e
     struct esdb_backup_options o = {.progress = show_progress, .context = a};
     struct esdb_error err = {0};
     cmd_progress_begin(&a->progress, "backed up");
-    int rc = esdb_backup_tar(db, name, put, &o, r, &err);
+    int rc = a->codec ? write_compressed(db, a, name, &o, r, &err) : esdb_backup_tar(db, name, put, &o, r, &err);
     cmd_progress_end(&a->progress);
     if (a->fd < 0 && cmd_stdout()->failed)
         return 1; /* already reported */
@@ -119,8 +138,8 @@ static int write_file(esdb *db, struct archive *a, const char *file, const char 
     return status;
 }
 
-int cmd_backup_tar(const char *file, const char *name, bool json, bool quiet) {
-    struct archive a = {.fd = -1};
+int cmd_backup_tar(const char *file, const char *name, const struct esdb_codec *codec, bool json, bool quiet) {
+    struct archive a = {.fd = -1, .codec = codec};
     struct esdb_backup_result r = {0};
     char real[PATH_MAX];
     bool to_stdout = strcmp(file, "-") == 0;

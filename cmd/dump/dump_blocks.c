@@ -1,4 +1,5 @@
 /* The blocks of compressed segments: their location and contents, then the uncompressed segment. */
+#include <lz4.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -8,7 +9,7 @@
 #include "format/bytes.h"
 #include "format/compressed_blocks.h"
 
-static void put_block(struct dump *d, uint32_t i, const struct fmt_compressed_block *b) {
+static void put_block(struct dump *d, const struct fmt_segment *s, uint32_t i, const struct fmt_compressed_block *b) {
     char range[64];
     snprintf(range, sizeof range, "%llu..%llu", (unsigned long long)b->content_offset,
              (unsigned long long)b->content_offset + b->len - 1);
@@ -23,18 +24,20 @@ static void put_block(struct dump *d, uint32_t i, const struct fmt_compressed_bl
         cmd_dump_word(d, "content", range);
         cmd_dump_word(d, "checksum", "ok");
     }
-    cmd_dump_word(d, "stored", b->stored_len == b->len ? "plain" : "zstd");
+    cmd_dump_word(d, "stored", b->stored_len == b->len ? "plain" : fmt_is_lz4(s) ? "lz4" : "zstd");
     cmd_dump_end(d);
 }
 
 /* Decompresses a block. Returns NULL, or a description of the fault. */
-static const char *decompress(ZSTD_DCtx *z, const struct dump *d, const struct fmt_compressed_block *b,
-                              unsigned char *out) {
+static const char *decompress(ZSTD_DCtx *z, const struct dump *d, const struct fmt_segment *s,
+                              const struct fmt_compressed_block *b, unsigned char *out) {
     if (b->stored_len == b->len) {
         memcpy(out, d->base + b->offset, b->len);
         return NULL;
     }
-    size_t n = ZSTD_decompressDCtx(z, out, b->len, d->base + b->offset, b->stored_len);
+    size_t n = fmt_is_lz4(s) ? (size_t)LZ4_decompress_safe((const char *)d->base + b->offset, (char *)out,
+                                                           (int)b->stored_len, (int)b->len)
+                             : ZSTD_decompressDCtx(z, out, b->len, d->base + b->offset, b->stored_len);
     return n == b->len ? NULL : "it does not decompress correctly";
 }
 
@@ -77,17 +80,19 @@ bool cmd_dump_blocks(struct dump *d, const struct fmt_segment *s, unsigned char 
             snprintf(name, sizeof name, "block %u", i);
             if (cmd_dump_wanted(d, b.offset, b.stored_len))
                 cmd_dump_raw_fields(d, b.offset, b.stored_len, name,
-                                    b.stored_len == b.len ? "as it is" : "a frame of zstd");
+                                    b.stored_len == b.len ? "as it is"
+                                    : fmt_is_lz4(s)       ? "a block of lz4"
+                                                          : "a frame of zstd");
         }
         if (!bad && content)
-            bad = decompress(z, d, &b, content + b.content_offset);
+            bad = decompress(z, d, s, &b, content + b.content_offset);
         if (bad && content)
             memset(content + (i ? (size_t)i * s->block_size : s->header_len), 0,
                    fmt_compressed_entry(s, d->base, d->size, i, &b) ? b.len : 0);
         if (bad)
             put_bad(d, s, i, bad);
         else if (!d->bytes)
-            put_block(d, i, &b);
+            put_block(d, s, i, &b);
     }
     if (d->bytes)
         annotate_table(d, s);

@@ -40,7 +40,7 @@ static const struct field compressed_header[] = {
     {"content_size", U32, 4, "of the uncompressed segment"},
     {"table_offset", U32, 4, "of the table of blocks"},
     {"block_size", U32, 4, "of what a block holds"},
-    {"zeros", ZERO, 4, ""},
+    {"level", U32, 4, "of compression; 0: the default"},
     {"checksum", SUM, 8, "of bytes 0 to 119"},
     {0},
 };

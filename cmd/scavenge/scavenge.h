@@ -8,8 +8,9 @@
 struct cmd_scavenge_request {
     struct esdb_retention r;
     bool all, dry_run, plan, no_compact, compress, decompress, quiet, json;
-    bool archive;
-    const char *where; /* of archives; NULL: the default */
+    bool archive, has_codec;
+    struct esdb_codec codec; /* of --compress=CODEC */
+    const char *where;       /* of archives; NULL: the default */
     const char *apply, *reason, *source;
     const char **ids; /* to be erased; owned */
     size_t id_count;
@@ -34,6 +35,10 @@ int cmd_erase_events(esdb *db, esdb_archive *const places[2], const struct cmd_s
 
 /* Prints the cuts. Returns 9 if some of the events that should be removed remain. */
 int cmd_show_cuts(const struct cmd_scavenge_request *q, const esdb_plan *p, const struct cmd_written *written);
+
+/* Prints what each codec would save. Returns 0, or an exit status after a message. */
+int cmd_show_estimates(esdb *db, const struct cmd_scavenge_request *q);
+
 void cmd_show_compaction(const struct cmd_scavenge_request *q, const struct esdb_compaction *c);
 
 #endif

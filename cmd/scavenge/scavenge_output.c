@@ -1,4 +1,6 @@
 /* scavenge_output.c: prints the results of esdb-scavenge. */
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "cmd/scavenge/scavenge.h"
@@ -100,4 +102,35 @@ void cmd_show_compaction(const struct cmd_scavenge_request *q, const struct esdb
         cmd_out_printf(out, "%llu segments compressed\n", (unsigned long long)c->compressed);
     if (!q->json && q->decompress)
         cmd_out_printf(out, "%llu segments decompressed\n", (unsigned long long)c->decompressed);
+}
+
+static void put_estimate(struct cmd_out *out, const struct esdb_codec *codec, const struct esdb_compression *c,
+                         bool json) {
+    unsigned long long segments = c->segments, before = c->bytes_before, after = c->bytes;
+    long long saved = (long long)(before - after);
+    char name[32];
+    snprintf(name, sizeof name, codec->level ? "%s:%u" : "%s", esdb_codec_name(codec->kind), codec->level);
+    if (json)
+        cmd_out_printf(
+            out, "{\"codec\":\"%s\",\"segments\":%llu,\"bytes_before\":%llu,\"bytes_after\":%llu,\"saved\":%lld}\n",
+            name, segments, before, after, saved);
+    else if (segments == 0)
+        cmd_out_printf(out, "%s: no segment to compress\n", name);
+    else
+        cmd_out_printf(out, "%s: would %s about %lld of %llu bytes (%.0f %%) in %llu segment%s\n", name,
+                       saved < 0 ? "add" : "save", llabs(saved), before, 100.0 * (double)llabs(saved) / (double)before,
+                       segments, segments == 1 ? "" : "s");
+}
+
+int cmd_show_estimates(esdb *db, const struct cmd_scavenge_request *q) {
+    for (enum esdb_codec_kind kind = ESDB_ZSTD; kind <= ESDB_LZ4 && !q->quiet; kind++) {
+        struct esdb_codec codec = {kind, kind == q->codec.kind ? q->codec.level : 0};
+        struct esdb_compression c;
+        struct esdb_error err = {0};
+        int rc = esdb_compress_estimate(db, &codec, &c, &err);
+        if (rc < 0)
+            return cmd_report(rc, &err);
+        put_estimate(cmd_stdout(), &codec, &c, q->json);
+    }
+    return 0;
 }

@@ -50,7 +50,8 @@ static int make_plan(esdb *db, const struct cmd_scavenge_request *q, esdb_plan *
 
 static int compact(esdb *db, const struct cmd_scavenge_request *q, bool *forgot, struct esdb_error *err) {
     struct esdb_compaction c;
-    int rc = q->compress     ? esdb_compress(db, &c, err)
+    int rc = q->has_codec    ? esdb_compress_with(db, &q->codec, &c, err)
+             : q->compress   ? esdb_compress(db, &c, err)
              : q->decompress ? esdb_decompress(db, &c, err)
                              : esdb_compact(db, &c, err);
     *forgot = c.forgotten > 0;
@@ -149,6 +150,7 @@ static int apply(esdb *db, const struct cmd_scavenge_request *q, esdb_plan *p, s
     if (a) {
         written->where = copy_of(esdb_archive_where(a));
         esdb_archive_on_save(a, note_archive, written);
+        rc = esdb_archive_set_codec(a, &q->codec, err);
     }
     if (rc == 0) {
         esdb_plan_set_archive(p, a);
@@ -203,6 +205,8 @@ int cmd_scavenge(esdb *db, const struct cmd_scavenge_request *q) {
     free(written.where);
     status = missing ? missing : status;
     esdb_plan_close(p);
+    int failed = rc == 0 && q->dry_run && q->compress ? cmd_show_estimates(db, q) : 0;
+    status = failed ? failed : status;
     if (rc != 0 || q->plan || q->dry_run || q->no_compact)
         return rc != 0 ? cmd_report(rc, &err) : status;
     bool forgot = false;

@@ -4,7 +4,19 @@
 
 #include "cmd/common/cmd.h"
 
-enum cmd_stream_action { LIST, INFO, VERSION, EXISTS, DELETE, UNDELETE, TRUNCATE, SET, PARTITION, STREAM_ACTIONS };
+enum cmd_stream_action {
+    LIST,
+    INFO,
+    VERSION,
+    EXISTS,
+    DELETE,
+    UNDELETE,
+    TRUNCATE,
+    SET,
+    PARTITION,
+    HASH,
+    STREAM_ACTIONS
+};
 
 /* The parsed command line. */
 struct cmd_stream_request {
@@ -31,6 +43,9 @@ int cmd_stream_change(esdb *db, const struct cmd_stream_request *r, const char *
 
 /* set: sets a policy for `pattern`; NULL: prints all policies. */
 int cmd_stream_policy(esdb *db, const struct cmd_stream_request *r, const char *pattern);
+
+/* hash: needs no store. */
+int cmd_stream_hash(const struct cmd_stream_request *r, char **streams, int count);
 
 /* Prints a stream as a line of JSON, or of the table. */
 void cmd_stream_put(struct cmd_out *out, const struct esdb_stream_info *s, bool json);

@@ -16,6 +16,7 @@
 struct run {
     const char *name;
     bool unpack;
+    struct esdb_codec codec;
     const struct es_tar_ends *ends;
     struct es_process process;
     /* what is being sent */
@@ -134,7 +135,8 @@ static int hung_up(struct run *r, struct esdb_error *err) {
 }
 
 static int converse(struct run *r, struct esdb_error *err) {
-    struct es_tar_start start = {ES_TAR_MAGIC, ES_TAR_VERSION, r->unpack, (uint32_t)es_process_id()};
+    struct es_tar_start start = {
+        ES_TAR_MAGIC, ES_TAR_VERSION, r->unpack, (uint32_t)es_process_id(), r->codec.kind == ESDB_LZ4, r->codec.level};
     uint64_t heard = es_monotonic_ms();
     bool more = true;
     int rc = 0;
@@ -158,8 +160,9 @@ static int converse(struct run *r, struct esdb_error *err) {
     return rc < 0 || r->ended ? rc : hung_up(r, err);
 }
 
-int es_tar_run(bool unpack, const char *name, const struct es_tar_ends *ends, struct esdb_error *err) {
-    struct run r = {.name = name, .unpack = unpack, .ends = ends};
+int es_tar_run(const struct esdb_codec *codec, const char *name, const struct es_tar_ends *ends,
+               struct esdb_error *err) {
+    struct run r = {.name = name, .unpack = !codec, .codec = codec ? *codec : (struct esdb_codec){0}, .ends = ends};
     char path[4096];
     int rc = es_find_helper(HELPER, "archives need", path, sizeof path, err);
     if (rc < 0)

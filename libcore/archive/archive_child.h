@@ -1,4 +1,4 @@
-/* archive_child.h: packs and unpacks tar files compressed with zstd in a sandboxed helper process (libexec/esdb-tar.c).
+/* archive_child.h: packs and unpacks tar files compressed with zstd or lz4 in a sandboxed helper process (libexec/esdb-tar.c).
  * This keeps libarchive, which a malicious file might exploit, out of the caller's process. */
 #ifndef ES_ARCHIVE_CHILD_H
 #define ES_ARCHIVE_CHILD_H
@@ -16,9 +16,10 @@ struct es_tar_ends {
     void *context;
 };
 
-/* Runs a helper from start to end. `name`: of the archive, for messages. ESDB_ECORRUPT: the input is not an archive, or
+/* Runs a helper from start to end. It packs with `codec`; NULL: it unpacks. `name`: of the archive, for messages. ESDB_ECORRUPT: the input is not an archive, or
  * contains something that no archive contains. ESDB_EUSAGE: the helper is not installed, or this kernel cannot sandbox
  * it. ESDB_EUNAVAILABLE: the helper failed. ESDB_EDENIED: it violated the protocol. Others: those of the callbacks. */
-int es_tar_run(bool unpack, const char *name, const struct es_tar_ends *ends, struct esdb_error *err);
+int es_tar_run(const struct esdb_codec *codec, const char *name, const struct es_tar_ends *ends,
+               struct esdb_error *err);
 
 #endif

@@ -9,6 +9,7 @@
 #include "libcore/base/json_put.h"
 #include "libcore/base/os.h"
 #include "libcore/index/tombstones.h"
+#include "libcore/log/compress.h"
 #include "libcore/query/hidden.h"
 #include "libcore/stream/erased_event.h"
 
@@ -107,6 +108,13 @@ void esdb_archive_on_save(esdb_archive *a, void (*fn)(void *context, struct esdb
                           void *context) {
     a->saved = fn;
     a->context = context;
+}
+
+int esdb_archive_set_codec(esdb_archive *a, const struct esdb_codec *codec, struct esdb_error *err) {
+    int rc = es_codec_check(codec, err);
+    if (rc == 0)
+        a->codec = *codec;
+    return rc;
 }
 
 /* ---- erasing ---- */

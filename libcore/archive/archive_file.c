@@ -157,7 +157,7 @@ static int take_packed(void *context, uint32_t kind, const void *bytes, size_t l
     return es_scratch_add(&p->packed, bytes, len, err);
 }
 
-static int pack(struct packing *p, const char *key, struct esdb_error *err) {
+static int pack(struct packing *p, const struct esdb_codec *codec, const char *key, struct esdb_error *err) {
     struct es_tar_ends ends = {next_part, take_packed, p};
     put_digest(p->draft->hash, p->draft->manifest.digest);
     int rc = es_scratch_flush(&p->draft->lines, err);
@@ -167,7 +167,7 @@ static int pack(struct packing *p, const char *key, struct esdb_error *err) {
     if (rc == 0 && p->manifest.len > CHUNK_SIZE)
         rc = es_fail(err, ESDB_EUSAGE, "%s: too many erased events for its manifest", key);
     if (rc == 0)
-        rc = es_tar_run(false, key, &ends, err);
+        rc = es_tar_run(codec, key, &ends, err);
     return rc == 0 ? es_scratch_flush(&p->packed, err) : rc;
 }
 
@@ -218,7 +218,7 @@ static bool is_begun(esdb_archive *a, const char *key, const struct es_scratch *
 static int pack_and_put(struct packing *p, esdb_archive *a, const char *key, bool damaged, struct esdb_error *err) {
     struct esdb_error why = {0};
     bool same;
-    int rc = pack(p, key, err);
+    int rc = pack(p, &a->codec, key, err);
     if (rc == 0 && damaged && !is_begun(a, key, &p->packed))
         return es_fail(
             err, ESDB_ECORRUPT,
@@ -411,7 +411,7 @@ static int unpack(struct unpacking *u, struct esdb_error *err) {
     int rc = u->chunk && u->hash ? 0 : es_fail(err, -ENOMEM, "%s", u->name);
     if (rc == 0) {
         XXH3_128bits_reset(u->hash);
-        rc = es_tar_run(true, u->name, &ends, err);
+        rc = es_tar_run(NULL, u->name, &ends, err);
     }
     if (rc == 0)
         rc = check_end(u, err);

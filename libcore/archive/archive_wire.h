@@ -18,7 +18,7 @@
 #include <stdint.h>
 
 #define ES_TAR_MAGIC 0x74617365u /* "esat" */
-#define ES_TAR_VERSION 1u
+#define ES_TAR_VERSION 2u
 
 #define ES_TAR_DATA_MAX (256u << 10) /* maximum length of a message */
 #define ES_TAR_TEXT_MAX 400u         /* maximum length of a FAILED message's text */
@@ -28,8 +28,9 @@
 
 struct es_tar_start {
     uint32_t magic, version;
-    uint32_t unpack; /* 0: pack */
-    uint32_t parent; /* process id, to detect that it exited before the helper requested its death signal */
+    uint32_t unpack;     /* 0: pack */
+    uint32_t parent;     /* process id, to detect that it exited before the helper requested its death signal */
+    uint32_t lz4, level; /* for packing; lz4 0: zstd; level 0: the default */
 };
 
 enum es_tar_kind { ES_TAR_READY = 1, ES_TAR_MEMBER, ES_TAR_DATA, ES_TAR_END, ES_TAR_FAILED };

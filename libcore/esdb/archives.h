@@ -26,6 +26,11 @@ ESDB_API int esdb_archive_open(esdb *db, const char *where, unsigned flags, esdb
 ESDB_API void esdb_archive_close(esdb_archive *a); /* NULL is allowed */
 ESDB_API const char *esdb_archive_where(const esdb_archive *a);
 
+/* Selects the codec of the archives that are written from now on; the default is zstd. Both are always read.
+ * ESDB_EUSAGE: no such codec or level. */
+struct esdb_codec;
+ESDB_API int esdb_archive_set_codec(esdb_archive *a, const struct esdb_codec *codec, struct esdb_error *err);
+
 /* From now on, fn is called for each archive that esdb_plan_apply() has written and verified, in the order of the cuts. */
 ESDB_API void esdb_archive_on_save(esdb_archive *a,
                                    void (*fn)(void *context, struct esdb_text stream_id, const char *key),

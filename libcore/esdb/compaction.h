@@ -81,6 +81,35 @@ ESDB_API int esdb_compact(esdb *db, struct esdb_compaction *out, struct esdb_err
  * store. */
 ESDB_API int esdb_compress(esdb *db, struct esdb_compaction *out, struct esdb_error *err);
 
+/* zstd makes smaller files; lz4 is faster to write and to read. Levels: zstd 1 .. 19, lz4 1 .. 12; 0: the default. */
+enum esdb_codec_kind { ESDB_ZSTD, ESDB_LZ4 };
+struct esdb_codec {
+    enum esdb_codec_kind kind;
+    unsigned level;
+};
+
+/* Parses "lz4" or "zstd", optionally followed by ":LEVEL". ESDB_EUSAGE: anything else. */
+ESDB_API int esdb_codec_parse(const char *text, struct esdb_codec *out, struct esdb_error *err);
+ESDB_API const char *esdb_codec_name(enum esdb_codec_kind kind); /* NULL: no such codec */
+
+/* Like esdb_compress(), which uses zstd, but also rewrites segments that have another codec or, if codec->level is not
+ * 0, another level. ESDB_EUSAGE: no such codec or level. */
+ESDB_API int esdb_compress_with(esdb *db, const struct esdb_codec *codec, struct esdb_compaction *out,
+                                struct esdb_error *err);
+
+struct esdb_compression {
+    uint64_t segments, bytes_before, bytes;
+};
+
+/* Estimates what esdb_compress_with() would do, from at most 2 MiB of each segment: how many it would rewrite, and the
+ * size of all sealed segments before and after. Events that it would remove are not considered. Modifies nothing. */
+ESDB_API int esdb_compress_estimate(esdb *db, const struct esdb_codec *codec, struct esdb_compression *out,
+                                    struct esdb_error *err);
+
+/* Counts the segments that are compressed with a codec, with their sizes before and after compression. */
+ESDB_API int esdb_codec_usage(esdb *db, enum esdb_codec_kind kind, struct esdb_compression *out,
+                              struct esdb_error *err);
+
 /* Like esdb_compact(), and decompresses all segments. */
 ESDB_API int esdb_decompress(esdb *db, struct esdb_compaction *out, struct esdb_error *err);
 

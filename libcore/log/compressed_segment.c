@@ -1,6 +1,7 @@
 #include "libcore/log/compressed_segment.h"
 
 #include <errno.h>
+#include <lz4.h>
 #include <stdlib.h>
 #include <string.h>
 #include <zstd.h>
@@ -155,7 +156,10 @@ static const char *decompress(const struct es_compressed *p, struct es_block_mem
         memcpy(out, p->map + b->offset, b->len);
         return NULL;
     }
-    size_t n = ZSTD_decompressDCtx(m->decompressor, out, b->len, p->map + b->offset, b->stored_len);
+    size_t n = fmt_is_lz4(&p->header)
+                   ? (size_t)LZ4_decompress_safe((const char *)p->map + b->offset, (char *)out, (int)b->stored_len,
+                                                 (int)b->len)
+                   : ZSTD_decompressDCtx(m->decompressor, out, b->len, p->map + b->offset, b->stored_len);
     return n == b->len ? NULL : "it does not decompress correctly";
 }
 

@@ -26,6 +26,7 @@
 #include "libcore/index/sealed_index.h"
 #include "libcore/index/segment_view.h"
 #include "libcore/index/tombstones.h"
+#include "libcore/log/compress.h"
 #include "libcore/log/file_names.h"
 #include "libcore/log/live_handle.h"
 #include "libcore/log/lock.h"
@@ -48,7 +49,8 @@ struct compaction {
     uint64_t rolled;            /* the segment that was closed for this compaction, so it must be rewritten; 0: none */
     bool unrolled;              /* the disk was too full to close the active segment */
     enum es_rewrite_form form;
-    bool forgets; /* final pass: also remove the $meta: streams of permanently deleted streams */
+    const struct esdb_codec *codec; /* as in struct es_rewrite */
+    bool forgets;                   /* final pass: also remove the $meta: streams of permanently deleted streams */
     struct es_superseded superseded;
     struct es_copies copies;
     struct es_window window;
@@ -274,6 +276,7 @@ static int rewrite(struct compaction *c, uint64_t name, bool nothing_new, struct
                            .context = c,
                            .decision_index = c->visible.index,
                            .form = c->form,
+                           .codec = c->codec,
                            .nothing_new = nothing_new};
     int rc = es_rewrite_segment(&r, err);
     if (rc < 0 || r.kept)
@@ -295,7 +298,8 @@ static int form_changes(struct compaction *c, uint64_t name, bool *out, struct e
     if (c->form == ES_AS_IT_WAS || c->forgets)
         return 0;
     int rc = es_segment_open(c->db, name, &seg, err);
-    *out = rc == 0 && seg->is_compressed != (c->form == ES_COMPRESSED);
+    *out = rc == 0 && (seg->is_compressed != (c->form == ES_COMPRESSED) ||
+                       (seg->is_compressed && !es_codec_fits(&seg->packed.header, c->codec)));
     return rc;
 }
 
@@ -558,8 +562,9 @@ static int compact_twice(struct compaction *c, struct esdb_error *err) {
     return rc;
 }
 
-static int compact_store(esdb *db, enum es_rewrite_form form, struct esdb_compaction *out, struct esdb_error *err) {
-    struct compaction c = {.db = db, .form = form, .out = out};
+static int compact_store(esdb *db, enum es_rewrite_form form, const struct esdb_codec *codec,
+                         struct esdb_compaction *out, struct esdb_error *err) {
+    struct compaction c = {.db = db, .form = form, .codec = codec, .out = out};
     *out = (struct esdb_compaction){0};
     if (!(db->flags & ESDB_APPEND))
         return es_fail(err, ESDB_EUSAGE, "%s: was not opened for appending", db->path);
@@ -581,13 +586,19 @@ static int compact_store(esdb *db, enum es_rewrite_form form, struct esdb_compac
 }
 
 int esdb_compact(esdb *db, struct esdb_compaction *out, struct esdb_error *err) {
-    return compact_store(db, ES_AS_IT_WAS, out, err);
+    return compact_store(db, ES_AS_IT_WAS, NULL, out, err);
 }
 
 int esdb_compress(esdb *db, struct esdb_compaction *out, struct esdb_error *err) {
-    return compact_store(db, ES_COMPRESSED, out, err);
+    return compact_store(db, ES_COMPRESSED, NULL, out, err);
+}
+
+int esdb_compress_with(esdb *db, const struct esdb_codec *codec, struct esdb_compaction *out, struct esdb_error *err) {
+    int rc = es_codec_check(codec, err);
+    *out = (struct esdb_compaction){0};
+    return rc < 0 ? rc : compact_store(db, ES_COMPRESSED, codec, out, err);
 }
 
 int esdb_decompress(esdb *db, struct esdb_compaction *out, struct esdb_error *err) {
-    return compact_store(db, ES_PLAIN, out, err);
+    return compact_store(db, ES_PLAIN, NULL, out, err);
 }

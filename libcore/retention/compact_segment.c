@@ -11,7 +11,6 @@
 #include "libcore/retention/compact_frames.h"
 
 #define WRITE_SIZE (1u << 20)
-#define WORTH 16u /* compress only if it saves at least 1/WORTH of the size */
 
 struct rewriting {
     struct es_rewrite *r;
@@ -104,7 +103,7 @@ static int fill(void *context, int fd) {
     int rc = es_thin(&x->thinner, x->old.base, x->old.size, x->err);
     if (rc == 0)
         rc = end(x);
-    if (rc == 0 && x->r->nothing_new && x->packs && x->written > x->old.map_len - x->old.map_len / WORTH) {
+    if (rc == 0 && x->r->nothing_new && x->packs && !es_is_worth_compressing(x->old.size, x->written)) {
         x->r->kept = true;
         return -ECANCELED;
     }
@@ -148,6 +147,11 @@ static int run(struct rewriting *x, const char *file) {
     bool was_packed = x->old.memory != NULL;
     uint64_t now = es_clock_us(), before = x->old.header.rewritten_us;
     x->packs = r->form == ES_AS_IT_WAS ? was_packed : r->form == ES_COMPRESSED;
+    bool same_codec = was_packed && es_codec_fits(&x->old.packed.header, r->codec);
+    if (same_codec)
+        x->packer.encoder.codec = es_codec_of(&x->old.packed.header);
+    else if (r->codec)
+        x->packer.encoder.codec = *r->codec;
     x->thinner = (struct es_frame_compactor){.fate = fate_in,
                                              .put = put,
                                              .passed = passed,
@@ -161,7 +165,7 @@ static int run(struct rewriting *x, const char *file) {
     r->events = x->thinner.events;
     r->bytes_before = x->old.map_len;
     r->bytes = x->written;
-    r->compressed = x->packs && !was_packed;
+    r->compressed = x->packs && !same_codec;
     r->decompressed = was_packed && !x->packs;
     es_thin_release(&x->thinner);
     es_packer_release(&x->packer);

@@ -16,12 +16,18 @@ struct es_rewrite {
     void *context;
     uint64_t decision_index;
     enum es_rewrite_form form;
-    bool nothing_new; /* no event is removed: keep the old file if compression saves too little */
+    const struct esdb_codec *codec; /* for ES_COMPRESSED; NULL: that of the segment, or else zstd */
+    bool nothing_new;               /* no event is removed: keep the old file if compression saves too little */
     /* results */
     uint64_t events, bytes_before, bytes;
-    bool compressed, decompressed; /* and was not before */
+    bool compressed, decompressed; /* and was not before, or with another codec */
     bool kept;                     /* the segment was left unchanged */
 };
+
+/* Returns whether compression saves enough: a sixteenth. */
+static inline bool es_is_worth_compressing(uint64_t content, uint64_t compressed) {
+    return compressed <= content - content / 16;
+}
 
 /* Requires the compaction lock. ESDB_ECORRUPT: the segment is damaged. It is left unchanged then, as after -errno. */
 int es_rewrite_segment(struct es_rewrite *r, struct esdb_error *err);

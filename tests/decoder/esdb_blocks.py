@@ -1,4 +1,5 @@
-"""esdb_blocks.py: compressed segments, section 3 of FORMAT.md, for esdb_decode.py. Decompresses with the command zstd."""
+"""esdb_blocks.py: compressed segments, section 3 of FORMAT.md, for esdb_decode.py. Decodes lz4 itself,
+and zstd with the command."""
 
 import struct
 import subprocess
@@ -17,7 +18,7 @@ def content_of(segment, b, damage):
         at = segment.table_offset + 16 * i
         entry = b[at:at + 16]
         offset, stored_len, check = struct.unpack("<IIQ", entry if len(entry) == 16 else bytes(16))
-        text, data = block(b[:segment.table_offset], segment.header_len, i, offset, stored_len, check, size)
+        text, data = block(b[:segment.table_offset], segment, i, offset, stored_len, check, size)
         if len(entry) < 16:
             text = "the file ends before its entry"
         if text:
@@ -38,14 +39,44 @@ def content_of(segment, b, damage):
     return bytes(out)
 
 
-def block(b, begin, i, offset, stored_len, check, size):
+def lz4_block(stored):
+    """Decodes the LZ4 block format: sequences of literals and a match, the last without a match. Empty if invalid."""
+    out, at = bytearray(), 0
+
+    def length(n):
+        nonlocal at
+        more = n == 15
+        while more:
+            n, more, at = n + stored[at], stored[at] == 255, at + 1
+        return n
+
+    try:
+        while True:
+            token, at = stored[at], at + 1
+            literals = length(token >> 4)
+            out += stored[at:at + literals]
+            at += literals
+            if at == len(stored):
+                return bytes(out)
+            distance, at = stored[at] | stored[at + 1] << 8, at + 2
+            match, begin = length(token & 15) + 4, len(out) - distance
+            if not 0 <= begin < len(out):
+                return b""
+            out += (out[begin:begin + match] * (match // distance + 1))[:match]
+    except IndexError:
+        return b""
+
+
+def block(b, segment, i, offset, stored_len, check, size):
     """What is wrong with block i, or None, and its bytes."""
-    if not (0 < stored_len <= size and begin <= offset and offset + stored_len <= len(b)):
+    if not (0 < stored_len <= size and segment.header_len <= offset and offset + stored_len <= len(b)):
         return "its offset is out of range", None
     stored = b[offset:offset + stored_len]
     if fold(checksum(stored), i) != check:
         return "its checksum is wrong", None
-    if stored_len < size:
+    if stored_len < size and segment.lz4:
+        stored = lz4_block(stored)
+    elif stored_len < size:
         done = subprocess.run(["zstd", "-dcq"], input=stored, capture_output=True, check=False)
         stored = done.stdout
     return None if len(stored) == size else "it does not decompress correctly", stored

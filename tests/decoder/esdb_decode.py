@@ -68,10 +68,10 @@ class Segment:
         (magic, self.header_len, version, _, required, self.first_index, self.first_position, self.prev_checksum,
          self.last_epoch_us, owner, _, _, self.content_size, self.table_offset, self.block_size, _,
          check) = self.FORMAT.unpack_from(b)
-        self.compressed = required == 1
+        self.compressed, self.lz4 = required in (1, 3), required == 3
         require((magic == b"ESDBLOG\n", "invalid segment magic"),
                 (checksum(b[:120]) == check, "segment header checksum is wrong"))
-        if version > KNOWN_VERSION or required & ~1:
+        if version > KNOWN_VERSION or required not in (0, 1, 3):
             raise Newer("segment has a newer format")
         require((128 <= self.header_len <= 4096 and self.header_len % 8 == 0, "segment header length is out of range"),
                 (not self.compressed or self.block_size in [1 << n for n in range(14, 21)],

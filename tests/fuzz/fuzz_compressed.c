@@ -1,7 +1,8 @@
 /* Fuzzes the body of a compressed segment. The first five bytes select whether checksums are fixed up (so that the
- * fuzzer gets past them), whether the input includes the header, the content length, and the table's offset. Reads
+ * fuzzer gets past them), whether the input includes the header, the codec, the content length, and the table's offset. Reads
  * the header, each block and the table, as a reader would. */
 #include <assert.h>
+#include <lz4.h>
 #include <stdlib.h>
 #include <string.h>
 #include <zstd.h>
@@ -27,8 +28,13 @@ static void read_blocks(const struct fmt_segment *s, const unsigned char *file, 
         assert(b.offset >= s->header_len && b.offset + b.stored_len <= size);
         unsigned char *out = malloc(b.len);
         assert(out);
-        size_t n = ZSTD_decompressDCtx(d, out, b.len, file + b.offset, b.stored_len);
-        assert(ZSTD_isError(n) || n <= b.len);
+        if (fmt_is_lz4(s)) {
+            int n = LZ4_decompress_safe((const char *)file + b.offset, (char *)out, (int)b.stored_len, (int)b.len);
+            assert(n <= (int)b.len);
+        } else {
+            size_t n = ZSTD_decompressDCtx(d, out, b.len, file + b.offset, b.stored_len);
+            assert(ZSTD_isError(n) || n <= b.len);
+        }
         free(out);
     }
     struct fmt_compressed_block none;
@@ -56,7 +62,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     unsigned char *file = malloc(len + 1);
     struct fmt_segment s = {.header_len = FMT_SEGMENT_HEADER_SIZE,
                             .version = FMT_VERSION,
-                            .features_required = FMT_FEATURE_COMPRESSED,
+                            .features_required = FMT_FEATURE_COMPRESSED | (data[0] & 4 ? FMT_FEATURE_LZ4 : 0),
                             .first_index = 1,
                             .content_size = FMT_SEGMENT_HEADER_SIZE + 1 + (uint64_t)fmt_get16(data + 1) * 16,
                             .table_offset = FMT_SEGMENT_HEADER_SIZE + fmt_get16(data + 3),
@@ -71,7 +77,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         assert(fmt_compressed_count(&s) > 0 &&
                fmt_compressed_count(&s) <= FMT_SEGMENT_FILE_MAX / FMT_COMPRESSED_BLOCK_MIN);
         struct fmt_segment plain = fmt_compressed_plain(&s);
-        assert(!fmt_is_compressed(&plain) && plain.content_size == 0);
+        assert(plain.features_required == 0 && plain.content_size == 0 && plain.level == 0);
         if (data[0] & 1)
             put_right(&s, file, len);
         read_blocks(&s, file, len);
