@@ -4,15 +4,31 @@
 #include <string.h>
 
 #include "cmd/common/cmd.h"
+#include "cmd/common/config_options.h"
+#include "cmd/common/retention_options.h"
 #include "format/limits.h"
 
-enum { OPT_SEGMENT_SIZE = 256, OPT_SHARED, OPT_DURABILITY, OPT_STORE_ID, OPT_IF_MISSING, OPT_FROM_LOG, OPT_JSON };
+enum {
+    OPT_SEGMENT_SIZE = 256,
+    OPT_SHARED,
+    OPT_DURABILITY,
+    OPT_STORE_ID,
+    OPT_IF_MISSING,
+    OPT_FROM_LOG,
+    OPT_JSON,
+    OPT_MAX_AGE,
+    OPT_MAX_COUNT
+};
 
 static const struct cmd_option options[] = {
     {0, "segment-size", "SIZE", "size of a log file, 64K .. 1G; default 128M", OPT_SEGMENT_SIZE},
     {0, "shared", "WHO", "group: let the directory's group append, too (like git init --shared=group)", OPT_SHARED},
     {0, "durability", "HOW", "fsync (default), or none: never sync, for throw-away stores", OPT_DURABILITY},
     {0, "store-id", "UUID", "UUID of the store; default: random", OPT_STORE_ID},
+    {0, "max-age", "AGE", "retention policy for all streams: older events may be removed: 90d, 12h; 0: no limit",
+     OPT_MAX_AGE | CMD_NEWER},
+    {0, "max-count", "N", "likewise: all but the newest N events may be removed; 0: no limit",
+     OPT_MAX_COUNT | CMD_NEWER},
     {0, "if-missing", NULL, "succeed without changes if the store exists", OPT_IF_MISSING},
     {0, "from-log", NULL, "recreate a missing store.yaml from the log", OPT_FROM_LOG},
     {0, "json", NULL, "print a JSON object about the store", OPT_JSON},
@@ -112,9 +128,42 @@ static bool is_store(const char *path) {
     return true;
 }
 
+/* The retention policy of a new store. */
+struct retention {
+    struct esdb_policy policy;
+    bool is_configured;
+};
+
+static void take_limit(struct retention *r, const struct cmd_args *args, int id) {
+    uint64_t limit = id == OPT_MAX_AGE ? cmd_age(args) : cmd_number(args);
+
+    *(id == OPT_MAX_AGE ? &r->policy.max_age_us : &r->policy.max_count) = limit;
+    r->is_configured |= limit > 0 && cmd_option_is_configured();
+}
+
+/* Returns 0 or an exit status. */
+static int set_policy(const char *path, const struct retention *r) {
+    struct esdb_error err = {0};
+    esdb *db;
+    int rc;
+
+    if (r->policy.max_age_us == 0 && r->policy.max_count == 0)
+        return 0;
+    if ((rc = esdb_open(path, ESDB_APPEND, &db, &err)) == 0) {
+        rc = esdb_policy_set(db, &r->policy, &err);
+        esdb_close(db);
+    }
+    if (rc != 0)
+        cmd_message("%s: was created, but has no retention policy; use esdb-stream set", path);
+    else if (r->is_configured)
+        cmd_message("%s: has the retention policy of the configuration; 'esdb-stream set' shows it", path);
+    return cmd_report(rc, &err);
+}
+
 int main(int argc, char **argv) {
     struct esdb_settings settings = {0};
     struct esdb_error err = {0};
+    struct retention retention = {.policy.pattern = {"*", 1}};
     struct cmd_args args;
     bool if_missing = false, from_log = false, json = false, exists;
     const char *path;
@@ -128,6 +177,8 @@ int main(int argc, char **argv) {
             from_log = true;
         else if (id == OPT_JSON)
             json = true;
+        else if (id == OPT_MAX_AGE || id == OPT_MAX_COUNT)
+            take_limit(&retention, &args, id);
         else
             parse_option(&args, id, &settings);
     }
@@ -137,6 +188,8 @@ int main(int argc, char **argv) {
         cmd_usage_error("-S and PATH are mutually exclusive");
     if (args.count == 1 && args.operands[0][0] == '\0')
         cmd_usage_error("PATH must not be empty");
+    if (from_log && (retention.policy.max_age_us || retention.policy.max_count))
+        cmd_usage_error("--from-log cannot be combined with a retention policy");
     path = args.count == 1 ? args.operands[0] : NULL;
     if (!path && (status = cmd_store_path(&path)) != 0)
         return cmd_finish(status);
@@ -157,5 +210,7 @@ int main(int argc, char **argv) {
         cmd_message("%s: durability none: nothing is ever synced. After a crash or power failure, acknowledged events "
                     "are lost, and the store can be damaged",
                     path);
+    if (rc == 0 && (status = set_policy(path, &retention)) != 0)
+        return cmd_finish(status);
     return cmd_finish(json ? print_store(path, rc == 0) : 0);
 }

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "cmd/common/archive_option.h"
+#include "cmd/common/memory_settings.h"
 #include "cmd/common/retention_options.h"
 #include "cmd/scavenge/scavenge.h"
 
@@ -242,6 +243,7 @@ int main(int argc, char **argv) {
     q.r.with_bytes = q.dry_run || q.plan;
     q.r.with_own = q.dry_run;
     q.json = q.json || !cmd_stdout()->terminal;
+    cmd_watch_memory();
     int status = cmd_open_store(q.dry_run || q.plan ? ESDB_READ : ESDB_APPEND, &db);
     if (status == 0) {
         status = q.id_count > 0 ? cmd_scavenge_erase(db, &q) : cmd_scavenge(db, &q);

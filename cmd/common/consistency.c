@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "cmd/common/config_options.h"
+
 #define TIMEOUT_MS 5000
 #define TIMEOUT_MAX_MS 3600000
 
@@ -26,7 +28,7 @@ bool cmd_consistency_option(int id, const struct cmd_args *args) {
             cmd_usage_error("%s: '%s' is not pos:N, N a position", args->option, args->value);
         fresh.has_position = true;
     } else if (id == CMD_OPT_FRESH_TIMEOUT) {
-        fresh.has_timeout = true;
+        fresh.has_timeout = !cmd_option_is_configured();
         fresh.timeout_ms = cmd_milliseconds(args);
         if (fresh.timeout_ms > TIMEOUT_MAX_MS)
             cmd_usage_error("%s: at most 1 hour", args->option);

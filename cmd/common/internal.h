@@ -59,25 +59,39 @@ bool cmd_output_is_raw(void);   /* -R */
 bool cmd_output_is_plain(void); /* neither --fields nor a format other than JSON was requested */
 void cmd_print_lines(struct cmd_out *out, struct esdb_text lines);
 
+/* Lets --output accept one more format, which the tool prints itself. Call before the options are parsed. */
+void cmd_output_allow(const char *name);
+bool cmd_output_is_own(void);    /* that format was chosen */
+bool cmd_output_is_shaped(void); /* --fields, --jq or -0 was given */
+
 /* NULL, or called by cmd_finish() before it closes stdout. The result replaces the exit status if that is 0 or, unless
  * the result is 0, 4 (not found). */
 extern int (*cmd_before_finish)(void);
 int cmd_finish_printing(int status); /* calls it early; returns the new status */
 
 /* --color, before the terminal and the environment are considered. */
-enum cmd_color_when { CMD_COLOR_AUTO, CMD_COLOR_ALWAYS, CMD_COLOR_NEVER };
+enum cmd_color_when { CMD_COLOR_AUTO, CMD_COLOR_ALWAYS, CMD_COLOR_NEVER, CMD_COLOR_NOT_GIVEN };
 enum cmd_color_when cmd_color_when(void);
 
-/* Looks up `name` in the `stores:` of the configuration file. CMD_CONFIG_FOUND: *out is set, and valid until
- * cmd_finish(). 0: not found. Otherwise an exit status, after a message. */
+/* Looks up `name` in the `stores:` of the configuration. CMD_CONFIG_FOUND: *out is set to its directory or its
+ * addresses, and valid until the process exits. 0: not found. Otherwise an exit status, after a message. */
 enum { CMD_CONFIG_FOUND = -1 };
 int cmd_config_store(const char *name, const char **out);
+
+/* Returns the file that $ESDB_KEY_FILE, $ESDB_TOKEN_FILE or $ESDB_CA_FILE names, or else the store that was looked up
+ * last; NULL: none. A store's files are never put into the environment, where commands for other stores would get them. */
+const char *cmd_config_store_file(const char *variable);
+
+/* Call before the options are parsed, in a tool that must run even if the configuration is invalid. */
+void cmd_ignore_configured_options(void);
+
+/* As cmd_milliseconds(). False: the text is invalid. */
+bool cmd_parse_milliseconds(const char *text, uint64_t *out);
 
 /* Returns true if --as-of TIME was given. */
 bool cmd_as_of_time(uint64_t *epoch_us);
 
-/* Release what store_names.c and query_options.c keep until the process ends, for cmd_finish(). */
-void cmd_config_release(void);
+/* Releases what query_options.c keeps until the process ends, for cmd_finish(). */
 void cmd_selection_release(void);
 
 /* Returns the store that cmd_open_store() opened last. */

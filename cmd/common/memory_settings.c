@@ -1,40 +1,40 @@
 /* memory_settings.c: see memory_settings.h. */
 #include "cmd/common/memory_settings.h"
 
-/* Returns the setting as if it were an option, so that it is parsed and refused like one. value NULL: not set. */
-static struct cmd_args setting(const char *variable) {
-    const char *value = getenv(variable);
+#include "cmd/common/config.h"
 
-    return (struct cmd_args){.option = variable, .value = value && *value ? value : NULL};
+/* Returns the setting as if it were an option, so that it is parsed like one. value NULL: not set. */
+static struct cmd_args setting(const char *key) {
+    return (struct cmd_args){.option = key, .value = cmd_config_value(key)};
 }
 
-static void take_percent(const char *variable, unsigned *out) {
-    struct cmd_args a = setting(variable);
+static void take_percent(const char *key, unsigned *out) {
+    struct cmd_args a = setting(key);
 
     if (a.value)
         *out = (unsigned)cmd_number_in(&a, 0, 100);
 }
 
 void cmd_memory_settings(struct esdb_memory_settings *s) {
-    struct cmd_args wait = setting("ESDB_MEMORY_WAIT");
+    struct cmd_args wait = setting("memory.wait");
 
     esdb_memory_settings_init(s);
-    take_percent("ESDB_MEMORY_ELEVATED", &s->elevated);
-    take_percent("ESDB_MEMORY_CRITICAL", &s->critical);
-    take_percent("ESDB_MEMORY_HYSTERESIS", &s->hysteresis);
-    take_percent("ESDB_MEMORY_STALL", &s->stall);
+    take_percent("memory.elevated", &s->elevated);
+    take_percent("memory.critical", &s->critical);
+    take_percent("memory.hysteresis", &s->hysteresis);
+    take_percent("memory.stall", &s->stall);
     if (wait.value)
         s->wait_ms = cmd_milliseconds(&wait);
-    s->cgroup = setting("ESDB_MEMORY_CGROUP").value;
-    s->command = setting("ESDB_MEMORY_COMMAND").value;
+    s->cgroup = setting("memory.cgroup").value;
+    s->command = setting("memory.command").value;
 }
 
 void cmd_watch_memory(void) {
-    struct cmd_args watch = setting("ESDB_MEMORY_WATCH");
+    struct cmd_args watch = setting("memory.watch");
     struct esdb_memory_settings s;
     struct esdb_error err = {0};
 
-    if (watch.value && cmd_choice(&watch, "no, yes") == 0)
+    if (watch.value && cmd_is_false(watch.value))
         return;
     cmd_memory_settings(&s);
     if (esdb_memory_watch(&s, &err) != 0)

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cmd/common/config_options.h"
 #include "cmd/common/internal.h"
 
 enum { OPT_HELP = 1000, OPT_VERSION };
@@ -22,7 +23,8 @@ static const struct cmd_option common_options[] = {
 /* The groups of a tool in one list, and the tables that getopt_long needs. */
 struct table {
     const struct cmd_option *option[OPTIONS_MAX];
-    bool is_newer[OPTIONS_MAX];
+    bool is_newer[OPTIONS_MAX], was_given[OPTIONS_MAX];
+    bool has_ended; /* the command line; the options of the configuration follow */
     int count;
     int operands; /* found so far: moved to the beginning of argv, in order */
     struct option longs[OPTIONS_MAX + 1];
@@ -30,6 +32,7 @@ struct table {
 };
 
 static const struct cmd_tool *the_tool;
+static bool ignores_configuration;
 
 const struct cmd_tool *cmd_tool(void) {
     return the_tool;
@@ -39,11 +42,15 @@ static int id_of(const struct cmd_option *o) {
     return (o->id & ~CMD_NEWER) != 0 ? o->id & ~CMD_NEWER : o->short_name;
 }
 
-static bool has_long(const struct table *t, const char *name) {
+static int index_of(const struct table *t, const char *long_name) {
     for (int i = 0; i < t->count; i++)
-        if (t->option[i]->long_name && strcmp(t->option[i]->long_name, name) == 0)
-            return true;
-    return false;
+        if (t->option[i]->long_name && strcmp(t->option[i]->long_name, long_name) == 0)
+            return i;
+    return -1;
+}
+
+static bool has_long(const struct table *t, const char *name) {
+    return index_of(t, name) >= 0;
 }
 
 static void add_options(struct table *t, const struct cmd_option *o, bool is_newer) {
@@ -391,140 +398,81 @@ static void expand(const struct cmd_args *args, const struct table *t) {
     args->argv[at] = new_word("--", name, word + len);
 }
 
-int cmd_next_option(struct cmd_args *args) {
+void cmd_ignore_configured_options(void) {
+    ignores_configuration = true;
+}
+
+static bool was_given(const struct cmd_args *args, const char *long_name) {
+    const struct table *t = args->table;
+    int i = index_of(t, long_name);
+
+    return i >= 0 && t->was_given[i];
+}
+
+/* Returns the next option of the command line; NULL after the last one. */
+static const struct cmd_option *next_given(struct cmd_args *args, struct table *t) {
     static char name[64];
-    struct table *t = args->table;
+    int answer;
 
-    for (;;) {
-        int answer;
-
+    do {
         take_bare_number(args, t);
         expand(args, t);
         answer = getopt_long(args->argc, args->argv, t->shorts, t->longs, NULL);
-
-        if (answer == -1) {
-            args->behind = args->argc - optind;
-            args->operands = args->argv + optind - t->operands;
-            args->count = t->operands + args->behind;
-            memmove(args->operands, args->argv + 1, (size_t)t->operands * sizeof *args->operands);
-            return 0;
-        }
-        if (answer == 1) {
+        if (answer == 1)
             args->argv[++t->operands] = optarg;
-            continue;
-        }
-        if (answer == '?' || answer == ':')
-            refuse(args, t, answer);
+    } while (answer == 1);
+    if (answer == -1) {
+        args->behind = args->argc - optind;
+        args->operands = args->argv + optind - t->operands;
+        args->count = t->operands + args->behind;
+        memmove(args->operands, args->argv + 1, (size_t)t->operands * sizeof *args->operands);
+        return NULL;
+    }
+    if (answer == '?' || answer == ':')
+        refuse(args, t, answer);
 
-        const struct cmd_option *o = find_option(t, answer);
+    const struct cmd_option *o = find_option(t, answer);
 
-        if (answer >= VAL_BASE)
-            snprintf(name, sizeof name, "--%s", o->long_name);
-        else
-            snprintf(name, sizeof name, "-%c", answer);
-        args->option = name;
-        args->value = optarg;
-        if (id_of(o) == OPT_HELP)
-            help(args, t, answer < VAL_BASE);
-        else if (id_of(o) == OPT_VERSION)
-            version();
-        else if (!cmd_store_option(args, id_of(o)) && !cmd_output_option(args, id_of(o)) &&
-                 !cmd_selection_option(args, id_of(o)))
+    if (answer >= VAL_BASE)
+        snprintf(name, sizeof name, "--%s", o->long_name);
+    else
+        snprintf(name, sizeof name, "-%c", answer);
+    args->option = name;
+    args->value = optarg;
+    if (id_of(o) == OPT_HELP)
+        help(args, t, answer < VAL_BASE);
+    if (id_of(o) == OPT_VERSION)
+        version();
+    if (o->long_name)
+        t->was_given[index_of(t, o->long_name)] = true;
+    return o;
+}
+
+/* Returns the next option that the configuration adds; NULL after the last one. */
+static const struct cmd_option *next_configured(struct cmd_args *args, struct table *t) {
+    const char *name;
+
+    if (ignores_configuration)
+        return NULL;
+    if (!t->has_ended)
+        cmd_config_begin_options();
+    t->has_ended = true;
+    while ((name = cmd_config_next_option(args, was_given)))
+        if (index_of(t, name) >= 0)
+            return t->option[index_of(t, name)];
+    return NULL;
+}
+
+int cmd_next_option(struct cmd_args *args) {
+    struct table *t = args->table;
+
+    for (;;) {
+        const struct cmd_option *o = t->has_ended ? NULL : next_given(args, t);
+
+        if (!o && !(o = next_configured(args, t)))
+            return 0;
+        if (!cmd_store_option(args, id_of(o)) && !cmd_output_option(args, id_of(o)) &&
+            !cmd_selection_option(args, id_of(o)))
             return id_of(o);
     }
-}
-
-/* ---- numbers ---- */
-
-bool cmd_parse_number(const char *text, uint64_t *out) {
-    uint64_t n = 0;
-
-    if (*text == '\0')
-        return false;
-    for (; *text; text++) {
-        if (*text < '0' || *text > '9' || __builtin_mul_overflow(n, 10, &n) ||
-            __builtin_add_overflow(n, (uint64_t)(*text - '0'), &n))
-            return false;
-    }
-    *out = n;
-    return true;
-}
-
-uint64_t cmd_number(const struct cmd_args *args) {
-    uint64_t n;
-
-    if (!cmd_parse_number(args->value, &n))
-        cmd_usage_error("%s: '%s' is not a number", args->option, args->value);
-    return n;
-}
-
-uint64_t cmd_number_in(const struct cmd_args *args, uint64_t least, uint64_t most) {
-    uint64_t n = cmd_number(args);
-
-    if (n < least || n > most)
-        cmd_usage_error("%s: '%s' is out of range (%llu .. %llu)", args->option, args->value, (unsigned long long)least,
-                        (unsigned long long)most);
-    return n;
-}
-
-int cmd_choice(const struct cmd_args *args, const char *choices) {
-    int i = 0;
-
-    for (const char *at = choices; *at; at += strspn(at, ", "), i++) {
-        size_t len = strcspn(at, ",");
-
-        if (len == strlen(args->value) && memcmp(at, args->value, len) == 0)
-            return i;
-        at += len;
-    }
-    cmd_usage_error("%s: invalid value '%s'; use %s", args->option, args->value, choices);
-}
-
-bool cmd_parse_position(const char *text, uint64_t *out) {
-    return cmd_parse_number(strncmp(text, "pos:", 4) == 0 ? text + 4 : text, out);
-}
-
-uint64_t cmd_position(const struct cmd_args *args) {
-    uint64_t n;
-
-    if (!cmd_parse_position(args->value, &n))
-        cmd_usage_error("%s: '%s' is not a number", args->option, args->value);
-    return n;
-}
-
-/* Parses digits, followed by one of the given units or none. False: anything else. */
-static bool parse_with_unit(const char *text, const char *const *units, const uint64_t *factors, uint64_t *out) {
-    char digits[32];
-    size_t len = strspn(text, "0123456789");
-
-    if (len == 0 || len >= sizeof digits)
-        return false;
-    memcpy(digits, text, len);
-    digits[len] = '\0';
-    if (!cmd_parse_number(digits, out))
-        return false;
-    for (int i = 0; units[i]; i++)
-        if (strcasecmp(text + len, units[i]) == 0)
-            return !__builtin_mul_overflow(*out, factors[i], out);
-    return false;
-}
-
-uint64_t cmd_size(const struct cmd_args *args) {
-    static const char *const units[] = {"", "k", "kib", "m", "mib", "g", "gib", NULL};
-    static const uint64_t factors[] = {1, 1u << 10, 1u << 10, 1u << 20, 1u << 20, 1u << 30, 1u << 30};
-    uint64_t n;
-
-    if (!parse_with_unit(args->value, units, factors, &n))
-        cmd_usage_error("%s: '%s' is not a size (as 65536, 64K, 128M, 1G)", args->option, args->value);
-    return n;
-}
-
-uint64_t cmd_milliseconds(const struct cmd_args *args) {
-    static const char *const units[] = {"", "ms", "s", "min", "h", NULL};
-    static const uint64_t factors[] = {1, 1, 1000, 60000, 3600000};
-    uint64_t n;
-
-    if (!parse_with_unit(args->value, units, factors, &n) || n > INT32_MAX)
-        cmd_usage_error("%s: '%s' is not a time (as 250, 250ms, 2s)", args->option, args->value);
-    return n;
 }

@@ -15,6 +15,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "cmd/common/config.h"
 #include "cmd/common/internal.h"
 #include "format/json.h"
 #include "format/utf8.h"
@@ -30,9 +31,16 @@ static struct cmd_out standard = {.fd = -1};
 static bool want_color(bool terminal) {
     const char *no_color = getenv("NO_COLOR"), *term = getenv("TERM");
 
-    if (cmd_color_when() != CMD_COLOR_AUTO)
+    if (cmd_color_when() == CMD_COLOR_ALWAYS || cmd_color_when() == CMD_COLOR_NEVER)
         return cmd_color_when() == CMD_COLOR_ALWAYS;
-    return terminal && !(no_color && *no_color) && term && *term && strcmp(term, "dumb") != 0;
+    if (!terminal) /* whatever the configuration says: scripts do not expect colours */
+        return false;
+
+    const char *when = cmd_config_value("defaults.color");
+
+    if (cmd_color_when() == CMD_COLOR_NOT_GIVEN && when && strcmp(when, "auto") != 0)
+        return strcmp(when, "always") == 0;
+    return !(no_color && *no_color) && term && *term && strcmp(term, "dumb") != 0;
 }
 
 static unsigned terminal_width(void) {
@@ -64,6 +72,7 @@ void cmd_end_by_signal(int number) {
     struct sigaction action = {.sa_handler = SIG_DFL};
     sigset_t set;
 
+    esdb_telemetry_flush();
     sigaction(number, &action, NULL);
     sigemptyset(&set);
     sigaddset(&set, number);
@@ -85,6 +94,10 @@ static ssize_t write_last(const struct cmd_out *out, const char *at, size_t len)
 }
 
 static void write_out(struct cmd_out *out, const char *at, size_t len) {
+    if (out->sink) {
+        out->sink(at, len);
+        return;
+    }
     while (len > 0 && !out->failed) {
         ssize_t n = cmd_stopped ? write_last(out, at, len) : write(out->fd, at, len);
 
@@ -191,7 +204,6 @@ int cmd_finish(int status) {
         }
         standard = (struct cmd_out){.fd = -1};
     }
-    cmd_config_release();
     cmd_selection_release();
     return status;
 }

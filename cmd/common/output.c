@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "cmd/common/cloudevents.h"
+#include "cmd/common/config.h"
 #include "cmd/common/internal.h"
 #include "cmd/common/text_table.h"
 #include "format/base64.h"
@@ -50,11 +51,33 @@ static const char *const field_names[FIELDS] = {
 };
 
 static enum { JSON, DATA_ALONE, TABLE, CLOUDEVENTS, PEOPLE } format = JSON;
+static const char *const formats[] = {"json", "data", "table", "cloudevents"};
 static enum field fields[FIELDS];
 static int field_count; /* 0: no --fields */
 static char terminator = '\n';
 static bool output_given, raw_strings;
-static enum cmd_color_when color_when = CMD_COLOR_AUTO;
+static enum cmd_color_when color_when = CMD_COLOR_NOT_GIVEN;
+static const char *own_format;
+static bool is_own, is_for_people;
+
+void cmd_output_allow(const char *name) {
+    own_format = name;
+}
+
+bool cmd_output_is_own(void) {
+    return is_own;
+}
+
+bool cmd_output_is_shaped(void) {
+    return field_count > 0 || terminator == '\0' || cmd_transform_wanted();
+}
+
+static int find_word(const char *text, size_t len, const char *const *words, int count) {
+    for (int i = 0; i < count; i++)
+        if (strlen(words[i]) == len && memcmp(text, words[i], len) == 0)
+            return i;
+    return -1;
+}
 
 enum cmd_color_when cmd_color_when(void) {
     return color_when;
@@ -73,12 +96,18 @@ bool cmd_output_is_plain(void) {
 }
 
 void cmd_print_for_people(void) {
-    if (!cmd_output_given() && cmd_stdout()->terminal)
-        format = PEOPLE;
+    if (cmd_output_given() || !cmd_stdout()->terminal)
+        return;
+
+    const char *configured = cmd_config_value("defaults.output");
+    int i = configured ? find_word(configured, strlen(configured), formats, 4) : -1;
+
+    format = i < 0 ? PEOPLE : i;
+    is_for_people = true;
 }
 
 bool cmd_output_is_for_people(void) {
-    return format == PEOPLE;
+    return is_for_people;
 }
 
 bool cmd_output_is_json(void) {
@@ -86,13 +115,6 @@ bool cmd_output_is_json(void) {
 }
 
 /* ---- options ---- */
-
-static int find_word(const char *text, size_t len, const char *const *words, int count) {
-    for (int i = 0; i < count; i++)
-        if (strlen(words[i]) == len && memcmp(text, words[i], len) == 0)
-            return i;
-    return -1;
-}
 
 /* Rejects an unknown field and suggests a similar one, such as event_type for "type". */
 static void unknown_field(const char *option, const char *name, size_t len) {
@@ -128,7 +150,6 @@ static void check_fields(void) {
 }
 
 bool cmd_output_option(const struct cmd_args *args, int id) {
-    static const char *const formats[] = {"json", "data", "table", "cloudevents"};
     static const char *const whens[] = {"auto", "always", "never"};
     int i;
 
@@ -140,12 +161,16 @@ bool cmd_output_option(const struct cmd_args *args, int id) {
         raw_strings = true;
         return true;
     case CMD_OPT_JSON:
+        is_own = false;
         format = JSON;
         return true;
     case CMD_OPT_OUTPUT:
+        if ((is_own = own_format && strcmp(args->value, own_format) == 0))
+            return true;
         i = find_word(args->value, strlen(args->value), formats, 4);
         if (i < 0)
-            cmd_usage_error("%s: invalid value '%s'; use json, data, table, cloudevents", args->option, args->value);
+            cmd_usage_error("%s: invalid value '%s'; use json, data, table, cloudevents%s%s", args->option, args->value,
+                            own_format ? ", " : "", own_format ? own_format : "");
         format = i;
         check_fields();
         return true;

@@ -2,6 +2,7 @@
  *
  *   $XDG_CONFIG_HOME/esdb/checks/NAME, else ~/.config/esdb/checks/NAME; /etc/esdb/checks/NAME
  *
+ * If $ESDB_CONFIG_SYSTEM names the system's configuration file, its directory takes the place of /etc/esdb.
  * It reads events, one per line, prints one line for each, "true" or what is wrong, and exits 0. Anything else fails all
  * of its events: a command that crashes, or never looks at its input, lets nothing in. */
 #include <errno.h>
@@ -22,7 +23,11 @@
 
 static int find(struct esdb_text name, char path[PATH_MAX], struct esdb_error *err) {
     const char *base = secure_getenv("XDG_CONFIG_HOME"), *home = secure_getenv("HOME");
+    const char *system = secure_getenv("ESDB_CONFIG_SYSTEM");
     char own[PATH_MAX] = "";
+    if (!system || !*system)
+        system = "/etc/esdb/config.yaml";
+    const char *slash = strrchr(system, '/');
     if (base && base[0] == '/')
         snprintf(own, sizeof own, "%s/esdb/checks/%.*s", base, (int)name.len, name.at);
     else if (home && home[0] == '/')
@@ -30,7 +35,8 @@ static int find(struct esdb_text name, char path[PATH_MAX], struct esdb_error *e
     if (own[0] && es_path_exists(own))
         memcpy(path, own, sizeof own);
     else
-        snprintf(path, PATH_MAX, "/etc/esdb/checks/%.*s", (int)name.len, name.at);
+        snprintf(path, PATH_MAX, "%.*schecks/%.*s", slash ? (int)(slash + 1 - system) : 0, system, (int)name.len,
+                 name.at);
     if (!es_path_exists(path))
         return es_fail(err, ESDB_EUSAGE, "check '%.*s' is not installed on this host: create %s%s%s", (int)name.len,
                        name.at, own, own[0] ? " or " : "", path);

@@ -131,8 +131,8 @@ esdb-init: try 'esdb-init --help'"
     check 'stores: a\n' 'line 1: stores: must be a map of names to paths'
     check 'stores:\n  main: [a]\n' 'line 2: stores: must be a map of names to paths'
     check 'stores:\n  main: relative\n' "line 2: the path of a store must begin with '/' or '~/'"
-    check 'store:\n  main: /x\n' "line 1: unknown key 'store': only 'stores' is known"
-    check 'stores:\n  main: /x\nStores: 1\n' "line 3: unknown key 'Stores': only 'stores' is known"
+    check 'store:\n  main: /x\n' "line 1: unknown key 'store'; did you mean 'stores'?"
+    check 'stores:\n  main: /x\nStores: 1\n' "line 3: unknown key 'Stores'; did you mean 'stores'?"
     check 'stores: &x 1\n' 'line 1: anchors and tags are not allowed'
     check 'stores: !!str 1\n' 'line 1: anchors and tags are not allowed'
     check 'stores: *x\n' 'line 1: aliases are not allowed'

@@ -1,22 +1,25 @@
-/* Fuzzes the configuration file of store names, looking up one name, or all. A returned path must be one that the file is
- * allowed to specify; an error must produce a single message. */
+/* Fuzzes config.yaml. Every value that is returned must be one that its key accepts, and every problem must name the
+ * file. */
 #include <assert.h>
-#include <stdarg.h>
 
-#include "cmd/common/store_names.c"
+/* Fuzz targets are not linked with the tools' code. */
+#include "cmd/common/config_file.c"
+#include "cmd/common/config_keys.c"
+#include "cmd/common/option_numbers.c"
+#include "cmd/common/retention_options.c"
+#include "cmd/common/spelling.c"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-static unsigned messages;
-
+/* Parsing prints nothing and never exits. */
 void cmd_message(const char *format, ...) {
-    char text[4096];
-    va_list args;
+    (void)format;
+    abort();
+}
 
-    va_start(args, format);
-    assert(vsnprintf(text, sizeof text, format, args) > 0);
-    va_end(args);
-    messages++;
+void cmd_usage_error(const char *format, ...) {
+    (void)format;
+    abort();
 }
 
 void *cmd_alloc(size_t size) {
@@ -33,27 +36,18 @@ void *cmd_grow(void *at, size_t size) {
     return grown;
 }
 
-static void check_store(void *context, const char *name, const char *path) {
-    const struct reader *r = context;
-
-    assert(!r->wanted || strcmp(name, r->wanted) == 0);
-    assert(path[0] == '/' || strncmp(path, "~/", 2) == 0);
-}
-
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
-    static const char *const names[] = {"orders", "a", NULL};
+    struct cmd_config_source s = {.name = "file", .path = "config.yaml"};
+    char why[CMD_KEY_ROOM];
 
-    if (size > FMT_SETTINGS_SIZE_MAX)
-        return 0;
-    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
-        struct reader r = {.file = "config.yaml", .wanted = names[i], .fn = check_store, .context = &r};
-        int status;
-
-        messages = 0;
-        status = parse(&r, (const char *)data, size);
-        assert((status != 0) == (messages == 1) && messages <= 1);
-        assert(status != 0 || r.depth == 0);
-        free(r.name);
+    cmd_config_parse(&s, (const char *)data, size);
+    for (const struct cmd_config_entry *e = s.entries; e && e < s.entries + s.entry_count; e++) {
+        assert(e->line > 0 && !e->key != !e->store);
+        assert(e->key ? s.has_settings && cmd_key_accepts(e->key, e->value, why)
+                      : cmd_is_absolute(e->value) || cmd_config_is_address(e->value));
     }
+    for (size_t i = 0; i < s.problem_count; i++)
+        assert(strncmp(s.problems[i].text, "config.yaml: ", 13) == 0);
+    cmd_config_source_release(&s);
     return 0;
 }

@@ -326,9 +326,9 @@ PY
 }
 
 @test "invalid options are usage errors" {
-    run_split esdb-scavenge --compress --dry-run
+    run_split esdb-scavenge --compress --plan
     assert_failure 2
-    assert_regex "$stderr" '--compress has no effect with --plan or --dry-run; use it with --apply'
+    assert_regex "$stderr" '--compress has no effect with --plan; use it with --apply'
     run_split esdb-scavenge --compress --no-compact
     assert_failure 2
     assert_regex "$stderr" '--compress, --decompress and --no-compact are mutually exclusive'

@@ -1,0 +1,75 @@
+/* config.c: see config.h. */
+#include "cmd/common/config.h"
+
+#include <assert.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+static const char *variable(const char *name) {
+    const char *value = getenv(name);
+    return value && *value ? value : NULL;
+}
+
+/* NULL: the user has no home directory. */
+static const char *user_file(void) {
+    static char path[PATH_MAX];
+    const char *base = variable("XDG_CONFIG_HOME"), *home = variable("HOME");
+    if (base && base[0] == '/')
+        snprintf(path, sizeof path, "%s/esdb/config.yaml", base);
+    else if (home && home[0] == '/')
+        snprintf(path, sizeof path, "%s/.config/esdb/config.yaml", home);
+    return path[0] ? path : NULL;
+}
+
+static void add_file(struct cmd_config *c, const char *name, const char *path) {
+    if (!path)
+        return;
+    c->sources[c->count] = (struct cmd_config_source){.name = name, .path = path};
+    cmd_config_read_file(&c->sources[c->count++], c->is_named);
+}
+
+const struct cmd_config *cmd_config(void) {
+    static struct cmd_config c;
+    if (c.count > 0)
+        return &c;
+    const char *named = variable("ESDB_CONFIG"), *system = variable("ESDB_CONFIG_SYSTEM");
+    c.sources[c.count++].name = "environment";
+    cmd_config_read_environment(&c.sources[0]);
+    c.is_named = named != NULL;
+    if (named) {
+        add_file(&c, "file", named);
+    } else {
+        add_file(&c, "user", user_file());
+        add_file(&c, "system", system ? system : "/etc/esdb/config.yaml");
+    }
+    return &c;
+}
+
+static const struct cmd_config_entry *find(const struct cmd_config_source *s, const struct cmd_key *key) {
+    for (size_t i = 0; i < s->entry_count; i++)
+        if (s->entries[i].key == key)
+            return &s->entries[i];
+    return NULL;
+}
+
+const struct cmd_config_source *cmd_config_source_of(const struct cmd_key *key) {
+    const struct cmd_config *c = cmd_config();
+    for (size_t i = 0; i < c->count; i++)
+        if (find(&c->sources[i], key) && !cmd_config_error(&c->sources[i]))
+            return &c->sources[i];
+    return NULL;
+}
+
+const char *cmd_config_value(const char *name) {
+    const struct cmd_key *key = cmd_key_find(name);
+    assert(key);
+    const struct cmd_config_source *s = cmd_config_source_of(key);
+    return s ? find(s, key)->value : NULL;
+}
+
+void cmd_config_hide_from_children(void) {
+    cmd_config();
+    setenv("ESDB_CONFIG", "/dev/null", 1);
+    unsetenv("ESDB_TIMEOUT");
+}
