@@ -59,10 +59,15 @@ function updateRows(parent, keys, makeRow) {
     ([...parent.querySelectorAll('a')].find(a => a.href === focused.href) ?? parent.querySelector('a'))?.focus({preventScroll: true});
 }
 
+// A click on a row follows its first link, unless it was on another one or selected text.
+function openRow({target}) {
+  if (!target.closest('a') && getSelection().isCollapsed) target.closest('tr')?.querySelector('a')?.click();
+}
+
 // A table with the columns 'Title' or 'Title.class'. Its show() takes a line of text for each row, and what to say if there is none.
 export function table(columns, makeRow) {
   const titles = columns.map(c => c.split('.')).map(([title, ...classes]) => el(['th', ...classes].join('.'), title));
-  const body = el('tbody'), grid = el('table', {hidden: true}, el('thead', el('tr', titles)), body);
+  const body = el('tbody', {onclick: openRow}), grid = el('table', {hidden: true}, el('thead', el('tr', titles)), body);
   const empty = el('p.empty', 'Loading…');
   return Object.assign(el('div.card', grid, empty), {
     show(lines, ...whenEmpty) {
@@ -76,7 +81,7 @@ export function table(columns, makeRow) {
 
 // ---- numbers and times ----
 
-export const number = n => BigInt(n).toLocaleString('en');
+export const number = n => String(n).replace(/\B(?=(\d{3})+$)/g, ',');
 export const count = (n, noun) => `${number(n)} ${noun}${Number(n) === 1 ? '' : 's'}`;
 
 export function size(bytes) {

@@ -25,7 +25,6 @@ function showView() {
   const [view, tab] = VIEWS.get(name) ?? VIEWS.get('events');
   visit?.abort();
   visit = new AbortController();
-  $('#problem').hidden = true;
   tabs.forEach((a, i) => { a.ariaCurrent = i === tab ? 'page' : null; });
   fill($('main'), view(Object.fromEntries(new URLSearchParams(query)), visit.signal));
   $('main').focus({preventScroll: true});

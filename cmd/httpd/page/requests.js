@@ -26,7 +26,7 @@ export function readableStreams() {
     const bytes = Uint8Array.from(atob(token.split('.')[1].replaceAll('-', '+').replaceAll('_', '/')), c => c.charCodeAt(0));
     const names = JSON.parse(new TextDecoder().decode(bytes)).att
       .filter(grant => ['*', 'stream/*', 'stream/read'].includes(grant.can))
-      .map(grant => grant.with.match(/^esdb:\/\/[^/]+\/(?:stream\/(.+)|(\*))$/)).filter(Boolean).map(m => m[1] ?? m[2]);
+      .map(grant => grant.with.match(/^esdb:\/\/[^/]+\/(?:stream\/(.+)|[^/]*\*)$/)).filter(Boolean).map(m => m[1] ?? '*');
     return names.includes('*') ? [] : names.map(n => n.endsWith('*') ? escapePattern(n.slice(0, -1)) + '*' : escapePattern(n));
   } catch {
     return [];
@@ -36,18 +36,16 @@ export function readableStreams() {
 // ---- requests ----
 
 // A problem document. Status 0: there was no answer.
-export class Problem extends Error {
+class Problem extends Error {
   constructor({status, detail, title, exit_status, output}) {
     super(detail || title);
     Object.assign(this, {status, exit_status, output});
   }
 }
 
-export const lostConnection = () => new Problem({status: 0, detail: 'The server does not answer'});
-
 // Yields the lines of an answer, each cut to lineMax, in arrays as they arrive. Leaving the loop ends the request.
 export async function* batches(path, parameters, signal, lineMax = LINE_MAX) {
-  const fail = () => { throw lostConnection(); };
+  const fail = () => { throw new Problem({status: 0, detail: 'The server does not answer'}); };
   const headers = token ? {Authorization: `Bearer ${token}`} : {};
   const response = await fetch(`${path}?${queryOf(parameters)}`, {headers, signal, cache: 'no-store'}).catch(fail);
   if (!response.ok)
@@ -83,9 +81,8 @@ export const getObject = async (path, parameters, signal) => JSON.parse((await g
 
 // ---- repeating ----
 
-// Is told 'problem' when a request has failed, and 'recovered' when the server answers again.
+// Dispatches 'problem' when a request has failed, and 'recovered' when that is over.
 export const reports = new EventTarget();
-export const recovered = () => reports.dispatchEvent(new Event('recovered'));
 
 function sleep(ms, signal) {
   return new Promise(resolve => {
@@ -99,15 +96,21 @@ function sleep(ms, signal) {
   });
 }
 
-// Runs load(signal) until it has succeeded, or with `again` until `lifetime` is aborted. It is tried again while the server is
-// away, and neither runs nor holds a connection while the page is hidden. failed() is told of each problem.
+// Runs load(signal, recovered) until it has succeeded, or with `again` until `lifetime` is aborted. It is retried while the server
+// is away, and neither runs nor holds a connection while the page is hidden. A load that does not end calls recovered() itself.
 export async function run(lifetime, load, {again = false, failed = () => {}} = {}) {
+  let failing = false;
+  function recovered() {
+    if (failing) reports.dispatchEvent(new Event('recovered'));
+    failing = false;
+  }
+  lifetime.addEventListener('abort', recovered);
   for (let delay = 250; !lifetime.aborted;) {
     const change = new AbortController(), signal = AbortSignal.any([lifetime, change.signal]), began = Date.now();
     document.addEventListener('visibilitychange', () => change.abort(), {signal});
     try {
       if (!document.hidden) {
-        await load(signal);
+        await load(signal, recovered);
         if (!signal.aborted) recovered();
         if (!again) return;
       }
@@ -115,6 +118,7 @@ export async function run(lifetime, load, {again = false, failed = () => {}} = {
     } catch (problem) {
       if (signal.aborted) continue;
       const retries = [0, 502, 503, 504].includes(problem.status);
+      failing = true;
       failed(problem, retries);
       reports.dispatchEvent(new CustomEvent('problem', {detail: {problem, retries}}));
       if (!retries) return;

@@ -18,7 +18,7 @@ function download(name, line) {
 function jsonSection(title, text) {
   if (text === undefined) return [];
   const note = text.length > SHOWN_MAX && `This is the beginning of ${size(new Blob([text]).size)}. The download has all of it.`;
-  return [el('h2', title), el('pre.card', {tabIndex: 0}, pretty(text.slice(0, SHOWN_MAX))), note && el('p.warn', note)];
+  return [el('h2', title), note && el('p.warn', note), el('pre.card', {tabIndex: 0}, pretty(text.slice(0, SHOWN_MAX)))];
 }
 
 // Returns the events of a trace. What keeps it from being complete is added to `notes`.

@@ -1,7 +1,7 @@
 // The newest events of the store or of one stream, as they come; with `to`, a page of older ones.
 import {address, count, el, eventLink, fill, heading, link, state, streamLink, table, time, typeBadge} from './elements.js';
 import {parseEvent} from './json_text.js';
-import {batches, getLines, lostConnection, readableStreams, recovered, run} from './requests.js';
+import {batches, getLines, readableStreams, run} from './requests.js';
 
 const ROWS = 100;
 const DRAW_MS = 200; // between updates of the table, however fast events come
@@ -43,18 +43,18 @@ async function follow(query, signal, show) {
       caughtUp ||= events.length < batch.length || lines.length === ROWS;
       if (caughtUp && (first || events.length > 0)) drawing ??= setTimeout(draw, first ? 0 : DRAW_MS);
     }
+    draw();
   } finally {
     clearTimeout(drawing);
     clearTimeout(watchdog);
   }
-  throw lostConnection();
 }
 
 // Returns the status and the button that pauses.
 function liveControls(query, lifetime, show, failed) {
   const status = el('span', {role: 'status'}), button = el('button', {id: 'pause', onclick: toggle});
-  let running = null;
-  function connect(signal) {
+  let running = false, attempt;
+  function connect(signal, recovered) {
     let live = false;
     return follow(query, signal, lines => {
       if (!live) {
@@ -66,13 +66,17 @@ function liveControls(query, lifetime, show, failed) {
     });
   }
   function toggle() {
-    running?.abort();
-    running = running ? null : new AbortController();
+    attempt?.abort();
+    attempt = new AbortController();
+    running = !running;
     fill(button, running ? 'Pause' : 'Resume');
     fill(status, state('quiet', running ? 'Connecting' : 'Paused'));
-    if (running) run(AbortSignal.any([lifetime, running.signal]), connect, {failed(problem, retries) {
+    if (running) run(AbortSignal.any([lifetime, attempt.signal]), connect, {again: true, failed(problem, retries) {
       fill(status, retries ? state('warn', 'Reconnecting') : state('bad', 'Stopped'));
-      if (!retries) failed();
+      if (retries) return;
+      running = false;
+      fill(button, 'Resume');
+      failed();
     }});
   }
   toggle();
@@ -89,7 +93,7 @@ function whenEmpty(parameters) {
 function list(view, parameters, streams, lifetime, top, changed = () => {}) {
   const query = {...streams, type: parameters.type, where: parameters.where};
   let loaded = false;
-  const rows = table(['Position.number', 'Time.when', 'Stream.name', 'Version.number', 'Type.name', 'Data'], line => {
+  const rows = table(['Position.number', 'Time.when', 'Stream.name', 'Version.number.narrow', 'Type.name', 'Data'], line => {
     const row = eventRow(line);
     row.classList.toggle('fresh', loaded);
     return row;

@@ -17,13 +17,13 @@ function describe(s) {
 function nodeRow(line) {
   const n = JSON.parse(line);
   const contact = n.self ? state('good', 'this node') : n.connected ? state('good', 'connected') : state('bad', 'unreachable');
-  return el('tr', el('td', n.name), el('td', n.role === 'leader' ? el('b', n.role) : n.role), el('td', n.role && contact),
+  return el('tr', el('td', n.name), el('td', n.role === 'leader' ? el('b', n.role) : n.role), el('td', 'connected' in n && contact),
     el('td.code.quiet', n.address), el('td.number', n.lag != null && number(n.lag)));
 }
 
 function showCluster(c, health, nodes) {
   const lines = [...c.members.map(n => n.name === c.leader ? {...n, role: 'leader'} : n),
-    ...c.not_joined.map(n => ({...n, role: 'not joined'}))].map(n => JSON.stringify(n));
+    ...c.not_joined.map(name => ({name, role: 'not joined'}))].map(n => JSON.stringify(n));
   fill(health, c.healthy ? state('good', 'Healthy') : [state('bad', 'Not healthy'), `: ${c.trouble}`],
     el('span.quiet', ` · term ${c.term}`, c.role !== 'leader' && ' · only the leader knows the lag of the nodes'));
   nodes.show(lines, 'This node knows of no members yet.');

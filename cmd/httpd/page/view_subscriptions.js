@@ -12,7 +12,7 @@ const behind = s => s.lag > 0 ? duration(s.lag_seconds) : '';
 function subscriptionRow(line) {
   const s = JSON.parse(line);
   return el('tr', el('td', link('subscription', {name: s.name}, s.name)), el('td', holderOf(s)),
-    el('td', el('meter', {value: s.lag > 0 ? s.checkpoint / s.head : 1, ariaLabel: 'Progress', title: `position ${s.checkpoint} of ${s.head}`})),
+    el('td', el('progress', {value: s.lag > 0 ? s.checkpoint / s.head : 1, ariaLabel: 'Progress', title: `position ${s.checkpoint} of ${s.head}`})),
     el('td.number', lagOf(s)), el('td.number', behind(s)), el(`td.number.${s.parked > 0 ? 'bad' : 'quiet'}`, number(s.parked)));
 }
 

@@ -1,0 +1,22 @@
+#!/usr/bin/env bats
+# The files of the page for a browser, as esdb-httpd serves them. npm/run checks what a browser makes of them.
+load ../lib/load
+load ../lib/http
+load ../lib/pages
+
+@test "every file of the page is served unchanged and without a token, under a content security policy" {
+    local file
+    start_server
+    for file in "$BATS_TEST_DIRNAME"/../../cmd/httpd/page/*; do
+        expect 200 GET "/page/${file##*/}" -H 'Via: 1.1 proxy'
+        cmp body "$file"
+    done
+    expect 200 GET / -H 'Via: 1.1 proxy' -H 'Accept: text/html'
+    assert_equal "$(header Content-Type)" 'text/html; charset=utf-8'
+    assert_regex "$(header Content-Security-Policy)" "^default-src 'none'; script-src 'self';.* frame-ancestors 'none'"
+    expect 404 GET /page/..%2Fhttpd.h
+    expect 307 GET /stores/a%0D%0A%2Fb
+    assert_equal "$(header Location)" a%0D%0A%2Fb/
+}
+
+@test "docs/browser.md runs and prints what it shows" { run_page docs/browser.md; }
