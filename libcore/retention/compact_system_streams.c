@@ -20,6 +20,8 @@ static const struct {
              {{"$link-def:", 10}, NEWEST},
              {{"$link-state:", 12}, NEWEST},
              {{"$import:", 8}, NEWEST},
+             {{"$ds:", 4}, NEWEST},
+             {{"$ds-producer:", 13}, NEWEST},
              {{ES_FOLD_PREFIX, ES_FOLD_PREFIX_LEN}, NEWEST},
              {{ES_PARKED_PREFIX, ES_PARKED_PREFIX_LEN}, BY_POLICY},
              {{FMT_SNAPSHOT_PREFIX, FMT_SNAPSHOT_PREFIX_LEN}, SNAPSHOTS}};
@@ -209,7 +211,8 @@ static bool names_closed(const struct es_tombstones *life, struct esdb_text name
 bool es_is_about_closed(const struct es_tombstones *life, bool with_meta, struct esdb_text name) {
     if (name.len == 0 || name.at[0] != '$')
         return false;
-    if (names_closed(life, name, FMT_SNAPSHOT_PREFIX) || (with_meta && names_closed(life, name, FMT_META_PREFIX)))
+    if (names_closed(life, name, FMT_SNAPSHOT_PREFIX) || names_closed(life, name, "$ds:") ||
+        (with_meta && names_closed(life, name, FMT_META_PREFIX)))
         return true;
     if (memchr(name.at, '*', name.len) || memchr(name.at, '?', name.len) || memchr(name.at, '\\', name.len))
         return false; /* as a policy, it also applies to other streams */

@@ -43,8 +43,8 @@ int es_superseded_count(struct es_superseded *s, struct es_view *v, uint64_t end
                         struct esdb_error *err);
 void es_superseded_release(struct es_superseded *s);
 
-/* Returns whether a stream holds snapshots or a policy of a permanently deleted stream or, with_meta, is its $meta:
- * stream. That one is removed last, because until then it hides the remaining events. */
+/* Returns whether a stream holds snapshots, a policy or the $ds: records of a permanently deleted stream or, with_meta,
+ * is its $meta: stream. That one is removed last, because until then it hides the remaining events. */
 bool es_is_about_closed(const struct es_tombstones *life, bool with_meta, struct esdb_text name);
 
 #endif

@@ -1,7 +1,10 @@
-/* Any bytes as the parts of a request that esdb-httpd parses itself: target, headers, and a body that is an array. */
+/* Any bytes as the parts of a request that esdb-httpd parses itself: target, headers, a body that is an array,
+ * and the values of Durable Streams. */
 #include <assert.h>
+#include <stdlib.h>
 
-#include "cmd/httpd/http_syntax.c" /* fuzz targets are not linked with the tools' code */
+#include "cmd/httpd/ds_syntax.c" /* fuzz targets are not linked with the tools' code */
+#include "cmd/httpd/http_syntax.c"
 #include "format/json.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -61,6 +64,44 @@ static void try_array(const char *body, size_t size) {
     free(pieces);
 }
 
+/* What is accepted has one spelling, and a content type can go into a header. */
+static void try_ds_values(const char *text) {
+    char again[DS_OFFSET_ROOM], type[DS_TYPE_ROOM], same[DS_TYPE_ROOM];
+    struct ds_offset offset;
+    uint64_t n;
+
+    if (cmd_ds_parse_offset(text, &offset))
+        assert(strcmp(cmd_ds_put_offset(again, offset), text) == 0);
+    if (cmd_ds_parse_number((struct esdb_text){text, strlen(text)}, &n))
+        assert(snprintf(again, sizeof again, "%" PRIu64, n) > 0 && strcmp(again, text) == 0 && n <= DS_NUMBER_MAX);
+    if (cmd_ds_parse_time(text, &n))
+        assert(strlen(text) >= strlen("1970-01-01T00:00:00Z"));
+    if (!cmd_ds_parse_type(text, type))
+        return;
+    assert(!strpbrk(type, "\r\n,") && cmd_ds_parse_type(type, same) && strcmp(type, same) == 0);
+    assert(cmd_ds_kind(type) != DS_JSON || strncasecmp(text, "application/json", 16) == 0);
+}
+
+/* A receiver of server-sent events sees only data lines, and in them the text with LF for each line break. */
+static void try_ds_lines(struct esdb_text text) {
+    char *lines = malloc(cmd_ds_lines_room(text));
+    size_t len, from = 0;
+
+    assert(lines);
+    len = cmd_ds_put_lines(text, lines);
+    assert(!memchr(lines, '\r', len) && lines[len - 1] == '\n');
+    for (const char *at = lines, *end; at < lines + len; at = end + 1) {
+        end = memchr(at, '\n', (size_t)(lines + len - at));
+        assert(end - at >= 5 && memcmp(at, "data:", 5) == 0);
+        for (at += 5 + (at[5] == ' '); at < end; at++, from++)
+            assert(from < text.len && *at == text.at[from]);
+        assert(from == text.len ? end + 1 == lines + len : ends_line(text.at[from]));
+        from += 1 + (from + 1 < text.len && memcmp(text.at + from, "\r\n", 2) == 0);
+    }
+    assert(from == text.len + 1);
+    free(lines);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     char *text = size > 0 ? strndup((const char *)data, size) : NULL;
 
@@ -69,6 +110,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     try_target(text);
     try_headers(text);
     try_array((const char *)data, size);
+    try_ds_values(text);
+    try_ds_lines((struct esdb_text){(const char *)data, size});
     free(text);
     return 0;
 }
