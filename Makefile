@@ -272,7 +272,7 @@ SUBJOBS := -j$(shell nproc 2>/dev/null || echo 2)
 SUBMAKE = $(MAKE) $(if $(filter -j%,$(MAKEFLAGS)),,$(SUBJOBS))
 
 DEPS := deps-build deps-test deps-interop deps-lint deps-bench deps-bench-cluster deps-torture deps-fuzz deps-coverage deps-deb deps-packages deps-cross
-.PHONY: demo demo-cluster check interop lint bench bench-peers bench-growth bench-http bench-links bench-decisions bench-cluster torture fuzz coverage fresh-machine format
+.PHONY: demo demo-cluster check interop lint bench bench-peers bench-growth bench-http bench-links bench-decisions bench-cluster torture fuzz fuzz-build coverage fresh-machine format
 .PHONY: deb dist image image-full check-packages check-cross install uninstall clean help $(DEPS)
 
 # Tests, benchmarks and demonstrations never read the configuration of the machine or of its user.
@@ -322,9 +322,11 @@ torture: deps-build deps-test deps-torture
 	@BOUNDED='$(BOUNDED)' tests/faults/run
 
 # FUZZ_SECONDS each target (60), two at a time.
-fuzz: deps-build deps-fuzz
-	+@$(SUBMAKE) CC=clang SANITIZE=fuzzer-no-link,address,undefined BUILD=build-fuzz fuzzers
+fuzz: fuzz-build
 	@BUILD=build-fuzz scripts/fuzz
+
+fuzz-build: deps-build deps-fuzz
+	+@$(SUBMAKE) CC=clang SANITIZE=fuzzer-no-link,address,undefined BUILD=build-fuzz fuzzers
 
 coverage: deps-build deps-test deps-coverage
 	+@$(SUBMAKE) COVERAGE=1 all unit helpers

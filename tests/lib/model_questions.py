@@ -5,7 +5,6 @@ from __future__ import annotations
 import json
 from dataclasses import dataclass
 
-import filters_reference as filters
 from model_selection import Moment, Selection
 from model_steps import Command, fold, folded
 from store_model import FOREVER, Event, Model

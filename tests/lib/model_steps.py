@@ -11,7 +11,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Any, Protocol
 
-from store_model import Event, Life, Model, Snapshot, expect
+from store_model import Event, Model, Snapshot, expect
 
 STREAMS = ["a", "ab", "order-1", "order-2", "Köln"]
 TYPES = ["Placed", "Paid", "Order"]
