@@ -35,8 +35,8 @@ struct esdb_memory {
 /* Measures once, without hysteresis. ESDB_EUSAGE: invalid settings, or `cgroup` is not a memory control group. */
 ESDB_API int esdb_memory_measure(const struct esdb_memory_settings *s, struct esdb_memory *out, struct esdb_error *err);
 
-/* Turns watching on for the process; the strings of s must remain valid. Changes are reported as notices
- * (esdb_on_notice) and as telemetry. Errors as above. */
+/* Turns watching on for the process; the strings of s must remain valid. Changes are reported as telemetry,
+ * and those to or from the critical level as notices (esdb_on_notice). Errors as above. */
 ESDB_API int esdb_memory_watch(const struct esdb_memory_settings *s, struct esdb_error *err);
 
 /* Returns the level, measuring it again if the last measurement is a second old. out may be NULL. Normal unless
