@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cmd/common/internal.h"
 #include "cmd/trace/trace_run.h"
 
 enum { OPT_ALL = 256, OPT_BY, OPT_MAX, OPT_JSON, OPT_SYSTEM, OPT_EXIT_STATUS };
@@ -41,6 +42,9 @@ static const struct cmd_tool tool = {
                 "# everything that belongs to a request, as a tree and as a picture\n"
                 "esdb-trace tree request-17\n"
                 "esdb-trace dot request-17 | dot -Tsvg >request-17.svg\n"
+                "# the same request in Jaeger or Tempo\n"
+                "esdb-trace correlated request-17 --output otlp |\n"
+                "    curl --json @- localhost:4318/v1/traces\n"
                 "# the last ten events triggered by a user\n"
                 "esdb-trace actor alice -r -n 10 --output table",
     .notes =
@@ -60,6 +64,7 @@ static const struct cmd_tool tool = {
         "topo        its events, causes first\n"
         "roots       its events without a cause in the graph\n"
         "leaves      its events without an effect\n"
+        "With --output otlp, the events are printed as one request of OpenTelemetry spans, in JSON.\n"
         "Causes that are not in the store are reported on stderr. In that case, or if a cycle prevents a chain or an\n"
         "order, the exit status is 9. It is 4 if there is no such event, or no path from A to B.",
     .groups = groups,
@@ -106,8 +111,12 @@ static const struct command *find_command(const struct cmd_args *args) {
 
 /* Rejects options of other commands. `used` holds the name of an option for each bit of enum allowed. */
 static void check(const struct command *c, const struct cmd_args *args, char (*used)[16]) {
+    unsigned allowed = c->allowed | (cmd_output_is_own() ? MAX : 0); /* spans are collected in memory */
+
+    if (cmd_output_is_own() && cmd_output_is_shaped())
+        cmd_usage_error("--output otlp cannot be combined with --fields, --jq or -0");
     for (unsigned bit = 0; bit < 5; bit++)
-        if (*used[bit] && !(c->allowed & 1u << bit))
+        if (*used[bit] && !(allowed & 1u << bit))
             cmd_usage_error("%s: invalid option %s", c->name, used[bit]);
     if (cmd_output_given() && !(c->allowed & EVENTS))
         cmd_usage_error("%s: prints no events: cannot use --output, --fields, --jq or -0", c->name);
@@ -158,6 +167,20 @@ static int take_option(struct cmd_trace_request *r, const struct cmd_args *args,
     }
 }
 
+/* Like other formats, prints what was found despite damage (5) or missing causes (9). */
+static int run_as_spans(const struct command *c, struct cmd_trace_request *r, char **ids) {
+    struct cmd_otlp otlp = {0};
+    int status;
+
+    r->otlp = &otlp;
+    status = c->run(r, ids);
+    r->otlp = NULL;
+    if (status == 0 || status == 5 || status == 9)
+        cmd_otlp_print(&otlp, cmd_stdout(), r->db);
+    cmd_otlp_release(&otlp);
+    return status;
+}
+
 int main(int argc, char **argv) {
     struct cmd_trace_request r = {.limit = UINT64_MAX, .max = 1000000};
     char used[5][16] = {""};
@@ -167,6 +190,7 @@ int main(int argc, char **argv) {
     int id, status;
 
     cmd_begin(&tool, &args, argc, argv);
+    cmd_output_allow("otlp");
     while ((id = cmd_next_option(&args)) != 0) {
         int bit = take_option(&r, &args, id);
 
@@ -175,14 +199,14 @@ int main(int argc, char **argv) {
     }
     c = find_command(&args);
     check(c, &args, used);
-    if (c->run == cmd_trace_effects && *used[3] && !r.all)
+    if (c->run == cmd_trace_effects && *used[3] && !r.all && !cmd_output_is_own())
         cmd_usage_error("effects: --max requires --all");
     cmd_print_begin();
     if ((status = cmd_open_store(ESDB_READ, &r.db)) != 0)
         return cmd_finish(status);
     status = cmd_report(esdb_lookup_open(r.db, r.flags & ESDB_WITH_SYSTEM, &r.lookup, &err), &err);
     if (status == 0)
-        status = c->run(&r, args.operands + 1);
+        status = cmd_output_is_own() ? run_as_spans(c, &r, args.operands + 1) : c->run(&r, args.operands + 1);
     if (status == 0 && r.exit_status && r.printed == 0)
         status = 4;
     esdb_lookup_close(r.lookup);

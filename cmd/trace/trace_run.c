@@ -13,6 +13,20 @@ static int worse(int a, int b) {
     return a == 0 || (b == 5 && (a == 4 || a == 9)) ? b : a;
 }
 
+/* Returns 0, or an exit status after a message. */
+static int print_event(struct cmd_trace_request *r, const struct esdb_event *e) {
+    if (r->otlp && r->printed >= r->max) {
+        cmd_message("more than %llu events: use a higher --max", (unsigned long long)r->max);
+        return 2;
+    }
+    if (r->otlp)
+        cmd_otlp_add(r->otlp, e);
+    else
+        cmd_print_event(cmd_stdout(), e);
+    r->printed++;
+    return 0;
+}
+
 /* Prints the results of a query; with `key`, only events whose `key` is `id`. Skips the event `without`. */
 static int print_query(struct cmd_trace_request *r, struct esdb_query *q, const char *key, struct esdb_text id,
                        const char *without) {
@@ -35,8 +49,10 @@ static int print_query(struct cmd_trace_request *r, struct esdb_query *q, const 
             err = (struct esdb_error){0};
         } else if ((!key || esdb_event_names(&e, cmd_text(key), id)) &&
                    (!without || self.len != e.event_id.len || memcmp(self.at, e.event_id.at, self.len) != 0)) {
-            cmd_print_event(out, &e);
-            r->printed++;
+            if ((rc = print_event(r, &e)) != 0) {
+                status = rc;
+                break;
+            }
         }
     }
     esdb_cursor_close(cursor);
@@ -69,8 +85,8 @@ static int print_positions(struct cmd_trace_request *r, const uint64_t *position
             status = worse(status, cmd_report(rc, &err));
             continue;
         }
-        cmd_print_event(out, &e);
-        r->printed++;
+        if ((rc = print_event(r, &e)) != 0)
+            return rc;
     }
     return status;
 }

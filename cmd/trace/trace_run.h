@@ -3,6 +3,7 @@
 #define CMD_TRACE_H
 
 #include "cmd/common/cmd.h"
+#include "cmd/trace/trace_otlp.h"
 
 struct cmd_trace_request {
     esdb *db;
@@ -15,6 +16,7 @@ struct cmd_trace_request {
     uint64_t limit;                                                             /* maximum number of events printed */
     uint64_t max;                                                               /* maximum number of events gathered */
     uint64_t printed;                                                           /* set by the command */
+    struct cmd_otlp *otlp; /* collects the events instead; NULL: they are printed */
 };
 
 /* Each prints its results for ids[0] (cmd_trace_path: ids[0] and ids[1]) and returns the exit status, after a message
