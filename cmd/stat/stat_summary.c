@@ -16,6 +16,25 @@ static const char *head_name(enum esdb_head_state state) {
     }
 }
 
+/* For each codec in use: ", lz4 3.1x", or an element of the array "codecs". */
+static void put_codecs(struct cmd_out *out, esdb *db, bool json) {
+    const char *separator = json ? "" : ", ";
+    for (enum esdb_codec_kind kind = ESDB_ZSTD; esdb_codec_name(kind); kind++) {
+        struct esdb_compression c;
+        if (esdb_codec_usage(db, kind, &c, NULL) != 0 || c.segments == 0)
+            continue;
+        double ratio = (double)c.bytes_before / (double)c.bytes;
+        if (json)
+            cmd_out_printf(out,
+                           "%s{\"codec\":\"%s\",\"segments\":%" PRIu64 ",\"content\":%" PRIu64 ",\"used\":%" PRIu64
+                           ",\"ratio\":%.2f}",
+                           separator, esdb_codec_name(kind), c.segments, c.bytes_before, c.bytes, ratio);
+        else
+            cmd_out_printf(out, "%s%s %.1fx", separator, esdb_codec_name(kind), ratio);
+        separator = json ? "," : ", ";
+    }
+}
+
 /* ---- text ---- */
 
 static void put_label(struct cmd_out *out, const char *label) {
@@ -134,6 +153,7 @@ void cmd_stat_page(struct cmd_out *out, const struct stat_sample *sample) {
         put_size(out, s->compressed_content);
         cmd_out_text(out, " in ");
         put_size(out, s->compressed_used);
+        put_codecs(out, sample->db, false);
         cmd_out_text(out, "\n");
     }
     put_label(out, "indexes");
@@ -197,6 +217,10 @@ void cmd_stat_json(struct cmd_out *out, const struct stat_sample *sample) {
                    s->settings.shared_group ? "\"group\"" : "null");
     for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++)
         cmd_out_printf(out, ",\"%s\":%" PRIu64, numbers[i].key, numbers[i].value);
+    cmd_out_text(out, ",\"codecs\":[");
+    if (s->compressed > 0)
+        put_codecs(out, sample->db, true);
+    cmd_out_text(out, "]");
     cmd_out_printf(out,
                    ",\"head\":\"%s\",\"clock_behind_us\":%" PRId64 ",\"poisoned\":%s,\"poison\":", head_name(s->head),
                    s->clock_behind_us, s->poisoned ? "true" : "false");
