@@ -72,6 +72,7 @@ static void child(struct bench_process *p, const struct bench_work *work, struct
         status = work->run(p, state);
     board->end_ns[p->number] = cmd_bench_clock_ns();
     board->events[p->number] = p->events;
+    esdb_telemetry_flush();
     _exit(status);
 }
 

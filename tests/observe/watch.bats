@@ -1,0 +1,72 @@
+#!/usr/bin/env bats
+# esdb-stat --watch and --prometheus.
+
+load ../lib/load
+load ../lib/observe
+
+setup() {
+    esdb_setup
+    new_store store --durability none
+    events 2 orders | esdb-append -q
+    esdb-tail --name 'say "hi"' orders --once --retries 0 --exec -- sh -c '[ "$ESDB_VERSION" = 0 ]' 2>/dev/null || true
+    events 3 orders | esdb-append -q
+    esdb-tail --name current orders --once >/dev/null
+}
+
+teardown() {
+    stop_background
+}
+
+@test "--watch prints rows with the subscription that is furthest behind, or everything as JSON" {
+    run -0 esdb-stat --watch=100ms -n 2
+    assert_equal "${#lines[@]}" 3
+    assert_line --index 1 --regexp '^..:..:.. +[0-9]+ +- +0.0 +1 +3 +[0-9]+  say "hi"$'
+    assert_line --index 2 --regexp '^..:..:.. +[0-9]+ +0.0 +0.0 +1 +3 '
+    assert_equal "$(esdb-stat --watch -n 1 --json | jq -c '.subscriptions | map([.name, .lag, .parked, .held])')" \
+        '[["current",0,0,false],["say \"hi\"",3,1,false]]'
+    esdb-stat --json | jq -e 'has("subscriptions") | not'
+}
+
+@test "--watch sees new events, and ends with status 0 on SIGTERM" {
+    background esdb-stat --watch=100ms --json >out
+    wait_for 60 has_lines out 1
+    events 4 orders | esdb-append -q
+    wait_for 60 traced out '.subscriptions[1].lag == 7'
+    kill "$job"
+    wait "$job"
+}
+
+@test "--prometheus prints metrics that promtool accepts" {
+    run -0 esdb-stat --prometheus
+    local store="store=\"$(pwd -P)/store\""
+    assert_line "esdb_end_position{$store} $(esdb-stat --json | jq .end_position)"
+    assert_line "esdb_subscription_lag_events{$store,subscription=\"say \\\"hi\\\"\"} 3"
+    assert_line "esdb_subscription_parked_events{$store,subscription=\"say \\\"hi\\\"\"} 1"
+    assert_line "esdb_subscription_lag_seconds{$store,subscription=\"current\"} 0.000000"
+    assert_line "esdb_subscription_delivered_total{$store,subscription=\"current\"} 5"
+    for name in $(sed -n 's/^# TYPE esdb_\([a-z_]*\) .*/\1/p' <<<"$output"); do grep -qw "$name" "$REPO/man/esdb-stat.1"; done
+    if command -v promtool >/dev/null; then promtool check metrics <<<"$output"; fi
+}
+
+@test "--prometheus=FILE replaces the file whole, or leaves it" {
+    mkdir metrics
+    echo old >metrics/store.prom
+    ln metrics/store.prom earlier
+    run -2 esdb-stat nowhere --prometheus=metrics/store.prom
+    run -1 bash -c 'ulimit -f 1; esdb-stat --prometheus=metrics/store.prom'
+    assert_output 'esdb-stat: metrics/store.prom: File too large'
+    assert_equal "$(cat metrics/*)" old
+    run_split esdb-stat --prometheus=metrics/store.prom --watch=100ms -n 2
+    assert_message 0 ''
+    assert_equal "$(ls -A metrics) $(cat earlier)" 'store.prom old'
+    grep -q '^esdb_poisoned{.*} 0$' metrics/store.prom
+    run_split esdb-stat --prometheus=metrics
+    assert_message 2 'esdb-stat: metrics: not a regular file'
+}
+
+@test "options that contradict each other are usage errors" {
+    for options in '--json --prometheus' '-n 1' '--watch --prometheus' --watch=5 '--watch -n 0' '--memory store' --prometheus=; do
+        # shellcheck disable=SC2086 # several words
+        run -2 esdb-stat $options
+    done
+}
