@@ -61,6 +61,8 @@ static ALWAYS_INLINE const char *find_quote(const char *start, const char *p, co
         }
         return end;
     }
+#else
+    (void)start;
 #endif
     while (p < end && *p != '"' && *p != '\\')
         p++;

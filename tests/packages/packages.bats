@@ -121,3 +121,12 @@ systemctl --system daemon-reload'
     assert_failure 2
     assert_output --partial 'esdb is 64-bit only'
 }
+
+@test "code with vector instructions of x86-64 also compiles without them" {
+    local file files
+    mapfile -t files < <(grep -r -l --include='*.c' __SSE2__ "$REPO"/{format,libcore,cmd})
+    [ ${#files[@]} -gt 0 ]
+    for file in "${files[@]}"; do
+        gcc -std=c11 -D_GNU_SOURCE -U__SSE2__ -I"$REPO" -Wall -Wextra -Werror -c -o /dev/null "$file"
+    done
+}
