@@ -37,9 +37,12 @@ test('events appear as they come, on one connection that is closed while hidden 
   await page.shows(TYPES, ['A']);
   await eventually(followers, '1');
 
+  const requests = page.urls.length;
   await setHidden(true);
   await eventually(followers, '0');
   append(store, [event('s', 'B')]);
+  await page.shows(TYPES, ['A']);
+  assert.deepEqual(page.urls.slice(requests), []);
   await setHidden(false);
   await page.shows(TYPES, ['B', 'A']);
   await page.keyboard.press('p');
