@@ -4,12 +4,16 @@
 
 #include "cmd/cluster/cluster_actions.h"
 
-enum { OPT_JSON = 256, OPT_HEALTHY, OPT_WAIT, OPT_TIMEOUT };
+#define EXPIRES_MAX_MS (UINT64_C(30) * 24 * 3600000)
+
+enum { OPT_JSON = 256, OPT_HEALTHY, OPT_WAIT, OPT_TIMEOUT, OPT_REPLICA, OPT_EXPIRES };
 
 static const struct cmd_option options[] = {
     {0, "json", NULL, "status, members, watch: print JSON objects, one per line", OPT_JSON},
     {0, "healthy", NULL, "wait: until every configured node is a voter and up to date", OPT_HEALTHY},
     {0, "wait", NULL, "add, remove: wait until it is done", OPT_WAIT},
+    {0, "replica", NULL, "invite: the node gets all events, but never votes", OPT_REPLICA | CMD_NEWER},
+    {0, "expires", "TIME", "invite, replace: how long the invitation is valid; default 1h", OPT_EXPIRES | CMD_NEWER},
     {0, "timeout", "TIME", "how long to wait for the operation, or for the daemon; default 5s", OPT_TIMEOUT},
     {0, NULL, NULL, NULL, 0},
 };
@@ -20,6 +24,10 @@ static const struct cmd_tool tool = {
                 "members [--json]\n"
                 "wait --healthy [--timeout TIME]\n"
                 "transfer NODE\n"
+                "invite NODE [--replica] [--expires TIME]\n"
+                "replace OLD NEW [--expires TIME]\n"
+                "revoke NODE\n"
+                "finalize\n"
                 "add NODE [--wait]\n"
                 "remove NODE [--wait]\n"
                 "watch [--json]",
@@ -29,6 +37,8 @@ static const struct cmd_tool tool = {
                 "esdb-cluster wait --healthy --timeout 1min -S orders\n"
                 "# Before the leader's host is rebooted\n"
                 "esdb-cluster transfer b -S orders\n"
+                "# Add a node: on its host, run esdb-raftd --join d.invitation\n"
+                "esdb-cluster invite d -S orders >d.invitation\n"
                 "# Remove a host that will not return\n"
                 "esdb-cluster remove c --wait -S orders",
     .notes = "Queries the store's esdb-raftd on this host. Only the leader knows the progress of the other nodes.\n"
@@ -59,6 +69,10 @@ static const struct action {
     {"transfer", cmd_cluster_transfer, ESDB_READ, 1, "NODE", 0, 0},
     {"add", cmd_cluster_add, ESDB_APPEND, 1, "NODE", O(OPT_WAIT), 0},
     {"remove", cmd_cluster_remove, ESDB_APPEND, 1, "NODE", O(OPT_WAIT), 0},
+    {"invite", cmd_cluster_invite, ESDB_APPEND, 1, "NODE", O(OPT_REPLICA) | O(OPT_EXPIRES), 0},
+    {"replace", cmd_cluster_replace, ESDB_APPEND, 2, "OLD and NEW", O(OPT_EXPIRES), 0},
+    {"revoke", cmd_cluster_revoke, ESDB_APPEND, 1, "NODE", 0, 0},
+    {"finalize", cmd_cluster_finalize, ESDB_APPEND, 0, NULL, 0, 0},
 };
 #define ACTIONS (sizeof actions / sizeof *actions)
 
@@ -113,6 +127,9 @@ static const struct action *parse(struct cluster_request *r, struct cmd_args *ar
         given |= O(id);
         r->json |= id == OPT_JSON;
         r->wait |= id == OPT_WAIT;
+        r->replica |= id == OPT_REPLICA;
+        if (id == OPT_EXPIRES && ((r->expires_ms = cmd_milliseconds(args)) == 0 || r->expires_ms > EXPIRES_MAX_MS))
+            cmd_usage_error("%s: must be between 1ms and 30d", args->option);
         if (id == OPT_TIMEOUT && (r->timeout_ms = cmd_milliseconds(args)) > 3600000)
             cmd_usage_error("%s: must not exceed 1h", args->option);
     }
@@ -124,7 +141,7 @@ static const struct action *parse(struct cluster_request *r, struct cmd_args *ar
 }
 
 int main(int argc, char **argv) {
-    struct cluster_request r = {.timeout_ms = 5000};
+    struct cluster_request r = {.timeout_ms = 5000, .expires_ms = 3600000};
     struct cmd_args args;
     esdb *db;
 

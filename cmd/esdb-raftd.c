@@ -1,20 +1,41 @@
 /* esdb-raftd: a node of a replicated store. */
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "cmd/common/cmd.h"
+#include "cmd/common/memory_settings.h"
 #include "cmd/common/notify.h"
 #include "replicate/daemon/daemon.h"
-#include "replicate/daemon/node_config.h"
+#include "replicate/daemon/invitation.h"
 
-enum { OPT_CONFIG = 256, OPT_CHECK, OPT_KEYGEN, OPT_BOOTSTRAP, OPT_REJOIN, OPT_LOG };
+#define LISTEN "0.0.0.0:7411"
+
+enum {
+    OPT_CONFIG = 256,
+    OPT_CHECK,
+    OPT_KEYGEN,
+    OPT_BOOTSTRAP,
+    OPT_REJOIN,
+    OPT_LOG,
+    OPT_JOIN,
+    OPT_LISTEN,
+    OPT_RECOVER,
+    OPT_WITHOUT
+};
 
 static const struct cmd_option options[] = {
-    {'c', "config", "FILE", "the node's configuration in YAML (required)", OPT_CONFIG},
+    {'c', "config", "FILE", "the node's configuration in YAML (required, except with --join)", OPT_CONFIG},
     {0, "bootstrap", NULL, "bootstrap the store: this node becomes the first voter (on one node, once)", OPT_BOOTSTRAP},
+    {0, "join", "FILE", "join with an invitation from esdb-cluster invite; creates configuration and key",
+     OPT_JOIN | CMD_NEWER},
+    {0, "listen", "HOST:PORT", "with --join: the address for a new configuration; default " LISTEN,
+     OPT_LISTEN | CMD_NEWER},
     {0, "rejoin", NULL, "start over: set the store aside and fetch everything from the other nodes", OPT_REJOIN},
+    {0, "recover", NULL, "continue with this node's log after the majority is lost for good", OPT_RECOVER | CMD_NEWER},
+    {0, "without", "NODES", "with --recover: the lost nodes, separated by commas", OPT_WITHOUT | CMD_NEWER},
     {0, "log", "FORM", "format of messages on stderr: plain (default) or json", OPT_LOG},
     {0, "check-config", NULL, "check configuration and key, print the node's public key, and exit", OPT_CHECK},
     {0, "keygen", "FILE", "create a secret key in FILE (mode 0600), print its public key, and exit", OPT_KEYGEN},
@@ -23,7 +44,7 @@ static const struct cmd_option options[] = {
 static const struct cmd_group groups[] = {{"Options", options}, CMD_GROUP_STORE, {NULL, NULL}};
 static const struct cmd_tool tool = {
     .name = "esdb-raftd",
-    .synopsis = "-c FILE [options]\n--keygen FILE",
+    .synopsis = "-c FILE [options]\n--join FILE [options]\n--keygen FILE",
     .summary = "run a node of a replicated store",
     .examples = "# On each host: create a key; its public key goes into every configuration\n"
                 "esdb-raftd --keygen /etc/esdb/orders.key\n"
@@ -31,11 +52,15 @@ static const struct cmd_tool tool = {
                 "# On one host, the first time; on the others without --bootstrap\n"
                 "esdb-raftd -c /etc/esdb/orders.yaml --bootstrap\n"
                 "esdb-raftd -c /etc/esdb/orders.yaml\n"
+                "# On a new host, with the output of esdb-cluster invite d\n"
+                "esdb-raftd --join d.invitation -c /etc/esdb/orders.yaml -S /srv/orders\n"
                 "# On a host whose disk has failed, or whose log is damaged, once\n"
-                "esdb-raftd -c /etc/esdb/orders.yaml --rejoin",
+                "esdb-raftd -c /etc/esdb/orders.yaml --rejoin\n"
+                "# On the survivor, when two of three hosts will never return\n"
+                "esdb-raftd -c /etc/esdb/orders.yaml --recover --without b,c",
     .notes = "Appends on any host are forwarded to the leader and acknowledged when a majority of the nodes has them "
              "on disk.\n"
-             "Reading always uses the files on the local host.",
+             "Reading always uses the files on the local host. SIGHUP reloads the configuration.",
     .groups = groups,
     .statuses = CMD_STATUS(0) | CMD_STATUS(1) | CMD_STATUS(2) | CMD_STATUS(5) | CMD_STATUS(6) | CMD_STATUS(7),
 };
@@ -69,21 +94,6 @@ static int keygen(const char *file) {
     return 0;
 }
 
-/* Checks that the configuration matches the key. */
-static int check_self(const struct rd_config *c, const struct rd_identity *id) {
-    if (c->self < c->peer_count && memcmp(c->peers[c->self].public_key, id->public_key, RD_KEY_SIZE) != 0) {
-        cmd_message("%s: does not match the public key of peers[%zu] (%s)", c->key_file, c->self + 1, c->node);
-        return 2;
-    }
-    for (size_t i = 0; i < c->peer_count; i++) {
-        if (i != c->self && memcmp(c->peers[i].public_key, id->public_key, RD_KEY_SIZE) == 0) {
-            cmd_message("%s: peers[%zu] (%s) has the public key of this node", c->key_file, i + 1, c->peers[i].name);
-            return 2;
-        }
-    }
-    return 0;
-}
-
 static int check_only(const struct rd_identity *id) {
     char text[RD_KEY_TEXT_SIZE];
 
@@ -93,86 +103,170 @@ static int check_only(const struct rd_identity *id) {
 }
 
 /* What the options request. */
-struct mode {
-    bool check, bootstrap, rejoin;
+struct request {
+    const char *file, *new_key, *invitation, *listen, *without;
+    bool check, bootstrap, rejoin, recover;
 };
 
-static int run(const char *file, const struct mode *mode, struct rd_identity *id) {
+static bool exists(const char *path) {
+    return access(path, F_OK) == 0 || errno != ENOENT;
+}
+
+/* Creates the configuration for --join. Returns an exit status. */
+static int configure(const struct request *r, const struct rd_invitation *invitation) {
+    struct esdb_error err = {0};
+    const char *store = NULL;
+    int status = cmd_store_given() || getenv("ESDB_STORE") ? cmd_store_path(&store) : 0;
+    int rc = status ? 0 : rd_invitation_configure(invitation, r->file, store, r->listen ? r->listen : LISTEN, &err);
+
+    return rc < 0 ? cmd_report(rc, &err) : status;
+}
+
+/* Checks that the configuration is the invited node's. Returns an exit status. */
+static int check_invited(const struct request *r, const struct rd_invitation *invitation, const struct rd_config *c) {
+    struct rd_address listen = c->listen;
+
+    if (r->listen)
+        rd_address_parse(r->listen, &listen);
+    if (strcmp(c->node, invitation->node) != 0)
+        cmd_message("%s: is for node %s, but the invitation for %s; name a new file with --config", r->file, c->node,
+                    invitation->node);
+    else if (memcmp(c->store_id, invitation->store_id, sizeof c->store_id) != 0)
+        cmd_message("%s: has another store_id than the invitation; name a new file with --config", r->file);
+    else if (!rd_address_equal(&listen, &c->listen))
+        cmd_message("%s: already exists, with another address than --listen; change listen there", r->file);
+    else
+        return 0;
+    return 2;
+}
+
+/* Loads configuration and key. With an invitation, creates them if they are missing. Returns an exit status. */
+static int load(const struct request *r, const struct rd_invitation *invitation, struct rd_config *config,
+                struct rd_identity *id) {
+    struct esdb_error err = {0};
+    int status = invitation && !exists(r->file) ? configure(r, invitation) : 0;
+    int rc = status ? 0 : rd_config_load(r->file, config, &err);
+
+    if (status == 0 && rc == 0 && invitation)
+        status = check_invited(r, invitation, config);
+    if (status != 0)
+        return status;
+    if (rc == 0)
+        rc = invitation && !exists(config->key_file) ? rd_key_create(config->key_file, id, &err)
+                                                     : rd_key_load(config->key_file, id, &err);
+    if (rc == 0)
+        rc = rd_config_check_key(config, id->public_key, &err);
+    return rc < 0 ? cmd_report(rc, &err) : 0;
+}
+
+static int run(const struct request *r, const struct rd_invitation *invitation, struct rd_identity *id) {
     static struct rd_config config;
     struct esdb_error err = {0};
     struct rd_daemon_options o = {.config = &config,
+                                  .config_file = r->file,
                                   .self = id,
-                                  .rejoin = mode->rejoin,
-                                  .bootstrap = mode->bootstrap,
+                                  .rejoin = r->rejoin,
+                                  .bootstrap = r->bootstrap,
+                                  .invitation = invitation,
+                                  .without = r->without,
                                   .json = json,
                                   .log = put_line,
                                   .notify = cmd_notify,
                                   .alive = alive};
-    int rc = rd_config_load(file, &config, &err), status;
+    int status = load(r, invitation, &config, id);
 
-    if (rc == 0)
-        rc = rd_key_load(config.key_file, id, &err);
-    if (rc < 0)
-        return cmd_report(rc, &err);
-    status = check_self(&config, id);
-    if (status == 0 && mode->check)
-        status = check_only(id);
-    else if (status == 0) {
-        if (!cmd_store_given() && config.store[0])
-            cmd_set_store(config.store);
-        status = cmd_store_path(&o.store);
-        if (status == 0) {
-            rc = rd_daemon_run(&o, &err);
-            status = rc < 0 ? cmd_report(rc, &err) : 0;
-        }
-    }
-    return status;
+    if (status != 0 || r->check)
+        return status ? status : check_only(id);
+    if (!cmd_store_given() && config.store[0])
+        cmd_set_store(config.store);
+    status = cmd_store_path(&o.store);
+    if (status != 0)
+        return status;
+    cmd_watch_memory();
+    int rc = rd_daemon_run(&o, &err);
+
+    return rc < 0 ? cmd_report(rc, &err) : 0;
 }
 
-static int run_with_key(const char *file, const struct mode *mode) {
+static int run_with_key(struct request r) {
+    static struct rd_invitation invitation;
+    char file[sizeof invitation.node + sizeof ".yaml"];
+    struct esdb_error err = {0};
+    int rc = r.invitation ? rd_invitation_load(r.invitation, &invitation, &err) : 0;
+
+    if (rc < 0)
+        return cmd_report(rc, &err);
+    snprintf(file, sizeof file, "%s.yaml", invitation.node);
+    r.file = r.file ? r.file : file;
     struct rd_identity *id = rd_identity_new();
-    int status;
 
     if (!id) {
         cmd_message("cannot allocate secure memory for the key");
         return 1;
     }
-    status = run(file, mode, id);
+    int status = run(&r, r.invitation ? &invitation : NULL, id);
+
     rd_identity_free(id);
     return status;
 }
 
+static void check_usage(const struct request *r) {
+    struct rd_address address;
+
+    if (r->new_key && (r->file || r->check || r->bootstrap || r->rejoin || r->recover || r->invitation))
+        cmd_usage_error("--keygen cannot be combined with other options");
+    if (!r->new_key && !r->file && !r->invitation)
+        cmd_usage_error("missing --config");
+    if (r->check + r->bootstrap + r->rejoin + r->recover > 1)
+        cmd_usage_error("--check-config, --bootstrap, --rejoin and --recover are mutually exclusive");
+    if (r->invitation && (r->check || r->bootstrap || r->recover))
+        cmd_usage_error("--join cannot be combined with --check-config, --bootstrap or --recover");
+    if (r->recover != (r->without != NULL))
+        cmd_usage_error(r->recover ? "--recover: name the lost nodes with --without" : "--without requires --recover");
+    if (r->listen && !r->invitation)
+        cmd_usage_error("--listen can only be used with --join; otherwise, set listen in the configuration");
+    if (r->listen && (!rd_address_parse(r->listen, &address) || address.port == 0))
+        cmd_usage_error("--listen: invalid address '%s'; use HOST:PORT or [IPV6]:PORT", r->listen);
+}
+
+static void take_option(struct request *r, int id, const char *value) {
+    if (id == OPT_CONFIG)
+        r->file = value;
+    else if (id == OPT_KEYGEN)
+        r->new_key = value;
+    else if (id == OPT_JOIN)
+        r->invitation = value;
+    else if (id == OPT_LISTEN)
+        r->listen = value;
+    else if (id == OPT_WITHOUT)
+        r->without = value;
+    else if (id == OPT_CHECK)
+        r->check = true;
+    else if (id == OPT_BOOTSTRAP)
+        r->bootstrap = true;
+    else if (id == OPT_REJOIN)
+        r->rejoin = true;
+    else if (id == OPT_RECOVER)
+        r->recover = true;
+    else if (strcmp(value, "json") == 0)
+        json = true;
+    else if (strcmp(value, "plain") != 0)
+        cmd_usage_error("--log: invalid value '%s'; use plain or json", value);
+}
+
 int main(int argc, char **argv) {
     struct cmd_args args;
-    const char *file = NULL, *key = NULL;
-    struct mode mode = {false, false, false};
+    struct request r = {0};
     struct esdb_error err = {0};
 
     cmd_begin(&tool, &args, argc, argv);
-    for (int id; (id = cmd_next_option(&args)) != 0;) {
-        if (id == OPT_CONFIG)
-            file = args.value;
-        else if (id == OPT_KEYGEN)
-            key = args.value;
-        else if (id == OPT_CHECK)
-            mode.check = true;
-        else if (id == OPT_BOOTSTRAP)
-            mode.bootstrap = true;
-        else if (id == OPT_REJOIN)
-            mode.rejoin = true;
-        else if (strcmp(args.value, "json") == 0)
-            json = true;
-        else if (strcmp(args.value, "plain") != 0)
-            cmd_usage_error("--log: invalid value '%s'; use plain or json", args.value);
-    }
+    for (int id; (id = cmd_next_option(&args)) != 0;)
+        take_option(&r, id, args.value);
     if (args.count > 0)
         cmd_usage_error("unexpected operand '%s'", args.operands[0]);
-    if (key ? file || mode.check || mode.bootstrap || mode.rejoin : !file)
-        cmd_usage_error(key ? "--keygen cannot be combined with other options" : "missing --config");
-    if (mode.check + mode.bootstrap + mode.rejoin > 1)
-        cmd_usage_error("--check-config, --bootstrap and --rejoin are mutually exclusive");
+    check_usage(&r);
     int rc = rd_crypto_begin(&err);
     if (rc < 0)
         return cmd_finish(cmd_report(rc, &err));
-    return cmd_finish(key ? keygen(key) : run_with_key(file, &mode));
+    return cmd_finish(r.new_key ? keygen(r.new_key) : run_with_key(r));
 }

@@ -8,6 +8,8 @@
 struct cluster_request {
     char **operands; /* after the action; as many as the action takes */
     uint64_t timeout_ms;
+    uint64_t expires_ms; /* lifetime of an invitation */
+    bool replica;
     bool json, wait;
 };
 
@@ -22,5 +24,6 @@ cmd_cluster_action cmd_cluster_wait;
 
 /* cluster_change.c */
 cmd_cluster_action cmd_cluster_transfer, cmd_cluster_add, cmd_cluster_remove;
+cmd_cluster_action cmd_cluster_invite, cmd_cluster_replace, cmd_cluster_revoke, cmd_cluster_finalize;
 
 #endif

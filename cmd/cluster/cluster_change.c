@@ -1,4 +1,4 @@
-/* cluster_change.c: esdb-cluster transfer, add and remove. */
+/* cluster_change.c: the actions of esdb-cluster that change the leader or the members. */
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -7,6 +7,9 @@
 #include "cmd/cluster/cluster_actions.h"
 
 #define TRANSFER_AGAIN_MS 1000u
+#define AGAIN_MS 50
+#define NAME_LENGTH_MAX 63u
+#define QUESTION_SIZE 256u
 
 /* what: "node" asks whether it is a voter, "leave" whether it may leave, "transfer" makes it the leader. Returns a code. */
 static int ask_node(esdb *db, const char *what, const char *node, char **answer, struct esdb_error *err) {
@@ -59,14 +62,20 @@ int cmd_cluster_transfer(esdb *db, const struct cluster_request *r) {
     }
 }
 
-static int wait_member(esdb *db, const char *node, const char *wanted, uint64_t timeout_ms) {
+/* ---- add, remove ---- */
+
+static bool is_done(const char *state, bool add) {
+    return add ? strcmp(state, "voter") == 0 || strcmp(state, "replica") == 0 : strcmp(state, "no member") == 0;
+}
+
+static int wait_member(esdb *db, const char *node, bool add, uint64_t timeout_ms) {
     uint64_t end = cmd_now_ms() + timeout_ms;
 
     for (;;) {
         struct esdb_error err = {0};
         char *answer = NULL;
         int rc = ask_node(db, "node", node, &answer, &err);
-        bool done = rc == 0 && strcmp(answer, wanted) == 0;
+        bool done = rc == 0 && is_done(answer, add);
 
         if (!done && cmd_now_ms() >= end && rc == 0)
             cmd_message("timed out: %s is still %s; the change continues in the background", node,
@@ -76,43 +85,122 @@ static int wait_member(esdb *db, const char *node, const char *wanted, uint64_t 
             return 0;
         if (cmd_now_ms() >= end)
             return rc < 0 ? cmd_report(rc, &err) : 6;
-        poll(NULL, 0, 50);
+        poll(NULL, 0, AGAIN_MS);
     }
 }
 
-/* Requests the change with an event, which is replicated to all nodes and carried out by the leader. */
-static int change(esdb *db, bool add, const char *node, bool wait, uint64_t timeout_ms) {
-    static const char format[] = "{\"name\":\"%s\"}";
-    struct esdb_error err = {0};
+/* Changes are requested with an event, which is replicated to all nodes and carried out by the leader. */
+static int append(esdb *db, const char *type, const char *data, int64_t expected, struct esdb_error *err) {
+    const struct esdb_new_event e = {
+        .stream_id = cmd_text("$cluster"), .event_type = cmd_text(type), .data = cmd_text(data), .system = true};
     struct esdb_receipt receipt;
-    char *answer, data[sizeof format + 256];
-    esdb_batch *batch;
-    int rc = ask_node(db, add ? "node" : "leave", node, &answer, &err);
+    esdb_batch *batch = NULL;
+    int rc = esdb_batch_open(&batch);
 
+    if (rc == 0)
+        rc = esdb_batch_add(batch, &e, err);
+    if (rc == 0 && expected != ESDB_ANY)
+        rc = esdb_batch_expect(batch, e.stream_id, expected, err);
+    if (rc == 0)
+        rc = esdb_append(db, batch, ESDB_USE_RESERVE, &receipt, err);
+    esdb_batch_close(batch);
+    return rc;
+}
+
+static int change(esdb *db, bool add, const struct cluster_request *r) {
+    static const char format[] = "{\"name\":\"%s\"}";
+    const char *node = r->operands[0];
+    uint64_t end = cmd_now_ms() + r->timeout_ms;
+    struct esdb_error err = {0};
+    char *answer, data[sizeof format + 256];
+    int rc;
+
+    while ((rc = ask_node(db, add ? "node" : "leave", node, &answer, &err)) == ESDB_EUNAVAILABLE &&
+           cmd_now_ms() < end) { /* a voter may be silent for a moment only */
+        err = (struct esdb_error){0};
+        poll(NULL, 0, AGAIN_MS);
+    }
     if (rc < 0)
         return cmd_report(rc, &err);
     free(answer);
     snprintf(data, sizeof data, format, node);
-    const struct esdb_new_event e = {.stream_id = cmd_text("$cluster"),
-                                     .event_type = cmd_text(add ? "NodeAdded" : "NodeRemoved"),
-                                     .data = cmd_text(data),
-                                     .system = true};
-
-    rc = esdb_batch_open(&batch);
-    if (rc == 0)
-        rc = esdb_batch_add(batch, &e, &err);
-    if (rc == 0)
-        rc = esdb_append(db, batch, ESDB_USE_RESERVE, &receipt, &err);
-    esdb_batch_close(batch);
+    rc = append(db, add ? "NodeAdded" : "NodeRemoved", data, ESDB_ANY, &err);
     if (rc < 0)
         return cmd_report(rc, &err);
-    return wait ? wait_member(db, node, add ? "voter" : "no member", timeout_ms) : 0;
+    return r->wait ? wait_member(db, node, add, r->timeout_ms) : 0;
 }
 
 int cmd_cluster_add(esdb *db, const struct cluster_request *r) {
-    return change(db, true, r->operands[0], r->wait, r->timeout_ms);
+    return change(db, true, r);
 }
 
 int cmd_cluster_remove(esdb *db, const struct cluster_request *r) {
-    return change(db, false, r->operands[0], r->wait, r->timeout_ms);
+    return change(db, false, r);
+}
+
+/* ---- changes that the daemon composes: replicate/daemon/proposals.c ---- */
+
+/* Appends the event on the first line, if there is one, and prints the rest. */
+static int carry_out(esdb *db, char *proposal, struct esdb_error *err) {
+    char *output = proposal, *event = strsep(&output, "\n");
+    const char *expected = strsep(&event, " "), *type = strsep(&event, " ");
+    int rc = event ? append(db, type, event, strtoll(expected, NULL, 10), err) : 0;
+
+    if (rc == 0 && output)
+        cmd_out_text(cmd_stdout(), output);
+    return rc;
+}
+
+static int propose(esdb *db, const char *question, uint64_t timeout_ms) {
+    for (uint64_t end = cmd_now_ms() + timeout_ms;; poll(NULL, 0, AGAIN_MS)) {
+        struct esdb_error err = {0};
+        char *proposal = NULL;
+        int rc = esdb_cluster_ask(db, question, &proposal, &err);
+
+        if (rc == 0)
+            rc = carry_out(db, proposal, &err);
+        free(proposal);
+        if (rc == 0)
+            return 0;
+        if ((rc == ESDB_ECONFLICT || rc == ESDB_EUNAVAILABLE) && cmd_now_ms() < end)
+            continue;
+        if (rc != ESDB_ECONFLICT)
+            return cmd_report(rc, &err);
+        cmd_message("timed out: this node has not received the latest changes; try again, or run this on the leader");
+        return 6;
+    }
+}
+
+/* The daemon checks the rest. */
+static const char *name(const char *operand) {
+    if (operand[0] == '\0' || strlen(operand) > NAME_LENGTH_MAX || strchr(operand, ' '))
+        cmd_usage_error("invalid name '%s'; use 1 to %u letters, digits, '.', '_' or '-'", operand, NAME_LENGTH_MAX);
+    return operand;
+}
+
+int cmd_cluster_invite(esdb *db, const struct cluster_request *r) {
+    char question[QUESTION_SIZE];
+
+    snprintf(question, sizeof question, "propose invite %s %s %llu", name(r->operands[0]),
+             r->replica ? "replica" : "voter", (unsigned long long)r->expires_ms);
+    return propose(db, question, r->timeout_ms);
+}
+
+int cmd_cluster_replace(esdb *db, const struct cluster_request *r) {
+    char question[QUESTION_SIZE];
+
+    snprintf(question, sizeof question, "propose replace %s %s %llu", name(r->operands[0]), name(r->operands[1]),
+             (unsigned long long)r->expires_ms);
+    return propose(db, question, r->timeout_ms);
+}
+
+int cmd_cluster_revoke(esdb *db, const struct cluster_request *r) {
+    char question[QUESTION_SIZE];
+
+    snprintf(question, sizeof question, "propose revoke %s", name(r->operands[0]));
+    return propose(db, question, r->timeout_ms);
+}
+
+int cmd_cluster_finalize(esdb *db, const struct cluster_request *r) {
+    return propose(db, "propose finalize", r->timeout_ms);
 }

@@ -1,16 +1,25 @@
 /* cluster_events.c: facts that all nodes must agree on, stored as events of the stream "$cluster".
  *
- *   NodeRemoved, NodeAdded   written by `esdb-cluster remove` and `add`. The leader adapts the membership to these and to its
- *                            configuration (members.c), and its successor continues
- *   ClusterFormed            written by the first leader whose configured nodes are all voters. Clients have to wait for that
- *                            once, but not when nodes are replaced or added later. Its event id contains the incarnation, so
- *                            a store that is bootstrapped again waits again
- *   HistoryRestored          written by a node whose store was restored from a backup. Nodes that joined it copy the position into
- *                            their store.yaml, since it determines which history an earlier position belongs to */
+ *   NodeRemoved, NodeAdded   {"name":NODE}: the node is to leave, or to return
+ *   ClusterFormed            all configured nodes have become voters. Clients wait for that once, but not when nodes
+ *                            are replaced or added later
+ *   HistoryRestored          {"position":N}: the store was restored from a backup, or recovered. Nodes that joined it
+ *                            copy the position into their store.yaml, since it determines which history an earlier
+ *                            position belongs to
+ *
+ * Version 0.1 knows only those. The others carry records of the roster (roster.h), and the first of them finalizes the
+ * upgrade. ClusterFormed carries them too if no node runs that version.
+ *
+ *   ClusterFinalized, ClusterRecovered                                   all records
+ *   NodeInvited, InvitationRevoked, NodeJoined, ReplacementRequested     one record
+ *
+ * They are appended with an expected version, so each is based on all earlier ones. Events of earlier incarnations
+ * came with a backup or a recovery, and describe another cluster. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "libcore/index/history.h"
 #include "replicate/daemon/daemon_internal.h"
 
 #define EVERY_MS 200u
@@ -29,31 +38,12 @@ static bool name_of(const struct esdb_event *e, char out[RD_NAME_MAX + 1]) {
     size_t len = e->data.len - around;
     memcpy(out, e->data.at + sizeof before - 1, len);
     out[len] = '\0';
-    return true;
-}
-
-bool rd_is_removed(const struct rd_daemon *d, const char *name) {
-    for (size_t i = 0; i < d->cluster.removed_count; i++)
-        if (strcmp(d->cluster.removed[i], name) == 0)
-            return true;
-    return false;
-}
-
-static void note(struct rd_cluster_events *w, const char *name, bool removed) {
-    size_t i = 0;
-    while (i < w->removed_count && strcmp(w->removed[i], name) != 0)
-        i++;
-    if (removed && i == w->removed_count && i < RD_REMOVED_MAX)
-        memcpy(w->removed[w->removed_count++], name, strlen(name) + 1);
-    else if (!removed && i < w->removed_count)
-        memmove(w->removed[i], w->removed[--w->removed_count], sizeof w->removed[i]);
+    return rd_is_name(out);
 }
 
 /* Returns the id of an event that is written once per incarnation. */
 static struct esdb_text unique_id(const struct rd_daemon *d, const char *prefix, char out[ID_SIZE]) {
-    struct rd_log_about about;
-    rd_log_about(d->log, &about);
-    int n = snprintf(out, ID_SIZE, "%s-%016llx", prefix, (unsigned long long)about.incarnation);
+    int n = snprintf(out, ID_SIZE, "%s-%016llx", prefix, (unsigned long long)d->roster.incarnation);
     return (struct esdb_text){out, (size_t)n};
 }
 
@@ -69,25 +59,47 @@ static bool take_fork(struct rd_daemon *d, const struct esdb_event *e) {
     if (colon && rd_log_set_fork(d->log, strtoull(colon + 1, NULL, 10), NULL) < 0)
         return false;
     d->cluster.fork_recorded = true;
-    d->cluster.writing_until = 0;
     return true;
 }
 
-/* A removed node receives no more events, so it is informed by a new introduction. */
-static void inform(struct rd_daemon *d, const char *name) {
-    for (size_t i = 0; i < d->config->peer_count; i++)
-        if (strcmp(d->config->peers[i].name, name) == 0)
-            rd_members_introduce(d, i);
+/* Returns whether the roster has changed. */
+static bool apply(struct rd_roster *roster, const struct esdb_event *e) {
+    char name[RD_NAME_MAX + 1];
+    if (!name_of(e, name))
+        return !e->binary && rd_roster_apply(roster, e->data);
+    rd_roster_set_removed(roster, name, equals(e->event_type, (struct esdb_text){"NodeRemoved", 11}));
+    return true;
 }
 
-static bool read_events(struct rd_daemon *d) {
+/* False: the event must be read again later. */
+static bool take_event(struct rd_daemon *d, const struct esdb_event *e, bool *changed) {
+    struct rd_cluster_events *w = &d->cluster;
+    struct es_frame_at at;
+    char id[ID_SIZE];
+    if (equals(e->event_id, unique_id(d, "restored", id)) && !take_fork(d, e))
+        return false;
+    w->formed = w->formed || equals(e->event_id, unique_id(d, "formed", id));
+    w->recovery_recorded = w->recovery_recorded || equals(e->event_id, unique_id(d, "recovered", id));
+    if (e->version >= d->roster.version) { /* otherwise a peer's roster included it */
+        if (es_frame_at(w->db, e->position, &at, NULL) < 0)
+            return false;
+        if (at.frame.incarnation == d->roster.incarnation && apply(&d->roster, e))
+            *changed = true;
+        d->roster.version = e->version + 1;
+    }
+    w->version = e->version + 1;
+    w->writing_until = 0;
+    return true;
+}
+
+bool rd_cluster_events_read(struct rd_daemon *d) {
     struct rd_cluster_events *w = &d->cluster;
     struct esdb_query q;
     esdb_cursor *c;
     struct esdb_event e;
-    char ids[2][ID_SIZE];
-    struct esdb_text formed = unique_id(d, "formed", ids[0]), restored = unique_id(d, "restored", ids[1]);
-    if (!w->db && esdb_open(d->options->store, ESDB_READ, &w->db, NULL) < 0)
+    bool changed = false;
+    /* closed segments without an index would be read completely, which delays everything else */
+    if (d->sealing || (!w->db && esdb_open(d->options->store, ESDB_READ, &w->db, NULL) < 0))
         return false;
     esdb_query_init(&q);
     q.streams = &stream;
@@ -96,20 +108,21 @@ static bool read_events(struct rd_daemon *d) {
     if (esdb_cursor_open(w->db, &q, &c, NULL) < 0)
         return false;
     int rc;
-    while ((rc = esdb_cursor_next(c, &e, NULL)) == 0) {
-        char name[RD_NAME_MAX + 1];
-        bool removed = e.event_type.len == 11 && memcmp(e.event_type.at, "NodeRemoved", 11) == 0;
-        if (equals(e.event_id, restored) && !take_fork(d, &e))
-            break;
-        if (name_of(&e, name)) {
-            note(w, name, removed);
-            inform(d, name);
-        }
-        w->formed = w->formed || equals(e.event_id, formed);
-        w->version = e.version + 1;
-    }
+    while ((rc = esdb_cursor_next(c, &e, NULL)) == 0 && take_event(d, &e, &changed))
+        continue;
     esdb_cursor_close(c);
+    if (changed && d->net)
+        rd_contacts_changed(d);
     return rc == ESDB_END;
+}
+
+void rd_cluster_events_rewind(struct rd_daemon *d) {
+    struct rd_cluster_events *w = &d->cluster;
+    if (w->version > d->roster.version) {
+        w->version = d->roster.version;
+        w->committed = 0;
+    }
+    w->writing_until = 0;
 }
 
 bool rd_cluster_events_known(struct rd_daemon *d) {
@@ -120,12 +133,9 @@ bool rd_cluster_events_known(struct rd_daemon *d) {
         w->least_term = d->term;
         w->least = rep_next_index(d->driver) - 1;
     }
-    /* otherwise closed segments without an index would be read completely, which delays everything else */
-    if (d->sealing)
-        return w->term == d->term;
-    bool due = w->committed != committed && now - w->read_at >= EVERY_MS;
+    bool due = w->committed != committed && (now - w->read_at >= EVERY_MS || now < w->writing_until);
     bool first = d->ready && w->term != d->term && committed >= w->least;
-    if ((due || first) && read_events(d)) {
+    if ((due || first) && rd_cluster_events_read(d)) {
         w->committed = committed;
         w->read_at = now;
         if (first)
@@ -134,21 +144,48 @@ bool rd_cluster_events_known(struct rd_daemon *d) {
     return w->term == d->term;
 }
 
-static void record(struct rd_daemon *d, const char *type, const char *id_prefix, struct esdb_text data) {
+/* ---- writing ---- */
+
+/* id_prefix: of an event that is written once per incarnation, or NULL. */
+static void record(struct rd_daemon *d, const char *type, const char *id_prefix, const char *data, int64_t expected) {
     char id[ID_SIZE];
     if (rd_now(d) < d->cluster.writing_until)
         return;
     const struct esdb_new_event e = {.stream_id = stream,
                                      .event_type = {type, strlen(type)},
-                                     .event_id = unique_id(d, id_prefix, id),
-                                     .data = data,
+                                     .event_id = id_prefix ? unique_id(d, id_prefix, id) : (struct esdb_text){0},
+                                     .data = {data, data ? strlen(data) : 0},
                                      .system = true};
     d->cluster.writing_until = rd_now(d) + WRITING_MS;
-    rd_requests_add_own(d->requests, &e, WRITING_MS);
+    rd_requests_add_own(d->requests, &e, expected, WRITING_MS);
+}
+
+static int64_t last_version(const struct rd_daemon *d) {
+    return (int64_t)d->roster.version - 1; /* ESDB_NO_STREAM if there is none */
+}
+
+static void record_roster(struct rd_daemon *d, const char *type, const char *id_prefix) {
+    struct rd_document data = {0};
+    struct rd_roster roster;
+    rd_contacts_full_roster(d, &roster);
+    rd_document_put(&data, "{");
+    rd_roster_put_event(&roster, &data);
+    rd_document_put(&data, "}");
+    record(d, type, id_prefix, data.at, last_version(d));
 }
 
 void rd_cluster_events_record_formed(struct rd_daemon *d) {
-    record(d, "ClusterFormed", "formed", (struct esdb_text){0});
+    for (size_t i = 0; i < d->book.count; i++) {
+        if (i == d->book.self || rd_is_removed(d, d->book.nodes[i].name) || d->peers[i].version >= RD_VERSION_MEMBERS)
+            continue;
+        record(d, "ClusterFormed", "formed", NULL, ESDB_ANY);
+        return;
+    }
+    record_roster(d, "ClusterFormed", "formed");
+}
+
+void rd_cluster_events_record_recovery(struct rd_daemon *d) {
+    record_roster(d, "ClusterRecovered", "recovered");
 }
 
 void rd_cluster_events_record_fork(struct rd_daemon *d) {
@@ -156,8 +193,22 @@ void rd_cluster_events_record_fork(struct rd_daemon *d) {
     uint64_t position;
     if (d->cluster.fork_recorded || d->cluster.read_at == 0 || !rd_log_fork(d->log, &position))
         return;
-    int n = snprintf(data, sizeof data, "{\"position\":%llu}", (unsigned long long)position);
-    record(d, "HistoryRestored", "restored", (struct esdb_text){data, (size_t)n});
+    snprintf(data, sizeof data, "{\"position\":%llu}", (unsigned long long)position);
+    record(d, "HistoryRestored", "restored", data, ESDB_ANY);
+}
+
+void rd_cluster_events_record_join(struct rd_daemon *d, const struct rd_record *joined) {
+    struct rd_document data = {0};
+    rd_document_put(&data, "{");
+    rd_roster_put_records(joined, 1, &data);
+    rd_document_put(&data, "}");
+    record(d, "NodeJoined", NULL, data.at, last_version(d));
+}
+
+void rd_cluster_events_record_removal(struct rd_daemon *d, const char *name) {
+    char data[RD_NAME_MAX + 16];
+    snprintf(data, sizeof data, "{\"name\":\"%s\"}", name);
+    record(d, "NodeRemoved", NULL, data, last_version(d));
 }
 
 void rd_cluster_events_close(struct rd_daemon *d) {

@@ -6,12 +6,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "format/bytes.h"
-#include "libcore/append/append_wire.h"
 #include "libcore/base/error.h"
 #include "replicate/daemon/daemon_internal.h"
-#include "replicate/daemon/node_store.h"
-#include "replicate/daemon/segment_protocol.h"
+#include "replicate/daemon/observe.h"
 
 #define HOUSEKEEPING_MS 50
 #define LEAVE_MS 2000 /* how long a leader that shuts down waits for a successor */
@@ -43,6 +40,7 @@ static void close_handles(struct rd_daemon *d) {
     uv_close((uv_handle_t *)&d->housekeeping, NULL);
     uv_close((uv_handle_t *)&d->terminate, NULL);
     uv_close((uv_handle_t *)&d->interrupt, NULL);
+    uv_close((uv_handle_t *)&d->hangup, NULL);
     uv_close((uv_handle_t *)&d->before_sleep, NULL);
 }
 
@@ -115,6 +113,8 @@ static void new_role(struct rd_daemon *d, const struct rep_action *a) {
         rd_say(d, "following %s in term %llu", rd_member_name(d, a->leader), (unsigned long long)a->term);
     else if (changed && a->leader == 0)
         rd_say(d, "no known leader in term %llu", (unsigned long long)a->term);
+    if (changed)
+        rd_observe_role(d);
     if (changed && !d->stopping)
         notify_manager(d);
     rd_requests_role(d->requests);
@@ -227,7 +227,10 @@ static void scrub_work(void *context) {
     d->scrub_done = true;
 }
 
-/* Verifies the whole log once after each start. */
+void rd_daemon_scrub(struct rd_daemon *d) {
+    d->scrubs = uv_thread_create(&d->scrub, scrub_work, d) == 0;
+}
+
 static void keep_scrubbing(struct rd_daemon *d) {
     if (!d->scrubs || !d->scrub_done)
         return;
@@ -263,6 +266,7 @@ static void housekeeping(uv_timer_t *timer) {
     struct rd_daemon *d = timer->data;
     d->options->alive();
     rd_metrics_tick(d->metrics);
+    rd_contacts_tick(d);
     if (!d->log || d->stopping)
         return;
     keep_indexes(d);
@@ -278,6 +282,7 @@ static void housekeeping(uv_timer_t *timer) {
     rd_requests_tick(d->requests);
     rd_reads_tick(d->reads);
     rd_health_tick(d->health);
+    rd_observe_tick(d, rd_log_db(d->log));
     if (!d->leaving)
         rd_members_change(d);
     if (d->leaving && !d->stopping && (!d->leads || rd_now(d) >= d->leave_deadline))
@@ -312,182 +317,26 @@ static void got_signal(uv_signal_t *handle, int number) {
         d->leave_deadline = 0; /* no node can take over */
 }
 
-/* ---- messages from peers ---- */
-
-static size_t size_max(void *context, unsigned type) {
-    (void)context;
-    if (type == RD_INTRODUCTION)
-        return RD_INTRODUCTION_SIZE;
-    if (type == RD_COMMITTED)
-        return RD_COMMITTED_SIZE;
-    if (type == RD_CLOCK || type == RD_ASK_COMMITTED || type == RD_TRANSFER)
-        return REP_MESSAGE_HEAD;
-    if (type == RD_FORWARD || type == ES_WIRE_ANSWER)
-        return ES_WIRE_SIZE_MAX + (type == RD_FORWARD ? RD_FORWARD_HEAD : 0);
-    return rd_segment_message_size_max(type) ? rd_segment_message_size_max(type) : rep_message_size_max(type);
-}
-
-static bool took_message(void *context, size_t peer, const unsigned char *bytes, size_t len, const char **why) {
-    struct rd_daemon *d = context;
-    unsigned type = fmt_get16(bytes);
-    if (d->stopping)
-        return true;
-    if (type == RD_INTRODUCTION)
-        return rd_members_introduced(d, peer, bytes, len, why);
-    if (!d->log)
-        return true;
-    if (d->peers[peer].raft_id == 0) {
-        *why = "sent a message before it introduced itself";
-        return false;
-    }
-    d->peers[peer].heard = rd_now(d);
-    if (type == RD_CLOCK)
-        return rd_clock_take(d, peer, bytes, len, why);
-    if (type == RD_TRANSFER) {
-        rd_transfer(d, fmt_get64(bytes + 8));
-        return true;
-    }
-    if (type == RD_FORWARD || type == ES_WIRE_ANSWER)
-        return rd_requests_take(d->requests, peer, bytes, len, why);
-    if (type == RD_ASK_COMMITTED || type == RD_COMMITTED)
-        return rd_reads_take(d->reads, peer, bytes, len, why);
-    if (type == RD_ASK_MANIFEST || type == RD_ASK_CHUNK)
-        return rd_segment_server_take(d->segment_server, peer, bytes, len, type, why);
-    if (type == RD_MANIFEST || type == RD_CHUNK)
-        return rd_fetch_take(d->fetch, peer, bytes, len, type, why);
-    struct rep_message m;
-    *why = rep_message_decode(bytes, len, &m);
-    if (*why)
-        return false;
-    const struct rep_disk disk = rd_disk(d);
-    int rc = rep_receive_to(d->driver, rd_now(d), d->peers[peer].raft_id, &m, &disk);
-    if (d->stopping)
-        return true;
-    if (rc == REP_EREFUSED) {
-        *why = rep_error(d->driver);
-        rd_daemon_act(d, 0);
-        return false;
-    }
-    rd_daemon_act(d, rc);
-    return true;
-}
-
-static void peer_up(void *context, size_t peer) {
-    rd_members_introduce(context, peer);
-}
-
-static void peer_down(void *context, size_t peer) {
-    struct rd_daemon *d = context;
-    rd_say(d, "lost the connection to %s", d->config->peers[peer].name);
-    d->peers[peer].reports_removal = false;
-    rd_requests_down(d->requests, peer);
-    rd_reads_down(d->reads, peer);
-    rd_fetch_down(d->fetch, peer);
-}
-
-static void net_says(void *context, const char *text) {
-    rd_say(context, "%s", text);
+static void got_hangup(uv_signal_t *handle, int number) {
+    (void)number;
+    rd_reload(handle->data);
 }
 
 /* ---- startup ---- */
-
-static int begin_driver(struct rd_daemon *d) {
-    struct rep_start start;
-    struct rd_log_about about;
-    rd_log_about(d->log, &about);
-    d->raft_id = about.raft_id;
-    const struct rep_options o = {.id = d->raft_id,
-                                  .address = d->config->node,
-                                  .election_ms = (unsigned)d->config->election_timeout_ms,
-                                  .heartbeat_ms = (unsigned)d->config->heartbeat_ms,
-                                  .seed = randombytes_random()};
-    const struct rep_log look = {d->log, rd_log_look};
-    int rc = rep_driver_open(&o, &look, &d->driver);
-    if (rc < 0)
-        return es_fail(d->err, rc, "the consensus");
-    rc = rd_log_index(d->log,
-                      d->err); /* this can take a second, so do it before peers expect heartbeats from this node */
-    if (rc == 0)
-        rc = rd_log_start(d->log, d->config->trail_bytes, &start, d->err);
-    if (rc < 0)
-        return rc;
-    rd_say(d, "starting as %s, raft id %016llx, last frame %llu, committed %llu", d->config->node,
-           (unsigned long long)d->raft_id, (unsigned long long)about.last, (unsigned long long)start.committed);
-    rd_daemon_act(d, rep_start(d->driver, rd_now(d), &start));
-    return d->stopping ? d->code : rd_members_check_self(d);
-}
 
 static void begin_handles(struct rd_daemon *d) {
     uv_timer_init(&d->loop, &d->tick);
     uv_timer_init(&d->loop, &d->housekeeping);
     uv_signal_init(&d->loop, &d->terminate);
     uv_signal_init(&d->loop, &d->interrupt);
+    uv_signal_init(&d->loop, &d->hangup);
     uv_prepare_init(&d->loop, &d->before_sleep);
-    d->tick.data = d->housekeeping.data = d->terminate.data = d->interrupt.data = d->before_sleep.data = d;
-}
-
-/* Joins with an existing store. */
-static int begin_log(struct rd_daemon *d) {
-    int rc = rd_log_open(d->options->store, d->config->store_id, &d->log, d->err);
-    if (rc == 0)
-        rc = begin_driver(d);
-    if (rc == 0)
-        rc = rd_clients_open(d, &d->clients, d->err);
-    if (rc == 0)
-        d->scrubs = uv_thread_create(&d->scrub, scrub_work, d) == 0;
-    for (size_t i = 0; rc == 0 && i < d->config->peer_count; i++)
-        rd_members_introduce(d, i);
-    return rc;
-}
-
-/* Frames can be fetched again, but archives and quarantined data exist only on this node. */
-static void keep_local_files(struct rd_daemon *d) {
-    int rc = rd_store_has(d->old_store, "archive") ? rd_store_move_archives(d->old_store, d->options->store) : 1;
-    if (rc == 0)
-        rd_say(d, "moved the archives from %s to the new store", d->old_store);
-    else if (rc < 0)
-        rd_say(d, "cannot move %s/archive to %s: %s; move it by hand", d->old_store, d->options->store,
-               esdb_strerror(rc));
-}
-
-void rd_daemon_join(struct rd_daemon *d, uint64_t incarnation) {
-    int rc = rd_store_create(d->options->store, d->config->store_id, incarnation, d->err);
-    if (rc == 0 && d->old_store[0])
-        keep_local_files(d);
-    if (rc == 0)
-        rc = begin_log(d);
-    if (rc < 0)
-        rd_daemon_stop(d, rc);
-}
-
-/* Keeps the untrusted store under another name, for inspection. */
-static int set_aside(struct rd_daemon *d) {
-    char *old = d->old_store;
-    int rc = rd_store_set_aside(d->options->store, d->config->store_id, old, sizeof d->old_store, d->err);
-    if (rc < 0 || !old[0])
-        return rc;
-    rd_say(d,
-           "the old store was renamed to %s; this node starts over with a new raft id. Erasures do not apply to the "
-           "old store: delete it when you no longer need it",
-           old);
-    if (rd_store_has(old, "archive"))
-        rd_say(d,
-               "%s/archive exists on no other node; it will be moved to the new store once a peer is reached. If you "
-               "stop the daemon before that, move it yourself after the node has joined",
-               old);
-    if (rd_store_has(old, "quarantine"))
-        rd_say(d, "%s/quarantine exists on no other node; inspect it before you delete the old store", old);
-    return 0;
-}
-
-static int wait_for_peer(struct rd_daemon *d) {
-    rd_say(d, "no store yet; waiting for a peer that has one. To create a new cluster, start exactly one node with "
-              "--bootstrap");
-    return rd_store_prepare(d->options->store, d->err);
+    d->tick.data = d->housekeeping.data = d->terminate.data = d->interrupt.data = d->hangup.data =
+        d->before_sleep.data = d;
 }
 
 static int begin(struct rd_daemon *d) {
-    const struct rd_net_events events = {d, size_max, took_message, peer_up, peer_down, net_says};
+    const struct rd_net_events events = rd_net_events(d);
     enum rd_store_state state = RD_STORE_NONE;
     int rc = rd_requests_open(d, &d->requests);
     if (rc == 0)
@@ -498,30 +347,20 @@ static int begin(struct rd_daemon *d) {
         rc = rd_fetch_open(d, &d->fetch);
     if (rc == 0)
         rc = rd_segment_server_open(d, &d->segment_server);
-    if (rc == 0 && d->options->rejoin)
-        rc = set_aside(d);
-    if (rc == 0 && d->options->bootstrap)
-        rc = rd_log_bootstrap(d->options->store, d->config->store_id, d->config->node, d->err);
     if (rc == 0)
-        rc = rd_store_look_at(d->options->store, &state, d->err);
-    if (rc == 0 && state == RD_STORE_STANDALONE)
-        rc = es_fail(d->err, ESDB_EUSAGE,
-                     "%s: not a replicated store (to start a new cluster with its events, use --bootstrap on this node "
-                     "only; to join an existing cluster, move the directory away)",
-                     d->options->store);
+        rc = rd_startup_prepare(d, &state);
     if (rc == 0)
-        rc = rd_net_open(&d->loop, d->config, d->options->self, &events, &d->net, d->err);
+        rc = rd_net_open(&d->loop, d->config, &d->book, d->options->self, &events, &d->net, d->err);
     if (rc == 0)
         rc = rd_metrics_open(d, &d->metrics, d->err);
-    if (rc == 0 && state == RD_STORE_REPLICATED)
-        rc = begin_log(d);
-    else if (rc == 0)
-        rc = wait_for_peer(d);
+    if (rc == 0)
+        rc = state == RD_STORE_REPLICATED ? rd_startup_open_log(d) : rd_startup_wait(d);
     if (rc < 0)
         return rc;
     d->options->notify(d->log ? "READY=1" : "READY=1\nSTATUS=waiting for a peer that has the store");
     uv_signal_start(&d->terminate, got_signal, SIGTERM);
     uv_signal_start(&d->interrupt, got_signal, SIGINT);
+    uv_signal_start(&d->hangup, got_hangup, SIGHUP);
     uv_prepare_start(&d->before_sleep, pump);
     uv_timer_start(&d->housekeeping, housekeeping, HOUSEKEEPING_MS, HOUSEKEEPING_MS);
     return 0;
@@ -533,7 +372,8 @@ int rd_daemon_run(const struct rd_daemon_options *o, struct esdb_error *err) {
     if (!d)
         return es_fail(err, -ENOMEM, "the daemon");
     d->options = o;
-    d->config = o->config;
+    d->settings = *o->config;
+    d->config = &d->settings;
     d->err = &first;
     if (uv_loop_init(&d->loop) < 0) {
         free(d);

@@ -6,6 +6,7 @@
 #include "replicate/daemon/daemon.h"
 #include "replicate/daemon/net.h"
 #include "replicate/daemon/node_log.h"
+#include "replicate/daemon/node_store.h"
 
 /* Message types in addition to those of message.h and libcore/append/append_wire.h; never renumbered. WIRE.md section
  * 5. */
@@ -16,6 +17,7 @@ enum rd_message_type {
     RD_ASK_COMMITTED = 35, /* header only: requests the commit index, confirmed by a majority after the request */
     RD_COMMITTED = 36,     /* the request's number; 16 u64 index; 24 i32 0, RD_EFOLLOWS or RD_ENOTLEADER; 28 u32 zero */
     RD_TRANSFER = 37,      /* header only: the raft id to which the leader should transfer leadership */
+    RD_BOOK = 38,          /* 16 the sender's roster, with the addresses that it knows: roster.h */
 };
 #define RD_INTRODUCTION_SIZE 48u
 #define RD_FORWARD_HEAD 40u
@@ -29,6 +31,7 @@ enum rd_message_type {
     (UINT64_C(1) << 63) /* set in numbers of RD_ASK_COMMITTED from health.c rather than consistent_reads.c */
 
 struct rd_clients;
+struct rd_diagnosis;
 struct rd_metrics;
 struct rd_reads;
 struct rd_health;
@@ -42,9 +45,10 @@ struct rd_peer {
     uint64_t clock, clock_heard; /* the clock it last reported, and when that arrived; 0: none yet */
     uint64_t heard;              /* arrival time of its latest message */
     bool reports_removal;        /* it says that this node was removed */
+    unsigned version;            /* of the protocol, when it introduced itself */
+    bool told_removed;           /* the last introduction sent to it said that it was removed */
 };
 
-#define RD_REMOVED_MAX 64u
 #define RD_CLUSTER_STREAM "$cluster"
 
 struct rd_cluster_events {
@@ -53,11 +57,10 @@ struct rd_cluster_events {
     uint64_t committed, read_at; /* when it was last read */
     uint64_t term;               /* for the leader that knows all of them */
     uint64_t least, least_term;  /* confirmed once this index is committed */
-    char removed[RD_REMOVED_MAX][RD_NAME_MAX + 1];
-    size_t removed_count;
-    bool formed;            /* all configured nodes have been voters */
-    bool fork_recorded;     /* the position at which this history was restored is in the log */
-    uint64_t writing_until; /* an event is being written */
+    bool formed;                 /* all configured nodes have been voters */
+    bool fork_recorded;          /* the position at which this history was restored is in the log */
+    bool recovery_recorded;      /* the roster that --recover left is in the log */
+    uint64_t writing_until;      /* an event is being written */
 };
 
 /* Frames to send to a peer at the end of this iteration of the event loop. */
@@ -69,7 +72,13 @@ struct rd_outgoing {
 
 struct rd_daemon {
     const struct rd_daemon_options *options;
-    const struct rd_config *config;
+    const struct rd_config *config; /* refers to settings, which SIGHUP changes */
+    struct rd_config settings;
+    struct rd_roster roster;
+    struct rd_book book;
+    uint64_t save_book_at; /* when to try again; 0: it is saved */
+    uint64_t clock_sent;
+    bool change_postponed; /* and that was logged */
     uv_loop_t loop;
     struct rd_net *net;
     struct rd_log *log;
@@ -88,7 +97,7 @@ struct rd_daemon {
     int scrub_code;
     struct esdb_error scrub_error;
     uv_timer_t tick, housekeeping;
-    uv_signal_t terminate, interrupt;
+    uv_signal_t terminate, interrupt, hangup;
     uv_prepare_t before_sleep;
     uv_work_t sync, seal;
     bool sealing;
@@ -125,8 +134,50 @@ void rd_daemon_act(struct rd_daemon *d, int rc);
 /* Stops the daemon with a code; d->err has the first cause. */
 void rd_daemon_stop(struct rd_daemon *d, int code);
 
+/* Starts verifying the whole log in the background. */
+void rd_daemon_scrub(struct rd_daemon *d);
+
+/* ---- startup.c ---- */
+
+/* Does what the options ask for before the node connects to its peers, and fills the book. */
+int rd_startup_prepare(struct rd_daemon *d, enum rd_store_state *state);
+int rd_startup_open_log(struct rd_daemon *d);
+int rd_startup_wait(struct rd_daemon *d); /* for rd_daemon_join */
 /* This node has no store yet, and a peer has sent its incarnation: creates the store and joins. */
 void rd_daemon_join(struct rd_daemon *d, uint64_t incarnation);
+
+/* ---- recovery.c ---- */
+
+/* Makes this node the only voter of a new incarnation that continues its log. Replaces the roster. */
+int rd_recover(struct rd_daemon *d);
+int rd_recovery_describe_log(const struct rd_daemon *d, struct rd_document *reply); /* answers the call "log" */
+
+/* ---- reload.c, messages.c ---- */
+
+void rd_reload(struct rd_daemon *d);
+struct rd_net_events rd_net_events(struct rd_daemon *d);
+
+/* ---- contacts.c ---- */
+
+/* Returns the address at which peers should call this node. */
+void rd_own_address(const struct rd_config *c, struct rd_address *out);
+void rd_contacts_open(struct rd_daemon *d);
+void rd_contacts_configure(struct rd_daemon *d); /* enters the configured nodes */
+/* Enters a node that this host trusts. The leader makes it a member when it connects. */
+void rd_contacts_admit(struct rd_daemon *d, const struct rd_peer_config *p);
+/* Adds an address at which a peer may be found. */
+void rd_contacts_hint(struct rd_daemon *d, size_t peer, const struct rd_address *address);
+void rd_contacts_changed(struct rd_daemon *d); /* the roster has: updates, saves and sends the book */
+void rd_contacts_connected(struct rd_daemon *d, size_t peer);
+void rd_contacts_send(struct rd_daemon *d, size_t peer);
+bool rd_contacts_take(struct rd_daemon *d, size_t peer, const unsigned char *bytes, size_t len, const char **why);
+void rd_contacts_tick(struct rd_daemon *d);
+/* Returns the roster with the book's addresses; full: also with its keys, and with nodes that only it has. */
+void rd_contacts_roster(const struct rd_daemon *d, struct rd_roster *out);
+void rd_contacts_full_roster(const struct rd_daemon *d, struct rd_roster *out);
+struct rd_record rd_contacts_record(const struct rd_daemon *d, size_t peer);
+/* Sets the error for a store whose cluster was recovered, as described by `newer`. Returns its code. */
+int rd_fail_superseded(struct rd_daemon *d, const struct rd_roster *newer);
 
 /* ---- outgoing.c ---- */
 
@@ -139,20 +190,24 @@ bool rd_send_number(struct rd_daemon *d, size_t peer, enum rd_message_type type,
 
 /* ---- leader_clock.c ---- */
 
-void rd_clock_broadcast(struct rd_daemon *d); /* does nothing on a follower */
+void rd_clock_broadcast(struct rd_daemon *d);
 bool rd_clock_take(struct rd_daemon *d, size_t peer, const unsigned char *bytes, size_t len, const char **why);
 /* Returns a lower bound for the peer's clock at local time `at`. */
 uint64_t rd_clock_at(const struct rd_peer *p, uint64_t at);
 
 /* ---- members.c ---- */
 
-/* Returns the peer with that raft id, or config->peer_count. */
+/* Returns the peer with that raft id, or book.count. */
 size_t rd_member_peer(const struct rd_daemon *d, uint64_t raft_id);
 const char *rd_member_name(const struct rd_daemon *d, uint64_t raft_id); /* "?" if unknown */
 void rd_members_introduce(struct rd_daemon *d, size_t peer);
 bool rd_members_introduced(struct rd_daemon *d, size_t peer, const unsigned char *bytes, size_t len, const char **why);
-/* On the leader, periodically: changes the membership by one step towards the configuration. */
-void rd_members_change(struct rd_daemon *d);
+bool rd_is_removed(const struct rd_daemon *d, const char *name);
+bool rd_is_replica(const struct rd_daemon *d, const char *name);
+bool rd_has_left(const struct rd_daemon *d, const char *name); /* it was removed, from raft's membership too */
+/* Return whether a node is connected and has sent something in the last second. This node has. */
+bool rd_peer_responds(const struct rd_daemon *d, size_t peer);
+bool rd_member_responds(const struct rd_daemon *d, const struct rep_server *s);
 /* Returns whether all configured nodes are voters, or have been since the bootstrap. Clients cannot append before that. */
 bool rd_members_joined(const struct rd_daemon *d);
 /* Writes the names of the nodes still missing for that, as a list. */
@@ -166,19 +221,53 @@ bool rd_was_removed(const struct rd_daemon *d);
 /* ESDB_EUSAGE: according to the membership, the store belongs to another configured node. */
 int rd_members_check_self(struct rd_daemon *d);
 
-/* Returns the number of configured nodes, including this one, that have not been removed. */
+/* Returns the number of nodes in the book, including this one, that have not been removed. */
 size_t rd_members_wanted(const struct rd_daemon *d);
+
+/* ---- member_changes.c ---- */
+
+/* On the leader, periodically: changes the membership by one step towards the roster and the configuration. */
+void rd_members_change(struct rd_daemon *d);
+
+/* Returns whether a removal or replacement is unfinished, and names it. */
+bool rd_members_are_changing(const struct rd_daemon *d, struct rd_diagnosis *out);
+
+/* The voters that remain when the removed nodes and `without` (may be NULL) have left. */
+struct rd_quorum {
+    size_t voters, responding;
+    char silent[RD_NAMES_SIZE]; /* the names of the others */
+};
+bool rd_quorum_holds(const struct rd_daemon *d, const char *without, struct rd_quorum *out);
 
 /* ---- cluster_events.c ---- */
 
 /* Periodically, on any node. True: this leader knows all requests made to earlier ones. */
 bool rd_cluster_events_known(struct rd_daemon *d);
-bool rd_is_removed(const struct rd_daemon *d, const char *name);
-/* On the leader, periodically until cluster.formed: records that all configured nodes are voters. */
+/* Applies the events that are committed by now. False: they cannot be read at the moment. */
+bool rd_cluster_events_read(struct rd_daemon *d);
+void rd_cluster_events_rewind(struct rd_daemon *d); /* the roster was replaced */
+/* These write an event, unless another one is being written. It may get lost, so they are called periodically. */
 void rd_cluster_events_record_formed(struct rd_daemon *d);
-/* Periodically, on any node: if its store was restored from a backup, records the position for the other nodes. */
-void rd_cluster_events_record_fork(struct rd_daemon *d);
+void rd_cluster_events_record_fork(struct rd_daemon *d); /* if the store was restored, and that is not recorded */
+void rd_cluster_events_record_recovery(struct rd_daemon *d);
+void rd_cluster_events_record_join(struct rd_daemon *d, const struct rd_record *record);
+void rd_cluster_events_record_removal(struct rd_daemon *d, const char *name);
 void rd_cluster_events_close(struct rd_daemon *d);
+
+/* ---- proposals.c ---- */
+
+/* Like rd_status_answer, for the questions that precede a change of the membership. */
+int rd_proposal_answer(struct rd_daemon *d, const char *question, struct es_buffer *out);
+
+/* ---- invitations.c ---- */
+
+/* Gives the record a new invitation, and puts the file for the invited node. Lifetime 0: the node is a member already,
+ * and the file only tells it who the others are. */
+void rd_invitations_issue(const struct rd_daemon *d, struct rd_record *record, uint64_t lifetime_ms,
+                          struct rd_document *file);
+/* Answers the call "join PUBLIC_KEY ADDRESS". */
+int rd_invitations_redeem(struct rd_daemon *d, const unsigned char key[RD_KEY_SIZE], const char *host,
+                          const char *arguments, struct rd_document *reply);
 
 /* ---- disk_space.c ---- */
 
@@ -204,7 +293,7 @@ void rd_requests_close(struct rd_requests *r);
 void rd_requests_add(struct rd_requests *r, void *client, const unsigned char *bytes, size_t len);
 void rd_requests_forget(struct rd_requests *r, void *client);
 /* Appends an event of this node itself, idempotently, through the current leader. It may get lost. */
-void rd_requests_add_own(struct rd_requests *r, const struct esdb_new_event *e, uint32_t timeout_ms);
+void rd_requests_add_own(struct rd_requests *r, const struct esdb_new_event *e, int64_t expected, uint32_t timeout_ms);
 /* Handles messages of a peer: a forwarded request, or the answer to a request of this node. */
 bool rd_requests_take(struct rd_requests *r, size_t peer, const unsigned char *bytes, size_t len, const char **why);
 void rd_requests_answered(struct rd_requests *r, void *token, enum rep_answer answer);

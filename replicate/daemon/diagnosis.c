@@ -16,16 +16,16 @@ bool rd_diagnose(struct rd_diagnosis *out, const char *format, ...) {
 }
 
 static bool is_unreachable(const struct rd_daemon *d, size_t peer) {
-    return peer != d->config->self && !rd_is_removed(d, d->config->peers[peer].name) && !rd_net_is_up(d->net, peer);
+    return peer != d->book.self && !rd_is_removed(d, d->book.nodes[peer].name) && !rd_net_is_up(d->net, peer);
 }
 
 /* Lists the configured nodes without a connection. Returns whether there are any. */
 static bool list_unreachable(const struct rd_daemon *d, char out[RD_NAMES_SIZE]) {
     size_t len = 0;
     out[0] = '\0';
-    for (size_t i = 0; i < d->config->peer_count && len < RD_NAMES_SIZE; i++)
+    for (size_t i = 0; i < d->book.count && len < RD_NAMES_SIZE; i++)
         if (is_unreachable(d, i))
-            len += (size_t)snprintf(out + len, RD_NAMES_SIZE - len, "%s%s", len ? ", " : "", d->config->peers[i].name);
+            len += (size_t)snprintf(out + len, RD_NAMES_SIZE - len, "%s%s", len ? ", " : "", d->book.nodes[i].name);
     return len > 0;
 }
 
@@ -50,7 +50,7 @@ void rd_explain(const struct rd_daemon *d, struct rd_diagnosis *out) {
 
 static bool has_wrong_identity(const struct rd_daemon *d, const struct rep_server *s, struct rd_diagnosis *out) {
     size_t at = rd_member_peer(d, s->id);
-    if (at == d->config->peer_count || s->id == d->raft_id || d->peers[at].raft_id == s->id)
+    if (at == d->book.count || s->id == d->raft_id || d->peers[at].raft_id == s->id)
         return false;
     if (d->peers[at].raft_id == 0)
         return rd_diagnose(out, "a node cannot be reached: %s", s->address);
@@ -63,7 +63,7 @@ static bool is_behind(const struct rd_daemon *d, const struct rep_server *s, str
     size_t at = rd_member_peer(d, s->id);
     if (!d->leads || s->id == d->raft_id)
         return false;
-    if (at < d->config->peer_count && rd_now(d) - d->peers[at].heard > (beats > SILENT_MS ? beats : SILENT_MS))
+    if (at < d->book.count && rd_now(d) - d->peers[at].heard > (beats > SILENT_MS ? beats : SILENT_MS))
         return rd_diagnose(out, "a node is not responding: %s", s->address);
     if (!rep_match(d->driver, s->id, &match) || match < rep_committed(d->driver))
         return rd_diagnose(out, "a node lags behind: %s", s->address);
@@ -81,6 +81,8 @@ bool rd_is_unhealthy(const struct rd_daemon *d, struct rd_diagnosis *out) {
         return rd_diagnose(out, "not every configured node is a voter: %s", names);
     if (list_unreachable(d, names))
         return rd_diagnose(out, "a node cannot be reached: %s", names);
+    if (rd_members_are_changing(d, out))
+        return true;
     if (rd_disk_is_full(d))
         return rd_diagnose(out, "this node's disk is full");
     for (size_t i = 0; i < count; i++)

@@ -20,7 +20,8 @@
 
 #define RD_KEY_SIZE 32u /* Ed25519 public key, X25519 key */
 #define RD_VERSION_MIN 1u
-#define RD_VERSION_MAX 1u
+#define RD_VERSION_MEMBERS 2u /* adds the address book, calls and probes of health */
+#define RD_VERSION_MAX 2u
 
 /*   HELLO    0  8 magic "ESDBWIRE"   8 u16 version_min  10 u16 version_max  12 u32 zero
  *           16 32 initiator's identity  48 32 its ephemeral key  80 64 signature

@@ -71,7 +71,7 @@ static const char *find_voter(struct rd_daemon *d, struct check *q, voter_test *
     size_t count = rep_members(d->driver, &s);
     for (size_t i = 0; i < count; i++) {
         size_t peer = rd_member_peer(d, s[i].id);
-        if (s[i].role == REP_VOTER && s[i].id != d->raft_id && peer < d->config->peer_count && fn(d, q, peer, s[i].id))
+        if (s[i].role == REP_VOTER && s[i].id != d->raft_id && peer < d->book.count && fn(d, q, peer, s[i].id))
             return s[i].address;
     }
     return NULL;

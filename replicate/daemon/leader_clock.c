@@ -3,9 +3,16 @@
 #include "format/bytes.h"
 #include "replicate/daemon/daemon_internal.h"
 
+#define FOLLOWER_MS 250u /* followers send theirs, too, so that every node knows who is responding */
+
 void rd_clock_broadcast(struct rd_daemon *d) {
-    for (size_t i = 0; d->leads && i < d->config->peer_count; i++)
-        rd_send_number(d, i, RD_CLOCK, rd_now(d));
+    uint64_t now = rd_now(d);
+    if (!d->leads && now - d->clock_sent < FOLLOWER_MS)
+        return;
+    d->clock_sent = now;
+    for (size_t i = 0; i < d->book.count; i++)
+        if (d->leads || rd_net_version(d->net, i) >= RD_VERSION_MEMBERS)
+            rd_send_number(d, i, RD_CLOCK, now);
 }
 
 bool rd_clock_take(struct rd_daemon *d, size_t peer, const unsigned char *bytes, size_t len, const char **why) {

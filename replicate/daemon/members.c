@@ -1,4 +1,4 @@
-/* members.c: the peers and the membership.
+/* members.c: introductions, and the relation between peers and raft's membership.
  *
  * The raft id is a random number that a node generates for its store; the membership maps ids to names of nodes. A node
  * that lost its disk returns under another id. The old id is removed, since what it once confirmed no longer counts.
@@ -12,24 +12,27 @@
 #include "libcore/base/error.h"
 #include "replicate/daemon/daemon_internal.h"
 
+#define SILENT_MS 1000u /* a node that has sent nothing for this long is not responding, */
+#define SILENT_BEATS 4u /* unless heartbeats are rarer than that */
+
 size_t rd_member_peer(const struct rd_daemon *d, uint64_t raft_id) {
     const struct rep_server *s;
     size_t count = d->driver ? rep_members(d->driver, &s) : 0;
     for (size_t i = 0; i < count; i++)
-        for (size_t k = 0; s[i].id == raft_id && k < d->config->peer_count; k++)
-            if (strcmp(d->config->peers[k].name, s[i].address) == 0)
+        for (size_t k = 0; s[i].id == raft_id && k < d->book.count; k++)
+            if (strcmp(d->book.nodes[k].name, s[i].address) == 0)
                 return k;
-    for (size_t k = 0; k < d->config->peer_count; k++) /* not a member, or not known here yet */
+    for (size_t k = 0; k < d->book.count; k++) /* not a member, or not known here yet */
         if (d->peers[k].raft_id == raft_id)
             return k;
-    return d->config->peer_count;
+    return d->book.count;
 }
 
 const char *rd_member_name(const struct rd_daemon *d, uint64_t raft_id) {
     size_t peer = rd_member_peer(d, raft_id);
     if (raft_id == d->raft_id)
         return d->config->node;
-    return peer < d->config->peer_count ? d->config->peers[peer].name : "?";
+    return peer < d->book.count ? d->book.nodes[peer].name : "?";
 }
 
 /* An introduction:
@@ -52,7 +55,8 @@ void rd_members_introduce(struct rd_daemon *d, size_t peer) {
     fmt_put64(m + 8, d->raft_id);
     fmt_put64(m + 16, about.incarnation);
     uint64_t match = 0;
-    if (rd_is_removed(d, d->config->peers[peer].name))
+    d->peers[peer].told_removed = rd_is_removed(d, d->book.nodes[peer].name);
+    if (d->peers[peer].told_removed)
         fmt_put64(m + 40, YOU_WERE_REMOVED);
     else if (d->leads && rep_match(d->driver, d->peers[peer].raft_id, &match) && match > 0) {
         fmt_put64(m + 24, d->peers[peer].raft_id);
@@ -70,7 +74,7 @@ static bool has_lost(struct rd_daemon *d, size_t peer, const unsigned char *intr
     rd_daemon_stop(d, es_fail(d->err, ESDB_ECORRUPT,
                               "%s: this node confirmed frames up to %llu to %s, but has only those up to %llu: this is "
                               "an older copy of its store, or its disk has lost synced data",
-                              d->options->store, (unsigned long long)confirmed, d->config->peers[peer].name,
+                              d->options->store, (unsigned long long)confirmed, d->book.nodes[peer].name,
                               (unsigned long long)last));
     return true;
 }
@@ -78,6 +82,7 @@ static bool has_lost(struct rd_daemon *d, size_t peer, const unsigned char *intr
 bool rd_members_introduced(struct rd_daemon *d, size_t peer, const unsigned char *bytes, size_t len, const char **why) {
     struct rd_log_about about = {0};
     uint64_t id = fmt_get64(bytes + 8), incarnation = len == RD_INTRODUCTION_SIZE ? fmt_get64(bytes + 16) : 0;
+    unsigned version = rd_net_caller(d->net, peer).version;
     if (d->log)
         rd_log_about(d->log, &about);
     *why = "sent an invalid introduction";
@@ -88,19 +93,27 @@ bool rd_members_introduced(struct rd_daemon *d, size_t peer, const unsigned char
     *why = "has the raft id of another node, because its store is a copy (replace it with esdb-raftd --rejoin)";
     if (id != 0 && id == d->raft_id)
         return false;
-    for (size_t i = 0; id != 0 && i < d->config->peer_count; i++)
+    for (size_t i = 0; id != 0 && i < d->book.count; i++)
         if (i != peer && d->peers[i].raft_id == id)
             return false;
-    if (incarnation != 0 && about.incarnation != 0 && incarnation != about.incarnation) {
-        *why = "has a different incarnation of this store, because it was bootstrapped or restored separately (run "
+    *why = "runs an earlier version, but the upgrade was finalized (install this version of esdb-raftd there)";
+    if (d->roster.finalized && version < RD_VERSION_MEMBERS)
+        return false;
+    if (incarnation != 0 && (d->log ? incarnation != about.incarnation : incarnation == d->roster.supersedes)) {
+        d->peers[peer] = (struct rd_peer){
+            .incarnation = incarnation, .heard = rd_now(d), .told_removed = d->peers[peer].told_removed};
+        *why = "has a different incarnation of this store, because it was bootstrapped, restored or recovered "
+               "separately (run "
                "esdb-raftd --rejoin on the nodes whose data you want to discard)";
         return false;
     }
     if (d->peers[peer].raft_id != id && id != 0)
-        rd_say(d, "%s connected, raft id %016llx", d->config->peers[peer].name, (unsigned long long)id);
+        rd_say(d, "%s connected, raft id %016llx", d->book.nodes[peer].name, (unsigned long long)id);
     d->peers[peer] = (struct rd_peer){.raft_id = id,
                                       .incarnation = incarnation,
                                       .heard = rd_now(d),
+                                      .version = version,
+                                      .told_removed = d->peers[peer].told_removed,
                                       .reports_removal = fmt_get64(bytes + 40) == YOU_WERE_REMOVED};
     if (!d->log && incarnation != 0)
         rd_daemon_join(d, incarnation);
@@ -109,28 +122,58 @@ bool rd_members_introduced(struct rd_daemon *d, size_t peer, const unsigned char
 
 const struct rep_server *rd_member_named(const struct rd_daemon *d, const char *name) {
     const struct rep_server *s;
-    size_t count = rep_members(d->driver, &s);
+    size_t count = d->driver ? rep_members(d->driver, &s) : 0;
     for (size_t i = 0; i < count; i++)
         if (strcmp(s[i].address, name) == 0)
             return &s[i];
     return NULL;
 }
 
+bool rd_is_removed(const struct rd_daemon *d, const char *name) {
+    const struct rd_record *record = rd_roster_find(&d->roster, name);
+    return record && record->removed;
+}
+
+bool rd_is_replica(const struct rd_daemon *d, const char *name) {
+    const struct rd_record *record = rd_roster_find(&d->roster, name);
+    return record && record->replica;
+}
+
+bool rd_has_left(const struct rd_daemon *d, const char *name) {
+    return rd_is_removed(d, name) && !rd_member_named(d, name);
+}
+
+bool rd_peer_responds(const struct rd_daemon *d, size_t peer) {
+    uint64_t beats = SILENT_BEATS * d->config->heartbeat_ms;
+    if (peer == d->book.self)
+        return true;
+    if (peer == d->book.count || !rd_net_is_up(d->net, peer) || d->peers[peer].raft_id == 0)
+        return false;
+    if (!d->leads && rd_net_version(d->net, peer) < RD_VERSION_MEMBERS) /* it only talks to the leader */
+        return true;
+    return rd_now(d) - d->peers[peer].heard <= (beats > SILENT_MS ? beats : SILENT_MS);
+}
+
+bool rd_member_responds(const struct rd_daemon *d, const struct rep_server *s) {
+    size_t peer = rd_member_peer(d, s->id);
+    return s->id == d->raft_id || (rd_peer_responds(d, peer) && d->peers[peer].raft_id == s->id);
+}
+
 bool rd_was_removed(const struct rd_daemon *d) {
     bool removed = rd_is_removed(d, d->config->node);
-    for (size_t i = 0; i < d->config->peer_count; i++) /* a node that was offline has not received the event */
+    for (size_t i = 0; i < d->book.count; i++) /* a node that was offline has not received the event */
         removed = removed || (d->peers[i].reports_removal && (d->leader == 0 || d->leader == d->peers[i].raft_id));
     return removed;
 }
 
 int rd_members_check_self(struct rd_daemon *d) {
     size_t owner = rd_member_peer(d, d->raft_id);
-    if (owner == d->config->peer_count || owner == d->config->self)
+    if (owner == d->book.count || owner == d->book.self)
         return 0;
     return es_fail(d->err, ESDB_EUSAGE,
                    "%s: this is the store of node %s, or a copy of it, but this node is %s; put %s's own store here, "
                    "or fetch a new one with esdb-raftd --rejoin",
-                   d->options->store, d->config->peers[owner].name, d->config->node, d->config->node);
+                   d->options->store, d->book.nodes[owner].name, d->config->node, d->config->node);
 }
 
 int rd_transfer(struct rd_daemon *d, uint64_t raft_id) {
@@ -139,88 +182,19 @@ int rd_transfer(struct rd_daemon *d, uint64_t raft_id) {
     return rc;
 }
 
-/* Determines the change that a peer needs. False: none, or not possible now. */
-static bool change_for(struct rd_daemon *d, size_t peer) {
-    const char *name = d->config->peers[peer].name;
-    uint64_t id = d->peers[peer].raft_id;
-    const struct rep_server *s = rd_member_named(d, name);
-    int rc;
-    if (id == 0 || peer == d->config->self || !rd_net_is_up(d->net, peer))
-        return false;
-    if (s && s->id == id && s->role == REP_VOTER)
-        return false;
-    if (rd_is_removed(d, name) || !rd_has_space(d, 0))
-        return false;
-    uint64_t old = s ? s->id : 0; /* s refers to memory that is only valid during this event */
-    if (!s) {
-        rc = rep_add(d->driver, rd_now(d), id, name);
-        if (rc == 0)
-            rd_say(d, "adding %s as a standby", name);
-    } else if (old != id) {
-        rc = rep_remove(d->driver, rd_now(d), old);
-        if (rc == 0)
-            rd_say(d, "removing the old membership of %s, which came back with an empty store", name);
-    } else {
-        rc = rep_promote(d->driver, rd_now(d), id);
-        if (rc == 0)
-            rd_say(d, "making %s a voter as soon as it has caught up", name);
-    }
-    if (rc == REP_EREFUSED)
-        rd_say(d, "cannot change the membership of %s: %s", name, rep_error(d->driver));
-    bool done = rc == 0;
-    rd_daemon_act(d, rc == REP_EREFUSED || rc == REP_EBUSY || rc == REP_ENOTLEADER ? 0 : rc);
-    return done;
-}
-
-/* Removes members removed with esdb-cluster. A leader first transfers leadership, and its successor removes it. */
-static bool remove_unwanted(struct rd_daemon *d) {
-    const struct rep_server *s;
-    size_t count = rep_members(d->driver, &s);
-    for (size_t i = 0; i < count; i++) {
-        if (!rd_is_removed(d, s[i].address) || !rd_has_space(d, 0))
-            continue;
-        bool self = s[i].id == d->raft_id;
-        char name[REP_ADDRESS_MAX + 1];
-        snprintf(name, sizeof name, "%s", s[i].address);
-        int rc = self ? rep_transfer(d->driver, rd_now(d), 0) : rep_remove(d->driver, rd_now(d), s[i].id);
-        if (rc == 0)
-            rd_say(d, self ? "transferring leadership, because %s is to be removed" : "removing %s as requested", name);
-        rd_daemon_act(d, rc == REP_EREFUSED || rc == REP_EBUSY || rc == REP_ENOTLEADER ? 0 : rc);
-        if (rc != REP_EREFUSED)
-            return true;
-    }
-    return false; /* or it is the only one left: first add nodes that were added again */
-}
-
-void rd_members_change(struct rd_daemon *d) {
-    bool known = rd_cluster_events_known(d);
-    rd_cluster_events_record_fork(d);
-    if (!known || !d->ready)
-        return;
-    if (!d->cluster.formed && rd_members_joined(d)) { /* before any change, since the next leader must know */
-        rd_cluster_events_record_formed(d);
-        return;
-    }
-    if (remove_unwanted(d))
-        return;
-    for (size_t i = 0; d->ready && !d->stopping && i < d->config->peer_count; i++)
-        if (change_for(d, i))
-            return;
-}
-
 size_t rd_members_wanted(const struct rd_daemon *d) {
-    size_t nodes = d->config->self == d->config->peer_count && !rd_is_removed(d, d->config->node);
-    for (size_t i = 0; i < d->config->peer_count; i++)
-        nodes += !rd_is_removed(d, d->config->peers[i].name);
+    size_t nodes = 0;
+    for (size_t i = 0; i < d->book.count; i++)
+        nodes += !rd_is_removed(d, d->book.nodes[i].name);
     return nodes;
 }
 
 /* Returns the first configured node from *at on that should be a voter but is not; NULL: none. */
 static const char *next_missing(const struct rd_daemon *d, size_t *at) {
-    while (*at < d->config->peer_count) {
-        const char *name = d->config->peers[(*at)++].name;
+    while (*at < d->book.count) {
+        const char *name = d->book.nodes[(*at)++].name;
         const struct rep_server *s = rd_member_named(d, name);
-        if ((!s || s->role != REP_VOTER) && !rd_is_removed(d, name))
+        if ((!s || (s->role != REP_VOTER && !rd_is_replica(d, name))) && !rd_is_removed(d, name))
             return name;
     }
     return NULL;
@@ -228,7 +202,7 @@ static const char *next_missing(const struct rd_daemon *d, size_t *at) {
 
 bool rd_members_joined(const struct rd_daemon *d) {
     size_t at = 0;
-    return d->cluster.formed || !next_missing(d, &at);
+    return d->cluster.formed || d->roster.finalized || !next_missing(d, &at);
 }
 
 void rd_members_missing(const struct rd_daemon *d, char out[RD_NAMES_SIZE]) {

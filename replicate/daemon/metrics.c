@@ -72,9 +72,9 @@ static void put_peers(const struct rd_daemon *d, struct es_buffer *out) {
         put(out, "esdb_raft_voter{peer=\"%s\"} %d\n", s[i].address, s[i].role == REP_VOTER);
     put(out, "# HELP esdb_raft_peer_connected Whether the peer is connected.\n"
              "# TYPE esdb_raft_peer_connected gauge\n");
-    for (size_t i = 0; i < d->config->peer_count; i++)
-        if (i != d->config->self)
-            put(out, "esdb_raft_peer_connected{peer=\"%s\"} %d\n", d->config->peers[i].name, rd_net_is_up(d->net, i));
+    for (size_t i = 0; i < d->book.count; i++)
+        if (i != d->book.self)
+            put(out, "esdb_raft_peer_connected{peer=\"%s\"} %d\n", d->book.nodes[i].name, rd_net_is_up(d->net, i));
     if (!d->leads)
         return;
     put(out, "# HELP esdb_raft_match_index Newest frame confirmed by the peer; reported by the leader.\n"
@@ -89,9 +89,9 @@ static void put_peers(const struct rd_daemon *d, struct es_buffer *out) {
             put(out, "esdb_raft_lag_frames{peer=\"%s\"} %llu\n", s[i].address, (unsigned long long)(last - match));
     put(out, "# HELP esdb_raft_queued_bytes Bytes waiting to be sent to the peer.\n"
              "# TYPE esdb_raft_queued_bytes gauge\n");
-    for (size_t i = 0; i < d->config->peer_count; i++)
-        if (i != d->config->self)
-            put(out, "esdb_raft_queued_bytes{peer=\"%s\"} %zu\n", d->config->peers[i].name, rd_net_queued(d->net, i));
+    for (size_t i = 0; i < d->book.count; i++)
+        if (i != d->book.self)
+            put(out, "esdb_raft_queued_bytes{peer=\"%s\"} %zu\n", d->book.nodes[i].name, rd_net_queued(d->net, i));
 }
 
 static void put_metrics(const struct rd_daemon *d, struct es_buffer *out) {

@@ -1,5 +1,4 @@
-#include "replicate/daemon/net.h"
-
+/* net.c: accepts connections, and carries the handshake and messages on them. */
 #include <errno.h>
 #include <netinet/tcp.h>
 #include <stdarg.h>
@@ -8,68 +7,17 @@
 #include <string.h>
 #include <sys/socket.h>
 
+#include "format/bytes.h"
 #include "libcore/base/error.h"
-#include "replicate/daemon/dial.h"
-#include "replicate/daemon/inbox.h"
-#include "replicate/daemon/resolve.h"
+#include "replicate/daemon/call.h"
+#include "replicate/daemon/net_internal.h"
 
-#define RETRY_MIN_MS 50
-#define RETRY_MAX_MS 1000
-#define QUIET_MS 10000         /* minimum interval between log lines that unauthenticated clients can cause */
-#define USER_TIMEOUT_MS 5000   /* a connection ends if sent data stays unconfirmed this long: a silent partition */
-#define READ_SIZE (256u << 10) /* several records, so that few are split and have to be reassembled */
-
-/* A connection in either direction. It ends with close_connection(), and is freed after libuv has closed its handles. */
-struct connection {
-    struct rd_net *net;
-    uv_tcp_t tcp;
-    uv_timer_t timer; /* for the handshake */
-    int handles;      /* open libuv handles */
-    bool closing, incoming;
-    size_t peer; /* index in the configuration; SIZE_MAX for incoming connections before the handshake */
-    struct rd_handshake handshake;
-    uv_connect_t connecting;
-    struct rd_inbox in;
-    char from[64];   /* address of the client, for messages */
-    const char *why; /* why it failed before the end of the handshake; static, or in why_text */
-    char why_text[200];
-    struct connection *next;
-};
-
-/* The outgoing connection to a peer. */
-struct outgoing {
-    struct rd_net *net;
-    size_t peer;
-    struct connection *connection; /* NULL: none */
-    bool up;
-    uv_timer_t retry;
-    struct rd_lookup *lookup; /* in progress; NULL: none */
-    struct rd_dial dial;
-    unsigned wait_ms;
-    uint64_t up_since;
-};
-
-struct rd_net {
-    uv_loop_t *loop;
-    const struct rd_config *config;
-    const struct rd_identity *self;
-    struct rd_net_events events;
-    uv_tcp_t listener;
-    uv_async_t found; /* signalled when a look-up has finished */
-    bool listening, closing;
-    unsigned char known[REP_SERVERS_MAX][RD_KEY_SIZE];
-    struct outgoing out[REP_SERVERS_MAX];
-    struct connection *connections;
-    int handles; /* open libuv handles: listener, timers, found */
-    struct rd_net_counts counts;
-    uint64_t quiet_until;
-    unsigned char scratch[READ_SIZE], plain[RD_RECORD_DATA_MAX];
-    void (*done)(void *context);
-};
+#define QUIET_MS 10000       /* minimum interval between log lines that unauthenticated clients can cause */
+#define USER_TIMEOUT_MS 5000 /* a connection ends if sent data stays unconfirmed this long: a silent partition */
 
 /* ---- logging ---- */
 
-__attribute__((format(printf, 2, 3))) static void tell(struct rd_net *net, const char *format, ...) {
+void rd_net_log(struct rd_net *net, const char *format, ...) {
     char text[512];
     va_list args;
     va_start(args, format);
@@ -85,12 +33,12 @@ static void tell_refused(struct connection *c, const char *why) {
     if (uv_now(net->loop) < net->quiet_until)
         return;
     net->quiet_until = uv_now(net->loop) + QUIET_MS;
-    tell(net, "rejected a connection from %s, which %s (%llu rejected so far)", c->from, why,
-         (unsigned long long)(net->counts.handshakes_failed + net->counts.refused));
+    rd_net_log(net, "rejected a connection from %s, which %s (%llu rejected so far)", c->from, why,
+               (unsigned long long)(net->counts.handshakes_failed + net->counts.refused));
 }
 
 static const char *peer_name(const struct connection *c) {
-    return c->peer < c->net->config->peer_count ? c->net->config->peers[c->peer].name : c->from;
+    return c->peer < c->net->book->count ? c->net->book->nodes[c->peer].name : c->from;
 }
 
 /* ---- closing ---- */
@@ -126,52 +74,15 @@ static void connection_handle_closed(uv_handle_t *h) {
     maybe_done(net);
 }
 
-static void retry_later(struct outgoing *o);
-
-static void close_connection(struct connection *c) {
+void rd_connection_close(struct connection *c) {
     struct rd_net *net = c->net;
     if (c->closing)
         return;
     c->closing = true;
     uv_close((uv_handle_t *)&c->tcp, connection_handle_closed);
     uv_close((uv_handle_t *)&c->timer, connection_handle_closed);
-    if (c->incoming)
-        return;
-    struct outgoing *o = &net->out[c->peer];
-    bool was_up = o->up;
-    o->connection = NULL;
-    o->up = false;
-    if (!was_up)
-        rd_dial_failed(&o->dial, "", c->why ? c->why : "the connection was closed");
-    if (was_up &&
-        uv_now(net->loop) - o->up_since >= RETRY_MAX_MS) /* otherwise it was rejected, or replaced by another one */
-        o->wait_ms = RETRY_MIN_MS;
-    if (was_up && !net->closing)
-        net->events.down(net->events.context, c->peer);
-    retry_later(o);
-}
-
-/* ---- input ---- */
-
-/* False: close the connection. */
-static bool take_messages(struct connection *c, const unsigned char *at, size_t len) {
-    struct rd_net *net = c->net;
-    struct esdb_error err = {0};
-    int rc;
-    while ((rc = rd_inbox_take(&c->in, &c->handshake.channel, &at, &len, net->events.size_max, net->events.context,
-                               &err)) > 0) {
-        const char *why = "sent an invalid message";
-        net->counts.messages_in++;
-        if (!net->events.message(net->events.context, c->peer, c->in.message.at, c->in.message.len, &why)) {
-            tell(net, "%s: closed the connection: it %s", peer_name(c), why);
-            return false;
-        }
-        if (c->closing)
-            return true;
-    }
-    if (rc < 0 && err.text[0])
-        tell(net, "%s: closed the connection: it %s", peer_name(c), err.text);
-    return rc == 0;
+    if (!c->incoming)
+        rd_net_outgoing_ended(&net->out[c->peer], c->why ? c->why : "the connection was closed");
 }
 
 /* ---- output ---- */
@@ -187,7 +98,7 @@ static void written(uv_write_t *request, int status) {
     struct write *w = (struct write *)request;
     struct connection *c = w->connection;
     if (status < 0)
-        close_connection(c);
+        rd_connection_close(c);
     free(w);
 }
 
@@ -244,14 +155,12 @@ static size_t seal(struct rd_channel *channel, const struct rep_bytes *parts, si
     return len;
 }
 
-bool rd_net_send(struct rd_net *net, size_t peer, const struct rep_bytes *parts, size_t count) {
-    struct outgoing *o = &net->out[peer];
+static bool send_message(struct connection *c, const struct rep_bytes *parts, size_t count) {
+    struct rd_net *net = c->net;
     size_t total = 0;
-    if (!o->up)
-        return false;
     for (size_t i = 0; i < count; i++)
         total += parts[i].len;
-    size_t waiting = uv_stream_get_write_queue_size((uv_stream_t *)&o->connection->tcp);
+    size_t waiting = uv_stream_get_write_queue_size((uv_stream_t *)&c->tcp);
     if (waiting > 0 && waiting + total > net->config->send_buffer_bytes) { /* a single message is always accepted */
         net->counts.dropped++;
         return false;
@@ -260,40 +169,96 @@ bool rd_net_send(struct rd_net *net, size_t peer, const struct rep_bytes *parts,
     struct write *w = malloc(sizeof *w + total + records * (RD_RECORD_HEADER + RD_RECORD_OVERHEAD));
     if (!w)
         return false;
-    w->len = seal(&o->connection->handshake.channel, parts, count, total, net->plain, w->bytes);
+    w->len = seal(&c->handshake.channel, parts, count, total, net->plain, w->bytes);
     net->counts.messages_out++;
-    if (write_bytes(o->connection, w))
+    if (write_bytes(c, w))
         return true;
-    close_connection(o->connection); /* the stream now lacks a record */
+    rd_connection_close(c); /* the stream now lacks a record */
     return false;
+}
+
+bool rd_net_send(struct rd_net *net, size_t peer, const struct rep_bytes *parts, size_t count) {
+    return net->out[peer].up && send_message(net->out[peer].connection, parts, count);
+}
+
+/* ---- input ---- */
+
+static size_t size_max(void *context, unsigned type) {
+    const struct connection *c = context;
+    if (type == RD_CALL)
+        return REP_MESSAGE_HEAD + RD_CALL_MAX;
+    return c->peer == SIZE_MAX ? 0 : c->net->events.size_max(c->net->events.context, type);
+}
+
+/* A connection has one call, which is answered on it. */
+static bool answer_call(struct connection *c) {
+    char request[RD_CALL_MAX + 1] = {0};
+    unsigned char head[RD_REPLY_HEAD] = {0};
+    struct rd_document reply = {0};
+    if (c->called)
+        return false;
+    c->called = true;
+    memcpy(request, c->in.message.at + REP_MESSAGE_HEAD, c->in.message.len - REP_MESSAGE_HEAD);
+    int code = c->net->events.call(c->net->events.context, c->handshake.peer, c->from, request, &reply);
+    fmt_put16(head, RD_REPLY);
+    fmt_put32(head + 4, (uint32_t)(sizeof head + reply.len));
+    fmt_put32(head + REP_MESSAGE_HEAD, (uint32_t)code);
+    const struct rep_bytes parts[] = {{head, sizeof head}, {(const unsigned char *)reply.at, reply.len}};
+    return c->closing || send_message(c, parts, 2);
+}
+
+/* False: close the connection. */
+static bool take_messages(struct connection *c, const unsigned char *at, size_t len) {
+    struct rd_net *net = c->net;
+    struct esdb_error err = {0};
+    int rc;
+    while ((rc = rd_inbox_take(&c->in, &c->handshake.channel, &at, &len, size_max, c, &err)) > 0) {
+        const char *why = "sent an invalid message";
+        net->counts.messages_in++;
+        if (fmt_get16(c->in.message.at) == RD_CALL
+                ? !answer_call(c)
+                : !net->events.message(net->events.context, c->peer, c->in.message.at, c->in.message.len, &why)) {
+            rd_net_log(net, "%s: closed the connection: it %s", peer_name(c), why);
+            return false;
+        }
+        if (c->closing)
+            return true;
+    }
+    if (rc < 0 && err.text[0])
+        rd_net_log(net, "%s: closed the connection: it %s", peer_name(c), err.text);
+    return rc == 0;
 }
 
 /* ---- the handshake ---- */
 
 static void handshake_late(uv_timer_t *timer) {
     struct connection *c = timer->data;
-    if (c->incoming)
+    if (c->incoming && c->handshake.state != RD_HANDSHAKE_DONE)
         tell_refused(c, "did not authenticate in time");
     c->why = "no answer";
-    close_connection(c);
+    rd_connection_close(c);
 }
 
-/* An incoming connection was authenticated. An earlier one from the same peer must be dead, since peers open only one. */
+/* An incoming connection was authenticated. An earlier one from the same peer must be dead, since peers open only one.
+ * A guest's connection ends with the timer of the handshake. */
 static void took_peer(struct connection *c) {
-    for (size_t i = 0; i < c->net->config->peer_count; i++)
-        if (memcmp(c->net->known[i], c->handshake.peer, RD_KEY_SIZE) == 0)
-            c->peer = i;
+    size_t peer = rd_book_find_key(c->net->book, c->handshake.peer);
+    if (peer == c->net->book->count)
+        return;
+    uv_timer_stop(&c->timer);
+    c->peer = peer;
     for (struct connection *d = c->net->connections; d; d = d->next)
-        if (d != c && d->incoming && d->peer == c->peer)
-            close_connection(d);
+        if (d != c && d->incoming && d->peer == peer)
+            rd_connection_close(d);
+    rd_net_call_back(&c->net->out[peer]);
 }
 
 static void established(struct connection *c) {
-    uv_timer_stop(&c->timer);
     if (c->incoming) {
         took_peer(c);
         return;
     }
+    uv_timer_stop(&c->timer);
     struct outgoing *o = &c->net->out[c->peer];
     o->up = true;
     o->up_since = uv_now(c->net->loop);
@@ -334,8 +299,9 @@ static void got_bytes(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf) {
     if (n == 0 || c->closing)
         return;
     if (n < 0) {
-        c->why = "the peer closed the connection (check that its configuration has this node's key)";
-        close_connection(c);
+        c->why = "the peer closed the connection (check that it has this node's key; if this node's store was replaced "
+                 "or its peers were, run esdb-cluster invite on a member)";
+        rd_connection_close(c);
         return;
     }
     const unsigned char *at = (const unsigned char *)buf->base;
@@ -345,12 +311,12 @@ static void got_bytes(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf) {
     if (ok && len > 0 && !c->closing)
         ok = c->incoming && take_messages(c, at, len); /* peers do not send on connections that this node opened */
     if (!ok)
-        close_connection(c);
+        rd_connection_close(c);
 }
 
 /* ---- connections ---- */
 
-static struct connection *new_connection(struct rd_net *net, bool incoming) {
+struct connection *rd_connection_new(struct rd_net *net, bool incoming) {
     struct connection *c = calloc(1, sizeof *c);
     if (!c)
         return NULL;
@@ -387,109 +353,41 @@ static void name_address(const struct sockaddr_storage *a, char *out, size_t roo
         uv_ip6_name((const struct sockaddr_in6 *)a, ip, sizeof ip);
     else if (a->ss_family == AF_INET)
         uv_ip4_name((const struct sockaddr_in *)a, ip, sizeof ip);
-    snprintf(out, room, "%s", ip);
+    bool mapped = strncmp(ip, "::ffff:", 7) == 0 && strchr(ip, '.');
+    snprintf(out, room, "%s", mapped ? ip + 7 : ip);
 }
 
 static void accept_one(uv_stream_t *listener, int status) {
     struct rd_net *net = listener->data;
-    struct connection *c = status < 0 ? NULL : new_connection(net, true);
+    struct connection *c = status < 0 ? NULL : rd_connection_new(net, true);
     if (!c)
         return;
     struct sockaddr_storage address = {0};
     int len = sizeof address;
     if (uv_accept(listener, (uv_stream_t *)&c->tcp) < 0) {
-        close_connection(c);
+        rd_connection_close(c);
         return;
     }
     uv_tcp_getpeername(&c->tcp, (struct sockaddr *)&address, &len);
     name_address(&address, c->from, sizeof c->from);
     if (net->counts.connections > net->config->connections_max) {
         net->counts.refused++;
-        close_connection(c); /* unauthenticated clients must not lock out peers for longer than the handshake timeout */
+        rd_connection_close(
+            c); /* unauthenticated clients must not lock out peers for longer than the handshake timeout */
         return;
     }
     net->counts.accepted++;
     tune(c);
-    rd_handshake_accept(&c->handshake, net->self, net->config->store_id, net->known[0], net->config->peer_count);
+    rd_handshake_accept(&c->handshake, net->self, net->config->store_id, net->known[0], net->known_count);
     if (uv_read_start((uv_stream_t *)&c->tcp, allocate, got_bytes) < 0)
-        close_connection(c);
+        rd_connection_close(c);
 }
 
-static void connected(uv_connect_t *request, int status) {
-    struct connection *c = request->data;
-    if (c->closing)
-        return;
-    if (status < 0) {
-        c->why = uv_strerror(status);
-        close_connection(c);
-        return;
-    }
+void rd_connection_start(struct connection *c) {
     tune(c);
     rd_handshake_start(&c->handshake, c->net->self, c->net->config->store_id, c->net->known[c->peer]);
     if (uv_read_start((uv_stream_t *)&c->tcp, allocate, got_bytes) < 0 || !send_handshake(c))
-        close_connection(c);
-}
-
-/* Connects to the next address. */
-static void connect_next(struct outgoing *o) {
-    struct connection *c = new_connection(o->net, false);
-    if (!c) {
-        retry_later(o);
-        return;
-    }
-    c->peer = o->peer;
-    o->connection = c;
-    c->connecting.data = c;
-    int rc = uv_tcp_connect(&c->connecting, &c->tcp, rd_dial_next(&o->dial), connected);
-    if (rc < 0) {
-        c->why = uv_strerror(rc);
-        close_connection(c);
-    }
-}
-
-static void look_up_done(uv_async_t *wake) {
-    struct rd_net *net = wake->data;
-    for (size_t i = 0; i < net->config->peer_count && !net->closing; i++) {
-        struct outgoing *o = &net->out[i];
-        struct addrinfo *found;
-        int status;
-        if (!o->lookup || !rd_lookup_take(o->lookup, &status, &found))
-            continue;
-        o->lookup = NULL;
-        rd_dial_begin(&o->dial, found);
-        if (found) {
-            connect_next(o);
-            continue;
-        }
-        rd_dial_failed(&o->dial, net->config->peers[i].address.host, gai_strerror(status));
-        retry_later(o);
-    }
-}
-
-static void call_peer(uv_timer_t *timer) {
-    struct outgoing *o = timer->data;
-    const struct rd_address *a = &o->net->config->peers[o->peer].address;
-    if (rd_dial_has_more(&o->dial))
-        connect_next(o);
-    else if (rd_lookup_start(a->host, a->port, &o->net->found, &o->lookup) < 0)
-        retry_later(o);
-}
-
-static void retry_later(struct outgoing *o) {
-    struct rd_net *net = o->net;
-    if (net->closing)
-        return;
-    if (rd_dial_has_more(&o->dial)) {
-        uv_timer_start(&o->retry, call_peer, 0, 0);
-        return;
-    }
-    const char *why = rd_dial_complaint(&o->dial, uv_now(net->loop));
-    if (why)
-        tell(net, "cannot connect to %s (port %u): %s", net->config->peers[o->peer].name,
-             net->config->peers[o->peer].address.port, why);
-    unsigned wait = o->wait_ms / 2 + randombytes_uniform(o->wait_ms / 2 + 1);
-    uv_timer_start(&o->retry, call_peer, wait, 0);
-    o->wait_ms = o->wait_ms * 2 > RETRY_MAX_MS ? RETRY_MAX_MS : o->wait_ms * 2;
+        rd_connection_close(c);
 }
 
 /* ---- starting and stopping ---- */
@@ -510,40 +408,58 @@ static int bind_listener(struct rd_net *net, struct esdb_error *err) {
     freeaddrinfo(found);
     if (rc == 0)
         rc = uv_listen((uv_stream_t *)&net->listener, 128, accept_one);
+    if (rc == UV_EADDRINUSE)
+        return es_fail(err, rc, "listen: %s:%s (stop the process that has this port, or choose another one)", a->host,
+                       port);
     return rc < 0 ? es_fail(err, rc, "listen: %s:%s", a->host, port)
                   : 0; /* libuv's codes are -errno on this platform */
 }
 
-int rd_net_open(uv_loop_t *loop, const struct rd_config *config, const struct rd_identity *self,
-                const struct rd_net_events *events, struct rd_net **out, struct esdb_error *err) {
+int rd_net_open(uv_loop_t *loop, const struct rd_config *config, const struct rd_book *book,
+                const struct rd_identity *self, const struct rd_net_events *events, struct rd_net **out,
+                struct esdb_error *err) {
     struct rd_net *net = calloc(1, sizeof *net);
     if (!net)
         return es_fail(err, -ENOMEM, "network");
     net->loop = loop;
     net->config = config;
+    net->book = book;
     net->self = self;
     net->events = *events;
-    for (size_t i = 0; i < config->peer_count; i++)
-        memcpy(net->known[i], config->peers[i].public_key, RD_KEY_SIZE);
     *out = net;
-    uv_async_init(loop, &net->found, look_up_done);
+    uv_async_init(loop, &net->found, rd_net_looked_up);
     net->found.data = net;
     net->handles++;
     int rc = bind_listener(net, err);
-    for (size_t i = 0; i < config->peer_count; i++) {
+    for (size_t i = 0; i < REP_SERVERS_MAX; i++) {
         struct outgoing *o = &net->out[i];
-        *o = (struct outgoing){.net = net, .peer = i, .wait_ms = RETRY_MIN_MS};
+        *o = (struct outgoing){.net = net, .peer = i};
         uv_timer_init(loop, &o->retry);
         o->retry.data = o;
         net->handles++;
-        if (rc == 0 && i != config->self)
-            uv_timer_start(&o->retry, call_peer, 0, 0);
     }
+    if (rc == 0)
+        rd_net_refresh(net);
     return rc; /* the caller must close the net even after an error, since libuv still has the handles */
 }
 
 bool rd_net_is_up(const struct rd_net *net, size_t peer) {
     return net->out[peer].up;
+}
+
+unsigned rd_net_version(const struct rd_net *net, size_t peer) {
+    return net->out[peer].up ? net->out[peer].connection->handshake.version : 0;
+}
+
+const struct rd_address *rd_net_address(const struct rd_net *net, size_t peer) {
+    return &net->out[peer].address;
+}
+
+struct rd_caller rd_net_caller(const struct rd_net *net, size_t peer) {
+    for (const struct connection *c = net->connections; c; c = c->next)
+        if (c->incoming && c->peer == peer && !c->closing)
+            return (struct rd_caller){c->from, c->handshake.version};
+    return (struct rd_caller){"", 0};
 }
 
 size_t rd_net_queued(const struct rd_net *net, size_t peer) {
@@ -559,12 +475,13 @@ void rd_net_close(struct rd_net *net, void (*done)(void *context)) {
     net->closing = true;
     net->done = done;
     for (struct connection *c = net->connections; c; c = c->next)
-        close_connection(c);
-    for (size_t i = 0; i < net->config->peer_count; i++) {
+        rd_connection_close(c);
+    for (size_t i = 0; i < REP_SERVERS_MAX; i++) {
         struct outgoing *o = &net->out[i];
         o->retry.data = net;
         uv_close((uv_handle_t *)&o->retry, net_handle_closed);
         rd_lookup_drop(o->lookup);
+        o->lookup = NULL;
         rd_dial_release(&o->dial);
     }
     uv_close((uv_handle_t *)&net->found, net_handle_closed);

@@ -11,7 +11,8 @@
 
 #include <uv.h>
 
-#include "replicate/daemon/node_config.h"
+#include "replicate/daemon/book.h"
+#include "replicate/daemon/roster.h"
 
 struct rd_net;
 
@@ -27,19 +28,37 @@ struct rd_net_events {
     void (*down)(void *context, size_t peer);
     /* Receives a line for the log. */
     void (*log)(void *context, const char *text);
+    /* Answers a call (call.h) that the holder of `key`, a node or a guest, has made from `host`. Returns its code. */
+    int (*call)(void *context, const unsigned char key[RD_KEY_SIZE], const char *host, const char *request,
+                struct rd_document *reply);
 };
 
-/* Listens on config->listen and starts connecting to the peers. Config, identity and events are borrowed until the net
+/* Listens on config->listen and starts connecting to the peers. Config, book and identity are borrowed until the net
  * is closed. */
-int rd_net_open(uv_loop_t *loop, const struct rd_config *config, const struct rd_identity *self,
-                const struct rd_net_events *events, struct rd_net **out, struct esdb_error *err);
+int rd_net_open(uv_loop_t *loop, const struct rd_config *config, const struct rd_book *book,
+                const struct rd_identity *self, const struct rd_net_events *events, struct rd_net **out,
+                struct esdb_error *err);
+
+/* Must be called when the book has other nodes, keys or guests. Connections with a replaced key are closed. */
+void rd_net_refresh(struct rd_net *net);
+/* Tries an address of the book at once, unless the peer is connected. */
+void rd_net_call_now(struct rd_net *net, size_t peer, const struct rd_address *address);
 
 /* Sends the concatenated parts, which are copied, as one message. False: not connected, or too much data is queued for
  * this peer. */
 bool rd_net_send(struct rd_net *net, size_t peer, const struct rep_bytes *parts, size_t count);
 
 bool rd_net_is_up(const struct rd_net *net, size_t peer);
-size_t rd_net_queued(const struct rd_net *net, size_t peer); /* number of queued bytes */
+unsigned rd_net_version(const struct rd_net *net, size_t peer);                 /* of the protocol; 0: not connected */
+const struct rd_address *rd_net_address(const struct rd_net *net, size_t peer); /* at which it is connected */
+size_t rd_net_queued(const struct rd_net *net, size_t peer);                    /* number of queued bytes */
+
+/* The connection that a peer has opened; version 0: none. */
+struct rd_caller {
+    const char *host;
+    unsigned version;
+};
+struct rd_caller rd_net_caller(const struct rd_net *net, size_t peer);
 
 struct rd_net_counts {
     uint64_t accepted, refused, handshakes_failed, messages_in, messages_out, bytes_in, bytes_out, dropped;

@@ -13,11 +13,12 @@
 
 #include "format/utf8.h"
 #include "libcore/base/error.h"
+#include "libcore/base/os.h"
 #include "libcore/log/settings.h"
 
 #define DEPTH_MAX 32
 
-enum kind { NAME, PATH, UUID, ADDRESS, LOOPBACK, PUBLIC_KEY, DURATION, SIZE, COUNT, PEERS, LIMITS };
+enum kind { NAME, PATH, UUID, ADDRESS, PUBLIC_KEY, DURATION, SIZE, COUNT, PEERS, LIMITS, HEALTH };
 
 struct field {
     const char *name;
@@ -34,12 +35,19 @@ static const struct field top_fields[] = {
     {"store_id", UUID, true, AT(store_id), 0, 0},
     {"key_file", PATH, true, AT(key_file), 0, 0},
     {"listen", ADDRESS, true, AT(listen), 0, 0},
-    {"metrics", LOOPBACK, false, AT(metrics), 0, 0},
-    {"peers", PEERS, true, 0, 0, 0},
+    {"advertise", ADDRESS, false, AT(advertise), 0, 0},
+    {"metrics", ADDRESS, false, AT(metrics), 0, 0},
+    {"peers", PEERS, false, 0, 0, 0},
     {"election_timeout", DURATION, false, AT(election_timeout_ms), 20, 60000},
     {"heartbeat", DURATION, false, AT(heartbeat_ms), 2, 10000},
     {"handshake_timeout", DURATION, false, AT(handshake_timeout_ms), 10, 60000},
     {"limits", LIMITS, false, 0, 0, 0},
+    {"health", HEALTH, false, 0, 0, 0},
+};
+static const struct field health_fields[] = {
+    {"interval", DURATION, false, AT(health_interval_ms), 20, 3600000},
+    {"timeout", DURATION, false, AT(health_timeout_ms), 10, 60000},
+    {"failures", COUNT, false, AT(health_failures), 1, 1000},
 };
 static const struct field limit_fields[] = {
     {"connections", COUNT, false, AT(connections_max), 16, 100000},
@@ -116,7 +124,7 @@ static int next(struct reader *r) {
 
 /* ---- values ---- */
 
-static bool is_name(const char *s) {
+bool rd_is_name(const char *s) {
     size_t n = strspn(s, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-");
     return n > 0 && n <= RD_NAME_MAX && s[n] == '\0' && s[0] != '-' && s[0] != '.';
 }
@@ -150,6 +158,15 @@ bool rd_address_parse(const char *text, struct rd_address *out) {
     a.port = (uint16_t)port;
     *out = a;
     return true;
+}
+
+const char *rd_address_print(const struct rd_address *a, char out[RD_ADDRESS_TEXT_SIZE]) {
+    snprintf(out, RD_ADDRESS_TEXT_SIZE, strchr(a->host, ':') ? "[%s]:%u" : "%s:%u", a->host, a->port);
+    return out;
+}
+
+bool rd_address_equal(const struct rd_address *a, const struct rd_address *b) {
+    return a->port == b->port && strcmp(a->host, b->host) == 0;
 }
 
 bool rd_address_loopback(const struct rd_address *a, struct sockaddr_storage *out) {
@@ -195,18 +212,6 @@ static bool take_size(const char *text, uint64_t *out) {
     return take_number(text, unit, factor, 4, out);
 }
 
-void rd_key_print(const unsigned char key[RD_KEY_SIZE], char out[RD_KEY_TEXT_SIZE]) {
-    sodium_bin2base64(out, RD_KEY_TEXT_SIZE, key, RD_KEY_SIZE, sodium_base64_VARIANT_ORIGINAL);
-}
-
-bool rd_key_parse(const char *text, unsigned char out[RD_KEY_SIZE]) {
-    size_t n = 0;
-    const char *end = NULL;
-    return sodium_base642bin(out, RD_KEY_SIZE, text, strlen(text), NULL, &n, &end, sodium_base64_VARIANT_ORIGINAL) ==
-               0 &&
-           n == RD_KEY_SIZE && *end == '\0';
-}
-
 /* Resolves a path relative to the directory of the configuration file. */
 static bool take_path(const char *file, const char *text, char out[RD_PATH_SIZE]) {
     const char *slash = strrchr(file, '/');
@@ -236,9 +241,8 @@ static int set_number(struct reader *r, const struct field *f, const char *value
 static int set_scalar(struct reader *r, const struct field *f, void *base) {
     void *at = (char *)base + f->at;
     if (r->event.type != YAML_SCALAR_EVENT)
-        return wrong(r, f->kind == ADDRESS || f->kind == LOOPBACK
-                            ? "must be HOST:PORT, or \"[IPV6]:PORT\" in quotation marks"
-                            : "must be a single plain value");
+        return wrong(r, f->kind == ADDRESS ? "must be HOST:PORT, or \"[IPV6]:PORT\" in quotation marks"
+                                           : "must be a single plain value");
     const char *value = (const char *)r->event.data.scalar.value;
     if (strlen(value) != r->event.data.scalar.length)
         return wrong(r, "contains a NUL byte");
@@ -246,7 +250,7 @@ static int set_scalar(struct reader *r, const struct field *f, void *base) {
     bool parsed;
     switch (f->kind) {
     case NAME:
-        if (!is_name(value))
+        if (!rd_is_name(value))
             return wrong(r, "must be 1 to 63 letters, digits, '.', '_' or '-', and not start with '.' or '-'");
         memcpy(at, value, strlen(value) + 1);
         return 0;
@@ -255,12 +259,7 @@ static int set_scalar(struct reader *r, const struct field *f, void *base) {
     case UUID:
         return es_uuid_parse(value, at) ? 0 : wrong(r, "must be a UUID, as esdb-stat shows it");
     case ADDRESS:
-    case LOOPBACK:
-        if (!rd_address_parse(value, at))
-            return wrong(r, "must be HOST:PORT or [IPV6]:PORT");
-        return f->kind == ADDRESS || rd_address_loopback(at, &(struct sockaddr_storage){0})
-                   ? 0
-                   : wrong(r, "the host must be localhost, 127.x.y.z or [::1]");
+        return rd_address_parse(value, at) ? 0 : wrong(r, "must be HOST:PORT or [IPV6]:PORT");
     case PUBLIC_KEY:
         return rd_key_parse(value, at) ? 0 : wrong(r, "must be the 44 characters that esdb-raftd --keygen printed");
     default: /* any kind of number */
@@ -286,6 +285,8 @@ static int read_value(struct reader *r, const struct field *f, void *base) {
         return read_peers(r);
     if (f->kind == LIMITS)
         return read_mapping(r, limit_fields, COUNT_OF(limit_fields), base);
+    if (f->kind == HEALTH)
+        return read_mapping(r, health_fields, COUNT_OF(health_fields), base);
     return set_scalar(r, f, base);
 }
 
@@ -336,7 +337,7 @@ static int check_peer(struct reader *r, size_t n, yaml_mark_t mark) {
             return wrong_at(r, mark, "name: used by another peer");
         if (memcmp(p[i].public_key, p[n].public_key, RD_KEY_SIZE) == 0)
             return wrong_at(r, mark, "public_key: used by another peer");
-        if (strcmp(p[i].address.host, p[n].address.host) == 0 && p[i].address.port == p[n].address.port)
+        if (rd_address_equal(&p[i].address, &p[n].address))
             return wrong_at(r, mark, "address: used by another peer");
     }
     return 0;
@@ -403,6 +404,9 @@ int rd_config_parse(const char *file, const char *text, size_t len, struct rd_co
     struct rd_config c = {.election_timeout_ms = 200,
                           .heartbeat_ms = 25,
                           .handshake_timeout_ms = 3000,
+                          .health_interval_ms = 2000,
+                          .health_timeout_ms = 1000,
+                          .health_failures = 3,
                           .connections_max = 256,
                           .clients_max = 1024,
                           .send_buffer_bytes = 64u << 20,
@@ -423,10 +427,26 @@ int rd_config_parse(const char *file, const char *text, size_t len, struct rd_co
     return rc;
 }
 
+int rd_config_check_key(const struct rd_config *c, const unsigned char key[RD_KEY_SIZE], struct esdb_error *err) {
+    for (size_t i = 0; i < c->peer_count; i++) {
+        bool same = memcmp(c->peers[i].public_key, key, RD_KEY_SIZE) == 0;
+        if (i == c->self && !same)
+            return es_fail(err, ESDB_EUSAGE,
+                           "%s: does not match the public key of peers[%zu] (%s); correct key_file, or remove that "
+                           "entry if this node joins with a new key",
+                           c->key_file, i + 1, c->node);
+        if (i != c->self && same)
+            return es_fail(err, ESDB_EUSAGE,
+                           "%s: peers[%zu] (%s) has the public key of this node; give each node its own with "
+                           "esdb-raftd --keygen",
+                           c->key_file, i + 1, c->peers[i].name);
+    }
+    return 0;
+}
+
 /* ---- files ---- */
 
-/* Reads at most room bytes from fd. Returns the length, room + 1 if there is more, or -errno. */
-static ssize_t read_all(int fd, char *at, size_t room) {
+ssize_t rd_read_all(int fd, char *at, size_t room) {
     size_t len = 0;
     for (;;) {
         char beyond;
@@ -443,6 +463,14 @@ static ssize_t read_all(int fd, char *at, size_t room) {
     }
 }
 
+int rd_sync_directory_of(const char *file) {
+    char directory[RD_PATH_SIZE];
+    int fd = take_path(file, ".", directory) ? es_open_directory(directory) : -ENAMETOOLONG;
+    int rc = fd >= 0 ? es_fsync(fd) : fd == -EACCES ? 0 : fd; /* it may be writable without being readable */
+    es_close(&fd);
+    return rc;
+}
+
 int rd_config_load(const char *file, struct rd_config *out, struct esdb_error *err) {
     int fd = open(file, O_RDONLY | O_CLOEXEC);
     if (fd < 0)
@@ -451,80 +479,12 @@ int rd_config_load(const char *file, struct rd_config *out, struct esdb_error *e
     char *text = malloc(RD_CONFIG_SIZE_MAX);
     int rc = text ? 0 : es_fail(err, -ENOMEM, "%s", file);
     if (rc == 0 && fstat(fd, &st) == 0 && S_ISREG(st.st_mode) && (st.st_mode & S_IWOTH))
-        rc = es_fail(err, ESDB_EDENIED, "%s: is world-writable; run chmod o-w on it (chmod o-w)", file);
-    ssize_t n = rc == 0 ? read_all(fd, text, RD_CONFIG_SIZE_MAX) : 0;
+        rc = es_fail(err, ESDB_EDENIED, "%s: is world-writable; run chmod o-w on it", file);
+    ssize_t n = rc == 0 ? rd_read_all(fd, text, RD_CONFIG_SIZE_MAX) : 0;
     if (rc == 0)
         rc = n < 0 ? es_fail(err, ESDB_EUSAGE, "%s: %s", file, strerror((int)-n))
                    : rd_config_parse(file, text, (size_t)n, out, err);
     free(text);
     close(fd);
     return rc;
-}
-
-/* ---- the key file: a header line, then the 32 bytes of the seed in base64 ---- */
-
-static const char key_title[] = "esdb secret key 1\n";
-#define KEY_FILE_SIZE (sizeof key_title - 1 + RD_KEY_TEXT_SIZE) /* the newline replaces the terminating NUL */
-
-static int write_key(int fd, const unsigned char seed[RD_KEY_SIZE]) {
-    char text[KEY_FILE_SIZE];
-    memcpy(text, key_title, sizeof key_title - 1);
-    rd_key_print(seed, text + sizeof key_title - 1);
-    text[KEY_FILE_SIZE - 1] = '\n';
-    ssize_t n = write(fd, text, sizeof text);
-    int rc = n == (ssize_t)sizeof text ? 0 : n < 0 ? -errno : -EIO;
-    sodium_memzero(text, sizeof text);
-    return rc < 0 || fsync(fd) == 0 ? rc : -errno;
-}
-
-int rd_key_create(const char *file, struct rd_identity *out, struct esdb_error *err) {
-    unsigned char seed[crypto_sign_SEEDBYTES];
-    struct rd_identity id;
-    int fd = open(file, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
-    if (fd < 0)
-        return es_fail(err, errno == EEXIST ? ESDB_EUSAGE : -errno, "%s%s", file,
-                       errno == EEXIST ? ": exists; a key is never overwritten" : "");
-    randombytes_buf(seed, sizeof seed);
-    crypto_sign_seed_keypair(id.public_key, id.secret_key, seed);
-    int rc = fchmod(fd, 0600) == 0 ? write_key(fd, seed) : -errno;
-    sodium_memzero(seed, sizeof seed);
-    close(fd);
-    if (rc < 0) {
-        unlink(file);
-        es_fail(err, rc, "%s", file);
-    } else {
-        *out = id;
-    }
-    sodium_memzero(&id, sizeof id);
-    return rc;
-}
-
-int rd_key_load(const char *file, struct rd_identity *out, struct esdb_error *err) {
-    char text[KEY_FILE_SIZE];
-    unsigned char seed[crypto_sign_SEEDBYTES];
-    struct stat st;
-    int fd = open(file, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
-    if (fd < 0 && errno == ENOENT)
-        return es_fail(err, ESDB_EUSAGE, "%s: no such key (create one with esdb-raftd --keygen)", file);
-    if (fd < 0)
-        return es_fail(err, -errno, "%s", file);
-    int rc = fstat(fd, &st) < 0 ? es_fail(err, -errno, "%s", file) : 0;
-    if (rc == 0 && (!S_ISREG(st.st_mode) || (st.st_mode & 077)))
-        rc = es_fail(err, ESDB_EDENIED, "%s: a secret key must be a file that only its owner may read (chmod 600)",
-                     file);
-    ssize_t n = rc == 0 ? read_all(fd, text, sizeof text) : 0;
-    close(fd);
-    if (rc == 0 && n < 0)
-        rc = es_fail(err, (int)n, "%s", file);
-    bool good = rc == 0 && n == (ssize_t)sizeof text && memcmp(text, key_title, sizeof key_title - 1) == 0 &&
-                text[sizeof text - 1] == '\n';
-    if (good) {
-        text[sizeof text - 1] = '\0';
-        good = rd_key_parse(text + sizeof key_title - 1, seed);
-    }
-    if (good)
-        crypto_sign_seed_keypair(out->public_key, out->secret_key, seed);
-    sodium_memzero(text, sizeof text);
-    sodium_memzero(seed, sizeof seed);
-    return rc < 0 || good ? rc : es_fail(err, ESDB_EUSAGE, "%s: not a secret key from esdb-raftd --keygen", file);
 }

@@ -30,12 +30,15 @@ struct rd_config {
     char key_file[RD_PATH_SIZE]; /* file with the node's secret key */
     unsigned char store_id[16];
     struct rd_address listen;
-    struct rd_address metrics; /* a loopback address; host "": none */
-    /* All nodes of the store. This node may be among them (index self, otherwise peer_count). */
+    struct rd_address advertise; /* where peers reach this node; host "": not set */
+    struct rd_address metrics;   /* host "": none */
+    /* The configured nodes; the log may name more. This node may be among them (index self, otherwise peer_count). */
     struct rd_peer_config peers[REP_SERVERS_MAX];
     size_t peer_count, self;
     /* milliseconds */
     uint64_t election_timeout_ms, heartbeat_ms, handshake_timeout_ms;
+    /* probes of the other nodes */
+    uint64_t health_interval_ms, health_timeout_ms, health_failures;
     /* limits */
     uint64_t connections_max;   /* connections in total, including unauthenticated ones */
     uint64_t clients_max;       /* of the local socket */
@@ -52,13 +55,27 @@ int rd_config_parse(const char *file, const char *text, size_t len, struct rd_co
 /* Reads and parses the file. ESDB_EDENIED: it is world-writable, so that anyone could add a node. */
 int rd_config_load(const char *file, struct rd_config *out, struct esdb_error *err);
 
+/* ESDB_EUSAGE: this node's public key contradicts the list of peers. */
+int rd_config_check_key(const struct rd_config *c, const unsigned char key[RD_KEY_SIZE], struct esdb_error *err);
+
+/* Reads at most room bytes from fd. Returns the length, room + 1 if there is more, or -errno. */
+ssize_t rd_read_all(int fd, char *at, size_t room);
+
+int rd_sync_directory_of(const char *file); /* Returns 0 or -errno. */
+
+bool rd_is_name(const char *text); /* of a node */
+
 /* Parses "HOST:PORT" as in the configuration. False: invalid. */
 bool rd_address_parse(const char *text, struct rd_address *out);
+
+#define RD_ADDRESS_TEXT_SIZE (RD_HOST_MAX + 9u)
+const char *rd_address_print(const struct rd_address *a, char out[RD_ADDRESS_TEXT_SIZE]); /* returns out */
+bool rd_address_equal(const struct rd_address *a, const struct rd_address *b);
 
 /* Converts it to a socket address. False, with *out undefined: not a loopback address of this host. */
 bool rd_address_loopback(const struct rd_address *a, struct sockaddr_storage *out);
 
-/* ---- keys ---- */
+/* ---- node_key.c ---- */
 
 #define RD_KEY_TEXT_SIZE sodium_base64_ENCODED_LEN(RD_KEY_SIZE, sodium_base64_VARIANT_ORIGINAL)
 void rd_key_print(const unsigned char key[RD_KEY_SIZE], char out[RD_KEY_TEXT_SIZE]);

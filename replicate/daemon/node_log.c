@@ -152,13 +152,14 @@ static int write_first(struct rd_log *l, const char *name, struct esdb_error *er
     return rc;
 }
 
-int rd_log_bootstrap(const char *path, const unsigned char store_id[16], const char *name, struct esdb_error *err) {
+int rd_log_bootstrap(const char *path, const unsigned char store_id[16], const char *name, uint64_t incarnation,
+                     struct esdb_error *err) {
     enum rd_store_state state;
     struct esdb_settings settings = {0};
     struct rd_log *l = NULL;
-    uint64_t incarnation = 0;
+    uint64_t current;
     memcpy(settings.store_id, store_id, sizeof settings.store_id);
-    int rc = rd_store_look_at(path, &state, err);
+    int rc = rd_store_look_at(path, &state, &current, err);
     if (rc == 0 && state == RD_STORE_NONE)
         rc = esdb_create(path, &settings, err);
     if (rc == 0 && state != RD_STORE_REPLICATED) {
@@ -169,20 +170,32 @@ int rd_log_bootstrap(const char *path, const unsigned char store_id[16], const c
                          "%s: store_id does not match the configuration; use the one that esdb-stat shows", path);
         esdb_close(db);
         if (rc == 0)
-            rc = rd_store_convert(path, err);
+            rc = rd_store_convert(path, incarnation, err);
     }
     if (rc == 0)
         rc = rd_log_open(path, store_id, &l, err);
     if (rc < 0)
         return rc;
-    incarnation = es_replica_db(l->replica)->settings.incarnation;
-    rc = es_replica_walk(l->replica, 1, is_membership, &incarnation, err);
+    current = es_replica_db(l->replica)->settings.incarnation;
+    rc = es_replica_walk(l->replica, 1, is_membership, &current, err);
     if (rc == 1)
         rc = es_fail(err, ESDB_EUSAGE, "%s: already bootstrapped (start it without --bootstrap)", path);
     else if (rc == 0)
         rc = write_first(l, name, err);
     rd_log_close(l);
     return rc;
+}
+
+int rd_log_detach(struct rd_log *l, struct esdb_error *err) {
+    esdb *db = es_replica_db(l->replica);
+    struct es_replica_frame last = {0};
+    es_replica_look(l->replica, es_replica_last(l->replica), &last);
+    int rc = es_replica_publish(l->replica, es_replica_last(l->replica), err);
+    if (!db->settings.restored)
+        db->settings.restored_position = last.mark.end_position;
+    db->settings.restored = true;
+    db->settings.replicated = false;
+    return rc < 0 ? rc : es_settings_create(db, err);
 }
 
 /* ---- initial state of the driver ---- */
@@ -309,6 +322,18 @@ int rd_log_start(struct rd_log *l, uint64_t trail, struct rep_start *out, struct
                               .past = l->past,
                               .past_count = l->past_count};
     return 0;
+}
+
+bool rd_log_has_membership(const struct rd_log *l) {
+    return es_replica_state(l->replica)->configuration_index != 0;
+}
+
+size_t rd_log_members(const struct rd_log *l, struct rep_server out[REP_SERVERS_MAX]) {
+    const struct es_raft_state *s = es_replica_state(l->replica);
+    if (l->pending.len == 0)
+        return rep_configuration_decode(s->configuration, s->configuration_len, out);
+    const struct membership *newest = (const struct membership *)(void *)(l->pending.at + l->pending.len) - 1;
+    return rep_configuration_decode(newest->bytes, newest->len, out);
 }
 
 bool rd_log_sealed(struct rd_log *l, uint64_t trail, uint64_t *index, uint64_t *keep) {

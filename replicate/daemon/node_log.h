@@ -15,10 +15,15 @@ struct rd_log_about {
     uint64_t committed;   /* newest frame known to be committed */
 };
 
-/* Turns the store at path, or a new one, into the beginning of a replicated store with a new incarnation and node
+/* Turns the store at path, or a new one, into the beginning of a replicated store with this incarnation (0: a random one) and node
  * `name` as its only voter. Completes an earlier interrupted attempt. ESDB_EUSAGE: it already has members, or is
  * another store. */
-int rd_log_bootstrap(const char *path, const unsigned char store_id[16], const char *name, struct esdb_error *err);
+int rd_log_bootstrap(const char *path, const unsigned char store_id[16], const char *name, uint64_t incarnation,
+                     struct esdb_error *err);
+
+/* Ends the store's membership in its cluster: commits the whole log, records that history forks after it, and makes the
+ * store a standalone one. The log must be closed next. */
+int rd_log_detach(struct rd_log *l, struct esdb_error *err);
 
 /* Opens a replicated store for exclusive writing by this process. ESDB_EUSAGE: it is another store; ESDB_EUNAVAILABLE:
  * another daemon has it open. */
@@ -34,6 +39,12 @@ int rd_log_set_fork(struct rd_log *l, uint64_t position, struct esdb_error *err)
 /* Returns the driver's initial state, owned by the log and valid until the next call. trail: approximate number of
  * bytes at the end of the log to be remembered by the driver. Their frames are fully verified: ESDB_ECORRUPT. */
 int rd_log_start(struct rd_log *l, uint64_t trail, struct rep_start *out, struct esdb_error *err);
+
+bool rd_log_has_membership(const struct rd_log *l); /* in raft/state */
+
+/* Returns the size of the newest membership in the log, committed or not, after rd_log_start. The names are borrowed
+ * until the log changes. */
+size_t rd_log_members(const struct rd_log *l, struct rep_server out[REP_SERVERS_MAX]);
 
 /* Returns whether a segment was closed since the last call, and is fully committed; for rep_sealed. */
 bool rd_log_sealed(struct rd_log *l, uint64_t trail, uint64_t *index, uint64_t *keep);

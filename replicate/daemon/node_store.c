@@ -13,10 +13,11 @@
 #include "libcore/log/lost_settings.h"
 #include "libcore/replica/replica.h"
 
-int rd_store_look_at(const char *path, enum rd_store_state *out, struct esdb_error *err) {
-    struct es_settings s;
+int rd_store_look_at(const char *path, enum rd_store_state *out, uint64_t *incarnation, struct esdb_error *err) {
+    struct es_settings s = {0};
     struct stat st;
     int dir = es_open_directory(path);
+    *incarnation = 0;
     if (dir == -ENOENT) {
         *out = RD_STORE_NONE;
         return 0;
@@ -32,6 +33,7 @@ int rd_store_look_at(const char *path, enum rd_store_state *out, struct esdb_err
                      "%s: store.yaml is missing; if the other nodes are intact, copy it from one of them", path);
     else if (rc == -ENOENT)
         rc = 0;
+    *incarnation = s.incarnation;
     es_close(&dir);
     return rc;
 }
@@ -109,12 +111,15 @@ int rd_store_set_aside(const char *path, const unsigned char store_id[16], char 
     return rc < 0 ? es_fail(err, rc, "%s: renaming it to %s", own, out) : 0;
 }
 
-int rd_store_convert(const char *path, struct esdb_error *err) {
+int rd_store_new_incarnation(uint64_t *out, struct esdb_error *err) {
+    return draw(FMT_WORD_MAX, out, err);
+}
+
+int rd_store_convert(const char *path, uint64_t incarnation, struct esdb_error *err) {
     struct es_raft_state state = {0};
-    uint64_t incarnation = 0;
     int rc = draw(INT64_MAX, &state.node, err);
-    if (rc == 0)
-        rc = draw(FMT_WORD_MAX, &incarnation, err);
+    if (rc == 0 && incarnation == 0)
+        rc = rd_store_new_incarnation(&incarnation, err);
     return rc == 0 ? es_replica_convert(path, incarnation, &state, err) : rc;
 }
 

@@ -9,8 +9,8 @@ enum rd_store_state {
     RD_STORE_STANDALONE,
     RD_STORE_REPLICATED,
 };
-/* ESDB_ECORRUPT: there is a log, but no store.yaml. */
-int rd_store_look_at(const char *path, enum rd_store_state *out, struct esdb_error *err);
+/* *incarnation is 0 if there is no store. ESDB_ECORRUPT: there is a log, but no store.yaml. */
+int rd_store_look_at(const char *path, enum rd_store_state *out, uint64_t *incarnation, struct esdb_error *err);
 
 /* Creates the directory with an empty raft/ in it, by which other tools recognize a node that is waiting to join. */
 int rd_store_prepare(const char *path, struct esdb_error *err);
@@ -18,8 +18,10 @@ int rd_store_prepare(const char *path, struct esdb_error *err);
 /* Creates an empty store that joins the history `incarnation` under a new raft id. */
 int rd_store_create(const char *path, const unsigned char store_id[16], uint64_t incarnation, struct esdb_error *err);
 
-/* Makes a standalone store a replicated one, with a new incarnation and raft id. */
-int rd_store_convert(const char *path, struct esdb_error *err);
+int rd_store_new_incarnation(uint64_t *out, struct esdb_error *err);
+
+/* Makes a standalone store a replicated one, with a new raft id and this incarnation (0: a random one). */
+int rd_store_convert(const char *path, uint64_t incarnation, struct esdb_error *err);
 
 /* Renames an untrusted store to PATH.damaged-TIME, returned in out ("" if there was no store). It must not be open for
  * appending. ESDB_EUSAGE: it is another store, or not replicated. */

@@ -48,5 +48,6 @@ void rd_observe_tick(struct rd_daemon *d, esdb *db) {
 }
 
 bool rd_others_must_wait(const struct rd_daemon *d) {
-    return d->leader != 0 && d->cluster.formed && rd_now(d) - seen.progress_ms < STUCK_MS && esdb_memory_defers();
+    return d->leader != 0 && (d->cluster.formed || d->roster.finalized) && rd_now(d) - seen.progress_ms < STUCK_MS &&
+           esdb_memory_defers();
 }

@@ -55,7 +55,7 @@ static bool continues(const struct rd_outgoing *o, const struct rep_action *a) {
 
 int rd_outgoing_add(struct rd_daemon *d, const struct rep_action *a) {
     size_t peer = rd_member_peer(d, a->peer);
-    if (peer == d->config->peer_count || !rd_net_is_up(d->net, peer) || d->peers[peer].raft_id != a->peer)
+    if (peer == d->book.count || !rd_net_is_up(d->net, peer) || d->peers[peer].raft_id != a->peer)
         return 0;
     struct rd_outgoing *o = &d->outgoing[peer];
     bool append = a->message->type == REP_APPEND;
@@ -73,7 +73,7 @@ int rd_outgoing_add(struct rd_daemon *d, const struct rep_action *a) {
 
 int rd_outgoing_flush(struct rd_daemon *d) {
     int rc = 0;
-    for (size_t i = 0; rc == 0 && i < d->config->peer_count; i++)
+    for (size_t i = 0; rc == 0 && i < d->book.count; i++)
         rc = flush_peer(d, i);
     return rc;
 }
@@ -83,5 +83,5 @@ bool rd_send_number(struct rd_daemon *d, size_t peer, enum rd_message_type type,
     fmt_put16(m, (uint16_t)type);
     fmt_put32(m + 4, sizeof m);
     fmt_put64(m + 8, number);
-    return peer < d->config->peer_count && rd_net_send(d->net, peer, &(struct rep_bytes){m, sizeof m}, 1);
+    return peer < d->book.count && rd_net_send(d->net, peer, &(struct rep_bytes){m, sizeof m}, 1);
 }

@@ -367,7 +367,7 @@ static bool forward(struct request *q) {
     size_t leader = rd_member_peer(d, d->leader);
     uint64_t now = rd_now(d);
     unsigned char head[RD_FORWARD_HEAD] = {0};
-    if (leader == d->config->peer_count || !rd_net_is_up(d->net, leader) || q->deadline <= now)
+    if (leader == d->book.count || !rd_net_is_up(d->net, leader) || q->deadline <= now)
         return false;
     const struct rd_peer *p = &d->peers[leader];
     if (p->clock == 0) /* it will send its clock in a moment */
@@ -462,7 +462,7 @@ void rd_requests_add(struct rd_requests *r, void *client, const unsigned char *b
     es_buffer_release(&out);
 }
 
-void rd_requests_add_own(struct rd_requests *r, const struct esdb_new_event *e, uint32_t timeout_ms) {
+void rd_requests_add_own(struct rd_requests *r, const struct esdb_new_event *e, int64_t expected, uint32_t timeout_ms) {
     const struct es_append_request head = {.flags = ESDB_IDEMPOTENT | ESDB_USE_RESERVE, .timeout_ms = timeout_ms};
     struct es_buffer bytes = {0};
     struct esdb_error err;
@@ -470,6 +470,8 @@ void rd_requests_add_own(struct rd_requests *r, const struct esdb_new_event *e, 
     int rc = esdb_batch_open(&b);
     if (rc == 0)
         rc = esdb_batch_add(b, e, &err);
+    if (rc == 0 && expected != ESDB_ANY)
+        rc = esdb_batch_expect(b, e->stream_id, expected, &err);
     if (rc == 0)
         rc = es_append_encode(&head, b, &bytes);
     struct request *q = rc == 0 ? new_request(r, bytes.at, bytes.len, &rc, &err) : NULL;

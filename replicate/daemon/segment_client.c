@@ -93,14 +93,13 @@ void rd_fetch_free(struct rd_fetch *f) {
 /* ---- choosing a peer ---- */
 
 static bool usable(const struct rd_daemon *d, size_t peer) {
-    return peer < d->config->peer_count && peer != d->config->self && rd_net_is_up(d->net, peer) &&
-           d->peers[peer].raft_id != 0;
+    return peer < d->book.count && peer != d->book.self && rd_net_is_up(d->net, peer) && d->peers[peer].raft_id != 0;
 }
 
 /* Chooses the next peer, preferring those that do not lead. False: none is available. */
 static bool choose(struct rd_fetch *f) {
     const struct rd_daemon *d = f->d;
-    size_t leader = rd_member_peer(d, d->leader), n = d->config->peer_count, usables = 0;
+    size_t leader = rd_member_peer(d, d->leader), n = d->book.count, usables = 0;
     size_t order[REP_SERVERS_MAX];
     for (size_t i = 0; i < n; i++)
         if (usable(d, i) && i != leader)
@@ -157,7 +156,7 @@ static void try_another(struct rd_fetch *f) {
     f->number++; /* ignore late answers */
     close_segment(f);
     f->state = ASKING;
-    if (f->tried % f->d->config->peer_count == 0)
+    if (f->tried % f->d->book.count == 0)
         f->rest_until = rd_now(f->d) + REST_MS;
     ask(f);
 }
@@ -272,7 +271,7 @@ static bool fits(struct rd_fetch *f) {
     const struct fmt_mark *end = &f->checked.end;
     if (f->at < f->count || (end->index == f->upto && end->checksum == f->checksum))
         return true;
-    rd_say(f->d, "%s sent frames that differ from the leader's", f->d->config->peers[f->peer].name);
+    rd_say(f->d, "%s sent frames that differ from the leader's", f->d->book.nodes[f->peer].name);
     return false;
 }
 
@@ -281,7 +280,7 @@ static bool fits(struct rd_fetch *f) {
 static bool was_compacted(struct rd_fetch *f) {
     struct rd_daemon *d = f->d;
     size_t usables = 0;
-    for (size_t i = 0; i < d->config->peer_count; i++)
+    for (size_t i = 0; i < d->book.count; i++)
         usables += usable(d, i);
     if (f->checked_code != ESDB_ECORRUPT || f->begin.base == 0 || f->tried + 1 < usables)
         return false;
@@ -304,7 +303,7 @@ static void check_done(uv_work_t *work, int status) {
     if (rd_is_full(f->checked_code)) /* some file systems report this only now, and have lost the written data */
         rest(f);
     else if (f->checked_code < 0)
-        rd_say(d, "%s sent damaged data: %s", d->config->peers[f->peer].name, f->checked_err.text);
+        rd_say(d, "%s sent damaged data: %s", d->book.nodes[f->peer].name, f->checked_err.text);
     if (f->checked_code < 0 || !fits(f)) {
         es_part_remove(f->folder, f->outline[f->at - 1].first_index);
         if (!was_compacted(f))
@@ -408,8 +407,8 @@ static void tell_progress(struct rd_fetch *f) {
     if (rd_now(d) < f->told + TELL_MS)
         return;
     f->told = rd_now(d);
-    rd_say(d, "fetching from %s: segment %zu of %zu, %llu KB so far", d->config->peers[f->peer].name, f->at + 1,
-           f->count, (unsigned long long)(f->bytes >> 10));
+    rd_say(d, "fetching from %s: segment %zu of %zu, %llu KB so far", d->book.nodes[f->peer].name, f->at + 1, f->count,
+           (unsigned long long)(f->bytes >> 10));
 }
 
 static void go_on(struct rd_fetch *f) {
@@ -500,7 +499,7 @@ static void took_manifest(struct rd_fetch *f, const struct rd_manifest *m) {
         bytes += f->outline[i].size;
     if (!f->full)
         rd_say(d, "too far behind: fetching %zu segments, at most %llu KB, from %s", f->count - f->at,
-               (unsigned long long)((bytes - f->begin.base) >> 10), d->config->peers[f->peer].name);
+               (unsigned long long)((bytes - f->begin.base) >> 10), d->book.nodes[f->peer].name);
     f->told = rd_now(d);
     f->heard = rd_now(d);
     f->base = f->begin.base;

@@ -6,6 +6,7 @@
 
 #include "libcore/base/error.h"
 #include "replicate/daemon/daemon_internal.h"
+#include "replicate/daemon/observe.h"
 #include "replicate/daemon/segment_protocol.h"
 
 #define ASKED_MAX 64u      /* queued requests of all peers */
@@ -115,7 +116,7 @@ static void read_done(uv_work_t *work, int status) {
     if (d->stopping)
         return;
     if (g->got < 0 && g->got != ESDB_ENOTFOUND)
-        rd_say(d, "cannot send missing segments to %s: %s", d->config->peers[g->now.peer].name, g->err.text);
+        rd_say(d, "cannot send missing segments to %s: %s", d->book.nodes[g->now.peer].name, g->err.text);
     if (g->now.manifest)
         send_manifest(g);
     else
@@ -132,6 +133,10 @@ static void next_question(struct rd_segment_server *g) {
     uint64_t now = uv_hrtime() / 1000, burst = BURST_MS * 1000;
     if (g->working || g->count == 0 || d->stopping)
         return;
+    if (rd_others_must_wait(d)) { /* the peer asks another node meanwhile */
+        uv_timer_start(&g->later, later, 100, 0);
+        return;
+    }
     if (g->free_at_us > now + burst) {
         uv_timer_start(&g->later, later, (g->free_at_us - now - burst) / 1000 + 1, 0);
         return;

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "libcore/base/error.h"
+#include "libcore/base/os.h"
 #include "replicate/daemon/daemon_internal.h"
 
 __attribute__((format(printf, 2, 3))) static void put(struct es_buffer *out, const char *format, ...) {
@@ -19,14 +20,12 @@ static const char *role_of(const struct rd_daemon *d) {
     return d->leads ? "leader" : d->leader ? "follower" : "candidate";
 }
 
-/* Puts the configured address of a peer, if it has one. */
+/* Puts the address of a peer, if it has one. */
 static void put_address(const struct rd_daemon *d, size_t peer, const char *before, const char *after,
                         struct es_buffer *out) {
-    if (peer == d->config->peer_count)
-        return;
-    const struct rd_address *a = &d->config->peers[peer].address;
-    bool ipv6 = strchr(a->host, ':') != NULL;
-    put(out, "%s%s%s%s:%u%s", before, ipv6 ? "[" : "", a->host, ipv6 ? "]" : "", a->port, after);
+    char text[RD_ADDRESS_TEXT_SIZE];
+    if (peer < d->book.count)
+        put(out, "%s%s%s", before, rd_address_print(&d->book.nodes[peer].address, text), after);
 }
 
 static void put_member(const struct rd_daemon *d, const struct rep_server *s, bool json, struct es_buffer *out) {
@@ -36,15 +35,15 @@ static void put_member(const struct rd_daemon *d, const struct rep_server *s, bo
     uint64_t match = self ? last : 0;
     if (known)
         known = rep_match(d->driver, s->id, &match);
-    bool up = self || (peer < d->config->peer_count && rd_net_is_up(d->net, peer));
-    const char *role = s->role == REP_VOTER ? "voter" : "standby";
+    bool up = self || (peer < d->book.count && rd_net_is_up(d->net, peer));
+    const char *role = s->role == REP_VOTER ? "voter" : rd_is_replica(d, s->address) ? "replica" : "standby";
     if (json) {
         put(out, "{\"name\":\"%s\",\"raft_id\":\"%016llx\",\"role\":\"%s\",\"self\":%s,\"connected\":%s", s->address,
             (unsigned long long)s->id, role, self ? "true" : "false", up ? "true" : "false");
         if (known)
             put(out, ",\"match\":%llu,\"lag\":%llu,\"lag_bytes\":%llu,\"queued_bytes\":%zu", (unsigned long long)match,
                 (unsigned long long)(last - match), (unsigned long long)rd_log_behind(d->log, match),
-                peer < d->config->peer_count ? rd_net_queued(d->net, peer) : 0);
+                peer < d->book.count ? rd_net_queued(d->net, peer) : 0);
         put_address(d, peer, ",\"address\":\"", "\"", out);
         put(out, "}");
         return;
@@ -64,8 +63,8 @@ static void put_member(const struct rd_daemon *d, const struct rep_server *s, bo
 /* Lists the configured nodes that should be members but are not. */
 static void put_absent(const struct rd_daemon *d, bool json, struct es_buffer *out) {
     size_t count = 0;
-    for (size_t i = 0; i < d->config->peer_count; i++) {
-        const char *name = d->config->peers[i].name;
+    for (size_t i = 0; i < d->book.count; i++) {
+        const char *name = d->book.nodes[i].name;
         if (rd_member_named(d, name) || rd_is_removed(d, name))
             continue;
         if (json) {
@@ -74,6 +73,22 @@ static void put_absent(const struct rd_daemon *d, bool json, struct es_buffer *o
         }
         put(out, "%-16s %-8s %-12s", name, "-", "not joined");
         put_address(d, i, " at ", "\n", out);
+    }
+}
+
+static void put_invited(const struct rd_daemon *d, bool json, struct es_buffer *out) {
+    uint64_t now = es_clock_us();
+    size_t count = 0;
+    for (size_t i = 0; i < d->roster.count; i++) {
+        const struct rd_record *r = &d->roster.records[i];
+        if (!rd_record_is_invited(r, now))
+            continue;
+        if (json)
+            put(out, "%s\"%s\"", count++ ? "," : "", r->name);
+        else
+            put(out, "%-16s %-8s %-12s for another %llu min%s%s\n", r->name, "-", "invited",
+                (unsigned long long)((r->expires_us - now) / 60000000), r->replaces[0] ? ", to replace " : "",
+                r->replaces);
     }
 }
 
@@ -100,7 +115,9 @@ static void put_status(const struct rd_daemon *d, bool json, struct es_buffer *o
         put_members(d, true, ",", out);
         put(out, "],\"not_joined\":[");
         put_absent(d, true, out);
-        put(out, "]}\n");
+        put(out, "],\"invited\":[");
+        put_invited(d, true, out);
+        put(out, "],\"finalized\":%s}\n", d->roster.finalized ? "true" : "false");
         return;
     }
     put(out, "node %s: %s, leader %s, term %llu, commit %llu, last %llu\n", d->config->node, role_of(d),
@@ -109,6 +126,9 @@ static void put_status(const struct rd_daemon *d, bool json, struct es_buffer *o
     put_members(d, false, "\n", out);
     put(out, "\n");
     put_absent(d, false, out);
+    put_invited(d, false, out);
+    if (d->cluster.formed && !d->roster.finalized)
+        put(out, "the upgrade is not finalized; once every node runs this version, run esdb-cluster finalize\n");
 }
 
 static int transfer(struct rd_daemon *d, const char *name, struct es_buffer *out) {
@@ -128,7 +148,7 @@ static int transfer(struct rd_daemon *d, const char *name, struct es_buffer *out
         return 0;
     }
     size_t peer = rd_member_peer(d, s->id);
-    if (d->leads && (peer == d->config->peer_count || !rd_net_is_up(d->net, peer))) {
+    if (d->leads && (peer == d->book.count || !rd_net_is_up(d->net, peer))) {
         put(out, "cannot transfer leadership: %s cannot be reached", name);
         return ESDB_EUNAVAILABLE;
     }
@@ -139,38 +159,8 @@ static int transfer(struct rd_daemon *d, const char *name, struct es_buffer *out
     return ESDB_EUNAVAILABLE;
 }
 
-/* Answers "voter", "standby" or "no member" for a configured node or a member. esdb-cluster compares these words. */
-static int put_node(const struct rd_daemon *d, const char *name, struct es_buffer *out) {
-    const struct rep_server *s;
-    size_t count = rep_members(d->driver, &s);
-    bool known = strcmp(d->config->node, name) == 0;
-    for (size_t i = 0; i < count; i++)
-        if (strcmp(s[i].address, name) == 0) {
-            bool left = s[i].id == d->raft_id && rd_was_removed(d);
-            put(out, "%s%s", s[i].role == REP_VOTER ? "voter" : "standby",
-                left ? " as far as it knows itself (ask another node)" : "");
-            return 0;
-        }
-    for (size_t i = 0; i < d->config->peer_count; i++)
-        known = known || strcmp(d->config->peers[i].name, name) == 0;
-    put(out, known ? "no member" : "%s: no such node in the configuration", name);
-    return known ? 0 : ESDB_EUSAGE;
-}
-
-/* One node must remain. */
-static int may_leave(const struct rd_daemon *d, const char *name, struct es_buffer *out) {
-    size_t begin = out->len;
-    const struct rep_server *s;
-    int rc = put_node(d, name, out);
-    /* Check members first: this node may learn of a requested change a moment later. */
-    if (rc < 0 || rep_members(d->driver, &s) != 1 || strcmp(s[0].address, name) != 0 || rd_members_wanted(d) > 1)
-        return rc;
-    out->len = begin;
-    put(out, "%s is the last node of this store and cannot be removed", name);
-    return ESDB_EUSAGE;
-}
-
 int rd_status_answer(struct rd_daemon *d, const char *question, struct es_buffer *out) {
+    rd_cluster_events_read(d); /* the client may have appended one a moment ago */
     if (strcmp(question, "status") == 0 || strcmp(question, "status json") == 0) {
         put_status(d, question[6] != '\0', out);
         return 0;
@@ -180,10 +170,6 @@ int rd_status_answer(struct rd_daemon *d, const char *question, struct es_buffer
         put(out, "\n");
         return 0;
     }
-    if (strncmp(question, "node ", 5) == 0)
-        return put_node(d, question + 5, out);
-    if (strncmp(question, "leave ", 6) == 0)
-        return may_leave(d, question + 6, out);
     if (strcmp(question, "leader") == 0 || strcmp(question, "leader json") == 0) {
         put(out, question[6] ? "{\"term\":%llu,\"leader\":\"%s\"}\n" : "term %llu leader %s\n",
             (unsigned long long)rep_term(d->driver),
@@ -194,6 +180,5 @@ int rd_status_answer(struct rd_daemon *d, const char *question, struct es_buffer
     }
     if (strncmp(question, "transfer ", 9) == 0)
         return transfer(d, question + 9, out);
-    put(out, "unknown request; restart esdb-raftd if the tools were upgraded");
-    return ESDB_EUSAGE;
+    return rd_proposal_answer(d, question, out);
 }

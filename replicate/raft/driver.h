@@ -253,4 +253,7 @@ size_t rep_configuration_encode(const struct rep_server *servers, size_t count,
                                 unsigned char out[REP_CONFIGURATION_MAX]);
 bool rep_configuration_check(const unsigned char *bytes, size_t len);
 
+/* Decodes a configuration accepted by rep_configuration_check; addresses refer to bytes. Returns the number of servers. */
+size_t rep_configuration_decode(const unsigned char *bytes, size_t len, struct rep_server out[REP_SERVERS_MAX]);
+
 #endif

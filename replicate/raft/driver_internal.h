@@ -132,9 +132,6 @@ void rep_members_load(struct rep_driver *d);
 bool rep_is_sole_voter(const struct rep_driver *d);
 const struct rep_server *rep_member(const struct rep_driver *d, uint64_t id);
 
-/* Decodes a configuration accepted by rep_configuration_check; addresses refer to bytes. Returns the number of servers. */
-size_t rep_configuration_decode(const unsigned char *bytes, size_t len, struct rep_server out[REP_SERVERS_MAX]);
-
 /* One change each, like rep_add, rep_promote and rep_remove, within an event. */
 int rep_change_add(struct rep_driver *d, uint64_t id, const char *address);
 int rep_change_promote(struct rep_driver *d, uint64_t id);

@@ -190,7 +190,7 @@ fill_disk() {
     assert_line '{"outcome":"unknown"}'
 }
 
-@test "metrics, for Prometheus, on loopback only" {
+@test "metrics, for Prometheus" {
     local port
     free_port port
     cluster_configure a
@@ -221,10 +221,6 @@ fill_disk() {
     assert_line --index 0 --partial '404'
     kill_node a TERM
     assert_equal "$node_status" 0
-    sed -i 's/^metrics: .*/metrics: b.example:80/' a.yaml
-    run esdb-raftd -c a.yaml
-    assert_failure 2
-    assert_output --partial 'metrics: the host must be localhost'
 }
 
 @test "the service manager is told: ready, what it is, stopping" {

@@ -34,10 +34,6 @@ load ../lib/cluster
     run esdb-raftd -c bad.yaml --check-config
     assert_failure 2
     assert_output --partial 'does not match the public key of'
-    sed 's/^listen/metrics: db.example:7412\nlisten/' a.yaml >bad.yaml
-    run esdb-raftd -c bad.yaml --check-config
-    assert_failure 2
-    assert_output --partial 'metrics: the host must be localhost'
     sed 's/a\.key/none.key/' a.yaml >bad.yaml
     run esdb-raftd -c bad.yaml --check-config
     assert_failure 2

@@ -102,8 +102,6 @@ static void test_places(void **state) {
         {HEAD "  - {name: d, address: 'b:1', public_key: " KEY_B "}\n", "peers[2]: public_key: used by another peer"},
         {HEAD "  - {name: d, address: 'b.example:7411', public_key: " KEY_A "}\n",
          "etc/a.yaml:7:5: peers[2]: address: used by another peer"},
-        {"metrics: db.example:7412\n", "etc/a.yaml:1:10: metrics: the host must be localhost"},
-        {"metrics: '[fe80::1]:7412'\n", "metrics: the host must be localhost"},
         {"metrics: 7412\n", "metrics: must be HOST:PORT"},
         {"node: &x a\n", "anchors, aliases and tags are not allowed"},
         {"node: !!str a\n", "anchors, aliases and tags are not allowed"},

@@ -18,6 +18,7 @@
 
 struct node {
     struct rd_config config;
+    struct rd_book book;
     struct rd_identity identity;
     struct rd_net *net;
     unsigned ups, downs, messages, logs;
@@ -122,8 +123,8 @@ static uint16_t free_port(void) {
 static void open_node(int i) {
     struct node *n = &node[i];
     struct esdb_error err = {0};
-    const struct rd_net_events events = {n, size_max, message, up, down, note};
-    assert_int_equal(rd_net_open(&loop, &n->config, &n->identity, &events, &n->net, &err), 0);
+    const struct rd_net_events events = {n, size_max, message, up, down, note, NULL};
+    assert_int_equal(rd_net_open(&loop, &n->config, &n->book, &n->identity, &events, &n->net, &err), 0);
 }
 
 static void begin(int count) {
@@ -134,9 +135,9 @@ static void begin(int count) {
     for (int i = 0; i < count; i++)
         node[i].config.listen.port = free_port();
     for (int i = 0; i < count; i++) {
-        struct rd_config *c = &node[i].config;
+        struct rd_book *c = &node[i].book;
         for (int k = 0; k < count; k++) {
-            struct rd_peer_config *p = &c->peers[c->peer_count++];
+            struct rd_node *p = &c->nodes[c->count++];
             snprintf(p->name, sizeof p->name, "n%d", k);
             p->address = node[k].config.listen;
             memcpy(p->public_key, node[k].identity.public_key, RD_KEY_SIZE);
@@ -263,7 +264,7 @@ static void test_strangers(void **state) {
     (void)state;
     begin(3);
     memcpy(node[2].config.store_id, "another store...", 16);
-    node[1].config.peers[0].public_key[0] ^= 1; /* n1 has an invalid key for n0 */
+    node[1].book.nodes[0].public_key[0] ^= 1; /* n1 has an invalid key for n0 */
     for (int i = 0; i < 3; i++)
         open_node(i);
     assert_false(run_until(&node[0].ups, 1));
@@ -307,8 +308,8 @@ static void test_idle(void **state) {
 }
 
 static void name_peer(int of, int peer, const char *host) {
-    char *at = node[of].config.peers[peer].address.host;
-    snprintf(at, sizeof node[of].config.peers[peer].address.host, "%s", host);
+    char *at = node[of].book.nodes[peer].address.host;
+    snprintf(at, sizeof node[of].book.nodes[peer].address.host, "%s", host);
 }
 
 static void test_addresses(void **state) {
