@@ -172,25 +172,34 @@ int es_roll_now(esdb *db, struct esdb_error *err) {
 
 /* ---- derived files of closed segments ---- */
 
+/* Writes the index of a closed segment, without building it in memory first. */
+static int write_index(esdb *db, struct es_segment *seg, struct esdb_error *err) {
+    struct es_table_writer w;
+    char name[ES_NAME_SIZE];
+    es_segment_name(seg->name, ES_NAME_INDEX, name);
+    if (seg->has_index && !seg->partial && seg->index.image.at) /* a reader has built it */
+        return es_table_save(db->log, name, seg->index.image.at, seg->index.image.len, db->mode & 0444);
+    int rc = es_table_writer_open(&w, db->log, name, db->mode & 0444);
+    if (rc < 0)
+        return rc;
+    rc = es_seal_segment(seg, UINT64_MAX, es_table_writer_block, &w, err);
+    if (rc == 0)
+        return es_table_writer_commit(&w);
+    es_table_writer_abort(&w);
+    return rc;
+}
+
 int es_seal(esdb *db, uint64_t segment, struct esdb_error *err) {
     struct es_segment *seg;
-    struct es_buffer image = {0};
-    char name[ES_NAME_SIZE], path[ES_NAME_SIZE];
-    es_segment_name(segment, ES_NAME_INDEX, name);
+    char path[ES_NAME_SIZE];
     es_segment_path(segment, ES_NAME_INDEX, path);
     bool was_open = es_segment_is_open(db, segment);
-    int rc = es_segment_get(db, segment, &seg, err);
-    if (rc == 0)
-        rc = es_segment_grow(db, seg, err);
-    bool made = rc == 0 && seg->has_index && !seg->partial && seg->index.image.at;
-    if (rc == 0 && !made)
-        rc = es_seal_segment(seg, UINT64_MAX, &image, err);
-    if (rc == 0)
-        es_segment_forget(seg, 0, (size_t)seg->size); /* many segments in a row would fill memory */
-    const struct es_buffer *bytes = made ? &seg->index.image : &image;
-    if (rc == 0 && (rc = es_table_save(db->log, name, bytes->at, bytes->len, db->mode & 0444)) < 0)
+    int rc = es_segment_get_current(db, segment, &seg, err);
+    if (rc < 0)
+        return rc;
+    if ((rc = write_index(db, seg, err)) < 0)
         es_fail(err, rc, "%s/%s", db->path, path);
-    es_buffer_release(&image);
+    es_segment_forget(seg, 0, (size_t)seg->size); /* many segments in a row would fill memory */
     if (rc == 0) {
         es_live_discard(db, segment);
         es_segment_leave(db, seg, !was_open);

@@ -8,6 +8,7 @@
 #include "format/bytes.h"
 #include "format/checksum.h"
 #include "format/stream_marks.h"
+#include "libcore/base/memory_budget.h"
 #include "libcore/base/os.h"
 #include "libcore/index/directory.h"
 #include "libcore/index/live.h"
@@ -79,7 +80,8 @@ static void progress(struct check *c, uint64_t done) {
 static int grow(struct versions *v) {
     struct versions bigger = {.slots = v->slots ? v->slots * 2 : 1024, .used = v->used};
     void *memory;
-    if (es_map_memory(bigger.slots * sizeof *v->slot, true, &memory) < 0)
+    size_t size = bigger.slots * sizeof *v->slot;
+    if (!es_memory_grants(size) || es_map_memory(size, true, &memory) < 0)
         return -ENOMEM;
     bigger.slot = memory;
     for (size_t i = 0; i < v->slots; i++) {
@@ -386,11 +388,25 @@ static int check_segment(struct check *c, uint64_t name) {
 
 /* ---- derived files ---- */
 
+struct comparison {
+    const struct fmt_table *table;
+    bool differs;
+};
+
+/* A fmt_block_sink. The header, which is one of the blocks, contains their number. */
+static int compare_block(void *context, uint32_t number, const unsigned char block[FMT_BLOCK_SIZE]) {
+    struct comparison *x = context;
+    size_t at = (size_t)number * FMT_BLOCK_SIZE;
+    x->differs |=
+        !fmt_inside(at, FMT_BLOCK_SIZE, x->table->size) || memcmp(x->table->base + at, block, FMT_BLOCK_SIZE) != 0;
+    return 0;
+}
+
 /* Checks that the index of a sealed segment equals, byte for byte, one that is built from the segment now. */
 static int check_index(struct check *c, uint64_t name) {
     char file[ES_NAME_SIZE], path[ES_NAME_SIZE];
     struct es_table t = {0};
-    struct es_buffer image = {0};
+    struct comparison x = {.table = &t.table};
     struct es_segment *s;
     es_segment_name(name, ES_NAME_INDEX, file);
     es_segment_path(name, ES_NAME_INDEX, path);
@@ -405,16 +421,15 @@ static int check_index(struct check *c, uint64_t name) {
     const char *wrong = fmt_table_verify(&t.table, &bad);
     rc = es_segment_get(c->db, name, &s, c->err);
     if (rc == 0)
-        rc = es_seal_segment(s, UINT64_MAX, &image, NULL);
+        rc = es_seal_segment(s, UINT64_MAX, compare_block, &x, NULL);
     if (rc < 0 && rc != ESDB_ECORRUPT)
         es_fail(c->err, rc, "%s", path);
-    if (rc == 0 && !wrong && (image.len != t.table.size || memcmp(image.at, t.table.base, image.len) != 0))
+    if (rc == 0 && !wrong && x.differs)
         wrong = "does not match the log";
     rc = rc == 0 && wrong      ? find(c, ESDB_FINDING_DERIVED, path, (uint64_t)bad * FMT_BLOCK_SIZE,
                                       "%s (run esdb-verify --rebuild)", wrong)
          : rc == ESDB_ECORRUPT ? 0
                                : rc;
-    es_buffer_release(&image);
     es_table_close(&t);
     return rc;
 }

@@ -4,14 +4,18 @@
 #include <stdint.h>
 #include <stdlib.h>
 
+#include "libcore/base/memory_budget.h"
+
+#define LARGE (4u << 20) /* from here on, unused room costs more than growing often */
+
 int es_buffer_grow(struct es_buffer *b, size_t more) {
     size_t room = b->room ? b->room : 256; /* many never hold more: a page that is not touched costs nothing */
     while (room - b->len < more) {
         if (room > SIZE_MAX / 2)
             return -ENOMEM;
-        room *= 2;
+        room += room < LARGE ? room : room / 4;
     }
-    unsigned char *at = realloc(b->at, room);
+    unsigned char *at = es_realloc(b->at, room);
     if (!at)
         return -ENOMEM;
     b->at = at;

@@ -5,6 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "libcore/base/memory_budget.h"
+
 static void record(struct esdb_error *err, int code, const char *file, uint64_t offset, const char *format,
                    va_list args) {
     err->code = code;
@@ -13,8 +15,11 @@ static void record(struct esdb_error *err, int code, const char *file, uint64_t 
     if (file)
         snprintf(err->file, sizeof err->file, "%s", file);
     int n = vsnprintf(err->text, sizeof err->text, format, args);
+    char lack[160];
+    if (code == -ENOMEM)
+        es_memory_explain(lack, sizeof lack);
     if (code > ESDB_EUSAGE && n >= 0 && (size_t)n < sizeof err->text)
-        snprintf(err->text + n, sizeof err->text - (size_t)n, ": %s", strerror(-code));
+        snprintf(err->text + n, sizeof err->text - (size_t)n, ": %s", code == -ENOMEM ? lack : strerror(-code));
 }
 
 int es_fail(struct esdb_error *err, int code, const char *format, ...) {

@@ -4,9 +4,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "libcore/base/memory_budget.h"
+
 int es_hash_index_grow(struct es_hash_index *x) {
     struct es_hash_index larger = {.slots = x->slots ? x->slots * 2 : 64};
-    larger.slot = calloc(larger.slots, sizeof *larger.slot);
+    larger.slot = es_calloc(larger.slots, sizeof *larger.slot);
     if (!larger.slot)
         return -ENOMEM;
     for (uint32_t i = 0; i < x->slots; i++)

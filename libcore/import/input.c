@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "format/encoding.h"
+#include "libcore/base/memory_budget.h"
 
 #define INPUT_SIZE (512u << 10)
 #define INPUT_LEAST (256u << 10) /* a read into less room is not worth a call */
@@ -78,7 +79,7 @@ bool es_input_drop_partial_line(struct es_input *in) {
 }
 
 static bool resize(struct es_input *in, size_t size) {
-    char *at = realloc(in->at, size);
+    char *at = es_realloc(in->at, size);
 
     if (!at)
         return false;

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "libcore/base/memory_budget.h"
 #include "libcore/index/live.h"
 #include "libcore/log/segment.h"
 #include "libcore/log/segment_reader.h"
@@ -71,7 +72,7 @@ static int gather_entries(struct es_view *v, struct list *l, struct fmt_walk *by
 }
 
 static int gather_live(struct es_view *v, struct list *l, struct esdb_error *err) {
-    uint32_t *stream_of = malloc((size_t)(v->events + 1) * sizeof *stream_of);
+    uint32_t *stream_of = es_malloc((size_t)(v->events + 1) * sizeof *stream_of);
     if (!stream_of)
         return es_fail(err, -ENOMEM, "%s", v->db->path);
     es_live_expect(v->db, v->events);

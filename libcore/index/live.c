@@ -394,7 +394,7 @@ int es_live_prepare(esdb *db, const struct es_tail *tail, uint32_t more_events, 
     if (rc == ESDB_ECORRUPT) { /* missing, outdated or damaged: an index can be rebuilt */
         if ((rc = es_check_last_segment(db, segment, tail->mark.index, err)) < 0)
             return rc;
-        uint64_t capacity = capacity_for(db, &tail->mark, need);
+        uint64_t capacity = power_of_two(FMT_LIVE_CAPACITY_MIN, need); /* after an import, little may follow */
         es_version_cache_forget_places(db);
         rc = es_live_create(db, segment, capacity, key_capacity_for(capacity, more_keys));
         if (rc == 0)

@@ -8,6 +8,7 @@
 #include "format/event_keys.h"
 #include "format/segment_format.h"
 #include "libcore/base/hash_index.h"
+#include "libcore/base/memory_budget.h"
 #include "libcore/base/os.h"
 #include "libcore/index/key_sort.h"
 #include "libcore/log/table_file.h"
@@ -16,6 +17,7 @@
  * numbers are damaged. */
 #define EVENTS_MAX (FMT_SEGMENT_FILE_MAX / FMT_EVENT_HEADER_SIZE)
 #define NO_STREAM UINT32_MAX
+#define KEY_PARTS 16u /* by the highest bits of the hash; sorting needs a second copy of one part only */
 
 struct event {
     uint32_t offset8; /* FMT_EVENT_UNREADABLE, FMT_EVENT_REMOVED, or its place */
@@ -41,10 +43,10 @@ struct collector {
     struct es_buffer frames;  /* struct frame_entry */
     struct es_buffer streams; /* struct stream, in order of appearance */
     struct es_buffer names;
-    struct es_buffer damage;      /* struct es_index_damage */
-    struct es_buffer keys;        /* uint64_t: high half of a key's hash, ordinal */
-    struct es_hash_index by_name; /* streams */
-    uint64_t seed;                /* random, so that names cannot be chosen to collide */
+    struct es_buffer damage;          /* struct es_index_damage */
+    struct es_buffer keys[KEY_PARTS]; /* uint64_t: high half of a key's hash, ordinal */
+    struct es_hash_index by_name;     /* streams */
+    uint64_t seed;                    /* random, so that names cannot be chosen to collide */
     uint64_t first_epoch_us;
 };
 
@@ -70,7 +72,8 @@ static void release(struct collector *c) {
     es_buffer_release(&c->streams);
     es_buffer_release(&c->names);
     es_buffer_release(&c->damage);
-    es_buffer_release(&c->keys);
+    for (unsigned i = 0; i < KEY_PARTS; i++)
+        es_buffer_release(&c->keys[i]);
     es_hash_index_release(&c->by_name);
 }
 
@@ -138,7 +141,7 @@ static int take_keys(struct collector *c, const struct fmt_event *e, uint32_t or
     fmt_event_keys_begin(&k, e);
     while (rc == 0 && fmt_event_keys_next(&k, &hash)) {
         uint64_t key = (hash & 0xffffffff00000000) | ordinal;
-        rc = es_buffer_add(&c->keys, &key, sizeof key);
+        rc = es_buffer_add(&c->keys[hash / (UINT64_MAX / KEY_PARTS + 1)], &key, sizeof key);
     }
     return rc;
 }
@@ -291,7 +294,7 @@ static size_t common_prefix(const struct collector *c) {
 
 static struct sort_key *sort_names(const struct collector *c) {
     uint32_t count = stream_count(c);
-    struct sort_key *keys = malloc((count + 1) * sizeof *keys);
+    struct sort_key *keys = es_malloc((count + 1) * sizeof *keys);
     if (!keys || count == 0)
         return keys;
     size_t common = common_prefix(c);
@@ -345,7 +348,7 @@ static int write_postings(const struct collector *c, struct fmt_table_builder *b
         stream_at(c, i)->next_posting = sum;
         sum += stream_at(c, i)->count;
     }
-    uint32_t *postings = malloc((sum + (size_t)1) * sizeof *postings);
+    uint32_t *postings = es_malloc((sum + (size_t)1) * sizeof *postings);
     if (!postings)
         return -ENOMEM;
     for (size_t i = 0; i < event_count(c); i++)
@@ -380,16 +383,25 @@ static int write_streams(const struct collector *c, struct fmt_table_builder *b)
     return rc;
 }
 
-static int write_keys(struct collector *c, struct fmt_table_builder *b) {
-    size_t count = c->keys.len / sizeof(uint64_t);
-    uint64_t *own = malloc((count + 1) * sizeof *own), *spare = own, *keys = (uint64_t *)(void *)c->keys.at;
-    int rc = own ? 0 : -ENOMEM;
+static int write_key_part(struct es_buffer *part, struct es_buffer *room, struct fmt_table_builder *b) {
+    size_t count = part->len / sizeof(uint64_t);
+    int rc = es_buffer_reserve(room, part->len);
+    uint64_t *keys = (uint64_t *)(void *)part->at, *spare = (uint64_t *)(void *)room->at;
     if (rc == 0)
         es_key_sort(&keys, &spare, count);
-    fmt_table_array_begin(b, FMT_SECTION_KEYS, 8);
     for (size_t i = 0; rc == 0 && i < count; i++)
         rc = put_pair(b, (uint32_t)(keys[i] >> 32), (uint32_t)keys[i]);
-    free(own);
+    es_buffer_release(part);
+    return rc;
+}
+
+static int write_keys(struct collector *c, struct fmt_table_builder *b) {
+    struct es_buffer room = {0};
+    int rc = 0;
+    fmt_table_array_begin(b, FMT_SECTION_KEYS, 8);
+    for (unsigned i = 0; rc == 0 && i < KEY_PARTS; i++)
+        rc = write_key_part(&c->keys[i], &room, b);
+    es_buffer_release(&room);
     return rc == 0 ? fmt_table_array_end(b) : rc;
 }
 
@@ -409,15 +421,11 @@ static int write_damage(const struct collector *c, struct fmt_table_builder *b) 
     return rc == 0 ? fmt_table_array_end(b) : rc;
 }
 
-static int write_table(struct collector *c, const struct fmt_table_header *h, struct es_buffer *image) {
+static int write_table(struct collector *c, const struct fmt_table_header *h, fmt_block_sink sink, void *context) {
     struct fmt_table_builder b;
-    /* An estimate that is rarely too small: the size of the arrays, and a key of 48 bytes per stream. */
-    size_t guess =
-        event_count(c) * 12 + c->keys.len + c->frames.len + stream_count(c) * (size_t)48 + 16 * (size_t)FMT_BLOCK_SIZE;
-    int rc = es_buffer_reserve(image, guess + guess / 128);
-    fmt_table_begin(&b, h, es_table_image_block, image);
-    if (rc == 0)
-        rc = write_events(c, &b);
+    es_hash_index_release(&c->by_name); /* makes room for sorting */
+    fmt_table_begin(&b, h, sink, context);
+    int rc = write_events(c, &b);
     if (rc == 0)
         rc = write_postings(c, &b);
     if (rc == 0)
@@ -439,12 +447,16 @@ int es_seal_build(const unsigned char *base, size_t size, struct es_buffer *imag
     if (wrong)
         return es_fail(err, ESDB_ECORRUPT, "%s", wrong);
     fmt_walk_init(&w, &s, base, size);
-    return es_seal_walk(&s, &w, image, err);
+    *image = (struct es_buffer){0};
+    int rc = es_seal_walk(&s, &w, es_table_image_block, image, err);
+    if (rc < 0)
+        es_buffer_release(image);
+    return rc;
 }
 
-int es_seal_walk(const struct fmt_segment *s, struct fmt_walk *w, struct es_buffer *image, struct esdb_error *err) {
+int es_seal_walk(const struct fmt_segment *s, struct fmt_walk *w, fmt_block_sink sink, void *context,
+                 struct esdb_error *err) {
     struct collector c = {.first_position = s->first_position};
-    struct es_buffer built = {0};
     if (es_random(&c.seed, sizeof c.seed) < 0)
         c.seed = es_clock_us();
     int rc = collect(&c, w);
@@ -459,12 +471,7 @@ int es_seal_walk(const struct fmt_segment *s, struct fmt_walk *w, struct es_buff
                                  .last_epoch_us = w->last_epoch_us,
                                  .log_rewritten_us = s->rewritten_us};
     if (rc == 0)
-        rc = write_table(&c, &h, &built);
+        rc = write_table(&c, &h, sink, context);
     release(&c);
-    if (rc < 0) {
-        es_buffer_release(&built);
-        return es_fail(err, rc, "index of segment %016llx", (unsigned long long)s->first_index);
-    }
-    *image = built;
-    return 0;
+    return rc < 0 ? es_fail(err, rc, "index of segment %016llx", (unsigned long long)s->first_index) : 0;
 }

@@ -15,8 +15,10 @@
  * positions are implausible; -ENOMEM. */
 int es_seal_build(const unsigned char *base, size_t size, struct es_buffer *image, struct esdb_error *err);
 
-/* The same for a walk that is before the first frame, and ends with the last one to cover. */
-int es_seal_walk(const struct fmt_segment *s, struct fmt_walk *w, struct es_buffer *image, struct esdb_error *err);
+/* The same for a walk that is before the first frame, and ends with the last one to cover. The blocks of
+ * the table go to `sink`. */
+int es_seal_walk(const struct fmt_segment *s, struct fmt_walk *w, fmt_block_sink sink, void *context,
+                 struct esdb_error *err);
 
 /* ---- searching. All functions return 0, ESDB_ECORRUPT (t is not of kind SEGMENT, or one of its blocks is damaged, so
  * that it must be rebuilt), or the results named below. ---- */

@@ -12,7 +12,8 @@
 #include "libcore/log/block_cache.h"
 #include "libcore/log/segment_reader.h"
 
-#define KEPT_OPEN 64u /* segments, for the next look-up */
+#define KEPT_OPEN 64u           /* segments, for the next look-up */
+#define KEPT_MAPPED (16u << 20) /* larger mappings would add up to the size of the store */
 
 /* Returns whether there is no frame from that offset on. */
 static bool ends_at(esdb *db, struct es_segment *s, uint64_t offset) {
@@ -80,16 +81,15 @@ static bool open_index(esdb *db, struct es_segment *s) {
     return false;
 }
 
-int es_seal_segment(struct es_segment *s, uint64_t end_position, struct es_buffer *image, struct esdb_error *err) {
+int es_seal_segment(struct es_segment *s, uint64_t end_position, fmt_block_sink sink, void *context,
+                    struct esdb_error *err) {
     struct es_reader bytes = {0};
     struct fmt_walk w;
     int rc = es_segment_read_walk(s, &bytes, &w);
     if (rc < 0)
         return es_fail(err, rc, "index of segment %016llx", (unsigned long long)s->name);
     w.size = es_segment_used(s, end_position);
-    rc = es_seal_walk(&s->header, &w, image, err);
-    if (bytes.rc < 0)
-        es_buffer_release(image);
+    rc = es_seal_walk(&s->header, &w, sink, context, err);
     rc = es_reader_result(&bytes, rc, err);
     es_reader_close(&bytes);
     return rc;
@@ -106,7 +106,7 @@ int es_segment_reindex(esdb *db, struct es_segment *s, uint64_t end_position, st
     if (rc == 0)
         rc = es_segment_grow(db, s, err);
     if (rc == 0)
-        rc = es_seal_segment(s, end_position, &image, err);
+        rc = es_seal_segment(s, end_position, es_table_image_block, &image, err);
     bool spoils = rc == 0 && s->has_index && !s->index.image.at;
     struct es_table *spoiled = spoils ? malloc(sizeof *spoiled) : NULL;
     if (spoils && !spoiled)
@@ -172,7 +172,8 @@ int es_segment_index(esdb *db, struct es_segment *s, uint64_t end_position, stru
 }
 
 void es_segment_leave(esdb *db, const struct es_segment *s, bool opened) {
-    if (!opened || db->segment_files < KEPT_OPEN || db->borrowers > 1 || s->next_wrong ||
+    bool is_cheap = db->segment_files < KEPT_OPEN && (!s->map || s->size <= KEPT_MAPPED);
+    if (!opened || is_cheap || db->borrowers > 1 || s->next_wrong ||
         (s->has_index && fmt_table_find(&s->index.table, FMT_SECTION_DAMAGE)))
         return;
     es_directory_rest(db->directory);

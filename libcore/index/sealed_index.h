@@ -13,16 +13,17 @@ int es_segment_index(esdb *db, struct es_segment *s, uint64_t end_position, stru
  * memory. */
 int es_segment_reindex(esdb *db, struct es_segment *s, uint64_t end_position, struct esdb_error *err);
 
-/* Builds the index of a mapped segment as es_seal_build does, for the events before end_position; UINT64_MAX: it is
+/* Builds the index of a mapped segment as es_seal_walk does, for the events before end_position; UINT64_MAX: it is
  * closed. */
-int es_seal_segment(struct es_segment *s, uint64_t end_position, struct es_buffer *image, struct esdb_error *err);
+int es_seal_segment(struct es_segment *s, uint64_t end_position, fmt_block_sink sink, void *context,
+                    struct esdb_error *err);
 
 /* Closes an open segment whose file was replaced. No view of it may exist. Also closes the stream directory, which
  * borrows its index. */
 void es_segment_drop(esdb *db, uint64_t name);
 
-/* Called when a cursor, or a loop over all segments, continues after this one. If many segments are open, closes this
- * one, provided that the caller `opened` it, no others may have borrowed it, and it lists no damage that is still to be
+/* Called when a cursor, or a loop over all segments, continues after this one. If many segments are open, or this one
+ * is large and mapped, closes it, provided that the caller `opened` it, no others may have borrowed it, and it lists no damage that is still to be
  * reported. */
 void es_segment_leave(esdb *db, const struct es_segment *s, bool opened);
 

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "libcore/base/memory_budget.h"
 #include "libcore/index/segment_view.h"
 #include "libcore/log/recover.h"
 
@@ -64,7 +65,7 @@ int es_stream_names(esdb *db, struct esdb_text prefix, struct esdb_text **names,
     int rc = gather(db, prefix, &found, err);
     for (size_t at = 0; rc == 0 && at < found.len; at += 1u + found.at[at])
         n++;
-    struct esdb_text *list = rc == 0 ? malloc(n * sizeof *list + found.len + 1) : NULL;
+    struct esdb_text *list = rc == 0 ? es_malloc(n * sizeof *list + found.len + 1) : NULL;
     if (rc == 0 && !list)
         rc = es_fail(err, -ENOMEM, "listing streams");
     if (rc == 0 && n > 0) {

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "format/checksum.h"
+#include "libcore/base/memory_budget.h"
 #include "libcore/base/os.h"
 #include "libcore/index/stream_names.h"
 #include "libcore/log/lock.h"
@@ -210,7 +211,7 @@ void es_tombstones_find(const struct es_tombstones *l, struct esdb_text stream, 
 static int grow(struct es_tombstones *l) {
     struct es_tombstones bigger = *l;
     bigger.slots = l->slots ? l->slots * 2 : 64;
-    bigger.slot = calloc(bigger.slots, sizeof *bigger.slot);
+    bigger.slot = es_calloc(bigger.slots, sizeof *bigger.slot);
     if (!bigger.slot)
         return -ENOMEM;
     for (size_t i = 0; i < l->slots; i++) {

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "libcore/base/memory_budget.h"
 #include "libcore/log/shared_head.h"
 
 #define KNOWN_MAX 262144u /* streams; at most 32 MiB of slots */
@@ -124,7 +125,7 @@ void es_version_cache_expect(const esdb *db, uint64_t hash) {
 
 static bool grow(struct es_version_cache *k) {
     size_t slots = k->slots ? k->slots * 2 : 4096;
-    struct es_cached_stream *slot = calloc(slots, sizeof *slot);
+    struct es_cached_stream *slot = es_calloc(slots, sizeof *slot);
     if (!slot)
         return false;
     for (size_t i = 0; i < k->slots; i++) { /* all names differ, so the first free slot is the right one */

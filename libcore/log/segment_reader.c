@@ -17,7 +17,7 @@ int es_reader_grow(struct es_reader *r, size_t size) {
     if (need <= r->room)
         return 0;
     while (room < need)
-        room *= 2;
+        room = room < FMT_FRAME_SIZE_MAX ? room * 2 : need;
     void *memory;
     int rc = es_reserve_memory(room, &memory);
     if (rc < 0)

@@ -5,6 +5,7 @@
 
 #include "format/checksum.h"
 #include "format/limits.h"
+#include "libcore/base/memory_budget.h"
 #include "libcore/index/copy_source.h"
 #include "libcore/query/hidden.h"
 
@@ -64,7 +65,7 @@ static int list_segments(struct esdb_lookup *l, struct esdb_error *err) {
         return rc;
     while (count > 0 && names[count - 1] > l->visible.segment)
         count--;
-    l->segment = calloc(count + 1, sizeof *l->segment);
+    l->segment = es_calloc(count + 1, sizeof *l->segment);
     if (!l->segment)
         rc = es_fail(err, -ENOMEM, "%s", l->db->path);
     for (size_t i = 0; rc == 0 && i < count; i++)
@@ -129,7 +130,7 @@ static size_t kept_slot(const struct esdb_lookup *l, uint64_t position) {
 
 static bool grow_kept(struct esdb_lookup *l) {
     struct esdb_lookup larger = {.kept_slots = l->kept_slots ? l->kept_slots * 2 : 64};
-    larger.kept = calloc(larger.kept_slots, sizeof(struct es_kept *));
+    larger.kept = es_calloc(larger.kept_slots, sizeof(struct es_kept *));
     if (!larger.kept)
         return false;
     for (size_t i = 0; i < l->kept_slots; i++)
@@ -158,7 +159,7 @@ static void keep(struct esdb_lookup *l, const struct esdb_event *e) {
         (l->kept_count * 2 >= l->kept_slots && !grow_kept(l)))
         return;
     size_t slot = kept_slot(l, e->position);
-    struct es_kept *k = l->kept[slot] ? NULL : malloc(size);
+    struct es_kept *k = l->kept[slot] ? NULL : es_malloc(size);
     if (!k)
         return;
     char *to = k->bytes;

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "libcore/base/memory_budget.h"
 #include "libcore/index/tombstones.h"
 
 #define PIECE 1024u         /* places fetched at a time */
@@ -26,7 +27,7 @@ static size_t places_until(const struct es_stream_reader *r, uint64_t position, 
     while (low < high) {
         size_t middle = low + (high - low) / 2;
         struct es_segment *seg;
-        if (es_segment_get(r->db, r->places[middle].segment, &seg, NULL) < 0)
+        if (es_segment_open(r->db, r->places[middle].segment, &seg, NULL) < 0)
             return unknown; /* reading it reports the damage */
         if (seg->header.first_position <= position)
             low = middle + 1;
@@ -74,7 +75,7 @@ static int all_places(const struct es_stream_reader *r, struct es_place **out, s
         return rc;
     while (*count > 0 && names[*count - 1] >= r->visible.segment)
         --*count;
-    *out = calloc(*count + 1, sizeof **out);
+    *out = es_calloc(*count + 1, sizeof **out);
     for (size_t i = 0; *out && i < *count; i++)
         (*out)[i].segment = names[i];
     free(names);
@@ -103,7 +104,7 @@ static int reader_init(struct es_stream_reader *r, struct esdb_text name, struct
     size_t count = 0;
     r->name = strndup(name.at, name.len);
     r->name_len = name.len;
-    r->piece = malloc(PIECE * sizeof *r->piece);
+    r->piece = es_malloc(PIECE * sizeof *r->piece);
     if (!r->name || !r->piece)
         return es_fail(err, -ENOMEM, "%s", r->db->path);
     int rc = find_places(r, name, &places, &count, err);
@@ -118,7 +119,7 @@ static int reader_init(struct es_stream_reader *r, struct esdb_text name, struct
     r->erased = life.erased.len > 0 || present.erased.len > 0 || present.closed;
     if (life.first_version > r->range.from_version)
         r->range.from_version = life.first_version;
-    r->places = realloc(places, (count + 1) * sizeof *places);
+    r->places = es_realloc(places, (count + 1) * sizeof *places);
     if (!r->places) {
         free(places);
         return es_fail(err, -ENOMEM, "%s", r->db->path);
@@ -378,7 +379,7 @@ static int advance_first(struct es_merge *m, struct esdb_error *err) {
 int es_merge_init(struct es_merge *m, esdb *db, const struct esdb_text *names, size_t count,
                   const struct es_stream_range *range, const struct es_horizon *visible, struct esdb_error *err) {
     *m = (struct es_merge){.stale = count};
-    m->reader = calloc(count ? count : 1, sizeof *m->reader);
+    m->reader = es_calloc(count ? count : 1, sizeof *m->reader);
     if (!m->reader)
         return es_fail(err, -ENOMEM, "%s", db->path);
     for (; m->room < count; m->room++) {

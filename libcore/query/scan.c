@@ -17,7 +17,7 @@ static int find_segment(esdb *db, const uint64_t *names, size_t count, uint64_t 
     while (high - low > 1) {
         size_t middle = low + (high - low) / 2, at = middle;
         struct es_segment *s = NULL;
-        while (at > low && es_segment_get(db, names[at], &s, NULL) < 0)
+        while (at > low && es_segment_open(db, names[at], &s, NULL) < 0)
             at--;
         if (at == low)
             high = middle > low + 1 ? middle : low + 1;

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "libcore/base/error.h"
+#include "libcore/base/memory_budget.h"
 #include "libcore/query/trace.h"
 
 struct edge {
@@ -27,7 +28,7 @@ static struct esdb_text text_of(const struct esdb_trace *t, uint32_t i) {
 
 /* Returns zeroed memory for n items, never NULL for n = 0. */
 static void *items(size_t n, size_t size) {
-    return calloc(n ? n : 1, size);
+    return es_calloc(n ? n : 1, size);
 }
 
 /* ---- nodes ---- */

@@ -7,6 +7,7 @@
 
 #include "format/checksum.h"
 #include "format/json.h"
+#include "libcore/base/memory_budget.h"
 #include "libcore/base/number.h"
 #include "libcore/filter/predicate.h"
 
@@ -15,7 +16,7 @@
 static int copy(struct esdb_text from, struct esdb_text *to) {
     if (!from.at)
         return 0;
-    char *at = malloc(from.len + 1);
+    char *at = es_malloc(from.len + 1);
     if (!at)
         return -ENOMEM;
     memcpy(at, from.at, from.len);
@@ -141,7 +142,7 @@ static int new_state(esdb_fold *f, struct esdb_text stream) {
     struct es_tagged_why why;
     if (f->count == f->room) {
         size_t room = f->room ? f->room * 2 : 4;
-        struct es_fold_state *at = realloc(f->state, room * sizeof *at);
+        struct es_fold_state *at = es_realloc(f->state, room * sizeof *at);
         if (!at)
             return -ENOMEM;
         f->state = at;
@@ -304,7 +305,7 @@ int esdb_fold_add(esdb_fold *f, struct esdb_text state, struct esdb_error *err) 
         return es_fail(err, ESDB_EUSAGE, "only a single tagged state can be merged");
     if (fmt_json_scan(state.at, state.len, &value, &wrong) != FMT_JSON_OK)
         return es_fail(err, ESDB_EINVALID, "byte %zu: %s", wrong.offset + 1, wrong.what);
-    char *stripped = malloc(value.len + 1);
+    char *stripped = es_malloc(value.len + 1);
     f->one = true;
     uint32_t s = stripped ? es_fold_state_of(f, (struct esdb_text){"", 0}) : UINT32_MAX;
     int rc = s == UINT32_MAX ? -ENOMEM : 0;
@@ -374,7 +375,7 @@ static int by_name(const void *a, const void *b, void *context) {
 }
 
 static int sort(esdb_fold *f) {
-    if (!(f->order = malloc((f->count + 1) * sizeof *f->order)))
+    if (!(f->order = es_malloc((f->count + 1) * sizeof *f->order)))
         return -ENOMEM;
     for (size_t i = 0; i < f->count; i++)
         f->order[i] = (uint32_t)i;

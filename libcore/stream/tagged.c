@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "format/json_path.h"
+#include "libcore/base/memory_budget.h"
 #include "libcore/esdb.h"
 #include "libcore/stream/tagged_internal.h"
 
@@ -31,7 +32,7 @@ uint32_t es_tagged_find(const struct es_tagged *t, uint32_t key) {
 struct es_tagged_entry *es_tagged_new_entry(struct es_tagged *t, uint32_t key) {
     if (t->count == t->room) {
         uint32_t room = t->room ? t->room * 2 : 2;
-        struct es_tagged_entry *at = realloc(t->at, room * sizeof *at);
+        struct es_tagged_entry *at = es_realloc(t->at, room * sizeof *at);
         if (!at)
             return NULL;
         t->at = at;
@@ -150,7 +151,7 @@ static int assign(struct es_tagged_entry *a, const struct es_tagged_entry *b) {
         if (a->tag == ES_TAG_OBJECT || a->is_decimal)
             es_tagged_drop_value(a, false);
         if (b->text.len > a->room) {
-            char *at = malloc(b->text.len);
+            char *at = es_malloc(b->text.len);
             if (!at)
                 return -ENOMEM;
             es_tagged_drop_value(a, false);

@@ -7,6 +7,7 @@
 
 #include "format/checksum.h"
 #include "libcore/base/json_put.h"
+#include "libcore/base/memory_budget.h"
 #include "libcore/stream/fold.h"
 
 #define KEYS_MAX 8u
@@ -122,7 +123,7 @@ static int add_parts(esdb_tally *t, struct esdb_text keys, struct esdb_error *er
 
 int esdb_tally_open(struct esdb_text keys, struct esdb_text sum, esdb_tally **out, struct esdb_error *err) {
     esdb_tally *t = calloc(1, sizeof *t);
-    if (!t || !(t->program = malloc(keys.len + sum.len + 1))) {
+    if (!t || !(t->program = es_malloc(keys.len + sum.len + 1))) {
         free(t);
         return es_fail(err, -ENOMEM, "tally");
     }
@@ -170,7 +171,7 @@ static int put_part(struct es_buffer *key, char kind, const char *at, size_t len
 
 /* Decodes escapes, so that equal strings share a group. */
 static int put_escaped(struct es_buffer *key, struct esdb_text string) {
-    char *text = malloc(string.len);
+    char *text = es_malloc(string.len);
     if (!text)
         return -ENOMEM;
     int rc = put_part(key, 's', text, fmt_json_decode(string, text, string.len));
@@ -233,8 +234,8 @@ static int make_key(esdb_tally *t, const struct esdb_event *e) {
 /* Twice as many slots as there may be groups. */
 static int grow(esdb_tally *t) {
     size_t room = t->room ? t->room * 2 : 512, slots = room * 2;
-    struct group *group = realloc(t->group, room * sizeof *group);
-    uint32_t *slot = calloc(slots, sizeof *slot);
+    struct group *group = es_realloc(t->group, room * sizeof *group);
+    uint32_t *slot = es_calloc(slots, sizeof *slot);
     if (group)
         t->group = group;
     if (!group || !slot) {

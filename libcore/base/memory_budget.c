@@ -1,0 +1,59 @@
+#include "libcore/base/memory_budget.h"
+
+#include <errno.h>
+#include <malloc.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/resource.h>
+
+#include "libcore/base/os_pressure.h"
+
+#define MIB (UINT64_C(1) << 20)
+#define UNCHECKED (2 * MIB) /* granted between two looks at the group */
+#define HEADROOM (8 * MIB)  /* for page cache, and for what was granted but not touched yet; less in small groups */
+
+static _Thread_local struct {
+    uint64_t unchecked;
+    uint64_t needed, limit; /* of the last look; needed 0: the request was granted */
+} budget;
+
+bool es_memory_grants(size_t more) {
+    uint64_t held;
+    if (more < UNCHECKED - budget.unchecked) {
+        budget.unchecked += more;
+        return true;
+    }
+    budget.unchecked = budget.needed = 0;
+    if (!es_cgroup_room(&budget.limit, &held))
+        return true;
+    uint64_t needed = held + more + (budget.limit / 8 < HEADROOM ? budget.limit / 8 : HEADROOM);
+    budget.needed = needed > budget.limit ? needed : 0;
+    return budget.needed == 0;
+}
+
+void *es_malloc(size_t size) {
+    return es_memory_grants(size) ? malloc(size) : NULL;
+}
+
+void *es_calloc(size_t count, size_t size) {
+    return count <= SIZE_MAX / size && es_memory_grants(count * size) ? calloc(count, size) : NULL;
+}
+
+void *es_realloc(void *at, size_t size) {
+    size_t had = at ? malloc_usable_size(at) : 0;
+    return size <= had || es_memory_grants(size - had) ? realloc(at, size) : NULL;
+}
+
+void es_memory_explain(char *out, size_t room) {
+    struct rlimit space;
+    if (budget.needed > 0)
+        snprintf(out, room, "needs at least %llu MiB of memory, but the control group allows %llu MiB",
+                 (unsigned long long)((budget.needed + MIB - 1) / MIB), (unsigned long long)(budget.limit / MIB));
+    else if (getrlimit(RLIMIT_AS, &space) == 0 && space.rlim_cur != RLIM_INFINITY)
+        snprintf(out, room, "%s (ulimit -v allows %llu MiB of address space; see \"Memory\" in esdb(7))",
+                 strerror(ENOMEM), (unsigned long long)(space.rlim_cur / MIB));
+    else
+        snprintf(out, room, "%s", strerror(ENOMEM));
+}

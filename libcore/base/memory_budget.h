@@ -1,0 +1,21 @@
+/* memory_budget.h: refuses large allocations that would exceed the limit of the process's control group. malloc() does
+ * not fail there: the kernel kills the process when it touches the memory, which leaves no message. */
+#ifndef ES_MEMORY_BUDGET_H
+#define ES_MEMORY_BUDGET_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+/* Returns whether the process may take so many more bytes. Small amounts are granted without a system call until they
+ * add up. */
+bool es_memory_grants(size_t more);
+
+/* The functions of libc after es_memory_grants(), for memory that grows with the store or the input. */
+void *es_malloc(size_t size);
+void *es_calloc(size_t count, size_t size);
+void *es_realloc(void *at, size_t size);
+
+/* Writes the reason for -ENOMEM, with what was needed if this thread's last large allocation was refused here. */
+void es_memory_explain(char *out, size_t room);
+
+#endif
