@@ -23,7 +23,8 @@ function nodeRow(line) {
 
 function showCluster(c, health, nodes) {
   const lines = [...c.members.map(n => n.name === c.leader ? {...n, role: 'leader'} : n),
-    ...c.not_joined.map(name => ({name, role: 'not joined'}))].map(n => JSON.stringify(n));
+    ...c.not_joined.map(name => ({name, role: 'not joined'}))]
+    .sort((a, b) => a.name.localeCompare(b.name, 'en', {numeric: true})).map(n => JSON.stringify(n));
   fill(health, c.healthy ? state('good', 'Healthy') : [state('bad', 'Not healthy'), `: ${c.trouble}`],
     el('span.quiet', ` · term ${c.term}`, c.role !== 'leader' && ' · only the leader knows the lag of the nodes'));
   nodes.show(lines, 'This node knows of no members yet.');
