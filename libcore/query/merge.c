@@ -252,9 +252,11 @@ static int next_place(struct es_stream_reader *r, struct esdb_error *err) {
 }
 
 static int fetch_piece(struct es_stream_reader *r, struct esdb_error *err) {
-    if (r->range.reverse) {
+    if (r->range.reverse) { /* pieces grow, because many readers only want the newest event */
+        uint64_t size = 8 * (r->piece_to - r->piece_from) + 1;
+        size = size < PIECE ? size : PIECE;
         r->piece_to = r->piece_from;
-        r->piece_from = r->piece_to - r->from > PIECE ? r->piece_to - PIECE : r->from;
+        r->piece_from = r->piece_to - r->from > size ? r->piece_to - size : r->from;
     } else {
         r->piece_from = r->piece_to;
         r->piece_to = r->to - r->piece_from > PIECE ? r->piece_from + PIECE : r->to;
