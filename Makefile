@@ -272,11 +272,11 @@ SUBJOBS := -j$(shell nproc 2>/dev/null || echo 2)
 SUBMAKE = $(MAKE) $(if $(filter -j%,$(MAKEFLAGS)),,$(SUBJOBS))
 
 DEPS := deps-build deps-test deps-interop deps-lint deps-bench deps-bench-cluster deps-torture deps-fuzz deps-coverage deps-deb deps-packages deps-cross
-.PHONY: demo demo-cluster check interop lint bench bench-peers bench-growth bench-http bench-links bench-decisions bench-cluster torture fuzz fuzz-build coverage fresh-machine format
+.PHONY: demo demo-cluster check interop lint bench bench-peers bench-growth bench-http bench-ds bench-links bench-decisions bench-cluster torture fuzz fuzz-build coverage fresh-machine format
 .PHONY: deb dist image image-full check-packages check-cross install uninstall clean help $(DEPS)
 
 # Tests, benchmarks and demonstrations never read the configuration of the machine or of its user.
-ISOLATED := demo demo-cluster check interop lint torture coverage bench $(addprefix bench-,peers growth http links decisions cluster)
+ISOLATED := demo demo-cluster check interop lint torture coverage bench $(addprefix bench-,peers growth http ds links decisions cluster)
 $(ISOLATED): export ESDB_CONFIG := /dev/null
 $(ISOLATED): export ESDB_CONFIG_SYSTEM := /nonexistent/esdb/config.yaml
 
@@ -307,7 +307,8 @@ lint: deps-build deps-test deps-lint
 	+@$(SUBMAKE) all unit
 	@scripts/lint
 
-bench bench-peers bench-growth bench-http bench-links bench-decisions: deps-build deps-bench
+bench-ds: deps-interop
+bench bench-peers bench-growth bench-http bench-ds bench-links bench-decisions: deps-build deps-bench
 	+@$(SUBMAKE) all helpers
 	@tests/bench/$(if $(filter bench,$@),run,$(@:bench-%=%))
 

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "cmd/common/cmd.h"
+#include "cmd/common/spelling.h"
 
 static const struct cmd_group groups[] = {{NULL, NULL}};
 static const struct cmd_tool tool = {
@@ -46,36 +47,10 @@ static const struct {
     {"cluster", "show and change the nodes of a replicated store"},
     {"httpd", "serve stores over HTTP"},
     {"token", "issue, verify and revoke capability tokens"},
+    {"config", "show and check the configuration"},
     {"bench", "measure the performance of a store on a disk"},
 };
 #define TOOLS (sizeof tools / sizeof *tools)
-
-/* Returns the edit distance of two short words: insertions, deletions, substitutions and transpositions. */
-static unsigned distance(const char *a, const char *b) {
-    enum { MOST = 24 };
-    unsigned row[MOST + 2][MOST + 2];
-    size_t m = strlen(a), n = strlen(b);
-
-    if (m > MOST || n > MOST)
-        return MOST;
-    for (size_t i = 0; i <= m; i++)
-        for (size_t j = 0; j <= n; j++) {
-            if (i == 0 || j == 0) {
-                row[i][j] = (unsigned)(i + j);
-                continue;
-            }
-            unsigned best = row[i - 1][j - 1] + (a[i - 1] != b[j - 1]);
-
-            if (row[i - 1][j] + 1 < best)
-                best = row[i - 1][j] + 1;
-            if (row[i][j - 1] + 1 < best)
-                best = row[i][j - 1] + 1;
-            if (i > 1 && j > 1 && a[i - 1] == b[j - 2] && a[i - 2] == b[j - 1] && row[i - 2][j - 2] + 1 < best)
-                best = row[i - 2][j - 2] + 1;
-            row[i][j] = best;
-        }
-    return row[m][n];
-}
 
 /* Names that other programs use for the same job. */
 static const struct {
@@ -122,7 +97,8 @@ static int unknown(const char *name) {
     for (size_t i = 0; i < TOOLS; i++) {
         size_t len = strlen(near);
 
-        if (distance(name, tools[i].name) <= 2 || (strlen(name) > 1 && strncmp(tools[i].name, name, strlen(name)) == 0))
+        if (cmd_edit_distance(name, tools[i].name) <= 2 ||
+            (strlen(name) > 1 && strncmp(tools[i].name, name, strlen(name)) == 0))
             snprintf(near + len, sizeof near - len, "%s%s", len > 0 ? ", " : "", tools[i].name);
     }
     cmd_message("unknown tool '%s'", name);

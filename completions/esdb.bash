@@ -4,7 +4,7 @@
 _esdb_value() {
     local tool=$1 option=$2 argument=$3 cur=$4
     case $option in
-    --output) echo 'json data table cloudevents' ;;
+    --output) [ "$tool" = esdb-trace ] && echo otlp; echo 'json data table cloudevents' ;;
     --fields) _esdb_fields "$cur" ;;
     --since | --until | --as-of | --at) echo 'now today yesterday tomorrow -1h -1d' ;;
     --to) [ "$tool" = esdb-backup ] && echo 'now today yesterday -1h -1d pos:' ;;
@@ -68,14 +68,14 @@ _esdb_listed() {
 _esdb_operand() {
     local tool=$1 nth=$2 cur=$3
     case $tool:$nth in
-    esdb-stream:0) compgen -W 'list info version exists delete undelete truncate set partition' -- "$cur" ;;
+    esdb-stream:0) compgen -W 'list info version exists delete undelete truncate set partition hash' -- "$cur" ;;
     esdb-sub:0) compgen -W 'create list info lag check exists ack seek remove parked' -- "$cur" ;;
     esdb-sub:1) case " ${COMP_WORDS[*]} " in
         *' parked '*) compgen -W 'list show retry drop' -- "$cur" ;;
         *) _esdb_listed esdb-sub name "$cur" ;;
         esac ;;
     esdb-sub:*) _esdb_listed esdb-sub name "$cur" ;;
-    esdb-cluster:0) compgen -W 'status members wait transfer add remove watch' -- "$cur" ;;
+    esdb-cluster:0) compgen -W 'status members health check wait watch transfer invite revoke add remove replace finalize' -- "$cur" ;;
     esdb-archive:0) compgen -W 'list read verify restore exists delete parse-key' -- "$cur" ;;
     esdb-archive:*) case " ${COMP_WORDS[*]} " in *' list '* | *' read '*) _esdb_streams "$cur" ;; *) _esdb_listed esdb-archive key "$cur" ;; esac ;;
     esdb-trace:0) compgen -W 'effects cause chain ancestors path correlated actor graph dot tree stats topo roots leaves' -- "$cur" ;;
@@ -87,7 +87,8 @@ _esdb_operand() {
         *) _esdb_listed esdb-schema event_type "$cur" ;;
         esac ;;
     esdb-token:0) compgen -W 'keygen issue delegate inspect verify trust revoke revocations' -- "$cur" ;;
-    esdb-token:*) compgen -f -- "$cur" ;;
+    esdb-config:0) compgen -W 'show get check' -- "$cur" ;;
+    esdb-token:* | esdb-config:*) compgen -f -- "$cur" ;;
     esdb-bench:0) compgen -W 'append read tail floor' -- "$cur" ;;
     esdb-bench:*) ;;
     esdb-snapshot:0) compgen -W 'save load list exists delete prune' -- "$cur" ;;
@@ -101,7 +102,7 @@ _esdb_operand() {
 
 _esdb() {
     local cur=${COMP_WORDS[COMP_CWORD]} tool=${COMP_WORDS[0]##*/} first=1 i nth=0 short long argument option=
-    local tools='init append read tail sub stream trace snapshot fold link schema scavenge archive stat verify backup diff dump bench raftd cluster httpd token'
+    local tools='init append read tail sub stream trace snapshot fold link schema scavenge archive stat verify backup diff dump bench raftd cluster httpd token config'
     local -A takes=()
     local options=() found=()
     COMPREPLY=()
@@ -166,4 +167,4 @@ _esdb() {
     if declare -F __ltrim_colon_completions >/dev/null; then __ltrim_colon_completions "$cur"; fi
 }
 
-complete -F _esdb esdb esdb-init esdb-append esdb-read esdb-tail esdb-sub esdb-stream esdb-trace esdb-snapshot esdb-fold esdb-link esdb-schema esdb-scavenge esdb-archive esdb-stat esdb-verify esdb-backup esdb-diff esdb-dump esdb-bench esdb-raftd esdb-cluster esdb-httpd esdb-token
+complete -F _esdb esdb esdb-init esdb-append esdb-read esdb-tail esdb-sub esdb-stream esdb-trace esdb-snapshot esdb-fold esdb-link esdb-schema esdb-scavenge esdb-archive esdb-stat esdb-verify esdb-backup esdb-diff esdb-dump esdb-bench esdb-raftd esdb-cluster esdb-httpd esdb-token esdb-config

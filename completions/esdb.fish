@@ -2,7 +2,7 @@
 
 if not set -q __esdb_completed
     set -g __esdb_completed yes
-    set -l tools init append read tail sub stream trace snapshot fold link schema scavenge archive stat verify backup diff dump bench raftd cluster httpd token
+    set -l tools init append read tail sub stream trace snapshot fold link schema scavenge archive stat verify backup diff dump bench raftd cluster httpd token config
 
     # The store that the command line names, as arguments.
     function __esdb_store
@@ -48,7 +48,7 @@ if not set -q __esdb_completed
     function __esdb_value -a tool option argument
         switch $option
             case --output
-                echo json data table cloudevents
+                echo json data table cloudevents (test $tool = trace; and echo otlp)
             case --fields
                 echo '(__esdb_fields)'
             case --since --until --as-of --at
@@ -93,7 +93,7 @@ if not set -q __esdb_completed
     complete -c esdb -n '__fish_seen_subcommand_from help' -a "$tools"
     for tool in $tools
         set -l kind -f
-        contains -- $tool backup diff dump init scavenge schema stat token verify; and set kind -F
+        contains -- $tool backup config diff dump init scavenge schema stat token verify; and set kind -F
         complete -c esdb-$tool $kind
         for line in (esdb-$tool --help=options 2>/dev/null)
             set -l field (string split \t -- $line)
@@ -111,19 +111,20 @@ if not set -q __esdb_completed
         contains -- $tool append read tail stream snapshot fold scavenge
         and complete -c esdb -n "__fish_seen_subcommand_from $tool" -a '(__esdb_streams)'
     end
-    complete -c esdb-stream -n __fish_use_subcommand -a 'list info version exists delete undelete truncate set partition'
+    complete -c esdb-stream -n __fish_use_subcommand -a 'list info version exists delete undelete truncate set partition hash'
     complete -c esdb-sub -n __fish_use_subcommand -a 'create list info lag check exists ack seek remove parked'
     complete -c esdb-sub -n '__fish_seen_subcommand_from parked' -a 'list show retry drop'
     complete -c esdb-sub -a '(__esdb_listed esdb-sub name)'
     complete -c esdb-archive -n __fish_use_subcommand -a 'list read verify restore exists delete parse-key'
     complete -c esdb-archive -a '(__esdb_archives)'
     complete -c esdb-snapshot -n __fish_use_subcommand -a 'save load list exists delete prune'
-    complete -c esdb-cluster -n __fish_use_subcommand -a 'status members wait transfer add remove watch'
+    complete -c esdb-cluster -n __fish_use_subcommand -a 'status members health check wait watch transfer invite revoke add remove replace finalize'
     complete -c esdb-trace -n __fish_use_subcommand -a 'effects cause chain ancestors path correlated actor graph dot tree stats topo roots leaves'
     complete -c esdb-link -n __fish_use_subcommand -a 'create run start stop list info delete'
     complete -c esdb-link -a '(__esdb_listed esdb-link name)'
     complete -c esdb-schema -n __fish_use_subcommand -a 'register list get version check upcast test unregister enforce'
     complete -c esdb-schema -a '(__esdb_listed esdb-schema event_type)'
     complete -c esdb-token -n __fish_use_subcommand -a 'keygen issue delegate inspect verify trust revoke revocations'
+    complete -c esdb-config -n __fish_use_subcommand -a 'show get check'
     complete -c esdb-bench -n __fish_use_subcommand -a 'append read tail floor'
 end
