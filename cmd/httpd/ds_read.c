@@ -169,8 +169,8 @@ static void wait_for_more(struct http_request *r, uint64_t now_ms, http_step *th
 
 /* ---- catch-up reads and long polls ---- */
 
-/* Returns whether the client has this answer already. Erasing an event changes the tombstone, and with it the tag. */
-static bool set_tag(struct http_request *r, uint64_t from) {
+/* Returns whether the client has this answer already. Erasing an event changes the count, and with it the tag. */
+static bool set_tag(struct http_request *r, uint64_t from, size_t count) {
     const struct reader *d = r->state;
     const struct ds_stream *s = &d->stream;
     const char *known = cmd_http_header(r, "If-None-Match");
@@ -178,8 +178,8 @@ static bool set_tag(struct http_request *r, uint64_t from) {
     int len = (int)cmd_http_put_mark(mark, d->offset.version, r->store->id, d->offset.epoch_us);
     const char *end = !is_at_tail(d) ? "" : s->settings.is_closed ? ":c" : ":u";
 
-    snprintf(tag, sizeof tag, "\"%" PRIu64 ".%" PRId64 ":%" PRIu64 ":%.*s%s\"", s->generation.created, s->tombstone + 1,
-             from, len, mark, end);
+    snprintf(tag, sizeof tag, "\"%" PRIu64 ":%" PRIu64 "+%zu:%.*s%s\"", s->generation.created, from, count, len, mark,
+             end);
     cmd_http_set_header(r, "ETag", tag);
     return known && cmd_http_has_tag(known, tag);
 }
@@ -214,7 +214,7 @@ static void answer_chunk(struct http_request *r) {
         cmd_http_text(&r->out, "[]");
     if (d->from == FROM_NOW || r->status == 204)
         cmd_http_set_header(r, "Cache-Control", "no-store");
-    else if (set_tag(r, from))
+    else if (set_tag(r, from, count))
         r->status = 304; /* the body only gives its length */
 }
 

@@ -88,8 +88,6 @@ static bool take_tombstone(void *context, const struct esdb_event *e) {
     struct ds_stream *s = context;
     uint64_t deleted_before = number_of(e, "deleted_before", DS_NEVER);
 
-    if (s->tombstone < 0)
-        s->tombstone = (int64_t)e->version;
     if (deleted_before == DS_NEVER)
         return false;
     s->generation.first = deleted_before;
@@ -126,7 +124,7 @@ static int load(esdb *db, const char *name, struct ds_stream *s, struct esdb_err
     char system[NAME_ROOM];
     int rc;
 
-    *s = (struct ds_stream){.name = name, .settings = defaults, .record = -1, .tombstone = -1};
+    *s = (struct ds_stream){.name = name, .settings = defaults, .record = -1};
     if ((rc = esdb_end_position(db, &s->end_position, err)) != 0)
         return rc;
     if ((rc = esdb_stream_info(db, cmd_text(name), &info, &why)) != 0 && rc != ESDB_ENOTFOUND) {
@@ -137,8 +135,9 @@ static int load(esdb *db, const char *name, struct ds_stream *s, struct esdb_err
 
     if (rc == 0 && info.last_position >= s->end_position)
         s->end_position = info.last_position + 1;
-    if ((rc = read_back(db, system_name(system, "$meta:", s), UINT64_MAX, take_tombstone, s, err)) != 0 ||
-        (rc = read_back(db, system_name(system, "$ds:", s), s->end_position, take_record, s, err)) != 0)
+    if (rc != 0 || info.first_version > 0) /* otherwise nothing is deleted */
+        rc = read_back(db, system_name(system, "$meta:", s), UINT64_MAX, take_tombstone, s, err);
+    if (rc != 0 || (rc = read_back(db, system_name(system, "$ds:", s), s->end_position, take_record, s, err)) != 0)
         return rc;
     s->start.version = s->tail.version = s->generation.first;
     if (next <= s->generation.first)
@@ -313,24 +312,31 @@ int cmd_ds_patience_ms(const struct ds_stream *s, int max_ms) {
 
 /* ---- requests ---- */
 
-/* Only a PUT needs an expired stream to be really gone. For other requests, it is enough that it does not exist. */
+static bool is_expired(const struct ds_stream *s) {
+    return s->exists && cmd_epoch_us() >= expiry_us(s);
+}
+
 bool cmd_ds_load(struct http_request *r, struct ds_stream *out) {
     uint64_t deadline_ms = cmd_now_ms() + HTTP_LOCK_MS;
+    struct esdb_error err = {0};
+    int rc = load(r->db, r->names[0], out, &err);
 
-    do {
-        struct esdb_error err = {0};
-        int rc = load(r->db, r->names[0], out, &err);
-
-        if (rc != 0)
-            return cmd_http_fail(r, rc, &err);
-        if (!out->exists || cmd_epoch_us() < expiry_us(out))
-            return true;
+    if (rc == 0 && is_expired(out)) { /* in a cluster, it may have been prolonged through another node */
+        if (!cmd_ds_confirm(r))
+            return false;
+        rc = load(r->db, r->names[0], out, &err);
+    }
+    while (rc == 0 && is_expired(out)) {
         if (cmd_http_options.read_only || (rc = expire(r->db, out, &err)) != 0) {
-            out->exists = false;
+            out->exists = false; /* only a PUT needs it to be really gone */
             return strcmp(r->route->method, "PUT") != 0 || cmd_http_fail(r, rc, &err);
         }
-    } while (cmd_now_ms() < deadline_ms);
-    return cmd_http_problem(r, 503, 6, "%s: has expired, but is still being appended to; try again", r->names[0]);
+        err.code = 0;
+        rc = load(r->db, r->names[0], out, &err);
+        if (rc == 0 && is_expired(out) && cmd_now_ms() >= deadline_ms)
+            return cmd_http_problem(r, 503, 6, "%s: has expired, but is still being appended to; try again", out->name);
+    }
+    return rc == 0 || cmd_http_fail(r, rc, &err);
 }
 
 bool cmd_ds_confirm(struct http_request *r) {

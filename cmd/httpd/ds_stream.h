@@ -39,7 +39,7 @@ struct ds_stream {
     char seq[DS_SEQ_ROOM];        /* the last Stream-Seq */
     struct ds_offset start, tail; /* `start` is after truncated events */
     uint64_t used_us;             /* the time of its newest event or record */
-    int64_t record, tombstone;    /* the versions of $ds:NAME and $meta:NAME; -1: none */
+    int64_t record;               /* the version of $ds:NAME; -1: none */
     uint64_t end_position;        /* all this is as of that end of the log */
 };
 
