@@ -22,257 +22,21 @@
 #include "libcore/base/pressure_level.h"
 #include "libcore/base/spans.h"
 #include "libcore/index/copy_source.h"
-#include "libcore/index/point_read.h"
 #include "libcore/index/sealed_index.h"
-#include "libcore/index/segment_view.h"
-#include "libcore/index/tombstones.h"
 #include "libcore/log/compress.h"
 #include "libcore/log/file_names.h"
 #include "libcore/log/live_handle.h"
 #include "libcore/log/lock.h"
 #include "libcore/log/quarantine.h"
-#include "libcore/retention/compact_frames.h"
-#include "libcore/retention/compact_segment.h"
-#include "libcore/retention/compact_system_streams.h"
-#include "libcore/stream/copies.h"
+#include "libcore/retention/compact_choice.h"
 #include "libcore/stream/subscription.h"
-
-#define ROLL_SIZE_MIN (64u << 10) /* close the active segment for truncated events only from this size on, */
-#define ROLL_SHARE 4u             /* and only if at least 1/ROLL_SHARE of its events can go */
-
-/* State of one compaction. */
-struct compaction {
-    esdb *db;
-    struct es_horizon visible;
-    struct es_view active;
-    struct es_tombstones *life; /* owned */
-    uint64_t rolled;            /* the segment that was closed for this compaction, so it must be rewritten; 0: none */
-    bool unrolled;              /* the disk was too full to close the active segment */
-    enum es_rewrite_form form;
-    const struct esdb_codec *codec; /* as in struct es_rewrite */
-    bool forgets;                   /* final pass: also remove the $meta: streams of permanently deleted streams */
-    struct es_superseded superseded;
-    struct es_copies copies;
-    struct es_window window;
-    struct esdb_compaction *out;
-    struct esdb_error problem; /* first error that left a segment unchanged */
-};
-
-/* ---- what to remove ---- */
-
-/* Sets *out if the stream has no later event. */
-static int is_newest(struct compaction *c, struct esdb_text stream, uint64_t version, bool *out,
-                     struct esdb_error *err) {
-    uint64_t last = 0;
-    int rc = es_stream_version(&c->active, stream, &last, NULL, err);
-    *out = rc == ESDB_ENOTFOUND || last <= version;
-    return rc == ESDB_ENOTFOUND ? 0 : rc;
-}
-
-/* Sets *out if newer events of the same system stream make this one obsolete. */
-static int is_superseded(struct compaction *c, struct esdb_text stream, uint64_t version, bool *out,
-                         struct esdb_error *err) {
-    uint64_t before = 0;
-    int rc = 0;
-    if (stream.len > 0 && stream.at[0] == '$')
-        rc = es_superseded_before(&c->superseded, c->db, stream, c->visible.end_position, &before, err);
-    *out = version < before;
-    return rc;
-}
-
-/* Implements es_frame_compactor.fate. Removes only what cannot become visible again: a deleted stream can be undeleted. */
-static int fate(void *context, const struct fmt_event *e) {
-    struct compaction *c = context;
-    struct es_stream_tombstones life;
-    bool newest = false;
-    es_tombstones_find(c->life, e->stream_id, &life);
-    if (life.closed || es_is_about_closed(c->life, c->forgets, e->stream_id))
-        return ES_REMOVE;
-    if (e->stream_id.at[0] == '$' && e->version >= life.truncated_before) {
-        bool stale = false;
-        int failed = is_superseded(c, e->stream_id, e->version, &newest, &c->problem);
-        if (failed == 0 && !newest)
-            failed = es_copy_is_stale(&c->copies, e, &stale, &c->problem);
-        return failed < 0 ? failed : newest ? ES_REMOVE : stale ? ES_BLANK : ES_KEEP;
-    }
-    if (e->version >= life.truncated_before)
-        return es_tombstones_erased(c->life, e->stream_id, e->version) ? ES_BLANK : ES_KEEP;
-    int rc = e->version + 1 < life.truncated_before ? 0 : is_newest(c, e->stream_id, e->version, &newest, &c->problem);
-    return rc < 0 ? rc : newest ? ES_BLANK : ES_REMOVE;
-}
-
-static int is_blank(struct compaction *c, struct es_view *v, const struct es_stream_slot *s, uint64_t version,
-                    bool *out, struct esdb_error *err) {
-    struct fmt_event e;
-    struct es_event_place place;
-    uint32_t nth = (uint32_t)(version - s->first_version);
-    *out = false;
-    if (es_index_posting(&v->seg->index.table, s->first_posting + nth, &place) != 0)
-        return 0;
-    int rc = es_view_read_at(v, place, &c->window, &e, err);
-    *out = rc == 0 && e.flags & FMT_EVENT_ERASED;
-    return rc == ESDB_ECORRUPT ? 0 : rc; /* rewriting reports the damage */
-}
-
-/* Sets *out if the segment contains erased events that were not removed yet. */
-static int erased_change(struct compaction *c, struct es_view *v, struct esdb_text name, const struct es_stream_slot *s,
-                         bool *out, struct esdb_error *err) {
-    size_t count;
-    const struct es_version_range *r = es_tombstones_ranges(c->life, name, &count);
-    int rc = 0;
-    for (size_t i = 0; rc == 0 && !*out && i < count; i++) {
-        uint64_t from = r[i].from > s->first_version ? r[i].from : s->first_version;
-        for (; rc == 0 && !*out && from <= r[i].to && from - s->first_version < s->count; from++) {
-            bool blank;
-            rc = is_blank(c, v, s, from, &blank, err);
-            *out = !blank;
-        }
-    }
-    return rc;
-}
-
-/* Sets *out if the segment contains copies of erased events. */
-static int copies_change(struct compaction *c, struct es_view *v, struct esdb_text name, const struct es_stream_slot *s,
-                         bool *out, struct esdb_error *err) {
-    int rc = 0;
-    if (c->life->count == 0 || !es_copies_are_in(name))
-        return 0;
-    for (uint32_t nth = 0; rc == 0 && !*out && nth < s->count; nth++) {
-        struct fmt_event e;
-        struct es_event_place place;
-        if (es_index_posting(&v->seg->index.table, s->first_posting + nth, &place) != 0)
-            return 0;
-        rc = es_view_read_at(v, place, &c->window, &e, err);
-        if (rc == 0)
-            rc = es_copy_is_stale(&c->copies, &e, out, err);
-    }
-    return rc == ESDB_ECORRUPT ? 0 : rc; /* rewriting reports the damage */
-}
-
-/* Sets *out if compaction would change a segment's events of one stream. */
-static int stream_changes(struct compaction *c, struct es_view *v, struct esdb_text name,
-                          const struct es_stream_slot *s, bool *out, struct esdb_error *err) {
-    struct es_stream_tombstones life;
-    bool newest = true, blank;
-    es_tombstones_find(c->life, name, &life);
-    *out = life.closed || es_is_about_closed(c->life, c->forgets, name);
-    int rc = *out ? 0 : is_superseded(c, name, s->first_version, out, err);
-    if (rc == 0 && !*out)
-        rc = copies_change(c, v, name, s, out, err);
-    if (rc < 0 || *out)
-        return rc;
-    if (s->first_version >= life.truncated_before)
-        return erased_change(c, v, name, s, out, err);
-    *out = s->count > 1;
-    if (*out)
-        return 0;
-    rc = is_blank(c, v, s, s->first_version, &blank, err);
-    if (rc == 0 && blank)
-        rc = is_newest(c, name, s->first_version, &newest, err);
-    *out = !blank || !newest;
-    return rc;
-}
-
-/* Sets *out if compaction would change a sealed segment. */
-static int segment_changes(struct compaction *c, uint64_t name, bool *out, struct esdb_error *err) {
-    struct es_view v;
-    struct fmt_table_cursor at;
-    int rc = es_view_open(c->db, name, UINT64_MAX, &v, err);
-    *out = false;
-    if (rc < 0)
-        return rc;
-    const struct fmt_table *t = &v.seg->index.table;
-    const struct fmt_section *s = fmt_table_find(t, FMT_SECTION_STREAMS);
-    int step = s && fmt_table_hold(t) == 0 ? fmt_table_seek(&at, t, s, (struct esdb_text){"", 0}) : -1;
-    for (; rc == 0 && step == 0 && !*out; step = fmt_table_next(&at)) {
-        struct es_stream_slot slot;
-        if (es_stream_slot_decode(at.value, &slot) < 0)
-            step = -1;
-        else
-            rc = stream_changes(c, &v, at.key, &slot, out, err);
-        if (step < 0)
-            break;
-    }
-    *out |= step < 0; /* damaged index: rewriting reads the segment itself */
-    return rc;
-}
-
-/* Checks one stream in the active segment: sets *must if an event was erased, adds the truncated ones to *hidden. */
-static int active_stream(struct compaction *c, const struct es_tombstones_entry *e, bool *must, uint64_t *hidden,
-                         struct esdb_error *err) {
-    struct esdb_text name = {(const char *)c->life->names.at + e->name_at, e->name_len};
-    struct es_view_stream s;
-    struct fmt_event first = {0};
-    uint32_t ordinal;
-    size_t ranges;
-    int rc = es_view_stream(&c->active, name, &s, err);
-    if (rc == 0)
-        rc = es_view_ordinal(&c->active, &s, 0, &ordinal, err);
-    if (rc == 0)
-        rc = es_view_event(&c->active, ordinal, &first, err);
-    if (rc < 0)
-        return rc == ESDB_ENOTFOUND ? 0 : rc;
-    if (first.version < e->truncated_before)
-        *hidden += e->truncated_before - first.version < s.count ? e->truncated_before - first.version : s.count;
-    const struct es_version_range *r = es_tombstones_ranges(c->life, name, &ranges);
-    for (size_t k = 0; k < ranges; k++)
-        *must |= r[k].to >= first.version; /* the segment has all events of the stream from `first` on */
-    return 0;
-}
-
-/* Sets *must if the active segment contains copies of erased events. */
-static int active_copies(struct compaction *c, bool *must, struct esdb_error *err) {
-    static const struct esdb_text all = {"$", 1};
-    struct es_buffer names = {0};
-    int rc = c->life->count > 0 ? es_view_names(&c->active, all, &names, err) : 0;
-    for (size_t at = 0; rc == 0 && !*must && at < names.len; at += 1u + names.at[at]) {
-        struct esdb_text name = {(const char *)names.at + at + 1, names.at[at]};
-        struct es_view_stream s = {0};
-        if (es_copies_are_in(name))
-            rc = es_view_stream(&c->active, name, &s, err);
-        for (uint64_t nth = 0; rc == 0 && !*must && nth < s.count; nth++) {
-            struct fmt_event e;
-            uint32_t ordinal;
-            rc = es_view_ordinal(&c->active, &s, nth, &ordinal, err);
-            if (rc == 0)
-                rc = es_view_event(&c->active, ordinal, &e, err);
-            if (rc == 0)
-                rc = es_copy_is_stale(&c->copies, &e, must, err);
-        }
-        rc = rc == ESDB_ENOTFOUND ? 0 : rc;
-    }
-    es_buffer_release(&names);
-    return rc;
-}
-
-/* Sets *out if the active segment must be closed: always for erased events and permanently deleted streams, but for
- * truncated events only if there are enough of them, because each segment has a cost. */
-static int active_changes(struct compaction *c, bool *out, struct esdb_error *err) {
-    uint64_t hidden = 0;
-    int rc = 0;
-    *out = false;
-    for (size_t i = 0; rc == 0 && !*out && i < c->life->slots; i++) {
-        const struct es_tombstones_entry *e = &c->life->slot[i];
-        const char *name = (const char *)c->life->names.at + e->name_at;
-        if (e->name_len && e->first_version == UINT64_MAX && *name != '$')
-            *out = true; /* at least its $meta: stream exists, which contains its name */
-        else if (e->name_len && (e->truncated_before > 0 || e->erased > 0))
-            rc = active_stream(c, e, out, &hidden, err);
-    }
-    if (rc == 0 && !*out)
-        rc = active_copies(c, out, err);
-    if (rc == 0 && !*out && c->visible.end_offset >= ROLL_SIZE_MIN)
-        rc = es_superseded_count(&c->superseded, &c->active, c->visible.end_position, &hidden, err);
-    *out |= c->visible.end_offset >= ROLL_SIZE_MIN && hidden > 0 && hidden >= c->active.events / ROLL_SHARE;
-    return rc;
-}
 
 /* ---- one segment ---- */
 
-static int rewrite(struct compaction *c, uint64_t name, bool nothing_new, struct esdb_error *err) {
+static int rewrite(struct es_compaction *c, uint64_t name, bool nothing_new, struct esdb_error *err) {
     struct es_rewrite r = {.db = c->db,
                            .name = name,
-                           .fate = fate,
+                           .fate = es_compaction_fate,
                            .context = c,
                            .decision_index = c->visible.index,
                            .form = c->form,
@@ -292,7 +56,7 @@ static int rewrite(struct compaction *c, uint64_t name, bool nothing_new, struct
 }
 
 /* Sets *out if a segment that keeps all its events must be compressed or decompressed. */
-static int form_changes(struct compaction *c, uint64_t name, bool *out, struct esdb_error *err) {
+static int form_changes(struct es_compaction *c, uint64_t name, bool *out, struct esdb_error *err) {
     struct es_segment *seg;
     *out = false;
     if (c->form == ES_AS_IT_WAS || c->forgets)
@@ -304,7 +68,7 @@ static int form_changes(struct compaction *c, uint64_t name, bool *out, struct e
 }
 
 /* Rewrites a segment. If the disk is full, deletes its old index, which becomes useless anyway, and tries again. */
-static int rewrite_somehow(struct compaction *c, uint64_t name, bool nothing_new, struct esdb_error *err) {
+static int rewrite_somehow(struct es_compaction *c, uint64_t name, bool nothing_new, struct esdb_error *err) {
     struct esdb_error why = {0};
     char index[ES_NAME_SIZE];
     int rc = rewrite(c, name, nothing_new, &why);
@@ -324,7 +88,7 @@ static int rewrite_somehow(struct compaction *c, uint64_t name, bool nothing_new
 /* ---- indexes and tables ---- */
 
 /* Rebuilds the index of a segment if it is missing or was built before the segment was rewritten. */
-static int renew_index(struct compaction *c, uint64_t name, uint64_t *rewritten_us, struct esdb_error *err) {
+static int renew_index(struct es_compaction *c, uint64_t name, uint64_t *rewritten_us, struct esdb_error *err) {
     struct es_segment *seg;
     struct es_table t = {0};
     char file[ES_NAME_SIZE];
@@ -345,7 +109,7 @@ static int renew_index(struct compaction *c, uint64_t name, uint64_t *rewritten_
 }
 
 struct tables {
-    struct compaction *c;
+    struct es_compaction *c;
     const uint64_t *names, *rewritten; /* of the sealed segments */
     size_t count;
     struct es_buffer stale; /* names, ES_TABLE_NAME_MAX bytes each */
@@ -368,7 +132,7 @@ static int note_stale(void *context, const char *name) {
     return good ? 0 : es_buffer_add(&ts->stale, copy, sizeof copy);
 }
 
-static int renew_derived(struct compaction *c, const uint64_t *names, size_t count, struct esdb_error *err) {
+static int renew_derived(struct es_compaction *c, const uint64_t *names, size_t count, struct esdb_error *err) {
     uint64_t *rewritten = calloc(count + 1, sizeof *rewritten);
     struct tables ts = {.c = c, .names = names, .rewritten = rewritten, .count = count};
     int rc = rewritten ? 0 : es_fail(err, -ENOMEM, "%s", c->db->path);
@@ -392,7 +156,7 @@ static int renew_derived(struct compaction *c, const uint64_t *names, size_t cou
 
 /* Removes the temporary files of an interrupted compaction, because they may contain what must disappear. */
 static int remove_left_over(void *context, const char *name) {
-    const struct compaction *c = context;
+    const struct es_compaction *c = context;
     uint64_t segment;
     if (strlen(name) == 25 && name[0] == '.' && strcmp(name + 17, ".log.tmp") == 0 &&
         es_index_parse(name + 1, &segment) && segment < c->visible.segment)
@@ -403,7 +167,7 @@ static int remove_left_over(void *context, const char *name) {
 }
 
 /* Reads the current state. Closes the active segment if some of its events must be removed. */
-static int look(struct compaction *c, bool may_roll, struct esdb_error *err) {
+static int look(struct es_compaction *c, bool may_roll, struct esdb_error *err) {
     bool roll = false;
     int rc = es_horizon(c->db, &c->visible, err);
     if (rc == 0)
@@ -417,7 +181,7 @@ static int look(struct compaction *c, bool may_roll, struct esdb_error *err) {
     if (rc == 0 && c->life->damage.code != 0) /* it is uncertain which events are hidden */
         rc = es_fail(err, c->life->damage.code, "%s", c->life->damage.text);
     if (rc == 0 && may_roll)
-        rc = active_changes(c, &roll, err);
+        rc = es_compaction_must_roll(c, &roll, err);
     if (rc < 0 || !roll)
         return rc;
     struct esdb_error why = {0};
@@ -438,7 +202,7 @@ static int look(struct compaction *c, bool may_roll, struct esdb_error *err) {
 }
 
 /* Lack of space and damage leave one segment unchanged; compaction continues with the others, which may free space. */
-static int note_problem(struct compaction *c, int rc, const struct esdb_error *why) {
+static int note_problem(struct es_compaction *c, int rc, const struct esdb_error *why) {
     if (rc != -ENOSPC && rc != -EDQUOT && rc != ESDB_ECORRUPT)
         return rc;
     if (c->problem.code == 0)
@@ -446,7 +210,7 @@ static int note_problem(struct compaction *c, int rc, const struct esdb_error *w
     return 0;
 }
 
-static int each(struct compaction *c, const uint64_t *names, size_t count, struct esdb_error *err) {
+static int each(struct es_compaction *c, const uint64_t *names, size_t count, struct esdb_error *err) {
     bool *done = calloc(count + 1, sizeof *done), progress = true;
     uint64_t damaged = 0, no_space;
     int rc = done ? 0 : es_fail(err, -ENOMEM, "%s", c->db->path);
@@ -461,7 +225,7 @@ static int each(struct compaction *c, const uint64_t *names, size_t count, struc
             es_pressure_wait();
             changes = names[i] == c->rolled && !c->forgets;
             if (!changes)
-                rc = segment_changes(c, names[i], &changes, &why);
+                rc = es_compaction_changes(c, names[i], &changes, &why);
             if (rc == 0 && !changes)
                 rc = form_changes(c, names[i], &other_form, &why);
             if (rc == 0 && (changes || other_form))
@@ -484,7 +248,7 @@ static int each(struct compaction *c, const uint64_t *names, size_t count, struc
 }
 
 /* Collects the names of permanently deleted streams that were not forgotten yet; they point into life->names. */
-static int closed_names(const struct compaction *c, struct es_buffer *out) {
+static int closed_names(const struct es_compaction *c, struct es_buffer *out) {
     int rc = 0;
     for (size_t i = 0; rc == 0 && i < c->life->slots; i++) {
         const struct es_tombstones_entry *e = &c->life->slot[i];
@@ -498,7 +262,7 @@ static int closed_names(const struct compaction *c, struct es_buffer *out) {
 /* Once no events of permanently deleted streams are left, removes their names too. The oldest segments come first, so
  * that the event that deleted a stream is removed last. A hash of each name is recorded before, so that it cannot be
  * reused. */
-static int forget_closed(struct compaction *c, const uint64_t *names, size_t count, struct esdb_error *err) {
+static int forget_closed(struct es_compaction *c, const uint64_t *names, size_t count, struct esdb_error *err) {
     struct es_buffer closed = {0};
     int rc = c->out->left == 0 ? closed_names(c, &closed) : 0;
     if (rc == 0 && closed.len > 0) {
@@ -521,7 +285,7 @@ static bool is_gone(void *context, const struct fmt_event *e) {
            es_tombstones_hides_copy(life, e);
 }
 
-static int compact(struct compaction *c, struct esdb_error *err) {
+static int compact(struct es_compaction *c, struct esdb_error *err) {
     uint64_t *names = NULL, quarantined = 0;
     size_t count = 0;
     int rc = look(c, true, err);
@@ -551,7 +315,7 @@ static int compact(struct compaction *c, struct esdb_error *err) {
 }
 
 /* Compacts a second time if the active segment could not be closed at first. */
-static int compact_twice(struct compaction *c, struct esdb_error *err) {
+static int compact_twice(struct es_compaction *c, struct esdb_error *err) {
     int rc = compact(c, err);
     if (rc == 0 && c->unrolled) {
         c->unrolled = false;
@@ -564,7 +328,7 @@ static int compact_twice(struct compaction *c, struct esdb_error *err) {
 
 static int compact_store(esdb *db, enum es_rewrite_form form, const struct esdb_codec *codec,
                          struct esdb_compaction *out, struct esdb_error *err) {
-    struct compaction c = {.db = db, .form = form, .codec = codec, .out = out};
+    struct es_compaction c = {.db = db, .form = form, .codec = codec, .out = out};
     *out = (struct esdb_compaction){0};
     if (!(db->flags & ESDB_APPEND))
         return es_fail(err, ESDB_EUSAGE, "%s: was not opened for appending", db->path);

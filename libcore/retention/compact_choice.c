@@ -1,0 +1,210 @@
+#include "libcore/retention/compact_choice.h"
+
+#include "libcore/retention/compact_frames.h"
+
+#define ROLL_SIZE_MIN (64u << 10) /* close the active segment for truncated events only from this size on, */
+#define ROLL_SHARE 4u             /* and only if at least 1/ROLL_SHARE of its events can go */
+
+/* Sets *out if the stream has no later event. */
+static int is_newest(struct es_compaction *c, struct esdb_text stream, uint64_t version, bool *out,
+                     struct esdb_error *err) {
+    uint64_t last = 0;
+    int rc = es_stream_version(&c->active, stream, &last, NULL, err);
+    *out = rc == ESDB_ENOTFOUND || last <= version;
+    return rc == ESDB_ENOTFOUND ? 0 : rc;
+}
+
+/* Sets *out if newer events of the same system stream make this one obsolete. */
+static int is_superseded(struct es_compaction *c, struct esdb_text stream, uint64_t version, bool *out,
+                         struct esdb_error *err) {
+    uint64_t before = 0;
+    int rc = 0;
+    if (stream.len > 0 && stream.at[0] == '$')
+        rc = es_superseded_before(&c->superseded, c->db, stream, c->visible.end_position, &before, err);
+    *out = version < before;
+    return rc;
+}
+
+/* Removes only what cannot become visible again: a deleted stream can be undeleted. */
+int es_compaction_fate(void *context, const struct fmt_event *e) {
+    struct es_compaction *c = context;
+    struct es_stream_tombstones life;
+    bool newest = false;
+    es_tombstones_find(c->life, e->stream_id, &life);
+    if (life.closed || es_is_about_closed(c->life, c->forgets, e->stream_id))
+        return ES_REMOVE;
+    if (e->stream_id.at[0] == '$' && e->version >= life.truncated_before) {
+        bool stale = false;
+        int failed = is_superseded(c, e->stream_id, e->version, &newest, &c->problem);
+        if (failed == 0 && !newest)
+            failed = es_copy_is_stale(&c->copies, e, &stale, &c->problem);
+        return failed < 0 ? failed : newest ? ES_REMOVE : stale ? ES_BLANK : ES_KEEP;
+    }
+    if (e->version >= life.truncated_before)
+        return es_tombstones_erased(c->life, e->stream_id, e->version) ? ES_BLANK : ES_KEEP;
+    int rc = e->version + 1 < life.truncated_before ? 0 : is_newest(c, e->stream_id, e->version, &newest, &c->problem);
+    return rc < 0 ? rc : newest ? ES_BLANK : ES_REMOVE;
+}
+
+static int is_blank(struct es_compaction *c, struct es_view *v, const struct es_stream_slot *s, uint64_t version,
+                    bool *out, struct esdb_error *err) {
+    struct fmt_event e;
+    struct es_event_place place;
+    uint32_t nth = (uint32_t)(version - s->first_version);
+    *out = false;
+    if (es_index_posting(&v->seg->index.table, s->first_posting + nth, &place) != 0)
+        return 0;
+    int rc = es_view_read_at(v, place, &c->window, &e, err);
+    *out = rc == 0 && e.flags & FMT_EVENT_ERASED;
+    return rc == ESDB_ECORRUPT ? 0 : rc; /* rewriting reports the damage */
+}
+
+/* Sets *out if the segment contains erased events that were not removed yet. */
+static int erased_change(struct es_compaction *c, struct es_view *v, struct esdb_text name,
+                         const struct es_stream_slot *s, bool *out, struct esdb_error *err) {
+    size_t count;
+    const struct es_version_range *r = es_tombstones_ranges(c->life, name, &count);
+    int rc = 0;
+    for (size_t i = 0; rc == 0 && !*out && i < count; i++) {
+        uint64_t from = r[i].from > s->first_version ? r[i].from : s->first_version;
+        for (; rc == 0 && !*out && from <= r[i].to && from - s->first_version < s->count; from++) {
+            bool blank;
+            rc = is_blank(c, v, s, from, &blank, err);
+            *out = !blank;
+        }
+    }
+    return rc;
+}
+
+/* Sets *out if the segment contains copies of erased events. */
+static int copies_change(struct es_compaction *c, struct es_view *v, struct esdb_text name,
+                         const struct es_stream_slot *s, bool *out, struct esdb_error *err) {
+    int rc = 0;
+    if (c->life->count == 0 || !es_copies_are_in(name))
+        return 0;
+    for (uint32_t nth = 0; rc == 0 && !*out && nth < s->count; nth++) {
+        struct fmt_event e;
+        struct es_event_place place;
+        if (es_index_posting(&v->seg->index.table, s->first_posting + nth, &place) != 0)
+            return 0;
+        rc = es_view_read_at(v, place, &c->window, &e, err);
+        if (rc == 0)
+            rc = es_copy_is_stale(&c->copies, &e, out, err);
+    }
+    return rc == ESDB_ECORRUPT ? 0 : rc; /* rewriting reports the damage */
+}
+
+/* Sets *out if compaction would change a segment's events of one stream. */
+static int stream_changes(struct es_compaction *c, struct es_view *v, struct esdb_text name,
+                          const struct es_stream_slot *s, bool *out, struct esdb_error *err) {
+    struct es_stream_tombstones life;
+    bool newest = true, blank;
+    es_tombstones_find(c->life, name, &life);
+    *out = life.closed || es_is_about_closed(c->life, c->forgets, name);
+    int rc = *out ? 0 : is_superseded(c, name, s->first_version, out, err);
+    if (rc == 0 && !*out)
+        rc = copies_change(c, v, name, s, out, err);
+    if (rc < 0 || *out)
+        return rc;
+    if (s->first_version >= life.truncated_before)
+        return erased_change(c, v, name, s, out, err);
+    *out = s->count > 1;
+    if (*out)
+        return 0;
+    rc = is_blank(c, v, s, s->first_version, &blank, err);
+    if (rc == 0 && blank)
+        rc = is_newest(c, name, s->first_version, &newest, err);
+    *out = !blank || !newest;
+    return rc;
+}
+
+int es_compaction_changes(struct es_compaction *c, uint64_t name, bool *out, struct esdb_error *err) {
+    struct es_view v;
+    struct fmt_table_cursor at;
+    int rc = es_view_open(c->db, name, UINT64_MAX, &v, err);
+    *out = false;
+    if (rc < 0)
+        return rc;
+    const struct fmt_table *t = &v.seg->index.table;
+    const struct fmt_section *s = fmt_table_find(t, FMT_SECTION_STREAMS);
+    int step = s && fmt_table_hold(t) == 0 ? fmt_table_seek(&at, t, s, (struct esdb_text){"", 0}) : -1;
+    for (; rc == 0 && step == 0 && !*out; step = fmt_table_next(&at)) {
+        struct es_stream_slot slot;
+        if (es_stream_slot_decode(at.value, &slot) < 0)
+            step = -1;
+        else
+            rc = stream_changes(c, &v, at.key, &slot, out, err);
+        if (step < 0)
+            break;
+    }
+    *out |= step < 0; /* damaged index: rewriting reads the segment itself */
+    return rc;
+}
+
+/* Checks one stream in the active segment: sets *must if an event was erased, adds the truncated ones to *hidden. */
+static int active_stream(struct es_compaction *c, const struct es_tombstones_entry *e, bool *must, uint64_t *hidden,
+                         struct esdb_error *err) {
+    struct esdb_text name = {(const char *)c->life->names.at + e->name_at, e->name_len};
+    struct es_view_stream s;
+    struct fmt_event first = {0};
+    uint32_t ordinal;
+    size_t ranges;
+    int rc = es_view_stream(&c->active, name, &s, err);
+    if (rc == 0)
+        rc = es_view_ordinal(&c->active, &s, 0, &ordinal, err);
+    if (rc == 0)
+        rc = es_view_event(&c->active, ordinal, &first, err);
+    if (rc < 0)
+        return rc == ESDB_ENOTFOUND ? 0 : rc;
+    if (first.version < e->truncated_before)
+        *hidden += e->truncated_before - first.version < s.count ? e->truncated_before - first.version : s.count;
+    const struct es_version_range *r = es_tombstones_ranges(c->life, name, &ranges);
+    for (size_t k = 0; k < ranges; k++)
+        *must |= r[k].to >= first.version; /* the segment has all events of the stream from `first` on */
+    return 0;
+}
+
+/* Sets *must if the active segment contains copies of erased events. */
+static int active_copies(struct es_compaction *c, bool *must, struct esdb_error *err) {
+    static const struct esdb_text all = {"$", 1};
+    struct es_buffer names = {0};
+    int rc = c->life->count > 0 ? es_view_names(&c->active, all, &names, err) : 0;
+    for (size_t at = 0; rc == 0 && !*must && at < names.len; at += 1u + names.at[at]) {
+        struct esdb_text name = {(const char *)names.at + at + 1, names.at[at]};
+        struct es_view_stream s = {0};
+        if (es_copies_are_in(name))
+            rc = es_view_stream(&c->active, name, &s, err);
+        for (uint64_t nth = 0; rc == 0 && !*must && nth < s.count; nth++) {
+            struct fmt_event e;
+            uint32_t ordinal;
+            rc = es_view_ordinal(&c->active, &s, nth, &ordinal, err);
+            if (rc == 0)
+                rc = es_view_event(&c->active, ordinal, &e, err);
+            if (rc == 0)
+                rc = es_copy_is_stale(&c->copies, &e, must, err);
+        }
+        rc = rc == ESDB_ENOTFOUND ? 0 : rc;
+    }
+    es_buffer_release(&names);
+    return rc;
+}
+
+int es_compaction_must_roll(struct es_compaction *c, bool *out, struct esdb_error *err) {
+    uint64_t hidden = 0;
+    int rc = 0;
+    *out = false;
+    for (size_t i = 0; rc == 0 && !*out && i < c->life->slots; i++) {
+        const struct es_tombstones_entry *e = &c->life->slot[i];
+        const char *name = (const char *)c->life->names.at + e->name_at;
+        if (e->name_len && e->first_version == UINT64_MAX && *name != '$')
+            *out = true; /* at least its $meta: stream exists, which contains its name */
+        else if (e->name_len && (e->truncated_before > 0 || e->erased > 0))
+            rc = active_stream(c, e, out, &hidden, err);
+    }
+    if (rc == 0 && !*out)
+        rc = active_copies(c, out, err);
+    if (rc == 0 && !*out && c->visible.end_offset >= ROLL_SIZE_MIN)
+        rc = es_superseded_count(&c->superseded, &c->active, c->visible.end_position, &hidden, err);
+    *out |= c->visible.end_offset >= ROLL_SIZE_MIN && hidden > 0 && hidden >= c->active.events / ROLL_SHARE;
+    return rc;
+}

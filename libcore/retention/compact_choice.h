@@ -1,0 +1,40 @@
+/* compact_choice.h: decides which events and segments a compaction changes. */
+#ifndef ES_COMPACT_CHOICE_H
+#define ES_COMPACT_CHOICE_H
+
+#include "libcore/index/point_read.h"
+#include "libcore/index/segment_view.h"
+#include "libcore/index/tombstones.h"
+#include "libcore/retention/compact_segment.h"
+#include "libcore/retention/compact_system_streams.h"
+#include "libcore/stream/copies.h"
+
+/* State of one compaction. */
+struct es_compaction {
+    esdb *db;
+    struct es_horizon visible;
+    struct es_view active;
+    struct es_tombstones *life; /* owned */
+    uint64_t rolled;            /* the segment that was closed for this compaction, so it must be rewritten; 0: none */
+    bool unrolled;              /* the disk was too full to close the active segment */
+    enum es_rewrite_form form;
+    const struct esdb_codec *codec; /* as in struct es_rewrite */
+    bool forgets;                   /* final pass: also remove the $meta: streams of permanently deleted streams */
+    struct es_superseded superseded;
+    struct es_copies copies;
+    struct es_window window;
+    struct esdb_compaction *out;
+    struct esdb_error problem; /* first error that left a segment unchanged */
+};
+
+/* Implements es_frame_compactor.fate; the context is the compaction. */
+int es_compaction_fate(void *context, const struct fmt_event *e);
+
+/* Sets *out if compaction would change a sealed segment. */
+int es_compaction_changes(struct es_compaction *c, uint64_t name, bool *out, struct esdb_error *err);
+
+/* Sets *out if the active segment must be closed: always for erased events and permanently deleted streams, but for
+ * truncated events only if there are enough of them, because each segment has a cost. */
+int es_compaction_must_roll(struct es_compaction *c, bool *out, struct esdb_error *err);
+
+#endif
