@@ -52,8 +52,8 @@ void es_memory_explain(char *out, size_t room) {
         snprintf(out, room, "needs at least %llu MiB of memory, but the control group allows %llu MiB",
                  (unsigned long long)((budget.needed + MIB - 1) / MIB), (unsigned long long)(budget.limit / MIB));
     else if (getrlimit(RLIMIT_AS, &space) == 0 && space.rlim_cur != RLIM_INFINITY)
-        snprintf(out, room, "%s (ulimit -v allows %llu MiB of address space; see \"Memory\" in esdb(7))",
-                 strerror(ENOMEM), (unsigned long long)(space.rlim_cur / MIB));
+        snprintf(out, room, "%s (ulimit -v allows %llu MiB of address space)", strerror(ENOMEM),
+                 (unsigned long long)(space.rlim_cur / MIB));
     else
         snprintf(out, room, "%s", strerror(ENOMEM));
 }

@@ -33,9 +33,10 @@
 
 /* ---- one segment ---- */
 
-static int rewrite(struct es_compaction *c, uint64_t name, bool nothing_new, struct esdb_error *err) {
+static int rewrite(struct es_compaction *c, uint64_t name, uint64_t next, bool nothing_new, struct esdb_error *err) {
     struct es_rewrite r = {.db = c->db,
                            .name = name,
+                           .next = next,
                            .fate = es_compaction_fate,
                            .context = c,
                            .decision_index = c->visible.index,
@@ -68,16 +69,17 @@ static int form_changes(struct es_compaction *c, uint64_t name, bool *out, struc
 }
 
 /* Rewrites a segment. If the disk is full, deletes its old index, which becomes useless anyway, and tries again. */
-static int rewrite_somehow(struct es_compaction *c, uint64_t name, bool nothing_new, struct esdb_error *err) {
+static int rewrite_somehow(struct es_compaction *c, uint64_t name, uint64_t next, bool nothing_new,
+                           struct esdb_error *err) {
     struct esdb_error why = {0};
     char index[ES_NAME_SIZE];
-    int rc = rewrite(c, name, nothing_new, &why);
+    int rc = rewrite(c, name, next, nothing_new, &why);
     if (rc == -ENOSPC) {
         es_segment_name(name, ES_NAME_INDEX, index);
         es_segment_drop(c->db, name);
         if (es_unlinkat(c->db->log, index) == 0) {
             why = (struct esdb_error){0};
-            rc = rewrite(c, name, nothing_new, &why);
+            rc = rewrite(c, name, next, nothing_new, &why);
         }
     }
     if (rc < 0)
@@ -197,7 +199,8 @@ static int look(struct es_compaction *c, bool may_roll, struct esdb_error *err) 
         return rc;
     c->rolled = c->visible.segment;
     es_live_close(c->db);
-    es_segment_drop(c->db, c->rolled); /* also unmaps it, since many of its pages were touched */
+    (void)es_seal(c->db, c->rolled, NULL); /* or else its index is built in memory */
+    es_segment_drop(c->db, c->rolled);     /* also unmaps it, since many of its pages were touched */
     return look(c, false, err);
 }
 
@@ -229,7 +232,7 @@ static int each(struct es_compaction *c, const uint64_t *names, size_t count, st
             if (rc == 0 && !changes)
                 rc = form_changes(c, names[i], &other_form, &why);
             if (rc == 0 && (changes || other_form))
-                rc = rewrite_somehow(c, names[i], !changes, &why);
+                rc = rewrite_somehow(c, names[i], i + 1 < count ? names[i + 1] : c->visible.segment, !changes, &why);
             if (rc == 0 && (changes || other_form))
                 es_segment_drop(c->db, names[i]);
             no_space += rc == -ENOSPC || rc == -EDQUOT;

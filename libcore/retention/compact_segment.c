@@ -123,25 +123,9 @@ static int open_old(struct rewriting *x, const char *file) {
     return wrong ? es_fail(x->err, ESDB_ECORRUPT, "offset 0: %s", wrong) : rc;
 }
 
-/* Finds the name of the next segment, which is the index of its first frame. */
-static int find_next(const struct es_rewrite *r, uint64_t *out) {
-    uint64_t *names;
-    size_t count;
-    int rc = es_segment_list(r->db, &names, &count, NULL);
-    if (rc < 0)
-        return rc;
-    while (count > 0 && names[count - 1] > r->name)
-        *out = names[--count];
-    free(names);
-    return 0;
-}
-
 static int run(struct rewriting *x, const char *file) {
     struct es_rewrite *r = x->r;
-    uint64_t next = 0;
-    int rc = find_next(r, &next);
-    if (rc == 0)
-        rc = open_old(x, file);
+    int rc = open_old(x, file);
     if (rc < 0)
         return rc;
     bool was_packed = x->old.memory != NULL;
@@ -159,7 +143,7 @@ static int run(struct rewriting *x, const char *file) {
                                              .need = was_packed ? es_decompressed_need : NULL,
                                              .need_context = &x->old.unpacked,
                                              .decision_index = r->decision_index,
-                                             .next_index = next,
+                                             .next_index = r->next,
                                              .rewritten_us = now > before ? now : before + 1};
     rc = es_create_durably(r->db, r->db->log, file, fill, x);
     r->events = x->thinner.events;

@@ -11,7 +11,7 @@ enum es_rewrite_form { ES_AS_IT_WAS, ES_COMPRESSED, ES_PLAIN };
 
 struct es_rewrite {
     esdb *db;
-    uint64_t name;
+    uint64_t name, next;                                   /* of the segment, and of the one after it */
     int (*fate)(void *context, const struct fmt_event *e); /* as in es_frame_compactor */
     void *context;
     uint64_t decision_index;
