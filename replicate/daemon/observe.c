@@ -37,9 +37,13 @@ static void observe_health(const struct rd_daemon *d) {
                                              ES_WORD("reason", healthy ? "" : why.text)));
 }
 
+static bool is_idle(const struct rd_daemon *d) {
+    return rep_committed(d->driver) + 1 == rep_next_index(d->driver);
+}
+
 void rd_observe_tick(struct rd_daemon *d, esdb *db) {
     uint64_t committed = rep_committed(d->driver);
-    if (committed != seen.committed || committed + 1 == rep_next_index(d->driver))
+    if (committed != seen.committed || is_idle(d))
         seen.progress_ms = rd_now(d);
     seen.committed = committed;
     if (esdb_telemetry_is_on())
@@ -48,6 +52,6 @@ void rd_observe_tick(struct rd_daemon *d, esdb *db) {
 }
 
 bool rd_others_must_wait(const struct rd_daemon *d) {
-    return d->leader != 0 && (d->cluster.formed || d->roster.finalized) && rd_now(d) - seen.progress_ms < STUCK_MS &&
-           esdb_memory_defers();
+    bool commits = d->leader != 0 && (is_idle(d) || rd_now(d) - seen.progress_ms < STUCK_MS);
+    return commits && (d->cluster.formed || d->roster.finalized) && esdb_memory_defers();
 }
