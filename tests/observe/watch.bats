@@ -38,7 +38,7 @@ teardown() {
 
 @test "--prometheus prints metrics that promtool accepts" {
     run -0 esdb-stat --prometheus
-    local store="store=\"$(pwd -P)/store\""
+    store="store=\"$(pwd -P)/store\""
     assert_line "esdb_end_position{$store} $(esdb-stat --json | jq .end_position)"
     assert_line "esdb_subscription_lag_events{$store,subscription=\"say \\\"hi\\\"\"} 3"
     assert_line "esdb_subscription_parked_events{$store,subscription=\"say \\\"hi\\\"\"} 1"

@@ -1,0 +1,153 @@
+#!/usr/bin/env bats
+# Memory pressure in the tools and daemons, with a directory that stands in for a control group.
+
+load ../lib/load
+load ../lib/observe
+load ../lib/cluster
+load ../lib/http
+
+setup() {
+    esdb_setup
+    new_store store --durability none --segment-size 64K
+}
+
+teardown() {
+    stop_background
+    cluster_stop
+    stop_server
+}
+
+is_critical() {
+    grep -qs 'memory pressure is critical' "$@"
+}
+
+# Gives work that wrongly goes on the time to show it.
+linger() {
+    sleep 0.5
+}
+
+@test "esdb-stat --memory: levels, versions of control groups, stalls and settings" {
+    level() { esdb-stat --memory=group --json | jq -r .level; }
+    fake_cgroup 69
+    assert_equal "$(level)" normal
+    use_memory 70
+    assert_equal "$(esdb-stat --memory --json | jq -c '[.level, .source, .used, .limit]')" '["elevated","cgroup2",73400320,104857600]'
+    assert_equal "$(ESDB_MEMORY_ELEVATED=80 level)" normal
+    assert_equal "$(ESDB_MEMORY_CRITICAL=70 level)" critical
+    use_memory 85
+    run esdb-stat --memory
+    assert_line 'pressure       critical'
+    assert_line 'used           85.0 MiB (89128960 bytes), 85.0%'
+    run esdb-stat --memory=group --prometheus
+    assert_line 'esdb_memory_pressure_level{cgroup="group"} 2'
+    run esdb-stat --memory --watch=100ms -n 2
+    assert_line --index 2 --regexp '^..:..:.. +85.0 +100.0 +85.0 +0.00 +0.00  critical$'
+    echo max >group/memory.max
+    assert_equal "$(level)" normal
+    printf 'some avg10=20.00 avg60=0.00 avg300=0.00 total=1\nfull avg10=19.99 avg60=0.00 avg300=0.00 total=1\n' >group/memory.pressure
+    assert_equal "$(level)" elevated
+    assert_equal "$(ESDB_MEMORY_STALL=0 level)" normal
+    ESDB_MEMORY_CGROUP='' esdb-stat --memory --json | jq -e '.limit > 0'
+}
+
+@test "invalid settings are usage errors that name the setting" {
+    fake_cgroup 10
+    run_split esdb-stat --memory=store
+    assert_message 2 'esdb-stat: store: not a control group with the memory controller'
+    ESDB_MEMORY_ELEVATED=90 run -2 esdb-tail --all --until-end
+    assert_output --partial 'elevated (90) <= critical (85)'
+    for setting in CRITICAL=101 HYSTERESIS=x WAIT=soon WATCH=maybe; do
+        run -2 env "ESDB_MEMORY_$setting" esdb-link run --once
+        assert_output --partial "ESDB_MEMORY_${setting%=*}"
+    done
+}
+
+@test "a change is reported, traced, counted and runs the command; a level holds until 5 points below" {
+    fake_cgroup 90
+    ESDB_MEMORY_COMMAND='echo $ESDB_MEMORY_PREVIOUS $ESDB_MEMORY_LEVEL $((ESDB_MEMORY_USED * 100 / ESDB_MEMORY_LIMIT)) >>changes' \
+        ESDB_TRACE=trace.jsonl background esdb-tail --all >out 2>err
+    wait_for 60 has_lines changes 1
+    use_memory 66
+    wait_for 60 has_lines changes 2
+    use_memory 64
+    wait_for 60 has_lines changes 3
+    assert_equal "$(cat changes)" $'normal critical 90\ncritical elevated 66\nelevated normal 64'
+    assert_equal "$(jq -r 'select(.op == "memory") | "\(.changes) \(.level)"' trace.jsonl | xargs)" '1 critical 2 elevated 3 normal'
+    assert_equal "$(cat err)" 'esdb-tail: memory pressure is critical: 90 of 100 MiB used, stalled 0% of the time
+esdb-tail: memory pressure is elevated: 66 of 100 MiB used, stalled 0% of the time'
+    assert_file_empty out
+}
+
+@test "critical: catching up and compaction wait, while appends and followers near the end go on" {
+    events 12000 old | esdb-append -q --batch 500
+    events 1000 gone | esdb-append -q --batch 500
+    esdb-link create copies old --jq '{data}' >/dev/null
+    fake_cgroup 90
+    background esdb-tail old --from start --until-end >plain.out 2>plain.err
+    background esdb-tail old --name printer --once >named.out 2>named.err
+    background esdb-tail old --name runner --once --batch 4000 --exec -- cat >exec.out 2>exec.err
+    background esdb-link run --once 2>link.err
+    ESDB_TRACE=scavenge.jsonl background esdb-scavenge gone --keep 1 --no-require-snapshot >/dev/null 2>scavenge.err
+    for name in plain named exec link scavenge; do wait_for 60 is_critical "$name.err"; done
+    esdb-append -q -t Fresh --no-data fresh
+    assert_equal "$(esdb-tail fresh --until-end --fields event_type 2>/dev/null)" '{"event_type":"Fresh"}'
+    linger
+    assert_equal "$(cat ./*.out | wc -c)" 0
+    assert_equal "$(esdb-read --all --system -t Even -t Odd --count)" 12001
+    run ! traced scavenge.jsonl '.op == "compact" and .event == "end"'
+
+    use_memory 75 # the rest runs with shrinking caches
+    for pid in "${started[@]}"; do wait "$pid"; done
+    esdb-read old >expected
+    for name in plain named exec; do cmp expected "$name.out"; done
+    assert_equal "$(esdb-read --all --system -t Even -t Odd --count)" 24001
+    traced scavenge.jsonl '.op == "compact" and .events > 0'
+}
+
+@test "critical: what waits gets its turn" {
+    events 12000 old | esdb-append -q
+    fake_cgroup 90
+    assert_equal "$(ESDB_MEMORY_WAIT=200ms esdb-tail old --from start --until-end 2>/dev/null | lines_of)" 12000
+}
+
+@test "esdb-httpd: critical refuses new followers, and nobody who appends or reads" {
+    fake_cgroup 90
+    ESDB_TRACE=2 start_server
+    expect 503 GET '/events?stream=s&follow'
+    assert_equal "$(header Retry-After)" 1
+    expect 200 POST /streams/s -d '{"event_type":"A"}'
+    expect 200 GET /streams/s
+    expect 200 GET /stat
+    run ! grep '"op"' headers
+    metric memory_pressure_level 2
+    use_memory 10
+    wait_for 60 metric memory_pressure_changes_total 2
+    expect 200 GET '/events?stream=s&follow&until-end'
+}
+
+@test "esdb-raftd: critical lets a node wait for segments, unless appends need it" {
+    unset ESDB_STORE
+    election_timeout=10s extra=$'limits:\n  trail: 64K'
+    esdb-init --segment-size 64K a >/dev/null
+    cluster_id=$(sed -n 's/^store_id: *//p' a/store.yaml)
+    cluster_configure a b c
+    fake_cgroup 10
+    start_node a --bootstrap
+    start_node b
+    start_node c
+    wait_for 60 voters a 3
+    kill_node c
+    use_memory 90
+    wait_for 60 is_critical a.log
+    wait_for 60 is_critical b.log
+    events 4000 s | esdb-append -q -S a --batch 200 --timeout 60s
+    wait_for 60 caught_up
+    rm c.log
+    start_node c
+    wait_for 60 grep -q following c.log
+    sleep 2 # a node that wrongly serves it would show by then
+    run ! grep fetching c.log
+    kill_node b
+    wait_for 60 esdb-append -q -S a -t Needed --no-data --idempotent --event-id needed s
+    wait_for 60 caught_up
+}

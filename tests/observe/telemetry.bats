@@ -1,0 +1,180 @@
+#!/usr/bin/env bats
+# ESDB_TRACE: what is written, what never is, and destinations that fail.
+
+load ../lib/load
+load ../lib/observe
+load ../lib/cluster
+load ../lib/pages
+
+setup() {
+    esdb_setup
+    new_store store --durability none --segment-size 64K
+}
+
+teardown() {
+    stop_background
+    cluster_stop
+}
+
+# frames N: appends N events, each in a frame of its own, and so writes 2 N lines.
+frames() {
+    events "$1" many | esdb-append -q --batch 1
+}
+
+# start_appender DESTINATION: starts a process that appends each line written to descriptor 8.
+start_appender() {
+    mkfifo input
+    exec 8<>input
+    ESDB_TRACE=$1 esdb-append -q --batch 1 <input 3>&- 4>&- 8>&- &
+    job=$!
+    started+=("$job")
+}
+
+stop_appender() {
+    exec 8>&-
+    wait "$job"
+}
+
+has_events() {
+    [ "$(esdb-read --all --count)" -ge "$1" ]
+}
+
+# appends_until COMMAND…: appends another event unless the command succeeds.
+appends_until() {
+    "$@" || { events 1 late >&8; return 1; }
+}
+
+# Every operation of a single store, with the word "secret" in all that must not be traced.
+do_everything() {
+    esdb-append -q -t Placed --event-id secret-1 -d secret=secret -m correlation_id=secret order-1
+    esdb-append -q -t Paid -d secret=secret -m causation_id=secret-1 order-1
+    esdb-append -q -t Paid -d secret=secret -e 9 order-1 || true
+    esdb-read order-1 --select '.data.secret == "secret"'
+    esdb-tail --name mailer order-1 --once --retries 0 --exec -- sh -c 'echo secret >&2; [ "$ESDB_VERSION" = 0 ]' || true
+    echo '"secret"' | esdb-snapshot save order-1 --version 1
+    esdb-snapshot load order-1
+    esdb-trace tree secret-1
+    esdb-link create copies 'order-*' --jq '{data: .data.secret}'
+    esdb-link run --once
+    events 1000 old | esdb-append -q --batch 100
+    esdb-scavenge old --keep 1 --no-require-snapshot
+    echo 'error(.data.secret)' >check.jq
+    esdb-schema register Checked --version 1 --check check.jq
+    esdb-append -q --check -t Checked -d secret=secret order-1 || true
+}
+
+@test "docs/observing.md runs and prints what it shows" { run_page docs/observing.md; }
+
+@test "the lines are those that the tables describe, without data; every span ends, within its parent" {
+    ESDB_TRACE=$PWD/store.jsonl do_everything
+    run ! grep secret store.jsonl
+    assert_equal "$(jq -sc 'group_by(.span) | map(map(.event) | join(" ")) | unique' store.jsonl)" '["start end","start fail"]'
+    assert_equal "$(jq -s 'INDEX(.span) as $spans | all(.op == "process" or $spans[.parent].pid == .pid)' store.jsonl)" true
+    assert_equal "$(jq -r 'select(.event == "fail") | "\(.op) \(.status) \(.error)"' store.jsonl | sort -u)" "append 3 conflict
+append 8 invalid input
+command 1 null
+process 123 null
+process 3 null
+process 8 null
+schema_check 8 invalid input"
+    traced store.jsonl '.op == "scavenge" and .events == 999'
+    traced store.jsonl '.op == "link" and .events == 2'
+    traced store.jsonl '.op == "subscription" and .events == 2 and .parked == 1'
+
+    mkfifo pipe
+    exec 9<>pipe
+    before=$(esdb-read --all --count)
+    start_appender pipe
+    events 1000 many >&8
+    wait_for 60 has_events $((before + 1000))
+    background cat pipe >dropped.jsonl 8>&-
+    wait_for 60 appends_until traced dropped.jsonl '.dropped > 0'
+    stop_background
+    grep '"dropped".*}$' dropped.jsonl >some.jsonl
+
+    fake_cgroup 75
+    cluster_configure a b
+    ESDB_TRACE=$PWD/node.jsonl start_node a --bootstrap
+    wait_for 60 traced node.jsonl '.op == "health" and .state == "unhealthy"'
+    start_node b
+    wait_for 60 traced node.jsonl '.op == "health" and .state == "healthy"'
+    traced node.jsonl '.op == "election" and .role == "leader" and .leader == "a"'
+    kill_node a TERM
+    python3 "$BATS_TEST_DIRNAME/compare_lines.py" "$REPO/docs/observing.md" store.jsonl some.jsonl node.jsonl
+}
+
+@test "unset, empty and 0 are off; 1 and 2 are standard error" {
+    for value in '' 0; do
+        ESDB_TRACE=$value run_split esdb-append -q -t A --no-data s
+        assert_message 0 ''
+    done
+    for value in 1 2; do
+        ESDB_TRACE=$value run_split esdb-append -q -t A --no-data s
+        assert_equal "$(jq -r '.event + " " + .op' <<<"$stderr" | xargs)" 'start process start append end append end process'
+    done
+    assert_not_exists 0
+    assert_not_exists 1
+}
+
+@test "processes that share a file or a pipe lose and mix no lines" {
+    four() {
+        for _ in 1 2 3 4; do frames "$1" & done
+        wait
+    }
+    (ESDB_TRACE=shared.jsonl four 1000)
+    assert_equal "$(jq -s 'map(select(.op == "append" and .event == "end") | .events) | add' shared.jsonl)" 4000
+    assert_equal "$( (ESDB_TRACE=2 four 20 2>&1) | jq -s 'map(select(.op == "append")) | length')" 160
+}
+
+@test "an idle process writes what it has collected, and follows a rotated file" {
+    start_appender first.jsonl
+    events 100 s >&8
+    wait_for 60 traced first.jsonl '.position == 99'
+    mv first.jsonl rotated.jsonl
+    wait_for 60 appends_until test -s first.jsonl
+    stop_appender
+    traced first.jsonl '.op == "process" and .event == "end" and .status == 0'
+}
+
+@test "a full disk, a file size limit, a closed pipe and a missing destination fail nothing" {
+    ESDB_TRACE=/dev/full run_split frames 500
+    assert_message 0 ''
+    truncate -s 2M large.jsonl
+    (ulimit -f 1024; ESDB_TRACE=large.jsonl frames 500)
+    events 500 many >lines.jsonl
+    ESDB_TRACE=2 python3 -c 'import os, subprocess
+r, w = os.pipe()
+os.close(r)
+subprocess.run(["esdb-append", "-q", "--batch", "1"], stderr=w, check=True)' <lines.jsonl
+    ESDB_TRACE=no/file run_split frames 500
+    assert_message 0 'esdb-append: warning: ESDB_TRACE: no/file: No such file or directory'
+    ESDB_TRACE=unix:nobody run_split frames 500
+    assert_message 0 'esdb-append: warning: ESDB_TRACE: unix:nobody: No such file or directory'
+    assert_equal "$(esdb-read many --count)" 2500
+}
+
+@test "a stalled socket blocks nothing; once it is read, lines are whole and the gap is counted" {
+    local kind total=0
+    for kind in stream dgram; do
+        background python3 "$BATS_TEST_DIRNAME/collector.py" "$kind" "$kind.sock" >"$kind.jsonl"
+        wait_for 60 test -S "$kind.sock"
+        start_appender "unix:$kind.sock"
+        events 4000 many >&8
+        wait_for 60 has_events $((total + 4000))
+        touch "$kind.sock.go"
+        wait_for 60 appends_until traced "$kind.jsonl" '.dropped > 0'
+        stop_background
+        exec 8>&-
+        rm input
+        head -n -1 "$kind.jsonl" | jq -e .op >/dev/null
+        total=$(esdb-read --all --count)
+    done
+}
+
+@test "a path that is not UTF-8 and a name with quotes are valid JSON" {
+    mv store $'a"\n\xff'
+    ESDB_TRACE=odd.jsonl esdb-append -q -S $'./a"\n\xff' -t A --no-data 'x"\é'
+    assert_equal "$(python3 -c 'import json
+line = [json.loads(l) for l in open("odd.jsonl", encoding="utf-8")][1]
+print(ascii(line["store"]), ascii(line["stream"]))')" "'./a\"\\n\\ufffd' 'x\"\\\\\\xe9'"
+}
