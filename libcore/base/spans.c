@@ -61,17 +61,19 @@ static void put_text(struct line *l, const char *key, struct esdb_text text) {
         return;
     put(l, "\"", 1);
     const char *at = text.at, *end = at + text.len;
-    for (size_t limit = l->len + TEXT_MAX; at < end && l->len < limit;) {
+    char *out = l->at + l->len;
+    for (const char *limit = out + TEXT_MAX; at < end && out < limit;) {
         unsigned char c = (unsigned char)*at;
         int n = c < 0x80 ? 1 : fmt_utf8_sequence(at, end);
         if (c >= ' ' && c < 0x80 && c != '"' && c != '\\')
-            l->at[l->len++] = *at;
+            *out++ = *at;
         else if (n > 0)
-            l->len += fmt_json_escape(at, (size_t)n, l->at + l->len);
+            out += fmt_json_escape(at, (size_t)n, out);
         else
-            put(l, "\xef\xbf\xbd", 3);
+            out = mempcpy(out, "\xef\xbf\xbd", 3);
         at += n > 0 ? n : 1;
     }
+    l->len = (size_t)(out - l->at);
     put(l, "\"", 1);
 }
 
@@ -85,17 +87,26 @@ void es_span_id_text(uint64_t id, char out[ES_SPAN_ID_ROOM]) {
     out[16] = '\0';
 }
 
+/* For a word that needs no escapes. */
+static void put_plain(struct line *l, const char *key, const char *word, size_t len) {
+    if (!put_key(l, key, len + 2))
+        return;
+    put(l, "\"", 1);
+    put(l, word, len);
+    put(l, "\"", 1);
+}
+
 static void put_id(struct line *l, const char *key, uint64_t id) {
     char text[ES_SPAN_ID_ROOM];
     es_span_id_text(id, text);
     if (id != 0)
-        put_string(l, key, text);
+        put_plain(l, key, text, sizeof text - 1);
 }
 
 static void begin_line(struct line *l, const char *event, const struct esdb_span *s) {
     l->len = 0;
     put_number(l, "epoch_us", es_clock_us());
-    put_string(l, "event", event);
+    put_plain(l, "event", event, strlen(event));
     put_string(l, "op", s->op);
     put_string(l, "program", program_invocation_short_name);
     put_number(l, "pid", pid);
