@@ -44,10 +44,10 @@ needed_libraries() {
     binutils readelf -d "$1" | sed -n 's/.*(NEEDED).*\[\(.*\)\]/\1/p'
 }
 
-# The file names of the archives that are linked into the programs.
+# The file names of the archives that are linked into the programs. xxHash is compiled in from its header.
 static_archives() {
     # shellcheck disable=SC2086 # a list of names
-    printf 'lib%s.a\n' $LINKED_LIBS
+    printf 'lib%s.a\n' $LINKED_LIBS xxhash
 }
 
 # Reads names of files in the target architecture's library directory; prints the Debian packages that contain them.
