@@ -1,6 +1,6 @@
 """ds_load.py URL MODE CONNECTIONS COUNT: the load of tests/bench/ds, on new streams below URL. Prints a rate per second.
 
-append    COUNT requests with one message; each connection has its own stream
+append    COUNT requests with one message; the connections share up to 8 streams
 produce   the same, but each connection is an idempotent producer, and all share a stream
 catch-up  reads COUNT messages from one stream
 read      COUNT requests for a stream of 100 messages
@@ -20,6 +20,7 @@ Client = Generator[bytes, Answer, None]  # yields requests
 
 URL = urlsplit(sys.argv[1])
 MESSAGE = b'"' + b"x" * 248 + b'"'
+STREAMS = 8  # the other server fails appends once it has more than 100 streams open
 LENGTH = re.compile(rb"content-length: (\d+)", re.I)
 OFFSET = re.compile(rb"stream-next-offset: (\S+)", re.I)
 
@@ -95,9 +96,8 @@ def catch_up(name: str, messages: int) -> Client:
 def measure(mode: str, connections: int, count: int) -> float:
     each, numbers = count // connections, range(connections)
     if mode == "append":
-        for n in numbers:
-            run([create(str(n))])
-        return run([repeat(request("POST", str(n), MESSAGE), each) for n in numbers])
+        run([create(str(n)) for n in range(min(connections, STREAMS))])
+        return run([repeat(request("POST", str(n % STREAMS), MESSAGE), each) for n in numbers])
     run([create("s", {"produce": 0, "catch-up": count, "read": 100}[mode])])
     if mode == "produce":
         return run([produce("s", n, each) for n in numbers])
