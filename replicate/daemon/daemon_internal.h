@@ -150,6 +150,7 @@ void rd_daemon_join(struct rd_daemon *d, uint64_t incarnation);
 
 /* Makes this node the only voter of a new incarnation that continues its log. Replaces the roster. */
 int rd_recover(struct rd_daemon *d);
+bool rd_recovery_is_unfinished(const struct rd_daemon *d);                          /* after rd_log_start */
 int rd_recovery_describe_log(const struct rd_daemon *d, struct rd_document *reply); /* answers the call "log" */
 
 /* ---- reload.c, messages.c ---- */

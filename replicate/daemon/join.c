@@ -77,23 +77,6 @@ static int put_paths(const char *file, const char *store, const char *node, stru
     return 0;
 }
 
-/* Under a temporary name first, so that a crash leaves no half of it. */
-static int create_file(const char *file, const struct rd_document *text) {
-    char temporary[RD_PATH_SIZE + 32];
-    snprintf(temporary, sizeof temporary, "%s.%d.tmp", file, (int)es_pid());
-    int fd = open(temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
-    if (fd < 0)
-        return -errno;
-    int rc = es_pwrite(fd, text->at, text->len, 0);
-    if (rc == 0)
-        rc = es_fsync(fd);
-    es_close(&fd);
-    if (rc == 0 && link(temporary, file) < 0)
-        rc = -errno;
-    unlink(temporary);
-    return rc < 0 ? rc : rd_sync_directory_of(file);
-}
-
 int rd_invitation_configure(const struct rd_invitation *invitation, const char *file, const char *store,
                             const char *listen, struct esdb_error *err) {
     struct rd_document text = {0};
@@ -107,7 +90,7 @@ int rd_invitation_configure(const struct rd_invitation *invitation, const char *
     if (rc == 0)
         rc = rd_config_parse(file, text.at, text.len, &parsed, err);
     if (rc == 0)
-        rc = create_file(file, &text);
+        rc = rd_create_file(file, text.at, text.len, 0644);
     return rc < 0 ? es_fail(err, rc, "%s", file) : 0;
 }
 

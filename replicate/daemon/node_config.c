@@ -3,6 +3,7 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <netinet/in.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -463,12 +464,31 @@ ssize_t rd_read_all(int fd, char *at, size_t room) {
     }
 }
 
-int rd_sync_directory_of(const char *file) {
+static int sync_directory_of(const char *file) {
     char directory[RD_PATH_SIZE];
     int fd = take_path(file, ".", directory) ? es_open_directory(directory) : -ENAMETOOLONG;
     int rc = fd >= 0 ? es_fsync(fd) : fd == -EACCES ? 0 : fd; /* it may be writable without being readable */
     es_close(&fd);
     return rc;
+}
+
+int rd_create_file(const char *file, const char *text, size_t len, mode_t mode) {
+    char temporary[PATH_MAX];
+    if (snprintf(temporary, sizeof temporary, "%s.XXXXXX", file) >= (int)sizeof temporary)
+        return -ENAMETOOLONG;
+    int fd = mkostemp(temporary, O_CLOEXEC);
+    if (fd < 0)
+        return -errno;
+    int rc = es_set_mode(fd, mode);
+    if (rc == 0)
+        rc = es_pwrite(fd, text, len, 0);
+    if (rc == 0)
+        rc = es_fsync(fd);
+    es_close(&fd);
+    if (rc == 0 && link(temporary, file) < 0)
+        rc = -errno;
+    unlink(temporary);
+    return rc < 0 ? rc : sync_directory_of(file);
 }
 
 int rd_config_load(const char *file, struct rd_config *out, struct esdb_error *err) {

@@ -61,7 +61,8 @@ int rd_config_check_key(const struct rd_config *c, const unsigned char key[RD_KE
 /* Reads at most room bytes from fd. Returns the length, room + 1 if there is more, or -errno. */
 ssize_t rd_read_all(int fd, char *at, size_t room);
 
-int rd_sync_directory_of(const char *file); /* Returns 0 or -errno. */
+/* Creates a file that must not exist, durably and never in part. Returns 0 or -errno. */
+int rd_create_file(const char *file, const char *text, size_t len, mode_t mode);
 
 bool rd_is_name(const char *text); /* of a node */
 

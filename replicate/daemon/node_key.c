@@ -25,39 +25,21 @@ bool rd_key_parse(const char *text, unsigned char out[RD_KEY_SIZE]) {
 static const char key_title[] = "esdb secret key 1\n";
 #define KEY_FILE_SIZE (sizeof key_title - 1 + RD_KEY_TEXT_SIZE) /* the newline replaces the terminating NUL */
 
-static int write_key(int fd, const unsigned char seed[RD_KEY_SIZE]) {
+int rd_key_create(const char *file, struct rd_identity *out, struct esdb_error *err) {
+    unsigned char seed[crypto_sign_SEEDBYTES];
     char text[KEY_FILE_SIZE];
+    randombytes_buf(seed, sizeof seed);
     memcpy(text, key_title, sizeof key_title - 1);
     rd_key_print(seed, text + sizeof key_title - 1);
     text[KEY_FILE_SIZE - 1] = '\n';
-    ssize_t n = write(fd, text, sizeof text);
-    int rc = n == (ssize_t)sizeof text ? 0 : n < 0 ? -errno : -EIO;
-    sodium_memzero(text, sizeof text);
-    return rc < 0 || fsync(fd) == 0 ? rc : -errno;
-}
-
-int rd_key_create(const char *file, struct rd_identity *out, struct esdb_error *err) {
-    unsigned char seed[crypto_sign_SEEDBYTES];
-    struct rd_identity id;
-    int fd = open(file, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
-    if (fd < 0)
-        return es_fail(err, errno == EEXIST ? ESDB_EUSAGE : -errno, "%s%s", file,
-                       errno == EEXIST ? ": exists; a key is never overwritten" : "");
-    randombytes_buf(seed, sizeof seed);
-    crypto_sign_seed_keypair(id.public_key, id.secret_key, seed);
-    int rc = fchmod(fd, 0600) == 0 ? write_key(fd, seed) : -errno;
-    sodium_memzero(seed, sizeof seed);
-    close(fd);
+    int rc = access(file, F_OK) == 0 ? -EEXIST : rd_create_file(file, text, sizeof text, 0600);
     if (rc == 0)
-        rc = rd_sync_directory_of(file);
-    if (rc < 0) {
-        unlink(file);
-        es_fail(err, rc, "%s", file);
-    } else {
-        *out = id;
-    }
-    sodium_memzero(&id, sizeof id);
-    return rc;
+        crypto_sign_seed_keypair(out->public_key, out->secret_key, seed);
+    sodium_memzero(text, sizeof text);
+    sodium_memzero(seed, sizeof seed);
+    if (rc == -EEXIST)
+        return es_fail(err, ESDB_EUSAGE, "%s: exists; a key is never overwritten", file);
+    return rc < 0 ? es_fail(err, rc, "%s", file) : 0;
 }
 
 int rd_key_load(const char *file, struct rd_identity *out, struct esdb_error *err) {

@@ -138,8 +138,10 @@ static int write_first(struct rd_log *l, const char *name, struct esdb_error *er
     size_t len = rep_configuration_encode(&self, 1, s->configuration);
     es_replica_look(l->replica, es_replica_last(l->replica), &last);
     s->term = last.term + 1 > 2 ? last.term + 1 : 2;
-    int rc = len ? es_replica_append_made(l->replica, FMT_FRAME_CONFIGURATION, 0, s->term, s->configuration, len, err)
+    int rc = len ? es_replica_save(l->replica, err) /* no frame may have a higher term than raft/state */
                  : es_fail(err, ESDB_EUSAGE, "%s: invalid name for a node", name);
+    if (rc == 0)
+        rc = es_replica_append_made(l->replica, FMT_FRAME_CONFIGURATION, 0, s->term, s->configuration, len, err);
     if (rc == 0)
         rc = rd_log_sync(l, &upto, err);
     if (rc == 0)
@@ -322,10 +324,6 @@ int rd_log_start(struct rd_log *l, uint64_t trail, struct rep_start *out, struct
                               .past = l->past,
                               .past_count = l->past_count};
     return 0;
-}
-
-bool rd_log_has_membership(const struct rd_log *l) {
-    return es_replica_state(l->replica)->configuration_index != 0;
 }
 
 size_t rd_log_members(const struct rd_log *l, struct rep_server out[REP_SERVERS_MAX]) {

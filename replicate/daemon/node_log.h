@@ -40,8 +40,6 @@ int rd_log_set_fork(struct rd_log *l, uint64_t position, struct esdb_error *err)
  * bytes at the end of the log to be remembered by the driver. Their frames are fully verified: ESDB_ECORRUPT. */
 int rd_log_start(struct rd_log *l, uint64_t trail, struct rep_start *out, struct esdb_error *err);
 
-bool rd_log_has_membership(const struct rd_log *l); /* in raft/state */
-
 /* Returns the size of the newest membership in the log, committed or not, after rd_log_start. The names are borrowed
  * until the log changes. */
 size_t rd_log_members(const struct rd_log *l, struct rep_server out[REP_SERVERS_MAX]);

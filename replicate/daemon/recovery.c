@@ -203,14 +203,23 @@ static void explain(struct rd_daemon *d) {
               "survivor. Never start the lost nodes with their old stores");
 }
 
-/* Leaves the store standalone, or with the new incarnation but no membership. */
-static int leave_old_cluster(struct rd_daemon *d, uint64_t incarnation, bool recovered_here) {
+bool rd_recovery_is_unfinished(const struct rd_daemon *d) {
+    struct rep_server s[REP_SERVERS_MAX];
+    struct rd_log_about about;
+    rd_log_about(d->log, &about);
+    return strcmp(d->roster.recovered_by, d->config->node) == 0 && d->roster.version == 0 &&
+           d->roster.incarnation == about.incarnation && (rd_log_members(d->log, s) != 1 || s[0].id != about.raft_id);
+}
+
+/* Leaves the store standalone, or with the new incarnation but not its membership. */
+static int leave_old_cluster(struct rd_daemon *d, uint64_t incarnation) {
     struct rep_start start;
     int rc = rd_log_open(d->options->store, d->config->store_id, &d->log, d->err);
-    if (rc < 0 || (recovered_here && incarnation == d->roster.incarnation && !rd_log_has_membership(d->log)))
+    if (rc == 0)
+        rc = rd_log_start(d->log, d->config->trail_bytes, &start, d->err);
+    if (rc < 0 || rd_recovery_is_unfinished(d))
         return rc;
-    rc = rd_log_start(d->log, d->config->trail_bytes, &start, d->err);
-    if (rc == 0 && incarnation != d->roster.supersedes) {
+    if (incarnation != d->roster.supersedes) {
         if (incarnation != d->roster.incarnation)
             d->roster = (struct rd_roster){.incarnation = incarnation};
         rc = decide(d);
@@ -232,7 +241,7 @@ int rd_recover(struct rd_daemon *d) {
     if (superseded && !recovered_here)
         return rd_fail_superseded(d, &d->roster);
     if (state == RD_STORE_REPLICATED)
-        rc = leave_old_cluster(d, incarnation, recovered_here);
+        rc = leave_old_cluster(d, incarnation);
     else if (!superseded)
         rc = es_fail(d->err, ESDB_EUSAGE,
                      "%s: no replicated store to recover; run this on a node that has one, or restore a backup and use "

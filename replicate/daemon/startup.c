@@ -23,6 +23,8 @@ static int begin_driver(struct rd_daemon *d) {
                       d->err); /* this can take a second, so do it before peers expect heartbeats from this node */
     if (rc == 0)
         rc = rd_log_start(d->log, d->config->trail_bytes, &start, d->err);
+    if (rc == 0 && rd_recovery_is_unfinished(d))
+        rc = rd_fail_superseded(d, &d->roster);
     if (rc < 0)
         return rc;
     rd_say(d, "starting as %s, raft id %016llx, last frame %llu, committed %llu", d->config->node,

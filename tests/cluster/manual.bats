@@ -1,19 +1,21 @@
 #!/usr/bin/env bats
-# The example cluster in the manual.
+# The procedures of the manual.
 load ../lib/load
 load ../lib/cluster
 load ../lib/pages
 
 # The page is run from a copy in which free ports replace the fixed ones.
 setup() {
-    local port_a port_b port_c
+    local fixed port
     esdb_setup
-    free_port port_a
-    free_port port_b
-    free_port port_c
     mkdir docs
-    sed "s/a:7411 b:7412 c:7413/a:$port_a b:$port_b c:$port_c/" "$REPO/docs/replication.md" >docs/replication.md
-    grep -q "a:$port_a " docs/replication.md
+    cp "$REPO/docs/replication.md" docs/
+    for fixed in 7411 7412 7413 7414 7415 7416; do
+        free_port port
+        sed -i "s/127.0.0.1:$fixed/127.0.0.1:$port/g" docs/replication.md
+    done
+    run grep -c '127.0.0.1:74' docs/replication.md
+    assert_output 0
     REPO=$PWD
 }
 
