@@ -6,22 +6,41 @@
 
 #define EXPIRES_MAX_MS (UINT64_C(30) * 24 * 3600000)
 
-enum { OPT_JSON = 256, OPT_HEALTHY, OPT_WAIT, OPT_TIMEOUT, OPT_REPLICA, OPT_EXPIRES };
+enum {
+    OPT_JSON = 256,
+    OPT_HEALTHY,
+    OPT_WAIT,
+    OPT_TIMEOUT,
+    OPT_REPLICA,
+    OPT_EXPIRES,
+    OPT_DEEP,
+    OPT_WATCH,
+    OPT_NODES,
+    OPT_EXEC
+};
 
 static const struct cmd_option options[] = {
-    {0, "json", NULL, "status, members, watch: print JSON objects, one per line", OPT_JSON},
+    {0, "json", NULL, "status, members, health, check, watch: print JSON objects, one per line", OPT_JSON},
     {0, "healthy", NULL, "wait: until every configured node is a voter and up to date", OPT_HEALTHY},
+    {0, "deep", NULL, "check: find the first frame in which logs differ", OPT_DEEP | CMD_NEWER},
+    {0, "watch", NULL, "check: repeat it, and print each change", OPT_WATCH | CMD_NEWER},
+    {0, "nodes", NULL, "watch: also print changes in the state of each node", OPT_NODES | CMD_NEWER},
+    {0, "exec", NULL, "watch, check --watch: run the COMMAND after -- for each change, with JSON on stdin",
+     OPT_EXEC | CMD_NEWER},
     {0, "wait", NULL, "add, remove: wait until it is done", OPT_WAIT},
     {0, "replica", NULL, "invite: the node gets all events, but never votes", OPT_REPLICA | CMD_NEWER},
     {0, "expires", "TIME", "invite, replace: how long the invitation is valid; default 1h", OPT_EXPIRES | CMD_NEWER},
     {0, "timeout", "TIME", "how long to wait for the operation, or for the daemon; default 5s", OPT_TIMEOUT},
     {0, NULL, NULL, NULL, 0},
 };
-static const struct cmd_group groups[] = {{"Options", options}, CMD_GROUP_STORE, {NULL, NULL}};
+static const struct cmd_group groups[] = {{"Options", options}, CMD_GROUP_STORE, CMD_GROUP_COLOR, {NULL, NULL}};
 static const struct cmd_tool tool = {
     .name = "esdb-cluster",
     .synopsis = "status [--json]\n"
                 "members [--json]\n"
+                "health [--json]\n"
+                "check [--deep] [--json] [--watch [--exec -- COMMAND...]]\n"
+                "watch [--nodes] [--json] [--exec -- COMMAND...]\n"
                 "wait --healthy [--timeout TIME]\n"
                 "transfer NODE\n"
                 "invite NODE [--replica] [--expires TIME]\n"
@@ -29,10 +48,13 @@ static const struct cmd_tool tool = {
                 "revoke NODE\n"
                 "finalize\n"
                 "add NODE [--wait]\n"
-                "remove NODE [--wait]\n"
-                "watch [--json]",
+                "remove NODE [--wait]",
     .summary = "show and change the nodes of a replicated store",
     .examples = "esdb-cluster status -S orders\n"
+                "# Is anything wrong, and what should be done about it?\n"
+                "esdb-cluster check -S orders\n"
+                "# Log every failure and recovery of a node\n"
+                "esdb-cluster watch -S orders --exec -- logger -t orders\n"
                 "# In a script, after a node was started\n"
                 "esdb-cluster wait --healthy --timeout 1min -S orders\n"
                 "# Before the leader's host is rebooted\n"
@@ -42,12 +64,14 @@ static const struct cmd_tool tool = {
                 "# Remove a host that will not return\n"
                 "esdb-cluster remove c --wait -S orders",
     .notes = "Queries the store's esdb-raftd on this host. Only the leader knows the progress of the other nodes.\n"
-             "status exits with 0 even if the cluster is unhealthy; for a health check, use wait --healthy.\n"
+             "status exits with 0 even if the cluster is unhealthy; for a health check, use check.\n"
+             "check prints healthy (status 0), degraded (9), split_brain (5), no_quorum or unknown (6), and why.\n"
+             "health prints the results of the daemon's periodic probes, and exits with 9 unless all are healthy.\n"
              "remove removes a node from the membership; add re-adds it, as a standby until it has caught up.\n"
              "watch prints a line whenever the term or leader changes, until it is interrupted.",
     .groups = groups,
-    .statuses =
-        CMD_STATUS(0) | CMD_STATUS(1) | CMD_STATUS(2) | CMD_STATUS(5) | CMD_STATUS(6) | CMD_STATUS(7) | CMD_STATUS(10),
+    .statuses = CMD_STATUS(0) | CMD_STATUS(1) | CMD_STATUS(2) | CMD_STATUS(5) | CMD_STATUS(6) | CMD_STATUS(7) |
+                CMD_STATUS(9) | CMD_STATUS(10) | CMD_STATUS(126) | CMD_STATUS(127),
 };
 
 #define O(id) (1u << ((id)-OPT_JSON))
@@ -64,8 +88,11 @@ static const struct action {
 } actions[] = {
     {"status", cmd_cluster_status, ESDB_READ, 0, NULL, O(OPT_JSON), 0},
     {"members", cmd_cluster_members, ESDB_READ, 0, NULL, O(OPT_JSON), 0},
+    {"health", cmd_cluster_health, ESDB_READ, 0, NULL, O(OPT_JSON), 0},
+    {"check", cmd_cluster_check, OPENS_STORE_ITSELF, 0, NULL, O(OPT_JSON) | O(OPT_DEEP) | O(OPT_WATCH) | O(OPT_EXEC),
+     0},
+    {"watch", cmd_cluster_watch, OPENS_STORE_ITSELF, 0, NULL, O(OPT_JSON) | O(OPT_NODES) | O(OPT_EXEC), 0},
     {"wait", cmd_cluster_wait, OPENS_STORE_ITSELF, 0, NULL, O(OPT_HEALTHY), O(OPT_HEALTHY)},
-    {"watch", cmd_cluster_watch, ESDB_READ, 0, NULL, O(OPT_JSON), 0},
     {"transfer", cmd_cluster_transfer, ESDB_READ, 1, "NODE", 0, 0},
     {"add", cmd_cluster_add, ESDB_APPEND, 1, "NODE", O(OPT_WAIT), 0},
     {"remove", cmd_cluster_remove, ESDB_APPEND, 1, "NODE", O(OPT_WAIT), 0},
@@ -120,6 +147,15 @@ static void check_usage(const struct action *a, const struct cmd_args *args, uns
     }
 }
 
+/* The operands after "--" are the command, which gets every change as JSON. */
+static void take_command(struct cluster_request *r, struct cmd_args *args) {
+    if (args->behind == 0)
+        cmd_usage_error("--exec: missing COMMAND after --");
+    args->count -= args->behind;
+    r->command = args->operands + args->count;
+    r->json = r->nodes = true;
+}
+
 static const struct action *parse(struct cluster_request *r, struct cmd_args *args) {
     unsigned given = 0;
 
@@ -130,12 +166,19 @@ static const struct action *parse(struct cluster_request *r, struct cmd_args *ar
         r->replica |= id == OPT_REPLICA;
         if (id == OPT_EXPIRES && ((r->expires_ms = cmd_milliseconds(args)) == 0 || r->expires_ms > EXPIRES_MAX_MS))
             cmd_usage_error("%s: must be between 1ms and 30d", args->option);
+        r->deep |= id == OPT_DEEP;
+        r->watch |= id == OPT_WATCH;
+        r->nodes |= id == OPT_NODES;
         if (id == OPT_TIMEOUT && (r->timeout_ms = cmd_milliseconds(args)) > 3600000)
             cmd_usage_error("%s: must not exceed 1h", args->option);
     }
+    if (given & O(OPT_EXEC))
+        take_command(r, args);
     const struct action *a = find_action(args);
 
     check_usage(a, args, given);
+    if (r->command && a->run == cmd_cluster_check && !r->watch)
+        cmd_usage_error("check: --exec requires --watch");
     r->operands = args->operands + 1;
     return a;
 }

@@ -9,18 +9,18 @@ struct cluster_request {
     char **operands; /* after the action; as many as the action takes */
     uint64_t timeout_ms;
     uint64_t expires_ms; /* lifetime of an invitation */
-    bool replica;
-    bool json, wait;
+    bool json, wait, replica, deep, watch, nodes;
+    char **command; /* of --exec, terminated by NULL; NULL: none */
 };
 
 /* `db` is open, with the timeout set, unless the table of actions says that the action opens the store itself. */
 typedef int cmd_cluster_action(esdb *db, const struct cluster_request *r);
 
 /* cluster_show.c */
-cmd_cluster_action cmd_cluster_status, cmd_cluster_members, cmd_cluster_watch;
+cmd_cluster_action cmd_cluster_status, cmd_cluster_members, cmd_cluster_health;
 
-/* cluster_wait.c */
-cmd_cluster_action cmd_cluster_wait;
+/* cluster_check.c, cluster_wait.c, cluster_watch.c */
+cmd_cluster_action cmd_cluster_check, cmd_cluster_wait, cmd_cluster_watch;
 
 /* cluster_change.c */
 cmd_cluster_action cmd_cluster_transfer, cmd_cluster_add, cmd_cluster_remove;

@@ -1,9 +1,10 @@
-/* cluster_show.c: esdb-cluster status, members and watch. */
-#include <poll.h>
+/* cluster_show.c: esdb-cluster status, members and health. */
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "cmd/cluster/cluster_actions.h"
+#include "cmd/cluster/cluster_view.h"
 
 /* Prints the answer. Returns an exit status, after a message. */
 static int ask(esdb *db, const char *question) {
@@ -26,31 +27,42 @@ int cmd_cluster_members(esdb *db, const struct cluster_request *r) {
     return ask(db, r->json ? "members json" : "members");
 }
 
-int cmd_cluster_watch(esdb *db, const struct cluster_request *r) {
-    char last[256] = "";
-    int status = 0;
+static void put_health(struct cmd_out *out, const struct cluster_node *n) {
+    bool healthy = strcmp(n->state, "healthy") == 0;
 
-    cmd_catch_signals();
-    cmd_watch_stdout();
-    while (!cmd_stopped && status == 0) {
-        struct esdb_error err = {0};
-        char *answer = NULL;
-        int rc = esdb_cluster_ask(db, r->json ? "leader json" : "leader", &answer, &err);
+    cmd_out_printf(out, "%-16s ", n->name);
+    cmd_out_color(out, healthy ? CMD_GOOD : strcmp(n->state, "failed") == 0 ? CMD_BAD : CMD_WARN);
+    cmd_out_printf(out, "%-8s", n->state);
+    cmd_out_color(out, CMD_PLAIN);
+    cmd_out_text(out, " ");
+    if (healthy)
+        cmd_out_printf(out, "%s, commit %" PRIu64 "%s", n->leads ? "leader" : "follower", n->committed,
+                       n->older ? " or later (older version)" : "");
+    else
+        cmd_out_plain(out, cmd_text(n->problem));
+    if (n->failures > 0)
+        cmd_out_printf(out, " (%" PRIu64 " failed probe%s)", n->failures, n->failures == 1 ? "" : "s");
+    cmd_out_text(out, "\n");
+}
 
-        if (rc < 0 && rc != ESDB_EUNAVAILABLE)
-            status = cmd_report(rc, &err);
-        else {
-            const char *now = rc == 0 ? answer : r->json ? "{\"daemon\":false}\n" : "no daemon\n";
+int cmd_cluster_health(esdb *db, const struct cluster_request *r) {
+    struct esdb_error err = {0};
+    struct cluster_view v;
+    struct cmd_out *out = cmd_stdout();
+    int rc = cmd_cluster_view(db, &v, &err), status = 0;
 
-            if (strncmp(now, last, sizeof last - 1) != 0) {
-                cmd_out_text(cmd_stdout(), now);
-                status = cmd_out_flush(cmd_stdout());
-                last[0] = '\0';
-                strncat(last, now, sizeof last - 1);
-            }
+    if (rc < 0)
+        return cmd_report(rc, &err);
+    for (const struct cluster_node *n = v.nodes; n < v.nodes + v.count; n++) {
+        if (strcmp(n->state, "healthy") != 0)
+            status = 9;
+        if (!r->json) {
+            put_health(out, n);
+            continue;
         }
-        free(answer);
-        poll(NULL, 0, 100);
+        cmd_out_text(out, "{");
+        cmd_cluster_put_node(out, n);
+        cmd_out_text(out, "}\n");
     }
     return status;
 }

@@ -1,42 +1,67 @@
 /* cluster_wait.c: esdb-cluster wait. */
 #include <poll.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "cmd/cluster/cluster_actions.h"
+#include "cmd/cluster/cluster_examine.h"
+
+#define ROUND_MS 1000u /* for the nodes to answer and to catch up, before everything is asked again */
+#define AGAIN_MS 50
+
+/* A daemon of version 0.1 cannot probe, so its own opinion has to do. */
+static int ask_older(esdb *db, struct esdb_error *err) {
+    char *answer;
+    int rc = esdb_cluster_ask(db, "status json", &answer, err);
+
+    if (rc < 0)
+        return rc;
+    if (!strstr(answer, "\"healthy\":true"))
+        rc = cmd_cluster_fail(err, ESDB_EUNAVAILABLE, "the cluster is not healthy; see esdb-cluster status");
+    free(answer);
+    return rc;
+}
 
 /* Returns 0 if the cluster is healthy. */
-static int ask_health(const char *path, struct esdb_error *err) {
+static int ask_health(const char *path, uint64_t left_ms, struct esdb_error *err) {
+    static struct cluster_examination e = {.scope = CLUSTER_VOTERS};
     esdb *db;
-    char *answer;
     int rc = esdb_open(path, ESDB_READ, &db, err);
 
     if (rc < 0)
         return rc;
-    esdb_set_lock_timeout(db, 1000);
-    rc = esdb_cluster_ask(db, "health", &answer, err);
-    if (rc == 0)
-        free(answer);
+    e.timeout_ms = left_ms > ROUND_MS ? left_ms : ROUND_MS;
+    e.until = cmd_now_ms() + (left_ms < ROUND_MS ? left_ms : ROUND_MS);
+    rc = cmd_cluster_examine(db, &e, err);
+    if (rc == ESDB_EUSAGE) {
+        *err = (struct esdb_error){0};
+        rc = ask_older(db, err);
+    } else if (rc == 0 && e.count > 0) {
+        bool diagnosed = e.view.trouble[0] && e.verdict != CLUSTER_SPLIT_BRAIN;
+
+        rc = cmd_cluster_fail(err, ESDB_EUNAVAILABLE, diagnosed ? e.view.trouble : e.findings[0].problem);
+    }
     esdb_close(db);
     return rc;
 }
 
-/* Waits until the cluster is healthy. A node that was just started may have no store yet, or one that is being
- * bootstrapped. */
+/* A node that was just started may have no store yet, or one that is being bootstrapped. */
 int cmd_cluster_wait(esdb *db, const struct cluster_request *r) {
-    (void)db;
     uint64_t end = cmd_now_ms() + r->timeout_ms;
     const char *path;
     int status = cmd_store_path(&path);
 
+    (void)db;
     while (status == 0) {
         struct esdb_error err = {0};
-        int rc = ask_health(path, &err);
+        uint64_t now = cmd_now_ms();
+        int rc = ask_health(path, end > now ? end - now : 0, &err);
 
         if (rc == 0)
             return 0;
         if ((rc != ESDB_EUNAVAILABLE && rc != ESDB_EUSAGE) || cmd_now_ms() >= end)
             return cmd_report(rc, &err);
-        poll(NULL, 0, 50);
+        poll(NULL, 0, AGAIN_MS);
     }
     return status;
 }

@@ -16,7 +16,7 @@
 #include "libcore/append/append_wire.h"
 #include "libcore/append/remote.h"
 #include "libcore/base/error.h"
-#include "replicate/daemon/daemon_internal.h"
+#include "replicate/daemon/health.h"
 
 #define READ_SIZE (256u << 10)
 #define CONFIRM_MAX_MS 3600000u
@@ -67,7 +67,7 @@ static void close_client(struct client *c) {
     if (c->asked)
         rd_reads_forget(c->all->d->reads, c);
     if (c->asked)
-        rd_health_forget(c->all->d->health, c);
+        rd_survey_forget(c->all->d->health, c);
     uv_close((uv_handle_t *)&c->pipe, client_closed);
 }
 
@@ -102,7 +102,6 @@ static void take_question(struct client *c) {
     unsigned char head[ES_WIRE_HEAD + 4] = {0};
     struct es_buffer out = {0};
     memcpy(question, c->in.at + ES_WIRE_HEAD, c->in.len - ES_WIRE_HEAD);
-    es_buffer_add(&out, head, sizeof head);
     uint64_t number = fmt_get64(c->in.at + 8);
     c->in.len = 0;
     if (strncmp(question, "confirm ", 8) == 0) {
@@ -111,12 +110,12 @@ static void take_question(struct client *c) {
         rd_reads_add(c->all->d->reads, c, number, ms < CONFIRM_MAX_MS ? ms : CONFIRM_MAX_MS);
         return;
     }
-    if (strcmp(question, "health") == 0) {
+    if (rd_survey_is_question(question)) {
         c->asked = true;
-        rd_health_add(c->all->d->health, c, number);
-        es_buffer_release(&out);
+        rd_survey_add(c->all->d->health, c, number, question);
         return;
     }
+    es_buffer_add(&out, head, sizeof head);
     int code = rd_status_answer(c->all->d, question, &out);
     if (out.len >= sizeof head)
         answer_text(c, number, code, &out);

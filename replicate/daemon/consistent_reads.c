@@ -129,7 +129,7 @@ bool rd_reads_take(struct rd_reads *r, size_t peer, const unsigned char *bytes, 
         struct read refused = {.peer = peer, .origin = r->d->peers[peer].raft_id, .client_number = number};
         struct read *q = r->d->ready ? add(r, number, PEER_PATIENCE) : NULL;
         if (!q) {
-            tell_peer(r->d, &refused, RD_EFOLLOWS, rep_committed(r->d->driver));
+            tell_peer(r->d, &refused, RD_ENOTLEADER, 0);
             return true;
         }
         q->peer = peer;
@@ -139,10 +139,6 @@ bool rd_reads_take(struct rd_reads *r, size_t peer, const unsigned char *bytes, 
     if (len != RD_COMMITTED_SIZE || fmt_get32(bytes + 28) != 0) {
         *why = "sent an invalid answer";
         return false;
-    }
-    if (number & RD_HEALTH_QUESTION) {
-        rd_health_answered(r->d->health, peer, number, (int)(int32_t)fmt_get32(bytes + 24), fmt_get64(bytes + 16));
-        return true;
     }
     for (struct read *q = r->first; q; q = q->next) {
         if (q->state != FORWARDED || q->number != number || q->peer != peer)

@@ -8,6 +8,7 @@
 
 #include "libcore/base/error.h"
 #include "replicate/daemon/daemon_internal.h"
+#include "replicate/daemon/health.h"
 #include "replicate/daemon/observe.h"
 
 #define HOUSEKEEPING_MS 50

@@ -11,8 +11,9 @@
  *   requests.c          appends in progress, here or forwarded to the leader; dedup.c and leader_clock.c keep a late
  *                       copy from being written twice
  *   consistent_reads.c  linearizable reads
- *   status.c            answers for esdb-cluster; diagnosis.c names what is wrong, health.c queries every voter
- *   metrics.c           metrics for Prometheus
+ *   status.c            answers for esdb-cluster; diagnosis.c names what is wrong
+ *   health.c            probes of the nodes; health.h lists its parts
+ *   metrics.c           metrics for Prometheus, and /health
  *
  *   cluster_events.c    cluster-wide facts, stored in the stream $cluster; roster.c: the members according to them
  *   proposals.c         checks changes for esdb-cluster, and composes their events

@@ -15,7 +15,7 @@ enum rd_message_type {
     RD_FORWARD = 33,      /* 16 u64 term; 24 u64 deadline; 32 u64 arrival time; 40 the request as read from esdb.sock */
     RD_CLOCK = 34,        /* header only: the leader's clock in milliseconds */
     RD_ASK_COMMITTED = 35, /* header only: requests the commit index, confirmed by a majority after the request */
-    RD_COMMITTED = 36,     /* the request's number; 16 u64 index; 24 i32 0, RD_EFOLLOWS or RD_ENOTLEADER; 28 u32 zero */
+    RD_COMMITTED = 36,     /* the request's number; 16 u64 index; 24 i32 0 or RD_ENOTLEADER; 28 u32 zero */
     RD_TRANSFER = 37,      /* header only: the raft id to which the leader should transfer leadership */
     RD_BOOK = 38,          /* 16 the sender's roster, with the addresses that it knows: roster.h */
 };
@@ -25,10 +25,6 @@ enum rd_message_type {
 
 /* Result code of the leader in addition to those of esdb.h: not the leader, nothing was written. */
 #define RD_ENOTLEADER (-20100)
-/* Result code of RD_COMMITTED: not the leader, and the index is what is committed on that node itself. */
-#define RD_EFOLLOWS (-20101)
-#define RD_HEALTH_QUESTION \
-    (UINT64_C(1) << 63) /* set in numbers of RD_ASK_COMMITTED from health.c rather than consistent_reads.c */
 
 struct rd_clients;
 struct rd_diagnosis;
@@ -331,16 +327,6 @@ void rd_reads_role(struct rd_reads *r);
 void rd_reads_down(struct rd_reads *r, size_t peer);
 void rd_reads_tick(struct rd_reads *r);
 void rd_reads_pump(struct rd_reads *r);
-
-/* ---- health.c ---- */
-
-int rd_health_open(struct rd_daemon *d, struct rd_health **out);
-void rd_health_close(struct rd_health *h); /* NULL is allowed */
-/* Handles a request of a local client. The answer is passed to rd_client_text unless the client is forgotten first. */
-void rd_health_add(struct rd_health *h, void *client, uint64_t number);
-void rd_health_forget(struct rd_health *h, void *client);
-void rd_health_answered(struct rd_health *h, size_t peer, uint64_t number, int code, uint64_t committed);
-void rd_health_tick(struct rd_health *h);
 
 /* ---- segment_client.c: fetching missing segments ---- */
 

@@ -2,7 +2,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "replicate/daemon/daemon_internal.h"
+#include "replicate/daemon/health.h"
 
 #define SILENT_MS 1000u /* a leader hears from every node after each heartbeat, */
 #define SILENT_BEATS 4u /* though some may take longer */
@@ -16,10 +16,11 @@ bool rd_diagnose(struct rd_diagnosis *out, const char *format, ...) {
 }
 
 static bool is_unreachable(const struct rd_daemon *d, size_t peer) {
-    return peer != d->book.self && !rd_is_removed(d, d->book.nodes[peer].name) && !rd_net_is_up(d->net, peer);
+    const char *name = d->book.nodes[peer].name;
+    return peer != d->book.self && !rd_is_removed(d, name) && !rd_is_replica(d, name) && !rd_net_is_up(d->net, peer);
 }
 
-/* Lists the configured nodes without a connection. Returns whether there are any. */
+/* Lists the nodes without a connection, except replicas. Returns whether there are any. */
 static bool list_unreachable(const struct rd_daemon *d, char out[RD_NAMES_SIZE]) {
     size_t len = 0;
     out[0] = '\0';
@@ -65,7 +66,7 @@ static bool is_behind(const struct rd_daemon *d, const struct rep_server *s, str
         return false;
     if (at < d->book.count && rd_now(d) - d->peers[at].heard > (beats > SILENT_MS ? beats : SILENT_MS))
         return rd_diagnose(out, "a node is not responding: %s", s->address);
-    if (!rep_match(d->driver, s->id, &match) || match < rep_committed(d->driver))
+    if (!rep_match(d->driver, s->id, &match) || match < rd_health_settled(d->health))
         return rd_diagnose(out, "a node lags behind: %s", s->address);
     return false;
 }
@@ -86,12 +87,14 @@ bool rd_is_unhealthy(const struct rd_daemon *d, struct rd_diagnosis *out) {
     if (rd_disk_is_full(d))
         return rd_diagnose(out, "this node's disk is full");
     for (size_t i = 0; i < count; i++)
-        if (has_wrong_identity(d, &s[i], out))
+        if (!rd_is_replica(d, s[i].address) && has_wrong_identity(d, &s[i], out))
             return true;
     if (d->leads && !d->ready)
         return rd_diagnose(out, "the leader is not ready yet");
+    if (rd_health_is_behind(d->health))
+        return rd_diagnose(out, "this node lags behind");
     for (size_t i = 0; i < count; i++)
-        if (is_behind(d, &s[i], out))
+        if (!rd_is_replica(d, s[i].address) && is_behind(d, &s[i], out))
             return true;
     return false;
 }

@@ -1,38 +1,24 @@
-/* health.c: implements "health" for esdb-cluster wait: whether every voter has everything that was committed when the
- * request arrived.
+/* health.c: probes all nodes concurrently, including this one, and keeps a state for each.
  *
- * The node that was asked queries the committed index of each voter (RD_ASK_COMMITTED). Since this includes the leader,
- * the highest of the first answers covers everything committed by then; voters with less are queried again. Followers
- * of an earlier version do not report it; if this node leads, it then uses what it knows as the leader. */
+ *   unknown   no probe has succeeded yet, and fewer than health.failures have failed
+ *   healthy   the latest probe succeeded, and the node reports no problem
+ *   suspect   the latest probe failed; or it succeeded, but the node lags, has no leader, or has a full disk
+ *   failed    health.failures probes in a row have failed
+ *
+ * States are only reported. Neither elections nor the membership depend on them. */
+#include "replicate/daemon/health.h"
+
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
-#include "format/bytes.h"
-#include "libcore/base/error.h"
-#include "replicate/daemon/daemon_internal.h"
+#define LAG_MS 1000u /* a node that is behind by less than this keeps up */
 
-#define PATIENCE_MS 600u /* esdb-cluster waits for a second before it asks again */
-#define AGAIN_MS 40u
-
-struct answer {
-    bool heard, tells;
-    uint64_t first, now; /* the committed index there */
-};
-
-struct check {
-    struct check *next;
-    void *client;
-    uint64_t client_number, number, began, asked_at;
-    uint64_t own; /* committed here when the request arrived */
-    struct answer answer[REP_SERVERS_MAX];
-};
-
-struct rd_health {
-    struct rd_daemon *d;
-    struct check *first;
-    uint64_t number;
-};
+const char *rd_state_word(enum rd_state s) {
+    static const char *const words[RD_STATES] = {"unknown", "healthy", "suspect", "failed"};
+    return words[s];
+}
 
 int rd_health_open(struct rd_daemon *d, struct rd_health **out) {
     *out = calloc(1, sizeof **out);
@@ -42,138 +28,107 @@ int rd_health_open(struct rd_daemon *d, struct rd_health **out) {
     return 0;
 }
 
-static void drop(struct check **at) {
-    struct check *q = *at;
-    *at = q->next;
-    free(q);
-}
-
 void rd_health_close(struct rd_health *h) {
-    while (h && h->first)
-        drop(&h->first);
-    free(h);
+    free(h); /* surveys have ended with their clients */
 }
 
-void rd_health_forget(struct rd_health *h, void *client) {
-    for (struct check **at = &h->first; *at;) {
-        if ((*at)->client == client)
-            drop(at);
-        else
-            at = &(*at)->next;
+/* ---- lag ---- */
+
+uint64_t rd_health_settled(const struct rd_health *h) {
+    return h->sampled_at ? h->samples[0] : rep_committed(h->d->driver);
+}
+
+bool rd_health_is_behind(const struct rd_health *h) {
+    const struct rd_daemon *d = h->d;
+    if (d->ready || (h->goal != 0 && rep_committed(d->driver) >= h->goal))
+        return false;
+    return !h->caught_up || (h->goal != 0 && rd_now(d) - h->goal_at >= LAG_MS);
+}
+
+static void track_progress(struct rd_health *h) {
+    uint64_t committed = rep_committed(h->d->driver), now = rd_now(h->d);
+    if (h->d->ready || (h->goal != 0 && committed >= h->goal)) {
+        h->caught_up = true;
+        h->goal = 0;
     }
-}
-
-typedef bool voter_test(struct rd_daemon *d, struct check *q, size_t peer, uint64_t id);
-
-/* Calls fn for each voter except this node, until it returns true. Returns the name of that voter, or NULL. */
-static const char *find_voter(struct rd_daemon *d, struct check *q, voter_test *fn) {
-    const struct rep_server *s;
-    size_t count = rep_members(d->driver, &s);
-    for (size_t i = 0; i < count; i++) {
-        size_t peer = rd_member_peer(d, s[i].id);
-        if (s[i].role == REP_VOTER && s[i].id != d->raft_id && peer < d->book.count && fn(d, q, peer, s[i].id))
-            return s[i].address;
-    }
-    return NULL;
-}
-
-static bool not_heard(struct rd_daemon *d, struct check *q, size_t peer, uint64_t id) {
-    (void)d;
-    (void)id;
-    return !q->answer[peer].heard;
-}
-
-static uint64_t wanted(const struct check *q) {
-    uint64_t most = q->own;
-    for (size_t i = 0; i < REP_SERVERS_MAX; i++)
-        most = q->answer[i].first > most ? q->answer[i].first : most;
-    return most;
-}
-
-static bool lags(struct rd_daemon *d, struct check *q, size_t peer, uint64_t id) {
-    const struct answer *a = &q->answer[peer];
-    uint64_t match = 0;
-    bool has = a->tells   ? a->now >= wanted(q)
-               : d->leads ? rep_match(d->driver, id, &match) && match >= wanted(q)
-                          : true;
-    return !has;
-}
-
-static bool is_unhealthy(struct rd_daemon *d, struct check *q, struct rd_diagnosis *out) {
-    const char *name;
-    if (rd_is_unhealthy(d, out))
-        return true;
-    if ((name = find_voter(d, q, not_heard)) != NULL)
-        return rd_diagnose(out, "a node is not responding: %s", name);
-    if ((name = find_voter(d, q, lags)) != NULL)
-        return rd_diagnose(out, "a node lags behind: %s", name);
-    return rep_committed(d->driver) < wanted(q) && rd_diagnose(out, "this node lags behind");
-}
-
-static bool ask(struct rd_daemon *d, struct check *q, size_t peer, uint64_t id) {
-    if (!q->answer[peer].heard || lags(d, q, peer, id))
-        rd_send_number(d, peer, RD_ASK_COMMITTED, q->number);
-    return false;
-}
-
-static void ask_voters(struct rd_health *h, struct check *q) {
-    q->asked_at = rd_now(h->d);
-    find_voter(h->d, q, ask);
-}
-
-/* Answers the requests that can be answered. */
-static void settle(struct rd_health *h) {
-    for (struct check **at = &h->first; *at;) {
-        struct check *q = *at;
-        struct rd_diagnosis why;
-        bool wrong = is_unhealthy(h->d, q, &why);
-        if (wrong && rd_now(h->d) - q->began < PATIENCE_MS) {
-            at = &q->next;
-            continue;
-        }
-        void *client = q->client;
-        uint64_t number = q->client_number;
-        drop(at);
-        rd_client_text(client, number, wrong ? ESDB_EUNAVAILABLE : 0, wrong ? why.text : "healthy");
-    }
-}
-
-void rd_health_add(struct rd_health *h, void *client, uint64_t number) {
-    struct rd_diagnosis why;
-    bool wrong = rd_is_unhealthy(h->d, &why);
-    struct check *q = wrong ? NULL : calloc(1, sizeof *q);
-    if (!q) {
-        rd_client_text(client, number, ESDB_EUNAVAILABLE, wrong ? why.text : "out of memory");
+    if (h->sampled_at && now - h->sampled_at < LAG_MS)
         return;
-    }
-    q->client = client;
-    q->client_number = number;
-    q->number = RD_HEALTH_QUESTION | ++h->number;
-    q->began = rd_now(h->d);
-    q->own = rep_committed(h->d->driver);
-    q->next = h->first;
-    h->first = q;
-    ask_voters(h, q);
-    settle(h);
+    h->samples[0] = h->sampled_at ? h->samples[1] : committed;
+    h->samples[1] = committed;
+    h->sampled_at = now;
 }
 
-void rd_health_answered(struct rd_health *h, size_t peer, uint64_t number, int code, uint64_t committed) {
-    for (struct check *q = h->first; q; q = q->next) {
-        struct answer *a = &q->answer[peer];
-        if (q->number != number)
-            continue;
-        if (!a->heard)
-            a->first = committed;
-        a->heard = true;
-        a->tells = code == 0 || code == RD_EFOLLOWS;
-        a->now = committed;
+/* ---- states ---- */
+
+static enum rd_state next_state(const struct rd_node_health *n, uint64_t failures_max) {
+    if (n->failures == 0)
+        return n->report.condition == RD_OK ? RD_HEALTHY : RD_SUSPECT;
+    return n->failures >= failures_max ? RD_FAILED : n->state == RD_UNKNOWN ? RD_UNKNOWN : RD_SUSPECT;
+}
+
+void rd_health_note(struct rd_health *h, size_t peer, const struct rd_report *r) {
+    struct rd_node_health *n = &h->nodes[peer];
+    if (!n->name[0])
+        return;
+    n->report = *r;
+    n->failures = r->condition >= RD_NO_STORE ? n->failures + 1 : 0;
+    n->state = next_state(n, h->d->config->health_failures);
+    if (r->leads && h->goal == 0) {
+        h->goal = r->committed;
+        h->goal_at = rd_now(h->d);
     }
-    settle(h);
+    if (n->state == RD_FAILED && !n->has_failed)
+        rd_say(h->d, "%s has failed: it %s; see esdb-cluster check", n->name, rd_condition_text(r->condition));
+    else if (n->state == RD_HEALTHY && n->has_failed)
+        rd_say(h->d, "%s has recovered", n->name);
+    n->has_failed = n->state == RD_FAILED || (n->has_failed && n->state != RD_HEALTHY);
+}
+
+static void probed(struct rd_probe *p) {
+    rd_health_note(p->context, p->peer, &p->report);
+}
+
+static bool is_due(const struct rd_health *h, size_t peer) {
+    const struct rd_daemon *d = h->d;
+    const struct rd_node_health *n = &h->nodes[peer];
+    if (n->probed_at == 0 || rd_now(d) - n->probed_at >= d->config->health_interval_ms)
+        return true;
+    /* a node that has just started needs the leader's report to know when it has caught up */
+    return !h->caught_up && h->goal == 0 && d->leader != 0 && !d->leads && peer == rd_member_peer(d, d->leader);
+}
+
+static void keep_probing(struct rd_health *h, size_t peer) {
+    struct rd_daemon *d = h->d;
+    struct rd_node_health *n = &h->nodes[peer];
+    const char *name = d->book.nodes[peer].name;
+    if (peer != d->book.self && rd_is_removed(d, name))
+        name = "";
+    if (strcmp(n->name, name) != 0) {
+        rd_probe_cancel(h, &n->probe);
+        *n = (struct rd_node_health){.report.condition = RD_UNREACHABLE,
+                                     .probe = {.peer = peer, .patient = true, .done = probed, .context = h}};
+        snprintf(n->name, sizeof n->name, "%s", name);
+    }
+    if (!name[0] || n->probe.number != 0 || !is_due(h, peer))
+        return;
+    n->probed_at = rd_now(d);
+    rd_probe_start(h, &n->probe, d->config->health_timeout_ms);
 }
 
 void rd_health_tick(struct rd_health *h) {
-    settle(h);
-    for (struct check *q = h->first; q; q = q->next)
-        if (rd_now(h->d) - q->asked_at >= AGAIN_MS)
-            ask_voters(h, q);
+    track_progress(h);
+    rd_probes_tick(h);
+    for (size_t i = 0; i < h->d->book.count; i++)
+        keep_probing(h, i);
+}
+
+bool rd_health_is_ready(const struct rd_health *h, const char **why) {
+    const struct rd_node_health *self = &h->nodes[h->d->book.self];
+    enum rd_condition c = rd_own_condition(h);
+    if (c == RD_DISK_FULL) /* it still serves reads */
+        c = rd_health_is_behind(h) ? RD_CATCHING_UP : RD_OK;
+    if (c == RD_OK && self->state == RD_FAILED)
+        c = self->report.condition;
+    *why = h->d->leaving ? "is shutting down" : rd_condition_text(c);
+    return c == RD_OK && !h->d->leaving;
 }

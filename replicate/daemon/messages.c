@@ -4,12 +4,15 @@
 #include "format/bytes.h"
 #include "libcore/append/append_wire.h"
 #include "replicate/daemon/daemon_internal.h"
+#include "replicate/daemon/health.h"
 #include "replicate/daemon/segment_protocol.h"
 
 static size_t size_max(void *context, unsigned type) {
     (void)context;
     if (type == RD_INTRODUCTION)
         return RD_INTRODUCTION_SIZE;
+    if (rd_health_size_max(type))
+        return rd_health_size_max(type);
     if (type == RD_BOOK)
         return REP_MESSAGE_HEAD + RD_ROSTER_TEXT_MAX;
     if (type == RD_COMMITTED)
@@ -28,6 +31,8 @@ static bool took_message(void *context, size_t peer, const unsigned char *bytes,
         return true;
     if (type == RD_INTRODUCTION)
         return rd_members_introduced(d, peer, bytes, len, why);
+    if (rd_health_is_message(bytes)) /* even of a removed node, which may lead a cluster of its own */
+        return rd_health_take(d->health, peer, bytes, len, why);
     if (d->roster.finalized && rd_has_left(d, d->book.nodes[peer].name)) /* its key is no longer trusted */
         return true;
     if (type == RD_BOOK)

@@ -1,15 +1,18 @@
-/* metrics.c: metrics of this node for Prometheus: text format 0.0.4 over HTTP/1.0, on a loopback address. */
+/* metrics.c: serves this node's metrics for Prometheus (text format 0.0.4) and its health for orchestrators, over
+ * HTTP/1.0. */
 #include <errno.h>
+#include <netdb.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "libcore/base/error.h"
-#include "replicate/daemon/daemon_internal.h"
+#include "replicate/daemon/health.h"
 
 #define REQUEST_MAX 4096u /* requests of scrapers are shorter */
-#define SCRAPERS_MAX 16u
+#define SCRAPERS_MAX 64u
+#define LISTENERS_MAX 8u /* addresses of the host name */
 #define PATIENCE_MS 5000u
 
 struct scraper {
@@ -26,7 +29,8 @@ struct scraper {
 
 struct rd_metrics {
     struct rd_daemon *d;
-    uv_tcp_t listener;
+    uv_tcp_t listeners[LISTENERS_MAX];
+    size_t listener_count;
     struct scraper *first;
     size_t count;
     bool closing;
@@ -94,9 +98,25 @@ static void put_peers(const struct rd_daemon *d, struct es_buffer *out) {
             put(out, "esdb_raft_queued_bytes{peer=\"%s\"} %zu\n", d->book.nodes[i].name, rd_net_queued(d->net, i));
 }
 
+static void put_states(const struct rd_health *h, struct es_buffer *out) {
+    put(out, "# HELP esdb_raft_node_state State of each node, according to this node's probes.\n"
+             "# TYPE esdb_raft_node_state gauge\n");
+    for (const struct rd_node_health *n = h->nodes; n < h->nodes + REP_SERVERS_MAX; n++)
+        for (enum rd_state s = RD_UNKNOWN; n->name[0] && s < RD_STATES; s++)
+            put(out, "esdb_raft_node_state{peer=\"%s\",state=\"%s\"} %d\n", n->name, rd_state_word(s), n->state == s);
+    put(out, "# HELP esdb_raft_probe_failures Consecutive failed probes of the node.\n"
+             "# TYPE esdb_raft_probe_failures gauge\n");
+    for (const struct rd_node_health *n = h->nodes; n < h->nodes + REP_SERVERS_MAX; n++)
+        if (n->name[0])
+            put(out, "esdb_raft_probe_failures{peer=\"%s\"} %llu\n", n->name, (unsigned long long)n->failures);
+}
+
 static void put_metrics(const struct rd_daemon *d, struct es_buffer *out) {
+    struct esdb_memory memory;
+    const char *why;
     put_one(out, "esdb_raft_up", "gauge", "Whether the node participates (1) or waits for a store (0).",
             d->driver != NULL);
+    put_one(out, "esdb_raft_ready", "gauge", "Whether /health/ready succeeds.", rd_health_is_ready(d->health, &why));
     if (!d->driver)
         return;
     put(out, "# HELP esdb_raft_role Role of the node.\n# TYPE esdb_raft_role gauge\n");
@@ -117,7 +137,12 @@ static void put_metrics(const struct rd_daemon *d, struct es_buffer *out) {
     put_one(out, "esdb_written_frames_total", "counter", "Frames written to this node's log.", d->counted.frames);
     put_one(out, "esdb_written_bytes_total", "counter", "Bytes of these frames received from clients or the leader.",
             d->counted.bytes);
+    esdb_memory_level(&memory);
+    put_one(out, "esdb_memory_pressure_level", "gauge", "Memory pressure: 0 normal, 1 elevated, 2 critical.",
+            memory.level);
+    put_one(out, "esdb_memory_pressure_changes_total", "counter", "Changes of that level.", memory.changes);
     put_peers(d, out);
+    put_states(d->health, out);
 }
 
 /* ---- HTTP ---- */
@@ -128,24 +153,40 @@ static void written(uv_write_t *request, int status) {
 }
 
 /* A query string after the path is ignored. */
-static bool asks_for(const char *request, const char *what) {
-    size_t len = strlen(what);
-    return strncmp(request, what, len) == 0 && (request[len] == ' ' || request[len] == '?');
+static bool asks_for(const char *target, const char *path) {
+    size_t len = strlen(path);
+    return strncmp(target, path, len) == 0 && (target[len] == ' ' || target[len] == '?');
+}
+
+/* Returns the status. */
+static const char *put_body(const struct rd_daemon *d, const char *target, struct es_buffer *out) {
+    const char *why;
+    if (asks_for(target, "/metrics") || asks_for(target, "/")) {
+        put_metrics(d, out);
+    } else if (asks_for(target, "/health/live")) { /* restarting a node does not bring back a quorum */
+        put(out, "live\n");
+    } else if (!asks_for(target, "/health/ready") && !asks_for(target, "/health")) {
+        put(out, "only GET /metrics, /health/live and /health/ready\n");
+        return "404 Not Found";
+    } else if (rd_health_is_ready(d->health, &why)) {
+        put(out, "ready\n");
+    } else {
+        put(out, "not ready: this node %s\n", why);
+        return "503 Service Unavailable";
+    }
+    return "200 OK";
 }
 
 static void answer(struct scraper *s) {
     struct es_buffer body = {0};
-    bool found = asks_for(s->in, "GET /metrics") || asks_for(s->in, "GET /");
+    bool get = strncmp(s->in, "GET ", 4) == 0, head = strncmp(s->in, "HEAD ", 5) == 0;
+    const char *status = put_body(s->all->d, get || head ? strchr(s->in, ' ') + 1 : "", &body);
     s->answered = true;
-    if (found)
-        put_metrics(s->all->d, &body);
-    else
-        put(&body, "only GET /metrics\n");
     put(&s->out,
         "HTTP/1.0 %s\r\nContent-Type: text/plain; version=0.0.4; charset=utf-8\r\nContent-Length: %zu\r\n"
         "Connection: close\r\n\r\n",
-        found ? "200 OK" : "404 Not Found", body.len);
-    es_buffer_add(&s->out, body.at, body.len);
+        status, body.len);
+    es_buffer_add(&s->out, body.at, head ? 0 : body.len);
     es_buffer_release(&body);
     uv_buf_t buf = uv_buf_init((char *)s->out.at, (unsigned)s->out.len);
     if (uv_write(&s->write, (uv_stream_t *)&s->tcp, &buf, 1, written) < 0)
@@ -175,6 +216,14 @@ static void got_bytes(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf) {
         close_scraper(s);
 }
 
+/* Idle connections must not crowd out a liveness probe, whose failure gets the daemon restarted. */
+static void close_oldest(struct rd_metrics *m) {
+    struct scraper *oldest = m->first;
+    for (struct scraper *s = m->first; s; s = s->next)
+        oldest = s->closing ? oldest : s;
+    close_scraper(oldest);
+}
+
 static void accept_scraper(uv_stream_t *listener, int status) {
     struct rd_metrics *m = listener->data;
     struct scraper *s = status < 0 ? NULL : calloc(1, sizeof *s);
@@ -187,29 +236,59 @@ static void accept_scraper(uv_stream_t *listener, int status) {
     s->next = m->first;
     m->first = s;
     m->count++;
-    if (uv_accept(listener, (uv_stream_t *)&s->tcp) < 0 || m->count > SCRAPERS_MAX ||
+    if (m->count > SCRAPERS_MAX)
+        close_oldest(m);
+    if (uv_accept(listener, (uv_stream_t *)&s->tcp) < 0 ||
         uv_read_start((uv_stream_t *)&s->tcp, allocate, got_bytes) < 0)
         close_scraper(s);
 }
 
+static bool is_repeated(const struct addrinfo *first, const struct addrinfo *a) {
+    for (; first != a; first = first->ai_next)
+        if (first->ai_addrlen == a->ai_addrlen && memcmp(first->ai_addr, a->ai_addr, a->ai_addrlen) == 0)
+            return true;
+    return false;
+}
+
+/* Listens on those addresses of a name that this machine has; there must be one. */
+static int listen_on(struct rd_metrics *m, const struct addrinfo *found) {
+    bool any = false;
+    int rc = 0;
+    for (const struct addrinfo *a = found; a && m->listener_count < LISTENERS_MAX; a = a->ai_next) {
+        if (is_repeated(found, a))
+            continue;
+        uv_tcp_t *listener = &m->listeners[m->listener_count++];
+        uv_tcp_init(&m->d->loop, listener);
+        listener->data = m;
+        rc = uv_tcp_bind(listener, a->ai_addr, 0);
+        if (rc == 0)
+            rc = uv_listen((uv_stream_t *)listener, SCRAPERS_MAX, accept_scraper);
+        if (rc < 0 && rc != UV_EADDRNOTAVAIL && rc != UV_EAFNOSUPPORT)
+            return rc;
+        any = any || rc == 0;
+    }
+    return any ? 0 : rc;
+}
+
 int rd_metrics_open(struct rd_daemon *d, struct rd_metrics **out, struct esdb_error *err) {
     const struct rd_address *a = &d->config->metrics;
-    struct sockaddr_storage address;
+    struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICSERV}, *found;
+    char port[8];
     if (!a->host[0])
         return 0;
-    if (!rd_address_loopback(a, &address))
-        return es_fail(err, ESDB_EUSAGE, "metrics: %s: must be localhost, 127.x.y.z or [::1]", a->host);
     struct rd_metrics *m = calloc(1, sizeof *m);
     if (!m)
         return es_fail(err, -ENOMEM, "metrics");
     m->d = d;
     *out = m;
-    uv_tcp_init(&d->loop, &m->listener);
-    m->listener.data = m;
-    int rc = uv_tcp_bind(&m->listener, (struct sockaddr *)&address, 0);
-    if (rc == 0)
-        rc = uv_listen((uv_stream_t *)&m->listener, 16, accept_scraper);
-    return rc < 0 ? es_fail(err, rc, "metrics: %s:%u", a->host, a->port) : 0;
+    snprintf(port, sizeof port, "%u", a->port);
+    /* localhost must work without a name service, too */
+    int rc = getaddrinfo(strcmp(a->host, "localhost") == 0 ? "127.0.0.1" : a->host, port, &hints, &found);
+    if (rc != 0)
+        return es_fail(err, ESDB_EUSAGE, "metrics: %s: %s", a->host, gai_strerror(rc));
+    rc = listen_on(m, found);
+    freeaddrinfo(found);
+    return rc < 0 ? es_fail(err, rc, "metrics: %s:%s", a->host, port) : 0;
 }
 
 void rd_metrics_tick(struct rd_metrics *m) {
@@ -222,7 +301,8 @@ void rd_metrics_close(struct rd_metrics *m) {
     if (!m || m->closing)
         return;
     m->closing = true;
-    uv_close((uv_handle_t *)&m->listener, NULL);
+    for (size_t i = 0; i < m->listener_count; i++)
+        uv_close((uv_handle_t *)&m->listeners[i], NULL);
     for (struct scraper *s = m->first; s; s = s->next)
         close_scraper(s);
 }

@@ -170,21 +170,6 @@ bool rd_address_equal(const struct rd_address *a, const struct rd_address *b) {
     return a->port == b->port && strcmp(a->host, b->host) == 0;
 }
 
-bool rd_address_loopback(const struct rd_address *a, struct sockaddr_storage *out) {
-    const char *host = strcmp(a->host, "localhost") == 0 ? "127.0.0.1" : a->host;
-    struct sockaddr_in v4 = {.sin_family = AF_INET, .sin_port = htons(a->port)};
-    struct sockaddr_in6 v6 = {.sin6_family = AF_INET6, .sin6_port = htons(a->port)};
-    memset(out, 0, sizeof *out);
-    if (inet_pton(AF_INET, host, &v4.sin_addr) == 1) {
-        memcpy(out, &v4, sizeof v4);
-        return ntohl(v4.sin_addr.s_addr) >> 24 == IN_LOOPBACKNET;
-    }
-    if (inet_pton(AF_INET6, host, &v6.sin6_addr) != 1)
-        return false;
-    memcpy(out, &v6, sizeof v6);
-    return IN6_IS_ADDR_LOOPBACK(&v6.sin6_addr);
-}
-
 /* Parses a number with one of the given units, each a name and a factor. */
 static bool take_number(const char *text, const char *const *unit, const uint64_t *factor, size_t units,
                         uint64_t *out) {

@@ -73,9 +73,6 @@ bool rd_address_parse(const char *text, struct rd_address *out);
 const char *rd_address_print(const struct rd_address *a, char out[RD_ADDRESS_TEXT_SIZE]); /* returns out */
 bool rd_address_equal(const struct rd_address *a, const struct rd_address *b);
 
-/* Converts it to a socket address. False, with *out undefined: not a loopback address of this host. */
-bool rd_address_loopback(const struct rd_address *a, struct sockaddr_storage *out);
-
 /* ---- node_key.c ---- */
 
 #define RD_KEY_TEXT_SIZE sodium_base64_ENCODED_LEN(RD_KEY_SIZE, sodium_base64_VARIANT_ORIGINAL)

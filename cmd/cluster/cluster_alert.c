@@ -1,0 +1,81 @@
+#include "cmd/cluster/cluster_alert.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <spawn.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#define COMMAND_MS 60000u /* a command that hangs must not suppress later alerts */
+#define AGAIN_MS 10
+
+/* A file in memory, so that it does not matter whether the command reads it. */
+static struct cmd_out input;
+
+struct cmd_out *cmd_cluster_alert_begin(const struct cluster_request *r) {
+    static char room[8192];
+
+    if (!r->command)
+        return cmd_stdout();
+    input = (struct cmd_out){
+        .fd = memfd_create("report", MFD_CLOEXEC), .at = room, .room = sizeof room, .full = sizeof room};
+    if (input.fd >= 0)
+        return &input;
+    cmd_message("cannot create the input of %s: %s", r->command[0], strerror(errno));
+    exit(1);
+}
+
+/* Starts the command in a process group of its own. Returns 0 or an errno value. */
+static int start(char *const *command, const struct cluster_alert *a, pid_t *pid) {
+    posix_spawn_file_actions_t files;
+    posix_spawnattr_t attributes;
+
+    if (lseek(input.fd, 0, SEEK_SET) < 0 || setenv("ESDB_NODE", a->node, 1) < 0 ||
+        setenv("ESDB_STATE", a->state, 1) < 0 || setenv("ESDB_PREVIOUS_STATE", a->previous, 1) < 0)
+        return errno;
+    signal(SIGCHLD, SIG_DFL); /* if it was inherited as ignored, the command's status would be lost */
+    posix_spawn_file_actions_init(&files);
+    posix_spawnattr_init(&attributes);
+    posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETPGROUP);
+    int error = posix_spawn_file_actions_adddup2(&files, input.fd, STDIN_FILENO);
+
+    if (error == 0)
+        error = posix_spawnp(pid, command[0], &files, &attributes, command, environ);
+    posix_spawnattr_destroy(&attributes);
+    posix_spawn_file_actions_destroy(&files);
+    return error;
+}
+
+static void wait_for(const char *name, pid_t pid) {
+    uint64_t end = cmd_now_ms() + COMMAND_MS;
+    int status = 0;
+
+    while (waitpid(pid, &status, WNOHANG) == 0) {
+        if (cmd_stopped || cmd_now_ms() >= end)
+            kill(-pid, SIGKILL);
+        poll(NULL, 0, AGAIN_MS);
+    }
+    if (WIFEXITED(status) && WEXITSTATUS(status) != 0)
+        cmd_message("%s: exit status %d", name, WEXITSTATUS(status));
+    else if (WIFSIGNALED(status) && !cmd_stopped)
+        cmd_message("%s: %s", name, cmd_now_ms() >= end ? "killed after a minute" : strsignal(WTERMSIG(status)));
+}
+
+int cmd_cluster_alert_end(const struct cluster_request *r, const struct cluster_alert *a) {
+    if (!r->command)
+        return cmd_out_flush(cmd_stdout());
+    pid_t pid = 0;
+    int status = cmd_out_flush(&input), error = status == 0 ? start(r->command, a, &pid) : 0;
+
+    close(input.fd);
+    if (error != 0) {
+        cmd_message("%s: %s", r->command[0], strerror(error));
+        return error == ENOENT ? 127 : error == EAGAIN || error == ENOMEM ? 0 : 126;
+    }
+    if (status == 0)
+        wait_for(r->command[0], pid);
+    return status;
+}

@@ -1,0 +1,221 @@
+/* cluster_check.c: esdb-cluster check. */
+#include <inttypes.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "cmd/cluster/cluster_alert.h"
+#include "cmd/cluster/cluster_examine.h"
+
+#define PATIENCE_MS 1000u /* an election, a reconnection or a lag that is over by then is not reported */
+#define AGAIN_MS 100
+#define WATCH_MS 2000
+
+static const struct {
+    const char *word;
+    int status;
+    enum cmd_color color;
+} verdicts[] = {
+    [CLUSTER_HEALTHY] = {"healthy", 0, CMD_GOOD},        [CLUSTER_DEGRADED] = {"degraded", 9, CMD_WARN},
+    [CLUSTER_NO_QUORUM] = {"no_quorum", 6, CMD_BAD},     [CLUSTER_UNKNOWN] = {"unknown", 6, CMD_BAD},
+    [CLUSTER_SPLIT_BRAIN] = {"split_brain", 5, CMD_BAD},
+};
+
+#define KEEP_ONE \
+    "stop the writers and back up both stores; then run esdb-raftd --rejoin on the side whose events you give up"
+
+/* What to do about each kind of finding. NODE stands for the node concerned. */
+static const struct {
+    const char *kind, *advice;
+} remedies[] = {
+    {"two_leaders", KEEP_ONE},
+    {"diverged", KEEP_ONE},
+    {"other_incarnation", KEEP_ONE},
+    {"no_quorum",
+     "start the missing voters or repair the network; only if they are lost for good, see --recover in esdb-raftd(8)"},
+    {"no_election", "see the log of esdb-raftd on each node; a node whose disk is full cannot lead"},
+    {"no_daemon", "start esdb-raftd on this host, or check on another node"},
+    {"damaged", "check on another node; esdb-raftd --rejoin replaces this node's store"},
+    {"waiting", "start the other nodes; the log of esdb-raftd says what this one is waiting for"},
+    {"unreachable", "check that esdb-raftd is running on NODE, and that its address can be reached from here"},
+    {"silent", "see this node's log; otherwise esdb-raftd on NODE is suspended or overloaded, or packets are dropped"},
+    {"stalled", "check the disk of NODE"},
+    {"unreadable", "run esdb-verify on NODE; esdb-raftd --rejoin there replaces a damaged store"},
+    {"no_store", "see the log of esdb-raftd on NODE"},
+    {"disk_full", "free some space on NODE"},
+    {"no_leader", "check the network between NODE and the leader"},
+    {"catching_up", "wait with esdb-cluster wait --healthy; if NODE makes no progress, see its log"},
+    {"joining", "wait with esdb-cluster wait --healthy; if NODE makes no progress, see the leader's log"},
+    {"removed", "check on another node, and stop esdb-raftd on NODE"},
+    {"not_compared", "check again, with a longer --timeout"},
+};
+
+static void get_advice(const struct cluster_finding *f, char out[CLUSTER_TEXT_SIZE]) {
+    const char *rest = "see esdb-cluster status and the log of esdb-raftd", *mark;
+    size_t len = 0;
+
+    for (size_t i = 0; i < sizeof remedies / sizeof *remedies; i++)
+        if (strcmp(remedies[i].kind, f->kind) == 0)
+            rest = remedies[i].advice;
+    for (; (mark = strstr(rest, "NODE")) != NULL; rest = mark + 4)
+        len += (size_t)snprintf(out + len, CLUSTER_TEXT_SIZE - len, "%.*s%s", (int)(mark - rest), rest, f->node);
+    snprintf(out + len, CLUSTER_TEXT_SIZE - len, "%s", rest);
+}
+
+static void put_text(struct cmd_out *out, const struct cluster_examination *e) {
+    char advice[CLUSTER_TEXT_SIZE];
+
+    cmd_out_color(out, verdicts[e->verdict].color);
+    cmd_out_text(out, verdicts[e->verdict].word);
+    cmd_out_color(out, CMD_PLAIN);
+    cmd_out_text(out, "\n");
+    if (e->count == 0)
+        cmd_out_printf(out, "%s leads in term %" PRIu64 "; every node has the same log up to frame %" PRIu64 "\n",
+                       e->view.leader, e->view.term, e->committed);
+    for (const struct cluster_finding *f = e->findings; f < e->findings + e->count; f++) {
+        get_advice(f, advice);
+        cmd_out_plain(out, cmd_text(f->problem));
+        cmd_out_printf(out, "\n    %s\n", advice);
+    }
+}
+
+static void put_finding(struct cmd_out *out, const struct cluster_finding *f) {
+    char advice[CLUSTER_TEXT_SIZE];
+
+    cmd_out_printf(out, "{\"kind\":\"%s\",\"nodes\":[", f->kind);
+    if (f->node)
+        cmd_out_printf(out, "\"%s\"", f->node);
+    if (f->other)
+        cmd_out_printf(out, ",\"%s\"", f->other);
+    cmd_out_text(out, "]");
+    if (f->frame)
+        cmd_out_printf(out, ",\"frame\":%" PRIu64, f->frame);
+    cmd_out_text(out, ",\"problem\":");
+    cmd_out_json(out, cmd_text(f->problem));
+    get_advice(f, advice);
+    cmd_out_printf(out, ",\"advice\":\"%s\"}", advice);
+}
+
+static void put_json(struct cmd_out *out, const struct cluster_examination *e) {
+    cmd_out_printf(out,
+                   "{\"verdict\":\"%s\",\"node\":\"%s\",\"leader\":\"%s\",\"term\":%" PRIu64 ",\"commit\":%" PRIu64
+                   ",\"findings\":[",
+                   verdicts[e->verdict].word, e->view.node, e->view.leader, e->view.term, e->committed);
+    for (size_t i = 0; i < e->count; i++) {
+        cmd_out_text(out, i ? "," : "");
+        put_finding(out, &e->findings[i]);
+    }
+    cmd_out_text(out, "],\"nodes\":[");
+    for (size_t i = 0; i < e->view.count; i++) {
+        cmd_out_text(out, i ? ",{" : "{");
+        cmd_cluster_put_node(out, &e->view.nodes[i]);
+        cmd_out_text(out, "}");
+    }
+    cmd_out_text(out, "]}\n");
+}
+
+/* A daemon that waits for its peers has created only this directory. */
+static bool is_awaited(const char *path) {
+    size_t room = strlen(path) + sizeof "/raft";
+    char *raft = cmd_alloc(room);
+
+    snprintf(raft, room, "%s/raft", path);
+    bool exists = access(raft, F_OK) == 0;
+
+    free(raft);
+    return exists;
+}
+
+static int examine_patiently(esdb *db, struct cluster_examination *e, struct esdb_error *err) {
+    int rc;
+
+    e->until = cmd_now_ms() + (e->timeout_ms < PATIENCE_MS ? e->timeout_ms : PATIENCE_MS);
+    while ((rc = cmd_cluster_examine(db, e, err)) == 0 && cmd_now_ms() + AGAIN_MS < e->until &&
+           (e->verdict == CLUSTER_DEGRADED || e->verdict == CLUSTER_NO_QUORUM))
+        poll(NULL, 0, AGAIN_MS);
+    return rc;
+}
+
+/* Returns 0 if there is a verdict, otherwise an exit status after a message. The store is opened each time, since it
+ * may be replaced while it is watched. */
+static int examine(const char *path, bool existed, struct cluster_examination *e) {
+    struct esdb_error err = {0};
+    esdb *db;
+    int rc = esdb_open(path, ESDB_READ, &db, &err);
+
+    if (rc == ESDB_EUSAGE && (existed || is_awaited(path))) {
+        cmd_cluster_examine_failed(e, "waiting", "this node has no store yet");
+        return 0;
+    }
+    if (rc == ESDB_ECORRUPT) { /* whose status would be taken for a split brain */
+        cmd_cluster_examine_failed(e, "damaged", err.text);
+        return 0;
+    }
+    if (rc == 0) {
+        rc = examine_patiently(db, e, &err);
+        esdb_close(db);
+    }
+    if (rc != ESDB_EUNAVAILABLE)
+        return cmd_report(rc, &err);
+    cmd_cluster_examine_failed(e, "no_daemon", err.text);
+    return 0;
+}
+
+static int print(const struct cluster_request *r, const struct cluster_examination *e, const char *previous) {
+    struct cmd_out *out = cmd_cluster_alert_begin(r);
+
+    if (r->json)
+        put_json(out, e);
+    else
+        put_text(out, e);
+    return cmd_cluster_alert_end(r, &(struct cluster_alert){e->view.node, verdicts[e->verdict].word, previous});
+}
+
+/* Describes what is wrong where, without the numbers that keep changing. */
+#define SUMMARY_SIZE (CLUSTER_FINDINGS_MAX * (CLUSTER_NAME_SIZE + 32))
+static void summarize(const struct cluster_examination *e, char out[SUMMARY_SIZE]) {
+    size_t len = 0;
+
+    out[0] = '\0';
+    for (const struct cluster_finding *f = e->findings; f < e->findings + e->count; f++)
+        len += (size_t)snprintf(out + len, SUMMARY_SIZE - len, "%s %s,", f->kind, f->node ? f->node : "");
+}
+
+static int watch(const char *path, const struct cluster_request *r, struct cluster_examination *e) {
+    char last[SUMMARY_SIZE] = "", now[SUMMARY_SIZE];
+    const char *previous = "";
+    int status;
+
+    cmd_catch_signals();
+    cmd_watch_stdout();
+    while ((status = examine(path, previous[0], e)) == 0 && !cmd_stopped) {
+        summarize(e, now);
+        if ((!previous[0] || strcmp(now, last) != 0) && (status = print(r, e, previous)) != 0)
+            break;
+        previous = verdicts[e->verdict].word;
+        memcpy(last, now, strlen(now) + 1);
+        poll(NULL, 0, cmd_stopped ? 0 : WATCH_MS);
+        if (cmd_stopped)
+            break;
+    }
+    return status;
+}
+
+int cmd_cluster_check(esdb *db, const struct cluster_request *r) {
+    static struct cluster_examination e;
+    const char *path;
+    int status = cmd_store_path(&path);
+
+    (void)db;
+    e.scope = r->deep ? CLUSTER_DEEP : CLUSTER_ALL;
+    e.timeout_ms = r->timeout_ms;
+    if (status == 0 && r->watch)
+        return watch(path, r, &e);
+    if (status == 0)
+        status = examine(path, false, &e);
+    if (status == 0)
+        status = print(r, &e, "");
+    return status ? status : verdicts[e.verdict].status;
+}

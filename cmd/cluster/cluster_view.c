@@ -1,0 +1,104 @@
+#include "cmd/cluster/cluster_view.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define GRACE_MS 1000 /* for the daemon to say that its time is up */
+
+/* Copies the rest of a line after a space. */
+static void take_rest(const char *at, char out[CLUSTER_TEXT_SIZE]) {
+    at += *at == ' ';
+    snprintf(out, CLUSTER_TEXT_SIZE, "%.*s", (int)strcspn(at, "\n"), at);
+}
+
+static bool parse_node(const char *line, struct cluster_node *n) {
+    int leads, older, used;
+
+    if (sscanf(line,
+               "%63s %15s %15s %" SCNu64 " %23s %d %d %" SCNx64 " %" SCNu64 " %" SCNu64 " %" SCNu64 " %" SCNx64 "%n",
+               n->name, n->membership, n->state, &n->failures, n->condition, &leads, &older, &n->incarnation, &n->term,
+               &n->committed, &n->index, &n->checksum, &used) != 12)
+        return false;
+    n->leads = leads;
+    n->older = older;
+    take_rest(line + used, n->problem);
+    return true;
+}
+
+static bool parse(const char *text, struct cluster_view *v) {
+    int used;
+
+    v->count = 0;
+    if (sscanf(text, "%63s %63s %" SCNu64 " %zu%n", v->node, v->leader, &v->term, &v->voters, &used) != 4)
+        return false;
+    if (strcmp(v->leader, "-") == 0)
+        v->leader[0] = '\0';
+    take_rest(text + used, v->trouble);
+    while ((text = strchr(text, '\n')) != NULL && *++text)
+        if (v->count == CLUSTER_NODES_MAX || !parse_node(text, &v->nodes[v->count++]))
+            return false;
+    return v->count > 0;
+}
+
+int cmd_cluster_fail(struct esdb_error *err, int code, const char *text) {
+    if (err) {
+        *err = (struct esdb_error){.code = code};
+        snprintf(err->text, sizeof err->text, "%s", text);
+    }
+    return code;
+}
+
+static int ask(esdb *db, const char *question, struct cluster_view *out, struct esdb_error *err) {
+    char *answer;
+    int rc = esdb_cluster_ask(db, question, &answer, err);
+
+    if (rc == ESDB_EUSAGE && esdb_cluster_ask(db, "leader", &answer, NULL) == 0) {
+        free(answer);
+        return cmd_cluster_fail(err, rc,
+                                "the running esdb-raftd is too old to probe; upgrade it, or ask on another node");
+    }
+    if (rc < 0)
+        return rc;
+    if (!parse(answer, out))
+        rc = cmd_cluster_fail(err, ESDB_EUNAVAILABLE, "invalid answer from esdb-raftd");
+    free(answer);
+    return rc;
+}
+
+int cmd_cluster_view(esdb *db, struct cluster_view *out, struct esdb_error *err) {
+    return ask(db, "nodes", out, err);
+}
+
+int cmd_cluster_survey(esdb *db, uint64_t timeout_ms, struct cluster_view *out, struct esdb_error *err) {
+    char question[40];
+
+    snprintf(question, sizeof question, "survey %" PRIu64, timeout_ms);
+    esdb_set_lock_timeout(db, (int)timeout_ms + GRACE_MS);
+    return ask(db, question, out, err);
+}
+
+int cmd_cluster_probe(esdb *db, uint64_t timeout_ms, const char *name, uint64_t index, struct cluster_node *out,
+                      struct esdb_error *err) {
+    struct cluster_view v;
+    char question[64 + CLUSTER_NAME_SIZE];
+
+    snprintf(question, sizeof question, "probe %" PRIu64 " %" PRIu64 " %s", timeout_ms, index, name);
+    esdb_set_lock_timeout(db, (int)timeout_ms + GRACE_MS);
+    int rc = ask(db, question, &v, err);
+
+    if (rc == 0)
+        *out = v.nodes[0];
+    return rc;
+}
+
+void cmd_cluster_put_node(struct cmd_out *out, const struct cluster_node *n) {
+    cmd_out_printf(out, "\"node\":\"%s\",\"state\":\"%s\",\"condition\":\"%s\",\"problem\":", n->name, n->state,
+                   n->condition);
+    cmd_out_json(out, cmd_text(cmd_cluster_is(n, "ok") ? "" : n->problem));
+    cmd_out_printf(out, ",\"failures\":%" PRIu64 ",\"membership\":\"%s\"", n->failures, n->membership);
+    if (cmd_cluster_answers(n))
+        cmd_out_printf(out, ",\"leads\":%s,\"commit\":%" PRIu64 ",\"older_version\":%s", n->leads ? "true" : "false",
+                       n->committed, n->older ? "true" : "false");
+}
