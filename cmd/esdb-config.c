@@ -121,7 +121,7 @@ static void put_stores(struct request *q, const struct cmd_config *c, const stru
             if (is_set && !is_overridden && cmd_config_is_address(e->value))
                 put(q, &(struct row){key, value, c->sources, &(struct cmd_config_entry){.variable = variable}, false});
             if (e->files[k])
-                put(q, &(struct row){key, e->files[k], s, e, is_overridden || is_set});
+                put(q, &(struct row){key, e->files[k], s, &(struct cmd_config_entry){.line = e->file_lines[k]}, is_overridden || is_set});
         }
         free(key);
     }

@@ -26,6 +26,7 @@ struct reader {
     bool has_stopped;
     unsigned errors;
     char *files[CMD_STORE_FILES]; /* of the current store; owned */
+    size_t file_lines[CMD_STORE_FILES];
 };
 
 const struct cmd_store_file cmd_store_files[CMD_STORE_FILES] = {
@@ -247,6 +248,7 @@ static void read_store_member(struct reader *r, const char *name, const char *ke
         refuse_value(r, key, "must be given once, as a path that begins with / or ~/");
     } else if (file < CMD_STORE_FILES) {
         r->files[file] = with_home(scalar(r));
+        r->file_lines[file] = line;
     } else if (strcmp(key, "directory") == 0) {
         read_directory(r, name, line);
     } else if (strcmp(key, "addresses") == 0) {
@@ -262,11 +264,13 @@ static void read_store_member(struct reader *r, const char *name, const char *ke
 static void attach_files(struct reader *r, struct cmd_config_entry *store) {
     for (int i = 0; i < CMD_STORE_FILES; i++) {
         if (store && r->files[i] && !cmd_config_is_address(store->value))
-            problem_at(r, store->line, "stores.%.80s: %s requires addresses", store->store, cmd_store_files[i].key);
-        if (store)
+            problem_at(r, r->file_lines[i], "stores.%.80s: %s requires addresses", store->store, cmd_store_files[i].key);
+        if (store) {
             store->files[i] = r->files[i];
-        else
+            store->file_lines[i] = r->file_lines[i];
+        } else {
             free(r->files[i]);
+        }
         r->files[i] = NULL;
     }
 }

@@ -135,6 +135,7 @@ bool cmd_key_accepts(const struct cmd_key *key, const char *value, char why[CMD_
 /* ---- unknown names ---- */
 
 #define PART_ROOM 32
+#define ELSEWHERE 3 /* added to the score of a name in another section */
 
 static void copy_part(const char *at, char out[PART_ROOM]) {
     size_t i = 0;
@@ -160,7 +161,7 @@ static void consider(struct guess *g, const char *known) {
         copy_part(known + at, part);
         len = strlen(part);
         bool is_sibling = at == g->section_len && strncmp(known, g->name, at) == 0;
-        unsigned distance = cmd_edit_distance(g->word, part), score = distance + (is_sibling ? 0 : 3);
+        unsigned distance = cmd_edit_distance(g->word, part), score = distance + (is_sibling ? 0 : ELSEWHERE);
         if (distance <= (is_sibling && len > 4 ? 2u : 1u) && (!g->best || score < g->score)) {
             g->best = is_sibling ? known + at : known;
             g->best_len = (int)(is_sibling ? len : at + len);
@@ -184,5 +185,6 @@ bool cmd_key_explain_unknown(const char *name, char out[CMD_KEY_ROOM]) {
         snprintf(out, CMD_KEY_ROOM, "unknown key '%.80s'; did you mean '%.*s'?", name, g.best_len, g.best);
     else
         snprintf(out, CMD_KEY_ROOM, "unknown key '%.80s'%s%s", name, g.siblings[0] ? "; use " : "", g.siblings);
-    return g.best && g.best != stores;
+    /* Not the keys of daemons outside their section: the file of a node, which has "listen", may be named config.yaml. */
+    return g.best && g.best != stores && (g.score < ELSEWHERE || strncmp(g.best, "defaults.", 9) == 0);
 }

@@ -40,7 +40,7 @@ bool cmd_key_is_section(const char *name);
 bool cmd_key_accepts(const struct cmd_key *key, const char *value, char why[CMD_KEY_ROOM]);
 
 /* Describes a name that is no key, with the key that was probably meant, or else those of its section. Returns whether
- * one was probably meant, other than "stores". */
+ * a section of settings, or a default, was probably meant. */
 bool cmd_key_explain_unknown(const char *name, char out[CMD_KEY_ROOM]);
 
 /* Returns whether a list like "a, b" or "a b" contains the word. */

@@ -100,6 +100,12 @@ ESDB_API int esdb_subscription_join(esdb_subscription *s, int timeout_ms, struct
 #define ESDB_GROUP_PARTS 64u /* partitions of a subscription with `group` */
 ESDB_API void esdb_subscription_members(const esdb_subscription *s, uint32_t *count, uint32_t *before);
 
+/* 64-bit hashes of a stream's name, with seed 0. esdb_partition() uses xxh3; other systems often use the other two. */
+struct esdb_hashes {
+    uint64_t xxh64, xxh3, fnv1a;
+};
+ESDB_API void esdb_stream_hashes(struct esdb_text stream_id, struct esdb_hashes *out);
+
 enum esdb_subscription_flags {
     ESDB_SAVE_LAZY = 1,  /* write nothing if there are only system events between the old and the new position */
     ESDB_SAVE_ASYNC = 2, /* do not wait until the position is durable */
