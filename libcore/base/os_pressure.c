@@ -14,16 +14,17 @@
 
 /* The files of a control group. */
 struct version {
-    const char *source, *mount, *usage, *limit, *inactive, *active, *swap_limit;
+    const char *source, *mount, *usage, *limit, *inactive, *anonymous, *shared, *swap_limit;
 };
 static const struct version v2 = {"cgroup2",        "/sys/fs/cgroup", "memory.current", "memory.max",
-                                  "inactive_file ", "active_file ",   "memory.swap.max"};
+                                  "inactive_file ", "anon ",          "shmem ",         "memory.swap.max"};
 static const struct version v1 = {"cgroup1",
                                   "/sys/fs/cgroup/memory",
                                   "memory.usage_in_bytes",
                                   "memory.limit_in_bytes",
                                   "total_inactive_file ",
-                                  "total_active_file ",
+                                  "total_rss ",
+                                  "total_shmem ",
                                   "memory.memsw.limit_in_bytes"};
 
 static bool read_text(const char *directory, const char *name, char text[TEXT_ROOM]) {
@@ -83,7 +84,8 @@ static void keep_fuller(struct esdb_memory *m, const char *source, uint64_t used
 
 struct group {
     uint64_t limit; /* 0: none, and the rest is not set */
-    uint64_t usage, inactive, active;
+    uint64_t usage, inactive;
+    uint64_t held; /* what the kernel cannot reclaim without swap */
 };
 
 /* Returns whether the directory is a memory control group of that version. */
@@ -99,7 +101,7 @@ static bool load_group(const char *directory, const struct version *v, struct gr
     g->usage = number_after(text, "");
     if (read_text(directory, "memory.stat", text)) {
         g->inactive = number_after(text, v->inactive);
-        g->active = number_after(text, v->active);
+        g->held = number_after(text, v->anonymous) + number_after(text, v->shared);
     }
     return true;
 }
@@ -216,7 +218,7 @@ static void find_tightest(void *context, const char *directory, const struct ver
     struct group g;
     if (!load_group(directory, v, &g) || g.limit == 0)
         return;
-    struct tightest here = {g.limit + swap_of(directory, v, g.limit), minus(g.usage, g.inactive + g.active)};
+    struct tightest here = {g.limit + swap_of(directory, v, g.limit), g.held};
     if (t->limit == 0 || minus(here.limit, here.held) < minus(t->limit, t->held))
         *t = here;
 }

@@ -12,7 +12,7 @@ bool es_pressure_read(const char *cgroup, struct esdb_memory *out);
 bool es_pressure_read_below(const char *root, const char *cgroup, struct esdb_memory *out);
 
 /* Finds the process's memory control group, or the one above it, that has the least room. *limit: its limit plus the swap
- * that it may use; *held: what the kernel cannot reclaim there (anonymous, shared and kernel memory, not page cache).
+ * that it may use; *held: what the kernel cannot reclaim there (anonymous and shared memory).
  * Returns false if there is no limit. */
 bool es_cgroup_room(uint64_t *limit, uint64_t *held);
 
