@@ -17,6 +17,7 @@ struct rd_node {
     struct rd_address hints[RD_HINTS_MAX];
     size_t hint_count;
     bool configured; /* listed in this node's configuration */
+    bool passive;    /* it is not called before it has called */
     bool removed;    /* it is called rarely, unless it calls */
 };
 

@@ -121,6 +121,18 @@ void rd_contacts_open(struct rd_daemon *d) {
     }
 }
 
+/* A backup may have been restored elsewhere together with its configuration. If the nodes in that are meant to join
+ * the restored store, they call. */
+void rd_contacts_follow_members(struct rd_daemon *d) {
+    uint64_t position;
+    bool restored = rd_log_fork(d->log, &position) && !d->roster.supersedes;
+    for (size_t i = 0; i < d->book.count; i++) {
+        struct rd_node *node = &d->book.nodes[i];
+        node->passive = restored && node->configured && !rd_member_named(d, node->name);
+    }
+    rd_net_refresh(d->net);
+}
+
 void rd_contacts_hint(struct rd_daemon *d, size_t peer, const struct rd_address *address) {
     if (peer != d->book.self && rd_node_add_address(&d->book.nodes[peer], address))
         rd_net_call_now(d->net, peer, address);

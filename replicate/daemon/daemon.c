@@ -154,6 +154,7 @@ static int act(struct rd_daemon *d, const struct rep_action *a) {
         new_role(d, a);
         return 0;
     case REP_ACT_MEMBERS:
+        d->members_changed = true;
         return 0;
     case REP_ACT_INSTALL:
         rd_fetch_want(d->fetch, &a->message->install);
@@ -186,6 +187,10 @@ void rd_daemon_act(struct rd_daemon *d, int rc) {
         return;
     }
     arm(d);
+    if (d->members_changed && !d->stopping) {
+        d->members_changed = false;
+        rd_contacts_follow_members(d);
+    }
     if (d->installed && !d->stopping) {
         d->installed = false;
         rd_daemon_act(d, rep_installed(d->driver, rd_now(d)));

@@ -74,6 +74,7 @@ struct rd_daemon {
     struct rd_book book;
     uint64_t save_book_at; /* when to try again; 0: it is saved */
     uint64_t clock_sent;
+    bool members_changed;  /* by the current event of the driver */
     bool change_postponed; /* and that was logged */
     uv_loop_t loop;
     struct rd_net *net;
@@ -164,7 +165,8 @@ void rd_contacts_configure(struct rd_daemon *d); /* enters the configured nodes 
 void rd_contacts_admit(struct rd_daemon *d, const struct rd_peer_config *p);
 /* Adds an address at which a peer may be found. */
 void rd_contacts_hint(struct rd_daemon *d, size_t peer, const struct rd_address *address);
-void rd_contacts_changed(struct rd_daemon *d); /* the roster has: updates, saves and sends the book */
+void rd_contacts_changed(struct rd_daemon *d);        /* the roster has: updates, saves and sends the book */
+void rd_contacts_follow_members(struct rd_daemon *d); /* raft's membership has changed */
 void rd_contacts_connected(struct rd_daemon *d, size_t peer);
 void rd_contacts_send(struct rd_daemon *d, size_t peer);
 bool rd_contacts_take(struct rd_daemon *d, size_t peer, const unsigned char *bytes, size_t len, const char **why);

@@ -39,7 +39,10 @@ static bool is_isolated(const struct rd_daemon *d, struct rd_diagnosis *out) {
     if (d->leader != 0)
         return false;
     if (list_unreachable(d, names))
-        return rd_diagnose(out, "there is no leader: cannot reach %s; check that esdb-raftd is running there", names);
+        return rd_diagnose(out,
+                           "there is no leader: cannot reach %s; check that esdb-raftd is running there (if a majority "
+                           "is lost for good, see esdb-raftd --recover)",
+                           names);
     return rd_diagnose(out, "there is no leader yet; if this persists, see the log of esdb-raftd on each node");
 }
 

@@ -250,6 +250,7 @@ static void took_peer(struct connection *c) {
     for (struct connection *d = c->net->connections; d; d = d->next)
         if (d != c && d->incoming && d->peer == peer)
             rd_connection_close(d);
+    c->net->out[peer].was_called = true;
     rd_net_call_back(&c->net->out[peer]);
 }
 
@@ -399,7 +400,8 @@ static int bind_listener(struct rd_net *net, struct esdb_error *err) {
     snprintf(port, sizeof port, "%u", a->port);
     int rc = getaddrinfo(a->host, port, &hints, &found);
     if (rc != 0)
-        return es_fail(err, ESDB_EUSAGE, "listen: %s: %s", a->host, gai_strerror(rc));
+        return es_fail(err, ESDB_EUSAGE, "listen: %s: %s; set listen to an address of this host", a->host,
+                       gai_strerror(rc));
     uv_tcp_init(net->loop, &net->listener);
     net->listener.data = net;
     net->listening = true;

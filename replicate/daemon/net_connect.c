@@ -57,7 +57,9 @@ void rd_net_looked_up(uv_async_t *wake) {
 
 static void call_peer(uv_timer_t *timer) {
     struct outgoing *o = timer->data;
-    o->calling = true;
+    o->calling = o->was_called || !o->net->book->nodes[o->peer].passive;
+    if (!o->calling)
+        return;
     if (rd_dial_has_more(&o->dial)) {
         connect_next(o);
         return;

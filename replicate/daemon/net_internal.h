@@ -32,6 +32,7 @@ struct outgoing {
     size_t peer;
     struct connection *connection; /* NULL: none */
     bool up;
+    bool was_called;           /* the peer has connected to this node */
     bool calling;              /* connected, or trying to at short intervals */
     size_t attempt;            /* selects the next address in the book */
     struct rd_address address; /* of the current attempt */

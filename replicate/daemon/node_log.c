@@ -62,6 +62,12 @@ int rd_log_open(const char *path, const unsigned char store_id[16], struct rd_lo
     int rc = es_replica_open(path, &l->replica, err);
     if (rc == ESDB_ENOTFOUND && err)
         rc = err->code = ESDB_ECORRUPT; /* raft/state is missing, and with it the record of this node's votes */
+    if (rc == ESDB_EUNAVAILABLE && err) {
+        *err = (struct esdb_error){0};
+        es_fail(err, rc,
+                "%s: another process is writing to it; if esdb-cluster status answers, its daemon is already running",
+                path);
+    }
     if (rc == 0)
         rc = check_id(l, store_id, err);
     if (rc == 0)

@@ -290,6 +290,27 @@ steps() {
     assert_equal "$(jq -r '.nodes[].name' a/raft/book | xargs)" 'a b'
 }
 
+@test "a backup that is restored with the configuration of production does not call the nodes in it" {
+    cluster_start a b
+    put b 1
+    wait_for 30 caught_up
+    mkdir test
+    esdb-backup -S a test/backup >/dev/null
+    cp a.key test/
+    sed "s/^listen:.*/listen: $(spare_address)/" a.yaml >test/a.yaml
+    esdb-backup restore test/backup test/a >/dev/null
+    esdb-raftd -c test/a.yaml --bootstrap 2>test.log 3>&- 4>&- &
+    node_pid[test]=$!
+    wait_for 30 status_has test/a 'leader a'
+    esdb-cluster remove b -S test/a --timeout 30s
+    put test/a 2
+    run grep -E 'incarnation|connected|connection' test.log
+    assert_failure 1
+    run grep incarnation b.log
+    assert_failure 1
+    assert_equal "$(numbers b)" 1
+}
+
 @test "a restored backup knows nothing of the cluster that it came from" {
     found a
     grow a b
@@ -304,6 +325,7 @@ steps() {
     node_pid[production_a]=$production_a
     put a 2
     assert_equal "$(numbers a)" '1 2'
+    wait_for 30 test -e a/raft/book
     assert_equal "$(jq -r '.nodes[].name' a/raft/book)" a
     run esdb-cluster status -S a --json
     assert_equal "$(jq -c '[.healthy, .not_joined, .invited]' <<<"$output")" '[true,[],[]]'
