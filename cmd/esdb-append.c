@@ -5,7 +5,9 @@
 #include <unistd.h>
 
 #include "cmd/append/append_input.h"
+#include "cmd/append/append_remote.h"
 #include "cmd/append/event_options.h"
+#include "cmd/remote/addresses.h"
 
 enum {
     OPT_LINES = 256,
@@ -130,7 +132,9 @@ static const struct cmd_tool tool = {
              "first frame; each later frame expects the version that the previous one wrote.\n"
              "\n"
              "An invalid event, SIGINT or SIGTERM ends the input. Earlier events are written, unless --atomic\n"
-             "is given, and a message says how many.",
+             "is given, and a message says how many.\n"
+             "\n"
+             "STORE may be the address of esdb-httpd, or several: https://a/shop,https://b/shop",
     .groups = groups,
     .statuses = CMD_STATUS_APPEND | CMD_STATUS(4) | CMD_STATUS(9),
 };
@@ -336,7 +340,7 @@ static void parse(struct parsed *p, struct cmd_args *args) {
     check(p);
 }
 
-static int open_store(bool create, esdb **out) {
+static int open_directory(bool create, esdb **out) {
     struct esdb_settings settings = {0};
     struct esdb_error err = {0};
     const char *path;
@@ -350,6 +354,25 @@ static int open_store(bool create, esdb **out) {
     return status != 0 ? status : cmd_open_store(ESDB_APPEND, out);
 }
 
+/* *out is NULL for a store at an address. */
+static int open_store(const struct parsed *p, esdb **out) {
+    int status;
+
+    *out = NULL;
+    if (cmd_store_is_remote()) {
+        if (p->create)
+            cmd_usage_error("--create cannot be used with an address: a server creates no stores");
+        cmd_remote_store_open(p->has_timeout ? p->timeout_ms : CMD_PATIENCE_MS, p->check);
+        return 0;
+    }
+    if ((status = open_directory(p->create, out)) != 0)
+        return status;
+    esdb_set_checking(*out, p->check);
+    if (p->has_timeout)
+        esdb_set_lock_timeout(*out, (int)p->timeout_ms);
+    return 0;
+}
+
 int main(int argc, char **argv) {
     struct parsed p = {0};
     struct cmd_args args;
@@ -359,16 +382,14 @@ int main(int argc, char **argv) {
     cmd_begin(&tool, &args, argc, argv);
     esdb_import_options_init(&p.append.import);
     parse(&p, &args);
-    if ((status = open_store(p.create, &db)) != 0)
+    if ((status = open_store(&p, &db)) != 0)
         return cmd_finish(status);
-    esdb_set_checking(db, p.check);
-    if (p.has_timeout)
-        esdb_set_lock_timeout(db, (int)p.timeout_ms);
     if ((status = cmd_event_find_cause(&p.event, db)) == 0) {
         p.append.import.metadata = p.event.metadata.text;
         status = cmd_append(&p.append, db);
     }
     cmd_leave_store(db);
+    cmd_remote_store_close();
     free(p.expectations);
     free(p.maps);
     free(p.append.seen);

@@ -1,6 +1,7 @@
 /* esdb-httpd: serves stores over HTTP. */
 #include <string.h>
 
+#include "cmd/common/config.h"
 #include "cmd/httpd/http_memory.h"
 #include "cmd/httpd/http_openapi.h"
 #include "cmd/httpd/http_server.h"
@@ -118,6 +119,7 @@ int main(int argc, char **argv) {
         cmd_usage_error("--tls-cert and --tls-key must be given together");
     if ((!o->named_stores || cmd_store_given()) && (status = cmd_store_path(&o->store)) != 0)
         return cmd_finish(status);
+    cmd_config_hide_from_children(); /* requests must not depend on this host's defaults */
     cmd_http_observe();
     return cmd_finish(cmd_http_serve());
 }

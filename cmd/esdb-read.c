@@ -15,6 +15,8 @@
 #include "cmd/read/archive_merge.h"
 #include "cmd/read/count_by.h"
 #include "cmd/read/pager.h"
+#include "cmd/remote/remote_run.h"
+#include "cmd/remote/served.h"
 #include "format/json.h"
 
 enum {
@@ -94,7 +96,9 @@ static const struct cmd_tool tool = {
         "\n"
         "The exit status is 4 if a stream does not exist, but 0 if a range or filter matches nothing.\n"
         "Events on which --select fails are counted on stderr, and the exit status is 8.\n"
-        "Damaged parts of the log are reported and skipped, and the exit status is 5.",
+        "Damaged parts of the log are reported and skipped, and the exit status is 5.\n"
+        "\n"
+        "STORE may be the address of esdb-httpd, or several: https://a/shop,https://b/shop",
     .groups = groups,
     .statuses = CMD_STATUS_SELECT | CMD_STATUS(9),
 };
@@ -260,7 +264,7 @@ static void show_progress(struct answer *a, const struct esdb_query *q, const es
 static int take_event(struct answer *a, const struct esdb_event *e, struct esdb_error *err) {
     if (a->count++ == 0 && !is_silent(a)) {
         cmd_progress_end(&a->progress);
-        if (cmd_output_is_for_people() && !a->no_pager)
+        if (cmd_output_is_for_people() && !a->no_pager && !cmd_is_served())
             cmd_pager_begin();
     }
     if (a->tally)
@@ -330,6 +334,8 @@ int main(int argc, char **argv) {
     cmd_seen_clear();
     cmd_print_for_people();
     cmd_print_begin();
+    if (cmd_output_is_for_people() && !a.no_pager && !is_silent(&a))
+        cmd_before_remote_output = cmd_pager_begin;
     if ((status = cmd_open_store(ESDB_READ, &db)) != 0 || (status = cmd_consistency_wait(db)) != 0 ||
         (status = cmd_select_as_of(db, &q)) != 0 || (status = cmd_seen_begin(db, &q)) != 0)
         return cmd_finish(status);

@@ -4,6 +4,7 @@
 
 #include "cmd/common/link_option.h"
 #include "cmd/common/memory_settings.h"
+#include "cmd/remote/served.h"
 #include "cmd/tail/tail.h"
 
 enum {
@@ -96,7 +97,9 @@ static const struct cmd_tool tool = {
              "With --exec, exit status 0 acknowledges the event. Arguments may contain {position}, {stream_id},\n"
              "{version}, {event_id}, {event_type}, {epoch_us}, {correlation_id}, {attempt}, {subscription} and\n"
              "{source}; the environment has the same as ESDB_POSITION and so on.\n"
-             "Damaged parts of the log are reported and skipped, and the exit status is 5.",
+             "Damaged parts of the log are reported and skipped, and the exit status is 5.\n"
+             "\n"
+             "STORE may be the address of esdb-httpd, or several: https://a/shop,https://b/shop",
     .groups = groups,
     .statuses = CMD_STATUS_SELECT | CMD_STATUS(3) | CMD_STATUS(9) | CMD_STATUS(10) | CMD_STATUS_DELIVERY,
 };
@@ -256,22 +259,25 @@ int main(int argc, char **argv) {
                      .damage = UINT64_MAX};
     struct cmd_args args;
     int status;
-    esdb *db;
+    esdb *db = NULL;
 
     cmd_begin(&tool, &args, argc, argv);
     esdb_query_init(&t.q);
     cmd_exec_options_init(&t);
+    if (cmd_is_served())
+        t.cursor_file = cmd_client_variable("CURSOR_FILE"); /* only for messages */
     parse(&t, &args);
     if (!t.heartbeat && !t.pull && !t.acks_by_stdin) /* these are meant for programs */
         cmd_print_for_people();
     cmd_print_begin();
-    if ((status = cmd_open_store(t.name ? ESDB_APPEND : ESDB_READ, &db)) != 0)
+    if (!cmd_store_is_remote() && (status = cmd_open_store(t.name ? ESDB_APPEND : ESDB_READ, &db)) != 0)
         return cmd_finish(status);
-    cmd_watch_memory();
+    if (db)
+        cmd_watch_memory();
     cmd_catch_signals();
     if (t.command.mode == ES_COMMAND_NONE)
         cmd_watch_stdout();
-    status = t.name ? run_named(db, &t) : cmd_tail_follow(db, &t);
+    status = !db ? cmd_tail_remote(&t) : t.name ? run_named(db, &t) : cmd_tail_follow(db, &t);
     cmd_leave_store(db);
     return cmd_finish(status);
 }

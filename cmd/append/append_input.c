@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "cmd/append/append_remote.h"
 #include "cmd/append/coprocess.h"
 #include "cmd/append/decompress.h"
 #include "cmd/append/seen_files.h"
@@ -151,7 +152,8 @@ static int check_name(const struct cmd_append *a, esdb *db) {
     bool is_pattern = strpbrk(name.at, "*?") != NULL;
     bool is_file = !a->event.at && stat(name.at, &st) == 0 && S_ISREG(st.st_mode);
     /* The stream is looked up last, because that takes longer than all the rest. */
-    if ((!is_pattern && !is_file) || esdb_stream_info(db, name, &info, NULL) != ESDB_ENOTFOUND)
+    if ((!is_pattern && !is_file) ||
+        (db ? esdb_stream_info(db, name, &info, NULL) != ESDB_ENOTFOUND : !cmd_remote_lacks(name)))
         return 0;
     if (is_pattern)
         cmd_message("warning: %s is taken as the name of a new stream, not as a pattern", name.at);
@@ -266,7 +268,8 @@ int cmd_append(struct cmd_append *a, esdb *db) {
     options.context = &r;
     if ((rc = check_name(a, db)) != 0)
         return rc;
-    if ((rc = esdb_import_open(db, &options, &r.import, &err)) != 0)
+    rc = db ? esdb_import_open(db, &options, &r.import, &err) : cmd_remote_import_open(&options, &r.import, &err);
+    if (rc != 0)
         return cmd_report(rc, &err);
     if (a->event.at) {
         if (esdb_import_put(r.import, a->event.at, a->event.len) == 0)

@@ -18,7 +18,8 @@ struct cmd_append {
  * invalid. */
 int64_t cmd_expected(const struct cmd_args *args, const char *text);
 
-/* Appends the event, or the events from standard input. Returns an exit status, after the messages. */
+/* Appends the event, or the events from standard input. Returns an exit status, after the messages. db NULL:
+ * the store is at an address (append_remote.h). */
 int cmd_append(struct cmd_append *a, esdb *db);
 
 #endif

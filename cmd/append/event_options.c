@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cmd/append/append_remote.h"
 #include "format/json.h"
 #include "format/json_path.h"
 #include "format/utf8.h"
@@ -123,23 +124,33 @@ static void add_correlation(struct cmd_event_options *e, const struct esdb_event
         add_string(&e->metadata, "correlation_id", value);
 }
 
-int cmd_event_find_cause(struct cmd_event_options *e, esdb *db) {
-    struct esdb_text id = cmd_text(e->caused_by);
-    struct esdb_error err = {0};
-    struct esdb_event cause;
+/* Close *cursor even after a failure. */
+static int find(esdb *db, struct esdb_text id, esdb_cursor **cursor, struct esdb_event *out, struct esdb_error *err) {
     struct esdb_query q;
-    esdb_cursor *cursor;
     int rc;
 
-    if (!e->caused_by)
-        return 0;
+    if (!db) {
+        out->event_id = id;
+        return cmd_remote_find(id, "correlation_id", &out->metadata, err);
+    }
     esdb_query_init(&q);
     q.flags = ESDB_ALL | ESDB_WITH_SYSTEM;
     q.ids = &id;
     q.id_count = 1;
-    if ((rc = esdb_cursor_open(db, &q, &cursor, &err)) != 0)
-        return cmd_report(rc, &err);
-    rc = esdb_cursor_next(cursor, &cause, &err);
+    rc = esdb_cursor_open(db, &q, cursor, err);
+    return rc != 0 ? rc : esdb_cursor_next(*cursor, out, err);
+}
+
+int cmd_event_find_cause(struct cmd_event_options *e, esdb *db) {
+    struct esdb_text id = cmd_text(e->caused_by);
+    struct esdb_error err = {0};
+    struct esdb_event cause;
+    esdb_cursor *cursor = NULL;
+    int rc;
+
+    if (!e->caused_by)
+        return 0;
+    rc = find(db, id, &cursor, &cause, &err);
     if (rc == 0 && !add_string(&e->metadata, "causation_id", id))
         cmd_usage_error("-m causation_id=... cannot be used with --caused-by");
     if (rc == 0)

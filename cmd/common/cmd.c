@@ -12,7 +12,11 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "cmd/common/config_options.h"
 #include "cmd/common/internal.h"
+#include "cmd/common/link_option.h"
+#include "cmd/remote/remote_run.h"
+#include "cmd/remote/served.h"
 #include "format/utf8.h"
 
 /* ---- the process ---- */
@@ -64,6 +68,8 @@ void cmd_begin(const struct cmd_tool *tool, struct cmd_args *args, int argc, cha
     esdb_on_notice(on_notice, NULL);
     if (strcmp(tool->name, "esdb") != 0) /* it only executes another tool */
         esdb_telemetry_main();
+    cmd_served_begin();
+    cmd_record_begin(args);
     cmd_begin_action(tool, args, argc, argv);
 }
 
@@ -95,11 +101,13 @@ uint64_t cmd_epoch_us(void) {
 
 /* ---- messages ---- */
 
+static const char *store_option;
 static bool is_plugin;
 
 void cmd_be_plugin(void) {
     is_plugin = true;
-    dup2(STDOUT_FILENO, STDERR_FILENO);
+    if (!cmd_client_variable("SERVED")) /* otherwise the client does it */
+        dup2(STDOUT_FILENO, STDERR_FILENO);
 }
 
 size_t cmd_make_visible(const char *text, size_t len, const char *keep, char *out) {
@@ -134,7 +142,9 @@ size_t cmd_make_visible(const char *text, size_t len, const char *keep, char *ou
     return (size_t)(o - out);
 }
 
-static void write_message(const char *text, size_t len) {
+void cmd_write_message(const char *text, size_t len) {
+    if (cmd_served_message((struct esdb_text){text, len}))
+        return;
     /* A single write, so that messages of several processes do not mix. There is nowhere to report a failure. */
     while (write(STDERR_FILENO, text, len) < 0 && errno == EINTR)
         ;
@@ -146,10 +156,14 @@ static void message(const char *format, va_list args) {
     size_t len = n < 0 ? 0 : (size_t)n < sizeof text ? (size_t)n : sizeof text - 1;
     size_t begin = strlen(prefix);
 
+    if (n >= 0 && store_option && cmd_client_variable("ADDRESS")) {
+        cmd_replace_path(text, sizeof text, store_option, cmd_client_variable("ADDRESS"));
+        len = strlen(text);
+    }
     memcpy(line, prefix, begin);
     len = begin + cmd_make_visible(text, len, "", line + begin);
     line[len++] = '\n';
-    write_message(line, len);
+    cmd_write_message(line, len);
 }
 
 void cmd_message(const char *format, ...) {
@@ -188,11 +202,11 @@ const struct cmd_option cmd_store_options[] = {
     {0, NULL, NULL, NULL, 0},
 };
 
-static const char *store_option;
 static const esdb *opened;
-static const char *resolved; /* the path for a name from the configuration file; owned by store_names.c */
 
 bool cmd_store_option(const struct cmd_args *args, int id) {
+    if (!cmd_option_is_configured())
+        cmd_record_option(args);
     if (id != CMD_OPT_STORE)
         return false;
     if (*args->value == '\0')
@@ -209,39 +223,72 @@ bool cmd_store_given(void) {
     return store_option != NULL;
 }
 
-int cmd_store_path(const char **out) {
+bool cmd_stands_for_option(const char *operand) {
+    return operand == store_option || cmd_is_link_stream(operand);
+}
+
+struct place {
+    const char *given, *text; /* text: a path or addresses */
+    bool is_remote;
+    int status;
+};
+
+/* Looks the store up once. A directory takes precedence over a name or an address. */
+static const struct place *find_store(void) {
+    static struct place p;
     const char *value = store_option ? store_option : getenv("ESDB_STORE");
     struct stat st;
-    int status;
 
-    if (!value || *value == '\0') {
+    if (!value || *value == '\0')
+        return NULL;
+    if (p.given == value)
+        return &p;
+    p = (struct place){value, value, false, 0};
+    if ((strchr(value, '/') && !cmd_is_address(value)) || (stat(value, &st) == 0 && S_ISDIR(st.st_mode)))
+        return &p;
+    if (!cmd_is_address(value) && (p.status = cmd_config_store(value, &p.text)) == CMD_CONFIG_FOUND)
+        p.status = 0;
+    if ((p.is_remote = p.status == 0 && cmd_is_address(p.text)))
+        cmd_addresses_parse(p.text);
+    return &p;
+}
+
+bool cmd_store_is_remote(void) {
+    return find_store() && find_store()->is_remote;
+}
+
+int cmd_store_path(const char **out) {
+    const struct place *p = find_store();
+
+    if (!p) {
         cmd_message("no store given: use -S STORE or set ESDB_STORE");
         return 2;
     }
-    *out = value;
-    if (strchr(value, '/') || (stat(value, &st) == 0 && S_ISDIR(st.st_mode)))
-        return 0;
-    if (resolved) {
-        *out = resolved;
-        return 0;
+    if (p->is_remote) {
+        cmd_message("%s: this tool needs the store's directory, not an address", p->given);
+        return 2;
     }
-    status = cmd_config_store(value, out);
-    if (status == CMD_CONFIG_FOUND)
-        resolved = *out;
-    return status == CMD_CONFIG_FOUND ? 0 : status;
+    *out = p->text;
+    return p->status;
 }
 
 int cmd_open_store(unsigned flags, esdb **out) {
     struct esdb_error err = {0};
     const char *path;
-    int status = cmd_store_path(&path);
+    int status;
 
-    if (status != 0)
+    if (cmd_store_is_remote() && cmd_can_run_remotely())
+        return cmd_run_remotely(flags & ESDB_APPEND);
+    if ((status = cmd_store_path(&path)) != 0 || (status = cmd_report(esdb_open(path, flags, out, &err), &err)) != 0)
         return status;
-    status = cmd_report(esdb_open(path, flags, out, &err), &err);
-    if (status == 0)
-        opened = *out;
+    opened = *out;
+    if ((status = cmd_served_opened(*out)) != 0)
+        cmd_leave_store(*out);
     return status;
+}
+
+const char *cmd_store_label(const esdb *db) {
+    return cmd_client_variable("ADDRESS") ? cmd_client_variable("ADDRESS") : esdb_path(db);
 }
 
 const esdb *cmd_opened_store(void) {

@@ -151,6 +151,9 @@ bool cmd_parse_number(const char *text, uint64_t *out);
 /* Prints "esdb-append: text\n" to stderr, with control characters made visible. */
 void cmd_message(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
+/* Writes complete lines of messages as they are. */
+void cmd_write_message(const char *text, size_t len);
+
 /* Prints a message, and "try 'esdb-append --help'" below it; exits 2. */
 void cmd_usage_error(const char *format, ...) __attribute__((format(printf, 1, 2), noreturn));
 
@@ -169,14 +172,25 @@ void *cmd_grow(void *at, size_t size);
 /* ---- the store ---- */
 
 /* Finds the path of the store to use: -S, or else $ESDB_STORE. A value without '/' that is not an existing directory is
- * a name from the configuration file. Returns 0, or exit status 2 after a message. *out is valid until cmd_finish(). */
+ * a name from the configuration file. Returns 0, or exit status 2 after a message, also if the store is at an address.
+ * *out is valid until cmd_finish(). */
 int cmd_store_path(const char **out);
+
+/* Returns whether it is at an address: see cmd/remote/README.md. Exits 2 if that is invalid. */
+bool cmd_store_is_remote(void);
+
+/* Returns what to call an open store in the output: its path, or the address that a client knows it by. */
+const char *cmd_store_label(const esdb *db);
+
+/* Returns whether an operand is the store, or was put there for --link. */
+bool cmd_stands_for_option(const char *operand);
 
 /* Selects the store at `path`, as if -S had given it (for a tool that takes it as an operand). */
 void cmd_set_store(const char *path);
 bool cmd_store_given(void); /* whether -S (or cmd_set_store) was used */
 
-/* Opens that store. Returns 0, or an exit status after a message. The caller owns *out. */
+/* Opens that store. Returns 0, or an exit status after a message. The caller owns *out. If the store is at an
+ * address, the server does the rest of the tool's work, and this exits or fails: cmd_run_remotely(). */
 int cmd_open_store(unsigned flags, esdb **out);
 
 /* Call at the end of a tool. The kernel then releases mappings and descriptors at once, which is faster than one by

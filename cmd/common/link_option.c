@@ -104,6 +104,8 @@ void cmd_select_link(struct esdb_query *q, const char *name) {
     struct esdb_query own;
     const char *why;
 
+    if (cmd_store_is_remote())
+        return;
     load(name);
     esdb_link_query(loaded, &own);
     if ((why = cmd_join_link(&joined, q, &own)) != NULL)
@@ -122,12 +124,18 @@ uint64_t cmd_within_link(uint64_t position) {
 char *cmd_link_stream(const char *name) {
     struct esdb_link_info info;
 
+    if (cmd_store_is_remote())
+        return text = memcpy(cmd_alloc(strlen(name) + 1), name, strlen(name));
     load(name);
     esdb_link_info(loaded, &info);
     if (!info.stream.at)
         cmd_usage_error("--link %s: a link without a program has no stream of its own", name);
     text = cmd_alloc(info.stream.len + 1);
     return memcpy(text, info.stream.at, info.stream.len);
+}
+
+bool cmd_is_link_stream(const char *operand) {
+    return operand == text;
 }
 
 void cmd_link_option_release(void) {

@@ -1,4 +1,4 @@
-/* link_option.h: --link NAME, which selects the events of a link. */
+/* link_option.h: --link NAME, which selects the events of a link. For a store at an address, that is left to the server. */
 #ifndef CMD_LINK_OPTION_H
 #define CMD_LINK_OPTION_H
 
@@ -26,6 +26,7 @@ uint64_t cmd_within_link(uint64_t position);
 
 /* Returns the name of the stream of a link with a program. Exits as above, and with 2 if it has no program. */
 char *cmd_link_stream(const char *name);
+bool cmd_is_link_stream(const char *operand); /* whether it is that result */
 
 void cmd_link_option_release(void); /* for cmd_finish() */
 

@@ -12,7 +12,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "cmd/common/cmd.h"
+#include "cmd/remote/served.h"
 
 enum { ALIVE_MIN_MS = 10, ALIVE_PARTS = 3 /* of the watchdog's timeout: two messages may get lost or be late */ };
 
@@ -57,6 +57,8 @@ void cmd_notify(const char *state) {
     struct timeval patience = {.tv_sec = 1};
     int fd;
 
+    if (cmd_is_served())
+        cmd_served_send(RUN_NOTIFY, cmd_text(state));
     if (!to.known)
         take_environment();
     if (to.len == 0 || (fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0)) < 0)

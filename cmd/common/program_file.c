@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "cmd/common/internal.h"
+#include "cmd/remote/command_record.h"
 #include "format/encoding.h"
 #include "format/utf8.h"
 
@@ -51,5 +52,6 @@ char *cmd_read_program(const struct cmd_args *args) {
     len = clean(text, len);
     if (text[strspn(text, " \t\r\n")] == '\0')
         cmd_usage_error("%s: %s: is empty", args->option, args->value);
+    cmd_record_program(text);
     return cmd_grow(text, len + 1);
 }

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "cmd/common/internal.h"
+#include "cmd/remote/served.h"
 
 static const char *path;
 static int fd = -1;
@@ -35,11 +36,21 @@ int cmd_seen_begin(esdb *db, const struct esdb_query *q) {
     struct esdb_error err = {0};
     uint64_t us;
 
-    if (path && cmd_as_of_time(&us) && q->as_of == UINT64_MAX) {
+    if (!path && !cmd_client_variable("SEEN"))
+        return 0;
+    if (cmd_as_of_time(&us) && q->as_of == UINT64_MAX) {
         cmd_message("--seen: the store was still empty at the time of --as-of");
         return 2;
     }
-    return path ? cmd_report(esdb_seen(db, q, &condition, &err), &err) : 0;
+    return cmd_report(esdb_seen(db, q, &condition, &err), &err);
+}
+
+int cmd_seen_write(struct esdb_text text) {
+    if (cmd_is_served())
+        cmd_served_send(RUN_SEEN, text);
+    else if (path && (dprintf(fd, "%.*s\n", (int)text.len, text.at) < 0 || close(fd) != 0))
+        return report();
+    return 0;
 }
 
 int cmd_seen_end(int status) {
@@ -47,8 +58,8 @@ int cmd_seen_end(int status) {
     if (condition && (status == 0 || status == 4)) {
         int failed = cmd_print_written();
 
-        if (failed == 0 && (dprintf(fd, "%s\n", condition) < 0 || close(fd) != 0))
-            failed = report();
+        if (failed == 0)
+            failed = cmd_seen_write(cmd_text(condition));
         status = failed ? failed : status;
     }
     free(condition);

@@ -21,4 +21,7 @@ int cmd_seen_begin(esdb *db, const struct esdb_query *q);
  * found) and has left the process. Returns the status, or 1 if the file could not be written. */
 int cmd_seen_end(int status);
 
+/* Writes a condition to the file. Returns 0, or 1 after a message. */
+int cmd_seen_write(struct esdb_text text);
+
 #endif

@@ -170,7 +170,8 @@ static void begin_with_link(struct http_request *r) {
 }
 
 static void begin_route(struct http_request *r) {
-    if (cmd_http_options.read_only && !r->is_head && strcmp(r->route->method, "GET") != 0)
+    if (cmd_http_options.read_only && !r->is_head && strcmp(r->route->method, "GET") != 0 &&
+        r->route->resource != HTTP_ON_COMMAND)
         cmd_http_problem(r, 403, 7, "this server is read-only");
     else if (cmd_http_parameter(r, "link"))
         cmd_http_work(r, begin_with_link);
@@ -201,6 +202,31 @@ bool cmd_http_is_still_admitted(struct http_exchange *x) {
         return false;
     rc = esdb_token_check(access, x->grants->token, clock_ms() / 1000, &err);
     return rc == 0 || refuse_token(&x->r, rc, &err);
+}
+
+static bool have_same_grants(const esdb_token *a, const esdb_token *b) {
+    const struct esdb_token_link *first = a ? esdb_token_link(a, 0) : NULL, *second = b ? esdb_token_link(b, 0) : NULL;
+
+    if (!first || !second || strcmp(first->issuer, second->issuer) != 0 || first->grant_count != second->grant_count)
+        return first == second;
+    for (size_t i = 0; i < first->grant_count; i++)
+        if (strcmp(first->grants[i].action, second->grants[i].action) != 0 ||
+            strcmp(first->grants[i].resource, second->grants[i].resource) != 0)
+            return false;
+    return true;
+}
+
+bool cmd_http_take_over_token(struct http_request *running, struct http_request *r) {
+    struct http_exchange *x = cmd_http_exchange(running);
+    struct http_grants *g = cmd_http_exchange(r)->grants;
+
+    if (running->store != r->store || !have_same_grants(token_of(running), token_of(r)))
+        return cmd_http_problem(r, 403, 7, "the token has another issuer or other grants than the first one");
+    if (g && g != x->renewed && g != x->grants) {
+        cmd_http_drop_grants(x->renewed);
+        (x->renewed = g)->users++;
+    }
+    return true;
 }
 
 static void admit_with_token(struct http_request *r) {

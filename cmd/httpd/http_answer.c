@@ -4,6 +4,7 @@
 #include <stdarg.h>
 
 #include "cmd/httpd/http_server.h"
+#include "cmd/remote/served.h"
 
 #define WARNINGS_MAX 1024 /* bytes; proxies limit the size of headers */
 
@@ -14,20 +15,14 @@ void cmd_http_set_header(struct http_request *r, const char *name, const char *v
     cmd_http_add(headers, value, strlen(value) + 1);
 }
 
-/* Replaces the store's directory in a message, unless the client is known to be the server's own user. */
-static void hide_directory(const struct http_request *r, char *text) {
-    static const char word[] = "STORE";
-    const char *path = r->store ? r->store->path : "";
-    size_t len = strlen(path), short_len = sizeof word - 1;
-    bool is_owner = r->route && r->route->resource != HTTP_ON_NOTHING && !cmd_http_options.without_token &&
-                    !cmd_http_header(r, "Authorization");
+bool cmd_http_is_owner(const struct http_request *r) {
+    return r->route && r->route->resource != HTTP_ON_NOTHING && !cmd_http_options.without_token &&
+           !cmd_http_header(r, "Authorization");
+}
 
-    if (is_owner || path[0] != '/' || len < short_len)
-        return;
-    for (; (text = strstr(text, path)) != NULL; text += short_len) {
-        memcpy(text, word, short_len);
-        memmove(text + short_len, text + len, strlen(text + len) + 1);
-    }
+static void hide_directory(const struct http_request *r, char *text, size_t room) {
+    if (r->store && !cmd_http_is_owner(r))
+        cmd_replace_path(text, room, r->store->path, HTTP_HIDDEN_PATH);
 }
 
 void cmd_http_warn(struct http_request *r, const char *messages) {
@@ -35,7 +30,7 @@ void cmd_http_warn(struct http_request *r, const char *messages) {
     char text[WARNINGS_MAX + 1];
 
     snprintf(text, sizeof text, "%s", messages);
-    hide_directory(r, text);
+    hide_directory(r, text, sizeof text);
     cmd_http_string(&value, cmd_text(text));
     cmd_http_add(&value, "", 1);
     cmd_http_set_header(r, "Esdb-Message", value.at);
@@ -126,7 +121,7 @@ bool cmd_http_problem(struct http_request *r, unsigned status, int exit_status, 
     va_end(args);
     if (status >= 500 && status != 503 && r->route)
         cmd_message("%s %s: %s", r->route->method, r->route->path, detail);
-    hide_directory(r, detail);
+    hide_directory(r, detail, sizeof detail);
     if (x->has_begun)
         break_off(x, status, exit_status, detail);
     else

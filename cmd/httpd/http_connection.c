@@ -5,6 +5,8 @@
  * Whenever there is nothing to give it, the connection is suspended. */
 #include <inttypes.h>
 #include <microhttpd.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <strings.h>
 #include <sys/socket.h>
 
@@ -45,6 +47,13 @@ bool cmd_http_has_resumed(void) {
 }
 
 /* ---- answers ---- */
+
+void cmd_http_set_patience(struct http_exchange *x, bool must_answer) {
+    unsigned limit_ms = must_answer ? cmd_http_options.timeout_ms : 0;
+
+    MHD_set_connection_option(x->connection, MHD_CONNECTION_OPTION_TIMEOUT, 0u);
+    setsockopt(x->peer->fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &limit_ms, sizeof limit_ms); /* fails on a Unix socket */
+}
 
 static ssize_t on_send(void *context, uint64_t offset, char *out, size_t room) {
     struct http_exchange *x = context;

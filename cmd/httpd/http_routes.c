@@ -9,6 +9,8 @@
     X(cmd_http_tool_routes)         \
     X(cmd_http_page_routes)         \
     X(cmd_http_ds_routes)           \
+    X(cmd_http_run_routes)          \
+    X(cmd_http_batch_routes)        \
     X(cmd_http_service_routes)
 
 #define DECLARE(table) extern const struct http_route table[];

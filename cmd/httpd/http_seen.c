@@ -63,23 +63,11 @@ void cmd_http_see_and_run(struct http_request *r) {
 
 /* ---- appending ---- */
 
-/* Decodes a value of the header into *out, as JSON without white space. */
 static bool decode(struct esdb_text value, struct http_buffer *out) {
-    struct http_buffer padded = {0};
-    struct fmt_json_value json;
-    struct fmt_json_error wrong;
-    size_t len;
-    bool is_valid;
-
-    cmd_http_printf(&padded, "%.*s%.*s", (int)value.len, value.at, (int)(-value.len % 4), "===");
-    translate(padded.at, padded.len, "-_", "+/");
-    is_valid = fmt_base64_decode(padded.at, padded.len, padded.at, &len, NULL) == 0 &&
-               fmt_json_scan(padded.at, len, &json, &wrong) == FMT_JSON_OK && json.kind == '{';
     out->len = 0;
-    if (is_valid)
-        out->len = fmt_json_strip(&json, cmd_http_reserve(out, json.len));
-    cmd_http_release_buffer(&padded);
-    return is_valid;
+    cmd_http_printf(out, "%.*s%.*s", (int)value.len, value.at, (int)(-value.len % 4), "===");
+    translate(out->at, out->len, "-_", "+/");
+    return fmt_base64_decode(out->at, out->len, out->at, &out->len, NULL) == 0 && out->len > 0 && out->at[0] == '{';
 }
 
 static bool allow_condition(struct http_request *r, struct esdb_text condition, bool *names_system) {
@@ -104,24 +92,45 @@ static bool allow_condition(struct http_request *r, struct esdb_text condition, 
     return is_allowed;
 }
 
+bool cmd_http_expect_conditions(struct http_request *r, esdb_batch *b, struct esdb_text text, bool *names_system) {
+    char *compact = cmd_alloc(text.len + 1);
+    struct esdb_error err = {0};
+    bool is_valid = true;
+
+    for (size_t at = 0, used; is_valid && at < text.len; at += used) {
+        struct fmt_envelope object;
+        struct fmt_json_error wrong;
+        int rc = fmt_envelope_scan(text.at + at, text.len - at, true, &used, &object, &wrong);
+
+        if (rc != FMT_JSON_OK) {
+            is_valid =
+                (rc == FMT_JSON_EMPTY && at > 0) || cmd_http_invalid(r, "invalid condition: it is not a JSON object");
+            break;
+        }
+        struct fmt_json_value value = {object.whole.at, object.whole.len, '{', true};
+        struct esdb_text one = {compact, fmt_json_strip(&value, compact)};
+
+        is_valid = allow_condition(r, one, names_system) &&
+                   ((rc = esdb_batch_expect_seen(b, one, &err)) == 0 || cmd_http_fail(r, rc, &err));
+    }
+    free(compact);
+    return is_valid;
+}
+
 bool cmd_http_expect_seen(struct http_request *r, esdb_batch *b, bool *names_system) {
     const char *at = cmd_http_header(r, HTTP_SEEN);
     struct http_buffer json = {0};
-    struct esdb_error err = {0};
     bool is_valid = true;
 
     while (at && is_valid) {
         struct esdb_text value = {at + strspn(at, " \t"), 0};
         const char *end = value.at + (value.len = strcspn(value.at, ", \t"));
-        int rc;
 
         end += strspn(end, " \t");
         if ((*end != ',' && *end != '\0') || !decode(value, &json))
             is_valid = cmd_http_invalid(r, HTTP_SEEN ": not the header of a read with the parameter seen");
-        else if (!allow_condition(r, (struct esdb_text){json.at, json.len}, names_system))
-            is_valid = false;
-        else if ((rc = esdb_batch_expect_seen(b, (struct esdb_text){json.at, json.len}, &err)) != 0)
-            is_valid = cmd_http_fail(r, rc, &err);
+        else
+            is_valid = cmd_http_expect_conditions(r, b, (struct esdb_text){json.at, json.len}, names_system);
         at = *end == ',' ? end + 1 : NULL;
     }
     cmd_http_release_buffer(&json);

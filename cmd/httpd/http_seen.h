@@ -5,6 +5,7 @@
 #include "cmd/httpd/httpd.h"
 
 #define HTTP_SEEN "Esdb-Seen"
+#define HTTP_SEEN_CONFLICT "what was read has changed; read again" /* without saying where */
 
 extern const struct http_parameter cmd_http_seen_parameters[];
 
@@ -19,5 +20,8 @@ void cmd_http_see_and_run(struct http_request *r);
 /* Adds the conditions in the request's header to a batch. *names_system: one of them selects a system stream, so the
  * message of a conflict may name a stream that the client must not know. */
 bool cmd_http_expect_seen(struct http_request *r, esdb_batch *b, bool *names_system);
+
+/* Likewise for conditions as esdb_seen() writes them, one after the other. */
+bool cmd_http_expect_conditions(struct http_request *r, esdb_batch *b, struct esdb_text text, bool *names_system);
 
 #endif

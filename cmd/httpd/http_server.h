@@ -41,16 +41,17 @@ int cmd_http_serve(void);
 struct http_served {
     struct http_store store; /* first, so that one converts to the other */
     size_t index;
-    bool is_listed;            /* still in the configuration */
-    atomic_uint generation;    /* handles of an older one are reopened */
-    uint64_t device, inode;    /* of its directory */
-    struct http_pool *writers; /* owned */
-    struct http_watch *watch;  /* owned; NULL: no request has waited for events yet */
+    bool is_listed;                 /* still in the configuration */
+    atomic_uint generation;         /* handles of an older one are reopened */
+    _Atomic uint64_t device, inode; /* of its directory */
+    struct http_pool *writers;      /* owned */
+    struct http_watch *watch;       /* owned; NULL: no request has waited for events yet */
 };
 
 /* Opens the stores, at the start and on SIGHUP. Returns 0, or an exit status after a message. */
 int cmd_http_load_stores(void);
-void cmd_http_check_stores(void); /* notices directories that were replaced */
+void cmd_http_check_stores(void);                        /* notices directories that were replaced */
+void cmd_http_notice_replacement(struct http_served *s); /* likewise for one; for all threads */
 void cmd_http_close_stores(void);
 struct http_served *cmd_http_find_store(const char *name); /* NULL: the store at / */
 struct http_served *cmd_http_store_at(size_t index);       /* NULL after the last */
@@ -98,6 +99,7 @@ struct http_exchange {
 
     /* These always belong to the event loop. */
     enum { HTTP_NEW, HTTP_READING, HTTP_AWAY, HTTP_WAITING, HTTP_BLOCKED, HTTP_ENDED } state;
+    struct http_grants *renewed;       /* replace `grants` before the next step; NULL: none */
     struct MHD_Connection *connection; /* NULL: closed */
     struct MHD_Response *response;     /* owned; made, but not queued yet */
     struct http_peer *peer;
@@ -161,6 +163,9 @@ bool cmd_http_check_origin(struct http_exchange *x);
 void cmd_http_admit(struct http_request *r);
 /* On a worker, before each step: checks that the token is still valid. False: the answer is a problem. */
 bool cmd_http_is_still_admitted(struct http_exchange *x);
+/* Checks that r is from the same client as a request that is running, with the same grants, and gives that one its token.
+ * False: the answer to r is a problem. */
+bool cmd_http_take_over_token(struct http_request *running, struct http_request *r);
 void cmd_http_drop_grants(struct http_grants *g); /* NULL is allowed */
 
 /* ---- http_connection.c ---- */
@@ -171,6 +176,8 @@ bool cmd_http_has_resumed(void);                /* since the last call: the daem
 void cmd_http_close_idle(uint64_t now_ms);      /* closes connections that take too long to send a request */
 void cmd_http_respond(struct http_exchange *x); /* status and headers are final */
 void cmd_http_resume(struct http_exchange *x);
+/* Lets the client take any time to read the answer. `must_answer`: unless its host does not even acknowledge packets. */
+void cmd_http_set_patience(struct http_exchange *x, bool must_answer);
 
 /* ---- http_daemons.c; functions that return a status have printed a message ---- */
 

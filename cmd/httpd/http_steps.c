@@ -67,7 +67,11 @@ void cmd_http_await(struct http_request *r, struct esdb_text stream, uint64_t po
 }
 
 void cmd_http_await_fd(struct http_request *r, int fd, http_step *then) {
-    set_next(r, HTTP_AWAIT_FD, then)->next.fd = fd;
+    struct http_exchange *x = set_next(r, HTTP_AWAIT_FD, then);
+
+    x->next.fd = fd;
+    x->next.position = UINT64_MAX;
+    x->next.timeout_ms = HTTP_KEEP_ALIVE_MS;
 }
 
 void cmd_http_on_loop(struct http_request *r, http_step *then) {
@@ -103,6 +107,7 @@ static void destroy(struct http_exchange *x) {
     if (x->r.release)
         x->r.release(&x->r);
     cmd_http_drop_grants(x->grants);
+    cmd_http_drop_grants(x->renewed);
     uncount_body(x);
     for (size_t i = 0; i < sizeof buffers / sizeof *buffers; i++)
         cmd_http_release_buffer(buffers[i]);
@@ -113,6 +118,11 @@ static void destroy(struct http_exchange *x) {
 }
 
 static void submit(struct http_exchange *x) {
+    if (x->renewed) {
+        cmd_http_drop_grants(x->grants);
+        x->grants = x->renewed;
+        x->renewed = NULL;
+    }
     x->state = HTTP_AWAY;
     x->r.stopping = is_stopping;
     cmd_http_submit(x);
@@ -178,7 +188,7 @@ void cmd_http_wind_down(bool by_force) {
         next = LIST_NEXT(x, all);
         if (by_force)
             cmd_http_abandon(x);
-        else if (x->state == HTTP_WAITING && x->next.kind == HTTP_AWAIT)
+        else if (x->state == HTTP_WAITING)
             cmd_http_wake(x, true);
     }
 }
@@ -272,10 +282,8 @@ static void begin_waiting(struct http_exchange *x) {
     x->state = HTTP_WAITING;
     cmd_http_counts.waiting++;
     cmd_http_watch_client(x);
-    if (x->next.kind == HTTP_AWAIT_FD) {
+    if (x->next.kind == HTTP_AWAIT_FD)
         cmd_http_watch_fd(x->next.fd, x);
-        return;
-    }
     if (x->r.out.len == 0)
         cmd_http_release_buffer(&x->r.out);
     if (is_stopping && !x->r.stopping)
@@ -283,7 +291,8 @@ static void begin_waiting(struct http_exchange *x) {
     else if (x->next.position != UINT64_MAX && !cmd_http_wait_for_events(x))
         cmd_http_wake(x, false);
     else
-        cmd_http_set_timer(x, x->expires_ms && x->expires_ms < due_ms ? x->expires_ms : due_ms);
+        cmd_http_set_timer(x, x->expires_ms && x->expires_ms < due_ms && x->next.kind == HTTP_AWAIT ? x->expires_ms
+                                                                                                    : due_ms);
 }
 
 void cmd_http_wake(struct http_exchange *x, bool timed_out) {

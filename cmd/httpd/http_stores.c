@@ -24,16 +24,15 @@ struct http_served *cmd_http_find_store(const char *name) {
     return NULL;
 }
 
-/* Returns whether the path leads to another directory than at the last call. */
-static bool is_replaced(struct http_served *s) {
+void cmd_http_notice_replacement(struct http_served *s) {
     struct stat st = {0};
-    bool is_same;
 
     stat(s->store.path, &st);
-    is_same = st.st_dev == s->device && st.st_ino == s->inode;
+    if (st.st_dev == s->device && st.st_ino == s->inode)
+        return;
+    s->generation++; /* first, so that a thread that finds no change has the new one */
     s->device = st.st_dev;
     s->inode = st.st_ino;
-    return !is_same;
 }
 
 static bool is_replicated(esdb *db) {
@@ -67,7 +66,7 @@ static int add(const char *name, const char *path, esdb *db, const unsigned char
     s->index = store_count;
     s->is_listed = true;
     s->writers = writers;
-    is_replaced(s);
+    cmd_http_notice_replacement(s);
     stores[store_count++] = s;
     return 0;
 }
@@ -140,8 +139,8 @@ int cmd_http_load_stores(void) {
 
 void cmd_http_check_stores(void) {
     for (size_t i = 0; i < store_count; i++)
-        if (stores[i]->is_listed && is_replaced(stores[i]))
-            stores[i]->generation++;
+        if (stores[i]->is_listed)
+            cmd_http_notice_replacement(stores[i]);
 }
 
 void cmd_http_close_stores(void) {

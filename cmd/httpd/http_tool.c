@@ -3,6 +3,8 @@
  * The answer is then exactly what the tool prints, and neither a runaway program nor a crash affects the server. No shell is
  * involved, only listed parameters become options, each as one word --NAME=VALUE, and operands follow "--". The pipe
  * stops the tool while the client is behind; if the client goes away, the tool is killed. */
+#include "cmd/httpd/http_tool.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -13,6 +15,7 @@
 #include <unistd.h>
 
 #include "cmd/httpd/http_server.h"
+#include "cmd/remote/run_protocol.h"
 
 #define TOOLS_MAX 64 /* at the same time */
 #define TURN_MS 20
@@ -22,21 +25,19 @@
 #define PREFIX "esdb-"
 
 struct child {
-    pid_t pid;            /* 0: none */
-    int output, messages; /* -1: none */
+    struct http_child process;
     bool has_turn;
 };
 
 /* ---- the command line ---- */
 
 /* Adds a word, made of up to three texts, with a NUL. */
-static void add_word(struct http_buffer *words, size_t *count, const char *a, const char *b, const char *c) {
+static void add_word(struct http_buffer *words, const char *a, const char *b, const char *c) {
     cmd_http_printf(words, "%s%s%s%s", a, b, c ? "=" : "", c ? c : "");
     cmd_http_add(words, "", 1);
-    ++*count;
 }
 
-static void add_parameters(const struct http_request *r, bool operands, struct http_buffer *words, size_t *count) {
+static void add_parameters(const struct http_request *r, bool operands, struct http_buffer *words) {
     for (size_t i = 0; i < r->target.pair_count; i++) {
         const struct http_pair *p = &r->target.pairs[i];
         unsigned flags = cmd_http_find_parameter(r->route, p->name)->flags;
@@ -44,43 +45,52 @@ static void add_parameters(const struct http_request *r, bool operands, struct h
         if (!(flags & HTTP_OPERAND) == operands || flags & HTTP_NOT_FOR_TOOL)
             continue;
         if (operands)
-            add_word(words, count, "", p->value, NULL);
+            add_word(words, "", p->value, NULL);
         else
-            add_word(words, count, "--", p->name, p->value);
+            add_word(words, "--", p->name, p->value);
     }
 }
 
-/* Returns the arguments, which point into *words. A word of the route that ends in '=' takes the first name. */
-static char **make_arguments(const struct http_request *r, struct http_buffer *words) {
-    size_t count = 0, name = 0;
-    char **argv;
+/* A word of the route that ends in '=' takes the first name. */
+static void make_words(const struct http_request *r, struct http_buffer *words) {
+    size_t name = 0;
 
     for (const char *at = r->route->tool; *at; at += strspn(at, " ")) {
         size_t len = strcspn(at, " ");
 
         cmd_http_add(words, at, len);
         at += len;
-        add_word(words, &count, "", at[-1] == '=' ? r->names[name++] : "", NULL);
+        add_word(words, "", at[-1] == '=' ? r->names[name++] : "", NULL);
     }
-    add_word(words, &count, "--", "store", r->store->path);
+    add_word(words, "--", "store", r->store->path);
     if (r->route->resource == HTTP_ON_STREAMS && cmd_http_find_parameter(r->route, "literal") &&
         cmd_http_find_parameter(r->route, "all") && !cmd_http_parameter(r, "stream") && !cmd_http_parameter(r, "link"))
-        add_word(words, &count, "--", "all", NULL);
-    add_parameters(r, false, words, &count);
-    add_word(words, &count, "--", "", NULL);
+        add_word(words, "--", "all", NULL);
+    add_parameters(r, false, words);
+    add_word(words, "--", "", NULL);
     for (; name < 2 && r->names[name]; name++)
-        add_word(words, &count, "", r->names[name], NULL);
-    add_parameters(r, true, words, &count);
-    argv = cmd_alloc((count + 1) * sizeof *argv);
-    for (size_t i = 0; i < count; i++)
-        argv[i] = i == 0 ? words->at : argv[i - 1] + strlen(argv[i - 1]) + 1;
-    return argv;
+        add_word(words, "", r->names[name], NULL);
+    add_parameters(r, true, words);
 }
 
 /* ---- the process ---- */
 
-/* Starts the tool of that name beside this program. 0 or an errno. */
-static int spawn(char **argv, const int fds[3], pid_t *pid) {
+/* Returns pointers to the words, followed by those of `more`, which may be NULL. */
+static char **list_of(const struct http_buffer *words, char *const *more) {
+    size_t count = 0, own = 0;
+    char **list;
+
+    for (size_t at = 0; at < words->len; at++)
+        own += words->at[at] == '\0';
+    while (more && more[count])
+        count++;
+    list = cmd_alloc((own + count + 1) * sizeof *list);
+    for (size_t i = 0; i < own + count; i++)
+        list[i] = i >= own ? more[i - own] : i == 0 ? words->at : list[i - 1] + strlen(list[i - 1]) + 1;
+    return list;
+}
+
+static int spawn(char **argv, char **env, const int fds[4], pid_t *pid) {
     posix_spawn_file_actions_t actions;
     posix_spawnattr_t attr;
     char path[PATH_MAX + 32] = "";
@@ -91,7 +101,7 @@ static int spawn(char **argv, const int fds[3], pid_t *pid) {
         return errno;
     snprintf(strrchr(path, '/') + 1, 32, "%s", argv[0]);
     posix_spawn_file_actions_init(&actions);
-    for (int i = 0; i < 3; i++)
+    for (int i = 0; i < 4 && fds[i] >= 0; i++)
         posix_spawn_file_actions_adddup2(&actions, fds[i], i);
     posix_spawnattr_init(&attr);
     sigemptyset(&set);
@@ -99,7 +109,7 @@ static int spawn(char **argv, const int fds[3], pid_t *pid) {
     sigaddset(&set, SIGPIPE);
     posix_spawnattr_setsigdefault(&attr, &set);
     posix_spawnattr_setflags(&attr, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF | POSIX_SPAWN_SETPGROUP);
-    rc = posix_spawn(pid, path, &actions, &attr, argv, environ);
+    rc = posix_spawn(pid, path, &actions, &attr, argv, env);
     posix_spawnattr_destroy(&attr);
     posix_spawn_file_actions_destroy(&actions);
 #ifndef __SANITIZE_ADDRESS__
@@ -109,35 +119,36 @@ static int spawn(char **argv, const int fds[3], pid_t *pid) {
     return rc;
 }
 
-/* 0 or an errno. */
-static int start(struct http_request *r, struct child *c) {
-    int input = memfd_create("body", MFD_CLOEXEC), ends[2], rc;
-    struct http_buffer words = {0};
-    char **argv;
+int cmd_http_start_child(struct http_child *c, const struct http_buffer *words, const struct http_buffer *variables,
+                         int input, int control) {
+    char **argv, **env;
+    int ends[2], rc;
 
-    if (input < 0)
+    if ((c->messages = memfd_create("messages", MFD_CLOEXEC)) < 0 || pipe2(ends, O_CLOEXEC) != 0)
         return errno;
-    if ((r->body.len > 0 && pwrite(input, r->body.at, r->body.len, 0) != (ssize_t)r->body.len) ||
-        (c->messages = memfd_create("messages", MFD_CLOEXEC)) < 0 || pipe2(ends, O_CLOEXEC) != 0) {
-        rc = errno ? errno : ENOMEM;
-        close(input);
-        return rc;
-    }
-    cmd_http_release_buffer(&r->body);
     c->output = ends[0];
     fcntl(c->output, F_SETFL, O_NONBLOCK);
-    argv = make_arguments(r, &words);
-    rc = spawn(argv, (const int[]){input, ends[1], c->messages}, &c->pid);
+    argv = list_of(words, NULL);
+    env = list_of(variables, environ);
+    if ((rc = spawn(argv, env, (const int[]){input, ends[1], c->messages, control}, &c->pid)) != 0)
+        c->pid = 0;
     free(argv);
-    cmd_http_release_buffer(&words);
+    free(env);
     close(ends[1]);
-    close(input);
     return rc;
 }
 
-static void release(struct http_request *r) {
-    struct child *c = r->state;
+int cmd_http_memory_file(struct esdb_text text) {
+    int fd = memfd_create("body", MFD_CLOEXEC);
 
+    if (fd < 0 || text.len == 0 || pwrite(fd, text.at, text.len, 0) == (ssize_t)text.len)
+        return fd;
+    close(fd);
+    errno = ENOMEM;
+    return -1;
+}
+
+void cmd_http_end_child(struct http_child *c) {
     if (c->pid > 0) {
         kill(c->pid, SIGKILL);
         waitpid(c->pid, NULL, 0);
@@ -146,6 +157,30 @@ static void release(struct http_request *r) {
         close(c->output);
     if (c->messages >= 0)
         close(c->messages);
+}
+
+/* 0 or an errno. */
+static int start(struct http_request *r, struct child *c) {
+    struct http_buffer words = {0}, variables = {0};
+    int rc, input = cmd_http_memory_file((struct esdb_text){r->body.at, r->body.len});
+
+    if (input < 0)
+        return errno;
+    cmd_http_release_buffer(&r->body);
+    make_words(r, &words);
+    if (!cmd_http_is_owner(r))
+        add_word(&variables, RUN_VARIABLE_PREFIX, "ADDRESS", HTTP_HIDDEN_PATH);
+    rc = cmd_http_start_child(&c->process, &words, &variables, input, -1);
+    cmd_http_release_buffer(&words);
+    cmd_http_release_buffer(&variables);
+    close(input);
+    return rc;
+}
+
+static void release(struct http_request *r) {
+    struct child *c = r->state;
+
+    cmd_http_end_child(&c->process);
     cmd_http_counts.tools -= c->has_turn;
     free(c);
     r->release = NULL;
@@ -156,7 +191,7 @@ static void release(struct http_request *r) {
 /* Reads the tool's messages without its name before each, and without the advice to try --help. */
 static void read_messages(const struct child *c, char out[MESSAGES_MAX]) {
     char text[MESSAGES_MAX], *rest = text, *line;
-    ssize_t n = pread(c->messages, text, sizeof text - 1, 0);
+    ssize_t n = pread(c->process.messages, text, sizeof text - 1, 0);
     size_t len = 0;
 
     text[n > 0 ? n : 0] = out[0] = '\0';
@@ -173,8 +208,8 @@ static void conclude(struct http_request *r) {
     char messages[MESSAGES_MAX];
     int how = 0;
 
-    waitpid(c->pid, &how, 0);
-    c->pid = 0;
+    waitpid(c->process.pid, &how, 0);
+    c->process.pid = 0;
     read_messages(c, messages);
     release(r);
     cmd_http_unpin(r);
@@ -191,7 +226,7 @@ static void relay(struct http_request *r) {
     struct child *c = r->state;
     ssize_t n = 1;
 
-    while (r->out.len < HTTP_PART_SIZE && (n = read(c->output, cmd_http_reserve(&r->out, 16384), 16384)) > 0)
+    while (r->out.len < HTTP_PART_SIZE && (n = read(c->process.output, cmd_http_reserve(&r->out, 16384), 16384)) > 0)
         r->out.len += (size_t)n;
     if (n == 0) {
         conclude(r);
@@ -199,13 +234,15 @@ static void relay(struct http_request *r) {
     }
     if (r->out.len >= HTTP_PART_SIZE)
         cmd_http_stream(r);
-    cmd_http_await_fd(r, c->output, relay);
+    cmd_http_await_fd(r, c->process.output, relay);
 }
 
 static void take_turn(struct http_request *r) {
     struct child *c = r->state;
     int rc;
 
+    if (!cmd_http_check_place(r))
+        return;
     if (!(c->has_turn = ++cmd_http_counts.tools <= TOOLS_MAX)) {
         cmd_http_counts.tools--;
         if (r->stopping || cmd_now_ms() - cmd_http_exchange(r)->began_ms > PATIENCE_MS)
@@ -219,7 +256,7 @@ static void take_turn(struct http_request *r) {
         cmd_http_problem(r, 500, 1, "cannot run %.*s: %s", (int)strcspn(r->route->tool, " "), r->route->tool,
                          strerror(rc));
     else
-        cmd_http_await_fd(r, c->output, relay);
+        cmd_http_await_fd(r, c->process.output, relay);
 }
 
 void cmd_http_run_tool(struct http_request *r) {
@@ -231,6 +268,6 @@ void cmd_http_run_tool(struct http_request *r) {
     }
     r->state = c = cmd_alloc(sizeof *c);
     r->release = release;
-    c->output = c->messages = -1;
+    c->process.output = c->process.messages = -1;
     cmd_http_work(r, take_turn);
 }

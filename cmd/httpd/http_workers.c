@@ -87,7 +87,9 @@ static bool open_handle(struct http_exchange *x) {
         esdb *db;
 
         if (esdb_open(s->store.path, cmd_http_options.read_only ? ESDB_READ : ESDB_APPEND, &db, &err) != 0)
-            return cmd_http_problem(&x->r, 503, 6, "%s", err.text);
+            return s->inode == 0 ? cmd_http_problem(&x->r, 503, 6, "%s: the store's directory was moved or removed",
+                                                    s->store.path)
+                                 : cmd_http_problem(&x->r, 503, 6, "%s", err.text);
         esdb_get_settings(db, &settings);
         if (memcmp(settings.store_id, s->store.id, sizeof s->store.id) != 0) {
             esdb_close(db);
@@ -100,6 +102,11 @@ static bool open_handle(struct http_exchange *x) {
     x->handle = x->pinned ? x->pinned : *h;
     x->r.db = x->handle->db;
     return true;
+}
+
+bool cmd_http_check_place(struct http_request *r) {
+    cmd_http_notice_replacement(cmd_http_served(cmd_http_exchange(r)));
+    return open_handle(cmd_http_exchange(r));
 }
 
 esdb_access *cmd_http_access_of(struct http_exchange *x) {
@@ -147,7 +154,13 @@ static bool write_batch(struct http_exchange *x) {
     r->appended->rc = esdb_append(r->db, x->next.batch, (x->next.flags & ~HTTP_CHECK_ALL) | ESDB_NO_WAIT,
                                   &r->appended->receipt, &r->appended->err);
     esdb_set_lock_timeout(r->db, HTTP_LOCK_MS);
-    return true;
+    if (r->appended->rc != ESDB_EUNAVAILABLE || x->pinned)
+        return true;
+    cmd_http_notice_replacement(cmd_http_served(x)); /* the event loop may not have yet */
+    if (x->handle->generation == cmd_http_served(x)->generation)
+        return true;
+    *r->appended = (struct http_appended){0};
+    return write_batch(x);
 }
 
 /* The first commit syncs for all; the others find their frames durable. */

@@ -77,6 +77,7 @@ enum http_resource {
     HTTP_ON_STREAMS,      /* all streams that the parameters stream, literal and regex can match; by default all */
     HTTP_ON_SUBSCRIPTION, /* the subscription r->names[0]; without a name, all of them */
     HTTP_ON_BODY,         /* streams that the body names: the route calls cmd_http_allow() for each */
+    HTTP_ON_COMMAND,      /* the route checks everything, including --read-only */
 };
 
 #define HTTP_TABLES_MAX 8
@@ -184,12 +185,15 @@ void cmd_http_append(struct http_request *r, esdb_batch *b, unsigned flags, int 
 void cmd_http_await(struct http_request *r, struct esdb_text stream, uint64_t position, int timeout_ms,
                     http_step *then);
 
-/* Waits until a descriptor is readable. */
+/* Waits until a descriptor is readable, at most HTTP_KEEP_ALIVE_MS. */
 void cmd_http_await_fd(struct http_request *r, int fd, http_step *then);
 
 /* Answers with the output of r->route->tool. Parameters become its options, the variables of the path its operands,
  * and the body its standard input. May be used as `begin`. */
 void cmd_http_run_tool(struct http_request *r);
+
+/* On a worker: checks that the store's directory is still there. False: the answer is a problem. */
+bool cmd_http_check_place(struct http_request *r);
 
 /* ---- answers ---- */
 
@@ -228,6 +232,10 @@ bool cmd_http_allow_query(struct http_request *r, enum esdb_action action, const
 
 /* Likewise for the parameters stream, all, literal and regex and, on a worker, link. */
 bool cmd_http_allow_named(struct http_request *r, enum esdb_action action);
+
+/* Returns whether the client is known to be the server's own user. Others see HTTP_HIDDEN_PATH for the store's directory. */
+#define HTTP_HIDDEN_PATH "STORE"
+bool cmd_http_is_owner(const struct http_request *r);
 
 /* Identifies the client: the issuer of its token, or "" for the server's own user. */
 const char *cmd_http_client(const struct http_request *r);

@@ -211,7 +211,7 @@ static bool check_existing(struct http_request *r) {
 /* Returns whether schemas have rejected events. Then the request has ended, or the others are appended. */
 static bool take_rejected(struct http_request *r) {
     struct appending *a = r->state;
-    bool again = es_rejected_remove(&a->rejected, r->db, &a->o.import, a->batch, &a->event_lines);
+    bool again = es_rejected_remove(&a->rejected, r->db, NULL, &a->o.import, a->batch, &a->event_lines);
 
     if (a->rejected.line > 0) {
         a->is_last = true;
@@ -232,8 +232,7 @@ static void appended(struct http_request *r) {
         return;
     if (r->appended->rc == ESDB_ECONFLICT && strcmp(r->appended->err.stream_id, ESDB_SEEN_STREAM) == 0) {
         cmd_http_problem(r, 412, 3, "%s",
-                         a->has_seen_system && *cmd_http_client(r) ? "what was read has changed; read again"
-                                                                   : r->appended->err.text);
+                         a->has_seen_system && *cmd_http_client(r) ? HTTP_SEEN_CONFLICT : r->appended->err.text);
         return;
     }
     if (r->appended->rc != 0) {

@@ -14,6 +14,8 @@ static void check_store(struct http_request *r) {
     char *answer = NULL;
     int rc;
 
+    if (!cmd_http_check_place(r))
+        return;
     if (esdb_stat(r->db, &stat, NULL) != 0 || stat.poisoned) {
         cmd_http_problem(r, 503, 6, "the store cannot be used; esdb-stat says why");
         return;

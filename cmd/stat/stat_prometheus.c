@@ -156,10 +156,12 @@ static void put_subscriptions(struct metrics *m, const struct stat_sample *s) {
 }
 
 int cmd_stat_prometheus(const char *path, const struct stat_sample *s) {
+    const char *label = cmd_store_label(s->db);
+    bool is_own = strcmp(label, esdb_path(s->db)) == 0; /* otherwise a client's address */
     char absolute[PATH_MAX];
     struct metrics m;
 
-    if (open_metrics(&m, "store", realpath(esdb_path(s->db), absolute) ? absolute : esdb_path(s->db))) {
+    if (open_metrics(&m, "store", is_own && realpath(label, absolute) ? absolute : label)) {
         put_store(&m, s);
         put_subscriptions(&m, s);
     }

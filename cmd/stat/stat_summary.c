@@ -113,7 +113,7 @@ void cmd_stat_page(struct cmd_out *out, const struct stat_sample *sample) {
     char id[37];
     cmd_uuid_text(s->store_id, id);
     put_label(out, "store");
-    cmd_out_plain(out, cmd_text(esdb_path(sample->db)));
+    cmd_out_plain(out, cmd_text(cmd_store_label(sample->db)));
     cmd_out_text(out, "\n");
     put_label(out, "id");
     cmd_out_printf(out, "%s\n", id);
@@ -210,7 +210,7 @@ void cmd_stat_json(struct cmd_out *out, const struct stat_sample *sample) {
     char id[37];
     cmd_uuid_text(s->store_id, id);
     cmd_out_text(out, "{\"path\":");
-    cmd_out_json(out, cmd_text(esdb_path(sample->db)));
+    cmd_out_json(out, cmd_text(cmd_store_label(sample->db)));
     /* The incarnation is a string, since most JSON readers cannot represent 64-bit numbers. */
     cmd_out_printf(out, ",\"store_id\":\"%s\",\"incarnation\":\"%016" PRIx64 "\",\"durability\":\"%s\",\"shared\":%s",
                    id, s->incarnation, s->settings.durability == ESDB_DURABLE ? "fsync" : "none",

@@ -1,4 +1,5 @@
 /* exec_options.c: options of esdb-tail that pass events to a command. See tail.h. */
+#include "cmd/remote/served.h"
 #include "cmd/tail/tail.h"
 
 enum {
@@ -107,12 +108,16 @@ bool cmd_exec_option(struct tail *t, const struct cmd_args *args, int id) {
 }
 
 void cmd_exec_options_end(struct tail *t, struct cmd_args *args) {
+    const char *clients = cmd_is_served() ? cmd_client_variable("COMMAND") : NULL; /* it runs there */
+
+    has_exec |= clients && strcmp(clients, "exec") == 0;
+    has_loop |= clients && strcmp(clients, "exec-loop") == 0;
     if (!has_exec && !has_loop) {
         if (other_given)
             cmd_usage_error("--%s needs --exec or --exec-loop", other_given);
         return;
     }
-    if (args->behind == 0)
+    if (args->behind == 0 && !clients)
         cmd_usage_error("--exec and --exec-loop need a command after --");
     if (has_loop && batch_given)
         cmd_usage_error("--batch requires --exec");
@@ -121,6 +126,8 @@ void cmd_exec_options_end(struct tail *t, struct cmd_args *args) {
     if (t->backoff_max_ms < t->backoff_ms)
         t->backoff_max_ms = t->backoff_ms;
     t->command.mode = has_loop ? ES_COMMAND_LOOP : batch_given ? ES_COMMAND_BATCH : ES_COMMAND_EVENT;
+    if (clients)
+        return;
     args->count -= args->behind;
     t->command.argv = args->operands + args->count;
     args->behind = 0;

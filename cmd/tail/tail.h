@@ -69,9 +69,30 @@ bool cmd_exec_option(struct tail *t, const struct cmd_args *args, int id);
  * of the group are an error. */
 void cmd_exec_options_end(struct tail *t, struct cmd_args *args);
 
-/* --cursor-file. Return 0, or an exit status after a message. *found: the file exists, and *position is set. */
+/* ---- --cursor-file (tail_cursor.c). Functions return 0, or an exit status after a message ---- */
+
+#define TAIL_CURSOR_ROOM 256
+
+/* *found: the file exists, and *position is set. In a served tool, the client has the file. */
 int cmd_tail_cursor_load(esdb *db, const char *path, bool *found, uint64_t *position);
 int cmd_tail_cursor_save(esdb *db, const char *path, uint64_t position);
+
+/* The same for the file's text. */
+int cmd_tail_cursor_read(const char *path, char text[TAIL_CURSOR_ROOM], bool *found);
+int cmd_tail_cursor_write(const char *path, struct esdb_text text);
+
+/* In a served tool: tells the client where to continue if the connection is lost after the output so far. That is not
+ * possible after an error, which the next run would not know of. */
+void cmd_tail_mark(esdb *db, uint64_t position, bool can_continue);
+
+/* ---- following ---- */
+
+/* For the service manager. */
+#define TAIL_FOLLOWING "READY=1\nSTATUS=following"
+#define TAIL_STANDING_BY "READY=1\nSTATUS=standing by: another process holds the subscription"
+
+/* Does all the work for a store at an address. Returns an exit status, after the messages. */
+int cmd_tail_remote(struct tail *t);
 
 /* Follow streams without a name, or a named subscription. Return an exit status, after the messages. */
 int cmd_tail_follow(esdb *db, struct tail *t);
@@ -80,6 +101,12 @@ int cmd_tail_named(esdb *db, struct tail *t);
 /* Passes the events of the cursor to the command. Progress is not saved, and failures are reported. Returns an exit
  * status. */
 int cmd_tail_exec(esdb *db, struct tail *t, esdb_cursor *cursor);
+
+/* As es_commands_run(); for a served tool, its client runs the commands. */
+int cmd_tail_run_commands(struct tail *t, struct esdb_consumer *p, int *status);
+
+/* Returns whether the user sees messages at once. */
+bool cmd_tail_is_watched(void);
 
 /* For esdb_consume_options. */
 void cmd_tail_tell(void *context, const char *text);

@@ -1,11 +1,20 @@
 /* tail_exec.c: esdb-tail --exec without a name. See tail.h. */
 #include <unistd.h>
 
-#include "cmd/tail/tail.h"
+#include "cmd/remote/served.h"
+#include "cmd/tail/tail_calls.h"
 
 void cmd_tail_tell(void *context, const char *text) {
     (void)context;
     cmd_message("%s", text);
+}
+
+bool cmd_tail_is_watched(void) {
+    return isatty(STDERR_FILENO) || cmd_client_variable("WATCHED");
+}
+
+int cmd_tail_run_commands(struct tail *t, struct esdb_consumer *p, int *status) {
+    return cmd_is_served() ? cmd_tail_answer_calls(t, p, status) : es_commands_run(p, &t->command, status);
 }
 
 int cmd_tail_exec(esdb *db, struct tail *t, esdb_cursor *cursor) {
@@ -19,11 +28,11 @@ int cmd_tail_exec(esdb *db, struct tail *t, esdb_cursor *cursor) {
                               .max = es_command_in_flight(&t->command, 0),
                               .backoff_max_ms = t->backoff_max_ms,
                               .holds_streams = t->park_stream,
-                              .is_verbose = isatty(STDERR_FILENO)};
+                              .is_verbose = cmd_tail_is_watched()};
     int status = 0, rc = es_pull_open(&p, es_command_lanes(&t->command));
 
     if (rc == 0)
-        rc = es_commands_run(&p, &t->command, &status);
+        rc = cmd_tail_run_commands(t, &p, &status);
     if (status == 0)
         status = cmd_report(rc, &p.c.err);
     if (status == 0)

@@ -3,11 +3,13 @@
 #include <poll.h>
 
 #include "cmd/common/link_option.h"
+#include "cmd/remote/served.h"
 #include "cmd/tail/tail.h"
 
-#define SAVE_EVENTS 10000 /* events between two updates of the cursor file */
-#define SLICE_MS 1000     /* maximum wait, in case a signal arrives between checking and waiting */
-#define NAP_MS 100        /* while catching up is postponed */
+#define SAVE_EVENTS 10000     /* events between two updates of the cursor file */
+#define MARK_BYTES (1u << 20) /* of events between two marks, roughly; the client keeps them in memory */
+#define SLICE_MS 1000         /* maximum wait, in case a signal arrives between checking and waiting */
+#define NAP_MS 100            /* while catching up is postponed */
 
 /* Reports an error of the cursor. Returns true if reading continues after it. */
 static bool go_on(struct tail *t, const esdb_cursor *cursor, int rc, struct esdb_error *err) {
@@ -77,6 +79,14 @@ static bool keep_cursor(struct tail *t, esdb *db, const esdb_cursor *cursor) {
     return true;
 }
 
+static void mark(const struct tail *t, esdb *db, const esdb_cursor *cursor) {
+    struct esdb_explain x = {.failed = 0};
+
+    if (cmd_is_served() && t->q.select.at)
+        esdb_cursor_explain(cursor, &x);
+    cmd_tail_mark(db, esdb_cursor_position(cursor), t->status == 0 && x.failed == 0);
+}
+
 /* Waits while it is far behind and memory pressure is critical. */
 static void mind_memory(esdb *db, const esdb_cursor *cursor) {
     static uint64_t next_ms;
@@ -94,11 +104,13 @@ static bool wait_for_more(struct tail *t, esdb *db, esdb_cursor *cursor, uint64_
     int rc;
 
     cmd_print_flush(cmd_stdout());
+    mark(t, db, cursor);
     do {
         uint64_t now = cmd_now_ms();
 
         if (t->heartbeat && now >= *next_heartbeat) {
             print_heartbeat(cursor);
+            mark(t, db, cursor);
             *next_heartbeat = now + t->heartbeat_ms;
         }
         if (cmd_out_flush(cmd_stdout()) != 0) {
@@ -115,7 +127,7 @@ static bool wait_for_more(struct tail *t, esdb *db, esdb_cursor *cursor, uint64_
 
 static void follow(struct tail *t, esdb *db, esdb_cursor *cursor) {
     struct cmd_out *out = cmd_stdout();
-    uint64_t printed = 0;
+    uint64_t printed = 0, bytes = 0;
     struct esdb_error err = {0};
     uint64_t next_heartbeat = 0; /* immediately when everything is printed */
     struct esdb_event e;
@@ -127,6 +139,10 @@ static void follow(struct tail *t, esdb *db, esdb_cursor *cursor) {
             cmd_print_event(out, &e);
             if (cmd_stopped || out->failed)
                 break;
+            if ((bytes += e.data.len + e.metadata.len + 200) >= MARK_BYTES) {
+                mark(t, db, cursor);
+                bytes = 0;
+            }
             if (++printed % SAVE_EVENTS != 0)
                 continue;
             if (!keep_cursor(t, db, cursor))
@@ -189,7 +205,7 @@ static int check_overtaken(const struct tail *t, esdb *db) {
 
     if (rc != 1)
         return rc < 0 ? cmd_report(rc, &err) : 0;
-    cmd_message("%s: %s", t->cursor_file, err.text);
+    cmd_message("%s: %s", t->cursor_file ? t->cursor_file : cmd_store_label(db), err.text);
     return 9;
 }
 
@@ -198,7 +214,8 @@ int cmd_tail_follow(esdb *db, struct tail *t) {
     esdb_cursor *cursor;
     int rc, status, missing = 0;
 
-    if (t->cursor_file && (status = cmd_tail_cursor_load(db, t->cursor_file, &t->has_cursor, &t->cursor_saved)) != 0)
+    if ((t->cursor_file || cmd_is_served()) &&
+        (status = cmd_tail_cursor_load(db, t->cursor_file, &t->has_cursor, &t->cursor_saved)) != 0)
         return status;
     if ((rc = find_range(t, db, &missing, &err)) != 0 || (rc = esdb_cursor_open(db, &t->q, &cursor, &err)) != 0)
         return cmd_report(rc, &err);

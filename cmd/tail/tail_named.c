@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "cmd/common/notify.h"
+#include "cmd/remote/served.h"
 #include "cmd/tail/tail_named.h"
 
 #define ATOMIC_WRITE 4096 /* bytes that a pipe accepts at once if it accepts any */
@@ -201,7 +202,7 @@ static int deliver(struct named *n) {
     int stopped, rc;
 
     n->t->command.stop_before = lease_until;
-    rc = es_commands_run(&n->p, &n->t->command, &stopped);
+    rc = cmd_tail_run_commands(n->t, &n->p, &stopped);
     rc = cmd_named_save_last(n, rc < 0 ? cmd_named_cursor_failed(n, rc) : 0);
     return rc ? rc : stopped;
 }
@@ -220,7 +221,7 @@ static void stand_by(void *context, int *timeout_ms) {
     struct named *n = context;
 
     if (!n->stands_by)
-        cmd_notify("READY=1\nSTATUS=standing by: another process holds the subscription");
+        cmd_notify(TAIL_STANDING_BY);
     n->stands_by = true;
     cmd_named_alive(n, timeout_ms);
 }
@@ -272,7 +273,7 @@ static int follow(struct named *n) {
     const struct tail *t = n->t;
     int last, status;
 
-    cmd_notify("READY=1\nSTATUS=following");
+    cmd_notify(TAIL_FOLLOWING);
     status = t->command.mode != ES_COMMAND_NONE ? deliver(n)
              : t->acks_by_stdin || t->pull      ? cmd_named_acked(n)
                                                 : print_all(n);
@@ -322,11 +323,14 @@ int cmd_tail_named(esdb *db, struct tail *t) {
                             .max = t->max_queue,
                             .backoff_max_ms = t->backoff_max_ms,
                             .holds_streams = t->park_stream,
-                            .is_verbose = isatty(STDERR_FILENO)}};
+                            .is_verbose = cmd_tail_is_watched()}};
     int rc, status;
 
-    if (executes && (status = es_commands_check(&n.p, &t->command)) != 0) /* a typo must not create a subscription */
+    /* A typo must not create a subscription. */
+    if (executes && !cmd_is_served() && (status = es_commands_check(&n.p, &t->command)) != 0)
         return status;
+    if (cmd_is_served() && !executes && !t->acks_by_stdin)
+        cmd_served_confirm_output();
     if (executes)
         n.p.max = es_command_in_flight(&t->command, t->has_max_queue ? t->max_queue : 0);
     rc = es_pull_open(&n.p, executes ? es_command_lanes(&t->command) : 0);

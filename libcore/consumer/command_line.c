@@ -62,7 +62,7 @@ int es_command_note(struct es_commands *s, struct es_worker *w, const struct esd
     if (len == 0 || memchr(w->correlation, '\0', len))
         memcpy(w->correlation, e->event_id.at, len = e->event_id.len);
     w->correlation[len] = '\0';
-    return s->t->c.o->name ? esdb_fork_of(s->t->c.db, e->position, &w->fork, &s->t->c.err) : 0;
+    return s->t->c.o->name && !s->o->source ? esdb_fork_of(s->t->c.db, e->position, &w->fork, &s->t->c.err) : 0;
 }
 
 /* Writes the field's value to `out` (VALUE_ROOM). Returns its length. */
@@ -359,8 +359,11 @@ static char **expand_all(const struct es_commands *s, const struct es_worker *w)
 static void start_span(const struct es_commands *s, struct es_worker *w) {
     const struct es_consumer *c = &s->t->c;
 
-    w->span = (struct esdb_span){
-        .op = "command", .store = esdb_path(c->db), .name = c->span.name, .detached = true, .parent = c->span.id};
+    w->span = (struct esdb_span){.op = "command",
+                                 .store = c->db ? esdb_path(c->db) : NULL,
+                                 .name = c->span.name,
+                                 .detached = true,
+                                 .parent = c->span.id};
     esdb_span_start(&w->span);
 }
 

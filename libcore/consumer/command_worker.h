@@ -20,7 +20,6 @@ enum {
     ES_CORRELATION_MAX = 1024, /* a longer correlation id is not passed on */
     ES_SILENCE_MS = 5000,      /* without a first answer, before a hint is given */
     ES_REPLY_MAX = 16 << 10,   /* a longer line is not a valid answer */
-    ES_INPUT_BYTES = 64 << 20, /* maximum input of a worker, except for a single event */
 };
 #define ES_NEVER UINT64_MAX
 

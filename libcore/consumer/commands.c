@@ -61,8 +61,9 @@ static struct es_delivery *take_first(struct es_worker *w) {
 }
 
 static void answer(struct es_commands *s, struct es_delivery *d, enum esdb_handled said, const struct es_failure *why) {
+    const struct es_event_source *source = s->o->source;
     uint64_t parked = s->t->c.parked;
-    int rc = es_pull_answer(s->t, d, said, why);
+    int rc = source ? source->answer(source->context, d, said, why) : es_pull_answer(s->t, d, said, why);
 
     s->answers++;
     if (rc != 0)
@@ -92,7 +93,10 @@ void es_worker_fail_all(struct es_commands *s, struct es_worker *w, const char *
     if (batch == 0)
         batch = ++s->batches;
     while (w->count > 0)
-        es_pull_retry_batch(s->t, take_first(w), batch);
+        if (s->o->source)
+            s->o->source->retry_batch(s->o->source->context, take_first(w), batch);
+        else
+            es_pull_retry_batch(s->t, take_first(w), batch);
 }
 
 void es_worker_give_back(struct es_commands *s, struct es_worker *w, size_t from) {
@@ -121,9 +125,18 @@ static int make_room(struct es_worker *w) {
     return 0;
 }
 
+static int take(struct es_commands *s, struct es_worker *w, struct es_delivery **d, struct esdb_event *e) {
+    const struct es_event_source *source = s->o->source;
+    bool joins = s->o->mode == ES_COMMAND_BATCH && w->count > 0;
+
+    if (source)
+        return source->take(source->context, w->client, joins ? 0 : most_at_once(s->o) - (uint32_t)w->count, d, e,
+                            &w->fork);
+    return es_pull_take(s->t, w->client, UINT64_MAX, joins ? w->given[w->first].event : NULL, d, e);
+}
+
 /* Gives the worker another event. ESDB_END: none is available to it. */
 static int give(struct es_commands *s, struct es_worker *w) {
-    bool joins = s->o->mode == ES_COMMAND_BATCH && w->count > 0;
     uint64_t begin = w->written + w->input.len - w->sent;
     struct es_delivery *d;
     struct esdb_event e;
@@ -131,7 +144,7 @@ static int give(struct es_commands *s, struct es_worker *w) {
     int rc = make_room(w);
 
     if (rc == 0)
-        rc = es_pull_take(s->t, w->client, UINT64_MAX, joins ? w->given[w->first].event : NULL, &d, &e);
+        rc = take(s, w, &d, &e);
     if (rc != 0)
         return rc;
     if ((rc = es_buffer_reserve(&w->input, esdb_event_json_room(&e) + 1)) == 0) {
@@ -260,6 +273,18 @@ static void wait_for_answers(struct es_commands *s, int timeout_ms) {
     es_children_poll(s, until, es_waker_fd(t->waker));
 }
 
+static bool wait_for_source(struct es_commands *s) {
+    int fd, timeout_ms = ES_CONSUMER_SLICE_MS;
+    int rc = s->o->source->tend(s->o->source->context, any_wants_more(s), &timeout_ms, &fd);
+
+    if (rc < 0)
+        es_commands_stop(s, 0, rc);
+    if ((rc != 0 || s->stopping) && !any_at_work(s))
+        return false;
+    es_children_poll(s, es_monotonic_ms() + (uint64_t)timeout_ms, fd);
+    return true;
+}
+
 /* Returns false when everything is finished. */
 static bool one_round(struct es_commands *s) {
     int timeout_ms = ES_CONSUMER_SLICE_MS, rc;
@@ -267,6 +292,8 @@ static bool one_round(struct es_commands *s) {
     if (es_consumer_stopped(&s->t->c))
         es_commands_stop(s, 0, 0);
     fill(s);
+    if (s->o->source)
+        return wait_for_source(s);
     if (any_at_work(s)) {
         if (s->rc == 0 && (rc = es_pull_tend(s->t, &timeout_ms)) != 0)
             es_commands_stop(s, 0, rc);

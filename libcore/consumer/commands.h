@@ -28,6 +28,21 @@ enum es_command_mode {
     ES_COMMAND_LOOP,  /* a long-running child: reads event lines, answers "ok" or "fail [reason]", in order */
 };
 
+#define ES_INPUT_BYTES (64u << 20) /* maximum input of a worker, except for a single event */
+
+/* Stands in for a consumer that is in another process. The functions correspond to those of pull.h. */
+struct es_event_source {
+    void *context;
+    /* most: how many events the worker has room for; 0: only one that was fetched with its earlier ones. *fork: see
+     * esdb_fork_of(). */
+    int (*take)(void *context, uint64_t client, uint32_t most, struct es_delivery **out, struct esdb_event *e,
+                uint64_t *fork);
+    int (*answer)(void *context, struct es_delivery *d, enum esdb_handled said, const struct es_failure *why);
+    void (*retry_batch)(void *context, struct es_delivery *d, uint64_t batch);
+    /* *fd: becomes readable when there may be more events; -1: none. ESDB_END: finished. */
+    int (*tend)(void *context, bool wants_more, int *timeout_ms, int *fd);
+};
+
 struct es_command_options {
     enum es_command_mode mode;
     uint32_t batch;      /* ES_COMMAND_BATCH: events per child at most, 1 .. 65536 */
@@ -40,6 +55,7 @@ struct es_command_options {
     char *const *argv;   /* the command, terminated by NULL; borrowed */
     /* When children must be told to stop (es_monotonic_ms), called with c.context; may be NULL. */
     uint64_t (*stop_before)(void *context);
+    const struct es_event_source *source; /* NULL: the consumer. Otherwise that has only options and `parked` */
 };
 
 /* The lanes and the limit of events in flight for these options. max_queue: --max-queue, 0: not given. */

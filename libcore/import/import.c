@@ -441,7 +441,9 @@ static void release(struct esdb_import *i) {
     free(i);
 }
 
-int esdb_import_open(esdb *db, const struct esdb_import_options *o, esdb_import **out, struct esdb_error *err) {
+/* One of db and remote is NULL. */
+static int open_import(esdb *db, const struct es_remote_store *remote, const struct esdb_import_options *o,
+                       esdb_import **out, struct esdb_error *err) {
     struct esdb_import *i;
     int rc = esdb_import_options_check(o, err);
 
@@ -457,7 +459,7 @@ int esdb_import_open(esdb *db, const struct esdb_import_options *o, esdb_import 
     i->passed = !o->resume;
     rc = es_members_check(o->metadata, err);
     if (rc == 0)
-        rc = es_source_event_init(&i->source, db, &i->o, err);
+        rc = es_source_event_init(&i->source, db, remote, &i->o, err);
     if (rc == 0)
         rc = es_ingest_init(&i->ingest, &i->o, err);
     i->ingest.needs_object = o->metadata.at != NULL;
@@ -474,7 +476,7 @@ int esdb_import_open(esdb *db, const struct esdb_import_options *o, esdb_import 
         return rc;
     }
     i->pipeline = es_pipeline_open(
-        db, &i->o, (o->idempotent ? ESDB_IDEMPOTENT : 0) | (o->source.at ? ESDB_IDEMPOTENT_ANYWHERE : 0));
+        db, remote, &i->o, (o->idempotent ? ESDB_IDEMPOTENT : 0) | (o->source.at ? ESDB_IDEMPOTENT_ANYWHERE : 0));
     if (!i->pipeline || expect(i) != 0 || !(i->batch = es_pipeline_batch(i->pipeline))) {
         if (i->pipeline)
             es_pipeline_close(i->pipeline, &i->result, NULL);
@@ -483,6 +485,23 @@ int esdb_import_open(esdb *db, const struct esdb_import_options *o, esdb_import 
     }
     *out = i;
     return 0;
+}
+
+int esdb_import_open(esdb *db, const struct esdb_import_options *o, esdb_import **out, struct esdb_error *err) {
+    return open_import(db, NULL, o, out, err);
+}
+
+int es_import_open_remote(const struct es_remote_store *store, const struct esdb_import_options *o, esdb_import **out,
+                          struct esdb_error *err) {
+    if (o->resume || o->system)
+        return es_fail(err, ESDB_EUSAGE,
+                       "%s cannot be used with an address: system streams are not available over HTTP",
+                       o->resume ? "--resume" : "--system");
+    if (o->preserve || es_mapping_gives(o, FMT_KEY_EPOCH_US))
+        return es_fail(err, ESDB_EUSAGE,
+                       "%s cannot be used with an address: the times of events cannot be set over HTTP",
+                       o->preserve ? "--preserve" : "--map epoch_us");
+    return open_import(NULL, store, o, out, err);
 }
 
 /* Appends the last frame; an empty one only checks the expectations. */

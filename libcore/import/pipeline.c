@@ -53,6 +53,7 @@ struct pending {
 struct es_pipeline {
     /* used by the thread that appends: the second one once it runs, otherwise the caller's */
     esdb *db;
+    const struct es_remote_store *remote; /* instead of db; then there is no thread, and nothing is pending */
     const struct esdb_import_options *o;
     unsigned flags;
     struct expectation *expectations;
@@ -79,13 +80,15 @@ struct es_pipeline {
     unsigned spare_count;
 };
 
-struct es_pipeline *es_pipeline_open(esdb *db, const struct esdb_import_options *o, unsigned flags) {
+struct es_pipeline *es_pipeline_open(esdb *db, const struct es_remote_store *remote,
+                                     const struct esdb_import_options *o, unsigned flags) {
     struct es_pipeline *p = calloc(1, sizeof *p);
     pthread_condattr_t attr;
 
     if (!p)
         return NULL;
     p->db = db;
+    p->remote = remote;
     p->o = o;
     p->flags = flags;
     pthread_mutex_init(&p->mutex, NULL);
@@ -239,8 +242,9 @@ static int append_valid(struct es_pipeline *p, struct frame *f, unsigned flags, 
                         struct esdb_error *err) {
     int rc;
 
-    while ((rc = esdb_append(p->db, f->batch, flags, r, err)) == ESDB_EINVALID &&
-           es_rejected_remove(&p->rejected, p->db, p->o, f->batch, &f->event_lines))
+    while ((rc = p->remote ? p->remote->append(f->batch, flags, r, err)
+                           : esdb_append(p->db, f->batch, flags, r, err)) == ESDB_EINVALID &&
+           es_rejected_remove(&p->rejected, p->db, p->remote, p->o, f->batch, &f->event_lines))
         *err = (struct esdb_error){0};
     if (p->rejected.line > 0)
         f->lines = p->rejected.line - 1;
@@ -400,7 +404,7 @@ int es_pipeline_submit(struct es_pipeline *p, esdb_batch *b, struct es_buffer *e
     *event_lines = (struct es_buffer){0};
     if (!p->has_thread && !(full && p->pending.bytes >= THREAD_BYTES && start(p))) {
         if (atomic_load(&p->failed) == 0)
-            append(p, &f, !full);
+            append(p, &f, !full || p->remote);
         give_back(p, &f);
         return atomic_load(&p->failed);
     }
@@ -442,7 +446,8 @@ int es_pipeline_close(struct es_pipeline *p, struct esdb_import_result *out, str
         pthread_join(p->thread, NULL);
     }
     commit(p);
-    esdb_catch_up(p->db, NULL); /* on failure, the next append does it */
+    if (p->db)
+        esdb_catch_up(p->db, NULL); /* on failure, the next append does it */
     es_sealer_stop(p->sealer);
     out->events = p->result.events;
     out->skipped += p->rejected.skipped;

@@ -8,14 +8,16 @@
 #define ES_PIPELINE_H
 
 #include "libcore/base/buffer.h"
-#include "libcore/esdb.h"
+#include "libcore/import/remote_store.h"
 
 struct es_pipeline;
 
 /* Uses the options linger_ms, receipts, context and resume: with `resume`, the last event of each frame records how
  * much of the input is written, and receipts omit it. `flags`: of esdb_append. *o and the handle belong to the pipeline
- * until it is closed. NULL: out of memory. */
-struct es_pipeline *es_pipeline_open(esdb *db, const struct esdb_import_options *o, unsigned flags);
+ * until it is closed. NULL: out of memory. With `remote` instead of db, each frame is durable before the next one
+ * is filled. */
+struct es_pipeline *es_pipeline_open(esdb *db, const struct es_remote_store *remote,
+                                     const struct esdb_import_options *o, unsigned flags);
 
 /* Expects a version of a stream in the first frame; each later frame expects what the previous one wrote. Copies the
  * text. Call before the first submit. 0 or -ENOMEM. */

@@ -38,14 +38,22 @@ static int take_invalid(void *context, uint32_t index, const struct esdb_error *
     return ESDB_END;
 }
 
-bool es_rejected_remove(struct es_rejected *r, esdb *db, const struct esdb_import_options *o, esdb_batch *b,
-                        struct es_buffer *lines) {
+/* If the check breaks down midway, the next attempt to append reports that. */
+void es_rejected_each(esdb *db, const esdb_batch *b, es_rejected_fn fn, void *context) {
+    if (db->schemas)
+        (void)es_schemas_each_invalid(db->schemas, b, db->checks_all, fn, context, NULL);
+}
+
+bool es_rejected_remove(struct es_rejected *r, esdb *db, const struct es_remote_store *remote,
+                        const struct esdb_import_options *o, esdb_batch *b, struct es_buffer *lines) {
     struct removal m = {r, o, (uint64_t *)(void *)lines->at, (uint32_t)(lines->len / sizeof(uint64_t)), NULL, false};
 
-    if (!db->schemas || !(m.removed = calloc(esdb_batch_count(b) + 1, sizeof *m.removed)))
+    if (!(m.removed = calloc(esdb_batch_count(b) + 1, sizeof *m.removed)))
         return false;
-    /* If the check breaks down midway, the next attempt to append reports that. */
-    (void)es_schemas_each_invalid(db->schemas, b, db->checks_all, take_invalid, &m, NULL);
+    if (remote)
+        remote->each_invalid(b, take_invalid, &m);
+    else
+        es_rejected_each(db, b, take_invalid, &m);
 
     /* The progress record of `resume` covers the whole frame. */
     bool again = m.any && (o->skip_bad || (!o->atomic && !o->resume && !m.removed[0]));

@@ -54,47 +54,76 @@ static struct esdb_text without_incarnation(struct esdb_text name) {
 }
 
 /* Returns whether the event was made from this source event; `otherwise` if it has no fingerprint. */
-static bool has_source(const struct es_source_event *s, const struct esdb_event *e, bool otherwise) {
+static bool has_source(const struct es_source_event *s, struct esdb_text metadata, bool otherwise) {
     struct esdb_text value;
 
-    if (!fmt_json_member(e->metadata, text_of(ES_SOURCE_KEY), &value) || *value.at != '"')
+    if (!fmt_json_member(metadata, text_of(ES_SOURCE_KEY), &value) || *value.at != '"')
         return otherwise;
     return fmt_json_string_equal(value, text_of(s->fingerprint));
 }
 
-/* Chooses the name for the ids: the one that an earlier attempt used, else the plain one, unless that is taken or the
- * source store was restored. */
-static int choose_name(const struct es_source_event *s, esdb *db, struct esdb_import_options *o,
-                       struct esdb_error *err) {
-    enum { GIVEN, PLAIN, DISTINCT, NAMES };
-    struct esdb_text names[NAMES] = {o->source, without_incarnation(o->source), text_of(s->name)}, ids[NAMES];
-    int used = NAMES, unused = names[PLAIN].len == names[GIVEN].len ? PLAIN : DISTINCT, rc = 0;
-    char text[NAMES][37];
+enum { GIVEN, PLAIN, DISTINCT, NAMES };
+
+/* The first id that each name gives, and what the store has under these ids. */
+struct choice {
+    const struct es_source_event *s;
+    struct esdb_text ids[NAMES];
+    int used, unused;
+};
+
+static void note(struct choice *c, int name, struct esdb_text metadata) {
+    if (has_source(c->s, metadata, name != PLAIN))
+        c->used = name;
+    else if (name == PLAIN)
+        c->unused = DISTINCT;
+}
+
+static int look_up(struct choice *c, esdb *db, struct esdb_error *err) {
     struct esdb_query q;
     struct esdb_event e;
     esdb_cursor *cursor;
+    int rc;
 
-    for (int i = 0; i < NAMES && rc == 0; i++) {
-        ids[i] = (struct esdb_text){text[i], 36};
-        rc = esdb_source_id(names[i], o->source_position, 1, text[i], err);
-    }
     esdb_query_init(&q);
     q.flags = ESDB_ALL | ESDB_WITH_SYSTEM;
-    q.ids = ids;
+    q.ids = c->ids;
     q.id_count = NAMES;
-    if (rc != 0 || (rc = esdb_cursor_open(db, &q, &cursor, err)) != 0)
+    if ((rc = esdb_cursor_open(db, &q, &cursor, err)) != 0)
         return rc;
     while ((rc = esdb_cursor_next(cursor, &e, err)) == 0)
-        for (int i = 0; i < NAMES; i++) {
-            if (memcmp(e.event_id.at, text[i], 36) != 0)
-                continue;
-            if (has_source(s, &e, i != PLAIN))
-                used = i;
-            else if (i == PLAIN)
-                unused = DISTINCT;
-        }
+        for (int i = 0; i < NAMES; i++)
+            if (memcmp(e.event_id.at, c->ids[i].at, c->ids[i].len) == 0)
+                note(c, i, e.metadata);
     esdb_cursor_close(cursor);
-    o->source = names[used < NAMES ? used : unused];
+    return rc;
+}
+
+static int look_up_remote(struct choice *c, const struct es_remote_store *remote, struct esdb_error *err) {
+    struct esdb_text metadata;
+    int rc = 0;
+
+    for (int i = 0; i < NAMES && rc >= 0; i++)
+        if ((rc = remote->find(c->ids[i], ES_SOURCE_KEY, &metadata, err)) == 0)
+            note(c, i, metadata);
+    return rc;
+}
+
+/* Chooses the name for the ids: the one that an earlier attempt used, else the plain one, unless that is taken or the
+ * source store was restored. */
+static int choose_name(const struct es_source_event *s, esdb *db, const struct es_remote_store *remote,
+                       struct esdb_import_options *o, struct esdb_error *err) {
+    struct esdb_text names[NAMES] = {o->source, without_incarnation(o->source), text_of(s->name)};
+    struct choice c = {.s = s, .used = NAMES, .unused = names[PLAIN].len == names[GIVEN].len ? PLAIN : DISTINCT};
+    char text[NAMES][37];
+    int rc = 0;
+
+    for (int i = 0; i < NAMES && rc == 0; i++) {
+        c.ids[i] = (struct esdb_text){text[i], 36};
+        rc = esdb_source_id(names[i], o->source_position, 1, text[i], err);
+    }
+    if (rc == 0)
+        rc = remote ? look_up_remote(&c, remote, err) : look_up(&c, db, err);
+    o->source = names[c.used < NAMES ? c.used : c.unused];
     return rc == ESDB_END ? 0 : rc;
 }
 
@@ -102,7 +131,8 @@ static bool is_utf8(struct esdb_text text) {
     return text.len == 0 || fmt_utf8_valid(text.at, text.len, NULL);
 }
 
-int es_source_event_init(struct es_source_event *s, esdb *db, struct esdb_import_options *o, struct esdb_error *err) {
+int es_source_event_init(struct es_source_event *s, esdb *db, const struct es_remote_store *remote,
+                         struct esdb_import_options *o, struct esdb_error *err) {
     struct esdb_text plain = without_incarnation(o->source);
     char id[37];
     int rc;
@@ -118,7 +148,7 @@ int es_source_event_init(struct es_source_event *s, esdb *db, struct esdb_import
     snprintf(s->name, sizeof s->name, "%016" PRIx64 "@%s", fmt_checksum(plain.at, plain.len), s->fingerprint);
     if (complete_metadata(s, o) != 0)
         return es_fail(err, -ENOMEM, "metadata");
-    return choose_name(s, db, o, err);
+    return choose_name(s, db, remote, o, err);
 }
 
 void es_source_event_release(struct es_source_event *s) {

@@ -9,9 +9,7 @@
 #define ES_SOURCE_EVENT_H
 
 #include "libcore/base/buffer.h"
-#include "libcore/esdb.h"
-
-#define ES_SOURCE_KEY "source_fingerprint"
+#include "libcore/import/remote_store.h"
 
 /* Zero-initialized. */
 struct es_source_event {
@@ -22,7 +20,8 @@ struct es_source_event {
 
 /* If the options name a source event, completes o->metadata and may replace o->source; both then point into *s. 0 or a
  * code; release it either way. */
-int es_source_event_init(struct es_source_event *s, esdb *db, struct esdb_import_options *o, struct esdb_error *err);
+int es_source_event_init(struct es_source_event *s, esdb *db, const struct es_remote_store *remote,
+                         struct esdb_import_options *o, struct esdb_error *err);
 void es_source_event_release(struct es_source_event *s);
 
 #endif

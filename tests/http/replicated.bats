@@ -32,7 +32,11 @@ teardown() {
     expect 200 GET /cluster
     wait_for 60 curl -sf "$URL/health"
     expect 200 DELETE /subscriptions/m
+    esdb-append -q -S "unix:absent,$URL" -t C --no-data --timeout 30s s
+    assert_equal "$(esdb-read -S "unix:absent,$URL" s --count)" 3
     kill_node b KILL
+    esdb-read -S "$URL" s
+    run -6 esdb-read -S "unix:absent,$URL" s # after a change of address, the node must prove that it is up to date
     expect 503 POST '/streams/s?timeout=100ms' -d '{"event_type":"A"}'
     expect 503 GET /health
     expect 200 GET /streams/s

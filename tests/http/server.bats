@@ -145,3 +145,24 @@ A='{"event_type":"A"}'
 @test "docs/http.md runs and prints what it shows" { run_page docs/http.md; }
 
 @test "the examples of esdb-httpd(8) run" { run_examples esdb-httpd.8; }
+
+@test "a store whose directory is moved away is unavailable until it is back, and only its owner learns its path" {
+    esdb-token keygen admin.key | xargs esdb-token trust
+    start_server
+    expect 200 POST /streams/s -d '{"event_type":"A"}'
+    mv "$ESDB_STORE" away
+    expect 503 POST /streams/s -d '{"event_type":"A"}'
+    assert_problem 6 "$ESDB_STORE: the store's directory was moved or removed"
+    expect 503 GET /streams
+    expect 503 GET /health
+    cp -a away "$ESDB_STORE"
+    expect 200 POST /streams/s -d '{"event_type":"A"}'
+    mv "$ESDB_STORE" older
+    cp -a older "$ESDB_STORE"
+    expect 200 POST /streams/s -d '{"event_type":"A"}'
+    assert_json .last_version 2
+    expect 200 GET /stat
+    assert_json .path "$ESDB_STORE"
+    TOKEN=$(esdb-token issue --key admin.key --allow 'store/read=*') expect 200 GET /stat
+    assert_json .path STORE
+}

@@ -1,0 +1,160 @@
+/* append_remote.c: see append_remote.h. The server's side is cmd/httpd/route_batches.c.
+ *
+ * A batch has the ids of its events before it is sent, so a request whose answer was lost can be repeated, at any address.
+ * The first attempt is idempotent too, because it may arrive after the second. That would change the meaning of ids from the
+ * input: without --idempotent, such a batch is not repeated. */
+#include "cmd/append/append_remote.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+#include "cmd/remote/remote_http.h"
+#include "cmd/remote/run_protocol.h"
+#include "libcore/append/append_wire.h"
+#include "libcore/import/remote_store.h"
+
+#define GRACE_MS 10000 /* the server's own time-out comes first, and reports the reason */
+
+static struct cmd_connection connection;
+static uint64_t patience_ms;
+static bool checks;
+static bool is_answered; /* the result of the last batch is that of the store, not of the way there */
+
+void cmd_remote_store_open(uint64_t timeout_ms, bool checks_all) {
+    patience_ms = timeout_ms;
+    checks = checks_all;
+}
+
+void cmd_remote_store_close(void) {
+    cmd_connection_close(&connection);
+}
+
+static bool may_pass(int rc) {
+    return rc == ESDB_EUNAVAILABLE || rc == ESDB_EUNKNOWN;
+}
+
+static int pass_error(int rc, const struct esdb_error *why, struct esdb_error *err) {
+    if (rc < 0 && err && err->code == 0) {
+        *err = *why;
+        err->code = rc;
+    }
+    return rc;
+}
+
+/* ---- appending ---- */
+
+static int send_batch(esdb_batch *b, unsigned flags, struct esdb_receipt *out, struct esdb_error *err) {
+    struct es_append_request r = {.flags = flags & (ESDB_IDEMPOTENT | ESDB_IDEMPOTENT_ANYWHERE),
+                                  .timeout_ms = (uint32_t)patience_ms};
+    struct http_buffer target = {0};
+    struct es_buffer wire = {0};
+    struct cmd_packet p;
+    int rc;
+
+    is_answered = false;
+    cmd_http_printf(&target, "/tools/esdb-append/batch?check=%d&by-source=%d", checks, (flags & ESDB_BY_SOURCE) != 0);
+    cmd_target_add(&target, "address", cmd_text(cmd_address()->text));
+    if (es_append_encode(&r, b, &wire) != 0)
+        rc = cmd_remote_fail(err, -ENOMEM, "out of memory");
+    else
+        rc = cmd_request(&connection, target.at, (struct esdb_text){(char *)wire.at, wire.len}, patience_ms + GRACE_MS,
+                         err);
+    es_buffer_release(&wire);
+    cmd_http_release_buffer(&target);
+    if (rc != 0)
+        return rc;
+    *err = (struct esdb_error){0};
+    for (struct esdb_text rest = cmd_packets_rest(&connection.body); cmd_packet_take(&rest, &p);)
+        if ((is_answered = p.type == BATCH_ANSWER))
+            return es_answer_decode((const unsigned char *)p.text.at, p.text.len, b, out, err);
+    return cmd_remote_incomplete(err);
+}
+
+static void explain_unknown(struct esdb_error *why, bool may_repeat) {
+    size_t len = strlen(why->text);
+
+    snprintf(why->text + len, sizeof why->text - len, "; whether the events were stored is unknown%s",
+             may_repeat ? "" : " (a retry with --idempotent is safe)");
+}
+
+/* Once an outcome is unknown, only the store itself can settle it: with a receipt, or with a conflict. */
+static int append(esdb_batch *b, unsigned flags, struct esdb_receipt *out, struct esdb_error *err) {
+    struct esdb_span span = {.op = "append", .store = cmd_address()->text};
+    bool by_id = flags & (ESDB_IDEMPOTENT | ESDB_IDEMPOTENT_ANYWHERE), may_repeat = by_id || !b->keeps;
+    struct cmd_attempts attempts = {patience_ms, 0, 0};
+    struct esdb_error why, unknown = {0};
+    int rc;
+
+    esdb_span_start(&span);
+    do {
+        rc = send_batch(b, flags | (may_repeat && !by_id ? ESDB_IDEMPOTENT : 0), out, &why);
+        if (rc == ESDB_EUNKNOWN && !is_answered)
+            explain_unknown(&why, may_repeat);
+        if (rc == ESDB_EUNKNOWN)
+            unknown = why;
+    } while (may_pass(rc) && (rc != ESDB_EUNKNOWN || may_repeat) && cmd_try_again(&attempts));
+    if (rc == 0 && !by_id)
+        out->existed = false; /* an earlier attempt has written it */
+    if (rc != 0 && unknown.code != 0 && (rc != ESDB_ECONFLICT || !is_answered)) {
+        rc = ESDB_EUNKNOWN;
+        why = unknown;
+    }
+    return esdb_span_end(&span, pass_error(rc, &why, err), ESDB_FIELDS({"events", esdb_batch_count(b), NULL}));
+}
+
+static void each_invalid(const esdb_batch *b, es_rejected_fn fn, void *context) {
+    struct cmd_packet p;
+
+    for (struct esdb_text rest = cmd_packets_rest(&connection.body); is_answered && cmd_packet_take(&rest, &p);) {
+        struct esdb_error why = {.code = ESDB_EINVALID};
+        uint64_t index = cmd_record_number(&p.text);
+        struct esdb_text reason = cmd_record_text(&p.text);
+
+        if (p.type != BATCH_INVALID || index >= esdb_batch_count(b) || !reason.at)
+            continue;
+        snprintf(why.text, sizeof why.text, "%.*s", (int)reason.len, reason.at);
+        if (fn(context, (uint32_t)index, &why) != 0)
+            return;
+    }
+}
+
+int cmd_remote_import_open(const struct esdb_import_options *o, esdb_import **out, struct esdb_error *err) {
+    static const struct es_remote_store store = {append, each_invalid, cmd_remote_find};
+
+    return es_import_open_remote(&store, o, out, err);
+}
+
+/* ---- looking up ---- */
+
+int cmd_remote_find(struct esdb_text id, const char *key, struct esdb_text *metadata, struct esdb_error *err) {
+    struct cmd_attempts attempts = {patience_ms, 0, 0};
+    struct esdb_error why;
+    int rc;
+
+    do {
+        struct http_buffer target = {0};
+
+        cmd_http_printf(&target, "/tools/esdb-append/metadata?key=%s&consistent=%d", key, cmd_address_has_changed());
+        cmd_target_add(&target, "id", id);
+        rc = cmd_request(&connection, target.at, cmd_text(NULL), patience_ms + GRACE_MS, &why);
+        cmd_http_release_buffer(&target);
+        if (rc == 0 && connection.body.bytes.len == 0)
+            rc = cmd_remote_incomplete(&why);
+    } while (may_pass(rc) && cmd_try_again(&attempts));
+    *metadata = cmd_packets_rest(&connection.body);
+    if (rc != 0)
+        return pass_error(rc == ESDB_EUNKNOWN ? ESDB_EUNAVAILABLE : rc, &why, err);
+    return metadata->at[0] == '{' ? 0 : ESDB_END;
+}
+
+/* A batch without events only checks its expectations. */
+bool cmd_remote_lacks(struct esdb_text stream) {
+    struct esdb_receipt receipt;
+    struct esdb_error err;
+    esdb_batch *b = NULL;
+    bool lacks = esdb_batch_open(&b) == 0 && esdb_batch_expect(b, stream, ESDB_NO_STREAM, NULL) == 0 &&
+                 send_batch(b, 0, &receipt, &err) == 0;
+
+    esdb_batch_close(b);
+    return lacks;
+}

@@ -1,0 +1,25 @@
+/* http_tool.h: a tool in a child process, for cmd_http_run_tool() and for route_runs.c. */
+#ifndef CMD_HTTP_TOOL_H
+#define CMD_HTTP_TOOL_H
+
+#include <sys/types.h>
+
+#include "cmd/httpd/httpd.h"
+
+struct http_child {
+    pid_t pid;            /* 0: none */
+    int output, messages; /* a pipe that does not block, and a file; -1: none */
+};
+
+/* Starts the tool beside this program that the first word names. Words, and variables for its environment, each end with a
+ * NUL. `control` becomes its descriptor 3, unless it is -1. 0 or an errno. */
+int cmd_http_start_child(struct http_child *c, const struct http_buffer *words, const struct http_buffer *variables,
+                         int input, int control);
+
+/* Returns a descriptor from which the text can be read; -1: see errno. */
+int cmd_http_memory_file(struct esdb_text text);
+
+/* Kills the tool unless it was waited for, and closes the descriptors. Not on the event loop. */
+void cmd_http_end_child(struct http_child *c);
+
+#endif

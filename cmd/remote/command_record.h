@@ -1,0 +1,26 @@
+/* command_record.h: the command line as it is sent to a server: with long names, and with programs instead of their files. */
+#ifndef CMD_COMMAND_RECORD_H
+#define CMD_COMMAND_RECORD_H
+
+#include "cmd/remote/run_protocol.h"
+
+/* For cmd_begin(): *args must remain valid. */
+void cmd_record_begin(const struct cmd_args *args);
+
+/* Records the current option. */
+void cmd_record_option(const struct cmd_args *args);
+
+/* Replaces the option that was recorded last, --NAME-file, by --NAME with the file's text. */
+void cmd_record_program(const char *text);
+
+bool cmd_record_has(const char *name);
+const char *cmd_record_action(void); /* the first operand, or "" */
+
+/* Adds the options and operands as packets, except for the option `without` (may be NULL). */
+void cmd_record_write(struct http_buffer *request, const char *without);
+
+/* Add an option, whose value may be NULL; or a variable, unless its value is NULL. */
+void cmd_add_option(struct http_buffer *request, const char *name, const char *value);
+void cmd_add_variable(struct http_buffer *request, const char *name, const char *value);
+
+#endif

@@ -1,0 +1,60 @@
+/* credentials.c: see credentials.h. */
+#include "cmd/remote/credentials.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+#include "cmd/common/internal.h"
+
+#define REREAD_S 5 /* another process may replace the token in its file */
+#define TOKEN_CHARACTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_.~"
+
+static struct cmd_credentials current;
+
+const struct cmd_credentials *cmd_credentials(void) {
+    return &current;
+}
+
+bool cmd_credentials_need_id(void) {
+    return !cmd_config_store_file("ESDB_TOKEN_FILE") && cmd_config_store_file("ESDB_KEY_FILE");
+}
+
+/* The message does not name the file: a token may have been given in its place. */
+static int read_token(const char *path, char **out, struct esdb_error *err) {
+    char text[ESDB_TOKEN_SIZE_MAX + 4] = "";
+    FILE *f = fopen(path, "re");
+    size_t len = f ? fread(text, 1, sizeof text - 1, f) : 0, token = strspn(text, TOKEN_CHARACTERS);
+    const char *why = !f || ferror(f) ? strerror(errno) : NULL;
+
+    if (f)
+        fclose(f);
+    if (!why && (token == 0 || token + strspn(text + token, "\r\n") != len))
+        why = "does not contain a token";
+    if (why) {
+        snprintf(err->text, sizeof err->text, "ESDB_TOKEN_FILE: %s", why);
+        return err->code = ESDB_EUSAGE;
+    }
+    *out = memcpy(cmd_alloc(token + 1), text, token);
+    return 0;
+}
+
+int cmd_credentials_refresh(const unsigned char store_id[16], struct esdb_error *err) {
+    const char *token_file = cmd_config_store_file("ESDB_TOKEN_FILE");
+    uint64_t now = cmd_epoch_us() / 1000000, expires = now + 2 * REREAD_S;
+    char *token;
+    int rc;
+
+    if (now < current.renew_s || (!token_file && !cmd_credentials_need_id()))
+        return 0;
+    *err = (struct esdb_error){0};
+    rc = token_file
+             ? read_token(token_file, &token, err)
+             : esdb_token_for_store(cmd_config_store_file("ESDB_KEY_FILE"), store_id, NULL, 0, &token, &expires, err);
+    if (rc != 0)
+        return token_file && current.token ? 0 : rc; /* a pipe can be read only once, and a file may be half written */
+    current.generation += !current.token || strcmp(current.token, token) != 0;
+    current.renew_s = expires > now + 2 ? now + (expires - now) / 2 : now + 1;
+    free(current.token);
+    current.token = token;
+    return 0;
+}

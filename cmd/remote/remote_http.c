@@ -1,0 +1,289 @@
+/* remote_http.c: see remote_http.h. */
+#include "cmd/remote/remote_http.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <poll.h>
+#include <spawn.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "cmd/common/internal.h"
+#include "cmd/remote/credentials.h"
+#include "format/json.h"
+#include "format/json_path.h"
+#include "libcore/base/helper.h"
+#include "libcore/base/remote_wire.h"
+
+#define IDENTIFY_MS (ES_HTTP_CONNECT_MS + 1000)
+#define PROBLEM_MAX (1u << 20) /* bytes of a response that is not a success */
+
+/* ---- errors ---- */
+
+int cmd_remote_fail(struct esdb_error *err, int code, const char *format, ...) {
+    char text[sizeof err->text];
+    va_list args;
+
+    va_start(args, format);
+    vsnprintf(text, sizeof text, format, args);
+    va_end(args);
+    *err = (struct esdb_error){.code = code};
+    snprintf(err->text, sizeof err->text, "%.150s: %.359s", cmd_address()->text, text);
+    return code;
+}
+
+int cmd_remote_incomplete(struct esdb_error *err) {
+    return cmd_remote_fail(err, ESDB_EUNKNOWN, "the answer is incomplete, or not that of esdb-httpd");
+}
+
+/* Finds a member of a JSON object without white space, as the server writes them. */
+static bool member(struct esdb_text object, const char *key, char *out, size_t room) {
+    struct fmt_json_error wrong;
+    struct fmt_json_value whole;
+    struct esdb_text value;
+    size_t len;
+
+    if (fmt_json_scan(object.at, object.len, &whole, &wrong) != FMT_JSON_OK || whole.kind != '{' || whole.has_space ||
+        !fmt_json_member((struct esdb_text){whole.at, whole.len}, cmd_text(key), &value))
+        return false;
+    if (*value.at == '"' && (len = fmt_json_decode(value, out, room - 1)) != SIZE_MAX)
+        out[len] = '\0';
+    else
+        snprintf(out, room, "%.*s", (int)(value.len < room ? value.len : room), value.at);
+    return true;
+}
+
+int cmd_remote_problem(struct esdb_text text, struct esdb_error *err) {
+    static const int codes[] = {-EIO,           -EIO,          ESDB_EUSAGE,       ESDB_ECONFLICT,
+                                ESDB_ENOTFOUND, ESDB_ECORRUPT, ESDB_EUNAVAILABLE, ESDB_EDENIED,
+                                ESDB_EINVALID,  ESDB_EHISTORY, ESDB_EUNKNOWN};
+    char detail[sizeof err->text], digits[8], status[8];
+    uint64_t exit_status;
+
+    if (!member(text, "detail", detail, sizeof detail) || !member(text, "status", status, sizeof status) ||
+        !member(text, "exit_status", digits, sizeof digits) || !cmd_parse_number(digits, &exit_status))
+        return 0;
+    cmd_remote_fail(err, codes[exit_status < sizeof codes / sizeof *codes ? exit_status : 1], "%s", detail);
+    if (err->code == ESDB_ENOTFOUND || err->code == ESDB_ECONFLICT || strcmp(status, "400") == 0)
+        memcpy(err->text, detail, sizeof detail); /* it is not about the server */
+    return err->code;
+}
+
+/* ---- the helper ---- */
+
+static int start(struct cmd_connection *c, struct esdb_error *err) {
+    char path[PATH_MAX], name[] = "esdb-http";
+    posix_spawn_file_actions_t actions;
+    int ends[2], rc;
+
+    *err = (struct esdb_error){0};
+    if ((rc = es_find_helper(name, "an address needs", path, sizeof path, err)) != 0)
+        return rc;
+    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0)
+        return cmd_remote_fail(err, -EIO, "cannot run %s: %s", name, strerror(errno));
+    posix_spawn_file_actions_init(&actions);
+    posix_spawn_file_actions_adddup2(&actions, ends[1], STDIN_FILENO);
+    posix_spawn_file_actions_adddup2(&actions, ends[1], STDOUT_FILENO);
+    rc = posix_spawn(&c->pid, path, &actions, NULL, (char *[]){name, NULL}, environ);
+    posix_spawn_file_actions_destroy(&actions);
+    close(ends[1]);
+    c->fd = ends[0];
+    if (rc == 0)
+        return 0;
+    c->pid = 0;
+    close(c->fd);
+    return cmd_remote_fail(err, -EIO, "cannot run %s: %s", path, strerror(rc));
+}
+
+static void stop(struct cmd_connection *c) {
+    if (c->pid > 0) {
+        kill(c->pid, SIGKILL);
+        while (waitpid(c->pid, NULL, 0) < 0 && errno == EINTR)
+            ;
+        close(c->fd);
+    }
+    cmd_packets_release(&c->from_helper);
+    c->pid = 0;
+    c->is_running = false;
+}
+
+void cmd_connection_close(struct cmd_connection *c) {
+    stop(c);
+    cmd_packets_release(&c->body);
+}
+
+/* A failure shows when the response is read. */
+static void send_all(const struct cmd_connection *c, const char *at, size_t len) {
+    for (ssize_t n; len > 0; at += n, len -= (size_t)n)
+        if ((n = send(c->fd, at, len, MSG_NOSIGNAL)) < 0) {
+            if (errno != EINTR)
+                return;
+            n = 0;
+        }
+}
+
+static void send_part(const struct cmd_connection *c, char type, struct esdb_text text) {
+    char head[ES_PACKET_HEAD];
+
+    es_packet_put_head(head, type, text.len);
+    if (text.at) {
+        send_all(c, head, sizeof head);
+        send_all(c, text.at, text.len);
+    }
+}
+
+/* ---- requests ---- */
+
+static int send_request(struct cmd_connection *c, const char *target, struct esdb_text body, const char *token,
+                        uint64_t silence_ms, struct esdb_error *err) {
+    const char *ca_file = cmd_config_store_file("ESDB_CA_FILE");
+    struct http_buffer url = {0};
+    int rc;
+
+    if (c->is_running)
+        stop(c);
+    if (c->pid == 0 && (rc = start(c, err)) != 0)
+        return rc;
+    cmd_http_printf(&url, "%s%s", cmd_address()->url, target);
+    send_part(c, ES_HTTP_URL, cmd_text_of(&url));
+    send_part(c, ES_HTTP_SOCKET, cmd_text(cmd_address()->socket));
+    send_part(c, ES_HTTP_TOKEN, cmd_text(token));
+    send_part(c, ES_HTTP_CA_FILE, cmd_text(ca_file));
+    send_part(c, ES_HTTP_BODY, body);
+    send_part(c, ES_HTTP_SEND, cmd_text(""));
+    cmd_http_release_buffer(&url);
+    c->body.bytes.len = c->body.taken = c->status = 0;
+    c->is_running = true;
+    c->may_act = false;
+    c->silence_ms = silence_ms;
+    c->heard_ms = cmd_now_ms();
+    return 0;
+}
+
+/* A proxy cannot know how far the server came. */
+static int judge_status(const struct cmd_connection *c, struct esdb_error *err) {
+    int rc = cmd_remote_problem(cmd_packets_rest(&c->body), err);
+
+    if (rc != 0)
+        return rc;
+    if (c->status >= 500 || c->status == 408 || c->status == 429)
+        return cmd_remote_fail(err, c->may_act && c->status >= 500 ? ESDB_EUNKNOWN : ESDB_EUNAVAILABLE,
+                               "HTTP status %u, from a proxy or another server than esdb-httpd", c->status);
+    return cmd_remote_fail(err,
+                           c->status == 401 || c->status == 403 ? ESDB_EDENIED
+                           : c->status == 413                   ? ESDB_EINVALID
+                                                                : ESDB_EUSAGE,
+                           "HTTP status %u, from a proxy or another server than esdb-httpd", c->status);
+}
+
+static int take_packet(struct cmd_connection *c, const struct cmd_packet *p, struct esdb_error *err) {
+    switch (p->type) {
+    case ES_HTTP_SENDING:
+        c->may_act = true;
+        return 0;
+    case ES_HTTP_STATUS:
+        for (size_t i = 0; i < p->text.len; i++)
+            c->status = 10 * c->status + (unsigned)(p->text.at[i] - '0');
+        return 0;
+    case ES_HTTP_DATA:
+        if (c->status == 200 || c->body.bytes.len < PROBLEM_MAX)
+            cmd_packets_add(&c->body, p->text);
+        return 0;
+    }
+    c->is_running = false;
+    if (c->status > 200)
+        return judge_status(c, err);
+    if (p->type == ES_HTTP_COMPLETE)
+        return ESDB_END;
+    if (p->type == ES_HTTP_UNTRUSTED)
+        return cmd_remote_fail(err, ESDB_EDENIED, "%.*s; ESDB_CA_FILE names the certificates to trust",
+                               (int)p->text.len, p->text.at);
+    return cmd_remote_fail(err, c->may_act ? ESDB_EUNKNOWN : ESDB_EUNAVAILABLE, "%.*s", (int)p->text.len, p->text.at);
+}
+
+int cmd_request_continue(struct cmd_connection *c, int wait_ms, struct esdb_error *err) {
+    uint64_t silent_ms = cmd_now_ms() - c->heard_ms, left = silent_ms < c->silence_ms ? c->silence_ms - silent_ms : 0;
+    int ready = poll(&(struct pollfd){c->fd, POLLIN, 0}, 1, left < (uint64_t)wait_ms ? (int)left : wait_ms), rc = 0;
+    struct cmd_packet p;
+
+    if (ready == 0 && left == 0) {
+        stop(c);
+        return cmd_remote_fail(err, ESDB_EUNKNOWN, "no answer for %llu s", (unsigned long long)c->silence_ms / 1000);
+    }
+    if (ready <= 0)
+        return 0;
+    if (cmd_packets_read(&c->from_helper, c->fd) <= 0) {
+        stop(c);
+        return cmd_remote_fail(err, c->may_act ? ESDB_EUNKNOWN : -EIO, "the helper esdb-http has ended");
+    }
+    c->heard_ms = cmd_now_ms();
+    while (rc == 0 && cmd_packets_next(&c->from_helper, &p))
+        rc = take_packet(c, &p, err);
+    return rc;
+}
+
+static int finish(struct cmd_connection *c, int rc, struct esdb_error *err) {
+    while (rc == 0)
+        rc = cmd_request_continue(c, INT_MAX, err);
+    return rc == ESDB_END ? 0 : rc;
+}
+
+/* ---- identity and token ---- */
+
+static unsigned char store_id[16];
+
+/* A token names the store's id, and several addresses must be those of one store. */
+static int identify(struct cmd_connection *c, struct esdb_error *err) {
+    static const char *first;
+    unsigned char id[16];
+    char text[64];
+    int rc;
+
+    if (cmd_address()->is_identified || (cmd_address_count() == 1 && !cmd_credentials_need_id()))
+        return 0;
+    rc = finish(c, send_request(c, "/id", cmd_text(NULL), NULL, IDENTIFY_MS, err), err);
+    if (rc == 0 &&
+        !(member(cmd_packets_rest(&c->body), "store_id", text, sizeof text) && esdb_store_id_parse(text, id)))
+        rc = cmd_remote_incomplete(err);
+    if (rc != 0)
+        return rc == ESDB_EUNKNOWN ? (err->code = ESDB_EUNAVAILABLE) : rc;
+    if (first && memcmp(id, store_id, sizeof id) != 0)
+        return cmd_remote_fail(err, ESDB_EUSAGE, "is another store than %s was", first);
+    memcpy(store_id, id, sizeof id);
+    first = first ? first : cmd_address()->text;
+    cmd_address()->is_identified = true;
+    return 0;
+}
+
+unsigned cmd_token_generation(void) {
+    struct esdb_error err;
+
+    cmd_credentials_refresh(store_id, &err); /* the next request reports a failure */
+    return cmd_credentials()->generation;
+}
+
+int cmd_request_begin(struct cmd_connection *c, const char *target, struct esdb_text body, uint64_t silence_ms,
+                      struct esdb_error *err) {
+    int rc = identify(c, err);
+
+    if (rc == 0)
+        rc = cmd_credentials_refresh(store_id, err);
+    return rc != 0 ? rc : send_request(c, target, body, cmd_credentials()->token, silence_ms, err);
+}
+
+int cmd_request(struct cmd_connection *c, const char *target, struct esdb_text body, uint64_t silence_ms,
+                struct esdb_error *err) {
+    return finish(c, cmd_request_begin(c, target, body, silence_ms, err), err);
+}
+
+void cmd_target_add(struct http_buffer *target, const char *name, struct esdb_text value) {
+    cmd_http_printf(target, "%c%s=", memchr(target->at, '?', target->len) ? '&' : '?', name);
+    for (size_t i = 0; i < value.len; i++) {
+        unsigned char c = (unsigned char)value.at[i];
+
+        cmd_http_printf(target, (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') ? "%c" : "%%%02X", c);
+    }
+}

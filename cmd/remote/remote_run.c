@@ -1,0 +1,270 @@
+/* remote_run.c: see remote_run.h. */
+#include "cmd/remote/remote_run.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <poll.h>
+#include <stdio.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "cmd/common/config.h"
+#include "cmd/common/internal.h"
+#include "cmd/common/seen_option.h"
+#include "format/limits.h"
+
+#define SILENCE_MS 45000 /* the server shows every 15 seconds that it is alive */
+#define SEND_MS 15000
+#define PIECE_SIZE (64u << 10) /* of a pipe */
+#define NAP_MS 2
+#define SLICE_MS 1000
+
+void (*cmd_before_remote_output)(void);
+
+/* ---- starting ---- */
+
+static const char *zone_name(char room[PATH_MAX]) {
+    const char *zone = getenv("TZ"), *inside;
+    ssize_t len;
+
+    if (!zone && (len = readlink("/etc/localtime", room, PATH_MAX - 1)) > 0) {
+        room[len] = '\0';
+        zone = room;
+    }
+    if (zone && (inside = strstr(zone, "zoneinfo/")) != NULL)
+        return inside + strlen("zoneinfo/");
+    return zone && *zone == ':' ? zone + 1 : zone;
+}
+
+static bool has_utf8(void) {
+    static const char *const names[] = {"LC_ALL", "LC_CTYPE", "LANG"};
+
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
+        const char *value = getenv(names[i]);
+
+        if (value && *value)
+            return strcasestr(value, "utf-8") || strcasestr(value, "utf8");
+    }
+    return false;
+}
+
+static void describe_client(struct http_buffer *b) {
+    const struct cmd_out *out = cmd_stdout();
+    const char *format = cmd_config_value("defaults.output");
+    char zone[PATH_MAX], offset[24], width[24];
+    time_t now = time(NULL);
+    struct tm tm = {0};
+
+    localtime_r(&now, &tm);
+    snprintf(offset, sizeof offset, "%ld", tm.tm_gmtoff);
+    snprintf(width, sizeof width, "%u", out->width);
+    if (cmd_output_is_for_people() && format && strcmp(format, "auto") != 0)
+        cmd_add_option(b, "output", format);
+    cmd_add_variable(b, "ADDRESS", cmd_address()->text);
+    cmd_add_variable(b, "WIDTH", out->terminal ? width : NULL);
+    cmd_add_variable(b, "COLOR", out->color ? "1" : NULL);
+    cmd_add_variable(b, "WATCHED", isatty(STDERR_FILENO) ? "1" : NULL);
+    cmd_add_variable(b, "UTF8", has_utf8() ? "1" : NULL);
+    cmd_add_variable(b, "ZONE", zone_name(zone));
+    cmd_add_variable(b, "OFFSET", offset);
+    cmd_add_variable(b, "CONFIRM", cmd_address_has_changed() ? "1" : NULL);
+    cmd_add_variable(b, "SEEN", cmd_record_has("seen") ? "1" : NULL);
+}
+
+int cmd_run_begin(struct cmd_run *r, struct esdb_text request) {
+    struct http_buffer body = {0};
+    char target[64];
+
+    snprintf(target, sizeof target, "/tools/%s", cmd_tool()->name);
+    describe_client(&body);
+    cmd_http_add(&body, request.at, request.len);
+    r->id[0] = '\0';
+    r->ended = cmd_request_begin(&r->down, target, cmd_text_of(&body), SILENCE_MS, &r->err);
+    r->token = r->ended == 0 ? cmd_token_generation() : 0;
+    cmd_http_release_buffer(&body);
+    return r->ended;
+}
+
+void cmd_run_release(struct cmd_run *r) {
+    cmd_connection_close(&r->down);
+    cmd_connection_close(&r->up);
+}
+
+/* ---- to the tool ---- */
+
+/* Every request also renews the token of the run. Any failure means that the run is lost. */
+static int send_to(struct cmd_run *r, const char *to, struct esdb_text *bytes) {
+    struct esdb_text piece = {bytes->at ? bytes->at : "", bytes->len < PIECE_SIZE ? bytes->len : PIECE_SIZE}, answer;
+    char target[RUN_ID_SIZE + 64];
+    uint64_t taken = piece.len;
+    int rc;
+
+    snprintf(target, sizeof target, "/tools/input?run=%s&to=%s", r->id, to);
+    r->token = cmd_token_generation();
+    rc = cmd_request(&r->up, target, piece, SEND_MS, &r->err);
+    if (rc != 0 && rc != ESDB_ENOTFOUND)
+        return r->err.code = ESDB_EUNKNOWN;
+    answer = cmd_packets_rest(&r->up.body);
+    if (rc == 0 && answer.len == 0)
+        return cmd_remote_incomplete(&r->err);
+    if (rc == 0 && (taken = cmd_record_number(&answer)) > piece.len)
+        taken = piece.len;
+    if (taken > 0)
+        *bytes = (struct esdb_text){bytes->at + taken, bytes->len - taken};
+    return 0;
+}
+
+int cmd_run_control(struct cmd_run *r, struct esdb_text bytes) {
+    size_t before;
+    int rc;
+
+    do {
+        before = bytes.len;
+        if ((rc = send_to(r, "control", &bytes)) == 0 && bytes.len > 0 && bytes.len == before)
+            poll(NULL, 0, NAP_MS);
+    } while (rc == 0 && bytes.len > 0);
+    return rc;
+}
+
+int cmd_run_input(struct cmd_run *r, struct esdb_text *bytes) {
+    return send_to(r, "input", bytes);
+}
+
+int cmd_run_stop(struct cmd_run *r) {
+    return send_to(r, "stop", &(struct esdb_text){0});
+}
+
+/* ---- from the tool ---- */
+
+/* The response is over, and the tool's exit was not in it. */
+static int explain_end(struct cmd_run *r) {
+    struct esdb_text rest = cmd_packets_rest(&r->down.body);
+    int rc = 0;
+
+    if (r->down.status == 200 && rest.len > 0 && rest.at[0] == RUN_BROKEN)
+        rc = cmd_remote_problem(rest, &r->err);
+    if (rc == ESDB_EUNAVAILABLE && r->id[0])
+        return r->err.code = ESDB_EUNKNOWN;
+    if (rc != 0 || r->ended != ESDB_END)
+        return rc != 0 ? rc : r->ended;
+    return cmd_remote_incomplete(&r->err);
+}
+
+/* ESDB_PAUSED: there is none for the caller. */
+static int take_packet(struct cmd_run *r, struct cmd_packet *out) {
+    while (r->down.status == 200 && cmd_packets_next(&r->down.body, out)) {
+        if (out->type == RUN_STARTED && out->text.len == RUN_ID_SIZE - 1)
+            snprintf(r->id, sizeof r->id, "%.*s", RUN_ID_SIZE - 1, out->text.at);
+        if (!r->id[0] || out->type == RUN_STARTED || out->type == RUN_IDLE)
+            continue;
+        if (out->type != RUN_EXIT)
+            return 0;
+        r->status = (int)(cmd_record_number(&out->text) & 255);
+        return ESDB_END;
+    }
+    return ESDB_PAUSED;
+}
+
+int cmd_run_next(struct cmd_run *r, int wait_ms, struct cmd_packet *out) {
+    int rc = take_packet(r, out);
+
+    if (rc == ESDB_PAUSED && r->ended == 0) {
+        if (r->id[0] && r->token != cmd_token_generation() && (rc = cmd_run_control(r, cmd_text(""))) != 0)
+            return rc;
+        r->ended = cmd_request_continue(&r->down, wait_ms, &r->err);
+        rc = take_packet(r, out);
+    }
+    return rc == ESDB_PAUSED && r->ended != 0 ? explain_end(r) : rc;
+}
+
+void cmd_run_show(struct cmd_run *r, const struct cmd_packet *p) {
+    struct cmd_out *out = cmd_stdout();
+
+    if (p->type == RUN_MESSAGE) {
+        cmd_write_message(p->text.at, p->text.len);
+    } else if (p->type == RUN_SEEN && cmd_seen_write(p->text) != 0) {
+        exit(cmd_finish(1));
+    } else if (p->type == RUN_OUTPUT || p->type == RUN_OUTPUT_CONFIRMED) {
+        if (!r->has_output && cmd_before_remote_output)
+            cmd_before_remote_output();
+        r->has_output = true;
+        cmd_out_add(out, p->text.at, p->text.len);
+        cmd_out_flush(out);
+        if (out->failed)
+            exit(cmd_finish(0));
+    }
+}
+
+bool cmd_run_may_move(const struct cmd_run *r, const struct cmd_attempts *a) {
+    return r->status == esdb_exit_status(ESDB_EUNAVAILABLE) && a->failures + 1 < cmd_address_count();
+}
+
+/* ---- a tool that only prints ---- */
+
+bool cmd_can_run_remotely(void) {
+    static const char *const names[] = {"esdb-read", "esdb-stream", "esdb-snapshot", "esdb-sub",
+                                        "esdb-fold", "esdb-trace",  "esdb-stat"};
+
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
+        if (strcmp(cmd_tool()->name, names[i]) == 0)
+            return true;
+    return false;
+}
+
+/* Only the state of a snapshot comes from standard input. Returns 0, or an exit status after a message. */
+static int add_input(struct http_buffer *request) {
+    bool saves = strcmp(cmd_tool()->name, "esdb-snapshot") == 0 && strcmp(cmd_record_action(), "save") == 0;
+    struct cmd_packets input = {0};
+    ssize_t n = saves;
+
+    if (saves && isatty(STDIN_FILENO))
+        cmd_message("reading the state from the terminal; press Ctrl-D to end");
+    while (n > 0 && input.bytes.len <= FMT_SNAPSHOT_STATE_MAX)
+        if ((n = cmd_packets_read(&input, STDIN_FILENO)) < 0)
+            cmd_message("standard input: %s", strerror(errno));
+    cmd_packet_add(request, RUN_INPUT, cmd_packets_rest(&input));
+    cmd_packets_release(&input);
+    return n < 0;
+}
+
+static int run_once(struct cmd_run *r, struct esdb_text request) {
+    struct esdb_span span = {.op = "request", .store = cmd_address()->text};
+    struct cmd_packet p;
+    int rc;
+
+    esdb_span_start(&span);
+    for (rc = cmd_run_begin(r, request); (rc == 0 || rc == ESDB_PAUSED) && !cmd_stopped;)
+        if ((rc = cmd_run_next(r, SLICE_MS, &p)) == 0)
+            cmd_run_show(r, &p);
+    esdb_span_end(&span, rc < 0 ? rc : 0, NULL);
+    return rc;
+}
+
+static int report_loss(const struct cmd_run *r, int rc, bool changes) {
+    if (rc != ESDB_EUNKNOWN)
+        return cmd_report(rc, &r->err);
+    cmd_message("%s%s", r->err.text,
+                changes         ? "; whether the store was changed is unknown"
+                : r->has_output ? "; the output is incomplete"
+                                : "");
+    return esdb_exit_status(changes ? ESDB_EUNKNOWN : ESDB_EUNAVAILABLE);
+}
+
+int cmd_run_remotely(bool changes) {
+    struct cmd_attempts attempts = {CMD_PATIENCE_MS, 0, 0};
+    struct http_buffer request = {0};
+    struct cmd_run r = {0};
+    int rc = 0, status = add_input(&request);
+
+    cmd_record_write(&request, NULL);
+    for (bool again = status == 0; again; again = again && !r.has_output && cmd_try_again(&attempts)) {
+        rc = run_once(&r, cmd_text_of(&request));
+        again = rc == ESDB_END ? cmd_run_may_move(&r, &attempts)
+                               : rc == ESDB_EUNAVAILABLE || (rc == ESDB_EUNKNOWN && !changes);
+    }
+    cmd_http_release_buffer(&request);
+    cmd_run_release(&r);
+    if (rc == ESDB_END || cmd_stopped) /* only esdb-stat --watch catches signals */
+        exit(cmd_finish(rc == ESDB_END ? r.status : 0));
+    return status != 0 ? status : report_loss(&r, rc, changes);
+}

@@ -1,0 +1,189 @@
+/* tail_remote.c: esdb-tail on a store at an address. See tail.h, and cmd/remote/README.md.
+ *
+ * When the connection is lost, the tool is started again, at any of the addresses. A subscription continues at its checkpoint.
+ * Without a name, the served tool sends marks; output is held back until the next one, so that none is repeated. */
+#include <errno.h>
+#include <poll.h>
+#include <unistd.h>
+
+#include "cmd/common/notify.h"
+#include "cmd/tail/tail_calls.h"
+
+#define SLICE_MS 1000
+#define FULL_MS 20    /* while the tool does not read its input */
+#define STOP_MS 10000 /* after a signal: how long the server may be silent */
+
+struct following {
+    struct tail *t;
+    struct cmd_run run;
+    struct cmd_attempts attempts;
+    char cursor[TAIL_CURSOR_ROOM];
+    bool has_cursor;
+    struct http_buffer held; /* packets since the last mark */
+    bool is_established;     /* a run has begun to follow */
+    bool can_continue, is_interrupted, is_stopping;
+
+    char input[4096]; /* with --ack stdin and --pull */
+    struct esdb_text unsent;
+    bool passes_input;
+};
+
+/* ---- packets ---- */
+
+static void carry_out(struct following *f, const struct cmd_packet *p) {
+    cmd_run_show(&f->run, p);
+    if (p->type == RUN_CURSOR && f->t->cursor_file && cmd_tail_cursor_write(f->t->cursor_file, p->text) != 0)
+        exit(cmd_finish(1));
+}
+
+static void release_held(struct following *f) {
+    struct cmd_packet p;
+
+    for (struct esdb_text rest = cmd_text_of(&f->held); cmd_packet_take(&rest, &p);)
+        carry_out(f, &p);
+    f->held.len = 0;
+}
+
+static void establish(struct following *f) {
+    if (f->is_interrupted)
+        cmd_message("continuing at %s", cmd_address()->text);
+    f->is_interrupted = false;
+    f->is_established = true;
+    f->attempts = (struct cmd_attempts){f->t->once || f->t->until_end ? CMD_PATIENCE_MS : UINT64_MAX, 0, 0};
+}
+
+static bool begins(struct esdb_text text, const char *prefix) {
+    return text.len >= strlen(prefix) && memcmp(text.at, prefix, strlen(prefix)) == 0;
+}
+
+static void take_packet(void *context, const struct cmd_packet *p) {
+    struct following *f = context;
+
+    if (p->type == RUN_MARK || p->type == RUN_LAST_MARK) {
+        establish(f);
+        release_held(f);
+        f->can_continue = p->type == RUN_MARK;
+        f->has_cursor = p->text.len > 0;
+        snprintf(f->cursor, sizeof f->cursor, "%.*s", (int)p->text.len, p->text.at);
+    } else if (p->type == RUN_NOTIFY && begins(p->text, TAIL_FOLLOWING)) {
+        establish(f);
+        cmd_notify(TAIL_FOLLOWING);
+    } else if (p->type == RUN_NOTIFY && begins(p->text, TAIL_STANDING_BY)) {
+        cmd_notify(TAIL_STANDING_BY);
+    } else if (!f->t->name && f->t->command.mode == ES_COMMAND_NONE) {
+        cmd_packet_add(&f->held, p->type, p->text);
+    } else {
+        carry_out(f, p);
+    }
+}
+
+/* ---- one run ---- */
+
+/* A subscription is not changed a second time. Its last holder, which the server may not have given up yet, is waited for. */
+static int begin(struct following *f) {
+    const struct tail *t = f->t;
+    struct http_buffer request = {0};
+    int rc;
+
+    cmd_record_write(&request, f->is_established ? "change" : NULL);
+    if (f->is_established && t->name && !t->group && !t->if_free)
+        cmd_add_option(&request, "wait", NULL);
+    cmd_add_variable(&request, "CURSOR_FILE", t->cursor_file);
+    cmd_add_variable(&request, "CURSOR", f->has_cursor ? f->cursor : NULL);
+    if (t->command.mode != ES_COMMAND_NONE)
+        cmd_add_variable(&request, "COMMAND", t->command.mode == ES_COMMAND_LOOP ? "exec-loop" : "exec");
+    rc = cmd_run_begin(&f->run, cmd_text_of(&request));
+    cmd_http_release_buffer(&request);
+    f->held.len = 0;
+    return rc;
+}
+
+static int pass_input(struct following *f, bool is_readable) {
+    ssize_t n = is_readable ? read(STDIN_FILENO, f->input, sizeof f->input) : 0;
+
+    if (is_readable && n < 0 && (errno == EINTR || errno == EAGAIN))
+        return 0;
+    if (is_readable)
+        f->unsent = (struct esdb_text){f->input, n > 0 ? (size_t)n : 0};
+    else if (f->unsent.len == 0)
+        return 0;
+    f->passes_input = f->unsent.len > 0;
+    return cmd_run_input(&f->run, &f->unsent);
+}
+
+/* Waits for the server, for standard input, or for a signal. What was acknowledged before a signal is sent before it. */
+static int wait_for_more(struct following *f) {
+    bool reads = f->passes_input && f->is_established && f->unsent.len == 0;
+    struct pollfd fds[] = {{f->run.down.fd, POLLIN, 0}, {reads ? STDIN_FILENO : -1, POLLIN, 0}};
+    int rc, timeout_ms = cmd_stopped && !f->is_stopping ? 0 : f->unsent.len > 0 ? FULL_MS : SLICE_MS;
+
+    cmd_notify_alive(&timeout_ms);
+    poll(fds, 2, timeout_ms);
+    if ((rc = pass_input(f, fds[1].revents != 0)) != 0 || !cmd_stopped || f->is_stopping)
+        return rc;
+    f->is_stopping = true;
+    f->run.down.heard_ms = cmd_now_ms();
+    f->run.down.silence_ms = STOP_MS;
+    cmd_notify("STOPPING=1");
+    return f->is_established && f->run.id[0] ? cmd_run_stop(&f->run) : -ECANCELED;
+}
+
+static int follow_once(struct following *f) {
+    struct cmd_packet p;
+    int rc = begin(f);
+
+    while (rc == 0) {
+        if ((rc = cmd_run_next(&f->run, 0, &p)) == ESDB_PAUSED) {
+            rc = wait_for_more(f);
+        } else if (rc == 0 && p.type == RUN_CALLS && f->t->command.mode != ES_COMMAND_NONE) {
+            rc = cmd_tail_call(f->t, &f->run, take_packet, f);
+        } else if (rc == 0) {
+            take_packet(f, &p);
+            if (p.type == RUN_OUTPUT_CONFIRMED)
+                rc = cmd_run_control(&f->run, (struct esdb_text){"w\0\0\0\0", 5});
+        }
+    }
+    return rc;
+}
+
+/* ---- one run after the other ---- */
+
+/* A token may expire while the reader of the output pauses. If it is refused for good, the next run does not start. */
+static bool is_worth_another(const struct following *f, int rc) {
+    if (!f->can_continue || (f->is_established && (f->t->acks_by_stdin || f->t->pull)))
+        return false; /* what standard input says belongs to the run that is lost */
+    if (rc == ESDB_END)
+        return cmd_run_may_move(&f->run, &f->attempts) || (f->is_interrupted && f->run.status == 6 && !f->t->if_free);
+    return rc == ESDB_EUNAVAILABLE || rc == ESDB_EUNKNOWN || (rc == ESDB_EDENIED && f->run.id[0]);
+}
+
+static int conclude(struct following *f, int rc) {
+    if (rc == ESDB_END) {
+        release_held(f);
+        return f->run.status;
+    }
+    if (cmd_stopped)
+        return 0;
+    return cmd_report(rc == ESDB_EUNKNOWN ? ESDB_EUNAVAILABLE : rc, &f->run.err);
+}
+
+int cmd_tail_remote(struct tail *t) {
+    struct following f = {
+        .t = t, .attempts = {CMD_PATIENCE_MS, 0, 0}, .can_continue = true, .passes_input = t->acks_by_stdin || t->pull};
+    int rc, status = t->command.mode != ES_COMMAND_NONE ? cmd_tail_check_command(t) : 0;
+
+    if (status != 0 ||
+        (t->cursor_file && (status = cmd_tail_cursor_read(t->cursor_file, f.cursor, &f.has_cursor)) != 0))
+        return status;
+    while (is_worth_another(&f, rc = follow_once(&f)) && !cmd_stopped) {
+        if (f.is_established && !f.is_interrupted && rc != ESDB_END)
+            cmd_message("%s; reconnecting", f.run.err.text);
+        f.is_interrupted = f.is_established;
+        if (!cmd_try_again(&f.attempts))
+            break;
+    }
+    status = conclude(&f, rc);
+    cmd_http_release_buffer(&f.held);
+    cmd_run_release(&f.run);
+    return status;
+}

@@ -1,0 +1,25 @@
+/* remote_store.h: an import into a store that this process cannot open. The caller carries its frames there. */
+#ifndef ES_REMOTE_STORE_H
+#define ES_REMOTE_STORE_H
+
+#include "libcore/esdb.h"
+
+#define ES_SOURCE_KEY "source_fingerprint" /* in the metadata: source_event.h */
+
+/* Receives an event of a batch that fails its schema. A result other than 0 ends the list. */
+typedef int (*es_rejected_fn)(void *context, uint32_t index, const struct esdb_error *why);
+
+struct es_remote_store {
+    /* As esdb_append(), but it always waits until the frame is durable. */
+    int (*append)(esdb_batch *b, unsigned flags, struct esdb_receipt *out, struct esdb_error *err);
+    /* After ESDB_EINVALID: lists the events that fail their schemas, in order. */
+    void (*each_invalid)(const esdb_batch *b, es_rejected_fn fn, void *context);
+    /* Gets an object with the member `key` of an event's metadata, valid until the next call. ESDB_END: no such event. */
+    int (*find)(struct esdb_text id, const char *key, struct esdb_text *metadata, struct esdb_error *err);
+};
+
+/* Like esdb_import_open(). ESDB_EUSAGE: the options need system streams, or set the times of events. */
+int es_import_open_remote(const struct es_remote_store *store, const struct esdb_import_options *o, esdb_import **out,
+                          struct esdb_error *err);
+
+#endif

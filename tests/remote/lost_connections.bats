@@ -1,0 +1,149 @@
+#!/usr/bin/env bats
+# shellcheck disable=SC2154 # stderr is set by run
+# Stores by address: when servers and connections fail.
+load ../lib/load
+load ../lib/http
+
+# proxy FAULT…: sets PROXY to an address that leads to the server; see faulty_proxy.py.
+proxy() {
+    rm -f proxy.out
+    mkfifo proxy.out
+    python3 "$BATS_TEST_DIRNAME/faulty_proxy.py" "${URL##*:}" "$@" >proxy.out 3>&- &
+    CLIENTS+=($!)
+    read -r -t 60 PROXY <proxy.out
+}
+
+# in_background FILE COMMAND…: sets CLIENT. Messages go to FILE.err.
+in_background() {
+    "${@:2}" >"$1" 2>"$1.err" 3>&- &
+    CLIENT=$!
+    CLIENTS+=("$CLIENT")
+}
+
+has_lines() {
+    [ "$(lines_of "$1")" -ge "$2" ]
+}
+
+is_caught_up() {
+    [ "$(esdb-sub lag "$1" | jq .lag)" = 0 ]
+}
+
+@test "an append whose answer is lost, or that arrives late, is written once" {
+    start_server
+    proxy lose 502 pass late pass
+    run_split esdb-append -S "$PROXY" --timeout 60s -t A --no-data -e no-stream s
+    assert_equal "$status $stderr $(jq -c '[.last_version, .existed]' <<<"$output")" '0  [0,null]'
+    esdb-append -q -S "$PROXY" --timeout 60s -t B --no-data s
+    assert_equal "$(esdb-read s -R --jq .event_type | xargs)" 'A B'
+}
+
+@test "the status is 10 if no retry settles an append, and 6 if nothing was sent" {
+    start_server
+    proxy 502
+    run_split esdb-append -S "$PROXY" --timeout 100ms -t A --no-data s
+    assert_equal "$status $output" '10 {"outcome":"unknown"}'
+    assert_equal "$(esdb-read s --count)" 1
+    run_split esdb-append -S unix:absent --timeout 0 -t A --no-data s
+    assert_message 6 'esdb-append: unix:absent: No such file or directory'
+}
+
+@test "ids from the input are only sent again with --idempotent, and other changes never" {
+    start_server
+    proxy lose lose pass lose pass
+    run_split esdb-append -S "$PROXY" --timeout 60s -q -t A --no-data --event-id x s
+    assert_message 10 "esdb-append: $PROXY: the server closed the connection; whether the events were stored is unknown (a retry with --idempotent is safe)"
+    esdb-append -S "$PROXY" --timeout 60s -q -t A --no-data --event-id x --idempotent s
+    assert_equal "$(esdb-read s --count)" 1
+    run_split esdb-stream -S "$PROXY" delete s
+    assert_message 10 "esdb-stream: $PROXY: the server closed the connection; whether the store was changed is unknown"
+}
+
+@test "a read is repeated until its output begins, and then fails" {
+    events 20000 s | esdb-append -q
+    start_server
+    proxy lose 502 pass cut:900000
+    assert_equal "$(esdb-read -S "$PROXY,$PROXY,$PROXY" s --count)" 20000
+    run_split esdb-read -S "$PROXY" s --seen file
+    assert_equal "$status $stderr" "6 esdb-read: $PROXY: the server closed the connection; the output is incomplete"
+    [ ! -s file ]
+}
+
+@test "a follower continues without a gap or a repeat, wherever its connection is cut" {
+    events 30000 s | esdb-append -q
+    start_server
+    proxy cut:100 cut:700000 cut:2000000 cut:2000001 pass
+    in_background out esdb-tail -S "$PROXY" s --from start
+    wait_for 60 has_lines out 30000
+    kill "$CLIENT"
+    wait "$CLIENT"
+    esdb-read s | cmp - out
+    assert_equal "$(tail -n 1 out.err)" "esdb-tail: continuing at $PROXY"
+}
+
+@test "followers move to the next address when their server is killed, but not to another store" {
+    local first named unnamed stranger
+    start_server
+    first=$URL
+    in_background second esdb-httpd --listen 127.0.0.1:0
+    esdb-init other
+    in_background third esdb-httpd -S other --listen 127.0.0.1:0
+    wait_for 60 test -s second -a -s third
+    events 2 s | esdb-append -q
+    in_background stranger esdb-tail -S "$first,$(<third)" s
+    stranger=$CLIENT
+    in_background unnamed esdb-tail -S "$first,$(<second)" s --exec -- echo '{position}'
+    unnamed=$CLIENT
+    in_background named esdb-tail -S "$first,$(<second)" s --name n --from start --change --ack-every 1 --exec -- echo '{version}'
+    named=$CLIENT
+    wait_for 60 has_lines stranger 2
+    wait_for 60 has_lines unnamed 2
+    wait_for 60 has_lines named 2
+    wait_for 60 is_caught_up n
+    kill_server
+    esdb-append -q -S "$first,$(<second)" -t A --no-data s
+    wait_for 60 is_caught_up n
+    wait_for 60 grep -qx "$(esdb-read s -r -1 --jq .position)" unnamed
+    kill "$named" "$unnamed"
+    wait "$named"
+    wait "$unnamed"
+    assert_equal "$(xargs <named)" '0 1 2'
+    status=0
+    wait "$stranger" || status=$?
+    assert_equal "$status $(tail -n 1 stranger.err)" "2 esdb-tail: $(<third): is another store than $first was"
+}
+
+@test "a checkpoint never passes what the client has not written" {
+    events 5000 s | esdb-append -q
+    start_server
+    mkfifo pipe
+    in_background pipe esdb-tail -S "$URL" s --name n --once --ack-every 100
+    exec 4<pipe
+    read -r <&4
+    kill -STOP "$CLIENT"
+    esdb-stat -S "$URL" >/dev/null
+    kill -KILL "$CLIENT"
+    cat <&4 >out
+    wait_for 60 metric http_tools_running 0
+    [ "$(esdb-sub info n | jq .checkpoint)" -le $(($(lines_of out) + 1)) ]
+    proxy cut:300 pass
+    esdb-sub seek n start
+    esdb-tail -S "$PROXY" --name n --once 2>/dev/null | sort -u | cmp - <(esdb-read s | sort)
+}
+
+@test "a signal lets a command finish, and saves the checkpoint" {
+    events 3 s | esdb-append -q
+    start_server
+    mkfifo go
+    in_background out esdb-tail -S "$URL" s --name n --exec -- sh -c 'echo {version}; read -r _ <go'
+    wait_for 60 test -s out
+    kill "$CLIENT"
+    echo >go
+    wait "$CLIENT"
+    assert_equal "$(<out)$(<out.err) $(esdb-sub info n | jq -c '[.checkpoint, .held]')" '0 [1,false]'
+}
+
+@test "a reader may pause for longer than the server's time-out" {
+    seq -f '%01000g' 30000 | esdb-append -q --lines -t A s
+    start_server --timeout 1s
+    assert_equal "$(esdb-read -S "$URL" s | { sleep 3; lines_of; })" 30000
+}

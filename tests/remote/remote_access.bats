@@ -1,0 +1,177 @@
+#!/usr/bin/env bats
+# shellcheck disable=SC2154 # stderr is set by run
+# Stores by address: keys, tokens and TLS.
+load ../lib/load
+load ../lib/http
+
+trust() {
+    esdb-token keygen admin.key | xargs esdb-token trust
+}
+
+# grant ACTION=RESOURCE…
+grant() {
+    esdb-token issue --key admin.key "${@/#/--allow=}" >token
+    export ESDB_TOKEN_FILE=$PWD/token
+}
+
+# packets TYPE TEXT…: prints short packets.
+packets() {
+    while [ $# -gt 0 ]; do
+        printf "%s\\x$(printf %02x ${#2})\\0\\0\\0%s" "$1" "$2"
+        shift 2
+    done
+}
+
+@test "over TLS, a delegated key signs its own tokens, and the certificate is checked" {
+    openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -days 2 -subj /CN=test \
+        -addext subjectAltName=IP:127.0.0.1 -keyout tls.key -out tls.pem 2>/dev/null
+    trust
+    esdb-token delegate --key admin.key --to "$(esdb-token keygen app.key)" --allow 'stream/*=order-*' >delegation
+    cat delegation >>app.key
+    start_server --tls-cert tls.pem --tls-key tls.key
+    export ESDB_KEY_FILE=app.key
+    run -7 esdb-read -S "$URL" order-1
+    assert_output --partial 'ESDB_CA_FILE names the certificates to trust'
+    export ESDB_CA_FILE=tls.pem
+    esdb-append -q -S "$URL" -t A --no-data order-1
+    assert_equal "$(esdb-read -S "$URL" 'order-*' --count)" 1
+    run_split esdb-append -S "$URL" -t A --no-data user-1
+    assert_message 7 "esdb-append: $URL: the token does not allow stream/append on user-1"
+    echo 'not a token' >token
+    ESDB_TOKEN_FILE=token run_split esdb-read -S "$URL" order-1
+    assert_message 2 'esdb-read: ESDB_TOKEN_FILE: does not contain a token'
+}
+
+@test "no command line reaches beyond the token's grants" {
+    trust
+    esdb-append -q -t A --no-data --event-id hidden secret
+    esdb-append -q -t A --no-data public
+    esdb-link create view secret
+    esdb-sub create mine secret
+    esdb-sub create theirs public
+    esdb-sub create consumed public
+    esdb-read secret --seen condition
+    start_server
+    grant stream/read=public stream/append=public snapshot/read=public 'subscription/*=mine*' subscription/consume=consumed
+    local before words
+    before=$(esdb-read --all --system --count)
+    set -f
+    while read -r words; do
+        # shellcheck disable=SC2086 # several words
+        run ${words%% *} -S "$URL" ${words#* } </dev/null
+        [ "$status" = 7 ] || fail "$words: status $status: $output"
+    done <<'END'
+esdb-read public secret
+esdb-read --id hidden
+esdb-read --regex public
+esdb-read --link view
+esdb-tail p* --until-end
+esdb-tail --name theirs --once
+esdb-tail --name mine --once
+esdb-tail --name mine public --change --once
+esdb-tail --name mine2 secret --once
+esdb-tail --name consumed public --change --from end --once
+esdb-fold secret
+esdb-fold public --save-snapshot
+esdb-fold public --name consumed
+esdb-stream list
+esdb-stream exists public secret
+esdb-stream delete public
+esdb-stream set
+esdb-stream set --max-count 1 public
+esdb-snapshot list secret
+esdb-snapshot save --version 0 public
+esdb-sub list
+esdb-sub lag
+esdb-sub remove mine theirs
+esdb-sub seek consumed end
+esdb-sub create mine3 --link view
+esdb-sub parked show mine
+esdb-sub parked drop consumed --every
+esdb-trace chain hidden
+esdb-stat --json
+esdb-append -t A --no-data -e secret=0 public
+esdb-append -t A --no-data --seen condition public
+END
+    set +f
+    run -2 esdb-tail -S "$URL" --name consumed --name theirs --once
+    run -4 esdb-append -S "$URL" -t A --no-data --caused-by hidden public
+    assert_equal "$(esdb-read --all --system --count)" "$before"
+    esdb-tail -S "$URL" --name consumed --once
+    esdb-tail -S "$URL" --name mine2 public --once
+}
+
+@test "the server passes on no file, no command, no abbreviation, and no option that swallows the next word" {
+    esdb-append -q -t A --no-data s
+    start_server
+    local option
+    for option in seen=file store=/ select-file=token sys select with-archive help 'all literal' count=1; do
+        packets o "$option" a s >request
+        expect 400 POST /tools/esdb-read --data-binary @request
+    done
+    packets o exec a touch a file >request
+    expect 400 POST /tools/esdb-tail --data-binary @request
+    packets a other >request
+    expect 400 POST /tools/esdb-stat --data-binary @request
+    expect 404 POST /tools/esdb-scavenge --data-binary @request
+    packets v CURSOR_FILE=file o until-end a s >request
+    expect 200 POST /tools/esdb-tail --data-binary @request 2>/dev/null
+    [ ! -e file ]
+    for option in x 'v\1\0\0\0=' 'a\2\0\0\0\0s'; do
+        printf '%b' "$option" >request
+        expect 400 POST /tools/esdb-append/batch?address=x --data-binary @request
+    done
+    expect 400 POST /tools/esdb-read --data-binary @request
+    expect 404 POST '/tools/input?run=0&to=stop' -d ''
+}
+
+@test "the server offers every option, except those that stay with the client or are refused in the manual" {
+    local others='store|help|version|no-pager|seen|[a-z]*-file|exec|exec-loop|merge|finalize-only|memory' tool action option
+    local refused='system|with-archive|prometheus'
+    start_server
+    for tool in read: tail: fold: stream:list snapshot:list sub:list trace:chain stat:; do
+        action=${tool#*:}
+        tool=esdb-${tool%:*}
+        $tool --help=options | cut -f 2,3 | sed -E "/^--($others|$refused)\t/d; s/^--//; s/\t.+/=/; s/\t//; /^$/d" |
+            while read -r option; do packets o "$option"; done >request
+        packets i '' ${action:+a "$action"} >>request
+        http POST "/tools/$tool" --data-binary @request 2>/dev/null
+        refute_output --partial 'with an address'
+    done
+}
+
+@test "a read-only server runs what only reads" {
+    esdb-append -q -t A --no-data s
+    start_server --read-only
+    export ESDB_STORE=$URL
+    esdb-fold s
+    esdb-tail s --until-end
+    run -7 esdb-append -t A --no-data s
+    run -7 esdb-stream delete s
+    run -7 esdb-fold s --save-snapshot
+    run -7 esdb-tail s --name n --once
+    assert_output "esdb-tail: $URL: this server is read-only"
+}
+
+@test "a follower outlives its token without reconnecting, and ends when it is revoked" {
+    trust
+    start_server -v
+    grant 'stream/read=*'
+    esdb-append -q -t A --no-data s
+    esdb-tail -S "$URL" s >out 2>err 3>&- &
+    local client=$!
+    CLIENTS+=("$client")
+    wait_for 60 test -s out
+    cp token first
+    grant 'stream/read=*'
+    wait_for 60 grep -q '/tools/input 200' server.err
+    esdb-token revoke first
+    esdb-append -q -t B --no-data s
+    wait_for 60 grep -q '"B"' out
+    assert_equal "$(<err)" ''
+    esdb-token revoke token
+    esdb-append -q -t C --no-data s
+    status=0
+    wait "$client" || status=$?
+    assert_equal "$status $(lines_of out)" '7 2'
+}
