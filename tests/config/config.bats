@@ -213,6 +213,8 @@ serve() {
     assert_equal "$(cat addresses)" $'unix:a\nunix:b'
     code() { curl -s -o /dev/null -w '%{http_code}' --unix-socket b "http://x/stores/$1" "${@:2}"; }
     assert_equal "$(code mine/streams) $(code other/streams) $(code mine/streams/s -d "$A")" '200 404 403'
+    user 'defaults: {half: edited'
+    assert_equal "$(code mine/streams)" 200
     teardown
     rm addresses "$USER_FILE"
     serve -S other --listen unix:c
