@@ -9,6 +9,7 @@
 #include <pthread.h>
 #include <signal.h>
 #include <stdatomic.h>
+#include <strings.h>
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <unistd.h>
@@ -126,6 +127,22 @@ static int reopen(void) {
     out.device = st.st_dev;
     out.inode = st.st_ino;
     return 0;
+}
+
+/* Returns whether the file ends within a line, as it does if its disk was full when an earlier process ended. */
+static bool ends_torn(void) {
+    struct stat st;
+    char last;
+    if (fstat(out.fd, &st) != 0 || st.st_size == 0)
+        return false;
+    int fd = open(out.path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+    if (fd < 0)
+        return false;
+    /* The size may be that of a write in progress; unlike fstat(), SEEK_HOLE waits for it. */
+    bool is_torn =
+        pread(fd, &last, 1, st.st_size - 1) == 1 && last != '\n' && lseek(fd, st.st_size - 1, SEEK_HOLE) == st.st_size;
+    close(fd);
+    return is_torn;
 }
 
 static bool is_ready(void) {
@@ -288,10 +305,28 @@ static void in_child(void) {
     pthread_mutex_unlock(&lock);
 }
 
+/* ---- the value of ESDB_TRACE ---- */
+
+static bool is_among(const char *word, const char *const *words) {
+    while (*words && strcasecmp(word, *words) != 0)
+        words++;
+    return *words != NULL;
+}
+
+bool es_telemetry_is_wanted(const char *destination) {
+    static const char *const off[] = {"", "0", "false", "no", "off", NULL};
+    return destination && !is_among(destination, off);
+}
+
+const char *es_telemetry_destination(void) {
+    return out.target == TO_STDERR ? "2" : out.target == TO_FILE && out.path[0] ? out.path : NULL;
+}
+
 int es_telemetry_open(const char *destination) {
-    out.target = strncmp(destination, "unix:", 5) == 0                            ? TO_SOCKET
-                 : strcmp(destination, "1") == 0 || strcmp(destination, "2") == 0 ? TO_STDERR
-                                                                                  : TO_FILE;
+    static const char *const to_stderr[] = {"1", "2", "true", "yes", "on", "/dev/stderr", NULL};
+    out.target = strncmp(destination, "unix:", 5) == 0 ? TO_SOCKET
+                 : is_among(destination, to_stderr)    ? TO_STDERR
+                                                       : TO_FILE;
     const char *path = out.target == TO_SOCKET ? destination + 5 : destination;
     bool is_relative = out.target == TO_FILE && path[0] != '/' && getcwd(out.path, sizeof out.path);
     size_t len = is_relative ? strlen(out.path) : 0;
@@ -301,5 +336,8 @@ int es_telemetry_open(const char *destination) {
         out.path[0] = '\0';
         return -ENAMETOOLONG;
     }
-    return reopen();
+    int rc = reopen();
+    if (rc == 0 && out.target == TO_FILE && out.transport == BY_FILE && ends_torn())
+        out.buffer[out.len++] = '\n';
+    return rc;
 }

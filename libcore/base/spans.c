@@ -217,7 +217,7 @@ static uint64_t inherited_parent(void) {
 
 static void initialize(void) {
     const char *destination = secure_getenv("ESDB_TRACE");
-    if (!destination || *destination == '\0' || strcmp(destination, "0") == 0) {
+    if (!es_telemetry_is_wanted(destination)) {
         state = OFF;
         return;
     }
@@ -250,6 +250,9 @@ void esdb_telemetry_main(void) {
         return;
     es_span_id_text(process_id, id);
     setenv(ES_PARENT_VARIABLE, id, 1);
+    const char *destination = es_telemetry_destination();
+    if (destination) /* a child may work in another directory */
+        setenv("ESDB_TRACE", destination, 1);
     on_exit(on_process_exit, NULL);
 }
 

@@ -103,17 +103,31 @@ schema_check 8 invalid input"
     python3 "$BATS_TEST_DIRNAME/compare_lines.py" "$REPO/docs/observing.md" store.jsonl some.jsonl node.jsonl
 }
 
-@test "unset, empty and 0 are off; 1 and 2 are standard error" {
-    for value in '' 0; do
+@test "unset, empty, 0 and false are off; 1, 2 and true are standard error" {
+    for value in '' 0 false No OFF; do
         ESDB_TRACE=$value run_split esdb-append -q -t A --no-data s
         assert_message 0 ''
     done
-    for value in 1 2; do
+    for value in 1 2 true Yes on /dev/stderr; do
         ESDB_TRACE=$value run_split esdb-append -q -t A --no-data s
         assert_equal "$(jq -r '.event + " " + .op' <<<"$stderr" | xargs)" 'start process start append end append end process'
     done
-    assert_not_exists 0
-    assert_not_exists 1
+    for value in 0 false No OFF 1 true Yes on; do assert_not_exists "$value"; done
+}
+
+@test "a child in another directory writes to the same file" {
+    mkdir elsewhere
+    esdb-append -q -t A --no-data s
+    ESDB_TRACE=all.jsonl esdb-tail --name n s --once --exec -- sh -c 'cd elsewhere && esdb-append -q -t B --no-data other'
+    traced all.jsonl '.stream == "other"'
+    assert_not_exists elsewhere/all.jsonl
+}
+
+@test "a line that an earlier process left unfinished does not spoil the next one" {
+    printf '{"epoch_us":17' >torn.jsonl
+    for _ in 1 2; do ESDB_TRACE=torn.jsonl esdb-append -q -t A --no-data s; done
+    assert_equal "$(head -n 1 torn.jsonl)" '{"epoch_us":17'
+    assert_equal "$(lines_of torn.jsonl) $(tail -n +2 torn.jsonl | jq -s length)" '9 8'
 }
 
 @test "processes that share a file or a pipe lose and mix no lines" {
