@@ -1,5 +1,7 @@
 /* esdb-stat: a summary of a store, or of memory pressure: once, repeatedly, or for Prometheus. */
+#include <getopt.h>
 #include <poll.h>
+#include <string.h>
 
 #include "cmd/common/memory_settings.h"
 #include "cmd/stat/stat_sample.h"
@@ -44,6 +46,7 @@ struct request {
     const char *cgroup;   /* of --memory; NULL: as configured */
     uint64_t interval_ms; /* 0: no --watch */
     uint64_t limit;       /* 0: none */
+    const char *bare;     /* --watch or --prometheus, if it was given without an argument and the store follows it */
 };
 
 static void take(struct request *r, const struct cmd_args *args, int id) {
@@ -52,8 +55,10 @@ static void take(struct request *r, const struct cmd_args *args, int id) {
     r->json |= id == OPT_JSON;
     r->prometheus |= id == OPT_PROMETHEUS;
     r->memory |= id == OPT_MEMORY;
+    if ((id == OPT_WATCH || id == OPT_PROMETHEUS) && !args->value && optind < args->argc && *args->argv[optind] != '-')
+        r->bare = id == OPT_WATCH ? "--watch" : "--prometheus";
     if (id == OPT_PROMETHEUS)
-        r->file = args->value;
+        r->file = args->value && strcmp(args->value, "-") != 0 ? args->value : NULL;
     else if (id == OPT_MEMORY)
         r->cgroup = args->value;
     else if (id == 'n')
@@ -115,20 +120,26 @@ static int show(const struct request *r) {
     return r->memory ? show_memory(r) : show_store(r);
 }
 
+/* Only an error in the first sample ends watching. Returns the status of the last one. */
 static int watch(const struct request *r) {
+    int status = 0;
+
     cmd_catch_signals();
     cmd_watch_stdout();
     for (uint64_t count = 1; !cmd_stopped; count++) {
         uint64_t due_ms = cmd_now_ms() + r->interval_ms;
-        int status = show(r);
 
-        if (status != 0 || (status = cmd_out_flush(cmd_stdout())) != 0 || count == r->limit)
-            return status;
+        status = show(r);
+        int output_status = cmd_out_flush(cmd_stdout());
+        if (output_status != 0)
+            return output_status;
+        if ((status != 0 && count == 1) || count == r->limit)
+            break;
         for (uint64_t now;
              !cmd_stopped && (now = cmd_now_ms()) < due_ms;) /* in slices: a signal may come just before */
             poll(NULL, 0, due_ms - now < 1000 ? (int)(due_ms - now) : 1000);
     }
-    return 0;
+    return status;
 }
 
 int main(int argc, char **argv) {
@@ -142,5 +153,8 @@ int main(int argc, char **argv) {
     check(&r, &args);
     if (args.count == 1)
         cmd_set_store(args.operands[0]);
-    return cmd_finish(r.interval_ms ? watch(&r) : show(&r));
+    int status = r.interval_ms ? watch(&r) : show(&r);
+    if (status == 2 && r.bare && args.count == 1)
+        cmd_message("if that is the argument of %s, write %s=%s", r.bare, r.bare, args.operands[0]);
+    return cmd_finish(status);
 }

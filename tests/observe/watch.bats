@@ -36,7 +36,31 @@ teardown() {
     wait "$job"
 }
 
+@test "--watch continues after an error, unless it is in the first sample" {
+    run -1 esdb-stat --watch=100ms --prometheus=metrics/store.prom
+    mkdir metrics
+    background esdb-stat --watch=100ms --prometheus=metrics/store.prom 2>err
+    wait_for 60 test -e metrics/store.prom
+    mv metrics gone
+    wait_for 60 grep -q 'No such file' err
+    mkdir metrics
+    wait_for 60 test -e metrics/store.prom
+    kill "$job"
+    wait "$job"
+}
+
+@test "an argument that is taken for the store gets a hint" {
+    run -2 esdb-stat --watch 5s
+    assert_line 'esdb-stat: if that is the argument of --watch, write --watch=5s'
+    run -2 esdb-stat --prometheus store.prom
+    assert_line --partial 'write --prometheus=store.prom'
+    run -2 esdb-stat nowhere --watch -n 1
+    refute_output --partial 'argument'
+    run -0 esdb-stat --prometheus store
+}
+
 @test "--prometheus prints metrics that promtool accepts" {
+    esdb-stat --prometheus=- | grep -c '^esdb_poisoned'
     run -0 esdb-stat --prometheus
     store="store=\"$(pwd -P)/store\""
     assert_line "esdb_end_position{$store} $(esdb-stat --json | jq .end_position)"
