@@ -5,6 +5,7 @@
 #include <time.h>
 
 #include "cmd/httpd/ds_stream.h"
+#include "cmd/httpd/http_memory.h"
 #include "format/base64.h"
 
 #define CHUNK_SIZE (1u << 20) /* an answer ends with the message that reaches this size */
@@ -348,6 +349,6 @@ void cmd_ds_begin_read(struct http_request *r) {
     r->release = release;
     if (r->is_head)
         cmd_http_work(r, describe);
-    else if (parse(r, d))
+    else if (parse(r, d) && (d->mode == CATCH_UP || cmd_http_admit_follower(r)))
         cmd_http_work(r, d->mode == SSE ? send_events : answer_chunk);
 }

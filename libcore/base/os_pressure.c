@@ -15,17 +15,25 @@
 /* The files of a control group. */
 struct version {
     const char *source, *mount, *usage, *limit, *inactive, *anonymous, *shared, *swap_limit;
+    const char *high; /* the limit above which the kernel throttles the group; NULL: there is no such file */
 };
-static const struct version v2 = {"cgroup2",        "/sys/fs/cgroup", "memory.current", "memory.max",
-                                  "inactive_file ", "anon ",          "shmem ",         "memory.swap.max"};
-static const struct version v1 = {"cgroup1",
-                                  "/sys/fs/cgroup/memory",
-                                  "memory.usage_in_bytes",
-                                  "memory.limit_in_bytes",
-                                  "total_inactive_file ",
-                                  "total_rss ",
-                                  "total_shmem ",
-                                  "memory.memsw.limit_in_bytes"};
+static const struct version v2 = {.source = "cgroup2",
+                                  .mount = "/sys/fs/cgroup",
+                                  .usage = "memory.current",
+                                  .limit = "memory.max",
+                                  .inactive = "inactive_file ",
+                                  .anonymous = "anon ",
+                                  .shared = "shmem ",
+                                  .swap_limit = "memory.swap.max",
+                                  .high = "memory.high"};
+static const struct version v1 = {.source = "cgroup1",
+                                  .mount = "/sys/fs/cgroup/memory",
+                                  .usage = "memory.usage_in_bytes",
+                                  .limit = "memory.limit_in_bytes",
+                                  .inactive = "total_inactive_file ",
+                                  .anonymous = "total_rss ",
+                                  .shared = "total_shmem ",
+                                  .swap_limit = "memory.memsw.limit_in_bytes"};
 
 static bool read_text(const char *directory, const char *name, char text[TEXT_ROOM]) {
     char path[PATH_MAX];
@@ -83,7 +91,7 @@ static void keep_fuller(struct esdb_memory *m, const char *source, uint64_t used
 }
 
 struct group {
-    uint64_t limit; /* 0: none, and the rest is not set */
+    uint64_t limit, high; /* 0: none; without both, the rest is not set */
     uint64_t usage, inactive;
     uint64_t held; /* what the kernel cannot reclaim without swap */
 };
@@ -95,9 +103,11 @@ static bool load_group(const char *directory, const struct version *v, struct gr
     if (!read_text(directory, v->limit, text))
         return false;
     uint64_t limit = number_after(text, "");
-    if (limit == 0 || limit >= UNLIMITED || !read_text(directory, v->usage, text))
+    uint64_t high = v->high && read_text(directory, v->high, text) ? number_after(text, "") : 0;
+    if (limit >= UNLIMITED || (limit == 0 && high == 0) || !read_text(directory, v->usage, text))
         return true;
     g->limit = limit;
+    g->high = high;
     g->usage = number_after(text, "");
     if (read_text(directory, "memory.stat", text)) {
         g->inactive = number_after(text, v->inactive);
@@ -114,6 +124,7 @@ static bool read_group(const char *directory, const struct version *v, struct es
     struct group g;
     bool exists = load_group(directory, v, &g);
     keep_fuller(m, v->source, minus(g.usage, g.inactive), g.limit);
+    keep_fuller(m, v->source, minus(g.usage, g.inactive), g.high);
     return exists;
 }
 

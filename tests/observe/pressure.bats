@@ -42,7 +42,13 @@ linger() {
     assert_line 'esdb_memory_pressure_level{cgroup="group"} 2'
     run esdb-stat --memory --watch=100ms -n 2
     assert_line --index 2 --regexp '^..:..:.. +85.0 +100.0 +85.0 +0.00 +0.00  critical$'
+    echo $((200 << 20)) >group/memory.high
+    assert_equal "$(level)" critical
     echo max >group/memory.max
+    assert_equal "$(level)" normal
+    echo $((110 << 20)) >group/memory.high
+    assert_equal "$(level)" elevated
+    echo max >group/memory.high
     assert_equal "$(level)" normal
     printf 'some avg10=20.00 avg60=0.00 avg300=0.00 total=1\nfull avg10=19.99 avg60=0.00 avg300=0.00 total=1\n' >group/memory.pressure
     assert_equal "$(level)" elevated
@@ -112,17 +118,27 @@ esdb-tail: memory pressure is elevated: 66 of 100 MiB used, stalled 0% of the ti
 
 @test "esdb-httpd: critical refuses new followers, and nobody who appends or reads" {
     fake_cgroup 90
-    ESDB_TRACE=2 start_server
+    ESDB_TRACE=true start_server
     expect 503 GET '/events?stream=s&follow'
     assert_equal "$(header Retry-After)" 1
     expect 200 POST /streams/s -d '{"event_type":"A"}'
     expect 200 GET /streams/s
     expect 200 GET /stat
     run ! grep '"op"' headers
+    expect 201 PUT /ds/d -H 'Content-Type: text/plain' -d text
+    expect 200 GET /ds/d
+    for live in sse long-poll; do expect 503 GET "/ds/d?offset=-1&live=$live" --max-time 60; done
     metric memory_pressure_level 2
     use_memory 10
     wait_for 60 metric memory_pressure_changes_total 2
     expect 200 GET '/events?stream=s&follow&until-end'
+    expect 200 GET '/ds/d?offset=-1&live=long-poll'
+}
+
+@test "esdb-httpd: a trace on one of its descriptors stays out of the answers" {
+    ESDB_TRACE=/dev/fd/2 start_server
+    expect 200 GET /stat
+    run ! grep '"op"' headers body
 }
 
 @test "esdb-raftd: critical lets a node wait for segments, unless appends need it" {
