@@ -124,7 +124,7 @@ esdb-tail: memory pressure is elevated: 66 of 100 MiB used, stalled 0% of the ti
     expect 200 POST /streams/s -d '{"event_type":"A"}'
     expect 200 GET /streams/s
     expect 200 GET /stat
-    run ! grep '"op"' headers
+    run ! grep -w process headers body
     expect 201 PUT /ds/d -H 'Content-Type: text/plain' -d text
     expect 200 GET /ds/d
     for live in sse long-poll; do expect 503 GET "/ds/d?offset=-1&live=$live" --max-time 60; done
@@ -138,7 +138,7 @@ esdb-tail: memory pressure is elevated: 66 of 100 MiB used, stalled 0% of the ti
 @test "esdb-httpd: a trace on one of its descriptors stays out of the answers" {
     ESDB_TRACE=/dev/fd/2 start_server
     expect 200 GET /stat
-    run ! grep '"op"' headers body
+    run ! grep -w process headers body
 }
 
 @test "esdb-raftd: critical lets a node wait for segments, unless appends need it" {
