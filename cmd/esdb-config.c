@@ -1,10 +1,14 @@
 /* esdb-config: shows and checks the configuration. */
+#include <fnmatch.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "cmd/common/config.h"
 #include "cmd/common/internal.h"
+#include "cmd/common/memory_settings.h"
 
 enum { OPT_JSON = 256 };
 
@@ -121,7 +125,8 @@ static void put_stores(struct request *q, const struct cmd_config *c, const stru
             if (is_set && !is_overridden && cmd_config_is_address(e->value))
                 put(q, &(struct row){key, value, c->sources, &(struct cmd_config_entry){.variable = variable}, false});
             if (e->files[k])
-                put(q, &(struct row){key, e->files[k], s, &(struct cmd_config_entry){.line = e->file_lines[k]}, is_overridden || is_set});
+                put(q, &(struct row){key, e->files[k], s, &(struct cmd_config_entry){.line = e->file_lines[k]},
+                                     is_overridden || is_set});
         }
         free(key);
     }
@@ -177,12 +182,27 @@ static int check_source(const struct cmd_config_source *s) {
     return status;
 }
 
+/* For a config.yaml that does not exist. */
+static void warn_of_unread_files(const char *path) {
+    char other[PATH_MAX];
+    struct stat st;
+    snprintf(other, sizeof other, "%.*s.yml", (int)(strlen(path) - strlen(".yaml")), path);
+    if (lstat(path, &st) == 0)
+        cmd_message("%s: warning: is a symbolic link to a file that does not exist", path);
+    else if (stat(other, &st) == 0)
+        cmd_message("%s: warning: is not read; rename it to config.yaml", other);
+}
+
+/* Memory settings that do not fit are only a warning here: other sources may override them. */
 static int check_files(char **paths, int count) {
     int status = 0;
     for (int i = 0; i < count; i++) {
-        struct cmd_config_source s = {.name = "file", .path = paths[i]};
+        struct cmd_config_source s = {.name = "file", .path = strcmp(paths[i], "-") == 0 ? "/dev/stdin" : paths[i]};
+        struct esdb_error err = {0};
         cmd_config_read_file(&s, true);
         status |= check_source(&s);
+        if (!cmd_config_error(&s) && cmd_check_memory_settings(&s, &err) != 0)
+            cmd_message("%s: warning: %s", s.path, err.text);
         cmd_config_source_release(&s);
     }
     return status;
@@ -191,16 +211,19 @@ static int check_files(char **paths, int count) {
 static int check(void) {
     const struct cmd_config *c = cmd_config();
     const struct cmd_key *key = cmd_key_find("defaults.store");
+    struct esdb_error err = {0};
     int status = 0;
     for (const struct cmd_config_source *s = c->sources; s < c->sources + c->count; s++) {
         status |= check_source(s);
+        if (!s->exists && fnmatch("*/config.yaml", s->path, 0) == 0)
+            warn_of_unread_files(s->path);
         for (size_t i = 0; s->path && i < s->entry_count; i++) {
             const struct cmd_config_entry *e = &s->entries[i];
             if (e->key == key && !strchr(e->value, '/') && !find_store(c, e->value))
                 cmd_message("%s: line %zu: warning: %s: no store is named '%s'", s->path, e->line, key->name, e->value);
         }
     }
-    return status;
+    return status != 0 ? status : cmd_report(cmd_check_memory_settings(NULL, &err), &err);
 }
 
 int main(int argc, char **argv) {

@@ -61,11 +61,16 @@ const struct cmd_config_source *cmd_config_source_of(const struct cmd_key *key) 
     return NULL;
 }
 
-const char *cmd_config_value(const char *name) {
+const char *cmd_config_value_in(const struct cmd_config_source *s, const char *name) {
     const struct cmd_key *key = cmd_key_find(name);
     assert(key);
-    const struct cmd_config_source *s = cmd_config_source_of(key);
-    return s ? find(s, key)->value : NULL;
+    s = s ? s : cmd_config_source_of(key);
+    const struct cmd_config_entry *e = s ? find(s, key) : NULL;
+    return e ? e->value : NULL;
+}
+
+const char *cmd_config_value(const char *name) {
+    return cmd_config_value_in(NULL, name);
 }
 
 void cmd_config_hide_from_children(void) {

@@ -27,6 +27,9 @@ const struct cmd_config_source *cmd_config_source_of(const struct cmd_key *key);
 /* Returns the value of a key of config_keys.c, such as "defaults.color"; NULL: it is not set. */
 const char *cmd_config_value(const char *name);
 
+/* The same for one source; NULL: for all. */
+const char *cmd_config_value_in(const struct cmd_config_source *s, const char *name);
+
 /* Makes the processes that this one starts from now on ignore the configuration. Call before any thread is started. */
 void cmd_config_hide_from_children(void);
 

@@ -264,7 +264,8 @@ static void read_store_member(struct reader *r, const char *name, const char *ke
 static void attach_files(struct reader *r, struct cmd_config_entry *store) {
     for (int i = 0; i < CMD_STORE_FILES; i++) {
         if (store && r->files[i] && !cmd_config_is_address(store->value))
-            problem_at(r, r->file_lines[i], "stores.%.80s: %s requires addresses", store->store, cmd_store_files[i].key);
+            problem_at(r, r->file_lines[i], "stores.%.80s: %s requires addresses", store->store,
+                       cmd_store_files[i].key);
         if (store) {
             store->files[i] = r->files[i];
             store->file_lines[i] = r->file_lines[i];
@@ -333,18 +334,26 @@ static void read_member(struct reader *r, const char *section, const char *key, 
 
 /* ---- sources ---- */
 
-/* For text that cannot be parsed to its end: returns whether a line begins with the name of a section. */
+/* Returns whether a line begins with the name of a section. If it is indented, a map must follow: otherwise it may be a
+ * store of that name. */
+static bool begins_section(const char *line) {
+    char word[CMD_KEY_ROOM];
+    size_t indent = strspn(line, " \t"), len = strspn(line + indent, "abcdefghijklmnopqrstuvwxyz");
+    const char *rest = line + indent + len;
+    snprintf(word, sizeof word, "%.*s", (int)len, line + indent);
+    bool map_follows = *rest == ':' && strchr("{#\r", rest[1 + strspn(rest + 1, " \t")]); /* or the line ends */
+    return cmd_key_is_section(word) && (indent == 0 || map_follows);
+}
+
+/* For text with errors, whose structure cannot be trusted. */
 static bool seems_to_have_settings(const char *text, size_t len) {
     for (size_t at = 0, end = 0; at < len; at = end + 1) {
-        char word[CMD_KEY_ROOM];
-        size_t n = 0;
-        for (; at + n < len && n < sizeof word - 1 && text[at + n] >= 'a' && text[at + n] <= 'z'; n++)
-            word[n] = text[at + n];
-        word[n] = '\0';
-        if (cmd_key_is_section(word))
-            return true;
+        char line[CMD_KEY_ROOM];
         for (end = at; end < len && text[end] != '\n';)
             end++;
+        snprintf(line, sizeof line, "%.*s", (int)(end - at), text + at);
+        if (begins_section(line))
+            return true;
     }
     return false;
 }
@@ -366,7 +375,7 @@ void cmd_config_parse(struct cmd_config_source *s, const char *text, size_t len)
         else
             read_map(&r, "", "must be a map", read_member);
     }
-    if (r.has_stopped)
+    if (cmd_config_error(s))
         s->has_settings |= seems_to_have_settings(text, len);
     yaml_event_delete(&r.event);
     yaml_parser_delete(&r.parser);
@@ -376,6 +385,7 @@ void cmd_config_read_file(struct cmd_config_source *s, bool is_required) {
     int fd = open(s->path, O_RDONLY | O_CLOEXEC);
     s->exists = fd >= 0 || (errno != ENOENT && errno != ENOTDIR);
     if (fd < 0) {
+        s->is_unreadable = s->exists;
         if (s->exists || is_required)
             add_problem(s, s->path, strerror(errno));
         return;
@@ -387,6 +397,7 @@ void cmd_config_read_file(struct cmd_config_source *s, bool is_required) {
         n = read(fd, text + len, FMT_SETTINGS_SIZE_MAX + 1 - len);
         len += n > 0 ? (size_t)n : 0;
     } while ((n > 0 && len <= FMT_SETTINGS_SIZE_MAX) || (n < 0 && errno == EINTR));
+    s->is_unreadable = n < 0;
     if (n < 0)
         add_problem(s, s->path, strerror(errno));
     else if (len > 0)

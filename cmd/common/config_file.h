@@ -16,8 +16,8 @@ struct cmd_config_entry {
     char *value;                  /* owned; "~/" is replaced. Of a store: its directory, or its addresses with commas */
     char *files[CMD_STORE_FILES]; /* of a store; owned; NULL: not set */
     size_t file_lines[CMD_STORE_FILES];
-    const char *variable;         /* in the environment: where it is from */
-    size_t line;                  /* in a file */
+    const char *variable; /* in the environment: where it is from */
+    size_t line;          /* in a file */
 };
 
 struct cmd_config_problem {
@@ -30,7 +30,7 @@ struct cmd_config_problem {
 struct cmd_config_source {
     const char *name; /* "environment", "file", "user" or "system" */
     const char *path; /* NULL: the environment */
-    bool exists;
+    bool exists, is_unreadable;
     bool has_settings;                /* more than stores, or what looks like a misspelled setting */
     struct cmd_config_entry *entries; /* in the order of the file */
     struct cmd_config_problem *problems;

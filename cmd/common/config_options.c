@@ -20,12 +20,20 @@ bool cmd_option_is_configured(void) {
     return at.key && at.key->name;
 }
 
-/* A file that only names stores matters only when a name is looked up. */
+/* A file that only names stores matters only when a name is looked up. One that cannot be read may have settings that
+ * protect events, such as retention.archive and read_only; esdb 0.1 ran without it, so that is only a warning. */
+static void report_error(const struct cmd_config_source *s, bool is_named) {
+    const char *error = cmd_config_error(s);
+    if (error && (s->has_settings || is_named))
+        cmd_usage_error("%s", error);
+    if (error && s->is_unreadable && cmd_has_word("esdb-scavenge esdb-httpd", cmd_tool()->name))
+        cmd_message("warning: %s; the file is ignored", error);
+}
+
 void cmd_config_begin_options(void) {
     const struct cmd_config *c = cmd_config();
     for (size_t i = 0; i < c->count; i++)
-        if (cmd_config_error(&c->sources[i]) && (c->sources[i].has_settings || c->is_named))
-            cmd_usage_error("%s", cmd_config_error(&c->sources[i]));
+        report_error(&c->sources[i], c->is_named);
     const char *store = cmd_config_value("defaults.store");
     if (store)
         setenv("ESDB_STORE", store, 0);

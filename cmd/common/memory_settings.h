@@ -7,6 +7,10 @@
 /* Fills in *s; its strings stay valid. Exits 2, naming the setting, if one is malformed. */
 void cmd_memory_settings(struct esdb_memory_settings *s);
 
+/* Returns the error that cmd_watch_memory() would meet with the settings of one source, or of all if it is NULL. */
+struct cmd_config_source;
+int cmd_check_memory_settings(const struct cmd_config_source *from, struct esdb_error *err);
+
 /* For long-lived tools: turns watching on, unless the settings turn it off. Exits 2 if they are invalid. */
 void cmd_watch_memory(void);
 
