@@ -1,7 +1,9 @@
 /* esdb-backup: makes consistent backups of a store in use, and restores them. */
 #include <string.h>
+#include <sys/stat.h>
 
 #include "cmd/backup/backup_actions.h"
+#include "cmd/common/optional_argument.h"
 #include "cmd/common/retention_options.h"
 
 enum { OPT_COPY = 256, OPT_NAME, OPT_VERIFY, OPT_JSON, OPT_TO, OPT_ERASURES, OPT_SALVAGE, OPT_COMPRESS };
@@ -57,7 +59,7 @@ static const struct cmd_tool tool = {
 
 /* The parsed command line. */
 struct request {
-    bool copy, verify, quiet, json, restore, has_to, salvage, compress;
+    bool copy, verify, quiet, json, restore, has_to, salvage, compress, has_codec;
     struct esdb_codec codec;
     const char *tar, *name;
     struct esdb_restore_options to;
@@ -175,6 +177,34 @@ static void parse_to(struct request *q, const struct cmd_args *args) {
         q->to.to_position = value;
 }
 
+static void parse_codec(struct request *q, const struct cmd_args *args) {
+    const char *next = cmd_operand_after_option(args);
+    if (next && esdb_codec_parse(next, &q->codec, NULL) == 0)
+        cmd_usage_error("--compress: write --compress=%s", next);
+    q->codec = cmd_codec(args);
+    q->has_codec = args->value != NULL;
+}
+
+/* A bare --compress takes the codec from the file's suffix. Warns if the suffix promises another content. */
+static void apply_suffix(struct request *q) {
+    const char *suffix = strrchr(q->tar, '.');
+    bool is_lz4 = suffix && strcmp(suffix, ".lz4") == 0;
+    enum esdb_codec_kind kind = is_lz4 ? ESDB_LZ4 : ESDB_ZSTD;
+    if (!is_lz4 && !(suffix && strcmp(suffix, ".zst") == 0))
+        return;
+    if (!q->has_codec)
+        q->codec.kind = kind;
+    if (!q->compress || q->codec.kind != kind)
+        cmd_message("warning: %s will not be compressed as its name says; use --compress=%s", q->tar,
+                    is_lz4 ? "lz4" : "zstd");
+}
+
+static void check_not_a_file(const char *backup) {
+    struct stat st;
+    if (stat(backup, &st) == 0 && S_ISREG(st.st_mode))
+        cmd_usage_error("%s: not a directory; extract a tar archive first, with tar -xf", backup);
+}
+
 static void parse(struct request *q, struct cmd_args *args) {
     int id;
     q->to = (struct esdb_restore_options){.to_position = UINT64_MAX, .until_us = UINT64_MAX};
@@ -190,7 +220,7 @@ static void parse(struct request *q, struct cmd_args *args) {
         else if (id == OPT_NAME)
             q->name = args->value;
         else if (id == OPT_COMPRESS)
-            q->codec = cmd_codec(args);
+            parse_codec(q, args);
         else if (id == OPT_TO)
             parse_to(q, args);
         else if (id == OPT_ERASURES)
@@ -241,6 +271,10 @@ int main(int argc, char **argv) {
     cmd_begin(&tool, &args, argc, argv);
     parse(&q, &args);
     check(&q, &args);
+    if (q.restore || q.verify)
+        check_not_a_file(args.operands[q.restore ? 1 : 0]);
+    if (q.tar)
+        apply_suffix(&q);
     if (q.restore)
         status = (q.salvage ? salvage : restore)(&q, args.operands[1], args.operands[2]);
     else if (q.verify)

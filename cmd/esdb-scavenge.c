@@ -1,9 +1,11 @@
 /* esdb-scavenge: removes old events: first records which ones, then frees their space. */
+#include <fnmatch.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "cmd/common/archive_option.h"
 #include "cmd/common/memory_settings.h"
+#include "cmd/common/optional_argument.h"
 #include "cmd/common/retention_options.h"
 #include "cmd/scavenge/scavenge.h"
 
@@ -146,11 +148,13 @@ static void take(struct cmd_scavenge_request *q, const struct cmd_args *args, in
     case OPT_ARCHIVE:
         q->archive = true;
         q->where = cmd_archive_where(args);
+        q->after_archive = cmd_operand_after_option(args);
         break;
     case OPT_COMPRESS:
         q->compress = true;
         q->has_codec = args->value != NULL;
         q->codec = cmd_codec(args);
+        q->after_compress = cmd_operand_after_option(args);
         break;
     case OPT_DECOMPRESS:
         q->decompress = true;
@@ -224,6 +228,21 @@ static void check(const struct cmd_scavenge_request *q, char *const *operands, i
         cmd_usage_error("--compress, --decompress and --no-compact are mutually exclusive");
 }
 
+/* Rejects "--compress lz4" and "--archive /dir" unless there is such a stream: the defaults would be used. Returns an exit
+ * status. */
+static int check_arguments(esdb *db, const struct cmd_scavenge_request *q) {
+    struct esdb_stream_info info;
+    struct esdb_codec codec;
+    bool is_codec = q->after_compress && esdb_codec_parse(q->after_compress, &codec, NULL) == 0;
+    bool is_place = q->after_archive && fnmatch("@(/|./|../|exec:|file:)*", q->after_archive, FNM_EXTMATCH) == 0;
+    const char *word = is_codec ? q->after_compress : q->after_archive;
+    if (!(is_codec || (is_place && !strpbrk(word, "*?"))) ||
+        esdb_stream_info(db, cmd_text(word), &info, NULL) != ESDB_ENOTFOUND)
+        return 0;
+    cmd_message("%s: no such stream; write %s=%s", word, is_codec ? "--compress" : "--archive", word);
+    return 2;
+}
+
 int main(int argc, char **argv) {
     struct cmd_args args;
     struct cmd_scavenge_request q = {0};
@@ -246,7 +265,9 @@ int main(int argc, char **argv) {
     cmd_watch_memory();
     int status = cmd_open_store(q.dry_run || q.plan ? ESDB_READ : ESDB_APPEND, &db);
     if (status == 0) {
-        status = q.id_count > 0 ? cmd_scavenge_erase(db, &q) : cmd_scavenge(db, &q);
+        status = check_arguments(db, &q);
+        if (status == 0)
+            status = q.id_count > 0 ? cmd_scavenge_erase(db, &q) : cmd_scavenge(db, &q);
         cmd_leave_store(db);
     }
     free(names);

@@ -1,9 +1,9 @@
 /* esdb-stat: a summary of a store, or of memory pressure: once, repeatedly, or for Prometheus. */
-#include <getopt.h>
 #include <poll.h>
 #include <string.h>
 
 #include "cmd/common/memory_settings.h"
+#include "cmd/common/optional_argument.h"
 #include "cmd/stat/stat_sample.h"
 
 enum { OPT_JSON = 256, OPT_WATCH, OPT_PROMETHEUS, OPT_MEMORY };
@@ -55,7 +55,7 @@ static void take(struct request *r, const struct cmd_args *args, int id) {
     r->json |= id == OPT_JSON;
     r->prometheus |= id == OPT_PROMETHEUS;
     r->memory |= id == OPT_MEMORY;
-    if ((id == OPT_WATCH || id == OPT_PROMETHEUS) && !args->value && optind < args->argc && *args->argv[optind] != '-')
+    if ((id == OPT_WATCH || id == OPT_PROMETHEUS) && cmd_operand_after_option(args))
         r->bare = id == OPT_WATCH ? "--watch" : "--prometheus";
     if (id == OPT_PROMETHEUS)
         r->file = args->value && strcmp(args->value, "-") != 0 ? args->value : NULL;

@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -118,6 +119,23 @@ static void check_outside(const char *file) {
         cmd_usage_error("--tar: %s is inside a store", file);
 }
 
+static const char *volatile unfinished; /* the temporary file, while it is this process's to remove */
+
+static void remove_and_end(int number) {
+    if (unfinished)
+        unlink(unfinished);
+    signal(number, SIG_DFL);
+    raise(number);
+}
+
+static void remove_on_signal(const char *temporary) {
+    static const int signals[] = {SIGHUP, SIGINT, SIGTERM};
+    unfinished = temporary;
+    for (size_t i = 0; i < sizeof signals / sizeof *signals; i++)
+        if (signal(signals[i], remove_and_end) == SIG_IGN)
+            signal(signals[i], SIG_IGN);
+}
+
 static int write_file(esdb *db, struct archive *a, const char *file, const char *name, struct esdb_backup_result *r) {
     char temporary[PATH_MAX];
     int n = snprintf(temporary, sizeof temporary, "%s.esdb-new", file);
@@ -126,8 +144,11 @@ static int write_file(esdb *db, struct archive *a, const char *file, const char 
     int status = claim(temporary, &a->fd);
     if (status != 0)
         return status;
+    remove_on_signal(temporary);
     status = write_archive(db, a, name, r);
-    bool done = status != 0 || (fsync(a->fd) == 0 && rename(temporary, file) == 0 && sync_directory(file) == 0);
+    bool is_synced = status == 0 && fsync(a->fd) == 0;
+    unfinished = NULL;
+    bool done = status != 0 || (is_synced && rename(temporary, file) == 0 && sync_directory(file) == 0);
     if (!done) {
         cmd_message("%s: %s", file, strerror(errno));
         status = 1;

@@ -15,6 +15,7 @@ struct cmd_scavenge_request {
     const char **ids; /* to be erased; owned */
     size_t id_count;
     bool has_rule;
+    const char *after_archive, *after_compress; /* the operand that follows the option; NULL: none */
 };
 
 /* The archives that a run has written, in the order of the cuts. */

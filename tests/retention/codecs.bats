@@ -102,6 +102,38 @@ compressed() {
     assert_failure 2
 }
 
+@test "a codec or place after a space is refused before anything is done, unless it is a stream" {
+    run_split esdb-scavenge --compress lz4
+    assert_message 2 'esdb-scavenge: lz4: no such stream; write --compress=lz4'
+    run_split esdb-scavenge --keep 1 --no-require-snapshot --archive ./cold a
+    assert_message 2 'esdb-scavenge: ./cold: no such stream; write --archive=./cold'
+    assert_equal "$(form) $(esdb-read a --count)" '0 0 3000'
+    run -2 esdb-backup --tar b.tar --compress lz4:9
+    assert_line --partial 'write --compress=lz4:9'
+    esdb-append -q -t A --no-data lz4
+    esdb-scavenge -q --compress lz4
+}
+
+@test "the suffix of a tar archive chooses the codec, or gets a warning" {
+    run_split esdb-backup -q --tar b.tar.lz4 --compress
+    assert_message 0 ''
+    lz4 -dc b.tar.lz4 | cmp -n 6 - <(echo store/)
+    for option in --json --compress=lz4; do
+        run_split esdb-backup -q --tar b.tar.zst "$option"
+        assert_message 0 'esdb-backup: warning: b.tar.zst will not be compressed as its name says; use --compress=zstd'
+    done
+    run -2 esdb-backup --verify b.tar.lz4
+    assert_line --partial 'extract a tar archive first'
+    run -2 esdb-backup restore b.tar.lz4 restored
+    assert_line --partial 'extract a tar archive first'
+}
+
+@test "an interrupted --tar leaves no temporary file" {
+    ASAN_OPTIONS=$ASAN_OPTIONS:detect_leaks=0 run -143 strace -o calls -e inject=fsync:signal=TERM -P "$PWD/b.tar.esdb-new" \
+        esdb-backup --tar "$PWD/b.tar" --compress=lz4
+    assert_equal "$(echo b.tar*)" 'b.tar*'
+}
+
 @test "unknown codecs and levels are usage errors" {
     for codec in gzip '' lz4: lz4:0 lz4:13 zstd:20 zstd:-1 zstd:3x zstd:4294967297; do
         run esdb-scavenge --compress="$codec"
