@@ -151,6 +151,19 @@ static int carry_out(esdb *db, char *proposal, struct esdb_error *err) {
     return rc;
 }
 
+static bool answers(esdb *db, const char *question, int code) {
+    char *answer = NULL;
+    int rc = esdb_cluster_ask(db, question, &answer, NULL);
+
+    free(answer);
+    return rc == code;
+}
+
+/* Returns whether the daemon is of version 0.1, which knows neither probes nor proposals. */
+static bool is_older(esdb *db) {
+    return answers(db, "nodes", ESDB_EUSAGE) && answers(db, "leader", 0);
+}
+
 static int propose(esdb *db, const char *question, uint64_t timeout_ms) {
     for (uint64_t end = cmd_now_ms() + timeout_ms;; poll(NULL, 0, AGAIN_MS)) {
         struct esdb_error err = {0};
@@ -164,6 +177,10 @@ static int propose(esdb *db, const char *question, uint64_t timeout_ms) {
             return 0;
         if ((rc == ESDB_ECONFLICT || rc == ESDB_EUNAVAILABLE) && cmd_now_ms() < end)
             continue;
+        if (rc == ESDB_EUSAGE && is_older(db)) {
+            cmd_message("the running esdb-raftd is too old for this; upgrade and restart it on every node first");
+            return 2;
+        }
         if (rc != ESDB_ECONFLICT)
             return cmd_report(rc, &err);
         cmd_message("timed out: this node has not received the latest changes; try again, or run this on the leader");

@@ -41,6 +41,10 @@ static const struct {
     {"waiting", "start the other nodes; the log of esdb-raftd says what this one is waiting for"},
     {"unreachable", "check that esdb-raftd is running on NODE, and that its address can be reached from here"},
     {"silent", "see this node's log; otherwise esdb-raftd on NODE is suspended or overloaded, or packets are dropped"},
+    {"duplicate", "stop the copy of NODE; this node's log has the addresses of both"},
+    {"lost_vote",
+     "start the other voters, or put the old store of NODE back; failing that, stop NODE and see --recover "
+     "in esdb-raftd(8)"},
     {"stalled", "check the disk of NODE"},
     {"unreadable", "run esdb-verify on NODE; esdb-raftd --rejoin there replaces a damaged store"},
     {"no_store", "see the log of esdb-raftd on NODE"},

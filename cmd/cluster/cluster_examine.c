@@ -154,7 +154,7 @@ static bool judge_quorum(struct cluster_examination *e) {
     size_t answering = 0;
 
     for (const struct cluster_node *n = v->nodes; n < v->nodes + v->count; n++) {
-        answering += is(n, "voter") && cmd_cluster_answers(n);
+        answering += is(n, "voter") && cmd_cluster_answers(n) && !cmd_cluster_is(n, "lost_vote");
         has_leader |= n->leads && !is(n, "removed");
     }
     if (v->voters > 0 && answering <= v->voters / 2)

@@ -1,7 +1,9 @@
 /* cluster_wait.c: esdb-cluster wait. */
 #include <poll.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "cmd/cluster/cluster_actions.h"
 #include "cmd/cluster/cluster_examine.h"
@@ -39,6 +41,11 @@ static int ask_health(const char *path, uint64_t left_ms, struct esdb_error *err
     esdb *db;
     int rc = esdb_open(path, ESDB_READ, &db, err);
 
+    if (rc == ESDB_EUSAGE && access(path, F_OK) != 0) { /* esdb-init, which the error suggests, would be wrong */
+        *err = (struct esdb_error){.code = rc};
+        snprintf(err->text, sizeof err->text, "%s: no such store; see the log of the esdb-raftd that should create it",
+                 path);
+    }
     if (rc < 0)
         return rc;
     if ((rc = find_daemon(db, err)) < 0) {

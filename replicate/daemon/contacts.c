@@ -129,6 +129,8 @@ void rd_contacts_follow_members(struct rd_daemon *d) {
     for (size_t i = 0; i < d->book.count; i++) {
         struct rd_node *node = &d->book.nodes[i];
         node->passive = restored && node->configured && !rd_member_named(d, node->name);
+        if (rd_has_left(d, node->name)) /* it does not receive the frame that removes it */
+            rd_contacts_send(d, i);
     }
     rd_net_refresh(d->net);
 }
@@ -191,7 +193,8 @@ void rd_contacts_send(struct rd_daemon *d, size_t peer) {
     if (!d->roster.finalized || rd_net_version(d->net, peer) < RD_VERSION_MEMBERS)
         return;
     rd_contacts_roster(d, &roster);
-    rd_document_put(&text, "{%s", d->config->advertise.host[0] ? "\"advertised\":true," : "");
+    rd_document_put(&text, "{%s%s", d->config->advertise.host[0] ? "\"advertised\":true," : "",
+                    rd_has_left(d, d->book.nodes[peer].name) ? "\"receiver_left\":true," : "");
     rd_roster_put(&roster, &text);
     rd_document_put(&text, "}");
     fmt_put16(head, RD_BOOK);
@@ -259,6 +262,14 @@ static bool is_newer(const struct rd_daemon *d, const struct rd_roster *theirs) 
     return theirs->version > d->roster.version || !d->roster.finalized;
 }
 
+static void note_departure(struct rd_daemon *d, uint64_t version) {
+    if (version < d->roster.version || !rd_is_removed(d, d->config->node))
+        return;
+    if (d->left_in == 0)
+        rd_say(d, "this node was removed from the cluster and receives no more events; it can be stopped");
+    d->left_in = version;
+}
+
 bool rd_contacts_take(struct rd_daemon *d, size_t peer, const unsigned char *bytes, size_t len, const char **why) {
     struct rd_document text;
     struct rd_roster theirs;
@@ -278,7 +289,10 @@ bool rd_contacts_take(struct rd_daemon *d, size_t peer, const unsigned char *byt
         rd_cluster_events_rewind(d);
         rd_contacts_changed(d);
     }
-    if (theirs.incarnation == d->roster.incarnation)
-        take_addresses(d, peer, &theirs, rd_json_is_true(object, "advertised"));
+    if (theirs.incarnation != d->roster.incarnation)
+        return true;
+    take_addresses(d, peer, &theirs, rd_json_is_true(object, "advertised"));
+    if (rd_json_is_true(object, "receiver_left"))
+        note_departure(d, theirs.version);
     return true;
 }

@@ -73,6 +73,7 @@ struct rd_daemon {
     struct rd_roster roster;
     struct rd_book book;
     uint64_t save_book_at; /* when to try again; 0: it is saved */
+    uint64_t left_in;      /* the version of the roster with which a peer said that this node has left; 0: none */
     uint64_t clock_sent;
     bool members_changed;  /* by the current event of the driver */
     bool change_postponed; /* and that was logged */
@@ -147,8 +148,10 @@ void rd_daemon_join(struct rd_daemon *d, uint64_t incarnation);
 
 /* Makes this node the only voter of a new incarnation that continues its log. Replaces the roster. */
 int rd_recover(struct rd_daemon *d);
-bool rd_recovery_is_unfinished(const struct rd_daemon *d);                          /* after rd_log_start */
-int rd_recovery_describe_log(const struct rd_daemon *d, struct rd_document *reply); /* answers the call "log" */
+bool rd_recovery_is_unfinished(const struct rd_daemon *d); /* after rd_log_start */
+int rd_recovery_describe_log(const struct rd_daemon *d, size_t caller, struct rd_document *reply); /* the call "log" */
+/* Fails if a peer says that no majority would remain without this node's store. */
+int rd_recovery_check_rejoin(struct rd_daemon *d);
 
 /* ---- reload.c, messages.c ---- */
 
@@ -207,6 +210,11 @@ bool rd_has_left(const struct rd_daemon *d, const char *name); /* it was removed
 /* Return whether a node is connected and has sent something in the last second. This node has. */
 bool rd_peer_responds(const struct rd_daemon *d, size_t peer);
 bool rd_member_responds(const struct rd_daemon *d, const struct rep_server *s);
+/* Returns whether a voter came back with another store, which cannot vote until a leader has added it. */
+bool rd_has_lost_vote(const struct rd_daemon *d, size_t peer);
+/* Returns whether a majority of the voters have their stores, for all this node knows, not counting `besides`
+ * (book.count: none). */
+bool rd_majority_has_stores(const struct rd_daemon *d, size_t besides);
 /* Returns whether all configured nodes are voters, or have been since the bootstrap. Clients cannot append before that. */
 bool rd_members_joined(const struct rd_daemon *d);
 /* Writes the names of the nodes still missing for that, as a list. */
@@ -356,12 +364,14 @@ bool rd_segment_server_take(struct rd_segment_server *g, size_t peer, const unsi
 /* ---- diagnosis.c ---- */
 
 struct rd_diagnosis {
-    char text[240];
+    char text[300];
 };
 /* Sets the text, and returns true. */
 __attribute__((format(printf, 2, 3))) bool rd_diagnose(struct rd_diagnosis *out, const char *format, ...);
 /* False: appends are possible and every configured node takes part, as far as this node knows. */
 bool rd_is_unhealthy(const struct rd_daemon *d, struct rd_diagnosis *out);
+/* Returns whether so many voters have lost their stores that no leader can be elected, and names them. */
+bool rd_votes_are_lost(const struct rd_daemon *d, struct rd_diagnosis *out);
 /* Describes why nothing can be written or confirmed at the moment. */
 void rd_explain(const struct rd_daemon *d, struct rd_diagnosis *out);
 

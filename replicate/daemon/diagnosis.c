@@ -20,14 +20,29 @@ static bool is_unreachable(const struct rd_daemon *d, size_t peer) {
     return peer != d->book.self && !rd_is_removed(d, name) && !rd_is_replica(d, name) && !rd_net_is_up(d->net, peer);
 }
 
-/* Lists the nodes without a connection, except replicas. Returns whether there are any. */
-static bool list_unreachable(const struct rd_daemon *d, char out[RD_NAMES_SIZE]) {
+static bool runs_twice(const struct rd_daemon *d, size_t peer) {
+    return rd_net_is_duplicate(d->net, peer) && !rd_is_removed(d, d->book.nodes[peer].name);
+}
+
+/* Lists the nodes that match. Returns whether there are any. */
+static bool list(const struct rd_daemon *d, bool (*matches)(const struct rd_daemon *, size_t), const char *between,
+                 char out[RD_NAMES_SIZE]) {
     size_t len = 0;
     out[0] = '\0';
     for (size_t i = 0; i < d->book.count && len < RD_NAMES_SIZE; i++)
-        if (is_unreachable(d, i))
-            len += (size_t)snprintf(out + len, RD_NAMES_SIZE - len, "%s%s", len ? ", " : "", d->book.nodes[i].name);
+        if (matches(d, i))
+            len += (size_t)snprintf(out + len, RD_NAMES_SIZE - len, "%s%s", len ? between : "", d->book.nodes[i].name);
     return len > 0;
+}
+
+bool rd_votes_are_lost(const struct rd_daemon *d, struct rd_diagnosis *out) {
+    char names[RD_NAMES_SIZE];
+    if (d->leader != 0 || rd_majority_has_stores(d, d->book.count) || !list(d, rd_has_lost_vote, ",", names))
+        return false;
+    return rd_diagnose(out,
+                       "no leader can be elected, because %s came back with an empty store; put the old store back, or "
+                       "stop %s and restart a node that has its store with --recover --without %s",
+                       names, names, names);
 }
 
 /* Whether this node was removed or has no leader. */
@@ -38,7 +53,9 @@ static bool is_isolated(const struct rd_daemon *d, struct rd_diagnosis *out) {
                            d->config->node, d->config->node);
     if (d->leader != 0)
         return false;
-    if (list_unreachable(d, names))
+    if (rd_votes_are_lost(d, out))
+        return true;
+    if (list(d, is_unreachable, ", ", names))
         return rd_diagnose(out,
                            "there is no leader: cannot reach %s; check that esdb-raftd is running there (if a majority "
                            "is lost for good, see esdb-raftd --recover)",
@@ -83,7 +100,9 @@ bool rd_is_unhealthy(const struct rd_daemon *d, struct rd_diagnosis *out) {
     rd_members_missing(d, names);
     if (names[0])
         return rd_diagnose(out, "not every configured node is a voter: %s", names);
-    if (list_unreachable(d, names))
+    if (list(d, runs_twice, ", ", names))
+        return rd_diagnose(out, "a node seems to be running twice: %s", names);
+    if (list(d, is_unreachable, ", ", names))
         return rd_diagnose(out, "a node cannot be reached: %s", names);
     if (rd_members_are_changing(d, out))
         return true;

@@ -83,8 +83,8 @@ int rd_invitations_redeem(struct rd_daemon *d, const unsigned char key[RD_KEY_SI
     const char *wrong = objection(d, invited, &joiner);
     if (wrong) {
         rd_say(d, "refused a node at %s that tried to join: the invitation for %s %s", host, joiner.name, wrong);
-        rd_document_put(reply, "the invitation for %s %s; run esdb-cluster invite %s on a member for a new one",
-                        joiner.name, wrong, joiner.name);
+        rd_document_put(reply, "the invitation for %s %s; run esdb-cluster %s%s %s on a member for a new one",
+                        joiner.name, wrong, joiner.replaces[0] ? "replace " : "invite", joiner.replaces, joiner.name);
         return ESDB_EDENIED;
     }
     if (invited->invitation == RD_INVITATION_USED) {

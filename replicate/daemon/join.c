@@ -12,6 +12,7 @@
 #include "libcore/log/settings.h"
 #include "replicate/daemon/call.h"
 #include "replicate/daemon/invitation.h"
+#include "replicate/daemon/net.h"
 
 #define CALL_MS 2000u
 #define PATIENCE_MS 30000u /* for an election, and for members that have not seen the invitation yet */
@@ -89,6 +90,8 @@ int rd_invitation_configure(const struct rd_invitation *invitation, const char *
                     (unsigned long long)invitation->election_timeout_ms, (unsigned long long)invitation->heartbeat_ms);
     if (rc == 0)
         rc = rd_config_parse(file, text.at, text.len, &parsed, err);
+    if (rc == 0) /* so that the command can be repeated with another address */
+        rc = rd_net_check_listen(&parsed.listen, err);
     if (rc == 0)
         rc = rd_create_file(file, text.at, text.len, 0644);
     return rc < 0 ? es_fail(err, rc, "%s", file) : 0;

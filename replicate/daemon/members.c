@@ -100,14 +100,18 @@ bool rd_members_introduced(struct rd_daemon *d, size_t peer, const unsigned char
     if (d->roster.finalized && version < RD_VERSION_MEMBERS)
         return false;
     if (incarnation != 0 && (d->log ? incarnation != about.incarnation : incarnation == d->roster.supersedes)) {
-        d->peers[peer] = (struct rd_peer){
-            .incarnation = incarnation, .heard = rd_now(d), .told_removed = d->peers[peer].told_removed};
+        d->peers[peer] = (struct rd_peer){.incarnation = incarnation,
+                                          .heard = rd_now(d),
+                                          .version = version,
+                                          .told_removed = d->peers[peer].told_removed};
         *why = "has a different incarnation of this store, because it was bootstrapped, restored or recovered "
                "separately (run "
                "esdb-raftd --rejoin on the nodes whose data you want to discard)";
         return false;
     }
-    if (d->peers[peer].raft_id != id && id != 0)
+    struct rd_diagnosis lost = {""};
+    bool is_new = d->peers[peer].raft_id != id && id != 0;
+    if (is_new)
         rd_say(d, "%s connected, raft id %016llx", d->book.nodes[peer].name, (unsigned long long)id);
     d->peers[peer] = (struct rd_peer){.raft_id = id,
                                       .incarnation = incarnation,
@@ -115,6 +119,8 @@ bool rd_members_introduced(struct rd_daemon *d, size_t peer, const unsigned char
                                       .version = version,
                                       .told_removed = d->peers[peer].told_removed,
                                       .reports_removal = fmt_get64(bytes + 40) == YOU_WERE_REMOVED};
+    if (is_new && rd_has_lost_vote(d, peer) && rd_votes_are_lost(d, &lost))
+        rd_say(d, "%s", lost.text);
     if (!d->log && incarnation != 0)
         rd_daemon_join(d, incarnation);
     return true;
@@ -157,6 +163,25 @@ bool rd_peer_responds(const struct rd_daemon *d, size_t peer) {
 bool rd_member_responds(const struct rd_daemon *d, const struct rep_server *s) {
     size_t peer = rd_member_peer(d, s->id);
     return s->id == d->raft_id || (rd_peer_responds(d, peer) && d->peers[peer].raft_id == s->id);
+}
+
+bool rd_has_lost_vote(const struct rd_daemon *d, size_t peer) {
+    const struct rep_server *s = peer < d->book.count ? rd_member_named(d, d->book.nodes[peer].name) : NULL;
+    if (!s || s->role != REP_VOTER)
+        return false;
+    uint64_t id = peer == d->book.self ? d->raft_id : d->peers[peer].raft_id;
+    return id != 0 && id != s->id;
+}
+
+bool rd_majority_has_stores(const struct rd_daemon *d, size_t besides) {
+    const struct rep_server *s;
+    size_t count = d->driver ? rep_members(d->driver, &s) : 0, voters = 0, lost = 0;
+    for (size_t i = 0; i < count; i++) {
+        size_t peer = rd_book_find(&d->book, s[i].address);
+        voters += s[i].role == REP_VOTER;
+        lost += s[i].role == REP_VOTER && peer < d->book.count && (peer == besides || rd_has_lost_vote(d, peer));
+    }
+    return lost == 0 || voters - lost > voters / 2;
 }
 
 bool rd_was_removed(const struct rd_daemon *d) {

@@ -98,8 +98,9 @@ static int took_call(void *context, const unsigned char key[RD_KEY_SIZE], const 
     struct rd_daemon *d = context;
     if (strncmp(request, "join ", 5) == 0)
         return rd_invitations_redeem(d, key, host, request + 5, reply);
-    if (strcmp(request, "log") == 0 && rd_book_find_key(&d->book, key) < d->book.count)
-        return rd_recovery_describe_log(d, reply);
+    size_t caller = rd_book_find_key(&d->book, key);
+    if (strcmp(request, "log") == 0 && caller < d->book.count)
+        return rd_recovery_describe_log(d, caller, reply);
     rd_document_put(reply, "unknown request");
     return ESDB_EUSAGE;
 }

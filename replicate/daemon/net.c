@@ -9,11 +9,14 @@
 
 #include "format/bytes.h"
 #include "libcore/base/error.h"
+#include "libcore/base/os.h"
 #include "replicate/daemon/call.h"
 #include "replicate/daemon/net_internal.h"
 
 #define QUIET_MS 10000       /* minimum interval between log lines that unauthenticated clients can cause */
 #define USER_TIMEOUT_MS 5000 /* a connection ends if sent data stays unconfirmed this long: a silent partition */
+#define DUPLICATE_MS 3000    /* a peer reconnects sooner than this, but takes longer to give up on a connection */
+#define DUPLICATE_COUNT 4u
 
 /* ---- logging ---- */
 
@@ -239,7 +242,24 @@ static void handshake_late(uv_timer_t *timer) {
     rd_connection_close(c);
 }
 
-/* An incoming connection was authenticated. An earlier one from the same peer must be dead, since peers open only one.
+bool rd_net_is_duplicate(const struct rd_net *net, size_t peer) {
+    const struct outgoing *o = &net->out[peer];
+    return o->replacements >= DUPLICATE_COUNT && uv_now(net->loop) - o->replaced_at < DUPLICATE_MS;
+}
+
+/* A peer opens only one connection, so the earlier one is dead, or belongs to a copy of that node. */
+static void replace_connection(struct connection *earlier, const struct connection *c) {
+    struct outgoing *o = &c->net->out[c->peer];
+    uint64_t now = uv_now(c->net->loop);
+    o->replacements = now - o->replaced_at < DUPLICATE_MS ? o->replacements + 1 : 1;
+    o->replaced_at = now;
+    if (o->replacements == DUPLICATE_COUNT)
+        rd_net_log(c->net, "%s seems to be running twice, at %s and at %s; stop the copy", peer_name(c), earlier->from,
+                   c->from);
+    rd_connection_close(earlier);
+}
+
+/* An incoming connection was authenticated.
  * A guest's connection ends with the timer of the handshake. */
 static void took_peer(struct connection *c) {
     size_t peer = rd_book_find_key(c->net->book, c->handshake.peer);
@@ -248,8 +268,8 @@ static void took_peer(struct connection *c) {
     uv_timer_stop(&c->timer);
     c->peer = peer;
     for (struct connection *d = c->net->connections; d; d = d->next)
-        if (d != c && d->incoming && d->peer == peer)
-            rd_connection_close(d);
+        if (d != c && d->incoming && d->peer == peer && !d->closing)
+            replace_connection(d, c);
     c->net->out[peer].was_called = true;
     rd_net_call_back(&c->net->out[peer]);
 }
@@ -393,15 +413,42 @@ void rd_connection_start(struct connection *c) {
 
 /* ---- starting and stopping ---- */
 
-static int bind_listener(struct rd_net *net, struct esdb_error *err) {
-    const struct rd_address *a = &net->config->listen;
-    struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_PASSIVE | AI_NUMERICSERV}, *found = NULL;
+static int resolve_listen(const struct rd_address *a, struct addrinfo **out, struct esdb_error *err) {
+    const struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_PASSIVE | AI_NUMERICSERV};
     char port[8];
     snprintf(port, sizeof port, "%u", a->port);
-    int rc = getaddrinfo(a->host, port, &hints, &found);
-    if (rc != 0)
-        return es_fail(err, ESDB_EUSAGE, "listen: %s: %s; set listen to an address of this host", a->host,
-                       gai_strerror(rc));
+    int rc = getaddrinfo(a->host, port, &hints, out);
+    return rc == 0 ? 0
+                   : es_fail(err, ESDB_EUSAGE, "listen: %s: %s; set listen to an address of this host", a->host,
+                             gai_strerror(rc));
+}
+
+/* libuv's codes are -errno on this platform. */
+static int fail_listen(const struct rd_address *a, int code, struct esdb_error *err) {
+    return es_fail(err, code, "listen: %s:%u%s", a->host, a->port,
+                   code == -EADDRINUSE ? " (stop the process that has this port, or choose another one)" : "");
+}
+
+int rd_net_check_listen(const struct rd_address *address, struct esdb_error *err) {
+    struct addrinfo *found;
+    const int on = 1;
+    int rc = resolve_listen(address, &found, err);
+    if (rc < 0)
+        return rc;
+    int fd = socket(found->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) < 0 ||
+        bind(fd, found->ai_addr, found->ai_addrlen) < 0)
+        rc = fail_listen(address, -errno, err);
+    es_close(&fd);
+    freeaddrinfo(found);
+    return rc;
+}
+
+static int bind_listener(struct rd_net *net, struct esdb_error *err) {
+    struct addrinfo *found;
+    int rc = resolve_listen(&net->config->listen, &found, err);
+    if (rc < 0)
+        return rc;
     uv_tcp_init(net->loop, &net->listener);
     net->listener.data = net;
     net->listening = true;
@@ -410,11 +457,7 @@ static int bind_listener(struct rd_net *net, struct esdb_error *err) {
     freeaddrinfo(found);
     if (rc == 0)
         rc = uv_listen((uv_stream_t *)&net->listener, 128, accept_one);
-    if (rc == UV_EADDRINUSE)
-        return es_fail(err, rc, "listen: %s:%s (stop the process that has this port, or choose another one)", a->host,
-                       port);
-    return rc < 0 ? es_fail(err, rc, "listen: %s:%s", a->host, port)
-                  : 0; /* libuv's codes are -errno on this platform */
+    return rc < 0 ? fail_listen(&net->config->listen, rc, err) : 0;
 }
 
 int rd_net_open(uv_loop_t *loop, const struct rd_config *config, const struct rd_book *book,

@@ -39,6 +39,9 @@ int rd_net_open(uv_loop_t *loop, const struct rd_config *config, const struct rd
                 const struct rd_identity *self, const struct rd_net_events *events, struct rd_net **out,
                 struct esdb_error *err);
 
+/* Fails like rd_net_open if the address cannot be listened on at the moment. */
+int rd_net_check_listen(const struct rd_address *address, struct esdb_error *err);
+
 /* Must be called when the book has other nodes, keys or guests. Connections with a replaced key are closed. */
 void rd_net_refresh(struct rd_net *net);
 /* Tries an address of the book at once, unless the peer is connected. */
@@ -49,6 +52,8 @@ void rd_net_call_now(struct rd_net *net, size_t peer, const struct rd_address *a
 bool rd_net_send(struct rd_net *net, size_t peer, const struct rep_bytes *parts, size_t count);
 
 bool rd_net_is_up(const struct rd_net *net, size_t peer);
+/* Returns whether two processes with the peer's key keep replacing each other's connection. */
+bool rd_net_is_duplicate(const struct rd_net *net, size_t peer);
 unsigned rd_net_version(const struct rd_net *net, size_t peer);                 /* of the protocol; 0: not connected */
 const struct rd_address *rd_net_address(const struct rd_net *net, size_t peer); /* at which it is connected */
 size_t rd_net_queued(const struct rd_net *net, size_t peer);                    /* number of queued bytes */

@@ -6,6 +6,7 @@
 #define RETRY_MIN_MS 50
 #define RETRY_MAX_MS 1000
 #define RETRY_REMOVED_MS 5000 /* a removed node is still called, in case it leads a cluster of its own */
+#define REJECTIONS_TO_LOG 5u
 
 static void connected(uv_connect_t *request, int status) {
     struct connection *c = request->data;
@@ -104,8 +105,13 @@ void rd_net_outgoing_ended(struct outgoing *o, const char *why) {
         o->attempt = 0;
     else
         rd_dial_failed(&o->dial, "", why);
-    if (was_up && uv_now(net->loop) - o->up_since >= RETRY_MAX_MS) /* otherwise it was rejected or replaced */
+    if (was_up && uv_now(net->loop) - o->up_since >= RETRY_MAX_MS) { /* otherwise it was rejected or replaced */
         o->wait_ms = RETRY_MIN_MS;
+        o->rejections = 0;
+    } else if (was_up && !net->closing && ++o->rejections == REJECTIONS_TO_LOG) {
+        rd_net_log(net, "%s keeps closing the connection; its log says why. Is a copy of this node running?",
+                   net->book->nodes[o->peer].name);
+    }
     if (was_up && !net->closing)
         net->events.down(net->events.context, o->peer);
     rd_net_retry_later(o);

@@ -41,6 +41,9 @@ struct outgoing {
     struct rd_dial dial;
     unsigned wait_ms;
     uint64_t up_since;
+    unsigned rejections;   /* consecutive connections that ended at once */
+    unsigned replacements; /* of the peer's own connection while that was open, in quick succession */
+    uint64_t replaced_at;
 };
 
 struct rd_net {

@@ -67,6 +67,8 @@ static uint64_t other_incarnation(const struct rd_daemon *d, size_t peer) {
     const struct rd_peer *p = &d->peers[peer];
     struct rd_log_about own;
     rd_log_about(d->log, &own);
+    if (p->incarnation == d->roster.supersedes && p->version >= RD_VERSION_MEMBERS) /* it stops when it learns that */
+        return 0;
     return p->incarnation != own.incarnation && rd_now(d) - p->heard < REFUSED_MS ? p->incarnation : 0;
 }
 

@@ -105,6 +105,8 @@ static int describe(const struct rd_daemon *d, const char *name, struct answer *
     const struct rep_server *s = rd_member_named(d, name);
     if (!is_known(d, name))
         return refuse_unknown(a, name);
+    if (s && s->id == d->raft_id && d->left_in != 0 && d->left_in == d->roster.version)
+        s = NULL;
     rd_document_put(&a->text, "%s%s",
                     !s                       ? "no member"
                     : s->role == REP_VOTER   ? "voter"
@@ -137,6 +139,8 @@ static int check_removal(const struct rd_daemon *d, const char *name, struct ans
             a, ESDB_EUSAGE,
             "%s is the last %s of this store and cannot be removed; to move the store, run esdb-cluster replace %s NEW",
             name, rd_members_wanted(d) > 1 ? "voter" : "node", name);
+    if (d->leader == 0) /* no other node can be removed first, either */
+        return check_available(d, a);
     return refuse(a, ESDB_EUNAVAILABLE,
                   "removing %s would leave no majority: only %zu of the other %zu voters responded. Start %s, or "
                   "remove it first",

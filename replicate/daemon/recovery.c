@@ -18,6 +18,7 @@ struct log_end {
     uint64_t incarnation; /* 0: it has no store */
     uint64_t term, index;
     bool has_leader;
+    bool needs_caller; /* no majority of its voters would have a store without the node that asks */
 };
 
 static struct log_end own_end(const struct rd_daemon *d) {
@@ -30,12 +31,13 @@ static struct log_end own_end(const struct rd_daemon *d) {
     return (struct log_end){.incarnation = about.incarnation, .term = last.term, .index = about.last};
 }
 
-int rd_recovery_describe_log(const struct rd_daemon *d, struct rd_document *reply) {
+int rd_recovery_describe_log(const struct rd_daemon *d, size_t caller, struct rd_document *reply) {
     const struct log_end end = own_end(d);
     bool has_leader = d->leader != 0 && rd_peer_responds(d, rd_member_peer(d, d->leader));
-    rd_document_put(reply, "{\"incarnation\":%llu,\"term\":%llu,\"index\":%llu,\"has_leader\":%s}",
+    bool needs_caller = rd_majority_has_stores(d, d->book.count) && !rd_majority_has_stores(d, caller);
+    rd_document_put(reply, "{\"incarnation\":%llu,\"term\":%llu,\"index\":%llu,\"has_leader\":%s,\"needs_caller\":%s}",
                     (unsigned long long)end.incarnation, (unsigned long long)end.term, (unsigned long long)end.index,
-                    has_leader ? "true" : "false");
+                    has_leader ? "true" : "false", needs_caller ? "true" : "false");
     return 0;
 }
 
@@ -95,6 +97,7 @@ static bool parse_end(const struct rd_document *reply, struct log_end *out) {
         return false;
     const struct esdb_text object = {text.at, text.len};
     out->has_leader = rd_json_is_true(object, "has_leader");
+    out->needs_caller = rd_json_is_true(object, "needs_caller");
     return rd_json_number(object, "incarnation", &out->incarnation) && rd_json_number(object, "term", &out->term) &&
            rd_json_number(object, "index", &out->index);
 }
@@ -135,6 +138,9 @@ static int check_majority_is_lost(struct rd_daemon *d) {
     }
     if (left <= voters / 2)
         return 0;
+    if (left == voters)
+        return es_fail(d->err, ESDB_EUSAGE,
+                       "--without names no voter, so there is nothing to recover; start this node without --recover");
     return es_fail(d->err, ESDB_EUSAGE,
                    "%zu of the %zu voters remain, which is a majority; start them without --recover, and run "
                    "esdb-cluster remove for each lost node",
@@ -153,6 +159,31 @@ static int check(struct rd_daemon *d) {
         if (i != d->book.self && !is_lost(d, node->name) && !rd_is_removed(d, node->name))
             rc = check_survivor(d, node);
     }
+    return rc;
+}
+
+/* A node that does not answer has no say: --rejoin must work while the others are down, too. */
+int rd_recovery_check_rejoin(struct rd_daemon *d) {
+    enum rd_store_state state;
+    uint64_t incarnation;
+    int rc = 0;
+    if (rd_store_look_at(d->options->store, &state, &incarnation, NULL) < 0 || state != RD_STORE_REPLICATED)
+        return 0;
+    rd_contacts_open(d);
+    for (size_t i = 0; rc == 0 && i < d->book.count; i++) {
+        const struct rd_node *node = &d->book.nodes[i];
+        struct log_end end;
+        struct rd_reply reply;
+        if (i == d->book.self || node->removed || ask(d, node, &reply) < 0 || !parse_end(&reply.text, &end) ||
+            end.incarnation != incarnation || !end.needs_caller)
+            continue;
+        rc = es_fail(d->err, ESDB_EUNAVAILABLE,
+                     "--rejoin would leave %s without a majority for good, since it needs this node's vote. Start this "
+                     "node without --rejoin. If its store is unusable, restart %s with --recover --without %s; to "
+                     "discard both stores, stop %s first",
+                     node->name, node->name, d->config->node, node->name);
+    }
+    d->book = (struct rd_book){0};
     return rc;
 }
 

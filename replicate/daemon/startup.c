@@ -29,6 +29,8 @@ static int begin_driver(struct rd_daemon *d) {
         return rc;
     rd_say(d, "starting as %s, raft id %016llx, last frame %llu, committed %llu", d->config->node,
            (unsigned long long)d->raft_id, (unsigned long long)about.last, (unsigned long long)start.committed);
+    for (size_t i = 0; i < d->book.count; i++) /* before the driver causes any other message */
+        rd_members_introduce(d, i);
     rd_daemon_act(d, rep_start(d->driver, rd_now(d), &start));
     return d->stopping ? d->code : rd_members_check_self(d);
 }
@@ -41,8 +43,6 @@ int rd_startup_open_log(struct rd_daemon *d) {
         rc = rd_clients_open(d, &d->clients, d->err);
     if (rc == 0)
         rd_daemon_scrub(d);
-    for (size_t i = 0; rc == 0 && i < d->book.count; i++)
-        rd_members_introduce(d, i);
     return rc;
 }
 
@@ -89,8 +89,13 @@ static int set_aside(struct rd_daemon *d) {
 }
 
 int rd_startup_wait(struct rd_daemon *d) {
-    if (d->roster.finalized)
+    if (d->roster.finalized && d->book.count > 1)
         rd_say(d, "no store yet; waiting for a member to send it");
+    else if (d->book.count == 1 && d->old_store[0])
+        rd_say(d,
+               "no store yet, and no peers to fetch it from. If this was the only node, %s has the only copy of the "
+               "events: stop this daemon, and rename that back to %s",
+               d->old_store, d->options->store);
     else if (d->book.count == 1)
         rd_say(d,
                "no store yet, and no peers. To create a new cluster, start exactly one node with --bootstrap; to join "
@@ -149,7 +154,9 @@ static int join(struct rd_daemon *d, uint64_t incarnation) {
         rd_invitation_was_used_by(invitation, &d->roster, d->options->self->public_key))
         return 0;
     rd_own_address(d->config, &address);
-    int rc = rd_invitation_redeem(invitation, d->options->self, &address, &d->roster, d->err);
+    int rc = rd_net_check_listen(&d->config->listen, d->err);
+    if (rc == 0)
+        rc = rd_invitation_redeem(invitation, d->options->self, &address, &d->roster, d->err);
     if (rc == 0)
         rd_say(d, "joined the cluster as %s", d->config->node);
     return rc;
@@ -159,7 +166,7 @@ int rd_startup_prepare(struct rd_daemon *d, enum rd_store_state *state) {
     const struct rd_daemon_options *o = d->options;
     uint64_t incarnation = 0;
     int rc = load_roster(d);
-    if (rc == 0 && o->rejoin)
+    if (rc == 0 && o->rejoin && (rc = rd_recovery_check_rejoin(d)) == 0)
         rc = set_aside(d);
     if (rc == 0 && o->bootstrap)
         rc = rd_log_bootstrap(o->store, d->config->store_id, d->config->node, 0, d->err);

@@ -62,12 +62,19 @@ static const char *membership(const struct rd_daemon *d, const char *name) {
 static void add_node(const struct rd_health *h, size_t peer, const struct rd_report *r, struct answer *a) {
     const struct rd_node_health *n = &h->nodes[peer];
     const char *name = h->d->book.nodes[peer].name;
+    const char *word = rd_condition_word(r->condition), *text = rd_condition_text(r->condition);
     char line[LINE_SIZE];
+    if (r->condition != RD_OTHER_INCARNATION && rd_net_is_duplicate(h->d->net, peer)) { /* either copy may answer */
+        word = "duplicate";
+        text = "seems to be running twice: two processes keep connecting with its key";
+    } else if (r->condition <= RD_STALLED && h->d->leader == 0 && rd_has_lost_vote(h->d, peer)) {
+        word = "lost_vote";
+        text = "came back with an empty store, and cannot vote until a leader has added it again";
+    }
     snprintf(line, sizeof line,
              "%s %s %s %" PRIu64 " %s %d %d %" PRIx64 " %" PRIu64 " %" PRIu64 " %" PRIu64 " %" PRIx64 " %s%s%s", name,
-             membership(h->d, name), rd_state_word(n->state), n->failures, rd_condition_word(r->condition), r->leads,
-             r->older, r->incarnation, r->term, r->committed, r->index, r->checksum, rd_condition_text(r->condition),
-             r->error[0] ? ": " : "", r->error);
+             membership(h->d, name), rd_state_word(n->state), n->failures, word, r->leads, r->older, r->incarnation,
+             r->term, r->committed, r->index, r->checksum, text, r->error[0] ? ": " : "", r->error);
     add_line(a, line);
 }
 

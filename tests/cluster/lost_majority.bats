@@ -55,12 +55,14 @@ refused() {
     start_node b
     ends b 2
     grep -q 'the cluster was recovered on a without this node' b.log
+    run esdb-cluster check -S a # b has stopped, so there is no split brain
+    refute_line split_brain
     kill_node a
     run timeout 30 esdb-raftd -c b.yaml # without having to reach anyone
     assert_failure 2
     assert_output --partial 'run esdb-cluster invite b on a, and esdb-raftd --rejoin --join FILE here'
     refused b a,c 2 'recovered on a without this node'
-    refused a b,c 2 'which is a majority; start them without --recover'
+    refused a b,c 2 'nothing to recover; start this node without --recover'
 
     rm a/raft/book
     start_node a
@@ -144,7 +146,7 @@ continues() {
         continues --recover --without b,c
     done
     interrupt fdatasync 4 # the new membership is written
-    refused a b,c 2 'start them without --recover'
+    refused a b,c 2 'start this node without --recover'
     continues
 }
 
