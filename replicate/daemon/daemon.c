@@ -9,6 +9,7 @@
 #include "libcore/base/error.h"
 #include "replicate/daemon/daemon_internal.h"
 #include "replicate/daemon/health.h"
+#include "replicate/daemon/logging.h"
 #include "replicate/daemon/observe.h"
 
 #define HOUSEKEEPING_MS 50
@@ -386,6 +387,7 @@ int rd_daemon_run(const struct rd_daemon_options *o, struct esdb_error *err) {
         return es_fail(err, -ENOMEM, "the loop");
     }
     signal(SIGPIPE, SIG_IGN);
+    rd_say_notices(o);
     begin_handles(d);
     int rc = begin(d);
     if (rc < 0)
