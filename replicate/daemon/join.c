@@ -16,7 +16,7 @@
 
 #define CALL_MS 2000u
 #define PATIENCE_MS 30000u /* for an election, and for members that have not seen the invitation yet */
-#define UNKNOWN_MS 3000u   /* while every member that is running rejects the key */
+#define REJECTIONS_MAX 60u /* rounds in which every member is down or rejects the key */
 #define AGAIN_MS 50
 
 /* ---- the file ---- */
@@ -159,11 +159,11 @@ int rd_invitation_redeem(const struct rd_invitation *invitation, const struct rd
     }
     rd_key_print(self->public_key, key);
     snprintf(request, sizeof request, "join %s %s", key, rd_address_print(address, text));
-    for (uint64_t began = es_monotonic_ms();; es_sleep_ms(AGAIN_MS)) {
+    for (uint64_t began = es_monotonic_ms(), rounds = 1;; rounds++, es_sleep_ms(AGAIN_MS)) {
         int rc = ask_members(invitation, request, &round, out, err);
         if (rc != ESDB_EUNAVAILABLE)
             return rc;
-        if (es_monotonic_ms() - began >= (round.reached ? PATIENCE_MS : UNKNOWN_MS))
+        if (es_monotonic_ms() - began >= PATIENCE_MS || (!round.reached && rounds == REJECTIONS_MAX))
             return es_fail(err, rc,
                            "no member accepted the invitation (%s). Check esdb-cluster status on a member and try "
                            "again; if a newer invitation for %s was issued, use that one",
