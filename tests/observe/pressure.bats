@@ -149,13 +149,14 @@ esdb-tail: memory pressure is elevated: 66 of 100 MiB used, stalled 0% of the ti
     cluster_configure a b c
     fake_cgroup 10
     start_node a --bootstrap
-    start_node b
+    start_node b --log json
     start_node c
     wait_for 60 voters a 3
     kill_node c
     use_memory 90
     wait_for 60 is_critical a.log
     wait_for 60 is_critical b.log
+    traced b.log '.node == "b" and (.message | startswith("memory pressure is critical"))'
     events 4000 s | esdb-append -q -S a --batch 200 --timeout 60s
     wait_for 60 caught_up
     rm c.log
