@@ -8,6 +8,7 @@
 #include "cmd/common/cmd.h"
 #include "cmd/common/memory_settings.h"
 #include "cmd/common/notify.h"
+#include "replicate/daemon/announcement.h"
 #include "replicate/daemon/daemon.h"
 #include "replicate/daemon/invitation.h"
 
@@ -23,12 +24,14 @@ enum {
     OPT_JOIN,
     OPT_LISTEN,
     OPT_RECOVER,
-    OPT_WITHOUT
+    OPT_WITHOUT,
+    OPT_EXPECT
 };
 
 static const struct cmd_option options[] = {
     {'c', "config", "FILE", "the node's configuration in YAML (required, except with --join)", OPT_CONFIG},
     {0, "bootstrap", NULL, "bootstrap the store: this node becomes the first voter (on one node, once)", OPT_BOOTSTRAP},
+    {0, "expect", "NODES", "found a cluster once all these nodes (a,b,c) are empty and agree", OPT_EXPECT | CMD_NEWER},
     {0, "join", "FILE", "join with an invitation from esdb-cluster invite; creates configuration and key",
      OPT_JOIN | CMD_NEWER},
     {0, "listen", "HOST:PORT", "with --join: the address for a new configuration; default " LISTEN,
@@ -52,6 +55,8 @@ static const struct cmd_tool tool = {
                 "# On one host, the first time; on the others without --bootstrap\n"
                 "esdb-raftd -c /etc/esdb/orders.yaml --bootstrap\n"
                 "esdb-raftd -c /etc/esdb/orders.yaml\n"
+                "# Or the same command on every host, every time\n"
+                "esdb-raftd -c /etc/esdb/orders.yaml --expect a,b,c\n"
                 "# On a new host, with the output of esdb-cluster invite d\n"
                 "esdb-raftd --join d.invitation -c /etc/esdb/orders.yaml -S /srv/orders\n"
                 "# On a host whose disk has failed, or whose log is damaged, once\n"
@@ -104,7 +109,7 @@ static int check_only(const struct rd_identity *id) {
 
 /* What the options request. */
 struct request {
-    const char *file, *new_key, *invitation, *listen, *without;
+    const char *file, *new_key, *invitation, *listen, *without, *expect;
     bool check, bootstrap, rejoin, recover;
 };
 
@@ -152,10 +157,13 @@ static int load(const struct request *r, const struct rd_invitation *invitation,
     if (status != 0)
         return status;
     if (rc == 0)
-        rc = invitation && !exists(config->key_file) ? rd_key_create(config->key_file, id, &err)
-                                                     : rd_key_load(config->key_file, id, &err);
+        rc = (invitation || (config->join_secret_file[0] && !r->check)) && !exists(config->key_file)
+                 ? rd_key_create(config->key_file, id, &err)
+                 : rd_key_load(config->key_file, id, &err);
     if (rc == 0)
         rc = rd_config_check_key(config, id->public_key, &err);
+    if (rc == 0 && r->check && rd_config_secret_file(config))
+        rc = rd_secret_load(rd_config_secret_file(config), config->store_id, &(struct rd_secret){0}, &err);
     return rc < 0 ? cmd_report(rc, &err) : 0;
 }
 
@@ -169,6 +177,7 @@ static int run(const struct request *r, const struct rd_invitation *invitation, 
                                   .bootstrap = r->bootstrap,
                                   .invitation = invitation,
                                   .without = r->without,
+                                  .expect = r->expect,
                                   .json = json,
                                   .log = put_line,
                                   .notify = cmd_notify,
@@ -221,6 +230,9 @@ static void check_usage(const struct request *r) {
         cmd_usage_error("--check-config, --bootstrap, --rejoin and --recover are mutually exclusive");
     if (r->invitation && (r->check || r->bootstrap || r->recover))
         cmd_usage_error("--join cannot be combined with --check-config, --bootstrap or --recover");
+    if (r->expect && (r->new_key || r->check || r->bootstrap || r->rejoin || r->recover || r->invitation))
+        cmd_usage_error(
+            "--expect cannot be combined with --keygen, --check-config, --bootstrap, --rejoin, --recover or --join");
     if (r->recover != (r->without != NULL))
         cmd_usage_error(r->recover ? "--recover: name the lost nodes with --without" : "--without requires --recover");
     if (r->listen && !r->invitation)
@@ -240,6 +252,8 @@ static void take_option(struct request *r, int id, const char *value) {
         r->listen = value;
     else if (id == OPT_WITHOUT)
         r->without = value;
+    else if (id == OPT_EXPECT)
+        r->expect = value;
     else if (id == OPT_CHECK)
         r->check = true;
     else if (id == OPT_BOOTSTRAP)

@@ -8,6 +8,8 @@
 
 #include "libcore/base/error.h"
 #include "replicate/daemon/daemon_internal.h"
+#include "replicate/daemon/discovery.h"
+#include "replicate/daemon/founding.h"
 #include "replicate/daemon/health.h"
 #include "replicate/daemon/logging.h"
 #include "replicate/daemon/observe.h"
@@ -34,6 +36,7 @@ static void close_handles(struct rd_daemon *d) {
     d->options->notify("STOPPING=1");
     rd_clients_close(d->clients);
     rd_metrics_close(d->metrics);
+    rd_discovery_close(d->discovery);
     rd_segment_server_close(d->segment_server);
     d->scrub_stop = true;
     if (d->net)
@@ -274,6 +277,8 @@ static void housekeeping(uv_timer_t *timer) {
     d->options->alive();
     rd_metrics_tick(d->metrics);
     rd_contacts_tick(d);
+    rd_discovery_tick(d->discovery);
+    rd_founding_tick(d->founding);
     if (!d->log || d->stopping)
         return;
     keep_indexes(d);
@@ -357,7 +362,11 @@ static int begin(struct rd_daemon *d) {
     if (rc == 0)
         rc = rd_startup_prepare(d, &state);
     if (rc == 0)
+        rc = rd_founding_open(d, state);
+    if (rc == 0)
         rc = rd_net_open(&d->loop, d->config, &d->book, d->options->self, &events, &d->net, d->err);
+    if (rc == 0)
+        rc = rd_discovery_open(d);
     if (rc == 0)
         rc = rd_metrics_open(d, &d->metrics, d->err);
     if (rc == 0)
@@ -403,6 +412,7 @@ int rd_daemon_run(const struct rd_daemon_options *o, struct esdb_error *err) {
     rd_segment_server_free(d->segment_server);
     free(d->clients);
     free(d->metrics);
+    free(d->founding);
     rd_cluster_events_close(d);
     rd_requests_close(d->requests);
     rd_reads_close(d->reads);

@@ -19,6 +19,8 @@
  *   proposals.c         checks changes for esdb-cluster, and composes their events
  *   invitations.c       issues and redeems invitations; join.c is the side of the new node
  *   contacts.c          fills the address book (book.c) from roster, configuration and peers; roster_file.c saves it
+ *   founding.c          --expect: empty nodes agree to found a cluster
+ *   discovery.c         finds nodes by announcements (announcement.c), sent to what discovery_search.c looks up
  *   members.c           introductions, and who is who
  *   member_changes.c    the leader's steps from raft's membership towards the roster
  *   segment_client.c    fetches missing segments from segment_server.c on a peer, using segment_protocol.c
@@ -44,6 +46,7 @@ struct rd_daemon_options {
     bool bootstrap; /* become the first voter, of a new store or of an standalone one */
     const struct rd_invitation *invitation; /* --join; NULL: none */
     const char *without;                    /* --recover: the lost nodes, separated by commas; NULL: no recovery */
+    const char *expect;                     /* --expect: the founders, separated by commas; NULL: none */
     bool json;                              /* log as JSON lines */
     /* Receives a line of the log, without newline. */
     void (*log)(const char *line);

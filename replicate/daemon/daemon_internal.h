@@ -28,6 +28,8 @@ enum rd_message_type {
 
 struct rd_clients;
 struct rd_diagnosis;
+struct rd_discovery;
+struct rd_founding;
 struct rd_metrics;
 struct rd_reads;
 struct rd_health;
@@ -105,7 +107,9 @@ struct rd_daemon {
     struct esdb_error sync_error;
     struct rd_peer peers[REP_SERVERS_MAX];
     struct rd_cluster_events cluster;
-    struct rd_metrics *metrics; /* may be NULL */
+    struct rd_metrics *metrics; /* may be NULL, like the next two */
+    struct rd_discovery *discovery;
+    struct rd_founding *founding;
     struct {
         uint64_t elections, appends, events, refusals, frames, bytes;
     } counted; /* since startup */

@@ -4,6 +4,7 @@
 #include "format/bytes.h"
 #include "libcore/append/append_wire.h"
 #include "replicate/daemon/daemon_internal.h"
+#include "replicate/daemon/founding.h"
 #include "replicate/daemon/health.h"
 #include "replicate/daemon/segment_protocol.h"
 
@@ -15,6 +16,8 @@ static size_t size_max(void *context, unsigned type) {
         return rd_health_size_max(type);
     if (type == RD_BOOK)
         return REP_MESSAGE_HEAD + RD_ROSTER_TEXT_MAX;
+    if (type == RD_FOUNDING)
+        return RD_FOUNDING_HEAD + RD_FOUNDERS_TEXT_SIZE;
     if (type == RD_COMMITTED)
         return RD_COMMITTED_SIZE;
     if (type == RD_CLOCK || type == RD_ASK_COMMITTED || type == RD_TRANSFER)
@@ -37,6 +40,8 @@ static bool took_message(void *context, size_t peer, const unsigned char *bytes,
         return true;
     if (type == RD_BOOK)
         return rd_contacts_take(d, peer, bytes, len, why);
+    if (type == RD_FOUNDING)
+        return rd_founding_take(d->founding, peer, bytes, len, why);
     if (!d->log)
         return true;
     if (d->peers[peer].raft_id == 0) {

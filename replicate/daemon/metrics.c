@@ -8,6 +8,8 @@
 #include <string.h>
 
 #include "libcore/base/error.h"
+#include "replicate/daemon/discovery.h"
+#include "replicate/daemon/founding.h"
 #include "replicate/daemon/health.h"
 
 #define REQUEST_MAX 4096u /* requests of scrapers are shorter */
@@ -111,12 +113,23 @@ static void put_states(const struct rd_health *h, struct es_buffer *out) {
             put(out, "esdb_raft_probe_failures{peer=\"%s\"} %llu\n", n->name, (unsigned long long)n->failures);
 }
 
+static void put_discovery(const struct rd_discovery *y, struct es_buffer *out) {
+    const struct rd_discovery_counts counts = rd_discovery_counts(y);
+    put_one(out, "esdb_discovery_announcements_total", "counter", "Announcements accepted.", counts.accepted);
+    put_one(out, "esdb_discovery_strangers_total", "counter",
+            "Datagrams without the secret, or from a node that may not join.", counts.strangers);
+    put_one(out, "esdb_discovery_replays_total", "counter", "Announcements that were repeated or out of date.",
+            counts.replays);
+}
+
 static void put_metrics(const struct rd_daemon *d, struct es_buffer *out) {
     struct esdb_memory memory;
     const char *why;
     put_one(out, "esdb_raft_up", "gauge", "Whether the node participates (1) or waits for a store (0).",
             d->driver != NULL);
     put_one(out, "esdb_raft_ready", "gauge", "Whether /health/ready succeeds.", rd_health_is_ready(d->health, &why));
+    if (d->discovery)
+        put_discovery(d->discovery, out);
     if (!d->driver)
         return;
     put(out, "# HELP esdb_raft_role Role of the node.\n# TYPE esdb_raft_role gauge\n");
@@ -172,6 +185,8 @@ static const char *put_body(const struct rd_daemon *d, const char *target, struc
         put(out, "ready\n");
     } else {
         put(out, "not ready: this node %s\n", why);
+        if (rd_founding_state(d->founding))
+            put(out, "%.500s\n", rd_founding_state(d->founding));
         return "503 Service Unavailable";
     }
     return "200 OK";

@@ -18,8 +18,25 @@
 #include "libcore/log/settings.h"
 
 #define DEPTH_MAX 32
+#define NAME_LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
 
-enum kind { NAME, PATH, UUID, ADDRESS, PUBLIC_KEY, DURATION, SIZE, COUNT, PEERS, LIMITS, HEALTH };
+enum kind {
+    NAME,
+    PATH,
+    UUID,
+    ADDRESS,
+    PUBLIC_KEY,
+    DURATION,
+    SIZE,
+    COUNT,
+    PEERS,
+    LIMITS,
+    HEALTH,
+    DISCOVERY,
+    DOMAIN,
+    GROUP,
+    HOSTS
+};
 
 struct field {
     const char *name;
@@ -31,7 +48,7 @@ struct field {
 
 #define AT(member) offsetof(struct rd_config, member)
 static const struct field top_fields[] = {
-    {"node", NAME, true, AT(node), 0, 0},
+    {"node", NAME, false, AT(node), 0, 0},
     {"store", PATH, false, AT(store), 0, 0},
     {"store_id", UUID, true, AT(store_id), 0, 0},
     {"key_file", PATH, true, AT(key_file), 0, 0},
@@ -44,6 +61,14 @@ static const struct field top_fields[] = {
     {"handshake_timeout", DURATION, false, AT(handshake_timeout_ms), 10, 60000},
     {"limits", LIMITS, false, 0, 0, 0},
     {"health", HEALTH, false, 0, 0, 0},
+    {"discovery", DISCOVERY, false, 0, 0, 0},
+    {"join_secret_file", PATH, false, AT(join_secret_file), 0, 0},
+};
+static const struct field discovery_fields[] = {
+    {"dns", DOMAIN, false, AT(discovery.dns), 0, 0},
+    {"multicast", GROUP, false, AT(discovery.multicast), 0, 0},
+    {"static", HOSTS, false, 0, 0, 0},
+    {"secret_file", PATH, false, AT(discovery.secret_file), 0, 0},
 };
 static const struct field health_fields[] = {
     {"interval", DURATION, false, AT(health_interval_ms), 20, 3600000},
@@ -75,8 +100,10 @@ struct reader {
     const char *file, *text;
     struct rd_config *out;
     struct esdb_error *err;
-    char path[128];   /* the current field, such as "peers[2].address" */
-    yaml_mark_t beat; /* the later one of heartbeat and election_timeout */
+    char path[128];             /* the current field, such as "peers[2].address" */
+    yaml_mark_t beat;           /* the later one of heartbeat and election_timeout */
+    yaml_mark_t discovery, end; /* of that field, and of the top mapping */
+    bool has_discovery;
 };
 
 /* ---- events ---- */
@@ -126,7 +153,7 @@ static int next(struct reader *r) {
 /* ---- values ---- */
 
 bool rd_is_name(const char *s) {
-    size_t n = strspn(s, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-");
+    size_t n = strspn(s, NAME_LETTERS);
     return n > 0 && n <= RD_NAME_MAX && s[n] == '\0' && s[0] != '-' && s[0] != '.';
 }
 
@@ -148,8 +175,7 @@ bool rd_address_parse(const char *text, struct rd_address *out) {
         return false;
     memcpy(a.host, host, len);
     unsigned char ip[16];
-    if (bracketed ? inet_pton(AF_INET6, a.host, ip) != 1
-                  : strspn(a.host, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-") != len)
+    if (bracketed ? inet_pton(AF_INET6, a.host, ip) != 1 : strspn(a.host, NAME_LETTERS) != len)
         return false;
     char *end;
     errno = 0;
@@ -206,6 +232,12 @@ static bool take_path(const char *file, const char *text, char out[RD_PATH_SIZE]
     return text[0] != '\0' && n > 0 && (size_t)n < RD_PATH_SIZE;
 }
 
+static bool take_group(const char *text, struct rd_address *out) {
+    struct in_addr ip;
+    return rd_address_parse(text, out) && out->port != 0 && inet_pton(AF_INET, out->host, &ip) == 1 &&
+           IN_MULTICAST(ntohl(ip.s_addr));
+}
+
 static int set_number(struct reader *r, const struct field *f, const char *value, bool parsed, uint64_t n, void *at) {
     char text[160];
     if (!parsed) {
@@ -246,6 +278,13 @@ static int set_scalar(struct reader *r, const struct field *f, void *base) {
         return es_uuid_parse(value, at) ? 0 : wrong(r, "must be a UUID, as esdb-stat shows it");
     case ADDRESS:
         return rd_address_parse(value, at) ? 0 : wrong(r, "must be HOST:PORT or [IPV6]:PORT");
+    case DOMAIN:
+        if (!value[0] || strlen(value) > RD_HOST_MAX || value[strspn(value, NAME_LETTERS)])
+            return wrong(r, "must be a DNS name, without a port");
+        memcpy(at, value, strlen(value) + 1);
+        return 0;
+    case GROUP:
+        return take_group(value, at) ? 0 : wrong(r, "must be an IPv4 multicast group and port, like 239.255.0.1:45892");
     case PUBLIC_KEY:
         return rd_key_parse(value, at) ? 0 : wrong(r, "must be the 44 characters that esdb-raftd --keygen printed");
     default: /* any kind of number */
@@ -263,12 +302,36 @@ static int set_scalar(struct reader *r, const struct field *f, void *base) {
 static int read_peers(struct reader *r);
 static int read_mapping(struct reader *r, const struct field *fields, size_t count, void *base);
 
+static int read_hosts(struct reader *r) {
+    struct rd_discovery_config *c = &r->out->discovery;
+    int rc;
+    if (r->event.type != YAML_SEQUENCE_START_EVENT)
+        return wrong(r, "must be a list: [HOST:PORT, ...]");
+    while ((rc = next(r)) == 0 && r->event.type != YAML_SEQUENCE_END_EVENT) {
+        if (c->host_count == REP_SERVERS_MAX)
+            return wrong(r, "more than 16 addresses");
+        rc = set_scalar(r, &(struct field){.kind = ADDRESS}, &c->hosts[c->host_count]);
+        if (rc < 0)
+            return rc;
+        if (c->hosts[c->host_count++].port == 0)
+            return wrong(r, "a port cannot be 0");
+    }
+    return rc;
+}
+
 static int read_value(struct reader *r, const struct field *f, void *base) {
     int rc = next(r);
     if (rc < 0)
         return rc;
     if (f->kind == PEERS)
         return read_peers(r);
+    if (f->kind == HOSTS)
+        return read_hosts(r);
+    if (f->kind == DISCOVERY) {
+        r->has_discovery = true;
+        r->discovery = r->event.start_mark;
+        return read_mapping(r, discovery_fields, COUNT_OF(discovery_fields), base);
+    }
     if (f->kind == LIMITS)
         return read_mapping(r, limit_fields, COUNT_OF(limit_fields), base);
     if (f->kind == HEALTH)
@@ -353,10 +416,45 @@ static int read_peers(struct reader *r) {
     }
 }
 
+/* Nodes that an orchestrator starts share one configuration, so they are named after their hosts. */
+static int name_node(struct reader *r) {
+    char host[RD_HOST_MAX + 1];
+    snprintf(r->path, sizeof r->path, "node");
+    if (!r->out->join_secret_file[0])
+        return wrong_at(r, r->end, "is missing");
+    es_host_name(host, sizeof host);
+    host[strcspn(host, ".")] = '\0';
+    if (!rd_is_name(host))
+        return wrong_at(r, r->end, "is missing, and the host's name is not valid for a node");
+    memcpy(r->out->node, host, strlen(host));
+    return 0;
+}
+
+const char *rd_config_secret_file(const struct rd_config *c) {
+    return c->join_secret_file[0] ? c->join_secret_file : c->discovery.secret_file[0] ? c->discovery.secret_file : NULL;
+}
+
+/* Returns what is wrong, or NULL. */
+static const char *check_discovery(const struct rd_config *c, bool given) {
+    const struct rd_discovery_config *y = &c->discovery;
+    if (given && !y->dns[0] && !y->multicast.host[0] && y->host_count == 0)
+        return "discovery: needs dns, multicast or static";
+    if (given && !rd_config_secret_file(c))
+        return "discovery: needs a secret_file, or join_secret_file to admit new nodes too";
+    if (y->secret_file[0] && c->join_secret_file[0])
+        return "discovery: remove secret_file, since join_secret_file takes its place";
+    if (rd_config_secret_file(c) && (c->listen.port == 0 || c->listen.port == y->multicast.port))
+        return "listen: with discovery, the port must not be 0 or that of the multicast group";
+    return NULL;
+}
+
 /* Checks relations between fields. */
 static int check_whole(struct reader *r) {
     struct rd_config *c = r->out;
     yaml_mark_t top = {0, 0, 0};
+    int rc = c->node[0] ? 0 : name_node(r);
+    if (rc < 0)
+        return rc;
     for (c->self = 0; c->self < c->peer_count; c->self++)
         if (strcmp(c->peers[c->self].name, c->node) == 0)
             break;
@@ -365,7 +463,8 @@ static int check_whole(struct reader *r) {
         return wrong_at(r, r->beat, "heartbeat: must be at most a quarter of election_timeout");
     if (c->self == c->peer_count && c->peer_count == REP_SERVERS_MAX)
         return wrong_at(r, top, "peers: more than 16 nodes with this one");
-    return 0;
+    const char *why = check_discovery(c, r->has_discovery);
+    return why ? wrong_at(r, r->discovery, why) : 0;
 }
 
 static int read_document(struct reader *r) {
@@ -377,6 +476,7 @@ static int read_document(struct reader *r) {
         return wrong(r, "is empty");
     if (rc == 0)
         rc = read_mapping(r, top_fields, COUNT_OF(top_fields), r->out);
+    r->end = r->event.start_mark;
     while (rc == 0 && r->event.type != YAML_STREAM_END_EVENT) {
         rc = next(r);
         r->path[0] = '\0';

@@ -24,6 +24,14 @@ struct rd_peer_config {
     unsigned char public_key[RD_KEY_SIZE];
 };
 
+struct rd_discovery_config {
+    char dns[RD_HOST_MAX + 1];                /* "": none */
+    struct rd_address multicast;              /* host "": none */
+    struct rd_address hosts[REP_SERVERS_MAX]; /* "static" */
+    size_t host_count;
+    char secret_file[RD_PATH_SIZE]; /* "": none */
+};
+
 struct rd_config {
     char node[RD_NAME_MAX + 1];
     char store[RD_PATH_SIZE];    /* "": not set, use -S */
@@ -35,6 +43,8 @@ struct rd_config {
     /* The configured nodes; the log may name more. This node may be among them (index self, otherwise peer_count). */
     struct rd_peer_config peers[REP_SERVERS_MAX];
     size_t peer_count, self;
+    struct rd_discovery_config discovery;
+    char join_secret_file[RD_PATH_SIZE]; /* "": none */
     /* milliseconds */
     uint64_t election_timeout_ms, heartbeat_ms, handshake_timeout_ms;
     /* probes of the other nodes */
@@ -54,6 +64,9 @@ int rd_config_parse(const char *file, const char *text, size_t len, struct rd_co
 
 /* Reads and parses the file. ESDB_EDENIED: it is world-writable, so that anyone could add a node. */
 int rd_config_load(const char *file, struct rd_config *out, struct esdb_error *err);
+
+/* Returns the file with the secret for announcements; NULL: this node takes no part in discovery. */
+const char *rd_config_secret_file(const struct rd_config *c);
 
 /* ESDB_EUSAGE: this node's public key contradicts the list of peers. */
 int rd_config_check_key(const struct rd_config *c, const unsigned char key[RD_KEY_SIZE], struct esdb_error *err);

@@ -17,6 +17,8 @@ static const struct {
     FIELD("key_file", key_file),
     FIELD("listen", listen),
     FIELD("metrics", metrics),
+    FIELD("discovery", discovery),
+    FIELD("join_secret_file", join_secret_file),
     FIELD("election_timeout", election_timeout_ms),
     FIELD("heartbeat", heartbeat_ms),
     FIELD("limits.clients", clients_max),
@@ -65,7 +67,8 @@ void rd_reload(struct rd_daemon *d) {
     }
     keep_fixed(d, &fresh);
     d->settings = fresh;
-    release_unlisted(d);
+    if (!fresh.join_secret_file[0]) /* which admits nodes without an entry */
+        release_unlisted(d);
     rd_contacts_configure(d);
     rd_contacts_changed(d);
     rd_say(d, "reloaded %s", d->options->config_file);

@@ -43,8 +43,7 @@ static void *ask(void *context) {
     return NULL;
 }
 
-/* Signals are handled by the thread of the event loop. */
-static int start_thread(struct rd_lookup *l) {
+int rd_start_detached(void *(*run)(void *), void *context) {
     pthread_attr_t attributes;
     pthread_t thread;
     sigset_t all, before;
@@ -52,7 +51,7 @@ static int start_thread(struct rd_lookup *l) {
     pthread_attr_init(&attributes);
     pthread_attr_setdetachstate(&attributes, PTHREAD_CREATE_DETACHED);
     pthread_sigmask(SIG_SETMASK, &all, &before);
-    int rc = pthread_create(&thread, &attributes, ask, l);
+    int rc = pthread_create(&thread, &attributes, run, context);
     pthread_sigmask(SIG_SETMASK, &before, NULL);
     pthread_attr_destroy(&attributes);
     return -rc;
@@ -65,7 +64,7 @@ int rd_lookup_start(const char *host, uint16_t port, uv_async_t *wake, struct rd
     snprintf(l->host, sizeof l->host, "%s", host);
     snprintf(l->port, sizeof l->port, "%u", port);
     l->wake = wake;
-    int rc = start_thread(l);
+    int rc = rd_start_detached(ask, l);
     if (rc < 0)
         free(l);
     else

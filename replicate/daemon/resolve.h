@@ -20,4 +20,7 @@ bool rd_lookup_take(struct rd_lookup *l, int *status, struct addrinfo **found);
 /* Abandons a look-up; `wake` is not used after this. NULL is allowed. */
 void rd_lookup_drop(struct rd_lookup *l);
 
+/* Starts a thread that is never joined, and leaves signals to the event loop. Returns 0 or -errno. */
+int rd_start_detached(void *(*run)(void *), void *context);
+
 #endif

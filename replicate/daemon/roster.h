@@ -83,5 +83,8 @@ bool rd_roster_parse(struct esdb_text object, struct rd_roster *out);
 /* ESDB_ENOTFOUND: there is none. ESDB_EINVALID: it is damaged. *out is undefined after an error. */
 int rd_roster_load(const char *store, struct rd_roster *out, struct esdb_error *err);
 int rd_roster_save(const char *store, const struct rd_roster *r, struct esdb_error *err);
+/* The same for another file in raft/. */
+int rd_roster_load_as(const char *store, const char *name, struct rd_roster *out, struct esdb_error *err);
+int rd_roster_save_as(const char *store, const char *name, const struct rd_roster *r, struct esdb_error *err);
 
 #endif

@@ -10,11 +10,12 @@
 #include "libcore/log/store.h"
 #include "replicate/daemon/roster.h"
 
-int rd_roster_load(const char *store, struct rd_roster *out, struct esdb_error *err) {
-    char path[4096];
+int rd_roster_load_as(const char *store, const char *name, struct rd_roster *out, struct esdb_error *err) {
+    char path[4096], inside[32];
     struct rd_document text, object;
-    snprintf(path, sizeof path, "%s/raft/book", store);
-    int dir = es_open_directory(store), fd = dir < 0 ? dir : es_openat(dir, "raft/book", O_RDONLY, 0);
+    snprintf(inside, sizeof inside, "raft/%s", name);
+    snprintf(path, sizeof path, "%s/%s", store, inside);
+    int dir = es_open_directory(store), fd = dir < 0 ? dir : es_openat(dir, inside, O_RDONLY, 0);
     es_close(&dir);
     if (fd == -ENOENT || fd == -ENOTDIR)
         return ESDB_ENOTFOUND;
@@ -34,7 +35,7 @@ static int fill(void *context, int fd) {
 }
 
 /* The store may not exist yet, so the handle only knows its directory. */
-int rd_roster_save(const char *store, const struct rd_roster *r, struct esdb_error *err) {
+int rd_roster_save_as(const char *store, const char *name, const struct rd_roster *r, struct esdb_error *err) {
     struct rd_document text = {0};
     int folder = -1;
     esdb *db = es_new_handle(store, ESDB_APPEND);
@@ -47,8 +48,16 @@ int rd_roster_save(const char *store, const struct rd_roster *r, struct esdb_err
     if (rc == 0)
         rc = es_make_folder(db, "raft", &folder);
     if (rc == 0)
-        rc = es_create_durably(db, folder, "book", fill, &text);
+        rc = es_create_durably(db, folder, name, fill, &text);
     es_close(&folder);
     esdb_close(db);
-    return rc < 0 ? es_fail(err, rc, "%s/raft/book", store) : 0;
+    return rc < 0 ? es_fail(err, rc, "%s/raft/%s", store, name) : 0;
+}
+
+int rd_roster_load(const char *store, struct rd_roster *out, struct esdb_error *err) {
+    return rd_roster_load_as(store, "book", out, err);
+}
+
+int rd_roster_save(const char *store, const struct rd_roster *r, struct esdb_error *err) {
+    return rd_roster_save_as(store, "book", r, err);
 }

@@ -89,8 +89,13 @@ static int set_aside(struct rd_daemon *d) {
 }
 
 int rd_startup_wait(struct rd_daemon *d) {
-    if (d->roster.finalized && d->book.count > 1)
+    if (d->founding)
+        rd_say(d, "no store yet");
+    else if (d->roster.finalized && (d->book.count > 1 || d->discovery))
         rd_say(d, "no store yet; waiting for a member to send it");
+    else if (d->discovery)
+        rd_say(d, "no store yet; looking for a member that has one. To create a new cluster, start its nodes with "
+                  "--expect and their names");
     else if (d->book.count == 1 && d->old_store[0])
         rd_say(d,
                "no store yet, and no peers to fetch it from. If this was the only node, %s has the only copy of the "
@@ -133,7 +138,7 @@ static int match_roster(struct rd_daemon *d, uint64_t incarnation) {
 static int check_own_key(struct rd_daemon *d) {
     const struct rd_record *self = rd_roster_find(&d->roster, d->config->node);
     if (!self || !self->has_key || memcmp(self->public_key, d->options->self->public_key, RD_KEY_SIZE) == 0 ||
-        (!self->joined && d->config->self < d->config->peer_count))
+        (!self->joined && (d->config->self < d->config->peer_count || d->config->join_secret_file[0])))
         return 0;
     return es_fail(d->err, ESDB_EUSAGE,
                    "%s: the cluster knows %s by another key; restore that key, or run esdb-cluster invite %s on a "

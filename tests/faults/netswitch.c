@@ -3,6 +3,8 @@
  *
  *     netswitch NAMESPACE...      the first gets 10.77.0.1, the next 10.77.0.2, ...
  *
+ * Packets for 10.77.X.N go to node N, and multicast packets to all other nodes.
+ *
  * Each namespace gets a device "esdb0" connected to this process. Prints "ready", then reads one command per line
  * from stdin until end of file. FROM and TO are node numbers starting at 1; 0 means all nodes.
  *
@@ -74,7 +76,7 @@ static void set_address(int number) {
     a->sin_addr.s_addr = htonl(0xffffff00u);
     if (ioctl(s, SIOCSIFNETMASK, &r) < 0)
         err(1, "netmask");
-    r.ifr_flags = IFF_UP | IFF_RUNNING;
+    r.ifr_flags = IFF_UP | IFF_RUNNING | IFF_MULTICAST;
     if (ioctl(s, SIOCSIFFLAGS, &r) < 0)
         err(1, "up");
     close(s);
@@ -138,10 +140,7 @@ static void give(int to, const unsigned char *bytes, size_t len) {
         err(1, "write");
 }
 
-static void pass(int from, const unsigned char *bytes, size_t len) {
-    int to = len >= 20 && bytes[0] >> 4 == 4 ? bytes[19] - 1 : -1;
-    if (to < 0 || to >= nodes || bytes[16] != 10 || bytes[17] != 77)
-        return;
+static void carry(int from, int to, const unsigned char *bytes, size_t len) {
     const struct way *w = &ways[from][to];
     if (w->cut)
         return;
@@ -161,6 +160,15 @@ static void pass(int from, const unsigned char *bytes, size_t len) {
         memcpy(p->bytes, bytes, len);
         put(p);
     }
+}
+
+static void pass(int from, const unsigned char *bytes, size_t len) {
+    if (len < 20 || bytes[0] >> 4 != 4)
+        return;
+    bool multicast = bytes[16] >> 4 == 14;
+    for (int to = 0; to < nodes; to++)
+        if (multicast ? to != from : bytes[16] == 10 && bytes[17] == 77 && bytes[19] == to + 1)
+            carry(from, to, bytes, len);
 }
 
 /* ---- commands ---- */
