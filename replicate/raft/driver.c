@@ -358,6 +358,8 @@ int rep_sealed(struct rep_driver *d, uint64_t now, uint64_t index, uint64_t keep
         return REP_ESTOPPED;
     if (index < d->raft.configuration_committed_index) /* the membership sent along must not be newer */
         index = d->raft.configuration_committed_index;
+    if (index == 1) /* with that snapshot and without that frame, libraft sends an empty node neither */
+        keep = 1;
     if (index > d->snapshot && index <= d->committed && !d->raft.snapshot.installing)
         rep_step_snapshot(d, index, keep < UINT_MAX ? (unsigned)keep : UINT_MAX);
     return rep_settle(d);
