@@ -2,7 +2,7 @@
  *
  *   unknown   no probe has succeeded yet, and fewer than health.failures have failed
  *   healthy   the latest probe succeeded, and the node reports no problem
- *   suspect   the latest probe failed; or it succeeded, but the node lags, has no leader, or has a full disk
+ *   suspect   the latest probe failed; or it succeeded, but the node lags, has no leader, has a full disk, or runs twice
  *   failed    health.failures probes in a row have failed
  *
  * States are only reported. Neither elections nor the membership depend on them. */
@@ -73,6 +73,8 @@ void rd_health_note(struct rd_health *h, size_t peer, const struct rd_report *r)
     n->report = *r;
     n->failures = r->condition >= RD_NO_STORE ? n->failures + 1 : 0;
     n->state = next_state(n, h->d->config->health_failures);
+    if (n->state == RD_HEALTHY && rd_net_is_duplicate(h->d->net, peer))
+        n->state = RD_SUSPECT;
     if (r->leads && h->goal == 0) {
         h->goal = r->committed;
         h->goal_at = rd_now(h->d);

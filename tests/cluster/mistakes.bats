@@ -72,6 +72,7 @@ finds() {
     start_node c
     start_node copy
     wait_for 30 finds a duplicate c
+    wait_for 30 eval 'run esdb-cluster health -S a; [[ $output =~ c\ +suspect\ +seems\ to\ be\ running\ twice ]]'
     grep -q 'c seems to be running twice, at 127.0.0.1 and at 127.0.0.1' a.log
     wait_for 30 grep -q 'keeps closing the connection' c.log copy.log
     kill_node copy
