@@ -33,20 +33,31 @@ void es_replica_remember(struct es_replica *r, uint8_t kind) {
         r->ring_first = t->mark.index - ES_REPLICA_RING + 1;
 }
 
-/* Positions a walk before frame `index`, in the segment that contains it. */
+/* Advances w to frame `index`, or to the hole that has replaced it. False: the segment ends earlier. */
+static bool seek(struct fmt_walk *w, uint64_t index) {
+    struct fmt_frame f;
+    while (w->index < index && fmt_walk_peek(w, &f) == FMT_OK) {
+        struct fmt_hole hole = {0};
+        if (fmt_frame_is_hole(&f))
+            fmt_hole_decode(w->base + w->offset + f.header_len, &hole);
+        if (hole.last_index >= index)
+            return true;
+        fmt_walk_pass(w, &f);
+    }
+    return w->index == index;
+}
+
+/* Positions a walk before frame `index` or its hole, in the segment that contains it. */
 static int walk_to(struct es_replica *r, uint64_t index, struct es_segment **out, struct fmt_walk *w,
                    struct esdb_error *err) {
     uint64_t *names;
     size_t count;
-    struct fmt_frame f;
     if (r->reading.segment && r->reading.walk.index <= index && !r->reading.walk.rolled) {
         *out = r->reading.segment;
         *w = r->reading.walk;
         if (es_segment_grow(r->db, *out, err) == 0)
             w->size = (size_t)(*out)->size;
-        while (w->index < index && fmt_walk_peek(w, &f) == FMT_OK)
-            fmt_walk_pass(w, &f);
-        if (w->index == index && !w->rolled)
+        if (seek(w, index) && !w->rolled)
             return 0;
     }
     int rc = es_segment_list(r->db, &names, &count, err);
@@ -61,44 +72,53 @@ static int walk_to(struct es_replica *r, uint64_t index, struct es_segment **out
     if (rc < 0)
         return rc;
     es_segment_walk(*out, w);
-    while (w->index < index && fmt_walk_peek(w, &f) == FMT_OK)
-        fmt_walk_pass(w, &f);
-    return w->index == index ? 0 : ESDB_ENOTFOUND;
+    return seek(w, index) ? 0 : ESDB_ENOTFOUND;
 }
 
-/* Reads the frame at w, and advances w past it. */
+/* Reads the frame at w, and advances w past it. For a hole, *out describes the last frame that it replaces. */
 static int take(struct es_replica *r, struct es_segment *seg, struct fmt_walk *w, struct es_replica_frame *out,
                 struct fmt_frame *f) {
     size_t at = w->offset;
     if (fmt_walk_peek(w, f) != FMT_OK)
         return ESDB_ENOTFOUND;
     fmt_walk_pass(w, f);
-    *out = (struct es_replica_frame){.mark = {.index = f->index,
+    *out = (struct es_replica_frame){.mark = {.index = w->index - 1,
                                               .segment = seg->name,
                                               .frame_offset = at,
                                               .end_offset = w->offset,
                                               .end_position = w->position,
                                               .last_epoch_us = w->last_epoch_us,
                                               .checksum = w->prev_checksum},
-                                     .term = f->term,
+                                     .term = w->term,
                                      .kind = f->kind,
                                      .rolls = w->rolled};
     r->reading.segment = seg;
     r->reading.walk = *w;
+    if (fmt_frame_is_hole(f) && out->mark.index > r->compacted)
+        r->compacted = out->mark.index;
     return 0;
+}
+
+int es_replica_search(struct es_replica *r, uint64_t index, struct es_segment **seg, struct es_replica_frame *out,
+                      struct esdb_error *err) {
+    struct fmt_walk w;
+    struct fmt_frame f;
+    int rc = walk_to(r, index, seg, &w, err);
+    return rc == 0 ? take(r, *seg, &w, out, &f) : rc;
 }
 
 bool es_replica_look(struct es_replica *r, uint64_t index, struct es_replica_frame *out) {
     struct es_segment *seg;
-    struct fmt_walk w;
-    struct fmt_frame f;
+    struct es_replica_frame f;
     if (index == 0 || index > r->tail.mark.index)
         return false;
-    if (r->ring_first != 0 && index >= r->ring_first) {
-        *out = r->ring[index % ES_REPLICA_RING];
-        return true;
-    }
-    return walk_to(r, index, &seg, &w, NULL) == 0 && take(r, seg, &w, out, &f) == 0;
+    if (es_replica_in_ring(r, index))
+        f = r->ring[index % ES_REPLICA_RING];
+    else if (es_replica_search(r, index, &seg, &f, NULL) != 0)
+        return false;
+    if (f.mark.index == index) /* otherwise it is inside a hole */
+        *out = f;
+    return f.mark.index == index;
 }
 
 int es_replica_walk(struct es_replica *r, uint64_t first, es_replica_walk_fn *fn, void *context,
@@ -176,10 +196,10 @@ static int fill_ring(void *context, const struct fmt_frame *f, const unsigned ch
     struct es_replica *r = context;
     (void)payload;
     (void)len;
-    struct es_replica_frame *slot = &r->ring[f->index % ES_REPLICA_RING];
-    *slot = (struct es_replica_frame){.term = f->term, .kind = f->kind, .rolls = f->flags & FMT_FRAME_ROLLS};
     const struct fmt_walk *w = &r->reading.walk;
-    slot->mark = (struct fmt_mark){.index = f->index,
+    struct es_replica_frame *slot = &r->ring[(w->index - 1) % ES_REPLICA_RING];
+    *slot = (struct es_replica_frame){.term = w->term, .kind = f->kind, .rolls = f->flags & FMT_FRAME_ROLLS};
+    slot->mark = (struct fmt_mark){.index = w->index - 1,
                                    .segment = r->reading.segment->name,
                                    .frame_offset = w->offset - f->frame_len,
                                    .end_offset = w->offset,
@@ -188,6 +208,8 @@ static int fill_ring(void *context, const struct fmt_frame *f, const unsigned ch
                                    .checksum = w->prev_checksum};
     if (f->committed_index > r->committed)
         r->committed = f->committed_index;
+    if (slot->mark.segment <= r->compacted && slot->mark.index > r->committed)
+        r->committed = slot->mark.index; /* a segment with a hole is completely committed */
     return 0;
 }
 
@@ -553,16 +575,10 @@ int es_replica_read(struct es_replica *r, uint64_t first, uint32_t count, size_t
     for (uint64_t index = first; n < count && index <= r->tail.mark.index; index++, n++) {
         struct es_replica_frame f;
         struct es_segment *seg;
-        if (!es_replica_look(r, index, &f))
-            return es_fail(err, ESDB_ECORRUPT, "%s: frame %llu is missing", r->db->path, (unsigned long long)index);
-        size_t len = (size_t)(f.mark.end_offset - f.mark.frame_offset);
-        if (n > 0 && out->len - begin + len > bytes_max)
+        int rc = es_replica_locate(r, index, &seg, &f, err);
+        size_t len = rc == 0 ? (size_t)(f.mark.end_offset - f.mark.frame_offset) : 0;
+        if (rc == ESDB_END || (rc == 0 && n > 0 && out->len - begin + len > bytes_max))
             break;
-        int rc = es_segment_get(r->db, f.mark.segment, &seg, err);
-        if (rc == 0 && seg->size < f.mark.end_offset)
-            rc = es_segment_grow(r->db, seg, err);
-        if (rc == 0 && seg->size < f.mark.end_offset)
-            rc = ESDB_ECORRUPT;
         if (rc == 0)
             rc = check_frame(r, seg, &f.mark, len, err);
         if (rc == 0)

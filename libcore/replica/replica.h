@@ -33,7 +33,8 @@ int es_replica_save(struct es_replica *r, struct esdb_error *err);
 uint64_t es_replica_last(const struct es_replica *r); /* index of the newest frame; 0: the log is empty */
 uint64_t es_replica_committed(const struct es_replica *r);
 
-/* Finds the frame at an index. Returns false if it does not exist. Cheap for the newest frames. */
+/* Finds the frame at an index. Returns false if it does not exist; of the frames that a hole replaces, only the last
+ * is sure to be found. Cheap for the newest frames. */
 bool es_replica_look(struct es_replica *r, uint64_t index, struct es_replica_frame *out);
 
 /* Calls fn for each frame from `first` on, with its header, and with its payload if it is a configuration (else NULL).
@@ -74,10 +75,24 @@ int es_replica_index(struct es_replica *r, struct esdb_error *err);
 int es_replica_publish(struct es_replica *r, uint64_t committed, struct esdb_error *err);
 
 /* Adds the bytes of frames first, first + 1, ... to the buffer, at most `count` and about `bytes_max` (but at least one
- * frame). *got: the number of frames, which is lower at the end of the log. Another node's es_replica_append accepts
- * them as they are. */
+ * frame). *got: the number of frames, which is lower, possibly 0, at the end of the log and before a frame that
+ * must be fetched (es_replica_compacted). Another node's es_replica_append accepts them as they are. */
 int es_replica_read(struct es_replica *r, uint64_t first, uint32_t count, size_t bytes_max, struct es_buffer *out,
                     uint32_t *got, struct esdb_error *err);
+
+/* ---- segments that another process has rewritten ---- */
+
+/* Returns the newest frame that was found to be unavailable to es_replica_read: it was replaced by a hole, or begins a
+ * rewritten segment. A node that lacks it must fetch segments. 0: none. */
+uint64_t es_replica_compacted(const struct es_replica *r);
+
+/* Closes the files that compaction or compression has replaced. Until then they occupy space, and es_replica_read may
+ * return their frames. Each call checks a share of the open files; ES_REPLACED_TURNS consecutive turns check all. */
+#define ES_REPLACED_TURNS 32u
+void es_replica_close_replaced(struct es_replica *r, unsigned turn);
+
+/* The same for another handle of the store, on which nothing may be borrowed. Returns whether it closed any. */
+bool es_close_replaced(esdb *db, unsigned turn);
 
 /* ---- syncing, from any thread ---- */
 

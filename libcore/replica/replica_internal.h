@@ -1,4 +1,4 @@
-/* replica_internal.h: shared by replica.c and segment_install.c, which adds fetched frames to the log. */
+/* replica_internal.h: shared by the files that implement replica.h and install fetched segments. */
 #ifndef ES_REPLICA_INTERNAL_H
 #define ES_REPLICA_INTERNAL_H
 
@@ -11,6 +11,7 @@ struct es_replica {
     struct es_tail tail;
     struct es_raft_state state;
     uint64_t committed;
+    uint64_t compacted;            /* see es_replica_compacted */
     struct es_replica_frame *ring; /* frame i at i % RING */
     uint64_t ring_first;           /* older frames are not in the ring */
     esdb_batch *prepared;          /* its frame is written next; NULL: none */
@@ -21,6 +22,19 @@ struct es_replica {
         struct fmt_walk walk;
     } reading; /* the last frame that was found outside the ring */
 };
+
+/* The ring keeps term and checksum of a frame even after compaction, but its offsets are then only a hint. */
+static inline bool es_replica_in_ring(const struct es_replica *r, uint64_t index) {
+    return r->ring_first != 0 && index >= r->ring_first;
+}
+
+/* Finds frame `index`, or the hole that has replaced it, by walking its segment. ESDB_ENOTFOUND: neither exists. */
+int es_replica_search(struct es_replica *r, uint64_t index, struct es_segment **seg, struct es_replica_frame *out,
+                      struct esdb_error *err);
+
+/* Finds the bytes of frame `index` in the mapping of *seg. ESDB_END: see es_replica_compacted. */
+int es_replica_locate(struct es_replica *r, uint64_t index, struct es_segment **seg, struct es_replica_frame *out,
+                      struct esdb_error *err);
 
 /* Adds the frame at the tail, which is of that kind, to the ring. */
 void es_replica_remember(struct es_replica *r, uint8_t kind);

@@ -38,6 +38,7 @@ struct rd_log {
     uint64_t sealed_name; /* earlier segments have indexes */
     uint64_t told_name;   /* earlier segments were reported by rd_log_sealed */
     uint64_t past_first;  /* index of past[0] */
+    unsigned turn;        /* of rd_log_close_replaced */
     esdb *sealer;         /* the handle of rd_log_seal; NULL: not open yet */
 };
 
@@ -295,6 +296,8 @@ static int walk_past(struct rd_log *l, uint64_t first, struct esdb_error *err) {
     int rc = es_replica_walk(l->replica, known < first ? known : first, add_past, l, err);
     if (rc < 0)
         return es_fail(err, rc, "the log's trail");
+    if (l->past_count == 0) /* the log is empty, or ends with a hole */
+        l->past_first = es_replica_last(l->replica) + 1;
     size_t at = 0;
     for (size_t i = 0; i < l->past_count; i++) {
         if (l->past[i].kind != FMT_FRAME_CONFIGURATION)
@@ -349,6 +352,25 @@ bool rd_log_sealed(struct rd_log *l, uint64_t trail, uint64_t *index, uint64_t *
     *index = f.mark.segment - 1;
     *keep = *index + 1 - trail_first(l, *index, trail);
     return true;
+}
+
+void rd_log_repeat_sealed(struct rd_log *l) {
+    l->told_name = 0;
+}
+
+uint64_t rd_log_compacted(const struct rd_log *l) {
+    return es_replica_compacted(l->replica);
+}
+
+void rd_log_close_replaced(struct rd_log *l, uint64_t needed, esdb *reader, bool sealing) {
+    struct es_replica_frame f;
+    l->turn++;
+    if (es_replica_look(l->replica, es_replica_committed(l->replica), &f) && needed >= f.mark.segment)
+        es_replica_close_replaced(l->replica, l->turn);
+    if (reader)
+        es_close_replaced(reader, l->turn);
+    if (!sealing && l->sealer)
+        es_close_replaced(l->sealer, l->turn);
 }
 
 /* ---- missing and damaged parts ---- */

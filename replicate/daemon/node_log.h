@@ -46,6 +46,13 @@ size_t rd_log_members(const struct rd_log *l, struct rep_server out[REP_SERVERS_
 
 /* Returns whether a segment was closed since the last call, and is fully committed; for rep_sealed. */
 bool rd_log_sealed(struct rd_log *l, uint64_t trail, uint64_t *index, uint64_t *keep);
+void rd_log_repeat_sealed(struct rd_log *l); /* makes it report the newest one again */
+
+/* Returns the newest frame that was found to be compacted; rd_log_read cannot return it. 0: none. */
+uint64_t rd_log_compacted(const struct rd_log *l);
+/* Called periodically: closes the files that esdb-scavenge has replaced, those of the log only if frame `needed` is not
+ * in a closed segment. reader: another handle of this thread, or NULL. sealing: rd_log_seal may be running. */
+void rd_log_close_replaced(struct rd_log *l, uint64_t needed, esdb *reader, bool sealing);
 
 bool rd_log_look(void *log, uint64_t index, struct rep_frame *out); /* for struct rep_log */
 
@@ -82,7 +89,8 @@ int rd_log_index(struct rd_log *l, struct esdb_error *err);
 bool rd_log_must_seal(struct rd_log *l);
 void rd_log_seal(struct rd_log *l);
 
-/* Returns the frames from `first` on: at least one, at most `count` and about `bytes`. Valid until the next call. */
+/* Returns the frames from `first` on: at most `count` and about `bytes`, and at least one unless it was compacted. Valid
+ * until the next call. */
 int rd_log_read(struct rd_log *l, uint64_t first, uint32_t count, size_t bytes, struct rep_frames *out,
                 struct esdb_error *err);
 

@@ -15,6 +15,17 @@ static int send_encoded(struct rd_daemon *d, size_t peer, const struct rep_messa
     return 0;
 }
 
+/* Tells a peer to fetch segments, because it lacks frames that were compacted here. */
+static int send_install(struct rd_daemon *d, size_t peer) {
+    struct rep_message m[2];
+    if (!rep_instead_of_compacted(d->driver, rd_log_compacted(d->log), m)) {
+        rd_log_repeat_sealed(d->log);
+        return 0;
+    }
+    int rc = send_encoded(d, peer, &m[0]);
+    return rc < 0 ? rc : send_encoded(d, peer, &m[1]);
+}
+
 /* Reads the frames of an append when it is sent, in as many messages as they need. */
 static int flush_peer(struct rd_daemon *d, size_t peer) {
     struct rd_outgoing *o = &d->outgoing[peer];
@@ -23,7 +34,11 @@ static int flush_peer(struct rd_daemon *d, size_t peer) {
     if (!o->any)
         return 0;
     o->any = false;
-    if (!rd_net_is_up(d->net, peer) || d->peers[peer].raft_id != o->peer || !rep_outgoing(d->driver, &m))
+    if (!rd_net_is_up(d->net, peer) || d->peers[peer].raft_id != o->peer)
+        return 0;
+    if (m.append.prev_index < rd_log_compacted(d->log))
+        return send_install(d, peer);
+    if (!rep_outgoing(d->driver, &m))
         return 0;
     do {
         struct rep_frame prev = {0};

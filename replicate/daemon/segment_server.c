@@ -11,6 +11,7 @@
 
 #define ASKED_MAX 64u      /* queued requests of all peers */
 #define ASKED_PEER_MAX 20u /* of one peer, which has RD_WINDOW requests in flight */
+#define IDLE_MS 5000u      /* without requests, after which a transfer has ended */
 #define BURST_MS 2u        /* may be sent in advance */
 #define LATE_MS 20u        /* unused bandwidth that can be used later, after a late timer or a slow disk */
 
@@ -128,11 +129,24 @@ static void later(uv_timer_t *timer) {
     next_question(timer->data);
 }
 
+/* Closes the store, so that files that esdb-scavenge replaces do not stay open. */
+static void idle(uv_timer_t *timer) {
+    struct rd_segment_server *g = timer->data;
+    if (g->working)
+        return;
+    esdb_close(g->db);
+    g->db = NULL;
+}
+
 static void next_question(struct rd_segment_server *g) {
     struct rd_daemon *d = g->d;
     uint64_t now = uv_hrtime() / 1000, burst = BURST_MS * 1000;
-    if (g->working || g->count == 0 || d->stopping)
+    if (g->working || d->stopping)
         return;
+    if (g->count == 0) {
+        uv_timer_start(&g->later, idle, IDLE_MS, 0);
+        return;
+    }
     if (rd_others_must_wait(d)) { /* the peer asks another node meanwhile */
         uv_timer_start(&g->later, later, 100, 0);
         return;

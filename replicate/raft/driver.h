@@ -247,6 +247,12 @@ bool rep_match(const struct rep_driver *d, uint64_t id, uint64_t *index);
  * frames, or several messages. */
 bool rep_outgoing(const struct rep_driver *d, const struct rep_message *m);
 
+/* Builds the messages that replace an append whose frames begin at or before `compacted`, the newest frame that the
+ * host can no longer read: a request to fetch segments, and a heartbeat. (libraft shortens its trail only for a newer
+ * snapshot, which may be impossible until that peer has caught up.) They are borrowed until the next event. False: this
+ * node does not lead, or rep_sealed has not reached that frame. */
+bool rep_instead_of_compacted(const struct rep_driver *d, uint64_t compacted, struct rep_message out[2]);
+
 /* A membership as the payload of a configuration frame. encode: returns the length; 0: too large or invalid. check:
  * returns whether it is well-formed. */
 size_t rep_configuration_encode(const struct rep_server *servers, size_t count,

@@ -6,6 +6,23 @@
 #include "libcore/esdb.h"
 #include "replicate/raft/driver_internal.h"
 
+bool rep_instead_of_compacted(const struct rep_driver *d, uint64_t compacted, struct rep_message out[2]) {
+    struct rep_frame f;
+    if (!leads(d) || d->snapshot < compacted || d->snapshot_configuration_index == 0 || !rep_look(d, d->snapshot, &f))
+        return false;
+    out[0] = (struct rep_message){.type = REP_INSTALL, .term = rep_term(d)};
+    out[0].install = (struct rep_install){.last_index = f.index,
+                                          .last_term = f.term,
+                                          .last_checksum = f.checksum,
+                                          .configuration_index = d->snapshot_configuration_index,
+                                          .configuration = d->snapshot_configuration,
+                                          .configuration_len = d->snapshot_configuration_len};
+    out[1] = (struct rep_message){.type = REP_APPEND, .term = rep_term(d)};
+    out[1].append = (struct rep_append){
+        .prev_index = f.index, .prev_term = f.term, .prev_checksum = f.checksum, .commit = d->committed};
+    return true;
+}
+
 int rep_fetched(struct rep_driver *d, uint64_t now, uint64_t index) {
     if (!rep_begin(d, now))
         return REP_ESTOPPED;

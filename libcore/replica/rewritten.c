@@ -1,0 +1,85 @@
+/* rewritten.c: segments that esdb-scavenge rewrites while the node runs. It replaces the file of a closed segment at any
+ * time and without notice. A mapping continues to show the old file; a segment that is opened later shows the new one,
+ * in which frames may have moved, or have been replaced by holes. */
+#include "libcore/base/os.h"
+#include "libcore/index/sealed_index.h"
+#include "libcore/index/version_cache.h"
+#include "libcore/replica/replica_internal.h"
+
+uint64_t es_replica_compacted(const struct es_replica *r) {
+    return r->compacted;
+}
+
+/* ---- finding frames ---- */
+
+/* Returns whether the offsets of *m are valid in this file. In one that was never rewritten they always are, and
+ * anything else at that place is damage. */
+static bool is_in_place(struct es_segment *seg, const struct fmt_mark *m) {
+    struct fmt_frame f;
+    size_t len = (size_t)(m->end_offset - m->frame_offset);
+    if (m->end_offset > seg->size)
+        return false;
+    if (seg->header.rewritten_us == 0)
+        return true;
+    es_segment_need(seg, m->frame_offset, len);
+    return fmt_frame_decode(seg->map + m->frame_offset, len, &f) == NULL && f.checksum == m->checksum;
+}
+
+static int find(struct es_replica *r, uint64_t index, struct es_segment **seg, struct es_replica_frame *out,
+                struct esdb_error *err) {
+    *out = r->ring[index % ES_REPLICA_RING];
+    if (es_replica_in_ring(r, index) && out->mark.index == index) {
+        int rc = es_segment_get(r->db, out->mark.segment, seg, err);
+        if (rc == 0 && (*seg)->size < out->mark.end_offset)
+            rc = es_segment_grow(r->db, *seg, err);
+        if (rc < 0 || is_in_place(*seg, &out->mark))
+            return rc;
+    }
+    int rc = es_replica_search(r, index, seg, out, err);
+    if (rc < 0)
+        return rc == ESDB_ENOTFOUND ? ESDB_ECORRUPT : rc;
+    return out->kind == FMT_FRAME_HOLE || out->kind == FMT_FRAME_THINNED ? ESDB_END : 0;
+}
+
+/* A rewritten segment is not begun frame by frame: a node that has its beginning could not install the rest if a hole
+ * follows. */
+int es_replica_locate(struct es_replica *r, uint64_t index, struct es_segment **seg, struct es_replica_frame *out,
+                      struct esdb_error *err) {
+    struct es_replica_frame committed;
+    int rc = find(r, index, seg, out, err);
+    if (rc != 0 || index != (*seg)->name || (*seg)->header.rewritten_us == 0)
+        return rc;
+    if (!es_replica_look(r, r->committed, &committed) || committed.mark.segment <= index)
+        return 0; /* it cannot be fetched yet */
+    if (r->compacted < index)
+        r->compacted = index;
+    return ESDB_END;
+}
+
+/* ---- closing old files ---- */
+
+static bool is_replaced(const esdb *db, const struct es_segment *seg) {
+    char name[ES_NAME_SIZE];
+    struct stat st;
+    es_segment_name(seg->name, ES_NAME_LOG, name);
+    return es_fstatat(db->log, name, &st) == 0 && (st.st_dev != seg->device || st.st_ino != seg->inode);
+}
+
+bool es_close_replaced(esdb *db, unsigned turn) {
+    bool any = false;
+    for (size_t i = turn % ES_REPLACED_TURNS; i < ES_SEGMENT_CHAINS; i += ES_REPLACED_TURNS)
+        for (struct es_segment *seg = db->segments[i], *next; seg; seg = next) {
+            next = seg->next;
+            if (seg->name == db->active.name || !is_replaced(db, seg))
+                continue;
+            es_version_cache_release(db);
+            es_segment_drop(db, seg->name);
+            any = true;
+        }
+    return any;
+}
+
+void es_replica_close_replaced(struct es_replica *r, unsigned turn) {
+    if (es_close_replaced(r->db, turn))
+        r->reading.segment = NULL;
+}

@@ -1,0 +1,162 @@
+/* The log of a node whose segments another process rewrites. */
+#include "libcore/replica/replica.h"
+#include "libcore/replica/replica_internal.h"
+#include "store_fixture.h"
+
+#define KEPT 3u /* frames before the removed ones, and after them in the same segment */
+
+struct node {
+    struct test_store s;
+    struct es_replica *r;
+    uint64_t last_removed;
+};
+
+static void append_frames(struct node *n, uint64_t count, const char *stream, size_t len) {
+    for (uint64_t i = 0; i < count; i++)
+        test_append(&n->s, stream, test_data(len));
+}
+
+/* Opens a node with one event per frame. Compaction replaces `removed` frames by a hole. */
+static void node_open(struct node *n, uint64_t removed, uint64_t segment_size) {
+    struct esdb_error err = {0};
+    struct es_raft_state raft = {.node = 7, .term = 1};
+    struct esdb_retention rules;
+    struct esdb_text stream = test_text("old");
+    esdb_plan *plan;
+    test_store_open(&n->s, segment_size);
+    append_frames(n, KEPT, "kept", 10);
+    append_frames(n, removed + KEPT, "old", 10);
+    append_frames(n, 3, "kept", segment_size / 2);
+    n->last_removed = KEPT + removed;
+    esdb_retention_init(&rules);
+    rules.streams = &stream;
+    rules.stream_count = 1;
+    rules.before_version = removed;
+    rules.without_snapshot = true;
+    assert_done(esdb_plan_make(n->s.db, &rules, &plan, &err), &err);
+    assert_done(esdb_plan_apply(n->s.db, plan, &err), &err);
+    esdb_plan_close(plan);
+    esdb_close(n->s.db);
+    n->s.db = NULL;
+    assert_done(es_replica_convert(n->s.path, 5, &raft, &err), &err);
+    assert_done(es_replica_open(n->s.path, &n->r, &err), &err);
+    assert_done(es_replica_publish(n->r, es_replica_last(n->r), &err), &err);
+}
+
+static void node_close(struct node *n) {
+    es_replica_close(n->r);
+    test_store_close(&n->s);
+}
+
+static void scavenge(struct node *n, int (*how)(esdb *, struct esdb_compaction *, struct esdb_error *)) {
+    struct esdb_error err = {0};
+    struct esdb_compaction done;
+    esdb *db = test_open(n->s.path, ESDB_APPEND);
+    assert_done(how(db, &done, &err), &err);
+    assert_true(done.segments > 0);
+    esdb_close(db);
+}
+
+static void add_barriers(struct node *n, uint64_t count) {
+    struct esdb_error err = {0};
+    for (uint64_t i = 0; i < count; i++)
+        assert_done(es_replica_append_made(n->r, FMT_FRAME_BARRIER, 0, 1, NULL, 0, &err), &err);
+}
+
+static void close_replaced(struct node *n) {
+    for (unsigned turn = 0; turn < ES_REPLACED_TURNS; turn++)
+        es_replica_close_replaced(n->r, turn);
+}
+
+/* Returns whether the frame can be sent; then it must be the one that the node knows. */
+static bool can_send(struct node *n, uint64_t index) {
+    struct esdb_error err = {0};
+    struct es_buffer bytes = {0};
+    struct es_replica_frame known;
+    struct fmt_frame f;
+    uint32_t got;
+    assert_done(es_replica_read(n->r, index, 1, SIZE_MAX, &bytes, &got, &err), &err);
+    if (got) {
+        assert_null(fmt_frame_decode(bytes.at, bytes.len, &f));
+        assert_true(es_replica_look(n->r, index, &known));
+        assert_int_equal(f.index, index);
+        assert_int_equal(f.checksum, known.mark.checksum);
+    }
+    es_buffer_release(&bytes);
+    return got == 1;
+}
+
+static void check_compacted(struct node *n) {
+    assert_false(can_send(n, 1));
+    for (uint64_t index = 2; index <= n->last_removed + KEPT; index++)
+        assert_int_equal(can_send(n, index), index <= KEPT || index > n->last_removed);
+    assert_true(es_replica_compacted(n->r) >= n->last_removed);
+    assert_true(can_send(n, es_replica_last(n->r)));
+}
+
+static void after_compaction_and_truncation_frames_are_found_where_they_are_now(void **state) {
+    (void)state;
+    for (int compress = 0; compress < 2; compress++) {
+        struct node n;
+        node_open(&n, 10, TEST_SMALL_SEGMENT);
+        scavenge(&n, compress ? esdb_compress : esdb_compact);
+        add_barriers(&n, 1);
+        assert_int_equal(es_replica_cut(n.r, es_replica_last(n.r), NULL), 0);
+        check_compacted(&n);
+        node_close(&n);
+    }
+}
+
+static void removed_frames_are_not_sent_once_replaced_files_are_closed(void **state) {
+    (void)state;
+    struct node n;
+    node_open(&n, 10, TEST_SMALL_SEGMENT);
+    close_replaced(&n);
+    assert_true(can_send(&n, n.last_removed));
+    scavenge(&n, esdb_compact);
+    close_replaced(&n);
+    check_compacted(&n);
+    node_close(&n);
+}
+
+static void a_node_opens_when_its_oldest_remembered_frame_is_inside_a_hole(void **state) {
+    (void)state;
+    struct node n;
+    struct esdb_error err = {0};
+    struct es_replica_frame before, after;
+    node_open(&n, 10, 4u << 20);
+    assert_true(es_replica_look(n.r, n.last_removed, &before));
+    scavenge(&n, esdb_compact);
+    add_barriers(&n, n.last_removed - 5 + ES_REPLICA_RING - es_replica_last(n.r));
+    es_replica_close(n.r);
+    assert_done(es_replica_open(n.s.path, &n.r, &err), &err);
+    assert_false(es_replica_look(n.r, n.last_removed - 1, &after));
+    assert_true(es_replica_look(n.r, n.last_removed, &after));
+    assert_int_equal(after.mark.checksum, before.mark.checksum);
+    assert_int_equal(after.term, before.term);
+    check_compacted(&n);
+    node_close(&n);
+}
+
+static void a_segment_with_a_hole_is_committed_even_if_that_was_not_saved(void **state) {
+    (void)state;
+    struct node n;
+    struct es_replica_frame f;
+    node_open(&n, 10, TEST_SMALL_SEGMENT);
+    scavenge(&n, esdb_compact);
+    es_replica_close(n.r);
+    assert_int_equal(es_replica_open(n.s.path, &n.r, NULL), 0);
+    assert_true(es_replica_committed(n.r) >= n.last_removed + KEPT);
+    assert_true(es_replica_look(n.r, es_replica_committed(n.r), &f));
+    node_close(&n);
+}
+
+int main(void) {
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(after_compaction_and_truncation_frames_are_found_where_they_are_now),
+        cmocka_unit_test(removed_frames_are_not_sent_once_replaced_files_are_closed),
+        cmocka_unit_test(a_node_opens_when_its_oldest_remembered_frame_is_inside_a_hole),
+        cmocka_unit_test(a_segment_with_a_hole_is_committed_even_if_that_was_not_saved),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
