@@ -125,6 +125,18 @@ static int adopt_segment(esdb *db, struct es_tail *t, struct esdb_error *err) {
     return 0;
 }
 
+/* Returns the index, term and checksum that follow from frame f at `offset`; index 0: it cannot be read. The log ends
+ * with a hole while a node installs fetched segments. */
+static struct fmt_hole end_of(const esdb *db, const struct fmt_frame *f, uint64_t offset) {
+    unsigned char bytes[FMT_HOLE_SIZE];
+    struct fmt_hole end = {0};
+    if (!fmt_frame_is_hole(f))
+        end = (struct fmt_hole){.last_index = f->index, .last_term = f->term, .carried_checksum = f->checksum};
+    else if (es_pread(db->active.fd, bytes, sizeof bytes, offset + f->header_len) == (ssize_t)sizeof bytes)
+        fmt_hole_decode(bytes, &end);
+    return end;
+}
+
 /* Checks the frame that the next one will chain to: its header always, its events once per handle. */
 static int check_tail(esdb *db, struct window *w, struct es_tail *t, struct esdb_error *err) {
     const struct fmt_mark *m = &t->mark;
@@ -137,7 +149,9 @@ static int check_tail(esdb *db, struct window *w, struct es_tail *t, struct esdb
     size_t bad;
     ssize_t n = look(db, w, m->frame_offset, FMT_FRAME_HEADER_SIZE, &header);
     bool whole = n == (ssize_t)FMT_FRAME_HEADER_SIZE && !fmt_frame_decode(header, (size_t)n, &f) &&
-                 f.index == m->index && f.checksum == m->checksum && f.frame_len == m->end_offset - m->frame_offset;
+                 f.frame_len == m->end_offset - m->frame_offset;
+    struct fmt_hole end = whole ? end_of(db, &f, m->frame_offset) : (struct fmt_hole){0};
+    whole = whole && end.last_index == m->index && end.carried_checksum == m->checksum;
     if (whole && db->checked_index != m->index && f.frame_len <= w->len)
         whole = !fmt_frame_check(&f, header, &bad); /* the window begins with this frame */
     else if (whole && db->checked_index != m->index) {
@@ -151,7 +165,7 @@ static int check_tail(esdb *db, struct window *w, struct es_tail *t, struct esdb
     if (!whole)
         return es_poison(db, "the last frame of the log is no longer intact", -EIO, err);
     t->rolled = f.flags & FMT_FRAME_ROLLS;
-    t->term = f.term;
+    t->term = end.last_term;
     db->checked_index = m->index;
     return 0;
 }

@@ -58,6 +58,12 @@ int es_rewrite(esdb *db, const struct fmt_mark *from, uint64_t upto, struct esdb
         m.index = f.index;
         m.checksum = f.checksum;
         m.end_offset += f.frame_len;
+        if (fmt_frame_is_hole(&f)) { /* the last segment of a node that was installing fetched ones */
+            struct fmt_hole hole;
+            fmt_hole_decode(b.at + f.header_len, &hole);
+            m.index = hole.last_index;
+            m.checksum = hole.carried_checksum;
+        }
     }
     es_buffer_release(&b);
     return rc == -ENOMEM ? es_fail(err, rc, "%s", db->path) : rc;

@@ -1,5 +1,7 @@
 /* The log of a node whose segments another process rewrites. */
-#include "libcore/replica/replica.h"
+#include <sys/stat.h>
+#include <unistd.h>
+
 #include "libcore/replica/replica_internal.h"
 #include "store_fixture.h"
 
@@ -138,16 +140,33 @@ static void a_node_opens_when_its_oldest_remembered_frame_is_inside_a_hole(void 
     node_close(&n);
 }
 
+/* Leaves the log as after a crash while fetched segments are installed: with only the first one. */
+static void keep_first_segment(struct node *n) {
+    uint64_t names[16];
+    char path[TEST_PATH];
+    for (size_t i = test_segments(&n->s, names, 16); i > 1; i--) {
+        test_segment_file(path, &n->s, names[i - 1], "log");
+        assert_int_equal(unlink(path), 0);
+    }
+    test_path(path, &n->s, "head");
+    assert_int_equal(unlink(path), 0);
+    test_segment_file(path, &n->s, 1, "log");
+    assert_int_equal(chmod(path, 0644), 0);
+}
+
 static void a_segment_with_a_hole_is_committed_even_if_that_was_not_saved(void **state) {
     (void)state;
     struct node n;
+    struct esdb_error err = {0};
     struct es_replica_frame f;
-    node_open(&n, 10, TEST_SMALL_SEGMENT);
+    node_open(&n, 400, TEST_SMALL_SEGMENT);
     scavenge(&n, esdb_compact);
     es_replica_close(n.r);
-    assert_int_equal(es_replica_open(n.s.path, &n.r, NULL), 0);
-    assert_true(es_replica_committed(n.r) >= n.last_removed + KEPT);
+    keep_first_segment(&n);
+    assert_done(es_replica_open(n.s.path, &n.r, &err), &err);
+    assert_int_equal(es_replica_committed(n.r), es_replica_last(n.r));
     assert_true(es_replica_look(n.r, es_replica_committed(n.r), &f));
+    assert_int_equal(f.kind, FMT_FRAME_HOLE);
     node_close(&n);
 }
 
