@@ -259,6 +259,17 @@ static void keep_trail(struct rd_daemon *d) {
         rd_daemon_act(d, rep_sealed(d->driver, rd_now(d), index, keep));
 }
 
+/* Frees the space of segments that esdb-scavenge has replaced. A leader first lets connected followers catch up from
+ * them, because a follower cannot complete a segment from its compacted form. */
+static void close_replaced(struct rd_daemon *d) {
+    uint64_t needed = UINT64_MAX, match;
+    for (size_t i = 0; i < d->book.count; i++)
+        if (i != d->book.self && rd_net_is_up(d->net, i) && rep_match(d->driver, d->peers[i].raft_id, &match) &&
+            match > 0 && match + 1 < needed)
+            needed = match + 1;
+    rd_log_close_replaced(d->log, needed, d->cluster.db, d->sealing);
+}
+
 /* Work that speeds up reading. */
 static void keep_indexes(struct rd_daemon *d) {
     int rc = d->leads ? 0 : rd_log_index(d->log, d->err);
@@ -291,6 +302,7 @@ static void housekeeping(uv_timer_t *timer) {
         rd_fetch_tick(d->fetch);
     if (d->stopping)
         return;
+    close_replaced(d);
     rd_requests_tick(d->requests);
     rd_reads_tick(d->reads);
     rd_health_tick(d->health);
