@@ -142,6 +142,41 @@ scavenged_cluster() {
     wait_for 30 append b 2 -q
 }
 
+# Prints the deleted segments that running nodes still have open or mapped; fails if there are any.
+no_old_segments() {
+    local pid
+    for pid in "${node_pid[@]}"; do
+        ls -l "/proc/$pid/fd"
+        cat "/proc/$pid/maps"
+    done | { ! grep '\.log (deleted)'; }
+}
+
+@test "running nodes close the segments that were scavenged, and a node that joins receives nothing that was erased" {
+    cluster_configure a b c
+    esdb-init --segment-size 64K --store-id "$cluster_id" a >/dev/null
+    start_node a --bootstrap
+    start_node b
+    start_node c
+    wait_for 30 voters a 3
+    echo '{"event_type":"T","event_id":"e1","data":"jellyfish"}' | esdb-append -q -S a --timeout 30s people
+    events 1000 s | esdb-append -S a -q --batch 50 --timeout 30s
+    esdb-scavenge -q -S a --erase e1
+    wait_for 30 caught_up
+    esdb-scavenge -q -S a --compress
+    esdb-scavenge -q -S b
+    wait_for 30 no_old_segments
+
+    kill_node c
+    rm -r c
+    start_node c
+    wait_for 30 grep -q 'installed fetched frames' c.log
+    wait_for 30 append c 1 -q
+    wait_for 30 caught_up
+    run grep -rla jellyfish c
+    assert_output ''
+    esdb-verify -q -S c
+}
+
 @test "a node that was away while the others compacted what it lacks says so, and comes back by --rejoin" {
     election_timeout=1s
     cluster_configure a b c
