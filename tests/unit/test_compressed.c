@@ -332,10 +332,13 @@ static void the_header_is_checked(void **state) {
     fmt_segment_encode(&bad, bytes);
     assert_string_equal(fmt_segment_decode(bytes, HEADER, &out, &newer), "table of compressed blocks is out of range");
     bad = s;
-    bad.features_required |= 2;
-    fmt_segment_encode(&bad, bytes);
-    assert_non_null(fmt_segment_decode(bytes, HEADER, &out, &newer));
-    assert_true(newer);
+    const uint64_t unknown[] = {s.features_required | 4, 2}; /* the next feature; lz4 without compression */
+    for (size_t i = 0; i < sizeof unknown / sizeof *unknown; i++) {
+        bad.features_required = unknown[i];
+        fmt_segment_encode(&bad, bytes);
+        assert_non_null(fmt_segment_decode(bytes, HEADER, &out, &newer));
+        assert_true(newer);
+    }
 }
 
 int main(void) {
