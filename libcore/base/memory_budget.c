@@ -46,6 +46,14 @@ void *es_realloc(void *at, size_t size) {
     return size <= had || es_memory_grants(size - had) ? realloc(at, size) : NULL;
 }
 
+bool es_sort(void *at, size_t count, size_t size, int (*compare)(const void *, const void *, void *), void *context) {
+    if (!es_memory_grants(count * size))
+        return false;
+    if (count > 1)
+        qsort_r(at, count, size, compare, context);
+    return true;
+}
+
 void es_memory_explain(char *out, size_t room) {
     struct rlimit space;
     if (budget.needed > 0)

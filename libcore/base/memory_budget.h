@@ -15,6 +15,9 @@ void *es_malloc(size_t size);
 void *es_calloc(size_t count, size_t size);
 void *es_realloc(void *at, size_t size);
 
+/* qsort_r(), which allocates a second array. Returns false, without sorting, if that is not granted. */
+bool es_sort(void *at, size_t count, size_t size, int (*compare)(const void *, const void *, void *), void *context);
+
 /* Writes the reason for -ENOMEM, with what was needed if this thread's last large allocation was refused here. */
 void es_memory_explain(char *out, size_t room);
 

@@ -115,7 +115,8 @@ static int gather(struct es_view *v, struct list *l, struct esdb_error *err) {
 /* ---- sorting ---- */
 
 /* Compares the bytes after the common prefix of all names first, so that most comparisons need not read the names. */
-static int compare(const void *a, const void *b) {
+static int compare(const void *a, const void *b, void *unused) {
+    (void)unused;
     const struct es_active_stream *x = a, *y = b;
     for (int i = 0; i < 2; i++)
         if (x->key[i] != y->key[i])
@@ -138,7 +139,7 @@ static void set_key(struct es_active_stream *s, size_t skip) {
     s->key[1] = be64toh(words[1]);
 }
 
-/* Returns 0, or ESDB_ECORRUPT if a name occurs twice. */
+/* Returns 0, -ENOMEM, or ESDB_ECORRUPT if a name occurs twice. */
 static int sort(struct list *l) {
     size_t count = count_of(l), skip = count ? stream_at(l, 0)->name.len : 0;
     for (size_t i = 0; i < count; i++)
@@ -147,10 +148,10 @@ static int sort(struct list *l) {
         skip = common(stream_at(l, 0)->name, stream_at(l, i)->name, skip);
     for (size_t i = 0; i < count; i++)
         set_key(stream_at(l, i), skip);
-    if (count)
-        qsort(l->streams.at, count, sizeof(struct es_active_stream), compare);
+    if (!es_sort(l->streams.at, count, sizeof(struct es_active_stream), compare, NULL))
+        return -ENOMEM;
     for (size_t i = 1; i < count; i++)
-        if (compare(stream_at(l, i - 1), stream_at(l, i)) == 0)
+        if (compare(stream_at(l, i - 1), stream_at(l, i), NULL) == 0)
             return ESDB_ECORRUPT;
     return 0;
 }

@@ -305,8 +305,10 @@ static struct sort_key *sort_names(const struct collector *c) {
             prefix = prefix << 8 | (at < name.len ? (unsigned char)name.at[at] : 0);
         keys[i] = (struct sort_key){prefix, i};
     }
-    qsort_r(keys, count, sizeof *keys, compare_names, (void *)c);
-    return keys;
+    if (es_sort(keys, count, sizeof *keys, compare_names, (void *)c))
+        return keys;
+    free(keys);
+    return NULL;
 }
 
 /* ---- writing the sections ---- */

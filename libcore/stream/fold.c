@@ -379,9 +379,11 @@ static int sort(esdb_fold *f) {
         return -ENOMEM;
     for (size_t i = 0; i < f->count; i++)
         f->order[i] = (uint32_t)i;
-    if (f->count > 1)
-        qsort_r(f->order, f->count, sizeof *f->order, by_name, f);
-    return 0;
+    if (es_sort(f->order, f->count, sizeof *f->order, by_name, f))
+        return 0;
+    free(f->order);
+    f->order = NULL;
+    return -ENOMEM;
 }
 
 static int lacks_events(const esdb_fold *f, const struct es_fold_state *s, struct esdb_error *err) {

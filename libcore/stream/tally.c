@@ -371,7 +371,8 @@ static int put_line(esdb_tally *t, const struct group *g) {
 
 int esdb_tally_next(esdb_tally *t, struct esdb_tally_group *out, struct esdb_error *err) {
     if (t->next == 0 && t->count > 1) {
-        qsort_r(t->group, t->count, sizeof *t->group, order, t);
+        if (!es_sort(t->group, t->count, sizeof *t->group, order, t))
+            return es_fail(err, -ENOMEM, "sorting the groups");
         t->slots = 0; /* sorting invalidates the hash table */
     }
     if (t->next == t->count)

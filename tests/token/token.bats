@@ -229,8 +229,9 @@ END
     done
 }
 
-@test "tools that use no token contain no cryptography" {
+@test "the tools sign tokens themselves, but leave HTTP and TLS to their helper" {
     skip_if_variant 'looks into a static program'
-    run -1 grep -c 'ed25519' "$BUILD_DIR/bin/esdb-append"
-    grep -q 'ed25519' "$BUILD_DIR/bin/esdb-token"
+    run -1 grep -c -e curl_easy -e gnutls_ "$BUILD_DIR/bin/esdb-append"
+    grep -q 'ed25519' "$BUILD_DIR/bin/esdb-append"
+    grep -q curl_easy "$BUILD_DIR/libexec/esdb/esdb-http"
 }
