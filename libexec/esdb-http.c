@@ -4,6 +4,7 @@
  * It is a program of its own because libcurl and its TLS library cannot be linked statically, and take ten times as long to
  * load as a tool takes to run. */
 #include <curl/curl.h>
+#include <errno.h>
 #include <signal.h>
 #include <stdbool.h>
 #include <stdio.h>
@@ -158,15 +159,49 @@ static CURLcode perform(CURLM *multi, CURL *curl) {
     return result;
 }
 
-static void report(struct request *r, CURLcode result, const char *error) {
-    const char *why = *error ? error : curl_easy_strerror(result);
+/* Returns the name of the variable that may have led to a proxy, or NULL. Its value may contain a password. */
+static const char *proxy_variable(const struct request *r) {
+    static const char *const names[] = {"http_proxy", "https_proxy", "HTTPS_PROXY", "all_proxy", "ALL_PROXY"};
+    bool has_tls = strncmp(r->part[ES_HTTP_URL], "https:", 6) == 0;
+
+    for (size_t i = 0; i < sizeof names / sizeof *names && !r->part[ES_HTTP_SOCKET]; i++) {
+        const char *value = getenv(names[i]);
+
+        if (value && *value && (i > 2 || (i > 0) == has_tls))
+            return names[i];
+    }
+    return NULL;
+}
+
+/* Replaces the messages of libcurl and its TLS library that would mislead. */
+static const char *explain(const struct request *r, CURLcode result, const char *why, char *room, size_t size) {
+    const char *proxy = proxy_variable(r), *ca_file = r->part[ES_HTTP_CA_FILE];
     long number = 0;
 
-    put_status(r);
-    if (result == CURLE_COULDNT_CONNECT && curl_easy_getinfo(r->curl, CURLINFO_OS_ERRNO, &number) == CURLE_OK && number)
+    if (result == CURLE_SEND_FAIL_REWIND || result == CURLE_PARTIAL_FILE || result == CURLE_GOT_NOTHING ||
+        (result == CURLE_RECV_ERROR && r->has_status))
+        return "the server closed the connection";
+    if (result == CURLE_SSL_CACERT_BADFILE && ca_file) {
+        snprintf(room, size, "%.200s: %s", ca_file,
+                 access(ca_file, R_OK) != 0 ? strerror(errno) : "invalid certificates");
+        return room;
+    }
+    if (result != CURLE_COULDNT_CONNECT)
+        return why;
+    if (curl_easy_getinfo(r->curl, CURLINFO_OS_ERRNO, &number) == CURLE_OK && number)
         why = strerror((int)number);
-    if (result == CURLE_SEND_FAIL_REWIND || result == CURLE_PARTIAL_FILE || result == CURLE_GOT_NOTHING)
-        why = "the server closed the connection";
+    if (!proxy)
+        return why;
+    snprintf(room, size, "%s (%s is set, so this may concern the proxy)", why, proxy);
+    return room;
+}
+
+static void report(struct request *r, CURLcode result, const char *error) {
+    char room[2 * CURL_ERROR_SIZE];
+    const char *why;
+
+    put_status(r);
+    why = explain(r, result, *error ? error : curl_easy_strerror(result), room, sizeof room);
     if (result == CURLE_OK)
         put(ES_HTTP_COMPLETE, NULL, 0);
     else if (result == CURLE_PEER_FAILED_VERIFICATION || result == CURLE_SSL_CACERT_BADFILE)

@@ -272,6 +272,15 @@ int cmd_store_path(const char **out) {
     return p->status;
 }
 
+/* HOST:PORT, or a URL with an unknown scheme. */
+static bool resembles_address(const char *path) {
+    const char *after = path + strcspn(path, ":/");
+    size_t digits = *after == ':' ? strspn(after + 1, "0123456789") : 0;
+
+    return (strncmp(after, "://", 3) == 0 || (digits > 0 && strchr("/,", after[1 + digits]))) &&
+           access(path, F_OK) != 0;
+}
+
 int cmd_open_store(unsigned flags, esdb **out) {
     struct esdb_error err = {0};
     const char *path;
@@ -279,8 +288,13 @@ int cmd_open_store(unsigned flags, esdb **out) {
 
     if (cmd_store_is_remote() && cmd_can_run_remotely())
         return cmd_run_remotely(flags & ESDB_APPEND);
-    if ((status = cmd_store_path(&path)) != 0 || (status = cmd_report(esdb_open(path, flags, out, &err), &err)) != 0)
+    if ((status = cmd_store_path(&path)) != 0)
         return status;
+    if ((status = cmd_report(esdb_open(path, flags, out, &err), &err)) != 0) {
+        if (resembles_address(path))
+            cmd_message("the address of a server begins with https://, http:// or unix:");
+        return status;
+    }
     opened = *out;
     if ((status = cmd_served_opened(*out)) != 0)
         cmd_leave_store(*out);

@@ -75,7 +75,7 @@ int cmd_token_issue(const struct token_request *r) {
     struct esdb_settings settings;
     struct token_store s;
 
-    if (!cmd_store_given() && (!named || !*named))
+    if (!cmd_store_given() && (!named || !*named || cmd_store_is_remote()))
         return sign(r, NULL, NULL);
     int status = cmd_store_path(&named);
 

@@ -132,3 +132,13 @@ END
 }
 
 @test "docs/addresses.md runs and prints what it shows" { run_page docs/addresses.md; }
+
+@test "an address without its scheme gets a hint" {
+    local store
+    for store in localhost:7480 localhost:7480/shop HTTPS://localhost; do
+        run -2 esdb-read -S "$store" s
+        assert_output --partial 'begins with https://'
+    done
+    run -2 esdb-read -S backup:1st s
+    refute_output --partial https
+}
