@@ -10,6 +10,7 @@
 
 #include "cmd/common/internal.h"
 #include "cmd/common/link_option.h"
+#include "cmd/remote/served.h"
 #include "format/encoding.h"
 #include "format/json.h"
 
@@ -58,7 +59,9 @@ static int print_states(esdb *db, const struct cmd_fold_request *r, esdb_fold *f
         if (rc == ESDB_EINCOMPLETE) {
             cmd_out_flush(cmd_stdout());
             cmd_message("%s (%s--no-snapshot folds the remaining events)", err.text,
-                        r->archive ? "" : "--with-archive includes archives; ");
+                        r->options.flags & ESDB_FOLD_ALL_EVENTS ? "snapshots need the grant snapshot/read; "
+                        : r->archive                            ? ""
+                                                                : "--with-archive includes archives; ");
             status = esdb_exit_status(rc);
             err = (struct esdb_error){0};
             continue;
@@ -132,6 +135,8 @@ int cmd_fold_events(esdb *db, struct cmd_fold_request *r) {
 
     if (print_absent(db, r))
         return 0;
+    if (cmd_client_variable("NO_SNAPSHOTS"))
+        r->options.flags |= ESDB_FOLD_ALL_EVENTS;
     cmd_progress_begin(&r->progress, "folded");
     rc = esdb_fold_open(&r->options, &fold, &err);
     if (rc != 0)

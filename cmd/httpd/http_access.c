@@ -146,6 +146,21 @@ bool cmd_http_allow_named(struct http_request *r, enum esdb_action action) {
     return cmd_http_allow_query(r, action, &q);
 }
 
+bool cmd_http_may_named(const struct http_request *r, enum esdb_action action) {
+    const esdb_token *t = token_of(r);
+    const char *name;
+
+    if (!t || esdb_token_allows_pattern(t, action, cmd_text("*")))
+        return true;
+    if (!cmd_http_parameter(r, "stream") || cmd_http_parameter(r, "all") || cmd_http_parameter(r, "regex"))
+        return false;
+    for (size_t at = 0; (name = cmd_http_next_parameter(r, "stream", &at)) != NULL;)
+        if (!(cmd_http_parameter(r, "literal") ? esdb_token_allows : esdb_token_allows_pattern)(t, action,
+                                                                                                cmd_text(name)))
+            return false;
+    return true;
+}
+
 static bool allow_route(struct http_request *r) {
     enum esdb_action action = r->route->action;
 

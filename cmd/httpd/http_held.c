@@ -12,6 +12,8 @@ struct held {
     esdb *db; /* its own, which outlives those of the worker */
     struct es_answers *answers;
     esdb_selector *selector;
+    struct http_buffer
+        parked; /* see list_parked_streams(); those parked since it was taken are covered by the selector */
     uint64_t used_ms;
     char name[];
 };
@@ -24,6 +26,7 @@ static void let_go(struct held **link) {
     *link = h->next;
     es_answers_close(h->answers, NULL); /* every answer that was confirmed is durable already */
     esdb_selector_close(h->selector);
+    cmd_http_release_buffer(&h->parked);
     esdb_close(h->db);
     free(h);
 }
@@ -71,6 +74,59 @@ static int read_selector(esdb *db, const char *name, esdb_selector **out, struct
     return rc;
 }
 
+/* Sets *streams to the names of the streams that have parked events, each with a NUL. A name may be repeated. */
+static bool list_parked_streams(struct http_request *r, struct http_buffer *streams) {
+    struct esdb_text name = cmd_text(r->names[0]);
+    struct http_buffer found = {0};
+    struct esdb_parked_entry *list = NULL;
+    struct esdb_error err = {0};
+    size_t count = 0;
+    int rc = esdb_parked_list(r->db, name, &list, &count, &err);
+
+    for (size_t i = 0; rc >= 0 && i < count; i++) {
+        struct esdb_parked p;
+        char *texts;
+
+        if ((rc = esdb_parked_get(r->db, name, &list[i], &p, &texts, &err)) != 0)
+            continue;
+        cmd_http_add(&found, p.stream_id.at, p.stream_id.len);
+        cmd_http_add(&found, "", 1);
+        free(texts);
+    }
+    free(list);
+    cmd_http_release_buffer(rc < 0 ? &found : streams);
+    if (rc < 0)
+        return cmd_http_fail(r, rc, &err);
+    *streams = found;
+    return true;
+}
+
+static bool allow_each(struct http_request *r, const struct http_buffer *streams) {
+    for (size_t at = 0; at < streams->len; at += strlen(streams->at + at) + 1) {
+        struct esdb_text name = cmd_text(streams->at + at);
+        struct esdb_query q = {.streams = &name, .stream_count = 1, .flags = ESDB_LITERAL};
+
+        if (!cmd_http_allow_query(r, ESDB_STREAM_READ, &q))
+            return false;
+    }
+    return true;
+}
+
+static bool may_read_each(const struct http_request *r, const struct http_buffer *streams) {
+    for (size_t at = 0; at < streams->len; at += strlen(streams->at + at) + 1)
+        if (!cmd_http_may(r, ESDB_STREAM_READ, cmd_text(streams->at + at)))
+            return false;
+    return true;
+}
+
+bool cmd_http_allow_parked(struct http_request *r) {
+    struct http_buffer streams = {0};
+    bool is_allowed = list_parked_streams(r, &streams) && allow_each(r, &streams);
+
+    cmd_http_release_buffer(&streams);
+    return is_allowed;
+}
+
 bool cmd_http_allow_selector(struct http_request *r, bool *exists) {
     struct esdb_error err = {0};
     esdb_selector *selector;
@@ -103,15 +159,25 @@ static bool take_hold(struct http_request *r, struct held **link) {
         let_go(link);
         return cmd_http_fail(r, rc, &err);
     }
+    if (!list_parked_streams(r, &h->parked)) {
+        let_go(link);
+        return false;
+    }
     cmd_http_set_chore(tend);
     return true;
 }
 
 struct es_answers *cmd_http_hold(struct http_request *r) {
-    struct held **link = find(r);
+    struct held **link = find(r), *h;
 
     if (!*link && !take_hold(r, link))
         return NULL;
-    (*link)->used_ms = cmd_now_ms();
-    return cmd_http_allow_query(r, ESDB_STREAM_READ, esdb_selector_query((*link)->selector)) ? (*link)->answers : NULL;
+    h = *link;
+    h->used_ms = cmd_now_ms();
+    if (!cmd_http_allow_query(r, ESDB_STREAM_READ, esdb_selector_query(h->selector)))
+        return NULL;
+    /* Before a refusal the list is read again, since the events may have been dropped. */
+    return may_read_each(r, &h->parked) || (list_parked_streams(r, &h->parked) && allow_each(r, &h->parked))
+               ? h->answers
+               : NULL;
 }

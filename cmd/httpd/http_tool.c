@@ -23,11 +23,14 @@
 #define MEMORY_MAX (2ull << 30) /* of each */
 #define MESSAGES_MAX 4096
 #define PREFIX "esdb-"
+#define FOLD "esdb-fold"
 
 struct child {
     struct http_child process;
     bool has_turn;
 };
+
+static atomic_uint turns; /* the tools of route_runs.c have a limit of their own */
 
 /* ---- the command line ---- */
 
@@ -159,6 +162,13 @@ void cmd_http_end_child(struct http_child *c) {
         close(c->messages);
 }
 
+void cmd_http_hide_snapshots(const struct http_request *r, const char *tool, const char *stream,
+                             struct http_buffer *variables) {
+    if (strncmp(tool, FOLD, strlen(FOLD)) == 0 &&
+        !(stream ? cmd_http_may(r, ESDB_SNAPSHOT_READ, cmd_text(stream)) : cmd_http_may_named(r, ESDB_SNAPSHOT_READ)))
+        add_word(variables, RUN_VARIABLE_PREFIX, "NO_SNAPSHOTS", "1");
+}
+
 /* 0 or an errno. */
 static int start(struct http_request *r, struct child *c) {
     struct http_buffer words = {0}, variables = {0};
@@ -170,6 +180,7 @@ static int start(struct http_request *r, struct child *c) {
     make_words(r, &words);
     if (!cmd_http_is_owner(r))
         add_word(&variables, RUN_VARIABLE_PREFIX, "ADDRESS", HTTP_HIDDEN_PATH);
+    cmd_http_hide_snapshots(r, r->route->tool, r->route->resource == HTTP_ON_STREAM ? r->names[0] : NULL, &variables);
     rc = cmd_http_start_child(&c->process, &words, &variables, input, -1);
     cmd_http_release_buffer(&words);
     cmd_http_release_buffer(&variables);
@@ -181,6 +192,7 @@ static void release(struct http_request *r) {
     struct child *c = r->state;
 
     cmd_http_end_child(&c->process);
+    turns -= c->has_turn;
     cmd_http_counts.tools -= c->has_turn;
     free(c);
     r->release = NULL;
@@ -243,14 +255,15 @@ static void take_turn(struct http_request *r) {
 
     if (!cmd_http_check_place(r))
         return;
-    if (!(c->has_turn = ++cmd_http_counts.tools <= TOOLS_MAX)) {
-        cmd_http_counts.tools--;
+    if (!(c->has_turn = ++turns <= TOOLS_MAX)) {
+        turns--;
         if (r->stopping || cmd_now_ms() - cmd_http_exchange(r)->began_ms > PATIENCE_MS)
             cmd_http_problem(r, 503, 6, "the server is already running %d tools", TOOLS_MAX);
         else
             cmd_http_await(r, cmd_text(NULL), UINT64_MAX, TURN_MS, take_turn);
         return;
     }
+    cmd_http_counts.tools++;
     cmd_http_pin(r); /* so that release(), which waits for the process, does not run on the event loop */
     if ((rc = start(r, c)) != 0)
         cmd_http_problem(r, 500, 1, "cannot run %.*s: %s", (int)strcspn(r->route->tool, " "), r->route->tool,

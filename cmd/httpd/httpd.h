@@ -233,6 +233,9 @@ bool cmd_http_allow_query(struct http_request *r, enum esdb_action action, const
 /* Likewise for the parameters stream, all, literal and regex and, on a worker, link. */
 bool cmd_http_allow_named(struct http_request *r, enum esdb_action action);
 
+/* Returns whether the token covers the streams in those parameters, without answering. A link needs a grant for all streams. */
+bool cmd_http_may_named(const struct http_request *r, enum esdb_action action);
+
 /* Returns whether the client is known to be the server's own user. Others see HTTP_HIDDEN_PATH for the store's directory. */
 #define HTTP_HIDDEN_PATH "STORE"
 bool cmd_http_is_owner(const struct http_request *r);

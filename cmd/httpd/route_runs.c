@@ -36,7 +36,7 @@ struct run {
 };
 
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
-static LIST_HEAD(, run) runs;
+static LIST_HEAD(run_list, run) runs;
 static atomic_uint run_count;
 
 static void close_pipe(int *fd) {
@@ -92,11 +92,18 @@ static void conclude(struct http_request *r) {
     cmd_http_release_buffer(&record);
 }
 
-/* Somebody else may give a subscription other streams while it is consumed. */
+/* Somebody else may give a subscription other streams while it is consumed, or park events while the tool waits for it. The
+ * tool sends a notification when that wait is over. */
 static bool is_still_allowed(struct http_request *r) {
-    bool exists;
+    const struct run *run = r->state;
+    struct cmd_packet p;
+    bool exists, notifies = false;
 
-    return !r->names[0] || !*cmd_http_client(r) || cmd_http_allow_selector(r, &exists);
+    if (!r->names[0] || !*cmd_http_client(r))
+        return true;
+    for (struct esdb_text rest = cmd_packets_rest(&run->output); cmd_packet_take(&rest, &p);)
+        notifies |= p.type == RUN_NOTIFY;
+    return cmd_http_allow_selector(r, &exists) && (!notifies || cmd_http_allow_parked(r));
 }
 
 /* Only whole packets are passed on, so that the server can add its own. */
@@ -259,6 +266,9 @@ static void start(struct http_request *r) {
     int rc;
 
     if (parse(r, &c) && cmd_http_allow_run(r, run->tool, c.operands) && cmd_http_check_place(r)) {
+        r->target.pair_count += c.operands;
+        cmd_http_hide_snapshots(r, run->tool, NULL, &c.variables);
+        r->target.pair_count -= c.operands;
         cmd_http_pin(r); /* so that release(), which waits for the process, does not run on the event loop */
         if ((rc = spawn(run, &c)) == E2BIG) {
             cmd_http_invalid(r, "an argument or a program is too long for an address; the limit is 128 KiB");

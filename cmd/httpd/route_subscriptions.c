@@ -263,7 +263,7 @@ static void change_by_tool(struct http_request *r) {
 }
 
 static void check_and_run(struct http_request *r) {
-    if (cmd_http_allow_selector(r, NULL))
+    if (cmd_http_allow_selector(r, NULL) && cmd_http_allow_parked(r))
         cmd_http_run_tool(r);
 }
 

@@ -205,7 +205,7 @@ static bool allow_operands(struct check *c, const struct rule *rule) {
         return allow_name(r, rule->action, shift(c));
     case PARKED_EVENTS:
         name = shift(c);
-        return allow_subscription(&(struct check){r, NULL, 0}, rule->action, name);
+        return allow_subscription(&(struct check){r, NULL, 0}, rule->action, name) && cmd_http_allow_parked(r);
     case POLICY:
         return cmd_http_parameter(r, "link") ? allow_names(c, rule->action)
                : sets || c->count > 0        ? allow_pattern(r, rule->action, shift(c))
@@ -214,7 +214,8 @@ static bool allow_operands(struct check *c, const struct rule *rule) {
         name = shift(c);
         return allow_subscription(c, rule->action, name);
     case FOLLOWED:
-        return name ? allow_subscription(c, ESDB_SUBSCRIPTION_CONSUME, name) : allow_streams(c, rule->action);
+        return name ? allow_subscription(c, ESDB_SUBSCRIPTION_CONSUME, name) && cmd_http_allow_parked(r)
+                    : allow_streams(c, rule->action);
     case FOLDED:
         return (name ? allow_subscription(c, ESDB_SUBSCRIPTION_MANAGE, name) : allow_streams(c, rule->action)) &&
                (!cmd_http_parameter(r, "save-snapshot") || allow_streams(c, ESDB_SNAPSHOT_WRITE));

@@ -22,6 +22,7 @@ enum cmd_run_request {
  *   SEEN         --seen was given
  *   CURSOR_FILE  the name of --cursor-file                         CURSOR   its content, or the last RUN_MARK
  *   COMMAND      "exec" or "exec-loop"
+ *   NO_SNAPSHOTS set by the server: a fold must not start from snapshots
  *   SERVED       set by the server: standard output takes packets */
 #define RUN_VARIABLE_PREFIX "ESDB_CLIENT_"
 

@@ -21,6 +21,7 @@ enum esdb_fold_flags {
     ESDB_FOLD_KEEP_TAGS = 8,     /* ESDB_FOLD_TAGGED: return states with their tags */
     ESDB_FOLD_NO_SNAPSHOTS = 16, /* do not start from snapshots */
     ESDB_FOLD_WILL_SAVE = 32,    /* esdb_fold_read() fails early (ESDB_EUSAGE) if esdb_fold_save() would */
+    ESDB_FOLD_ALL_EVENTS = 64,   /* do not start from snapshots, but still report ESDB_EINCOMPLETE */
 };
 
 struct esdb_fold_options {

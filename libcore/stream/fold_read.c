@@ -264,7 +264,7 @@ static int read_all(esdb_fold *f, esdb *db, const struct esdb_query *q, struct e
         return not_savable(err);
     if (f->one && es_fold_state_of(f, of_one ? names[0] : (struct esdb_text){"", 0}) == UINT32_MAX)
         return es_fail(err, -ENOMEM, "fold");
-    if (resumable && !(f->flags & ESDB_FOLD_NO_SNAPSHOTS)) {
+    if (resumable && !(f->flags & (ESDB_FOLD_NO_SNAPSHOTS | ESDB_FOLD_ALL_EVENTS))) {
         if (names)
             for (size_t i = 0; i < count && (rc == 0 || rc == ESDB_ENOTFOUND); i++)
                 rc = *names[i].at == '$' ? 0 : begin_with_snapshot(f, db, names[i], &now, err);

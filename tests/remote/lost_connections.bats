@@ -147,3 +147,22 @@ is_caught_up() {
     start_server --timeout 1s
     assert_equal "$(esdb-read -S "$URL" s | { sleep 3; lines_of; })" 30000
 }
+
+@test "a proxy that refuses connections is named as a possible cause" {
+    start_server
+    stop_server
+    http_proxy=$URL no_proxy='' NO_PROXY='' run -6 esdb-append -S "$URL" --timeout 1ms -t A --no-data s
+    assert_output --partial 'Connection refused (http_proxy is set, so this may concern the proxy)'
+    https_proxy=$URL run -6 esdb-append -S "$URL" --timeout 1ms -t A --no-data s
+    refute_output --partial proxy
+}
+
+@test "followers by address leave the server's other tools their turns" {
+    esdb-append -q -t A -d n=1 s
+    start_server
+    printf 'a\1\0\0\0s' >request
+    curl -sNZ --parallel-immediate --parallel-max 64 --data-binary @request "$URL/tools/esdb-tail#[1-64]" >/dev/null 2>&1 3>&- &
+    CLIENTS+=($!)
+    wait_for 120 metric http_tools_running 64
+    expect 200 GET /state/s
+}

@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# shellcheck disable=SC2154 # stderr is set by run
+# shellcheck disable=SC2034,SC2154 # TOKEN is read by http; stderr is set by run
 # Stores by address: keys, tokens and TLS.
 load ../lib/load
 load ../lib/http
@@ -32,6 +32,8 @@ packets() {
     export ESDB_KEY_FILE=app.key
     run -7 esdb-read -S "$URL" order-1
     assert_output --partial 'ESDB_CA_FILE names the certificates to trust'
+    ESDB_CA_FILE=missing.pem run -7 esdb-read -S "$URL" order-1
+    assert_output --partial 'missing.pem: No such file or directory'
     export ESDB_CA_FILE=tls.pem
     esdb-append -q -S "$URL" -t A --no-data order-1
     assert_equal "$(esdb-read -S "$URL" 'order-*' --count)" 1
@@ -174,4 +176,62 @@ END
     status=0
     wait "$client" || status=$?
     assert_equal "$status $(lines_of out)" '7 2'
+}
+
+@test "parked events of a subscription's former streams need a grant for those" {
+    trust
+    esdb-append -q -t A -d pin=1234 secret
+    run -123 esdb-tail --name mine secret --once --retries 0 --exec -- false
+    esdb-tail --name mine public --change --once
+    esdb-sub parked retry mine --every
+    start_server
+    grant stream/read=public 'subscription/*=mine'
+    local refusal='the token does not allow stream/read on secret' words
+    for words in 'sub parked list mine' 'sub parked show mine' 'tail --name mine --once'; do
+        # shellcheck disable=SC2086 # several words
+        run -7 esdb-$words -S "$URL"
+        assert_output "esdb-${words%% *}: $URL: $refusal"
+    done
+    TOKEN=$(<token)
+    for words in 'GET /subscriptions/mine/parked' 'GET /subscriptions/mine/parked/show' 'POST /subscriptions/mine/take'; do
+        expect 403 "${words% *}" "${words#* }"
+        assert_problem 7 "$refusal"
+    done
+    esdb-sub -S "$URL" parked drop mine --every
+    esdb-append -q -t B --no-data public
+    expect 200 POST '/subscriptions/mine/take?wait=60s'
+    assert_json .stream_id public
+}
+
+@test "a fold starts from a snapshot only for a client that may read it" {
+    trust
+    esdb-append -q -t A -d from=events s
+    echo '{"from":"snapshot"}' | esdb-snapshot save -q --version 0 s
+    start_server
+    local from
+    for from in events:other snapshot:s; do
+        grant stream/read=s "snapshot/read=${from#*:}" 'subscription/*=*'
+        from=${from%:*}
+        TOKEN=$(<token)
+        assert_equal "$(esdb-fold -S "$URL" s | jq -r .from)" "$from"
+        expect 200 GET /state/s
+        assert_json .from "$from"
+        expect 200 GET '/state?stream=s&per-stream'
+        assert_json .state.from "$from"
+    done
+    esdb-append -q -t A -d later=1 s
+    esdb-scavenge --keep 1 s
+    grant stream/read=s 'subscription/*=*'
+    run -9 esdb-fold -S "$URL" s
+    assert_output --partial 'snapshots need the grant snapshot/read'
+    run -9 esdb-fold -S "$URL" s --name projection
+    refute_output --partial '"from"'
+}
+
+@test "a key with a delegation issues tokens while ESDB_STORE is an address" {
+    trust
+    esdb-token delegate --key admin.key --to "$(esdb-token keygen app.key)" --allow stream/read=s >delegation
+    cat delegation >>app.key
+    ESDB_STORE=unix:socket esdb-token issue --key app.key >token
+    esdb-token verify --action stream/read --resource s token
 }
