@@ -165,9 +165,9 @@ PYTHON
     refute_output --partial "$PWD"
 }
 
-@test "options of the tools that lead to other streams or run other programs are not parameters" {
+@test "options of the tools that name files, commands or system streams are not parameters" {
     start_server
-    for parameter in link=x upcast check check-with=x seen=x system exec=x; do
+    for parameter in store=x with-archive select-file=x jq-file=x check-with=x system exec=x; do
         for route in 'GET /events' 'GET /state' 'GET /streams' 'POST /events' 'PUT /subscriptions/x' 'POST /projections/x'; do
             printf 'next\nrequest=%s\nurl="%s"\n' "${route% *}" "$URL${route#* }?$parameter"
         done
