@@ -121,7 +121,7 @@ END
     assert_output --partial 'cannot be run'
     rm config/esdb/checks/c
     run -2 esdb-schema check < <(with_n 1)
-    assert_output --partial "check 'c' is not installed on this host: create $PWD/config/esdb/checks/c or /etc/"
+    assert_output --partial "check 'c' is not installed on this host: create $PWD/config/esdb/checks/c or ${ESDB_CONFIG_SYSTEM%/*}/checks/c"
 }
 
 @test "a command checks the upcast events, in one run" {
