@@ -159,6 +159,14 @@ static int transfer(struct rd_daemon *d, const char *name, struct es_buffer *out
     return ESDB_EUNAVAILABLE;
 }
 
+/* For esdb-httpd, callers of esdb_cluster_ask, and the tools of version 0.1. */
+static int answer_health(const struct rd_daemon *d, struct es_buffer *out) {
+    struct rd_diagnosis why = {""};
+    bool unhealthy = rd_is_unhealthy(d, &why);
+    put(out, "%s", unhealthy ? why.text : "healthy");
+    return unhealthy ? ESDB_EUNAVAILABLE : 0;
+}
+
 int rd_status_answer(struct rd_daemon *d, const char *question, struct es_buffer *out) {
     rd_cluster_events_read(d); /* the client may have appended one a moment ago */
     if (strcmp(question, "status") == 0 || strcmp(question, "status json") == 0) {
@@ -178,6 +186,8 @@ int rd_status_answer(struct rd_daemon *d, const char *question, struct es_buffer
                           : "none");
         return 0;
     }
+    if (strcmp(question, "health") == 0)
+        return answer_health(d, out);
     if (strncmp(question, "transfer ", 9) == 0)
         return transfer(d, question + 9, out);
     return rd_proposal_answer(d, question, out);
