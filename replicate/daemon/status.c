@@ -152,7 +152,13 @@ static int transfer(struct rd_daemon *d, const char *name, struct es_buffer *out
         put(out, "cannot transfer leadership: %s cannot be reached", name);
         return ESDB_EUNAVAILABLE;
     }
-    if (d->leads ? rd_transfer(d, s->id) == 0 : rd_send_number(d, rd_member_peer(d, d->leader), RD_TRANSFER, s->id))
+    size_t leader = rd_member_peer(d, d->leader);
+    if (!d->leads && leader < d->book.count && rd_net_is_up(d->net, leader) &&
+        rd_net_version(d->net, leader) < RD_VERSION_MEMBERS) { /* it would close the connection */
+        put(out, "the leader, %s, runs an earlier version; run this command there", d->book.nodes[leader].name);
+        return ESDB_EUNAVAILABLE;
+    }
+    if (d->leads ? rd_transfer(d, s->id) == 0 : rd_send_number(d, leader, RD_TRANSFER, s->id))
         return 0;
     put(out, "cannot transfer leadership now: %s",
         d->leads ? "a change is in progress" : "the leader cannot be reached");
