@@ -105,8 +105,7 @@ bool rd_members_introduced(struct rd_daemon *d, size_t peer, const unsigned char
                                           .version = version,
                                           .told_removed = d->peers[peer].told_removed};
         *why = "has a different incarnation of this store, because it was bootstrapped, restored or recovered "
-               "separately (run "
-               "esdb-raftd --rejoin on the nodes whose data you want to discard)";
+               "separately (run esdb-raftd --rejoin on the nodes whose data you want to discard)";
         return false;
     }
     struct rd_diagnosis lost = {""};

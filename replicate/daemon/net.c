@@ -30,7 +30,7 @@ void rd_net_log(struct rd_net *net, const char *format, ...) {
 }
 
 /* Failed connection attempts are logged at a limited rate, so that unauthenticated clients cannot fill the disk. */
-static void tell_refused(struct connection *c, const char *why) {
+static void log_rejection(struct connection *c, const char *why) {
     struct rd_net *net = c->net;
     net->counts.handshakes_failed++;
     if (uv_now(net->loop) < net->quiet_until)
@@ -237,7 +237,7 @@ static bool take_messages(struct connection *c, const unsigned char *at, size_t 
 static void handshake_late(uv_timer_t *timer) {
     struct connection *c = timer->data;
     if (c->incoming && c->handshake.state != RD_HANDSHAKE_DONE)
-        tell_refused(c, "did not authenticate in time");
+        log_rejection(c, "did not authenticate in time");
     c->why = "no answer";
     rd_connection_close(c);
 }
@@ -294,7 +294,7 @@ static bool take_handshake(struct connection *c, const unsigned char **at, size_
         size_t used = 0;
         if (rd_handshake_feed(&c->handshake, *at, *len, &used, &err) < 0) {
             if (c->incoming)
-                tell_refused(c, err.text);
+                log_rejection(c, err.text);
             snprintf(c->why_text, sizeof c->why_text, "the node there %.180s", err.text);
             c->why = c->why_text;
             return false;
@@ -393,8 +393,8 @@ static void accept_one(uv_stream_t *listener, int status) {
     name_address(&address, c->from, sizeof c->from);
     if (net->counts.connections > net->config->connections_max) {
         net->counts.refused++;
-        rd_connection_close(
-            c); /* unauthenticated clients must not lock out peers for longer than the handshake timeout */
+        /* unauthenticated clients must not lock out peers for longer than the handshake timeout */
+        rd_connection_close(c);
         return;
     }
     net->counts.accepted++;

@@ -1,4 +1,3 @@
-/* observe.c: see observe.h. */
 #include "replicate/daemon/observe.h"
 
 #include "libcore/base/spans.h"

@@ -74,7 +74,7 @@ static uint64_t other_incarnation(const struct rd_daemon *d, size_t peer) {
 
 static bool send_probe(struct rd_daemon *d, const struct rd_probe *p) {
     unsigned char m[PROBE_SIZE] = {0};
-    if (rd_net_version(d->net, p->peer) < 2)
+    if (rd_net_version(d->net, p->peer) < RD_VERSION_MEMBERS)
         return rd_send_number(d, p->peer, RD_ASK_COMMITTED, p->number);
     fmt_put16(m, RD_PROBE);
     fmt_put32(m + 4, sizeof m);
@@ -184,7 +184,7 @@ void rd_probe_answer(struct rd_health *h, size_t peer, uint64_t number, const st
         take_report(h, peer, number, r);
         return;
     }
-    if (rd_net_version(h->d->net, peer) < 2) /* it may have been downgraded since it asked */
+    if (rd_net_version(h->d->net, peer) < RD_VERSION_MEMBERS) /* it may have been downgraded since it asked */
         return;
     fmt_put16(m, RD_REPORT);
     fmt_put32(m + 4, (uint32_t)(parts[0].len + parts[1].len));

@@ -19,8 +19,8 @@ static int begin_driver(struct rd_daemon *d) {
     int rc = rep_driver_open(&o, &look, &d->driver);
     if (rc < 0)
         return es_fail(d->err, rc, "the consensus");
-    rc = rd_log_index(d->log,
-                      d->err); /* this can take a second, so do it before peers expect heartbeats from this node */
+    /* this can take a second, so do it before peers expect heartbeats from this node */
+    rc = rd_log_index(d->log, d->err);
     if (rc == 0)
         rc = rd_log_start(d->log, d->config->trail_bytes, &start, d->err);
     if (rc == 0 && rd_recovery_is_unfinished(d))
@@ -104,8 +104,7 @@ int rd_startup_wait(struct rd_daemon *d) {
     else if (d->book.count == 1)
         rd_say(d,
                "no store yet, and no peers. To create a new cluster, start exactly one node with --bootstrap; to join "
-               "one, "
-               "run esdb-cluster invite %s on a member and esdb-raftd --join FILE here",
+               "one, run esdb-cluster invite %s on a member and esdb-raftd --join FILE here",
                d->config->node);
     else
         rd_say(d, "no store yet; waiting for a peer that has one. To create a new cluster, start exactly one node with "
