@@ -200,7 +200,7 @@ void rd_cluster_events_record_fork(struct rd_daemon *d) {
 void rd_cluster_events_record_join(struct rd_daemon *d, const struct rd_record *joined) {
     struct rd_document data = {0};
     rd_document_put(&data, "{");
-    rd_roster_put_records(joined, 1, &data);
+    rd_roster_put_change(&d->roster, joined, 1, &data);
     rd_document_put(&data, "}");
     record(d, "NodeJoined", NULL, data.at, last_version(d));
 }

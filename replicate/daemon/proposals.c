@@ -37,7 +37,7 @@ __attribute__((format(printf, 3, 4))) static int refuse(struct answer *a, int co
 static void propose(const struct rd_daemon *d, const char *type, const struct rd_record *records, size_t count,
                     struct answer *a) {
     rd_document_put(&a->event, "%lld %s {", (long long)d->roster.version - 1, type);
-    rd_roster_put_records(records, count, &a->event);
+    rd_roster_put_change(&d->roster, records, count, &a->event);
     rd_document_put(&a->event, "}");
 }
 

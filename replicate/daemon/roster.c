@@ -103,7 +103,7 @@ static void put_record(const struct rd_record *record, struct rd_document *out) 
     rd_document_put(out, "}");
 }
 
-void rd_roster_put_records(const struct rd_record *records, size_t count, struct rd_document *out) {
+static void put_records(const struct rd_record *records, size_t count, struct rd_document *out) {
     rd_document_put(out, "\"nodes\":[");
     for (size_t i = 0; i < count; i++) {
         rd_document_put(out, "%s", i ? "," : "");
@@ -112,16 +112,21 @@ void rd_roster_put_records(const struct rd_record *records, size_t count, struct
     rd_document_put(out, "]");
 }
 
+void rd_roster_put_change(const struct rd_roster *r, const struct rd_record *records, size_t count,
+                          struct rd_document *out) {
+    rd_document_put(out, "\"incarnation\":\"%llx\",", (unsigned long long)r->incarnation);
+    put_records(records, count, out);
+}
+
 void rd_roster_put_event(const struct rd_roster *r, struct rd_document *out) {
     if (r->supersedes)
         rd_document_put(out, "\"supersedes\":\"%llx\",\"recovered_by\":\"%s\",", (unsigned long long)r->supersedes,
                         r->recovered_by);
-    rd_roster_put_records(r->records, r->count, out);
+    rd_roster_put_change(r, r->records, r->count, out);
 }
 
 void rd_roster_put(const struct rd_roster *r, struct rd_document *out) {
-    rd_document_put(out, "\"incarnation\":\"%llx\",\"version\":%llu,", (unsigned long long)r->incarnation,
-                    (unsigned long long)r->version);
+    rd_document_put(out, "\"version\":%llu,", (unsigned long long)r->version);
     rd_roster_put_event(r, out);
 }
 
@@ -219,7 +224,9 @@ static bool read_records(struct esdb_text nodes, struct rd_roster *r) {
 bool rd_roster_apply(struct rd_roster *r, struct esdb_text data) {
     struct esdb_text nodes;
     char recovered_by[RD_NAME_MAX + 1];
-    if (data.len == 0 || !member(data, "nodes", &nodes) || nodes.at[0] != '[' || !read_records(nodes, NULL))
+    if (data.len == 0 || read_incarnation(data, "incarnation") != r->incarnation) /* copied from another cluster */
+        return false;
+    if (!member(data, "nodes", &nodes) || nodes.at[0] != '[' || !read_records(nodes, NULL))
         return false;
     read_records(nodes, r);
     if (read_name(data, "recovered_by", recovered_by)) {

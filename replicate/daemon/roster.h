@@ -63,7 +63,8 @@ void rd_roster_set_removed(struct rd_roster *r, const char *name, bool removed);
 
 /* Put members of the JSON object, without its braces: all of them, or those of an event. */
 void rd_roster_put(const struct rd_roster *r, struct rd_document *out);
-void rd_roster_put_records(const struct rd_record *records, size_t count, struct rd_document *out);
+void rd_roster_put_change(const struct rd_roster *r, const struct rd_record *records, size_t count,
+                          struct rd_document *out);
 void rd_roster_put_event(const struct rd_roster *r, struct rd_document *out);
 
 /* Checks that `text` is a JSON object, and copies it without white space for the functions below. */
@@ -73,7 +74,7 @@ bool rd_json_string(struct esdb_text object, const char *key, char *out, size_t 
 bool rd_json_number(struct esdb_text object, const char *key, uint64_t *out);
 bool rd_json_is_true(struct esdb_text object, const char *key);
 
-/* Applies the data of an event. False: it lists no nodes, or is invalid; nothing was changed. */
+/* Applies the data of an event. False: it lists no nodes, is invalid, or is of another incarnation; nothing was changed. */
 bool rd_roster_apply(struct rd_roster *r, struct esdb_text data);
 /* Reads a whole roster. False: invalid; *out is undefined. */
 bool rd_roster_parse(struct esdb_text object, struct rd_roster *out);

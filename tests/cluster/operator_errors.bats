@@ -113,3 +113,16 @@ finds() {
     assert_failure 7
     assert_output --partial 'has expired; run esdb-cluster replace a b on a member'
 }
+
+@test "the members of another cluster, copied in with its events, are not taken for this one's" {
+    mkdir other
+    (cd other && cluster_start a b && put a 1 && esdb-read -S a --system '$cluster' >../copied; cluster_stop)
+    grep -q '"nodes"' copied
+    cluster_start a b
+    put a 1
+    esdb-cluster status -S a >/dev/null
+    jq -c '[.nodes[].public_key]' a/raft/book >keys
+    jq -c 'del(.epoch_us, .version, .position)' copied | esdb-append -q -S a --preserve --system
+    esdb-cluster status -S a >/dev/null # reads the new events
+    assert_equal "$(jq -c '[.nodes[].public_key]' a/raft/book)" "$(<keys)"
+}
