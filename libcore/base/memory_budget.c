@@ -11,12 +11,15 @@
 #include "libcore/base/os_pressure.h"
 
 #define MIB (UINT64_C(1) << 20)
-#define UNCHECKED (2 * MIB) /* granted between two looks at the group */
-#define HEADROOM (8 * MIB)  /* for page cache, and for what was granted but not touched yet; less in small groups */
+#define PAGE 4096u
+#define NEAR (256 * MIB)
+#define UNCHECKED MIB      /* granted between two looks at the group */
+#define HEADROOM (8 * MIB) /* for page cache, and for small allocations; less in small groups */
 
 static _Thread_local struct {
     uint64_t unchecked;
     uint64_t needed, limit; /* of the last look; needed 0: the request was granted */
+    bool is_near;
 } budget;
 
 bool es_memory_grants(size_t more) {
@@ -30,20 +33,30 @@ bool es_memory_grants(size_t more) {
         return true;
     uint64_t needed = held + more + (budget.limit / 8 < HEADROOM ? budget.limit / 8 : HEADROOM);
     budget.needed = needed > budget.limit ? needed : 0;
+    budget.is_near = needed + NEAR > budget.limit;
     return budget.needed == 0;
 }
 
+/* Near the limit, makes the group count new memory at once, so that it is not granted twice. */
+static void *claim(void *at, size_t from, size_t to) {
+    volatile char *bytes = at;
+    for (size_t i = from; at && budget.is_near && i < to; i += PAGE)
+        bytes[i] = 0;
+    return at;
+}
+
 void *es_malloc(size_t size) {
-    return es_memory_grants(size) ? malloc(size) : NULL;
+    return es_memory_grants(size) ? claim(malloc(size), 0, size) : NULL;
 }
 
 void *es_calloc(size_t count, size_t size) {
-    return count <= SIZE_MAX / size && es_memory_grants(count * size) ? calloc(count, size) : NULL;
+    bool granted = count <= SIZE_MAX / size && es_memory_grants(count * size);
+    return granted ? claim(calloc(count, size), 0, count * size) : NULL;
 }
 
 void *es_realloc(void *at, size_t size) {
     size_t had = at ? malloc_usable_size(at) : 0;
-    return size <= had || es_memory_grants(size - had) ? realloc(at, size) : NULL;
+    return size <= had || es_memory_grants(size - had) ? claim(realloc(at, size), had, size) : NULL;
 }
 
 bool es_sort(void *at, size_t count, size_t size, int (*compare)(const void *, const void *, void *), void *context) {

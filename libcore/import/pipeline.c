@@ -193,7 +193,7 @@ static void commit(struct es_pipeline *p) {
         fail(p, rc, &err);
     p->pending.any = false;
     if (p->sealer)
-        es_sealer_poke(p->sealer);
+        es_sealer_poke(p->sealer, false);
 }
 
 static int demand(struct es_pipeline *p, esdb_batch *b, struct esdb_error *err) {
@@ -369,6 +369,8 @@ static void *run(void *context) {
         if (answer == 0 && !d->any) {
             esdb_catch_up(p->db, NULL);
             p->unindexed = false;
+            if (p->sealer)
+                es_sealer_poke(p->sealer, true);
             continue;
         }
         if (answer == 1 && atomic_load(&p->failed) == 0) {
@@ -448,6 +450,10 @@ int es_pipeline_close(struct es_pipeline *p, struct esdb_import_result *out, str
     commit(p);
     if (p->db)
         esdb_catch_up(p->db, NULL); /* on failure, the next append does it */
+    while (p->spare_count > 0)
+        esdb_batch_close(p->spare[--p->spare_count]);
+    if (p->sealer) /* it may need that memory */
+        esdb_shrink(p->db);
     es_sealer_stop(p->sealer);
     out->events = p->result.events;
     out->skipped += p->rejected.skipped;
@@ -455,8 +461,6 @@ int es_pipeline_close(struct es_pipeline *p, struct esdb_import_result *out, str
     out->last_position = p->result.last_position;
     if ((rc = atomic_load(&p->failed)) != 0 && err && err->code == 0)
         *err = p->err;
-    while (p->spare_count > 0)
-        esdb_batch_close(p->spare[--p->spare_count]);
     for (size_t i = 0; i < p->expectation_count; i++)
         free(p->expectations[i].stream_id);
     free(p->expectations);
