@@ -316,13 +316,15 @@ steps() {
     grow a b
     replace b a c
     put b 1
+    kill_node a
+    wait_for 30 esdb-cluster wait --healthy -S b
+    : >b.log # a joining node may call before its key has arrived
+    : >c.log
     mkdir test
     esdb-backup -S b test/backup >/dev/null
     cd test
     esdb-backup restore backup a >/dev/null
-    local production_a=${node_pid[a]}
     found a # in production, this name was removed
-    node_pid[production_a]=$production_a
     put a 2
     assert_equal "$(numbers a)" '1 2'
     wait_for 30 test -e a/raft/book

@@ -41,3 +41,15 @@ teardown() {
     expect 503 GET /health
     expect 200 GET /streams/s
 }
+
+is_unavailable() {
+    [ "$(curl -s -o /dev/null -w '%{http_code}' "$URL/health")" = 503 ]
+}
+
+@test "a server whose node runs, but has no majority, is not healthy" {
+    cluster_start a b
+    start_server -S a
+    wait_for 60 curl -sf "$URL/health"
+    kill_node b KILL
+    wait_for 60 is_unavailable
+}

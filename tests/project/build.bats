@@ -146,7 +146,7 @@ END
     run make -C "$REPO" uninstall DESTDIR="$root" PREFIX=/usr
     assert_success
     run find "$root" ! -type d
-    assert_output "$root/etc/esdb/check.env" # configuration stays
+    assert_equal "$(sort <<<"$output")" "$root/etc/esdb/check.env"$'\n'"$root/etc/esdb/config.yaml" # configuration stays
 
     echo mine >"$root/etc/esdb/check.env"
     make -C "$REPO" install DESTDIR="$root" PREFIX=/usr >/dev/null

@@ -24,7 +24,7 @@ load ../lib/pages
 
 @test "every page that has tested blocks is run" {
     (cd "$REPO" && grep -l '^<!-- tested -->$' README.md docs/*.md) | sort >tested
-    sed -n 's/^@test .* { run_page \(.*\); }$/\1/p' "$REPO"/tests/*/*.bats | sort >run
+    sed -n 's/^@test .* { run_page \(.*\); }$/\1/p; s/^    run_page \(docs\/.*\.md\)$/\1/p' "$REPO"/tests/*/*.bats | sort -u >run
     run diff tested run
     assert_output ''
 }
@@ -132,7 +132,7 @@ README.md: no link to docs/d.md'
     local tool target
     (cd "$REPO" && cat README.md docs/*.md) >text
     for tool in "$BUILD_DIR"/bin/*; do "$tool" --help; done | grep -o -e '--[a-z][a-z-]*' | sort -u >options
-    run comm -13 options <(grep -v 'curl \|apt-get\|podman \|pkg-config\|systemctl\|tests/bench/' text | grep -o -e '--[a-z][a-z-]*' | sort -u)
+    run comm -13 options <(grep -v 'curl \|apt-get\|podman \|kubectl \|pkg-config\|systemctl\|tests/bench/' text | grep -o -e '--[a-z][a-z-]*' | sort -u)
     assert_output ''
     for tool in $(grep -o '`esdb-[a-z]*[` ]' text | tr -d '` ' | sort -u); do
         [ -e "$BUILD_DIR/bin/$tool" ] || [ -e "$BUILD_DIR/libexec/esdb/$tool" ] || fail "there is no $tool"
@@ -194,9 +194,10 @@ END
     assert_equal "$(grep -c '^> .' <<<"$output")" 2
 }
 
-@test "the configuration in docs/replication.md is valid" {
+@test "the list of peers in docs/replication.md is valid" {
     local node
-    sed -n '/^```yaml$/,/^```$/{/^```/!p}' "$REPO/docs/replication.md" >orders.yaml
+    printf 'node: a\nstore: orders\nstore_id: 0190d3a8-6e4b-7c1f-9a3e-0123456789ab\nkey_file: orders.key\nlisten: 0.0.0.0:7411\n' >orders.yaml
+    sed -n '/^```yaml$/,/^```$/{/^```/!p}' "$REPO/docs/replication.md" >>orders.yaml
     for node in c b a; do
         rm -f orders.key
         sed -i "/name: $node,/s|…|$(esdb-raftd --keygen orders.key)|" orders.yaml
