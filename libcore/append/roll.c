@@ -1,5 +1,6 @@
 #include "libcore/append/roll.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
@@ -253,7 +254,10 @@ void es_seal_rolled(esdb *db, uint64_t active) {
     }
     if (es_try_lock(db->lock, ES_LOCK_COMPACTION) != 0)
         return; /* another process is doing it */
-    seal_closed(db, active, false, NULL);
+    if (seal_closed(db, active, false, NULL) == -ENOMEM && db->known) {
+        es_version_cache_release(db);
+        seal_closed(db, active, false, NULL);
+    }
     es_unlock(db->lock, ES_LOCK_COMPACTION);
     db->sealed_until = active;
 }

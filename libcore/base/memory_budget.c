@@ -13,27 +13,30 @@
 #define MIB (UINT64_C(1) << 20)
 #define PAGE 4096u
 #define NEAR (256 * MIB)
-#define UNCHECKED MIB      /* granted between two looks at the group */
+#define UNCHECKED MIB      /* granted between two looks at the group; far from its limit, an eighth of NEAR */
 #define HEADROOM (8 * MIB) /* for page cache, and for small allocations; less in small groups */
 
 static _Thread_local struct {
     uint64_t unchecked;
     uint64_t needed, limit; /* of the last look; needed 0: the request was granted */
-    bool is_near;
+    bool is_near, is_far;   /* from the limit; neither before the first look */
 } budget;
 
 bool es_memory_grants(size_t more) {
     uint64_t held;
-    if (more < UNCHECKED - budget.unchecked) {
+    if (more < (budget.is_far ? NEAR / 8 : UNCHECKED) - budget.unchecked) {
         budget.unchecked += more;
         return true;
     }
     budget.unchecked = budget.needed = 0;
-    if (!es_cgroup_room(&budget.limit, &held))
+    budget.is_near = false;
+    budget.is_far = !es_cgroup_room(&budget.limit, &held);
+    if (budget.is_far)
         return true;
     uint64_t needed = held + more + (budget.limit / 8 < HEADROOM ? budget.limit / 8 : HEADROOM);
     budget.needed = needed > budget.limit ? needed : 0;
     budget.is_near = needed + NEAR > budget.limit;
+    budget.is_far = !budget.is_near;
     return budget.needed == 0;
 }
 

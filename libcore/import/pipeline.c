@@ -13,15 +13,17 @@
 #include "format/json.h"
 #include "libcore/base/buffer.h"
 #include "libcore/base/error.h"
+#include "libcore/base/memory_budget.h"
 #include "libcore/base/os.h"
 #include "libcore/import/rejected.h"
 #include "libcore/import/sealer.h"
 
 #define QUEUE_FRAMES 8
 #define QUEUE_BYTES (16u << 20)
-#define KEEP_BYTES (4u << 20)    /* larger batches are not reused */
-#define THREAD_BYTES (1u << 20)  /* appended bytes that are not durable yet, from which on a thread is worthwhile */
-#define COMMIT_BYTES (32u << 20) /* maximum between two syncs */
+#define KEEP_BYTES (4u << 20)      /* larger batches are not reused */
+#define THREAD_BYTES (1u << 20)    /* appended bytes that are not durable yet, from which on a thread is worthwhile */
+#define THREADS_MEMORY (96u << 20) /* for the queue, the versions of streams and the sealer at once */
+#define COMMIT_BYTES (32u << 20)   /* maximum between two syncs */
 #define RECEIPTS_BYTES (1u << 20)
 #define IDLE_MS 20 /* without input for this time, update the index; an empty queue often fills again at once */
 #define STREAMS_SHOWN 100
@@ -193,7 +195,7 @@ static void commit(struct es_pipeline *p) {
         fail(p, rc, &err);
     p->pending.any = false;
     if (p->sealer)
-        es_sealer_poke(p->sealer, false);
+        es_sealer_poke(p->sealer);
 }
 
 static int demand(struct es_pipeline *p, esdb_batch *b, struct esdb_error *err) {
@@ -369,8 +371,6 @@ static void *run(void *context) {
         if (answer == 0 && !d->any) {
             esdb_catch_up(p->db, NULL);
             p->unindexed = false;
-            if (p->sealer)
-                es_sealer_poke(p->sealer, true);
             continue;
         }
         if (answer == 1 && atomic_load(&p->failed) == 0) {
@@ -390,6 +390,8 @@ static void *run(void *context) {
 static bool start(struct es_pipeline *p) {
     sigset_t all, old;
 
+    if (!es_memory_grants(THREADS_MEMORY))
+        return false;
     sigfillset(&all);
     pthread_sigmask(SIG_SETMASK, &all, &old); /* signals belong to the program's threads */
     if (!p->sealer)
@@ -407,6 +409,8 @@ int es_pipeline_submit(struct es_pipeline *p, esdb_batch *b, struct es_buffer *e
     if (!p->has_thread && !(full && p->pending.bytes >= THREAD_BYTES && start(p))) {
         if (atomic_load(&p->failed) == 0)
             append(p, &f, !full || p->remote);
+        if (p->pending.bytes >= COMMIT_BYTES)
+            commit(p);
         give_back(p, &f);
         return atomic_load(&p->failed);
     }
@@ -450,10 +454,6 @@ int es_pipeline_close(struct es_pipeline *p, struct esdb_import_result *out, str
     commit(p);
     if (p->db)
         esdb_catch_up(p->db, NULL); /* on failure, the next append does it */
-    while (p->spare_count > 0)
-        esdb_batch_close(p->spare[--p->spare_count]);
-    if (p->sealer) /* it may need that memory */
-        esdb_shrink(p->db);
     es_sealer_stop(p->sealer);
     out->events = p->result.events;
     out->skipped += p->rejected.skipped;
@@ -461,6 +461,8 @@ int es_pipeline_close(struct es_pipeline *p, struct esdb_import_result *out, str
     out->last_position = p->result.last_position;
     if ((rc = atomic_load(&p->failed)) != 0 && err && err->code == 0)
         *err = p->err;
+    while (p->spare_count > 0)
+        esdb_batch_close(p->spare[--p->spare_count]);
     for (size_t i = 0; i < p->expectation_count; i++)
         free(p->expectations[i].stream_id);
     free(p->expectations);

@@ -1,26 +1,20 @@
 #include "libcore/import/sealer.h"
 
-#include <errno.h>
 #include <pthread.h>
 #include <stdlib.h>
-
-#include "libcore/base/memory_budget.h"
-
-#define BESIDE_IMPORT (96u << 20) /* for indexing a segment while the import keeps its batches and versions */
 
 struct es_sealer {
     esdb *db; /* a separate handle, because each thread needs its own */
     pthread_t thread;
     pthread_mutex_t mutex;
     pthread_cond_t work;
-    bool poked, is_idle, closing;
+    bool poked, closing;
 };
 
-/* Failures are ignored: indexes can be built later, by the next process that seals. If memory is lacking, the next attempt
- * waits until the import pauses or ends. */
+/* Failures are ignored: indexes can be built later, by the next process that seals. */
 static void *run(void *context) {
     struct es_sealer *s = context;
-    bool closing = false, lacks_memory = !es_memory_grants(BESIDE_IMPORT);
+    bool closing = false;
 
     while (!closing) {
         pthread_mutex_lock(&s->mutex);
@@ -28,10 +22,8 @@ static void *run(void *context) {
             pthread_cond_wait(&s->work, &s->mutex);
         s->poked = false;
         closing = s->closing;
-        bool is_alone = closing || s->is_idle;
         pthread_mutex_unlock(&s->mutex);
-        if (is_alone || !lacks_memory)
-            lacks_memory = esdb_seal(s->db, NULL) == -ENOMEM;
+        (void)esdb_seal(s->db, NULL);
     }
     return NULL;
 }
@@ -55,10 +47,9 @@ struct es_sealer *es_sealer_start(const esdb *db) {
     return s;
 }
 
-void es_sealer_poke(struct es_sealer *s, bool is_idle) {
+void es_sealer_poke(struct es_sealer *s) {
     pthread_mutex_lock(&s->mutex);
     s->poked = true;
-    s->is_idle = is_idle;
     pthread_cond_signal(&s->work);
     pthread_mutex_unlock(&s->mutex);
 }

@@ -9,8 +9,8 @@ struct es_sealer;
 /* Starts a sealer for the store of `db`. NULL: failed; then esdb_append must seal itself. */
 struct es_sealer *es_sealer_start(const esdb *db);
 
-/* Signals that there may be something to do. is_idle: the import waits for input. */
-void es_sealer_poke(struct es_sealer *s, bool is_idle);
+/* Signals that there may be something to do. */
+void es_sealer_poke(struct es_sealer *s);
 
 /* Finishes the remaining work, and stops. NULL is allowed. */
 void es_sealer_stop(struct es_sealer *s);
