@@ -299,7 +299,8 @@ static void in_child(void) {
         out.is_open = false;
         out.opened_ms = 0;
     }
-    out.len = out.lines = out.dropped = 0;
+    out.len = out.lines = 0;
+    out.dropped = 0;
     out.torn = out.has_timer = out.timer_sleeps = false;
     pthread_cond_init(&wake, NULL);
     pthread_mutex_unlock(&lock);

@@ -175,6 +175,7 @@ test('subscriptions show their lag and their parked events', async t => {
 test('a token is asked for, stays out of URLs, limits what is shown, and ends when it is revoked', async t => {
   mkdirSync('esdb');
   writeFileSync('esdb/config.yaml', `stores:\n  shop: ${process.cwd()}/shop\n  other: ${process.cwd()}/${newStore('other')}\n`);
+  process.env.ESDB_CONFIG = `${process.cwd()}/esdb/config.yaml`;
   tool('token', ['-S', shop, 'trust', tool('token', ['keygen', 'admin.key'])]);
   const token = tool('token', ['-S', shop, 'issue', '--key', 'admin.key', '--allow', 'stream/read=order-*']);
   const {url} = await serve(t, ['--stores']), page = await open(t, url);
