@@ -242,9 +242,16 @@ static int allocate(esdb *db, uint64_t end, unsigned flags, struct esdb_error *e
     return rc < 0 ? es_write_failed(db, "allocating space for the log", rc, err) : 0;
 }
 
+/* Brings the live index up to the tail, with room for the batch unless that goes into the next segment. */
+static int prepare_index(esdb *db, const esdb_batch *b, unsigned flags, const struct es_tail *tail, bool rolls,
+                         struct esdb_error *err) {
+    return es_live_prepare(db, tail, rolls ? 0 : esdb_batch_count(b), rolls ? 0 : es_live_keys_of(b),
+                           !(flags & ESDB_USE_RESERVE), err);
+}
+
 /* Makes sure that current versions can be looked up. *import: this handle's cache has what the index lacks, which is
  * updated later. */
-static int prepare(esdb *db, const esdb_batch *b, unsigned flags, const struct es_tail *tail, bool *import,
+static int prepare(esdb *db, const esdb_batch *b, unsigned flags, const struct es_tail *tail, bool rolls, bool *import,
                    struct esdb_error *err) {
     bool must = !(flags & ESDB_USE_RESERVE), holds = es_version_cache_holds(db, &tail->mark);
     *import = esdb_batch_count(b) >= IMPORT_EVENTS && !(flags & (ESDB_IDEMPOTENT | ESDB_IDEMPOTENT_ANYWHERE)) &&
@@ -257,7 +264,7 @@ static int prepare(esdb *db, const esdb_batch *b, unsigned flags, const struct e
         holds = es_version_cache_holds(db, &tail->mark);
     }
     *import = *import && holds;
-    return *import ? 0 : es_live_prepare(db, tail, esdb_batch_count(b), es_live_keys_of(b), must, err);
+    return *import ? 0 : prepare_index(db, b, flags, tail, rolls, err);
 }
 
 /* Closes the segment and begins the next one. */
@@ -266,9 +273,7 @@ static int roll(esdb *db, esdb_batch *b, unsigned flags, struct es_tail *tail, b
     if (rc < 0)
         return rc;
     forget_places(b, 0);
-    if (import)
-        return 0;
-    return es_live_prepare(db, tail, esdb_batch_count(b), es_live_keys_of(b), !(flags & ESDB_USE_RESERVE), err);
+    return import ? 0 : prepare_index(db, b, flags, tail, false, err);
 }
 
 int es_append_locked(esdb *db, esdb_batch *b, unsigned flags, struct es_tail *tail, struct esdb_receipt *out,
@@ -276,8 +281,9 @@ int es_append_locked(esdb *db, esdb_batch *b, unsigned flags, struct es_tail *ta
     bool import;
     uint64_t clock_us = es_clock_us();
     int rc = es_tail_load(db, tail, err);
+    bool rolls = rc == 0 && es_must_roll(db, tail, b);
     if (rc == 0)
-        rc = prepare(db, b, flags, tail, &import, err);
+        rc = prepare(db, b, flags, tail, rolls, &import, err);
     if (rc == 0 && (flags & ESDB_IDEMPOTENT_ANYWHERE))
         rc = es_find_anywhere(db, b, &tail->mark, out, err);
     else if (rc == 0 && (flags & ESDB_IDEMPOTENT))
@@ -290,7 +296,7 @@ int es_append_locked(esdb *db, esdb_batch *b, unsigned flags, struct es_tail *ta
         rc = check_times(b, tail->mark.last_epoch_us, clock_us, err);
     if (rc == 0 && esdb_batch_count(b) == 0)
         return ES_NOTHING_NEW;
-    if (rc == 0 && es_must_roll(db, tail, b->frame.len))
+    if (rc == 0 && rolls)
         rc = roll(db, b, flags, tail, import, err);
     if (rc == 0)
         rc = allocate(db, tail->mark.end_offset + b->frame.len, flags, err);
@@ -449,8 +455,8 @@ int es_append(esdb *db, esdb_batch *b, unsigned flags, struct esdb_receipt *out,
 int es_prepare_frame(esdb *db, esdb_batch *b, unsigned flags, const struct es_tail *tail, uint64_t term,
                      struct fmt_frame *f, struct esdb_receipt *out, struct esdb_error *err) {
     uint64_t clock_us = es_clock_us();
-    bool must = !(flags & ESDB_USE_RESERVE);
-    int rc = es_live_prepare(db, tail, esdb_batch_count(b), es_live_keys_of(b), must, err);
+    bool rolls = es_must_roll(db, tail, b);
+    int rc = prepare_index(db, b, flags, tail, rolls, err);
     if (rc == 0 && (flags & ESDB_IDEMPOTENT_ANYWHERE))
         rc = es_find_anywhere(db, b, &tail->mark, out, err);
     else if (rc == 0 && (flags & ESDB_IDEMPOTENT))
@@ -465,7 +471,7 @@ int es_prepare_frame(esdb *db, esdb_batch *b, unsigned flags, const struct es_ta
         rc = check_times(b, tail->mark.last_epoch_us, clock_us, err);
     if (rc == 0 && esdb_batch_count(b) == 0)
         return ES_NOTHING_NEW;
-    if (rc == 0 && !tail->rolled && es_must_roll(db, tail, b->frame.len))
+    if (rc == 0 && !tail->rolled && rolls)
         return ES_MUST_ROLL;
     if (rc != 0)
         return rc;

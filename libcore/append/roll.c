@@ -24,11 +24,12 @@
 
 #define POLL_MS 10
 
-bool es_must_roll(const esdb *db, const struct es_tail *tail, size_t frame_len) {
-    if (tail->rolled)
-        return true;
-    return tail->mark.frame_offset != 0 &&
-           tail->mark.end_offset + frame_len + FMT_FRAME_HEADER_SIZE > db->settings.user.segment_size;
+bool es_must_roll(const esdb *db, const struct es_tail *tail, const esdb_batch *b) {
+    const struct fmt_mark *m = &tail->mark;
+    if (tail->rolled || m->frame_offset == 0)
+        return tail->rolled;
+    return m->end_offset + b->frame.len + FMT_FRAME_HEADER_SIZE > db->settings.user.segment_size ||
+           es_live_outgrows_memory(m->end_position - db->active.header.first_position, esdb_batch_count(b));
 }
 
 /* Writes a frame without events; with FMT_FRAME_ROLLS it ends the segment. */

@@ -4,8 +4,8 @@
 
 #include "libcore/log/recover.h"
 
-/* Returns whether a frame of that length must not be written into the tail's segment. */
-bool es_must_roll(const esdb *db, const struct es_tail *tail, size_t frame_len);
+/* Returns whether the batch must not be written into the tail's segment: that is full, or memory is short. */
+bool es_must_roll(const esdb *db, const struct es_tail *tail, const esdb_batch *b);
 
 /* Closes the segment (with a barrier frame if its last frame does not close it), makes it durable, truncates it, and
  * creates the next one durably; *tail is then the beginning of the new segment. Append lock held. */

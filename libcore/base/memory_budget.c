@@ -40,6 +40,11 @@ bool es_memory_grants(size_t more) {
     return budget.needed == 0;
 }
 
+uint64_t es_address_space(void) {
+    struct rlimit space;
+    return getrlimit(RLIMIT_AS, &space) == 0 && space.rlim_cur != RLIM_INFINITY ? space.rlim_cur : UINT64_MAX;
+}
+
 /* Near the limit, makes the group count new memory at once, so that it is not granted twice. */
 static void *claim(void *at, size_t from, size_t to) {
     volatile char *bytes = at;
@@ -71,13 +76,13 @@ bool es_sort(void *at, size_t count, size_t size, int (*compare)(const void *, c
 }
 
 void es_memory_explain(char *out, size_t room) {
-    struct rlimit space;
+    uint64_t space = es_address_space();
     if (budget.needed > 0)
         snprintf(out, room, "needs at least %llu MiB of memory, but the control group allows %llu MiB",
                  (unsigned long long)((budget.needed + MIB - 1) / MIB), (unsigned long long)(budget.limit / MIB));
-    else if (getrlimit(RLIMIT_AS, &space) == 0 && space.rlim_cur != RLIM_INFINITY)
+    else if (space != UINT64_MAX)
         snprintf(out, room, "%s (ulimit -v allows %llu MiB of address space)", strerror(ENOMEM),
-                 (unsigned long long)(space.rlim_cur / MIB));
+                 (unsigned long long)(space / MIB));
     else
         snprintf(out, room, "%s", strerror(ENOMEM));
 }

@@ -5,10 +5,14 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 /* Returns whether the process may take so many more bytes. Small amounts are granted without a system call until they
  * add up. */
 bool es_memory_grants(size_t more);
+
+/* Returns the address space that ulimit -v allows; UINT64_MAX: any. */
+uint64_t es_address_space(void);
 
 /* The functions of libc after es_memory_grants(), for memory that grows with the store or the input. */
 void *es_malloc(size_t size);

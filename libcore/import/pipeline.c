@@ -23,6 +23,7 @@
 #define KEEP_BYTES (4u << 20)      /* larger batches are not reused */
 #define THREAD_BYTES (1u << 20)    /* appended bytes that are not durable yet, from which on a thread is worthwhile */
 #define THREADS_MEMORY (96u << 20) /* for the queue, the versions of streams and the sealer at once */
+#define THREADS_SPACE (2u << 30)   /* of addresses: each has a heap, and the sealer maps segments again */
 #define COMMIT_BYTES (32u << 20)   /* maximum between two syncs */
 #define RECEIPTS_BYTES (1u << 20)
 #define IDLE_MS 20 /* without input for this time, update the index; an empty queue often fills again at once */
@@ -390,7 +391,7 @@ static void *run(void *context) {
 static bool start(struct es_pipeline *p) {
     sigset_t all, old;
 
-    if (!es_memory_grants(THREADS_MEMORY))
+    if (es_address_space() < THREADS_SPACE || !es_memory_grants(THREADS_MEMORY))
         return false;
     sigfillset(&all);
     pthread_sigmask(SIG_SETMASK, &all, &old); /* signals belong to the program's threads */

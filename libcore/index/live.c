@@ -5,6 +5,7 @@
 #include "format/checksum.h"
 #include "format/event_keys.h"
 #include "libcore/base/os.h"
+#include "libcore/base/os_pressure.h"
 #include "libcore/index/live_internal.h"
 #include "libcore/index/version_cache.h"
 #include "libcore/log/live_handle.h"
@@ -291,13 +292,28 @@ static uint64_t power_of_two(uint64_t least, uint64_t need) {
     return least;
 }
 
+#define FEW_EVENTS 16384u    /* fit everywhere; the control group is consulted once in so many */
+#define MEMORY_OF_EVENT 512u /* 144 bytes are in the index; the rest is left for sealing, imports and the log */
+
+/* Returns the largest capacity that suits the control group. */
+static uint64_t capacity_max(void) {
+    uint64_t limit, held;
+    return es_cgroup_room(&limit, &held) ? power_of_two(FEW_EVENTS, limit / MEMORY_OF_EVENT / 2 + 1) : UINT64_MAX;
+}
+
+bool es_live_outgrows_memory(uint64_t events, uint64_t more) {
+    return events > 0 && (events - 1) / FEW_EVENTS != (events + more - 1) / FEW_EVENTS &&
+           events + more > capacity_max();
+}
+
 /* Returns the capacity for `events`, and for the expected number in a full segment, but for at most four times as
  * many. */
 static uint64_t capacity_for(const esdb *db, const struct fmt_mark *tail, uint64_t events) {
     uint64_t used = tail->end_offset, size = db->settings.user.segment_size;
     uint64_t expected = used < size ? (uint64_t)((double)events * (double)size / (double)used) : events;
     uint64_t capacity = power_of_two(FMT_LIVE_CAPACITY_MIN, events);
-    while (capacity < expected && capacity < events * 4)
+    uint64_t most = events * 4 > FEW_EVENTS ? capacity_max() : FEW_EVENTS;
+    while (capacity < expected && capacity < events * 4 && capacity < most)
         capacity *= 2;
     return capacity;
 }

@@ -14,6 +14,10 @@
 int es_live_prepare(esdb *db, const struct es_tail *tail, uint32_t more_events, uint64_t more_keys, bool must,
                     struct esdb_error *err);
 
+/* Returns whether a segment of `events` events should end rather than take `more`, because its live index would outgrow
+ * the memory of the process's control group. The index is written at random, so the kernel would page it in and out. */
+bool es_live_outgrows_memory(uint64_t events, uint64_t more);
+
 /* Returns the number of keys (format/event_keys.h) of a batch's events. */
 uint64_t es_live_keys_of(const esdb_batch *b);
 
