@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "cmd/common/archive_option.h"
+#include "cmd/common/config.h"
 #include "cmd/common/memory_settings.h"
 #include "cmd/common/optional_argument.h"
 #include "cmd/common/retention_options.h"
@@ -243,6 +244,15 @@ static int check_arguments(esdb *db, const struct cmd_scavenge_request *q) {
     return 2;
 }
 
+/* A configuration file that cannot be read may ask for an archive. Refusing to run would break scripts for esdb 0.1, which
+ * ignored such a file, so the events go to the store's own archive. */
+static void archive_if_in_doubt(struct cmd_scavenge_request *q) {
+    if (q->archive || q->plan || q->dry_run || q->id_count > 0 || !cmd_config_is_unknown("defaults.retention.archive"))
+        return;
+    cmd_message("warning: archiving removed events in the store, in case that file asks for an archive");
+    q->archive = true;
+}
+
 int main(int argc, char **argv) {
     struct cmd_args args;
     struct cmd_scavenge_request q = {0};
@@ -254,6 +264,7 @@ int main(int argc, char **argv) {
     while ((id = cmd_next_option(&args)) != 0)
         take(&q, &args, id);
     check(&q, args.operands, args.count);
+    archive_if_in_doubt(&q);
     struct esdb_text *names = cmd_alloc((size_t)(args.count + 1) * sizeof *names);
     for (int i = 0; i < args.count; i++)
         names[i] = cmd_text(args.operands[i]);

@@ -5,6 +5,8 @@
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
 
 static const char *variable(const char *name) {
     const char *value = getenv(name);
@@ -59,6 +61,21 @@ const struct cmd_config_source *cmd_config_source_of(const struct cmd_key *key) 
         if (find(&c->sources[i], key) && !cmd_config_error(&c->sources[i]))
             return &c->sources[i];
     return NULL;
+}
+
+/* After a change of user that keeps $HOME, the file there is another user's. */
+static bool is_in_foreign_home(const struct cmd_config_source *s) {
+    const char *home = variable("HOME");
+    return strcmp(s->name, "user") == 0 && home && access(home, X_OK) != 0;
+}
+
+bool cmd_config_is_unknown(const char *name) {
+    const struct cmd_config *c = cmd_config();
+    const struct cmd_config_source *known = cmd_config_source_of(cmd_key_find(name));
+    for (const struct cmd_config_source *s = c->sources; s != known && s < c->sources + c->count; s++)
+        if (s->is_unreadable && !is_in_foreign_home(s))
+            return true;
+    return false;
 }
 
 const char *cmd_config_value_in(const struct cmd_config_source *s, const char *name) {

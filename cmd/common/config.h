@@ -24,6 +24,9 @@ const struct cmd_config *cmd_config(void);
 /* Returns the first usable source that sets a key, or NULL. */
 const struct cmd_config_source *cmd_config_source_of(const struct cmd_key *key);
 
+/* Returns whether a file that could not be read would take precedence for a key, if it sets it. */
+bool cmd_config_is_unknown(const char *name);
+
 /* Returns the value of a key of config_keys.c, such as "defaults.color"; NULL: it is not set. */
 const char *cmd_config_value(const char *name);
 

@@ -22,10 +22,21 @@ setup() {
     assert_equal "$(esdb-read s --count)" 3
 }
 
-@test "esdb-scavenge warns of a file that it cannot read" {
+@test "esdb-scavenge destroys no events while it cannot read a file that may ask for an archive" {
     mkdir "$FILE"
-    run_split esdb-scavenge -q
-    assert_message 0 "esdb-scavenge: warning: $FILE: Is a directory; the file is ignored"
+    run_split esdb-scavenge -q --keep 1 --no-require-snapshot s
+    assert_equal "$status" 0
+    assert_equal "$stderr" "esdb-scavenge: warning: $FILE: Is a directory; the file is ignored
+esdb-scavenge: warning: archiving removed events in the store, in case that file asks for an archive"
+    assert_equal "$(esdb-read s --count) $(esdb-read s --with-archive --count)" '1 3'
+}
+
+@test "an unreadable system file does not override the user's choice of no archive" {
+    mkdir system.yaml
+    echo 'defaults: {retention: {archive: false}}' >"$FILE"
+    ESDB_CONFIG_SYSTEM=$PWD/system.yaml run_split esdb-scavenge -q --keep 1 --no-require-snapshot s
+    assert_message 0 "esdb-scavenge: warning: $PWD/system.yaml: Is a directory; the file is ignored"
+    assert_equal "$(esdb-read s --with-archive --count)" 1
 }
 
 @test "check finds memory settings with which followers and daemons would not start" {
