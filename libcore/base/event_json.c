@@ -7,7 +7,7 @@
 #define FIXED_ROOM 256u /* all keys, quotes and digits */
 
 /* The eight digits of a number below 100,000,000, the first in the lowest byte: divides in all halves at once. */
-static uint64_t digits_of(uint32_t n) {
+static inline uint64_t digits_of(uint32_t n) {
     uint64_t x = n / 10000 | (uint64_t)(n % 10000) << 32;
     uint64_t hundreds = (x * 10486 >> 20) & 0x0000007f0000007f;
     x = hundreds | (x - hundreds * 100) << 16;

@@ -91,30 +91,16 @@ static int key_at(const struct fmt_table *t, uint64_t i, uint32_t *hash, uint32_
     return 0;
 }
 
-static uint64_t square_root(uint64_t n) {
-    uint64_t root = 1;
-    while (root * root < n)
-        root *= 2;
-    return root;
-}
-
-/* Finds the number of the first key with at least this hash. Hashes are distributed evenly, so the key is near its
- * expected place, rarely further off than the square root of their number. Probes above and below that place narrow the
- * range; a binary search does the rest. */
+/* Finds the number of the first key with at least this hash, by interpolation. Hashes are distributed evenly, but many
+ * events have the same type; where that misleads too often, a binary search does the rest. */
 static int first_key(const struct fmt_table *t, uint64_t count, uint32_t wanted, uint64_t *out) {
+    enum { GUESSES = 12 };
     uint64_t low = 0, high = count; /* keys before low are smaller, those from high on are not */
     uint32_t low_hash = 0, high_hash = UINT32_MAX;
     for (int looks = 0; low < high; looks++) {
         uint64_t guess = low + (high - low) / 2;
-        if (looks < 4 && wanted >= low_hash && high_hash > low_hash) {
-            uint64_t slack = square_root(high - low);
-            double share = (double)(wanted - low_hash) / ((double)high_hash - low_hash);
-            guess = low + (uint64_t)(share * (double)(high - low));
-            if (looks % 2 == 0)
-                guess = guess + slack < high ? guess + slack : high - 1;
-            else
-                guess = guess > low + slack ? guess - slack : low;
-        }
+        if (looks < GUESSES && wanted < high_hash && high - low <= UINT32_MAX)
+            guess = low + (wanted - low_hash) * (high - low) / (high_hash - low_hash);
         uint32_t hash, ordinal;
         if (key_at(t, guess, &hash, &ordinal) < 0)
             return ESDB_ECORRUPT;

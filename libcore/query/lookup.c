@@ -282,6 +282,7 @@ void es_found_open(struct es_found *f, struct esdb_lookup *l, enum fmt_event_key
         .lookup = l, .kind = kind, .value = value, .from = from, .to = to, .reverse = reverse, .high = 0};
     if (value.len == 0 || (kind == FMT_EVENT_KEY_ID && value.len > FMT_EVENT_ID_MAX) || from > to)
         return; /* no segment is left */
+    l->window.lone = kind == FMT_EVENT_KEY_ID;
     f->hash = fmt_event_key_hash(kind, value);
     f->high = to < l->visible.end_position ? segments_until(l, to) : l->count;
     f->low = from > 0 ? segments_until(l, from) : 0;

@@ -33,6 +33,7 @@ struct es_stream_reader {
     uint64_t from, to;            /* events of the slot not read yet: from .. to-1 */
     struct es_event_place *piece; /* some of them; owned */
     uint64_t piece_from, piece_to;
+    uint64_t fetched;  /* events in all pieces so far */
     uint64_t touched8; /* bytes / 8 of mapped files that this reader may have brought into memory */
     uint64_t position; /* of `event` */
     struct es_window window;
