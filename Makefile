@@ -37,6 +37,8 @@ SIM_SRC := $(wildcard tests/sim/*.c)
 # A tool named in DYNAMIC_TOOLS is never linked statically (it needs the name service, or a library without .a).
 LIBS_lib := yaml zstd lz4 sodium
 LIBS_esdb-append := z
+# Debian 13's liblz4 takes the checksums of its frame format from libxxhash.
+LIBS_esdb-backup := xxhash
 LIBS_esdb-bench := m
 LIBS_esdb-http := curl
 LIBS_esdb-jq := jq
@@ -247,6 +249,10 @@ $(SHIMS): $(BUILD)/%.so: $(COMPILED)/obj/tests/%.o
 	@mkdir -p $(@D)
 	$(call say,LD,$@)
 	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -shared -o $@ $< -ldl
+
+# These include files of the tools; the linker drops the functions that would need the others.
+$(COMPILED)/obj/tests/fuzz/fuzz_run_%.o: private CFLAGS_ALL += -ffunction-sections
+$(BUILD)/fuzz/fuzz_run_%: private LDFLAGS_ALL += -Wl,--gc-sections,-z,start-stop-gc
 
 $(FUZZERS): $(BUILD)/fuzz/%: $(COMPILED)/obj/tests/fuzz/%.o $(STATIC_LIB)
 	@mkdir -p $(@D)
