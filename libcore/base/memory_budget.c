@@ -22,12 +22,8 @@ static _Thread_local struct {
     bool is_near, is_far;   /* from the limit; neither before the first look */
 } budget;
 
-bool es_memory_grants(size_t more) {
+static bool look(size_t more) {
     uint64_t held;
-    if (more < (budget.is_far ? NEAR / 8 : UNCHECKED) - budget.unchecked) {
-        budget.unchecked += more;
-        return true;
-    }
     budget.unchecked = budget.needed = 0;
     budget.is_near = false;
     budget.is_far = !es_cgroup_room(&budget.limit, &held);
@@ -37,7 +33,23 @@ bool es_memory_grants(size_t more) {
     budget.needed = needed > budget.limit ? needed : 0;
     budget.is_near = needed + NEAR > budget.limit;
     budget.is_far = !budget.is_near;
+    if (budget.is_near) /* large blocks in the heap are copied when they grow, and so need twice what was granted */
+        mallopt(M_MMAP_THRESHOLD, UNCHECKED / 2);
     return budget.needed == 0;
+}
+
+bool es_memory_grants(size_t more) {
+    if (more < (budget.is_far ? NEAR / 8 : UNCHECKED) - budget.unchecked) {
+        budget.unchecked += more;
+        return true;
+    }
+    return look(more) || (malloc_trim(0) && look(more)); /* the group also counts what was freed */
+}
+
+bool es_memory_is_short(void) {
+    if (!budget.is_near && !budget.is_far)
+        look(0);
+    return budget.is_near;
 }
 
 uint64_t es_address_space(void) {

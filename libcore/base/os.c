@@ -384,6 +384,11 @@ void es_drop_cache(int fd) {
     posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
 }
 
+void es_map_no_readahead(void *map, size_t len) {
+    if (map)
+        madvise(map, len, MADV_RANDOM);
+}
+
 size_t es_forget_pages(void *map, size_t from, size_t to) {
     size_t page = (size_t)sysconf(_SC_PAGESIZE);
     to -= to % page;

@@ -6,6 +6,7 @@
 
 #include "format/bytes.h"
 #include "format/frame.h"
+#include "libcore/base/memory_budget.h"
 #include "libcore/base/os.h"
 #include "libcore/index/directory.h"
 #include "libcore/index/seal.h"
@@ -81,8 +82,8 @@ static bool open_index(esdb *db, struct es_segment *s) {
     return false;
 }
 
-int es_seal_segment(struct es_segment *s, uint64_t end_position, fmt_block_sink sink, void *context,
-                    struct esdb_error *err) {
+static int seal_segment(struct es_segment *s, uint64_t end_position, fmt_block_sink sink, void *context,
+                        struct esdb_error *err) {
     struct es_reader bytes = {0};
     struct fmt_walk w;
     int rc = es_segment_read_walk(s, &bytes, &w);
@@ -92,6 +93,18 @@ int es_seal_segment(struct es_segment *s, uint64_t end_position, fmt_block_sink 
     rc = es_seal_walk(&s->header, &w, sink, context, err);
     rc = es_reader_result(&bytes, rc, err);
     es_reader_close(&bytes);
+    return rc;
+}
+
+int es_seal_segment(struct es_segment *s, uint64_t end_position, fmt_block_sink sink, void *context,
+                    struct esdb_error *err) {
+    struct es_segment once = *s; /* where memory is short, keeps no decompressed blocks that the walk has passed */
+    if (!s->is_compressed || !es_memory_is_short() ||
+        es_decompressed_open(&once.unpacked, &s->packed, s->unpacked.memory, true) < 0)
+        return seal_segment(s, end_position, sink, context, err);
+    once.map = once.unpacked.at;
+    int rc = seal_segment(&once, end_position, sink, context, err);
+    es_decompressed_close(&once.unpacked);
     return rc;
 }
 

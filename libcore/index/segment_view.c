@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "libcore/base/memory_budget.h"
+#include "libcore/base/os.h"
 #include "libcore/index/directory.h"
 #include "libcore/index/live.h"
 #include "libcore/index/point_read.h"
@@ -12,6 +14,8 @@
 #include "libcore/log/recover.h"
 #include "libcore/log/shared_head.h"
 #include "libcore/log/tail_scan.h"
+
+#define MANY_LOOK_UPS 128u
 
 int es_view_open(esdb *db, uint64_t segment, uint64_t end_position, struct es_view *out, struct esdb_error *err) {
     struct es_view v = {.db = db, .end_position = end_position, .events = UINT64_MAX};
@@ -110,11 +114,26 @@ static int stream_once(struct es_view *v, struct esdb_text stream, struct es_vie
     return v->live ? find_live(v, stream, out) : find_in_table(v, stream, out);
 }
 
+/* Many look-ups touch the segment and its index all over. Where memory is short, what a page fault reads ahead only
+ * evicts pages that are needed again. This is repeated, because the files may be mapped later. */
+static void count_look_up(struct es_view *v) {
+    struct es_segment *s = v->seg;
+    if (++s->look_ups % MANY_LOOK_UPS != 0 || !es_memory_is_short())
+        return;
+    if (!s->is_compressed)
+        es_map_no_readahead(s->map, s->map_len);
+    if (v->live)
+        es_map_no_readahead(v->db->live.map, v->db->live.size);
+    else
+        es_table_no_readahead(&s->index);
+}
+
 int es_view_stream(struct es_view *v, struct esdb_text stream, struct es_view_stream *out, struct esdb_error *err) {
     if (stream.len > FMT_STREAM_NAME_MAX)
         return ESDB_ENOTFOUND;
     out->name_len = (uint8_t)stream.len;
     memmove(out->name, stream.at, stream.len);
+    count_look_up(v);
     int rc = settle(v, err);
     if (rc == 0)
         rc = stream_once(v, stream, out);

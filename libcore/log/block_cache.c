@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "libcore/base/error.h"
+#include "libcore/base/memory_budget.h"
 #include "libcore/base/os.h"
 
 #define SLOTS 4u       /* a look-up holds at most one block; every process must fault in the page of each slot */
@@ -71,14 +72,13 @@ static int hold(void *context) {
 
 static const unsigned char *block(void *context, uint32_t number) {
     struct es_table_blocks *b = context;
-    if (b->fd >= 0 && b->reads >= READS_MAX && hold(b) < 0)
+    if (b->fd >= 0 && b->reads >= READS_MAX && (es_memory_is_short() || hold(b) < 0))
         b->reads = 0; /* try again later */
     return b->fd >= 0 ? fetch(b, number) : fmt_table_verified(&b->whole->table, number);
 }
 
-void es_table_blocks_forget(const struct es_table_blocks *b) {
-    if (b->whole)
-        es_table_forget(b->whole);
+const struct es_table *es_table_blocks_mapped(const struct es_table_blocks *b) {
+    return b ? b->whole : NULL;
 }
 
 void es_table_blocks_close(struct es_table_blocks *b) {

@@ -20,6 +20,7 @@ struct es_segment {
                          * NULL: not mapped (es_segment_open). If compressed: see es_segment_need */
     size_t map_len;
     unsigned reads;            /* of single events, without a mapping */
+    unsigned look_ups;         /* of streams */
     uint64_t size;             /* of the file when it was opened or last checked */
     uint64_t covered_position; /* events before this position are known to be within size */
     struct fmt_segment

@@ -63,11 +63,18 @@ void es_table_close(struct es_table *t) {
     *t = (struct es_table){0};
 }
 
+/* Returns the table that has the mapping, if there is one. */
+static const struct es_table *mapped(const struct es_table *t) {
+    const struct es_table *whole = es_table_blocks_mapped(t->blocks);
+    return whole ? whole : t;
+}
+
 void es_table_forget(const struct es_table *t) {
-    if (t->map)
-        es_forget_pages(t->map, 0, t->map_len);
-    if (t->blocks)
-        es_table_blocks_forget(t->blocks);
+    es_forget_pages(mapped(t)->map, 0, mapped(t)->map_len);
+}
+
+void es_table_no_readahead(const struct es_table *t) {
+    es_map_no_readahead(mapped(t)->map, mapped(t)->map_len);
 }
 
 /* ---- writing ---- */

@@ -39,7 +39,12 @@ void es_table_close(struct es_table *t);               /* all zero afterwards; a
 
 /* Allows the system to release memory of the table that was read. */
 void es_table_forget(const struct es_table *t);
-void es_table_blocks_forget(const struct es_table_blocks *b);
+
+/* Tells the system that the table is read at random, if it is mapped. */
+void es_table_no_readahead(const struct es_table *t);
+
+/* Returns the mapping that has replaced reading by blocks; NULL: none. b may be NULL. */
+const struct es_table *es_table_blocks_mapped(const struct es_table_blocks *b);
 
 /* ---- writing ---- */
 

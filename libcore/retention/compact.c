@@ -23,6 +23,7 @@
 #include "libcore/base/spans.h"
 #include "libcore/index/copy_source.h"
 #include "libcore/index/sealed_index.h"
+#include "libcore/index/version_cache.h"
 #include "libcore/log/compress.h"
 #include "libcore/log/file_names.h"
 #include "libcore/log/live_handle.h"
@@ -288,6 +289,15 @@ static bool is_gone(void *context, const struct fmt_event *e) {
            es_tombstones_hides_copy(life, e);
 }
 
+/* Releases what decided the fate of events; look() finds it again. */
+static void release_choice(struct es_compaction *c, const uint64_t *names, size_t count) {
+    for (size_t i = 0; c->db->borrowers == 1 && i < count; i++)
+        es_segment_drop(c->db, names[i]);
+    es_copies_release(&c->copies);
+    es_tombstones_close(c->life);
+    c->life = NULL;
+}
+
 static int compact(struct es_compaction *c, struct esdb_error *err) {
     uint64_t *names = NULL, quarantined = 0;
     size_t count = 0;
@@ -306,6 +316,7 @@ static int compact(struct es_compaction *c, struct esdb_error *err) {
         rc = each(c, names, count, err);
     if (rc == 0)
         rc = forget_closed(c, names, count, err);
+    release_choice(c, names, count); /* indexing needs the memory */
     if (rc == 0)
         rc = renew_derived(c, names, count, err);
     free(names);
@@ -341,13 +352,12 @@ static int compact_store(esdb *db, enum es_rewrite_form form, const struct esdb_
     if (rc < 0)
         return esdb_span_end(&span, rc, NULL);
     es_subs_restate(db);
+    es_version_cache_release(db); /* of the truncations before */
     db->borrowers++;
     rc = compact_twice(&c, err);
     db->borrowers--;
     es_unlock(db->lock, ES_LOCK_COMPACTION);
-    es_tombstones_close(c.life);
     es_superseded_release(&c.superseded);
-    es_copies_release(&c.copies);
     es_window_release(&c.window);
     return esdb_span_end(&span, rc, ESDB_FIELDS(ES_COUNT("segments", out->segments), ES_COUNT("events", out->events)));
 }
