@@ -12,7 +12,7 @@
 bool es_memory_grants(size_t more);
 
 /* Returns whether the control group had less than 256 MiB left when this thread last looked. Scattered reads should not
- * go through a mapping then: each page fault reads much around it, and evicts what the next one needs. */
+ * read ahead then, which only evicts what the next one needs. */
 bool es_memory_is_short(void);
 
 /* Returns the address space that ulimit -v allows; UINT64_MAX: any. */

@@ -1,14 +1,17 @@
+#include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 
+#include "libcore/base/memory_budget.h"
 #include "libcore/base/os.h"
 #include "libcore/index/live_internal.h"
 #include "libcore/log/live_handle.h"
 #include "libcore/log/shared_head.h"
 
-#define CALLS_OF_EVENT 16u /* approximate number of system calls per added event */
-#define CALLS_OF_PAGE 16u  /* the first access to a page costs at most as much as this number of calls */
-#define TORN_MAX 100       /* attempts to read a word that another process is just writing */
+#define CALLS_OF_EVENT 16u        /* approximate number of system calls per added event */
+#define CALLS_OF_PAGE 16u         /* the first access to a page costs at most as much as this number of calls */
+#define TORN_MAX 100              /* attempts to read a word that another process is just writing */
+#define BUCKETS_PAGED (32u << 20) /* bytes; more must fit in memory, or filling them at random would not end */
 
 static bool is_open(const struct es_live *l) {
     return l->fd >= 0;
@@ -196,6 +199,9 @@ static int write_buckets(struct es_live *l, uint64_t first_place, uint64_t count
 int es_live_create(esdb *db, uint64_t segment, uint64_t capacity, uint64_t key_capacity) {
     char name[ES_NAME_SIZE], temporary[ES_NAME_SIZE + 8];
     struct stat st;
+    uint64_t buckets = (capacity + key_capacity) * sizeof(uint64_t);
+    if (buckets > BUCKETS_PAGED && !es_memory_grants(buckets))
+        return -ENOMEM;
     es_segment_name(segment, ES_NAME_LIVE, name);
     snprintf(temporary, sizeof temporary, ".%s.tmp", name);
     es_unlinkat(db->log, temporary);

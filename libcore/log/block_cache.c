@@ -72,8 +72,11 @@ static int hold(void *context) {
 
 static const unsigned char *block(void *context, uint32_t number) {
     struct es_table_blocks *b = context;
-    if (b->fd >= 0 && b->reads >= READS_MAX && (es_memory_is_short() || hold(b) < 0))
-        b->reads = 0; /* try again later */
+    if (b->fd >= 0 && b->reads >= READS_MAX) {
+        b->reads = 0; /* if mapping fails, try again later */
+        if (hold(b) == 0 && es_memory_is_short())
+            es_table_no_readahead(b->whole);
+    }
     return b->fd >= 0 ? fetch(b, number) : fmt_table_verified(&b->whole->table, number);
 }
 
