@@ -304,6 +304,14 @@ assert_incomplete() {
     assert_equal "$(cat s/log/*.log | cksum)" "$before"
 }
 
+@test "reading a stream reports a missing segment once" {
+    esdb-init --segment-size 64K s
+    events 1500 a | esdb-append -q -S s --batch 10
+    rm "$(find s/log -name '*.log' | sort | sed -n 2p)"
+    run_split esdb-read -S s b
+    assert_message 5 'esdb-read: s/log/0000000000000001.log: the segment after it is missing'
+}
+
 @test "a copy that lacks log files is distinguished from a whole one, with and without its head" {
     esdb-init --segment-size 64K whole
     events 2500 a | esdb-append -q -S whole --batch 10 a
