@@ -1,10 +1,10 @@
 #include <inttypes.h>
-#include <stdarg.h>
 #include <stdio.h>
 
 #include "format/json.h"
 #include "format/json_path.h"
 #include "libcore/archive/archive.h"
+#include "libcore/base/buffer_printf.h"
 #include "libcore/base/number.h"
 
 void es_archive_manifest_release(struct es_archive_manifest *m) {
@@ -17,43 +17,34 @@ bool es_archive_has_erased(const struct es_archive_manifest *m, uint64_t version
     return m->erased.len > 0 && memmem(m->erased.at, m->erased.len, text, (size_t)len);
 }
 
-static int add(struct es_buffer *b, const char *format, ...) __attribute__((format(printf, 2, 3)));
-static int add(struct es_buffer *b, const char *format, ...) {
-    char text[512];
-    va_list args;
-    va_start(args, format);
-    int len = vsnprintf(text, sizeof text, format, args);
-    va_end(args);
-    return es_buffer_add(b, text, (size_t)len);
-}
-
 int es_archive_manifest_print(const struct es_archive_manifest *m, struct es_buffer *out) {
     char id[37];
     es_uuid_print(m->store_id, id);
-    int rc = add(out, "{\"archive\":1,\"stream_id\":\"");
+    int rc = es_buffer_printf(out, "{\"archive\":1,\"stream_id\":\"");
     if (rc == 0)
         rc = es_buffer_reserve(out, 6 * m->stream_len);
     if (rc < 0)
         return rc;
     out->len += fmt_json_escape(m->stream, m->stream_len, (char *)out->at + out->len);
-    rc = add(out, "\",\"from\":%" PRIu64 ",\"to\":%" PRIu64 ",\"count\":%" PRIu64, m->from, m->to, m->count);
+    rc = es_buffer_printf(out, "\",\"from\":%" PRIu64 ",\"to\":%" PRIu64 ",\"count\":%" PRIu64, m->from, m->to,
+                          m->count);
     if (rc == 0)
-        rc =
-            add(out, ",\"first_position\":%" PRIu64 ",\"last_position\":%" PRIu64, m->first_position, m->last_position);
+        rc = es_buffer_printf(out, ",\"first_position\":%" PRIu64 ",\"last_position\":%" PRIu64, m->first_position,
+                              m->last_position);
     if (rc == 0)
-        rc =
-            add(out, ",\"first_epoch_us\":%" PRIu64 ",\"last_epoch_us\":%" PRIu64, m->first_epoch_us, m->last_epoch_us);
+        rc = es_buffer_printf(out, ",\"first_epoch_us\":%" PRIu64 ",\"last_epoch_us\":%" PRIu64, m->first_epoch_us,
+                              m->last_epoch_us);
     if (rc == 0)
-        rc = add(out, ",\"store_id\":\"%s\"", id);
+        rc = es_buffer_printf(out, ",\"store_id\":\"%s\"", id);
     if (rc == 0 && m->has_incarnation)
-        rc = add(out, ",\"incarnation\":%" PRIu64, m->incarnation);
+        rc = es_buffer_printf(out, ",\"incarnation\":%" PRIu64, m->incarnation);
     if (rc == 0)
-        rc = add(out, ",\"files\":[{\"name\":\"" ES_ARCHIVE_EVENTS "\",\"size\":%" PRIu64, m->size);
+        rc = es_buffer_printf(out, ",\"files\":[{\"name\":\"" ES_ARCHIVE_EVENTS "\",\"size\":%" PRIu64, m->size);
     if (rc == 0)
-        rc = add(out, ",\"xxh128\":\"%s\"}],\"erased\":[", m->digest);
+        rc = es_buffer_printf(out, ",\"xxh128\":\"%s\"}],\"erased\":[", m->digest);
     if (rc == 0)
         rc = es_buffer_add(out, m->erased.at, m->erased.len);
-    return rc == 0 ? add(out, "]}\n") : rc;
+    return rc == 0 ? es_buffer_printf(out, "]}\n") : rc;
 }
 
 /* ---- reading ---- */

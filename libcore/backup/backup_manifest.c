@@ -4,12 +4,12 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "format/checksum.h"
+#include "libcore/base/buffer_printf.h"
 #include "libcore/base/os.h"
 
 #define SIZE_MAX_MANIFEST (64u << 20) /* half a million segments: 64 TiB of log */
@@ -41,36 +41,27 @@ void es_manifest_release(struct es_backup_manifest *m) {
 
 /* ---- writing ---- */
 
-static int add_line(struct es_buffer *b, const char *format, ...) __attribute__((format(printf, 2, 3)));
-static int add_line(struct es_buffer *b, const char *format, ...) {
-    char line[LINE_MAX_MANIFEST];
-    va_list args;
-    va_start(args, format);
-    int n = vsnprintf(line, sizeof line, format, args);
-    va_end(args);
-    return es_buffer_add(b, line, (size_t)n);
-}
-
 int es_manifest_print(const struct es_backup_manifest *m, struct es_buffer *out) {
     char id[37];
     es_uuid_print(m->store_id, id);
-    int rc =
-        add_line(out, "# A backup of an esdb store. Made by esdb-backup; do not edit.\nbackup: 1\nstore_id: %s\n", id);
+    int rc = es_buffer_printf(
+        out, "# A backup of an esdb store. Made by esdb-backup; do not edit.\nbackup: 1\nstore_id: %s\n", id);
     if (rc == 0)
-        rc = add_line(out, "incarnation: 0x%" PRIx64 "\nmade_us: %" PRIu64 "\n", m->incarnation, m->made_us);
+        rc = es_buffer_printf(out, "incarnation: 0x%" PRIx64 "\nmade_us: %" PRIu64 "\n", m->incarnation, m->made_us);
     if (rc == 0)
-        rc = add_line(out, "end_index: %" PRIu64 "\nend_position: %" PRIu64 "\n", m->end_index, m->end_position);
+        rc =
+            es_buffer_printf(out, "end_index: %" PRIu64 "\nend_position: %" PRIu64 "\n", m->end_index, m->end_position);
     if (rc == 0)
-        rc = add_line(out, "last_epoch_us: %" PRIu64 "\nend_checksum: 0x%" PRIx64 "\n", m->last_epoch_us,
-                      m->end_checksum);
+        rc = es_buffer_printf(out, "last_epoch_us: %" PRIu64 "\nend_checksum: 0x%" PRIx64 "\n", m->last_epoch_us,
+                              m->end_checksum);
     if (rc == 0)
-        rc = add_line(out, "checked: 0x%" PRIx64 "\n", m->checked);
+        rc = es_buffer_printf(out, "checked: 0x%" PRIx64 "\n", m->checked);
     for (size_t i = 0; rc == 0 && i < es_manifest_count(m); i++) {
         const struct es_backup_segment *s = es_manifest_segment(m, i);
-        rc = add_line(out, "segment: %016" PRIx64 " %" PRIu64 " %016" PRIx64 " %016" PRIx64 " %" PRIu64 "\n", s->name,
-                      s->size, s->digest, s->checksum, s->inode);
+        rc = es_buffer_printf(out, "segment: %016" PRIx64 " %" PRIu64 " %016" PRIx64 " %016" PRIx64 " %" PRIu64 "\n",
+                              s->name, s->size, s->digest, s->checksum, s->inode);
     }
-    return rc == 0 ? add_line(out, "digest: %016" PRIx64 "\n", fmt_checksum(out->at, out->len)) : rc;
+    return rc == 0 ? es_buffer_printf(out, "digest: %016" PRIx64 "\n", fmt_checksum(out->at, out->len)) : rc;
 }
 
 /* ---- reading ---- */

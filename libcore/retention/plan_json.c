@@ -1,6 +1,5 @@
 /* Plans as JSON: esdb_plan_write writes a plan for review, esdb_plan_read reads it back to apply it later. */
 #include <errno.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -8,19 +7,10 @@
 #include "format/json.h"
 #include "format/json_path.h"
 #include "format/limits.h"
+#include "libcore/base/buffer_printf.h"
 #include "libcore/base/json_put.h"
 #include "libcore/retention/retention.h"
 #include "libcore/stream/erased_event.h"
-
-static int put(struct es_buffer *b, const char *format, ...) __attribute__((format(printf, 2, 3)));
-static int put(struct es_buffer *b, const char *format, ...) {
-    char text[256];
-    va_list args;
-    va_start(args, format);
-    int len = vsnprintf(text, sizeof text, format, args);
-    va_end(args);
-    return es_buffer_add(b, text, (size_t)len);
-}
 
 static void id_text(const unsigned char id[16], char out[33]) {
     for (int i = 0; i < 16; i++)
@@ -28,13 +18,13 @@ static void id_text(const unsigned char id[16], char out[33]) {
 }
 
 static int put_cut(struct es_buffer *b, const struct esdb_cut *c, bool first) {
-    int rc = put(b, "%s\n  {\"stream_id\":", first ? "" : ",");
+    int rc = es_buffer_printf(b, "%s\n  {\"stream_id\":", first ? "" : ",");
     if (rc == 0)
         rc = es_put_string(b, c->stream_id);
     if (rc == 0)
-        rc = put(b, ",\"from\":%llu,\"to\":%llu,\"count\":%llu,\"bytes\":%llu}", (unsigned long long)c->from,
-                 (unsigned long long)c->before - 1, (unsigned long long)(c->before - c->from),
-                 (unsigned long long)c->bytes);
+        rc = es_buffer_printf(b, ",\"from\":%llu,\"to\":%llu,\"count\":%llu,\"bytes\":%llu}",
+                              (unsigned long long)c->from, (unsigned long long)c->before - 1,
+                              (unsigned long long)(c->before - c->from), (unsigned long long)c->bytes);
     return rc;
 }
 
@@ -45,14 +35,14 @@ int esdb_plan_write(const esdb_plan *p, char **json, struct esdb_error *err) {
     size_t count;
     const struct esdb_cut *c = esdb_plan_cuts(p, &count), *end = c + count;
     id_text(p->store_id, id);
-    int rc = put(&b, "{");
+    int rc = es_buffer_printf(&b, "{");
     if (rc == 0 && p->history[0])
-        rc = put(&b, "\"position\":%llu,\"history\":\"%s\",", (unsigned long long)p->position, p->history);
+        rc = es_buffer_printf(&b, "\"position\":%llu,\"history\":\"%s\",", (unsigned long long)p->position, p->history);
     if (rc == 0)
-        rc = put(&b,
-                 "\"store_id\":\"%s\",\"require_snapshot\":%s,\"ignore_subscriptions\":%s,\"by_policy\":%s,\"cuts\":[",
-                 id, p->r.without_snapshot ? "false" : "true", p->r.ignore_subscriptions ? "true" : "false",
-                 p->by_policy && !p->r.require_snapshot ? "true" : "false");
+        rc = es_buffer_printf(
+            &b, "\"store_id\":\"%s\",\"require_snapshot\":%s,\"ignore_subscriptions\":%s,\"by_policy\":%s,\"cuts\":[",
+            id, p->r.without_snapshot ? "false" : "true", p->r.ignore_subscriptions ? "true" : "false",
+            p->by_policy && !p->r.require_snapshot ? "true" : "false");
     for (; rc == 0 && c < end; c++) {
         if (c->before == c->from)
             continue;
@@ -60,7 +50,7 @@ int esdb_plan_write(const esdb_plan *p, char **json, struct esdb_error *err) {
         first = false;
     }
     if (rc == 0)
-        rc = put(&b, "]}");
+        rc = es_buffer_printf(&b, "]}");
     if (rc == 0)
         rc = es_buffer_add(&b, "", 1);
     if (rc < 0) {

@@ -4,6 +4,7 @@
  *   startup.c           --bootstrap, --rejoin and --join, and the start of consensus; recovery.c: --recover
  *   node_config.c       the configuration file; node_key.c: keys; reload.c: SIGHUP
  *   node_log.c          the store as the driver's log; node_store.c creates, identifies and replaces it
+ *   name_list.c         lists of names in options and messages
  *   logging.c           the daemon's own log
  *   disk_space.c        handling a full disk
  *

@@ -210,8 +210,9 @@ void rd_members_introduce(struct rd_daemon *d, size_t peer);
 bool rd_members_introduced(struct rd_daemon *d, size_t peer, const unsigned char *bytes, size_t len, const char **why);
 bool rd_is_removed(const struct rd_daemon *d, const char *name);
 bool rd_is_replica(const struct rd_daemon *d, const char *name);
-bool rd_has_left(const struct rd_daemon *d, const char *name); /* it was removed, from raft's membership too */
-/* Return whether a node is connected and has sent something in the last second. This node has. */
+bool rd_has_left(const struct rd_daemon *d, const char *name);  /* it was removed, from raft's membership too */
+bool rd_peer_is_silent(const struct rd_daemon *d, size_t peer); /* it has sent nothing in the last second */
+/* Return whether a node is connected and not silent. This node responds. */
 bool rd_peer_responds(const struct rd_daemon *d, size_t peer);
 bool rd_member_responds(const struct rd_daemon *d, const struct rep_server *s);
 /* Returns whether a voter came back with another store, which cannot vote until a leader has added it. */

@@ -3,9 +3,7 @@
 #include <stdio.h>
 
 #include "replicate/daemon/health.h"
-
-#define SILENT_MS 1000u /* a leader hears from every node after each heartbeat, */
-#define SILENT_BEATS 4u /* though some may take longer */
+#include "replicate/daemon/name_list.h"
 
 bool rd_diagnose(struct rd_diagnosis *out, const char *format, ...) {
     va_list args;
@@ -27,12 +25,11 @@ static bool runs_twice(const struct rd_daemon *d, size_t peer) {
 /* Lists the nodes that match. Returns whether there are any. */
 static bool list(const struct rd_daemon *d, bool (*matches)(const struct rd_daemon *, size_t), const char *between,
                  char out[RD_NAMES_SIZE]) {
-    size_t len = 0;
     out[0] = '\0';
-    for (size_t i = 0; i < d->book.count && len < RD_NAMES_SIZE; i++)
+    for (size_t i = 0; i < d->book.count; i++)
         if (matches(d, i))
-            len += (size_t)snprintf(out + len, RD_NAMES_SIZE - len, "%s%s", len ? between : "", d->book.nodes[i].name);
-    return len > 0;
+            rd_name_list_add(out, RD_NAMES_SIZE, between, d->book.nodes[i].name);
+    return out[0] != '\0';
 }
 
 bool rd_votes_are_lost(const struct rd_daemon *d, struct rd_diagnosis *out) {
@@ -80,11 +77,11 @@ static bool has_wrong_identity(const struct rd_daemon *d, const struct rep_serve
 
 /* Only the leader knows the progress of the others. */
 static bool is_behind(const struct rd_daemon *d, const struct rep_server *s, struct rd_diagnosis *out) {
-    uint64_t match = 0, beats = SILENT_BEATS * d->config->heartbeat_ms;
+    uint64_t match = 0;
     size_t at = rd_member_peer(d, s->id);
     if (!d->leads || s->id == d->raft_id)
         return false;
-    if (at < d->book.count && rd_now(d) - d->peers[at].heard > (beats > SILENT_MS ? beats : SILENT_MS))
+    if (at < d->book.count && rd_peer_is_silent(d, at))
         return rd_diagnose(out, "a node is not responding: %s", s->address);
     if (!rep_match(d->driver, s->id, &match) || match < rd_health_settled(d->health))
         return rd_diagnose(out, "a node lags behind: %s", s->address);

@@ -25,6 +25,7 @@
 #include "format/head.h"
 #include "libcore/base/error.h"
 #include "replicate/daemon/discovery.h"
+#include "replicate/daemon/name_list.h"
 
 #define AGREEMENT "founding" /* in raft/: a roster of the founders, with the proposed incarnation */
 #define NONCE_SIZE 16u
@@ -247,10 +248,9 @@ static int by_name(const void *a, const void *b) {
 }
 
 static void finish_list(struct rd_founding *f) {
-    size_t len = 0;
     qsort(f->founders, f->count, sizeof *f->founders, by_name);
     for (size_t i = 0; i < f->count; i++)
-        len += (size_t)snprintf(f->list + len, sizeof f->list - len, "%s%s", i ? "," : "", f->founders[i].name);
+        rd_name_list_add(f->list, sizeof f->list, ",", f->founders[i].name);
     size_t self = find(f, f->d->config->node);
     f->self = self < f->count ? &f->founders[self] : NULL;
     if (f->self)
@@ -259,28 +259,23 @@ static void finish_list(struct rd_founding *f) {
 
 static int read_names(struct rd_founding *f, const char *names) {
     const struct rd_daemon *d = f->d;
-    for (const char *at = names;; at++) {
-        char name[RD_NAME_MAX + 2];
-        size_t len = strcspn(at, ",");
-        snprintf(name, sizeof name, "%.*s", (int)len, at);
+    for (char name[RD_LISTED_NAME_SIZE]; rd_name_list_next(&names, name);) {
         if (!rd_is_name(name))
             return es_fail(d->err, ESDB_EUSAGE, "--expect: invalid node name '%s'; separate names by commas", name);
         if (find(f, name) < f->count)
             return es_fail(d->err, ESDB_EUSAGE, "--expect: %s is named twice", name);
         if (f->count == REP_SERVERS_MAX)
             return es_fail(d->err, ESDB_EUSAGE, "--expect: more than %u nodes", (unsigned)REP_SERVERS_MAX);
-        if (!at[len] && at == names && !name[strspn(name, "0123456789")] && strcmp(name, d->config->node) != 0)
+        if (!names && f->count == 0 && !name[strspn(name, "0123456789")] && strcmp(name, d->config->node) != 0)
             return es_fail(d->err, ESDB_EUSAGE, "--expect: name the nodes, as in a,b,c; a number is not enough");
         if (!d->config->join_secret_file[0] && d->roster.incarnation == 0 &&
             rd_book_find(&d->book, name) == d->book.count)
             return es_fail(d->err, ESDB_EUSAGE,
                            "--expect: the key of %s is unknown; add it to peers in %s, or set join_secret_file", name,
                            d->options->config_file);
-        memcpy(f->founders[f->count++].name, name, len + 1);
-        at += len;
-        if (!*at)
-            return 0;
+        memcpy(f->founders[f->count++].name, name, strlen(name) + 1);
     }
+    return 0;
 }
 
 static bool has_same_names(const struct rd_founding *f, const struct rd_roster *agreement) {

@@ -12,13 +12,14 @@
 #include <string.h>
 
 #include "replicate/daemon/daemon_internal.h"
+#include "replicate/daemon/name_list.h"
 #include "replicate/daemon/observe.h"
 
 /* ---- quorums ---- */
 
 static bool count_voters(const struct rd_daemon *d, const char *without, bool without_removed, struct rd_quorum *out) {
     const struct rep_server *s;
-    size_t count = rep_members(d->driver, &s), len = 0;
+    size_t count = rep_members(d->driver, &s);
     *out = (struct rd_quorum){0};
     for (size_t i = 0; i < count; i++) {
         if (s[i].role != REP_VOTER || (without && strcmp(s[i].address, without) == 0) ||
@@ -27,8 +28,8 @@ static bool count_voters(const struct rd_daemon *d, const char *without, bool wi
         out->voters++;
         if (rd_member_responds(d, &s[i]))
             out->responding++;
-        else if (len < sizeof out->silent)
-            len += (size_t)snprintf(out->silent + len, sizeof out->silent - len, "%s%s", len ? ", " : "", s[i].address);
+        else
+            rd_name_list_add(out->silent, sizeof out->silent, ", ", s[i].address);
     }
     return out->responding > out->voters / 2;
 }

@@ -11,6 +11,7 @@
 #include "format/bytes.h"
 #include "libcore/base/error.h"
 #include "replicate/daemon/daemon_internal.h"
+#include "replicate/daemon/name_list.h"
 
 #define SILENT_MS 1000u /* a node that has sent nothing for this long is not responding, */
 #define SILENT_BEATS 4u /* unless heartbeats are rarer than that */
@@ -148,15 +149,19 @@ bool rd_has_left(const struct rd_daemon *d, const char *name) {
     return rd_is_removed(d, name) && !rd_member_named(d, name);
 }
 
-bool rd_peer_responds(const struct rd_daemon *d, size_t peer) {
+bool rd_peer_is_silent(const struct rd_daemon *d, size_t peer) {
     uint64_t beats = SILENT_BEATS * d->config->heartbeat_ms;
+    return rd_now(d) - d->peers[peer].heard > (beats > SILENT_MS ? beats : SILENT_MS);
+}
+
+bool rd_peer_responds(const struct rd_daemon *d, size_t peer) {
     if (peer == d->book.self)
         return true;
     if (peer == d->book.count || !rd_net_is_up(d->net, peer) || d->peers[peer].raft_id == 0)
         return false;
     if (!d->leads && rd_net_version(d->net, peer) < RD_VERSION_MEMBERS) /* it only talks to the leader */
         return true;
-    return rd_now(d) - d->peers[peer].heard <= (beats > SILENT_MS ? beats : SILENT_MS);
+    return !rd_peer_is_silent(d, peer);
 }
 
 bool rd_member_responds(const struct rd_daemon *d, const struct rep_server *s) {
@@ -231,8 +236,8 @@ bool rd_members_joined(const struct rd_daemon *d) {
 
 void rd_members_missing(const struct rd_daemon *d, char out[RD_NAMES_SIZE]) {
     const char *name;
-    size_t at = 0, len = 0;
+    size_t at = 0;
     out[0] = '\0';
-    while (len < RD_NAMES_SIZE && (name = next_missing(d, &at)) != NULL)
-        len += (size_t)snprintf(out + len, RD_NAMES_SIZE - len, "%s%s", len ? ", " : "", name);
+    while ((name = next_missing(d, &at)) != NULL)
+        rd_name_list_add(out, RD_NAMES_SIZE, ", ", name);
 }

@@ -2,11 +2,11 @@
  * HTTP/1.0. */
 #include <errno.h>
 #include <netdb.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "libcore/base/buffer_printf.h"
 #include "libcore/base/error.h"
 #include "replicate/daemon/discovery.h"
 #include "replicate/daemon/founding.h"
@@ -56,61 +56,59 @@ static void close_scraper(struct scraper *s) {
 
 /* ---- metrics ---- */
 
-__attribute__((format(printf, 2, 3))) static void put(struct es_buffer *out, const char *format, ...) {
-    char text[512];
-    va_list args;
-    va_start(args, format);
-    int n = vsnprintf(text, sizeof text, format, args);
-    va_end(args);
-    es_buffer_add(out, text, n < 0 ? 0 : (size_t)n < sizeof text ? (size_t)n : sizeof text - 1);
-}
-
 static void put_one(struct es_buffer *out, const char *name, const char *type, const char *help, uint64_t value) {
-    put(out, "# HELP %s %s\n# TYPE %s %s\n%s %llu\n", name, help, name, type, name, (unsigned long long)value);
+    es_buffer_printf(out, "# HELP %s %s\n# TYPE %s %s\n%s %llu\n", name, help, name, type, name,
+                     (unsigned long long)value);
 }
 
 static void put_peers(const struct rd_daemon *d, struct es_buffer *out) {
     const struct rep_server *s;
     size_t count = rep_members(d->driver, &s);
     uint64_t last = rep_next_index(d->driver) - 1, match;
-    put(out, "# HELP esdb_raft_voter Members: 1 has a vote, 0 is catching up.\n# TYPE esdb_raft_voter gauge\n");
+    es_buffer_printf(out,
+                     "# HELP esdb_raft_voter Members: 1 has a vote, 0 is catching up.\n# TYPE esdb_raft_voter gauge\n");
     for (size_t i = 0; i < count; i++)
-        put(out, "esdb_raft_voter{peer=\"%s\"} %d\n", s[i].address, s[i].role == REP_VOTER);
-    put(out, "# HELP esdb_raft_peer_connected Whether the peer is connected.\n"
-             "# TYPE esdb_raft_peer_connected gauge\n");
+        es_buffer_printf(out, "esdb_raft_voter{peer=\"%s\"} %d\n", s[i].address, s[i].role == REP_VOTER);
+    es_buffer_printf(out, "# HELP esdb_raft_peer_connected Whether the peer is connected.\n"
+                          "# TYPE esdb_raft_peer_connected gauge\n");
     for (size_t i = 0; i < d->book.count; i++)
         if (i != d->book.self)
-            put(out, "esdb_raft_peer_connected{peer=\"%s\"} %d\n", d->book.nodes[i].name, rd_net_is_up(d->net, i));
+            es_buffer_printf(out, "esdb_raft_peer_connected{peer=\"%s\"} %d\n", d->book.nodes[i].name,
+                             rd_net_is_up(d->net, i));
     if (!d->leads)
         return;
-    put(out, "# HELP esdb_raft_match_index Newest frame confirmed by the peer; reported by the leader.\n"
-             "# TYPE esdb_raft_match_index gauge\n");
+    es_buffer_printf(out, "# HELP esdb_raft_match_index Newest frame confirmed by the peer; reported by the leader.\n"
+                          "# TYPE esdb_raft_match_index gauge\n");
     for (size_t i = 0; i < count; i++)
         if (s[i].id != d->raft_id && rep_match(d->driver, s[i].id, &match))
-            put(out, "esdb_raft_match_index{peer=\"%s\"} %llu\n", s[i].address, (unsigned long long)match);
-    put(out, "# HELP esdb_raft_lag_frames Frames not yet confirmed by the peer; reported by the leader.\n"
-             "# TYPE esdb_raft_lag_frames gauge\n");
+            es_buffer_printf(out, "esdb_raft_match_index{peer=\"%s\"} %llu\n", s[i].address, (unsigned long long)match);
+    es_buffer_printf(out, "# HELP esdb_raft_lag_frames Frames not yet confirmed by the peer; reported by the leader.\n"
+                          "# TYPE esdb_raft_lag_frames gauge\n");
     for (size_t i = 0; i < count; i++)
         if (s[i].id != d->raft_id && rep_match(d->driver, s[i].id, &match))
-            put(out, "esdb_raft_lag_frames{peer=\"%s\"} %llu\n", s[i].address, (unsigned long long)(last - match));
-    put(out, "# HELP esdb_raft_queued_bytes Bytes waiting to be sent to the peer.\n"
-             "# TYPE esdb_raft_queued_bytes gauge\n");
+            es_buffer_printf(out, "esdb_raft_lag_frames{peer=\"%s\"} %llu\n", s[i].address,
+                             (unsigned long long)(last - match));
+    es_buffer_printf(out, "# HELP esdb_raft_queued_bytes Bytes waiting to be sent to the peer.\n"
+                          "# TYPE esdb_raft_queued_bytes gauge\n");
     for (size_t i = 0; i < d->book.count; i++)
         if (i != d->book.self)
-            put(out, "esdb_raft_queued_bytes{peer=\"%s\"} %zu\n", d->book.nodes[i].name, rd_net_queued(d->net, i));
+            es_buffer_printf(out, "esdb_raft_queued_bytes{peer=\"%s\"} %zu\n", d->book.nodes[i].name,
+                             rd_net_queued(d->net, i));
 }
 
 static void put_states(const struct rd_health *h, struct es_buffer *out) {
-    put(out, "# HELP esdb_raft_node_state State of each node, according to this node's probes.\n"
-             "# TYPE esdb_raft_node_state gauge\n");
+    es_buffer_printf(out, "# HELP esdb_raft_node_state State of each node, according to this node's probes.\n"
+                          "# TYPE esdb_raft_node_state gauge\n");
     for (const struct rd_node_health *n = h->nodes; n < h->nodes + REP_SERVERS_MAX; n++)
         for (enum rd_state s = RD_UNKNOWN; n->name[0] && s < RD_STATES; s++)
-            put(out, "esdb_raft_node_state{peer=\"%s\",state=\"%s\"} %d\n", n->name, rd_state_word(s), n->state == s);
-    put(out, "# HELP esdb_raft_probe_failures Consecutive failed probes of the node.\n"
-             "# TYPE esdb_raft_probe_failures gauge\n");
+            es_buffer_printf(out, "esdb_raft_node_state{peer=\"%s\",state=\"%s\"} %d\n", n->name, rd_state_word(s),
+                             n->state == s);
+    es_buffer_printf(out, "# HELP esdb_raft_probe_failures Consecutive failed probes of the node.\n"
+                          "# TYPE esdb_raft_probe_failures gauge\n");
     for (const struct rd_node_health *n = h->nodes; n < h->nodes + REP_SERVERS_MAX; n++)
         if (n->name[0])
-            put(out, "esdb_raft_probe_failures{peer=\"%s\"} %llu\n", n->name, (unsigned long long)n->failures);
+            es_buffer_printf(out, "esdb_raft_probe_failures{peer=\"%s\"} %llu\n", n->name,
+                             (unsigned long long)n->failures);
 }
 
 static void put_discovery(const struct rd_discovery *y, struct es_buffer *out) {
@@ -132,10 +130,11 @@ static void put_metrics(const struct rd_daemon *d, struct es_buffer *out) {
         put_discovery(d->discovery, out);
     if (!d->driver)
         return;
-    put(out, "# HELP esdb_raft_role Role of the node.\n# TYPE esdb_raft_role gauge\n");
-    put(out, "esdb_raft_role{node=\"%s\",role=\"leader\"} %d\n", d->config->node, d->leads);
-    put(out, "esdb_raft_role{node=\"%s\",role=\"follower\"} %d\n", d->config->node, !d->leads && d->leader != 0);
-    put(out, "esdb_raft_role{node=\"%s\",role=\"candidate\"} %d\n", d->config->node, d->leader == 0);
+    es_buffer_printf(out, "# HELP esdb_raft_role Role of the node.\n# TYPE esdb_raft_role gauge\n");
+    es_buffer_printf(out, "esdb_raft_role{node=\"%s\",role=\"leader\"} %d\n", d->config->node, d->leads);
+    es_buffer_printf(out, "esdb_raft_role{node=\"%s\",role=\"follower\"} %d\n", d->config->node,
+                     !d->leads && d->leader != 0);
+    es_buffer_printf(out, "esdb_raft_role{node=\"%s\",role=\"candidate\"} %d\n", d->config->node, d->leader == 0);
     put_one(out, "esdb_raft_term", "gauge", "Current term.", rep_term(d->driver));
     put_one(out, "esdb_raft_committed_index", "gauge", "Newest frame that is committed and durable on this node.",
             rep_committed(d->driver));
@@ -177,16 +176,16 @@ static const char *put_body(const struct rd_daemon *d, const char *target, struc
     if (asks_for(target, "/metrics") || asks_for(target, "/")) {
         put_metrics(d, out);
     } else if (asks_for(target, "/health/live")) { /* restarting a node does not bring back a quorum */
-        put(out, "live\n");
+        es_buffer_printf(out, "live\n");
     } else if (!asks_for(target, "/health/ready") && !asks_for(target, "/health")) {
-        put(out, "only GET /metrics, /health/live and /health/ready\n");
+        es_buffer_printf(out, "only GET /metrics, /health/live and /health/ready\n");
         return "404 Not Found";
     } else if (rd_health_is_ready(d->health, &why)) {
-        put(out, "ready\n");
+        es_buffer_printf(out, "ready\n");
     } else {
-        put(out, "not ready: this node %s\n", why);
+        es_buffer_printf(out, "not ready: this node %s\n", why);
         if (rd_founding_state(d->founding))
-            put(out, "%.500s\n", rd_founding_state(d->founding));
+            es_buffer_printf(out, "%.500s\n", rd_founding_state(d->founding));
         return "503 Service Unavailable";
     }
     return "200 OK";
@@ -197,10 +196,10 @@ static void answer(struct scraper *s) {
     bool get = strncmp(s->in, "GET ", 4) == 0, head = strncmp(s->in, "HEAD ", 5) == 0;
     const char *status = put_body(s->all->d, get || head ? strchr(s->in, ' ') + 1 : "", &body);
     s->answered = true;
-    put(&s->out,
-        "HTTP/1.0 %s\r\nContent-Type: text/plain; version=0.0.4; charset=utf-8\r\nContent-Length: %zu\r\n"
-        "Connection: close\r\n\r\n",
-        status, body.len);
+    es_buffer_printf(&s->out,
+                     "HTTP/1.0 %s\r\nContent-Type: text/plain; version=0.0.4; charset=utf-8\r\nContent-Length: %zu\r\n"
+                     "Connection: close\r\n\r\n",
+                     status, body.len);
     es_buffer_add(&s->out, body.at, head ? 0 : body.len);
     es_buffer_release(&body);
     uv_buf_t buf = uv_buf_init((char *)s->out.at, (unsigned)s->out.len);

@@ -12,6 +12,7 @@
 #include "libcore/base/error.h"
 #include "replicate/daemon/call.h"
 #include "replicate/daemon/daemon_internal.h"
+#include "replicate/daemon/name_list.h"
 
 /* Where a node's log ends. */
 struct log_end {
@@ -44,31 +45,19 @@ int rd_recovery_describe_log(const struct rd_daemon *d, size_t caller, struct rd
 /* ---- checks ---- */
 
 static bool is_lost(const struct rd_daemon *d, const char *name) {
-    size_t len = strlen(name);
-    for (const char *at = d->options->without;; at++) {
-        size_t n = strcspn(at, ",");
-        if (n == len && memcmp(at, name, len) == 0)
-            return true;
-        at += n;
-        if (*at == '\0')
-            return false;
-    }
+    return rd_name_list_has(d->options->without, name);
 }
 
 static int check_names(struct rd_daemon *d) {
-    for (const char *at = d->options->without;; at++) {
-        char name[RD_NAME_MAX + 2];
-        size_t n = strcspn(at, ",");
-        snprintf(name, sizeof name, "%.*s", (int)n, at);
+    char name[RD_LISTED_NAME_SIZE];
+    for (const char *list = d->options->without; rd_name_list_next(&list, name);) {
         size_t peer = rd_book_find(&d->book, name);
         if (peer == d->book.count || peer == d->book.self)
             return es_fail(d->err, ESDB_EUSAGE,
                            "--without: '%s' is %s; name the lost nodes, and run this on a survivor", name,
                            peer == d->book.self ? "this node" : "not a node of this cluster");
-        at += n;
-        if (*at == '\0')
-            return 0;
     }
+    return 0;
 }
 
 /* Tries each known address. Returns the code of the reply. */

@@ -1,20 +1,11 @@
 /* status.c: status of this node and its cluster, for local tools. */
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
+#include "libcore/base/buffer_printf.h"
 #include "libcore/base/error.h"
 #include "libcore/base/os.h"
 #include "replicate/daemon/daemon_internal.h"
-
-__attribute__((format(printf, 2, 3))) static void put(struct es_buffer *out, const char *format, ...) {
-    char text[512];
-    va_list args;
-    va_start(args, format);
-    int n = vsnprintf(text, sizeof text, format, args);
-    va_end(args);
-    es_buffer_add(out, text, n < 0 ? 0 : (size_t)n < sizeof text ? (size_t)n : sizeof text - 1);
-}
 
 static const char *role_of(const struct rd_daemon *d) {
     return d->leads ? "leader" : d->leader ? "follower" : "candidate";
@@ -25,7 +16,7 @@ static void put_address(const struct rd_daemon *d, size_t peer, const char *befo
                         struct es_buffer *out) {
     char text[RD_ADDRESS_TEXT_SIZE];
     if (peer < d->book.count)
-        put(out, "%s%s%s", before, rd_address_print(&d->book.nodes[peer].address, text), after);
+        es_buffer_printf(out, "%s%s%s", before, rd_address_print(&d->book.nodes[peer].address, text), after);
 }
 
 static void put_member(const struct rd_daemon *d, const struct rep_server *s, bool json, struct es_buffer *out) {
@@ -38,25 +29,26 @@ static void put_member(const struct rd_daemon *d, const struct rep_server *s, bo
     bool up = self || (peer < d->book.count && rd_net_is_up(d->net, peer));
     const char *role = s->role == REP_VOTER ? "voter" : rd_is_replica(d, s->address) ? "replica" : "standby";
     if (json) {
-        put(out, "{\"name\":\"%s\",\"raft_id\":\"%016llx\",\"role\":\"%s\",\"self\":%s,\"connected\":%s", s->address,
-            (unsigned long long)s->id, role, self ? "true" : "false", up ? "true" : "false");
+        es_buffer_printf(out, "{\"name\":\"%s\",\"raft_id\":\"%016llx\",\"role\":\"%s\",\"self\":%s,\"connected\":%s",
+                         s->address, (unsigned long long)s->id, role, self ? "true" : "false", up ? "true" : "false");
         if (known)
-            put(out, ",\"match\":%llu,\"lag\":%llu,\"lag_bytes\":%llu,\"queued_bytes\":%zu", (unsigned long long)match,
-                (unsigned long long)(last - match), (unsigned long long)rd_log_behind(d->log, match),
-                peer < d->book.count ? rd_net_queued(d->net, peer) : 0);
+            es_buffer_printf(out, ",\"match\":%llu,\"lag\":%llu,\"lag_bytes\":%llu,\"queued_bytes\":%zu",
+                             (unsigned long long)match, (unsigned long long)(last - match),
+                             (unsigned long long)rd_log_behind(d->log, match),
+                             peer < d->book.count ? rd_net_queued(d->net, peer) : 0);
         put_address(d, peer, ",\"address\":\"", "\"", out);
-        put(out, "}");
+        es_buffer_printf(out, "}");
         return;
     }
-    put(out, "%-16s %-8s %-12s", s->address, self && rd_was_removed(d) ? "removed" : role,
-        self ? "this node"
-        : up ? "connected"
-             : "unreachable");
+    es_buffer_printf(out, "%-16s %-8s %-12s", s->address, self && rd_was_removed(d) ? "removed" : role,
+                     self ? "this node"
+                     : up ? "connected"
+                          : "unreachable");
     if (known && match == 0 && !up) /* it has not answered this leader yet */
-        put(out, " progress unknown");
+        es_buffer_printf(out, " progress unknown");
     else if (known)
-        put(out, " match %llu, lag %llu (%llu bytes)", (unsigned long long)match, (unsigned long long)(last - match),
-            (unsigned long long)rd_log_behind(d->log, match));
+        es_buffer_printf(out, " match %llu, lag %llu (%llu bytes)", (unsigned long long)match,
+                         (unsigned long long)(last - match), (unsigned long long)rd_log_behind(d->log, match));
     put_address(d, peer, " at ", "", out);
 }
 
@@ -68,10 +60,10 @@ static void put_absent(const struct rd_daemon *d, bool json, struct es_buffer *o
         if (rd_member_named(d, name) || rd_is_removed(d, name))
             continue;
         if (json) {
-            put(out, "%s\"%s\"", count++ ? "," : "", name);
+            es_buffer_printf(out, "%s\"%s\"", count++ ? "," : "", name);
             continue;
         }
-        put(out, "%-16s %-8s %-12s", name, "-", "not joined");
+        es_buffer_printf(out, "%-16s %-8s %-12s", name, "-", "not joined");
         put_address(d, i, " at ", "\n", out);
     }
 }
@@ -84,11 +76,11 @@ static void put_invited(const struct rd_daemon *d, bool json, struct es_buffer *
         if (!rd_record_is_invited(r, now))
             continue;
         if (json)
-            put(out, "%s\"%s\"", count++ ? "," : "", r->name);
+            es_buffer_printf(out, "%s\"%s\"", count++ ? "," : "", r->name);
         else
-            put(out, "%-16s %-8s %-12s for another %llu min%s%s\n", r->name, "-", "invited",
-                (unsigned long long)((r->expires_us - now) / 60000000), r->replaces[0] ? ", to replace " : "",
-                r->replaces);
+            es_buffer_printf(out, "%-16s %-8s %-12s for another %llu min%s%s\n", r->name, "-", "invited",
+                             (unsigned long long)((r->expires_us - now) / 60000000),
+                             r->replaces[0] ? ", to replace " : "", r->replaces);
     }
 }
 
@@ -97,7 +89,7 @@ static void put_members(const struct rd_daemon *d, bool json, const char *betwee
     size_t count = rep_members(d->driver, &s);
     for (size_t i = 0; i < count; i++) {
         if (i > 0)
-            put(out, "%s", between);
+            es_buffer_printf(out, "%s", between);
         put_member(d, &s[i], json, out);
     }
 }
@@ -109,26 +101,28 @@ static void put_status(const struct rd_daemon *d, bool json, struct es_buffer *o
     unsigned long long term = rep_term(d->driver), commit = rep_committed(d->driver),
                        last = rep_next_index(d->driver) - 1;
     if (json) {
-        put(out, "{\"node\":\"%s\",\"role\":\"%s\",\"leader\":\"%s\",\"term\":%llu,\"commit\":%llu,\"last\":%llu,",
+        es_buffer_printf(
+            out, "{\"node\":\"%s\",\"role\":\"%s\",\"leader\":\"%s\",\"term\":%llu,\"commit\":%llu,\"last\":%llu,",
             d->config->node, role_of(d), leader, term, commit, last);
-        put(out, "\"healthy\":%s,\"trouble\":\"%s\",\"members\":[", wrong ? "false" : "true", why.text);
+        es_buffer_printf(out, "\"healthy\":%s,\"trouble\":\"%s\",\"members\":[", wrong ? "false" : "true", why.text);
         put_members(d, true, ",", out);
-        put(out, "],\"not_joined\":[");
+        es_buffer_printf(out, "],\"not_joined\":[");
         put_absent(d, true, out);
-        put(out, "],\"invited\":[");
+        es_buffer_printf(out, "],\"invited\":[");
         put_invited(d, true, out);
-        put(out, "],\"finalized\":%s}\n", d->roster.finalized ? "true" : "false");
+        es_buffer_printf(out, "],\"finalized\":%s}\n", d->roster.finalized ? "true" : "false");
         return;
     }
-    put(out, "node %s: %s, leader %s, term %llu, commit %llu, last %llu\n", d->config->node, role_of(d),
-        d->leader ? leader : "none", term, commit, last);
-    put(out, "%s%s\n", wrong ? "not healthy: " : "healthy", why.text);
+    es_buffer_printf(out, "node %s: %s, leader %s, term %llu, commit %llu, last %llu\n", d->config->node, role_of(d),
+                     d->leader ? leader : "none", term, commit, last);
+    es_buffer_printf(out, "%s%s\n", wrong ? "not healthy: " : "healthy", why.text);
     put_members(d, false, "\n", out);
-    put(out, "\n");
+    es_buffer_printf(out, "\n");
     put_absent(d, false, out);
     put_invited(d, false, out);
     if (d->cluster.formed && !d->roster.finalized)
-        put(out, "the upgrade is not finalized; once every node runs this version, run esdb-cluster finalize\n");
+        es_buffer_printf(
+            out, "the upgrade is not finalized; once every node runs this version, run esdb-cluster finalize\n");
 }
 
 static int transfer(struct rd_daemon *d, const char *name, struct es_buffer *out) {
@@ -136,32 +130,33 @@ static int transfer(struct rd_daemon *d, const char *name, struct es_buffer *out
     struct rd_diagnosis why;
     if (d->leader == 0 || rd_was_removed(d)) {
         rd_explain(d, &why);
-        put(out, "%s", why.text);
+        es_buffer_printf(out, "%s", why.text);
         return ESDB_EUNAVAILABLE;
     }
     if (!s || s->role != REP_VOTER) {
-        put(out, "%s is not a voter of this store (see esdb-cluster members)", name);
+        es_buffer_printf(out, "%s is not a voter of this store (see esdb-cluster members)", name);
         return ESDB_EUSAGE;
     }
     if (s->id == d->leader) {
-        put(out, "%s is already the leader\n", name);
+        es_buffer_printf(out, "%s is already the leader\n", name);
         return 0;
     }
     size_t peer = rd_member_peer(d, s->id);
     if (d->leads && (peer == d->book.count || !rd_net_is_up(d->net, peer))) {
-        put(out, "cannot transfer leadership: %s cannot be reached", name);
+        es_buffer_printf(out, "cannot transfer leadership: %s cannot be reached", name);
         return ESDB_EUNAVAILABLE;
     }
     size_t leader = rd_member_peer(d, d->leader);
     if (!d->leads && leader < d->book.count && rd_net_is_up(d->net, leader) &&
         rd_net_version(d->net, leader) < RD_VERSION_MEMBERS) { /* it would close the connection */
-        put(out, "the leader, %s, runs an earlier version; run this command there", d->book.nodes[leader].name);
+        es_buffer_printf(out, "the leader, %s, runs an earlier version; run this command there",
+                         d->book.nodes[leader].name);
         return ESDB_EUNAVAILABLE;
     }
     if (d->leads ? rd_transfer(d, s->id) == 0 : rd_send_number(d, leader, RD_TRANSFER, s->id))
         return 0;
-    put(out, "cannot transfer leadership now: %s",
-        d->leads ? "a change is in progress" : "the leader cannot be reached");
+    es_buffer_printf(out, "cannot transfer leadership now: %s",
+                     d->leads ? "a change is in progress" : "the leader cannot be reached");
     return ESDB_EUNAVAILABLE;
 }
 
@@ -169,7 +164,7 @@ static int transfer(struct rd_daemon *d, const char *name, struct es_buffer *out
 static int answer_health(const struct rd_daemon *d, struct es_buffer *out) {
     struct rd_diagnosis why = {""};
     bool unhealthy = rd_is_unhealthy(d, &why);
-    put(out, "%s", unhealthy ? why.text : "healthy");
+    es_buffer_printf(out, "%s", unhealthy ? why.text : "healthy");
     return unhealthy ? ESDB_EUNAVAILABLE : 0;
 }
 
@@ -181,15 +176,15 @@ int rd_status_answer(struct rd_daemon *d, const char *question, struct es_buffer
     }
     if (strcmp(question, "members") == 0 || strcmp(question, "members json") == 0) {
         put_members(d, question[7] != '\0', "\n", out);
-        put(out, "\n");
+        es_buffer_printf(out, "\n");
         return 0;
     }
     if (strcmp(question, "leader") == 0 || strcmp(question, "leader json") == 0) {
-        put(out, question[6] ? "{\"term\":%llu,\"leader\":\"%s\"}\n" : "term %llu leader %s\n",
-            (unsigned long long)rep_term(d->driver),
-            d->leader     ? rd_member_name(d, d->leader)
-            : question[6] ? ""
-                          : "none");
+        es_buffer_printf(out, question[6] ? "{\"term\":%llu,\"leader\":\"%s\"}\n" : "term %llu leader %s\n",
+                         (unsigned long long)rep_term(d->driver),
+                         d->leader     ? rd_member_name(d, d->leader)
+                         : question[6] ? ""
+                                       : "none");
         return 0;
     }
     if (strcmp(question, "health") == 0)
