@@ -16,8 +16,10 @@
 #define RD_ANNOUNCEMENT_HEAD 64u
 #define RD_ANNOUNCEMENT_MAX \
     (RD_ANNOUNCEMENT_HEAD + RD_NAME_MAX + 1 + RD_ADDRESS_TEXT_SIZE + crypto_auth_hmacsha256_BYTES)
-#define RD_CLOCK_SKEW_S 60u /* an announcement is valid for this long before and after its time */
-#define RD_NONCES_MAX 8192u /* several minutes of announcements from 16 nodes */
+#define RD_ANNOUNCE_SEEKING_MS 1000u /* between announcements while a node is missing, */
+#define RD_ANNOUNCE_SETTLED_MS 5000u /* and otherwise */
+#define RD_CLOCK_SKEW_S 60u          /* an announcement is valid for this long before and after its time */
+#define RD_NONCES_MAX 8192u          /* several minutes of announcements from 16 nodes */
 
 struct rd_announcement {
     uint64_t time_us, nonce, incarnation;

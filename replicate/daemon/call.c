@@ -82,6 +82,7 @@ static int receive_reply(struct call *c, int *code, struct rd_document *text) {
 
 /* Returns NULL after a reply, or else the reason. */
 static const char *converse(struct call *c, const char *request, int *code, struct rd_reply *out) {
+    out->accepted = true;
     int rc = shake_hands(c);
     if (rc < 0)
         return rc == -ETIMEDOUT ? "no answer" : "it does not accept the key";

@@ -11,7 +11,8 @@
 #define RD_REPLY_HEAD 20u
 
 struct rd_reply {
-    bool reached; /* the node has proved who it is, even if it did not reply */
+    bool accepted; /* something at the address has accepted the connection */
+    bool reached;  /* the node has proved who it is, even if it did not reply */
     struct rd_document text;
 };
 

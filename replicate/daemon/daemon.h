@@ -22,6 +22,7 @@
  *   contacts.c          fills the address book (book.c) from roster, configuration and peers; roster_file.c saves it
  *   founding.c          --expect: empty nodes agree to found a cluster
  *   discovery.c         finds nodes by announcements (announcement.c), sent to what discovery_search.c looks up
+ *   sightings.c         the addresses that discovery would find, for --recover
  *   members.c           introductions, and who is who
  *   member_changes.c    the leader's steps from raft's membership towards the roster
  *   segment_client.c    fetches missing segments from segment_server.c on a peer, using segment_protocol.c

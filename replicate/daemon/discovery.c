@@ -13,9 +13,7 @@
 #include "replicate/daemon/discovery_search.h"
 #include "replicate/daemon/founding.h"
 
-#define SEEKING_MS 1000u /* between announcements while a node is missing, */
-#define SETTLED_MS 5000u /* and otherwise */
-#define MEMBER_MS (2 * SETTLED_MS)
+#define MEMBER_MS (2 * RD_ANNOUNCE_SETTLED_MS)
 #define QUIET_MS 60000u /* between log lines about one kind of trouble */
 
 enum trouble {
@@ -179,7 +177,7 @@ static void run_round(struct rd_discovery *y) {
         y->targets.count = 0;
     else if (!y->search)
         y->search = rd_search_start(&query);
-    y->next_round = rd_now(d) + (seeking ? SEEKING_MS : SETTLED_MS);
+    y->next_round = rd_now(d) + (seeking ? RD_ANNOUNCE_SEEKING_MS : RD_ANNOUNCE_SETTLED_MS);
 }
 
 static bool is_target(const struct rd_targets *t, const struct sockaddr_storage *a) {

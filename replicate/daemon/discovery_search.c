@@ -86,12 +86,17 @@ static void add_service(struct rd_targets *t, const struct rd_address *service) 
         add_host(t, service, true);
 }
 
+void rd_search_run(const struct rd_search_query *query, struct rd_targets *out) {
+    memset(out, 0, sizeof *out);
+    if (query->service.host[0])
+        add_service(out, &query->service);
+    for (size_t i = 0; i < query->host_count; i++)
+        add_host(out, &query->hosts[i], i < query->required);
+}
+
 static void *search(void *context) {
     struct rd_search *s = context;
-    if (s->query.service.host[0])
-        add_service(&s->found, &s->query.service);
-    for (size_t i = 0; i < s->query.host_count; i++)
-        add_host(&s->found, &s->query.hosts[i], i < s->query.required);
+    rd_search_run(&s->query, &s->found);
     rd_search_drop(s);
     return NULL;
 }

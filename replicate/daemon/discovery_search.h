@@ -7,6 +7,7 @@
 #include "replicate/daemon/node_config.h"
 
 #define RD_TARGETS_MAX 64u /* 16 nodes with a few addresses each */
+#define RD_SEARCH_FAILURE_SIZE (RD_HOST_MAX + 100u)
 
 struct rd_search_query {
     struct rd_address service; /* its SRV records, or else all its addresses with this port; host "": none */
@@ -18,8 +19,10 @@ struct rd_search_query {
 struct rd_targets {
     struct sockaddr_storage at[RD_TARGETS_MAX];
     size_t count;
-    char failure[RD_HOST_MAX + 100]; /* "NAME: reason" for a name without an address; "": none */
+    char failure[RD_SEARCH_FAILURE_SIZE]; /* "NAME: reason" for a name without an address; "": none */
 };
+
+void rd_search_run(const struct rd_search_query *query, struct rd_targets *out); /* in this thread */
 
 struct rd_search;
 

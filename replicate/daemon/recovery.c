@@ -13,6 +13,7 @@
 #include "replicate/daemon/call.h"
 #include "replicate/daemon/daemon_internal.h"
 #include "replicate/daemon/name_list.h"
+#include "replicate/daemon/sightings.h"
 
 /* Where a node's log ends. */
 struct log_end {
@@ -35,7 +36,8 @@ static struct log_end own_end(const struct rd_daemon *d) {
 int rd_recovery_describe_log(const struct rd_daemon *d, size_t caller, struct rd_document *reply) {
     const struct log_end end = own_end(d);
     bool has_leader = d->leader != 0 && rd_peer_responds(d, rd_member_peer(d, d->leader));
-    bool needs_caller = rd_majority_has_stores(d, d->book.count) && !rd_majority_has_stores(d, caller);
+    bool needs_caller =
+        d->left_in == 0 && rd_majority_has_stores(d, d->book.count) && !rd_majority_has_stores(d, caller);
     rd_document_put(reply, "{\"incarnation\":%llu,\"term\":%llu,\"index\":%llu,\"has_leader\":%s,\"needs_caller\":%s}",
                     (unsigned long long)end.incarnation, (unsigned long long)end.term, (unsigned long long)end.index,
                     has_leader ? "true" : "false", needs_caller ? "true" : "false");
@@ -60,24 +62,64 @@ static int check_names(struct rd_daemon *d) {
     return 0;
 }
 
+static int ask_at(const struct rd_daemon *d, const struct rd_node *node, const struct rd_address *address,
+                  struct rd_reply *reply) {
+    return rd_call(d->options->self, d->config->store_id, node->public_key, address, "log",
+                   d->config->handshake_timeout_ms, reply);
+}
+
 /* Tries each known address. Returns the code of the reply. */
 static int ask(const struct rd_daemon *d, const struct rd_node *node, struct rd_reply *reply) {
     int rc = 0;
     reply->reached = false;
     for (size_t i = 0; i <= node->hint_count && !reply->reached; i++)
-        rc = rd_call(d->options->self, d->config->store_id, node->public_key, rd_node_address(node, i), "log",
-                     d->config->handshake_timeout_ms, reply);
+        rc = ask_at(d, node, rd_node_address(node, i), reply);
     return rc;
 }
 
-static int check_lost(struct rd_daemon *d, const struct rd_node *node) {
+/* Whatever accepts a connection must prove to be a node that is not lost; the book then has that address first.
+ * Anything else may be a lost node that hangs, or that has removed or forgotten this one. */
+static int check_address(struct rd_daemon *d, const struct rd_address *address, const char *whose) {
+    char text[RD_ADDRESS_TEXT_SIZE];
     struct rd_reply reply;
-    ask(d, node, &reply);
-    if (!reply.reached)
+    for (size_t i = 0; i < d->book.count; i++) {
+        struct rd_node *node = &d->book.nodes[i];
+        if (i == d->book.self)
+            continue;
+        ask_at(d, node, address, &reply);
+        if (!reply.accepted)
+            return 0;
+        if (!reply.reached)
+            continue;
+        if (is_lost(d, node->name))
+            return es_fail(d->err, ESDB_EUSAGE,
+                           "%s answers, so it is not lost; leave it out of --without, or stop its esdb-raftd for good",
+                           node->name);
+        rd_node_prefer_address(node, address);
         return 0;
+    }
     return es_fail(d->err, ESDB_EUSAGE,
-                   "%s answers, so it is not lost; leave it out of --without, or stop its esdb-raftd for good",
-                   node->name);
+                   "something answers at %s, an address of %s, but hangs or refuses this node's key, so it may belong "
+                   "to a running cluster. Run esdb-cluster check there; to recover anyway, stop it for good",
+                   rd_address_print(address, text), whose);
+}
+
+static int check_lost(struct rd_daemon *d, const struct rd_node *node) {
+    int rc = 0;
+    for (size_t i = 0; rc == 0 && i <= node->hint_count; i++)
+        rc = check_address(d, rd_node_address(node, i), node->name);
+    return rc;
+}
+
+/* Nodes may have moved since this one last ran. */
+static int check_discovered(struct rd_daemon *d) {
+    struct rd_sightings seen;
+    int rc = rd_sightings_collect(d->config, &seen, d->err);
+    if (seen.failure[0])
+        rd_say(d, "discovery: cannot resolve %s; looking for nodes at the other addresses only", seen.failure);
+    for (size_t i = 0; rc == 0 && i < seen.count; i++)
+        rc = check_address(d, &seen.at[i], "discovery");
+    return rc;
 }
 
 static bool parse_end(const struct rd_document *reply, struct log_end *out) {
@@ -118,12 +160,12 @@ static int check_survivor(struct rd_daemon *d, const struct rd_node *node) {
     return 0;
 }
 
-static int check_majority_is_lost(struct rd_daemon *d) {
-    struct rep_server s[REP_SERVERS_MAX];
-    size_t count = rd_log_members(d->log, s), voters = 0, left = 0;
+/* A node that was asked to leave votes and receives frames until raft's membership changes. */
+static int check_majority_is_lost(struct rd_daemon *d, const struct rep_server *s, size_t count) {
+    size_t voters = 0, left = 0;
     for (size_t i = 0; i < count; i++) {
         voters += s[i].role == REP_VOTER;
-        left += s[i].role == REP_VOTER && !is_lost(d, s[i].address) && !rd_is_removed(d, s[i].address);
+        left += s[i].role == REP_VOTER && !is_lost(d, s[i].address);
     }
     if (left <= voters / 2)
         return 0;
@@ -136,19 +178,40 @@ static int check_majority_is_lost(struct rd_daemon *d) {
                    left, voters);
 }
 
+static bool is_among(const struct rep_server *s, size_t count, const char *name) {
+    for (size_t i = 0; i < count; i++)
+        if (strcmp(s[i].address, name) == 0)
+            return true;
+    return false;
+}
+
+static int check_survivors(struct rd_daemon *d, const struct rep_server *s, size_t count) {
+    int rc = 0;
+    for (size_t i = 0; i < count; i++)
+        if (rd_book_find(&d->book, s[i].address) == d->book.count)
+            return es_fail(d->err, ESDB_EUSAGE,
+                           "%s is a member, but its address and key are unknown here; add it to peers in %s",
+                           s[i].address, d->options->config_file);
+    for (size_t i = 0; rc == 0 && i < d->book.count; i++) {
+        const char *name = d->book.nodes[i].name;
+        if (i != d->book.self && !is_lost(d, name) && (is_among(s, count, name) || !rd_is_removed(d, name)))
+            rc = check_survivor(d, &d->book.nodes[i]);
+    }
+    return rc;
+}
+
 static int check(struct rd_daemon *d) {
+    struct rep_server s[REP_SERVERS_MAX];
+    size_t count = rd_log_members(d->log, s);
     int rc = check_names(d);
     for (size_t i = 0; rc == 0 && i < d->book.count; i++)
         if (is_lost(d, d->book.nodes[i].name))
             rc = check_lost(d, &d->book.nodes[i]);
     if (rc == 0)
-        rc = check_majority_is_lost(d);
-    for (size_t i = 0; rc == 0 && i < d->book.count; i++) {
-        const struct rd_node *node = &d->book.nodes[i];
-        if (i != d->book.self && !is_lost(d, node->name) && !rd_is_removed(d, node->name))
-            rc = check_survivor(d, node);
-    }
-    return rc;
+        rc = check_discovered(d);
+    if (rc == 0)
+        rc = check_majority_is_lost(d, s, count);
+    return rc == 0 ? check_survivors(d, s, count) : rc;
 }
 
 /* A node that does not answer has no say: --rejoin must work while the others are down, too. */
@@ -163,7 +226,7 @@ int rd_recovery_check_rejoin(struct rd_daemon *d) {
         const struct rd_node *node = &d->book.nodes[i];
         struct log_end end;
         struct rd_reply reply;
-        if (i == d->book.self || node->removed || ask(d, node, &reply) < 0 || !parse_end(&reply.text, &end) ||
+        if (i == d->book.self || ask(d, node, &reply) < 0 || !parse_end(&reply.text, &end) ||
             end.incarnation != incarnation || !end.needs_caller)
             continue;
         rc = es_fail(d->err, ESDB_EUNAVAILABLE,

@@ -119,6 +119,24 @@ incarnation() {
     assert_equal "$(numbers d)" '1 2'
 }
 
+@test "--recover finds a node that has moved, and one that came back with another key" {
+    share_secret a b c
+    found_together a b c
+    wait_for 30 test -e a/raft/book
+    cluster_stop
+    share_secret a b c
+    start_node b
+    wait_for 30 status_has b 'leader none'
+    run -2 timeout 30 esdb-raftd -c a.yaml --recover --without b,c
+    assert_output --partial 'b answers, so it is not lost'
+    kill_node b
+    rm -r b b.key b.log
+    start_node b
+    says b 'no store yet'
+    run -2 timeout 30 esdb-raftd -c a.yaml --recover --without b,c
+    assert_output --partial "something answers at 127.0.0.1:${node_port[b]}, an address of discovery"
+}
+
 @test "a second node with the name of a running one is ignored" {
     share_secret a b
     found_together a b

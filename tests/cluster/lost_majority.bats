@@ -24,6 +24,10 @@ has_ended() {
     ! kill -0 "${node_pid[$1]}" 2>/dev/null
 }
 
+last_frame() {
+    esdb-cluster status --json -S "$1" | jq .last
+}
+
 # refused NODE LOST STATUS TEXT: and the store is as before.
 refused() {
     local before
@@ -106,6 +110,43 @@ refused() {
     assert_equal "$(roles b)" 'a=voter b=voter'
     assert_equal "$(numbers b)" '1 2 3'
     wait_for 30 grep -q '^restored_position: 3$' b/store.yaml
+}
+
+@test "a node that refuses this one's key, or hangs, is not lost; another node at its address does not count" {
+    extra='handshake_timeout: 1s'
+    cluster_start a b c
+    cluster_stop
+    mv b.yaml b.original
+    sed "s|$(<a.pub)|$(esdb-raftd --keygen other.key)|" b.original >b.yaml
+    start_node b
+    wait_for 30 status_has b 'leader none'
+    refused a b,c 2 "something answers at 127.0.0.1:${node_port[b]}, an address of b"
+    kill -STOP "${node_pid[b]}"
+    refused a b,c 2 'an address of b, but hangs'
+    kill_node b
+    sed -i 's/^handshake_timeout:.*/handshake_timeout: 10s/' a.yaml b.original
+    sed "s/^listen:.*/listen: 127.0.0.1:${node_port[c]}/" b.original >b.yaml
+    start_node b
+    wait_for 30 status_has b 'leader none'
+    refused a c 2 '2 of the 3 voters remain'
+}
+
+@test "a survivor whose removal is unfinished counts towards the majority, and its log is compared" {
+    cluster_start a b c d e
+    kill_node d
+    kill_node e
+    wait_for 30 status_has a '^e .* unreachable'
+    wait_for 30 status_has a '^d .* unreachable'
+    echo '{"stream_id":"$cluster","event_type":"NodeRemoved","data":{"name":"b"}}' |
+        esdb-append -S a -q --timeout 30s --preserve --system
+    wait_for 30 grep -q '"removed":true' c/raft/book
+    kill_node c
+    before=$(last_frame a)
+    wait_for 30 eval 'run esdb-append -S a --timeout 200ms -t T --no-data s; (($(last_frame b) > before))'
+    kill_node a
+    wait_for 30 status_has b '^a .* unreachable'
+    refused c d,e 2 '3 of the 5 voters remain'
+    refused c a,d,e 2 'b has a newer log'
 }
 
 # interrupt CALL N: a fresh copy of a's store, whose recovery is killed before the Nth rename, or sync of raft/state.
