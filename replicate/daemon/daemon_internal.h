@@ -211,6 +211,7 @@ bool rd_members_introduced(struct rd_daemon *d, size_t peer, const unsigned char
 bool rd_is_removed(const struct rd_daemon *d, const char *name);
 bool rd_is_replica(const struct rd_daemon *d, const char *name);
 bool rd_has_left(const struct rd_daemon *d, const char *name);  /* it was removed, from raft's membership too */
+bool rd_is_trusted(const struct rd_daemon *d, size_t peer);     /* false: it has left, and the upgrade is finalized */
 bool rd_peer_is_silent(const struct rd_daemon *d, size_t peer); /* it has sent nothing in the last second */
 /* Return whether a node is connected and not silent. This node responds. */
 bool rd_peer_responds(const struct rd_daemon *d, size_t peer);

@@ -80,23 +80,29 @@ static bool has_lost(struct rd_daemon *d, size_t peer, const unsigned char *intr
     return true;
 }
 
+static bool is_id_of_another(const struct rd_daemon *d, size_t peer, uint64_t id) {
+    for (size_t i = 0; i < d->book.count; i++)
+        if (i != peer && d->peers[i].raft_id == id && rd_is_trusted(d, i))
+            return true;
+    return id == d->raft_id;
+}
+
+/* The introduction of a node that is no longer trusted is only kept, for esdb-cluster check and in case it is added again. */
 bool rd_members_introduced(struct rd_daemon *d, size_t peer, const unsigned char *bytes, size_t len, const char **why) {
     struct rd_log_about about = {0};
     uint64_t id = fmt_get64(bytes + 8), incarnation = len == RD_INTRODUCTION_SIZE ? fmt_get64(bytes + 16) : 0;
     unsigned version = rd_net_caller(d->net, peer).version;
+    bool trusted = rd_is_trusted(d, peer);
     if (d->log)
         rd_log_about(d->log, &about);
     *why = "sent an invalid introduction";
     if (len != RD_INTRODUCTION_SIZE || (id == 0) != (incarnation == 0))
         return false;
-    if (has_lost(d, peer, bytes, about.last))
+    if (trusted && has_lost(d, peer, bytes, about.last))
         return true;
     *why = "has the raft id of another node, because its store is a copy (replace it with esdb-raftd --rejoin)";
-    if (id != 0 && id == d->raft_id)
+    if (id != 0 && is_id_of_another(d, peer, id))
         return false;
-    for (size_t i = 0; id != 0 && i < d->book.count; i++)
-        if (i != peer && d->peers[i].raft_id == id)
-            return false;
     *why = "runs an earlier version, but the upgrade was finalized (install this version of esdb-raftd there)";
     if (d->roster.finalized && version < RD_VERSION_MEMBERS)
         return false;
@@ -118,10 +124,10 @@ bool rd_members_introduced(struct rd_daemon *d, size_t peer, const unsigned char
                                       .heard = rd_now(d),
                                       .version = version,
                                       .told_removed = d->peers[peer].told_removed,
-                                      .reports_removal = fmt_get64(bytes + 40) == YOU_WERE_REMOVED};
+                                      .reports_removal = trusted && fmt_get64(bytes + 40) == YOU_WERE_REMOVED};
     if (is_new && rd_has_lost_vote(d, peer) && rd_votes_are_lost(d, &lost))
         rd_say(d, "%s", lost.text);
-    if (!d->log && incarnation != 0)
+    if (trusted && !d->log && incarnation != 0)
         rd_daemon_join(d, incarnation);
     return true;
 }
@@ -147,6 +153,10 @@ bool rd_is_replica(const struct rd_daemon *d, const char *name) {
 
 bool rd_has_left(const struct rd_daemon *d, const char *name) {
     return rd_is_removed(d, name) && !rd_member_named(d, name);
+}
+
+bool rd_is_trusted(const struct rd_daemon *d, size_t peer) {
+    return !d->roster.finalized || !rd_has_left(d, d->book.nodes[peer].name);
 }
 
 bool rd_peer_is_silent(const struct rd_daemon *d, size_t peer) {

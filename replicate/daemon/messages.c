@@ -36,7 +36,7 @@ static bool took_message(void *context, size_t peer, const unsigned char *bytes,
         return rd_members_introduced(d, peer, bytes, len, why);
     if (rd_health_is_message(bytes)) /* even of a removed node, which may lead a cluster of its own */
         return rd_health_take(d->health, peer, bytes, len, why);
-    if (d->roster.finalized && rd_has_left(d, d->book.nodes[peer].name)) /* its key is no longer trusted */
+    if (!rd_is_trusted(d, peer))
         return true;
     if (type == RD_BOOK)
         return rd_contacts_take(d, peer, bytes, len, why);

@@ -141,6 +141,40 @@ steps() {
     wait_for 30 has_roles a 'a=voter c=voter'
 }
 
+term() {
+    esdb-cluster status --json -S "$1" | jq .term
+}
+
+@test "a removed node that leads a copy of the cluster does not stop a member" {
+    local later
+    cluster_start a b
+    cluster_stop
+    mkdir copy
+    cp -a a b copy
+    start_node a
+    start_node b
+    esdb-cluster remove b --wait --timeout 30s -S a
+    later=$(($(term a) + 2))
+    cluster_stop
+    mv a a.real
+    rm -r b
+    mv copy/a copy/b .
+    sed -i 's/^election_timeout:.*/election_timeout: 30s/' b.yaml
+    start_node a
+    start_node b
+    until esdb-cluster transfer b -S b --timeout 30s && (($(term b) > later)); do
+        esdb-cluster transfer a -S b --timeout 30s
+    done
+    seq 20 | sed 's/.*/{"event_type":"T"}/' | esdb-append -q -S b --batch 1 --timeout 30s elsewhere
+    kill_node a
+    rm -r a a.log
+    mv a.real a
+    start_node a
+    wait_for 30 grep -q 'b connected\|confirmed frames' a.log
+    refute grep 'confirmed frames' a.log
+    put a 1
+}
+
 @test "a replica serves reads and forwards appends, never votes, and can take over from a voter" {
     found a
     grow a r --replica
