@@ -121,14 +121,17 @@ void rd_contacts_open(struct rd_daemon *d) {
     }
 }
 
+bool rd_is_restored(const struct rd_daemon *d) {
+    uint64_t position;
+    return rd_log_fork(d->log, &position) && !d->roster.supersedes;
+}
+
 /* A backup may have been restored elsewhere together with its configuration. If the nodes in that are meant to join
  * the restored store, they call. */
 void rd_contacts_follow_members(struct rd_daemon *d) {
-    uint64_t position;
-    bool restored = rd_log_fork(d->log, &position) && !d->roster.supersedes;
     for (size_t i = 0; i < d->book.count; i++) {
         struct rd_node *node = &d->book.nodes[i];
-        node->passive = restored && node->configured && !rd_member_named(d, node->name);
+        node->passive = rd_is_restored(d) && node->configured && !rd_member_named(d, node->name);
         if (rd_has_left(d, node->name)) /* it does not receive the frame that removes it */
             rd_contacts_send(d, i);
     }

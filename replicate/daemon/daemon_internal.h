@@ -166,6 +166,7 @@ struct rd_net_events rd_net_events(struct rd_daemon *d);
 
 /* Returns the address at which peers should call this node. */
 void rd_own_address(const struct rd_config *c, struct rd_address *out);
+bool rd_is_restored(const struct rd_daemon *d); /* the cluster was formed from a backup; needs the log */
 void rd_contacts_open(struct rd_daemon *d);
 void rd_contacts_configure(struct rd_daemon *d); /* enters the configured nodes */
 /* Enters a node that this host trusts. The leader makes it a member when it connects. */

@@ -38,7 +38,7 @@ struct rd_discovery {
     struct rd_search *search; /* NULL: none is running */
     struct rd_targets targets;
     uint64_t next_round;
-    uint64_t called_at[REP_SERVERS_MAX];
+    uint64_t called_at[REP_SERVERS_MAX], answered_at[REP_SERVERS_MAX];
     char member[RD_NAME_MAX + 1];
     uint64_t member_until;
     uint64_t quiet_until[TROUBLES];
@@ -138,7 +138,7 @@ static bool announce_at(struct rd_discovery *y, const struct rd_address *address
 }
 
 /* The network may come up after the daemon, so joining the group is tried until it succeeds. */
-static void announce_to_group(struct rd_discovery *y) {
+static void join_group(struct rd_discovery *y) {
     const struct rd_address *group = &y->d->config->discovery.multicast;
     const struct rd_address own = host_of((const struct sockaddr *)&y->local);
     const char *interface = y->local.ss_family == AF_INET ? own.host : NULL;
@@ -147,27 +147,42 @@ static void announce_to_group(struct rd_discovery *y) {
     if (rc < 0)
         complain(y, NO_GROUP, "cannot join the multicast group %s: %s; add a route for it, or listen on one address",
                  group->host, uv_strerror(rc));
-    announce_at(y, group);
 }
 
-/* A member that this node only knows from another one's book may not have heard of it yet, so it is a target too. */
-static void run_round(struct rd_discovery *y) {
-    const struct rd_daemon *d = y->d;
-    const struct rd_discovery_config *c = &d->config->discovery;
-    struct rd_search_query query = {.service.port = d->config->listen.port};
-    bool seeking = !d->log || d->leader == 0;
-    memcpy(query.service.host, c->dns, sizeof query.service.host);
+/* A backup may have been restored together with the configuration of the cluster that it came from. The node on which
+ * that happened is the oldest member. It addresses only its own members, and answers nodes that announce themselves. */
+static bool only_answers(const struct rd_daemon *d) {
+    const struct rep_server *s;
+    return d->driver && rd_is_restored(d) && rep_members(d->driver, &s) > 0 && s[0].id == d->raft_id;
+}
+
+/* Adds the names that must be looked up to the query. */
+static void announce_as_configured(struct rd_discovery *y, struct rd_search_query *query) {
+    const struct rd_discovery_config *c = &y->d->config->discovery;
+    memcpy(query->service.host, c->dns, sizeof query->service.host);
     if (c->multicast.host[0])
-        announce_to_group(y);
-    for (size_t i = 0; i < y->targets.count; i++)
-        announce(y, &y->targets.at[i]);
+        announce_at(y, &c->multicast);
     for (size_t i = 0; i < c->host_count; i++)
         if (!announce_at(y, &c->hosts[i]))
-            query.hosts[query.host_count++] = c->hosts[i];
-    query.required = query.host_count;
+            query->hosts[query->host_count++] = c->hosts[i];
+    query->required = query->host_count;
+}
+
+/* A member that is not connected in both directions may not know where this node is, so it is a target too. */
+static void run_round(struct rd_discovery *y) {
+    const struct rd_daemon *d = y->d;
+    struct rd_search_query query = {.service.port = d->config->listen.port};
+    bool seeking = !d->log || d->leader == 0;
+    if (d->config->discovery.multicast.host[0])
+        join_group(y);
+    if (!only_answers(d))
+        announce_as_configured(y, &query);
+    for (size_t i = 0; i < y->targets.count; i++)
+        announce(y, &y->targets.at[i]);
     for (size_t i = 0; i < d->book.count; i++) {
         const struct rd_node *node = &d->book.nodes[i];
-        if (i == d->book.self || node->removed || rd_net_is_up(d->net, i))
+        if (i == d->book.self || node->removed || node->passive ||
+            (rd_net_is_up(d->net, i) && rd_net_caller(d->net, i).version != 0))
             continue;
         seeking = true;
         if (!announce_at(y, &node->address))
@@ -223,6 +238,22 @@ static void take_hint(struct rd_discovery *y, size_t peer, const struct rd_addre
     rd_net_call_now(d->net, peer, address);
 }
 
+/* sender: where its datagram came from, for a node that advertises a host name. */
+static void answer(struct rd_discovery *y, size_t peer, const struct rd_announcement *a, struct rd_address sender) {
+    if (rd_net_caller(y->d->net, peer).version != 0 || rd_now(y->d) - y->answered_at[peer] < RD_ANNOUNCE_SEEKING_MS / 2)
+        return;
+    y->answered_at[peer] = rd_now(y->d);
+    sender.port = a->address.port;
+    if (!announce_at(y, &a->address))
+        announce_at(y, &sender);
+}
+
+/* A node from before a recovery is called, so that it stops. */
+static bool is_of_another_cluster(const struct rd_daemon *d, const struct rd_announcement *a, bool known) {
+    return d->log && a->incarnation != 0 && a->incarnation != d->roster.incarnation &&
+           !(known && a->incarnation == d->roster.supersedes);
+}
+
 /* A key from the configuration or from an invitation is never replaced, nor that of a node that is running. */
 static bool is_name_taken(const struct rd_daemon *d, const char *name) {
     const struct rd_record *record = rd_roster_find(&d->roster, name);
@@ -250,7 +281,8 @@ static void admit(struct rd_discovery *y, const struct rd_announcement *a, const
 }
 
 /* False: it is from a stranger. */
-static bool take_announcement(struct rd_discovery *y, const struct rd_announcement *a) {
+static bool take_announcement(struct rd_discovery *y, const struct rd_announcement *a,
+                              const struct rd_address *sender) {
     struct rd_daemon *d = y->d;
     char address[RD_ADDRESS_TEXT_SIZE];
     size_t peer = rd_book_find_key(&d->book, a->public_key);
@@ -259,17 +291,18 @@ static bool take_announcement(struct rd_discovery *y, const struct rd_announceme
         memcpy(y->member, a->name, sizeof y->member);
         y->member_until = rd_now(d) + MEMBER_MS;
     }
-    if (peer < d->book.count) {
-        take_hint(y, peer, &a->address);
-        return true;
-    }
-    if (!d->config->join_secret_file[0]) {
-        complain(y, UNKNOWN_KEY, "ignoring %s at %s, whose key is unknown here; to add it, run esdb-cluster invite %s",
-                 a->name, address, a->name);
-    } else if (d->log && a->incarnation != 0 && a->incarnation != d->roster.incarnation) {
+    if (is_of_another_cluster(d, a, peer < d->book.count)) {
         complain(y, OTHER_CLUSTER,
                  "ignoring %s at %s, which has a different incarnation of this store; give each cluster its own secret",
                  a->name, address);
+    } else if (peer < d->book.count) {
+        take_hint(y, peer, &a->address);
+        if (only_answers(d))
+            answer(y, peer, a, *sender);
+        return true;
+    } else if (!d->config->join_secret_file[0]) {
+        complain(y, UNKNOWN_KEY, "ignoring %s at %s, whose key is unknown here; to add it, run esdb-cluster invite %s",
+                 a->name, address, a->name);
     } else if (is_name_taken(d, a->name)) {
         complain(y, NAME_TAKEN, "ignoring %s at %s: a node with another key has that name", a->name, address);
     } else {
@@ -304,7 +337,7 @@ static void received(uv_udp_t *socket, ssize_t n, const uv_buf_t *buf, const str
         complain(y, REPEATED, "ignoring a repeated announcement of %s from %s", a.name, sender.host);
     if (freshness != RD_FRESH)
         y->counts.replays++;
-    else if (take_announcement(y, &a))
+    else if (take_announcement(y, &a, &sender))
         y->counts.accepted++;
     else
         y->counts.strangers++;

@@ -137,6 +137,37 @@ incarnation() {
     assert_output --partial "something answers at 127.0.0.1:${node_port[b]}, an address of discovery"
 }
 
+@test "a restored backup does not announce itself to production, but new nodes find it" {
+    local address
+    cluster_configure a b
+    (umask 077 && echo 'sixteen bytes or more' >secret)
+    cp a.yaml a.copy
+    free_port metrics
+    echo "join_secret_file: secret
+discovery: {static: [127.0.0.1:${node_port[b]}]}" | tee -a a.copy >>b.yaml
+    echo "metrics: 127.0.0.1:$metrics" >>b.yaml
+    found_together a b
+    put a 1
+    esdb-backup restore -q a test
+    address=$(spare_address)
+    sed "s/^store:.*/store: test/; s/^listen:.*/listen: $address/" a.copy >test.yaml
+    start_node test --bootstrap
+    wait_for 30 status_has test 'leader a'
+    esdb-cluster remove b -S test --timeout 30s
+    seeds=$address share_secret c
+    start_node c
+    wait_for 30 has_roles test 'a=voter c=voter'
+    kill_node test
+    address=$(spare_address)
+    sed -i "s/^listen:.*/listen: $address/" test.yaml
+    start_node test
+    put c 2
+    run curl -s "http://127.0.0.1:$metrics/metrics"
+    assert_line 'esdb_discovery_announcements_total 0'
+    assert_line 'esdb_discovery_strangers_total 0'
+    refute grep incarnation b.log
+}
+
 @test "a second node with the name of a running one is ignored" {
     share_secret a b
     found_together a b
