@@ -3,6 +3,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include "cmd/cluster/cluster_actions.h"
 
@@ -140,15 +142,26 @@ int cmd_cluster_remove(esdb *db, const struct cluster_request *r) {
 
 /* ---- changes that the daemon composes: replicate/daemon/proposals.c ---- */
 
-/* Appends the event on the first line, if there is one, and prints the rest. */
+/* The shell creates the file of "invite d >d.invitation" with the user's umask. */
+static void make_output_private(void) {
+    struct stat st;
+
+    if (fstat(STDOUT_FILENO, &st) == 0 && S_ISREG(st.st_mode) && (st.st_mode & S_IRWXO) &&
+        fchmod(STDOUT_FILENO, st.st_mode & S_IRWXU) < 0)
+        cmd_message("warning: other users have access to the file with the invitation");
+}
+
+/* Appends the event on the first line, if there is one, and prints the rest, which is an invitation. */
 static int carry_out(esdb *db, char *proposal, struct esdb_error *err) {
     char *output = proposal, *event = strsep(&output, "\n");
     const char *expected = strsep(&event, " "), *type = strsep(&event, " ");
     int rc = event ? append(db, type, event, strtoll(expected, NULL, 10), err) : 0;
 
-    if (rc == 0 && output)
-        cmd_out_text(cmd_stdout(), output);
-    return rc;
+    if (rc < 0 || !output || !output[0])
+        return rc;
+    make_output_private();
+    cmd_out_text(cmd_stdout(), output);
+    return 0;
 }
 
 static bool answers(esdb *db, const char *question, int code) {

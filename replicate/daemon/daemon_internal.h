@@ -282,6 +282,8 @@ void rd_invitations_issue(const struct rd_daemon *d, struct rd_record *record, u
 /* Answers the call "join PUBLIC_KEY ADDRESS". */
 int rd_invitations_redeem(struct rd_daemon *d, const unsigned char key[RD_KEY_SIZE], const char *host,
                           const char *arguments, struct rd_document *reply);
+/* Answers the call "roster". */
+int rd_invitations_welcome(const struct rd_daemon *d, struct rd_document *reply);
 
 /* ---- disk_space.c ---- */
 

@@ -13,12 +13,14 @@ struct rd_invitation {
     char node[RD_NAME_MAX + 1];
     unsigned char store_id[16];
     bool has_secret;
+    bool exposed; /* other users can read that secret in the file */
     struct rd_identity guest;
     uint64_t election_timeout_ms, heartbeat_ms;
     struct rd_roster roster;
 };
 
-/* Reads the file, or standard input if it is "-". ESDB_EUSAGE: it is not an invitation. */
+/* Reads the file, or standard input if it is "-". ESDB_EUSAGE: it is not an invitation; ESDB_EDENIED: it is
+ * world-writable. */
 int rd_invitation_load(const char *file, struct rd_invitation *out, struct esdb_error *err);
 
 /* Writes a configuration for the invited node to `file`, which must not exist. store NULL: named like the node, beside

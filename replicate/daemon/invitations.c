@@ -2,7 +2,8 @@
  *
  * An invitation is a key pair. The public half is in the roster, which makes its holder a guest of every member. The
  * guest names its own, permanent key; the member appends NodeJoined, which binds the invitation to that key, and
- * replies with the roster once that is committed. The expected version lets only one of two holders win. */
+ * confirms once that is committed. The expected version lets only one of two holders win. The new node then fetches the
+ * roster with its own key, so an invitation by itself never reveals anything. */
 #include <stdio.h>
 #include <string.h>
 
@@ -51,6 +52,8 @@ static bool is_key_of_another(const struct rd_daemon *d, const struct rd_record 
 /* Returns why the joiner must be refused, or NULL. */
 static const char *objection(const struct rd_daemon *d, const struct rd_record *invited,
                              const struct rd_record *joiner) {
+    if (invited->invitation == RD_INVITATION_USED && invited->removed)
+        return "was used by a node that has been removed since";
     if (invited->invitation == RD_INVITATION_USED)
         return memcmp(invited->public_key, joiner->public_key, RD_KEY_SIZE) == 0
                    ? NULL
@@ -87,14 +90,8 @@ int rd_invitations_redeem(struct rd_daemon *d, const unsigned char key[RD_KEY_SI
                         joiner.name, wrong, joiner.replaces[0] ? "replace " : "invite", joiner.replaces, joiner.name);
         return ESDB_EDENIED;
     }
-    if (invited->invitation == RD_INVITATION_USED) {
-        struct rd_roster roster;
-        rd_contacts_roster(d, &roster);
-        rd_document_put(reply, "{");
-        rd_roster_put(&roster, reply);
-        rd_document_put(reply, "}");
+    if (invited->invitation == RD_INVITATION_USED)
         return 0;
-    }
     joiner.invitation = RD_INVITATION_USED;
     joiner.has_key = joiner.joined = true;
     joiner.removed = false;
@@ -104,4 +101,13 @@ int rd_invitations_redeem(struct rd_daemon *d, const unsigned char key[RD_KEY_SI
     }
     rd_document_put(reply, "%s", why.text);
     return ESDB_EUNAVAILABLE;
+}
+
+int rd_invitations_welcome(const struct rd_daemon *d, struct rd_document *reply) {
+    struct rd_roster roster;
+    rd_contacts_roster(d, &roster);
+    rd_document_put(reply, "{");
+    rd_roster_put(&roster, reply);
+    rd_document_put(reply, "}");
+    return 0;
 }

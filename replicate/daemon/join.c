@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "libcore/base/error.h"
@@ -38,8 +39,11 @@ static bool parse(struct esdb_text object, struct rd_invitation *out) {
 int rd_invitation_load(const char *file, struct rd_invitation *out, struct esdb_error *err) {
     struct rd_document text, object;
     bool piped = strcmp(file, "-") == 0;
+    const char *name = piped ? "standard input" : file;
     int fd = piped ? STDIN_FILENO : open(file, O_RDONLY | O_CLOEXEC);
     ssize_t n = fd < 0 ? -errno : rd_read_all(fd, text.at, sizeof text.at);
+    struct stat st;
+    mode_t mode = n >= 0 && es_fstat(fd, &st) == 0 && S_ISREG(st.st_mode) ? st.st_mode : 0;
     if (!piped)
         es_close(&fd);
     if (n < 0)
@@ -47,7 +51,13 @@ int rd_invitation_load(const char *file, struct rd_invitation *out, struct esdb_
     if (!rd_document_read((struct esdb_text){text.at, (size_t)n}, &object) ||
         !parse((struct esdb_text){object.at, object.len}, out))
         return es_fail(err, ESDB_EUSAGE, "%s: not an invitation; create one with esdb-cluster invite NAME on a member",
-                       piped ? "standard input" : file);
+                       name);
+    if (mode & S_IWOTH)
+        return es_fail(err, ESDB_EDENIED,
+                       "%s: other users can change this invitation, and send this node to another cluster; copy it "
+                       "again, to a file of mode 600",
+                       name);
+    out->exposed = out->has_secret && (mode & S_IROTH);
     return 0;
 }
 
@@ -119,8 +129,8 @@ struct round {
     char causes[300]; /* of the failures */
 };
 
-static int ask_members(const struct rd_invitation *invitation, const char *request, struct round *round,
-                       struct rd_roster *out, struct esdb_error *err) {
+static int ask_members(const struct rd_invitation *invitation, const struct rd_identity *self, const char *request,
+                       struct round *round, struct rd_roster *out, struct esdb_error *err) {
     struct rd_reply reply;
     struct rd_document object;
     size_t len = 0;
@@ -133,10 +143,12 @@ static int ask_members(const struct rd_invitation *invitation, const char *reque
                          CALL_MS, &reply);
         if (rc == ESDB_EDENIED)
             return es_fail(err, rc, "%s", reply.text.at);
+        round->reached = round->reached || reply.reached;
+        if (rc == 0)
+            rc = rd_call(self, invitation->store_id, member->public_key, &member->address, "roster", CALL_MS, &reply);
         if (rc == 0 && rd_document_read((struct esdb_text){reply.text.at, reply.text.len}, &object) &&
             rd_roster_parse((struct esdb_text){object.at, object.len}, out))
             return 0;
-        round->reached = round->reached || reply.reached;
         if (len < sizeof round->causes)
             len += (size_t)snprintf(round->causes + len, sizeof round->causes - len, "%s%s at %s: %s", len ? "; " : "",
                                     member->name, rd_address_print(&member->address, address), reply.text.at);
@@ -160,7 +172,7 @@ int rd_invitation_redeem(const struct rd_invitation *invitation, const struct rd
     rd_key_print(self->public_key, key);
     snprintf(request, sizeof request, "join %s %s", key, rd_address_print(address, text));
     for (uint64_t began = es_monotonic_ms(), rounds = 1;; rounds++, es_sleep_ms(AGAIN_MS)) {
-        int rc = ask_members(invitation, request, &round, out, err);
+        int rc = ask_members(invitation, self, request, &round, out, err);
         if (rc != ESDB_EUNAVAILABLE)
             return rc;
         if (es_monotonic_ms() - began >= PATIENCE_MS || (!round.reached && rounds == REJECTIONS_MAX))

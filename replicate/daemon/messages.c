@@ -106,6 +106,8 @@ static int took_call(void *context, const unsigned char key[RD_KEY_SIZE], const 
     size_t caller = rd_book_find_key(&d->book, key);
     if (strcmp(request, "log") == 0 && caller < d->book.count)
         return rd_recovery_describe_log(d, caller, reply);
+    if (strcmp(request, "roster") == 0 && caller < d->book.count && !rd_is_removed(d, d->book.nodes[caller].name))
+        return rd_invitations_welcome(d, reply);
     rd_document_put(reply, "unknown request");
     return ESDB_EUSAGE;
 }

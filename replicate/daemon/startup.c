@@ -157,6 +157,10 @@ static int join(struct rd_daemon *d, uint64_t incarnation) {
     if (d->roster.incarnation == invitation->roster.incarnation && d->roster.version > invitation->roster.version &&
         rd_invitation_was_used_by(invitation, &d->roster, d->options->self->public_key))
         return 0;
+    if (invitation->exposed) /* a refusal would only keep the secret valid for longer */
+        rd_say(d,
+               "warning: other users can read the invitation; unless this node joins now, run esdb-cluster revoke %s",
+               d->config->node);
     rd_own_address(d->config, &address);
     int rc = rd_net_check_listen(&d->config->listen, d->err);
     if (rc == 0)

@@ -49,6 +49,27 @@ teardown() {
     run esdb-cluster revoke c -S a
     assert_failure 2
     assert_output --partial 'run esdb-cluster remove c'
+    esdb-cluster remove c --wait --timeout 30s -S a
+    kill_node c
+    rm -r c
+    run timeout 30 esdb-raftd --join c.invitation
+    assert_failure 7
+    assert_output --partial 'was used by a node that has been removed since'
+    assert_not_exists c/raft/book
+}
+
+@test "an invitation is written for its owner only; a readable copy works with a warning, a writable one is refused" {
+    found a
+    (umask 022 && esdb-cluster invite b -S a --timeout 30s >b.invitation)
+    assert_equal "$(stat -c %a b.invitation)" 600
+    chmod 666 b.invitation
+    run timeout 30 esdb-raftd --join b.invitation --listen "$(spare_address)"
+    assert_failure 7
+    assert_output --partial 'b.invitation: other users can change this invitation'
+    chmod 444 b.invitation
+    join_node b
+    wait_for 30 healthy b
+    grep -q 'warning: other users can read the invitation' b.log
 }
 
 @test "of two nodes that use one invitation at the same time, exactly one joins" {
