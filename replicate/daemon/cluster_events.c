@@ -3,9 +3,6 @@
  *   NodeRemoved, NodeAdded   {"name":NODE}: the node is to leave, or to return
  *   ClusterFormed            all configured nodes have become voters. Clients wait for that once, but not when nodes
  *                            are replaced or added later
- *   HistoryRestored          {"position":N}: the store was restored from a backup, or recovered. Nodes that joined it
- *                            copy the position into their store.yaml, since it determines which history an earlier
- *                            position belongs to
  *
  * Version 0.1 knows only those. The others carry records of the roster (roster.h), and the first of them finalizes the
  * upgrade. ClusterFormed carries them too if no node runs that version.
@@ -13,8 +10,14 @@
  *   ClusterFinalized, ClusterRecovered                                   all records
  *   NodeInvited, InvitationRevoked, NodeJoined, ReplacementRequested     one record
  *
- * They are appended with an expected version, so each is based on all earlier ones. Events of earlier incarnations
- * came with a backup or a recovery, and describe another cluster. */
+ * One more follows them if the store was restored from a backup, or recovered. Nodes that joined it copy the position
+ * into their store.yaml, since it determines which history an earlier position belongs to.
+ *
+ *   HistoryRestored          {"position":N}
+ *
+ * Records are appended with an expected version, so each is based on all earlier ones. Events of earlier incarnations
+ * came with a backup or a recovery, and describe another cluster: its keys and addresses are ignored. As in version 0.1,
+ * its removed names stay removed, because configurations may still list them. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -71,6 +74,19 @@ static bool apply(struct rd_roster *roster, const struct esdb_event *e) {
     return true;
 }
 
+/* Applies an event of an earlier incarnation. A finalized roster has all that these events say. */
+static bool inherit(struct rd_daemon *d, const struct esdb_event *e) {
+    char name[RD_NAME_MAX + 1];
+    if (d->roster.finalized || e->binary)
+        return false;
+    if (name_of(e, name))
+        apply(&d->roster, e);
+    else
+        rd_roster_apply_removals(&d->roster, e->data);
+    d->cluster.inherits_removal = rd_is_removed(d, d->config->node);
+    return true;
+}
+
 /* False: the event must be read again later. */
 static bool take_event(struct rd_daemon *d, const struct esdb_event *e, bool *changed) {
     struct rd_cluster_events *w = &d->cluster;
@@ -83,8 +99,9 @@ static bool take_event(struct rd_daemon *d, const struct esdb_event *e, bool *ch
     if (e->version >= d->roster.version) { /* otherwise a peer's roster included it */
         if (es_frame_at(w->db, e->position, &at, NULL) < 0)
             return false;
-        if (at.frame.incarnation == d->roster.incarnation && apply(&d->roster, e))
+        if (at.frame.incarnation == d->roster.incarnation ? apply(&d->roster, e) : inherit(d, e))
             *changed = true;
+        w->inherits_removal = w->inherits_removal && rd_is_removed(d, d->config->node);
         d->roster.version = e->version + 1;
     }
     w->version = e->version + 1;
@@ -191,7 +208,7 @@ void rd_cluster_events_record_recovery(struct rd_daemon *d) {
 void rd_cluster_events_record_fork(struct rd_daemon *d) {
     char data[64];
     uint64_t position;
-    if (d->cluster.fork_recorded || d->cluster.read_at == 0 || !rd_log_fork(d->log, &position))
+    if (d->cluster.fork_recorded || d->cluster.read_at == 0 || !d->roster.finalized || !rd_log_fork(d->log, &position))
         return;
     snprintf(data, sizeof data, "{\"position\":%llu}", (unsigned long long)position);
     record(d, "HistoryRestored", "restored", data, ESDB_ANY);
@@ -205,10 +222,18 @@ void rd_cluster_events_record_join(struct rd_daemon *d, const struct rd_record *
     record(d, "NodeJoined", NULL, data.at, last_version(d));
 }
 
-void rd_cluster_events_record_removal(struct rd_daemon *d, const char *name) {
+static void record_name(struct rd_daemon *d, const char *type, const char *name) {
     char data[RD_NAME_MAX + 16];
     snprintf(data, sizeof data, "{\"name\":\"%s\"}", name);
-    record(d, "NodeRemoved", NULL, data, last_version(d));
+    record(d, type, NULL, data, last_version(d));
+}
+
+void rd_cluster_events_record_removal(struct rd_daemon *d, const char *name) {
+    record_name(d, "NodeRemoved", name);
+}
+
+void rd_cluster_events_record_return(struct rd_daemon *d) {
+    record_name(d, "NodeAdded", d->config->node);
 }
 
 void rd_cluster_events_close(struct rd_daemon *d) {

@@ -58,6 +58,7 @@ struct rd_cluster_events {
     bool formed;                 /* all configured nodes have been voters */
     bool fork_recorded;          /* the position at which this history was restored is in the log */
     bool recovery_recorded;      /* the roster that --recover left is in the log */
+    bool inherits_removal;       /* an earlier incarnation has removed a node with this one's name */
     uint64_t writing_until;      /* an event is being written */
 };
 
@@ -266,6 +267,7 @@ void rd_cluster_events_record_fork(struct rd_daemon *d); /* if the store was res
 void rd_cluster_events_record_recovery(struct rd_daemon *d);
 void rd_cluster_events_record_join(struct rd_daemon *d, const struct rd_record *record);
 void rd_cluster_events_record_removal(struct rd_daemon *d, const char *name);
+void rd_cluster_events_record_return(struct rd_daemon *d); /* of this node */
 void rd_cluster_events_close(struct rd_daemon *d);
 
 /* ---- proposals.c ---- */

@@ -171,6 +171,10 @@ void rd_members_change(struct rd_daemon *d) {
         rd_cluster_events_record_recovery(d);
         return;
     }
+    if (d->cluster.inherits_removal && !d->cluster.formed && !d->roster.finalized) { /* it was bootstrapped since */
+        rd_cluster_events_record_return(d);
+        return;
+    }
     /* before any change, since the next leader must know */
     if (!d->cluster.formed && !d->roster.finalized && rd_members_joined(d)) {
         rd_cluster_events_record_formed(d);

@@ -237,6 +237,17 @@ bool rd_roster_apply(struct rd_roster *r, struct esdb_text data) {
     return true;
 }
 
+void rd_roster_apply_removals(struct rd_roster *r, struct esdb_text data) {
+    struct fmt_json_walk walk;
+    struct esdb_text nodes, object;
+    struct rd_record record;
+    if (data.len == 0 || !member(data, "nodes", &nodes) || nodes.at[0] != '[')
+        return;
+    fmt_json_walk_init(&walk, nodes);
+    while (fmt_json_element(&walk, &object) && read_record(object, &record))
+        rd_roster_set_removed(r, record.name, record.removed);
+}
+
 bool rd_roster_parse(struct esdb_text object, struct rd_roster *out) {
     *out = (struct rd_roster){.incarnation = read_incarnation(object, "incarnation")};
     return out->incarnation != 0 && rd_json_number(object, "version", &out->version) && rd_roster_apply(out, object);

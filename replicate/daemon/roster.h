@@ -76,6 +76,8 @@ bool rd_json_is_true(struct esdb_text object, const char *key);
 
 /* Applies the data of an event. False: it lists no nodes, is invalid, or is of another incarnation; nothing was changed. */
 bool rd_roster_apply(struct rd_roster *r, struct esdb_text data);
+/* Applies only which of the listed nodes are removed, whatever their incarnation. */
+void rd_roster_apply_removals(struct rd_roster *r, struct esdb_text data);
 /* Reads a whole roster. False: invalid; *out is undefined. */
 bool rd_roster_parse(struct esdb_text object, struct rd_roster *out);
 

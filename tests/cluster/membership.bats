@@ -366,6 +366,25 @@ term() {
     assert_equal "$(numbers b)" 1
 }
 
+@test "a restored backup does not wait for a configured node that had been removed, but for one that came back" {
+    cluster_start a b c
+    esdb-cluster remove b --wait --timeout 30s -S a
+    esdb-cluster remove c --wait --timeout 30s -S a
+    kill_node b
+    grow a b
+    cluster_stop
+    mv a backup
+    rm -r b c
+    esdb-backup restore -q backup a
+    start_node a --bootstrap
+    wait_for 30 status_has a 'not every configured node is a voter: b$'
+    start_node b
+    put a 1
+    wait_for 30 healthy b
+    start_node c
+    esdb-cluster add c --wait --timeout 30s -S a
+}
+
 @test "a restored backup knows nothing of the cluster that it came from" {
     found a
     grow a b
