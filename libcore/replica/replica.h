@@ -86,12 +86,13 @@ int es_replica_read(struct es_replica *r, uint64_t first, uint32_t count, size_t
  * rewritten segment. A node that lacks it must fetch segments. 0: none. */
 uint64_t es_replica_compacted(const struct es_replica *r);
 
-/* Closes the files that compaction or compression has replaced. Until then they occupy space, and es_replica_read may
- * return their frames. Each call checks a share of the open files; ES_REPLACED_TURNS consecutive turns check all. */
+/* Closes the files that compaction or compression has replaced and that precede frame `needed`. Until then they occupy
+ * space, and es_replica_read may return their frames.
+ * Each call checks a share of the open files; ES_REPLACED_TURNS consecutive turns check all. */
 #define ES_REPLACED_TURNS 32u
-void es_replica_close_replaced(struct es_replica *r, unsigned turn);
+void es_replica_close_replaced(struct es_replica *r, unsigned turn, uint64_t needed);
 
-/* The same for another handle of the store, on which nothing may be borrowed. Returns whether it closed any. */
+/* The same for all files of another handle of the store, on which nothing may be borrowed. Returns whether it closed any. */
 bool es_close_replaced(esdb *db, unsigned turn);
 
 /* ---- syncing, from any thread ---- */

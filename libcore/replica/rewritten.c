@@ -65,12 +65,12 @@ static bool is_replaced(const esdb *db, const struct es_segment *seg) {
     return es_fstatat(db->log, name, &st) == 0 && (st.st_dev != seg->device || st.st_ino != seg->inode);
 }
 
-bool es_close_replaced(esdb *db, unsigned turn) {
+static bool close_before(esdb *db, unsigned turn, uint64_t name) {
     bool any = false;
     for (size_t i = turn % ES_REPLACED_TURNS; i < ES_SEGMENT_CHAINS; i += ES_REPLACED_TURNS)
         for (struct es_segment *seg = db->segments[i], *next; seg; seg = next) {
             next = seg->next;
-            if (seg->name == db->active.name || !is_replaced(db, seg))
+            if (seg->name >= name || seg->name == db->active.name || !is_replaced(db, seg))
                 continue;
             es_version_cache_release(db);
             es_segment_drop(db, seg->name);
@@ -79,7 +79,21 @@ bool es_close_replaced(esdb *db, unsigned turn) {
     return any;
 }
 
-void es_replica_close_replaced(struct es_replica *r, unsigned turn) {
-    if (es_close_replaced(r->db, turn))
+bool es_close_replaced(esdb *db, unsigned turn) {
+    return close_before(db, turn, UINT64_MAX);
+}
+
+/* Returns the name of the last open segment that begins at or before the frame; 0: none. */
+static uint64_t last_open(const esdb *db, uint64_t index) {
+    uint64_t name = 0;
+    for (size_t i = 0; i < ES_SEGMENT_CHAINS; i++)
+        for (const struct es_segment *seg = db->segments[i]; seg; seg = seg->next)
+            if (seg->name <= index && seg->name > name)
+                name = seg->name;
+    return name;
+}
+
+void es_replica_close_replaced(struct es_replica *r, unsigned turn, uint64_t needed) {
+    if (close_before(r->db, turn, needed >= r->tail.mark.segment ? UINT64_MAX : last_open(r->db, needed)))
         r->reading.segment = NULL;
 }

@@ -15,7 +15,8 @@
 #include "replicate/daemon/observe.h"
 
 #define HOUSEKEEPING_MS 50
-#define LEAVE_MS 2000 /* how long a leader that shuts down waits for a successor */
+#define LEAVE_MS 2000  /* how long a leader that shuts down waits for a successor */
+#define STUCK_MS 10000 /* how long replaced segments stay open for a follower that makes no progress */
 
 uint64_t rd_now(const struct rd_daemon *d) {
     (void)d;
@@ -260,13 +261,19 @@ static void keep_trail(struct rd_daemon *d) {
 }
 
 /* Frees the space of segments that esdb-scavenge has replaced. A leader first lets connected followers catch up from
- * them, because a follower cannot complete a segment from its compacted form. */
+ * them, because a follower cannot complete a segment from its compacted form; but not one that makes no progress. */
 static void close_replaced(struct rd_daemon *d) {
     uint64_t needed = UINT64_MAX, match;
-    for (size_t i = 0; i < d->book.count; i++)
-        if (i != d->book.self && rd_net_is_up(d->net, i) && rep_match(d->driver, d->peers[i].raft_id, &match) &&
-            match > 0 && match + 1 < needed)
+    for (size_t i = 0; i < d->book.count; i++) {
+        struct rd_peer *p = &d->peers[i];
+        if (i == d->book.self || !rd_net_is_up(d->net, i) || !rep_match(d->driver, p->raft_id, &match) || match == 0)
+            continue;
+        if (match != p->match || match >= rep_committed(d->driver))
+            p->advanced_at = rd_now(d);
+        p->match = match;
+        if (match + 1 < needed && rd_now(d) - p->advanced_at < STUCK_MS)
             needed = match + 1;
+    }
     rd_log_close_replaced(d->log, needed, d->cluster.db, d->sealing);
 }
 

@@ -42,6 +42,7 @@ struct rd_peer {
     uint64_t incarnation;
     uint64_t clock, clock_heard; /* the clock it last reported, and when that arrived; 0: none yet */
     uint64_t heard;              /* arrival time of its latest message */
+    uint64_t match, advanced_at; /* on the leader: the last frame that it has confirmed, and when it last kept up */
     bool reports_removal;        /* it says that this node was removed */
     unsigned version;            /* of the protocol, when it introduced itself */
     bool told_removed;           /* the last introduction sent to it said that it was removed */

@@ -363,10 +363,7 @@ uint64_t rd_log_compacted(const struct rd_log *l) {
 }
 
 void rd_log_close_replaced(struct rd_log *l, uint64_t needed, esdb *reader, bool sealing) {
-    struct es_replica_frame f;
-    l->turn++;
-    if (es_replica_look(l->replica, es_replica_committed(l->replica), &f) && needed >= f.mark.segment)
-        es_replica_close_replaced(l->replica, l->turn);
+    es_replica_close_replaced(l->replica, ++l->turn, needed);
     if (reader)
         es_close_replaced(reader, l->turn);
     if (!sealing && l->sealer)

@@ -50,8 +50,8 @@ void rd_log_repeat_sealed(struct rd_log *l); /* makes it report the newest one a
 
 /* Returns the newest frame that was found to be compacted; rd_log_read cannot return it. 0: none. */
 uint64_t rd_log_compacted(const struct rd_log *l);
-/* Called periodically: closes the files that esdb-scavenge has replaced, those of the log only if frame `needed` is not
- * in a closed segment. reader: another handle of this thread, or NULL. sealing: rd_log_seal may be running. */
+/* Called periodically: closes the files that esdb-scavenge has replaced, those of the log only if they precede frame
+ * `needed`. reader: another handle of this thread, or NULL. sealing: rd_log_seal may be running. */
 void rd_log_close_replaced(struct rd_log *l, uint64_t needed, esdb *reader, bool sealing);
 
 bool rd_log_look(void *log, uint64_t index, struct rep_frame *out); /* for struct rep_log */

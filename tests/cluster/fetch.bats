@@ -177,6 +177,27 @@ no_old_segments() {
     esdb-verify -q -S c
 }
 
+@test "a leader closes scavenged segments although a follower with a full disk is stuck in one" {
+    needs_root
+    mkdir disk
+    mount -t tmpfs -o size=64m none disk 2>/dev/null || skip 'cannot mount'
+    mkdir disk/store
+    ln -s disk/store c
+    cluster_configure a b c
+    esdb-init --segment-size 64K --store-id "$cluster_id" a >/dev/null
+    start_node a --bootstrap
+    start_node b
+    start_node c
+    wait_for 30 voters a 3
+    refute cp /dev/zero disk/filler
+    events 3000 s | esdb-append -S a -q --batch 50 --timeout 30s
+    esdb-scavenge -q -S a --compress
+    wait_for 30 no_old_segments
+    status_has a '^c .* connected .* lag [1-9]'
+    rm disk/filler
+    wait_for 30 caught_up
+}
+
 @test "a node that was away while the others compacted what it lacks says so, and comes back by --rejoin" {
     election_timeout=1s
     cluster_configure a b c

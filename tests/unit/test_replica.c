@@ -65,9 +65,9 @@ static void add_barriers(struct node *n, uint64_t count) {
         assert_done(es_replica_append_made(n->r, FMT_FRAME_BARRIER, 0, 1, NULL, 0, &err), &err);
 }
 
-static void close_replaced(struct node *n) {
+static void close_replaced(struct node *n, uint64_t needed) {
     for (unsigned turn = 0; turn < ES_REPLACED_TURNS; turn++)
-        es_replica_close_replaced(n->r, turn);
+        es_replica_close_replaced(n->r, turn, needed);
 }
 
 /* Returns whether the frame can be sent; then it must be the one that the node knows. */
@@ -113,10 +113,12 @@ static void removed_frames_are_not_sent_once_replaced_files_are_closed(void **st
     (void)state;
     struct node n;
     node_open(&n, 10, TEST_SMALL_SEGMENT);
-    close_replaced(&n);
+    close_replaced(&n, UINT64_MAX);
     assert_true(can_send(&n, n.last_removed));
     scavenge(&n, esdb_compact);
-    close_replaced(&n);
+    close_replaced(&n, n.last_removed);
+    assert_true(can_send(&n, n.last_removed));
+    close_replaced(&n, UINT64_MAX);
     check_compacted(&n);
     node_close(&n);
 }
