@@ -95,6 +95,8 @@ static bool is_due(const struct rd_health *h, size_t peer) {
     const struct rd_node_health *n = &h->nodes[peer];
     if (n->probed_at == 0 || rd_now(d) - n->probed_at >= d->config->health_interval_ms)
         return true;
+    if (peer == d->book.self && n->report.condition < RD_REMOVED && rd_was_removed(d))
+        return true;
     /* a node that has just started needs the leader's report to know when it has caught up */
     return !h->caught_up && h->goal == 0 && d->leader != 0 && !d->leads && peer == rd_member_peer(d, d->leader);
 }

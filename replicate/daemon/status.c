@@ -113,8 +113,9 @@ static void put_status(const struct rd_daemon *d, bool json, struct es_buffer *o
         es_buffer_printf(out, "],\"finalized\":%s}\n", d->roster.finalized ? "true" : "false");
         return;
     }
-    es_buffer_printf(out, "node %s: %s, leader %s, term %llu, commit %llu, last %llu\n", d->config->node, role_of(d),
-                     d->leader ? leader : "none", term, commit, last);
+    es_buffer_printf(out, "node %s: %s, leader %s, term %llu, commit %llu, last %llu\n", d->config->node,
+                     rd_was_removed(d) && !d->leads ? "removed" : role_of(d), d->leader ? leader : "none", term, commit,
+                     last);
     es_buffer_printf(out, "%s%s\n", wrong ? "not healthy: " : "healthy", why.text);
     put_members(d, false, "\n", out);
     es_buffer_printf(out, "\n");

@@ -79,10 +79,13 @@ finds() {
     wait_for 30 healthy a
 }
 
-@test "remove --wait on the node that is removed sees it leave" {
+@test "remove --wait on the node that is removed sees it leave, and it does not call itself healthy" {
+    extra='health: {interval: 1min}'
     cluster_start a b c
     esdb-cluster remove c --wait --timeout 30s -S c
     wait_for 30 grep -q 'this node was removed from the cluster' c.log
+    status_has c '^node c: removed'
+    wait_for 30 eval 'run esdb-cluster health -S c; [[ $output =~ c\ +suspect\ +was\ removed ]]'
     wait_for 30 has_roles a 'a=voter b=voter'
 }
 
