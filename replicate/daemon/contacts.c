@@ -167,7 +167,8 @@ void rd_contacts_full_roster(const struct rd_daemon *d, struct rd_roster *out) {
     *out = d->roster;
     for (size_t i = 0; i < d->book.count; i++) {
         const struct rd_record record = rd_contacts_record(d, i);
-        rd_roster_set(out, &record);
+        if (!(record.removed && d->book.nodes[i].passive)) /* other members would call it */
+            rd_roster_set(out, &record);
     }
 }
 

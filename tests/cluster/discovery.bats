@@ -165,7 +165,7 @@ discovery: {static: [127.0.0.1:${node_port[b]}]}" | tee -a a.copy >>b.yaml
     run curl -s "http://127.0.0.1:$metrics/metrics"
     assert_line 'esdb_discovery_announcements_total 0'
     assert_line 'esdb_discovery_strangers_total 0'
-    refute grep incarnation b.log
+    refute grep 'incarnation\|rejected a connection' b.log
 }
 
 @test "a second node with the name of a running one is ignored" {
