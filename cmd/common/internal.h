@@ -97,6 +97,9 @@ void cmd_selection_release(void);
 /* Returns the store that cmd_open_store() opened last. */
 const esdb *cmd_opened_store(void);
 
+/* Returns whether the environment names a locale with that encoding. */
+bool cmd_locale_is_utf8(void);
+
 /* Prints bytes in base64. */
 void cmd_out_base64(struct cmd_out *out, struct esdb_text bytes);
 

@@ -51,6 +51,18 @@ static unsigned terminal_width(void) {
     return size.ws_col > 0 ? size.ws_col : 80;
 }
 
+bool cmd_locale_is_utf8(void) {
+    static const char *const names[] = {"LC_ALL", "LC_CTYPE", "LANG"};
+
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
+        const char *value = getenv(names[i]);
+
+        if (value && *value)
+            return strcasestr(value, "utf-8") || strcasestr(value, "utf8");
+    }
+    return false;
+}
+
 struct cmd_out *cmd_stdout(void) {
     static char room[OUT_ROOM]; /* not on the heap: only the pages that are used take memory */
 

@@ -36,18 +36,6 @@ static const char *zone_name(char room[PATH_MAX]) {
     return zone && *zone == ':' ? zone + 1 : zone;
 }
 
-static bool has_utf8(void) {
-    static const char *const names[] = {"LC_ALL", "LC_CTYPE", "LANG"};
-
-    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
-        const char *value = getenv(names[i]);
-
-        if (value && *value)
-            return strcasestr(value, "utf-8") || strcasestr(value, "utf8");
-    }
-    return false;
-}
-
 static void describe_client(struct http_buffer *b) {
     const struct cmd_out *out = cmd_stdout();
     const char *format = cmd_config_value("defaults.output");
@@ -64,7 +52,7 @@ static void describe_client(struct http_buffer *b) {
     cmd_add_variable(b, "WIDTH", out->terminal ? width : NULL);
     cmd_add_variable(b, "COLOR", out->color ? "1" : NULL);
     cmd_add_variable(b, "WATCHED", isatty(STDERR_FILENO) ? "1" : NULL);
-    cmd_add_variable(b, "UTF8", has_utf8() ? "1" : NULL);
+    cmd_add_variable(b, "UTF8", cmd_locale_is_utf8() ? "1" : NULL);
     cmd_add_variable(b, "ZONE", zone_name(zone));
     cmd_add_variable(b, "OFFSET", offset);
     cmd_add_variable(b, "CONFIRM", cmd_address_has_changed() ? "1" : NULL);

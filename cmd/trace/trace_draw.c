@@ -243,18 +243,6 @@ struct tree {
 };
 enum { NOT_DRAWN, ON_THE_WAY, DRAWN };
 
-static bool locale_is_utf8(void) {
-    static const char *const names[] = {"LC_ALL", "LC_CTYPE", "LANG"};
-
-    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
-        const char *value = getenv(names[i]);
-
-        if (value && *value)
-            return strcasestr(value, "utf-8") || strcasestr(value, "utf8");
-    }
-    return false;
-}
-
 static bool is_last(const struct tree *r, size_t level) {
     const struct level *l = &r->way[level];
 
@@ -344,7 +332,7 @@ static void draw(struct tree *r, uint32_t root) {
 }
 
 void cmd_draw_tree(struct cmd_out *out, esdb_trace *t) {
-    struct tree r = {.out = out, .t = t, .lines = locale_is_utf8() ? &unicode_lines : &ascii_lines};
+    struct tree r = {.out = out, .t = t, .lines = cmd_locale_is_utf8() ? &unicode_lines : &ascii_lines};
 
     esdb_trace_get_info(t, &r.info);
     r.way = cmd_alloc((r.info.nodes + 1) * sizeof *r.way);
