@@ -6,6 +6,7 @@
 #include <time.h>
 
 #include "cmd/httpd/http_server.h"
+#include "format/checksum.h"
 
 #define NAMES_MAX 256 /* streams that one request may name */
 
@@ -38,6 +39,21 @@ static const esdb_token *token_of(const struct http_request *r) {
 
 const char *cmd_http_client(const struct http_request *r) {
     return token_of(r) ? esdb_token_link(token_of(r), 0)->issuer : "";
+}
+
+uint64_t cmd_http_authority(const struct http_request *r) {
+    const struct esdb_token_link *link = esdb_token_link(token_of(r), 0);
+    struct http_buffer text = {0};
+    uint64_t hash;
+
+    for (size_t i = 1; esdb_token_link(token_of(r), i); i++)
+        link = esdb_token_link(token_of(r), i);
+    cmd_http_printf(&text, "%s %s", link->issuer, link->audience);
+    for (size_t i = 0; i < link->grant_count; i++)
+        cmd_http_printf(&text, "\n%s\n%s", link->grants[i].action, link->grants[i].resource);
+    hash = fmt_checksum(text.at, text.len);
+    cmd_http_release_buffer(&text);
+    return hash;
 }
 
 /* ---- grants ---- */
@@ -146,11 +162,15 @@ bool cmd_http_allow_named(struct http_request *r, enum esdb_action action) {
     return cmd_http_allow_query(r, action, &q);
 }
 
+bool cmd_http_may_all(const struct http_request *r, enum esdb_action action) {
+    return !token_of(r) || esdb_token_allows_pattern(token_of(r), action, cmd_text("*"));
+}
+
 bool cmd_http_may_named(const struct http_request *r, enum esdb_action action) {
     const esdb_token *t = token_of(r);
     const char *name;
 
-    if (!t || esdb_token_allows_pattern(t, action, cmd_text("*")))
+    if (cmd_http_may_all(r, action))
         return true;
     if (!cmd_http_parameter(r, "stream") || cmd_http_parameter(r, "all") || cmd_http_parameter(r, "regex"))
         return false;

@@ -2,6 +2,7 @@
 #include "cmd/httpd/http_held.h"
 
 #include "cmd/httpd/http_server.h"
+#include "libcore/stream/subscription.h"
 
 #define IDLE_MS 10000     /* after which other processes, and other nodes, can have it */
 #define RETRIES_MS 300000 /* the same while events wait for a retry, whose number would be forgotten */
@@ -81,8 +82,10 @@ static bool list_parked_streams(struct http_request *r, struct http_buffer *stre
     struct esdb_parked_entry *list = NULL;
     struct esdb_error err = {0};
     size_t count = 0;
-    int rc = esdb_parked_list(r->db, name, &list, &count, &err);
+    int rc = esdb_end_position(r->db, &r->parked_end, &err);
 
+    if (rc == 0)
+        rc = es_parked_list_before(r->db, name, r->parked_end, &list, &count, &err);
     for (size_t i = 0; rc >= 0 && i < count; i++) {
         struct esdb_parked p;
         char *texts;

@@ -18,7 +18,7 @@ void cmd_http_let_go(const struct http_request *r);
  * the answer is a problem. */
 bool cmd_http_allow_selector(struct http_request *r, bool *exists);
 
-/* Likewise for the streams of its parked events, which an earlier selector may have selected. */
+/* Likewise for the streams of its parked events, which an earlier selector may have selected. Sets r->parked_end. */
 bool cmd_http_allow_parked(struct http_request *r);
 
 #endif

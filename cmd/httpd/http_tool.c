@@ -7,6 +7,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <limits.h>
 #include <spawn.h>
 #include <sys/mman.h>
@@ -14,23 +15,25 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "cmd/httpd/http_held.h"
+#include "cmd/httpd/http_limits.h"
 #include "cmd/httpd/http_server.h"
 #include "cmd/remote/run_protocol.h"
 
-#define TOOLS_MAX 64 /* at the same time */
 #define TURN_MS 20
 #define PATIENCE_MS 5000        /* for a turn */
 #define MEMORY_MAX (2ull << 30) /* of each */
 #define MESSAGES_MAX 4096
 #define PREFIX "esdb-"
-#define FOLD "esdb-fold"
 
 struct child {
     struct http_child process;
-    bool has_turn;
+    struct http_turn turn;
 };
 
-static atomic_uint turns; /* the tools of route_runs.c have a limit of their own */
+static bool is_tool(const char *command, const char *tool) {
+    return strncmp(command, tool, strlen(tool)) == 0;
+}
 
 /* ---- the command line ---- */
 
@@ -162,11 +165,21 @@ void cmd_http_end_child(struct http_child *c) {
         close(c->messages);
 }
 
-void cmd_http_hide_snapshots(const struct http_request *r, const char *tool, const char *stream,
-                             struct http_buffer *variables) {
-    if (strncmp(tool, FOLD, strlen(FOLD)) == 0 &&
+void cmd_http_add_variable(struct http_buffer *variables, const char *name, const char *value) {
+    add_word(variables, RUN_VARIABLE_PREFIX, name, value);
+}
+
+void cmd_http_restrict_tool(const struct http_request *r, const char *tool, const char *stream,
+                            struct http_buffer *variables) {
+    char end[24];
+
+    if (is_tool(tool, "esdb-fold") &&
         !(stream ? cmd_http_may(r, ESDB_SNAPSHOT_READ, cmd_text(stream)) : cmd_http_may_named(r, ESDB_SNAPSHOT_READ)))
-        add_word(variables, RUN_VARIABLE_PREFIX, "NO_SNAPSHOTS", "1");
+        cmd_http_add_variable(variables, "NO_SNAPSHOTS", "1");
+    if (is_tool(tool, "esdb-sub")) {
+        snprintf(end, sizeof end, "%" PRIu64, r->parked_end);
+        cmd_http_add_variable(variables, "PARKED_END", end);
+    }
 }
 
 /* 0 or an errno. */
@@ -179,8 +192,8 @@ static int start(struct http_request *r, struct child *c) {
     cmd_http_release_buffer(&r->body);
     make_words(r, &words);
     if (!cmd_http_is_owner(r))
-        add_word(&variables, RUN_VARIABLE_PREFIX, "ADDRESS", HTTP_HIDDEN_PATH);
-    cmd_http_hide_snapshots(r, r->route->tool, r->route->resource == HTTP_ON_STREAM ? r->names[0] : NULL, &variables);
+        cmd_http_add_variable(&variables, "ADDRESS", HTTP_HIDDEN_PATH);
+    cmd_http_restrict_tool(r, r->route->tool, r->route->resource == HTTP_ON_STREAM ? r->names[0] : NULL, &variables);
     rc = cmd_http_start_child(&c->process, &words, &variables, input, -1);
     cmd_http_release_buffer(&words);
     cmd_http_release_buffer(&variables);
@@ -192,8 +205,7 @@ static void release(struct http_request *r) {
     struct child *c = r->state;
 
     cmd_http_end_child(&c->process);
-    turns -= c->has_turn;
-    cmd_http_counts.tools -= c->has_turn;
+    cmd_http_end_turn(&c->turn);
     free(c);
     r->release = NULL;
 }
@@ -234,12 +246,25 @@ static void conclude(struct http_request *r) {
         cmd_http_warn(r, messages);
 }
 
+/* Somebody else may have given a projection other streams since the checks. */
+static bool is_still_allowed(struct http_request *r) {
+    bool exists;
+
+    return r->route->resource != HTTP_ON_SUBSCRIPTION || !is_tool(r->route->tool, "esdb-fold") ||
+           cmd_http_allow_selector(r, &exists);
+}
+
 static void relay(struct http_request *r) {
     struct child *c = r->state;
+    size_t len = r->out.len, before = len;
     ssize_t n = 1;
 
-    while (r->out.len < HTTP_PART_SIZE && (n = read(c->process.output, cmd_http_reserve(&r->out, 16384), 16384)) > 0)
-        r->out.len += (size_t)n;
+    while (len < HTTP_PART_SIZE && (n = read(c->process.output, cmd_http_reserve(&r->out, 16384), 16384)) > 0)
+        r->out.len = len += (size_t)n;
+    r->out.len = before; /* a problem document would quote it */
+    if (!is_still_allowed(r))
+        return;
+    r->out.len = len;
     if (n == 0) {
         conclude(r);
         return;
@@ -251,19 +276,16 @@ static void relay(struct http_request *r) {
 
 static void take_turn(struct http_request *r) {
     struct child *c = r->state;
+    bool is_late = r->stopping || cmd_now_ms() - cmd_http_exchange(r)->began_ms > PATIENCE_MS;
     int rc;
 
     if (!cmd_http_check_place(r))
         return;
-    if (!(c->has_turn = ++turns <= TOOLS_MAX)) {
-        turns--;
-        if (r->stopping || cmd_now_ms() - cmd_http_exchange(r)->began_ms > PATIENCE_MS)
-            cmd_http_problem(r, 503, 6, "the server is already running %d tools", TOOLS_MAX);
-        else
+    if (!cmd_http_take_turn(r, HTTP_FOR_ROUTE, is_late, &c->turn)) {
+        if (!is_late)
             cmd_http_await(r, cmd_text(NULL), UINT64_MAX, TURN_MS, take_turn);
         return;
     }
-    cmd_http_counts.tools++;
     cmd_http_pin(r); /* so that release(), which waits for the process, does not run on the event loop */
     if ((rc = start(r, c)) != 0)
         cmd_http_problem(r, 500, 1, "cannot run %.*s: %s", (int)strcspn(r->route->tool, " "), r->route->tool,
@@ -279,6 +301,8 @@ void cmd_http_run_tool(struct http_request *r) {
         cmd_http_read_body(r, cmd_http_run_tool);
         return;
     }
+    if (!cmd_http_allow_demands(r))
+        return;
     r->state = c = cmd_alloc(sizeof *c);
     r->release = release;
     c->process.output = c->process.messages = -1;

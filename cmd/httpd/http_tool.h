@@ -16,10 +16,13 @@ struct http_child {
 int cmd_http_start_child(struct http_child *c, const struct http_buffer *words, const struct http_buffer *variables,
                          int input, int control);
 
-/* Adds the variable that keeps a fold from starting at snapshots, unless the client may read those of the stream; NULL: of the
- * streams in the parameters. */
-void cmd_http_hide_snapshots(const struct http_request *r, const char *tool, const char *stream,
-                             struct http_buffer *variables);
+/* Adds a variable of cmd/remote/run_protocol.h. */
+void cmd_http_add_variable(struct http_buffer *variables, const char *name, const char *value);
+
+/* Adds the variables that keep a tool from showing more than was checked: esdb-sub from events that were parked since, and a fold
+ * from snapshots, unless the client may read those of the stream; NULL: of the streams in the parameters. */
+void cmd_http_restrict_tool(const struct http_request *r, const char *tool, const char *stream,
+                            struct http_buffer *variables);
 
 /* Returns a descriptor from which the text can be read; -1: see errno. */
 int cmd_http_memory_file(struct esdb_text text);

@@ -138,6 +138,8 @@ struct http_request {
     struct http_buffer out;
     struct http_buffer members; /* further members for a problem document: ,"line":3 */
 
+    uint64_t parked_end; /* cmd_http_allow_parked() has checked what was parked before this position */
+
     /* The route's own. */
     void *state;
     http_step *release; /* frees `state`: on the worker that the request is pinned to, otherwise on the event loop */
@@ -233,6 +235,9 @@ bool cmd_http_allow_query(struct http_request *r, enum esdb_action action, const
 /* Likewise for the parameters stream, all, literal and regex and, on a worker, link. */
 bool cmd_http_allow_named(struct http_request *r, enum esdb_action action);
 
+/* Returns whether the client may do the action on all streams or subscriptions, without answering. */
+bool cmd_http_may_all(const struct http_request *r, enum esdb_action action);
+
 /* Returns whether the token covers the streams in those parameters, without answering. A link needs a grant for all streams. */
 bool cmd_http_may_named(const struct http_request *r, enum esdb_action action);
 
@@ -242,5 +247,9 @@ bool cmd_http_is_owner(const struct http_request *r);
 
 /* Identifies the client: the issuer of its token, or "" for the server's own user. */
 const char *cmd_http_client(const struct http_request *r);
+
+/* For a client with a token: returns a hash of what the trusted issuer has granted, and to whom. Unlike the issuer of the token,
+ * a client cannot change it by delegating to further keys. */
+uint64_t cmd_http_authority(const struct http_request *r);
 
 #endif

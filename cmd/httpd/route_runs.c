@@ -9,21 +9,19 @@
 #include <unistd.h>
 
 #include "cmd/httpd/http_held.h"
+#include "cmd/httpd/http_limits.h"
 #include "cmd/httpd/http_server.h"
 #include "cmd/httpd/http_tool.h"
 #include "cmd/httpd/run_access.h"
-#include "cmd/remote/run_protocol.h"
+#include "cmd/httpd/run_request.h"
 
-#define RUNS_MAX 256
-#define WORDS_MAX 4096
 #define MESSAGES_MAX 16384
-#define VARIABLE_CHARACTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_"
 
 struct run {
     struct http_request *r;
     const char *tool;
-    struct http_buffer texts; /* of the request's parameters */
-    struct http_pair *pairs;  /* owned */
+    struct run_request request; /* has the request's parameters */
+    struct http_turn turn;
     struct http_child child;
     struct cmd_packets output;
     uint64_t sent_ms;
@@ -37,7 +35,6 @@ struct run {
 
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 static LIST_HEAD(run_list, run) runs;
-static atomic_uint run_count;
 
 static void close_pipe(int *fd) {
     if (*fd >= 0)
@@ -61,11 +58,9 @@ static void release(struct http_request *r) {
     close_pipe(&run->input);
     close_pipe(&run->control);
     cmd_packets_release(&run->output);
-    cmd_http_release_buffer(&run->texts);
-    free(run->pairs);
+    cmd_run_request_release(&run->request);
+    cmd_http_end_turn(&run->turn);
     free(run);
-    run_count--;
-    cmd_http_counts.tools--;
 }
 
 /* ---- the tool's output ---- */
@@ -92,8 +87,8 @@ static void conclude(struct http_request *r) {
     cmd_http_release_buffer(&record);
 }
 
-/* Somebody else may give a subscription other streams while it is consumed, or park events while the tool waits for it. The
- * tool sends a notification when that wait is over. */
+/* Somebody else may give a subscription other streams while it is consumed or folded, or park events while esdb-tail waits
+ * for it. That tool sends a notification when that wait is over. */
 static bool is_still_allowed(struct http_request *r) {
     const struct run *run = r->state;
     struct cmd_packet p;
@@ -146,86 +141,26 @@ static void begin_relaying(struct http_request *r) {
 
 /* ---- starting ---- */
 
-struct command {
-    struct http_buffer words, variables;
-    struct esdb_text input; /* at == NULL: it is sent later */
-    size_t operands;
-};
-
-static void add_word(struct http_buffer *b, const char *prefix, struct esdb_text text) {
-    cmd_http_text(b, prefix);
-    cmd_http_add(b, text.at, text.len);
-    cmd_http_add(b, "", 1);
-}
-
-/* Adds the options, or the operands, to the words and to the request's parameters. */
-static void take_words(struct http_request *r, struct command *c, char type) {
-    struct run *run = r->state;
-    struct cmd_packet p;
-
-    for (struct esdb_text rest = cmd_text_of(&r->body); cmd_packet_take(&rest, &p);) {
-        char *copy = run->texts.at + run->texts.len, *equals;
-
-        if (p.type != type)
-            continue;
-        add_word(&c->words, type == RUN_OPTION ? "--" : "", p.text);
-        add_word(&run->texts, "", p.text);
-        if (type == RUN_OPERAND) {
-            run->pairs[r->target.pair_count + c->operands++] = (struct http_pair){"stream", copy};
-            continue;
-        }
-        if ((equals = strchr(copy, '=')) != NULL)
-            *equals++ = '\0';
-        run->pairs[r->target.pair_count++] = (struct http_pair){copy, equals};
-    }
-}
-
-static bool is_variable(struct esdb_text text) {
-    size_t len = 0;
-
-    while (len < text.len && strchr(VARIABLE_CHARACTERS, text.at[len]))
-        len++;
-    return len < text.len && text.at[len] == '=';
-}
-
 /* Messages name the store by its absolute path, which the tool can replace without touching other words. */
-static void add_store(struct http_buffer *words, const char *path) {
+static void make_words(const struct run *run, struct http_buffer *words) {
+    const char *path = run->r->store->path;
     char *here = path[0] == '/' ? NULL : getcwd(NULL, 0);
 
-    cmd_http_printf(words, "--store=%s%s", here ? here : "", here ? "/" : "");
-    add_word(words, "", cmd_text(path));
+    cmd_http_printf(words, "%s%c--store=%s%s%s%c", run->tool, '\0', here ? here : "", here ? "/" : "", path, '\0');
+    cmd_http_add(words, run->request.words.at, run->request.words.len);
     free(here);
 }
 
-static bool parse(struct http_request *r, struct command *c) {
-    struct esdb_text rest = cmd_text_of(&r->body);
-    struct run *run = r->state;
-    struct cmd_packet p;
-    size_t count = 0;
+/* Of two variables with the same name, the tool sees the first. */
+static void make_variables(const struct run *run, struct http_buffer *variables) {
+    struct http_request *r = run->r;
 
-    add_word(&c->variables, RUN_VARIABLE_PREFIX, cmd_text("SERVED=1"));
-    while (cmd_packet_take(&rest, &p)) {
-        if (++count > WORDS_MAX)
-            return cmd_http_invalid(r, "more than %d arguments", WORDS_MAX);
-        if (p.type == RUN_INPUT)
-            c->input = p.text;
-        else if (memchr(p.text.at, '\0', p.text.len) || (p.type == RUN_VARIABLE && !is_variable(p.text)))
-            return cmd_http_invalid(r, "the body is not the request of a tool");
-        else if (p.type == RUN_VARIABLE)
-            add_word(&c->variables, RUN_VARIABLE_PREFIX, p.text);
-    }
-    if (rest.len > 0)
-        return cmd_http_invalid(r, "the body is not the request of a tool");
-    add_word(&c->variables, RUN_VARIABLE_PREFIX,
-             cmd_text("ADDRESS=" HTTP_HIDDEN_PATH));               /* unless the client has set it */
-    cmd_http_reserve(&run->texts, r->body.len - c->input.len + 1); /* so that it does not move */
-    r->target.pairs = run->pairs = cmd_alloc((count + 1) * sizeof *run->pairs);
-    add_word(&c->words, "", cmd_text(run->tool));
-    add_store(&c->words, r->store->path);
-    take_words(r, c, RUN_OPTION);
-    add_word(&c->words, "--", cmd_text(""));
-    take_words(r, c, RUN_OPERAND);
-    return true;
+    cmd_http_add_variable(variables, "SERVED", "1");
+    r->target.pair_count += run->request.operands;
+    cmd_http_restrict_tool(r, run->tool, NULL, variables);
+    r->target.pair_count -= run->request.operands;
+    cmd_http_add(variables, run->request.variables.at, run->request.variables.len);
+    cmd_http_add_variable(variables, "ADDRESS", HTTP_HIDDEN_PATH);
 }
 
 /* Returns the end for the tool; -1: see errno. */
@@ -239,11 +174,17 @@ static int open_pipe(int *ours) {
 }
 
 /* 0 or an errno. */
-static int spawn(struct run *run, const struct command *c) {
-    int input = c->input.at ? cmd_http_memory_file(c->input) : open_pipe(&run->input);
-    int control = input < 0 ? -1 : open_pipe(&run->control);
-    int rc = control < 0 ? errno : cmd_http_start_child(&run->child, &c->words, &c->variables, input, control);
+static int spawn(struct run *run) {
+    struct http_buffer words = {0}, variables = {0};
+    int input, control, rc;
 
+    make_words(run, &words);
+    make_variables(run, &variables);
+    input = run->request.input.at ? cmd_http_memory_file(run->request.input) : open_pipe(&run->input);
+    control = input < 0 ? -1 : open_pipe(&run->control);
+    rc = control < 0 ? errno : cmd_http_start_child(&run->child, &words, &variables, input, control);
+    cmd_http_release_buffer(&words);
+    cmd_http_release_buffer(&variables);
     close_pipe(&input);
     close_pipe(&control);
     return rc;
@@ -260,17 +201,32 @@ static void list(struct run *run) {
     pthread_mutex_unlock(&mutex);
 }
 
+/* esdb-sub lists the parked events as of the checks, so these must not be made on a node that is behind. */
+static bool catch_up(struct http_request *r, const struct run *run) {
+    struct esdb_error err = {0};
+    int rc = run->request.confirms && strcmp(run->tool, "esdb-sub") == 0 ? esdb_confirm(r->db, HTTP_LOCK_MS, &err) : 0;
+
+    return rc == 0 || cmd_http_fail(r, rc, &err);
+}
+
+static bool admit(struct http_request *r, struct run *run) {
+    const char *wrong = cmd_run_request_parse(cmd_text_of(&r->body), &run->request);
+
+    if (wrong)
+        return cmd_http_invalid(r, "%s", wrong);
+    r->target.pairs = run->request.pairs;
+    r->target.pair_count = run->request.options;
+    return catch_up(r, run) && cmd_http_allow_run(r, run->tool, run->request.operands) && cmd_http_allow_demands(r) &&
+           cmd_http_check_place(r) && cmd_http_take_turn(r, HTTP_FOR_ADDRESS, true, &run->turn);
+}
+
 static void start(struct http_request *r) {
     struct run *run = r->state;
-    struct command c = {0};
     int rc;
 
-    if (parse(r, &c) && cmd_http_allow_run(r, run->tool, c.operands) && cmd_http_check_place(r)) {
-        r->target.pair_count += c.operands;
-        cmd_http_hide_snapshots(r, run->tool, NULL, &c.variables);
-        r->target.pair_count -= c.operands;
+    if (admit(r, run)) {
         cmd_http_pin(r); /* so that release(), which waits for the process, does not run on the event loop */
-        if ((rc = spawn(run, &c)) == E2BIG) {
+        if ((rc = spawn(run)) == E2BIG) {
             cmd_http_invalid(r, "an argument or a program is too long for an address; the limit is 128 KiB");
         } else if (rc != 0) {
             cmd_http_problem(r, 500, 1, "cannot run %s: %s", run->tool, strerror(rc));
@@ -279,28 +235,19 @@ static void start(struct http_request *r) {
             cmd_http_on_loop(r, begin_relaying);
         }
     }
-    cmd_http_release_buffer(&c.words);
-    cmd_http_release_buffer(&c.variables);
     cmd_http_release_buffer(&r->body);
 }
 
-static void take_turn(struct http_request *r) {
-    struct run *run;
+static void receive(struct http_request *r) {
+    struct run *run = r->state = cmd_alloc(sizeof *run);
 
-    if (run_count >= RUNS_MAX) {
-        cmd_http_problem(r, 503, 6, "the server is already running %d tools for clients", RUNS_MAX);
-        return;
-    }
-    run_count++;
-    cmd_http_counts.tools++;
-    r->state = run = cmd_alloc(sizeof *run);
     r->release = release;
     *run = (struct run){.r = r, .tool = r->names[0], .child = {0, -1, -1}, .input = -1, .control = -1};
     cmd_http_work(r, start);
 }
 
 static void begin_run(struct http_request *r) {
-    cmd_http_read_body(r, take_turn);
+    cmd_http_read_body(r, receive);
 }
 
 /* ---- input for a tool that runs ---- */

@@ -247,7 +247,7 @@ bool cmd_http_allow_run(struct http_request *r, const char *tool, size_t operand
     if (rule->second)
         shift(&c);
     is_allowed = allow_operands(&c, rule);
-    if (rule->operands != FOLLOWED)
+    if (rule->operands != FOLLOWED && rule->operands != FOLDED)
         r->names[0] = NULL;
     return is_allowed;
 }

@@ -5,7 +5,7 @@
 #include "cmd/httpd/httpd.h"
 
 /* On a worker. The request's parameters are the options; `operands` follow them in the same array, as values of the parameter
- * "stream". Sets r->names[0] to the subscription that the tool consumes, or to NULL. False: the answer is a problem. */
+ * "stream". Sets r->names[0] to the subscription that the tool consumes or folds, or to NULL. False: the answer is a problem. */
 bool cmd_http_allow_run(struct http_request *r, const char *tool, size_t operands);
 
 #endif

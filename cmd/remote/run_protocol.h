@@ -23,6 +23,7 @@ enum cmd_run_request {
  *   CURSOR_FILE  the name of --cursor-file                         CURSOR   its content, or the last RUN_MARK
  *   COMMAND      "exec" or "exec-loop"
  *   NO_SNAPSHOTS set by the server: a fold must not start from snapshots
+ *   PARKED_END   set by the server: esdb-sub shows the events that were parked when the store ended at this position
  *   SERVED       set by the server: standard output takes packets */
 #define RUN_VARIABLE_PREFIX "ESDB_CLIENT_"
 

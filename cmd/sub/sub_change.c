@@ -2,7 +2,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cmd/remote/served.h"
 #include "cmd/sub/sub.h"
+#include "libcore/stream/subscription.h"
 
 /* Begins a JSON object that reports what was done, for --json. */
 static void say(const char *name, const char *done) {
@@ -209,6 +211,14 @@ static int mark(esdb *db, const struct sub_request *r, const char *name, uint64_
     return 0;
 }
 
+/* A server has checked its client's grants against the events that were parked at that time. */
+static uint64_t shown_end(void) {
+    const char *text = cmd_client_variable("PARKED_END");
+    uint64_t end;
+
+    return text && cmd_parse_number(text, &end) ? end : UINT64_MAX;
+}
+
 int cmd_sub_parked(esdb *db, const struct sub_request *r, char **operands, int count) {
     const char *action = operands[0], *name = operands[1];
     bool prints = strcmp(action, "list") == 0 || strcmp(action, "show") == 0;
@@ -228,7 +238,7 @@ int cmd_sub_parked(esdb *db, const struct sub_request *r, char **operands, int c
     if ((rc = esdb_subscription_open(db, cmd_text(name), 0, &s, &err)) != 0)
         return cmd_report(rc, &err);
     esdb_subscription_close(s);
-    if ((rc = esdb_parked_list(db, cmd_text(name), &list, &n, &err)) != 0)
+    if ((rc = es_parked_list_before(db, cmd_text(name), prints ? shown_end() : UINT64_MAX, &list, &n, &err)) != 0)
         return cmd_report(rc, &err);
     if (prints)
         status = list_parked(db, action, name, list, n, operands + 2, count - 2);

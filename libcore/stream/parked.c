@@ -178,8 +178,9 @@ static int follow(struct es_buffer *b, const struct esdb_event *e) {
     return 0;
 }
 
-/* Erased events are not listed. *last: version of the newest event, -1: none. */
-static int load(esdb *db, struct esdb_text stream, struct es_buffer *list, int64_t *last, struct esdb_error *err) {
+/* Uses the records before position `end`. Erased events are not listed. *last: version of the newest event, -1: none. */
+static int load(esdb *db, struct esdb_text stream, uint64_t end, struct es_buffer *list, int64_t *last,
+                struct esdb_error *err) {
     struct esdb_query q;
     esdb_cursor *cursor;
     struct esdb_event e;
@@ -199,7 +200,7 @@ static int load(esdb *db, struct esdb_text stream, struct es_buffer *list, int64
         return rc;
     }
     while ((rc = esdb_cursor_next(cursor, &e, err)) == 0) {
-        if (es_parked_is_stale(life, e.data))
+        if (e.position >= end || es_parked_is_stale(life, e.data))
             continue;
         if ((rc = follow(list, &e)) < 0) {
             es_fail(err, rc, "%s", db->path);
@@ -211,14 +212,14 @@ static int load(esdb *db, struct esdb_text stream, struct es_buffer *list, int64
     return rc == ESDB_END ? 0 : rc;
 }
 
-int esdb_parked_list(esdb *db, struct esdb_text name, struct esdb_parked_entry **list, size_t *count,
-                     struct esdb_error *err) {
+int es_parked_list_before(esdb *db, struct esdb_text name, uint64_t end, struct esdb_parked_entry **list, size_t *count,
+                          struct esdb_error *err) {
     char room[FMT_STREAM_NAME_MAX + 1];
     struct es_buffer found = {0};
     int64_t last;
     int rc = es_sub_check_name(name, err);
     if (rc == 0)
-        rc = load(db, stream_of(name, room), &found, &last, err);
+        rc = load(db, stream_of(name, room), end, &found, &last, err);
     if (rc < 0) {
         es_buffer_release(&found);
         return rc;
@@ -226,6 +227,11 @@ int esdb_parked_list(esdb *db, struct esdb_text name, struct esdb_parked_entry *
     *list = (struct esdb_parked_entry *)(void *)found.at;
     *count = found.len / sizeof **list;
     return 0;
+}
+
+int esdb_parked_list(esdb *db, struct esdb_text name, struct esdb_parked_entry **list, size_t *count,
+                     struct esdb_error *err) {
+    return es_parked_list_before(db, name, UINT64_MAX, list, count, err);
 }
 
 /* Decodes a string to *at and advances *at. */
@@ -280,7 +286,7 @@ int esdb_parked_mark(esdb *db, struct esdb_text name, uint64_t position, enum es
     for (int i = 0; rc == ES_SUB_OVERTAKEN && i < CONFLICTS_MAX; i++) {
         struct es_buffer found = {0};
         int64_t last;
-        rc = load(db, stream, &found, &last, err);
+        rc = load(db, stream, UINT64_MAX, &found, &last, err);
         const struct esdb_parked_entry *list = (struct esdb_parked_entry *)(void *)found.at;
         size_t count = found.len / sizeof *list, at = place_of(list, count, position);
         bool there = at < count && list[at].position == position, again = there && list[at].retry;

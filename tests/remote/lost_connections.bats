@@ -156,13 +156,3 @@ is_caught_up() {
     https_proxy=$URL run -6 esdb-append -S "$URL" --timeout 1ms -t A --no-data s
     refute_output --partial proxy
 }
-
-@test "followers by address leave the server's other tools their turns" {
-    esdb-append -q -t A -d n=1 s
-    start_server
-    printf 'a\1\0\0\0s' >request
-    curl -sNZ --parallel-immediate --parallel-max 64 --data-binary @request "$URL/tools/esdb-tail#[1-64]" >/dev/null 2>&1 3>&- &
-    CLIENTS+=($!)
-    wait_for 120 metric http_tools_running 64
-    expect 200 GET /state/s
-}

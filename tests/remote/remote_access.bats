@@ -203,6 +203,99 @@ END
     assert_json .stream_id public
 }
 
+# Serves with stand-ins for esdb-sub and esdb-fold that first run the file `meanwhile`: after the server's checks.
+start_server_with_delays() {
+    local real tool
+    real=$(realpath "$(command -v esdb-httpd)")
+    mkdir bin
+    cp "$real" bin
+    for tool in esdb-sub esdb-fold; do
+        printf '#!/bin/sh\nenv -i PATH="%s" ESDB_STORE="%s" sh "%s/meanwhile" >/dev/null 2>&1 </dev/null\nexec "%s" "$@"\n' \
+            "$PATH" "$(realpath "$ESDB_STORE")" "$PWD" "${real%/*}/$tool" >"bin/$tool"
+        chmod +x "bin/$tool"
+    done
+    PATH=$PWD/bin:$PATH start_server
+}
+
+@test "what a subscription parks or selects after the checks is not shown" {
+    trust
+    esdb-append -q -t A -d pin=1234 secret
+    esdb-append -q -t A -d pin=none public
+    run -123 esdb-tail --name mine public --once --retries 0 --exec -- false
+    echo 'esdb-tail --name mine secret --change --from start --once --retries 0 --exec -- false
+        esdb-tail --name mine public --change --from end --once' >meanwhile
+    start_server_with_delays
+    grant stream/read=public 'subscription/*=*'
+    TOKEN=$(<token)
+    assert_equal "$(esdb-sub -S "$URL" parked show mine | jq -r .event.data.pin)" none
+    esdb-sub parked drop mine 1
+    expect 200 GET /subscriptions/mine/parked/show
+    assert_json .event.data.pin none
+    esdb-sub parked drop mine 1
+    packets v PARKED_END=999 a parked a show a mine >request
+    expect 200 POST /tools/esdb-sub --data-binary @request 2>/dev/null
+    assert_output --partial '"pin":"none"'
+    refute_output --partial '"pin":1234'
+
+    echo 'esdb-fold --name view secret --change' >meanwhile
+    esdb-fold --name view public
+    run -7 esdb-fold -S "$URL" --name view
+    assert_output "esdb-fold: $URL: the token does not allow stream/read on secret"
+    esdb-fold --name view public --change
+    expect 403 POST /projections/view
+    refute_output --partial '"pin'
+}
+
+@test "--explain needs a grant for all streams, and jq gets ten seconds at most" {
+    trust
+    esdb-append -q -t A --no-data s
+    start_server
+    esdb-read -S "$URL" s --jq . --jq-timeout 1h --explain
+    grant stream/read=s 'subscription/*=*'
+    TOKEN=$(<token)
+    run -7 esdb-read -S "$URL" s --id other --explain
+    assert_output "esdb-read: $URL: --explain counts the events of all streams, and needs stream/read on *"
+    expect 403 GET '/streams/s?explain=json'
+    local words
+    for words in 'read --jq . --jq-timeout 1s --jq-timeout' 'read --select true --select-timeout' 'fold --count true --jq-timeout' \
+        'tail --name n --once --select true --select-timeout'; do
+        # shellcheck disable=SC2086 # several words
+        run -2 esdb-$words 10001 -S "$URL" s
+        assert_output "esdb-${words%% *}: ${words##* }: the server allows at most 10s"
+        # shellcheck disable=SC2086
+        esdb-$words 10s -S "$URL" s
+    done
+    expect 400 GET '/streams/s?select=true&select-timeout=1h'
+    expect 400 GET '/state/s?reduce=.&jq-timeout=1h'
+    grant 'stream/read=*'
+    esdb-read -S "$URL" s --explain
+}
+
+@test "one key gets half of the tools, even with further keys, and followers leave other tools their turns" {
+    trust
+    esdb-append -q -t A -d n=1 s
+    local key
+    for key in admin:greedy greedy:spare admin:other; do
+        esdb-token delegate --key "${key%:*}.key" --to "$(esdb-token keygen "${key#*:}.key")" --allow stream/read=s \
+            --ttl "$([ "${key%:*}" = admin ] && echo 2h || echo 1h)" >delegation
+        cat delegation >>"${key#*:}.key"
+    done
+    start_server
+    hold() {
+        curl -sNZ --parallel-immediate --parallel-max 128 -H "Authorization: Bearer $(esdb-token issue --key greedy.key)" "$@" \
+            >/dev/null 2>&1 3>&- &
+        CLIENTS+=($!)
+    }
+    packets a s >request
+    hold --data-binary @request "$URL/tools/esdb-tail#[1-128]"
+    wait_for 120 metric http_tools_running 128
+    TOKEN=$(esdb-token issue --key spare.key)
+    expect 503 POST /tools/esdb-read --data-binary @request
+    assert_problem 6 "the server is already running this client's share of 128 tools"
+    assert_equal "$(ESDB_KEY_FILE=other.key esdb-read -S "$URL" s --count)" 1
+    expect 200 GET /state/s
+}
+
 @test "a fold starts from a snapshot only for a client that may read it" {
     trust
     esdb-append -q -t A -d from=events s
