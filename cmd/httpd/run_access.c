@@ -19,13 +19,14 @@ static const struct {
     const char *tool, *options;
 } tools[] = {
     {"esdb-read", SELECTION TIME OUTPUT FRESH
-     "color= from= to= versions= limit= first reverse count count-by= sum= any exit-status explain?"},
+     "color= from= to= versions= limit= first reverse count count-by= sum= any exit-status explain? with-archive"},
     {"esdb-tail",
      SELECTION OUTPUT "color= lines= from= since= until-end heartbeat? name= change group wait if-free "
                       "lease= once exit-status ack= max-queue= overflow= warn-at= pull ack-every= batch= "
                       "window= workers= order= retries= backoff= backoff-max= timeout= stop-timeout= park="},
     {"esdb-fold", SELECTION TIME "color= right init= deep no-finalize skip-invalid per-stream absent= exit-status "
-                                 "reduce= sum= count= stats jq-timeout= name= change upto= save-snapshot? no-snapshot"},
+                                 "reduce= sum= count= stats jq-timeout= name= change upto= save-snapshot? no-snapshot "
+                                 "with-archive"},
     {"esdb-stream",
      FRESH "color= literal count exit-status json link= at= expect= hard confirm= before= max-age= max-count= update"},
     {"esdb-snapshot", "color= version= metadata= raw history= at= upto= json keep= quiet as-of="},
@@ -80,6 +81,8 @@ static const struct rule {
 static bool has_word(const char *list, const char *word, bool has_value) {
     size_t len = strlen(word);
 
+    if (strpbrk(word, "?= "))
+        return false;
     for (const char *at = list; *at; at += strspn(at, " ")) {
         size_t entry = strcspn(at, " ");
 
@@ -92,11 +95,20 @@ static bool has_word(const char *list, const char *word, bool has_value) {
 }
 
 static bool refuse_option(struct http_request *r, const char *name) {
-    const char *why = strcmp(name, "system") == 0         ? "system streams are not available over HTTP"
-                      : strcmp(name, "with-archive") == 0 ? "a server opens no archives for its clients"
-                      : strcmp(name, "prometheus") == 0   ? "it cannot name a file; redirect the output"
-                                                          : "the server does not offer it";
+    static const struct {
+        const char *name, *why;
+    } reasons[] = {
+        {"system", "system streams contain data of all streams and commands of the server's host, so no grant covers "
+                   "them; use esdb-sub, esdb-snapshot and esdb-stream, or the directory"},
+        {"with-archive", "WHERE would name a file or a command of the server's host; omit it to read the store's own "
+                         "archives, or use the directory"},
+        {"prometheus", "it cannot name a file; redirect the output"},
+    };
+    const char *why = "the server does not offer it";
 
+    for (size_t i = 0; i < sizeof reasons / sizeof *reasons; i++)
+        if (strcmp(name, reasons[i].name) == 0)
+            why = reasons[i].why;
     return cmd_http_invalid(r, "--%.100s cannot be used with an address: %s", name, why);
 }
 

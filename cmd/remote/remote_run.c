@@ -138,10 +138,18 @@ static int explain_end(struct cmd_run *r) {
     return cmd_remote_incomplete(&r->err);
 }
 
+static bool is_id(struct esdb_text text) {
+    size_t len = 0;
+
+    while (len < text.len && memchr("0123456789abcdef", text.at[len], 16))
+        len++;
+    return len == text.len && len == RUN_ID_SIZE - 1;
+}
+
 /* ESDB_PAUSED: there is none for the caller. */
 static int take_packet(struct cmd_run *r, struct cmd_packet *out) {
     while (r->down.status == 200 && cmd_packets_next(&r->down.body, out)) {
-        if (out->type == RUN_STARTED && out->text.len == RUN_ID_SIZE - 1)
+        if (out->type == RUN_STARTED && is_id(out->text))
             snprintf(r->id, sizeof r->id, "%.*s", RUN_ID_SIZE - 1, out->text.at);
         if (!r->id[0] || out->type == RUN_STARTED || out->type == RUN_IDLE)
             continue;

@@ -85,6 +85,10 @@ int cmd_tail_cursor_write(const char *path, struct esdb_text text);
  * possible after an error, which the next run would not know of. */
 void cmd_tail_mark(esdb *db, uint64_t position, bool can_continue);
 
+/* The same for a subscription, which continues at its checkpoint: the mark only lets the next run notice that the store has lost
+ * events. Call before an event is delivered. */
+void cmd_tail_mark_history(esdb *db, uint64_t position);
+
 /* ---- following ---- */
 
 /* For the service manager. */

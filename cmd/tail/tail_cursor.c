@@ -136,3 +136,11 @@ void cmd_tail_mark(esdb *db, uint64_t position, bool can_continue) {
     else
         cmd_served_send(RUN_MARK, describe(db, position, text));
 }
+
+void cmd_tail_mark_history(esdb *db, uint64_t position) {
+    static uint64_t end;
+    char text[TAIL_CURSOR_ROOM];
+
+    if (cmd_is_served() && position >= end && esdb_end_position(db, &end, NULL) == 0)
+        cmd_served_send(RUN_MARK, describe(db, end, text));
+}

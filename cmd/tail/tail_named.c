@@ -59,6 +59,7 @@ static int print(struct named *n, const struct esdb_event *e) {
     struct cmd_out *out = cmd_stdout();
     int timeout_ms = ES_CONSUMER_SLICE_MS;
 
+    cmd_tail_mark_history(c->db, e->position);
     cmd_print_event(out, e);
     es_consumer_counts(c, e->stream_id)->delivered++;
     es_consumer_settle(c, e->stream_id, e->position);
@@ -274,6 +275,7 @@ static int follow(struct named *n) {
     int last, status;
 
     cmd_notify(TAIL_FOLLOWING);
+    cmd_tail_mark_history(n->p.c.db, 0);
     status = t->command.mode != ES_COMMAND_NONE ? deliver(n)
              : t->acks_by_stdin || t->pull      ? cmd_named_acked(n)
                                                 : print_all(n);
@@ -324,8 +326,12 @@ int cmd_tail_named(esdb *db, struct tail *t) {
                             .backoff_max_ms = t->backoff_max_ms,
                             .holds_streams = t->park_stream,
                             .is_verbose = cmd_tail_is_watched()}};
+    uint64_t marked;
     int rc, status;
+    bool has_mark;
 
+    if (cmd_is_served() && (status = cmd_tail_cursor_load(db, NULL, &has_mark, &marked)) != 0)
+        return status;
     /* A typo must not create a subscription. */
     if (executes && !cmd_is_served() && (status = es_commands_check(&n.p, &t->command)) != 0)
         return status;

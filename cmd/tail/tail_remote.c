@@ -1,6 +1,7 @@
 /* tail_remote.c: esdb-tail on a store at an address. See tail.h, and cmd/remote/README.md.
  *
- * When the connection is lost, the tool is started again, at any of the addresses. A subscription continues at its checkpoint.
+ * When the connection is lost, the tool is started again, at any of the addresses. A subscription continues at its checkpoint,
+ * unless the store lacks the events before its last mark.
  * Without a name, the served tool sends marks; output is held back until the next one, so that none is repeated. */
 #include <errno.h>
 #include <poll.h>

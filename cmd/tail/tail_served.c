@@ -69,6 +69,8 @@ static int send_event(struct serving *s, const struct es_delivery *d, const stru
 
     if (rc != 0)
         return rc;
+    if (s->t->name)
+        cmd_tail_mark_history(s->p->c.db, e->position);
     for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++)
         cmd_record_add_number(&s->record, numbers[i]);
     for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)

@@ -22,6 +22,8 @@ odd/ %&=*ü|Odd|"data":"\u001b[1m"
 blob|Blob|"data_base64":"AAH/"
 END
     seq -f '%0400g' 4000 | esdb-append -q --lines -t Line big
+    seq 3 | esdb-append -q --lines -t Line old
+    esdb-scavenge -q --archive --no-require-snapshot --keep 1 old
     esdb-link create large 'order-*' -t Placed --select '.data.total > 10'
     esdb-link create copies order-1 --jq .
     esdb-link run --once
@@ -89,6 +91,13 @@ on_terminal() {
     compare subscriptions "$PWD/copy" without_chance
 }
 
+@test "so do imports that keep their times, or are resumed" {
+    new_store served
+    cp -a served copy
+    start_server
+    compare importing "$PWD/copy" without_chance
+}
+
 @test "what cannot work by address is refused, and writes nothing" {
     start_server
     local words why
@@ -97,12 +106,10 @@ on_terminal() {
         run_split $words -S "$URL" <<<'{"event_type":"A","stream_id":"s","at":1}'
         assert_equal "$status $output${stderr#*: }" "2 $why"
     done <<END
-esdb-read --all --system|--system cannot be used with an address: system streams are not available over HTTP
-esdb-fold s --with-archive=exec:true|--with-archive cannot be used with an address: a server opens no archives for its clients
+esdb-read --all --system|--system cannot be used with an address: system streams contain data of all streams and commands of the server's host, so no grant covers them; use esdb-sub, esdb-snapshot and esdb-stream, or the directory
+esdb-fold s --with-archive=exec:true|--with-archive cannot be used with an address: WHERE would name a file or a command of the server's host; omit it to read the store's own archives, or use the directory
 esdb-stat --prometheus=file|--prometheus cannot be used with an address: it cannot name a file; redirect the output
-esdb-append --preserve|--preserve cannot be used with an address: the times of events cannot be set over HTTP
-esdb-append -t A s --map epoch_us=.at|--map epoch_us cannot be used with an address: the times of events cannot be set over HTTP
-esdb-append --resume x|--resume cannot be used with an address: system streams are not available over HTTP
+esdb-append --preserve --system|--system cannot be used with an address: system streams decide whom a store trusts, so no grant covers them; copy the store on its host
 esdb-verify|$URL: this tool needs the store's directory, not an address
 END
     run -2 esdb-append -S "$URL" --create -t A --no-data s

@@ -58,6 +58,13 @@ is_caught_up() {
     assert_message 10 "esdb-stream: $PROXY: the server closed the connection; whether the store was changed is unknown"
 }
 
+@test "an import with times of its own, or with --resume, is repeated, too" {
+    start_server
+    proxy pass lose pass
+    run_split esdb-append -S "$PROXY" --timeout 60s -t A --map epoch_us=.at --resume n s <<<'{"at":"2024-01-01T00:00:00Z"}'
+    assert_equal "$status $stderr $(jq -c '[.count, .stream_id]' <<<"$output") $(esdb-read s --count)" '0  [1,"s"] 1'
+}
+
 @test "a read is repeated until its output begins, and then fails" {
     events 20000 s | esdb-append -q
     start_server
@@ -110,6 +117,42 @@ is_caught_up() {
     status=0
     wait "$stranger" || status=$?
     assert_equal "$status $(tail -n 1 stranger.err)" "2 esdb-tail: $(<third): is another store than $first was"
+}
+
+@test "subscriptions and imports end when the next address has an older copy" {
+    local name pids=()
+    events 2 s | esdb-append -q
+    for name in printing running; do esdb-sub create $name s; done
+    esdb-backup -q backup
+    esdb-backup -q restore backup restored
+    in_background second esdb-httpd -S restored --listen 127.0.0.1:0
+    start_server
+    wait_for 60 test -s second
+    in_background printing esdb-tail -S "$URL,$(<second)" --name printing
+    pids+=("$CLIENT")
+    in_background running esdb-tail -S "$URL,$(<second)" --name running --exec -- echo '{version}'
+    pids+=("$CLIENT")
+    mkfifo input
+    esdb-append -S "$URL,$(<second)" --timeout 60s --lines -t A s <input >receipts 2>receipts.err 3>&- &
+    pids+=($!)
+    CLIENTS+=($!)
+    exec 4>input
+    echo lost >&4
+    wait_for 60 test -s receipts
+    wait_for 60 has_lines printing 3
+    wait_for 60 has_lines running 3
+    events 9 s | esdb-append -q -S restored
+    kill_server
+    echo later >&4
+    exec 4>&-
+    for name in printing running; do wait_for 60 grep -q 'another history' $name.err; done
+    for name in "${pids[@]}"; do
+        status=0
+        wait "$name" || status=$?
+        assert_equal "$status" 9
+    done
+    assert_equal "$(lines_of printing) $(lines_of running) $(esdb-read -S restored s --count)" '3 3 11'
+    grep -q 'is missing; the store may have been restored' receipts.err
 }
 
 @test "a checkpoint never passes what the client has not written" {

@@ -93,6 +93,10 @@ esdb-sub parked drop consumed --every
 esdb-trace chain hidden
 esdb-stat --json
 esdb-append -t A --no-data -e secret=0 public
+esdb-append --resume secret public
+esdb-append --preserve public
+esdb-append -t A --map epoch_us=.at public
+esdb-read secret --with-archive
 esdb-append -t A --no-data --seen condition public
 END
     set +f
@@ -107,7 +111,7 @@ END
     esdb-append -q -t A --no-data s
     start_server
     local option
-    for option in seen=file store=/ select-file=token sys select with-archive help 'all literal' count=1; do
+    for option in seen=file store=/ select-file=token sys select with-archive=. help 'all literal' count=1; do
         packets o "$option" a s >request
         expect 400 POST /tools/esdb-read --data-binary @request
     done
@@ -140,6 +144,53 @@ END
         http POST "/tools/$tool" --data-binary @request 2>/dev/null
         refute_output --partial 'with an address'
     done
+}
+
+# frame STREAM TYPE EPOCH_US: prints the request for one event; see libcore/append/append_wire.h.
+frame() {
+    python3 - "$@" <<'END'
+import struct, sys
+stream, kind, json = sys.argv[1].encode(), sys.argv[2].encode(), b"application/json"
+texts = stream + kind + b"1" + json + json
+texts += bytes(-len(texts) % 8)
+event = struct.pack("<40xIIIHHHHBBBx", 64 + len(texts), 0, 0, 64, 0, len(stream), len(kind), 1, 16, 16) + texts
+head = struct.pack("<HHIQIIIIII", 48, 0, 48 + len(event), 0, 0, 5000, 1, 0, len(event), 1)
+sys.stdout.buffer.write(head + event + struct.pack("<Q", int(sys.argv[3])))
+END
+}
+
+@test "an import needs a grant for its name, and one for its times" {
+    trust
+    start_server
+    grant 'stream/append=order-*' store/import=store
+    esdb-token verify --action store/import token
+    local time
+    time=$(($(esdb-read '$tokens' --jq .epoch_us) + 1))
+    echo '{"event_type":"A","epoch_us":'$time'}' >in
+    esdb-append -q -S "$URL" --preserve --resume order-import order-1 <in
+    esdb-append -q --preserve --resume order-import order-1 <in
+    assert_equal "$(esdb-read order-1 --jq .epoch_us)" $time
+    run -7 esdb-append -S "$URL" --resume users order-1 <in
+    assert_output "esdb-append: $URL: --resume users needs stream/append on users"
+    grant 'stream/*=*' store/read=store
+    run -7 esdb-append -S "$URL" --preserve order-1 <in
+    assert_output "esdb-append: $URL: the token does not allow store/import"
+    grant 'stream/append=order-*'
+    TOKEN=$(<token)
+    local code words
+    while read -r code words; do
+        # shellcheck disable=SC2086 # several words
+        frame $words >request
+        expect "$code" POST /tools/esdb-append/batch?address=x --data-binary @request 2>/dev/null
+    done <<'END'
+200 $import:order-x $imported 0
+403 $import:order-x Other 0
+403 $import:users $imported 0
+403 $sub:order-x $imported 0
+403 order-1 A 1700000000000001
+END
+    frame order-1 A 9000000000000000 >request
+    TOKEN='' expect 400 POST /tools/esdb-append/batch?address=x --data-binary @request
 }
 
 @test "a read-only server runs what only reads" {
@@ -231,11 +282,8 @@ start_server_with_delays() {
     esdb-sub parked drop mine 1
     expect 200 GET /subscriptions/mine/parked/show
     assert_json .event.data.pin none
-    esdb-sub parked drop mine 1
     packets v PARKED_END=999 a parked a show a mine >request
-    expect 200 POST /tools/esdb-sub --data-binary @request 2>/dev/null
-    assert_output --partial '"pin":"none"'
-    refute_output --partial '"pin":1234'
+    expect 400 POST /tools/esdb-sub --data-binary @request
 
     echo 'esdb-fold --name view secret --change' >meanwhile
     esdb-fold --name view public
