@@ -6,7 +6,6 @@
 #include <time.h>
 
 #include "cmd/httpd/http_server.h"
-#include "format/checksum.h"
 
 #define NAMES_MAX 256 /* streams that one request may name */
 
@@ -41,19 +40,16 @@ const char *cmd_http_client(const struct http_request *r) {
     return token_of(r) ? esdb_token_link(token_of(r), 0)->issuer : "";
 }
 
-uint64_t cmd_http_authority(const struct http_request *r) {
-    const struct esdb_token_link *link = esdb_token_link(token_of(r), 0);
+char *cmd_http_authority(const struct http_request *r) {
+    const struct esdb_token_link *link = NULL;
     struct http_buffer text = {0};
-    uint64_t hash;
 
-    for (size_t i = 1; esdb_token_link(token_of(r), i); i++)
+    for (size_t i = 0; token_of(r) && esdb_token_link(token_of(r), i); i++)
         link = esdb_token_link(token_of(r), i);
-    cmd_http_printf(&text, "%s %s", link->issuer, link->audience);
-    for (size_t i = 0; i < link->grant_count; i++)
+    cmd_http_printf(&text, "%s%s", link ? link->issuer : "", link ? link->audience : "");
+    for (size_t i = 0; link && i < link->grant_count; i++)
         cmd_http_printf(&text, "\n%s\n%s", link->grants[i].action, link->grants[i].resource);
-    hash = fmt_checksum(text.at, text.len);
-    cmd_http_release_buffer(&text);
-    return hash;
+    return text.at;
 }
 
 /* ---- grants ---- */

@@ -2,7 +2,6 @@
 #include "cmd/httpd/http_held.h"
 
 #include "cmd/httpd/http_server.h"
-#include "libcore/stream/subscription.h"
 
 #define IDLE_MS 10000     /* after which other processes, and other nodes, can have it */
 #define RETRIES_MS 300000 /* the same while events wait for a retry, whose number would be forgotten */
@@ -85,7 +84,7 @@ static bool list_parked_streams(struct http_request *r, struct http_buffer *stre
     int rc = esdb_end_position(r->db, &r->parked_end, &err);
 
     if (rc == 0)
-        rc = es_parked_list_before(r->db, name, r->parked_end, &list, &count, &err);
+        rc = esdb_parked_list_before(r->db, name, r->parked_end, &list, &count, &err);
     for (size_t i = 0; rc >= 0 && i < count; i++) {
         struct esdb_parked p;
         char *texts;

@@ -34,28 +34,27 @@ bool cmd_http_allow_demands(struct http_request *r) {
 
 /* ---- turns ---- */
 
-#define FREE 0
-#define NO_TOKEN 1
-
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
-static uint64_t route_holders[ROUTE_TURNS], address_holders[ADDRESS_TURNS];
+static char *route_holders[ROUTE_TURNS], *address_holders[ADDRESS_TURNS]; /* owned; NULL: free */
 
 bool cmd_http_take_turn(struct http_request *r, enum http_tool_kind kind, bool refuses, struct http_turn *out) {
-    uint64_t *holders = kind == HTTP_FOR_ROUTE ? route_holders : address_holders, *vacant = NULL;
-    uint64_t client = *cmd_http_client(r) ? cmd_http_authority(r) | 2 : NO_TOKEN;
+    char **holders = kind == HTTP_FOR_ROUTE ? route_holders : address_holders, **vacant = NULL;
+    char *client = cmd_http_authority(r);
     unsigned turns = kind == HTTP_FOR_ROUTE ? ROUTE_TURNS : ADDRESS_TURNS, own = 0, left = 0;
 
     pthread_mutex_lock(&mutex);
     for (unsigned i = 0; i < turns; i++) {
-        own += holders[i] == client && client != NO_TOKEN;
-        left += holders[i] == FREE;
-        vacant = holders[i] == FREE ? &holders[i] : vacant;
+        own += holders[i] && *client && strcmp(holders[i], client) == 0;
+        left += !holders[i];
+        vacant = holders[i] ? vacant : &holders[i];
     }
     if (vacant && own < left) {
         *(out->holder = vacant) = client;
+        client = NULL;
         cmd_http_counts.tools++;
     }
     pthread_mutex_unlock(&mutex);
+    free(client);
     if (own < left || !refuses)
         return own < left;
     return left == 0
@@ -67,7 +66,8 @@ void cmd_http_end_turn(struct http_turn *t) {
     if (!t->holder)
         return;
     pthread_mutex_lock(&mutex);
-    *t->holder = FREE;
+    free(*t->holder);
+    *t->holder = NULL;
     pthread_mutex_unlock(&mutex);
     t->holder = NULL;
     cmd_http_counts.tools--;

@@ -13,7 +13,7 @@ enum http_tool_kind { HTTP_FOR_ROUTE, HTTP_FOR_ADDRESS };
 
 /* The right to run a tool. All zero: none. */
 struct http_turn {
-    uint64_t *holder;
+    char **holder;
 };
 
 /* A client with a token gets another turn only while it has fewer than are free, so it cannot lock out the others. False: there

@@ -248,8 +248,8 @@ bool cmd_http_is_owner(const struct http_request *r);
 /* Identifies the client: the issuer of its token, or "" for the server's own user. */
 const char *cmd_http_client(const struct http_request *r);
 
-/* For a client with a token: returns a hash of what the trusted issuer has granted, and to whom. Unlike the issuer of the token,
- * a client cannot change it by delegating to further keys. */
-uint64_t cmd_http_authority(const struct http_request *r);
+/* Describes what a trusted issuer has granted, and to whom; "": the client has no token. Unlike the issuer of its token, a client
+ * cannot change this by delegating to further keys. Free the result. */
+char *cmd_http_authority(const struct http_request *r);
 
 #endif

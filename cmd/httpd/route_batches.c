@@ -6,7 +6,6 @@
 #include "cmd/remote/served.h"
 #include "format/json_path.h"
 #include "libcore/append/append_wire.h"
-#include "libcore/import/event_time.h"
 #include "libcore/import/rejected.h"
 #include "libcore/import/remote_store.h"
 

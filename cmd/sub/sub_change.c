@@ -4,7 +4,6 @@
 
 #include "cmd/remote/served.h"
 #include "cmd/sub/sub.h"
-#include "libcore/stream/subscription.h"
 
 /* Begins a JSON object that reports what was done, for --json. */
 static void say(const char *name, const char *done) {
@@ -238,7 +237,7 @@ int cmd_sub_parked(esdb *db, const struct sub_request *r, char **operands, int c
     if ((rc = esdb_subscription_open(db, cmd_text(name), 0, &s, &err)) != 0)
         return cmd_report(rc, &err);
     esdb_subscription_close(s);
-    if ((rc = es_parked_list_before(db, cmd_text(name), prints ? shown_end() : UINT64_MAX, &list, &n, &err)) != 0)
+    if ((rc = esdb_parked_list_before(db, cmd_text(name), prints ? shown_end() : UINT64_MAX, &list, &n, &err)) != 0)
         return cmd_report(rc, &err);
     if (prints)
         status = list_parked(db, action, name, list, n, operands + 2, count - 2);

@@ -180,6 +180,10 @@ struct esdb_parked_entry {
 ESDB_API int esdb_parked_list(esdb *db, struct esdb_text name, struct esdb_parked_entry **list, size_t *count,
                               struct esdb_error *err);
 
+/* Likewise, as it was when esdb_end_position() returned `end`. */
+ESDB_API int esdb_parked_list_before(esdb *db, struct esdb_text name, uint64_t end, struct esdb_parked_entry **list,
+                                     size_t *count, struct esdb_error *err);
+
 /* Returns the record of a parked event, even if the event itself was removed. The strings are in *texts, to be freed
  * with free(). ESDB_END: there is no record any more. */
 ESDB_API int esdb_parked_get(esdb *db, struct esdb_text name, const struct esdb_parked_entry *entry,

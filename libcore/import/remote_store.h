@@ -3,6 +3,7 @@
 #define ES_REMOTE_STORE_H
 
 #include "libcore/esdb.h"
+#include "libcore/import/event_time.h" /* the other side checks times, and loads the progress */
 #include "libcore/import/resume.h"
 
 #define ES_SOURCE_KEY "source_fingerprint" /* in the metadata: source_event.h */

@@ -212,8 +212,8 @@ static int load(esdb *db, struct esdb_text stream, uint64_t end, struct es_buffe
     return rc == ESDB_END ? 0 : rc;
 }
 
-int es_parked_list_before(esdb *db, struct esdb_text name, uint64_t end, struct esdb_parked_entry **list, size_t *count,
-                          struct esdb_error *err) {
+int esdb_parked_list_before(esdb *db, struct esdb_text name, uint64_t end, struct esdb_parked_entry **list,
+                            size_t *count, struct esdb_error *err) {
     char room[FMT_STREAM_NAME_MAX + 1];
     struct es_buffer found = {0};
     int64_t last;
@@ -231,7 +231,7 @@ int es_parked_list_before(esdb *db, struct esdb_text name, uint64_t end, struct 
 
 int esdb_parked_list(esdb *db, struct esdb_text name, struct esdb_parked_entry **list, size_t *count,
                      struct esdb_error *err) {
-    return es_parked_list_before(db, name, UINT64_MAX, list, count, err);
+    return esdb_parked_list_before(db, name, UINT64_MAX, list, count, err);
 }
 
 /* Decodes a string to *at and advances *at. */

@@ -171,10 +171,6 @@ int es_sub_carry_out(esdb_subscription *s, const struct es_sub_change *c, struct
 
 /* ---- parked.c ---- */
 
-/* As esdb_parked_list(), when the store ended at this position. */
-int es_parked_list_before(esdb *db, struct esdb_text name, uint64_t end, struct esdb_parked_entry **list, size_t *count,
-                          struct esdb_error *err);
-
 /* Drops the parked events of a removed subscription, so that a new one of that name does not inherit them. */
 int es_parked_drop_all(esdb *db, struct esdb_text name, struct esdb_error *err);
 
