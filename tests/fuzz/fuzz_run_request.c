@@ -1,0 +1,118 @@
+/* Any bytes as the body of POST /tools/TOOL, from a client whose grants cover the names that begin with "ok". The first byte
+ * chooses the tool. */
+#include <assert.h>
+#include <stdlib.h>
+
+#include "cmd/common/option_numbers.c" /* the linker drops what is not called */
+#include "cmd/httpd/http_buffer.c"
+#include "cmd/httpd/http_parameters.c"
+#include "cmd/httpd/run_access.c"
+#include "cmd/httpd/run_request.c"
+#include "cmd/remote/packets.c"
+#include "tests/fuzz/tool_memory.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+/* ---- the server around the checks ---- */
+
+struct http_options cmd_http_options;
+static unsigned grants, problems;
+
+bool cmd_http_problem(struct http_request *r, unsigned status, int exit_status, const char *format, ...) {
+    (void)r, (void)format;
+    assert(status >= 400 && exit_status != 0);
+    problems++;
+    return false;
+}
+
+static bool is_granted(struct esdb_text name) {
+    return name.len >= 2 && memcmp(name.at, "ok", 2) == 0;
+}
+
+bool cmd_http_allow(struct http_request *r, enum esdb_action action, struct esdb_text name) {
+    grants++;
+    return action == ESDB_STORE_READ || is_granted(name) || cmd_http_problem(r, 403, 7, "denied");
+}
+
+bool cmd_http_allow_query(struct http_request *r, enum esdb_action action, const struct esdb_query *q) {
+    return cmd_http_allow(r, action, q->streams[0]);
+}
+
+bool cmd_http_allow_named(struct http_request *r, enum esdb_action action) {
+    const char *name = cmd_http_parameter(r, "stream");
+    bool is_allowed = cmd_http_allow(r, action, cmd_text(name));
+
+    for (size_t at = 0; is_allowed && (name = cmd_http_next_parameter(r, "stream", &at)) != NULL;)
+        is_allowed = cmd_http_allow(r, action, cmd_text(name));
+    return is_allowed;
+}
+
+bool cmd_http_allow_selector(struct http_request *r, bool *exists) {
+    *exists = strlen(r->names[0]) % 2;
+    return true;
+}
+
+bool cmd_http_allow_parked(struct http_request *r) {
+    return r->names[0] != NULL;
+}
+
+/* ---- properties ---- */
+
+static const char *next_word(const char *word) {
+    return word + strlen(word) + 1;
+}
+
+/* The tool gets exactly the words that the checks see, and only variables that are meant for it. */
+static void check_words(const struct run_request *q) {
+    const char *word = q->words.at;
+
+    for (size_t i = 0; i < q->options; i++, word = next_word(word)) {
+        const struct http_pair *p = &q->pairs[i];
+        size_t len = strlen(p->name);
+
+        assert(strncmp(word, "--", 2) == 0 && strncmp(word + 2, p->name, len) == 0);
+        assert(p->value ? word[2 + len] == '=' && strcmp(word + 3 + len, p->value) == 0 : word[2 + len] == '\0');
+    }
+    assert(strcmp(word, "--") == 0);
+    word = next_word(word);
+    for (size_t i = 0; i < q->operands; i++, word = next_word(word))
+        assert(strcmp(word, q->pairs[q->options + i].value) == 0);
+    assert(word == q->words.at + q->words.len);
+    for (size_t at = 0; at < q->variables.len; at += strlen(q->variables.at + at) + 1)
+        assert(strncmp(q->variables.at + at, RUN_VARIABLE_PREFIX, strlen(RUN_VARIABLE_PREFIX)) == 0);
+}
+
+/* No option names a file, a command or system streams, and a tool that takes only streams gets none without a grant. */
+static void check_allowed(const char *tool, const struct run_request *q) {
+    bool takes_streams = strstr("esdb-read esdb-tail esdb-fold", tool);
+
+    for (const struct http_pair *p = q->pairs; p < q->pairs + q->options; p++) {
+        assert(*p->name && !p->name[strspn(p->name, "abcdefghijklmnopqrstuvwxyz-")]);
+        assert(!strstr(p->name, "file") && !strstr(p->name, "exec") && !has_word("store seen system", p->name, false));
+        assert(!p->value || !has_word("with-archive prometheus", p->name, false));
+    }
+    for (size_t i = 0; takes_streams && i < q->operands; i++)
+        assert(is_granted(cmd_text(q->pairs[q->options + i].value)));
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
+    struct http_request r = {0};
+    struct run_request q = {0};
+
+    if (size > 0 && !cmd_run_request_parse((struct esdb_text){(const char *)data + 1, size - 1}, &q)) {
+        const char *tool = tools[data[0] % (sizeof tools / sizeof *tools)].tool;
+
+        check_words(&q);
+        r.target.pairs = q.pairs;
+        r.target.pair_count = q.options;
+        grants = problems = 0;
+        if (cmd_http_allow_run(&r, tool, q.operands)) {
+            assert(grants > 0 && problems == 0);
+            check_allowed(tool, &q);
+        } else {
+            assert(problems == 1);
+        }
+    }
+    cmd_run_request_release(&q);
+    return 0;
+}

@@ -1,0 +1,95 @@
+/* Any bytes as the response to POST /tools/TOOL: packets, the events of esdb-tail --exec, and problem documents. The first
+ * byte chooses the HTTP status and the size of the pieces in which they arrive. */
+#include <assert.h>
+#include <stdlib.h>
+
+#include "cmd/common/option_numbers.c" /* the linker drops what is not called */
+#include "cmd/httpd/http_buffer.c"
+#include "cmd/remote/packets.c"
+#define take_packet take_from_helper
+#include "cmd/remote/remote_http.c"
+#undef take_packet
+#define take_packet take_from_run
+#include "cmd/remote/remote_run.c"
+#undef take_packet
+#include "cmd/tail/tail_caller.c"
+#include "tests/fuzz/tool_memory.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+struct cmd_address *cmd_address(void) {
+    static char text[] = "unix:socket";
+    static struct cmd_address address = {.text = text};
+
+    return &address;
+}
+
+uint64_t cmd_now_ms(void) {
+    return 1;
+}
+
+static void record(void *transcript, const struct cmd_packet *p) {
+    cmd_packet_add(transcript, p->type, p->text);
+}
+
+/* Passes a packet on as for a worker that is waiting for events. */
+static void deliver(struct caller *c, struct cmd_packet *p) {
+    struct es_delivery *d;
+    struct esdb_event e;
+    uint64_t numbers[3];
+
+    take_packet(c, p);
+    if (!cmd_packets_next(&c->ahead[c->asking], p))
+        return;
+    decode(p->text, numbers, &e);
+    if (!(d = keep(c, &e)))
+        return;
+    assert(d->event_id.len == e.event_id.len && memcmp(d->event_id.at, e.event_id.at, e.event_id.len) == 0);
+    cmd_record_add_text(c->context, d->stream_id);
+    cmd_record_add_text(c->context, e.data);
+    cmd_record_add_text(c->context, e.metadata);
+    forget(d);
+}
+
+/* Adds to the transcript what the client takes from the response, and how that ends. */
+static void respond(struct esdb_text body, const char *status, size_t piece, struct http_buffer *transcript) {
+    struct cmd_packets ahead[2] = {0};
+    struct cmd_run run = {0};
+    struct caller c = {.run = &run, .take = record, .context = transcript, .ahead = ahead, .asking = 1};
+    struct cmd_packet p = {ES_HTTP_STATUS, cmd_text(status)};
+    int rc = ESDB_PAUSED;
+
+    take_from_helper(&run.down, &p, &run.err);
+    for (size_t at = 0; rc == ESDB_PAUSED && run.ended == 0; at += p.text.len) {
+        p = (struct cmd_packet){at < body.len ? ES_HTTP_DATA : ES_HTTP_COMPLETE,
+                                {body.at + at, piece < body.len - at ? piece : body.len - at}};
+        run.ended = take_from_helper(&run.down, &p, &run.err);
+        for (struct cmd_packet taken; (rc = take_from_run(&run, &taken)) == 0;)
+            deliver(&c, &taken);
+    }
+    if (rc == ESDB_PAUSED) {
+        rc = explain_end(&run);
+        assert(rc < 0); /* without the tool's exit, it is never a success */
+    }
+    assert(run.status >= 0 && run.status <= 255);
+    assert(!run.id[strspn(run.id, "0123456789abcdef")]); /* it goes into a URL */
+    cmd_http_printf(transcript, "%d %d %s", rc, run.status, run.err.text);
+    cmd_packets_release(&ahead[1]);
+    cmd_run_release(&run);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
+    static const char *const statuses[] = {"200", "200", "403", "502"};
+    struct http_buffer whole = {0}, pieces = {0};
+
+    if (size == 0 || size > PROBLEM_MAX)
+        return 0;
+    struct esdb_text body = {(const char *)data + 1, size - 1};
+
+    respond(body, statuses[data[0] % 4], size, &whole);
+    respond(body, statuses[data[0] % 4], data[0] / 4 + 1u, &pieces);
+    assert(whole.len == pieces.len && memcmp(whole.at, pieces.at, whole.len) == 0);
+    cmd_http_release_buffer(&whole);
+    cmd_http_release_buffer(&pieces);
+    return 0;
+}

@@ -1,0 +1,23 @@
+/* The allocators of cmd/common/cmd.c, for targets that include other files of the tools. */
+#ifndef FUZZ_TOOL_MEMORY_H
+#define FUZZ_TOOL_MEMORY_H
+
+#include <assert.h>
+#include <stdlib.h>
+
+#include "cmd/common/cmd.h"
+
+void *cmd_alloc(size_t size) {
+    void *at = calloc(1, size);
+
+    assert(at);
+    return at;
+}
+
+void *cmd_grow(void *at, size_t size) {
+    at = realloc(at, size);
+    assert(at);
+    return at;
+}
+
+#endif
