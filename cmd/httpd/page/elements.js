@@ -33,6 +33,9 @@ export function heading(title, ...rest) {
   return el('div.heading', el('h1', title), ...rest);
 }
 
+// Says so if a list leaves out streams; `patterns` as from readableStreams().
+export const tokenNote = patterns => patterns.length > 0 && el('span.quiet.note', `The token shows only ${patterns.join(', ')}`);
+
 export const state = (mood, text) => el(`span.state.${mood}`, text);
 
 // Each type keeps its colour.
@@ -65,13 +68,19 @@ function openRow({target}) {
 }
 
 // A table with the columns 'Title' or 'Title.class'. Its show() takes a line of text for each row, and what to say if there is none.
+// Columns of the class `extra` are left out in a narrow window.
 export function table(columns, makeRow) {
   const titles = columns.map(c => c.split('.')).map(([title, ...classes]) => el(['th', ...classes].join('.'), title));
   const body = el('tbody', {onclick: openRow}), grid = el('table', {hidden: true}, el('thead', el('tr', titles)), body);
   const empty = el('p.empty', 'Loading…');
+  function makeMarkedRow(line) {
+    const row = makeRow(line);
+    titles.forEach((th, i) => row.cells[i].classList.toggle('extra', th.matches('.extra')));
+    return row;
+  }
   return Object.assign(el('div.card', grid, empty), {
     show(lines, ...whenEmpty) {
-      updateRows(body, lines, makeRow);
+      updateRows(body, lines, makeMarkedRow);
       grid.hidden = lines.length === 0;
       empty.hidden = !grid.hidden;
       fill(empty, ...whenEmpty);

@@ -1,17 +1,19 @@
 // The newest events of the store or of one stream, as they come; with `to`, a page of older ones.
-import {address, count, el, eventLink, fill, heading, link, state, streamLink, table, time, typeBadge} from './elements.js';
+import {address, count, el, eventLink, fill, heading, link, state, streamLink, table, time, tokenNote, typeBadge} from './elements.js';
 import {parseEvent} from './json_text.js';
 import {batches, getLines, readableStreams, run} from './requests.js';
 
 const ROWS = 100;
 const DRAW_MS = 200; // between updates of the table, however fast events come
 const HEARTBEAT_S = 10;
+const COLUMNS = ['Position.number', 'Time.when.extra', 'Stream.name', 'Version.number.narrow.extra', 'Type.name', 'Data.extra'];
 const FILTERS = {stream: ['Stream', 'order-*'], type: ['Type', 'Order*'], where: ['Metadata', 'key=value']};
 
 function eventRow(line) {
   const e = parseEvent(line);
   return el('tr', el('td.number', eventLink(e, e.position)), el('td.quiet', time(e.epoch_us)), el('td', streamLink(e.stream_id)),
-    el('td.number.quiet', e.version), el('td', typeBadge(e.event_type)), el('td.code.quiet', e.data?.slice(0, 200)));
+    el('td.number.quiet', e.version), el('td', typeBadge(e.event_type)),
+    el('td.code.quiet', e.data_base64 ? el('i', 'binary data') : e.data?.slice(0, 200)));
 }
 
 function filterForm(view, parameters, names) {
@@ -93,7 +95,7 @@ function whenEmpty(parameters) {
 function list(view, parameters, streams, lifetime, top, changed = () => {}) {
   const query = {...streams, type: parameters.type, where: parameters.where};
   let loaded = false;
-  const rows = table(['Position.number', 'Time.when', 'Stream.name', 'Version.number.narrow', 'Type.name', 'Data'], line => {
+  const rows = table(COLUMNS, line => {
     const row = eventRow(line);
     row.classList.toggle('fresh', loaded);
     return row;
@@ -119,7 +121,8 @@ function list(view, parameters, streams, lifetime, top, changed = () => {}) {
 }
 
 export const eventsView = (parameters, lifetime) =>
-  list('events', parameters, {stream: parameters.stream || readableStreams()}, lifetime, heading('Events'));
+  list('events', parameters, {stream: parameters.stream || readableStreams()}, lifetime,
+    heading('Events', !parameters.stream && tokenNote(readableStreams())));
 
 export function streamView(parameters, lifetime) {
   const streams = {stream: parameters.name, literal: true}, summary = el('span.quiet');

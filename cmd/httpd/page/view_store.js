@@ -31,7 +31,8 @@ function showCluster(c, health, nodes) {
 }
 
 export function storeView(_, lifetime) {
-  const summary = el('div'), health = el('p'), nodes = table(['Node', 'Role', 'Connection', 'Address', 'Lag.number'], nodeRow);
+  const summary = el('div'), health = el('p');
+  const nodes = table(['Node', 'Role', 'Connection', 'Address.extra', 'Lag.number.extra'], nodeRow);
   let shown;
   run(lifetime, async signal => {
     const s = await getObject('stat', {}, signal), key = JSON.stringify({...s, clock_behind_us: 0});

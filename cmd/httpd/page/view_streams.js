@@ -1,5 +1,5 @@
 // The list of streams. The server searches, and only the rows that are shown are transferred.
-import {address, count, el, fill, heading, number, streamLink, table} from './elements.js';
+import {address, count, el, fill, heading, number, streamLink, table, tokenNote} from './elements.js';
 import {escapePattern, getLines, getObject, readableStreams, run} from './requests.js';
 
 const ROWS = 200;
@@ -34,7 +34,8 @@ export function streamsView({search = ''}, lifetime) {
     run(AbortSignal.any([lifetime, loading.signal]), async signal => {
       const lines = await getLines('streams', {stream}, signal, {limit: limit + 1, keep});
       more.hidden = lines.length <= limit;
-      rows.show(lines.slice(0, limit), input.value ? 'No stream matches.' : 'No streams yet. A stream begins with its first event.');
+      rows.show(lines.slice(0, limit),
+        input.value ? 'No stream matches. The search is case-sensitive.' : 'No streams yet. A stream begins with its first event.');
       fill(total, more.hidden ? count(lines.length, 'stream') : `the first ${number(limit)}`);
       if (!more.hidden && !keep)
         fill(total, `the first ${number(limit)} of ${number(await getObject('streams', {stream, count: true}, signal))}`);
@@ -55,5 +56,5 @@ export function streamsView({search = ''}, lifetime) {
     rows.querySelector('a')?.focus();
   };
   load(ROWS);
-  return [heading('Streams', total), el('form.filters', {onsubmit}, input), rows, el('p.buttons', more)];
+  return [heading('Streams', total, tokenNote(readableStreams())), el('form.filters', {onsubmit}, input), rows, el('p.buttons', more)];
 }

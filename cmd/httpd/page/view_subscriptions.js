@@ -17,7 +17,8 @@ function subscriptionRow(line) {
 }
 
 export function subscriptionsView(_, lifetime) {
-  const rows = table(['Subscription', 'Consumer', 'Progress.name', 'Lag.number', 'Behind by.number', 'Parked.number'], subscriptionRow);
+  const rows = table(['Subscription', 'Consumer.extra', 'Progress.name.extra', 'Lag.number', 'Behind by.number.extra', 'Parked.number'],
+    subscriptionRow);
   run(lifetime, async signal => {
     const [list, lags] = await Promise.all(['subscriptions', 'lag'].map(path => getWhole(path, {}, signal)));
     const byName = new Map(list.map(line => JSON.parse(line)).map(s => [s.name, s]));
@@ -30,7 +31,7 @@ export function subscriptionsView(_, lifetime) {
 function parkedRow(line) {
   const p = JSON.parse(line);
   return el('tr', el('td.number', eventLink(p, p.position)), el('td', p.stream_id && streamLink(p.stream_id)),
-    el('td.number', p.attempts), el('td', {title: p.reason ?? ''}, p.reason));
+    el('td.number', p.attempts), el('td.lines', p.reason, p.stderr && el('pre.quiet', p.stderr.trimEnd())));
 }
 
 function describe(line) {
@@ -42,7 +43,7 @@ function describe(line) {
 
 export function subscriptionView({name = ''}, lifetime) {
   const path = `subscriptions/${encodeURIComponent(name)}`, summary = el('div'), note = el('p.quiet');
-  const parked = table(['Position.number', 'Stream.name', 'Attempts.number', 'Reason'], parkedRow);
+  const parked = table(['Position.number', 'Stream.name.extra', 'Attempts.number.extra', 'Reason'], parkedRow);
   let shown;
   run(lifetime, async signal => {
     const [line] = await getWhole(path, {}, signal);

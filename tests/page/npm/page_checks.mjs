@@ -10,6 +10,17 @@ const event = (stream_id, event_type, rest = {}) => ({stream_id, event_type, ...
 const caused = (stream, type, event_id, causation_id, data) =>
   event(stream, type, {event_id, data, metadata: {correlation_id: 'req-17', causation_id}});
 
+// Returns the titles of the columns that fit into a narrow window.
+async function onPhone(page) {
+  const before = page.viewportSize();
+  await page.setViewportSize({width: 360, height: 640});
+  const titles = await page.$$eval('th', all => all.filter(th => th.offsetWidth > 60 && th.getBoundingClientRect().right <= innerWidth)
+    .map(th => th.textContent));
+  await page.shoot(`narrow-${titles.join('-')}`);
+  await page.setViewportSize(before);
+  return titles;
+}
+
 const shop = newStore('shop', [
   caused('cart-5', 'CheckedOut', 'e1', undefined, {items: 2}),
   caused('order-4', 'OrderPlaced', 'e/2', 'e1', {total: 59.9, gift: false, items: [{sku: 'A-113', quantity: 2}], notes: []}),
@@ -33,8 +44,8 @@ test('events appear as they come, on one connection that is closed while hidden 
     await page.keyboard.press(key);
     await page.shows('.empty', text);
   }
-  append(store, [event('s', 'A')]);
-  await page.shows(TYPES, ['A']);
+  append(store, [event('s', 'A', {data_base64: 'AAH/'})]);
+  await page.shows(`${TYPES}, ${DATA}`, ['A', 'binary data']);
   await eventually(followers, '1');
 
   const requests = page.urls.length;
@@ -68,11 +79,13 @@ test('the keyboard leads from a search to an event with its causes and effects, 
   const background = () => page.evaluate(() => getComputedStyle(document.body).backgroundColor);
   await page.shows(POSITIONS, ['5', '4', '3', '2', '1', '0']);
   await page.shoot('events');
+  assert.deepEqual(await onPhone(page), ['Position', 'Stream', 'Type']);
   await press('2');
   await page.shows(column(1), ['cart-5', 'mail', 'order-4', 'order-5', 'stock']);
   await page.keyboard.type('/der');
   await page.shows(column(1), ['order-4', 'order-5']);
   await page.shoot('streams');
+  assert.deepEqual(await onPhone(page), ['Stream', 'Events', 'Version']);
   for (const key of ['Enter', 'Enter']) await press(key);
   await page.shows('.heading', /order-4.*2 events, version 1/);
   await page.shows(TYPES, ['OrderShipped', 'OrderPlaced']);
@@ -167,9 +180,15 @@ test('subscriptions show their lag and their parked events', async t => {
   const page = await open(t, url + '#/subscriptions');
   await page.shows(`${column(1)}, ${column(4)}, ${column(6)}`, ['audit', '0', '0', 'mailer', '2', '1']);
   await page.shoot('subscriptions');
+  assert.deepEqual(await onPhone(page), ['Subscription', 'Lag', 'Parked']);
   await page.activate('tbody a', 1);
   await page.shows(`${column(1)}, ${column(2)}, ${column(4)}`, ['1', 'order-4', '<b>no address</b>']);
   await page.shoot('subscription');
+  assert.throws(() => tool('tail', ['-S', shop, '--name', 'stock', 'stock', '--once', '--retries', '0', '--exec', '--',
+    'sh', '-c', 'echo "<i>sold out" >&2; exit 3']), {status: 123});
+  await page.goto(url + '#/subscription?name=stock');
+  await page.shows(column(4), /exit status 3.*<i>sold out/);
+  assert.deepEqual(await onPhone(page), ['Position', 'Reason']);
 });
 
 test('a token is asked for, stays out of URLs, limits what is shown, and ends when it is revoked', async t => {
@@ -188,6 +207,7 @@ test('a token is asked for, stays out of URLs, limits what is shown, and ends wh
   await page.keyboard.insertText(token);
   await page.keyboard.press('Enter');
   await page.shows(STREAMS, ['order-5', 'order-4', 'order-4']);
+  await page.shows('.heading', /The token shows only order-\*/);
   await page.keyboard.press('3');
   await page.shows('#problem:not([hidden])', /does not allow subscription\/read/);
   await page.goto(url + 'stores/shop/#/streams?search=5');
@@ -211,4 +231,5 @@ test('the nodes of a cluster are listed', async t => {
   await b.stop();
   await page.shows(column(3), ['this node', 'unreachable', 'connected']);
   await page.shoot('store');
+  assert.deepEqual(await onPhone(page), ['Node', 'Role', 'Connection']);
 });
