@@ -38,7 +38,7 @@ static const char *zone_name(char room[PATH_MAX]) {
 
 static void describe_client(struct http_buffer *b) {
     const struct cmd_out *out = cmd_stdout();
-    const char *format = cmd_config_value("defaults.output");
+    const char *format = cmd_config_value("defaults.output"), *timeout = cmd_config_value("defaults.timeout");
     char zone[PATH_MAX], offset[24], width[24];
     time_t now = time(NULL);
     struct tm tm = {0};
@@ -48,6 +48,8 @@ static void describe_client(struct http_buffer *b) {
     snprintf(width, sizeof width, "%u", out->width);
     if (cmd_output_is_for_people() && format && strcmp(format, "auto") != 0)
         cmd_add_option(b, "output", format);
+    if (timeout && !cmd_record_has("timeout") && (cmd_record_has("consistent") || cmd_record_has("wait-for")))
+        cmd_add_option(b, "timeout", timeout);
     cmd_add_variable(b, "ADDRESS", cmd_address()->text);
     cmd_add_variable(b, "WIDTH", out->terminal ? width : NULL);
     cmd_add_variable(b, "COLOR", out->color ? "1" : NULL);

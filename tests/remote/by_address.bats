@@ -149,3 +149,14 @@ END
     run -2 esdb-read -S backup:1st s
     refute_output --partial https
 }
+
+@test "the client's configured time-out applies to waiting" {
+    start_server
+    has_arrived() { grep -qsaz -e '--timeout=59mi[n]' /proc/[0-9]*/cmdline; }
+    ESDB_TIMEOUT=59min esdb-read -S "$URL" s --wait-for 0 --count >out 3>&- &
+    CLIENTS+=($!)
+    wait_for 60 has_arrived
+    esdb-append -q -t A --no-data s
+    wait "${CLIENTS[0]}"
+    assert_equal "$(<out)" 1
+}
