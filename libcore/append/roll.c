@@ -50,7 +50,7 @@ static int write_barrier(esdb *db, struct es_tail *tail, uint8_t flags, struct e
     return es_write_frame(db, bytes, &f, NULL, tail, err);
 }
 
-static bool has_index(const esdb *db, uint64_t segment) {
+bool es_has_index(const esdb *db, uint64_t segment) {
     char name[ES_NAME_SIZE];
     struct stat st;
     es_segment_name(segment, ES_NAME_INDEX, name);
@@ -61,7 +61,7 @@ static bool has_index(const esdb *db, uint64_t segment) {
  * import began, and those with an index that is only in memory so far. */
 static bool is_needed(esdb *db, const struct es_segment *s) {
     return s->name >= db->sealed_until || (db->known && s->name == es_version_cache_base(db)->segment) ||
-           (s->has_index && s->index.image.at && !has_index(db, s->name));
+           (s->has_index && s->index.image.at && !es_has_index(db, s->name));
 }
 
 /* Closes segments that are not needed, so that a handle that closes one after the other does not keep them all. */
@@ -221,7 +221,7 @@ static size_t first_to_seal(const esdb *db, const uint64_t *names, size_t count,
     size_t i = count;
     if (all && db->indexed_until == 0)
         return 0;
-    while (i > 0 && names[i - 1] >= db->indexed_until && !has_index(db, names[i - 1]))
+    while (i > 0 && names[i - 1] >= db->indexed_until && !es_has_index(db, names[i - 1]))
         i--;
     return i;
 }
@@ -237,7 +237,7 @@ static int seal_closed(esdb *db, uint64_t active, bool all, struct esdb_error *e
         es_list_dir(db->dir, "log", remove_left_over, db);
     for (size_t i = rc == 0 ? first_to_seal(db, names, count, all) : 0;
          rc == 0 && i < count && names[i + 1] - 1 <= limit; i++) {
-        if (!has_index(db, names[i]))
+        if (!es_has_index(db, names[i]))
             rc = es_seal(db, names[i], err);
         if (rc == 0)
             db->indexed_until = names[i + 1];

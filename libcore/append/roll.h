@@ -28,4 +28,7 @@ int es_seal(esdb *db, uint64_t segment, struct esdb_error *err);
  * derived files: after a failure they are made later. Cheap if there is nothing to do. */
 void es_seal_rolled(esdb *db, uint64_t active);
 
+/* Returns whether a closed segment has an index file. */
+bool es_has_index(const esdb *db, uint64_t segment);
+
 #endif

@@ -307,13 +307,15 @@ bool es_live_outgrows_memory(uint64_t events, uint64_t more) {
 }
 
 /* Returns the capacity for `events`, and for the expected number in a full segment, but for at most four times as
- * many. */
+ * many. A node that cannot pause to copy a large index takes all of it early. */
 static uint64_t capacity_for(const esdb *db, const struct fmt_mark *tail, uint64_t events) {
     uint64_t used = tail->end_offset, size = db->settings.user.segment_size;
-    uint64_t expected = used < size ? (uint64_t)((double)events * (double)size / (double)used) : events;
+    uint64_t stored = tail->end_position - db->active.header.first_position, sample = stored ? stored : events;
+    uint64_t expected = used < size ? (uint64_t)((double)sample * (double)size / (double)used) : events;
     uint64_t capacity = power_of_two(FMT_LIVE_CAPACITY_MIN, events);
     uint64_t most = events * 4 > FEW_EVENTS ? capacity_max() : FEW_EVENTS;
-    while (capacity < expected && capacity < events * 4 && capacity < most)
+    bool takes_all = db->settings.replicated && events > FEW_EVENTS;
+    while (capacity < expected && (takes_all || capacity < events * 4) && capacity < most)
         capacity *= 2;
     return capacity;
 }
@@ -350,7 +352,7 @@ static int enlarge(esdb *db, struct es_segment *seg, uint64_t capacity, uint64_t
         db->live = old;
         return rc;
     }
-    es_live_expect(db, now.events);
+    es_live_expect(db, db->settings.replicated ? capacity : now.events); /* a node goes on to fill it */
     for (uint32_t i = 0; rc == 0 && i < now.events; i++)
         rc = copy_entry(db, seg, &old, i, &run);
     if (rc == 0)

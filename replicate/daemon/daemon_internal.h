@@ -408,4 +408,12 @@ void rd_client_answer(void *client, const unsigned char *bytes, size_t len);
 /* Sends the answer to a question. */
 void rd_client_text(void *client, uint64_t number, int code, const char *text);
 
+/* ---- segment_end.c ---- */
+
+/* flags: FMT_FRAME_ROLLS ends the segment. False: not now. */
+bool rd_put_barrier(struct rd_daemon *d, uint8_t flags);
+
+/* Returns whether an append with these flags must wait until the previous segment is indexed. */
+bool rd_awaits_index(struct rd_daemon *d, unsigned flags);
+
 #endif

@@ -8,6 +8,7 @@
 
 #include "format/frame.h"
 #include "libcore/append/open.h"
+#include "libcore/append/roll.h"
 #include "libcore/base/error.h"
 #include "libcore/base/number.h"
 #include "libcore/base/os.h"
@@ -17,7 +18,8 @@
 
 /* Frames before the committed one from which slow peers can catch up; 72 bytes each at startup. */
 #define TRAIL_FRAMES UINT64_C(1000000)
-#define NEAR_FRAMES 10000u /* from the end: found directly, without walking through a segment */
+#define LARGE_SEGMENT (4u << 20) /* takes about a heartbeat to index */
+#define NEAR_FRAMES 10000u       /* from the end: found directly, without walking through a segment */
 
 /* An uncommitted membership in the log. */
 struct membership {
@@ -36,6 +38,7 @@ struct rd_log {
     struct es_buffer read;
     uint64_t indexed;     /* newest frame seen by rd_log_index */
     uint64_t sealed_name; /* earlier segments have indexes */
+    uint64_t usable_name; /* the segment before it has an index, is small, or could not be indexed */
     uint64_t told_name;   /* earlier segments were reported by rd_log_sealed */
     uint64_t past_first;  /* index of past[0] */
     unsigned turn;        /* of rd_log_close_replaced */
@@ -492,6 +495,24 @@ bool rd_log_must_seal(struct rd_log *l) {
 void rd_log_seal(struct rd_log *l) {
     if (l->sealer || esdb_open(es_replica_db(l->replica)->path, ESDB_APPEND, &l->sealer, NULL) == 0)
         esdb_seal(l->sealer, NULL);
+}
+
+bool rd_log_ends_large_segment(struct rd_log *l) {
+    struct es_replica_frame f;
+    return es_replica_look(l->replica, es_replica_last(l->replica), &f) && f.rolls &&
+           f.mark.end_offset >= LARGE_SEGMENT;
+}
+
+bool rd_log_lacks_large_index(struct rd_log *l, bool sealing) {
+    struct es_replica_frame last, before;
+    if (!es_replica_look(l->replica, es_replica_last(l->replica), &last) || last.mark.segment == l->usable_name)
+        return false;
+    if ((sealing || l->sealed_name != last.mark.segment) &&
+        es_replica_look(l->replica, last.mark.segment - 1, &before) && before.mark.end_offset >= LARGE_SEGMENT &&
+        !es_has_index(es_replica_db(l->replica), before.mark.segment))
+        return true;
+    l->usable_name = last.mark.segment;
+    return false;
 }
 
 int rd_log_read(struct rd_log *l, uint64_t first, uint32_t count, size_t bytes, struct rep_frames *out,

@@ -89,6 +89,11 @@ int rd_log_index(struct rd_log *l, struct esdb_error *err);
 bool rd_log_must_seal(struct rd_log *l);
 void rd_log_seal(struct rd_log *l);
 
+/* Return whether the newest frame ends a segment that takes long to index, and whether the segment before that frame's
+ * is such a one and rd_log_seal has yet to index it. sealing: rd_log_seal may be running. */
+bool rd_log_ends_large_segment(struct rd_log *l);
+bool rd_log_lacks_large_index(struct rd_log *l, bool sealing);
+
 /* Returns the frames from `first` on: at most `count` and about `bytes`, and at least one unless it was compacted. Valid
  * until the next call. */
 int rd_log_read(struct rd_log *l, uint64_t first, uint32_t count, size_t bytes, struct rep_frames *out,

@@ -236,17 +236,6 @@ static void wait_for(struct request *q, int code, const struct esdb_receipt *rec
         q->state = WAITING;
 }
 
-/* flags: FMT_FRAME_ROLLS ends the segment. False: not now. */
-static bool put_barrier(struct rd_requests *r, uint8_t flags) {
-    const struct rep_entry barrier = {.index = rep_next_index(r->d->driver),
-                                      .term = rep_term(r->d->driver),
-                                      .kind = FMT_FRAME_BARRIER,
-                                      .flags = flags};
-    int rc = rep_submit(r->d->driver, rd_now(r->d), &barrier, 1, NULL);
-    rd_daemon_act(r->d, rc == REP_EBUSY || rc == REP_ENOTLEADER ? 0 : rc);
-    return rc == 0;
-}
-
 static bool refuse_for_space(struct request *q) {
     if (q->all->d->stopping)
         return false;
@@ -261,7 +250,7 @@ static bool end_segment(struct request *q) {
     struct esdb_receipt receipt = {0};
     if (!rd_has_space_for_client(d, 2 * FMT_FRAME_HEADER_SIZE, q->flags))
         return refuse_for_space(q);
-    if (!put_barrier(q->all, FMT_FRAME_ROLLS) || !put_barrier(q->all, 0))
+    if (!rd_put_barrier(d, FMT_FRAME_ROLLS) || !rd_put_barrier(d, 0))
         return false;
     receipt.frame_index = rep_next_index(d->driver) - 1;
     wait_for(q, 0, &receipt, NULL, receipt.frame_index);
@@ -293,17 +282,15 @@ static bool submit(struct request *q) {
     }
     if (q->ends_segment)
         return end_segment(q);
+    if (rd_awaits_index(d, flags))
+        return false;
     if (!(flags & BY_ID) && (q->repeated || rd_dedup_since(q->all->dedup, q->batch, q->began)))
         flags |= ESDB_IDEMPOTENT;
     int rc = rd_log_prepare(d->log, q->batch, flags, rep_term(d->driver), &entry, &receipt, &rests, &err);
     if (rc == RD_LOG_ROLL) {
         if (!rd_has_space_for_client(d, FMT_FRAME_HEADER_SIZE, flags))
             return refuse_for_space(q);
-        if (!put_barrier(q->all, FMT_FRAME_ROLLS))
-            return false;
-        rc = rd_log_prepare(d->log, q->batch, flags, rep_term(d->driver), &entry, &receipt, &rests, &err);
-        if (rc == RD_LOG_ROLL)
-            return false;
+        return rd_put_barrier(d, FMT_FRAME_ROLLS) && submit(q);
     }
     if (rc == 0 || rd_is_full(rc))
         rd_note_refusal(d, rc != 0);

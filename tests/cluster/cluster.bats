@@ -285,6 +285,19 @@ is_voter() {
     done
 }
 
+@test "a leader waits for the index of a large segment, instead of building one while it should send heartbeats" {
+    cluster_configure a
+    esdb-init --segment-size 6M a >/dev/null
+    sed -i "s/^store_id:.*/store_id: $(esdb-stat -S a --json | jq -r .store_id)/" a.yaml
+    start_node a --bootstrap
+    wait_for 30 voters a 1
+    head -c 2500000 /dev/zero | tr '\0' x | jq -Rc '{event_type: "A", data: .}' >large
+    for n in 1 2 3; do esdb-append -S a "s$n" --timeout 60s <large >"receipt$n"; done
+    sealed a
+    assert_equal "$(jq .frame receipt3)" "$(($(jq .frame receipt2) + 2))" # a barrier begins the segment
+    assert_equal "$(esdb-read -S a --all --count)" 3
+}
+
 # All segments but the last have an index.
 sealed() {
     local logs=("$1"/log/*.log) indexes=("$1"/log/*.idx)
