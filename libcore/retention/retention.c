@@ -5,7 +5,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "format/bytes.h"
 #include "libcore/archive/archive.h"
 #include "libcore/base/os.h"
 #include "libcore/base/spans.h"
@@ -123,30 +122,6 @@ static int hold_back(struct maker *m, struct esdb_cut *cut, struct esdb_error *e
     return rc;
 }
 
-/* Adds up the bytes that the events occupy in the log. */
-static int measure(struct maker *m, struct esdb_cut *cut, struct esdb_error *err) {
-    struct esdb_query q;
-    esdb_cursor *c;
-    struct esdb_event e;
-    if (!m->r->with_bytes || cut->before == cut->from)
-        return 0;
-    esdb_query_init(&q);
-    q.flags = ESDB_LITERAL | ESDB_WITH_SYSTEM;
-    q.streams = &cut->stream_id;
-    q.stream_count = 1;
-    q.from_version = cut->from;
-    q.to_version = cut->before - 1;
-    q.limit = cut->before - cut->from;
-    int rc = esdb_cursor_open(m->db, &q, &c, err);
-    if (rc < 0)
-        return rc;
-    while ((rc = esdb_cursor_next(c, &e, err)) == 0)
-        cut->bytes += fmt_align8(FMT_EVENT_HEADER_SIZE + e.stream_id.len + e.event_type.len + e.event_id.len +
-                                 e.data_content_type.len + e.metadata_content_type.len + e.data.len + e.metadata.len);
-    esdb_cursor_close(c);
-    return rc == ESDB_END ? 0 : rc;
-}
-
 /* ---- plans ---- */
 
 static int keep_name(struct esdb_plan *p, struct esdb_text *t) {
@@ -219,8 +194,6 @@ static int plan_stream(struct maker *m, const struct esdb_stream_info *s, struct
         return 0;
     if (rc == 0)
         rc = hold_back(m, &cut, err);
-    if (rc == 0)
-        rc = measure(m, &cut, err);
     if (rc == 0 && es_plan_add(m->plan, &cut) < 0)
         rc = es_fail(err, -ENOMEM, "%s", m->db->path);
     return rc;
@@ -262,10 +235,7 @@ static int plan_own(struct maker *m, struct es_superseded *s, struct esdb_text s
     if (rc != 0 || cut.from >= cut.before)
         return rc == ESDB_END ? 0 : rc;
     cut.wanted = cut.before;
-    rc = measure(m, &cut, err);
-    if (rc == 0 && es_plan_add(m->plan, &cut) < 0)
-        rc = es_fail(err, -ENOMEM, "%s", m->db->path);
-    return rc;
+    return es_plan_add(m->plan, &cut) < 0 ? es_fail(err, -ENOMEM, "%s", m->db->path) : 0;
 }
 
 /* Plans system streams as compaction will find them, after subscriptions have restated their selectors. */
@@ -312,12 +282,15 @@ int esdb_plan_make(esdb *db, const struct esdb_retention *r, esdb_plan **out, st
     if (rc == 0)
         rc = plan_all(&m, err);
     release(&m);
+    if (rc == 0)
+        es_plan_complete(p);
+    if (rc == 0 && r->with_bytes)
+        rc = es_cuts_measure(db, cuts_of(p), count_of(p), err);
     if (rc < 0) {
         esdb_plan_close(p);
         return rc;
     }
     p->by_policy = m.by_policy;
-    es_plan_complete(p);
     *out = p;
     return 0;
 }

@@ -62,4 +62,7 @@ int es_policies(esdb *db, struct esdb_policy **out, size_t *count, struct es_buf
 /* Returns the policy that applies to a stream; NULL: none. */
 const struct esdb_policy *es_policy_of(const struct esdb_policy *list, size_t count, struct esdb_text stream);
 
+/* Sets the bytes of each cut. No two are of the same stream. */
+int es_cuts_measure(esdb *db, struct esdb_cut *cuts, size_t count, struct esdb_error *err);
+
 #endif
