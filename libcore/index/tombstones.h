@@ -80,6 +80,9 @@ struct es_tombstones {
  * Damage is not an error: it is recorded in (*out)->damage. The append lock must not be held. The caller closes
  * *out. */
 int es_tombstones_open(esdb *db, uint64_t end_position, struct es_tombstones **out, struct esdb_error *err);
+/* The same, but only these streams are sure to be known, so that the cost does not depend on the others. NULL: all. */
+int es_tombstones_open_some(esdb *db, const struct esdb_text *streams, size_t count, uint64_t end_position,
+                            struct es_tombstones **out, struct esdb_error *err);
 void es_tombstones_close(struct es_tombstones *l); /* NULL is allowed */
 
 /* Called for every event of a scan: an event of a "$meta:" stream that is newer than the known ones replaces them.

@@ -333,11 +333,21 @@ static void pass_until(struct esdb_cursor *c, uint64_t position) {
         c->seen = position;
 }
 
+/* For the scan that follows a merge. */
+static int open_life_of_names(struct esdb_cursor *c, uint64_t end_position, struct esdb_error *err) {
+    struct esdb_text *names = NULL;
+    size_t count = 0;
+    (void)es_stream_filter_names(&c->streams, &names, &count); /* without them, all are collected */
+    int rc = es_tombstones_open_some(c->db, names, count, end_position, &c->life, err);
+    free(names);
+    return rc;
+}
+
 /* The source has no more events: a forward cursor continues with what is appended later. ESDB_END: no more for now. */
 static int at_end(struct esdb_cursor *c, struct esdb_error *err) {
     if ((c->state == MERGE || c->state == KEYS) && !(c->flags & ESDB_REVERSE)) {
         struct es_horizon v = c->scan.visible;
-        int rc = c->life ? 0 : es_tombstones_open(c->db, v.end_position, &c->life, err);
+        int rc = c->life ? 0 : open_life_of_names(c, v.end_position, err);
         c->state = SCAN;
         return rc < 0 ? rc : es_scan_init(&c->scan, c->db, v.end_position, &v, err);
     }
