@@ -342,7 +342,8 @@ const unsigned char *fmt_table_entry(const struct fmt_table *t, const struct fmt
 }
 
 /* Decodes the key entry at offset `at` of a payload and advances `at`. False if it does not fit. */
-static bool take_entry(const unsigned char *payload, size_t *at, struct esdb_text *key, struct esdb_text *value) {
+static inline bool take_entry(const unsigned char *payload, size_t *at, struct esdb_text *key,
+                              struct esdb_text *value) {
     if (*at + ENTRY_HEADER > FMT_BLOCK_PAYLOAD)
         return false;
     size_t key_len = fmt_get16(payload + *at), value_len = fmt_get16(payload + *at + 2);
@@ -356,6 +357,23 @@ static bool take_entry(const unsigned char *payload, size_t *at, struct esdb_tex
     return true;
 }
 
+/* Passes entries that are smaller than `want`, all but the last few, without comparing each. Returns their number, and
+ * sets *at behind them. */
+static uint16_t skip_smaller(const unsigned char *payload, uint16_t entries, struct esdb_text want, size_t *at) {
+    enum { STRIDE = 12 };
+    struct esdb_text key, value;
+    for (uint16_t passed = 0;; passed += STRIDE) {
+        size_t next = *at;
+        for (unsigned i = 0; i < STRIDE; i++)
+            if (passed + STRIDE >= entries || !take_entry(payload, &next, &key, &value))
+                return passed;
+        size_t after = next;
+        if (!take_entry(payload, &after, &key, &value) || fmt_key_compare(key, want) > 0)
+            return passed;
+        *at = next;
+    }
+}
+
 /* Returns the child of a parent block that may contain `want`; 0: the block is damaged. */
 static uint32_t find_child(const struct fmt_table *t, const struct fmt_section *s, uint32_t parent,
                            struct esdb_text want) {
@@ -363,7 +381,9 @@ static uint32_t find_child(const struct fmt_table *t, const struct fmt_section *
     const unsigned char *payload = fmt_table_block(t, parent, s->type, &entries);
     uint32_t child = 0;
     size_t at = 0;
-    for (uint16_t i = 0; payload && i < entries; i++) {
+    if (!payload)
+        return 0;
+    for (uint16_t i = skip_smaller(payload, entries, want, &at); i < entries; i++) {
         struct esdb_text key, value;
         if (!take_entry(payload, &at, &key, &value) || value.len != CHILD_SIZE)
             return 0;
@@ -410,6 +430,8 @@ int fmt_table_seek(struct fmt_table_cursor *c, const struct fmt_table *t, const 
             return -1;
     }
     int rc = enter_leaf(c, block);
+    if (rc == 0)
+        c->entry = (uint16_t)(skip_smaller(c->payload, c->entries, key, &c->at) - 1);
     while (rc == 0 && (rc = fmt_table_next(c)) == 0)
         if (fmt_key_compare(c->key, key) >= 0)
             break;
