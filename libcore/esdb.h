@@ -222,8 +222,8 @@ ESDB_API void esdb_write_ahead(esdb *db);
  * ESDB_NO_SEAL is set; another thread can then do it concurrently with a handle of its own. */
 ESDB_API int esdb_seal(esdb *db, struct esdb_error *err);
 
-/* Indexes large frames now. Their indexing is deferred so that imports need not wait for it. Call this when an import
- * ends or pauses; otherwise the next append does it. */
+/* Indexes large frames now. With ESDB_NO_WAIT, their indexing is deferred so that imports need not wait for it. Call
+ * this when an import ends or pauses; otherwise the next append does it. */
 ESDB_API int esdb_catch_up(esdb *db, struct esdb_error *err);
 
 /* ---- reading ---- */

@@ -309,6 +309,8 @@ int es_append_locked(esdb *db, esdb_batch *b, unsigned flags, struct es_tail *ta
     rc = es_write_frame(db, b->frame.at, &f, import ? NULL : b, tail, err);
     if (rc == 0)
         es_version_cache_keep(db, b, &tail->mark);
+    if (rc == 0 && import && !(flags & ESDB_NO_WAIT)) /* or else each reader indexes the whole segment for itself */
+        (void)es_live_prepare(db, tail, 0, 0, false, NULL);
     return rc;
 }
 

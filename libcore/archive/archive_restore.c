@@ -480,7 +480,7 @@ static int append_all(struct restoring *r, size_t next, struct esdb_error *err) 
         }
     }
     esdb_batch_close(r->batch);
-    return rc == 0 ? esdb_catch_up(r->db, err) : rc;
+    return rc;
 }
 
 /* ---- the whole archive ---- */

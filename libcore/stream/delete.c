@@ -368,8 +368,7 @@ int es_streams_truncate(esdb *db, struct es_truncation *t, size_t count, struct 
             rc = one_by_one(db, t + at, n, err);
         else if (rc < 0 && err && err->code == 0)
             *err = why;
-        if (rc >= 0) /* otherwise the next look-up would index the whole segment in memory */
-            rc = esdb_catch_up(db, err);
+        rc = rc == 1 ? 0 : rc;
     }
     esdb_batch_close(b);
     return rc;
