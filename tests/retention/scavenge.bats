@@ -266,6 +266,14 @@ system() {
     decoded
 }
 
+@test "--dry-run finds the same sizes in one scan as stream by stream" {
+    fill 40 a b c
+    esdb-stream truncate b --before 5 >/dev/null
+    for s in a b c; do esdb-scavenge -n --no-require-snapshot --keep 10 "$s"; done >each
+    assert_equal "$(jq -s 'map(select(.bytes > 5000)) | length' each)" 3
+    assert_equal "$(esdb-scavenge -n --no-require-snapshot --keep 10 --all)" "$(cat each)"
+}
+
 @test "a plan saved on Windows is accepted, or refused with its encoding named" {
     events 5 a | esdb-append -q
     esdb-scavenge --plan --no-require-snapshot --keep 1 a >plan.json

@@ -30,7 +30,7 @@ static void append_frame(struct test_store *s, struct test_model *m, uint32_t ev
         test_model_add(m, name, "t", id, NULL);
     }
     assert_done(esdb_append(s->db, s->batch, 0, &r, &err), &err);
-    assert_done(esdb_catch_up(s->db, &err), &err);
+    assert_int_equal(s->db->live.now.events, m->count); /* whatever the size of the frame */
 }
 
 /* Is the event among those that the index gives for its id, and are they in order? */
@@ -453,7 +453,8 @@ static void import(struct test_store *s, struct test_model *m, const char *strea
         test_add(s->batch, i ? "filler" : stream, "t", NULL, NULL);
         test_model_add(m, i ? "filler" : stream, "t", NULL, NULL);
     }
-    assert_done(esdb_append(s->db, s->batch, ESDB_NO_SEAL, &r, &err), &err);
+    assert_done(esdb_append(s->db, s->batch, ESDB_NO_SEAL | ESDB_NO_WAIT, &r, &err), &err);
+    assert_done(esdb_commit(s->db, &r, &err), &err);
 }
 
 /* A stream's newest event in the segment where an import began says nothing about later segments. */
@@ -484,7 +485,8 @@ static void append_import(struct test_store *s, struct test_model *m) {
         test_add(s->batch, "s", "t", NULL, NULL);
         test_model_add(m, "s", "t", NULL, NULL);
     }
-    assert_done(esdb_append(s->db, s->batch, 0, &r, &err), &err);
+    assert_done(esdb_append(s->db, s->batch, ESDB_NO_WAIT, &r, &err), &err);
+    assert_done(esdb_commit(s->db, &r, &err), &err);
 }
 
 /* As far as a writer may have come: only the header of its frame is in the file. */
