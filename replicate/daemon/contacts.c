@@ -245,19 +245,20 @@ static void take_addresses(struct rd_daemon *d, size_t from, const struct rd_ros
 }
 
 int rd_fail_superseded(struct rd_daemon *d, const struct rd_roster *newer) {
+    char command[RD_COMMAND_SIZE];
     const struct rd_record *self = rd_roster_find(newer, d->config->node);
     if (strcmp(newer->recovered_by, d->config->node) == 0)
         return es_fail(d->err, ESDB_EUSAGE, "%s: its recovery was interrupted; run esdb-raftd --recover again",
                        d->options->store);
     if (rd_record_is_member(self))
         return es_fail(d->err, ESDB_EUSAGE,
-                       "%s: the cluster was recovered on %s, which ended this store's history; run esdb-raftd --rejoin "
-                       "with the same configuration",
-                       d->options->store, newer->recovered_by);
+                       "%s: the cluster was recovered on %s, which ended this store's history; run %s --rejoin",
+                       d->options->store, newer->recovered_by, rd_own_command(d, command));
     return es_fail(d->err, ESDB_EUSAGE,
                    "%s: the cluster was recovered on %s without this node, so this store must not run again. To use "
-                   "this host, run esdb-cluster invite %s on %s, and esdb-raftd --rejoin --join FILE here",
-                   d->options->store, newer->recovered_by, d->config->node, newer->recovered_by);
+                   "this host, run esdb-cluster invite %s on %s, and %s --rejoin --join FILE here",
+                   d->options->store, newer->recovered_by, d->config->node, newer->recovered_by,
+                   rd_own_command(d, command));
 }
 
 static bool is_newer(const struct rd_daemon *d, const struct rd_roster *theirs) {

@@ -147,6 +147,10 @@ void rd_daemon_scrub(struct rd_daemon *d);
 int rd_startup_prepare(struct rd_daemon *d, enum rd_store_state *state);
 int rd_startup_open_log(struct rd_daemon *d);
 int rd_startup_wait(struct rd_daemon *d); /* for rd_daemon_join */
+/* Returns out: the command that starts this node, for advice. Without -c, --join would set up another node in the
+ * working directory. */
+#define RD_COMMAND_SIZE (2 * RD_PATH_SIZE + 32u)
+const char *rd_own_command(const struct rd_daemon *d, char out[RD_COMMAND_SIZE]);
 /* This node has no store yet, and a peer has sent its incarnation: creates the store and joins. */
 void rd_daemon_join(struct rd_daemon *d, uint64_t incarnation);
 

@@ -174,7 +174,7 @@ static int check_majority_is_lost(struct rd_daemon *d, const struct rep_server *
                        "--without names no voter, so there is nothing to recover; start this node without --recover");
     return es_fail(d->err, ESDB_EUSAGE,
                    "%zu of the %zu voters remain, which is a majority; start them without --recover, and run "
-                   "esdb-cluster remove for each lost node",
+                   "esdb-cluster remove for each lost node. If more are lost, name them all in --without",
                    left, voters);
 }
 
@@ -327,8 +327,9 @@ int rd_recover(struct rd_daemon *d) {
         rc = leave_old_cluster(d, incarnation);
     else if (!superseded)
         rc = es_fail(d->err, ESDB_EUSAGE,
-                     "%s: no replicated store to recover; run this on a node that has one, or restore a backup and use "
-                     "--bootstrap",
+                     "%s: no replicated store to recover. If --rejoin has renamed it to end in .damaged-TIME, move the "
+                     "empty directory away and rename the store back. Otherwise run this on a node that has one, or "
+                     "restore a backup and use --bootstrap",
                      d->options->store);
     rd_cluster_events_close(d);
     rd_log_close(d->log);

@@ -1,9 +1,18 @@
 /* startup.c: brings the store into the state that the options ask for, and starts consensus on it. */
+#include <stdio.h>
 #include <string.h>
 
 #include "libcore/base/error.h"
 #include "replicate/daemon/daemon_internal.h"
 #include "replicate/daemon/invitation.h"
+
+const char *rd_own_command(const struct rd_daemon *d, char out[RD_COMMAND_SIZE]) {
+    const struct rd_daemon_options *o = d->options;
+    bool configured = strcmp(o->store, d->config->store) == 0;
+    snprintf(out, RD_COMMAND_SIZE, "esdb-raftd -c %s%s%s", o->config_file, configured ? "" : " -S ",
+             configured ? "" : o->store);
+    return out;
+}
 
 static int begin_driver(struct rd_daemon *d) {
     struct rep_start start;
@@ -75,8 +84,9 @@ static int set_aside(struct rd_daemon *d) {
     if (rc < 0 || !old[0])
         return rc;
     rd_say(d,
-           "the old store was renamed to %s; this node starts over with a new raft id. Erasures do not apply to the "
-           "old store: delete it when you no longer need it",
+           "the old store was renamed to %s; this node starts over with a new raft id. That store may have events that "
+           "no other node has, so keep it at least until this node has caught up. Erasures do not apply to it: delete "
+           "it when you no longer need it",
            old);
     if (rd_store_has(old, "archive"))
         rd_say(d,
@@ -89,6 +99,7 @@ static int set_aside(struct rd_daemon *d) {
 }
 
 int rd_startup_wait(struct rd_daemon *d) {
+    char command[RD_COMMAND_SIZE];
     if (d->founding)
         rd_say(d, "no store yet");
     else if (d->roster.finalized && (d->book.count > 1 || d->discovery))
@@ -99,13 +110,13 @@ int rd_startup_wait(struct rd_daemon *d) {
     else if (d->book.count == 1 && d->old_store[0])
         rd_say(d,
                "no store yet, and no peers to fetch it from. If this was the only node, %s has the only copy of the "
-               "events: stop this daemon, and rename that back to %s",
+               "events: stop this daemon, move the empty %s away, and rename the old store back",
                d->old_store, d->options->store);
     else if (d->book.count == 1)
         rd_say(d,
-               "no store yet, and no peers. To create a new cluster, start exactly one node with --bootstrap; to join "
-               "one, run esdb-cluster invite %s on a member and esdb-raftd --join FILE here",
-               d->config->node);
+               "no store yet, and no peers. If the cluster exists, stop this daemon, run esdb-cluster invite %s on a "
+               "member and %s --join FILE here. Only if it does not, start exactly one node with --bootstrap",
+               d->config->node, rd_own_command(d, command));
     else
         rd_say(d, "no store yet; waiting for a peer that has one. To create a new cluster, start exactly one node with "
                   "--bootstrap");
@@ -135,14 +146,15 @@ static int match_roster(struct rd_daemon *d, uint64_t incarnation) {
 }
 
 static int check_own_key(struct rd_daemon *d) {
+    char command[RD_COMMAND_SIZE];
     const struct rd_record *self = rd_roster_find(&d->roster, d->config->node);
     if (!self || !self->has_key || memcmp(self->public_key, d->options->self->public_key, RD_KEY_SIZE) == 0 ||
         (!self->joined && (d->config->self < d->config->peer_count || d->config->join_secret_file[0])))
         return 0;
     return es_fail(d->err, ESDB_EUSAGE,
                    "%s: the cluster knows %s by another key; restore that key, or run esdb-cluster invite %s on a "
-                   "member and esdb-raftd --join FILE here",
-                   d->config->key_file, d->config->node, d->config->node);
+                   "member and %s --join FILE here",
+                   d->config->key_file, d->config->node, d->config->node, rd_own_command(d, command));
 }
 
 /* Redeems the invitation, unless this node has done so before. */

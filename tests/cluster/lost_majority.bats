@@ -64,7 +64,7 @@ refused() {
     kill_node a
     run timeout 30 esdb-raftd -c b.yaml # without having to reach anyone
     assert_failure 2
-    assert_output --partial 'run esdb-cluster invite b on a, and esdb-raftd --rejoin --join FILE here'
+    assert_output --partial 'run esdb-cluster invite b on a, and esdb-raftd -c b.yaml --rejoin --join FILE here'
     refused b a,c 2 'recovered on a without this node'
     refused a b,c 2 'nothing to recover; start this node without --recover'
 
@@ -103,7 +103,7 @@ refused() {
     wait_for 30 status_has b 'leader none'
     start_node a --recover --without c,d,e
     ends b 2
-    grep -q 'recovered on a, which ended this store.s history; run esdb-raftd --rejoin' b.log
+    grep -q 'recovered on a, which ended this store.s history; run esdb-raftd -c b.yaml --rejoin' b.log
     put a 3
     start_node b --rejoin
     wait_for 30 healthy b

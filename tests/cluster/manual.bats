@@ -10,7 +10,7 @@ setup() {
     esdb_setup
     mkdir docs
     cp "$REPO/docs/replication.md" docs/
-    for fixed in 7411 7412 7413 7414 7415 7416; do
+    for fixed in 7411 7412 7413 7414 7415 7416 7417; do
         free_port port
         sed -i "s/127.0.0.1:$fixed/127.0.0.1:$port/g" docs/replication.md
     done

@@ -64,6 +64,32 @@ finds() {
     wait_for 30 grep -q 'a.damaged-[0-9]* has the only copy of the events' a.log
 }
 
+@test "--rejoin instead of --recover on the last survivor can be undone as advised" {
+    cluster_start a b
+    put a 1
+    kill_node b
+    kill_node a
+    start_node a --rejoin
+    wait_for 30 grep -q 'keep it at least until this node has caught up' a.log
+    kill_node a
+    run timeout 30 esdb-raftd -c a.yaml --recover --without b
+    assert_failure 2
+    assert_output --partial 'move the empty directory away and rename the store back'
+    mv a empty
+    mv a.damaged-* a
+    start_node a --recover --without b
+    wait_for 30 healthy a
+    assert_equal "$(numbers a)" 1
+}
+
+@test "a node without a store is advised to join with its own configuration and store" {
+    cluster_configure a
+    sed '/^peers:/,$d' a.yaml >orders.yaml
+    esdb-raftd -c orders.yaml -S elsewhere 2>a.log 3>&- 4>&- &
+    node_pid[a]=$!
+    wait_for 30 grep -q 'If the cluster exists.* esdb-raftd -c orders.yaml -S elsewhere --join FILE here' a.log
+}
+
 @test "a copy that runs beside its original is reported" {
     cluster_start a b c
     kill_node c
