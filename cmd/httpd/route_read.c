@@ -7,6 +7,8 @@
 #include "cmd/httpd/http_seen.h"
 #include "cmd/httpd/http_server.h"
 
+#define FIRST_ROOM (32u << 10) /* for a typical stream, without growing */
+
 static const struct http_parameter range_parameters[] = {
     {"from", "POSITION", "from this position on; when following also start, end or a time", 0},
     {"to", "POSITION", "up to this position, inclusive", 0},
@@ -39,6 +41,7 @@ struct reading {
     esdb_cursor *cursor;
     bool is_array;
     uint64_t count;
+    uint64_t end_version;     /* of one intact stream: nothing follows the event before it; 0: unknown */
     struct esdb_error damage; /* the first, or a failure to upcast; reported after the events that could be read */
 };
 
@@ -129,7 +132,8 @@ static uint64_t representation(struct http_request *r, const struct esdb_stream_
 }
 
 /* Sets the headers that describe the stream, and limits the query to that version. False: the answer is complete. */
-static bool describe(struct http_request *r, struct esdb_query *q) {
+static bool describe(struct http_request *r, struct reading *g) {
+    struct esdb_query *q = &g->query.q;
     const char *known = cmd_http_header(r, "If-None-Match");
     char mark[HTTP_MARK_ROOM], tag[HTTP_MARK_ROOM + 24];
     struct esdb_error err = {0};
@@ -140,6 +144,7 @@ static bool describe(struct http_request *r, struct esdb_query *q) {
         return rc == ESDB_ECORRUPT || cmd_http_fail(r, rc, &err);
     if (q->to_version > info.last_version)
         q->to_version = info.last_version;
+    g->end_version = q->flags & ESDB_REVERSE ? 0 : q->to_version + 1;
     mark[cmd_put_number(mark, info.last_version)] = '\0';
     cmd_http_set_header(r, "Esdb-Version", mark);
     if (q->since_us > 0 || q->until_us < UINT64_MAX ||
@@ -195,6 +200,8 @@ static void read_part(struct http_request *r) {
         cmd_http_event(&r->out, &e);
         if (!g->is_array)
             cmd_http_add(&r->out, "\n", 1);
+        if (e.version + 1 == g->end_version)
+            rc = ESDB_END;
     }
     bool is_skipped = rc == ESDB_ECORRUPT || (rc == ESDB_EINVALID && g->query.q.flags & ESDB_UPCAST);
 
@@ -214,14 +221,14 @@ static void open_cursor(struct http_request *r) {
     struct esdb_error err = {0};
     int rc;
 
-    if (!cmd_http_join_link(r, &g->query) || !cmd_http_put_seen(r, &g->query.q) ||
-        (r->names[0] && !describe(r, &g->query.q)))
+    if (!cmd_http_join_link(r, &g->query) || !cmd_http_put_seen(r, &g->query.q) || (r->names[0] && !describe(r, g)))
         return;
     if ((rc = esdb_cursor_open(r->db, &g->query.q, &g->cursor, &err)) != 0) {
         cmd_http_fail(r, rc, &err);
         return;
     }
     cmd_http_pin(r);
+    cmd_http_reserve(&r->out, FIRST_ROOM);
     read_part(r);
 }
 
