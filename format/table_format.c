@@ -358,7 +358,7 @@ static inline bool take_entry(const unsigned char *payload, size_t *at, struct e
 }
 
 /* Passes entries that are smaller than `want`, all but the last few, without comparing each. Returns their number, and
- * sets *at behind them. */
+ * sets *at after them. */
 static uint16_t skip_smaller(const unsigned char *payload, uint16_t entries, struct esdb_text want, size_t *at) {
     enum { STRIDE = 12 };
     struct esdb_text key, value;

@@ -211,7 +211,7 @@ uint64_t es_known_synced(const esdb *db) {
 int es_write_frame(esdb *db, const unsigned char *bytes, const struct fmt_frame *f, esdb_batch *b, struct es_tail *tail,
                    struct esdb_error *err) {
     struct fmt_mark *m = &tail->mark;
-    int rc = db->settings.replicated ? 0 : es_check_active(db, err); /* a node stops when its sync notices */
+    int rc = es_check_active(db, err);
     if (rc < 0)
         return rc;
     rc = es_pwrite(db->active.fd, bytes, f->frame_len, m->end_offset);

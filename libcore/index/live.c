@@ -292,8 +292,9 @@ static uint64_t power_of_two(uint64_t least, uint64_t need) {
     return least;
 }
 
-#define FEW_EVENTS 16384u    /* fit everywhere; the control group is consulted once in so many */
-#define MEMORY_OF_EVENT 512u /* 144 bytes are in the index; the rest is left for sealing, imports and the log */
+#define FEW_EVENTS 16384u      /* fit everywhere; the control group is consulted once in so many */
+#define NODE_EVENTS (1u << 21) /* more than fit into a segment of the default size */
+#define MEMORY_OF_EVENT 512u   /* 144 bytes are in the index; the rest is left for sealing, imports and the log */
 
 /* Returns the largest capacity that suits the control group. */
 static uint64_t capacity_max(void) {
@@ -307,15 +308,15 @@ bool es_live_outgrows_memory(uint64_t events, uint64_t more) {
 }
 
 /* Returns the capacity for `events`, and for the expected number in a full segment, but for at most four times as
- * many. A node that cannot pause to copy a large index takes all of it early. */
+ * many. A node cannot pause to copy a large index, so it takes more as soon as it can tell how much. */
 static uint64_t capacity_for(const esdb *db, const struct fmt_mark *tail, uint64_t events) {
     uint64_t used = tail->end_offset, size = db->settings.user.segment_size;
     uint64_t stored = tail->end_position - db->active.header.first_position, sample = stored ? stored : events;
     uint64_t expected = used < size ? (uint64_t)((double)sample * (double)size / (double)used) : events;
     uint64_t capacity = power_of_two(FMT_LIVE_CAPACITY_MIN, events);
     uint64_t most = events * 4 > FEW_EVENTS ? capacity_max() : FEW_EVENTS;
-    bool takes_all = db->settings.replicated && events > FEW_EVENTS;
-    while (capacity < expected && (takes_all || capacity < events * 4) && capacity < most)
+    uint64_t wanted = db->settings.replicated && stored > FEW_EVENTS / 2 ? NODE_EVENTS : 0;
+    while (capacity < expected && (capacity < wanted || capacity < events * 4) && capacity < most)
         capacity *= 2;
     return capacity;
 }
@@ -383,7 +384,10 @@ static int fill(esdb *db, struct es_segment *seg, const struct fmt_mark *tail, u
         if (l->capacity < events || l->key_capacity < keys) {
             uint64_t capacity = l->capacity < events ? capacity_for(db, tail, events) : l->capacity;
             uint64_t key_capacity = power_of_two(l->key_capacity, key_capacity_for(capacity, keys));
+            uint64_t least = power_of_two(l->capacity, events);
             rc = enlarge(db, seg, capacity, key_capacity);
+            if ((rc == -ENOSPC || rc == -EDQUOT) && least < capacity)
+                rc = enlarge(db, seg, least, power_of_two(l->key_capacity, key_capacity_for(least, keys)));
             if (rc < 0)
                 return rc;
         }

@@ -406,19 +406,25 @@ int es_tombstones_open(esdb *db, uint64_t end_position, struct es_tombstones **o
     return 0;
 }
 
+static bool gather_some(struct es_tombstones *l, esdb *db, const struct esdb_text *streams, size_t count,
+                        uint64_t end) {
+    for (size_t i = 0; i < count; i++) {
+        struct es_stream_tombstones life;
+        if (es_tombstones_of(db, streams[i], end, &life, NULL) < 0)
+            return false;
+        if (life.meta_version < 0)
+            continue;
+        struct es_tombstones_entry *e = entry_of(l, streams[i]);
+        if (!e || set(l, e, &life) < 0)
+            return false;
+    }
+    return true;
+}
+
 int es_tombstones_open_some(esdb *db, const struct esdb_text *streams, size_t count, uint64_t end_position,
                             struct es_tombstones **out, struct esdb_error *err) {
     struct es_tombstones *l = streams ? calloc(1, sizeof *l) : NULL;
-    int rc = l ? 0 : -ENOMEM;
-    for (size_t i = 0; rc == 0 && i < count; i++) {
-        struct es_stream_tombstones life;
-        rc = es_tombstones_of(db, streams[i], end_position, &life, NULL);
-        if (rc == 0 && life.meta_version >= 0) {
-            struct es_tombstones_entry *e = entry_of(l, streams[i]);
-            rc = e ? set(l, e, &life) : -ENOMEM;
-        }
-    }
-    if (rc == 0) {
+    if (l && gather_some(l, db, streams, count, end_position)) {
         *out = l;
         return 0;
     }

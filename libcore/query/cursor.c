@@ -334,7 +334,7 @@ static void pass_until(struct esdb_cursor *c, uint64_t position) {
 }
 
 /* For the scan that follows a merge. */
-static int open_life_of_names(struct esdb_cursor *c, uint64_t end_position, struct esdb_error *err) {
+static int open_named_tombstones(struct esdb_cursor *c, uint64_t end_position, struct esdb_error *err) {
     struct esdb_text *names = NULL;
     size_t count = 0;
     (void)es_stream_filter_names(&c->streams, &names, &count); /* without them, all are collected */
@@ -347,7 +347,7 @@ static int open_life_of_names(struct esdb_cursor *c, uint64_t end_position, stru
 static int at_end(struct esdb_cursor *c, struct esdb_error *err) {
     if ((c->state == MERGE || c->state == KEYS) && !(c->flags & ESDB_REVERSE)) {
         struct es_horizon v = c->scan.visible;
-        int rc = c->life ? 0 : open_life_of_names(c, v.end_position, err);
+        int rc = c->life ? 0 : open_named_tombstones(c, v.end_position, err);
         c->state = SCAN;
         return rc < 0 ? rc : es_scan_init(&c->scan, c->db, v.end_position, &v, err);
     }

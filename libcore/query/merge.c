@@ -10,7 +10,7 @@
 #define PIECE 1024u         /* places fetched at a time */
 #define KEPT8 (2u << 20)    /* 16 MiB of a mapped segment may stay in memory behind a reader */
 #define SMALL8 (128u << 10) /* so little of it is left alone: forgetting takes time too */
-#define FEW_EVENTS 256u     /* map little, however far apart they are; a server will be asked for them again */
+#define SHORT_READ 256u     /* so many events map little, however far apart; a server will be asked for them again */
 #define FIRST_INDEX 1u      /* generation of the one that was opened, which is what the directory read */
 
 /* ---- one stream ---- */
@@ -203,7 +203,7 @@ static int find_slot(struct es_stream_reader *r, const struct es_place *p, struc
 
 static void forget(struct es_stream_reader *r, uint64_t least8) {
     const struct es_segment *seg = r->view.seg;
-    if (r->touched8 <= least8 || r->fetched <= FEW_EVENTS)
+    if (r->touched8 <= least8 || r->fetched <= SHORT_READ)
         return;
     if (seg->map)
         es_segment_forget(seg, 0, (size_t)seg->size);

@@ -1,11 +1,9 @@
 /* cut_sizes.c: adds up the bytes that the events of a plan occupy in the log. */
-#include <errno.h>
 #include <stdlib.h>
 
 #include "format/bytes.h"
 #include "format/event.h"
 #include "format/table_format.h"
-#include "libcore/base/error.h"
 #include "libcore/base/memory_budget.h"
 #include "libcore/query/hidden.h"
 #include "libcore/retention/retention.h"
@@ -14,6 +12,11 @@
 
 static int by_name(const void *a, const void *b) {
     return fmt_key_compare((*(struct esdb_cut *const *)a)->stream_id, (*(struct esdb_cut *const *)b)->stream_id);
+}
+
+static int by_name_r(const void *a, const void *b, void *context) {
+    (void)context;
+    return by_name(a, b);
 }
 
 /* Adds the events of a query to their cuts, which are sorted by name. */
@@ -44,23 +47,23 @@ static int by_stream(esdb *db, struct esdb_cut *cut, struct esdb_error *err) {
     q.from_version = cut->from;
     q.to_version = cut->before - 1;
     q.limit = cut->before - cut->from;
+    cut->bytes = 0;
     return q.limit > 0 ? add_up(db, &q, &cut, 1, err) : 0;
 }
 
-static int by_scan(esdb *db, struct esdb_cut *cuts, size_t count, uint64_t end, struct esdb_error *err) {
+/* False: memory is short, or the log is damaged, perhaps only in other streams. */
+static bool by_scan(esdb *db, struct esdb_cut *cuts, size_t count, uint64_t end) {
     struct esdb_cut **sorted = es_calloc(count, sizeof(struct esdb_cut *));
     struct esdb_query q;
-    if (!sorted)
-        return es_fail(err, -ENOMEM, "%s", esdb_path(db));
-    for (size_t i = 0; i < count; i++)
+    for (size_t i = 0; sorted && i < count; i++)
         sorted[i] = &cuts[i];
-    qsort(sorted, count, sizeof(struct esdb_cut *), by_name);
     esdb_query_init(&q);
     q.flags = ESDB_ALL | ESDB_WITH_SYSTEM | ES_MAY_SKIP;
     q.to_position = end - 1;
-    int rc = add_up(db, &q, sorted, count, err);
+    bool done = sorted && es_sort(sorted, count, sizeof(struct esdb_cut *), by_name_r, NULL) &&
+                add_up(db, &q, sorted, count, NULL) == 0;
     free(sorted);
-    return rc;
+    return done;
 }
 
 int es_cuts_measure(esdb *db, struct esdb_cut *cuts, size_t count, struct esdb_error *err) {
@@ -68,8 +71,8 @@ int es_cuts_measure(esdb *db, struct esdb_cut *cuts, size_t count, struct esdb_e
     int rc = esdb_end_position(db, &end, err);
     for (size_t i = 0; i < count; i++)
         events += cuts[i].before - cuts[i].from;
-    if (rc == 0 && count > 1 && events > end / SCAN_SHARE)
-        return by_scan(db, cuts, count, end, err);
+    if (rc == 0 && count > 1 && events > end / SCAN_SHARE && by_scan(db, cuts, count, end))
+        return 0;
     for (size_t i = 0; rc == 0 && i < count; i++)
         rc = by_stream(db, &cuts[i], err);
     return rc;

@@ -117,9 +117,10 @@ static uint64_t not_erased(const struct es_tombstones *life, struct esdb_text st
 }
 
 /* Marks incomplete states: the stream's first events were removed, and the state does not start from a snapshot. */
-static int find_lacking(esdb_fold *f, const struct es_tombstones *life, struct es_stream_filter *filter,
-                        uint64_t to_version, struct esdb_error *err) {
-    int rc = 0;
+static int find_lacking(esdb_fold *f, esdb *db, struct es_stream_filter *filter, const struct esdb_text *names,
+                        size_t count, uint64_t to_version, struct esdb_error *err) {
+    struct es_tombstones *life = NULL;
+    int rc = es_tombstones_open_some(db, names, count, f->end, &life, err);
     for (size_t i = 0; rc == 0 && i < life->slots; i++) {
         const struct es_tombstones_entry *e = &life->slot[i];
         struct esdb_text stream = {(const char *)life->names.at + e->name_at, e->name_len};
@@ -135,6 +136,7 @@ static int find_lacking(esdb_fold *f, const struct es_tombstones *life, struct e
             f->state[s].missing = f->archive.source ? not_erased(life, stream, e->deleted_before, before) : UINT64_MAX;
         }
     }
+    es_tombstones_close(life);
     return rc;
 }
 
@@ -218,8 +220,11 @@ static int complete(esdb_fold *f, esdb *db, const struct esdb_text *names, size_
 }
 
 /* Counts the erased versions at the end of each stream: an append must expect the last of them. */
-static void count_erased_after(esdb_fold *f, const struct es_tombstones *life, uint64_t to_version) {
-    for (struct es_fold_state *s = f->state; s < f->state + f->count; s++) {
+static int count_erased_after(esdb_fold *f, esdb *db, const struct esdb_text *names, size_t name_count,
+                              uint64_t to_version, struct esdb_error *err) {
+    struct es_tombstones *life = NULL;
+    int rc = es_tombstones_open_some(db, names, name_count, f->end, &life, err);
+    for (struct es_fold_state *s = f->state; rc == 0 && s < f->state + f->count; s++) {
         uint64_t next = (uint64_t)(s->version + 1);
         size_t count;
         for (const struct es_version_range *r = es_tombstones_ranges(life, es_fold_name(f, s), &count); count-- > 0;
@@ -228,6 +233,8 @@ static void count_erased_after(esdb_fold *f, const struct es_tombstones *life, u
                 next = (r->to < to_version ? r->to : to_version) + 1;
         s->erased_after = next - (uint64_t)(s->version + 1);
     }
+    es_tombstones_close(life);
+    return rc;
 }
 
 static int not_savable(struct esdb_error *err) {
@@ -267,11 +274,8 @@ static int read_all(esdb_fold *f, esdb *db, const struct esdb_query *q, struct e
     }
     if (rc == ESDB_ENOTFOUND)
         rc = 0;
-    struct es_tombstones *life = NULL;
-    if (rc == 0 && needs_all)
-        rc = es_tombstones_open_some(db, names, count, f->end, &life, err);
     if (rc == 0 && needs_all && (!(f->flags & ESDB_FOLD_NO_SNAPSHOTS) || f->flags & ESDB_FOLD_WILL_SAVE) && !f->init.at)
-        rc = find_lacking(f, life, filter, q->to_version, err);
+        rc = find_lacking(f, db, filter, names, count, q->to_version, err);
     if (of_one && f->count > 0)
         rest.from_version = f->state[0].begin > q->from_version ? f->state[0].begin : q->from_version;
     if (rc == 0 && rest.from_version <= rest.to_version)
@@ -279,8 +283,7 @@ static int read_all(esdb_fold *f, esdb *db, const struct esdb_query *q, struct e
     if (rc == 0 && names && (per_stream || of_one) && q->as_of == UINT64_MAX && q->to_version == UINT64_MAX)
         rc = complete(f, db, names, count, err);
     if (rc == 0 && needs_all && f->count > 0)
-        count_erased_after(f, life, q->to_version);
-    es_tombstones_close(life);
+        rc = count_erased_after(f, db, names, count, q->to_version, err);
     return rc;
 }
 

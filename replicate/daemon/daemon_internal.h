@@ -417,7 +417,7 @@ void rd_client_text(void *client, uint64_t number, int code, const char *text);
 /* flags: FMT_FRAME_ROLLS ends the segment. False: not now. */
 bool rd_put_barrier(struct rd_daemon *d, uint8_t flags);
 
-/* Returns whether an append with these flags must wait until the previous segment is indexed. */
-bool rd_awaits_index(struct rd_daemon *d, unsigned flags);
+/* Begins the next segment if a large one has ended. False: an append with these flags must wait for its index. */
+bool rd_begin_segment(struct rd_daemon *d, unsigned flags);
 
 #endif

@@ -69,7 +69,8 @@ int rd_log_open(const char *path, const unsigned char store_id[16], struct rd_lo
     if (rc == ESDB_EUNAVAILABLE && err) {
         *err = (struct esdb_error){0};
         es_fail(err, rc,
-                "%s: another process is writing to it; if esdb-cluster status answers, its daemon is already running",
+                "%s: another process is writing to it; if esdb-cluster status answers, its daemon is already running: "
+                "stop that first",
                 path);
     }
     if (rc == 0)
@@ -507,9 +508,9 @@ bool rd_log_lacks_large_index(struct rd_log *l, bool sealing) {
     struct es_replica_frame last, before;
     if (!es_replica_look(l->replica, es_replica_last(l->replica), &last) || last.mark.segment == l->usable_name)
         return false;
-    if ((sealing || l->sealed_name != last.mark.segment) &&
-        es_replica_look(l->replica, last.mark.segment - 1, &before) && before.mark.end_offset >= LARGE_SEGMENT &&
-        !es_has_index(es_replica_db(l->replica), before.mark.segment))
+    bool is_under_way = sealing == (l->sealed_name == last.mark.segment); /* not over, nor behind an earlier job */
+    if (is_under_way && es_replica_look(l->replica, last.mark.segment - 1, &before) &&
+        before.mark.end_offset >= LARGE_SEGMENT && !es_has_index(es_replica_db(l->replica), before.mark.segment))
         return true;
     l->usable_name = last.mark.segment;
     return false;

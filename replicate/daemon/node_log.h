@@ -90,7 +90,7 @@ bool rd_log_must_seal(struct rd_log *l);
 void rd_log_seal(struct rd_log *l);
 
 /* Return whether the newest frame ends a segment that takes long to index, and whether the segment before that frame's
- * is such a one and rd_log_seal has yet to index it. sealing: rd_log_seal may be running. */
+ * is such a one and rd_log_seal is about to index it. sealing: rd_log_seal may be running. */
 bool rd_log_ends_large_segment(struct rd_log *l);
 bool rd_log_lacks_large_index(struct rd_log *l, bool sealing);
 

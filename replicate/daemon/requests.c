@@ -282,7 +282,7 @@ static bool submit(struct request *q) {
     }
     if (q->ends_segment)
         return end_segment(q);
-    if (rd_awaits_index(d, flags))
+    if (!rd_begin_segment(d, flags))
         return false;
     if (!(flags & BY_ID) && (q->repeated || rd_dedup_since(q->all->dedup, q->batch, q->began)))
         flags |= ESDB_IDEMPOTENT;

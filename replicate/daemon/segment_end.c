@@ -14,11 +14,11 @@ bool rd_put_barrier(struct rd_daemon *d, uint8_t flags) {
     return rc == 0 && !d->stopping;
 }
 
-bool rd_awaits_index(struct rd_daemon *d, unsigned flags) {
+bool rd_begin_segment(struct rd_daemon *d, unsigned flags) {
     if (!rd_log_ends_large_segment(d->log))
-        return rd_log_lacks_large_index(d->log, d->sealing);
+        return !rd_log_lacks_large_index(d->log, d->sealing);
     if (!rd_has_space_for_client(d, FMT_FRAME_HEADER_SIZE, flags)) /* the append will be refused */
-        return d->stopping;
+        return !d->stopping;
     rd_put_barrier(d, 0);
-    return true;
+    return false;
 }

@@ -292,10 +292,13 @@ is_voter() {
     start_node a --bootstrap
     wait_for 30 voters a 1
     head -c 2500000 /dev/zero | tr '\0' x | jq -Rc '{event_type: "A", data: .}' >large
-    for n in 1 2 3; do esdb-append -S a "s$n" --timeout 60s <large >"receipt$n"; done
+    for n in 1 2; do esdb-append -S a "s$n" --timeout 60s <large >before; done
+    run -3 esdb-append -S a s1 -e no-stream --timeout 60s -t A --no-data
     sealed a
-    assert_equal "$(jq .frame receipt3)" "$(($(jq .frame receipt2) + 2))" # a barrier begins the segment
-    assert_equal "$(esdb-read -S a --all --count)" 3
+    seq 20000 | esdb-append -S a s3 --timeout 60s --atomic --lines -t A >after
+    assert_equal "$(jq .frame after)" "$(($(jq .frame before) + 2))" # a barrier begins the segment
+    assert_equal "$(esdb-read -S a --all --count)" 20002
+    [ "$(cat a/log/*.live | wc -c)" -lt 40000000 ] # a segment without events says nothing about their size
 }
 
 # All segments but the last have an index.
