@@ -86,7 +86,7 @@ static const struct cmd_tool tool = {
                 "esdb-token revocations",
     .notes = "Actions on streams:        stream/read, stream/append, stream/delete, snapshot/read, snapshot/write\n"
              "Actions on subscriptions:  subscription/read, subscription/consume, subscription/manage\n"
-             "Actions on 'store':        store/read, store/import\n"
+             "Action on 'store':         store/read\n"
              "\n"
              "An action or resource may end in '*'; '*=*' allows everything. No grant covers system streams.\n"
              "issue and delegate work without the store's directory: -S esdb://STORE-ID.\n"

@@ -20,7 +20,7 @@
 
 static struct cmd_connection connection;
 static uint64_t patience_ms;
-static bool checks, resumes;
+static bool checks;
 static uint64_t last_position, last_epoch_us; /* of the last receipt; epoch 0: none */
 static bool is_answered; /* the result of the last batch is that of the store, not of the way there */
 
@@ -80,15 +80,13 @@ static void explain_unknown(struct esdb_error *why, bool may_repeat) {
     size_t len = strlen(why->text);
 
     snprintf(why->text + len, sizeof why->text - len, "; whether the events were stored is unknown%s",
-             may_repeat ? ""
-             : resumes  ? " (a retry with --resume is safe)"
-                        : " (a retry with --idempotent is safe)");
+             may_repeat ? "" : " (a retry with --idempotent is safe)");
 }
 
 /* Once an outcome is unknown, only the store itself can settle it: with a receipt, or with a conflict. */
 static int append(esdb_batch *b, unsigned flags, struct esdb_receipt *out, struct esdb_error *err) {
     struct esdb_span span = {.op = "append", .store = cmd_address()->text};
-    bool by_id = flags & (ESDB_IDEMPOTENT | ESDB_IDEMPOTENT_ANYWHERE), may_repeat = by_id || !(flags & ES_GIVEN_IDS);
+    bool by_id = flags & (ESDB_IDEMPOTENT | ESDB_IDEMPOTENT_ANYWHERE), may_repeat = by_id || !b->keeps;
     struct cmd_attempts attempts = {patience_ms, 0, 0};
     struct esdb_error why, unknown = {0};
     int rc;
@@ -130,67 +128,33 @@ static void each_invalid(const esdb_batch *b, es_rejected_fn fn, void *context) 
     }
 }
 
+int cmd_remote_import_open(const struct esdb_import_options *o, esdb_import **out, struct esdb_error *err) {
+    static const struct es_remote_store store = {append, each_invalid, cmd_remote_find};
+
+    return es_import_open_remote(&store, o, out, err);
+}
+
 /* ---- looking up ---- */
 
-/* Makes a request that is safe to repeat. *answer is not empty, and valid until the next request. */
-static int ask(const char *target, struct esdb_text body, struct esdb_text *answer, struct esdb_error *err) {
+int cmd_remote_find(struct esdb_text id, const char *key, struct esdb_text *metadata, struct esdb_error *err) {
     struct cmd_attempts attempts = {patience_ms, 0, 0};
     struct esdb_error why;
     int rc;
 
     do {
-        struct http_buffer whole = {0};
+        struct http_buffer target = {0};
 
-        cmd_http_printf(&whole, "/tools/esdb-append/%s", target);
-        if (cmd_address_has_changed())
-            cmd_target_add(&whole, "consistent", cmd_text("1"));
-        rc = cmd_request(&connection, whole.at, body, patience_ms + GRACE_MS, &why);
-        cmd_http_release_buffer(&whole);
+        cmd_http_printf(&target, "/tools/esdb-append/metadata?key=%s&consistent=%d", key, cmd_address_has_changed());
+        cmd_target_add(&target, "id", id);
+        rc = cmd_request(&connection, target.at, cmd_text(NULL), patience_ms + GRACE_MS, &why);
+        cmd_http_release_buffer(&target);
         if (rc == 0 && connection.body.bytes.len == 0)
             rc = cmd_remote_incomplete(&why);
     } while (may_pass(rc) && cmd_try_again(&attempts));
-    *answer = cmd_packets_rest(&connection.body);
-    return pass_error(rc == ESDB_EUNKNOWN ? ESDB_EUNAVAILABLE : rc, &why, err);
-}
-
-int cmd_remote_find(struct esdb_text id, const char *key, struct esdb_text *metadata, struct esdb_error *err) {
-    struct http_buffer target = {0};
-    int rc;
-
-    cmd_http_printf(&target, "metadata?key=%s", key);
-    cmd_target_add(&target, "id", id);
-    rc = ask(target.at, cmd_text(NULL), metadata, err);
-    cmd_http_release_buffer(&target);
-    return rc != 0 ? rc : metadata->at[0] == '{' ? 0 : ESDB_END;
-}
-
-static int load_progress(struct es_resume *r, struct esdb_error *err) {
-    struct esdb_text record;
-    int rc = ask("progress", cmd_text(r->stream + strlen(ES_RESUME_PREFIX)), &record, err);
-
+    *metadata = cmd_packets_rest(&connection.body);
     if (rc != 0)
-        return rc;
-    r->version = (int64_t)cmd_record_number(&record);
-    r->bytes = cmd_record_number(&record);
-    r->has_sum = cmd_record_number(&record);
-    r->sum = cmd_record_number(&record);
-    return 0;
-}
-
-static int newest_time(uint64_t *epoch_us, struct esdb_error *err) {
-    struct esdb_text record;
-    int rc = ask("time", cmd_text(NULL), &record, err);
-
-    if (rc == 0)
-        *epoch_us = cmd_record_number(&record);
-    return rc;
-}
-
-int cmd_remote_import_open(const struct esdb_import_options *o, esdb_import **out, struct esdb_error *err) {
-    static const struct es_remote_store store = {append, each_invalid, cmd_remote_find, load_progress, newest_time};
-
-    resumes = o->resume != NULL;
-    return es_import_open_remote(&store, o, out, err);
+        return pass_error(rc == ESDB_EUNKNOWN ? ESDB_EUNAVAILABLE : rc, &why, err);
+    return metadata->at[0] == '{' ? 0 : ESDB_END;
 }
 
 /* A batch without events only checks its expectations. */

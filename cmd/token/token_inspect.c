@@ -93,10 +93,6 @@ static const char *after(const char *text, const char *prefix) {
     return strncmp(text, prefix, strlen(prefix)) == 0 ? text + strlen(prefix) : NULL;
 }
 
-static bool is_on_store(enum esdb_action action) {
-    return after(esdb_action_name(action), "store/");
-}
-
 /* The resource is written as for --allow, but its name may be any pattern. */
 static bool is_allowed(const esdb_token *t, enum esdb_action action, const char *resource) {
     bool on_subscription = after(esdb_action_name(action), "subscription/");
@@ -104,7 +100,7 @@ static bool is_allowed(const esdb_token *t, enum esdb_action action, const char 
 
     if (after(resource, "esdb://") && !(path && *path++ == '/'))
         return false;
-    if (is_on_store(action))
+    if (action == ESDB_STORE_READ)
         name = strcmp(path ? path : resource, "store") == 0 || strcmp(resource, "*") == 0 ? "" : NULL;
     else if (path || after(resource, "stream/") || after(resource, "subscription/"))
         name = after(path ? path : resource, on_subscription ? "subscription/" : "stream/");
@@ -136,7 +132,7 @@ int cmd_token_verify(const struct token_request *r) {
     struct token_store s;
     struct esdb_text text;
 
-    if (r->action ? !is_on_store(find_action(r->action)) && !r->resource : r->resource != NULL)
+    if (r->action ? find_action(r->action) != ESDB_STORE_READ && !r->resource : r->resource != NULL)
         cmd_usage_error("--action and --resource must be used together");
     int status = cmd_token_read(r->count > 0 ? r->operands[0] : NULL, &text);
 

@@ -31,8 +31,7 @@ enum esdb_action {
     ESDB_SUBSCRIPTION_CONSUME, /* take, acknowledge, refuse, park */
     ESDB_SUBSCRIPTION_MANAGE,  /* create, seek, remove */
     /* on the store, which has no name */
-    ESDB_STORE_READ,   /* statistics, metrics, the nodes of a cluster */
-    ESDB_STORE_IMPORT, /* giving appended events times of their own, which bound those of all later events */
+    ESDB_STORE_READ, /* statistics, metrics, the nodes of a cluster */
 };
 
 /* Returns the name of an action, such as "stream/read": a static string. NULL: there is no such action. */
@@ -95,7 +94,7 @@ ESDB_API int esdb_token_check(esdb_access *a, const esdb_token *t, uint64_t now,
 ESDB_API bool esdb_token_is(const esdb_token *t, struct esdb_text text);
 
 /* Returns whether a verified token allows an action on the stream or subscription with exactly this name, which is
- * ignored for actions on the store. Nothing is allowed on names that begin with '$'. */
+ * ignored for ESDB_STORE_READ. Nothing is allowed on names that begin with '$'. */
 ESDB_API bool esdb_token_allows(const esdb_token *t, enum esdb_action action, struct esdb_text name);
 
 /* Likewise for every name that a pattern can match (esdb_pattern_match), whether it exists or not. System streams do

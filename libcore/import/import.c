@@ -30,8 +30,7 @@ struct esdb_import {
     bool looked;            /* incomplete input was examined since the last bytes came */
     bool passed;            /* input written by earlier runs was skipped */
     bool has_cloudevents;
-    bool is_remote, has_given_ids; /* the second: in the batch */
-    bool has_warned;               /* about a line that is stored differently than expected */
+    bool has_warned; /* about a line that is stored differently than expected */
     struct es_resume resume;
     struct es_source_event source;
     const struct esdb_import_expectation *unnamed; /* applies to the input's only stream; NULL: none */
@@ -54,14 +53,13 @@ void esdb_import_options_init(struct esdb_import_options *o) {
 /* Appends the batch. `before_last`: the event that was read last is not in it. */
 static void submit(struct esdb_import *i, bool before_last, bool full) {
     struct es_reached reached = es_ingest_reached(&i->ingest, before_last);
-    unsigned flags = (i->has_cloudevents ? ESDB_BY_SOURCE : 0) | (i->is_remote && i->has_given_ids ? ES_GIVEN_IDS : 0);
 
     if (i->o.resume && esdb_batch_count(i->batch) > 0)
         i->rc = es_resume_add(&i->resume, i->batch, reached, i->last_us, &i->err);
     if (i->rc != 0)
         return;
-    i->rc = es_pipeline_submit(i->pipeline, i->batch, &i->lines, reached.lines, flags, full);
-    i->has_given_ids = false;
+    i->rc = es_pipeline_submit(i->pipeline, i->batch, &i->lines, reached.lines, i->has_cloudevents ? ESDB_BY_SOURCE : 0,
+                               full);
     i->batch = es_pipeline_batch(i->pipeline);
     if (!i->batch && i->rc == 0)
         i->rc = es_fail(&i->err, -ENOMEM, "a frame");
@@ -205,7 +203,6 @@ static int add_event(struct esdb_import *i, const struct esdb_new_event *e) {
         return 0;
     }
     i->last_us = e->epoch_us;
-    i->has_given_ids |= e->event_id.len > 0;
     i->has_cloudevents |= i->ingest.is_cloudevent && i->o.idempotent;
     if (i->o.form == ESDB_IMPORT_LINES)
         warn_line(i, e);
@@ -400,7 +397,7 @@ static const char *wrong_options(const struct esdb_import_options *o) {
         return "--source generates the event ids: --idempotent cannot be used with it";
     if (o->resume && (o->idempotent || o->source.at))
         return "--resume cannot be used with --idempotent or --source";
-    if (o->resume && (*o->resume == '\0' || strlen(o->resume) > ES_RESUME_NAME_MAX))
+    if (o->resume && (*o->resume == '\0' || strlen(o->resume) > 240))
         return "--resume: NAME must be 1 to 240 bytes long";
     if (o->skip_bad && (o->source.at || o->atomic))
         return o->source.at ? "--source writes all or nothing: --on-error=skip cannot be used with it"
@@ -444,27 +441,6 @@ static void release(struct esdb_import *i) {
     free(i);
 }
 
-/* Looks up what the input continues: an earlier import, and the times and positions of the store. */
-static int find_beginning(struct esdb_import *i, esdb *db, const struct es_remote_store *remote,
-                          struct esdb_error *err) {
-    const struct esdb_import_options *o = &i->o;
-    int rc = 0;
-
-    if (o->resume) {
-        es_input_start_sum(&i->ingest.in);
-        es_resume_init(&i->resume, o->resume);
-        rc = remote ? remote->load_progress(&i->resume, err) : es_resume_load(db, &i->resume, err);
-    }
-    if (rc == 0 && (o->preserve || es_mapping_gives(o, FMT_KEY_EPOCH_US))) {
-        if (remote)
-            rc = remote->newest_time(&i->newest_us, err);
-        i->is_stores = remote ? i->newest_us > 0 : es_newest_time(db, &i->newest_us);
-    }
-    if (rc == 0 && o->system)
-        (void)esdb_end_position(db, &i->copied.next, NULL); /* the append reports errors */
-    return rc;
-}
-
 /* One of db and remote is NULL. */
 static int open_import(esdb *db, const struct es_remote_store *remote, const struct esdb_import_options *o,
                        esdb_import **out, struct esdb_error *err) {
@@ -479,7 +455,6 @@ static int open_import(esdb *db, const struct es_remote_store *remote, const str
     i->o.atomic |= o->source.at != NULL; /* a retry must find all events, or none */
     if (o->resume && o->batch_events == BATCH_EVENTS_MAX)
         i->o.batch_events--; /* the progress record takes a place in the frame */
-    i->is_remote = remote != NULL;
     i->looked = true;
     i->passed = !o->resume;
     rc = es_members_check(o->metadata, err);
@@ -488,8 +463,14 @@ static int open_import(esdb *db, const struct es_remote_store *remote, const str
     if (rc == 0)
         rc = es_ingest_init(&i->ingest, &i->o, err);
     i->ingest.needs_object = o->metadata.at != NULL;
-    if (rc == 0)
-        rc = find_beginning(i, db, remote, err);
+    if (rc == 0 && o->resume) {
+        es_input_start_sum(&i->ingest.in);
+        rc = es_resume_load(db, o->resume, &i->resume, err);
+    }
+    if (rc == 0 && (o->preserve || es_mapping_gives(o, FMT_KEY_EPOCH_US)))
+        i->is_stores = es_newest_time(db, &i->newest_us);
+    if (rc == 0 && o->system)
+        (void)esdb_end_position(db, &i->copied.next, NULL); /* the append reports errors */
     if (rc != 0) {
         release(i);
         return rc;
@@ -513,10 +494,18 @@ int esdb_import_open(esdb *db, const struct esdb_import_options *o, esdb_import 
 int es_import_open_remote(const struct es_remote_store *store, const struct esdb_import_options *o, esdb_import **out,
                           struct esdb_error *err) {
     if (o->system)
-        return es_fail(
-            err, ESDB_EUSAGE,
-            "--system cannot be used with an address: system streams decide whom a store trusts, so no grant "
-            "covers them; copy the store on its host");
+        return es_fail(err, ESDB_EUSAGE,
+                       "--system cannot be used with an address: system streams decide whom a store trusts, so no "
+                       "grant covers them; copy the store on its host");
+    if (o->resume)
+        return es_fail(err, ESDB_EUSAGE,
+                       "--resume cannot be used with an address: its progress is kept in a system stream, which no "
+                       "grant covers; use --idempotent with ids from the input, or import on the store's host");
+    if (o->preserve || es_mapping_gives(o, FMT_KEY_EPOCH_US))
+        return es_fail(err, ESDB_EUSAGE,
+                       "%s cannot be used with an address: a time from a client would bound those of all later "
+                       "events; keep it in the data, or import on the store's host",
+                       o->preserve ? "--preserve" : "--map epoch_us");
     return open_import(NULL, store, o, out, err);
 }
 

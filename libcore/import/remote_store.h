@@ -3,15 +3,11 @@
 #define ES_REMOTE_STORE_H
 
 #include "libcore/esdb.h"
-#include "libcore/import/event_time.h" /* the other side checks times, and loads the progress */
-#include "libcore/import/resume.h"
 
 #define ES_SOURCE_KEY "source_fingerprint" /* in the metadata: source_event.h */
 
 /* Receives an event of a batch that fails its schema. A result other than 0 ends the list. */
 typedef int (*es_rejected_fn)(void *context, uint32_t index, const struct esdb_error *why);
-
-#define ES_GIVEN_IDS (1u << 30) /* a further flag of `append`: the batch has ids from the input */
 
 struct es_remote_store {
     /* As esdb_append(), but it always waits until the frame is durable. */
@@ -20,13 +16,9 @@ struct es_remote_store {
     void (*each_invalid)(const esdb_batch *b, es_rejected_fn fn, void *context);
     /* Gets an object with the member `key` of an event's metadata, valid until the next call. ESDB_END: no such event. */
     int (*find)(struct esdb_text id, const char *key, struct esdb_text *metadata, struct esdb_error *err);
-    /* As es_resume_load(). */
-    int (*load_progress)(struct es_resume *r, struct esdb_error *err);
-    /* Gets the time of the newest event; 0: there is none. */
-    int (*newest_time)(uint64_t *epoch_us, struct esdb_error *err);
 };
 
-/* Like esdb_import_open(). ESDB_EUSAGE: the options accept system streams. */
+/* Like esdb_import_open(). ESDB_EUSAGE: the options need system streams, or set the times of events. */
 int es_import_open_remote(const struct es_remote_store *store, const struct esdb_import_options *o, esdb_import **out,
                           struct esdb_error *err);
 

@@ -8,11 +8,9 @@
 #include "format/json_path.h"
 #include "libcore/base/error.h"
 #include "libcore/base/number.h"
-#include "libcore/index/batch.h"
 #include "libcore/query/one_event.h"
 
-#define TYPE "$imported"
-#define DATA_ROOM 96
+#define PREFIX "$import:"
 #define SUM_MASK 0xffffu /* detects nearly every other input, but cannot confirm a guess of erased content */
 #define TRIES 5          /* more conflicts come from another run that is active */
 
@@ -57,15 +55,12 @@ static int check_newest(esdb *db, const struct es_resume *r, struct esdb_error *
     return rc;
 }
 
-void es_resume_init(struct es_resume *r, const char *name) {
-    *r = (struct es_resume){.version = ESDB_NO_STREAM};
-    snprintf(r->stream, sizeof r->stream, ES_RESUME_PREFIX "%s", name);
-}
-
-int es_resume_load(esdb *db, struct es_resume *r, struct esdb_error *err) {
+int es_resume_load(esdb *db, const char *name, struct es_resume *r, struct esdb_error *err) {
     struct esdb_error first;
     int rc, tries = 0;
 
+    *r = (struct es_resume){.version = ESDB_NO_STREAM};
+    snprintf(r->stream, sizeof r->stream, PREFIX "%s", name);
     do {
         first = (struct esdb_error){0};
         if ((rc = read_newest(db, r, &first)) == 0)
@@ -82,23 +77,14 @@ bool es_resume_is_other(const struct es_resume *r, uint64_t sum) {
 
 int es_resume_add(const struct es_resume *r, esdb_batch *b, struct es_reached reached, uint64_t epoch_us,
                   struct esdb_error *err) {
-    char data[DATA_ROOM];
+    char data[96];
     int len = snprintf(data, sizeof data, "{\"bytes\":%" PRIu64 ",\"lines\":%" PRIu64 ",\"sum\":%" PRIu64 "}",
                        reached.bytes, reached.lines, reached.sum & SUM_MASK);
     struct esdb_new_event e = {.stream_id = stream_of(r),
-                               .event_type = {TYPE, sizeof TYPE - 1},
+                               .event_type = {"$imported", 9},
                                .data = {data, (size_t)len},
                                .epoch_us = epoch_us,
                                .system = true};
 
     return esdb_batch_add(b, &e, err);
-}
-
-bool es_resume_is_record(const esdb_batch *b, uint32_t index) {
-    size_t offset = es_batch_event_at(b, index)->offset;
-    struct fmt_event e;
-
-    return index + 1 == esdb_batch_count(b) && !fmt_event_decode(b->frame.at + offset, b->frame.len - offset, &e) &&
-           e.event_type.len == strlen(TYPE) && memcmp(e.event_type.at, TYPE, strlen(TYPE)) == 0 &&
-           e.data.len < DATA_ROOM && e.metadata.len == 0;
 }

@@ -5,9 +5,6 @@
 
 #include "libcore/import/ingest.h"
 
-#define ES_RESUME_PREFIX "$import:"
-#define ES_RESUME_NAME_MAX 240
-
 struct es_resume {
     char stream[256];
     int64_t version; /* of the newest event; ESDB_NO_STREAM: none */
@@ -16,10 +13,8 @@ struct es_resume {
     uint64_t sum; /* checksum of these bytes */
 };
 
-void es_resume_init(struct es_resume *r, const char *name); /* nothing is written yet */
-
-/* Reads the recorded progress. 0 or a code. */
-int es_resume_load(esdb *db, struct es_resume *r, struct esdb_error *err);
+/* Reads the recorded progress. The name has at most 240 bytes. 0 or a code. */
+int es_resume_load(esdb *db, const char *name, struct es_resume *r, struct esdb_error *err);
 
 /* Returns whether the written bytes differ from those with this checksum (es_input_sum). */
 bool es_resume_is_other(const struct es_resume *r, uint64_t sum);
@@ -28,8 +23,5 @@ bool es_resume_is_other(const struct es_resume *r, uint64_t sum);
  * the store's time during an import of old events. 0 or a code. */
 int es_resume_add(const struct es_resume *r, esdb_batch *b, struct es_reached reached, uint64_t epoch_us,
                   struct esdb_error *err);
-
-/* Returns whether the event is the last of the batch, and has the type and the size of a progress record. */
-bool es_resume_is_record(const esdb_batch *b, uint32_t index);
 
 #endif

@@ -27,7 +27,6 @@ static const struct {
     [ESDB_SUBSCRIPTION_CONSUME] = {"subscription/consume", SUBSCRIPTIONS},
     [ESDB_SUBSCRIPTION_MANAGE] = {"subscription/manage", SUBSCRIPTIONS},
     [ESDB_STORE_READ] = {"store/read", STORE},
-    [ESDB_STORE_IMPORT] = {"store/import", STORE},
 };
 #define ACTIONS (sizeof actions / sizeof *actions)
 
@@ -126,7 +125,7 @@ static bool allows(const esdb_token *t, enum esdb_action action, struct esdb_tex
     char resource[ES_RESOURCE_SIZE];
     if (!t->verified || (size_t)action >= ACTIONS)
         return false;
-    if (strcmp(actions[action].kind, STORE) == 0) {
+    if (action == ESDB_STORE_READ) {
         name.len = 0;
         open = false;
     }
@@ -188,7 +187,7 @@ static const char *kind_of(const char *action) {
 static bool can_apply(const char *action, const char *path) {
     for (size_t i = 0; i < ACTIONS; i++) {
         const char *kind = actions[i].kind;
-        bool named = strcmp(kind, STORE) != 0;
+        bool named = i != ESDB_STORE_READ;
         if (includes(action, actions[i].name) &&
             (strcmp(path, "*") == 0 || (begins(path, kind) && named == (path[strlen(kind)] != 0))))
             return true;
@@ -214,7 +213,7 @@ int es_grant_resolve(const struct esdb_grant *g, const char *store, char out[ES_
     if (!kind)
         return es_fail(err, ESDB_EUSAGE,
                        "unknown action '%.40s'; use stream/read|append|delete, snapshot/read|write, "
-                       "subscription/read|consume|manage, store/read|import or *",
+                       "subscription/read|consume|manage, store/read or *",
                        g->action);
     int len = print_resource(g, kind, store, out);
     const char *wrong = len < 0 || (size_t)len >= ES_RESOURCE_SIZE

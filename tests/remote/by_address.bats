@@ -91,13 +91,6 @@ on_terminal() {
     compare subscriptions "$PWD/copy" without_chance
 }
 
-@test "so do imports that keep their times, or are resumed" {
-    new_store served
-    cp -a served copy
-    start_server
-    compare importing "$PWD/copy" without_chance
-}
-
 @test "what cannot work by address is refused, and writes nothing" {
     start_server
     local words why
@@ -109,6 +102,9 @@ on_terminal() {
 esdb-read --all --system|--system cannot be used with an address: system streams contain data of all streams and commands of the server's host, so no grant covers them; use esdb-sub, esdb-snapshot and esdb-stream, or the directory
 esdb-fold s --with-archive=exec:true|--with-archive cannot be used with an address: WHERE would name a file or a command of the server's host; omit it to read the store's own archives, or use the directory
 esdb-stat --prometheus=file|--prometheus cannot be used with an address: it cannot name a file; redirect the output
+esdb-append --preserve|--preserve cannot be used with an address: a time from a client would bound those of all later events; keep it in the data, or import on the store's host
+esdb-append -t A s --map epoch_us=.at|--map epoch_us cannot be used with an address: a time from a client would bound those of all later events; keep it in the data, or import on the store's host
+esdb-append --resume x|--resume cannot be used with an address: its progress is kept in a system stream, which no grant covers; use --idempotent with ids from the input, or import on the store's host
 esdb-append --preserve --system|--system cannot be used with an address: system streams decide whom a store trusts, so no grant covers them; copy the store on its host
 esdb-verify|$URL: this tool needs the store's directory, not an address
 END

@@ -58,13 +58,6 @@ is_caught_up() {
     assert_message 10 "esdb-stream: $PROXY: the server closed the connection; whether the store was changed is unknown"
 }
 
-@test "an import with times of its own, or with --resume, is repeated, too" {
-    start_server
-    proxy pass lose pass
-    run_split esdb-append -S "$PROXY" --timeout 60s -t A --map epoch_us=.at --resume n s <<<'{"at":"2024-01-01T00:00:00Z"}'
-    assert_equal "$status $stderr $(jq -c '[.count, .stream_id]' <<<"$output") $(esdb-read s --count)" '0  [1,"s"] 1'
-}
-
 @test "a read is repeated until its output begins, and then fails" {
     events 20000 s | esdb-append -q
     start_server

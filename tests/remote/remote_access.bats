@@ -93,9 +93,6 @@ esdb-sub parked drop consumed --every
 esdb-trace chain hidden
 esdb-stat --json
 esdb-append -t A --no-data -e secret=0 public
-esdb-append --resume secret public
-esdb-append --preserve public
-esdb-append -t A --map epoch_us=.at public
 esdb-read secret --with-archive
 esdb-append -t A --no-data --seen condition public
 END
@@ -159,38 +156,27 @@ sys.stdout.buffer.write(head + event + struct.pack("<Q", int(sys.argv[3])))
 END
 }
 
-@test "an import needs a grant for its name, and one for its times" {
+@test "no batch sets a time or writes a system stream, whatever the grant" {
     trust
     start_server
-    grant 'stream/append=order-*' store/import=store
-    esdb-token verify --action store/import token
-    local time
-    time=$(($(esdb-read '$tokens' --jq .epoch_us) + 1))
-    echo '{"event_type":"A","epoch_us":'$time'}' >in
-    esdb-append -q -S "$URL" --preserve --resume order-import order-1 <in
-    esdb-append -q --preserve --resume order-import order-1 <in
-    assert_equal "$(esdb-read order-1 --jq .epoch_us)" $time
-    run -7 esdb-append -S "$URL" --resume users order-1 <in
-    assert_output "esdb-append: $URL: --resume users needs stream/append on users"
-    grant 'stream/*=*' store/read=store
-    run -7 esdb-append -S "$URL" --preserve order-1 <in
-    assert_output "esdb-append: $URL: the token does not allow store/import"
-    grant 'stream/append=order-*'
-    TOKEN=$(<token)
-    local code words
-    while read -r code words; do
-        # shellcheck disable=SC2086 # several words
-        frame $words >request
-        expect "$code" POST /tools/esdb-append/batch?address=x --data-binary @request 2>/dev/null
-    done <<'END'
-200 $import:order-x $imported 0
-403 $import:order-x Other 0
-403 $import:users $imported 0
-403 $sub:order-x $imported 0
-403 order-1 A 1700000000000001
+    grant '*=*'
+    local before words why
+    before=$(esdb-read --all --system --count)
+    for TOKEN in "$(<token)" ''; do
+        while IFS='|' read -r words why; do
+            # shellcheck disable=SC2086 # several words
+            frame $words >request
+            expect 403 POST /tools/esdb-append/batch?address=x --data-binary @request
+            assert_output --partial "$why"
+        done <<END
+\$import:order-x \$imported 0|system stream
+\$sub:order-x A 0|system stream
+order-1 A $(date +%s%6N)|the times of events cannot be set
 END
-    frame order-1 A 9000000000000000 >request
-    TOKEN='' expect 400 POST /tools/esdb-append/batch?address=x --data-binary @request
+        frame order-1 A 0 >request
+        expect 200 POST /tools/esdb-append/batch?address=x --data-binary @request 2>/dev/null
+    done
+    assert_equal "$(esdb-read --all --system --count)" $((before + 2))
 }
 
 @test "a read-only server runs what only reads" {

@@ -391,7 +391,7 @@ static void action_and_resource_come_from_the_same_grant(void **state) {
                                        "/*'},{'can':'subscription/consume','with':'@S/subscription/mail*'}",
                                 NULL);
     esdb_token *t = verified_at(token, NOW);
-    for (enum esdb_action a = 0; a <= ESDB_STORE_IMPORT + 1; a++) {
+    for (enum esdb_action a = 0; a <= ESDB_STORE_READ + 1; a++) {
         assert_int_equal(esdb_token_allows(t, a, test_text("order-1")), a == ESDB_STREAM_READ);
         assert_int_equal(esdb_token_allows(t, a, test_text("stock")), a <= ESDB_STREAM_DELETE);
         assert_int_equal(esdb_token_allows(t, a, test_text("mailer")), a == ESDB_SUBSCRIPTION_CONSUME);
