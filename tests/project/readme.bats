@@ -161,7 +161,7 @@ bars_of() {
 
 @test "docs/performance.md has the rows of the benchmarks, with their bars" {
     local script section row
-    for script in run:bench peers:bench-peers cluster:bench-cluster; do
+    for script in run:bench peers:bench-peers cluster:bench-cluster http:bench-http; do
         section=${script#*:} script=${script%:*}
         bars_of "$script" >bars
         awk -v section="## \`make $section\`" -F ' *[|] *' '
