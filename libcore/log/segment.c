@@ -348,9 +348,19 @@ size_t es_segment_forget(const struct es_segment *s, size_t from, size_t to) {
     return s->is_compressed ? to : es_forget_pages(s->map, from, to);
 }
 
+/* Reads a plain segment whose descriptor was closed. Not from its mapping, because a segment that was active may have
+ * been truncated since. */
+static ssize_t read_closed(const esdb *db, const struct es_segment *s, void *buf, size_t len, uint64_t offset) {
+    struct stat st;
+    int fd = -1, rc = reopen(db, s, &fd, &st, NULL);
+    ssize_t n = rc < 0 ? rc : es_pread(fd, buf, len, offset);
+    es_close(&fd);
+    return n;
+}
+
 ssize_t es_segment_read(esdb *db, struct es_segment *s, void *buf, size_t len, uint64_t offset) {
     if (!s->is_compressed)
-        return es_pread(s->fd, buf, len, offset);
+        return s->fd >= 0 ? es_pread(s->fd, buf, len, offset) : read_closed(db, s, buf, len, offset);
     struct es_block_memory *memory = es_block_memory_of(db);
     if (offset >= s->size)
         return 0;
