@@ -55,11 +55,16 @@ static int first_epoch(esdb *db, const struct es_horizon *v, uint64_t *out, stru
 /* Counts a compressed segment. Segments that cannot be opened are reported by verification. */
 static void tally_compressed(esdb *db, uint64_t name, struct esdb_stat *out) {
     struct es_segment *seg;
-    if (es_segment_open(db, name, &seg, NULL) < 0 || !seg->is_compressed)
+    bool was_open = es_segment_is_open(db, name);
+    if (es_segment_open(db, name, &seg, NULL) < 0)
         return;
-    out->compressed++;
-    out->compressed_used += seg->file_size;
-    out->compressed_content += seg->size;
+    if (seg->is_compressed) {
+        out->compressed++;
+        out->compressed_used += seg->file_size;
+        out->compressed_content += seg->size;
+    }
+    if (!was_open) /* there may be any number of them */
+        es_segment_close(db, name);
 }
 
 /* Adds up the bytes of headers and frames: whole files before the active segment, and its visible part. */

@@ -6,6 +6,7 @@
 #include "libcore/base/pattern.h"
 #include "libcore/index/active_streams.h"
 #include "libcore/index/directory.h"
+#include "libcore/index/point_read.h"
 #include "libcore/index/segment_view.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/log/recover.h"
@@ -58,12 +59,15 @@ static int is_whole(const struct whereabouts *w, struct esdb_error *err) {
     return rc == 0 ? es_horizon_is_whole(w->db, &w->visible, err) : rc;
 }
 
+/* Only the numbers in *e are valid afterwards. */
 static int nth_event(struct es_view *v, struct es_view_stream *s, uint64_t nth, struct fmt_event *e, uint64_t *position,
                      struct esdb_error *err) {
     uint32_t ordinal;
+    struct es_window window = {.lone = true};
     int rc = es_view_ordinal(v, s, nth, &ordinal, err);
     if (rc == 0)
-        rc = es_view_event(v, ordinal, e, err);
+        rc = es_view_read(v, ordinal, &window, e, err);
+    es_window_release(&window);
     if (rc == 0)
         *position = v->seg->header.first_position + ordinal;
     return rc;

@@ -30,6 +30,7 @@ calls() {
         assert_equal "$(esdb-read --all --count)" 1
         assert_equal "$(esdb-read x --reverse | jq -c .data)" 1
         assert_equal "$(esdb-tail --all --from start --until-end | jq -c .data)" 1
+        assert_equal "$(esdb-tail x --from start --until-end 2>&1 | jq -c .data)" 1
         esdb-verify -q
     )
 }
