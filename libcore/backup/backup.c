@@ -92,6 +92,19 @@ static bool has_segment(const struct backup *b, uint64_t name) {
     return false;
 }
 
+/* Finds where the log before a segment ends. Leaves no sealed segment open, because there may be any number of them. */
+static int end_before(struct backup *b, uint64_t name, struct es_log_end *out) {
+    struct es_segment *seg;
+    bool stays = name == b->visible.segment || es_segment_is_open(b->db, name);
+    int rc = es_segment_open(b->db, name, &seg, b->err);
+    if (rc < 0)
+        return rc;
+    *out = es_log_end_of(&seg->header);
+    if (!stays)
+        es_segment_close(b->db, name);
+    return 0;
+}
+
 /* Checks that every frame of the earlier backup is in this log. The checksum chain covers all frames before the
  * compared one: the last segment is compared by its last frame, the others by the headers of the segments after
  * them. */
@@ -107,10 +120,11 @@ static int check_history(struct backup *b) {
         const struct es_backup_segment *s = es_manifest_segment(&b->was, i);
         if (!has_segment(b, s->name))
             return fail(b, ESDB_ECONFLICT, other);
-        int rc = es_segment_open(b->db, s->name, &seg, b->err);
+        struct es_log_end before;
+        int rc = end_before(b, s->name, &before);
         if (rc < 0)
             return rc;
-        if (i > 0 && seg->header.prev_checksum != es_manifest_segment(&b->was, i - 1)->checksum)
+        if (i > 0 && before.checksum != es_manifest_segment(&b->was, i - 1)->checksum)
             return fail(b, ESDB_ECONFLICT, other);
     }
     int rc = es_segment_get(b->db, es_manifest_segment(&b->was, n - 1)->name, &seg, b->err);
@@ -236,12 +250,11 @@ static int take_segment(struct backup *b, const char *file, uint64_t name) {
 
 static int take_sealed(struct backup *b, uint64_t name, uint64_t next_name) {
     char file[ES_NAME_SIZE];
-    struct es_segment *next;
+    struct es_log_end end;
     es_segment_name(name, ES_NAME_LOG, file);
-    int rc = es_segment_open(b->db, next_name, &next, b->err);
+    int rc = end_before(b, next_name, &end);
     if (rc < 0)
         return rc;
-    struct es_log_end end = es_log_end_of(&next->header);
     int kept = keep_segment(b, file, name, &end);
     if (kept < 0)
         return kept;

@@ -94,8 +94,12 @@ static int put_segments(struct stream *s) {
             s->total += (uint64_t)st.st_size;
     }
     s->total += s->visible.end_offset;
-    for (size_t i = 0; rc == 0 && i < count && names[i] <= s->visible.segment; i++)
+    for (size_t i = 0; rc == 0 && i < count && names[i] <= s->visible.segment; i++) {
+        bool was_open = es_segment_is_open(s->db, names[i]);
         rc = put_segment(s, names[i]);
+        if (!was_open) /* there may be any number of them */
+            es_segment_close(s->db, names[i]);
+    }
     free(names);
     if (rc == 0 && s->end.index != s->visible.index)
         rc = es_fail_at(s->err, ESDB_ECORRUPT, "log", 0, "%s/log: ends before frame %" PRIu64, s->db->path,

@@ -86,3 +86,16 @@ calls() {
     assert_equal "$status $stderr" '0 '
     assert_equal "${#lines[@]}" 120
 }
+
+@test "a backup of many segments keeps few of them mapped" {
+    skip_if_variant # a sanitizer maps memory of its own
+    esdb-init --segment-size 64K --durability none wide 2>/dev/null
+    awk 'BEGIN { for (i = 0; i < 120; i++) { printf "{\"event_type\":\"A\",\"data\":\""
+        for (k = 0; k < 40; k++) printf "%01000d", 0; print "\"}" } }' | esdb-append -q -S wide --batch 1 x
+    (
+        ulimit -v 524288
+        esdb-backup -q -S wide copy
+        esdb-backup -q -S wide copy
+        esdb-backup -q -S wide --tar copy.tar
+    )
+}
