@@ -18,6 +18,7 @@
 
 #include "libcore/append/flat_combining.h"
 #include "libcore/append/roll.h"
+#include "libcore/base/memory_budget.h"
 #include "libcore/base/os.h"
 #include "libcore/base/pressure_level.h"
 #include "libcore/base/spans.h"
@@ -169,20 +170,30 @@ static int remove_left_over(void *context, const char *name) {
     return 0;
 }
 
+static void release_life(struct es_compaction *c) {
+    es_copies_release(&c->copies);
+    es_tombstones_close(c->life);
+    c->life = NULL;
+}
+
+/* Finds what is hidden as of c->visible. */
+static int load_life(struct es_compaction *c, struct esdb_error *err) {
+    release_life(c);
+    int rc = es_tombstones_open(c->db, c->visible.end_position, &c->life, err);
+    c->copies = (struct es_copies){.db = c->db, .life = c->life};
+    if (rc == 0 && c->life->damage.code != 0) /* it is uncertain which events are hidden */
+        rc = es_fail(err, c->life->damage.code, "%s", c->life->damage.text);
+    return rc;
+}
+
 /* Reads the current state. Closes the active segment if some of its events must be removed. */
 static int look(struct es_compaction *c, bool may_roll, struct esdb_error *err) {
     bool roll = false;
     int rc = es_horizon(c->db, &c->visible, err);
     if (rc == 0)
         rc = es_view_open(c->db, c->visible.segment, c->visible.end_position, &c->active, err);
-    es_tombstones_close(c->life);
-    c->life = NULL;
     if (rc == 0)
-        rc = es_tombstones_open(c->db, c->visible.end_position, &c->life, err);
-    es_copies_release(&c->copies);
-    c->copies = (struct es_copies){.db = c->db, .life = c->life};
-    if (rc == 0 && c->life->damage.code != 0) /* it is uncertain which events are hidden */
-        rc = es_fail(err, c->life->damage.code, "%s", c->life->damage.text);
+        rc = load_life(c, err);
     if (rc == 0 && may_roll)
         rc = es_compaction_must_roll(c, &roll, err);
     if (rc < 0 || !roll)
@@ -214,6 +225,18 @@ static int note_problem(struct es_compaction *c, int rc, const struct esdb_error
     return 0;
 }
 
+/* Forgets a segment that was rewritten. Where memory is short, writes its index now: a look-up would have to build it in
+ * memory, which needs twice as much. */
+static int leave_rewritten(struct es_compaction *c, uint64_t name, struct esdb_error *err) {
+    uint64_t rewritten_us;
+    es_segment_drop(c->db, name);
+    if (!es_memory_is_short() || renew_index(c, name, &rewritten_us, NULL) != -ENOMEM || c->forgets)
+        return 0;
+    release_life(c);
+    (void)renew_index(c, name, &rewritten_us, NULL);
+    return load_life(c, err);
+}
+
 static int each(struct es_compaction *c, const uint64_t *names, size_t count, struct esdb_error *err) {
     bool *done = calloc(count + 1, sizeof *done), progress = true;
     uint64_t damaged = 0, no_space;
@@ -234,8 +257,7 @@ static int each(struct es_compaction *c, const uint64_t *names, size_t count, st
                 rc = form_changes(c, names[i], &other_form, &why);
             if (rc == 0 && (changes || other_form))
                 rc = rewrite_somehow(c, names[i], i + 1 < count ? names[i + 1] : c->visible.segment, !changes, &why);
-            if (rc == 0 && (changes || other_form))
-                es_segment_drop(c->db, names[i]);
+            int failed = rc == 0 && (changes || other_form) ? leave_rewritten(c, names[i], err) : 0;
             no_space += rc == -ENOSPC || rc == -EDQUOT;
             damaged += rc == ESDB_ECORRUPT;
             done[i] = rc == 0 || rc == ESDB_ECORRUPT;
@@ -243,6 +265,7 @@ static int each(struct es_compaction *c, const uint64_t *names, size_t count, st
             rc = c->forgets ? rc : note_problem(c, rc, &why);
             if (rc < 0 && err && err->code == 0)
                 *err = why;
+            rc = failed < 0 ? failed : rc;
         }
         progress = progress && no_space > 0;
         c->out->left = damaged + no_space;
@@ -293,9 +316,7 @@ static bool is_gone(void *context, const struct fmt_event *e) {
 static void release_choice(struct es_compaction *c, const uint64_t *names, size_t count) {
     for (size_t i = 0; c->db->borrowers == 1 && i < count; i++)
         es_segment_drop(c->db, names[i]);
-    es_copies_release(&c->copies);
-    es_tombstones_close(c->life);
-    c->life = NULL;
+    release_life(c);
 }
 
 static int compact(struct es_compaction *c, struct esdb_error *err) {
@@ -319,6 +340,8 @@ static int compact(struct es_compaction *c, struct esdb_error *err) {
     release_choice(c, names, count); /* indexing needs the memory */
     if (rc == 0)
         rc = renew_derived(c, names, count, err);
+    else if (rc == -ENOMEM && names) /* readers with as little memory could not do without the indexes */
+        (void)renew_derived(c, names, count, NULL);
     free(names);
     if (rc == 0 && c->out->left > 0) {
         if (err && err->code == 0)
