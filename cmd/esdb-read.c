@@ -342,8 +342,8 @@ int main(int argc, char **argv) {
     status = read_events(db, &q, &a);
     cmd_out_flush(cmd_stdout());
     past = check_past(db, &q, &a);
-    /* An event of the only stream proves that it exists. After an error, the check would only repeat it. */
-    if (status == 0 && past == 0 && !a.any && !cmd_link_selected() && (a.count == 0 || q.stream_count > 1)) {
+    /* An event of the only stream proves that it exists. After damage, the check would only repeat it. */
+    if (status != 5 && past == 0 && !a.any && !cmd_link_selected() && (a.count == 0 || q.stream_count > 1)) {
         cmd_out_flush(cmd_stdout());
         missing = cmd_check_streams(db, &q, NULL);
     }

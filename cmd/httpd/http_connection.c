@@ -51,7 +51,7 @@ bool cmd_http_has_resumed(void) {
 void cmd_http_set_patience(struct http_exchange *x, bool must_answer) {
     unsigned limit_ms = must_answer ? cmd_http_options.timeout_ms : 0;
 
-    MHD_set_connection_option(x->connection, MHD_CONNECTION_OPTION_TIMEOUT, 0u);
+    x->is_patient = true;
     setsockopt(x->peer->fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &limit_ms, sizeof limit_ms); /* fails on a Unix socket */
 }
 
@@ -111,6 +111,8 @@ void cmd_http_respond(struct http_exchange *x) {
 static enum MHD_Result queue_response(struct http_exchange *x) {
     enum MHD_Result result = MHD_queue_response(x->connection, x->sent_status, x->response);
 
+    if (x->is_patient) /* not earlier: libmicrohttpd 1.0 ignores this while the connection is suspended */
+        MHD_set_connection_option(x->connection, MHD_CONNECTION_OPTION_TIMEOUT, 0u);
     MHD_destroy_response(x->response);
     x->response = NULL;
     return result;

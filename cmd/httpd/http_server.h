@@ -104,7 +104,7 @@ struct http_exchange {
     struct MHD_Response *response;     /* owned; made, but not queued yet */
     struct http_peer *peer;
     unsigned sent_status;
-    bool is_suspended, is_past_headers, is_received, is_gone, is_watched, is_releasing;
+    bool is_suspended, is_past_headers, is_received, is_gone, is_watched, is_releasing, is_patient;
     struct http_buffer incoming, sending;
     size_t sent;            /* of `sending` */
     size_t counted;         /* bytes of the body that count against the limit for all bodies */

@@ -450,7 +450,8 @@ id_of() {
 
 @test "a disk that fails while segments come: the node stops, and what the disk did not take is fetched again" {
     more=$slow big_cluster 20 a b
-    ASAN_OPTIONS=$ASAN_OPTIONS:verify_asan_link_order=0 EIO_SWITCH=$PWD/eio LD_PRELOAD=$BUILD_DIR/faults/eioshim.so start_node b
+    cp "$BUILD_DIR/faults/eioshim.so" shim.so # LD_PRELOAD cannot name a path with a space
+    ASAN_OPTIONS=$ASAN_OPTIONS:verify_asan_link_order=0 EIO_SWITCH=$PWD/eio LD_PRELOAD=$PWD/shim.so start_node b
     wait_for 30 parts_of b 3
     : >eio
     wait_for 30 gone b

@@ -165,7 +165,8 @@ finish() {
 }
 
 @test "an event for which there was no memory is not left out" {
-    local n shim=$BUILD_DIR/faults/oomshim.so total
+    local n shim=$PWD/shim.so total
+    cp "$BUILD_DIR/faults/oomshim.so" "$shim" # LD_PRELOAD cannot name a path with a space
     for n in {1..60}; do echo "{\"stream_id\":\"s-$((n % 7))\",\"event_type\":\"T\",\"event_id\":\"$n\"}"; done | esdb-append -q
     OOM_COUNT=$PWD/count LD_PRELOAD=$shim consume count once >/dev/null
     total=$(cat count)

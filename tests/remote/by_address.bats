@@ -31,6 +31,7 @@ END
     echo '.data > 0' >check.jq
     esdb-schema register -q Placed --version 2 --step 1=step.jq
     esdb-schema register -q Checked --version 1 --check check.jq
+    sync served/log/* # writing them back may take another block, which esdb-stat counts
     cp -a served copy
     start_server
 }
