@@ -69,6 +69,11 @@ static bool head_is_old(esdb *db, const struct es_horizon *v) {
     return false;
 }
 
+/* Returns what changes when a writer uses the head page, which it has found to be current. 0: the page is not valid. */
+static uint64_t head_progress(esdb *db) {
+    return es_head_valid(db) ? 1 + es_head_appended(db) + es_head_synced(db) : 0;
+}
+
 static int visible_by_head(esdb *db, struct es_horizon *out, struct esdb_error *err) {
     struct fmt_mark m;
     for (int tries = 0; tries < 100; tries++) { /* a writer may be publishing right now */
@@ -117,7 +122,7 @@ static struct es_horizon up_to_damage(const struct es_tail_scan *s, uint64_t los
  * written since the machine booted or the store was copied here: writers make it valid first. If it is damaged, a
  * writer may be between writing and syncing: frames count once they are proven durable. */
 static int visible_by_walk(esdb *db, struct es_horizon *out, struct esdb_error *err) {
-    uint64_t lost = 0;
+    uint64_t lost = 0, progress = head_progress(db);
     struct es_segment *seg;
     int rc = last_readable(db, &seg, &lost, err);
     if (rc < 0)
@@ -130,10 +135,11 @@ static int visible_by_walk(esdb *db, struct es_horizon *out, struct esdb_error *
     rc = es_scan_tail_unlocked(db, seg, &s, err);
     if (rc < 0)
         return rc;
-    es_head_look_again(db); /* it may have become valid meanwhile */
-    if (es_head_valid(db) && visible_by_head(db, out, err) == 0 && !head_is_old(db, out))
-        return 0;
+    es_head_look_again(db);                         /* it may have become valid meanwhile */
     bool damaged = lost || es_tail_damaged(db, &s); /* a later segment proves that this one was complete */
+    if (es_head_valid(db) && visible_by_head(db, out, err) == 0 &&
+        (head_progress(db) != progress || !head_is_old(db, out)))
+        return 0; /* frames that a writer has synced since the walk are not missing */
     if (!damaged && !s.newer && !db->settings.replicated && (at_rest || db->confirmed_index >= s.end.index))
         es_notice_hidden_frames(db, &s);
     if (damaged && !s.newer)
@@ -197,6 +203,7 @@ int es_horizon(esdb *db, struct es_horizon *out, struct esdb_error *err) {
         revive(db);
     if (!es_head_valid(db))
         return visible_by_walk(db, out, err);
+    uint64_t progress = head_progress(db);
     rc = visible_by_head(db, out, err);
     if (rc < 0 || !head_is_old(db, out))
         return rc;
@@ -205,7 +212,7 @@ int es_horizon(esdb *db, struct es_horizon *out, struct esdb_error *err) {
     if (!es_head_valid(db))
         return visible_by_walk(db, out, err);
     rc = visible_by_head(db, out, err);
-    if (rc < 0 || !head_is_old(db, out))
+    if (rc < 0 || head_progress(db) != progress || !head_is_old(db, out))
         return rc;
     struct es_horizon walked; /* even an old head page is right about what it calls synced */
     if (visible_by_walk(db, &walked, NULL) == 0 && walked.index > out->index)

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "libcore/log/lock.h"
+#include "libcore/log/read_horizon.h"
 #include "libcore/log/shared_head.h"
 
 static void head_tells_what_is_appended_and_synced(void **state) {
@@ -207,6 +208,58 @@ static void a_head_of_another_size_is_put_right(void **state) {
     }
 }
 
+/* A writer that is always found between writing a frame and publishing it. */
+static struct {
+    struct test_store s;
+    unsigned char published[FMT_HEAD_SIZE];
+    ssize_t (*pread)(int fd, void *buf, size_t len, off_t at);
+} busy;
+
+static void append_and_pause(void) {
+    unsigned char before[FMT_HEAD_SIZE];
+    test_append(&busy.s, "a", "1");
+    memcpy(before, busy.s.db->head, FMT_HEAD_SIZE);
+    test_append(&busy.s, "a", "2");
+    assert_int_equal(es_lock_append(busy.s.db, NULL), 0);
+    memcpy(busy.published, busy.s.db->head, FMT_HEAD_SIZE);
+    memcpy(busy.s.db->head, before, FMT_HEAD_SIZE);
+}
+
+static void resume(void) {
+    memcpy(busy.s.db->head, busy.published, FMT_HEAD_SIZE);
+    es_unlock_append(busy.s.db);
+}
+
+/* The writer goes on once the reader's walk has reached the end of the file. */
+static ssize_t read_and_be_overtaken(int fd, void *buf, size_t len, off_t at) {
+    struct stat st;
+    ssize_t n = busy.pread(fd, buf, len, at);
+    if (len > FMT_HEAD_SIZE && fstat(fd, &st) == 0 && at + n == st.st_size) {
+        es_os.pread = busy.pread;
+        resume();
+        append_and_pause();
+    }
+    return n;
+}
+
+static void a_writer_that_overtakes_a_walk_is_no_damage(void **state) {
+    (void)state;
+    struct es_horizon v;
+    struct esdb_error err = {0};
+    test_store_open(&busy.s, TEST_SMALL_SEGMENT);
+    esdb *reader = test_open(busy.s.path, ESDB_READ);
+    append_and_pause();
+    busy.pread = es_os.pread;
+    es_os.pread = read_and_be_overtaken;
+    assert_done(es_horizon(reader, &v, &err), &err);
+    assert_true(es_os.pread == busy.pread);
+    assert_done(es_horizon_is_whole(reader, &v, &err), &err);
+    assert_int_equal(v.end_position, 3);
+    resume();
+    esdb_close(reader);
+    test_store_close(&busy.s);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(head_tells_what_is_appended_and_synced),
@@ -215,6 +268,7 @@ int main(void) {
         cmocka_unit_test(a_lock_held_too_long_is_told_and_readers_go_on),
         cmocka_unit_test(locks_exclude_handles_and_processes),
         cmocka_unit_test(a_head_of_another_size_is_put_right),
+        cmocka_unit_test(a_writer_that_overtakes_a_walk_is_no_damage),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
