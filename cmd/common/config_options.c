@@ -21,10 +21,12 @@ bool cmd_option_is_configured(void) {
 }
 
 /* A file that only names stores matters only when a name is looked up. One that cannot be read may have settings that
- * protect events, such as retention.archive and read_only; esdb 0.1 ran without it, so that is only a warning. */
+ * protect events, such as retention.archive and read_only; esdb 0.1 ran without it, so only the server refuses. */
 static void report_error(const struct cmd_config_source *s, bool is_named) {
     const char *error = cmd_config_error(s);
-    if (error && (s->has_settings || is_named))
+    bool guards =
+        s->is_unreadable && strcmp(cmd_tool()->name, "esdb-httpd") == 0 && cmd_config_is_unknown("httpd.read_only");
+    if (error && (s->has_settings || is_named || guards))
         cmd_usage_error("%s", error);
     if (error && s->is_unreadable && cmd_has_word("esdb-scavenge esdb-httpd", cmd_tool()->name))
         cmd_message("warning: %s; the file is ignored", error);

@@ -31,6 +31,12 @@ esdb-scavenge: warning: archiving removed events in the store, in case that file
     assert_equal "$(esdb-read s --count) $(esdb-read s --with-archive --count)" '1 3'
 }
 
+@test "esdb-httpd does not start while it cannot read a file that may make it read-only" {
+    mkdir "$FILE"
+    run_split timeout 20 esdb-httpd --listen 127.0.0.1:0
+    assert_equal "$status ${stderr%%$'\n'*}" "2 esdb-httpd: $FILE: Is a directory"
+}
+
 @test "an unreadable system file does not override the user's choice of no archive" {
     mkdir system.yaml
     echo 'defaults: {retention: {archive: false}}' >"$FILE"
