@@ -540,7 +540,15 @@ SCRIPT
     events 40 a | esdb-append -q
     scavenge --before-version 30 a
     esdb-archive read a --versions 20..29 | jq -r .event_id >ids
-    (while read -r id; do esdb-scavenge -q --no-compact --erase "$id"; done <ids; touch finished) 3>&- &
+    ( # waits for the reader now and then, however slow that is
+        n=0
+        while read -r id; do
+            esdb-scavenge -q --no-compact --erase "$id"
+            n=$((n + 1))
+            [ $((n % 3)) -ne 0 ] || wait_for 60 awk -v least=$((n / 3)) 'END { exit NR < least }' counts 2>/dev/null
+        done <ids
+        touch finished
+    ) 3>&- &
     while [ ! -e finished ]; do
         [ "$(esdb-read a --with-archive | jq -r 'select(.version<20 or .version>29)|.version' | wc -l)" = 30 ]
         esdb-archive read a --count >>counts

@@ -74,14 +74,16 @@ calls() {
 
 @test "a look-up in more segments than have a descriptor uses their indexes" {
     esdb-init --segment-size 64K --durability none wide 2>/dev/null
-    local filler
+    local filler segment
     filler=$(printf '%40000s' '' | tr ' ' x)
     for _ in $(seq 120); do
         echo '{"stream_id":"a","event_type":"T","metadata":{"correlation_id":"c"}}'
         printf '{"stream_id":"b","event_type":"T","data":"%s"}\n' "$filler"
     done | esdb-append -q -S wide --batch 2
     # Indexing this segment again would find the damage in the other stream.
-    printf y | dd of="$(find wide/log -name '*.log' | sort | sed -n 115p)" bs=1 seek=20000 conv=notrunc status=none
+    segment=$(find wide/log -name '*.log' | sort | sed -n 115p)
+    chmod u+w "$segment"
+    printf y | dd of="$segment" bs=1 seek=20000 conv=notrunc status=none
     run_split esdb-trace -S wide correlated c
     assert_equal "$status $stderr" '0 '
     assert_equal "${#lines[@]}" 120
