@@ -9,6 +9,7 @@
 #include "cmd/common/optional_argument.h"
 #include "cmd/common/retention_options.h"
 #include "cmd/scavenge/scavenge.h"
+#include "format/system_streams.h"
 
 enum {
     OPT_BEFORE = 256,
@@ -173,10 +174,11 @@ static void take(struct cmd_scavenge_request *q, const struct cmd_args *args, in
 
 /* Rejects rules for system streams: only events that newer ones have made obsolete are removed from them. */
 static void check_own(const struct cmd_scavenge_request *q, const char *pattern) {
-    static const char *const newest[] = {"$sub:", "$subpart:", "$link-def:", "$link-state:"};
-    static const char *const by_policy[] = {"$parked:", "$snapshot:"};
+    static const char *const newest[] = {FMT_SUB_PREFIX, FMT_SUB_PART_PREFIX, FMT_LINK_DEFINITION_PREFIX,
+                                         FMT_LINK_STATE_PREFIX};
+    static const char *const by_policy[] = {FMT_PARKED_PREFIX, FMT_SNAPSHOT_PREFIX};
     bool keeps_newest = q->r.keep == 1 && !q->r.before_us && q->r.before_version == UINT64_MAX;
-    if (pattern[0] != '$')
+    if (!fmt_is_system(cmd_text(pattern)))
         return;
     for (size_t i = 0; i < sizeof newest / sizeof *newest; i++)
         if (strncmp(pattern, newest[i], strlen(newest[i])) == 0) {

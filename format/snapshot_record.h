@@ -13,8 +13,6 @@
 
 #include "format/event.h"
 
-#define FMT_SNAPSHOT_PREFIX "$snapshot:"
-#define FMT_SNAPSHOT_PREFIX_LEN (sizeof FMT_SNAPSHOT_PREFIX - 1)
 #define FMT_SNAPSHOT_SAVED "$snapshot-saved"
 #define FMT_SNAPSHOT_DELETED "$snapshot-deleted"
 

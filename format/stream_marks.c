@@ -13,10 +13,6 @@ static const char *const types[FMT_TOMBSTONE_KINDS] = {
     [FMT_TOMBSTONE_ERASED] = "$event-erased",
 };
 
-bool fmt_is_meta(struct esdb_text stream_id) {
-    return stream_id.len > FMT_META_PREFIX_LEN && memcmp(stream_id.at, FMT_META_PREFIX, FMT_META_PREFIX_LEN) == 0;
-}
-
 const char *fmt_tombstone_type(enum fmt_tombstone_kind kind) {
     return types[kind];
 }

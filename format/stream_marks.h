@@ -23,9 +23,7 @@
 #define FMT_STREAM_MARKS_H
 
 #include "format/event.h"
-
-#define FMT_META_PREFIX "$meta:"
-#define FMT_META_PREFIX_LEN (sizeof FMT_META_PREFIX - 1)
+#include "format/system_streams.h"
 
 enum fmt_tombstone_kind {
     FMT_TOMBSTONE_DELETED,
@@ -44,9 +42,6 @@ struct fmt_tombstone {
     uint64_t archived_from;    /* lower versions are hidden even in archives; 0: none */
 };
 
-/* Returns whether a stream has the name of such a system stream. */
-bool fmt_is_meta(struct esdb_text stream_id);
-
 /* Returns the event_type of a kind: a static string. */
 const char *fmt_tombstone_type(enum fmt_tombstone_kind kind);
 
@@ -58,7 +53,6 @@ size_t fmt_tombstone_encode(const struct fmt_tombstone *l, char *out);
 bool fmt_tombstone_next_erased(struct esdb_text *erased, uint64_t *from, uint64_t *to);
 
 /* Writes "$meta:$closed:" and the XXH3-64 of the name as 16 hexadecimal digits. Returns the length. */
-#define FMT_CLOSED_PREFIX FMT_META_PREFIX "$closed:"
 #define FMT_CLOSED_LEN (sizeof FMT_CLOSED_PREFIX - 1 + 16)
 size_t fmt_tombstone_closed_name(struct esdb_text stream_id, char out[FMT_CLOSED_LEN]);
 

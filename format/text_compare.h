@@ -7,12 +7,20 @@
 
 #include "libcore/esdb/text.h"
 
+/* The length and the text of a string literal. */
+#define FMT_LEN(literal) (sizeof("" literal) - 1)
+#define FMT_TEXT(literal) ((struct esdb_text){(literal), FMT_LEN(literal)})
+
 static inline bool fmt_text_equal(struct esdb_text a, struct esdb_text b) {
     return a.len == b.len && (a.len == 0 || memcmp(a.at, b.at, a.len) == 0);
 }
 
 static inline bool fmt_text_is(struct esdb_text text, const char *word) {
     return fmt_text_equal(text, (struct esdb_text){word, strlen(word)});
+}
+
+static inline bool fmt_text_begins(struct esdb_text text, const char *prefix) {
+    return text.len >= strlen(prefix) && memcmp(text.at, prefix, strlen(prefix)) == 0;
 }
 
 /* Returns < 0, 0 or > 0. A prefix comes before the longer text. */

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "cmd/cluster/cluster_actions.h"
+#include "format/system_streams.h"
 
 #define TRANSFER_AGAIN_MS 1000u
 #define AGAIN_MS 50
@@ -93,8 +94,10 @@ static int wait_member(esdb *db, const char *node, bool add, uint64_t timeout_ms
 
 /* Changes are requested with an event, which is replicated to all nodes and carried out by the leader. */
 static int append(esdb *db, const char *type, const char *data, int64_t expected, struct esdb_error *err) {
-    const struct esdb_new_event e = {
-        .stream_id = cmd_text("$cluster"), .event_type = cmd_text(type), .data = cmd_text(data), .system = true};
+    const struct esdb_new_event e = {.stream_id = cmd_text(FMT_CLUSTER_STREAM),
+                                     .event_type = cmd_text(type),
+                                     .data = cmd_text(data),
+                                     .system = true};
     struct esdb_receipt receipt;
     esdb_batch *batch = NULL;
     int rc = esdb_batch_open(&batch);

@@ -5,6 +5,7 @@
 
 #include "cmd/httpd/http_server.h"
 #include "format/json_path.h"
+#include "format/system_streams.h"
 
 #define NAME_ROOM (FMT_STREAM_NAME_MAX + 1)
 #define PROLONG_TIMEOUT_MS 250 /* a read does not wait longer for a store that cannot be written */
@@ -136,8 +137,9 @@ static int load(esdb *db, const char *name, struct ds_stream *s, struct esdb_err
     if (rc == 0 && info.last_position >= s->end_position)
         s->end_position = info.last_position + 1;
     if (rc != 0 || info.first_version > 0) /* otherwise nothing is deleted */
-        rc = read_back(db, system_name(system, "$meta:", s), UINT64_MAX, take_tombstone, s, err);
-    if (rc != 0 || (rc = read_back(db, system_name(system, "$ds:", s), s->end_position, take_record, s, err)) != 0)
+        rc = read_back(db, system_name(system, FMT_META_PREFIX, s), UINT64_MAX, take_tombstone, s, err);
+    if (rc != 0 ||
+        (rc = read_back(db, system_name(system, FMT_DS_PREFIX, s), s->end_position, take_record, s, err)) != 0)
         return rc;
     s->start.version = s->tail.version = s->generation.first;
     if (next <= s->generation.first)
@@ -179,7 +181,7 @@ int cmd_ds_load_producer(esdb *db, const struct ds_stream *s, const char *id, st
     if (rc != 0)
         return rc;
     *out = (struct ds_producer){.record = -1};
-    snprintf(out->stream, sizeof out->stream, "$ds-producer:%s", hash);
+    snprintf(out->stream, sizeof out->stream, FMT_DS_PRODUCER_PREFIX "%s", hash);
     return read_back(db, cmd_text(out->stream), s->end_position, take_producer, &search, err);
 }
 
@@ -217,7 +219,7 @@ int cmd_ds_add_record(esdb_batch *b, const struct ds_stream *s, struct esdb_erro
         cmd_http_text(&data, ",\"seq\":");
         cmd_http_string(&data, cmd_text(s->seq));
     }
-    return end_record(b, system_name(name, "$ds:", s), s->exists ? "$ds-state" : "$ds-deleted", &data, err);
+    return end_record(b, system_name(name, FMT_DS_PREFIX, s), s->exists ? "$ds-state" : "$ds-deleted", &data, err);
 }
 
 int cmd_ds_add_producer(esdb_batch *b, const struct ds_stream *s, const struct ds_producer *p, struct esdb_error *err) {
@@ -234,7 +236,7 @@ int cmd_ds_add_producer(esdb_batch *b, const struct ds_stream *s, const struct d
 /* Any version will do for a stream that has events, so that concurrent appends do not conflict. */
 int cmd_ds_expect(esdb_batch *b, const struct ds_stream *s, struct esdb_error *err) {
     char name[NAME_ROOM];
-    int rc = esdb_batch_expect(b, system_name(name, "$ds:", s), s->record, err);
+    int rc = esdb_batch_expect(b, system_name(name, FMT_DS_PREFIX, s), s->record, err);
 
     if (rc != 0)
         return rc;

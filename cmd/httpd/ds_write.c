@@ -11,6 +11,7 @@
 #include "cmd/httpd/http_server.h"
 #include "format/json.h"
 #include "format/json_path.h"
+#include "format/system_streams.h"
 #include "format/utf8.h"
 
 #define EVENT_TYPE "Message"
@@ -172,7 +173,7 @@ static void appended(struct http_request *r) {
     }
     w->last_position = a->receipt.last_position;
     for (size_t i = 0; i < a->receipt.stream_count; i++)
-        if (a->receipt.streams[i].stream_id.at[0] != '$')
+        if (!fmt_is_system(a->receipt.streams[i].stream_id))
             w->stream.tail = (struct ds_offset){a->receipt.streams[i].last_version + 1, a->receipt.epoch_us};
     if (w->has_messages && esdb_end_position(r->db, &end, NULL) == 0 && end > w->last_position)
         w->answer(r);

@@ -6,6 +6,7 @@
 #include <time.h>
 
 #include "cmd/httpd/http_server.h"
+#include "format/system_streams.h"
 
 #define NAMES_MAX 256 /* streams that one request may name */
 
@@ -57,7 +58,7 @@ char *cmd_http_authority(const struct http_request *r) {
 static bool is_system(struct esdb_text name, bool is_pattern) {
     size_t at = is_pattern && name.len > 1 && name.at[0] == '\\';
 
-    return name.len > at && name.at[at] == '$';
+    return fmt_is_system((struct esdb_text){name.at + at, name.len - at});
 }
 
 static bool refuse_system(struct http_request *r, struct esdb_text name) {
@@ -85,7 +86,6 @@ static bool allow_pattern(struct http_request *r, enum esdb_action action, struc
                             (int)pattern.len, pattern.at);
 }
 
-#define LINK_PREFIX "$link:"
 #define LINK_DEPTH_MAX 16 /* of links that select links */
 
 static bool allow_streams(struct http_request *r, enum esdb_action action, const struct esdb_query *q, int depth);
@@ -115,7 +115,7 @@ static bool allow_link(struct http_request *r, struct esdb_text name, int depth)
 }
 
 static bool allow_streams(struct http_request *r, enum esdb_action action, const struct esdb_query *q, int depth) {
-    const size_t prefix = sizeof LINK_PREFIX - 1;
+    const size_t prefix = sizeof FMT_LINK_PREFIX - 1;
     bool is_allowed = true;
 
     if (q->flags & ESDB_WITH_SYSTEM)
@@ -125,7 +125,7 @@ static bool allow_streams(struct http_request *r, enum esdb_action action, const
     for (size_t i = 0; is_allowed && i < q->stream_count && !(q->flags & ESDB_REGEX); i++) {
         struct esdb_text name = q->streams[i];
 
-        if (r->db && action == ESDB_STREAM_READ && name.len > prefix && memcmp(name.at, LINK_PREFIX, prefix) == 0)
+        if (r->db && action == ESDB_STREAM_READ && name.len > prefix && memcmp(name.at, FMT_LINK_PREFIX, prefix) == 0)
             is_allowed = allow_link(r, (struct esdb_text){name.at + prefix, name.len - prefix}, depth);
         else
             is_allowed = (q->flags & ESDB_LITERAL ? cmd_http_allow : allow_pattern)(r, action, name);

@@ -8,6 +8,7 @@
 #include "format/base64.h"
 #include "format/json.h"
 #include "format/json_path.h"
+#include "format/system_streams.h"
 
 #define SEEN_MAX 6144 /* bytes of a header, which shares a buffer of 16 KiB with the request */
 
@@ -87,7 +88,7 @@ static bool allow_condition(struct http_request *r, struct esdb_text condition, 
     else
         is_allowed = cmd_http_allow_query(r, ESDB_STREAM_READ, q);
     for (size_t i = 0; i < q->stream_count; i++)
-        *names_system |= q->streams[i].len > 0 && q->streams[i].at[0] == '$';
+        *names_system |= fmt_is_system(q->streams[i]);
     esdb_selector_close(selector);
     return is_allowed;
 }

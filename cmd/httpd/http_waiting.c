@@ -7,6 +7,7 @@
 #include <pthread.h>
 
 #include "cmd/httpd/http_server.h"
+#include "format/system_streams.h"
 
 #define BUCKETS (HTTP_ANY_STREAM + 1)
 #define SLICE_MS 1000
@@ -57,7 +58,7 @@ void cmd_http_release_timers(void) {
 /* ---- the thread ---- */
 
 uint32_t cmd_http_bucket(struct esdb_text stream) {
-    const char *colon = stream.len > 0 && stream.at[0] == '$' ? memchr(stream.at, ':', stream.len) : NULL;
+    const char *colon = fmt_is_system(stream) ? memchr(stream.at, ':', stream.len) : NULL;
     size_t skip = colon ? (size_t)(colon + 1 - stream.at) : 0;
     uint64_t hash = cmd_http_hash(HTTP_HASH_START, stream.at + skip, stream.len - skip);
 

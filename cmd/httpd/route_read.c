@@ -6,6 +6,7 @@
 
 #include "cmd/httpd/http_seen.h"
 #include "cmd/httpd/http_server.h"
+#include "format/system_streams.h"
 
 #define FIRST_ROOM (32u << 10) /* for a typical stream, without growing */
 
@@ -120,9 +121,9 @@ bool cmd_http_check_streams(struct http_request *r, const struct esdb_query *q) 
 static uint64_t representation(struct http_request *r, const struct esdb_stream_info *info) {
     const char *query = strchrnul(cmd_http_exchange(r)->raw_target, '?');
     struct esdb_stream_info meta = {0};
-    char name[sizeof "$meta:" + 255];
+    char name[sizeof FMT_META_PREFIX + 255];
 
-    snprintf(name, sizeof name, "$meta:%s", r->names[0]);
+    snprintf(name, sizeof name, FMT_META_PREFIX "%s", r->names[0]);
     esdb_stream_info(r->db, cmd_text(name), &meta, NULL);
 
     uint64_t numbers[] = {info->first_version, info->count, meta.last_position, meta.last_epoch_us};

@@ -5,6 +5,7 @@
 
 #include "cmd/scavenge/scavenge.h"
 #include "format/limits.h"
+#include "format/system_streams.h"
 
 static void show_failed(void *context, const char *key, const struct esdb_error *why) {
     (void)key;
@@ -68,7 +69,7 @@ static bool is_covered(esdb *db, struct esdb_text stream, uint64_t before) {
 static void warn_if_uncovered(esdb *db, struct esdb_text stream) {
     struct esdb_stream_info info, snapshots;
     char name[FMT_STREAM_NAME_MAX + 16];
-    snprintf(name, sizeof name, "$snapshot:%.*s", (int)stream.len, stream.at);
+    snprintf(name, sizeof name, FMT_SNAPSHOT_PREFIX "%.*s", (int)stream.len, stream.at);
     if (esdb_stream_info(db, stream, &info, NULL) == 0 && info.first_version > 0 &&
         esdb_stream_info(db, cmd_text(name), &snapshots, NULL) == 0 && !is_covered(db, stream, info.first_version))
         cmd_message("warning: %.*s: no snapshot is left of the events before version %llu; if they were archived, "
@@ -78,7 +79,7 @@ static void warn_if_uncovered(esdb *db, struct esdb_text stream) {
 
 /* Checks the streams in which events were erased from a position on. */
 static void check_snapshots(esdb *db, uint64_t position) {
-    const struct esdb_text all = cmd_text("$meta:*"), type = cmd_text("$event-erased");
+    const struct esdb_text all = cmd_text(FMT_META_PREFIX "*"), type = cmd_text("$event-erased");
     const size_t prefix = all.len - 1;
     char last[FMT_STREAM_NAME_MAX];
     struct esdb_text stream = {last, 0};

@@ -4,6 +4,7 @@
 
 #include "cmd/remote/served.h"
 #include "cmd/sub/sub.h"
+#include "format/system_streams.h"
 
 /* Begins a JSON object that reports what was done, for --json. */
 static void say(const char *name, const char *done) {
@@ -158,12 +159,12 @@ static bool is_named(uint64_t position, char **positions, int count) {
 
 static int list_parked(esdb *db, const char *action, const char *name, const struct esdb_parked_entry *list, size_t n,
                        char **positions, int count) {
-    size_t size = strlen(name) + sizeof "$parked:";
+    size_t size = strlen(name) + sizeof FMT_PARKED_PREFIX;
     char *stream = cmd_alloc(size);
     struct esdb_error err = {0};
     int rc = 0;
 
-    memcpy(stream, "$parked:", 8);
+    memcpy(stream, FMT_PARKED_PREFIX, 8);
     memcpy(stream + 8, name, strlen(name));
     for (size_t i = 0; i < n && rc >= 0; i++) {
         if (count > 0 && !is_named(list[i].position, positions, count))

@@ -4,6 +4,7 @@
 
 #include "format/checksum.h"
 #include "format/event.h"
+#include "format/system_streams.h"
 #include "libcore/append/append.h"
 #include "libcore/append/condition.h"
 #include "libcore/append/flat_combining.h"
@@ -95,23 +96,23 @@ static int current_version(struct es_view *active, struct esdb_text name, struct
     if (rc < 0 && rc != ESDB_ENOTFOUND)
         return rc;
     /* A stream without events may have been closed, and completely removed. */
-    return any_life && name.at[0] != '$' ? current_life(active, name, s, err) : 0;
+    return any_life && !fmt_is_system(name) ? current_life(active, name, s, err) : 0;
 }
 
 /* Refuses user events that were not checked, while schemas are enforced: schema/schema_append.c. */
 static int require_check(struct es_view *active, const esdb_batch *b, struct esdb_error *err) {
-    static const struct esdb_text name = {ES_ENFORCED_STREAM, sizeof ES_ENFORCED_STREAM - 1};
+    static const struct esdb_text name = {FMT_ENFORCED_STREAM, sizeof FMT_ENFORCED_STREAM - 1};
     const struct es_batch_stream *schemas = es_batch_schemas(b);
     struct es_batch_stream enforced = {.hash = fmt_checksum(name.at, name.len)};
     bool users = false;
     for (uint32_t i = 0; !users && i < es_batch_streams(b); i++)
-        users = es_batch_stream_at(b, i)->events > 0 && es_batch_name(b, es_batch_stream_at(b, i)).at[0] != '$';
+        users = es_batch_stream_at(b, i)->events > 0 && !fmt_is_system(es_batch_name(b, es_batch_stream_at(b, i)));
     if (!users || (schemas && (schemas->expects || schemas->events > 0)))
         return 0;
     int rc = current_version(active, name, &enforced, false, err);
     if (rc < 0 || enforced.current % 2 != 0)
         return rc;
-    return es_fail_stream(err, ESDB_ECONFLICT, (struct esdb_text){ES_SCHEMAS_STREAM, strlen(ES_SCHEMAS_STREAM)},
+    return es_fail_stream(err, ESDB_ECONFLICT, (struct esdb_text){FMT_SCHEMAS_STREAM, strlen(FMT_SCHEMAS_STREAM)},
                           "schemas are enforced, and this program does not check events; upgrade it");
 }
 

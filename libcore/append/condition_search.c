@@ -10,6 +10,7 @@
 
 #include "format/event_keys.h"
 #include "format/stream_marks.h"
+#include "format/system_streams.h"
 #include "libcore/index/batch.h"
 #include "libcore/index/point_read.h"
 #include "libcore/index/sealed_index.h"
@@ -19,7 +20,7 @@
 int es_watched_init(struct es_watched *w, const struct esdb_query *q, struct esdb_error *err) {
     w->has_system = q->flags & ESDB_WITH_SYSTEM;
     for (size_t i = 0; i < q->stream_count; i++)
-        w->has_system |= q->streams[i].len > 0 && q->streams[i].at[0] == '$';
+        w->has_system |= fmt_is_system(q->streams[i]);
     int rc = es_stream_filter_init(&w->streams, q, err);
     if (rc == 0 && (rc = es_filter_init(&w->filter, q, err)) < 0)
         es_stream_filter_release(&w->streams);
@@ -60,7 +61,7 @@ static bool changes_selected(struct es_watched *w, const struct fmt_event *e, st
     struct fmt_tombstone life;
     if (!fmt_is_meta(e->stream_id) || !fmt_tombstone_decode(e, &life))
         return false;
-    *stream = (struct esdb_text){e->stream_id.at + FMT_META_PREFIX_LEN, e->stream_id.len - FMT_META_PREFIX_LEN};
+    *stream = fmt_name_after(e->stream_id, FMT_META_PREFIX);
     bool is_hash = e->stream_id.len == FMT_CLOSED_LEN &&
                    memcmp(e->stream_id.at, FMT_CLOSED_PREFIX, sizeof FMT_CLOSED_PREFIX - 1) == 0;
     bool hides_copies = w->has_system && (life.kind == FMT_TOMBSTONE_ERASED || life.kind == FMT_TOMBSTONE_CLOSED);
@@ -68,7 +69,7 @@ static bool changes_selected(struct es_watched *w, const struct fmt_event *e, st
 }
 
 static bool changes_schemas(const struct fmt_event *e) {
-    return fmt_text_is(e->stream_id, ES_SCHEMAS_STREAM);
+    return fmt_text_is(e->stream_id, FMT_SCHEMAS_STREAM);
 }
 
 static int conflict(const struct fmt_event *e, struct esdb_text stream, uint64_t position, struct esdb_error *err) {
@@ -139,7 +140,7 @@ static int search_view(struct walk *w, struct esdb_error *err) {
     for (size_t i = 0; rc == 0 && i < w->key_count; i++)
         rc = by_key(w, w->keys[i], err);
     if (rc == 0 && w->watched->upcasts)
-        rc = by_name(w, (struct esdb_text){ES_SCHEMAS_STREAM, strlen(ES_SCHEMAS_STREAM)}, err);
+        rc = by_name(w, (struct esdb_text){FMT_SCHEMAS_STREAM, strlen(FMT_SCHEMAS_STREAM)}, err);
     for (enum fmt_tombstone_kind kind = 0; rc == 0 && kind < FMT_TOMBSTONE_KINDS; kind++) {
         const char *type = fmt_tombstone_type(kind);
         rc = by_key(w, fmt_event_key_hash(FMT_EVENT_KEY_TYPE, (struct esdb_text){type, strlen(type)}), err);

@@ -8,6 +8,7 @@
 #include "format/bytes.h"
 #include "format/checksum.h"
 #include "format/stream_marks.h"
+#include "format/system_streams.h"
 #include "libcore/base/memory_budget.h"
 #include "libcore/base/os.h"
 #include "libcore/index/directory.h"
@@ -114,11 +115,10 @@ static int slot_of(struct versions *v, uint64_t hash, uint64_t **out) {
 static int note_beginning(struct check *c, const struct fmt_event *e) {
     struct fmt_tombstone l;
     uint64_t *next;
-    if (e->stream_id.at[0] != '$' || !fmt_is_meta(e->stream_id) || !fmt_tombstone_decode(e, &l) ||
-        l.truncated_before == 0)
+    if (!fmt_is_meta(e->stream_id) || !fmt_tombstone_decode(e, &l) || l.truncated_before == 0)
         return 0;
-    const char *name = e->stream_id.at + FMT_META_PREFIX_LEN;
-    if (slot_of(&c->versions, fmt_checksum(name, e->stream_id.len - FMT_META_PREFIX_LEN), &next) < 0)
+    const char *name = e->stream_id.at + FMT_LEN(FMT_META_PREFIX);
+    if (slot_of(&c->versions, fmt_checksum(name, e->stream_id.len - FMT_LEN(FMT_META_PREFIX)), &next) < 0)
         return -ENOMEM;
     if (*next == 0)
         *next = l.truncated_before;

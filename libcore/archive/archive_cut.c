@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "format/system_streams.h"
 #include "format/utf8.h"
 #include "libcore/archive/archive.h"
 #include "libcore/base/json_put.h"
@@ -309,7 +310,7 @@ static bool is_closed(const struct es_tombstones *l, struct esdb_text stream) {
     es_tombstones_find(l, stream, &life);
     size_t len = fmt_tombstone_closed_name(stream, name);
     return life.closed ||
-           es_tombstones_knows(l, (struct esdb_text){name + FMT_META_PREFIX_LEN, len - FMT_META_PREFIX_LEN});
+           es_tombstones_knows(l, (struct esdb_text){name + FMT_LEN(FMT_META_PREFIX), len - FMT_LEN(FMT_META_PREFIX)});
 }
 
 static bool has_erasures(const struct es_tombstones *l) {

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 
 #include "format/json_path.h"
+#include "format/system_streams.h"
 #include "format/utf8.h"
 #include "libcore/append/append.h"
 #include "libcore/archive/archive.h"
@@ -18,7 +19,6 @@
 #include "libcore/stream/erased_event.h"
 #include "libcore/stream/origin.h"
 
-#define STREAM "$archives"
 #define TYPE "$archive-place"
 #define DELETED "$archive-deleted"
 
@@ -47,7 +47,7 @@ static int append_note(esdb *db, const char *place, struct esdb_error *err) {
     if (es_put_text(&data, "{\"where\":") < 0 || es_put_string(&data, (struct esdb_text){place, len}) < 0 ||
         es_put_text(&data, "}") < 0)
         rc = es_fail(err, -ENOMEM, "%s", db->path);
-    struct esdb_new_event e = {.stream_id = {STREAM, sizeof STREAM - 1},
+    struct esdb_new_event e = {.stream_id = {FMT_ARCHIVES_STREAM, sizeof FMT_ARCHIVES_STREAM - 1},
                                .event_type = {TYPE, sizeof TYPE - 1},
                                .event_id = {id, strlen(id)},
                                .data = {(const char *)data.at, data.len},
@@ -75,7 +75,7 @@ int es_archive_note(esdb_archive *a, struct esdb_error *err) {
 
 int esdb_archive_places(esdb *db, const char *except, int (*fn)(void *context, const char *where), void *context,
                         struct esdb_error *err) {
-    struct esdb_text stream = {STREAM, sizeof STREAM - 1};
+    struct esdb_text stream = {FMT_ARCHIVES_STREAM, sizeof FMT_ARCHIVES_STREAM - 1};
     struct esdb_event e;
     esdb_cursor *c;
     char *known = spelt(except ? except : "");
@@ -110,7 +110,7 @@ static void append_deletion(esdb *db, const struct es_archive_deletion *d) {
     char data[96];
     int len = snprintf(data, sizeof data, "{\"stream\":\"%016" PRIx64 "\",\"from\":%" PRIu64 ",\"to\":%" PRIu64 "}",
                        d->stream, d->from, d->to);
-    const struct esdb_new_event e = {.stream_id = {STREAM, sizeof STREAM - 1},
+    const struct esdb_new_event e = {.stream_id = {FMT_ARCHIVES_STREAM, sizeof FMT_ARCHIVES_STREAM - 1},
                                      .event_type = {DELETED, sizeof DELETED - 1},
                                      .data = {data, (size_t)len},
                                      .system = true};
@@ -138,7 +138,7 @@ int esdb_archive_delete(esdb_archive *a, const char *key, struct esdb_error *err
 }
 
 int es_archive_deletions(esdb *db, struct es_buffer *out, struct esdb_error *err) {
-    struct esdb_text stream = {STREAM, sizeof STREAM - 1}, hash;
+    struct esdb_text stream = {FMT_ARCHIVES_STREAM, sizeof FMT_ARCHIVES_STREAM - 1}, hash;
     struct es_archive_deletion d;
     struct esdb_event e;
     esdb_cursor *c;

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "format/system_streams.h"
 #include "libcore/archive/archive.h"
 #include "libcore/base/os.h"
 #include "libcore/filter/filter.h"
@@ -164,7 +165,7 @@ static int take(void *context, const struct esdb_event *e, struct esdb_text line
     enum es_verdict verdict = es_filter_judge(&c->filter, e);
     if (verdict == ES_VERDICT_NO)
         return 0;
-    if ((q->flags & ESDB_AS_SHOWN) && e->version >= c->life.first_version && e->stream_id.at[0] != '$') {
+    if ((q->flags & ESDB_AS_SHOWN) && e->version >= c->life.first_version && !fmt_is_system(e->stream_id)) {
         c->never_cut = true; /* the store still shows it, or never had it */
         return 0;
     }

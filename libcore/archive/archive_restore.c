@@ -12,6 +12,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "format/system_streams.h"
 #include "libcore/archive/archive.h"
 #include "libcore/base/os.h"
 #include "libcore/index/segment_view.h"
@@ -316,10 +317,10 @@ static int add_life(struct restoring *r, uint64_t epoch_us, struct esdb_error *e
                                  .erased = {(const char *)r->erased.at, r->erased.len},
                                  .archived_from = r->life.archived_from};
     const char *type = fmt_tombstone_type(life.kind);
-    struct esdb_text meta = {name, FMT_META_PREFIX_LEN + r->stream.len};
+    struct esdb_text meta = {name, FMT_LEN(FMT_META_PREFIX) + r->stream.len};
     struct es_buffer data = {0};
-    memcpy(name, FMT_META_PREFIX, FMT_META_PREFIX_LEN);
-    memcpy(name + FMT_META_PREFIX_LEN, r->stream.at, r->stream.len);
+    memcpy(name, FMT_META_PREFIX, FMT_LEN(FMT_META_PREFIX));
+    memcpy(name + FMT_LEN(FMT_META_PREFIX), r->stream.at, r->stream.len);
     if (es_buffer_reserve(&data, FMT_TOMBSTONE_ROOM + r->erased.len) < 0)
         return es_fail(err, -ENOMEM, "%s", r->db->path);
     data.len = fmt_tombstone_encode(&life, (char *)data.at);
@@ -343,9 +344,9 @@ static int expect_source(struct restoring *r, bool has_life, struct esdb_error *
     bool same = fmt_text_equal(source, r->stream);
     if (!r->own || (same && has_life)) /* add_life already does this */
         return 0;
-    memcpy(name, FMT_META_PREFIX, FMT_META_PREFIX_LEN);
-    memcpy(name + FMT_META_PREFIX_LEN, source.at, source.len);
-    return esdb_batch_expect(r->batch, (struct esdb_text){name, FMT_META_PREFIX_LEN + source.len},
+    memcpy(name, FMT_META_PREFIX, FMT_LEN(FMT_META_PREFIX));
+    memcpy(name + FMT_LEN(FMT_META_PREFIX), source.at, source.len);
+    return esdb_batch_expect(r->batch, (struct esdb_text){name, FMT_LEN(FMT_META_PREFIX) + source.len},
                              same ? r->life.meta_version : r->source_meta, err);
 }
 
@@ -358,7 +359,7 @@ static int add_event(struct restoring *r, const struct esdb_event *e, struct esd
                                .data_content_type = e->data_content_type,
                                .metadata_content_type = e->metadata_content_type,
                                .binary = e->binary,
-                               .system = r->stream.at[0] == '$',
+                               .system = fmt_is_system(r->stream),
                                .epoch_us = r->new_times ? 0 : e->epoch_us};
     return esdb_batch_add(r->batch, &n, err);
 }
@@ -479,7 +480,7 @@ static int append_all(struct restoring *r, size_t next, struct esdb_error *err) 
 static int check_target(const esdb *db, struct esdb_text stream, struct esdb_error *err) {
     if (!(db->flags & ESDB_APPEND))
         return es_fail(err, ESDB_EUSAGE, "%s: was not opened for appending", db->path);
-    if (stream.len > FMT_STREAM_ID_MAX || (stream.len > 0 && stream.at[0] == '$'))
+    if (stream.len > FMT_STREAM_ID_MAX || fmt_is_system(stream))
         return es_fail(err, ESDB_EUSAGE, "%.*s: cannot restore into a system stream or an invalid name",
                        (int)stream.len, stream.at);
     return 0;

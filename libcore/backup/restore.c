@@ -17,6 +17,7 @@
 #include <string.h>
 
 #include "format/checksum.h"
+#include "format/system_streams.h"
 #include "libcore/backup/salvage.h"
 #include "libcore/base/new_directory.h"
 #include "libcore/base/os.h"
@@ -117,7 +118,7 @@ static int cut_frame(struct restore *x, const unsigned char *bytes, struct fmt_f
     }
     for (size_t rest = at; rest < f.frame_len; rest += e.event_len) /* the import would repeat the events that remain */
         if (!fmt_event_decode(bytes + rest, f.frame_len - rest, &e) && e.stream_id.len > 8 &&
-            memcmp(e.stream_id.at, "$import:", 8) == 0)
+            memcmp(e.stream_id.at, FMT_IMPORT_PREFIX, 8) == 0)
             return cannot_end(x, f.first_position, f.first_position + f.count,
                               "belong to one batch of a resumable import");
     size_t payload = at - f.header_len;

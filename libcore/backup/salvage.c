@@ -19,6 +19,7 @@
 
 #include "format/bytes.h"
 #include "format/checksum.h"
+#include "format/system_streams.h"
 #include "libcore/base/hash_index.h"
 #include "libcore/base/os.h"
 #include "libcore/index/stream_names.h"
@@ -102,7 +103,7 @@ static int add_need(struct salvage *s, const struct stream *stream, uint64_t bef
                             s->pass.gaps};
     struct esdb_text name = name_of(s, need.stream);
     struct es_stream_tombstones life = {0};
-    if (need.from >= before || need.gap == need.end_gap || (name.at[0] == '$' && need.from == 0))
+    if (need.from >= before || need.gap == need.end_gap || (fmt_is_system(name) && need.from == 0))
         return 0;
     if (s->life)
         es_tombstones_find(s->life, name, &life);
@@ -125,7 +126,7 @@ static int add_last_needs(struct salvage *s) {
         count = 0;
     for (size_t i = 0; rc == 0 && i < count; i++) {
         uint64_t last;
-        if (names[i].at[0] == '$' || es_stream_version(&active, names[i], &last, NULL, NULL) != 0)
+        if (fmt_is_system(names[i]) || es_stream_version(&active, names[i], &last, NULL, NULL) != 0)
             continue;
         const struct stream *stream = find_stream(s, names[i]);
         rc = stream ? add_need(s, stream, last + 1) : -ENOMEM;

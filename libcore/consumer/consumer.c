@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "format/system_streams.h"
 #include "libcore/base/os.h"
 #include "libcore/base/pressure_level.h"
 #include "libcore/query/hidden.h"
@@ -129,7 +130,8 @@ int es_consumer_finished(struct es_consumer *c) {
 
 /* Streams of subscriptions do not count, or each checkpoint would cause the next one. */
 static bool is_own(struct esdb_text stream_id) {
-    return stream_id.len > 4 && memcmp(stream_id.at, "$sub", 4) == 0;
+    return fmt_name_has_prefix(stream_id, FMT_SUB_PREFIX) || fmt_name_has_prefix(stream_id, FMT_SUB_PART_PREFIX) ||
+           fmt_name_has_prefix(stream_id, FMT_SUB_ACKS_PREFIX);
 }
 
 struct esdb_subscription_counts *es_consumer_counts(struct es_consumer *c, struct esdb_text stream_id) {

@@ -4,20 +4,19 @@
 #include <errno.h>
 
 #include "format/json_path.h"
+#include "format/system_streams.h"
 #include "libcore/base/json_put.h"
 #include "libcore/base/number.h"
 #include "libcore/consumer/pull.h"
 #include "libcore/query/one_event.h"
 #include "libcore/stream/subscription.h"
 
-#define PREFIX "$subacks:"
 #define SKIPS_MAX 10000 /* in one call */
 #define TRIES 5         /* of a record, while others write to the subscription */
-#define TEXT(s) ((struct esdb_text){s, sizeof s - 1})
 
 struct es_answers {
     esdb_consumer *t;
-    char stream[sizeof PREFIX + FMT_STREAM_ID_MAX];
+    char stream[sizeof FMT_SUB_ACKS_PREFIX + FMT_STREAM_ID_MAX];
     uint64_t until;        /* of the record that was loaded; 0: none */
     struct es_buffer open; /* its positions, ascending */
     uint64_t settled_end;  /* after the highest position that is settled */
@@ -88,8 +87,8 @@ static int take_record(struct es_answers *a, struct esdb_text data, struct esdb_
     struct fmt_json_walk walk;
     int rc;
 
-    if (!get_number(data, TEXT("state"), &state) || !get_number(data, TEXT("until"), &until) ||
-        !fmt_json_member(data, TEXT("open"), &open) || until <= a->t->c.saved)
+    if (!get_number(data, FMT_TEXT("state"), &state) || !get_number(data, FMT_TEXT("until"), &until) ||
+        !fmt_json_member(data, FMT_TEXT("open"), &open) || until <= a->t->c.saved)
         return ESDB_END;
     for (fmt_json_walk_init(&walk, open); fmt_json_element(&walk, &element);) {
         if (!es_digits_parse(element, &step) || __builtin_add_overflow(position, step, &position))
@@ -145,7 +144,7 @@ static int encode(const struct es_answers *a, struct es_buffer *b) {
 /* Expects the subscription's version, so that a holder that was replaced writes nothing. */
 static int write_record(struct es_answers *a) {
     struct es_consumer *c = &a->t->c;
-    struct esdb_new_event e = {.stream_id = stream_of(a), .event_type = TEXT("$sub-answers"), .system = true};
+    struct esdb_new_event e = {.stream_id = stream_of(a), .event_type = FMT_TEXT("$sub-answers"), .system = true};
     struct es_buffer data = {0};
     struct esdb_receipt receipt;
     esdb_batch *b = NULL;
@@ -191,7 +190,7 @@ int es_answers_open(esdb *db, const char *name, struct es_answers **out, struct 
         return es_fail(err, -ENOMEM, "%s", name);
     esdb_consume_options_init(&o);
     o.name = name;
-    snprintf(a->stream, sizeof a->stream, PREFIX "%s", name);
+    snprintf(a->stream, sizeof a->stream, FMT_SUB_ACKS_PREFIX "%s", name);
     if ((rc = esdb_consumer_open(db, &o, &a->t, err)) == 0 && a->t->c.shared)
         rc = es_fail(err, ESDB_EUSAGE, "%s: is shared by a group", name);
     if (rc == 0 && (rc = load(a, err)) == 0) {

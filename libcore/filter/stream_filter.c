@@ -6,6 +6,7 @@
 
 #include "format/checksum.h"
 #include "format/limits.h"
+#include "format/system_streams.h"
 #include "format/text_compare.h"
 #include "libcore/base/os.h"
 
@@ -110,14 +111,15 @@ static bool regex_decides(struct es_stream_filter *f, struct esdb_text stream) {
 }
 
 static bool name_wanted(struct es_stream_filter *f, struct esdb_text stream) {
-    bool system = stream.len && stream.at[0] == '$', open = f->flags & ESDB_WITH_SYSTEM;
+    bool system = fmt_is_system(stream), open = f->flags & ESDB_WITH_SYSTEM;
     if (f->flags & ESDB_ALL)
         return !system || open;
     if (f->flags & ESDB_REGEX)
         return (!system || open) && regex_decides(f, stream);
     for (size_t i = 0; i < f->stream_count; i++) {
         const struct es_pattern *p = &f->streams[i];
-        bool named = p->len && p->text[0] == '$'; /* a name or pattern with this prefix includes system streams */
+        bool named = fmt_is_system(
+            (struct esdb_text){p->text, p->len}); /* a name or pattern with this prefix includes system streams */
         if ((!system || open || named) && es_pattern_matches(p, stream))
             return true;
     }

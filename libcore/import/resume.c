@@ -6,11 +6,11 @@
 #include <string.h>
 
 #include "format/json_path.h"
+#include "format/system_streams.h"
 #include "libcore/base/error.h"
 #include "libcore/base/number.h"
 #include "libcore/query/one_event.h"
 
-#define PREFIX "$import:"
 #define SUM_MASK 0xffffu /* detects nearly every other input, but cannot confirm a guess of erased content */
 #define TRIES 5          /* more conflicts come from another run that is active */
 
@@ -60,7 +60,7 @@ int es_resume_load(esdb *db, const char *name, struct es_resume *r, struct esdb_
     int rc, tries = 0;
 
     *r = (struct es_resume){.version = ESDB_NO_STREAM};
-    snprintf(r->stream, sizeof r->stream, PREFIX "%s", name);
+    snprintf(r->stream, sizeof r->stream, FMT_IMPORT_PREFIX "%s", name);
     do {
         first = (struct esdb_error){0};
         if ((rc = read_newest(db, r, &first)) == 0)

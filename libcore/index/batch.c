@@ -10,6 +10,7 @@
 #include "format/event.h"
 #include "format/frame.h"
 #include "format/stream_marks.h"
+#include "format/system_streams.h"
 #include "format/utf8.h"
 #include "libcore/base/error.h"
 #include "libcore/base/os.h"
@@ -155,7 +156,7 @@ static int check_stream(struct esdb_text stream_id, struct esdb_error *err) {
 }
 
 const char *es_event_wrong(const struct esdb_new_event *e, enum fmt_envelope_key *key, char room[ES_WRONG_ROOM]) {
-    bool system = e->stream_id.len && e->stream_id.at[0] == '$';
+    bool system = fmt_is_system(e->stream_id);
     *key = FMT_KEY_STREAM_ID;
     if (system && !e->system)
         return "begins with '$': such names are reserved for system streams";
@@ -205,8 +206,8 @@ int es_batch_find_stream(esdb_batch *b, struct esdb_text name, uint32_t *out) {
         es_buffer_add(&b->streams, &fresh, sizeof fresh) < 0)
         return -ENOMEM;
     es_buffer_add(&b->names, name.at, name.len);
-    b->tells_life |= name.at[0] == '$' && fmt_is_meta(name);
-    if (fmt_text_is(name, ES_SCHEMAS_STREAM))
+    b->tells_life |= fmt_is_meta(name);
+    if (fmt_text_is(name, FMT_SCHEMAS_STREAM))
         b->schemas = es_batch_streams(b);
     *out = es_batch_streams(b) - 1;
     es_hash_index_add(&b->by_name, (uint32_t)hash, *out);
@@ -341,7 +342,7 @@ bool es_batch_merge(esdb_batch *b, const esdb_batch *from) {
     const struct es_batch_stream *s = es_batch_stream_at(from, 0);
     size_t at = b->frame.len, len = from->frame.len - FMT_FRAME_HEADER_SIZE;
     bool fits = es_batch_streams(from) == 1 && !s->expects && !s->begins && from->seen.len == 0 &&
-                es_batch_name(from, s).at[0] != '$' && at + len <= MERGED_MAX;
+                !fmt_is_system(es_batch_name(from, s)) && at + len <= MERGED_MAX;
     for (uint32_t i = 0; fits && i < esdb_batch_count(from); i++)
         fits = es_batch_event_at(from, i)->epoch_us == 0;
     return fits && es_buffer_add(&b->frame, from->frame.at + FMT_FRAME_HEADER_SIZE, len) == 0 &&

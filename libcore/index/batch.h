@@ -10,8 +10,6 @@
 struct es_cached_stream;
 
 /* Appenders must know of schemas: schema/schema.h. */
-#define ES_SCHEMAS_STREAM "$schemas"
-#define ES_ENFORCED_STREAM "$meta:$enforced"
 
 /* A stream of a batch. Its events are numbered, and its expected version is checked, when the batch is appended. */
 struct es_batch_stream {

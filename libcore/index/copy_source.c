@@ -1,6 +1,7 @@
 #include "libcore/index/copy_source.h"
 
 #include "format/json_path.h"
+#include "format/system_streams.h"
 #include "libcore/base/number.h"
 
 bool es_copy_source_read(struct esdb_text object, struct es_copy_source *out) {
@@ -14,7 +15,7 @@ bool es_copy_source_read(struct esdb_text object, struct es_copy_source *out) {
 
 bool es_copy_source_of(struct esdb_text stream, struct esdb_text metadata, struct es_copy_source *out) {
     struct esdb_text object;
-    return es_is_link_stream(stream) && fmt_json_find(metadata, ES_LINK_ORIGIN_KEY, &object) &&
+    return fmt_is_link_stream(stream) && fmt_json_find(metadata, ES_LINK_ORIGIN_KEY, &object) &&
            es_copy_source_read(object, out);
 }
 
@@ -24,5 +25,6 @@ bool es_copy_source_is_gone(const struct es_tombstones *life, const struct es_co
     if (es_tombstones_first(life, stream) == UINT64_MAX || es_tombstones_erased(life, stream, o->version))
         return true;
     size_t len = fmt_tombstone_closed_name(stream, closed);
-    return es_tombstones_knows(life, (struct esdb_text){closed + FMT_META_PREFIX_LEN, len - FMT_META_PREFIX_LEN});
+    return es_tombstones_knows(life,
+                               (struct esdb_text){closed + FMT_LEN(FMT_META_PREFIX), len - FMT_LEN(FMT_META_PREFIX)});
 }

@@ -3,6 +3,7 @@
 #ifndef ES_COPY_SOURCE_H
 #define ES_COPY_SOURCE_H
 
+#include "format/system_streams.h"
 #include "libcore/index/tombstones.h"
 
 #define ES_LINK_ORIGIN_KEY "link_source" /* in the metadata of a copy */
@@ -29,7 +30,7 @@ bool es_copy_source_is_gone(const struct es_tombstones *life, const struct es_co
 /* Returns whether an event is a link's copy of such an event. Called for every event of a scan. life may be NULL. */
 static inline bool es_tombstones_hides_copy(const struct es_tombstones *life, const struct fmt_event *e) {
     struct es_copy_source o;
-    return life && life->count > 0 && es_is_link_stream(e->stream_id) &&
+    return life && life->count > 0 && fmt_is_link_stream(e->stream_id) &&
            es_copy_source_of(e->stream_id, e->metadata, &o) && es_copy_source_is_gone(life, &o);
 }
 

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "format/checksum.h"
+#include "format/system_streams.h"
 #include "libcore/base/memory_budget.h"
 #include "libcore/base/os.h"
 #include "libcore/index/stream_names.h"
@@ -63,13 +64,13 @@ static int newest_in_places(esdb *db, const struct es_place *place, size_t count
 }
 
 static struct esdb_text meta_name(struct esdb_text stream, char room[FMT_STREAM_NAME_MAX]) {
-    memcpy(room, FMT_META_PREFIX, FMT_META_PREFIX_LEN);
-    memcpy(room + FMT_META_PREFIX_LEN, stream.at, stream.len);
-    return (struct esdb_text){room, FMT_META_PREFIX_LEN + stream.len};
+    memcpy(room, FMT_META_PREFIX, FMT_LEN(FMT_META_PREFIX));
+    memcpy(room + FMT_LEN(FMT_META_PREFIX), stream.at, stream.len);
+    return (struct esdb_text){room, FMT_LEN(FMT_META_PREFIX) + stream.len};
 }
 
 static bool has_no_life(struct esdb_text stream) {
-    return stream.len == 0 || (stream.at[0] == '$' && !es_is_link_stream(stream)) || stream.len > FMT_STREAM_ID_MAX;
+    return stream.len == 0 || (fmt_is_system(stream) && !fmt_is_link_stream(stream)) || stream.len > FMT_STREAM_ID_MAX;
 }
 
 /* Finds the newest event that records a life, in any segment. ESDB_ENOTFOUND: there is none. */
@@ -142,7 +143,7 @@ int es_tombstones_of(esdb *db, struct esdb_text stream, uint64_t end_position, s
 
 /* ---- all streams ---- */
 
-static const struct esdb_text prefix = {FMT_META_PREFIX, FMT_META_PREFIX_LEN};
+static const struct esdb_text prefix = {FMT_META_PREFIX, FMT_LEN(FMT_META_PREFIX)};
 
 static struct es_tombstones_entry *probe(const struct es_tombstones *l, uint64_t hash, struct esdb_text name) {
     size_t at = hash & (l->slots - 1);
@@ -259,7 +260,7 @@ int es_tombstones_take(struct es_tombstones *l, const struct fmt_event *e) {
     struct fmt_tombstone life;
     if (!fmt_is_meta(e->stream_id) || !fmt_tombstone_decode(e, &life))
         return 0;
-    struct esdb_text stream = {e->stream_id.at + FMT_META_PREFIX_LEN, e->stream_id.len - FMT_META_PREFIX_LEN};
+    struct esdb_text stream = fmt_name_after(e->stream_id, FMT_META_PREFIX);
     if (has_no_life(stream))
         return 0;
     size_t count = l->count;
@@ -280,7 +281,7 @@ static int keep(struct es_tombstones *l, struct esdb_text meta, int found, const
         return 0;
     if (found < 0)
         return es_pass_on(err, found, &l->damage);
-    struct esdb_text stream = {meta.at + FMT_META_PREFIX_LEN, meta.len - FMT_META_PREFIX_LEN};
+    struct esdb_text stream = fmt_name_after(meta, FMT_META_PREFIX);
     struct es_tombstones_entry *e = entry_of(l, stream);
     if (!e || set(l, e, life) < 0)
         return es_fail(err, -ENOMEM, "life of streams");
@@ -288,7 +289,7 @@ static int keep(struct es_tombstones *l, struct esdb_text meta, int found, const
 }
 
 static bool is_known(const struct es_tombstones *l, struct esdb_text meta) {
-    struct esdb_text stream = {meta.at + FMT_META_PREFIX_LEN, meta.len - FMT_META_PREFIX_LEN};
+    struct esdb_text stream = fmt_name_after(meta, FMT_META_PREFIX);
     return es_tombstones_knows(l, stream);
 }
 
@@ -300,7 +301,7 @@ static int gather_view(struct es_tombstones *l, struct es_view *v, uint64_t end,
     for (size_t at = 0; rc == 0 && at < names.len; at += 1 + names.at[at]) {
         struct esdb_text meta = {(const char *)names.at + at + 1, names.at[at]};
         struct es_stream_tombstones life = {.meta_version = -1};
-        if (meta.len > FMT_META_PREFIX_LEN && !is_known(l, meta))
+        if (meta.len > FMT_LEN(FMT_META_PREFIX) && !is_known(l, meta))
             rc = keep(l, meta, newest_in(v, meta, end, &life, &l->damage), &life, err);
     }
     es_buffer_release(&names);

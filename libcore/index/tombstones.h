@@ -10,13 +10,6 @@
 #include "libcore/index/segment_view.h"
 #include "libcore/log/recover.h"
 
-#define ES_LINK_PREFIX "$link:"
-
-/* Returns whether a stream holds the copies of a link. Unlike other system streams, it can be truncated. */
-static inline bool es_is_link_stream(struct esdb_text stream) {
-    return stream.len >= sizeof ES_LINK_PREFIX && memcmp(stream.at, ES_LINK_PREFIX, sizeof ES_LINK_PREFIX - 1) == 0;
-}
-
 /* ---- one stream ---- */
 
 /* The life of one stream. All zero, except that meta_version is -1: nothing was ever deleted. */

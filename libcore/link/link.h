@@ -17,8 +17,6 @@
 #include "libcore/index/copy_source.h"
 #include "libcore/log/store.h"
 
-#define ES_LINK_DEFINITION_PREFIX "$link-def:"
-
 enum es_link_stream { ES_LINK_DEFINITIONS, ES_LINK_CHECKPOINTS, ES_LINK_COPIES, ES_LINK_SKIPS, ES_LINK_STREAMS };
 enum es_link_kind { ES_LINK_CREATED, ES_LINK_STARTED, ES_LINK_STOPPED, ES_LINK_DELETED, ES_LINK_KINDS };
 
@@ -58,10 +56,6 @@ struct esdb_link {
 
 static inline struct esdb_text es_link_text(const char *s) {
     return (struct esdb_text){s, strlen(s)};
-}
-
-static inline bool es_link_has_prefix(struct esdb_text name, const char *prefix) {
-    return name.len >= strlen(prefix) && memcmp(name.at, prefix, strlen(prefix)) == 0;
 }
 
 static inline bool es_link_exists(const esdb_link *l) {

@@ -5,13 +5,13 @@
 #include <stdlib.h>
 
 #include "format/stream_marks.h"
+#include "format/system_streams.h"
 #include "format/utf8.h"
 #include "libcore/append/roll.h"
 #include "libcore/base/os.h"
 #include "libcore/link/link_program.h"
 
 /* Every creation appends to this stream and expects its version, so that two at once cannot close a cycle unseen. */
-#define CREATIONS ES_LINK_DEFINITION_PREFIX "$created"
 
 /* Fills the batch with a change of the link, or leaves it empty. */
 typedef int (*decide_fn)(const esdb_link *l, const void *context, esdb_batch *b, struct esdb_error *err);
@@ -69,10 +69,12 @@ struct creation {
 
 static int add_creation(esdb *db, esdb_batch *b, struct esdb_error *err) {
     int64_t version;
-    int rc = esdb_stream_version_at(db, es_link_text(CREATIONS), UINT64_MAX, &version, err);
+    int rc = esdb_stream_version_at(db, es_link_text(FMT_LINK_CREATIONS_STREAM), UINT64_MAX, &version, err);
     if (rc == 0)
-        rc = esdb_batch_expect(b, es_link_text(CREATIONS), version, err);
-    return rc == 0 ? es_link_add_event(b, es_link_text(CREATIONS), "$link-added", (struct esdb_text){0}, err) : rc;
+        rc = esdb_batch_expect(b, es_link_text(FMT_LINK_CREATIONS_STREAM), version, err);
+    return rc == 0 ? es_link_add_event(b, es_link_text(FMT_LINK_CREATIONS_STREAM), "$link-added", (struct esdb_text){0},
+                                       err)
+                   : rc;
 }
 
 static int decide_create(const esdb_link *l, const void *context, esdb_batch *b, struct esdb_error *err) {
@@ -183,7 +185,7 @@ static int add_truncation(const esdb_link *l, uint64_t before, esdb_batch *b, st
     const struct fmt_tombstone life = {
         .kind = FMT_TOMBSTONE_TRUNCATED, .truncated_before = before, .archived_from = before};
     char meta[FMT_STREAM_NAME_MAX + 1], data[FMT_TOMBSTONE_ROOM];
-    snprintf(meta, sizeof meta, FMT_META_PREFIX ES_LINK_PREFIX "%s", l->name);
+    snprintf(meta, sizeof meta, FMT_META_PREFIX FMT_LINK_PREFIX "%s", l->name);
     size_t len = fmt_tombstone_encode(&life, data);
     return es_link_add_event(b, es_link_text(meta), fmt_tombstone_type(life.kind), (struct esdb_text){data, len}, err);
 }

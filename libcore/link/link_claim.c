@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "format/checksum.h"
+#include "format/system_streams.h"
 #include "libcore/base/os.h"
 #include "libcore/link/link.h"
 #include "libcore/log/raft_state.h"
@@ -12,7 +13,7 @@
 /* The byte that a subscription with the name of the link's stream would have. None can have such a name. */
 static uint64_t lock_byte(const char *name) {
     char stream[FMT_STREAM_NAME_MAX + 1];
-    int len = snprintf(stream, sizeof stream, ES_LINK_PREFIX "%s", name);
+    int len = snprintf(stream, sizeof stream, FMT_LINK_PREFIX "%s", name);
     uint64_t hash = fmt_checksum(stream, (size_t)len) & ((UINT64_C(1) << 54) - 1);
     return ES_LOCK_SUBSCRIPTIONS + hash * ES_LOCK_SUBSCRIPTION_BYTES;
 }

@@ -1,6 +1,7 @@
 /* link_info.c: what readers learn about links. */
 #include <stdlib.h>
 
+#include "format/system_streams.h"
 #include "libcore/base/os.h"
 #include "libcore/index/stream_names.h"
 #include "libcore/link/link.h"
@@ -22,7 +23,7 @@ int esdb_link_open(esdb *db, struct esdb_text name, esdb_link **out, struct esdb
 }
 
 int esdb_link_names(esdb *db, struct esdb_text **names, size_t *count, struct esdb_error *err) {
-    const struct esdb_text prefix = es_link_text(ES_LINK_DEFINITION_PREFIX);
+    const struct esdb_text prefix = es_link_text(FMT_LINK_DEFINITION_PREFIX);
     struct esdb_text *all;
     size_t all_count, kept = 0;
     int rc = es_stream_names(db, prefix, &all, &all_count, err);

@@ -7,6 +7,7 @@
 #include "format/base64.h"
 #include "format/json.h"
 #include "format/json_path.h"
+#include "format/system_streams.h"
 #include "format/utf8.h"
 #include "libcore/base/json_put.h"
 #include "libcore/schema/large_numbers.h"
@@ -60,7 +61,7 @@ int es_link_program_open(const esdb_link *l, struct es_jq **out, struct esdb_err
 
 int es_link_put_origin(struct es_buffer *out, const struct esdb_event *e) {
     struct esdb_text origin;
-    if (es_is_link_stream(e->stream_id) && e->metadata.at &&
+    if (fmt_is_link_stream(e->stream_id) && e->metadata.at &&
         fmt_json_member(e->metadata, es_link_text(ES_LINK_ORIGIN_KEY), &origin) && origin.len > 2 &&
         origin.at[0] == '{')
         return es_buffer_add(out, origin.at, origin.len);

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "format/json_path.h"
+#include "format/system_streams.h"
 #include "format/utf8.h"
 #include "libcore/base/json_put.h"
 #include "libcore/base/number.h"
@@ -14,8 +15,8 @@
 
 #define CHECKPOINT_TYPE "$link-checkpoint"
 
-static const char *const prefixes[ES_LINK_STREAMS] = {ES_LINK_DEFINITION_PREFIX, "$link-state:", ES_LINK_PREFIX,
-                                                      ES_PARKED_PREFIX ES_LINK_PREFIX};
+static const char *const prefixes[ES_LINK_STREAMS] = {FMT_LINK_DEFINITION_PREFIX, FMT_LINK_STATE_PREFIX,
+                                                      FMT_LINK_PREFIX, FMT_LINK_SKIPS_PREFIX};
 static const char *const types[ES_LINK_KINDS] = {"$link-created", "$link-started", "$link-stopped", "$link-deleted"};
 
 /* The members of a record that are numbers. Those that are 0 are not written. */
@@ -98,7 +99,7 @@ int es_link_add_checkpoint(esdb_batch *b, const esdb_link *l, const struct es_li
 /* ---- reading ---- */
 
 static bool is_type(const struct esdb_event *e, const char *type) {
-    return e->event_type.len == strlen(type) && es_link_has_prefix(e->event_type, type);
+    return e->event_type.len == strlen(type) && fmt_text_begins(e->event_type, type);
 }
 
 static bool is_object(const struct esdb_event *e) {
@@ -182,7 +183,7 @@ static int check_name(struct esdb_text name, struct esdb_error *err) {
         return es_fail(err, ESDB_EINVALID, "a link's name must have 1 to %u bytes", ESDB_LINK_NAME_MAX);
     if (!fmt_utf8_valid(name.at, name.len, NULL) || fmt_has_control(name.at, name.len))
         return es_fail(err, ESDB_EINVALID, "a link's name must be UTF-8 without control characters");
-    if (name.at[0] == '$' || memchr(name.at, '*', name.len) || memchr(name.at, '?', name.len) ||
+    if (fmt_is_system(name) || memchr(name.at, '*', name.len) || memchr(name.at, '?', name.len) ||
         memchr(name.at, '\\', name.len))
         return es_fail(err, ESDB_EINVALID, "%.*s: a link's name must not start with $ or contain *, ? or \\",
                        (int)name.len, name.at);

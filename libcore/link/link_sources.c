@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "format/system_streams.h"
 #include "libcore/filter/stream_filter.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/link/link.h"
@@ -95,7 +96,7 @@ static int check_cycles(const esdb_link *l, const struct esdb_query *q, struct e
 
 /* A link without a program has no stream, so a link that names it would wait for ever. */
 static int check_link_stream(esdb *db, struct esdb_text stream, struct esdb_error *err) {
-    struct esdb_text name = {stream.at + strlen(ES_LINK_PREFIX), stream.len - strlen(ES_LINK_PREFIX)};
+    struct esdb_text name = {stream.at + strlen(FMT_LINK_PREFIX), stream.len - strlen(FMT_LINK_PREFIX)};
     esdb_link *source;
     if (esdb_link_open(db, name, &source, NULL) < 0)
         return 0;
@@ -113,8 +114,8 @@ int es_link_check_sources(const esdb_link *l, const struct esdb_query *q, struct
     bool system = q->flags & ESDB_WITH_SYSTEM, links = system;
     int rc = 0;
     for (size_t i = 0; rc == 0 && i < q->stream_count && !(q->flags & ESDB_REGEX); i++) {
-        bool of_link = es_link_has_prefix(q->streams[i], ES_LINK_PREFIX);
-        system |= !of_link && es_link_has_prefix(q->streams[i], "$");
+        bool of_link = fmt_text_begins(q->streams[i], FMT_LINK_PREFIX);
+        system |= !of_link && fmt_is_system(q->streams[i]);
         links |= of_link;
         rc = of_link ? check_link_stream(l->db, q->streams[i], err) : 0;
     }
@@ -156,7 +157,7 @@ int es_link_lacks_history(esdb *db, const struct esdb_query *q, uint64_t start, 
         if (!e->name_len || e->first_version == UINT64_MAX)
             continue;
         struct esdb_text stream = {(const char *)now->names.at + e->name_at, e->name_len};
-        if (stream.at[0] == '$') /* the copies of a deleted link are not the history of its successor */
+        if (fmt_is_system(stream)) /* the copies of a deleted link are not the history of its successor */
             continue;
         rc = es_stream_filter_wants(&f, stream) && lacks(db, then, stream, e->truncated_before, start);
         if (rc && err)

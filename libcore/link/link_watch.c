@@ -1,9 +1,11 @@
 #include "libcore/link/link_watch.h"
 
 #include "format/stream_marks.h"
+#include "format/system_streams.h"
 
 int es_link_watch_init(struct es_link_watch *w, esdb *db, struct esdb_error *err) {
-    const struct esdb_text streams[] = {es_link_text(ES_LINK_DEFINITION_PREFIX "*"), es_link_text(FMT_META_PREFIX "*")};
+    const struct esdb_text streams[] = {es_link_text(FMT_LINK_DEFINITION_PREFIX "*"),
+                                        es_link_text(FMT_META_PREFIX "*")};
     const struct esdb_text types[] = {es_link_text("$link-*"), es_link_text(fmt_tombstone_type(FMT_TOMBSTONE_ERASED)),
                                       es_link_text(fmt_tombstone_type(FMT_TOMBSTONE_CLOSED))};
     struct esdb_query q;

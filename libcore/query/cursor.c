@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "format/system_streams.h"
 #include "libcore/base/os.h"
 #include "libcore/base/spans.h"
 #include "libcore/filter/filter.h"
@@ -118,7 +119,7 @@ static int open_merge(struct esdb_cursor *c, const struct es_horizon *v, const s
     int rc = es_merge_init(&c->merge, c->db, names, count, &range, v, err);
     bool by_event = c->merge.erased || c->merge.damage.code != 0; /* with damage, a merge may not know all deletions */
     for (size_t i = 0; i < count; i++)                            /* copies are hidden with their sources */
-        by_event |= es_is_link_stream(names[i]);
+        by_event |= fmt_is_link_stream(names[i]);
     return rc == 0 && by_event ? open_life(c, v, err) : rc;
 }
 
@@ -203,8 +204,7 @@ static int open_stored(struct esdb_cursor *c, const struct esdb_query *q, struct
 /* The library reads its system streams all the time; such reads are left out. With ESDB_UPCAST, `stored` has the span. */
 static void start_span(struct esdb_cursor *c, const struct esdb_query *q) {
     struct esdb_text first = q->stream_count > 0 ? q->streams[0] : (struct esdb_text){0};
-    if (!esdb_telemetry_is_on() || q->flags & ESDB_UPCAST ||
-        (q->stream_count == 1 && first.len > 0 && first.at[0] == '$'))
+    if (!esdb_telemetry_is_on() || q->flags & ESDB_UPCAST || (q->stream_count == 1 && fmt_is_system(first)))
         return;
     char *stream = first.len > 0 ? strndup(first.at, first.len) : NULL;
     c->span = (struct esdb_span){

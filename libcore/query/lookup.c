@@ -5,6 +5,7 @@
 
 #include "format/checksum.h"
 #include "format/limits.h"
+#include "format/system_streams.h"
 #include "libcore/base/memory_budget.h"
 #include "libcore/index/copy_source.h"
 #include "libcore/query/hidden.h"
@@ -231,7 +232,7 @@ static int read_event(struct esdb_lookup *l, struct es_view *v, uint32_t ordinal
     int rc = es_view_read(v, ordinal, &l->window, &e, &wrong);
     if (rc < 0)
         return note(l, rc, &wrong, err);
-    if ((e.stream_id.len && e.stream_id.at[0] == '$' && !(l->flags & ESDB_WITH_SYSTEM)) || e.flags & FMT_EVENT_ERASED ||
+    if ((fmt_is_system(e.stream_id) && !(l->flags & ESDB_WITH_SYSTEM)) || e.flags & FMT_EVENT_ERASED ||
         (!(l->flags & ES_WITH_HIDDEN) &&
          (es_tombstones_hides(l->life, e.stream_id, e.version) || es_tombstones_hides_copy(l->life, &e))))
         return ESDB_ENOTFOUND;

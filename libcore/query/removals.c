@@ -7,6 +7,7 @@
 
 #include "format/json_path.h"
 #include "format/stream_marks.h"
+#include "format/system_streams.h"
 #include "libcore/base/number.h"
 
 #define MEMBER(name) \
@@ -32,7 +33,7 @@ size_t es_removal_print(const struct es_removal *r, char out[ES_REMOVAL_ROOM]) {
 
 /* Returns false for truncations that were not made by retention, or by version 0.1. */
 static bool parse(const struct esdb_event *e, struct es_removal *out) {
-    out->stream = (struct esdb_text){e->stream_id.at + FMT_META_PREFIX_LEN, e->stream_id.len - FMT_META_PREFIX_LEN};
+    out->stream = fmt_name_after(e->stream_id, FMT_META_PREFIX);
     for (size_t i = 0; i < sizeof members / sizeof *members; i++) {
         struct esdb_text key = {members[i].key, strlen(members[i].key)}, value;
         uint64_t n;
@@ -53,7 +54,7 @@ static bool overlaps(const struct es_removal *r, const struct esdb_query *q) {
 int es_removals_each(esdb *db, struct es_stream_filter *streams, const struct esdb_query *q, uint64_t from, uint64_t to,
                      int (*fn)(void *context, const struct es_removal *r, struct esdb_error *err), void *context,
                      struct esdb_error *err) {
-    static const struct esdb_text all = {FMT_META_PREFIX "*", FMT_META_PREFIX_LEN + 1};
+    static const struct esdb_text all = {FMT_META_PREFIX "*", FMT_LEN(FMT_META_PREFIX) + 1};
     const char *name = fmt_tombstone_type(FMT_TOMBSTONE_TRUNCATED);
     struct esdb_text type = {name, strlen(name)};
     struct esdb_query records;

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "format/checksum.h"
+#include "format/system_streams.h"
 #include "libcore/base/pattern.h"
 #include "libcore/index/active_streams.h"
 #include "libcore/index/directory.h"
@@ -281,7 +282,7 @@ int esdb_stream_list_open(esdb *db, struct esdb_text pattern, unsigned flags, es
     l->db = db;
     db->borrowers++;
     l->all = pattern.at == NULL;
-    l->with_system = flags & ESDB_WITH_SYSTEM || (pattern.len && pattern.at[0] == '$');
+    l->with_system = flags & ESDB_WITH_SYSTEM || fmt_is_system(pattern);
     int rc = l->all ? 0 : es_pattern_init(&l->pattern, pattern, flags & ESDB_LITERAL);
     if (rc < 0)
         es_fail(err, rc, "%s", db->path);
@@ -377,7 +378,7 @@ int esdb_stream_list_next(esdb_stream_list *l, struct esdb_stream_info *out, str
         }
         if (rc != 0)
             return rc;
-        bool system = out->stream_id.at[0] == '$';
+        bool system = fmt_is_system(out->stream_id);
         if ((!system || l->with_system) && (l->all || es_pattern_matches(&l->pattern, out->stream_id)) &&
             is_alive(l, out))
             return 0;

@@ -7,6 +7,7 @@
 #include "format/bytes.h"
 #include "format/checksum.h"
 #include "format/event.h"
+#include "format/system_streams.h"
 #include "libcore/append/roll.h"
 #include "libcore/base/os.h"
 #include "libcore/index/directory.h"
@@ -368,7 +369,7 @@ static void tell_life(struct es_replica *r, const struct fmt_frame *f, const uns
     for (uint32_t i = 0; i < f->count; i++) {
         if (fmt_event_decode(frame + at, f->frame_len - at, &e) != NULL)
             return;
-        if (e.stream_id.len > 6 && memcmp(e.stream_id.at, "$meta:", 6) == 0) {
+        if (fmt_is_meta(e.stream_id)) {
             es_head_set_tombstones(r->db, f->first_position + f->count);
             return;
         }

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "format/stream_marks.h"
+#include "format/system_streams.h"
 #include "libcore/archive/archive.h"
 #include "libcore/filter/stream_filter.h"
 #include "libcore/index/segment_view.h"
@@ -136,16 +137,16 @@ static bool forgotten_wanted(const struct past *p, struct esdb_text closed) {
         if (!w->literal)
             return true;
         fmt_tombstone_closed_name((struct esdb_text){w->text, w->len}, name);
-        if (closed.len == sizeof name - FMT_META_PREFIX_LEN &&
-            memcmp(name + FMT_META_PREFIX_LEN, closed.at, closed.len) == 0)
+        if (closed.len == sizeof name - FMT_LEN(FMT_META_PREFIX) &&
+            memcmp(name + FMT_LEN(FMT_META_PREFIX), closed.at, closed.len) == 0)
             return true;
     }
     return p->filter.stream_count == 0;
 }
 
 static bool is_forgotten(struct esdb_text stream) {
-    const size_t prefix = sizeof FMT_CLOSED_PREFIX - 1 - FMT_META_PREFIX_LEN;
-    return stream.len > prefix && memcmp(stream.at, &FMT_CLOSED_PREFIX[FMT_META_PREFIX_LEN], prefix) == 0;
+    const size_t prefix = sizeof FMT_CLOSED_PREFIX - 1 - FMT_LEN(FMT_META_PREFIX);
+    return stream.len > prefix && memcmp(stream.at, &FMT_CLOSED_PREFIX[FMT_LEN(FMT_META_PREFIX)], prefix) == 0;
 }
 
 static int tell(struct esdb_error *err, const char *what, struct esdb_text stream) {

@@ -15,6 +15,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "format/system_streams.h"
 #include "libcore/append/flat_combining.h"
 #include "libcore/append/roll.h"
 #include "libcore/base/memory_budget.h"
@@ -276,7 +277,7 @@ static int closed_names(const struct es_compaction *c, struct es_buffer *out) {
     for (size_t i = 0; rc == 0 && i < c->life->slots; i++) {
         const struct es_tombstones_entry *e = &c->life->slot[i];
         struct esdb_text name = {(const char *)c->life->names.at + e->name_at, e->name_len};
-        if (e->name_len && e->first_version == UINT64_MAX && name.at[0] != '$')
+        if (e->name_len && e->first_version == UINT64_MAX && !fmt_is_system(name))
             rc = es_buffer_add(out, &name, sizeof name);
     }
     return rc;

@@ -1,5 +1,6 @@
 #include "libcore/retention/compact_choice.h"
 
+#include "format/system_streams.h"
 #include "libcore/retention/compact_frames.h"
 
 #define ROLL_SIZE_MIN (64u << 10) /* close the active segment for truncated events only from this size on, */
@@ -19,7 +20,7 @@ static int is_superseded(struct es_compaction *c, struct esdb_text stream, uint6
                          struct esdb_error *err) {
     uint64_t before = 0;
     int rc = 0;
-    if (stream.len > 0 && stream.at[0] == '$')
+    if (fmt_is_system(stream))
         rc = es_superseded_before(&c->superseded, c->db, stream, c->visible.end_position, &before, err);
     *out = version < before;
     return rc;
@@ -33,7 +34,7 @@ int es_compaction_fate(void *context, const struct fmt_event *e) {
     es_tombstones_find(c->life, e->stream_id, &life);
     if (life.closed || es_is_about_closed(c->life, c->forgets, e->stream_id))
         return ES_REMOVE;
-    if (e->stream_id.at[0] == '$' && e->version >= life.truncated_before) {
+    if (fmt_is_system(e->stream_id) && e->version >= life.truncated_before) {
         bool stale = false;
         int failed = is_superseded(c, e->stream_id, e->version, &newest, &c->problem);
         if (failed == 0 && !newest)
@@ -166,7 +167,7 @@ static int active_stream(struct es_compaction *c, const struct es_tombstones_ent
 
 /* Sets *must if the active segment contains copies of erased events. */
 static int active_copies(struct es_compaction *c, bool *must, struct esdb_error *err) {
-    static const struct esdb_text all = {"$", 1};
+    static const struct esdb_text all = {FMT_SYSTEM_PREFIX, FMT_LEN(FMT_SYSTEM_PREFIX)};
     struct es_buffer names = {0};
     int rc = c->life->count > 0 ? es_view_names(&c->active, all, &names, err) : 0;
     for (size_t at = 0; rc == 0 && !*must && at < names.len; at += 1u + names.at[at]) {
@@ -196,7 +197,7 @@ int es_compaction_must_roll(struct es_compaction *c, bool *out, struct esdb_erro
     for (size_t i = 0; rc == 0 && !*out && i < c->life->slots; i++) {
         const struct es_tombstones_entry *e = &c->life->slot[i];
         const char *name = (const char *)c->life->names.at + e->name_at;
-        if (e->name_len && e->first_version == UINT64_MAX && *name != '$')
+        if (e->name_len && e->first_version == UINT64_MAX && !fmt_is_system((struct esdb_text){name, e->name_len}))
             *out = true; /* at least its $meta: stream exists, which contains its name */
         else if (e->name_len && (e->truncated_before > 0 || e->erased > 0))
             rc = active_stream(c, e, out, &hidden, err);

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "format/system_streams.h"
 #include "libcore/base/os.h"
 #include "libcore/query/one_event.h"
 #include "libcore/retention/retention.h"
@@ -15,16 +16,16 @@ enum kind { NONE, STATES, NEWEST, BY_POLICY, SNAPSHOTS };
 static const struct {
     struct esdb_text prefix;
     enum kind kind;
-} kinds[] = {{{ES_SUB_PREFIX, ES_SUB_PREFIX_LEN}, STATES},
-             {{ES_SUB_PART_PREFIX, sizeof ES_SUB_PART_PREFIX - 1}, NEWEST},
-             {{"$link-def:", 10}, NEWEST},
-             {{"$link-state:", 12}, NEWEST},
-             {{"$import:", 8}, NEWEST},
-             {{"$ds:", 4}, NEWEST},
-             {{"$ds-producer:", 13}, NEWEST},
-             {{ES_FOLD_PREFIX, ES_FOLD_PREFIX_LEN}, NEWEST},
-             {{ES_PARKED_PREFIX, ES_PARKED_PREFIX_LEN}, BY_POLICY},
-             {{FMT_SNAPSHOT_PREFIX, FMT_SNAPSHOT_PREFIX_LEN}, SNAPSHOTS}};
+} kinds[] = {{{FMT_SUB_PREFIX, FMT_LEN(FMT_SUB_PREFIX)}, STATES},
+             {{FMT_SUB_PART_PREFIX, sizeof FMT_SUB_PART_PREFIX - 1}, NEWEST},
+             {{FMT_LINK_DEFINITION_PREFIX, 10}, NEWEST},
+             {{FMT_LINK_STATE_PREFIX, 12}, NEWEST},
+             {{FMT_IMPORT_PREFIX, 8}, NEWEST},
+             {{FMT_DS_PREFIX, 4}, NEWEST},
+             {{FMT_DS_PRODUCER_PREFIX, 13}, NEWEST},
+             {{FMT_FOLD_PREFIX, FMT_LEN(FMT_FOLD_PREFIX)}, NEWEST},
+             {{FMT_PARKED_PREFIX, FMT_LEN(FMT_PARKED_PREFIX)}, BY_POLICY},
+             {{FMT_SNAPSHOT_PREFIX, FMT_LEN(FMT_SNAPSHOT_PREFIX)}, SNAPSHOTS}};
 
 bool es_superseded_prefix(size_t nth, struct esdb_text *out) {
     bool there = nth < sizeof kinds / sizeof *kinds;
@@ -132,9 +133,7 @@ static int find(struct es_superseded *s, esdb *db, struct esdb_text stream, uint
     if (rc == 0)
         rc = by_policy(s, db, stream, end_position, before, err);
     if (rc == 0 && kind == SNAPSHOTS && *before > 0)
-        rc = keep_highest(db,
-                          (struct esdb_text){stream.at + FMT_SNAPSHOT_PREFIX_LEN, stream.len - FMT_SNAPSHOT_PREFIX_LEN},
-                          end_position, before, err);
+        rc = keep_highest(db, fmt_name_after(stream, FMT_SNAPSHOT_PREFIX), end_position, before, err);
     return rc;
 }
 
@@ -203,17 +202,18 @@ void es_superseded_release(struct es_superseded *s) {
 /* Returns whether the name consists of the prefix and the name of a permanently deleted stream. */
 static bool names_closed(const struct es_tombstones *life, struct esdb_text name, const char *prefix) {
     size_t len = strlen(prefix);
-    return name.len > len && memcmp(name.at, prefix, len) == 0 && name.at[len] != '$' &&
+    return fmt_name_has_prefix(name, prefix) && !fmt_is_system(fmt_name_after(name, prefix)) &&
            es_tombstones_first(life, (struct esdb_text){name.at + len, name.len - len}) == UINT64_MAX;
 }
 
 bool es_is_about_closed(const struct es_tombstones *life, bool with_meta, struct esdb_text name) {
-    if (name.len == 0 || name.at[0] != '$')
+    if (!fmt_is_system(name))
         return false;
-    if (names_closed(life, name, FMT_SNAPSHOT_PREFIX) || names_closed(life, name, "$ds:") ||
+    if (names_closed(life, name, FMT_SNAPSHOT_PREFIX) || names_closed(life, name, FMT_DS_PREFIX) ||
         (with_meta && names_closed(life, name, FMT_META_PREFIX)))
         return true;
     if (memchr(name.at, '*', name.len) || memchr(name.at, '?', name.len) || memchr(name.at, '\\', name.len))
         return false; /* as a policy, it also applies to other streams */
-    return names_closed(life, name, ES_POLICY_PREFIX) || names_closed(life, name, ES_POLICY_PREFIX FMT_SNAPSHOT_PREFIX);
+    return names_closed(life, name, FMT_POLICY_PREFIX) ||
+           names_closed(life, name, FMT_POLICY_PREFIX FMT_SNAPSHOT_PREFIX);
 }

@@ -6,6 +6,7 @@
 #include "format/json.h"
 #include "format/json_path.h"
 #include "format/limits.h"
+#include "format/system_streams.h"
 #include "libcore/base/buffer_printf.h"
 #include "libcore/base/json_put.h"
 #include "libcore/base/number.h"
@@ -77,7 +78,7 @@ static int take_cut(struct esdb_plan *p, struct esdb_text value, struct esdb_err
         !es_json_number(value, "from", &cut.from) || !es_json_number(value, "to", &to) || to < cut.from)
         return es_fail(err, ESDB_EINVALID, "not a plan: a cut must have stream_id, from and to");
     cut.stream_id = (struct esdb_text){name, fmt_json_decode(stream, name, sizeof name)};
-    if (cut.stream_id.len == 0 || cut.stream_id.len > sizeof name || name[0] == '$')
+    if (cut.stream_id.len == 0 || cut.stream_id.len > sizeof name || fmt_is_system(cut.stream_id))
         return es_fail(err, ESDB_EINVALID, "not a plan: no stream has the name %.*s", (int)stream.len, stream.at);
     (void)es_json_number(value, "bytes", &cut.bytes);
     cut.before = cut.wanted = to + 1;

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "format/limits.h"
+#include "format/system_streams.h"
 #include "libcore/append/append.h"
 #include "libcore/base/error.h"
 #include "libcore/base/number.h"
@@ -15,21 +16,18 @@
 #include "libcore/stream/snapshot.h"
 #include "libcore/stream/subscription.h"
 
-#define PREFIX_LEN (sizeof ES_POLICY_PREFIX - 1)
+#define PREFIX_LEN (sizeof FMT_POLICY_PREFIX - 1)
 #define TYPE "$stream-policy"
 #define FOR_LOGS "for_logs" /* absent from policies of older versions, which always require a snapshot */
-
-static bool begins(struct esdb_text t, const char *prefix) {
-    return t.len > strlen(prefix) && memcmp(t.at, prefix, strlen(prefix)) == 0;
-}
 
 int esdb_policy_set(esdb *db, const struct esdb_policy *p, struct esdb_error *err) {
     char name[FMT_STREAM_NAME_MAX], data[128];
     if (p->pattern.len == 0 || p->pattern.len > FMT_STREAM_ID_MAX)
         return es_fail(err, ESDB_EINVALID, "a pattern must have 1 to %u bytes", FMT_STREAM_ID_MAX);
-    if (p->pattern.at[0] == '$' && !begins(p->pattern, ES_PARKED_PREFIX) && !begins(p->pattern, FMT_SNAPSHOT_PREFIX))
+    if (fmt_is_system(p->pattern) && !fmt_text_begins(p->pattern, FMT_PARKED_PREFIX) &&
+        !fmt_text_begins(p->pattern, FMT_SNAPSHOT_PREFIX))
         return es_fail(err, ESDB_EUSAGE, "%.*s: is a system stream", (int)p->pattern.len, p->pattern.at);
-    memcpy(name, ES_POLICY_PREFIX, PREFIX_LEN);
+    memcpy(name, FMT_POLICY_PREFIX, PREFIX_LEN);
     memcpy(name + PREFIX_LEN, p->pattern.at, p->pattern.len);
     int len = snprintf(data, sizeof data, "{\"max_age_us\":%llu,\"max_count\":%llu,\"" FOR_LOGS "\":1}",
                        (unsigned long long)p->max_age_us, (unsigned long long)p->max_count);
@@ -76,7 +74,7 @@ static int read_all(esdb *db, struct es_buffer *list, struct es_buffer *names, s
                     struct esdb_error *err) {
     struct esdb_text *streams;
     size_t count;
-    int rc = es_stream_names(db, (struct esdb_text){ES_POLICY_PREFIX, PREFIX_LEN}, &streams, &count, err);
+    int rc = es_stream_names(db, (struct esdb_text){FMT_POLICY_PREFIX, PREFIX_LEN}, &streams, &count, err);
     if (rc < 0)
         return rc;
     for (size_t i = 0; rc == 0 && i < count; i++)
@@ -125,15 +123,11 @@ static size_t weight(struct esdb_text pattern, struct esdb_text stream) {
 }
 
 /* Patterns such as "*" do not apply to system streams. */
-static bool about_own(struct esdb_text t) {
-    return t.len > 0 && t.at[0] == '$';
-}
-
 const struct esdb_policy *es_policy_of(const struct esdb_policy *list, size_t count, struct esdb_text stream) {
     const struct esdb_policy *best = NULL;
     size_t most = 0;
     for (size_t i = 0; i < count; i++)
-        if (about_own(list[i].pattern) == about_own(stream) && esdb_pattern_match(list[i].pattern, stream) &&
+        if (fmt_is_system(list[i].pattern) == fmt_is_system(stream) && esdb_pattern_match(list[i].pattern, stream) &&
             weight(list[i].pattern, stream) > most) {
             best = &list[i];
             most = weight(list[i].pattern, stream);

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "format/system_streams.h"
 #include "libcore/index/history.h"
 #include "libcore/index/stream_names.h"
 #include "libcore/index/tombstones.h"
@@ -118,18 +119,18 @@ static int close_hashed(struct taking *t, struct esdb_text closed) {
     int rc = load_names(t);
     for (size_t i = 0; rc == 0 && i < t->name_count; i++) {
         fmt_tombstone_closed_name(t->names[i], name);
-        if (t->names[i].at[0] != '$' && closed.len == sizeof name - FMT_META_PREFIX_LEN &&
-            memcmp(closed.at, name + FMT_META_PREFIX_LEN, closed.len) == 0)
+        if (!fmt_is_system(t->names[i]) && closed.len == sizeof name - FMT_LEN(FMT_META_PREFIX) &&
+            memcmp(closed.at, name + FMT_LEN(FMT_META_PREFIX), closed.len) == 0)
             return close_stream(t, t->names[i]);
     }
     return rc;
 }
 
 static int take(struct taking *t, const struct esdb_event *e) {
-    struct esdb_text stream = {e->stream_id.at + FMT_META_PREFIX_LEN, e->stream_id.len - FMT_META_PREFIX_LEN};
+    struct esdb_text stream = fmt_name_after(e->stream_id, FMT_META_PREFIX);
     if (e->event_type.len == sizeof ERASED_TYPE - 1 && memcmp(e->event_type.at, ERASED_TYPE, e->event_type.len) == 0)
         return take_erasure(t, stream, e);
-    return stream.len > 0 && stream.at[0] == '$' ? close_hashed(t, stream) : close_stream(t, stream);
+    return fmt_is_system(stream) ? close_hashed(t, stream) : close_stream(t, stream);
 }
 
 /* Erases the original of an erased copy. */

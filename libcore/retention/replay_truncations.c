@@ -4,6 +4,7 @@
 
 #include <errno.h>
 
+#include "format/system_streams.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/query/hidden.h"
 #include "libcore/query/one_event.h"
@@ -46,7 +47,7 @@ int es_truncations_take(esdb *from, esdb *to, struct esdb_error *err) {
     for (size_t i = 0; rc == 0 && i < life->slots; i++) {
         const struct es_tombstones_entry *e = &life->slot[i];
         struct esdb_text stream = {(const char *)life->names.at + e->name_at, e->name_len};
-        if (e->name_len && e->truncated_before > 0 && stream.at[0] != '$')
+        if (e->name_len && e->truncated_before > 0 && !fmt_is_system(stream))
             rc = find_gap(to, stream, e->truncated_before, &list, err);
     }
     if (rc == 0 && list.len > 0)

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "format/system_streams.h"
 #include "libcore/archive/archive.h"
 #include "libcore/base/os.h"
 #include "libcore/base/spans.h"
@@ -174,9 +175,9 @@ static void release(struct maker *m) {
 
 /* Patterns such as "*" do not match system streams. */
 static bool matches(const struct esdb_retention *r, struct esdb_text stream) {
-    bool own = stream.len > 0 && stream.at[0] == '$';
+    bool own = fmt_is_system(stream);
     for (size_t i = 0; i < r->stream_count; i++)
-        if (own && (r->streams[i].len == 0 || r->streams[i].at[0] != '$'))
+        if (own && (!fmt_is_system(r->streams[i])))
             continue;
         else if (r->flags & ESDB_LITERAL ? fmt_text_equal(r->streams[i], stream)
                                          : esdb_pattern_match(r->streams[i], stream))

@@ -53,8 +53,6 @@ void es_plan_complete(esdb_plan *p);
 
 /* ---- policies (policy.c) ---- */
 
-#define ES_POLICY_PREFIX "$meta:$policy:"
-
 /* Like esdb_policies(). Also appends a byte per policy to *for_logs (may be NULL): 1 if the policy applies to streams
  * that never had a snapshot. */
 int es_policies(esdb *db, struct esdb_policy **out, size_t *count, struct es_buffer *for_logs, struct esdb_error *err);

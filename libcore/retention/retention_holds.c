@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "format/json_path.h"
+#include "format/system_streams.h"
 #include "libcore/base/number.h"
 #include "libcore/index/stream_names.h"
 #include "libcore/index/tombstones.h"
@@ -13,9 +14,6 @@
 #include "libcore/stream/snapshot.h"
 
 #define TRIES 5
-#define SUB_PREFIX "$sub:"
-#define LINK_PREFIX "$link-def:"
-#define PART_PREFIX "$subpart:"
 
 static bool number(struct esdb_text value, uint64_t *out) {
     uint64_t n;
@@ -88,7 +86,7 @@ static int part_position(esdb *db, struct esdb_text sub, uint32_t part, uint32_t
     char name[FMT_STREAM_NAME_MAX + 64];
     esdb_cursor *cursor;
     struct esdb_event e;
-    int len = snprintf(name, sizeof name, PART_PREFIX "%u/%u:%.*s", part, parts, (int)sub.len, sub.at);
+    int len = snprintf(name, sizeof name, FMT_SUB_PART_PREFIX "%u/%u:%.*s", part, parts, (int)sub.len, sub.at);
     *out = start;
     int rc = es_one_event(db, (struct esdb_text){name, (size_t)len}, -1, &cursor, &e, err);
     if (rc != 0)
@@ -154,7 +152,7 @@ static int add_all_parked(esdb *db, struct es_holds *h, const struct es_hold *ho
  * false. */
 static int add_subscription(esdb *db, struct es_holds *h, struct esdb_text stream, const struct esdb_event *e,
                             bool anyway, struct esdb_error *err) {
-    struct esdb_text sub = {stream.at + sizeof SUB_PREFIX - 1, stream.len - (sizeof SUB_PREFIX - 1)};
+    struct esdb_text sub = {stream.at + sizeof FMT_SUB_PREFIX - 1, stream.len - (sizeof FMT_SUB_PREFIX - 1)};
     struct es_hold hold = {.name_len = sub.len};
     uint64_t record = 0;
     esdb_cursor *cursor;
@@ -207,7 +205,7 @@ static int link_position(esdb *db, struct esdb_text link, uint64_t *out, struct 
     char name[FMT_STREAM_NAME_MAX + 64];
     esdb_cursor *cursor;
     struct esdb_event e;
-    int len = snprintf(name, sizeof name, "$link-state:%.*s", (int)link.len, link.at);
+    int len = snprintf(name, sizeof name, FMT_LINK_STATE_PREFIX "%.*s", (int)link.len, link.at);
     int rc = es_one_event(db, (struct esdb_text){name, (size_t)len}, -1, &cursor, &e, err);
     if (rc != 0)
         return rc < 0 ? rc : 0;
@@ -217,15 +215,16 @@ static int link_position(esdb *db, struct esdb_text link, uint64_t *out, struct 
 }
 
 static int load_link(esdb *db, struct es_holds *h, struct esdb_text stream, struct esdb_error *err) {
-    struct esdb_text link = {stream.at + sizeof LINK_PREFIX - 1, stream.len - (sizeof LINK_PREFIX - 1)};
-    struct es_hold hold = {.name_at = h->text.len, .name_len = sizeof ES_LINK_PREFIX - 1 + link.len};
+    struct esdb_text link = {stream.at + sizeof FMT_LINK_DEFINITION_PREFIX - 1,
+                             stream.len - (sizeof FMT_LINK_DEFINITION_PREFIX - 1)};
+    struct es_hold hold = {.name_at = h->text.len, .name_len = sizeof FMT_LINK_PREFIX - 1 + link.len};
     esdb_cursor *cursor;
     struct esdb_event e;
     int rc = es_one_event(db, stream, -1, &cursor, &e, err);
     if (rc != 0)
         return rc < 0 ? rc : 0;
     if (!fmt_text_is(e.event_type, "$link-deleted") && fmt_json_get(e.data, "program").at) {
-        bool failed = es_buffer_add(&h->text, ES_LINK_PREFIX, sizeof ES_LINK_PREFIX - 1) ||
+        bool failed = es_buffer_add(&h->text, FMT_LINK_PREFIX, sizeof FMT_LINK_PREFIX - 1) ||
                       es_buffer_add(&h->text, link.at, link.len) ||
                       add_streams(h, &hold, fmt_json_get(e.data, "selector"));
         rc = failed ? -ENOMEM : link_position(db, link, &hold.position, err);
@@ -252,9 +251,9 @@ static int load_all(esdb *db, struct es_holds *h, const char *prefix,
 
 int es_holds_load(esdb *db, struct es_holds *out, struct esdb_error *err) {
     *out = (struct es_holds){{0}, {0}};
-    int rc = load_all(db, out, SUB_PREFIX, load_one, err);
+    int rc = load_all(db, out, FMT_SUB_PREFIX, load_one, err);
     if (rc == 0)
-        rc = load_all(db, out, LINK_PREFIX, load_link, err);
+        rc = load_all(db, out, FMT_LINK_DEFINITION_PREFIX, load_link, err);
     return rc == -ENOMEM ? es_fail(err, rc, "subscriptions and links") : rc;
 }
 

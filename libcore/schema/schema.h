@@ -22,14 +22,11 @@
 #include "libcore/base/error.h"
 #include "libcore/index/batch.h"
 
-#define ES_SCHEMA_PREFIX "$schema:"
 #define ES_SCHEMA_REGISTERED "$schema-registered"
 #define ES_SCHEMA_UNREGISTERED "$schema-unregistered"
 
 #define ES_SCHEMA_RECORD_MAX (512u << 10) /* all steps form one program, of which jq accepts 1 MiB */
 #define ES_SCHEMA_BATCH_EVENTS 1024u      /* with ES_JQ_BATCH_SIZE: how much is given to a program at once */
-
-#define ES_TEXT(literal) ((struct esdb_text){(literal), sizeof(literal) - 1})
 
 /* Allocations that are freed together. All zero: none. */
 struct es_pool {

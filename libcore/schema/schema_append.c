@@ -5,6 +5,7 @@
  * lock and never in the daemon, and a schema that changes meanwhile causes another check. A store without enforcement
  * never gets beyond the first attempt. */
 #include "format/limits.h"
+#include "format/system_streams.h"
 #include "libcore/append/append.h"
 #include "libcore/base/os.h"
 #include "libcore/base/spans.h"
@@ -15,7 +16,7 @@ void esdb_set_checking(esdb *db, bool all) {
 }
 
 static bool is_stale(int rc, const struct esdb_error *why) {
-    return rc == ESDB_ECONFLICT && strcmp(why->stream_id, ES_SCHEMAS_STREAM) == 0;
+    return rc == ESDB_ECONFLICT && strcmp(why->stream_id, FMT_SCHEMAS_STREAM) == 0;
 }
 
 /* A node of a cluster may not have the change yet that the leader has reported. */
@@ -34,7 +35,7 @@ static int append_checked(esdb *db, esdb_batch *b, unsigned flags, struct esdb_r
     int rc = esdb_schemas_check_batch(db->schemas, b, db->checks_all, err);
     esdb_span_end(&span, rc, ESDB_FIELDS(ES_COUNT("events", esdb_batch_count(b))));
     if (rc == 0)
-        rc = esdb_batch_expect(b, ES_TEXT(ES_SCHEMAS_STREAM), db->schemas->version, err);
+        rc = esdb_batch_expect(b, FMT_TEXT(FMT_SCHEMAS_STREAM), db->schemas->version, err);
     if (rc < 0)
         return rc;
     rc = es_append(db, b, flags, out, err);
@@ -77,7 +78,7 @@ static int append(esdb *db, esdb_batch *b, unsigned flags, struct esdb_receipt *
     if (schemas && schemas->events > 0) /* a change of schemas, or a copy of a whole store */
         return es_append(db, b, flags, out, err);
     if (schemas && schemas->expects)
-        return es_fail(err, ESDB_EUSAGE, ES_SCHEMAS_STREAM ": its version cannot be expected");
+        return es_fail(err, ESDB_EUSAGE, FMT_SCHEMAS_STREAM ": its version cannot be expected");
     if (!err || err->code != 0)
         *(err = &why) = (struct esdb_error){0};
     err->stream_id[0] = '\0';

@@ -7,6 +7,7 @@
 
 #include "format/event.h"
 #include "format/json_path.h"
+#include "format/system_streams.h"
 #include "libcore/base/event_json.h"
 #include "libcore/base/json_put.h"
 #include "libcore/base/number.h"
@@ -48,7 +49,7 @@ __attribute__((format(printf, 3, 4))) static int fail_event(struct job *j, size_
 static uint64_t version_of(const struct esdb_event *e) {
     struct esdb_text value;
     uint64_t version;
-    if (e->metadata.len == 0 || !fmt_json_member(e->metadata, ES_TEXT("schema_version"), &value))
+    if (e->metadata.len == 0 || !fmt_json_member(e->metadata, FMT_TEXT("schema_version"), &value))
         return 1;
     return es_digits_parse(value.at[0] == '"' ? fmt_json_body(value) : value, &version) ? version : 0;
 }
@@ -78,7 +79,7 @@ static int plan_steps(struct job *j, size_t i) {
                           schema->def.version);
     if (version == schema->def.version)
         e->event_type = schema->def.event_type;
-    else if (e->metadata.len > 0 && e->metadata.at[0] != '{' && !fmt_text_equal(e->metadata, ES_TEXT("null")))
+    else if (e->metadata.len > 0 && e->metadata.at[0] != '{' && !fmt_text_equal(e->metadata, FMT_TEXT("null")))
         return fail_event(j, i, "metadata is not an object, so it cannot hold schema_version");
     else
         j->waiting[i] = schema;
@@ -229,7 +230,7 @@ static bool event_to_check(const esdb_schemas *s, const esdb_batch *b, uint32_t 
     (void)fmt_event_decode(b->frame.at + offset, b->frame.len - offset, &e); /* encoded by this process */
     es_event_show(&e, 0, out);
     out->version = out->epoch_us = 0;
-    return e.stream_id.at[0] != '$' && (all || esdb_schemas_is_enforced(s, e.event_type));
+    return !fmt_is_system(e.stream_id) && (all || esdb_schemas_is_enforced(s, e.event_type));
 }
 
 struct part {

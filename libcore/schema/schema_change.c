@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "format/system_streams.h"
 #include "format/utf8.h"
 #include "libcore/base/json_put.h"
 #include "libcore/base/os.h"
@@ -83,7 +84,7 @@ static int add_event(struct change *c, struct esdb_text stream, const char *type
 static int add_record(struct change *c, struct esdb_text event_type, const char *type, struct esdb_text data,
                       struct esdb_error *err) {
     char name[FMT_STREAM_NAME_MAX + 1];
-    snprintf(name, sizeof name, ES_SCHEMA_PREFIX "%.*s", (int)event_type.len, event_type.at);
+    snprintf(name, sizeof name, FMT_SCHEMA_PREFIX "%.*s", (int)event_type.len, event_type.at);
     return add_event(c, (struct esdb_text){name, strlen(name)}, type, data, err);
 }
 
@@ -115,11 +116,11 @@ static int add_change(struct change *c, const esdb_schemas *now, const struct es
         es_put_text(&c->data, ",\"types\":") || put_types(c, now) || es_put_text(&c->data, "}"))
         return -ENOMEM;
     if ((count > 0) != (now->enforced_count > 0))
-        rc = add_event(c, ES_TEXT(ES_ENFORCED_STREAM), count > 0 ? "$enforcement-began" : "$enforcement-ended",
+        rc = add_event(c, FMT_TEXT(FMT_ENFORCED_STREAM), count > 0 ? "$enforcement-began" : "$enforcement-ended",
                        (struct esdb_text){0}, err);
     if (rc == 0)
-        rc = add_event(c, ES_TEXT(ES_SCHEMAS_STREAM), "$schemas-changed", es_buffer_text(&c->data), err);
-    return rc < 0 ? rc : esdb_batch_expect(c->batch, ES_TEXT(ES_SCHEMAS_STREAM), now->version, err);
+        rc = add_event(c, FMT_TEXT(FMT_SCHEMAS_STREAM), "$schemas-changed", es_buffer_text(&c->data), err);
+    return rc < 0 ? rc : esdb_batch_expect(c->batch, FMT_TEXT(FMT_SCHEMAS_STREAM), now->version, err);
 }
 
 /* Sets *raced if another change came first. */

@@ -112,10 +112,10 @@ static bool answered(struct esdb_text name, int status, struct esdb_text output,
 }
 
 static int put_answer(struct es_buffer *answers, struct esdb_text line) {
-    if (fmt_text_equal(line, ES_TEXT("true")))
+    if (fmt_text_equal(line, FMT_TEXT("true")))
         return es_put_text(answers, "true\n");
-    if (line.len == 0 || fmt_text_equal(line, ES_TEXT("false")))
-        line = ES_TEXT("the check yields false");
+    if (line.len == 0 || fmt_text_equal(line, FMT_TEXT("false")))
+        line = FMT_TEXT("the check yields false");
     return es_put_string(answers, line) || es_put_text(answers, "\n") ? -ENOMEM : 0;
 }
 

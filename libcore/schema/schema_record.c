@@ -5,6 +5,7 @@
 #include <errno.h>
 
 #include "format/json_path.h"
+#include "format/system_streams.h"
 #include "format/utf8.h"
 #include "libcore/base/json_put.h"
 #include "libcore/base/number.h"
@@ -23,7 +24,7 @@ static int validate_type(struct esdb_text t, struct esdb_error *err) {
     if (t.len == 0 || t.len > FMT_STREAM_ID_MAX || !is_utf8(t) || fmt_has_control(t.at, t.len))
         return es_fail(err, ESDB_EUSAGE, "the type of a schema must be 1 to %u bytes of printable UTF-8",
                        FMT_STREAM_ID_MAX);
-    if (t.at[0] == '$' || memchr(t.at, '*', t.len) || memchr(t.at, '?', t.len) || memchr(t.at, '\\', t.len))
+    if (fmt_is_system(t) || memchr(t.at, '*', t.len) || memchr(t.at, '?', t.len) || memchr(t.at, '\\', t.len))
         return es_fail(err, ESDB_EUSAGE, "%.*s: the type of a schema cannot begin with '$' or contain '*', '?' or '\\'",
                        (int)t.len, t.at);
     return 0;

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "format/json_path.h"
+#include "format/system_streams.h"
 #include "libcore/filter/jq_child.h"
 #include "libcore/query/one_event.h"
 #include "libcore/schema/schema.h"
@@ -84,10 +85,10 @@ static int take_lists(esdb_schemas *s, const struct esdb_event *e) {
     static const struct esdb_text everything = {"*", 1};
     struct esdb_text list;
     int rc = ESDB_EINVALID;
-    if (e->data.at && !e->binary && fmt_json_member(e->data, ES_TEXT("enforced"), &list))
+    if (e->data.at && !e->binary && fmt_json_member(e->data, FMT_TEXT("enforced"), &list))
         rc = es_strings_decode(list, &s->memory, &s->enforced, &s->enforced_count);
     if (rc == 0)
-        rc = fmt_json_member(e->data, ES_TEXT("types"), &list)
+        rc = fmt_json_member(e->data, FMT_TEXT("types"), &list)
                  ? es_strings_decode(list, &s->memory, &s->types, &s->type_count)
                  : ESDB_EINVALID;
     if (rc != ESDB_EINVALID)
@@ -107,7 +108,7 @@ static int load_change(esdb_schemas *s, struct esdb_error *err) {
     if (s->as_of < s->end_position)
         s->end_position = s->as_of + 1;
     s->version = -1;
-    rc = newest(s, ES_TEXT(ES_SCHEMAS_STREAM), &c, &e, err);
+    rc = newest(s, FMT_TEXT(FMT_SCHEMAS_STREAM), &c, &e, err);
     if (rc != 0)
         return rc == ESDB_END ? 0 : rc;
     s->version = (int64_t)e.version;
@@ -120,7 +121,7 @@ static int load_change(esdb_schemas *s, struct esdb_error *err) {
 static int add_schema(esdb_schemas *s, struct esdb_text type, const struct esdb_event *e) {
     struct esdb_schema *def = &s->schemas[s->count++].def;
     *def = (struct esdb_schema){.event_type = type, .position = e->position, .epoch_us = e->epoch_us};
-    if (e->binary || !fmt_text_equal(e->event_type, ES_TEXT(ES_SCHEMA_REGISTERED)))
+    if (e->binary || !fmt_text_equal(e->event_type, FMT_TEXT(ES_SCHEMA_REGISTERED)))
         return 0;
     return es_schema_decode(e->data, &s->memory, def) == -ENOMEM ? -ENOMEM : 0;
 }
@@ -133,7 +134,7 @@ static int load_schemas(esdb_schemas *s, struct esdb_error *err) {
         char stream[FMT_STREAM_NAME_MAX + 1];
         struct esdb_event e;
         esdb_cursor *c;
-        snprintf(stream, sizeof stream, ES_SCHEMA_PREFIX "%.*s", (int)s->types[i].len, s->types[i].at);
+        snprintf(stream, sizeof stream, FMT_SCHEMA_PREFIX "%.*s", (int)s->types[i].len, s->types[i].at);
         if ((rc = newest(s, (struct esdb_text){stream, strlen(stream)}, &c, &e, err)) != 0)
             continue;
         rc = add_schema(s, s->types[i], &e);

@@ -5,6 +5,7 @@
 
 #include "format/json_path.h"
 #include "format/snapshot_record.h"
+#include "format/system_streams.h"
 #include "libcore/base/number.h"
 #include "libcore/filter/stream_filter.h"
 #include "libcore/index/copy_source.h"
@@ -13,24 +14,8 @@
 #include "libcore/stream/fold.h"
 #include "libcore/stream/subscription.h"
 
-static bool begins(struct esdb_text name, const char *prefix, size_t len) {
-    return name.len > len && memcmp(name.at, prefix, len) == 0;
-}
-
-static bool is_parked(struct esdb_text name) {
-    return begins(name, ES_PARKED_PREFIX, ES_PARKED_PREFIX_LEN);
-}
-
-static bool is_snapshot(struct esdb_text name) {
-    return begins(name, FMT_SNAPSHOT_PREFIX, FMT_SNAPSHOT_PREFIX_LEN);
-}
-
-static bool is_projection(struct esdb_text name) {
-    return begins(name, ES_FOLD_PREFIX, ES_FOLD_PREFIX_LEN);
-}
-
 bool es_copies_are_in(struct esdb_text stream) {
-    return is_parked(stream) || is_snapshot(stream) || is_projection(stream) || es_is_link_stream(stream);
+    return fmt_system_stream_has(stream, FMT_HOLDS_COPIES);
 }
 
 /* ---- parked events ---- */
@@ -46,7 +31,7 @@ static int parked_is_stale(struct es_copies *c, const struct fmt_event *e, bool 
     struct esdb_event copy;
     esdb_cursor *cursor;
     *out = es_parked_is_stale(c->life, e->data);
-    if (*out || !es_copy_source_read(e->data, &o) || !es_is_link_stream(es_copy_source_stream(&o)) ||
+    if (*out || !es_copy_source_read(e->data, &o) || !fmt_is_link_stream(es_copy_source_stream(&o)) ||
         o.version > INT64_MAX)
         return 0;
     int rc = es_one_event(c->db, es_copy_source_stream(&o), (int64_t)o.version, &cursor, &copy, err);
@@ -86,8 +71,8 @@ static int follow(struct es_buffer *all, const struct esdb_event *e) {
 
 static int read_all(esdb *db, struct esdb_text stream, struct es_buffer *all, struct esdb_error *err) {
     char names[2][FMT_STREAM_NAME_MAX];
-    static const struct esdb_text prefixes[2] = {{FMT_SNAPSHOT_PREFIX, FMT_SNAPSHOT_PREFIX_LEN},
-                                                 {FMT_META_PREFIX, FMT_META_PREFIX_LEN}};
+    static const struct esdb_text prefixes[2] = {{FMT_SNAPSHOT_PREFIX, FMT_LEN(FMT_SNAPSHOT_PREFIX)},
+                                                 {FMT_META_PREFIX, FMT_LEN(FMT_META_PREFIX)}};
     struct esdb_text streams[2];
     struct esdb_event e;
     esdb_cursor *c;
@@ -132,7 +117,7 @@ bool es_version_is_in(const struct es_buffer *versions, uint64_t version) {
 /* Returns whether the filter names the stream of a link, whose copies may come from any stream. */
 static bool wants_copies(const struct es_stream_filter *filter) {
     for (size_t i = 0; i < filter->stream_count; i++)
-        if (es_is_link_stream((struct esdb_text){filter->streams[i].text, filter->streams[i].len}))
+        if (fmt_is_link_stream((struct esdb_text){filter->streams[i].text, filter->streams[i].len}))
             return true;
     return false;
 }
@@ -146,11 +131,12 @@ static int is_affected(esdb *db, struct es_stream_filter *filter, uint64_t posit
     if (rc < 0)
         return rc;
     while (!*out && (rc = esdb_cursor_next(c, &e, err)) == 0) {
-        struct esdb_text stream = {e.stream_id.at + FMT_META_PREFIX_LEN, e.stream_id.len - FMT_META_PREFIX_LEN};
+        struct esdb_text stream = fmt_name_after(e.stream_id, FMT_META_PREFIX);
         struct es_erased_event erased = {0}; /* of a permanent deletion: version 0 */
         struct es_event_trace trace;
         (void)es_erased_event_read(&e, &erased);
-        if (stream.len > 0 && stream.at[0] != '$' && (wants_copies(filter) || es_stream_filter_wants(filter, stream)))
+        if (stream.len > 0 && !fmt_is_system(stream) &&
+            (wants_copies(filter) || es_stream_filter_wants(filter, stream)))
             *out = es_stream_trace(db, stream, erased.version, &trace, NULL) != 0 || trace.position < position;
     }
     esdb_cursor_close(c);
@@ -180,7 +166,7 @@ int es_projection_is_stale(esdb *db, struct esdb_text data, bool *out, struct es
 /* ---- any copy ---- */
 
 static int snapshot_is_stale(struct es_copies *c, const struct fmt_event *e, bool *out, struct esdb_error *err) {
-    struct esdb_text stream = {e->stream_id.at + FMT_SNAPSHOT_PREFIX_LEN, e->stream_id.len - FMT_SNAPSHOT_PREFIX_LEN};
+    struct esdb_text stream = fmt_name_after(e->stream_id, FMT_SNAPSHOT_PREFIX);
     size_t ranges;
     es_tombstones_ranges(c->life, stream, &ranges);
     if (ranges == 0)
@@ -200,11 +186,11 @@ int es_copy_is_stale(struct es_copies *c, const struct fmt_event *e, bool *out, 
     *out = false;
     if (c->life->count == 0 || e->flags & FMT_EVENT_ERASED)
         return 0;
-    if (is_snapshot(e->stream_id))
+    if (fmt_name_has_prefix(e->stream_id, FMT_SNAPSHOT_PREFIX))
         return snapshot_is_stale(c, e, out, err);
-    if (is_projection(e->stream_id))
+    if (fmt_name_has_prefix(e->stream_id, FMT_FOLD_PREFIX))
         return e->flags & FMT_EVENT_BINARY ? 0 : es_projection_is_stale(c->db, e->data, out, err);
-    if (is_parked(e->stream_id))
+    if (fmt_name_has_prefix(e->stream_id, FMT_PARKED_PREFIX))
         return parked_is_stale(c, e, out, err);
     *out = es_tombstones_hides_copy(c->life, e);
     return 0;

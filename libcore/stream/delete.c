@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "format/system_streams.h"
 #include "format/utf8.h"
 #include "libcore/append/append.h"
 #include "libcore/append/roll.h"
@@ -196,9 +197,9 @@ static int add(const struct change *c, const struct state *s, const struct fmt_t
     char name[FMT_STREAM_NAME_MAX], event[ES_ERASED_EVENT_ROOM + ES_REMOVAL_ROOM];
     struct es_buffer data = {0};
     const char *type = fmt_tombstone_type(l->kind);
-    struct esdb_text meta = {name, FMT_META_PREFIX_LEN + c->stream.len};
-    memcpy(name, FMT_META_PREFIX, FMT_META_PREFIX_LEN);
-    memcpy(name + FMT_META_PREFIX_LEN, c->stream.at, c->stream.len);
+    struct esdb_text meta = {name, FMT_LEN(FMT_META_PREFIX) + c->stream.len};
+    memcpy(name, FMT_META_PREFIX, FMT_LEN(FMT_META_PREFIX));
+    memcpy(name + FMT_LEN(FMT_META_PREFIX), c->stream.at, c->stream.len);
     struct esdb_new_event e = {.stream_id = meta, .event_type = {type, strlen(type)}, .system = true};
     if (put_data(c, l, &data) < 0) {
         es_buffer_release(&data);
@@ -261,7 +262,7 @@ static int change(const struct change *c, struct esdb_receipt *out, struct esdb_
     esdb_batch *b;
     if (!(c->db->flags & ESDB_APPEND))
         return es_fail(err, ESDB_EUSAGE, "%s: was not opened for appending", c->db->path);
-    if (c->stream.len > 0 && c->stream.at[0] == '$')
+    if (fmt_is_system(c->stream))
         return refuse(c, ESDB_EUSAGE, "is a system stream", err);
     if (c->stream.len == 0 || c->stream.len > FMT_STREAM_ID_MAX)
         return es_fail(err, ESDB_EINVALID, "stream_id: must have 1 to %u bytes", FMT_STREAM_ID_MAX);
@@ -399,10 +400,10 @@ static bool is_from(struct esdb_text metadata, struct esdb_text source) {
 /* Finds the user's event to erase for one that has the id: itself, or the source of a link's copy or skipped event, of
  * which the log may have nothing else. */
 static bool find_target(const struct esdb_event *e, struct es_copy_source *out) {
-    static const char skips[] = ES_PARKED_PREFIX ES_LINK_PREFIX;
+    static const char skips[] = FMT_LINK_SKIPS_PREFIX;
     if (e->stream_id.len >= sizeof skips && memcmp(e->stream_id.at, skips, sizeof skips - 1) == 0)
         return es_copy_source_read(e->data, out);
-    if (e->stream_id.at[0] == '$' || e->stream_id.len > sizeof out->name)
+    if (fmt_is_system(e->stream_id) || e->stream_id.len > sizeof out->name)
         return es_copy_source_of(e->stream_id, e->metadata, out);
     memcpy(out->name, e->stream_id.at, e->stream_id.len);
     out->name_len = e->stream_id.len;
@@ -422,7 +423,7 @@ static int erase_found(struct es_found *f, struct esdb_text source, struct esdb_
         struct es_copy_source o;
         if (!is_from(e.metadata, source) || !find_target(&e, &o) || es_copy_source_is_gone(life, &o))
             continue;
-        uint64_t epoch_us = e.stream_id.at[0] == '$' ? 0 : e.epoch_us;
+        uint64_t epoch_us = fmt_is_system(e.stream_id) ? 0 : e.epoch_us;
         rc = es_tombstones_of(db, es_copy_source_stream(&o), UINT64_MAX, &now, err);
         if (rc == 0 && es_tombstones_in_ranges(now.erased, o.version)) /* this is a copy of what was just erased */
             continue;

@@ -8,6 +8,7 @@
 
 #include "format/json_path.h"
 #include "format/stream_marks.h"
+#include "format/system_streams.h"
 #include "libcore/base/number.h"
 #include "libcore/index/history.h"
 
@@ -21,7 +22,7 @@ int es_open_streams(esdb *db, const struct esdb_text *names, size_t count, esdb_
 }
 
 int es_open_erasures(esdb *db, uint64_t from_position, esdb_cursor **out, struct esdb_error *err) {
-    static const struct esdb_text all = {FMT_META_PREFIX "*", FMT_META_PREFIX_LEN + 1};
+    static const struct esdb_text all = {FMT_META_PREFIX "*", FMT_LEN(FMT_META_PREFIX) + 1};
     static const struct esdb_text types[] = {{"$event-erased", 13}, {"$stream-closed", 14}};
     struct esdb_query q;
     esdb_query_init(&q);
@@ -72,12 +73,12 @@ bool es_erased_event_is(const struct es_erased_event *x, uint64_t epoch_us, uint
 
 int es_erased_events(esdb *db, struct esdb_text stream, struct es_buffer *out, struct esdb_error *err) {
     char name[FMT_STREAM_NAME_MAX];
-    struct esdb_text meta = {name, FMT_META_PREFIX_LEN + stream.len};
+    struct esdb_text meta = {name, FMT_LEN(FMT_META_PREFIX) + stream.len};
     struct es_erased_event x;
     struct esdb_event e;
     esdb_cursor *c;
-    memcpy(name, FMT_META_PREFIX, FMT_META_PREFIX_LEN);
-    memcpy(name + FMT_META_PREFIX_LEN, stream.at, stream.len);
+    memcpy(name, FMT_META_PREFIX, FMT_LEN(FMT_META_PREFIX));
+    memcpy(name + FMT_LEN(FMT_META_PREFIX), stream.at, stream.len);
     int rc = es_open_streams(db, &meta, 1, &c, err);
     if (rc < 0)
         return rc;

@@ -139,9 +139,6 @@ size_t es_fold_mark(const esdb_fold *f, char out[ES_FOLD_MARK_ROOM]);
 /* Replaces the initial state with stored JSON. */
 int es_fold_set_init(esdb_fold *f, struct esdb_text state, struct esdb_error *err);
 
-#define ES_FOLD_PREFIX "$fold:"
-#define ES_FOLD_PREFIX_LEN 6u
-
 /* Folds one event into the state, or queues it for jq. */
 int es_fold_event(esdb_fold *f, uint32_t state, const struct esdb_event *e, struct esdb_error *err);
 

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "format/system_streams.h"
 #include "libcore/base/buffer_printf.h"
 #include "libcore/base/json_put.h"
 #include "libcore/base/number.h"
@@ -71,7 +72,7 @@ static int hold(struct named *n, const struct esdb_query *q, bool anew, int time
 
 /* Finds out whether schemas have changed from a position on: earlier events may then be upcast differently. */
 static int schemas_changed(esdb *db, uint64_t since, bool *changed, struct esdb_error *err) {
-    static const struct esdb_text stream = {ES_SCHEMAS_STREAM, sizeof ES_SCHEMAS_STREAM - 1};
+    static const struct esdb_text stream = {FMT_SCHEMAS_STREAM, sizeof FMT_SCHEMAS_STREAM - 1};
     int64_t then = 0, now = 0;
     int rc = es_stream_version_before(db, stream, since, &then, err);
     if (rc == 0)
@@ -233,7 +234,7 @@ int esdb_fold_continue(esdb_fold *f, esdb *db, struct esdb_text name, const stru
     int rc = es_sub_check_name(name, err);
     if (rc == 0)
         rc = hold(&n, q, anew, timeout_ms, err);
-    n.stream_len = (size_t)snprintf(n.stream, sizeof n.stream, ES_FOLD_PREFIX "%.*s", (int)name.len, name.at);
+    n.stream_len = (size_t)snprintf(n.stream, sizeof n.stream, FMT_FOLD_PREFIX "%.*s", (int)name.len, name.at);
     if (rc == 0)
         rc = esdb_selector_read(n.info.selector, &recorded, err);
     n.upcasts = rc == 0 && esdb_selector_query(recorded)->flags & ESDB_UPCAST;

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "format/checksum.h"
+#include "format/system_streams.h"
 #include "libcore/filter/filter.h"
 #include "libcore/filter/stream_filter.h"
 #include "libcore/stream/fold.h"
@@ -93,9 +94,8 @@ static int begin_with_snapshots(esdb_fold *f, esdb *db, struct es_stream_filter 
     if (rc < 0)
         return rc;
     while ((rc = esdb_stream_list_next(list, &info, err)) == 0) {
-        struct esdb_text stream = {info.stream_id.at + FMT_SNAPSHOT_PREFIX_LEN,
-                                   info.stream_id.len - FMT_SNAPSHOT_PREFIX_LEN};
-        if (stream.len == 0 || stream.len > FMT_STREAM_ID_MAX || *stream.at == '$' ||
+        struct esdb_text stream = fmt_name_after(info.stream_id, FMT_SNAPSHOT_PREFIX);
+        if (stream.len == 0 || stream.len > FMT_STREAM_ID_MAX || fmt_is_system(stream) ||
             !es_stream_filter_wants(filter, stream))
             continue;
         rc = begin_with_snapshot(f, db, stream, q, err);
@@ -246,7 +246,7 @@ static int not_savable(struct esdb_error *err) {
 static int read_all(esdb_fold *f, esdb *db, const struct esdb_query *q, struct es_stream_filter *filter,
                     const struct esdb_text *names, size_t count, struct esdb_error *err) {
     struct esdb_query rest;
-    bool of_one = names && count == 1 && *names[0].at != '$', per_stream = f->flags & ESDB_FOLD_PER_STREAM;
+    bool of_one = names && count == 1 && !fmt_is_system(names[0]), per_stream = f->flags & ESDB_FOLD_PER_STREAM;
     bool makes_state = f->kind == ESDB_FOLD_TAGGED || f->kind == ESDB_FOLD_REDUCE;
     bool needs_all = makes_state && (per_stream || of_one) && es_query_takes_all(q);
     bool resumable = needs_all && !(q->flags & (ESDB_REVERSE | ESDB_UPCAST)); /* a snapshot names no schemas */
@@ -268,7 +268,7 @@ static int read_all(esdb_fold *f, esdb *db, const struct esdb_query *q, struct e
     if (resumable && !(f->flags & (ESDB_FOLD_NO_SNAPSHOTS | ESDB_FOLD_ALL_EVENTS))) {
         if (names)
             for (size_t i = 0; i < count && (rc == 0 || rc == ESDB_ENOTFOUND); i++)
-                rc = *names[i].at == '$' ? 0 : begin_with_snapshot(f, db, names[i], &now, err);
+                rc = fmt_is_system(names[i]) ? 0 : begin_with_snapshot(f, db, names[i], &now, err);
         else
             rc = begin_with_snapshots(f, db, filter, &now, err);
     }

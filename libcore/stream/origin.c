@@ -5,10 +5,11 @@
 #include <stdio.h>
 
 #include "format/checksum.h"
+#include "format/system_streams.h"
 #include "libcore/base/number.h"
 #include "libcore/stream/erased_event.h"
 
-static const struct esdb_text origins_stream = {"$origins", 8};
+static const struct esdb_text origins_stream = {FMT_ORIGINS_STREAM, 8};
 
 static struct es_origin *records(const struct es_buffer *origins, size_t *count) {
     *count = origins->len / sizeof(struct es_origin);

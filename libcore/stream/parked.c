@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "format/json_path.h"
+#include "format/system_streams.h"
 #include "format/utf8.h"
 #include "libcore/base/json_put.h"
 #include "libcore/base/number.h"
@@ -24,7 +25,7 @@ static const char *const marks[] = {
 };
 
 static struct esdb_text stream_of(struct esdb_text name, char room[FMT_STREAM_NAME_MAX + 1]) {
-    int len = snprintf(room, FMT_STREAM_NAME_MAX + 1, ES_PARKED_PREFIX "%.*s", (int)name.len, name.at);
+    int len = snprintf(room, FMT_STREAM_NAME_MAX + 1, FMT_PARKED_PREFIX "%.*s", (int)name.len, name.at);
     return (struct esdb_text){room, (size_t)len};
 }
 

@@ -7,6 +7,7 @@
 
 #include "format/bytes.h"
 #include "format/frame.h"
+#include "format/system_streams.h"
 #include "libcore/base/os.h"
 #include "libcore/log/quarantine.h"
 
@@ -200,7 +201,7 @@ static int restore_event(void *context, const struct kept *k, size_t offset, con
     if (e->flags & FMT_EVENT_HAS_METADATA)
         event.metadata = e->metadata;
     esdb_batch_clear(r->batch);
-    int rc = e->stream_id.at[0] == '$' ? ESDB_ECONFLICT : esdb_batch_add(r->batch, &event, &why);
+    int rc = fmt_is_system(e->stream_id) ? ESDB_ECONFLICT : esdb_batch_add(r->batch, &event, &why);
     if (rc == 0)
         rc = esdb_append(k->db, r->batch, ESDB_IDEMPOTENT | ESDB_NO_WAIT, &receipt, &why);
     if (rc == 0)

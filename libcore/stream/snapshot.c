@@ -6,13 +6,14 @@
 #include <string.h>
 
 #include "format/json.h"
+#include "format/system_streams.h"
 #include "libcore/base/spans.h"
 #include "libcore/query/one_event.h"
 #include "libcore/stream/copies.h"
 #include "libcore/stream/snapshot_codec.h"
 
 int es_snapshot_check_name(struct esdb_text stream, struct esdb_error *err) {
-    if (stream.len > 0 && stream.at[0] == '$')
+    if (fmt_is_system(stream))
         return es_fail(err, ESDB_EUSAGE, "%.*s: is a system stream", (int)stream.len, stream.at);
     if (stream.len == 0 || stream.len > FMT_STREAM_ID_MAX)
         return es_fail(err, ESDB_EINVALID, "stream_id: must have 1 to %u bytes", FMT_STREAM_ID_MAX);
@@ -39,9 +40,9 @@ int es_snapshot_walk_init(struct es_snapshot_walk *w, esdb *db, struct esdb_text
         rc = find_stale(w, as_of, err);
     if (rc < 0)
         return rc;
-    memcpy(room, FMT_SNAPSHOT_PREFIX, FMT_SNAPSHOT_PREFIX_LEN);
-    memcpy(room + FMT_SNAPSHOT_PREFIX_LEN, stream.at, stream.len);
-    struct esdb_text name = {room, FMT_SNAPSHOT_PREFIX_LEN + stream.len};
+    memcpy(room, FMT_SNAPSHOT_PREFIX, FMT_LEN(FMT_SNAPSHOT_PREFIX));
+    memcpy(room + FMT_LEN(FMT_SNAPSHOT_PREFIX), stream.at, stream.len);
+    struct esdb_text name = {room, FMT_LEN(FMT_SNAPSHOT_PREFIX) + stream.len};
     struct esdb_query q = es_stream_query(&name, ESDB_REVERSE | ESDB_WITH_SYSTEM);
     q.as_of = as_of;
     rc = es_stream_version_before(db, name, as_of < UINT64_MAX ? as_of + 1 : UINT64_MAX, &w->stream_version, err);

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "format/checksum.h"
+#include "format/system_streams.h"
 #include "libcore/base/os.h"
 #include "libcore/base/spans.h"
 #include "libcore/stream/snapshot.h"
@@ -33,11 +34,11 @@ static int write_event(esdb *db, struct esdb_text stream, const struct fmt_snaps
     char name[FMT_STREAM_NAME_MAX], meta[FMT_STREAM_NAME_MAX];
     struct esdb_error why = {0};
     struct es_buffer metadata = {0};
-    memcpy(name, FMT_SNAPSHOT_PREFIX, FMT_SNAPSHOT_PREFIX_LEN);
-    memcpy(name + FMT_SNAPSHOT_PREFIX_LEN, stream.at, stream.len);
+    memcpy(name, FMT_SNAPSHOT_PREFIX, FMT_LEN(FMT_SNAPSHOT_PREFIX));
+    memcpy(name + FMT_LEN(FMT_SNAPSHOT_PREFIX), stream.at, stream.len);
     const char *type = s->deletes ? FMT_SNAPSHOT_DELETED : FMT_SNAPSHOT_SAVED;
     const char *content_type = s->zstd ? "application/zstd" : "application/octet-stream";
-    struct esdb_new_event e = {.stream_id = {name, FMT_SNAPSHOT_PREFIX_LEN + stream.len},
+    struct esdb_new_event e = {.stream_id = {name, FMT_LEN(FMT_SNAPSHOT_PREFIX) + stream.len},
                                .event_type = {type, strlen(type)},
                                .data = data,
                                .binary = data.at && (s->zstd || !s->json),
@@ -49,10 +50,11 @@ static int write_event(esdb *db, struct esdb_text stream, const struct fmt_snaps
     e.metadata = (struct esdb_text){(const char *)metadata.at, fmt_snapshot_encode(s, (char *)metadata.at)};
     esdb_batch_clear(b);
     int rc = esdb_batch_expect(b, e.stream_id, stream_version, err);
-    memcpy(meta, FMT_META_PREFIX, FMT_META_PREFIX_LEN);
-    memcpy(meta + FMT_META_PREFIX_LEN, stream.at, stream.len);
+    memcpy(meta, FMT_META_PREFIX, FMT_LEN(FMT_META_PREFIX));
+    memcpy(meta + FMT_LEN(FMT_META_PREFIX), stream.at, stream.len);
     if (rc == 0 && known)
-        rc = esdb_batch_expect(b, (struct esdb_text){meta, FMT_META_PREFIX_LEN + stream.len}, known->meta_version, err);
+        rc = esdb_batch_expect(b, (struct esdb_text){meta, FMT_LEN(FMT_META_PREFIX) + stream.len}, known->meta_version,
+                               err);
     if (rc == 0)
         rc = esdb_batch_add(b, &e, err);
     es_buffer_release(&metadata);

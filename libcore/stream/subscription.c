@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "format/checksum.h"
+#include "format/system_streams.h"
 #include "format/utf8.h"
 #include "libcore/base/json_put.h"
 #include "libcore/base/os.h"
@@ -24,7 +25,7 @@ int es_sub_check_name(struct esdb_text name, struct esdb_error *err) {
         return es_fail(err, ESDB_EINVALID, "a subscription's name must have 1 to %u bytes", FMT_STREAM_ID_MAX);
     if (!fmt_utf8_valid(name.at, name.len, NULL) || fmt_has_control(name.at, name.len))
         return es_fail(err, ESDB_EINVALID, "a subscription's name must be UTF-8 without control characters");
-    if (name.at[0] == '$')
+    if (fmt_is_system(name))
         return es_fail(err, ESDB_EINVALID, "%.*s: a subscription's name must not start with $", (int)name.len, name.at);
     return 0;
 }
@@ -32,8 +33,8 @@ int es_sub_check_name(struct esdb_text name, struct esdb_error *err) {
 /* There are at most 64 partitions, so the name of a partition's stream always fits. */
 struct esdb_text es_sub_stream(const esdb_subscription *s, uint32_t part, char room[FMT_STREAM_NAME_MAX + 1]) {
     int len =
-        part ? snprintf(room, FMT_STREAM_NAME_MAX + 1, ES_SUB_PART_PREFIX "%u/%u:%s", part, s->record.parts, s->name)
-             : snprintf(room, FMT_STREAM_NAME_MAX + 1, ES_SUB_PREFIX "%s", s->name);
+        part ? snprintf(room, FMT_STREAM_NAME_MAX + 1, FMT_SUB_PART_PREFIX "%u/%u:%s", part, s->record.parts, s->name)
+             : snprintf(room, FMT_STREAM_NAME_MAX + 1, FMT_SUB_PREFIX "%s", s->name);
     return (struct esdb_text){room, (size_t)len};
 }
 

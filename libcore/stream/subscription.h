@@ -21,16 +21,11 @@
 #include "libcore/base/error.h"
 #include "libcore/log/store.h"
 
-#define ES_SUB_PREFIX "$sub:"
-#define ES_SUB_PREFIX_LEN 5u
-#define ES_SUB_PART_PREFIX "$subpart:" /* "$subpart:K/N:NAME" */
-#define ES_SUB_PARTS_MAX 64u           /* lock bytes 1 .. 64 of the subscription's; byte 0 is that of the whole */
-#define ES_SUB_MEMBER_FIRST 65u        /* each member of a group locks one of these */
+#define ES_SUB_PARTS_MAX 64u    /* lock bytes 1 .. 64 of the subscription's; byte 0 is that of the whole */
+#define ES_SUB_MEMBER_FIRST 65u /* each member of a group locks one of these */
 #define ES_SUB_MEMBER_LAST 127u
 #define ES_SUB_RESTATE 100        /* number of states after which the record is repeated */
 #define ES_SUB_CONFLICTS_MAX 1000 /* maximum number of retries after conflicts */
-#define ES_PARKED_PREFIX "$parked:"
-#define ES_PARKED_PREFIX_LEN 8u
 
 /* Another process has written first: reload the state and retry the change. */
 #define ES_SUB_OVERTAKEN 1

@@ -2,11 +2,12 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "format/system_streams.h"
 #include "libcore/index/stream_names.h"
 #include "libcore/query/one_event.h"
 #include "libcore/stream/subscription.h"
 
-static const struct esdb_text prefix = {ES_SUB_PREFIX, ES_SUB_PREFIX_LEN};
+static const struct esdb_text prefix = {FMT_SUB_PREFIX, FMT_LEN(FMT_SUB_PREFIX)};
 
 /* Keeps existing subscriptions, and removes the prefix from their names. */
 static int sift(esdb *db, struct esdb_text *names, size_t *count, struct esdb_error *err) {

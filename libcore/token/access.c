@@ -7,6 +7,7 @@
 
 #include "format/checksum.h"
 #include "format/json_path.h"
+#include "format/system_streams.h"
 #include "format/utf8.h"
 #include "libcore/append/append.h"
 #include "libcore/base/error.h"
@@ -18,7 +19,6 @@
 #include "libcore/token/grant.h"
 #include "libcore/token/jwt.h"
 
-#define STREAM "$tokens"
 #define TRUSTED "$issuer-trusted"
 #define DISTRUSTED "$issuer-distrusted"
 #define REVOKED "$revoked"
@@ -139,7 +139,7 @@ static int refresh(esdb_access *a, struct esdb_error *err) {
     if (rc == 0 && a->cursor && visible.end_position == a->end_position)
         return 0;
     if (rc == 0 && !a->cursor) {
-        const struct esdb_text stream = text_of(STREAM);
+        const struct esdb_text stream = text_of(FMT_TOKENS_STREAM);
         struct esdb_query q = es_stream_query(&stream, ESDB_WITH_SYSTEM);
         rc = esdb_cursor_open(a->db, &q, &a->cursor, err);
     }
@@ -150,7 +150,7 @@ static int refresh(esdb_access *a, struct esdb_error *err) {
         return 0;
     }
     unload(a);
-    return es_fail(err, rc, "%s: " STREAM, esdb_path(a->db));
+    return es_fail(err, rc, "%s: " FMT_TOKENS_STREAM, esdb_path(a->db));
 }
 
 int esdb_access_open(esdb *db, esdb_access **out, struct esdb_error *err) {
@@ -254,7 +254,7 @@ static int append_record(esdb_access *a, const char *type, const char *id, const
                          struct esdb_error *err) {
     struct es_buffer data = {0};
     int rc = put_record(&data, a->store, id, details);
-    const struct esdb_new_event e = {.stream_id = text_of(STREAM),
+    const struct esdb_new_event e = {.stream_id = text_of(FMT_TOKENS_STREAM),
                                      .event_type = text_of(type),
                                      .data = {(const char *)data.at, data.len},
                                      .system = true};

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "format/system_streams.h"
 #include "format/utf8.h"
 #include "libcore/base/error.h"
 #include "libcore/base/number.h"
@@ -129,7 +130,7 @@ static bool allows(const esdb_token *t, enum esdb_action action, struct esdb_tex
         name.len = 0;
         open = false;
     }
-    if (name.len > 0 && name.at[0] == '$')
+    if (fmt_is_system(name))
         return false;
     if (name.len > FMT_STREAM_ID_MAX) { /* the caller will reject it, with a better message */
         name.len = FMT_STREAM_ID_MAX;
@@ -222,7 +223,7 @@ int es_grant_resolve(const struct esdb_grant *g, const char *store, char out[ES_
     const char *path = out + ES_STORE_URI_LEN + 1;
     if (!wrong && !can_apply(g->action, path))
         wrong = "the action does not apply to this resource";
-    if (!wrong && (begins(path, STREAMS "$") || begins(path, SUBSCRIPTIONS "$")))
+    if (!wrong && (begins(path, STREAMS FMT_SYSTEM_PREFIX) || begins(path, SUBSCRIPTIONS FMT_SYSTEM_PREFIX)))
         wrong = "system streams cannot be granted";
     return wrong ? es_fail(err, ESDB_EUSAGE, "%.40s=%.300s: %s", g->action, g->resource, wrong) : 0;
 }

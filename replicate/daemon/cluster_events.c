@@ -22,6 +22,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "format/system_streams.h"
 #include "format/text_compare.h"
 #include "libcore/index/history.h"
 #include "replicate/daemon/daemon_internal.h"
@@ -30,7 +31,7 @@
 #define WRITING_MS 1000u
 #define ID_SIZE 32u
 
-static const struct esdb_text stream = {RD_CLUSTER_STREAM, sizeof RD_CLUSTER_STREAM - 1};
+static const struct esdb_text stream = {FMT_CLUSTER_STREAM, sizeof FMT_CLUSTER_STREAM - 1};
 
 /* The data {"name":"NODE"}, as written by esdb-cluster. */
 static bool name_of(const struct esdb_event *e, char out[RD_NAME_MAX + 1]) {

@@ -48,8 +48,6 @@ struct rd_peer {
     bool told_removed;           /* the last introduction sent to it said that it was removed */
 };
 
-#define RD_CLUSTER_STREAM "$cluster"
-
 struct rd_cluster_events {
     esdb *db;
     uint64_t version;            /* next version of "$cluster" */

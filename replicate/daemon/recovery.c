@@ -7,6 +7,7 @@
  * others again, and keeps the daemon from starting without that option. */
 #include <string.h>
 
+#include "format/system_streams.h"
 #include "libcore/base/error.h"
 #include "replicate/daemon/call.h"
 #include "replicate/daemon/daemon_internal.h"
@@ -265,7 +266,7 @@ static int supersede(struct rd_daemon *d) {
 static int decide(struct rd_daemon *d) {
     if (!rd_cluster_events_read(d))
         return es_fail(d->err, ESDB_ECORRUPT,
-                       "%s: cannot read " RD_CLUSTER_STREAM "; run esdb-verify, or recover on another node",
+                       "%s: cannot read " FMT_CLUSTER_STREAM "; run esdb-verify, or recover on another node",
                        d->options->store);
     rd_contacts_open(d);
     int rc = check(d);

@@ -29,6 +29,7 @@
 #include <string.h>
 
 #include "format/bytes.h"
+#include "format/system_streams.h"
 #include "libcore/append/append_wire.h"
 #include "libcore/base/error.h"
 #include "replicate/daemon/request.h"
@@ -429,7 +430,7 @@ static bool may_write(const struct request *q) {
     if (es_batch_streams(b) != 1)
         return false;
     struct esdb_text name = es_batch_name(b, es_batch_stream_at(b, 0));
-    return name.len == sizeof RD_CLUSTER_STREAM - 1 && memcmp(name.at, RD_CLUSTER_STREAM, name.len) == 0;
+    return name.len == sizeof FMT_CLUSTER_STREAM - 1 && memcmp(name.at, FMT_CLUSTER_STREAM, name.len) == 0;
 }
 
 void rd_requests_pump(struct rd_requests *r) {
