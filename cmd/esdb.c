@@ -8,6 +8,7 @@
 
 #include "cmd/common/cmd.h"
 #include "cmd/common/spelling.h"
+#include "libcore/base/os_spawn.h"
 
 static const struct cmd_group groups[] = {{NULL, NULL}};
 static const struct cmd_tool tool = {
@@ -125,9 +126,12 @@ static int run(const char *name, char **argv) {
         snprintf(path, sizeof path, "%.*s/%s", (int)(slash ? slash - self : 0), self, program);
         execv(path, argv);
     }
-    if (len <= 0 || errno == ENOENT)
-        execvp(program, argv);
-    if (errno == ENOENT || errno == EACCES) /* a folder of PATH that may not be searched: it is not there for us */
+    if (len <= 0 || errno == ENOENT) {
+        if (es_find_program(program, path) < 0)
+            return unknown(name);
+        execvp(path, argv); /* a script without "#!" goes to the shell */
+    }
+    if (errno == ENOENT || errno == EACCES)
         return unknown(name);
     cmd_message("%s: %s", program, strerror(errno));
     return cmd_finish(1);

@@ -2,12 +2,14 @@
 
 #include <errno.h>
 #include <poll.h>
-#include <spawn.h>
+#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/wait.h>
 #include <unistd.h>
+
+#include "libcore/base/os_spawn.h"
 
 #define COMMAND_MS 60000u /* a command that hangs must not suppress later alerts */
 #define AGAIN_MS 10
@@ -28,25 +30,20 @@ struct cmd_out *cmd_cluster_alert_begin(const struct cluster_request *r) {
     exit(1);
 }
 
-/* Starts the command in a process group of its own. Returns 0 or an errno value. */
+/* Returns 0 or -errno. */
 static int start(char *const *command, const struct cluster_alert *a, pid_t *pid) {
-    posix_spawn_file_actions_t files;
-    posix_spawnattr_t attributes;
-
     if (lseek(input.fd, 0, SEEK_SET) < 0 || setenv("ESDB_NODE", a->node, 1) < 0 ||
         setenv("ESDB_STATE", a->state, 1) < 0 || setenv("ESDB_PREVIOUS_STATE", a->previous, 1) < 0)
-        return errno;
+        return -errno;
     signal(SIGCHLD, SIG_DFL); /* if it was inherited as ignored, the command's status would be lost */
-    posix_spawn_file_actions_init(&files);
-    posix_spawnattr_init(&attributes);
-    posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETPGROUP);
-    int error = posix_spawn_file_actions_adddup2(&files, input.fd, STDIN_FILENO);
+    const struct es_spawn alert = {.program = command[0],
+                                   .argv = command,
+                                   .environment = environ,
+                                   .fds = &input.fd,
+                                   .fd_count = 1,
+                                   .group = ES_OWN_GROUP};
 
-    if (error == 0)
-        error = posix_spawnp(pid, command[0], &files, &attributes, command, environ);
-    posix_spawnattr_destroy(&attributes);
-    posix_spawn_file_actions_destroy(&files);
-    return error;
+    return es_spawn(&alert, pid);
 }
 
 static void wait_for(const char *name, pid_t pid) {
@@ -68,12 +65,13 @@ int cmd_cluster_alert_end(const struct cluster_request *r, const struct cluster_
     if (!r->command)
         return cmd_out_flush(cmd_stdout());
     pid_t pid = 0;
-    int status = cmd_out_flush(&input), error = status == 0 ? start(r->command, a, &pid) : 0;
+    int status = cmd_out_flush(&input);
+    int rc = status == 0 ? start(r->command, a, &pid) : 0;
 
     close(input.fd);
-    if (error != 0) {
-        cmd_message("%s: %s", r->command[0], strerror(error));
-        return error == ENOENT ? 127 : error == EAGAIN || error == ENOMEM ? 0 : 126;
+    if (rc < 0) {
+        cmd_message("%s: %s", r->command[0], strerror(-rc));
+        return es_spawn_may_pass(rc) ? 0 : es_spawn_exit_status(rc);
     }
     if (status == 0)
         wait_for(r->command[0], pid);

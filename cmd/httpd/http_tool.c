@@ -9,7 +9,7 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <limits.h>
-#include <spawn.h>
+#include <signal.h>
 #include <sys/mman.h>
 #include <sys/resource.h>
 #include <sys/wait.h>
@@ -19,6 +19,7 @@
 #include "cmd/httpd/http_limits.h"
 #include "cmd/httpd/http_server.h"
 #include "cmd/remote/run_protocol.h"
+#include "libcore/base/os_spawn.h"
 
 #define TURN_MS 20
 #define PATIENCE_MS 5000        /* for a turn */
@@ -97,27 +98,15 @@ static char **list_of(const struct http_buffer *words, char *const *more) {
 }
 
 static int spawn(char **argv, char **env, const int fds[4], pid_t *pid) {
-    posix_spawn_file_actions_t actions;
-    posix_spawnattr_t attr;
     char path[PATH_MAX + 32] = "";
-    sigset_t set;
+    const struct es_spawn tool = {
+        .program = path, .argv = argv, .environment = env, .fds = fds, .fd_count = 4, .group = ES_OWN_GROUP};
     int rc;
 
     if (readlink("/proc/self/exe", path, PATH_MAX) < 0)
         return errno;
     snprintf(strrchr(path, '/') + 1, 32, "%s", argv[0]);
-    posix_spawn_file_actions_init(&actions);
-    for (int i = 0; i < 4 && fds[i] >= 0; i++)
-        posix_spawn_file_actions_adddup2(&actions, fds[i], i);
-    posix_spawnattr_init(&attr);
-    sigemptyset(&set);
-    posix_spawnattr_setsigmask(&attr, &set);
-    sigaddset(&set, SIGPIPE);
-    posix_spawnattr_setsigdefault(&attr, &set);
-    posix_spawnattr_setflags(&attr, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF | POSIX_SPAWN_SETPGROUP);
-    rc = posix_spawn(pid, path, &actions, &attr, argv, env);
-    posix_spawnattr_destroy(&attr);
-    posix_spawn_file_actions_destroy(&actions);
+    rc = -es_spawn(&tool, pid);
 #ifndef __SANITIZE_ADDRESS__
     if (rc == 0)
         prlimit(*pid, RLIMIT_DATA, &(struct rlimit){MEMORY_MAX, MEMORY_MAX}, NULL);

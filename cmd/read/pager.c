@@ -4,7 +4,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
-#include <spawn.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,6 +11,7 @@
 #include <unistd.h>
 
 #include "cmd/common/cmd.h"
+#include "libcore/base/os_spawn.h"
 
 extern char **environ;
 
@@ -41,17 +41,15 @@ static bool start(const char *program, int in) {
     static char sh[] = "sh", c[] = "-c", less[] = "less";
     char command[4096]; /* if the program is not found, cat shows the input */
     char *shell[] = {sh, c, command, NULL}, *usual[] = {less, NULL};
-    posix_spawn_file_actions_t actions;
+    char **argv = program ? shell : usual;
 
     if (program && snprintf(command, sizeof command, "%s\n[ $? -ne 127 ] || exec cat", program) >= (int)sizeof command)
         return false;
     setenv("LESS", "FRX", 0); /* as in git: quit if one screen, show colours, do not clear */
     setenv("LESSCHARSET", "utf-8", 0);
-    posix_spawn_file_actions_init(&actions);
-    posix_spawn_file_actions_adddup2(&actions, in, STDIN_FILENO);
-    int rc = posix_spawnp(&pager, program ? sh : less, &actions, NULL, program ? shell : usual, environ);
-    posix_spawn_file_actions_destroy(&actions);
-    return rc == 0;
+    const struct es_spawn s = {.program = argv[0], .argv = argv, .environment = environ, .fds = &in, .fd_count = 1};
+
+    return es_spawn(&s, &pager) == 0;
 }
 
 void cmd_pager_begin(void) {

@@ -4,7 +4,7 @@
 #include <errno.h>
 #include <limits.h>
 #include <poll.h>
-#include <spawn.h>
+#include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <sys/socket.h>
@@ -16,6 +16,7 @@
 #include "format/json.h"
 #include "format/json_path.h"
 #include "libcore/base/helper.h"
+#include "libcore/base/os_spawn.h"
 #include "libcore/base/remote_wire.h"
 
 #define IDENTIFY_MS (ES_HTTP_CONNECT_MS + 1000)
@@ -76,7 +77,6 @@ int cmd_remote_problem(struct esdb_text text, struct esdb_error *err) {
 
 static int start(struct cmd_connection *c, struct esdb_error *err) {
     char path[PATH_MAX], name[] = "esdb-http";
-    posix_spawn_file_actions_t actions;
     int ends[2], rc;
 
     *err = (struct esdb_error){0};
@@ -84,18 +84,20 @@ static int start(struct cmd_connection *c, struct esdb_error *err) {
         return rc;
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0)
         return cmd_remote_fail(err, -EIO, "cannot run %s: %s", name, strerror(errno));
-    posix_spawn_file_actions_init(&actions);
-    posix_spawn_file_actions_adddup2(&actions, ends[1], STDIN_FILENO);
-    posix_spawn_file_actions_adddup2(&actions, ends[1], STDOUT_FILENO);
-    rc = posix_spawn(&c->pid, path, &actions, NULL, (char *[]){name, NULL}, environ);
-    posix_spawn_file_actions_destroy(&actions);
+    const struct es_spawn helper = {.program = path,
+                                    .argv = (char *[]){name, NULL},
+                                    .environment = environ,
+                                    .fds = (const int[]){ends[1], ends[1]},
+                                    .fd_count = 2};
+
+    rc = es_spawn(&helper, &c->pid);
     close(ends[1]);
     c->fd = ends[0];
     if (rc == 0)
         return 0;
     c->pid = 0;
     close(c->fd);
-    return cmd_remote_fail(err, -EIO, "cannot run %s: %s", path, strerror(rc));
+    return cmd_remote_fail(err, -EIO, "cannot run %s: %s", path, strerror(-rc));
 }
 
 static void stop(struct cmd_connection *c) {

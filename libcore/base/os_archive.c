@@ -2,14 +2,13 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <signal.h>
-#include <spawn.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "libcore/base/os.h"
+#include "libcore/base/os_spawn.h"
 
 static int scratch_in(const char *folder) {
     char path[4096];
@@ -59,41 +58,12 @@ int es_open_trusted(int dir, const char *name) {
     return fd < 0 ? -errno : fd;
 }
 
-static int set_up(posix_spawn_file_actions_t *actions, posix_spawnattr_t *attributes, int in, int out) {
-    sigset_t none, all;
-    sigemptyset(&none);
-    sigfillset(&all);
-    int rc = in < 0 ? posix_spawn_file_actions_addopen(actions, 0, "/dev/null", O_RDONLY, 0)
-                    : posix_spawn_file_actions_adddup2(actions, in, 0);
-    if (rc == 0)
-        rc = out < 0 ? posix_spawn_file_actions_addopen(actions, 1, "/dev/null", O_WRONLY, 0)
-                     : posix_spawn_file_actions_adddup2(actions, out, 1);
-    if (rc == 0)
-        rc = posix_spawnattr_setsigmask(attributes, &none);
-    if (rc == 0)
-        rc = posix_spawnattr_setsigdefault(attributes, &all);
-    if (rc == 0)
-        rc = posix_spawnattr_setflags(attributes, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF);
-    return -rc;
-}
-
 static int start(const char *script, const char *verb, const char *key, int in, int out, pid_t *pid) {
-    extern char **environ;
-    posix_spawn_file_actions_t actions;
-    posix_spawnattr_t attributes;
     const char *argv[] = {"sh", "-c", script, "esdb-archive", verb, key, NULL};
-    int rc = -posix_spawn_file_actions_init(&actions);
-    if (rc < 0)
-        return rc;
-    rc = -posix_spawnattr_init(&attributes);
-    if (rc == 0) {
-        rc = set_up(&actions, &attributes, in, out);
-        if (rc == 0)
-            rc = -posix_spawn(pid, "/bin/sh", &actions, &attributes, (char **)(uintptr_t)argv, environ);
-        posix_spawnattr_destroy(&attributes);
-    }
-    posix_spawn_file_actions_destroy(&actions);
-    return rc;
+    const int fds[] = {in < 0 ? ES_FD_NULL : in, out < 0 ? ES_FD_NULL : out};
+    const struct es_spawn shell = {
+        .program = "/bin/sh", .argv = (char **)(uintptr_t)argv, .environment = environ, .fds = fds, .fd_count = 2};
+    return es_spawn(&shell, pid);
 }
 
 int es_run_command(const char *command, const char *verb, const char *key, int in, int out, int *status) {

@@ -4,7 +4,6 @@
 #include <fcntl.h>
 #include <sched.h>
 #include <signal.h>
-#include <spawn.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -13,24 +12,11 @@
 #include <unistd.h>
 
 #include "libcore/base/os.h"
+#include "libcore/base/os_spawn.h"
 
 #define SOCKET_ROOM (1 << 20) /* the kernel gives what it may: usually 208 KiB of payload and as much for its books */
 
 /* ---- starting ---- */
-
-static int prepare(posix_spawn_file_actions_t *actions, posix_spawnattr_t *attributes, int theirs) {
-    sigset_t none, all;
-    sigemptyset(&none);
-    sigfillset(&all);
-    int rc = posix_spawn_file_actions_adddup2(actions, theirs, 0);
-    if (rc == 0)
-        rc = posix_spawnattr_setsigmask(attributes, &none);
-    if (rc == 0)
-        rc = posix_spawnattr_setsigdefault(attributes, &all);
-    if (rc == 0)
-        rc = posix_spawnattr_setflags(attributes, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF | POSIX_SPAWN_SETSID);
-    return -rc;
-}
 
 /* The entry of the environment that names the time zone. NULL: UTC, which a process without files has by itself. */
 static char *time_zone(void) {
@@ -42,21 +28,13 @@ static char *time_zone(void) {
 }
 
 static int spawn(const char *path, int theirs, pid_t *pid) {
-    posix_spawn_file_actions_t actions;
-    posix_spawnattr_t attributes;
-    char *argv[] = {(char *)(uintptr_t)path, NULL}, *environment[] = {time_zone(), NULL};
-    int rc = -posix_spawn_file_actions_init(&actions);
-    if (rc < 0)
-        return rc;
-    rc = -posix_spawnattr_init(&attributes);
-    if (rc == 0) {
-        rc = prepare(&actions, &attributes, theirs);
-        if (rc == 0)
-            rc = -posix_spawn(pid, path, &actions, &attributes, argv, environment);
-        posix_spawnattr_destroy(&attributes);
-    }
-    posix_spawn_file_actions_destroy(&actions);
-    return rc;
+    const struct es_spawn helper = {.program = path,
+                                    .argv = (char *[]){(char *)(uintptr_t)path, NULL},
+                                    .environment = (char *[]){time_zone(), NULL},
+                                    .fds = &theirs,
+                                    .fd_count = 1,
+                                    .group = ES_OWN_SESSION};
+    return es_spawn(&helper, pid);
 }
 
 int es_process_start(const char *path, struct es_process *out) {
@@ -64,17 +42,6 @@ int es_process_start(const char *path, struct es_process *out) {
     pid_t pid;
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) < 0)
         return -errno;
-    if (pair[1] == 0) { /* dup2 of a descriptor to itself keeps close-on-exec */
-        int moved = fcntl(pair[1], F_DUPFD_CLOEXEC, 3);
-        int rc = -errno;
-        if (moved < 0) {
-            es_close(&pair[0]);
-            es_close(&pair[1]);
-            return rc;
-        }
-        es_close(&pair[1]);
-        pair[1] = moved;
-    }
     setsockopt(pair[0], SOL_SOCKET, SO_SNDBUF, &room, sizeof room); /* failing costs speed only */
     setsockopt(pair[1], SOL_SOCKET, SO_SNDBUF, &room, sizeof room);
     int rc = spawn(path, pair[1], &pid);
@@ -136,7 +103,20 @@ void es_process_release(struct es_process *p) {
     }
 }
 
+void es_command_kill(pid_t pid) {
+    kill(-pid, SIGKILL);
+}
+
 /* ---- talking ---- */
+
+int es_pipe(int fds[2]) {
+    return pipe2(fds, O_CLOEXEC) == 0 ? 0 : -errno;
+}
+
+ssize_t es_pipe_read(int fd, void *buf, size_t len) {
+    ssize_t n = read(fd, buf, len);
+    return n < 0 ? -errno : n;
+}
 
 ssize_t es_socket_send(int fd, const struct iovec *parts, int count) {
     struct msghdr m = {.msg_iov = (struct iovec *)(uintptr_t)parts, .msg_iovlen = (size_t)count};
@@ -172,6 +152,10 @@ int es_cores(void) {
 
 pid_t es_process_id(void) {
     return getpid();
+}
+
+bool es_path_exists(const char *path) {
+    return access(path, F_OK) == 0;
 }
 
 bool es_can_execute(const char *path) {

@@ -18,9 +18,6 @@ struct es_process {
  * keeps descriptor 2, so that a loader can complain. -ENOENT: there is no such program. */
 int es_process_start(const char *path, struct es_process *out);
 
-/* Starts a command in a process group of its own, with `fds` as its descriptors 0 to 2 (-1: ours), no blocked signals, and default
- * handlers. Unlike what posix_spawn(3) starts, it is killed when the calling thread ends. 0 or -errno. */
-int es_command_start(const char *path, char *const *argv, char *const *environment, const int fds[3], pid_t *out);
 void es_command_kill(pid_t pid); /* with its whole process group */
 bool es_path_exists(const char *path);
 

@@ -3,11 +3,11 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
-#include <signal.h>
-#include <spawn.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
+
+#include "libcore/base/os_spawn.h"
 
 #define TEXT_ROOM 8192                /* memory.stat has about 2 KiB */
 #define UNLIMITED (UINT64_C(1) << 62) /* version 1 writes "no limit" as a number above this */
@@ -258,27 +258,17 @@ bool es_cgroup_room(uint64_t *limit, uint64_t *held) {
 
 /* ---- the command ---- */
 
-/* Unlike es_command_start(), this lets the command finish after the calling thread has ended. */
+/* The command may finish after the calling thread has ended. */
 static int spawn(char *const *argv, char *const *environment) {
-    posix_spawn_file_actions_t actions;
-    posix_spawnattr_t attributes;
-    sigset_t none, all;
+    const struct es_spawn shell = {.program = "/bin/sh",
+                                   .argv = argv,
+                                   .environment = environment,
+                                   .fds = (const int[]){ES_FD_NULL, STDERR_FILENO},
+                                   .fd_count = 2,
+                                   .group = ES_OWN_GROUP};
     pid_t pid;
-    sigemptyset(&none);
-    sigfillset(&all);
-    posix_spawnattr_init(&attributes);
-    posix_spawnattr_setsigmask(&attributes, &none);
-    posix_spawnattr_setsigdefault(&attributes, &all);
-    posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF | POSIX_SPAWN_SETPGROUP);
-    posix_spawn_file_actions_init(&actions);
-    int rc = posix_spawn_file_actions_addopen(&actions, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
-    if (rc == 0)
-        rc = posix_spawn_file_actions_adddup2(&actions, STDERR_FILENO, STDOUT_FILENO);
-    if (rc == 0)
-        rc = posix_spawn(&pid, "/bin/sh", &actions, &attributes, argv, environment);
-    posix_spawn_file_actions_destroy(&actions);
-    posix_spawnattr_destroy(&attributes);
-    return rc == 0 ? pid : -rc;
+    int rc = es_spawn(&shell, &pid);
+    return rc < 0 ? rc : pid;
 }
 
 int es_shell_start(const char *command, char *const *variables, size_t count) {

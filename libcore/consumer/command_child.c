@@ -18,6 +18,7 @@
 #include <unistd.h>
 
 #include "libcore/base/os.h"
+#include "libcore/base/os_spawn.h"
 #include "libcore/consumer/command_worker.h"
 
 enum {
@@ -222,7 +223,7 @@ static int start_batch(struct es_commands *s, struct es_worker *w) {
 
     if (rc != 0)
         return rc;
-    rc = es_command_spawn(s, w, (int[]){in, -1, w->err[1]});
+    rc = es_command_spawn(s, w, (int[]){in, ES_FD_OURS, w->err[1]});
     close(in);
     return rc;
 }
@@ -232,12 +233,6 @@ static void attempt_failed(struct es_commands *s, struct es_worker *w, const cha
         es_loop_ended(s, w, reason, exit_status);
     else
         es_worker_fail_all(s, w, reason, exit_status);
-}
-
-/* Returns whether the error may be temporary, such as a lack of resources. */
-static bool may_pass(int rc) {
-    return rc == EAGAIN || rc == ENOMEM || rc == EMFILE || rc == ENFILE || rc == ENOSPC || rc == ETXTBSY || rc == EIO ||
-           rc == EINTR || rc == EFBIG || rc == E2BIG;
 }
 
 void es_child_start(struct es_commands *s, struct es_worker *w) {
@@ -254,13 +249,13 @@ void es_child_start(struct es_commands *s, struct es_worker *w) {
         return;
     }
     w->pid = 0;
-    if (may_pass(rc)) {
+    if (es_spawn_may_pass(-rc)) {
         snprintf(why, sizeof why, "cannot start %s: %s", s->o->argv[0], strerror(rc));
         attempt_failed(s, w, why, -1);
         return;
     }
     es_command_say(s, "%s: %s", s->o->argv[0], strerror(rc));
-    es_commands_stop(s, rc == ENOENT ? 127 : 126, 0);
+    es_commands_stop(s, es_spawn_exit_status(-rc), 0);
     es_worker_give_back(s, w, 0);
 }
 

@@ -4,12 +4,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "format/json_path.h"
-#include "libcore/base/os_child.h"
+#include "libcore/base/os_spawn.h"
 #include "libcore/base/spans.h"
 #include "libcore/consumer/command_worker.h"
 
@@ -195,53 +194,15 @@ static char *expand(const struct es_commands *s, const char *text, const struct 
 
 /* ---- the command ---- */
 
-/* Returns 0 if the file can be executed, otherwise an errno. */
-static int try_path(const char *path) {
-    struct stat st;
-
-    if (stat(path, &st) != 0)
-        return errno;
-    if (S_ISDIR(st.st_mode))
-        return EACCES;
-    return access(path, X_OK) == 0 ? 0 : errno;
-}
-
-static bool is_file(const char *path) {
-    struct stat st;
-
-    return stat(path, &st) == 0 && !S_ISDIR(st.st_mode);
-}
-
-/* Looks up the command as a shell does, but only once, so that a missing one is reported before any event is taken.
- * Directories of PATH that cannot be searched are skipped. */
+/* The command is looked up only once, so that a missing one is reported before any event is taken. */
 static int look_up(const char *name, char **out) {
-    const char *path = getenv("PATH");
-    int rc = ENOENT;
+    char path[PATH_MAX];
+    int rc = es_find_program(name, path);
 
-    if (*name == '\0')
-        return ENOENT;
-    if (strchr(name, '/')) {
-        *out = strdup(name);
-        return *out ? try_path(name) : ENOMEM;
-    }
-    for (path = path ? path : "/usr/bin:/bin";; path++) {
-        size_t len = strcspn(path, ":");
-        char *full;
-        int tried;
-
-        if (asprintf(&full, "%.*s/%s", len ? (int)len : 1, len ? path : ".", name) < 0)
-            return ENOMEM;
-        if ((tried = try_path(full)) == 0) {
-            *out = full;
-            return 0;
-        }
-        if (tried == EACCES && is_file(full))
-            rc = EACCES;
-        free(full);
-        path += len;
-        if (*path == '\0')
-            return rc;
-    }
+    if (rc < 0)
+        return -rc;
+    *out = strdup(path);
+    return *out ? 0 : ENOMEM;
 }
 
 static bool is_ours(const char *entry) {
@@ -273,7 +234,7 @@ int es_command_line_open(struct es_commands *s) {
         if (rc == ENOENT && strchr(s->o->argv[0], ' '))
             es_command_say(s, "the command is not run by a shell; use -- sh -c 'COMMAND'");
         free(s->path);
-        return rc == ENOENT || rc == ENOTDIR ? 127 : 126;
+        return es_spawn_exit_status(-rc);
     }
     for (size_t i = 0; i < count; i++)
         if (!is_ours(environ[i]))
@@ -376,7 +337,15 @@ int es_command_spawn(struct es_commands *s, struct es_worker *w, const int fds[3
         return ENOMEM;
     start_span(s, w);
     set_variables(s, w, &v);
-    rc = es_command_start(s->path, expanded ? expanded : s->o->argv, s->env, fds, &w->pid);
+    const struct es_spawn command = {.program = s->path,
+                                     .argv = expanded ? expanded : s->o->argv,
+                                     .environment = s->env,
+                                     .fds = fds,
+                                     .fd_count = 3,
+                                     .group = ES_OWN_GROUP,
+                                     .ends_with_thread = true};
+
+    rc = es_spawn(&command, &w->pid);
     free_arguments(expanded);
     return rc < 0 ? -esdb_span_end(&w->span, rc, NULL) : 0;
 }

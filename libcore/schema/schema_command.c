@@ -15,6 +15,7 @@
 #include "libcore/base/json_put.h"
 #include "libcore/base/os.h"
 #include "libcore/base/os_child.h"
+#include "libcore/base/os_spawn.h"
 #include "libcore/schema/schema.h"
 
 #define TIMEOUT_MS 60000u      /* for a batch, including the start of an interpreter on a busy host */
@@ -50,8 +51,15 @@ static int start(char *path, struct esdb_text lines, struct es_process *p) {
     int rc = in < 0 ? in : es_pwrite(in, lines.at, lines.len, 0);
     if (rc == 0)
         rc = es_pipe(out);
+    const struct es_spawn check = {.program = path,
+                                   .argv = argv,
+                                   .environment = environ,
+                                   .fds = (const int[]){in, out[1]},
+                                   .fd_count = 2,
+                                   .group = ES_OWN_GROUP,
+                                   .ends_with_thread = true};
     if (rc == 0)
-        rc = es_command_start(path, argv, environ, (const int[]){in, out[1], -1}, &p->pid);
+        rc = es_spawn(&check, &p->pid);
     if (in >= 0)
         es_close(&in);
     es_close(&out[1]);

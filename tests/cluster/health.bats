@@ -194,6 +194,24 @@ frames() {
     assert_output --partial 'no-such-command: No such file'
 }
 
+@test "watch --exec looks up its command as a shell does, also for a user who cannot search all of PATH" {
+    cluster_start a
+    kill_node a
+    mkdir locked plain
+    touch plain/tool
+    cp "$BUILD_DIR/bin/esdb-cluster" .
+    open_to_others
+    [ "$(id -u)" -ne 0 ] || chown -R 65534 a
+    chmod 0 locked
+    watch() { as_nobody env PATH="$PWD/locked:$PWD/plain" ./esdb-cluster watch -S a --exec -- "$1"; }
+    run -127 watch absent
+    assert_line 'esdb-cluster: absent: No such file or directory'
+    run -127 watch plain/tool/below
+    run -126 watch tool
+    assert_line 'esdb-cluster: tool: Permission denied'
+    chmod 700 locked
+}
+
 @test "watch prints nodes only with --nodes; check --watch prints each new verdict" {
     cluster_start a b c
     run timeout 0.5 esdb-cluster watch -S a
