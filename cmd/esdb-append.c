@@ -290,6 +290,13 @@ static void check_event(struct parsed *p) {
     p->append.event = p->event.event.text;
 }
 
+static bool maps_id(const struct esdb_import_options *o) {
+    for (size_t i = 0; i < o->map_count; i++)
+        if (equal(o->maps[i].key, cmd_text("event_id")))
+            return true;
+    return false;
+}
+
 static void check(struct parsed *p) {
     struct esdb_import_options *o = &p->append.import;
     struct esdb_error err = {0};
@@ -309,6 +316,9 @@ static void check(struct parsed *p) {
     if (p->has_batch && (o->atomic || o->source.at))
         cmd_usage_error("%s writes a single frame: --batch and --linger cannot be used with it",
                         o->source.at ? "--source" : "--atomic");
+    if (o->source.at && (p->event.event_id || maps_id(o)))
+        cmd_message("warning: --source generates the event ids, which replace those of %s",
+                    p->event.event_id ? "--event-id" : "--map");
 }
 
 static void parse(struct parsed *p, struct cmd_args *args) {
@@ -386,6 +396,7 @@ int main(int argc, char **argv) {
         return cmd_finish(status);
     if ((status = cmd_event_find_cause(&p.event, db)) == 0) {
         p.append.import.metadata = p.event.metadata.text;
+        p.append.has_cause = p.event.caused_by != NULL;
         status = cmd_append(&p.append, db);
     }
     cmd_leave_store(db);

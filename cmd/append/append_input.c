@@ -16,6 +16,7 @@
 #include "cmd/append/decompress.h"
 #include "cmd/append/seen_files.h"
 #include "cmd/common/internal.h"
+#include "libcore/import/import.h"
 
 #define SLICE_MS 1000 /* maximum wait, in case a signal arrives between checking and waiting */
 
@@ -271,6 +272,8 @@ int cmd_append(struct cmd_append *a, esdb *db) {
     rc = db ? esdb_import_open(db, &options, &r.import, &err) : cmd_remote_import_open(&options, &r.import, &err);
     if (rc != 0)
         return cmd_report(rc, &err);
+    if (a->has_cause)
+        es_import_require_cause(r.import);
     if (a->event.at) {
         if (esdb_import_put(r.import, a->event.at, a->event.len) == 0)
             esdb_import_put(r.import, NULL, 0);

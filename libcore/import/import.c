@@ -1,4 +1,6 @@
 /* import.c: parses events from a stream of bytes, and appends them in frames. See esdb.h. */
+#include "libcore/import/import.h"
+
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -509,6 +511,24 @@ int es_import_open_remote(const struct es_remote_store *store, const struct esdb
     return open_import(NULL, store, o, out, err);
 }
 
+void es_import_require_cause(esdb_import *i) {
+    es_ingest_require_cause(&i->ingest);
+}
+
+/* Warns of each map whose member no object had. */
+static void warn_unused_maps(const struct esdb_import *i) {
+    for (size_t k = 0; i->o.tell && i->ingest.has_mapped && k < i->o.map_count; k++) {
+        const struct esdb_import_map *map = &i->o.maps[k];
+        char text[300];
+
+        if (i->ingest.used_maps >> k & 1)
+            continue;
+        snprintf(text, sizeof text, "warning: --map %.*s: no event of the input has %.*s", (int)map->key.len,
+                 map->key.at, (int)map->from.len, map->from.at);
+        i->o.tell(i->o.context, text);
+    }
+}
+
 /* Appends the last frame; an empty one only checks the expectations. */
 static void submit_rest(struct esdb_import *i) {
     bool has_ended = i->ingest.in.eof, is_empty = esdb_batch_count(i->batch) == 0;
@@ -525,6 +545,8 @@ int esdb_import_close(struct esdb_import *i, struct esdb_import_result *out, str
         submit_rest(i);
     if ((rc = es_pipeline_close(i->pipeline, &i->result, err)) == 0 && (rc = i->rc) != 0 && err && err->code == 0)
         *err = i->err;
+    if (rc == 0)
+        warn_unused_maps(i);
     if (out)
         *out = i->result;
     release(i);

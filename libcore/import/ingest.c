@@ -41,7 +41,15 @@ enum es_ingest_result es_ingest_bad_syntax(struct es_ingest *g, const char *at, 
 
 int es_ingest_init(struct es_ingest *g, const struct esdb_import_options *o, struct esdb_error *err) {
     *g = (struct es_ingest){.o = o, .rows.o = o};
-    return es_members_init(&g->members, o->metadata, o->source_event_id.len > 0 ? ES_SOURCE_KEY : NULL, err);
+    int rc = es_members_init(&g->members, o->metadata, err);
+
+    if (o->source_event_id.len > 0)
+        es_members_set_rule(&g->members, ES_SOURCE_KEY, ES_MEMBER_REPLACES);
+    return rc;
+}
+
+void es_ingest_require_cause(struct es_ingest *g) {
+    es_members_set_rule(&g->members, "causation_id", ES_MEMBER_REQUIRED);
 }
 
 void es_ingest_release(struct es_ingest *g) {
@@ -111,9 +119,14 @@ struct esdb_text es_ingest_take_json(struct es_ingest *g, const struct fmt_json_
 
 static const char *take_metadata(struct es_ingest *g, const struct fmt_json_value *v, struct esdb_text *out) {
     if (v->at && v->kind != '{' && g->members.count > 0 && g->needs_object)
-        return "must be an object, because -m adds to it";
+        return "must be an object, because -m, --tag or --caused-by adds to it";
     if (v->at && v->kind == '{' && g->members.count > 0) {
-        *out = es_ingest_merge_members(g, es_ingest_keep(g, fmt_json_strip(v, es_ingest_room_end(g))));
+        struct esdb_text own = es_ingest_keep(g, fmt_json_strip(v, es_ingest_room_end(g)));
+        const char *wrong = es_members_conflict(&g->members, own);
+
+        if (wrong)
+            return wrong;
+        *out = es_ingest_merge_members(g, own);
     } else if (!v->at && g->members.count > 0) {
         *out = es_ingest_merge_members(g, (struct esdb_text){NULL, 0});
     } else if (v->at) {
@@ -288,6 +301,8 @@ enum es_ingest_result es_ingest_take_mapped(struct es_ingest *g, struct esdb_tex
     if (!es_mapping_take(g->o, object, at, &m))
         return es_ingest_bad(g, g->in.at + g->event_at, "%s", m.wrong);
     g->translated_us = m.epoch_us;
+    g->used_maps |= m.used;
+    g->has_mapped = true;
     memcpy(g->envelope.key, m.key, sizeof g->envelope.key);
     return take_keys(g, e);
 }

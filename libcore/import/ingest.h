@@ -29,6 +29,8 @@ struct es_ingest {
     struct fmt_envelope envelope;
     bool is_cloudevent; /* envelope was converted from a CloudEvent */
     bool is_mapped;     /* likewise, from an object of any shape */
+    bool has_mapped;    /* any object so far */
+    uint64_t used_maps; /* bit N: map N has found its member in one of them */
     struct es_rows rows;
     struct es_buffer own;   /* that object without white space */
     uint64_t translated_us; /* time of a converted event; 0: none */
@@ -49,6 +51,9 @@ struct es_ingest {
 /* The options are borrowed. 0, ESDB_EUSAGE or -ENOMEM; release it either way. */
 int es_ingest_init(struct es_ingest *g, const struct esdb_import_options *o, struct esdb_error *err);
 void es_ingest_release(struct es_ingest *g);
+
+/* Makes an event invalid if its causation_id differs from the one in the options, which is otherwise a default. */
+void es_ingest_require_cause(struct es_ingest *g);
 
 /* Reads the header of rows, which --resume must not skip. False: more input is needed. */
 bool es_ingest_header(struct es_ingest *g);

@@ -9,7 +9,7 @@
 #include "libcore/base/error.h"
 #include "libcore/import/event_time.h"
 
-#define MAPS_MAX 64u
+#define MAPS_MAX 64u /* the bits of es_mapped.used */
 #define METADATA "metadata."
 #define METADATA_LEN (sizeof METADATA - 1)
 
@@ -161,6 +161,35 @@ int es_mapping_check(const struct esdb_import_options *o, struct esdb_error *err
     return 0;
 }
 
+/* Returns the next path of a map, and advances *from. False: none is left. */
+static bool next_path(const struct esdb_import_map *map, struct esdb_text *from, struct esdb_text *path) {
+    bool is_path = false;
+
+    if (is_moved(map)) {
+        *path = *from;
+        from->len = 0;
+        return path->len > 0;
+    }
+    while (!is_path && next_piece(from, path, &is_path))
+        continue;
+    return is_path;
+}
+
+struct esdb_text es_mapping_unknown_column(const struct esdb_import_options *o,
+                                           bool (*is_column)(void *context, struct esdb_text name), void *context) {
+    for (size_t i = 0; i < o->map_count; i++) {
+        struct esdb_text from = o->maps[i].from, path, name;
+
+        while (next_path(&o->maps[i], &from, &path)) {
+            struct esdb_text rest = path;
+
+            if (!next_name(&rest, &name) || rest.len > 0 || !is_column(context, name))
+                return path;
+        }
+    }
+    return (struct esdb_text){NULL, 0};
+}
+
 size_t es_mapping_room(const struct esdb_import_options *o, size_t len) {
     size_t room = len + 16;
 
@@ -287,6 +316,8 @@ static char *take_metadata(const struct esdb_import_options *o, struct esdb_text
 }
 
 static bool is_required(const struct esdb_import_options *o, enum fmt_envelope_key key) {
+    if (key == FMT_KEY_EVENT_ID) /* with a random id, each repeat would write the event again */
+        return o->idempotent;
     return key == FMT_KEY_EPOCH_US || key == FMT_KEY_STREAM_ID || (key == FMT_KEY_EVENT_TYPE && !o->event_type.at);
 }
 
@@ -302,6 +333,8 @@ bool es_mapping_take(const struct esdb_import_options *o, struct esdb_text objec
         if (!values[i].at && is_required(o, key))
             return wrong(out, "%.*s is missing, which %s needs%s", (int)o->maps[i].from.len, o->maps[i].from.at,
                          fmt_envelope_key_name(key), key == FMT_KEY_EVENT_TYPE ? "; -t TYPE gives a default" : "");
+        if (values[i].at)
+            out->used |= (uint64_t)1 << i;
         if (key == FMT_KEY_EPOCH_US && !take_time(&o->maps[i], values[i], room, out))
             return false;
         if (key != FMT_KEY_METADATA && key != FMT_KEY_EPOCH_US && values[i].at)

@@ -9,6 +9,7 @@
 struct es_mapped {
     struct fmt_json_value key[FMT_ENVELOPE_KEYS]; /* the keys of an esdb event */
     uint64_t epoch_us;                            /* 0: no time */
+    uint64_t used;                                /* bit N: map N has a value */
     char wrong[300];
 };
 
@@ -17,6 +18,10 @@ int es_mapping_check(const struct esdb_import_options *o, struct esdb_error *err
 
 /* Returns whether there is a map for this key. */
 bool es_mapping_gives(const struct esdb_import_options *o, enum fmt_envelope_key key);
+
+/* Returns a path of the maps that is not the name of a column; at == NULL: there is none. */
+struct esdb_text es_mapping_unknown_column(const struct esdb_import_options *o,
+                                           bool (*is_column)(void *context, struct esdb_text name), void *context);
 
 /* Returns the size of the room that es_mapping_take() needs for an object of `len` bytes. */
 size_t es_mapping_room(const struct esdb_import_options *o, size_t len);

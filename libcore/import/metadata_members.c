@@ -18,7 +18,7 @@ int es_members_check(struct esdb_text object, struct esdb_error *err) {
     return 0;
 }
 
-int es_members_init(struct es_members *m, struct esdb_text object, const char *replacing, struct esdb_error *err) {
+int es_members_init(struct es_members *m, struct esdb_text object, struct esdb_error *err) {
     struct esdb_text key, value;
     struct fmt_json_walk w;
 
@@ -33,11 +33,13 @@ int es_members_init(struct es_members *m, struct esdb_text object, const char *r
 
         if (!text)
             return es_fail(err, -ENOMEM, "metadata");
-        m->at[m->count++] = (struct es_member){
-            {text, fmt_json_decode(key, text, key.len)},
-            {key.at, (size_t)(value.at + value.len - key.at)},
-            value,
-            replacing && fmt_json_string_equal(key, (struct esdb_text){replacing, strlen(replacing)})};
+        struct es_member *member = &m->at[m->count++];
+
+        *member = (struct es_member){.key = {text, fmt_json_decode(key, text, key.len)},
+                                     .json = {key.at, (size_t)(value.at + value.len - key.at)},
+                                     .value = value};
+        if (fmt_text_is(member->key, "tags") && *value.at == '[')
+            member->rule = ES_MEMBER_JOINS;
         m->size += (size_t)(value.at + value.len - key.at) + 1;
     }
     return 0;
@@ -50,28 +52,85 @@ void es_members_release(struct es_members *m) {
     m->at = NULL;
 }
 
-size_t es_members_merge(const struct es_members *m, char *object, size_t len) {
-    for (size_t i = 0; i < m->count; i++) {
-        struct esdb_text add = m->at[i].json, own;
-        char *at = object + len - 1; /* the '}' */
-        size_t removed = 0;
+void es_members_set_rule(struct es_members *m, const char *key, enum es_member_rule rule) {
+    for (size_t i = 0; i < m->count; i++)
+        if (fmt_text_is(m->at[i].key, key))
+            m->at[i].rule = rule;
+}
 
-        if (!fmt_json_member((struct esdb_text){object, len}, m->at[i].key, &own)) {
-            if (len > 2) {
-                *at++ = ',';
-                *at = '}';
-                len++;
-            }
-        } else if (m->at[i].replaces) {
-            at = (char *)own.at;
-            removed = own.len;
-            add = m->at[i].value;
-        } else {
+static bool is_same(struct esdb_text a, struct esdb_text b) {
+    return *a.at == '"' && *b.at == '"' ? fmt_json_string_order(a, b) == 0 : fmt_text_equal(a, b);
+}
+
+static bool is_null(struct esdb_text value) {
+    return *value.at == 'n';
+}
+
+const char *es_members_conflict(const struct es_members *m, struct esdb_text object) {
+    for (const struct es_member *member = m->at; member < m->at + m->count; member++) {
+        struct esdb_text own;
+
+        if (member->rule == ES_MEMBER_DEFAULT || !fmt_json_member(object, member->key, &own) || is_null(own))
             continue;
-        }
-        memmove(at + add.len, at + removed, (size_t)(object + len - at) - removed);
-        memcpy(at, add.at, add.len);
-        len = len + add.len - removed;
+        if (member->rule == ES_MEMBER_JOINS && *own.at != '[')
+            return "has tags that are not an array, so --tag cannot add to them";
+        if (member->rule == ES_MEMBER_REQUIRED && !is_same(own, member->value))
+            return "has another causation_id than --caused-by gives";
     }
-    return len;
+    return NULL;
+}
+
+/* Replaces a part of the object by `text`. */
+static void splice(struct esdb_text *object, struct esdb_text part, struct esdb_text text) {
+    char *at = (char *)part.at;
+
+    memmove(at + text.len, at + part.len, (size_t)(object->at + object->len - at) - part.len);
+    memcpy(at, text.at, text.len);
+    object->len = object->len - part.len + text.len;
+}
+
+/* Adds an item to the end of a container, which is the object or a part of it. Returns the container. */
+static struct esdb_text add_item(struct esdb_text *object, struct esdb_text container, struct esdb_text item) {
+    struct esdb_text end = {container.at + container.len - 1, 0};
+    size_t before = object->len;
+
+    splice(object, end, item);
+    if (container.len > 2)
+        splice(object, end, (struct esdb_text){",", 1});
+    return (struct esdb_text){container.at, container.len + object->len - before};
+}
+
+static bool has_element(struct esdb_text array, struct esdb_text wanted) {
+    struct esdb_text element;
+    struct fmt_json_walk w;
+
+    fmt_json_walk_init(&w, array);
+    while (fmt_json_element(&w, &element))
+        if (is_same(element, wanted))
+            return true;
+    return false;
+}
+
+static void join(struct esdb_text *object, struct esdb_text own, struct esdb_text given) {
+    struct esdb_text element;
+    struct fmt_json_walk w;
+
+    fmt_json_walk_init(&w, given);
+    while (fmt_json_element(&w, &element))
+        if (!has_element(own, element))
+            own = add_item(object, own, element);
+}
+
+size_t es_members_merge(const struct es_members *m, char *object, size_t len) {
+    struct esdb_text merged = {object, len}, own;
+
+    for (const struct es_member *member = m->at; member < m->at + m->count; member++) {
+        if (!fmt_json_member(merged, member->key, &own))
+            add_item(&merged, merged, member->json);
+        else if (member->rule == ES_MEMBER_REPLACES || (member->rule != ES_MEMBER_DEFAULT && is_null(own)))
+            splice(&merged, own, member->value);
+        else if (member->rule == ES_MEMBER_JOINS)
+            join(&merged, own, member->value);
+    }
+    return merged.len;
 }

@@ -8,7 +8,9 @@
 
 #include "format/encoding.h"
 #include "format/json.h"
+#include "format/json_path.h"
 #include "format/utf8.h"
+#include "libcore/import/mapping.h"
 
 #define COLUMNS_MAX 10000u /* a file with more is not a table */
 
@@ -184,25 +186,30 @@ static bool is_named(const struct es_column *c, struct esdb_text name) {
     return c->key && c->len == name.len && memcmp(c->key, name.at, name.len) == 0;
 }
 
-/* Marks the columns that --text names, all of which must exist. */
-static enum es_rows_result mark_text(struct es_rows *r) {
+static struct es_column *find_column(const struct es_rows *r, struct esdb_text name) {
+    for (struct es_column *c = r->columns; c < r->columns + r->count; c++)
+        if (c->key && fmt_json_string_equal((struct esdb_text){c->key, c->len - 1}, name))
+            return c;
+    return NULL;
+}
+
+static bool is_column(void *context, struct esdb_text name) {
+    return find_column(context, name) != NULL;
+}
+
+/* Checks that the columns that the options name exist, and marks those of --text. */
+static enum es_rows_result check_columns(struct es_rows *r) {
+    struct esdb_text path = es_mapping_unknown_column(r->o, is_column, r);
+
+    if (path.at)
+        return bad(r, 0, "--map %.*s: the header has no such column", (int)path.len, path.at);
     for (size_t i = 0; i < r->o->text_column_count; i++) {
         struct esdb_text name = r->o->text_columns[i];
-        char *key = malloc(6 * name.len + 3);
-        bool found = false;
-        size_t len;
+        struct es_column *c = find_column(r, name);
 
-        if (!key)
-            return ES_ROWS_FAILED;
-        len = (size_t)(put_string(key, &(struct field){.text = name}) - key);
-        key[len++] = ':';
-        for (size_t k = 0; k < r->count; k++) {
-            found |= is_named(&r->columns[k], (struct esdb_text){key, len});
-            r->columns[k].is_text |= is_named(&r->columns[k], (struct esdb_text){key, len});
-        }
-        free(key);
-        if (!found)
+        if (!c)
             return bad(r, 0, "--text %.*s: the header has no such column", (int)name.len, name.at);
+        c->is_text = true;
     }
     return ES_ROWS_ROW;
 }
@@ -256,7 +263,7 @@ static enum es_rows_result take_header(struct es_rows *r, struct place *p) {
         r->is_spaced |= r->count > 0 && f.text.len > 0 && *f.text.at == ' ';
         answer = add_column(r, &f, at);
     }
-    return answer == ES_ROWS_ROW ? mark_text(r) : answer;
+    return answer == ES_ROWS_ROW ? check_columns(r) : answer;
 }
 
 /* ---- rows ---- */

@@ -43,8 +43,44 @@ esdb-append: try 'esdb-append --help'"
     run esdb-read s --fields event_type,metadata
     assert_output '{"event_type":"A","metadata":{"by":"ann","tags":["red","b \"c\""]}}
 {"event_type":"B","metadata":{"tags":["red"]}}
-{"event_type":"C","metadata":{"tags":["own"]}}'
-    assert_equal "$(esdb-read -a --tag red --count)" 2
+{"event_type":"C","metadata":{"tags":["own","red"]}}'
+    assert_equal "$(esdb-read -a --tag red --count)" 3
+}
+
+@test "--tag joins the event's own tags, or the event is invalid" {
+    printf '{"event_type":"A","metadata":{"tags":%s,"n":1}}' '[]' null '[ "\u0061", 7 ]' | esdb-append -q --tag a --tag b s
+    esdb-append -q --tag b -t A --map metadata.tags=.t s <<<'{"t":["c"]}'
+    run esdb-read s --fields metadata
+    assert_output '{"metadata":{"tags":["a","b"],"n":1}}
+{"metadata":{"tags":["a","b"],"n":1}}
+{"metadata":{"tags":["\u0061",7,"b"],"n":1}}
+{"metadata":{"tags":["c","b"]}}'
+    run -8 esdb-append --tag a s <<<'{"event_type":"A","metadata":{"tags":"web"}}'
+    assert_output --partial 'metadata has tags that are not an array, so --tag cannot add to them'
+    run -8 esdb-append --tag a s <<<'{"specversion":"1.0","id":"1","source":"/x","type":"A","tags":"web"}'
+    run -8 esdb-append --tag a s <<<'{"event_type":"A","metadata":7}'
+}
+
+@test "of two decisions with --seen and --tag, one succeeds, whatever other tags their events have" {
+    esdb-read --all --tag seat:1 --count --seen seen
+    esdb-append -q --seen seen --tag seat:1 a <<<'{"event_type":"Booked","metadata":{"tags":["web"]}}'
+    run -3 esdb-append -q --seen seen --tag seat:1 b <<<'{"event_type":"Booked","metadata":{"tags":["web"]}}'
+}
+
+@test "--caused-by refuses an event with another cause; -m only gives a default" {
+    esdb-append -q -t A --no-data --event-id a s
+    printf '{"event_type":"B","metadata":{"causation_id":%s}}' '"a"' null | esdb-append -q --caused-by a s
+    run -8 esdb-append --caused-by a s <<<'{"event_type":"B","metadata":{"causation_id":"x"}}'
+    assert_output --partial 'metadata has another causation_id than --caused-by gives'
+    esdb-append -q -m causation_id=a s <<<'{"event_type":"B","metadata":{"causation_id":"x"}}'
+    assert_equal "$(esdb-read s -t B -R --jq .metadata.causation_id | xargs)" 'a a x'
+}
+
+@test "--source warns that it replaces the ids that options give" {
+    run_split esdb-append -q -t A --no-data --event-id a --source x:1 s
+    assert_message 0 'esdb-append: warning: --source generates the event ids, which replace those of --event-id'
+    run_split esdb-append -q -t A --map event_id=.id --source x:2 s <<<'{"id":"b"}'
+    assert_message 0 'esdb-append: warning: --source generates the event ids, which replace those of --map'
 }
 
 @test "--caused-by: sets causation and correlation" {

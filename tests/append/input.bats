@@ -100,7 +100,7 @@ JSON
 {"metadata":{"x":{"by":1},"b\u0079":"me","no\"te":"a=b"}}
 {"metadata":{"by":"cron","no\"te":"a=b"}}'
     run_split esdb-append -m a=b s <<<'{"event_type":"A","metadata":[]}'
-    assert_message 8 'esdb-append: line 1, byte 30: metadata must be an object, because -m adds to it
+    assert_message 8 'esdb-append: line 1, byte 30: metadata must be an object, because -m, --tag or --caused-by adds to it
 esdb-append: nothing was written'
 }
 

@@ -267,3 +267,19 @@ q "r"'
     run esdb-append -q --source m:1 -t A --no-data stock
     assert_output --partial 'this --source was already used for another stream'
 }
+
+@test "--map refuses a column that the header lacks, even with --on-error skip" {
+    printf 'ID,a.b\ne1,tea\n' >in
+    for map in event_id=.id event_type=.id metadata.x=.id 'event_id={.ID}-{.id}'; do
+        refused 8 'line 1, byte 1: --map .id: the header has no such column' --csv -t A --on-error skip --map "$map" s <in
+    done
+    refused 8 'line 1, byte 1: --map .ID.x: the header has no such column' --csv -t A --map event_id=.ID.x s <in
+    esdb-append -q --csv -t A --map event_id=.ID --map 'metadata.x=."a.b"' s <in
+    assert_equal "$(esdb-read s --fields event_id,metadata)" '{"event_id":"e1","metadata":{"x":"tea"}}'
+}
+
+@test "--map warns of a member that no object has; --idempotent needs the id in each" {
+    refused 8 'line 1, byte 1: .id is missing, which event_id needs' -t A --idempotent --map event_id=.id s <<<'{"ID":1}'
+    run_split esdb-append -q -t A --map event_id=.id --map metadata.by=.by s <<<'{"ID":1}{"ID":2,"by":"ann"}'
+    assert_message 0 'esdb-append: warning: --map event_id: no event of the input has .id'
+}

@@ -1,0 +1,16 @@
+#!/usr/bin/env bats
+# What the parameters of an append add to its events, and how repeats are recognized.
+load ../lib/load
+load ../lib/http
+
+@test "tags and mapped columns are applied or refused, over HTTP and by address" {
+    start_server
+    local own='{"event_type":"A","metadata":{"tags":["own"]}}'
+    expect 200 POST '/streams/s?tag=t' -d "$own"
+    esdb-append -q -S "$URL" --tag t s <<<"$own"
+    assert_equal "$(esdb-read s --jq .metadata.tags | uniq)" '["own","t"]'
+    expect 400 POST '/streams/s?tag=t' -d '{"event_type":"A","metadata":{"tags":"own"}}'
+    expect 400 POST '/streams/s?csv&type=A&map=event_id=.id' --data-binary $'ID\n1\n'
+    run -8 esdb-append -S "$URL" --csv -t A --map event_id=.id s <<<$'ID\n1'
+    assert_equal "$(esdb-read s --count)" 2
+}
