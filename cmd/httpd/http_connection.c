@@ -92,6 +92,13 @@ static void add_headers(const struct http_exchange *x) {
         MHD_add_response_header(x->response, "Connection", "close");
 }
 
+/* Before 1.0, libmicrohttpd sends the last chunk even after the header of HEAD or of a 304, where it would begin the next
+ * answer. Its only other way to leave the length open is to close the connection. */
+static void avoid_last_chunk(const struct http_exchange *x) {
+    if ((strcmp(x->method, "HEAD") == 0 || x->sent_status == 304) && MHD_get_version()[0] == '0')
+        MHD_set_response_options(x->response, MHD_RF_HTTP_1_0_COMPATIBLE_STRICT, MHD_RO_END);
+}
+
 void cmd_http_respond(struct http_exchange *x) {
     struct http_request *r = &x->r;
 
@@ -100,6 +107,8 @@ void cmd_http_respond(struct http_exchange *x) {
         x->response = MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, 1024, on_send, x, NULL);
     else /* the exchange outlives the response */
         x->response = MHD_create_response_from_buffer(r->out.len, r->out.at, MHD_RESPMEM_PERSISTENT);
+    if (x->response && x->streams)
+        avoid_last_chunk(x);
     if (x->response)
         add_headers(x);
     else
@@ -131,6 +140,7 @@ static void *on_target(void *context, const char *target, struct MHD_Connection 
     (void)context;
     x->connection = connection;
     x->peer = peer_of(connection);
+    x->peer->exchange = x;
     return x;
 }
 
@@ -242,15 +252,10 @@ static enum MHD_Result on_request(void *context, struct MHD_Connection *connecti
     return x->response ? queue_response(x) : suspend(x);
 }
 
-static void on_completed(void *context, struct MHD_Connection *connection, void **exchange,
-                         enum MHD_RequestTerminationCode why) {
-    struct http_exchange *x = *exchange;
+static void complete(struct http_exchange *x, bool is_whole) {
     uint64_t now = cmd_now_ms();
 
-    (void)context, (void)connection;
-    if (!x)
-        return;
-    *exchange = NULL;
+    x->peer->exchange = NULL;
     if (x->response)
         MHD_destroy_response(x->response);
     x->response = NULL;
@@ -259,9 +264,16 @@ static void on_completed(void *context, struct MHD_Connection *connection, void 
     cmd_http_counts.answers[x->sent_status / 100 % 6]++;
     if (cmd_http_options.verbose && x->method) /* without the query, which may contain data */
         cmd_message("%s %.*s %u %" PRIu64 " ms%s", x->method, (int)strcspn(x->raw_target, "?"), x->raw_target,
-                    x->sent_status, now - x->began_ms,
-                    why == MHD_REQUEST_TERMINATED_COMPLETED_OK ? "" : " (incomplete)");
+                    x->sent_status, now - x->began_ms, is_whole ? "" : " (incomplete)");
     cmd_http_closed(x);
+}
+
+static void on_completed(void *context, struct MHD_Connection *connection, void **exchange,
+                         enum MHD_RequestTerminationCode why) {
+    (void)context, (void)connection;
+    if (*exchange)
+        complete(*exchange, why == MHD_REQUEST_TERMINATED_COMPLETED_OK);
+    *exchange = NULL;
 }
 
 /* ---- connections ---- */
@@ -278,6 +290,8 @@ static void on_connection(void *is_tls, struct MHD_Connection *connection, void 
         LIST_INSERT_HEAD(&peers, peer, link);
         cmd_http_counts.connections++;
     } else if (peer) {
+        if (peer->exchange) /* libmicrohttpd 0.9.75 does not report the end of a request whose target it cannot parse */
+            complete(peer->exchange, false);
         LIST_REMOVE(peer, link);
         cmd_http_drop_grants(peer->grants);
         free(peer);

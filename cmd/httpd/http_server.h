@@ -62,8 +62,9 @@ struct http_peer {
     int fd;
     bool is_tls, is_unix;
     enum { HTTP_PEER_UNKNOWN, HTTP_PEER_OWNER, HTTP_PEER_LOCAL, HTTP_PEER_REMOTE } kind;
-    struct http_grants *grants; /* of the last token on this connection; NULL: none */
-    uint64_t idle_ms;           /* since when it has been expected to send a request; 0: it has one */
+    struct http_grants *grants;     /* of the last token on this connection; NULL: none */
+    struct http_exchange *exchange; /* its current request; NULL: none */
+    uint64_t idle_ms;               /* since when it has been expected to send a request; 0: it has one */
     LIST_ENTRY(http_peer) link;
 };
 
