@@ -31,23 +31,8 @@ static const char *const binding_headers[] = {"Stream-Forked-From",
                                               "Producer-Id",
                                               "Producer-Epoch",
                                               "Producer-Seq",
-                                              "If-Match",
-                                              "If-None-Match",
                                               "Idempotency-Key",
                                               NULL};
-
-static bool is_listed(const char *const *list, const char *name) {
-    while (list && *list && strcmp(*list, name) != 0)
-        list++;
-    return list && *list;
-}
-
-static bool check_headers(struct http_request *r) {
-    for (const char *const *name = binding_headers; *name; name++)
-        if (cmd_http_header(r, *name) && !is_listed(r->route->headers, *name))
-            return cmd_http_invalid(r, "%s is not supported with %s /ds", *name, r->route->method);
-    return true;
-}
 
 static bool check_name(struct http_request *r) {
     const char *name = r->names[0];
@@ -75,17 +60,17 @@ static void begin_read(struct http_request *r) {
 }
 
 static void begin_create(struct http_request *r) {
-    if (admit(r) && check_headers(r))
+    if (admit(r) && cmd_http_check_headers(r, binding_headers))
         cmd_ds_begin_create(r);
 }
 
 static void begin_append(struct http_request *r) {
-    if (admit(r) && check_headers(r))
+    if (admit(r) && cmd_http_check_headers(r, binding_headers))
         cmd_ds_begin_append(r);
 }
 
 static void begin_delete(struct http_request *r) {
-    if (admit(r) && check_headers(r))
+    if (admit(r) && cmd_http_check_headers(r, binding_headers))
         cmd_ds_begin_delete(r);
 }
 

@@ -54,8 +54,6 @@ static bool add_match(struct http_request *r, struct http_expected *x, const cha
 bool cmd_http_parse_expected(struct http_request *r, struct http_expected *out) {
     const char *match = cmd_http_header(r, "If-Match"), *none = cmd_http_header(r, "If-None-Match"), *value;
 
-    if ((match || none) && !r->names[0])
-        return cmd_http_invalid(r, "If-Match and If-None-Match need a stream in the path; use expect=STREAM=VERSION");
     if (none && strcmp(none, "*") != 0)
         return cmd_http_invalid(r, "If-None-Match must be *");
     if ((match && !add_match(r, out, match)) || (none && !add(r, out, cmd_text(NULL), ESDB_NO_STREAM)))

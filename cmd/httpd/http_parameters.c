@@ -62,17 +62,38 @@ bool cmd_http_milliseconds(struct http_request *r, const char *name, uint64_t ma
     return true;
 }
 
-const char *cmd_http_header(const struct http_request *r, const char *name) {
+const char *cmd_http_next_header(const struct http_request *r, size_t *at, const char **value) {
     const struct http_buffer *headers = &cmd_http_exchange(r)->request_headers;
+    const char *name;
 
-    for (size_t at = 0; at < headers->len;) {
-        const char *key = headers->at + at, *value = key + strlen(key) + 1;
+    if (*at >= headers->len)
+        return NULL;
+    name = headers->at + *at;
+    *value = name + strlen(name) + 1;
+    *at = (size_t)(*value - headers->at) + strlen(*value) + 1;
+    return name;
+}
 
+const char *cmd_http_header(const struct http_request *r, const char *name) {
+    const char *key, *value;
+
+    for (size_t at = 0; (key = cmd_http_next_header(r, &at, &value)) != NULL;)
         if (strcasecmp(key, name) == 0)
             return value;
-        at = (size_t)(value - headers->at) + strlen(value) + 1;
-    }
     return NULL;
+}
+
+static bool is_listed(const char *const *list, const char *name) {
+    while (list && *list && strcmp(*list, name) != 0)
+        list++;
+    return list && *list;
+}
+
+bool cmd_http_check_headers(struct http_request *r, const char *const *names) {
+    for (const char *const *name = names; *name; name++)
+        if (!is_listed(r->route->headers, *name) && cmd_http_header(r, *name))
+            return cmd_http_invalid(r, "%s is not supported with %s %s", *name, r->route->method, r->route->path);
+    return true;
 }
 
 int cmd_http_negotiate(struct http_request *r, const char *const *types) {

@@ -1,4 +1,5 @@
 /* http_routes.c: the list of all routes, and finding the one for a request. See http_server.h. */
+#include "cmd/httpd/http_seen.h"
 #include "cmd/httpd/http_server.h"
 
 /* One line for each file that has routes. The first route that fits is taken. */
@@ -145,6 +146,9 @@ static bool check_parameters(struct http_request *r) {
 
 /* ---- the request ---- */
 
+/* A change must not be carried out regardless of these (RFC 9110, section 13.1). */
+static const char *const conditions[] = {"If-Match", "If-None-Match", HTTP_SEEN, NULL};
+
 static bool check_request(struct http_request *r, const char *store) {
     const struct http_route *route = r->route;
     const char *encoding = cmd_http_header(r, "Content-Encoding");
@@ -155,6 +159,8 @@ static bool check_request(struct http_request *r, const char *store) {
         return cmd_http_problem(r, 404, 2, "this server has several stores: the path must begin with /stores/NAME");
     if (encoding && strcmp(encoding, "identity") != 0)
         return cmd_http_problem(r, 415, 8, "Content-Encoding is not supported");
+    if (strcmp(route->method, "GET") != 0 && !cmd_http_check_headers(r, conditions))
+        return false;
     r->type = route->gives;
     if (route->gives && !route->negotiates && cmd_http_negotiate(r, (const char *const[]){route->gives, NULL}) < 0)
         return false;

@@ -93,10 +93,11 @@ struct http_route {
     const char *tool; /* for cmd_http_run_tool(): program and first arguments, separated by spaces */
     const struct http_parameter *parameters[HTTP_TABLES_MAX]; /* tables; all other parameters are refused ... */
     bool ignores_unknown;                                     /* ... unless this is set */
-    const char *const *headers; /* names of request headers, for /openapi.json and CORS; ends with NULL. May be NULL */
-    const char *exposes;        /* names of response headers for CORS, separated by commas. May be NULL */
-    const char *takes;          /* media type of the body; NULL: a body is refused */
-    const char *gives;          /* default of r->type. Unless `negotiates` is set, the client must accept it */
+    /* The request headers that it evaluates, ending with NULL; may be NULL. Unless it is a GET, other conditions are refused. */
+    const char *const *headers;
+    const char *exposes; /* names of response headers for CORS, separated by commas. May be NULL */
+    const char *takes;   /* media type of the body; NULL: a body is refused */
+    const char *gives;   /* default of r->type. Unless `negotiates` is set, the client must accept it */
     bool negotiates;
 };
 
@@ -157,6 +158,13 @@ bool cmd_http_milliseconds(struct http_request *r, const char *name, uint64_t ma
 
 /* Returns the value of a request header, or NULL. Repeated headers are joined by commas. */
 const char *cmd_http_header(const struct http_request *r, const char *name);
+
+/* Iterates over the request headers: returns a name and sets its value. *at begins at 0. */
+const char *cmd_http_next_header(const struct http_request *r, size_t *at, const char **value);
+
+/* Refuses the request if it has one of these headers, which end with NULL, and its route does not list that. False: the answer is
+ * a problem. */
+bool cmd_http_check_headers(struct http_request *r, const char *const *names);
 
 /* Returns the index of the media type that the client prefers among `types`, which end with NULL. -1: it accepts none,
  * and the answer is a problem. */

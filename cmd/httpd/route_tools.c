@@ -158,7 +158,7 @@ const struct http_route cmd_http_tool_routes[] = {
     {"GET", "/streams/{stream}/version", "getVersion", "Get the version of a stream", ESDB_STREAM_READ, HTTP_ON_STREAM,
      cmd_http_run_tool, .tool = "esdb-stream version", .parameters = {version, fresh}, .gives = HTTP_JSON},
     {"DELETE", "/streams/{stream}", "deleteStream", "Delete a stream", ESDB_STREAM_DELETE, HTTP_ON_STREAM,
-     delete_stream, .parameters = {deletion}, .headers = (const char *const[]){"If-Match", NULL}},
+     delete_stream, .parameters = {deletion}, .headers = (const char *const[]){"If-Match", "If-None-Match", NULL}},
     {"POST", "/streams/{stream}/undelete", "undeleteStream", "Undo the deletion of a stream", ESDB_STREAM_DELETE,
      HTTP_ON_STREAM, cmd_http_run_tool, .tool = "esdb-stream undelete"},
     {"POST", "/streams/{stream}/truncate", "truncateStream", "Hide the older events of a stream permanently",

@@ -166,3 +166,48 @@ A='{"event_type":"A"}'
     TOKEN=$(esdb-token issue --key admin.key --allow 'store/read=*') expect 200 GET /stat
     assert_json .path STORE
 }
+
+@test "a request with more parameters than libmicrohttpd can hold does not keep the server from ending" {
+    start_server
+    curl -gs -m 1 -o /dev/null "$URL/events?limit=1$(printf '&stream=a%d*' $(seq 250))" || true
+    expect 200 GET /health
+    stop_server
+}
+
+@test "no byte follows the header of HEAD or of a 304" {
+    events 3000 s | esdb-append -q
+    start_server
+    expect 201 PUT /ds/d -H 'Content-Type: text/plain' -d hello
+    after_header() {
+        printf '%s HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n%b\r\n' "$1" "${2:+$2\r\n}" |
+            { exec 5<>"/dev/tcp/127.0.0.1/${URL##*:}" && cat >&5 && cat <&5; } >answer
+        assert_regex "$(head -n 1 answer)" "^HTTP/1.1 ${3:-200}"
+        assert_equal "$1: $(sed '1,/^\r$/d' answer | wc -c)" "$1: 0"
+    }
+    for path in /streams/s /events '/events?follow' '/events?fields=data,event_id' /ds/d /stat /; do
+        after_header "HEAD $path"
+    done
+    after_header 'HEAD /streams/none' '' 404
+    for path in /streams/s /ds/d; do
+        expect 200 GET "$path"
+        after_header "GET $path" "If-None-Match: $(header ETag)" 304
+    done
+}
+
+@test "every route that changes something evaluates a condition or refuses it" {
+    events 5 x | esdb-append -q
+    start_server
+    expect 200 GET '/streams/x?seen'
+    seen=$(header Esdb-Seen)
+    esdb-append -q -t A --no-data x
+    before=$(esdb-read --all --system --count)
+    esdb-httpd --routes | awk '$1 ~ /^(POST|PUT|DELETE)$/ { gsub(/\{[a-z.]+\}/, "x", $2); print $1, $2 }' >routes
+    assert [ "$(lines_of routes)" -gt 25 ]
+    for condition in 'If-Match: "1"' 'If-None-Match: *' "Esdb-Seen: $seen"; do
+        while read -r method path; do
+            http "$method" "$path" -H "$condition"
+            [ "$CODE" = 412 ] || assert_output --partial "${condition%%:*} is not supported with $method"
+        done <routes
+    done
+    assert_equal "$(esdb-read --all --system --count)" "$before"
+}
