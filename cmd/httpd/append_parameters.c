@@ -1,6 +1,7 @@
 /* append_parameters.c: see append_parameters.h. */
 #include "cmd/httpd/append_parameters.h"
 
+#include "cmd/httpd/binary_cloudevent.h"
 #include "cmd/httpd/http_seen.h"
 #include "format/json_path.h"
 
@@ -159,6 +160,22 @@ static bool take_maps(struct http_request *r, struct http_append_options *o) {
     return true;
 }
 
+/* The parser gets such an event in JSON. That its body is the data is also what `raw` says. */
+static bool take_binary_cloudevent(struct http_request *r, struct http_append_options *o) {
+    struct esdb_import_options *i = &o->import;
+
+    o->is_binary_cloudevent = cmd_http_is_binary_cloudevent(r);
+    if (!o->is_binary_cloudevent)
+        return true;
+    if ((i->form != ESDB_IMPORT_JSON && i->form != ESDB_IMPORT_RAW) || i->map_count > 0 || !i->atomic)
+        return cmd_http_invalid(r,
+                                "with ce-specversion, the body is the data of one CloudEvent: lines, csv, tsv, map and "
+                                "batch cannot be used");
+    i->form = ESDB_IMPORT_JSON;
+    i->content_type = cmd_text(NULL);
+    return true;
+}
+
 /* ---- frames and retries ---- */
 
 static bool take_retries(struct http_request *r, struct http_append_options *o) {
@@ -214,6 +231,6 @@ bool cmd_http_parse_append(struct http_request *r, struct http_append_options *o
     esdb_import_options_init(&o->import);
     o->import.stream_id = cmd_text(r->names[0]);
     return take_form(r, &o->import) && take_maps(r, o) && take_metadata(r, o) && take_retries(r, o) &&
-           take_frames(r, o) && cmd_http_parse_expected(r, &o->expected) &&
+           take_frames(r, o) && take_binary_cloudevent(r, o) && cmd_http_parse_expected(r, &o->expected) &&
            (esdb_import_options_check(&o->import, &err) == 0 || cmd_http_invalid(r, "%s", err.text));
 }

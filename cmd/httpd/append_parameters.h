@@ -12,6 +12,7 @@ struct http_append_options {
     struct http_expected expected;
     uint64_t timeout_ms;
     const char *key; /* Idempotency-Key; NULL: none */
+    bool is_binary_cloudevent;
     struct cmd_object metadata;
     struct esdb_import_map *maps; /* owned */
     struct esdb_text *columns;    /* owned */

@@ -8,6 +8,7 @@
 #include <inttypes.h>
 
 #include "cmd/httpd/append_parameters.h"
+#include "cmd/httpd/binary_cloudevent.h"
 #include "cmd/httpd/http_seen.h"
 #include "libcore/import/ingest.h"
 #include "libcore/import/rejected.h"
@@ -434,11 +435,14 @@ static bool prepare(struct http_request *r) {
 
 static void add_input(struct http_request *r) {
     struct appending *a = r->state;
-    size_t len = r->body.len;
+    size_t len;
     int rc = 0;
 
     if (!a->is_prepared && !prepare(r))
         return;
+    if (a->o.is_binary_cloudevent && !cmd_http_structure_cloudevent(r))
+        return;
+    len = r->body.len;
     if (a->o.import.form == ESDB_IMPORT_JSON)
         len = cmd_http_unwrap(&a->array, r->body.at, len);
     a->is_cut = len < r->body.len || (r->body_ended && !cmd_http_is_unwrapped(&a->array));
@@ -481,11 +485,12 @@ static void begin(struct http_request *r) {
 const struct http_route cmd_http_append_routes[] = {
     {"POST", "/streams/{stream}", "appendToStream", "Append events to a stream", ESDB_STREAM_APPEND, HTTP_ON_STREAM,
      begin, .parameters = {cmd_http_append_parameters},
-     .headers = (const char *const[]){"If-Match", "If-None-Match", "Idempotency-Key", HTTP_SEEN, NULL},
+     .headers = (const char *const[]){"If-Match", "If-None-Match", "Idempotency-Key", HTTP_SEEN,
+                                      HTTP_CLOUDEVENT_HEADERS, NULL},
      .takes = HTTP_LINES, .gives = HTTP_JSON, .negotiates = true},
     {"POST", "/events", "appendEvents", "Append events that name their streams", ESDB_STREAM_APPEND, HTTP_ON_BODY,
      begin, .parameters = {cmd_http_append_parameters},
-     .headers = (const char *const[]){"Idempotency-Key", HTTP_SEEN, NULL}, .takes = HTTP_LINES, .gives = HTTP_JSON,
-     .negotiates = true},
+     .headers = (const char *const[]){"Idempotency-Key", HTTP_SEEN, HTTP_CLOUDEVENT_HEADERS, NULL}, .takes = HTTP_LINES,
+     .gives = HTTP_JSON, .negotiates = true},
     {0},
 };

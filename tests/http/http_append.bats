@@ -187,3 +187,30 @@ A='{"event_type":"A"}'
     expect 200 GET /metrics
     assert [ "$(sed -n 's/^esdb_http_commits_total //p' body)" -lt $((16 + 32)) ]
 }
+
+@test "a CloudEvent in binary mode is stored with its attributes" {
+    start_server
+    send() { expect "$1" POST "$2" -H 'ce-specversion: 1.0' -H "Ce-Id: $3" -H 'ce-source: /shop' -H 'ce-type: Sold' "${@:4}"; }
+    json=(-H 'Content-Type: application/json')
+    send 200 /streams/s none "${json[@]}" -d ''
+    send 200 /streams/s list "${json[@]}" -d '[ ]'
+    send 200 /streams/s typed -H 'Content-Type:' -d '{"event_type":"click"}'
+    send 200 /events 'caf%C3%A9' -H 'ce-subject: s' -H 'ce-correlationid: "a\"b"' -H 'ce-rate: 5%' -H 'Content-Type: a/b+json' -d 1
+    send 200 '/streams/s?raw' bytes -H 'Content-Type: image/png' --data-binary $'\xff'
+    send 200 '/streams/s?idempotent' list "${json[@]}" -d '[]'
+    assert_json .existed true
+    send 200 /streams/s other -H 'Content-Type: application/cloudevents+json' \
+        -d '{"specversion":"1.0","id":"structured","source":"/shop","type":"Sold"}'
+    send 400 /streams/s bad "${json[@]}" -d '1,"subject":"t"'
+    send 400 /streams/s '%FF' "${json[@]}" -d 1
+    send 400 '/streams/s?lines' bad -d 1
+    send 400 '/streams/s?batch=1' bad -d 1
+    expect 400 POST /streams/s -H 'ce-specversion: 1.0' -d ''
+    run jq -c 'del(.position, .stream_id, .version, .epoch_us)' <(esdb-read s)
+    assert_output '{"event_id":"none","event_type":"Sold","metadata":{"source":"/shop"}}
+{"event_id":"list","event_type":"Sold","data":[],"metadata":{"source":"/shop"}}
+{"event_id":"typed","event_type":"Sold","data":{"event_type":"click"},"metadata":{"source":"/shop"}}
+{"event_id":"café","event_type":"Sold","data":1,"metadata":{"source":"/shop","correlation_id":"a\"b","rate":"5%"},"data_content_type":"a/b+json"}
+{"event_id":"bytes","event_type":"Sold","data_base64":"/w==","metadata":{"source":"/shop"},"data_content_type":"image/png"}
+{"event_id":"structured","event_type":"Sold","metadata":{"source":"/shop"}}'
+}
