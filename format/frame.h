@@ -3,7 +3,7 @@
  *   0  u32  magic               "ESF1"
  *   4  u16  header_len          112; larger in a later format, a multiple of 8
  *   6  u8   kind                FMT_FRAME_*; unknown kinds below 128 are skipped, others make the store unreadable
- *   7  u8   flags               FMT_FRAME_ROLLS
+ *   7  u8   flags               FMT_FRAME_ROLLS, FMT_FRAME_WHOLE
  *   8  u32  frame_len           header and payload; a multiple of 8
  *  12  u32  count               events in the payload
  *  16  u64  index               of this frame: 1, 2, 3, ...
@@ -40,6 +40,7 @@ enum fmt_frame_kind {
 };
 #define FMT_FRAME_KIND_REFUSE 128u /* unknown kinds from here on make the store unreadable */
 #define FMT_FRAME_ROLLS 0x01u      /* the segment ends after this frame */
+#define FMT_FRAME_WHOLE 0x02u      /* it has an event of a stream with FMT_PART_OF_FRAME; older writers do not set it */
 
 struct fmt_frame {
     uint8_t kind;

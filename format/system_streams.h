@@ -83,7 +83,8 @@ enum fmt_keeps {
     FMT_KEEPS_BY_POLICY_AND_LATEST, /* and everything since the snapshot of the highest version */
 };
 
-/* What the rest of the name stands for. The stream goes away with it. */
+/* What the rest of the name stands for. The stream goes away with it, but for its last version where the name can be
+ * used again. */
 enum fmt_owner { FMT_OWNER_NONE, FMT_OWNER_STREAM, FMT_OWNER_SUBSCRIPTION, FMT_OWNER_LINK };
 
 enum fmt_system_flags {
@@ -108,5 +109,19 @@ const struct fmt_system_stream *fmt_system_stream_of(struct esdb_text name);
 
 /* Returns whether the row of the name has any of these flags. */
 bool fmt_system_stream_has(struct esdb_text name, unsigned flags);
+
+/* Returns the name of the stream, subscription or link that owns a stream of this row. */
+struct esdb_text fmt_system_stream_owner(const struct fmt_system_stream *row, struct esdb_text name);
+
+static inline bool fmt_is_kept_by_policy(const struct fmt_system_stream *row) {
+    return row->keeps == FMT_KEEPS_BY_POLICY || row->keeps == FMT_KEEPS_BY_POLICY_AND_LATEST;
+}
+
+static inline bool fmt_is_kept_by_newest(const struct fmt_system_stream *row) {
+    return row->keeps == FMT_KEEPS_NEWEST || row->keeps == FMT_KEEPS_NEWEST_AND_RECORD;
+}
+
+/* The type of the event that a restore writes in place of a lost one, in streams with FMT_PART_OF_FRAME. */
+#define FMT_RECORD_LOST "$record-lost"
 
 #endif

@@ -142,11 +142,16 @@ static bool format_value(const struct field *f, const unsigned char *at, char *t
 static const char *format_meaning(const struct field *f, const unsigned char *at, char *to, size_t room) {
     static const char *const kinds[] = {"", "events", "barrier", "configuration", "hole"};
     char time[CMD_TIME_ROOM];
+    static const char *const frame_flags[] = {"", [FMT_FRAME_ROLLS] = "the segment ends after this frame",
+                                              [FMT_FRAME_WHOLE] = "is restored whole or not at all",
+                                              [FMT_FRAME_ROLLS | FMT_FRAME_WHOLE] =
+                                                  "is restored whole or not at all; the segment ends after this frame"};
+
     switch (f->type) {
     case FRAME_KIND:
         return at[0] > 0 && at[0] < sizeof kinds / sizeof kinds[0] ? kinds[at[0]] : "unknown";
     case FRAME_FLAGS:
-        return at[0] == 0 ? "" : at[0] == FMT_FRAME_ROLLS ? "the segment ends after this frame" : "unknown";
+        return at[0] < sizeof frame_flags / sizeof *frame_flags ? frame_flags[at[0]] : "unknown";
     case EVENT_FLAGS: {
         unsigned v = fmt_get16(at);
         snprintf(to, room, "%s%s%s%s", v & FMT_EVENT_HAS_DATA ? "data " : "",

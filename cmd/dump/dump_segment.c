@@ -148,6 +148,14 @@ static void put_hole(struct dump *d, const struct fmt_frame *f, size_t offset) {
     cmd_dump_number(d, "decision_index", h.decision_index);
 }
 
+static const char *flags_word(unsigned flags) {
+    if (flags & FMT_FRAME_ROLLS)
+        return "rolls";
+    if (flags == FMT_FRAME_WHOLE)
+        return "whole";
+    return flags ? "unknown" : "-";
+}
+
 static void put_frame(struct dump *d, size_t offset, const struct fmt_frame *f, bool intact) {
     cmd_dump_begin(d, offset, f->frame_len, "frame");
     cmd_dump_word(d, "kind", kind_name(f->kind));
@@ -160,7 +168,7 @@ static void put_frame(struct dump *d, size_t offset, const struct fmt_frame *f, 
     if (d->json)
         cmd_dump_number(d, "flags", f->flags);
     else
-        cmd_dump_word(d, "flags", f->flags & FMT_FRAME_ROLLS ? "rolls" : f->flags ? "unknown" : "-");
+        cmd_dump_word(d, "flags", flags_word(f->flags));
     cmd_dump_word(d, d->json ? "state" : "checksum", intact ? "ok" : "wrong");
     cmd_dump_number(d, "committed", f->committed_index);
     if (f->synced_intact)
