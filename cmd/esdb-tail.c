@@ -254,9 +254,7 @@ int main(int argc, char **argv) {
                      .lease_ms = ESDB_LEASE_MS,
                      .ack_every = ACK_EVENTS,
                      .ack_every_ms = ACK_MS,
-                     .max_queue = MAX_QUEUE,
-                     .cursor_saved = UINT64_MAX,
-                     .damage = UINT64_MAX};
+                     .max_queue = MAX_QUEUE};
     struct cmd_args args;
     int status;
     esdb *db = NULL;

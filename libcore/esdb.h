@@ -51,8 +51,9 @@ enum esdb_code {
     ESDB_EINVALID = -10007,     /* invalid event: name, size or JSON */
     ESDB_EUNKNOWN = -10008,     /* outcome unknown: the events may or may not have been written */
     ESDB_EPOISONED = -10009,    /* appends are refused after an I/O error, until esdb-verify --repair */
-    ESDB_EHISTORY = -10010,     /* the position belongs to another history of the store: esdb_history_check */
+    ESDB_EHISTORY = -10010,     /* the position belongs to another history of the store: esdb_bookmark_check */
     ESDB_EINCOMPLETE = -10011,  /* events needed for the answer were removed */
+    ESDB_ESELECT = -10012,      /* `select` failed on an event: esdb_cursor_resume */
 };
 
 /* The first cause of a failure. */
@@ -279,8 +280,9 @@ ESDB_API void esdb_query_init(struct esdb_query *q);
 /* Returns whether any filter is set. Flags such as ESDB_INVERT, ranges and streams do not count. */
 ESDB_API bool esdb_query_has_filter(const struct esdb_query *q);
 
-/* Opens a cursor that returns committed events in order of position, including those committed later. Close *out before
- * db. */
+/* Opens a cursor that returns committed events in order of position, including those committed later. No cursor returns an
+ * event that has been erased, even while it was reading. Close *out before db. To continue where an earlier cursor has
+ * stopped, use esdb_cursor_resume(). */
 ESDB_API int esdb_cursor_open(esdb *db, const struct esdb_query *q, esdb_cursor **out, struct esdb_error *err);
 ESDB_API void esdb_cursor_close(esdb_cursor *c);
 
@@ -455,6 +457,7 @@ ESDB_API int esdb_verify(esdb *db, const struct esdb_verify_options *o, struct e
 
 #include "esdb/archives.h"
 #include "esdb/backups.h"
+#include "esdb/bookmarks.h"
 #include "esdb/causation.h"
 #include "esdb/compaction.h"
 #include "esdb/consume.h"

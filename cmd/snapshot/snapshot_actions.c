@@ -122,14 +122,14 @@ static void print_receipt(const struct cmd_snapshot_request *r, const struct esd
 
 /* Checks --history. *end: the end of the store when the state's events were read, as far as it is known. */
 static int check_history(esdb *db, const char *history, uint64_t *end, struct esdb_error *err) {
-    char *mark;
+    struct esdb_bookmark b = {0};
 
     if (!history)
         return esdb_end_position(db, end, err); /* a pipeline that computes the state starts at about this time */
-    *end = strtoull(history, &mark, 10);
-    if (history[0] < '0' || history[0] > '9' || *mark != ':')
+    if (esdb_bookmark_parse(cmd_text(history), &b, NULL) != 0 || !b.history[0])
         cmd_usage_error("--history: invalid mark '%s'; use the one that load --json prints", history);
-    return esdb_history_check(db, *end, mark + 1, err);
+    *end = b.position;
+    return esdb_bookmark_check(db, &b, err);
 }
 
 int cmd_snapshot_save(esdb *db, const struct cmd_snapshot_request *r) {
@@ -173,10 +173,13 @@ static void print_members(struct cmd_out *out, const struct esdb_snapshot *s) {
 
 /* Prints the history of the store up to the snapshot, for save --history. */
 static void print_history(esdb *db, const struct esdb_snapshot *s) {
-    char mark[ESDB_HISTORY_SIZE];
+    char text[ESDB_BOOKMARK_SIZE];
+    struct esdb_bookmark b;
 
-    if (esdb_history(db, s->position + 1, mark, NULL) == 0)
-        cmd_out_printf(cmd_stdout(), ",\"history\":\"%" PRIu64 ":%s\"", s->position + 1, mark);
+    if (esdb_bookmark_make(db, s->position + 1, &b, NULL) != 0)
+        return;
+    esdb_bookmark_print(&b, text);
+    cmd_out_printf(cmd_stdout(), ",\"history\":\"%s\"", text);
 }
 
 static void print_loaded(esdb *db, const struct cmd_snapshot_request *r, const struct esdb_snapshot *s) {

@@ -27,8 +27,10 @@ struct tail {
     uint64_t heartbeat_ms;
     const char *cursor_file; /* NULL: none */
     bool has_cursor;
-    uint64_t cursor_saved; /* the position in the file; UINT64_MAX: none yet */
-    uint64_t damage;       /* position of the first damage, which the file does not pass; UINT64_MAX: none */
+    struct esdb_bookmark saved; /* what the file has, if has_cursor */
+    bool is_stuck;              /* the file does not pass damage, or an event that cannot be upcast, */
+    struct esdb_bookmark stuck; /* and stays here */
+    bool has_failed_select;
     int status;
 
     /* --exec */
@@ -73,9 +75,12 @@ void cmd_exec_options_end(struct tail *t, struct cmd_args *args);
 
 #define TAIL_CURSOR_ROOM 256
 
-/* *found: the file exists, and *position is set. In a served tool, the client has the file. */
-int cmd_tail_cursor_load(esdb *db, const char *path, bool *found, uint64_t *position);
-int cmd_tail_cursor_save(esdb *db, const char *path, uint64_t position);
+/* Returns the bookmark of the cursor's position, or of an earlier one since it began. */
+struct esdb_bookmark cmd_tail_bookmark(esdb *db, esdb_cursor *cursor, uint64_t position);
+
+/* *found: the file exists, and *out is set. In a served tool, the client has the file. */
+int cmd_tail_cursor_load(esdb *db, const char *path, bool *found, struct esdb_bookmark *out);
+int cmd_tail_cursor_save(esdb *db, const char *path, const struct esdb_bookmark *b);
 
 /* The same for the file's text. */
 int cmd_tail_cursor_read(const char *path, char text[TAIL_CURSOR_ROOM], bool *found);
@@ -83,7 +88,7 @@ int cmd_tail_cursor_write(const char *path, struct esdb_text text);
 
 /* In a served tool: tells the client where to continue if the connection is lost after the output so far. That is not
  * possible after an error, which the next run would not know of. */
-void cmd_tail_mark(esdb *db, uint64_t position, bool can_continue);
+void cmd_tail_mark(esdb *db, esdb_cursor *cursor, uint64_t position, bool can_continue);
 
 /* The same for a subscription, which continues at its checkpoint: the mark only lets the next run notice that the store has lost
  * events. Call before an event is delivered. */

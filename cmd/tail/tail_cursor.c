@@ -1,13 +1,16 @@
-/* tail_cursor.c: --cursor-file: saves a position in a file outside of the store, which is replaced by rename. See
+/* tail_cursor.c: --cursor-file: saves a bookmark in a file outside of the store, which is replaced by rename. See
  * tail.h.
  *
  *   esdb-cursor 1 STORE_ID POSITION        everything before POSITION was printed
- *   history HISTORY                        history mark of that position, see esdb_history; may be missing */
+ *   history HISTORY                        the other members of its bookmark; each may be missing
+ *   checked POSITION */
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "cmd/remote/served.h"
@@ -21,32 +24,61 @@ static void put_store_id(const esdb *db, char out[33]) {
         snprintf(out + 2 * i, 3, "%02x", settings.store_id[i]);
 }
 
-/* Parses the position and its history mark; NULL: there is none. Returns 0, or an exit status after a message. */
-static int parse(const esdb *db, const char *path, char *text, uint64_t *position, char **history) {
+/* Returns what follows the word in a line, or NULL. */
+static const char *value_of(const char *line, const char *word) {
+    return line && strncmp(line, word, strlen(word)) == 0 ? line + strlen(word) : NULL;
+}
+
+/* Returns 0, or an exit status after a message. */
+static int parse(const esdb *db, const char *path, char *text, struct esdb_bookmark *b) {
     char expected[64], id[33];
-    char *second = text + strcspn(text, "\n");
+    const char *line = strsep(&text, "\n");
 
     put_store_id(db, id);
+    snprintf(expected, sizeof expected, "esdb-cursor 1 %s ", id);
 
-    size_t head = (size_t)snprintf(expected, sizeof expected, "esdb-cursor 1 %s ", id);
+    const char *position = value_of(line, expected);
 
-    if (*second)
-        *second++ = '\0';
-    second[strcspn(second, "\n")] = '\0';
-    if (strncmp(text, "esdb-cursor 1 ", 14) == 0 && strncmp(text, expected, head) != 0) {
+    if (!position && value_of(line, "esdb-cursor 1 ")) {
         cmd_message("%s: belongs to another store", path);
         return 2;
     }
-    if (strncmp(text, expected, head) != 0 || !cmd_parse_number(text + head, position)) {
-        cmd_message("%s: is not a cursor file", path);
-        return 2;
+    *b = (struct esdb_bookmark){0};
+
+    bool is_valid = position && cmd_parse_number(position, &b->position);
+
+    while (is_valid && (line = strsep(&text, "\n"))) {
+        const char *history = value_of(line, "history "), *checked = value_of(line, "checked ");
+
+        if (history)
+            is_valid = *history && snprintf(b->history, sizeof b->history, "%s", history) < (int)sizeof b->history;
+        else if (checked)
+            is_valid = cmd_parse_number(checked, &b->checked);
     }
-    *history = strncmp(second, "history ", 8) == 0 ? second + 8 : NULL;
-    return 0;
+    if (!is_valid)
+        cmd_message("%s: is not a cursor file", path);
+    return is_valid ? 0 : 2;
+}
+
+/* Opens without waiting, as a FIFO would make it do. Returns the descriptor, or -1 and errno; ENXIO: a special file. */
+static int open_regular(const char *path, int flags) {
+    struct stat st;
+    int fd = open(path, flags | O_NONBLOCK | O_CLOEXEC, 0666);
+
+    if (fd < 0 || fstat(fd, &st) != 0 || S_ISREG(st.st_mode) || S_ISDIR(st.st_mode))
+        return fd;
+    close(fd);
+    errno = ENXIO;
+    return -1;
+}
+
+static int report_file(const char *path, int error) {
+    cmd_message("%s: %s", path, error == ENXIO ? "is not a regular file" : strerror(error));
+    return 1;
 }
 
 int cmd_tail_cursor_read(const char *path, char text[TAIL_CURSOR_ROOM], bool *found) {
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    int fd = open_regular(path, O_RDONLY);
     ssize_t len = fd >= 0 ? read(fd, text, TAIL_CURSOR_ROOM - 1) : -1;
     int error = errno;
 
@@ -58,13 +90,12 @@ int cmd_tail_cursor_read(const char *path, char text[TAIL_CURSOR_ROOM], bool *fo
         cmd_message("%s: is empty: beginning as if it did not exist", path);
     if (len >= 0 || (fd < 0 && error == ENOENT))
         return 0;
-    cmd_message("%s: %s", path, strerror(error));
-    return 1;
+    return report_file(path, error);
 }
 
-int cmd_tail_cursor_load(esdb *db, const char *path, bool *found, uint64_t *position) {
+int cmd_tail_cursor_load(esdb *db, const char *path, bool *found, struct esdb_bookmark *out) {
     const char *sent = cmd_client_variable("CURSOR");
-    char text[TAIL_CURSOR_ROOM], *history;
+    char text[TAIL_CURSOR_ROOM];
     struct esdb_error err = {0};
     int status = 0, rc;
 
@@ -72,10 +103,9 @@ int cmd_tail_cursor_load(esdb *db, const char *path, bool *found, uint64_t *posi
         status = cmd_tail_cursor_read(path, text, found);
     else if ((*found = sent != NULL))
         snprintf(text, sizeof text, "%s", sent);
-    if (status != 0 || !*found ||
-        (status = parse(db, path ? path : cmd_store_label(db), text, position, &history)) != 0)
+    if (status != 0 || !*found || (status = parse(db, path ? path : cmd_store_label(db), text, out)) != 0)
         return status;
-    if ((rc = esdb_history_check(db, *position, history, &err)) != 0) {
+    if ((rc = esdb_bookmark_check(db, out, &err)) != 0) {
         status = cmd_report(rc, &err);
         if (rc == ESDB_EHISTORY && path)
             cmd_message("remove %s and use --from to choose where to continue", path);
@@ -90,12 +120,13 @@ int cmd_tail_cursor_write(const char *path, struct esdb_text text) {
 
     snprintf(temporary, size, "%s.tmp", path);
 
-    int fd = open(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0666);
+    int fd = open_regular(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW);
 
-    ok = fd >= 0 && write(fd, text.at, text.len) == (ssize_t)text.len;
+    /* Without the sync, a power cut could leave an empty file. If it undoes the rename, events are only repeated. */
+    ok = fd >= 0 && write(fd, text.at, text.len) == (ssize_t)text.len && fdatasync(fd) == 0;
     ok = (fd < 0 || close(fd) == 0) && ok && rename(temporary, path) == 0;
     if (!ok) {
-        cmd_message("%s: %s", path, strerror(errno));
+        report_file(errno == ENXIO || errno == ELOOP ? temporary : path, errno);
         if (fd >= 0)
             unlink(temporary);
     }
@@ -103,44 +134,66 @@ int cmd_tail_cursor_write(const char *path, struct esdb_text text) {
     return ok ? 0 : 1;
 }
 
-static struct esdb_text describe(esdb *db, uint64_t position, char text[TAIL_CURSOR_ROOM]) {
-    char id[33], history[ESDB_HISTORY_SIZE];
-    bool known = esdb_history(db, position, history, NULL) == 0; /* fails where the log is damaged */
+struct esdb_bookmark cmd_tail_bookmark(esdb *db, esdb_cursor *cursor, uint64_t position) {
+    struct esdb_bookmark now, earlier = {.position = position};
+
+    esdb_cursor_bookmark(cursor, &now);
+    if (now.position == position)
+        return now;
+    (void)esdb_bookmark_make(db, position, &earlier, NULL); /* fails where the log is damaged */
+    earlier.checked = now.checked;
+    return earlier;
+}
+
+static struct esdb_text describe(esdb *db, const struct esdb_bookmark *b, char text[TAIL_CURSOR_ROOM]) {
+    char id[33];
 
     put_store_id(db, id);
-    snprintf(text, TAIL_CURSOR_ROOM, "esdb-cursor 1 %s %llu\n%s%s%s", id, (unsigned long long)position,
-             known ? "history " : "", known ? history : "", known ? "\n" : "");
+
+    size_t len = (size_t)snprintf(text, TAIL_CURSOR_ROOM, "esdb-cursor 1 %s %" PRIu64 "\n", id, b->position);
+
+    if (b->history[0])
+        len += (size_t)snprintf(text + len, TAIL_CURSOR_ROOM - len, "history %s\n", b->history);
+    if (b->checked > b->position)
+        snprintf(text + len, TAIL_CURSOR_ROOM - len, "checked %" PRIu64 "\n", b->checked);
     return cmd_text(text);
 }
 
-int cmd_tail_cursor_save(esdb *db, const char *path, uint64_t position) {
+int cmd_tail_cursor_save(esdb *db, const char *path, const struct esdb_bookmark *b) {
     char text[TAIL_CURSOR_ROOM];
 
     if (!cmd_is_served())
-        return cmd_tail_cursor_write(path, describe(db, position, text));
-    cmd_served_send(RUN_CURSOR, describe(db, position, text));
+        return cmd_tail_cursor_write(path, describe(db, b, text));
+    cmd_served_send(RUN_CURSOR, describe(db, b, text));
     return 0;
 }
 
 /* A position beyond the end, from --from, would be taken for one of another history. The command line finds it again. */
-void cmd_tail_mark(esdb *db, uint64_t position, bool can_continue) {
+void cmd_tail_mark(esdb *db, esdb_cursor *cursor, uint64_t position, bool can_continue) {
     char text[TAIL_CURSOR_ROOM];
+    struct esdb_bookmark b;
     uint64_t end;
 
     if (!cmd_is_served() || cmd_print_written() != 0)
         return;
+    b = cmd_tail_bookmark(db, cursor, position);
     if (!can_continue)
         cmd_served_send(RUN_LAST_MARK, cmd_text(""));
-    else if (esdb_end_position(db, &end, NULL) == 0 && position > end)
+    else if (!b.history[0] && esdb_end_position(db, &end, NULL) == 0 && b.position > end)
         cmd_served_send(RUN_MARK, cmd_text(""));
     else
-        cmd_served_send(RUN_MARK, describe(db, position, text));
+        cmd_served_send(RUN_MARK, describe(db, &b, text));
 }
 
 void cmd_tail_mark_history(esdb *db, uint64_t position) {
     static uint64_t end;
     char text[TAIL_CURSOR_ROOM];
 
-    if (cmd_is_served() && position >= end && esdb_end_position(db, &end, NULL) == 0)
-        cmd_served_send(RUN_MARK, describe(db, end, text));
+    if (!cmd_is_served() || position < end || esdb_end_position(db, &end, NULL) != 0)
+        return;
+
+    struct esdb_bookmark b = {.position = end};
+
+    (void)esdb_bookmark_make(db, end, &b, NULL); /* fails where the log is damaged */
+    cmd_served_send(RUN_MARK, describe(db, &b, text));
 }

@@ -11,17 +11,42 @@
 #define SLICE_MS 1000         /* maximum wait, in case a signal arrives between checking and waiting */
 #define NAP_MS 100            /* while catching up is postponed */
 
-/* Reports an error of the cursor. Returns true if reading continues after it. */
-static bool go_on(struct tail *t, const esdb_cursor *cursor, int rc, struct esdb_error *err) {
-    cmd_print_flush(cmd_stdout());
-    cmd_out_flush(cmd_stdout());
-    t->status = cmd_report(rc, err);
-    *err = (struct esdb_error){0};
-    if ((rc == ESDB_ECORRUPT || rc == ESDB_EINVALID) && t->cursor_file && t->damage == UINT64_MAX) {
-        t->damage = esdb_cursor_position(cursor) - (rc == ESDB_EINVALID); /* it has passed what it cannot upcast */
-        cmd_message("%s: not advanced past %s", t->cursor_file, rc == ESDB_EINVALID ? "that event" : "the damage");
+/* Keeps the cursor file before what could not be read. */
+static void get_stuck(struct tail *t, esdb *db, esdb_cursor *cursor, int rc) {
+    uint64_t position = esdb_cursor_position(cursor);
+
+    if (rc == ESDB_EINVALID) /* the cursor has passed that event */
+        position--;
+    t->stuck = cmd_tail_bookmark(db, cursor, position);
+    t->is_stuck = true;
+    cmd_message("%s: not advanced past %s", t->cursor_file, rc == ESDB_EINVALID ? "that event" : "the damage");
+}
+
+/* Failures of --select are summed up at the end. A follower may never get there, so it names the first one at once. */
+static void tell_failed_select(struct tail *t, const struct esdb_error *err) {
+    if (!t->has_failed_select && !t->until_end)
+        cmd_message("%s", err->text);
+    t->has_failed_select = true;
+}
+
+/* Handles a report or an error of the cursor. Returns true if reading continues after it. */
+static bool go_on(struct tail *t, esdb *db, esdb_cursor *cursor, int rc, struct esdb_error *err) {
+    if (rc != ESDB_ESELECT || !t->has_failed_select) {
+        cmd_print_flush(cmd_stdout());
+        cmd_out_flush(cmd_stdout());
     }
-    return rc == ESDB_ECORRUPT || rc == ESDB_EINVALID;
+    if (rc == ESDB_ESELECT) {
+        tell_failed_select(t, err);
+    } else if (rc == ESDB_EINCOMPLETE && t->has_cursor) {
+        cmd_message("%s: %s", t->cursor_file ? t->cursor_file : cmd_store_label(db), err->text);
+        t->status = t->status != 0 ? t->status : esdb_exit_status(rc);
+    } else {
+        t->status = cmd_report(rc, err);
+    }
+    *err = (struct esdb_error){0};
+    if ((rc == ESDB_ECORRUPT || rc == ESDB_EINVALID) && t->cursor_file && !t->is_stuck)
+        get_stuck(t, db, cursor, rc);
+    return rc == ESDB_ECORRUPT || rc == ESDB_EINVALID || rc == ESDB_ESELECT || rc == ESDB_EINCOMPLETE;
 }
 
 /* Sets q.from_position to the first of the last matching events, or to `end` if there are none. 0 or a code. */
@@ -39,7 +64,7 @@ static int find_last(struct tail *t, esdb *db, uint64_t end, struct esdb_error *
     back.flags |= ESDB_REVERSE;
     back.limit = t->last;
     back.to_position = end - 1;
-    if ((rc = esdb_cursor_open(db, &back, &cursor, err)) != 0)
+    if ((rc = esdb_cursor_resume(db, &back, NULL, ESDB_IGNORE_FAILED_SELECT, &cursor, err)) != 0)
         return rc;
     while ((rc = esdb_cursor_next(cursor, &e, err)) == 0 || rc == ESDB_ECORRUPT || rc == ESDB_EINVALID) {
         if (rc == 0)
@@ -61,30 +86,30 @@ static void print_heartbeat(const esdb_cursor *cursor) {
                    (unsigned long long)esdb_cursor_position(cursor), (unsigned long long)cmd_epoch_us());
 }
 
-/* Saves the position in the cursor file, after everything before it was written out. False: that failed. */
-static bool keep_cursor(struct tail *t, esdb *db, const esdb_cursor *cursor) {
-    uint64_t position = esdb_cursor_position(cursor), end;
+/* Saves the bookmark in the cursor file, after everything before it was written out. False: that failed. */
+static bool keep_cursor(struct tail *t, esdb *db, esdb_cursor *cursor) {
+    struct esdb_bookmark b = t->stuck;
+    uint64_t end;
 
-    if (position > t->damage)
-        position = t->damage;
-    if (!t->cursor_file || position == t->cursor_saved)
+    if (!t->cursor_file)
         return true;
-    if (position == t->q.from_position && esdb_end_position(db, &end, NULL) == 0 && position > end)
+    if (!t->is_stuck)
+        esdb_cursor_bookmark(cursor, &b);
+    if (t->has_cursor && b.position == t->saved.position && (b.checked == t->saved.checked || b.checked <= b.position))
+        return true;
+    if (b.position == t->q.from_position && esdb_end_position(db, &end, NULL) == 0 && b.position > end)
         return true; /* --from is beyond the end, which the next run would take for a restored store */
-    if (cmd_print_written() != 0 || cmd_tail_cursor_save(db, t->cursor_file, position) != 0) {
+    if (cmd_print_written() != 0 || cmd_tail_cursor_save(db, t->cursor_file, &b) != 0) {
         t->status = 1;
         return false;
     }
-    t->cursor_saved = position;
+    t->saved = b;
+    t->has_cursor = true;
     return true;
 }
 
-static void mark(const struct tail *t, esdb *db, const esdb_cursor *cursor) {
-    struct esdb_explain x = {.failed = 0};
-
-    if (cmd_is_served() && t->q.select.at)
-        esdb_cursor_explain(cursor, &x);
-    cmd_tail_mark(db, esdb_cursor_position(cursor), t->status == 0 && x.failed == 0);
+static void mark(const struct tail *t, esdb *db, esdb_cursor *cursor) {
+    cmd_tail_mark(db, cursor, esdb_cursor_position(cursor), t->status == 0 && !t->has_failed_select);
 }
 
 /* Waits while it is far behind and memory pressure is critical. */
@@ -122,7 +147,7 @@ static bool wait_for_more(struct tail *t, esdb *db, esdb_cursor *cursor, uint64_
         rc = esdb_cursor_wait(cursor, SLICE_MS, err);
         mind_memory(db, cursor);
     } while (rc == ESDB_END);
-    return rc == 0 || (rc != ESDB_ENOTFOUND && go_on(t, cursor, rc, err));
+    return rc == 0 || (rc != ESDB_ENOTFOUND && go_on(t, db, cursor, rc, err));
 }
 
 static void follow(struct tail *t, esdb *db, esdb_cursor *cursor) {
@@ -152,7 +177,7 @@ static void follow(struct tail *t, esdb *db, esdb_cursor *cursor) {
         if (rc == 0)
             break;
         if (rc != ESDB_END) {
-            if (!go_on(t, cursor, rc, &err))
+            if (!go_on(t, db, cursor, rc, &err))
                 break;
             continue;
         }
@@ -178,7 +203,7 @@ static int find_range(struct tail *t, esdb *db, int *missing, struct esdb_error 
     if (t->has_cursor)
         t->q.since_us = 0; /* it only says where the first run begins */
     if (rc == 0 && t->has_cursor)
-        t->q.from_position = cmd_within_link(t->cursor_saved);
+        t->q.from_position = cmd_within_link(t->saved.position);
     else if (rc == 0 && t->from_last)
         rc = find_last(t, db, end, err);
     else if (rc == 0 && t->has_from)
@@ -198,15 +223,35 @@ static int find_range(struct tail *t, esdb *db, int *missing, struct esdb_error 
     return 0;
 }
 
-/* Returns 9 after a message if retention has removed events after the position in the cursor file. */
-static int check_overtaken(const struct tail *t, esdb *db) {
-    struct esdb_error err = {0};
-    int rc = t->has_cursor ? esdb_overtaken(db, &t->q, &err) : 0;
+/* A bare position does not say what the reader has seen, so removals after it are only worth a warning. */
+static int warn_of_removals(esdb *db, const struct esdb_query *q, struct esdb_error *err) {
+    struct esdb_query none = *q;
+    struct esdb_error why = {0};
+    struct esdb_event e;
+    esdb_cursor *cursor;
 
-    if (rc != 1)
-        return rc < 0 ? cmd_report(rc, &err) : 0;
-    cmd_message("%s: %s", t->cursor_file ? t->cursor_file : cmd_store_label(db), err.text);
-    return 9;
+    none.flags &= ~(unsigned)ESDB_UPCAST;
+    none.select = cmd_text(NULL);
+    none.limit = 0;
+
+    int rc = esdb_cursor_resume(db, &none, &(struct esdb_bookmark){0}, 0, &cursor, err);
+
+    if (rc != 0)
+        return rc;
+    if (esdb_cursor_next(cursor, &e, &why) == ESDB_EINCOMPLETE)
+        cmd_message("warning: %s", why.text);
+    esdb_cursor_close(cursor);
+    return 0;
+}
+
+static int open_cursor(struct tail *t, esdb *db, esdb_cursor **out, struct esdb_error *err) {
+    bool is_bare = !t->has_cursor && t->has_from && t->from.kind == TAIL_FROM_POSITION;
+    int rc = is_bare ? warn_of_removals(db, &t->q, err) : 0;
+
+    if (rc != 0)
+        return rc;
+    return esdb_cursor_resume(db, &t->q, t->has_cursor ? &t->saved : NULL,
+                              t->command.mode != ES_COMMAND_NONE ? ESDB_IGNORE_FAILED_SELECT : 0, out, err);
 }
 
 int cmd_tail_follow(esdb *db, struct tail *t) {
@@ -215,12 +260,10 @@ int cmd_tail_follow(esdb *db, struct tail *t) {
     int rc, status, missing = 0;
 
     if ((t->cursor_file || cmd_is_served()) &&
-        (status = cmd_tail_cursor_load(db, t->cursor_file, &t->has_cursor, &t->cursor_saved)) != 0)
+        (status = cmd_tail_cursor_load(db, t->cursor_file, &t->has_cursor, &t->saved)) != 0)
         return status;
-    if ((rc = find_range(t, db, &missing, &err)) != 0 || (rc = esdb_cursor_open(db, &t->q, &cursor, &err)) != 0)
+    if ((rc = find_range(t, db, &missing, &err)) != 0 || (rc = open_cursor(t, db, &cursor, &err)) != 0)
         return cmd_report(rc, &err);
-    if ((status = check_overtaken(t, db)) != 0)
-        missing = status;
     if (t->command.mode == ES_COMMAND_NONE)
         follow(t, db, cursor);
     else

@@ -326,7 +326,7 @@ int cmd_tail_named(esdb *db, struct tail *t) {
                             .backoff_max_ms = t->backoff_max_ms,
                             .holds_streams = t->park_stream,
                             .is_verbose = cmd_tail_is_watched()}};
-    uint64_t marked;
+    struct esdb_bookmark marked;
     int rc, status;
     bool has_mark;
 

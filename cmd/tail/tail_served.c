@@ -50,8 +50,10 @@ static void send_state(struct serving *s, bool is_answer) {
         es_waker_arm(p->waker, esdb_cursor_position(es_consumer_cursor(&p->c)));
         s->is_armed = true;
     }
-    if (!s->t->name && s->marked != es_pull_position(p))
-        cmd_tail_mark(p->c.db, s->marked = es_pull_position(p), p->damage.code == 0 && p->c.parked == 0);
+    if (!s->t->name && s->marked != es_pull_position(p)) {
+        s->marked = es_pull_position(p);
+        cmd_tail_mark(p->c.db, p->c.cursor, s->marked, p->damage.code == 0 && p->c.parked == 0);
+    }
     cmd_record_add_number(&s->record, is_answer);
     cmd_record_add_number(&s->record, s->state);
     cmd_record_add_number(&s->record, p->c.parked);

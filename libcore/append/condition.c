@@ -8,6 +8,7 @@
 #include "libcore/append/condition_search.h"
 #include "libcore/base/json_put.h"
 #include "libcore/base/number.h"
+#include "libcore/index/bookmark.h"
 
 /* Events that are examined under the lock, or by a leader between two heartbeats. */
 #define LOCKED_EVENTS_MAX (1u << 18)
@@ -37,14 +38,15 @@ int es_condition_write(esdb *db, const struct esdb_query *q, uint64_t end_positi
                        struct esdb_error *err) {
     struct esdb_query wide = widen(q);
     struct es_buffer b = {0};
-    char history[ESDB_HISTORY_SIZE], *selector;
-    int rc = esdb_history(db, end_position, history, err);
+    struct esdb_bookmark end;
+    char *selector;
+    int rc = esdb_bookmark_make(db, end_position, &end, err);
     if (rc == 0)
         rc = esdb_selector_write(&wide, &selector, err);
     if (rc < 0)
         return rc;
     bool failed = es_put_text(&b, "{\"end_position\":") || es_put_number(&b, end_position) ||
-                  es_put_text(&b, ",\"history\":\"") || es_put_text(&b, history) ||
+                  es_put_text(&b, ",\"history\":\"") || es_put_text(&b, end.history) ||
                   es_put_text(&b, "\",\"selector\":") || es_put_text(&b, selector) || es_buffer_add(&b, "}", 2);
     free(selector);
     if (failed) {
@@ -58,8 +60,7 @@ int es_condition_write(esdb *db, const struct esdb_query *q, uint64_t end_positi
 /* ---- reading ---- */
 
 struct condition {
-    uint64_t end_position;
-    char history[ESDB_HISTORY_SIZE];
+    struct esdb_bookmark end;
     struct esdb_text selector;
 };
 
@@ -73,12 +74,10 @@ static int parse(struct esdb_text object, struct condition *c, struct esdb_error
     if (!fmt_json_find(object, "end_position", &position) || !fmt_json_find(object, "history", &history) ||
         !fmt_json_find(object, "selector", &c->selector) || fmt_json_count(object) != 3)
         return invalid("expected exactly the members end_position, history and selector", err);
-    if (!es_digits_parse(position, &c->end_position))
+    if (!es_digits_parse(position, &c->end.position))
         return invalid("end_position is not a position", err);
-    size_t len = *history.at == '"' ? fmt_json_decode(history, c->history, sizeof c->history - 1) : SIZE_MAX;
-    if (len == SIZE_MAX)
+    if (!es_history_from_json(history, &c->end))
         return invalid("malformed history", err);
-    c->history[len] = '\0';
     return 0;
 }
 
@@ -149,7 +148,7 @@ static struct esdb_text conditions_of(const esdb_batch *b) {
 }
 
 static int check_history(void *db, const struct condition *c, struct esdb_error *err) {
-    return esdb_history_check(db, c->end_position, c->history, err);
+    return esdb_bookmark_check(db, &c->end, err);
 }
 
 int es_conditions_check_history(esdb *db, const esdb_batch *b, struct esdb_error *err) {
@@ -165,7 +164,7 @@ struct step {
 static int search(void *context, const struct condition *c, struct esdb_error *err) {
     struct step *s = context;
     struct es_watched w;
-    uint64_t from = c->end_position > s->searched ? c->end_position : s->searched;
+    uint64_t from = c->end.position > s->searched ? c->end.position : s->searched;
     if (s->is_last && from > s->search.end_position)
         return es_fail(err, ESDB_EHISTORY, "%s: position %" PRIu64 " of a condition is beyond the end of the store",
                        s->search.db->path, from);

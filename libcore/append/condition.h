@@ -15,7 +15,7 @@
 /* Writes the condition for a query that has read everything before end_position. The caller frees *out. */
 int es_condition_write(esdb *db, const struct esdb_query *q, uint64_t end_position, char **out, struct esdb_error *err);
 
-/* Checks the histories of the conditions. Errors as for esdb_history_check. */
+/* Checks the histories of the conditions. Errors as for esdb_bookmark_check. */
 int es_conditions_check_history(esdb *db, const esdb_batch *b, struct esdb_error *err);
 
 /* The first step. ESDB_ECONFLICT: the second step would report this conflict, too, and quickly. */

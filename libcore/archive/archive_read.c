@@ -9,7 +9,7 @@
 #include "libcore/filter/filter.h"
 #include "libcore/filter/jq_filter.h"
 #include "libcore/filter/stream_filter.h"
-#include "libcore/index/history.h"
+#include "libcore/index/bookmark.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/log/read_horizon.h"
 #include "libcore/stream/origin.h"

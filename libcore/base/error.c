@@ -111,6 +111,8 @@ const char *esdb_strerror(int code) {
         return "another history of the store";
     case ESDB_EINCOMPLETE:
         return "events that are needed were removed";
+    case ESDB_ESELECT:
+        return "the expression failed on an event";
     default:
         return strerror(-code);
     }
@@ -133,6 +135,7 @@ int esdb_exit_status(int code) {
     case ESDB_EDENIED:
         return 7;
     case ESDB_EINVALID:
+    case ESDB_ESELECT:
         return 8;
     case ESDB_EHISTORY:
     case ESDB_EINCOMPLETE:

@@ -1,12 +1,11 @@
 /* Histories: whether saved positions and past states are still valid. Include esdb.h, not this file.
  *
- * Restoring a store from an older copy starts a new history, in which the same position may hold another event.
- * Programs that save a position should therefore save its history, too. */
+ * A program that saves a position should save a bookmark (bookmarks.h). esdb_history(), esdb_history_check() and
+ * esdb_overtaken() are its parts. */
 #ifndef ESDB_HISTORIES_H
 #define ESDB_HISTORIES_H
 
 /* Writes an identifier of the history up to a position: a single word. */
-#define ESDB_HISTORY_SIZE 96
 ESDB_API int esdb_history(esdb *db, uint64_t position, char out[ESDB_HISTORY_SIZE], struct esdb_error *err);
 
 /* Checks a saved position. 0: the events before it are the same as when esdb_history() was called, as far as can be

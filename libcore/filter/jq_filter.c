@@ -106,14 +106,16 @@ static struct es_select_batch *first_batch(struct es_select *s) {
     return &s->batch[s->first];
 }
 
-static void note_failures(struct es_select *s, const struct es_select_batch *b, const struct es_jq_results *r) {
+static void note_failures(struct es_select *s, struct es_select_batch *b, const struct es_jq_results *r) {
+    if (r->failed > 0)
+        snprintf(b->failure, sizeof b->failure, "%.*s", (int)r->failure.len, r->failure.at);
     if (r->failed > 0 && s->failed == 0) {
         const struct waiting *w = (const struct waiting *)(const void *)b->events.at;
         for (uint32_t nth = 0;; w++)
             if (w->asked && nth++ == r->first_failed)
                 break;
         s->failed_position = w->event.position;
-        snprintf(s->failure, sizeof s->failure, "%.*s", (int)r->failure.len, r->failure.at);
+        memcpy(s->failure, b->failure, sizeof s->failure);
     }
     s->failed += r->failed;
 }
@@ -145,23 +147,35 @@ static void place(const struct es_select_batch *b, const struct waiting *w, stru
         }
 }
 
-/* Returns the next event of the answered batch that passes. False: none. */
-static bool take(struct es_select *s, struct es_select_batch *b, struct esdb_event *out) {
+/* jq gives the reason only for the first failure of a batch. */
+static int report(struct es_select_batch *b, const struct esdb_event *e, struct esdb_error *err) {
+    if (err && err->code == 0) {
+        es_fail_stream(err, ESDB_ESELECT, e->stream_id, "--select: the expression failed at position %llu%s%s",
+                       (unsigned long long)e->position, b->failure[0] ? ": " : "", b->failure);
+        err->offset = e->position;
+    }
+    b->failure[0] = '\0';
+    return ESDB_ESELECT;
+}
+
+/* Returns the next event of the answered batch that passes, or that must be reported. ESDB_END: none. */
+static int take(struct es_select *s, struct es_select_batch *b, struct esdb_event *out, struct esdb_error *err) {
     const struct waiting *w = (const struct waiting *)(const void *)b->events.at;
     size_t count = b->events.len / sizeof *w;
     while (b->given < count) {
         const struct waiting *next = &w[b->given++];
-        bool passes = true;
+        bool failed = false, passes = true;
         if (next->asked) {
             uint8_t verdict = b->verdicts.at[b->verdicts.len - b->asked--];
-            passes = verdict != ES_JQ_FAILED && es_filter_decide(s->filter, verdict == ES_JQ_YES);
+            failed = verdict == ES_JQ_FAILED;
+            passes = failed ? s->reports : es_filter_decide(s->filter, verdict == ES_JQ_YES);
         }
         if (passes) {
             place(b, next, out);
-            return true;
+            return failed ? report(b, out, err) : 0;
         }
     }
-    return false;
+    return ESDB_END;
 }
 
 int es_select_next(struct es_select *s, const struct esdb_event *e, es_select_source source, void *context,
@@ -172,8 +186,9 @@ int es_select_next(struct es_select *s, const struct esdb_event *e, es_select_so
         int rc = 0;
         if (s->count > 0 && first_batch(s)->answered) {
             struct es_select_batch *b = first_batch(s);
-            if (take(s, b, out))
-                return 0;
+            rc = take(s, b, out, err);
+            if (rc != ESDB_END)
+                return rc;
             rc = b->rc;
             es_pass_on(err, rc, &b->err);
             s->first = (s->first + 1) % ES_SELECT_BATCHES;

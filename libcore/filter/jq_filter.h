@@ -16,7 +16,8 @@ struct es_select_batch {
     struct es_buffer lines;  /* for jq: the events to be decided */
     struct es_buffer verdicts;
     uint32_t asked;
-    size_t given; /* events that were returned or dropped */
+    char failure[256]; /* jq's message for the first failure that is still to come; "": not known */
+    size_t given;      /* events that were returned or dropped */
     bool sent, answered;
     int rc; /* the code that the source returned after them; 0: it has more */
     struct esdb_error err;
@@ -25,6 +26,7 @@ struct es_select_batch {
 struct es_select {
     const struct es_filter *filter; /* borrowed */
     uint32_t timeout_ms;
+    bool reports;     /* an event on which jq fails is ESDB_ESELECT, and not just counted; set by the caller */
     struct es_jq *jq; /* owned; NULL: not sent yet */
     struct es_select_batch batch[ES_SELECT_BATCHES];
     unsigned first, count; /* the batches in use, a ring */
@@ -49,7 +51,7 @@ static inline bool es_select_waiting(const struct es_select *s) {
 }
 
 /* Returns the next event that passes. e: a first candidate that was already taken from the source and must be decided
- * by jq, or NULL. Returns 0 (*out is valid until the next call), or the source's result. */
+ * by jq, or NULL. Returns 0 (*out is valid until the next call), ESDB_ESELECT, or the source's result. */
 int es_select_next(struct es_select *s, const struct esdb_event *e, es_select_source source, void *context,
                    struct esdb_event *out, struct esdb_error *err);
 

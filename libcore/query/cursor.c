@@ -1,4 +1,5 @@
-/* cursor.c: esdb_cursor, which chooses an access path for a query, filters its events and follows the log. */
+/* cursor.c: esdb_cursor, which chooses an access path for a query, filters its events and reports what it cannot show. */
+#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -6,64 +7,14 @@
 #include "format/system_streams.h"
 #include "libcore/base/os.h"
 #include "libcore/base/spans.h"
-#include "libcore/filter/filter.h"
-#include "libcore/filter/jq_filter.h"
-#include "libcore/filter/stream_filter.h"
 #include "libcore/index/copy_source.h"
-#include "libcore/index/tombstones.h"
 #include "libcore/log/moved.h"
-#include "libcore/log/shared_head.h"
+#include "libcore/query/cursor.h"
 #include "libcore/query/hidden.h"
-#include "libcore/query/key_scan.h"
-#include "libcore/query/merge.h"
 #include "libcore/query/removals.h"
-#include "libcore/query/scan.h"
 
-#define WAIT_SLICE_MS 1000 /* the longest sleep, in case a wake-up was missed */
-#define POLL_MS 50         /* without a valid head page there is no futex to wait on: interval for checking it, */
-#define WALK_MS 500        /* and for checking the log */
-#define STEP_MS 1000       /* calls limited by step_max also end after about this time */
-#define CLOCK_STEPS 64     /* events between two checks of the clock */
-
-/* A cursor is in one of these states:
- *
- *   MERGE (streams by name) --\
- *                              (forwards, history read)----> SCAN ---> SCAN, as long as the log grows
- *   KEYS (events by key) -----/
- *   MERGE, KEYS (backwards), BACK ------> DONE
- *   any ----(limit or range reached)---> DONE */
-enum state { MERGE, KEYS, SCAN, BACK, DONE };
-
-struct esdb_cursor {
-    esdb *db;
-    esdb_upcaster *upcaster; /* ESDB_UPCAST: reads `stored`, and only db and left are used here. Both owned */
-    esdb_cursor *stored;
-    enum state state;
-    unsigned flags;
-    struct es_stream_filter streams;
-    struct es_filter filter;
-    struct es_tombstones *life; /* owned; a merge handles deletions itself, but not erasures */
-    struct es_tombstones
-        *present; /* owned; with as_of: the present life, since what is erased is hidden in the past too */
-    uint64_t from_position, to_position, from_version, to_version, since_us, until_us;
-    uint64_t life_end;   /* ignore deletions from this position on */
-    uint64_t left;       /* remaining number of events to return */
-    uint64_t step_max;   /* maximum number of events examined per call; UINT64_MAX: unlimited */
-    uint64_t stepped;    /* examined by this call */
-    uint64_t late_ms;    /* when this call must end; 0: not set yet */
-    uint64_t seen;       /* everything before this position was considered (forwards) */
-    uint64_t first_end;  /* the end of the store when the cursor was opened */
-    uint64_t checked_us; /* segments rewritten up to this time have not overtaken the cursor */
-    struct es_merge merge;
-    struct es_key_scan keys;
-    struct es_scan scan;
-    struct es_back_scan back;
-    struct es_select select;
-    uint64_t given_position; /* of the last event returned, if events are queued in select */
-    struct esdb_explain explain;
-    struct esdb_span span; /* owns its stream */
-    int failure;           /* the last error, for the span */
-};
+#define STEP_MS 1000   /* calls limited by step_max also end after about this time */
+#define CLOCK_STEPS 64 /* events between two checks of the clock */
 
 void esdb_query_init(struct esdb_query *q) {
     *q = (struct esdb_query){.to_position = UINT64_MAX,
@@ -170,11 +121,11 @@ static int choose(struct esdb_cursor *c, const struct es_horizon *v, struct esdb
 
 static int begin(struct esdb_cursor *c, struct esdb_error *err) {
     struct es_horizon v;
-    c->checked_us = c->flags & ES_MAY_SKIP ? UINT64_MAX : es_clock_us();
     int rc = es_horizon(c->db, &v, err);
     if (rc < 0)
         return rc;
-    c->first_end = v.end_position;
+    c->removals.checked = c->removals.examined = v.end_position;
+    es_erasure_watch_init(&c->erasures, c->db, v.end_position);
     rc = bound_by_time(c, &v, err);
     c->seen = c->from_position;
     if (rc < 0 || c->state == DONE)
@@ -190,7 +141,10 @@ static int open_upcasting(struct esdb_cursor *c, const struct esdb_query *q, str
     if (rc < 0)
         return rc;
     stored.flags &= ~(unsigned)ESDB_UPCAST;
-    return esdb_cursor_open(c->db, &stored, &c->stored, err);
+    rc = esdb_cursor_open(c->db, &stored, &c->stored, err);
+    if (rc == 0)
+        c->erasures = c->stored->erasures;
+    return rc;
 }
 
 static int open_stored(struct esdb_cursor *c, const struct esdb_query *q, struct esdb_error *err) {
@@ -198,6 +152,7 @@ static int open_stored(struct esdb_cursor *c, const struct esdb_query *q, struct
     if (rc == 0)
         rc = es_filter_init(&c->filter, q, err);
     es_select_init(&c->select, &c->filter, q->select_timeout_ms);
+    c->select.reports = q->flags & ES_REPORTS_SELECT;
     return rc == 0 ? begin(c, err) : rc;
 }
 
@@ -249,6 +204,43 @@ int esdb_cursor_open(esdb *db, const struct esdb_query *q, esdb_cursor **out, st
     return 0;
 }
 
+int esdb_cursor_resume(esdb *db, const struct esdb_query *q, const struct esdb_bookmark *from, unsigned ignore,
+                       esdb_cursor **out, struct esdb_error *err) {
+    struct esdb_query rest = *q;
+    if (from && q->flags & ESDB_REVERSE)
+        return es_fail(err, ESDB_EUSAGE, "reading backwards cannot begin at a bookmark");
+    int rc = from ? es_check_directory(db, err) : 0;
+    if (rc == 0 && from)
+        rc = esdb_bookmark_check(db, from, err);
+    if (rc < 0)
+        return rc;
+    if (from && from->position > rest.from_position)
+        rest.from_position = from->position;
+    if (ignore & ESDB_IGNORE_REMOVALS)
+        rest.flags |= ES_MAY_SKIP;
+    if (!(ignore & ESDB_IGNORE_FAILED_SELECT))
+        rest.flags |= ES_REPORTS_SELECT;
+    rc = esdb_cursor_open(db, &rest, out, err);
+    if (rc < 0)
+        return rc;
+    struct es_cursor_removals *r = (*out)->stored ? &(*out)->stored->removals : &(*out)->removals;
+    uint64_t checked = from ? es_bookmark_checked(db, from) : UINT64_MAX;
+    r->resumes = true;
+    r->is_pending = checked < r->checked && !(ignore & ESDB_IGNORE_REMOVALS);
+    if (r->is_pending)
+        r->checked = checked;
+    return 0;
+}
+
+static void release_plan(struct esdb_cursor *c) {
+    es_tombstones_close(c->life);
+    es_tombstones_close(c->present);
+    es_merge_release(&c->merge);
+    es_key_scan_release(&c->keys);
+    es_scan_release(&c->scan);
+    es_back_scan_release(&c->back);
+}
+
 void esdb_cursor_close(esdb_cursor *c) {
     if (!c)
         return;
@@ -259,13 +251,82 @@ void esdb_cursor_close(esdb_cursor *c) {
     es_select_release(&c->select);
     es_stream_filter_release(&c->streams);
     es_filter_release(&c->filter);
-    es_tombstones_close(c->life);
-    es_tombstones_close(c->present);
-    es_merge_release(&c->merge);
-    es_key_scan_release(&c->keys);
-    es_scan_release(&c->scan);
-    es_back_scan_release(&c->back);
+    release_plan(c);
     free(c);
+}
+
+/* ---- what retention has removed ---- */
+
+/* Returns ESDB_EINCOMPLETE if a removal that is recorded from `from` up to `end` concerns events that are still to be
+ * read. */
+static int check_removals(struct esdb_cursor *c, uint64_t from, uint64_t end, struct esdb_error *err) {
+    struct esdb_query unread = {.from_position = c->from_position,
+                                .to_position = c->to_position,
+                                .from_version = c->from_version,
+                                .to_version = c->to_version,
+                                .since_us = c->since_us,
+                                .until_us = c->until_us};
+    if (!(c->flags & ESDB_REVERSE))
+        unread.from_position = c->seen;
+    else if (c->explain.events_read > 0)
+        unread.to_position = c->seen > 1 ? c->seen - 2 : 0;
+    return es_removals_check(c->db, &c->streams, &unread, from, end, err);
+}
+
+/* Before the first event: what was removed since the bookmark was made. */
+static int check_since_bookmark(struct esdb_cursor *c, struct esdb_error *err) {
+    struct es_cursor_removals *r = &c->removals;
+    int rc = check_removals(c, r->checked, r->examined, err);
+    if (rc == 0 || rc == ESDB_EINCOMPLETE) {
+        r->checked = r->examined;
+        r->is_pending = false;
+    }
+    return rc;
+}
+
+/* While reading: removed events stay readable until compaction, so the cursor looks only when it meets a rewritten
+ * segment, or an emptied event. A merge also notices by itself that versions are missing. */
+static int check_since_opening(struct esdb_cursor *c, bool is_emptied, struct esdb_error *err) {
+    struct es_cursor_removals *r = &c->removals;
+    uint64_t rewritten = c->scan.rewritten + c->keys.rewritten + c->back.rewritten, end;
+    if (rewritten == r->rewritten && !(is_emptied && c->state == MERGE))
+        return 0;
+    r->rewritten = rewritten;
+    if (c->flags & ES_MAY_SKIP)
+        return 0;
+    int rc = esdb_end_position(c->db, &end, err);
+    if (rc == 0)
+        rc = check_removals(c, r->examined, end, err);
+    if (rc == 0)
+        r->examined = end;
+    return rc;
+}
+
+/* After such a report, a cursor that resumes plans again for what is left; any other one ends. */
+static int pass_gap(struct esdb_cursor *c, struct esdb_error *err) {
+    struct esdb_error why = {0};
+    struct es_horizon v;
+    c->state = DONE;
+    if (!c->removals.resumes || c->flags & ESDB_REVERSE)
+        return ESDB_EINCOMPLETE;
+    release_plan(c);
+    c->life = c->present = NULL;
+    c->merge = (struct es_merge){0};
+    c->keys = (struct es_key_scan){0};
+    c->scan = (struct es_scan){0};
+    c->from_position = c->seen;
+    int rc = es_horizon(c->db, &v, &why);
+    if (rc == 0)
+        rc = choose(c, &v, &why);
+    if (rc == 0) {
+        c->removals.examined = v.end_position;
+        c->removals.rewritten = 0;
+        return ESDB_EINCOMPLETE;
+    }
+    c->state = DONE;
+    if (err)
+        *err = why;
+    return rc;
 }
 
 /* ---- reading ---- */
@@ -284,31 +345,6 @@ static int step(struct esdb_cursor *c, struct fmt_event *e, uint64_t *position, 
         break;
     }
     return ESDB_END;
-}
-
-/* On reaching a segment that was compacted after the cursor was opened: ends with ESDB_EINCOMPLETE if retention has
- * removed events that the cursor had yet to read. A merge notices this by their versions. */
-static int check_not_overtaken(struct esdb_cursor *c, struct esdb_error *err) {
-    uint64_t rewritten_us = c->state == SCAN   ? c->scan.rewritten_us
-                            : c->state == KEYS ? c->keys.rewritten_us
-                                               : c->back.rewritten_us;
-    if (rewritten_us <= c->checked_us)
-        return 0;
-    struct esdb_query unread = {.from_position = c->from_position,
-                                .to_position = c->to_position,
-                                .from_version = c->from_version,
-                                .to_version = c->to_version,
-                                .since_us = c->since_us,
-                                .until_us = c->until_us};
-    if (!(c->flags & ESDB_REVERSE))
-        unread.from_position = c->seen;
-    else if (c->explain.events_read > 0)
-        unread.to_position = c->seen > 1 ? c->seen - 2 : 0;
-    c->checked_us = rewritten_us;
-    int rc = es_removals_check(c->db, &c->streams, &unread, c->first_end, err);
-    if (rc == ESDB_EINCOMPLETE)
-        c->state = DONE;
-    return rc;
 }
 
 /* Everything wanted before `position` was returned. Events after the range were not examined. */
@@ -385,9 +421,12 @@ static int next_candidate(void *context, struct esdb_event *out, enum es_verdict
         uint64_t position;
         if (is_enough(c))
             return ESDB_PAUSED;
-        int rc = step(c, &e, &position, err), overtaken = rc < 0 ? 0 : check_not_overtaken(c, err);
-        if (overtaken < 0)
-            return overtaken;
+        int rc = step(c, &e, &position, err);
+        int removed = rc < 0 ? 0 : check_since_opening(c, rc == 0 && e.flags & FMT_EVENT_ERASED, err);
+        if (removed < 0)
+            rc = removed;
+        if (rc == ESDB_EINCOMPLETE)
+            return pass_gap(c, err);
         if (rc == ESDB_END) {
             rc = at_end(c, err);
             if (rc == 0)
@@ -414,27 +453,40 @@ static int next_candidate(void *context, struct esdb_event *out, enum es_verdict
     }
 }
 
-int esdb_cursor_next(esdb_cursor *c, struct esdb_event *out, struct esdb_error *err) {
-    if (c->left == 0) {
-        c->state = DONE;
-        return ESDB_END;
-    }
-    if (c->upcaster) {
-        int rc = esdb_upcaster_read(c->upcaster, c->stored, out, err);
-        c->left -= rc == 0;
-        return rc;
-    }
+static int next_stored(struct esdb_cursor *c, struct esdb_event *out, struct esdb_error *err) {
     enum es_verdict verdict = ES_VERDICT_YES;
-    c->stepped = c->late_ms = 0;
     bool waiting = es_select_waiting(&c->select);
     int rc = waiting ? 0 : next_candidate(c, out, &verdict, err);
     if (rc == 0 && (waiting || verdict == ES_VERDICT_ASK)) {
         struct esdb_event first = *out;
         rc = es_select_next(&c->select, waiting ? NULL : &first, next_candidate, c, out, err);
     }
+    if (rc == 0 || rc == ESDB_ESELECT)
+        c->given_position = out->position;
+    return rc;
+}
+
+int es_cursor_was_erased(esdb_cursor *c, const struct esdb_event *e, bool *gone, struct esdb_error *err) {
+    *gone = false;
+    return c->flags & ES_WITH_HIDDEN ? 0 : es_erasure_watch_ask(&c->erasures, e, gone, err);
+}
+
+int esdb_cursor_next(esdb_cursor *c, struct esdb_event *out, struct esdb_error *err) {
+    int rc = c->removals.is_pending ? check_since_bookmark(c, err) : 0;
+    if (rc == 0 && c->left == 0) {
+        c->state = DONE;
+        return ESDB_END;
+    }
+    c->stepped = c->late_ms = 0;
+    for (bool gone = true; rc == 0 && gone;) { /* the last step, since events may have waited for jq */
+        rc = c->upcaster ? esdb_upcaster_read(c->upcaster, c->stored, out, err) : next_stored(c, out, err);
+        if (rc == 0)
+            rc = es_cursor_was_erased(c, out, &gone, err);
+    }
+    if (rc < 0)
+        c->failure = rc;
     if (rc != 0)
-        return rc < 0 ? (c->failure = rc) : rc;
-    c->given_position = out->position;
+        return rc;
     c->explain.events++;
     c->left--;
     return 0;
@@ -448,6 +500,35 @@ uint64_t esdb_cursor_position(const esdb_cursor *c) {
     if (c->upcaster)
         return esdb_upcaster_position(c->upcaster, c->stored);
     return es_select_waiting(&c->select) ? c->given_position + 1 : c->seen;
+}
+
+uint64_t es_cursor_checked(const esdb_cursor *c) {
+    return c->stored ? c->stored->removals.checked : c->removals.checked;
+}
+
+/* Finds the frame before the position. A scan has just read its header. */
+static bool find_frame(struct esdb_cursor *c, uint64_t position) {
+    const struct fmt_frame *f = &c->scan.frame;
+    uint64_t end = c->scan.visible.end_position;
+    if (f->kind == FMT_FRAME_EVENTS && position > f->first_position && position <= f->first_position + f->count) {
+        c->frame = (struct es_frame_at){*f, f->index, f->checksum, f->first_position + f->count, c->frame.segment};
+        return true;
+    }
+    if (position > end && (esdb_end_position(c->db, &end, NULL) < 0 || position > end))
+        return false;
+    return es_frame_near(c->db, position - 1, &c->frame, NULL) == 0;
+}
+
+void esdb_cursor_bookmark(esdb_cursor *c, struct esdb_bookmark *out) {
+    struct esdb_cursor *reader = c->stored ? c->stored : c;
+    assert(!(c->flags & ESDB_REVERSE));
+    out->position = esdb_cursor_position(c);
+    out->checked = es_cursor_checked(c);
+    out->history[0] = '\0';
+    if (out->position == 0)
+        es_history_print(c->db, &(struct es_frame_at){0}, out->history);
+    else if (find_frame(reader, out->position))
+        es_history_print(c->db, &reader->frame, out->history);
 }
 
 void esdb_cursor_explain(const esdb_cursor *c, struct esdb_explain *out) {
@@ -471,107 +552,4 @@ void esdb_cursor_explain(const esdb_cursor *c, struct esdb_explain *out) {
     memcpy(out->failure, c->select.failure, sizeof out->failure);
     if (c->filter.program.at)
         out->select = c->filter.asks_always ? "jq" : c->select.asked ? "native, else jq" : "native";
-}
-
-/* ---- following ---- */
-
-/* No process writes before the head page is valid. Until then only a walk over the segment finds new events, which is
- * too expensive to do often. */
-static void await_head(esdb *db, int timeout_ms) {
-    uint64_t until = es_monotonic_ms() + (uint64_t)timeout_ms;
-    do {
-        es_sleep_ms(timeout_ms < POLL_MS ? timeout_ms : POLL_MS);
-        es_head_look_again(db);
-    } while (!es_head_valid(db) && es_monotonic_ms() < until);
-}
-
-/* If the store was overwritten with an older copy, events that were read are missing, and new ones belong to another
- * history. */
-static int check_not_older(const esdb_cursor *c, const struct es_horizon *v, struct esdb_error *err) {
-    const struct es_horizon *was = &c->scan.visible;
-    if (v->index > was->index || (v->index == was->index && v->checksum == was->checksum) || c->db->settings.replicated)
-        return 0;
-    return es_fail(err, ESDB_EUNAVAILABLE,
-                   "%s: events that were already read are missing: the store was overwritten with an older copy; "
-                   "restart this process",
-                   c->db->path);
-}
-
-int esdb_cursor_wait(esdb_cursor *c, int timeout_ms, struct esdb_error *err) {
-    if (es_select_waiting(&c->select))
-        return 0;
-    if (c->state == DONE || c->left == 0 || c->flags & ESDB_REVERSE)
-        return es_fail(err, ESDB_ENOTFOUND, "the end of the range was reached");
-    if (c->upcaster) /* events that were read ahead need no waiting */
-        return esdb_cursor_position(c) != esdb_cursor_position(c->stored)
-                   ? 0
-                   : esdb_cursor_wait(c->stored, timeout_ms, err);
-    if (c->state != SCAN)
-        return 0;
-    uint64_t deadline = timeout_ms < 0 ? UINT64_MAX : es_monotonic_ms() + (uint64_t)timeout_ms;
-    for (;;) {
-        struct es_horizon v;
-        const struct fmt_head *head = c->db->head;
-        uint32_t wake = head ? head->wake : 0;
-        bool sure = es_head_valid(c->db); /* else frames that may not be durable are not shown for a while */
-        int rc = es_horizon(c->db, &v, err);
-        if (rc < 0)
-            return rc;
-        if (v.index > c->scan.visible.index)
-            return 0;
-        if (es_time_to_look(c->db)) {
-            es_head_look_again(c->db); /* the file may be another one by now */
-            if ((rc = es_check_directory(c->db, err)) < 0 || (rc = es_check_read(c->db, err)) < 0 ||
-                (sure && (rc = check_not_older(c, &v, err)) < 0))
-                return rc;
-        }
-        bool valid = head && head == c->db->head && es_head_valid(c->db);
-        uint64_t now = es_monotonic_ms();
-        if (now >= deadline)
-            return ESDB_END;
-        int slice = valid ? WAIT_SLICE_MS : WALK_MS;
-        if (deadline - now < (uint64_t)slice)
-            slice = (int)(deadline - now);
-        if (!valid)
-            await_head(c->db, slice);
-        else if (es_futex_wait(&c->db->head->wake, wake, ES_WAKE_FOLLOWERS, slice) == -EINTR)
-            return ESDB_END;
-    }
-}
-
-int esdb_wait_position(esdb *db, uint64_t position, int timeout_ms, struct esdb_error *err) {
-    uint64_t deadline = es_monotonic_ms() + (uint64_t)timeout_ms;
-    for (;;) {
-        struct es_horizon v;
-        const struct fmt_head *head = db->head;
-        uint32_t wake = head ? head->wake : 0;
-        int rc = es_horizon(db, &v, err);
-        if (rc < 0 || v.end_position > position)
-            return rc;
-        bool valid = head && head == db->head && es_head_valid(db);
-        uint64_t now = es_monotonic_ms();
-        if (now >= deadline)
-            return es_fail(err, ESDB_EUNAVAILABLE, "%s: position %llu does not exist yet; the next one is %llu",
-                           db->path, (unsigned long long)position, (unsigned long long)v.end_position);
-        int slice = valid ? WAIT_SLICE_MS : WALK_MS;
-        if (deadline - now < (uint64_t)slice)
-            slice = (int)(deadline - now);
-        if (valid)
-            es_futex_wait(&db->head->wake, wake, ES_WAKE_FOLLOWERS, slice);
-        else
-            await_head(db, slice);
-        if (es_time_to_look(db)) {
-            es_head_look_again(db); /* the file may have been replaced */
-            if ((rc = es_check_directory(db, err)) < 0)
-                return rc;
-        }
-    }
-}
-
-int esdb_end_position(esdb *db, uint64_t *out, struct esdb_error *err) {
-    struct es_horizon v;
-    int rc = es_horizon(db, &v, err);
-    if (rc == 0)
-        *out = v.end_position;
-    return rc;
 }

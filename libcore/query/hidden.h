@@ -13,4 +13,15 @@ unsigned es_cursor_flags_again(const esdb_cursor *c);
 /* No ESDB_EINCOMPLETE when retention overtakes a scan: for readers that use only some of the streams they select. */
 #define ES_MAY_SKIP (1u << 30)
 
+/* ESDB_ESELECT for each event on which `select` fails. */
+#define ES_REPORTS_SELECT (1u << 29)
+
+/* Returns `checked` of esdb_cursor_bookmark(), for checkpoints in the log. It also holds for lower positions, down to
+ * the one at which the cursor began. */
+uint64_t es_cursor_checked(const esdb_cursor *c);
+
+/* Sets *gone if an event that the cursor has returned was erased or permanently deleted since. Takes a few nanoseconds
+ * as long as nothing is deleted, truncated or erased. */
+int es_cursor_was_erased(esdb_cursor *c, const struct esdb_event *e, bool *gone, struct esdb_error *err);
+
 #endif

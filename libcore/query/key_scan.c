@@ -127,8 +127,8 @@ static int open_segment(struct es_key_scan *s, struct esdb_error *err) {
     }
     s->seen++;
     s->segments++;
-    if (rc == 0 && s->view.seg->header.rewritten_us > s->rewritten_us)
-        s->rewritten_us = s->view.seg->header.rewritten_us;
+    if (rc == 0 && s->view.seg->header.rewritten_us != 0)
+        s->rewritten++;
     s->told_segment = false;
     s->open = rc == 0;
     s->next = 0;

@@ -23,7 +23,7 @@ struct es_key_scan {
     struct es_buffer ordinals; /* u32, of the open segment: ascending, each once */
     size_t next;               /* of them, in the direction of reading */
     uint64_t segments;         /* that were looked into */
-    uint64_t rewritten_us;     /* the latest among them */
+    uint64_t rewritten;        /* how many of them compaction had rewritten */
 };
 
 /* hashes: copied. Positions are inclusive. */

@@ -1,5 +1,7 @@
 #include "libcore/query/one_event.h"
 
+#include "format/system_streams.h"
+
 struct esdb_query es_stream_query(const struct esdb_text *stream, unsigned flags) {
     struct esdb_query q;
     esdb_query_init(&q);
@@ -33,4 +35,18 @@ int es_one_event(esdb *db, struct esdb_text stream, int64_t version, esdb_cursor
     if (version >= 0)
         q.from_version = q.to_version = (uint64_t)version;
     return es_newest_event(db, stream, &q, cursor, out, err);
+}
+
+int es_open_erasures(esdb *db, uint64_t from_position, esdb_cursor **out, struct esdb_error *err) {
+    static const struct esdb_text all = {FMT_META_PREFIX "*", FMT_LEN(FMT_META_PREFIX) + 1};
+    static const struct esdb_text types[] = {{"$event-erased", 13}, {"$stream-closed", 14}};
+    struct esdb_query q;
+    esdb_query_init(&q);
+    q.flags = ESDB_WITH_SYSTEM;
+    q.streams = &all;
+    q.stream_count = 1;
+    q.types = types;
+    q.type_count = 2;
+    q.from_position = from_position;
+    return esdb_cursor_open(db, &q, out, err);
 }

@@ -9,6 +9,7 @@
 #include "format/stream_marks.h"
 #include "format/system_streams.h"
 #include "libcore/base/number.h"
+#include "libcore/log/shared_head.h"
 
 #define MEMBER(name) \
     { #name, offsetof(struct es_removal, name) }
@@ -85,15 +86,38 @@ int es_removals_each(esdb *db, struct es_stream_filter *streams, const struct es
     return rc;
 }
 
-static int refuse(void *context, const struct es_removal *r, struct esdb_error *err) {
-    (void)context;
-    return es_fail_stream(err, ESDB_EINCOMPLETE, r->stream,
-                          "retention removed events up to version %" PRIu64 " before they were read", r->last_version);
+struct missed {
+    char stream[FMT_NAME_ROOM]; /* the first; "": none */
+    uint64_t last_version;      /* of that stream */
+    bool has_others;
+};
+
+static int note_missed(void *context, const struct es_removal *r, struct esdb_error *err) {
+    struct missed *m = context;
+    (void)err;
+    if (!m->stream[0])
+        fmt_name_join(m->stream, "", r->stream);
+    if (fmt_text_is(r->stream, m->stream))
+        m->last_version = r->last_version;
+    else
+        m->has_others = true;
+    return m->has_others ? ESDB_END : 0;
 }
 
 int es_removals_check(esdb *db, struct es_stream_filter *streams, const struct esdb_query *q, uint64_t from,
-                      struct esdb_error *err) {
-    return es_removals_each(db, streams, q, from, UINT64_MAX, refuse, NULL, err);
+                      uint64_t end, struct esdb_error *err) {
+    struct missed m = {.stream = ""};
+    uint64_t life_end;
+    if (es_head_tombstones(db, 0, &life_end) && life_end < end)
+        end = life_end;
+    if (from >= end || q->from_position >= end)
+        return 0;
+    int rc = es_removals_each(db, streams, q, from, end - 1, note_missed, &m, err);
+    if (rc < 0 || !m.stream[0])
+        return rc;
+    return es_fail_stream(err, ESDB_EINCOMPLETE, (struct esdb_text){m.stream, strlen(m.stream)},
+                          "retention removed events up to version %" PRIu64 " before they were read%s", m.last_version,
+                          m.has_others ? ", and events of other streams" : "");
 }
 
 int esdb_overtaken(esdb *db, const struct esdb_query *q, struct esdb_error *err) {
@@ -101,7 +125,7 @@ int esdb_overtaken(esdb *db, const struct esdb_query *q, struct esdb_error *err)
     int rc = es_stream_filter_init(&streams, q, err);
     if (rc < 0)
         return rc;
-    rc = es_removals_check(db, &streams, q, 0, err);
+    rc = es_removals_check(db, &streams, q, 0, UINT64_MAX, err);
     es_stream_filter_release(&streams);
     return rc == ESDB_EINCOMPLETE ? 1 : rc;
 }

@@ -24,8 +24,8 @@ int es_removals_each(esdb *db, struct es_stream_filter *streams, const struct es
                      int (*fn)(void *context, const struct es_removal *r, struct esdb_error *err), void *context,
                      struct esdb_error *err);
 
-/* Returns ESDB_EINCOMPLETE if there is such a removal at or after the position `from`. */
+/* Returns ESDB_EINCOMPLETE if such a removal was recorded at or after the position `from`, and before `end`. */
 int es_removals_check(esdb *db, struct es_stream_filter *streams, const struct esdb_query *q, uint64_t from,
-                      struct esdb_error *err);
+                      uint64_t end, struct esdb_error *err);
 
 #endif

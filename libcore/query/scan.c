@@ -90,8 +90,8 @@ static int enter(struct es_scan *s, uint64_t name, struct esdb_error *err) {
     s->seg = seg;
     s->opened = !was_open || name == s->visible.segment; /* es_horizon opens that one */
     s->segments++;
-    if (seg->header.rewritten_us > s->rewritten_us)
-        s->rewritten_us = seg->header.rewritten_us;
+    if (seg->header.rewritten_us != 0)
+        s->rewritten++;
     return set_size(s, err);
 }
 
@@ -459,8 +459,8 @@ static int open_view(struct es_back_scan *s, struct esdb_error *err) {
         s->next = s->below - first;
     s->open = true;
     s->segments++;
-    if (s->view.seg->header.rewritten_us > s->rewritten_us)
-        s->rewritten_us = s->view.seg->header.rewritten_us;
+    if (s->view.seg->header.rewritten_us != 0)
+        s->rewritten++;
     return 0;
 }
 

@@ -18,11 +18,11 @@ struct es_scan {
     struct fmt_frame_events events;
     size_t frame_at, event_at;
     uint32_t event;
-    bool damaged;          /* the frame has damaged events, so each is checked */
-    uint64_t position;     /* of the next event */
-    uint64_t segments;     /* number of segments read */
-    uint64_t rewritten_us; /* the latest among them */
-    uint64_t told_lost;    /* the visible.lost_segment that was reported */
+    bool damaged;       /* the frame has damaged events, so each is checked */
+    uint64_t position;  /* of the next event */
+    uint64_t segments;  /* number of segments read */
+    uint64_t rewritten; /* how many of them compaction had rewritten */
+    uint64_t told_lost; /* the visible.lost_segment that was reported */
     bool told_damage;
     bool skipped; /* the previous segment could not be opened, which was reported */
     /* Private buffers, so that other readers do not invalidate the events returned. */
@@ -54,7 +54,7 @@ struct es_back_scan {
     struct es_window window; /* holds the last event */
     uint64_t next;           /* ordinal + 1 of the next event */
     uint64_t segments;       /* number of segments read */
-    uint64_t rewritten_us;   /* the latest among them */
+    uint64_t rewritten;      /* how many of them compaction had rewritten */
     bool told;               /* damage after the visible end was reported */
     uint64_t whole_from;     /* everything from this position on was read or reported; UINT64_MAX: not known */
     uint64_t below;          /* only positions below this */

@@ -10,6 +10,7 @@
 #include "libcore/base/buffer_printf.h"
 #include "libcore/base/json_put.h"
 #include "libcore/base/number.h"
+#include "libcore/index/bookmark.h"
 #include "libcore/retention/retention.h"
 
 static void id_text(const unsigned char id[16], char out[33]) {
@@ -36,8 +37,9 @@ int esdb_plan_write(const esdb_plan *p, char **json, struct esdb_error *err) {
     const struct esdb_cut *c = esdb_plan_cuts(p, &count), *end = c + count;
     id_text(p->store_id, id);
     int rc = es_buffer_printf(&b, "{");
-    if (rc == 0 && p->history[0])
-        rc = es_buffer_printf(&b, "\"position\":%llu,\"history\":\"%s\",", (unsigned long long)p->position, p->history);
+    if (rc == 0 && p->made.history[0])
+        rc = es_buffer_printf(&b, "\"position\":%llu,\"history\":\"%s\",", (unsigned long long)p->made.position,
+                              p->made.history);
     if (rc == 0)
         rc = es_buffer_printf(
             &b, "\"store_id\":\"%s\",\"require_snapshot\":%s,\"ignore_subscriptions\":%s,\"by_policy\":%s,\"cuts\":[",
@@ -88,16 +90,13 @@ static int take_cut(struct esdb_plan *p, struct esdb_text value, struct esdb_err
 /* Rejects plans of another history, in which the versions belong to other events. Plans of older releases have no
  * history mark. */
 static int check_history(esdb *db, struct esdb_text all, struct esdb_error *err) {
-    char history[ESDB_HISTORY_SIZE];
+    struct esdb_bookmark b = {0};
     struct esdb_text text;
-    uint64_t position;
-    if (!es_json_number(all, "position", &position) || !fmt_json_find(all, "history", &text))
+    if (!es_json_number(all, "position", &b.position) || !fmt_json_find(all, "history", &text))
         return 0;
-    size_t len = text.at[0] == '"' ? fmt_json_decode(text, history, sizeof history - 1) : sizeof history;
-    if (len >= sizeof history)
+    if (!es_history_from_json(text, &b))
         return es_fail(err, ESDB_EINVALID, "not a plan: history must be a history mark");
-    history[len] = '\0';
-    return esdb_history_check(db, position, history, err);
+    return esdb_bookmark_check(db, &b, err);
 }
 
 static int take_plan(struct esdb_plan *p, struct esdb_text all, struct esdb_error *err) {

@@ -6,10 +6,11 @@
 #include <string.h>
 
 #include "format/system_streams.h"
-#include "libcore/index/history.h"
+#include "libcore/index/bookmark.h"
 #include "libcore/index/stream_names.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/log/read_horizon.h"
+#include "libcore/query/one_event.h"
 #include "libcore/stream/erased_event.h"
 #include "libcore/stream/origin.h"
 

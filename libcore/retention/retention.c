@@ -262,8 +262,9 @@ esdb_plan *es_plan_new(esdb *db) {
     if (!p)
         return NULL;
     memcpy(p->store_id, db->settings.user.store_id, sizeof p->store_id);
-    if (esdb_end_position(db, &p->position, NULL) < 0 || esdb_history(db, p->position, p->history, NULL) < 0)
-        p->history[0] = '\0';
+    uint64_t end;
+    if (esdb_end_position(db, &end, NULL) == 0)
+        (void)esdb_bookmark_make(db, end, &p->made, NULL);
     return p;
 }
 

@@ -36,9 +36,8 @@ uint64_t es_holds_find(const struct es_holds *h, struct esdb_text stream, struct
 struct esdb_plan {
     struct esdb_retention r; /* without its streams */
     unsigned char store_id[16];
-    uint64_t position; /* end of the store when the plan was made, and its history mark; "": unknown */
-    char history[ESDB_HISTORY_SIZE];
-    struct es_buffer cuts; /* struct esdb_cut; texts point into `names` */
+    struct esdb_bookmark made; /* the end of the store when the plan was made; without a history: unknown */
+    struct es_buffer cuts;     /* struct esdb_cut; texts point into `names` */
     struct es_buffer names;
     struct es_holds holds; /* loaded by the last esdb_plan_apply; cuts point to its names */
     bool by_policy;        /* no rule was given, so policies apply */

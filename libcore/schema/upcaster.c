@@ -9,6 +9,7 @@
 #include <stdlib.h>
 
 #include "libcore/filter/jq_filter.h"
+#include "libcore/query/hidden.h"
 #include "libcore/schema/schema.h"
 
 #define QUEUE_FIRST 16u
@@ -113,6 +114,7 @@ int esdb_upcaster_open(esdb *db, const struct esdb_query *q, struct esdb_query *
     u->next_position = q->from_position;
     u->queue.room = QUEUE_FIRST;
     es_select_init(&u->select, &u->filter, q->select_timeout_ms);
+    u->select.reports = q->flags & ES_REPORTS_SELECT;
     int rc = esdb_schemas_open(db, q->as_of, &u->schemas, err);
     if (rc == 0)
         rc = add_former_types(u, &results);
@@ -255,7 +257,7 @@ int esdb_upcaster_next(esdb_upcaster *u, esdb_event_source source, void *context
         struct esdb_event first = *out;
         rc = es_select_next(&u->select, waiting ? NULL : &first, next_candidate, u, out, err);
     }
-    if (rc == ESDB_EINVALID)
+    if (rc == ESDB_EINVALID || rc == ESDB_ESELECT)
         u->next_position = err->offset + 1;
     if (rc != 0)
         return rc;

@@ -10,7 +10,7 @@
 #include "format/stream_marks.h"
 #include "format/system_streams.h"
 #include "libcore/base/number.h"
-#include "libcore/index/history.h"
+#include "libcore/index/bookmark.h"
 
 int es_open_streams(esdb *db, const struct esdb_text *names, size_t count, esdb_cursor **out, struct esdb_error *err) {
     struct esdb_query q;
@@ -18,20 +18,6 @@ int es_open_streams(esdb *db, const struct esdb_text *names, size_t count, esdb_
     q.flags = ESDB_WITH_SYSTEM | ESDB_LITERAL;
     q.streams = names;
     q.stream_count = count;
-    return esdb_cursor_open(db, &q, out, err);
-}
-
-int es_open_erasures(esdb *db, uint64_t from_position, esdb_cursor **out, struct esdb_error *err) {
-    static const struct esdb_text all = {FMT_META_PREFIX "*", FMT_LEN(FMT_META_PREFIX) + 1};
-    static const struct esdb_text types[] = {{"$event-erased", 13}, {"$stream-closed", 14}};
-    struct esdb_query q;
-    esdb_query_init(&q);
-    q.flags = ESDB_WITH_SYSTEM;
-    q.streams = &all;
-    q.stream_count = 1;
-    q.types = types;
-    q.type_count = 2;
-    q.from_position = from_position;
     return esdb_cursor_open(db, &q, out, err);
 }
 

@@ -24,7 +24,7 @@
 
 #include "format/system_streams.h"
 #include "format/text_compare.h"
-#include "libcore/index/history.h"
+#include "libcore/index/bookmark.h"
 #include "replicate/daemon/daemon_internal.h"
 
 #define EVERY_MS 200u

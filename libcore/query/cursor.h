@@ -1,0 +1,65 @@
+/* cursor.h: the structure of esdb_cursor, for cursor.c and cursor_wait.c. */
+#ifndef ES_CURSOR_H
+#define ES_CURSOR_H
+
+#include "libcore/filter/filter.h"
+#include "libcore/filter/jq_filter.h"
+#include "libcore/filter/stream_filter.h"
+#include "libcore/index/bookmark.h"
+#include "libcore/index/tombstones.h"
+#include "libcore/query/erasure_watch.h"
+#include "libcore/query/key_scan.h"
+#include "libcore/query/merge.h"
+#include "libcore/query/scan.h"
+
+/* A cursor is in one of these states:
+ *
+ *   MERGE (streams by name) --\
+ *                              (forwards, history read)----> SCAN ---> SCAN, as long as the log grows
+ *   KEYS (events by key) -----/
+ *   MERGE, KEYS (backwards), BACK ------> DONE
+ *   any ----(limit or range reached)---> DONE */
+enum es_cursor_state { MERGE, KEYS, SCAN, BACK, DONE };
+
+/* What a cursor knows of retention. Positions are those of the records of removals (removals.h). */
+struct es_cursor_removals {
+    bool resumes;       /* esdb_cursor_resume(): reading continues after a report */
+    bool is_pending;    /* those from `checked` up to `examined` have yet to be looked at */
+    uint64_t checked;   /* for bookmarks */
+    uint64_t examined;  /* none before this position concerns the events that are still to be read */
+    uint64_t rewritten; /* segments that the cursor had met when it last looked */
+};
+
+struct esdb_cursor {
+    esdb *db;
+    esdb_upcaster *upcaster; /* ESDB_UPCAST: reads `stored`, which does all but `left` and `erasures`. Both owned */
+    esdb_cursor *stored;
+    enum es_cursor_state state;
+    unsigned flags;
+    struct es_stream_filter streams;
+    struct es_filter filter;
+    struct es_tombstones *life; /* owned; a merge handles deletions itself, but not erasures */
+    struct es_tombstones
+        *present; /* owned; with as_of: the present life, since what is erased is hidden in the past too */
+    uint64_t from_position, to_position, from_version, to_version, since_us, until_us;
+    uint64_t life_end; /* ignore deletions from this position on */
+    uint64_t left;     /* remaining number of events to return */
+    uint64_t step_max; /* maximum number of events examined per call; UINT64_MAX: unlimited */
+    uint64_t stepped;  /* examined by this call */
+    uint64_t late_ms;  /* when this call must end; 0: not set yet */
+    uint64_t seen;     /* everything before this position was considered (forwards) */
+    struct es_merge merge;
+    struct es_key_scan keys;
+    struct es_scan scan;
+    struct es_back_scan back;
+    struct es_select select;
+    uint64_t given_position; /* of the last event returned, if events are queued in select */
+    struct es_cursor_removals removals;
+    struct es_erasure_watch erasures;
+    struct es_frame_at frame; /* of the last bookmark */
+    struct esdb_explain explain;
+    struct esdb_span span; /* owns its stream */
+    int failure;           /* the last error, for the span */
+};
+
+#endif

@@ -1,0 +1,112 @@
+/* cursor_wait.c: waits for new events, and notices meanwhile if the store is replaced. */
+#include <errno.h>
+
+#include "libcore/base/os.h"
+#include "libcore/log/moved.h"
+#include "libcore/log/shared_head.h"
+#include "libcore/query/cursor.h"
+
+#define WAIT_SLICE_MS 1000 /* the longest sleep, in case a wake-up was missed */
+#define POLL_MS 50         /* without a valid head page there is no futex to wait on: interval for checking it, */
+#define WALK_MS 500        /* and for checking the log */
+
+/* No process writes before the head page is valid. Until then only a walk over the segment finds new events, which is
+ * too expensive to do often. */
+static void await_head(esdb *db, int timeout_ms) {
+    uint64_t until = es_monotonic_ms() + (uint64_t)timeout_ms;
+    do {
+        es_sleep_ms(timeout_ms < POLL_MS ? timeout_ms : POLL_MS);
+        es_head_look_again(db);
+    } while (!es_head_valid(db) && es_monotonic_ms() < until);
+}
+
+/* If the store was overwritten with an older copy, events that were read are missing, and new ones belong to another
+ * history. */
+static int check_not_older(const esdb_cursor *c, const struct es_horizon *v, struct esdb_error *err) {
+    const struct es_horizon *was = &c->scan.visible;
+    if (v->index > was->index || (v->index == was->index && v->checksum == was->checksum) || c->db->settings.replicated)
+        return 0;
+    return es_fail(err, ESDB_EUNAVAILABLE,
+                   "%s: events that were already read are missing: the store was overwritten with an older copy; "
+                   "restart this process",
+                   c->db->path);
+}
+
+int esdb_cursor_wait(esdb_cursor *c, int timeout_ms, struct esdb_error *err) {
+    if (es_select_waiting(&c->select))
+        return 0;
+    if (c->state == DONE || c->left == 0 || c->flags & ESDB_REVERSE)
+        return es_fail(err, ESDB_ENOTFOUND, "the end of the range was reached");
+    if (c->upcaster) /* events that were read ahead need no waiting */
+        return esdb_cursor_position(c) != esdb_cursor_position(c->stored)
+                   ? 0
+                   : esdb_cursor_wait(c->stored, timeout_ms, err);
+    if (c->state != SCAN || c->removals.is_pending)
+        return 0;
+    uint64_t deadline = timeout_ms < 0 ? UINT64_MAX : es_monotonic_ms() + (uint64_t)timeout_ms;
+    for (;;) {
+        struct es_horizon v;
+        const struct fmt_head *head = c->db->head;
+        uint32_t wake = head ? head->wake : 0;
+        bool sure = es_head_valid(c->db); /* else frames that may not be durable are not shown for a while */
+        int rc = es_horizon(c->db, &v, err);
+        if (rc < 0)
+            return rc;
+        if (v.index > c->scan.visible.index)
+            return 0;
+        if (es_time_to_look(c->db)) {
+            es_head_look_again(c->db); /* the file may be another one by now */
+            if ((rc = es_check_directory(c->db, err)) < 0 || (rc = es_check_read(c->db, err)) < 0 ||
+                (sure && (rc = check_not_older(c, &v, err)) < 0))
+                return rc;
+        }
+        bool valid = head && head == c->db->head && es_head_valid(c->db);
+        uint64_t now = es_monotonic_ms();
+        if (now >= deadline)
+            return ESDB_END;
+        int slice = valid ? WAIT_SLICE_MS : WALK_MS;
+        if (deadline - now < (uint64_t)slice)
+            slice = (int)(deadline - now);
+        if (!valid)
+            await_head(c->db, slice);
+        else if (es_futex_wait(&c->db->head->wake, wake, ES_WAKE_FOLLOWERS, slice) == -EINTR)
+            return ESDB_END;
+    }
+}
+
+int esdb_wait_position(esdb *db, uint64_t position, int timeout_ms, struct esdb_error *err) {
+    uint64_t deadline = es_monotonic_ms() + (uint64_t)timeout_ms;
+    for (;;) {
+        struct es_horizon v;
+        const struct fmt_head *head = db->head;
+        uint32_t wake = head ? head->wake : 0;
+        int rc = es_horizon(db, &v, err);
+        if (rc < 0 || v.end_position > position)
+            return rc;
+        bool valid = head && head == db->head && es_head_valid(db);
+        uint64_t now = es_monotonic_ms();
+        if (now >= deadline)
+            return es_fail(err, ESDB_EUNAVAILABLE, "%s: position %llu does not exist yet; the next one is %llu",
+                           db->path, (unsigned long long)position, (unsigned long long)v.end_position);
+        int slice = valid ? WAIT_SLICE_MS : WALK_MS;
+        if (deadline - now < (uint64_t)slice)
+            slice = (int)(deadline - now);
+        if (valid)
+            es_futex_wait(&db->head->wake, wake, ES_WAKE_FOLLOWERS, slice);
+        else
+            await_head(db, slice);
+        if (es_time_to_look(db)) {
+            es_head_look_again(db); /* the file may have been replaced */
+            if ((rc = es_check_directory(db, err)) < 0)
+                return rc;
+        }
+    }
+}
+
+int esdb_end_position(esdb *db, uint64_t *out, struct esdb_error *err) {
+    struct es_horizon v;
+    int rc = es_horizon(db, &v, err);
+    if (rc == 0)
+        *out = v.end_position;
+    return rc;
+}

@@ -1,0 +1,114 @@
+#include "libcore/query/erasure_watch.h"
+
+#include <stdlib.h>
+
+#include "format/checksum.h"
+#include "format/system_streams.h"
+#include "libcore/base/os.h"
+#include "libcore/index/copy_source.h"
+#include "libcore/log/read_horizon.h"
+#include "libcore/log/shared_head.h"
+#include "libcore/query/one_event.h"
+
+#define LOOK_MS 100
+
+void es_erasure_watch_init(struct es_erasure_watch *w, esdb *db, uint64_t known_end) {
+    *w = (struct es_erasure_watch){.db = db, .known_end = known_end};
+}
+
+/* Returns a word that changes before an erasure becomes visible; never 0. Without a head page nothing is written. */
+static uint64_t stamp_of(struct es_erasure_watch *w) {
+    const struct fmt_head *head = w->db->head;
+    uint64_t life = head ? atomic_load(&head->life) : 0;
+    if (life != 0)
+        return life;
+    if (es_monotonic_ms() >= w->look_ms) {
+        w->look_ms = es_monotonic_ms() + LOOK_MS;
+        es_head_look_again(w->db);
+    }
+    return w->db->head ? 1 + es_head_committed(w->db) : 1;
+}
+
+/* Returns the hash of the stream that an event of a "$meta:" stream is about. */
+static uint64_t hash_of_subject(struct esdb_text meta) {
+    char digits[17] = "";
+    if (meta.len == FMT_CLOSED_LEN && fmt_text_begins(meta, FMT_CLOSED_PREFIX)) {
+        memcpy(digits, fmt_name_after(meta, FMT_CLOSED_PREFIX).at, 16);
+        return strtoull(digits, NULL, 16);
+    }
+    struct esdb_text stream = fmt_name_after(meta, FMT_META_PREFIX);
+    return fmt_checksum(stream.at, stream.len);
+}
+
+/* Damage is left to whoever reads that part of the log. */
+static int note_erasures(struct es_erasure_watch *w, struct esdb_error *err) {
+    struct esdb_error why = {0};
+    struct esdb_event e;
+    esdb_cursor *c;
+    int rc = es_open_erasures(w->db, w->known_end, &c, &why);
+    if (rc < 0)
+        return rc == ESDB_ECORRUPT ? 0 : es_pass_on(err, rc, &why);
+    while (rc == 0 || rc == ESDB_ECORRUPT) {
+        why.code = 0;
+        rc = esdb_cursor_next(c, &e, &why);
+        if (rc == 0) {
+            uint64_t bit = hash_of_subject(e.stream_id) % ES_ERASURE_WATCH_BITS;
+            w->streams[bit / 8] |= (uint8_t)(1u << bit % 8);
+            w->any = true;
+        }
+    }
+    esdb_cursor_close(c);
+    return rc == ESDB_END ? 0 : es_pass_on(err, rc, &why);
+}
+
+static int catch_up(struct es_erasure_watch *w, uint64_t stamp, struct esdb_error *err) {
+    struct es_horizon v;
+    uint64_t life_end = 0;
+    bool is_known = es_head_tombstones(w->db, 0, &life_end);
+    if (is_known && life_end <= w->known_end) {
+        w->stamp = stamp;
+        return 0;
+    }
+    if (!is_known && !es_head_valid(w->db)) { /* a writer makes it valid first */
+        w->stamp = stamp;
+        return 0;
+    }
+    int rc = es_horizon(w->db, &v, err);
+    if (rc == 0 && v.end_position > w->known_end)
+        rc = note_erasures(w, err);
+    if (rc < 0)
+        return rc;
+    if (v.end_position > w->known_end)
+        w->known_end = v.end_position;
+    if (life_end <= v.end_position) /* otherwise such an event is being written, or is not committed yet */
+        w->stamp = stamp;
+    return 0;
+}
+
+static int look_up(const struct es_erasure_watch *w, struct esdb_text stream, uint64_t version, bool *gone,
+                   struct esdb_error *err) {
+    struct es_stream_tombstones life;
+    uint64_t bit = fmt_checksum(stream.at, stream.len) % ES_ERASURE_WATCH_BITS;
+    if (!(w->streams[bit / 8] & 1u << bit % 8))
+        return 0;
+    int rc = es_tombstones_of(w->db, stream, UINT64_MAX, &life, err);
+    *gone = rc == 0 && (life.closed || es_tombstones_in_ranges(life.erased, version));
+    return rc;
+}
+
+int es_erasure_watch_ask(struct es_erasure_watch *w, const struct esdb_event *e, bool *gone, struct esdb_error *err) {
+    struct es_copy_source source;
+    bool is_system = fmt_is_system(e->stream_id);
+    *gone = false;
+    if (is_system && !fmt_is_link_stream(e->stream_id))
+        return 0;
+    uint64_t stamp = stamp_of(w);
+    int rc = stamp == w->stamp ? 0 : catch_up(w, stamp, err);
+    if (rc < 0 || !w->any)
+        return rc;
+    if (!is_system)
+        return look_up(w, e->stream_id, e->version, gone, err);
+    if (es_copy_source_of(e->stream_id, e->metadata, &source))
+        return look_up(w, es_copy_source_stream(&source), source.version, gone, err);
+    return 0;
+}

@@ -1,0 +1,28 @@
+/* erasure_watch.h: notices erasures and permanent deletions while events are being read.
+ *
+ * A reader knows the tombstones of the moment when it began, and keeps segments open that compaction has replaced. What
+ * is erased later must not be delivered all the same. As long as no event is appended to any "$meta:" stream, asking costs
+ * one load from the head page. */
+#ifndef ES_ERASURE_WATCH_H
+#define ES_ERASURE_WATCH_H
+
+#include "libcore/log/store.h"
+
+#define ES_ERASURE_WATCH_BITS 4096u
+
+struct es_erasure_watch {
+    esdb *db;
+    uint64_t known_end; /* erasures before this position are known to the reader, or noted in `streams` */
+    uint64_t stamp;     /* of the head page, when there were no others; 0: none */
+    uint64_t look_ms;   /* when to look for a head page again */
+    bool any;
+    uint8_t streams[ES_ERASURE_WATCH_BITS / 8]; /* by the hash of the name: the stream may be affected */
+};
+
+/* The reader knows the erasures before known_end. */
+void es_erasure_watch_init(struct es_erasure_watch *w, esdb *db, uint64_t known_end);
+
+/* Sets *gone if the event, or the one of which it is a link's copy, was erased or permanently deleted since. */
+int es_erasure_watch_ask(struct es_erasure_watch *w, const struct esdb_event *e, bool *gone, struct esdb_error *err);
+
+#endif
