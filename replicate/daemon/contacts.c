@@ -63,6 +63,13 @@ void rd_contacts_admit(struct rd_daemon *d, const struct rd_peer_config *p) {
         rd_net_refresh(d->net);
 }
 
+void rd_contacts_admit_record(struct rd_daemon *d, const struct rd_record *record) {
+    struct rd_peer_config peer = {.address = record->address};
+    memcpy(peer.name, record->name, sizeof peer.name);
+    memcpy(peer.public_key, record->public_key, RD_KEY_SIZE);
+    rd_contacts_admit(d, &peer);
+}
+
 void rd_own_address(const struct rd_config *c, struct rd_address *out) {
     *out = c->advertise.host[0] ? c->advertise : c->self < c->peer_count ? c->peers[c->self].address : c->listen;
     if (strcmp(out->host, "0.0.0.0") == 0 || strcmp(out->host, "::") == 0)
@@ -114,6 +121,7 @@ void rd_contacts_open(struct rd_daemon *d) {
     memcpy(self->public_key, d->options->self->public_key, RD_KEY_SIZE);
     rd_contacts_configure(d);
     enter_roster(d);
+    rd_discovered_load(d);
     for (size_t i = 0; i < d->roster.count; i++) {
         size_t peer = entry_of(d, &d->roster.records[i]);
         if (peer < d->book.count && peer != d->book.self)
@@ -136,6 +144,8 @@ void rd_contacts_follow_members(struct rd_daemon *d) {
             rd_contacts_send(d, i);
     }
     rd_net_refresh(d->net);
+    if (!d->roster.finalized)
+        rd_contacts_save(d);
 }
 
 void rd_contacts_hint(struct rd_daemon *d, size_t peer, const struct rd_address *address) {
@@ -173,13 +183,14 @@ void rd_contacts_full_roster(const struct rd_daemon *d, struct rd_roster *out) {
 }
 
 /* A book that cannot be saved now, for example on a full disk, is saved later. */
-static void save(struct rd_daemon *d) {
+void rd_contacts_save(struct rd_daemon *d) {
     struct esdb_error err = {0};
     struct rd_roster roster;
-    if (!d->roster.finalized)
-        return;
     rd_contacts_roster(d, &roster);
-    bool failed = rd_roster_save(d->options->store, &roster, &err) < 0;
+    int rc = d->roster.finalized ? rd_roster_save(d->options->store, &roster, &err) : 0;
+    if (rc == 0)
+        rc = rd_discovered_save(d, &err);
+    bool failed = rc < 0;
     if (failed && d->save_book_at == 0)
         rd_say(d, "cannot save the address book: %s", err.text);
     d->save_book_at = failed ? rd_now(d) + SAVE_AGAIN_MS : 0;
@@ -187,7 +198,7 @@ static void save(struct rd_daemon *d) {
 
 void rd_contacts_tick(struct rd_daemon *d) {
     if (d->save_book_at != 0 && rd_now(d) >= d->save_book_at)
-        save(d);
+        rd_contacts_save(d);
 }
 
 void rd_contacts_send(struct rd_daemon *d, size_t peer) {
@@ -209,7 +220,7 @@ void rd_contacts_send(struct rd_daemon *d, size_t peer) {
 
 void rd_contacts_changed(struct rd_daemon *d) {
     enter_roster(d);
-    save(d);
+    rd_contacts_save(d);
     for (size_t i = 0; i < d->book.count; i++) {
         rd_contacts_send(d, i);
         if (d->peers[i].told_removed != rd_is_removed(d, d->book.nodes[i].name)) /* it receives no more events */
@@ -222,7 +233,7 @@ void rd_contacts_connected(struct rd_daemon *d, size_t peer) {
     char text[RD_ADDRESS_TEXT_SIZE];
     if (rd_node_prefer_address(node, rd_net_address(d->net, peer))) {
         rd_say(d, "%s is now at %s", node->name, rd_address_print(&node->address, text));
-        save(d);
+        rd_contacts_save(d);
     }
     rd_contacts_send(d, peer);
 }

@@ -21,6 +21,7 @@
  *   proposals.c         checks changes for esdb-cluster, and composes their events
  *   invitations.c       issues and redeems invitations; join.c is the side of the new node
  *   contacts.c          fills the address book (book.c) from roster, configuration and peers; roster_file.c saves it
+ *   discovered.c        saves the members that neither roster nor configuration has
  *   founding.c          --expect: empty nodes agree to found a cluster
  *   discovery.c         finds nodes by announcements (announcement.c), sent to what discovery_search.c looks up
  *   sightings.c         the addresses that discovery would find, for --recover

@@ -175,6 +175,7 @@ void rd_contacts_open(struct rd_daemon *d);
 void rd_contacts_configure(struct rd_daemon *d); /* enters the configured nodes */
 /* Enters a node that this host trusts. The leader makes it a member when it connects. */
 void rd_contacts_admit(struct rd_daemon *d, const struct rd_peer_config *p);
+void rd_contacts_admit_record(struct rd_daemon *d, const struct rd_record *record);
 /* Adds an address at which a peer may be found. */
 void rd_contacts_hint(struct rd_daemon *d, size_t peer, const struct rd_address *address);
 void rd_contacts_changed(struct rd_daemon *d);        /* the roster has: updates, saves and sends the book */
@@ -182,6 +183,7 @@ void rd_contacts_follow_members(struct rd_daemon *d); /* raft's membership has c
 void rd_contacts_connected(struct rd_daemon *d, size_t peer);
 void rd_contacts_send(struct rd_daemon *d, size_t peer);
 bool rd_contacts_take(struct rd_daemon *d, size_t peer, const unsigned char *bytes, size_t len, const char **why);
+void rd_contacts_save(struct rd_daemon *d);
 void rd_contacts_tick(struct rd_daemon *d);
 /* Returns the roster with the book's addresses; full: also with its keys, and with nodes that only it has. */
 void rd_contacts_roster(const struct rd_daemon *d, struct rd_roster *out);
@@ -189,6 +191,11 @@ void rd_contacts_full_roster(const struct rd_daemon *d, struct rd_roster *out);
 struct rd_record rd_contacts_record(const struct rd_daemon *d, size_t peer);
 /* Sets the error for a store whose cluster was recovered, as described by `newer`. Returns its code. */
 int rd_fail_superseded(struct rd_daemon *d, const struct rd_roster *newer);
+
+/* ---- discovered.c ---- */
+
+int rd_discovered_save(const struct rd_daemon *d, struct esdb_error *err);
+void rd_discovered_load(struct rd_daemon *d); /* into the book, after the configuration and the roster */
 
 /* ---- outgoing.c ---- */
 

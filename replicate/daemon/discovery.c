@@ -276,6 +276,8 @@ static void admit(struct rd_discovery *y, const struct rd_announcement *a, const
                  (unsigned)REP_SERVERS_MAX);
         return;
     }
+    if (rd_member_named(d, a->name))
+        rd_contacts_save(d);
     rd_say(d, "discovery: found %s at %s%s", a->name, address, known ? ", with a new key" : "");
     announce_at(y, &a->address);
 }

@@ -292,12 +292,9 @@ static int resume(struct rd_founding *f, const struct rd_roster *agreement, enum
     f->count = 0;
     for (size_t i = 0; i < agreement->count && i < REP_SERVERS_MAX; i++) {
         const struct rd_record *r = &agreement->records[i];
-        struct rd_peer_config peer = {.address = r->address};
         memcpy(f->founders[f->count++].name, r->name, sizeof r->name);
-        memcpy(peer.name, r->name, sizeof peer.name);
-        memcpy(peer.public_key, r->public_key, RD_KEY_SIZE);
         if (rd_book_find(&d->book, r->name) == d->book.count)
-            rd_contacts_admit(d, &peer);
+            rd_contacts_admit_record(d, r);
     }
     finish_list(f);
     if (!changed || state != RD_STORE_NONE)

@@ -157,6 +157,8 @@ static bool change_for(struct rd_daemon *d, size_t peer) {
     if (!rd_member_responds(d, s) ||
         (rd_record_is_member(record) && record->replaces[0] && replace(d, s, record->replaces)))
         return false;
+    if (!d->roster.finalized && d->save_book_at != 0) /* after a restart, this node would not know the voter */
+        return false;
     return s->role != REP_VOTER && !replica && rd_has_space(d, 0) &&
            finish(d, rep_promote(d->driver, rd_now(d), id), "making", name, " a voter as soon as it has caught up");
 }

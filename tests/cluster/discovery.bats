@@ -168,6 +168,24 @@ discovery: {static: [127.0.0.1:${node_port[b]}]}" | tee -a a.copy >>b.yaml
     refute grep 'incarnation\|rejected a connection' b.log
 }
 
+# a waits for b, so the cluster is not formed, and the log has no keys.
+@test "a node that restarts before the cluster is formed still calls the voters that it had discovered" {
+    cluster_configure a b
+    seeds=127.0.0.1:${node_port[a]} share_secret c
+    printf '%s\n' 'join_secret_file: secret' "discovery: {static: [127.0.0.1:${node_port[b]}]}" >>a.yaml
+    start_node a --bootstrap
+    start_node c
+    wait_for 30 has_roles a 'a=voter c=voter'
+    kill_node a
+    assert_not_exists a/raft/book
+    free_port moved # where c does not look for it
+    sed -i "s/^listen:.*/listen: 127.0.0.1:$moved/" a.yaml
+    start_node a
+    esdb-cluster remove b -S a --timeout 30s
+    put c 1
+    wait_for 30 test -e a/raft/book -a ! -e a/raft/discovered
+}
+
 @test "a second node with the name of a running one is ignored" {
     share_secret a b
     found_together a b
