@@ -8,10 +8,21 @@
 
 /* ---- health ---- */
 
-/* Anyone may ask, so the answer does not say more than what is wrong. */
-static void check_store(struct http_request *r) {
-    struct esdb_stat stat;
+/* ESDB_EUSAGE: the store is not replicated, or its daemon does not know the question. */
+static int ask_daemon(struct http_request *r, const char *question) {
     char *answer = NULL;
+    int rc;
+
+    esdb_set_lock_timeout(r->db, HEALTH_MS);
+    rc = esdb_cluster_ask(r->db, question, &answer, NULL);
+    esdb_set_lock_timeout(r->db, HTTP_LOCK_MS);
+    free(answer);
+    return rc;
+}
+
+/* Anyone may ask, so the answer does not say more than what is wrong. */
+static void check_store(struct http_request *r, const char *question, const char *problem) {
+    struct esdb_stat stat;
     int rc;
 
     if (!cmd_http_check_place(r))
@@ -20,33 +31,50 @@ static void check_store(struct http_request *r) {
         cmd_http_problem(r, 503, 6, "the store cannot be used; esdb-stat says why");
         return;
     }
-    esdb_set_lock_timeout(r->db, HEALTH_MS);
-    rc = esdb_cluster_ask(r->db, "health", &answer, NULL);
-    esdb_set_lock_timeout(r->db, HTTP_LOCK_MS);
-    free(answer);
+    rc = ask_daemon(r, question);
+    if (rc == ESDB_EUSAGE) /* every version of the daemon answers this one */
+        rc = ask_daemon(r, "health");
     if (rc != 0 && rc != ESDB_EUSAGE)
-        cmd_http_problem(r, 503, 6, "the cluster is not healthy; esdb-cluster status says why");
+        cmd_http_problem(r, 503, 6, "%s; esdb-cluster status says why", problem);
     else
         cmd_http_text(&r->out, "{\"status\":\"ok\"}\n");
+}
+
+static void check_node(struct http_request *r) {
+    check_store(r, "ready", "this node is not ready");
+}
+
+static void check_cluster(struct http_request *r) {
+    check_store(r, "health", "the cluster is not healthy");
 }
 
 static void health(struct http_request *r) {
     if (cmd_http_is_stopping())
         cmd_http_problem(r, 503, 6, "the server is shutting down");
     else if (r->store)
-        cmd_http_work(r, check_store);
+        cmd_http_work(r, check_node);
     else
         cmd_http_text(&r->out, "{\"status\":\"ok\"}\n");
+}
+
+/* False: the request has been answered. */
+static bool names_store(struct http_request *r) {
+    if (!r->store)
+        cmd_http_problem(r, 404, 2, "this server has several stores: the path must begin with /stores/NAME");
+    return r->store != NULL;
+}
+
+static void cluster_health(struct http_request *r) {
+    if (names_store(r))
+        cmd_http_work(r, check_cluster);
 }
 
 /* The audience of a token is not a secret, and a client needs it to sign one. */
 static void identify(struct http_request *r) {
     char id[37];
 
-    if (!r->store) {
-        cmd_http_problem(r, 404, 2, "this server has several stores: the path must begin with /stores/NAME");
+    if (!names_store(r))
         return;
-    }
     cmd_uuid_text(r->store->id, id);
     cmd_http_printf(&r->out, "{\"store_id\":\"%s\"}\n", id);
 }
@@ -110,8 +138,10 @@ static void metrics(struct http_request *r) {
 }
 
 const struct http_route cmd_http_service_routes[] = {
-    {"GET", "/health", "checkHealth", "Check that the store can be used", .resource = HTTP_ON_NOTHING, health,
-     .gives = HTTP_JSON, .negotiates = true},
+    {"GET", "/health", "checkHealth", "Check that the store can be used through this node", .resource = HTTP_ON_NOTHING,
+     health, .gives = HTTP_JSON, .negotiates = true},
+    {"GET", "/health/cluster", "checkClusterHealth", "Check that all nodes of the store are healthy",
+     .resource = HTTP_ON_NOTHING, cluster_health, .gives = HTTP_JSON, .negotiates = true},
     {"GET", "/id", "getStoreId", "Get the id of the store, which tokens name", .resource = HTTP_ON_NOTHING, identify,
      .gives = HTTP_JSON},
     {"GET", "/openapi.json", "getOpenApi", "Get this description", .resource = HTTP_ON_NOTHING, cmd_http_openapi,

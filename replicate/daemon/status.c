@@ -5,6 +5,7 @@
 #include "libcore/base/buffer_printf.h"
 #include "libcore/base/os.h"
 #include "replicate/daemon/daemon_internal.h"
+#include "replicate/daemon/health.h"
 
 static const char *role_of(const struct rd_daemon *d) {
     return d->leads ? "leader" : d->leader ? "follower" : "candidate";
@@ -168,6 +169,17 @@ static int answer_health(const struct rd_daemon *d, struct es_buffer *out) {
     return unhealthy ? ESDB_EUNAVAILABLE : 0;
 }
 
+/* As /health/ready does. */
+static int answer_ready(const struct rd_daemon *d, struct es_buffer *out) {
+    const char *why;
+    if (!rd_health_is_ready(d->health, &why)) {
+        es_buffer_printf(out, "this node %s", why);
+        return ESDB_EUNAVAILABLE;
+    }
+    es_buffer_printf(out, "ready");
+    return 0;
+}
+
 int rd_status_answer(struct rd_daemon *d, const char *question, struct es_buffer *out) {
     rd_cluster_events_read(d); /* the client may have appended one a moment ago */
     if (strcmp(question, "status") == 0 || strcmp(question, "status json") == 0) {
@@ -189,6 +201,8 @@ int rd_status_answer(struct rd_daemon *d, const char *question, struct es_buffer
     }
     if (strcmp(question, "health") == 0)
         return answer_health(d, out);
+    if (strcmp(question, "ready") == 0)
+        return answer_ready(d, out);
     if (strncmp(question, "transfer ", 9) == 0)
         return transfer(d, question + 9, out);
     return rd_proposal_answer(d, question, out);

@@ -43,7 +43,17 @@ teardown() {
 }
 
 is_unavailable() {
-    [ "$(curl -s -o /dev/null -w '%{http_code}' "$URL/health")" = 503 ]
+    [ "$(curl -s -o /dev/null -w '%{http_code}' "$URL$1")" = 503 ]
+}
+
+@test "with one node of three down, a server on another is healthy, but its cluster is not" {
+    cluster_start a b c
+    start_server -S b
+    wait_for 60 curl -sf "$URL/health/cluster"
+    kill_node c
+    wait_for 60 is_unavailable /health/cluster
+    wait_for 60 curl -sf "$URL/health"
+    expect 200 POST '/streams/s?timeout=30s' -d '{"event_type":"A"}'
 }
 
 @test "a server whose node runs, but has no majority, is not healthy" {
@@ -51,5 +61,5 @@ is_unavailable() {
     start_server -S a
     wait_for 60 curl -sf "$URL/health"
     kill_node b KILL
-    wait_for 60 is_unavailable
+    wait_for 60 is_unavailable /health
 }
