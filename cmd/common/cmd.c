@@ -15,6 +15,7 @@
 #include "cmd/common/config_options.h"
 #include "cmd/common/internal.h"
 #include "cmd/common/link_option.h"
+#include "cmd/common/unit_instance.h"
 #include "cmd/common/write_behind.h"
 #include "cmd/remote/remote_run.h"
 #include "cmd/remote/served.h"
@@ -70,6 +71,7 @@ void cmd_begin(const struct cmd_tool *tool, struct cmd_args *args, int argc, cha
     esdb_on_notice(on_notice, NULL);
     if (strcmp(tool->name, "esdb") != 0) /* it only executes another tool */
         esdb_telemetry_main();
+    cmd_unescape_unit_instance();
     cmd_served_begin();
     cmd_record_begin(args);
     cmd_begin_action(tool, args, argc, argv);

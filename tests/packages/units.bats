@@ -1,0 +1,54 @@
+#!/usr/bin/env bats
+# What the instance of a systemd unit stands for.
+load ../lib/load
+
+setup() {
+    esdb_setup
+    command -v systemd-analyze >/dev/null || skip 'needs systemd-analyze'
+    mkdir srv
+    esdb-init srv/named >/dev/null
+    echo "stores: {my-shop: $PWD/srv/named}" >config.yaml
+    export ESDB_CONFIG=$PWD/config.yaml
+}
+
+# passed KIND INSTANCE FIELD: what systemd makes of the unit, a line for each value.
+passed() {
+    sed "s|@PREFIX@/bin|$BUILD_DIR/bin|" "$REPO/systemd/esdb-$1@.service" >"esdb-$1@.service"
+    SYSTEMD_UNIT_PATH=$PWD: SYSTEMD_LOG_LEVEL=debug systemd-analyze verify --man=no "esdb-$1@$2.service" 2>/dev/null |
+        sed -n "s/^\s*$3: //p"
+}
+
+# finds INSTANCE DIRECTORY [VARIABLE...]: in the environment of each unit, and with those of a drop-in, tools use that store.
+finds() {
+    local kind variables
+    for kind in backup link scavenge; do
+        mapfile -t variables < <(passed "$kind" "$1" Environment)
+        run -0 env "${variables[@]}" "${@:3}" esdb-stat --json
+        assert_equal "$(jq -r .store_id <<<"$output")" "$(esdb-stat --json -S "$2" | jq -r .store_id)"
+    done
+}
+
+@test "an instance with a hyphen is the store of that name" {
+    mkdir -p my/shop # not a store
+    finds my-shop srv/named
+    assert_regex "$(passed httpd my-shop 'Command Line')" ' -S my-shop '
+    assert_regex "$(passed raftd my-shop 'Command Line')" ' /etc/esdb/my-shop.yaml '
+}
+
+@test "an escaped instance is the name or path that it stands for" {
+    finds 'my\x2dshop' srv/named
+    finds srv-named srv/named
+    finds "$(systemd-escape "$PWD/srv/named")" srv/named
+}
+
+@test "a drop-in that names a store overrides the instance" {
+    esdb-init srv-named >/dev/null
+    finds 'my\x2dshop' srv-named ESDB_STORE=srv-named
+}
+
+@test "in the instance of a subscription, a hyphen stands for a slash" {
+    for kind in tail tail-once; do
+        assert_regex "$(passed $kind send-mail 'Command Line')" ' --name send/mail '
+        assert_regex "$(passed $kind 'send\x2dmail' 'Command Line')" ' --name send-mail '
+    done
+}
