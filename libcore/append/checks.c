@@ -1,0 +1,169 @@
+/* checks.c: see checks.h. */
+#include "libcore/append/checks.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "format/checksum.h"
+#include "format/system_streams.h"
+#include "libcore/append/append.h"
+#include "libcore/append/condition.h"
+#include "libcore/append/idempotent.h"
+#include "libcore/index/segment_view.h"
+#include "libcore/index/tombstones.h"
+#include "libcore/index/version_cache.h"
+
+#define AHEAD 8u /* streams to prefetch: their cache slots are scattered in memory */
+
+/* Reports a version conflict. deleted: the stream has a version, but does not exist. */
+static int conflict(struct esdb_error *err, struct esdb_text stream, int64_t expected, int64_t actual, bool deleted) {
+    char wanted[32];
+    if (!err || err->code != 0)
+        return ESDB_ECONFLICT;
+    if (expected >= 0)
+        snprintf(wanted, sizeof wanted, "version %lld", (long long)expected);
+    else
+        snprintf(wanted, sizeof wanted, "%s", expected == ESDB_NO_STREAM ? "no stream" : "an existing stream");
+    err->expected = expected;
+    err->actual = actual;
+    if (actual < 0)
+        return es_fail_stream(err, ESDB_ECONFLICT, stream, "expected %s, found no stream", wanted);
+    if (deleted)
+        return es_fail_stream(err, ESDB_ECONFLICT, stream, "expected %s, found a deleted stream of version %lld",
+                              wanted, (long long)actual);
+    return es_fail_stream(err, ESDB_ECONFLICT, stream, "expected %s, found %s%lld", wanted,
+                          expected >= 0 ? "" : "version ", (long long)actual);
+}
+
+/* Checks the expected version. A deleted stream does not exist, but its versions continue from the last one. */
+static bool meets(const struct es_batch_stream *s) {
+    if (s->expected == ESDB_ANY)
+        return true;
+    if (s->expected == ESDB_EXISTS || s->expected == ESDB_NO_STREAM)
+        return s->exists == (s->expected == ESDB_EXISTS);
+    return s->expected == s->current;
+}
+
+/* Determines whether the stream exists despite deletions, and refuses names that were permanently deleted. */
+static int current_life(struct es_view *active, struct esdb_text name, struct es_batch_stream *s,
+                        struct esdb_error *err) {
+    struct es_stream_tombstones life;
+    int rc = es_tombstones_in_view(active, name, active->end_position, &life, err);
+    if (rc < 0)
+        return rc;
+    s->exists = es_tombstones_exists(&life, s->current);
+    if (!life.closed || (s->events == 0 && !s->expects))
+        return 0;
+    if (err && err->code == 0) {
+        err->expected = s->expected;
+        err->actual = s->current;
+    }
+    return es_fail_stream(err, ESDB_ECONFLICT, name, "was permanently deleted; its name cannot be reused");
+}
+
+/* Finds the version of a stream's newest event (-1: none), its place in the active segment, and whether the stream
+ * exists. any_life: some stream may have a life (tombstones.h). */
+static int current_version(struct es_view *active, struct esdb_text name, struct es_batch_stream *s, bool any_life,
+                           struct esdb_error *err) {
+    const struct es_cached_stream *known = s->known = es_version_cache_find(active->db, s->hash, name);
+    if (known) { /* cached by an append of this handle, and not deleted since */
+        s->current = known->version;
+        s->last = known->last;
+        s->exists = known->version >= 0;
+        return 0;
+    }
+    uint64_t version;
+    int rc = es_stream_version(active, name, &version, &s->last, err);
+    if (active->seg->name != active->db->active.name) /* an import began there, and is in a later segment by now */
+        s->last = ES_LAST_UNKNOWN;
+    s->current = rc == 0 ? (int64_t)version : -1;
+    s->exists = rc == 0;
+    if (rc < 0 && rc != ESDB_ENOTFOUND)
+        return rc;
+    /* A stream without events may have been closed, and completely removed. */
+    return any_life && !fmt_is_system(name) ? current_life(active, name, s, err) : 0;
+}
+
+/* Refuses user events that were not checked, while schemas are enforced: schema/schema_append.c. */
+static int require_check(struct es_view *active, const esdb_batch *b, struct esdb_error *err) {
+    static const struct esdb_text name = {FMT_ENFORCED_STREAM, sizeof FMT_ENFORCED_STREAM - 1};
+    const struct es_batch_stream *schemas = es_batch_schemas(b);
+    struct es_batch_stream enforced = {.hash = fmt_checksum(name.at, name.len)};
+    bool users = false;
+    for (uint32_t i = 0; !users && i < es_batch_streams(b); i++)
+        users = es_batch_stream_at(b, i)->events > 0 && !fmt_is_system(es_batch_name(b, es_batch_stream_at(b, i)));
+    if (!users || (schemas && (schemas->expects || schemas->events > 0)))
+        return 0;
+    int rc = current_version(active, name, &enforced, false, err);
+    if (rc < 0 || enforced.current % 2 != 0)
+        return rc;
+    return es_fail_stream(err, ESDB_ECONFLICT, (struct esdb_text){FMT_SCHEMAS_STREAM, strlen(FMT_SCHEMAS_STREAM)},
+                          "schemas are enforced, and this program does not check events; upgrade it");
+}
+
+/* Looks up the current version of every stream of the batch, including events not yet synced, and checks expectations.
+ * Streams that are not in this handle's cache have not changed since `indexed`. */
+static int number_streams(esdb *db, esdb_batch *b, const struct fmt_mark *indexed, struct esdb_error *err) {
+    struct es_view active;
+    bool any_life;
+    int rc = es_view_open(db, indexed->segment, indexed->end_position, &active, err);
+    if (rc == 0)
+        rc = es_tombstones_any(&active, &any_life, err);
+    if (rc < 0)
+        return rc;
+    for (uint32_t i = 0; i < es_batch_streams(b); i++) {
+        struct es_batch_stream *s = es_batch_stream_at(b, i);
+        struct esdb_text name = es_batch_name(b, s);
+        if (i + AHEAD < es_batch_streams(b))
+            es_version_cache_expect(db, es_batch_stream_at(b, i + AHEAD)->hash);
+        rc = current_version(&active, name, s, any_life, err);
+        if (rc < 0)
+            return rc;
+        s->next = (uint64_t)(s->current + 1);
+        if (s->expects && !meets(s))
+            return conflict(err, name, s->expected, s->current, !s->exists);
+        if (s->begins && s->begin != s->next) {
+            if (s->current >= 0)
+                return es_fail_stream(err, ESDB_ECONFLICT, name, "its next version is %llu, not %llu",
+                                      (unsigned long long)s->next, (unsigned long long)s->begin);
+            s->next = s->begin;
+        }
+    }
+    return any_life ? require_check(&active, b, err) : 0;
+}
+
+/* Checks that given times do not go backwards. */
+static int check_times(const esdb_batch *b, uint64_t last_epoch_us, uint64_t clock_us, struct esdb_error *err) {
+    for (uint32_t i = 0; i < esdb_batch_count(b); i++) {
+        uint64_t kept = es_batch_event_at(b, i)->epoch_us;
+        if (kept == 0 && clock_us > last_epoch_us)
+            last_epoch_us = clock_us;
+        if (kept != 0 && kept < last_epoch_us)
+            return es_fail(
+                err, ESDB_ECONFLICT,
+                "event %u of the frame: epoch_us %llu is before the newest event's %llu; times must not decrease",
+                i + 1, (unsigned long long)kept, (unsigned long long)last_epoch_us);
+        if (kept != 0)
+            last_epoch_us = kept;
+    }
+    return 0;
+}
+
+int es_append_check(esdb *db, esdb_batch *b, unsigned flags, const struct fmt_mark *tail,
+                    const struct fmt_mark *indexed, uint64_t clock_us, struct esdb_receipt *out,
+                    struct esdb_error *err) {
+    int rc = 0;
+    if (flags & ESDB_IDEMPOTENT_ANYWHERE)
+        rc = es_find_anywhere(db, b, tail, out, err);
+    else if (flags & ESDB_IDEMPOTENT)
+        rc = es_find_existing(db, b, flags, tail, out, err);
+    if (rc == 0 && b->seen.len > 0 && db->settings.replicated) /* es_append() has only asked the client's node */
+        rc = es_conditions_check_history(db, b, err);
+    if (rc == 0)
+        rc = es_conditions_check(db, b, tail, err);
+    if (rc == 0)
+        rc = number_streams(db, b, indexed, err);
+    if (rc == 0)
+        rc = check_times(b, tail->last_epoch_us, clock_us, err);
+    return rc == 0 && esdb_batch_count(b) == 0 ? ES_NOTHING_NEW : rc;
+}

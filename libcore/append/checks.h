@@ -1,0 +1,15 @@
+/* checks.h: what may refuse an append, or make it unnecessary. Standalone and replicated stores both decide here. */
+#ifndef ES_CHECKS_H
+#define ES_CHECKS_H
+
+#include "libcore/index/batch.h"
+#include "libcore/log/recover.h"
+
+/* Checks the batch's ids, conditions, expected versions and times against the log up to `tail`, and finds the next
+ * version of each stream. Append lock held. indexed: the live index reaches this far; the handle's version cache has
+ * the rest. 0: write it. ES_NOTHING_NEW: it is empty, or *out is its earlier receipt. Errors as for esdb_append. */
+int es_append_check(esdb *db, esdb_batch *b, unsigned flags, const struct fmt_mark *tail,
+                    const struct fmt_mark *indexed, uint64_t clock_us, struct esdb_receipt *out,
+                    struct esdb_error *err);
+
+#endif
