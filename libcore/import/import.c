@@ -31,6 +31,7 @@ struct esdb_import {
     bool pauses;            /* the program reports pauses, so frames also end by time */
     bool looked;            /* incomplete input was examined since the last bytes came */
     bool passed;            /* input written by earlier runs was skipped */
+    bool is_unfinished;     /* what is left of the input may be completed for a later run: never skip it */
     bool has_cloudevents;
     bool has_warned; /* about a line that is stored differently than expected */
     struct es_resume resume;
@@ -224,7 +225,7 @@ static void take_bad(struct esdb_import *i, int code) {
     else
         snprintf(text, sizeof text, "line %llu, byte %llu: %s", (unsigned long long)place.line,
                  (unsigned long long)place.byte, i->ingest.bad.text);
-    if (i->o.skip_bad && !i->ingest.bad.final) {
+    if (i->o.skip_bad && !i->ingest.bad.final && !i->is_unfinished) {
         i->result.skipped++;
         if (i->o.tell)
             i->o.tell(i->o.context, text);
@@ -284,15 +285,18 @@ static bool pass_written(struct esdb_import *i) {
     return i->rc == 0;
 }
 
-/* Leaves an unterminated last line to the next run: the file may still be growing. Incomplete JSON is invalid anyway. */
-static void hold_back_partial_line(struct esdb_import *i) {
-    enum esdb_import_form form = i->o.form;
+/* The file may still be growing, so this takes only what more input cannot change, and leaves an unterminated last line
+ * to the next run. An unfinished event of several lines remains, and is reported as invalid. */
+static void hold_back_unfinished(struct esdb_import *i) {
+    struct es_input *in = &i->ingest.in;
 
-    if ((form != ESDB_IMPORT_LINES && form != ESDB_IMPORT_CSV && form != ESDB_IMPORT_TSV) ||
-        !es_input_drop_partial_line(&i->ingest.in))
-        return;
+    in->eof = false;
     i->ingest.scanned = 0;
-    if (i->o.tell)
+    take(i, true);
+    in->eof = true;
+    i->ingest.scanned = 0;
+    i->is_unfinished = true;
+    if (i->rc == 0 && es_input_drop_partial_line(in) && i->o.tell)
         i->o.tell(i->o.context,
                   "warning: the last line has no line feed and was not imported; --resume imports it once it has one");
 }
@@ -315,8 +319,8 @@ int esdb_import_put(struct esdb_import *i, const char *bytes, size_t len) {
         return es_fail(&i->err, i->rc, "the input");
     if (!i->passed)
         i->passed = pass_written(i);
-    if (i->passed && len == 0 && i->o.resume)
-        hold_back_partial_line(i);
+    if (i->passed && len == 0 && i->o.resume && i->o.form != ESDB_IMPORT_RAW)
+        hold_back_unfinished(i);
     return i->passed ? take(i, false) : i->rc;
 }
 
@@ -467,7 +471,7 @@ static int open_import(esdb *db, const struct es_remote_store *remote, const str
     i->ingest.needs_object = o->metadata.at != NULL;
     if (rc == 0 && o->resume) {
         es_input_start_sum(&i->ingest.in);
-        rc = es_resume_load(db, o->resume, &i->resume, err);
+        rc = es_resume_load(db, o, &i->resume, err);
     }
     if (rc == 0 && (o->preserve || es_mapping_gives(o, FMT_KEY_EPOCH_US)))
         i->is_stores = es_newest_time(db, &i->newest_us);

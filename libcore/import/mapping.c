@@ -129,11 +129,15 @@ static bool is_moved(const struct esdb_import_map *map) {
     return map->from.len > 0 && map->from.at[0] == '.';
 }
 
-bool es_mapping_gives(const struct esdb_import_options *o, enum fmt_envelope_key key) {
+struct esdb_text es_mapping_of(const struct esdb_import_options *o, enum fmt_envelope_key key) {
     for (size_t i = 0; i < o->map_count; i++)
         if (target_of(&o->maps[i]) == key)
-            return true;
-    return false;
+            return o->maps[i].from;
+    return (struct esdb_text){NULL, 0};
+}
+
+bool es_mapping_gives(const struct esdb_import_options *o, enum fmt_envelope_key key) {
+    return es_mapping_of(o, key).at != NULL;
 }
 
 int es_mapping_check(const struct esdb_import_options *o, struct esdb_error *err) {

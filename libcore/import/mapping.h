@@ -16,6 +16,9 @@ struct es_mapped {
 /* Checks the maps. 0 or ESDB_EUSAGE. */
 int es_mapping_check(const struct esdb_import_options *o, struct esdb_error *err);
 
+/* Returns the path or template that gives this key; at == NULL: there is none. */
+struct esdb_text es_mapping_of(const struct esdb_import_options *o, enum fmt_envelope_key key);
+
 /* Returns whether there is a map for this key. */
 bool es_mapping_gives(const struct esdb_import_options *o, enum fmt_envelope_key key);
 

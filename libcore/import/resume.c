@@ -9,6 +9,7 @@
 #include "format/system_streams.h"
 #include "libcore/base/error.h"
 #include "libcore/base/number.h"
+#include "libcore/import/mapping.h"
 #include "libcore/query/one_event.h"
 
 #define SUM_MASK 0xffffu /* detects nearly every other input, but cannot confirm a guess of erased content */
@@ -24,10 +25,20 @@ static bool take_number(const struct esdb_event *e, const char *key, uint64_t *o
     return fmt_json_member(e->data, (struct esdb_text){key, strlen(key)}, &value) && es_digits_parse(value, out);
 }
 
+/* The stream, or what names it, and the form, which says what an event is. Defaults for types and metadata may change
+ * between runs. The name itself is not recorded: it must not outlive a permanent deletion. */
+static uint64_t target_of(const struct esdb_import_options *o) {
+    struct esdb_text stream = o->stream_id.at ? o->stream_id : es_mapping_of(o, FMT_KEY_STREAM_ID);
+    uint64_t seed = 2 * (uint64_t)o->form + (o->stream_id.at != NULL);
+
+    return (uint32_t)XXH3_64bits_withSeed(stream.at, stream.len, seed);
+}
+
 /* Reads the newest durable event. 0 or a code. */
 static int read_newest(esdb *db, struct es_resume *r, struct esdb_error *err) {
     struct esdb_event e;
     esdb_cursor *cursor;
+    uint64_t target;
     int rc = es_one_event(db, stream_of(r), -1, &cursor, &e, err);
 
     if (rc != 0)
@@ -36,6 +47,10 @@ static int read_newest(esdb *db, struct es_resume *r, struct esdb_error *err) {
     r->has_sum = take_number(&e, "sum", &r->sum);
     if (!take_number(&e, "bytes", &r->bytes))
         rc = es_fail(err, ESDB_EINVALID, "%s: the newest event is not a progress record", r->stream);
+    else if (take_number(&e, "target", &target) && target != r->target)
+        rc = es_fail(err, ESDB_EHISTORY,
+                     "--resume %s: that import has another STREAM, --map stream_id or form of input; use a new NAME",
+                     r->stream + strlen(FMT_IMPORT_PREFIX));
     esdb_cursor_close(cursor);
     return rc;
 }
@@ -55,12 +70,12 @@ static int check_newest(esdb *db, const struct es_resume *r, struct esdb_error *
     return rc;
 }
 
-int es_resume_load(esdb *db, const char *name, struct es_resume *r, struct esdb_error *err) {
+int es_resume_load(esdb *db, const struct esdb_import_options *o, struct es_resume *r, struct esdb_error *err) {
     struct esdb_error first;
     int rc, tries = 0;
 
-    *r = (struct es_resume){.version = ESDB_NO_STREAM};
-    snprintf(r->stream, sizeof r->stream, FMT_IMPORT_PREFIX "%s", name);
+    *r = (struct es_resume){.version = ESDB_NO_STREAM, .target = target_of(o)};
+    snprintf(r->stream, sizeof r->stream, FMT_IMPORT_PREFIX "%s", o->resume);
     do {
         first = (struct esdb_error){0};
         if ((rc = read_newest(db, r, &first)) == 0)
@@ -77,9 +92,10 @@ bool es_resume_is_other(const struct es_resume *r, uint64_t sum) {
 
 int es_resume_add(const struct es_resume *r, esdb_batch *b, struct es_reached reached, uint64_t epoch_us,
                   struct esdb_error *err) {
-    char data[96];
-    int len = snprintf(data, sizeof data, "{\"bytes\":%" PRIu64 ",\"lines\":%" PRIu64 ",\"sum\":%" PRIu64 "}",
-                       reached.bytes, reached.lines, reached.sum & SUM_MASK);
+    char data[128];
+    int len = snprintf(data, sizeof data,
+                       "{\"bytes\":%" PRIu64 ",\"lines\":%" PRIu64 ",\"sum\":%" PRIu64 ",\"target\":%" PRIu64 "}",
+                       reached.bytes, reached.lines, reached.sum & SUM_MASK, r->target);
     struct esdb_new_event e = {.stream_id = stream_of(r),
                                .event_type = {"$imported", 9},
                                .data = {data, (size_t)len},

@@ -10,11 +10,12 @@ struct es_resume {
     int64_t version; /* of the newest event; ESDB_NO_STREAM: none */
     uint64_t bytes;  /* bytes of the input that are written */
     bool has_sum;
-    uint64_t sum; /* checksum of these bytes */
+    uint64_t sum;    /* checksum of these bytes */
+    uint64_t target; /* checksum of the options that say where events go */
 };
 
-/* Reads the recorded progress. The name has at most 240 bytes. 0 or a code. */
-int es_resume_load(esdb *db, const char *name, struct es_resume *r, struct esdb_error *err);
+/* Reads the progress recorded as o->resume. ESDB_EHISTORY: it belongs to another target. */
+int es_resume_load(esdb *db, const struct esdb_import_options *o, struct es_resume *r, struct esdb_error *err);
 
 /* Returns whether the written bytes differ from those with this checksum (es_input_sum). */
 bool es_resume_is_other(const struct es_resume *r, uint64_t sum);

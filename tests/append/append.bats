@@ -592,6 +592,39 @@ import() {
     assert_equal "$(esdb-read csv --jq .data.b | paste -sd' ')" '2 45 7'
 }
 
+@test "--resume never skips half an event" {
+    printf '{"event_type":"A","data":1}\n{"event_type":"A","da' >json
+    printf '{"event_type":"A","data":1}\n{"event_type":"A",\n"da' >pretty
+    printf 'n\n1\n"a\nb' >csv
+    run -0 esdb-append -q --resume json --on-error skip json <json
+    assert_output --partial 'the last line has no line feed'
+    run -8 esdb-append -q --resume pretty --on-error skip pretty <pretty
+    run -8 esdb-append -q --resume csv --on-error skip --csv -t A csv <csv
+    printf '"\n' >>csv
+    esdb-append -q --resume csv --on-error skip --csv -t A csv <csv
+    assert_equal "$(esdb-read csv --jq .data.n | paste -sd ' ')" '1 "a\nb"'
+    for name in json pretty; do
+        printf 'ta":2}\n{"event_type":"A","data":3}' >>$name
+        esdb-append -q --resume $name --on-error skip $name <$name
+        assert_equal "$(esdb-read $name --output data | xargs)" '1 2 3'
+    done
+}
+
+@test "--resume refuses another stream or form, but not other defaults" {
+    echo '{"a":"x","b":"y"}' >in
+    esdb-append -q --resume i --lines -t L oders <in
+    esdb-append -q --resume m -t L --map stream_id=.a <in
+    echo '{"a":"x","b":"y"}' >>in
+    run_split esdb-append -q --resume i --lines -t L orders <in
+    assert_message 9 'esdb-append: --resume i: that import has another STREAM, --map stream_id or form of input; use a new NAME'
+    run -9 esdb-append -q --resume i --csv -t L oders <in
+    run -9 esdb-append -q --resume m -t L --map stream_id=.b <in
+    run -9 esdb-append -q --resume m -t L <in
+    assert_equal "$(esdb-read --all --count)" 2
+    esdb-append -q --resume i --lines -t M -m run=2 oders <in
+    assert_equal "$(esdb-read oders --count)" 2
+}
+
 @test "--resume imports old events with their times, over several frames and runs" {
     seq 1600000001 1600000010 | sed 's/.*/{"ts":&}/' >in
     head -n 5 in | esdb-append -q --resume x --batch 2 -t T --map epoch_us=.ts s
