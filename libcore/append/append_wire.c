@@ -169,7 +169,7 @@ static int malformed(struct esdb_error *err, const char *what) {
     return es_fail(err, ESDB_EINVALID, "a malformed request: %s", what);
 }
 
-static int take_events(struct rest *records, const unsigned char *times, uint32_t count, esdb_batch *b,
+static int take_events(struct rest *records, const unsigned char *times, uint32_t count, bool is_valid, esdb_batch *b,
                        struct esdb_error *err) {
     for (uint32_t i = 0; i < count; i++) {
         struct fmt_event e;
@@ -187,7 +187,7 @@ static int take_events(struct rest *records, const unsigned char *times, uint32_
                                    .binary = e.flags & FMT_EVENT_BINARY,
                                    .system = true, /* checked by the sender */
                                    .epoch_us = times ? fmt_get64(times + 8 * (size_t)i) : 0};
-        int rc = esdb_batch_add(b, &n, err);
+        int rc = is_valid ? es_batch_add_valid(b, &n, err) : esdb_batch_add(b, &n, err);
         if (rc < 0)
             return rc;
         take(records, e.event_len);
@@ -240,8 +240,8 @@ static int take_expectations(struct rest *r, uint32_t count, esdb_batch *b, stru
     return r->len == 0 ? join_pieces(b, err) : malformed(err, "trailing bytes after its end");
 }
 
-int es_append_decode(const unsigned char *at, size_t len, struct es_append_request *out, esdb_batch *b,
-                     struct esdb_error *err) {
+static int decode(const unsigned char *at, size_t len, bool is_valid, struct es_append_request *out, esdb_batch *b,
+                  struct esdb_error *err) {
     if (len < REQUEST_HEAD || es_wire_size(at, ES_WIRE_APPEND) != len)
         return malformed(err, "its size");
     *out = (struct es_append_request){
@@ -259,8 +259,18 @@ int es_append_decode(const unsigned char *at, size_t len, struct es_append_reque
     const unsigned char *time = times ? take(&rest, 8 * (size_t)count) : NULL;
     if (times && !time)
         return malformed(err, "times are missing");
-    int rc = take_events(&records, time, count, b, err);
+    int rc = take_events(&records, time, count, is_valid, b, err);
     return rc == 0 ? take_expectations(&rest, expectations, b, err) : rc;
+}
+
+int es_append_decode(const unsigned char *at, size_t len, struct es_append_request *out, esdb_batch *b,
+                     struct esdb_error *err) {
+    return decode(at, len, false, out, b, err);
+}
+
+int es_append_decode_forwarded(const unsigned char *at, size_t len, struct es_append_request *out, esdb_batch *b,
+                               struct esdb_error *err) {
+    return decode(at, len, true, out, b, err);
 }
 
 /* Stores the streams in the batch's buffer for receipts, and the names after them. */

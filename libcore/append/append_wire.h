@@ -49,6 +49,10 @@ int es_append_encode(const struct es_append_request *r, const esdb_batch *b, str
 int es_append_decode(const unsigned char *at, size_t len, struct es_append_request *out, esdb_batch *b,
                      struct esdb_error *err);
 
+/* The same for a request from another node, whose JSON is taken as it is: that node has accepted it. */
+int es_append_decode_forwarded(const unsigned char *at, size_t len, struct es_append_request *out, esdb_batch *b,
+                               struct esdb_error *err);
+
 /* Adds the answer to `out`: the receipt (code 0), or the error in err. Returns 0 or -ENOMEM. */
 int es_answer_encode(uint64_t number, int code, const struct esdb_receipt *r, const struct esdb_error *err,
                      struct es_buffer *out);

@@ -7,6 +7,7 @@
 
 #include "format/bytes.h"
 #include "format/checksum.h"
+#include "format/json.h"
 #include "format/stream_marks.h"
 #include "format/system_streams.h"
 #include "libcore/base/memory_budget.h"
@@ -138,6 +139,32 @@ static int check_version(struct check *c, const char *path, uint64_t offset, con
     return rc;
 }
 
+/* Older versions took any text from programs. That is no damage, but it spoils output, and filters may miss it. */
+static int check_json(struct check *c, const char *path, uint64_t offset, uint64_t position, const struct fmt_event *e,
+                      const char *field, struct esdb_text json) {
+    struct fmt_json_error why;
+    struct fmt_json_value v;
+    const char *wrong = "is not valid JSON";
+    if (fmt_json_scan(json.at, json.len, &v, &why) == FMT_JSON_OK) {
+        if (!v.has_space && v.len == json.len)
+            return 0;
+        wrong = "has white space between its tokens";
+    }
+    return find(c, ESDB_FINDING_NOTE, path, offset, "position %llu: %s %s (event %.*s of %.*s)",
+                (unsigned long long)position, field, wrong, (int)e->event_id.len, e->event_id.at, (int)e->stream_id.len,
+                e->stream_id.at);
+}
+
+static int check_content(struct check *c, const char *path, uint64_t offset, uint64_t position,
+                         const struct fmt_event *e) {
+    int rc = 0;
+    if (e->flags & FMT_EVENT_HAS_DATA && !(e->flags & FMT_EVENT_BINARY))
+        rc = check_json(c, path, offset, position, e, "data", e->data);
+    if (rc == 0 && e->flags & FMT_EVENT_HAS_METADATA)
+        rc = check_json(c, path, offset, position, e, "metadata", e->metadata);
+    return rc;
+}
+
 /* Prefetches the slots of the frame's streams, which are scattered in memory. */
 static void expect_streams(const struct check *c, const struct fmt_frame *f, size_t at, size_t end) {
     const struct versions *v = &c->versions;
@@ -176,6 +203,8 @@ static int check_events(struct check *c, const char *path, const struct fmt_fram
             rc = check_version(c, path, at, &e);
         if (rc == 0)
             rc = note_beginning(c, &e);
+        if (rc == 0)
+            rc = check_content(c, path, at, f->first_position + fmt_frame_ordinal(events, i), &e);
         c->r.events++;
         at += e.event_len;
     }

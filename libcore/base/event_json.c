@@ -1,9 +1,13 @@
 #include "libcore/base/event_json.h"
 
+#include <errno.h>
 #include <string.h>
 
 #include "format/base64.h"
 #include "format/json.h"
+#include "format/utf8.h"
+#include "libcore/base/error.h"
+#include "libcore/base/json_put.h"
 #include "libcore/base/number.h"
 
 #define FIXED_ROOM 256u /* all keys, quotes and digits */
@@ -72,4 +76,60 @@ int es_event_json(const struct esdb_event *e, struct es_buffer *out) {
     out->len += esdb_event_json(e, (char *)out->at + out->len);
     out->at[out->len++] = '\n';
     return 0;
+}
+
+/* ---- data and metadata ---- */
+
+int es_json_take(struct esdb_text *json, const char *field, struct es_buffer *room, struct esdb_error *err) {
+    struct fmt_json_error wrong;
+    struct fmt_json_value v;
+    if (!json->at)
+        return 0;
+    if (fmt_json_scan(json->at, json->len, &v, &wrong) != FMT_JSON_OK)
+        return es_fail(err, ESDB_EINVALID, "%s is not valid JSON: byte %zu: %s", field, wrong.offset + 1, wrong.what);
+    if (!v.has_space) {
+        *json = (struct esdb_text){v.at, v.len};
+        return 0;
+    }
+    if (es_buffer_reserve(room, v.len) < 0)
+        return es_fail(err, -ENOMEM, "%s", field);
+    *json = (struct esdb_text){(const char *)room->at, fmt_json_strip(&v, (char *)room->at)};
+    return 0;
+}
+
+void es_event_room_release(struct es_event_room *room) {
+    es_buffer_release(&room->data);
+    es_buffer_release(&room->metadata);
+}
+
+static int put_base64(struct es_buffer *out, struct esdb_text bytes) {
+    int rc = es_buffer_reserve(out, fmt_base64_encoded_size(bytes.len) + 2);
+    if (rc < 0)
+        return rc;
+    out->at[out->len++] = '"';
+    out->len += fmt_base64_encode(bytes.at, bytes.len, (char *)out->at + out->len);
+    out->at[out->len++] = '"';
+    return 0;
+}
+
+static int quote(struct esdb_text *text, struct es_buffer *room) {
+    int rc = fmt_utf8_valid(text->at, text->len, NULL) ? es_put_string(room, *text) : put_base64(room, *text);
+    if (rc == 0)
+        *text = (struct esdb_text){(const char *)room->at, room->len};
+    return rc;
+}
+
+int es_event_mend(struct esdb_event *e, struct es_event_room *room) {
+    static const char bytes[] = "application/octet-stream";
+    room->data.len = room->metadata.len = 0;
+    int rc = e->binary ? 0 : es_json_take(&e->data, "data", &room->data, NULL);
+    if (rc == ESDB_EINVALID) {
+        e->binary = true;
+        if (e->data_content_type.len == 0)
+            e->data_content_type = (struct esdb_text){bytes, sizeof bytes - 1};
+    } else if (rc < 0) {
+        return rc;
+    }
+    rc = es_json_take(&e->metadata, "metadata", &room->metadata, NULL);
+    return rc == ESDB_EINVALID ? quote(&e->metadata, &room->metadata) : rc;
 }

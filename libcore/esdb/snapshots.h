@@ -9,8 +9,8 @@
 struct esdb_new_snapshot {
     uint64_t version;          /* of the last event included in the state */
     struct esdb_text state;    /* at most 64 MiB, and 16 MiB as stored (compressed if that helps) */
-    bool json;                 /* state is JSON without white space between tokens; not checked */
-    struct esdb_text metadata; /* a JSON object without white space; at == NULL: none */
+    bool json;                 /* state is JSON: it is checked, and its white space is removed */
+    struct esdb_text metadata; /* a JSON object, likewise; at == NULL: none */
 };
 
 struct esdb_snapshot {

@@ -180,7 +180,7 @@ static int add_event(struct esdb_import *i, const struct esdb_new_event *e) {
         return ESDB_ECONFLICT;
     if (esdb_batch_count(i->batch) == 0)
         i->begin_ms = es_monotonic_ms();
-    rc = esdb_batch_add(i->batch, e, &err);
+    rc = es_batch_add_valid(i->batch, e, &err);
     if (rc == ESDB_EUSAGE && esdb_batch_count(i->batch) > 0 && !i->o.atomic) {
         /* The frame would become too large. */
         submit(i, true, true);
@@ -188,7 +188,7 @@ static int add_event(struct esdb_import *i, const struct esdb_new_event *e) {
             return 0;
         err = (struct esdb_error){0};
         i->begin_ms = es_monotonic_ms();
-        rc = esdb_batch_add(i->batch, e, &err);
+        rc = es_batch_add_valid(i->batch, e, &err);
     }
     if (rc == ESDB_EINVALID || rc == ESDB_EUSAGE) {
         refuse(i, e, err.text);

@@ -13,6 +13,7 @@
 #include "format/system_streams.h"
 #include "format/utf8.h"
 #include "libcore/base/error.h"
+#include "libcore/base/event_json.h"
 #include "libcore/base/os.h"
 
 #define UUID_TEXT 36u
@@ -245,7 +246,7 @@ int esdb_batch_begin(esdb_batch *b, struct esdb_text stream_id, uint64_t version
 
 /* ---- events ---- */
 
-int esdb_batch_add(esdb_batch *b, const struct esdb_new_event *e, struct esdb_error *err) {
+int es_batch_add_valid(esdb_batch *b, const struct esdb_new_event *e, struct esdb_error *err) {
     char uuid[UUID_TEXT];
     unsigned char salt[FMT_SALT_SIZE];
     int rc = check_event(e, err);
@@ -283,6 +284,18 @@ int esdb_batch_add(esdb_batch *b, const struct esdb_new_event *e, struct esdb_er
     es_batch_stream_at(b, place.stream)->events++;
     b->keeps |= e->event_id.len != 0 || e->epoch_us != 0;
     return 0;
+}
+
+int esdb_batch_add(esdb_batch *b, const struct esdb_new_event *e, struct esdb_error *err) {
+    struct esdb_new_event valid = *e;
+    struct es_event_room room = {0};
+    int rc = e->binary ? 0 : es_json_take(&valid.data, "data", &room.data, err);
+    if (rc == 0)
+        rc = es_json_take(&valid.metadata, "metadata", &room.metadata, err);
+    if (rc == 0)
+        rc = es_batch_add_valid(b, &valid, err);
+    es_event_room_release(&room);
+    return rc;
 }
 
 void es_batch_remove(esdb_batch *b, const bool *removed) {

@@ -76,6 +76,9 @@ static inline struct esdb_text es_batch_name(const esdb_batch *b, const struct e
 #define ES_WRONG_ROOM 64
 const char *es_event_wrong(const struct esdb_new_event *e, enum fmt_envelope_key *key, char room[ES_WRONG_ROOM]);
 
+/* Like esdb_batch_add(), for a caller that has just validated the JSON and removed its white space. */
+int es_batch_add_valid(esdb_batch *b, const struct esdb_new_event *e, struct esdb_error *err);
+
 /* Returns whether the batch only appends events with new ids of its own to one stream: then no check can reject it. */
 bool es_batch_is_plain(const esdb_batch *b);
 

@@ -6,6 +6,7 @@
 
 #include "format/checksum.h"
 #include "format/system_streams.h"
+#include "libcore/base/event_json.h"
 #include "libcore/base/os.h"
 #include "libcore/base/spans.h"
 #include "libcore/stream/snapshot.h"
@@ -183,8 +184,6 @@ static int encode_and_save(esdb *db, struct esdb_text stream_id, const struct es
     int rc = db->flags & ESDB_APPEND ? es_snapshot_check_name(stream_id, err)
                                      : es_fail(err, ESDB_EUSAGE, "%s: was not opened for appending", db->path);
     if (rc == 0)
-        rc = check_sizes(stream_id, s, err);
-    if (rc == 0)
         rc = es_tombstones_of(db, stream_id, as_of_end, &shown, err);
     if (rc == 0)
         rc = es_tombstones_of(db, stream_id, read_end, &life, err);
@@ -220,11 +219,29 @@ static int encode_and_save(esdb *db, struct esdb_text stream_id, const struct es
     return rc;
 }
 
+/* Validates the JSON first: the state may be compressed, and its size is recorded. */
+static int check_and_save(esdb *db, struct esdb_text stream_id, const struct esdb_new_snapshot *s, uint64_t as_of_end,
+                          uint64_t read_end, struct esdb_receipt *out, struct esdb_error *err) {
+    struct esdb_new_snapshot valid = *s;
+    struct es_event_room room = {0};
+    int rc = check_sizes(stream_id, s, err);
+    if (rc == 0 && s->json)
+        rc = es_json_take(&valid.state, "the state", &room.data, err);
+    if (rc == 0)
+        rc = es_json_take(&valid.metadata, "metadata", &room.metadata, err);
+    if (rc == 0 && valid.metadata.at && *valid.metadata.at != '{')
+        rc = fail(stream_id, ESDB_EINVALID, "the metadata of a snapshot must be an object", err);
+    if (rc == 0)
+        rc = encode_and_save(db, stream_id, &valid, as_of_end, read_end, out, err);
+    es_event_room_release(&room);
+    return rc;
+}
+
 int es_snapshot_save(esdb *db, struct esdb_text stream_id, const struct esdb_new_snapshot *s, uint64_t as_of_end,
                      uint64_t read_end, struct esdb_receipt *out, struct esdb_error *err) {
     struct esdb_span span = {.op = "snapshot_save", .store = db->path, .stream = stream_id};
     esdb_span_start(&span);
-    int rc = encode_and_save(db, stream_id, s, as_of_end, read_end, out, err);
+    int rc = check_and_save(db, stream_id, s, as_of_end, read_end, out, err);
     return esdb_span_end(&span, rc, ESDB_FIELDS(ES_COUNT("bytes", s->state.len)));
 }
 

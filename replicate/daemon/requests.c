@@ -273,8 +273,8 @@ void rd_requests_role(struct rd_requests *r) {
 
 /* ---- new and finished requests ---- */
 
-static struct request *new_request(struct rd_requests *r, const unsigned char *bytes, size_t len, int *code,
-                                   struct esdb_error *err) {
+static struct request *new_request(struct rd_requests *r, const unsigned char *bytes, size_t len, bool is_forwarded,
+                                   int *code, struct esdb_error *err) {
     struct es_append_request head;
     struct request *q = calloc(1, sizeof *q);
     if (!q) {
@@ -283,7 +283,9 @@ static struct request *new_request(struct rd_requests *r, const unsigned char *b
     }
     q->all = r;
     *code = esdb_batch_open(&q->batch);
-    if (*code == 0)
+    if (*code == 0 && is_forwarded)
+        *code = es_append_decode_forwarded(bytes, len, &head, q->batch, err);
+    else if (*code == 0)
         *code = es_append_decode(bytes, len, &head, q->batch, err);
     if (*code == 0)
         *code = es_buffer_add(&q->bytes, bytes, len);
@@ -306,7 +308,7 @@ static struct request *new_request(struct rd_requests *r, const unsigned char *b
 void rd_requests_add(struct rd_requests *r, void *client, const unsigned char *bytes, size_t len) {
     struct esdb_error err = {0};
     int code;
-    struct request *q = new_request(r, bytes, len, &code, &err);
+    struct request *q = new_request(r, bytes, len, false, &code, &err);
     if (q) {
         q->local = true;
         q->client = client;
@@ -331,7 +333,7 @@ void rd_requests_add_own(struct rd_requests *r, const struct esdb_new_event *e, 
         rc = esdb_batch_expect(b, e->stream_id, expected, &err);
     if (rc == 0)
         rc = es_append_encode(&head, b, &bytes);
-    struct request *q = rc == 0 ? new_request(r, bytes.at, bytes.len, &rc, &err) : NULL;
+    struct request *q = rc == 0 ? new_request(r, bytes.at, bytes.len, false, &rc, &err) : NULL;
     if (q)
         q->local = q->own = true;
     es_buffer_release(&bytes);
@@ -349,7 +351,7 @@ static bool take_request(struct rd_requests *r, size_t peer, const unsigned char
     int code;
     struct request *q = len < RD_FORWARD_HEAD + ES_WIRE_HEAD
                             ? NULL
-                            : new_request(r, bytes + RD_FORWARD_HEAD, len - RD_FORWARD_HEAD, &code, &err);
+                            : new_request(r, bytes + RD_FORWARD_HEAD, len - RD_FORWARD_HEAD, true, &code, &err);
     if (!q) {
         *why = "sent an invalid request";
         return false;

@@ -179,11 +179,11 @@ static void a_repeated_batch_gets_the_old_receipt(void **state) {
     struct esdb_error err;
     struct esdb_receipt first, again;
     test_store_open(&s, TEST_SMALL_SEGMENT);
-    test_append(&s, "b", "before");
+    test_append(&s, "b", "\"before\"");
     fill_pair(&s, "id-2", "2");
     assert_done(append_again(&s, &first, &err), &err);
     assert_false(first.existed);
-    test_append(&s, "a", "after");
+    test_append(&s, "a", "\"after\"");
     for (int reopened = 0; reopened < 2; reopened++) {
         fill_pair(&s, "id-2", "2");
         /* ids are checked before versions, because the original expectation may no longer hold */
@@ -253,7 +253,7 @@ static void only_some_ids_present_is_a_conflict(void **state) {
     assert_string_equal(err.text, "1 of 2 events of the frame already exist, but the others do not");
     /* ids are scoped to their stream */
     esdb_batch_clear(s.batch);
-    test_add(s.batch, "c", "t", "id-1", "other");
+    test_add(s.batch, "c", "t", "id-1", "\"other\"");
     assert_done(append_again(&s, &r, &err), &err);
     assert_false(r.existed);
     test_store_close(&s);

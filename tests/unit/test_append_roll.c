@@ -345,7 +345,7 @@ static void a_full_disk_refuses_and_works_again(void **state) {
         assert_done(esdb_append(s.db, s.batch, ESDB_USE_RESERVE, &r, &err), &err);
         test_model_add(&m, "$sub:x", "t", NULL, "{}");
         fault_remove();
-        test_model_append(&m, &s, "a", "after");
+        test_model_append(&m, &s, "a", "\"after\"");
     }
     test_model_check(&m, s.path, m.count);
     test_store_close(&s);
@@ -378,8 +378,8 @@ static void an_index_that_missed_frames_catches_up(void **state) {
         assert_done(esdb_append(s.db, s.batch, ESDB_USE_RESERVE | ESDB_IDEMPOTENT, &r, &err), &err);
         assert_true(fault_fired());
         fault_remove();
-        test_model_append(&m, &s, "$x", "again");
-        test_model_append(&m, &s, "$y", "again");
+        test_model_append(&m, &s, "$x", "\"again\"");
+        test_model_append(&m, &s, "$y", "\"again\"");
         test_model_check(&m, s.path, m.count);
     }
     assert_int_equal(test_segments(&s, name, SEGMENTS_MAX), 2);

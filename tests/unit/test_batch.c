@@ -177,7 +177,7 @@ static void made_ids_are_unique_uuids_of_version_7(void **state) {
     esdb_cursor *c;
     char *ids = malloc(36u * COUNT);
     assert_non_null(ids);
-    test_store_open(&s, 0);
+    test_store_open(&s, TEST_SMALL_SEGMENT);
     uint64_t from_ms = es_clock_us() / 1000;
     struct esdb_new_event fresh = test_event("s", "t", NULL);
     for (size_t i = 0; i < COUNT; i++)
@@ -228,7 +228,7 @@ static void a_frame_holds_a_million_events(void **state) {
     (void)state;
     struct test_store s;
     struct esdb_error err = {0};
-    test_store_open(&s, 0);
+    test_store_open(&s, TEST_SMALL_SEGMENT);
     /* 1,048,576 of the smallest events are more than 64 MiB: the size is what ends a frame */
     struct esdb_new_event e = test_event("s", "t", NULL);
     e.event_id = test_text("1");
@@ -245,11 +245,60 @@ static void a_frame_holds_a_million_events(void **state) {
     test_store_close(&s);
 }
 
+static void data_and_metadata_must_be_json(void **state) {
+    (void)state;
+    char deep[2 * FMT_JSON_DEPTH_MAX + 3] = "";
+    struct esdb_new_event e = test_event("s", "t", "[1,]");
+    struct esdb_error err = {0};
+    struct test_store s;
+    test_store_open(&s, TEST_SMALL_SEGMENT);
+    memset(deep, '[', FMT_JSON_DEPTH_MAX + 1);
+    memset(deep + FMT_JSON_DEPTH_MAX + 1, ']', FMT_JSON_DEPTH_MAX + 1);
+    const char *bad[] = {"hello", "", "1 2", "\"\xff\"", "{\"a\":1", deep};
+    for (size_t i = 0; i < sizeof bad / sizeof *bad; i++) {
+        e.data = test_text(bad[i]);
+        e.metadata = test_text(NULL);
+        assert_int_equal(esdb_batch_add(s.batch, &e, NULL), ESDB_EINVALID);
+        e.data = test_text("1");
+        e.metadata = test_text(bad[i]);
+        assert_int_equal(esdb_batch_add(s.batch, &e, NULL), ESDB_EINVALID);
+    }
+    e.metadata = test_text(NULL);
+    e.data = test_text(deep);
+    expect_refused(e, ESDB_EINVALID, "data is not valid JSON: byte 257: nesting deeper than 256");
+    e.binary = true;
+    expect_taken(e);
+
+    struct esdb_new_snapshot snapshot = {.state = test_text("hello"), .json = true};
+    test_append(&s, "s", "1");
+    assert_int_equal(esdb_snapshot_save(s.db, test_text("s"), &snapshot, NULL, NULL), ESDB_EINVALID);
+    snapshot.state = test_text("[ 1 ]");
+    snapshot.metadata = test_text(" { } ");
+    assert_done(esdb_snapshot_save(s.db, test_text("s"), &snapshot, NULL, &err), &err);
+    test_store_close(&s);
+}
+
+static void white_space_is_removed(void **state) {
+    (void)state;
+    struct test_model m = {0};
+    struct test_store s;
+    test_store_open(&s, TEST_SMALL_SEGMENT);
+    test_append(&s, "s", "{\n  \"a b\": [1, 2]\n}\n");
+    test_model_add(&m, "s", "t", NULL, "{\"a b\":[1,2]}");
+    test_append(&s, "s", " 7\n");
+    test_model_add(&m, "s", "t", NULL, "7");
+    test_model_check(&m, s.path, 2);
+    test_model_release(&m);
+    test_store_close(&s);
+}
+
 int main(void) {
-    memset(filler, 'f', sizeof filler);
+    memset(filler, '1', sizeof filler); /* a name, and a number in JSON */
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(names_are_limited),
         cmocka_unit_test(names_are_text),
+        cmocka_unit_test(data_and_metadata_must_be_json),
+        cmocka_unit_test(white_space_is_removed),
         cmocka_unit_test(system_streams_are_refused_to_users),
         cmocka_unit_test(an_event_is_at_most_16_mib),
         cmocka_unit_test(a_frame_is_at_most_64_mib),
