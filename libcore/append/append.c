@@ -45,6 +45,8 @@ static void seal_frame(esdb *db, esdb_batch *b, const struct es_tail *t, uint64_
     *f = fmt_frame_after(tail, term, db->settings.incarnation, es_head_committed(db), clock_us);
     f->kind = FMT_FRAME_EVENTS;
     f->flags = rolls ? FMT_FRAME_ROLLS : 0; /* another frame of this size would not fit */
+    if (b->is_whole)
+        f->flags |= FMT_FRAME_WHOLE;
     f->frame_len = (uint32_t)b->frame.len;
     f->count = esdb_batch_count(b);
     f->last_epoch_us = epoch_us;

@@ -45,7 +45,12 @@ static int read_newest(esdb *db, struct es_resume *r, struct esdb_error *err) {
         return rc == ESDB_END ? 0 : rc;
     r->version = (int64_t)e.version;
     r->has_sum = take_number(&e, "sum", &r->sum);
-    if (!take_number(&e, "bytes", &r->bytes))
+    if (fmt_text_is(e.event_type, FMT_RECORD_LOST))
+        rc = es_fail(err, ESDB_EINCOMPLETE,
+                     "%s: its progress was lost when the store was restored; see which events are there, and import "
+                     "the rest under another name",
+                     r->stream);
+    else if (!take_number(&e, "bytes", &r->bytes))
         rc = es_fail(err, ESDB_EINVALID, "%s: the newest event is not a progress record", r->stream);
     else if (take_number(&e, "target", &target) && target != r->target)
         rc = es_fail(err, ESDB_EHISTORY,

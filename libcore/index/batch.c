@@ -49,7 +49,7 @@ void esdb_batch_clear(esdb_batch *b) {
     b->frame.len = FMT_FRAME_HEADER_SIZE;
     b->clock_ms = es_clock_us() / 1000;
     b->events.len = b->streams.len = b->names.len = b->receipt.len = b->seen.len = 0;
-    b->tells_life = b->keeps = false;
+    b->tells_life = b->is_whole = b->keeps = false;
     b->none_below = b->schemas = 0;
     es_hash_index_clear(&b->by_name);
 }
@@ -282,6 +282,8 @@ int es_batch_add_valid(esdb_batch *b, const struct esdb_new_event *e, struct esd
     b->frame.len += size;
     es_buffer_add(&b->events, &place, sizeof place);
     es_batch_stream_at(b, place.stream)->events++;
+    if (e->system)
+        b->is_whole |= fmt_system_stream_has(e->stream_id, FMT_PART_OF_FRAME);
     b->keeps |= e->event_id.len != 0 || e->epoch_us != 0;
     return 0;
 }

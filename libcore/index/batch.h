@@ -47,6 +47,7 @@ struct esdb_batch {
     bool drew;           /* random bytes were requested before */
     uint64_t clock_ms;   /* for event ids: not older than the random bytes */
     bool tells_life;     /* refers to a "$meta:" stream */
+    bool is_whole;       /* has an event of a stream with FMT_PART_OF_FRAME */
     uint32_t schemas;    /* number of the stream "$schemas" + 1; 0: not in the batch */
     bool keeps;          /* contains a given id or time, or ids that may be in the log already */
     uint64_t none_below; /* no segment before this one contains any of its ids: es_find_settled() */
