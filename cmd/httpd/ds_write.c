@@ -13,6 +13,7 @@
 #include "format/json_path.h"
 #include "format/system_streams.h"
 #include "format/utf8.h"
+#include "libcore/index/batch.h"
 
 #define EVENT_TYPE "Message"
 #define TTL_MAX_S UINT64_C(3155760000) /* a hundred years */
@@ -97,10 +98,10 @@ static bool add_messages(struct http_request *r) {
     e.data = (struct esdb_text){r->body.at, r->body.len};
     e.data_content_type = cmd_text(e.binary ? s->settings.type : NULL);
     if (e.binary || e.data.at[0] != '[')
-        rc = esdb_batch_add(w->batch, &e, &err);
+        rc = es_batch_add_valid(w->batch, &e, &err);
     else
         for (fmt_json_walk_init(&walk, e.data); rc == 0 && fmt_json_element(&walk, &e.data);)
-            rc = esdb_batch_add(w->batch, &e, &err);
+            rc = es_batch_add_valid(w->batch, &e, &err);
     if (rc == ESDB_EINVALID || rc == ESDB_EUSAGE) /* names are valid, so it is a size */
         return cmd_http_problem(r, 413, 8, "%s", err.text);
     w->has_messages = esdb_batch_count(w->batch) > records;

@@ -12,6 +12,7 @@
 #include "cmd/httpd/http_seen.h"
 #include "libcore/import/ingest.h"
 #include "libcore/import/rejected.h"
+#include "libcore/index/batch.h"
 
 #define SMALL_BODY (16u << 10)   /* is parsed on the event loop, which takes less time than passing it on */
 #define FRAME_BYTES (1u << 20)   /* with batch=N, as in esdb-append */
@@ -334,7 +335,7 @@ static enum es_ingest_result add_event(struct http_request *r, struct esdb_new_e
         key_id(r, a->found, id);
         e->event_id = (struct esdb_text){id, sizeof id - 1};
     }
-    if ((rc = esdb_batch_add(a->batch, e, &err)) == ESDB_EINVALID || rc == ESDB_EUSAGE) {
+    if ((rc = es_batch_add_valid(a->batch, e, &err)) == ESDB_EINVALID || rc == ESDB_EUSAGE) {
         es_ingest_refuse(&a->ingest, err.text);
         return ES_INGEST_BAD;
     }
@@ -430,6 +431,8 @@ static bool prepare(struct http_request *r) {
     if ((rc = es_ingest_init(&a->ingest, &a->o.import, &err)) != 0 || (rc = esdb_batch_open(&a->batch)) != 0)
         return cmd_http_fail(r, rc, &err);
     a->ingest.needs_object = true;
+    if (cmd_http_parameter(r, "caused-by"))
+        es_ingest_require_cause(&a->ingest);
     return cmd_http_expect_seen(r, a->batch, &a->has_seen_system);
 }
 
