@@ -39,8 +39,6 @@ struct named {
 /* Compares the requested query, if any, with the recorded one. */
 static int compare(struct named *n, const struct esdb_query *q, bool anew, struct esdb_error *err) {
     char *json;
-    if (n->info.parts)
-        return es_fail_stream(err, ESDB_ECONFLICT, n->name, "is a partitioned subscription");
     int rc = q ? esdb_selector_write(q, &json, err) : ESDB_END;
     if (rc != 0)
         return rc == ESDB_END ? 0 : rc;
@@ -58,11 +56,13 @@ static int hold(struct named *n, const struct esdb_query *q, bool anew, int time
     struct esdb_error why = {0};
     int rc = esdb_subscription_open(n->db, n->name, 0, &n->sub, &why);
     if (rc == ESDB_ENOTFOUND && q)
-        rc = esdb_subscription_create(n->db, n->name, q, 0, 0, false, &n->sub, err);
+        rc = es_sub_create_projection(n->db, n->name, q, &n->sub, err);
     else if (rc < 0 && err)
         *err = why;
-    if (rc == 0)
-        rc = esdb_subscription_hold(n->sub, timeout_ms, err);
+    if (rc < 0)
+        return rc;
+    n->sub->is_of_fold = true;
+    rc = esdb_subscription_hold(n->sub, timeout_ms, err);
     if (rc == 0)
         rc = esdb_subscription_info(n->sub, &n->info, err);
     return rc == 0 ? compare(n, q, anew, err) : rc;

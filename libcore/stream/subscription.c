@@ -328,7 +328,13 @@ int esdb_subscription_hold(esdb_subscription *s, int timeout_ms, struct esdb_err
     uint64_t deadline = timeout_ms < 0 ? UINT64_MAX : es_monotonic_ms() + (uint64_t)timeout_ms;
     if (s->held)
         return 0;
-    int rc = hold_here(s, deadline, err);
+    int rc = es_sub_check_owner(s, err);
+    if (rc == 0)
+        rc = hold_here(s, deadline, err);
+    if (rc == 0)
+        rc = es_sub_check_owner(s, err); /* the name may have been removed and used again meanwhile */
+    if (rc < 0 && s->held)
+        let_go(s);
     if (rc < 0 || !s->node || (s->part && s->record.group)) /* a group has a single lease, of the whole */
         return rc;
     s->leases = true;
@@ -432,6 +438,8 @@ int esdb_subscription_ack(esdb_subscription *s, uint64_t position, struct esdb_e
     int rc = esdb_end_position(s->db, &end, err);
     if (rc == 0)
         rc = es_sub_reload(s, err);
+    if (rc == 0)
+        rc = es_sub_check_owner(s, err);
     if (rc < 0)
         return rc;
     if (position >= end)
@@ -473,6 +481,8 @@ static int intrude(esdb_subscription *s, struct es_sub_change *c, struct esdb_er
         rc = es_sub_reload(s, err);
     else
         es_pass_on(err, rc, &why);
+    if (rc == 0 && c->kind != ES_SUB_REMOVED)
+        rc = es_sub_check_owner(s, err);
     if (rc == 0) {
         c->deposes = !held;
         rc = es_sub_carry_out(s, c, err);
@@ -540,25 +550,24 @@ int esdb_subscription_change(esdb_subscription *s, const struct esdb_query *q, u
     return 0;
 }
 
-int esdb_subscription_create(esdb *db, struct esdb_text name, const struct esdb_query *q, uint64_t start,
-                             uint32_t parts, bool group, esdb_subscription **out, struct esdb_error *err) {
+static int create(esdb *db, struct esdb_text name, const struct esdb_query *q, const struct es_sub_record *record,
+                  esdb_subscription **out, struct esdb_error *err) {
     esdb_subscription *s;
-    int rc = parts <= ES_SUB_PARTS_MAX
-                 ? open_bare(db, name, &s, err)
-                 : es_fail(err, ESDB_EUSAGE, "a subscription can have at most %u partitions, not %u", ES_SUB_PARTS_MAX,
-                           parts);
+    int rc = open_bare(db, name, &s, err);
     if (rc < 0)
         return rc;
     rc = es_sub_load(s, err);
     if (rc == 0 && s->state.version >= 0 && s->state.kind != ES_SUB_REMOVED)
         rc = es_fail(err, ESDB_ECONFLICT, "%s: subscription already exists", s->name);
-    s->record = (struct es_sub_record){.start = start, .created_us = es_clock_us(), .parts = parts, .group = group};
+    s->record = *record;
+    s->record.created_us = es_clock_us();
+    s->is_of_fold = record->owner == ES_SUB_OWNER_PROJECTION;
     if (rc == 0)
-        rc = check_start(s, start, err);
+        rc = check_start(s, record->start, err);
     if (rc == 0)
         rc = try_query(db, q, &s->record, err);
     if (rc == 0) {
-        struct es_sub_state next = {.kind = ES_SUB_CREATED, .position = start, .epoch = s->state.epoch};
+        struct es_sub_state next = {.kind = ES_SUB_CREATED, .position = record->start, .epoch = s->state.epoch};
         rc = es_sub_write_state(s, &next, &s->record, NULL, 0, err);
     }
     int known = rc >= 0 ? es_sub_catch_up(s, err) : 0;
@@ -572,4 +581,18 @@ int esdb_subscription_create(esdb *db, struct esdb_text name, const struct esdb_
     }
     *out = s;
     return 0;
+}
+
+int esdb_subscription_create(esdb *db, struct esdb_text name, const struct esdb_query *q, uint64_t start,
+                             uint32_t parts, bool group, esdb_subscription **out, struct esdb_error *err) {
+    struct es_sub_record record = {.start = start, .parts = parts, .group = group, .owner = ES_SUB_OWNER_CONSUMER};
+    if (parts > ES_SUB_PARTS_MAX)
+        return es_fail(err, ESDB_EUSAGE, "a subscription can have at most %u partitions, not %u", ES_SUB_PARTS_MAX,
+                       parts);
+    return create(db, name, q, &record, out, err);
+}
+
+int es_sub_create_projection(esdb *db, struct esdb_text name, const struct esdb_query *q, esdb_subscription **out,
+                             struct esdb_error *err) {
+    return create(db, name, q, &(struct es_sub_record){.owner = ES_SUB_OWNER_PROJECTION}, out, err);
 }

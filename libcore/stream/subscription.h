@@ -67,13 +67,17 @@ struct es_sub_state {
     struct esdb_subscription_counts counts;
 };
 
+enum es_sub_owner { ES_SUB_OWNER_UNKNOWN, ES_SUB_OWNER_CONSUMER, ES_SUB_OWNER_PROJECTION };
+
 /* The record: selector and partitioning, from a created or changed event. */
 struct es_sub_record {
     uint64_t version;
     uint64_t start, created_us;
     uint32_t parts; /* 0: whole */
     bool group;
-    char *selector; /* JSON; owned; NULL: not read yet */
+    enum es_sub_owner owner;
+    uint64_t made_since; /* of a projection: its state has nothing of what was truncated before this position */
+    char *selector;      /* JSON; owned; NULL: not read yet */
     size_t selector_len;
 };
 
@@ -87,6 +91,7 @@ struct esdb_subscription {
     struct es_sub_state state;
     struct es_sub_record record;
     uint64_t looked_until; /* no user's event lies between state.position and this */
+    bool is_of_fold;       /* the handle is that of a projection's run */
     bool held, claimed;
     bool leases; /* the holder's events start a lease */
     bool leased; /* and the newest one did */
@@ -118,6 +123,10 @@ int es_sub_decode_record(const struct esdb_event *e, struct es_sub_record *out);
 /* ESDB_EINVALID when no subscription can have this name. */
 int es_sub_check_name(struct esdb_text name, struct esdb_error *err);
 
+/* Creates the subscription of a projection. *out has is_of_fold. */
+int es_sub_create_projection(esdb *db, struct esdb_text name, const struct esdb_query *q, esdb_subscription **out,
+                             struct esdb_error *err);
+
 /* Reads the state again. 0, also when there is none (state.version -1). */
 int es_sub_load(esdb_subscription *s, struct esdb_error *err);
 /* Likewise that of one of its parts, or of the whole (0). */
@@ -130,6 +139,11 @@ struct esdb_text es_sub_stream(const esdb_subscription *s, uint32_t part, char r
 uint64_t es_sub_lock_byte(const esdb_subscription *s, uint32_t byte);
 /* Counts the lock bytes in this range that other open files hold. */
 uint32_t es_sub_count_locked(const esdb_subscription *s, uint32_t first, uint32_t last);
+
+/* ---- subscription_owner.c ---- */
+
+/* ESDB_ECONFLICT: the name is a projection's and the handle has not is_of_fold, or the other way round. */
+int es_sub_check_owner(esdb_subscription *s, struct esdb_error *err);
 
 /* ---- subscription_write.c ---- */
 

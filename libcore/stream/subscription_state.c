@@ -56,6 +56,10 @@ static int put_record(struct es_buffer *b, const struct es_sub_record *r) {
         rc = es_put_member(b, "start", r->start);
     if (rc == 0 && r->parts)
         rc = es_put_member(b, r->group ? "group" : "partitions", r->parts);
+    if (rc == 0 && r->owner != ES_SUB_OWNER_UNKNOWN)
+        rc = es_buffer_printf(b, ",\"projection\":%s", r->owner == ES_SUB_OWNER_PROJECTION ? "true" : "false");
+    if (rc == 0 && r->made_since)
+        rc = es_put_member(b, "made_since", r->made_since);
     return rc == 0 ? es_put_member(b, "created_us", r->created_us) : rc;
 }
 
@@ -143,6 +147,10 @@ int es_sub_decode_record(const struct esdb_event *e, struct es_sub_record *out) 
     if (!r.group)
         (void)es_json_number(data, "partitions", &parts);
     r.parts = (uint32_t)(parts < UINT32_MAX ? parts : UINT32_MAX);
+    struct esdb_text projection = fmt_json_get(data, "projection");
+    if (projection.at)
+        r.owner = fmt_text_is(projection, "true") ? ES_SUB_OWNER_PROJECTION : ES_SUB_OWNER_CONSUMER;
+    (void)es_json_number(data, "made_since", &r.made_since);
     r.selector_len = selector.len;
     r.selector = malloc(selector.len + 1);
     if (!r.selector)

@@ -87,15 +87,35 @@ esdb-fold: use the same options as before; --change discards the state and start
     assert_equal "$(esdb-tail --name totals --once | lines_of)" 1
 }
 
+@test "a subscription that has not run yet is left alone" {
+    esdb-sub create mailer 'order-*'
+    run_split esdb-fold --name mailer --count true
+    assert_message 3 'esdb-fold: mailer: is a subscription, not a projection'
+    run -3 esdb-fold --name mailer --change --count true --all
+    assert_equal "$(esdb-tail --name mailer --once | lines_of)" 3
+}
+
+@test "the events of a projection cannot be consumed, acknowledged or skipped" {
+    local command
+    esdb-fold --name totals --sum .data.total 'order-*'
+    esdb-append -q order-1 <<<'{"event_type":"Placed","data":{"total":5}}'
+    for command in 'esdb-tail --once --name totals' 'esdb-tail --once --name totals --change --all' 'esdb-sub ack totals 6' \
+        'esdb-sub seek totals end' 'esdb-sub seek --force totals start'; do
+        # shellcheck disable=SC2086 # a command and its arguments
+        run -3 $command
+        assert_output --partial 'totals: is a projection, not a subscription'
+    done
+    assert_equal "$(esdb-fold --name totals --sum .data.total)" 65
+    esdb-sub remove totals
+}
+
 @test "only one process at a time runs a projection" {
     esdb-fold --name totals --reduce "$total" 'order-*'
-    mkfifo hold
-    esdb-tail --name totals --ack stdin <hold >/dev/null &
-    exec 9>hold
+    esdb-fold --name totals --change --jq-timeout 1m --reduce 'until(false; .)' 3>&- &
     wait_for 10 bash -c 'esdb-sub info --json totals | jq -e .held >/dev/null'
     run_split esdb-fold --name totals --reduce "$total"
-    exec 9>&-
-    wait
+    kill $!
+    wait $! || true
     assert_failure 6
     assert_regex "$stderr" 'totals: held by process'
 }
