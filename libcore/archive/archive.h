@@ -5,6 +5,7 @@
  *   archive_file.c       writes events to a file and reads them back; checks everything that can be checked
  *   archive_line.c       parses a line into an event
  *   archive_manifest.c   prints and parses manifests
+ *   archive_owner.c      decides whose an archive is
  *   archive_note.c       records in the store where archives are kept
  *   archive_cut.c        archives what scavenging removes, and erases events in archives
  *   archive_read.c       lists archives, and reads their events with a cursor
@@ -35,6 +36,7 @@ struct esdb_archive {
     int dir;       /* -1: does not exist yet, or a command is used */
     bool own;      /* the store's own folder, in which other users may create links */
     bool writable;
+    struct es_buffer verdicts;                                                 /* archive_owner.c */
     struct esdb_codec codec;                                                   /* of new archives */
     void (*saved)(void *context, struct esdb_text stream_id, const char *key); /* may be NULL */
     void *context;
@@ -60,7 +62,11 @@ void es_scratch_release(struct es_scratch *s);
 int es_archive_get(esdb_archive *a, const char *key, int *fd, struct esdb_error *err);
 /* Stores the file's bytes durably under the key, replacing existing ones. */
 int es_archive_put(esdb_archive *a, const char *key, int fd, uint64_t len, struct esdb_error *err);
-/* Like esdb_archive_delete(), but does not record the deletion in the store. */
+/* Checks that there is an archive with the key, whoever owns it. ESDB_ENOTFOUND. */
+int es_archive_find(esdb_archive *a, const char *key, struct esdb_error *err);
+/* Returns whether the location is the store's own folder, by whatever name. */
+bool es_archive_is_in_store(const esdb_archive *a);
+/* Deletes an archive, whoever owns it, and does not record this in the store. */
 int es_archive_remove(esdb_archive *a, const char *key, struct esdb_error *err);
 /* Creates the folder if it does not exist. */
 int es_archive_make(esdb_archive *a, struct esdb_error *err);
@@ -88,10 +94,6 @@ int es_archive_manifest_print(const struct es_archive_manifest *m, struct es_buf
 /* Returns NULL, or what is wrong: static text. */
 const char *es_archive_manifest_parse(struct esdb_text text, struct es_archive_manifest *out);
 
-/* Returns whether the archive's last event belongs to another history, because either store was restored from an older
- * copy in between. If this can no longer be determined, the event counts as this store's own. */
-bool es_archive_diverges(esdb *db, const struct es_archive_manifest *m);
-
 /* ---- files ---- */
 
 /* An archive that is being written. */
@@ -110,7 +112,7 @@ void es_draft_release(struct es_archive_draft *d);
  * the existing archive is damaged, and nothing proves that this one has all of its events. */
 int es_draft_save(struct es_archive_draft *d, esdb_archive *a, const char *instead, struct esdb_error *err);
 
-/* Reads a whole archive. fn may receive events before the end was checked; NULL: only checks. The event and the line
+/* Reads a whole archive, whoever owns it. fn may receive events before the end was checked; NULL: only checks. The event and the line
  * are valid during the call. The caller releases *m, even after a failure. ESDB_ENOTFOUND: no such archive.
  * ESDB_ECORRUPT: it is damaged, or does not match its key. */
 typedef int (*es_archive_take)(void *context, const struct esdb_event *e, struct esdb_text line,
@@ -122,6 +124,26 @@ int es_archive_load(esdb_archive *a, const char *key, es_archive_take fn, void *
  * event's texts point into the line and `room`, which is cleared first. */
 const char *es_archive_line(struct esdb_text line, struct es_buffer *room, struct esdb_event *out);
 
+/* ---- owners (archive_owner.c) ---- */
+
+enum es_archive_owner { ES_ARCHIVE_OWN, ES_ARCHIVE_OF_OTHER_HISTORY, ES_ARCHIVE_OF_OTHER_STORE };
+
+/* Returns whether the manifest names this store, in whatever history. */
+bool es_archive_is_of(const esdb *db, const struct es_archive_manifest *m);
+
+/* Like es_archive_load(), but fn receives no event of another store. fn NULL: reads only as much as *owner needs. */
+int es_archive_load_own(esdb_archive *a, const char *key, es_archive_take fn, void *context,
+                        struct es_archive_manifest *m, enum es_archive_owner *owner, struct esdb_error *err);
+int es_archive_owner_of(esdb_archive *a, const char *key, enum es_archive_owner *owner, struct esdb_error *err);
+
+/* Returns whether an archive is known to be another store's; one that cannot be read is not. For lists only: the handle
+ * remembers the answer. */
+bool es_archive_is_foreign(esdb_archive *a, const char *key);
+
+/* Checks that this store may rewrite or delete an archive. ESDB_ECONFLICT: it is another store's. ESDB_EHISTORY: it is
+ * of another history and outside the store's own folder, so that the store with that history may still use it. */
+int es_archive_may_change(const esdb_archive *a, const char *key, enum es_archive_owner owner, struct esdb_error *err);
+
 /* ---- what scavenging writes (archive_cut.c) ---- */
 
 /* Archives the visible versions from .. before - 1 of a stream. Also archives, separately, older versions that were
@@ -130,6 +152,9 @@ int es_archive_cut(esdb_archive *a, struct esdb_text stream, uint64_t from, uint
 
 /* Records in the store that archives are kept in this place. Called before the first one is written. */
 int es_archive_note(esdb_archive *a, struct esdb_error *err);
+
+/* Returns whether the store has recorded this place. */
+bool es_archive_is_noted(const esdb_archive *a);
 
 /* An archive that was deleted on purpose, so that it does not count as missing. */
 struct es_archive_deletion {
@@ -147,7 +172,8 @@ struct es_archive_entry {
     size_t stream_len;
     uint64_t from, to;
 };
-/* Lists all keys for which `wants` returns true (NULL: all), ordered by stream and version. The caller frees *out. */
+/* Lists the keys of all owners for which `wants` returns true (NULL: all), by stream and version. The caller frees
+ * *out. */
 int es_archive_entries(esdb_archive *a, bool (*wants)(void *context, struct esdb_text stream), void *context,
                        struct es_archive_entry **out, size_t *count, struct esdb_error *err);
 

@@ -46,9 +46,11 @@ static bool find_gap(const struct check *c, struct esdb_text stream, struct esdb
         const struct es_archive_entry *e = &c->entries[i];
         if (e->stream_len != stream.len || memcmp(e->stream, stream.at, stream.len) != 0 || e->from > *last)
             break;
+        if (e->to < *first || es_archive_is_foreign(c->a, e->key))
+            continue;
         if (e->from > *first)
             *last = e->from - 1;
-        else if (e->to >= *first)
+        else
             *first = skip_erased(erased, e->to + 1);
     }
     return *first <= *last;

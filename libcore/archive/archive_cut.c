@@ -188,6 +188,14 @@ static int keep(void *context, const struct esdb_event *e, struct esdb_text line
     return note(x, e->version) < 0 ? es_fail(err, -ENOMEM, "an archive") : 0;
 }
 
+/* Returns whether the event at a position is known to be of the same incarnation as the last one of its archive. */
+static bool keeps_incarnation(const esdb *db, const struct es_archive_manifest *was, uint64_t position) {
+    if (!was->has_incarnation)
+        return false;
+    return position == was->last_position || was->incarnation == 0 ||
+           (db->settings.restored && position >= db->settings.restored_position);
+}
+
 /* Rewrites an archive without the erased events, then deletes the old one if its key differs. */
 static int rewrite(struct erasing *x, const struct es_archive_entry *entry, struct esdb_error *err) {
     struct es_archive_manifest was;
@@ -196,8 +204,7 @@ static int rewrite(struct erasing *x, const struct es_archive_entry *entry, stru
     int rc = es_draft_begin(&x->draft, x->a->db, (struct esdb_text){entry->stream, entry->stream_len}, err);
     if (rc == 0) {
         rc = es_archive_load(x->a, entry->key, keep, x, &was, err);
-        memcpy(m->store_id, was.store_id, sizeof m->store_id);
-        m->has_incarnation = was.has_incarnation && m->last_position == was.last_position;
+        m->has_incarnation = keeps_incarnation(x->a->db, &was, m->last_position);
         m->incarnation = was.incarnation;
         if (rc == 0 && (es_buffer_add(&m->erased, was.erased.at, was.erased.len) < 0 ||
                         es_buffer_add(&m->erased, ",", was.erased.len > 0) < 0 ||
@@ -215,13 +222,10 @@ static int rewrite(struct erasing *x, const struct es_archive_entry *entry, stru
 
 /* Also records the erasure in the store if the store no longer contains the events, so that other archives, or a backup
  * of this one, do not restore them. */
-static int decide(struct erasing *x, const struct es_archive_entry *entry, const struct es_archive_manifest *m,
-                  struct esdb_error *err) {
+static int decide(struct erasing *x, const struct es_archive_entry *entry, struct esdb_error *err) {
     esdb *db = x->a->db;
     struct esdb_text stream = {entry->stream, entry->stream_len};
     struct es_stream_tombstones life;
-    if (memcmp(m->store_id, db->settings.user.store_id, sizeof m->store_id) != 0)
-        return 0;
     int rc = es_tombstones_of(db, stream, UINT64_MAX, &life, err);
     size_t count;
     const struct found *f = found(x, &count);
@@ -239,15 +243,16 @@ static int decide(struct erasing *x, const struct es_archive_entry *entry, const
 
 static int erase_in(struct erasing *x, const struct es_archive_entry *entry, struct esdb_error *err) {
     struct es_archive_manifest m;
+    enum es_archive_owner owner;
     size_t count;
     x->events.len = 0;
-    int rc = es_archive_load(x->a, entry->key, look, x, &m, err);
-    const struct found *f = found(x, &count);
-    if (rc == 0 && x->id_count == 0 && memcmp(m.store_id, x->a->db->settings.user.store_id, sizeof m.store_id) != 0)
-        count = 0;
-    if (rc == 0 && count > 0 && x->id_count > 0)
-        rc = decide(x, entry, &m, err);
+    int rc = es_archive_load_own(x->a, entry->key, look, x, &m, &owner, err);
     es_archive_manifest_release(&m);
+    const struct found *f = found(x, &count);
+    if (rc == 0 && count > 0)
+        rc = es_archive_may_change(x->a, entry->key, owner, err);
+    if (rc == 0 && count > 0 && x->id_count > 0 && owner == ES_ARCHIVE_OWN)
+        rc = decide(x, entry, err);
     if (rc == ESDB_ENOTFOUND) /* deleted since it was listed */
         return 0;
     if (rc == 0 && count > 0)
@@ -322,13 +327,12 @@ static bool has_erasures(const struct es_tombstones *l) {
 
 /* Deletes an archive if it belongs to this store. *gone: it does. */
 static int forget_one(esdb_archive *a, const char *key, bool *gone, struct esdb_error *err) {
-    struct es_archive_manifest m;
-    int rc = es_archive_load(a, key, NULL, NULL, &m, err);
-    *gone = rc == 0 && memcmp(m.store_id, a->db->settings.user.store_id, sizeof m.store_id) == 0;
-    if (*gone && es_archive_diverges(a->db, &m))
-        rc = es_fail(err, ESDB_EHISTORY, "%s/%s: not deleted, because it belongs to another history of the store",
-                     a->where, key);
-    es_archive_manifest_release(&m);
+    enum es_archive_owner owner;
+    int rc = es_archive_owner_of(a, key, &owner, err);
+    *gone = rc == 0 && owner == ES_ARCHIVE_OWN;
+    if (rc == 0 && owner == ES_ARCHIVE_OF_OTHER_HISTORY)
+        return es_fail(err, ESDB_EHISTORY, "%s/%s: not deleted, because it belongs to another history of the store",
+                       a->where, key);
     return rc == 0 && *gone ? es_archive_remove(a, key, err) : rc;
 }
 

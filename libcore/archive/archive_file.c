@@ -173,7 +173,8 @@ static int pack(struct packing *p, const struct esdb_codec *codec, const char *k
 
 static bool is_equal(const struct es_archive_manifest *a, const struct es_archive_manifest *b) {
     return a->from == b->from && a->to == b->to && a->count == b->count && a->size == b->size &&
-           memcmp(a->digest, b->digest, sizeof a->digest) == 0;
+           memcmp(a->digest, b->digest, sizeof a->digest) == 0 &&
+           memcmp(a->store_id, b->store_id, sizeof a->store_id) == 0;
 }
 
 /* Compares the existing archive with a manifest. 0: equal; ESDB_ENOTFOUND: there is none; ESDB_ECONFLICT: it differs;
@@ -183,12 +184,15 @@ static int compare(esdb_archive *a, const char *key, const struct es_archive_man
     struct es_archive_manifest there = {0};
     struct esdb_error why = {0};
     int rc = es_archive_load(a, key, NULL, NULL, &there, &why);
+    bool foreign = !es_archive_is_of(a->db, &there);
     *same = is_equal(&there, m);
     es_archive_manifest_release(&there);
-    if (rc == ESDB_ENOTFOUND || (rc == ESDB_ECORRUPT && esdb_archive_exists(a, key, NULL) == ESDB_ENOTFOUND))
+    if (rc == ESDB_ENOTFOUND || (rc == ESDB_ECORRUPT && es_archive_find(a, key, NULL) == ESDB_ENOTFOUND))
         return ESDB_ENOTFOUND;
     if (rc < 0)
         return es_pass_on(err, rc, &why);
+    if (foreign)
+        return es_fail(err, ESDB_ECONFLICT, "%s/%s: already exists, and belongs to another store", a->where, key);
     return *same ? 0 : es_fail(err, ESDB_ECONFLICT, "%s/%s: already exists with different events", a->where, key);
 }
 

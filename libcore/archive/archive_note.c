@@ -104,6 +104,17 @@ int esdb_archive_places(esdb *db, const char *except, int (*fn)(void *context, c
     return rc == ESDB_END ? 0 : rc;
 }
 
+static int match_place(void *context, const char *where) {
+    return strcmp(context, where) == 0 ? -EEXIST : 0;
+}
+
+bool es_archive_is_noted(const esdb_archive *a) {
+    char *place = a->own ? NULL : spelt(a->where);
+    bool noted = place && esdb_archive_places(a->db, NULL, match_place, place, NULL) == -EEXIST;
+    free(place);
+    return noted;
+}
+
 /* ---- deleted archives ---- */
 
 static void append_deletion(esdb *db, const struct es_archive_deletion *d) {
@@ -117,6 +128,18 @@ static void append_deletion(esdb *db, const struct es_archive_deletion *d) {
     (void)es_append_one(db, &e, ESDB_USE_RESERVE, NULL);
 }
 
+/* A damaged archive may be deleted, unless it is known to be another store's. */
+static int check_owner(esdb_archive *a, const char *key, struct esdb_error *err) {
+    enum es_archive_owner owner;
+    struct esdb_error why = {0};
+    int rc = es_archive_find(a, key, &why);
+    if (rc == 0)
+        rc = es_archive_owner_of(a, key, &owner, &why);
+    if (rc == 0)
+        return es_archive_may_change(a, key, owner, err);
+    return rc == ESDB_ECORRUPT ? 0 : es_pass_on(err, rc, &why);
+}
+
 /* Deleting needs no write access to the store. Without it, readers later report the archive as missing. */
 int esdb_archive_delete(esdb_archive *a, const char *key, struct esdb_error *err) {
     char name[FMT_STREAM_NAME_MAX];
@@ -124,7 +147,9 @@ int esdb_archive_delete(esdb_archive *a, const char *key, struct esdb_error *err
     struct es_archive_deletion d;
     struct es_stream_tombstones life;
     esdb *db = a->db;
-    int rc = es_archive_remove(a, key, err);
+    int rc = check_owner(a, key, err);
+    if (rc == 0)
+        rc = es_archive_remove(a, key, err);
     if (rc < 0 || !fmt_archive_key_parse((struct esdb_text){key, strlen(key)}, name, &stream.len, &d.from, &d.to) ||
         es_tombstones_of(db, stream, UINT64_MAX, &life, NULL) < 0 || life.closed || life.truncated_before <= d.from)
         return rc;

@@ -138,6 +138,16 @@ int esdb_archive_open(esdb *db, const char *where, unsigned flags, esdb_archive 
     return 0;
 }
 
+bool es_archive_is_in_store(const esdb_archive *a) {
+    if (a->own || a->dir < 0)
+        return a->own;
+    int own = es_open_trusted(a->db->dir, OWN_FOLDER);
+    bool same = own >= 0 && is_same(own, a->dir);
+    if (own >= 0)
+        es_close(&own);
+    return same;
+}
+
 int es_archive_make(esdb_archive *a, struct esdb_error *err) {
     return a->command || a->dir >= 0 ? 0 : open_place(a, true, err);
 }
@@ -146,6 +156,7 @@ void esdb_archive_close(esdb_archive *a) {
     if (!a)
         return;
     es_close(&a->dir);
+    es_buffer_release(&a->verdicts);
     free(a->where);
     free(a);
 }
@@ -214,7 +225,7 @@ int es_archive_get(esdb_archive *a, const char *key, int *fd, struct esdb_error 
     return 0;
 }
 
-int esdb_archive_exists(esdb_archive *a, const char *key, struct esdb_error *err) {
+int es_archive_find(esdb_archive *a, const char *key, struct esdb_error *err) {
     int fd, rc = check_key(key, err);
     if (rc == 0 && a->command)
         return run(a, "exists", key, -1, -1, 1, err);

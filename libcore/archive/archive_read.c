@@ -9,9 +9,7 @@
 #include "libcore/filter/filter.h"
 #include "libcore/filter/jq_filter.h"
 #include "libcore/filter/stream_filter.h"
-#include "libcore/index/bookmark.h"
 #include "libcore/index/tombstones.h"
-#include "libcore/log/read_horizon.h"
 #include "libcore/stream/origin.h"
 
 #define WHERE_ROOM 256 /* for the name of a place in messages */
@@ -47,13 +45,18 @@ struct listing {
     void *context;
 };
 
+static bool parse_entry(const char *key, struct es_archive_entry *e) {
+    if (!fmt_archive_key_parse((struct esdb_text){key, strlen(key)}, e->stream, &e->stream_len, &e->from, &e->to))
+        return false;
+    memcpy(e->key, key, strlen(key) + 1);
+    return true;
+}
+
 static int add_entry(void *context, const char *key) {
     struct listing *l = context;
     struct es_archive_entry e = {0};
-    if (!fmt_archive_key_parse((struct esdb_text){key, strlen(key)}, e.stream, &e.stream_len, &e.from, &e.to) ||
-        (l->wants && !l->wants(l->context, (struct esdb_text){e.stream, e.stream_len})))
+    if (!parse_entry(key, &e) || (l->wants && !l->wants(l->context, (struct esdb_text){e.stream, e.stream_len})))
         return 0;
-    memcpy(e.key, key, strlen(key) + 1);
     return es_buffer_add(&l->entries, &e, sizeof e);
 }
 
@@ -85,6 +88,30 @@ static bool wants_stream(void *context, struct esdb_text stream) {
     return es_stream_filter_wants(context, stream);
 }
 
+/* A location that the store does not archive to is visited for the archives of others, in order to restore them. */
+static bool hides_others(const esdb_archive *a) {
+    return es_archive_is_in_store(a) || es_archive_is_noted(a);
+}
+
+/* A command has to fetch a whole archive to show its manifest, so there a list trusts the keys of versions that the store
+ * has removed. */
+static bool is_listed(esdb_archive *a, const struct es_archive_entry *e) {
+    struct es_stream_tombstones life;
+    if (a->command &&
+        es_tombstones_of(a->db, (struct esdb_text){e->stream, e->stream_len}, UINT64_MAX, &life, NULL) == 0 &&
+        e->to < life.truncated_before)
+        return true;
+    return !es_archive_is_foreign(a, e->key);
+}
+
+int esdb_archive_exists(esdb_archive *a, const char *key, struct esdb_error *err) {
+    struct es_archive_entry e = {0};
+    int rc = es_archive_find(a, key, err);
+    if (rc == 0 && parse_entry(key, &e) && hides_others(a) && !is_listed(a, &e))
+        return es_fail(err, ESDB_ENOTFOUND, "%s/%s: belongs to another store", a->where, key);
+    return rc;
+}
+
 int esdb_archive_list(esdb_archive *a, const struct esdb_query *q,
                       int (*fn)(void *context, const char *key, struct esdb_text stream_id, uint64_t from, uint64_t to),
                       void *context, struct esdb_error *err) {
@@ -95,8 +122,11 @@ int esdb_archive_list(esdb_archive *a, const struct esdb_query *q,
     if (rc < 0)
         return rc;
     rc = es_archive_entries(a, q ? wants_stream : NULL, &filter, &list, &count, err);
+    const bool only_own = count > 0 && hides_others(a);
     for (size_t i = 0; rc == 0 && i < count; i++)
-        rc = fn(context, list[i].key, (struct esdb_text){list[i].stream, list[i].stream_len}, list[i].from, list[i].to);
+        if (!only_own || is_listed(a, &list[i]))
+            rc = fn(context, list[i].key, (struct esdb_text){list[i].stream, list[i].stream_len}, list[i].from,
+                    list[i].to);
     free(list);
     if (q)
         es_stream_filter_release(&filter);
@@ -115,8 +145,7 @@ int esdb_archive_verify(esdb_archive *a, const char *key, struct esdb_archive_in
                                           .first_epoch_us = m.first_epoch_us,
                                           .last_epoch_us = m.last_epoch_us,
                                           .size = m.size,
-                                          .own = memcmp(m.store_id, a->db->settings.user.store_id, sizeof m.store_id) ==
-                                                 0};
+                                          .own = es_archive_is_of(a->db, &m)};
     es_archive_manifest_release(&m);
     return rc;
 }
@@ -189,24 +218,6 @@ static int look_at_life(esdb_archive_cursor *c, esdb *db, struct esdb_text strea
     return rc;
 }
 
-bool es_archive_diverges(esdb *db, const struct es_archive_manifest *m) {
-    const struct es_settings *s = &db->settings;
-    struct es_frame_at at = {.frame = {.incarnation = 0}};
-    struct es_horizon v;
-    if (es_horizon(db, &v, NULL) < 0)
-        return false;
-    if (m->last_position >= v.end_position)
-        return !s->replicated; /* a node may lag behind */
-    if (!m->has_incarnation)
-        return false;
-    if (s->restored && m->last_position >= s->restored_position && m->incarnation == 0)
-        return true; /* appended to the original after this store was restored from it */
-    if (s->restored && m->last_position >= s->restored_position &&
-        (es_frame_at(db, m->last_position, &at, NULL) < 0 || at.last_index != at.frame.index))
-        return false; /* one hole replaces several frames */
-    return at.frame.incarnation != m->incarnation;
-}
-
 /* Keeps only the common events of an archive of another history, whose places begin at `first`: those before the
  * histories diverged. */
 static void leave_out_others(esdb_archive_cursor *c, const esdb_archive *a, const char *key, size_t first) {
@@ -228,18 +239,15 @@ static int gather(esdb_archive_cursor *c, esdb_archive *a, struct esdb_error *er
     for (size_t i = 0; rc == 0 && i < count; i++) {
         struct es_archive_manifest m;
         size_t places = c->places.len;
-        uint64_t len = c->lines.len;
+        enum es_archive_owner owner;
         if (list[i].to < c->q.from_version || list[i].from > c->q.to_version)
             continue;
         rc = look_at_life(c, a->db, (struct esdb_text){list[i].stream, list[i].stream_len}, err);
         if (rc < 0)
             break;
         c->never_cut = false;
-        rc = es_archive_load(a, list[i].key, take, c, &m, err);
-        if (rc == 0 && memcmp(m.store_id, a->db->settings.user.store_id, sizeof m.store_id) != 0) {
-            c->places.len = places; /* its positions are those of another store */
-            rc = es_scratch_cut(&c->lines, len, err);
-        } else if (rc == 0 && (c->q.flags & ESDB_AS_SHOWN) && es_archive_diverges(a->db, &m))
+        rc = es_archive_load_own(a, list[i].key, take, c, &m, &owner, err);
+        if (rc == 0 && (c->q.flags & ESDB_AS_SHOWN) && owner == ES_ARCHIVE_OF_OTHER_HISTORY)
             leave_out_others(c, a, list[i].key, places / sizeof(struct place));
         es_archive_manifest_release(&m);
     }

@@ -114,7 +114,7 @@ static int mark_erased(struct restoring *r, esdb *by, struct esdb_error *err) {
     struct es_stream_tombstones life;
     struct place *p = (struct place *)(void *)r->places.at;
     struct esdb_text source = {r->m.stream, r->m.stream_len};
-    bool own = memcmp(r->m.store_id, by->settings.user.store_id, sizeof r->m.store_id) == 0;
+    bool own = es_archive_is_of(by, &r->m);
     int rc = mark_erased_copies(r, by, err);
     if (rc == 0)
         rc = es_tombstones_of(by, source, UINT64_MAX, &life, err);
@@ -142,7 +142,7 @@ static int mark_all_erased(struct restoring *r, esdb *erasures, struct esdb_erro
     int rc = mark_erased(r, r->db, err);
     if (rc < 0 || !erasures)
         return rc;
-    if (memcmp(r->m.store_id, erasures->settings.user.store_id, sizeof r->m.store_id) != 0)
+    if (!es_archive_is_of(erasures, &r->m))
         return es_fail(err, ESDB_EUSAGE, "%s: is not the store that wrote the archive", erasures->path);
     rc = es_horizon_all(erasures, &all, err);
     return rc == 0 ? mark_erased(r, erasures, err) : rc;
@@ -280,6 +280,8 @@ static bool gap_was_erased(struct restoring *r) {
     for (size_t i = 0; i < count && before.count == 0; i++)
         if (list[i].to == (uint64_t)r->last && es_archive_load(r->archives, list[i].key, NULL, NULL, &before, NULL) < 0)
             before.erased.len = 0;
+    if (memcmp(before.store_id, r->m.store_id, sizeof before.store_id) != 0)
+        before.erased.len = 0;
     while (version < r->m.from && (es_archive_has_erased(&before, version) || es_archive_has_erased(&r->m, version)))
         version++;
     es_archive_manifest_release(&before);

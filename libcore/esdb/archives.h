@@ -1,7 +1,8 @@
 /* Archives: files that keep events after they have left the log. Include esdb.h, not this file.
  *
  * Each archive holds a range of versions of one stream (format/ARCHIVE.md). Archives are kept in a directory, or
- * wherever a command stores them, under a key such as "orders-1/0-99.archive". */
+ * wherever a command stores them, under a key such as "orders-1/0-99.archive". Stores may share a location: an archive
+ * belongs to the store that wrote it, and those of others are only ever verified or restored, by their keys. */
 #ifndef ESDB_ARCHIVES_H
 #define ESDB_ARCHIVES_H
 
@@ -43,13 +44,14 @@ ESDB_API int esdb_archive_places(esdb *db, const char *except, int (*fn)(void *c
                                  void *context, struct esdb_error *err);
 
 /* Calls fn for every key whose stream matches the query (NULL: all), by stream and version. A negative return value of
- * fn ends the list. */
+ * fn ends the list. Archives of other stores are omitted, unless this store has never archived to the location. */
 ESDB_API int esdb_archive_list(esdb_archive *a, const struct esdb_query *q,
                                int (*fn)(void *context, const char *key, struct esdb_text stream_id, uint64_t from,
                                          uint64_t to),
                                void *context, struct esdb_error *err);
 
-/* ESDB_ENOTFOUND: no such archive. */
+/* ESDB_ENOTFOUND: no such archive. Deleting: ESDB_ECONFLICT if it belongs to another store, ESDB_EHISTORY if to another
+ * history of this one. */
 ESDB_API int esdb_archive_exists(esdb_archive *a, const char *key, struct esdb_error *err);
 ESDB_API int esdb_archive_delete(esdb_archive *a, const char *key, struct esdb_error *err);
 
@@ -93,7 +95,7 @@ ESDB_API int esdb_archive_restore(esdb_archive *a, const char *key, esdb *to, st
                                   bool new_times, esdb *erasures, struct esdb_archive_restored *out,
                                   struct esdb_error *err);
 
-/* Removes the events with the given id from all archives, and sets *count to their number. `failed` (required) is
+/* Removes the events with the given id from this store's archives, and sets *count to their number. `failed` (required) is
  * called for each archive that could not be read or rewritten; the first such error is returned. */
 ESDB_API int esdb_archive_erase(esdb_archive *a, struct esdb_text event_id, struct esdb_text reason, uint64_t *count,
                                 void (*failed)(void *context, const char *key, const struct esdb_error *why),

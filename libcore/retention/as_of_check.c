@@ -18,6 +18,7 @@ struct past {
     const struct esdb_query *q;
     struct es_stream_filter filter;
     struct es_tombstones *then, *now;
+    esdb_archive *place;
     struct es_archive_entry *archived; /* owned; by stream and version */
     size_t archived_count;
     bool but_erased; /* ignore erased events */
@@ -98,7 +99,7 @@ static bool is_archived(const struct past *p, struct esdb_text stream, uint64_t 
     for (size_t i = 0; i < p->archived_count && from < before; i++) {
         const struct es_archive_entry *a = &p->archived[i];
         if (a->stream_len == stream.len && memcmp(a->stream, stream.at, stream.len) == 0 && a->from <= from &&
-            a->to >= from)
+            a->to >= from && !es_archive_is_foreign(p->place, a->key))
             from = not_erased(p, stream, a->to + 1);
     }
     return from >= before;
@@ -179,7 +180,7 @@ static int look(const struct past *p, struct esdb_error *err) {
 }
 
 static int is_whole(esdb *db, esdb_archive *a, const struct esdb_query *q, bool but_erased, struct esdb_error *err) {
-    struct past p = {.db = db, .q = q, .but_erased = but_erased};
+    struct past p = {.db = db, .q = q, .place = a, .but_erased = but_erased};
     bool compacted = true; /* erased events are missing even before they are compacted */
     if (q->as_of == UINT64_MAX)
         return 0;

@@ -116,7 +116,7 @@ nothing_half() {
     events 3 a 7 | esdb-append -q -S other
     scavenge --keep 1 a
     run_split esdb-scavenge -S other --archive=store/archive --no-require-snapshot -q --keep 1 a
-    assert_message 3 'esdb-scavenge: store/archive/a/0-1.archive: already exists with different events'
+    assert_message 3 'esdb-scavenge: store/archive/a/0-1.archive: already exists, and belongs to another store'
     assert_equal "$(esdb-read -S other a --count)" 3
     esdb-archive verify -q
 }
@@ -694,11 +694,12 @@ SCRIPT
     esdb-stream delete --hard --confirm walrus walrus
     run_split esdb-scavenge -q
     assert_message 9 "esdb-scavenge: not examined: archives in $PWD/away (--archive=$PWD/away)"
-    assert_equal "$(keys | tr '\n' ' ')" 'a/0-1.archive walrus/0-3.archive '
+    assert_equal "$(keys | tr '\n' ' ')" 'a/0-1.archive '
+    assert_exists store/archive/walrus/0-3.archive
     assert_exists away/walrus/2-2.archive
     esdb-scavenge -q --archive=away
     assert_not_exists away/walrus
-    esdb-archive delete walrus/0-3.archive
+    esdb-archive delete -S other --archive store/archive walrus/0-3.archive
     run grep -rl --binary-files=text walrus store
     assert_output ''
     run find store -name '*walrus*'

@@ -1,0 +1,131 @@
+/* archive_owner.c: decides whose an archive is. Several stores may share a location, and keys do not name the store, so
+ * the manifest decides. ARCHIVE.md section 7. */
+#include <errno.h>
+
+#include "format/system_streams.h"
+#include "libcore/archive/archive.h"
+#include "libcore/index/bookmark.h"
+#include "libcore/index/tombstones.h"
+#include "libcore/log/read_horizon.h"
+
+bool es_archive_is_of(const esdb *db, const struct es_archive_manifest *m) {
+    return memcmp(m->store_id, db->settings.user.store_id, sizeof m->store_id) == 0;
+}
+
+/* Returns whether the archive's last event belongs to another history, because either store was restored from an older
+ * copy in between. If this can no longer be determined, the event counts as this store's own. */
+static bool diverges(esdb *db, const struct es_archive_manifest *m) {
+    const struct es_settings *s = &db->settings;
+    struct es_frame_at at = {.frame = {.incarnation = 0}};
+    struct es_horizon v;
+    if (es_horizon(db, &v, NULL) < 0)
+        return false;
+    if (m->last_position >= v.end_position)
+        return !s->replicated; /* a node may lag behind */
+    if (!m->has_incarnation)
+        return false;
+    if (s->restored && m->last_position >= s->restored_position && m->incarnation == 0)
+        return true; /* appended to the original after this store was restored from it */
+    if (s->restored && m->last_position >= s->restored_position &&
+        (es_frame_at(db, m->last_position, &at, NULL) < 0 || at.last_index != at.frame.index))
+        return false; /* one hole replaces several frames */
+    return at.frame.incarnation != m->incarnation;
+}
+
+/* Returns whether the store surely never had the stream. */
+static bool never_had(esdb *db, struct esdb_text stream) {
+    struct es_stream_tombstones life;
+    char closed[FMT_CLOSED_LEN];
+    int64_t version, closing;
+    const struct esdb_text hashed = {closed, fmt_tombstone_closed_name(stream, closed)};
+    if (es_stream_version_before(db, stream, UINT64_MAX, &version, NULL) < 0 ||
+        es_stream_version_before(db, hashed, UINT64_MAX, &closing, NULL) < 0 ||
+        es_tombstones_of(db, stream, UINT64_MAX, &life, NULL) < 0)
+        return false;
+    return version < 0 && closing < 0 && life.meta_version < 0;
+}
+
+/* ---- what a handle has learnt, so that lists need not open an archive again ---- */
+
+struct verdict {
+    uint64_t key; /* its hash */
+    bool foreign;
+};
+
+static struct verdict *find_verdict(const esdb_archive *a, const char *key) {
+    struct verdict *v = (struct verdict *)(void *)a->verdicts.at;
+    const uint64_t hash = fmt_checksum(key, strlen(key));
+    for (size_t i = 0; i < a->verdicts.len / sizeof *v; i++)
+        if (v[i].key == hash)
+            return &v[i];
+    return NULL;
+}
+
+static void remember(esdb_archive *a, const char *key, bool foreign) {
+    const struct verdict v = {fmt_checksum(key, strlen(key)), foreign};
+    struct verdict *known = find_verdict(a, key);
+    if (known)
+        *known = v;
+    else
+        (void)es_buffer_add(&a->verdicts, &v, sizeof v);
+}
+
+/* ---- reading ---- */
+
+struct own_events {
+    const esdb *db;
+    const struct es_archive_manifest *m;
+    es_archive_take fn;
+    void *context;
+};
+
+static int take_own(void *context, const struct esdb_event *e, struct esdb_text line, struct esdb_error *err) {
+    const struct own_events *o = context;
+    if (!es_archive_is_of(o->db, o->m))
+        return 0;
+    return o->fn ? o->fn(o->context, e, line, err) : -ECANCELED;
+}
+
+/* An archive that names another store is read to its end, since damage could have changed the name. */
+int es_archive_load_own(esdb_archive *a, const char *key, es_archive_take fn, void *context,
+                        struct es_archive_manifest *m, enum es_archive_owner *owner, struct esdb_error *err) {
+    struct own_events o = {a->db, m, fn, context};
+    struct esdb_error why = {0};
+    int rc = es_archive_load(a, key, take_own, &o, m, &why);
+    if (rc == ESDB_ECORRUPT && es_archive_is_noted(a) && never_had(a->db, (struct esdb_text){m->stream, m->stream_len}))
+        *owner = ES_ARCHIVE_OF_OTHER_STORE;
+    else if (rc < 0 && (fn || rc != -ECANCELED))
+        return es_pass_on(err, rc, &why);
+    else if (!es_archive_is_of(a->db, m))
+        *owner = ES_ARCHIVE_OF_OTHER_STORE;
+    else
+        *owner = diverges(a->db, m) ? ES_ARCHIVE_OF_OTHER_HISTORY : ES_ARCHIVE_OWN;
+    remember(a, key, *owner == ES_ARCHIVE_OF_OTHER_STORE);
+    return 0;
+}
+
+int es_archive_owner_of(esdb_archive *a, const char *key, enum es_archive_owner *owner, struct esdb_error *err) {
+    struct es_archive_manifest m;
+    int rc = es_archive_load_own(a, key, NULL, NULL, &m, owner, err);
+    es_archive_manifest_release(&m);
+    return rc;
+}
+
+bool es_archive_is_foreign(esdb_archive *a, const char *key) {
+    const struct verdict *known = find_verdict(a, key);
+    enum es_archive_owner owner;
+    if (known)
+        return known->foreign;
+    return es_archive_owner_of(a, key, &owner, NULL) == 0 && owner == ES_ARCHIVE_OF_OTHER_STORE;
+}
+
+/* ---- changing ---- */
+
+int es_archive_may_change(const esdb_archive *a, const char *key, enum es_archive_owner owner, struct esdb_error *err) {
+    if (owner == ES_ARCHIVE_OF_OTHER_STORE)
+        return es_fail(err, ESDB_ECONFLICT, "%s/%s: not changed, because it belongs to another store", a->where, key);
+    if (owner == ES_ARCHIVE_OF_OTHER_HISTORY && !es_archive_is_in_store(a))
+        return es_fail(err, ESDB_EHISTORY, "%s/%s: not changed, because it belongs to another history of the store",
+                       a->where, key);
+    return 0;
+}
