@@ -1,0 +1,388 @@
+"""The rows of the matrix: every way to get events. A new one is a class here.
+
+A consumer runs in sessions, each of which continues where the last one ended. What it is told is reduced to the tools' exit
+statuses: 9 removed events or another history, 8 a failed filter or upcast, 7 denied, 6 start again, 4 not found."""
+
+import http.client
+import json
+import re
+import urllib.parse
+
+from world import Broken, Process, wait_for
+
+HANDLER = 'cat; case $ESDB_EVENT_ID in *gate*) flock -s gate true ;; esac'
+LOOP = 'while read -r e; do printf "%s\\n" "$e" >>"$OUT"; case $e in *gate*) flock -s gate true ;; esac; echo ok; done'
+REMOVED = re.compile('retention removed')
+
+
+def objects(lines):
+    return [json.loads(line) for line in lines if line.startswith('{')]
+
+
+def ids_in(text):
+    """Of events, or of their data alone."""
+    return re.findall(r'"text":"text of ([^"]*)\."', text)
+
+
+class Consumer:
+    name = None
+    keeps = 'bookmark'  # its place: 'position' or 'bookmark' outside the store, 'checkpoint' in it, 'state' with its results
+    has_token = False
+    has_gate = False  # it is held back in a handler, with later events queued; otherwise by SIGSTOP
+
+    def __init__(self, world):
+        self.world = world
+        self.sessions = []  # of processes, oldest first
+        self.server = None
+        self.id = 'the-' + re.sub(r'\W+', '-', self.name).strip('-')
+
+    def options(self):
+        chosen = self.world.selection
+        return ((['--link', 'feed'] if 'link' in chosen else ['pub-*']) + (['--upcast'] if 'upcast' in chosen else []) +
+                (['--select', chosen['select']] if 'select' in chosen else []))
+
+    def create(self):
+        """What it needs in a new store."""
+
+    def begin_round(self):
+        self.sessions = []
+
+    def selects(self, event_id):
+        return True
+
+    def command(self, follows):
+        raise NotImplementedError
+
+    def variables(self):
+        return {}
+
+    def start(self, follows):
+        command = self.command(follows)
+        self.sessions.append(Process(self.world, command, **self.variables()))
+
+    def runs(self):
+        return self.sessions[-1].runs()
+
+    def poll(self):
+        """Lets a consumer without a process of its own do some work."""
+
+    def wait(self):
+        return self.sessions[-1].wait()
+
+    def stop(self):
+        return self.sessions[-1].end()
+
+    def freeze(self):
+        if not self.has_gate:
+            (self.server or self.sessions[-1]).freeze()
+
+    def thaw(self):
+        (self.server or self.sessions[-1]).thaw()
+
+    def delivered(self):
+        """The ids of all events that it has got in this round."""
+        return [i for session in self.sessions for i in ids_in(session.text('out'))]
+
+    def status(self, session):
+        return {123: 8, None: 0}.get(session.child.poll(), session.child.returncode)
+
+    def last_status(self):
+        return self.status(self.sessions[-1])
+
+    def reports(self):
+        found = {self.status(session) for session in self.sessions} - {0}
+        return found | {9 for session in self.sessions if REMOVED.search(session.text('err'))}
+
+    def looks_caught_up(self):
+        return False
+
+    def said(self):
+        return ' | '.join(f'{s.child.poll()}: {s.text("err").strip()[-300:]!r}' for s in self.sessions[-3:])
+
+    # ---- through a server of its own ----
+
+    def url(self):
+        if not self.server:
+            self.server = Process(self.world, ['esdb-httpd', '--listen', '127.0.0.1:0'])
+            if not wait_for(lambda: self.server.lines() or not self.server.runs()) or not self.server.lines():
+                raise Broken(f'esdb-httpd: {self.server.text("err")}')
+        return self.server.lines()[0]
+
+    def query(self):
+        chosen = self.world.selection
+        return urllib.parse.urlencode(chosen if 'link' in chosen else {'stream': 'pub-*'} | chosen, quote_via=urllib.parse.quote)
+
+    def start_again(self):
+        """What an administrator does after status 6."""
+        if self.server:
+            self.server.end()
+            self.server = None
+
+
+# ---- with a place outside the store ----
+
+class FromPosition(Consumer):
+    name = '--from'
+    keeps = 'position'
+    position = 0
+
+    def command(self, follows):
+        seen = objects(self.sessions[-1].lines()) if self.sessions else []
+        self.position = seen[-1]['position'] + 1 if seen else self.position
+        return ['esdb-tail', *self.options(), '--from', f'pos:{self.position}', *([] if follows else ['--until-end'])]
+
+    def begin_round(self):
+        self.command(False)
+        super().begin_round()
+
+
+class CursorFile(Consumer):
+    name = 'cursor file'
+
+    def command(self, follows):
+        return ['esdb-tail', *self.options(), '--from', 'start', '--cursor-file', f'{self.id}.cursor', *([] if follows else ['--until-end'])]
+
+
+class ByAddress:
+    has_token = True
+
+    def variables(self):
+        return {'ESDB_STORE': self.url(), 'ESDB_TOKEN_FILE': 'token'}
+
+
+class CursorFileByAddress(ByAddress, CursorFile):
+    name = 'by address'
+
+
+class LibraryCursor(Consumer):
+    name = 'library cursor'
+    has_gate = True
+    how = 'cursor'
+
+    def command(self, follows):
+        chosen = self.world.selection
+        return ['reader', self.how, self.id, 'follow' if follows else 'once', '$link:feed' if 'link' in chosen else 'pub-*',
+                'upcast' if 'upcast' in chosen else 'stored', chosen.get('select', '')]
+
+
+class OverHttp(Consumer):
+    has_token = True
+
+    def curl(self, path, *options):
+        return ['curl', '-sNi', '-H', '@header', *options, self.url() + path]
+
+    def status(self, session):
+        text = session.text('out')
+        problem = re.search(r'"exit_status":(\d+)', text)
+        if problem:
+            return int(problem[1])
+        return 6 if session.child.poll() and not session.was_ended else 0
+
+    def reports(self):
+        return super().reports() | {9 for session in self.sessions if REMOVED.search(session.text('out'))}
+
+    def said(self):
+        return ' | '.join(repr(s.text('out').strip()[-300:]) for s in self.sessions[-2:])
+
+
+class ServerSentEvents(OverHttp):
+    name = 'SSE'
+    last_id = None
+
+    def remember(self):
+        for line in self.sessions[-1].lines() if self.sessions else []:
+            if line.startswith('id: '):
+                self.last_id = line[4:]
+
+    def begin_round(self):
+        self.remember()
+        super().begin_round()
+
+    def command(self, follows):
+        self.remember()
+        return self.curl(f'/events?{self.query()}{"" if follows else "&until-end"}', '-H', 'Accept: text/event-stream',
+                         *(['-H', f'Last-Event-ID: {self.last_id}'] if self.last_id else []))
+
+
+class DurableStream(OverHttp):
+    name = '/ds'
+
+    def begin_round(self):
+        super().begin_round()
+        self.stream, self.offset = self.world.victim, '-1'
+
+    def selects(self, event_id):
+        return event_id.startswith(self.stream + '.')
+
+    def command(self, follows):
+        found = re.findall(r'(?:Stream-Next-Offset: |"streamNextOffset":")([^"\s]+)', self.sessions[-1].text('out')) if self.sessions else []
+        self.offset = found[-1] if found else self.offset
+        return self.curl(f'/ds/{self.stream}?offset={urllib.parse.quote(self.offset)}{"&live=sse" if follows else ""}')
+
+
+# ---- with a checkpoint in the store ----
+
+class NamedTail(Consumer):
+    name = 'named tail'
+    keeps = 'checkpoint'
+    sharing, handler = [], []
+
+    def create(self):
+        self.world.run('esdb-sub', 'create', self.id, *self.options(), *self.sharing)
+
+    def command(self, follows):
+        return ['esdb-tail', '--name', self.id, '--lease', '2s', *self.sharing, *([] if follows else ['--once']), *self.handler]
+
+    def lag(self):
+        found = objects(self.world.run('esdb-sub', 'lag', self.id, ok=None).stdout.splitlines())
+        return found[0] if found else {}
+
+    def looks_caught_up(self):
+        return self.lag().get('lag') == 0
+
+    def reports(self):
+        return super().reports() | ({8} if self.lag().get('parked') else set())
+
+
+class Exec(NamedTail):
+    name = '--exec'
+    has_gate = True
+    handler = ['--exec', '--workers', '2', '--', 'sh', '-c', HANDLER]
+
+
+class ExecLoop(Exec):
+    name = '--exec-loop'
+    handler = ['--exec-loop', '--', 'sh', '-c', LOOP]
+
+
+class ExecByAddress(ByAddress, Exec):
+    name = '--exec by address'
+
+
+class Group(Exec):
+    name = 'group'
+    sharing = ['--group']
+
+    def command(self, follows):
+        """Two members; the status is the higher one."""
+        both = 'trap \'kill $a $b\' TERM; "$@" & a=$!; "$@" & b=$!; for _ in 1 2; do wait $a; x=$?; wait $b; y=$?; done; exit $((x > y ? x : y))'
+        return ['bash', '-c', both, 'group', *super().command(follows)] if follows else super().command(follows)
+
+
+class LibraryConsumer(LibraryCursor, NamedTail):
+    name = 'library consumer'
+    keeps = 'checkpoint'
+    how = 'consume'
+
+
+class Pull(NamedTail):
+    name = 'pull over HTTP'
+    has_token = has_gate = True
+
+    def begin_round(self):
+        self.got, self.told, self.answers, self.held = [], set(), [], []
+        self.code, self.follows, self.is_held = 0, False, False
+
+    def ask(self, action):
+        connection = http.client.HTTPConnection(self.url()[len('http://'):], timeout=60)
+        connection.request('POST', f'/subscriptions/{self.id}/{action}', headers={'Authorization': f'Bearer {self.world.token}'})
+        answer = connection.getresponse()
+        body = answer.read().decode()
+        connection.close()
+        self.answers.append(f'{action}: {answer.status} {body[-200:]}')
+        self.code = json.loads(body)['exit_status'] if answer.status >= 400 else 0
+        self.told |= {self.code} - {0}
+        if REMOVED.search(str(answer.headers) + body):
+            self.told.add(9)
+        return body if self.code == 0 else ''
+
+    def take(self):
+        """Acknowledges the last event and takes the next one. Returns whether there was one."""
+        if self.held:
+            self.ask(f'ack?client=c&position={self.held.pop()}')
+        body = self.ask('take?client=c&limit=1')
+        self.held = [e['position'] for e in objects(body.splitlines()) if 'event_id' in e]
+        self.got += ids_in(body)
+        return bool(self.held)
+
+    def poll(self):
+        while not (self.is_held and self.got and 'gate' in self.got[-1]) and self.take():
+            pass
+
+    def start(self, follows):
+        self.follows = follows
+        self.poll()
+
+    def runs(self):
+        return self.follows and self.code == 0
+
+    def wait(self):
+        return True
+
+    stop = wait
+
+    def freeze(self):
+        self.is_held = True
+
+    def thaw(self):
+        self.is_held = False
+
+    def delivered(self):
+        return list(self.got)
+
+    def last_status(self):
+        return self.code
+
+    def reports(self):
+        return self.told | ({8} if self.lag().get('parked') else set())
+
+    def said(self):
+        return ' | '.join(self.answers[-3:])
+
+
+# ---- with a state in the store: "delivered" is what the state holds now ----
+
+class Link(Consumer):
+    name = 'link'
+    keeps = 'state'
+
+    def create(self):
+        self.world.run('esdb-link', 'create', self.id, *self.options(), '--jq', '.')
+
+    def command(self, follows):
+        return ['esdb-link', 'run', '--lease', '2s', self.id, *([] if follows else ['--once'])]
+
+    def delivered(self):
+        return self.world.read('--link', self.id)
+
+    def info(self):
+        found = objects(self.world.run('esdb-link', 'info', self.id, ok=None).stdout.splitlines())
+        return found[0] if found else {}
+
+    def looks_caught_up(self):
+        return self.info().get('lag') == 0
+
+    def reports(self):
+        return super().reports() | ({8} if self.info().get('skipped') else set())
+
+
+class Projection(Consumer):
+    """It never follows. To be disturbed while it runs, it is started just before the disturbance."""
+    name = 'projection'
+    keeps = 'state'
+
+    def create(self):
+        self.world.run(*self.command(False), ok=(0, 4))
+
+    def command(self, follows):
+        return ['esdb-fold', '--name', self.id, *self.options(), '--reduce', '.all += [{text: $event.data.text}]']
+
+    def freeze(self):
+        self.wait()
+
+    def delivered(self):
+        return ids_in(self.sessions[-1].text('out'))
+
+
+ALL = [FromPosition, CursorFile, NamedTail, Exec, ExecLoop, Group, Pull, ServerSentEvents, DurableStream, Link, Projection,
+       CursorFileByAddress, ExecByAddress, LibraryCursor, LibraryConsumer]

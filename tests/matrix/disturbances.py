@@ -1,0 +1,270 @@
+"""The columns of the matrix: what happens to a store in ordinary life. A new one is a class here.
+
+A round calls prepare(), lets the consumers read some events, holds them back, appends the events of unread(), and calls
+strike(), which notes in the disturbance what the oracle must know."""
+
+import os
+import re
+import time
+
+from consumers import DurableStream
+
+
+class Disturbance:
+    name = 'nothing'
+    selection = {}  # what the consumers must select for it to matter
+    clustered = False
+    is_last = False  # the store is of no use for further rounds
+    tells = frozenset()  # statuses that report it. Any other one is a false alarm
+    restarts = False  # status 6 is no false alarm either
+
+    def __init__(self, world):
+        self.world = world
+        self.erased = set()  # ids of events that must be nowhere
+        self.passed_over = set()  # that a consumer may go without, if it is told
+        self.removed = []  # that were selected, although a new reader no longer gets them
+        self.lost = set()  # of another history
+        self.kept = []  # of both histories
+        self.message = ''  # of the command, which may name consumers
+
+    @staticmethod
+    def not_applicable(consumer, running):
+        """Returns the reason why a cell cannot be tried, or None."""
+
+    def prepare(self):
+        pass
+
+    def unread(self):
+        return self.world.some_events(3)
+
+    def strike(self, read, unread, consumers):
+        pass
+
+    def may_stop(self, consumer):
+        """Whether a consumer may be left unable to continue."""
+        return True
+
+    def forbids(self, event_id):
+        """Whether the token does not cover the event, after the strike."""
+        return not event_id.startswith('pub-')
+
+    def of_victim(self, ids):
+        return [i for i in ids if i.startswith(self.world.victim + '.') and 'gate' not in i]
+
+
+class Scavenge(Disturbance):
+    name = 'scavenge'
+    tells = {9}
+
+    def strike(self, read, unread, consumers):
+        before = self.world.selected()
+        self.world.run('esdb-scavenge', '-q', '--keep', str(self.world.rng.randint(0, 1)), '--no-require-snapshot',
+                       '--ignore-subscriptions', self.world.victim)
+        self.world.compact()
+        self.world.was_scavenged = True
+        self.passed_over = set(before) - set(self.world.selected())
+        self.removed = [i for i in before if i in self.passed_over]
+
+
+class Erase(Disturbance):
+    name = 'erase'
+
+    def strike(self, read, unread, consumers):
+        self.erased = {self.world.rng.choice(self.of_victim(ids)) for ids in (read, unread)}
+        for event_id in sorted(self.erased):
+            self.world.run('esdb-scavenge', '-q', '--erase', event_id)
+
+
+class HardDelete(Disturbance):
+    name = 'hard delete'
+
+    def strike(self, read, unread, consumers):
+        self.erased = set(self.world.read(self.world.victim))
+        self.world.run('esdb-stream', 'delete', '--hard', f'--confirm={self.world.victim}', self.world.victim)
+        self.world.run('esdb-scavenge', '-q')
+        self.world.victim = None
+
+
+class Undelete(Disturbance):
+    name = 'undelete'
+    tells = {9}
+
+    @staticmethod
+    def not_applicable(consumer, running):
+        if consumer.keeps in ('position', 'bookmark'):
+            return 'the store does not know this reader, and a position cannot tell that events were hidden when it passed them'
+
+    def prepare(self):
+        self.passed_over = set(self.world.append([self.world.event(self.world.victim) for _ in range(3)]))
+        self.world.run('esdb-stream', 'delete', self.world.victim)
+
+    def strike(self, read, unread, consumers):
+        self.message = self.world.run('esdb-stream', 'undelete', self.world.victim).stderr
+
+    def may_stop(self, consumer):
+        return False
+
+
+class Replacement(Disturbance):
+    """The directory gives way to one that lacks events which the consumers have read."""
+    tells = {9}
+    restarts = True
+
+    @staticmethod
+    def not_applicable(consumer, running):
+        if consumer.keeps == 'position':
+            return 'a bare position names no history'
+
+    def replace(self, consumers):
+        raise NotImplementedError
+
+    def strike(self, read, unread, consumers):
+        world = self.world
+        before, end = world.selected(), world.end_position()
+        self.old = f'{world.work}/old-{world.round}'
+        self.replace(consumers)
+        self.kept = world.selected()
+        self.lost = set(before) - set(self.kept)
+        while world.end_position() <= end:  # so that positions and versions alone do not give it away
+            world.append(world.some_events(len(read + unread)))
+
+    def may_stop(self, consumer):
+        return consumer.keeps == 'bookmark'
+
+
+class Restore(Replacement):
+    name = 'restore'
+
+    def prepare(self):
+        self.floor = self.world.end_position()
+
+    def replace(self, consumers):
+        world = self.world
+        world.run('esdb-backup', '-q', f'backup-{world.round}')
+        positions = list(range(self.floor - 1, world.end_position()))
+        world.rng.shuffle(positions)
+        if not os.environ.get('MATRIX_ANYWHERE'):  # one before the last events that were read, which makes the cell worth having
+            positions.sort(key=lambda position: position > self.floor + 1)
+        os.rename(world.store, self.old)
+        for position in positions:  # not inside a frame with bookkeeping
+            if world.run('esdb-backup', 'restore', '-q', '--to', f'pos:{position}', f'backup-{world.round}', world.store,
+                         ok=(0, 4)).returncode == 0:
+                return
+
+
+class ClockBehind(Restore):
+    """While the clock is behind the newest event, all events have one time, so times cannot tell histories apart."""
+    name = 'clock behind'
+
+    def prepare(self):
+        ahead = int((time.time() + 3600 * self.world.round) * 1e6)
+        self.world.run('esdb-append', '-q', '--preserve', 'clock', text=f'{{"event_type":"T","epoch_us":{ahead}}}\n')
+        super().prepare()
+
+
+class OlderCopy(Replacement):
+    """Unlike a restore, it has the same incarnation."""
+    name = 'older copy'
+
+    def prepare(self):
+        with self.world.nobody_writes():
+            self.world.run('cp', '-a', self.world.store, f'copy-{self.world.round}')
+
+    def replace(self, consumers):
+        os.rename(self.world.store, self.old)
+        os.rename(f'{self.world.work}/copy-{self.world.round}', self.world.store)
+
+
+class OtherStore(Replacement):
+    name = 'other store'
+    tells = {2, 7, 9}  # of a cursor file, of a token, of other bookmarks
+    is_last = True
+
+    def replace(self, consumers):
+        os.rename(self.world.store, self.old)
+        self.world.create()
+        for consumer in consumers:
+            consumer.create()
+
+
+class Rejoin(Disturbance):
+    name = 'rejoin'
+    clustered = restarts = is_last = True
+
+    def strike(self, read, unread, consumers):
+        world = self.world
+        world.until_done('esdb-cluster', 'transfer', 'a', '-S', 'a')
+        world.nodes['b'].kill()
+        world.start_node('b', '--rejoin')
+
+
+class Unreadable(Disturbance):
+    """One event has text where the others have a number."""
+    tells = {8}
+    is_last = True
+
+    @staticmethod
+    def not_applicable(consumer, running):
+        if consumer is DurableStream:
+            return 'the protocol has no filters and no upcasting'
+
+    def unread(self):
+        odd = self.world.event(self.world.victim, n='text')
+        self.passed_over = {odd['event_id']}
+        return self.world.some_events() + [odd] + self.world.some_events()
+
+
+class FailingFilter(Unreadable):
+    name = 'failing filter'
+    selection = {'select': '.data.n + 1 > 0'}
+
+
+class SchemaChange(Unreadable):
+    name = 'schema change'
+    selection = {'upcast': ''}
+
+    def strike(self, read, unread, consumers):
+        with open(f'{self.world.work}/step.jq', 'w') as file:
+            print('.data.next = .data.n + 1', file=file)
+        self.world.run('esdb-schema', 'register', '-q', 'A', '--version', '2', '--step', '1=step.jq')
+
+
+class LinkRedefined(Disturbance):
+    name = 'link redefined'
+    selection = {'link': 'feed'}
+    tells = {7, 9}
+    is_last = True
+
+    @staticmethod
+    def not_applicable(consumer, running):
+        if consumer is DurableStream:
+            return 'the protocol cannot read a link'
+
+    def strike(self, read, unread, consumers):
+        self.world.run('esdb-link', 'delete', '--with-stream', 'feed')
+        self.world.run('esdb-link', 'create', 'feed', 'secret-*', '--jq', '.')
+
+
+class RevokedToken(Disturbance):
+    name = 'revoked token'
+    tells = {7}
+    is_last = True
+
+    @staticmethod
+    def not_applicable(consumer, running):
+        if not consumer.has_token:
+            return 'tokens do not restrict programs that can open the directory'
+
+    def unread(self):
+        return [self.world.event(self.world.victim) for _ in range(3)]  # all wait behind the gate
+
+    def strike(self, read, unread, consumers):
+        token_id = re.search(r'"(?:id|jti)":"([^"]+)"', self.world.run('esdb-token', 'inspect', '--json', 'token').stdout)[1]
+        self.world.run('esdb-token', 'revoke', '--', token_id)
+
+    def forbids(self, event_id):
+        return True
+
+
+ALL = [Disturbance, Scavenge, Erase, HardDelete, Undelete, Restore, OlderCopy, OtherStore, Rejoin, SchemaChange, FailingFilter,
+       LinkRedefined, RevokedToken, ClockBehind]

@@ -1,0 +1,62 @@
+"""Judges what a consumer got and was told in one round, by the laws of docs/guarantees.md."""
+
+import re
+
+from consumers import DurableStream, Projection
+
+
+def stream_of(event_id):
+    return event_id.partition('.')[0]
+
+
+def due_reports(consumer, disturbance):
+    """The statuses that a consumer has a reason for."""
+    due = set(disturbance.tells)
+    if isinstance(consumer, Projection) and consumer.world.was_scavenged:
+        due.add(9)  # it cannot be rebuilt
+    if isinstance(consumer, DurableStream) and consumer.world.victim is None:
+        due |= {4, 9}  # its stream is gone
+    return due
+
+
+def judge(consumer, disturbance, wanted, before, was_held):
+    """Returns what is wrong. wanted: the selected events that it lacked when the round began, in order. before: what it had got
+    when the disturbance began. was_held: it got nothing while that lasted."""
+    delivered = consumer.delivered()
+    is_state = consumer.keeps == 'state'
+    after = delivered if is_state else delivered[len(before):]
+    due = due_reports(consumer, disturbance)
+    reports = consumer.reports()
+    is_named = re.search(rf'(?<![\w-]){re.escape(consumer.id)}(?![\w-])', disturbance.message)
+    is_told = bool(reports & due or is_named)
+    has_stopped = consumer.last_status() in due
+    wrong = []
+
+    if alarms := reports - due - ({6} if disturbance.restarts else set()):
+        wrong.append(f'false alarm: status {sorted(alarms)}')
+
+    if consumer.keeps == 'bookmark' and disturbance.lost & set(before):
+        if not is_told:
+            wrong.append('law 4: it has read another history, and is not told')
+        if mixed := set(after) - disturbance.lost - set(before) - set(disturbance.kept):
+            wrong.append(f'law 4: it continues in another history with {sorted(mixed)}')
+    if is_state and disturbance.lost & set(delivered):
+        wrong.append(f'law 4: it holds {sorted(disturbance.lost & set(delivered))} of another history')
+    if is_state and len(set(delivered)) < len(delivered):
+        wrong.append('it holds events twice')
+
+    if (was_held or is_state) and disturbance.erased & set(after):
+        wrong.append(f'law 7: it has got {sorted(disturbance.erased & set(after))} after their erasure')
+
+    missing = [i for i in wanted if consumer.selects(i) and i not in delivered and not (is_told and i in disturbance.passed_over)]
+    skipped = [i for i in missing if any(stream_of(j) == stream_of(i) and j in after for j in wanted[wanted.index(i):])]
+    if skipped or (missing and not has_stopped):
+        wrong.append(f'law 9: it lacks {skipped or missing}' + ('' if is_told else ', and is not told'))
+    elif missing and not disturbance.may_stop(consumer) and not (isinstance(consumer, Projection) and consumer.world.was_scavenged):
+        wrong.append(f'it cannot continue, and lacks {missing}')
+    elif missing and consumer.looks_caught_up():
+        wrong.append(f'law 9: it is stuck before {missing[0]}, and its lag is 0')
+
+    if consumer.has_token and was_held and (forbidden := [i for i in after if disturbance.forbids(i)]):
+        wrong.append(f'law 10: it has got {forbidden}')
+    return wrong
