@@ -308,11 +308,12 @@ sealed() {
 }
 
 @test "a leader that is asked to end hands over: no append waits for an election" {
+    election_timeout=60s
     cluster_start a b c
     append a 1
     kill_node a TERM
     assert_equal "$node_status" 0
-    wait_for 5 grep -q ': leader in term' b.log c.log # sooner than any election time-out
+    wait_for 30 grep -q ': leader in term' b.log c.log # sooner than any election time-out
     run append b 2
     assert_success
     refute [ -e a/esdb.sock ]

@@ -38,14 +38,29 @@ empty_cluster() {
     join_b_and_c
 }
 
-# A second per segment, which leaves a test time to interfere with a fetch.
+# A second per segment. With big_cluster 60, that leaves a test as long to interfere with a fetch as it waits for anything.
 slow=$'\n  fetch_rate: 64K'
 
-# unthrottle NODE: restarts it without that limit.
+reloads() {
+    grep -c ': reloaded ' "$1.log" || true
+}
+
+has_reloaded() {
+    [ "$(reloads "$1")" -gt "$2" ]
+}
+
+# set_fetch_rate NODE RATE
+set_fetch_rate() {
+    local before
+    wait_for 30 status_has "$1" '^node' # it handles SIGHUP by now
+    before=$(reloads "$1")
+    sed -i "s/fetch_rate:.*/fetch_rate: $2/" "$1.yaml"
+    kill -HUP "${node_pid[$1]}"
+    wait_for 30 has_reloaded "$1" "$before"
+}
+
 unthrottle() {
-    kill_node "$1" TERM
-    sed -i '/fetch_rate:/d' "$1.yaml"
-    start_node "$1"
+    set_fetch_rate "$1" 256M
 }
 
 append() {
@@ -129,6 +144,7 @@ scavenged_cluster() {
     esdb-init --segment-size 64K --store-id "$cluster_id" a >/dev/null
     events 3000 s | esdb-append -S a -q --batch 10
     esdb-scavenge -S a -q --before-version 2000 --no-require-snapshot s
+    yes "$(printf '%040000d' 0)" | head -n 50 | esdb-append -S a -q --batch 1 --lines -t T slow-to-fetch
     start_node a --bootstrap
 }
 
@@ -141,13 +157,14 @@ scavenged_cluster() {
     tail=$!
     wait_for 30 is_idle "$tail"
     kill -CONT "${node_pid[a]}"
+    unthrottle a
     wait_for 30 grep -q 'installed fetched frames' b.log
-    wait_for 30 append a 1 -q
+    append a 1 -q
     wait_for 30 caught_up
     assert_equal "$(esdb-read -S b s --count)" 1000
     run esdb-verify -S b
     assert_success
-    wait_for 30 sh -c '[ "$(wc -l <tailed)" -eq 1001 ]'
+    wait_for 30 sh -c '[ "$(wc -l <tailed)" -eq 1051 ]'
     kill "$tail"
     assert_equal "$(cat said)" ''
     kill_node b TERM
@@ -226,7 +243,7 @@ no_old_segments() {
 
 @test "only what is missing travels, and a fetch that breaks off goes on where it was" {
     election_timeout=2s
-    more=$slow big_cluster 20 a b
+    more=$slow big_cluster 60 a b
     start_node b
     wait_for 30 parts_of b 3
     kill_node b
@@ -305,6 +322,7 @@ parts_of() {
     run esdb-append -S b --timeout 30s --idempotent stream <<<'{"event_type":"T","event_id":"x","data":{"at":"place-x"}}'
     assert_success
     assert_output --partial '"first_version":0,"last_version":0,"existed":true'
+    wait_for 30 gone a
     node_status=0
     wait "${node_pid[a]}" || node_status=$?
     unset 'node_pid[a]'
@@ -332,7 +350,7 @@ parts_of() {
 }
 
 @test "a node that ends while it installs goes on with a store whose first frames are older than the cluster" {
-    more=$slow big_cluster 20 a b
+    more=$slow big_cluster 60 a b
     start_node b
     wait_for 30 parts_of b 2
     third=$(find a/log -name '*.log' | sort | sed -n 3p)
@@ -425,9 +443,11 @@ id_of() {
 }
 
 @test "a node that fetches loses its peer, and is stopped in the middle: it goes on with what it has" {
-    more=$'\n  fetch_rate: 400K' big_cluster 20 a b c
+    more=$slow big_cluster 60 a b c
+    unthrottle a
     start_node b
     wait_for 30 voters a 2
+    set_fetch_rate a 64K
     start_node c
     wait_for 30 parts_of c 2
     kill_node b
@@ -435,6 +455,8 @@ id_of() {
     kill_node c TERM
     assert_equal "$node_status" 0
     start_node b
+    unthrottle a
+    unthrottle b
     start_node c
     wait_for 30 grep -q 'installed fetched frames' c.log
     wait_for 30 caught_up
@@ -443,7 +465,7 @@ id_of() {
 }
 
 @test "a disk that fails while segments come: the node stops, and what the disk did not take is fetched again" {
-    more=$slow big_cluster 20 a b
+    more=$slow big_cluster 60 a b
     cp "$BUILD_DIR/faults/eioshim.so" shim.so # LD_PRELOAD cannot name a path with a space
     ASAN_OPTIONS=$ASAN_OPTIONS:verify_asan_link_order=0 EIO_SWITCH=$PWD/eio LD_PRELOAD=$PWD/shim.so start_node b
     wait_for 30 parts_of b 3
@@ -468,7 +490,7 @@ gone() {
 }
 
 @test "what was fetched is removed when another leader still had the missing frames" {
-    more=$slow big_cluster 20 a b c
+    more=$slow big_cluster 60 a b c
     kill_node a TERM
     sed -i '/trail:/d' a.yaml # b remembers less than a
     start_node a

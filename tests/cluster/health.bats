@@ -214,8 +214,9 @@ frames() {
 
 @test "watch prints nodes only with --nodes; check --watch prints each new verdict" {
     cluster_start a b c
-    run timeout 0.5 esdb-cluster watch -S a
-    refute_output --partial node
+    esdb-cluster watch -S a >leaders 3>&- 4>&- &
+    node_pid[leaders]=$!
+    wait_for 30 grep -q 'leader a' leaders
     esdb-cluster watch --nodes -S a >nodes 3>&- 4>&- &
     watcher=$!
     esdb-cluster check --watch --json -S a >verdicts 3>&- 4>&- &
@@ -226,6 +227,7 @@ frames() {
     wait_for 30 grep -q '"verdict":"degraded"' verdicts
     start_node c
     wait_for 30 eval "sed '1,/^node c failed/d' nodes | grep -qx 'node c healthy again'"
+    refute grep node leaders
     kill_node check TERM
     assert_equal "$node_status" 0
 }

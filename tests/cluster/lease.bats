@@ -110,8 +110,7 @@ held() {
     kill -STOP "${node_pid[c]}"
     for ((i = 2; i < 40; i++)); do
         append a "$i"
-        ! ended "$cut_off" || touch was_over
-        [ -e was_over ] || assert [ ! -s on_b ]
+        [ ! -s on_b ] || assert ended "$cut_off"
     done
     wait_for 30 ended "$cut_off"
     status=0

@@ -44,7 +44,8 @@ refused() {
     wait_for 30 caught_up
     kill_node b
     kill_node c
-    run esdb-append -S a -q --timeout 200ms -t Number --data-json 2 numbers
+    before=$(last_frame a) # on a busy machine, the time may be up before the frame is written
+    wait_for 30 eval 'run esdb-append -S a -q --timeout 200ms -t Number --data-json 2 numbers; (($(last_frame a) > before))'
     assert_failure 10
     kill_node a
     start_node a --recover --without b,c

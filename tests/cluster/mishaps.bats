@@ -33,11 +33,17 @@ relayed_cluster() {
     wait_for 30 voters a 3
 }
 
-# An append of `event` on b whose client is killed soon after.
+# awaits_daemon PROCESS: it is connected, and sleeps.
+awaits_daemon() {
+    find "/proc/$1/fd" -lname 'socket:*' | grep -q . && grep -q '^State:.S' "/proc/$1/status"
+}
+
+# An append of `event` on b whose client is killed while it waits for the answer.
 append_and_die() {
     esdb-append -S b --timeout 30s stream <event 3>&- 4>&- &
     local client=$!
-    sleep 0.3
+    wait_for 30 awaits_daemon "$client"
+    status_has b '^node b' # so b has read the request
     kill -KILL "$client"
     wait "$client" 2>/dev/null || true
 }

@@ -119,10 +119,12 @@ fill_disk() {
     assert_failure 2
     run esdb-read -S alone --timeout 5s --all
     assert_failure 2
-    (sleep 0.3 && append alone 1 -q) 3>&- 4>&- &
-    run esdb-read -S alone --wait-for pos:0 --all --count
-    assert_success
-    assert_output 1
+    esdb-read -S alone --wait-for pos:0 --timeout 30s --all --count >count 3>&- 4>&- &
+    local reader=$!
+    wait_for 30 grep -q '(esdb-read) S' "/proc/$reader/stat"
+    append alone 1 -q
+    wait "$reader"
+    assert_equal "$(<count)" 1
 }
 
 @test "esdb-cluster remove and add: whoever leads does it, also when it is itself that goes" {
@@ -164,20 +166,25 @@ fill_disk() {
 
 @test "a daemon that dies before it answers is asked again: each event is written once" {
     cluster_start a b c
+    : >acknowledged
     (
-        for ((i = 0; i < 120; i++)); do
+        for ((i = 0; ; i++)); do
             append b "$i" --timeout 30s -q || exit 1
+            echo "$i" >>acknowledged
+            [ ! -e stop ] || break
         done
     ) 3>&- 4>&- &
-    local writer=$!
+    local writer=$! before=0
     for ((k = 0; k < 4; k++)); do
-        sleep 0.15
+        wait_for 30 eval '[ "$(lines_of <acknowledged)" -gt $((before + 10)) ]'
         kill_node b
         start_node b
+        before=$(lines_of <acknowledged)
     done
+    touch stop
     wait "$writer"
     wait_for 30 caught_up
-    esdb-read -S a stream | jq .data.n | diff - <(seq 0 119)
+    esdb-read -S a stream | jq .data.n | diff - acknowledged
 }
 
 @test "an append that nobody answers in time: status 10, and the receipt says so" {

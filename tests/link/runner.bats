@@ -100,6 +100,7 @@ one_link() {
 }
 
 @test "a cluster has one runner, and another node takes over when it ends" {
+    election_timeout=10s # a lease cannot be renewed during an election
     cluster_start a b c
     export ESDB_STORE=$PWD/c
     add 2 s
@@ -111,7 +112,7 @@ one_link() {
     wait_for 60 caught_up
     assert_shows l '"state":"running"'
     run -6 esdb-link run --once
-    start_runner b.runner -S b --lease 500ms
+    start_runner b.runner -S b --lease 5s
     wait_for 60 grep -q "is being run by process $first .*standing by" b.runner
     end_runner "$first" # gives up its lease
     add 1 s 2
