@@ -1,7 +1,7 @@
 /* http_access.c: who may do what. See http_server.h, and ACCESS in esdb-httpd(8).
  *
  * A token is verified on a worker when a connection first presents it. Its expiry, revocations and trust are checked again
- * before every step on a worker, so nothing is read or written for a token that is no longer valid. */
+ * before every step on a worker, when a step has something for the client, and when a batch is written (http_workers.c). */
 #include <strings.h>
 #include <time.h>
 
@@ -31,22 +31,22 @@ void cmd_http_drop_grants(struct http_grants *g) {
     free(g);
 }
 
-static const esdb_token *token_of(const struct http_request *r) {
+const esdb_token *cmd_http_token(const struct http_request *r) {
     const struct http_grants *g = cmd_http_exchange(r)->grants;
 
     return g ? g->token : NULL;
 }
 
 const char *cmd_http_client(const struct http_request *r) {
-    return token_of(r) ? esdb_token_link(token_of(r), 0)->issuer : "";
+    return cmd_http_token(r) ? esdb_token_link(cmd_http_token(r), 0)->issuer : "";
 }
 
 char *cmd_http_authority(const struct http_request *r) {
     const struct esdb_token_link *link = NULL;
     struct http_buffer text = {0};
 
-    for (size_t i = 0; token_of(r) && esdb_token_link(token_of(r), i); i++)
-        link = esdb_token_link(token_of(r), i);
+    for (size_t i = 0; cmd_http_token(r) && esdb_token_link(cmd_http_token(r), i); i++)
+        link = esdb_token_link(cmd_http_token(r), i);
     cmd_http_printf(&text, "%s%s", link ? link->issuer : "", link ? link->audience : "");
     for (size_t i = 0; link && i < link->grant_count; i++)
         cmd_http_printf(&text, "\n%s\n%s", link->grants[i].action, link->grants[i].resource);
@@ -61,80 +61,29 @@ static bool is_system(struct esdb_text name, bool is_pattern) {
     return fmt_is_system((struct esdb_text){name.at + at, name.len - at});
 }
 
-static bool refuse_system(struct http_request *r, struct esdb_text name) {
+bool cmd_http_refuse_system(struct http_request *r, struct esdb_text name) {
     return cmd_http_problem(r, 403, 7, "%.*s: system streams are not available over HTTP", (int)name.len, name.at);
 }
 
 bool cmd_http_may(const struct http_request *r, enum esdb_action action, struct esdb_text name) {
-    return !is_system(name, false) && (!token_of(r) || esdb_token_allows(token_of(r), action, name));
+    return !is_system(name, false) && (!cmd_http_token(r) || esdb_token_allows(cmd_http_token(r), action, name));
 }
 
 bool cmd_http_allow(struct http_request *r, enum esdb_action action, struct esdb_text name) {
     if (cmd_http_may(r, action, name))
         return true;
     if (is_system(name, false))
-        return refuse_system(r, name);
+        return cmd_http_refuse_system(r, name);
     return cmd_http_problem(r, 403, 7, "the token does not allow %s%s%.*s", esdb_action_name(action),
                             name.len > 0 ? " on " : "", (int)name.len, name.at);
 }
 
-static bool allow_pattern(struct http_request *r, enum esdb_action action, struct esdb_text pattern) {
+bool cmd_http_allow_pattern(struct http_request *r, enum esdb_action action, struct esdb_text pattern) {
     if (is_system(pattern, true))
-        return refuse_system(r, pattern);
-    return !token_of(r) || esdb_token_allows_pattern(token_of(r), action, pattern) ||
+        return cmd_http_refuse_system(r, pattern);
+    return !cmd_http_token(r) || esdb_token_allows_pattern(cmd_http_token(r), action, pattern) ||
            cmd_http_problem(r, 403, 7, "the token does not allow %s on %.*s", esdb_action_name(action),
                             (int)pattern.len, pattern.at);
-}
-
-#define LINK_DEPTH_MAX 16 /* of links that select links */
-
-static bool allow_streams(struct http_request *r, enum esdb_action action, const struct esdb_query *q, int depth);
-
-/* A link shows what its sources contain. That it does not exist is only revealed to those who may read everything. */
-static bool allow_link(struct http_request *r, struct esdb_text name, int depth) {
-    struct esdb_error err = {0};
-    struct esdb_link_info info;
-    esdb_selector *sources = NULL;
-    esdb_link *link = NULL;
-    bool is_allowed;
-    int rc;
-
-    if (depth == LINK_DEPTH_MAX)
-        return cmd_http_problem(r, 403, 7, "%.*s: links are nested too deeply", (int)name.len, name.at);
-    if ((rc = esdb_link_open(r->db, name, &link, &err)) == 0) {
-        esdb_link_info(link, &info);
-        rc = esdb_selector_read(info.selector, &sources, &err);
-    }
-    if (rc == 0)
-        is_allowed = allow_streams(r, ESDB_STREAM_READ, esdb_selector_query(sources), depth + 1);
-    else
-        is_allowed = allow_pattern(r, ESDB_STREAM_READ, cmd_text("*")) && cmd_http_fail(r, rc, &err);
-    esdb_selector_close(sources);
-    esdb_link_close(link);
-    return is_allowed;
-}
-
-static bool allow_streams(struct http_request *r, enum esdb_action action, const struct esdb_query *q, int depth) {
-    const size_t prefix = sizeof FMT_LINK_PREFIX - 1;
-    bool is_allowed = true;
-
-    if (q->flags & ESDB_WITH_SYSTEM)
-        return refuse_system(r, cmd_text("--system"));
-    if (q->stream_count == 0 || q->flags & (ESDB_ALL | ESDB_REGEX))
-        is_allowed = allow_pattern(r, action, cmd_text("*"));
-    for (size_t i = 0; is_allowed && i < q->stream_count && !(q->flags & ESDB_REGEX); i++) {
-        struct esdb_text name = q->streams[i];
-
-        if (r->db && action == ESDB_STREAM_READ && name.len > prefix && memcmp(name.at, FMT_LINK_PREFIX, prefix) == 0)
-            is_allowed = allow_link(r, (struct esdb_text){name.at + prefix, name.len - prefix}, depth);
-        else
-            is_allowed = (q->flags & ESDB_LITERAL ? cmd_http_allow : allow_pattern)(r, action, name);
-    }
-    return is_allowed;
-}
-
-bool cmd_http_allow_query(struct http_request *r, enum esdb_action action, const struct esdb_query *q) {
-    return allow_streams(r, action, q, 0);
 }
 
 bool cmd_http_allow_named(struct http_request *r, enum esdb_action action) {
@@ -149,7 +98,7 @@ bool cmd_http_allow_named(struct http_request *r, enum esdb_action action) {
     if (link && (q.flags || cmd_http_parameter(r, "stream")))
         return cmd_http_invalid(r, "--link cannot be used with a STREAM, --all, --system, --literal or --regex");
     if (link && r->db && action == ESDB_STREAM_READ)
-        return allow_link(r, cmd_text(link), 0);
+        return cmd_http_allow_link(r, cmd_text(link));
     for (size_t at = 0; (name = cmd_http_next_parameter(r, "stream", &at)) != NULL;) {
         if (q.stream_count == NAMES_MAX)
             return cmd_http_invalid(r, "more than %d streams; use a pattern", NAMES_MAX);
@@ -159,11 +108,11 @@ bool cmd_http_allow_named(struct http_request *r, enum esdb_action action) {
 }
 
 bool cmd_http_may_all(const struct http_request *r, enum esdb_action action) {
-    return !token_of(r) || esdb_token_allows_pattern(token_of(r), action, cmd_text("*"));
+    return !cmd_http_token(r) || esdb_token_allows_pattern(cmd_http_token(r), action, cmd_text("*"));
 }
 
 bool cmd_http_may_named(const struct http_request *r, enum esdb_action action) {
-    const esdb_token *t = token_of(r);
+    const esdb_token *t = cmd_http_token(r);
     const char *name;
 
     if (cmd_http_may_all(r, action))
@@ -185,9 +134,10 @@ static bool allow_route(struct http_request *r) {
         return cmd_http_allow(r, action, cmd_text(""));
     case HTTP_ON_STREAM:
     case HTTP_ON_SUBSCRIPTION:
-        return r->names[0] ? cmd_http_allow(r, action, cmd_text(r->names[0])) : allow_pattern(r, action, cmd_text("*"));
+        return r->names[0] ? cmd_http_allow(r, action, cmd_text(r->names[0]))
+                           : cmd_http_allow_pattern(r, action, cmd_text("*"));
     case HTTP_ON_PATTERN:
-        return allow_pattern(r, action, cmd_text(r->names[0]));
+        return cmd_http_allow_pattern(r, action, cmd_text(r->names[0]));
     case HTTP_ON_STREAMS:
         return cmd_http_allow_named(r, action);
     default:
@@ -251,7 +201,7 @@ bool cmd_http_take_over_token(struct http_request *running, struct http_request 
     struct http_exchange *x = cmd_http_exchange(running);
     struct http_grants *g = cmd_http_exchange(r)->grants;
 
-    if (running->store != r->store || !have_same_grants(token_of(running), token_of(r)))
+    if (running->store != r->store || !have_same_grants(cmd_http_token(running), cmd_http_token(r)))
         return cmd_http_problem(r, 403, 7, "the token has another issuer or other grants than the first one");
     if (g && g != x->renewed && g != x->grants) {
         cmd_http_drop_grants(x->renewed);

@@ -74,7 +74,7 @@ static int read_selector(esdb *db, const char *name, esdb_selector **out, struct
     return rc;
 }
 
-/* Sets *streams to the names of the streams that have parked events, each with a NUL. A name may be repeated. */
+/* Sets *streams to a list of the parked events: for each, the name of its stream with a NUL, and its version. */
 static bool list_parked_streams(struct http_request *r, struct http_buffer *streams) {
     struct esdb_text name = cmd_text(r->names[0]);
     struct http_buffer found = {0};
@@ -93,6 +93,7 @@ static bool list_parked_streams(struct http_request *r, struct http_buffer *stre
             continue;
         cmd_http_add(&found, p.stream_id.at, p.stream_id.len);
         cmd_http_add(&found, "", 1);
+        cmd_http_add(&found, (const char *)&p.version, sizeof p.version);
         free(texts);
     }
     free(list);
@@ -104,18 +105,20 @@ static bool list_parked_streams(struct http_request *r, struct http_buffer *stre
 }
 
 static bool allow_each(struct http_request *r, const struct http_buffer *streams) {
-    for (size_t at = 0; at < streams->len; at += strlen(streams->at + at) + 1) {
-        struct esdb_text name = cmd_text(streams->at + at);
-        struct esdb_query q = {.streams = &name, .stream_count = 1, .flags = ESDB_LITERAL};
+    uint64_t version;
 
-        if (!cmd_http_allow_query(r, ESDB_STREAM_READ, &q))
+    for (size_t at = 0; at < streams->len; at += strlen(streams->at + at) + 1 + sizeof version) {
+        struct esdb_text name = cmd_text(streams->at + at);
+
+        memcpy(&version, name.at + name.len + 1, sizeof version);
+        if (!cmd_http_allow_version(r, name, version))
             return false;
     }
     return true;
 }
 
 static bool may_read_each(const struct http_request *r, const struct http_buffer *streams) {
-    for (size_t at = 0; at < streams->len; at += strlen(streams->at + at) + 1)
+    for (size_t at = 0; at < streams->len; at += strlen(streams->at + at) + 1 + sizeof(uint64_t))
         if (!cmd_http_may(r, ESDB_STREAM_READ, cmd_text(streams->at + at)))
             return false;
     return true;
@@ -132,14 +135,17 @@ bool cmd_http_allow_parked(struct http_request *r) {
 bool cmd_http_allow_selector(struct http_request *r, bool *exists) {
     struct esdb_error err = {0};
     esdb_selector *selector;
-    int rc = read_selector(r->db, r->names[0], &selector, &err);
     bool is_allowed;
+    int rc;
 
+    if (!cmd_http_watch_subscription(r))
+        return false;
+    rc = read_selector(r->db, r->names[0], &selector, &err);
     if (exists)
         *exists = rc != ESDB_ENOTFOUND;
     if (rc != 0)
         return (exists && !*exists) || cmd_http_fail(r, rc, &err);
-    is_allowed = cmd_http_allow_query(r, ESDB_STREAM_READ, esdb_selector_query(selector));
+    is_allowed = cmd_http_allow_selected(r, esdb_selector_query(selector));
     esdb_selector_close(selector);
     return is_allowed;
 }

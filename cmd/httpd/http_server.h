@@ -5,6 +5,7 @@
  *   http_steps.c       carries out what a step has asked for            http_stores.c     the stores that are served
  *   http_workers.c     threads, their handles, the shared sync          http_routes.c     finds the route
  *   http_waiting.c     timers, and waiting for events                   http_access.c     who may do what
+ *   http_sources.c     who may read copies, and what names stand for
  *
  * Unless noted otherwise, everything here is for the event loop only. */
 #ifndef CMD_HTTP_SERVER_H
@@ -13,6 +14,7 @@
 #include <stdatomic.h>
 #include <sys/queue.h>
 
+#include "cmd/httpd/http_sources.h"
 #include "cmd/httpd/httpd.h"
 
 #define HTTP_LISTEN_MAX 16
@@ -93,7 +95,8 @@ struct http_exchange {
     struct http_buffer response_headers;
     bool streams, has_begun, is_broken; /* has_begun: the headers are sent; is_broken: withhold the last chunk */
     struct http_handle *handle, *pinned;
-    struct http_grants *grants;   /* NULL: no token */
+    struct http_grants *grants; /* NULL: no token */
+    struct http_sources sources;
     uint64_t expires_ms;          /* of the token; 0: never */
     uint64_t due_ms;              /* of the timer, or the deadline of an append */
     struct http_exchange *queued; /* the next one in a queue of jobs */
@@ -169,6 +172,11 @@ bool cmd_http_is_still_admitted(struct http_exchange *x);
 bool cmd_http_take_over_token(struct http_request *running, struct http_request *r);
 void cmd_http_drop_grants(struct http_grants *g); /* NULL is allowed */
 
+/* For all threads, like cmd_http_allow(). */
+const esdb_token *cmd_http_token(const struct http_request *r); /* NULL: none */
+bool cmd_http_allow_pattern(struct http_request *r, enum esdb_action action, struct esdb_text pattern);
+bool cmd_http_refuse_system(struct http_request *r, struct esdb_text name);
+
 /* ---- http_connection.c ---- */
 
 /* Starts a daemon that takes over a listening socket. cert, key: PEM, which must outlive it; NULL: no TLS. */
@@ -213,6 +221,7 @@ int cmd_http_start_workers(void);
 void cmd_http_stop_workers(void);
 /* On a worker: returns the trusted issuers and revocations of r->db. NULL: the answer is a problem. */
 esdb_access *cmd_http_access_of(struct http_exchange *x);
+struct http_scans *cmd_http_scans_of(struct http_exchange *x); /* on a worker */
 void cmd_http_submit(struct http_exchange *x);
 void cmd_http_collect(void); /* proceeds with the exchanges whose steps have returned */
 

@@ -102,7 +102,7 @@ static void uncount_body(struct http_exchange *x) {
 
 static void destroy(struct http_exchange *x) {
     struct http_buffer *buffers[] = {&x->r.body,           &x->r.out,    &x->r.members, &x->request_headers,
-                                     &x->response_headers, &x->incoming, &x->sending};
+                                     &x->response_headers, &x->incoming, &x->sending,   &x->sources.links};
 
     if (x->r.release)
         x->r.release(&x->r);

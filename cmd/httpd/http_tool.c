@@ -15,7 +15,6 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "cmd/httpd/http_held.h"
 #include "cmd/httpd/http_limits.h"
 #include "cmd/httpd/http_server.h"
 #include "cmd/remote/run_protocol.h"
@@ -168,6 +167,7 @@ void cmd_http_restrict_tool(const struct http_request *r, const char *tool, cons
     if (is_tool(tool, "esdb-sub")) {
         snprintf(end, sizeof end, "%" PRIu64, r->parked_end);
         cmd_http_add_variable(variables, "PARKED_END", end);
+        cmd_http_unwatch_subscription(r); /* it shows no other events */
     }
 }
 
@@ -235,25 +235,13 @@ static void conclude(struct http_request *r) {
         cmd_http_warn(r, messages);
 }
 
-/* Somebody else may have given a projection other streams since the checks. */
-static bool is_still_allowed(struct http_request *r) {
-    bool exists;
-
-    return r->route->resource != HTTP_ON_SUBSCRIPTION || !is_tool(r->route->tool, "esdb-fold") ||
-           cmd_http_allow_selector(r, &exists);
-}
-
 static void relay(struct http_request *r) {
     struct child *c = r->state;
-    size_t len = r->out.len, before = len;
+    size_t len = r->out.len;
     ssize_t n = 1;
 
     while (len < HTTP_PART_SIZE && (n = read(c->process.output, cmd_http_reserve(&r->out, 16384), 16384)) > 0)
         r->out.len = len += (size_t)n;
-    r->out.len = before; /* a problem document would quote it */
-    if (!is_still_allowed(r))
-        return;
-    r->out.len = len;
     if (n == 0) {
         conclude(r);
         return;

@@ -7,6 +7,7 @@
 #include <time.h>
 
 #include "cmd/httpd/http_server.h"
+#include "format/system_streams.h"
 
 #define READERS 8 /* more than processors, since they also wait for the disk, for jq and for a cluster's leader */
 #define HOLDERS 4 /* of subscriptions */
@@ -19,6 +20,8 @@ struct http_handle {
     esdb_access *access; /* NULL: not needed yet */
     struct http_worker *worker;
     unsigned generation, users;
+    int64_t tokens_version; /* of FMT_TOKENS_STREAM, as far as its appends have noticed */
+    struct http_scans scans;
 };
 
 struct queue {
@@ -97,7 +100,7 @@ static bool open_handle(struct http_exchange *x) {
         }
         drop_handle(*h);
         *h = cmd_alloc(sizeof **h);
-        **h = (struct http_handle){db, NULL, self, generation, 1};
+        **h = (struct http_handle){db, NULL, self, generation, 1, .tokens_version = ESDB_NO_STREAM};
     }
     x->handle = x->pinned ? x->pinned : *h;
     x->r.db = x->handle->db;
@@ -118,6 +121,10 @@ esdb_access *cmd_http_access_of(struct http_exchange *x) {
     return x->handle->access;
 }
 
+struct http_scans *cmd_http_scans_of(struct http_exchange *x) {
+    return &x->handle->scans;
+}
+
 void cmd_http_pin(struct http_request *r) {
     struct http_exchange *x = cmd_http_exchange(r);
 
@@ -134,12 +141,82 @@ void cmd_http_unpin(struct http_request *r) {
 
 /* ---- jobs ---- */
 
+/* Whatever was read from a store leaves through here. The checks come after the reading, so they know of every revocation and
+ * every new definition that precedes it. If they fail, nothing of the step remains: not its headers, nor its own problem. */
+static void check_output(struct http_exchange *x, size_t headers_before, size_t members_before) {
+    struct http_request *r = &x->r;
+    struct http_buffer out = r->out;
+    size_t headers = x->response_headers.len, members = r->members.len;
+
+    r->out = (struct http_buffer){0};
+    x->response_headers.len = headers_before;
+    r->members.len = members_before < members ? members_before : members;
+    if (cmd_http_is_still_admitted(x) && cmd_http_check_sources(r)) {
+        r->out = out;
+        x->response_headers.len = headers;
+        r->members.len = members;
+    } else {
+        cmd_http_release_buffer(&out);
+    }
+}
+
+/* The status of a read tells something even without a body. That of a change must say that it was made. */
+static bool has_output(const struct http_exchange *x) {
+    return x->r.out.len > 0 || (x->next.kind == HTTP_DONE && strcmp(x->r.route->method, "GET") == 0);
+}
+
+static void run_admitted(struct http_exchange *x) {
+    size_t headers = x->response_headers.len, members = x->r.members.len;
+    struct http_handle *h = x->handle;
+
+    h->users++; /* the step may unpin it */
+    x->next.step(&x->r);
+    if ((x->grants || x->sources.is_watched) && has_output(x))
+        check_output(x, headers, members);
+    drop_handle(h);
+}
+
 static void run_step(struct http_exchange *x) {
     x->next.kind = HTTP_DONE;
-    if (open_handle(x) && (x->is_releasing || cmd_http_is_still_admitted(x)))
-        x->next.step(&x->r);
+    if (open_handle(x)) {
+        if (x->is_releasing)
+            x->next.step(&x->r);
+        else if (cmd_http_is_still_admitted(x))
+            run_admitted(x);
+    }
     x->r.db = NULL;
     x->r.timed_out = false;
+}
+
+/* A batch expects the trust and revocations that its token was checked against. So none can come between the check and the
+ * frame, not even one that this node of a cluster has yet to receive. */
+static int expect_tokens(struct http_exchange *x) {
+    if (!x->grants)
+        return 0;
+    return esdb_batch_expect(x->next.batch, cmd_text(FMT_TOKENS_STREAM), x->handle->tokens_version,
+                             &x->r.appended->err);
+}
+
+static bool have_tokens_changed(const struct http_appended *a) {
+    return a->rc == ESDB_ECONFLICT && strcmp(a->err.stream_id, FMT_TOKENS_STREAM) == 0;
+}
+
+/* False: the answer is a problem. */
+static bool catch_up_with_tokens(struct http_exchange *x) {
+    struct esdb_error err = {0};
+    uint64_t end;
+    int64_t known = x->handle->tokens_version;
+    int rc = esdb_confirm(x->r.db, HTTP_LOCK_MS, &err);
+
+    if (rc == 0)
+        rc = esdb_end_position(x->r.db, &end, &err);
+    if (rc == 0)
+        rc = esdb_stream_version_at(x->r.db, cmd_text(FMT_TOKENS_STREAM), end, &x->handle->tokens_version, &err);
+    if (rc != 0)
+        return cmd_http_fail(&x->r, rc, &err);
+    if (x->handle->tokens_version == known)
+        return cmd_http_problem(&x->r, 503, 6, "trust and revocations are being changed; nothing was written");
+    return true;
 }
 
 /* Appends without waiting for the disk. False: it was not attempted, and the answer is a problem. */
@@ -151,9 +228,15 @@ static bool write_batch(struct http_exchange *x) {
         return false;
     esdb_set_lock_timeout(r->db, x->due_ms > now ? (int)(x->due_ms - now) : 0);
     esdb_set_checking(r->db, x->next.flags & HTTP_CHECK_ALL);
-    r->appended->rc = esdb_append(r->db, x->next.batch, (x->next.flags & ~HTTP_CHECK_ALL) | ESDB_NO_WAIT,
-                                  &r->appended->receipt, &r->appended->err);
+    r->appended->rc = expect_tokens(x);
+    if (r->appended->rc == 0)
+        r->appended->rc = esdb_append(r->db, x->next.batch, (x->next.flags & ~HTTP_CHECK_ALL) | ESDB_NO_WAIT,
+                                      &r->appended->receipt, &r->appended->err);
     esdb_set_lock_timeout(r->db, HTTP_LOCK_MS);
+    if (have_tokens_changed(r->appended)) {
+        *r->appended = (struct http_appended){0};
+        return catch_up_with_tokens(x) && write_batch(x);
+    }
     if (r->appended->rc != ESDB_EUNAVAILABLE || x->pinned)
         return true;
     cmd_http_notice_replacement(cmd_http_served(x)); /* the event loop may not have yet */

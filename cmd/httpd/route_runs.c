@@ -87,18 +87,17 @@ static void conclude(struct http_request *r) {
     cmd_http_release_buffer(&record);
 }
 
-/* Somebody else may give a subscription other streams while it is consumed or folded, or park events while esdb-tail waits
- * for it. That tool sends a notification when that wait is over. */
-static bool is_still_allowed(struct http_request *r) {
+/* Somebody else may park events while esdb-tail waits for a subscription. It sends a notification when that wait is over. */
+static bool allow_newly_parked(struct http_request *r) {
     const struct run *run = r->state;
     struct cmd_packet p;
-    bool exists, notifies = false;
+    bool notifies = false;
 
     if (!r->names[0] || !*cmd_http_client(r))
         return true;
     for (struct esdb_text rest = cmd_packets_rest(&run->output); cmd_packet_take(&rest, &p);)
         notifies |= p.type == RUN_NOTIFY;
-    return cmd_http_allow_selector(r, &exists) && (!notifies || cmd_http_allow_parked(r));
+    return !notifies || cmd_http_allow_parked(r);
 }
 
 /* Only whole packets are passed on, so that the server can add its own. */
@@ -108,7 +107,7 @@ static void relay(struct http_request *r) {
     uint64_t now = cmd_now_ms();
     struct cmd_packet p;
 
-    if (n > 0 && !is_still_allowed(r))
+    if (n > 0 && !allow_newly_parked(r))
         return;
     while (cmd_packets_next(&run->output, &p))
         cmd_packet_add(&r->out, p.type, p.text);
@@ -283,8 +282,20 @@ static void take_input(struct http_request *r) {
     pthread_mutex_unlock(&mutex);
 }
 
+static void return_to_loop(struct http_request *r) {
+    cmd_http_on_loop(r, take_input);
+}
+
+/* Input makes a tool write, and only a worker notices that a token was revoked. */
+static void receive_input(struct http_request *r) {
+    if (cmd_http_token(r))
+        cmd_http_work(r, return_to_loop);
+    else
+        take_input(r);
+}
+
 static void begin_input(struct http_request *r) {
-    cmd_http_read_body(r, take_input);
+    cmd_http_read_body(r, receive_input);
 }
 
 static const struct http_parameter addressing[] = {

@@ -49,7 +49,8 @@ static uint64_t take_some(struct http_request *r, struct es_answers *a, int *rc,
     uint64_t count = 0;
 
     while (count < t->limit && r->out.len < TAKE_BYTES &&
-           (*rc = es_answers_take(a, t->client, t->lease_ms, &e, err)) == 0) {
+           (*rc = es_answers_take(a, t->client, t->lease_ms, &e, err)) == 0 &&
+           (*rc = cmd_http_check_copy(r, &e, err)) == 0) {
         cmd_http_text(&r->out, !t->is_array ? "" : count > 0 ? ",\n" : "[\n");
         cmd_http_event(&r->out, &e);
         cmd_http_text(&r->out, t->is_array ? "" : "\n");
