@@ -59,8 +59,9 @@ setup() {
     g++ -x c++ -Wall -Wextra -Werror -I"$REPO/libcore" -fsyntax-only alone.c
 }
 
-@test "today's esdb.h keeps every structure, number and function of the released one" {
+@test "today's esdb.h keeps every structure, number and function of the released ones" {
     python3 "$REPO/tests/lib/interface.py" "$REPO/tests/compat/esdb-0.1.0.h" >released
+    python3 "$REPO/tests/lib/interface.py" "$REPO/tests/compat/0.2.0/esdb.h" >>released
     python3 "$REPO/tests/lib/interface.py" "$REPO/libcore/esdb.h" >today
     [ "$(lines_of released)" -gt 500 ]
     run grep -v -x -F -f today released

@@ -1,0 +1,91 @@
+#!/usr/bin/env bats
+# shellcheck disable=SC2154 # run_split sets stderr
+# What version 0.2.0 has stored and handed out keeps working: see README.md.
+load ../lib/load
+load ../lib/http
+
+OLD=$REPO/tests/compat/0.2.0
+
+setup() {
+    esdb_setup
+    cp -R "$OLD/shop" "$OLD/backup" "$OLD/marks" .
+    chmod -R go-w shop backup
+    export ESDB_STORE=$PWD/shop
+}
+
+note() {
+    esdb-append -q -t Noted -d "n=$2" -d text=new "$1" --event-id "new-$2"
+}
+
+@test "0.2.0: its store gives the same answers, also after a scavenge" {
+    run -0 esdb-verify -q
+    "$OLD/answers" | diff "$OLD/expected.answers" -
+    esdb-scavenge -q
+    "$OLD/answers" | sed 1,3d | grep -v checkpoint | diff <(sed 1,3d "$OLD/expected.answers" | grep -v checkpoint) -
+}
+
+@test "0.2.0: its backup verifies, is restored, and is continued" {
+    esdb-backup -q --verify backup
+    esdb-backup restore -q backup restored
+    esdb-diff -q restored shop
+    note kept 7
+    esdb-backup -q backup
+    esdb-diff -q backup shop
+}
+
+@test "0.2.0: subscriptions, links, projections and imports continue where they were" {
+    note order-3 5
+    for name in mailer 'shared --group'; do
+        # shellcheck disable=SC2086 # with its option
+        run_split esdb-tail --name $name --once -R --jq .event_id
+        assert_equal "$status $output $stderr" '0 new-5 '
+    done
+    assert_equal "$(esdb-tail --name unused --once | lines_of)" 5
+    esdb-link run --once
+    assert_equal "$(esdb-fold --name total --sum .data.n) $(esdb-fold --name of-link --sum .data.n)" '1008 1008'
+    seq 5 | esdb-append -q --lines -t Line --resume the-import imported
+    assert_equal "$(esdb-read imported --output data | xargs)" '1 2 3 4 5'
+    esdb-append -q --source billing:0 -t Billed --no-data bills
+    assert_equal "$(esdb-read bills --count)" 1
+}
+
+@test "0.2.0: an erasure reaches what it has derived" {
+    esdb-scavenge -q --erase secret-1
+    assert_equal "$(esdb-fold --name total --sum .data.n) $(esdb-fold --name of-link --sum .data.n)" '3 3'
+    assert_equal "$(esdb-read --link large --count)" 2
+}
+
+@test "0.2.0: its cursor file, condition and plan are accepted" {
+    esdb-scavenge -q --apply marks/plan
+    assert_equal "$(esdb-read kept --count)" 190
+    esdb-append -q --seen marks/seen -t Noted -d n=9 order-1
+    run -3 esdb-append -q --seen marks/seen -t Noted -d n=9 order-1
+    run_split esdb-tail order-1 --cursor-file marks/cursor --until-end --jq .data.n
+    assert_equal "$status $output $stderr" '0 9 '
+}
+
+@test "0.2.0: its ETag, event id, offset, producer and Idempotency-Key are accepted" {
+    start_server
+    expect 200 POST /streams/order-1 -H "If-Match: $(<marks/etag)" -d '{"event_type":"Paid"}'
+    expect 412 POST /streams/order-1 -H "If-Match: $(<marks/etag)" -d '{"event_type":"Paid"}'
+    expect 200 GET '/streams/order-1?until-end' -H 'Accept: text/event-stream' -H "Last-Event-ID: $(<marks/event-id)"
+    assert_equal "$(sed -n 's/^data: //p' body | jq -r .event_type)" Paid
+    local producer=(-H 'Content-Type: application/json' -H 'Producer-Id: bot' -H 'Producer-Epoch: 0')
+    expect 204 POST /ds/chat "${producer[@]}" -H 'Producer-Seq: 0' -d '"hello"'
+    expect 200 POST /ds/chat "${producer[@]}" -H 'Producer-Seq: 1' -d '"again"'
+    expect 200 GET "/ds/chat?offset=$(<marks/offset)"
+    assert_output '["again"]'
+    expect 200 POST /streams/cart -H 'Idempotency-Key: cart' -d '{"event_type":"Ordered"}'
+    assert_equal "$(esdb-read cart --count)" 1
+}
+
+@test "0.2.0: its marks are refused by another history" {
+    rm -rf shop
+    run esdb-backup restore -q --to pos:231 backup shop
+    for n in 1 2 3; do note order-1 "$n"; done
+    events 200 filler | esdb-append -q
+    run -9 esdb-tail order-1 --cursor-file marks/cursor --until-end
+    run -9 esdb-append -q --seen marks/seen -t Noted --no-data order-1
+    start_server
+    expect 409 GET '/streams/order-1?until-end' -H 'Accept: text/event-stream' -H "Last-Event-ID: $(<marks/event-id)"
+}
