@@ -308,7 +308,8 @@ static int read_next(struct es_stream_reader *r, struct esdb_error *err) {
 static int check_not_truncated(const struct es_stream_reader *r, uint64_t version, struct esdb_error *err) {
     struct esdb_text name = {r->name, r->name_len};
     struct es_stream_tombstones now;
-    if (is_past(r) || es_tombstones_of(r->db, name, UINT64_MAX, &now, NULL) < 0 || version >= now.first_version)
+    if (is_past(r) || es_tombstones_of(r->db, name, UINT64_MAX, &now, NULL) < 0 || now.closed ||
+        version >= now.first_version)
         return 0;
     return es_fail_stream(err, ESDB_EINCOMPLETE, name, "retention removed version %llu while the stream was being read",
                           (unsigned long long)version);

@@ -222,6 +222,18 @@ esdb-tail: try 'esdb-tail --help'"
 esdb-tail: try 'esdb-tail --help'"
 }
 
+@test "--cursor-file: is synced before it is renamed, and a FIFO in its place is refused" {
+    command -v strace >/dev/null || skip 'needs strace'
+    events 3 s | esdb-append -q
+    ASAN_OPTIONS=detect_leaks=0 strace -f -o calls -e trace=fdatasync,rename,renameat,renameat2 esdb-tail s --until-end --cursor-file c
+    assert_equal "$(grep -oE 'fdatasync|rename' calls | tail -n 2 | xargs)" 'fdatasync rename'
+    for name in d e.tmp; do
+        mkfifo $name
+        run_split esdb-tail s -n 0 --until-end --cursor-file "${name%.tmp}"
+        assert_message 1 "esdb-tail: $name: is not a regular file"
+    done
+}
+
 @test "--cursor-file: continues where the last run ended, and moves while it follows" {
     events 5 s | esdb-append -q
     assert_equal "$(esdb-tail s -n 2 --until-end --cursor-file c | jq .data.n | paste -sd' ')" '3 4'

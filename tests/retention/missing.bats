@@ -166,3 +166,15 @@ END
     assert_equal "$status $output" '0 19'
     assert_equal "$stderr" 'esdb-tail: mail: warning: a: retention removed events up to version 18 before they were read'
 }
+
+@test "--from a position that retention has overtaken warns, and keeps its status" {
+    put a 1 6
+    scavenge --keep 1 a
+    run_split esdb-tail a --from pos:2 --until-end --jq .version
+    assert_equal "$status $output" '0 5'
+    assert_equal "$stderr" 'esdb-tail: warning: a: retention removed events up to version 4 before they were read'
+    for from in start pos:5; do
+        run_split esdb-tail a --from $from --until-end --jq .version
+        assert_equal "$status $output $stderr" '0 5 '
+    done
+}
