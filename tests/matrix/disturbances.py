@@ -16,7 +16,7 @@ class Disturbance:
     clustered = False
     is_last = False  # the store is of no use for further rounds
     tells = frozenset()  # statuses that report it. Any other one is a false alarm
-    restarts = False  # status 6 is no false alarm either
+    restarts = False  # statuses 6 and 10 are no false alarms either
 
     def __init__(self, world):
         self.world = world

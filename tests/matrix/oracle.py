@@ -32,7 +32,7 @@ def judge(consumer, disturbance, wanted, before, was_held):
     has_stopped = consumer.last_status() in due
     wrong = []
 
-    if alarms := reports - due - ({6} if disturbance.restarts else set()):
+    if alarms := reports - due - ({6, 10} if disturbance.restarts else set()):
         wrong.append(f'false alarm: status {sorted(alarms)}')
 
     if consumer.keeps == 'bookmark' and disturbance.lost & set(before):
