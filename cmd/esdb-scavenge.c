@@ -174,30 +174,22 @@ static void take(struct cmd_scavenge_request *q, const struct cmd_args *args, in
 
 /* Rejects rules for system streams: only events that newer ones have made obsolete are removed from them. */
 static void check_own(const struct cmd_scavenge_request *q, const char *pattern) {
-    static const char *const newest[] = {FMT_SUB_PREFIX, FMT_SUB_PART_PREFIX, FMT_LINK_DEFINITION_PREFIX,
-                                         FMT_LINK_STATE_PREFIX};
-    static const char *const by_policy[] = {FMT_PARKED_PREFIX, FMT_SNAPSHOT_PREFIX};
     bool keeps_newest = q->r.keep == 1 && !q->r.before_us && q->r.before_version == UINT64_MAX;
+    const struct fmt_system_stream *row;
+
     if (!fmt_is_system(cmd_text(pattern)))
         return;
-    for (size_t i = 0; i < sizeof newest / sizeof *newest; i++)
-        if (strncmp(pattern, newest[i], strlen(newest[i])) == 0) {
-            if (q->has_rule && !keeps_newest)
-                cmd_usage_error(
-                    "'%s': only the newest event of this system stream is kept; the only valid rule is --keep 1",
-                    pattern);
-            return;
-        }
-    for (size_t i = 0; i < sizeof by_policy / sizeof *by_policy; i++)
-        if (strncmp(pattern, by_policy[i], strlen(by_policy[i])) == 0) {
-            if (q->has_rule)
-                cmd_usage_error("'%s': can only be scavenged by a policy (esdb-stream set '%s' --max-count N)", pattern,
-                                pattern);
-            return;
-        }
-    cmd_usage_error("'%s': only the system streams $sub:, $subpart:, $link-def:, $link-state:, $parked: and $snapshot: "
-                    "can be scavenged",
-                    pattern);
+    for (size_t i = 0; (row = fmt_system_stream_at(i)) != NULL; i++)
+        if (row->keeps != FMT_KEEPS_ALL && fmt_text_begins(cmd_text(pattern), row->prefix))
+            break;
+    if (!row)
+        cmd_usage_error("'%s': nothing is scavenged from this system stream", pattern);
+    if (fmt_is_kept_by_newest(row) && q->has_rule && !keeps_newest)
+        cmd_usage_error("'%s': only the newest event of this system stream is kept; the only valid rule is --keep 1",
+                        pattern);
+    if (fmt_is_kept_by_policy(row) && q->has_rule)
+        cmd_usage_error("'%s': can only be scavenged by a policy (esdb-stream set '%s' --max-count N)", pattern,
+                        pattern);
 }
 
 static void check(const struct cmd_scavenge_request *q, char *const *operands, int patterns) {

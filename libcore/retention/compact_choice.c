@@ -19,11 +19,25 @@ static int is_newest(struct es_compaction *c, struct esdb_text stream, uint64_t 
 static int is_superseded(struct es_compaction *c, struct esdb_text stream, uint64_t version, bool *out,
                          struct esdb_error *err) {
     uint64_t before = 0;
-    int rc = 0;
-    if (fmt_is_system(stream))
-        rc = es_superseded_before(&c->superseded, c->db, stream, c->visible.end_position, &before, err);
+    int rc = es_superseded_before(&c->superseded, c->db, stream, c->visible.end_position, &before, err);
     *out = version < before;
     return rc;
+}
+
+/* Decides on an event of a system stream that is not truncated. */
+static int system_fate(struct es_compaction *c, const struct fmt_event *e) {
+    bool is_obsolete, is_stale;
+    int rc = is_superseded(c, e->stream_id, e->version, &is_obsolete, &c->problem);
+    if (rc < 0)
+        return rc;
+    if (is_obsolete)
+        return ES_REMOVE;
+    if (c->superseded.empties_last && e->version == c->superseded.before)
+        return ES_BLANK;
+    rc = es_copy_is_stale(&c->copies, e, &is_stale, &c->problem);
+    if (rc < 0)
+        return rc;
+    return is_stale ? ES_BLANK : ES_KEEP;
 }
 
 /* Removes only what cannot become visible again: a deleted stream can be undeleted. */
@@ -34,13 +48,8 @@ int es_compaction_fate(void *context, const struct fmt_event *e) {
     es_tombstones_find(c->life, e->stream_id, &life);
     if (life.closed || es_is_about_closed(c->life, c->forgets, e->stream_id))
         return ES_REMOVE;
-    if (fmt_is_system(e->stream_id) && e->version >= life.truncated_before) {
-        bool stale = false;
-        int failed = is_superseded(c, e->stream_id, e->version, &newest, &c->problem);
-        if (failed == 0 && !newest)
-            failed = es_copy_is_stale(&c->copies, e, &stale, &c->problem);
-        return failed < 0 ? failed : newest ? ES_REMOVE : stale ? ES_BLANK : ES_KEEP;
-    }
+    if (fmt_is_system(e->stream_id) && e->version >= life.truncated_before)
+        return system_fate(c, e);
     if (e->version >= life.truncated_before)
         return es_tombstones_erased(c->life, e->stream_id, e->version) ? ES_BLANK : ES_KEEP;
     int rc = e->version + 1 < life.truncated_before ? 0 : is_newest(c, e->stream_id, e->version, &newest, &c->problem);
@@ -95,6 +104,21 @@ static int copies_change(struct es_compaction *c, struct es_view *v, struct esdb
     return rc == ESDB_ECORRUPT ? 0 : rc; /* rewriting reports the damage */
 }
 
+/* Sets *out if the segment contains obsolete events of a system stream. */
+static int superseded_change(struct es_compaction *c, struct es_view *v, struct esdb_text name,
+                             const struct es_stream_slot *s, bool *out, struct esdb_error *err) {
+    bool blank = true;
+    if (!fmt_is_system(name))
+        return 0;
+    int rc = is_superseded(c, name, s->first_version, out, err);
+    if (rc < 0 || *out)
+        return rc;
+    if (c->superseded.empties_last && s->first_version == c->superseded.before)
+        rc = is_blank(c, v, s, s->first_version, &blank, err);
+    *out = !blank;
+    return rc;
+}
+
 /* Sets *out if compaction would change a segment's events of one stream. */
 static int stream_changes(struct es_compaction *c, struct es_view *v, struct esdb_text name,
                           const struct es_stream_slot *s, bool *out, struct esdb_error *err) {
@@ -102,7 +126,7 @@ static int stream_changes(struct es_compaction *c, struct es_view *v, struct esd
     bool newest = true, blank;
     es_tombstones_find(c->life, name, &life);
     *out = life.closed || es_is_about_closed(c->life, c->forgets, name);
-    int rc = *out ? 0 : is_superseded(c, name, s->first_version, out, err);
+    int rc = *out ? 0 : superseded_change(c, v, name, s, out, err);
     if (rc == 0 && !*out)
         rc = copies_change(c, v, name, s, out, err);
     if (rc < 0 || *out)
@@ -167,9 +191,8 @@ static int active_stream(struct es_compaction *c, const struct es_tombstones_ent
 
 /* Sets *must if the active segment contains copies of erased events. */
 static int active_copies(struct es_compaction *c, bool *must, struct esdb_error *err) {
-    static const struct esdb_text all = {FMT_SYSTEM_PREFIX, FMT_LEN(FMT_SYSTEM_PREFIX)};
     struct es_buffer names = {0};
-    int rc = c->life->count > 0 ? es_view_names(&c->active, all, &names, err) : 0;
+    int rc = c->life->count > 0 ? es_view_names(&c->active, FMT_TEXT(FMT_SYSTEM_PREFIX), &names, err) : 0;
     for (size_t at = 0; rc == 0 && !*must && at < names.len; at += 1u + names.at[at]) {
         struct esdb_text name = {(const char *)names.at + at + 1, names.at[at]};
         struct es_view_stream s = {0};

@@ -11,33 +11,52 @@
 #include "libcore/stream/snapshot.h"
 #include "libcore/stream/subscription.h"
 
-enum kind { NONE, STATES, NEWEST, BY_POLICY, SNAPSHOTS };
-
-static const struct {
-    struct esdb_text prefix;
-    enum kind kind;
-} kinds[] = {{{FMT_SUB_PREFIX, FMT_LEN(FMT_SUB_PREFIX)}, STATES},
-             {{FMT_SUB_PART_PREFIX, sizeof FMT_SUB_PART_PREFIX - 1}, NEWEST},
-             {{FMT_LINK_DEFINITION_PREFIX, 10}, NEWEST},
-             {{FMT_LINK_STATE_PREFIX, 12}, NEWEST},
-             {{FMT_IMPORT_PREFIX, 8}, NEWEST},
-             {{FMT_DS_PREFIX, 4}, NEWEST},
-             {{FMT_DS_PRODUCER_PREFIX, 13}, NEWEST},
-             {{FMT_FOLD_PREFIX, FMT_LEN(FMT_FOLD_PREFIX)}, NEWEST},
-             {{FMT_PARKED_PREFIX, FMT_LEN(FMT_PARKED_PREFIX)}, BY_POLICY},
-             {{FMT_SNAPSHOT_PREFIX, FMT_LEN(FMT_SNAPSHOT_PREFIX)}, SNAPSHOTS}};
-
-bool es_superseded_prefix(size_t nth, struct esdb_text *out) {
-    bool there = nth < sizeof kinds / sizeof *kinds;
-    *out = there ? kinds[nth].prefix : (struct esdb_text){0};
-    return there;
+/* Returns whether the row has events to remove, and its streams are not listed with a shorter prefix already. */
+static bool is_listed(const struct fmt_system_stream *row) {
+    const struct fmt_system_stream *other;
+    struct esdb_text prefix = {row->prefix, strlen(row->prefix)};
+    for (size_t i = 0; (other = fmt_system_stream_at(i)) != NULL; i++)
+        if (other->keeps != FMT_KEEPS_ALL && fmt_name_has_prefix(prefix, other->prefix))
+            return false;
+    return row->keeps != FMT_KEEPS_ALL;
 }
 
-static enum kind kind_of(struct esdb_text stream) {
-    for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++)
-        if (stream.len > kinds[i].prefix.len && memcmp(stream.at, kinds[i].prefix.at, kinds[i].prefix.len) == 0)
-            return kinds[i].kind;
-    return NONE;
+bool es_superseded_prefix(size_t nth, struct esdb_text *out) {
+    const struct fmt_system_stream *row;
+    for (size_t i = 0; (row = fmt_system_stream_at(i)) != NULL; i++)
+        if (is_listed(row) && nth-- == 0) {
+            *out = (struct esdb_text){row->prefix, strlen(row->prefix)};
+            return true;
+        }
+    return false;
+}
+
+/* Reads the newest event before end_position; as es_newest_event(). */
+static int newest_before(esdb *db, struct esdb_text stream, uint64_t end_position, esdb_cursor **cursor,
+                         struct esdb_event *out, struct esdb_error *err) {
+    struct esdb_query q;
+    esdb_query_init(&q);
+    q.to_position = end_position - 1;
+    return es_newest_event(db, stream, &q, cursor, out, err);
+}
+
+/* Sets *out if the subscription or link that owns the stream was removed. */
+static int is_owner_gone(esdb *db, const struct fmt_system_stream *row, struct esdb_text stream, uint64_t end_position,
+                         bool *out, struct esdb_error *err) {
+    char room[FMT_NAME_ROOM];
+    struct esdb_event e;
+    esdb_cursor *c;
+    bool of_link = row->owner == FMT_OWNER_LINK;
+    if (!of_link && row->owner != FMT_OWNER_SUBSCRIPTION)
+        return 0;
+    struct esdb_text owner = fmt_name_join(room, of_link ? FMT_LINK_DEFINITION_PREFIX : FMT_SUB_PREFIX,
+                                           fmt_system_stream_owner(row, stream));
+    int rc = owner.at ? newest_before(db, owner, end_position, &c, &e, err) : ESDB_END;
+    if (rc != 0)
+        return rc == ESDB_END ? 0 : rc;
+    *out = fmt_text_is(e.event_type, of_link ? "$link-deleted" : "$sub-removed");
+    esdb_cursor_close(c);
+    return 0;
 }
 
 /* Returns the first version that a subscription's newest state needs: the record that it refers to, unless the
@@ -52,18 +71,15 @@ static uint64_t needed_from(const struct es_superseded *s, const struct es_sub_s
 }
 
 /* Sets *before by the newest event: keeps that event and, for a subscription, the record that it refers to. */
-static int by_newest(const struct es_superseded *s, esdb *db, struct esdb_text stream, enum kind kind,
+static int by_newest(const struct es_superseded *s, esdb *db, struct esdb_text stream, enum fmt_keeps keeps,
                      uint64_t end_position, uint64_t *before, struct esdb_error *err) {
     struct es_sub_state state;
-    struct esdb_query q;
     struct esdb_event e;
     esdb_cursor *c;
-    esdb_query_init(&q);
-    q.to_position = end_position - 1;
-    int rc = es_newest_event(db, stream, &q, &c, &e, err);
+    int rc = newest_before(db, stream, end_position, &c, &e, err);
     if (rc != 0)
         return rc == ESDB_END ? 0 : rc;
-    if (kind == NEWEST)
+    if (keeps == FMT_KEEPS_NEWEST)
         *before = e.version;
     else if (es_sub_decode(&e, &state))
         *before = needed_from(s, &state);
@@ -117,14 +133,33 @@ static int keep_highest(esdb *db, struct esdb_text stream, uint64_t end_position
     return rc == ESDB_END ? 0 : rc;
 }
 
+/* Only the last version is kept, because the name can be used again, and others may expect that version. */
+static int without_owner(struct es_superseded *s, esdb *db, const struct fmt_system_stream *row,
+                         struct esdb_text stream, uint64_t end_position, uint64_t *before, struct esdb_error *err) {
+    int64_t last;
+    int rc = es_stream_version_before(db, stream, end_position, &last, err);
+    if (rc < 0 || last < 0)
+        return rc;
+    *before = (uint64_t)last;
+    s->empties_last = row->flags & FMT_HOLDS_COPIES;
+    return 0;
+}
+
 static int find(struct es_superseded *s, esdb *db, struct esdb_text stream, uint64_t end_position, uint64_t *before,
                 struct esdb_error *err) {
-    enum kind kind = kind_of(stream);
+    const struct fmt_system_stream *row = fmt_system_stream_of(stream);
+    bool is_gone = false;
     int rc = 0;
-    if (kind == NONE || end_position == 0)
+    if (!row || row->keeps == FMT_KEEPS_ALL || end_position == 0)
         return 0;
-    if (kind == STATES || kind == NEWEST)
-        return by_newest(s, db, stream, kind, end_position, before, err);
+    if (fmt_is_kept_by_policy(row) || row->flags & FMT_HOLDS_COPIES) /* of others, no more is kept anyway */
+        rc = is_owner_gone(db, row, stream, end_position, &is_gone, err);
+    if (rc < 0)
+        return rc;
+    if (is_gone)
+        return without_owner(s, db, row, stream, end_position, before, err);
+    if (fmt_is_kept_by_newest(row))
+        return by_newest(s, db, stream, row->keeps, end_position, before, err);
     if (!s->loaded)
         rc = esdb_policies(db, &s->policies, &s->policy_count, err);
     if (rc == 0 && !s->loaded)
@@ -132,8 +167,8 @@ static int find(struct es_superseded *s, esdb *db, struct esdb_text stream, uint
     s->loaded |= rc == 0;
     if (rc == 0)
         rc = by_policy(s, db, stream, end_position, before, err);
-    if (rc == 0 && kind == SNAPSHOTS && *before > 0)
-        rc = keep_highest(db, fmt_name_after(stream, FMT_SNAPSHOT_PREFIX), end_position, before, err);
+    if (rc == 0 && row->keeps == FMT_KEEPS_BY_POLICY_AND_LATEST && *before > 0)
+        rc = keep_highest(db, fmt_system_stream_owner(row, stream), end_position, before, err);
     return rc;
 }
 
@@ -144,6 +179,7 @@ int es_superseded_before(struct es_superseded *s, esdb *db, struct esdb_text str
     if (s->len == stream.len && memcmp(s->name, stream.at, stream.len) == 0)
         return 0;
     *before = 0;
+    s->empties_last = false;
     int rc = find(s, db, stream, end_position, before, &why);
     if (rc == ESDB_ECORRUPT) { /* remove nothing in case of doubt */
         *before = 0;
@@ -199,21 +235,22 @@ void es_superseded_release(struct es_superseded *s) {
     *s = (struct es_superseded){0};
 }
 
-/* Returns whether the name consists of the prefix and the name of a permanently deleted stream. */
-static bool names_closed(const struct es_tombstones *life, struct esdb_text name, const char *prefix) {
-    size_t len = strlen(prefix);
-    return fmt_name_has_prefix(name, prefix) && !fmt_is_system(fmt_name_after(name, prefix)) &&
-           es_tombstones_first(life, (struct esdb_text){name.at + len, name.len - len}) == UINT64_MAX;
+static bool has_wildcards(struct esdb_text pattern) {
+    return memchr(pattern.at, '*', pattern.len) || memchr(pattern.at, '?', pattern.len) ||
+           memchr(pattern.at, '\\', pattern.len);
 }
 
 bool es_is_about_closed(const struct es_tombstones *life, bool with_meta, struct esdb_text name) {
-    if (!fmt_is_system(name))
+    const struct fmt_system_stream *row = fmt_system_stream_of(name);
+    if (!row || row->owner != FMT_OWNER_STREAM)
         return false;
-    if (names_closed(life, name, FMT_SNAPSHOT_PREFIX) || names_closed(life, name, FMT_DS_PREFIX) ||
-        (with_meta && names_closed(life, name, FMT_META_PREFIX)))
-        return true;
-    if (memchr(name.at, '*', name.len) || memchr(name.at, '?', name.len) || memchr(name.at, '\\', name.len))
-        return false; /* as a policy, it also applies to other streams */
-    return names_closed(life, name, FMT_POLICY_PREFIX) ||
-           names_closed(life, name, FMT_POLICY_PREFIX FMT_SNAPSHOT_PREFIX);
+    struct esdb_text owner = fmt_system_stream_owner(row, name);
+    bool is_policy = fmt_name_has_prefix(name, FMT_POLICY_PREFIX);
+    if (is_policy && has_wildcards(owner)) /* it also applies to other streams */
+        return false;
+    if (fmt_is_system(owner))
+        return is_policy && es_is_about_closed(life, false, owner);
+    if (fmt_is_meta(name) && !is_policy && !with_meta)
+        return false;
+    return es_tombstones_first(life, owner) == UINT64_MAX;
 }

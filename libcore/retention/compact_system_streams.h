@@ -1,16 +1,7 @@
 /* compact_system_streams.h: finds obsolete events of system streams. Unlike user events, they need no recorded
  * decision: compaction removes those that it finds in closed segments. The newest event of a stream is never removed.
- *
- *   $sub:NAME               keeps the newest state and everything since the event with the selector; compaction first
- *                           has the subscription restate its selector (es_subs_restate), so that only the newest event
- *                           remains
- *   $subpart:K/N:NAME       keeps the newest state
- *   $link-def:NAME          keeps the newest definition
- *   $link-state:NAME        keeps the newest checkpoint
- *   $import:NAME            keeps the newest state
- *   $fold:NAME              keeps the newest state
- *   $parked:NAME            removes what a policy for such names allows
- *   $snapshot:STREAM        likewise, but keeps the snapshot of the highest version and everything after it */
+ * format/system_streams.c says what is kept of each. Compaction first has subscriptions restate their selectors
+ * (es_subs_restate), so that only their newest events remain. */
 #ifndef ES_SUPERSEDED_H
 #define ES_SUPERSEDED_H
 
@@ -28,6 +19,7 @@ struct es_superseded {
     char name[FMT_STREAM_NAME_MAX];
     size_t len; /* 0: nothing is cached */
     uint64_t before;
+    bool empties_last; /* version `before` is a copy whose owner is gone: only its place is needed */
 };
 
 /* Versions of a stream below *before are obsolete, considering events before end_position. 0: none are, or the newest
@@ -43,8 +35,8 @@ int es_superseded_count(struct es_superseded *s, struct es_view *v, uint64_t end
                         struct esdb_error *err);
 void es_superseded_release(struct es_superseded *s);
 
-/* Returns whether a stream holds snapshots, a policy or the $ds: records of a permanently deleted stream or, with_meta,
- * is its $meta: stream. That one is removed last, because until then it hides the remaining events. */
+/* Returns whether a stream goes with a permanently deleted stream. Its $meta: stream counts only with_meta: that one is
+ * removed last, because until then it hides the remaining events. */
 bool es_is_about_closed(const struct es_tombstones *life, bool with_meta, struct esdb_text name);
 
 #endif

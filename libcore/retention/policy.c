@@ -24,8 +24,8 @@ int esdb_policy_set(esdb *db, const struct esdb_policy *p, struct esdb_error *er
     char name[FMT_STREAM_NAME_MAX], data[128];
     if (p->pattern.len == 0 || p->pattern.len > FMT_STREAM_ID_MAX)
         return es_fail(err, ESDB_EINVALID, "a pattern must have 1 to %u bytes", FMT_STREAM_ID_MAX);
-    if (fmt_is_system(p->pattern) && !fmt_name_has_prefix(p->pattern, FMT_PARKED_PREFIX) &&
-        !fmt_name_has_prefix(p->pattern, FMT_SNAPSHOT_PREFIX))
+    const struct fmt_system_stream *row = fmt_system_stream_of(p->pattern);
+    if (fmt_is_system(p->pattern) && !(row && fmt_is_kept_by_policy(row)))
         return es_fail(err, ESDB_EUSAGE, "%.*s: is a system stream", (int)p->pattern.len, p->pattern.at);
     memcpy(name, FMT_POLICY_PREFIX, PREFIX_LEN);
     memcpy(name + PREFIX_LEN, p->pattern.at, p->pattern.len);

@@ -1,4 +1,5 @@
 /* What retention must keep: events that no snapshot covers, and events that a subscription has not processed yet. */
+#include <assert.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -235,25 +236,29 @@ static int load_link(esdb *db, struct es_holds *h, struct esdb_text stream, stru
     return rc;
 }
 
-static int load_all(esdb *db, struct es_holds *h, const char *prefix,
-                    int (*load)(esdb *db, struct es_holds *h, struct esdb_text stream, struct esdb_error *err),
-                    struct esdb_error *err) {
+static int load_all(esdb *db, struct es_holds *h, const struct fmt_system_stream *row, struct esdb_error *err) {
     struct esdb_text *streams;
     size_t count;
-    int rc = es_stream_names(db, (struct esdb_text){prefix, strlen(prefix)}, &streams, &count, err);
+    assert(row->owner == FMT_OWNER_SUBSCRIPTION || row->owner == FMT_OWNER_LINK);
+    int rc = es_stream_names(db, (struct esdb_text){row->prefix, strlen(row->prefix)}, &streams, &count, err);
     if (rc < 0)
         return rc;
-    for (size_t i = 0; rc == 0 && i < count; i++)
-        rc = load(db, h, streams[i], err);
+    for (size_t i = 0; rc == 0 && i < count; i++) {
+        if (fmt_system_stream_of(streams[i]) != row)
+            continue;
+        rc = row->owner == FMT_OWNER_LINK ? load_link(db, h, streams[i], err) : load_one(db, h, streams[i], err);
+    }
     free(streams);
     return rc;
 }
 
 int es_holds_load(esdb *db, struct es_holds *out, struct esdb_error *err) {
+    const struct fmt_system_stream *row;
+    int rc = 0;
     *out = (struct es_holds){{0}, {0}};
-    int rc = load_all(db, out, FMT_SUB_PREFIX, load_one, err);
-    if (rc == 0)
-        rc = load_all(db, out, FMT_LINK_DEFINITION_PREFIX, load_link, err);
+    for (size_t i = 0; rc == 0 && (row = fmt_system_stream_at(i)) != NULL; i++)
+        if (row->flags & FMT_HOLDS_BACK)
+            rc = load_all(db, out, row, err);
     return rc == -ENOMEM ? es_fail(err, rc, "subscriptions and links") : rc;
 }
 

@@ -1,5 +1,6 @@
 #include "libcore/stream/copies.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <string.h>
 
@@ -182,17 +183,35 @@ static int snapshot_is_stale(struct es_copies *c, const struct fmt_event *e, boo
     return 0;
 }
 
-int es_copy_is_stale(struct es_copies *c, const struct fmt_event *e, bool *out, struct esdb_error *err) {
-    *out = false;
-    if (c->life->count == 0 || e->flags & FMT_EVENT_ERASED)
-        return 0;
-    if (fmt_name_has_prefix(e->stream_id, FMT_SNAPSHOT_PREFIX))
-        return snapshot_is_stale(c, e, out, err);
-    if (fmt_name_has_prefix(e->stream_id, FMT_FOLD_PREFIX))
-        return e->flags & FMT_EVENT_BINARY ? 0 : es_projection_is_stale(c->db, e->data, out, err);
-    if (fmt_name_has_prefix(e->stream_id, FMT_PARKED_PREFIX))
-        return parked_is_stale(c, e, out, err);
+static int state_is_stale(struct es_copies *c, const struct fmt_event *e, bool *out, struct esdb_error *err) {
+    return e->flags & FMT_EVENT_BINARY ? 0 : es_projection_is_stale(c->db, e->data, out, err);
+}
+
+static int link_copy_is_stale(struct es_copies *c, const struct fmt_event *e, bool *out, struct esdb_error *err) {
+    (void)err;
     *out = es_tombstones_hides_copy(c->life, e);
+    return 0;
+}
+
+/* One for each row with FMT_HOLDS_COPIES. */
+static const struct {
+    const char *prefix;
+    int (*is_stale)(struct es_copies *c, const struct fmt_event *e, bool *out, struct esdb_error *err);
+} judges[] = {{FMT_SNAPSHOT_PREFIX, snapshot_is_stale},
+              {FMT_FOLD_PREFIX, state_is_stale},
+              {FMT_PARKED_PREFIX, parked_is_stale},
+              {FMT_LINK_SKIPS_PREFIX, parked_is_stale},
+              {FMT_LINK_PREFIX, link_copy_is_stale}};
+
+int es_copy_is_stale(struct es_copies *c, const struct fmt_event *e, bool *out, struct esdb_error *err) {
+    const struct fmt_system_stream *row = fmt_system_stream_of(e->stream_id);
+    *out = false;
+    if (!row || !(row->flags & FMT_HOLDS_COPIES) || c->life->count == 0 || e->flags & FMT_EVENT_ERASED)
+        return 0;
+    for (size_t i = 0; i < sizeof judges / sizeof *judges; i++)
+        if (strcmp(row->prefix, judges[i].prefix) == 0)
+            return judges[i].is_stale(c, e, out, err);
+    assert(!"erasure cannot reach this kind of copy");
     return 0;
 }
 

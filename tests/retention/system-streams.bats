@@ -269,3 +269,41 @@ bytes_of_log() {
     esdb-stream set --max-count 3 '$snapshot:a*'
     assert_equal "$(esdb-stream set | jq -c '[.pattern,.max_count]')" '["$snapshot:a*",3]'
 }
+
+@test "only the newest record of answers out of order is kept" {
+    for i in 1 2 3; do
+        printf '{"stream_id":"$subacks:m","event_type":"$sub-answers","data":{"state":0,"until":%d,"open":[0]}}\n' $i
+    done | own
+    roll
+    assert_equal "$(esdb-scavenge --dry-run --json '$subacks:*' | jq .count)" 2
+    esdb-scavenge -q
+    assert_equal "$(own_versions '$subacks:m')" '2 '
+    sound
+}
+
+@test "parked events, states and skipped events go with their subscription or link, whose name can be used again" {
+    events 3 a | esdb-append -q
+    for name in gone stays; do
+        for i in 0 1; do
+            printf '{"stream_id":"$parked:%s","event_type":"$event-parked","data":{"position":%d,"reason":"of-%s"}}\n' $name $i $name
+        done | own
+        esdb-sub create $name a
+        esdb-fold --name total-$name a --reduce "\"of-$name\"" >/dev/null
+        esdb-link create $name a --jq "error(\"of-\" + \"$name\")"
+    done
+    esdb-link run --once || true
+    esdb-sub remove gone
+    esdb-sub remove total-gone
+    esdb-link delete gone
+    roll
+    assert_equal "$(esdb-scavenge --dry-run --json '$parked:$link:*' | jq .count)" 2
+    esdb-scavenge -q
+    run -1 grep -rq of-gone store/log
+    assert_equal "$(esdb-read '$parked:*' '$fold:*' --jq .stream_id -R | LC_ALL=C sort | uniq -c | xargs)" \
+        '1 $fold:total-stays 3 $parked:$link:stays 2 $parked:stays'
+    sound
+    assert_equal "$(esdb-fold --name total-gone a --reduce '"again"')" '"again"'
+    esdb-link create gone a --jq 'error("again")'
+    esdb-link run --once || true
+    assert_equal "$(own_versions '$parked:$link:gone')" '3 4 5 '
+}
