@@ -9,6 +9,7 @@
 #include "format/utf8.h"
 #include "libcore/base/json_put.h"
 #include "libcore/base/number.h"
+#include "libcore/index/segment_view.h"
 #include "libcore/link/link.h"
 #include "libcore/query/one_event.h"
 #include "libcore/stream/subscription.h"
@@ -157,6 +158,10 @@ static int decode_checkpoint(esdb_link *l, const struct esdb_event *e, struct es
     struct es_link_checkpoint *c = &l->checkpoint;
     struct esdb_text value;
     *c = (struct es_link_checkpoint){.version = (int64_t)e->version, .saved_us = e->epoch_us};
+    if (is_type(e, FMT_RECORD_LOST)) {
+        c->is_lost = true;
+        return 0;
+    }
     if (!is_type(e, CHECKPOINT_TYPE) || !is_object(e) || take_numbers(e->data, checkpoint_numbers, c) == SIZE_MAX)
         return unreadable(e, err);
     if (fmt_json_member(e->data, es_link_text("host"), &value))
@@ -175,6 +180,25 @@ static int load_newest(esdb_link *l, enum es_link_stream stream, struct esdb_err
     rc = stream == ES_LINK_DEFINITIONS ? decode_record(l, &e, err) : decode_checkpoint(l, &e, err);
     esdb_cursor_close(cursor);
     return rc;
+}
+
+/* Finds the version that follows those in one of the link's streams, which is at least `first`. */
+static int find_next(const esdb_link *l, enum es_link_stream stream, uint64_t first, uint64_t *out,
+                     struct esdb_error *err) {
+    int64_t last;
+    int rc = es_stream_version_before(l->db, l->stream[stream], UINT64_MAX, &last, err);
+    if (rc == 0)
+        *out = (uint64_t)(last + 1) > first ? (uint64_t)(last + 1) : first;
+    return rc;
+}
+
+/* Without its checkpoint a link cannot continue, but its streams tell enough to delete it and to use its name again. */
+static int stand_in_for_checkpoint(esdb_link *l, struct esdb_error *err) {
+    struct es_link_checkpoint *c = &l->checkpoint;
+    c->is_lost = true;
+    c->position = l->record.start;
+    int rc = find_next(l, ES_LINK_COPIES, l->record.first_copy, &c->next_copy, err);
+    return rc == 0 ? find_next(l, ES_LINK_SKIPS, l->record.first_skip, &c->next_skip, err) : rc;
 }
 
 /* Without wildcards, the name of its stream means the same as a pattern. */
@@ -197,7 +221,9 @@ int es_link_load(esdb *db, struct esdb_text name, esdb_link **out, struct esdb_e
     esdb_link *l = malloc(sizeof *l);
     if (!l)
         return es_fail(err, -ENOMEM, "%s", db->path);
-    *l = (esdb_link){.db = db, .record = {.version = -1, .kind = ES_LINK_DELETED}, .checkpoint = {.version = -1}};
+    *l = (esdb_link){.db = db,
+                     .record = {.version = -1, .kind = ES_LINK_DELETED, .selector = FMT_TEXT("{}")},
+                     .checkpoint = {.version = -1}};
     memcpy(l->name, name.at, name.len);
     for (int i = 0; i < ES_LINK_STREAMS; i++) {
         snprintf(l->stream_names[i], sizeof l->stream_names[i], "%s%.*s", prefixes[i], (int)name.len, name.at);
@@ -206,8 +232,8 @@ int es_link_load(esdb *db, struct esdb_text name, esdb_link **out, struct esdb_e
     rc = load_newest(l, ES_LINK_DEFINITIONS, err); /* first, so that the checkpoint is not older */
     if (rc == 0)
         rc = load_newest(l, ES_LINK_CHECKPOINTS, err);
-    if (rc == 0 && l->record.version >= 0 && l->checkpoint.version < 0) /* starting over would copy events twice */
-        rc = es_fail(err, ESDB_ECORRUPT, "%s: the link's checkpoint is missing", l->stream_names[ES_LINK_CHECKPOINTS]);
+    if (rc == 0 && (l->checkpoint.version < 0 || l->checkpoint.is_lost))
+        rc = stand_in_for_checkpoint(l, err);
     if (rc < 0) {
         esdb_link_close(l);
         return rc;

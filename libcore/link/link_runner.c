@@ -85,7 +85,10 @@ static int take(struct runner *r, struct slot *s, struct esdb_error *err) {
     int rc = es_link_load(r->db, es_link_text(s->name), &s->link, err);
     if (rc == 0 && es_link_is_started(s->link)) {
         const struct es_link_checkpoint *c = &s->link->checkpoint;
-        if (locked && !is_leased(r, s))
+        if (c->is_lost) /* starting over would copy events twice */
+            rc = es_fail(err, ESDB_EINCOMPLETE,
+                         "its checkpoint is lost; delete it with its stream, and create it again");
+        else if (locked && !is_leased(r, s))
             rc = es_link_copier_open(s->link, &r->watch, r->node, r->lease_ms, &s->copier, err);
         else if (c->pid)
             rc = es_fail(err, ESDB_EUNAVAILABLE, "is being run by process %llu on %s", (unsigned long long)c->pid,
