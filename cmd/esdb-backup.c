@@ -141,10 +141,13 @@ static int restore(struct request *q, const char *backup, const char *target) {
     q->to.copy = q->copy;
     cmd_progress_begin(&q->progress, "restored");
     int rc = esdb_restore(backup, target, &q->to, &r, &err);
-    int status = finish(q, rc, &r, &err);
+    bool lacks_records = rc == ESDB_EINCOMPLETE; /* the store is there all the same */
+    int status = finish(q, lacks_records ? 0 : rc, &r, &err);
     if (status == 0 && !q->to.erasures)
         status = check_revocations(target);
-    return status == 0 && q->has_to ? check_restored(backup, r.end_position) : status;
+    if (status == 0 && q->has_to)
+        status = check_restored(backup, r.end_position);
+    return status == 0 && lacks_records ? cmd_report(rc, &err) : status;
 }
 
 static int show_loss(void *context, const struct esdb_finding *f) {

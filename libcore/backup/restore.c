@@ -2,22 +2,24 @@
  *
  *   segments before the end   linked, cloned or copied; checked, and compared with the manifest if there is one
  *   the segment of the end    frames up to the end are copied. A frame that extends beyond it is replaced by a frame
- *                             with its first events (no later frame chains to it yet). If a hole or a thinned frame
- *                             remains, the segment is closed and an empty one added, because only sealed segments may
- *                             contain them
+ *                             with its first events (no later frame chains to it yet), unless it has bookkeeping. If
+ *                             a hole or a thinned frame remains, the segment is closed and an empty one added, because
+ *                             only sealed segments may contain them
  *   store.yaml                same store, new incarnation
  *
  * esdb_salvage writes a new log instead (salvage.h).
  *
- * Then the new store is opened once as by a writer, which creates head and the missing indexes. Everything is written
- * to a new directory, which then replaces the target atomically (new_directory.h). */
+ * Then the new store is opened once as by a writer, which creates head and the missing indexes, and gets what it
+ * needs of the rest of the backup (lost_records.h, replay_erasures.h). Everything is written to a new directory, which
+ * then replaces the target atomically (new_directory.h). */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "format/bookkeeping.h"
 #include "format/checksum.h"
-#include "format/system_streams.h"
+#include "libcore/backup/lost_records.h"
 #include "libcore/backup/salvage.h"
 #include "libcore/base/new_directory.h"
 #include "libcore/base/os.h"
@@ -46,6 +48,7 @@ struct restore {
     int log, tables;
     struct es_settings settings; /* of the new store */
     struct es_log_end end;
+    uint64_t lost_records;
     struct esdb_error *err;
 };
 
@@ -109,6 +112,9 @@ static int cut_frame(struct restore *x, const unsigned char *bytes, struct fmt_f
     uint64_t chain = 0;
     uint32_t keep = (uint32_t)(x->stop - f.first_position);
     struct fmt_event e;
+    if (fmt_has_bookkeeping(f.flags, bytes, at, f.frame_len))
+        return cannot_end(x, f.first_position, f.first_position + f.count,
+                          "belong to one batch with its bookkeeping, as of a resumable import or a link");
     for (uint32_t i = 0; i < keep; i++) { /* already checked with their frame */
         if (fmt_event_decode(bytes + at, f.frame_len - at, &e))
             return fail(x, ESDB_ECORRUPT, "an event of the frame to be cut");
@@ -116,11 +122,6 @@ static int cut_frame(struct restore *x, const unsigned char *bytes, struct fmt_f
         f.last_epoch_us = e.epoch_us;
         at += e.event_len;
     }
-    for (size_t rest = at; rest < f.frame_len; rest += e.event_len) /* the import would repeat the events that remain */
-        if (!fmt_event_decode(bytes + rest, f.frame_len - rest, &e) && e.stream_id.len > 8 &&
-            memcmp(e.stream_id.at, FMT_IMPORT_PREFIX, 8) == 0)
-            return cannot_end(x, f.first_position, f.first_position + f.count,
-                              "belong to one batch of a resumable import");
     size_t payload = at - f.header_len;
     const unsigned char *from = bytes + f.header_len;
     f.flags = 0;
@@ -298,6 +299,26 @@ static int take_decisions(struct restore *x, esdb *from, esdb *db, bool *changed
     return rc == 0 ? es_revocations_take(from, db, x->err) : rc;
 }
 
+static int tell_lost(void *context, const struct esdb_finding *f) {
+    struct restore *x = context;
+    x->lost_records++;
+    es_notice("%s", f->text);
+    return 0;
+}
+
+static int mend_records(struct restore *x) {
+    const struct esdb_verify_options told = {.finding = tell_lost, .context = x};
+    esdb *db;
+    if (!x->cuts && !x->salvage)
+        return 0;
+    int rc = esdb_open(x->place.temporary, ESDB_APPEND, &db, x->err);
+    if (rc < 0)
+        return rc;
+    rc = es_lost_records_mend(x->from, db, &x->end, x->salvage != NULL, x->salvage ? x->salvage : &told, x->err);
+    esdb_close(db);
+    return rc;
+}
+
 /* Applies the erasures and revocations that were recorded later, in the rest of the backup or in another store. */
 static int erase_again(struct restore *x) {
     struct esdb_compaction c;
@@ -351,6 +372,8 @@ static int fill(struct restore *x) {
     if (rc < 0)
         return fail(x, rc, "writing the store");
     rc = open_once(x);
+    if (rc == 0)
+        rc = mend_records(x);
     if (rc == 0)
         rc = erase_again(x);
     if (rc == 0 && (rc = es_fsync(x->log)) < 0)
@@ -419,6 +442,9 @@ static int restore(struct restore *x, const char *backup, const char *target, st
     x->r.end_position = x->end.position;
     x->r.last_epoch_us = x->end.last_epoch_us;
     *out = x->r;
+    if (x->lost_records > 0)
+        return es_fail(x->err, ESDB_EINCOMPLETE, "%s: restored without the records of %llu system stream%s", target,
+                       (unsigned long long)x->lost_records, x->lost_records == 1 ? "" : "s");
     return 0;
 }
 

@@ -8,7 +8,10 @@
  *
  * The first pass collects these. Then each missing version gets a blank event in a gap, so that versions stay
  * consecutive, and the remaining positions of a loss become a hole in its first gap. The second pass writes the result.
- * All events keep their versions. They keep their positions too, except between two gaps of the same loss. */
+ * All events keep their versions. They keep their positions too, except between two gaps of the same loss.
+ *
+ * A damaged frame with bookkeeping is left out whole, so that its writer can write it again. But if that writer has gone on,
+ * it never will, and the intact events are kept. Only a whole pass shows that, so the first one is then made twice. */
 #include "libcore/backup/salvage.h"
 
 #include <errno.h>
@@ -17,6 +20,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "format/bookkeeping.h"
 #include "format/bytes.h"
 #include "format/checksum.h"
 #include "format/system_streams.h"
@@ -38,8 +42,9 @@ struct loss {
 
 struct stream {
     size_t name_at, name_len;
-    uint64_t next; /* version */
-    size_t gap;    /* the first gap after its newest event */
+    uint64_t next;         /* version */
+    size_t gap;            /* the first gap after its newest event */
+    uint64_t intact_index; /* of the newest intact frame with one of its events, in any pass */
 };
 
 /* Versions from .. before - 1. As a need they can go into gaps gap .. end_gap - 1, as blanks they go into `gap`. */
@@ -72,6 +77,8 @@ struct salvage {
     struct es_buffer needs, blanks;   /* struct versions */
     struct es_buffer streams, names;  /* struct stream */
     struct es_hash_index by_name;
+    bool has_damaged_bookkeeping;
+    bool knows_streams; /* a pass is complete */
     struct esdb_error *err;
 };
 
@@ -223,9 +230,12 @@ static int on_intact_frame(struct salvage *s, const struct fmt_frame *f, const u
     for (uint32_t i = 0; rc == 0 && fmt_frame_has_events(f) && i < f->count; i++) {
         struct fmt_event e;
         (void)fmt_event_decode(frame + events.at, f->frame_len - events.at, &e);
+        struct stream *stream = find_stream(s, e.stream_id);
+        if (stream && stream->intact_index < f->index)
+            stream->intact_index = f->index;
         rc = on_removed(s, f->first_position + fmt_frame_ordinal(&events, i), 0);
         if (rc == 0)
-            rc = on_event(s, find_stream(s, e.stream_id), frame + events.at, &e);
+            rc = on_event(s, stream, frame + events.at, &e);
         events.at += e.event_len;
     }
     if (rc < 0 || !fmt_frame_is_hole(f))
@@ -258,6 +268,22 @@ static int try_event(struct salvage *s, struct fmt_walk *w) {
     return on_gap(s, at);
 }
 
+/* Returns whether the damaged frame at the walk's offset must be left out whole. */
+static bool is_left_out(struct salvage *s, const struct fmt_walk *w, const struct fmt_frame *f) {
+    size_t at = w->offset + f->header_len;
+    size_t end = f->frame_len < w->size - w->offset ? w->offset + f->frame_len : w->size;
+    bool has_gone_on = false;
+    struct fmt_event e;
+    if (!fmt_has_bookkeeping(f->flags, w->base, at, end))
+        return false;
+    s->has_damaged_bookkeeping = true;
+    while (!has_gone_on && fmt_bookkeeping_next(w->base, &at, end, &e)) {
+        const struct stream *stream = find_stream(s, e.stream_id);
+        has_gone_on = stream && stream->intact_index > f->index;
+    }
+    return s->knows_streams && !has_gone_on;
+}
+
 static int on_frame(struct salvage *s, struct fmt_walk *w, const struct fmt_frame *f) {
     struct pass *p = &s->pass;
     size_t at = w->offset, end = at + f->frame_len;
@@ -281,7 +307,13 @@ static int on_frame(struct salvage *s, struct fmt_walk *w, const struct fmt_fram
         w->offset = end;
         return on_intact_frame(s, f, w->base + at);
     }
-    for (w->offset += f->header_len; rc == 0 && w->offset < end && w->offset < w->size;)
+    if (rc == 0 && is_left_out(s, w, f)) {
+        rc = on_gap(s, at);
+        w->offset = end;
+    } else {
+        w->offset += f->header_len;
+    }
+    while (rc == 0 && w->offset < end && w->offset < w->size)
         rc = try_event(s, w);
     return rc == 0 && f->kind == FMT_FRAME_EVENTS ? on_position(s, f->first_position + f->count, w->offset) : rc;
 }
@@ -347,8 +379,10 @@ static int scan_segment(struct salvage *s, uint64_t name) {
 static int scan_log(struct salvage *s, const uint64_t *names, size_t count, uint64_t known_end) {
     int rc = 0;
     s->pass = (struct pass){0};
-    for (size_t i = 0; i < COUNT(s->streams, struct stream); i++)
+    for (size_t i = 0; i < COUNT(s->streams, struct stream); i++) {
         ITEMS(s->streams, struct stream)[i].next = 0;
+        ITEMS(s->streams, struct stream)[i].gap = 0;
+    }
     for (size_t i = 0; rc == 0 && i < count && names[i] <= s->visible.segment; i++)
         rc = scan_segment(s, names[i]);
     if (rc == 0 && known_end >= s->pass.position && (known_end > s->pass.position || s->visible.segment != UNKNOWN))
@@ -439,6 +473,11 @@ static int run(struct salvage *s, uint64_t known_end, struct es_salvage_writer *
     if (es_tombstones_open(s->from, UINT64_MAX, &s->life, NULL) < 0)
         s->life = NULL;
     rc = scan_log(s, names, count, known_end);
+    s->knows_streams = true;
+    if (rc == 0 && s->has_damaged_bookkeeping) {
+        s->losses.len = s->gaps.len = s->needs.len = 0;
+        rc = scan_log(s, names, count, known_end);
+    }
     bool end_is_lost = !bounded && (known_end == 0 || s->pass.unreadable);
     if (rc == 0)
         rc = place_all(s);

@@ -46,10 +46,11 @@ struct esdb_restore_options {
 };
 
 /* Makes a store in target, which must be absent or empty, from a backup or any other store, up to an exact position or
- * time, even within a frame. The new store has the same id, and its events keep their positions, versions and times; it
+ * time, even within a frame that has no bookkeeping. The new store has the same id, and its events keep their positions, versions and times; it
  * starts a new history with its own incarnation. It appears complete and durable, or not at all. Events and streams
  * that were erased later, in the backup or in the store `erasures`, are erased again. ESDB_ENOTFOUND: the backup does
- * not contain to_position. */
+ * not contain to_position, or cannot end there. ESDB_EINCOMPLETE: the store was made and *out is set, but compaction
+ * had removed checkpoints of that time; each is named in a notice (esdb_on_notice). */
 ESDB_API int esdb_restore(const char *backup, const char *target, const struct esdb_restore_options *o,
                           struct esdb_backup_result *out, struct esdb_error *err);
 

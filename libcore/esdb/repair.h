@@ -33,8 +33,8 @@ ESDB_API int esdb_quarantine_list(esdb *db, int (*each)(void *context, const str
                                   struct esdb_error *err);
 
 /* Appends complete quarantined events, with their ids, to the end of their streams. Skips events that are in the store,
- * and those of system streams and permanently deleted streams. The files are kept. *restored, *left_out: number of
- * events. */
+ * those of system streams and permanently deleted streams, and appends with bookkeeping, such as a resumable import's.
+ * The files are kept, and each is restored once. *restored, *left_out: number of events. */
 ESDB_API int esdb_quarantine_restore(esdb *db, uint64_t *restored, uint64_t *left_out, struct esdb_error *err);
 
 #endif

@@ -5,11 +5,16 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "format/bookkeeping.h"
 #include "format/bytes.h"
 #include "format/frame.h"
 #include "format/system_streams.h"
+#include "libcore/base/event_json.h"
 #include "libcore/base/os.h"
+#include "libcore/index/segment_view.h"
 #include "libcore/log/quarantine.h"
+
+#define RESTORED_KEY "\nrestored_us: "
 
 /* A mapped file. */
 struct kept {
@@ -106,28 +111,53 @@ static int each_event(const struct kept *k, size_t at, size_t end, event_fn fn, 
     return rc;
 }
 
+/* The events of a frame, as far as the file has them. */
+struct kept_frame {
+    size_t at, end;
+    unsigned flags; /* these two: 0 if the header is damaged */
+    uint32_t count;
+};
+typedef int (*frame_fn)(void *context, const struct kept *k, const struct kept_frame *f);
+
+/* Returns the offset of the next frame header from `at` on; k->size: there is none. */
+static size_t find_frame(const struct kept *k, size_t at, struct fmt_frame *f) {
+    for (; at + FMT_FRAME_HEADER_SIZE <= k->size; at += 8)
+        if (fmt_get32(k->at + at) == FMT_FRAME_MAGIC && !fmt_frame_decode(k->at + at, k->size - at, f) &&
+            f->incarnation == k->db->settings.incarnation)
+            return at;
+    return k->size;
+}
+
 /* Frames are found by their headers, which the first one may lack. */
-static int each_event_of(const struct kept *k, event_fn fn, void *context) {
+static int each_frame(const struct kept *k, frame_fn fn, void *context) {
     size_t at = ES_QUARANTINE_HEADER;
     struct fmt_frame f;
     int rc = 0;
     if (k->size >= at + FMT_FRAME_HEADER_SIZE && fmt_frame_decode(k->at + at, k->size - at, &f))
-        rc = each_event(k, at + FMT_FRAME_HEADER_SIZE, k->size, fn, context);
-    while (rc == 0 && at + FMT_FRAME_HEADER_SIZE <= k->size) {
+        rc = fn(context, k, &(struct kept_frame){.at = at + FMT_FRAME_HEADER_SIZE, .end = find_frame(k, at, &f)});
+    for (at = find_frame(k, at, &f); rc == 0 && at < k->size; at = find_frame(k, at + f.frame_len, &f)) {
         struct fmt_frame_events events = {0};
-        if (fmt_get32(k->at + at) != FMT_FRAME_MAGIC || fmt_frame_decode(k->at + at, k->size - at, &f) ||
-            f.incarnation != k->db->settings.incarnation) {
-            at += 8;
-            continue;
-        }
         size_t end = f.frame_len < k->size - at ? at + f.frame_len : k->size;
         if (end == at + f.frame_len && fmt_frame_has_events(&f) && !fmt_frame_find_events(&f, k->at + at, &events))
-            rc = each_event(k, at + events.at, end, fn, context);
+            rc = fn(context, k, &(struct kept_frame){at + events.at, end, f.flags, f.count});
         else if (f.kind == FMT_FRAME_EVENTS)
-            rc = each_event(k, at + f.header_len, end, fn, context);
-        at = (end + 7) & ~(size_t)7;
+            rc = fn(context, k, &(struct kept_frame){at + f.header_len, end, f.flags, f.count});
     }
     return rc;
+}
+
+struct visit {
+    event_fn fn;
+    void *context;
+};
+
+static int visit_frame(void *context, const struct kept *k, const struct kept_frame *f) {
+    const struct visit *v = context;
+    return each_event(k, f->at, f->end, v->fn, v->context);
+}
+
+static int each_event_of(const struct kept *k, event_fn fn, void *context) {
+    return each_frame(k, visit_frame, &(struct visit){fn, context});
 }
 
 /* ---- listing ---- */
@@ -177,52 +207,86 @@ int esdb_quarantine_list(esdb *db, int (*each)(void *context, const struct esdb_
 
 struct restoring {
     esdb_batch *batch;
+    struct es_event_room room;
     struct esdb_receipt last;
     uint64_t restored, left_out;
-    size_t partial_end; /* of the first frame in the current file, which is the incomplete one */
-    uint64_t partial;   /* events restored from that frame */
     struct esdb_error *err;
 };
+
+/* Makes the event the only one of the batch. */
+static int fill_batch(struct restoring *r, const struct fmt_event *stored, struct esdb_error *err) {
+    struct esdb_event e;
+    es_event_show(stored, 0, &e);
+    int rc = es_event_mend(&e, &r->room);
+    if (rc < 0)
+        return rc;
+    const struct esdb_new_event event = {.stream_id = e.stream_id,
+                                         .event_type = e.event_type,
+                                         .event_id = e.event_id,
+                                         .data = e.data,
+                                         .metadata = e.metadata,
+                                         .data_content_type = e.data_content_type,
+                                         .metadata_content_type = e.metadata_content_type,
+                                         .binary = e.binary};
+    esdb_batch_clear(r->batch);
+    return esdb_batch_add(r->batch, &event, err);
+}
 
 static int restore_event(void *context, const struct kept *k, size_t offset, const struct fmt_event *e, bool whole) {
     struct restoring *r = context;
     struct esdb_error why = {0};
     struct esdb_receipt receipt;
+    (void)offset;
     if (!whole || e->flags & FMT_EVENT_ERASED)
         return 0;
-    struct esdb_new_event event = {.stream_id = e->stream_id,
-                                   .event_type = e->event_type,
-                                   .event_id = e->event_id,
-                                   .data_content_type = e->data_content_type,
-                                   .metadata_content_type = e->metadata_content_type,
-                                   .binary = e->flags & FMT_EVENT_BINARY};
-    if (e->flags & FMT_EVENT_HAS_DATA)
-        event.data = e->data;
-    if (e->flags & FMT_EVENT_HAS_METADATA)
-        event.metadata = e->metadata;
-    esdb_batch_clear(r->batch);
-    int rc = fmt_is_system(e->stream_id) ? ESDB_ECONFLICT : esdb_batch_add(r->batch, &event, &why);
+    int rc = fmt_is_system(e->stream_id) ? ESDB_ECONFLICT : fill_batch(r, e, &why);
     if (rc == 0)
         rc = esdb_append(k->db, r->batch, ESDB_IDEMPOTENT | ESDB_NO_WAIT, &receipt, &why);
     if (rc == 0)
         r->last = receipt;
     r->restored += rc == 0 && !receipt.existed;
-    r->partial += rc == 0 && !receipt.existed && offset < r->partial_end;
     r->left_out += rc == ESDB_ECONFLICT || (rc == 0 && receipt.existed);
     return rc == ESDB_ECONFLICT ? 0 : es_pass_on(r->err, rc, &why);
 }
 
+/* A frame with bookkeeping stays where it is. Its writer knows from the bookkeeping in the log that it is missing, and writes
+ * it again; and its records may name positions and versions that other events have now. */
+static int restore_frame(void *context, const struct kept *k, const struct kept_frame *f) {
+    struct restoring *r = context;
+    uint64_t before = r->restored;
+    if (fmt_has_bookkeeping(f->flags, k->at, f->at, f->end)) {
+        es_notice("%s/" ES_QUARANTINE "/%s: left out an append of a resumable import, a link or the like; "
+                  "run that again",
+                  k->db->path, k->name);
+        return each_event(k, f->at, f->end, count_whole, &r->left_out);
+    }
+    int rc = each_event(k, f->at, f->end, restore_event, r);
+    if (r->restored > before && r->restored - before < f->count)
+        es_notice("%s/" ES_QUARANTINE "/%s: restored only %llu of the %u events of an atomic append", k->db->path,
+                  k->name, (unsigned long long)(r->restored - before), f->count);
+    return rc;
+}
+
+/* Adds a line to the header, in its padding. */
+static int note_restored(const struct kept *k) {
+    char line[48];
+    size_t len = (size_t)snprintf(line, sizeof line, RESTORED_KEY "%llu\n", (unsigned long long)es_clock_us());
+    const unsigned char *padding = memmem(k->at, ES_QUARANTINE_HEADER - len, "\n\n", 2);
+    int rc = padding ? es_pwrite(k->fd, line, len, (uint64_t)(padding - k->at)) : -EINVAL;
+    return rc == 0 ? es_fdatasync(k->fd) : rc;
+}
+
+/* A file is restored once, because the ids of its events leave the log with them, by retention or erasure. */
 static int restore_one(void *context, struct kept *k) {
     struct restoring *r = context;
-    struct fmt_frame f = {0};
-    bool known = !fmt_frame_decode(k->at + ES_QUARANTINE_HEADER, k->size - ES_QUARANTINE_HEADER, &f);
-    r->partial_end = known ? ES_QUARANTINE_HEADER + f.frame_len : 0;
-    r->partial = 0;
-    int rc = each_event_of(k, restore_event, r);
-    if (r->partial > 0 && r->partial < f.count)
-        es_notice("%s/" ES_QUARANTINE "/%s: restored only %llu of the %u events of an atomic append", k->db->path,
-                  k->name, (unsigned long long)r->partial, f.count);
-    return rc;
+    uint64_t before = r->restored + r->left_out;
+    if (memmem(k->at, ES_QUARANTINE_HEADER, RESTORED_KEY, strlen(RESTORED_KEY)))
+        return each_event_of(k, count_whole, &r->left_out);
+    int rc = each_frame(k, restore_frame, r);
+    if (rc != 0 || r->restored + r->left_out == before)
+        return rc;
+    rc = esdb_commit(k->db, &r->last, r->err);
+    return rc == 0 ? note_restored(k) : rc;
 }
 
 int esdb_quarantine_restore(esdb *db, uint64_t *restored, uint64_t *left_out, struct esdb_error *err) {
@@ -230,10 +294,9 @@ int esdb_quarantine_restore(esdb *db, uint64_t *restored, uint64_t *left_out, st
     int rc = esdb_batch_open(&r.batch);
     if (rc < 0)
         return es_fail(err, rc, "%s", db->path);
-    rc = each_file(db, O_RDONLY, restore_one, &r, err);
-    if (rc == 0)
-        rc = esdb_commit(db, &r.last, err);
+    rc = each_file(db, O_RDWR, restore_one, &r, err);
     esdb_batch_close(r.batch);
+    es_event_room_release(&r.room);
     if (rc < 0)
         return rc;
     *restored = r.restored;

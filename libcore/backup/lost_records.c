@@ -1,0 +1,285 @@
+/* lost_records.c: see lost_records.h. */
+#include "libcore/backup/lost_records.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "format/json_path.h"
+#include "format/system_streams.h"
+#include "libcore/append/append.h"
+#include "libcore/base/buffer_printf.h"
+#include "libcore/base/json_put.h"
+#include "libcore/base/number.h"
+#include "libcore/index/segment_view.h"
+#include "libcore/index/stream_names.h"
+#include "libcore/log/read_horizon.h"
+#include "libcore/query/one_event.h"
+#include "libcore/stream/subscription.h"
+
+#define UNKNOWN UINT64_MAX
+
+struct mending {
+    esdb *from, *to;
+    const struct es_log_end *end;
+    bool salvaged;
+    const struct esdb_verify_options *o;
+    uint64_t removed_end;  /* no event of `to` from this position on was removed; UNKNOWN: not looked for yet */
+    struct es_buffer data; /* of the event that is being written */
+    struct esdb_error *err;
+};
+
+/* A stream that has lost its newest event. */
+struct loss {
+    struct esdb_text stream;
+    const struct fmt_system_stream *row;
+    int64_t kept;            /* the newest version in the new store; -1: none */
+    struct esdb_event later; /* the newest event in the backup; zeros: unreadable */
+    const char *outcome;     /* for the report */
+};
+
+/* ---- finding losses ---- */
+
+/* Sets *out to the position after the segment's last frame that lacks events, if it has one. */
+static int find_removed_in(struct mending *m, uint64_t name, uint64_t *out) {
+    struct es_segment *seg;
+    struct fmt_walk w;
+    struct fmt_frame f;
+    int rc = es_segment_get(m->to, name, &seg, m->err);
+    if (rc < 0)
+        return rc;
+    es_segment_walk(seg, &w);
+    while (fmt_walk_peek(&w, &f) == FMT_OK && fmt_walk_check(&w, &f) == FMT_OK) {
+        fmt_walk_pass(&w, &f);
+        if (w.position > f.first_position + f.count)
+            *out = w.position;
+    }
+    return 0;
+}
+
+static int find_removed(struct mending *m) {
+    uint64_t *names;
+    size_t count;
+    if (m->removed_end != UNKNOWN)
+        return 0;
+    int rc = es_segment_list(m->to, &names, &count, m->err);
+    if (rc < 0)
+        return rc;
+    m->removed_end = 0;
+    while (rc == 0 && count > 0 && m->removed_end == 0)
+        rc = find_removed_in(m, names[--count], &m->removed_end);
+    free(names);
+    return rc;
+}
+
+/* The version after the newest one that the new store has is missing from the backup, and may have had an earlier position. */
+static int is_lost_by_restore(struct mending *m, const struct loss *l, bool *out) {
+    struct es_event_trace trace;
+    struct esdb_error why = {0};
+    uint64_t after_kept = 0;
+    int64_t last;
+    int rc = es_stream_version_before(m->from, l->stream, UINT64_MAX, &last, m->err);
+    if (rc < 0 || last <= l->kept)
+        return rc;
+    rc = es_stream_trace(m->from, l->stream, (uint64_t)(l->kept + 1), &trace, &why);
+    if (rc != ESDB_ENOTFOUND)
+        return es_pass_on(m->err, rc, &why);
+    if (l->kept >= 0) {
+        rc = es_stream_trace(m->to, l->stream, (uint64_t)l->kept, &trace, m->err);
+        if (rc < 0)
+            return rc;
+        after_kept = trace.position + 1;
+    }
+    rc = find_removed(m);
+    *out = m->removed_end > after_kept;
+    return rc;
+}
+
+/* An older record fits a salvaged log, since later frames with bookkeeping were left out whole. So does none, if the
+ * damaged one was the first. Asks only the indexes, as far as they work. */
+static bool is_lost_by_damage(const struct mending *m, const struct loss *l) {
+    struct es_horizon visible;
+    struct es_view active;
+    uint64_t last = 0;
+    if (l->kept >= 0)
+        return false;
+    if (es_horizon(m->from, &visible, NULL) < 0 ||
+        es_view_open(m->from, visible.segment, visible.end_position, &active, NULL) < 0)
+        return true;
+    return es_stream_version(&active, l->stream, &last, NULL, NULL) != 0 || last > 0;
+}
+
+/* ---- writing records ---- */
+
+/* Appends an event with m->data, unless `failed` says that there was no memory for that. */
+static int append(struct mending *m, struct esdb_text stream, struct esdb_text type, bool failed) {
+    const struct esdb_new_event e = {
+        .stream_id = stream, .event_type = type, .data = {(const char *)m->data.at, m->data.len}, .system = true};
+    int rc = failed ? es_fail(m->err, -ENOMEM, "%s", m->to->path) : es_append_one(m->to, &e, 0, m->err);
+    m->data.len = 0;
+    return rc;
+}
+
+static int mark_lost(struct mending *m, struct esdb_text stream, struct esdb_text later) {
+    bool failed = es_put_text(&m->data, "{");
+    if (later.len > 0)
+        failed |= es_put_text(&m->data, "\"later\":") || es_buffer_add(&m->data, later.at, later.len);
+    failed |= es_put_text(&m->data, "}") != 0;
+    return append(m, stream, FMT_TEXT(FMT_RECORD_LOST), failed);
+}
+
+static bool is_listed(struct esdb_text key, const char *const *list) {
+    for (; *list; list++)
+        if (fmt_json_string_equal(key, (struct esdb_text){*list, strlen(*list)}))
+            return true;
+    return false;
+}
+
+/* Ends the object that has begun in m->data with the members of another one. Returns whether that failed. */
+static bool end_with_members(struct mending *m, struct esdb_text object, const char *const *except) {
+    struct esdb_text key, value;
+    struct fmt_json_walk w;
+    bool failed = false;
+    fmt_json_walk_init(&w, object);
+    while (!failed && fmt_json_next_member(&w, &key, &value))
+        if (!is_listed(key, except))
+            failed = es_put_text(&m->data, ",") || es_buffer_add(&m->data, key.at, key.len) ||
+                     es_put_text(&m->data, ":") || es_buffer_add(&m->data, value.at, value.len);
+    return failed || es_put_text(&m->data, "}");
+}
+
+static bool existed_then(const struct mending *m, const struct esdb_event *definition) {
+    uint64_t created_us;
+    return es_json_number(definition->data, "created_us", &created_us) && created_us <= m->end->last_epoch_us;
+}
+
+/* Its answers name versions of "$sub:NAME", which begin again. */
+static int void_answers(struct mending *m, struct esdb_text name) {
+    char room[FMT_NAME_ROOM];
+    struct esdb_text answers = fmt_name_join(room, FMT_SUB_ACKS_PREFIX, name);
+    int64_t version = -1;
+    int rc = answers.at ? es_stream_version_before(m->to, answers, UINT64_MAX, &version, m->err) : 0;
+    return rc == 0 && version >= 0 ? mark_lost(m, answers, (struct esdb_text){0}) : rc;
+}
+
+static int begin_again(struct mending *m, struct loss *l, const struct esdb_event *record, uint64_t later_position) {
+    static const char *const state[] = {"position", "epoch",    "record",  "holder", "lease",
+                                        "counts",   "saved_us", "dropped", NULL};
+    const char *type = es_sub_type(ES_SUB_CREATED);
+    uint64_t start;
+    if (!existed_then(m, record) || !es_json_number(record->data, "start", &start))
+        return 0;
+    if (later_position < start) /* it was moved back, perhaps before the restored position */
+        start = later_position;
+    bool failed = es_buffer_printf(&m->data, "{\"position\":%" PRIu64 ",\"epoch\":0,\"record\":0", start) ||
+                  end_with_members(m, record->data, state);
+    int rc = append(m, l->stream, (struct esdb_text){type, strlen(type)}, failed);
+    l->outcome = "the subscription begins again at its start; move it with esdb-sub seek";
+    return rc == 0 ? void_answers(m, fmt_system_stream_owner(l->row, l->stream)) : rc;
+}
+
+static int define_subscription(struct mending *m, struct loss *l) {
+    struct es_sub_state state;
+    struct esdb_event record;
+    esdb_cursor *cursor;
+    l->outcome = "if there was such a subscription, create it again";
+    if (!es_sub_decode(&l->later, &state) || state.kind == ES_SUB_REMOVED ||
+        es_one_event(m->from, l->stream, (int64_t)state.record, &cursor, &record, NULL) != 0)
+        return 0;
+    int rc = begin_again(m, l, &record, state.position);
+    esdb_cursor_close(cursor);
+    return rc;
+}
+
+static int define_link(struct mending *m, struct loss *l) {
+    l->outcome = "if there was such a link, delete it with its stream, and create it again";
+    if (fmt_text_is(l->later.event_type, "$link-deleted") || !existed_then(m, &l->later))
+        return 0;
+    l->outcome = "the link is started or stopped as in the backup";
+    return append(m, l->stream, l->later.event_type, es_buffer_add(&m->data, l->later.data.at, l->later.data.len));
+}
+
+/* The later settings apply if the new store has a message that belongs to them. */
+static int define_durable_stream(struct mending *m, struct loss *l) {
+    static const char *const state[] = {"first", "closed", "seq", NULL};
+    uint64_t first;
+    int64_t version;
+    l->outcome = "if there was such a stream, it has the default settings";
+    if (!fmt_text_is(l->later.event_type, "$ds-state") || !es_json_number(l->later.data, "first", &first))
+        return 0;
+    int rc = es_stream_version_before(m->to, fmt_system_stream_owner(l->row, l->stream), UINT64_MAX, &version, m->err);
+    if (rc < 0 || version < 0 || (uint64_t)version < first)
+        return rc;
+    l->outcome = "the stream has the settings of the backup, but is open and has no Stream-Seq";
+    bool failed = es_buffer_printf(&m->data, "{\"first\":%" PRIu64, first) || end_with_members(m, l->later.data, state);
+    return append(m, l->stream, l->later.event_type, failed);
+}
+
+static int mend(struct mending *m, struct loss *l) {
+    if (l->kept < 0 && fmt_name_has_prefix(l->stream, FMT_SUB_PREFIX))
+        return define_subscription(m, l);
+    if (l->kept < 0 && fmt_name_has_prefix(l->stream, FMT_LINK_DEFINITION_PREFIX))
+        return define_link(m, l);
+    if (l->kept < 0 && fmt_name_has_prefix(l->stream, FMT_DS_PREFIX))
+        return define_durable_stream(m, l);
+    if (l->row->owner == FMT_OWNER_SUBSCRIPTION) {
+        l->outcome = "events will be processed again";
+        return 0;
+    }
+    if (l->row->owner == FMT_OWNER_STREAM || !(l->row->flags & FMT_PART_OF_FRAME)) {
+        l->outcome = "an older record applies";
+        return 0;
+    }
+    if (l->row->owner == FMT_OWNER_LINK)
+        l->outcome = "the link cannot continue; delete it with its stream, and create it again";
+    else
+        l->outcome = "its writer cannot continue, since it would repeat events";
+    return mark_lost(m, l->stream, l->later.binary ? (struct esdb_text){0} : l->later.data);
+}
+
+/* ---- all streams ---- */
+
+static int report(const struct mending *m, const struct loss *l) {
+    struct esdb_finding f = {.kind = ESDB_FINDING_NOTE};
+    const char *cause = m->salvaged ? "its newest record is lost" : "its record of that time may have been scavenged";
+    snprintf(f.text, sizeof f.text, "%.*s: %s: %s", (int)l->stream.len, l->stream.at, cause, l->outcome);
+    return m->o->finding ? m->o->finding(m->o->context, &f) : 0;
+}
+
+static int check_stream(struct mending *m, struct esdb_text stream) {
+    struct loss l = {.stream = stream, .row = fmt_system_stream_of(stream)};
+    esdb_cursor *cursor = NULL;
+    bool is_lost = false;
+    if (!l.row || !fmt_is_kept_by_newest(l.row) || !(l.row->flags & (FMT_HOLDS_POSITIONS | FMT_PART_OF_FRAME)))
+        return 0;
+    int rc = es_stream_version_before(m->to, stream, m->end->position, &l.kept, m->err);
+    if (rc == 0 && m->salvaged)
+        is_lost = is_lost_by_damage(m, &l);
+    else if (rc == 0)
+        rc = is_lost_by_restore(m, &l, &is_lost);
+    if (rc < 0 || !is_lost)
+        return rc;
+    if (es_one_event(m->from, stream, -1, &cursor, &l.later, NULL) != 0) {
+        cursor = NULL;
+        l.later = (struct esdb_event){0};
+    }
+    rc = mend(m, &l);
+    esdb_cursor_close(cursor);
+    return rc == 0 ? report(m, &l) : rc;
+}
+
+int es_lost_records_mend(esdb *from, esdb *to, const struct es_log_end *end, bool salvaged,
+                         const struct esdb_verify_options *o, struct esdb_error *err) {
+    struct mending m = {from, to, end, salvaged, o, .removed_end = UNKNOWN, .err = err};
+    struct esdb_text *names;
+    size_t count;
+    int rc = es_stream_names(from, FMT_TEXT(FMT_SYSTEM_PREFIX), &names, &count, salvaged ? NULL : err);
+    if (rc < 0) /* the salvage has reported which positions are lost */
+        return salvaged && rc == ESDB_ECORRUPT ? 0 : rc;
+    for (size_t i = 0; rc == 0 && i < count; i++)
+        rc = check_stream(&m, names[i]);
+    free(names);
+    es_buffer_release(&m.data);
+    return rc;
+}
