@@ -40,6 +40,7 @@
 #define FMT_ENFORCED_STREAM FMT_META_PREFIX "$enforced"
 #define FMT_ORIGINS_STREAM "$origins"
 #define FMT_ARCHIVES_STREAM "$archives"
+#define FMT_REMOVED_IDS_STREAM "$removed-ids"
 #define FMT_TOKENS_STREAM "$tokens"
 #define FMT_CLUSTER_STREAM "$cluster"
 
@@ -81,7 +82,9 @@ enum fmt_keeps {
     FMT_KEEPS_NEWEST_AND_RECORD, /* and everything since the event with the selector */
     FMT_KEEPS_BY_POLICY,
     FMT_KEEPS_BY_POLICY_AND_LATEST, /* and everything since the snapshot of the highest version */
+    FMT_KEEPS_WEEK,                 /* the events of the last FMT_WEEK_US */
 };
+#define FMT_WEEK_US (UINT64_C(7) * 24 * 3600 * 1000000)
 
 /* What the rest of the name stands for. The stream goes away with it, but for its last version where the name can be
  * used again. */

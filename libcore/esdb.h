@@ -135,8 +135,8 @@ ESDB_API size_t esdb_event_json_room(const struct esdb_event *e);
 #define ESDB_NO_STREAM (-1) /* the stream must not exist; a deleted stream matches this and its last version */
 #define ESDB_EXISTS (-4)    /* the stream must exist */
 
-/* An event to append. data and metadata must be valid JSON without white space between tokens: the library checks names
- * and sizes, not JSON. */
+/* An event to append. data and metadata must be valid JSON (UTF-8, nested at most 256 deep), unless data is binary.
+ * White space between its tokens is removed. */
 struct esdb_new_event {
     struct esdb_text stream_id, event_type;
     struct esdb_text event_id; /* len 0: generate a UUIDv7 */
@@ -181,7 +181,7 @@ enum esdb_append_flags {
     ESDB_NO_SEAL = 8,              /* leave indexing of closed segments to esdb_seal() */
     ESDB_IDEMPOTENT_ANYWHERE = 16, /* if every event id is already in the store, in any stream and with any content,
                                       deleted and truncated events included, return the original receipt and write
-                                      nothing. For globally unique ids, as from esdb_source_id() */
+                                      nothing. For ids from esdb_source_id(), remembered for at least 7 days */
     ESDB_BY_SOURCE = 32,           /* with ESDB_IDEMPOTENT: identify events by id and the metadata member `source`, like
                                       CloudEvents: the same id from another source is another event. Ignored by
                                       replicated stores, where that is a conflict */

@@ -5,6 +5,7 @@
 #include "cmd/httpd/http_server.h"
 #include "cmd/remote/served.h"
 #include "format/json_path.h"
+#include "format/system_streams.h"
 #include "libcore/append/append_wire.h"
 #include "libcore/import/rejected.h"
 #include "libcore/import/remote_store.h"
@@ -137,7 +138,7 @@ static void begin_append(struct http_request *r) {
 /* ---- looking up a cause or a source ---- */
 
 /* Answers with an object that has only the member `key` of the event's metadata, or with null. An event that the client may
- * not see does not exist for it. It may know the fingerprints of what it may append. */
+ * not see does not exist for it. It may know the fingerprints of what it may append, and of removed events. */
 static void find(struct http_request *r) {
     struct esdb_text id = cmd_text(cmd_http_parameter(r, "id")), key = cmd_text(cmd_http_parameter(r, "key")), value;
     bool is_own = strcmp(key.at, ES_SOURCE_KEY) == 0;
@@ -148,14 +149,15 @@ static void find(struct http_request *r) {
     int rc = cmd_http_parameter(r, "consistent") ? esdb_confirm(r->db, HTTP_LOCK_MS, &err) : 0;
 
     esdb_query_init(&q);
-    q.flags = ESDB_ALL;
+    q.flags = is_own ? ESDB_ALL | ESDB_WITH_SYSTEM : ESDB_ALL;
     q.ids = &id;
     q.id_count = 1;
     if (rc == 0)
         rc = esdb_cursor_open(r->db, &q, &cursor, &err);
     while (rc == 0 && (rc = esdb_cursor_next(cursor, &e, &err)) == 0)
         if (cmd_http_may(r, ESDB_STREAM_READ, e.stream_id) ||
-            (is_own && cmd_http_may(r, ESDB_STREAM_APPEND, e.stream_id)))
+            (is_own &&
+             (cmd_http_may(r, ESDB_STREAM_APPEND, e.stream_id) || fmt_text_is(e.stream_id, FMT_REMOVED_IDS_STREAM))))
             break;
     if (rc < 0) {
         cmd_http_fail(r, rc, &err);

@@ -6,7 +6,9 @@
 
 #include "format/checksum.h"
 #include "format/event_keys.h"
+#include "format/system_streams.h"
 #include "libcore/append/append.h"
+#include "libcore/append/removed_ids.h"
 #include "libcore/index/directory.h"
 #include "libcore/index/segment_view.h"
 #include "libcore/index/tombstones.h"
@@ -17,10 +19,30 @@
 struct lookup {
     struct fmt_event wanted;
     bool by_source; /* ESDB_BY_SOURCE */
+    bool removed;   /* look for the record of its id, instead of the event */
     bool found, equal;
     uint64_t position;
     struct fmt_event event; /* the existing event */
 };
+
+static const struct esdb_text removed_ids = {FMT_REMOVED_IDS_STREAM, FMT_LEN(FMT_REMOVED_IDS_STREAM)};
+
+static struct esdb_text searched_stream(const struct lookup *l) {
+    return l->removed ? removed_ids : l->wanted.stream_id;
+}
+
+/* Replaces the record in l->event by what it knows of its event, whose stream is absent unless it is the wanted one.
+ * False: it does not count. */
+static bool take_record(struct lookup *l) {
+    struct es_removed_id r;
+    if (!es_removed_id_read(&l->event, &r))
+        return false;
+    l->event = (struct fmt_event){.version = r.version, .epoch_us = r.epoch_us};
+    l->position = r.position;
+    if (es_removed_id_was_in(&r, l->wanted.stream_id))
+        l->event.stream_id = l->wanted.stream_id;
+    return true;
+}
 
 static bool equal_content(const struct fmt_event *a, const struct fmt_event *b) {
     return a->flags == b->flags && fmt_text_equal(a->event_type, b->event_type) && fmt_text_equal(a->data, b->data) &&
@@ -49,12 +71,14 @@ static int look_in(struct es_view *v, struct lookup *l, struct esdb_error *err) 
         memcpy(&ordinal, ordinals.at + i * sizeof ordinal, sizeof ordinal);
         rc = es_view_event(v, ordinal, &l->event, err);
         if (rc < 0 || !fmt_text_equal(l->event.event_id, l->wanted.event_id) ||
-            !fmt_text_equal(l->event.stream_id, l->wanted.stream_id) ||
-            (l->by_source && !same_source(&l->event, &l->wanted)))
+            !fmt_text_equal(l->event.stream_id, searched_stream(l)))
             continue;
-        l->found = true;
-        l->equal = equal_content(&l->wanted, &l->event);
         l->position = v->seg->header.first_position + ordinal;
+        if (l->removed)
+            l->found = take_record(l) && l->event.stream_id.at;
+        else
+            l->found = !l->by_source || same_source(&l->event, &l->wanted);
+        l->equal = l->removed || equal_content(&l->wanted, &l->event);
     }
     es_buffer_release(&ordinals);
     return rc;
@@ -63,7 +87,7 @@ static int look_in(struct es_view *v, struct lookup *l, struct esdb_error *err) 
 /* Looks up the id in the active segment, then in the sealed ones that contain the stream, newest first. */
 static int look_up(esdb *db, const struct fmt_mark *tail, struct lookup *l, struct esdb_error *err) {
     struct es_view v;
-    struct esdb_text stream = {l->wanted.stream_id.at, l->wanted.stream_id.len};
+    struct esdb_text stream = searched_stream(l);
     int rc = es_view_open(db, tail->segment, tail->end_position, &v, err);
     if (rc == 0)
         rc = look_in(&v, l, err);
@@ -83,6 +107,14 @@ static int look_up(esdb *db, const struct fmt_mark *tail, struct lookup *l, stru
             rc = look_in(&v, l, err);
     }
     free(place);
+    return rc;
+}
+
+int es_find_remembered(esdb *db, const struct fmt_mark *end, const struct fmt_event *e, bool *out,
+                       struct esdb_error *err) {
+    struct lookup l = {.wanted = *e, .removed = true};
+    int rc = look_up(db, end, &l, err);
+    *out = l.found;
     return rc;
 }
 
@@ -185,6 +217,9 @@ int es_find_existing(esdb *db, esdb_batch *b, unsigned flags, const struct fmt_m
         rc = look_up(db, tail, &l, err);
         if (rc == 0 && l.found && begins_anew(es_batch_stream_at(b, e->stream)))
             rc = leave_deleted(db, tail, &l, err);
+        l.removed = !l.found && es_id_is_derived(l.wanted.event_id);
+        if (rc == 0 && l.removed)
+            rc = look_up(db, tail, &l, err);
         if (rc < 0)
             return rc;
         struct es_batch_stream *s = es_batch_stream_at(b, e->stream);
@@ -218,17 +253,17 @@ struct search {
 };
 
 /* Records an event that was found, while its bytes are still valid. */
-static int note_anywhere(struct search *s, uint32_t i, const struct fmt_event *event, uint64_t position,
-                         struct esdb_error *err) {
-    struct lookup l = {.found = true, .position = position, .event = *event};
-    struct esdb_text name = {event->stream_id.at, event->stream_id.len};
-    uint32_t stream;
-    int rc = es_batch_find_stream(s->then, name, &stream);
-    if (rc < 0)
-        return es_fail(err, rc, "%s", s->db->path);
-    struct es_batch_stream *of = es_batch_stream_at(s->then, stream);
+static int note_anywhere(struct search *s, uint32_t i, const struct lookup *l, struct esdb_error *err) {
+    struct es_batch_stream unknown = {0}, *of = &unknown; /* the receipt lacks a stream whose name is forgotten */
+    if (l->event.stream_id.at) {
+        uint32_t stream;
+        int rc = es_batch_find_stream(s->then, l->event.stream_id, &stream);
+        if (rc < 0)
+            return es_fail(err, rc, "%s", s->db->path);
+        of = es_batch_stream_at(s->then, stream);
+    }
     of->events++;
-    note(of, &l, s->found_count++ == 0, s->out);
+    note(of, l, s->found_count++ == 0, s->out);
     s->found[i] = true;
     return 0;
 }
@@ -237,16 +272,19 @@ static int note_anywhere(struct search *s, uint32_t i, const struct fmt_event *e
 static int look_for(struct search *s, struct es_view *v, uint32_t i, struct es_buffer *ordinals,
                     struct esdb_error *err) {
     const struct es_batch_event *e = es_batch_event_at(s->batch, i);
-    struct fmt_event wanted, event;
-    (void)fmt_event_decode(s->batch->frame.at + e->offset, s->batch->frame.len - e->offset, &wanted);
+    struct lookup l = {0};
+    (void)fmt_event_decode(s->batch->frame.at + e->offset, s->batch->frame.len - e->offset, &l.wanted);
     ordinals->len = 0;
-    int rc = es_view_keys(v, fmt_event_key_hash(FMT_EVENT_KEY_ID, wanted.event_id), ordinals, err);
+    int rc = es_view_keys(v, fmt_event_key_hash(FMT_EVENT_KEY_ID, l.wanted.event_id), ordinals, err);
     for (size_t k = 0; rc == 0 && !s->found[i] && k < ordinals->len / sizeof(uint32_t); k++) {
         uint32_t ordinal;
         memcpy(&ordinal, ordinals->at + k * sizeof ordinal, sizeof ordinal);
-        rc = es_view_event(v, ordinal, &event, err);
-        if (rc == 0 && fmt_text_equal(event.event_id, wanted.event_id))
-            rc = note_anywhere(s, i, &event, v->seg->header.first_position + ordinal, err);
+        rc = es_view_event(v, ordinal, &l.event, err);
+        if (rc < 0 || !fmt_text_equal(l.event.event_id, l.wanted.event_id))
+            continue;
+        l.position = v->seg->header.first_position + ordinal;
+        if (!fmt_text_equal(l.event.stream_id, removed_ids) || take_record(&l))
+            rc = note_anywhere(s, i, &l, err);
     }
     return rc;
 }
@@ -281,7 +319,7 @@ static int search_sealed(struct search *s, uint64_t from, uint64_t to, struct es
 static int receipt_of_then(struct search *s, esdb_batch *b, struct esdb_error *err) {
     size_t count = es_batch_streams(s->then), names_at = count * sizeof(struct esdb_receipt_stream);
     b->receipt.len = 0;
-    if (es_buffer_reserve(&b->receipt, names_at + s->then->names.len) < 0)
+    if (es_buffer_reserve(&b->receipt, names_at + s->then->names.len + 1) < 0) /* both may be 0 */
         return es_fail(err, -ENOMEM, "%s: receipt", s->db->path);
     const char *names = (const char *)b->receipt.at + names_at;
     for (uint32_t i = 0; i < count; i++) {

@@ -1,7 +1,9 @@
-/* idempotent.h: detects events that were appended already. */
+/* idempotent.h: detects events that were appended already. An event whose id is remembered (removed_ids.h) counts as
+ * existing, with any content. */
 #ifndef ES_IDEMPOTENT_H
 #define ES_IDEMPOTENT_H
 
+#include "format/event.h"
 #include "libcore/index/batch.h"
 #include "libcore/log/store.h"
 
@@ -20,5 +22,9 @@ int es_find_anywhere(esdb *db, esdb_batch *b, const struct fmt_mark *tail, struc
  * a search that takes longer as the store grows. True: all ids exist, *out is the original receipt. False: search again
  * under the lock, from b->none_below on. Never fails: the search under the lock reports errors. */
 bool es_find_settled(esdb *db, esdb_batch *b, struct esdb_receipt *out);
+
+/* Sets *out if the log up to `end` remembers the id of this event. Only segment and end_position of `end` matter. */
+int es_find_remembered(esdb *db, const struct fmt_mark *end, const struct fmt_event *e, bool *out,
+                       struct esdb_error *err);
 
 #endif

@@ -2,9 +2,8 @@
 #ifndef ES_REMOTE_STORE_H
 #define ES_REMOTE_STORE_H
 
+#include "libcore/append/removed_ids.h" /* ES_SOURCE_KEY */
 #include "libcore/esdb.h"
-
-#define ES_SOURCE_KEY "source_fingerprint" /* in the metadata: source_event.h */
 
 /* Receives an event of a batch that fails its schema. A result other than 0 ends the list. */
 typedef int (*es_rejected_fn)(void *context, uint32_t index, const struct esdb_error *why);

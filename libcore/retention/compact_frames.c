@@ -170,6 +170,8 @@ static int ask(struct es_frame_compactor *t, const struct fmt_frame *f, const st
         *whole = *whole && rc == ES_KEEP;
         t->events += rc != ES_KEEP;
         at += e.event_len;
+        if (rc != ES_KEEP)
+            rc = t->leaves(t->context, &e, f->first_position + fmt_frame_ordinal(events, i), f->clock_us);
     }
     return rc < 0 ? rc : 0;
 }

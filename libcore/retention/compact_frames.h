@@ -13,6 +13,8 @@ enum es_fate { ES_KEEP, ES_BLANK /* keep only stream, version and time */, ES_RE
 struct es_frame_compactor {
     /* Returns the fate of an event: an enum es_fate, or a negative error code, which aborts. */
     int (*fate)(void *context, const struct fmt_event *e);
+    /* Receives each event that is removed or blanked, and the clock of its frame. An error aborts. */
+    int (*leaves)(void *context, const struct fmt_event *e, uint64_t position, uint64_t clock_us);
     /* Receives the bytes of the new segment, in order. */
     int (*put)(void *context, const unsigned char *bytes, size_t len);
     /* The source before `offset` is no longer needed. May be NULL. */

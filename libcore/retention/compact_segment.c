@@ -7,6 +7,7 @@
 #include "libcore/log/compress.h"
 #include "libcore/log/compressed_segment.h"
 #include "libcore/retention/compact_frames.h"
+#include "libcore/retention/compact_ids.h"
 
 #define WRITE_SIZE (1u << 20)
 
@@ -20,6 +21,8 @@ struct rewriting {
     struct es_packer packer;
     struct es_buffer pending; /* output that was not written yet, if not compressing */
     uint64_t written;
+    struct es_leaving_ids ids;
+    struct esdb_error unrecorded; /* why those could not be appended */
     struct esdb_error *err;
 };
 
@@ -51,6 +54,11 @@ static int end(struct rewriting *x) {
 static int fate_in(void *context, const struct fmt_event *e) {
     struct rewriting *x = context;
     return x->r->fate(x->r->context, e);
+}
+
+static int leaves(void *context, const struct fmt_event *e, uint64_t position, uint64_t clock_us) {
+    struct rewriting *x = context;
+    return es_leaving_ids_add(&x->ids, e, position, clock_us, &x->unrecorded);
 }
 
 static void passed(void *context, size_t offset) {
@@ -100,6 +108,8 @@ static int fill(void *context, int fd) {
     x->fd = x->packer.fd = fd;
     int rc = es_thin(&x->thinner, x->old.base, x->old.size, x->err);
     if (rc == 0)
+        rc = es_leaving_ids_flush(&x->ids, &x->unrecorded);
+    if (rc == 0)
         rc = end(x);
     if (rc == 0 && x->r->nothing_new && x->packs && !es_is_worth_compressing(x->old.size, x->written)) {
         x->r->kept = true;
@@ -135,6 +145,7 @@ static int run(struct rewriting *x, const char *file) {
     else if (r->codec)
         x->packer.encoder.codec = *r->codec;
     x->thinner = (struct es_frame_compactor){.fate = fate_in,
+                                             .leaves = leaves,
                                              .put = put,
                                              .passed = passed,
                                              .context = x,
@@ -150,6 +161,7 @@ static int run(struct rewriting *x, const char *file) {
     r->compressed = x->packs && !same_codec;
     r->decompressed = was_packed && !x->packs;
     es_thin_release(&x->thinner);
+    es_leaving_ids_release(&x->ids);
     es_packer_release(&x->packer);
     es_buffer_release(&x->pending);
     es_segment_file_close(&x->old);
@@ -158,11 +170,14 @@ static int run(struct rewriting *x, const char *file) {
 
 int es_rewrite_segment(struct es_rewrite *r, struct esdb_error *err) {
     struct esdb_error why = {0};
-    struct rewriting x = {.r = r, .fd = -1, .err = &why};
+    struct rewriting x = {.r = r, .fd = -1, .ids.db = r->db, .err = &why};
     char file[ES_NAME_SIZE], path[ES_NAME_SIZE];
     es_segment_name(r->name, ES_NAME_LOG, file);
     es_segment_path(r->name, ES_NAME_LOG, path);
     int rc = run(&x, file);
+    if (rc < 0 && x.unrecorded.code != 0)
+        return es_fail_at(err, rc, path, 0, "%s/%s: recording the ids of its removed events: %s", r->db->path, path,
+                          x.unrecorded.text);
     if (rc < 0 && why.code != 0)
         return es_fail_at(err, rc, path, why.offset, "%s/%s, %s", r->db->path, path, why.text);
     return rc < 0 ? es_fail_at(err, rc, path, 0, "%s/%s: compacting it", r->db->path, path) : 0;

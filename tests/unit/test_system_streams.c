@@ -38,7 +38,7 @@ static void the_rest_of_the_name_is_the_owner(void **state) {
 
 /* Prints the columns after the name as FORMAT.md has them. */
 static void print_columns(const struct fmt_system_stream *row, char *out, size_t room) {
-    static const char *const keeps[] = {"all", "newest", "newest, record", "policy", "policy, latest"};
+    static const char *const keeps[] = {"all", "newest", "newest, record", "policy", "policy, latest", "week"};
     static const char *const owners[] = {"", " stream", " subscription", " link"};
     static const char *const flags[] = {"positions", "copies", "holds back", "frame"};
     const char *separator = "";
