@@ -77,8 +77,14 @@ int es_draft_begin(struct es_archive_draft *d, const esdb *db, struct esdb_text 
 
 int es_draft_add(struct es_archive_draft *d, const struct esdb_event *e, struct esdb_error *err) {
     struct es_archive_manifest *m = &d->manifest;
+    struct es_event_room room = {0};
+    struct esdb_event valid = *e;
     d->line.len = 0;
-    if (es_event_json(e, &d->line) < 0)
+    int rc = es_event_mend(&valid, &room);
+    if (rc == 0)
+        rc = es_event_json(&valid, &d->line);
+    es_event_room_release(&room);
+    if (rc < 0)
         return es_fail(err, -ENOMEM, "an archive");
     if (m->count++ == 0) {
         m->from = e->version;

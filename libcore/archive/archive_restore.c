@@ -14,6 +14,7 @@
 
 #include "format/system_streams.h"
 #include "libcore/archive/archive.h"
+#include "libcore/base/event_json.h"
 #include "libcore/base/os.h"
 #include "libcore/index/segment_view.h"
 #include "libcore/index/tombstones.h"
@@ -181,16 +182,28 @@ static bool same_event(const struct restoring *r, const struct esdb_event *a, co
            (r->new_times || a->epoch_us == b->epoch_us);
 }
 
+/* Sets *out if an event of the store equals event i of the archive, in the form in which either would be written now. */
+static int is_same(struct restoring *r, struct esdb_event there, size_t i, bool *out, struct esdb_error *err) {
+    struct es_event_room rooms[2] = {0};
+    struct esdb_event e;
+    int rc = read_event(r, i, &e, err);
+    if (rc == 0 && (es_event_mend(&there, &rooms[0]) < 0 || es_event_mend(&e, &rooms[1]) < 0))
+        rc = es_fail(err, -ENOMEM, "an archive");
+    *out = rc == 0 && same_event(r, &there, &e);
+    es_event_room_release(&rooms[0]);
+    es_event_room_release(&rooms[1]);
+    return rc;
+}
+
 /* Sets *out if the stream shows this event of the archive. A different event can have its version. */
 static int is_restored(struct restoring *r, size_t i, bool *out, struct esdb_error *err) {
-    struct esdb_event there, e;
+    struct esdb_event there;
     esdb_cursor *c;
     int rc = es_one_event(r->db, r->stream, (int64_t)place_at(r, i)->version, &c, &there, err);
     *out = false;
     if (rc != 0)
         return rc == ESDB_END ? 0 : rc;
-    rc = read_event(r, i, &e, err);
-    *out = rc == 0 && same_event(r, &there, &e);
+    rc = is_same(r, there, i, out, err);
     esdb_cursor_close(c);
     return rc;
 }
@@ -220,7 +233,8 @@ static int differs(const struct restoring *r, uint64_t version, struct esdb_erro
 /* Compares the events of the archive that the stream already has. *next: the first one that it lacks. */
 static int compare(struct restoring *r, size_t *next, struct esdb_error *err) {
     struct esdb_query q = es_stream_query(&r->stream, 0);
-    struct esdb_event there, e;
+    struct esdb_event there;
+    bool same = false;
     esdb_cursor *c;
     q.from_version = r->m.from;
     q.to_version = r->m.to < (uint64_t)r->last ? r->m.to : (uint64_t)r->last;
@@ -237,9 +251,9 @@ static int compare(struct restoring *r, size_t *next, struct esdb_error *err) {
         if (rc == ESDB_END)
             rc = differs(r, place_at(r, *next)->version, err);
         if (rc == 0)
-            rc = read_event(r, *next, &e, err);
-        if (rc == 0 && !same_event(r, &there, &e))
-            rc = differs(r, e.version, err);
+            rc = is_same(r, there, *next, &same, err);
+        if (rc == 0 && !same)
+            rc = differs(r, place_at(r, *next)->version, err);
         ++*next;
     }
     esdb_cursor_close(c);
