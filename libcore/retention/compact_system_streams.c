@@ -87,10 +87,17 @@ static int by_newest(const struct es_superseded *s, esdb *db, struct esdb_text s
     return 0;
 }
 
+static const struct esdb_policy *policy_of(const struct es_superseded *s, struct esdb_text stream) {
+    static const struct esdb_policy week = {.max_age_us = FMT_WEEK_US};
+    if (fmt_system_stream_of(stream)->keeps == FMT_KEEPS_WEEK)
+        return &week;
+    return es_policy_of(s->policies, s->policy_count, stream);
+}
+
 /* Sets *before by the policy: events that exceed either limit can go, but never the newest one. */
 static int by_policy(struct es_superseded *s, esdb *db, struct esdb_text stream, uint64_t end_position,
                      uint64_t *before, struct esdb_error *err) {
-    const struct esdb_policy *p = es_policy_of(s->policies, s->policy_count, stream);
+    const struct esdb_policy *p = policy_of(s, stream);
     uint64_t position = 0;
     int64_t last, older = -1;
     if (!p)

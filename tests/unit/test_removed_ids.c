@@ -68,6 +68,12 @@ static void an_id_is_remembered_for_a_week_after_its_append(void **state) {
     assert_int_equal(count_with_id(&s, id[2]), 0);
     assert_false(append(&s, id[0], ESDB_IDEMPOTENT_ANYWHERE));
     assert_int_equal(count_with_id(&s, id[1]), 1);
+
+    days_ahead = 14;
+    for (int i = 0; i < 2; i++) /* closes the segment with the records */
+        test_append(&s, "other", test_data(TEST_SMALL_SEGMENT / 2));
+    compact(&s);
+    assert_int_equal(count_with_id(&s, id[1]), 0);
     test_verify_clean(s.path);
     test_store_close(&s);
 }
