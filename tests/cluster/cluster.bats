@@ -106,16 +106,16 @@ is_voter() {
     run append c 2 -e 0
     assert_success
     echo '{"event_type":"T","event_id":"one"}' >event
-    run esdb-append -S a --idempotent other <event
+    run esdb-append -S a --timeout 30s --idempotent other <event
     assert_success
-    run esdb-append -S b --idempotent other <event
+    run esdb-append -S b --timeout 30s --idempotent other <event
     assert_success
     assert_output --partial '"existed":true'
     printf '{"event_type":"T","stream_id":"s1"}\n{"event_type":"T","stream_id":"s2"}\n' >both
-    run esdb-append -S c --atomic -e s1=no-stream -e s2=no-stream <both
+    run esdb-append -S c --timeout 30s --atomic -e s1=no-stream -e s2=no-stream <both
     assert_success
     assert_output --partial '"stream_count":2'
-    run esdb-append -S a --atomic -e s1=0 -e s2=no-stream <both
+    run esdb-append -S a --timeout 30s --atomic -e s1=0 -e s2=no-stream <both
     assert_failure 3
 }
 
@@ -170,7 +170,7 @@ is_voter() {
 
 @test "a node whose disk was lost comes back as another one, and fetches everything" {
     cluster_start a b c
-    events 1000 before | esdb-append -S a -q
+    events 1000 before | esdb-append -S a --timeout 30s -q
     kill_node b
     rm -rf b
     start_node b
@@ -190,7 +190,7 @@ is_voter() {
 @test "a store that stood alone keeps its events" {
     cluster_configure a b c
     esdb-init a >/dev/null
-    events 500 old | esdb-append -S a -q
+    events 500 old | esdb-append -S a --timeout 30s -q
     sed -i "s/^store_id:.*/store_id: $(esdb-stat -S a --json | jq -r .store_id)/" ./*.yaml
     start_node a --bootstrap
     start_node b
@@ -272,7 +272,7 @@ is_voter() {
     start_node c
     wait_for 30 voters a 3
     for k in 1 2 3; do
-        events 2000 "s$k" | esdb-append -S c --batch 100 -q
+        events 2000 "s$k" | esdb-append -S c --timeout 30s --batch 100 -q
     done
     wait_for 30 caught_up
     for n in a b c; do
@@ -353,7 +353,7 @@ sealed() {
     start_node b
     start_node c
     wait "$waits"
-    events 3000 s | esdb-append -S a -q --batch 10
+    events 3000 s | esdb-append -S a --timeout 30s -q --batch 10
     for ((round = 0; round < 3; round++)); do
         gone=$(for n in a b c; do esdb-cluster status -S "$n" --json; done | jq -r 'select(.role == "follower") | .node' | tail -n 1)
         asked=$(for n in a b c; do esdb-cluster status -S "$n" --json; done | jq -r 'select(.role == "follower") | .node' | head -n 1)
@@ -369,7 +369,7 @@ sealed() {
 
 @test "a scavenge beside a daemon that does not run writes nothing that the other nodes lack" {
     cluster_start a b
-    echo '{"event_type":"T"}' | esdb-append -S a -q gone
+    echo '{"event_type":"T"}' | esdb-append -S a --timeout 30s -q gone
     esdb-stream -S a delete --hard --confirm=gone gone >/dev/null
     wait_for 30 caught_up
     kill_node b TERM
@@ -564,7 +564,7 @@ sealed() {
 
 @test "--rejoin keeps the archives, which no other node has" {
     cluster_start a b c
-    events 10 s | esdb-append -S c -q
+    events 10 s | esdb-append -S c --timeout 30s -q
     esdb-scavenge -S c -q --archive --keep 1 --no-require-snapshot s
     kill_node c TERM
     start_node c --rejoin

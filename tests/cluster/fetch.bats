@@ -96,7 +96,7 @@ same_frames() {
 
 @test "what one node erases is hidden on all, and scavenging removes it from each one's disk" {
     cluster_start a b c
-    printf '{"event_type":"T","event_id":"e%d","data":"jellyfish%d"}\n' 1 1 2 2 | esdb-append -q -S b s
+    printf '{"event_type":"T","event_id":"e%d","data":"jellyfish%d"}\n' 1 1 2 2 | esdb-append -q -S b --timeout 30s s
     wait_for 30 caught_up
     esdb-scavenge -q -S c --erase e1
     wait_for 30 caught_up
@@ -142,9 +142,9 @@ scavenged_cluster() {
     extra=$'limits:\n  trail: 64K\n  fetch_rate: 64K'
     cluster_configure a b
     esdb-init --segment-size 64K --store-id "$cluster_id" a >/dev/null
-    events 3000 s | esdb-append -S a -q --batch 10
+    events 3000 s | esdb-append -S a --timeout 30s -q --batch 10
     esdb-scavenge -S a -q --before-version 2000 --no-require-snapshot s
-    yes "$(printf '%040000d' 0)" | head -n 50 | esdb-append -S a -q --batch 1 --lines -t T slow-to-fetch
+    yes "$(printf '%040000d' 0)" | head -n 50 | esdb-append -S a --timeout 30s -q --batch 1 --lines -t T slow-to-fetch
     start_node a --bootstrap
 }
 
@@ -224,7 +224,7 @@ no_old_segments() {
     append a 1 -q
     wait_for 30 caught_up
     kill_node c TERM
-    events 2000 s | esdb-append -S a -q --batch 50
+    events 2000 s | esdb-append -S a --timeout 30s -q --batch 50
     wait_for 30 caught_up
     for n in a b; do
         wait_for 30 esdb-read -S "$n" --consistent --all --count
@@ -313,7 +313,7 @@ parts_of() {
 @test "a leader that finds damage while it looks an event up ends, and the next leader does what was asked for" {
     election_timeout=1s
     cluster_start a b c
-    printf '{"event_type":"T","event_id":"%s","data":{"at":"place-%s"}}\n' x x y y | esdb-append -S a -q --batch 1 stream
+    printf '{"event_type":"T","event_id":"%s","data":{"at":"place-%s"}}\n' x x y y | esdb-append -S a --timeout 30s -q --batch 1 stream
     wait_for 30 caught_up
     esdb-cluster transfer a -S a --timeout 30s
     victim=$(find a/log -name '*.log')

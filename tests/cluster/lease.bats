@@ -170,7 +170,7 @@ held() {
 
 @test "a reader that takes nothing does not cost the lease" {
     cluster_start a b
-    events 20000 stream | esdb-append -S a -q
+    events 20000 stream | esdb-append -S a --timeout 30s -q
     mkfifo pipe
     tail_on a pipe &
     exec 5<pipe

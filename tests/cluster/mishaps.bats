@@ -54,7 +54,7 @@ append_and_die() {
     echo '{"event_type":"T","event_id":"once"}' >event
     kill -STOP "$relay"
     append_and_die
-    run esdb-append -S c --idempotent stream <event
+    run esdb-append -S c --timeout 30s --idempotent stream <event
     assert_success
     kill -CONT "$relay"
     append b 2 -q # behind the first one

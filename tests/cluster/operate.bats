@@ -37,7 +37,7 @@ fill_disk() {
     wait_for 30 voters a 3
     fill_disk
     for k in 1 2 3; do
-        events 2000 "s$k" | esdb-append -S a --batch 200 -q
+        events 2000 "s$k" | esdb-append -S a --timeout 30s --batch 200 -q
     done
     wait_for 30 grep -q 'disk full: accepting no more frames' b.log
     kill -0 "${node_pid[b]}"
@@ -63,7 +63,7 @@ fill_disk() {
     wait_for 30 voters a 3
     fill_disk
     events 20000 big >big
-    run esdb-append -S b --batch 200 -q <big
+    run esdb-append -S b --timeout 30s --batch 200 -q <big
     assert_failure 1
     assert_output --partial 'the frame was not written: No space left on device'
     kill -0 "${node_pid[a]}"

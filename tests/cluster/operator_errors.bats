@@ -151,7 +151,7 @@ finds() {
     put a 1
     esdb-cluster status -S a >/dev/null
     jq -c '[.nodes[].public_key]' a/raft/book >keys
-    jq -c 'del(.epoch_us, .version, .position)' copied | esdb-append -q -S a --preserve --system
+    jq -c 'del(.epoch_us, .version, .position)' copied | esdb-append -q -S a --timeout 30s --preserve --system
     esdb-cluster status -S a >/dev/null # reads the new events
     assert_equal "$(jq -c '[.nodes[].public_key]' a/raft/book)" "$(<keys)"
 }
