@@ -166,6 +166,13 @@ bool es_tombstones_knows(const struct es_tombstones *l, struct esdb_text name) {
     return l->count > 0 && probe(l, fmt_checksum(name.at, name.len), name)->name_len > 0;
 }
 
+bool es_tombstones_have_erasures(const struct es_tombstones *l) {
+    for (size_t i = 0; i < l->slots; i++)
+        if (l->slot[i].name_len && (l->slot[i].first_version == UINT64_MAX || l->slot[i].erased > 0))
+            return true;
+    return false;
+}
+
 uint64_t es_tombstones_first(const struct es_tombstones *l, struct esdb_text stream) {
     return find(l, stream)->first_version;
 }

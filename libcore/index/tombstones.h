@@ -88,6 +88,9 @@ void es_tombstones_find(const struct es_tombstones *l, struct esdb_text stream, 
 /* Returns whether anything is known about this name, of a stream or "$closed:HASH". */
 bool es_tombstones_knows(const struct es_tombstones *l, struct esdb_text name);
 
+/* Returns whether any event was erased, or any stream permanently deleted. */
+bool es_tombstones_have_erasures(const struct es_tombstones *l);
+
 /* Returns the first visible version of the stream; UINT64_MAX: none, permanently. */
 uint64_t es_tombstones_first(const struct es_tombstones *l, struct esdb_text stream);
 
@@ -121,6 +124,10 @@ int es_streams_truncate(esdb *db, struct es_truncation *t, size_t count, struct 
  * esdb_event_erase. */
 int es_version_erase(esdb *db, struct esdb_text stream, uint64_t version, uint64_t epoch_us, struct esdb_text reason,
                      struct esdb_error *err);
+
+/* Like esdb_event_erase_from(), but leaves archives alone. Adds the number of events to *count; none is no error. */
+int es_id_erase(esdb *db, struct esdb_text event_id, struct esdb_text source, struct esdb_text reason, uint64_t *count,
+                struct esdb_error *err);
 
 /* Records that these names are closed, without storing the names, so that their "$meta:STREAM" may be removed. */
 int es_closed_note(esdb *db, const struct esdb_text *streams, size_t count, struct esdb_error *err);

@@ -10,6 +10,7 @@
 #include "libcore/index/point_read.h"
 #include "libcore/index/segment_view.h"
 #include "libcore/index/tombstones.h"
+#include "libcore/query/one_event.h"
 
 /* ---- one stream ---- */
 
@@ -139,6 +140,36 @@ static void leave_out(struct esdb_stream_info *s, uint64_t from, uint64_t to) {
         s->count -= to + 1 - from;
 }
 
+/* Corrects the count of a link's stream. Its copies vanish with their sources, of which its own "$meta:" stream knows
+ * nothing, so in a store with erasures they have to be read. */
+static int count_copies(esdb *db, const struct es_tombstones *life, struct esdb_stream_info *s,
+                        struct esdb_error *err) {
+    struct esdb_event e;
+    esdb_cursor *c;
+    if (!fmt_is_link_stream(s->stream_id) || !es_tombstones_have_erasures(life))
+        return 0;
+    struct esdb_query q = es_stream_query(&s->stream_id, ESDB_WITH_SYSTEM);
+    q.to_version = s->last_version;
+    int rc = esdb_cursor_open(db, &q, &c, err);
+    if (rc < 0)
+        return rc;
+    s->count = 0;
+    while ((rc = esdb_cursor_next(c, &e, err)) == 0)
+        s->count++;
+    esdb_cursor_close(c);
+    return rc == ESDB_END ? 0 : rc;
+}
+
+static int describe_link(const struct whereabouts *w, struct esdb_stream_info *s, struct esdb_error *err) {
+    struct es_tombstones *life;
+    int rc = es_tombstones_open(w->db, w->visible.end_position, &life, err);
+    if (rc < 0)
+        return rc;
+    rc = count_copies(w->db, life, s, err);
+    es_tombstones_close(life);
+    return rc;
+}
+
 /* Describes a stream, considering deletions and truncations. */
 static int describe(struct whereabouts *w, struct esdb_stream_info *out, struct esdb_error *err) {
     struct fmt_event e;
@@ -179,6 +210,8 @@ int esdb_stream_info(esdb *db, struct esdb_text stream_id, struct esdb_stream_in
         int whole = rc == 0 || rc == ESDB_ENOTFOUND ? is_whole(&w, err) : 0;
         rc = whole < 0 ? whole : rc;
     }
+    if (rc == 0 && fmt_is_link_stream(stream_id))
+        rc = describe_link(&w, &info, err);
     free(w.place);
     if (rc == ESDB_ENOTFOUND)
         return es_fail(err, rc, "%.*s: no such stream%s", (int)stream_id.len, stream_id.at, w.why ? w.why : "");
@@ -381,6 +414,6 @@ int esdb_stream_list_next(esdb_stream_list *l, struct esdb_stream_info *out, str
         bool system = fmt_is_system(out->stream_id);
         if ((!system || l->with_system) && (l->all || es_pattern_matches(&l->pattern, out->stream_id)) &&
             is_alive(l, out))
-            return 0;
+            return count_copies(l->db, l->life, out, err);
     }
 }

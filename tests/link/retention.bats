@@ -98,3 +98,27 @@ assert_nowhere() {
     esdb-link run --once
     assert_equal "$(copies l)" '0 2 3'
 }
+
+# assert_counts N: info and list agree with what can be read
+assert_counts() {
+    local name
+    for name in l next; do
+        assert_equal "$(esdb-read --link $name --count)" "$1"
+        assert_equal "$(esdb-stream info --link $name | jq .count)" "$1"
+        assert_equal "$(esdb-stream list --json "\$link:$name" | jq .count)" "$1"
+    done
+}
+
+@test "a link's stream counts the copies that can be read, before and after compaction" {
+    assert_counts 3
+    esdb-scavenge -q --no-compact --erase e1
+    assert_counts 2
+    esdb-scavenge -q
+    assert_counts 2
+    esdb-stream delete --hard --confirm t t
+    assert_counts 1
+    esdb-scavenge -q
+    assert_counts 1
+    esdb-scavenge -q --erase e2
+    assert_counts 0
+}
