@@ -12,7 +12,6 @@
 #include "cmd/common/internal.h"
 #include "cmd/common/link_option.h"
 #include "cmd/common/seen_option.h"
-#include "cmd/read/archive_merge.h"
 #include "cmd/read/count_by.h"
 #include "cmd/read/pager.h"
 #include "cmd/remote/remote_run.h"
@@ -110,7 +109,8 @@ struct answer {
     bool count_only, any, exit_status;
     bool has_limit, first;
     bool with_archive, no_pager;
-    const char *where; /* of archives; NULL: the folder of the store */
+    const char *where;     /* of archives; NULL: the folder of the store */
+    esdb_archive *archive; /* NULL: none */
     const char *count_by, *sum;
     esdb_tally *tally; /* --count-by; owned */
     struct cmd_progress progress;
@@ -274,21 +274,51 @@ static int take_event(struct answer *a, const struct esdb_event *e, struct esdb_
     return 0;
 }
 
+/* Opens the cursor that adds archived events. The position at the time of --as-of may be among removed events. */
+static int open_merged(esdb *db, const struct esdb_query *q, struct answer *a, esdb_cursor *stored,
+                       esdb_archive_cursor **out, struct esdb_error *err) {
+    struct esdb_query then = *q;
+    uint64_t as_of_us;
+
+    if (cmd_as_of_time(&as_of_us) && as_of_us < then.until_us)
+        then.until_us = as_of_us;
+    int rc = esdb_archive_open(db, a->where, ESDB_READ, &a->archive, err);
+    return rc == 0 ? esdb_archive_cursor_merge(a->archive, &then, stored, out, err) : rc;
+}
+
+/* Returns 8 after a message if --select failed on events. */
+static int report_select(const esdb_cursor *stored, const esdb_archive_cursor *merged) {
+    struct esdb_explain x = {0};
+    int status = cmd_report_select(stored);
+
+    if (merged)
+        esdb_archive_cursor_explain(merged, &x);
+    return cmd_report_failed_select(&x) ? 8 : status;
+}
+
 static int read_events(esdb *db, struct esdb_query *q, struct answer *a) {
     struct esdb_error err = {0};
     struct cmd_out *out = cmd_stdout();
     struct esdb_event e;
-    struct cmd_through through;
+    esdb_cursor *stored = NULL;
+    esdb_archive_cursor *merged = NULL;
     int status = 0, failed, rc;
 
     out->writes_behind = true;
     begin_progress(db, q, a);
-    rc = cmd_through_open(&through, db, q, a->with_archive, a->where, &err);
-    if (rc != 0)
+    rc = esdb_cursor_open(db, q, &stored, &err);
+    if (rc == 0 && a->with_archive)
+        rc = open_merged(db, q, a, stored, &merged, &err);
+    if (rc != 0) {
+        esdb_cursor_close(stored);
         return cmd_report(rc, &err);
-    while ((rc = cmd_through_next(&through, &e, &err)) != ESDB_END && !out->failed) {
+    }
+    for (;;) {
+        rc = merged ? esdb_archive_cursor_next(merged, &e, &err) : esdb_cursor_next(stored, &e, &err);
+        if (rc == ESDB_END || out->failed)
+            break;
         if (rc >= 0 && (rc == ESDB_PAUSED || a->count % PROGRESS_EVENTS == 0))
-            show_progress(a, q, through.store);
+            show_progress(a, q, stored);
         if (rc == ESDB_PAUSED || (rc == 0 && (rc = take_event(a, &e, &err)) == 0))
             continue;
         cmd_progress_end(&a->progress);
@@ -300,26 +330,18 @@ static int read_events(esdb *db, struct esdb_query *q, struct answer *a) {
         err = (struct esdb_error){0};
     }
     cmd_progress_end(&a->progress);
-    if (a->tally && (status == 0 || status == 5) && (failed = cmd_count_by_print(a->tally)) != 0)
+    if (a->tally && (status == 0 || status == 5 || (status == 9 && merged)) &&
+        (failed = cmd_count_by_print(a->tally)) != 0)
         status = failed;
     if (a->count_only)
         cmd_out_printf(out, "%" PRIu64 "\n", a->count);
     if (a->explain != SILENT)
-        explain(a, through.store);
-    failed = cmd_through_report(&through);
-    cmd_through_close(&through);
+        explain(a, stored);
+    failed = report_select(stored, merged);
+    esdb_archive_cursor_close(merged);
+    esdb_cursor_close(stored);
     esdb_tally_close(a->tally);
     return status != 0 ? status : failed;
-}
-
-/* Checks --as-of. Archived events are printed, too, so they are not missing. */
-static int check_past(esdb *db, const struct esdb_query *q, const struct answer *a) {
-    esdb_archive *place = NULL;
-    int status = a->with_archive && q->as_of != UINT64_MAX ? cmd_archive_open(db, a->where, ESDB_READ, &place) : 0;
-    if (status == 0)
-        status = cmd_check_past_archived(db, place, q);
-    esdb_archive_close(place);
-    return status;
 }
 
 int main(int argc, char **argv) {
@@ -342,7 +364,8 @@ int main(int argc, char **argv) {
         return cmd_finish(status);
     status = read_events(db, &q, &a);
     cmd_out_flush(cmd_stdout());
-    past = check_past(db, &q, &a);
+    past = cmd_check_past_archived(db, a.archive, &q);
+    esdb_archive_close(a.archive);
     /* An event of the only stream proves that it exists. After damage, the check would only repeat it. */
     if (status != 5 && past == 0 && !a.any && !cmd_link_selected() && (a.count == 0 || q.stream_count > 1)) {
         cmd_out_flush(cmd_stdout());

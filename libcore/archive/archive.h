@@ -7,8 +7,11 @@
  *   archive_manifest.c   prints and parses manifests
  *   archive_owner.c      decides whose an archive is
  *   archive_note.c       records in the store where archives are kept
- *   archive_cut.c        archives what scavenging removes, and erases events in archives
- *   archive_read.c       lists archives, and reads their events with a cursor
+ *   archive_outdated.c   records which of these places an erasure has yet to reach
+ *   archive_cut.c        archives what scavenging removes
+ *   archive_erase.c      removes erased events and permanently deleted streams
+ *   archive_list.c       lists archives
+ *   archive_read.c       reads their events with a cursor, alone or together with those of the store
  *   archive_check.c      finds archives that are missing
  *   archive_fold.c       feeds archived events to a fold
  *   archive_restore.c    appends archived events to a log again */
@@ -36,6 +39,7 @@ struct esdb_archive {
     int dir;       /* -1: does not exist yet, or a command is used */
     bool own;      /* the store's own folder, in which other users may create links */
     bool writable;
+    esdb_archive *next;                                                        /* in db->archives */
     struct es_buffer verdicts;                                                 /* archive_owner.c */
     struct esdb_codec codec;                                                   /* of new archives */
     void (*saved)(void *context, struct esdb_text stream_id, const char *key); /* may be NULL */
@@ -68,6 +72,8 @@ int es_archive_find(esdb_archive *a, const char *key, struct esdb_error *err);
 bool es_archive_is_in_store(const esdb_archive *a);
 /* Deletes an archive, whoever owns it, and does not record this in the store. */
 int es_archive_remove(esdb_archive *a, const char *key, struct esdb_error *err);
+/* Makes sure that the store's own folder is in db->archives. The caller closes *opened, which is NULL if it was. */
+int es_archive_reach_own(esdb *db, esdb_archive **opened, struct esdb_error *err);
 /* Creates the folder if it does not exist. */
 int es_archive_make(esdb_archive *a, struct esdb_error *err);
 /* Calls fn for every key, in no particular order; skips names that are not keys. */
@@ -153,6 +159,13 @@ int es_archive_cut(esdb_archive *a, struct esdb_text stream, uint64_t from, uint
 /* Records in the store that archives are kept in this place. Called before the first one is written. */
 int es_archive_note(esdb_archive *a, struct esdb_error *err);
 
+/* Returns a place in the form in which it is recorded; the caller frees it. NULL: out of memory. */
+char *es_archive_spelt(const char *where);
+
+/* Like esdb_archive_places(), with the position at which each place was recorded. */
+typedef int (*es_archive_place_fn)(void *context, const char *where, uint64_t position);
+int es_archive_places(esdb *db, es_archive_place_fn fn, void *context, struct esdb_error *err);
+
 /* Returns whether the store has recorded this place. */
 bool es_archive_is_noted(const esdb_archive *a);
 
@@ -163,6 +176,23 @@ struct es_archive_deletion {
 };
 /* Appends all that the store has recorded to *out. */
 int es_archive_deletions(esdb *db, struct es_buffer *out, struct esdb_error *err);
+
+/* ---- places that erasures have yet to reach (archive_outdated.c) ---- */
+
+struct es_tombstones;
+
+/* Records that the known places may hold events that were erased up to now. */
+int es_archives_outdate(esdb *db, struct esdb_error *err);
+
+/* Records, if it is news and the store can be appended to, that a place holds nothing that was erased before `end`. */
+void es_archive_note_examined(esdb_archive *a, const struct es_tombstones *life, uint64_t end);
+
+/* ESDB_EINCOMPLETE: a known place may hold erased events. Makes sure that this is still known after compaction has
+ * forgotten the names of permanently deleted streams. */
+int es_archives_check_examined(esdb *db, const struct es_tombstones *life, struct esdb_error *err);
+
+/* ESDB_EINCOMPLETE: a known place is not in db->archives. */
+int es_archives_check_reached(esdb *db, struct esdb_error *err);
 
 /* ---- lists ---- */
 
@@ -176,5 +206,7 @@ struct es_archive_entry {
  * *out. */
 int es_archive_entries(esdb_archive *a, bool (*wants)(void *context, struct esdb_text stream), void *context,
                        struct es_archive_entry **out, size_t *count, struct esdb_error *err);
+/* A `wants` whose context is a struct es_stream_filter. */
+bool es_archive_wants_stream(void *filter, struct esdb_text stream);
 
 #endif

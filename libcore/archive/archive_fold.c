@@ -1,20 +1,17 @@
 /* archive_fold.c: lets a fold read archived events too. Folds are below archives, so they get a table of functions. */
 #include "libcore/stream/fold.h"
 
-static int open_cursor(const struct es_fold_archive *a, const struct esdb_query *q, void **out,
+static int open_cursor(const struct es_fold_archive *a, const struct esdb_query *q, esdb_cursor *stored, void **out,
                        struct esdb_error *err) {
-    struct esdb_query shown = *q;
+    struct esdb_query then = *q;
     esdb_archive_cursor *c = NULL;
-    shown.flags |= ESDB_AS_SHOWN;
-    if (a->until_us < shown.until_us)
-        shown.until_us = a->until_us;
-    int rc = esdb_archive_is_whole(a->source, &shown, err);
-    if (rc == 1)
-        rc = ESDB_EINCOMPLETE;
-    if (rc == 0)
-        rc = esdb_archive_cursor_open(a->source, &shown, &c, err);
+    if (a->until_us < then.until_us)
+        then.until_us = a->until_us;
+    int rc = esdb_archive_cursor_merge(a->source, &then, stored, &c, err);
     *out = c;
-    return rc;
+    if (rc == 0) /* a reducer might fail on what is left, and hide the cause */
+        rc = esdb_archive_is_whole(a->source, &then, err);
+    return rc == 1 ? ESDB_EINCOMPLETE : rc;
 }
 
 static int next(void *cursor, struct esdb_event *out, struct esdb_error *err) {

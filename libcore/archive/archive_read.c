@@ -1,4 +1,4 @@
-/* archive_read.c: lists archives, and reads their events with a cursor. */
+/* archive_read.c: reads archived events with a cursor, alone or merged with those of the store. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -10,147 +10,13 @@
 #include "libcore/filter/jq_filter.h"
 #include "libcore/filter/stream_filter.h"
 #include "libcore/index/tombstones.h"
+#include "libcore/query/cursor.h"
+#include "libcore/query/erasure_watch.h"
+#include "libcore/query/hidden.h"
 #include "libcore/stream/origin.h"
 
 #define WHERE_ROOM 256 /* for the name of a place in messages */
 #define TRIES 5        /* attempts to read archives while they are being rewritten */
-
-_Static_assert(ESDB_ARCHIVE_KEY_ROOM == FMT_ARCHIVE_KEY_ROOM, "one limit, two names");
-
-/* ---- keys ---- */
-
-size_t esdb_archive_key(struct esdb_text stream_id, uint64_t from, uint64_t to, char out[ESDB_ARCHIVE_KEY_ROOM]) {
-    char stream[FMT_STREAM_NAME_MAX];
-    size_t len;
-    if (stream_id.len == 0 || stream_id.len > FMT_STREAM_NAME_MAX || from > to)
-        return 0;
-    size_t n = fmt_archive_key(stream_id, from, to, out);
-    return fmt_archive_key_parse((struct esdb_text){out, n}, stream, &len, &from, &to) ? n : 0;
-}
-
-int esdb_archive_key_parse(struct esdb_text key, char stream_id[256], uint64_t *from, uint64_t *to,
-                           struct esdb_error *err) {
-    size_t len;
-    if (!fmt_archive_key_parse(key, stream_id, &len, from, to))
-        return es_fail(err, ESDB_EINVALID, "%.*s: invalid archive key", key.len < 300 ? (int)key.len : 300, key.at);
-    stream_id[len] = '\0';
-    return 0;
-}
-
-/* ---- lists ---- */
-
-struct listing {
-    struct es_buffer entries;
-    bool (*wants)(void *context, struct esdb_text stream);
-    void *context;
-};
-
-static bool parse_entry(const char *key, struct es_archive_entry *e) {
-    if (!fmt_archive_key_parse((struct esdb_text){key, strlen(key)}, e->stream, &e->stream_len, &e->from, &e->to))
-        return false;
-    memcpy(e->key, key, strlen(key) + 1);
-    return true;
-}
-
-static int add_entry(void *context, const char *key) {
-    struct listing *l = context;
-    struct es_archive_entry e = {0};
-    if (!parse_entry(key, &e) || (l->wants && !l->wants(l->context, (struct esdb_text){e.stream, e.stream_len})))
-        return 0;
-    return es_buffer_add(&l->entries, &e, sizeof e);
-}
-
-static int by_stream_and_version(const void *a, const void *b) {
-    const struct es_archive_entry *x = a, *y = b;
-    int order =
-        fmt_text_compare((struct esdb_text){x->stream, x->stream_len}, (struct esdb_text){y->stream, y->stream_len});
-    if (order == 0)
-        order = (x->from > y->from) - (x->from < y->from);
-    return order ? order : (x->to > y->to) - (x->to < y->to);
-}
-
-int es_archive_entries(esdb_archive *a, bool (*wants)(void *context, struct esdb_text stream), void *context,
-                       struct es_archive_entry **out, size_t *count, struct esdb_error *err) {
-    struct listing l = {.wants = wants, .context = context};
-    int rc = es_archive_keys(a, add_entry, &l, err);
-    if (rc < 0) {
-        es_buffer_release(&l.entries);
-        return rc;
-    }
-    *out = (struct es_archive_entry *)(void *)l.entries.at;
-    *count = l.entries.len / sizeof **out;
-    if (*count > 0)
-        qsort(*out, *count, sizeof **out, by_stream_and_version);
-    return 0;
-}
-
-static bool wants_stream(void *context, struct esdb_text stream) {
-    return es_stream_filter_wants(context, stream);
-}
-
-/* A location that the store does not archive to is visited for the archives of others, in order to restore them. */
-static bool hides_others(const esdb_archive *a) {
-    return es_archive_is_in_store(a) || es_archive_is_noted(a);
-}
-
-/* A command has to fetch a whole archive to show its manifest, so there a list trusts the keys of versions that the store
- * has removed. */
-static bool is_listed(esdb_archive *a, const struct es_archive_entry *e) {
-    struct es_stream_tombstones life;
-    if (a->command &&
-        es_tombstones_of(a->db, (struct esdb_text){e->stream, e->stream_len}, UINT64_MAX, &life, NULL) == 0 &&
-        e->to < life.truncated_before)
-        return true;
-    return !es_archive_is_foreign(a, e->key);
-}
-
-int esdb_archive_exists(esdb_archive *a, const char *key, struct esdb_error *err) {
-    struct es_archive_entry e = {0};
-    int rc = es_archive_find(a, key, err);
-    if (rc == 0 && parse_entry(key, &e) && hides_others(a) && !is_listed(a, &e))
-        return es_fail(err, ESDB_ENOTFOUND, "%s/%s: belongs to another store", a->where, key);
-    return rc;
-}
-
-int esdb_archive_list(esdb_archive *a, const struct esdb_query *q,
-                      int (*fn)(void *context, const char *key, struct esdb_text stream_id, uint64_t from, uint64_t to),
-                      void *context, struct esdb_error *err) {
-    struct es_stream_filter filter = {0};
-    struct es_archive_entry *list = NULL;
-    size_t count = 0;
-    int rc = q ? es_stream_filter_init(&filter, q, err) : 0;
-    if (rc < 0)
-        return rc;
-    rc = es_archive_entries(a, q ? wants_stream : NULL, &filter, &list, &count, err);
-    const bool only_own = count > 0 && hides_others(a);
-    for (size_t i = 0; rc == 0 && i < count; i++)
-        if (!only_own || is_listed(a, &list[i]))
-            rc = fn(context, list[i].key, (struct esdb_text){list[i].stream, list[i].stream_len}, list[i].from,
-                    list[i].to);
-    free(list);
-    if (q)
-        es_stream_filter_release(&filter);
-    return rc;
-}
-
-int esdb_archive_verify(esdb_archive *a, const char *key, struct esdb_archive_info *out, struct esdb_error *err) {
-    struct es_archive_manifest m;
-    int rc = es_archive_load(a, key, NULL, NULL, &m, err);
-    if (rc == 0)
-        *out = (struct esdb_archive_info){.from = m.from,
-                                          .to = m.to,
-                                          .count = m.count,
-                                          .first_position = m.first_position,
-                                          .last_position = m.last_position,
-                                          .first_epoch_us = m.first_epoch_us,
-                                          .last_epoch_us = m.last_epoch_us,
-                                          .size = m.size,
-                                          .own = es_archive_is_of(a->db, &m)};
-    es_archive_manifest_release(&m);
-    return rc;
-}
-
-/* ---- a cursor ---- */
 
 /* A line in the scratch file. */
 struct place {
@@ -159,11 +25,18 @@ struct place {
     uint32_t ask; /* jq must decide */
 };
 
+/* One of the two sequences that are merged. */
+struct source {
+    enum { TO_FETCH, FETCHED, ENDED } state;
+    struct esdb_event event;
+};
+
 struct esdb_archive_cursor {
-    struct esdb_query q; /* for its ranges; its pointers are not used after opening */
+    struct esdb_query q; /* only a merge uses its pointers after opening */
     struct es_stream_filter streams;
     struct es_filter filter;
     struct es_select select;
+    struct es_erasure_watch erasures; /* since opening */
     struct es_stream_tombstones
         life;               /* of the stream whose archive is being read; used to skip events that were erased since */
     uint64_t first_version; /* of that stream: older events were already hidden at as_of */
@@ -176,6 +49,12 @@ struct esdb_archive_cursor {
     size_t next;
     uint64_t left;
     struct es_buffer line, room; /* of the last event returned */
+
+    /* Of a merge. */
+    esdb_cursor *stored;    /* borrowed; NULL: no merge */
+    esdb_archive *location; /* borrowed */
+    struct source log, archives;
+    bool is_checked; /* missing archives have been looked for */
 };
 
 static size_t place_count(const esdb_archive_cursor *c) {
@@ -235,7 +114,7 @@ static void leave_out_others(esdb_archive_cursor *c, const esdb_archive *a, cons
 static int gather(esdb_archive_cursor *c, esdb_archive *a, struct esdb_error *err) {
     struct es_archive_entry *list = NULL;
     size_t count = 0;
-    int rc = es_archive_entries(a, wants_stream, &c->streams, &list, &count, err);
+    int rc = es_archive_entries(a, es_archive_wants_stream, &c->streams, &list, &count, err);
     for (size_t i = 0; rc == 0 && i < count; i++) {
         struct es_archive_manifest m;
         size_t places = c->places.len;
@@ -298,6 +177,7 @@ int esdb_archive_cursor_open(esdb_archive *a, const struct esdb_query *q, esdb_a
     esdb_archive_cursor *c = calloc(1, sizeof *c);
     if (!c)
         return es_fail(err, -ENOMEM, "archives");
+    uint64_t end = 0;
     c->q = *q;
     c->lines = (struct es_scratch)ES_SCRATCH_NONE;
     c->left = q->limit;
@@ -315,6 +195,9 @@ int esdb_archive_cursor_open(esdb_archive *a, const struct esdb_query *q, esdb_a
     es_select_init(&c->select, &c->filter, q->select_timeout_ms);
     if (c->filter.program.at)
         rc = c->filter.asks_always ? es_select_start(&c->select, err) : 0;
+    if (rc == 0)
+        rc = esdb_end_position(a->db, &end, err);
+    es_erasure_watch_init(&c->erasures, a->db, end);
     if (rc == 0)
         rc = es_origins_load(a->db, &c->origins, err);
     if (rc == 0)
@@ -363,9 +246,7 @@ static int next_candidate(void *context, struct esdb_event *out, enum es_verdict
     return 0;
 }
 
-int esdb_archive_cursor_next(esdb_archive_cursor *c, struct esdb_event *out, struct esdb_error *err) {
-    if (c->left == 0)
-        return ESDB_END;
+static int next_archived(esdb_archive_cursor *c, struct esdb_event *out, struct esdb_error *err) {
     enum es_verdict verdict = ES_VERDICT_YES;
     bool waiting = es_select_waiting(&c->select);
     int rc = waiting ? 0 : next_candidate(c, out, &verdict, err);
@@ -378,9 +259,94 @@ int esdb_archive_cursor_next(esdb_archive_cursor *c, struct esdb_event *out, str
                      c->other);
         c->other[0] = '\0'; /* reported once */
     }
-    if (rc == 0)
-        c->left--;
     return rc;
+}
+
+/* ---- together with the store's events ---- */
+
+int esdb_archive_cursor_merge(esdb_archive *a, const struct esdb_query *q, esdb_cursor *stored,
+                              esdb_archive_cursor **out, struct esdb_error *err) {
+    struct esdb_query shown = *q;
+    shown.flags |= ESDB_AS_SHOWN;
+    int rc = esdb_archive_cursor_open(a, &shown, out, err);
+    if (rc == 0) {
+        (*out)->stored = stored;
+        (*out)->location = a;
+        (*out)->select.reports = stored->flags & ES_REPORTS_SELECT;
+    }
+    return rc;
+}
+
+/* Fetches the next event of a source, unless one is waiting. After a report, the next call fetches again. */
+static int fetch(esdb_archive_cursor *c, struct source *s, struct esdb_error *err) {
+    if (s->state != TO_FETCH)
+        return 0;
+    int rc = s == &c->log ? esdb_cursor_next(c->stored, &s->event, err) : next_archived(c, &s->event, err);
+    if (rc != 0 && rc != ESDB_END)
+        return rc;
+    s->state = rc == 0 ? FETCHED : ENDED;
+    return 0;
+}
+
+/* Chooses the source whose event comes first; the log if both have it. */
+static struct source *choose(esdb_archive_cursor *c) {
+    if (c->log.state == ENDED)
+        return &c->archives;
+    if (c->archives.state == ENDED || c->log.event.position == c->archives.event.position)
+        return &c->log;
+    bool log_is_older = c->log.event.position < c->archives.event.position;
+    return log_is_older != is_reverse(c) ? &c->log : &c->archives;
+}
+
+static int next_merged(esdb_archive_cursor *c, struct esdb_event *out, struct esdb_error *err) {
+    int rc = fetch(c, &c->log, err);
+    if (rc == 0)
+        rc = fetch(c, &c->archives, err);
+    if (rc != 0)
+        return rc;
+    struct source *s = choose(c);
+    if (s->state == ENDED)
+        return ESDB_END;
+    *out = s->event;
+    s->state = TO_FETCH;
+    if (c->archives.state == FETCHED && c->archives.event.position == out->position)
+        c->archives.state = TO_FETCH;
+    return 0;
+}
+
+/* At the end of a merge, once: reports archives that are missing from the range that was read. */
+static int end_merge(esdb_archive_cursor *c, struct esdb_error *err) {
+    if (c->is_checked || c->q.limit == 0)
+        return ESDB_END;
+    c->is_checked = true;
+    int rc = esdb_archive_is_whole(c->location, &c->q, err);
+    if (rc == 1)
+        return ESDB_EINCOMPLETE;
+    return rc == 0 ? ESDB_END : rc;
+}
+
+/* ---- both ---- */
+
+/* Counts an event against the limit. Nothing beyond the last one was asked for. */
+static void count_event(esdb_archive_cursor *c, uint64_t position) {
+    if (--c->left > 0)
+        return;
+    if (is_reverse(c))
+        c->q.from_position = position;
+    else
+        c->q.to_position = position;
+}
+
+int esdb_archive_cursor_next(esdb_archive_cursor *c, struct esdb_event *out, struct esdb_error *err) {
+    int rc = c->left > 0 ? 0 : ESDB_END;
+    for (bool gone = true; rc == 0 && gone;) {
+        rc = c->stored ? next_merged(c, out, err) : next_archived(c, out, err);
+        if (rc == 0)
+            rc = es_erasure_watch_ask(&c->erasures, out, &gone, err);
+    }
+    if (rc == 0)
+        count_event(c, out->position);
+    return rc == ESDB_END && c->stored ? end_merge(c, err) : rc;
 }
 
 void esdb_archive_cursor_explain(const esdb_archive_cursor *c, struct esdb_explain *out) {

@@ -74,6 +74,12 @@ ESDB_API int esdb_archive_verify(esdb_archive *a, const char *key, struct esdb_a
 typedef struct esdb_archive_cursor esdb_archive_cursor;
 ESDB_API int esdb_archive_cursor_open(esdb_archive *a, const struct esdb_query *q, esdb_archive_cursor **out,
                                       struct esdb_error *err);
+/* Opens a cursor over the events of the store and of its archives, each once, as with ESDB_AS_SHOWN. `stored` is a
+ * cursor for the same query that was opened before; it, a and the pointers of q are borrowed until *out is closed. The
+ * reports of `stored` are passed on; if it reports ESDB_ESELECT (esdb_cursor_resume), so do archived events.
+ * ESDB_EINCOMPLETE, once at the end: archived events are not in this location. */
+ESDB_API int esdb_archive_cursor_merge(esdb_archive *a, const struct esdb_query *q, esdb_cursor *stored,
+                                       esdb_archive_cursor **out, struct esdb_error *err);
 ESDB_API int esdb_archive_cursor_next(esdb_archive_cursor *c, struct esdb_event *out, struct esdb_error *err);
 ESDB_API void esdb_archive_cursor_close(esdb_archive_cursor *c); /* NULL is allowed */
 /* Sets the members of struct esdb_explain about events for which `select` failed. */
@@ -108,8 +114,9 @@ ESDB_API int esdb_archive_erase_all(esdb_archive *a, const struct esdb_text *eve
                                     void (*failed)(void *context, const char *key, const struct esdb_error *why),
                                     void *context, struct esdb_error *err);
 
-/* Deletes the archives of this store's permanently deleted streams, and sets *count to their number. Also removes from archives the events that the store records as erased. ESDB_EHISTORY: an archive of another history was kept. ESDB_ECORRUPT: a
- * damaged archive was kept, since it may belong to another store. Other errors as for esdb_archive_delete(). */
+/* Deletes the archives of this store's permanently deleted streams, and sets *count to their number. Also removes the
+ * events that the store records as erased. The location then counts as examined (esdb_compact). ESDB_EHISTORY: an archive
+ * of another history was kept. ESDB_ECORRUPT: a damaged archive was kept, since it may belong to another store. Other errors as for esdb_archive_delete(). */
 ESDB_API int esdb_archive_forget(esdb_archive *a, uint64_t *count, struct esdb_error *err);
 
 #endif

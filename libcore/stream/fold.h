@@ -85,11 +85,12 @@ struct es_fold_jq {
     size_t answered;         /* of `sent` */
 };
 
-/* Where archived events come from (archive/archive_fold.c). source NULL: nowhere. */
+/* Merges archived events with those of a cursor (archive/archive_fold.c). source NULL: there are none. */
 struct es_fold_archive {
     void *source;
     uint64_t until_us;
-    int (*open)(const struct es_fold_archive *a, const struct esdb_query *q, void **cursor, struct esdb_error *err);
+    int (*open)(const struct es_fold_archive *a, const struct esdb_query *q, esdb_cursor *stored, void **cursor,
+                struct esdb_error *err);
     int (*next)(void *cursor, struct esdb_event *out, struct esdb_error *err);
     void (*close)(void *cursor);
 };

@@ -147,15 +147,6 @@ int es_fold_end(const struct esdb_explain *x, struct esdb_error *err) {
                    (unsigned long long)x->failed, (unsigned long long)x->failed_position, x->failure);
 }
 
-static int next_stored(esdb_cursor *cursor, struct esdb_event *out, struct esdb_error *err) {
-    struct esdb_explain x;
-    int rc = esdb_cursor_next(cursor, out, err);
-    if (rc != ESDB_END)
-        return rc;
-    esdb_cursor_explain(cursor, &x);
-    return es_fold_end(&x, err);
-}
-
 static int take_event(esdb_fold *f, const struct esdb_event *e, struct esdb_error *err) {
     uint32_t n = es_fold_state_of(f, e->stream_id);
     if (n == UINT32_MAX)
@@ -165,40 +156,39 @@ static int take_event(esdb_fold *f, const struct esdb_event *e, struct esdb_erro
     return e->version >= s->begin && (!s->missing || f->archive.source) ? es_fold_event(f, n, e, err) : 0;
 }
 
-/* Folds the events of the store and of the archives (NULL: none), merged by position. */
-static int merge(esdb_fold *f, const struct esdb_query *q, esdb_cursor *stored, void *archived,
-                 struct esdb_error *err) {
-    struct esdb_event e[2];
-    bool reverse = q->flags & ESDB_REVERSE;
-    int rc[2] = {next_stored(stored, &e[0], err), archived ? f->archive.next(archived, &e[1], err) : ESDB_END};
-    for (uint64_t n = 1; rc[0] >= 0 && rc[1] >= 0 && (rc[0] == 0 || rc[1] == 0) && n - 1 < q->limit; n++) {
-        int i = rc[0] != 0 || (rc[1] == 0 && (e[1].position < e[0].position) != reverse);
-        uint64_t position = e[i].position;
-        if (f->progress && n % PROGRESS_EVENTS == 0 && !reverse)
-            f->progress(f->context, position - q->from_position, f->end - q->from_position);
-        int failed = take_event(f, &e[i], err);
-        if (failed < 0)
-            return failed;
-        if (rc[0] == 0 && e[0].position == position)
-            rc[0] = next_stored(stored, &e[0], err);
-        if (archived && rc[1] == 0 && e[1].position == position)
-            rc[1] = f->archive.next(archived, &e[1], err);
+/* merged: the cursor that adds archived events to `stored`; NULL: none. */
+static int fold_events(esdb_fold *f, const struct esdb_query *q, esdb_cursor *stored, void *merged,
+                       struct esdb_error *err) {
+    struct esdb_event e;
+    struct esdb_explain x;
+    int rc = 0;
+    for (uint64_t n = 1; rc == 0; n++) {
+        rc = merged ? f->archive.next(merged, &e, err) : esdb_cursor_next(stored, &e, err);
+        if (rc != 0)
+            break;
+        if (f->progress && n % PROGRESS_EVENTS == 0 && !(q->flags & ESDB_REVERSE))
+            f->progress(f->context, e.position - q->from_position, f->end - q->from_position);
+        rc = take_event(f, &e, err);
     }
-    return rc[0] < 0 ? rc[0] : rc[1] < 0 ? rc[1] : es_fold_finish(f, err);
+    if (rc < 0)
+        return rc;
+    esdb_cursor_explain(stored, &x);
+    rc = es_fold_end(&x, err);
+    return rc < 0 ? rc : es_fold_finish(f, err);
 }
 
 static int read_events(esdb_fold *f, esdb *db, const struct esdb_query *q, struct esdb_error *err) {
     esdb_cursor *stored;
-    void *archived = NULL;
+    void *merged = NULL;
     int rc = esdb_cursor_open(db, q, &stored, err);
     if (rc < 0)
         return rc;
     if (f->archive.source)
-        rc = f->archive.open(&f->archive, q, &archived, err);
+        rc = f->archive.open(&f->archive, q, stored, &merged, err);
     if (rc == 0)
-        rc = merge(f, q, stored, archived, err);
-    if (archived)
-        f->archive.close(archived);
+        rc = fold_events(f, q, stored, merged, err);
+    if (merged)
+        f->archive.close(merged);
     esdb_cursor_close(stored);
     return rc;
 }

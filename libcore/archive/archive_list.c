@@ -1,0 +1,141 @@
+/* archive_list.c: keys, and lists of archives. */
+#include <stdlib.h>
+
+#include "libcore/archive/archive.h"
+#include "libcore/filter/stream_filter.h"
+#include "libcore/index/tombstones.h"
+
+_Static_assert(ESDB_ARCHIVE_KEY_ROOM == FMT_ARCHIVE_KEY_ROOM, "one limit, two names");
+
+/* ---- keys ---- */
+
+size_t esdb_archive_key(struct esdb_text stream_id, uint64_t from, uint64_t to, char out[ESDB_ARCHIVE_KEY_ROOM]) {
+    char stream[FMT_STREAM_NAME_MAX];
+    size_t len;
+    if (stream_id.len == 0 || stream_id.len > FMT_STREAM_NAME_MAX || from > to)
+        return 0;
+    size_t n = fmt_archive_key(stream_id, from, to, out);
+    return fmt_archive_key_parse((struct esdb_text){out, n}, stream, &len, &from, &to) ? n : 0;
+}
+
+int esdb_archive_key_parse(struct esdb_text key, char stream_id[256], uint64_t *from, uint64_t *to,
+                           struct esdb_error *err) {
+    size_t len;
+    if (!fmt_archive_key_parse(key, stream_id, &len, from, to))
+        return es_fail(err, ESDB_EINVALID, "%.*s: invalid archive key", key.len < 300 ? (int)key.len : 300, key.at);
+    stream_id[len] = '\0';
+    return 0;
+}
+
+/* ---- lists ---- */
+
+struct listing {
+    struct es_buffer entries;
+    bool (*wants)(void *context, struct esdb_text stream);
+    void *context;
+};
+
+static bool parse_entry(const char *key, struct es_archive_entry *e) {
+    if (!fmt_archive_key_parse((struct esdb_text){key, strlen(key)}, e->stream, &e->stream_len, &e->from, &e->to))
+        return false;
+    memcpy(e->key, key, strlen(key) + 1);
+    return true;
+}
+
+static int add_entry(void *context, const char *key) {
+    struct listing *l = context;
+    struct es_archive_entry e = {0};
+    if (!parse_entry(key, &e) || (l->wants && !l->wants(l->context, (struct esdb_text){e.stream, e.stream_len})))
+        return 0;
+    return es_buffer_add(&l->entries, &e, sizeof e);
+}
+
+static int by_stream_and_version(const void *a, const void *b) {
+    const struct es_archive_entry *x = a, *y = b;
+    int order =
+        fmt_text_compare((struct esdb_text){x->stream, x->stream_len}, (struct esdb_text){y->stream, y->stream_len});
+    if (order == 0)
+        order = (x->from > y->from) - (x->from < y->from);
+    return order ? order : (x->to > y->to) - (x->to < y->to);
+}
+
+int es_archive_entries(esdb_archive *a, bool (*wants)(void *context, struct esdb_text stream), void *context,
+                       struct es_archive_entry **out, size_t *count, struct esdb_error *err) {
+    struct listing l = {.wants = wants, .context = context};
+    int rc = es_archive_keys(a, add_entry, &l, err);
+    if (rc < 0) {
+        es_buffer_release(&l.entries);
+        return rc;
+    }
+    *out = (struct es_archive_entry *)(void *)l.entries.at;
+    *count = l.entries.len / sizeof **out;
+    if (*count > 0)
+        qsort(*out, *count, sizeof **out, by_stream_and_version);
+    return 0;
+}
+
+bool es_archive_wants_stream(void *filter, struct esdb_text stream) {
+    return es_stream_filter_wants(filter, stream);
+}
+
+/* A location that the store does not archive to is visited for the archives of others, in order to restore them. */
+static bool hides_others(const esdb_archive *a) {
+    return es_archive_is_in_store(a) || es_archive_is_noted(a);
+}
+
+/* A command has to fetch a whole archive to show its manifest, so there a list trusts the keys of versions that the store
+ * has removed. */
+static bool is_listed(esdb_archive *a, const struct es_archive_entry *e) {
+    struct es_stream_tombstones life;
+    if (a->command &&
+        es_tombstones_of(a->db, (struct esdb_text){e->stream, e->stream_len}, UINT64_MAX, &life, NULL) == 0 &&
+        e->to < life.truncated_before)
+        return true;
+    return !es_archive_is_foreign(a, e->key);
+}
+
+int esdb_archive_exists(esdb_archive *a, const char *key, struct esdb_error *err) {
+    struct es_archive_entry e = {0};
+    int rc = es_archive_find(a, key, err);
+    if (rc == 0 && parse_entry(key, &e) && hides_others(a) && !is_listed(a, &e))
+        return es_fail(err, ESDB_ENOTFOUND, "%s/%s: belongs to another store", a->where, key);
+    return rc;
+}
+
+int esdb_archive_list(esdb_archive *a, const struct esdb_query *q,
+                      int (*fn)(void *context, const char *key, struct esdb_text stream_id, uint64_t from, uint64_t to),
+                      void *context, struct esdb_error *err) {
+    struct es_stream_filter filter = {0};
+    struct es_archive_entry *list = NULL;
+    size_t count = 0;
+    int rc = q ? es_stream_filter_init(&filter, q, err) : 0;
+    if (rc < 0)
+        return rc;
+    rc = es_archive_entries(a, q ? es_archive_wants_stream : NULL, &filter, &list, &count, err);
+    const bool only_own = count > 0 && hides_others(a);
+    for (size_t i = 0; rc == 0 && i < count; i++)
+        if (!only_own || is_listed(a, &list[i]))
+            rc = fn(context, list[i].key, (struct esdb_text){list[i].stream, list[i].stream_len}, list[i].from,
+                    list[i].to);
+    free(list);
+    if (q)
+        es_stream_filter_release(&filter);
+    return rc;
+}
+
+int esdb_archive_verify(esdb_archive *a, const char *key, struct esdb_archive_info *out, struct esdb_error *err) {
+    struct es_archive_manifest m;
+    int rc = es_archive_load(a, key, NULL, NULL, &m, err);
+    if (rc == 0)
+        *out = (struct esdb_archive_info){.from = m.from,
+                                          .to = m.to,
+                                          .count = m.count,
+                                          .first_position = m.first_position,
+                                          .last_position = m.last_position,
+                                          .first_epoch_us = m.first_epoch_us,
+                                          .last_epoch_us = m.last_epoch_us,
+                                          .size = m.size,
+                                          .own = es_archive_is_of(a->db, &m)};
+    es_archive_manifest_release(&m);
+    return rc;
+}
