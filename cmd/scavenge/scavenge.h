@@ -29,11 +29,6 @@ struct cmd_written {
 int cmd_scavenge(esdb *db, const struct cmd_scavenge_request *q);
 int cmd_scavenge_erase(esdb *db, const struct cmd_scavenge_request *q);
 
-/* Erases from the log and from the archives, then from the log again, in case an event was restored in between.
- * places[1] may be NULL. *status: that of the archives, or 4 if an id was not found. */
-int cmd_erase_events(esdb *db, esdb_archive *const places[2], const struct cmd_scavenge_request *q, int *status,
-                     struct esdb_error *err);
-
 /* Prints the cuts. Returns 9 if some of the events that should be removed remain. */
 int cmd_show_cuts(const struct cmd_scavenge_request *q, const esdb_plan *p, const struct cmd_written *written);
 

@@ -4,7 +4,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "cmd/common/archive_option.h"
@@ -48,20 +47,6 @@ static int make_plan(esdb *db, const struct cmd_scavenge_request *q, esdb_plan *
     return rc;
 }
 
-static int compact(esdb *db, const struct cmd_scavenge_request *q, bool *forgot, struct esdb_error *err) {
-    struct esdb_compaction c;
-    int rc = q->has_codec    ? esdb_compress_with(db, &q->codec, &c, err)
-             : q->compress   ? esdb_compress(db, &c, err)
-             : q->decompress ? esdb_decompress(db, &c, err)
-                             : esdb_compact(db, &c, err);
-    *forgot = c.forgotten > 0;
-    if (rc == 0 || c.segments > 0)
-        cmd_show_compaction(q, &c);
-    if (c.left > 0)
-        cmd_message("%llu segments were not compacted", (unsigned long long)c.left);
-    return rc;
-}
-
 static int print_plan(const esdb_plan *p, struct esdb_error *err) {
     char *json;
     int rc = esdb_plan_write(p, &json, err);
@@ -82,53 +67,69 @@ static int show_place(void *context, const char *where) {
     return 0;
 }
 
-/* Names the places of archives that were not examined. Returns 0, or an exit status after the messages. */
-static int name_others(esdb *db, const struct cmd_scavenge_request *q) {
+/* Reports a result of erasing or compacting, and names the locations that were not examined. Returns an exit status. */
+static int report(esdb *db, const struct cmd_scavenge_request *q, int rc, const struct esdb_error *err) {
+    unsigned named = 0;
+    if (rc == ESDB_EINCOMPLETE && esdb_archive_places(db, q->where, show_place, &named, NULL) == 0 && named > 0)
+        return esdb_exit_status(rc);
+    return rc < 0 ? cmd_report(rc, err) : 0;
+}
+
+static int compact(esdb *db, const struct cmd_scavenge_request *q, struct esdb_error *err) {
+    struct esdb_compaction c;
+    int rc;
+    if (q->has_codec)
+        rc = esdb_compress_with(db, &q->codec, &c, err);
+    else if (q->compress)
+        rc = esdb_compress(db, &c, err);
+    else if (q->decompress)
+        rc = esdb_decompress(db, &c, err);
+    else
+        rc = esdb_compact(db, &c, err);
+    if (rc == 0 || esdb_exit_status(rc) == 9 || c.segments > 0)
+        cmd_show_compaction(q, &c);
+    if (c.left > 0)
+        cmd_message("%llu segments were not compacted", (unsigned long long)c.left);
+    return rc;
+}
+
+/* Returns an exit status. *compacts: there may be something to compact. */
+static int erase(esdb *db, const struct cmd_scavenge_request *q, bool *compacts) {
     struct esdb_error err = {0};
-    unsigned count = 0;
-    int rc = esdb_archive_places(db, q->where, show_place, &count, &err);
-    return rc < 0 ? cmd_report(rc, &err) : count > 0 ? 9 : 0;
-}
-
-/* Returns whether the named place is the store's own folder. */
-static bool is_own(const esdb *db, const char *where) {
-    struct stat a, b;
-    char *own;
-    bool same = false;
-    if (asprintf(&own, "%s/archive", esdb_path(db)) < 0)
-        return false;
-    same = stat(own, &a) == 0 && stat(where, &b) == 0 && a.st_dev == b.st_dev && a.st_ino == b.st_ino;
-    free(own);
-    return same;
-}
-
-/* Opens the places to examine: the store's own folder, and the named one. places[1] may be NULL. Returns 0, or an exit
- * status after a message. */
-static int open_places(esdb *db, const struct cmd_scavenge_request *q, esdb_archive *places[2]) {
-    places[0] = places[1] = NULL;
-    int status = cmd_archive_open(db, NULL, ESDB_APPEND, &places[0]);
-    if (status == 0 && q->where && !is_own(db, q->where))
-        status = cmd_archive_open(db, q->where, ESDB_APPEND, &places[1]);
-    if (status != 0)
-        esdb_archive_close(places[0]);
-    return status;
+    struct esdb_text *ids = cmd_alloc(q->id_count * sizeof *ids);
+    uint64_t *counts = cmd_alloc(q->id_count * sizeof *counts);
+    const struct esdb_text source = q->source ? cmd_text(q->source) : (struct esdb_text){NULL, 0};
+    int missing = 0;
+    for (size_t i = 0; i < q->id_count; i++)
+        ids[i] = cmd_text(q->ids[i]);
+    int rc = esdb_event_erase_all(db, ids, q->id_count, source, cmd_text(q->reason ? q->reason : ""), counts, &err);
+    const bool searched = rc == 0 || rc == ESDB_EINCOMPLETE;
+    *compacts = searched;
+    for (size_t i = 0; i < q->id_count; i++) {
+        *compacts |= counts[i] > 0;
+        if (searched && counts[i] == 0) {
+            cmd_message("%s: no such event", q->ids[i]);
+            missing = 4;
+        }
+    }
+    free(ids);
+    free(counts);
+    int status = report(db, q, rc, &err);
+    return missing ? missing : status;
 }
 
 int cmd_scavenge_erase(esdb *db, const struct cmd_scavenge_request *q) {
     struct esdb_error err = {0};
-    esdb_archive *places[2];
-    int status = open_places(db, q, places);
-    if (status != 0)
+    esdb_archive *named = NULL;
+    bool compacts = false;
+    int status = q->where ? cmd_archive_open(db, q->where, ESDB_APPEND, &named) : 0;
+    if (status == 0)
+        status = erase(db, q, &compacts);
+    esdb_archive_close(named); /* other stores may be waiting for it */
+    int rc = compacts && !q->no_compact ? compact(db, q, &err) : 0;
+    if (rc == 0 || (rc == ESDB_EINCOMPLETE && status != 0))
         return status;
-    int rc = cmd_erase_events(db, places, q, &status, &err);
-    for (int i = 0; i < 2; i++)
-        esdb_archive_close(places[i]);
-    int others = rc == 0 ? name_others(db, q) : 0;
-    status = status ? status : others;
-    bool forgot;
-    if (rc == 0 && !q->no_compact)
-        rc = compact(db, q, &forgot, &err);
-    return rc != 0 ? cmd_report(rc, &err) : status;
+    return report(db, q, rc, &err);
 }
 
 static char *copy_of(const char *text) {
@@ -160,19 +161,15 @@ static int apply(esdb *db, const struct cmd_scavenge_request *q, esdb_plan *p, s
     return rc;
 }
 
-/* Deletes the archives of permanently deleted streams from the places within reach. Returns 0, or an exit status. */
-static int forget_archived(esdb *db, const struct cmd_scavenge_request *q) {
+/* Examines the named location before compaction, so that it is not locked meanwhile. Returns an exit status. */
+static int forget_archived(esdb *db, const char *where) {
     struct esdb_error err = {0};
-    esdb_archive *places[2];
+    esdb_archive *a = NULL;
     uint64_t count;
-    int rc = 0, status = open_places(db, q, places);
-    if (status != 0)
-        return status;
-    for (int i = 0; i < 2 && places[i]; i++) {
-        int failed = esdb_archive_forget(places[i], &count, &err);
-        rc = rc ? rc : failed;
-        esdb_archive_close(places[i]);
-    }
+    int rc = esdb_archive_open(db, where, ESDB_APPEND, &a, &err);
+    if (rc == 0)
+        rc = esdb_archive_forget(a, &count, &err);
+    esdb_archive_close(a);
     return rc < 0 ? cmd_report(rc, &err) : 0;
 }
 
@@ -209,10 +206,9 @@ int cmd_scavenge(esdb *db, const struct cmd_scavenge_request *q) {
     status = failed ? failed : status;
     if (rc != 0 || q->plan || q->dry_run || q->no_compact)
         return rc != 0 ? cmd_report(rc, &err) : status;
-    bool forgot = false;
-    int archived = forget_archived(db, q);
-    rc = compact(db, q, &forgot, &err);
-    if (forgot && archived == 0)
-        archived = name_others(db, q);
-    return rc != 0 ? cmd_report(rc, &err) : archived ? archived : status;
+    int archived = q->where ? forget_archived(db, q->where) : 0;
+    rc = compact(db, q, &err);
+    if (rc < 0 && !(rc == ESDB_EINCOMPLETE && archived != 0))
+        return report(db, q, rc, &err);
+    return archived ? archived : status;
 }

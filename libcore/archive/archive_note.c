@@ -22,18 +22,17 @@
 #define TYPE "$archive-place"
 #define DELETED "$archive-deleted"
 
-/* Returns the place in a form that can be compared; the caller frees it. NULL: out of memory. */
-static char *spelt(const char *where) {
+char *es_archive_spelt(const char *where) {
     char *path = strncmp(where, "exec:", 5) == 0 ? NULL : realpath(where, NULL);
     return path ? path : strdup(where);
 }
 
-/* Likewise for the store's own folder. */
+/* Returns the store's own folder as es_archive_spelt() does. */
 static char *own_place(const esdb *db) {
     char *folder, *path;
     if (asprintf(&folder, "%s/archive", db->path) < 0)
         return NULL;
-    path = spelt(folder);
+    path = es_archive_spelt(folder);
     free(folder);
     return path;
 }
@@ -63,7 +62,7 @@ int es_archive_note(esdb_archive *a, struct esdb_error *err) {
     int rc = es_archive_make(a, err);
     if (rc < 0)
         return rc;
-    char *own = own_place(a->db), *place = spelt(a->where);
+    char *own = own_place(a->db), *place = es_archive_spelt(a->where);
     if (!own || !place)
         rc = es_fail(err, -ENOMEM, "%s", a->where);
     else if (strcmp(own, place) != 0 && fmt_utf8_valid(place, strlen(place), &bad))
@@ -73,17 +72,13 @@ int es_archive_note(esdb_archive *a, struct esdb_error *err) {
     return rc;
 }
 
-int esdb_archive_places(esdb *db, const char *except, int (*fn)(void *context, const char *where), void *context,
-                        struct esdb_error *err) {
+int es_archive_places(esdb *db, es_archive_place_fn fn, void *context, struct esdb_error *err) {
     struct esdb_text stream = {FMT_ARCHIVES_STREAM, sizeof FMT_ARCHIVES_STREAM - 1};
     struct esdb_event e;
     esdb_cursor *c;
-    char *known = spelt(except ? except : "");
-    int rc = known ? es_open_streams(db, &stream, 1, &c, err) : es_fail(err, -ENOMEM, "%s", db->path);
-    if (rc < 0) {
-        free(known);
+    int rc = es_open_streams(db, &stream, 1, &c, err);
+    if (rc < 0)
         return rc;
-    }
     while ((rc = esdb_cursor_next(c, &e, err)) == 0) {
         struct esdb_text value;
         if (!fmt_json_find(e.data, "where", &value))
@@ -94,14 +89,33 @@ int esdb_archive_places(esdb *db, const char *except, int (*fn)(void *context, c
             break;
         }
         fmt_json_decode(value, place, value.len);
-        rc = place[0] && strcmp(place, known) != 0 ? fn(context, place) : 0;
+        rc = place[0] ? fn(context, place, e.position) : 0;
         free(place);
         if (rc < 0)
             break;
     }
     esdb_cursor_close(c);
-    free(known);
     return rc == ESDB_END ? 0 : rc;
+}
+
+struct naming {
+    char *except; /* owned */
+    int (*fn)(void *context, const char *where);
+    void *context;
+};
+
+static int name_place(void *context, const char *where, uint64_t position) {
+    const struct naming *n = context;
+    (void)position;
+    return strcmp(where, n->except) == 0 ? 0 : n->fn(n->context, where);
+}
+
+int esdb_archive_places(esdb *db, const char *except, int (*fn)(void *context, const char *where), void *context,
+                        struct esdb_error *err) {
+    struct naming n = {es_archive_spelt(except ? except : ""), fn, context};
+    int rc = n.except ? es_archive_places(db, name_place, &n, err) : es_fail(err, -ENOMEM, "%s", db->path);
+    free(n.except);
+    return rc;
 }
 
 static int match_place(void *context, const char *where) {
@@ -109,7 +123,7 @@ static int match_place(void *context, const char *where) {
 }
 
 bool es_archive_is_noted(const esdb_archive *a) {
-    char *place = a->own ? NULL : spelt(a->where);
+    char *place = a->own ? NULL : es_archive_spelt(a->where);
     bool noted = place && esdb_archive_places(a->db, NULL, match_place, place, NULL) == -EEXIST;
     free(place);
     return noted;

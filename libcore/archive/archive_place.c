@@ -134,8 +134,20 @@ int esdb_archive_open(esdb *db, const char *where, unsigned flags, esdb_archive 
         esdb_archive_close(a);
         return rc;
     }
+    if (a->writable) {
+        a->next = db->archives;
+        db->archives = a;
+    }
     *out = a;
     return 0;
+}
+
+int es_archive_reach_own(esdb *db, esdb_archive **opened, struct esdb_error *err) {
+    *opened = NULL;
+    for (const esdb_archive *a = db->archives; a; a = a->next)
+        if (es_archive_is_in_store(a))
+            return 0;
+    return esdb_archive_open(db, NULL, ESDB_APPEND, opened, err);
 }
 
 bool es_archive_is_in_store(const esdb_archive *a) {
@@ -152,9 +164,19 @@ int es_archive_make(esdb_archive *a, struct esdb_error *err) {
     return a->command || a->dir >= 0 ? 0 : open_place(a, true, err);
 }
 
+static void leave_list(const esdb_archive *a) {
+    esdb_archive **at = &a->db->archives;
+    while (*at && *at != a)
+        at = &(*at)->next;
+    if (*at)
+        *at = a->next;
+}
+
 void esdb_archive_close(esdb_archive *a) {
     if (!a)
         return;
+    if (a->writable)
+        leave_list(a);
     es_close(&a->dir);
     es_buffer_release(&a->verdicts);
     free(a->where);

@@ -319,9 +319,16 @@ static int mend_records(struct restore *x) {
     return rc;
 }
 
+/* Archives elsewhere are left to a scavenge of the restored store, which knows that they are outdated. */
+static int compact_log(esdb *db, struct esdb_error *err) {
+    struct esdb_compaction c;
+    struct esdb_error why = {0};
+    int rc = esdb_compact(db, &c, &why);
+    return rc == ESDB_EINCOMPLETE ? 0 : es_pass_on(err, rc, &why);
+}
+
 /* Applies the erasures and revocations that were recorded later, in the rest of the backup or in another store. */
 static int erase_again(struct restore *x) {
-    struct esdb_compaction c;
     bool changed = false;
     esdb *db, *other;
     int rc = esdb_open(x->place.temporary, ESDB_APPEND, &db, x->err);
@@ -339,7 +346,7 @@ static int erase_again(struct restore *x) {
         }
     }
     if (rc == 0 && changed)
-        rc = esdb_compact(db, &c, x->err);
+        rc = compact_log(db, x->err);
     if (rc == 0 && changed)
         rc = esdb_seal(db, x->err);
     esdb_close(db);

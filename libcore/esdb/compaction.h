@@ -73,7 +73,11 @@ struct esdb_compaction {
 
 /* Reclaims the space of events that can never be read again: truncated events, and those of permanently deleted
  * streams. No cursor or list may be open on the handle. *out is always set. -ENOSPC, ESDB_ECORRUPT: some segments were
- * not rewritten; ESDB_EUNAVAILABLE: another process is compacting. */
+ * not rewritten; ESDB_EUNAVAILABLE: another process is compacting.
+ *
+ * Also calls esdb_archive_forget() for the store's own archives and for the locations that are open for writing on this
+ * handle; its errors are returned after the log was compacted. ESDB_EINCOMPLETE, likewise: another location of
+ * esdb_archive_places() has not been examined since an erasure or a permanent deletion. */
 ESDB_API int esdb_compact(esdb *db, struct esdb_compaction *out, struct esdb_error *err);
 
 /* Like esdb_compact(), and compresses sealed segments if that makes them smaller. They stay compressed when a later
@@ -127,7 +131,10 @@ ESDB_API int esdb_policies(esdb *db, struct esdb_policy **out, size_t *count, st
 
 /* Erases the events with the given id from all user streams. They become invisible at once; the next compaction removes
  * everything but their stream, version and time. "$meta:STREAM" records the time, the versions and the reason (UTF-8;
- * len 0: none). *count (may be NULL): number of events. ESDB_ENOTFOUND: the log has no event with this id. */
+ * len 0: none). They are also removed from the store's own archives, and from the locations that are open for writing on
+ * this handle (esdb_archive_open). *count (may be NULL): number of events. ESDB_ENOTFOUND: none has this id.
+ * ESDB_EINCOMPLETE: all this was done, but another location of esdb_archive_places() may still hold some. Other errors as
+ * for esdb_archive_open() and esdb_archive_erase(); the call can be repeated. */
 ESDB_API int esdb_event_erase(esdb *db, struct esdb_text event_id, struct esdb_text reason, uint64_t *count,
                               struct esdb_error *err);
 
@@ -135,5 +142,10 @@ ESDB_API int esdb_event_erase(esdb *db, struct esdb_text event_id, struct esdb_t
  * identified by both. at == NULL: any. */
 ESDB_API int esdb_event_erase_from(esdb *db, struct esdb_text event_id, struct esdb_text source,
                                    struct esdb_text reason, uint64_t *count, struct esdb_error *err);
+
+/* Like esdb_event_erase_from(), for many ids, but reads each archive once. Sets counts[i], also after an error, to the
+ * number of events with event_ids[i]; 0 is no error. */
+ESDB_API int esdb_event_erase_all(esdb *db, const struct esdb_text *event_ids, size_t id_count, struct esdb_text source,
+                                  struct esdb_text reason, uint64_t *counts, struct esdb_error *err);
 
 #endif

@@ -133,9 +133,10 @@ struct esdb {
     uint64_t daemon_requests;
     esdb_schemas *schemas; /* owned; for checking appends. NULL: not needed yet */
     void (*close_schemas)(esdb_schemas *s);
-    bool checks_all;           /* esdb_set_checking() */
-    unsigned borrowers;        /* cursors and others that keep pointers into a segment between calls */
-    uint64_t indexed_until;    /* all segments before this one have an index file; 0: not checked */
+    bool checks_all;               /* esdb_set_checking() */
+    struct esdb_archive *archives; /* the locations that are open for writing, as a list; borrowed */
+    unsigned borrowers;            /* cursors and others that keep pointers into a segment between calls */
+    uint64_t indexed_until;        /* all segments before this one have an index file; 0: not checked */
     uint64_t looked_behind_ms; /* last check of es_check_last_segment, which may skip the next looks_saved segments */
     size_t looks_saved;
     uint64_t sealed_until; /* this handle has no index to build for segments before this one; 0: not checked */

@@ -31,6 +31,7 @@
 #include "libcore/log/lock.h"
 #include "libcore/log/quarantine.h"
 #include "libcore/retention/compact_choice.h"
+#include "libcore/retention/erase.h"
 #include "libcore/stream/subscription.h"
 
 /* ---- one segment ---- */
@@ -355,12 +356,9 @@ static int compact_twice(struct es_compaction *c, struct esdb_error *err) {
     return rc;
 }
 
-static int compact_store(esdb *db, enum es_rewrite_form form, const struct esdb_codec *codec,
-                         struct esdb_compaction *out, struct esdb_error *err) {
+static int compact_log(esdb *db, enum es_rewrite_form form, const struct esdb_codec *codec, struct esdb_compaction *out,
+                       struct esdb_error *err) {
     struct es_compaction c = {.db = db, .form = form, .codec = codec, .out = out};
-    *out = (struct esdb_compaction){0};
-    if (!(db->flags & ESDB_APPEND))
-        return es_fail(err, ESDB_EUSAGE, "%s: was not opened for appending", db->path);
     struct esdb_span span = {.op = "compact", .store = db->path};
     esdb_span_start(&span);
     int rc = es_lock_compaction(db, err);
@@ -375,6 +373,19 @@ static int compact_store(esdb *db, enum es_rewrite_form form, const struct esdb_
     es_superseded_release(&c.superseded);
     es_window_release(&c.window);
     return esdb_span_end(&span, rc, ESDB_FIELDS(ES_COUNT("segments", out->segments), ES_COUNT("events", out->events)));
+}
+
+/* Archives come first, since compaction forgets the names of permanently deleted streams. What remains in them does not
+ * keep the log from being compacted. */
+static int compact_store(esdb *db, enum es_rewrite_form form, const struct esdb_codec *codec,
+                         struct esdb_compaction *out, struct esdb_error *err) {
+    struct esdb_error why = {0};
+    *out = (struct esdb_compaction){0};
+    if (!(db->flags & ESDB_APPEND))
+        return es_fail(err, ESDB_EUSAGE, "%s: was not opened for appending", db->path);
+    int archived = es_archives_forget(db, &why);
+    int rc = compact_log(db, form, codec, out, err);
+    return rc < 0 ? rc : es_pass_on(err, archived, &why);
 }
 
 int esdb_compact(esdb *db, struct esdb_compaction *out, struct esdb_error *err) {

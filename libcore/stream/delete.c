@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "format/system_streams.h"
-#include "format/utf8.h"
 #include "libcore/append/append.h"
 #include "libcore/append/roll.h"
 #include "libcore/base/json_put.h"
@@ -441,36 +440,22 @@ static bool is_named(void *context, const struct fmt_event *e) {
     return fmt_text_equal(e->event_id, n->id) && is_from(e->metadata, n->source);
 }
 
-int esdb_event_erase(esdb *db, struct esdb_text event_id, struct esdb_text reason, uint64_t *count,
-                     struct esdb_error *err) {
-    return esdb_event_erase_from(db, event_id, (struct esdb_text){NULL, 0}, reason, count, err);
-}
-
-int esdb_event_erase_from(esdb *db, struct esdb_text event_id, struct esdb_text source, struct esdb_text reason,
-                          uint64_t *count, struct esdb_error *err) {
+int es_id_erase(esdb *db, struct esdb_text event_id, struct esdb_text source, struct esdb_text reason, uint64_t *count,
+                struct esdb_error *err) {
     struct named named = {event_id, source};
     struct esdb_lookup *l;
     struct es_found f;
-    uint64_t erased = 0;
-    if (!fmt_utf8_valid(reason.at, reason.len, NULL))
-        return es_fail(err, ESDB_EINVALID, "the reason is not valid UTF-8");
     int rc = esdb_lookup_open(db, 0, &l, err);
     if (rc < 0)
         return rc;
     l->flags |= ES_WITH_HIDDEN | ESDB_WITH_SYSTEM;
     es_found_open(&f, l, FMT_EVENT_KEY_ID, event_id, false, 0, UINT64_MAX);
-    rc = erase_found(&f, source, reason, &erased, err);
+    rc = erase_found(&f, source, reason, count, err);
     es_found_close(&f);
     if (rc == 0 && !esdb_lookup_is_whole(l, err)) /* there may be another one */
         rc = ESDB_ECORRUPT;
     esdb_lookup_close(l);
-    if (rc == 0)
-        rc = es_quarantine_erase(db, is_named, &named, event_id, &erased, err);
-    if (rc == 0 && erased == 0)
-        rc = es_fail(err, ESDB_ENOTFOUND, "%.*s: no such event", (int)event_id.len, event_id.at);
-    if (count)
-        *count = erased;
-    return rc;
+    return rc == 0 ? es_quarantine_erase(db, is_named, &named, event_id, count, err) : rc;
 }
 
 /* ---- hashes of permanently deleted names ---- */

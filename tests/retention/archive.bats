@@ -697,8 +697,10 @@ SCRIPT
     assert_equal "$(keys | tr '\n' ' ')" 'a/0-1.archive '
     assert_exists store/archive/walrus/0-3.archive
     assert_exists away/walrus/2-2.archive
+    run -9 esdb-scavenge -q # until it has been examined
     esdb-scavenge -q --archive=away
     assert_not_exists away/walrus
+    esdb-scavenge -q
     esdb-archive delete -S other --archive store/archive walrus/0-3.archive
     run grep -rl --binary-files=text walrus store
     assert_output ''
@@ -727,7 +729,7 @@ SCRIPT
     id=$(esdb-read a | head -n 1 | jq -r .event_id)
     run_split esdb-scavenge -q --erase "$id"
     assert_message 9 "esdb-scavenge: not examined: archives in $PWD/away (--archive=$PWD/away)"
-    assert_equal "$(esdb-read --all --system | grep -c '"stream_id":"$archives"')" 1
+    assert_equal "$(esdb-read --all --system | grep -c '"event_type":"$archive-place"')" 1
     # the store's own folder is looked at in any case
     esdb-scavenge -q --archive=away --erase "$(esdb-archive read a | jq -r .event_id)"
     assert_equal "$(keys)" ''
@@ -736,6 +738,29 @@ SCRIPT
     run_split esdb-scavenge -q --archive=away --erase "$(esdb-archive read --archive away a | head -n 1 | jq -r .event_id)"
     assert_message 0 ''
     assert_equal "$(keys --archive away | tr '\n' ' ')" 'a/1-1.archive a/2-2.archive '
+}
+
+@test "a restore that applies a permanent deletion leaves archives elsewhere to the next scavenge" {
+    events 6 a | esdb-append -q
+    esdb-scavenge --archive=away --no-require-snapshot -q --before-version 2 a
+    esdb-backup -q bk
+    esdb-stream delete --hard --confirm a a
+    esdb-backup restore -q --erasures store bk again
+    run -9 esdb-scavenge -q -S again
+    esdb-scavenge -q -S again --archive=away
+    assert_not_exists away/a
+}
+
+@test "several locations are examined one after the other" {
+    events 6 a | esdb-append -q
+    esdb-scavenge --archive=one --no-require-snapshot -q --before-version 2 a
+    esdb-scavenge --archive=two --no-require-snapshot -q --before-version 4 a
+    esdb-stream delete --hard --confirm a a
+    run -9 esdb-scavenge -q --archive=one
+    run -9 esdb-scavenge -q
+    esdb-scavenge -q --archive=two
+    esdb-scavenge -q
+    assert_equal "$(find one two -type f)" ''
 }
 
 # ---- hostile archives ----

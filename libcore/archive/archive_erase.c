@@ -1,0 +1,275 @@
+/* archive_erase.c: removes erased events and permanently deleted streams from the archives of one location. */
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "format/system_streams.h"
+#include "format/utf8.h"
+#include "libcore/archive/archive.h"
+#include "libcore/base/json_put.h"
+#include "libcore/base/os.h"
+#include "libcore/index/tombstones.h"
+#include "libcore/stream/erased_event.h"
+
+/* An event_id to erase; the list is sorted by id. */
+struct wanted {
+    struct esdb_text id;
+    uint64_t *count; /* owned by the caller */
+};
+
+/* An event to erase in the current archive. */
+struct found {
+    uint64_t version, epoch_us;
+    uint64_t *count;
+};
+
+struct erasing {
+    esdb_archive *a;
+    struct wanted *ids; /* owned */
+    size_t id_count;
+    struct es_buffer recorded; /* without ids: the erasures to apply, struct es_erased_event */
+    struct esdb_text source, reason;
+    struct es_archive_draft draft;
+    struct es_buffer notes;  /* for the manifest */
+    struct es_buffer events; /* struct found */
+};
+
+static const struct found *found(const struct erasing *x, size_t *count) {
+    *count = x->events.len / sizeof(struct found);
+    return (const struct found *)(const void *)x->events.at;
+}
+
+static int by_id(const void *a, const void *b) {
+    return fmt_text_compare(((const struct wanted *)a)->id, ((const struct wanted *)b)->id);
+}
+
+static const struct wanted *wanted(const struct erasing *x, const struct esdb_event *e) {
+    const struct wanted key = {.id = e->event_id};
+    const struct es_erased_event *r = (const struct es_erased_event *)(const void *)x->recorded.at;
+    for (size_t i = 0; i < x->recorded.len / sizeof *r; i++)
+        if (r[i].version == e->version && r[i].epoch_us == e->epoch_us)
+            return x->ids;
+    if (x->source.at && !esdb_event_names(e, (struct esdb_text){"source", 6}, x->source))
+        return NULL;
+    return bsearch(&key, x->ids, x->id_count, sizeof key, by_id);
+}
+
+static int look(void *context, const struct esdb_event *e, struct esdb_text line, struct esdb_error *err) {
+    struct erasing *x = context;
+    const struct wanted *id = wanted(x, e);
+    (void)line;
+    if (!id)
+        return 0;
+    struct found f = {e->version, e->epoch_us, id->count};
+    return es_buffer_add(&x->events, &f, sizeof f) < 0 ? es_fail(err, -ENOMEM, "an archive") : 0;
+}
+
+static int note(struct erasing *x, uint64_t version) {
+    char text[96];
+    int len = snprintf(text, sizeof text, "%s{\"version\":%" PRIu64 ",\"epoch_us\":%" PRIu64, x->notes.len ? "," : "",
+                       version, es_clock_us());
+    int rc = es_buffer_add(&x->notes, text, (size_t)len);
+    if (rc == 0 && x->reason.len > 0 && (rc = es_put_text(&x->notes, ",\"reason\":")) == 0)
+        rc = es_put_string(&x->notes, x->reason);
+    return rc == 0 ? es_buffer_add(&x->notes, "}", 1) : rc;
+}
+
+static int keep(void *context, const struct esdb_event *e, struct esdb_text line, struct esdb_error *err) {
+    struct erasing *x = context;
+    (void)line;
+    if (!wanted(x, e))
+        return es_draft_add(&x->draft, e, err);
+    return note(x, e->version) < 0 ? es_fail(err, -ENOMEM, "an archive") : 0;
+}
+
+/* Returns whether the event at a position is known to be of the same incarnation as the last one of its archive. */
+static bool keeps_incarnation(const esdb *db, const struct es_archive_manifest *was, uint64_t position) {
+    if (!was->has_incarnation)
+        return false;
+    return position == was->last_position || was->incarnation == 0 ||
+           (db->settings.restored && position >= db->settings.restored_position);
+}
+
+/* Rewrites an archive without the erased events, then deletes the old one if its key differs. */
+static int rewrite(struct erasing *x, const struct es_archive_entry *entry, struct esdb_error *err) {
+    struct es_archive_manifest was;
+    struct es_archive_manifest *m = &x->draft.manifest;
+    x->notes.len = 0;
+    int rc = es_draft_begin(&x->draft, x->a->db, (struct esdb_text){entry->stream, entry->stream_len}, err);
+    if (rc == 0) {
+        rc = es_archive_load(x->a, entry->key, keep, x, &was, err);
+        m->has_incarnation = keeps_incarnation(x->a->db, &was, m->last_position);
+        m->incarnation = was.incarnation;
+        if (rc == 0 && (es_buffer_add(&m->erased, was.erased.at, was.erased.len) < 0 ||
+                        es_buffer_add(&m->erased, ",", was.erased.len > 0) < 0 ||
+                        es_buffer_add(&m->erased, x->notes.at, x->notes.len) < 0))
+            rc = es_fail(err, -ENOMEM, "an archive");
+        es_archive_manifest_release(&was);
+    }
+    if (rc == 0 && m->count > 0)
+        rc = es_draft_save(&x->draft, x->a, entry->key, err);
+    if (rc == 0 && (m->count == 0 || m->from != entry->from || m->to != entry->to))
+        rc = es_archive_remove(x->a, entry->key, err);
+    es_draft_release(&x->draft);
+    return rc;
+}
+
+/* Also records the erasure in the store if the store no longer contains the events, so that other archives, or a backup
+ * of this one, do not restore them. */
+static int decide(struct erasing *x, const struct es_archive_entry *entry, struct esdb_error *err) {
+    esdb *db = x->a->db;
+    struct esdb_text stream = {entry->stream, entry->stream_len};
+    struct es_stream_tombstones life;
+    int rc = es_tombstones_of(db, stream, UINT64_MAX, &life, err);
+    size_t count;
+    const struct found *f = found(x, &count);
+    for (size_t i = 0; rc == 0 && i < count; i++) {
+        struct esdb_error why = {0};
+        if (life.closed || f[i].version >= life.truncated_before)
+            continue;
+        rc = es_version_erase(db, stream, f[i].version, f[i].epoch_us, x->reason, &why);
+        if (rc == ESDB_ENOTFOUND) /* permanently deleted meanwhile */
+            rc = 0;
+        es_pass_on(err, rc, &why);
+    }
+    return rc;
+}
+
+static int erase_in(struct erasing *x, const struct es_archive_entry *entry, struct esdb_error *err) {
+    struct es_archive_manifest m;
+    enum es_archive_owner owner;
+    size_t count;
+    x->events.len = 0;
+    int rc = es_archive_load_own(x->a, entry->key, look, x, &m, &owner, err);
+    es_archive_manifest_release(&m);
+    const struct found *f = found(x, &count);
+    if (rc == 0 && count > 0)
+        rc = es_archive_may_change(x->a, entry->key, owner, err);
+    if (rc == 0 && count > 0 && x->id_count > 0 && owner == ES_ARCHIVE_OWN)
+        rc = decide(x, entry, err);
+    if (rc == ESDB_ENOTFOUND) /* deleted since it was listed */
+        return 0;
+    if (rc == 0 && count > 0)
+        rc = rewrite(x, entry, err);
+    for (size_t i = 0; rc == 0 && i < count; i++)
+        ++*f[i].count;
+    return rc;
+}
+
+static int erase_in_all(struct erasing *x, void (*failed)(void *context, const char *key, const struct esdb_error *why),
+                        void *context, struct esdb_error *err) {
+    struct es_archive_entry *list = NULL;
+    size_t n = 0;
+    int first = 0, rc = es_archive_entries(x->a, NULL, NULL, &list, &n, err);
+    for (size_t i = 0; rc == 0 && i < n; i++) {
+        struct esdb_error why = {0};
+        int one = erase_in(x, &list[i], &why);
+        if (one == 0)
+            continue;
+        failed(context, list[i].key, &why);
+        if (first == 0)
+            first = es_pass_on(err, one, &why);
+    }
+    free(list);
+    return rc < 0 ? rc : first;
+}
+
+int esdb_archive_erase_all(esdb_archive *a, const struct esdb_text *event_ids, size_t id_count, struct esdb_text source,
+                           struct esdb_text reason, uint64_t *counts,
+                           void (*failed)(void *context, const char *key, const struct esdb_error *why), void *context,
+                           struct esdb_error *err) {
+    struct erasing x = {.a = a, .id_count = id_count, .source = source, .reason = reason};
+    if (!fmt_utf8_valid(reason.at, reason.len, NULL))
+        return es_fail(err, ESDB_EINVALID, "the reason is not valid UTF-8");
+    if (!(x.ids = calloc(id_count + 1, sizeof *x.ids)))
+        return es_fail(err, -ENOMEM, "an archive");
+    for (size_t i = 0; i < id_count; i++) {
+        x.ids[i] = (struct wanted){event_ids[i], &counts[i]};
+        counts[i] = 0;
+    }
+    qsort(x.ids, id_count, sizeof *x.ids, by_id);
+    int rc = erase_in_all(&x, failed, context, err);
+    free(x.ids);
+    es_buffer_release(&x.notes);
+    es_buffer_release(&x.events);
+    return rc;
+}
+
+int esdb_archive_erase(esdb_archive *a, struct esdb_text event_id, struct esdb_text reason, uint64_t *count,
+                       void (*failed)(void *context, const char *key, const struct esdb_error *why), void *context,
+                       struct esdb_error *err) {
+    return esdb_archive_erase_all(a, &event_id, 1, (struct esdb_text){NULL, 0}, reason, count, failed, context, err);
+}
+
+/* ---- recorded erasures and permanent deletions ---- */
+
+static bool is_closed(const struct es_tombstones *l, struct esdb_text stream) {
+    struct es_stream_tombstones life;
+    char name[FMT_CLOSED_LEN];
+    es_tombstones_find(l, stream, &life);
+    size_t len = fmt_tombstone_closed_name(stream, name);
+    return life.closed ||
+           es_tombstones_knows(l, (struct esdb_text){name + FMT_LEN(FMT_META_PREFIX), len - FMT_LEN(FMT_META_PREFIX)});
+}
+
+/* Deletes an archive if it belongs to this store. *gone: it does. */
+static int forget_one(esdb_archive *a, const char *key, bool *gone, struct esdb_error *err) {
+    enum es_archive_owner owner;
+    int rc = es_archive_owner_of(a, key, &owner, err);
+    *gone = rc == 0 && owner == ES_ARCHIVE_OWN;
+    if (rc == 0 && owner == ES_ARCHIVE_OF_OTHER_HISTORY)
+        return es_fail(err, ESDB_EHISTORY, "%s/%s: not deleted, because it belongs to another history of the store",
+                       a->where, key);
+    return rc == 0 && *gone ? es_archive_remove(a, key, err) : rc;
+}
+
+/* Completes erasures that did not reach an archive: they were interrupted, or made on another node. */
+static int erase_recorded(esdb_archive *a, const struct es_tombstones *life, const struct es_archive_entry *entry,
+                          struct esdb_error *err) {
+    const struct esdb_text stream = {entry->stream, entry->stream_len};
+    uint64_t erased = 0;
+    struct erasing x = {.a = a, .ids = &(struct wanted){.count = &erased}};
+    size_t count;
+    bool overlaps = false;
+    for (const struct es_version_range *r = es_tombstones_ranges(life, stream, &count); count-- > 0; r++)
+        overlaps |= r->from <= entry->to && r->to >= entry->from;
+    int rc = overlaps ? es_erased_events(a->db, stream, &x.recorded, err) : 0;
+    if (rc == 0 && overlaps)
+        rc = erase_in(&x, entry, err);
+    es_buffer_release(&x.recorded);
+    es_buffer_release(&x.notes);
+    es_buffer_release(&x.events);
+    return rc;
+}
+
+int esdb_archive_forget(esdb_archive *a, uint64_t *count, struct esdb_error *err) {
+    struct es_tombstones *life = NULL;
+    struct es_archive_entry *list = NULL;
+    size_t n = 0;
+    *count = 0;
+    uint64_t end = 0;
+    int first = 0, rc = esdb_end_position(a->db, &end, err);
+    if (rc == 0)
+        rc = es_tombstones_open(a->db, UINT64_MAX, &life, err);
+    if (rc == 0 && es_tombstones_have_erasures(life))
+        rc = es_archive_entries(a, NULL, NULL, &list, &n, err);
+    for (size_t i = 0; rc == 0 && i < n; i++) { /* an unreadable archive does not prevent deleting the others */
+        struct esdb_error why = {0};
+        bool gone = false;
+        int one = is_closed(life, (struct esdb_text){list[i].stream, list[i].stream_len})
+                      ? forget_one(a, list[i].key, &gone, &why)
+                      : erase_recorded(a, life, &list[i], &why);
+        *count += gone && one == 0;
+        if (one < 0 && first == 0) {
+            first = one;
+            if (err)
+                *err = why;
+        }
+    }
+    free(list);
+    if (rc == 0 && first == 0)
+        es_archive_note_examined(a, life, end);
+    es_tombstones_close(life);
+    return rc < 0 ? rc : first;
+}

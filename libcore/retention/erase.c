@@ -1,0 +1,235 @@
+/* erase.c: erases events by their ids, from the log and from archives.
+ *
+ * The library reaches the store's own folder of archives and the locations that the caller has opened for writing. It
+ * reports any other location that the store knows of. */
+#include "libcore/retention/erase.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "format/system_streams.h"
+#include "format/utf8.h"
+#include "libcore/archive/archive.h"
+#include "libcore/index/tombstones.h"
+#include "libcore/query/one_event.h"
+
+/* ---- snapshots that an erasure removes ---- */
+
+/* Returns whether the stream has a snapshot that covers all its versions below `before`. */
+static bool is_covered(esdb *db, struct esdb_text stream, uint64_t before) {
+    const struct esdb_snapshot_query q = {before - 1, UINT64_MAX, UINT64_MAX, true};
+    struct esdb_snapshot s;
+    int rc = esdb_snapshot_load(db, stream, &q, &s, NULL);
+    if (rc == 0)
+        esdb_snapshot_release(&s);
+    return rc == 0;
+}
+
+/* Warns if the stream had snapshots, and its state can no longer be computed without archives. */
+static void warn_if_uncovered(esdb *db, struct esdb_text stream) {
+    struct esdb_stream_info info, snapshots;
+    char name[FMT_NAME_ROOM];
+    if (esdb_stream_info(db, stream, &info, NULL) == 0 && info.first_version > 0 &&
+        esdb_stream_info(db, fmt_name_join(name, FMT_SNAPSHOT_PREFIX, stream), &snapshots, NULL) == 0 &&
+        !is_covered(db, stream, info.first_version))
+        es_notice("warning: %.*s: no snapshot is left of the events before version %" PRIu64 "; if they were archived, "
+                  "esdb-fold --with-archive --save-snapshot makes a new one",
+                  (int)stream.len, stream.at, info.first_version);
+}
+
+/* Checks the streams in which events were erased from a position on. */
+static void check_snapshots(esdb *db, uint64_t position) {
+    char name[FMT_STREAM_NAME_MAX];
+    struct esdb_text last = {name, 0};
+    struct esdb_event e;
+    esdb_cursor *c;
+    if (es_open_erasures(db, position, &c, NULL) < 0)
+        return;
+    while (esdb_cursor_next(c, &e, NULL) == 0) {
+        const struct esdb_text stream = fmt_name_after(e.stream_id, FMT_META_PREFIX);
+        if (fmt_text_equal(stream, last))
+            continue;
+        memcpy(name, stream.at, stream.len);
+        last.len = stream.len;
+        warn_if_uncovered(db, last);
+    }
+    esdb_cursor_close(c);
+}
+
+/* ---- erasing ---- */
+
+struct erasure {
+    esdb *db;
+    struct esdb_text source, reason;
+    size_t count;
+    /* For each id. All but `logged` are owned. */
+    struct esdb_text *ids;
+    char (*made)[37];   /* event_id has no room for long ids of CloudEvents */
+    uint64_t *logged;   /* events erased in the log */
+    uint64_t *archived; /* in all archives */
+    uint64_t *here;     /* in those of one location */
+};
+
+static int prepare(struct erasure *x, const struct esdb_text *ids, struct esdb_error *err) {
+    x->ids = calloc(x->count + 1, sizeof *x->ids);
+    x->made = calloc(x->count + 1, sizeof *x->made);
+    x->archived = calloc(x->count + 1, sizeof *x->archived);
+    x->here = calloc(x->count + 1, sizeof *x->here);
+    if (!x->ids || !x->made || !x->archived || !x->here)
+        return es_fail(err, -ENOMEM, "%s", x->db->path);
+    int rc = 0;
+    for (size_t i = 0; rc == 0 && i < x->count; i++) {
+        x->ids[i] = ids[i];
+        if (x->source.at && ids[i].len > FMT_EVENT_ID_MAX) {
+            rc = esdb_cloudevent_id(x->source, ids[i], x->made[i], err);
+            x->ids[i] = (struct esdb_text){x->made[i], sizeof x->made[i] - 1};
+        }
+    }
+    return rc;
+}
+
+static void release(struct erasure *x) {
+    free(x->ids);
+    free(x->made);
+    free(x->archived);
+    free(x->here);
+}
+
+static int erase_logged(struct erasure *x, bool only_archived, struct esdb_error *err) {
+    int rc = 0;
+    for (size_t i = 0; rc == 0 && i < x->count; i++)
+        if (!only_archived || x->archived[i] > 0)
+            rc = es_id_erase(x->db, x->ids[i], x->source, x->reason, &x->logged[i], err);
+    return rc;
+}
+
+/* The first failure in a location is returned; the others are notices. */
+static void tell_failure(void *context, const char *key, const struct esdb_error *why) {
+    size_t *failures = context;
+    (void)key;
+    if (++*failures > 1)
+        es_notice("%s", why->text);
+}
+
+static int erase_archived(struct erasure *x, esdb_archive *a, struct esdb_error *err) {
+    struct esdb_error why = {0};
+    size_t failures = 0;
+    int rc = esdb_archive_erase_all(a, x->ids, x->count, x->source, x->reason, x->here, tell_failure, &failures, &why);
+    for (size_t i = 0; i < x->count; i++)
+        x->archived[i] += x->here[i];
+    if (rc == 0)
+        return 0;
+    es_notice("%.*s%s: may still be in archives in %s", (int)x->ids[0].len, x->ids[0].at,
+              x->count > 1 ? " and others" : "", a->where);
+    return es_pass_on(err, rc, &why);
+}
+
+static bool found_any(const struct erasure *x) {
+    for (size_t i = 0; i < x->count; i++)
+        if (x->logged[i] > 0 || x->archived[i] > 0)
+            return true;
+    return false;
+}
+
+/* Leaves those known locations outdated that are not open. Compaction reports one in which this fails. */
+static int outdate_others(const struct erasure *x, struct esdb_error *err) {
+    uint64_t count;
+    int rc = found_any(x) ? es_archives_outdate(x->db, err) : 0;
+    for (esdb_archive *a = x->db->archives; rc == 0 && a; a = a->next)
+        if (es_archive_is_noted(a))
+            (void)esdb_archive_forget(a, &count, NULL);
+    return rc;
+}
+
+/* Erases from the log and from the archives, then from the log again, in case an event was restored in between. A
+ * location that fails does not keep the others from being done. */
+static int erase(struct erasure *x, struct esdb_error *err) {
+    struct esdb_error left = {0};
+    uint64_t begin;
+    int rc = esdb_end_position(x->db, &begin, err);
+    if (rc == 0)
+        rc = erase_logged(x, false, err);
+    for (esdb_archive *a = x->db->archives; rc == 0 && a; a = a->next)
+        (void)erase_archived(x, a, &left);
+    if (rc == 0)
+        rc = erase_logged(x, true, err);
+    if (rc == 0)
+        rc = outdate_others(x, err);
+    if (rc < 0)
+        return rc;
+    check_snapshots(x->db, begin);
+    for (size_t i = 0; i < x->count; i++)
+        if (x->logged[i] < x->archived[i]) /* until compaction, the log has archived events too */
+            x->logged[i] = x->archived[i];
+    return left.code < 0 ? es_pass_on(err, left.code, &left) : es_archives_check_reached(x->db, err);
+}
+
+int esdb_event_erase_all(esdb *db, const struct esdb_text *event_ids, size_t id_count, struct esdb_text source,
+                         struct esdb_text reason, uint64_t *counts, struct esdb_error *err) {
+    struct erasure x = {.db = db, .source = source, .reason = reason, .count = id_count, .logged = counts};
+    esdb_archive *own;
+    if (id_count == 0)
+        return 0;
+    memset(counts, 0, id_count * sizeof *counts);
+    if (!(db->flags & ESDB_APPEND))
+        return es_fail(err, ESDB_EUSAGE, "%s: was not opened for appending", db->path);
+    if (!fmt_utf8_valid(reason.at, reason.len, NULL))
+        return es_fail(err, ESDB_EINVALID, "the reason is not valid UTF-8");
+    int rc = es_archive_reach_own(db, &own, err);
+    if (rc == 0)
+        rc = prepare(&x, event_ids, err);
+    if (rc == 0)
+        rc = erase(&x, err);
+    release(&x);
+    esdb_archive_close(own);
+    return rc;
+}
+
+int esdb_event_erase_from(esdb *db, struct esdb_text event_id, struct esdb_text source, struct esdb_text reason,
+                          uint64_t *count, struct esdb_error *err) {
+    struct esdb_error why = {0};
+    uint64_t erased;
+    int rc = esdb_event_erase_all(db, &event_id, 1, source, reason, &erased, &why);
+    if (count)
+        *count = erased;
+    if (erased == 0 && (rc == 0 || rc == ESDB_EINCOMPLETE))
+        return es_fail(err, ESDB_ENOTFOUND, "%.*s: no such event%s%s", (int)event_id.len, event_id.at,
+                       rc < 0 ? "; " : "", why.text);
+    return es_pass_on(err, rc, &why);
+}
+
+int esdb_event_erase(esdb *db, struct esdb_text event_id, struct esdb_text reason, uint64_t *count,
+                     struct esdb_error *err) {
+    return esdb_event_erase_from(db, event_id, (struct esdb_text){NULL, 0}, reason, count, err);
+}
+
+/* ---- before compaction ---- */
+
+/* Returns the first failure; the other locations are still done. */
+static int forget_in_reach(esdb *db, struct esdb_error *err) {
+    esdb_archive *own;
+    uint64_t count;
+    int first = es_archive_reach_own(db, &own, err);
+    for (esdb_archive *a = db->archives; a; a = a->next) {
+        int rc = esdb_archive_forget(a, &count, err);
+        if (first == 0)
+            first = rc;
+    }
+    esdb_archive_close(own);
+    return first;
+}
+
+int es_archives_forget(esdb *db, struct esdb_error *err) {
+    struct es_tombstones *life;
+    int rc = es_tombstones_open(db, UINT64_MAX, &life, err);
+    if (rc < 0)
+        return rc;
+    if (es_tombstones_have_erasures(life)) {
+        int reached = forget_in_reach(db, err);
+        int others = es_archives_check_examined(db, life, err);
+        rc = reached < 0 ? reached : others;
+    }
+    es_tombstones_close(life);
+    return rc;
+}

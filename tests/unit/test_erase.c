@@ -1,0 +1,158 @@
+/* Erasing and compacting through the library reach archives, or say what is left. Reading merges them with the log. */
+#include "tests/unit/store_fixture.h"
+
+static const struct esdb_text stream = {"a", 1}, none = {NULL, 0};
+
+struct scene {
+    struct test_store s;
+    char away[TEST_PATH];
+    struct esdb_error err;
+};
+
+static esdb_archive *open_location(struct scene *x, const char *where, unsigned flags) {
+    esdb_archive *a;
+    assert_done(esdb_archive_open(x->s.db, where, flags, &a, &x->err), &x->err);
+    return a;
+}
+
+static void archive_before(struct scene *x, const char *where, uint64_t version) {
+    struct esdb_retention r;
+    esdb_plan *p;
+    esdb_archive *a = open_location(x, where, ESDB_APPEND);
+    esdb_retention_init(&r);
+    r.before_version = version;
+    r.without_snapshot = true;
+    assert_done(esdb_plan_make(x->s.db, &r, &p, &x->err), &x->err);
+    esdb_plan_set_archive(p, a);
+    assert_done(esdb_plan_apply(x->s.db, p, &x->err), &x->err);
+    esdb_plan_close(p);
+    esdb_archive_close(a);
+}
+
+/* The stream has the events e0 to e3. */
+static void begin(struct scene *x) {
+    static const char *const ids[] = {"e0", "e1", "e2", "e3"};
+    struct esdb_receipt receipt;
+    *x = (struct scene){0};
+    test_store_open(&x->s, TEST_SMALL_SEGMENT);
+    test_path(x->away, &x->s, "away");
+    for (size_t i = 0; i < 4; i++)
+        test_add(x->s.batch, "a", "A", ids[i], i == 1 ? "\"text\"" : "1");
+    assert_done(esdb_append(x->s.db, x->s.batch, 0, &receipt, &x->err), &x->err);
+}
+
+static bool has_archive(struct scene *x, const char *where, const char *key) {
+    esdb_archive *a = open_location(x, where, ESDB_READ);
+    int rc = esdb_archive_exists(a, key, NULL);
+    esdb_archive_close(a);
+    return rc == 0;
+}
+
+static int compact(struct scene *x) {
+    struct esdb_compaction done;
+    x->err = (struct esdb_error){0};
+    return esdb_compact(x->s.db, &done, &x->err);
+}
+
+static void erasing_reaches_the_own_archives(void **state) {
+    struct scene x;
+    uint64_t count;
+    (void)state;
+    begin(&x);
+    archive_before(&x, NULL, 3);
+    assert_done(esdb_event_erase(x.s.db, test_text("e0"), none, &count, &x.err), &x.err);
+    assert_int_equal(count, 1);
+    assert_false(has_archive(&x, NULL, "a/0-2.archive"));
+    assert_done(compact(&x), &x.err);
+
+    esdb_archive *held = open_location(&x, NULL, ESDB_APPEND); /* the caller's lock is no obstacle */
+    assert_done(esdb_event_erase(x.s.db, test_text("e1"), none, &count, &x.err), &x.err);
+    assert_done(compact(&x), &x.err);
+    esdb_archive_close(held);
+    assert_true(has_archive(&x, NULL, "a/2-2.archive"));
+
+    assert_done(esdb_stream_delete(x.s.db, stream, ESDB_ANY, true, NULL, &x.err), &x.err);
+    assert_done(compact(&x), &x.err);
+    assert_false(has_archive(&x, NULL, "a/2-2.archive"));
+    test_store_close(&x.s);
+}
+
+static void another_location_is_reported_until_it_is_examined(void **state) {
+    struct scene x;
+    (void)state;
+    begin(&x);
+    archive_before(&x, x.away, 3);
+    assert_code(esdb_event_erase(x.s.db, test_text("e0"), none, NULL, &x.err), ESDB_EINCOMPLETE, &x.err);
+    assert_non_null(strstr(x.err.text, "/away"));
+    assert_code(compact(&x), ESDB_EINCOMPLETE, &x.err);
+    assert_code(compact(&x), ESDB_EINCOMPLETE, &x.err);
+
+    esdb_archive *a = open_location(&x, x.away, ESDB_APPEND);
+    assert_done(compact(&x), &x.err);
+    esdb_archive_close(a);
+    assert_false(has_archive(&x, x.away, "a/0-2.archive"));
+    assert_done(compact(&x), &x.err);
+    test_store_close(&x.s);
+}
+
+static void assert_next(struct scene *x, esdb_archive_cursor *c, uint64_t version) {
+    struct esdb_event e;
+    assert_done(esdb_archive_cursor_next(c, &e, &x->err), &x->err);
+    assert_int_equal(e.version, version);
+}
+
+static void a_merge_reports_what_it_cannot_show(void **state) {
+    struct scene x;
+    struct esdb_query q;
+    struct esdb_event e;
+    esdb_cursor *stored;
+    esdb_archive_cursor *c;
+    (void)state;
+    begin(&x);
+    archive_before(&x, NULL, 2);
+    archive_before(&x, x.away, 3);
+    esdb_query_init(&q);
+    q.flags = ESDB_ALL;
+    q.select = test_text("(.data + 1) > 0");
+    esdb_archive *a = open_location(&x, NULL, ESDB_READ);
+    assert_done(esdb_cursor_resume(x.s.db, &q, NULL, 0, &stored, &x.err), &x.err);
+    assert_done(esdb_archive_cursor_merge(a, &q, stored, &c, &x.err), &x.err);
+    assert_next(&x, c, 0);
+    assert_int_equal(esdb_archive_cursor_next(c, &e, NULL), ESDB_ESELECT);
+    assert_next(&x, c, 3);
+    assert_int_equal(esdb_archive_cursor_next(c, &e, NULL), ESDB_EINCOMPLETE);
+    assert_int_equal(esdb_archive_cursor_next(c, &e, NULL), ESDB_END);
+    esdb_archive_cursor_close(c);
+    esdb_cursor_close(stored);
+    esdb_archive_close(a);
+    test_store_close(&x.s);
+}
+
+static void an_open_cursor_omits_what_is_erased_meanwhile(void **state) {
+    struct scene x;
+    struct esdb_query q;
+    esdb_archive_cursor *c;
+    (void)state;
+    begin(&x);
+    archive_before(&x, NULL, 3);
+    esdb_query_init(&q);
+    q.flags = ESDB_ALL;
+    esdb_archive *a = open_location(&x, NULL, ESDB_READ);
+    assert_done(esdb_archive_cursor_open(a, &q, &c, &x.err), &x.err);
+    assert_next(&x, c, 0);
+    assert_done(esdb_event_erase(x.s.db, test_text("e1"), none, NULL, &x.err), &x.err);
+    assert_next(&x, c, 2);
+    esdb_archive_cursor_close(c);
+    esdb_archive_close(a);
+    test_store_close(&x.s);
+}
+
+int main(void) {
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(erasing_reaches_the_own_archives),
+        cmocka_unit_test(another_location_is_reported_until_it_is_examined),
+        cmocka_unit_test(a_merge_reports_what_it_cannot_show),
+        cmocka_unit_test(an_open_cursor_omits_what_is_erased_meanwhile),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
