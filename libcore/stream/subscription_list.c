@@ -64,6 +64,51 @@ void es_subs_restate(esdb *db) {
 
 /* ---- lag ---- */
 
+/* Returns the time of the event at a position; 0: unknown. */
+static uint64_t time_at(esdb *db, uint64_t position) {
+    struct esdb_query q;
+    struct esdb_event e;
+    esdb_cursor *cursor;
+    esdb_query_init(&q);
+    q.flags = ESDB_ALL | ESDB_WITH_SYSTEM;
+    q.from_position = q.to_position = position;
+    if (esdb_cursor_resume(db, &q, NULL, 0, &cursor, NULL) != 0)
+        return 0;
+    uint64_t epoch_us = esdb_cursor_next(cursor, &e, NULL) == 0 ? e.epoch_us : 0;
+    esdb_cursor_close(cursor);
+    return epoch_us;
+}
+
+/* Returns the next event that waits: it matches, or the selector fails on it, or it cannot be upcast. Only its stream,
+ * position and time are set for sure. *why: the report that came instead of the event; code 0: none. ESDB_ECORRUPT:
+ * damage; counting can continue. */
+static int next_waiting(esdb *db, esdb_cursor *cursor, struct esdb_event *e, struct esdb_error *why) {
+    int rc = ESDB_EINCOMPLETE;
+    while (rc == ESDB_EINCOMPLETE) { /* what retention has removed no longer waits */
+        why->code = 0;
+        rc = esdb_cursor_next(cursor, e, why);
+    }
+    if (rc != ESDB_ESELECT && rc != ESDB_EINVALID)
+        return rc;
+    e->stream_id = (struct esdb_text){why->stream_id, strlen(why->stream_id)};
+    e->position = why->offset;
+    e->epoch_us = time_at(db, why->offset);
+    return 0;
+}
+
+/* Returns whether a subscription stops at this report. */
+static bool stops(const struct esdb_error *why) {
+    return why->code == ESDB_ECORRUPT || why->code == ESDB_EINVALID;
+}
+
+/* A subscription that cannot go on is not caught up, even if no event could be counted. */
+static void keep_behind(const esdb_subscription *s, struct esdb_subscription_lag *lag) {
+    if (lag->damage.code == 0 || lag->events > 0)
+        return;
+    lag->events = 1;
+    lag->epoch_us = s->state.saved_us;
+}
+
 /* Subscriptions with the same selector, ascending by position, whose events are counted with a single cursor. */
 struct counted {
     esdb_subscription **sub;
@@ -83,22 +128,25 @@ static void count_event(struct counted *c, const struct esdb_event *e) {
     c->events++;
 }
 
-/* Damage ends the common count: each subscription is then counted separately to see whether it is affected. */
+/* A report at which subscriptions stop ends the common count: each is then counted separately to see whether it is
+ * affected. */
 static int count_with(struct counted *c, const struct esdb_query *q, uint64_t max, struct esdb_error *err) {
+    esdb *db = c->sub[0]->db;
     struct esdb_error why = {0};
     esdb_cursor *cursor;
     struct esdb_event e;
-    int rc = esdb_cursor_open(c->sub[0]->db, q, &cursor, err);
+    int rc = esdb_cursor_resume(db, q, NULL, 0, &cursor, err);
     if (rc < 0)
         return rc;
-    while (c->events < max && ((rc = esdb_cursor_next(cursor, &e, &why)) == 0 || rc == ESDB_ECORRUPT)) {
+    while (rc == 0 && c->events < max) {
+        rc = next_waiting(db, cursor, &e, &why);
         if (rc == 0)
             count_event(c, &e);
-        else if (c->count > 1)
-            break;
-        else if (c->lag[0]->damage.code == 0)
+        if (!stops(&why))
+            continue;
+        if (c->count == 1 && c->lag[0]->damage.code == 0)
             c->lag[0]->damage = why;
-        why.code = 0;
+        rc = c->count == 1 ? 0 : why.code;
     }
     esdb_cursor_close(cursor);
     for (size_t i = 0; i < c->begun; i++)
@@ -144,20 +192,22 @@ static int count_divided(const esdb_subscription *s, uint64_t max, struct esdb_s
             q.from_position = part[i].position;
     }
     if (rc == 0)
-        rc = esdb_cursor_open(s->db, &q, &cursor, err);
+        rc = esdb_cursor_resume(s->db, &q, NULL, 0, &cursor, err);
     esdb_selector_close(selector);
     if (rc < 0)
         return rc;
-    while (lag->events < max && ((rc = esdb_cursor_next(cursor, &e, &why)) == 0 || rc == ESDB_ECORRUPT)) {
+    while (rc == 0 && lag->events < max) {
+        rc = next_waiting(s->db, cursor, &e, &why);
         if (rc == 0 && e.position < part[esdb_partition(e.stream_id, s->record.parts) - 1].position)
             continue;
         if (rc == 0 && lag->events++ == 0) {
             lag->epoch_us = e.epoch_us;
             lag->position = e.position;
         }
-        if (rc == ESDB_ECORRUPT && lag->damage.code == 0)
+        if (stops(&why) && lag->damage.code == 0)
             lag->damage = why;
-        why.code = 0;
+        if (rc == ESDB_ECORRUPT)
+            rc = 0;
     }
     esdb_cursor_close(cursor);
     return rc < 0 ? es_pass_on(err, rc, &why) : 0;
@@ -175,6 +225,7 @@ int esdb_subscription_lag(esdb_subscription *s, uint64_t max, struct esdb_subscr
     lag.position = lag.end_position;
     if (rc == 0)
         rc = is_divided(s) ? count_divided(s, max, &lag, err) : count_undivided(&c, max, err);
+    keep_behind(s, &lag);
     if (rc == 0)
         *out = lag;
     return rc;
@@ -216,6 +267,8 @@ static void count_choice(struct counted *c) {
         if (esdb_subscription_lag(c->sub[i], UINT64_MAX, c->lag[i], &why) < 0)
             *c->lag[i] = (struct esdb_subscription_lag){.position = end, .end_position = end, .damage = why};
     }
+    for (size_t i = 0; i < c->count; i++)
+        keep_behind(c->sub[i], c->lag[i]);
 }
 
 int esdb_subscription_lags(esdb_subscription **s, size_t count, struct esdb_subscription_lag *out,
