@@ -115,7 +115,7 @@ static int print_record(esdb *db, struct esdb_text stream, uint64_t version, str
     q.streams = &stream;
     q.stream_count = 1;
     q.from_version = q.to_version = version;
-    if ((rc = esdb_cursor_open(db, &q, &cursor, err)) != 0)
+    if ((rc = esdb_cursor_resume(db, &q, NULL, 0, &cursor, err)) != 0)
         return rc;
     if ((rc = esdb_cursor_next(cursor, &e, err)) == 0) {
         cmd_out_stored_json(cmd_stdout(), (struct esdb_text){e.data.at, e.data.len - 1});
@@ -137,7 +137,7 @@ static int print_event(esdb *db, uint64_t position, struct esdb_error *err) {
     esdb_query_init(&q);
     q.flags = ESDB_WITH_SYSTEM | ESDB_ALL;
     q.from_position = q.to_position = position;
-    if ((rc = esdb_cursor_open(db, &q, &cursor, err)) != 0)
+    if ((rc = esdb_cursor_resume(db, &q, NULL, 0, &cursor, err)) != 0)
         return rc;
     if ((rc = esdb_cursor_next(cursor, &e, err)) == 0) {
         text = cmd_alloc(esdb_event_json_room(&e));

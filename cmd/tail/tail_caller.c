@@ -24,7 +24,7 @@ struct caller {
     struct taken *taken;
     enum cmd_call_state state;
     bool has_answer;
-    uint64_t again_ms;
+    uint64_t again_ms, erasures;
     int over; /* the result of cmd_run_next() that ended the run; 0: none */
 };
 
@@ -53,7 +53,11 @@ static void take_packet(struct caller *c, struct cmd_packet *p) {
         c->has_answer |= is_answer;
         c->state = (enum cmd_call_state)cmd_record_number(&p->text);
         c->consumer.c.parked = cmd_record_number(&p->text);
-        c->again_ms = is_answer ? cmd_now_ms() + cmd_record_number(&p->text) : 0;
+
+        uint64_t again_ms = cmd_record_number(&p->text);
+
+        c->again_ms = is_answer ? cmd_now_ms() + again_ms : 0;
+        c->erasures = cmd_record_number(&p->text);
     } else {
         c->take(c->context, p);
     }
@@ -212,6 +216,12 @@ static int tend(void *context, bool wants_more, int *timeout_ms, int *fd) {
     return 0;
 }
 
+static uint64_t count_erasures(void *context) {
+    const struct caller *c = context;
+
+    return c->erasures;
+}
+
 /* ---- running ---- */
 
 static struct esdb_consumer consumer_for(const struct tail *t, struct esdb_consume_options *o) {
@@ -235,7 +245,7 @@ int cmd_tail_call(struct tail *t, struct cmd_run *run, void (*take_other)(void *
                   void *context) {
     struct esdb_consume_options o;
     struct caller c = {.run = run, .take = take_other, .context = context, .consumer = consumer_for(t, &o)};
-    struct es_event_source source = {&c, take, answer, retry_batch, tend};
+    struct es_event_source source = {&c, take, answer, retry_batch, tend, count_erasures};
     struct es_command_options options = t->command;
     int status, rc;
 

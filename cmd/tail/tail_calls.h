@@ -18,7 +18,7 @@ enum cmd_call {
 
 /* RUN_EVENT: attempts, batch, fork (esdb_fork_of), then the members of struct esdb_event in their order.
  * RUN_STATE: 1 if it answers a call and 0 if it is news, enum cmd_call_state, the number of events parked, the
- * milliseconds after which taking is worth another try. */
+ * milliseconds after which taking is worth another try, es_pull_count_erasures(). */
 enum cmd_call_state { CALLS_GO_ON, CALLS_FINISHED, CALLS_STOP };
 
 /* In the served tool (tail_served.c): answers calls until the client quits. Results as for es_commands_run(). */

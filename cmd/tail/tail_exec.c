@@ -36,7 +36,7 @@ int cmd_tail_exec(esdb *db, struct tail *t, esdb_cursor *cursor) {
     if (status == 0)
         status = cmd_report(rc, &p.c.err);
     if (status == 0)
-        status = p.c.parked > 0 ? 123 : esdb_exit_status(p.damage.code);
+        status = p.c.parked > 0 ? 123 : esdb_exit_status(p.c.passed_code);
     p.c.cursor = NULL; /* owned by the caller */
     es_pull_close(&p);
     return status;

@@ -250,8 +250,7 @@ static int open_cursor(struct tail *t, esdb *db, esdb_cursor **out, struct esdb_
 
     if (rc != 0)
         return rc;
-    return esdb_cursor_resume(db, &t->q, t->has_cursor ? &t->saved : NULL,
-                              t->command.mode != ES_COMMAND_NONE ? ESDB_IGNORE_FAILED_SELECT : 0, out, err);
+    return esdb_cursor_resume(db, &t->q, t->has_cursor ? &t->saved : NULL, 0, out, err);
 }
 
 int cmd_tail_follow(esdb *db, struct tail *t) {

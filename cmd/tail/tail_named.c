@@ -40,8 +40,9 @@ int cmd_named_save_when_due(struct named *n, uint64_t position, int *timeout_ms)
 int cmd_named_cursor_failed(struct named *n, int rc) {
     int status = cmd_named_status(n, rc);
 
-    if (rc == ESDB_ECORRUPT)
-        cmd_message("%s: stopped before the damage; 'esdb-sub seek' can move it past", n->t->name);
+    if (rc == ESDB_ECORRUPT || (rc == ESDB_EINVALID && rc == n->p.c.stuck.code))
+        cmd_message("%s: stopped before %s; 'esdb-sub seek' can move it past", n->t->name,
+                    rc == ESDB_ECORRUPT ? "the damage" : "that event");
     return status;
 }
 
@@ -174,7 +175,7 @@ static int print_all(struct named *n) {
         if (rc == 0) {
             if ((rc = print(n, &e)) != 0 || (rc = wait_for_reader(n)) != 0)
                 status = rc;
-        } else if (rc == ESDB_PAUSED) {
+        } else if (rc == ESDB_PAUSED || rc == ES_UNSELECTED) {
             timeout_ms = 0;
             if ((rc = cmd_named_save_when_due(n, es_consumer_position(c), &timeout_ms)) != 0)
                 status = rc;
@@ -184,7 +185,7 @@ static int print_all(struct named *n) {
             status = cmd_named_cursor_failed(n, rc);
         }
     }
-    return status <= 0 || status == 5 || status == 9 ? end(n, status) : status;
+    return status <= 0 || status == 5 || status == 8 || status == 9 ? end(n, status) : status;
 }
 
 /* ---- passing events to a command ---- */

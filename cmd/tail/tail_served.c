@@ -14,7 +14,8 @@ struct serving {
     struct http_buffer record;
     enum cmd_call_state state;
     bool is_armed, has_quit;
-    uint64_t marked; /* the position of the last mark */
+    uint64_t marked;   /* the position of the last mark */
+    uint64_t erasures; /* as the client knows them */
     int rc, status;
 };
 
@@ -38,10 +39,18 @@ static int tend(struct serving *s) {
     return timeout_ms;
 }
 
+static uint64_t count_erasures(struct serving *s) {
+    uint64_t count = s->erasures;
+
+    note(s, s->rc == 0 ? es_pull_count_erasures(s->p, &count) : 0);
+    return count;
+}
+
 static void send_state(struct serving *s, bool is_answer) {
     struct esdb_consumer *p = s->p;
     int again_ms = tend(s);
 
+    s->erasures = count_erasures(s);
     if (!p->at_end && !es_pull_is_full(p))
         again_ms = 0; /* it is scanning a part of the log without matching events */
     else if (p->c.o->once)
@@ -52,12 +61,14 @@ static void send_state(struct serving *s, bool is_answer) {
     }
     if (!s->t->name && s->marked != es_pull_position(p)) {
         s->marked = es_pull_position(p);
-        cmd_tail_mark(p->c.db, p->c.cursor, s->marked, p->damage.code == 0 && p->c.parked == 0);
+        cmd_tail_mark(p->c.db, p->c.cursor, s->marked,
+                      p->c.passed_code == 0 && p->c.unselected == 0 && p->c.parked == 0);
     }
     cmd_record_add_number(&s->record, is_answer);
     cmd_record_add_number(&s->record, s->state);
     cmd_record_add_number(&s->record, p->c.parked);
     cmd_record_add_number(&s->record, (uint64_t)again_ms);
+    cmd_record_add_number(&s->record, s->erasures);
     send_record(s, RUN_STATE);
 }
 
@@ -133,7 +144,7 @@ static void take_call(struct serving *s, char type, struct esdb_text rest) {
     }
 }
 
-/* Waits for a call. Tells the client when there may be new events, or when it has to stop. */
+/* Waits for a call. Tells the client when there may be new events, when one was erased, or when it has to stop. */
 static void wait_for_call(struct serving *s) {
     struct pollfd fds[] = {{RUN_CONTROL_FD, POLLIN, 0}, {s->is_armed ? es_waker_fd(s->p->waker) : -1, POLLIN, 0}};
     enum cmd_call_state told = s->state;
@@ -143,7 +154,7 @@ static void wait_for_call(struct serving *s) {
         poll(fds, 2, timeout_ms > NAP_MS ? timeout_ms : NAP_MS);
     note(s, 0);
     s->is_armed &= fds[1].revents == 0;
-    if (fds[1].revents != 0 || told != s->state)
+    if (count_erasures(s) != s->erasures || fds[1].revents != 0 || told != s->state)
         send_state(s, false);
 }
 

@@ -51,6 +51,7 @@ int es_children_open(struct es_commands *s) {
     for (uint32_t i = 0; i < s->o->workers; i++) {
         s->worker[i].err[0] = s->worker[i].err[1] = s->worker[i].to = s->worker[i].from = -1;
         s->worker[i].client = i + 1;
+        s->worker[i].only_position = ES_NO_EVENT;
     }
     sigaction(SIGCHLD, &child, &s->old_child);
     sigaction(SIGPIPE, &ignore, &s->old_pipe);

@@ -19,6 +19,7 @@ bool es_loop_can_take(const struct es_commands *s, const struct es_worker *w, ui
 }
 
 void es_loop_send(struct es_commands *s, struct es_worker *w) {
+    es_commands_mind_erasures(s);
     while (w->sent < w->input.len && w->to >= 0) {
         ssize_t n = write(w->to, w->input.at + w->sent, w->input.len - w->sent);
 
@@ -127,4 +128,5 @@ void es_loop_ended(struct es_commands *s, struct es_worker *w, const char *reaso
         es_worker_fail(s, w, reason, exit_status);
     es_worker_give_back(s, w, 0);
     w->end = ES_END_NOT;
+    w->only_position = ES_NO_EVENT;
 }

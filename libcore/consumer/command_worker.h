@@ -22,6 +22,8 @@ enum {
     ES_REPLY_MAX = 16 << 10,   /* a longer line is not a valid answer */
 };
 #define ES_NEVER UINT64_MAX
+#define ES_NO_EVENT UINT64_MAX
+#define ES_MANY_EVENTS (UINT64_MAX - 1)
 
 /* An event that was given to a child: its line is input[begin, end), counted from the child's start. */
 struct es_given {
@@ -44,13 +46,14 @@ struct es_worker {
     uint64_t began_ms;                                  /* start of the current attempt */
     uint64_t next_ms;                                   /* ES_END_...: time of the next step */
     enum es_command_end end;
-    char why[128];     /* ... and its reason; "": requested by a stop, or the child ended by itself */
-    int err[2];        /* stderr of all its children, one after the other; both ends stay open here */
-    int to, from;      /* loop: the child's stdin and stdout; -1: closed */
-    bool answered;     /* loop: the child has answered at least once */
-    uint32_t deaths;   /* loop: consecutive exits without an answer */
-    uint64_t start_ms; /* loop: earliest time of the next start */
-    uint64_t fork;     /* single event: see esdb_fork_of() */
+    char why[128];          /* ... and its reason; "": requested by a stop, or the child ended by itself */
+    int err[2];             /* stderr of all its children, one after the other; both ends stay open here */
+    int to, from;           /* loop: the child's stdin and stdout; -1: closed */
+    bool answered;          /* loop: the child has answered at least once */
+    uint64_t only_position; /* loop: of the one event that the child was given; or ES_NO_EVENT, ES_MANY_EVENTS */
+    uint32_t deaths;        /* loop: consecutive exits without an answer */
+    uint64_t start_ms;      /* loop: earliest time of the next start */
+    uint64_t fork;          /* single event: see esdb_fork_of() */
     char correlation[ES_CORRELATION_MAX + 1]; /* single event: its correlation id */
     struct esdb_span span;                    /* of the child */
     size_t reply_len, line_len, tail_len;
@@ -68,6 +71,7 @@ struct es_commands {
     uint64_t stop_ms;         /* when children are told to end */
     uint64_t batches;         /* number of failed batches */
     uint64_t answers;         /* total number */
+    uint64_t erasures;        /* es_pull_count_erasures(), before the lines that wait were read */
     uint64_t wake_ms;         /* when to try again to give events */
     struct es_worker *worker; /* o->workers; owned */
     struct pollfd *fds;       /* owned */
@@ -90,6 +94,8 @@ void es_worker_fail(struct es_commands *s, struct es_worker *w, const char *reas
 void es_worker_fail_all(struct es_commands *s, struct es_worker *w, const char *reason, int exit_status);
 /* Gives back the worker's events from index `from` on, without counting an attempt. */
 void es_worker_give_back(struct es_commands *s, struct es_worker *w, size_t from);
+/* Call before lines are handed to a child. If an event was erased meanwhile, gives back all that no child has received. */
+void es_commands_mind_erasures(struct es_commands *s);
 /* Starts no more events. status, rc: the reason; 0: a requested stop. */
 void es_commands_stop(struct es_commands *s, int status, int rc);
 

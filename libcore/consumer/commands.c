@@ -30,6 +30,37 @@ uint64_t es_command_in_flight(const struct es_command_options *o, uint64_t max_q
     return max_queue > at_work ? max_queue : at_work;
 }
 
+/* Gives back the events of which the worker's child has received no byte. */
+static void give_back_unsent(struct es_commands *s, struct es_worker *w) {
+    size_t seen = w->count;
+
+    if (s->o->mode != ES_COMMAND_LOOP && w->pid != 0)
+        return;
+    while (seen > 0 && w->given[w->first + seen - 1].begin >= w->written)
+        seen--;
+    if (seen < w->count)
+        w->input.len = w->sent + (size_t)(w->given[w->first + seen].begin - w->written);
+    es_worker_give_back(s, w, seen);
+}
+
+void es_commands_mind_erasures(struct es_commands *s) {
+    const struct es_event_source *source = s->o->source;
+    uint64_t erasures;
+    int rc = 0;
+
+    if (source)
+        erasures = source->count_erasures(source->context);
+    else
+        rc = es_pull_count_erasures(s->t, &erasures);
+    if (rc != 0)
+        es_commands_stop(s, 0, rc);
+    if (rc == 0 && erasures == s->erasures)
+        return;
+    s->erasures = erasures;
+    for (uint32_t i = 0; i < s->o->workers; i++)
+        give_back_unsent(s, &s->worker[i]);
+}
+
 void es_commands_stop(struct es_commands *s, int status, int rc) {
     if (s->status == 0 && s->rc == 0) {
         s->status = status;
@@ -39,16 +70,8 @@ void es_commands_stop(struct es_commands *s, int status, int rc) {
         return;
     s->stopping = true;
     s->stop_ms = es_monotonic_ms() + (uint64_t)s->o->stop_timeout_ms;
-    for (uint32_t i = 0; s->o->mode == ES_COMMAND_LOOP && i < s->o->workers; i++) {
-        struct es_worker *w = &s->worker[i];
-        size_t seen = w->count;
-
-        while (seen > 0 && w->given[w->first + seen - 1].begin >= w->written) /* the child has received no byte of it */
-            seen--;
-        if (seen < w->count)
-            w->input.len = w->sent + (size_t)(w->given[w->first + seen].begin - w->written);
-        es_worker_give_back(s, w, seen);
-    }
+    for (uint32_t i = 0; s->o->mode == ES_COMMAND_LOOP && i < s->o->workers; i++)
+        give_back_unsent(s, &s->worker[i]);
 }
 
 /* ---- results ---- */
@@ -79,6 +102,8 @@ void es_worker_fail(struct es_commands *s, struct es_worker *w, const char *reas
     struct es_failure why = {{reason, strlen(reason)}, {w->tail, w->tail_len}, exit_status};
     bool told = w->end >= ES_END_TERM && w->why[0] == '\0'; /* because everything stops: not a failure */
 
+    if (w->only_position == ES_MANY_EVENTS) /* it may speak of the others, and would outlive their erasure */
+        why.stderr_tail.len = 0;
     answer(s, take_first(w), told ? ESDB_STOP : ESDB_FAILED, &why);
 }
 
@@ -158,6 +183,8 @@ static int give(struct es_commands *s, struct es_worker *w) {
     w->input.at[w->input.len++] = '\n';
     if (w->count == 0)
         w->began_ms = es_monotonic_ms();
+    if (s->o->mode == ES_COMMAND_LOOP && w->only_position != d->position)
+        w->only_position = w->only_position == ES_NO_EVENT ? d->position : ES_MANY_EVENTS;
     w->given[w->first + w->count++] = (struct es_given){d, begin, w->written + w->input.len - w->sent};
     return 0;
 }
@@ -174,10 +201,13 @@ static int fill_idle(struct es_commands *s) {
         w->input.len = 0;
         while (rc == 0 && w->count < most_at_once(s->o) && w->input.len < ES_INPUT_BYTES)
             rc = give(s, w);
-        if (w->count > 0 && rc >= 0) {
-            es_child_start(s, w);
+        if (w->count > 0)
+            es_commands_mind_erasures(s);
+        if (w->count == 0)
+            continue;
+        es_child_start(s, w); /* even after an error: the events before it are delivered */
+        if (rc > 0)
             rc = 0;
-        }
     }
     return rc < 0 ? rc : 0; /* otherwise, there is none for the other workers either */
 }

@@ -9,6 +9,8 @@
  * were already written to a child cannot be taken back when an earlier event of their stream fails: the answers to them
  * are ignored, and they are delivered again.
  *
+ * Lines that wait for a child are given back whenever an event is erased, and then read again (pull.h).
+ *
  * A child runs in its own process group (Ctrl-C does not reach it), inherits no other descriptors and no blocked
  * signals, reads event lines from stdin, and shares our stdout (a loop: answers there). Its stderr is passed on to
  * ours. It is killed if this process dies; processes that it started itself are not.
@@ -41,6 +43,7 @@ struct es_event_source {
     void (*retry_batch)(void *context, struct es_delivery *d, uint64_t batch);
     /* *fd: becomes readable when there may be more events; -1: none. ESDB_END: finished. */
     int (*tend)(void *context, bool wants_more, int *timeout_ms, int *fd);
+    uint64_t (*count_erasures)(void *context);
 };
 
 struct es_command_options {

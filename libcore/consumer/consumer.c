@@ -9,7 +9,7 @@
 #include "format/system_streams.h"
 #include "libcore/base/os.h"
 #include "libcore/base/pressure_level.h"
-#include "libcore/query/hidden.h"
+#include "libcore/log/moved.h"
 
 static void tell(const struct es_consumer *c, const char *name, const char *format, va_list args) {
     char text[1024];
@@ -49,16 +49,25 @@ int es_consumer_take_selector(struct es_consumer *c, const struct esdb_subscript
     return 0;
 }
 
-/* Retention keeps a subscription's events, unless it was told to ignore subscriptions. */
-static void warn_if_overtaken(const struct es_consumer *c, const struct esdb_query *q) {
-    struct esdb_error why = {0};
+int es_consumer_check_store(struct es_consumer *c) {
+    uint64_t now = es_monotonic_ms();
 
-    if (q->from_position > 0 && esdb_overtaken(c->db, q, &why) == 1)
-        es_consumer_tell(c, "warning: %s", why.text);
+    if (now < c->look_ms)
+        return 0;
+
+    int rc = es_check_directory(c->db, &c->err);
+
+    if (rc == 0)
+        rc = es_check_read(c->db, &c->err);
+    if (rc == 0)
+        c->look_ms = now + ES_CONSUMER_SLICE_MS;
+    return rc;
 }
 
+/* The cursor may serve several checkpoints, so earlier removals are left to es_consumer_check_removals(). */
 int es_consumer_open_cursor(struct es_consumer *c, uint64_t from_position) {
     struct esdb_text json = {c->selector, strlen(c->selector)};
+    struct esdb_bookmark from = {.position = from_position, .checked = UINT64_MAX};
     esdb_selector *selector;
     esdb_cursor *cursor;
     int rc = 0;
@@ -76,11 +85,9 @@ int es_consumer_open_cursor(struct es_consumer *c, uint64_t from_position) {
     q.step_max = ES_CONSUMER_STEP_MAX;
     q.partition = c->o->partition;
     q.partitions = c->o->partitions;
-    if (c->o->group) /* the cursor also passes the streams of other members, which may be further ahead */
-        q.flags |= ES_MAY_SKIP;
-    else
-        warn_if_overtaken(c, &q);
-    if ((rc = esdb_cursor_open(c->db, &q, &cursor, &c->err)) == 0) {
+    if ((rc = esdb_cursor_resume(c->db, &q, &from, 0, &cursor, &c->err)) == 0) {
+        c->may_be_overtaken = true;
+        c->stuck.code = 0;
         if (c->written > from_position)
             c->written = from_position;
         esdb_cursor_close(c->cursor);
@@ -104,7 +111,16 @@ int es_consumer_next(struct es_consumer *c, struct esdb_event *e) {
         es_sleep_ms(ES_PRESSURE_NAP_MS);
         return ESDB_PAUSED;
     }
-    return c->group ? es_group_next(c, e) : es_queue_next(c, e);
+    if (c->stuck.code != 0) {
+        c->err = c->stuck;
+        return c->stuck.code;
+    }
+
+    int rc = es_consumer_check_removals(c);
+
+    if (rc == 0)
+        rc = c->group ? es_group_next(c, e) : es_queue_next(c, e);
+    return rc == 0 && c->failed_select.code != 0 ? es_consumer_pass_unselected(c, e) : rc;
 }
 
 void es_consumer_nap(int timeout_ms) {
@@ -185,10 +201,11 @@ int es_consumer_save(struct es_consumer *c, uint64_t position) {
 
 int es_consumer_save_when_due(struct es_consumer *c, uint64_t position, int *timeout_ms) {
     bool full, dropped = es_queue_dropped(c, &full);
+    int rc = es_consumer_check_store(c);
 
     mind_memory(c);
-    if (!c->sub)
-        return 0;
+    if (rc != 0 || !c->sub)
+        return rc;
     if (c->group) {
         c->unsaved = 0;
         return es_group_save_when_due(c, timeout_ms);

@@ -19,6 +19,8 @@
 #define ES_CONSUMER_BUSY_MS 100    /* interval for scanning new events while none are taken from the queue */
 #define ES_CONSUMER_STEP_MAX 10000 /* events that are passed before the checkpoint is updated */
 
+#define ES_UNSELECTED 3 /* a result of es_consumer_next() */
+
 /* What to do if events arrive faster than they are taken. */
 struct es_queue_options {
     enum es_overflow {
@@ -62,10 +64,17 @@ struct es_consumer {
     uint64_t recorded_ms;                 /* when the last checkpoint was written */
     uint64_t since_ms;                    /* when the first unsaved event was settled; valid if unsaved > 0 */
     uint64_t settled;                     /* total number */
-    uint64_t parked;                      /* by this process */
+    uint64_t parked;                      /* by this process, except `unselected` */
+    uint64_t unselected;                  /* events on which the selector has failed */
     struct esdb_subscription_counts more; /* since the checkpoint */
     uint64_t *retries;                    /* positions of parked events that are being delivered again; owned */
     size_t retry_count;
+
+    bool may_be_overtaken;           /* the checkpoints have yet to be compared with what retention has removed */
+    struct esdb_error failed_select; /* of the event that was read last; code 0: it matches */
+    struct esdb_error stuck;         /* why it cannot go on: damage, or the event at `offset`; code 0: it can */
+    int passed_code;                 /* without a checkpoint: the first report, other than of the selector; 0: none */
+    uint64_t look_ms;                /* when to check again that the store is still the same */
 
     struct esdb_span span; /* from opening to closing */
     int failure;           /* what has ended it, for the span; 0: nothing */
@@ -105,8 +114,12 @@ int es_consumer_take(struct es_consumer *c, int (*take)(esdb_subscription *s, in
 int es_consumer_take_selector(struct es_consumer *c, const struct esdb_subscription_info *info);
 int es_consumer_open_cursor(struct es_consumer *c, uint64_t from_position);
 
-/* Like esdb_cursor_next(), for the events still in the queue. ESDB_PAUSED: call it again, after saving the checkpoint
- * if it is due. ESDB_EINCOMPLETE: the queue has overflowed (ES_OVERFLOW_ERROR). */
+/* ESDB_EUNAVAILABLE: the store was replaced. Call in each round of waiting; it looks once a second. */
+int es_consumer_check_store(struct es_consumer *c);
+
+/* Like esdb_cursor_next(), for the events still in the queue. ES_UNSELECTED: the selector has failed on *e, which is
+ * parked and settled; otherwise the same as ESDB_PAUSED: call it again, after saving the checkpoint
+ * if it is due. ESDB_EINCOMPLETE: the queue has overflowed (ES_OVERFLOW_ERROR). ESDB_EINVALID, ESDB_ECORRUPT: it is stuck. */
 int es_consumer_next(struct es_consumer *c, struct esdb_event *e);
 /* Everything before this position was returned or dropped, or does not match. */
 uint64_t es_consumer_position(const struct es_consumer *c);
@@ -145,9 +158,29 @@ int es_consumer_write_out(struct es_consumer *c);
 void es_consumer_tell(const struct es_consumer *c, const char *format, ...) __attribute__((format(printf, 2, 3)));
 void es_consumer_say(const struct es_consumer *c, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
+/* ---- reports of the cursor (consumer_reports.c) ---- */
+
+/* Like esdb_cursor_next() of `cursor`, but handles its reports. An event on which the selector fails is returned with
+ * `failed_select`; if it is for this process, call es_consumer_pass_unselected(), which returns as es_consumer_next(). */
+int es_consumer_read(struct es_consumer *c, struct esdb_event *e);
+int es_consumer_pass_unselected(struct es_consumer *c, const struct esdb_event *e);
+
+/* If `may_be_overtaken`: warns of events that retention has removed after a checkpoint, unless that was done before. */
+int es_consumer_check_removals(struct es_consumer *c);
+/* Likewise for the checkpoint of one partition, or of the whole. */
+int es_consumer_check_checkpoint(struct es_consumer *c, esdb_subscription *sub, uint64_t position);
+
+/* Reads an event that has waited. Replaces *cursor, which may be NULL, and into which *e points. ESDB_END: it is no
+ * longer visible. */
+int es_consumer_read_again(struct es_consumer *c, uint64_t position, esdb_cursor **cursor, struct esdb_event *e);
+/* Warns if it is retention that has removed such an event. */
+int es_consumer_miss(struct es_consumer *c, struct esdb_text stream_id, uint64_t version);
+
 /* ---- parked events (consumer_parked.c) ---- */
 
-/* Parks an event, possibly one that was parked before. */
+/* Parks an event, possibly one that was parked before. ESDB_END: it was erased, and is not parked. */
+int es_consumer_record_parked(struct es_consumer *c, const struct esdb_parked *p);
+/* Likewise for an event whose delivery has failed, which counts in `parked`. Without a checkpoint, only reports it. */
 int es_consumer_park(struct es_consumer *c, const struct esdb_parked *p);
 /* Records that a parked event was delivered again and is settled. */
 int es_consumer_retried(struct es_consumer *c, uint64_t position);
@@ -188,6 +221,7 @@ int es_group_save(struct es_consumer *c);
 /* Also takes and releases partitions. */
 int es_group_save_when_due(struct es_consumer *c, int *timeout_ms);
 int es_group_finished(struct es_consumer *c);
+int es_group_check_removals(struct es_consumer *c);
 /* Returns whether this process must still deliver the event of a partition (1 ..) at this position. */
 bool es_group_wants(const struct es_consumer *c, uint32_t part, uint64_t position);
 /* Skips a dropped event, and the earlier ones of its partition. */

@@ -17,6 +17,7 @@
 
 #include "libcore/base/os.h"
 #include "libcore/consumer/consumer.h"
+#include "libcore/stream/subscription.h"
 
 enum { PARTS = ESDB_GROUP_PARTS, LOOK_MS = 500 /* interval for checking the other members */ };
 
@@ -172,7 +173,7 @@ static int save(struct es_consumer *c, struct part *p, unsigned flags) {
     int rc;
 
     if (position == p->saved && lazy && !dropped && p->more.delivered == 0 && p->more.retried == 0 &&
-        p->more.parked == 0)
+        p->more.parked == 0 && !p->sub->has_warned)
         return 0;
     if (!c->group->cap && (rc = es_consumer_write_out(c)) != 0)
         return rc;
@@ -231,6 +232,15 @@ int es_group_save(struct es_consumer *c) {
     int timeout_ms = 0;
 
     return save_some(c, true, &timeout_ms);
+}
+
+int es_group_check_removals(struct es_consumer *c) {
+    int rc = 0;
+
+    for (int i = 0; i < PARTS && rc == 0; i++)
+        if (c->group->part[i].sub)
+            rc = es_consumer_check_checkpoint(c, c->group->part[i].sub, c->group->part[i].saved);
+    return rc;
 }
 
 /* Restores the numbers of unsaved events, because what was printed and not written out must still be saved later. */
@@ -347,6 +357,7 @@ static int take(struct es_consumer *c, uint32_t i, uint64_t *lowest) {
         return rc == ESDB_EUNAVAILABLE ? 1 : 2;
     }
     p->from = p->saved = info.position;
+    c->may_be_overtaken = true;
     if (info.position < *lowest)
         *lowest = info.position;
     c->group->held++;

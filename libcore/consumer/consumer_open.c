@@ -98,6 +98,8 @@ int es_consumer_take(struct es_consumer *c, int (*take)(esdb_subscription *s, in
         if (c->stand_by)
             c->stand_by(c->context, &timeout_ms);
         c->err = (struct esdb_error){0};
+        if ((rc = es_consumer_check_store(c)) != 0)
+            return rc;
         rc = take(c->sub, timeout_ms, &c->err);
     }
     if (es_consumer_stopped(c))

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "libcore/consumer/consumer.h"
-#include "libcore/query/hidden.h"
+#include "libcore/stream/parked.h"
 
 bool es_consumer_is_retry(const struct es_consumer *c, uint64_t position) {
     for (size_t i = 0; i < c->retry_count; i++)
@@ -20,26 +20,35 @@ static void forget_retry(struct es_consumer *c, uint64_t position) {
         }
 }
 
-int es_consumer_park(struct es_consumer *c, const struct esdb_parked *p) {
-    int rc;
+int es_consumer_record_parked(struct es_consumer *c, const struct esdb_parked *p) {
+    int rc = es_parked_add(c->sub, p, &c->err);
 
-    if (!c->sub) {
-        c->parked++;
-        es_consumer_say(c, "position %llu (%.*s, version %llu) failed after %u attempt%s: %.*s",
-                        (unsigned long long)p->position, (int)p->stream_id.len, p->stream_id.at,
-                        (unsigned long long)p->version, p->attempts, p->attempts == 1 ? "" : "s", (int)p->reason.len,
-                        p->reason.at);
-        return 0;
+    if (rc == ESDB_END) {
+        es_consumer_tell(c, "position %llu is not parked: the event no longer exists", (unsigned long long)p->position);
+        rc = es_consumer_retried(c, p->position); /* it may have been parked before */
+        return rc != 0 ? rc : ESDB_END;
     }
-    if ((rc = esdb_subscription_park(c->sub, p, &c->err)) != 0)
+    if (rc != 0)
         return rc;
     es_consumer_tell(c, "position %llu (%.*s, version %llu) is parked: %.*s", (unsigned long long)p->position,
                      (int)p->stream_id.len, p->stream_id.at, (unsigned long long)p->version, (int)p->reason.len,
                      p->reason.at);
     forget_retry(c, p->position);
     es_consumer_counts(c, p->stream_id)->parked++;
-    c->parked++;
     return 0;
+}
+
+int es_consumer_park(struct es_consumer *c, const struct esdb_parked *p) {
+    int rc = c->sub ? es_consumer_record_parked(c, p) : 0;
+
+    if (!c->sub)
+        es_consumer_say(c, "position %llu (%.*s, version %llu) failed after %u attempt%s: %.*s",
+                        (unsigned long long)p->position, (int)p->stream_id.len, p->stream_id.at,
+                        (unsigned long long)p->version, p->attempts, p->attempts == 1 ? "" : "s", (int)p->reason.len,
+                        p->reason.at);
+    if (rc == 0)
+        c->parked++;
+    return rc;
 }
 
 int es_consumer_retried(struct es_consumer *c, uint64_t position) {
@@ -55,17 +64,11 @@ int es_consumer_retried(struct es_consumer *c, uint64_t position) {
 /* Passes the event at a position to give(). ESDB_END: it was deleted. */
 static int give_event(struct es_consumer *c, uint64_t position, bool (*give)(void *context, const struct esdb_event *e),
                       void *context, bool *given) {
-    struct esdb_query q;
     struct esdb_event e;
-    esdb_cursor *cursor;
-    int rc;
+    esdb_cursor *cursor = NULL;
+    int rc = es_consumer_read_again(c, position, &cursor, &e);
 
-    esdb_query_init(&q);
-    q.flags = es_cursor_flags_again(c->cursor);
-    q.from_position = q.to_position = position;
-    if ((rc = esdb_cursor_open(c->db, &q, &cursor, &c->err)) != 0)
-        return rc;
-    if ((rc = esdb_cursor_next(cursor, &e, &c->err)) == 0)
+    if (rc == 0)
         *given = give(context, &e);
     esdb_cursor_close(cursor);
     return rc;
@@ -88,7 +91,8 @@ static int give_one(struct es_consumer *c, struct esdb_parked *p,
         es_group_settle(c, p->stream_id, p->position, false);
     if (rc == ESDB_END) {
         p->reason = (struct esdb_text){deleted, sizeof deleted - 1};
-        return es_consumer_park(c, p);
+        rc = es_consumer_park(c, p);
+        return rc == ESDB_END ? 0 : rc;
     }
     if (rc != 0)
         return rc;

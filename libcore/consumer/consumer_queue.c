@@ -53,7 +53,7 @@ int es_queue_open(struct es_consumer *c, const struct esdb_query *q) {
     if (!(k->ring = calloc(k->room, sizeof *k->ring)) || (c->group && !(k->part = calloc(k->room, 1))))
         return -ENOMEM;
     if ((rc = esdb_end_position(c->db, &k->history, &c->err)) == 0)
-        rc = esdb_cursor_open(c->db, q, &k->scout, &c->err);
+        rc = esdb_cursor_resume(c->db, q, NULL, 0, &k->scout, &c->err);
     return rc;
 }
 
@@ -137,38 +137,62 @@ static int take_in(struct es_consumer *c, uint64_t position, uint32_t part) {
     return 0;
 }
 
+/* Examines the next event. One on which the selector or an upcast fails waits like any other, until the other cursor
+ * reports it. ESDB_PAUSED: enough for now. */
+static int scout(struct es_consumer *c) {
+    struct es_consumer_queue *k = c->queue;
+    struct esdb_error why;
+    struct esdb_event e;
+
+    why.code = 0;
+
+    int rc = esdb_cursor_next(k->scout, &e, &why);
+
+    if (rc == ESDB_EINCOMPLETE) {
+        c->may_be_overtaken = true;
+        return es_consumer_check_removals(c);
+    }
+    if (rc == ESDB_ESELECT || rc == ESDB_EINVALID) {
+        e.stream_id = (struct esdb_text){why.stream_id, strlen(why.stream_id)};
+        e.position = why.offset;
+        rc = 0;
+    }
+    k->at_end = rc == ESDB_END;
+    k->failed = rc < 0; /* the other cursor meets the same error and reports it */
+    if (rc != 0)
+        return ESDB_PAUSED;
+
+    uint32_t part = c->group ? esdb_partition(e.stream_id, ESDB_GROUP_PARTS) : 0;
+
+    return part == 0 || es_group_wants(c, part, e.position) ? take_in(c, e.position, part) : 0;
+}
+
 int es_queue_look(struct es_consumer *c) {
     struct es_consumer_queue *k = c->queue;
-    struct esdb_event e;
-    int rc = 0;
+    int rc = es_consumer_check_removals(c);
 
-    for (uint64_t i = 0; k && rc == 0 && i < STEP_MAX && may_look(k) && !es_consumer_stopped(c); i++) {
-        int found = esdb_cursor_next(k->scout, &e, NULL);
-
-        k->at_end = found == ESDB_END;
-        k->failed = found < 0; /* the other cursor meets the same error and reports it */
-        if (found == 0) {
-            uint32_t part = c->group ? esdb_partition(e.stream_id, ESDB_GROUP_PARTS) : 0;
-
-            if (part == 0 || es_group_wants(c, part, e.position))
-                rc = take_in(c, e.position, part);
-        }
-        if (found == ESDB_PAUSED)
-            break;
-    }
+    for (uint64_t i = 0; k && rc == 0 && i < STEP_MAX && may_look(k) && !es_consumer_stopped(c); i++)
+        rc = scout(c);
     if (k)
         warn(c);
-    return rc;
+    return rc == ESDB_PAUSED ? 0 : rc;
 }
 
 /* ---- reading ---- */
 
-uint64_t es_consumer_position(const struct es_consumer *c) {
+static uint64_t read_position(const struct es_consumer *c) {
     const struct es_consumer_queue *k = c->queue;
 
     if (!k || (k->count == 0 && k->failed))
         return esdb_cursor_position(c->cursor);
     return k->count > 0 ? k->ring[k->first] : esdb_cursor_position(k->scout);
+}
+
+uint64_t es_consumer_position(const struct es_consumer *c) {
+    uint64_t position = read_position(c);
+    bool has_passed = c->stuck.code != 0 && c->stuck.code != ESDB_ECORRUPT && position > c->stuck.offset;
+
+    return has_passed ? c->stuck.offset : position;
 }
 
 esdb_cursor *es_consumer_cursor(const struct es_consumer *c) {
@@ -189,7 +213,7 @@ static int take_out(struct es_consumer *c, struct esdb_event *e) {
     struct es_consumer_queue *k = c->queue;
 
     while (k->count > 0) {
-        int rc = esdb_cursor_next(c->cursor, e, &c->err);
+        int rc = es_consumer_read(c, e);
 
         if (rc == ESDB_END) {
             k->count = 0;
@@ -212,13 +236,13 @@ int es_queue_next(struct es_consumer *c, struct esdb_event *e) {
     int rc;
 
     if (!k)
-        return esdb_cursor_next(c->cursor, e, &c->err);
+        return es_consumer_read(c, e);
     if ((rc = es_queue_look(c)) != 0)
         return rc;
     if (k->count > 0)
         return take_out(c, e);
     if (k->failed)
-        return esdb_cursor_next(c->cursor, e, &c->err);
+        return es_consumer_read(c, e);
     return k->at_end ? ESDB_END : ESDB_PAUSED;
 }
 

@@ -12,7 +12,8 @@
 #include "libcore/stream/subscription.h"
 
 #define SKIPS_MAX 10000 /* in one call */
-#define TRIES 5         /* of a record, while others write to the subscription */
+#define WARNINGS_SIZE 1024
+#define TRIES 5 /* of a record, while others write to the subscription */
 
 struct es_answers {
     esdb_consumer *t;
@@ -21,6 +22,7 @@ struct es_answers {
     struct es_buffer open; /* its positions, ascending */
     uint64_t settled_end;  /* after the highest position that is settled */
     bool is_dirty;
+    char warnings[WARNINGS_SIZE]; /* lines that were not collected yet */
 };
 
 static struct esdb_text stream_of(const struct es_answers *a) {
@@ -53,7 +55,7 @@ static int open_stream(const struct es_answers *a, struct esdb_text stream, unsi
     struct esdb_query q = es_stream_query(&stream, ESDB_WITH_SYSTEM | flags);
 
     q.from_version = from_version;
-    return esdb_cursor_open(a->t->c.db, &q, out, err);
+    return esdb_cursor_resume(a->t->c.db, &q, NULL, 0, out, err);
 }
 
 /* 0: the subscription has only gone forwards since that version. ESDB_END: it has not, or that is unknown. */
@@ -181,6 +183,15 @@ int es_answers_save(struct es_answers *a, struct esdb_error *err) {
 
 /* ---- the consumer ---- */
 
+/* Lines that do not fit are left out. */
+static void keep_warning(void *context, const char *text) {
+    struct es_answers *a = context;
+    size_t len = strlen(a->warnings);
+
+    if (len + 1 + strlen(text) < sizeof a->warnings)
+        snprintf(a->warnings + len, sizeof a->warnings - len, "%s%s", len > 0 ? "\n" : "", text);
+}
+
 int es_answers_open(esdb *db, const char *name, struct es_answers **out, struct esdb_error *err) {
     struct es_answers *a = calloc(1, sizeof *a);
     struct esdb_consume_options o;
@@ -228,8 +239,8 @@ uint64_t es_answers_pending(const struct es_answers *a, uint64_t *held) {
     return a->t->flight.count;
 }
 
-int es_answers_take(struct es_answers *a, uint64_t client, uint64_t lease_ms, struct esdb_event *out,
-                    struct esdb_error *err) {
+static int take(struct es_answers *a, uint64_t client, uint64_t lease_ms, struct esdb_event *out,
+                struct esdb_error *err) {
     struct es_delivery *d;
 
     for (int i = 0; i < SKIPS_MAX; i++) {
@@ -242,6 +253,25 @@ int es_answers_take(struct es_answers *a, uint64_t client, uint64_t lease_ms, st
             return result(a, rc, err);
     }
     return ESDB_PAUSED;
+}
+
+int es_answers_take(struct es_answers *a, uint64_t client, uint64_t lease_ms, struct esdb_event *out,
+                    struct esdb_error *err) {
+    a->t->options.tell = keep_warning; /* only here: a client knows what it has parked */
+    a->t->options.tell_context = a;
+
+    int rc = take(a, client, lease_ms, out, err);
+
+    a->t->options.tell = NULL;
+    return rc;
+}
+
+const char *es_answers_warnings(const struct es_answers *a) {
+    return a->warnings;
+}
+
+void es_answers_clear_warnings(struct es_answers *a) {
+    a->warnings[0] = '\0';
 }
 
 static bool is_settled(const struct es_answers *a, uint64_t position) {

@@ -28,6 +28,11 @@ uint64_t es_answers_pending(const struct es_answers *a, uint64_t *held);
 int es_answers_take(struct es_answers *a, uint64_t client, uint64_t lease_ms, struct esdb_event *out,
                     struct esdb_error *err);
 
+/* Returns what es_answers_take() has to tell since the last clearing, one warning per line: events that retention has
+ * removed, or that were parked. "": nothing. */
+const char *es_answers_warnings(const struct es_answers *a);
+void es_answers_clear_warnings(struct es_answers *a);
+
 /* Like esdb_consumer_answer(). Succeeds for an event that is settled already, so that an answer can be repeated. ESDB_END:
  * the answer does not count, since the client does not hold the event, or an earlier one of its stream has failed. */
 int es_answers_give(struct es_answers *a, uint64_t client, uint64_t position, enum esdb_handled answer,

@@ -4,15 +4,18 @@
 #include <string.h>
 
 #include "libcore/base/os.h"
-#include "libcore/query/hidden.h"
 
 enum { AHEAD_MAX = 1000 /* events that wait because other clients hold events of their streams */ };
 
 int es_pull_open(struct esdb_consumer *t, uint32_t lanes) {
+    uint64_t end = 0;
     int rc = es_in_flight_init(&t->flight, lanes);
 
     t->fd = t->timer = -1;
     t->look = true;
+    if (rc == 0)
+        rc = esdb_end_position(t->c.db, &end, &t->c.err);
+    es_erasure_watch_init(&t->erasures, t->c.db, end);
     if (rc == 0 && !t->c.cursor)
         rc = es_consumer_open(&t->c);
     return rc == 0 && t->holds_streams && t->c.cursor && t->c.sub ? es_held_load(&t->held, &t->c) : rc;
@@ -29,6 +32,13 @@ void es_pull_close(struct esdb_consumer *t) {
 
 uint64_t es_pull_position(const struct esdb_consumer *t) {
     return es_in_flight_watermark(&t->flight, es_consumer_position(&t->c));
+}
+
+int es_pull_count_erasures(struct esdb_consumer *t, uint64_t *out) {
+    int rc = es_erasure_watch_look(&t->erasures, &t->c.err);
+
+    *out = t->erasures.count;
+    return rc;
 }
 
 /* ---- the lease of a replicated store ---- */
@@ -92,7 +102,12 @@ static int park(struct esdb_consumer *t, const struct es_delivery *d, const stru
 
     if (t->holds_streams && es_held_add(&t->held, d->stream_id, d->position) != 0)
         return -ENOMEM;
-    return es_consumer_park(&t->c, &p);
+
+    int rc = es_consumer_park(&t->c, &p);
+
+    if (rc == ESDB_END)
+        es_held_remove(&t->held, d->stream_id, d->position);
+    return rc == ESDB_END ? 0 : rc;
 }
 
 static void settle(struct esdb_consumer *t, struct es_delivery *d, bool delivered) {
@@ -198,6 +213,8 @@ int es_pull_tend(struct esdb_consumer *t, int *timeout_ms) {
 /* ---- taking ---- */
 
 bool es_pull_is_full(const struct esdb_consumer *t) {
+    if (t->c.stuck.code == ESDB_EINVALID && t->flight.count > 0)
+        return true;
     return t->flight.count >= t->max || t->flight.waiting >= AHEAD_MAX;
 }
 
@@ -226,6 +243,13 @@ static int look_at_parked(struct esdb_consumer *t) {
     return t->flight.count > before ? 0 : ESDB_END;
 }
 
+/* Parking takes time, so reading goes on only until the periodic work may be due. */
+static int pass_unselected(struct esdb_consumer *t, const struct esdb_event *e) {
+    if (t->holds_streams && t->c.sub && es_held_add(&t->held, e->stream_id, e->position) != 0)
+        return -ENOMEM;
+    return es_monotonic_ms() - t->tended_ms < ES_CONSUMER_BUSY_MS ? 0 : ESDB_END;
+}
+
 /* Reads an event, which then waits: *fresh, *e. ESDB_END: none for now, or no room for it. */
 static int read_one(struct esdb_consumer *t, struct es_delivery **fresh, struct esdb_event *e) {
     int rc;
@@ -233,10 +257,6 @@ static int read_one(struct esdb_consumer *t, struct es_delivery **fresh, struct 
     *fresh = NULL; /* the previous one may be settled, and *e is reused */
     if (es_pull_is_full(t))
         return ESDB_END;
-    if (t->damage.code != 0 && t->c.sub) {
-        t->c.err = t->damage;
-        return ESDB_ECORRUPT;
-    }
     if ((rc = es_in_flight_reserve(&t->flight)) != 0)
         return rc;
     /* Later events of a held stream must follow those that are delivered again. */
@@ -245,33 +265,17 @@ static int read_one(struct esdb_consumer *t, struct es_delivery **fresh, struct 
     rc = es_consumer_next(&t->c, e);
     if (rc == 0)
         *fresh = es_in_flight_add(&t->flight, e, false);
-    if (rc == ESDB_ECORRUPT) {
-        t->damage = t->c.err;
-        if (!t->c.sub) { /* report it and continue */
-            es_consumer_say(&t->c, "%s", t->c.err.text);
-            t->c.err = (struct esdb_error){0};
-            return 0;
-        }
+    if (rc == ES_UNSELECTED)
+        return pass_unselected(t, e);
+    if (rc == ESDB_EINVALID && es_pull_is_full(t)) {
+        t->c.err = (struct esdb_error){0};
+        return ESDB_END;
     }
     if (rc == ESDB_END) {
         t->at_end = t->look = true;
         return look_at_parked(t);
     }
     return rc == ESDB_PAUSED ? ESDB_END : rc;
-}
-
-/* Reads a waiting event from the log again. ESDB_END: it was deleted meanwhile. */
-static int read_again(struct esdb_consumer *t, const struct es_delivery *d, struct esdb_event *e) {
-    struct esdb_query q;
-    int rc;
-
-    esdb_query_init(&q);
-    q.flags = es_cursor_flags_again(t->c.cursor);
-    q.from_position = q.to_position = d->position;
-    esdb_cursor_close(t->again);
-    t->again = NULL;
-    rc = esdb_cursor_open(t->c.db, &q, &t->again, &t->c.err);
-    return rc ? rc : esdb_cursor_next(t->again, e, &t->c.err);
 }
 
 /* Settles an event without delivering it. reason: parks it for this reason; NULL: does not park it. */
@@ -286,6 +290,16 @@ static int pass(struct esdb_consumer *t, struct es_delivery *d, const char *reas
     if (rc == 0)
         settle(t, d, false);
     return rc;
+}
+
+/* Settles a waiting event that is no longer visible. */
+static int pass_missing(struct esdb_consumer *t, struct es_delivery *d) {
+    if (d->parked)
+        return pass(t, d, "cannot be delivered again: the event was deleted");
+
+    int rc = es_consumer_miss(&t->c, d->stream_id, d->version);
+
+    return rc != 0 ? rc : pass(t, d, NULL);
 }
 
 /* At the end of the log: waits for more events. ESDB_END: the range is finished. */
@@ -323,9 +337,9 @@ int es_pull_take(struct esdb_consumer *t, uint64_t client, uint64_t lease_ms, co
             rc = pass(t, d, "stream parked");
             continue;
         }
-        rc = d == fresh ? 0 : read_again(t, d, e);
+        rc = d == fresh ? 0 : es_consumer_read_again(&t->c, d->position, &t->again, e);
         if (rc == ESDB_END) {
-            rc = pass(t, d, d->parked ? "cannot be delivered again: the event was deleted" : NULL);
+            rc = pass_missing(t, d);
             continue;
         }
         if (rc == 0) {

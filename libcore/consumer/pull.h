@@ -12,6 +12,7 @@
 #include "libcore/consumer/held_streams.h"
 #include "libcore/consumer/in_flight.h"
 #include "libcore/consumer/store_waker.h"
+#include "libcore/query/erasure_watch.h"
 
 struct esdb_consumer {
     struct es_consumer c; /* the caller sets the members that consumer.h names */
@@ -24,7 +25,7 @@ struct esdb_consumer {
     struct es_held_streams held;
     esdb_cursor *again; /* owned; the event that was read again last */
     bool at_end, look;  /* look: check for parked events to retry */
-    struct esdb_error damage;
+    struct es_erasure_watch erasures;
     uint64_t tended_ms;       /* last es_pull_tend() */
     esdb_subscription *lease; /* owned; renews the lease of a replicated store; or NULL */
     uint64_t epoch, lease_ms, lease_began_ms;
@@ -49,9 +50,16 @@ void es_pull_close(struct esdb_consumer *t); /* does not save the checkpoint */
 int es_pull_keep_lease(void *consumer);
 
 /* The next event for this client, valid until the next call. with: see es_in_flight_next(). ESDB_END: none for now.
- * ESDB_ECORRUPT: it cannot proceed past a damaged part of the log. */
+ * ESDB_ECORRUPT: it cannot proceed past a damaged part of the log. ESDB_EINVALID: the next event cannot be upcast, and
+ * all before it are settled.
+ *
+ * Every delivery and retry passes here, and has just been read from the log. Whoever keeps the event before handing it
+ * over must give it back (ESDB_STOP) if es_pull_count_erasures() has changed meanwhile. */
 int es_pull_take(struct esdb_consumer *t, uint64_t client, uint64_t lease_ms, const struct es_delivery *with,
                  struct es_delivery **out, struct esdb_event *e);
+
+/* Sets *out to a number that changes whenever an event is erased or permanently deleted. Takes nanoseconds. */
+int es_pull_count_erasures(struct esdb_consumer *t, uint64_t *out);
 
 /* Answers an event. After 0 the client does not hold it any more. why: for ESDB_FAILED and ESDB_REFUSED. */
 int es_pull_answer(struct esdb_consumer *t, struct es_delivery *d, enum esdb_handled said,

@@ -32,7 +32,7 @@ static void wait_for_more(struct es_waker *w, uint64_t position) {
     esdb_query_init(&q);
     q.flags = ESDB_ALL | ESDB_WITH_SYSTEM;
     q.from_position = position;
-    if (esdb_cursor_open(w->db, &q, &cursor, NULL) != 0) {
+    if (esdb_cursor_resume(w->db, &q, NULL, 0, &cursor, NULL) != 0) {
         es_sleep_ms(AGAIN_MS);
         return;
     }

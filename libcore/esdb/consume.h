@@ -45,8 +45,9 @@ typedef enum esdb_handled esdb_handler(void *context, const struct esdb_event *e
 /* Calls the handler for each event. Returns 0 when stopped or, with `once`, when all events were handled; progress is
  * saved then. db must be open with ESDB_APPEND. ESDB_EUNAVAILABLE: another process holds the subscription or took it
  * over; ESDB_ENOTFOUND: the subscription does not exist and there is no query, or it was removed; ESDB_EUSAGE: it has
- * another selector or other partitions; ESDB_ECORRUPT: it cannot proceed past a damaged part of the log. Other errors
- * as for esdb_cursor_next() and esdb_append().
+ * another selector or other partitions; ESDB_ECORRUPT: it cannot proceed past a damaged part of the log;
+ * ESDB_EINVALID: nor past an event that cannot be upcast. Other errors as for esdb_cursor_next() and esdb_append(). An
+ * event on which the query's `select` fails is parked. If retention has removed events unread, `tell` gets a warning.
  *
  * In a replicated store the lease is renewed between events. If the handler takes longer than lease_ms, another host
  * may take over the subscription and receive the same event. */
@@ -72,7 +73,8 @@ ESDB_API int esdb_consumer_close(esdb_consumer *c, struct esdb_error *err);
 
 /* Gives the client its next event, without waiting; *out is valid until the next call with this consumer. If there is no
  * answer within lease_ms (UINT64_MAX: no limit), the event counts as failed. ESDB_END: no event for this client now;
- * ESDB_ECORRUPT: the subscription cannot proceed past a damaged part of the log. */
+ * ESDB_ECORRUPT: the subscription cannot proceed past a damaged part of the log; ESDB_EINVALID: nor past an event that
+ * cannot be upcast, which is returned once all earlier ones are answered. */
 #define ESDB_TAKEN_MAX 10000u /* events that all clients together may hold */
 ESDB_API int esdb_consumer_take(esdb_consumer *c, uint64_t client, uint64_t lease_ms, struct esdb_event *out,
                                 struct esdb_error *err);

@@ -146,7 +146,7 @@ struct esdb_subscription_lag {
     uint64_t epoch_us; /* of the first of them; 0: none */
     uint64_t position; /* of the first of them; the end if there is none */
     uint64_t end_position;
-    struct esdb_error damage; /* code 0: none */
+    struct esdb_error damage; /* what stops it, such as an event that cannot be upcast; then events > 0. Code 0: none */
 };
 ESDB_API int esdb_subscription_lag(esdb_subscription *s, uint64_t max, struct esdb_subscription_lag *out,
                                    struct esdb_error *err);
@@ -166,7 +166,7 @@ struct esdb_parked {
 };
 
 /* Parks an event. Only for the holder, which must do so before it saves a position beyond the event, and passes the
- * count to esdb_subscription_save(). */
+ * count to esdb_subscription_save(). Nothing is recorded of an event that was erased or permanently deleted. */
 ESDB_API int esdb_subscription_park(esdb_subscription *s, const struct esdb_parked *p, struct esdb_error *err);
 
 /* A parked event. */

@@ -54,7 +54,7 @@ static int note_erasures(struct es_erasure_watch *w, struct esdb_error *err) {
         if (rc == 0) {
             uint64_t bit = hash_of_subject(e.stream_id) % ES_ERASURE_WATCH_BITS;
             w->streams[bit / 8] |= (uint8_t)(1u << bit % 8);
-            w->any = true;
+            w->count++;
         }
     }
     esdb_cursor_close(c);
@@ -96,15 +96,19 @@ static int look_up(const struct es_erasure_watch *w, struct esdb_text stream, ui
     return rc;
 }
 
+int es_erasure_watch_look(struct es_erasure_watch *w, struct esdb_error *err) {
+    uint64_t stamp = stamp_of(w);
+    return stamp == w->stamp ? 0 : catch_up(w, stamp, err);
+}
+
 int es_erasure_watch_ask(struct es_erasure_watch *w, const struct esdb_event *e, bool *gone, struct esdb_error *err) {
     struct es_copy_source source;
     bool is_system = fmt_is_system(e->stream_id);
     *gone = false;
     if (is_system && !fmt_is_link_stream(e->stream_id))
         return 0;
-    uint64_t stamp = stamp_of(w);
-    int rc = stamp == w->stamp ? 0 : catch_up(w, stamp, err);
-    if (rc < 0 || !w->any)
+    int rc = es_erasure_watch_look(w, err);
+    if (rc < 0 || w->count == 0)
         return rc;
     if (!is_system)
         return look_up(w, e->stream_id, e->version, gone, err);

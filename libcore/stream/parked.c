@@ -1,4 +1,5 @@
-/* parked.c: events that could not be delivered: "$parked:NAME". FORMAT.md, "Subscriptions". */
+#include "libcore/stream/parked.h"
+
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -10,6 +11,7 @@
 #include "libcore/base/json_put.h"
 #include "libcore/base/number.h"
 #include "libcore/base/spans.h"
+#include "libcore/index/copy_source.h"
 #include "libcore/query/one_event.h"
 #include "libcore/stream/copies.h"
 #include "libcore/stream/subscription.h"
@@ -29,9 +31,9 @@ static struct esdb_text stream_of(struct esdb_text name, char room[FMT_STREAM_NA
     return (struct esdb_text){room, (size_t)len};
 }
 
-/* expected < ESDB_ANY: no expectation. Returns as es_sub_write_state. */
-static int append(esdb *db, struct esdb_text stream, const char *type, struct esdb_text data, int64_t expected,
-                  struct esdb_error *err) {
+/* Appends to `stream` if `guard` has the expected version. Returns as es_sub_write_state. */
+static int append(esdb *db, struct esdb_text stream, const char *type, struct esdb_text data, struct esdb_text guard,
+                  int64_t expected, struct esdb_error *err) {
     struct esdb_new_event e = {.stream_id = stream, .event_type = {type, strlen(type)}, .data = data, .system = true};
     struct esdb_receipt receipt;
     struct esdb_error why = {0};
@@ -39,7 +41,7 @@ static int append(esdb *db, struct esdb_text stream, const char *type, struct es
     int rc = esdb_batch_open(&b);
     if (rc < 0)
         return es_fail(err, rc, "%s", db->path);
-    rc = esdb_batch_expect(b, stream, expected, err);
+    rc = esdb_batch_expect(b, guard, expected, err);
     if (rc == 0)
         rc = esdb_batch_add(b, &e, err);
     if (rc == 0) {
@@ -93,9 +95,64 @@ static int encode(struct es_buffer *b, const struct esdb_parked *p) {
     return rc == 0 ? es_put_text(b, "}") : rc;
 }
 
-int esdb_subscription_park(esdb_subscription *s, const struct esdb_parked *p, struct esdb_error *err) {
-    char room[FMT_STREAM_NAME_MAX + 1];
+/* Finds the user's event whose erasure concerns the record: the parked one, or the source of a link's copy. name_len 0:
+ * there is none. ESDB_END: the copy no longer exists. */
+static int find_source(esdb *db, const struct esdb_parked *p, struct es_copy_source *out, struct esdb_error *err) {
+    struct esdb_event copy;
+    esdb_cursor *cursor;
+    out->name_len = 0;
+    if (fmt_is_link_stream(p->stream_id)) {
+        int rc = es_one_event(db, p->stream_id, (int64_t)p->version, &cursor, &copy, err);
+        if (rc != 0)
+            return rc;
+        if (!es_copy_source_of(copy.stream_id, copy.metadata, out))
+            out->name_len = 0;
+        esdb_cursor_close(cursor);
+    } else if (p->stream_id.len > 0 && p->stream_id.len <= sizeof out->name && !fmt_is_system(p->stream_id)) {
+        memcpy(out->name, p->stream_id.at, p->stream_id.len);
+        out->name_len = p->stream_id.len;
+        out->version = p->version;
+    }
+    return 0;
+}
+
+/* An erasure blanks the records that precede it, so none may follow it: the append expects the version of "$meta:STREAM"
+ * at which the event was still there. ESDB_PAUSED: that has changed. */
+static int try_to_park(esdb_subscription *s, const struct esdb_parked *p, struct esdb_text data,
+                       struct esdb_error *err) {
+    char room[FMT_STREAM_NAME_MAX + 1], meta_room[FMT_NAME_ROOM];
     struct esdb_text stream = stream_of((struct esdb_text){s->name, s->name_len}, room);
+    struct es_stream_tombstones life;
+    struct es_copy_source source;
+    int rc = find_source(s->db, p, &source, err);
+    if (rc != 0)
+        return rc;
+    if (source.name_len == 0)
+        return append(s->db, stream, PARKED_TYPE, data, stream, ESDB_ANY, err);
+    rc = es_tombstones_of(s->db, es_copy_source_stream(&source), UINT64_MAX, &life, err);
+    if (rc < 0)
+        return rc;
+    if (life.closed || es_tombstones_in_ranges(life.erased, source.version))
+        return ESDB_END;
+    struct esdb_text meta = fmt_name_join(meta_room, FMT_META_PREFIX, es_copy_source_stream(&source));
+    rc = append(s->db, stream, PARKED_TYPE, data, meta, life.meta_version, err);
+    return rc == ES_SUB_OVERTAKEN ? ESDB_PAUSED : rc;
+}
+
+static int park(esdb_subscription *s, const struct esdb_parked *p, struct esdb_text data, struct esdb_error *err) {
+    for (int i = 0; i < CONFLICTS_MAX; i++) {
+        int rc = try_to_park(s, p, data, err);
+        if (rc != ESDB_PAUSED)
+            return rc;
+        rc = es_sub_catch_up(s, err);
+        if (rc < 0)
+            return rc;
+    }
+    return es_fail(err, ESDB_EUNAVAILABLE, "%.*s: is being changed by other processes; try again",
+                   (int)p->stream_id.len, p->stream_id.at);
+}
+
+int es_parked_add(esdb_subscription *s, const struct esdb_parked *p, struct esdb_error *err) {
     struct es_buffer data = {0};
     struct esdb_span span = {
         .op = "park", .store = esdb_path(s->db), .stream = p->stream_id, .name = {s->name, s->name_len}};
@@ -104,9 +161,14 @@ int esdb_subscription_park(esdb_subscription *s, const struct esdb_parked *p, st
     if (rc < 0)
         es_fail(err, rc, "%s", s->name);
     else
-        rc = append(s->db, stream, PARKED_TYPE, (struct esdb_text){(char *)data.at, data.len}, ESDB_ANY, err);
+        rc = park(s, p, (struct esdb_text){(char *)data.at, data.len}, err);
     es_buffer_release(&data);
     return esdb_span_end(&span, rc, ESDB_FIELDS(ES_COUNT("position", p->position), ES_COUNT("attempt", p->attempts)));
+}
+
+int esdb_subscription_park(esdb_subscription *s, const struct esdb_parked *p, struct esdb_error *err) {
+    int rc = es_parked_add(s, p, err);
+    return rc == ESDB_END ? 0 : rc;
 }
 
 /* ---- what is parked ---- */
@@ -174,7 +236,7 @@ static int load(esdb *db, struct esdb_text stream, uint64_t end, struct es_buffe
     if (rc == 0)
         rc = es_tombstones_open(db, UINT64_MAX, &life, err);
     if (rc == 0)
-        rc = esdb_cursor_open(db, &q, &cursor, err);
+        rc = esdb_cursor_resume(db, &q, NULL, 0, &cursor, err);
     if (rc < 0) {
         es_tombstones_close(life);
         return rc;
@@ -280,7 +342,7 @@ int esdb_parked_mark(esdb *db, struct esdb_text name, uint64_t position, enum es
         if (mark == ESDB_PARKED_RETRY && again)
             return 0;
         int len = snprintf(data, sizeof data, "{\"position\":%llu}", (unsigned long long)position);
-        rc = append(db, stream, marks[mark], (struct esdb_text){data, (size_t)len}, last, err);
+        rc = append(db, stream, marks[mark], (struct esdb_text){data, (size_t)len}, stream, last, err);
     }
     return rc == ES_SUB_OVERTAKEN
                ? es_fail(err, ESDB_EUNAVAILABLE, "%.*s: is being changed by other processes; try again", (int)name.len,

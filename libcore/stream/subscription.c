@@ -15,6 +15,7 @@
 #include "libcore/log/commit.h"
 #include "libcore/log/shared_head.h"
 #include "libcore/query/one_event.h"
+#include "libcore/stream/parked.h"
 
 #define POLL_MS 100 /* interval for checking whether a holder has ended */
 
@@ -72,10 +73,12 @@ int es_sub_load_state(const esdb_subscription *s, uint32_t part, struct es_sub_s
     }
     if (rc < 0)
         return rc;
-    if (state.version < 0)
-        state.position = s->record.start;
     if (part && state.kind == ES_SUB_REMOVED) /* the name was reused */
-        state = (struct es_sub_state){state.version, state.kind, .position = s->record.start, .epoch = state.epoch};
+        state = (struct es_sub_state){state.version, state.kind, .epoch = state.epoch};
+    if (state.version < 0 || (part && state.kind == ES_SUB_REMOVED)) {
+        state.position = s->record.start;
+        state.checked = s->record.checked;
+    }
     *out = state;
     return 0;
 }
@@ -369,7 +372,7 @@ static int passes_user(esdb_subscription *s, uint64_t position, bool *found, str
     q.from_position = from;
     q.to_position = position - 1;
     q.limit = 1;
-    int rc = esdb_cursor_open(s->db, &q, &cursor, err);
+    int rc = esdb_cursor_resume(s->db, &q, NULL, 0, &cursor, err);
     if (rc < 0)
         return rc;
     rc = esdb_cursor_next(cursor, &e, NULL);
@@ -387,7 +390,7 @@ static int must_hold(const esdb_subscription *s, struct esdb_error *err) {
 int esdb_subscription_save(esdb_subscription *s, uint64_t position, const struct esdb_subscription_counts *more,
                            unsigned flags, struct esdb_error *err) {
     int rc = must_hold(s, err);
-    if (rc == 0 && flags & ESDB_SAVE_LAZY) {
+    if (rc == 0 && flags & ESDB_SAVE_LAZY && !s->has_warned) {
         bool found;
         rc = passes_user(s, position, &found, err);
         if (rc == 0 && !found)
@@ -494,12 +497,14 @@ static int intrude(esdb_subscription *s, struct es_sub_change *c, struct esdb_er
     return rc;
 }
 
-/* Checks the starting position: beyond the end, future events would be skipped without notice. */
-static int check_start(esdb_subscription *s, uint64_t position, struct esdb_error *err) {
+/* Checks the starting position: beyond the end, future events would be skipped without notice. *checked: to a
+ * reader that begins at the start, earlier removals are no loss; any other position says what the reader expects. */
+static int check_start(esdb_subscription *s, uint64_t position, uint64_t *checked, struct esdb_error *err) {
     uint64_t end;
     int rc = esdb_end_position(s->db, &end, err);
     if (rc == 0 && position > end && (rc = es_sub_catch_up(s, err)) == 0)
         rc = esdb_end_position(s->db, &end, err);
+    *checked = rc == 0 && position == 0 ? end : 0;
     if (rc < 0 || position <= end)
         return rc;
     return es_fail(err, ESDB_ENOTFOUND, "%s: position %llu does not exist yet; the next event will be %llu", s->name,
@@ -507,11 +512,9 @@ static int check_start(esdb_subscription *s, uint64_t position, struct esdb_erro
 }
 
 int esdb_subscription_seek(esdb_subscription *s, uint64_t position, unsigned flags, struct esdb_error *err) {
-    int rc = check_start(s, position, err);
-    if (rc < 0)
-        return rc;
-    return intrude(
-        s, &(struct es_sub_change){.kind = ES_SUB_SOUGHT, .moves = true, .position = position, .flags = flags}, err);
+    struct es_sub_change c = {.kind = ES_SUB_SOUGHT, .moves = true, .position = position, .flags = flags};
+    int rc = check_start(s, position, &c.checked, err);
+    return rc < 0 ? rc : intrude(s, &c, err);
 }
 
 int esdb_subscription_remove(esdb_subscription *s, unsigned flags, struct esdb_error *err) {
@@ -524,7 +527,7 @@ int esdb_subscription_remove(esdb_subscription *s, unsigned flags, struct esdb_e
 /* An invalid query must not be recorded. */
 static int try_query(esdb *db, const struct esdb_query *q, struct es_sub_record *record, struct esdb_error *err) {
     esdb_cursor *cursor;
-    int rc = esdb_cursor_open(db, q, &cursor, err);
+    int rc = esdb_cursor_resume(db, q, NULL, 0, &cursor, err);
     if (rc < 0)
         return rc;
     esdb_cursor_close(cursor);
@@ -563,11 +566,12 @@ static int create(esdb *db, struct esdb_text name, const struct esdb_query *q, c
     s->record.created_us = es_clock_us();
     s->is_of_fold = record->owner == ES_SUB_OWNER_PROJECTION;
     if (rc == 0)
-        rc = check_start(s, record->start, err);
+        rc = check_start(s, record->start, &s->record.checked, err);
     if (rc == 0)
         rc = try_query(db, q, &s->record, err);
     if (rc == 0) {
-        struct es_sub_state next = {.kind = ES_SUB_CREATED, .position = record->start, .epoch = s->state.epoch};
+        struct es_sub_state next = {
+            .kind = ES_SUB_CREATED, .position = record->start, .checked = s->record.checked, .epoch = s->state.epoch};
         rc = es_sub_write_state(s, &next, &s->record, NULL, 0, err);
     }
     int known = rc >= 0 ? es_sub_catch_up(s, err) : 0;

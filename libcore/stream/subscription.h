@@ -58,6 +58,7 @@ struct es_sub_state {
     int64_t version; /* of that event; -1: there is none */
     enum es_sub_kind kind;
     uint64_t position; /* everything before it is settled */
+    uint64_t checked;  /* as in struct esdb_bookmark */
     uint64_t epoch;    /* of the claim; 0: never claimed */
     uint64_t record;   /* version of the newest created or changed event, in "$sub:NAME" */
     uint64_t saved_us; /* of that event */
@@ -73,7 +74,8 @@ enum es_sub_owner { ES_SUB_OWNER_UNKNOWN, ES_SUB_OWNER_CONSUMER, ES_SUB_OWNER_PR
 struct es_sub_record {
     uint64_t version;
     uint64_t start, created_us;
-    uint32_t parts; /* 0: whole */
+    uint64_t checked; /* of that event, for partitions without one */
+    uint32_t parts;   /* 0: whole */
     bool group;
     enum es_sub_owner owner;
     uint64_t made_since; /* of a projection: its state has nothing of what was truncated before this position */
@@ -92,6 +94,8 @@ struct esdb_subscription {
     struct es_sub_record record;
     uint64_t looked_until; /* no user's event lies between state.position and this */
     bool is_of_fold;       /* the handle is that of a projection's run */
+    uint64_t checked;      /* for the next state, if that is more than state.checked */
+    bool has_warned;       /* of a removal, so that the next state must be written */
     bool held, claimed;
     bool leases; /* the holder's events start a lease */
     bool leased; /* and the newest one did */
@@ -164,6 +168,7 @@ struct es_sub_change {
     enum es_sub_kind kind;
     bool moves; /* to `position`; else only forwards to it */
     uint64_t position;
+    uint64_t checked; /* if it moves */
     const struct esdb_subscription_counts *more;
     const char *data; /* further members */
     const struct es_sub_record *record;
@@ -175,13 +180,13 @@ struct es_sub_change {
 /* Returns the default state for the next event. A holder's first event is its claim. */
 struct es_sub_state es_sub_follow_up(const esdb_subscription *s, enum es_sub_kind kind);
 
+/* The checkpoint is a bookmark, which needs no history. The holder notes up to where it has looked for removals, and
+ * whether it has warned of one; the next state records that. */
+uint64_t es_sub_checked(const esdb_subscription *s);
+void es_sub_note_checked(esdb_subscription *s, uint64_t checked, bool has_warned);
+
 /* Applies the change. ESDB_EUNAVAILABLE: too many conflicts, or the subscription was taken over. */
 int es_sub_carry_out(esdb_subscription *s, const struct es_sub_change *c, struct esdb_error *err);
-
-/* ---- parked.c ---- */
-
-/* Drops the parked events of a removed subscription, so that a new one of that name does not inherit them. */
-int es_parked_drop_all(esdb *db, struct esdb_text name, struct esdb_error *err);
 
 /* ---- subscription_lease.c ---- */
 

@@ -68,6 +68,8 @@ static int add_part(const esdb_subscription *s, esdb_batch *b, uint32_t i, const
         return 0;
     if (c->moves || c->position > next.position)
         next.position = c->position;
+    if (c->moves)
+        next.checked = c->checked;
     if (c->kind != ES_SUB_ACKED) {
         next.epoch++;
         next.host[0] = '\0';
@@ -89,8 +91,10 @@ static int try_change(esdb_subscription *s, const struct es_sub_change *c, esdb_
     struct esdb_error why = {0};
     int64_t version = s->state.version + 1;
     next.record = c->record ? (uint64_t)version : s->record.version;
-    if (c->moves)
+    if (c->moves) {
         next.position = c->position;
+        next.checked = c->checked;
+    }
     next.epoch += c->deposes;
     next.host[0] = '\0';
     if (c->frees)

@@ -69,6 +69,8 @@ int es_sub_encode(struct es_buffer *b, const struct es_sub_state *s, const struc
     int rc = es_buffer_printf(b, "{\"position\":%" PRIu64 ",\"epoch\":%" PRIu64 ",\"record\":%" PRIu64, s->position,
                               s->epoch, s->record);
     if (rc == 0)
+        rc = es_put_member(b, "checked", s->checked);
+    if (rc == 0)
         rc = put_holder(b, s);
     if (rc == 0 && s->lease.node)
         rc = put_lease(b, &s->lease);
@@ -109,6 +111,14 @@ static bool find_kind(struct esdb_text type, enum es_sub_kind *out) {
     return false;
 }
 
+/* Earlier versions do not write the member. To them, no removal was a loss for a subscription at position 0. */
+static uint64_t find_checked(const struct esdb_event *e) {
+    uint64_t checked, position;
+    if (es_json_number(e->data, "checked", &checked))
+        return checked;
+    return es_json_number(e->data, "position", &position) && position == 0 ? e->position : 0;
+}
+
 bool es_sub_decode(const struct esdb_event *e, struct es_sub_state *out) {
     struct es_sub_state s = {.version = (int64_t)e->version};
     struct esdb_text data = {e->data.at, e->data.len};
@@ -126,6 +136,7 @@ bool es_sub_decode(const struct esdb_event *e, struct es_sub_state *out) {
         (void)es_json_number(holder, "pid", &s.pid);
         (void)es_json_number(holder, "since_us", &s.since_us);
     }
+    s.checked = find_checked(e);
     find_lease(data, &s);
     (void)es_json_number(counts, "delivered", &s.counts.delivered);
     (void)es_json_number(counts, "retried", &s.counts.retried);
@@ -143,6 +154,7 @@ int es_sub_decode_record(const struct esdb_event *e, struct es_sub_record *out) 
     if (!e->data.at || e->binary || !selector.at || selector.at[0] != '{' || !es_json_number(data, "start", &r.start) ||
         !es_json_number(data, "created_us", &r.created_us))
         return -EINVAL;
+    r.checked = find_checked(e);
     r.group = es_json_number(data, "group", &parts);
     if (!r.group)
         (void)es_json_number(data, "partitions", &parts);

@@ -77,9 +77,19 @@ struct es_sub_record *es_sub_wanted_again(const esdb_subscription *s, struct es_
     return due ? record : NULL;
 }
 
+uint64_t es_sub_checked(const esdb_subscription *s) {
+    return s->checked > s->state.checked ? s->checked : s->state.checked;
+}
+
+void es_sub_note_checked(esdb_subscription *s, uint64_t checked, bool has_warned) {
+    s->checked = checked;
+    s->has_warned |= has_warned;
+}
+
 struct es_sub_state es_sub_follow_up(const esdb_subscription *s, enum es_sub_kind kind) {
     struct es_sub_state next = s->state;
     next.kind = kind;
+    next.checked = es_sub_checked(s);
     if (s->held && !s->claimed) {
         next.epoch++;
         es_host_name(next.host, sizeof next.host);
@@ -108,6 +118,8 @@ int es_sub_carry_out(esdb_subscription *s, const struct es_sub_change *c, struct
         }
         if (c->moves || c->position > next.position)
             next.position = c->position;
+        if (c->moves)
+            next.checked = c->checked;
         if (c->deposes) {
             next.epoch += !s->held || s->claimed;
             next.host[0] = '\0';
@@ -125,6 +137,10 @@ int es_sub_carry_out(esdb_subscription *s, const struct es_sub_change *c, struct
         s->leased = s->leases && rc >= 0;
         if (rc == 0 && s->held)
             s->claimed = true;
+        if (rc == 0) {
+            s->checked = 0;
+            s->has_warned = false;
+        }
         if (rc == 0 && again && !c->record)
             s->record.version = record.version;
         int reloaded = rc == ES_SUB_OVERTAKEN ? es_sub_catch_up(s, err) : 0;

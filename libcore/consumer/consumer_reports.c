@@ -1,0 +1,173 @@
+/* consumer_reports.c: what becomes of the reports of a consumer's cursor (esdb/bookmarks.h), however its events are
+ * delivered. See consumer.h.
+ *
+ *                            with a checkpoint                  without
+ *   removed by retention     a warning, once                    a message
+ *   the selector fails       the event is parked                counted
+ *   cannot be upcast         stops before the event             a message
+ *   damage                   stops before it                    a message */
+#include "libcore/consumer/consumer.h"
+#include "libcore/query/hidden.h"
+#include "libcore/query/one_event.h"
+#include "libcore/stream/subscription.h"
+
+/* ---- retention ---- */
+
+/* Warns if retention has removed events of q since the bookmark, and advances b->checked. *found: it has. */
+static int warn_of_removals(struct es_consumer *c, struct esdb_query *q, struct esdb_bookmark *b, bool *found) {
+    struct esdb_error why = {0};
+    struct esdb_event e;
+    esdb_cursor *cursor;
+
+    q->limit = 0;
+
+    int rc = esdb_cursor_resume(c->db, q, b, 0, &cursor, &c->err);
+
+    if (rc != 0)
+        return rc;
+    rc = esdb_cursor_next(cursor, &e, &why);
+    b->checked = es_cursor_checked(cursor);
+    esdb_cursor_close(cursor);
+    *found = rc == ESDB_EINCOMPLETE;
+    if (*found)
+        es_consumer_tell(c, "warning: %s", why.text);
+    return rc < 0 && !*found ? es_pass_on(&c->err, rc, &why) : 0;
+}
+
+int es_consumer_check_checkpoint(struct es_consumer *c, esdb_subscription *sub, uint64_t position) {
+    struct esdb_bookmark b = {.position = position, .checked = es_sub_checked(sub)};
+    esdb_selector *selector;
+    struct esdb_query q;
+    bool found = false;
+    int rc = esdb_selector_read((struct esdb_text){c->selector, strlen(c->selector)}, &selector, &c->err);
+
+    if (rc != 0)
+        return rc;
+
+    const struct esdb_query *selected = esdb_selector_query(selector);
+
+    esdb_query_init(&q); /* only the streams matter, and the filters might start jq */
+    q.flags = selected->flags & (ESDB_ALL | ESDB_WITH_SYSTEM | ESDB_LITERAL | ESDB_REGEX);
+    q.streams = selected->streams;
+    q.stream_count = selected->stream_count;
+    q.partition = sub->part;
+    q.partitions = sub->part > 0 ? sub->record.parts : 0;
+    rc = warn_of_removals(c, &q, &b, &found);
+    esdb_selector_close(selector);
+    if (rc == 0)
+        es_sub_note_checked(sub, b.checked, found);
+    return rc;
+}
+
+int es_consumer_check_removals(struct es_consumer *c) {
+    if (!c->may_be_overtaken)
+        return 0;
+
+    int rc = c->group ? es_group_check_removals(c) : es_consumer_check_checkpoint(c, c->sub, c->saved);
+
+    c->may_be_overtaken = rc != 0;
+    return rc;
+}
+
+int es_consumer_miss(struct es_consumer *c, struct esdb_text stream_id, uint64_t version) {
+    struct esdb_query q = es_stream_query(&stream_id, ESDB_WITH_SYSTEM);
+    bool found = false;
+
+    q.from_version = q.to_version = version;
+
+    int rc = warn_of_removals(c, &q, &(struct esdb_bookmark){0}, &found);
+
+    if (found && !c->sub && c->passed_code == 0)
+        c->passed_code = ESDB_EINCOMPLETE;
+    return rc;
+}
+
+/* ---- reading ---- */
+
+/* Without a checkpoint, reading continues after each report. */
+static void pass_report(struct es_consumer *c, const struct esdb_error *report) {
+    es_consumer_say(c, "%s", report->text);
+    if (c->passed_code == 0)
+        c->passed_code = report->code;
+}
+
+static bool is_for_others(const struct es_consumer *c, const struct esdb_error *report) {
+    struct esdb_text stream_id = {report->stream_id, strlen(report->stream_id)};
+
+    return c->group && !es_group_wants(c, esdb_partition(stream_id, ESDB_GROUP_PARTS), report->offset);
+}
+
+static int take_report(struct es_consumer *c, int rc) {
+    struct esdb_error report = c->err;
+
+    c->err = (struct esdb_error){0};
+    if (rc == ESDB_ESELECT) {
+        c->failed_select = report;
+        return 0;
+    }
+    if (!c->sub) {
+        pass_report(c, &report);
+        return ESDB_PAUSED;
+    }
+    if (rc == ESDB_EINCOMPLETE) { /* the cursor also passes the streams of partitions that are further ahead */
+        c->may_be_overtaken = true;
+        rc = es_consumer_check_removals(c);
+        return rc != 0 ? rc : ESDB_PAUSED;
+    }
+    if (rc == ESDB_EINVALID && is_for_others(c, &report))
+        return ESDB_PAUSED;
+    c->err = c->stuck = report;
+    return rc;
+}
+
+int es_consumer_read(struct es_consumer *c, struct esdb_event *e) {
+    int rc = esdb_cursor_next(c->cursor, e, &c->err);
+
+    c->failed_select.code = 0;
+    if (rc == ESDB_EINCOMPLETE || rc == ESDB_ESELECT || rc == ESDB_EINVALID || rc == ESDB_ECORRUPT)
+        return take_report(c, rc);
+    return rc;
+}
+
+int es_consumer_pass_unselected(struct es_consumer *c, const struct esdb_event *e) {
+    struct esdb_parked p = {.position = e->position,
+                            .version = e->version,
+                            .epoch_us = e->epoch_us,
+                            .stream_id = e->stream_id,
+                            .event_type = e->event_type,
+                            .event_id = e->event_id,
+                            .reason = {c->failed_select.text, strlen(c->failed_select.text)},
+                            .exit_status = -1};
+
+    c->unselected++;
+    if (!c->sub) { /* a follower may never get to the summary at its end */
+        if (c->unselected == 1 && !c->o->once)
+            es_consumer_say(c, "%s", c->failed_select.text);
+        return ES_UNSELECTED;
+    }
+
+    int rc = es_consumer_record_parked(c, &p);
+
+    if (rc < 0) {
+        es_fail(&c->err, rc, "%s", c->o->name);
+        c->stuck = c->err;
+        c->stuck.offset = e->position;
+        return rc;
+    }
+    es_consumer_settle(c, e->stream_id, e->position);
+    return rc == 0 ? ES_UNSELECTED : ESDB_PAUSED;
+}
+
+int es_consumer_read_again(struct es_consumer *c, uint64_t position, esdb_cursor **cursor, struct esdb_event *e) {
+    struct esdb_query q;
+
+    esdb_query_init(&q);
+    q.flags = es_cursor_flags_again(c->cursor);
+    q.from_position = q.to_position = position;
+    esdb_cursor_close(*cursor);
+    *cursor = NULL;
+
+    int rc = esdb_cursor_resume(c->db, &q, NULL, 0, cursor, &c->err);
+
+    return rc != 0 ? rc : esdb_cursor_next(*cursor, e, &c->err);
+}

@@ -1,0 +1,14 @@
+/* parked.h: events that could not be delivered: "$parked:NAME". FORMAT.md, "Subscriptions". */
+#ifndef ES_PARKED_H
+#define ES_PARKED_H
+
+#include "libcore/esdb.h"
+
+/* Like esdb_subscription_park(). ESDB_END: nothing was recorded, because the event was erased or permanently deleted,
+ * or is a link's copy that no longer exists. */
+int es_parked_add(esdb_subscription *s, const struct esdb_parked *p, struct esdb_error *err);
+
+/* Drops the parked events of a removed subscription, so that a new one of that name does not inherit them. */
+int es_parked_drop_all(esdb *db, struct esdb_text name, struct esdb_error *err);
+
+#endif
