@@ -21,7 +21,7 @@ struct esdb_bookmark {
     char history[ESDB_HISTORY_SIZE];
 };
 
-/* Makes the bookmark of a position, which is at most the end of the store. `checked` is 0. */
+/* Makes the bookmark of a position. `checked` is 0. ESDB_ENOTFOUND: the store ends before it. */
 ESDB_API int esdb_bookmark_make(esdb *db, uint64_t position, struct esdb_bookmark *out, struct esdb_error *err);
 
 /* 0: the events before the bookmark are the same as when it was made, as far as can be determined; a node of a

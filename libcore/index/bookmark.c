@@ -40,10 +40,18 @@ static int find_segment(esdb *db, uint64_t position, struct es_segment **out, st
                             : rc;
 }
 
+/* A reader of many events has mapped their segment. */
+static ssize_t read_bytes(esdb *db, struct es_segment *seg, unsigned char *out, size_t len, uint64_t offset) {
+    if (!seg->map || seg->is_compressed || offset > seg->size || len > seg->size - offset)
+        return es_segment_read(db, seg, out, len, offset);
+    memcpy(out, seg->map + offset, len);
+    return (ssize_t)len;
+}
+
 /* Reads the frame, or the hole, at the offset. ESDB_END: the position is after it. */
 static int read_frame(esdb *db, struct es_segment *seg, uint64_t offset, uint64_t position, struct es_frame_at *out) {
     unsigned char bytes[FMT_FRAME_HEADER_SIZE + FMT_HOLE_SIZE];
-    ssize_t n = es_segment_read(db, seg, bytes, sizeof bytes, offset);
+    ssize_t n = read_bytes(db, seg, bytes, sizeof bytes, offset);
     if (n < 0)
         return (int)n;
     if (fmt_frame_decode(bytes, (size_t)n, &out->frame))
@@ -74,16 +82,15 @@ static int open_around(esdb *db, const struct es_horizon *v, uint64_t segment, u
 }
 
 /* Listing the segments takes longer than all the rest, so the likely ones are tried first. */
-static int open_view(esdb *db, uint64_t position, uint64_t likely, struct es_view *out, struct esdb_error *err) {
+static int open_view(esdb *db, const struct es_horizon *v, uint64_t position, uint64_t likely, struct es_view *out,
+                     struct esdb_error *err) {
     struct es_segment *seg;
-    struct es_horizon v;
-    int rc = es_horizon(db, &v, err);
-    if (rc < 0 || open_around(db, &v, v.segment, position, out) == 0 || open_around(db, &v, likely, position, out) == 0)
-        return rc;
-    rc = find_segment(db, position, &seg, err);
+    if (open_around(db, v, v->segment, position, out) == 0 || open_around(db, v, likely, position, out) == 0)
+        return 0;
+    int rc = find_segment(db, position, &seg, err);
     if (rc < 0)
         return rc;
-    return es_view_open(db, seg->name, seg->name == v.segment ? v.end_position : UINT64_MAX, out, err);
+    return es_view_open(db, seg->name, seg->name == v->segment ? v->end_position : UINT64_MAX, out, err);
 }
 
 static int find_frame(struct es_view *view, uint64_t position, struct es_frame_at *out, struct esdb_error *err) {
@@ -99,18 +106,33 @@ static int find_frame(struct es_view *view, uint64_t position, struct es_frame_a
     return rc;
 }
 
-int es_frame_near(esdb *db, uint64_t position, struct es_frame_at *at, struct esdb_error *err) {
+/* Opening the view has checked the size of the file. This saves the next bookmark from doing so again. */
+static void note_size(const struct es_horizon *v, struct es_segment *seg) {
+    if (seg->name == v->segment && seg->size >= v->end_offset && seg->covered_position < v->end_position)
+        es_segment_covers(seg, v->end_offset, v->end_position);
+}
+
+static int frame_within(esdb *db, const struct es_horizon *v, uint64_t position, struct es_frame_at *at,
+                        struct esdb_error *err) {
     struct es_frame_at found;
     struct es_view view;
-    if (position >= at->frame.first_position && position < at->end_position)
-        return 0;
-    int rc = open_view(db, position, at->segment, &view, err);
+    int rc = open_view(db, v, position, at->segment, &view, err);
     if (rc == 0)
         rc = find_frame(&view, position, &found, err);
     if (rc < 0)
         return es_fail(err, rc, "%s: looking for the frame of position %" PRIu64, db->path, position);
+    if (!db->copies_up)
+        note_size(v, view.seg);
     *at = found;
     return 0;
+}
+
+int es_frame_near(esdb *db, uint64_t position, struct es_frame_at *at, struct esdb_error *err) {
+    struct es_horizon v;
+    if (position >= at->frame.first_position && position < at->end_position)
+        return 0;
+    int rc = es_horizon_reaching(db, position + 1, &v, err);
+    return rc < 0 ? rc : frame_within(db, &v, position, at, err);
 }
 
 int es_frame_at(esdb *db, uint64_t position, struct es_frame_at *out, struct esdb_error *err) {
@@ -149,11 +171,19 @@ int esdb_history(esdb *db, uint64_t position, char out[ESDB_HISTORY_SIZE], struc
 }
 
 int esdb_bookmark_make(esdb *db, uint64_t position, struct esdb_bookmark *out, struct esdb_error *err) {
-    struct esdb_bookmark b = {.position = position};
-    int rc = esdb_history(db, position, b.history, err);
-    if (rc == 0)
-        *out = b;
-    return rc;
+    struct es_frame_at at = {0};
+    struct es_horizon v;
+    int rc = es_horizon_reaching(db, position, &v, err);
+    if (rc < 0)
+        return rc;
+    if (position > v.end_position) /* a frame that is there already may never be committed */
+        return es_fail(err, ESDB_ENOTFOUND, "%s: position %" PRIu64 " is after the end", db->path, position);
+    rc = position > 0 ? frame_within(db, &v, position - 1, &at, err) : 0;
+    if (rc < 0)
+        return rc;
+    *out = (struct esdb_bookmark){.position = position};
+    es_history_print(db, &at, out->history);
+    return 0;
 }
 
 int esdb_fork_of(esdb *db, uint64_t position, uint64_t *out, struct esdb_error *err) {
@@ -208,7 +238,7 @@ int esdb_history_check(esdb *db, uint64_t position, const char *history, struct 
     if (history && memcmp(h.store_id, db->settings.user.store_id, sizeof h.store_id) != 0)
         return es_fail(err, ESDB_EHISTORY, "%s: position %" PRIu64 " is of another store", db->path, position);
     bool same = h.incarnation == db->settings.incarnation;
-    int rc = position > 0 ? es_horizon(db, &v, err) : 0;
+    int rc = position > 0 ? es_horizon_reaching(db, position, &v, err) : 0;
     if (rc < 0 || position == 0)
         return rc;
     if (position > v.end_position && db->settings.replicated && (same || !history))
@@ -217,7 +247,7 @@ int esdb_history_check(esdb *db, uint64_t position, const char *history, struct 
         return other(db, position, "the store ends before it; it may have been restored from an older copy", err);
     if (!history)
         return 0;
-    rc = es_frame_at(db, position - 1, &at, err);
+    rc = frame_within(db, &v, position - 1, &at, err);
     if (rc < 0)
         return rc;
     if ((at.last_index == h.index && at.checksum == h.checksum) || is_in_hole(db, &h, position, &at))

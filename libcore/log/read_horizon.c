@@ -220,6 +220,13 @@ int es_horizon(esdb *db, struct es_horizon *out, struct esdb_error *err) {
     return 0;
 }
 
+/* Even an old head page is right about what it calls synced, so this usually needs no system call. */
+int es_horizon_reaching(esdb *db, uint64_t end_position, struct es_horizon *out, struct esdb_error *err) {
+    if (!db->copies_up && es_head_valid(db) && visible_by_head(db, out, NULL) == 0 && out->end_position >= end_position)
+        return 0;
+    return es_horizon(db, out, err);
+}
+
 /* Finds the newest frame in the log, visible or not. */
 static int newest_frame(esdb *db, uint64_t *index, struct esdb_error *err) {
     uint64_t lost;

@@ -28,6 +28,9 @@ int es_horizon_is_whole(esdb *db, const struct es_horizon *v, struct esdb_error 
  * of damage: everything readable is visible. */
 int es_horizon(esdb *db, struct es_horizon *out, struct esdb_error *err);
 
+/* The same for a caller that only needs the part before a position: *out may be behind, but not before that. */
+int es_horizon_reaching(esdb *db, uint64_t end_position, struct es_horizon *out, struct esdb_error *err);
+
 /* The same for callers to which less than everything acknowledged is a wrong result. Without a valid head page this is
  * not known: waits, up to the lock time-out, until another process has made it valid. ESDB_EPOISONED: no process can;
  * ESDB_EUNAVAILABLE: none did. Also returns the errors of es_horizon_is_whole. */
