@@ -4,7 +4,8 @@
  * The first attempt is idempotent too, because it may arrive after the second. That would change the meaning of ids from the
  * input: without --idempotent, such a batch is not repeated.
  *
- * Each request names the last event that was acknowledged, so that an import does not continue in a store that has lost it. */
+ * Each request has the bookmark of the last batch that was acknowledged, so that an import does not continue in a store that has
+ * lost it. Servers of earlier releases take the position and time of its last event instead. */
 #include "cmd/append/append_remote.h"
 
 #include <errno.h>
@@ -22,6 +23,7 @@ static struct cmd_connection connection;
 static uint64_t patience_ms;
 static bool checks;
 static uint64_t last_position, last_epoch_us; /* of the last receipt; epoch 0: none */
+static char bookmark[ESDB_BOOKMARK_SIZE];     /* likewise; "": the server gave none, or takes none */
 static bool is_answered; /* the result of the last batch is that of the store, not of the way there */
 
 void cmd_remote_store_open(uint64_t timeout_ms, bool checks_all) {
@@ -47,7 +49,7 @@ static int pass_error(int rc, const struct esdb_error *why, struct esdb_error *e
 
 /* ---- appending ---- */
 
-static int send_batch(esdb_batch *b, unsigned flags, struct esdb_receipt *out, struct esdb_error *err) {
+static int request_batch(esdb_batch *b, unsigned flags, struct esdb_receipt *out, struct esdb_error *err) {
     struct es_append_request r = {.flags = flags & (ESDB_IDEMPOTENT | ESDB_IDEMPOTENT_ANYWHERE),
                                   .timeout_ms = (uint32_t)patience_ms};
     struct http_buffer target = {0};
@@ -57,7 +59,9 @@ static int send_batch(esdb_batch *b, unsigned flags, struct esdb_receipt *out, s
 
     is_answered = false;
     cmd_http_printf(&target, "/tools/esdb-append/batch?check=%d&by-source=%d", checks, (flags & ESDB_BY_SOURCE) != 0);
-    if (last_epoch_us != 0)
+    if (bookmark[0])
+        cmd_target_add(&target, "bookmark", cmd_text(bookmark));
+    else if (last_epoch_us != 0)
         cmd_http_printf(&target, "&after=%" PRIu64 "&after-time=%" PRIu64, last_position, last_epoch_us);
     cmd_target_add(&target, "address", cmd_text(cmd_address()->text));
     if (es_append_encode(&r, b, &wire) != 0)
@@ -74,6 +78,26 @@ static int send_batch(esdb_batch *b, unsigned flags, struct esdb_receipt *out, s
         if ((is_answered = p.type == BATCH_ANSWER))
             return es_answer_decode((const unsigned char *)p.text.at, p.text.len, b, out, err);
     return cmd_remote_incomplete(err);
+}
+
+static int send_batch(esdb_batch *b, unsigned flags, struct esdb_receipt *out, struct esdb_error *err) {
+    int rc = request_batch(b, flags, out, err);
+
+    if (rc != ESDB_EUSAGE || is_answered || !bookmark[0])
+        return rc;
+    bookmark[0] = '\0'; /* an earlier release has taken over, and refuses the parameter */
+    return request_batch(b, flags, out, err);
+}
+
+static void remember(const struct esdb_receipt *receipt) {
+    struct cmd_packet p;
+
+    last_position = receipt->last_position;
+    last_epoch_us = receipt->epoch_us;
+    bookmark[0] = '\0';
+    for (struct esdb_text rest = cmd_packets_rest(&connection.body); cmd_packet_take(&rest, &p);)
+        if (p.type == BATCH_BOOKMARK && p.text.len < sizeof bookmark)
+            snprintf(bookmark, sizeof bookmark, "%.*s", (int)p.text.len, p.text.at);
 }
 
 static void explain_unknown(struct esdb_error *why, bool may_repeat) {
@@ -99,10 +123,8 @@ static int append(esdb_batch *b, unsigned flags, struct esdb_receipt *out, struc
         if (rc == ESDB_EUNKNOWN)
             unknown = why;
     } while (may_pass(rc) && (rc != ESDB_EUNKNOWN || may_repeat) && cmd_try_again(&attempts));
-    if (rc == 0 && out->count > 0) {
-        last_position = out->last_position;
-        last_epoch_us = out->epoch_us;
-    }
+    if (rc == 0 && out->count > 0)
+        remember(out);
     if (rc == 0 && !by_id)
         out->existed = false; /* an earlier attempt has written it */
     if (rc != 0 && unknown.code != 0 && (rc != ESDB_ECONFLICT || !is_answered)) {

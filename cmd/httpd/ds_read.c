@@ -5,6 +5,7 @@
 #include <time.h>
 
 #include "cmd/httpd/ds_stream.h"
+#include "cmd/httpd/http_marks.h"
 #include "cmd/httpd/http_memory.h"
 #include "format/base64.h"
 
@@ -63,42 +64,50 @@ static void put_element(struct http_buffer *b, const struct esdb_event *e) {
     }
 }
 
-/* Begins with the event before the offset, to compare its time. */
+/* Loading the stream has shown what was removed until then. */
 static int open_cursor(esdb *db, const struct reader *d, esdb_cursor **out, struct esdb_error *err) {
     struct esdb_text name = cmd_text(d->stream.name);
+    struct esdb_bookmark from = d->offset.bookmark;
     struct esdb_query q;
 
     esdb_query_init(&q);
     q.flags = ESDB_LITERAL;
     q.streams = &name;
     q.stream_count = 1;
-    q.from_version = d->offset.version - (d->offset.epoch_us != 0);
+    q.from_version = d->offset.version;
     q.to_version = d->stream.tail.version - 1;
     q.as_of = d->stream.end_position - 1;
-    return esdb_cursor_open(db, &q, out, err);
+    from.checked = d->stream.end_position;
+    return esdb_cursor_resume(db, &q, &from, 0, out, err);
 }
 
-static bool refuse_history(struct http_request *r) {
-    return cmd_http_problem(r, 409, esdb_exit_status(ESDB_EHISTORY),
-                            "%s: the offset is of another stream, or another history of this one", r->names[0]);
+/* Returns false. `err` is needed only for errors of the store. */
+static bool refuse(struct http_request *r, int rc, const struct esdb_error *err) {
+    if (rc == ESDB_EHISTORY)
+        return cmd_http_problem(r, 409, esdb_exit_status(rc),
+                                "%s: the offset is of another stream, or another history of this one", r->names[0]);
+    if (rc == ESDB_EINCOMPLETE)
+        return cmd_http_problem(r, 410, esdb_exit_status(rc),
+                                "%s: was truncated or deleted after this offset; -1 reads what is left", r->names[0]);
+    return cmd_http_fail(r, rc, err);
 }
 
-/* Adds the messages after the offset to `out`, and advances it. Damage is reported when it is the first thing to be read.
- * False: the answer is a problem. */
+/* Adds the messages after the offset to `out`, and advances it. A report of the cursor is passed on when it is the first
+ * thing to be read. False: the answer is a problem. */
 static bool read_chunk(struct http_request *r, size_t size, struct http_buffer *out, size_t *count) {
     struct reader *d = r->state;
     bool is_json = cmd_ds_kind(d->stream.settings.type) == DS_JSON;
     struct esdb_error err = {0};
     struct esdb_event e;
+    struct ds_tail reached = {0};
     esdb_cursor *cursor = NULL;
-    int rc = is_at_tail(d) ? ESDB_END : open_cursor(r->db, d, &cursor, &err);
+    int rc =
+        is_at_tail(d) ? esdb_bookmark_check(r->db, &d->offset.bookmark, &err) : open_cursor(r->db, d, &cursor, &err);
 
     *count = 0;
+    if (rc == 0 && !cursor)
+        rc = ESDB_END;
     while (rc == 0 && out->len < size && *count < CHUNK_EVENTS && (rc = esdb_cursor_next(cursor, &e, &err)) == 0) {
-        if (e.version < d->offset.version) {
-            rc = e.epoch_us == d->offset.epoch_us ? 0 : ESDB_EHISTORY;
-            continue;
-        }
         if (is_json) {
             cmd_http_add(out, *count == 0 ? "[" : ",", 1);
             put_element(out, &e);
@@ -106,13 +115,14 @@ static bool read_chunk(struct http_request *r, size_t size, struct http_buffer *
             cmd_http_add(out, e.data.at, e.data.len);
         }
         ++*count;
-        d->offset = (struct ds_offset){e.version + 1, e.epoch_us};
+        reached = (struct ds_tail){e.version + 1, e.position + 1};
     }
     esdb_cursor_close(cursor);
     if (rc < 0 && *count == 0)
-        return rc == ESDB_EHISTORY ? refuse_history(r) : cmd_http_fail(r, rc, &err);
+        return refuse(r, rc, &err);
     if (rc == ESDB_END)
-        d->offset = d->stream.tail;
+        reached = d->stream.tail;
+    cmd_ds_make_offset(r->db, &d->stream, reached.version, reached.position, &d->offset);
     if (is_json && *count > 0)
         cmd_http_text(out, "]");
     return true;
@@ -127,30 +137,48 @@ static bool load(struct http_request *r) {
 
     if (!cmd_ds_load(r, s))
         return false;
-    if (!d->has_begun && (!s->exists || d->offset.version > s->tail.version) &&
-        !(cmd_ds_confirm(r) && cmd_ds_load(r, s)))
+    bool is_short = !s->exists || d->offset.version > s->tail.version || d->offset.bookmark.position > s->end_position;
+
+    if (!d->has_begun && is_short && !(cmd_ds_confirm(r) && cmd_ds_load(r, s)))
         return false;
     return s->exists || cmd_ds_not_found(r);
+}
+
+/* Checks what only the client's own offset needs. Its bookmark is checked when it is read from. */
+static int check_given(struct http_request *r, const struct ds_offset *at, struct esdb_error *err) {
+    if (at->is_released)
+        return cmd_http_check_released_offset(r->db, r->names[0], at->version, at->released_us, err);
+    return at->stream == cmd_http_name_hash(r->names[0]) ? 0 : ESDB_EHISTORY;
+}
+
+static bool is_overtaken(const struct reader *d) {
+    const struct ds_stream *s = &d->stream;
+
+    if (d->generation.first != s->generation.first || d->generation.created != s->generation.created)
+        return true;
+    return d->offset.version < s->start || (d->offset.version == s->deleted_before && d->offset.follows_event);
 }
 
 static bool check_offset(struct http_request *r) {
     struct reader *d = r->state;
     const struct ds_stream *s = &d->stream;
-    const struct ds_offset *at = &d->offset;
+    bool is_given = !d->has_begun && d->from == FROM_OFFSET;
+    struct esdb_error err = {0};
+    int rc = 0;
 
     if (!d->has_begun) {
-        d->offset = d->from == FROM_START ? s->start : d->from == FROM_NOW ? s->tail : d->offset;
+        if (d->from != FROM_OFFSET)
+            d->offset.version = d->from == FROM_START ? s->start : s->tail.version;
         d->generation = s->generation;
-        d->has_begun = true;
+        d->has_begun = r->has_bookmark = true;
     }
-    if (d->generation.first != s->generation.first || d->generation.created != s->generation.created ||
-        at->version < s->start.version || (at->version == s->generation.first && at->epoch_us != 0))
-        return cmd_http_problem(r, 410, esdb_exit_status(ESDB_EINCOMPLETE),
-                                "%s: was truncated or deleted after this offset; -1 reads what is left", s->name);
-    if (at->version > s->tail.version ||
-        (is_at_tail(d) && at->epoch_us != 0 && s->tail.epoch_us != 0 && at->epoch_us != s->tail.epoch_us))
-        return refuse_history(r);
-    return true;
+    if (is_overtaken(d))
+        rc = ESDB_EINCOMPLETE;
+    else if (d->offset.version > s->tail.version)
+        rc = ESDB_EHISTORY;
+    else if (is_given)
+        rc = check_given(r, &d->offset, &err);
+    return rc == 0 || refuse(r, rc, &err);
 }
 
 /* False: the answer is a problem. */
@@ -175,12 +203,13 @@ static bool set_tag(struct http_request *r, uint64_t from, size_t count) {
     const struct reader *d = r->state;
     const struct ds_stream *s = &d->stream;
     const char *known = cmd_http_header(r, "If-None-Match");
-    char mark[HTTP_MARK_ROOM], tag[160];
-    int len = (int)cmd_http_put_mark(mark, d->offset.version, r->store->id, d->offset.epoch_us);
-    const char *end = !is_at_tail(d) ? "" : s->settings.is_closed ? ":c" : ":u";
+    char offset[DS_OFFSET_ROOM], tag[DS_OFFSET_ROOM + 80];
+    const char *end = "";
 
-    snprintf(tag, sizeof tag, "\"%" PRIu64 ":%" PRIu64 "+%zu:%.*s%s\"", s->generation.created, from, count, len, mark,
-             end);
+    if (is_at_tail(d))
+        end = s->settings.is_closed ? ":c" : ":u";
+    snprintf(tag, sizeof tag, "\"%" PRIu64 ":%" PRIu64 "+%zu:%s%s\"", s->generation.created, from, count,
+             cmd_ds_put_offset(offset, &d->offset), end);
     cmd_http_set_header(r, "ETag", tag);
     return known && cmd_http_has_tag(known, tag);
 }
@@ -202,7 +231,7 @@ static void answer_chunk(struct http_request *r) {
         return;
     }
     r->type = s->settings.type;
-    cmd_ds_set_offset(r, s, d->offset);
+    cmd_ds_set_offset(r, s, &d->offset);
     if (is_at_tail(d))
         cmd_http_set_header(r, "Stream-Up-To-Date", "true");
     if (d->mode == LONG_POLL) {
@@ -238,7 +267,7 @@ static void put_data(struct http_buffer *b, const struct ds_stream *s, struct es
 static void put_control(struct http_buffer *b, const struct reader *d, bool is_last) {
     char offset[DS_OFFSET_ROOM];
 
-    cmd_http_printf(b, "event: control\ndata:{\"streamNextOffset\":\"%s\"", cmd_ds_put_offset(offset, d->offset));
+    cmd_http_printf(b, "event: control\ndata:{\"streamNextOffset\":\"%s\"", cmd_ds_put_offset(offset, &d->offset));
     if (is_last)
         cmd_http_text(b, ",\"streamClosed\":true");
     else
@@ -309,7 +338,7 @@ static void describe(struct http_request *r) {
     if (!load(r))
         return;
     r->type = s->settings.type;
-    cmd_ds_set_offset(r, s, s->tail);
+    cmd_ds_set_tail(r, s);
     if (s->settings.ttl_s != DS_NEVER) {
         snprintf(ttl, sizeof ttl, "%" PRIu64, s->settings.ttl_s);
         cmd_http_set_header(r, "Stream-TTL", ttl);

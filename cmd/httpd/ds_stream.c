@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 
+#include "cmd/httpd/http_marks.h"
 #include "cmd/httpd/http_server.h"
 #include "format/json_path.h"
 #include "format/system_streams.h"
@@ -22,10 +23,6 @@ static struct esdb_text system_name(char out[NAME_ROOM], const char *prefix, con
 
 static bool is_text(struct esdb_text text, const char *other) {
     return text.len == strlen(other) && memcmp(text.at, other, text.len) == 0;
-}
-
-static bool has_events(const struct ds_stream *s) {
-    return s->tail.version > s->generation.first;
 }
 
 /* ---- reading records ---- */
@@ -76,7 +73,7 @@ static int read_back(esdb *db, struct esdb_text stream, uint64_t end_position, t
     q.streams = &stream;
     q.stream_count = 1;
     q.to_position = end_position - 1;
-    if ((rc = esdb_cursor_open(db, &q, &cursor, err)) != 0)
+    if ((rc = esdb_cursor_resume(db, &q, NULL, 0, &cursor, err)) != 0)
         return rc;
     while ((rc = esdb_cursor_next(cursor, &e, err)) == 0 && !take(context, &e))
         continue;
@@ -91,7 +88,8 @@ static bool take_tombstone(void *context, const struct esdb_event *e) {
 
     if (deleted_before == DS_NEVER)
         return false;
-    s->generation.first = deleted_before;
+    s->generation.first = s->deleted_before = deleted_before;
+    s->tail.position = deleted_before > 0 ? e->position + 1 : 0;
     s->is_forbidden = is_text(e->event_type, "$stream-closed");
     return true;
 }
@@ -115,6 +113,26 @@ static bool take_record(void *context, const struct esdb_event *e) {
     if (!cmd_ds_parse_type(type, s->settings.type))
         memcpy(s->settings.type, defaults.type, sizeof defaults.type);
     return true;
+}
+
+static bool take_foreign(void *context, const struct esdb_event *e) {
+    *(bool *)context = !is_text(e->event_type, DS_EVENT_TYPE);
+    return true;
+}
+
+/* Other tools know nothing of lifetimes, and may append after the end. A reader must not delete what they were told is stored, so
+ * the stream then has no end. The messages of the record's own frame have its time; so has every event while the clock is behind. */
+static int lift_expiry(esdb *db, struct ds_stream *s, uint64_t newest_us, struct esdb_error *err) {
+    bool is_later = newest_us > s->used_us;
+    int rc = 0;
+
+    if (newest_us < s->settings.expires_us)
+        return 0;
+    if (!is_later)
+        rc = read_back(db, cmd_text(s->name), s->end_position, take_foreign, &is_later, err);
+    if (is_later)
+        s->settings.expires_us = DS_NEVER;
+    return rc;
 }
 
 /* Others may append meanwhile. The record is read as of the newest message, which it precedes in their frame, so the two
@@ -141,39 +159,61 @@ static int load(esdb *db, const char *name, struct ds_stream *s, struct esdb_err
     if (rc != 0 ||
         (rc = read_back(db, system_name(system, FMT_DS_PREFIX, s), s->end_position, take_record, s, err)) != 0)
         return rc;
-    s->start.version = s->tail.version = s->generation.first;
-    if (next <= s->generation.first)
+    s->start = s->tail.version = s->deleted_before;
+    if (next <= s->deleted_before)
         return 0;
     s->exists = true;
-    s->tail = (struct ds_offset){next, info.last_epoch_us};
-    if (info.first_version > s->start.version)
-        s->start.version = info.first_version;
+    s->tail = (struct ds_tail){next, info.last_position + 1};
+    if (info.first_version > s->start)
+        s->start = info.first_version;
+    rc = lift_expiry(db, s, info.last_epoch_us, err);
     if (info.last_epoch_us > s->used_us)
         s->used_us = info.last_epoch_us;
-    return 0;
+    return rc;
 }
 
 struct producer_search {
     struct ds_producer *producer;
-    struct ds_generation generation;
+    const struct ds_stream *stream;
 };
+
+/* The messages of another generation count again after an undelete. A producer that has only closed it may have left none. */
+static bool is_in_force(const struct ds_stream *s, struct ds_generation g, const struct ds_producer *p) {
+    if (g.first == s->generation.first && g.created == s->generation.created)
+        return true;
+    return g.first >= s->deleted_before && !(p->has_closed && p->seq == 0);
+}
+
+/* The record says, if possible, what the producer's state became later. */
+static void take_lost(const struct ds_stream *s, const struct esdb_event *e, struct ds_producer *p) {
+    struct esdb_event later = *e;
+
+    p->is_lost = true;
+    if (!e->data.at || !fmt_json_member(e->data, cmd_text("later"), &later.data))
+        return;
+    p->epoch = number_of(&later, "epoch", 0);
+    p->is_lost = generation_of(&later).first >= s->deleted_before;
+}
 
 static bool take_producer(void *context, const struct esdb_event *e) {
     const struct producer_search *search = context;
     struct ds_producer *p = search->producer;
-    struct ds_generation g = generation_of(e);
 
     p->record = (int64_t)e->version;
-    p->is_known = g.first == search->generation.first && g.created == search->generation.created;
+    if (is_text(e->event_type, FMT_RECORD_LOST)) {
+        take_lost(search->stream, e, p);
+        return true;
+    }
     p->epoch = number_of(e, "epoch", 0);
     p->seq = number_of(e, "seq", 0);
     p->has_closed = flag_of(e, "closed");
+    p->is_known = is_in_force(search->stream, generation_of(e), p);
     return true;
 }
 
 int cmd_ds_load_producer(esdb *db, const struct ds_stream *s, const char *id, struct ds_producer *out,
                          struct esdb_error *err) {
-    struct producer_search search = {out, s->generation};
+    struct producer_search search = {out, s};
     char hash[37];
     /* With its NUL, because names and ids can contain spaces. */
     int rc = esdb_cloudevent_id((struct esdb_text){s->name, strlen(s->name) + 1}, cmd_text(id), hash, err);
@@ -240,7 +280,7 @@ int cmd_ds_expect(esdb_batch *b, const struct ds_stream *s, struct esdb_error *e
 
     if (rc != 0)
         return rc;
-    return esdb_batch_expect(b, cmd_text(s->name), has_events(s) ? ESDB_EXISTS : ESDB_NO_STREAM, err);
+    return esdb_batch_expect(b, cmd_text(s->name), cmd_ds_has_events(s) ? ESDB_EXISTS : ESDB_NO_STREAM, err);
 }
 
 bool cmd_ds_is_outdated(int rc, const struct esdb_error *err) {
@@ -266,14 +306,16 @@ static int save_deleted(esdb *db, const struct ds_stream *s, struct esdb_error *
     struct ds_stream deleted = *s;
 
     deleted.exists = false;
-    deleted.tail.version = deleted.generation.first;
+    deleted.tail.version = deleted.deleted_before;
     return save(db, &deleted, err);
 }
 
-/* The record of a stream with events remains, so that undeleting it restores everything. */
+/* The record remains, so that undeleting the stream restores everything; unless its generation has no events, whose deletion
+ * would void it. */
 int cmd_ds_delete(esdb *db, const struct ds_stream *s, struct esdb_error *err) {
-    return has_events(s) ? esdb_stream_delete(db, cmd_text(s->name), ESDB_EXISTS, false, NULL, err)
-                         : save_deleted(db, s, err);
+    int rc = cmd_ds_has_events(s) ? esdb_stream_delete(db, cmd_text(s->name), ESDB_EXISTS, false, NULL, err) : 0;
+
+    return rc == 0 && s->tail.version <= s->generation.first ? save_deleted(db, s, err) : rc;
 }
 
 /* ---- lifetimes ---- */
@@ -289,7 +331,7 @@ static uint64_t expiry_us(const struct ds_stream *s) {
 static int expire(esdb *db, const struct ds_stream *s, struct esdb_error *err) {
     int rc = 0;
 
-    if (has_events(s))
+    if (cmd_ds_has_events(s))
         rc = esdb_stream_delete(db, cmd_text(s->name), (int64_t)s->tail.version - 1, false, NULL, err);
     if (rc == 0)
         rc = save_deleted(db, s, err);
@@ -348,12 +390,26 @@ bool cmd_ds_confirm(struct http_request *r) {
     return rc == 0 || cmd_http_fail(r, rc, &err);
 }
 
-void cmd_ds_set_offset(struct http_request *r, const struct ds_stream *s, struct ds_offset offset) {
+void cmd_ds_make_offset(esdb *db, const struct ds_stream *s, uint64_t version, uint64_t position,
+                        struct ds_offset *out) {
+    *out = (struct ds_offset){
+        .version = version, .follows_event = version > s->deleted_before, .stream = cmd_http_name_hash(s->name)};
+    cmd_http_make_bookmark(db, position, &out->bookmark);
+}
+
+void cmd_ds_set_offset(struct http_request *r, const struct ds_stream *s, const struct ds_offset *offset) {
     char text[DS_OFFSET_ROOM];
 
     cmd_http_set_header(r, "Stream-Next-Offset", cmd_ds_put_offset(text, offset));
-    if (s->settings.is_closed && offset.version >= s->tail.version)
+    if (s->settings.is_closed && offset->version >= s->tail.version)
         cmd_http_set_header(r, "Stream-Closed", "true");
+}
+
+void cmd_ds_set_tail(struct http_request *r, const struct ds_stream *s) {
+    struct ds_offset offset;
+
+    cmd_ds_make_offset(r->db, s, s->tail.version, s->tail.position, &offset);
+    cmd_ds_set_offset(r, s, &offset);
 }
 
 bool cmd_ds_not_found(struct http_request *r) {

@@ -14,6 +14,7 @@
 #include "cmd/httpd/ds_syntax.h"
 #include "cmd/httpd/httpd.h"
 
+#define DS_EVENT_TYPE "Message"
 #define DS_SEQ_ROOM 256
 #define DS_NEVER UINT64_MAX
 
@@ -26,8 +27,14 @@ struct ds_settings {
 
 /* Distinguishes the streams that have had one name. */
 struct ds_generation {
-    uint64_t first;   /* the version of its first event */
+    uint64_t first;   /* the version of its first event; an undelete may reveal earlier ones */
     uint64_t created; /* 1 + the version of the record that created it; 0: it was not created by a PUT */
+};
+
+/* Where a stream ends. */
+struct ds_tail {
+    uint64_t version;  /* of its next event */
+    uint64_t position; /* after its newest event; if it has none, after its deletion, or 0 */
 };
 
 struct ds_stream {
@@ -36,22 +43,29 @@ struct ds_stream {
     bool is_forbidden; /* permanently deleted */
     struct ds_generation generation;
     struct ds_settings settings;
-    char seq[DS_SEQ_ROOM];        /* the last Stream-Seq */
-    struct ds_offset start, tail; /* `start` is after truncated events */
-    uint64_t used_us;             /* the time of its newest event or record */
-    int64_t record;               /* the version of $ds:NAME; -1: none */
-    uint64_t end_position;        /* all this is as of that end of the log */
+    char seq[DS_SEQ_ROOM]; /* the last Stream-Seq */
+    uint64_t deleted_before;
+    uint64_t start; /* the first version that is neither deleted nor truncated */
+    struct ds_tail tail;
+    uint64_t used_us;      /* the time of its newest event or record */
+    int64_t record;        /* the version of $ds:NAME; -1: none */
+    uint64_t end_position; /* all this is as of that end of the log */
 };
 
 struct ds_producer {
     char stream[64]; /* of its records */
     int64_t record;  /* -1: none */
-    bool is_known;   /* it has appended to this generation */
+    bool is_known;   /* it has appended to what the stream now holds */
+    bool is_lost;    /* a restore has lost how far it came, in epochs up to `epoch` */
     uint64_t epoch, seq;
     bool has_closed; /* with its last request */
 };
 
 /* ---- loading ---- */
+
+static inline bool cmd_ds_has_events(const struct ds_stream *s) {
+    return s->tail.version > s->deleted_before;
+}
 
 /* Loads the stream r->names[0], which need not exist. False: the answer is a problem. */
 bool cmd_ds_load(struct http_request *r, struct ds_stream *out);
@@ -86,8 +100,13 @@ int cmd_ds_patience_ms(const struct ds_stream *s, int max_ms);
 
 /* ---- answers ---- */
 
-/* Sets Stream-Next-Offset, and Stream-Closed if that is the end of a closed stream. */
-void cmd_ds_set_offset(struct http_request *r, const struct ds_stream *s, struct ds_offset offset);
+/* Makes the offset before a version. `position`: as in struct ds_tail. */
+void cmd_ds_make_offset(esdb *db, const struct ds_stream *s, uint64_t version, uint64_t position,
+                        struct ds_offset *out);
+
+/* Set Stream-Next-Offset, and Stream-Closed if that is the end of a closed stream. */
+void cmd_ds_set_offset(struct http_request *r, const struct ds_stream *s, const struct ds_offset *offset);
+void cmd_ds_set_tail(struct http_request *r, const struct ds_stream *s);
 
 bool cmd_ds_not_found(struct http_request *r); /* returns false */
 

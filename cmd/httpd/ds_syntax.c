@@ -4,9 +4,11 @@
 #include <ctype.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #define OFFSET_DIGITS 16
+#define HASH_DIGITS 8
 #define TOKEN_CHARACTERS "abcdefghijklmnopqrstuvwxyz0123456789!#$&^_.+-" /* RFC 6838 */
 
 static bool parse_digits(const char *at, size_t len, uint64_t *out) {
@@ -59,20 +61,50 @@ bool cmd_ds_parse_time(const char *text, uint64_t *epoch_us) {
 
 /* ---- offsets ---- */
 
-const char *cmd_ds_put_offset(char out[DS_OFFSET_ROOM], struct ds_offset offset) {
-    /* Times after the year 2286 would be wider, so they count as unknown. */
-    uint64_t epoch_us = offset.epoch_us < UINT64_C(10000000000000000) ? offset.epoch_us : 0;
+static void replace_all(char *text, char from, char to) {
+    for (; *text; text++)
+        if (*text == from)
+            *text = to;
+}
 
-    snprintf(out, DS_OFFSET_ROOM, "%0*" PRIu64 "_%0*" PRIu64, OFFSET_DIGITS, offset.version, OFFSET_DIGITS, epoch_us);
+const char *cmd_ds_put_offset(char out[DS_OFFSET_ROOM], const struct ds_offset *offset) {
+    char bookmark[ESDB_BOOKMARK_SIZE];
+
+    esdb_bookmark_print(&offset->bookmark, bookmark);
+    replace_all(bookmark, ':', '_');
+    snprintf(out, DS_OFFSET_ROOM, "%0*" PRIu64 "_%c%0*" PRIx32 "_%s", OFFSET_DIGITS, offset->version,
+             offset->follows_event ? 'e' : 'b', HASH_DIGITS, offset->stream, bookmark);
     return out;
 }
 
-bool cmd_ds_parse_offset(const char *text, struct ds_offset *out) {
-    struct ds_offset offset;
+/* Parses what follows "VERSION_". */
+static bool parse_place(const char *text, struct ds_offset *out) {
+    char bookmark[ESDB_BOOKMARK_SIZE];
 
-    if (strlen(text) != 2 * OFFSET_DIGITS + 1 || text[OFFSET_DIGITS] != '_' ||
-        !parse_digits(text, OFFSET_DIGITS, &offset.version) ||
-        !parse_digits(text + OFFSET_DIGITS + 1, OFFSET_DIGITS, &offset.epoch_us))
+    if ((*text != 'b' && *text != 'e') || strspn(text + 1, "0123456789abcdef") != HASH_DIGITS ||
+        text[1 + HASH_DIGITS] != '_')
+        return false;
+    out->follows_event = *text == 'e';
+    out->stream = (uint32_t)strtoul(text + 1, NULL, 16);
+    text += HASH_DIGITS + 2;
+    if (strlen(text) >= sizeof bookmark)
+        return false;
+    memcpy(bookmark, text, strlen(text) + 1);
+    replace_all(bookmark, '_', ':');
+    return esdb_bookmark_parse((struct esdb_text){bookmark, strlen(bookmark)}, &out->bookmark, NULL) == 0;
+}
+
+bool cmd_ds_parse_offset(const char *text, struct ds_offset *out) {
+    struct ds_offset offset = {0};
+    const char *rest;
+
+    if (!parse_digits(text, OFFSET_DIGITS, &offset.version) || text[OFFSET_DIGITS] != '_')
+        return false;
+    rest = text + OFFSET_DIGITS + 1;
+    offset.is_released = parse_digits(rest, OFFSET_DIGITS, &offset.released_us) && rest[OFFSET_DIGITS] == '\0';
+    if (offset.is_released)
+        offset.follows_event = offset.released_us != 0;
+    else if (!parse_place(rest, &offset))
         return false;
     *out = offset;
     return true;

@@ -15,15 +15,19 @@ bool cmd_ds_parse_time(const char *text, uint64_t *epoch_us);
 
 /* ---- offsets ---- */
 
-/* A place between two events, written "VERSION_TIME" with fixed widths, so that offsets sort as text. The time
- * distinguishes histories, as in a mark (http_syntax.h). */
+/* A place between two events, written "VERSION_" with a fixed width, so that offsets sort as text; then "b" or "e", STREAM, "_",
+ * and the bookmark with "_" for ":", so that nothing needs escaping in a URL. See released_marks.h for an earlier form. */
 struct ds_offset {
-    uint64_t version;  /* of the event after it */
-    uint64_t epoch_us; /* of the event before it; 0: there is none, or it was removed */
+    uint64_t version;              /* of the event after it */
+    bool follows_event;            /* "e"; otherwise the stream begins here */
+    uint32_t stream;               /* a hash of its name */
+    struct esdb_bookmark bookmark; /* after that event, or after the deletion that makes the stream begin here */
+    bool is_released;              /* it has a time instead of those two */
+    uint64_t released_us;
 };
 
-#define DS_OFFSET_ROOM 48
-const char *cmd_ds_put_offset(char out[DS_OFFSET_ROOM], struct ds_offset offset); /* returns `out` */
+#define DS_OFFSET_ROOM (ESDB_BOOKMARK_SIZE + 32)
+const char *cmd_ds_put_offset(char out[DS_OFFSET_ROOM], const struct ds_offset *offset); /* returns `out` */
 bool cmd_ds_parse_offset(const char *text, struct ds_offset *out);
 
 /* ---- content types ---- */

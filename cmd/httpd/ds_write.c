@@ -15,7 +15,6 @@
 #include "format/utf8.h"
 #include "libcore/index/batch.h"
 
-#define EVENT_TYPE "Message"
 #define TTL_MAX_S UINT64_C(3155760000) /* a hundred years */
 #define HOST_MAX 260                   /* a name and a port */
 
@@ -83,7 +82,7 @@ static bool add_messages(struct http_request *r) {
     struct writer *w = r->state;
     const struct ds_stream *s = &w->stream;
     struct esdb_new_event e = {.stream_id = cmd_text(s->name),
-                               .event_type = cmd_text(EVENT_TYPE),
+                               .event_type = cmd_text(DS_EVENT_TYPE),
                                .binary = cmd_ds_kind(s->settings.type) != DS_JSON};
     uint32_t records = esdb_batch_count(w->batch);
     struct esdb_error err = {0};
@@ -146,7 +145,7 @@ static void settle(struct http_request *r) {
     struct ds_stream now;
     int rc = esdb_wait_position(r->db, w->last_position, HTTP_LOCK_MS, &err);
 
-    if (!w->has_messages && w->stream.tail.version > w->stream.generation.first) {
+    if (!w->has_messages && cmd_ds_has_events(&w->stream)) {
         if (rc != 0) {
             cmd_http_problem(r, 504, 10, "%s: was closed, but this node does not know where it ends yet", r->names[0]);
             return;
@@ -175,7 +174,7 @@ static void appended(struct http_request *r) {
     w->last_position = a->receipt.last_position;
     for (size_t i = 0; i < a->receipt.stream_count; i++)
         if (!fmt_is_system(a->receipt.streams[i].stream_id))
-            w->stream.tail = (struct ds_offset){a->receipt.streams[i].last_version + 1, a->receipt.epoch_us};
+            w->stream.tail = (struct ds_tail){a->receipt.streams[i].last_version + 1, w->last_position + 1};
     if (w->has_messages && esdb_end_position(r->db, &end, NULL) == 0 && end > w->last_position)
         w->answer(r);
     else
@@ -228,7 +227,7 @@ static void answer_existing(struct http_request *r) {
     const struct ds_stream *s = &((struct writer *)r->state)->stream;
 
     r->type = s->settings.type;
-    cmd_ds_set_offset(r, s, s->tail);
+    cmd_ds_set_tail(r, s);
 }
 
 static void answer_created(struct http_request *r) {
@@ -300,7 +299,7 @@ static void answer_appended(struct http_request *r) {
     const struct writer *w = r->state;
 
     r->status = w->producer_id && w->has_messages ? 200 : 204;
-    cmd_ds_set_offset(r, &w->stream, w->stream.tail);
+    cmd_ds_set_tail(r, &w->stream);
     if (w->producer_id && w->producer.is_known) {
         set_number(r, "Producer-Epoch", w->producer.epoch);
         set_number(r, "Producer-Seq", w->producer.seq);
@@ -319,7 +318,7 @@ static bool check_open(struct http_request *r) {
         answer_appended(r);
         return false;
     }
-    cmd_ds_set_offset(r, &w->stream, w->stream.tail);
+    cmd_ds_set_tail(r, &w->stream);
     return cmd_http_problem(r, 409, 3, "%s: is closed", r->names[0]);
 }
 
@@ -356,6 +355,13 @@ static bool check_producer(struct http_request *r) {
     const struct ds_producer *p = &w->producer;
     uint64_t expected = p->is_known && p->epoch == w->epoch ? p->seq + 1 : 0;
 
+    if (p->is_lost && w->epoch <= p->epoch) {
+        set_number(r, "Producer-Epoch", p->epoch);
+        return cmd_http_problem(r, 403, esdb_exit_status(ESDB_EHISTORY),
+                                "%s: the producer's state was lost in a restore; see which messages are there, and "
+                                "begin an epoch above %" PRIu64,
+                                r->names[0], p->epoch);
+    }
     if (p->is_known && w->epoch < p->epoch) {
         set_number(r, "Producer-Epoch", p->epoch);
         return cmd_http_problem(r, 403, 3, "%s: the producer has moved on to epoch %" PRIu64, r->names[0], p->epoch);

@@ -36,17 +36,10 @@ static bool add_parameter(struct http_request *r, struct http_expected *x, const
     return add(r, x, stream, (int64_t)n);
 }
 
-/* Accepts weak tags, too: proxies that compress make them of strong ones. */
 static bool add_match(struct http_request *r, struct http_expected *x, const char *value) {
-    const char *rest = value + (strncmp(value, "W/", 2) == 0 ? 2 : 0);
-    bool is_quoted = *rest == '"';
-
     if (strcmp(value, "*") == 0)
         return add(r, x, cmd_text(NULL), ESDB_EXISTS);
-    rest = cmd_http_parse_mark(rest + is_quoted, &x->mark);
-    if (rest && *rest == '.' && x->mark.has_history)
-        rest += 1 + strspn(rest + 1, "0123456789abcdef");
-    if (!rest || strcmp(rest, is_quoted ? "\"" : "") != 0)
+    if (!cmd_http_parse_tag(value, &x->mark))
         return cmd_http_invalid(r, "If-Match must be one ETag of the stream, a version such as \"4\", or *");
     return add(r, x, cmd_text(NULL), (int64_t)x->mark.number);
 }
@@ -64,13 +57,12 @@ bool cmd_http_parse_expected(struct http_request *r, struct http_expected *out) 
     return true;
 }
 
-/* If the stream is at another version, the expectation itself fails. */
 bool cmd_http_check_mark(struct http_request *r, const struct http_mark *mark) {
-    struct esdb_stream_info info;
+    struct esdb_error err = {0};
+    int rc = cmd_http_check_tag(r->db, r->names[0], mark, &err);
 
-    if (!mark->has_history || (cmd_http_is_mark_of(mark, r->store->id) &&
-                               (esdb_stream_info(r->db, cmd_text(r->names[0]), &info, NULL) != 0 ||
-                                info.last_version != mark->number || info.last_epoch_us == mark->epoch_us)))
-        return true;
-    return cmd_http_problem(r, 412, 3, "%s: If-Match is of another store, or another history of this one", r->names[0]);
+    if (rc == ESDB_EHISTORY)
+        return cmd_http_problem(r, 412, 3, "%s: If-Match is of another store, or another history of this one",
+                                r->names[0]);
+    return rc == 0 || cmd_http_fail(r, rc, &err);
 }

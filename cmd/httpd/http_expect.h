@@ -2,6 +2,7 @@
 #ifndef CMD_HTTP_EXPECT_H
 #define CMD_HTTP_EXPECT_H
 
+#include "cmd/httpd/http_marks.h"
 #include "cmd/httpd/httpd.h"
 
 struct http_expected {
@@ -14,7 +15,7 @@ struct http_expected {
  * problem. */
 bool cmd_http_parse_expected(struct http_request *r, struct http_expected *out);
 
-/* On a worker, if the mark has a history: checks that it is this store's. False: the answer is a problem. */
+/* On a worker, unless the mark is a bare number: checks that it is of this stream and history. False: the answer is a problem. */
 bool cmd_http_check_mark(struct http_request *r, const struct http_mark *mark);
 
 #endif

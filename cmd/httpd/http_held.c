@@ -9,7 +9,8 @@
 struct held {
     struct held *next;
     const struct http_store *store;
-    esdb *db; /* its own, which outlives those of the worker */
+    unsigned view; /* see cmd_http_view() */
+    esdb *db;      /* its own, which outlives those of the worker */
     struct es_answers *answers;
     esdb_selector *selector;
     struct http_buffer
@@ -161,13 +162,14 @@ static bool take_hold(struct http_request *r, struct held **link) {
     *link = h = cmd_alloc(sizeof *h + strlen(r->names[0]) + 1);
     memcpy(h->name, r->names[0], strlen(r->names[0]));
     h->store = r->store;
+    h->view = cmd_http_view(r);
     if ((rc = esdb_open(r->store->path, ESDB_APPEND, &h->db, &err)) != 0 ||
         (rc = es_answers_open(h->db, h->name, &h->answers, &err)) != 0 ||
         (rc = read_selector(r->db, h->name, &h->selector, &err)) != 0) {
         let_go(link);
         return cmd_http_fail(r, rc, &err);
     }
-    if (!list_parked_streams(r, &h->parked)) {
+    if (!cmd_http_check_place(r) || !list_parked_streams(r, &h->parked)) {
         let_go(link);
         return false;
     }
@@ -178,6 +180,10 @@ static bool take_hold(struct http_request *r, struct held **link) {
 struct es_answers *cmd_http_hold(struct http_request *r) {
     struct held **link = find(r), *h;
 
+    if (*link && (*link)->view != cmd_http_view(r)) {
+        let_go(link);
+        link = find(r);
+    }
     if (!*link && !take_hold(r, link))
         return NULL;
     h = *link;

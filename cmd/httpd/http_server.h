@@ -45,18 +45,26 @@ struct http_served {
     size_t index;
     bool is_listed;                 /* still in the configuration */
     atomic_uint generation;         /* handles of an older one are reopened */
+    atomic_uint replacements;       /* how often its path has led to another directory */
     _Atomic uint64_t device, inode; /* of its directory */
-    struct http_pool *writers;      /* owned */
-    struct http_watch *watch;       /* owned; NULL: no request has waited for events yet */
+    _Atomic uint64_t settings_inode;
+    atomic_bool is_replicated;
+    struct http_pool *writers[2]; /* by is_replicated; owned; NULL: not needed yet */
+    struct http_watch *watch;     /* owned; NULL: no request has waited for events yet */
 };
 
 /* Opens the stores, at the start and on SIGHUP. Returns 0, or an exit status after a message. */
 int cmd_http_load_stores(void);
-void cmd_http_check_stores(void);                        /* notices directories that were replaced */
-void cmd_http_notice_replacement(struct http_served *s); /* likewise for one; for all threads */
+void cmd_http_check_stores(void); /* notices changes of all */
 void cmd_http_close_stores(void);
 struct http_served *cmd_http_find_store(const char *name); /* NULL: the store at / */
 struct http_served *cmd_http_store_at(size_t index);       /* NULL after the last */
+struct http_pool *cmd_http_writers_of(struct http_served *s);
+
+/* For all threads. */
+void cmd_http_notice_replacement(struct http_served *s); /* of the directory */
+void cmd_http_notice_changes(struct http_served *s);     /* that, or new settings */
+int cmd_http_open_store(struct http_served *s, esdb **out, struct esdb_error *err);
 
 /* ---- exchanges: a request with the server's own members ---- */
 
@@ -95,6 +103,7 @@ struct http_exchange {
     struct http_buffer response_headers;
     bool streams, has_begun, is_broken; /* has_begun: the headers are sent; is_broken: withhold the last chunk */
     struct http_handle *handle, *pinned;
+    unsigned view;              /* the `replacements` of its store when it got its first handle; 0: it has had none */
     struct http_grants *grants; /* NULL: no token */
     struct http_sources sources;
     uint64_t expires_ms;          /* of the token; 0: never */
@@ -242,13 +251,5 @@ void cmd_http_wake_due(void);
 int cmd_http_next_timer(void); /* in milliseconds; at most 1000 */
 void cmd_http_stop_watch(struct http_watch *w);
 void cmd_http_release_timers(void);
-
-/* FNV-1a, continued from `hash`. */
-#define HTTP_HASH_START UINT64_C(0xcbf29ce484222325)
-static inline uint64_t cmd_http_hash(uint64_t hash, const void *bytes, size_t len) {
-    for (size_t i = 0; i < len; i++)
-        hash = (hash ^ ((const unsigned char *)bytes)[i]) * UINT64_C(0x100000001b3);
-    return hash;
-}
 
 #endif

@@ -1,7 +1,6 @@
 /* http_syntax.c: see http_syntax.h. */
 #include "cmd/httpd/http_syntax.h"
 
-#include <inttypes.h>
 #include <strings.h>
 
 #include "format/utf8.h"
@@ -151,20 +150,7 @@ bool cmd_http_is_local_host(const char *host) {
            (strncmp(host, "127.", 4) == 0 && strspn(host, "0123456789.") == len);
 }
 
-/* ---- marks ---- */
-
-static uint32_t store_part(const unsigned char id[16]) {
-    return (uint32_t)id[12] << 24 | (uint32_t)id[13] << 16 | (uint32_t)id[14] << 8 | id[15];
-}
-
-size_t cmd_http_put_mark(char out[HTTP_MARK_ROOM], uint64_t number, const unsigned char store_id[16],
-                         uint64_t epoch_us) {
-    return (size_t)snprintf(out, HTTP_MARK_ROOM, "%" PRIu64 "-%08" PRIx32 "-%" PRIx64, number, store_part(store_id),
-                            epoch_us);
-}
-
-/* Parses at least one digit, up to INT64_MAX. Returns what follows, or NULL. */
-static const char *digits(const char *text, int base, uint64_t *out) {
+const char *cmd_http_parse_digits(const char *text, int base, uint64_t *out) {
     const char *p = text;
 
     *out = 0;
@@ -174,23 +160,6 @@ static const char *digits(const char *text, int base, uint64_t *out) {
         *out = *out * (uint64_t)base + (uint64_t)value;
     }
     return p > text ? p : NULL;
-}
-
-const char *cmd_http_parse_mark(const char *text, struct http_mark *out) {
-    uint64_t store;
-
-    *out = (struct http_mark){0};
-    if (!(text = digits(text, 10, &out->number)) || *text != '-')
-        return text;
-    if (!(text = digits(text + 1, 16, &store)) || *text != '-' || store > UINT32_MAX)
-        return NULL;
-    out->has_history = true;
-    out->store = (uint32_t)store;
-    return digits(text + 1, 16, &out->epoch_us);
-}
-
-bool cmd_http_is_mark_of(const struct http_mark *m, const unsigned char store_id[16]) {
-    return m->store == store_part(store_id);
 }
 
 /* ---- arrays ---- */

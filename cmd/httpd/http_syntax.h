@@ -41,22 +41,16 @@ bool cmd_http_has_tag(const char *list, const char *tag);
 /* Returns whether a Host header names this machine in a way that DNS cannot change. */
 bool cmd_http_is_local_host(const char *host);
 
-/* A number (a version, a position) and the history that it belongs to: "NUMBER-STORE-TIME". No other history of the store
- * has an event of the same microsecond at that place. */
-struct http_mark {
-    uint64_t number;
-    bool has_history; /* false: a bare number */
-    uint32_t store;   /* the last bytes of its id */
-    uint64_t epoch_us;
-};
+/* Parses at least one digit, up to INT64_MAX. Returns what follows, or NULL. */
+const char *cmd_http_parse_digits(const char *text, int base, uint64_t *out);
 
-#define HTTP_MARK_ROOM 48
-size_t cmd_http_put_mark(char out[HTTP_MARK_ROOM], uint64_t number, const unsigned char store_id[16],
-                         uint64_t epoch_us);
-
-/* Parses a mark at the beginning of `text`. Returns what follows it; NULL: invalid. */
-const char *cmd_http_parse_mark(const char *text, struct http_mark *out);
-bool cmd_http_is_mark_of(const struct http_mark *m, const unsigned char store_id[16]);
+/* FNV-1a, continued from `hash`. */
+#define HTTP_HASH_START UINT64_C(0xcbf29ce484222325)
+static inline uint64_t cmd_http_hash(uint64_t hash, const void *bytes, size_t len) {
+    for (size_t i = 0; i < len; i++)
+        hash = (hash ^ ((const unsigned char *)bytes)[i]) * UINT64_C(0x100000001b3);
+    return hash;
+}
 
 /* ---- a body that is a JSON array ---- */
 

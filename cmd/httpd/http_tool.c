@@ -235,6 +235,21 @@ static void conclude(struct http_request *r) {
         cmd_http_warn(r, messages);
 }
 
+/* A tool that has output has opened the store, which must be the one that the condition and the checks were made of. A change that
+ * it has made is reported in any case. False: the answer is a problem. */
+static bool check_same_store(struct http_request *r) {
+    bool only_reads = strcmp(r->route->method, "GET") == 0;
+    size_t len = r->out.len;
+
+    if (cmd_http_exchange(r)->has_begun || (!only_reads && !cmd_http_parameter(r, "seen")))
+        return true;
+    r->out.len = 0; /* a problem document would quote it */
+    if (!cmd_http_check_place(r))
+        return false;
+    r->out.len = len;
+    return true;
+}
+
 static void relay(struct http_request *r) {
     struct child *c = r->state;
     size_t len = r->out.len;
@@ -242,6 +257,8 @@ static void relay(struct http_request *r) {
 
     while (len < HTTP_PART_SIZE && (n = read(c->process.output, cmd_http_reserve(&r->out, 16384), 16384)) > 0)
         r->out.len = len += (size_t)n;
+    if ((n == 0 || len >= HTTP_PART_SIZE) && !check_same_store(r))
+        return;
     if (n == 0) {
         conclude(r);
         return;

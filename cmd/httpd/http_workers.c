@@ -19,7 +19,7 @@ struct http_handle {
     esdb *db;
     esdb_access *access; /* NULL: not needed yet */
     struct http_worker *worker;
-    unsigned generation, users;
+    unsigned generation, view, users;
     int64_t tokens_version; /* of FMT_TOKENS_STREAM, as far as its appends have noticed */
     struct http_scans scans;
 };
@@ -78,38 +78,64 @@ static void drop_handle(struct http_handle *h) {
     free(h);
 }
 
+static bool refuse_replaced(struct http_exchange *x) {
+    const struct http_served *s = cmd_http_served(x);
+
+    if (s->inode == 0)
+        return cmd_http_problem(&x->r, 503, 6, "%s: the store's directory was moved or removed", s->store.path);
+    return cmd_http_problem(&x->r, 503, 6, "%s: the store was replaced during the request", s->store.path);
+}
+
+/* Replaces this worker's handle of the request's store. False: the answer is a problem. */
+static bool reopen(struct http_exchange *x) {
+    struct http_served *s = cmd_http_served(x);
+    struct http_handle h = {.worker = self, .users = 1, .tokens_version = ESDB_NO_STREAM};
+    struct esdb_error err = {0};
+    int rc;
+
+    h.generation = s->generation;
+    h.view = s->replacements;
+    rc = cmd_http_open_store(s, &h.db, &err);
+    cmd_http_notice_replacement(s); /* otherwise it is not known which directory was opened */
+    if (h.view != s->replacements || s->inode == 0) {
+        esdb_close(h.db);
+        return refuse_replaced(x);
+    }
+    if (rc != 0)
+        return cmd_http_problem(&x->r, 503, 6, "%s", err.text);
+    drop_handle(self->handles[s->index]);
+    self->handles[s->index] = memcpy(cmd_alloc(sizeof h), &h, sizeof h);
+    return true;
+}
+
 /* Sets x->handle and r->db. False: the answer is a problem. */
 static bool open_handle(struct http_exchange *x) {
     struct http_served *s = cmd_http_served(x);
-    struct http_handle **h = &self->handles[s->index];
-    unsigned generation = s->generation;
+    struct http_handle *h = x->pinned ? x->pinned : self->handles[s->index];
 
-    if (!x->pinned && (!*h || (*h)->generation != generation)) {
-        struct esdb_error err = {0};
-        struct esdb_settings settings;
-        esdb *db;
-
-        if (esdb_open(s->store.path, cmd_http_options.read_only ? ESDB_READ : ESDB_APPEND, &db, &err) != 0)
-            return s->inode == 0 ? cmd_http_problem(&x->r, 503, 6, "%s: the store's directory was moved or removed",
-                                                    s->store.path)
-                                 : cmd_http_problem(&x->r, 503, 6, "%s", err.text);
-        esdb_get_settings(db, &settings);
-        if (memcmp(settings.store_id, s->store.id, sizeof s->store.id) != 0) {
-            esdb_close(db);
-            return cmd_http_problem(&x->r, 503, 6, "%s: is another store now; reload the server", s->store.path);
-        }
-        drop_handle(*h);
-        *h = cmd_alloc(sizeof **h);
-        **h = (struct http_handle){db, NULL, self, generation, 1, .tokens_version = ESDB_NO_STREAM};
+    if (!x->pinned && (!h || h->generation != s->generation)) {
+        if (!reopen(x))
+            return false;
+        h = self->handles[s->index];
     }
-    x->handle = x->pinned ? x->pinned : *h;
-    x->r.db = x->handle->db;
+    /* What was checked of links and subscriptions holds for one directory, whatever the bookmark says. */
+    if (x->view != 0 && x->view != h->view && (!x->r.has_bookmark || x->sources.is_watched))
+        return refuse_replaced(x);
+    x->view = h->view;
+    x->handle = h;
+    x->r.db = h->db;
     return true;
 }
 
 bool cmd_http_check_place(struct http_request *r) {
-    cmd_http_notice_replacement(cmd_http_served(cmd_http_exchange(r)));
-    return open_handle(cmd_http_exchange(r));
+    struct http_exchange *x = cmd_http_exchange(r);
+
+    cmd_http_notice_replacement(cmd_http_served(x));
+    return x->view == cmd_http_served(x)->replacements || refuse_replaced(x);
+}
+
+unsigned cmd_http_view(const struct http_request *r) {
+    return cmd_http_exchange(r)->view;
 }
 
 esdb_access *cmd_http_access_of(struct http_exchange *x) {
@@ -178,6 +204,8 @@ static void run_admitted(struct http_exchange *x) {
 
 static void run_step(struct http_exchange *x) {
     x->next.kind = HTTP_DONE;
+    if (x->view == 0)
+        cmd_http_notice_replacement(cmd_http_served(x));
     if (open_handle(x)) {
         if (x->is_releasing)
             x->next.step(&x->r);
@@ -239,7 +267,7 @@ static bool write_batch(struct http_exchange *x) {
     }
     if (r->appended->rc != ESDB_EUNAVAILABLE || x->pinned)
         return true;
-    cmd_http_notice_replacement(cmd_http_served(x)); /* the event loop may not have yet */
+    cmd_http_notice_changes(cmd_http_served(x)); /* the event loop may not have yet */
     if (x->handle->generation == cmd_http_served(x)->generation)
         return true;
     *r->appended = (struct http_appended){0};
@@ -266,6 +294,7 @@ static void commit_batch(struct http_exchange *x) {
 static void append_all(const struct queue *jobs, unsigned count) {
     struct http_appended *results = cmd_alloc(count * sizeof *results), *result = results;
 
+    cmd_http_notice_replacement(cmd_http_served(jobs->first)); /* all have arrived, and are for this store */
     for (struct http_exchange *x = jobs->first; x; x = x->queued, result++) {
         x->r.appended = result;
         if (write_batch(x))
@@ -388,7 +417,7 @@ void cmd_http_work_on(struct http_request *r, const char *name, http_step *then)
 void cmd_http_submit(struct http_exchange *x) {
     bool appends = x->next.kind == HTTP_APPEND;
     struct http_worker *w = appends ? NULL : x->pinned ? x->pinned->worker : x->next.worker;
-    struct http_pool *p = appends ? cmd_http_served(x)->writers : w ? w->pool : readers;
+    struct http_pool *p = appends ? cmd_http_writers_of(cmd_http_served(x)) : w ? w->pool : readers;
 
     if (appends)
         x->due_ms = cmd_now_ms() + (uint64_t)x->next.timeout_ms;

@@ -17,6 +17,9 @@
  * cmd_http_stream(), r->out is sent after every step instead, and the next step waits while the client is behind. A
  * request that waits costs no thread. If the client goes away, no further step runs; r->release is always called.
  *
+ * One view. Every r->db of a request is of the same directory, which was at the store's path after the request had arrived.
+ * If another one takes its place between two steps, the request ends with 503, unless it is pinned or r->has_bookmark.
+ *
  *   static void count(struct http_request *r) {
  *       struct esdb_error err = {0};
  *       uint64_t end;
@@ -107,7 +110,6 @@ struct http_route {
 struct http_store {
     char *name; /* under /stores/; NULL: none */
     char *path;
-    unsigned char id[16];
 };
 
 /* The results of esdb_append(). */
@@ -142,6 +144,8 @@ struct http_request {
     uint64_t parked_end; /* cmd_http_allow_parked() has checked what was parked before this position */
 
     /* The route's own. */
+    bool
+        has_bookmark; /* every step from now on resumes from one, and so finds out itself whether the history is the same */
     void *state;
     http_step *release; /* frees `state`: on the worker that the request is pinned to, otherwise on the event loop */
 };
@@ -202,8 +206,11 @@ void cmd_http_await_fd(struct http_request *r, int fd, http_step *then);
  * and the body its standard input. May be used as `begin`. */
 void cmd_http_run_tool(struct http_request *r);
 
-/* On a worker: checks that the store's directory is still there. False: the answer is a problem. */
+/* On a worker: checks that the store's path still leads to r->db, for whatever opens it. False: the answer is a problem. */
 bool cmd_http_check_place(struct http_request *r);
+
+/* On a worker: returns a number that is the same for two requests if their stores are the same directory. */
+unsigned cmd_http_view(const struct http_request *r);
 
 /* ---- answers ---- */
 

@@ -120,10 +120,11 @@ static void put_receipt(struct http_buffer *b, const struct esdb_receipt *r, uin
 }
 
 static void set_tag(struct http_request *r, const struct esdb_receipt *receipt) {
-    char tag[HTTP_MARK_ROOM + 2] = "\"";
-    size_t len = cmd_http_put_mark(tag + 1, receipt->streams->last_version, r->store->id, receipt->epoch_us);
+    struct esdb_bookmark after;
+    char tag[HTTP_MARK_ROOM];
 
-    memcpy(tag + 1 + len, "\"", 2);
+    cmd_http_make_bookmark(r->db, receipt->last_position + 1, &after);
+    cmd_http_print_tag(tag, r->names[0], receipt->streams->last_version, &after, NULL);
     cmd_http_set_header(r, "ETag", tag);
 }
 
@@ -415,8 +416,8 @@ static void parse(struct http_request *r) {
 static bool needs_store(const struct http_request *r) {
     const struct appending *a = r->state;
 
-    return !a->is_prepared &&
-           (a->o.expected.mark.has_history || cmd_http_parameter(r, "caused-by") || cmd_http_header(r, HTTP_SEEN));
+    return !a->is_prepared && (a->o.expected.mark.form != HTTP_BARE_NUMBER || cmd_http_parameter(r, "caused-by") ||
+                               cmd_http_header(r, HTTP_SEEN));
 }
 
 static bool prepare(struct http_request *r) {

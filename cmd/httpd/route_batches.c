@@ -1,6 +1,7 @@
 /* route_batches.c: what esdb-append needs of a store at an address. See cmd/append/append_remote.c. */
 #include <inttypes.h>
 
+#include "cmd/httpd/http_marks.h"
 #include "cmd/httpd/http_seen.h"
 #include "cmd/httpd/http_server.h"
 #include "cmd/remote/served.h"
@@ -36,6 +37,14 @@ static int add_invalid(void *context, uint32_t index, const struct esdb_error *w
     return 0;
 }
 
+static void add_bookmark(struct http_request *r, uint64_t position) {
+    struct esdb_bookmark b;
+    char text[ESDB_BOOKMARK_SIZE];
+
+    cmd_http_make_bookmark(r->db, position, &b);
+    cmd_packet_add(&r->out, BATCH_BOOKMARK, (struct esdb_text){text, esdb_bookmark_print(&b, text)});
+}
+
 static void answer(struct http_request *r) {
     const struct submission *s = r->state;
     struct http_appended *a = r->appended;
@@ -46,6 +55,8 @@ static void answer(struct http_request *r) {
             cmd_http_problem(r, 409, 3, "--source: events with these ids exist in another stream");
             return;
         }
+    if (a->rc == 0 && a->receipt.count > 0)
+        add_bookmark(r, a->receipt.last_position + 1);
     if (a->rc == ESDB_EINVALID)
         es_rejected_each(r->db, s->batch, add_invalid, &r->out);
     if (a->rc == ESDB_ECONFLICT && s->has_seen_system && *cmd_http_client(r) &&
@@ -59,28 +70,35 @@ static void answer(struct http_request *r) {
     es_buffer_release(&wire);
 }
 
-/* In a restored store, the client's last event is missing, or newer events have taken its position. A node of a cluster may
- * not have it yet. */
+static bool refuse_history(struct http_request *r, int rc, uint64_t position, const struct esdb_error *err) {
+    if (rc != ESDB_EHISTORY)
+        return cmd_http_fail(r, rc, err);
+    return cmd_http_problem(r, 409, esdb_exit_status(rc),
+                            "the event that was written at position %" PRIu64
+                            " is missing; the store may have been restored from an older copy",
+                            position);
+}
+
+/* Checks that the store has the last event that was acknowledged to the client. */
 static bool check_history(struct http_request *r) {
-    uint64_t position = 0, epoch_us = 0, end, later = UINT64_MAX;
+    const char *text = cmd_http_parameter(r, "bookmark");
+    uint64_t position = 0, epoch_us = 0;
     struct esdb_error err = {0};
-    int rc;
+    struct esdb_bookmark b;
+    int rc = 0;
 
     if (!cmd_http_number(r, "after", 0, INT64_MAX, &position) ||
         !cmd_http_number(r, "after-time", 1, INT64_MAX, &epoch_us))
         return false;
-    if (epoch_us == 0)
-        return true;
-    if ((rc = esdb_end_position(r->db, &end, &err)) == 0)
-        rc = end > position ? esdb_position_at(r->db, epoch_us + 1, &later, &err)
-                            : esdb_history_check(r->db, position + 1, NULL, &err);
-    if (rc != 0 && rc != ESDB_EHISTORY)
+    if (epoch_us != 0)
+        rc = cmd_http_check_released_receipt(r->db, position, epoch_us, &err);
+    if (rc != 0 || !text)
+        return rc == 0 || refuse_history(r, rc, position, &err);
+    rc = esdb_bookmark_parse(cmd_text(text), &b, &err);
+    if (rc != 0)
         return cmd_http_fail(r, rc, &err);
-    return (rc == 0 && later > position) ||
-           cmd_http_problem(r, 409, esdb_exit_status(ESDB_EHISTORY),
-                            "the event that was written at position %" PRIu64
-                            " is missing; the store may have been restored from an older copy",
-                            position);
+    rc = esdb_bookmark_check(r->db, &b, &err);
+    return rc == 0 || refuse_history(r, rc, b.position > 0 ? b.position - 1 : 0, &err);
 }
 
 /* The conditions are added again, one by one, because decoding has not examined them. */
@@ -179,8 +197,10 @@ static const struct http_parameter appending[] = {
     {"address", "TEXT", "stands for the store in messages", HTTP_REQUIRED},
     {"check", NULL, "check events against their schemas, even if these are not enforced", 0},
     {"by-source", NULL, "identify CloudEvents by id and source", 0},
-    {"after", "POSITION", "of the last event that was acknowledged to the client", 0},
-    {"after-time", "N", "its epoch_us; 409 if the store has lost that event", 0},
+    {"bookmark", "BOOKMARK", "after the last batch that was acknowledged to the client; 409 if the store has lost it",
+     0},
+    {"after", "POSITION", "instead, from earlier releases: of that batch's last event", 0},
+    {"after-time", "N", "its epoch_us", 0},
     {0},
 };
 static const struct http_parameter finding[] = {

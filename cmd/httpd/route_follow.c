@@ -1,11 +1,11 @@
 /* route_follow.c: following events, as server-sent events or as JSON lines.
  *
- * A follower has a cursor only while it has events to send. In between it is a position, which waits in the event loop.
- *
- * The id of a server-sent event is a mark (http_syntax.h): the position after the event, and its time. */
+ * A follower has a cursor only while it has events to send. In between it is a bookmark, which waits in the event loop.
+ * The id of a server-sent event is the bookmark after it (http_marks.h). */
 #include <inttypes.h>
 #include <time.h>
 
+#include "cmd/httpd/http_marks.h"
 #include "cmd/httpd/http_memory.h"
 #include "cmd/httpd/route_read.h"
 
@@ -16,7 +16,8 @@ struct follower {
     struct http_from from;
     struct http_mark resumed; /* Last-Event-ID */
     bool resumes, is_sse, until_end;
-    uint64_t lines; /* UINT64_MAX: not given */
+    struct esdb_bookmark at; /* while it has no cursor */
+    uint64_t lines;          /* UINT64_MAX: not given */
     esdb_cursor *cursor;
     uint64_t heartbeat_ms; /* 0: none */
     uint64_t next_heartbeat_ms, sent_ms;
@@ -40,11 +41,15 @@ static void close_cursor(struct http_request *r) {
 
 /* ---- sending ---- */
 
-static void put_id(struct http_request *r, uint64_t position, uint64_t epoch_us) {
-    char mark[HTTP_MARK_ROOM];
+static void put_id(struct http_request *r) {
+    const struct follower *f = r->state;
+    struct esdb_bookmark b;
+    char *at;
 
+    esdb_cursor_bookmark(f->cursor, &b);
     cmd_http_text(&r->out, "id: ");
-    cmd_http_add(&r->out, mark, cmd_http_put_mark(mark, position, r->store->id, epoch_us));
+    at = cmd_http_reserve(&r->out, HTTP_MARK_ROOM);
+    r->out.len += cmd_http_print_id(at, &b);
     cmd_http_text(&r->out, "\n");
 }
 
@@ -52,7 +57,7 @@ static void put_event(struct http_request *r, const struct esdb_event *e) {
     const struct follower *f = r->state;
 
     if (f->is_sse) {
-        put_id(r, e->position + 1, e->epoch_us);
+        put_id(r);
         cmd_http_text(&r->out, "data: ");
     }
     cmd_http_event(&r->out, e);
@@ -97,23 +102,27 @@ static void wait_for_more(struct http_request *r) {
                    send_events);
 }
 
+/* A position after the end of the store has no history yet, so the earlier bookmark remains in force. */
+static void keep_place(struct follower *f) {
+    struct esdb_bookmark b;
+
+    esdb_cursor_bookmark(f->cursor, &b);
+    f->query.q.from_position = b.position;
+    f->at.checked = b.checked;
+    if (b.history[0])
+        f->at = b;
+}
+
 /* At the current end of the log. */
 static void caught_up(struct http_request *r) {
     struct follower *f = r->state;
     struct esdb_error err = {0};
-    struct esdb_explain x = {.failed = 0};
     int rc;
 
-    f->query.q.from_position = esdb_cursor_position(f->cursor);
-    if (f->query.q.select.at)
-        esdb_cursor_explain(f->cursor, &x);
+    keep_place(f);
     rc = f->until_end ? ESDB_ENOTFOUND : esdb_cursor_wait(f->cursor, 0, &err);
     close_cursor(r);
-    if (x.failed > 0) {
-        cmd_http_problem(r, 400, 8,
-                         "--select: the expression failed on %" PRIu64 " event%s (first at position %" PRIu64 ": %s)",
-                         x.failed, x.failed == 1 ? "" : "s", x.failed_position, x.failure);
-    } else if (rc == ESDB_ENOTFOUND || f->query.q.from_position > f->query.q.to_position) {
+    if (rc == ESDB_ENOTFOUND || f->query.q.from_position > f->query.q.to_position) {
         if (f->heartbeat_ms > 0)
             put_heartbeat(r);
     } else if (rc < 0) {
@@ -123,22 +132,51 @@ static void caught_up(struct http_request *r) {
     }
 }
 
-/* Damage ends the answer: the client must not get an id that lies beyond it without having been told. */
+/* Every report ends the answer: clients reconnect by themselves, and must not get an id that lies beyond it. One that can do
+ * without what is missing finds that id in the problem. */
+static void report(struct http_request *r, int rc, const struct esdb_error *err) {
+    const struct follower *f = r->state;
+    struct esdb_bookmark after;
+    char id[HTTP_MARK_ROOM];
+
+    if (rc == ESDB_EINCOMPLETE || rc == ESDB_ESELECT || rc == ESDB_EINVALID) {
+        esdb_cursor_bookmark(f->cursor, &after);
+        cmd_http_print_id(id, &after);
+        cmd_http_printf(&r->members, ",\"next_event_id\":\"%s\"", id);
+    }
+    if (rc == ESDB_EINCOMPLETE)
+        cmd_http_problem(r, 410, esdb_exit_status(rc), "%s", err->text);
+    else
+        cmd_http_fail(r, rc, err);
+}
+
+/* False: the answer is a problem. */
+static bool open_cursor(struct http_request *r, const struct esdb_bookmark *from) {
+    struct follower *f = r->state;
+    struct esdb_error err = {0};
+    int rc = esdb_cursor_resume(r->db, &f->query.q, from, 0, &f->cursor, &err);
+
+    if (rc != 0)
+        return cmd_http_fail(r, rc, &err);
+    cmd_http_pin(r);
+    return true;
+}
+
 static void send_events(struct http_request *r) {
     struct follower *f = r->state;
     struct esdb_query *q = &f->query.q;
     struct esdb_error err = {0};
     struct esdb_event e;
-    int rc = f->cursor ? 0 : esdb_cursor_open(r->db, q, &f->cursor, &err);
+    int rc = 0;
 
-    cmd_http_pin(r);
-    while (rc == 0 && !r->stopping && r->out.len < HTTP_PART_SIZE &&
-           (rc = esdb_cursor_next(f->cursor, &e, &err)) == 0) {
+    if (!f->cursor && !open_cursor(r, &f->at))
+        return;
+    while (!r->stopping && r->out.len < HTTP_PART_SIZE && (rc = esdb_cursor_next(f->cursor, &e, &err)) == 0) {
         put_event(r, &e);
         q->limit -= q->limit != UINT64_MAX;
     }
     if (rc < 0) {
-        cmd_http_fail(r, rc, &err);
+        report(r, rc, &err);
     } else if (r->stopping) {
         cmd_http_problem(r, 503, 6, "the server is shutting down");
     } else if (rc == ESDB_END) {
@@ -153,68 +191,39 @@ static void send_events(struct http_request *r) {
 
 /* ---- where to begin ---- */
 
-/* Finds the time of the event before a position, even if it was deleted since. 0: it is not in the log. */
-static int time_before(esdb *db, uint64_t position, uint64_t *epoch_us, struct esdb_error *err) {
-    struct esdb_query q;
-    struct esdb_event e;
-    esdb_cursor *cursor;
-    int rc;
-
-    *epoch_us = 0;
-    if (position == 0)
-        return 0;
-    esdb_query_init(&q);
-    q.flags = ESDB_ALL | ESDB_WITH_SYSTEM;
-    q.from_position = q.as_of = position - 1;
-    if ((rc = esdb_cursor_open(db, &q, &cursor, err)) != 0)
-        return rc;
-    if (esdb_cursor_next(cursor, &e, NULL) == 0)
-        *epoch_us = e.epoch_us;
-    esdb_cursor_close(cursor);
-    return 0;
-}
-
-/* Checks that the events before the client's mark are those that it has seen. If the last of them was removed, it is
- * enough that no later time comes before it. */
-static bool check_history(struct http_request *r, uint64_t end) {
+/* The cursor would wait for a position that this node of a cluster lacks, and then not know its history. */
+static bool check_last_id(struct http_request *r, uint64_t end) {
     const struct http_mark *m = &((struct follower *)r->state)->resumed;
     struct esdb_error err = {0};
-    uint64_t epoch_us, later = m->number;
-    int rc = esdb_history_check(r->db, m->number, NULL, &err);
+    int rc = m->number > end ? esdb_bookmark_check(r->db, &m->bookmark, &err) : 0;
 
-    if (rc == 0 && m->has_history && m->number > end) /* only possible in a cluster */
+    if (rc == 0 && m->number > end && m->form != HTTP_BARE_NUMBER)
         return cmd_http_problem(r, 503, 6, "this node has not reached position %" PRIu64 " yet", m->number);
-    if (rc == 0 && (rc = time_before(r->db, m->number, &epoch_us, &err)) == 0 && epoch_us == 0 && m->epoch_us != 0)
-        rc = esdb_position_at(r->db, m->epoch_us + 1, &later, &err);
     if (rc != 0)
         return cmd_http_fail(r, rc, &err);
-    if (m->has_history && (!cmd_http_is_mark_of(m, r->store->id) || later < m->number ||
-                           (epoch_us != 0 && m->epoch_us != 0 && epoch_us != m->epoch_us)))
+    if (m->form == HTTP_RELEASED_MARK)
+        rc = cmd_http_check_released_id(r->db, m->number, &m->released, &err);
+    if (rc == ESDB_EHISTORY)
         return cmd_http_problem(
-            r, 409, esdb_exit_status(ESDB_EHISTORY),
+            r, 409, esdb_exit_status(rc),
             "Last-Event-ID: position %" PRIu64 " is of another store, or another history of this one", m->number);
-    return true;
+    return rc == 0 || cmd_http_fail(r, rc, &err);
 }
 
 /* The first id lets a client that has received no event yet reconnect without a gap. */
 static void start_sending(struct http_request *r) {
     struct follower *f = r->state;
-    struct esdb_error err = {0};
-    uint64_t epoch_us;
-    int rc = f->is_sse ? time_before(r->db, f->query.q.from_position, &epoch_us, &err) : 0;
+    const struct esdb_bookmark *from = f->resumes ? &f->resumed.bookmark : NULL;
 
-    if (rc == 0)
-        rc = esdb_cursor_open(r->db, &f->query.q, &f->cursor, &err);
-    if (rc != 0) {
-        cmd_http_fail(r, rc, &err);
+    if ((!f->resumes && !cmd_http_warn_of_removals(r, &f->query.q)) || !open_cursor(r, from))
         return;
-    }
     if (f->is_sse) {
-        put_id(r, f->query.q.from_position, epoch_us);
+        put_id(r);
         cmd_http_text(&r->out, "\n");
     }
     cmd_http_set_header(r, "X-Accel-Buffering", "no");
     f->sent_ms = cmd_now_ms();
+    r->has_bookmark = true;
     send_events(r);
 }
 
@@ -248,7 +257,8 @@ static int open_backwards(struct http_request *r, uint64_t end, struct esdb_erro
     back.limit = f->lines;
     f->query.q.from_position = end;
     cmd_http_pin(r);
-    return esdb_cursor_open(r->db, &back, &f->cursor, err);
+    /* It only looks for a place to begin. What follows that is reported on the way forward. */
+    return esdb_cursor_resume(r->db, &back, NULL, ESDB_IGNORE_REMOVALS | ESDB_IGNORE_FAILED_SELECT, &f->cursor, err);
 }
 
 static void find_start(struct http_request *r) {
@@ -258,7 +268,7 @@ static void find_start(struct http_request *r) {
     uint64_t end = 0;
     int rc = esdb_end_position(r->db, &end, &err);
 
-    if (rc == 0 && (!cmd_http_join_link(r, &f->query) || (f->resumes && !check_history(r, end)) ||
+    if (rc == 0 && (!cmd_http_join_link(r, &f->query) || (f->resumes && !check_last_id(r, end)) ||
                     (f->until_end && !cmd_http_check_streams(r, q))))
         return;
     if (f->until_end && end == 0)
@@ -289,7 +299,8 @@ static bool parse(struct http_request *r, struct follower *f) {
         return cmd_http_invalid(r, "%s cannot be used when following", refused);
     if (cmd_http_parameter(r, "lines") && cmd_http_parameter(r, "from"))
         return cmd_http_invalid(r, "-n and --from are mutually exclusive");
-    if ((f->resumes = id && *id) && (!(id = cmd_http_parse_mark(id, &f->resumed)) || *id != '\0'))
+    f->resumes = id && *id;
+    if (f->resumes && !cmd_http_parse_id(id, &f->resumed))
         return cmd_http_invalid(r, "Last-Event-ID: not the id of an event of this server");
     if (heartbeat && *heartbeat && !cmd_http_number(r, "heartbeat", 1, 86400, &seconds))
         return false;

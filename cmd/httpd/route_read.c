@@ -2,8 +2,7 @@
  * esdb-read, it runs that. */
 #include "cmd/httpd/route_read.h"
 
-#include <inttypes.h>
-
+#include "cmd/httpd/http_marks.h"
 #include "cmd/httpd/http_seen.h"
 #include "cmd/httpd/http_server.h"
 #include "format/system_streams.h"
@@ -75,6 +74,30 @@ bool cmd_http_parse_range(struct http_request *r, struct esdb_query *q) {
            cmd_http_number(r, "limit", 0, UINT64_MAX, &q->limit);
 }
 
+/* A cursor reports those before its first event, whatever the filters. */
+bool cmd_http_warn_of_removals(struct http_request *r, const struct esdb_query *q) {
+    const char *from = cmd_http_parameter(r, "from");
+    struct esdb_query none = *q;
+    struct esdb_error err = {0};
+    struct esdb_event e;
+    esdb_cursor *cursor;
+    uint64_t position;
+    int rc;
+
+    if (!from || !cmd_parse_position(from, &position))
+        return true;
+    none.flags &= ~(unsigned)(ESDB_REVERSE | ESDB_UPCAST);
+    none.limit = 0;
+    rc = esdb_cursor_resume(r->db, &none, &(struct esdb_bookmark){0}, 0, &cursor, &err);
+    if (rc != 0)
+        return cmd_http_fail(r, rc, &err);
+    rc = esdb_cursor_next(cursor, &e, &err);
+    esdb_cursor_close(cursor);
+    if (rc == ESDB_EINCOMPLETE)
+        cmd_http_warn(r, err.text);
+    return rc >= 0 || rc == ESDB_EINCOMPLETE || cmd_http_fail(r, rc, &err);
+}
+
 /* ---- streams that are named ---- */
 
 /* Copies a name without its escapes. False: it is a pattern. */
@@ -117,26 +140,32 @@ bool cmd_http_check_streams(struct http_request *r, const struct esdb_query *q) 
 
 /* ---- entity tags ---- */
 
-/* Hashes what the answer depends on besides the stream's newest event: deletions and erasures, the query, the media type. */
-static uint64_t representation(struct http_request *r, const struct esdb_stream_info *info) {
-    const char *query = strchrnul(cmd_http_exchange(r)->raw_target, '?');
+/* Sets the ETag. Besides the stream's newest event, the answer depends on its deletions and erasures, the query and the media
+ * type. Returns whether the client has this answer already. */
+static bool set_tag(struct http_request *r, const struct esdb_stream_info *info) {
+    const char *known = cmd_http_header(r, "If-None-Match"), *query = strchrnul(cmd_http_exchange(r)->raw_target, '?');
+    const uint64_t numbers[] = {info->first_version, info->count};
+    uint64_t hash = cmd_http_hash(HTTP_HASH_START, numbers, sizeof numbers), changed;
+    char name[sizeof FMT_META_PREFIX + 255], tag[HTTP_MARK_ROOM];
     struct esdb_stream_info meta = {0};
-    char name[sizeof FMT_META_PREFIX + 255];
+    struct esdb_bookmark after;
 
     snprintf(name, sizeof name, FMT_META_PREFIX "%s", r->names[0]);
     esdb_stream_info(r->db, cmd_text(name), &meta, NULL);
-
-    uint64_t numbers[] = {info->first_version, info->count, meta.last_position, meta.last_epoch_us};
-    uint64_t hash = cmd_http_hash(HTTP_HASH_START, numbers, sizeof numbers);
-
-    return cmd_http_hash(cmd_http_hash(hash, query, strlen(query)), r->type, strlen(r->type));
+    changed = meta.last_position > info->last_position ? meta.last_position : info->last_position;
+    cmd_http_make_bookmark(r->db, changed + 1, &after);
+    hash = cmd_http_hash(hash, query, strlen(query));
+    hash = cmd_http_hash(hash, r->type, strlen(r->type));
+    cmd_http_print_tag(tag, r->names[0], info->last_version, &after, &hash);
+    cmd_http_set_header(r, "ETag", tag);
+    return known &&
+           (cmd_http_has_tag(known, tag) || cmd_http_has_released_tag(r->db, known, info, &meta, query, r->type));
 }
 
 /* Sets the headers that describe the stream, and limits the query to that version. False: the answer is complete. */
 static bool describe(struct http_request *r, struct reading *g) {
     struct esdb_query *q = &g->query.q;
-    const char *known = cmd_http_header(r, "If-None-Match");
-    char mark[HTTP_MARK_ROOM], tag[HTTP_MARK_ROOM + 24];
+    char version[24];
     struct esdb_error err = {0};
     struct esdb_stream_info info;
     int rc = esdb_stream_info(r->db, q->streams[0], &info, &err);
@@ -146,15 +175,12 @@ static bool describe(struct http_request *r, struct reading *g) {
     if (q->to_version > info.last_version)
         q->to_version = info.last_version;
     g->end_version = q->flags & ESDB_REVERSE ? 0 : q->to_version + 1;
-    mark[cmd_put_number(mark, info.last_version)] = '\0';
-    cmd_http_set_header(r, "Esdb-Version", mark);
+    version[cmd_put_number(version, info.last_version)] = '\0';
+    cmd_http_set_header(r, "Esdb-Version", version);
     if (q->since_us > 0 || q->until_us < UINT64_MAX ||
         q->flags & ESDB_UPCAST) /* may depend on the time, or on schemas */
         return true;
-    cmd_http_put_mark(mark, info.last_version, r->store->id, info.last_epoch_us);
-    snprintf(tag, sizeof tag, "\"%s.%" PRIx64 "\"", mark, representation(r, &info));
-    cmd_http_set_header(r, "ETag", tag);
-    if (known && cmd_http_has_tag(known, tag))
+    if (set_tag(r, &info))
         r->status = 304;
     if (r->status == 304 || r->is_head)
         cmd_http_stream(r); /* the length is not 0, but unknown */
@@ -224,7 +250,9 @@ static void open_cursor(struct http_request *r) {
 
     if (!cmd_http_join_link(r, &g->query) || !cmd_http_put_seen(r, &g->query.q) || (r->names[0] && !describe(r, g)))
         return;
-    if ((rc = esdb_cursor_open(r->db, &g->query.q, &g->cursor, &err)) != 0) {
+    if (!cmd_http_warn_of_removals(r, &g->query.q))
+        return;
+    if ((rc = esdb_cursor_resume(r->db, &g->query.q, NULL, 0, &g->cursor, &err)) != 0) {
         cmd_http_fail(r, rc, &err);
         return;
     }

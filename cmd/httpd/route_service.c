@@ -25,8 +25,6 @@ static void check_store(struct http_request *r, const char *question, const char
     struct esdb_stat stat;
     int rc;
 
-    if (!cmd_http_check_place(r))
-        return;
     if (esdb_stat(r->db, &stat, NULL) != 0 || stat.poisoned) {
         cmd_http_problem(r, 503, 6, "the store cannot be used; esdb-stat says why");
         return;
@@ -70,13 +68,20 @@ static void cluster_health(struct http_request *r) {
 }
 
 /* The audience of a token is not a secret, and a client needs it to sign one. */
-static void identify(struct http_request *r) {
+static void put_id(struct http_request *r) {
+    struct esdb_settings settings;
     char id[37];
 
-    if (!names_store(r))
-        return;
-    cmd_uuid_text(r->store->id, id);
+    esdb_get_settings(r->db, &settings);
+    cmd_uuid_text(settings.store_id, id);
     cmd_http_printf(&r->out, "{\"store_id\":\"%s\"}\n", id);
+}
+
+static void identify(struct http_request *r) {
+    if (r->store)
+        cmd_http_work(r, put_id);
+    else
+        cmd_http_problem(r, 404, 2, "this server has several stores: the path must begin with /stores/NAME");
 }
 
 /* ---- metrics, in the text format of Prometheus ---- */

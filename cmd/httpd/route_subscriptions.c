@@ -120,13 +120,13 @@ static void begin_taking(struct http_request *r) {
 /* Collects the parameter `position`, whose values may be lists. False: the answer is a problem. */
 static bool parse_positions(struct http_request *r, struct http_buffer *positions) {
     const char *value;
-    struct http_mark m;
+    uint64_t position;
 
     for (size_t at = 0; (value = cmd_http_next_parameter(r, "position", &at)) != NULL;)
         for (const char *rest = value;; rest++) {
-            if (!(rest = cmd_http_parse_mark(rest, &m)) || m.has_history || (*rest != ',' && *rest != '\0'))
+            if (!(rest = cmd_http_parse_digits(rest, 10, &position)) || (*rest != ',' && *rest != '\0'))
                 return cmd_http_invalid(r, "'%s' is not a POSITION", value);
-            cmd_http_add(positions, (const char *)&m.number, sizeof m.number);
+            cmd_http_add(positions, (const char *)&position, sizeof position);
             if (*rest == '\0')
                 break;
         }

@@ -51,8 +51,9 @@ enum cmd_run_response {
 
 /* The response to POST /tools/esdb-append/batch. */
 enum cmd_batch_response {
-    BATCH_INVALID = 'i', /* a record for each event that fails its schema: index, reason */
-    BATCH_ANSWER = 'a',  /* as in append_wire.h */
+    BATCH_INVALID = 'i',  /* a record for each event that fails its schema: index, reason */
+    BATCH_BOOKMARK = 'b', /* after the batch, as text; earlier releases send none */
+    BATCH_ANSWER = 'a',   /* as in append_wire.h */
 };
 
 #endif

@@ -152,7 +152,8 @@ is_gone() {
     one=$(header Stream-Next-Offset)
     expect 204 POST /ds/s "${JSON[@]}" -d '[2,3,4]'
     four=$(header Stream-Next-Offset)
-    for offset in "${one%_*}_1700000000000000" "${four%_*}_1700000000000000" "0000000000000005_${four#*_}"; do
+    expect 201 PUT /ds/other "${JSON[@]}" -d 1
+    for offset in "$(header Stream-Next-Offset)" "${one%_*}_1" "${four%_*}_1" "0000000000000005_${four#*_}"; do
         expect 409 GET "/ds/s?offset=$offset"
     done
     expect 200 GET "/ds/s?offset=$one"
@@ -164,6 +165,72 @@ is_gone() {
     esdb-stream truncate --before 2 s
     expect 410 GET "/ds/s?offset=$one"
     holds s '[4]'
+}
+
+@test "after an undelete, a name that was created again shows all its messages, and knows all their producers" {
+    start_server
+    expect 201 PUT /ds/s "${JSON[@]}"
+    produce 200 s 0 0
+    old=$(header Stream-Next-Offset)
+    expect 204 DELETE /ds/s
+    expect 201 PUT /ds/s "${JSON[@]}" -d 7
+    esdb-stream undelete s
+    holds s '[0,7]'
+    holds "s?offset=$old" '[7]'
+    produce 204 s 0 0
+    produce 200 s 0 1
+    expect 204 DELETE /ds/s
+    expect 201 PUT /ds/s "${JSON[@]}"
+    esdb-stream undelete s
+    expect 204 POST /ds/s "${JSON[@]}" "${CLOSE[@]}"
+    holds s '[0,7,1]'
+    expect 204 DELETE /ds/s
+    expect 404 GET /ds/s
+}
+
+@test "a producer survives an undelete of a stream that no PUT has created, but not an empty stream that it has closed" {
+    events 1 s | esdb-append -q
+    esdb-stream delete s
+    events 1 s | esdb-append -q
+    start_server
+    produce 200 s 0 0
+    esdb-stream undelete s
+    produce 204 s 0 0
+    expect 201 PUT /ds/empty "${JSON[@]}"
+    expect 204 POST /ds/empty "${CLOSE[@]}" -H 'Producer-Id: p' -H 'Producer-Epoch: 0' -H 'Producer-Seq: 0'
+    expect 204 DELETE /ds/empty
+    expect 201 PUT /ds/empty "${JSON[@]}"
+    produce 200 empty 0 0
+}
+
+@test "a producer whose state a restore has lost must begin a higher epoch" {
+    start_server
+    expect 201 PUT /ds/s "${JSON[@]}"
+    produce 200 s 3 0
+    position=$(esdb-read s --jq .position)
+    produce 200 s 3 1
+    stop_server
+    esdb-append -q -t Z --event-id filler --no-data filler
+    esdb-scavenge -q --erase filler # makes even a small log be compacted
+    esdb-backup -q backup
+    run -9 esdb-backup restore -q --to "pos:$position" backup restored
+    start_server -S restored
+    produce 403 s 3 0
+    produce 403 s 3 1
+    assert_output --partial 'begin an epoch above 3'
+    produce 200 s 4 0
+}
+
+@test "a read does not delete what a tool has appended after the stream had expired" {
+    start_server
+    for name in now behind; do
+        expect 201 PUT /ds/$name "${JSON[@]}" -H 'Stream-Expires-At: 2001-01-01T00:00:00Z' -d 1
+        esdb-append -q -t A --data-json 2 $name
+        holds $name '[1,2]'
+        expect 200 HEAD /ds/$name
+        assert_equal "$(header Stream-Expires-At)" ''
+        jq -nc '{event_type: "T", epoch_us: ((now + 3600) * 1e6 | floor)}' | esdb-append -q --preserve future
+    done
 }
 
 @test "an expired stream is deleted, and its follower told" {

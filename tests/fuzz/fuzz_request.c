@@ -4,7 +4,9 @@
 #include <stdlib.h>
 
 #include "cmd/httpd/ds_syntax.c" /* fuzz targets are not linked with the tools' code */
+#include "cmd/httpd/http_marks.c"
 #include "cmd/httpd/http_syntax.c"
+#include "cmd/httpd/released_marks.c"
 #include "format/json.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -26,18 +28,20 @@ static void try_target(const char *raw) {
 }
 
 static void try_headers(const char *text) {
-    static const unsigned char id[16] = {[15] = 7};
     char again[HTTP_MARK_ROOM];
     struct http_mark m, same;
 
     assert(cmd_http_quality(text, "application/json") <= 4003);
     assert(!cmd_http_has_tag(text, "\"7\"") || strstr(text, "\"7\"") || *text == '*');
     assert(!cmd_http_is_local_host(text) || !strpbrk(text, "@/ "));
-    if (!cmd_http_parse_mark(text, &m))
-        return;
-    assert(cmd_http_put_mark(again, m.number, id, m.epoch_us) < sizeof again);
-    assert(*cmd_http_parse_mark(again, &same) == '\0' && cmd_http_is_mark_of(&same, id));
-    assert(same.number == m.number && same.epoch_us == m.epoch_us);
+    if (cmd_http_parse_id(text, &m)) {
+        assert(cmd_http_print_id(again, &m.bookmark) < sizeof again && cmd_http_parse_id(again, &same));
+        assert(same.number == m.number && strcmp(same.bookmark.history, m.bookmark.history) == 0);
+    }
+    if (cmd_http_parse_tag(text, &m)) {
+        cmd_http_print_tag(again, "s", m.number, &m.bookmark, NULL);
+        assert(cmd_http_parse_tag(again, &same) && same.number == m.number && same.stream == cmd_http_name_hash("s"));
+    }
 }
 
 /* The result does not depend on where pieces end, and an array that is unwrapped into valid events was valid JSON. */
@@ -64,14 +68,14 @@ static void try_array(const char *body, size_t size) {
     free(pieces);
 }
 
-/* What is accepted has one spelling, and a content type can go into a header. */
+/* A number has one spelling, and a content type can go into a header. */
 static void try_ds_values(const char *text) {
     char again[DS_OFFSET_ROOM], type[DS_TYPE_ROOM], same[DS_TYPE_ROOM];
-    struct ds_offset offset;
+    struct ds_offset offset, next;
     uint64_t n;
 
     if (cmd_ds_parse_offset(text, &offset))
-        assert(strcmp(cmd_ds_put_offset(again, offset), text) == 0);
+        assert(cmd_ds_parse_offset(cmd_ds_put_offset(again, &offset), &next) && next.version == offset.version);
     if (cmd_ds_parse_number((struct esdb_text){text, strlen(text)}, &n))
         assert(snprintf(again, sizeof again, "%" PRIu64, n) > 0 && strcmp(again, text) == 0 && n <= DS_NUMBER_MAX);
     if (cmd_ds_parse_time(text, &n))

@@ -63,3 +63,31 @@ is_unavailable() {
     kill_node b KILL
     wait_for 60 is_unavailable /health
 }
+
+@test "all nodes give the same marks, and a follower's ETag of an append has its history" {
+    cluster_start a b c
+    start_server -S b
+    expect 200 POST '/streams/s?timeout=30s' -d '{"event_type":"A"}'
+    appended=$(header ETag)
+    marks() {
+        wait_for 60 curl -sf "$URL/streams/s"
+        curl -sI "$URL/streams/s" "$URL/ds/s" | grep -i '^etag\|^stream-next-offset' >"$1"
+    }
+    marks of-b
+    stop_server
+    start_server -S c
+    marks of-c
+    diff of-b of-c
+    grep -F "${appended%\"}." of-c
+    expect 200 POST '/streams/s?timeout=30s' -d '{"event_type":"A"}' -H "If-Match: $appended"
+}
+
+@test "a server goes on appending when its store becomes replicated" {
+    new_store a
+    cluster_id=$(esdb-stat --json | jq -r .store_id)
+    start_server
+    expect 200 POST /streams/s -d '{"event_type":"A"}'
+    cluster_start a
+    expect 200 POST '/streams/s?timeout=30s' -d '{"event_type":"A"}'
+    assert_json .last_version 1
+}
