@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "cmd/common/internal.h"
+#include "cmd/common/link_stream.h"
 
 static uint64_t as_of_end = UINT64_MAX; /* --as-of: the position after the newest event at that time */
 
@@ -127,6 +128,8 @@ int cmd_check_streams(esdb *db, const struct esdb_query *q, const char *text) {
         }
         free(room);
     }
+    if (status == 4)
+        cmd_warn_of_absent_link_stream(db, q);
     return status;
 }
 

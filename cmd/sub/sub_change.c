@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cmd/common/link_stream.h"
 #include "cmd/remote/served.h"
 #include "cmd/sub/sub.h"
 #include "format/system_streams.h"
@@ -23,6 +24,8 @@ static int create(esdb *db, const struct sub_request *r, const char *name) {
         rc = esdb_subscription_create(db, cmd_text(name), &r->query, start,
                                       r->group ? ESDB_GROUP_PARTS : r->query.partitions, r->group, &s, &err);
     esdb_subscription_close(s);
+    if (rc == 0)
+        cmd_warn_of_absent_link_stream(db, &r->query);
     if (rc == 0 && r->json) {
         say(name, "create");
         cmd_out_printf(cmd_stdout(), ",\"checkpoint\":%llu}\n", (unsigned long long)start);

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cmd/common/link_stream.h"
 #include "cmd/common/notify.h"
 #include "cmd/remote/served.h"
 #include "cmd/tail/tail_named.h"
@@ -271,10 +272,20 @@ static int explain(struct named *n, int rc) {
     return 2;
 }
 
+static void check_selector(const struct es_consumer *c) {
+    esdb_selector *selector;
+
+    if (esdb_selector_read(cmd_text(c->selector), &selector, NULL) != 0)
+        return;
+    cmd_warn_of_absent_link_stream(c->db, esdb_selector_query(selector));
+    esdb_selector_close(selector);
+}
+
 static int follow(struct named *n) {
     const struct tail *t = n->t;
     int last, status;
 
+    check_selector(&n->p.c);
     cmd_notify(TAIL_FOLLOWING);
     cmd_tail_mark_history(n->p.c.db, 0);
     status = t->command.mode != ES_COMMAND_NONE ? deliver(n)

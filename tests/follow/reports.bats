@@ -145,3 +145,12 @@ delivered() {
     wait $standby || status=$?
     assert_equal "$status" 6
 }
+
+@test "the stream of a link without a program is said not to exist" {
+    esdb-link create view s
+    for command in 'esdb-sub create a $link:view' 'esdb-tail --name a --once' 'esdb-read $link:view' 'esdb-tail --until-end $link:view'; do
+        # shellcheck disable=SC2086 # several words
+        run_split $command
+        assert_regex "$stderr" 'link view has no program, and therefore no stream; use --link view'
+    done
+}
