@@ -377,7 +377,7 @@ ESDB_API int esdb_stream_delete(esdb *db, struct esdb_text stream_id, int64_t ex
 
 /* Makes all deleted events of a stream visible again, even if others were appended since. ESDB_ENOTFOUND: the stream
  * never existed, or has no deleted events; ESDB_ECONFLICT: it was permanently deleted; other errors as for
- * esdb_append(). */
+ * esdb_append(). Each subscription and link that is past those events is named in a notice (esdb_on_notice). */
 ESDB_API int esdb_stream_undelete(esdb *db, struct esdb_text stream_id, struct esdb_receipt *out,
                                   struct esdb_error *err);
 

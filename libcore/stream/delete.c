@@ -15,6 +15,7 @@
 #include "libcore/query/hidden.h"
 #include "libcore/query/lookup.h"
 #include "libcore/query/removals.h"
+#include "libcore/stream/delete.h"
 #include "libcore/stream/erased_event.h"
 #include "libcore/stream/origin.h"
 #include "libcore/stream/subscription.h"
@@ -285,7 +286,7 @@ int esdb_stream_delete(esdb *db, struct esdb_text stream_id, int64_t expected, b
     return change(&(struct change){.db = db, .stream = stream_id, .kind = kind, .expected = expected}, out, err);
 }
 
-int esdb_stream_undelete(esdb *db, struct esdb_text stream_id, struct esdb_receipt *out, struct esdb_error *err) {
+int es_stream_undelete(esdb *db, struct esdb_text stream_id, struct esdb_receipt *out, struct esdb_error *err) {
     return change(
         &(struct change){.db = db, .stream = stream_id, .kind = FMT_TOMBSTONE_UNDELETED, .expected = ESDB_ANY}, out,
         err);

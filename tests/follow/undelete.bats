@@ -1,0 +1,41 @@
+#!/usr/bin/env bats
+# shellcheck disable=SC2154 # $stderr is set by run_split
+# esdb-stream undelete names the subscriptions and links that are past the events that come back.
+load ../lib/load
+
+setup() {
+    esdb_setup
+    new_store
+    events 2 s | esdb-append -q
+    events 1 t | esdb-append -q
+    esdb-stream delete s
+}
+
+teardown() {
+    for pid in $(jobs -p); do kill "$pid" 2>/dev/null || true; done
+}
+
+named() { sed -n 's/^esdb-stream: warning: s: \(.*\) may have passed.*/\1/p' <<<"$stderr" | paste -sd,; }
+
+@test "only those that select the events and have passed them are named" {
+    esdb-sub create behind s
+    esdb-tail --name later s --from end --once
+    esdb-tail --name other-stream t --once
+    esdb-tail --name other-type --all -t Other --once
+    esdb-tail --name past --all --once
+    esdb-tail --name shared '?' --group --once
+    esdb-link create copies '?' --jq .
+    esdb-link create view s
+    esdb-link run --once
+    run_split esdb-stream undelete s
+    assert_equal "$status $(named)" '0 subscription past,subscription shared,link copies'
+    run_split esdb-tail --name past --once
+    assert_message 0 ''
+}
+
+@test "a running subscription is named before it has saved its checkpoint" {
+    esdb-tail --name running --all --ack-every 1000 >out &
+    wait_for 10 test -s out
+    run_split esdb-stream undelete s
+    assert_equal "$status $(named)" '0 subscription running'
+}
