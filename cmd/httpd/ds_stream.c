@@ -189,9 +189,10 @@ static void take_lost(const struct ds_stream *s, const struct esdb_event *e, str
     struct esdb_event later = *e;
 
     p->is_lost = true;
+    p->epoch = DS_NEVER;
     if (!e->data.at || !fmt_json_member(e->data, cmd_text("later"), &later.data))
         return;
-    p->epoch = number_of(&later, "epoch", 0);
+    p->epoch = number_of(&later, "epoch", DS_NEVER);
     p->is_lost = generation_of(&later).first >= s->deleted_before;
 }
 

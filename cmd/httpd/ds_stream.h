@@ -56,7 +56,7 @@ struct ds_producer {
     char stream[64]; /* of its records */
     int64_t record;  /* -1: none */
     bool is_known;   /* it has appended to what the stream now holds */
-    bool is_lost;    /* a restore has lost how far it came, in epochs up to `epoch` */
+    bool is_lost;    /* a restore has lost how far it came, in epochs up to `epoch`; DS_NEVER: in all */
     uint64_t epoch, seq;
     bool has_closed; /* with its last request */
 };

@@ -350,18 +350,25 @@ static bool refuse_gap(struct http_request *r, uint64_t expected) {
                             expected, w->number);
 }
 
+static bool refuse_lost(struct http_request *r, uint64_t epoch) {
+    char advice[48] = "use another Producer-Id";
+
+    if (epoch != DS_NEVER) {
+        set_number(r, "Producer-Epoch", epoch);
+        snprintf(advice, sizeof advice, "begin an epoch above %" PRIu64, epoch);
+    }
+    return cmd_http_problem(r, 403, esdb_exit_status(ESDB_EHISTORY),
+                            "%s: the producer's state was lost in a restore; see which messages are there, and %s",
+                            r->names[0], advice);
+}
+
 static bool check_producer(struct http_request *r) {
     const struct writer *w = r->state;
     const struct ds_producer *p = &w->producer;
     uint64_t expected = p->is_known && p->epoch == w->epoch ? p->seq + 1 : 0;
 
-    if (p->is_lost && w->epoch <= p->epoch) {
-        set_number(r, "Producer-Epoch", p->epoch);
-        return cmd_http_problem(r, 403, esdb_exit_status(ESDB_EHISTORY),
-                                "%s: the producer's state was lost in a restore; see which messages are there, and "
-                                "begin an epoch above %" PRIu64,
-                                r->names[0], p->epoch);
-    }
+    if (p->is_lost && w->epoch <= p->epoch)
+        return refuse_lost(r, p->epoch);
     if (p->is_known && w->epoch < p->epoch) {
         set_number(r, "Producer-Epoch", p->epoch);
         return cmd_http_problem(r, 403, 3, "%s: the producer has moved on to epoch %" PRIu64, r->names[0], p->epoch);

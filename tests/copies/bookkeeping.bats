@@ -195,6 +195,8 @@ tear() {
     compact
     restore_to 9 "$at"
     ESDB_STORE=r start_server
+    produce 403 0 0
+    produce 403 0 1
     produce 200 1 0
     expect 200 GET /ds/d
     assert_output m0m0
