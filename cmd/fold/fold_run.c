@@ -48,8 +48,7 @@ static int report_skipped(const esdb_fold *fold) {
 
 /* ---- events ---- */
 
-/* *from_snapshots: cleared unless every state started from a snapshot. */
-static int print_states(esdb *db, const struct cmd_fold_request *r, esdb_fold *fold, bool *from_snapshots) {
+static int print_states(esdb *db, const struct cmd_fold_request *r, esdb_fold *fold) {
     struct esdb_error err = {0};
     struct esdb_fold_result result;
     uint64_t folded = 0;
@@ -67,7 +66,6 @@ static int print_states(esdb *db, const struct cmd_fold_request *r, esdb_fold *f
             continue;
         }
         folded += result.events + (result.snapshot_version >= 0);
-        *from_snapshots &= result.snapshot_version >= 0;
         print_result(r, &result);
         if (r->save_every > 0 && (rc = esdb_fold_save(fold, db, r->save_every, &err)) < 0)
             break;
@@ -127,11 +125,20 @@ static int fold_all(esdb *db, struct cmd_fold_request *r, esdb_fold *fold, struc
     return rc;
 }
 
+static int check_past(esdb *db, const struct cmd_fold_request *r, const esdb_fold *fold) {
+    struct esdb_error err = {0};
+    int rc = r->query.limit > 0 ? esdb_fold_past_is_whole(fold, db, &r->query, &err) : 0;
+
+    if (rc != 1)
+        return cmd_report(rc, &err);
+    cmd_message("--as-of: %s", err.text);
+    return esdb_exit_status(ESDB_EINCOMPLETE);
+}
+
 int cmd_fold_events(esdb *db, struct cmd_fold_request *r) {
     struct esdb_error err = {0};
     esdb_fold *fold;
     int missing, skipped, status, past, rc;
-    bool from_snapshots = true;
 
     if (print_absent(db, r))
         return 0;
@@ -159,13 +166,10 @@ int cmd_fold_events(esdb *db, struct cmd_fold_request *r) {
     }
     missing = r->absent.at || r->name || cmd_link_selected() ? 0 : cmd_check_streams(db, &r->query, "no such stream");
     /* A single missing stream has no state. */
-    status =
-        missing && !(r->options.flags & ESDB_FOLD_PER_STREAM) ? missing : print_states(db, r, fold, &from_snapshots);
+    status = missing && !(r->options.flags & ESDB_FOLD_PER_STREAM) ? missing : print_states(db, r, fold);
     skipped = report_skipped(fold);
+    past = status == 0 || status == 4 ? check_past(db, r, fold) : 0;
     esdb_fold_close(fold);
-    past = (missing || !from_snapshots) && (status == 0 || status == 4)
-               ? cmd_check_past_archived(db, r->archive, &r->query)
-               : 0;
     return past ? past : status ? status : missing ? missing : skipped;
 }
 

@@ -15,12 +15,7 @@ static int open_cursor(const struct es_fold_archive *a, const struct esdb_query 
 }
 
 static int next(void *cursor, struct esdb_event *out, struct esdb_error *err) {
-    struct esdb_explain x;
-    int rc = esdb_archive_cursor_next(cursor, out, err);
-    if (rc != ESDB_END)
-        return rc;
-    esdb_archive_cursor_explain(cursor, &x);
-    return es_fold_end(&x, err);
+    return esdb_archive_cursor_next(cursor, out, err);
 }
 
 static void close_cursor(void *cursor) {

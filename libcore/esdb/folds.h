@@ -16,7 +16,7 @@ enum esdb_fold_kind {
 
 enum esdb_fold_flags {
     ESDB_FOLD_DEEP = 1,          /* ESDB_FOLD_TAGGED: merge nested objects, too */
-    ESDB_FOLD_SKIP_INVALID = 2,  /* skip and count events that cannot be folded */
+    ESDB_FOLD_SKIP_INVALID = 2,  /* skip and count events that cannot be folded, upcast or filtered */
     ESDB_FOLD_PER_STREAM = 4,    /* one state per stream instead of one for all events */
     ESDB_FOLD_KEEP_TAGS = 8,     /* ESDB_FOLD_TAGGED: return states with their tags */
     ESDB_FOLD_NO_SNAPSHOTS = 16, /* do not start from snapshots */
@@ -53,13 +53,18 @@ ESDB_API void esdb_fold_use_archive(esdb_fold *f, struct esdb_archive *a, uint64
  * as for cursors and jq. */
 ESDB_API int esdb_fold_read(esdb_fold *f, esdb *db, const struct esdb_query *q, struct esdb_error *err);
 
+/* After esdb_fold_read(): like esdb_past_is_whole(), but counts what the fold took from snapshots and archives as
+ * present. */
+ESDB_API int esdb_fold_past_is_whole(const esdb_fold *f, esdb *db, const struct esdb_query *q, struct esdb_error *err);
+
 /* Continues a projection: one state that is stored under a name, together with its position. Call it instead of
  * esdb_fold_read(). The events are those of a subscription with this name, which is created if there is none, and held
  * during the call; q NULL: the recorded query. `anew` starts over from the first event, with the given query and program;
- * this is automatic after an erasure in the selected streams (ESDB_EINCOMPLETE if retention has removed some of their
- * events and no archive is used). ESDB_ENOTFOUND: no such subscription, and no query; ESDB_EUSAGE with
+ * this is automatic once the events that it has passed have changed (ESDB_EINCOMPLETE if some of those that it was made
+ * of were removed, and are in no archive that is used). ESDB_ENOTFOUND: no such subscription, and no query; ESDB_EUSAGE with
  * err->stream_id: the selector or the program is not the recorded one; ESDB_ECONFLICT: the subscription is not a
- * projection's; ESDB_EUNAVAILABLE: held by another process for longer than timeout_ms; other errors as for
+ * projection's; ESDB_EUNAVAILABLE: held by another process for longer than timeout_ms, or events
+ * keep being erased while it runs; other errors as for
  * esdb_fold_read() and esdb_append(). */
 ESDB_API int esdb_fold_continue(esdb_fold *f, esdb *db, struct esdb_text name, const struct esdb_query *q, bool anew,
                                 int timeout_ms, struct esdb_error *err);

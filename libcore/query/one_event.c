@@ -37,7 +37,7 @@ int es_one_event(esdb *db, struct esdb_text stream, int64_t version, esdb_cursor
     return es_newest_event(db, stream, &q, cursor, out, err);
 }
 
-int es_open_erasures(esdb *db, uint64_t from_position, esdb_cursor **out, struct esdb_error *err) {
+struct esdb_query es_erasures_query(uint64_t from_position) {
     static const struct esdb_text all = {FMT_META_PREFIX "*", FMT_LEN(FMT_META_PREFIX) + 1};
     static const struct esdb_text types[] = {{"$event-erased", 13}, {"$stream-closed", 14}};
     struct esdb_query q;
@@ -48,5 +48,10 @@ int es_open_erasures(esdb *db, uint64_t from_position, esdb_cursor **out, struct
     q.types = types;
     q.type_count = 2;
     q.from_position = from_position;
+    return q;
+}
+
+int es_open_erasures(esdb *db, uint64_t from_position, esdb_cursor **out, struct esdb_error *err) {
+    struct esdb_query q = es_erasures_query(from_position);
     return esdb_cursor_open(db, &q, out, err);
 }

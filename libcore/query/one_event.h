@@ -16,7 +16,8 @@ int es_one_event(esdb *db, struct esdb_text stream, int64_t version, esdb_cursor
 int es_newest_event(esdb *db, struct esdb_text stream, struct esdb_query *q, esdb_cursor **cursor,
                     struct esdb_event *out, struct esdb_error *err);
 
-/* Opens a cursor over the erasures and permanent deletions of all streams, from a position on. */
+/* Return a query for the erasures and permanent deletions of all streams from a position on, or a cursor over them. */
+struct esdb_query es_erasures_query(uint64_t from_position);
 int es_open_erasures(esdb *db, uint64_t from_position, esdb_cursor **out, struct esdb_error *err);
 
 #endif

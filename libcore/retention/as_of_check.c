@@ -11,6 +11,7 @@
 #include "libcore/index/segment_view.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/query/one_event.h"
+#include "libcore/stream/fold.h"
 
 /* One check. */
 struct past {
@@ -21,7 +22,8 @@ struct past {
     esdb_archive *place;
     struct es_archive_entry *archived; /* owned; by stream and version */
     size_t archived_count;
-    bool but_erased; /* ignore erased events */
+    const esdb_fold *fold; /* what its snapshots cover is not needed; may be NULL */
+    bool but_erased;       /* ignore erased events */
 };
 
 /* Sets *out if a segment with events up to as_of was compacted. */
@@ -69,6 +71,11 @@ static int came_later(const struct past *p, struct esdb_text stream, uint64_t ve
     return rc == ESDB_ENOTFOUND || rc == ESDB_ECORRUPT ? 0 : rc;
 }
 
+static uint64_t first_needed(const struct past *p, struct esdb_text stream) {
+    uint64_t first = p->fold ? es_fold_first_needed(p->fold, stream) : 0;
+    return first > p->q->from_version ? first : p->q->from_version;
+}
+
 /* Sets *gone if an event was erased since. The trace that an erased event leaves shows when it was appended. */
 static int erased_since(const struct past *p, struct esdb_text stream, bool *gone, struct esdb_error *err) {
     size_t count;
@@ -78,7 +85,7 @@ static int erased_since(const struct past *p, struct esdb_text stream, bool *gon
     int rc = count > 0 ? es_stream_version_before(p->db, stream, p->q->as_of + 1, &last, err) : 0;
     for (size_t i = 0; rc == 0 && there && i < count; i++)
         for (uint64_t v = r[i].from; rc == 0 && there && v <= r[i].to && (int64_t)v <= last; v++)
-            if (v >= p->q->from_version && !es_tombstones_hides(p->then, stream, v))
+            if (v >= first_needed(p, stream) && !es_tombstones_hides(p->then, stream, v))
                 rc = is_there(p, stream, v, &there, err);
     *gone = !there;
     return rc;
@@ -114,8 +121,10 @@ static int stream_lacks(const struct past *p, struct esdb_text stream, bool *out
     es_tombstones_find(p->now, stream, &now);
     if (then.closed || (now.closed && p->but_erased))
         return 0;
-    uint64_t first =
-        not_erased(p, stream, then.first_version > p->q->from_version ? then.first_version : p->q->from_version);
+    uint64_t needed = first_needed(p, stream);
+    if (needed > p->q->to_version)
+        return 0;
+    uint64_t first = not_erased(p, stream, then.first_version > needed ? then.first_version : needed);
     if (now.closed || now.truncated_before > first)
         rc = is_there(p, stream, first, &there, err);
     if (rc == 0 && !there)
@@ -179,8 +188,9 @@ static int look(const struct past *p, struct esdb_error *err) {
     return rc;
 }
 
-static int is_whole(esdb *db, esdb_archive *a, const struct esdb_query *q, bool but_erased, struct esdb_error *err) {
-    struct past p = {.db = db, .q = q, .place = a, .but_erased = but_erased};
+static int is_whole(esdb *db, esdb_archive *a, const esdb_fold *fold, const struct esdb_query *q, bool but_erased,
+                    struct esdb_error *err) {
+    struct past p = {.db = db, .q = q, .place = a, .fold = fold, .but_erased = but_erased};
     bool compacted = true; /* erased events are missing even before they are compacted */
     if (q->as_of == UINT64_MAX)
         return 0;
@@ -213,9 +223,13 @@ int esdb_restorable(esdb *db, uint64_t end_position, struct esdb_error *err) {
     esdb_query_init(&q);
     q.flags = ESDB_ALL;
     q.as_of = end_position - 1;
-    return end_position > 0 ? is_whole(db, NULL, &q, true, err) : 0;
+    return end_position > 0 ? is_whole(db, NULL, NULL, &q, true, err) : 0;
 }
 
 int esdb_past_is_whole_archived(esdb *db, esdb_archive *a, const struct esdb_query *q, struct esdb_error *err) {
-    return is_whole(db, a, q, false, err);
+    return is_whole(db, a, NULL, q, false, err);
+}
+
+int esdb_fold_past_is_whole(const esdb_fold *f, esdb *db, const struct esdb_query *q, struct esdb_error *err) {
+    return is_whole(db, f->archive.source, f, q, false, err);
 }

@@ -2,21 +2,31 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 
-#include "format/json_path.h"
 #include "format/snapshot_record.h"
 #include "format/system_streams.h"
-#include "libcore/base/number.h"
-#include "libcore/filter/stream_filter.h"
+#include "libcore/append/condition.h"
 #include "libcore/index/copy_source.h"
 #include "libcore/query/one_event.h"
 #include "libcore/stream/erased_event.h"
-#include "libcore/stream/fold.h"
-#include "libcore/stream/subscription.h"
+#include "libcore/stream/projection.h"
 
 bool es_copies_are_in(struct esdb_text stream) {
     return fmt_system_stream_has(stream, FMT_HOLDS_COPIES);
+}
+
+/* Has only what tells whether a copy is stale. */
+static struct fmt_event as_stored(const struct esdb_event *e) {
+    unsigned flags = (e->data.at ? FMT_EVENT_HAS_DATA : 0) | (e->metadata.at ? FMT_EVENT_HAS_METADATA : 0) |
+                     (e->binary ? FMT_EVENT_BINARY : 0);
+    return (struct fmt_event){.stream_id = e->stream_id,
+                              .version = e->version,
+                              .event_type = e->event_type,
+                              .data = e->data,
+                              .metadata = e->metadata,
+                              .flags = (uint16_t)flags};
 }
 
 /* ---- parked events ---- */
@@ -52,9 +62,7 @@ struct saved {
 /* Processes the next event of "$snapshot:STREAM" or "$meta:STREAM". */
 static int follow(struct es_buffer *all, const struct esdb_event *e) {
     struct saved *s = (struct saved *)(void *)all->at;
-    struct fmt_event f = {.event_type = {e->event_type.at, e->event_type.len},
-                          .metadata = {e->metadata.at, e->metadata.len},
-                          .flags = e->metadata.at ? FMT_EVENT_HAS_METADATA : 0};
+    struct fmt_event f = as_stored(e);
     struct fmt_snapshot snapshot;
     struct es_erased_event erased;
     if (fmt_is_meta(e->stream_id)) {
@@ -63,8 +71,6 @@ static int follow(struct es_buffer *all, const struct esdb_event *e) {
                 s[i].stale |= s[i].of >= erased.version;
         return 0;
     }
-    f.data = e->data;
-    f.flags |= (uint16_t)((e->data.at ? FMT_EVENT_HAS_DATA : 0) | (e->binary ? FMT_EVENT_BINARY : 0));
     if (!fmt_snapshot_decode(&f, &snapshot) || snapshot.deletes)
         return 0;
     return es_buffer_add(all, &(struct saved){e->version, snapshot.version, false}, sizeof *s);
@@ -113,64 +119,14 @@ bool es_version_is_in(const struct es_buffer *versions, uint64_t version) {
     return false;
 }
 
-/* ---- projections ---- */
-
-/* Returns whether the filter names the stream of a link, whose copies may come from any stream. */
-static bool wants_copies(const struct es_stream_filter *filter) {
-    for (size_t i = 0; i < filter->stream_count; i++)
-        if (fmt_is_link_stream((struct esdb_text){filter->streams[i].text, filter->streams[i].len}))
-            return true;
-    return false;
-}
-
-/* Sets *out if an erasure or permanent deletion affects a selected event before the position. */
-static int is_affected(esdb *db, struct es_stream_filter *filter, uint64_t position, bool *out,
-                       struct esdb_error *err) {
-    struct esdb_event e;
-    esdb_cursor *c;
-    int rc = es_open_erasures(db, position, &c, err); /* since the events were read, not since the state was saved */
-    if (rc < 0)
-        return rc;
-    while (!*out && (rc = esdb_cursor_next(c, &e, err)) == 0) {
-        struct esdb_text stream = fmt_name_after(e.stream_id, FMT_META_PREFIX);
-        struct es_erased_event erased = {0}; /* of a permanent deletion: version 0 */
-        struct es_event_trace trace;
-        (void)es_erased_event_read(&e, &erased);
-        if (stream.len > 0 && !fmt_is_system(stream) &&
-            (wants_copies(filter) || es_stream_filter_wants(filter, stream)))
-            *out = es_stream_trace(db, stream, erased.version, &trace, NULL) != 0 || trace.position < position;
-    }
-    esdb_cursor_close(c);
-    return rc == ESDB_END ? 0 : rc;
-}
-
-int es_projection_is_stale(esdb *db, struct esdb_text data, bool *out, struct esdb_error *err) {
-    struct es_stream_filter filter;
-    struct esdb_text json;
-    esdb_selector *selector;
-    uint64_t position;
-    *out = false;
-    if (!es_json_number(data, "position", &position) || !fmt_json_find(data, "selector", &json))
-        return 0;
-    int rc = esdb_selector_read(json, &selector, err);
-    if (rc < 0)
-        return rc;
-    rc = es_stream_filter_init(&filter, esdb_selector_query(selector), err);
-    if (rc == 0) {
-        rc = is_affected(db, &filter, position, out, err);
-        es_stream_filter_release(&filter);
-    }
-    esdb_selector_close(selector);
-    return rc;
-}
-
 /* ---- any copy ---- */
 
 static int snapshot_is_stale(struct es_copies *c, const struct fmt_event *e, bool *out, struct esdb_error *err) {
     struct esdb_text stream = fmt_name_after(e->stream_id, FMT_SNAPSHOT_PREFIX);
     size_t ranges;
+    *out = es_tombstones_first(c->life, stream) == UINT64_MAX;
     es_tombstones_ranges(c->life, stream, &ranges);
-    if (ranges == 0)
+    if (*out || ranges == 0)
         return 0;
     if (c->stream_len != stream.len || memcmp(c->stream, stream.at, stream.len) != 0) {
         c->stale.len = c->stream_len = 0;
@@ -184,7 +140,7 @@ static int snapshot_is_stale(struct es_copies *c, const struct fmt_event *e, boo
 }
 
 static int state_is_stale(struct es_copies *c, const struct fmt_event *e, bool *out, struct esdb_error *err) {
-    return e->flags & FMT_EVENT_BINARY ? 0 : es_projection_is_stale(c->db, e->data, out, err);
+    return e->flags & FMT_EVENT_BINARY ? 0 : es_projection_is_erased(c->db, e->data, out, err);
 }
 
 static int link_copy_is_stale(struct es_copies *c, const struct fmt_event *e, bool *out, struct esdb_error *err) {
@@ -215,7 +171,29 @@ int es_copy_is_stale(struct es_copies *c, const struct fmt_event *e, bool *out, 
     return 0;
 }
 
+int es_shown_copy_is_stale(struct es_copies *c, const struct esdb_event *e, bool *out, struct esdb_error *err) {
+    struct fmt_event stored = as_stored(e);
+    return es_copy_is_stale(c, &stored, out, err);
+}
+
 void es_copies_release(struct es_copies *c) {
     es_buffer_release(&c->stale);
     c->stream_len = 0;
+}
+
+/* ---- making copies ---- */
+
+int es_copies_expect_no_erasure(esdb_batch *b, esdb *db, uint64_t position, struct esdb_error *err) {
+    struct esdb_query q = es_erasures_query(position);
+    char *condition;
+    int rc = es_condition_write(db, &q, position, &condition, err);
+    if (rc < 0)
+        return rc;
+    rc = esdb_batch_expect_seen(b, (struct esdb_text){condition, strlen(condition)}, err);
+    free(condition);
+    return rc;
+}
+
+bool es_copies_met_erasure(const struct esdb_error *err) {
+    return err->code == ESDB_ECONFLICT && strcmp(err->stream_id, ESDB_SEEN_STREAM) == 0;
 }

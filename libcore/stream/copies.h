@@ -24,9 +24,14 @@ bool es_copies_are_in(struct esdb_text stream);
 /* Sets *out if the event is a stale copy. */
 int es_copy_is_stale(struct es_copies *c, const struct fmt_event *e, bool *out, struct esdb_error *err);
 
-/* Likewise for the data of a parked event, and for that of a projection's state. */
+/* Likewise for an event from a cursor, and for the data of a parked event. */
+int es_shown_copy_is_stale(struct es_copies *c, const struct esdb_event *e, bool *out, struct esdb_error *err);
 bool es_parked_is_stale(const struct es_tombstones *life, struct esdb_text data);
-int es_projection_is_stale(esdb *db, struct esdb_text data, bool *out, struct esdb_error *err);
+
+/* For a batch of copies: its append fails if anything is erased or permanently deleted at or after the position. Else a
+ * copy could arrive after the compaction that should have blanked it. The second function recognizes that failure. */
+int es_copies_expect_no_erasure(esdb_batch *b, esdb *db, uint64_t position, struct esdb_error *err);
+bool es_copies_met_erasure(const struct esdb_error *err);
 
 /* Finds the stale snapshots of a stream: those that were saved before an erasure and cover the erased version. Appends
  * their versions in "$snapshot:STREAM" to *out (uint64_t, ascending). */

@@ -110,13 +110,19 @@ static void release_state(const esdb_fold *f, struct es_fold_state *s) {
     }
 }
 
+void es_fold_clear(esdb_fold *f) {
+    for (size_t i = 0; i < f->count; i++)
+        release_state(f, &f->state[i]);
+    es_hash_index_release(&f->by_name);
+    f->count = f->names.len = 0;
+    f->skipped = (struct esdb_fold_skipped){0};
+}
+
 void esdb_fold_close(esdb_fold *f) {
     if (!f)
         return;
-    for (size_t i = 0; i < f->count; i++)
-        release_state(f, &f->state[i]);
+    es_fold_clear(f);
     free(f->state);
-    es_hash_index_release(&f->by_name);
     free(f->order);
     es_keys_release(&f->keys);
     es_tagged_release(&f->patch);
@@ -159,13 +165,27 @@ static int new_state(esdb_fold *f, struct esdb_text stream) {
     return f->init.at ? es_fold_begin_with(f, s, f->init, &why) : 0;
 }
 
-uint32_t es_fold_state_of(esdb_fold *f, struct esdb_text stream) {
-    uint32_t n, hash = (uint32_t)fmt_checksum(stream.at, stream.len);
+/* UINT32_MAX: there is none. */
+static inline uint32_t find_state(const esdb_fold *f, struct esdb_text stream, uint32_t hash) {
+    uint32_t n;
     if (f->one && f->count > 0)
         return 0;
     for (uint32_t at = hash; es_hash_index_next(&f->by_name, hash, &at, &n);)
         if (f->state[n].name_len == stream.len && memcmp(f->names.at + f->state[n].name_at, stream.at, stream.len) == 0)
             return n;
+    return UINT32_MAX;
+}
+
+uint64_t es_fold_first_needed(const esdb_fold *f, struct esdb_text stream) {
+    uint32_t n = find_state(f, stream, (uint32_t)fmt_checksum(stream.at, stream.len));
+    return n == UINT32_MAX ? 0 : f->state[n].begin;
+}
+
+uint32_t es_fold_state_of(esdb_fold *f, struct esdb_text stream) {
+    uint32_t hash = (uint32_t)fmt_checksum(stream.at, stream.len);
+    uint32_t n = find_state(f, stream, hash);
+    if (n != UINT32_MAX)
+        return n;
     if (f->count >= UINT32_MAX - 1 || es_hash_index_reserve(&f->by_name) < 0 || new_state(f, stream) < 0)
         return UINT32_MAX;
     es_hash_index_add(&f->by_name, hash, (uint32_t)f->count - 1);
@@ -200,17 +220,21 @@ int es_fold_begin_with(esdb_fold *f, struct es_fold_state *s, struct esdb_text j
 
 /* ---- events ---- */
 
+int es_fold_skip(esdb_fold *f, const char *text, struct esdb_error *err) {
+    if (!(f->flags & ESDB_FOLD_SKIP_INVALID))
+        return es_fail(err, ESDB_EINVALID, "%s", text);
+    if (f->skipped.count++ == 0)
+        snprintf(f->skipped.text, sizeof f->skipped.text, "%s", text);
+    return 0;
+}
+
 int es_fold_invalid(esdb_fold *f, struct esdb_text stream, uint64_t version, uint64_t position, const char *what,
                     struct esdb_error *err) {
     char text[sizeof f->skipped.text];
     int len = stream.len > 120 ? 120 : (int)stream.len;
     snprintf(text, sizeof text, "%.*s%sversion %llu (position %llu): %s", len, stream.at ? stream.at : "",
              len > 0 ? ": " : "", (unsigned long long)version, (unsigned long long)position, what);
-    if (!(f->flags & ESDB_FOLD_SKIP_INVALID))
-        return es_fail(err, ESDB_EINVALID, "%s", text);
-    if (f->skipped.count++ == 0)
-        memcpy(f->skipped.text, text, sizeof text);
-    return 0;
+    return es_fold_skip(f, text, err);
 }
 
 /* An event without data, or with null, has no effect. */

@@ -95,8 +95,11 @@ struct es_fold_archive {
     void (*close)(void *cursor);
 };
 
-/* Returns the result for a cursor that has ended: ESDB_END, or ESDB_EINVALID if its --select expression failed. */
-int es_fold_end(const struct esdb_explain *x, struct esdb_error *err);
+/* Decides whether an event that contains data of others (copies.h) is folded. admit NULL: all are. */
+struct es_fold_copies {
+    int (*admit)(void *context, const struct esdb_event *e, bool *out, struct esdb_error *err);
+    void *context;
+};
 
 struct esdb_fold {
     enum esdb_fold_kind kind;
@@ -112,11 +115,13 @@ struct esdb_fold {
     struct es_predicate *predicate; /* owned; NULL: jq decides about all events */
     struct es_fold_jq jq;
     struct es_fold_archive archive;
+    struct es_fold_copies copies;
     struct es_fold_state *state; /* owned */
     size_t count, room;
     struct es_hash_index by_name;
     struct es_buffer names;
     bool one;        /* a single state for all events: state[0] */
+    bool resumes;    /* from_position is a bookmark: what retention has removed after it is a loss */
     bool savable;    /* states can be saved as snapshots */
     uint64_t end;    /* of what was read: events before this position */
     uint64_t begun;  /* where the store ended before it was read; above `end` when the past was */
@@ -129,6 +134,12 @@ struct esdb_fold {
 /* The state of a stream, a new one when there is none. UINT32_MAX: no memory. */
 uint32_t es_fold_state_of(esdb_fold *f, struct esdb_text stream);
 struct esdb_text es_fold_name(const esdb_fold *f, const struct es_fold_state *s);
+
+/* Returns the first version of a stream that no snapshot has contributed. */
+uint64_t es_fold_first_needed(const esdb_fold *f, struct esdb_text stream);
+
+/* Forgets all states. No event may be waiting for jq, and no result may have been asked for. */
+void es_fold_clear(esdb_fold *f);
 
 /* Initialises a state from a snapshot or --init. ESDB_EINVALID: unsuitable for this kind of fold. */
 int es_fold_begin_with(esdb_fold *f, struct es_fold_state *s, struct esdb_text json, struct es_tagged_why *why);
@@ -146,7 +157,8 @@ int es_fold_event(esdb_fold *f, uint32_t state, const struct esdb_event *e, stru
 /* Processes the events that are still queued for jq. */
 int es_fold_finish(esdb_fold *f, struct esdb_error *err);
 
-/* Counts an event that cannot be folded, or fails. */
+/* Count an event that cannot be folded, or fail. The text of the first names the event. */
+int es_fold_skip(esdb_fold *f, const char *text, struct esdb_error *err);
 int es_fold_invalid(esdb_fold *f, struct esdb_text stream, uint64_t version, uint64_t position, const char *what,
                     struct esdb_error *err);
 

@@ -3,7 +3,8 @@
  * The subscription NAME selects the events, and its lock admits one process at a time. State and position are one event in
  * "$fold:NAME" (FORMAT.md, "Projections"), so that they are saved atomically; the subscription's checkpoint follows, for lag and
  * retention. */
-#include <stdio.h>
+#include <errno.h>
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -11,12 +12,23 @@
 #include "libcore/base/buffer_printf.h"
 #include "libcore/base/json_put.h"
 #include "libcore/base/number.h"
-#include "libcore/filter/stream_filter.h"
-#include "libcore/index/batch.h"
 #include "libcore/query/one_event.h"
 #include "libcore/stream/copies.h"
 #include "libcore/stream/fold.h"
+#include "libcore/stream/projection.h"
 #include "libcore/stream/subscription.h"
+
+#define LEASE_SLICE_MS 1000
+#define SAVE_TRIES 100 /* each fails only if something is erased during one append */
+#define FOLD_TRIES 5   /* each fails only if one of its own events is erased while it runs */
+
+/* Results that ask for another try. */
+enum { SAVE_AGAIN = 1, FOLD_AGAIN };
+
+static const char *const causes[] = {[ES_STALE_BY_SCHEMAS] = "after a schema change",
+                                     [ES_STALE_BY_DELETION] = "after a stream was deleted or undeleted",
+                                     [ES_STALE_BY_LINK] = "after the stream of a link was deleted",
+                                     [ES_STALE_BY_ERASURE] = "after an erasure"};
 
 struct named {
     esdb_fold *fold;
@@ -24,14 +36,14 @@ struct named {
     esdb_subscription *sub; /* owned */
     struct esdb_subscription_info info;
     struct esdb_text name;
-    char stream[FMT_STREAM_NAME_MAX + 1]; /* "$fold:NAME" */
-    size_t stream_len;
-    int64_t version;   /* of its newest event; -1: none */
-    bool is_ours;      /* the subscription is that of the projection */
-    uint64_t position; /* everything before it is in the state */
-    bool is_erased;    /* the state had to be discarded because of an erasure */
-    bool upcasts;
-    bool is_kept; /* a saved state was loaded */
+    struct esdb_text stream; /* "$fold:NAME" */
+    char room[FMT_NAME_ROOM];
+    int64_t version; /* of its newest event; -1: none */
+    struct es_projection made;
+    bool is_kept;               /* a saved state was loaded */
+    const char *rebuilds;       /* why a state that it had cannot be kept; NULL: it is kept, or this is a beginning */
+    struct es_copies copies;    /* for events that are copies */
+    struct es_tombstones *life; /* of `copies`; owned; NULL: not needed yet */
 };
 
 /* ---- the subscription ---- */
@@ -52,6 +64,17 @@ static int compare(struct named *n, const struct esdb_query *q, bool anew, struc
     return rc == 0 ? esdb_subscription_info(n->sub, &n->info, err) : rc;
 }
 
+/* Only a process that watches a lease for its whole length can be sure that it has expired. */
+static int outwait_lease(struct named *n, int timeout_ms, struct esdb_error *err) {
+    struct esdb_error why = {0};
+    int rc = esdb_subscription_hold(n->sub, timeout_ms, &why);
+    while (rc == ESDB_EUNAVAILABLE && esdb_subscription_info(n->sub, &n->info, NULL) == 0 && n->info.lapsing) {
+        why = (struct esdb_error){0};
+        rc = esdb_subscription_hold(n->sub, LEASE_SLICE_MS, &why);
+    }
+    return es_pass_on(err, rc, &why);
+}
+
 static int hold(struct named *n, const struct esdb_query *q, bool anew, int timeout_ms, struct esdb_error *err) {
     struct esdb_error why = {0};
     int rc = esdb_subscription_open(n->db, n->name, 0, &n->sub, &why);
@@ -62,47 +85,51 @@ static int hold(struct named *n, const struct esdb_query *q, bool anew, int time
     if (rc < 0)
         return rc;
     n->sub->is_of_fold = true;
-    rc = esdb_subscription_hold(n->sub, timeout_ms, err);
+    rc = outwait_lease(n, timeout_ms, err);
     if (rc == 0)
         rc = esdb_subscription_info(n->sub, &n->info, err);
     return rc == 0 ? compare(n, q, anew, err) : rc;
 }
 
-/* ---- the state ---- */
-
-/* Finds out whether schemas have changed from a position on: earlier events may then be upcast differently. */
-static int schemas_changed(esdb *db, uint64_t since, bool *changed, struct esdb_error *err) {
-    static const struct esdb_text stream = {FMT_SCHEMAS_STREAM, sizeof FMT_SCHEMAS_STREAM - 1};
-    int64_t then = 0, now = 0;
-    int rc = es_stream_version_before(db, stream, since, &then, err);
-    if (rc == 0)
-        rc = es_stream_version_before(db, stream, UINT64_MAX, &now, err);
-    *changed = rc == 0 && then != now;
+/* It is not in the state, which an erasure blanks. */
+static int set_made_since(struct named *n, uint64_t position, struct esdb_error *err) {
+    if (n->sub->record.made_since == position)
+        return 0;
+    n->sub->record.made_since = position;
+    int rc = es_sub_restate(n->sub, err);
+    if (rc == ES_SUB_OVERTAKEN)
+        return es_fail(err, ESDB_EUNAVAILABLE, "%s: is being changed by another process; try again", n->sub->name);
     return rc;
 }
 
-/* Uses the state of the newest event, unless the subscription was created or changed after it. */
-static int take_state(struct named *n, const struct esdb_event *e, bool anew, struct esdb_error *err) {
-    uint64_t created;
-    struct esdb_text made = fmt_json_get(e->data, "fold"), state = fmt_json_get(e->data, "state");
+/* ---- the state ---- */
+
+/* Uses a state of this subscription, unless its selector was changed afterwards or it is stale. */
+static int take_state(struct named *n, const struct esdb_event *e, struct esdb_error *err) {
+    struct esdb_text state = fmt_json_get(e->data, "state");
     char mark[ES_FOLD_MARK_ROOM];
     size_t len = es_fold_mark(n->fold, mark);
-    n->is_ours = es_digits_parse(fmt_json_get(e->data, "created_us"), &created) && created == n->info.created_us;
-    if (anew || !n->is_ours || !fmt_text_equal(n->info.selector, fmt_json_get(e->data, "selector")))
+    enum es_stale stale;
+    n->rebuilds = NULL;
+    if (!fmt_text_equal(n->info.selector, fmt_json_get(e->data, "selector")))
         return 0;
-    if (!state.at || !es_digits_parse(fmt_json_get(e->data, "position"), &n->position))
-        return es_fail(err, ESDB_ECORRUPT, "%s: version %llu is not a valid projection state", n->stream,
-                       (unsigned long long)e->version);
-    if (!fmt_json_string_equal(made, (struct esdb_text){mark, len}))
+    if (!state.at || !es_json_number(e->data, "position", &n->made.position))
+        return es_fail(err, ESDB_ECORRUPT, "%s: version %" PRIu64 " is not a valid projection state", n->room,
+                       e->version);
+    if (!fmt_json_string_equal(fmt_json_get(e->data, "fold"), (struct esdb_text){mark, len}))
         return es_fail_stream(err, ESDB_EUSAGE, n->name,
                               "its state was computed with different options or a different program");
-    int rc = es_projection_is_stale(n->db, e->data, &n->is_erased, err);
-    bool outdated = false;
-    if (rc == 0 && n->upcasts)
-        rc = schemas_changed(n->db, n->position, &outdated, err);
-    if (rc < 0 || n->is_erased || outdated) {
-        n->position = 0;
+    n->made.passed = n->info.position > n->made.position ? n->info.position : n->made.position;
+    if (es_sources_read(&n->made.sources, e->data, n->made.query) < 0)
+        return es_fail(err, -ENOMEM, "%s", n->room);
+    int rc = es_projection_check(n->db, &n->made, &stale, err);
+    if (rc < 0)
         return rc;
+    if (stale != ES_NOT_STALE) {
+        es_buffer_release(&n->made.sources.names);
+        n->made = (struct es_projection){.query = n->made.query};
+        n->rebuilds = causes[stale];
+        return 0;
     }
     n->is_kept = true;
     return es_fold_set_init(n->fold, state, err);
@@ -111,137 +138,216 @@ static int take_state(struct named *n, const struct esdb_event *e, bool anew, st
 static int load(struct named *n, bool anew, struct esdb_error *err) {
     esdb_cursor *cursor;
     struct esdb_event e;
-    const struct esdb_text stream = {n->stream, n->stream_len};
-    int rc = es_stream_version_before(n->db, stream, UINT64_MAX, &n->version, err);
-    if (rc == 0)
-        rc = n->version < 0 ? ESDB_END : es_one_event(n->db, stream, n->version, &cursor, &e, err);
-    if (rc == ESDB_END && n->version >= 0) { /* compaction has blanked the state */
-        n->is_ours = true;
-        n->is_erased = !anew && n->info.position > n->info.start;
-    }
-    if (rc == 0) {
-        rc = take_state(n, &e, anew, err);
-        esdb_cursor_close(cursor);
-    }
-    if (rc == ESDB_END)
-        rc = 0;
-    if (rc == 0 && !n->is_ours && n->info.position > n->info.start)
-        rc = es_fail_stream(err, ESDB_ECONFLICT, n->name, "is a subscription, not a projection");
+    uint64_t created_us;
+    int rc = es_stream_version_before(n->db, n->stream, UINT64_MAX, &n->version, err);
+    if (rc < 0 || anew)
+        return rc;
+    if (n->info.position > n->info.start) /* it has had a state */
+        n->rebuilds = "because its state was erased or lost";
+    rc = n->version < 0 ? ESDB_END : es_one_event(n->db, n->stream, n->version, &cursor, &e, err);
+    if (rc != 0)
+        return rc == ESDB_END ? 0 : rc;
+    if (es_json_number(e.data, "created_us", &created_us) && created_us == n->info.created_us)
+        rc = take_state(n, &e, err);
+    esdb_cursor_close(cursor);
     return rc;
 }
 
-/* Saves state and position in one event. A concurrent save causes a conflict. */
-static int save(struct named *n, uint64_t end, struct esdb_error *err) {
-    static const char type[] = "$folded";
-    struct es_buffer data = {0};
-    struct esdb_receipt receipt;
+static int encode(const struct named *n, struct es_buffer *b) {
     char mark[ES_FOLD_MARK_ROOM];
-    esdb_batch *b = NULL;
-    struct esdb_new_event e = {
-        .stream_id = {n->stream, n->stream_len}, .event_type = {type, sizeof type - 1}, .system = true};
-    int rc = es_buffer_printf(&data, "{\"position\":%llu,\"created_us\":%llu,\"fold\":", (unsigned long long)end,
-                              (unsigned long long)n->info.created_us);
+    bool failed =
+        es_buffer_printf(b, "{\"position\":%" PRIu64 ",\"created_us\":%" PRIu64 ",\"fold\":", n->made.position,
+                         n->info.created_us) ||
+        es_put_string(b, (struct esdb_text){mark, es_fold_mark(n->fold, mark)}) || es_put_text(b, ",\"selector\":") ||
+        es_buffer_add(b, n->info.selector.at, n->info.selector.len) || es_sources_put(&n->made.sources, b) ||
+        es_put_text(b, ",\"state\":") || es_fold_print(n->fold, &n->fold->state[0], true, b) || es_put_text(b, "}");
+    return failed ? -ENOMEM : 0;
+}
+
+/* Appends the state unless it has an event that was erased meanwhile, whose compaction may be over by now. SAVE_AGAIN:
+ * yet another erasure came between the check and the append. */
+static int try_save(struct named *n, esdb_batch *b, struct esdb_text data, struct esdb_error *err) {
+    struct esdb_new_event e = {.stream_id = n->stream, .event_type = FMT_TEXT("$folded"), .data = data, .system = true};
+    struct esdb_error why = {0};
+    struct esdb_receipt receipt;
+    enum es_stale stale;
+    uint64_t end;
+    int rc = esdb_end_position(n->db, &end, err);
     if (rc == 0)
-        rc = es_put_string(&data, (struct esdb_text){mark, es_fold_mark(n->fold, mark)});
-    if (rc == 0)
-        rc = es_put_text(&data, ",\"selector\":");
-    if (rc == 0)
-        rc = es_buffer_add(&data, n->info.selector.at, n->info.selector.len);
-    if (rc == 0)
-        rc = es_put_text(&data, ",\"state\":");
-    if (rc == 0)
-        rc = es_fold_print(n->fold, &n->fold->state[0], true, &data);
-    if (rc == 0)
-        rc = es_put_text(&data, "}");
-    if (rc == 0)
-        rc = esdb_batch_open(&b);
+        rc = es_projection_check(n->db, &n->made, &stale, err);
     if (rc < 0)
-        es_fail(err, rc, "%s", n->stream);
-    e.data = (struct esdb_text){(const char *)data.at, data.len};
+        return rc;
+    if (stale == ES_STALE_BY_ERASURE)
+        return FOLD_AGAIN;
+    esdb_batch_clear(b);
+    rc = es_copies_expect_no_erasure(b, n->db, end, err);
     if (rc == 0)
-        rc = esdb_batch_expect(b, e.stream_id, n->version, err);
+        rc = esdb_batch_expect(b, n->stream, n->version, err);
     if (rc == 0)
         rc = esdb_batch_add(b, &e, err);
-    if (rc == 0)
-        rc = esdb_append(n->db, b, 0, &receipt, err);
+    if (rc < 0)
+        return rc;
+    rc = esdb_append(n->db, b, 0, &receipt, &why);
+    return es_copies_met_erasure(&why) ? SAVE_AGAIN : es_pass_on(err, rc, &why);
+}
+
+/* Saves state and position in one event. A concurrent save causes a conflict. */
+static int save(struct named *n, struct esdb_error *err) {
+    struct es_buffer data = {0};
+    esdb_batch *b = NULL;
+    int rc = SAVE_AGAIN;
+    n->made.position = n->made.passed = n->fold->end;
+    n->made.is_unsaved = true;
+    if (encode(n, &data) < 0 || esdb_batch_open(&b) < 0)
+        rc = es_fail(err, -ENOMEM, "%s", n->room);
+    for (int i = 0; rc == SAVE_AGAIN && i < SAVE_TRIES; i++)
+        rc = try_save(n, b, (struct esdb_text){(const char *)data.at, data.len}, err);
     esdb_batch_close(b);
     es_buffer_release(&data);
     return rc;
 }
 
-/* ---- all of it ---- */
+/* ---- folding ---- */
 
-/* Fails if a selected stream has lost events to retention, so that the state cannot be computed again. */
-static int check_complete(struct named *n, const struct esdb_query *q, struct esdb_error *err) {
-    struct es_stream_filter filter;
-    struct es_tombstones *life = NULL;
-    int rc = es_stream_filter_init(&filter, q, err);
+/* Notes where a copy came from. A stale one, which is readable until compaction, must not get into the state. */
+static int admit(void *context, const struct esdb_event *e, bool *out, struct esdb_error *err) {
+    struct named *n = context;
+    bool is_stale;
+    int rc = n->life ? 0 : es_tombstones_open(n->db, UINT64_MAX, &n->life, err);
     if (rc < 0)
         return rc;
-    rc = es_tombstones_open(n->db, UINT64_MAX, &life, err);
-    for (size_t i = 0; rc == 0 && i < life->slots; i++) {
-        const struct es_tombstones_entry *e = &life->slot[i];
-        struct esdb_text stream = {(const char *)life->names.at + e->name_at, e->name_len};
-        if (e->name_len && e->truncated_before > e->deleted_before && e->first_version != UINT64_MAX &&
-            es_stream_filter_wants(&filter, stream))
-            rc = es_fail_stream(err, ESDB_EINCOMPLETE, n->name,
-                                "must be rebuilt after an erasure, but older events of %.*s were removed",
-                                (int)stream.len, stream.at);
-    }
-    es_tombstones_close(life);
-    es_stream_filter_release(&filter);
-    return rc;
+    n->copies.life = n->life;
+    rc = es_shown_copy_is_stale(&n->copies, e, &is_stale, err);
+    if (rc < 0)
+        return rc;
+    *out = !is_stale;
+    if (*out && es_sources_add(&n->made.sources, e) < 0)
+        return es_fail(err, -ENOMEM, "%s", n->room);
+    return 0;
 }
 
-/* Fails if retention has removed events that the saved state does not include yet. */
-static int check_not_overtaken(struct named *n, const struct esdb_query *q, struct esdb_error *err) {
+/* A run without new events only advances the checkpoint, and what retention removes before it is no loss. But an
+ * earlier version of esdb lets consumers move it, too: then there are events before it that the state lacks. */
+static int find_start(const struct named *n, uint64_t *out, struct esdb_error *err) {
+    struct esdb_query passed = *n->made.query;
+    struct esdb_event e;
+    esdb_cursor *c;
+    *out = n->made.position;
+    if (n->made.passed == n->made.position)
+        return 0;
+    passed.from_position = n->made.position;
+    passed.to_position = n->made.passed - 1;
+    int rc = esdb_cursor_resume(n->db, &passed, NULL, 0, &c, err);
+    if (rc < 0)
+        return rc;
+    if (esdb_cursor_next(c, &e, NULL) == ESDB_END) /* the fold meets anything else again */
+        *out = n->made.passed;
+    esdb_cursor_close(c);
+    return 0;
+}
+
+static int fold_events(struct named *n, struct esdb_error *err) {
+    struct esdb_query rest = *n->made.query;
     struct esdb_error why = {0};
-    struct esdb_query rest = *q;
-    /* A run without new events only advances the checkpoint. */
-    rest.from_position = n->info.position > n->position ? n->info.position : n->position;
-    int rc = esdb_overtaken(n->db, &rest, &why);
-    if (rc == 1)
-        return es_fail_stream(err, ESDB_EINCOMPLETE, n->name, "%s", why.text);
-    return rc < 0 ? es_fail(err, rc, "%s", why.text) : 0;
+    esdb_fold *f = n->fold;
+    rest.from_position = n->made.position;
+    f->resumes = n->is_kept && !f->archive.source; /* archives report what they lack */
+    int rc = f->resumes ? find_start(n, &rest.from_position, err) : 0;
+    if (rc < 0)
+        return rc;
+    f->copies = (struct es_fold_copies){admit, n};
+    rc = esdb_fold_read(f, n->db, &rest, &why);
+    f->copies = (struct es_fold_copies){0};
+    if (rc == ESDB_EINCOMPLETE)
+        return es_fail_stream(err, rc, n->name, "%s", why.text);
+    return es_pass_on(err, rc, &why);
 }
 
-static int go_on(struct named *n, const struct esdb_query *q, struct esdb_error *err) {
-    struct esdb_query rest = *q;
-    esdb_fold *f = n->fold;
-    int rc = 0;
-    rest.from_position = n->position;
-    if (!f->archive.source)
-        rc = n->is_kept ? check_not_overtaken(n, q, err) : n->is_erased ? check_complete(n, q, err) : 0;
-    /* A new projection of a stream that has lost its first events needs a snapshot, like any fold of that stream. */
-    if (n->is_kept || f->init.at || check_complete(n, q, NULL) != ESDB_EINCOMPLETE)
-        f->flags |= ESDB_FOLD_NO_SNAPSHOTS;
+/* Asked after folding, since retention may run until the cursor is open. */
+static int check_rebuilt(struct named *n, struct esdb_error *err) {
+    struct esdb_error why = {0};
+    int rc = es_projection_check_whole(n->db, n->made.query, n->sub->record.made_since, n->fold->archive.source, &why);
+    if (rc == ESDB_EINCOMPLETE)
+        return es_fail_stream(err, rc, n->name, "must be rebuilt %s, but %s", n->rebuilds, why.text);
+    return es_pass_on(err, rc, &why);
+}
+
+/* Saves a state that was folded from the first event. is_partial: selected events had been truncated. */
+static int save_first(struct named *n, bool is_partial, struct esdb_error *err) {
+    const esdb_fold *f = n->fold;
+    uint64_t since = n->rebuilds ? n->sub->record.made_since : f->end;
+    if (!is_partial || f->archive.source || f->state[0].snapshot_version >= 0)
+        since = 0;
+    int rc = since == 0 ? set_made_since(n, 0, err) : 0; /* after a crash, it may be too low but never too high */
     if (rc == 0)
-        rc = esdb_fold_read(f, n->db, &rest, err);
+        rc = save(n, err);
+    return rc == 0 ? set_made_since(n, since, err) : rc;
+}
+
+static int go_on(struct named *n, struct esdb_error *err) {
+    esdb_fold *f = n->fold;
+    bool is_partial =
+        !n->is_kept && es_projection_check_whole(n->db, n->made.query, 0, false, NULL) == ESDB_EINCOMPLETE;
+    /* A new projection of a stream that has lost its first events needs a snapshot, like any fold of that stream. */
+    if (!is_partial || f->init.at)
+        f->flags |= ESDB_FOLD_NO_SNAPSHOTS;
+    int rc = fold_events(n, err);
+    if (rc == 0 && n->rebuilds)
+        rc = check_rebuilt(n, err);
     if (rc < 0 || f->end == UINT64_MAX || f->state[0].missing) /* nothing was ever appended, or there is no state */
         return rc;
     struct esdb_subscription_counts counts = {.delivered = f->state[0].events};
-    if (counts.delivered > 0 || !n->is_kept)
-        rc = save(n, f->end, err);
+    if (!n->is_kept)
+        rc = save_first(n, is_partial, err);
+    else if (counts.delivered > 0)
+        rc = save(n, err);
     return rc == 0 ? esdb_subscription_save(n->sub, f->end, &counts, ESDB_SAVE_LAZY, err) : rc;
+}
+
+/* init, flags: those that the fold was opened with. */
+static int try_run(const struct named *held, bool anew, struct esdb_text init, unsigned flags, struct esdb_error *err) {
+    struct named n = *held;
+    es_fold_clear(n.fold);
+    n.fold->flags = flags;
+    int rc = es_fold_set_init(n.fold, init, err);
+    if (rc == 0)
+        rc = load(&n, anew, err);
+    if (rc == 0)
+        rc = go_on(&n, err);
+    es_copies_release(&n.copies);
+    es_tombstones_close(n.life);
+    es_buffer_release(&n.made.sources.names);
+    return rc;
+}
+
+static int run(const struct named *n, bool anew, struct esdb_error *err) {
+    esdb_fold *f = n->fold;
+    struct esdb_text init = f->init; /* owned: a saved state takes its place */
+    unsigned flags = f->flags;
+    int rc = FOLD_AGAIN;
+    f->init = (struct esdb_text){0};
+    for (int i = 0; rc > 0 && i < FOLD_TRIES; i++)
+        rc = try_run(n, anew, init, flags, err);
+    free((void *)(uintptr_t)init.at);
+    return rc > 0 ? es_fail_stream(err, ESDB_EUNAVAILABLE, n->name, "events are being erased; try again") : rc;
 }
 
 int esdb_fold_continue(esdb_fold *f, esdb *db, struct esdb_text name, const struct esdb_query *q, bool anew,
                        int timeout_ms, struct esdb_error *err) {
-    struct named n = {.fold = f, .db = db, .name = name};
+    struct named n = {.fold = f, .db = db, .name = name, .copies = {.db = db}};
     esdb_selector *recorded = NULL;
     if (f->flags & ESDB_FOLD_PER_STREAM || f->kind == ESDB_FOLD_STATS)
         return es_fail(err, ESDB_EUSAGE, "a projection has a single state, and cannot compute statistics");
-    int rc = es_sub_check_name(name, err);
-    if (rc == 0)
-        rc = hold(&n, q, anew, timeout_ms, err);
-    n.stream_len = (size_t)snprintf(n.stream, sizeof n.stream, FMT_FOLD_PREFIX "%.*s", (int)name.len, name.at);
+    if (f->count > 0)
+        return es_fail(err, ESDB_EUSAGE, "this fold already has a state");
+    int rc = hold(&n, q, anew, timeout_ms, err);
     if (rc == 0)
         rc = esdb_selector_read(n.info.selector, &recorded, err);
-    n.upcasts = rc == 0 && esdb_selector_query(recorded)->flags & ESDB_UPCAST;
-    if (rc == 0)
-        rc = load(&n, anew, err);
-    if (rc == 0)
-        rc = go_on(&n, esdb_selector_query(recorded), err);
+    if (rc == 0) {
+        n.stream = fmt_name_join(n.room, FMT_FOLD_PREFIX, name);
+        n.made.query = esdb_selector_query(recorded);
+        rc = run(&n, anew, err);
+    }
     esdb_selector_close(recorded);
     esdb_subscription_close(n.sub);
     return rc;

@@ -8,6 +8,7 @@
 #include "format/system_streams.h"
 #include "libcore/filter/filter.h"
 #include "libcore/filter/stream_filter.h"
+#include "libcore/stream/copies.h"
 #include "libcore/stream/fold.h"
 #include "libcore/stream/snapshot.h"
 
@@ -140,14 +141,13 @@ static int find_lacking(esdb_fold *f, esdb *db, struct es_stream_filter *filter,
     return rc;
 }
 
-int es_fold_end(const struct esdb_explain *x, struct esdb_error *err) {
-    if (x->failed == 0)
-        return ESDB_END;
-    return es_fail(err, ESDB_EINVALID, "the expression failed on %llu events (first at position %llu: %s)",
-                   (unsigned long long)x->failed, (unsigned long long)x->failed_position, x->failure);
-}
-
 static int take_event(esdb_fold *f, const struct esdb_event *e, struct esdb_error *err) {
+    if (f->copies.admit && es_copies_are_in(e->stream_id)) {
+        bool is_admitted;
+        int rc = f->copies.admit(f->copies.context, e, &is_admitted, err);
+        if (rc < 0 || !is_admitted)
+            return rc;
+    }
     uint32_t n = es_fold_state_of(f, e->stream_id);
     if (n == UINT32_MAX)
         return es_fail(err, -ENOMEM, "fold");
@@ -159,28 +159,30 @@ static int take_event(esdb_fold *f, const struct esdb_event *e, struct esdb_erro
 /* merged: the cursor that adds archived events to `stored`; NULL: none. */
 static int fold_events(esdb_fold *f, const struct esdb_query *q, esdb_cursor *stored, void *merged,
                        struct esdb_error *err) {
+    struct esdb_error why = {0};
     struct esdb_event e;
-    struct esdb_explain x;
     int rc = 0;
     for (uint64_t n = 1; rc == 0; n++) {
-        rc = merged ? f->archive.next(merged, &e, err) : esdb_cursor_next(stored, &e, err);
-        if (rc != 0)
-            break;
+        rc = merged ? f->archive.next(merged, &e, &why) : esdb_cursor_next(stored, &e, &why);
+        if (rc == ESDB_ESELECT || rc == ESDB_EINVALID) {
+            rc = es_fold_skip(f, why.text, err);
+            why = (struct esdb_error){0};
+            continue;
+        }
+        if (rc != 0) /* a gap or damage leaves no state */
+            return rc == ESDB_END ? es_fold_finish(f, err) : es_pass_on(err, rc, &why);
         if (f->progress && n % PROGRESS_EVENTS == 0 && !(q->flags & ESDB_REVERSE))
             f->progress(f->context, e.position - q->from_position, f->end - q->from_position);
         rc = take_event(f, &e, err);
     }
-    if (rc < 0)
-        return rc;
-    esdb_cursor_explain(stored, &x);
-    rc = es_fold_end(&x, err);
-    return rc < 0 ? rc : es_fold_finish(f, err);
+    return rc;
 }
 
 static int read_events(esdb_fold *f, esdb *db, const struct esdb_query *q, struct esdb_error *err) {
     esdb_cursor *stored;
     void *merged = NULL;
-    int rc = esdb_cursor_open(db, q, &stored, err);
+    struct esdb_bookmark from = {.position = q->from_position};
+    int rc = esdb_cursor_resume(db, q, f->resumes ? &from : NULL, 0, &stored, err);
     if (rc < 0)
         return rc;
     if (f->archive.source)

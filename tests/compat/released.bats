@@ -49,6 +49,13 @@ note() {
     assert_equal "$(esdb-read bills --count)" 1
 }
 
+@test "0.2.0: its projections and subscriptions keep their names, even once a state is blanked" {
+    run -3 esdb-fold --name unused --sum .data.n
+    run -3 esdb-tail --name total --once
+    esdb-scavenge -q --erase secret-1
+    run -3 esdb-sub seek total end
+}
+
 @test "0.2.0: an erasure reaches what it has derived" {
     esdb-scavenge -q --erase secret-1
     assert_equal "$(esdb-fold --name total --sum .data.n) $(esdb-fold --name of-link --sum .data.n)" '3 3'

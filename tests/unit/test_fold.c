@@ -1,5 +1,6 @@
 /* Folds: the state is the same with and without snapshots at any version, forwards and merged, per stream and alone,
  * while streams are truncated, deleted and recreated. Also compares snapshots with a model. */
+#include "libcore/stream/copies.h"
 #include "tests/unit/store_fixture.h"
 
 #define STREAMS 4
@@ -344,12 +345,11 @@ static void test_states_come_back(void **unused) {
 }
 
 static void erase_first(void *context, uint64_t done, uint64_t total) {
-    struct esdb_error err = {0};
     (void)done, (void)total;
-    assert_done(esdb_event_erase(context, test_text("first"), test_text(""), NULL, &err), &err);
+    (void)esdb_event_erase(context, test_text("first"), test_text(""), NULL, NULL); /* the second time it is gone */
 }
 
-/* An event erased between a projection's read and its save is absent from the next state. */
+/* An event erased between a projection's read and its save is neither returned nor saved. */
 static void test_erased_while_projected(void **unused) {
     struct esdb_fold_options o = {.kind = ESDB_FOLD_SUM, .program = test_text(".data")};
     struct esdb_text a = test_text("a");
@@ -374,8 +374,29 @@ static void test_erased_while_projected(void **unused) {
         assert_done(esdb_fold_continue(f, s.db, test_text("sum"), &q, false, 0, &err), &err);
         assert_done(esdb_fold_next(f, &r, &err), &err);
         assert_int_equal(r.state.len, 3);
-        assert_memory_equal(r.state.at, run ? "599" : "600", 3);
+        assert_memory_equal(r.state.at, "599", 3);
         esdb_fold_close(f);
+    }
+    test_store_close(&s);
+}
+
+/* Links and projections rely on this between their last look and their append. */
+static void test_copies_are_not_appended_after_an_erasure(void **unused) {
+    struct esdb_error err = {0};
+    struct esdb_receipt receipt;
+    struct test_store s;
+    (void)unused;
+    test_store_open(&s, TEST_SMALL_SEGMENT);
+    test_add(s.batch, "a", "T", "first", "1");
+    assert_done(esdb_append(s.db, s.batch, 0, &receipt, &err), &err);
+    for (int erases = 0; erases < 2; erases++) {
+        esdb_batch_clear(s.batch);
+        assert_done(es_copies_expect_no_erasure(s.batch, s.db, 1, &err), &err);
+        test_add(s.batch, "b", "T", NULL, "1");
+        if (erases)
+            erase_first(s.db, 0, 0);
+        assert_int_equal(esdb_append(s.db, s.batch, 0, &receipt, &err), erases ? ESDB_ECONFLICT : 0);
+        assert_int_equal(es_copies_met_erasure(&err), erases);
     }
     test_store_close(&s);
 }
@@ -389,6 +410,7 @@ int main(void) {
         cmocka_unit_test(test_random_snapshots),
         cmocka_unit_test(test_states_come_back),
         cmocka_unit_test(test_erased_while_projected),
+        cmocka_unit_test(test_copies_are_not_appended_after_an_erasure),
     };
     test_seed();
     return cmocka_run_group_tests(tests, NULL, NULL);

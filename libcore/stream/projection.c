@@ -1,0 +1,263 @@
+#include "libcore/stream/projection.h"
+
+#include <errno.h>
+
+#include "format/json_path.h"
+#include "format/system_streams.h"
+#include "libcore/base/json_put.h"
+#include "libcore/base/number.h"
+#include "libcore/filter/stream_filter.h"
+#include "libcore/index/copy_source.h"
+#include "libcore/query/one_event.h"
+#include "libcore/stream/erased_event.h"
+
+/* ---- sources ---- */
+
+static struct esdb_text next_source(const struct es_sources *s, size_t *at) {
+    struct esdb_text name = {(const char *)s->names.at + *at + 1, s->names.at[*at]};
+    *at += 1 + name.len;
+    return name;
+}
+
+static bool has_source(const struct es_sources *s, struct esdb_text stream) {
+    bool found = s->is_any;
+    for (size_t at = 0; !found && at < s->names.len;)
+        found = fmt_text_equal(next_source(s, &at), stream);
+    return found;
+}
+
+static int add_source(struct es_sources *s, struct esdb_text stream) {
+    uint8_t len = (uint8_t)stream.len;
+    if (has_source(s, stream))
+        return 0;
+    if (s->count == ES_SOURCES_MAX || stream.len > UINT8_MAX || fmt_is_system(stream)) {
+        s->is_any = true;
+        return 0;
+    }
+    s->count++;
+    int rc = es_buffer_add(&s->names, &len, 1);
+    return rc == 0 ? es_buffer_add(&s->names, stream.at, stream.len) : rc;
+}
+
+int es_sources_add(struct es_sources *s, const struct esdb_event *e) {
+    const struct fmt_system_stream *row = fmt_system_stream_of(e->stream_id);
+    struct es_copy_source source;
+    if (s->is_any || !row || !(row->flags & FMT_HOLDS_COPIES))
+        return 0;
+    if (row->owner == FMT_OWNER_STREAM)
+        return add_source(s, fmt_system_stream_owner(row, e->stream_id));
+    if (es_copy_source_of(e->stream_id, e->metadata, &source))
+        return add_source(s, es_copy_source_stream(&source));
+    s->is_any = true;
+    return 0;
+}
+
+static bool may_select_system(const struct esdb_query *q) {
+    bool may = q->flags & ESDB_WITH_SYSTEM;
+    for (size_t i = 0; i < q->stream_count; i++)
+        may |= fmt_is_system(q->streams[i]);
+    return may;
+}
+
+int es_sources_read(struct es_sources *s, struct esdb_text data, const struct esdb_query *q) {
+    struct esdb_text list = fmt_json_get(data, "sources"), string;
+    struct fmt_json_walk w;
+    char name[FMT_STREAM_ID_MAX];
+    int rc = 0;
+    if (!list.at || list.at[0] != '[') {
+        s->is_any = may_select_system(q);
+        return 0;
+    }
+    fmt_json_walk_init(&w, list);
+    while (rc == 0 && fmt_json_element(&w, &string)) {
+        size_t len = string.at[0] == '"' ? fmt_json_decode(string, name, sizeof name) : SIZE_MAX;
+        if (len > sizeof name)
+            s->is_any = true;
+        else
+            rc = add_source(s, (struct esdb_text){name, len});
+    }
+    return rc;
+}
+
+int es_sources_put(const struct es_sources *s, struct es_buffer *out) {
+    if (s->is_any)
+        return es_put_text(out, ",\"sources\":null");
+    int rc = es_put_text(out, ",\"sources\":[");
+    for (size_t at = 0; rc == 0 && at < s->names.len;) {
+        if (at > 0)
+            rc = es_put_text(out, ",");
+        if (rc == 0)
+            rc = es_put_string(out, next_source(s, &at));
+    }
+    return rc == 0 ? es_put_text(out, "]") : rc;
+}
+
+/* ---- what has changed since ---- */
+
+struct check {
+    esdb *db;
+    const struct es_projection *p;
+    struct es_stream_filter streams;
+    enum es_stale found;
+};
+
+static void note(struct check *c, enum es_stale cause) {
+    if (cause > c->found)
+        c->found = cause;
+}
+
+/* Without a trace, an event counts as earlier. */
+static bool came_before(const struct check *c, struct esdb_text stream, uint64_t version, uint64_t position) {
+    struct es_event_trace trace;
+    return es_stream_trace(c->db, stream, version, &trace, NULL) != 0 || trace.position < position;
+}
+
+static void check_erasure(struct check *c, struct esdb_text stream, const struct esdb_event *e) {
+    struct es_erased_event erased = {0}; /* of a permanent deletion: version 0 */
+    if (fmt_is_system(stream)) { /* only a hash is left: compaction has blanked all saved states of that stream */
+        if (c->p->is_unsaved)
+            note(c, ES_STALE_BY_ERASURE);
+        return;
+    }
+    (void)es_erased_event_read(e, &erased);
+    if ((has_source(&c->p->sources, stream) || es_stream_filter_wants(&c->streams, stream)) &&
+        came_before(c, stream, erased.version, c->p->position))
+        note(c, ES_STALE_BY_ERASURE);
+}
+
+/* Compares what is deleted of a stream with what was when the store ended at `position`. */
+static int check_deletion(struct check *c, struct esdb_text stream, uint64_t position, struct esdb_error *err) {
+    struct es_stream_tombstones then, now;
+    int rc = es_tombstones_of(c->db, stream, position, &then, err);
+    if (rc == 0)
+        rc = es_tombstones_of(c->db, stream, UINT64_MAX, &now, err);
+    if (rc < 0)
+        return rc;
+    bool is_link = fmt_is_link_stream(stream);
+    uint64_t was = is_link ? then.truncated_before : then.deleted_before;
+    uint64_t is = is_link ? now.truncated_before : now.deleted_before;
+    if (was != is && came_before(c, stream, was < is ? was : is, position))
+        note(c, is_link ? ES_STALE_BY_LINK : ES_STALE_BY_DELETION);
+    return 0;
+}
+
+static int check_record(struct check *c, const struct esdb_event *e, struct esdb_error *err) {
+    struct esdb_text stream = fmt_name_after(e->stream_id, FMT_META_PREFIX);
+    if (fmt_text_is(e->event_type, fmt_tombstone_type(FMT_TOMBSTONE_ERASED)) ||
+        fmt_text_is(e->event_type, fmt_tombstone_type(FMT_TOMBSTONE_CLOSED))) {
+        check_erasure(c, stream, e);
+        return 0;
+    }
+    if (c->found >= ES_STALE_BY_LINK || !es_stream_filter_wants(&c->streams, stream))
+        return 0;
+    int rc = check_deletion(c, stream, c->p->position, err);
+    return rc == 0 && c->p->passed > c->p->position ? check_deletion(c, stream, c->p->passed, err) : rc;
+}
+
+static int check_records(struct check *c, struct esdb_error *err) {
+    struct esdb_text types[FMT_TOMBSTONE_KINDS];
+    struct esdb_query q = es_erasures_query(c->p->position);
+    struct esdb_event e;
+    esdb_cursor *cursor;
+    for (int kind = 0; kind < FMT_TOMBSTONE_KINDS; kind++) {
+        const char *type = fmt_tombstone_type((enum fmt_tombstone_kind)kind);
+        types[kind] = (struct esdb_text){type, strlen(type)};
+    }
+    q.types = types;
+    q.type_count = FMT_TOMBSTONE_KINDS;
+    int rc = esdb_cursor_open(c->db, &q, &cursor, err);
+    if (rc < 0)
+        return rc;
+    while (rc == 0 && c->found != ES_STALE_BY_ERASURE) {
+        rc = esdb_cursor_next(cursor, &e, err);
+        if (rc == 0)
+            rc = check_record(c, &e, err);
+    }
+    esdb_cursor_close(cursor);
+    return rc == ESDB_END ? 0 : rc;
+}
+
+static int check_schemas(struct check *c, struct esdb_error *err) {
+    static const struct esdb_text stream = {FMT_SCHEMAS_STREAM, FMT_LEN(FMT_SCHEMAS_STREAM)};
+    int64_t then, now;
+    int rc = es_stream_version_before(c->db, stream, c->p->position, &then, err);
+    if (rc == 0)
+        rc = es_stream_version_before(c->db, stream, UINT64_MAX, &now, err);
+    if (rc == 0 && then != now)
+        note(c, ES_STALE_BY_SCHEMAS);
+    return rc;
+}
+
+int es_projection_check(esdb *db, const struct es_projection *p, enum es_stale *out, struct esdb_error *err) {
+    struct check c = {.db = db, .p = p};
+    int rc = es_stream_filter_init(&c.streams, p->query, err);
+    if (rc < 0)
+        return rc;
+    rc = check_records(&c, err);
+    if (rc == 0 && p->query->flags & ESDB_UPCAST)
+        rc = check_schemas(&c, err);
+    es_stream_filter_release(&c.streams);
+    if (rc == 0)
+        *out = c.found;
+    return rc;
+}
+
+int es_projection_is_erased(esdb *db, struct esdb_text data, bool *out, struct esdb_error *err) {
+    struct es_projection p = {0};
+    enum es_stale stale = ES_NOT_STALE;
+    struct esdb_text json;
+    esdb_selector *selector;
+    *out = false;
+    if (!es_json_number(data, "position", &p.position) || !fmt_json_find(data, "selector", &json))
+        return 0;
+    int rc = esdb_selector_read(json, &selector, err);
+    if (rc < 0)
+        return rc;
+    p.query = esdb_selector_query(selector);
+    p.passed = p.position;
+    if (es_sources_read(&p.sources, data, p.query) < 0)
+        rc = es_fail(err, -ENOMEM, "%s", db->path);
+    else
+        rc = es_projection_check(db, &p, &stale, err);
+    *out = stale == ES_STALE_BY_ERASURE;
+    es_buffer_release(&p.sources.names);
+    esdb_selector_close(selector);
+    return rc;
+}
+
+/* ---- whether it can be made again ---- */
+
+static int check_stream_whole(esdb *db, struct esdb_text stream, uint64_t since, bool with_archive,
+                              struct esdb_error *err) {
+    struct es_stream_tombstones then, now;
+    int rc = es_tombstones_of(db, stream, since, &then, err);
+    if (rc == 0)
+        rc = es_tombstones_of(db, stream, UINT64_MAX, &now, err);
+    if (rc < 0)
+        return rc;
+    uint64_t first = with_archive ? now.archived_from : now.truncated_before;
+    if (first <= then.truncated_before || first <= now.deleted_before)
+        return 0;
+    return es_fail(err, ESDB_EINCOMPLETE, "older events of %.*s were removed", (int)stream.len, stream.at);
+}
+
+int es_projection_check_whole(esdb *db, const struct esdb_query *q, uint64_t since, bool with_archive,
+                              struct esdb_error *err) {
+    struct es_stream_filter filter;
+    struct es_tombstones *life = NULL;
+    int rc = es_stream_filter_init(&filter, q, err);
+    if (rc < 0)
+        return rc;
+    rc = es_tombstones_open(db, UINT64_MAX, &life, err);
+    for (size_t i = 0; rc == 0 && i < life->slots; i++) {
+        const struct es_tombstones_entry *e = &life->slot[i];
+        if (!e->name_len || e->truncated_before <= e->deleted_before || e->first_version == UINT64_MAX)
+            continue;
+        struct esdb_text stream = {(const char *)life->names.at + e->name_at, e->name_len};
+        if (es_stream_filter_wants(&filter, stream))
+            rc = check_stream_whole(db, stream, since, with_archive, err);
+    }
+    es_tombstones_close(life);
+    es_stream_filter_release(&filter);
+    return rc;
+}

@@ -1,0 +1,55 @@
+/* projection.h: what the state of a projection was made from, and whether it still stands for that. FORMAT.md,
+ * "Projections". */
+#ifndef ES_PROJECTION_H
+#define ES_PROJECTION_H
+
+#include "libcore/base/buffer.h"
+#include "libcore/base/error.h"
+
+#define ES_SOURCES_MAX 64u /* beyond so many, a state counts as made from any stream */
+
+/* The users' streams whose data has reached a state through copies: those of links, snapshots, parked events. They are
+ * taken from the copies themselves, so it does not matter how these were selected, or what has become of their link. */
+struct es_sources {
+    struct es_buffer names; /* each after a byte with its length */
+    size_t count;
+    bool is_any;
+};
+
+/* Notes the source of an event, if it is a copy. 0 or -ENOMEM, here and below. */
+int es_sources_add(struct es_sources *s, const struct esdb_event *e);
+/* Adds those of a saved state, whose selector is q. */
+int es_sources_read(struct es_sources *s, struct esdb_text data, const struct esdb_query *q);
+/* Writes a comma and the member. */
+int es_sources_put(const struct es_sources *s, struct es_buffer *out);
+
+struct es_projection {
+    const struct esdb_query *query; /* borrowed */
+    struct es_sources sources;
+    uint64_t position; /* the state is that of the store when it ended here */
+    uint64_t passed;   /* not lower: later runs found nothing to fold up to here */
+    bool is_unsaved;   /* so no compaction has had the chance to blank it */
+};
+
+/* In order of gravity. */
+enum es_stale {
+    ES_NOT_STALE,
+    ES_STALE_BY_SCHEMAS,
+    ES_STALE_BY_DELETION, /* of a stream; or its undeletion */
+    ES_STALE_BY_LINK,     /* the stream of a link was deleted */
+    ES_STALE_BY_ERASURE,  /* or permanent deletion: the state must not be kept */
+};
+
+/* Finds out whether the events that the projection has passed have changed since. Truncating a user's stream is no
+ * change: a state outlives its events, as a snapshot does. */
+int es_projection_check(esdb *db, const struct es_projection *p, enum es_stale *out, struct esdb_error *err);
+
+/* Sets *out if the data of a saved state gives ES_STALE_BY_ERASURE. */
+int es_projection_is_erased(esdb *db, struct esdb_text data, bool *out, struct esdb_error *err);
+
+/* ESDB_EINCOMPLETE: events of the query were truncated at or after the position `since`; with_archive: and are hidden
+ * in archives too. */
+int es_projection_check_whole(esdb *db, const struct esdb_query *q, uint64_t since, bool with_archive,
+                              struct esdb_error *err);
+
+#endif
