@@ -240,6 +240,7 @@ static int run_named(esdb *db, struct tail *t) {
     uint64_t position;
     int rc;
 
+    cmd_link_check_subscription(t->name);
     if (cmd_within_link(0) > 0) {
         if ((rc = cmd_tail_find_from(db, &t->from, &position, &err)) != 0)
             return cmd_report(rc, &err);
@@ -277,5 +278,5 @@ int main(int argc, char **argv) {
         cmd_watch_stdout();
     status = !db ? cmd_tail_remote(&t) : t.name ? run_named(db, &t) : cmd_tail_follow(db, &t);
     cmd_leave_store(db);
-    return cmd_finish(status);
+    return cmd_finish(status != 0 ? status : cmd_link_stop_status());
 }

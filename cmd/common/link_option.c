@@ -1,16 +1,20 @@
 #include "cmd/common/link_option.h"
 
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#define WATCH_MS 1000
+
 /* All owned. The store has a handle of its own, because tools choose their events before they open it. */
 static esdb *db;
 static esdb_link *loaded;
-static struct cmd_joined joined;
 static char *text;
 
 static uint64_t start;
+static struct cmd_link_watch watch;
+static int stop_status;
 
 static void load(const char *name) {
     struct esdb_error err = {0};
@@ -24,95 +28,102 @@ static void load(const char *name) {
         exit(cmd_finish(cmd_report(rc, &err)));
 }
 
-static void join_wheres(struct cmd_joined *j, struct esdb_query *q, const struct esdb_query *own) {
-    struct esdb_where *wheres = j->wheres = cmd_alloc((q->where_count + own->where_count + 1) * sizeof *wheres);
-
-    for (size_t i = 0; i < q->where_count + own->where_count; i++)
-        wheres[i] = i < q->where_count ? q->where[i] : own->where[i - q->where_count];
-    q->where = wheres;
-    q->where_count += own->where_count;
-}
-
-/* Newlines end the parts, which may end with a comment. */
-static void join_selects(struct cmd_joined *j, struct esdb_query *q, const struct esdb_query *own) {
-    size_t room = q->select.len + own->select.len + sizeof "(\n) and (\n)";
-
-    if (q->select_timeout_ms < own->select_timeout_ms)
-        q->select_timeout_ms = own->select_timeout_ms;
-    if (!q->select.at || !own->select.at) {
-        q->select = q->select.at ? q->select : own->select;
-        return;
-    }
-    j->select = cmd_alloc(room);
-    snprintf(j->select, room, "(%.*s\n) and (%.*s\n)", (int)own->select.len, own->select.at, (int)q->select.len,
-             q->select.at);
-    q->select = cmd_text(j->select);
-}
-
-/* A query has one list of each kind, of which any entry may match, so two lists cannot both apply. */
-static const char *why_not(const struct esdb_query *q, const struct esdb_query *own) {
-#define HAS_OWN(option) "the link has its own " option "; use --select to narrow it down"
-    if ((q->flags | own->flags) & ESDB_INVERT && esdb_query_has_filter(q) && esdb_query_has_filter(own))
-        return "with -v, the link's filters cannot be combined with others";
-    return q->type_count && own->type_count ? HAS_OWN("--type")
-           : q->tag_count && own->tag_count ? HAS_OWN("--tag")
-           : q->id_count && own->id_count   ? HAS_OWN("--id")
-           : q->match.at && own->match.at   ? HAS_OWN("--match")
-                                            : NULL;
-}
-
-const char *cmd_join_link(struct cmd_joined *j, struct esdb_query *q, const struct esdb_query *own) {
-    const char *why = why_not(q, own);
-
-    if (why)
-        return why;
-    if (own->type_count) {
-        q->types = own->types;
-        q->type_count = own->type_count;
-    }
-    if (own->tag_count) {
-        q->tags = own->tags;
-        q->tag_count = own->tag_count;
-    }
-    if (own->id_count) {
-        q->ids = own->ids;
-        q->id_count = own->id_count;
-    }
-    if (own->match.at)
-        q->match = own->match;
-    join_wheres(j, q, own);
-    join_selects(j, q, own);
-    q->flags |= own->flags;
-    q->streams = own->streams;
-    q->stream_count = own->stream_count;
-    if (q->from_position < own->from_position)
-        q->from_position = own->from_position;
-    if (q->from_version < own->from_version)
-        q->from_version = own->from_version;
-    return NULL;
-}
-
-void cmd_joined_release(struct cmd_joined *j) {
-    free(j->wheres);
-    free(j->select);
-    *j = (struct cmd_joined){0};
-}
-
 void cmd_select_link(struct esdb_query *q, const char *name) {
+    struct esdb_error err = {0};
     struct esdb_query own;
-    const char *why;
 
     if (cmd_store_is_remote())
         return;
     load(name);
+
+    int rc = esdb_link_narrow(loaded, q, &err);
+
+    if (rc == ESDB_EUSAGE)
+        cmd_usage_error("--link %s", err.text);
+    if (rc != 0)
+        exit(cmd_finish(cmd_report(rc, &err)));
     esdb_link_query(loaded, &own);
-    if ((why = cmd_join_link(&joined, q, &own)) != NULL)
-        cmd_usage_error("--link %s: %s", name, why);
     start = own.from_position;
+    watch = (struct cmd_link_watch){.name = name, .created_us = cmd_link_created_us()};
 }
 
 bool cmd_link_selected(void) {
     return loaded != NULL;
+}
+
+static uint64_t created_us(const esdb_link *link) {
+    struct esdb_link_info info;
+
+    esdb_link_info(link, &info);
+    return info.created_us;
+}
+
+uint64_t cmd_link_created_us(void) {
+    return loaded ? created_us(loaded) : 0;
+}
+
+int cmd_link_report_other(const char *reader) {
+    struct esdb_link_info info;
+
+    esdb_link_info(loaded, &info);
+    if (info.program.at) {
+        cmd_message("warning: %s: has read an earlier link, and continues with the present %s", reader, watch.name);
+        return 0;
+    }
+    cmd_message("%s: has read an earlier link, and would miss events of the present %s", reader, watch.name);
+    return esdb_exit_status(ESDB_ECONFLICT);
+}
+
+void cmd_link_check_subscription(const char *name) {
+    struct esdb_subscription_info info;
+    struct esdb_query own;
+    esdb_subscription *s;
+
+    if (!loaded)
+        return;
+    esdb_link_query(loaded, &own);
+    if (own.from_version == 0 || esdb_subscription_open(db, cmd_text(name), 0, &s, NULL) != 0)
+        return;
+    if (esdb_subscription_info(s, &info, NULL) == 0 && info.saved_us < created_us(loaded))
+        (void)cmd_link_report_other(name);
+    esdb_subscription_close(s);
+}
+
+int cmd_link_watch_check(struct cmd_link_watch *w, esdb *store, struct esdb_error *err) {
+    struct esdb_error why = {0};
+    esdb_link *now;
+
+    if (!w->name || cmd_now_ms() < w->next_ms)
+        return 0;
+    w->next_ms = cmd_now_ms() + WATCH_MS;
+
+    int rc = esdb_link_open(store, cmd_text(w->name), &now, &why);
+
+    if (rc == 0) {
+        rc = created_us(now) == w->created_us ? 0 : ESDB_ECONFLICT;
+        esdb_link_close(now);
+    }
+    if (rc == ESDB_ENOTFOUND || rc == ESDB_ECONFLICT)
+        snprintf(why.text, sizeof why.text, "%s: the link was deleted%s", w->name,
+                 rc == ESDB_ECONFLICT ? " and created again" : "");
+    why.code = rc;
+    if (rc != 0)
+        *err = why;
+    return rc;
+}
+
+void cmd_link_mind(void) {
+    struct esdb_error err = {0};
+
+    if (stop_status != 0)
+        return;
+    stop_status = cmd_report(cmd_link_watch_check(&watch, db, &err), &err);
+    if (stop_status != 0)
+        cmd_stopped = SIGTERM;
+}
+
+int cmd_link_stop_status(void) {
+    return stop_status;
 }
 
 uint64_t cmd_within_link(uint64_t position) {
@@ -139,7 +150,6 @@ bool cmd_is_link_stream(const char *operand) {
 void cmd_link_option_release(void) {
     esdb_link_close(loaded);
     esdb_close(db);
-    cmd_joined_release(&joined);
     free(text);
     loaded = NULL;
     db = NULL;

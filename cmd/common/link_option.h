@@ -9,17 +9,30 @@
  * cmd_finish(). */
 void cmd_select_link(struct esdb_query *q, const char *name);
 
-/* The same for `own`, the query of a link that is loaded. q then refers to it and to *j, which is zero before. Returns
- * NULL, or why the filters cannot be combined. */
-struct cmd_joined {
-    struct esdb_where *wheres;
-    char *select;
-};
-const char *cmd_join_link(struct cmd_joined *j, struct esdb_query *q, const struct esdb_query *own);
-void cmd_joined_release(struct cmd_joined *j);
-
 /* Returns whether cmd_select_link() was called. A link exists even if its streams do not. */
 bool cmd_link_selected(void);
+
+/* Returns what tells the selected link from others of its name; 0: there is none. */
+uint64_t cmd_link_created_us(void);
+
+/* Tells a reader that has read another link than the selected one. Returns 0 if it can continue, because the new copies
+ * follow the old ones; otherwise an exit status. */
+int cmd_link_report_other(const char *reader);
+/* The same for a subscription, if the link has a program. Another selection is refused when it is opened. */
+void cmd_link_check_subscription(const char *name);
+
+/* Lets a follower notice that its link is gone. Zero: it has none. */
+struct cmd_link_watch {
+    const char *name; /* borrowed */
+    uint64_t created_us, next_ms;
+};
+
+/* Looks at most once a second. ESDB_ENOTFOUND: the link was deleted. ESDB_ECONFLICT: and created again. */
+int cmd_link_watch_check(struct cmd_link_watch *w, esdb *store, struct esdb_error *err);
+
+/* The same for the selected link: reports that, and sets cmd_stopped. The second function then returns the exit status. */
+void cmd_link_mind(void);
+int cmd_link_stop_status(void);
 
 /* Returns the position, or the start of the selected link if that is later. */
 uint64_t cmd_within_link(uint64_t position);

@@ -145,30 +145,8 @@ bool cmd_http_parse_query(struct http_request *r, const char *stream, struct htt
            check(r, q);
 }
 
-/* Copies the query of a link, which must not outlive the worker's handle. */
-static int copy_link(struct http_request *r, const char *name, struct http_query *query, struct esdb_query *own,
-                     struct esdb_error *err) {
-    struct esdb_query borrowed;
-    esdb_link *link;
-    char *json = NULL;
-    int rc = esdb_link_open(r->db, cmd_text(name), &link, err);
-
-    if (rc != 0)
-        return rc;
-    esdb_link_query(link, &borrowed);
-    if ((rc = esdb_selector_write(&borrowed, &json, err)) == 0 &&
-        (rc = esdb_selector_read(cmd_text(json), &query->link, err)) == 0) {
-        *own = *esdb_selector_query(query->link);
-        own->from_position = query->start = borrowed.from_position;
-        own->from_version = borrowed.from_version;
-    }
-    free(json);
-    esdb_link_close(link);
-    return rc;
-}
-
 bool cmd_http_join_link(struct http_request *r, struct http_query *query) {
-    const char *name = cmd_http_parameter(r, "link"), *why;
+    const char *name = cmd_http_parameter(r, "link");
     struct esdb_error err = {0};
     struct esdb_query own;
     int rc;
@@ -177,16 +155,21 @@ bool cmd_http_join_link(struct http_request *r, struct http_query *query) {
         return true;
     if (!cmd_http_allow_named(r, ESDB_STREAM_READ))
         return false;
-    if ((rc = copy_link(r, name, query, &own, &err)) != 0)
+    rc = esdb_link_open(r->db, cmd_text(name), &query->link, &err);
+    if (rc != 0)
         return cmd_http_fail(r, rc, &err);
-    if ((why = cmd_join_link(&query->joined, &query->q, &own)) != NULL)
-        return cmd_http_invalid(r, "--link %s: %s", name, why);
+    rc = esdb_link_narrow(query->link, &query->q, &err);
+    if (rc == ESDB_EUSAGE)
+        return cmd_http_invalid(r, "--link %s", err.text);
+    if (rc != 0)
+        return cmd_http_fail(r, rc, &err);
+    esdb_link_query(query->link, &own);
+    query->start = own.from_position;
     return cmd_http_allow_query(r, ESDB_STREAM_READ, &query->q); /* it may have been replaced since the request began */
 }
 
 void cmd_http_release_query(struct http_query *query) {
-    esdb_selector_close(query->link);
-    cmd_joined_release(&query->joined);
+    esdb_link_close(query->link);
     free(query->texts);
     free(query->where);
 }

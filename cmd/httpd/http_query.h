@@ -2,7 +2,6 @@
 #ifndef CMD_HTTP_QUERY_H
 #define CMD_HTTP_QUERY_H
 
-#include "cmd/common/link_option.h"
 #include "cmd/httpd/httpd.h"
 
 extern const struct http_parameter cmd_http_stream_parameters[]; /* stream, all, link ... */
@@ -15,9 +14,8 @@ struct http_query {
     struct esdb_query q;
     struct esdb_text *texts;  /* owned */
     struct esdb_where *where; /* owned */
-    esdb_selector *link;      /* owned; NULL: none */
-    struct cmd_joined joined;
-    uint64_t start; /* of the link */
+    esdb_link *link;          /* owned; NULL: none */
+    uint64_t start;           /* of the link */
 };
 
 /* Makes a query of the filters, since, until, partition, and either `stream` (literal; may be NULL) or the parameters that name

@@ -3,7 +3,8 @@
  *
  *   esdb-cursor 1 STORE_ID POSITION        everything before POSITION was printed
  *   history HISTORY                        the other members of its bookmark; each may be missing
- *   checked POSITION */
+ *   checked POSITION
+ *   link CREATED_US                        with --link: which one of that name was read */
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -13,6 +14,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "cmd/common/link_option.h"
 #include "cmd/remote/served.h"
 #include "cmd/tail/tail.h"
 
@@ -32,6 +34,7 @@ static const char *value_of(const char *line, const char *word) {
 /* Returns 0, or an exit status after a message. */
 static int parse(const esdb *db, const char *path, char *text, struct esdb_bookmark *b) {
     char expected[64], id[33];
+    uint64_t link_us = 0;
     const char *line = strsep(&text, "\n");
 
     put_store_id(db, id);
@@ -49,15 +52,20 @@ static int parse(const esdb *db, const char *path, char *text, struct esdb_bookm
 
     while (is_valid && (line = strsep(&text, "\n"))) {
         const char *history = value_of(line, "history "), *checked = value_of(line, "checked ");
+        const char *link = value_of(line, "link ");
 
         if (history)
             is_valid = *history && snprintf(b->history, sizeof b->history, "%s", history) < (int)sizeof b->history;
         else if (checked)
             is_valid = cmd_parse_number(checked, &b->checked);
+        else if (link)
+            is_valid = cmd_parse_number(link, &link_us);
     }
-    if (!is_valid)
+    if (!is_valid) {
         cmd_message("%s: is not a cursor file", path);
-    return is_valid ? 0 : 2;
+        return 2;
+    }
+    return link_us != 0 && cmd_link_selected() && link_us != cmd_link_created_us() ? cmd_link_report_other(path) : 0;
 }
 
 /* Opens without waiting, as a FIFO would make it do. Returns the descriptor, or -1 and errno; ENXIO: a special file. */
@@ -155,7 +163,9 @@ static struct esdb_text describe(esdb *db, const struct esdb_bookmark *b, char t
     if (b->history[0])
         len += (size_t)snprintf(text + len, TAIL_CURSOR_ROOM - len, "history %s\n", b->history);
     if (b->checked > b->position)
-        snprintf(text + len, TAIL_CURSOR_ROOM - len, "checked %" PRIu64 "\n", b->checked);
+        len += (size_t)snprintf(text + len, TAIL_CURSOR_ROOM - len, "checked %" PRIu64 "\n", b->checked);
+    if (cmd_link_selected())
+        snprintf(text + len, TAIL_CURSOR_ROOM - len, "link %" PRIu64 "\n", cmd_link_created_us());
     return cmd_text(text);
 }
 

@@ -1,6 +1,7 @@
 /* tail_exec.c: esdb-tail --exec without a name. See tail.h. */
 #include <unistd.h>
 
+#include "cmd/common/link_option.h"
 #include "cmd/remote/served.h"
 #include "cmd/tail/tail_calls.h"
 
@@ -17,6 +18,11 @@ int cmd_tail_run_commands(struct tail *t, struct esdb_consumer *p, int *status) 
     return cmd_is_served() ? cmd_tail_answer_calls(t, p, status) : es_commands_run(p, &t->command, status);
 }
 
+static void mind_link(void *context, int *timeout_ms) {
+    (void)context, (void)timeout_ms;
+    cmd_link_mind();
+}
+
 int cmd_tail_exec(esdb *db, struct tail *t, esdb_cursor *cursor) {
     struct esdb_consume_options o = {.once = t->until_end,
                                      .save_events = UINT64_MAX,
@@ -24,7 +30,7 @@ int cmd_tail_exec(esdb *db, struct tail *t, esdb_cursor *cursor) {
                                      .backoff_ms = t->backoff_ms,
                                      .stop = &cmd_stopped,
                                      .tell = cmd_tail_tell};
-    struct esdb_consumer p = {.c = {.db = db, .o = &o, .cursor = cursor},
+    struct esdb_consumer p = {.c = {.db = db, .o = &o, .cursor = cursor, .alive = mind_link},
                               .max = es_command_in_flight(&t->command, 0),
                               .backoff_max_ms = t->backoff_max_ms,
                               .holds_streams = t->park_stream,

@@ -142,6 +142,7 @@ static bool wait_for_more(struct tail *t, esdb *db, esdb_cursor *cursor, uint64_
             t->status = 1;
             return false;
         }
+        cmd_link_mind();
         if (cmd_stopped)
             return false;
         rc = esdb_cursor_wait(cursor, SLICE_MS, err);

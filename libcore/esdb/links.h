@@ -40,7 +40,7 @@ ESDB_API int esdb_link_names(esdb *db, struct esdb_text **names, size_t *count, 
 
 typedef struct esdb_link esdb_link;
 
-/* Loads a link as it is now. Close *out before db. ESDB_ENOTFOUND: no such link. ESDB_EINVALID: invalid name.
+/* Loads a link as it is now. Its query outlives db. ESDB_ENOTFOUND: no such link. ESDB_EINVALID: invalid name.
  * ESDB_EUSAGE: it was defined by a newer version. */
 ESDB_API int esdb_link_open(esdb *db, struct esdb_text name, esdb_link **out, struct esdb_error *err);
 ESDB_API void esdb_link_close(esdb_link *l); /* NULL is allowed */
@@ -48,6 +48,11 @@ ESDB_API void esdb_link_close(esdb_link *l); /* NULL is allowed */
 /* Sets *out to the query that reads the link: its stream if it has a program, otherwise its selection from its start
  * on. The strings are valid until esdb_link_close(). */
 ESDB_API void esdb_link_query(const esdb_link *l, struct esdb_query *out);
+
+/* Makes q, which may have filters and ranges but no streams, select those events of the link that pass them. q then
+ * refers to `l`, until it is closed or this is called again. ESDB_EUSAGE: the filters cannot be combined with the
+ * link's. */
+ESDB_API int esdb_link_narrow(esdb_link *l, struct esdb_query *q, struct esdb_error *err);
 
 enum esdb_link_state {
     ESDB_LINK_VIEW,      /* it has no program and needs no runner */
@@ -73,11 +78,13 @@ struct esdb_link_info {
 };
 ESDB_API void esdb_link_info(const esdb_link *l, struct esdb_link_info *out);
 
-/* Counts the events that a link has yet to process. *epoch_us: time of the first of them; 0: none. */
+/* Counts the events that a link has yet to process; those that retention has removed count as one. *epoch_us: time of
+ * the first of them; 0: none, or unknown. */
 ESDB_API int esdb_link_lag(const esdb_link *l, uint64_t *events, uint64_t *epoch_us, struct esdb_error *err);
 
 /* Calls fn for each event that the link has skipped, oldest first, with a JSON object that is valid during the call:
- * stream_id, version, position, event_id, event_type and reason. Erased events are omitted. */
+ * stream_id, version, position, event_id, event_type and reason. Erased events are omitted. Events that retention
+ * removed before the link reached them have one entry, with an empty id and type. */
 ESDB_API int esdb_link_skipped(const esdb_link *l, void (*fn)(void *context, struct esdb_text json), void *context,
                                struct esdb_error *err);
 
@@ -102,7 +109,8 @@ struct esdb_links_options {
  * ESDB_ENOTFOUND, ESDB_EUSAGE: a named link does not exist, or has no program.
  *
  * With `once`, all links are tried and the first failure is returned. ESDB_EUNAVAILABLE: a link has another runner, or
- * a named one is stopped. ESDB_EINVALID: everything was processed, but events were skipped. */
+ * a named one is stopped. ESDB_EINVALID: everything was processed, but events were skipped. ESDB_EINCOMPLETE:
+ * likewise, but retention had removed some. */
 ESDB_API int esdb_links_run(esdb *db, const struct esdb_links_options *o, struct esdb_error *err);
 
 #endif

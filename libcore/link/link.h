@@ -35,6 +35,7 @@ struct es_link_checkpoint {
     int64_t version;               /* of that event; -1: there is none */
     uint64_t saved_us;             /* likewise */
     uint64_t position;             /* everything before it was processed */
+    uint64_t checked;              /* as in struct esdb_bookmark; 0: the position of the event that it is saved in */
     uint64_t next_copy, next_skip; /* the next versions of those streams */
     uint64_t last_position, last_epoch_us;
     uint64_t events_per_second;
@@ -51,8 +52,9 @@ struct esdb_link {
     struct esdb_text stream[ES_LINK_STREAMS];
     struct es_link_record record;
     struct es_link_checkpoint checkpoint;
-    char *texts;             /* of the record; owned */
-    esdb_selector *selector; /* owned; NULL: the link does not exist */
+    char *texts;                     /* of the record; owned */
+    esdb_selector *selector;         /* owned; NULL: the link does not exist */
+    struct es_buffer wheres, select; /* of esdb_link_narrow() */
 };
 
 static inline struct esdb_text es_link_text(const char *s) {
@@ -89,8 +91,10 @@ int es_link_add_checkpoint(esdb_batch *b, const esdb_link *l, const struct es_li
 
 /* ---- link_info.c ---- */
 
-/* The events that a link with a program passes to jq, from `position` on. --select is left to jq: link_program.h. */
-void es_link_source_query(const esdb_link *l, uint64_t position, struct esdb_query *out);
+/* Opens a cursor over the events that a link with a program passes to jq after a checkpoint. --select is left to jq:
+ * link_program.h. */
+int es_link_open_sources(const esdb_link *l, const struct es_link_checkpoint *from, uint64_t step_max,
+                         esdb_cursor **out, struct esdb_error *err);
 
 /* ---- link_sources.c ---- */
 

@@ -7,7 +7,9 @@
 #include "libcore/base/event_json.h"
 #include "libcore/base/os.h"
 #include "libcore/link/link_program.h"
+#include "libcore/query/hidden.h"
 #include "libcore/schema/large_numbers.h"
+#include "libcore/stream/copies.h"
 
 #define BATCH_EVENTS 4096u    /* for jq */
 #define FRAME_SIZE (1u << 20) /* a frame is written at this size, so the largest event still fits */
@@ -40,7 +42,8 @@ struct es_link_copier {
     unsigned first, count;
     struct es_buffer lines, scratch;
     uint64_t single_until; /* events before this position go to jq one at a time, to find the one that kills it */
-    struct esdb_error bad; /* code != 0: reading pauses at an event that cannot be upcast, at position `offset` */
+    struct esdb_error bad; /* code != 0: reading pauses at a report of the cursor, at position `offset` */
+    bool was_overtaken;    /* see es_link_copier_was_overtaken() */
     uint64_t erasures;     /* of the watch, when the oldest unsaved event was read */
 
     esdb_batch *frame;              /* owned */
@@ -65,18 +68,26 @@ static void measure_speed(struct es_link_copier *c, uint64_t now) {
 /* Appends the frame with its checkpoint. Returns OUTDATED instead if it may contain what was erased since it was read. */
 static int save(struct es_link_copier *c, struct esdb_error *err) {
     struct esdb_receipt receipt;
+    struct esdb_error why = {0};
     uint64_t now = es_monotonic_ms();
+    bool has_copies = esdb_batch_count(c->frame) > 0;
     int rc = es_link_watch_catch_up(c->watch, err);
     if (rc < 0)
         return rc;
-    if (c->watch->erasures != c->erasures && esdb_batch_count(c->frame) > 0)
+    if (has_copies && c->watch->erasures != c->erasures)
         return OUTDATED;
     measure_speed(c, now);
-    rc = es_link_add_checkpoint(c->frame, c->link, &c->next, err);
+    if (c->bad.code != ESDB_EINCOMPLETE) /* else that removal is not recorded yet */
+        c->next.checked = es_cursor_checked(c->cursor);
+    if (has_copies)
+        rc = es_copies_expect_no_erasure(c->frame, c->link->db, esdb_cursor_position(c->watch->cursor), err);
     if (rc == 0)
-        rc = esdb_append(c->link->db, c->frame, 0, &receipt, err);
+        rc = es_link_add_checkpoint(c->frame, c->link, &c->next, err);
     if (rc < 0)
         return rc;
+    rc = esdb_append(c->link->db, c->frame, 0, &receipt, &why);
+    if (rc < 0)
+        return es_copies_met_erasure(&why) ? OUTDATED : es_pass_on(err, rc, &why);
     c->next.version++;
     c->link->checkpoint = c->next;
     c->unsaved = 0;
@@ -197,10 +208,13 @@ static bool is_single(const struct es_link_copier *c) {
     return c->next.position < c->single_until;
 }
 
-/* An event that cannot be upcast ends the batch, since it must be recorded after those before it. */
+/* An event that cannot be upcast ends the batch, since it must be recorded after those before it. So do events that
+ * retention has removed. */
 static int next_event(struct es_link_copier *c, struct esdb_event *out, struct esdb_error *err) {
     int rc = esdb_cursor_next(c->cursor, out, &c->bad);
-    if (rc == ESDB_EINVALID)
+    if (rc == ESDB_EINCOMPLETE)
+        c->bad.offset = esdb_cursor_position(c->cursor);
+    if (rc == ESDB_EINVALID || rc == ESDB_EINCOMPLETE)
         return ESDB_END;
     if (rc < 0 && err && err->code == 0)
         *err = c->bad;
@@ -208,7 +222,19 @@ static int next_event(struct es_link_copier *c, struct esdb_event *out, struct e
     return rc;
 }
 
-/* Skips that event, once jq has nothing left. It may have been hidden meanwhile. */
+/* Records removed events as one that was skipped, once jq has nothing left. */
+static int skip_removed(struct es_link_copier *c, struct esdb_error *err) {
+    int rc = es_link_add_removal(c->frame, c->link, &c->bad, c->bad.offset, &c->scratch, err);
+    if (rc < 0)
+        return rc;
+    c->bad.code = 0;
+    c->next.next_skip++;
+    c->next.checked = es_cursor_checked(c->cursor);
+    c->was_overtaken = true;
+    return 0;
+}
+
+/* Likewise an event that cannot be upcast. It may have been hidden meanwhile. */
 static int skip_bad(struct es_link_copier *c, struct esdb_error *err) {
     struct in_jq *b = batch_at(c, 0);
     struct esdb_query q;
@@ -219,7 +245,7 @@ static int skip_bad(struct es_link_copier *c, struct esdb_error *err) {
     q.from_position = q.to_position = c->bad.offset;
     b->events.len = b->texts.len = c->lines.len = 0;
     c->bad.code = 0;
-    int rc = esdb_cursor_open(c->link->db, &q, &stored, err);
+    int rc = esdb_cursor_resume(c->link->db, &q, NULL, 0, &stored, err);
     if (rc == 0 && (rc = esdb_cursor_next(stored, &e, err)) == 0 && add_event(c, b, &e) < 0)
         rc = es_fail(err, -ENOMEM, "%s", c->link->name);
     esdb_cursor_close(stored);
@@ -253,7 +279,6 @@ static int send_batch(struct es_link_copier *c, bool *more, struct esdb_error *j
 
 /* Forgets the batches in jq, and reads on from c->next.position. */
 static int rewind_cursor(struct es_link_copier *c, struct esdb_error *err) {
-    struct esdb_query q;
     if (c->count > 0) {
         es_jq_close(c->jq);
         c->jq = NULL;
@@ -262,10 +287,8 @@ static int rewind_cursor(struct es_link_copier *c, struct esdb_error *err) {
     esdb_cursor_close(c->cursor);
     c->cursor = NULL;
     c->bad.code = 0;
-    es_link_source_query(c->link, c->next.position, &q);
-    q.step_max = STEP_EVENTS;
     int rc = c->jq ? 0 : es_link_program_open(c->link, &c->jq, err);
-    return rc == 0 ? esdb_cursor_open(c->link->db, &q, &c->cursor, err) : rc;
+    return rc == 0 ? es_link_open_sources(c->link, &c->next, STEP_EVENTS, &c->cursor, err) : rc;
 }
 
 /* Forgets the frame too. */
@@ -294,7 +317,9 @@ static int survive_program(struct es_link_copier *c, const char *reason, struct 
 /* Keeps jq busy, and takes one batch from it. */
 static int advance(struct es_link_copier *c, bool *more, struct esdb_error *err) {
     struct esdb_error jq_err = {0};
-    int rc = c->bad.code != 0 && c->count == 0 ? skip_bad(c, err) : 0;
+    int rc = 0;
+    if (c->bad.code != 0 && c->count == 0)
+        rc = c->bad.code == ESDB_EINCOMPLETE ? skip_removed(c, err) : skip_bad(c, err);
     while (rc == 0 && *more && c->bad.code == 0 && (is_single(c) ? c->count == 0 : es_jq_room(c->jq) > 0))
         rc = send_batch(c, more, &jq_err, err);
     if (rc == 0 && c->count > 0)
@@ -324,6 +349,12 @@ uint64_t es_link_copier_position(const struct es_link_copier *c) {
     return c->next.position;
 }
 
+bool es_link_copier_was_overtaken(struct es_link_copier *c) {
+    bool was = c->was_overtaken;
+    c->was_overtaken = false;
+    return was;
+}
+
 /* ---- beginning and end ---- */
 
 int es_link_copier_open(esdb_link *l, struct es_link_watch *watch, uint64_t node, uint64_t lease_ms,
@@ -351,7 +382,8 @@ int es_link_copier_open(esdb_link *l, struct es_link_watch *watch, uint64_t node
 int es_link_copier_finish(struct es_link_copier *c, struct esdb_error *err) {
     bool due = c->unsaved > 0 || c->next.lease_ms > 0 || c->next.position > c->link->checkpoint.position;
     c->next.lease_ms = 0;
-    return due ? save(c, err) : 0;
+    int rc = due ? save(c, err) : 0;
+    return rc == OUTDATED ? 0 : rc; /* the next runner reads those events again */
 }
 
 void es_link_copier_close(struct es_link_copier *c) {

@@ -5,6 +5,7 @@
 #include "libcore/base/os.h"
 #include "libcore/index/stream_names.h"
 #include "libcore/link/link.h"
+#include "libcore/query/one_event.h"
 #include "libcore/stream/copies.h"
 
 #define SPEED_LASTS_US 5000000u /* a busy runner saves more often than this */
@@ -42,28 +43,13 @@ int esdb_link_names(esdb *db, struct esdb_text **names, size_t *count, struct es
     return 0;
 }
 
-static void stream_query(const esdb_link *l, enum es_link_stream stream, uint64_t from_version,
-                         struct esdb_query *out) {
-    esdb_query_init(out);
-    out->flags = ESDB_LITERAL;
-    out->streams = &l->stream[stream];
-    out->stream_count = 1;
-    out->from_version = from_version;
-}
-
-void esdb_link_query(const esdb_link *l, struct esdb_query *out) {
-    if (l->record.program.at) {
-        stream_query(l, ES_LINK_COPIES, l->record.first_copy, out);
-        return;
-    }
-    *out = *esdb_selector_query(l->selector);
-    out->from_position = l->record.start;
-}
-
-void es_link_source_query(const esdb_link *l, uint64_t position, struct esdb_query *out) {
-    *out = *esdb_selector_query(l->selector);
-    out->from_position = position;
-    out->select = (struct esdb_text){0};
+int es_link_open_sources(const esdb_link *l, const struct es_link_checkpoint *from, uint64_t step_max,
+                         esdb_cursor **out, struct esdb_error *err) {
+    struct esdb_bookmark bookmark = {.position = from->position, .checked = from->checked};
+    struct esdb_query q = *esdb_selector_query(l->selector);
+    q.select = (struct esdb_text){0};
+    q.step_max = step_max;
+    return esdb_cursor_resume(l->db, &q, &bookmark, 0, out, err);
 }
 
 void esdb_link_info(const esdb_link *l, struct esdb_link_info *out) {
@@ -91,16 +77,14 @@ void esdb_link_info(const esdb_link *l, struct esdb_link_info *out) {
 int esdb_link_lag(const esdb_link *l, uint64_t *events, uint64_t *epoch_us, struct esdb_error *err) {
     uint64_t count = 0, first_us = 0;
     struct esdb_error why = {0};
-    struct esdb_query q;
     struct esdb_event e;
     esdb_cursor *c = NULL;
-    es_link_source_query(l, l->checkpoint.position, &q);
-    int rc = l->record.program.at ? esdb_cursor_open(l->db, &q, &c, err) : ESDB_END;
+    int rc = l->record.program.at ? es_link_open_sources(l, &l->checkpoint, 0, &c, err) : ESDB_END;
     while (rc == 0) {
         rc = esdb_cursor_next(c, &e, &why);
         if (rc == 0 && first_us == 0)
             first_us = e.epoch_us;
-        if (rc == ESDB_EINVALID) /* it cannot be upcast, and is yet to be skipped */
+        if (rc == ESDB_EINVALID || rc == ESDB_EINCOMPLETE) /* it is yet to be recorded as skipped */
             rc = why.code = 0;
         count += rc == 0;
     }
@@ -117,13 +101,13 @@ int esdb_link_lag(const esdb_link *l, uint64_t *events, uint64_t *epoch_us, stru
 int esdb_link_skipped(const esdb_link *l, void (*fn)(void *context, struct esdb_text json), void *context,
                       struct esdb_error *err) {
     struct es_tombstones *life;
-    struct esdb_query q;
+    struct esdb_query q = es_stream_query(&l->stream[ES_LINK_SKIPS], 0);
     struct esdb_event e;
     esdb_cursor *c = NULL;
     int rc = es_tombstones_open(l->db, UINT64_MAX, &life, err);
     if (rc < 0)
         return rc;
-    stream_query(l, ES_LINK_SKIPS, l->record.first_skip, &q);
+    q.from_version = l->record.first_skip;
     rc = esdb_cursor_open(l->db, &q, &c, err);
     while (rc == 0 && (rc = esdb_cursor_next(c, &e, err)) == 0)
         if (e.data.at && !e.binary && !es_parked_is_stale(life, e.data))

@@ -44,4 +44,9 @@ int es_link_add_copy(esdb_batch *b, const esdb_link *l, const struct es_link_sou
 int es_link_add_skip(esdb_batch *b, const esdb_link *l, const struct es_link_source *s, const char *reason,
                      struct es_buffer *scratch, struct esdb_error *err);
 
+/* The same for events that retention has removed, from the cursor's report. The record names the last version removed
+ * of the first stream, so that it goes when that stream is permanently deleted. */
+int es_link_add_removal(esdb_batch *b, const esdb_link *l, const struct esdb_error *report, uint64_t position,
+                        struct es_buffer *scratch, struct esdb_error *err);
+
 #endif

@@ -31,10 +31,11 @@ struct number {
     { #member, offsetof(struct es_link_checkpoint, member) }
 static const struct number record_numbers[] = {OF_RECORD(timeout_ms), OF_RECORD(start),      OF_RECORD(created_us),
                                                OF_RECORD(first_copy), OF_RECORD(first_skip), {0}};
-static const struct number checkpoint_numbers[] = {
-    OF_CHECKPOINT(position),      OF_CHECKPOINT(next_copy),     OF_CHECKPOINT(next_skip),
-    OF_CHECKPOINT(last_position), OF_CHECKPOINT(last_epoch_us), OF_CHECKPOINT(events_per_second),
-    OF_CHECKPOINT(pid),           OF_CHECKPOINT(lease_ms),      {0}};
+static const struct number checkpoint_numbers[] = {OF_CHECKPOINT(position),      OF_CHECKPOINT(next_copy),
+                                                   OF_CHECKPOINT(next_skip),     OF_CHECKPOINT(last_position),
+                                                   OF_CHECKPOINT(last_epoch_us), OF_CHECKPOINT(events_per_second),
+                                                   OF_CHECKPOINT(pid),           OF_CHECKPOINT(lease_ms),
+                                                   OF_CHECKPOINT(checked),       {0}};
 
 /* ---- writing ---- */
 
@@ -157,7 +158,7 @@ static int decode_record(esdb_link *l, const struct esdb_event *e, struct esdb_e
 static int decode_checkpoint(esdb_link *l, const struct esdb_event *e, struct esdb_error *err) {
     struct es_link_checkpoint *c = &l->checkpoint;
     struct esdb_text value;
-    *c = (struct es_link_checkpoint){.version = (int64_t)e->version, .saved_us = e->epoch_us};
+    *c = (struct es_link_checkpoint){.version = (int64_t)e->version, .saved_us = e->epoch_us, .checked = e->position};
     if (is_type(e, FMT_RECORD_LOST)) {
         c->is_lost = true;
         return 0;
@@ -246,6 +247,8 @@ void esdb_link_close(esdb_link *l) {
     if (!l)
         return;
     esdb_selector_close(l->selector);
+    es_buffer_release(&l->wheres);
+    es_buffer_release(&l->select);
     free(l->texts);
     free(l);
 }

@@ -28,6 +28,7 @@ struct slot {
     int64_t lease_version;         /* the newest checkpoint of another node, */
     uint64_t lease_since_ms;       /* and since when this process has seen it */
     uint64_t skips, tell_skips_ms; /* skipped events that were not reported yet, and when they may be */
+    bool was_overtaken;            /* one of them stands for events that retention had removed */
     bool postponed;                /* it is far behind, and memory pressure is critical */
     uint64_t memory_ms;            /* for esdb_memory_tend() */
 };
@@ -115,6 +116,7 @@ static int step(struct runner *r, struct slot *s, struct esdb_error *err) {
     int rc = es_link_copier_step(s->copier, err);
     r->copied += c->next_copy - copies;
     s->skips += c->next_skip - skips;
+    s->was_overtaken |= es_link_copier_was_overtaken(s->copier);
     if (span.id == 0 && (rc < 0 || c->next_copy != copies || c->next_skip != skips))
         esdb_span_start(&span);
     return esdb_span_end(
@@ -136,8 +138,15 @@ static void describe(const struct slot *s, int code, const struct esdb_error *wh
 /* The reasons may quote events, so they stay in the store, where erasure can reach them. */
 static void describe_skips(struct slot *s, struct esdb_error *out) {
     *out = (struct esdb_error){0};
-    es_fail(out, ESDB_EINVALID, "%s: skipped %llu event%s; 'esdb-link info --skipped' lists the reasons", s->name,
-            (unsigned long long)s->skips, s->skips == 1 ? "" : "s");
+    if (s->was_overtaken)
+        es_fail(
+            out, ESDB_EINCOMPLETE,
+            "%s: retention removed events before they were copied; 'esdb-link info --skipped' lists what is missing",
+            s->name);
+    else
+        es_fail(out, ESDB_EINVALID, "%s: skipped %llu event%s; 'esdb-link info --skipped' lists the reasons", s->name,
+                (unsigned long long)s->skips, s->skips == 1 ? "" : "s");
+    s->was_overtaken = false;
     s->skips = 0;
 }
 
