@@ -44,7 +44,7 @@ void cmd_select_link(struct esdb_query *q, const char *name) {
         exit(cmd_finish(cmd_report(rc, &err)));
     esdb_link_query(loaded, &own);
     start = own.from_position;
-    watch = (struct cmd_link_watch){.name = name, .created_us = cmd_link_created_us()};
+    watch = cmd_link_watch_of(name, loaded);
 }
 
 bool cmd_link_selected(void) {
@@ -71,7 +71,7 @@ int cmd_link_report_other(const char *reader) {
         return 0;
     }
     cmd_message("%s: has read an earlier link, and would miss events of the present %s", reader, watch.name);
-    return esdb_exit_status(ESDB_ECONFLICT);
+    return esdb_exit_status(ESDB_EINCOMPLETE);
 }
 
 void cmd_link_check_subscription(const char *name) {
@@ -89,27 +89,30 @@ void cmd_link_check_subscription(const char *name) {
     esdb_subscription_close(s);
 }
 
+struct cmd_link_watch cmd_link_watch_of(const char *name, const esdb_link *link) {
+    return (struct cmd_link_watch){.name = name, .created_us = link ? created_us(link) : 0};
+}
+
 int cmd_link_watch_check(struct cmd_link_watch *w, esdb *store, struct esdb_error *err) {
     struct esdb_error why = {0};
-    esdb_link *now;
+    esdb_link *now = NULL;
 
     if (!w->name || cmd_now_ms() < w->next_ms)
         return 0;
     w->next_ms = cmd_now_ms() + WATCH_MS;
 
     int rc = esdb_link_open(store, cmd_text(w->name), &now, &why);
+    bool is_same = rc == 0 && created_us(now) == w->created_us;
 
-    if (rc == 0) {
-        rc = created_us(now) == w->created_us ? 0 : ESDB_ECONFLICT;
-        esdb_link_close(now);
+    esdb_link_close(now);
+    if (is_same)
+        return 0;
+    if (rc == 0 || rc == ESDB_ENOTFOUND) {
+        why = (struct esdb_error){.code = ESDB_EINCOMPLETE};
+        snprintf(why.text, sizeof why.text, "%s: the link was deleted%s", w->name, rc == 0 ? " and created again" : "");
     }
-    if (rc == ESDB_ENOTFOUND || rc == ESDB_ECONFLICT)
-        snprintf(why.text, sizeof why.text, "%s: the link was deleted%s", w->name,
-                 rc == ESDB_ECONFLICT ? " and created again" : "");
-    why.code = rc;
-    if (rc != 0)
-        *err = why;
-    return rc;
+    *err = why;
+    return why.code;
 }
 
 void cmd_link_mind(void) {

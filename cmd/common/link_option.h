@@ -27,7 +27,9 @@ struct cmd_link_watch {
     uint64_t created_us, next_ms;
 };
 
-/* Looks at most once a second. ESDB_ENOTFOUND: the link was deleted. ESDB_ECONFLICT: and created again. */
+struct cmd_link_watch cmd_link_watch_of(const char *name, const esdb_link *link); /* both may be NULL */
+
+/* Looks at most once a second. ESDB_EINCOMPLETE: the link was deleted, and maybe created again. */
 int cmd_link_watch_check(struct cmd_link_watch *w, esdb *store, struct esdb_error *err);
 
 /* The same for the selected link: reports that, and sets cmd_stopped. The second function then returns the exit status. */

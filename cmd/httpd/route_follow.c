@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <time.h>
 
+#include "cmd/common/link_option.h"
 #include "cmd/httpd/http_marks.h"
 #include "cmd/httpd/http_memory.h"
 #include "cmd/httpd/route_read.h"
@@ -19,6 +20,7 @@ struct follower {
     struct esdb_bookmark at; /* while it has no cursor */
     uint64_t lines;          /* UINT64_MAX: not given */
     esdb_cursor *cursor;
+    struct cmd_link_watch link;
     uint64_t heartbeat_ms; /* 0: none */
     uint64_t next_heartbeat_ms, sent_ms;
 };
@@ -122,9 +124,13 @@ static void caught_up(struct http_request *r) {
     keep_place(f);
     rc = f->until_end ? ESDB_ENOTFOUND : esdb_cursor_wait(f->cursor, 0, &err);
     close_cursor(r);
+    if (rc >= 0)
+        rc = cmd_link_watch_check(&f->link, r->db, &err);
     if (rc == ESDB_ENOTFOUND || f->query.q.from_position > f->query.q.to_position) {
         if (f->heartbeat_ms > 0)
             put_heartbeat(r);
+    } else if (rc == ESDB_EINCOMPLETE) {
+        cmd_http_problem(r, 410, esdb_exit_status(rc), "%s", err.text);
     } else if (rc < 0) {
         cmd_http_fail(r, rc, &err);
     } else {
@@ -271,6 +277,7 @@ static void find_start(struct http_request *r) {
     if (rc == 0 && (!cmd_http_join_link(r, &f->query) || (f->resumes && !check_last_id(r, end)) ||
                     (f->until_end && !cmd_http_check_streams(r, q))))
         return;
+    f->link = cmd_link_watch_of(cmd_http_parameter(r, "link"), f->query.link);
     if (f->until_end && end == 0)
         q->limit = 0;
     else if (f->until_end && end <= q->to_position)

@@ -243,3 +243,10 @@ PYTHON
         esdb-token revoke "$old"
     done
 }
+
+@test "a follower is told when its link is deleted" {
+    link view 'pub-*'
+    follow events '/events?link=view&follow&from=start&heartbeat=1'
+    esdb-link delete view
+    wait_for 30 grep -q 'view: the link was deleted' events
+}

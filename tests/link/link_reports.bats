@@ -59,7 +59,7 @@ recreate() {
         assert_output ''
     done
     recreate t
-    run -3 esdb-tail --link l --until-end --cursor-file cursor
+    run -9 esdb-tail --link l --until-end --cursor-file cursor
 }
 
 @test "a follower ends when its link is deleted" {
@@ -75,7 +75,7 @@ recreate() {
         wait_for 10 grep -q 'l: the link was deleted' err
         ended=0
         wait "$pid" || ended=$?
-        assert_equal "$ended" 4
+        assert_equal "$ended" 9
         rm out err
     done
 }
