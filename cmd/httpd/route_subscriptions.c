@@ -1,6 +1,7 @@
 /* route_subscriptions.c: durable subscriptions: creating them, taking and answering events, and the actions of esdb-sub. */
 #include <inttypes.h>
 
+#include "cmd/common/link_stream.h"
 #include "cmd/httpd/http_held.h"
 #include "cmd/httpd/http_query.h"
 #include "cmd/httpd/http_server.h"
@@ -59,6 +60,15 @@ static uint64_t take_some(struct http_request *r, struct es_answers *a, int *rc,
     return count;
 }
 
+/* Returns whether there are any. They are told only once, so the request must not go on waiting. */
+static bool pass_on_warnings(struct http_request *r, struct es_answers *a) {
+    if (es_answers_warnings(a)[0] == '\0')
+        return false;
+    cmd_http_warn(r, es_answers_warnings(a));
+    es_answers_clear_warnings(a);
+    return true;
+}
+
 static void take(struct http_request *r) {
     const struct taking *t = r->state;
     struct es_answers *a = cmd_http_hold(r);
@@ -71,11 +81,14 @@ static void take(struct http_request *r) {
     if ((rc = esdb_end_position(r->db, &end, &err)) == 0)
         count = take_some(r, a, &rc, &err);
     now = cmd_now_ms();
+
+    bool has_news = pass_on_warnings(r, a) || count > 0;
+
     if (rc < 0 && (rc != ESDB_ECORRUPT || count == 0)) /* damage is reported to the next request */
         fail(r, rc, &err);
-    else if (count == 0 && rc == ESDB_PAUSED)
+    else if (!has_news && rc == ESDB_PAUSED)
         on_holder(r, take);
-    else if (count == 0 && now < t->deadline_ms && !r->stopping)
+    else if (!has_news && now < t->deadline_ms && !r->stopping)
         cmd_http_await(r, cmd_text(NULL), end, t->deadline_ms - now < LOOK_MS ? (int)(t->deadline_ms - now) : LOOK_MS,
                        look_again);
     else if (t->is_array)
@@ -218,6 +231,7 @@ static void define(struct http_request *r, const struct esdb_query *q, const str
     struct esdb_text name = cmd_text(r->names[0]);
     struct esdb_error err = {0};
     esdb_subscription *s = NULL;
+    char warning[CMD_LINK_WARNING_ROOM];
     uint64_t start;
     int rc = find_start(r->db, from, &start, &err);
 
@@ -232,6 +246,8 @@ static void define(struct http_request *r, const struct esdb_query *q, const str
         cmd_http_problem(r, 409, 2, "%s: exists with a different selector; --change replaces it", r->names[0]);
     else if (rc != 0)
         cmd_http_fail(r, rc, &err);
+    else if (cmd_names_absent_link_stream(r->db, q, warning))
+        cmd_http_warn(r, warning);
 }
 
 static void create(struct http_request *r) {

@@ -147,3 +147,39 @@ takes() {
     expect 200 POST '/projections/total?sum=.data.n'
     assert_output 10
 }
+
+@test "take tells once of events that retention has removed" {
+    subscribe
+    esdb-scavenge -q --keep 1 --no-require-snapshot --ignore-subscriptions a
+    takes client=x '1 3 4 5'
+    assert_regex "$(header Esdb-Message)" 'a: retention removed events up to version 1 before they were read'
+    expect 204 POST "$S/ack?client=x&position=1"
+    kill_server
+    start_server
+    takes client=x '3 4 5'
+    assert_equal "$(header Esdb-Message)" ''
+}
+
+@test "take parks an event on which the selector fails, and says so without waiting" {
+    esdb-append -q -t T -d n=text a
+    esdb-sub create mailer a --select '.data.n + 1 > 0'
+    start_server
+    takes 'client=x&wait=60s' ''
+    assert_regex "$(header Esdb-Message)" 'position 0 .* is parked: .*the expression failed'
+    assert_equal "$(esdb-sub parked list mailer | jq .position)" 0
+}
+
+@test "creating warns of a link that has no stream" {
+    esdb-link create view a
+    start_server
+    expect 201 PUT "$S?stream=\$link:view"
+    assert_regex "$(header Esdb-Message)" 'link view has no program'
+}
+
+@test "undelete names a subscription that is past the events" {
+    subscribe
+    esdb-tail --name mailer --once >/dev/null
+    esdb-stream delete a
+    http POST /streams/a/undelete
+    assert_regex "$(header Esdb-Message)" 'subscription mailer may have passed'
+}
