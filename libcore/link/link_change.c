@@ -120,7 +120,7 @@ static int check_definition(esdb *db, const struct esdb_link_definition *d, stru
         return es_fail(err, ESDB_EUSAGE, "the program is not valid UTF-8");
     if (d->program.at && q->select.at && q->flags & ESDB_INVERT)
         return es_fail(err, ESDB_EUSAGE, "a link with a program cannot invert --select; use '(EXPR) | not'");
-    int rc = esdb_cursor_open(db, q, &c, err);
+    int rc = esdb_cursor_resume(db, q, NULL, 0, &c, err);
     if (rc < 0)
         return rc;
     esdb_cursor_close(c);

@@ -8,7 +8,6 @@
 
 #include "format/checksum.h"
 #include "format/system_streams.h"
-#include "format/utf8.h"
 #include "libcore/base/json_put.h"
 #include "libcore/base/os.h"
 #include "libcore/base/spans.h"
@@ -20,16 +19,6 @@
 #define POLL_MS 100 /* interval for checking whether a holder has ended */
 
 /* ---- names ---- */
-
-int es_sub_check_name(struct esdb_text name, struct esdb_error *err) {
-    if (name.len == 0 || name.len > FMT_STREAM_ID_MAX)
-        return es_fail(err, ESDB_EINVALID, "a subscription's name must have 1 to %u bytes", FMT_STREAM_ID_MAX);
-    if (!fmt_utf8_valid(name.at, name.len, NULL) || fmt_has_control(name.at, name.len))
-        return es_fail(err, ESDB_EINVALID, "a subscription's name must be UTF-8 without control characters");
-    if (fmt_is_system(name))
-        return es_fail(err, ESDB_EINVALID, "%.*s: a subscription's name must not start with $", (int)name.len, name.at);
-    return 0;
-}
 
 /* There are at most 64 partitions, so the name of a partition's stream always fits. */
 struct esdb_text es_sub_stream(const esdb_subscription *s, uint32_t part, char room[FMT_STREAM_NAME_MAX + 1]) {

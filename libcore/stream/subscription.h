@@ -124,9 +124,6 @@ int es_sub_decode_record(const struct esdb_event *e, struct es_sub_record *out);
 
 /* ---- subscription.c ---- */
 
-/* ESDB_EINVALID when no subscription can have this name. */
-int es_sub_check_name(struct esdb_text name, struct esdb_error *err);
-
 /* Creates the subscription of a projection. *out has is_of_fold. */
 int es_sub_create_projection(esdb *db, struct esdb_text name, const struct esdb_query *q, esdb_subscription **out,
                              struct esdb_error *err);
@@ -145,6 +142,9 @@ uint64_t es_sub_lock_byte(const esdb_subscription *s, uint32_t byte);
 uint32_t es_sub_count_locked(const esdb_subscription *s, uint32_t first, uint32_t last);
 
 /* ---- subscription_owner.c ---- */
+
+/* ESDB_EINVALID when no subscription can have this name. */
+int es_sub_check_name(struct esdb_text name, struct esdb_error *err);
 
 /* ESDB_ECONFLICT: the name is a projection's and the handle has not is_of_fold, or the other way round. */
 int es_sub_check_owner(esdb_subscription *s, struct esdb_error *err);

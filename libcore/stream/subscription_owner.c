@@ -1,11 +1,22 @@
-/* subscription_owner.c: whether a name belongs to a projection or to those who consume a subscription. Neither may hold,
+/* subscription_owner.c: which names are valid, and whether one belongs to a projection or to consumers. Neither may hold,
  * move or change what is the other's. */
 #include "format/json_path.h"
 #include "format/system_streams.h"
+#include "format/utf8.h"
 #include "libcore/base/number.h"
 #include "libcore/index/segment_view.h"
 #include "libcore/query/one_event.h"
 #include "libcore/stream/subscription.h"
+
+int es_sub_check_name(struct esdb_text name, struct esdb_error *err) {
+    if (name.len == 0 || name.len > FMT_STREAM_ID_MAX)
+        return es_fail(err, ESDB_EINVALID, "a subscription's name must have 1 to %u bytes", FMT_STREAM_ID_MAX);
+    if (!fmt_utf8_valid(name.at, name.len, NULL) || fmt_has_control(name.at, name.len))
+        return es_fail(err, ESDB_EINVALID, "a subscription's name must be UTF-8 without control characters");
+    if (fmt_is_system(name))
+        return es_fail(err, ESDB_EINVALID, "%.*s: a subscription's name must not start with $", (int)name.len, name.at);
+    return 0;
+}
 
 /* For a record that does not say: it is a projection's if a state was saved for it. Of a blanked state only the time is
  * left. */
