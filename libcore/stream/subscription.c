@@ -1,7 +1,6 @@
 #include "libcore/stream/subscription.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -182,17 +181,6 @@ void esdb_subscription_close(esdb_subscription *s) {
 }
 
 /* ---- who holds it ---- */
-
-uint32_t es_sub_count_locked(const esdb_subscription *s, uint32_t first, uint32_t last) {
-    int fd = s->db->lock, own = -1;
-    uint32_t count = 0;
-    if (fd < 0)
-        fd = own = es_openat(s->db->dir, "lock", O_RDONLY, 0);
-    for (uint32_t i = first; fd >= 0 && i <= last; i++)
-        count += es_is_locked(fd, es_sub_lock_byte(s, i));
-    es_close(&own);
-    return count;
-}
 
 int esdb_subscription_info(esdb_subscription *s, struct esdb_subscription_info *out, struct esdb_error *err) {
     uint32_t held = s->held ? 1 : es_sub_count_locked(s, s->part, s->part);

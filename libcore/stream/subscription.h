@@ -138,8 +138,6 @@ int es_sub_reload(esdb_subscription *s, struct esdb_error *err);
 /* The name of the stream of a part, or of the whole (0), in `room`. */
 struct esdb_text es_sub_stream(const esdb_subscription *s, uint32_t part, char room[FMT_STREAM_NAME_MAX + 1]);
 uint64_t es_sub_lock_byte(const esdb_subscription *s, uint32_t byte);
-/* Counts the lock bytes in this range that other open files hold. */
-uint32_t es_sub_count_locked(const esdb_subscription *s, uint32_t first, uint32_t last);
 
 /* ---- subscription_owner.c ---- */
 
@@ -214,6 +212,9 @@ int es_sub_catch_up(esdb_subscription *s, struct esdb_error *err);
 void es_sub_lease_release(esdb_subscription *s);
 
 /* ---- subscription_parts.c: a partitioned subscription as a whole ---- */
+
+/* Counts the lock bytes in this range that other open files hold. */
+uint32_t es_sub_count_locked(const esdb_subscription *s, uint32_t first, uint32_t last);
 
 /* Its state is that of its parts; a change is made to it and to all of them in one frame. */
 int es_sub_parts_info(const esdb_subscription *s, struct esdb_subscription_info *out, struct esdb_error *err);

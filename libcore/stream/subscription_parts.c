@@ -2,6 +2,7 @@
  * those of its partitions ("$subpart:K/N:NAME") their positions. A change of the whole is written to all of these in
  * one frame, so that every holder of a partition sees it. */
 #include <errno.h>
+#include <fcntl.h>
 #include <string.h>
 
 #include "libcore/base/os.h"
@@ -13,6 +14,17 @@ static void add_counts(struct esdb_subscription_counts *sum, const struct esdb_s
     sum->parked += c->parked;
     sum->dropped += c->dropped;
     sum->warned += c->warned;
+}
+
+uint32_t es_sub_count_locked(const esdb_subscription *s, uint32_t first, uint32_t last) {
+    int fd = s->db->lock, own = -1;
+    uint32_t count = 0;
+    if (fd < 0)
+        fd = own = es_openat(s->db->dir, "lock", O_RDONLY, 0);
+    for (uint32_t i = first; fd >= 0 && i <= last; i++)
+        count += es_is_locked(fd, es_sub_lock_byte(s, i));
+    es_close(&own);
+    return count;
 }
 
 int es_sub_parts_info(const esdb_subscription *s, struct esdb_subscription_info *out, struct esdb_error *err) {
