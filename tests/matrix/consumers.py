@@ -363,7 +363,8 @@ class Link(Consumer):
         return self.info().get('lag') == 0
 
     def reports(self):
-        return super().reports() | ({8} if self.info().get('skipped') else set())
+        skipped = objects(self.world.run('esdb-link', 'info', '--skipped', self.id, ok=None).stdout.splitlines())
+        return super().reports() | {8 if entry['event_id'] else 9 for entry in skipped}
 
 
 class Projection(Consumer):
