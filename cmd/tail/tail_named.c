@@ -6,7 +6,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cmd/common/link_option.h"
 #include "cmd/common/link_stream.h"
 #include "cmd/common/notify.h"
 #include "cmd/remote/served.h"
@@ -27,7 +26,6 @@ int cmd_named_status(struct named *n, int rc) {
 }
 
 void cmd_named_alive(struct named *n, int *timeout_ms) {
-    cmd_link_mind();
     if (cmd_stopped && !n->stopping) {
         cmd_notify("STOPPING=1");
         n->stopping = true;

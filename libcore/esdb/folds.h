@@ -60,7 +60,7 @@ ESDB_API int esdb_fold_past_is_whole(const esdb_fold *f, esdb *db, const struct 
 /* Continues a projection: one state that is stored under a name, together with its position. Call it instead of
  * esdb_fold_read(). The events are those of a subscription with this name, which is created if there is none, and held
  * during the call; q NULL: the recorded query. `anew` starts over from the first event, with the given query and program;
- * this is automatic once the events that it has passed have changed (ESDB_EINCOMPLETE if some of those that it was made
+ * this is automatic once the events that it has passed were erased or undeleted (ESDB_EINCOMPLETE if some of those that it was made
  * of were removed, and are in no archive that is used). ESDB_ENOTFOUND: no such subscription, and no query; ESDB_EUSAGE with
  * err->stream_id: the selector or the program is not the recorded one; ESDB_ECONFLICT: the subscription is not a
  * projection's; ESDB_EUNAVAILABLE: held by another process for longer than timeout_ms, or events

@@ -26,8 +26,7 @@
 enum { SAVE_AGAIN = 1, FOLD_AGAIN };
 
 static const char *const causes[] = {[ES_STALE_BY_SCHEMAS] = "after a schema change",
-                                     [ES_STALE_BY_DELETION] = "after a stream was deleted or undeleted",
-                                     [ES_STALE_BY_LINK] = "after the stream of a link was deleted",
+                                     [ES_STALE_BY_UNDELETION] = "after a stream was undeleted",
                                      [ES_STALE_BY_ERASURE] = "after an erasure"};
 
 struct named {

@@ -125,19 +125,16 @@ static void check_erasure(struct check *c, struct esdb_text stream, const struct
         note(c, ES_STALE_BY_ERASURE);
 }
 
-/* Compares what is deleted of a stream with what was when the store ended at `position`. */
-static int check_deletion(struct check *c, struct esdb_text stream, uint64_t position, struct esdb_error *err) {
+/* Finds out whether events have come back that were deleted when the store ended at `position`. */
+static int check_undeletion(struct check *c, struct esdb_text stream, uint64_t position, struct esdb_error *err) {
     struct es_stream_tombstones then, now;
     int rc = es_tombstones_of(c->db, stream, position, &then, err);
     if (rc == 0)
         rc = es_tombstones_of(c->db, stream, UINT64_MAX, &now, err);
     if (rc < 0)
         return rc;
-    bool is_link = fmt_is_link_stream(stream);
-    uint64_t was = is_link ? then.truncated_before : then.deleted_before;
-    uint64_t is = is_link ? now.truncated_before : now.deleted_before;
-    if (was != is && came_before(c, stream, was < is ? was : is, position))
-        note(c, is_link ? ES_STALE_BY_LINK : ES_STALE_BY_DELETION);
+    if (now.deleted_before < then.deleted_before)
+        note(c, ES_STALE_BY_UNDELETION);
     return 0;
 }
 
@@ -148,23 +145,23 @@ static int check_record(struct check *c, const struct esdb_event *e, struct esdb
         check_erasure(c, stream, e);
         return 0;
     }
-    if (c->found >= ES_STALE_BY_LINK || !es_stream_filter_wants(&c->streams, stream))
+    if (c->found >= ES_STALE_BY_UNDELETION || !es_stream_filter_wants(&c->streams, stream))
         return 0;
-    int rc = check_deletion(c, stream, c->p->position, err);
-    return rc == 0 && c->p->passed > c->p->position ? check_deletion(c, stream, c->p->passed, err) : rc;
+    int rc = check_undeletion(c, stream, c->p->position, err);
+    return rc == 0 && c->p->passed > c->p->position ? check_undeletion(c, stream, c->p->passed, err) : rc;
 }
 
 static int check_records(struct check *c, struct esdb_error *err) {
-    struct esdb_text types[FMT_TOMBSTONE_KINDS];
+    static const enum fmt_tombstone_kind kinds[] = {FMT_TOMBSTONE_UNDELETED, FMT_TOMBSTONE_CLOSED,
+                                                    FMT_TOMBSTONE_ERASED};
+    struct esdb_text types[sizeof kinds / sizeof *kinds];
     struct esdb_query q = es_erasures_query(c->p->position);
     struct esdb_event e;
     esdb_cursor *cursor;
-    for (int kind = 0; kind < FMT_TOMBSTONE_KINDS; kind++) {
-        const char *type = fmt_tombstone_type((enum fmt_tombstone_kind)kind);
-        types[kind] = (struct esdb_text){type, strlen(type)};
-    }
     q.types = types;
-    q.type_count = FMT_TOMBSTONE_KINDS;
+    q.type_count = sizeof kinds / sizeof *kinds;
+    for (size_t i = 0; i < q.type_count; i++)
+        types[i] = (struct esdb_text){fmt_tombstone_type(kinds[i]), strlen(fmt_tombstone_type(kinds[i]))};
     int rc = esdb_cursor_open(c->db, &q, &cursor, err);
     if (rc < 0)
         return rc;

@@ -35,13 +35,12 @@ struct es_projection {
 enum es_stale {
     ES_NOT_STALE,
     ES_STALE_BY_SCHEMAS,
-    ES_STALE_BY_DELETION, /* of a stream; or its undeletion */
-    ES_STALE_BY_LINK,     /* the stream of a link was deleted */
-    ES_STALE_BY_ERASURE,  /* or permanent deletion: the state must not be kept */
+    ES_STALE_BY_UNDELETION,
+    ES_STALE_BY_ERASURE, /* or permanent deletion: the state must not be kept */
 };
 
-/* Finds out whether the events that the projection has passed have changed since. Truncating a user's stream is no
- * change: a state outlives its events, as a snapshot does. */
+/* Finds out whether the events that the projection has passed have changed since. Deleting or truncating a stream is
+ * no change: a state outlives its events. */
 int es_projection_check(esdb *db, const struct es_projection *p, enum es_stale *out, struct esdb_error *err);
 
 /* Sets *out if the data of a saved state gives ES_STALE_BY_ERASURE. */

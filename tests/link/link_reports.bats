@@ -64,7 +64,7 @@ recreate() {
 
 @test "a follower ends when its link is deleted" {
     local reader pid ended
-    for reader in '--jq .' '--name m' '--exec -- cat'; do
+    for reader in '--jq .' '--exec -- cat'; do
         esdb-link create l s
         # shellcheck disable=SC2086 # options
         esdb-tail --link l --from start $reader >out 2>err 3>&- &

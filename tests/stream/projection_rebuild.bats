@@ -53,10 +53,10 @@ keep_one() {
     esdb-link delete --with-stream l
     esdb-link create l b --jq .
     esdb-link run --once
-    run -9 esdb-fold --name p --reduce "$texts"
-    assert_output --partial 'p: must be rebuilt after the stream of a link was deleted'
+    assert_equal "$(esdb-fold --name p --reduce "$texts")" '["val-a-1","val-a-2","val-b-1"]'
     esdb-scavenge -q --erase a.2
     run -1 grep -rla val-a-2 store
+    run -9 esdb-fold --name p --reduce "$texts"
     assert_equal "$(esdb-fold --name p --reduce "$texts" --change)" '["val-b-1"]'
 }
 
@@ -96,12 +96,13 @@ keep_one() {
 @test "deleting and undeleting a stream change the state, which --seen certifies" {
     put course-1 1 2
     put course-2 4
-    assert_equal "$(sum 'course-*')" 7
     esdb-stream delete course-1
-    assert_equal "$(sum)" 4
+    assert_equal "$(sum 'course-*')" 4
     esdb-stream undelete course-1
     assert_equal "$(sum 'course-*' --seen seen)" 7
     esdb-append -q --seen seen -t A --no-data course-3
+    esdb-stream delete course-1
+    assert_equal "$(sum)" 7
 }
 
 @test "events that are undeleted behind the checkpoint are folded" {
@@ -119,7 +120,8 @@ keep_one() {
     put a 1 2 3
     put ab 10
     put ac 100
-    for change in 'esdb-schema register -q Unrelated --version 1' 'esdb-stream delete ab' 'esdb-scavenge -q --erase ac.100'; do
+    esdb-stream delete ab
+    for change in 'esdb-schema register -q Unrelated --version 1' 'esdb-stream undelete ab' 'esdb-scavenge -q --erase ac.100'; do
         put a 4
         sum --upcast 'a*' --change >was
         keep_one a
