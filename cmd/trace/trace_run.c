@@ -35,7 +35,7 @@ static int print_query(struct cmd_trace_request *r, struct esdb_query *q, const 
     struct esdb_error err = {0};
     struct esdb_event e;
     esdb_cursor *cursor;
-    int status = 0, rc = esdb_cursor_open(r->db, q, &cursor, &err);
+    int status = 0, rc = esdb_cursor_resume(r->db, q, NULL, 0, &cursor, &err);
 
     if (rc != 0)
         return cmd_report(rc, &err);

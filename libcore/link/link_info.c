@@ -108,7 +108,7 @@ int esdb_link_skipped(const esdb_link *l, void (*fn)(void *context, struct esdb_
     if (rc < 0)
         return rc;
     q.from_version = l->record.first_skip;
-    rc = esdb_cursor_open(l->db, &q, &c, err);
+    rc = esdb_cursor_resume(l->db, &q, NULL, 0, &c, err);
     while (rc == 0 && (rc = esdb_cursor_next(c, &e, err)) == 0)
         if (e.data.at && !e.binary && !es_parked_is_stale(life, e.data))
             fn(context, e.data);
