@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "cmd/common/archive_option.h"
+#include "cmd/common/bare_position.h"
 #include "cmd/common/consistency.h"
 #include "cmd/common/internal.h"
 #include "cmd/common/link_option.h"
@@ -107,7 +108,7 @@ static const struct cmd_tool tool = {
 /* What to do with the events. */
 struct answer {
     bool count_only, any, exit_status;
-    bool has_limit, first;
+    bool has_from, has_limit, first;
     bool with_archive, no_pager;
     const char *where;     /* of archives; NULL: the folder of the store */
     esdb_archive *archive; /* NULL: none */
@@ -151,6 +152,7 @@ static void parse(struct esdb_query *q, struct answer *a, struct cmd_args *args)
         if (cmd_consistency_option(id, args))
             continue;
         a->has_limit |= id == 'n';
+        a->has_from |= id == OPT_FROM;
         a->first |= id == OPT_FIRST;
         a->count_only |= id == OPT_COUNT;
         a->any |= id == OPT_ANY;
@@ -306,7 +308,9 @@ static int read_events(esdb *db, struct esdb_query *q, struct answer *a) {
 
     out->writes_behind = true;
     begin_progress(db, q, a);
-    rc = esdb_cursor_open(db, q, &stored, &err);
+    if (a->has_from && !a->with_archive && q->as_of == UINT64_MAX) /* those two have stricter checks */
+        cmd_warn_of_removals(db, q);
+    rc = esdb_cursor_resume(db, q, NULL, ESDB_IGNORE_FAILED_SELECT, &stored, &err); /* report_select() sums them up */
     if (rc == 0 && a->with_archive)
         rc = open_merged(db, q, a, stored, &merged, &err);
     if (rc != 0) {

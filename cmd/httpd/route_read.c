@@ -2,6 +2,7 @@
  * esdb-read, it runs that. */
 #include "cmd/httpd/route_read.h"
 
+#include "cmd/common/bare_position.h"
 #include "cmd/httpd/http_marks.h"
 #include "cmd/httpd/http_seen.h"
 #include "cmd/httpd/http_server.h"
@@ -74,28 +75,15 @@ bool cmd_http_parse_range(struct http_request *r, struct esdb_query *q) {
            cmd_http_number(r, "limit", 0, UINT64_MAX, &q->limit);
 }
 
-/* A cursor reports those before its first event, whatever the filters. */
 bool cmd_http_warn_of_removals(struct http_request *r, const struct esdb_query *q) {
     const char *from = cmd_http_parameter(r, "from");
-    struct esdb_query none = *q;
     struct esdb_error err = {0};
-    struct esdb_event e;
-    esdb_cursor *cursor;
     uint64_t position;
-    int rc;
+    int rc = from && cmd_parse_position(from, &position) ? cmd_check_bare_position(r->db, q, &err) : 0;
 
-    if (!from || !cmd_parse_position(from, &position))
-        return true;
-    none.flags &= ~(unsigned)(ESDB_REVERSE | ESDB_UPCAST);
-    none.limit = 0;
-    rc = esdb_cursor_resume(r->db, &none, &(struct esdb_bookmark){0}, 0, &cursor, &err);
-    if (rc != 0)
-        return cmd_http_fail(r, rc, &err);
-    rc = esdb_cursor_next(cursor, &e, &err);
-    esdb_cursor_close(cursor);
     if (rc == ESDB_EINCOMPLETE)
         cmd_http_warn(r, err.text);
-    return rc >= 0 || rc == ESDB_EINCOMPLETE || cmd_http_fail(r, rc, &err);
+    return rc == 0 || rc == ESDB_EINCOMPLETE || cmd_http_fail(r, rc, &err);
 }
 
 /* ---- streams that are named ---- */

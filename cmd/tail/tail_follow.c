@@ -2,6 +2,7 @@
  * tail.h. */
 #include <poll.h>
 
+#include "cmd/common/bare_position.h"
 #include "cmd/common/link_option.h"
 #include "cmd/remote/served.h"
 #include "cmd/tail/tail.h"
@@ -224,33 +225,9 @@ static int find_range(struct tail *t, esdb *db, int *missing, struct esdb_error 
     return 0;
 }
 
-/* A bare position does not say what the reader has seen, so removals after it are only worth a warning. */
-static int warn_of_removals(esdb *db, const struct esdb_query *q, struct esdb_error *err) {
-    struct esdb_query none = *q;
-    struct esdb_error why = {0};
-    struct esdb_event e;
-    esdb_cursor *cursor;
-
-    none.flags &= ~(unsigned)ESDB_UPCAST;
-    none.select = cmd_text(NULL);
-    none.limit = 0;
-
-    int rc = esdb_cursor_resume(db, &none, &(struct esdb_bookmark){0}, 0, &cursor, err);
-
-    if (rc != 0)
-        return rc;
-    if (esdb_cursor_next(cursor, &e, &why) == ESDB_EINCOMPLETE)
-        cmd_message("warning: %s", why.text);
-    esdb_cursor_close(cursor);
-    return 0;
-}
-
 static int open_cursor(struct tail *t, esdb *db, esdb_cursor **out, struct esdb_error *err) {
-    bool is_bare = !t->has_cursor && t->has_from && t->from.kind == TAIL_FROM_POSITION;
-    int rc = is_bare ? warn_of_removals(db, &t->q, err) : 0;
-
-    if (rc != 0)
-        return rc;
+    if (!t->has_cursor && t->has_from && t->from.kind == TAIL_FROM_POSITION)
+        cmd_warn_of_removals(db, &t->q);
     return esdb_cursor_resume(db, &t->q, t->has_cursor ? &t->saved : NULL, 0, out, err);
 }
 

@@ -148,7 +148,7 @@ scavenged_cluster() {
     start_node a --bootstrap
 }
 
-@test "a new node joins a store from which something was scavenged, and who follows it there misses nothing" {
+@test "a new node joins a store from which something was scavenged, and who follows it there gets the rest, and is told" {
     scavenged_cluster
     start_node b
     wait_for 30 test -S b/esdb.sock
@@ -166,7 +166,7 @@ scavenged_cluster() {
     assert_success
     wait_for 30 sh -c '[ "$(wc -l <tailed)" -eq 1051 ]'
     kill "$tail"
-    assert_equal "$(cat said)" ''
+    assert_equal "$(cat said)" 'esdb-tail: s: retention removed events up to version 1999 before they were read'
     kill_node b TERM
     start_node b
     wait_for 30 append b 2 -q

@@ -291,7 +291,7 @@ class Pull(NamedTail):
         connection.close()
         self.answers.append(f'{action}: {answer.status} {body[-200:]}')
         self.code = json.loads(body)['exit_status'] if answer.status >= 400 else 0
-        self.told |= {self.code} - {0}
+        self.told |= {6 if action.startswith('ack') and self.code == 3 else self.code} - {0}  # the server has lost its hold
         if REMOVED.search(str(answer.headers) + body):
             self.told.add(9)
         return body if self.code == 0 else ''

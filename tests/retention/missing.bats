@@ -173,6 +173,8 @@ END
     run_split esdb-tail a --from pos:2 --until-end --jq .version
     assert_equal "$status $output" '0 5'
     assert_equal "$stderr" 'esdb-tail: warning: a: retention removed events up to version 4 before they were read'
+    run_split esdb-read a --from 2 --jq .version
+    assert_equal "$status $output $stderr" '0 5 esdb-read: warning: a: retention removed events up to version 4 before they were read'
     for from in start pos:5; do
         run_split esdb-tail a --from $from --until-end --jq .version
         assert_equal "$status $output $stderr" '0 5 '

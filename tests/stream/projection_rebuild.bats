@@ -140,7 +140,7 @@ keep_one() {
     assert_equal "$(sum 'a*')" 33
     esdb-scavenge -q --erase ab.10
     assert_equal "$(sum)" 23
-    esdb-stream delete ab
+    esdb-scavenge -q --erase ab.20
     assert_equal "$(sum)" 3
 }
 
@@ -149,7 +149,7 @@ keep_one() {
     put ab 10
     sum 'a*'
     esdb-stream truncate --before 2 a
-    esdb-stream delete ab
+    esdb-scavenge -q --erase ab.10
     mkdir cold
     run -9 sum --with-archive=cold
 }
