@@ -8,7 +8,7 @@ import json
 import re
 import urllib.parse
 
-from world import Broken, Process, wait_for
+from world import Broken, Process, ids_in, wait_for
 
 HANDLER = 'cat; case $ESDB_EVENT_ID in *gate*) flock -s gate true ;; esac'
 LOOP = 'while read -r e; do printf "%s\\n" "$e" >>"$OUT"; case $e in *gate*) flock -s gate true ;; esac; echo ok; done'
@@ -17,11 +17,6 @@ REMOVED = re.compile('retention removed')
 
 def objects(lines):
     return [json.loads(line) for line in lines if line.startswith('{')]
-
-
-def ids_in(text):
-    """Of events, or of their data alone."""
-    return re.findall(r'"text":"text of ([^"]*)\."', text)
 
 
 class Consumer:

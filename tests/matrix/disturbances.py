@@ -3,11 +3,12 @@
 A round calls prepare(), lets the consumers read some events, holds them back, appends the events of unread(), and calls
 strike(), which notes in the disturbance what the oracle must know."""
 
+import json
 import os
 import re
 import time
 
-from consumers import DurableStream
+from consumers import DurableStream, Link, Projection
 
 
 class Disturbance:
@@ -55,11 +56,12 @@ class Disturbance:
 class Scavenge(Disturbance):
     name = 'scavenge'
     tells = {9}
+    options = []
 
     def strike(self, read, unread, consumers):
         before = self.world.selected()
         self.world.run('esdb-scavenge', '-q', '--keep', str(self.world.rng.randint(0, 1)), '--no-require-snapshot',
-                       '--ignore-subscriptions', self.world.victim)
+                       '--ignore-subscriptions', *self.options, '--', self.world.victim)
         self.world.compact()
         self.world.was_scavenged = True
         self.passed_over = set(before) - set(self.world.selected())
@@ -73,6 +75,62 @@ class Erase(Disturbance):
         self.erased = {self.world.rng.choice(self.of_victim(ids)) for ids in (read, unread)}
         for event_id in sorted(self.erased):
             self.world.run('esdb-scavenge', '-q', '--erase', event_id)
+
+
+class EraseArchived(Scavenge):
+    name = 'erase archived'
+    options = ['--archive']
+
+    def strike(self, read, unread, consumers):
+        super().strike(read, unread, consumers)
+        self.erased = {self.of_victim(read)[0], self.of_victim(unread)[0]}
+        self.removed = [i for i in self.removed if i not in self.erased]
+        for event_id in sorted(self.erased):
+            self.world.run('esdb-scavenge', '-q', '--erase', event_id)
+
+
+class EraseCopied(Erase):
+    name = 'erase copied'
+    selection = {'link': 'feed'}
+    is_last = True
+
+    @staticmethod
+    def not_applicable(consumer, running):
+        if consumer is DurableStream:
+            return 'the protocol cannot read a link'
+
+
+class LateRepeat(Disturbance):
+    """A handler repeats its append after the result was erased."""
+    name = 'late repeat'
+
+    def strike(self, read, unread, consumers):
+        world = self.world
+        result = world.event(world.victim)
+        self.erased = {result.pop('event_id')}
+        append = 'esdb-append', '-q', '--source', f'handler:{world.round}'
+        world.run(*append, text=json.dumps(result))
+        world.run('esdb-scavenge', '-q', '--erase', world.run('esdb-read', world.victim, '-r', '-n', '1', '-R', '--jq', '.event_id').stdout.strip())
+        world.run(*append, text=json.dumps(result))
+
+
+class NameTaken(Disturbance):
+    """Somebody runs a projection under the name of a subscription, and the reverse."""
+    name = 'name taken'
+    is_last = True
+
+    @staticmethod
+    def not_applicable(consumer, running):
+        if consumer.keeps != 'checkpoint' and consumer is not Projection:
+            return 'it has no such name'
+
+    def strike(self, read, unread, consumers):
+        for consumer in consumers:
+            if isinstance(consumer, Projection):
+                consumer.wait()
+                self.world.run('esdb-tail', '--name', consumer.id, '--once', ok=None)
+            else:
+                self.world.run('esdb-fold', '--name', consumer.id, '--count', 'true', ok=None)
 
 
 class HardDelete(Disturbance):
@@ -138,18 +196,36 @@ class Restore(Replacement):
     def prepare(self):
         self.floor = self.world.end_position()
 
+    def preferred(self, consumers):
+        """Positions before the last events that were read, which make a cell worth having."""
+        return [] if os.environ.get('MATRIX_ANYWHERE') else range(self.floor - 1, self.floor + 2)
+
     def replace(self, consumers):
         world = self.world
         world.run('esdb-backup', '-q', f'backup-{world.round}')
-        positions = list(range(self.floor - 1, world.end_position()))
+        positions, preferred = list(range(self.floor - 1, world.end_position())), self.preferred(consumers)
         world.rng.shuffle(positions)
-        if not os.environ.get('MATRIX_ANYWHERE'):  # one before the last events that were read, which makes the cell worth having
-            positions.sort(key=lambda position: position > self.floor + 1)
+        positions.sort(key=lambda position: position not in preferred)
         os.rename(world.store, self.old)
         for position in positions:  # not inside a frame with bookkeeping
             if world.run('esdb-backup', 'restore', '-q', '--to', f'pos:{position}', f'backup-{world.round}', world.store,
                          ok=(0, 4)).returncode == 0:
                 return
+
+
+class RestoreInsideFrame(Restore):
+    """To a link's copy, without the checkpoint that follows it."""
+    name = 'restore inside a frame'
+    is_last = True
+
+    @staticmethod
+    def not_applicable(consumer, running):
+        if consumer is not Link:
+            return 'it writes no events beside its checkpoint'
+
+    def preferred(self, consumers):
+        copies = self.world.run('esdb-read', '--link', consumers[0].id).stdout.splitlines()
+        return [json.loads(line)['position'] for line in copies]
 
 
 class ClockBehind(Restore):
@@ -266,5 +342,5 @@ class RevokedToken(Disturbance):
         return True
 
 
-ALL = [Disturbance, Scavenge, Erase, HardDelete, Undelete, Restore, OlderCopy, OtherStore, Rejoin, SchemaChange, FailingFilter,
-       LinkRedefined, RevokedToken, ClockBehind]
+ALL = [Disturbance, Scavenge, Erase, EraseArchived, EraseCopied, LateRepeat, HardDelete, Undelete, Restore, RestoreInsideFrame, ClockBehind,
+       OlderCopy, OtherStore, Rejoin, SchemaChange, FailingFilter, LinkRedefined, RevokedToken, NameTaken]

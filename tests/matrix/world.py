@@ -5,6 +5,7 @@ import fcntl
 import glob
 import json
 import os
+import re
 import signal
 import socket
 import struct
@@ -20,6 +21,11 @@ HANGS_S = float(os.environ.get('MATRIX_HANGS_S', 60))  # what takes longer is ta
 
 class Broken(Exception):
     """A step of the test itself has failed."""
+
+
+def ids_in(text):
+    """Of events, or of their data alone."""
+    return re.findall(r'"text":"text of ([^"]*)\."', text)
 
 
 def wait_for(what):
@@ -200,8 +206,7 @@ class World:
 
     def read(self, *options):
         """The ids of the events that a new reader gets."""
-        out = self.run('esdb-read', *options, '--fields', 'event_id', ok=(0, 4)).stdout
-        return [json.loads(line)['event_id'] for line in out.splitlines()]
+        return ids_in(self.run('esdb-read', *options, ok=(0, 4)).stdout)
 
     def selected(self):
         return self.read('--link', 'feed') if 'link' in self.selection else self.read('pub-*')
@@ -214,7 +219,9 @@ class World:
         self.run('esdb-scavenge', '-q', '--erase', *self.append([self.event('filler')]))
 
     def files_with(self, event_id):
-        return self.run('grep', '-rlaF', f'text of {event_id}.', self.store, ok=None).stdout.split()
+        files = self.run('grep', '-rlaF', f'text of {event_id}.', self.store, ok=None).stdout.split()
+        archives = glob.glob(f'{self.store}/archive/*/*.archive')
+        return files + [path for path in archives if event_id in ids_in(self.run('tar', '-xOf', path, 'events.jsonl').stdout)]
 
     # ---- holding readers back ----
 
