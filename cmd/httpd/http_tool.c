@@ -180,6 +180,7 @@ static int start(struct http_request *r, struct child *c) {
         return errno;
     cmd_http_release_buffer(&r->body);
     make_words(r, &words);
+    cmd_http_add_variable(&variables, "ROUTE", "1");
     if (!cmd_http_is_owner(r))
         cmd_http_add_variable(&variables, "ADDRESS", HTTP_HIDDEN_PATH);
     cmd_http_restrict_tool(r, r->route->tool, r->route->resource == HTTP_ON_STREAM ? r->names[0] : NULL, &variables);

@@ -24,6 +24,7 @@ enum cmd_run_request {
  *   COMMAND      "exec" or "exec-loop"
  *   NO_SNAPSHOTS set by the server: a fold must not start from snapshots
  *   PARKED_END   set by the server: esdb-sub shows the events that were parked when the store ended at this position
+ *   ROUTE        set by the server: the output is the answer of a route, unless the exit status is not 0
  *   SERVED       set by the server: standard output takes packets */
 #define RUN_VARIABLE_PREFIX "ESDB_CLIENT_"
 

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "cmd/common/internal.h"
+#include "cmd/remote/served.h"
 #include "cmd/sub/sub.h"
 
 /* A subscription to print. */
@@ -157,10 +158,6 @@ static int look(esdb *db, const struct sub_request *r, struct shown *s, struct e
 
     if (rc != 0 || r->action == LIST)
         return rc;
-    if (s->lag.damage.code != 0) {
-        *err = s->lag.damage;
-        return err->code;
-    }
     if ((rc = esdb_parked_list(db, s->info.name, &list, &count, err)) != 0)
         return rc;
     free(list);
@@ -180,6 +177,16 @@ static void judge(const struct sub_request *r, const struct shown *s, struct ver
     }
 }
 
+/* Says what stops a subscription. Returns an exit status; 0 for a route, where any other would void all the lags. */
+static int report_stop(const struct shown *s) {
+    const struct esdb_error *why = &s->lag.damage;
+
+    if (why->code == 0)
+        return 0;
+    cmd_message("%.*s: is stuck: %s", (int)s->info.name.len, s->info.name.at, why->text);
+    return cmd_client_variable("ROUTE") ? 0 : esdb_exit_status(why->code);
+}
+
 static int show_one(esdb *db, const struct sub_request *r, struct shown *s, struct verdict *v) {
     struct cmd_out *out = cmd_stdout();
     struct esdb_error err = {0};
@@ -194,7 +201,7 @@ static int show_one(esdb *db, const struct sub_request *r, struct shown *s, stru
         put_page(out, s);
     else if (!r->nagios)
         put_row(out, s, r->action);
-    return 0;
+    return report_stop(s);
 }
 
 /* Determines the lag of all open subscriptions together, so that events for the same selector are counted only once. */

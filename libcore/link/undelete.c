@@ -6,6 +6,7 @@
 
 #include "libcore/filter/stream_filter.h"
 #include "libcore/link/link.h"
+#include "libcore/query/unquoted.h"
 #include "libcore/stream/delete.h"
 
 /* The events that are visible again. */
@@ -46,7 +47,7 @@ static int tell_if_past(const struct returned *r, const struct reader *reader, s
     rc = esdb_cursor_resume(r->db, &q, NULL, 0, &cursor, err);
     if (rc < 0)
         return rc;
-    rc = esdb_cursor_next(cursor, &e, &why);
+    rc = es_cursor_next_unquoted(cursor, &e, &why);
     if (rc == 0)
         es_notice("warning: %.*s: %s %.*s may have passed its events while they were deleted, from position %" PRIu64
                   " on, and does not get them again",

@@ -5,6 +5,7 @@
 #include "format/system_streams.h"
 #include "libcore/index/stream_names.h"
 #include "libcore/query/one_event.h"
+#include "libcore/query/unquoted.h"
 #include "libcore/stream/subscription.h"
 
 static const struct esdb_text prefix = {FMT_SUB_PREFIX, FMT_LEN(FMT_SUB_PREFIX)};
@@ -84,10 +85,8 @@ static uint64_t time_at(esdb *db, uint64_t position) {
  * damage; counting can continue. */
 static int next_waiting(esdb *db, esdb_cursor *cursor, struct esdb_event *e, struct esdb_error *why) {
     int rc = ESDB_EINCOMPLETE;
-    while (rc == ESDB_EINCOMPLETE) { /* what retention has removed no longer waits */
-        why->code = 0;
-        rc = esdb_cursor_next(cursor, e, why);
-    }
+    while (rc == ESDB_EINCOMPLETE) /* what retention has removed no longer waits */
+        rc = es_cursor_next_unquoted(cursor, e, why);
     if (rc != ESDB_ESELECT && rc != ESDB_EINVALID)
         return rc;
     e->stream_id = (struct esdb_text){why->stream_id, strlen(why->stream_id)};

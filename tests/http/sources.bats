@@ -250,3 +250,31 @@ PYTHON
     esdb-link delete view
     wait_for 30 grep -q 'view: the link was deleted' events
 }
+
+@test "messages do not quote an event to a token that may not read it, and a stuck subscription has a lag" {
+    esdb-append -q -t E -d v=classified secret-2
+    echo '.data.v += 1' >1.jq
+    esdb-schema register -q E --version 2 --step 1=1.jq
+    esdb-sub create stuck secret-2 --upcast
+    esdb-sub create filtered secret-2 --select '.data.v + 1'
+    esdb-sub create past secret-2 --select '.data.v + 1' --from start
+    esdb-sub seek past end
+    TOKEN=$(esdb-token issue --key admin.key --allow 'subscription/read=*' --allow store/read=store --allow 'stream/delete=*')
+    echo "$TOKEN" >token
+    for path in /subscriptions /subscriptions/stuck /subscriptions/stuck/lag /metrics /stat /lag; do
+        expect 200 GET $path
+        refute grep classi body headers
+    done
+    assert_json 'select(.name == "stuck" or .name == "filtered").lag' $'1\n1'
+    assert_regex "$(header Esdb-Message)" 'stuck: is stuck: cannot upcast the event at position'
+    for action in lag info; do
+        run -8 esdb-sub -S "$URL" $action stuck
+        refute_output --partial classi
+    done
+    run -0 esdb-stat -S "$URL" --prometheus
+    refute_output --partial classi
+    esdb-stream delete secret-2
+    run -0 esdb-stream -S "$URL" undelete secret-2
+    assert_output --partial 'subscription past'
+    refute_output --partial classi
+}
