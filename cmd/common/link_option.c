@@ -62,16 +62,26 @@ uint64_t cmd_link_created_us(void) {
     return loaded ? created_us(loaded) : 0;
 }
 
-int cmd_link_report_other(const char *reader) {
+int cmd_link_check_reader(const esdb_link *link, uint64_t read_us, struct esdb_error *err) {
     struct esdb_link_info info;
 
-    esdb_link_info(loaded, &info);
-    if (info.program.at) {
-        cmd_message("warning: %s: has read an earlier link, and continues with the present %s", reader, watch.name);
+    *err = (struct esdb_error){0};
+    if (!link || read_us == 0 || read_us == created_us(link))
         return 0;
-    }
-    cmd_message("%s: has read an earlier link, and would miss events of the present %s", reader, watch.name);
-    return esdb_exit_status(ESDB_EINCOMPLETE);
+    esdb_link_info(link, &info);
+    err->code = info.program.at ? 0 : ESDB_EINCOMPLETE;
+    snprintf(err->text, sizeof err->text, "has read an earlier link, and %s the present %.*s",
+             info.program.at ? "continues with" : "would miss events of", (int)info.name.len, info.name.at);
+    return err->code;
+}
+
+int cmd_link_admit(const char *reader, uint64_t read_us) {
+    struct esdb_error err;
+    int rc = cmd_link_check_reader(loaded, read_us, &err);
+
+    if (err.text[0])
+        cmd_message("%s%s: %s", rc == 0 ? "warning: " : "", reader, err.text);
+    return esdb_exit_status(rc);
 }
 
 void cmd_link_check_subscription(const char *name) {
@@ -85,7 +95,7 @@ void cmd_link_check_subscription(const char *name) {
     if (own.from_version == 0 || esdb_subscription_open(db, cmd_text(name), 0, &s, NULL) != 0)
         return;
     if (esdb_subscription_info(s, &info, NULL) == 0 && info.saved_us < created_us(loaded))
-        (void)cmd_link_report_other(name);
+        (void)cmd_link_admit(name, info.saved_us); /* it notes no link; an earlier time stands for one */
     esdb_subscription_close(s);
 }
 

@@ -15,9 +15,13 @@ bool cmd_link_selected(void);
 /* Returns what tells the selected link from others of its name; 0: there is none. */
 uint64_t cmd_link_created_us(void);
 
-/* Tells a reader that has read another link than the selected one. Returns 0 if it can continue, because the new copies
- * follow the old ones; otherwise an exit status. */
-int cmd_link_report_other(const char *reader);
+/* Decides on a reader that resumes, and has noted that it reads the link created at `read_us`; 0: it has noted none. Its
+ * position cannot tell: a follower may pass the creation of the next link before it notices. ESDB_EINCOMPLETE: it would miss
+ * events. 0: it can continue; if that is because the new copies follow the old ones, err->text is a warning. link may be NULL. */
+int cmd_link_check_reader(const esdb_link *link, uint64_t read_us, struct esdb_error *err);
+
+/* The same for the selected link. Prints the message, and returns an exit status. */
+int cmd_link_admit(const char *reader, uint64_t read_us);
 /* The same for a subscription, if the link has a program. Another selection is refused when it is opened. */
 void cmd_link_check_subscription(const char *name);
 

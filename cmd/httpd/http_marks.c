@@ -58,6 +58,8 @@ bool cmd_http_parse_id(const char *text, struct http_mark *out) {
 
     if (out->form != HTTP_BOOKMARK)
         out->bookmark.position = out->number;
+    else if (rest && *rest == '.')
+        rest = cmd_http_parse_digits(rest + 1, 16, &out->link_us);
     return rest && *rest == '\0' && out->bookmark.position == out->number;
 }
 

@@ -1,9 +1,10 @@
 /* http_marks.h: bookmarks (esdb/bookmarks.h) as clients get them. Offsets of /ds are in ds_syntax.h.
  *
- *   id of a server-sent event   POSITION-BOOKMARK            after the event
+ *   id of a server-sent event   POSITION-BOOKMARK[.LINK]     after the event
  *   entity tag                  "VERSION-BOOKMARK.STREAM"    after the stream's last change; a read adds ".REPRESENTATION"
  *
- * STREAM is a hash of its name. Clients may also send the leading number alone, or a form in released_marks.h. */
+ * STREAM is a hash of its name; LINK tells a link from others of its name (link_option.h).
+ * Clients may also send the leading number alone, or a form in released_marks.h. */
 #ifndef CMD_HTTP_MARKS_H
 #define CMD_HTTP_MARKS_H
 
@@ -16,6 +17,7 @@ struct http_mark {
     uint64_t number;
     struct esdb_bookmark bookmark; /* of an id in another form: only the position */
     uint32_t stream;
+    uint64_t link_us; /* 0: none */
     struct http_released_mark released;
 };
 

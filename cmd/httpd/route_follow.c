@@ -21,6 +21,7 @@ struct follower {
     uint64_t lines;          /* UINT64_MAX: not given */
     esdb_cursor *cursor;
     struct cmd_link_watch link;
+    char id_suffix[24];    /* names the link; "": none */
     uint64_t heartbeat_ms; /* 0: none */
     uint64_t next_heartbeat_ms, sent_ms;
 };
@@ -52,6 +53,8 @@ static void put_id(struct http_request *r) {
     cmd_http_text(&r->out, "id: ");
     at = cmd_http_reserve(&r->out, HTTP_MARK_ROOM);
     r->out.len += cmd_http_print_id(at, &b);
+    if (f->id_suffix[0])
+        cmd_http_text(&r->out, f->id_suffix);
     cmd_http_text(&r->out, "\n");
 }
 
@@ -148,7 +151,7 @@ static void report(struct http_request *r, int rc, const struct esdb_error *err)
     if (rc == ESDB_EINCOMPLETE || rc == ESDB_ESELECT || rc == ESDB_EINVALID) {
         esdb_cursor_bookmark(f->cursor, &after);
         cmd_http_print_id(id, &after);
-        cmd_http_printf(&r->members, ",\"next_event_id\":\"%s\"", id);
+        cmd_http_printf(&r->members, ",\"next_event_id\":\"%s%s\"", id, f->id_suffix);
     }
     if (rc == ESDB_EINCOMPLETE)
         cmd_http_problem(r, 410, esdb_exit_status(rc), "%s", err->text);
@@ -216,6 +219,25 @@ static bool check_last_id(struct http_request *r, uint64_t end) {
     return rc == 0 || cmd_http_fail(r, rc, &err);
 }
 
+/* Finds out which link is followed, if any. False: the answer is a problem. */
+static bool take_link(struct http_request *r) {
+    struct follower *f = r->state;
+    struct esdb_error err;
+    int rc;
+
+    if (!cmd_http_join_link(r, &f->query))
+        return false;
+    f->link = cmd_link_watch_of(cmd_http_parameter(r, "link"), f->query.link);
+    if (f->query.link)
+        snprintf(f->id_suffix, sizeof f->id_suffix, ".%" PRIx64, f->link.created_us);
+    rc = cmd_link_check_reader(f->query.link, f->resumed.link_us, &err);
+    if (rc != 0)
+        return cmd_http_problem(r, 410, esdb_exit_status(rc), "Last-Event-ID: %s", err.text);
+    if (err.text[0])
+        cmd_http_warn(r, err.text);
+    return true;
+}
+
 /* The first id lets a client that has received no event yet reconnect without a gap. */
 static void start_sending(struct http_request *r) {
     struct follower *f = r->state;
@@ -274,10 +296,9 @@ static void find_start(struct http_request *r) {
     uint64_t end = 0;
     int rc = esdb_end_position(r->db, &end, &err);
 
-    if (rc == 0 && (!cmd_http_join_link(r, &f->query) || (f->resumes && !check_last_id(r, end)) ||
-                    (f->until_end && !cmd_http_check_streams(r, q))))
+    if (rc == 0 &&
+        (!take_link(r) || (f->resumes && !check_last_id(r, end)) || (f->until_end && !cmd_http_check_streams(r, q))))
         return;
-    f->link = cmd_link_watch_of(cmd_http_parameter(r, "link"), f->query.link);
     if (f->until_end && end == 0)
         q->limit = 0;
     else if (f->until_end && end <= q->to_position)

@@ -65,7 +65,7 @@ static int parse(const esdb *db, const char *path, char *text, struct esdb_bookm
         cmd_message("%s: is not a cursor file", path);
         return 2;
     }
-    return link_us != 0 && cmd_link_selected() && link_us != cmd_link_created_us() ? cmd_link_report_other(path) : 0;
+    return cmd_link_admit(path, link_us);
 }
 
 /* Opens without waiting, as a FIFO would make it do. Returns the descriptor, or -1 and errno; ENXIO: a special file. */

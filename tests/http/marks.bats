@@ -252,3 +252,25 @@ released() {
     keep 2 chat
     expect 409 GET "/ds/chat?offset=$(<marks/offset)"
 }
+
+@test "the id of an earlier link is refused, even if it lies after the creation of the present one" {
+    { events 1 b; events 1 a; } | esdb-append -q
+    esdb-link create l a
+    start_server
+    follow out '/events?link=l'
+    esdb-link delete l
+    esdb-link create l b
+    events 1 a | esdb-append -q
+    wait_for 60 grep -q '^event: problem' out
+    for id in $(sed -n 's/^id: //p' out); do
+        expect 410 GET '/events?link=l&until-end' -H 'Accept: text/event-stream' -H "Last-Event-ID: $id"
+    done
+    expect 200 GET '/events?link=l&from=start&until-end' -H 'Accept: text/event-stream'
+    first=$(sed -n 's/^id: //p' body | head -n 1)
+    expect 200 GET '/events?link=l&until-end' -H 'Accept: text/event-stream' -H "Last-Event-ID: $first"
+    assert_equal "$(data_of body | jq -r .stream_id)" b
+    esdb-link delete l
+    esdb-link create l b --jq .
+    expect 200 GET '/events?link=l&until-end' -H 'Accept: text/event-stream' -H "Last-Event-ID: $first"
+    assert_regex "$(header Esdb-Message)" 'has read an earlier link'
+}
