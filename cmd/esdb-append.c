@@ -394,9 +394,9 @@ int main(int argc, char **argv) {
     parse(&p, &args);
     if ((status = open_store(&p, &db)) != 0)
         return cmd_finish(status);
-    if ((status = cmd_event_find_cause(&p.event, db)) == 0) {
+    if ((status = cmd_event_find_cause(&p.event, db, &p.append.lacks_cause)) == 0) {
         p.append.import.metadata = p.event.metadata.text;
-        p.append.has_cause = p.event.caused_by != NULL;
+        p.append.cause = p.event.caused_by;
         status = cmd_append(&p.append, db);
     }
     cmd_leave_store(db);

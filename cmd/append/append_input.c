@@ -223,6 +223,11 @@ static int tell_empty(const struct esdb_import_options *o) {
     return is_wrong ? 2 : 0;
 }
 
+static int report_missing_cause(const char *id) {
+    cmd_message("--caused-by: no event has the id %s; for an event of another store, use -m causation_id=%s", id, id);
+    return 4;
+}
+
 /* Reports the outcome, after the receipts. Returns the exit status. */
 static int conclude(const struct run *r, int rc, const struct esdb_import_result *result,
                     const struct esdb_error *err) {
@@ -232,7 +237,9 @@ static int conclude(const struct run *r, int rc, const struct esdb_import_result
 
     if (rc == ESDB_EUNKNOWN && !r->a->quiet)
         cmd_out_text(cmd_stdout(), "{\"outcome\":\"unknown\"}\n");
-    if (rc != 0)
+    if (r->a->lacks_cause && (rc == ESDB_ECONFLICT || (rc == 0 && result->found == 0)))
+        status = report_missing_cause(r->a->cause);
+    else if (rc != 0)
         status = cmd_report(rc, err);
     else if (status == 0 && result->skipped > 0)
         status = 8;
@@ -264,6 +271,10 @@ int cmd_append(struct cmd_append *a, esdb *db) {
     struct esdb_error err = {0};
     int rc;
 
+    if (a->lacks_cause && !options.idempotent && !options.source.at)
+        return report_missing_cause(a->cause);
+    if (a->lacks_cause)
+        options.expectation_count = 0; /* a repeat is not held to them */
     options.receipts = a->quiet ? NULL : print_receipts;
     options.tell = tell;
     options.context = &r;
@@ -272,8 +283,8 @@ int cmd_append(struct cmd_append *a, esdb *db) {
     rc = db ? esdb_import_open(db, &options, &r.import, &err) : cmd_remote_import_open(&options, &r.import, &err);
     if (rc != 0)
         return cmd_report(rc, &err);
-    if (a->has_cause)
-        es_import_require_cause(r.import);
+    if (a->cause)
+        es_import_require_cause(r.import, a->lacks_cause);
     if (a->event.at) {
         if (esdb_import_put(r.import, a->event.at, a->event.len) == 0)
             esdb_import_put(r.import, NULL, 0);

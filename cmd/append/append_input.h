@@ -9,7 +9,8 @@ struct cmd_append {
     struct esdb_text event;            /* as JSON, instead of standard input; at == NULL: none */
     const char **seen;                 /* files with conditions; owned */
     size_t seen_count;
-    bool has_cause; /* --caused-by */
+    const char *cause; /* --caused-by; NULL: none */
+    bool lacks_cause;  /* the store does not have it, so only a repeat can succeed */
     bool quiet;
     bool prompt; /* end a frame at once if its receipt is awaited */
     bool cut;    /* set by cmd_append(): a signal came before the end of the input */

@@ -141,7 +141,7 @@ static int find(esdb *db, struct esdb_text id, esdb_cursor **cursor, struct esdb
     return rc != 0 ? rc : esdb_cursor_next(*cursor, out, err);
 }
 
-int cmd_event_find_cause(struct cmd_event_options *e, esdb *db) {
+int cmd_event_find_cause(struct cmd_event_options *e, esdb *db, bool *is_gone) {
     struct esdb_text id = cmd_text(e->caused_by);
     struct esdb_error err = {0};
     struct esdb_event cause;
@@ -151,14 +151,11 @@ int cmd_event_find_cause(struct cmd_event_options *e, esdb *db) {
     if (!e->caused_by)
         return 0;
     rc = find(db, id, &cursor, &cause, &err);
-    if (rc == 0 && !add_string(&e->metadata, "causation_id", id))
+    if (!add_string(&e->metadata, "causation_id", id))
         cmd_usage_error("-m causation_id=... cannot be used with --caused-by");
     if (rc == 0)
         add_correlation(e, &cause);
     esdb_cursor_close(cursor);
-    if (rc != ESDB_END) /* prints nothing for 0 */
-        return cmd_report(rc, &err);
-    cmd_message("--caused-by: no event has the id %s; for an event of another store, use -m causation_id=%s",
-                e->caused_by, e->caused_by);
-    return 4;
+    *is_gone = rc == ESDB_END;
+    return *is_gone ? 0 : cmd_report(rc, &err);
 }

@@ -27,7 +27,8 @@ void cmd_event_option(struct cmd_event_options *e, const struct cmd_args *args, 
  * the cause. */
 void cmd_event_options_check(struct cmd_event_options *e);
 
-/* --caused-by: completes the metadata. Returns 0, or an exit status after a message. db as for cmd_append(). */
-int cmd_event_find_cause(struct cmd_event_options *e, esdb *db);
+/* --caused-by: completes the metadata, and sets *is_gone if there is no such event. Returns 0, or an exit status after a
+ * message. db as for cmd_append(). */
+int cmd_event_find_cause(struct cmd_event_options *e, esdb *db, bool *is_gone);
 
 #endif

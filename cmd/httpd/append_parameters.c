@@ -86,6 +86,13 @@ static void add_correlation(struct http_append_options *o, const struct esdb_eve
     o->import.metadata = o->metadata.text;
 }
 
+bool cmd_http_refuse_missing_cause(struct http_request *r) {
+    const char *id = cmd_http_parameter(r, "caused-by");
+
+    return cmd_http_problem(r, 404, 4,
+                            "--caused-by: no event has the id %s; of one in another store: -m causation_id=%s", id, id);
+}
+
 /* An event that the client may not read does not exist for it. */
 bool cmd_http_find_cause(struct http_request *r, struct http_append_options *o) {
     struct esdb_text id = cmd_text(cmd_http_parameter(r, "caused-by"));
@@ -110,10 +117,9 @@ bool cmd_http_find_cause(struct http_request *r, struct http_append_options *o) 
     if (rc == 0)
         add_correlation(o, &cause);
     esdb_cursor_close(cursor);
-    if (rc == ESDB_END)
-        return cmd_http_problem(r, 404, 4,
-                                "--caused-by: no event has the id %s; of one in another store: -m causation_id=%s",
-                                id.at, id.at);
+    o->lacks_cause = rc == ESDB_END;
+    if (o->lacks_cause)
+        return o->key || o->import.idempotent || o->import.source.at || cmd_http_refuse_missing_cause(r);
     return rc == 0 || cmd_http_fail(r, rc, &err);
 }
 

@@ -13,6 +13,7 @@ struct http_append_options {
     uint64_t timeout_ms;
     const char *key; /* Idempotency-Key; NULL: none */
     bool is_binary_cloudevent;
+    bool lacks_cause; /* the event of caused-by is gone, so only a repeat can succeed */
     struct cmd_object metadata;
     struct esdb_import_map *maps; /* owned */
     struct esdb_text *columns;    /* owned */
@@ -24,5 +25,6 @@ void cmd_http_release_append(struct http_append_options *o);
 
 /* On a worker: adds the metadata that the parameter caused-by stands for. False: the answer is a problem. */
 bool cmd_http_find_cause(struct http_request *r, struct http_append_options *o);
+bool cmd_http_refuse_missing_cause(struct http_request *r); /* returns false */
 
 #endif

@@ -233,6 +233,10 @@ static void appended(struct http_request *r) {
 
     if (r->appended->rc == ESDB_EINVALID && take_rejected(r))
         return;
+    if (a->o.lacks_cause && (r->appended->rc == ESDB_ECONFLICT || a->found == 0)) {
+        cmd_http_refuse_missing_cause(r);
+        return;
+    }
     if (r->appended->rc == ESDB_ECONFLICT && strcmp(r->appended->err.stream_id, ESDB_SEEN_STREAM) == 0) {
         cmd_http_problem(r, 412, 3, "%s",
                          a->has_seen_system && *cmd_http_client(r) ? HTTP_SEEN_CONFLICT : r->appended->err.text);
@@ -283,7 +287,7 @@ static void submit(struct http_request *r, bool before_last) {
     struct esdb_error err;
 
     err.code = 0;
-    for (size_t i = 0; i < o->expected.count; i++) {
+    for (size_t i = 0; i < o->expected.count && !o->lacks_cause; i++) {
         const struct esdb_import_expectation *x = &o->expected.list[i];
         int rc;
 
@@ -342,6 +346,8 @@ static enum es_ingest_result add_event(struct http_request *r, struct esdb_new_e
     }
     uint64_t line = es_input_advance(&a->ingest.in, a->ingest.event_at);
 
+    if (rc == 0 && a->o.lacks_cause)
+        rc = es_ingest_expect_repeat(a->batch, e, &err);
     if (rc == 0)
         rc = es_buffer_add(&a->event_lines, &line, sizeof line);
     a->has_cloudevents |= a->ingest.is_cloudevent;

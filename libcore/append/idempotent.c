@@ -18,8 +18,9 @@
 /* An event of the batch, and the result of looking up its id. */
 struct lookup {
     struct fmt_event wanted;
-    bool by_source; /* ESDB_BY_SOURCE */
-    bool removed;   /* look for the record of its id, instead of the event */
+    bool by_source;   /* ESDB_BY_SOURCE */
+    bool lacks_cause; /* ES_REPEAT_ONLY */
+    bool removed;     /* look for the record of its id, instead of the event */
     bool found, equal;
     uint64_t position;
     struct fmt_event event; /* the existing event */
@@ -44,9 +45,23 @@ static bool take_record(struct lookup *l) {
     return true;
 }
 
-static bool equal_content(const struct fmt_event *a, const struct fmt_event *b) {
+/* Returns whether `stored` is `wanted` with a correlation_id added. */
+static bool adds_correlation(struct esdb_text stored, struct esdb_text wanted) {
+    const size_t key_len = FMT_LEN(",\"correlation_id\":");
+    struct esdb_text value = fmt_json_get(stored, "correlation_id");
+    if (!value.at || (size_t)(value.at - stored.at) < key_len || stored.len != wanted.len + key_len + value.len)
+        return false;
+    size_t before = (size_t)(value.at - stored.at) - key_len;
+    return memcmp(stored.at, wanted.at, before) == 0 &&
+           memcmp(value.at + value.len, wanted.at + before, wanted.len - before) == 0;
+}
+
+static bool equal_content(const struct lookup *l) {
+    const struct fmt_event *a = &l->wanted, *b = &l->event;
+    if (!fmt_text_equal(a->metadata, b->metadata) && !(l->lacks_cause && adds_correlation(b->metadata, a->metadata)))
+        return false;
     return a->flags == b->flags && fmt_text_equal(a->event_type, b->event_type) && fmt_text_equal(a->data, b->data) &&
-           fmt_text_equal(a->metadata, b->metadata) && fmt_text_equal(a->data_content_type, b->data_content_type) &&
+           fmt_text_equal(a->data_content_type, b->data_content_type) &&
            fmt_text_equal(a->metadata_content_type, b->metadata_content_type);
 }
 
@@ -78,7 +93,7 @@ static int look_in(struct es_view *v, struct lookup *l, struct esdb_error *err) 
             l->found = take_record(l) && l->event.stream_id.at;
         else
             l->found = !l->by_source || same_source(&l->event, &l->wanted);
-        l->equal = l->removed || equal_content(&l->wanted, &l->event);
+        l->equal = l->removed || equal_content(l);
     }
     es_buffer_release(&ordinals);
     return rc;
@@ -212,17 +227,17 @@ int es_find_existing(esdb *db, esdb_batch *b, unsigned flags, const struct fmt_m
     }
     for (uint32_t i = 0; rc == 0 && i < count; i++) {
         const struct es_batch_event *e = es_batch_event_at(b, i);
-        struct lookup l = {.by_source = by_source};
+        struct es_batch_stream *s = es_batch_stream_at(b, e->stream);
+        struct lookup l = {.by_source = by_source, .lacks_cause = s->expects && s->expected == ES_REPEAT_ONLY};
         (void)fmt_event_decode(b->frame.at + e->offset, b->frame.len - e->offset, &l.wanted);
         rc = look_up(db, tail, &l, err);
-        if (rc == 0 && l.found && begins_anew(es_batch_stream_at(b, e->stream)))
+        if (rc == 0 && l.found && begins_anew(s))
             rc = leave_deleted(db, tail, &l, err);
         l.removed = !l.found && es_id_is_derived(l.wanted.event_id);
         if (rc == 0 && l.removed)
             rc = look_up(db, tail, &l, err);
         if (rc < 0)
             return rc;
-        struct es_batch_stream *s = es_batch_stream_at(b, e->stream);
         if (l.found && !l.equal)
             return es_fail(err, ESDB_ECONFLICT,
                            "%.*s: event_id %.*s already exists with different content (version %llu)", (int)s->name_len,

@@ -7,6 +7,11 @@
 #include "libcore/index/batch.h"
 #include "libcore/log/store.h"
 
+/* An expected version that no stream has, for events whose cause is gone. Ids are looked up before expectations, so the batch
+ * gets the receipt of its first append, or a conflict. Its events may lack the correlation_id that came from the cause. As
+ * an expectation, this passes through every protocol and every release. */
+#define ES_REPEAT_ONLY INT64_MAX
+
 /* Looks up the batch's event ids in their streams; append lock held. 0: none exists. ES_NOTHING_NEW: all exist, with
  * equal content; *out is their original receipt. ESDB_ECONFLICT: only some exist, or an id exists with other content.
  * Of `flags`, only ESDB_BY_SOURCE matters. */

@@ -32,7 +32,7 @@ struct esdb_import {
     bool looked;            /* incomplete input was examined since the last bytes came */
     bool passed;            /* input written by earlier runs was skipped */
     bool is_unfinished;     /* what is left of the input may be completed for a later run: never skip it */
-    bool has_cloudevents;
+    bool has_cloudevents, lacks_cause;
     bool has_warned; /* about a line that is stored differently than expected */
     struct es_resume resume;
     struct es_source_event source;
@@ -194,6 +194,8 @@ static int add_event(struct esdb_import *i, const struct esdb_new_event *e) {
         refuse(i, e, err.text);
         return ESDB_EINVALID;
     }
+    if (rc == 0 && i->lacks_cause)
+        rc = es_ingest_expect_repeat(i->batch, e, &err);
     if (rc != 0) {
         i->err = err;
         i->rc = rc;
@@ -515,7 +517,8 @@ int es_import_open_remote(const struct es_remote_store *store, const struct esdb
     return open_import(NULL, store, o, out, err);
 }
 
-void es_import_require_cause(esdb_import *i) {
+void es_import_require_cause(esdb_import *i, bool is_gone) {
+    i->lacks_cause = is_gone;
     es_ingest_require_cause(&i->ingest);
 }
 

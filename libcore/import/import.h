@@ -4,7 +4,7 @@
 
 #include "libcore/esdb.h"
 
-/* See es_ingest_require_cause(). Call before the first input. */
-void es_import_require_cause(esdb_import *i);
+/* See es_ingest_require_cause() and, if the cause is gone, es_ingest_expect_repeat(). Call before the first input. */
+void es_import_require_cause(esdb_import *i, bool is_gone);
 
 #endif

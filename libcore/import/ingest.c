@@ -12,6 +12,7 @@
 #include "format/json_path.h"
 #include "format/limits.h"
 #include "format/utf8.h"
+#include "libcore/append/idempotent.h"
 #include "libcore/base/error.h"
 #include "libcore/base/number.h"
 #include "libcore/import/cloudevent_input.h"
@@ -50,6 +51,10 @@ int es_ingest_init(struct es_ingest *g, const struct esdb_import_options *o, str
 
 void es_ingest_require_cause(struct es_ingest *g) {
     es_members_set_rule(&g->members, "causation_id", ES_MEMBER_REQUIRED);
+}
+
+int es_ingest_expect_repeat(esdb_batch *b, const struct esdb_new_event *e, struct esdb_error *err) {
+    return esdb_batch_expect(b, e->stream_id, ES_REPEAT_ONLY, err);
 }
 
 void es_ingest_release(struct es_ingest *g) {
