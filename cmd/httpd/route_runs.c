@@ -82,6 +82,10 @@ static void conclude(struct http_request *r) {
         cmd_http_problem(r, 503, 6, "%s was ended by signal %d", run->tool, WTERMSIG(how));
         return;
     }
+    /* A follower whose store was replaced has only lost its connection. Its next run finds out whether the history is the same. */
+    if (WEXITSTATUS(how) == esdb_exit_status(ESDB_EUNAVAILABLE) && strcmp(run->tool, "esdb-tail") == 0 &&
+        !cmd_http_check_place(r))
+        return;
     cmd_record_add_number(&record, (uint64_t)WEXITSTATUS(how));
     cmd_packet_add(&r->out, RUN_EXIT, cmd_text_of(&record));
     cmd_http_release_buffer(&record);

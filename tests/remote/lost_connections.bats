@@ -192,3 +192,40 @@ is_caught_up() {
     https_proxy=$URL run -6 esdb-append -S "$URL" --timeout 1ms -t A --no-data s
     refute_output --partial proxy
 }
+
+@test "followers continue when their store is replaced by one of the same history, and end with 9 at another" {
+    local name pids=() names=(plain running named)
+    events 2 s | esdb-append -q
+    esdb-sub create named s
+    esdb-backup -q --copy old
+    start_server
+    in_background plain esdb-tail -S "$URL" s --from start
+    pids+=("$CLIENT")
+    in_background running esdb-tail -S "$URL" s --from start --exec -- echo '{version}'
+    pids+=("$CLIENT")
+    in_background named esdb-tail -S "$URL" --name named
+    pids+=("$CLIENT")
+    for name in "${names[@]}"; do wait_for 60 has_lines "$name" 2; done
+    wait_for 60 is_caught_up named
+    esdb-backup -q --copy same
+    esdb-backup -q restore same restored
+    mv "$ESDB_STORE" first
+    mv restored "$ESDB_STORE"
+    esdb-append -q -t Later --no-data s
+    wait_for 60 grep -qx 2 running
+    for name in plain named; do wait_for 60 grep -q Later $name; done
+    assert_equal "$(lines_of plain)" 3
+    esdb-append -q -t Last --no-data s
+    wait_for 60 grep -qx 3 running
+    for name in plain named; do wait_for 60 grep -q Last $name; done
+    esdb-backup -q restore old restored
+    events 20 s | esdb-append -q -S restored
+    mv "$ESDB_STORE" second
+    mv restored "$ESDB_STORE"
+    for name in "${names[@]}"; do wait_for 60 grep -q 'another history' "$name.err"; done
+    for name in "${pids[@]}"; do
+        status=0
+        wait "$name" || status=$?
+        assert_equal "$status" 9
+    done
+}
