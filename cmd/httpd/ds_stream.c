@@ -100,6 +100,7 @@ static bool take_record(void *context, const struct esdb_event *e) {
     char type[DS_TYPE_ROOM];
 
     s->record = (int64_t)e->version;
+    s->record_position = e->position;
     if (!is_text(e->event_type, "$ds-state") || generation_of(e).first < s->generation.first || s->is_forbidden)
         return true;
     s->exists = true;
@@ -133,6 +134,42 @@ static int lift_expiry(esdb *db, struct ds_stream *s, uint64_t newest_us, struct
     if (is_later)
         s->settings.expires_us = DS_NEVER;
     return rc;
+}
+
+static uint64_t expiry_us(const struct ds_stream *s) {
+    uint64_t ttl_s = s->settings.ttl_s;
+
+    return ttl_s == DS_NEVER ? s->settings.expires_us : s->used_us + ttl_s * 1000000 + SLACK_US(ttl_s);
+}
+
+static bool is_expired(const struct ds_stream *s) {
+    return s->exists && cmd_epoch_us() >= expiry_us(s);
+}
+
+/* An undelete after the record counts like an append by another tool. */
+static bool take_undelete(void *context, const struct esdb_event *e) {
+    struct ds_stream *s = context;
+
+    if (e->position < s->record_position)
+        return true;
+    if (!is_text(e->event_type, "$stream-undeleted"))
+        return false;
+    if (e->epoch_us >= s->settings.expires_us)
+        s->settings.expires_us = DS_NEVER;
+    if (e->epoch_us > s->used_us)
+        s->used_us = e->epoch_us;
+    return true;
+}
+
+/* A reader must not reverse an undelete. Events from before the generation never had its lifetime, so with them it has none. */
+static int honour_undelete(esdb *db, struct ds_stream *s, struct esdb_error *err) {
+    char system[NAME_ROOM];
+
+    if (s->start < s->generation.first)
+        s->settings.ttl_s = s->settings.expires_us = DS_NEVER;
+    if (!is_expired(s))
+        return 0;
+    return read_back(db, system_name(system, FMT_META_PREFIX, s), UINT64_MAX, take_undelete, s, err);
 }
 
 /* Others may append meanwhile. The record is read as of the newest message, which it precedes in their frame, so the two
@@ -169,7 +206,7 @@ static int load(esdb *db, const char *name, struct ds_stream *s, struct esdb_err
     rc = lift_expiry(db, s, info.last_epoch_us, err);
     if (info.last_epoch_us > s->used_us)
         s->used_us = info.last_epoch_us;
-    return rc;
+    return rc == 0 ? honour_undelete(db, s, err) : rc;
 }
 
 struct producer_search {
@@ -321,12 +358,6 @@ int cmd_ds_delete(esdb *db, const struct ds_stream *s, struct esdb_error *err) {
 
 /* ---- lifetimes ---- */
 
-static uint64_t expiry_us(const struct ds_stream *s) {
-    uint64_t ttl_s = s->settings.ttl_s;
-
-    return ttl_s == DS_NEVER ? s->settings.expires_us : s->used_us + ttl_s * 1000000 + SLACK_US(ttl_s);
-}
-
 /* Deletes exactly the events that were seen, since the name may be in use again. The record goes too: otherwise an
  * undeleted stream would expire at once. */
 static int expire(esdb *db, const struct ds_stream *s, struct esdb_error *err) {
@@ -356,10 +387,6 @@ int cmd_ds_patience_ms(const struct ds_stream *s, int max_ms) {
 }
 
 /* ---- requests ---- */
-
-static bool is_expired(const struct ds_stream *s) {
-    return s->exists && cmd_epoch_us() >= expiry_us(s);
-}
 
 bool cmd_ds_load(struct http_request *r, struct ds_stream *out) {
     uint64_t deadline_ms = cmd_now_ms() + HTTP_LOCK_MS;

@@ -354,3 +354,22 @@ is_gone() {
 }
 
 @test "docs/durable-streams.md runs and prints what it shows" { run_page docs/durable-streams.md; }
+
+@test "a read does not reverse an undelete, and a lifetime does not extend to earlier events" {
+    jq -nc '{stream_id: "$ds:idle", event_type: "$ds-state", data: {first: 0, created: 1, content_type: "application/json", ttl: 3600}},
+        {stream_id: "idle", event_type: "Message", data: 1} | .epoch_us = ((now - 7200) * 1e6 | floor)' |
+        esdb-append -q --system --preserve
+    start_server
+    expect 201 PUT /ds/past "${JSON[@]}" -H 'Stream-Expires-At: 2001-01-01T00:00:00Z' -d 1
+    for name in idle past; do
+        esdb-stream delete $name
+        esdb-stream undelete $name
+        holds $name '[1]'
+    done
+    esdb-append -q -t A --data-json 1 old
+    esdb-stream delete old
+    expect 201 PUT /ds/old "${JSON[@]}" -H 'Stream-TTL: 3600'
+    esdb-stream undelete old
+    expect 200 HEAD /ds/old
+    assert_equal "$(header Stream-TTL)" ''
+}
