@@ -136,8 +136,13 @@ static struct http_peer *peer_of(struct MHD_Connection *connection) {
 /* The only place where the target is still as the client sent it. */
 static void *on_target(void *context, const char *target, struct MHD_Connection *connection) {
     struct http_exchange *x = cmd_http_new(target ? target : "");
+    char *query = target ? strchr(target, '?') : NULL;
 
     (void)context;
+    /* libmicrohttpd goes on to parse the query in this buffer. It takes a list entry for each parameter out of
+     * CONNECTION_MEMORY, and does not answer when that runs out. The exchange has its own copy, so it is left nothing to parse. */
+    if (query)
+        query[1] = '\0';
     x->connection = connection;
     x->peer = peer_of(connection);
     x->peer->exchange = x;

@@ -211,3 +211,10 @@ A='{"event_type":"A"}'
     done
     assert_equal "$(esdb-read --all --system --count)" "$before"
 }
+
+@test "a request is answered however many parameters its URL has" {
+    events 1 a7 | esdb-append -q
+    start_server
+    expect 200 GET "/events?limit=1$(printf '&stream=a%d*' $(seq 250))"
+    assert_json .stream_id a7
+}
