@@ -10,7 +10,7 @@
 #include "libcore/base/json_put.h"
 #include "libcore/base/os.h"
 #include "libcore/index/tombstones.h"
-#include "libcore/stream/erased_event.h"
+#include "libcore/query/erased_event.h"
 
 /* An event_id to erase; the list is sorted by id. */
 struct wanted {

@@ -16,7 +16,7 @@
 #include "libcore/base/json_put.h"
 #include "libcore/base/number.h"
 #include "libcore/index/tombstones.h"
-#include "libcore/stream/erased_event.h"
+#include "libcore/query/erased_event.h"
 #include "libcore/stream/origin.h"
 
 #define TYPE "$archive-place"

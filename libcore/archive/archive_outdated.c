@@ -14,7 +14,7 @@
 #include "libcore/archive/archive.h"
 #include "libcore/base/number.h"
 #include "libcore/index/tombstones.h"
-#include "libcore/stream/erased_event.h"
+#include "libcore/query/erased_event.h"
 
 #define OUTDATED "$archives-outdated"
 #define EXAMINED "$archive-examined"

@@ -214,6 +214,7 @@ int esdb_archive_cursor_open(esdb_archive *a, const struct esdb_query *q, esdb_a
 void esdb_archive_cursor_close(esdb_archive_cursor *c) {
     if (!c)
         return;
+    es_erasure_watch_release(&c->erasures);
     es_select_release(&c->select);
     es_filter_release(&c->filter);
     es_stream_filter_release(&c->streams);

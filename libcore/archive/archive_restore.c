@@ -19,8 +19,8 @@
 #include "libcore/index/segment_view.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/log/read_horizon.h"
+#include "libcore/query/erased_event.h"
 #include "libcore/query/one_event.h"
-#include "libcore/stream/erased_event.h"
 #include "libcore/stream/origin.h"
 
 #define TRIES 10 /* attempts while other processes erase events of the stream */

@@ -9,7 +9,7 @@
 #define ES_LINK_ORIGIN_KEY "link_source" /* in the metadata of a copy */
 
 struct es_copy_source {
-    char name[FMT_STREAM_ID_MAX];
+    char name[FMT_STREAM_NAME_MAX];
     size_t name_len;
     uint64_t version;
 };

@@ -7,9 +7,9 @@
 #include "libcore/base/event_json.h"
 #include "libcore/base/os.h"
 #include "libcore/link/link_program.h"
+#include "libcore/query/copies.h"
 #include "libcore/query/hidden.h"
 #include "libcore/schema/large_numbers.h"
-#include "libcore/stream/copies.h"
 
 #define BATCH_EVENTS 4096u    /* for jq */
 #define FRAME_SIZE (1u << 20) /* a frame is written at this size, so the largest event still fits */

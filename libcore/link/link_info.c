@@ -6,7 +6,6 @@
 #include "libcore/index/stream_names.h"
 #include "libcore/link/link.h"
 #include "libcore/query/one_event.h"
-#include "libcore/stream/copies.h"
 
 #define SPEED_LASTS_US 5000000u /* a busy runner saves more often than this */
 
@@ -100,19 +99,14 @@ int esdb_link_lag(const esdb_link *l, uint64_t *events, uint64_t *epoch_us, stru
 
 int esdb_link_skipped(const esdb_link *l, void (*fn)(void *context, struct esdb_text json), void *context,
                       struct esdb_error *err) {
-    struct es_tombstones *life;
     struct esdb_query q = es_stream_query(&l->stream[ES_LINK_SKIPS], 0);
     struct esdb_event e;
     esdb_cursor *c = NULL;
-    int rc = es_tombstones_open(l->db, UINT64_MAX, &life, err);
-    if (rc < 0)
-        return rc;
     q.from_version = l->record.first_skip;
-    rc = esdb_cursor_resume(l->db, &q, NULL, 0, &c, err);
+    int rc = esdb_cursor_resume(l->db, &q, NULL, 0, &c, err);
     while (rc == 0 && (rc = esdb_cursor_next(c, &e, err)) == 0)
-        if (e.data.at && !e.binary && !es_parked_is_stale(life, e.data))
+        if (e.data.at && !e.binary)
             fn(context, e.data);
     esdb_cursor_close(c);
-    es_tombstones_close(life);
     return rc == ESDB_END ? 0 : rc;
 }

@@ -248,6 +248,7 @@ void esdb_cursor_close(esdb_cursor *c) {
     end_span(c);
     esdb_cursor_close(c->stored);
     esdb_upcaster_close(c->upcaster);
+    es_erasure_watch_release(&c->erasures);
     es_select_release(&c->select);
     es_stream_filter_release(&c->streams);
     es_filter_release(&c->filter);

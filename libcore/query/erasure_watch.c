@@ -13,7 +13,11 @@
 #define LOOK_MS 100
 
 void es_erasure_watch_init(struct es_erasure_watch *w, esdb *db, uint64_t known_end) {
-    *w = (struct es_erasure_watch){.db = db, .known_end = known_end};
+    *w = (struct es_erasure_watch){.db = db, .known_end = known_end, .copies = {.db = db}};
+}
+
+void es_erasure_watch_release(struct es_erasure_watch *w) {
+    es_copies_release(&w->copies);
 }
 
 /* Returns a word that changes before an erasure becomes visible; never 0. Without a head page nothing is written. */
@@ -55,6 +59,7 @@ static int note_erasures(struct es_erasure_watch *w, struct esdb_error *err) {
             uint64_t bit = hash_of_subject(e.stream_id) % ES_ERASURE_WATCH_BITS;
             w->streams[bit / 8] |= (uint8_t)(1u << bit % 8);
             w->count++;
+            es_copies_release(&w->copies);
         }
     }
     esdb_cursor_close(c);
@@ -101,12 +106,30 @@ int es_erasure_watch_look(struct es_erasure_watch *w, struct esdb_error *err) {
     return stamp == w->stamp ? 0 : catch_up(w, stamp, err);
 }
 
+/* The reader may hold a segment that compaction has replaced, together with what proved the copy stale. */
+static int is_blanked(esdb *db, const struct esdb_event *e, bool *gone, struct esdb_error *err) {
+    struct esdb_event now;
+    esdb_cursor *c;
+    int rc = es_stored_event(db, e->stream_id, e->version, &c, &now, err);
+    if (rc == 0)
+        esdb_cursor_close(c);
+    *gone = rc == ESDB_END;
+    return rc < 0 ? rc : 0;
+}
+
+static int ask_of_copy(struct es_erasure_watch *w, const struct esdb_event *e, bool *gone, struct esdb_error *err) {
+    int rc = es_erasure_watch_look(w, err);
+    if (rc == 0)
+        rc = es_shown_copy_is_stale(&w->copies, e, gone, err);
+    return rc == 0 && !*gone && w->count > 0 ? is_blanked(w->db, e, gone, err) : rc;
+}
+
 int es_erasure_watch_ask(struct es_erasure_watch *w, const struct esdb_event *e, bool *gone, struct esdb_error *err) {
     struct es_copy_source source;
     bool is_system = fmt_is_system(e->stream_id);
     *gone = false;
-    if (is_system && !fmt_is_link_stream(e->stream_id))
-        return 0;
+    if (is_system && !fmt_is_link_stream(e->stream_id)) /* readers hide the copies of links like users' events */
+        return es_copies_are_in(e->stream_id) ? ask_of_copy(w, e, gone, err) : 0;
     int rc = es_erasure_watch_look(w, err);
     if (rc < 0 || w->count == 0)
         return rc;

@@ -7,6 +7,7 @@
 #define ES_ERASURE_WATCH_H
 
 #include "libcore/log/store.h"
+#include "libcore/query/copies.h"
 
 #define ES_ERASURE_WATCH_BITS 4096u
 
@@ -17,15 +18,18 @@ struct es_erasure_watch {
     uint64_t look_ms;   /* when to look for a head page again */
     uint64_t count;     /* rises with each erasure that is noted */
     uint8_t streams[ES_ERASURE_WATCH_BITS / 8]; /* by the hash of the name: the stream may be affected */
+    struct es_copies copies;
 };
 
 /* The reader knows the erasures before known_end. */
 void es_erasure_watch_init(struct es_erasure_watch *w, esdb *db, uint64_t known_end);
+void es_erasure_watch_release(struct es_erasure_watch *w);
 
 /* Notes the erasures so far: if `count` is the same afterwards, there were none. */
 int es_erasure_watch_look(struct es_erasure_watch *w, struct esdb_error *err);
 
-/* Sets *gone if the event, or the one of which it is a link's copy, was erased or permanently deleted since. */
+/* Sets *gone if the event, or the one of which it is a link's copy, was erased or permanently deleted since; or if it
+ * is any other stale copy, since whenever. */
 int es_erasure_watch_ask(struct es_erasure_watch *w, const struct esdb_event *e, bool *gone, struct esdb_error *err);
 
 #endif

@@ -4,7 +4,8 @@
 
 #include "libcore/esdb.h"
 
-/* Also gives events that were deleted, truncated or erased, as long as the log has them. For one stream by name. */
+/* Also gives events that were deleted, truncated or erased, and stale copies, as long as the log has them. For streams
+ * by name. */
 #define ES_WITH_HIDDEN (1u << 31)
 
 /* Returns the flags for a cursor that reads an event of this one again. */

@@ -7,7 +7,6 @@
 #include "format/limits.h"
 #include "format/system_streams.h"
 #include "libcore/base/memory_budget.h"
-#include "libcore/index/copy_source.h"
 #include "libcore/query/hidden.h"
 
 static const struct esdb_text members[] = {
@@ -87,6 +86,7 @@ int esdb_lookup_open(esdb *db, unsigned flags, esdb_lookup **out, struct esdb_er
         esdb_lookup_close(l);
         return rc;
     }
+    l->copies = (struct es_copies){.db = db, .life = l->life};
     l->damage = l->life->damage;
     (void)es_horizon_is_whole(db, &l->visible, &l->damage);
     *out = l;
@@ -97,6 +97,7 @@ void esdb_lookup_close(esdb_lookup *l) {
     if (!l)
         return;
     l->db->borrowers--;
+    es_copies_release(&l->copies);
     es_tombstones_close(l->life);
     es_window_release(&l->window);
     es_buffer_release(&l->room);
@@ -233,11 +234,14 @@ static int read_event(struct esdb_lookup *l, struct es_view *v, uint32_t ordinal
     if (rc < 0)
         return note(l, rc, &wrong, err);
     if ((fmt_is_system(e.stream_id) && !(l->flags & ESDB_WITH_SYSTEM)) || e.flags & FMT_EVENT_ERASED ||
-        (!(l->flags & ES_WITH_HIDDEN) &&
-         (es_tombstones_hides(l->life, e.stream_id, e.version) || es_tombstones_hides_copy(l->life, &e))))
+        (!(l->flags & ES_WITH_HIDDEN) && es_tombstones_hides(l->life, e.stream_id, e.version)))
         return ESDB_ENOTFOUND;
     es_event_show(&e, v->seg->header.first_position + ordinal, out);
-    return 0;
+    if (!fmt_is_system(e.stream_id) || l->flags & ES_WITH_HIDDEN)
+        return 0;
+    bool is_stale;
+    rc = es_shown_copy_is_stale(&l->copies, out, &is_stale, err);
+    return rc == 0 && is_stale ? ESDB_ENOTFOUND : rc;
 }
 
 int esdb_lookup_get(esdb_lookup *l, uint64_t position, struct esdb_event *out, struct esdb_error *err) {

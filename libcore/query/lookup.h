@@ -6,6 +6,7 @@
 #include "format/event_keys.h"
 #include "libcore/index/point_read.h"
 #include "libcore/index/tombstones.h"
+#include "libcore/query/copies.h"
 
 struct es_lookup_segment {
     uint64_t name;
@@ -25,6 +26,7 @@ struct esdb_lookup {
     unsigned flags; /* ESDB_WITH_SYSTEM; ES_WITH_HIDDEN, set after opening */
     struct es_horizon visible;
     struct es_tombstones *life;
+    struct es_copies copies;
     struct es_lookup_segment *segment; /* ascending; owned */
     size_t count;
     struct es_window window; /* where the last event lies */

@@ -1,6 +1,7 @@
 #include "libcore/query/one_event.h"
 
 #include "format/system_streams.h"
+#include "libcore/query/hidden.h"
 
 struct esdb_query es_stream_query(const struct esdb_text *stream, unsigned flags) {
     struct esdb_query q;
@@ -11,9 +12,9 @@ struct esdb_query es_stream_query(const struct esdb_text *stream, unsigned flags
     return q;
 }
 
-int es_newest_event(esdb *db, struct esdb_text stream, struct esdb_query *q, esdb_cursor **cursor,
-                    struct esdb_event *out, struct esdb_error *err) {
-    q->flags = ESDB_WITH_SYSTEM | ESDB_LITERAL | ESDB_REVERSE;
+static int read_newest(esdb *db, struct esdb_text stream, struct esdb_query *q, unsigned flags, esdb_cursor **cursor,
+                       struct esdb_event *out, struct esdb_error *err) {
+    q->flags = ESDB_WITH_SYSTEM | ESDB_LITERAL | ESDB_REVERSE | flags;
     q->streams = &stream;
     q->stream_count = 1;
     q->limit = 1;
@@ -26,6 +27,19 @@ int es_newest_event(esdb *db, struct esdb_text stream, struct esdb_query *q, esd
     if (rc != 0)
         esdb_cursor_close(*cursor);
     return rc;
+}
+
+int es_newest_event(esdb *db, struct esdb_text stream, struct esdb_query *q, esdb_cursor **cursor,
+                    struct esdb_event *out, struct esdb_error *err) {
+    return read_newest(db, stream, q, 0, cursor, out, err);
+}
+
+int es_stored_event(esdb *db, struct esdb_text stream, uint64_t version, esdb_cursor **cursor, struct esdb_event *out,
+                    struct esdb_error *err) {
+    struct esdb_query q;
+    esdb_query_init(&q);
+    q.from_version = q.to_version = version;
+    return read_newest(db, stream, &q, ES_WITH_HIDDEN, cursor, out, err);
 }
 
 int es_one_event(esdb *db, struct esdb_text stream, int64_t version, esdb_cursor **cursor, struct esdb_event *out,

@@ -16,6 +16,10 @@ int es_one_event(esdb *db, struct esdb_text stream, int64_t version, esdb_cursor
 int es_newest_event(esdb *db, struct esdb_text stream, struct esdb_query *q, esdb_cursor **cursor,
                     struct esdb_event *out, struct esdb_error *err);
 
+/* Like es_one_event(), but also gives a hidden event or a stale copy, as long as the log has it. */
+int es_stored_event(esdb *db, struct esdb_text stream, uint64_t version, esdb_cursor **cursor, struct esdb_event *out,
+                    struct esdb_error *err);
+
 /* Return a query for the erasures and permanent deletions of all streams from a position on, or a cursor over them. */
 struct esdb_query es_erasures_query(uint64_t from_position);
 int es_open_erasures(esdb *db, uint64_t from_position, esdb_cursor **out, struct esdb_error *err);

@@ -5,9 +5,9 @@
 #include "libcore/index/point_read.h"
 #include "libcore/index/segment_view.h"
 #include "libcore/index/tombstones.h"
+#include "libcore/query/copies.h"
 #include "libcore/retention/compact_segment.h"
 #include "libcore/retention/compact_system_streams.h"
-#include "libcore/stream/copies.h"
 
 /* State of one compaction. */
 struct es_compaction {

@@ -10,8 +10,8 @@
 #include "libcore/index/stream_names.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/log/read_horizon.h"
+#include "libcore/query/erased_event.h"
 #include "libcore/query/one_event.h"
-#include "libcore/stream/erased_event.h"
 #include "libcore/stream/origin.h"
 
 #define ERASED_TYPE "$event-erased"

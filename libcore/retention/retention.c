@@ -14,8 +14,8 @@
 #include "libcore/index/tombstones.h"
 #include "libcore/log/lock.h"
 #include "libcore/log/segment.h"
+#include "libcore/query/erased_event.h"
 #include "libcore/retention/compact_system_streams.h"
-#include "libcore/stream/erased_event.h"
 
 void esdb_retention_init(struct esdb_retention *r) {
     *r = (struct esdb_retention){.before_version = UINT64_MAX, .keep = UINT64_MAX};

@@ -4,20 +4,23 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "format/json_path.h"
 #include "format/system_streams.h"
 #include "libcore/append/append.h"
 #include "libcore/append/roll.h"
 #include "libcore/base/json_put.h"
+#include "libcore/base/number.h"
 #include "libcore/base/os.h"
 #include "libcore/index/copy_source.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/log/quarantine.h"
+#include "libcore/query/erased_event.h"
 #include "libcore/query/hidden.h"
 #include "libcore/query/lookup.h"
 #include "libcore/query/removals.h"
 #include "libcore/stream/delete.h"
-#include "libcore/stream/erased_event.h"
 #include "libcore/stream/origin.h"
+#include "libcore/stream/parked.h"
 #include "libcore/stream/subscription.h"
 
 /* The requested change. */
@@ -411,6 +414,51 @@ static bool find_target(const struct esdb_event *e, struct es_copy_source *out) 
     return true;
 }
 
+/* Counts the event unless it was just erased, through itself or another copy. */
+static int erase_target(esdb *db, const struct es_copy_source *o, uint64_t epoch_us, struct esdb_text reason,
+                        uint64_t *count, struct esdb_error *err) {
+    struct es_stream_tombstones now;
+    int rc = es_tombstones_of(db, es_copy_source_stream(o), UINT64_MAX, &now, err);
+    if (rc < 0 || es_tombstones_in_ranges(now.erased, o->version))
+        return rc;
+    rc = es_version_erase(db, es_copy_source_stream(o), o->version, epoch_us, reason, err);
+    *count += rc == 0;
+    return rc;
+}
+
+static int erase_if_parked(esdb *db, const struct esdb_event *record, struct esdb_text event_id,
+                           struct esdb_text reason, uint64_t *count, struct esdb_error *err) {
+    struct es_copy_source o;
+    struct esdb_text id;
+    uint64_t epoch_us = 0;
+    if (record->binary || !fmt_json_find(record->data, "event_id", &id) || !fmt_json_string_equal(id, event_id) ||
+        !es_copy_source_read(record->data, &o) || fmt_is_system(es_copy_source_stream(&o)))
+        return 0;
+    (void)es_json_number(record->data, "epoch_us", &epoch_us);
+    return erase_target(db, &o, epoch_us, reason, count, err);
+}
+
+/* A parked record, even a settled one, may be all that is left of an event. It has the id in its data only. */
+static int erase_parked(esdb *db, struct esdb_text event_id, struct esdb_text reason, uint64_t *count,
+                        struct esdb_error *err) {
+    const struct esdb_text all = FMT_TEXT(FMT_PARKED_PREFIX "*"), type = FMT_TEXT(ES_PARKED_TYPE);
+    struct esdb_query q;
+    struct esdb_event e;
+    esdb_cursor *c;
+    esdb_query_init(&q);
+    q.flags = ESDB_WITH_SYSTEM | ES_MAY_SKIP;
+    q.streams = &all;
+    q.types = &type;
+    q.stream_count = q.type_count = 1;
+    int rc = esdb_cursor_open(db, &q, &c, err);
+    if (rc < 0)
+        return rc;
+    while (rc == 0 && (rc = esdb_cursor_next(c, &e, err)) == 0)
+        rc = erase_if_parked(db, &e, event_id, reason, count, err);
+    esdb_cursor_close(c);
+    return rc == ESDB_END ? 0 : rc;
+}
+
 /* Includes deleted and truncated events, since they are still in the log. */
 static int erase_found(struct es_found *f, struct esdb_text source, struct esdb_text reason, uint64_t *count,
                        struct esdb_error *err) {
@@ -419,19 +467,13 @@ static int erase_found(struct es_found *f, struct esdb_text source, struct esdb_
     struct esdb_event e;
     int rc;
     while ((rc = es_found_next(f, &e, err)) == 0) {
-        struct es_stream_tombstones now;
         struct es_copy_source o;
         if (!is_from(e.metadata, source) || !find_target(&e, &o) || es_copy_source_is_gone(life, &o))
             continue;
         uint64_t epoch_us = fmt_is_system(e.stream_id) ? 0 : e.epoch_us;
-        rc = es_tombstones_of(db, es_copy_source_stream(&o), UINT64_MAX, &now, err);
-        if (rc == 0 && es_tombstones_in_ranges(now.erased, o.version)) /* this is a copy of what was just erased */
-            continue;
-        if (rc == 0)
-            rc = es_version_erase(db, es_copy_source_stream(&o), o.version, epoch_us, reason, err);
+        rc = erase_target(db, &o, epoch_us, reason, count, err);
         if (rc < 0)
             return rc;
-        ++*count;
     }
     return rc == ESDB_END ? 0 : rc;
 }
@@ -456,6 +498,8 @@ int es_id_erase(esdb *db, struct esdb_text event_id, struct esdb_text source, st
     if (rc == 0 && !esdb_lookup_is_whole(l, err)) /* there may be another one */
         rc = ESDB_ECORRUPT;
     esdb_lookup_close(l);
+    if (rc == 0 && !source.at) /* the record does not have the source */
+        rc = erase_parked(db, event_id, reason, count, err);
     return rc == 0 ? es_quarantine_erase(db, is_named, &named, event_id, count, err) : rc;
 }
 

@@ -95,9 +95,9 @@ struct es_fold_archive {
     void (*close)(void *cursor);
 };
 
-/* Decides whether an event that contains data of others (copies.h) is folded. admit NULL: all are. */
+/* Is told of each event that contains data of others (copies.h), unless `note` is NULL. */
 struct es_fold_copies {
-    int (*admit)(void *context, const struct esdb_event *e, bool *out, struct esdb_error *err);
+    int (*note)(void *context, const struct esdb_event *e, struct esdb_error *err);
     void *context;
 };
 

@@ -12,10 +12,10 @@
 #include "libcore/base/buffer_printf.h"
 #include "libcore/base/json_put.h"
 #include "libcore/base/number.h"
+#include "libcore/query/copies.h"
 #include "libcore/query/one_event.h"
-#include "libcore/stream/copies.h"
+#include "libcore/query/projection.h"
 #include "libcore/stream/fold.h"
-#include "libcore/stream/projection.h"
 #include "libcore/stream/subscription.h"
 
 #define LEASE_SLICE_MS 1000
@@ -39,10 +39,8 @@ struct named {
     char room[FMT_NAME_ROOM];
     int64_t version; /* of its newest event; -1: none */
     struct es_projection made;
-    bool is_kept;               /* a saved state was loaded */
-    const char *rebuilds;       /* why a state that it had cannot be kept; NULL: it is kept, or this is a beginning */
-    struct es_copies copies;    /* for events that are copies */
-    struct es_tombstones *life; /* of `copies`; owned; NULL: not needed yet */
+    bool is_kept;         /* a saved state was loaded */
+    const char *rebuilds; /* why a state that it had cannot be kept; NULL: it is kept, or this is a beginning */
 };
 
 /* ---- the subscription ---- */
@@ -143,7 +141,7 @@ static int load(struct named *n, bool anew, struct esdb_error *err) {
         return rc;
     if (n->info.position > n->info.start) /* it has had a state */
         n->rebuilds = "because its state was erased or lost";
-    rc = n->version < 0 ? ESDB_END : es_one_event(n->db, n->stream, n->version, &cursor, &e, err);
+    rc = n->version < 0 ? ESDB_END : es_stored_event(n->db, n->stream, (uint64_t)n->version, &cursor, &e, err);
     if (rc != 0)
         return rc == ESDB_END ? 0 : rc;
     if (es_json_number(e.data, "created_us", &created_us) && created_us == n->info.created_us)
@@ -208,21 +206,9 @@ static int save(struct named *n, struct esdb_error *err) {
 
 /* ---- folding ---- */
 
-/* Notes where a copy came from. A stale one, which is readable until compaction, must not get into the state. */
-static int admit(void *context, const struct esdb_event *e, bool *out, struct esdb_error *err) {
+static int note_source(void *context, const struct esdb_event *e, struct esdb_error *err) {
     struct named *n = context;
-    bool is_stale;
-    int rc = n->life ? 0 : es_tombstones_open(n->db, UINT64_MAX, &n->life, err);
-    if (rc < 0)
-        return rc;
-    n->copies.life = n->life;
-    rc = es_shown_copy_is_stale(&n->copies, e, &is_stale, err);
-    if (rc < 0)
-        return rc;
-    *out = !is_stale;
-    if (*out && es_sources_add(&n->made.sources, e) < 0)
-        return es_fail(err, -ENOMEM, "%s", n->room);
-    return 0;
+    return es_sources_add(&n->made.sources, e) < 0 ? es_fail(err, -ENOMEM, "%s", n->room) : 0;
 }
 
 /* A run without new events only advances the checkpoint, and what retention removes before it is no loss. But an
@@ -254,7 +240,7 @@ static int fold_events(struct named *n, struct esdb_error *err) {
     int rc = f->resumes ? find_start(n, &rest.from_position, err) : 0;
     if (rc < 0)
         return rc;
-    f->copies = (struct es_fold_copies){admit, n};
+    f->copies = (struct es_fold_copies){note_source, n};
     rc = esdb_fold_read(f, n->db, &rest, &why);
     f->copies = (struct es_fold_copies){0};
     if (rc == ESDB_EINCOMPLETE)
@@ -313,8 +299,6 @@ static int try_run(const struct named *held, bool anew, struct esdb_text init, u
         rc = load(&n, anew, err);
     if (rc == 0)
         rc = go_on(&n, err);
-    es_copies_release(&n.copies);
-    es_tombstones_close(n.life);
     es_buffer_release(&n.made.sources.names);
     return rc;
 }
@@ -333,7 +317,7 @@ static int run(const struct named *n, bool anew, struct esdb_error *err) {
 
 int esdb_fold_continue(esdb_fold *f, esdb *db, struct esdb_text name, const struct esdb_query *q, bool anew,
                        int timeout_ms, struct esdb_error *err) {
-    struct named n = {.fold = f, .db = db, .name = name, .copies = {.db = db}};
+    struct named n = {.fold = f, .db = db, .name = name};
     esdb_selector *recorded = NULL;
     if (f->flags & ESDB_FOLD_PER_STREAM || f->kind == ESDB_FOLD_STATS)
         return es_fail(err, ESDB_EUSAGE, "a projection has a single state, and cannot compute statistics");

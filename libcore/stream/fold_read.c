@@ -8,7 +8,7 @@
 #include "format/system_streams.h"
 #include "libcore/filter/filter.h"
 #include "libcore/filter/stream_filter.h"
-#include "libcore/stream/copies.h"
+#include "libcore/query/copies.h"
 #include "libcore/stream/fold.h"
 #include "libcore/stream/snapshot.h"
 
@@ -142,10 +142,9 @@ static int find_lacking(esdb_fold *f, esdb *db, struct es_stream_filter *filter,
 }
 
 static int take_event(esdb_fold *f, const struct esdb_event *e, struct esdb_error *err) {
-    if (f->copies.admit && es_copies_are_in(e->stream_id)) {
-        bool is_admitted;
-        int rc = f->copies.admit(f->copies.context, e, &is_admitted, err);
-        if (rc < 0 || !is_admitted)
+    if (f->copies.note && es_copies_are_in(e->stream_id)) {
+        int rc = f->copies.note(f->copies.context, e, err);
+        if (rc < 0)
             return rc;
     }
     uint32_t n = es_fold_state_of(f, e->stream_id);

@@ -7,7 +7,7 @@
 #include "format/checksum.h"
 #include "format/system_streams.h"
 #include "libcore/base/number.h"
-#include "libcore/stream/erased_event.h"
+#include "libcore/query/erased_event.h"
 
 static const struct esdb_text origins_stream = {FMT_ORIGINS_STREAM, 8};
 

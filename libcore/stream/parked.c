@@ -11,12 +11,10 @@
 #include "libcore/base/json_put.h"
 #include "libcore/base/number.h"
 #include "libcore/base/spans.h"
-#include "libcore/index/copy_source.h"
+#include "libcore/query/copies.h"
 #include "libcore/query/one_event.h"
-#include "libcore/stream/copies.h"
 #include "libcore/stream/subscription.h"
 
-#define PARKED_TYPE "$event-parked"
 #define CONFLICTS_MAX 1000
 #define MARKS_PER_FRAME 4096
 
@@ -31,26 +29,31 @@ static struct esdb_text stream_of(struct esdb_text name, char room[FMT_STREAM_NA
     return (struct esdb_text){room, (size_t)len};
 }
 
-/* Appends to `stream` if `guard` has the expected version. Returns as es_sub_write_state. */
-static int append(esdb *db, struct esdb_text stream, const char *type, struct esdb_text data, struct esdb_text guard,
-                  int64_t expected, struct esdb_error *err) {
+/* Adds an event to a batch that has its conditions, and appends it. Returns as es_sub_write_state. */
+static int append_to(esdb *db, esdb_batch *b, struct esdb_text stream, const char *type, struct esdb_text data,
+                     struct esdb_error *err) {
     struct esdb_new_event e = {.stream_id = stream, .event_type = {type, strlen(type)}, .data = data, .system = true};
     struct esdb_receipt receipt;
     struct esdb_error why = {0};
+    int rc = esdb_batch_add(b, &e, err);
+    if (rc < 0)
+        return rc;
+    rc = esdb_append(db, b, 0, &receipt, &why);
+    return rc == ESDB_ECONFLICT ? ES_SUB_OVERTAKEN : es_pass_on(err, rc, &why);
+}
+
+/* Appends to `stream` if it has the expected version. */
+static int append(esdb *db, struct esdb_text stream, const char *type, struct esdb_text data, int64_t expected,
+                  struct esdb_error *err) {
     esdb_batch *b;
     int rc = esdb_batch_open(&b);
     if (rc < 0)
         return es_fail(err, rc, "%s", db->path);
-    rc = esdb_batch_expect(b, guard, expected, err);
+    rc = esdb_batch_expect(b, stream, expected, err);
     if (rc == 0)
-        rc = esdb_batch_add(b, &e, err);
-    if (rc == 0) {
-        rc = esdb_append(db, b, 0, &receipt, &why);
-        if (rc != ESDB_ECONFLICT)
-            es_pass_on(err, rc, &why);
-    }
+        rc = append_to(db, b, stream, type, data, err);
     esdb_batch_close(b);
-    return rc == ESDB_ECONFLICT ? ES_SUB_OVERTAKEN : rc;
+    return rc;
 }
 
 /* ---- parking ---- */
@@ -95,48 +98,52 @@ static int encode(struct es_buffer *b, const struct esdb_parked *p) {
     return rc == 0 ? es_put_text(b, "}") : rc;
 }
 
-/* Finds the user's event whose erasure concerns the record: the parked one, or the source of a link's copy. name_len 0:
- * there is none. ESDB_END: the copy no longer exists. */
-static int find_source(esdb *db, const struct esdb_parked *p, struct es_copy_source *out, struct esdb_error *err) {
-    struct esdb_event copy;
-    esdb_cursor *cursor;
-    out->name_len = 0;
-    if (fmt_is_link_stream(p->stream_id)) {
-        int rc = es_one_event(db, p->stream_id, (int64_t)p->version, &cursor, &copy, err);
-        if (rc != 0)
-            return rc;
-        if (!es_copy_source_of(copy.stream_id, copy.metadata, out))
-            out->name_len = 0;
-        esdb_cursor_close(cursor);
-    } else if (p->stream_id.len > 0 && p->stream_id.len <= sizeof out->name && !fmt_is_system(p->stream_id)) {
-        memcpy(out->name, p->stream_id.at, p->stream_id.len);
-        out->name_len = p->stream_id.len;
-        out->version = p->version;
-    }
-    return 0;
-}
-
-/* An erasure blanks the records that precede it, so none may follow it: the append expects the version of "$meta:STREAM"
- * at which the event was still there. ESDB_PAUSED: that has changed. */
-static int try_to_park(esdb_subscription *s, const struct esdb_parked *p, struct esdb_text data,
-                       struct esdb_error *err) {
-    char room[FMT_STREAM_NAME_MAX + 1], meta_room[FMT_NAME_ROOM];
-    struct esdb_text stream = stream_of((struct esdb_text){s->name, s->name_len}, room);
+/* Expects the version of "$meta:STREAM" at which a user's event is still there. ESDB_END: it is not. */
+static int expect_event(esdb *db, const struct esdb_parked *p, esdb_batch *b, struct esdb_error *err) {
+    char room[FMT_NAME_ROOM];
     struct es_stream_tombstones life;
-    struct es_copy_source source;
-    int rc = find_source(s->db, p, &source, err);
-    if (rc != 0)
-        return rc;
-    if (source.name_len == 0)
-        return append(s->db, stream, PARKED_TYPE, data, stream, ESDB_ANY, err);
-    rc = es_tombstones_of(s->db, es_copy_source_stream(&source), UINT64_MAX, &life, err);
+    int rc = es_tombstones_of(db, p->stream_id, UINT64_MAX, &life, err);
     if (rc < 0)
         return rc;
-    if (life.closed || es_tombstones_in_ranges(life.erased, source.version))
+    if (life.closed || es_tombstones_in_ranges(life.erased, p->version))
         return ESDB_END;
-    struct esdb_text meta = fmt_name_join(meta_room, FMT_META_PREFIX, es_copy_source_stream(&source));
-    rc = append(s->db, stream, PARKED_TYPE, data, meta, life.meta_version, err);
-    return rc == ES_SUB_OVERTAKEN ? ESDB_PAUSED : rc;
+    return esdb_batch_expect(b, fmt_name_join(room, FMT_META_PREFIX, p->stream_id), life.meta_version, err);
+}
+
+/* Likewise for a copy, which may descend from any stream. */
+static int expect_copy(esdb *db, const struct esdb_parked *p, esdb_batch *b, struct esdb_error *err) {
+    struct esdb_event copy;
+    esdb_cursor *cursor;
+    uint64_t end;
+    int rc = esdb_end_position(db, &end, err);
+    if (rc == 0)
+        rc = es_one_event(db, p->stream_id, (int64_t)p->version, &cursor, &copy, err);
+    if (rc != 0)
+        return rc;
+    esdb_cursor_close(cursor);
+    return es_copies_expect_no_erasure(b, db, end, err);
+}
+
+/* An erasure blanks the records that precede it, so none may follow it. ESDB_PAUSED: one may have come in between. */
+static int try_to_park(esdb_subscription *s, const struct esdb_parked *p, struct esdb_text data,
+                       struct esdb_error *err) {
+    char room[FMT_STREAM_NAME_MAX + 1];
+    struct esdb_text stream = stream_of((struct esdb_text){s->name, s->name_len}, room);
+    esdb_batch *b;
+    int rc = esdb_batch_open(&b);
+    if (rc < 0)
+        return es_fail(err, rc, "%s", s->db->path);
+    if (es_copies_are_in(p->stream_id))
+        rc = expect_copy(s->db, p, b, err);
+    else if (p->stream_id.len > 0 && p->stream_id.len <= FMT_STREAM_ID_MAX && !fmt_is_system(p->stream_id))
+        rc = expect_event(s->db, p, b, err);
+    if (rc == 0) {
+        rc = append_to(s->db, b, stream, ES_PARKED_TYPE, data, err);
+        if (rc == ES_SUB_OVERTAKEN)
+            rc = ESDB_PAUSED;
+    }
+    esdb_batch_close(b);
+    return rc;
 }
 
 static int park(esdb_subscription *s, const struct esdb_parked *p, struct esdb_text data, struct esdb_error *err) {
@@ -196,7 +203,7 @@ static size_t place_of(const struct esdb_parked_entry *list, size_t count, uint6
 static int follow(struct es_buffer *b, const struct esdb_event *e) {
     struct esdb_parked_entry *list = (struct esdb_parked_entry *)(void *)b->at;
     size_t count = b->len / sizeof *list, size = sizeof *list;
-    bool parks = fmt_text_is(e->event_type, PARKED_TYPE);
+    bool parks = fmt_text_is(e->event_type, ES_PARKED_TYPE);
     bool retries = fmt_text_is(e->event_type, marks[ESDB_PARKED_RETRY]);
     uint64_t position;
     if (!es_json_number(data_of(e), "position", &position))
@@ -230,19 +237,14 @@ static int load(esdb *db, struct esdb_text stream, uint64_t end, struct es_buffe
     struct esdb_query q = es_stream_query(&stream, ESDB_WITH_SYSTEM);
     esdb_cursor *cursor;
     struct esdb_event e;
-    struct es_tombstones *life = NULL;
     /* first: detects conflicts with later events */
     int rc = es_stream_version_before(db, stream, UINT64_MAX, last, err);
     if (rc == 0)
-        rc = es_tombstones_open(db, UINT64_MAX, &life, err);
-    if (rc == 0)
         rc = esdb_cursor_resume(db, &q, NULL, 0, &cursor, err);
-    if (rc < 0) {
-        es_tombstones_close(life);
+    if (rc < 0)
         return rc;
-    }
     while ((rc = esdb_cursor_next(cursor, &e, err)) == 0) {
-        if (e.position >= end || es_parked_is_stale(life, e.data))
+        if (e.position >= end)
             continue;
         if ((rc = follow(list, &e)) < 0) {
             es_fail(err, rc, "%s", db->path);
@@ -250,7 +252,6 @@ static int load(esdb *db, struct esdb_text stream, uint64_t end, struct es_buffe
         }
     }
     esdb_cursor_close(cursor);
-    es_tombstones_close(life);
     return rc == ESDB_END ? 0 : rc;
 }
 
@@ -274,6 +275,24 @@ int esdb_parked_list_before(esdb *db, struct esdb_text name, uint64_t end, struc
 int esdb_parked_list(esdb *db, struct esdb_text name, struct esdb_parked_entry **list, size_t *count,
                      struct esdb_error *err) {
     return esdb_parked_list_before(db, name, UINT64_MAX, list, count, err);
+}
+
+int es_parked_any_settled(esdb *db, struct esdb_text name, uint64_t from_position, bool *out, struct esdb_error *err) {
+    char room[FMT_STREAM_NAME_MAX + 1];
+    const char *done = marks[ESDB_PARKED_DONE], *dropped = marks[ESDB_PARKED_DROPPED];
+    const struct esdb_text types[] = {{done, strlen(done)}, {dropped, strlen(dropped)}};
+    struct esdb_query q;
+    struct esdb_event e;
+    esdb_cursor *cursor;
+    esdb_query_init(&q);
+    q.types = types;
+    q.type_count = sizeof types / sizeof *types;
+    q.from_position = from_position;
+    int rc = es_newest_event(db, stream_of(name, room), &q, &cursor, &e, err);
+    if (rc == 0)
+        esdb_cursor_close(cursor);
+    *out = rc == 0;
+    return rc < 0 ? rc : 0;
 }
 
 /* Decodes a string to *at and advances *at. */
@@ -342,7 +361,7 @@ int esdb_parked_mark(esdb *db, struct esdb_text name, uint64_t position, enum es
         if (mark == ESDB_PARKED_RETRY && again)
             return 0;
         int len = snprintf(data, sizeof data, "{\"position\":%llu}", (unsigned long long)position);
-        rc = append(db, stream, marks[mark], (struct esdb_text){data, (size_t)len}, stream, last, err);
+        rc = append(db, stream, marks[mark], (struct esdb_text){data, (size_t)len}, last, err);
     }
     return rc == ES_SUB_OVERTAKEN
                ? es_fail(err, ESDB_EUNAVAILABLE, "%.*s: is being changed by other processes; try again", (int)name.len,

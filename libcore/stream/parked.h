@@ -4,9 +4,14 @@
 
 #include "libcore/esdb.h"
 
+#define ES_PARKED_TYPE "$event-parked"
+
 /* Like esdb_subscription_park(). ESDB_END: nothing was recorded, because the event was erased or permanently deleted,
- * or is a link's copy that no longer exists. */
+ * or is a copy (copies.h) that is stale or no longer exists. */
 int es_parked_add(esdb_subscription *s, const struct esdb_parked *p, struct esdb_error *err);
+
+/* Sets *out if a parked event was delivered or dropped at or after the position. */
+int es_parked_any_settled(esdb *db, struct esdb_text name, uint64_t from_position, bool *out, struct esdb_error *err);
 
 /* Drops the parked events of a removed subscription, so that a new one of that name does not inherit them. */
 int es_parked_drop_all(esdb *db, struct esdb_text name, struct esdb_error *err);

@@ -9,7 +9,6 @@
 #include "format/system_streams.h"
 #include "libcore/base/spans.h"
 #include "libcore/query/one_event.h"
-#include "libcore/stream/copies.h"
 #include "libcore/stream/snapshot_codec.h"
 
 int es_snapshot_check_name(struct esdb_text stream, struct esdb_error *err) {
@@ -22,13 +21,6 @@ int es_snapshot_check_name(struct esdb_text stream, struct esdb_error *err) {
 
 /* ---- walking ---- */
 
-/* Erased data must not be visible in the past either. */
-static int find_stale(struct es_snapshot_walk *w, uint64_t as_of, struct esdb_error *err) {
-    struct es_stream_tombstones now = w->life;
-    int rc = as_of < UINT64_MAX ? es_tombstones_of(w->db, w->stream, UINT64_MAX, &now, err) : 0;
-    return rc == 0 && now.erased.len > 0 ? es_snapshots_stale(w->db, w->stream, &w->stale, err) : rc;
-}
-
 int es_snapshot_walk_init(struct es_snapshot_walk *w, esdb *db, struct esdb_text stream, uint64_t as_of,
                           struct esdb_error *err) {
     char room[FMT_STREAM_NAME_MAX];
@@ -36,8 +28,6 @@ int es_snapshot_walk_init(struct es_snapshot_walk *w, esdb *db, struct esdb_text
     int rc = es_snapshot_check_name(stream, err);
     if (rc == 0)
         rc = es_tombstones_of(db, stream, as_of < UINT64_MAX ? as_of + 1 : UINT64_MAX, &w->life, err);
-    if (rc == 0)
-        rc = find_stale(w, as_of, err);
     if (rc < 0)
         return rc;
     memcpy(room, FMT_SNAPSHOT_PREFIX, FMT_LEN(FMT_SNAPSHOT_PREFIX));
@@ -48,15 +38,12 @@ int es_snapshot_walk_init(struct es_snapshot_walk *w, esdb *db, struct esdb_text
     rc = es_stream_version_before(db, name, as_of < UINT64_MAX ? as_of + 1 : UINT64_MAX, &w->stream_version, err);
     if (rc == 0)
         rc = esdb_cursor_open(db, &q, &w->cursor, err);
-    if (rc < 0)
-        es_buffer_release(&w->stale);
     return rc;
 }
 
 void es_snapshot_walk_release(struct es_snapshot_walk *w) {
     esdb_cursor_close(w->cursor);
     es_buffer_release(&w->deleted);
-    es_buffer_release(&w->stale);
     w->cursor = NULL;
 }
 
@@ -96,7 +83,7 @@ int es_snapshot_walk_next(struct es_snapshot_walk *w, struct esdb_event *e, stru
             struct es_snapshot_range r = {s->first, s->last};
             if (es_buffer_add(&w->deleted, &r, sizeof r) < 0)
                 return es_fail(err, -ENOMEM, "%s", esdb_path(w->db));
-        } else if (!is_deleted(w, s->version, s->from) && !es_version_is_in(&w->stale, e->version)) {
+        } else if (!is_deleted(w, s->version, s->from)) {
             return 0;
         }
     }

@@ -14,7 +14,6 @@ struct es_snapshot_walk {
     esdb_cursor *cursor;     /* NULL: there are none */
     struct es_stream_tombstones life;
     struct es_buffer deleted; /* ranges, struct es_snapshot_range */
-    struct es_buffer stale;   /* versions in "$snapshot:STREAM": those that may hold what was erased (copies.h) */
     int64_t stream_version;   /* of the newest event in "$snapshot:STREAM"; -1: none */
     bool begun;
     bool has_latest; /* the highest version that counts, as the newest event says. Known after the first step */

@@ -1,6 +1,6 @@
 /* Folds: the state is the same with and without snapshots at any version, forwards and merged, per stream and alone,
  * while streams are truncated, deleted and recreated. Also compares snapshots with a model. */
-#include "libcore/stream/copies.h"
+#include "libcore/query/copies.h"
 #include "tests/unit/store_fixture.h"
 
 #define STREAMS 4

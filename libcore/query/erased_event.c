@@ -1,4 +1,4 @@
-#include "libcore/stream/erased_event.h"
+#include "libcore/query/erased_event.h"
 
 #include <errno.h>
 #include <inttypes.h>

@@ -1,4 +1,4 @@
-#include "libcore/stream/projection.h"
+#include "libcore/query/projection.h"
 
 #include <errno.h>
 
@@ -8,8 +8,8 @@
 #include "libcore/base/number.h"
 #include "libcore/filter/stream_filter.h"
 #include "libcore/index/copy_source.h"
+#include "libcore/query/erased_event.h"
 #include "libcore/query/one_event.h"
-#include "libcore/stream/erased_event.h"
 
 /* ---- sources ---- */
 

@@ -1,4 +1,4 @@
-#include "libcore/stream/copies.h"
+#include "libcore/query/copies.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -9,9 +9,11 @@
 #include "format/system_streams.h"
 #include "libcore/append/condition.h"
 #include "libcore/index/copy_source.h"
+#include "libcore/log/shared_head.h"
+#include "libcore/query/erased_event.h"
+#include "libcore/query/hidden.h"
 #include "libcore/query/one_event.h"
-#include "libcore/stream/erased_event.h"
-#include "libcore/stream/projection.h"
+#include "libcore/query/projection.h"
 
 bool es_copies_are_in(struct esdb_text stream) {
     return fmt_system_stream_has(stream, FMT_HOLDS_COPIES);
@@ -31,21 +33,51 @@ static struct fmt_event as_stored(const struct esdb_event *e) {
 
 /* ---- parked events ---- */
 
-bool es_parked_is_stale(const struct es_tombstones *life, struct esdb_text data) {
-    struct es_copy_source o;
-    return life->count > 0 && es_copy_source_read(data, &o) && es_copy_source_is_gone(life, &o);
+static int source_is_gone(struct es_copies *c, const struct es_copy_source *o, bool *out, struct esdb_error *err) {
+    struct es_stream_tombstones life;
+    if (c->life) {
+        *out = es_copy_source_is_gone(c->life, o);
+        return 0;
+    }
+    int rc = es_tombstones_of(c->db, es_copy_source_stream(o), UINT64_MAX, &life, err);
+    *out = rc == 0 && (life.closed || es_tombstones_in_ranges(life.erased, o->version));
+    return rc;
 }
 
-/* A parked copy of a link is stale once that copy can no longer be read. */
+/* While *o is a parked or skipped record, replaces it by the event that this names. ESDB_END: a record is gone. */
+static int pass_records(esdb *db, struct es_copy_source *o, struct esdb_error *err) {
+    uint64_t before = UINT64_MAX; /* a record follows its event, so there is no circle */
+    bool goes_on = true;
+    while (goes_on && fmt_name_has_prefix(es_copy_source_stream(o), FMT_PARKED_PREFIX)) {
+        struct es_copy_source next;
+        struct esdb_event record;
+        esdb_cursor *cursor;
+        int rc = es_stored_event(db, es_copy_source_stream(o), o->version, &cursor, &record, err);
+        if (rc != 0)
+            return rc;
+        goes_on = record.position < before && !record.binary && es_copy_source_read(record.data, &next);
+        before = record.position;
+        esdb_cursor_close(cursor);
+        if (goes_on)
+            *o = next;
+        else
+            o->name_len = 0;
+    }
+    return 0;
+}
+
+/* The record of a copy is stale once that copy can no longer be read: no erasure could be traced to it after that. */
 static int parked_is_stale(struct es_copies *c, const struct fmt_event *e, bool *out, struct esdb_error *err) {
     struct es_copy_source o;
     struct esdb_event copy;
     esdb_cursor *cursor;
-    *out = es_parked_is_stale(c->life, e->data);
-    if (*out || !es_copy_source_read(e->data, &o) || !fmt_is_link_stream(es_copy_source_stream(&o)) ||
-        o.version > INT64_MAX)
+    if (!es_copy_source_read(e->data, &o) || o.version > INT64_MAX)
         return 0;
-    int rc = es_one_event(c->db, es_copy_source_stream(&o), (int64_t)o.version, &cursor, &copy, err);
+    int rc = pass_records(c->db, &o, err);
+    if (rc == 0 && !es_copies_are_in(es_copy_source_stream(&o)))
+        return source_is_gone(c, &o, out, err);
+    if (rc == 0)
+        rc = es_one_event(c->db, es_copy_source_stream(&o), (int64_t)o.version, &cursor, &copy, err);
     if (rc == 0)
         esdb_cursor_close(cursor);
     *out = rc == ESDB_END;
@@ -88,7 +120,9 @@ static int read_all(esdb *db, struct esdb_text stream, struct es_buffer *all, st
         memcpy(names[i] + prefixes[i].len, stream.at, stream.len);
         streams[i] = (struct esdb_text){names[i], prefixes[i].len + stream.len};
     }
-    int rc = es_open_streams(db, streams, 2, &c, err);
+    struct esdb_query q = es_stream_query(streams, ESDB_WITH_SYSTEM | ES_WITH_HIDDEN);
+    q.stream_count = 2;
+    int rc = esdb_cursor_open(db, &q, &c, err);
     if (rc < 0)
         return rc;
     while ((rc = esdb_cursor_next(c, &e, err)) == 0)
@@ -100,7 +134,9 @@ static int read_all(esdb *db, struct esdb_text stream, struct es_buffer *all, st
     return rc == ESDB_END ? 0 : rc;
 }
 
-int es_snapshots_stale(esdb *db, struct esdb_text stream, struct es_buffer *out, struct esdb_error *err) {
+/* Finds the snapshots that were saved before an erasure and cover the erased version. Appends their versions in
+ * "$snapshot:STREAM" to *out. */
+static int find_stale_snapshots(esdb *db, struct esdb_text stream, struct es_buffer *out, struct esdb_error *err) {
     struct es_buffer all = {0};
     int rc = read_all(db, stream, &all, err);
     const struct saved *s = (const struct saved *)(const void *)all.at;
@@ -111,7 +147,7 @@ int es_snapshots_stale(esdb *db, struct esdb_text stream, struct es_buffer *out,
     return rc;
 }
 
-bool es_version_is_in(const struct es_buffer *versions, uint64_t version) {
+static bool is_in(const struct es_buffer *versions, uint64_t version) {
     const uint64_t *v = (const uint64_t *)(const void *)versions->at;
     for (size_t i = 0; i < versions->len / sizeof *v; i++)
         if (v[i] == version)
@@ -119,34 +155,43 @@ bool es_version_is_in(const struct es_buffer *versions, uint64_t version) {
     return false;
 }
 
-/* ---- any copy ---- */
+static int load_stream(struct es_copies *c, struct esdb_text stream, struct esdb_error *err) {
+    struct es_stream_tombstones life;
+    c->stale.len = c->stream_len = 0;
+    int rc = es_tombstones_of(c->db, stream, UINT64_MAX, &life, err);
+    if (rc == 0 && !life.closed && life.erased.len > 0)
+        rc = find_stale_snapshots(c->db, stream, &c->stale, err);
+    if (rc < 0)
+        return rc;
+    c->is_closed = life.closed;
+    c->stream_len = stream.len;
+    memcpy(c->stream, stream.at, stream.len);
+    return 0;
+}
 
 static int snapshot_is_stale(struct es_copies *c, const struct fmt_event *e, bool *out, struct esdb_error *err) {
     struct esdb_text stream = fmt_name_after(e->stream_id, FMT_SNAPSHOT_PREFIX);
-    size_t ranges;
-    *out = es_tombstones_first(c->life, stream) == UINT64_MAX;
-    es_tombstones_ranges(c->life, stream, &ranges);
-    if (*out || ranges == 0)
-        return 0;
-    if (c->stream_len != stream.len || memcmp(c->stream, stream.at, stream.len) != 0) {
-        c->stale.len = c->stream_len = 0;
-        int rc = es_snapshots_stale(c->db, stream, &c->stale, err);
-        if (rc < 0)
-            return rc;
-        memcpy(c->stream, stream.at, c->stream_len = stream.len);
+    if (c->life) { /* saves a search for most streams */
+        size_t ranges;
+        *out = es_tombstones_first(c->life, stream) == UINT64_MAX;
+        es_tombstones_ranges(c->life, stream, &ranges);
+        if (*out || ranges == 0)
+            return 0;
     }
-    *out = es_version_is_in(&c->stale, e->version);
-    return 0;
+    int rc = fmt_text_equal(stream, (struct esdb_text){c->stream, c->stream_len}) ? 0 : load_stream(c, stream, err);
+    *out = rc == 0 && (c->is_closed || is_in(&c->stale, e->version));
+    return rc;
 }
+
+/* ---- any copy ---- */
 
 static int state_is_stale(struct es_copies *c, const struct fmt_event *e, bool *out, struct esdb_error *err) {
     return e->flags & FMT_EVENT_BINARY ? 0 : es_projection_is_erased(c->db, e->data, out, err);
 }
 
 static int link_copy_is_stale(struct es_copies *c, const struct fmt_event *e, bool *out, struct esdb_error *err) {
-    (void)err;
-    *out = es_tombstones_hides_copy(c->life, e);
-    return 0;
+    struct es_copy_source o;
+    return es_copy_source_of(e->stream_id, e->metadata, &o) ? source_is_gone(c, &o, out, err) : 0;
 }
 
 /* One for each row with FMT_HOLDS_COPIES. */
@@ -159,10 +204,17 @@ static const struct {
               {FMT_LINK_SKIPS_PREFIX, parked_is_stale},
               {FMT_LINK_PREFIX, link_copy_is_stale}};
 
+static bool has_tombstones(const struct es_copies *c) {
+    uint64_t end;
+    if (c->life)
+        return c->life->count > 0;
+    return !es_head_tombstones(c->db, 0, &end) || end > 0;
+}
+
 int es_copy_is_stale(struct es_copies *c, const struct fmt_event *e, bool *out, struct esdb_error *err) {
     const struct fmt_system_stream *row = fmt_system_stream_of(e->stream_id);
     *out = false;
-    if (!row || !(row->flags & FMT_HOLDS_COPIES) || c->life->count == 0 || e->flags & FMT_EVENT_ERASED)
+    if (!row || !(row->flags & FMT_HOLDS_COPIES) || !has_tombstones(c) || e->flags & FMT_EVENT_ERASED)
         return 0;
     for (size_t i = 0; i < sizeof judges / sizeof *judges; i++)
         if (strcmp(row->prefix, judges[i].prefix) == 0)
@@ -173,7 +225,10 @@ int es_copy_is_stale(struct es_copies *c, const struct fmt_event *e, bool *out, 
 
 int es_shown_copy_is_stale(struct es_copies *c, const struct esdb_event *e, bool *out, struct esdb_error *err) {
     struct fmt_event stored = as_stored(e);
-    return es_copy_is_stale(c, &stored, out, err);
+    struct esdb_error why;
+    why.code = 0;
+    int rc = es_copy_is_stale(c, &stored, out, &why);
+    return rc == 0 || rc == ESDB_ECORRUPT ? 0 : es_pass_on(err, rc, &why);
 }
 
 void es_copies_release(struct es_copies *c) {
