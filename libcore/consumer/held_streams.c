@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "format/text_compare.h"
+#include "libcore/stream/parked.h"
 
 struct es_held {
     uint64_t position;
@@ -88,6 +89,47 @@ int es_held_load(struct es_held_streams *h, struct es_consumer *c) {
     }
     free(list);
     return rc;
+}
+
+static int compare_position(const void *key, const void *entry) {
+    uint64_t a = *(const uint64_t *)key, b = ((const struct esdb_parked_entry *)entry)->position;
+
+    return (a > b) - (a < b);
+}
+
+/* An event that is marked for a retry holds its stream until it is in flight. */
+static int keep_parked(struct es_held_streams *h, struct es_consumer *c) {
+    struct esdb_parked_entry *list;
+    size_t count, kept = 0;
+    int rc = esdb_parked_list(c->db, es_consumer_name(c), &list, &count, &c->err);
+
+    if (rc != 0)
+        return rc;
+    for (size_t i = 0; i < h->count; i++) {
+        if (count > 0 && bsearch(&h->list[i]->position, list, count, sizeof *list, compare_position))
+            h->list[kept++] = h->list[i];
+        else
+            free(h->list[i]);
+    }
+    h->count = kept;
+    free(list);
+    return 0;
+}
+
+int es_held_refresh(struct es_held_streams *h, struct es_consumer *c, uint64_t erasures) {
+    bool has_changed = erasures != h->erasures;
+    uint64_t end;
+    int rc = esdb_end_position(c->db, &end, &c->err);
+
+    if (rc == 0 && !has_changed)
+        rc = es_parked_any_settled(c->db, es_consumer_name(c), h->checked, &has_changed, &c->err);
+    if (rc == 0 && has_changed)
+        rc = keep_parked(h, c);
+    if (rc != 0)
+        return rc;
+    h->checked = end;
+    h->erasures = erasures;
+    return 0;
 }
 
 void es_held_release(struct es_held_streams *h) {

@@ -7,10 +7,13 @@
 struct es_held_streams {
     struct es_held **list; /* by stream, then position; owned */
     size_t count;
+    uint64_t checked, erasures; /* the end of the log and the count of erasures at the last es_held_refresh() */
 };
 
 /* Replaces the list by the events that are parked and not marked for a retry. 0 or a code. */
 int es_held_load(struct es_held_streams *h, struct es_consumer *c);
+/* Removes the events that are no longer parked. erasures: a count that rises with each one. 0 or a code. */
+int es_held_refresh(struct es_held_streams *h, struct es_consumer *c, uint64_t erasures);
 void es_held_release(struct es_held_streams *h);
 
 int es_held_add(struct es_held_streams *h, struct esdb_text stream_id, uint64_t position); /* 0 or -ENOMEM */

@@ -28,6 +28,7 @@ void es_pull_close(struct esdb_consumer *t) {
     es_consumer_close(&t->c);
     es_in_flight_release(&t->flight);
     es_held_release(&t->held);
+    es_erasure_watch_release(&t->erasures);
 }
 
 uint64_t es_pull_position(const struct esdb_consumer *t) {
@@ -292,6 +293,18 @@ static int pass(struct esdb_consumer *t, struct es_delivery *d, const char *reas
     return rc;
 }
 
+/* Parks an event behind an earlier one of its stream, unless that was dropped or erased meanwhile: then it still waits. */
+static int pass_held(struct esdb_consumer *t, struct es_delivery *d) {
+    uint64_t erasures;
+    int rc = es_pull_count_erasures(t, &erasures);
+
+    if (rc == 0 && t->c.sub)
+        rc = es_held_refresh(&t->held, &t->c, erasures);
+    if (rc == 0 && es_held_before(&t->held, d->stream_id, d->position))
+        rc = pass(t, d, "stream parked");
+    return rc;
+}
+
 /* Settles a waiting event that is no longer visible. */
 static int pass_missing(struct esdb_consumer *t, struct es_delivery *d) {
     if (d->parked)
@@ -334,7 +347,7 @@ int es_pull_take(struct esdb_consumer *t, uint64_t client, uint64_t lease_ms, co
             continue;
         }
         if (es_held_before(&t->held, d->stream_id, d->position)) {
-            rc = pass(t, d, "stream parked");
+            rc = pass_held(t, d);
             continue;
         }
         rc = d == fresh ? 0 : es_consumer_read_again(&t->c, d->position, &t->again, e);
