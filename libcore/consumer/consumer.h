@@ -71,6 +71,7 @@ struct es_consumer {
     size_t retry_count;
 
     bool may_be_overtaken;           /* the checkpoints have yet to be compared with what retention has removed */
+    uint64_t missed_checked;         /* removals of waiting events were reported if recorded before this position */
     struct esdb_error failed_select; /* of the event that was read last; code 0: it matches */
     struct esdb_error stuck;         /* why it cannot go on: damage, or the event at `offset`; code 0: it can */
     int passed_code;                 /* without a checkpoint: the first report, other than of the selector; 0: none */
@@ -173,7 +174,7 @@ int es_consumer_check_checkpoint(struct es_consumer *c, esdb_subscription *sub, 
 /* Reads an event that has waited. Replaces *cursor, which may be NULL, and into which *e points. ESDB_END: it is no
  * longer visible. */
 int es_consumer_read_again(struct es_consumer *c, uint64_t position, esdb_cursor **cursor, struct esdb_event *e);
-/* Warns if it is retention that has removed such an event. */
+/* Warns if it is retention that has removed such an event, once for all that went together. */
 int es_consumer_miss(struct es_consumer *c, struct esdb_text stream_id, uint64_t version);
 
 /* ---- parked events (consumer_parked.c) ---- */

@@ -13,9 +13,9 @@
 
 /* ---- retention ---- */
 
-/* Warns if retention has removed events of q since the bookmark, and advances b->checked. *found: it has. */
-static int warn_of_removals(struct es_consumer *c, struct esdb_query *q, struct esdb_bookmark *b, bool *found) {
-    struct esdb_error why = {0};
+/* Sets *report, whose code is 0, if retention has removed events of q since the bookmark. Advances b->checked. */
+static int find_removals(struct es_consumer *c, struct esdb_query *q, struct esdb_bookmark *b,
+                         struct esdb_error *report) {
     struct esdb_event e;
     esdb_cursor *cursor;
 
@@ -25,20 +25,17 @@ static int warn_of_removals(struct es_consumer *c, struct esdb_query *q, struct 
 
     if (rc != 0)
         return rc;
-    rc = esdb_cursor_next(cursor, &e, &why);
+    rc = esdb_cursor_next(cursor, &e, report);
     b->checked = es_cursor_checked(cursor);
     esdb_cursor_close(cursor);
-    *found = rc == ESDB_EINCOMPLETE;
-    if (*found)
-        es_consumer_tell(c, "warning: %s", why.text);
-    return rc < 0 && !*found ? es_pass_on(&c->err, rc, &why) : 0;
+    return rc < 0 && rc != ESDB_EINCOMPLETE ? es_pass_on(&c->err, rc, report) : 0;
 }
 
 int es_consumer_check_checkpoint(struct es_consumer *c, esdb_subscription *sub, uint64_t position) {
     struct esdb_bookmark b = {.position = position, .checked = es_sub_checked(sub)};
     esdb_selector *selector;
     struct esdb_query q;
-    bool found = false;
+    struct esdb_error report = {0};
     int rc = esdb_selector_read((struct esdb_text){c->selector, strlen(c->selector)}, &selector, &c->err);
 
     if (rc != 0)
@@ -52,11 +49,14 @@ int es_consumer_check_checkpoint(struct es_consumer *c, esdb_subscription *sub, 
     q.stream_count = selected->stream_count;
     q.partition = sub->part;
     q.partitions = sub->part > 0 ? sub->record.parts : 0;
-    rc = warn_of_removals(c, &q, &b, &found);
+    rc = find_removals(c, &q, &b, &report);
     esdb_selector_close(selector);
-    if (rc == 0)
-        es_sub_note_checked(sub, b.checked, found);
-    return rc;
+    if (rc != 0)
+        return rc;
+    if (report.code != 0)
+        es_consumer_tell(c, "warning: %s", report.text);
+    es_sub_note_checked(sub, b.checked, report.code != 0);
+    return 0;
 }
 
 int es_consumer_check_removals(struct es_consumer *c) {
@@ -71,15 +71,24 @@ int es_consumer_check_removals(struct es_consumer *c) {
 
 int es_consumer_miss(struct es_consumer *c, struct esdb_text stream_id, uint64_t version) {
     struct esdb_query q = es_stream_query(&stream_id, ESDB_WITH_SYSTEM);
-    bool found = false;
+    struct esdb_bookmark b = {.checked = c->missed_checked};
+    struct esdb_error report = {0};
 
     q.from_version = q.to_version = version;
 
-    int rc = warn_of_removals(c, &q, &(struct esdb_bookmark){0}, &found);
+    int rc = find_removals(c, &q, &b, &report);
 
-    if (found && !c->sub && c->passed_code == 0)
+    if (rc != 0 || report.code == 0)
+        return rc;
+    c->missed_checked = b.checked;
+    if (c->sub) { /* the checkpoint is before the event, and knows what was told */
+        c->may_be_overtaken = true;
+        return es_consumer_check_removals(c);
+    }
+    es_consumer_tell(c, "warning: %s", report.text);
+    if (c->passed_code == 0)
         c->passed_code = ESDB_EINCOMPLETE;
-    return rc;
+    return 0;
 }
 
 /* ---- reading ---- */
