@@ -446,11 +446,11 @@ static int erase_parked(esdb *db, struct esdb_text event_id, struct esdb_text re
     struct esdb_event e;
     esdb_cursor *c;
     esdb_query_init(&q);
-    q.flags = ESDB_WITH_SYSTEM | ES_MAY_SKIP;
+    q.flags = ESDB_WITH_SYSTEM;
     q.streams = &all;
     q.types = &type;
     q.stream_count = q.type_count = 1;
-    int rc = esdb_cursor_open(db, &q, &c, err);
+    int rc = esdb_cursor_resume(db, &q, NULL, ESDB_IGNORE_REMOVALS, &c, err);
     if (rc < 0)
         return rc;
     while (rc == 0 && (rc = esdb_cursor_next(c, &e, err)) == 0)
