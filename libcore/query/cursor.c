@@ -472,6 +472,19 @@ int es_cursor_was_erased(esdb_cursor *c, const struct esdb_event *e, bool *gone,
     return c->flags & ES_WITH_HIDDEN ? 0 : es_erasure_watch_ask(&c->erasures, e, gone, err);
 }
 
+/* Withholding is the last step, since events may have waited for jq. */
+static int next_visible(struct esdb_cursor *c, struct esdb_event *out, struct esdb_error *err) {
+    for (;;) {
+        bool gone;
+        int rc = c->upcaster ? esdb_upcaster_read(c->upcaster, c->stored, out, err) : next_stored(c, out, err);
+        if (rc != 0 || es_erasure_watch_is_quiet(&c->erasures, out))
+            return rc;
+        rc = es_cursor_was_erased(c, out, &gone, err);
+        if (rc < 0 || !gone)
+            return rc;
+    }
+}
+
 int esdb_cursor_next(esdb_cursor *c, struct esdb_event *out, struct esdb_error *err) {
     int rc = c->removals.is_pending ? check_since_bookmark(c, err) : 0;
     if (rc == 0 && c->left == 0) {
@@ -479,11 +492,8 @@ int esdb_cursor_next(esdb_cursor *c, struct esdb_event *out, struct esdb_error *
         return ESDB_END;
     }
     c->stepped = c->late_ms = 0;
-    for (bool gone = true; rc == 0 && gone;) { /* the last step, since events may have waited for jq */
-        rc = c->upcaster ? esdb_upcaster_read(c->upcaster, c->stored, out, err) : next_stored(c, out, err);
-        if (rc == 0)
-            rc = es_cursor_was_erased(c, out, &gone, err);
-    }
+    if (rc == 0)
+        rc = next_visible(c, out, err);
     if (rc < 0)
         c->failure = rc;
     if (rc != 0)

@@ -6,6 +6,9 @@
 #ifndef ES_ERASURE_WATCH_H
 #define ES_ERASURE_WATCH_H
 
+#include <stdatomic.h>
+
+#include "format/system_streams.h"
 #include "libcore/log/store.h"
 #include "libcore/query/copies.h"
 
@@ -31,5 +34,12 @@ int es_erasure_watch_look(struct es_erasure_watch *w, struct esdb_error *err);
 /* Sets *gone if the event, or the one of which it is a link's copy, was erased or permanently deleted since; or if it
  * is any other stale copy, since whenever. */
 int es_erasure_watch_ask(struct es_erasure_watch *w, const struct esdb_event *e, bool *gone, struct esdb_error *err);
+
+/* Returns true if asking about the event is needless. Called for every event that is read. */
+static inline bool es_erasure_watch_is_quiet(const struct es_erasure_watch *w, const struct esdb_event *e) {
+    const struct fmt_head *head = w->db->head;
+    return w->count == 0 && w->stamp != 0 && head && atomic_load(&head->life) == w->stamp &&
+           !fmt_is_system(e->stream_id);
+}
 
 #endif
