@@ -10,6 +10,7 @@
 #include "libcore/append/append_wire.h"
 #include "libcore/base/error.h"
 #include "libcore/base/os.h"
+#include "libcore/log/moved.h"
 
 #define RETRY_MS 20
 #define BUSY_MS 320       /* longest pause before a daemon with too many clients is asked again */
@@ -37,6 +38,9 @@ static int connect_daemon(esdb *db, uint64_t deadline, bool asks, struct esdb_er
             return es_fail(err, ESDB_EDENIED, "%s/" ES_SOCKET ": %s", db->path, esdb_strerror(fd));
         if (es_monotonic_ms() >= deadline || (fd != -ECONNREFUSED && fd != -ENOENT && fd != -EAGAIN))
             return unavailable(db, fd, asks, err);
+        int rc = es_check_directory(db, err); /* no daemon returns to one that --rejoin has set aside */
+        if (rc < 0)
+            return rc;
         es_sleep_ms(RETRY_MS);
     }
     return 0;
