@@ -161,3 +161,22 @@ while True:
         wait_for 30 healthy a
     done
 }
+
+has_open() {
+    find "/proc/$1/fd" -lname "*/$2" | grep -q .
+}
+
+@test "a client that waits for the daemon notices that the directory was set aside" {
+    cluster_configure a
+    start_node a --bootstrap
+    wait_for 30 append a 1 -q
+    kill_node a
+    esdb-append -S a --timeout 30s -t T --no-data stream 2>err 3>&- &
+    local client=$! status=0
+    wait_for 30 has_open "$client" a/head
+    wait_for 30 grep -q '^State:.S' "/proc/$client/status"
+    mv a a.damaged
+    wait "$client" || status=$?
+    assert_equal "$status" 6
+    assert_file_contains err 'moved away or replaced'
+}
