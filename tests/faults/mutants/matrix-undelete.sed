@@ -1,4 +1,4 @@
 # what: undelete names nobody
 # file: libcore/link/undelete.c
 # row: matrix whole
-s/^    if \(rc != 0\)$/    if (rc != 0 || db)/
+s/^    (check_each\(&r, .*)$/    if (!db)\n        \1/
