@@ -235,7 +235,8 @@ static int mend(struct mending *m, struct loss *l) {
         l->outcome = "the link cannot continue; delete it with its stream, and create it again";
     else
         l->outcome = "its writer cannot continue, since it would repeat events";
-    return mark_lost(m, l->stream, l->later.binary ? (struct esdb_text){0} : l->later.data);
+    const struct esdb_text none = {0};
+    return mark_lost(m, l->stream, l->later.binary ? none : l->later.data);
 }
 
 /* ---- all streams ---- */
