@@ -13,6 +13,7 @@
 #include "libcore/archive/archive.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/query/one_event.h"
+#include "libcore/retention/erase_related.h"
 
 /* ---- snapshots that an erasure removes ---- */
 
@@ -146,7 +147,8 @@ static int outdate_others(const struct erasure *x, struct esdb_error *err) {
  * location that fails does not keep the others from being done. */
 static int erase(struct erasure *x, struct esdb_error *err) {
     struct esdb_error left = {0};
-    uint64_t begin;
+    uint64_t begin, related = 0;
+    bool changed = false;
     int rc = esdb_end_position(x->db, &begin, err);
     if (rc == 0)
         rc = erase_logged(x, false, err);
@@ -154,6 +156,8 @@ static int erase(struct erasure *x, struct esdb_error *err) {
         (void)erase_archived(x, a, &left);
     if (rc == 0)
         rc = erase_logged(x, true, err);
+    if (rc == 0)
+        rc = es_related_erase(x->db, x->db, x->reason, &related, &changed, err);
     if (rc == 0)
         rc = outdate_others(x, err);
     if (rc < 0)

@@ -12,7 +12,7 @@
 #include "libcore/log/read_horizon.h"
 #include "libcore/query/erased_event.h"
 #include "libcore/query/one_event.h"
-#include "libcore/stream/origin.h"
+#include "libcore/retention/erase_related.h"
 
 #define ERASED_TYPE "$event-erased"
 
@@ -134,34 +134,6 @@ static int take(struct taking *t, const struct esdb_event *e) {
     return fmt_is_system(stream) ? close_hashed(t, stream) : close_stream(t, stream);
 }
 
-/* Erases the original of an erased copy. */
-static int take_origin(struct taking *t, const struct es_origin *o) {
-    int rc = load_names(t);
-    for (size_t i = 0; rc == 0 && i < t->name_count; i++) {
-        struct es_event_trace there;
-        struct es_stream_tombstones life;
-        if (es_origin_name(t->to->settings.user.store_id, t->names[i]) != o->origin)
-            continue;
-        rc = es_stream_trace(t->to, t->names[i], o->from, &there, t->err);
-        if (rc == 0 && there.epoch_us >= o->first_epoch_us && there.epoch_us <= o->last_epoch_us)
-            return erase(t, t->names[i], o->from, there.epoch_us);
-        if (rc == ESDB_ENOTFOUND && (rc = es_tombstones_of(t->to, t->names[i], UINT64_MAX, &life, t->err)) == 0 &&
-            o->from < life.truncated_before) /* an archive could restore it */
-            return erase(t, t->names[i], o->from, 0);
-    }
-    return rc;
-}
-
-static int take_origins(struct taking *t) {
-    struct es_buffer origins = {0};
-    int rc = es_origins_load(t->from, &origins, t->err);
-    const struct es_origin *o = (const struct es_origin *)(const void *)origins.at;
-    for (size_t i = 0; rc == 0 && i < origins.len / sizeof *o; i++)
-        rc = o[i].into ? 0 : take_origin(t, &o[i]);
-    es_buffer_release(&origins);
-    return rc;
-}
-
 int es_erasures_take(esdb *from, esdb *to, uint64_t *count, bool *changed, struct esdb_error *err) {
     struct taking t = {.from = from, .to = to, .err = err};
     struct esdb_event e;
@@ -179,7 +151,7 @@ int es_erasures_take(esdb *from, esdb *to, uint64_t *count, bool *changed, struc
         rc = take(&t, &e);
     esdb_cursor_close(c);
     if (rc == ESDB_END)
-        rc = take_origins(&t);
+        rc = es_related_erase(from, to, (struct esdb_text){"restored", 8}, &t.count, &t.changed, err);
     free(t.names);
     *count += t.count;
     *changed |= t.changed;

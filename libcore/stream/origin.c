@@ -21,6 +21,14 @@ uint64_t es_origin_name(const unsigned char store_id[16], struct esdb_text strea
     return fmt_fold(fmt_checksum(store_id, 16), fmt_checksum(stream.at, stream.len)) >> 11 | 1;
 }
 
+void es_origin_narrow(struct es_origin *o, uint64_t version) {
+    if (version == o->from)
+        o->last_epoch_us = o->first_epoch_us;
+    else if (version == o->to)
+        o->first_epoch_us = o->last_epoch_us;
+    o->from = o->to = version;
+}
+
 int es_origin_add(esdb_batch *b, const struct es_origin *o, uint64_t epoch_us, struct esdb_error *err) {
     char data[256];
     const char *type = o->into ? "$restored" : "$origin-erased";
@@ -37,6 +45,7 @@ int es_origin_add(esdb_batch *b, const struct es_origin *o, uint64_t epoch_us, s
 }
 
 static bool decode(const struct esdb_event *e, struct es_origin *o) {
+    o->epoch_us = e->epoch_us;
     return !e->binary && es_json_number(e->data, "origin", &o->origin) && es_json_number(e->data, "into", &o->into) &&
            es_json_number(e->data, "from", &o->from) && es_json_number(e->data, "to", &o->to) &&
            es_json_number(e->data, "first_epoch_us", &o->first_epoch_us) &&
@@ -67,7 +76,7 @@ int es_origins_erase(esdb *db, struct esdb_text stream, uint64_t version, esdb_b
             continue;
         name = o[count].origin;
         o[count].into = 0;
-        o[count].from = o[count].to = version;
+        es_origin_narrow(&o[count], version);
         rc = es_origin_add(b, &o[count], 0, err);
     }
     es_buffer_release(&origins);

@@ -18,10 +18,14 @@ struct es_origin {
     uint64_t origin, into; /* from es_origin_name(); into 0: an erasure */
     uint64_t from, to;
     uint64_t first_epoch_us, last_epoch_us;
+    uint64_t epoch_us; /* of the record, once loaded: last_epoch_us, or else the new time of the copies */
 };
 
 /* Returns the hash that names a stream of a store; never 0. */
 uint64_t es_origin_name(const unsigned char store_id[16], struct esdb_text stream);
+
+/* Reduces the record to one of its versions. The time of the first and of the last one is known exactly. */
+void es_origin_narrow(struct es_origin *o, uint64_t version);
 
 /* Adds the record to a batch, with the given time; 0: now. */
 int es_origin_add(esdb_batch *b, const struct es_origin *o, uint64_t epoch_us, struct esdb_error *err);
