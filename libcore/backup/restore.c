@@ -337,7 +337,7 @@ static int erase_again(struct restore *x) {
     if (x->cuts)
         rc = take_decisions(x, x->from, db, &changed);
     if (rc == 0 && x->cuts)
-        rc = es_truncations_take(x->from, db, x->err);
+        rc = es_truncations_take(x->from, db, x->stop, x->err);
     if (rc == 0 && x->o->erasures) {
         rc = esdb_open(x->o->erasures, ESDB_READ, &other, x->err);
         if (rc == 0) {

@@ -23,9 +23,11 @@
 #include "format/bookkeeping.h"
 #include "format/bytes.h"
 #include "format/checksum.h"
+#include "format/snapshot_record.h"
 #include "format/system_streams.h"
 #include "libcore/base/hash_index.h"
 #include "libcore/base/os.h"
+#include "libcore/index/copy_source.h"
 #include "libcore/index/stream_names.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/log/read_horizon.h"
@@ -43,6 +45,7 @@ struct loss {
 struct stream {
     size_t name_at, name_len;
     uint64_t next;         /* version */
+    uint64_t used_before;  /* an index, a snapshot or a copy names the version before this one */
     size_t gap;            /* the first gap after its newest event */
     uint64_t intact_index; /* of the newest intact frame with one of its events, in any pass */
 };
@@ -119,8 +122,30 @@ static int add_need(struct salvage *s, const struct stream *stream, uint64_t bef
     return life.closed || need.from >= before ? 0 : es_buffer_add(&s->needs, &need, sizeof need);
 }
 
-/* Asks the indexes, as far as they work, for streams whose newest events are lost. Their versions must not be reused. */
-static int add_last_needs(struct salvage *s) {
+/* Notes that a user's stream had this version. If its event is lost, the version must not be handed out again. */
+static int note_used(struct salvage *s, struct esdb_text name, uint64_t version) {
+    if (name.len == 0 || fmt_is_system(name) || version > INT64_MAX)
+        return 0;
+    struct stream *stream = find_stream(s, name);
+    if (stream && stream->used_before <= version)
+        stream->used_before = version + 1;
+    return stream ? 0 : -ENOMEM;
+}
+
+/* Notes the version that a snapshot, a link's copy or a parked record names. */
+static int note_named(struct salvage *s, const struct fmt_event *e) {
+    struct fmt_snapshot snapshot;
+    struct es_copy_source o;
+    if (fmt_name_has_prefix(e->stream_id, FMT_SNAPSHOT_PREFIX) && fmt_snapshot_decode(e, &snapshot) &&
+        !snapshot.deletes)
+        return note_used(s, fmt_name_after(e->stream_id, FMT_SNAPSHOT_PREFIX), snapshot.version);
+    bool is_parked = fmt_name_has_prefix(e->stream_id, FMT_PARKED_PREFIX) && !(e->flags & FMT_EVENT_BINARY);
+    bool names = is_parked ? es_copy_source_read(e->data, &o) : es_copy_source_of(e->stream_id, e->metadata, &o);
+    return names ? note_used(s, es_copy_source_stream(&o), o.version) : 0;
+}
+
+/* Notes the last versions that the indexes know, as far as they work. */
+static int note_indexed(struct salvage *s) {
     struct es_horizon v = s->visible;
     struct es_view active;
     struct esdb_text *names;
@@ -133,10 +158,8 @@ static int add_last_needs(struct salvage *s) {
         count = 0;
     for (size_t i = 0; rc == 0 && i < count; i++) {
         uint64_t last;
-        if (fmt_is_system(names[i]) || es_stream_version(&active, names[i], &last, NULL, NULL) != 0)
-            continue;
-        const struct stream *stream = find_stream(s, names[i]);
-        rc = stream ? add_need(s, stream, last + 1) : -ENOMEM;
+        if (es_stream_version(&active, names[i], &last, NULL, NULL) == 0)
+            rc = note_used(s, names[i], last);
     }
     free(names);
     return rc;
@@ -211,7 +234,7 @@ static int on_event(struct salvage *s, struct stream *stream, const unsigned cha
     s->pass.position++;
     s->pass.epoch_us = e->epoch_us;
     s->pass.in_gap = false;
-    return rc;
+    return rc == 0 && !s->writer ? note_named(s, e) : rc;
 }
 
 /* Passes over positions that compaction has removed. */
@@ -381,6 +404,7 @@ static int scan_log(struct salvage *s, const uint64_t *names, size_t count, uint
     s->pass = (struct pass){0};
     for (size_t i = 0; i < COUNT(s->streams, struct stream); i++) {
         ITEMS(s->streams, struct stream)[i].next = 0;
+        ITEMS(s->streams, struct stream)[i].used_before = 0;
         ITEMS(s->streams, struct stream)[i].gap = 0;
     }
     for (size_t i = 0; rc == 0 && i < count && names[i] <= s->visible.segment; i++)
@@ -418,7 +442,11 @@ static int by_gap(const void *a, const void *b) {
 }
 
 static int place_all(struct salvage *s) {
-    int rc = add_last_needs(s);
+    int rc = note_indexed(s);
+    for (size_t i = 0; rc == 0 && i < COUNT(s->streams, struct stream); i++) {
+        const struct stream *stream = &ITEMS(s->streams, struct stream)[i];
+        rc = add_need(s, stream, stream->used_before);
+    }
     for (size_t i = 0; rc == 0 && i < COUNT(s->needs, struct versions); i++)
         rc = place(s, &ITEMS(s->needs, struct versions)[i]);
     if (rc == 0 && s->blanks.len > 0)

@@ -10,7 +10,8 @@
 int es_erasures_take(esdb *from, esdb *to, uint64_t *count, bool *changed, struct esdb_error *err);
 
 /* Truncates the streams of `to` whose first events are missing because `from` has truncated and removed them
- * (replay_truncations.c). */
-int es_truncations_take(esdb *from, esdb *to, struct esdb_error *err);
+ * (replay_truncations.c). `to` has the positions of `from` before `end`. A stream of which nothing is left goes on
+ * after the versions that were removed. */
+int es_truncations_take(esdb *from, esdb *to, uint64_t end, struct esdb_error *err);
 
 #endif

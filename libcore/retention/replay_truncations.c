@@ -1,13 +1,18 @@
 /* replay_truncations.c: a store that is restored to before a truncation gets segments from which the truncated events
- * were already removed. Recording the truncation there lets folds and readers of archives know of the gap. */
+ * were already removed. Recording the truncation there lets folds and readers of archives know of the gap.
+ * A stream of which nothing is left gets a hidden event without content, so that no version is used twice. */
 #include "libcore/retention/replay_erasures.h"
 
 #include <errno.h>
 
+#include "format/stream_marks.h"
 #include "format/system_streams.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/query/hidden.h"
 #include "libcore/query/one_event.h"
+#include "libcore/query/removals.h"
+
+#define PLACEHOLDER_TYPE "$erased"
 
 /* Finds the oldest version of the stream that is still in the log; *out is unchanged if there is none. */
 static int oldest(esdb *db, struct esdb_text stream, uint64_t *out, struct esdb_error *err) {
@@ -40,7 +45,98 @@ static int find_gap(esdb *db, struct esdb_text stream, uint64_t before, struct e
     return es_buffer_add(list, &t, sizeof t) < 0 ? es_fail(err, -ENOMEM, "%s", db->path) : 0;
 }
 
-int es_truncations_take(esdb *from, esdb *to, struct esdb_error *err) {
+/* ---- streams of which nothing is left ---- */
+
+struct removed {
+    char stream[FMT_NAME_ROOM];
+    uint64_t last_version;
+};
+
+/* Adds the event of "$meta:STREAM" that lets the stream begin at `version`: FORMAT.md, I8. */
+static int add_beginning(esdb_batch *b, struct esdb_text stream, const struct es_stream_tombstones *life,
+                         uint64_t version, struct esdb_error *err) {
+    char name[FMT_NAME_ROOM];
+    struct es_buffer data = {0};
+    const char *type = fmt_tombstone_type(FMT_TOMBSTONE_TRUNCATED);
+    const struct fmt_tombstone t = {.kind = FMT_TOMBSTONE_TRUNCATED,
+                                    .deleted_before = life->deleted_before,
+                                    .truncated_before = version,
+                                    .erased = life->erased,
+                                    .archived_from = life->archived_from};
+    if (es_buffer_reserve(&data, FMT_TOMBSTONE_ROOM + t.erased.len) < 0)
+        return es_fail(err, -ENOMEM, "a truncation");
+    data.len = fmt_tombstone_encode(&t, (char *)data.at);
+    const struct esdb_new_event e = {.stream_id = fmt_name_join(name, FMT_META_PREFIX, stream),
+                                     .event_type = {type, strlen(type)},
+                                     .data = {(const char *)data.at, data.len},
+                                     .system = true};
+    int rc = esdb_batch_begin(b, stream, version, err);
+    if (rc == 0)
+        rc = esdb_batch_add(b, &e, err);
+    es_buffer_release(&data);
+    return rc;
+}
+
+/* Begins a stream with a placeholder of at least this version, and truncates that. To erase it instead would take
+ * away the copies of the event that it stands for. */
+static int begin_after(esdb *db, struct esdb_text stream, uint64_t version, struct esdb_error *err) {
+    const struct esdb_new_event placeholder = {.stream_id = stream, .event_type = FMT_TEXT(PLACEHOLDER_TYPE)};
+    struct es_stream_tombstones life;
+    struct esdb_receipt receipt;
+    esdb_batch *b;
+    int rc = es_tombstones_of(db, stream, UINT64_MAX, &life, err);
+    if (rc < 0 || life.closed)
+        return rc;
+    if (version < life.first_version)
+        version = life.first_version;
+    if ((rc = esdb_batch_open(&b)) < 0)
+        return es_fail(err, rc, "%s", db->path);
+    rc = esdb_batch_expect(b, stream, ESDB_NO_STREAM, err);
+    if (rc == 0 && version > 0)
+        rc = add_beginning(b, stream, &life, version, err);
+    if (rc == 0)
+        rc = esdb_batch_add(b, &placeholder, err);
+    if (rc == 0)
+        rc = esdb_append(db, b, 0, &receipt, err);
+    esdb_batch_close(b);
+    struct es_truncation t = {.stream = stream, .from = version, .before = version + 1};
+    return rc == 0 ? es_streams_truncate(db, &t, 1, err) : rc;
+}
+
+static int add_removed(void *context, const struct es_removal *r, struct esdb_error *err) {
+    struct removed removed = {.last_version = r->last_version};
+    if (fmt_is_system(r->stream) || !fmt_name_join(removed.stream, "", r->stream).at)
+        return 0;
+    return es_buffer_add(context, &removed, sizeof removed) < 0 ? es_fail(err, -ENOMEM, "a truncation") : 0;
+}
+
+static int begin_removed_streams(esdb *from, esdb *to, uint64_t end, struct esdb_error *err) {
+    struct es_buffer list = {0};
+    struct es_stream_filter all;
+    struct esdb_query q;
+    if (end == 0)
+        return 0;
+    esdb_query_init(&q);
+    q.flags = ESDB_ALL;
+    q.to_position = end - 1;
+    int rc = es_stream_filter_init(&all, &q, err);
+    if (rc < 0)
+        return rc;
+    rc = es_removals_each(from, &all, &q, 0, UINT64_MAX, add_removed, &list, err);
+    const struct removed *removed = (const struct removed *)(const void *)list.at;
+    for (size_t i = list.len / sizeof *removed; rc == 0 && i > 0; i--) { /* the highest version comes last */
+        struct esdb_text stream = {removed[i - 1].stream, strlen(removed[i - 1].stream)};
+        int64_t last;
+        rc = es_stream_version_before(to, stream, UINT64_MAX, &last, err);
+        if (rc == 0 && last < 0)
+            rc = begin_after(to, stream, removed[i - 1].last_version, err);
+    }
+    es_stream_filter_release(&all);
+    es_buffer_release(&list);
+    return rc;
+}
+
+int es_truncations_take(esdb *from, esdb *to, uint64_t end, struct esdb_error *err) {
     struct es_buffer list = {0};
     struct es_tombstones *life = NULL;
     int rc = es_tombstones_open(from, UINT64_MAX, &life, err);
@@ -55,5 +151,5 @@ int es_truncations_take(esdb *from, esdb *to, struct esdb_error *err) {
                                  err);
     es_buffer_release(&list);
     es_tombstones_close(life);
-    return rc;
+    return rc == 0 ? begin_removed_streams(from, to, end, err) : rc;
 }
