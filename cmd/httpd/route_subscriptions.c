@@ -86,7 +86,7 @@ static void take(struct http_request *r) {
 
     if (rc < 0 && (rc != ESDB_ECORRUPT || count == 0)) /* damage is reported to the next request */
         fail(r, rc, &err);
-    else if (!has_news && rc == ESDB_PAUSED)
+    else if (count == 0 && rc == ESDB_PAUSED) /* an empty answer says that nothing waits */
         on_holder(r, take);
     else if (!has_news && now < t->deadline_ms && !r->stopping)
         cmd_http_await(r, cmd_text(NULL), end, t->deadline_ms - now < LOOK_MS ? (int)(t->deadline_ms - now) : LOOK_MS,

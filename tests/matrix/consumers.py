@@ -357,9 +357,15 @@ class Link(Consumer):
     def looks_caught_up(self):
         return self.info().get('lag') == 0
 
+    def skipped(self):
+        return objects(self.world.run('esdb-link', 'info', '--skipped', self.id, ok=None).stdout.splitlines())
+
+    def begin_round(self):
+        super().begin_round()
+        self.skipped_earlier = self.skipped()
+
     def reports(self):
-        skipped = objects(self.world.run('esdb-link', 'info', '--skipped', self.id, ok=None).stdout.splitlines())
-        return super().reports() | {8 if entry['event_id'] else 9 for entry in skipped}
+        return super().reports() | {8 if entry['event_id'] else 9 for entry in self.skipped() if entry not in self.skipped_earlier}
 
 
 class Projection(Consumer):
