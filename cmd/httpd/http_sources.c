@@ -154,7 +154,7 @@ static bool allow_records(struct walk *w, const struct walk *inner, const esdb_l
     return noted->earlier_copies == 0 || allow_copies(w, noted->name, stream, noted->earlier_copies);
 }
 
-/* A link shows what its sources contain. That it does not exist is only revealed to those who may read everything. */
+/* A link shows what its sources contain. What is left of one that does not exist may come from any stream. */
 static bool allow_link(struct walk *w, struct esdb_text name) {
     struct http_request *r = w->r;
     bool is_restricted = !cmd_http_may_all(r, ESDB_STREAM_READ), is_allowed;
@@ -180,7 +180,8 @@ static bool allow_link(struct walk *w, struct esdb_text name) {
         is_allowed =
             allow_streams(&inner, esdb_selector_query(sources)) && (!is_restricted || allow_records(w, &inner, link));
     } else {
-        is_allowed = cmd_http_allow_pattern(r, ESDB_STREAM_READ, cmd_text("*")) && cmd_http_fail(r, rc, &err);
+        is_allowed = cmd_http_allow_pattern(r, ESDB_STREAM_READ, cmd_text("*")) &&
+                     (rc == ESDB_ENOTFOUND || cmd_http_fail(r, rc, &err));
     }
     esdb_selector_close(sources);
     esdb_link_close(link);

@@ -278,3 +278,20 @@ PYTHON
     assert_output --partial 'subscription past'
     refute_output --partial classi
 }
+
+@test "what a deleted link has left is there for those who may read everything" {
+    link l 'pub-*' --jq .
+    link m '$link:l' --jq .
+    esdb-sub create s --link l
+    esdb-link delete l
+    expect 403 GET '/events?stream=$link:l'
+    expect 403 POST /subscriptions/s/take
+    TOKEN=$(esdb-token issue --key admin.key --allow '*=*')
+    for path in '/events?stream=$link:l' '/events?link=m'; do
+        expect 200 GET "$path"
+        assert_equal "$(jq -r .metadata.link_source.stream_id body)" pub-1
+    done
+    expect 200 POST '/subscriptions/s/take?client=c'
+    expect 204 POST "/subscriptions/s/ack?client=c&position=$(jq .position body)"
+    expect 404 GET '/events?link=l'
+}
