@@ -11,6 +11,8 @@
 #include "libcore/base/pressure_level.h"
 #include "libcore/log/moved.h"
 
+#define LOOK_MS 2 /* less than it takes to replace a store, and to erase an event in the new one */
+
 static void tell(const struct es_consumer *c, const char *name, const char *format, va_list args) {
     char text[1024];
     int len = name ? snprintf(text, sizeof text, "%s: ", name) : 0;
@@ -60,7 +62,7 @@ int es_consumer_check_store(struct es_consumer *c) {
     if (rc == 0)
         rc = es_check_read(c->db, &c->err);
     if (rc == 0)
-        c->look_ms = now + ES_CONSUMER_SLICE_MS;
+        c->look_ms = now + LOOK_MS;
     return rc;
 }
 

@@ -115,7 +115,7 @@ int es_consumer_take(struct es_consumer *c, int (*take)(esdb_subscription *s, in
 int es_consumer_take_selector(struct es_consumer *c, const struct esdb_subscription_info *info);
 int es_consumer_open_cursor(struct es_consumer *c, uint64_t from_position);
 
-/* ESDB_EUNAVAILABLE: the store was replaced. Call in each round of waiting; it looks once a second. */
+/* ESDB_EUNAVAILABLE: the store was replaced. Call in each round; it looks at most every few milliseconds. */
 int es_consumer_check_store(struct es_consumer *c);
 
 /* Like esdb_cursor_next(), for the events still in the queue. ES_UNSELECTED: the selector has failed on *e, which is

@@ -426,10 +426,8 @@ static int begin_again(struct es_consumer *c) {
 /* Checks twice a second what the other members do. */
 static int look_around(struct es_consumer *c) {
     struct es_consumer_group *g = c->group;
-    int rc = es_consumer_check_store(c); /* to a save, that looks like the loss of a partition */
+    int rc = es_consumer_look(c);
 
-    if (rc == 0)
-        rc = es_consumer_look(c);
     g->look_ms = es_monotonic_ms();
     if (rc == 0 && esdb_subscription_version(c->sub) != g->version) {
         g->version = esdb_subscription_version(c->sub);

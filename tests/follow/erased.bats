@@ -69,3 +69,10 @@ for line in sys.stdin:
     esdb-scavenge -q --erase a.1
     is_nowhere secret-a-1
 }
+
+@test "nor is one that is erased in a store which has just replaced this one" {
+    put a 2
+    run_split esdb-tail --name m a --exec -- sh -c '[ $ESDB_POSITION != 0 ] ||
+        { esdb-backup -q backup && mv store old && esdb-backup restore -q backup store && esdb-scavenge -q --erase a.2; }; jq -r .event_id'
+    assert_equal "$status $output" '6 a.1'
+}
