@@ -284,13 +284,12 @@ PYTHON
     link m '$link:l' --jq .
     esdb-sub create s --link l
     esdb-link delete l
-    expect 403 GET '/events?stream=$link:l'
+    denied esdb-read '$link:l'
     expect 403 POST /subscriptions/s/take
-    TOKEN=$(esdb-token issue --key admin.key --allow '*=*')
-    for path in '/events?stream=$link:l' '/events?link=m'; do
-        expect 200 GET "$path"
-        assert_equal "$(jq -r .metadata.link_source.stream_id body)" pub-1
-    done
+    TOKEN=$(esdb-token issue --key admin.key --allow '*=*' | tee token)
+    assert_equal "$(esdb-read -S "$URL" '$link:l' -R --jq .metadata.link_source.stream_id)" pub-1
+    expect 200 GET '/events?link=m'
+    assert_equal "$(jq -r .metadata.link_source.stream_id body)" pub-1
     expect 200 POST '/subscriptions/s/take?client=c'
     expect 204 POST "/subscriptions/s/ack?client=c&position=$(jq .position body)"
     expect 404 GET '/events?link=l'
