@@ -34,6 +34,15 @@ static int complete(esdb *from, struct esdb_text stream, struct es_erased_event 
     return rc == ESDB_ENOTFOUND ? 0 : rc;
 }
 
+/* Returns whether `to` has what a salvage puts in the place of that event. Its time is lost, but copies of it may not be. */
+static bool stands_in(const struct taking *t, struct esdb_text stream, uint64_t version) {
+    struct es_event_trace erased, emptied;
+    struct es_stream_tombstones life;
+    return es_stream_trace(t->to, stream, version, &emptied, NULL) == 0 && emptied.checksum == 0 &&
+           es_tombstones_of(t->to, stream, UINT64_MAX, &life, NULL) == 0 && version >= life.truncated_before &&
+           es_stream_trace(t->from, stream, version, &erased, NULL) == 0 && erased.position == emptied.position;
+}
+
 /* Sets *out if the erased event exists in `to`, visible or not. A different event can have its version and position if
  * either store was restored from an older copy and then continued. */
 static int is_there(struct taking *t, struct esdb_text stream, const struct es_erased_event *x,
@@ -43,6 +52,8 @@ static int is_there(struct taking *t, struct esdb_text stream, const struct es_e
     int rc = es_event_identity(t->to, stream, x->version, &there, t->err);
     *out = rc == 0 && es_erased_event_is(x, there.epoch_us, there.checksum) &&
            (x->epoch_us || (there.position < decision->position && there.epoch_us <= decision->epoch_us));
+    if (rc == 0 && !*out)
+        *out = stands_in(t, stream, x->version);
     if (rc != ESDB_ENOTFOUND)
         return rc;
     rc = es_tombstones_of(t->to, stream, UINT64_MAX, &life, t->err); /* truncated: an archive could restore it */

@@ -80,3 +80,17 @@ copies_outlive() {
 @test "--salvage: erasing a new event spares the link copy of a lost one" {
     copies_outlive salvage_last 0
 }
+
+@test "--salvage --erasures: the link copy of a lost event is erased if the event was" {
+    local found
+    esdb-link create l a --jq .
+    esdb-link run --once
+    cp -r shop damaged
+    esdb-scavenge -q --erase a2
+    found=$(grep -Hboa -F '<a2>' damaged/log/*.log | head -n 1)
+    flip "${found%%:*}" "$(cut -d: -f2 <<<"$found")"
+    run esdb-backup -q restore --salvage --erasures shop damaged again
+    assert_equal "$status" 9
+    assert_equal "$(ids -S again --link l)" a1
+    assert_equal "$(grep -rlaF '<a2>' again)" ''
+}
