@@ -1,5 +1,6 @@
 #include "libcore/log/segment_reader.h"
 
+#include <stdatomic.h>
 #include <string.h>
 
 #include "format/limits.h"
@@ -11,6 +12,10 @@
 #define ROOM_MIN (1u << 20)
 #define KEPT (4u << 20) /* memory beyond this, used by a larger frame, is returned to the system */
 
+/* ROOM_MIN bytes of address space that were never written. A cursor at the end of the log often reads nothing, and mapping
+ * and unmapping for each would make the threads of a server wait for one another. */
+static _Atomic(void *) spare;
+
 int es_reader_grow(struct es_reader *r, size_t size) {
     size_t need = (size < FMT_FRAME_SIZE_MAX ? size : FMT_FRAME_SIZE_MAX) + STEP_MAX, room = ROOM_MIN;
     r->size = size;
@@ -18,8 +23,8 @@ int es_reader_grow(struct es_reader *r, size_t size) {
         return 0;
     while (room < need)
         room = room < FMT_FRAME_SIZE_MAX ? room * 2 : need;
-    void *memory;
-    int rc = es_reserve_memory(room, &memory);
+    void *memory = room == ROOM_MIN ? atomic_exchange(&spare, NULL) : NULL;
+    int rc = memory ? 0 : es_reserve_memory(room, &memory);
     if (rc < 0)
         return rc;
     es_munmap(r->memory, r->room);
@@ -30,7 +35,8 @@ int es_reader_grow(struct es_reader *r, size_t size) {
 }
 
 void es_reader_close(struct es_reader *r) {
-    es_munmap(r->memory, r->room);
+    bool is_unused = r->room == ROOM_MIN && r->writable == 0;
+    es_munmap(is_unused ? atomic_exchange(&spare, r->memory) : r->memory, r->room);
     *r = (struct es_reader){0};
 }
 
