@@ -149,6 +149,18 @@ has_ended() {
     link feed 'secret-*' --jq .
     for pid in "${CLIENTS[@]}"; do wait_for 60 has_ended "$pid"; done
     refute grep secret-1 direct nested tool named
+    assert_regex "$(data_of direct | tail -n 1 | jq .status)" '^(403|410)$' # 410: it looked while there was no link
+}
+
+@test "a follower that finds its link created anew over other streams is refused" {
+    link feed 'pub-*' --jq .
+    follow direct '/events?link=feed'
+    wait_for 60 grep -q pub-1 direct
+    kill -STOP "$SERVER"
+    link feed 'secret-*' --jq .
+    kill -CONT "$SERVER"
+    wait_for 60 has_ended "${CLIENTS[0]}"
+    refute grep secret-1 direct
     assert_equal "$(data_of direct | tail -n 1 | jq .status)" 403
 }
 
