@@ -4,6 +4,7 @@
  *
  * FRAME is the index of the frame that contains the event before the position. CHECKSUM is its checksum, which covers
  * the whole log up to there. Both are 0 at position 0. */
+#include <ctype.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -202,16 +203,27 @@ struct history {
     uint64_t incarnation, index, checksum;
 };
 
+/* Every follower over HTTP resumes at a bookmark after each append, so this does without scanf. */
+static bool take_hex(const char **text, int least, int most, uint64_t *out) {
+    int count = 0;
+    for (*out = 0; count < most && isxdigit((unsigned char)**text); count++, ++*text)
+        *out = *out << 4 | (uint64_t)(**text <= '9' ? **text - '0' : (**text | 0x20) - 'a' + 10);
+    return count >= least;
+}
+
+static bool take_field(const char **text, uint64_t *out) {
+    return *(*text)++ == ':' && take_hex(text, 1, 16, out);
+}
+
 static bool parse(const char *text, struct history *h) {
-    int end = 0;
-    if (strspn(text, "0123456789abcdef") != 32)
-        return false;
-    for (int i = 0; i < 16; i++)
-        if (sscanf(text + 2 * i, "%2hhx", &h->store_id[i]) != 1)
+    uint64_t byte;
+    for (int i = 0; i < 16; i++) {
+        if (!take_hex(&text, 2, 2, &byte))
             return false;
-    return sscanf(text + 32, ":%" SCNx64 ":%" SCNx64 ":%" SCNx64 "%n", &h->incarnation, &h->index, &h->checksum,
-                  &end) == 3 &&
-           text[32 + end] == '\0';
+        h->store_id[i] = (unsigned char)byte;
+    }
+    return take_field(&text, &h->incarnation) && take_field(&text, &h->index) && take_field(&text, &h->checksum) &&
+           *text == '\0';
 }
 
 static int other(const esdb *db, uint64_t position, const char *why, struct esdb_error *err) {
