@@ -168,6 +168,7 @@ class View:
         done = subprocess.run([sys.executable, "-B", DECODER, store], capture_output=True, check=False)
         assert done.returncode == 0, "the second reader: %d %s" % (done.returncode, done.stderr.decode())
         self.events = [Event(line + "\n") for line in done.stdout.decode().split("\n")[:-1]]
+        self.closed = {e.stream[6:]: e.position for e in self.events if e.type == "$stream-closed" and e.stream.startswith("$meta:")}
         self.selected = {}
 
     def shown(self, end):
@@ -504,8 +505,8 @@ class Query:
 
     # the answer by brute force
 
-    def has_stream(self, event):
-        stream, hidden = event.stream, event.stream.startswith("$") and not self.system
+    def has_stream(self, stream):
+        hidden = stream.startswith("$") and not self.system
         if self.partition and esdb_decode.checksum(stream.encode()) % self.partition[1] + 1 != self.partition[0]:
             return False
         if not self.streams:
@@ -541,7 +542,11 @@ class Query:
         shown = self.view.shown(end)
         self.there = self.view.existing(end)
         lines, must = [], False
-        verdicts = [(e, self.verdict(e)) for e in shown if self.has_stream(e) and self.in_range(e)]
+        wanted = [e for e in shown if self.has_stream(e.stream) and self.in_range(e)]
+        # A stream that was permanently deleted later is missing from the past too, and the status says so.
+        self.may_lack = any(position >= end and self.has_stream(name) for name, position in self.view.closed.items())
+        self.lacks = any(e.stream in self.view.closed for e in wanted)
+        verdicts = [(e, self.verdict(e)) for e in wanted if e.stream not in self.view.closed]
         may = any(v == "failed" for _, v in verdicts)
         limit = 1 if self.answer == "any" else self.limit if self.limit is not None else float("inf")
         from_end = self.reverse or (self.tail and self.limit is not None)
@@ -565,6 +570,10 @@ class Query:
             out.add(4)
         if not must:
             out.add(4 if missing or (self.answer == "any" and not lines) else 0)
+        if self.may_lack:
+            out.add(9)
+        if self.lacks and self.limit != 0:
+            out.discard(0)
         return out
 
 
