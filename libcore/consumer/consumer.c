@@ -11,7 +11,8 @@
 #include "libcore/base/pressure_level.h"
 #include "libcore/log/moved.h"
 
-#define LOOK_MS 2 /* less than it takes to replace a store, and to erase an event in the new one */
+#define LOOK_MS 2     /* less than it takes to replace a store, and to erase an event in the new one */
+#define TRUST_MS 1000 /* appenders may know the store by its new path: their checks replace ours only so long */
 
 static void tell(const struct es_consumer *c, const char *name, const char *format, va_list args) {
     char text[1024];
@@ -54,7 +55,7 @@ int es_consumer_take_selector(struct es_consumer *c, const struct esdb_subscript
 int es_consumer_check_store(struct es_consumer *c) {
     uint64_t now = es_monotonic_ms();
 
-    if (now < c->look_ms)
+    if (now < c->look_ms || (now < c->look_ms + TRUST_MS && es_checked_by_appender(c->db, LOOK_MS)))
         return 0;
 
     int rc = es_check_directory(c->db, &c->err);

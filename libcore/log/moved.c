@@ -117,6 +117,15 @@ int es_check_read(const esdb *db, struct esdb_error *err) {
                    db->path, path);
 }
 
+bool es_checked_by_appender(const esdb *db, uint64_t ms) {
+    struct fmt_mark newest;
+    if (db->settings.replicated || !es_head_valid(db) ||
+        !es_mark_find(db->head->synced_mark, es_head_synced(db), &newest))
+        return false;
+    uint64_t now = es_clock_us();
+    return newest.last_epoch_us <= now && now - newest.last_epoch_us < ms * 1000;
+}
+
 bool es_time_to_look(esdb *db) {
     uint64_t now = es_monotonic_ms();
     if (now - db->looked_ms < LOOK_MS)

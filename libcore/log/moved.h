@@ -26,6 +26,10 @@ int es_check_read(const esdb *db, struct esdb_error *err);
  * before it counts as durable. */
 int es_check_active(const esdb *db, struct esdb_error *err);
 
+/* Returns whether the newest event was appended less than `ms` ago. Its appender has then made the checks above, so a
+ * follower that it woke need not delay the event for them. */
+bool es_checked_by_appender(const esdb *db, uint64_t ms);
+
 /* For processes that wait: returns true once a second, when it is time to check again. */
 bool es_time_to_look(esdb *db);
 
