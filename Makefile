@@ -17,14 +17,15 @@ VERSION := $(shell sed -n 's/^\#define ESDB_VERSION[A-Z_]* *"\([0-9.]*\)".*/\1/p
 VERSION := $(or $(VERSION),0.1.0)
 SOVERSION := 0
 
-FORMAT_SRC := $(wildcard format/*.c)
+FORMAT_SRC := $(wildcard format/*.c format/*/*.c)
 LIBCORE_SRC := $(wildcard libcore/*/*.c)
 TOOL_SRC := $(wildcard cmd/esdb.c cmd/esdb-*.c)
 REPLICATE_SRC := $(wildcard replicate/*/*.c)
-CMD_SRC := $(wildcard cmd/*/*.c)
+SERVE_SRC := $(wildcard serve/*.c serve/*/*.c)
+CMD_SRC := $(filter-out cmd/helpers/%,$(wildcard cmd/*/*.c))
 # Helper executables, which tools start: the only programs that link libraries which nobody else should.
-LIBEXEC_SRC := $(wildcard libexec/esdb-*.c)
-LIBEXEC_SHARED_SRC := $(filter-out $(LIBEXEC_SRC),$(wildcard libexec/*.c))
+LIBEXEC_SRC := $(wildcard cmd/helpers/esdb-*.c)
+LIBEXEC_SHARED_SRC := $(filter-out $(LIBEXEC_SRC),$(wildcard cmd/helpers/*.c))
 UNIT_SRC := $(wildcard tests/unit/test_*.c)
 UNIT_SHARED_SRC := $(filter-out $(UNIT_SRC),$(wildcard tests/unit/*.c))
 # Test programs: one file, one program; a name ending in shim is a library for LD_PRELOAD.
@@ -122,17 +123,17 @@ DESTDIR ?=
 
 obj = $(patsubst %.c,$(COMPILED)/obj/%.o,$(1))
 LIB_OBJ := $(call obj,$(FORMAT_SRC) $(LIBCORE_SRC))
-CMD_OBJ := $(call obj,$(CMD_SRC))
+CMD_OBJ := $(call obj,$(CMD_SRC) $(SERVE_SRC))
 REPLICATE_LIB := $(BUILD)/libreplicate.a
 CMD_LIB := $(BUILD)/libcmd.a # an archive, so that each tool gets only what it uses
 TOOLS := $(patsubst cmd/%.c,$(BUILD)/bin/%,$(TOOL_SRC))
-LIBEXECS := $(patsubst libexec/%.c,$(BUILD)/libexec/esdb/%,$(LIBEXEC_SRC))
+LIBEXECS := $(patsubst cmd/helpers/%.c,$(BUILD)/libexec/esdb/%,$(LIBEXEC_SRC))
 UNIT_TESTS := $(patsubst tests/unit/%.c,$(BUILD)/unit/%,$(UNIT_SRC))
 HELPERS := $(patsubst tests/%.c,$(BUILD)/%,$(HELPER_SRC))
 SHIMS := $(patsubst tests/%.c,$(BUILD)/%.so,$(SHIM_SRC))
 SIM := $(BUILD)/sim/sim
 FUZZERS := $(patsubst tests/fuzz/%.c,$(BUILD)/fuzz/%,$(FUZZ_SRC))
-ALL_OBJ := $(call obj,$(FORMAT_SRC) $(LIBCORE_SRC) $(REPLICATE_SRC) $(CMD_SRC) $(TOOL_SRC) $(LIBEXEC_SRC) $(LIBEXEC_SHARED_SRC) $(UNIT_SRC) $(UNIT_SHARED_SRC) $(HELPER_SRC) $(SHIM_SRC) $(FUZZ_SRC) $(SIM_SRC))
+ALL_OBJ := $(call obj,$(FORMAT_SRC) $(LIBCORE_SRC) $(REPLICATE_SRC) $(SERVE_SRC) $(CMD_SRC) $(TOOL_SRC) $(LIBEXEC_SRC) $(LIBEXEC_SHARED_SRC) $(UNIT_SRC) $(UNIT_SHARED_SRC) $(HELPER_SRC) $(SHIM_SRC) $(FUZZ_SRC) $(SIM_SRC))
 STATIC_LIB := $(BUILD)/libesdb.a
 SHARED_LIB := $(BUILD)/libesdb.so.$(VERSION)
 
@@ -162,13 +163,13 @@ $(COMPILED)/obj/%.o: %.c $(COMPILED)/flags
 
 # Tools find their helpers beside themselves; programs that use the library elsewhere, where it was to be installed when it
 # was compiled (make PREFIX=... all install), or through $ESDB_LIBEXEC. Another PREFIX at installation compiles nothing anew.
-$(COMPILED)/obj/libcore/base/helper.o: CPPFLAGS_ALL += -DESDB_LIBEXECDIR='"$(LIBEXECDIR)"'
+$(COMPILED)/obj/libcore/files/helper.o: CPPFLAGS_ALL += -DESDB_LIBEXECDIR='"$(LIBEXECDIR)"'
 
 # The inner loops of sanitized tests are in format/: it stays optimized even if CFLAGS has -O0, to compile the rest faster.
 $(call obj,$(FORMAT_SRC)): private CFLAGS_ALL += $(if $(SANITIZE),-O1)
 
 # The assembler includes the files of the browser page, so the compiler does not list them as dependencies.
-$(call obj,cmd/httpd/route_page.c): $(wildcard cmd/httpd/page/*)
+$(call obj,serve/page/page.c): $(filter-out %.c,$(wildcard serve/page/*))
 
 $(STATIC_LIB): $(LIB_OBJ)
 	$(call say,AR,$@)
@@ -225,7 +226,7 @@ $(MULTICALL): $(STATIC_TOOLS:%=$(COMPILED)/obj/cmd/%.o) $(CMD_LIB) $(STATIC_LIB)
 # Locked in with a limit on memory, which no sanitizer and no coverage counter survives: built plainly in every variant.
 LIBEXEC_FLAGS = $(filter-out -fsanitize% -fno-sanitize% --coverage,$(CFLAGS_ALL))
 $(call obj,$(LIBEXEC_SRC) $(LIBEXEC_SHARED_SRC)): CFLAGS_ALL := $(LIBEXEC_FLAGS)
-$(LIBEXECS): $(BUILD)/libexec/esdb/%: $(COMPILED)/obj/libexec/%.o $(call obj,$(LIBEXEC_SHARED_SRC))
+$(LIBEXECS): $(BUILD)/libexec/esdb/%: $(COMPILED)/obj/cmd/helpers/%.o $(call obj,$(LIBEXEC_SHARED_SRC))
 	@mkdir -p $(@D)
 	$(call say,LD,$@)
 	$(Q)$(CC) $(LIBEXEC_FLAGS) $(LDFLAGS_ALL) -pie -o $@ $(filter %.o,$^) $(addprefix -l,$(LIBS_$*))
@@ -264,7 +265,7 @@ $(FUZZERS): $(BUILD)/fuzz/%: $(COMPILED)/obj/tests/fuzz/%.o $(STATIC_LIB)
 
 $(addprefix $(BUILD)/bin/,$(REPLICATED)) $(addprefix $(BUILD)/unit/,$(REPLICATED)) $(addprefix $(BUILD)/fuzz/,$(REPLICATED)): $(REPLICATE_LIB)
 
-$(BUILD)/esdb.pc: esdb.pc.in $(COMPILED)/flags Makefile
+$(BUILD)/esdb.pc: packaging/esdb.pc.in $(COMPILED)/flags Makefile
 	$(call say,PC,$@)
 	$(Q)scripts/install pc >$@
 

@@ -2,9 +2,9 @@
 #include <string.h>
 
 #include "cmd/common/config.h"
-#include "cmd/httpd/http_memory.h"
-#include "cmd/httpd/http_openapi.h"
-#include "cmd/httpd/http_server.h"
+#include "serve/http/memory.h"
+#include "serve/rest/openapi.h"
+#include "serve/http/server.h"
 
 enum {
     OPT_LISTEN = 256,

@@ -8,9 +8,9 @@
 #include "cmd/common/cmd.h"
 #include "cmd/common/memory_settings.h"
 #include "cmd/common/notify.h"
-#include "replicate/daemon/announcement.h"
-#include "replicate/daemon/daemon.h"
-#include "replicate/daemon/invitation.h"
+#include "replicate/discovery/announcement.h"
+#include "replicate/node/daemon.h"
+#include "replicate/membership/invitation.h"
 
 #define LISTEN "0.0.0.0:7411"
 

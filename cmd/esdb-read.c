@@ -17,7 +17,7 @@
 #include "cmd/read/pager.h"
 #include "cmd/remote/remote_run.h"
 #include "cmd/remote/served.h"
-#include "format/json.h"
+#include "format/text/json.h"
 
 enum {
     OPT_FROM = 256,

@@ -8,7 +8,7 @@
 
 #include "cmd/common/cmd.h"
 #include "cmd/common/spelling.h"
-#include "libcore/base/os_spawn.h"
+#include "libcore/os/spawn.h"
 
 static const struct cmd_group groups[] = {{NULL, NULL}};
 static const struct cmd_tool tool = {

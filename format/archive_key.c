@@ -1,8 +1,8 @@
-#include "archive_key.h"
+#include "format/archive_key.h"
 
 #include <string.h>
 
-#include "utf8.h"
+#include "format/text/utf8.h"
 
 static const char digits[] = "0123456789ABCDEF";
 

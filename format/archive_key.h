@@ -9,8 +9,8 @@
 #ifndef FMT_ARCHIVE_KEY_H
 #define FMT_ARCHIVE_KEY_H
 
-#include "event.h"
-#include "limits.h"
+#include "format/event.h"
+#include "format/limits.h"
 
 #define FMT_ARCHIVE_PIECE 200u /* characters of a directory name, excluding the '~' */
 #define FMT_ARCHIVE_SUFFIX ".archive"

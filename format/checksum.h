@@ -7,7 +7,7 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
-#include "bytes.h"
+#include "format/bytes.h"
 
 /* ---- checksum_wide.c ---- */
 

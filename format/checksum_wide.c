@@ -8,7 +8,7 @@
 #define WIDE 0
 #endif
 
-#include "checksum.h"
+#include "format/checksum.h"
 
 /* libc queried the processor at startup. gcc's __builtin_cpu_supports queries it again in each process linked with it,
  * and each query costs a microsecond or more in a virtual machine. */

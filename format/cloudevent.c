@@ -1,5 +1,5 @@
 /* cloudevent.c: see cloudevent.h. */
-#include "cloudevent.h"
+#include "format/cloudevent.h"
 
 #include <string.h>
 

@@ -2,7 +2,7 @@
 #ifndef FMT_CLOUDEVENT_H
 #define FMT_CLOUDEVENT_H
 
-#include "event.h" /* struct esdb_text */
+#include "format/event.h" /* struct esdb_text */
 
 #define FMT_CLOUDEVENT_SCHEME "esdb:" /* prefix of the sources of events printed by esdb */
 #define FMT_CLOUDEVENT_EXTENSIONS_MAX \

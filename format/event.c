@@ -1,10 +1,10 @@
-#include "event.h"
+#include "format/event.h"
 
 #include <assert.h>
 #include <string.h>
 
-#include "bytes.h"
-#include "checksum.h"
+#include "format/bytes.h"
+#include "format/checksum.h"
 
 enum {
     AT_CHECKSUM = 0,

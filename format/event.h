@@ -24,8 +24,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "limits.h"
-#include "text_compare.h"
+#include "format/limits.h"
+#include "format/text/compare.h"
 
 #define FMT_EVENT_HEADER_SIZE 64u
 #define FMT_SALT_SIZE 16u

@@ -1,8 +1,8 @@
-#include "event_keys.h"
+#include "format/event_keys.h"
 
 #include <string.h>
 
-#include "checksum.h"
+#include "format/checksum.h"
 
 uint64_t fmt_event_key_hash(enum fmt_event_key kind, struct esdb_text text) {
     return XXH3_64bits_withSeed(text.at, text.len < FMT_EVENT_KEY_BYTES_MAX ? text.len : FMT_EVENT_KEY_BYTES_MAX, kind);

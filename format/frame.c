@@ -1,11 +1,11 @@
-#include "frame.h"
+#include "format/frame.h"
 
 #include <assert.h>
 
-#include "bytes.h"
-#include "checksum.h"
-#include "event.h"
-#include "head.h"
+#include "format/bytes.h"
+#include "format/checksum.h"
+#include "format/event.h"
+#include "format/head.h"
 
 enum {
     AT_MAGIC = 0,

@@ -26,7 +26,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "limits.h"
+#include "format/limits.h"
 
 #define FMT_FRAME_HEADER_SIZE 112u
 #define FMT_FRAME_MAGIC 0x31465345u

@@ -1,9 +1,9 @@
-#include "head.h"
+#include "format/head.h"
 
 #include <assert.h>
 #include <stddef.h>
 
-#include "checksum.h"
+#include "format/checksum.h"
 
 static_assert(offsetof(struct fmt_head, generation) == 64, "layout");
 static_assert(offsetof(struct fmt_head, appended) == 128, "layout");

@@ -2,6 +2,8 @@
 #ifndef FMT_LIMITS_H
 #define FMT_LIMITS_H
 
+#include "format/text/json.h" /* FMT_JSON_DEPTH_MAX */
+
 #define FMT_VERSION 1u                   /* version of the whole store format; FORMAT.md section 1 */
 #define FMT_STREAM_ID_MAX 240u           /* names given by users; a system prefix still fits into 255 bytes */
 #define FMT_STREAM_NAME_MAX 255u         /* including a prefix such as "$snapshot:" */
@@ -11,7 +13,6 @@
 #define FMT_EVENT_SIZE_MAX (16u << 20)   /* one encoded event, which readers must be able to hold in memory */
 #define FMT_FRAME_SIZE_MAX (64u << 20)   /* one append, which writer, verifier and network buffers hold in memory */
 #define FMT_FRAME_EVENTS_MAX (1u << 20)  /* events per frame; bounds the work done under the append lock */
-#define FMT_JSON_DEPTH_MAX 256u          /* nesting of JSON; deeper input is a mistake or an attack */
 #define FMT_SEGMENT_SIZE_MIN (64u << 10) /* smaller segments waste more on files than they save */
 #define FMT_SEGMENT_SIZE_MAX (1u << 30)  /* offsets are stored in 32 bits in units of 8, which leaves ample room */
 #define FMT_SEGMENT_SIZE_DEFAULT (128u << 20)

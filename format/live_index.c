@@ -1,8 +1,8 @@
-#include "live_index.h"
+#include "format/live_index.h"
 
 #include <assert.h>
 
-#include "checksum.h"
+#include "format/checksum.h"
 
 static_assert(sizeof(struct fmt_live_entry) == 40, "live index entry is 40 bytes");
 static_assert(sizeof(struct fmt_live_key) == 16, "a key is 16 bytes");

@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "format/json_path.h"
+#include "format/text/json_path.h"
 
 /* ---- writing ---- */
 

@@ -6,7 +6,7 @@
 #define FMT_SYSTEM_STREAMS_H
 
 #include "format/limits.h"
-#include "format/text_compare.h"
+#include "format/text/compare.h"
 
 #define FMT_SYSTEM_PREFIX "$"
 

@@ -1,4 +1,4 @@
-/* append_remote.c: see append_remote.h. The server's side is cmd/httpd/route_batches.c.
+/* append_remote.c: see append_remote.h. The server's side is serve/tools/batches.c.
  *
  * A batch has the ids of its events before it is sent, so a request whose answer was lost can be repeated, at any address.
  * The first attempt is idempotent too, because it may arrive after the second. That would change the meaning of ids from the
@@ -13,7 +13,7 @@
 #include <stdio.h>
 
 #include "cmd/remote/remote_http.h"
-#include "cmd/remote/run_protocol.h"
+#include "serve/wire/run_protocol.h"
 #include "libcore/append/append_wire.h"
 #include "libcore/import/remote_store.h"
 

@@ -5,9 +5,9 @@
 #include <string.h>
 
 #include "cmd/append/append_remote.h"
-#include "format/json.h"
-#include "format/json_path.h"
-#include "format/utf8.h"
+#include "format/text/json.h"
+#include "format/text/json_path.h"
+#include "format/text/utf8.h"
 
 void cmd_event_options_release(struct cmd_event_options *e) {
     cmd_object_release(&e->data);

@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "format/json.h"
-#include "format/json_path.h"
-#include "format/utf8.h"
+#include "format/text/json.h"
+#include "format/text/json_path.h"
+#include "format/text/utf8.h"
 
 void cmd_object_release(struct cmd_object *o) {
     free(o->room);

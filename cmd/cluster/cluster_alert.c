@@ -9,7 +9,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "libcore/base/os_spawn.h"
+#include "libcore/os/spawn.h"
 
 #define COMMAND_MS 60000u /* a command that hangs must not suppress later alerts */
 #define AGAIN_MS 10

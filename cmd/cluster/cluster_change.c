@@ -143,7 +143,7 @@ int cmd_cluster_remove(esdb *db, const struct cluster_request *r) {
     return change(db, false, r);
 }
 
-/* ---- changes that the daemon composes: replicate/daemon/proposals.c ---- */
+/* ---- changes that the daemon composes: replicate/membership/proposals.c ---- */
 
 /* The shell creates the file of "invite d >d.invitation" with the user's umask. */
 static void make_output_private(void) {

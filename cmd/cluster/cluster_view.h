@@ -10,7 +10,7 @@
 #define CLUSTER_NAME_SIZE 64
 #define CLUSTER_TEXT_SIZE 320
 
-/* The words are those of replicate/daemon/survey.c. */
+/* The words are those of replicate/health/survey.c. */
 struct cluster_node {
     char name[CLUSTER_NAME_SIZE];
     char membership[16];             /* voter, standby, replica, removed, none */

@@ -9,7 +9,7 @@
 
 #include "cmd/common/internal.h"
 #include "format/cloudevent.h"
-#include "format/json_path.h"
+#include "format/text/json_path.h"
 #include "format/limits.h"
 
 /* Returns whether a string's body contains no control characters, which CloudEvents does not allow in strings. */

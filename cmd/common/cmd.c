@@ -19,7 +19,7 @@
 #include "cmd/common/write_behind.h"
 #include "cmd/remote/remote_run.h"
 #include "cmd/remote/served.h"
-#include "format/utf8.h"
+#include "format/text/utf8.h"
 
 /* ---- the process ---- */
 

@@ -14,7 +14,7 @@
 #include <yaml.h>
 
 #include "format/limits.h"
-#include "format/utf8.h"
+#include "format/text/utf8.h"
 
 #define PROBLEMS_MAX 100 /* of the kind that makes a file unusable; then parsing stops */
 

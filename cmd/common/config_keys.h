@@ -1,5 +1,5 @@
 /* config_keys.h: the settings of config.yaml, in one table. A new setting is a row there, a paragraph in
- * esdb-config(5), and a line in etc/config.yaml. */
+ * esdb-config(5), and a line in packaging/etc/config.yaml. */
 #ifndef CMD_CONFIG_KEYS_H
 #define CMD_CONFIG_KEYS_H
 

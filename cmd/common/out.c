@@ -18,8 +18,8 @@
 #include "cmd/common/config.h"
 #include "cmd/common/internal.h"
 #include "cmd/common/write_behind.h"
-#include "format/json.h"
-#include "format/utf8.h"
+#include "format/text/json.h"
+#include "format/text/utf8.h"
 
 #define OUT_ROOM (256u << 10)
 #define OUT_FIRST (8u << 10)

@@ -6,8 +6,8 @@
 #include "cmd/common/config.h"
 #include "cmd/common/internal.h"
 #include "cmd/common/text_table.h"
-#include "format/base64.h"
-#include "format/json.h"
+#include "format/text/base64.h"
+#include "format/text/json.h"
 
 const struct cmd_option cmd_color_options[] = {
     {0, "color", "WHEN", "auto (at a terminal, unless $NO_COLOR is set), always, never", CMD_OPT_COLOR},

@@ -6,8 +6,8 @@
 
 #include "cmd/common/internal.h"
 #include "cmd/remote/command_record.h"
-#include "format/encoding.h"
-#include "format/utf8.h"
+#include "format/text/encoding.h"
+#include "format/text/utf8.h"
 
 #define PROGRAM_MAX (1u << 20) /* maximum that the helper accepts */
 

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "cmd/common/internal.h"
-#include "format/utf8.h"
+#include "format/text/utf8.h"
 
 #define KEPT_ROWS 100
 #define CELL_BYTES 1024u /* maximum of a text; more does not fit into a line */

@@ -11,7 +11,7 @@
 #include "format/checksum.h"
 #include "format/head.h"
 #include "format/segment_format.h"
-#include "format/utf8.h"
+#include "format/text/utf8.h"
 
 static const struct field segment_header[] = {
     {"magic", TEXT, 8, "a segment of esdb"},

@@ -3,7 +3,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "format/utf8.h"
+#include "format/text/utf8.h"
 
 static void put_key(struct dump *d, const char *key) {
     if (d->json) {

@@ -4,10 +4,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "format/base64.h"
+#include "format/text/base64.h"
 #include "format/bytes.h"
 #include "format/compressed_blocks.h"
-#include "format/json.h"
+#include "format/text/json.h"
 #include "format/segment_format.h"
 
 struct survey {

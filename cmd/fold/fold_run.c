@@ -11,8 +11,8 @@
 #include "cmd/common/internal.h"
 #include "cmd/common/link_option.h"
 #include "cmd/remote/served.h"
-#include "format/encoding.h"
-#include "format/json.h"
+#include "format/text/encoding.h"
+#include "format/text/json.h"
 
 /* ---- printing ---- */
 

@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "cmd/common/cmd.h"
-#include "libcore/base/os_spawn.h"
+#include "libcore/os/spawn.h"
 
 extern char **environ;
 

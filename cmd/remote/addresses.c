@@ -5,7 +5,7 @@
 #include <stdio.h>
 
 #include "cmd/common/notify.h"
-#include "cmd/httpd/http_buffer.h"
+#include "serve/wire/http_buffer.h"
 
 #define ADDRESSES_MAX 32
 #define PAUSE_FIRST_MS 50

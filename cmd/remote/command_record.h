@@ -2,7 +2,7 @@
 #ifndef CMD_COMMAND_RECORD_H
 #define CMD_COMMAND_RECORD_H
 
-#include "cmd/remote/run_protocol.h"
+#include "serve/wire/run_protocol.h"
 
 /* For cmd_begin(): *args must remain valid. */
 void cmd_record_begin(const struct cmd_args *args);

@@ -13,10 +13,10 @@
 
 #include "cmd/common/internal.h"
 #include "cmd/remote/credentials.h"
-#include "format/json.h"
-#include "format/json_path.h"
-#include "libcore/base/helper.h"
-#include "libcore/base/os_spawn.h"
+#include "format/text/json.h"
+#include "format/text/json_path.h"
+#include "libcore/files/helper.h"
+#include "libcore/os/spawn.h"
 #include "libcore/base/remote_wire.h"
 
 #define IDENTIFY_MS (ES_HTTP_CONNECT_MS + 1000)

@@ -6,7 +6,7 @@
 #define CMD_REMOTE_HTTP_H
 
 #include "cmd/remote/addresses.h"
-#include "cmd/remote/packets.h"
+#include "serve/wire/packets.h"
 
 /* A helper process with its connection. All zero: not started yet. */
 struct cmd_connection {

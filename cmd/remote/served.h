@@ -2,7 +2,7 @@
 #ifndef CMD_SERVED_H
 #define CMD_SERVED_H
 
-#include "cmd/remote/run_protocol.h"
+#include "serve/wire/run_protocol.h"
 
 /* For cmd_begin(): adopts the client's terminal, locale and time zone. */
 void cmd_served_begin(void);

@@ -8,7 +8,7 @@
 
 #include "cmd/common/archive_option.h"
 #include "cmd/scavenge/scavenge.h"
-#include "format/encoding.h"
+#include "format/text/encoding.h"
 
 /* Reads a whole file, or stdin. Exits 1 after a message if that fails. */
 static struct esdb_text read_file(const char *name) {

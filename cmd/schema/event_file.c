@@ -8,7 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "format/encoding.h"
+#include "format/text/encoding.h"
 
 #define READ_SIZE (256u << 10)
 #define OBJECT_MAX (64u << 20) /* the largest event, with escapes or in base 64 */

@@ -3,7 +3,7 @@
 #define CMD_EVENT_FILE_H
 
 #include "cmd/common/cmd.h"
-#include "format/json.h"
+#include "format/text/json.h"
 
 struct cmd_event_file {
     const char *name; /* for messages */

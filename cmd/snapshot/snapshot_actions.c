@@ -8,8 +8,8 @@
 #include <unistd.h>
 
 #include "cmd/common/internal.h"
-#include "format/encoding.h"
-#include "format/json.h"
+#include "format/text/encoding.h"
+#include "format/text/json.h"
 #include "format/limits.h"
 
 /* ---- saving ---- */

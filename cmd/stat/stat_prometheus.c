@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "cmd/stat/stat_sample.h"
-#include "format/utf8.h"
+#include "format/text/utf8.h"
 
 struct metrics {
     FILE *text;

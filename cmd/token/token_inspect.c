@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "cmd/token/token.h"
-#include "format/json_path.h"
+#include "format/text/json_path.h"
 
 /* ---- inspect ---- */
 

@@ -8,7 +8,7 @@
 #include <strings.h>
 
 #include "cmd/common/internal.h"
-#include "format/json.h"
+#include "format/text/json.h"
 
 #define TEXT_MAX 255u /* maximum length of an id, a type, a stream */
 

@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "format/json_path.h"
-#include "format/utf8.h"
+#include "format/text/json_path.h"
+#include "format/text/utf8.h"
 
 #define VALUE_MAX 1024u /* of a member of the metadata; a longer one is ignored */
 

@@ -2,7 +2,7 @@
 #ifndef ES_CHECKS_H
 #define ES_CHECKS_H
 
-#include "libcore/index/batch.h"
+#include "libcore/append/batch.h"
 #include "libcore/log/recover.h"
 
 /* Checks the batch's ids, conditions, expected versions and times against the log up to `tail`, and finds the next

@@ -4,7 +4,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "format/json_path.h"
+#include "format/text/json_path.h"
 #include "libcore/append/condition_search.h"
 #include "libcore/base/json_put.h"
 #include "libcore/base/number.h"

@@ -11,7 +11,7 @@
 #include "format/event_keys.h"
 #include "format/stream_marks.h"
 #include "format/system_streams.h"
-#include "libcore/index/batch.h"
+#include "libcore/append/batch.h"
 #include "libcore/index/point_read.h"
 #include "libcore/index/sealed_index.h"
 

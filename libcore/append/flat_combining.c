@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "libcore/append/append.h"
-#include "libcore/base/os.h"
+#include "libcore/os/calls.h"
 #include "libcore/index/live.h"
 #include "libcore/log/lock.h"
 #include "libcore/log/moved.h"

@@ -15,8 +15,8 @@
 #define ES_COMBINE_H
 
 #include "format/request_page.h"
-#include "libcore/index/batch.h"
-#include "libcore/log/store.h"
+#include "libcore/append/batch.h"
+#include "libcore/files/handle.h"
 
 /* Lets this handle publish requests once it has contended for the lock often enough. Append lock held. */
 void es_combine_join(esdb *db);

@@ -4,8 +4,8 @@
 #define ES_IDEMPOTENT_H
 
 #include "format/event.h"
-#include "libcore/index/batch.h"
-#include "libcore/log/store.h"
+#include "libcore/append/batch.h"
+#include "libcore/files/handle.h"
 
 /* An expected version that no stream has, for events whose cause is gone. Ids are looked up before expectations, so the batch
  * gets the receipt of its first append, or a conflict. Its events may lack the correlation_id that came from the cause. As

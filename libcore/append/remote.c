@@ -9,7 +9,7 @@
 #include "libcore/append/append.h"
 #include "libcore/append/append_wire.h"
 #include "libcore/base/error.h"
-#include "libcore/base/os.h"
+#include "libcore/os/calls.h"
 #include "libcore/log/moved.h"
 
 #define RETRY_MS 20

@@ -2,8 +2,8 @@
 #ifndef ES_REMOTE_H
 #define ES_REMOTE_H
 
-#include "libcore/index/batch.h"
-#include "libcore/log/store.h"
+#include "libcore/append/batch.h"
+#include "libcore/files/handle.h"
 
 #define ES_SOCKET "esdb.sock"
 

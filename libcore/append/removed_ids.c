@@ -5,10 +5,10 @@
 #include <stdio.h>
 
 #include "format/checksum.h"
-#include "format/json_path.h"
+#include "format/text/json_path.h"
 #include "format/system_streams.h"
 #include "libcore/base/number.h"
-#include "libcore/base/os.h"
+#include "libcore/os/calls.h"
 
 #define REMOVED_TYPE "$id-removed"
 #define END_TYPE "$ids-recorded"

@@ -23,7 +23,7 @@
 #include "libcore/base/buffer.h"
 #include "libcore/base/error.h"
 #include "libcore/esdb.h"
-#include "libcore/log/store.h"
+#include "libcore/files/handle.h"
 
 #define ES_ARCHIVE_EVENTS "events.jsonl"
 #define ES_ARCHIVE_MANIFEST "manifest.json"

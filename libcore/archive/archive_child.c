@@ -4,9 +4,9 @@
 #include <sys/wait.h>
 
 #include "libcore/base/buffer.h"
-#include "libcore/base/helper.h"
-#include "libcore/base/os.h"
-#include "libcore/base/os_child.h"
+#include "libcore/files/helper.h"
+#include "libcore/os/calls.h"
+#include "libcore/os/child.h"
 
 #define HELPER "esdb-tar"
 #define SILENCE_MS 60000 /* maximum time without activity of the helper */

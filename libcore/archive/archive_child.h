@@ -1,4 +1,4 @@
-/* archive_child.h: packs and unpacks tar files compressed with zstd or lz4 in a sandboxed helper process (libexec/esdb-tar.c).
+/* archive_child.h: packs and unpacks tar files compressed with zstd or lz4 in a sandboxed helper process (cmd/helpers/esdb-tar.c).
  * This keeps libarchive, which a malicious file might exploit, out of the caller's process. */
 #ifndef ES_ARCHIVE_CHILD_H
 #define ES_ARCHIVE_CHILD_H

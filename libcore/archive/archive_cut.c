@@ -3,7 +3,7 @@
 
 #include "libcore/archive/archive.h"
 #include "libcore/index/tombstones.h"
-#include "libcore/log/compress.h"
+#include "libcore/files/compress.h"
 #include "libcore/query/hidden.h"
 #include "libcore/query/one_event.h"
 

@@ -5,10 +5,10 @@
 #include <stdlib.h>
 
 #include "format/system_streams.h"
-#include "format/utf8.h"
+#include "format/text/utf8.h"
 #include "libcore/archive/archive.h"
 #include "libcore/base/json_put.h"
-#include "libcore/base/os.h"
+#include "libcore/os/calls.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/query/erased_event.h"
 

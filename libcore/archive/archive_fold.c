@@ -1,5 +1,5 @@
 /* archive_fold.c: lets a fold read archived events too. Folds are below archives, so they get a table of functions. */
-#include "libcore/stream/fold.h"
+#include "libcore/fold/fold.h"
 
 static int open_cursor(const struct es_fold_archive *a, const struct esdb_query *q, esdb_cursor *stored, void **out,
                        struct esdb_error *err) {

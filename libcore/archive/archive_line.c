@@ -1,7 +1,7 @@
 /* archive_line.c: parses the lines of archives; see archive.h. The scanner for appended events reads the line; then the
  * event is printed again and must give the same bytes. So a line has only one meaning, and nothing in it is lost. */
-#include "format/base64.h"
-#include "format/json.h"
+#include "format/text/base64.h"
+#include "format/text/json.h"
 #include "libcore/archive/archive.h"
 #include "libcore/base/number.h"
 

@@ -1,8 +1,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "format/json.h"
-#include "format/json_path.h"
+#include "format/text/json.h"
+#include "format/text/json_path.h"
 #include "libcore/archive/archive.h"
 #include "libcore/base/buffer_printf.h"
 #include "libcore/base/number.h"

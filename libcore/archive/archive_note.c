@@ -8,9 +8,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "format/json_path.h"
+#include "format/text/json_path.h"
 #include "format/system_streams.h"
-#include "format/utf8.h"
+#include "format/text/utf8.h"
 #include "libcore/append/append.h"
 #include "libcore/archive/archive.h"
 #include "libcore/base/json_put.h"

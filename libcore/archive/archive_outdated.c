@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "format/json_path.h"
+#include "format/text/json_path.h"
 #include "format/system_streams.h"
 #include "libcore/append/append.h"
 #include "libcore/append/roll.h"

@@ -5,7 +5,7 @@
 
 #include "format/system_streams.h"
 #include "libcore/archive/archive.h"
-#include "libcore/base/os.h"
+#include "libcore/os/calls.h"
 #include "libcore/filter/filter.h"
 #include "libcore/filter/jq_filter.h"
 #include "libcore/filter/stream_filter.h"

@@ -15,7 +15,7 @@
 #include "format/system_streams.h"
 #include "libcore/archive/archive.h"
 #include "libcore/base/event_json.h"
-#include "libcore/base/os.h"
+#include "libcore/os/calls.h"
 #include "libcore/index/segment_view.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/log/read_horizon.h"

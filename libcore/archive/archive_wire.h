@@ -1,4 +1,4 @@
-/* archive_wire.h: protocol between libcore/archive/archive_child.c and its helper (libexec/esdb-tar.c) over a socket
+/* archive_wire.h: protocol between libcore/archive/archive_child.c and its helper (cmd/helpers/esdb-tar.c) over a socket
  * pair. Both belong to the same build on the same machine, so integers have native byte order; the version detects a
  * helper of another release. The helper reads untrusted files and might be compromised by one, so the parent checks
  * every length.

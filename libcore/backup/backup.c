@@ -16,9 +16,9 @@
 #include <string.h>
 
 #include "libcore/backup/backup_files.h"
-#include "libcore/base/new_directory.h"
-#include "libcore/base/os.h"
-#include "libcore/log/file_names.h"
+#include "libcore/files/new_directory.h"
+#include "libcore/os/calls.h"
+#include "libcore/files/file_names.h"
 #include "libcore/log/read_horizon.h"
 #include "libcore/log/tail_scan.h"
 

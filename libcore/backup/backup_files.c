@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "format/checksum.h"
-#include "libcore/base/os.h"
+#include "libcore/os/calls.h"
 #include "libcore/index/directory_units.h"
 
 #define COPY_BYTES (1u << 20)

@@ -5,7 +5,7 @@
 
 #include "format/segment_format.h"
 #include "libcore/backup/backup_manifest.h"
-#include "libcore/log/segment.h"
+#include "libcore/files/segment.h"
 
 /* How a file was transferred. */
 enum es_taken { ES_LINKED, ES_CLONED, ES_COPIED };

@@ -10,7 +10,7 @@
 
 #include "format/checksum.h"
 #include "libcore/base/buffer_printf.h"
-#include "libcore/base/os.h"
+#include "libcore/os/calls.h"
 
 #define SIZE_MAX_MANIFEST (64u << 20) /* half a million segments: 64 TiB of log */
 #define LINE_MAX_MANIFEST 160

@@ -4,7 +4,7 @@
 #define ES_BACKUP_MANIFEST_H
 
 #include "libcore/base/buffer.h"
-#include "libcore/log/store.h"
+#include "libcore/files/handle.h"
 
 #define ES_BACKUP_MANIFEST "backup.manifest"
 

@@ -8,7 +8,7 @@
 
 #include "format/checksum.h"
 #include "libcore/backup/backup_files.h"
-#include "libcore/base/os.h"
+#include "libcore/os/calls.h"
 #include "libcore/base/tar.h"
 #include "libcore/log/read_horizon.h"
 

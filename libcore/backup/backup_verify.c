@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "libcore/backup/backup_files.h"
-#include "libcore/base/os.h"
+#include "libcore/os/calls.h"
 
 static int find(const struct esdb_verify_options *o, struct esdb_verify_result *r, const char *file, const char *text) {
     struct esdb_finding f = {.kind = ESDB_FINDING_DAMAGE};

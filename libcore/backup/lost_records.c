@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "format/json_path.h"
+#include "format/text/json_path.h"
 #include "format/system_streams.h"
 #include "libcore/append/append.h"
 #include "libcore/base/buffer_printf.h"
@@ -16,7 +16,7 @@
 #include "libcore/index/stream_names.h"
 #include "libcore/log/read_horizon.h"
 #include "libcore/query/one_event.h"
-#include "libcore/stream/subscription.h"
+#include "libcore/subscription/subscription.h"
 
 #define UNKNOWN UINT64_MAX
 

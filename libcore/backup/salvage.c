@@ -26,7 +26,7 @@
 #include "format/snapshot_record.h"
 #include "format/system_streams.h"
 #include "libcore/base/hash_index.h"
-#include "libcore/base/os.h"
+#include "libcore/os/calls.h"
 #include "libcore/index/copy_source.h"
 #include "libcore/index/stream_names.h"
 #include "libcore/index/tombstones.h"

@@ -3,7 +3,7 @@
 
 #include "format/checksum.h"
 #include "libcore/backup/salvage.h"
-#include "libcore/base/os.h"
+#include "libcore/os/calls.h"
 
 #define FRAME_BYTES (1u << 20)
 #define TERM 1u

@@ -4,7 +4,7 @@
 #include <stdint.h>
 #include <stdlib.h>
 
-#include "libcore/base/memory_budget.h"
+#include "libcore/os/memory_budget.h"
 
 #define LARGE (4u << 20) /* from here on, unused room costs more than growing often */
 

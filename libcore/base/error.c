@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "libcore/base/memory_budget.h"
+#include "libcore/os/memory_budget.h"
 
 static void record(struct esdb_error *err, int code, const char *file, uint64_t offset, const char *format,
                    va_list args) {

@@ -3,9 +3,9 @@
 #include <errno.h>
 #include <string.h>
 
-#include "format/base64.h"
-#include "format/json.h"
-#include "format/utf8.h"
+#include "format/text/base64.h"
+#include "format/text/json.h"
+#include "format/text/utf8.h"
 #include "libcore/base/error.h"
 #include "libcore/base/json_put.h"
 #include "libcore/base/number.h"

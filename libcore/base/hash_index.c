@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "libcore/base/memory_budget.h"
+#include "libcore/os/memory_budget.h"
 
 int es_hash_index_grow(struct es_hash_index *x) {
     struct es_hash_index larger = {.slots = x->slots ? x->slots * 2 : 64};

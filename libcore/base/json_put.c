@@ -2,7 +2,7 @@
 
 #include <stdio.h>
 
-#include "format/json.h"
+#include "format/text/json.h"
 
 int es_put_text(struct es_buffer *b, const char *text) {
     return es_buffer_add(b, text, strlen(text));

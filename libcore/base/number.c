@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "format/bytes.h"
-#include "format/json_path.h"
+#include "format/text/json_path.h"
 
 #define DIGITS_CERTAIN 15               /* DBL_DIG: so many survive the way into a double and back */
 #define EXPONENT_CERTAIN 290            /* well inside the range of doubles, whose denormal ones lose digits */

@@ -17,8 +17,8 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "libcore/base/os.h"
-#include "libcore/base/os_spawn.h"
+#include "libcore/os/calls.h"
+#include "libcore/os/spawn.h"
 #include "libcore/consumer/command_worker.h"
 
 enum {

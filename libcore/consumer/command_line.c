@@ -7,9 +7,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "format/json_path.h"
-#include "libcore/base/os_spawn.h"
-#include "libcore/base/spans.h"
+#include "format/text/json_path.h"
+#include "libcore/os/spawn.h"
+#include "libcore/observe/spans.h"
 #include "libcore/consumer/command_worker.h"
 
 extern char **environ;

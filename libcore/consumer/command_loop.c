@@ -9,7 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "libcore/base/os.h"
+#include "libcore/os/calls.h"
 #include "libcore/consumer/command_worker.h"
 
 bool es_loop_can_take(const struct es_commands *s, const struct es_worker *w, uint64_t now) {

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "libcore/base/os.h"
+#include "libcore/os/calls.h"
 #include "libcore/consumer/command_worker.h"
 
 enum {

@@ -7,7 +7,7 @@
 #include <sys/timerfd.h>
 
 #include "libcore/base/error.h"
-#include "libcore/base/os.h"
+#include "libcore/os/calls.h"
 #include "libcore/consumer/pull.h"
 
 enum {

@@ -7,8 +7,8 @@
 #include <stdlib.h>
 
 #include "format/system_streams.h"
-#include "libcore/base/os.h"
-#include "libcore/base/pressure_level.h"
+#include "libcore/os/calls.h"
+#include "libcore/observe/pressure_level.h"
 #include "libcore/log/moved.h"
 
 #define LOOK_MS 2     /* less than it takes to replace a store, and to erase an event in the new one */

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "libcore/consumer/consumer.h"
-#include "libcore/stream/parked.h"
+#include "libcore/subscription/parked.h"
 
 bool es_consumer_is_retry(const struct es_consumer *c, uint64_t position) {
     for (size_t i = 0; i < c->retry_count; i++)

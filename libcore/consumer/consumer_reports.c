@@ -9,7 +9,7 @@
 #include "libcore/consumer/consumer.h"
 #include "libcore/query/hidden.h"
 #include "libcore/query/one_event.h"
-#include "libcore/stream/subscription.h"
+#include "libcore/subscription/subscription.h"
 
 /* ---- retention ---- */
 

@@ -3,13 +3,13 @@
 
 #include <errno.h>
 
-#include "format/json_path.h"
+#include "format/text/json_path.h"
 #include "format/system_streams.h"
 #include "libcore/base/json_put.h"
 #include "libcore/base/number.h"
 #include "libcore/consumer/pull.h"
 #include "libcore/query/one_event.h"
-#include "libcore/stream/subscription.h"
+#include "libcore/subscription/subscription.h"
 
 #define SKIPS_MAX 10000 /* in one call */
 #define WARNINGS_SIZE 1024

@@ -3,8 +3,8 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "format/text_compare.h"
-#include "libcore/stream/parked.h"
+#include "format/text/compare.h"
+#include "libcore/subscription/parked.h"
 
 struct es_held {
     uint64_t position;

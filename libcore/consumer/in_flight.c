@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "format/limits.h"
-#include "format/text_compare.h"
-#include "libcore/base/os.h"
+#include "format/text/compare.h"
+#include "libcore/os/calls.h"
 
 enum { NAMES_MAX = FMT_STREAM_NAME_MAX + FMT_EVENT_TYPE_MAX + FMT_EVENT_ID_MAX };
 

@@ -3,7 +3,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "libcore/base/os.h"
+#include "libcore/os/calls.h"
 
 enum { AHEAD_MAX = 1000 /* events that wait because other clients hold events of their streams */ };
 

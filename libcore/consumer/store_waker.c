@@ -7,7 +7,7 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
-#include "libcore/base/os.h"
+#include "libcore/os/calls.h"
 #include "libcore/consumer/store_waker.h"
 
 enum { SLICE_MS = 1000, AGAIN_MS = 10 };

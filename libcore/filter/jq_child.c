@@ -7,9 +7,9 @@
 #include <sys/wait.h>
 
 #include "libcore/base/error.h"
-#include "libcore/base/helper.h"
-#include "libcore/base/os.h"
-#include "libcore/base/os_child.h"
+#include "libcore/files/helper.h"
+#include "libcore/os/calls.h"
+#include "libcore/os/child.h"
 #include "libcore/filter/jq_wire.h"
 
 #define HELPER "esdb-jq"

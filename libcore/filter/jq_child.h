@@ -1,4 +1,4 @@
-/* jq_child.h: runs jq programs on JSON texts in sandboxed helper processes (libexec/esdb-jq.c).
+/* jq_child.h: runs jq programs on JSON texts in sandboxed helper processes (cmd/helpers/esdb-jq.c).
  *
  * Results are returned in the order of the batches. Several batches can be in progress, so that the caller can collect
  * the next events while the helpers work. There are up to two helpers; the second is started when there is work for it.

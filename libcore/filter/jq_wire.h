@@ -1,4 +1,4 @@
-/* jq_wire.h: the protocol between libcore/filter/jq_child.c and its helper (libexec/esdb-jq.c), over a socket pair.
+/* jq_wire.h: the protocol between libcore/filter/jq_child.c and its helper (cmd/helpers/esdb-jq.c), over a socket pair.
  * Both are from the same build and on the same machine, so there is no negotiation, and numbers are in native byte
  * order; the version detects a helper from another release. The helper runs untrusted code, so the parent validates
  * every length before using it.

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "format/json.h"
+#include "format/text/json.h"
 #include "libcore/base/error.h"
 #include "libcore/base/number.h"
 #include "libcore/filter/predicate_node.h"

@@ -14,7 +14,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "format/utf8.h"
+#include "format/text/utf8.h"
 #include "libcore/filter/predicate_parser.h"
 
 #define EXPRESSION_MAX (64u << 10) /* longer expressions are not common */

@@ -2,7 +2,7 @@
 #ifndef ES_PREDICATE_VALUE_H
 #define ES_PREDICATE_VALUE_H
 
-#include "format/json_path.h"
+#include "format/text/json_path.h"
 #include "libcore/esdb.h"
 
 /* The types of JSON values in jq's order, and two results that are not values. */

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "format/json.h"
-#include "format/json_path.h"
+#include "format/text/json.h"
+#include "format/text/json_path.h"
 #include "libcore/base/error.h"
 #include "libcore/base/json_put.h"
 

@@ -7,8 +7,8 @@
 #include "format/checksum.h"
 #include "format/limits.h"
 #include "format/system_streams.h"
-#include "format/text_compare.h"
-#include "libcore/base/os.h"
+#include "format/text/compare.h"
+#include "libcore/os/calls.h"
 
 #define CACHE_SLOTS 4096u /* a regular expression takes a microsecond, and the same streams recur */
 

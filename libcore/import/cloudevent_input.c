@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "format/cloudevent.h"
-#include "format/json_path.h"
+#include "format/text/json_path.h"
 #include "format/limits.h"
 #include "libcore/import/event_time.h"
 

@@ -4,7 +4,7 @@
 #define ES_CLOUDEVENT_INPUT_H
 
 #include "format/event.h"
-#include "format/json.h"
+#include "format/text/json.h"
 
 struct es_cloudevent {
     struct fmt_json_value key[FMT_ENVELOPE_KEYS]; /* the keys of an esdb event */

@@ -5,7 +5,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "libcore/base/os.h"
+#include "libcore/os/calls.h"
 
 #define AHEAD_US 86400000000u            /* tolerance, since clocks differ and some programs write local time as UTC */
 #define NUMBER_LEAST_US 631152000000000u /* 1990: 20251123 is a date, not a number of seconds */

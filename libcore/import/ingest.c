@@ -7,11 +7,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "format/base64.h"
-#include "format/encoding.h"
-#include "format/json_path.h"
+#include "format/text/base64.h"
+#include "format/text/encoding.h"
+#include "format/text/json_path.h"
 #include "format/limits.h"
-#include "format/utf8.h"
+#include "format/text/utf8.h"
 #include "libcore/append/idempotent.h"
 #include "libcore/base/error.h"
 #include "libcore/base/number.h"

@@ -3,7 +3,7 @@
 #ifndef ES_INGEST_H
 #define ES_INGEST_H
 
-#include "format/json.h"
+#include "format/text/json.h"
 #include "libcore/base/buffer.h"
 #include "libcore/import/event_time.h"
 #include "libcore/import/input.h"

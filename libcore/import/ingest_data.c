@@ -1,10 +1,10 @@
 /* ingest_data.c: events that consist only of data: each line, or the whole input. */
 #include <string.h>
 
-#include "format/encoding.h"
-#include "format/json_path.h"
+#include "format/text/encoding.h"
+#include "format/text/json_path.h"
 #include "format/limits.h"
-#include "format/utf8.h"
+#include "format/text/utf8.h"
 #include "libcore/import/ingest_inside.h"
 
 /* Converts text to a JSON string; anything that is not UTF-8 stays binary. */

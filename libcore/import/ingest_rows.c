@@ -1,5 +1,5 @@
 /* ingest_rows.c: events from the rows of CSV and TSV. */
-#include "format/encoding.h"
+#include "format/text/encoding.h"
 #include "libcore/import/ingest_inside.h"
 
 static struct esdb_text rest(const struct es_input *in) {

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "format/encoding.h"
-#include "libcore/base/memory_budget.h"
+#include "format/text/encoding.h"
+#include "libcore/os/memory_budget.h"
 
 #define INPUT_SIZE (512u << 10)
 #define INPUT_LEAST (256u << 10) /* a read into less room is not worth a call */

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "format/json_path.h"
+#include "format/text/json_path.h"
 #include "libcore/base/error.h"
 #include "libcore/import/event_time.h"
 

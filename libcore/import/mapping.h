@@ -3,7 +3,7 @@
 #ifndef ES_MAPPING_H
 #define ES_MAPPING_H
 
-#include "format/json.h"
+#include "format/text/json.h"
 #include "libcore/esdb.h"
 
 struct es_mapped {

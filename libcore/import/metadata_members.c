@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "format/json.h"
-#include "format/json_path.h"
+#include "format/text/json.h"
+#include "format/text/json_path.h"
 #include "libcore/base/error.h"
 
 int es_members_check(struct esdb_text object, struct esdb_error *err) {

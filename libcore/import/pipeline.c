@@ -10,11 +10,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "format/json.h"
+#include "format/text/json.h"
 #include "libcore/base/buffer.h"
 #include "libcore/base/error.h"
-#include "libcore/base/memory_budget.h"
-#include "libcore/base/os.h"
+#include "libcore/os/memory_budget.h"
+#include "libcore/os/calls.h"
 #include "libcore/import/rejected.h"
 #include "libcore/import/sealer.h"
 

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "libcore/log/store.h"
+#include "libcore/files/handle.h"
 #include "libcore/schema/schema.h"
 
 struct removal {

@@ -6,10 +6,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "format/encoding.h"
-#include "format/json.h"
-#include "format/json_path.h"
-#include "format/utf8.h"
+#include "format/text/encoding.h"
+#include "format/text/json.h"
+#include "format/text/json_path.h"
+#include "format/text/utf8.h"
 #include "libcore/import/mapping.h"
 
 #define COLUMNS_MAX 10000u /* a file with more is not a table */

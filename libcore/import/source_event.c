@@ -7,9 +7,9 @@
 #include <string.h>
 
 #include "format/checksum.h"
-#include "format/json.h"
-#include "format/json_path.h"
-#include "format/utf8.h"
+#include "format/text/json.h"
+#include "format/text/json_path.h"
+#include "format/text/utf8.h"
 #include "libcore/base/error.h"
 
 static struct esdb_text text_of(const char *s) {

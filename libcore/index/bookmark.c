@@ -10,12 +10,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "format/json_path.h"
+#include "format/text/json_path.h"
 #include "libcore/base/number.h"
 #include "libcore/index/bookmark.h"
 #include "libcore/index/segment_view.h"
 #include "libcore/log/read_horizon.h"
-#include "libcore/log/segment.h"
+#include "libcore/files/segment.h"
 
 /* Finds the newest segment that begins at or before the position. */
 static int find_segment(esdb *db, uint64_t position, struct es_segment **out, struct esdb_error *err) {

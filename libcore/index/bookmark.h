@@ -3,7 +3,7 @@
 #define ES_BOOKMARK_H
 
 #include "format/frame.h"
-#include "libcore/log/store.h"
+#include "libcore/files/handle.h"
 
 struct es_frame_at {
     struct fmt_frame frame; /* or the hole that replaced it */

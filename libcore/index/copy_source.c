@@ -1,6 +1,6 @@
 #include "libcore/index/copy_source.h"
 
-#include "format/json_path.h"
+#include "format/text/json_path.h"
 #include "format/system_streams.h"
 #include "libcore/base/number.h"
 

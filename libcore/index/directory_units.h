@@ -4,8 +4,8 @@
 #define ES_DIRECTORY_UNITS_H
 
 #include "libcore/index/directory.h"
-#include "libcore/log/block_cache.h"
-#include "libcore/log/table_file.h"
+#include "libcore/files/block_cache.h"
+#include "libcore/files/table_file.h"
 
 /* Sizes of an entry in PLACES. The first version has zeros in place of the posting, and no rewritten_us. */
 enum { ES_PLACE_SIZE = 32, ES_PLACE_SIZE_FIRST = 24 };

@@ -3,7 +3,7 @@
 #include <errno.h>
 
 #include "format/event_keys.h"
-#include "libcore/base/os_pressure.h"
+#include "libcore/os/pressure_files.h"
 #include "libcore/index/live_internal.h"
 #include "libcore/index/version_cache.h"
 #include "libcore/log/live_handle.h"

@@ -2,11 +2,11 @@
 #ifndef ES_LIVE_H
 #define ES_LIVE_H
 
-#include "libcore/index/batch.h"
+#include "libcore/append/batch.h"
 #include "libcore/log/live_handle.h"
 #include "libcore/log/recover.h"
-#include "libcore/log/segment.h"
-#include "libcore/log/store.h"
+#include "libcore/files/segment.h"
+#include "libcore/files/handle.h"
 
 /* Makes the live index of the active segment cover everything up to *tail, with room for more; append lock held. Opens,
  * creates or rebuilds the index, and adds the missing frames. A failure such as a full disk is an error only if `must`

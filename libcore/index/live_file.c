@@ -2,8 +2,8 @@
 #include <fcntl.h>
 #include <stdio.h>
 
-#include "libcore/base/memory_budget.h"
-#include "libcore/base/os.h"
+#include "libcore/os/memory_budget.h"
+#include "libcore/os/calls.h"
 #include "libcore/index/live_internal.h"
 #include "libcore/log/live_handle.h"
 #include "libcore/log/shared_head.h"

@@ -3,7 +3,7 @@
 #define ES_SEALED_INDEX_H
 
 #include "libcore/base/buffer.h"
-#include "libcore/log/segment.h"
+#include "libcore/files/segment.h"
 
 /* Opens the table index of a segment as s->index: from its file, or built in memory if the file is missing or damaged,
  * or does not cover the events before end_position (the active segment grows). */

@@ -3,8 +3,8 @@
 #include <errno.h>
 #include <string.h>
 
-#include "libcore/base/memory_budget.h"
-#include "libcore/base/os.h"
+#include "libcore/os/memory_budget.h"
+#include "libcore/os/calls.h"
 #include "libcore/index/directory.h"
 #include "libcore/index/live.h"
 #include "libcore/index/point_read.h"

@@ -5,7 +5,7 @@
 #define ES_INDEX_H
 
 #include "libcore/index/seal.h"
-#include "libcore/log/segment.h"
+#include "libcore/files/segment.h"
 
 /* A segment as seen through its index, up to a number of events. Valid until the store is closed. */
 struct es_view {

@@ -3,7 +3,7 @@
 #define ES_STREAM_NAMES_H
 
 #include "libcore/index/directory.h"
-#include "libcore/log/store.h"
+#include "libcore/files/handle.h"
 
 /* Lists the names of all streams that begin with `prefix`, deleted or not, in byte order, without duplicates. Includes
  * streams whose events are not visible yet. *names is a single allocation, which the caller frees. */

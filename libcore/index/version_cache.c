@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "libcore/base/memory_budget.h"
+#include "libcore/os/memory_budget.h"
 #include "libcore/log/shared_head.h"
 
 #define KNOWN_MAX 262144u /* streams; at most 32 MiB of slots */

@@ -5,8 +5,8 @@
 #ifndef ES_KNOWN_H
 #define ES_KNOWN_H
 
-#include "libcore/index/batch.h"
-#include "libcore/log/store.h"
+#include "libcore/append/batch.h"
+#include "libcore/files/handle.h"
 
 #define ES_KNOWN_NAME_MAX 36u /* longer names are stored elsewhere: a slot is one cache line */
 

@@ -6,9 +6,9 @@
 
 #include "format/stream_marks.h"
 #include "format/system_streams.h"
-#include "format/utf8.h"
+#include "format/text/utf8.h"
 #include "libcore/append/roll.h"
-#include "libcore/base/os.h"
+#include "libcore/os/calls.h"
 #include "libcore/link/link_program.h"
 
 /* Every creation appends to this stream and expects its version, so that two at once cannot close a cycle unseen. */

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "libcore/base/event_json.h"
-#include "libcore/base/os.h"
+#include "libcore/os/calls.h"
 #include "libcore/link/link_program.h"
 #include "libcore/query/copies.h"
 #include "libcore/query/hidden.h"

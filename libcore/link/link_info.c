@@ -2,7 +2,7 @@
 #include <stdlib.h>
 
 #include "format/system_streams.h"
-#include "libcore/base/os.h"
+#include "libcore/os/calls.h"
 #include "libcore/index/stream_names.h"
 #include "libcore/link/link.h"
 #include "libcore/query/one_event.h"

@@ -4,15 +4,15 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "format/json_path.h"
+#include "format/text/json_path.h"
 #include "format/system_streams.h"
-#include "format/utf8.h"
+#include "format/text/utf8.h"
 #include "libcore/base/json_put.h"
 #include "libcore/base/number.h"
 #include "libcore/index/segment_view.h"
 #include "libcore/link/link.h"
 #include "libcore/query/one_event.h"
-#include "libcore/stream/subscription.h"
+#include "libcore/subscription/subscription.h"
 
 #define CHECKPOINT_TYPE "$link-checkpoint"
 

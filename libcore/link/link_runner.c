@@ -8,9 +8,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "libcore/base/os.h"
-#include "libcore/base/pressure_level.h"
-#include "libcore/base/spans.h"
+#include "libcore/os/calls.h"
+#include "libcore/observe/pressure_level.h"
+#include "libcore/observe/spans.h"
 #include "libcore/link/link_copier.h"
 
 #define WAIT_MS 1000u        /* longest sleep */

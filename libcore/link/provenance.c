@@ -1,7 +1,7 @@
 /* provenance.c: see provenance.h. */
 #include "libcore/link/provenance.h"
 
-#include "format/json_path.h"
+#include "format/text/json_path.h"
 #include "format/system_streams.h"
 #include "libcore/index/copy_source.h"
 #include "libcore/link/link.h"

@@ -2,8 +2,8 @@
 
 #include <errno.h>
 
-#include "libcore/base/os.h"
-#include "libcore/log/active_segment.h"
+#include "libcore/os/calls.h"
+#include "libcore/files/active_segment.h"
 #include "libcore/log/lock.h"
 #include "libcore/log/moved.h"
 #include "libcore/log/recover.h"

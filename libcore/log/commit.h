@@ -3,7 +3,7 @@
 #ifndef ES_COMMIT_H
 #define ES_COMMIT_H
 
-#include "libcore/log/store.h"
+#include "libcore/files/handle.h"
 
 /* Waits until frame `index`, appended under `generation`, is durable; leads a sync if no other process does.
  * ESDB_EPOISONED; ESDB_EUNKNOWN if the log was rebuilt meanwhile or no sync succeeded in time. */

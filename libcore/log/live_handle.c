@@ -2,7 +2,7 @@
 
 #include <stddef.h>
 
-#include "libcore/base/os.h"
+#include "libcore/os/calls.h"
 #include "libcore/log/shared_head.h"
 
 void es_live_close(esdb *db) {

@@ -3,7 +3,7 @@
 #ifndef ES_LIVE_HANDLE_H
 #define ES_LIVE_HANDLE_H
 
-#include "libcore/log/store.h"
+#include "libcore/files/handle.h"
 
 /* Forgets what was read under the append lock, because other processes may add to the index from now on. */
 void es_live_share(esdb *db);

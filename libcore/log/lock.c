@@ -2,7 +2,7 @@
 
 #include <errno.h>
 
-#include "libcore/base/os.h"
+#include "libcore/os/calls.h"
 #include "libcore/log/live_handle.h"
 #include "libcore/log/moved.h"
 #include "libcore/log/shared_head.h"

@@ -2,7 +2,7 @@
 #ifndef ES_LOCK_H
 #define ES_LOCK_H
 
-#include "libcore/log/store.h"
+#include "libcore/files/handle.h"
 
 /* Takes the append lock, and makes sure that the mapped head page is still the store's. Waits at most the handle's
  * time-out, then returns ESDB_EUNAVAILABLE. */

@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "format/bytes.h"
-#include "libcore/base/os.h"
-#include "libcore/log/active_segment.h"
+#include "libcore/os/calls.h"
+#include "libcore/files/active_segment.h"
 #include "libcore/log/poison.h"
 #include "libcore/log/quarantine.h"
 #include "libcore/log/recover.h"

@@ -2,7 +2,7 @@
 #ifndef ES_TAIL_H
 #define ES_TAIL_H
 
-#include "libcore/log/store.h"
+#include "libcore/files/handle.h"
 
 /* The place where the next frame is appended. */
 struct es_tail {

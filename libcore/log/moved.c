@@ -7,9 +7,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "libcore/base/os.h"
-#include "libcore/base/os_child.h"
-#include "libcore/log/segment.h"
+#include "libcore/os/calls.h"
+#include "libcore/os/child.h"
+#include "libcore/files/segment.h"
 #include "libcore/log/shared_head.h"
 
 #define GONE_MS 100

@@ -6,7 +6,7 @@
 
 #include <sys/stat.h>
 
-#include "libcore/log/store.h"
+#include "libcore/files/handle.h"
 
 /* Remembers the path and the identity of the lock file; *st is its status. */
 int es_place_remember(esdb *db, const struct stat *st, struct esdb_error *err);

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "libcore/base/os.h"
+#include "libcore/os/calls.h"
 #include "libcore/log/shared_head.h"
 
 struct poison_text {

@@ -2,7 +2,7 @@
 #ifndef ES_POISON_H
 #define ES_POISON_H
 
-#include "libcore/log/store.h"
+#include "libcore/files/handle.h"
 
 /* Handles a failed write to the log: poisons the store, unless the error is harmless, such as a full disk. Returns the
  * code to pass on. */

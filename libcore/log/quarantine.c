@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "libcore/base/os.h"
+#include "libcore/os/calls.h"
 
 struct content {
     const esdb *db;

@@ -4,7 +4,7 @@
 #define ES_QUARANTINE_H
 
 #include "format/event.h"
-#include "libcore/log/store.h"
+#include "libcore/files/handle.h"
 #include "libcore/log/tail_scan.h"
 
 #define ES_QUARANTINE "quarantine"

@@ -2,8 +2,8 @@
 
 #include <stdlib.h>
 
-#include "libcore/base/os.h"
-#include "libcore/log/backup_end.h"
+#include "libcore/os/calls.h"
+#include "libcore/files/backup_end.h"
 #include "libcore/log/commit.h"
 #include "libcore/log/lock.h"
 #include "libcore/log/log_tail.h"

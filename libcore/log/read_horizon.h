@@ -2,7 +2,7 @@
 #ifndef ES_VISIBLE_H
 #define ES_VISIBLE_H
 
-#include "libcore/log/store.h"
+#include "libcore/files/handle.h"
 
 /* The visible part of the log: everything up to frame `index`. */
 struct es_horizon {

@@ -3,12 +3,12 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "libcore/base/os.h"
-#include "libcore/log/active_segment.h"
+#include "libcore/os/calls.h"
+#include "libcore/files/active_segment.h"
 #include "libcore/log/live_handle.h"
 #include "libcore/log/lock.h"
 #include "libcore/log/quarantine.h"
-#include "libcore/log/raft_state.h"
+#include "libcore/files/raft_state.h"
 #include "libcore/log/segment_chain.h"
 #include "libcore/log/shared_head.h"
 #include "libcore/log/tail_scan.h"

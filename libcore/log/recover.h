@@ -13,8 +13,8 @@
 #include "libcore/log/log_tail.h"
 #include "libcore/log/poison.h"
 #include "libcore/log/read_horizon.h"
-#include "libcore/log/segment.h"
-#include "libcore/log/store.h"
+#include "libcore/files/segment.h"
+#include "libcore/files/handle.h"
 
 /* Rebuilds the head page from the log. Append lock held. */
 int es_rebuild(esdb *db, struct esdb_error *err);

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 
 #include "format/bytes.h"
-#include "libcore/base/os.h"
-#include "libcore/log/active_segment.h"
+#include "libcore/os/calls.h"
+#include "libcore/files/active_segment.h"
 #include "libcore/log/shared_head.h"
 
 static bool is_missing(const esdb *db, uint64_t segment) {

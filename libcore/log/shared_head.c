@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "format/checksum.h"
-#include "libcore/base/os.h"
+#include "libcore/os/calls.h"
 
 int es_head_open(esdb *db, struct esdb_error *err) {
     struct stat st;

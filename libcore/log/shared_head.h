@@ -4,7 +4,7 @@
 
 #include <stdatomic.h>
 
-#include "libcore/log/store.h"
+#include "libcore/files/handle.h"
 
 /* Maps the head page if it exists, for writing if the handle can write. If it is absent or has a wrong size, db->head
  * stays NULL, without an error. */

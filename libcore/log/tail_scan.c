@@ -1,8 +1,8 @@
 #include "libcore/log/tail_scan.h"
 
 #include "format/bytes.h"
-#include "libcore/log/backup_end.h"
-#include "libcore/log/raft_state.h"
+#include "libcore/files/backup_end.h"
+#include "libcore/files/raft_state.h"
 #include "libcore/log/segment_chain.h"
 #include "libcore/log/shared_head.h"
 

@@ -3,8 +3,8 @@
 #ifndef ES_TAIL_SCAN_H
 #define ES_TAIL_SCAN_H
 
-#include "libcore/log/segment.h"
-#include "libcore/log/store.h"
+#include "libcore/files/segment.h"
+#include "libcore/files/handle.h"
 
 struct es_tail_scan {
     struct fmt_mark end;  /* after the last frame of the unbroken chain */

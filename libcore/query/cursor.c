@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "format/system_streams.h"
-#include "libcore/base/os.h"
-#include "libcore/base/spans.h"
+#include "libcore/os/calls.h"
+#include "libcore/observe/spans.h"
 #include "libcore/index/copy_source.h"
 #include "libcore/log/moved.h"
 #include "libcore/query/cursor.h"

@@ -1,7 +1,7 @@
 /* cursor_wait.c: waits for new events, and notices meanwhile if the store is replaced. */
 #include <errno.h>
 
-#include "libcore/base/os.h"
+#include "libcore/os/calls.h"
 #include "libcore/log/moved.h"
 #include "libcore/log/shared_head.h"
 #include "libcore/query/cursor.h"

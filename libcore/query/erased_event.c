@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "format/json_path.h"
+#include "format/text/json_path.h"
 #include "format/stream_marks.h"
 #include "format/system_streams.h"
 #include "libcore/base/number.h"

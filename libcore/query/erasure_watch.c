@@ -4,7 +4,7 @@
 
 #include "format/checksum.h"
 #include "format/system_streams.h"
-#include "libcore/base/os.h"
+#include "libcore/os/calls.h"
 #include "libcore/index/copy_source.h"
 #include "libcore/log/read_horizon.h"
 #include "libcore/log/shared_head.h"

@@ -9,7 +9,7 @@
 #include <stdatomic.h>
 
 #include "format/system_streams.h"
-#include "libcore/log/store.h"
+#include "libcore/files/handle.h"
 #include "libcore/query/copies.h"
 
 #define ES_ERASURE_WATCH_BITS 4096u

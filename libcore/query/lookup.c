@@ -6,7 +6,7 @@
 #include "format/checksum.h"
 #include "format/limits.h"
 #include "format/system_streams.h"
-#include "libcore/base/memory_budget.h"
+#include "libcore/os/memory_budget.h"
 #include "libcore/query/hidden.h"
 
 static const struct esdb_text members[] = {

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "libcore/base/memory_budget.h"
+#include "libcore/os/memory_budget.h"
 #include "libcore/index/tombstones.h"
 
 #define PIECE 1024u         /* places fetched at a time */

@@ -2,7 +2,7 @@
 
 #include <errno.h>
 
-#include "format/json_path.h"
+#include "format/text/json_path.h"
 #include "format/system_streams.h"
 #include "libcore/base/json_put.h"
 #include "libcore/base/number.h"

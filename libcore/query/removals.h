@@ -5,7 +5,7 @@
 #define ES_REMOVALS_H
 
 #include "libcore/filter/stream_filter.h"
-#include "libcore/log/store.h"
+#include "libcore/files/handle.h"
 
 struct es_removal {
     struct esdb_text stream;

@@ -5,7 +5,7 @@
 
 #include "format/checksum.h"
 #include "libcore/base/error.h"
-#include "libcore/base/spans.h"
+#include "libcore/observe/spans.h"
 
 #define CHUNK_SIZE (64u << 10)
 

@@ -2,7 +2,7 @@
 #include <stdlib.h>
 
 #include "libcore/base/error.h"
-#include "libcore/base/spans.h"
+#include "libcore/observe/spans.h"
 #include "libcore/query/trace.h"
 
 /* Finds the first event with an id within a range, starting from one end. ESDB_END: none. */

@@ -2,7 +2,7 @@
 #include <stdlib.h>
 
 #include "libcore/base/error.h"
-#include "libcore/base/memory_budget.h"
+#include "libcore/os/memory_budget.h"
 #include "libcore/query/trace.h"
 
 struct edge {

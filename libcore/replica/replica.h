@@ -10,7 +10,7 @@
 #define ES_REPLICA_H
 
 #include "libcore/append/append.h"
-#include "libcore/log/raft_state.h"
+#include "libcore/files/raft_state.h"
 
 struct es_replica;
 

@@ -2,9 +2,9 @@
  * background. */
 #include <stdlib.h>
 
-#include "libcore/base/os.h"
-#include "libcore/base/pressure_level.h"
-#include "libcore/log/segment.h"
+#include "libcore/os/calls.h"
+#include "libcore/observe/pressure_level.h"
+#include "libcore/files/segment.h"
 #include "libcore/log/shared_head.h"
 #include "libcore/replica/replica.h"
 

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "libcore/base/os.h"
+#include "libcore/os/calls.h"
 #include "libcore/log/tail_scan.h"
 
 #define FOLDER "fetch"

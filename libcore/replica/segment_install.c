@@ -10,9 +10,9 @@
 #include <string.h>
 
 #include "format/bytes.h"
-#include "libcore/base/os.h"
+#include "libcore/os/calls.h"
 #include "libcore/index/sealed_index.h"
-#include "libcore/log/active_segment.h"
+#include "libcore/files/active_segment.h"
 #include "libcore/log/live_handle.h"
 #include "libcore/log/lock.h"
 #include "libcore/log/shared_head.h"

@@ -11,7 +11,7 @@
 #include "libcore/index/segment_view.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/query/one_event.h"
-#include "libcore/stream/fold.h"
+#include "libcore/fold/fold.h"
 
 /* One check. */
 struct past {

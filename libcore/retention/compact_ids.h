@@ -5,7 +5,7 @@
 #define ES_COMPACT_IDS_H
 
 #include "format/event.h"
-#include "libcore/log/store.h"
+#include "libcore/files/handle.h"
 
 /* Zero-initialized, except for db. */
 struct es_leaving_ids {

@@ -3,7 +3,7 @@
 #ifndef ES_REWRITE_H
 #define ES_REWRITE_H
 
-#include "libcore/log/store.h"
+#include "libcore/files/handle.h"
 
 struct fmt_event;
 

@@ -4,12 +4,12 @@
 #include <string.h>
 
 #include "format/system_streams.h"
-#include "libcore/base/os.h"
+#include "libcore/os/calls.h"
 #include "libcore/query/one_event.h"
 #include "libcore/retention/retention.h"
-#include "libcore/stream/fold.h"
-#include "libcore/stream/snapshot.h"
-#include "libcore/stream/subscription.h"
+#include "libcore/fold/fold.h"
+#include "libcore/snapshot/snapshot.h"
+#include "libcore/subscription/subscription.h"
 
 /* Returns whether the row has events to remove, and its streams are not listed with a shorter prefix already. */
 static bool is_listed(const struct fmt_system_stream *row) {

@@ -7,7 +7,7 @@
 
 #include "libcore/index/segment_view.h"
 #include "libcore/index/tombstones.h"
-#include "libcore/log/store.h"
+#include "libcore/files/handle.h"
 
 /* Zero-initialized. Caches the result for the last stream. */
 struct es_superseded {

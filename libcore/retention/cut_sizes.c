@@ -3,7 +3,7 @@
 
 #include "format/bytes.h"
 #include "format/event.h"
-#include "libcore/base/memory_budget.h"
+#include "libcore/os/memory_budget.h"
 #include "libcore/query/hidden.h"
 #include "libcore/query/one_event.h"
 #include "libcore/retention/retention.h"

@@ -9,7 +9,7 @@
 #include <stdlib.h>
 
 #include "format/system_streams.h"
-#include "format/utf8.h"
+#include "format/text/utf8.h"
 #include "libcore/archive/archive.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/query/one_event.h"

@@ -2,7 +2,7 @@
 #ifndef ES_ERASE_RELATED_H
 #define ES_ERASE_RELATED_H
 
-#include "libcore/log/store.h"
+#include "libcore/files/handle.h"
 
 /* Erases in `db` every original and copy, direct or not, of an event that `by` has erased. `by` is `db` or shares a
  * history with it. Adds the number of visible events among them to *count, and sets *changed if it writes. */

@@ -3,8 +3,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "format/json.h"
-#include "format/json_path.h"
+#include "format/text/json.h"
+#include "format/text/json_path.h"
 #include "format/limits.h"
 #include "format/system_streams.h"
 #include "libcore/base/buffer_printf.h"

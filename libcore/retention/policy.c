@@ -13,8 +13,8 @@
 #include "libcore/index/stream_names.h"
 #include "libcore/query/one_event.h"
 #include "libcore/retention/retention.h"
-#include "libcore/stream/snapshot.h"
-#include "libcore/stream/subscription.h"
+#include "libcore/snapshot/snapshot.h"
+#include "libcore/subscription/subscription.h"
 
 #define PREFIX_LEN (sizeof FMT_POLICY_PREFIX - 1)
 #define TYPE "$stream-policy"

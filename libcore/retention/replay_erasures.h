@@ -2,7 +2,7 @@
 #ifndef ES_ERASURES_H
 #define ES_ERASURES_H
 
-#include "libcore/log/store.h"
+#include "libcore/files/handle.h"
 
 /* Applies to `to`, which is open for appending, the erasures of events and permanent deletions of streams recorded in
  * `from`, as far as `to` contains them. Adds the number of those that were visible to *count. *changed: esdb_compact

@@ -3,7 +3,7 @@
 #define ES_RETENTION_H
 
 #include "libcore/base/buffer.h"
-#include "libcore/log/store.h"
+#include "libcore/files/handle.h"
 
 /* ---- what holds events back (retention_holds.c) ---- */
 

@@ -5,14 +5,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "format/json_path.h"
+#include "format/text/json_path.h"
 #include "format/system_streams.h"
 #include "libcore/base/number.h"
 #include "libcore/index/stream_names.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/query/one_event.h"
 #include "libcore/retention/retention.h"
-#include "libcore/stream/snapshot.h"
+#include "libcore/snapshot/snapshot.h"
 
 #define TRIES 5
 

@@ -1,6 +1,6 @@
 /* event_parse.c: the inverse of esdb_event_json(), for examples and for the results of steps. */
-#include "format/base64.h"
-#include "format/json.h"
+#include "format/text/base64.h"
+#include "format/text/json.h"
 #include "libcore/base/number.h"
 #include "libcore/schema/schema.h"
 

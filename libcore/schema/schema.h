@@ -17,10 +17,10 @@
 #ifndef ES_SCHEMA_H
 #define ES_SCHEMA_H
 
-#include "format/text_compare.h"
+#include "format/text/compare.h"
 #include "libcore/base/buffer.h"
 #include "libcore/base/error.h"
-#include "libcore/index/batch.h"
+#include "libcore/append/batch.h"
 
 #define ES_SCHEMA_REGISTERED "$schema-registered"
 #define ES_SCHEMA_UNREGISTERED "$schema-unregistered"

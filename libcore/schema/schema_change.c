@@ -5,10 +5,10 @@
 #include <stdlib.h>
 
 #include "format/system_streams.h"
-#include "format/utf8.h"
+#include "format/text/utf8.h"
 #include "libcore/base/json_put.h"
-#include "libcore/base/os.h"
-#include "libcore/log/store.h"
+#include "libcore/os/calls.h"
+#include "libcore/files/handle.h"
 #include "libcore/schema/schema.h"
 
 /* ---- testing ---- */

@@ -13,9 +13,9 @@
 #include <unistd.h>
 
 #include "libcore/base/json_put.h"
-#include "libcore/base/os.h"
-#include "libcore/base/os_child.h"
-#include "libcore/base/os_spawn.h"
+#include "libcore/os/calls.h"
+#include "libcore/os/child.h"
+#include "libcore/os/spawn.h"
 #include "libcore/schema/schema.h"
 
 #define TIMEOUT_MS 60000u      /* for a batch, including the start of an interpreter on a busy host */

@@ -4,9 +4,9 @@
  */
 #include <errno.h>
 
-#include "format/json_path.h"
+#include "format/text/json_path.h"
 #include "format/system_streams.h"
-#include "format/utf8.h"
+#include "format/text/utf8.h"
 #include "libcore/base/json_put.h"
 #include "libcore/base/number.h"
 #include "libcore/schema/schema.h"

@@ -4,13 +4,13 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "format/json_path.h"
+#include "format/text/json_path.h"
 #include "format/system_streams.h"
 #include "libcore/append/append.h"
 #include "libcore/append/roll.h"
 #include "libcore/base/json_put.h"
 #include "libcore/base/number.h"
-#include "libcore/base/os.h"
+#include "libcore/os/calls.h"
 #include "libcore/index/copy_source.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/log/quarantine.h"
@@ -20,8 +20,8 @@
 #include "libcore/query/removals.h"
 #include "libcore/stream/delete.h"
 #include "libcore/stream/origin.h"
-#include "libcore/stream/parked.h"
-#include "libcore/stream/subscription.h"
+#include "libcore/subscription/parked.h"
+#include "libcore/subscription/subscription.h"
 
 /* The requested change. */
 struct change {

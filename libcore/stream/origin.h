@@ -12,7 +12,7 @@
 #define ES_ORIGIN_H
 
 #include "libcore/base/buffer.h"
-#include "libcore/log/store.h"
+#include "libcore/files/handle.h"
 
 struct es_origin {
     uint64_t origin, into; /* from es_origin_name(); into 0: an erasure */

@@ -6,9 +6,9 @@
 #include <string.h>
 
 #include "format/checksum.h"
-#include "format/json_path.h"
+#include "format/text/json_path.h"
 #include "format/system_streams.h"
-#include "format/utf8.h"
+#include "format/text/utf8.h"
 #include "libcore/append/append.h"
 #include "libcore/base/error.h"
 #include "libcore/base/hash_index.h"

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "format/system_streams.h"
-#include "format/utf8.h"
+#include "format/text/utf8.h"
 #include "libcore/base/error.h"
 #include "libcore/base/number.h"
 #include "libcore/token/jwt.h"

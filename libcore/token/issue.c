@@ -3,10 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "format/json.h"
+#include "format/text/json.h"
 #include "libcore/base/error.h"
 #include "libcore/base/json_put.h"
-#include "libcore/base/os.h"
+#include "libcore/os/calls.h"
 #include "libcore/token/grant.h"
 #include "libcore/token/jwt.h"
 #include "libcore/token/key_file.h"

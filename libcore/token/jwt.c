@@ -8,8 +8,8 @@
 #include <string.h>
 #include <time.h>
 
-#include "format/json.h"
-#include "format/json_path.h"
+#include "format/text/json.h"
+#include "format/text/json_path.h"
 #include "libcore/base/error.h"
 #include "libcore/base/number.h"
 #include "libcore/token/grant.h"

@@ -8,9 +8,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "format/base64.h"
+#include "format/text/base64.h"
 #include "libcore/base/error.h"
-#include "libcore/base/os.h"
+#include "libcore/os/calls.h"
 #include "libcore/token/jwt.h"
 
 #define LABEL "PRIVATE KEY"

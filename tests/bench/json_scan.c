@@ -15,7 +15,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "format/json.h"
+#include "format/text/json.h"
 
 enum { RUNS = 5, MADE_UP = 100000, MADE_UP_SIZE_MAX = 300, PASS_BYTES = 256 << 20 };
 

@@ -241,8 +241,8 @@ serve() {
 }
 
 @test "the example file is valid, and it and the manual have every key" {
-    ESDB_CONFIG=$REPO/etc/config.yaml esdb-config | cmp - <(esdb-config)
-    sed -n '/^##/,$s/^#\([^#]\)/\1/p' "$REPO/etc/config.yaml" >"$USER_FILE"
+    ESDB_CONFIG=$REPO/packaging/etc/config.yaml esdb-config | cmp - <(esdb-config)
+    sed -n '/^##/,$s/^#\([^#]\)/\1/p' "$REPO/packaging/etc/config.yaml" >"$USER_FILE"
     run_split esdb-config check
     assert_message 0 ''
     sed -n 's/^ *{"\([a-z_.]*\)", CMD_KEY.*/\1/p' "$REPO/cmd/common/config_keys.c" | sort >keys

@@ -139,11 +139,11 @@ count_of() { grep -c "$1" heard || true; }
 @test "the units: a service that notifies, and one for --once with its timer" {
     skip_if_variant
     local unit
-    grep -qx 'Type=notify' "$REPO/systemd/esdb-tail@.service"
-    grep -q '^WatchdogSec=' "$REPO/systemd/esdb-tail@.service"
+    grep -qx 'Type=notify' "$REPO/packaging/systemd/esdb-tail@.service"
+    grep -q '^WatchdogSec=' "$REPO/packaging/systemd/esdb-tail@.service"
     command -v systemd-analyze >/dev/null || skip 'needs systemd-analyze'
     for unit in esdb-tail@.service esdb-tail-once@.service esdb-tail-once@.timer; do
-        sed "s|@PREFIX@/bin|$BUILD_DIR/bin|" "$REPO/systemd/$unit" >"${unit/@/@mailer}"
+        sed "s|@PREFIX@/bin|$BUILD_DIR/bin|" "$REPO/packaging/systemd/$unit" >"${unit/@/@mailer}"
     done
     run systemd-analyze verify --man=no "$PWD/esdb-tail@mailer.service" "$PWD/esdb-tail-once@mailer.service" \
         "$PWD/esdb-tail-once@mailer.timer"

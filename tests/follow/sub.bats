@@ -373,7 +373,7 @@ END
     awk '/^```ini/ { n++; next } /^```/ { f = ""; next } /systemctl edit esdb-tail@mailer/ { f = "units/esdb-tail@mailer.service.d/a.conf" }
         /\/mailer.service/ { f = "units/mailer.service" } f { print >f }' "$REPO/docs/subscriptions.md"
     ln -s "$BUILD_DIR/bin" bin
-    sed "s|@PREFIX@|$PWD|" "$REPO/systemd/esdb-tail@.service" >units/esdb-tail@mailer.service
+    sed "s|@PREFIX@|$PWD|" "$REPO/packaging/systemd/esdb-tail@.service" >units/esdb-tail@mailer.service
     sed -i "s|/usr/local/bin/send-mail|/bin/true|; s|/usr/local/bin|$PWD/bin|" units/*.service units/*/a.conf
     printf '[Timer]\nOnCalendar=*:0/5\n' >units/mailer.timer
     run systemd-analyze verify --man=no "$PWD/units/esdb-tail@mailer.service" "$PWD/units/mailer.service" "$PWD/units/mailer.timer"

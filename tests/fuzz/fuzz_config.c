@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "replicate/daemon/node_config.h"
+#include "replicate/common/node_config.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -17,8 +17,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "format/json.h"
-#include "format/utf8.h"
+#include "format/text/json.h"
+#include "format/text/utf8.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -3,7 +3,7 @@
 #include <assert.h>
 #include <string.h>
 
-#include "format/utf8.h"
+#include "format/text/utf8.h"
 #include "libcore/esdb.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -3,11 +3,11 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#include "cmd/httpd/ds_syntax.c" /* fuzz targets are not linked with the tools' code */
-#include "cmd/httpd/http_marks.c"
-#include "cmd/httpd/http_syntax.c"
-#include "cmd/httpd/released_marks.c"
-#include "format/json.h"
+#include "serve/ds/syntax.c" /* fuzz targets are not linked with the tools' code */
+#include "serve/http/marks.c"
+#include "serve/http/syntax.c"
+#include "serve/http/released_marks.c"
+#include "format/text/json.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -4,11 +4,11 @@
 #include <stdlib.h>
 
 #include "cmd/common/option_numbers.c" /* the linker drops what is not called */
-#include "cmd/httpd/http_buffer.c"
-#include "cmd/httpd/http_parameters.c"
-#include "cmd/httpd/run_access.c"
-#include "cmd/httpd/run_request.c"
-#include "cmd/remote/packets.c"
+#include "serve/wire/http_buffer.c"
+#include "serve/http/parameters.c"
+#include "serve/tools/run_access.c"
+#include "serve/tools/run_request.c"
+#include "serve/wire/packets.c"
 #include "tests/fuzz/tool_memory.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

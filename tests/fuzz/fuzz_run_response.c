@@ -4,8 +4,8 @@
 #include <stdlib.h>
 
 #include "cmd/common/option_numbers.c" /* the linker drops what is not called */
-#include "cmd/httpd/http_buffer.c"
-#include "cmd/remote/packets.c"
+#include "serve/wire/http_buffer.c"
+#include "serve/wire/packets.c"
 #define take_packet take_from_helper
 #include "cmd/remote/remote_http.c"
 #undef take_packet

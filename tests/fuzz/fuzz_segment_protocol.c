@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "format/bytes.h"
-#include "replicate/daemon/segment_protocol.h"
+#include "replicate/fetch/segment_protocol.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

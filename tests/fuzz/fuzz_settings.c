@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "libcore/log/settings.h"
+#include "libcore/files/settings.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

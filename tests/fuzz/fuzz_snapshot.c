@@ -4,10 +4,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "format/json.h"
+#include "format/text/json.h"
 #include "format/snapshot_record.h"
 #include "libcore/esdb.h"
-#include "libcore/stream/snapshot_codec.h"
+#include "libcore/snapshot/snapshot_codec.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -8,7 +8,7 @@
 #include "format/checksum.h"
 #include "format/table_format.h"
 #include "libcore/index/seal.h"
-#include "libcore/log/table_file.h"
+#include "libcore/files/table_file.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

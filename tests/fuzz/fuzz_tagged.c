@@ -6,9 +6,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "format/json.h"
+#include "format/text/json.h"
 #include "libcore/esdb.h"
-#include "libcore/stream/tagged.h"
+#include "libcore/fold/tagged.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

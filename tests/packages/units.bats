@@ -13,7 +13,7 @@ setup() {
 
 # passed KIND INSTANCE FIELD: what systemd makes of the unit, a line for each value.
 passed() {
-    sed "s|@PREFIX@/bin|$BUILD_DIR/bin|" "$REPO/systemd/esdb-$1@.service" >"esdb-$1@.service"
+    sed "s|@PREFIX@/bin|$BUILD_DIR/bin|" "$REPO/packaging/systemd/esdb-$1@.service" >"esdb-$1@.service"
     SYSTEMD_UNIT_PATH=$PWD: SYSTEMD_LOG_LEVEL=debug systemd-analyze verify --man=no "esdb-$1@$2.service" 2>/dev/null |
         sed -n "s/^\s*$3: //p"
 }

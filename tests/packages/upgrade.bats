@@ -24,7 +24,7 @@ add_drop_in() {
 }
 
 add_user() {
-    echo "esdb:x:999:999:$(cut -s -d '"' -f 2 "$REPO/systemd/esdb.sysusers"):/:/usr/sbin/nologin" >root/etc/passwd
+    echo "esdb:x:999:999:$(cut -s -d '"' -f 2 "$REPO/packaging/systemd/esdb.sysusers"):/:/usr/sbin/nologin" >root/etc/passwd
 }
 
 # The released units have all their directives, and only such new ones as restrict nothing that they need.

@@ -7,7 +7,7 @@ load ../lib/pages
 @test "every file of the page is served unchanged and without a token, under a content security policy" {
     local file
     start_server
-    for file in "$BATS_TEST_DIRNAME"/../../cmd/httpd/page/*; do
+    for file in "$BATS_TEST_DIRNAME"/../../serve/page/*; do
         expect 200 GET "/page/${file##*/}" -H 'Via: 1.1 proxy'
         cmp body "$file"
     done

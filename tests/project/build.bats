@@ -180,13 +180,13 @@ END
 @test "a checkout in a path with a space builds" {
     skip_if_variant
     mkdir -p 'a copy/build'
-    (cd "$REPO" && cp -a Makefile format libcore cmd scripts esdb.pc.in "$BATS_TEST_TMPDIR/a copy/")
+    (cd "$REPO" && cp -a Makefile format libcore serve cmd scripts packaging "$BATS_TEST_TMPDIR/a copy/")
     # What was compiled already serves there too, save one of each folder: every rule is used, and the test is short.
     cp -a "$BUILD_DIR/obj" "$BUILD_DIR/flags" 'a copy/build/'
-    rm 'a copy/build/obj/format/utf8.o' 'a copy/build/obj/libcore/base/error.o'
+    rm 'a copy/build/obj/format/text/utf8.o' 'a copy/build/obj/libcore/base/error.o'
     run make -C 'a copy' lib
     assert_success
-    assert_line --regexp 'CC .*format/utf8.o'
+    assert_line --regexp 'CC .*format/text/utf8.o'
     assert_file_exist 'a copy/build/libesdb.a'
     assert_file_exist 'a copy/build/libesdb.so'
 }

@@ -7,7 +7,7 @@
 
 #include "format/event.h"
 #include "libcore/base/error.h"
-#include "libcore/base/os.h"
+#include "libcore/os/calls.h"
 #include "libcore/log/read_horizon.h"
 #include "libcore/replica/replica.h"
 #include "libcore/replica/segment_check.h"

@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "format/head.h"
-#include "libcore/base/os.h"
+#include "libcore/os/calls.h"
 
 #define SECTOR \
     512u /* the unit of atomic writes; recovery uses it to distinguish a torn append from damage (FORMAT.md section 11) */

@@ -6,7 +6,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "libcore/base/os.h"
+#include "libcore/os/calls.h"
 
 const char *const fault_name[FAULT_CALLS] = {"openat",    "pread",    "pwrite",   "fdatasync", "fsync", "ftruncate",
                                              "fallocate", "renameat", "unlinkat", "mkdirat",   "mmap"};

@@ -2,8 +2,8 @@
 
 #include <inttypes.h>
 
-#include "format/base64.h"
-#include "format/json.h"
+#include "format/text/base64.h"
+#include "format/text/json.h"
 #include "tests/unit/store_fixture.h"
 
 void gen_add(struct gen_text *t, const char *s) {

@@ -13,7 +13,7 @@
 #include <cmocka.h>
 
 #include "format/head.h"
-#include "libcore/base/os.h"
+#include "libcore/os/calls.h"
 #include "libcore/esdb.h"
 
 #define TEST_SMALL_SEGMENT (64u << 10)

@@ -10,7 +10,7 @@
 
 #include "format/live_index.h"
 #include "format/segment_format.h"
-#include "libcore/log/segment.h"
+#include "libcore/files/segment.h"
 #include "tests/unit/fault_os.h"
 
 enum { SEGMENTS_MAX = 256 };

@@ -10,7 +10,7 @@
 
 #include <cmocka.h>
 
-#include "format/base64.h"
+#include "format/text/base64.h"
 
 /* From and to blocks of exactly the size that the header asks for. */
 static int decode(const char *text, size_t len, char *bytes, size_t *bytes_len, size_t *bad) {

@@ -14,9 +14,9 @@
 
 #include "format/bytes.h"
 #include "format/checksum.h"
-#include "libcore/base/os.h"
-#include "libcore/log/compress.h"
-#include "libcore/log/compressed_segment.h"
+#include "libcore/os/calls.h"
+#include "libcore/files/compress.h"
+#include "libcore/files/compressed_segment.h"
 
 enum { HEADER = FMT_SEGMENT_HEADER_SIZE, MIB = 1 << 20 };
 

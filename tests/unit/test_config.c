@@ -7,7 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "replicate/daemon/node_config.h"
+#include "replicate/common/node_config.h"
 
 #include <cmocka.h>
 

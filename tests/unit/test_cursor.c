@@ -7,7 +7,7 @@
 #include <sched.h>
 #include <unistd.h>
 
-#include "libcore/log/segment.h"
+#include "libcore/files/segment.h"
 
 static struct esdb_query query_all(unsigned flags) {
     struct esdb_query q;

@@ -18,7 +18,7 @@
 
 #include "libcore/index/directory.h"
 #include "libcore/index/seal.h"
-#include "libcore/log/table_file.h"
+#include "libcore/files/table_file.h"
 #include "tests/unit/make_segment.h"
 
 enum { SEGMENTS_MAX = 600, STREAMS = 40 };

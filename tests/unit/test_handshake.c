@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "replicate/daemon/handshake.h"
+#include "replicate/net/handshake.h"
 
 #include "format/bytes.h"
 

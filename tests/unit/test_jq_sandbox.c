@@ -1,4 +1,4 @@
-/* What a process can still do inside the sandbox of libexec/sandbox.c, assuming the worst case: a jq program that
+/* What a process can still do inside the sandbox of cmd/helpers/sandbox.c, assuming the worst case: a jq program that
  * runs native code. Each attempt runs in its own process, and must be killed or denied. */
 #include "tests/unit/store_fixture.h"
 
@@ -16,9 +16,9 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "libexec/sandbox.h"
+#include "cmd/helpers/sandbox.h"
 /* The helpers' own objects are built without sanitizers; this program has its own copy. */
-#include "libexec/sandbox.c"
+#include "cmd/helpers/sandbox.c"
 
 #if defined(__SANITIZE_ADDRESS__)
 #define MEMORY 0 /* its shadow is larger than any limit */

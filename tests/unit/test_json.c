@@ -14,7 +14,7 @@
 
 #include <cmocka.h>
 
-#include "format/json.h"
+#include "format/text/json.h"
 
 static const char sample[] =
     "{\"stream_id\":\"order-77\", \"event_type\":\"OrderPlaced\",\r\n\t\"data\":{\"order_id\":12,\"total\":-12.50e+3,"

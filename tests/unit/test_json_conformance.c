@@ -15,7 +15,7 @@
 
 #include <cmocka.h>
 
-#include "format/json.h"
+#include "format/text/json.h"
 
 struct json_case {
     const char *name;

@@ -9,7 +9,7 @@
 
 #include <cmocka.h>
 
-#include "format/json_path.h"
+#include "format/text/json_path.h"
 
 #define TEXT(literal) ((struct esdb_text){literal, sizeof(literal) - 1})
 

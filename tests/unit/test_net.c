@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "replicate/daemon/net.h"
+#include "replicate/net/net.h"
 
 #include "format/bytes.h"
 

@@ -5,9 +5,9 @@
 #include <limits.h>
 #include <sys/stat.h>
 
-#include "libcore/base/os_pressure.h"
-#include "libcore/base/pressure_level.h"
-#include "libcore/log/store.h"
+#include "libcore/os/pressure_files.h"
+#include "libcore/observe/pressure_level.h"
+#include "libcore/files/handle.h"
 
 #define NORMAL ESDB_MEMORY_NORMAL
 #define ELEVATED ESDB_MEMORY_ELEVATED

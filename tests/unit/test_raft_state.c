@@ -2,7 +2,7 @@
 #include <errno.h>
 #include <sys/stat.h>
 
-#include "libcore/log/raft_state.h"
+#include "libcore/files/raft_state.h"
 #include "libcore/replica/replica.h"
 #include "store_fixture.h"
 

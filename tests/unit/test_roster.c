@@ -4,8 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "replicate/daemon/book.h"
-#include "replicate/daemon/roster.h"
+#include "replicate/net/book.h"
+#include "replicate/membership/roster.h"
 
 #include <cmocka.h>
 

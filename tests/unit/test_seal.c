@@ -15,7 +15,7 @@
 #include "format/bytes.h"
 #include "format/event_keys.h"
 #include "libcore/index/seal.h"
-#include "libcore/log/table_file.h"
+#include "libcore/files/table_file.h"
 #include "tests/unit/make_segment.h"
 
 static uint64_t random_state;

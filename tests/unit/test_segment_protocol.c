@@ -8,7 +8,7 @@
 #include <cmocka.h>
 
 #include "format/bytes.h"
-#include "replicate/daemon/segment_protocol.h"
+#include "replicate/fetch/segment_protocol.h"
 
 static void test_ask_manifest(void **state) {
     (void)state;

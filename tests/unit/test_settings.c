@@ -7,11 +7,11 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "libcore/append/open.h"
+#include "libcore/store/open.h"
 #include "libcore/base/number.h"
-#include "libcore/log/raft_state.h"
-#include "libcore/log/settings.h"
-#include "libcore/log/store.h"
+#include "libcore/files/raft_state.h"
+#include "libcore/files/settings.h"
+#include "libcore/files/handle.h"
 #include "libcore/replica/replica.h"
 
 static const char good[] = "format: 1\nfeatures_optional: 0x0\nfeatures_required: 0x0\n"

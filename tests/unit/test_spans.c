@@ -12,8 +12,8 @@
 
 #include <cmocka.h>
 
-#include "format/json.h"
-#include "format/json_path.h"
+#include "format/text/json.h"
+#include "format/text/json_path.h"
 #include "libcore/esdb.h"
 
 static char path[] = "/tmp/test_spans.XXXXXX";

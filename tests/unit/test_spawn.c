@@ -7,7 +7,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "libcore/base/os_spawn.h"
+#include "libcore/os/spawn.h"
 
 static int run(char *const *argv, const int *fds, int fd_count) {
     const struct es_spawn s = {

@@ -5,7 +5,7 @@
 
 #include <errno.h>
 
-#include "libcore/stream/subscription.h"
+#include "libcore/subscription/subscription.h"
 
 #define COUNT(array) (sizeof(array) / sizeof *(array))
 

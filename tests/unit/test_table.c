@@ -18,7 +18,7 @@
 #include "format/bytes.h"
 #include "format/checksum.h"
 #include "libcore/base/error.h"
-#include "libcore/log/table_file.h"
+#include "libcore/files/table_file.h"
 
 static uint64_t random_state;
 

@@ -2,7 +2,7 @@
  * groups and one by one. */
 #include "tests/unit/store_fixture.h"
 
-#include "libcore/stream/tagged.h"
+#include "libcore/fold/tagged.h"
 
 static struct es_keys keys;
 

@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "format/utf8.h"
+#include "format/text/utf8.h"
 
 /* On a copy in a block of exactly its size, with `before` letters in front, so that both loops are used. */
 static bool valid_after(size_t before, const char *text, size_t len, size_t *bad) {

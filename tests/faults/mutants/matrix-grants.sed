@@ -1,4 +1,4 @@
 # what: a token is not checked again when data leaves
-# file: cmd/httpd/http_access.c
+# file: serve/auth/access.c
 # row: matrix whole
 s/^    rc = esdb_token_check\(access, x->grants->token, .*$/    rc = 0;/

@@ -1,4 +1,4 @@
 # what: symbolic links are followed
-# file: libcore/base/os.c
+# file: libcore/os/calls.c
 # row: attacks
 s/RESOLVE_NO_SYMLINKS/0/g; s/RESOLVE_BENEATH/0/g

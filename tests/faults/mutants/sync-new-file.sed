@@ -1,4 +1,4 @@
 # what: a new file gets its name before its content is durable
-# file: libcore/log/store.c
+# file: libcore/files/handle.c
 # row: power-loss roll|init
 s/rc = es_fsync\(fd\);$/rc = 0;/

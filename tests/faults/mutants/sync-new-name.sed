@@ -1,4 +1,4 @@
 # what: the name of a new file is not made durable
-# file: libcore/log/store.c
+# file: libcore/files/handle.c
 # row: power-loss roll|init
 s/return es_fsync\(dir\);/return 0;/

@@ -1,4 +1,4 @@
 # what: the name of a new store is not made durable
-# file: libcore/append/create.c
+# file: libcore/store/create.c
 # row: power-loss init
 s/int rc = es_fsync\(fd\);/int rc = 0;/

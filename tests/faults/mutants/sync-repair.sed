@@ -1,4 +1,4 @@
 # what: lifting the poison is not made durable
-# file: libcore/append/repair.c
+# file: libcore/store/repair.c
 # row: power-loss repair
 s/rc = es_fsync\(db->dir\);/rc = 0;/

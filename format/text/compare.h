@@ -1,0 +1,38 @@
+/* compare.h: comparing borrowed strings byte by byte. An absent text equals an empty one. Header only. */
+#ifndef FMT_TEXT_COMPARE_H
+#define FMT_TEXT_COMPARE_H
+
+#include <stdbool.h>
+#include <string.h>
+
+#include "libcore/esdb/text.h"
+
+/* The length and the text of a string literal. */
+#define FMT_LEN(literal) (sizeof("" literal) - 1)
+#define FMT_TEXT(literal) ((struct esdb_text){(literal), FMT_LEN(literal)})
+
+static inline bool fmt_text_equal(struct esdb_text a, struct esdb_text b) {
+    return a.len == b.len && (a.len == 0 || memcmp(a.at, b.at, a.len) == 0);
+}
+
+static inline bool fmt_text_is(struct esdb_text text, const char *word) {
+    return fmt_text_equal(text, (struct esdb_text){word, strlen(word)});
+}
+
+static inline bool fmt_text_begins(struct esdb_text text, const char *prefix) {
+    return text.len >= strlen(prefix) && memcmp(text.at, prefix, strlen(prefix)) == 0;
+}
+
+/* Returns < 0, 0 or > 0. A prefix comes before the longer text. */
+static inline int fmt_text_compare(struct esdb_text a, struct esdb_text b) {
+    size_t len = a.len < b.len ? a.len : b.len;
+    int order = len ? memcmp(a.at, b.at, len) : 0;
+    return order ? order : (a.len > b.len) - (a.len < b.len);
+}
+
+/* The same for qsort() and bsearch() on an array of struct esdb_text. */
+static inline int fmt_text_order(const void *a, const void *b) {
+    return fmt_text_compare(*(const struct esdb_text *)a, *(const struct esdb_text *)b);
+}
+
+#endif

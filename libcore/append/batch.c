@@ -1,0 +1,372 @@
+#include "libcore/append/batch.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "format/bytes.h"
+#include "format/checksum.h"
+#include "format/event.h"
+#include "format/frame.h"
+#include "format/stream_marks.h"
+#include "format/system_streams.h"
+#include "format/text/utf8.h"
+#include "libcore/base/error.h"
+#include "libcore/base/event_json.h"
+#include "libcore/os/calls.h"
+
+#define UUID_TEXT 36u
+#define MERGED_MAX (64u << 10)
+
+int esdb_batch_open(esdb_batch **out) {
+    esdb_batch *b = calloc(1, sizeof *b);
+    if (!b)
+        return -ENOMEM;
+    if (es_buffer_reserve(&b->frame, FMT_FRAME_HEADER_SIZE) < 0) {
+        free(b);
+        return -ENOMEM;
+    }
+    b->frame.len = FMT_FRAME_HEADER_SIZE;
+    *out = b;
+    return 0;
+}
+
+void esdb_batch_close(esdb_batch *b) {
+    if (!b)
+        return;
+    es_buffer_release(&b->frame);
+    es_buffer_release(&b->events);
+    es_buffer_release(&b->streams);
+    es_buffer_release(&b->names);
+    es_buffer_release(&b->receipt);
+    es_buffer_release(&b->seen);
+    es_hash_index_release(&b->by_name);
+    free(b);
+}
+
+void esdb_batch_clear(esdb_batch *b) {
+    b->frame.len = FMT_FRAME_HEADER_SIZE;
+    b->clock_ms = es_clock_us() / 1000;
+    b->events.len = b->streams.len = b->names.len = b->receipt.len = b->seen.len = 0;
+    b->tells_life = b->is_whole = b->keeps = false;
+    b->none_below = b->schemas = 0;
+    es_hash_index_clear(&b->by_name);
+}
+
+uint32_t esdb_batch_count(const esdb_batch *b) {
+    return (uint32_t)(b->events.len / sizeof(struct es_batch_event));
+}
+
+size_t esdb_batch_size(const esdb_batch *b) {
+    return b->frame.len;
+}
+
+/* ---- random bytes and ids ---- */
+
+enum { CHANCE_FIRST = 256 };
+
+static int take_chance(esdb_batch *b, void *out, size_t len) {
+    if (b->chance_left < len) {
+        size_t n = b->drew ? sizeof b->chance : CHANCE_FIRST; /* enough for a process that appends one event */
+        int rc = es_random(b->chance + sizeof b->chance - n, n);
+        if (rc < 0)
+            return rc;
+        b->chance_left = n;
+        b->drew = true;
+        b->clock_ms = es_clock_us() / 1000;
+    }
+    unsigned char *at = b->chance + sizeof b->chance - b->chance_left;
+    memcpy(out, at, len);
+    memset(at, 0, len); /* a salt must not remain anywhere but in its event */
+    b->chance_left -= len;
+    return 0;
+}
+
+/* Writes v as 8 hexadecimal digits, all at once, because every event needs four such numbers. */
+static void put_hex(uint32_t v, char *out) {
+    uint64_t x = v;
+    x = ((x & 0x00000000ffff0000) << 16 | (x & 0xffff)); /* spread to one half-byte per byte */
+    x = (x << 8 | x) & 0x00ff00ff00ff00ff;
+    x = (x << 4 | x) & 0x0f0f0f0f0f0f0f0f;
+    uint64_t letters = ((x + 0x0606060606060606) >> 4) & 0x0101010101010101; /* 1 where the digit is above 9 */
+    x = htobe64(x + 0x3030303030303030 + letters * ('a' - '0' - 10));
+    memcpy(out, &x, sizeof x);
+}
+
+/* Generates a UUID (RFC 9562, version 7): 48 bits of milliseconds, then random bits. */
+static int make_uuid(esdb_batch *b, char out[UUID_TEXT]) {
+    unsigned char chance[10];
+    char digits[32];
+    int rc = take_chance(b, chance, sizeof chance);
+    if (rc < 0)
+        return rc;
+    uint64_t ms = b->clock_ms;
+    put_hex((uint32_t)(ms >> 16), digits);
+    put_hex((uint32_t)(ms << 16) | 0x7000 | (fmt_get16(chance) & 0x0fff), digits + 8);
+    put_hex((fmt_get32(chance + 2) & 0x3fffffff) | 0x80000000, digits + 16);
+    put_hex(fmt_get32(chance + 6), digits + 24);
+    memcpy(out, digits, 8); /* fixed lengths: a loop over the five parts would take longer than everything else */
+    memcpy(out + 9, digits + 8, 4);
+    memcpy(out + 14, digits + 12, 4);
+    memcpy(out + 19, digits + 16, 4);
+    memcpy(out + 24, digits + 20, 12);
+    out[8] = out[13] = out[18] = out[23] = '-';
+    return 0;
+}
+
+/* ---- checks ---- */
+
+/* Returns whether a name is printable ASCII, as nearly all are. Checks eight bytes at a time. */
+static bool is_plain(struct esdb_text t) {
+    const uint64_t high = 0x8080808080808080;
+    uint64_t odd = 0;
+    size_t i = 0;
+    for (; i + 8 <= t.len; i += 8) {
+        uint64_t x = fmt_get64(t.at + i);
+        odd |= x | (x - 0x2020202020202020) | (x + 0x0101010101010101); /* high bits: >= 0x80, < 0x20, == 0x7f */
+    }
+    bool plain = (odd & high) == 0;
+    for (; i < t.len; i++)
+        plain &= (unsigned char)t.at[i] >= 0x20 && (unsigned char)t.at[i] < 0x7f;
+    return plain;
+}
+
+/* Returns what is wrong with a name; NULL: nothing. */
+static const char *wrong_name(struct esdb_text t, size_t max, char room[ES_WRONG_ROOM]) {
+    size_t bad;
+    if (t.len == 0)
+        return "is empty";
+    if (t.len > max) {
+        snprintf(room, ES_WRONG_ROOM, "is longer than %zu bytes", max);
+        return room;
+    }
+    if (is_plain(t))
+        return NULL;
+    if (!fmt_utf8_valid(t.at, t.len, &bad)) {
+        snprintf(room, ES_WRONG_ROOM, "is not valid UTF-8 (byte %zu)", bad + 1);
+        return room;
+    }
+    return fmt_has_control(t.at, t.len) ? "holds a control character" : NULL;
+}
+
+static int check_stream(struct esdb_text stream_id, struct esdb_error *err) {
+    char room[ES_WRONG_ROOM];
+    const char *wrong = wrong_name(stream_id, FMT_STREAM_NAME_MAX, room);
+    return wrong ? es_fail(err, ESDB_EINVALID, "stream_id %s", wrong) : 0;
+}
+
+const char *es_event_wrong(const struct esdb_new_event *e, enum fmt_envelope_key *key, char room[ES_WRONG_ROOM]) {
+    bool system = fmt_is_system(e->stream_id);
+    *key = FMT_KEY_STREAM_ID;
+    if (system && !e->system)
+        return "begins with '$': such names are reserved for system streams";
+    const char *wrong = wrong_name(e->stream_id, system ? FMT_STREAM_NAME_MAX : FMT_STREAM_ID_MAX, room);
+    if (!wrong) {
+        *key = FMT_KEY_EVENT_TYPE;
+        wrong = wrong_name(e->event_type, FMT_EVENT_TYPE_MAX, room);
+    }
+    if (!wrong && e->event_id.len) {
+        *key = FMT_KEY_EVENT_ID;
+        wrong = wrong_name(e->event_id, FMT_EVENT_ID_MAX, room);
+    }
+    if (!wrong && e->data_content_type.len) {
+        *key = FMT_KEY_DATA_CONTENT_TYPE;
+        wrong = wrong_name(e->data_content_type, FMT_CONTENT_TYPE_MAX, room);
+    }
+    if (!wrong && e->metadata_content_type.len) {
+        *key = FMT_KEY_METADATA_CONTENT_TYPE;
+        wrong = wrong_name(e->metadata_content_type, FMT_CONTENT_TYPE_MAX, room);
+    }
+    return wrong;
+}
+
+static int check_event(const struct esdb_new_event *e, struct esdb_error *err) {
+    char room[ES_WRONG_ROOM];
+    enum fmt_envelope_key key;
+    const char *wrong = es_event_wrong(e, &key, room);
+    return wrong ? es_fail(err, ESDB_EINVALID, "%s %s", fmt_envelope_key_name(key), wrong) : 0;
+}
+
+/* ---- streams of the batch ---- */
+
+int es_batch_find_stream(esdb_batch *b, struct esdb_text name, uint32_t *out) {
+    uint64_t hash = fmt_checksum(name.at, name.len);
+    for (uint32_t at = (uint32_t)hash; es_hash_index_next(&b->by_name, (uint32_t)hash, &at, out);) {
+        const struct es_batch_stream *s = es_batch_stream_at(b, *out);
+        if (s->name_len == name.len && memcmp(b->names.at + s->name_at, name.at, name.len) == 0)
+            return 0;
+    }
+    struct es_batch_stream fresh = {.name_at = b->names.len,
+                                    .name_len = (uint32_t)name.len,
+                                    .hash = hash,
+                                    .expected = ESDB_ANY,
+                                    .current = -1,
+                                    .last = ES_LAST_UNKNOWN};
+    if (es_hash_index_reserve(&b->by_name) < 0 || es_buffer_reserve(&b->names, name.len) < 0 ||
+        es_buffer_add(&b->streams, &fresh, sizeof fresh) < 0)
+        return -ENOMEM;
+    es_buffer_add(&b->names, name.at, name.len);
+    b->tells_life |= fmt_is_meta(name);
+    if (fmt_text_is(name, FMT_SCHEMAS_STREAM))
+        b->schemas = es_batch_streams(b);
+    *out = es_batch_streams(b) - 1;
+    es_hash_index_add(&b->by_name, (uint32_t)hash, *out);
+    return 0;
+}
+
+int esdb_batch_expect(esdb_batch *b, struct esdb_text stream_id, int64_t expected, struct esdb_error *err) {
+    if (expected < 0 && expected != ESDB_ANY && expected != ESDB_NO_STREAM && expected != ESDB_EXISTS)
+        return es_fail(err, ESDB_EUSAGE, "expected version %lld: must be any, no-stream, exists or a version",
+                       (long long)expected);
+    int rc = check_stream(stream_id, err);
+    if (rc < 0)
+        return rc;
+    uint32_t i;
+    rc = es_batch_find_stream(b, stream_id, &i);
+    if (rc < 0)
+        return es_fail(err, rc, "batch");
+    es_batch_stream_at(b, i)->expected = expected;
+    es_batch_stream_at(b, i)->expects = true;
+    return 0;
+}
+
+int esdb_batch_begin(esdb_batch *b, struct esdb_text stream_id, uint64_t version, struct esdb_error *err) {
+    uint32_t i;
+    int rc = check_stream(stream_id, err);
+    if (rc < 0)
+        return rc;
+    rc = es_batch_find_stream(b, stream_id, &i);
+    if (rc < 0)
+        return es_fail(err, rc, "batch");
+    es_batch_stream_at(b, i)->begins = true;
+    es_batch_stream_at(b, i)->begin = version;
+    return 0;
+}
+
+/* ---- events ---- */
+
+int es_batch_add_valid(esdb_batch *b, const struct esdb_new_event *e, struct esdb_error *err) {
+    char uuid[UUID_TEXT];
+    unsigned char salt[FMT_SALT_SIZE];
+    int rc = check_event(e, err);
+    if (rc < 0)
+        return rc;
+    rc = take_chance(b, salt, sizeof salt);
+    if (rc == 0 && e->event_id.len == 0)
+        rc = make_uuid(b, uuid);
+    if (rc < 0)
+        return es_fail(err, rc, "random numbers");
+    struct fmt_event event = {.salt = salt,
+                              .flags = (uint16_t)((e->data.at ? FMT_EVENT_HAS_DATA : 0) |
+                                                  (e->metadata.at ? FMT_EVENT_HAS_METADATA : 0) |
+                                                  (e->binary ? FMT_EVENT_BINARY : 0)),
+                              .stream_id = e->stream_id,
+                              .event_type = e->event_type,
+                              .event_id = e->event_id.len ? e->event_id : (struct esdb_text){uuid, sizeof uuid},
+                              .data_content_type = e->data_content_type,
+                              .metadata_content_type = e->metadata_content_type,
+                              .data = e->data,
+                              .metadata = e->metadata};
+    size_t size = fmt_event_size(&event);
+    if (size == 0)
+        return es_fail(err, ESDB_EINVALID, "event is larger than %u MiB", FMT_EVENT_SIZE_MAX >> 20);
+    if (b->frame.len + size > FMT_FRAME_SIZE_MAX || esdb_batch_count(b) == FMT_FRAME_EVENTS_MAX)
+        return es_fail(err, ESDB_EUSAGE, "frame would be larger than %u MiB or %u events", FMT_FRAME_SIZE_MAX >> 20,
+                       FMT_FRAME_EVENTS_MAX);
+    struct es_batch_event place = {.offset = (uint32_t)b->frame.len, .epoch_us = e->epoch_us};
+    if (es_buffer_reserve(&b->frame, size) < 0 || es_buffer_reserve(&b->events, sizeof place) < 0 ||
+        es_batch_find_stream(b, e->stream_id, &place.stream) < 0)
+        return es_fail(err, -ENOMEM, "batch");
+    fmt_event_encode(&event, b->frame.at + b->frame.len);
+    b->frame.len += size;
+    es_buffer_add(&b->events, &place, sizeof place);
+    es_batch_stream_at(b, place.stream)->events++;
+    if (e->system)
+        b->is_whole |= fmt_system_stream_has(e->stream_id, FMT_PART_OF_FRAME);
+    b->keeps |= e->event_id.len != 0 || e->epoch_us != 0;
+    return 0;
+}
+
+int esdb_batch_add(esdb_batch *b, const struct esdb_new_event *e, struct esdb_error *err) {
+    struct esdb_new_event valid = *e;
+    struct es_event_room room = {0};
+    int rc = e->binary ? 0 : es_json_take(&valid.data, "data", &room.data, err);
+    if (rc == 0)
+        rc = es_json_take(&valid.metadata, "metadata", &room.metadata, err);
+    if (rc == 0)
+        rc = es_batch_add_valid(b, &valid, err);
+    es_event_room_release(&room);
+    return rc;
+}
+
+void es_batch_remove(esdb_batch *b, const bool *removed) {
+    struct es_batch_event *events = (struct es_batch_event *)(void *)b->events.at;
+    uint32_t count = esdb_batch_count(b), kept = 0;
+    b->frame.len = FMT_FRAME_HEADER_SIZE;
+    for (uint32_t i = 0; i < count; i++) {
+        struct es_batch_event e = events[i];
+        uint32_t len = fmt_event_len(b->frame.at + e.offset);
+        if (removed[i]) {
+            es_batch_stream_at(b, e.stream)->events--;
+            continue;
+        }
+        memmove(b->frame.at + b->frame.len, b->frame.at + e.offset, len);
+        e.offset = (uint32_t)b->frame.len;
+        b->frame.len += len;
+        events[kept++] = e;
+    }
+    b->events.len = kept * sizeof *events;
+}
+
+bool es_batch_is_plain(const esdb_batch *b) {
+    const struct es_batch_stream *s = es_batch_stream_at(b, 0);
+    return es_batch_streams(b) == 1 && s->events > 0 && !s->expects && !s->begins && !b->tells_life && !b->keeps &&
+           b->seen.len == 0;
+}
+
+static int adopt_event(esdb_batch *b, size_t at, uint32_t *len) {
+    struct fmt_event e;
+    struct es_batch_event place = {.offset = (uint32_t)at};
+    if (fmt_event_decode(b->frame.at + at, b->frame.len - at, &e))
+        return ESDB_ECORRUPT;
+    int rc = es_batch_find_stream(b, e.stream_id, &place.stream);
+    if (rc == 0)
+        rc = es_buffer_add(&b->events, &place, sizeof place);
+    if (rc == 0)
+        es_batch_stream_at(b, place.stream)->events++;
+    *len = e.event_len;
+    return rc;
+}
+
+int es_batch_adopt(esdb_batch *b, size_t at) {
+    uint32_t len, had = esdb_batch_count(b);
+    int rc = at < b->frame.len ? 0 : ESDB_ECORRUPT;
+    for (size_t next = at; rc == 0 && next < b->frame.len; next += len)
+        rc = adopt_event(b, next, &len);
+    if (rc == 0)
+        return 0;
+    for (uint32_t i = had; i < esdb_batch_count(b); i++)
+        es_batch_stream_at(b, es_batch_event_at(b, i)->stream)->events--;
+    b->events.len = had * sizeof(struct es_batch_event);
+    b->frame.len = at;
+    return rc;
+}
+
+bool es_batch_merge(esdb_batch *b, const esdb_batch *from) {
+    const struct es_batch_stream *s = es_batch_stream_at(from, 0);
+    size_t at = b->frame.len, len = from->frame.len - FMT_FRAME_HEADER_SIZE;
+    bool fits = es_batch_streams(from) == 1 && !s->expects && !s->begins && from->seen.len == 0 &&
+                !fmt_is_system(es_batch_name(from, s)) && at + len <= MERGED_MAX;
+    for (uint32_t i = 0; fits && i < esdb_batch_count(from); i++)
+        fits = es_batch_event_at(from, i)->epoch_us == 0;
+    return fits && es_buffer_add(&b->frame, from->frame.at + FMT_FRAME_HEADER_SIZE, len) == 0 &&
+           es_batch_adopt(b, at) == 0;
+}
+
+uint64_t es_batch_version_at(const esdb_batch *b, uint32_t i) {
+    uint32_t offset = es_batch_event_at(b, i)->offset;
+    struct fmt_event e = {0};
+    (void)fmt_event_decode(b->frame.at + offset, b->frame.len - offset, &e);
+    return e.version;
+}

@@ -1,0 +1,103 @@
+/* batch.h: a frame under construction. */
+#ifndef ES_BATCH_H
+#define ES_BATCH_H
+
+#include "format/text/json.h"
+#include "libcore/base/buffer.h"
+#include "libcore/base/hash_index.h"
+#include "libcore/esdb.h"
+
+struct es_cached_stream;
+
+/* Appenders must know of schemas: schema/schema.h. */
+
+/* A stream of a batch. Its events are numbered, and its expected version is checked, when the batch is appended. */
+struct es_batch_stream {
+    size_t name_at; /* in esdb_batch.names */
+    uint32_t name_len;
+    uint32_t events;
+    uint64_t hash;
+    int64_t expected;
+    bool expects;
+    bool begins; /* the first event of the batch must get the version `begin`; a new stream begins there */
+    uint64_t begin;
+    int64_t current;                /* version before this batch, -1: none; valid while appending */
+    bool exists;                    /* that version exists and was not deleted; valid while appending */
+    uint64_t next;                  /* version of the next event */
+    uint32_t last;                  /* newest event in the active segment: ordinal + 1; 0: none; ES_LAST_UNKNOWN */
+    struct es_cached_stream *known; /* entry in the handle's version cache, NULL: none; valid while appending */
+};
+#define ES_LAST_UNKNOWN UINT32_MAX
+
+struct es_batch_event {
+    uint32_t offset; /* of the record in frame */
+    uint32_t stream;
+    uint64_t epoch_us; /* time to keep; 0: the time of the append */
+};
+
+struct esdb_batch {
+    struct es_buffer frame;   /* space for the frame header, then the records */
+    struct es_buffer events;  /* struct es_batch_event */
+    struct es_buffer streams; /* struct es_batch_stream */
+    struct es_buffer names;
+    struct es_buffer receipt;     /* struct esdb_receipt_stream */
+    struct es_hash_index by_name; /* streams */
+    unsigned char chance[4096];   /* random bytes; the last chance_left ones are unused */
+    size_t chance_left;
+    bool drew;           /* random bytes were requested before */
+    uint64_t clock_ms;   /* for event ids: not older than the random bytes */
+    bool tells_life;     /* refers to a "$meta:" stream */
+    bool is_whole;       /* has an event of a stream with FMT_PART_OF_FRAME */
+    uint32_t schemas;    /* number of the stream "$schemas" + 1; 0: not in the batch */
+    bool keeps;          /* contains a given id or time, or ids that may be in the log already */
+    uint64_t none_below; /* no segment before this one contains any of its ids: es_find_settled() */
+
+    struct es_buffer seen; /* conditions: append/condition.h */
+    uint64_t searched; /* no event before this position violates them, or the one there does; valid while appending */
+};
+
+static inline uint32_t es_batch_streams(const esdb_batch *b) {
+    return (uint32_t)(b->streams.len / sizeof(struct es_batch_stream));
+}
+static inline struct es_batch_stream *es_batch_stream_at(const esdb_batch *b, uint32_t i) {
+    return (struct es_batch_stream *)(void *)b->streams.at + i;
+}
+static inline struct es_batch_stream *es_batch_schemas(const esdb_batch *b) {
+    return b->schemas ? es_batch_stream_at(b, b->schemas - 1) : NULL;
+}
+static inline const struct es_batch_event *es_batch_event_at(const esdb_batch *b, uint32_t i) {
+    return (const struct es_batch_event *)(const void *)b->events.at + i;
+}
+static inline struct esdb_text es_batch_name(const esdb_batch *b, const struct es_batch_stream *s) {
+    return (struct esdb_text){(const char *)b->names.at + s->name_at, s->name_len};
+}
+
+/* Checks the names of an event. Returns what is wrong with the first invalid one, such as "is empty" (static, or in
+ * room), and sets *key to it. NULL: all are valid. */
+#define ES_WRONG_ROOM 64
+const char *es_event_wrong(const struct esdb_new_event *e, enum fmt_envelope_key *key, char room[ES_WRONG_ROOM]);
+
+/* Like esdb_batch_add(), for a caller that has just validated the JSON and removed its white space. */
+int es_batch_add_valid(esdb_batch *b, const struct esdb_new_event *e, struct esdb_error *err);
+
+/* Returns whether the batch only appends events with new ids of its own to one stream: then no check can reject it. */
+bool es_batch_is_plain(const esdb_batch *b);
+
+/* Turns the records after the frame, from `at` on, into events of the batch. ESDB_ECORRUPT (also if there are none),
+ * -ENOMEM: the records are removed again. */
+int es_batch_adopt(esdb_batch *b, size_t at);
+
+/* Adds the events of another append, so that both share a frame. False, and b has no more events: `from` needs a frame of its
+ * own, or b is large enough. */
+bool es_batch_merge(esdb_batch *b, const esdb_batch *from);
+
+/* Returns the version that an event was given. */
+uint64_t es_batch_version_at(const esdb_batch *b, uint32_t i);
+
+/* Removes the events whose element of `removed` is true. Their streams keep their expectations. */
+void es_batch_remove(esdb_batch *b, const bool *removed);
+
+/* Finds the number of the stream in the batch; adds the stream if it is new. Returns 0 or -ENOMEM. */
+int es_batch_find_stream(esdb_batch *b, struct esdb_text name, uint32_t *out);
+
+#endif

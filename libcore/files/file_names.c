@@ -1,0 +1,55 @@
+#include "libcore/files/file_names.h"
+
+#include <stddef.h>
+#include <string.h>
+
+/* In a pattern, '#' matches 16 hexadecimal digits, and '*' the process id and random number of a temporary name
+ * (table_file.c). */
+static const char *const index_files[] = {"#.idx", "#.live", ".#.live.tmp", NULL};
+static const char *const temporary_indexes[] = {"#.idx.*.tmp", NULL};
+static const char *const segment_files[] = {"#.log", ".#.log.tmp", NULL};
+static const char *const tables[] = {"#-#.tbl", NULL};
+static const char *const temporary_tables[] = {"#-#.tbl.*.tmp", NULL};
+static const char *const top_files[] = {"store.yaml", ".store.yaml.tmp", "lock", "head", "requests", "poison", "log",
+                                        "tables",     "backup.manifest", NULL};
+
+static bool matches(const char *pattern, const char *name) {
+    static const char digits[] = "0123456789abcdef";
+    for (; *pattern; pattern++) {
+        size_t n = *pattern == '#' ? strspn(name, digits) : *pattern == '*' ? strspn(name, "0123456789abcdef-") : 1;
+        if (n == 0 || (*pattern == '#' && n != 16) || (*pattern != '#' && *pattern != '*' && *name != *pattern))
+            return false;
+        name += n;
+    }
+    return *name == '\0';
+}
+
+static bool is_one_of(const char *const *patterns, const char *name) {
+    while (*patterns && !matches(*patterns, name))
+        patterns++;
+    return *patterns != NULL;
+}
+
+bool es_is_temporary_index(const char *name) {
+    return is_one_of(temporary_indexes, name);
+}
+
+bool es_is_index_file(const char *name) {
+    return is_one_of(index_files, name) || es_is_temporary_index(name);
+}
+
+bool es_is_temporary_table(const char *name) {
+    return is_one_of(temporary_tables, name);
+}
+
+bool es_is_table_file(const char *name) {
+    return is_one_of(tables, name) || es_is_temporary_table(name);
+}
+
+bool es_is_store_file(const char *folder, const char *name) {
+    if (strcmp(folder, "log") == 0)
+        return is_one_of(segment_files, name) || es_is_index_file(name);
+    if (strcmp(folder, "tables") == 0)
+        return es_is_table_file(name);
+    return folder[0] == '\0' && is_one_of(top_files, name);
+}

@@ -1,0 +1,145 @@
+#include "libcore/files/handle.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "libcore/os/calls.h"
+
+static void adopt(const esdb *db, int fd, mode_t mode) {
+    struct stat st;
+    bool foreign = false;
+    if (es_fstat(fd, &st) == 0 && (st.st_uid != db->uid || st.st_gid != db->gid))
+        foreign = es_set_owner(fd, es_uid() == 0 ? db->uid : (uid_t)-1, db->gid) < 0 && st.st_gid != db->gid;
+    es_set_mode(fd, foreign ? mode & ~(mode_t)0070 : mode); /* regardless of the umask; no rights for a foreign group */
+}
+
+void es_adopt_file(const esdb *db, int fd) {
+    adopt(db, fd, db->mode);
+}
+
+mode_t es_writers_only(mode_t mode) {
+    return mode & ~(mode_t)((mode & 0020 ? 0 : 0040) | (mode & 0002 ? 0 : 0004));
+}
+
+void es_adopt_lock_file(const esdb *db, int fd) {
+    adopt(db, fd, es_writers_only(db->mode));
+}
+
+int es_adopt_directory(const esdb *db, int dir) {
+    struct stat st, own;
+    int rc = es_fstat(db->dir, &st);
+    if (rc == 0)
+        rc = es_fstat(dir, &own);
+    if (rc == 0 && es_uid() == 0)
+        rc = es_set_owner(dir, st.st_uid, st.st_gid);
+    else if (rc == 0 && own.st_gid != st.st_gid && es_set_owner(dir, (uid_t)-1, st.st_gid) < 0)
+        st.st_mode = (st.st_mode & 0707) | (st.st_mode & 07) << 3; /* a foreign group gets the rights of others */
+    return rc == 0 ? es_set_mode(dir, (st.st_mode & 07777) | 0700) : rc;
+}
+
+int es_remove_abandoned(int dir, const char *temporary) {
+    struct stat own, named;
+    int fd = es_openat_stat(dir, temporary, O_RDONLY, 0, &own);
+    if (fd == -ENOENT)
+        return 0;
+    bool busy = fd >= 0 && (es_lock_directory(fd) == -EAGAIN || es_fstatat(dir, temporary, &named) < 0 ||
+                            named.st_ino != own.st_ino);
+    if (!busy)
+        es_unlinkat(dir, temporary);
+    es_close(&fd);
+    return busy ? ESDB_EUNAVAILABLE : 0;
+}
+
+/* Creates and locks a temporary file, so that no other process writes to it or removes it until it has its final
+ * name. */
+static int create_locked(const esdb *db, int dir, const char *temporary) {
+    int rc = es_remove_abandoned(dir, temporary);
+    int fd = rc < 0 ? rc : es_openat(dir, temporary, O_RDWR | O_CREAT | O_EXCL, db->mode);
+    if (fd == -EEXIST)
+        return ESDB_EUNAVAILABLE;
+    if (fd >= 0 && es_lock_directory(fd) == -EAGAIN) { /* another process is about to remove it */
+        es_close(&fd);
+        return ESDB_EUNAVAILABLE;
+    }
+    return fd;
+}
+
+int es_create_durably(const esdb *db, int dir, const char *path, int (*fill)(void *context, int fd), void *context) {
+    char temporary[NAME_MAX];
+    snprintf(temporary, sizeof temporary, ".%s.tmp", path);
+    int fd = create_locked(db, dir, temporary);
+    if (fd < 0)
+        return fd;
+    es_adopt_file(db, fd);
+    int rc = fill(context, fd);
+    if (rc == 0)
+        rc = es_fsync(fd);
+    if (rc == 0)
+        rc = es_renameat(dir, temporary, path);
+    if (rc < 0)
+        es_unlinkat(dir, temporary);
+    es_close(&fd);
+    if (rc < 0)
+        return rc;
+    return es_fsync(dir);
+}
+
+int es_make_folder(const esdb *db, const char *name, int *out) {
+    struct stat st;
+    int rc = es_fstat(db->dir, &st);
+    if (rc < 0)
+        return rc;
+    rc = es_mkdirat(db->dir, name, st.st_mode & 07777);
+    int fd = rc < 0 && rc != -EEXIST ? rc : es_opendirat(db->dir, name);
+    if (fd < 0)
+        return fd;
+    if (rc == 0) { /* regardless of the umask */
+        if (es_uid() == 0)
+            es_set_owner(fd, st.st_uid, st.st_gid);
+        es_set_mode(fd, st.st_mode & 07777);
+    }
+    *out = fd;
+    return 0;
+}
+
+int es_check_stands_alone(esdb *db, struct esdb_error *err) {
+    struct es_settings now;
+    struct stat st;
+    if (db->settings.replicated || db->settings_inode == 0 ||
+        (es_fstatat(db->dir, "store.yaml", &st) == 0 && st.st_ino == db->settings_inode))
+        return 0;
+    int rc = es_settings_load(db->dir, db->path, &now, err);
+    if (rc < 0)
+        return rc;
+    if (now.replicated)
+        return es_fail(err, ESDB_EUNAVAILABLE,
+                       "%s: has become replicated since this process opened it; restart the process", db->path);
+    db->settings_inode = st.st_ino;
+    return 0;
+}
+
+void esdb_set_lock_timeout(esdb *db, int timeout_ms) {
+    db->lock_timeout_ms = timeout_ms < 0 ? 0 : timeout_ms;
+}
+
+void esdb_get_settings(const esdb *db, struct esdb_settings *out) {
+    *out = db->settings.user;
+}
+
+const char *esdb_path(const esdb *db) {
+    return db->path;
+}
+
+static int fill_settings(void *context, int fd) {
+    char text[1024];
+    size_t len = es_settings_print(context, text, sizeof text);
+    return es_pwrite(fd, text, len, 0);
+}
+
+int es_settings_create(esdb *db, struct esdb_error *err) {
+    int rc = es_create_durably(db, db->dir, "store.yaml", fill_settings, &db->settings);
+    return rc < 0 ? es_fail(err, rc, "%s", db->path) : 0;
+}

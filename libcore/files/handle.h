@@ -1,0 +1,193 @@
+/* handle.h: an open store, as libcore sees it. */
+#ifndef ES_STORE_H
+#define ES_STORE_H
+
+#include <sys/types.h>
+
+#include "format/head.h"
+#include "format/live_index.h"
+#include "format/segment_format.h"
+#include "libcore/base/error.h"
+#include "libcore/files/settings.h"
+
+struct es_block_cache;
+struct es_block_memory;
+struct es_directory;
+struct es_requests;
+struct es_segment;
+
+/* Bytes of the file `lock`, each an independent lock. Lock order: append, then sync; a sync leader never takes
+ * append. */
+enum es_lock_byte { ES_LOCK_APPEND = 0, ES_LOCK_SYNC = 1, ES_LOCK_COMPACTION = 2 };
+
+/* 64 bytes: the holder of a byte owns the request of that number (flat_combining.h). */
+#define ES_LOCK_REQUESTS 64u
+
+/* One of 2^60 bytes, chosen by boot id, which all processes share that append or have made the head page valid. The
+ * kernel may report another boot id in a container than outside. */
+#define ES_LOCK_BOOT (UINT64_C(1) << 60)
+
+/* Far after them, 128 bytes for each possible subscription: the first is locked by the holder of the whole
+ * subscription, 1 .. 64 by the holders of its parts, 64 more by the members of a group. Two names with the same place
+ * exclude each other needlessly, which is true of one pair in 2^54. */
+#define ES_LOCK_SUBSCRIPTIONS (UINT64_C(1) << 62)
+#define ES_LOCK_SUBSCRIPTION_BYTES 128u
+
+/* The active segment, to which frames are appended. */
+struct es_active {
+    uint64_t name; /* first frame index; 0: none open */
+    int fd;
+    dev_t device; /* of the file with that name */
+    ino_t inode;
+    uint64_t allocated;     /* size of the file when it was last checked */
+    uint64_t written_ahead; /* esdb_write_ahead has started writing everything before this offset */
+    struct fmt_segment header;
+};
+
+/* A place in a chain of streams in the live index: the word that leads to an entry, and the entry. */
+struct es_live_place {
+    uint64_t place;
+    uint32_t ordinal;
+    struct fmt_live_entry entry;
+};
+
+/* The extent of the live index. */
+struct es_live_extent {
+    uint64_t events, keys;
+    uint64_t frames; /* index of the newest frame */
+    uint64_t offset; /* where the next frame begins */
+    bool retired;    /* another index has replaced this one */
+};
+
+/* The live index (live.h) that this handle uses. */
+#define ES_LIVE_FOUND 32u
+struct es_live {
+    int fd; /* -1: none */
+    bool writable;
+    unsigned char *map; /* NULL: system calls are still cheaper */
+    uint64_t calls;     /* number of these system calls */
+    size_t size;
+    uint64_t segment, generation, capacity, key_capacity;
+    struct es_live_extent now; /* as last read */
+    bool ours;             /* the append lock is held, and `now` was read since: no other process adds to the index */
+    struct es_live_found { /* then: streams that were looked up in the current index */
+        uint64_t hash;     /* 0: none */
+        int rc;            /* result of es_live_find_stream */
+        struct es_live_place at;
+    } found[ES_LIVE_FOUND]; /* by the last bits of the hash, so that streams of one chain replace each other */
+};
+
+/* The lock file's identity: a path leads to the store only as long as it leads to this file. */
+struct es_lock_path {
+    char *path;     /* "PATH/lock", as given to esdb_open; NULL: this handle cannot write */
+    char *absolute; /* the same for a relative path, based on the working directory at that time; else NULL */
+    dev_t device;
+    ino_t inode;
+};
+
+#define ES_SEGMENT_CHAINS 256u /* open segments are hashed by name: there may be thousands */
+
+struct esdb {
+    char *path; /* as given */
+    unsigned flags;
+    int lock_timeout_ms;
+    int dir, log, tables; /* directories; tables may be -1 for readers */
+    int lock;             /* -1: this handle cannot write */
+    dev_t device;         /* of the directory */
+    ino_t inode;
+    bool copies_up; /* read-only handle: the first writer may copy the files that are mapped here (es_copies_up) */
+    struct es_lock_path place; /* of the lock file: moved.h */
+    uint64_t looked_ms;        /* es_time_to_look */
+    uid_t uid;                 /* owner, group and mode that new files get */
+    gid_t gid;
+    mode_t mode;
+    struct es_settings settings;
+    ino_t settings_inode;      /* of the store.yaml that settings were read from, or of an older one */
+    unsigned char boot_id[16]; /* of the running kernel, as this process or another living one sees it */
+    bool vouches;              /* the lock byte of that boot id is held */
+
+    struct fmt_head *head; /* NULL: absent or of a wrong size */
+    int head_fd;
+    dev_t head_device;
+    ino_t head_inode;
+
+    struct es_active active;
+    struct es_live live;
+    struct es_segment *segments[ES_SEGMENT_CHAINS]; /* open for reading: segment.h */
+    unsigned segment_files;                         /* how many of them have a descriptor */
+    bool suspects;                                  /* an opened index lists damage, or lacks its next segment */
+    struct es_block_cache *block_cache;             /* of the segments' indexes; NULL: not needed yet */
+    struct es_block_memory *block_memory;           /* of compressed segments; NULL: not needed yet */
+    struct es_directory *directory;
+    uint64_t directory_until;       /* the directory covers the segments before this one */
+    uint64_t log_begins;            /* name of the first segment when the directory was built; 0: there was none */
+    struct es_version_cache *known; /* versions known from this handle's own appends: version_cache.h */
+    struct es_requests *requests;   /* flat_combining.h; NULL: not joined */
+    unsigned meetings;              /* how often this handle waited for the append lock, or others for this handle */
+    unsigned join_tries;            /* attempts to obtain requests */
+    uint64_t tail_generation; /* of the head page with which this handle last checked for segments after the tail */
+    uint64_t checked_index;   /* newest frame whose bytes this handle wrote or checked */
+    uint64_t confirmed_index; /* newest frame that this reader has made durable without a valid head page */
+    uint64_t noticed_index;   /* newest frame that es_notice_hidden_frames has reported */
+    int daemon;               /* of a replicated store: connection to its daemon; -1: none yet */
+    uint64_t daemon_requests;
+    esdb_schemas *schemas; /* owned; for checking appends. NULL: not needed yet */
+    void (*close_schemas)(esdb_schemas *s);
+    bool checks_all;               /* esdb_set_checking() */
+    struct esdb_archive *archives; /* the locations that are open for writing, as a list; borrowed */
+    unsigned borrowers;            /* cursors and others that keep pointers into a segment between calls */
+    uint64_t indexed_until;        /* all segments before this one have an index file; 0: not checked */
+    uint64_t looked_behind_ms; /* last check of es_check_last_segment, which may skip the next looks_saved segments */
+    size_t looks_saved;
+    uint64_t sealed_until; /* this handle has no index to build for segments before this one; 0: not checked */
+};
+
+/* Returns whether this handle may change the store. */
+static inline bool es_writable(const esdb *db) {
+    return db->lock >= 0;
+}
+
+/* Only appenders recover the log. Other handles that can write keep the head page valid, but never change a byte of the
+ * log. */
+static inline bool es_may_recover(const esdb *db) {
+    return db->flags & ESDB_APPEND;
+}
+
+/* Append lock held: writes store.yaml from db->settings, durably. */
+int es_settings_create(esdb *db, struct esdb_error *err);
+
+/* Removes the read permission of those who may not write: every process that can open the lock file can lock it. */
+mode_t es_writers_only(mode_t mode);
+void es_adopt_lock_file(const esdb *db, int fd);
+
+/* Returns 0, or ESDB_EUNAVAILABLE if the store has become replicated since this handle was opened: then only its daemon
+ * may write to the log. Returns 0 for a handle that is still creating its store, as there is nothing to compare
+ * with. */
+int es_check_stands_alone(esdb *db, struct esdb_error *err);
+
+/* Gives a new file the store's owner and mode; failures are not errors (a group member cannot chown). */
+void es_adopt_file(const esdb *db, int fd);
+int es_adopt_directory(const esdb *db,
+                       int dir); /* the same for a new directory, which gets the mode of the store's directory */
+
+/* Creates and opens a folder of the store, with the owner and mode of the store's directory. An existing one is opened
+ * unchanged. Returns 0 or -errno. */
+int es_make_folder(const esdb *db, const char *name, int *out);
+
+/* Removes a temporary file that es_create_durably() left in a process that died. ESDB_EUNAVAILABLE: its creator is
+ * alive; the lock file that should have excluded one of the two was removed or replaced. */
+int es_remove_abandoned(int dir, const char *temporary);
+
+/* Creates path durably: temporary name in the same directory, written by `fill`, fsync, rename, fsync of the
+ * directory. */
+int es_create_durably(const esdb *db, int dir, const char *path, int (*fill)(void *context, int fd), void *context);
+
+/* File names such as "0000000000000001.log", relative to the log's folder, and paths for messages. */
+#define ES_NAME_SIZE 64
+enum es_name_kind { ES_NAME_LOG, ES_NAME_INDEX, ES_NAME_LIVE };
+void es_segment_name(uint64_t first_index, enum es_name_kind kind, char out[ES_NAME_SIZE]);
+void es_segment_path(uint64_t first_index, enum es_name_kind kind, char out[ES_NAME_SIZE]); /* with "log/" */
+bool es_index_parse(const char *digits,
+                    uint64_t *out); /* parses 16 digits, as in those names; the characters after them are ignored */
+
+#endif

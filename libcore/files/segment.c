@@ -1,0 +1,485 @@
+#include "libcore/files/segment.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "format/bytes.h"
+#include "libcore/os/memory_budget.h"
+#include "libcore/os/calls.h"
+#include "libcore/files/block_cache.h"
+
+static const char *suffix(enum es_name_kind kind) {
+    return kind == ES_NAME_LOG ? "log" : kind == ES_NAME_INDEX ? "idx" : "live";
+}
+
+/* Without printf, on which a process that opens some segments would spend a twentieth of its instructions. */
+void es_segment_name(uint64_t first_index, enum es_name_kind kind, char out[ES_NAME_SIZE]) {
+    for (int i = 15; i >= 0; i--, first_index >>= 4)
+        out[i] = "0123456789abcdef"[first_index & 15];
+    out[16] = '.';
+    memcpy(out + 17, suffix(kind), strlen(suffix(kind)) + 1);
+}
+
+void es_segment_path(uint64_t first_index, enum es_name_kind kind, char out[ES_NAME_SIZE]) {
+    memcpy(out, "log/", 4);
+    char name[ES_NAME_SIZE];
+    es_segment_name(first_index, kind, name);
+    memcpy(out + 4, name, strlen(name) + 1);
+}
+
+bool es_index_parse(const char *digits, uint64_t *out) {
+    uint64_t v = 0;
+    for (int i = 0; i < 16; i++) {
+        char c = digits[i];
+        if (!((c >= '0' && c <= '9') || (c >= 'a' && c <= 'f')))
+            return false;
+        v = v << 4 | (uint64_t)(c <= '9' ? c - '0' : c - 'a' + 10);
+    }
+    *out = v;
+    return true;
+}
+
+/* ---- listing ---- */
+
+struct names {
+    uint64_t *at;
+    size_t count, room;
+};
+
+/* Parses 16 hexadecimal digits and ".log"; all other files in the folder are not segments. */
+static bool parse_name(const char *text, uint64_t *out) {
+    return strlen(text) == 20 && strcmp(text + 16, ".log") == 0 && es_index_parse(text, out) && *out != 0;
+}
+
+static int add_name(void *context, const char *text) {
+    struct names *n = context;
+    uint64_t name;
+    if (!parse_name(text, &name))
+        return 0;
+    if (n->count == n->room) {
+        size_t room = n->room ? n->room * 2 : 64;
+        uint64_t *at = realloc(n->at, room * sizeof *at);
+        if (!at)
+            return -ENOMEM;
+        n->at = at;
+        n->room = room;
+    }
+    n->at[n->count++] = name;
+    return 0;
+}
+
+static int compare_names(const void *a, const void *b) {
+    uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
+    return x < y ? -1 : x > y;
+}
+
+int es_segment_list(const esdb *db, uint64_t **out, size_t *count, struct esdb_error *err) {
+    struct names n = {0};
+    int rc = es_list_dir(db->dir, "log", add_name, &n);
+    if (rc < 0) {
+        free(n.at);
+        return es_fail(err, rc, "%s/log", db->path);
+    }
+    if (n.count)
+        qsort(n.at, n.count, sizeof *n.at, compare_names);
+    *out = n.at;
+    *count = n.count;
+    return 0;
+}
+
+int es_segment_list_some(const esdb *db, uint64_t **out, size_t *count, struct esdb_error *err) {
+    int rc = es_segment_list(db, out, count, err);
+    return rc == 0 && *count == 0 ? es_fail_at(err, ESDB_ECORRUPT, "log", 0, "%s/log: contains no segment", db->path)
+                                  : rc;
+}
+
+/* ---- opening ---- */
+
+int es_segment_open_file(const esdb *db, uint64_t name, int flags, int *out, struct stat *st, struct esdb_error *err) {
+    char file[ES_NAME_SIZE], path[ES_NAME_SIZE];
+    es_segment_name(name, ES_NAME_LOG, file);
+    es_segment_path(name, ES_NAME_LOG, path);
+    int fd = es_openat_stat(db->log, file, flags, 0, st);
+    if (fd == -EACCES && (flags & O_ACCMODE) != O_RDONLY) { /* closed, and an old head leads here: reading is enough */
+        fd = es_openat_stat(db->log, file, O_RDONLY, 0, st);
+        if (fd >= 0 && st->st_nlink == 1 && es_set_mode(fd, db->mode) == 0) { /* no other links */
+            es_close(&fd);
+            fd = es_openat_stat(db->log, file, flags, 0, st);
+        }
+    }
+    if (fd == -EMLINK) { /* likewise; a closed segment may have other links, in backups */
+        fd = es_openat_stat(db->log, file, O_RDONLY, 0, st);
+        if (fd >= 0 && (st->st_mode & 0222)) {
+            es_close(&fd);
+            fd = -EMLINK;
+        }
+    }
+    if (fd == -ENOENT)
+        return es_fail_at(err, ESDB_ECORRUPT, path, 0, "%s/%s: the segment is missing", db->path, path);
+    if (fd < 0)
+        return es_fail_open(err, fd, db->path, path);
+    if ((uint64_t)st->st_size > FMT_SEGMENT_FILE_MAX) {
+        es_close(&fd);
+        return es_fail_at(err, ESDB_ECORRUPT, path, 0, "%s/%s: exceeds the maximum segment size", db->path, path);
+    }
+    *out = fd;
+    return 0;
+}
+
+int es_segment_read_header(const esdb *db, int fd, uint64_t name, struct fmt_segment *out, struct esdb_error *err) {
+    unsigned char bytes[FMT_SEGMENT_HEADER_SIZE];
+    char path[ES_NAME_SIZE];
+    es_segment_path(name, ES_NAME_LOG, path);
+    ssize_t n = es_pread(fd, bytes, sizeof bytes, 0);
+    if (n < 0)
+        return es_fail_at(err, (int)n, path, 0, "%s/%s", db->path, path);
+    bool newer;
+    const char *wrong = fmt_segment_decode(bytes, (size_t)n, out, &newer);
+    if (!wrong && out->first_index != name)
+        wrong = "segment header does not match the file name";
+    if (!wrong && memcmp(out->store_id, db->settings.user.store_id, sizeof out->store_id) != 0)
+        wrong = "segment belongs to another store";
+    if (!wrong)
+        return 0;
+    bool damaged = n == (ssize_t)sizeof bytes && fmt_segment_header_damaged(bytes);
+    return es_fail_at(err, newer ? ESDB_EUSAGE : ESDB_ECORRUPT, path, 0, "%s/%s, offset 0: %s%s", db->path, path, wrong,
+                      damaged ? " (try esdb-verify --repair)" : "");
+}
+
+static void learn_file(struct es_segment *s, const struct stat *st) {
+    s->size = s->file_size = (uint64_t)st->st_size;
+    s->device = st->st_dev;
+    s->inode = st->st_ino;
+}
+
+/* Returns the size to map: all that the file may grow to, so that pointers into the mapping stay valid. */
+static size_t room_for(const esdb *db, uint64_t size) {
+    uint64_t want = db->settings.user.segment_size;
+    if (want < FMT_FRAME_SIZE_MAX + FMT_SEGMENT_HEADER_SIZE) /* a single large frame may exceed the target size */
+        want = FMT_FRAME_SIZE_MAX + FMT_SEGMENT_HEADER_SIZE;
+    return (size_t)(want < size ? size : want);
+}
+
+/* Shares the file of the active segment, which is open already, and whose header was checked then. */
+static int share_active(const esdb *db, struct es_segment *s, struct esdb_error *err) {
+    struct stat st;
+    int rc = es_fstat(db->active.fd, &st);
+    if (rc == 0)
+        rc = s->fd = es_dup(db->active.fd);
+    if (rc < 0)
+        return es_fail(err, rc, "%s: the active segment", db->path);
+    learn_file(s, &st);
+    s->header = db->active.header;
+    return 0;
+}
+
+static int open_for_reading(const esdb *db, struct es_segment *s, struct esdb_error *err) {
+    if (s->name != 0 && db->active.name == s->name)
+        return share_active(db, s, err);
+    struct stat st;
+    int rc = es_segment_open_file(db, s->name, O_RDONLY, &s->fd, &st, err);
+    if (rc < 0)
+        return rc;
+    learn_file(s, &st);
+    rc = es_segment_read_header(db, s->fd, s->name, &s->header, err);
+    if (rc < 0)
+        es_close(&s->fd);
+    if (rc == 0 && fmt_is_compressed(&s->header)) {
+        s->is_compressed = true;
+        s->packed.header = s->header;
+        s->header = fmt_compressed_plain(&s->header);
+        s->size = s->packed.header.content_size;
+    }
+    return rc;
+}
+
+/* Closes the file because enough are open; the mapping is sufficient. */
+static int close_file(esdb *db, struct es_segment *s, struct esdb_error *err) {
+    int rc = es_segment_map(db, s, err);
+    if (rc == 0)
+        es_close(&s->fd);
+    return rc;
+}
+
+/* Reopens the file of a segment whose descriptor was closed. */
+static int reopen(const esdb *db, const struct es_segment *s, int *fd, struct stat *st, struct esdb_error *err) {
+    char path[ES_NAME_SIZE];
+    int rc = es_segment_open_file(db, s->name, O_RDONLY, fd, st, err);
+    if (rc < 0 || (st->st_dev == s->device && st->st_ino == s->inode))
+        return rc;
+    es_close(fd);
+    es_segment_path(s->name, ES_NAME_LOG, path);
+    return es_fail_at(err, -ESTALE, path, 0, "%s/%s: the file was replaced", db->path, path);
+}
+
+int es_segment_descriptor(esdb *db, struct es_segment *s, struct esdb_error *err) {
+    struct stat st;
+    if (s->fd >= 0)
+        return s->fd;
+    int rc = reopen(db, s, &s->fd, &st, err);
+    db->segment_files += rc == 0;
+    return rc < 0 ? rc : s->fd;
+}
+
+static struct es_segment **chain_of(esdb *db, uint64_t name) {
+    return &db->segments[(name * UINT64_C(0x9e3779b97f4a7c15) >> 32) % ES_SEGMENT_CHAINS];
+}
+
+/* Finds the link to an open segment in its hash chain; *result is NULL if the segment is not open. */
+static struct es_segment **find_open(esdb *db, uint64_t name) {
+    struct es_segment **at = chain_of(db, name);
+    while (*at && (*at)->name != name)
+        at = &(*at)->next;
+    return at;
+}
+
+bool es_segment_is_open(esdb *db, uint64_t name) {
+    return *find_open(db, name) != NULL;
+}
+
+int es_segment_open(esdb *db, uint64_t name, struct es_segment **out, struct esdb_error *err) {
+    struct es_segment *s = *find_open(db, name);
+    if (s) {
+        *out = s;
+        return 0;
+    }
+    s = calloc(1, sizeof *s);
+    if (!s)
+        return es_fail(err, -ENOMEM, "%s", db->path);
+    s->name = name;
+    int rc = open_for_reading(db, s, err);
+    if (rc < 0) {
+        free(s);
+        return rc;
+    }
+    s->map_len = room_for(db, s->size);
+    if (!es_keeps_descriptor(s->fd, db->segment_files)) {
+        rc = close_file(db, s, err);
+        if (rc < 0) {
+            es_close(&s->fd);
+            free(s);
+            return rc;
+        }
+    } else {
+        db->segment_files++;
+    }
+    struct es_segment **chain = chain_of(db, name);
+    s->next = *chain;
+    *chain = s;
+    *out = s;
+    return 0;
+}
+
+struct es_block_memory *es_block_memory_of(esdb *db) {
+    if (!db->block_memory)
+        db->block_memory = es_block_memory_new();
+    return db->block_memory;
+}
+
+/* Maps the file of a compressed segment. */
+static int map_file(struct es_segment *s) {
+    struct fmt_segment header = s->packed.header;
+    return s->packed.map ? 0 : es_compressed_open(s->fd, s->file_size, &header, &s->packed);
+}
+
+static int map_packed(esdb *db, struct es_segment *s) {
+    struct es_block_memory *memory = es_block_memory_of(db);
+    int rc = memory ? map_file(s) : -ENOMEM;
+    if (rc == 0)
+        rc = es_decompressed_open(&s->unpacked, &s->packed, memory, false);
+    if (rc == 0)
+        s->map = s->unpacked.at;
+    return rc;
+}
+
+int es_segment_map(esdb *db, struct es_segment *s, struct esdb_error *err) {
+    void *map = NULL;
+    if (s->map)
+        return 0;
+    int rc = s->is_compressed ? map_packed(db, s) : es_mmap(s->fd, s->map_len, false, &map);
+    if (rc == 0 && s->is_compressed)
+        return 0;
+    if (rc < 0)
+        return es_fail(err, rc, "%s: mapping a segment", db->path);
+    s->map = map;
+    return 0;
+}
+
+int es_segment_get(esdb *db, uint64_t name, struct es_segment **out, struct esdb_error *err) {
+    struct es_segment *s;
+    int rc = es_segment_open(db, name, &s, err);
+    if (rc == 0)
+        rc = es_segment_map(db, s, err);
+    if (rc == 0)
+        *out = s;
+    return rc;
+}
+
+int es_segment_get_current(esdb *db, uint64_t name, struct es_segment **out, struct esdb_error *err) {
+    int rc = es_segment_get(db, name, out, err);
+    return rc == 0 ? es_segment_grow(db, *out, err) : rc;
+}
+
+void es_segment_walk(struct es_segment *s, struct fmt_walk *w) {
+    fmt_walk_init(w, &s->header, s->map, (size_t)s->size);
+    if (s->is_compressed) {
+        w->need = es_decompressed_need;
+        w->context = &s->unpacked;
+    }
+}
+
+int es_segment_read_walk(struct es_segment *s, struct es_reader *r, struct fmt_walk *w) {
+    es_segment_walk(s, w);
+    if (s->is_compressed || s->fd < 0) /* then use the mapping */
+        return 0;
+    int rc = es_reader_set(r, s->name, s->fd, w->size);
+    if (rc < 0)
+        return rc;
+    w->need = es_reader_need;
+    w->context = r;
+    return 0;
+}
+
+size_t es_segment_forget(const struct es_segment *s, size_t from, size_t to) {
+    return s->is_compressed ? to : es_forget_pages(s->map, from, to);
+}
+
+/* Reads a plain segment whose descriptor was closed. Not from its mapping, because a segment that was active may have
+ * been truncated since. */
+static ssize_t read_closed(const esdb *db, const struct es_segment *s, void *buf, size_t len, uint64_t offset) {
+    struct stat st;
+    int fd = -1, rc = reopen(db, s, &fd, &st, NULL);
+    ssize_t n = rc < 0 ? rc : es_pread(fd, buf, len, offset);
+    es_close(&fd);
+    return n;
+}
+
+ssize_t es_segment_read(esdb *db, struct es_segment *s, void *buf, size_t len, uint64_t offset) {
+    if (!s->is_compressed)
+        return s->fd >= 0 ? es_pread(s->fd, buf, len, offset) : read_closed(db, s, buf, len, offset);
+    struct es_block_memory *memory = es_block_memory_of(db);
+    if (offset >= s->size)
+        return 0;
+    if (len > s->size - offset)
+        len = (size_t)(s->size - offset);
+    int rc = memory ? map_file(s) : -ENOMEM;
+    if (rc == 0)
+        rc = es_compressed_read(&s->packed, memory, offset, len, buf);
+    if (rc == 1 && (rc = es_segment_map(db, s, NULL)) == 0) {
+        es_segment_need(s, offset, len);
+        memcpy(buf, s->map + offset, len);
+    }
+    return rc < 0 ? rc : (ssize_t)len;
+}
+
+void es_segment_covers(struct es_segment *s, uint64_t end, uint64_t end_position) {
+    s->covered_position = end_position;
+    if (s->size < end)
+        s->size = end < s->map_len ? end : s->map_len;
+}
+
+/* Reopens a segment without frames, which a node of a replicated store has replaced with another file
+ * (segment_install.c). Nothing of such a segment can be borrowed. */
+static int exchange_empty(esdb *db, struct es_segment *s, struct esdb_error *err) {
+    bool mapped = s->map != NULL;
+    if (s->has_index)
+        es_table_close(&s->index);
+    s->has_index = false;
+    es_munmap(s->map, s->map_len);
+    s->map = NULL;
+    es_close(&s->fd);
+    int rc = open_for_reading(db, s, err);
+    db->segment_files -= rc < 0;
+    s->map_len = room_for(db, s->size);
+    return rc == 0 && mapped ? es_segment_map(db, s, err) : rc;
+}
+
+static bool has_no_frame(const struct es_segment *s) {
+    unsigned char first[FMT_FRAME_HEADER_SIZE];
+    ssize_t n = es_pread(s->fd, first, sizeof first, s->header.header_len);
+    return n >= 0 && fmt_frame_absent(first, (size_t)n);
+}
+
+/* Maps the copy of the file. Pointers into the mapping stay valid: the copy contains everything that was there. */
+static int map_copy(const esdb *db, const struct es_segment *s, struct esdb_error *err) {
+    struct stat st;
+    int fd = -1, rc = reopen(db, s, &fd, &st, err);
+    if (rc == 0)
+        rc = es_map_again(fd, s->map, s->map_len);
+    es_close(&fd);
+    return rc == -ESTALE ? 0 : rc < 0 ? es_fail(err, rc, "%s: mapping a segment", db->path) : 0;
+}
+
+int es_segment_grow(esdb *db, struct es_segment *s, struct esdb_error *err) {
+    struct stat st;
+    if (s->is_compressed) /* closed and complete */
+        return 0;
+    int fd = -1, rc = s->fd < 0 ? reopen(db, s, &fd, &st, NULL) : es_fstat(s->fd, &st);
+    es_close(&fd);
+    if (rc == -ESTALE) /* replaced as a whole: the mapped file was closed before that, and does not grow */
+        return 0;
+    if (rc < 0)
+        return es_fail(err, rc, "%s: checking the size of a segment", db->path);
+    if (st.st_nlink == 0 && s->fd >= 0 && has_no_frame(s))
+        return exchange_empty(db, s, err);
+    s->size = (uint64_t)st.st_size < s->map_len ? (uint64_t)st.st_size : s->map_len;
+    return db->copies_up && s->map ? map_copy(db, s, err) : 0;
+}
+
+void es_segment_forget_spoiled(struct es_segment *s) {
+    if (s->spoiled)
+        es_table_close(s->spoiled);
+    free(s->spoiled);
+    s->spoiled = NULL;
+}
+
+static void close_first(esdb *db, struct es_segment **list) {
+    struct es_segment *s = *list;
+    *list = s->next;
+    db->segment_files -= s->fd >= 0;
+    if (s->has_index)
+        es_table_close(&s->index);
+    es_segment_forget_spoiled(s);
+    if (s->is_compressed) {
+        es_decompressed_close(&s->unpacked);
+        es_compressed_close(&s->packed);
+    } else
+        es_munmap(s->map, s->map_len);
+    es_close(&s->fd);
+    free(s);
+}
+
+void es_segments_close(esdb *db) {
+    for (size_t i = 0; i < ES_SEGMENT_CHAINS; i++)
+        while (db->segments[i])
+            close_first(db, &db->segments[i]);
+}
+
+void es_segments_tidy(esdb *db, bool (*is_needed)(esdb *db, const struct es_segment *s)) {
+    for (size_t i = 0; db->borrowers == 0 && i < ES_SEGMENT_CHAINS; i++)
+        for (struct es_segment **at = &db->segments[i]; *at;)
+            if (is_needed(db, *at))
+                at = &(*at)->next;
+            else
+                close_first(db, at);
+}
+
+void es_segment_close(esdb *db, uint64_t name) {
+    struct es_segment **at = find_open(db, name);
+    if (*at)
+        close_first(db, at);
+}
+
+size_t es_segment_used(struct es_segment *s, uint64_t end_position) {
+    struct fmt_walk w;
+    struct fmt_frame f;
+    es_segment_walk(s, &w);
+    while (w.position < end_position && fmt_walk_peek(&w, &f) == FMT_OK)
+        fmt_walk_pass(&w, &f);
+    if (w.position >= end_position) /* later bytes may be truncated at any time: reading them would raise SIGBUS */
+        return w.offset;
+    return fmt_walk_rest_is_zero(&w) ? w.offset : w.size;
+}

@@ -1,0 +1,443 @@
+#include "libcore/fold/fold.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "format/checksum.h"
+#include "format/text/json.h"
+#include "libcore/os/memory_budget.h"
+#include "libcore/base/number.h"
+#include "libcore/filter/predicate.h"
+
+/* ---- opening ---- */
+
+static int copy(struct esdb_text from, struct esdb_text *to) {
+    if (!from.at)
+        return 0;
+    char *at = es_malloc(from.len + 1);
+    if (!at)
+        return -ENOMEM;
+    memcpy(at, from.at, from.len);
+    at[from.len] = '\0';
+    to->at = at;
+    to->len = from.len;
+    return 0;
+}
+
+/* Validates the initial state, removes white space, and checks its type. */
+static int take_init(esdb_fold *f, struct esdb_text init, struct esdb_error *err) {
+    struct fmt_json_value value;
+    struct fmt_json_error wrong;
+    if (!init.at)
+        return 0;
+    if (f->kind != ESDB_FOLD_TAGGED && f->kind != ESDB_FOLD_REDUCE)
+        return es_fail(err, ESDB_EUSAGE, "an initial state can only be used with tagged values and programs");
+    if (fmt_json_scan(init.at, init.len, &value, &wrong) != FMT_JSON_OK)
+        return es_fail(err, ESDB_EUSAGE, "the initial state: byte %zu: %s", wrong.offset + 1, wrong.what);
+    if (f->kind == ESDB_FOLD_TAGGED && value.kind != '{')
+        return es_fail(err, ESDB_EUSAGE, "the initial state is not an object");
+    if (copy((struct esdb_text){value.at, value.len}, &f->init) < 0)
+        return es_fail(err, -ENOMEM, "fold");
+    f->init.len = fmt_json_strip(&value, (char *)(uintptr_t)f->init.at);
+    struct es_fold_state probe = {0};
+    struct es_tagged_why why;
+    int rc = es_fold_begin_with(f, &probe, f->init, &why);
+    if (f->kind == ESDB_FOLD_TAGGED)
+        es_tagged_release(&probe.tagged);
+    else
+        es_buffer_release(&probe.json);
+    return rc == 0 ? 0 : es_fail(err, rc == ESDB_EINVALID ? ESDB_EUSAGE : rc, "the initial state: %s", why.text);
+}
+
+int es_fold_set_init(esdb_fold *f, struct esdb_text state, struct esdb_error *err) {
+    free((void *)(uintptr_t)f->init.at);
+    f->init = (struct esdb_text){NULL, 0};
+    return copy(state, &f->init) < 0 ? es_fail(err, -ENOMEM, "fold") : 0;
+}
+
+static int open_kind(esdb_fold *f, struct esdb_error *err) {
+    switch (f->kind) {
+    case ESDB_FOLD_REDUCE:
+        return es_fold_reduce_open(f, err);
+    case ESDB_FOLD_SUM:
+        return es_path_parse(f->program, &f->path, err);
+    case ESDB_FOLD_COUNT:
+        return es_fold_count_open(f, err);
+    default:
+        return 0;
+    }
+}
+
+void esdb_fold_on_progress(esdb_fold *f, void (*fn)(void *context, uint64_t done, uint64_t total), void *context) {
+    f->progress = fn;
+    f->context = context;
+}
+
+int esdb_fold_open(const struct esdb_fold_options *o, esdb_fold **out, struct esdb_error *err) {
+    esdb_fold *f = calloc(1, sizeof *f);
+    if (!f)
+        return es_fail(err, -ENOMEM, "fold");
+    f->kind = o->kind;
+    f->flags = o->flags;
+    f->timeout_ms = o->timeout_ms;
+    f->timeout_option = o->timeout_option;
+    int rc = copy(o->program, &f->program);
+    if (rc < 0)
+        es_fail(err, rc, "fold");
+    if (rc == 0)
+        rc = take_init(f, o->init, err);
+    if (rc == 0)
+        rc = open_kind(f, err);
+    if (rc < 0) {
+        esdb_fold_close(f);
+        return rc;
+    }
+    *out = f;
+    return 0;
+}
+
+static void release_state(const esdb_fold *f, struct es_fold_state *s) {
+    if (f->kind == ESDB_FOLD_TAGGED)
+        es_tagged_release(&s->tagged);
+    else if (f->kind == ESDB_FOLD_REDUCE)
+        es_buffer_release(&s->json);
+    else if (f->kind == ESDB_FOLD_STATS && s->stats) {
+        es_tagged_release(&s->stats->types);
+        es_tagged_release(&s->stats->members);
+        free(s->stats);
+    }
+}
+
+void es_fold_clear(esdb_fold *f) {
+    for (size_t i = 0; i < f->count; i++)
+        release_state(f, &f->state[i]);
+    es_hash_index_release(&f->by_name);
+    f->count = f->names.len = 0;
+    f->skipped = (struct esdb_fold_skipped){0};
+}
+
+void esdb_fold_close(esdb_fold *f) {
+    if (!f)
+        return;
+    es_fold_clear(f);
+    free(f->state);
+    free(f->order);
+    es_keys_release(&f->keys);
+    es_tagged_release(&f->patch);
+    es_predicate_close(f->predicate);
+    es_jq_close(f->jq.jq);
+    es_buffer_release(&f->jq.events);
+    es_buffer_release(&f->jq.items);
+    es_buffer_release(&f->jq.sent);
+    es_buffer_release(&f->names);
+    es_buffer_release(&f->text);
+    free((void *)(uintptr_t)f->program.at);
+    free((void *)(uintptr_t)f->init.at);
+    free(f);
+}
+
+/* ---- states ---- */
+
+struct esdb_text es_fold_name(const esdb_fold *f, const struct es_fold_state *s) {
+    return (struct esdb_text){(const char *)f->names.at + s->name_at, s->name_len};
+}
+
+static int new_state(esdb_fold *f, struct esdb_text stream) {
+    struct es_tagged_why why;
+    if (f->count == f->room) {
+        size_t room = f->room ? f->room * 2 : 4;
+        struct es_fold_state *at = es_realloc(f->state, room * sizeof *at);
+        if (!at)
+            return -ENOMEM;
+        f->state = at;
+        f->room = room;
+    }
+    struct es_fold_state *s = &f->state[f->count];
+    *s = (struct es_fold_state){
+        .name_at = f->names.len, .name_len = (uint32_t)stream.len, .version = -1, .snapshot_version = -1};
+    if (es_buffer_add(&f->names, stream.at, stream.len) < 0)
+        return -ENOMEM;
+    if (f->kind == ESDB_FOLD_STATS && !(s->stats = calloc(1, sizeof *s->stats)))
+        return -ENOMEM;
+    f->count++;
+    return f->init.at ? es_fold_begin_with(f, s, f->init, &why) : 0;
+}
+
+/* UINT32_MAX: there is none. */
+static inline uint32_t find_state(const esdb_fold *f, struct esdb_text stream, uint32_t hash) {
+    uint32_t n;
+    if (f->one && f->count > 0)
+        return 0;
+    for (uint32_t at = hash; es_hash_index_next(&f->by_name, hash, &at, &n);)
+        if (f->state[n].name_len == stream.len && memcmp(f->names.at + f->state[n].name_at, stream.at, stream.len) == 0)
+            return n;
+    return UINT32_MAX;
+}
+
+uint64_t es_fold_first_needed(const esdb_fold *f, struct esdb_text stream) {
+    uint32_t n = find_state(f, stream, (uint32_t)fmt_checksum(stream.at, stream.len));
+    return n == UINT32_MAX ? 0 : f->state[n].begin;
+}
+
+uint32_t es_fold_state_of(esdb_fold *f, struct esdb_text stream) {
+    uint32_t hash = (uint32_t)fmt_checksum(stream.at, stream.len);
+    uint32_t n = find_state(f, stream, hash);
+    if (n != UINT32_MAX)
+        return n;
+    if (f->count >= UINT32_MAX - 1 || es_hash_index_reserve(&f->by_name) < 0 || new_state(f, stream) < 0)
+        return UINT32_MAX;
+    es_hash_index_add(&f->by_name, hash, (uint32_t)f->count - 1);
+    return (uint32_t)f->count - 1;
+}
+
+/* Merges a state or the data of an event into a state. */
+static int add_tagged(esdb_fold *f, struct es_fold_state *s, struct esdb_text json, struct es_tagged_why *why) {
+    int rc = es_tagged_parse(&f->keys, json, f->flags & ESDB_FOLD_DEEP, &f->patch, why);
+    if (rc == 0)
+        rc = es_tagged_check(&f->keys, &s->tagged, &f->patch, why);
+    return rc == 0 ? es_tagged_apply(&s->tagged, &f->patch) : rc;
+}
+
+int es_fold_begin_with(esdb_fold *f, struct es_fold_state *s, struct esdb_text json, struct es_tagged_why *why) {
+    why->text[0] = '\0';
+    if (f->kind == ESDB_FOLD_TAGGED)
+        return add_tagged(f, s, json, why);
+    if (f->kind == ESDB_FOLD_SUM)
+        return es_decimal_parse(json, &s->sum) ? 0 : ESDB_EINVALID;
+    if (f->kind == ESDB_FOLD_COUNT)
+        return es_digits_parse(json, &s->count) ? 0 : ESDB_EINVALID;
+    struct esdb_text inexact = es_fold_inexact(json, false);
+    if (inexact.at) {
+        snprintf(why->text, sizeof why->text, "jq would round the number %.*s",
+                 inexact.len > 60 ? 60 : (int)inexact.len, inexact.at);
+        return ESDB_EINVALID;
+    }
+    s->json.len = 0;
+    return es_buffer_add(&s->json, json.at, json.len);
+}
+
+/* ---- events ---- */
+
+int es_fold_skip(esdb_fold *f, const char *text, struct esdb_error *err) {
+    if (!(f->flags & ESDB_FOLD_SKIP_INVALID))
+        return es_fail(err, ESDB_EINVALID, "%s", text);
+    if (f->skipped.count++ == 0)
+        snprintf(f->skipped.text, sizeof f->skipped.text, "%s", text);
+    return 0;
+}
+
+int es_fold_invalid(esdb_fold *f, struct esdb_text stream, uint64_t version, uint64_t position, const char *what,
+                    struct esdb_error *err) {
+    char text[sizeof f->skipped.text];
+    int len = stream.len > 120 ? 120 : (int)stream.len;
+    snprintf(text, sizeof text, "%.*s%sversion %llu (position %llu): %s", len, stream.at ? stream.at : "",
+             len > 0 ? ": " : "", (unsigned long long)version, (unsigned long long)position, what);
+    return es_fold_skip(f, text, err);
+}
+
+/* An event without data, or with null, has no effect. */
+static int fold_tagged(esdb_fold *f, struct es_fold_state *s, const struct esdb_event *e, struct es_tagged_why *why) {
+    if (!e->data.at)
+        return 0;
+    if (e->binary) {
+        snprintf(why->text, sizeof why->text, "the data is binary");
+        return ESDB_EINVALID;
+    }
+    return e->data.at[0] == 'n' ? 0 : add_tagged(f, s, e->data, why);
+}
+
+static int count_members(esdb_fold *f, struct es_stats *t, struct esdb_text data) {
+    struct fmt_json_walk w;
+    struct esdb_text key, value;
+    fmt_json_walk_init(&w, data);
+    while (*data.at == '{' && fmt_json_next_member(&w, &key, &value)) {
+        uint32_t number = es_key_number(&f->keys, fmt_json_body(key));
+        if (number == ES_KEY_NONE || es_tagged_count(&t->members, number) < 0)
+            return -ENOMEM;
+    }
+    return 0;
+}
+
+static int fold_stats(esdb_fold *f, struct es_fold_state *s, const struct esdb_event *e) {
+    struct es_stats *t = s->stats;
+    char type[6 * 255 + 1];
+    if (e->event_type.len > 255) /* FMT_EVENT_TYPE_MAX: always valid in events that are read */
+        return -EINVAL;
+    uint32_t number =
+        es_key_number(&f->keys, (struct esdb_text){type, fmt_json_escape(e->event_type.at, e->event_type.len, type)});
+    if (number == ES_KEY_NONE || es_tagged_count(&t->types, number) < 0)
+        return -ENOMEM;
+    if (s->events == 0 || e->position < t->first_position) {
+        t->first_position = e->position;
+        t->first_epoch_us = e->epoch_us;
+    }
+    if (s->events == 0 || e->position > t->last_position) {
+        t->last_position = e->position;
+        t->last_epoch_us = e->epoch_us;
+    }
+    t->with_data += e->data.at != NULL;
+    t->binary += e->binary;
+    t->data_size += e->data.len;
+    return e->data.at && !e->binary ? count_members(f, t, e->data) : 0;
+}
+
+int es_fold_event(esdb_fold *f, uint32_t state, const struct esdb_event *e, struct esdb_error *err) {
+    struct es_fold_state *s = &f->state[state];
+    struct es_tagged_why why;
+    int rc = 0;
+    switch (f->kind) {
+    case ESDB_FOLD_TAGGED:
+        rc = fold_tagged(f, s, e, &why);
+        break;
+    case ESDB_FOLD_SUM:
+        rc = es_path_sum(&f->path, f->program, e, &s->sum, &why);
+        break;
+    case ESDB_FOLD_STATS:
+        rc = fold_stats(f, s, e);
+        break;
+    case ESDB_FOLD_REDUCE:
+        rc = es_fold_reduce_put(f, state, e, err);
+        break;
+    case ESDB_FOLD_COUNT:
+        rc = es_fold_count_put(f, state, e, err);
+        break;
+    }
+    bool waits = f->kind == ESDB_FOLD_REDUCE || f->kind == ESDB_FOLD_COUNT;
+    if (rc == ESDB_EINVALID && !waits)
+        rc = es_fold_invalid(f, e->stream_id, e->version, e->position, why.text, err);
+    else if (rc < 0 && !waits)
+        es_fail(err, rc, "fold");
+    if ((int64_t)e->version > s->version)
+        s->version = (int64_t)e->version;
+    s->events++;
+    return rc;
+}
+
+int es_fold_finish(esdb_fold *f, struct esdb_error *err) {
+    return f->kind == ESDB_FOLD_REDUCE  ? es_fold_reduce_flush(f, err)
+           : f->kind == ESDB_FOLD_COUNT ? es_fold_count_flush(f, err)
+                                        : 0;
+}
+
+int esdb_fold_add(esdb_fold *f, struct esdb_text state, struct esdb_error *err) {
+    struct es_tagged_why why = {""};
+    struct fmt_json_value value;
+    struct fmt_json_error wrong;
+    if (f->kind != ESDB_FOLD_TAGGED || f->flags & ESDB_FOLD_PER_STREAM)
+        return es_fail(err, ESDB_EUSAGE, "only a single tagged state can be merged");
+    if (fmt_json_scan(state.at, state.len, &value, &wrong) != FMT_JSON_OK)
+        return es_fail(err, ESDB_EINVALID, "byte %zu: %s", wrong.offset + 1, wrong.what);
+    char *stripped = es_malloc(value.len + 1);
+    f->one = true;
+    uint32_t s = stripped ? es_fold_state_of(f, (struct esdb_text){"", 0}) : UINT32_MAX;
+    int rc = s == UINT32_MAX ? -ENOMEM : 0;
+    if (rc == 0) {
+        struct esdb_text text = {stripped, fmt_json_strip(&value, stripped)};
+        rc = add_tagged(f, &f->state[s], text, &why);
+    }
+    free(stripped);
+    if (rc == ESDB_EINVALID)
+        return es_fail(err, rc, "%s", value.kind == '{' ? why.text : "the state is not an object");
+    return rc < 0 ? es_fail(err, rc, "fold") : 0;
+}
+
+void esdb_fold_get_skipped(const esdb_fold *f, struct esdb_fold_skipped *out) {
+    *out = f->skipped;
+}
+
+/* ---- results ---- */
+
+static int print_stats(const esdb_fold *f, const struct es_fold_state *s, struct es_buffer *out) {
+    const struct es_stats *t = s->stats;
+    char text[512];
+    int len = snprintf(text, sizeof text, "{\"events\":%llu,\"with_data\":%llu,\"binary\":%llu,\"data_size\":%llu",
+                       (unsigned long long)s->events, (unsigned long long)t->with_data, (unsigned long long)t->binary,
+                       (unsigned long long)t->data_size);
+    if (s->events > 0)
+        len +=
+            snprintf(text + len, sizeof text - (size_t)len,
+                     ",\"first_position\":%llu,\"last_position\":%llu,\"first_epoch_us\":%llu,\"last_epoch_us\":%llu",
+                     (unsigned long long)t->first_position, (unsigned long long)t->last_position,
+                     (unsigned long long)t->first_epoch_us, (unsigned long long)t->last_epoch_us);
+    len += snprintf(text + len, sizeof text - (size_t)len, ",\"unique_types\":%u,\"types\":", t->types.count);
+    int rc = es_buffer_add(out, text, (size_t)len);
+    if (rc == 0)
+        rc = es_tagged_print(&f->keys, &t->types, true, out);
+    len = snprintf(text, sizeof text, ",\"unique_fields\":%u,\"fields\":", t->members.count);
+    if (rc == 0)
+        rc = es_buffer_add(out, text, (size_t)len);
+    if (rc == 0)
+        rc = es_tagged_print(&f->keys, &t->members, true, out);
+    return rc == 0 ? es_buffer_add(out, "}", 1) : rc;
+}
+
+int es_fold_print(const esdb_fold *f, const struct es_fold_state *s, bool keep_tags, struct es_buffer *out) {
+    char text[ES_DECIMAL_ROOM];
+    switch (f->kind) {
+    case ESDB_FOLD_TAGGED:
+        return es_tagged_print(&f->keys, &s->tagged, !keep_tags, out);
+    case ESDB_FOLD_REDUCE:
+        return s->json.len > 0 ? es_buffer_add(out, s->json.at, s->json.len) : es_buffer_add(out, "null", 4);
+    case ESDB_FOLD_SUM:
+        return es_buffer_add(out, text, es_decimal_print(&s->sum, text));
+    case ESDB_FOLD_COUNT:
+        return es_buffer_add(out, text, (size_t)snprintf(text, sizeof text, "%llu", (unsigned long long)s->count));
+    case ESDB_FOLD_STATS:
+        return print_stats(f, s, out);
+    }
+    return -EINVAL;
+}
+
+static int by_name(const void *a, const void *b, void *context) {
+    const esdb_fold *f = context;
+    struct esdb_text x = es_fold_name(f, &f->state[*(const uint32_t *)a]);
+    struct esdb_text y = es_fold_name(f, &f->state[*(const uint32_t *)b]);
+    return fmt_text_compare(x, y);
+}
+
+static int sort(esdb_fold *f) {
+    if (!(f->order = es_malloc((f->count + 1) * sizeof *f->order)))
+        return -ENOMEM;
+    for (size_t i = 0; i < f->count; i++)
+        f->order[i] = (uint32_t)i;
+    if (es_sort(f->order, f->count, sizeof *f->order, by_name, f))
+        return 0;
+    free(f->order);
+    f->order = NULL;
+    return -ENOMEM;
+}
+
+static int lacks_events(const esdb_fold *f, const struct es_fold_state *s, struct esdb_error *err) {
+    return es_fail_stream(err, ESDB_EINCOMPLETE, es_fold_name(f, s),
+                          "events before version %llu were removed, and no snapshot of this kind of fold covers them",
+                          (unsigned long long)s->lacks);
+}
+
+int esdb_fold_next(esdb_fold *f, struct esdb_fold_result *out, struct esdb_error *err) {
+    if (f->count == 0 && !(f->flags & ESDB_FOLD_PER_STREAM)) { /* there is a state even without events */
+        f->one = true;
+        if (es_fold_state_of(f, (struct esdb_text){"", 0}) == UINT32_MAX)
+            return es_fail(err, -ENOMEM, "fold");
+    }
+    if (!f->order && sort(f) < 0)
+        return es_fail(err, -ENOMEM, "fold");
+    if (f->next == f->count)
+        return ESDB_END;
+    const struct es_fold_state *s = &f->state[f->order[f->next]];
+    if (s->missing) {
+        f->next++;
+        return lacks_events(f, s, err);
+    }
+    f->text.len = 0;
+    if (es_fold_print(f, s, f->flags & ESDB_FOLD_KEEP_TAGS, &f->text) < 0)
+        return es_fail(err, -ENOMEM, "fold");
+    f->next++;
+    *out = (struct esdb_fold_result){.stream_id = es_fold_name(f, s),
+                                     .version = s->name_len > 0 ? s->version + (int64_t)s->erased_after : -1,
+                                     .snapshot_version = s->snapshot_version,
+                                     .events = s->events,
+                                     .state = {(const char *)f->text.at, f->text.len}};
+    return 0;
+}

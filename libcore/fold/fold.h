@@ -1,0 +1,182 @@
+/* fold.h: folds events into states. The public functions are in esdb.h.
+ *
+ *   fold.c         the handle, the states, events one by one
+ *   fold_read.c    where events and snapshots come from, where snapshots go
+ *   fold_named.c   a state that is kept under a name, with its position
+ *   fold_path.c    numbers at a path (ESDB_FOLD_SUM)
+ *   fold_reduce.c  jq programs (ESDB_FOLD_REDUCE): events wait in a window, the state goes along with each batch
+ *   fold_count.c   jq expressions (ESDB_FOLD_COUNT): those that have no native form wait likewise
+ *   tagged.h       tagged values (ESDB_FOLD_TAGGED) */
+#ifndef ES_FOLD_H
+#define ES_FOLD_H
+
+#include "format/text/json_path.h"
+#include "libcore/base/error.h"
+#include "libcore/filter/jq_child.h"
+#include "libcore/filter/predicate_value.h"
+#include "libcore/fold/tagged.h"
+
+struct es_predicate;
+
+/* ---- paths ---- */
+
+struct es_path_step {
+    struct esdb_text name; /* leads into the program; at == NULL: an index */
+    uint64_t index;
+};
+#define ES_PATH_STEPS_MAX 64u
+struct es_path {
+    enum es_field field;
+    struct es_path_step step[ES_PATH_STEPS_MAX];
+    size_t count;
+};
+
+/* ".data.total", ".data.items[0].price", ".data[\"a key\"]". The text is borrowed. ESDB_EUSAGE. */
+int es_path_parse(struct esdb_text text, struct es_path *out, struct esdb_error *err);
+
+/* Finds the value at the path. Returns false if there is none. */
+bool es_path_find(const struct es_path *p, const struct esdb_event *e, struct es_value *out);
+
+/* Adds the number at the path, plain or tagged ({"$sum": N}); ignores a missing value or null. ESDB_EINVALID: it is something
+ * else, or the sum does not fit. text: the path's. */
+int es_path_sum(const struct es_path *p, struct esdb_text text, const struct esdb_event *e, struct es_decimal *sum,
+                struct es_tagged_why *why);
+
+/* ---- states ---- */
+
+struct es_stats {
+    uint64_t with_data, binary, data_size;
+    uint64_t first_position, last_position, first_epoch_us, last_epoch_us;
+    struct es_tagged types, members; /* counts */
+};
+
+/* A state. Its kind is the fold's. */
+struct es_fold_state {
+    size_t name_at; /* in esdb_fold.names */
+    uint32_t name_len;
+    int64_t version, snapshot_version;
+    uint64_t erased_after; /* erased versions that directly follow `version` */
+    uint64_t begin;        /* events of lower versions are in the snapshot */
+    uint64_t lacks;   /* events of lower versions were removed, and no snapshot has them: there is no state; 0: none */
+    uint64_t missing; /* how many of those were not found in archives */
+    uint64_t events;
+    union {
+        struct es_tagged tagged;
+        struct es_buffer json;
+        struct es_decimal sum;
+        uint64_t count;
+        struct es_stats *stats; /* owned */
+    };
+};
+
+/* An event that waits for jq. */
+struct es_fold_item {
+    uint32_t state;
+    uint32_t len; /* of its JSON, at `at` */
+    size_t at;
+    uint64_t position, version;
+};
+
+struct es_fold_jq {
+    struct es_jq *jq;        /* owned; NULL: not started */
+    struct es_buffer events; /* JSON of those that wait */
+    struct es_buffer items;  /* struct es_fold_item */
+    struct es_buffer sent;   /* counting: items under way, those that wait behind them */
+    size_t answered;         /* of `sent` */
+};
+
+/* Merges archived events with those of a cursor (archive/archive_fold.c). source NULL: there are none. */
+struct es_fold_archive {
+    void *source;
+    uint64_t until_us;
+    int (*open)(const struct es_fold_archive *a, const struct esdb_query *q, esdb_cursor *stored, void **cursor,
+                struct esdb_error *err);
+    int (*next)(void *cursor, struct esdb_event *out, struct esdb_error *err);
+    void (*close)(void *cursor);
+};
+
+/* Is told of each event that contains data of others (copies.h), unless `note` is NULL. */
+struct es_fold_copies {
+    int (*note)(void *context, const struct esdb_event *e, struct esdb_error *err);
+    void *context;
+};
+
+struct esdb_fold {
+    enum esdb_fold_kind kind;
+    unsigned flags;
+    struct esdb_text program, init; /* owned */
+    uint32_t timeout_ms;
+    const char *timeout_option;
+    void (*progress)(void *context, uint64_t done, uint64_t total); /* may be NULL */
+    void *context;
+    struct es_keys keys;
+    struct es_tagged patch;
+    struct es_path path;
+    struct es_predicate *predicate; /* owned; NULL: jq decides about all events */
+    struct es_fold_jq jq;
+    struct es_fold_archive archive;
+    struct es_fold_copies copies;
+    struct es_fold_state *state; /* owned */
+    size_t count, room;
+    struct es_hash_index by_name;
+    struct es_buffer names;
+    bool one;        /* a single state for all events: state[0] */
+    bool resumes;    /* from_position is a bookmark: what retention has removed after it is a loss */
+    bool savable;    /* states can be saved as snapshots */
+    uint64_t end;    /* of what was read: events before this position */
+    uint64_t begun;  /* where the store ended before it was read; above `end` when the past was */
+    uint32_t *order; /* of the results; NULL: none was asked for; owned */
+    size_t next;
+    struct es_buffer text; /* the result's */
+    struct esdb_fold_skipped skipped;
+};
+
+/* The state of a stream, a new one when there is none. UINT32_MAX: no memory. */
+uint32_t es_fold_state_of(esdb_fold *f, struct esdb_text stream);
+struct esdb_text es_fold_name(const esdb_fold *f, const struct es_fold_state *s);
+
+/* Returns the first version of a stream that no snapshot has contributed. */
+uint64_t es_fold_first_needed(const esdb_fold *f, struct esdb_text stream);
+
+/* Forgets all states. No event may be waiting for jq, and no result may have been asked for. */
+void es_fold_clear(esdb_fold *f);
+
+/* Initialises a state from a snapshot or --init. ESDB_EINVALID: unsuitable for this kind of fold. */
+int es_fold_begin_with(esdb_fold *f, struct es_fold_state *s, struct esdb_text json, struct es_tagged_why *why);
+
+/* Prints the signature of the fold that snapshots and projections record. Returns its length. */
+#define ES_FOLD_MARK_ROOM 64u
+size_t es_fold_mark(const esdb_fold *f, char out[ES_FOLD_MARK_ROOM]);
+
+/* Replaces the initial state with stored JSON. */
+int es_fold_set_init(esdb_fold *f, struct esdb_text state, struct esdb_error *err);
+
+/* Folds one event into the state, or queues it for jq. */
+int es_fold_event(esdb_fold *f, uint32_t state, const struct esdb_event *e, struct esdb_error *err);
+
+/* Processes the events that are still queued for jq. */
+int es_fold_finish(esdb_fold *f, struct esdb_error *err);
+
+/* Count an event that cannot be folded, or fail. The text of the first names the event. */
+int es_fold_skip(esdb_fold *f, const char *text, struct esdb_error *err);
+int es_fold_invalid(esdb_fold *f, struct esdb_text stream, uint64_t version, uint64_t position, const char *what,
+                    struct esdb_error *err);
+
+/* Adds the state as JSON. 0 or -ENOMEM. */
+int es_fold_print(const esdb_fold *f, const struct es_fold_state *s, bool keep_tags, struct es_buffer *out);
+
+/* ---- jq ---- */
+
+int es_fold_reduce_open(esdb_fold *f, struct esdb_error *err);
+int es_fold_reduce_put(esdb_fold *f, uint32_t state, const struct esdb_event *e, struct esdb_error *err);
+int es_fold_reduce_flush(esdb_fold *f, struct esdb_error *err);
+
+int es_fold_count_open(esdb_fold *f, struct esdb_error *err);
+int es_fold_count_put(esdb_fold *f, uint32_t state, const struct esdb_event *e, struct esdb_error *err);
+int es_fold_count_flush(esdb_fold *f, struct esdb_error *err);
+
+/* The first number in a JSON text that jq, which has doubles, would change; at == NULL: none. beyond: one of 2^53 or more
+ * counts, too: it may be what an odd one was rounded to. */
+struct esdb_text es_fold_inexact(struct esdb_text json, bool beyond);
+
+#endif

@@ -1,0 +1,337 @@
+/* fold_named.c: a projection: one state of many streams, stored under a name together with its position.
+ *
+ * The subscription NAME selects the events, and its lock admits one process at a time. State and position are one event in
+ * "$fold:NAME" (FORMAT.md, "Projections"), so that they are saved atomically; the subscription's checkpoint follows, for lag and
+ * retention. */
+#include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "format/system_streams.h"
+#include "libcore/base/buffer_printf.h"
+#include "libcore/base/json_put.h"
+#include "libcore/base/number.h"
+#include "libcore/query/copies.h"
+#include "libcore/query/one_event.h"
+#include "libcore/query/projection.h"
+#include "libcore/fold/fold.h"
+#include "libcore/subscription/subscription.h"
+
+#define LEASE_SLICE_MS 1000
+#define SAVE_TRIES 100 /* each fails only if something is erased during one append */
+#define FOLD_TRIES 5   /* each fails only if one of its own events is erased while it runs */
+
+/* Results that ask for another try. */
+enum { SAVE_AGAIN = 1, FOLD_AGAIN };
+
+static const char *const causes[] = {[ES_STALE_BY_SCHEMAS] = "after a schema change",
+                                     [ES_STALE_BY_UNDELETION] = "after a stream was undeleted",
+                                     [ES_STALE_BY_ERASURE] = "after an erasure"};
+
+struct named {
+    esdb_fold *fold;
+    esdb *db;
+    esdb_subscription *sub; /* owned */
+    struct esdb_subscription_info info;
+    struct esdb_text name;
+    struct esdb_text stream; /* "$fold:NAME" */
+    char room[FMT_NAME_ROOM];
+    int64_t version; /* of its newest event; -1: none */
+    struct es_projection made;
+    bool is_kept;         /* a saved state was loaded */
+    const char *rebuilds; /* why a state that it had cannot be kept; NULL: it is kept, or this is a beginning */
+};
+
+/* ---- the subscription ---- */
+
+/* Compares the requested query, if any, with the recorded one. */
+static int compare(struct named *n, const struct esdb_query *q, bool anew, struct esdb_error *err) {
+    char *json;
+    int rc = q ? esdb_selector_write(q, &json, err) : ESDB_END;
+    if (rc != 0)
+        return rc == ESDB_END ? 0 : rc;
+    bool same = strlen(json) == n->info.selector.len && memcmp(json, n->info.selector.at, n->info.selector.len) == 0;
+    free(json);
+    if (!same && !anew)
+        return es_fail_stream(err, ESDB_EUSAGE, n->name, "exists with a different selector: %.*s",
+                              (int)n->info.selector.len, n->info.selector.at);
+    if (!same)
+        rc = esdb_subscription_change(n->sub, q, 0, err);
+    return rc == 0 ? esdb_subscription_info(n->sub, &n->info, err) : rc;
+}
+
+/* Only a process that watches a lease for its whole length can be sure that it has expired. */
+static int outwait_lease(struct named *n, int timeout_ms, struct esdb_error *err) {
+    struct esdb_error why = {0};
+    int rc = esdb_subscription_hold(n->sub, timeout_ms, &why);
+    while (rc == ESDB_EUNAVAILABLE && esdb_subscription_info(n->sub, &n->info, NULL) == 0 && n->info.lapsing) {
+        why = (struct esdb_error){0};
+        rc = esdb_subscription_hold(n->sub, LEASE_SLICE_MS, &why);
+    }
+    return es_pass_on(err, rc, &why);
+}
+
+static int hold(struct named *n, const struct esdb_query *q, bool anew, int timeout_ms, struct esdb_error *err) {
+    struct esdb_error why = {0};
+    int rc = esdb_subscription_open(n->db, n->name, 0, &n->sub, &why);
+    if (rc == ESDB_ENOTFOUND && q)
+        rc = es_sub_create_projection(n->db, n->name, q, &n->sub, err);
+    else if (rc < 0 && err)
+        *err = why;
+    if (rc < 0)
+        return rc;
+    n->sub->is_of_fold = true;
+    rc = outwait_lease(n, timeout_ms, err);
+    if (rc == 0)
+        rc = esdb_subscription_info(n->sub, &n->info, err);
+    return rc == 0 ? compare(n, q, anew, err) : rc;
+}
+
+/* It is not in the state, which an erasure blanks. */
+static int set_made_since(struct named *n, uint64_t position, struct esdb_error *err) {
+    if (n->sub->record.made_since == position)
+        return 0;
+    n->sub->record.made_since = position;
+    int rc = es_sub_restate(n->sub, err);
+    if (rc == ES_SUB_OVERTAKEN)
+        return es_fail(err, ESDB_EUNAVAILABLE, "%s: is being changed by another process; try again", n->sub->name);
+    return rc;
+}
+
+/* ---- the state ---- */
+
+/* Uses a state of this subscription, unless its selector was changed afterwards or it is stale. */
+static int take_state(struct named *n, const struct esdb_event *e, struct esdb_error *err) {
+    struct esdb_text state = fmt_json_get(e->data, "state");
+    char mark[ES_FOLD_MARK_ROOM];
+    size_t len = es_fold_mark(n->fold, mark);
+    enum es_stale stale;
+    n->rebuilds = NULL;
+    if (!fmt_text_equal(n->info.selector, fmt_json_get(e->data, "selector")))
+        return 0;
+    if (!state.at || !es_json_number(e->data, "position", &n->made.position))
+        return es_fail(err, ESDB_ECORRUPT, "%s: version %" PRIu64 " is not a valid projection state", n->room,
+                       e->version);
+    if (!fmt_json_string_equal(fmt_json_get(e->data, "fold"), (struct esdb_text){mark, len}))
+        return es_fail_stream(err, ESDB_EUSAGE, n->name,
+                              "its state was computed with different options or a different program");
+    n->made.passed = n->info.position > n->made.position ? n->info.position : n->made.position;
+    if (es_sources_read(&n->made.sources, e->data, n->made.query) < 0)
+        return es_fail(err, -ENOMEM, "%s", n->room);
+    int rc = es_projection_check(n->db, &n->made, &stale, err);
+    if (rc < 0)
+        return rc;
+    if (stale != ES_NOT_STALE) {
+        es_buffer_release(&n->made.sources.names);
+        n->made = (struct es_projection){.query = n->made.query};
+        n->rebuilds = causes[stale];
+        return 0;
+    }
+    n->is_kept = true;
+    return es_fold_set_init(n->fold, state, err);
+}
+
+static int load(struct named *n, bool anew, struct esdb_error *err) {
+    esdb_cursor *cursor;
+    struct esdb_event e;
+    uint64_t created_us;
+    int rc = es_stream_version_before(n->db, n->stream, UINT64_MAX, &n->version, err);
+    if (rc < 0 || anew)
+        return rc;
+    if (n->info.position > n->info.start) /* it has had a state */
+        n->rebuilds = "because its state was erased or lost";
+    rc = n->version < 0 ? ESDB_END : es_stored_event(n->db, n->stream, (uint64_t)n->version, &cursor, &e, err);
+    if (rc != 0)
+        return rc == ESDB_END ? 0 : rc;
+    if (es_json_number(e.data, "created_us", &created_us) && created_us == n->info.created_us)
+        rc = take_state(n, &e, err);
+    esdb_cursor_close(cursor);
+    return rc;
+}
+
+static int encode(const struct named *n, struct es_buffer *b) {
+    char mark[ES_FOLD_MARK_ROOM];
+    bool failed =
+        es_buffer_printf(b, "{\"position\":%" PRIu64 ",\"created_us\":%" PRIu64 ",\"fold\":", n->made.position,
+                         n->info.created_us) ||
+        es_put_string(b, (struct esdb_text){mark, es_fold_mark(n->fold, mark)}) || es_put_text(b, ",\"selector\":") ||
+        es_buffer_add(b, n->info.selector.at, n->info.selector.len) || es_sources_put(&n->made.sources, b) ||
+        es_put_text(b, ",\"state\":") || es_fold_print(n->fold, &n->fold->state[0], true, b) || es_put_text(b, "}");
+    return failed ? -ENOMEM : 0;
+}
+
+/* Appends the state unless it has an event that was erased meanwhile, whose compaction may be over by now. SAVE_AGAIN:
+ * yet another erasure came between the check and the append. */
+static int try_save(struct named *n, esdb_batch *b, struct esdb_text data, struct esdb_error *err) {
+    struct esdb_new_event e = {.stream_id = n->stream, .event_type = FMT_TEXT("$folded"), .data = data, .system = true};
+    struct esdb_error why = {0};
+    struct esdb_receipt receipt;
+    enum es_stale stale;
+    uint64_t end;
+    int rc = esdb_end_position(n->db, &end, err);
+    if (rc == 0)
+        rc = es_projection_check(n->db, &n->made, &stale, err);
+    if (rc < 0)
+        return rc;
+    if (stale == ES_STALE_BY_ERASURE)
+        return FOLD_AGAIN;
+    esdb_batch_clear(b);
+    rc = es_copies_expect_no_erasure(b, n->db, end, err);
+    if (rc == 0)
+        rc = esdb_batch_expect(b, n->stream, n->version, err);
+    if (rc == 0)
+        rc = esdb_batch_add(b, &e, err);
+    if (rc < 0)
+        return rc;
+    rc = esdb_append(n->db, b, 0, &receipt, &why);
+    return es_copies_met_erasure(&why) ? SAVE_AGAIN : es_pass_on(err, rc, &why);
+}
+
+/* Saves state and position in one event. A concurrent save causes a conflict. */
+static int save(struct named *n, struct esdb_error *err) {
+    struct es_buffer data = {0};
+    esdb_batch *b = NULL;
+    int rc = SAVE_AGAIN;
+    n->made.position = n->made.passed = n->fold->end;
+    n->made.is_unsaved = true;
+    if (encode(n, &data) < 0 || esdb_batch_open(&b) < 0)
+        rc = es_fail(err, -ENOMEM, "%s", n->room);
+    for (int i = 0; rc == SAVE_AGAIN && i < SAVE_TRIES; i++)
+        rc = try_save(n, b, (struct esdb_text){(const char *)data.at, data.len}, err);
+    esdb_batch_close(b);
+    es_buffer_release(&data);
+    return rc;
+}
+
+/* ---- folding ---- */
+
+static int note_source(void *context, const struct esdb_event *e, struct esdb_error *err) {
+    struct named *n = context;
+    return es_sources_add(&n->made.sources, e) < 0 ? es_fail(err, -ENOMEM, "%s", n->room) : 0;
+}
+
+/* A run without new events only advances the checkpoint, and what retention removes before it is no loss. But an
+ * earlier version of esdb lets consumers move it, too: then there are events before it that the state lacks. */
+static int find_start(const struct named *n, uint64_t *out, struct esdb_error *err) {
+    struct esdb_query passed = *n->made.query;
+    struct esdb_event e;
+    esdb_cursor *c;
+    *out = n->made.position;
+    if (n->made.passed == n->made.position)
+        return 0;
+    passed.from_position = n->made.position;
+    passed.to_position = n->made.passed - 1;
+    int rc = esdb_cursor_resume(n->db, &passed, NULL, 0, &c, err);
+    if (rc < 0)
+        return rc;
+    if (esdb_cursor_next(c, &e, NULL) == ESDB_END) /* the fold meets anything else again */
+        *out = n->made.passed;
+    esdb_cursor_close(c);
+    return 0;
+}
+
+static int fold_events(struct named *n, struct esdb_error *err) {
+    struct esdb_query rest = *n->made.query;
+    struct esdb_error why = {0};
+    esdb_fold *f = n->fold;
+    rest.from_position = n->made.position;
+    f->resumes = n->is_kept && !f->archive.source; /* archives report what they lack */
+    int rc = f->resumes ? find_start(n, &rest.from_position, err) : 0;
+    if (rc < 0)
+        return rc;
+    f->copies = (struct es_fold_copies){note_source, n};
+    rc = esdb_fold_read(f, n->db, &rest, &why);
+    f->copies = (struct es_fold_copies){0};
+    if (rc == ESDB_EINCOMPLETE)
+        return es_fail_stream(err, rc, n->name, "%s", why.text);
+    return es_pass_on(err, rc, &why);
+}
+
+/* Asked after folding, since retention may run until the cursor is open. */
+static int check_rebuilt(struct named *n, struct esdb_error *err) {
+    struct esdb_error why = {0};
+    int rc = es_projection_check_whole(n->db, n->made.query, n->sub->record.made_since, n->fold->archive.source, &why);
+    if (rc == ESDB_EINCOMPLETE)
+        return es_fail_stream(err, rc, n->name, "must be rebuilt %s, but %s", n->rebuilds, why.text);
+    return es_pass_on(err, rc, &why);
+}
+
+/* Saves a state that was folded from the first event. is_partial: selected events had been truncated. */
+static int save_first(struct named *n, bool is_partial, struct esdb_error *err) {
+    const esdb_fold *f = n->fold;
+    uint64_t since = n->rebuilds ? n->sub->record.made_since : f->end;
+    if (!is_partial || f->archive.source || f->state[0].snapshot_version >= 0)
+        since = 0;
+    int rc = since == 0 ? set_made_since(n, 0, err) : 0; /* after a crash, it may be too low but never too high */
+    if (rc == 0)
+        rc = save(n, err);
+    return rc == 0 ? set_made_since(n, since, err) : rc;
+}
+
+static int go_on(struct named *n, struct esdb_error *err) {
+    esdb_fold *f = n->fold;
+    bool is_partial =
+        !n->is_kept && es_projection_check_whole(n->db, n->made.query, 0, false, NULL) == ESDB_EINCOMPLETE;
+    /* A new projection of a stream that has lost its first events needs a snapshot, like any fold of that stream. */
+    if (!is_partial || f->init.at)
+        f->flags |= ESDB_FOLD_NO_SNAPSHOTS;
+    int rc = fold_events(n, err);
+    if (rc == 0 && n->rebuilds)
+        rc = check_rebuilt(n, err);
+    if (rc < 0 || f->end == UINT64_MAX || f->state[0].missing) /* nothing was ever appended, or there is no state */
+        return rc;
+    struct esdb_subscription_counts counts = {.delivered = f->state[0].events};
+    if (!n->is_kept)
+        rc = save_first(n, is_partial, err);
+    else if (counts.delivered > 0)
+        rc = save(n, err);
+    return rc == 0 ? esdb_subscription_save(n->sub, f->end, &counts, ESDB_SAVE_LAZY, err) : rc;
+}
+
+/* init, flags: those that the fold was opened with. */
+static int try_run(const struct named *held, bool anew, struct esdb_text init, unsigned flags, struct esdb_error *err) {
+    struct named n = *held;
+    es_fold_clear(n.fold);
+    n.fold->flags = flags;
+    int rc = es_fold_set_init(n.fold, init, err);
+    if (rc == 0)
+        rc = load(&n, anew, err);
+    if (rc == 0)
+        rc = go_on(&n, err);
+    es_buffer_release(&n.made.sources.names);
+    return rc;
+}
+
+static int run(const struct named *n, bool anew, struct esdb_error *err) {
+    esdb_fold *f = n->fold;
+    struct esdb_text init = f->init; /* owned: a saved state takes its place */
+    unsigned flags = f->flags;
+    int rc = FOLD_AGAIN;
+    f->init = (struct esdb_text){0};
+    for (int i = 0; rc > 0 && i < FOLD_TRIES; i++)
+        rc = try_run(n, anew, init, flags, err);
+    free((void *)(uintptr_t)init.at);
+    return rc > 0 ? es_fail_stream(err, ESDB_EUNAVAILABLE, n->name, "events are being erased; try again") : rc;
+}
+
+int esdb_fold_continue(esdb_fold *f, esdb *db, struct esdb_text name, const struct esdb_query *q, bool anew,
+                       int timeout_ms, struct esdb_error *err) {
+    struct named n = {.fold = f, .db = db, .name = name};
+    esdb_selector *recorded = NULL;
+    if (f->flags & ESDB_FOLD_PER_STREAM || f->kind == ESDB_FOLD_STATS)
+        return es_fail(err, ESDB_EUSAGE, "a projection has a single state, and cannot compute statistics");
+    if (f->count > 0)
+        return es_fail(err, ESDB_EUSAGE, "this fold already has a state");
+    int rc = hold(&n, q, anew, timeout_ms, err);
+    if (rc == 0)
+        rc = esdb_selector_read(n.info.selector, &recorded, err);
+    if (rc == 0) {
+        n.stream = fmt_name_join(n.room, FMT_FOLD_PREFIX, name);
+        n.made.query = esdb_selector_query(recorded);
+        rc = run(&n, anew, err);
+    }
+    esdb_selector_close(recorded);
+    esdb_subscription_close(n.sub);
+    return rc;
+}

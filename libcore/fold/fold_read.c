@@ -1,0 +1,323 @@
+/* fold_read.c: folds the events of a store, starting from snapshots, and saves the results. */
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "format/checksum.h"
+#include "format/system_streams.h"
+#include "libcore/filter/filter.h"
+#include "libcore/filter/stream_filter.h"
+#include "libcore/query/copies.h"
+#include "libcore/fold/fold.h"
+#include "libcore/snapshot/snapshot.h"
+
+/* ---- which snapshots fit ---- */
+
+size_t es_fold_mark(const esdb_fold *f, char out[ES_FOLD_MARK_ROOM]) {
+    const char *skip = f->flags & ESDB_FOLD_SKIP_INVALID ? " skip-invalid" : "";
+    const char *how = f->kind == ESDB_FOLD_SUM ? "sum" : f->kind == ESDB_FOLD_COUNT ? "count" : "jq";
+    int len = f->kind == ESDB_FOLD_TAGGED
+                  ? snprintf(out, ES_FOLD_MARK_ROOM, "tagged%s%s", f->flags & ESDB_FOLD_DEEP ? " deep" : "", skip)
+                  : snprintf(out, ES_FOLD_MARK_ROOM, "%s %016llx%s", how,
+                             (unsigned long long)fmt_checksum(f->program.at, f->program.len), skip);
+    return (size_t)len;
+}
+
+/* Snapshots not made by a fold can be used by any fold. Snapshots made without invalid events can also be used by folds
+ * that skip them. */
+static bool fits(void *context, struct esdb_text metadata) {
+    static const struct esdb_text key = {"fold", 4};
+    const esdb_fold *f = context;
+    struct esdb_text value;
+    char mark[ES_FOLD_MARK_ROOM];
+    size_t len = es_fold_mark(f, mark);
+    if (!metadata.at || !fmt_json_member(metadata, key, &value))
+        return true;
+    if (fmt_json_string_equal(value, (struct esdb_text){mark, len}))
+        return true;
+    const char *skip = memmem(mark, len, " skip-invalid", strlen(" skip-invalid"));
+    return skip && fmt_json_string_equal(value, (struct esdb_text){mark, (size_t)(skip - mark)});
+}
+
+static int bad_snapshot(struct esdb_text stream, uint64_t version, const char *why, struct esdb_error *err) {
+    return es_fail(err, ESDB_EINVALID, "%.*s: cannot continue from the snapshot of version %llu: %s", (int)stream.len,
+                   stream.at, (unsigned long long)version, why);
+}
+
+/* Initialises a stream's state from its latest snapshot. ESDB_ENOTFOUND: no suitable one. */
+static int begin_with_snapshot(esdb_fold *f, esdb *db, struct esdb_text stream, const struct esdb_query *q,
+                               struct esdb_error *err) {
+    struct esdb_snapshot_query wanted = {.max_version = q->to_version, .as_of = q->as_of};
+    struct es_stream_tombstones life;
+    struct esdb_snapshot s;
+    struct es_tagged_why why;
+    int rc = es_tombstones_of(db, stream, q->as_of < UINT64_MAX ? q->as_of + 1 : UINT64_MAX, &life, err);
+    if (rc < 0)
+        return rc;
+    if (life.truncated_before > 0) /* an older one would leave a gap */
+        wanted.min_version = life.truncated_before - 1;
+    rc = es_snapshot_find(db, stream, &wanted, fits, f, &s, err);
+    if (rc < 0)
+        return rc;
+    uint32_t n = UINT32_MAX;
+    if (f->init.at)
+        rc = es_fail_stream(err, ESDB_EUSAGE, stream,
+                            "has a snapshot of version %llu, but an initial state was given, too",
+                            (unsigned long long)s.version);
+    else if (!s.json)
+        rc = bad_snapshot(stream, s.version, "it is not JSON", err);
+    else if ((n = es_fold_state_of(f, stream)) == UINT32_MAX)
+        rc = es_fail(err, -ENOMEM, "fold");
+    if (rc == 0) {
+        struct es_fold_state *state = &f->state[n];
+        rc = es_fold_begin_with(f, state, s.state, &why);
+        if (rc < 0)
+            rc = rc == ESDB_EINVALID ? bad_snapshot(stream, s.version, why.text, err) : es_fail(err, rc, "fold");
+        state->version = state->snapshot_version = (int64_t)s.version;
+        state->begin = s.version + 1;
+    }
+    esdb_snapshot_release(&s);
+    return rc;
+}
+
+/* ---- reading ---- */
+
+#define PROGRESS_EVENTS 512u /* between two calls of what esdb_fold_on_progress() was given */
+
+/* Finds the snapshots of all streams that are wanted, by their names. */
+static int begin_with_snapshots(esdb_fold *f, esdb *db, struct es_stream_filter *filter, const struct esdb_query *q,
+                                struct esdb_error *err) {
+    static const char pattern[] = FMT_SNAPSHOT_PREFIX "*";
+    struct esdb_stream_info info;
+    esdb_stream_list *list;
+    int rc = esdb_stream_list_open(db, (struct esdb_text){pattern, sizeof pattern - 1}, ESDB_WITH_SYSTEM, &list, err);
+    if (rc < 0)
+        return rc;
+    while ((rc = esdb_stream_list_next(list, &info, err)) == 0) {
+        struct esdb_text stream = fmt_name_after(info.stream_id, FMT_SNAPSHOT_PREFIX);
+        if (stream.len == 0 || stream.len > FMT_STREAM_ID_MAX || fmt_is_system(stream) ||
+            !es_stream_filter_wants(filter, stream))
+            continue;
+        rc = begin_with_snapshot(f, db, stream, q, err);
+        if (rc < 0 && rc != ESDB_ENOTFOUND)
+            break;
+    }
+    esdb_stream_list_close(list);
+    return rc == ESDB_END ? 0 : rc;
+}
+
+/* Counts the versions from .. before - 1 that were not erased. */
+static uint64_t not_erased(const struct es_tombstones *life, struct esdb_text stream, uint64_t from, uint64_t before) {
+    size_t count;
+    uint64_t n = before > from ? before - from : 0;
+    for (const struct es_version_range *r = es_tombstones_ranges(life, stream, &count); n > 0 && count-- > 0; r++)
+        if (r->to >= from && r->from < before)
+            n -= (r->to < before ? r->to + 1 : before) - (r->from > from ? r->from : from);
+    return n;
+}
+
+/* Marks incomplete states: the stream's first events were removed, and the state does not start from a snapshot. */
+static int find_lacking(esdb_fold *f, esdb *db, struct es_stream_filter *filter, const struct esdb_text *names,
+                        size_t count, uint64_t to_version, struct esdb_error *err) {
+    struct es_tombstones *life = NULL;
+    int rc = es_tombstones_open_some(db, names, count, f->end, &life, err);
+    for (size_t i = 0; rc == 0 && i < life->slots; i++) {
+        const struct es_tombstones_entry *e = &life->slot[i];
+        struct esdb_text stream = {(const char *)life->names.at + e->name_at, e->name_len};
+        if (!e->name_len || e->truncated_before <= e->deleted_before || e->first_version == UINT64_MAX ||
+            !es_stream_filter_wants(filter, stream))
+            continue;
+        uint32_t s = es_fold_state_of(f, stream);
+        if (s == UINT32_MAX)
+            rc = es_fail(err, -ENOMEM, "fold");
+        else if (f->state[s].snapshot_version < 0) {
+            uint64_t before = to_version < e->truncated_before ? to_version + 1 : e->truncated_before;
+            f->state[s].lacks = e->truncated_before;
+            f->state[s].missing = f->archive.source ? not_erased(life, stream, e->deleted_before, before) : UINT64_MAX;
+        }
+    }
+    es_tombstones_close(life);
+    return rc;
+}
+
+static int take_event(esdb_fold *f, const struct esdb_event *e, struct esdb_error *err) {
+    if (f->copies.note && es_copies_are_in(e->stream_id)) {
+        int rc = f->copies.note(f->copies.context, e, err);
+        if (rc < 0)
+            return rc;
+    }
+    uint32_t n = es_fold_state_of(f, e->stream_id);
+    if (n == UINT32_MAX)
+        return es_fail(err, -ENOMEM, "fold");
+    struct es_fold_state *s = &f->state[n];
+    s->missing -= s->missing > 0 && e->version < s->lacks;
+    return e->version >= s->begin && (!s->missing || f->archive.source) ? es_fold_event(f, n, e, err) : 0;
+}
+
+/* merged: the cursor that adds archived events to `stored`; NULL: none. */
+static int fold_events(esdb_fold *f, const struct esdb_query *q, esdb_cursor *stored, void *merged,
+                       struct esdb_error *err) {
+    struct esdb_error why = {0};
+    struct esdb_event e;
+    int rc = 0;
+    for (uint64_t n = 1; rc == 0; n++) {
+        rc = merged ? f->archive.next(merged, &e, &why) : esdb_cursor_next(stored, &e, &why);
+        if (rc == ESDB_ESELECT || rc == ESDB_EINVALID) {
+            rc = es_fold_skip(f, why.text, err);
+            why = (struct esdb_error){0};
+            continue;
+        }
+        if (rc != 0) /* a gap or damage leaves no state */
+            return rc == ESDB_END ? es_fold_finish(f, err) : es_pass_on(err, rc, &why);
+        if (f->progress && n % PROGRESS_EVENTS == 0 && !(q->flags & ESDB_REVERSE))
+            f->progress(f->context, e.position - q->from_position, f->end - q->from_position);
+        rc = take_event(f, &e, err);
+    }
+    return rc;
+}
+
+static int read_events(esdb_fold *f, esdb *db, const struct esdb_query *q, struct esdb_error *err) {
+    esdb_cursor *stored;
+    void *merged = NULL;
+    struct esdb_bookmark from = {.position = q->from_position};
+    int rc = esdb_cursor_resume(db, q, f->resumes ? &from : NULL, 0, &stored, err);
+    if (rc < 0)
+        return rc;
+    if (f->archive.source)
+        rc = f->archive.open(&f->archive, q, stored, &merged, err);
+    if (rc == 0)
+        rc = fold_events(f, q, stored, merged, err);
+    if (merged)
+        f->archive.close(merged);
+    esdb_cursor_close(stored);
+    return rc;
+}
+
+/* Streams given by name have a state if they exist, even without visible events, and their version counts. */
+static int complete(esdb_fold *f, esdb *db, const struct esdb_text *names, size_t count, struct esdb_error *err) {
+    for (size_t i = 0; i < count; i++) {
+        struct esdb_stream_info info;
+        int rc = esdb_stream_info(db, names[i], &info, NULL);
+        if (rc == ESDB_ENOTFOUND || (rc == 0 && info.count > 0))
+            continue;
+        uint32_t s = rc == 0 ? es_fold_state_of(f, names[i]) : UINT32_MAX;
+        if (s == UINT32_MAX)
+            return es_fail(err, rc < 0 ? rc : -ENOMEM, "fold");
+        if (f->state[s].version < (int64_t)info.last_version)
+            f->state[s].version = (int64_t)info.last_version;
+    }
+    return 0;
+}
+
+/* Counts the erased versions at the end of each stream: an append must expect the last of them. */
+static int count_erased_after(esdb_fold *f, esdb *db, const struct esdb_text *names, size_t name_count,
+                              uint64_t to_version, struct esdb_error *err) {
+    struct es_tombstones *life = NULL;
+    int rc = es_tombstones_open_some(db, names, name_count, f->end, &life, err);
+    for (struct es_fold_state *s = f->state; rc == 0 && s < f->state + f->count; s++) {
+        uint64_t next = (uint64_t)(s->version + 1);
+        size_t count;
+        for (const struct es_version_range *r = es_tombstones_ranges(life, es_fold_name(f, s), &count); count-- > 0;
+             r++)
+            if (r->from <= next && next <= r->to && next <= to_version)
+                next = (r->to < to_version ? r->to : to_version) + 1;
+        s->erased_after = next - (uint64_t)(s->version + 1);
+    }
+    es_tombstones_close(life);
+    return rc;
+}
+
+static int not_savable(struct esdb_error *err) {
+    return es_fail(err, ESDB_EUSAGE,
+                   "saving a snapshot requires all events of a stream: one stream, or each "
+                   "stream of a pattern, without filters or upcasting");
+}
+
+static int read_all(esdb_fold *f, esdb *db, const struct esdb_query *q, struct es_stream_filter *filter,
+                    const struct esdb_text *names, size_t count, struct esdb_error *err) {
+    struct esdb_query rest;
+    bool of_one = names && count == 1 && !fmt_is_system(names[0]), per_stream = f->flags & ESDB_FOLD_PER_STREAM;
+    bool makes_state = f->kind == ESDB_FOLD_TAGGED || f->kind == ESDB_FOLD_REDUCE;
+    bool needs_all = makes_state && (per_stream || of_one) && es_query_takes_all(q);
+    bool resumable = needs_all && !(q->flags & (ESDB_REVERSE | ESDB_UPCAST)); /* a snapshot names no schemas */
+    struct esdb_query now;
+    int rc = esdb_end_position(db, &f->begun, err);
+    if (rc < 0)
+        return rc;
+    now = *q; /* for a consistent view of snapshots, deletions and events */
+    if (f->begun > 0 && now.as_of >= f->begun)
+        now.as_of = f->begun - 1;
+    f->end = now.as_of < UINT64_MAX ? now.as_of + 1 : UINT64_MAX;
+    rest = now;
+    f->one = !per_stream;
+    f->savable = resumable && !f->init.at;
+    if (f->flags & ESDB_FOLD_WILL_SAVE && !f->savable)
+        return not_savable(err);
+    if (f->one && es_fold_state_of(f, of_one ? names[0] : (struct esdb_text){"", 0}) == UINT32_MAX)
+        return es_fail(err, -ENOMEM, "fold");
+    if (resumable && !(f->flags & (ESDB_FOLD_NO_SNAPSHOTS | ESDB_FOLD_ALL_EVENTS))) {
+        if (names)
+            for (size_t i = 0; i < count && (rc == 0 || rc == ESDB_ENOTFOUND); i++)
+                rc = fmt_is_system(names[i]) ? 0 : begin_with_snapshot(f, db, names[i], &now, err);
+        else
+            rc = begin_with_snapshots(f, db, filter, &now, err);
+    }
+    if (rc == ESDB_ENOTFOUND)
+        rc = 0;
+    if (rc == 0 && needs_all && (!(f->flags & ESDB_FOLD_NO_SNAPSHOTS) || f->flags & ESDB_FOLD_WILL_SAVE) && !f->init.at)
+        rc = find_lacking(f, db, filter, names, count, q->to_version, err);
+    if (of_one && f->count > 0)
+        rest.from_version = f->state[0].begin > q->from_version ? f->state[0].begin : q->from_version;
+    if (rc == 0 && rest.from_version <= rest.to_version)
+        rc = read_events(f, db, &rest, err);
+    if (rc == 0 && names && (per_stream || of_one) && q->as_of == UINT64_MAX && q->to_version == UINT64_MAX)
+        rc = complete(f, db, names, count, err);
+    if (rc == 0 && needs_all && f->count > 0)
+        rc = count_erased_after(f, db, names, count, q->to_version, err);
+    return rc;
+}
+
+int esdb_fold_read(esdb_fold *f, esdb *db, const struct esdb_query *q, struct esdb_error *err) {
+    struct es_stream_filter filter;
+    struct esdb_text *names = NULL;
+    size_t count = 0;
+    if (f->count > 0)
+        return es_fail(err, ESDB_EUSAGE, "this fold already has a state");
+    int rc = es_stream_filter_init(&filter, q, err);
+    if (rc < 0)
+        return rc;
+    rc = es_stream_filter_names(&filter, &names, &count);
+    if (rc < 0)
+        es_fail(err, rc, "fold");
+    if (rc == 0)
+        rc = read_all(f, db, q, &filter, names, count, err);
+    free(names);
+    es_stream_filter_release(&filter);
+    return rc;
+}
+
+/* ---- saving ---- */
+
+int esdb_fold_save(esdb_fold *f, esdb *db, uint64_t every, struct esdb_error *err) {
+    struct es_buffer text = {0};
+    char metadata[ES_FOLD_MARK_ROOM + 16], mark[ES_FOLD_MARK_ROOM];
+    if (!f->savable || f->next == 0)
+        return not_savable(err);
+    const struct es_fold_state *s = &f->state[f->order[f->next - 1]];
+    if (s->version < 0 || s->events < every)
+        return ESDB_END;
+    int len = (int)es_fold_mark(f, mark);
+    len = snprintf(metadata, sizeof metadata, "{\"fold\":\"%.*s\"}", len, mark);
+    int rc = es_fold_print(f, s, true, &text);
+    if (rc < 0)
+        es_fail(err, rc, "fold");
+    struct esdb_new_snapshot snapshot = {.version = (uint64_t)s->version,
+                                         .state = {(const char *)text.at, text.len},
+                                         .json = true,
+                                         .metadata = {metadata, (size_t)len}};
+    if (rc == 0)
+        rc = es_snapshot_save(db, es_fold_name(f, s), &snapshot, f->end, f->begun, NULL, err);
+    es_buffer_release(&text);
+    return rc;
+}

@@ -1,0 +1,84 @@
+#include "libcore/os/archive_calls.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "libcore/os/calls.h"
+#include "libcore/os/spawn.h"
+
+static int scratch_in(const char *folder) {
+    char path[4096];
+    int fd = open(folder, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
+    if (fd >= 0)
+        return fd;
+    if (errno != EOPNOTSUPP && errno != EISDIR && errno != EINVAL)
+        return -errno;
+    int n = snprintf(path, sizeof path, "%s/esdb-XXXXXX", folder); /* a file system without such files */
+    if (n < 0 || (size_t)n >= sizeof path)
+        return -ENAMETOOLONG;
+    fd = mkostemp(path, O_CLOEXEC);
+    if (fd >= 0)
+        unlink(path);
+    return fd < 0 ? -errno : fd;
+}
+
+int es_scratch_file(void) {
+    const char *given = secure_getenv("TMPDIR");
+    if (given && *given)
+        return scratch_in(given);
+    int fd = scratch_in("/var/tmp");
+    return fd < 0 ? scratch_in("/tmp") : fd;
+}
+
+int es_open_trusted(int dir, const char *name) {
+    char target[4096];
+    struct stat st;
+    int fd = es_opendirat(dir, name);
+    if (fd != -ELOOP)
+        return fd;
+    int link =
+        openat(dir, name, O_PATH | O_NOFOLLOW | O_CLOEXEC); /* whose it is, and where it leads: of the same one */
+    if (link < 0)
+        return -errno;
+    int rc = es_fstat(link, &st);
+    if (rc == 0 && st.st_uid != 0 && st.st_uid != es_uid())
+        rc = -ELOOP;
+    ssize_t len = rc == 0 ? readlinkat(link, "", target, sizeof target - 1) : 0;
+    if (len < 0)
+        rc = -errno;
+    close(link);
+    if (rc < 0)
+        return rc;
+    target[len] = '\0';
+    fd = openat(dir, target, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    return fd < 0 ? -errno : fd;
+}
+
+static int start(const char *script, const char *verb, const char *key, int in, int out, pid_t *pid) {
+    const char *argv[] = {"sh", "-c", script, "esdb-archive", verb, key, NULL};
+    const int fds[] = {in < 0 ? ES_FD_NULL : in, out < 0 ? ES_FD_NULL : out};
+    const struct es_spawn shell = {
+        .program = "/bin/sh", .argv = (char **)(uintptr_t)argv, .environment = environ, .fds = fds, .fd_count = 2};
+    return es_spawn(&shell, pid);
+}
+
+int es_run_command(const char *command, const char *verb, const char *key, int in, int out, int *status) {
+    char *script;
+    pid_t pid, rc;
+    if ((in >= 0 && lseek(in, 0, SEEK_SET) < 0) || (out >= 0 && lseek(out, 0, SEEK_SET) < 0))
+        return -errno;
+    if (asprintf(&script, "%s \"$@\"", command) < 0)
+        return -ENOMEM;
+    int failed = start(script, verb, key, in, out, &pid);
+    free(script);
+    if (failed < 0)
+        return failed;
+    do
+        rc = waitpid(pid, status, 0);
+    while (rc < 0 && errno == EINTR);
+    return rc < 0 ? -errno : 0;
+}

@@ -1,0 +1,15 @@
+/* archive_calls.h: the system calls for archives: temporary files and the commands that keep archives. As in calls.h. */
+#ifndef ES_OS_ARCHIVE_H
+#define ES_OS_ARCHIVE_H
+
+/* A file without a name, for reading and writing, in $TMPDIR, /var/tmp or /tmp: gone when it is closed. Its descriptor. */
+int es_scratch_file(void);
+
+/* Opens the directory `name` in `dir`. A symbolic link there is followed when root or the caller has made it: -ELOOP else. */
+int es_open_trusted(int dir, const char *name);
+
+/* Runs `command`, a line of the shell, with two more arguments, in the environment of this process; key NULL: one. in, out:
+ * its descriptors 0 and 1, read and written from their beginnings; -1: /dev/null. *status: a wait status. */
+int es_run_command(const char *command, const char *verb, const char *key, int in, int out, int *status);
+
+#endif

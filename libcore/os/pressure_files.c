@@ -1,0 +1,291 @@
+#include "libcore/os/pressure_files.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <sys/wait.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "libcore/os/spawn.h"
+
+#define TEXT_ROOM 8192                /* memory.stat has about 2 KiB */
+#define UNLIMITED (UINT64_C(1) << 62) /* version 1 writes "no limit" as a number above this */
+
+/* The files of a control group. */
+struct version {
+    const char *source, *mount, *usage, *limit, *inactive, *anonymous, *shared, *swap_limit;
+    const char *high; /* the limit above which the kernel throttles the group; NULL: there is no such file */
+};
+static const struct version v2 = {.source = "cgroup2",
+                                  .mount = "/sys/fs/cgroup",
+                                  .usage = "memory.current",
+                                  .limit = "memory.max",
+                                  .inactive = "inactive_file ",
+                                  .anonymous = "anon ",
+                                  .shared = "shmem ",
+                                  .swap_limit = "memory.swap.max",
+                                  .high = "memory.high"};
+static const struct version v1 = {.source = "cgroup1",
+                                  .mount = "/sys/fs/cgroup/memory",
+                                  .usage = "memory.usage_in_bytes",
+                                  .limit = "memory.limit_in_bytes",
+                                  .inactive = "total_inactive_file ",
+                                  .anonymous = "total_rss ",
+                                  .shared = "total_shmem ",
+                                  .swap_limit = "memory.memsw.limit_in_bytes"};
+
+static bool read_text(const char *directory, const char *name, char text[TEXT_ROOM]) {
+    char path[PATH_MAX];
+    size_t len = 0;
+    ssize_t n = snprintf(path, sizeof path, "%s/%s", directory, name);
+    int fd = n > 0 && (size_t)n < sizeof path ? open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK) : -1;
+    if (fd < 0)
+        return false;
+    while ((n = read(fd, text + len, TEXT_ROOM - 1 - len)) > 0)
+        len += (size_t)n;
+    close(fd);
+    text[len] = '\0';
+    return len > 0;
+}
+
+/* Returns the rest of the first line that begins with `key`; NULL: there is none. */
+static const char *after(const char *text, const char *key) {
+    for (size_t len = strlen(key); text; text = strchr(text, '\n'), text += text != NULL)
+        if (strncmp(text, key, len) == 0)
+            return text + len;
+    return NULL;
+}
+
+/* 0 if there is no such number, as for "max". */
+static uint64_t number_after(const char *text, const char *key) {
+    const char *at = after(text, key);
+    return at ? strtoull(at, NULL, 10) : 0;
+}
+
+/* "12.34" is 1234. */
+static unsigned hundredths_after(const char *text, const char *key) {
+    const char *at = after(text, key);
+    char *end;
+    if (!at)
+        return 0;
+    unsigned long whole = strtoul(at, &end, 10);
+    return (unsigned)(whole * 100 + (*end == '.' ? strtoul(end + 1, NULL, 10) : 0));
+}
+
+static bool read_stall(const char *directory, const char *name, struct esdb_memory *m) {
+    char text[TEXT_ROOM];
+    if (!read_text(directory, name, text))
+        return false;
+    m->stall_some = hundredths_after(text, "some avg10=");
+    m->stall_full = hundredths_after(text, "full avg10=");
+    return true;
+}
+
+static void keep_fuller(struct esdb_memory *m, const char *source, uint64_t used, uint64_t limit) {
+    if (limit == 0 || (m->limit > 0 && (double)used / (double)limit <= (double)m->used / (double)m->limit))
+        return;
+    m->source = source;
+    m->used = used;
+    m->limit = limit;
+}
+
+struct group {
+    uint64_t limit, high; /* 0: none; without both, the rest is not set */
+    uint64_t usage, inactive;
+    uint64_t held; /* what the kernel cannot reclaim without swap */
+};
+
+/* Returns whether the directory is a memory control group of that version. */
+static bool load_group(const char *directory, const struct version *v, struct group *g) {
+    char text[TEXT_ROOM];
+    *g = (struct group){0};
+    if (!read_text(directory, v->limit, text))
+        return false;
+    uint64_t limit = number_after(text, "");
+    uint64_t high = v->high && read_text(directory, v->high, text) ? number_after(text, "") : 0;
+    if (limit >= UNLIMITED || (limit == 0 && high == 0) || !read_text(directory, v->usage, text))
+        return true;
+    g->limit = limit;
+    g->high = high;
+    g->usage = number_after(text, "");
+    if (read_text(directory, "memory.stat", text)) {
+        g->inactive = number_after(text, v->inactive);
+        g->held = number_after(text, v->anonymous) + number_after(text, v->shared);
+    }
+    return true;
+}
+
+static uint64_t minus(uint64_t a, uint64_t b) {
+    return a > b ? a - b : 0;
+}
+
+static bool read_group(const char *directory, const struct version *v, struct esdb_memory *m) {
+    struct group g;
+    bool exists = load_group(directory, v, &g);
+    keep_fuller(m, v->source, minus(g.usage, g.inactive), g.limit);
+    keep_fuller(m, v->source, minus(g.usage, g.inactive), g.high);
+    return exists;
+}
+
+/* Finds the process's group in the lines "ID:CONTROLLERS:PATH". Version 1 has precedence: where both exist, it has the
+ * memory controller. NULL: none. */
+static const struct version *find_group(char *lines, const char **path) {
+    const struct version *found = NULL;
+    for (char *line; (line = strsep(&lines, "\n"));) {
+        strsep(&line, ":");
+        char *controllers = strsep(&line, ":");
+        for (char *name; line && (name = strsep(&controllers, ","));)
+            if (strcmp(name, "memory") == 0 || (*name == '\0' && !found)) {
+                found = *name ? &v1 : &v2;
+                *path = line;
+            }
+    }
+    return found;
+}
+
+/* Calls visit() for the process's group and for those above it. In a container only the topmost of them may exist. */
+static void each_group(const char *root, void (*visit)(void *context, const char *directory, const struct version *v),
+                       void *context) {
+    char lines[TEXT_ROOM], directory[PATH_MAX];
+    const char *path = NULL;
+    const struct version *v = read_text(root, "proc/self/cgroup", lines) ? find_group(lines, &path) : NULL;
+    if (!v)
+        return;
+    size_t top = strlen(root) + strlen(v->mount);
+    int n = snprintf(directory, sizeof directory, "%s%s%s", root, v->mount, strcmp(path, "/") == 0 ? "" : path);
+    if (n < 0 || (size_t)n >= sizeof directory)
+        return;
+    for (char *end = directory + n; end; end = strrchr(directory + top, '/')) {
+        *end = '\0';
+        visit(context, directory, v);
+    }
+}
+
+struct fullest {
+    struct esdb_memory *memory;
+    bool has_stall; /* from the innermost group that has any */
+};
+
+static void find_fullest(void *context, const char *directory, const struct version *v) {
+    struct fullest *f = context;
+    read_group(directory, v, f->memory);
+    f->has_stall = f->has_stall || read_stall(directory, "memory.pressure", f->memory);
+}
+
+/* The machine's stalls include those of other groups at their own limits, so they count only if its memory is scarce. */
+static void read_machine(const char *root, bool with_stall, struct esdb_memory *m) {
+    char text[TEXT_ROOM];
+    if (!read_text(root, "proc/meminfo", text) || !after(text, "MemAvailable:"))
+        return;
+    uint64_t total = number_after(text, "MemTotal:") << 10, available = number_after(text, "MemAvailable:") << 10;
+    keep_fuller(m, "system", minus(total, available), total);
+    if (with_stall && available < total / 2)
+        read_stall(root, "proc/pressure/memory", m);
+}
+
+/* Reads the group or, if it has no limit, the nearest one above it that has, like the slice of a service. Returns whether the
+ * directory is a memory control group of that version. */
+static bool read_named_group(const char *directory, const struct version *v, struct esdb_memory *m) {
+    char above[PATH_MAX];
+    if (!read_group(directory, v, m))
+        return false;
+    size_t len = (size_t)snprintf(above, sizeof above, "%s/..", directory);
+    while (m->limit == 0 && len < sizeof above && read_group(above, v, m))
+        len += (size_t)snprintf(above + len, sizeof above - len, "/..");
+    return true;
+}
+
+bool es_pressure_read_below(const char *root, const char *cgroup, struct esdb_memory *out) {
+    *out = (struct esdb_memory){.source = "none"};
+    if (cgroup) {
+        if (!read_named_group(cgroup, &v2, out) && !read_named_group(cgroup, &v1, out))
+            return false;
+        read_stall(cgroup, "memory.pressure", out);
+        return true;
+    }
+    struct fullest f = {.memory = out};
+    each_group(root, find_fullest, &f);
+    read_machine(root, !f.has_stall, out);
+    return true;
+}
+
+bool es_pressure_read(const char *cgroup, struct esdb_memory *out) {
+    return es_pressure_read_below("", cgroup, out);
+}
+
+uint64_t es_coarse_ms(void) {
+    struct timespec now;
+    clock_gettime(CLOCK_MONOTONIC_COARSE, &now);
+    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+}
+
+/* ---- room for an allocation ---- */
+
+struct tightest {
+    uint64_t limit, held; /* limit 0: none yet */
+};
+
+/* Returns how much the group may still move to swap. Version 1 limits the sum of memory and swap. */
+static uint64_t swap_of(const char *directory, const struct version *v, uint64_t limit) {
+    char text[TEXT_ROOM];
+    uint64_t most = UINT64_MAX;
+    if (read_text(directory, v->swap_limit, text) && text[0] != 'm')
+        most = minus(number_after(text, ""), v == &v1 ? limit : 0);
+    uint64_t available = most > 0 && read_text("/proc", "meminfo", text) ? number_after(text, "SwapFree:") << 10 : 0;
+    return available < most ? available : most;
+}
+
+static void find_tightest(void *context, const char *directory, const struct version *v) {
+    struct tightest *t = context;
+    struct group g;
+    if (!load_group(directory, v, &g) || g.limit == 0)
+        return;
+    struct tightest here = {g.limit + swap_of(directory, v, g.limit), g.held};
+    if (t->limit == 0 || minus(here.limit, here.held) < minus(t->limit, t->held))
+        *t = here;
+}
+
+bool es_cgroup_room(uint64_t *limit, uint64_t *held) {
+    struct tightest t = {0};
+    each_group("", find_tightest, &t);
+    if (t.limit == 0)
+        return false;
+    *limit = t.limit;
+    *held = t.held;
+    return true;
+}
+
+/* ---- the command ---- */
+
+/* The command may finish after the calling thread has ended. */
+static int spawn(char *const *argv, char *const *environment) {
+    const struct es_spawn shell = {.program = "/bin/sh",
+                                   .argv = argv,
+                                   .environment = environment,
+                                   .fds = (const int[]){ES_FD_NULL, STDERR_FILENO},
+                                   .fd_count = 2,
+                                   .group = ES_OWN_GROUP};
+    pid_t pid;
+    int rc = es_spawn(&shell, &pid);
+    return rc < 0 ? rc : pid;
+}
+
+int es_shell_start(const char *command, char *const *variables, size_t count) {
+    size_t inherited = 0;
+    while (environ && environ[inherited])
+        inherited++;
+    char **environment = calloc(inherited + count + 1, sizeof *environment);
+    if (!environment)
+        return -ENOMEM;
+    for (size_t i = 0; i < inherited + count; i++) /* in a shell, the last one of a name holds */
+        environment[i] = i < inherited ? environ[i] : variables[i - inherited];
+    int rc = spawn((char *[]){"sh", "-c", (char *)command, NULL}, environment);
+    free(environment);
+    return rc;
+}
+
+bool es_shell_ended(int pid, int *status) {
+    *status = 0;
+    return waitpid(pid, status, WNOHANG) != 0;
+}

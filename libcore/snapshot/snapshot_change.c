@@ -1,0 +1,337 @@
+/* snapshot_change.c: saves and deletes snapshots. Each change is an event in "$snapshot:STREAM", which also records the
+ * highest remaining snapshot. It is based on the visible state, and written only if no other event was added to that
+ * stream. */
+#include <errno.h>
+#include <string.h>
+
+#include "format/checksum.h"
+#include "format/system_streams.h"
+#include "libcore/base/event_json.h"
+#include "libcore/os/calls.h"
+#include "libcore/observe/spans.h"
+#include "libcore/snapshot/snapshot.h"
+#include "libcore/snapshot/snapshot_codec.h"
+
+static int fail(struct esdb_text stream, int code, const char *why, struct esdb_error *err) {
+    return es_fail(err, code, "%.*s: %s", (int)stream.len, stream.at, why);
+}
+
+/* A summary of a stream's deletions and erasures. */
+struct known {
+    uint64_t deleted_before;
+    uint64_t erased;      /* a checksum of the versions */
+    int64_t meta_version; /* of the event that says so */
+};
+
+static struct known known_of(const struct es_stream_tombstones *life) {
+    return (struct known){life->deleted_before, fmt_checksum(life->erased.at, life->erased.len), life->meta_version};
+}
+
+/* Appends the event. Returns ESDB_ECONFLICT, without setting *err, after a concurrent change or if `known` is outdated
+ * (NULL: not checked). */
+static int write_event(esdb *db, struct esdb_text stream, const struct fmt_snapshot *s, struct esdb_text data,
+                       int64_t stream_version, const struct known *known, esdb_batch *b, struct esdb_receipt *out,
+                       struct esdb_error *err) {
+    char name[FMT_STREAM_NAME_MAX], meta[FMT_STREAM_NAME_MAX];
+    struct esdb_error why = {0};
+    struct es_buffer metadata = {0};
+    memcpy(name, FMT_SNAPSHOT_PREFIX, FMT_LEN(FMT_SNAPSHOT_PREFIX));
+    memcpy(name + FMT_LEN(FMT_SNAPSHOT_PREFIX), stream.at, stream.len);
+    const char *type = s->deletes ? FMT_SNAPSHOT_DELETED : FMT_SNAPSHOT_SAVED;
+    const char *content_type = s->zstd ? "application/zstd" : "application/octet-stream";
+    struct esdb_new_event e = {.stream_id = {name, FMT_LEN(FMT_SNAPSHOT_PREFIX) + stream.len},
+                               .event_type = {type, strlen(type)},
+                               .data = data,
+                               .binary = data.at && (s->zstd || !s->json),
+                               .system = true};
+    if (e.binary)
+        e.data_content_type = (struct esdb_text){content_type, strlen(content_type)};
+    if (es_buffer_reserve(&metadata, FMT_SNAPSHOT_ROOM + s->metadata.len) < 0)
+        return es_fail(err, -ENOMEM, "%s", esdb_path(db));
+    e.metadata = (struct esdb_text){(const char *)metadata.at, fmt_snapshot_encode(s, (char *)metadata.at)};
+    esdb_batch_clear(b);
+    int rc = esdb_batch_expect(b, e.stream_id, stream_version, err);
+    memcpy(meta, FMT_META_PREFIX, FMT_LEN(FMT_META_PREFIX));
+    memcpy(meta + FMT_LEN(FMT_META_PREFIX), stream.at, stream.len);
+    if (rc == 0 && known)
+        rc = esdb_batch_expect(b, (struct esdb_text){meta, FMT_LEN(FMT_META_PREFIX) + stream.len}, known->meta_version,
+                               err);
+    if (rc == 0)
+        rc = esdb_batch_add(b, &e, err);
+    es_buffer_release(&metadata);
+    if (rc < 0)
+        return rc;
+    rc = esdb_append(db, b, s->deletes ? ESDB_USE_RESERVE : 0, out, &why);
+    return rc == ESDB_ECONFLICT ? rc : es_pass_on(err, rc, &why);
+}
+
+/* ---- saving ---- */
+
+/* Checks that the stream has reached the version. Visible events are never rolled back, so this stays true. */
+static int check_version(esdb *db, struct esdb_text stream, uint64_t wanted, struct known *now,
+                         struct esdb_error *err) {
+    struct es_horizon visible;
+    struct es_view active;
+    struct es_stream_tombstones life;
+    uint64_t version = 0;
+    int rc = es_horizon(db, &visible, err);
+    if (rc == 0)
+        rc = es_view_open(db, visible.segment, visible.end_position, &active, err);
+    if (rc < 0)
+        return rc;
+    rc = es_stream_version(&active, stream, &version, NULL, err);
+    if (rc == ESDB_ENOTFOUND)
+        return fail(stream, rc, "no such stream", err);
+    if (rc == 0)
+        rc = es_tombstones_in_view(&active, stream, visible.end_position, &life, err);
+    if (rc < 0)
+        return rc;
+    if (!es_tombstones_exists(&life, (int64_t)version))
+        return fail(stream, ESDB_ENOTFOUND, "no such stream: it was deleted", err);
+    if (wanted > version)
+        return es_fail(err, ESDB_ECONFLICT,
+                       "%.*s: cannot save a snapshot of version %llu: the stream is at version %llu", (int)stream.len,
+                       stream.at, (unsigned long long)wanted, (unsigned long long)version);
+    if (wanted < life.deleted_before)
+        return es_fail(err, ESDB_ECONFLICT, "%.*s: cannot save a snapshot of version %llu: that version was deleted",
+                       (int)stream.len, stream.at, (unsigned long long)wanted);
+    *now = known_of(&life);
+    return 0;
+}
+
+/* Rejects a state that may contain events that were erased or deleted after they were read. */
+static int check_state(struct esdb_text stream, const struct known *then, const struct known *now,
+                       struct esdb_error *err) {
+    if (now->deleted_before != then->deleted_before)
+        return fail(stream, ESDB_ECONFLICT, "the stream was deleted or undeleted in the meantime", err);
+    return now->erased == then->erased
+               ? 0
+               : fail(stream, ESDB_ECONFLICT, "an event was erased in the meantime; the state was not saved", err);
+}
+
+/* Reads the newest event of "$snapshot:STREAM". */
+static int look(esdb *db, struct esdb_text stream, struct es_snapshot_walk *w, struct esdb_error *err) {
+    struct esdb_event e;
+    struct fmt_snapshot s;
+    int rc = es_snapshot_walk_init(w, db, stream, UINT64_MAX, err);
+    if (rc == 0)
+        rc = es_snapshot_walk_next(w, &e, &s, err);
+    es_snapshot_walk_release(w);
+    return rc == ESDB_END ? 0 : rc;
+}
+
+static int out_of_time(struct esdb_text stream, uint64_t deadline, struct esdb_error *err) {
+    return es_monotonic_ms() <= deadline
+               ? 0
+               : fail(stream, ESDB_EUNAVAILABLE, "its snapshots are being changed by other processes; try again", err);
+}
+
+static int save(esdb *db, struct esdb_text stream, struct fmt_snapshot *s, const struct known *then,
+                struct esdb_text data, esdb_batch *b, struct esdb_receipt *out, struct esdb_error *err) {
+    uint64_t deadline = es_monotonic_ms() + (uint64_t)db->lock_timeout_ms;
+    int rc;
+    do {
+        struct es_snapshot_walk w;
+        struct known now;
+        rc = check_version(db, stream, s->version, &now, err);
+        if (rc == 0)
+            rc = check_state(stream, then, &now, err);
+        if (rc == 0)
+            rc = look(db, stream, &w, err);
+        if (rc < 0)
+            return rc;
+        s->from = now.deleted_before;
+        s->has_latest = true;
+        s->latest = w.has_latest && w.latest > s->version ? w.latest : s->version;
+        rc = write_event(db, stream, s, data, w.stream_version, &now, b, out, err);
+    } while (rc == ESDB_ECONFLICT && (rc = out_of_time(stream, deadline, err)) == 0);
+    return rc;
+}
+
+static int check_sizes(struct esdb_text stream, const struct esdb_new_snapshot *s, struct esdb_error *err) {
+    if (s->version > INT64_MAX)
+        return fail(stream, ESDB_EUSAGE, "version is out of range", err);
+    if (s->state.len > FMT_SNAPSHOT_STATE_MAX)
+        return es_fail(err, ESDB_EINVALID, "%.*s: the state has %zu bytes, the maximum is %u MiB", (int)stream.len,
+                       stream.at, s->state.len, FMT_SNAPSHOT_STATE_MAX >> 20);
+    return 0;
+}
+
+static int too_large(struct esdb_text stream, size_t size, size_t stored, struct esdb_error *err) {
+    return es_fail(err, ESDB_EINVALID,
+                   "%.*s: the state has %zu bytes, %zu compressed; the maximum for an event is %u MiB", (int)stream.len,
+                   stream.at, size, stored, FMT_EVENT_SIZE_MAX >> 20);
+}
+
+int esdb_snapshot_save(esdb *db, struct esdb_text stream_id, const struct esdb_new_snapshot *s,
+                       struct esdb_receipt *out, struct esdb_error *err) {
+    return es_snapshot_save(db, stream_id, s, UINT64_MAX, UINT64_MAX, out, err);
+}
+
+int esdb_snapshot_save_of(esdb *db, struct esdb_text stream_id, const struct esdb_new_snapshot *s,
+                          uint64_t end_position, struct esdb_receipt *out, struct esdb_error *err) {
+    return es_snapshot_save(db, stream_id, s, end_position, end_position, out, err);
+}
+
+static int encode_and_save(esdb *db, struct esdb_text stream_id, const struct esdb_new_snapshot *s, uint64_t as_of_end,
+                           uint64_t read_end, struct esdb_receipt *out, struct esdb_error *err) {
+    struct es_stream_tombstones life, shown;
+    struct known then = {0};
+    struct es_buffer compressed = {0};
+    struct esdb_receipt r = {0};
+    esdb_batch *b = NULL;
+    bool zstd = false;
+    int rc = db->flags & ESDB_APPEND ? es_snapshot_check_name(stream_id, err)
+                                     : es_fail(err, ESDB_EUSAGE, "%s: was not opened for appending", db->path);
+    if (rc == 0)
+        rc = es_tombstones_of(db, stream_id, as_of_end, &shown, err);
+    if (rc == 0)
+        rc = es_tombstones_of(db, stream_id, read_end, &life, err);
+    if (rc == 0) {
+        then = known_of(&life);
+        then.deleted_before = shown.deleted_before;
+    }
+    if (rc < 0)
+        return rc;
+    rc = es_snapshot_compress(s->state, &compressed, &zstd);
+    if (rc == 0)
+        rc = esdb_batch_open(&b);
+    if (rc < 0)
+        es_fail(err, rc, "%s", db->path);
+    struct fmt_snapshot f = {.version = s->version,
+                             .size = s->state.len,
+                             .json = s->json,
+                             .zstd = zstd,
+                             .metadata = {s->metadata.at, s->metadata.len}};
+    struct esdb_text data = zstd ? (struct esdb_text){(const char *)compressed.at, compressed.len} : s->state;
+    if (rc == 0 && !data.at)
+        data.at = "";
+    if (rc == 0 && data.len + s->metadata.len + 2 * FMT_EVENT_HEADER_SIZE + 1024 > FMT_EVENT_SIZE_MAX)
+        rc = too_large(stream_id, s->state.len, data.len, err);
+    if (rc == 0)
+        rc = save(db, stream_id, &f, &then, data, b, &r, err);
+    es_buffer_release(&compressed);
+    esdb_batch_close(b);
+    r.streams = NULL;
+    r.stream_count = 0;
+    if (rc == 0 && out)
+        *out = r;
+    return rc;
+}
+
+/* Validates the JSON first: the state may be compressed, and its size is recorded. */
+static int check_and_save(esdb *db, struct esdb_text stream_id, const struct esdb_new_snapshot *s, uint64_t as_of_end,
+                          uint64_t read_end, struct esdb_receipt *out, struct esdb_error *err) {
+    struct esdb_new_snapshot valid = *s;
+    struct es_event_room room = {0};
+    int rc = check_sizes(stream_id, s, err);
+    if (rc == 0 && s->json)
+        rc = es_json_take(&valid.state, "the state", &room.data, err);
+    if (rc == 0)
+        rc = es_json_take(&valid.metadata, "metadata", &room.metadata, err);
+    if (rc == 0 && valid.metadata.at && *valid.metadata.at != '{')
+        rc = fail(stream_id, ESDB_EINVALID, "the metadata of a snapshot must be an object", err);
+    if (rc == 0)
+        rc = encode_and_save(db, stream_id, &valid, as_of_end, read_end, out, err);
+    es_event_room_release(&room);
+    return rc;
+}
+
+int es_snapshot_save(esdb *db, struct esdb_text stream_id, const struct esdb_new_snapshot *s, uint64_t as_of_end,
+                     uint64_t read_end, struct esdb_receipt *out, struct esdb_error *err) {
+    struct esdb_span span = {.op = "snapshot_save", .store = db->path, .stream = stream_id};
+    esdb_span_start(&span);
+    int rc = check_and_save(db, stream_id, s, as_of_end, read_end, out, err);
+    return esdb_span_end(&span, rc, ESDB_FIELDS(ES_COUNT("bytes", s->state.len)));
+}
+
+/* ---- deleting ---- */
+
+/* Applies a deletion: counts the deleted snapshots and finds the highest remaining one. `list` is sorted, highest
+ * first. */
+static size_t split(const struct esdb_snapshot *list, size_t count, struct fmt_snapshot *s) {
+    size_t gone = 0;
+    s->has_latest = false;
+    for (size_t i = 0; i < count; i++) {
+        bool goes = list[i].version >= s->first && list[i].version <= s->last;
+        gone += goes;
+        if (!goes && !s->has_latest) {
+            s->has_latest = true;
+            s->latest = list[i].version;
+        }
+    }
+    return gone;
+}
+
+/* keep > 0: deletes all but that many; otherwise first .. last. A single attempt. */
+static int delete_once(esdb *db, struct esdb_text stream, uint64_t first, uint64_t last, uint64_t keep, esdb_batch *b,
+                       size_t *gone, struct esdb_error *err) {
+    struct es_snapshot_walk w;
+    struct esdb_snapshot *list = NULL;
+    struct esdb_receipt r;
+    size_t count = 0;
+    struct fmt_snapshot s = {.deletes = true, .first = first, .last = last < INT64_MAX ? last : INT64_MAX};
+    int rc = look(db, stream, &w, err); /* first: detects conflicts with later events */
+    if (rc == 0)
+        rc = esdb_snapshots_list(db, stream, UINT64_MAX, &list, &count, err);
+    if (rc < 0)
+        return rc;
+    bool nothing = keep > 0 && count <= keep;
+    if (keep > 0 && !nothing)
+        s.last = list[keep].version; /* the first one to be deleted */
+    *gone = nothing ? 0 : split(list, count, &s);
+    esdb_snapshots_free(list, count);
+    if (*gone == 0)
+        return nothing ? 0 : ESDB_ENOTFOUND;
+    return write_event(db, stream, &s, (struct esdb_text){NULL, 0}, w.stream_version, NULL, b, &r, err);
+}
+
+static int delete_all(esdb *db, struct esdb_text stream, uint64_t first, uint64_t last, uint64_t keep, size_t *count,
+                      struct esdb_error *err) {
+    uint64_t deadline = es_monotonic_ms() + (uint64_t)db->lock_timeout_ms;
+    size_t gone = 0;
+    esdb_batch *b;
+    if (!(db->flags & ESDB_APPEND))
+        return es_fail(err, ESDB_EUSAGE, "%s: was not opened for appending", db->path);
+    int rc = esdb_batch_open(&b);
+    if (rc < 0)
+        return es_fail(err, rc, "%s", db->path);
+    while ((rc = delete_once(db, stream, first, last, keep, b, &gone, err)) == ESDB_ECONFLICT)
+        if ((rc = out_of_time(stream, deadline, err)) < 0)
+            break;
+    esdb_batch_close(b);
+    if (rc == 0 && count)
+        *count = gone;
+    return rc;
+}
+
+/* Reports that there is no snapshot, or no such stream. */
+static int no_snapshot(esdb *db, struct esdb_text stream, struct esdb_error *err) {
+    struct esdb_stream_info info;
+    bool missing = esdb_stream_info(db, stream, &info, NULL) == ESDB_ENOTFOUND;
+    return fail(stream, ESDB_ENOTFOUND, missing ? "no such stream" : "no snapshot", err);
+}
+
+int esdb_snapshot_delete(esdb *db, struct esdb_text stream_id, uint64_t first, uint64_t last, size_t *count,
+                         struct esdb_error *err) {
+    int rc = delete_all(db, stream_id, first, last, 0, count, err);
+    if (rc != ESDB_ENOTFOUND)
+        return rc;
+    if (first != last)
+        return no_snapshot(db, stream_id, err);
+    return es_fail(err, rc, "%.*s: no snapshot of version %llu", (int)stream_id.len, stream_id.at,
+                   (unsigned long long)first);
+}
+
+int esdb_snapshot_prune(esdb *db, struct esdb_text stream_id, uint64_t keep, size_t *count, struct esdb_error *err) {
+    struct esdb_stream_info info;
+    if (keep == 0)
+        return es_fail(err, ESDB_EUSAGE, "at least one snapshot must be kept");
+    size_t gone = 0;
+    int rc = delete_all(db, stream_id, 0, 0, keep, &gone, err);
+    if (rc == 0 && count)
+        *count = gone;
+    if (rc == 0 && gone == 0 && esdb_stream_info(db, stream_id, &info, NULL) == ESDB_ENOTFOUND)
+        return fail(stream_id, ESDB_ENOTFOUND, "no such stream", err);
+    return rc;
+}

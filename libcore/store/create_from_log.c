@@ -1,0 +1,133 @@
+/* create_from_log.c: recreates a lost store.yaml from the contents of the log. */
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "format/limits.h"
+#include "libcore/store/open.h"
+#include "libcore/os/calls.h"
+#include "libcore/log/lock.h"
+#include "libcore/files/segment.h"
+
+/* Takes the incarnation from the segment's frames. Where it first changes, the store was restored from a backup. */
+static int learn_segment(esdb *db, uint64_t name, struct esdb_error *err) {
+    struct es_settings *s = &db->settings;
+    struct es_segment *seg;
+    struct fmt_walk w;
+    struct fmt_frame f;
+    int rc = es_segment_get(db, name, &seg, err);
+    if (rc < 0)
+        return rc;
+    es_segment_walk(seg, &w);
+    while (fmt_walk_peek(&w, &f) == FMT_OK) {
+        if (!s->restored && s->incarnation != 0 && f.incarnation != s->incarnation) {
+            s->restored = true;
+            s->restored_position = f.first_position;
+        }
+        s->replicated = f.kind == FMT_FRAME_CONFIGURATION || (s->replicated && f.incarnation == s->incarnation);
+        s->incarnation = f.incarnation;
+        fmt_walk_pass(&w, &f);
+    }
+    es_segment_close(db, name);
+    return 0;
+}
+
+/* Takes the id from the header of the oldest segment; es_segment_get then compares it with the others. */
+static int learn_id(esdb *db, uint64_t name, const struct esdb_settings *wanted, struct esdb_error *err) {
+    static const unsigned char none[16];
+    unsigned char bytes[FMT_SEGMENT_HEADER_SIZE];
+    char path[ES_NAME_SIZE];
+    struct fmt_segment header;
+    bool newer;
+    es_segment_path(name, ES_NAME_LOG, path);
+    int fd = es_openat(db->dir, path, O_RDONLY, 0);
+    ssize_t n = fd < 0 ? fd : es_pread(fd, bytes, sizeof bytes, 0);
+    es_close(&fd);
+    if (n < 0)
+        return es_fail_open(err, (int)n, db->path, path);
+    const char *wrong = fmt_segment_decode(bytes, (size_t)n, &header, &newer);
+    if (wrong)
+        return es_fail_at(err, ESDB_ECORRUPT, path, 0, "%s/%s: %s", db->path, path, wrong);
+    if (memcmp(wanted->store_id, none, sizeof none) != 0 && memcmp(wanted->store_id, header.store_id, sizeof none) != 0)
+        return es_fail(err, ESDB_EUSAGE, "%s: the log belongs to a store with a different id", db->path);
+    memcpy(db->settings.user.store_id, header.store_id, sizeof header.store_id);
+    db->settings.created_us = header.created_us;
+    return 0;
+}
+
+/* Chooses the segment size if none was given: no smaller than the largest segment. */
+static int learn_size(esdb *db, const uint64_t *names, size_t count, struct esdb_error *err) {
+    struct es_segment *seg;
+    uint64_t size = FMT_SEGMENT_SIZE_DEFAULT;
+    for (size_t i = 0; i < count && db->settings.user.segment_size == 0; i++) {
+        int rc = es_segment_open(db, names[i], &seg, err);
+        if (rc < 0)
+            return rc;
+        if (seg->size > size)
+            size = seg->size < FMT_SEGMENT_SIZE_MAX ? seg->size : FMT_SEGMENT_SIZE_MAX;
+    }
+    if (db->settings.user.segment_size == 0)
+        db->settings.user.segment_size = size;
+    return 0;
+}
+
+static int learn(esdb *db, const struct esdb_settings *wanted, struct esdb_error *err) {
+    uint64_t *names;
+    size_t count;
+    int rc = es_segment_list(db, &names, &count, err);
+    if (rc < 0)
+        return rc;
+    rc = count ? learn_id(db, names[0], wanted, err) : es_fail(err, ESDB_EUSAGE, "%s: has no log", db->path);
+    if (rc == 0)
+        rc = learn_size(db, names, count, err);
+    for (size_t i = 0; rc == 0 && i < count; i++) {
+        bool last = i + 1 == count; /* other segments may be damaged */
+        int learned = learn_segment(db, names[i], last ? err : NULL);
+        rc = last ? learned : 0;
+    }
+    free(names);
+    if (rc == 0 && db->settings.replicated) /* as a standalone store it would fork the cluster's history */
+        rc = es_fail(err, ESDB_EUSAGE,
+                     "%s: the log belongs to a replicated store; copy store.yaml from another node or from a backup",
+                     db->path);
+    if (rc == 0 && db->settings.incarnation == 0)
+        rc = es_fail(err, ESDB_EUSAGE, "%s: the log contains no events; run esdb-init without --from-log", db->path);
+    return rc;
+}
+
+/* Refuses directories that a store.yaml alone would turn into something else. */
+static int refuse_others(const esdb *db, struct esdb_error *err) {
+    struct stat st;
+    if (es_fstatat(db->dir, "store.yaml", &st) == 0 && st.st_size > 0)
+        return es_fail(err, -EEXIST, "%s: is already an esdb store", db->path);
+    if (es_fstatat(db->dir, "backup.manifest", &st) == 0)
+        return es_fail(err, ESDB_EUSAGE, "%s: is a backup: copy store.yaml from another backup", db->path);
+    if (es_fstatat(db->dir, "raft", &st) == 0)
+        return es_fail(err, ESDB_EUSAGE,
+                       "%s: is a node of a replicated store: move it aside, and esdb-raftd will fetch the log again",
+                       db->path);
+    return 0;
+}
+
+int esdb_create_from_log(const char *path, const struct esdb_settings *settings, struct esdb_error *err) {
+    esdb *db;
+    int rc = es_open_bare(path, settings, &db, err);
+    if (rc < 0)
+        return rc;
+    rc = es_lock_bare(db, err);
+    if (rc == 0) {
+        rc = refuse_others(db, err);
+        if (rc == 0)
+            rc = learn(db, settings, err);
+        if (rc == 0)
+            rc = es_settings_create(db, err);
+        if (rc == 0)
+            es_notice("%s: the log does not record its settings; using segment size %llu, durability %s, shared %s",
+                      path, (unsigned long long)db->settings.user.segment_size,
+                      settings->durability == ESDB_DURABLE ? "fsync" : "none", settings->shared_group ? "group" : "no");
+        es_unlock(db->lock, ES_LOCK_APPEND);
+    }
+    esdb_close(db);
+    return rc;
+}

@@ -1,0 +1,226 @@
+/* subscription.h: durable subscriptions. Their state is stored as events in "$sub:NAME" (FORMAT.md, "Subscriptions").
+ * Each event holds the whole state, so the newest one is enough, together with the record (the selector) that it refers
+ * to by version.
+ *
+ *    free ----lock byte---> held ---claim or save---> claimed ---save---> claimed
+ *      ^                                                 |
+ *      +--- the process exits: the kernel unlocks -------+     another epoch in the stream: the claim is lost
+ *
+ * Two mechanisms exclude other holders. The lock byte excludes processes of the same host, and is released as soon as
+ * its holder dies. And a save expects the version that the holder saw last: after a conflict it reloads the state, and
+ * writes nothing if the epoch has changed.
+ *
+ * Other hosts of a replicated store cannot see the lock byte, so there the holder also has a lease. Each of its events
+ * says for how long no other node may claim the subscription; an idle holder renews it. A contender waits until it has
+ * seen no newer event for that long, by its own clock. The holder counts from before it sent the event, so its time
+ * runs out first (lease.c). */
+#ifndef ES_SUBSCRIPTION_H
+#define ES_SUBSCRIPTION_H
+
+#include "libcore/base/buffer.h"
+#include "libcore/base/error.h"
+#include "libcore/files/handle.h"
+
+#define ES_SUB_PARTS_MAX 64u    /* lock bytes 1 .. 64 of the subscription's; byte 0 is that of the whole */
+#define ES_SUB_MEMBER_FIRST 65u /* each member of a group locks one of these */
+#define ES_SUB_MEMBER_LAST 127u
+#define ES_SUB_RESTATE 100        /* number of states after which the record is repeated */
+#define ES_SUB_CONFLICTS_MAX 1000 /* maximum number of retries after conflicts */
+
+/* Another process has written first: reload the state and retry the change. */
+#define ES_SUB_OVERTAKEN 1
+
+enum es_sub_kind {
+    ES_SUB_CREATED,
+    ES_SUB_CHANGED,
+    ES_SUB_CLAIMED,
+    ES_SUB_CHECKPOINT,
+    ES_SUB_ACKED,
+    ES_SUB_SOUGHT,
+    ES_SUB_DROPPED,
+    ES_SUB_REMOVED,
+    ES_SUB_RENEWED,
+    ES_SUB_RELEASED,
+    ES_SUB_KINDS
+};
+
+/* The period in which no other node may claim the subscription. */
+struct es_sub_lease {
+    uint64_t node;     /* raft id of the holder's node; 0: never held */
+    uint64_t ms;       /* duration; 0: released */
+    uint64_t renewed;  /* version of the event that began it */
+    uint64_t began_ms; /* CLOCK_BOOTTIME of that node, just before that event was sent */
+    uint64_t changed;  /* version of the newest event that is more than a claim, renewal or release */
+};
+
+/* The state in one event. */
+struct es_sub_state {
+    int64_t version; /* of that event; -1: there is none */
+    enum es_sub_kind kind;
+    uint64_t position; /* everything before it is settled */
+    uint64_t checked;  /* as in struct esdb_bookmark */
+    uint64_t epoch;    /* of the claim; 0: never claimed */
+    uint64_t record;   /* version of the newest created or changed event, in "$sub:NAME" */
+    uint64_t saved_us; /* of that event */
+    char host[65];     /* "": no holder */
+    uint64_t pid, since_us;
+    struct es_sub_lease lease;
+    struct esdb_subscription_counts counts;
+};
+
+enum es_sub_owner { ES_SUB_OWNER_UNKNOWN, ES_SUB_OWNER_CONSUMER, ES_SUB_OWNER_PROJECTION };
+
+/* The record: selector and partitioning, from a created or changed event. */
+struct es_sub_record {
+    uint64_t version;
+    uint64_t start, created_us;
+    uint64_t checked; /* of that event, for partitions without one */
+    uint32_t parts;   /* 0: whole */
+    bool group;
+    enum es_sub_owner owner;
+    uint64_t made_since; /* of a projection: its state has nothing of what was truncated before this position */
+    char *selector;      /* JSON; owned; NULL: not read yet */
+    size_t selector_len;
+};
+
+struct esdb_subscription {
+    esdb *db;
+    char name[FMT_STREAM_ID_MAX + 1];
+    char stream[FMT_STREAM_NAME_MAX + 1]; /* where its states are */
+    size_t name_len, stream_len;
+    uint32_t part;   /* 0: whole */
+    uint32_t member; /* its lock byte; 0: not a member of a group */
+    struct es_sub_state state;
+    struct es_sub_record record;
+    uint64_t looked_until; /* no user's event lies between state.position and this */
+    bool is_of_fold;       /* the handle is that of a projection's run */
+    uint64_t checked;      /* for the next state, if that is more than state.checked */
+    bool has_warned;       /* of a removal, so that the next state must be written */
+    bool held, claimed;
+    bool leases; /* the holder's events start a lease */
+    bool leased; /* and the newest one did */
+    uint64_t lease_ms;
+    uint64_t node; /* raft id of this node; 0: not known yet, or a standalone store */
+    struct es_sub_seen {
+        uint64_t node, renewed, since_ms;
+    } seen[ES_SUB_PARTS_MAX +
+           1]; /* when leases of other nodes were first seen, by the local clock; for the whole and each partition */
+    esdb_batch *batch; /* owned; NULL: not needed yet */
+};
+
+/* ---- state.c ---- */
+
+/* Writes the data of an event. `record`: the members of a created or changed one; NULL: none. `more`: further members,
+ * beginning with ','; NULL: none. 0 or -ENOMEM. */
+int es_sub_encode(struct es_buffer *b, const struct es_sub_state *s, const struct es_sub_record *record,
+                  const char *more);
+const char *es_sub_type(enum es_sub_kind kind);
+
+/* False: not an event of a subscription. */
+bool es_sub_decode(const struct esdb_event *e, struct es_sub_state *out);
+
+/* Decodes a created or changed event. 0, -EINVAL (another kind) or -ENOMEM. On success, the caller owns out->selector. */
+int es_sub_decode_record(const struct esdb_event *e, struct es_sub_record *out);
+
+/* ---- subscription.c ---- */
+
+/* Creates the subscription of a projection. *out has is_of_fold. */
+int es_sub_create_projection(esdb *db, struct esdb_text name, const struct esdb_query *q, esdb_subscription **out,
+                             struct esdb_error *err);
+
+/* Reads the state again. 0, also when there is none (state.version -1). */
+int es_sub_load(esdb_subscription *s, struct esdb_error *err);
+/* Likewise that of one of its parts, or of the whole (0). */
+int es_sub_load_state(const esdb_subscription *s, uint32_t part, struct es_sub_state *out, struct esdb_error *err);
+/* Reloads after another process has written, and checks that the claim still holds. ESDB_EUNAVAILABLE, ESDB_ENOTFOUND. */
+int es_sub_reload(esdb_subscription *s, struct esdb_error *err);
+
+/* The name of the stream of a part, or of the whole (0), in `room`. */
+struct esdb_text es_sub_stream(const esdb_subscription *s, uint32_t part, char room[FMT_STREAM_NAME_MAX + 1]);
+uint64_t es_sub_lock_byte(const esdb_subscription *s, uint32_t byte);
+
+/* ---- owner.c ---- */
+
+/* ESDB_EINVALID when no subscription can have this name. */
+int es_sub_check_name(struct esdb_text name, struct esdb_error *err);
+
+/* ESDB_ECONFLICT: the name is a projection's and the handle has not is_of_fold, or the other way round. */
+int es_sub_check_owner(esdb_subscription *s, struct esdb_error *err);
+
+/* ---- write.c ---- */
+
+/* Writes the current state again with its record, so that older events can be removed. 1: another process wrote first, and
+ * nothing was written. Errors of esdb_append. */
+int es_sub_restate(esdb_subscription *s, struct esdb_error *err);
+/* Likewise for all subscriptions that depend on older events (list.c). Failures are left for the next time. */
+void es_subs_restate(esdb *db);
+/* Writes one event that follows the known state; `record`: to be repeated in it. ES_SUB_OVERTAKEN: the
+ * state is not changed. */
+int es_sub_write_state(esdb_subscription *s, struct es_sub_state *next, struct es_sub_record *record, const char *more,
+                       unsigned flags, struct esdb_error *err);
+/* Returns the record if it is due to be repeated, which lets compaction remove earlier events (compact_system_streams.h); otherwise NULL. */
+struct es_sub_record *es_sub_wanted_again(const esdb_subscription *s, struct es_sub_record *record);
+
+/* A change to the state, which is retried after conflicts. */
+struct es_sub_change {
+    enum es_sub_kind kind;
+    bool moves; /* to `position`; else only forwards to it */
+    uint64_t position;
+    uint64_t checked; /* if it moves */
+    const struct esdb_subscription_counts *more;
+    const char *data; /* further members */
+    const struct es_sub_record *record;
+    bool deposes; /* invalidates the current claim */
+    bool frees;   /* ends the lease */
+    unsigned flags;
+};
+
+/* Returns the default state for the next event. A holder's first event is its claim. */
+struct es_sub_state es_sub_follow_up(const esdb_subscription *s, enum es_sub_kind kind);
+
+/* The checkpoint is a bookmark, which needs no history. The holder notes up to where it has looked for removals, and
+ * whether it has warned of one; the next state records that. */
+uint64_t es_sub_checked(const esdb_subscription *s);
+void es_sub_note_checked(esdb_subscription *s, uint64_t checked, bool has_warned);
+
+/* Applies the change. ESDB_EUNAVAILABLE: too many conflicts, or the subscription was taken over. */
+int es_sub_carry_out(esdb_subscription *s, const struct es_sub_change *c, struct esdb_error *err);
+
+/* ---- lease.c ---- */
+
+/* Finds out which node this is, when the store is replicated. */
+int es_sub_find_node(esdb_subscription *s, struct esdb_error *err);
+
+/* How long a lease of another node may still last, by what this handle has seen, in milliseconds; 0: expired. */
+uint64_t es_sub_lease_left(esdb_subscription *s, uint32_t part, const struct es_sub_state *state);
+/* Estimates the same from the wall clocks: for display, and to decide whether to wait. */
+uint64_t es_sub_lease_guess(const esdb_subscription *s, const struct es_sub_state *state);
+
+/* The same, even for a lease of this node. */
+uint64_t es_sub_lease_rest(const struct es_sub_state *state);
+
+/* ESDB_EUNAVAILABLE: another node's lease lasts until `deadline` at least; the holder is named. */
+int es_sub_lease_wait(esdb_subscription *s, uint64_t deadline, struct esdb_error *err);
+
+/* The lease in a state that is about to be written, of kind next->kind, as the version after next->version. */
+void es_sub_lease_follow_up(const esdb_subscription *s, struct es_sub_state *next);
+
+/* After a conflict: waits for events that have not reached this node yet. */
+int es_sub_catch_up(esdb_subscription *s, struct esdb_error *err);
+
+/* Releases this process's lease, if that is possible without a long wait. */
+void es_sub_lease_release(esdb_subscription *s);
+
+/* ---- parts.c: a partitioned subscription as a whole ---- */
+
+/* Counts the lock bytes in this range that other open files hold. */
+uint32_t es_sub_count_locked(const esdb_subscription *s, uint32_t first, uint32_t last);
+
+/* Its state is that of its parts; a change is made to it and to all of them in one frame. */
+int es_sub_parts_info(const esdb_subscription *s, struct esdb_subscription_info *out, struct esdb_error *err);
+int es_sub_parts_change(esdb_subscription *s, const struct es_sub_change *c, struct esdb_error *err);
+/* Holds all parts at once. ESDB_EUNAVAILABLE: another process holds one; the message names it. */
+int es_sub_parts_hold(esdb_subscription *s, struct esdb_error *err);
+void es_sub_parts_release(const esdb_subscription *s, uint32_t count);
+
+#endif

@@ -1,0 +1,73 @@
+/* node_key.c: keys as text, and the file with a node's secret key. */
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "libcore/base/error.h"
+#include "replicate/common/node_config.h"
+
+void rd_key_print(const unsigned char key[RD_KEY_SIZE], char out[RD_KEY_TEXT_SIZE]) {
+    sodium_bin2base64(out, RD_KEY_TEXT_SIZE, key, RD_KEY_SIZE, sodium_base64_VARIANT_ORIGINAL);
+}
+
+bool rd_key_parse(const char *text, unsigned char out[RD_KEY_SIZE]) {
+    size_t n = 0;
+    const char *end = NULL;
+    return sodium_base642bin(out, RD_KEY_SIZE, text, strlen(text), NULL, &n, &end, sodium_base64_VARIANT_ORIGINAL) ==
+               0 &&
+           n == RD_KEY_SIZE && *end == '\0';
+}
+
+/* ---- the key file: a header line, then the 32 bytes of the seed in base64 ---- */
+
+static const char key_title[] = "esdb secret key 1\n";
+#define KEY_FILE_SIZE (sizeof key_title - 1 + RD_KEY_TEXT_SIZE) /* the newline replaces the terminating NUL */
+
+int rd_key_create(const char *file, struct rd_identity *out, struct esdb_error *err) {
+    unsigned char seed[crypto_sign_SEEDBYTES];
+    char text[KEY_FILE_SIZE];
+    randombytes_buf(seed, sizeof seed);
+    memcpy(text, key_title, sizeof key_title - 1);
+    rd_key_print(seed, text + sizeof key_title - 1);
+    text[KEY_FILE_SIZE - 1] = '\n';
+    int rc = access(file, F_OK) == 0 ? -EEXIST : rd_create_file(file, text, sizeof text, 0600);
+    if (rc == 0)
+        crypto_sign_seed_keypair(out->public_key, out->secret_key, seed);
+    sodium_memzero(text, sizeof text);
+    sodium_memzero(seed, sizeof seed);
+    if (rc == -EEXIST)
+        return es_fail(err, ESDB_EUSAGE, "%s: exists; a key is never overwritten", file);
+    return rc < 0 ? es_fail(err, rc, "%s", file) : 0;
+}
+
+int rd_key_load(const char *file, struct rd_identity *out, struct esdb_error *err) {
+    char text[KEY_FILE_SIZE];
+    unsigned char seed[crypto_sign_SEEDBYTES];
+    struct stat st;
+    int fd = open(file, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    if (fd < 0 && errno == ENOENT)
+        return es_fail(err, ESDB_EUSAGE, "%s: no such key (create one with esdb-raftd --keygen)", file);
+    if (fd < 0)
+        return es_fail(err, -errno, "%s", file);
+    int rc = fstat(fd, &st) < 0 ? es_fail(err, -errno, "%s", file) : 0;
+    if (rc == 0 && (!S_ISREG(st.st_mode) || (st.st_mode & 077)))
+        rc = es_fail(err, ESDB_EDENIED, "%s: a secret key must be a file that only its owner may read (chmod 600)",
+                     file);
+    ssize_t n = rc == 0 ? rd_read_all(fd, text, sizeof text) : 0;
+    close(fd);
+    if (rc == 0 && n < 0)
+        rc = es_fail(err, (int)n, "%s", file);
+    bool good = rc == 0 && n == (ssize_t)sizeof text && memcmp(text, key_title, sizeof key_title - 1) == 0 &&
+                text[sizeof text - 1] == '\n';
+    if (good) {
+        text[sizeof text - 1] = '\0';
+        good = rd_key_parse(text + sizeof key_title - 1, seed);
+    }
+    if (good)
+        crypto_sign_seed_keypair(out->public_key, out->secret_key, seed);
+    sodium_memzero(text, sizeof text);
+    sodium_memzero(seed, sizeof seed);
+    return rc < 0 || good ? rc : es_fail(err, ESDB_EUSAGE, "%s: not a secret key from esdb-raftd --keygen", file);
+}

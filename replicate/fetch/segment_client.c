@@ -1,0 +1,598 @@
+/* segment_client.c: fetches missing segments from a peer in the background.
+ *
+ *   idle -- the leader requests frames up to T --> asking: requests a manifest from a peer, preferably not the leader
+ *   asking -- manifest --> fetching: fetches each segment, from the end of its part in fetch/ on (a thread writes them)
+ *   fetching -- a segment is complete --> another thread verifies it while the next one is fetched; if it is damaged, fetches
+ *               it again from another peer
+ *   fetching -- all are verified --> done: rep_fetched; at the leader's next request, they are moved into the log
+ *
+ * After a timeout, a lost connection, or if a peer lacks the frames, the next peer is asked. If the disk is full, it
+ * retries periodically. Fetched data is kept until the log has caught up in another way. */
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "libcore/base/error.h"
+#include "libcore/os/calls.h"
+#include "replicate/node/daemon_internal.h"
+#include "replicate/fetch/segment_protocol.h"
+
+#define PATIENCE_MS 3000u /* without any answer from a peer */
+#define REST_MS 500u      /* after all peers were asked without success */
+#define FULL_MS 1000u     /* retry interval while the disk is full */
+#define TELL_MS 5000u
+#define WAIT_MS 1000u                       /* initially, for a connection to a node that is not the leader */
+#define WRITE_BYTES (512u << 10)            /* written at a time, which bounds the delay of an append's fdatasync */
+#define WINDOW (RD_WINDOW * RD_CHUNK_BYTES) /* bytes requested, or waiting to be written */
+
+enum state { IDLE, ASKING, FETCHING, DONE };
+
+struct rd_fetch {
+    struct rd_daemon *d;
+    enum state state;
+    struct rep_install want; /* the latest request of the leader; only numbers and checksum */
+    uint64_t upto, checksum; /* target of the current fetch */
+    size_t peer, tried;      /* the current peer, and the number of failed attempts */
+    bool change;             /* switch to another peer when the threads have finished */
+    uint64_t number, heard, told, rest_until, wait_until;
+    struct es_outline *outline; /* of the manifest */
+    size_t count, at;           /* at: the current segment */
+    struct es_part *part;       /* verified parts */
+    size_t part_count, part_capacity;
+    struct es_part_begin begin;    /* start of the first part that is not verified */
+    int folder, fd;                /* fd: the current part */
+    uint64_t base, size;           /* of the current part: its start, and its final size */
+    uint64_t asked, came, written; /* offsets in the current part */
+    uint64_t bytes;                /* total fetched, for messages */
+    bool begun_segment, tell;      /* tell: the driver must be told again that it is done */
+    bool full;                     /* there was no space for fetched data */
+    uint64_t committed;            /* committed index when last checked; 0: not yet */
+    bool clean;                    /* fetch/ contains nothing from an earlier run */
+    /* for the writing thread */
+    uv_work_t writer;
+    bool writing;
+    unsigned char *inbox, *outbox; /* chunks that arrived, and chunks being written */
+    size_t inbox_len, outbox_len;
+    uint64_t outbox_at;
+    int code;
+    struct esdb_error err;
+    /* for the thread that verifies a complete segment, the one before `at` */
+    uv_work_t checker;
+    bool checking;
+    int checked_fd, checked_code;
+    struct es_part checked;
+    struct esdb_error checked_err;
+};
+
+static void go_on(struct rd_fetch *f);
+
+int rd_fetch_open(struct rd_daemon *d, struct rd_fetch **out) {
+    struct rd_fetch *f = calloc(1, sizeof *f);
+    if (!f)
+        return -ENOMEM;
+    f->d = d;
+    f->folder = f->fd = f->checked_fd = -1;
+    f->writer.data = f->checker.data = f;
+    *out = f;
+    return 0;
+}
+
+void rd_fetch_free(struct rd_fetch *f) {
+    if (!f)
+        return;
+    es_close(&f->fd);
+    es_close(&f->checked_fd);
+    es_close(&f->folder);
+    free(f->outline);
+    free(f->part);
+    free(f->inbox);
+    free(f->outbox);
+    free(f);
+}
+
+/* ---- choosing a peer ---- */
+
+static bool usable(const struct rd_daemon *d, size_t peer) {
+    return peer < d->book.count && peer != d->book.self && rd_net_is_up(d->net, peer) && d->peers[peer].raft_id != 0;
+}
+
+/* Chooses the next peer, preferring those that do not lead. False: none is available. */
+static bool choose(struct rd_fetch *f) {
+    const struct rd_daemon *d = f->d;
+    size_t leader = rd_member_peer(d, d->leader), n = d->book.count, usables = 0;
+    size_t order[REP_SERVERS_MAX];
+    for (size_t i = 0; i < n; i++)
+        if (usable(d, i) && i != leader)
+            order[usables++] = i;
+    if (usable(d, leader))
+        order[usables++] = leader;
+    if (usables == 0 || (usables == 1 && order[0] == leader && n > 2 && rd_now(d) < f->wait_until))
+        return false;
+    f->peer = order[f->tried % usables];
+    return true;
+}
+
+/* The threads are using files and the outline. */
+static bool working(const struct rd_fetch *f) {
+    return f->writing || f->checking;
+}
+
+static void close_segment(struct rd_fetch *f) {
+    es_close(&f->fd);
+    f->begun_segment = false;
+    f->inbox_len = 0;
+}
+
+/* Starts to fetch what the leader has requested, keeping verified parts. */
+static void ask(struct rd_fetch *f) {
+    struct rd_daemon *d = f->d;
+    unsigned char m[RD_ASK_SIZE];
+    uint64_t now = rd_now(d);
+    if (now < f->rest_until || working(f))
+        return;
+    if (!choose(f)) {
+        f->rest_until = now + (now < f->wait_until ? WAIT_MS / 6 : REST_MS);
+        return;
+    }
+    close_segment(f);
+    f->state = ASKING;
+    f->upto = f->want.last_index;
+    f->checksum = f->want.last_checksum;
+    f->heard = now;
+    if (f->part_count && f->part[f->part_count - 1].end.index <= rep_committed(d->driver))
+        f->part_count = 0; /* the log has caught up in another way */
+    uint64_t have = f->part_count ? f->part[f->part_count - 1].end.index : rep_committed(d->driver);
+    rd_ask_manifest_encode(
+        &(struct rd_ask_manifest){.number = ++f->number, .first = have + 1, .upto = f->upto, .checksum = f->checksum},
+        m);
+    rd_net_send(d->net, f->peer, &(struct rep_bytes){m, sizeof m}, 1);
+}
+
+static void try_another(struct rd_fetch *f) {
+    f->change = working(f);
+    if (f->change)
+        return;
+    f->tried++;
+    f->number++; /* ignore late answers */
+    close_segment(f);
+    f->state = ASKING;
+    if (f->tried % f->d->book.count == 0)
+        f->rest_until = rd_now(f->d) + REST_MS;
+    ask(f);
+}
+
+/* Pauses until there may be space again. */
+static void rest(struct rd_fetch *f) {
+    if (!f->full)
+        rd_say(f->d, "disk full: fetching will resume when there is space");
+    f->full = true;
+    f->rest_until = rd_now(f->d) + FULL_MS;
+}
+
+/* There is no space for the fetched data, which will be requested again. */
+static void no_space(struct rd_fetch *f) {
+    f->number++;
+    f->change = false;
+    close_segment(f);
+    f->state = ASKING;
+    rest(f);
+}
+
+/* ---- the threads ---- */
+
+static void write_work(uv_work_t *work) {
+    struct rd_fetch *f = work->data;
+    f->err = (struct esdb_error){0};
+    f->code = 0;
+    for (size_t at = 0, len; f->code == 0 && at < f->outbox_len; at += len) {
+        len = f->outbox_len - at < WRITE_BYTES ? f->outbox_len - at : WRITE_BYTES;
+        f->code = es_pwrite(f->fd, f->outbox + at, len, f->outbox_at + at);
+        if (f->code == 0)
+            f->code = es_write_through(f->fd, f->outbox_at + at, len);
+    }
+    if (f->code < 0)
+        es_fail(&f->err, f->code, "%s: writing fetched data", f->d->options->store);
+}
+
+/* True: the disk failed, and the node stops. Data that could not be written may still be readable after a restart, and
+ * would then pass verification, so the part is removed. */
+static bool disk_failed(struct rd_fetch *f, const struct es_outline *segment, int code, const struct esdb_error *why) {
+    if (code >= 0 || code == ESDB_ECORRUPT || rd_is_full(code))
+        return false;
+    es_part_remove(f->folder, segment->first_index);
+    if (!f->d->stopping)
+        *f->d->err = *why;
+    rd_daemon_stop(f->d, code);
+    return true;
+}
+
+static void write_done(uv_work_t *work, int status) {
+    struct rd_fetch *f = work->data;
+    struct rd_daemon *d = f->d;
+    (void)status;
+    f->writing = false;
+    if (disk_failed(f, &f->outline[f->at], f->code, &f->err) || d->stopping)
+        return;
+    if (rd_is_full(f->code)) {
+        no_space(f);
+        return;
+    }
+    f->written += f->outbox_len;
+    if (f->change)
+        try_another(f);
+    else
+        go_on(f);
+}
+
+/* Passes the received chunks to the writing thread. */
+static void write_on(struct rd_fetch *f) {
+    if (f->writing || !f->begun_segment || f->inbox_len == 0)
+        return;
+    unsigned char *swap = f->outbox;
+    f->outbox = f->inbox;
+    f->outbox_len = f->inbox_len;
+    f->outbox_at = f->written;
+    f->inbox = swap;
+    f->inbox_len = 0;
+    f->writing = uv_queue_work(&f->d->loop, &f->writer, write_work, write_done) == 0;
+}
+
+static void check_work(uv_work_t *work) {
+    struct rd_fetch *f = work->data;
+    const struct es_outline *segment = &f->outline[f->at - 1];
+    f->checked_err = (struct esdb_error){0};
+    f->checked_code = es_part_check(rd_log_db(f->d->log), f->checked_fd, segment->first_index, segment->size, &f->begin,
+                                    &f->checked, &f->checked_err);
+}
+
+static struct es_part_begin after(const struct es_part *p) {
+    return (struct es_part_begin){.index = p->end.index,
+                                  .position = p->end.end_position,
+                                  .checksum = p->end.checksum,
+                                  .last_epoch_us = p->end.last_epoch_us,
+                                  .term = p->term};
+}
+
+static bool keep_part(struct rd_fetch *f) {
+    if (f->part_count == f->part_capacity) {
+        size_t room = f->part_capacity ? f->part_capacity * 2 : 64;
+        struct es_part *more = realloc(f->part, room * sizeof *more);
+        if (!more)
+            return false;
+        f->part = more;
+        f->part_capacity = room;
+    }
+    f->part[f->part_count++] = f->checked;
+    return true;
+}
+
+/* After verification. False: it does not match the leader's log. */
+static bool fits(struct rd_fetch *f) {
+    const struct fmt_mark *end = &f->checked.end;
+    if (f->at < f->count || (end->index == f->upto && end->checksum == f->checksum))
+        return true;
+    rd_say(f->d, "%s sent frames that differ from the leader's", f->d->book.nodes[f->peer].name);
+    return false;
+}
+
+/* The rest of the segment at the end of the log is invalid on every node: they have compacted that segment, so their
+ * bytes do not continue the local ones. */
+static bool was_compacted(struct rd_fetch *f) {
+    struct rd_daemon *d = f->d;
+    size_t usables = 0;
+    for (size_t i = 0; i < d->book.count; i++)
+        usables += usable(d, i);
+    if (f->checked_code != ESDB_ECORRUPT || f->begin.base == 0 || f->tried + 1 < usables)
+        return false;
+    rd_daemon_stop(d, es_fail(d->err, ESDB_EUNAVAILABLE,
+                              "%s: the missing part of segment %016llx was compacted on the other nodes (esdb-raftd "
+                              "--rejoin fetches everything)",
+                              d->options->store, (unsigned long long)f->outline[f->at - 1].first_index));
+    return true;
+}
+
+static void check_done(uv_work_t *work, int status) {
+    struct rd_fetch *f = work->data;
+    struct rd_daemon *d = f->d;
+    (void)status;
+    f->checking = false;
+    f->heard = rd_now(d); /* there may have been no request in the meantime */
+    es_close(&f->checked_fd);
+    if (disk_failed(f, &f->outline[f->at - 1], f->checked_code, &f->checked_err) || d->stopping)
+        return;
+    if (rd_is_full(f->checked_code)) /* some file systems report this only now, and have lost the written data */
+        rest(f);
+    else if (f->checked_code < 0)
+        rd_say(d, "%s sent damaged data: %s", d->book.nodes[f->peer].name, f->checked_err.text);
+    if (f->checked_code < 0 || !fits(f)) {
+        es_part_remove(f->folder, f->outline[f->at - 1].first_index);
+        if (!was_compacted(f))
+            try_another(f);
+        return;
+    }
+    if (!keep_part(f)) {
+        rd_daemon_stop(d, es_fail(d->err, -ENOMEM, "%s: out of memory for fetched data", d->options->store));
+        return;
+    }
+    f->begin = after(&f->checked);
+    f->tried = 0;
+    if (f->change)
+        try_another(f);
+    else
+        go_on(f);
+}
+
+/* Passes a complete segment to the verifying thread. True: the next one can start. */
+static bool check_on(struct rd_fetch *f) {
+    if (working(f) || !f->begun_segment || f->inbox_len > 0 || f->written < f->size)
+        return false;
+    f->checked_fd = f->fd;
+    f->fd = -1;
+    f->begun_segment = false;
+    f->base = 0;
+    f->at++;
+    f->checking = uv_queue_work(&f->d->loop, &f->checker, check_work, check_done) == 0;
+    return f->checking;
+}
+
+/* ---- fetching ---- */
+
+/* False: not now, or the node stops. */
+static bool begin_segment(struct rd_fetch *f) {
+    struct rd_daemon *d = f->d;
+    uint64_t have = 0, segment = f->outline[f->at].first_index;
+    struct esdb_error err = {0};
+    f->size = f->outline[f->at].size;
+    int rc = es_part_open(rd_log_db(d->log), f->folder, segment, f->base, &f->fd, &have, &err);
+    if (rd_is_full(rc)) {
+        no_space(f);
+        return false;
+    }
+    if (rc < 0) {
+        *d->err = err;
+        rd_daemon_stop(d, rc);
+        return false;
+    }
+    f->asked = f->came = f->written = have < f->size ? have : f->size;
+    f->begun_segment = true;
+    return true;
+}
+
+static void ask_chunks(struct rd_fetch *f) {
+    struct rd_daemon *d = f->d;
+    while (f->asked < f->size && f->asked - f->written + RD_CHUNK_BYTES <= WINDOW) {
+        unsigned char m[RD_ASK_SIZE];
+        uint64_t left = f->size - f->asked;
+        uint32_t len = left < RD_CHUNK_BYTES ? (uint32_t)left : RD_CHUNK_BYTES;
+        rd_ask_chunk_encode(&(struct rd_ask_chunk){f->number, f->outline[f->at].first_index, f->asked, len}, m);
+        if (!rd_net_send(d->net, f->peer, &(struct rep_bytes){m, sizeof m}, 1))
+            return;
+        f->asked += len;
+    }
+}
+
+/* Returns the number of bytes that the installation will copy into the log: of segments that are partially present, in
+ * the log or among the fetched parts. */
+static uint64_t copied(const struct rd_fetch *f) {
+    uint64_t bytes = 0;
+    for (size_t i = 0; i < f->part_count; i++)
+        if (i == 0 || !f->part[i].rolls)
+            bytes += f->part[i].size - f->part[i].base;
+    return bytes;
+}
+
+static void finished(struct rd_fetch *f) {
+    struct rd_daemon *d = f->d;
+    f->rest_until = 0;
+    if (!rd_has_space(d, copied(f))) {
+        f->heard = rd_now(d);
+        f->rest_until = f->heard + FULL_MS;
+        return;
+    }
+    f->full = false;
+    free(f->outline);
+    f->outline = NULL;
+    f->count = f->at = 0;
+    if (f->want.last_index != f->upto) { /* the leader has advanced meanwhile */
+        ask(f);
+        return;
+    }
+    f->state = DONE;
+    rd_say(d, "fetched %llu KB, up to frame %llu", (unsigned long long)(f->bytes >> 10), (unsigned long long)f->upto);
+    rd_daemon_act(d, rep_fetched(d->driver, rd_now(d), f->upto));
+}
+
+static void tell_progress(struct rd_fetch *f) {
+    struct rd_daemon *d = f->d;
+    if (rd_now(d) < f->told + TELL_MS)
+        return;
+    f->told = rd_now(d);
+    rd_say(d, "fetching from %s: segment %zu of %zu, %llu KB so far", d->book.nodes[f->peer].name, f->at + 1, f->count,
+           (unsigned long long)(f->bytes >> 10));
+}
+
+static void go_on(struct rd_fetch *f) {
+    if (f->state != FETCHING || f->d->stopping)
+        return;
+    do {
+        if (!f->begun_segment && f->at == f->count) {
+            if (!f->checking)
+                finished(f);
+            return;
+        }
+        if (!f->begun_segment && !begin_segment(f))
+            return;
+        ask_chunks(f);
+        write_on(f);
+    } while (check_on(f));
+    tell_progress(f);
+}
+
+static bool take_chunk(struct rd_fetch *f, const struct rd_chunk *p) {
+    if (f->state != FETCHING || !f->begun_segment || p->number != f->number ||
+        p->segment != f->outline[f->at].first_index || p->offset != f->came || p->offset + p->len > f->asked)
+        return true; /* late, or not what was requested */
+    f->heard = rd_now(f->d);
+    if (p->len == 0) {
+        try_another(f);
+        return true;
+    }
+    if ((!f->inbox && !(f->inbox = malloc(WINDOW))) || (!f->outbox && !(f->outbox = malloc(WINDOW))))
+        return true;
+    memcpy(f->inbox + f->inbox_len, p->at, p->len);
+    f->inbox_len += p->len;
+    f->came += p->len;
+    f->bytes += p->len;
+    go_on(f);
+    return true;
+}
+
+/* ---- manifests ---- */
+
+/* Determines the start of the first part: after the committed frame, or after the parts fetched so far. False: the
+ * manifest does not include it. */
+static bool begin_manifest(struct rd_fetch *f) {
+    uint64_t segment = 0;
+    if (f->part_count > 0 && !f->part[f->part_count - 1].rolls)
+        f->part_count--; /* its segment has grown since then: fetch it as a whole */
+    if (f->part_count > 0) {
+        f->begin = after(&f->part[f->part_count - 1]);
+        segment = f->begin.index + 1;
+    } else {
+        rd_log_lacks(f->d->log, &segment, &f->begin);
+    }
+    if (segment == 0)
+        segment = 1;
+    f->at = 0;
+    while (f->at < f->count && f->outline[f->at].first_index < segment)
+        f->at++;
+    return f->at < f->count && f->outline[f->at].first_index == segment;
+}
+
+static void took_manifest(struct rd_fetch *f, const struct rd_manifest *m) {
+    struct rd_daemon *d = f->d;
+    if (f->state != ASKING || m->number != f->number || m->upto != f->upto || working(f))
+        return;
+    free(f->outline);
+    f->outline = m->count ? malloc(m->count * sizeof *f->outline) : NULL;
+    f->count = f->outline ? m->count : 0;
+    for (uint32_t i = 0; i < f->count; i++)
+        rd_outline_decode(m, i, &f->outline[i]);
+    struct esdb_error err = {0};
+    if (f->folder < 0)
+        f->folder = es_part_folder(rd_log_db(d->log), &err);
+    if (rd_is_full(f->folder)) {
+        no_space(f);
+        return;
+    }
+    if (f->folder < 0) {
+        *d->err = err;
+        rd_daemon_stop(d, f->folder);
+        return;
+    }
+    if (!begin_manifest(f)) {
+        try_another(f);
+        return;
+    }
+    uint64_t bytes = 0;
+    for (size_t i = f->at; i < f->count; i++)
+        bytes += f->outline[i].size;
+    if (!f->full)
+        rd_say(d, "too far behind: fetching %zu segments, at most %llu KB, from %s", f->count - f->at,
+               (unsigned long long)((bytes - f->begin.base) >> 10), d->book.nodes[f->peer].name);
+    f->told = rd_now(d);
+    f->heard = rd_now(d);
+    f->base = f->begin.base;
+    f->state = FETCHING;
+    go_on(f);
+}
+
+bool rd_fetch_take(struct rd_fetch *f, size_t peer, const unsigned char *bytes, size_t len, unsigned type,
+                   const char **why) {
+    struct rd_manifest m;
+    struct rd_chunk p;
+    *why = type == RD_MANIFEST ? rd_manifest_decode(bytes, len, &m) : rd_chunk_decode(bytes, len, &p);
+    if (*why)
+        return false;
+    if (peer != f->peer)
+        return true;
+    if (type == RD_CHUNK)
+        return take_chunk(f, &p);
+    took_manifest(f, &m);
+    return true;
+}
+
+/* ---- what the driver asks for ---- */
+
+void rd_fetch_want(struct rd_fetch *f, const struct rep_install *install) {
+    bool new = f->want.last_index != install->last_index || f->want.last_checksum != install->last_checksum;
+    f->want = *install;
+    f->want.configuration = NULL;
+    if (f->state == IDLE || (f->state == DONE && new)) {
+        f->tried = 0;
+        f->wait_until = rd_now(f->d) + WAIT_MS; /* prefer a follower: load on the leader delays appends */
+        f->bytes = f->state == IDLE ? 0 : f->bytes;
+        f->state = ASKING;
+        ask(f);
+    } else if (f->state == DONE)
+        f->tell = true;
+}
+
+/* Another leader may still have had the missing frames. What was fetched, now or in an earlier run, is then useless. */
+static void clean_up(struct rd_fetch *f) {
+    uint64_t committed = rep_committed(f->d->driver), before = f->committed;
+    bool needless = f->state == IDLE ? !f->clean && before != 0 && committed > before : committed >= f->want.last_index;
+    f->committed = committed;
+    if (!needless || working(f))
+        return;
+    close_segment(f);
+    es_close(&f->folder);
+    f->number++; /* ignore late answers */
+    f->part_count = 0;
+    f->full = f->change = f->tell = false;
+    f->rest_until = 0;
+    f->state = IDLE;
+    f->clean = true;
+    es_part_remove_all(rd_log_db(f->d->log));
+}
+
+void rd_fetch_tick(struct rd_fetch *f) {
+    clean_up(f);
+    if (f->state == DONE && f->tell) {
+        f->tell = false;
+        rd_daemon_act(f->d, rep_fetched(f->d->driver, rd_now(f->d), f->upto));
+    }
+    if (f->state == IDLE || f->state == DONE || working(f))
+        return;
+    if (f->rest_until && rd_now(f->d) >= f->rest_until && (f->state == ASKING || f->at == f->count)) {
+        f->rest_until = 0;
+        if (f->state == ASKING)
+            ask(f);
+        else
+            go_on(f);
+    } else if (rd_now(f->d) >= f->heard + PATIENCE_MS && rd_now(f->d) >= f->rest_until)
+        try_another(f);
+}
+
+void rd_fetch_down(struct rd_fetch *f, size_t peer) {
+    if (f->state != IDLE && f->state != DONE && peer == f->peer)
+        try_another(f);
+}
+
+int rd_fetch_install(struct rd_fetch *f, uint64_t index, struct esdb_error *err) {
+    struct rd_daemon *d = f->d;
+    if (f->state != DONE || f->part_count == 0 || f->part[f->part_count - 1].end.index != index)
+        return es_fail(err, ESDB_ECORRUPT, "%s: frame %llu was not fetched", d->options->store,
+                       (unsigned long long)index);
+    uint64_t began = rd_now(d);
+    es_close(&f->folder);
+    int rc = rd_log_install(d->log, f->part, f->part_count, err);
+    if (rc == 0) /* now, while no quorum depends on this node */
+        rc = rd_log_index(d->log, err);
+    if (rc == 0)
+        rd_say(d, "installed fetched frames up to %llu in %llu ms", (unsigned long long)index,
+               (unsigned long long)(rd_now(d) - began));
+    f->part_count = 0;
+    f->state = IDLE;
+    return rc;
+}

@@ -1,0 +1,150 @@
+/* health.h: how nodes probe each other, and what they conclude.
+ *
+ *   prober.c       sends a probe and collects its answers; has the layout of the messages
+ *   node_report.c  answers probes: first from the event loop, then again after a thread has read the store
+ *   health.c       probes every node periodically, and keeps its state
+ *   survey.c       probes on behalf of esdb-cluster, which compares the reports */
+#ifndef RD_HEALTH_H
+#define RD_HEALTH_H
+
+#include "replicate/node/daemon_internal.h"
+
+/* ---- for the rest of the daemon ---- */
+
+int rd_health_open(struct rd_daemon *d, struct rd_health **out);
+void rd_health_close(struct rd_health *h); /* after the event loop has ended; NULL is allowed */
+void rd_health_tick(struct rd_health *h);
+
+size_t rd_health_size_max(unsigned type); /* 0: another type */
+/* Returns whether a message is a probe or answers one. A node without a store takes these, too. */
+bool rd_health_is_message(const unsigned char *bytes);
+bool rd_health_take(struct rd_health *h, size_t peer, const unsigned char *bytes, size_t len, const char **why);
+
+bool rd_survey_is_question(const char *question);
+/* Handles a request of a local client. The answer is passed to rd_client_text unless the client is forgotten first. */
+void rd_survey_add(struct rd_health *h, void *client, uint64_t number, const char *question);
+void rd_survey_forget(struct rd_health *h, void *client);
+
+/* Returns what was committed here one to two seconds ago. A node that has this much does not count as lagging. */
+uint64_t rd_health_settled(const struct rd_health *h);
+/* Returns whether this node lacks frames that another one had committed a second ago, or has not caught up with a
+ * leader since it started. */
+bool rd_health_is_behind(const struct rd_health *h);
+
+/* ---- reports ---- */
+
+/* What a probe found. The numbers up to RD_STALLED are sent in reports, and never change. */
+enum rd_condition {
+    RD_OK = 0,
+    /* it answers, and can read its store */
+    RD_DISK_FULL = 1,
+    RD_CATCHING_UP = 2,
+    RD_NO_LEADER = 3,
+    RD_REMOVED = 4,
+    /* its event loop answers */
+    RD_NO_STORE = 5,
+    RD_UNREADABLE = 6,
+    RD_STALLED = 7, /* the read of its store has not finished */
+    /* it does not answer */
+    RD_SILENT, /* although it is connected */
+    RD_UNREACHABLE,
+    RD_OTHER_INCARNATION,
+};
+
+#define RD_REPORT_ERROR_SIZE 192u
+
+struct rd_report {
+    enum rd_condition condition;
+    bool leads;
+    bool older; /* it speaks protocol 1: the term is unknown, and `committed` is only a lower bound */
+    uint64_t incarnation, term, committed;
+    /* A committed frame, whose checksum covers all frames before it: the one that was asked for or, if that was
+     * scavenged, the next one that has kept its checksum. Index 0: none. */
+    uint64_t index, checksum;
+    char error[RD_REPORT_ERROR_SIZE]; /* RD_UNREADABLE */
+};
+
+const char *rd_condition_word(enum rd_condition c); /* "no_store"; esdb-cluster knows these words */
+const char *rd_condition_text(enum rd_condition c); /* "has no store yet" */
+
+/* ---- prober.c ---- */
+
+struct rd_probe {
+    /* set by the owner */
+    size_t peer;    /* may be this node */
+    uint64_t index; /* of the frame to report; 0: the newest committed one */
+    bool patient;   /* wait for a connection */
+    void (*done)(struct rd_probe *p);
+    void *context;
+    /* the result */
+    struct rd_report report;
+    /* internal */
+    struct rd_probe *next;
+    uint64_t number, deadline, send_at; /* number 0: not in progress */
+};
+
+/* p->done is called later, from the event loop, unless the probe is cancelled first. */
+void rd_probe_start(struct rd_health *h, struct rd_probe *p, uint64_t timeout_ms);
+void rd_probe_cancel(struct rd_health *h, struct rd_probe *p); /* harmless if it is not in progress */
+void rd_probes_tick(struct rd_health *h);
+/* Sends this node's report to the node that asked for it, which may be this one. */
+void rd_probe_answer(struct rd_health *h, size_t peer, uint64_t number, const struct rd_report *r);
+
+/* ---- node_report.c ---- */
+
+#define RD_REPORTS_MAX 64u /* that wait for a read of the store */
+
+struct rd_reporter {
+    struct {
+        size_t peer;
+        uint64_t number, index;
+    } queue[RD_REPORTS_MAX];
+    size_t first, count;
+    bool working;
+    uv_work_t work;
+    /* of the thread */
+    uint64_t index, checksum;
+    int code;
+    struct esdb_error err;
+};
+
+void rd_report_request(struct rd_health *h, size_t peer, uint64_t number, uint64_t index);
+/* Returns this node's condition, as far as it is known without reading the store. */
+enum rd_condition rd_own_condition(const struct rd_health *h);
+
+/* ---- health.c ---- */
+
+enum rd_state { RD_UNKNOWN, RD_HEALTHY, RD_SUSPECT, RD_FAILED, RD_STATES };
+const char *rd_state_word(enum rd_state s);
+
+struct rd_node_health {
+    char name[RD_NAME_MAX + 1]; /* "": it is not probed */
+    enum rd_state state;
+    uint64_t failures; /* consecutive ones */
+    bool has_failed;   /* and has not been healthy since */
+    struct rd_report report;
+    struct rd_probe probe;
+    uint64_t probed_at; /* 0: never */
+};
+
+struct rd_survey;
+
+struct rd_health {
+    struct rd_daemon *d;
+    struct rd_node_health nodes[REP_SERVERS_MAX]; /* in the order of the address book */
+    struct rd_probe *probes;                      /* in progress */
+    uint64_t number;                              /* of the latest probe */
+    struct rd_reporter reporter;
+    struct rd_survey *surveys;
+    uint64_t samples[2], sampled_at; /* of the committed index, older one first */
+    uint64_t goal, goal_at;          /* what a leader has reported as committed, and when; goal 0: reached */
+    bool caught_up;                  /* at least once */
+};
+
+/* Updates the state of a node with the result of a probe. */
+void rd_health_note(struct rd_health *h, size_t peer, const struct rd_report *r);
+
+/* Returns whether this node should get requests; otherwise *why completes "this node ...". */
+bool rd_health_is_ready(const struct rd_health *h, const char **why);
+
+#endif

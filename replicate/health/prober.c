@@ -1,0 +1,239 @@
+/* prober.c: probes a node at three depths: the connection, its event loop, and a read of its store.
+ *
+ * RD_PROBE is answered by two reports: RD_STALLED at once, and the node's real condition after the read.
+ *
+ *   RD_PROBE    8 u64 number   16 u64 index of the frame to report; 0: the newest committed one
+ *   RD_REPORT   8 u64 number   16 u32 condition   20 u32 flags; bit 0: it leads   24 u64 incarnation   32 u64 term
+ *              40 u64 committed index   48 u64 index and 56 u64 checksum of the frame   64 text of an error
+ *
+ * A node that speaks protocol 1 knows neither. Its event loop answers RD_ASK_COMMITTED instead. Then it is asked for
+ * the manifest of a single frame, which it sends only if it finds that frame committed, with the same checksum, on its
+ * disk. */
+#include <string.h>
+
+#include "format/bytes.h"
+#include "replicate/health/health.h"
+#include "replicate/fetch/segment_protocol.h"
+
+enum { RD_PROBE = 40, RD_REPORT = 41 };
+#define PROBE_SIZE 24u
+#define REPORT_HEAD 64u
+#define LEADS 1u
+
+#define OURS (UINT64_C(1) << 63) /* set in the numbers of probes, unlike in those of reads and fetches */
+#define RESEND_MS 250u           /* an answer is dropped if the connection in its direction is not up yet */
+#define REFUSED_MS 3000u         /* a node that was refused introduces itself again sooner than this */
+
+/* ---- probes in progress ---- */
+
+static struct rd_probe *find(const struct rd_health *h, size_t peer, uint64_t number) {
+    struct rd_probe *p = h->probes;
+    while (p && (p->number != number || p->peer != peer))
+        p = p->next;
+    return p;
+}
+
+void rd_probe_cancel(struct rd_health *h, struct rd_probe *p) {
+    struct rd_probe **at = &h->probes;
+    while (*at && *at != p)
+        at = &(*at)->next;
+    if (*at)
+        *at = p->next;
+    p->number = 0;
+}
+
+static void finish(struct rd_health *h, struct rd_probe *p) {
+    rd_probe_cancel(h, p);
+    p->done(p);
+}
+
+static bool is_answered(const struct rd_probe *p) {
+    return p->report.condition <= RD_STALLED;
+}
+
+static void take_report(struct rd_health *h, size_t peer, uint64_t number, const struct rd_report *r) {
+    struct rd_probe *p = find(h, peer, number);
+    if (!p)
+        return;
+    p->report = *r;
+    if (r->condition != RD_STALLED)
+        finish(h, p);
+}
+
+/* ---- asking ---- */
+
+/* Returns the incarnation for which a peer is being refused; 0: none. */
+static uint64_t other_incarnation(const struct rd_daemon *d, size_t peer) {
+    const struct rd_peer *p = &d->peers[peer];
+    struct rd_log_about own;
+    rd_log_about(d->log, &own);
+    if (p->incarnation == d->roster.supersedes && p->version >= RD_VERSION_MEMBERS) /* it stops when it learns that */
+        return 0;
+    return p->incarnation != own.incarnation && rd_now(d) - p->heard < REFUSED_MS ? p->incarnation : 0;
+}
+
+static bool send_probe(struct rd_daemon *d, const struct rd_probe *p) {
+    unsigned char m[PROBE_SIZE] = {0};
+    if (rd_net_version(d->net, p->peer) < RD_VERSION_MEMBERS)
+        return rd_send_number(d, p->peer, RD_ASK_COMMITTED, p->number);
+    fmt_put16(m, RD_PROBE);
+    fmt_put32(m + 4, sizeof m);
+    fmt_put64(m + 8, p->number);
+    fmt_put64(m + 16, p->index);
+    return rd_net_send(d->net, p->peer, &(struct rep_bytes){m, sizeof m}, 1);
+}
+
+/* Sends or repeats a probe that has no answer yet, and notes what is known so far. */
+static void keep_asking(struct rd_daemon *d, struct rd_probe *p) {
+    p->report.incarnation = other_incarnation(d, p->peer);
+    p->report.condition = p->report.incarnation           ? RD_OTHER_INCARNATION
+                          : rd_net_is_up(d->net, p->peer) ? RD_SILENT
+                                                          : RD_UNREACHABLE;
+    if (p->report.condition == RD_SILENT && rd_now(d) >= p->send_at && send_probe(d, p))
+        p->send_at = rd_now(d) + RESEND_MS;
+}
+
+void rd_probe_start(struct rd_health *h, struct rd_probe *p, uint64_t timeout_ms) {
+    p->number = OURS | ++h->number;
+    p->deadline = rd_now(h->d) + timeout_ms;
+    p->send_at = 0;
+    p->report = (struct rd_report){0};
+    p->next = h->probes;
+    h->probes = p;
+    if (p->peer == h->d->book.self)
+        rd_report_request(h, p->peer, p->number, p->index);
+    else
+        keep_asking(h->d, p);
+}
+
+static bool is_over(const struct rd_daemon *d, const struct rd_probe *p) {
+    return rd_now(d) >= p->deadline || (!p->patient && p->report.condition > RD_SILENT);
+}
+
+void rd_probes_tick(struct rd_health *h) {
+    for (struct rd_probe *p = h->probes; p; p = p->next)
+        if (!is_answered(p))
+            keep_asking(h->d, p);
+    for (struct rd_probe *p = h->probes; p;) {
+        if (!is_over(h->d, p)) {
+            p = p->next;
+            continue;
+        }
+        finish(h, p);
+        p = h->probes; /* its owner may have cancelled others */
+    }
+}
+
+/* ---- nodes that speak protocol 1 ---- */
+
+/* Its event loop has answered: asks whether it has a frame that is committed here. */
+static void take_committed(struct rd_health *h, struct rd_probe *p, const unsigned char *bytes) {
+    struct rd_daemon *d = h->d;
+    struct rep_frame f;
+    unsigned char m[RD_ASK_SIZE];
+    uint64_t index = p->index ? p->index : rd_health_settled(h);
+    bool leads = fmt_get32(bytes + 24) == 0;
+    p->report = (struct rd_report){.condition = RD_OK,
+                                   .older = true,
+                                   .leads = leads,
+                                   .incarnation = d->peers[p->peer].incarnation,
+                                   .committed = leads ? fmt_get64(bytes + 16) : 0};
+    if (index > rep_committed(d->driver) || !rd_log_look(d->log, index, &f)) {
+        finish(h, p);
+        return;
+    }
+    p->report.condition = RD_STALLED;
+    p->report.index = index;
+    p->report.checksum = f.checksum;
+    rd_ask_manifest_encode(&(struct rd_ask_manifest){p->number, index, index, f.checksum}, m);
+    rd_net_send(d->net, p->peer, &(struct rep_bytes){m, sizeof m}, 1);
+}
+
+static void take_manifest(struct rd_health *h, struct rd_probe *p, bool has_frame) {
+    struct rd_report *r = &p->report;
+    r->condition = has_frame ? RD_OK : RD_CATCHING_UP;
+    if (!has_frame)
+        r->index = r->checksum = 0;
+    if (r->committed < r->index)
+        r->committed = r->index;
+    finish(h, p);
+}
+
+static const char *take_older(struct rd_health *h, size_t peer, const unsigned char *bytes, size_t len) {
+    struct rd_probe *p = find(h, peer, fmt_get64(bytes + 8));
+    struct rd_manifest m;
+    if (fmt_get16(bytes) == RD_COMMITTED) {
+        if (len != RD_COMMITTED_SIZE)
+            return "sent an invalid answer";
+        if (p && !is_answered(p))
+            take_committed(h, p, bytes);
+        return NULL;
+    }
+    const char *why = rd_manifest_decode(bytes, len, &m);
+    if (!why && p && p->report.older)
+        take_manifest(h, p, m.count > 0);
+    return why;
+}
+
+/* ---- messages ---- */
+
+void rd_probe_answer(struct rd_health *h, size_t peer, uint64_t number, const struct rd_report *r) {
+    unsigned char m[REPORT_HEAD] = {0};
+    const struct rep_bytes parts[] = {{m, sizeof m}, {(const unsigned char *)r->error, strlen(r->error)}};
+    if (peer == h->d->book.self) {
+        take_report(h, peer, number, r);
+        return;
+    }
+    if (rd_net_version(h->d->net, peer) < RD_VERSION_MEMBERS) /* it may have been downgraded since it asked */
+        return;
+    fmt_put16(m, RD_REPORT);
+    fmt_put32(m + 4, (uint32_t)(parts[0].len + parts[1].len));
+    fmt_put64(m + 8, number);
+    fmt_put32(m + 16, r->condition);
+    fmt_put32(m + 20, r->leads ? LEADS : 0);
+    fmt_put64(m + 24, r->incarnation);
+    fmt_put64(m + 32, r->term);
+    fmt_put64(m + 40, r->committed);
+    fmt_put64(m + 48, r->index);
+    fmt_put64(m + 56, r->checksum);
+    rd_net_send(h->d->net, peer, parts, 2);
+}
+
+static bool decode_report(const unsigned char *at, size_t len, struct rd_report *out) {
+    if (len < REPORT_HEAD || len - REPORT_HEAD >= sizeof out->error || fmt_get32(at + 16) > RD_STALLED ||
+        fmt_get32(at + 20) > LEADS)
+        return false;
+    *out = (struct rd_report){.condition = (enum rd_condition)fmt_get32(at + 16),
+                              .leads = fmt_get32(at + 20) == LEADS,
+                              .incarnation = fmt_get64(at + 24),
+                              .term = fmt_get64(at + 32),
+                              .committed = fmt_get64(at + 40),
+                              .index = fmt_get64(at + 48),
+                              .checksum = fmt_get64(at + 56)};
+    memcpy(out->error, at + REPORT_HEAD, len - REPORT_HEAD);
+    return true;
+}
+
+size_t rd_health_size_max(unsigned type) {
+    return type == RD_PROBE ? PROBE_SIZE : type == RD_REPORT ? REPORT_HEAD + RD_REPORT_ERROR_SIZE - 1 : 0;
+}
+
+bool rd_health_is_message(const unsigned char *bytes) {
+    unsigned type = fmt_get16(bytes);
+    return rd_health_size_max(type) || ((type == RD_COMMITTED || type == RD_MANIFEST) && fmt_get64(bytes + 8) & OURS);
+}
+
+bool rd_health_take(struct rd_health *h, size_t peer, const unsigned char *bytes, size_t len, const char **why) {
+    struct rd_report r;
+    unsigned type = fmt_get16(bytes);
+    *why = NULL;
+    if (type == RD_PROBE && len == PROBE_SIZE)
+        rd_report_request(h, peer, fmt_get64(bytes + 8), fmt_get64(bytes + 16));
+    else if (type == RD_REPORT && decode_report(bytes, len, &r))
+        take_report(h, peer, fmt_get64(bytes + 8), &r);
+    else if (type == RD_PROBE || type == RD_REPORT)
+        *why = "sent an invalid probe or report";
+    else
+        *why = take_older(h, peer, bytes, len);
+    return *why == NULL;
+}

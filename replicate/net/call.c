@@ -1,0 +1,120 @@
+#include "replicate/net/call.h"
+
+#include <errno.h>
+#include <netdb.h>
+#include <poll.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "format/bytes.h"
+#include "libcore/os/calls.h"
+#include "replicate/net/inbox.h"
+
+struct call {
+    int fd;
+    uint64_t deadline;
+    struct rd_handshake handshake;
+};
+
+/* The functions here return 0 or -errno. */
+static int connect_to(struct call *c, const struct addrinfo *a, int timeout_ms) {
+    int error = 0;
+    socklen_t len = sizeof error;
+    c->fd = socket(a->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    if (c->fd < 0 || (connect(c->fd, a->ai_addr, a->ai_addrlen) < 0 && errno != EINPROGRESS))
+        return -errno;
+    if (poll(&(struct pollfd){.fd = c->fd, .events = POLLOUT}, 1, timeout_ms) != 1)
+        return -ETIMEDOUT;
+    return getsockopt(c->fd, SOL_SOCKET, SO_ERROR, &error, &len) < 0 ? -errno : -error;
+}
+
+static int shake_hands(struct call *c) {
+    static const size_t sizes[] = {RD_ANSWER_SIZE, RD_READY_SIZE};
+    unsigned char in[RD_ANSWER_SIZE];
+    int rc = 0;
+    for (size_t i = 0, used; rc == 0 && i < sizeof sizes / sizeof *sizes; i++) {
+        rc = es_send_all(c->fd, c->handshake.out, c->handshake.out_len, c->deadline);
+        if (rc == 0)
+            rc = es_receive_all(c->fd, in, sizes[i], c->deadline);
+        if (rc == 0 && rd_handshake_feed(&c->handshake, in, sizes[i], &used, NULL) < 0)
+            rc = -EPROTO;
+    }
+    return rc;
+}
+
+static int send_request(struct call *c, const char *request) {
+    unsigned char plain[REP_MESSAGE_HEAD + RD_CALL_MAX] = {0},
+                                           record[sizeof plain + RD_RECORD_HEADER + RD_RECORD_OVERHEAD];
+    size_t len = REP_MESSAGE_HEAD + strnlen(request, RD_CALL_MAX);
+    fmt_put16(plain, RD_CALL);
+    fmt_put32(plain + 4, (uint32_t)len);
+    memcpy(plain + REP_MESSAGE_HEAD, request, len - REP_MESSAGE_HEAD);
+    return es_send_all(c->fd, record, rd_channel_seal(&c->handshake.channel, plain, len, true, record), c->deadline);
+}
+
+static size_t size_max(void *context, unsigned type) {
+    (void)context;
+    return type == RD_REPLY ? RD_REPLY_HEAD + RD_ROSTER_TEXT_MAX : 0;
+}
+
+static int receive_reply(struct call *c, int *code, struct rd_document *text) {
+    unsigned char plain[RD_RECORD_DATA_MAX], bytes[4096];
+    struct rd_inbox in = {.plain = plain};
+    int rc = 0;
+    while (rc == 0) {
+        ssize_t n = es_receive_some(c->fd, bytes, sizeof bytes, c->deadline);
+        const unsigned char *at = bytes;
+        size_t len = n > 0 ? (size_t)n : 0;
+        rc = n < 0    ? (int)n
+             : n == 0 ? -ECONNRESET
+                      : rd_inbox_take(&in, &c->handshake.channel, &at, &len, size_max, NULL, NULL);
+    }
+    if (rc > 0 && in.message.len < RD_REPLY_HEAD)
+        rc = -EPROTO;
+    if (rc > 0) {
+        *code = (int)(int32_t)fmt_get32(in.message.at + REP_MESSAGE_HEAD);
+        rd_document_put(text, "%.*s", (int)(in.message.len - RD_REPLY_HEAD),
+                        (const char *)in.message.at + RD_REPLY_HEAD);
+    }
+    rd_inbox_release(&in);
+    return rc < 0 ? rc : 0;
+}
+
+/* Returns NULL after a reply, or else the reason. */
+static const char *converse(struct call *c, const char *request, int *code, struct rd_reply *out) {
+    out->accepted = true;
+    int rc = shake_hands(c);
+    if (rc < 0)
+        return rc == -ETIMEDOUT ? "no answer" : "it does not accept the key";
+    out->reached = true;
+    if (c->handshake.version < RD_VERSION_MEMBERS)
+        return "it runs an earlier version";
+    rc = send_request(c, request);
+    if (rc == 0)
+        rc = receive_reply(c, code, &out->text);
+    return rc < 0 ? "no answer" : NULL;
+}
+
+int rd_call(const struct rd_identity *self, const unsigned char store_id[16], const unsigned char key[RD_KEY_SIZE],
+            const struct rd_address *address, const char *request, uint64_t timeout_ms, struct rd_reply *out) {
+    const struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICSERV};
+    struct addrinfo *found = NULL;
+    char port[8];
+    int code = ESDB_EUNAVAILABLE;
+    *out = (struct rd_reply){0};
+    snprintf(port, sizeof port, "%u", address->port);
+    const char *why = gai_strerror(getaddrinfo(address->host, port, &hints, &found));
+    for (const struct addrinfo *a = found; a && !out->reached; a = a->ai_next) {
+        struct call c = {.deadline = es_monotonic_ms() + timeout_ms};
+        rd_handshake_start(&c.handshake, self, store_id, key);
+        int rc = connect_to(&c, a, (int)timeout_ms);
+        why = rc < 0 ? esdb_strerror(rc) : converse(&c, request, &code, out);
+        rd_handshake_release(&c.handshake);
+        es_close(&c.fd);
+    }
+    if (found)
+        freeaddrinfo(found);
+    if (why)
+        rd_document_put(&out->text, "%s", why);
+    return code;
+}

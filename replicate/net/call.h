@@ -1,0 +1,24 @@
+/* call.h: a single request to a running node, answered on the same connection. A node makes calls before it takes part
+ * in the cluster: to join it, and to recover it. They block. WIRE.md section 5. */
+#ifndef RD_CALL_H
+#define RD_CALL_H
+
+#include "replicate/membership/roster.h"
+
+#define RD_CALL 52u  /* 16 the request, as text */
+#define RD_REPLY 53u /* 16 i32 code; 20 text */
+#define RD_CALL_MAX 1024u
+#define RD_REPLY_HEAD 20u
+
+struct rd_reply {
+    bool accepted; /* something at the address has accepted the connection */
+    bool reached;  /* the node has proved who it is, even if it did not reply */
+    struct rd_document text;
+};
+
+/* Calls the node with `key` at `address`. Returns the code of its reply, or ESDB_EUNAVAILABLE if there is none within
+ * timeout_ms for each of the host's addresses; the text then says why. */
+int rd_call(const struct rd_identity *self, const unsigned char store_id[16], const unsigned char key[RD_KEY_SIZE],
+            const struct rd_address *address, const char *request, uint64_t timeout_ms, struct rd_reply *out);
+
+#endif

@@ -1,0 +1,75 @@
+/* reload.c: reads the configuration again, on SIGHUP. A file with errors changes nothing. */
+#include <stddef.h>
+#include <string.h>
+
+#include "replicate/node/daemon_internal.h"
+
+#define FIELD(name, member) \
+    { name, offsetof(struct rd_config, member), sizeof((struct rd_config *)0)->member }
+
+/* Settings that are only used at startup. The parser zeroes what follows a string, so they compare as bytes. */
+static const struct {
+    const char *name;
+    size_t at, size;
+} fixed[] = {
+    FIELD("store", store),
+    FIELD("store_id", store_id),
+    FIELD("key_file", key_file),
+    FIELD("listen", listen),
+    FIELD("metrics", metrics),
+    FIELD("discovery", discovery),
+    FIELD("join_secret_file", join_secret_file),
+    FIELD("election_timeout", election_timeout_ms),
+    FIELD("heartbeat", heartbeat_ms),
+    FIELD("limits.clients", clients_max),
+};
+
+static void keep_fixed(struct rd_daemon *d, struct rd_config *fresh) {
+    for (size_t i = 0; i < sizeof fixed / sizeof *fixed; i++) {
+        char *to = (char *)fresh + fixed[i].at;
+        const char *from = (const char *)d->config + fixed[i].at;
+        if (memcmp(to, from, fixed[i].size) != 0)
+            rd_say(d, "%s: %s has changed; restart esdb-raftd to apply it", d->options->config_file, fixed[i].name);
+        memcpy(to, from, fixed[i].size);
+    }
+}
+
+static bool lists(const struct rd_config *c, const char *name) {
+    for (size_t i = 0; i < c->peer_count; i++)
+        if (strcmp(c->peers[i].name, name) == 0)
+            return true;
+    return false;
+}
+
+static void release_unlisted(struct rd_daemon *d) {
+    for (size_t i = 0; i < d->book.count; i++) {
+        struct rd_node *node = &d->book.nodes[i];
+        if (!node->configured || lists(d->config, node->name))
+            continue;
+        node->configured = false;
+        if (!rd_is_removed(d, node->name))
+            rd_say(d, "%s is no longer in the configuration, but stays a member until you run esdb-cluster remove %s",
+                   node->name, node->name);
+    }
+}
+
+void rd_reload(struct rd_daemon *d) {
+    struct esdb_error err = {0};
+    struct rd_config fresh;
+    int rc = rd_config_load(d->options->config_file, &fresh, &err);
+    if (rc == 0 && strcmp(fresh.node, d->config->node) != 0) {
+        rd_say(d, "%s: node has changed; keeping the previous configuration", d->options->config_file);
+        return;
+    }
+    if (rc < 0 || rd_config_check_key(&fresh, d->options->self->public_key, &err) < 0) {
+        rd_say(d, "%s; keeping the previous configuration", err.text);
+        return;
+    }
+    keep_fixed(d, &fresh);
+    d->settings = fresh;
+    if (!fresh.join_secret_file[0]) /* which admits nodes without an entry */
+        release_unlisted(d);
+    rd_contacts_configure(d);
+    rd_contacts_changed(d);
+    rd_say(d, "reloaded %s", d->options->config_file);
+}

@@ -1,0 +1,61 @@
+/* request.h: an append in progress; shared by requests.c, which describes its states, and submit.c. */
+#ifndef RD_REQUEST_H
+#define RD_REQUEST_H
+
+#include "replicate/node/daemon_internal.h"
+
+#define BY_ID ((unsigned)ESDB_IDEMPOTENT | (unsigned)ESDB_IDEMPOTENT_ANYWHERE)
+
+enum state { QUEUED, SUBMITTED, FORWARDED, WAITING, PUBLISHING, GONE };
+
+struct request {
+    struct request *next;
+    struct rd_requests *all;
+    enum state state;
+    void *client;                   /* for a local client; NULL: the client has gone, or it is from a peer */
+    bool local, own;                /* own: from this node itself, without a client */
+    size_t peer;                    /* the peer; for a forwarded request, its leader */
+    uint64_t origin;                /* raft id of the sending peer; a node with another id would not know the request */
+    uint64_t client_number, number; /* number of the request at its origin, and ours */
+    uint64_t began, deadline;
+    uint64_t term; /* from a peer, or forwarded: the only term in which it may be written */
+    unsigned flags;
+    bool repeated;     /* another node may have written it */
+    bool alone;        /* it could not share a frame */
+    bool ends_segment; /* has no events: struct es_append_request */
+    esdb_batch *batch;
+    struct es_buffer bytes;  /* the request, for forwarding */
+    uint64_t index, token;   /* SUBMITTED: index of its frame, and number of the first request in it */
+    uint32_t behind;         /* events of other requests that follow its own in that frame */
+    struct es_buffer answer; /* WAITING, PUBLISHING */
+    int code;                /* of that answer */
+    uint32_t events;
+    uint64_t rests; /* answer when this is committed */
+};
+
+struct rd_requests {
+    struct rd_daemon *d;
+    struct rd_dedup *dedup;
+    esdb_batch *together; /* the events of requests that share a frame */
+    struct request *first, **last;
+    size_t count;
+    uint64_t number;
+    uint64_t overdue; /* a frame that was not published in time; receipts do not wait again until it is */
+    unsigned walking; /* the list is being walked: finished requests stay in it until then */
+    bool any_gone;
+};
+
+void rd_request_answer(struct request *q, int code, const struct esdb_receipt *receipt, const struct esdb_error *err);
+__attribute__((format(printf, 3, 4))) void rd_request_refuse(struct request *q, int code, const char *format, ...);
+
+/* Keeps the answer until frame `rests` is committed here. False: out of memory. */
+bool rd_request_keep_answer(struct request *q, int code, const struct esdb_receipt *receipt,
+                            const struct esdb_error *err, uint64_t rests);
+
+/* A peer's request from another term, or after its client may have retried elsewhere. */
+bool rd_request_is_late(const struct request *q);
+
+/* Submits the request, and perhaps those after it. False: not now; it stays queued, and so do those after it. */
+bool rd_request_submit(struct request *q);
+
+#endif

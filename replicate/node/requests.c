@@ -1,0 +1,454 @@
+/* requests.c: appends in progress.
+ *
+ *     QUEUED ----- this node leads: prepared, submitted -----> SUBMITTED --- committed --> answered
+ *       |  ^                                                      | another entry is there: nothing was written
+ *       |  +-----------------------------------------------------+
+ *       |  +-- lost its connection, or its leader: again, by event ids --+
+ *       v  |                                                             |
+ *     another node leads: FORWARDED ------------------------------------+--- answer of the leader --> PUBLISHING
+ *
+ *     WAITING: the answer is known, but depends on frames that are not committed yet (a conflict, or existing events).
+ *     PUBLISHING: the leader has committed it. The client is answered once this node has too, so that it can read its own write.
+ *
+ * Only the node that received a request from its client repeats it. If another node may already have written it, it is
+ * repeated with ESDB_IDEMPOTENT, so that it is written only once. If it times out before that is decided, the outcome
+ * is unknown.
+ *
+ * A forwarded copy may arrive late, after another copy, or a retry by the client through another node, was written, and
+ * could not be recognized as a duplicate. It is therefore valid only in one term, in which the leader knows everything
+ * written before, and only until the client is told that the outcome is unknown. That deadline refers to the leader's
+ * clock (leader_clock.c).
+ *
+ * If a client dies, its user may retry immediately. A request not yet sent to a leader is then dropped. For a copy
+ * already in transit, the leader knows when the request began: if an idempotent request has written one of its event
+ * ids since then (dedup.c), the ids of the copy are looked up, too. */
+#include <errno.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "format/bytes.h"
+#include "format/system_streams.h"
+#include "libcore/append/append_wire.h"
+#include "libcore/base/error.h"
+#include "replicate/node/request.h"
+
+#define FORWARD_MARGIN_MS 100
+#define TIMEOUT_MAX_MS 3600000u
+#define PUBLISH_MS 5000u /* how long a receipt waits for this node to catch up */
+
+int rd_requests_open(struct rd_daemon *d, struct rd_requests **out) {
+    struct rd_requests *r = calloc(1, sizeof *r);
+    if (!r)
+        return -ENOMEM;
+    r->d = d;
+    r->last = &r->first;
+    *out = r;
+    r->dedup = rd_dedup_open();
+    return r->dedup ? esdb_batch_open(&r->together) : -ENOMEM;
+}
+
+static void free_request(struct request *q) {
+    esdb_batch_close(q->batch);
+    es_buffer_release(&q->bytes);
+    es_buffer_release(&q->answer);
+    free(q);
+}
+
+void rd_requests_close(struct rd_requests *r) {
+    if (!r)
+        return;
+    while (r->first) {
+        struct request *q = r->first;
+        r->first = q->next;
+        free_request(q);
+    }
+    rd_dedup_close(r->dedup);
+    esdb_batch_close(r->together);
+    free(r);
+}
+
+size_t rd_requests_count(const struct rd_requests *r) {
+    return r->count;
+}
+
+/* Walks along the list are enclosed in walk() and walked(), since a step may finish other requests. */
+static struct request *walk(struct rd_requests *r) {
+    r->walking++;
+    return r->first;
+}
+
+static void walked(struct rd_requests *r) {
+    if (--r->walking > 0 || !r->any_gone)
+        return;
+    r->any_gone = false;
+    for (struct request **at = &r->first; *at;) {
+        struct request *q = *at;
+        if (q->state != GONE) {
+            at = &q->next;
+            continue;
+        }
+        *at = q->next;
+        free_request(q);
+    }
+    r->last = &r->first;
+    while (*r->last)
+        r->last = &(*r->last)->next;
+}
+
+static void drop(struct request *q) {
+    struct rd_requests *r = q->all;
+    walk(r);
+    q->state = GONE;
+    q->client = NULL;
+    r->any_gone = true;
+    r->count--;
+    walked(r);
+}
+
+/* ---- answers ---- */
+
+static void deliver(struct request *q, const unsigned char *bytes, size_t len) {
+    struct rd_daemon *d = q->all->d;
+    if (q->local && q->client)
+        rd_client_answer(q->client, bytes, len);
+    else if (!q->local && d->peers[q->peer].raft_id == q->origin)
+        rd_net_send(d->net, q->peer, &(struct rep_bytes){bytes, len}, 1);
+    drop(q);
+}
+
+static void count(const struct request *q, int code, uint32_t events) {
+    struct rd_daemon *d = q->all->d;
+    if (q->own)
+        return;
+    d->counted.appends += code == 0;
+    d->counted.events += code == 0 ? events : 0;
+    d->counted.refusals += code < 0;
+}
+
+void rd_request_answer(struct request *q, int code, const struct esdb_receipt *receipt, const struct esdb_error *err) {
+    struct es_buffer out = {0};
+    struct rd_requests *r = q->all;
+    count(q, code, receipt ? receipt->count : 0);
+    if (es_answer_encode(q->client_number, code, receipt, err, &out) < 0)
+        rd_daemon_stop(r->d, es_fail(r->d->err, -ENOMEM, "an answer"));
+    else
+        deliver(q, out.at, out.len);
+    es_buffer_release(&out);
+}
+
+void rd_request_refuse(struct request *q, int code, const char *format, ...) {
+    struct esdb_error err = {.code = code};
+    va_list args;
+    va_start(args, format);
+    vsnprintf(err.text, sizeof err.text, format, args);
+    va_end(args);
+    rd_request_answer(q, code, NULL, &err);
+}
+
+/* Delivers the answer that was kept while WAITING or PUBLISHING. */
+static void deliver_kept(struct request *q) {
+    count(q, q->code, q->events);
+    deliver(q, q->answer.at, q->answer.len);
+}
+
+static void time_is_up(struct request *q) {
+    const struct rd_daemon *d = q->all->d;
+    struct rd_diagnosis why;
+    char names[RD_NAMES_SIZE];
+    if (q->state == PUBLISHING) { /* it is committed, so it has succeeded */
+        q->all->overdue = q->rests;
+        deliver_kept(q);
+        return;
+    }
+    rd_explain(d, &why);
+    if (d->ready && !rd_members_joined(d)) {
+        rd_members_missing(d, names);
+        rd_diagnose(&why,
+                    "appends are waiting for configured nodes that have not joined yet: %s (start them, or run "
+                    "esdb-cluster remove NODE)",
+                    names);
+    }
+    if (q->repeated || q->state == SUBMITTED || q->state == FORWARDED)
+        rd_request_refuse(
+            q, ESDB_EUNKNOWN,
+            "%s: not confirmed in time by a majority, so it is unknown whether the event was stored (a retry with the "
+            "same event_id and --idempotent is safe)",
+            q->all->d->options->store);
+    else
+        rd_request_refuse(q, ESDB_EUNAVAILABLE, "%s: %s; nothing was written", q->all->d->options->store, why.text);
+}
+
+bool rd_request_keep_answer(struct request *q, int code, const struct esdb_receipt *receipt,
+                            const struct esdb_error *err, uint64_t rests) {
+    q->answer.len = 0;
+    q->rests = rests;
+    q->code = code;
+    q->events = receipt ? receipt->count : 0;
+    return es_answer_encode(q->client_number, code, receipt, err, &q->answer) == 0;
+}
+
+static void settle(struct request *q, enum rep_answer result) {
+    if (result == REP_WRITTEN) {
+        struct esdb_receipt receipt;
+        struct esdb_error err = {0};
+        int rc = rd_log_receipt(q->all->d->log, q->batch, q->index, q->behind, &receipt, &err);
+        rd_request_answer(q, rc < 0 ? ESDB_EUNKNOWN : 0, &receipt, &err);
+    } else if (q->local)
+        q->state = QUEUED; /* another entry was committed there: this one was not written and never will be */
+    else
+        rd_request_refuse(q, RD_ENOTLEADER, "not the leader");
+}
+
+void rd_requests_answered(struct rd_requests *r, void *token, enum rep_answer result) {
+    for (struct request *q = walk(r); q; q = q->next)
+        if (q->state == SUBMITTED && q->token == (uintptr_t)token)
+            settle(q, result);
+    walked(r);
+}
+
+void rd_requests_committed(struct rd_requests *r) {
+    uint64_t committed = rep_committed(r->d->driver);
+    for (struct request *q = walk(r); q; q = q->next)
+        if ((q->state == WAITING || q->state == PUBLISHING) && q->rests <= committed)
+            deliver_kept(q);
+    walked(r);
+}
+
+/* ---- to the leader ---- */
+
+/* False: the leader cannot be reached now. */
+static bool forward(struct request *q) {
+    struct rd_daemon *d = q->all->d;
+    size_t leader = rd_member_peer(d, d->leader);
+    uint64_t now = rd_now(d);
+    unsigned char head[RD_FORWARD_HEAD] = {0};
+    if (leader == d->book.count || !rd_net_is_up(d->net, leader) || q->deadline <= now)
+        return false;
+    const struct rd_peer *p = &d->peers[leader];
+    if (p->clock == 0) /* it will send its clock in a moment */
+        return false;
+    uint64_t left = q->deadline - now, margin = left > 2 * FORWARD_MARGIN_MS ? FORWARD_MARGIN_MS : 1;
+    q->number = ++q->all->number; /* the answer to an earlier copy does not apply to this one */
+    fmt_put64(q->bytes.at + 8, q->number);
+    fmt_put32(q->bytes.at + 16, q->flags | (q->repeated ? ESDB_IDEMPOTENT : 0));
+    fmt_put16(head, RD_FORWARD);
+    fmt_put32(head + 4, (uint32_t)(sizeof head + q->bytes.len));
+    fmt_put64(head + 8, q->number);
+    fmt_put64(head + 16, d->term);
+    fmt_put64(head + 24, rd_clock_at(p, q->deadline) - margin);
+    fmt_put64(head + 32, rd_clock_at(p, q->began));
+    const struct rep_bytes parts[] = {{head, sizeof head}, {q->bytes.at, q->bytes.len}};
+    if (!rd_net_send(d->net, leader, parts, 2))
+        return false;
+    q->state = FORWARDED;
+    q->peer = leader;
+    q->term = d->term;
+    return true;
+}
+
+/* Repeats requests that a former leader may or may not have written. */
+static void again(struct request *q) {
+    q->state = QUEUED;
+    q->repeated = true;
+}
+
+void rd_requests_down(struct rd_requests *r, size_t peer) {
+    for (struct request *q = r->first; q; q = q->next)
+        if (q->state == FORWARDED && q->peer == peer)
+            again(q);
+}
+
+void rd_requests_role(struct rd_requests *r) {
+    size_t leader = rd_member_peer(r->d, r->d->leader);
+    rd_clock_broadcast(r->d);
+    for (struct request *q = r->first; q; q = q->next) {
+        if (q->state == FORWARDED && r->d->leader != 0 && q->peer != leader)
+            again(q);
+        else if (q->state == WAITING && !r->d->leads) /* the frames it depends on may have been truncated */
+            q->state = QUEUED;
+    }
+}
+
+/* ---- new and finished requests ---- */
+
+static struct request *new_request(struct rd_requests *r, const unsigned char *bytes, size_t len, bool is_forwarded,
+                                   int *code, struct esdb_error *err) {
+    struct es_append_request head;
+    struct request *q = calloc(1, sizeof *q);
+    if (!q) {
+        *code = es_fail(err, -ENOMEM, "a request");
+        return NULL;
+    }
+    q->all = r;
+    *code = esdb_batch_open(&q->batch);
+    if (*code == 0 && is_forwarded)
+        *code = es_append_decode_forwarded(bytes, len, &head, q->batch, err);
+    else if (*code == 0)
+        *code = es_append_decode(bytes, len, &head, q->batch, err);
+    if (*code == 0)
+        *code = es_buffer_add(&q->bytes, bytes, len);
+    if (*code < 0) {
+        free_request(q);
+        return NULL;
+    }
+    q->client_number = head.number;
+    q->number = ++r->number;
+    q->flags = head.flags;
+    q->ends_segment = head.ends_segment;
+    q->began = rd_now(r->d);
+    q->deadline = q->began + (head.timeout_ms < TIMEOUT_MAX_MS ? head.timeout_ms : TIMEOUT_MAX_MS);
+    *r->last = q;
+    r->last = &q->next;
+    r->count++;
+    return q;
+}
+
+void rd_requests_add(struct rd_requests *r, void *client, const unsigned char *bytes, size_t len) {
+    struct esdb_error err = {0};
+    int code;
+    struct request *q = new_request(r, bytes, len, false, &code, &err);
+    if (q) {
+        q->local = true;
+        q->client = client;
+        return;
+    }
+    struct es_buffer out = {0};
+    err.code = code;
+    if (es_answer_encode(fmt_get64(bytes + 8), code, NULL, &err, &out) == 0)
+        rd_client_answer(client, out.at, out.len);
+    es_buffer_release(&out);
+}
+
+void rd_requests_add_own(struct rd_requests *r, const struct esdb_new_event *e, int64_t expected, uint32_t timeout_ms) {
+    const struct es_append_request head = {.flags = ESDB_IDEMPOTENT | ESDB_USE_RESERVE, .timeout_ms = timeout_ms};
+    struct es_buffer bytes = {0};
+    struct esdb_error err;
+    esdb_batch *b = NULL;
+    int rc = esdb_batch_open(&b);
+    if (rc == 0)
+        rc = esdb_batch_add(b, e, &err);
+    if (rc == 0 && expected != ESDB_ANY)
+        rc = esdb_batch_expect(b, e->stream_id, expected, &err);
+    if (rc == 0)
+        rc = es_append_encode(&head, b, &bytes);
+    struct request *q = rc == 0 ? new_request(r, bytes.at, bytes.len, false, &rc, &err) : NULL;
+    if (q)
+        q->local = q->own = true;
+    es_buffer_release(&bytes);
+    esdb_batch_close(b);
+}
+
+void rd_requests_forget(struct rd_requests *r, void *client) {
+    for (struct request *q = r->first; q; q = q->next)
+        if (q->local && q->client == client)
+            q->client = NULL; /* a request already sent to a leader continues, since it may have been written */
+}
+
+static bool take_request(struct rd_requests *r, size_t peer, const unsigned char *bytes, size_t len, const char **why) {
+    struct esdb_error err = {0};
+    int code;
+    struct request *q = len < RD_FORWARD_HEAD + ES_WIRE_HEAD
+                            ? NULL
+                            : new_request(r, bytes + RD_FORWARD_HEAD, len - RD_FORWARD_HEAD, true, &code, &err);
+    if (!q) {
+        *why = "sent an invalid request";
+        return false;
+    }
+    q->peer = peer;
+    q->origin = r->d->peers[peer].raft_id;
+    q->term = fmt_get64(bytes + 16);
+    q->deadline = fmt_get64(bytes + 24);
+    q->began = fmt_get64(bytes + 32);
+    if (!r->d->ready || rd_request_is_late(q))
+        rd_request_refuse(q, RD_ENOTLEADER, "not the leader");
+    return true;
+}
+
+/* The leader has committed the frame, but readers on this node do not see it until this node has, too. A node that
+ * cannot catch up soon answers at once. */
+static void answer_when_published(struct request *q, const struct esdb_receipt *receipt) {
+    struct rd_daemon *d = q->all->d;
+    uint64_t index = receipt->frame_index, latest = rd_now(d) + PUBLISH_MS;
+    bool behind = d->full || rep_committed(d->driver) < q->all->overdue;
+    if (behind || rep_committed(d->driver) >= index || !rd_request_keep_answer(q, 0, receipt, NULL, index)) {
+        rd_request_answer(q, 0, receipt, NULL);
+        return;
+    }
+    q->state = PUBLISHING;
+    q->deadline = q->deadline < latest ? q->deadline : latest;
+    rd_daemon_act(d, rep_learn_commit(d->driver, rd_now(d), q->term, index));
+}
+
+static bool take_answer(struct rd_requests *r, const unsigned char *bytes, size_t len) {
+    uint64_t number = fmt_get64(bytes + 8);
+    struct request *q = r->first;
+    while (q && !(q->number == number && q->state == FORWARDED))
+        q = q->next;
+    if (!q) /* timed out, or repeated */
+        return true;
+    struct esdb_receipt receipt;
+    struct esdb_error err = {0};
+    int code = es_answer_decode(bytes, len, q->batch, &receipt, &err);
+    if (code == RD_ENOTLEADER) {
+        q->state = QUEUED;
+        return true;
+    }
+    if (code < 0 && code != ESDB_ECONFLICT &&
+        q->repeated) { /* this copy was not written, but an earlier one may have been */
+        time_is_up(q);
+        return true;
+    }
+    if (code == 0 && q->repeated && !(q->flags & BY_ID))
+        receipt.existed = false;
+    if (code == 0)
+        answer_when_published(q, &receipt);
+    else
+        rd_request_answer(q, code, NULL, &err);
+    return true;
+}
+
+bool rd_requests_take(struct rd_requests *r, size_t peer, const unsigned char *bytes, size_t len, const char **why) {
+    if (fmt_get16(bytes) == RD_FORWARD)
+        return take_request(r, peer, bytes, len, why);
+    return take_answer(r, bytes, len);
+}
+
+void rd_requests_tick(struct rd_requests *r) {
+    uint64_t now = rd_now(r->d);
+    rd_clock_broadcast(r->d);
+    for (struct request *q = walk(r); q; q = q->next)
+        if (q->state != GONE && (q->deadline <= now || (q->state == PUBLISHING && r->d->full)))
+            time_is_up(q);
+    walked(r);
+}
+
+/* Before all configured nodes have joined, only changes to the set of nodes are accepted. */
+static bool may_write(const struct request *q) {
+    const esdb_batch *b = q->batch;
+    if (rd_members_joined(q->all->d))
+        return true;
+    if (es_batch_streams(b) != 1)
+        return false;
+    struct esdb_text name = es_batch_name(b, es_batch_stream_at(b, 0));
+    return name.len == sizeof FMT_CLUSTER_STREAM - 1 && memcmp(name.at, FMT_CLUSTER_STREAM, name.len) == 0;
+}
+
+void rd_requests_pump(struct rd_requests *r) {
+    struct rd_daemon *d = r->d;
+    bool go_on = true;
+    for (struct request *q = walk(r); q && go_on && !d->stopping; q = q->next) {
+        if (q->state != QUEUED)
+            continue;
+        if (q->local && !q->client && !q->own)
+            drop(q);
+        else if (d->ready)
+            go_on = !may_write(q) || rd_request_submit(q);
+        else if (!q->local)
+            rd_request_refuse(q, RD_ENOTLEADER, "not the leader");
+        else if (d->leader != 0 && !d->leads && !rd_was_removed(d))
+            go_on = forward(q);
+    }
+    walked(r);
+}

@@ -1,0 +1,321 @@
+/* sources.c: see sources.h.
+ *
+ * The definition of a link vouches for the copies that it has made of users' streams. It cannot for those of an earlier link of
+ * the same name, nor for its own if they were made from such copies. Those are checked one by one, by the source that each
+ * records. A single one refuses the whole request: otherwise a count or a filter would tell of it. */
+#include "serve/auth/sources.h"
+
+#include "serve/http/server.h"
+#include "format/system_streams.h"
+
+#define LINK_DEPTH_MAX 16 /* of links that select links */
+#define CREATED_ANEW "%s: the link was created anew while it was read"
+
+struct noted_link {
+    char name[ESDB_LINK_NAME_MAX + 1];
+    uint64_t created_us; /* tells it from other links of this name */
+    uint64_t earlier_copies;
+    bool is_read;               /* by the request, and not only by another link */
+    bool needs_every_copy;      /* its new copies are checked one by one */
+    struct es_copy_range reach; /* these two as in the walk that has found it */
+    const char *projection;
+};
+
+/* A walk from the streams of a query, through links, to the streams of users. */
+struct walk {
+    struct http_request *r;
+    enum esdb_action action;
+    struct es_copy_range reach; /* the copies that the request can get at */
+    const char *projection;     /* a name whose state, if it has one, it gets as well; NULL: none */
+    int depth;
+    bool is_copied;       /* the streams are not read by the request, but by a link with a program */
+    bool has_predecessor; /* result: they include that of a link whose name an earlier one had */
+};
+
+static bool allow_streams(struct walk *w, const struct esdb_query *q);
+
+static struct http_sources *sources_of(const struct http_request *r) {
+    return &cmd_http_exchange(r)->sources;
+}
+
+static size_t link_count(const struct http_sources *s) {
+    return s->links.len / sizeof(struct noted_link);
+}
+
+static struct noted_link *link_at(const struct http_sources *s, size_t i) {
+    return (struct noted_link *)(void *)s->links.at + i;
+}
+
+/* ---- noting names ---- */
+
+static bool look_at_log(struct http_request *r, uint64_t *end, int64_t *link_creations) {
+    struct esdb_error err = {0};
+    int rc = esdb_end_position(r->db, end, &err);
+
+    if (rc == 0 && link_creations)
+        rc = esdb_stream_version_at(r->db, cmd_text(FMT_LINK_CREATIONS_STREAM), *end, link_creations, &err);
+    return rc == 0 || cmd_http_fail(r, rc, &err);
+}
+
+/* Comes before a name is looked up, so that no later change is missed. */
+static bool watch(struct http_request *r) {
+    struct http_sources *s = sources_of(r);
+
+    if (!s->is_watched)
+        s->is_watched = look_at_log(r, &s->checked_end, &s->link_creations);
+    return s->is_watched;
+}
+
+/* Returns the note for a link. NULL: the name has had another definition during the request, and the answer is a problem. There
+ * may have been any number in between, so what was read meanwhile must not leave. */
+static struct noted_link *note(struct http_request *r, const struct esdb_link_info *info) {
+    struct http_sources *s = sources_of(r);
+    struct noted_link link = {.created_us = info->created_us};
+
+    memcpy(link.name, info->name.at, info->name.len);
+    for (size_t i = 0; i < link_count(s); i++) {
+        if (strcmp(link_at(s, i)->name, link.name) != 0)
+            continue;
+        if (link_at(s, i)->created_us == link.created_us)
+            return link_at(s, i);
+        cmd_http_problem(r, 503, 6, CREATED_ANEW, link.name);
+        return NULL;
+    }
+    cmd_http_add(&s->links, (const char *)&link, sizeof link);
+    return link_at(s, link_count(s) - 1);
+}
+
+/* ---- copies ---- */
+
+/* Returns what is left to check of a range without an end. */
+static struct es_copy_range *rest_of(struct http_request *r, const char *link, const struct es_copy_range *range) {
+    struct http_scans *scans = cmd_http_scans_of(cmd_http_exchange(r));
+    const char *token = esdb_token_link(cmd_http_token(r), 0)->id;
+    struct http_scan *scan;
+
+    for (scan = scans->kept; scan < scans->kept + HTTP_SCANS_KEPT; scan++)
+        if (strcmp(scan->token, token) == 0 && strcmp(scan->link, link) == 0 && scan->asked.begin == range->begin &&
+            scan->asked.which == range->which)
+            return &scan->rest;
+    scan = &scans->kept[scans->oldest++ % HTTP_SCANS_KEPT];
+    snprintf(scan->token, sizeof scan->token, "%s", token);
+    snprintf(scan->link, sizeof scan->link, "%s", link);
+    scan->asked = scan->rest = *range;
+    return &scan->rest;
+}
+
+/* Checks the copies within reach that the definition does not vouch for: those below the version `vouched`. */
+static bool allow_copies(const struct walk *w, const char *link, struct esdb_text stream, uint64_t vouched) {
+    struct http_request *r = w->r;
+    struct es_copy_range range = w->reach;
+    struct esdb_error err = {0};
+    int rc = ESDB_END;
+
+    if (w->projection)
+        rc = es_projection_first_version(r->db, cmd_text(w->projection), stream, &range.begin, &err);
+    if (rc < 0)
+        return cmd_http_fail(r, rc, &err);
+    if (rc == 0)
+        range.which = ES_COPIES_EVER;
+    if (range.end > vouched)
+        range.end = vouched;
+    rc = es_token_check_copies(r->db, cmd_http_token(r), stream,
+                               range.end == UINT64_MAX ? rest_of(r, link, &range) : &range, &err);
+    if (rc == ESDB_EDENIED)
+        return cmd_http_problem(r, 403, 7, "%s: the token does not cover the copies that an earlier link has made",
+                                link);
+    return rc == 0 || cmd_http_fail(r, rc, &err);
+}
+
+/* ---- links ---- */
+
+/* `inner` is the walk that has allowed the link's selector. */
+static bool allow_records(struct walk *w, const struct walk *inner, const esdb_link *link) {
+    struct esdb_link_info info;
+    struct noted_link *noted;
+    struct esdb_text stream;
+
+    esdb_link_info(link, &info);
+    noted = note(w->r, &info);
+    if (!noted)
+        return false;
+    noted->earlier_copies = es_link_earlier_copies(link, &stream);
+    w->has_predecessor |= inner->has_predecessor || noted->earlier_copies > 0;
+    if (w->is_copied)
+        return true;
+    noted->is_read = true;
+    noted->needs_every_copy = info.stream.at && inner->has_predecessor;
+    if (w->reach.end == UINT64_MAX) /* not only one record, which stays as it is */
+        noted->reach = w->reach;
+    if (w->projection)
+        noted->projection = w->projection;
+    if (noted->needs_every_copy)
+        return allow_copies(w, noted->name, stream, UINT64_MAX);
+    return noted->earlier_copies == 0 || allow_copies(w, noted->name, stream, noted->earlier_copies);
+}
+
+/* A link shows what its sources contain. What is left of one that does not exist may come from any stream. */
+static bool allow_link(struct walk *w, struct esdb_text name) {
+    struct http_request *r = w->r;
+    bool is_restricted = !cmd_http_may_all(r, ESDB_STREAM_READ), is_allowed;
+    struct esdb_error err = {0};
+    struct esdb_link_info info;
+    esdb_selector *sources = NULL;
+    esdb_link *link = NULL;
+    struct walk inner = *w;
+    int rc;
+
+    if (w->depth == LINK_DEPTH_MAX)
+        return cmd_http_problem(r, 403, 7, "%.*s: links are nested too deeply", (int)name.len, name.at);
+    if (is_restricted && !watch(r))
+        return false;
+    if ((rc = esdb_link_open(r->db, name, &link, &err)) == 0) {
+        esdb_link_info(link, &info);
+        rc = esdb_selector_read(info.selector, &sources, &err);
+    }
+    if (rc == 0) {
+        inner.depth++;
+        inner.is_copied |= info.stream.at != NULL;
+        inner.has_predecessor = false;
+        is_allowed =
+            allow_streams(&inner, esdb_selector_query(sources)) && (!is_restricted || allow_records(w, &inner, link));
+    } else {
+        is_allowed = cmd_http_allow_pattern(r, ESDB_STREAM_READ, cmd_text("*")) &&
+                     (rc == ESDB_ENOTFOUND || cmd_http_fail(r, rc, &err));
+    }
+    esdb_selector_close(sources);
+    esdb_link_close(link);
+    return is_allowed;
+}
+
+static bool allow_streams(struct walk *w, const struct esdb_query *q) {
+    struct http_request *r = w->r;
+    bool is_allowed = true;
+
+    if (q->flags & ESDB_WITH_SYSTEM)
+        return cmd_http_refuse_system(r, cmd_text("--system"));
+    if (q->stream_count == 0 || q->flags & (ESDB_ALL | ESDB_REGEX))
+        is_allowed = cmd_http_allow_pattern(r, w->action, cmd_text("*"));
+    for (size_t i = 0; is_allowed && i < q->stream_count && !(q->flags & ESDB_REGEX); i++) {
+        struct esdb_text name = q->streams[i];
+
+        if (r->db && w->action == ESDB_STREAM_READ && fmt_is_link_stream(name))
+            is_allowed = allow_link(w, fmt_name_after(name, FMT_LINK_PREFIX));
+        else if (q->flags & ESDB_LITERAL)
+            is_allowed = cmd_http_allow(r, w->action, name);
+        else
+            is_allowed = cmd_http_allow_pattern(r, w->action, name);
+    }
+    return is_allowed;
+}
+
+/* ---- admitting ---- */
+
+static struct walk begin_walk(struct http_request *r, enum esdb_action action) {
+    struct walk w = {r, action, .reach = {0, UINT64_MAX, ES_COPIES_VISIBLE}};
+
+    if (cmd_http_parameter(r, "with-archive"))
+        w.reach.which = ES_COPIES_EVER;
+    else if (cmd_http_parameter(r, "as-of"))
+        w.reach.which = ES_COPIES_IN_LOG;
+    return w;
+}
+
+bool cmd_http_allow_query(struct http_request *r, enum esdb_action action, const struct esdb_query *q) {
+    struct walk w = begin_walk(r, action);
+
+    return allow_streams(&w, q);
+}
+
+bool cmd_http_allow_link(struct http_request *r, struct esdb_text name) {
+    struct walk w = begin_walk(r, ESDB_STREAM_READ);
+
+    return allow_link(&w, name);
+}
+
+bool cmd_http_allow_version(struct http_request *r, struct esdb_text stream, uint64_t version) {
+    struct walk w = {r, ESDB_STREAM_READ, .reach = {version, version + 1, ES_COPIES_EVER}};
+
+    return allow_streams(&w, &(struct esdb_query){.streams = &stream, .stream_count = 1, .flags = ESDB_LITERAL});
+}
+
+bool cmd_http_watch_subscription(struct http_request *r) {
+    if (cmd_http_is_owner(r))
+        return true;
+    sources_of(r)->subscription = r->names[0];
+    return watch(r);
+}
+
+void cmd_http_unwatch_subscription(const struct http_request *r) {
+    sources_of(r)->subscription = NULL;
+}
+
+bool cmd_http_allow_selected(struct http_request *r, const struct esdb_query *selected) {
+    struct walk w = begin_walk(r, ESDB_STREAM_READ);
+
+    w.projection = sources_of(r)->subscription;
+    return allow_streams(&w, selected);
+}
+
+/* ---- checking again ---- */
+
+static int allow_new_selector(void *r, const struct esdb_query *selected) {
+    return cmd_http_allow_selected(r, selected) ? 0 : ESDB_EDENIED;
+}
+
+/* Not only the present one: a tool may have used any of them. */
+static bool check_selectors(struct http_request *r) {
+    const struct http_sources *s = sources_of(r);
+    struct esdb_error err = {0};
+    int rc = es_selectors_since(r->db, cmd_text(s->subscription), s->checked_end, allow_new_selector, r, &err);
+
+    if (rc < 0 && err.code != 0)
+        cmd_http_fail(r, rc, &err);
+    return rc == 0;
+}
+
+static bool check_links(struct http_request *r, bool any_is_new) {
+    const struct http_sources *s = sources_of(r);
+
+    for (size_t i = 0; i < link_count(s); i++) {
+        struct noted_link link = *link_at(s, i); /* the list may move */
+        struct walk w = {r, ESDB_STREAM_READ, .reach = link.reach, .projection = link.projection};
+
+        if (link.is_read && (any_is_new || link.needs_every_copy) && !allow_link(&w, cmd_text(link.name)))
+            return false;
+    }
+    return true;
+}
+
+bool cmd_http_check_sources(struct http_request *r) {
+    struct http_sources *s = sources_of(r);
+    int64_t link_creations = s->link_creations;
+    uint64_t end;
+
+    if (!s->is_watched)
+        return true;
+    if (!look_at_log(r, &end, link_count(s) > 0 ? &link_creations : NULL))
+        return false;
+    if (end == s->checked_end)
+        return true;
+    if ((s->subscription && !check_selectors(r)) || !check_links(r, link_creations != s->link_creations))
+        return false;
+    s->checked_end = end;
+    s->link_creations = link_creations;
+    return true;
+}
+
+int cmd_http_check_copy(const struct http_request *r, const struct esdb_event *e, struct esdb_error *err) {
+    const struct http_sources *s = sources_of(r);
+
+    for (size_t i = 0; i < link_count(s) && fmt_is_link_stream(e->stream_id); i++) {
+        const struct noted_link *link = link_at(s, i);
+
+        if (e->version < link->earlier_copies &&
+            fmt_text_is(fmt_name_after(e->stream_id, FMT_LINK_PREFIX), link->name)) {
+            snprintf(err->text, sizeof err->text, CREATED_ANEW, link->name);
+            return err->code = ESDB_EUNAVAILABLE;
+        }
+    }
+    return 0;
+}

@@ -1,0 +1,383 @@
+/* read.c: GET and HEAD /ds/NAME: catch-up reads, long polls and server-sent events.
+ *
+ * Every step loads the stream and reads one chunk, so a reader that waits is only an offset. */
+#include <inttypes.h>
+#include <time.h>
+
+#include "serve/ds/stream.h"
+#include "serve/http/marks.h"
+#include "serve/http/memory.h"
+#include "format/text/base64.h"
+
+#define CHUNK_SIZE (1u << 20) /* an answer ends with the message that reaches this size */
+#define CHUNK_EVENTS 65536    /* since messages can be empty */
+
+/* The protocol's cursor, which keeps caches from repeating an answer: the number of an interval since 2024-10-09. */
+#define CURSOR_EPOCH_S 1728432000
+#define CURSOR_INTERVAL_S 20
+#define CURSOR_JITTER 180 /* intervals */
+
+struct reader {
+    enum { CATCH_UP, LONG_POLL, SSE } mode;
+    enum { FROM_START, FROM_NOW, FROM_OFFSET } from; /* as requested */
+    bool has_begun;
+    struct ds_offset offset; /* advances */
+    struct ds_generation generation;
+    uint64_t cursor; /* the lowest to answer with */
+    uint64_t due_ms; /* the end of a long poll, or the next keep-alive comment */
+    struct ds_stream stream;
+};
+
+static void release(struct http_request *r) {
+    free(r->state);
+}
+
+static bool is_at_tail(const struct reader *d) {
+    return d->offset.version >= d->stream.tail.version;
+}
+
+static uint64_t next_cursor(const struct reader *d) {
+    uint64_t now_s = cmd_epoch_us() / 1000000;
+    uint64_t interval = now_s > CURSOR_EPOCH_S ? (now_s - CURSOR_EPOCH_S) / CURSOR_INTERVAL_S : 0;
+
+    return interval > d->cursor ? interval : d->cursor;
+}
+
+/* ---- messages ---- */
+
+static void put_base64(struct http_buffer *b, struct esdb_text bytes) {
+    char *at = cmd_http_reserve(b, fmt_base64_encoded_size(bytes.len));
+
+    b->len += fmt_base64_encode(bytes.at, bytes.len, at);
+}
+
+/* Events that did not come through /ds may have any kind of data, or none. */
+static void put_element(struct http_buffer *b, const struct esdb_event *e) {
+    if (!e->data.at) {
+        cmd_http_text(b, "null");
+    } else if (e->binary) {
+        cmd_http_text(b, "\"");
+        put_base64(b, e->data);
+        cmd_http_text(b, "\"");
+    } else {
+        cmd_http_add(b, e->data.at, e->data.len);
+    }
+}
+
+/* Loading the stream has shown what was removed until then. */
+static int open_cursor(esdb *db, const struct reader *d, esdb_cursor **out, struct esdb_error *err) {
+    struct esdb_text name = cmd_text(d->stream.name);
+    struct esdb_bookmark from = d->offset.bookmark;
+    struct esdb_query q;
+
+    esdb_query_init(&q);
+    q.flags = ESDB_LITERAL;
+    q.streams = &name;
+    q.stream_count = 1;
+    q.from_version = d->offset.version;
+    q.to_version = d->stream.tail.version - 1;
+    q.as_of = d->stream.end_position - 1;
+    from.checked = d->stream.end_position;
+    return esdb_cursor_resume(db, &q, &from, 0, out, err);
+}
+
+/* Returns false. `err` is needed only for errors of the store. */
+static bool refuse(struct http_request *r, int rc, const struct esdb_error *err) {
+    if (rc == ESDB_EHISTORY)
+        return cmd_http_problem(r, 409, esdb_exit_status(rc),
+                                "%s: the offset is of another stream, or another history of this one", r->names[0]);
+    if (rc == ESDB_EINCOMPLETE)
+        return cmd_http_problem(r, 410, esdb_exit_status(rc),
+                                "%s: was truncated or deleted after this offset; -1 reads what is left", r->names[0]);
+    return cmd_http_fail(r, rc, err);
+}
+
+/* Adds the messages after the offset to `out`, and advances it. A report of the cursor is passed on when it is the first
+ * thing to be read. False: the answer is a problem. */
+static bool read_chunk(struct http_request *r, size_t size, struct http_buffer *out, size_t *count) {
+    struct reader *d = r->state;
+    bool is_json = cmd_ds_kind(d->stream.settings.type) == DS_JSON;
+    struct esdb_error err = {0};
+    struct esdb_event e;
+    struct ds_tail reached = {0};
+    esdb_cursor *cursor = NULL;
+    int rc =
+        is_at_tail(d) ? esdb_bookmark_check(r->db, &d->offset.bookmark, &err) : open_cursor(r->db, d, &cursor, &err);
+
+    *count = 0;
+    if (rc == 0 && !cursor)
+        rc = ESDB_END;
+    while (rc == 0 && out->len < size && *count < CHUNK_EVENTS && (rc = esdb_cursor_next(cursor, &e, &err)) == 0) {
+        if (is_json) {
+            cmd_http_add(out, *count == 0 ? "[" : ",", 1);
+            put_element(out, &e);
+        } else {
+            cmd_http_add(out, e.data.at, e.data.len);
+        }
+        ++*count;
+        reached = (struct ds_tail){e.version + 1, e.position + 1};
+    }
+    esdb_cursor_close(cursor);
+    if (rc < 0 && *count == 0)
+        return refuse(r, rc, &err);
+    if (rc == ESDB_END)
+        reached = d->stream.tail;
+    cmd_ds_make_offset(r->db, &d->stream, reached.version, reached.position, &d->offset);
+    if (is_json && *count > 0)
+        cmd_http_text(out, "]");
+    return true;
+}
+
+/* ---- where to read ---- */
+
+/* Loads the stream. If it seems to be missing or too short, this node of a cluster may only be behind. */
+static bool load(struct http_request *r) {
+    struct reader *d = r->state;
+    struct ds_stream *s = &d->stream;
+
+    if (!cmd_ds_load(r, s))
+        return false;
+    bool is_short = !s->exists || d->offset.version > s->tail.version || d->offset.bookmark.position > s->end_position;
+
+    if (!d->has_begun && is_short && !(cmd_ds_confirm(r) && cmd_ds_load(r, s)))
+        return false;
+    return s->exists || cmd_ds_not_found(r);
+}
+
+/* Checks what only the client's own offset needs. Its bookmark is checked when it is read from. */
+static int check_given(struct http_request *r, const struct ds_offset *at, struct esdb_error *err) {
+    if (at->is_released)
+        return cmd_http_check_released_offset(r->db, r->names[0], at->version, at->released_us, err);
+    return at->stream == cmd_http_name_hash(r->names[0]) ? 0 : ESDB_EHISTORY;
+}
+
+static bool is_overtaken(const struct reader *d) {
+    const struct ds_stream *s = &d->stream;
+
+    if (d->generation.first != s->generation.first || d->generation.created != s->generation.created)
+        return true;
+    return d->offset.version < s->start || (d->offset.version == s->deleted_before && d->offset.follows_event);
+}
+
+static bool check_offset(struct http_request *r) {
+    struct reader *d = r->state;
+    const struct ds_stream *s = &d->stream;
+    bool is_given = !d->has_begun && d->from == FROM_OFFSET;
+    struct esdb_error err = {0};
+    int rc = 0;
+
+    if (!d->has_begun) {
+        if (d->from != FROM_OFFSET)
+            d->offset.version = d->from == FROM_START ? s->start : s->tail.version;
+        d->generation = s->generation;
+        d->has_begun = r->has_bookmark = true;
+    }
+    if (is_overtaken(d))
+        rc = ESDB_EINCOMPLETE;
+    else if (d->offset.version > s->tail.version)
+        rc = ESDB_EHISTORY;
+    else if (is_given)
+        rc = check_given(r, &d->offset, &err);
+    return rc == 0 || refuse(r, rc, &err);
+}
+
+/* False: the answer is a problem. */
+static bool prepare(struct http_request *r) {
+    if (!load(r) || !check_offset(r))
+        return false;
+    cmd_ds_prolong(r->db, &((struct reader *)r->state)->stream);
+    return true;
+}
+
+static void wait_for_more(struct http_request *r, uint64_t now_ms, http_step *then) {
+    const struct reader *d = r->state;
+    const struct ds_stream *s = &d->stream;
+
+    cmd_http_await(r, cmd_text(s->name), s->end_position, cmd_ds_patience_ms(s, (int)(d->due_ms - now_ms)), then);
+}
+
+/* ---- catch-up reads and long polls ---- */
+
+/* Returns whether the client has this answer already. Erasing an event changes the count, and with it the tag. */
+static bool set_tag(struct http_request *r, uint64_t from, size_t count) {
+    const struct reader *d = r->state;
+    const struct ds_stream *s = &d->stream;
+    const char *known = cmd_http_header(r, "If-None-Match");
+    char offset[DS_OFFSET_ROOM], tag[DS_OFFSET_ROOM + 80];
+    const char *end = "";
+
+    if (is_at_tail(d))
+        end = s->settings.is_closed ? ":c" : ":u";
+    snprintf(tag, sizeof tag, "\"%" PRIu64 ":%" PRIu64 "+%zu:%s%s\"", s->generation.created, from, count,
+             cmd_ds_put_offset(offset, &d->offset), end);
+    cmd_http_set_header(r, "ETag", tag);
+    return known && cmd_http_has_tag(known, tag);
+}
+
+static void answer_chunk(struct http_request *r) {
+    struct reader *d = r->state;
+    const struct ds_stream *s = &d->stream;
+    uint64_t from, now_ms = cmd_now_ms();
+    char cursor[24];
+    size_t count;
+
+    if (!prepare(r))
+        return;
+    from = d->offset.version;
+    if (!read_chunk(r, CHUNK_SIZE, &r->out, &count))
+        return;
+    if (d->mode == LONG_POLL && count == 0 && !s->settings.is_closed && !r->stopping && now_ms < d->due_ms) {
+        wait_for_more(r, now_ms, answer_chunk);
+        return;
+    }
+    r->type = s->settings.type;
+    cmd_ds_set_offset(r, s, &d->offset);
+    if (is_at_tail(d))
+        cmd_http_set_header(r, "Stream-Up-To-Date", "true");
+    if (d->mode == LONG_POLL) {
+        snprintf(cursor, sizeof cursor, "%" PRIu64, next_cursor(d));
+        cmd_http_set_header(r, "Stream-Cursor", cursor);
+    }
+    if (d->mode == LONG_POLL && count == 0)
+        r->status = 204;
+    else if (count == 0 && cmd_ds_kind(r->type) == DS_JSON)
+        cmd_http_text(&r->out, "[]");
+    if (d->from == FROM_NOW || r->status == 204)
+        cmd_http_set_header(r, "Cache-Control", "no-store");
+    else if (set_tag(r, from, count))
+        r->status = 304; /* the body only gives its length */
+}
+
+/* ---- server-sent events ---- */
+
+static void put_data(struct http_buffer *b, const struct ds_stream *s, struct esdb_text chunk) {
+    cmd_http_text(b, "event: data\n");
+    if (cmd_ds_kind(s->settings.type) == DS_BYTES) {
+        cmd_http_text(b, "data:");
+        put_base64(b, chunk);
+        cmd_http_text(b, "\n");
+    } else {
+        char *at = cmd_http_reserve(b, cmd_ds_lines_room(chunk));
+
+        b->len += cmd_ds_put_lines(chunk, at);
+    }
+    cmd_http_text(b, "\n");
+}
+
+static void put_control(struct http_buffer *b, const struct reader *d, bool is_last) {
+    char offset[DS_OFFSET_ROOM];
+
+    cmd_http_printf(b, "event: control\ndata:{\"streamNextOffset\":\"%s\"", cmd_ds_put_offset(offset, &d->offset));
+    if (is_last)
+        cmd_http_text(b, ",\"streamClosed\":true");
+    else
+        cmd_http_printf(b, ",\"streamCursor\":\"%" PRIu64 "\"", next_cursor(d));
+    cmd_http_text(b, is_at_tail(d) ? ",\"upToDate\":true}\n\n" : "}\n\n");
+}
+
+static void begin_events(struct http_request *r, const struct ds_stream *s) {
+    r->type = HTTP_EVENT_STREAM;
+    cmd_http_set_header(r, "X-Accel-Buffering", "no");
+    if (cmd_ds_kind(s->settings.type) == DS_BYTES)
+        cmd_http_set_header(r, "Stream-SSE-Data-Encoding", "base64");
+    cmd_http_stream(r);
+}
+
+/* When the server stops, the answer simply ends: clients reconnect with the last offset. */
+static void send_events(struct http_request *r) {
+    struct reader *d = r->state;
+    const struct ds_stream *s = &d->stream;
+    struct http_buffer chunk = {0};
+    uint64_t from = d->offset.version, now_ms = cmd_now_ms();
+    bool is_first = !d->has_begun, is_last;
+    size_t count;
+
+    if (!prepare(r) || !read_chunk(r, HTTP_PART_SIZE, &chunk, &count))
+        return;
+    if (is_first)
+        begin_events(r, s);
+    if (chunk.len > 0)
+        put_data(&r->out, s, (struct esdb_text){chunk.at, chunk.len});
+    cmd_http_release_buffer(&chunk);
+    is_last = is_at_tail(d) && s->settings.is_closed;
+    if (is_first || is_last || d->offset.version != from)
+        put_control(&r->out, d, is_last);
+    else if (now_ms >= d->due_ms)
+        cmd_http_text(&r->out, ":\n\n");
+    if (r->out.len > 0)
+        d->due_ms = now_ms + HTTP_KEEP_ALIVE_MS;
+    if (is_last || r->stopping)
+        return;
+    if (is_at_tail(d))
+        wait_for_more(r, now_ms, send_events);
+    else
+        cmd_http_work(r, send_events);
+}
+
+/* ---- HEAD ---- */
+
+static void set_expiry(struct http_request *r, uint64_t epoch_us) {
+    time_t seconds = (time_t)(epoch_us / 1000000);
+    unsigned us = (unsigned)(epoch_us % 1000000);
+    char text[64];
+    struct tm tm;
+    size_t len = strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%S", gmtime_r(&seconds, &tm));
+
+    if (us == 0)
+        snprintf(text + len, sizeof text - len, "Z");
+    else
+        snprintf(text + len, sizeof text - len, ".%0*uZ", us % 1000 ? 6 : 3, us % 1000 ? us : us / 1000);
+    cmd_http_set_header(r, "Stream-Expires-At", text);
+}
+
+static void describe(struct http_request *r) {
+    const struct ds_stream *s = &((struct reader *)r->state)->stream;
+    char ttl[24];
+
+    cmd_http_set_header(r, "Cache-Control", "no-store");
+    if (!load(r))
+        return;
+    r->type = s->settings.type;
+    cmd_ds_set_tail(r, s);
+    if (s->settings.ttl_s != DS_NEVER) {
+        snprintf(ttl, sizeof ttl, "%" PRIu64, s->settings.ttl_s);
+        cmd_http_set_header(r, "Stream-TTL", ttl);
+    }
+    if (s->settings.expires_us != DS_NEVER)
+        set_expiry(r, s->settings.expires_us);
+}
+
+/* ---- the request ---- */
+
+static bool parse(struct http_request *r, struct reader *d) {
+    const char *offset = cmd_http_parameter(r, "offset"), *live = cmd_http_parameter(r, "live");
+    uint64_t cursor = 0, timeout_s = HTTP_KEEP_ALIVE_MS / 1000;
+
+    if (live && strcmp(live, "long-poll") != 0 && strcmp(live, "sse") != 0)
+        return cmd_http_invalid(r, "live: invalid value '%s'; use long-poll, sse", live);
+    if (live && !offset)
+        return cmd_http_invalid(r, "live=%s needs an offset; -1 is the beginning", live);
+    d->mode = !live ? CATCH_UP : strcmp(live, "sse") == 0 ? SSE : LONG_POLL;
+    d->from = !offset || strcmp(offset, "-1") == 0 ? FROM_START : strcmp(offset, "now") == 0 ? FROM_NOW : FROM_OFFSET;
+    if (d->from == FROM_OFFSET && !cmd_ds_parse_offset(offset, &d->offset))
+        return cmd_http_invalid(r, "offset: invalid value '%s'; use -1, now, a Stream-Next-Offset", offset);
+    if (!cmd_http_number(r, "cursor", 0, DS_NUMBER_MAX, &cursor) ||
+        !cmd_http_number(r, "timeout", 0, HTTP_WAIT_MAX_MS / 1000, &timeout_s))
+        return false;
+    if (cmd_http_parameter(r, "timeout") && d->mode != LONG_POLL)
+        return cmd_http_invalid(r, "timeout needs live=long-poll");
+    if (cursor >= next_cursor(d))
+        d->cursor = cursor + 1 + cmd_epoch_us() % CURSOR_JITTER;
+    d->due_ms = cmd_now_ms() + 1000 * timeout_s;
+    return true;
+}
+
+void cmd_ds_begin_read(struct http_request *r) {
+    struct reader *d = r->state = cmd_alloc(sizeof *d);
+
+    r->release = release;
+    if (r->is_head)
+        cmd_http_work(r, describe);
+    else if (parse(r, d) && (d->mode == CATCH_UP || cmd_http_admit_follower(r)))
+        cmd_http_work(r, d->mode == SSE ? send_events : answer_chunk);
+}

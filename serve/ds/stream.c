@@ -1,0 +1,445 @@
+/* stream.c: see stream.h. */
+#include "serve/ds/stream.h"
+
+#include <inttypes.h>
+
+#include "serve/http/marks.h"
+#include "serve/http/server.h"
+#include "format/text/json_path.h"
+#include "format/system_streams.h"
+
+#define NAME_ROOM (FMT_STREAM_NAME_MAX + 1)
+#define PROLONG_TIMEOUT_MS 250 /* a read does not wait longer for a store that cannot be written */
+
+/* Reads are recorded only four times in a TTL. To make up for that, a stream lives a quarter of its TTL longer. */
+#define SLACK_US(ttl_s) ((ttl_s) * (1000000 / 4))
+
+static const struct ds_settings defaults = {HTTP_JSON, DS_NEVER, DS_NEVER, false};
+
+static struct esdb_text system_name(char out[NAME_ROOM], const char *prefix, const struct ds_stream *s) {
+    snprintf(out, NAME_ROOM, "%s%s", prefix, s->name);
+    return cmd_text(out);
+}
+
+static bool is_text(struct esdb_text text, const char *other) {
+    return text.len == strlen(other) && memcmp(text.at, other, text.len) == 0;
+}
+
+/* ---- reading records ---- */
+
+static uint64_t number_of(const struct esdb_event *e, const char *key, uint64_t absent) {
+    struct esdb_text value;
+    char digits[24] = "";
+    uint64_t n;
+
+    if (!fmt_json_member(e->data, cmd_text(key), &value) || value.len >= sizeof digits)
+        return absent;
+    memcpy(digits, value.at, value.len);
+    return cmd_parse_number(digits, &n) ? n : absent;
+}
+
+static bool flag_of(const struct esdb_event *e, const char *key) {
+    struct esdb_text value;
+
+    return fmt_json_member(e->data, cmd_text(key), &value) && is_text(value, "true");
+}
+
+static void string_of(const struct esdb_event *e, const char *key, char *out, size_t room) {
+    struct esdb_text value;
+    size_t len = fmt_json_member(e->data, cmd_text(key), &value) ? fmt_json_decode(value, out, room - 1) : 0;
+
+    out[len == SIZE_MAX ? 0 : len] = '\0';
+}
+
+static struct ds_generation generation_of(const struct esdb_event *e) {
+    return (struct ds_generation){number_of(e, "first", 0), number_of(e, "created", 0)};
+}
+
+/* Returns whether no older event is needed. */
+typedef bool take_event(void *context, const struct esdb_event *e);
+
+/* Passes the events of a system stream before a position to `take`, newest first. */
+static int read_back(esdb *db, struct esdb_text stream, uint64_t end_position, take_event *take, void *context,
+                     struct esdb_error *err) {
+    struct esdb_query q;
+    struct esdb_event e;
+    esdb_cursor *cursor;
+    int rc;
+
+    if (end_position == 0)
+        return 0;
+    esdb_query_init(&q);
+    q.flags = ESDB_WITH_SYSTEM | ESDB_LITERAL | ESDB_REVERSE;
+    q.streams = &stream;
+    q.stream_count = 1;
+    q.to_position = end_position - 1;
+    if ((rc = esdb_cursor_resume(db, &q, NULL, 0, &cursor, err)) != 0)
+        return rc;
+    while ((rc = esdb_cursor_next(cursor, &e, err)) == 0 && !take(context, &e))
+        continue;
+    esdb_cursor_close(cursor);
+    return rc < 0 ? rc : 0;
+}
+
+/* Sets the generation that the stream has without a record: it begins after the deleted events. */
+static bool take_tombstone(void *context, const struct esdb_event *e) {
+    struct ds_stream *s = context;
+    uint64_t deleted_before = number_of(e, "deleted_before", DS_NEVER);
+
+    if (deleted_before == DS_NEVER)
+        return false;
+    s->generation.first = s->deleted_before = deleted_before;
+    s->tail.position = deleted_before > 0 ? e->position + 1 : 0;
+    s->is_forbidden = is_text(e->event_type, "$stream-closed");
+    return true;
+}
+
+/* A record is void once events of its generation are deleted, by whichever tool. */
+static bool take_record(void *context, const struct esdb_event *e) {
+    struct ds_stream *s = context;
+    char type[DS_TYPE_ROOM];
+
+    s->record = (int64_t)e->version;
+    s->record_position = e->position;
+    if (!is_text(e->event_type, "$ds-state") || generation_of(e).first < s->generation.first || s->is_forbidden)
+        return true;
+    s->exists = true;
+    s->generation = generation_of(e);
+    s->used_us = e->epoch_us;
+    s->settings.ttl_s = number_of(e, "ttl", DS_NEVER);
+    s->settings.expires_us = number_of(e, "expires_us", DS_NEVER);
+    s->settings.is_closed = flag_of(e, "closed");
+    string_of(e, "seq", s->seq, sizeof s->seq);
+    string_of(e, "content_type", type, sizeof type);
+    if (!cmd_ds_parse_type(type, s->settings.type))
+        memcpy(s->settings.type, defaults.type, sizeof defaults.type);
+    return true;
+}
+
+static bool take_foreign(void *context, const struct esdb_event *e) {
+    *(bool *)context = !is_text(e->event_type, DS_EVENT_TYPE);
+    return true;
+}
+
+/* Other tools know nothing of lifetimes, and may append after the end. A reader must not delete what they were told is stored, so
+ * the stream then has no end. The messages of the record's own frame have its time; so has every event while the clock is behind. */
+static int lift_expiry(esdb *db, struct ds_stream *s, uint64_t newest_us, struct esdb_error *err) {
+    bool is_later = newest_us > s->used_us;
+    int rc = 0;
+
+    if (newest_us < s->settings.expires_us)
+        return 0;
+    if (!is_later)
+        rc = read_back(db, cmd_text(s->name), s->end_position, take_foreign, &is_later, err);
+    if (is_later)
+        s->settings.expires_us = DS_NEVER;
+    return rc;
+}
+
+static uint64_t expiry_us(const struct ds_stream *s) {
+    uint64_t ttl_s = s->settings.ttl_s;
+
+    return ttl_s == DS_NEVER ? s->settings.expires_us : s->used_us + ttl_s * 1000000 + SLACK_US(ttl_s);
+}
+
+static bool is_expired(const struct ds_stream *s) {
+    return s->exists && cmd_epoch_us() >= expiry_us(s);
+}
+
+/* An undelete after the record counts like an append by another tool. */
+static bool take_undelete(void *context, const struct esdb_event *e) {
+    struct ds_stream *s = context;
+
+    if (e->position < s->record_position)
+        return true;
+    if (!is_text(e->event_type, "$stream-undeleted"))
+        return false;
+    if (e->epoch_us >= s->settings.expires_us)
+        s->settings.expires_us = DS_NEVER;
+    if (e->epoch_us > s->used_us)
+        s->used_us = e->epoch_us;
+    return true;
+}
+
+/* A reader must not reverse an undelete. Events from before the generation never had its lifetime, so with them it has none. */
+static int honour_undelete(esdb *db, struct ds_stream *s, struct esdb_error *err) {
+    char system[NAME_ROOM];
+
+    if (s->start < s->generation.first)
+        s->settings.ttl_s = s->settings.expires_us = DS_NEVER;
+    if (!is_expired(s))
+        return 0;
+    return read_back(db, system_name(system, FMT_META_PREFIX, s), UINT64_MAX, take_undelete, s, err);
+}
+
+/* Others may append meanwhile. The record is read as of the newest message, which it precedes in their frame, so the two
+ * fit together. A later deletion voids both. */
+static int load(esdb *db, const char *name, struct ds_stream *s, struct esdb_error *err) {
+    struct esdb_stream_info info = {0};
+    struct esdb_error why = {0};
+    char system[NAME_ROOM];
+    int rc;
+
+    *s = (struct ds_stream){.name = name, .settings = defaults, .record = -1};
+    if ((rc = esdb_end_position(db, &s->end_position, err)) != 0)
+        return rc;
+    if ((rc = esdb_stream_info(db, cmd_text(name), &info, &why)) != 0 && rc != ESDB_ENOTFOUND) {
+        *err = why;
+        return rc;
+    }
+    uint64_t next = rc == 0 ? info.last_version + 1 : 0;
+
+    if (rc == 0 && info.last_position >= s->end_position)
+        s->end_position = info.last_position + 1;
+    if (rc != 0 || info.first_version > 0) /* otherwise nothing is deleted */
+        rc = read_back(db, system_name(system, FMT_META_PREFIX, s), UINT64_MAX, take_tombstone, s, err);
+    if (rc != 0 ||
+        (rc = read_back(db, system_name(system, FMT_DS_PREFIX, s), s->end_position, take_record, s, err)) != 0)
+        return rc;
+    s->start = s->tail.version = s->deleted_before;
+    if (next <= s->deleted_before)
+        return 0;
+    s->exists = true;
+    s->tail = (struct ds_tail){next, info.last_position + 1};
+    if (info.first_version > s->start)
+        s->start = info.first_version;
+    rc = lift_expiry(db, s, info.last_epoch_us, err);
+    if (info.last_epoch_us > s->used_us)
+        s->used_us = info.last_epoch_us;
+    return rc == 0 ? honour_undelete(db, s, err) : rc;
+}
+
+struct producer_search {
+    struct ds_producer *producer;
+    const struct ds_stream *stream;
+};
+
+/* The messages of another generation count again after an undelete. A producer that has only closed it may have left none. */
+static bool is_in_force(const struct ds_stream *s, struct ds_generation g, const struct ds_producer *p) {
+    if (g.first == s->generation.first && g.created == s->generation.created)
+        return true;
+    return g.first >= s->deleted_before && !(p->has_closed && p->seq == 0);
+}
+
+/* The record says, if possible, what the producer's state became later. */
+static void take_lost(const struct ds_stream *s, const struct esdb_event *e, struct ds_producer *p) {
+    struct esdb_event later = *e;
+
+    p->is_lost = true;
+    p->epoch = DS_NEVER;
+    if (!e->data.at || !fmt_json_member(e->data, cmd_text("later"), &later.data))
+        return;
+    p->epoch = number_of(&later, "epoch", DS_NEVER);
+    p->is_lost = generation_of(&later).first >= s->deleted_before;
+}
+
+static bool take_producer(void *context, const struct esdb_event *e) {
+    const struct producer_search *search = context;
+    struct ds_producer *p = search->producer;
+
+    p->record = (int64_t)e->version;
+    if (is_text(e->event_type, FMT_RECORD_LOST)) {
+        take_lost(search->stream, e, p);
+        return true;
+    }
+    p->epoch = number_of(e, "epoch", 0);
+    p->seq = number_of(e, "seq", 0);
+    p->has_closed = flag_of(e, "closed");
+    p->is_known = is_in_force(search->stream, generation_of(e), p);
+    return true;
+}
+
+int cmd_ds_load_producer(esdb *db, const struct ds_stream *s, const char *id, struct ds_producer *out,
+                         struct esdb_error *err) {
+    struct producer_search search = {out, s};
+    char hash[37];
+    /* With its NUL, because names and ids can contain spaces. */
+    int rc = esdb_cloudevent_id((struct esdb_text){s->name, strlen(s->name) + 1}, cmd_text(id), hash, err);
+
+    if (rc != 0)
+        return rc;
+    *out = (struct ds_producer){.record = -1};
+    snprintf(out->stream, sizeof out->stream, FMT_DS_PRODUCER_PREFIX "%s", hash);
+    return read_back(db, cmd_text(out->stream), s->end_position, take_producer, &search, err);
+}
+
+/* ---- writing records ---- */
+
+static void begin_record(struct http_buffer *data, const struct ds_stream *s, bool is_closed) {
+    cmd_http_printf(data, "{\"first\":%" PRIu64 ",\"created\":%" PRIu64 "%s", s->generation.first,
+                    s->generation.created, is_closed ? ",\"closed\":true" : "");
+}
+
+/* Releases `data`. */
+static int end_record(esdb_batch *b, struct esdb_text stream, const char *type, struct http_buffer *data,
+                      struct esdb_error *err) {
+    cmd_http_text(data, "}");
+    const struct esdb_new_event e = {
+        .stream_id = stream, .event_type = cmd_text(type), .data = {data->at, data->len}, .system = true};
+    int rc = esdb_batch_add(b, &e, err);
+
+    cmd_http_release_buffer(data);
+    return rc;
+}
+
+int cmd_ds_add_record(esdb_batch *b, const struct ds_stream *s, struct esdb_error *err) {
+    struct http_buffer data = {0};
+    char name[NAME_ROOM];
+
+    begin_record(&data, s, s->settings.is_closed);
+    cmd_http_text(&data, ",\"content_type\":");
+    cmd_http_string(&data, cmd_text(s->settings.type));
+    if (s->settings.ttl_s != DS_NEVER)
+        cmd_http_printf(&data, ",\"ttl\":%" PRIu64, s->settings.ttl_s);
+    if (s->settings.expires_us != DS_NEVER)
+        cmd_http_printf(&data, ",\"expires_us\":%" PRIu64, s->settings.expires_us);
+    if (s->seq[0]) {
+        cmd_http_text(&data, ",\"seq\":");
+        cmd_http_string(&data, cmd_text(s->seq));
+    }
+    return end_record(b, system_name(name, FMT_DS_PREFIX, s), s->exists ? "$ds-state" : "$ds-deleted", &data, err);
+}
+
+int cmd_ds_add_producer(esdb_batch *b, const struct ds_stream *s, const struct ds_producer *p, struct esdb_error *err) {
+    struct http_buffer data = {0};
+    int rc = esdb_batch_expect(b, cmd_text(p->stream), p->record, err);
+
+    if (rc != 0)
+        return rc;
+    begin_record(&data, s, p->has_closed);
+    cmd_http_printf(&data, ",\"epoch\":%" PRIu64 ",\"seq\":%" PRIu64, p->epoch, p->seq);
+    return end_record(b, cmd_text(p->stream), "$ds-produced", &data, err);
+}
+
+/* Any version will do for a stream that has events, so that concurrent appends do not conflict. */
+int cmd_ds_expect(esdb_batch *b, const struct ds_stream *s, struct esdb_error *err) {
+    char name[NAME_ROOM];
+    int rc = esdb_batch_expect(b, system_name(name, FMT_DS_PREFIX, s), s->record, err);
+
+    if (rc != 0)
+        return rc;
+    return esdb_batch_expect(b, cmd_text(s->name), cmd_ds_has_events(s) ? ESDB_EXISTS : ESDB_NO_STREAM, err);
+}
+
+bool cmd_ds_is_outdated(int rc, const struct esdb_error *err) {
+    return rc == ESDB_ECONFLICT && err->expected != err->actual;
+}
+
+/* Appends the record alone, and waits until this node has it. */
+static int save(esdb *db, const struct ds_stream *s, struct esdb_error *err) {
+    struct esdb_receipt receipt;
+    esdb_batch *b;
+    int rc = esdb_batch_open(&b);
+
+    if (rc != 0)
+        return rc;
+    if ((rc = cmd_ds_expect(b, s, err)) == 0 && (rc = cmd_ds_add_record(b, s, err)) == 0 &&
+        (rc = esdb_append(db, b, s->exists ? 0 : ESDB_USE_RESERVE, &receipt, err)) == 0)
+        esdb_wait_position(db, receipt.last_position, HTTP_LOCK_MS, NULL);
+    esdb_batch_close(b);
+    return rc;
+}
+
+static int save_deleted(esdb *db, const struct ds_stream *s, struct esdb_error *err) {
+    struct ds_stream deleted = *s;
+
+    deleted.exists = false;
+    deleted.tail.version = deleted.deleted_before;
+    return save(db, &deleted, err);
+}
+
+/* The record remains, so that undeleting the stream restores everything; unless its generation has no events, whose deletion
+ * would void it. */
+int cmd_ds_delete(esdb *db, const struct ds_stream *s, struct esdb_error *err) {
+    int rc = cmd_ds_has_events(s) ? esdb_stream_delete(db, cmd_text(s->name), ESDB_EXISTS, false, NULL, err) : 0;
+
+    return rc == 0 && s->tail.version <= s->generation.first ? save_deleted(db, s, err) : rc;
+}
+
+/* ---- lifetimes ---- */
+
+/* Deletes exactly the events that were seen, since the name may be in use again. The record goes too: otherwise an
+ * undeleted stream would expire at once. */
+static int expire(esdb *db, const struct ds_stream *s, struct esdb_error *err) {
+    int rc = 0;
+
+    if (cmd_ds_has_events(s))
+        rc = esdb_stream_delete(db, cmd_text(s->name), (int64_t)s->tail.version - 1, false, NULL, err);
+    if (rc == 0)
+        rc = save_deleted(db, s, err);
+    return rc == ESDB_ENOTFOUND || cmd_ds_is_outdated(rc, err) ? 0 : rc;
+}
+
+void cmd_ds_prolong(esdb *db, const struct ds_stream *s) {
+    if (s->settings.ttl_s == DS_NEVER || cmd_http_options.read_only ||
+        cmd_epoch_us() < s->used_us + SLACK_US(s->settings.ttl_s))
+        return;
+    esdb_set_lock_timeout(db, PROLONG_TIMEOUT_MS);
+    save(db, s, NULL); /* after a conflict, somebody else has prolonged it */
+    esdb_set_lock_timeout(db, HTTP_LOCK_MS);
+}
+
+int cmd_ds_patience_ms(const struct ds_stream *s, int max_ms) {
+    uint64_t now = cmd_epoch_us(), expires_us = s->settings.expires_us;
+    uint64_t us = s->settings.ttl_s != DS_NEVER ? SLACK_US(s->settings.ttl_s) : expires_us > now ? expires_us - now : 0;
+
+    return us / 1000 < (uint64_t)max_ms ? (int)(us / 1000) + 1 : max_ms;
+}
+
+/* ---- requests ---- */
+
+bool cmd_ds_load(struct http_request *r, struct ds_stream *out) {
+    uint64_t deadline_ms = cmd_now_ms() + HTTP_LOCK_MS;
+    struct esdb_error err = {0};
+    int rc = load(r->db, r->names[0], out, &err);
+
+    if (rc == 0 && is_expired(out)) { /* in a cluster, it may have been prolonged through another node */
+        if (!cmd_ds_confirm(r))
+            return false;
+        rc = load(r->db, r->names[0], out, &err);
+    }
+    while (rc == 0 && is_expired(out)) {
+        if (cmd_http_options.read_only || (rc = expire(r->db, out, &err)) != 0) {
+            out->exists = false; /* only a PUT needs it to be really gone */
+            return strcmp(r->route->method, "PUT") != 0 || cmd_http_fail(r, rc, &err);
+        }
+        err.code = 0;
+        rc = load(r->db, r->names[0], out, &err);
+        if (rc == 0 && is_expired(out) && cmd_now_ms() >= deadline_ms)
+            return cmd_http_problem(r, 503, 6, "%s: has expired, but is still being appended to; try again", out->name);
+    }
+    return rc == 0 || cmd_http_fail(r, rc, &err);
+}
+
+bool cmd_ds_confirm(struct http_request *r) {
+    struct esdb_error err = {0};
+    int rc = esdb_confirm(r->db, HTTP_LOCK_MS, &err);
+
+    return rc == 0 || cmd_http_fail(r, rc, &err);
+}
+
+void cmd_ds_make_offset(esdb *db, const struct ds_stream *s, uint64_t version, uint64_t position,
+                        struct ds_offset *out) {
+    *out = (struct ds_offset){
+        .version = version, .follows_event = version > s->deleted_before, .stream = cmd_http_name_hash(s->name)};
+    cmd_http_make_bookmark(db, position, &out->bookmark);
+}
+
+void cmd_ds_set_offset(struct http_request *r, const struct ds_stream *s, const struct ds_offset *offset) {
+    char text[DS_OFFSET_ROOM];
+
+    cmd_http_set_header(r, "Stream-Next-Offset", cmd_ds_put_offset(text, offset));
+    if (s->settings.is_closed && offset->version >= s->tail.version)
+        cmd_http_set_header(r, "Stream-Closed", "true");
+}
+
+void cmd_ds_set_tail(struct http_request *r, const struct ds_stream *s) {
+    struct ds_offset offset;
+
+    cmd_ds_make_offset(r->db, s, s->tail.version, s->tail.position, &offset);
+    cmd_ds_set_offset(r, s, &offset);
+}
+
+bool cmd_ds_not_found(struct http_request *r) {
+    return cmd_http_problem(r, 404, 4, "%s: no such stream", r->names[0]);
+}

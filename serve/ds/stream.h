@@ -1,0 +1,121 @@
+/* stream.h: a stream as the Durable Streams protocol sees it (docs/durable-streams.md).
+ *
+ * Messages are the data of the stream's events. What the protocol knows beyond that is in records, the newest events of
+ * two kinds of system streams (FORMAT.md section 6):
+ *
+ *   $ds:NAME            content type, lifetime, Stream-Seq, whether it is closed. Without one, the stream is JSON
+ *   $ds-producer:HASH   epoch and sequence number of one producer
+ *
+ * The server keeps none of it. A request loads the state, decides, and appends records and messages as one frame that
+ * expects the versions it has seen; after a conflict it starts over. All functions with a request are for workers. */
+#ifndef CMD_DS_STREAM_H
+#define CMD_DS_STREAM_H
+
+#include "serve/ds/syntax.h"
+#include "serve/http/request.h"
+
+#define DS_EVENT_TYPE "Message"
+#define DS_SEQ_ROOM 256
+#define DS_NEVER UINT64_MAX
+
+/* What a PUT decides. */
+struct ds_settings {
+    char type[DS_TYPE_ROOM];
+    uint64_t ttl_s, expires_us; /* DS_NEVER: none */
+    bool is_closed;
+};
+
+/* Distinguishes the streams that have had one name. */
+struct ds_generation {
+    uint64_t first;   /* the version of its first event; an undelete may reveal earlier ones */
+    uint64_t created; /* 1 + the version of the record that created it; 0: it was not created by a PUT */
+};
+
+/* Where a stream ends. */
+struct ds_tail {
+    uint64_t version;  /* of its next event */
+    uint64_t position; /* after its newest event; if it has none, after its deletion, or 0 */
+};
+
+struct ds_stream {
+    const char *name;
+    bool exists;
+    bool is_forbidden; /* permanently deleted */
+    struct ds_generation generation;
+    struct ds_settings settings;
+    char seq[DS_SEQ_ROOM]; /* the last Stream-Seq */
+    uint64_t deleted_before;
+    uint64_t start; /* the first version that is neither deleted nor truncated */
+    struct ds_tail tail;
+    uint64_t used_us; /* the time of its newest event or record */
+    int64_t record;   /* the version of $ds:NAME; -1: none */
+    uint64_t record_position;
+    uint64_t end_position; /* all this is as of that end of the log */
+};
+
+struct ds_producer {
+    char stream[64]; /* of its records */
+    int64_t record;  /* -1: none */
+    bool is_known;   /* it has appended to what the stream now holds */
+    bool is_lost;    /* a restore has lost how far it came, in epochs up to `epoch`; DS_NEVER: in all */
+    uint64_t epoch, seq;
+    bool has_closed; /* with its last request */
+};
+
+/* ---- loading ---- */
+
+static inline bool cmd_ds_has_events(const struct ds_stream *s) {
+    return s->tail.version > s->deleted_before;
+}
+
+/* Loads the stream r->names[0], which need not exist. False: the answer is a problem. */
+bool cmd_ds_load(struct http_request *r, struct ds_stream *out);
+
+/* In a cluster, waits until this node has everything that was committed before. False: the answer is a problem. */
+bool cmd_ds_confirm(struct http_request *r);
+
+int cmd_ds_load_producer(esdb *db, const struct ds_stream *s, const char *id, struct ds_producer *out,
+                         struct esdb_error *err);
+
+/* ---- changing ---- */
+
+/* Makes the batch fail unless the stream's record is unchanged, and the stream was not deleted or created since. */
+int cmd_ds_expect(esdb_batch *b, const struct ds_stream *s, struct esdb_error *err);
+
+/* These add records. They must precede the messages of their frame. */
+int cmd_ds_add_record(esdb_batch *b, const struct ds_stream *s, struct esdb_error *err);
+int cmd_ds_add_producer(esdb_batch *b, const struct ds_stream *s, const struct ds_producer *p, struct esdb_error *err);
+
+/* Returns whether an append failed only because another one came first. */
+bool cmd_ds_is_outdated(int rc, const struct esdb_error *err);
+
+int cmd_ds_delete(esdb *db, const struct ds_stream *s, struct esdb_error *err);
+
+/* ---- lifetimes ---- */
+
+/* Records that a stream with a TTL is being read, if that is due and possible. */
+void cmd_ds_prolong(esdb *db, const struct ds_stream *s);
+
+/* Returns how long a reader may wait before it must load the stream again, to prolong it or see it expire. */
+int cmd_ds_patience_ms(const struct ds_stream *s, int max_ms);
+
+/* ---- answers ---- */
+
+/* Makes the offset before a version. `position`: as in struct ds_tail. */
+void cmd_ds_make_offset(esdb *db, const struct ds_stream *s, uint64_t version, uint64_t position,
+                        struct ds_offset *out);
+
+/* Set Stream-Next-Offset, and Stream-Closed if that is the end of a closed stream. */
+void cmd_ds_set_offset(struct http_request *r, const struct ds_stream *s, const struct ds_offset *offset);
+void cmd_ds_set_tail(struct http_request *r, const struct ds_stream *s);
+
+bool cmd_ds_not_found(struct http_request *r); /* returns false */
+
+/* ---- the first steps of requests ---- */
+
+void cmd_ds_begin_read(struct http_request *r);
+void cmd_ds_begin_create(struct http_request *r);
+void cmd_ds_begin_append(struct http_request *r);
+void cmd_ds_begin_delete(struct http_request *r);
+
+#endif

@@ -1,0 +1,174 @@
+/* syntax.c: see syntax.h. */
+#include "serve/ds/syntax.h"
+
+#include <ctype.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define OFFSET_DIGITS 16
+#define HASH_DIGITS 8
+#define TOKEN_CHARACTERS "abcdefghijklmnopqrstuvwxyz0123456789!#$&^_.+-" /* RFC 6838 */
+
+static bool parse_digits(const char *at, size_t len, uint64_t *out) {
+    uint64_t n = 0;
+
+    for (size_t i = 0; i < len; i++) {
+        if (at[i] < '0' || at[i] > '9')
+            return false;
+        n = 10 * n + (uint64_t)(at[i] - '0');
+    }
+    *out = n;
+    return true;
+}
+
+bool cmd_ds_parse_number(struct esdb_text text, uint64_t *out) {
+    uint64_t n;
+
+    if (text.len == 0 || text.len > 16 || (text.len > 1 && text.at[0] == '0') || !parse_digits(text.at, text.len, &n) ||
+        n > DS_NUMBER_MAX)
+        return false;
+    *out = n;
+    return true;
+}
+
+/* Returns what follows the shape, in which 0 stands for a digit; NULL: the text does not begin like that. */
+static const char *skip_shape(const char *text, const char *shape) {
+    for (; *shape; text++, shape++)
+        if (*shape == '0' ? !isdigit((unsigned char)*text) : *text != *shape)
+            return NULL;
+    return text;
+}
+
+bool cmd_ds_parse_time(const char *text, uint64_t *epoch_us) {
+    char upper[64] = "";
+    size_t len = strlen(text);
+    const char *zone;
+
+    if (len >= sizeof upper)
+        return false;
+    for (size_t i = 0; i < len; i++)
+        upper[i] = (char)toupper((unsigned char)text[i]);
+    if (!(zone = skip_shape(upper, "0000-00-00T00:00:00")))
+        return false;
+    if (skip_shape(zone, ".0"))
+        zone += 1 + strspn(zone + 1, "0123456789");
+    if (strcmp(zone, "Z") != 0 && !((*zone == '+' || *zone == '-') && skip_shape(zone + 1, "00:00") && !zone[6]))
+        return false;
+    return esdb_time_parse((struct esdb_text){upper, len}, 0, epoch_us, NULL) == 0;
+}
+
+/* ---- offsets ---- */
+
+static void replace_all(char *text, char from, char to) {
+    for (; *text; text++)
+        if (*text == from)
+            *text = to;
+}
+
+const char *cmd_ds_put_offset(char out[DS_OFFSET_ROOM], const struct ds_offset *offset) {
+    char bookmark[ESDB_BOOKMARK_SIZE];
+
+    esdb_bookmark_print(&offset->bookmark, bookmark);
+    replace_all(bookmark, ':', '_');
+    snprintf(out, DS_OFFSET_ROOM, "%0*" PRIu64 "_%c%0*" PRIx32 "_%s", OFFSET_DIGITS, offset->version,
+             offset->follows_event ? 'e' : 'b', HASH_DIGITS, offset->stream, bookmark);
+    return out;
+}
+
+/* Parses what follows "VERSION_". */
+static bool parse_place(const char *text, struct ds_offset *out) {
+    char bookmark[ESDB_BOOKMARK_SIZE];
+
+    if ((*text != 'b' && *text != 'e') || strspn(text + 1, "0123456789abcdef") != HASH_DIGITS ||
+        text[1 + HASH_DIGITS] != '_')
+        return false;
+    out->follows_event = *text == 'e';
+    out->stream = (uint32_t)strtoul(text + 1, NULL, 16);
+    text += HASH_DIGITS + 2;
+    if (strlen(text) >= sizeof bookmark)
+        return false;
+    memcpy(bookmark, text, strlen(text) + 1);
+    replace_all(bookmark, '_', ':');
+    return esdb_bookmark_parse((struct esdb_text){bookmark, strlen(bookmark)}, &out->bookmark, NULL) == 0;
+}
+
+bool cmd_ds_parse_offset(const char *text, struct ds_offset *out) {
+    struct ds_offset offset = {0};
+    const char *rest;
+
+    if (!parse_digits(text, OFFSET_DIGITS, &offset.version) || text[OFFSET_DIGITS] != '_')
+        return false;
+    rest = text + OFFSET_DIGITS + 1;
+    offset.is_released = parse_digits(rest, OFFSET_DIGITS, &offset.released_us) && rest[OFFSET_DIGITS] == '\0';
+    if (offset.is_released)
+        offset.follows_event = offset.released_us != 0;
+    else if (!parse_place(rest, &offset))
+        return false;
+    *out = offset;
+    return true;
+}
+
+/* ---- content types ---- */
+
+static size_t media_type_len(const char *type) {
+    return strcspn(type, "; ");
+}
+
+bool cmd_ds_parse_type(const char *text, char out[DS_TYPE_ROOM]) {
+    size_t len = strlen(text), media_len = media_type_len(text), slash;
+    char after = text[media_len + strspn(text + media_len, " ")];
+
+    if (len >= DS_TYPE_ROOM || (after != ';' && after != '\0'))
+        return false;
+    for (size_t i = 0; i < len; i++) {
+        unsigned char c = (unsigned char)text[i];
+
+        if (c < ' ' || c > '~' || c == ',') /* after a comma, a browser would see another type */
+            return false;
+        out[i] = (char)(i < media_len ? tolower(c) : c);
+    }
+    out[len] = '\0';
+    slash = strspn(out, TOKEN_CHARACTERS);
+    return slash > 0 && out[slash] == '/' && slash + 1 < media_len &&
+           slash + 1 + strspn(out + slash + 1, TOKEN_CHARACTERS) == media_len;
+}
+
+bool cmd_ds_is_same_type(const char *a, const char *b) {
+    return media_type_len(a) == media_type_len(b) && memcmp(a, b, media_type_len(a)) == 0;
+}
+
+enum ds_kind cmd_ds_kind(const char *type) {
+    return cmd_ds_is_same_type(type, "application/json") ? DS_JSON
+           : strncmp(type, "text/", 5) == 0              ? DS_TEXT
+                                                         : DS_BYTES;
+}
+
+/* ---- server-sent events ---- */
+
+static bool ends_line(char c) {
+    return c == '\n' || c == '\r';
+}
+
+size_t cmd_ds_lines_room(struct esdb_text text) {
+    size_t lines = 1;
+
+    for (size_t i = 0; i < text.len; i++)
+        lines += ends_line(text.at[i]);
+    return text.len + lines * (sizeof "data: \n" - 1);
+}
+
+size_t cmd_ds_put_lines(struct esdb_text text, char *out) {
+    char *at = out;
+
+    for (size_t i = 0; i <= text.len; i++) {
+        /* The receiver drops one space after the colon. */
+        at = mempcpy(at, "data: ", i < text.len && text.at[i] == ' ' ? 6 : 5);
+        while (i < text.len && !ends_line(text.at[i]))
+            *at++ = text.at[i++];
+        *at++ = '\n';
+        i += i + 1 < text.len && text.at[i] == '\r' && text.at[i + 1] == '\n';
+    }
+    return (size_t)(at - out);
+}

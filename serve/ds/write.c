@@ -1,0 +1,475 @@
+/* write.c: PUT, POST and DELETE /ds/NAME.
+ *
+ *   begin -> receive -> decide -> [writer] -> appended -> [settle] -> answer
+ *                         ^-----------------------'  after a conflict
+ *
+ * `decide` loads the stream, and either answers or fills the batch. */
+#include <inttypes.h>
+#include <strings.h>
+
+#include "serve/ds/stream.h"
+#include "serve/http/server.h"
+#include "format/text/json.h"
+#include "format/text/json_path.h"
+#include "format/system_streams.h"
+#include "format/text/utf8.h"
+#include "libcore/append/batch.h"
+
+#define TTL_MAX_S UINT64_C(3155760000) /* a hundred years */
+#define HOST_MAX 260                   /* a name and a port */
+
+/* Producers send several requests at once, which may overtake each other. One that is not far ahead waits for the others. */
+#define AHEAD_MAX 16
+#define AHEAD_MS 1000
+
+struct writer {
+    /* From the request. */
+    struct ds_settings wanted; /* type[0] == '\0': no Content-Type, or an invalid one */
+    const char *seq;           /* NULL: none */
+    const char *producer_id;   /* NULL: none */
+    uint64_t epoch, number;    /* of the producer */
+    bool is_tls, is_stripped;  /* is_stripped: the body is valid JSON without white space */
+
+    http_step *decide, *answer;
+    uint64_t began_ms;
+    struct ds_stream stream;
+    struct ds_producer producer;
+    esdb_batch *batch;
+    bool has_messages;      /* in the batch */
+    uint64_t last_position; /* of the receipt */
+};
+
+static void release(struct http_request *r) {
+    struct writer *w = r->state;
+
+    esdb_batch_close(w->batch);
+    free(w);
+}
+
+static void set_number(struct http_request *r, const char *name, uint64_t n) {
+    char text[24];
+
+    snprintf(text, sizeof text, "%" PRIu64, n);
+    cmd_http_set_header(r, name, text);
+}
+
+/* ---- the batch ---- */
+
+static bool strip_json(struct http_request *r) {
+    struct writer *w = r->state;
+    struct http_buffer stripped = {0};
+    struct fmt_json_value value;
+    struct fmt_json_error err;
+    size_t line, column;
+
+    if (w->is_stripped)
+        return true;
+    if (fmt_json_scan(r->body.at, r->body.len, &value, &err) != FMT_JSON_OK) {
+        fmt_utf8_place(r->body.at, err.offset, &line, &column);
+        return cmd_http_problem(r, 400, 8, "line %zu, column %zu: invalid JSON: %s", line, column, err.what);
+    }
+    char *at = cmd_http_reserve(&stripped, value.len);
+
+    stripped.len = fmt_json_strip(&value, at);
+    cmd_http_release_buffer(&r->body);
+    r->body = stripped;
+    w->is_stripped = true;
+    return true;
+}
+
+/* The elements of a JSON array are messages; any other body is one. False: the answer is a problem. */
+static bool add_messages(struct http_request *r) {
+    struct writer *w = r->state;
+    const struct ds_stream *s = &w->stream;
+    struct esdb_new_event e = {.stream_id = cmd_text(s->name),
+                               .event_type = cmd_text(DS_EVENT_TYPE),
+                               .binary = cmd_ds_kind(s->settings.type) != DS_JSON};
+    uint32_t records = esdb_batch_count(w->batch);
+    struct esdb_error err = {0};
+    struct fmt_json_walk walk;
+    int rc = 0;
+
+    w->has_messages = false;
+    if (r->body.len == 0)
+        return true;
+    if (!e.binary && !strip_json(r))
+        return false;
+    e.data = (struct esdb_text){r->body.at, r->body.len};
+    e.data_content_type = cmd_text(e.binary ? s->settings.type : NULL);
+    if (e.binary || e.data.at[0] != '[')
+        rc = es_batch_add_valid(w->batch, &e, &err);
+    else
+        for (fmt_json_walk_init(&walk, e.data); rc == 0 && fmt_json_element(&walk, &e.data);)
+            rc = es_batch_add_valid(w->batch, &e, &err);
+    if (rc == ESDB_EINVALID || rc == ESDB_EUSAGE) /* names are valid, so it is a size */
+        return cmd_http_problem(r, 413, 8, "%s", err.text);
+    w->has_messages = esdb_batch_count(w->batch) > records;
+    return rc == 0 || cmd_http_fail(r, rc, &err);
+}
+
+/* Fills the batch with the changes to w->stream and w->producer. False: the answer is a problem. */
+static bool fill_batch(struct http_request *r, bool with_record) {
+    struct writer *w = r->state;
+    struct esdb_error err = {0};
+    int rc = 0;
+
+    if (w->batch)
+        esdb_batch_clear(w->batch);
+    else
+        rc = esdb_batch_open(&w->batch);
+    if (rc == 0)
+        rc = cmd_ds_expect(w->batch, &w->stream, &err);
+    if (rc == 0 && with_record)
+        rc = cmd_ds_add_record(w->batch, &w->stream, &err);
+    if (rc == 0 && w->producer_id)
+        rc = cmd_ds_add_producer(w->batch, &w->stream, &w->producer, &err);
+    return rc == 0 ? add_messages(r) : cmd_http_fail(r, rc, &err);
+}
+
+/* ---- appending ---- */
+
+static void try_again(struct http_request *r) {
+    const struct writer *w = r->state;
+
+    if (cmd_now_ms() - w->began_ms < HTTP_WAIT_MAX_MS / 2 && !r->stopping)
+        cmd_http_work(r, w->decide);
+    else
+        cmd_http_problem(r, 503, 6, "%s: other requests keep changing it; nothing was written", r->names[0]);
+}
+
+/* Lets the client's next read from this node of a cluster see the frame. Without messages, the receipt does not say where
+ * the stream ends, so it is loaded again. */
+static void settle(struct http_request *r) {
+    struct writer *w = r->state;
+    struct esdb_error err = {0};
+    struct ds_stream now;
+    int rc = esdb_wait_position(r->db, w->last_position, HTTP_LOCK_MS, &err);
+
+    if (!w->has_messages && cmd_ds_has_events(&w->stream)) {
+        if (rc != 0) {
+            cmd_http_problem(r, 504, 10, "%s: was closed, but this node does not know where it ends yet", r->names[0]);
+            return;
+        }
+        if (!cmd_ds_load(r, &now))
+            return;
+        if (now.exists && now.generation.first == w->stream.generation.first)
+            w->stream.tail = now.tail;
+    }
+    w->answer(r);
+}
+
+static void appended(struct http_request *r) {
+    const struct http_appended *a = r->appended;
+    struct writer *w = r->state;
+    uint64_t end;
+
+    if (cmd_ds_is_outdated(a->rc, &a->err)) {
+        try_again(r);
+        return;
+    }
+    if (a->rc != 0) {
+        cmd_http_fail(r, a->rc, &a->err);
+        return;
+    }
+    w->last_position = a->receipt.last_position;
+    for (size_t i = 0; i < a->receipt.stream_count; i++)
+        if (!fmt_is_system(a->receipt.streams[i].stream_id))
+            w->stream.tail = (struct ds_tail){a->receipt.streams[i].last_version + 1, w->last_position + 1};
+    if (w->has_messages && esdb_end_position(r->db, &end, NULL) == 0 && end > w->last_position)
+        w->answer(r);
+    else
+        cmd_http_work(r, settle);
+}
+
+static void receive(struct http_request *r) {
+    struct writer *w = r->state;
+
+    w->began_ms = cmd_now_ms();
+    cmd_http_work(r, w->decide);
+}
+
+static struct writer *begin(struct http_request *r, http_step *decide, http_step *answer) {
+    struct writer *w = r->state = cmd_alloc(sizeof *w);
+    const char *type = cmd_http_header(r, "Content-Type"), *closed = cmd_http_header(r, "Stream-Closed");
+
+    r->release = release;
+    w->decide = decide;
+    w->answer = answer;
+    w->wanted.is_closed = closed && strcasecmp(closed, "true") == 0;
+    if (type && !cmd_ds_parse_type(type, w->wanted.type))
+        w->wanted.type[0] = '\0';
+    return w;
+}
+
+static bool refuse_type(struct http_request *r) {
+    return cmd_http_invalid(r, "Content-Type must be one media type of at most %u bytes, such as application/json",
+                            FMT_CONTENT_TYPE_MAX);
+}
+
+/* ---- PUT ---- */
+
+/* Clients expect an absolute URL. */
+static void set_location(struct http_request *r) {
+    const struct writer *w = r->state;
+    const char *host = cmd_http_header(r, "Host"), *scheme = cmd_http_header(r, "X-Forwarded-Proto");
+    const char *target = cmd_http_exchange(r)->raw_target;
+    struct http_buffer url = {0};
+
+    if (*target == '/' && host && strlen(host) <= HOST_MAX)
+        cmd_http_printf(&url, "%s://%s", w->is_tls || (scheme && strcmp(scheme, "https") == 0) ? "https" : "http",
+                        host);
+    cmd_http_printf(&url, "%.*s", (int)strcspn(target, "?"), target);
+    cmd_http_set_header(r, "Location", url.at);
+    cmd_http_release_buffer(&url);
+}
+
+static void answer_existing(struct http_request *r) {
+    const struct ds_stream *s = &((struct writer *)r->state)->stream;
+
+    r->type = s->settings.type;
+    cmd_ds_set_tail(r, s);
+}
+
+static void answer_created(struct http_request *r) {
+    r->status = 201;
+    set_location(r);
+    answer_existing(r);
+}
+
+static void compare_settings(struct http_request *r, const struct ds_settings *has, const struct ds_settings *wanted) {
+    if (!cmd_ds_is_same_type(has->type, wanted->type))
+        cmd_http_problem(r, 409, 3, "%s: already exists with the content type %s", r->names[0], has->type);
+    else if (has->ttl_s != wanted->ttl_s || has->expires_us != wanted->expires_us)
+        cmd_http_problem(r, 409, 3, "%s: already exists with another lifetime", r->names[0]);
+    else if (has->is_closed != wanted->is_closed)
+        cmd_http_problem(r, 409, 3, "%s: already exists, and is %s", r->names[0], has->is_closed ? "closed" : "open");
+    else
+        answer_existing(r);
+}
+
+static void decide_create(struct http_request *r) {
+    struct writer *w = r->state;
+    struct ds_stream *s = &w->stream;
+
+    if (!cmd_ds_confirm(r) || !cmd_ds_load(r, s))
+        return;
+    if (s->exists) {
+        compare_settings(r, &s->settings, &w->wanted);
+        return;
+    }
+    if (s->is_forbidden) {
+        cmd_http_problem(r, 409, 3, "%s: was permanently deleted; its name cannot be reused", s->name);
+        return;
+    }
+    s->exists = true;
+    s->settings = w->wanted;
+    s->generation.created = (uint64_t)(s->record + 2);
+    if (fill_batch(r, true))
+        cmd_http_append(r, w->batch, 0, HTTP_LOCK_MS, appended);
+}
+
+/* A lifetime is a deletion, so it needs that grant. */
+static bool parse_lifetime(struct http_request *r, struct ds_settings *out) {
+    const char *ttl = cmd_http_header(r, "Stream-TTL"), *expires = cmd_http_header(r, "Stream-Expires-At");
+
+    out->ttl_s = out->expires_us = DS_NEVER;
+    if (ttl && expires)
+        return cmd_http_invalid(r, "Stream-TTL and Stream-Expires-At are mutually exclusive");
+    if (ttl && (!cmd_ds_parse_number(cmd_text(ttl), &out->ttl_s) || out->ttl_s > TTL_MAX_S))
+        return cmd_http_invalid(r, "Stream-TTL must be a number of seconds, at most %" PRIu64, TTL_MAX_S);
+    if (expires && !cmd_ds_parse_time(expires, &out->expires_us))
+        return cmd_http_invalid(r, "Stream-Expires-At must be a time such as 2030-01-31T12:00:00Z");
+    return (!ttl && !expires) || cmd_http_allow(r, ESDB_STREAM_DELETE, cmd_text(r->names[0]));
+}
+
+void cmd_ds_begin_create(struct http_request *r) {
+    struct writer *w = begin(r, decide_create, answer_created);
+
+    w->is_tls = cmd_http_exchange(r)->peer->is_tls;
+    if (!cmd_http_header(r, "Content-Type"))
+        cmd_ds_parse_type("application/octet-stream", w->wanted.type);
+    if ((w->wanted.type[0] || refuse_type(r)) && parse_lifetime(r, &w->wanted))
+        cmd_http_read_body(r, receive);
+}
+
+/* ---- POST ---- */
+
+/* Also for a repeated request, which has appended nothing. */
+static void answer_appended(struct http_request *r) {
+    const struct writer *w = r->state;
+
+    r->status = w->producer_id && w->has_messages ? 200 : 204;
+    cmd_ds_set_tail(r, &w->stream);
+    if (w->producer_id && w->producer.is_known) {
+        set_number(r, "Producer-Epoch", w->producer.epoch);
+        set_number(r, "Producer-Seq", w->producer.seq);
+    }
+}
+
+/* The following checks return whether the request goes on. If not, it is answered, or waits. */
+
+static bool check_open(struct http_request *r) {
+    const struct writer *w = r->state;
+    const struct ds_producer *p = &w->producer;
+
+    if (!w->stream.settings.is_closed)
+        return true;
+    if (r->body.len == 0 || (p->is_known && p->has_closed && p->epoch == w->epoch && p->seq == w->number)) {
+        answer_appended(r);
+        return false;
+    }
+    cmd_ds_set_tail(r, &w->stream);
+    return cmd_http_problem(r, 409, 3, "%s: is closed", r->names[0]);
+}
+
+static bool check_type(struct http_request *r) {
+    const struct writer *w = r->state;
+    const char *type = w->stream.settings.type;
+
+    if (r->body.len == 0)
+        return true;
+    if (!w->wanted.type[0])
+        return refuse_type(r);
+    return cmd_ds_is_same_type(type, w->wanted.type) ||
+           cmd_http_problem(r, 409, 3, "%s: has the content type %s, not %s", r->names[0], type, w->wanted.type);
+}
+
+static bool refuse_gap(struct http_request *r, uint64_t expected) {
+    const struct writer *w = r->state;
+    uint64_t waited_ms = cmd_now_ms() - w->began_ms;
+
+    if (w->number - expected <= AHEAD_MAX && waited_ms < AHEAD_MS && !r->stopping) {
+        cmd_http_await(r, cmd_text(r->names[0]), w->stream.end_position, (int)(AHEAD_MS - waited_ms), w->decide);
+        return false;
+    }
+    if (w->producer.is_known && w->epoch > w->producer.epoch)
+        return cmd_http_invalid(r, "a new Producer-Epoch must begin with Producer-Seq 0");
+    set_number(r, "Producer-Expected-Seq", expected);
+    set_number(r, "Producer-Received-Seq", w->number);
+    return cmd_http_problem(r, 409, 3, "%s: expected Producer-Seq %" PRIu64 ", received %" PRIu64, r->names[0],
+                            expected, w->number);
+}
+
+static bool refuse_lost(struct http_request *r, uint64_t epoch) {
+    char advice[48] = "use another Producer-Id";
+
+    if (epoch != DS_NEVER) {
+        set_number(r, "Producer-Epoch", epoch);
+        snprintf(advice, sizeof advice, "begin an epoch above %" PRIu64, epoch);
+    }
+    return cmd_http_problem(r, 403, esdb_exit_status(ESDB_EHISTORY),
+                            "%s: the producer's state was lost in a restore; see which messages are there, and %s",
+                            r->names[0], advice);
+}
+
+static bool check_producer(struct http_request *r) {
+    const struct writer *w = r->state;
+    const struct ds_producer *p = &w->producer;
+    uint64_t expected = p->is_known && p->epoch == w->epoch ? p->seq + 1 : 0;
+
+    if (p->is_lost && w->epoch <= p->epoch)
+        return refuse_lost(r, p->epoch);
+    if (p->is_known && w->epoch < p->epoch) {
+        set_number(r, "Producer-Epoch", p->epoch);
+        return cmd_http_problem(r, 403, 3, "%s: the producer has moved on to epoch %" PRIu64, r->names[0], p->epoch);
+    }
+    if (w->number < expected) {
+        answer_appended(r);
+        return false;
+    }
+    return w->number == expected || refuse_gap(r, expected);
+}
+
+static bool check_seq(struct http_request *r) {
+    const struct writer *w = r->state;
+
+    return strcmp(w->seq, w->stream.seq) > 0 ||
+           cmd_http_problem(r, 409, 3, "%s: Stream-Seq must sort after '%s'", r->names[0], w->stream.seq);
+}
+
+static bool load_for_append(struct http_request *r) {
+    struct writer *w = r->state;
+    struct esdb_error err = {0};
+    int rc;
+
+    if (!cmd_ds_confirm(r) || !cmd_ds_load(r, &w->stream))
+        return false;
+    if (!w->stream.exists)
+        return cmd_ds_not_found(r);
+    rc = w->producer_id ? cmd_ds_load_producer(r->db, &w->stream, w->producer_id, &w->producer, &err) : 0;
+    return rc == 0 || cmd_http_fail(r, rc, &err);
+}
+
+static void decide_append(struct http_request *r) {
+    struct writer *w = r->state;
+    struct ds_producer *p = &w->producer;
+
+    w->has_messages = false;
+    if (r->body.len == 0 && !w->wanted.is_closed) {
+        cmd_http_problem(r, 400, 8, "the body is empty");
+        return;
+    }
+    if (!load_for_append(r) || !check_open(r) || !check_type(r) || (w->producer_id && !check_producer(r)) ||
+        (w->seq && !check_seq(r)))
+        return;
+    if (w->seq)
+        snprintf(w->stream.seq, sizeof w->stream.seq, "%s", w->seq);
+    w->stream.settings.is_closed = p->has_closed = w->wanted.is_closed;
+    p->is_known = true;
+    p->epoch = w->epoch;
+    p->seq = w->number;
+    if (!fill_batch(r, w->seq || w->wanted.is_closed))
+        return;
+    if (r->body.len > 0 && !w->has_messages)
+        cmd_http_problem(r, 400, 8, "the array is empty");
+    else
+        cmd_http_append(r, w->batch, 0, HTTP_LOCK_MS, appended);
+}
+
+static bool parse_producer(struct http_request *r, struct writer *w) {
+    const char *epoch = cmd_http_header(r, "Producer-Epoch"), *number = cmd_http_header(r, "Producer-Seq");
+
+    w->producer_id = cmd_http_header(r, "Producer-Id");
+    if (!w->producer_id && !epoch && !number)
+        return true;
+    if (!w->producer_id || !*w->producer_id || !epoch || !number)
+        return cmd_http_invalid(r, "Producer-Id, Producer-Epoch and Producer-Seq must be given together");
+    return (cmd_ds_parse_number(cmd_text(epoch), &w->epoch) && cmd_ds_parse_number(cmd_text(number), &w->number)) ||
+           cmd_http_invalid(r, "Producer-Epoch and Producer-Seq must be numbers from 0 to %" PRIu64, DS_NUMBER_MAX);
+}
+
+static bool parse_seq(struct http_request *r, struct writer *w) {
+    size_t len = (w->seq = cmd_http_header(r, "Stream-Seq")) ? strlen(w->seq) : 0;
+
+    return !w->seq || (len > 0 && len < DS_SEQ_ROOM && fmt_utf8_valid(w->seq, len, NULL)) ||
+           cmd_http_invalid(r, "Stream-Seq must be 1 to %d bytes of UTF-8", DS_SEQ_ROOM - 1);
+}
+
+void cmd_ds_begin_append(struct http_request *r) {
+    struct writer *w = begin(r, decide_append, answer_appended);
+
+    if (parse_producer(r, w) && parse_seq(r, w))
+        cmd_http_read_body(r, receive);
+}
+
+/* ---- DELETE ---- */
+
+static void decide_delete(struct http_request *r) {
+    struct ds_stream *s = &((struct writer *)r->state)->stream;
+    struct esdb_error err = {0};
+    int rc;
+
+    if (!cmd_ds_confirm(r) || !cmd_ds_load(r, s))
+        return;
+    if (!s->exists)
+        cmd_ds_not_found(r);
+    else if (cmd_ds_is_outdated(rc = cmd_ds_delete(r->db, s, &err), &err))
+        try_again(r);
+    else if (rc != 0)
+        cmd_http_fail(r, rc, &err);
+}
+
+void cmd_ds_begin_delete(struct http_request *r) {
+    begin(r, decide_delete, NULL);
+    receive(r);
+}

@@ -1,0 +1,331 @@
+/* connection.c: connects libmicrohttpd to the exchanges. See server.h.
+ *
+ * libmicrohttpd runs inside the event loop, one daemon for each listening socket. It calls on_request() after the headers,
+ * for each piece of the body, and at its end; an answer can only be queued in the first or the last of these calls.
+ * Whenever there is nothing to give it, the connection is suspended. */
+#include <inttypes.h>
+#include <microhttpd.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <strings.h>
+#include <sys/socket.h>
+
+#include "serve/http/server.h"
+
+/* For the headers, with 8 KB of token, and later for each chunk. All of it is resident, even for an idle follower. */
+#define CONNECTION_MEMORY (16u << 10)
+#define INCOMING_MAX (1u << 20) /* of a body, while a step is running */
+#define DRAIN_MAX (1u << 20)    /* a refused body up to this size is read, to keep the connection */
+#define DISCARD_MS 5000         /* how long the rest of a body is read after a failure */
+
+LIST_HEAD(http_peers, http_peer);
+static struct http_peers peers;
+static bool has_resumed;
+
+/* ---- suspending ---- */
+
+static enum MHD_Result suspend(struct http_exchange *x) {
+    if (!x->is_suspended)
+        MHD_suspend_connection(x->connection);
+    x->is_suspended = true;
+    return MHD_YES;
+}
+
+void cmd_http_resume(struct http_exchange *x) {
+    if (!x->is_suspended)
+        return;
+    MHD_resume_connection(x->connection);
+    x->is_suspended = false;
+    has_resumed = true;
+}
+
+bool cmd_http_has_resumed(void) {
+    bool has = has_resumed;
+
+    has_resumed = false;
+    return has;
+}
+
+/* ---- answers ---- */
+
+void cmd_http_set_patience(struct http_exchange *x, bool must_answer) {
+    unsigned limit_ms = must_answer ? cmd_http_options.timeout_ms : 0;
+
+    x->is_patient = true;
+    setsockopt(x->peer->fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &limit_ms, sizeof limit_ms); /* fails on a Unix socket */
+}
+
+static ssize_t on_send(void *context, uint64_t offset, char *out, size_t room) {
+    struct http_exchange *x = context;
+    size_t len = x->is_gone ? 0 : cmd_http_send(x, out, room);
+
+    (void)offset;
+    if (len > 0)
+        return (ssize_t)len;
+    if (x->is_gone)
+        return MHD_CONTENT_READER_END_WITH_ERROR;
+    if (x->state == HTTP_ENDED)
+        return x->is_broken ? MHD_CONTENT_READER_END_WITH_ERROR : MHD_CONTENT_READER_END_OF_STREAM;
+    suspend(x);
+    return 0;
+}
+
+static void add_headers(const struct http_exchange *x) {
+    const struct http_buffer *headers = &x->response_headers;
+    bool has_caching = false;
+
+    for (size_t at = 0; at < headers->len;) {
+        const char *name = headers->at + at, *value = name + strlen(name) + 1;
+
+        at = (size_t)(value - headers->at) + strlen(value) + 1;
+        if (x->sent_status >= 400 && strcasecmp(name, "ETag") == 0)
+            continue;
+        has_caching |= strcasecmp(name, "Cache-Control") == 0;
+        MHD_add_response_header(x->response, name, value);
+    }
+    if (x->r.type && x->sent_status != 204 && x->sent_status != 304)
+        MHD_add_response_header(x->response, "Content-Type", x->r.type);
+    MHD_add_response_header(x->response, "X-Content-Type-Options", "nosniff");
+    if (!has_caching && strcmp(x->method, "POST") != 0)
+        MHD_add_response_header(x->response, "Cache-Control", "no-cache");
+    if (cmd_http_is_stopping())
+        MHD_add_response_header(x->response, "Connection", "close");
+}
+
+/* Before 1.0, libmicrohttpd sends the last chunk even after the header of HEAD or of a 304, where it would begin the next
+ * answer. Its only other way to leave the length open is to close the connection. */
+static void avoid_last_chunk(const struct http_exchange *x) {
+    if ((strcmp(x->method, "HEAD") == 0 || x->sent_status == 304) && MHD_get_version()[0] == '0')
+        MHD_set_response_options(x->response, MHD_RF_HTTP_1_0_COMPATIBLE_STRICT, MHD_RO_END);
+}
+
+void cmd_http_respond(struct http_exchange *x) {
+    struct http_request *r = &x->r;
+
+    x->sent_status = r->status ? r->status : !x->streams && r->out.len == 0 && !r->type ? 204 : 200;
+    if (x->streams)
+        x->response = MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, 1024, on_send, x, NULL);
+    else /* the exchange outlives the response */
+        x->response = MHD_create_response_from_buffer(r->out.len, r->out.at, MHD_RESPMEM_PERSISTENT);
+    if (x->response && x->streams)
+        avoid_last_chunk(x);
+    if (x->response)
+        add_headers(x);
+    else
+        x->is_gone = true;
+    cmd_http_release_buffer(&x->response_headers);
+    cmd_http_resume(x);
+}
+
+static enum MHD_Result queue_response(struct http_exchange *x) {
+    enum MHD_Result result = MHD_queue_response(x->connection, x->sent_status, x->response);
+
+    if (x->is_patient) /* not earlier: libmicrohttpd 1.0 ignores this while the connection is suspended */
+        MHD_set_connection_option(x->connection, MHD_CONNECTION_OPTION_TIMEOUT, 0u);
+    MHD_destroy_response(x->response);
+    x->response = NULL;
+    return result;
+}
+
+/* ---- requests ---- */
+
+static struct http_peer *peer_of(struct MHD_Connection *connection) {
+    return MHD_get_connection_info(connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context;
+}
+
+/* The only place where the target is still as the client sent it. */
+static void *on_target(void *context, const char *target, struct MHD_Connection *connection) {
+    struct http_exchange *x = cmd_http_new(target ? target : "");
+    char *query = target ? strchr(target, '?') : NULL;
+
+    (void)context;
+    /* libmicrohttpd goes on to parse the query in this buffer. It takes a list entry for each parameter out of
+     * CONNECTION_MEMORY, and does not answer when that runs out. The exchange has its own copy, so it is left nothing to parse. */
+    if (query)
+        query[1] = '\0';
+    x->connection = connection;
+    x->peer = peer_of(connection);
+    x->peer->exchange = x;
+    return x;
+}
+
+static enum MHD_Result copy_header(void *context, enum MHD_ValueKind kind, const char *name, const char *value) {
+    struct http_exchange *x = context;
+    struct http_buffer *b = &x->request_headers;
+    const char *earlier = cmd_http_header(&x->r, name);
+    size_t len = value ? strlen(value) : 0, at;
+
+    (void)kind;
+    while (len > 0 && (value[len - 1] == ' ' || value[len - 1] == '\t'))
+        len--;
+    if (!earlier) {
+        cmd_http_add(b, name, strlen(name) + 1);
+        cmd_http_add(b, value, len);
+        cmd_http_add(b, "", 1);
+        return MHD_YES;
+    }
+    at = (size_t)(earlier - b->at) + strlen(earlier);
+    cmd_http_reserve(b, len + 1);
+    memmove(b->at + at + 1 + len, b->at + at, b->len - at);
+    b->at[at] = ',';
+    memcpy(b->at + at + 1, len ? value : "", len);
+    b->len += len + 1;
+    return MHD_YES;
+}
+
+/* Returns the announced size of the body; UINT64_MAX: unknown. */
+static uint64_t body_size(const struct http_exchange *x) {
+    const char *length = cmd_http_header(&x->r, "Content-Length");
+    uint64_t size = 0;
+
+    return cmd_http_header(&x->r, "Transfer-Encoding") || (length && !cmd_parse_number(length, &size)) ? UINT64_MAX
+                                                                                                       : size;
+}
+
+/* A proxy might see the end of such a body elsewhere than this server does (RFC 9112, section 6.3). */
+static bool is_ambiguous(const struct http_exchange *x) {
+    const char *coding = cmd_http_header(&x->r, "Transfer-Encoding");
+
+    return coding ? strcasecmp(coding, "chunked") != 0 || cmd_http_header(&x->r, "Content-Length")
+                  : body_size(x) == UINT64_MAX;
+}
+
+static const char *static_method(const char *method) {
+    static const char *const methods[] = {"POST", "GET", "HEAD", "PUT", "DELETE", "OPTIONS"};
+
+    for (size_t i = 0; i < sizeof methods / sizeof *methods; i++)
+        if (strcmp(method, methods[i]) == 0)
+            return methods[i];
+    return "OTHER";
+}
+
+static void begin(struct http_exchange *x, const char *method) {
+    x->peer->idle_ms = 0;
+    x->method = static_method(method);
+    MHD_get_connection_values(x->connection, MHD_HEADER_KIND, copy_header, x);
+    if (is_ambiguous(x)) {
+        cmd_http_set_header(&x->r, "Connection", "close");
+        cmd_http_invalid(&x->r, "a body needs either one Content-Length, or Transfer-Encoding: chunked");
+    } else if (cmd_http_route(x)) {
+        if (!x->r.route->takes && body_size(x) > 0)
+            cmd_http_invalid(&x->r, "%s %s takes no body; parameters belong in the URL", method, x->r.route->path);
+        else
+            cmd_http_admit(&x->r);
+    }
+    cmd_http_proceed(x);
+}
+
+/* Returning without an answer makes libmicrohttpd read the body, after "100 Continue" if the client waits for that. */
+static enum MHD_Result after_headers(struct http_exchange *x) {
+    if (x->state != HTTP_READING && body_size(x) > 0) {
+        if (!x->response)
+            return suspend(x);
+        if (body_size(x) > DRAIN_MAX || cmd_http_header(&x->r, "Expect"))
+            return queue_response(x);
+    }
+    x->is_past_headers = true;
+    return MHD_YES;
+}
+
+static enum MHD_Result on_piece(struct http_exchange *x, const char *bytes, size_t *len) {
+    if (!x->response)
+        cmd_http_receive(x, bytes, *len);
+    else if (x->discarding_ms == 0)
+        x->discarding_ms = cmd_now_ms();
+    else if (cmd_now_ms() - x->discarding_ms > DISCARD_MS)
+        return MHD_NO;
+    *len = 0;
+    return !x->response && x->state != HTTP_READING && x->incoming.len >= INCOMING_MAX ? suspend(x) : MHD_YES;
+}
+
+static enum MHD_Result on_request(void *context, struct MHD_Connection *connection, const char *path,
+                                  const char *method, const char *version, const char *bytes, size_t *len,
+                                  void **exchange) {
+    struct http_exchange *x = *exchange;
+
+    (void)context, (void)connection, (void)path, (void)version;
+    if (x->state == HTTP_NEW)
+        begin(x, method);
+    if (x->is_gone)
+        return MHD_NO;
+    if (!x->is_past_headers)
+        return after_headers(x);
+    if (*len > 0)
+        return on_piece(x, bytes, len);
+    if (!x->is_received)
+        cmd_http_receive(x, NULL, 0);
+    return x->response ? queue_response(x) : suspend(x);
+}
+
+static void complete(struct http_exchange *x, bool is_whole) {
+    uint64_t now = cmd_now_ms();
+
+    x->peer->exchange = NULL;
+    if (x->response)
+        MHD_destroy_response(x->response);
+    x->response = NULL;
+    x->is_suspended = false;
+    x->peer->idle_ms = now;
+    cmd_http_counts.answers[x->sent_status / 100 % 6]++;
+    if (cmd_http_options.verbose && x->method) /* without the query, which may contain data */
+        cmd_message("%s %.*s %u %" PRIu64 " ms%s", x->method, (int)strcspn(x->raw_target, "?"), x->raw_target,
+                    x->sent_status, now - x->began_ms, is_whole ? "" : " (incomplete)");
+    cmd_http_closed(x);
+}
+
+static void on_completed(void *context, struct MHD_Connection *connection, void **exchange,
+                         enum MHD_RequestTerminationCode why) {
+    (void)context, (void)connection;
+    if (*exchange)
+        complete(*exchange, why == MHD_REQUEST_TERMINATED_COMPLETED_OK);
+    *exchange = NULL;
+}
+
+/* ---- connections ---- */
+
+static void on_connection(void *is_tls, struct MHD_Connection *connection, void **context,
+                          enum MHD_ConnectionNotificationCode what) {
+    struct http_peer *peer = *context;
+
+    if (what == MHD_CONNECTION_NOTIFY_STARTED) {
+        *context = peer = cmd_alloc(sizeof *peer);
+        peer->fd = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
+        peer->is_tls = is_tls != NULL;
+        peer->idle_ms = cmd_now_ms();
+        LIST_INSERT_HEAD(&peers, peer, link);
+        cmd_http_counts.connections++;
+    } else if (peer) {
+        if (peer->exchange) /* libmicrohttpd 0.9.75 does not report the end of a request whose target it cannot parse */
+            complete(peer->exchange, false);
+        LIST_REMOVE(peer, link);
+        cmd_http_drop_grants(peer->grants);
+        free(peer);
+        cmd_http_counts.connections--;
+    }
+}
+
+/* The time-out of libmicrohttpd restarts with every byte, so it does not stop a client that sends its headers slowly. */
+void cmd_http_close_idle(uint64_t now_ms) {
+    struct http_peer *peer;
+
+    LIST_FOREACH(peer, &peers, link)
+    if (peer->idle_ms != 0 && now_ms > peer->idle_ms + cmd_http_options.timeout_ms)
+        shutdown(peer->fd, SHUT_RDWR);
+}
+
+struct MHD_Daemon *cmd_http_new_daemon(int fd, const char *cert, const char *key) {
+    struct MHD_OptionItem tls[] = {
+        {MHD_OPTION_HTTPS_MEM_CERT, 0, (void *)cert},
+        {MHD_OPTION_HTTPS_MEM_KEY, 0, (void *)key},
+        {MHD_OPTION_HTTPS_PRIORITIES, 0, "NORMAL:-VERS-ALL:+VERS-TLS1.3:+VERS-TLS1.2"},
+        {MHD_OPTION_END, 0, NULL},
+    };
+
+    return MHD_start_daemon(MHD_USE_EPOLL | MHD_ALLOW_SUSPEND_RESUME | (cert ? MHD_USE_TLS : 0), 0, NULL, NULL,
+                            on_request, NULL, MHD_OPTION_LISTEN_SOCKET, fd, MHD_OPTION_URI_LOG_CALLBACK, on_target,
+                            NULL, MHD_OPTION_NOTIFY_COMPLETED, on_completed, NULL, MHD_OPTION_NOTIFY_CONNECTION,
+                            on_connection, cert, MHD_OPTION_CONNECTION_LIMIT, cmd_http_options.connections_max,
+                            MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)CONNECTION_MEMORY,
+                            MHD_OPTION_CONNECTION_TIMEOUT, (cmd_http_options.timeout_ms + 999) / 1000, MHD_OPTION_ARRAY,
+                            cert ? tls : tls + 3, MHD_OPTION_END);
+}

@@ -1,0 +1,177 @@
+/* loop.c: the event loop of esdb-httpd, and its signals. See server.h. */
+#include <errno.h>
+#include <sys/epoll.h>
+#include <sys/eventfd.h>
+#include <sys/resource.h>
+#include <sys/signalfd.h>
+#include <unistd.h>
+
+#include "cmd/common/notify.h"
+#include "serve/http/server.h"
+
+#define GRACE_MS 10000 /* for running requests, after a signal to end */
+#define TICK_MS 1000
+#define EVENTS_MAX 256
+#define OWN_DESCRIPTORS 512u /* for stores and tools */
+
+/* What a descriptor in the epoll set stands for, in the low bits of the pointer to its exchange. */
+enum { AWAITED, CLIENT, SIGNALS, WAKE, KIND_MASK = 3 };
+
+struct http_options cmd_http_options;
+
+static int epoll = -1, signals = -1, wake = -1;
+static uint64_t stop_ms; /* when running requests are abandoned; 0: no signal has come */
+
+static void watch(int fd, uint32_t events, const struct http_exchange *x, unsigned kind) {
+    struct epoll_event e = {.events = events, .data.u64 = (uintptr_t)x | kind};
+
+    if (epoll_ctl(epoll, EPOLL_CTL_ADD, fd, &e) != 0)
+        cmd_message("epoll_ctl: %s", strerror(errno));
+}
+
+void cmd_http_watch_fd(int fd, struct http_exchange *x) {
+    watch(fd, EPOLLIN, x, AWAITED);
+}
+
+/* libmicrohttpd does not watch suspended connections. */
+void cmd_http_watch_client(struct http_exchange *x) {
+    if (!x->is_watched)
+        watch(x->peer->fd, EPOLLRDHUP | EPOLLONESHOT, x, CLIENT);
+    x->is_watched = true;
+}
+
+void cmd_http_unwatch(int fd) {
+    epoll_ctl(epoll, EPOLL_CTL_DEL, fd, NULL);
+}
+
+void cmd_http_wake_loop(void) {
+    eventfd_write(wake, 1);
+}
+
+/* ---- signals ---- */
+
+static void reload(void) {
+    int status = cmd_http_reload_tls();
+
+    status |= cmd_http_load_stores();
+    cmd_message(status == 0 ? "reloaded" : "reloaded with errors; what could not be loaded is unchanged");
+}
+
+static void take_signal(void) {
+    struct signalfd_siginfo info;
+
+    if (read(signals, &info, sizeof info) != sizeof info)
+        return;
+    if (info.ssi_signo == SIGHUP) {
+        if (stop_ms == 0)
+            reload();
+    } else if (stop_ms != 0) {
+        stop_ms = 1;
+    } else {
+        stop_ms = cmd_now_ms() + GRACE_MS;
+        cmd_notify("STOPPING=1");
+        cmd_http_stop_listening();
+        cmd_http_remove_sockets();
+        cmd_http_wind_down(false);
+    }
+}
+
+/* ---- the loop ---- */
+
+/* No exchange in `events` is freed meanwhile: that needs its connection to be closed, which only the daemons do. */
+static void wait_for_something(int timeout_ms) {
+    struct epoll_event events[EVENTS_MAX];
+    int count = epoll_wait(epoll, events, EVENTS_MAX, timeout_ms);
+
+    for (int i = 0; i < count; i++) {
+        struct http_exchange *x = (struct http_exchange *)(uintptr_t)(events[i].data.u64 & ~(uint64_t)KIND_MASK);
+        unsigned kind = events[i].data.u64 & KIND_MASK;
+
+        if (kind == SIGNALS)
+            take_signal();
+        else if (kind == CLIENT)
+            cmd_http_abandon(x);
+        else if (x && x->state == HTTP_WAITING)
+            cmd_http_wake(x, false);
+    }
+}
+
+static void run(void) {
+    uint64_t tick_ms = 0;
+
+    for (;;) {
+        uint64_t now = cmd_now_ms();
+        int timeout_ms, timer_ms;
+
+        if (now >= tick_ms) {
+            cmd_http_close_idle(now);
+            cmd_http_check_stores();
+            esdb_memory_level(NULL); /* notices a change while there are no requests */
+            tick_ms = now + TICK_MS;
+        }
+        if (stop_ms != 0 && now >= stop_ms)
+            cmd_http_wind_down(true);
+        cmd_http_collect();
+        cmd_http_wake_due();
+        timeout_ms = cmd_http_run_daemons();
+        if ((timer_ms = cmd_http_next_timer()) < timeout_ms)
+            timeout_ms = timer_ms;
+        if (stop_ms != 0 && cmd_http_counts.exchanges == 0)
+            return;
+        cmd_notify_alive(&timeout_ms);
+        wait_for_something(timeout_ms);
+    }
+}
+
+/* Raises the limit on descriptors as far as allowed, and lowers the limit on connections to fit. */
+static void fit_descriptors(void) {
+    struct rlimit limit;
+    rlim_t room;
+
+    if (getrlimit(RLIMIT_NOFILE, &limit) != 0)
+        return;
+    limit.rlim_cur = limit.rlim_max;
+    setrlimit(RLIMIT_NOFILE, &limit);
+    room = limit.rlim_cur > 2 * OWN_DESCRIPTORS ? limit.rlim_cur - OWN_DESCRIPTORS : limit.rlim_cur / 2;
+    if (room < cmd_http_options.connections_max)
+        cmd_http_options.connections_max = (unsigned)room;
+}
+
+static int open_loop(void) {
+    sigset_t set;
+
+    sigemptyset(&set);
+    sigaddset(&set, SIGINT);
+    sigaddset(&set, SIGTERM);
+    sigaddset(&set, SIGHUP);
+    signals = signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
+    sigaddset(&set, SIGUSR1);
+    sigprocmask(SIG_BLOCK, &set, NULL);
+    signal(SIGPIPE, SIG_IGN);
+    if (signals < 0 || (epoll = epoll_create1(EPOLL_CLOEXEC)) < 0 ||
+        (wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) < 0) {
+        cmd_message("cannot start the event loop: %s", strerror(errno));
+        return 1;
+    }
+    watch(signals, EPOLLIN, NULL, SIGNALS);
+    watch(wake, EPOLLIN | EPOLLET, NULL, WAKE); /* every write is an edge, so it is never read */
+    return 0;
+}
+
+int cmd_http_serve(void) {
+    int status;
+
+    fit_descriptors();
+    cmd_notify("STATUS=starting"); /* takes its socket out of the environment before there are threads */
+    if ((status = open_loop()) == 0 && (status = cmd_http_load_stores()) == 0 &&
+        (status = cmd_http_start_workers()) == 0 && (status = cmd_http_listen()) == 0) {
+        cmd_notify("READY=1\nSTATUS=serving");
+        run();
+    }
+    cmd_http_stop_daemons();
+    cmd_http_remove_sockets();
+    cmd_http_stop_workers();
+    cmd_http_close_stores();
+    cmd_http_release_timers();
+    return status;
+}

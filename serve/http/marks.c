@@ -1,0 +1,107 @@
+/* marks.c: see marks.h. */
+#include "serve/http/marks.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "serve/http/syntax.h"
+
+#define BEHIND_MS 5000
+
+uint32_t cmd_http_name_hash(const char *stream) {
+    return esdb_partition((struct esdb_text){stream, strlen(stream)}, UINT32_MAX);
+}
+
+void cmd_http_make_bookmark(esdb *db, uint64_t position, struct esdb_bookmark *out) {
+    *out = (struct esdb_bookmark){.position = position};
+    if (esdb_bookmark_make(db, position, out, NULL) == ESDB_ENOTFOUND &&
+        esdb_wait_position(db, position - 1, BEHIND_MS, NULL) == 0)
+        esdb_bookmark_make(db, position, out, NULL);
+}
+
+/* Parses what ids and tags begin with. Returns what follows, or NULL. */
+static const char *parse_mark(const char *text, struct http_mark *out) {
+    const char *rest;
+    size_t len;
+
+    *out = (struct http_mark){.form = HTTP_BARE_NUMBER};
+    text = cmd_http_parse_digits(text, 10, &out->number);
+    if (!text || *text != '-')
+        return text;
+    text++;
+    rest = cmd_http_parse_released(text, &out->released);
+    if (rest) {
+        out->form = HTTP_RELEASED_MARK;
+        return rest;
+    }
+    out->form = HTTP_BOOKMARK;
+    len = strcspn(text, ".\"");
+    return esdb_bookmark_parse((struct esdb_text){text, len}, &out->bookmark, NULL) == 0 ? text + len : NULL;
+}
+
+/* ---- ids ---- */
+
+/* Every event has one, so this does without printf. */
+size_t cmd_http_print_id(char out[HTTP_MARK_ROOM], const struct esdb_bookmark *b) {
+    char bookmark[ESDB_BOOKMARK_SIZE];
+    size_t len = esdb_bookmark_print(b, bookmark), digits = strcspn(bookmark, "~:");
+
+    memcpy(out, bookmark, digits);
+    out[digits] = '-';
+    memcpy(out + digits + 1, bookmark, len + 1);
+    return digits + 1 + len;
+}
+
+bool cmd_http_parse_id(const char *text, struct http_mark *out) {
+    const char *rest = parse_mark(text, out);
+
+    if (out->form != HTTP_BOOKMARK)
+        out->bookmark.position = out->number;
+    else if (rest && *rest == '.')
+        rest = cmd_http_parse_digits(rest + 1, 16, &out->link_us);
+    return rest && *rest == '\0' && out->bookmark.position == out->number;
+}
+
+/* ---- entity tags ---- */
+
+void cmd_http_print_tag(char out[HTTP_MARK_ROOM], const char *stream, uint64_t version, const struct esdb_bookmark *b,
+                        const uint64_t *representation) {
+    char bookmark[ESDB_BOOKMARK_SIZE], suffix[24] = "";
+
+    esdb_bookmark_print(b, bookmark);
+    if (representation)
+        snprintf(suffix, sizeof suffix, ".%" PRIx64, *representation);
+    snprintf(out, HTTP_MARK_ROOM, "\"%" PRIu64 "-%s.%" PRIx32 "%s\"", version, bookmark, cmd_http_name_hash(stream),
+             suffix);
+}
+
+static const char *parse_name_hash(const char *text, uint32_t *out) {
+    uint64_t hash;
+
+    if (*text != '.')
+        return NULL;
+    text = cmd_http_parse_digits(text + 1, 16, &hash);
+    *out = (uint32_t)hash;
+    return hash <= UINT32_MAX ? text : NULL;
+}
+
+bool cmd_http_parse_tag(const char *text, struct http_mark *out) {
+    const char *rest = strncmp(text, "W/", 2) == 0 ? text + 2 : text;
+    const char *quote = *rest == '"' ? "\"" : "";
+
+    rest = parse_mark(rest + strlen(quote), out);
+    if (rest && out->form == HTTP_BOOKMARK)
+        rest = parse_name_hash(rest, &out->stream);
+    if (rest && *rest == '.' && out->form != HTTP_BARE_NUMBER)
+        rest += 1 + strspn(rest + 1, "0123456789abcdef");
+    return rest && strcmp(rest, quote) == 0;
+}
+
+int cmd_http_check_tag(esdb *db, const char *stream, const struct http_mark *m, struct esdb_error *err) {
+    if (m->form == HTTP_BARE_NUMBER)
+        return 0;
+    if (m->form == HTTP_RELEASED_MARK)
+        return cmd_http_check_released_tag(db, stream, m->number, &m->released);
+    return m->stream == cmd_http_name_hash(stream) ? esdb_bookmark_check(db, &m->bookmark, err) : ESDB_EHISTORY;
+}

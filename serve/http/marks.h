@@ -1,0 +1,43 @@
+/* marks.h: bookmarks (esdb/bookmarks.h) as clients get them. Offsets of /ds are in syntax.h.
+ *
+ *   id of a server-sent event   POSITION-BOOKMARK[.LINK]     after the event
+ *   entity tag                  "VERSION-BOOKMARK.STREAM"    after the stream's last change; a read adds ".REPRESENTATION"
+ *
+ * STREAM is a hash of its name; LINK tells a link from others of its name (link_option.h).
+ * Clients may also send the leading number alone, or a form in released_marks.h. */
+#ifndef CMD_HTTP_MARKS_H
+#define CMD_HTTP_MARKS_H
+
+#include "serve/http/released_marks.h"
+
+#define HTTP_MARK_ROOM (ESDB_BOOKMARK_SIZE + 64)
+
+struct http_mark {
+    enum { HTTP_BARE_NUMBER, HTTP_BOOKMARK, HTTP_RELEASED_MARK } form;
+    uint64_t number;
+    struct esdb_bookmark bookmark; /* of an id in another form: only the position */
+    uint32_t stream;
+    uint64_t link_us; /* 0: none */
+    struct http_released_mark released;
+};
+
+uint32_t cmd_http_name_hash(const char *stream);
+
+/* Makes the bookmark of a position that was read or appended. A node of a cluster may have to wait for it. If that takes too
+ * long, or the log is damaged there, the bookmark has no history. */
+void cmd_http_make_bookmark(esdb *db, uint64_t position, struct esdb_bookmark *out);
+
+/* Returns the length, and adds a NUL. */
+size_t cmd_http_print_id(char out[HTTP_MARK_ROOM], const struct esdb_bookmark *b);
+bool cmd_http_parse_id(const char *text, struct http_mark *out);
+
+/* With its quotes. representation NULL: of an append. */
+void cmd_http_print_tag(char out[HTTP_MARK_ROOM], const char *stream, uint64_t version, const struct esdb_bookmark *b,
+                        const uint64_t *representation);
+/* The quotes are optional. Accepts weak tags, too: proxies that compress make them of strong ones. */
+bool cmd_http_parse_tag(const char *text, struct http_mark *out);
+
+/* ESDB_EHISTORY: the tag is not of this stream in this history. Its version is left to the expectation of an append. */
+int cmd_http_check_tag(esdb *db, const char *stream, const struct http_mark *m, struct esdb_error *err);
+
+#endif

@@ -1,0 +1,23 @@
+/* memory.c: see memory.h. */
+#include "serve/http/memory.h"
+
+#include "cmd/common/memory_settings.h"
+
+/* Returns whether a value of ESDB_TRACE, as esdb_telemetry_main() leaves it, names one of the process's descriptors. */
+static bool is_descriptor(const char *destination) {
+    return strcmp(destination, "2") == 0 || strcmp(destination, "/dev/stdout") == 0 ||
+           strncmp(destination, "/dev/fd/", 8) == 0 || strncmp(destination, "/proc/self/fd/", 14) == 0;
+}
+
+void cmd_http_observe(void) {
+    const char *destination = getenv("ESDB_TRACE");
+
+    /* What a tool writes to standard output and standard error is sent to the client. */
+    if (destination && is_descriptor(destination))
+        unsetenv("ESDB_TRACE");
+    cmd_watch_memory();
+}
+
+bool cmd_http_admit_follower(struct http_request *r) {
+    return !esdb_memory_defers() || cmd_http_problem(r, 503, 6, "memory pressure is critical; follow again later");
+}

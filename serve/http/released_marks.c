@@ -1,0 +1,160 @@
+/* released_marks.c: see released_marks.h. */
+#include "serve/http/released_marks.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "serve/http/syntax.h"
+#include "format/text/json_path.h"
+#include "format/system_streams.h"
+
+const char *cmd_http_parse_released(const char *text, struct http_released_mark *out) {
+    uint64_t store;
+
+    text = cmd_http_parse_digits(text, 16, &store);
+    if (!text || *text != '-' || store > UINT32_MAX)
+        return NULL;
+    out->store = (uint32_t)store;
+    return cmd_http_parse_digits(text + 1, 16, &out->epoch_us);
+}
+
+static uint32_t store_part(const esdb *db) {
+    struct esdb_settings settings;
+    const unsigned char *id = settings.store_id;
+
+    esdb_get_settings(db, &settings);
+    return (uint32_t)id[12] << 24 | (uint32_t)id[13] << 16 | (uint32_t)id[14] << 8 | id[15];
+}
+
+/* Finds the time of the first event of a query. 0: there is none. */
+static int time_of(esdb *db, const struct esdb_query *q, uint64_t *epoch_us, struct esdb_error *err) {
+    struct esdb_event e;
+    esdb_cursor *cursor;
+    int rc = esdb_cursor_resume(db, q, NULL, 0, &cursor, err);
+
+    if (rc != 0)
+        return rc;
+    *epoch_us = esdb_cursor_next(cursor, &e, NULL) == 0 ? e.epoch_us : 0;
+    esdb_cursor_close(cursor);
+    return 0;
+}
+
+/* ESDB_EHISTORY: an event that is later than the time comes before the position. */
+static int check_none_later(esdb *db, uint64_t position, uint64_t epoch_us, struct esdb_error *err) {
+    uint64_t later;
+    int rc = esdb_position_at(db, epoch_us + 1, &later, err);
+
+    return rc == 0 && later < position ? ESDB_EHISTORY : rc;
+}
+
+int cmd_http_check_released_id(esdb *db, uint64_t position, const struct http_released_mark *m,
+                               struct esdb_error *err) {
+    struct esdb_query q;
+    uint64_t epoch_us;
+    int rc;
+
+    if (m->store != store_part(db))
+        return ESDB_EHISTORY;
+    if (position == 0 || m->epoch_us == 0)
+        return 0;
+    esdb_query_init(&q);
+    q.flags = ESDB_ALL | ESDB_WITH_SYSTEM;
+    q.from_position = q.as_of = position - 1; /* even if it was deleted since */
+    rc = time_of(db, &q, &epoch_us, err);
+    if (rc != 0)
+        return rc;
+    if (epoch_us == 0)
+        return check_none_later(db, position, m->epoch_us, err);
+    return epoch_us == m->epoch_us ? 0 : ESDB_EHISTORY;
+}
+
+int cmd_http_check_released_tag(esdb *db, const char *stream, uint64_t version, const struct http_released_mark *m) {
+    struct esdb_stream_info info;
+
+    if (m->store != store_part(db))
+        return ESDB_EHISTORY;
+    if (esdb_stream_info(db, (struct esdb_text){stream, strlen(stream)}, &info, NULL) != 0 ||
+        info.last_version != version)
+        return 0;
+    return info.last_epoch_us == m->epoch_us ? 0 : ESDB_EHISTORY;
+}
+
+static bool number_in(struct esdb_text object, const char *key, uint64_t *out) {
+    struct esdb_text value;
+
+    /* A brace or a comma ends the digits. */
+    return object.at && fmt_json_member(object, (struct esdb_text){key, strlen(key)}, &value) &&
+           cmd_http_parse_digits(value.at, 10, out);
+}
+
+/* Retention records the time of the last event that it removes. Sets *epoch_us if that has the version. */
+static int time_of_removed(esdb *db, const char *stream, uint64_t version, uint64_t *epoch_us, struct esdb_error *err) {
+    char name[FMT_NAME_ROOM];
+    struct esdb_text meta = fmt_name_join(name, FMT_META_PREFIX, (struct esdb_text){stream, strlen(stream)});
+    struct esdb_query q;
+    struct esdb_event e;
+    esdb_cursor *cursor;
+    uint64_t last;
+    int rc;
+
+    esdb_query_init(&q);
+    q.flags = ESDB_LITERAL | ESDB_WITH_SYSTEM | ESDB_REVERSE;
+    q.streams = &meta;
+    q.stream_count = 1;
+    rc = esdb_cursor_resume(db, &q, NULL, 0, &cursor, err);
+    if (rc != 0)
+        return rc;
+    while (*epoch_us == 0 && esdb_cursor_next(cursor, &e, NULL) == 0)
+        if (number_in(e.metadata, "last_version", &last) && last == version)
+            number_in(e.metadata, "last_epoch_us", epoch_us);
+    esdb_cursor_close(cursor);
+    return 0;
+}
+
+int cmd_http_check_released_offset(esdb *db, const char *stream, uint64_t version, uint64_t epoch_us,
+                                   struct esdb_error *err) {
+    struct esdb_text name = {stream, strlen(stream)};
+    struct esdb_stream_info info;
+    struct esdb_query q;
+    uint64_t found = 0;
+    int rc;
+
+    if (version == 0 || epoch_us == 0)
+        return 0;
+    if (esdb_stream_info(db, name, &info, NULL) == 0 && info.last_version == version - 1) /* even if it is hidden */
+        return info.last_epoch_us == epoch_us ? 0 : ESDB_EHISTORY;
+    esdb_query_init(&q);
+    q.flags = ESDB_LITERAL;
+    q.streams = &name;
+    q.stream_count = 1;
+    q.from_version = q.to_version = version - 1;
+    rc = time_of(db, &q, &found, err);
+    if (rc == 0 && found == 0)
+        rc = time_of_removed(db, stream, version - 1, &found, err);
+    return rc == 0 && found != 0 && found != epoch_us ? ESDB_EHISTORY : rc;
+}
+
+int cmd_http_check_released_receipt(esdb *db, uint64_t position, uint64_t epoch_us, struct esdb_error *err) {
+    uint64_t end;
+    int rc = esdb_end_position(db, &end, err);
+
+    if (rc != 0)
+        return rc;
+    if (end <= position) /* a node of a cluster may not have it yet */
+        return esdb_bookmark_check(db, &(struct esdb_bookmark){.position = position + 1}, err);
+    return check_none_later(db, position + 1, epoch_us, err);
+}
+
+bool cmd_http_has_released_tag(esdb *db, const char *list, const struct esdb_stream_info *info,
+                               const struct esdb_stream_info *meta, const char *query, const char *type) {
+    uint64_t numbers[] = {info->first_version, info->count, meta->last_position, meta->last_epoch_us};
+    uint64_t hash = cmd_http_hash(HTTP_HASH_START, numbers, sizeof numbers);
+    char tag[80];
+
+    hash = cmd_http_hash(hash, query, strlen(query));
+    hash = cmd_http_hash(hash, type, strlen(type));
+    snprintf(tag, sizeof tag, "\"%" PRIu64 "-%08" PRIx32 "-%" PRIx64 ".%" PRIx64 "\"", info->last_version,
+             store_part(db), info->last_epoch_us, hash);
+    return cmd_http_has_tag(list, tag);
+}

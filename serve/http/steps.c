@@ -1,0 +1,345 @@
+/* steps.c: carries a request from one step to the next. See request.h.
+ *
+ *   NEW --begin--> READING  the body is being collected    --\
+ *                  AWAY     a worker has it                   >-- cmd_http_proceed() --> ... --> ENDED
+ *                  WAITING  for events, time or a descriptor -/
+ *                  BLOCKED  the client has not taken the previous part of the answer
+ *
+ * An exchange is freed when it has ENDED and libmicrohttpd is done with it. */
+#include <sys/socket.h>
+
+#include "serve/http/server.h"
+
+#define BODY_PART_SIZE (1u << 20)
+#define BODIES_MAX (4 * (size_t)HTTP_BODY_MAX) /* of all requests together */
+#define BODY_SMALL (64u << 10)                 /* is accepted even then */
+
+struct http_counts cmd_http_counts;
+
+static struct http_exchanges exchanges;
+static size_t bodies_size;
+static bool is_stopping;
+
+/* ---- what a step can ask for ---- */
+
+static struct http_exchange *set_next(struct http_request *r, int kind, http_step *then) {
+    struct http_exchange *x = cmd_http_exchange(r);
+
+    x->next.kind = kind;
+    x->next.step = then;
+    x->next.worker = NULL;
+    return x;
+}
+
+void cmd_http_read_body(struct http_request *r, http_step *then) {
+    const char *length = cmd_http_header(r, "Content-Length");
+    uint64_t size;
+
+    if (length && cmd_parse_number(length, &size) && size > HTTP_BODY_MAX)
+        cmd_http_problem(r, 413, 8, "the body is larger than %u MiB", HTTP_BODY_MAX >> 20);
+    else
+        set_next(r, HTTP_BODY, then);
+}
+
+void cmd_http_read_part(struct http_request *r, int linger_ms, http_step *then) {
+    set_next(r, HTTP_PART, then)->next.timeout_ms = linger_ms;
+}
+
+void cmd_http_work(struct http_request *r, http_step *then) {
+    set_next(r, HTTP_WORK, then);
+}
+
+void cmd_http_append(struct http_request *r, esdb_batch *b, unsigned flags, int timeout_ms, http_step *then) {
+    struct http_exchange *x = set_next(r, HTTP_APPEND, then);
+
+    x->next.batch = b;
+    x->next.flags = flags;
+    x->next.timeout_ms = timeout_ms;
+}
+
+void cmd_http_await(struct http_request *r, struct esdb_text stream, uint64_t position, int timeout_ms,
+                    http_step *then) {
+    struct http_exchange *x = set_next(r, HTTP_AWAIT, then);
+
+    x->next.bucket = stream.at ? cmd_http_bucket(stream) : HTTP_ANY_STREAM;
+    x->next.position = position;
+    x->next.timeout_ms = timeout_ms;
+}
+
+void cmd_http_await_fd(struct http_request *r, int fd, http_step *then) {
+    struct http_exchange *x = set_next(r, HTTP_AWAIT_FD, then);
+
+    x->next.fd = fd;
+    x->next.position = UINT64_MAX;
+    x->next.timeout_ms = HTTP_KEEP_ALIVE_MS;
+}
+
+void cmd_http_on_loop(struct http_request *r, http_step *then) {
+    set_next(r, HTTP_ON_LOOP, then);
+}
+
+void cmd_http_stream(struct http_request *r) {
+    cmd_http_exchange(r)->streams = true;
+}
+
+/* ---- beginning and ending ---- */
+
+struct http_exchange *cmd_http_new(const char *raw_target) {
+    size_t size = strlen(raw_target) + 1;
+    struct http_exchange *x = cmd_alloc(sizeof *x + size);
+
+    x->raw_target = memcpy(x + 1, raw_target, size);
+    x->began_ms = cmd_now_ms();
+    LIST_INSERT_HEAD(&exchanges, x, all);
+    cmd_http_counts.exchanges++;
+    return x;
+}
+
+static void uncount_body(struct http_exchange *x) {
+    bodies_size -= x->counted;
+    x->counted = 0;
+}
+
+static void destroy(struct http_exchange *x) {
+    struct http_buffer *buffers[] = {&x->r.body,           &x->r.out,    &x->r.members, &x->request_headers,
+                                     &x->response_headers, &x->incoming, &x->sending,   &x->sources.links};
+
+    if (x->r.release)
+        x->r.release(&x->r);
+    cmd_http_drop_grants(x->grants);
+    cmd_http_drop_grants(x->renewed);
+    uncount_body(x);
+    for (size_t i = 0; i < sizeof buffers / sizeof *buffers; i++)
+        cmd_http_release_buffer(buffers[i]);
+    LIST_REMOVE(x, all);
+    cmd_http_counts.exchanges--;
+    free(x->target_room);
+    free(x);
+}
+
+static void submit(struct http_exchange *x) {
+    if (x->renewed) {
+        cmd_http_drop_grants(x->grants);
+        x->grants = x->renewed;
+        x->renewed = NULL;
+    }
+    x->state = HTTP_AWAY;
+    x->r.stopping = is_stopping;
+    cmd_http_submit(x);
+}
+
+static void release_pinned(struct http_request *r) {
+    if (r->release)
+        r->release(r);
+    r->release = NULL;
+    cmd_http_unpin(r);
+}
+
+/* No step of the route runs any more. */
+static void end(struct http_exchange *x) {
+    x->state = HTTP_ENDED;
+    if (x->pinned) {
+        x->is_releasing = true;
+        cmd_http_work(&x->r, release_pinned);
+        submit(x);
+    } else if (x->connection) {
+        cmd_http_resume(x);
+    } else {
+        destroy(x);
+    }
+}
+
+static void stop_waiting(struct http_exchange *x) {
+    if (x->state == HTTP_WAITING) {
+        cmd_http_counts.waiting--;
+        if (x->next.kind == HTTP_AWAIT_FD)
+            cmd_http_unwatch(x->next.fd);
+    }
+    if (x->state != HTTP_AWAY)
+        cmd_http_end_waiting(x);
+}
+
+void cmd_http_abandon(struct http_exchange *x) {
+    x->is_gone = true;
+    if (x->connection) {
+        shutdown(x->peer->fd, SHUT_RDWR); /* makes libmicrohttpd notice */
+        cmd_http_resume(x);
+    }
+    stop_waiting(x);
+    if (x->state != HTTP_AWAY)
+        end(x);
+}
+
+void cmd_http_closed(struct http_exchange *x) {
+    if (x->is_watched)
+        cmd_http_unwatch(x->peer->fd);
+    x->connection = NULL;
+    x->peer = NULL;
+    cmd_http_abandon(x);
+}
+
+bool cmd_http_is_stopping(void) {
+    return is_stopping;
+}
+
+void cmd_http_wind_down(bool by_force) {
+    is_stopping = true;
+    for (struct http_exchange *x = LIST_FIRST(&exchanges), *next; x; x = next) {
+        next = LIST_NEXT(x, all);
+        if (by_force)
+            cmd_http_abandon(x);
+        else if (x->state == HTTP_WAITING)
+            cmd_http_wake(x, true);
+    }
+}
+
+/* ---- the body ---- */
+
+/* Passes what has arrived to the next step. */
+static void deliver_body(struct http_exchange *x) {
+    cmd_http_end_waiting(x);
+    cmd_http_release_buffer(&x->r.body);
+    x->r.body = x->incoming;
+    x->r.body_ended = x->is_received;
+    x->incoming = (struct http_buffer){0};
+    if (x->next.kind == HTTP_PART)
+        uncount_body(x);
+    x->next.kind = HTTP_DONE;
+    if (x->expires_ms && cmd_now_ms() >= x->expires_ms)
+        cmd_http_problem(&x->r, 401, 7, "the token has expired");
+    else
+        x->next.step(&x->r);
+    cmd_http_proceed(x);
+}
+
+static void check_body(struct http_exchange *x) {
+    bool in_parts = x->next.kind == HTTP_PART;
+
+    if (x->incoming.len > HTTP_BODY_MAX) {
+        cmd_http_problem(&x->r, 413, 8, "the body is larger than %u MiB", HTTP_BODY_MAX >> 20);
+    } else if (x->is_received || (in_parts && x->incoming.len >= BODY_PART_SIZE)) {
+        deliver_body(x);
+        return;
+    } else if (bodies_size > BODIES_MAX && x->incoming.len > BODY_SMALL && !in_parts) {
+        cmd_http_problem(&x->r, 503, 6, "the server is receiving too many large bodies; nothing was written");
+    } else {
+        if (in_parts && x->incoming.len > 0 && x->timer == 0)
+            cmd_http_set_timer(x, cmd_now_ms() + (uint64_t)x->next.timeout_ms);
+        return;
+    }
+    cmd_http_release_buffer(&x->incoming);
+    uncount_body(x);
+    cmd_http_proceed(x);
+}
+
+void cmd_http_receive(struct http_exchange *x, const char *bytes, size_t len) {
+    cmd_http_add(&x->incoming, bytes, len);
+    x->counted += len;
+    bodies_size += len;
+    x->is_received = len == 0;
+    if (x->state == HTTP_READING)
+        check_body(x);
+}
+
+/* ---- the answer ---- */
+
+/* Hands r->out over to the connection. False: it is still sending the previous part. */
+static bool pass_part(struct http_exchange *x) {
+    struct http_buffer spare = x->sending;
+
+    if (x->r.out.len == 0)
+        return true;
+    if (x->sent < x->sending.len)
+        return false;
+    x->sending = x->r.out;
+    x->sent = spare.len = 0;
+    x->r.out = spare;
+    cmd_http_resume(x);
+    return true;
+}
+
+size_t cmd_http_send(struct http_exchange *x, char *out, size_t room) {
+    size_t len = x->sending.len - x->sent < room ? x->sending.len - x->sent : room;
+
+    if (len == 0)
+        return 0;
+    memcpy(out, x->sending.at + x->sent, len);
+    x->sent += len;
+    if (x->sent == x->sending.len && x->state == HTTP_BLOCKED)
+        cmd_http_proceed(x);
+    else if (x->sent == x->sending.len && x->state == HTTP_WAITING) { /* idle followers keep no buffers */
+        cmd_http_release_buffer(&x->sending);
+        x->sent = 0;
+    }
+    return len;
+}
+
+/* ---- going on ---- */
+
+static void begin_waiting(struct http_exchange *x) {
+    uint64_t due_ms = cmd_now_ms() + (uint64_t)x->next.timeout_ms;
+
+    x->state = HTTP_WAITING;
+    cmd_http_counts.waiting++;
+    cmd_http_watch_client(x);
+    if (x->next.kind == HTTP_AWAIT_FD)
+        cmd_http_watch_fd(x->next.fd, x);
+    if (x->r.out.len == 0)
+        cmd_http_release_buffer(&x->r.out);
+    if (is_stopping && !x->r.stopping)
+        cmd_http_wake(x, true);
+    else if (x->next.position != UINT64_MAX && !cmd_http_wait_for_events(x))
+        cmd_http_wake(x, false);
+    else
+        cmd_http_set_timer(x, x->expires_ms && x->expires_ms < due_ms && x->next.kind == HTTP_AWAIT ? x->expires_ms
+                                                                                                    : due_ms);
+}
+
+void cmd_http_wake(struct http_exchange *x, bool timed_out) {
+    if (x->state == HTTP_READING) {
+        deliver_body(x);
+        return;
+    }
+    stop_waiting(x);
+    x->r.timed_out = timed_out;
+    x->next.kind = HTTP_WORK;
+    submit(x);
+}
+
+void cmd_http_proceed(struct http_exchange *x) {
+    if (x->is_gone || x->is_releasing) {
+        end(x);
+        return;
+    }
+    if (!x->has_begun && (x->streams || x->next.kind == HTTP_DONE)) {
+        x->has_begun = true;
+        cmd_http_respond(x);
+    }
+    if (x->streams && !pass_part(x)) {
+        x->state = HTTP_BLOCKED;
+        return;
+    }
+    switch (x->next.kind) {
+    case HTTP_DONE:
+        end(x);
+        break;
+    case HTTP_BODY:
+    case HTTP_PART:
+        x->state = HTTP_READING;
+        cmd_http_resume(x);
+        check_body(x);
+        break;
+    case HTTP_ON_LOOP:
+        x->next.kind = HTTP_DONE;
+        x->next.step(&x->r);
+        cmd_http_proceed(x);
+        break;
+    case HTTP_WORK:
+    case HTTP_APPEND:
+        submit(x);
+        break;
+    case HTTP_AWAIT:
+    case HTTP_AWAIT_FD:
+        begin_waiting(x);
+    }
+}

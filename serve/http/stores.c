@@ -1,0 +1,205 @@
+/* stores.c: the stores that are served. See server.h. */
+#include <limits.h>
+#include <pthread.h>
+#include <sys/stat.h>
+
+#include "cmd/common/store_names.h"
+#include "serve/http/server.h"
+
+#define APPENDS_AT_ONCE 1024
+#define REPLICATED_WRITERS 32 /* each waits for the daemon's answer; the daemon shares the syncs */
+
+static struct http_served *stores[HTTP_STORES_MAX];
+static size_t store_count;
+
+struct http_served *cmd_http_store_at(size_t index) {
+    return index < store_count ? stores[index] : NULL;
+}
+
+struct http_served *cmd_http_find_store(const char *name) {
+    for (size_t i = 0; i < store_count; i++) {
+        const char *its = stores[i]->store.name;
+
+        if (stores[i]->is_listed && (its && name ? strcmp(its, name) == 0 : its == name))
+            return stores[i];
+    }
+    return NULL;
+}
+
+/* A directory that is missing has the inode 0. */
+static bool is_in_place(const struct http_served *s, struct stat *st) {
+    *st = (struct stat){0};
+    stat(s->store.path, st);
+    return st->st_dev == s->device && st->st_ino == s->inode;
+}
+
+void cmd_http_notice_replacement(struct http_served *s) {
+    static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER; /* so that each is counted once */
+    struct stat st;
+
+    if (is_in_place(s, &st))
+        return;
+    pthread_mutex_lock(&mutex);
+    if (!is_in_place(s, &st)) {
+        s->replacements++;
+        s->generation++; /* before the inode, so that a thread that finds no change has the new one */
+        s->device = st.st_dev;
+        s->inode = st.st_ino;
+    }
+    pthread_mutex_unlock(&mutex);
+}
+
+/* A store that becomes replicated gets a new store.yaml. */
+void cmd_http_notice_changes(struct http_served *s) {
+    char path[PATH_MAX];
+    struct stat st = {0};
+
+    cmd_http_notice_replacement(s);
+    snprintf(path, sizeof path, "%s/store.yaml", s->store.path);
+    stat(path, &st);
+    if (st.st_ino == s->settings_inode)
+        return;
+    s->generation++;
+    s->settings_inode = st.st_ino;
+}
+
+static bool is_replicated(esdb *db) {
+    char *answer = NULL;
+    int rc;
+
+    esdb_set_lock_timeout(db, 0);
+    rc = esdb_cluster_ask(db, "leader", &answer, NULL);
+    esdb_set_lock_timeout(db, HTTP_LOCK_MS);
+    free(answer);
+    return rc != ESDB_EUSAGE;
+}
+
+int cmd_http_open_store(struct http_served *s, esdb **out, struct esdb_error *err) {
+    int rc = esdb_open(s->store.path, cmd_http_options.read_only ? ESDB_READ : ESDB_APPEND, out, err);
+
+    if (rc == 0)
+        s->is_replicated = is_replicated(*out);
+    return rc;
+}
+
+static struct http_pool *start_writers(bool for_replicated) {
+    return for_replicated ? cmd_http_start_pool(REPLICATED_WRITERS, 1) : cmd_http_start_pool(1, APPENDS_AT_ONCE);
+}
+
+/* Either kind can append to any store, so the first one will do if the second cannot be started. */
+struct http_pool *cmd_http_writers_of(struct http_served *s) {
+    bool kind = s->is_replicated;
+
+    if (!s->writers[kind])
+        s->writers[kind] = start_writers(kind);
+    return s->writers[kind] ? s->writers[kind] : s->writers[!kind];
+}
+
+static char *copy(const char *text) {
+    return text ? memcpy(cmd_alloc(strlen(text) + 1), text, strlen(text)) : NULL;
+}
+
+static int add(const char *name, const char *path, esdb *db) {
+    bool kind = is_replicated(db);
+    struct http_pool *writers;
+    struct http_served *s;
+
+    if (store_count == HTTP_STORES_MAX) {
+        cmd_message("%s: more than %d stores", path, HTTP_STORES_MAX);
+        return 2;
+    }
+    writers = start_writers(kind);
+    if (!writers)
+        return 1;
+    s = cmd_alloc(sizeof *s);
+    s->store = (struct http_store){copy(name), copy(path)};
+    s->index = store_count;
+    s->is_listed = true;
+    s->is_replicated = kind;
+    s->writers[kind] = writers;
+    cmd_http_notice_changes(s);
+    stores[store_count++] = s;
+    return 0;
+}
+
+/* Serves the store at `path` under the name, instead of the one that had it so far. */
+static int serve(const char *name, const char *path) {
+    struct http_served *old = cmd_http_find_store(name);
+    struct esdb_error err = {0};
+    esdb *db;
+    int status = 0, rc = esdb_open(path, cmd_http_options.read_only ? ESDB_READ : ESDB_APPEND, &db, &err);
+
+    if (rc != 0)
+        return cmd_report(rc, &err);
+    if (old && strcmp(old->store.path, path) == 0)
+        old->generation++;
+    else if ((status = add(name, path, db)) == 0 && old)
+        old->is_listed = false;
+    esdb_close(db);
+    return status;
+}
+
+/* Collects names and paths, each with its NUL. */
+static void collect(void *context, const char *name, const char *path) {
+    cmd_http_add(context, name, strlen(name) + 1);
+    cmd_http_add(context, path, strlen(path) + 1);
+}
+
+static const char *after(const char *text) {
+    return text + strlen(text) + 1;
+}
+
+static bool has_name(const struct http_buffer *list, const char *name) {
+    for (const char *at = list->at; at && at < list->at + list->len; at = after(after(at)))
+        if (strcmp(at, name) == 0)
+            return true;
+    return false;
+}
+
+static int serve_named(void) {
+    struct http_buffer list = {0};
+    int status = cmd_config_stores(collect, &list);
+
+    if (status == 0 && list.len == 0) {
+        cmd_message("--stores: no store is named in config.yaml; see esdb(7)");
+        status = 2;
+    }
+    if (status != 0)
+        list.len = 0;
+    for (size_t i = 0; i < store_count && status == 0; i++)
+        if (stores[i]->store.name && !has_name(&list, stores[i]->store.name))
+            stores[i]->is_listed = false;
+    for (const char *at = list.at; at && at < list.at + list.len; at = after(after(at))) {
+        int failed = serve(at, after(at));
+
+        status = status != 0 ? status : failed;
+    }
+    cmd_http_release_buffer(&list);
+    return status;
+}
+
+int cmd_http_load_stores(void) {
+    int status = cmd_http_options.store ? serve(NULL, cmd_http_options.store) : 0;
+    int named = cmd_http_options.named_stores ? serve_named() : 0;
+
+    return status != 0 ? status : named;
+}
+
+void cmd_http_check_stores(void) {
+    for (size_t i = 0; i < store_count; i++)
+        if (stores[i]->is_listed)
+            cmd_http_notice_changes(stores[i]);
+}
+
+void cmd_http_close_stores(void) {
+    while (store_count > 0) {
+        struct http_served *s = stores[--store_count];
+
+        cmd_http_stop_watch(s->watch);
+        cmd_http_stop_pool(s->writers[false]);
+        cmd_http_stop_pool(s->writers[true]);
+        free(s->store.name);
+        free(s->store.path);
+        free(s);
+    }
+}

@@ -1,0 +1,206 @@
+/* syntax.c: see syntax.h. */
+#include "serve/http/syntax.h"
+
+#include <strings.h>
+
+#include "format/text/utf8.h"
+
+/* ---- the request target ---- */
+
+static size_t occurrences(const char *text, char c) {
+    size_t n = 0;
+
+    for (; (text = strchr(text, c)) != NULL; text++)
+        n++;
+    return n;
+}
+
+size_t cmd_http_target_room(const char *raw) {
+    return (occurrences(raw, '&') + 1) * sizeof(struct http_pair) + occurrences(raw, '/') * sizeof(char *) +
+           strlen(raw) + 1;
+}
+
+static int hex_value(char c) {
+    if (c >= '0' && c <= '9')
+        return c - '0';
+    return (c | 0x20) >= 'a' && (c | 0x20) <= 'f' ? (c | 0x20) - 'a' + 10 : -1;
+}
+
+/* Decodes *raw up to one of the `ends` into *to, with a NUL, and advances both. */
+static const char *decode(const char **raw, const char *ends, bool is_query, char **to) {
+    const char *p = *raw, *end = p + strcspn(p, ends);
+    char *begin = *to, *o = begin;
+
+    for (; p < end; p++) {
+        if (*p != '%') {
+            *o++ = is_query && *p == '+' ? ' ' : *p;
+            continue;
+        }
+        if (hex_value(p[1]) < 0 || hex_value(p[2]) < 0)
+            return "% must be followed by two hexadecimal digits";
+        if ((*o++ = (char)(hex_value(p[1]) << 4 | hex_value(p[2]))) == '\0')
+            return "%00 is not allowed";
+        p += 2;
+    }
+    *o = '\0';
+    *raw = end;
+    *to = o + 1;
+    return fmt_utf8_valid(begin, (size_t)(o - begin), NULL) ? NULL : "invalid UTF-8";
+}
+
+const char *cmd_http_parse_target(const char *raw, void *room, struct http_target *out) {
+    struct http_target t = {.pairs = room};
+    const char *wrong = NULL;
+    char *to;
+
+    t.segments = (char **)(t.pairs + occurrences(raw, '&') + 1);
+    to = (char *)(t.segments + occurrences(raw, '/'));
+    if (strncasecmp(raw, "http://", 7) == 0 || strncasecmp(raw, "https://", 8) == 0) { /* RFC 9112, 3.2.2 */
+        raw = strchr(raw, '/') + 2;
+        raw += strcspn(raw, "/?");
+    }
+    if (*raw != '/')
+        return "the path must begin with /";
+    while (*raw == '/' && !wrong) {
+        raw++;
+        t.segments[t.segment_count++] = to;
+        wrong = decode(&raw, "/?", false, &to);
+    }
+    while (*raw != '\0' && !wrong) {
+        struct http_pair pair = {to, NULL};
+
+        if (*++raw == '&' || *raw == '\0')
+            continue;
+        if (!(wrong = decode(&raw, "=&", true, &to)) && *raw == '=') {
+            raw++;
+            pair.value = to;
+            wrong = decode(&raw, "&", true, &to);
+        }
+        t.pairs[t.pair_count++] = pair;
+    }
+    if (!wrong)
+        *out = t;
+    return wrong;
+}
+
+/* ---- headers ---- */
+
+/* Returns the weight in the parameters of a media range, in thousandths. */
+static unsigned weight(const char *at, const char *end) {
+    while ((at = memchr(at, ';', (size_t)(end - at))) != NULL) {
+        unsigned q = 0;
+
+        at += 1 + strspn(at + 1, " \t");
+        if ((at[0] | 0x20) != 'q' || at[1] != '=')
+            continue;
+        if (at[2] != '0' && at[2] != '.')
+            break;
+        at += 2 + (at[2] == '0');
+        for (unsigned unit = *at == '.' ? 100 : 0; unit > 0 && *++at >= '0' && *at <= '9'; unit /= 10)
+            q += unit * (unsigned)(*at - '0');
+        return q;
+    }
+    return 1000;
+}
+
+unsigned cmd_http_quality(const char *accept, const char *type) {
+    size_t type_len = strcspn(type, ";"), major = strcspn(type, "/") + 1;
+    unsigned best = 0, q = 0;
+
+    for (const char *at = accept, *end; *(at += strspn(at, " \t,")) != '\0'; at = end) {
+        size_t len = strcspn(at, " \t;,");
+        unsigned fit = 0;
+
+        end = at + strcspn(at, ",");
+        if (len == type_len && strncasecmp(at, type, len) == 0)
+            fit = 3;
+        else if (len == major + 1 && at[major] == '*' && strncasecmp(at, type, major) == 0)
+            fit = 2;
+        else if (len == 3 && strncmp(at, "*/*", 3) == 0)
+            fit = 1;
+        if (fit > best) {
+            best = fit;
+            q = weight(at, end);
+        }
+    }
+    return q > 0 ? 4 * q + best : 0;
+}
+
+bool cmd_http_has_tag(const char *list, const char *tag) {
+    if (strcmp(list, "*") == 0)
+        return true;
+    for (size_t len; *(list += strspn(list, " \t,")) != '\0'; list += len) {
+        list += strncmp(list, "W/", 2) == 0 ? 2 : 0;
+        len = strcspn(list, " \t,");
+        if (len == strlen(tag) && memcmp(list, tag, len) == 0)
+            return true;
+    }
+    return false;
+}
+
+bool cmd_http_is_local_host(const char *host) {
+    size_t len = *host == '[' ? strcspn(host, "]") + (strchr(host, ']') != NULL) : strcspn(host, ":");
+    const char *port = host + len;
+
+    if (*port != '\0' && (*port != ':' || port[1 + strspn(port + 1, "0123456789")] != '\0'))
+        return false;
+    if (*host == '[')
+        return strncmp(host, "[::1]", 5) == 0;
+    return (len == 9 && strncasecmp(host, "localhost", len) == 0) ||
+           (strncmp(host, "127.", 4) == 0 && strspn(host, "0123456789.") == len);
+}
+
+const char *cmd_http_parse_digits(const char *text, int base, uint64_t *out) {
+    const char *p = text;
+
+    *out = 0;
+    for (int value; (value = hex_value(*p)) >= 0 && value < base; p++) {
+        if (*out > ((uint64_t)INT64_MAX - (uint64_t)value) / (uint64_t)base)
+            return NULL;
+        *out = *out * (uint64_t)base + (uint64_t)value;
+    }
+    return p > text ? p : NULL;
+}
+
+/* ---- arrays ---- */
+
+static void pass_element(struct http_array *a, char c) {
+    if (a->escaped)
+        a->escaped = false;
+    else if (c == '"')
+        a->in_string = !a->in_string;
+    else if (a->in_string)
+        a->escaped = c == '\\';
+    else if (c == '{')
+        a->depth++;
+    else if (c == '}' && --a->depth == 0)
+        a->state = HTTP_ARRAY_AFTER;
+}
+
+size_t cmd_http_unwrap(struct http_array *a, char *piece, size_t len) {
+    for (size_t i = 0; i < len && a->state != HTTP_ARRAY_NONE; i++) {
+        char c = piece[i];
+
+        if (a->state == HTTP_ARRAY_INSIDE) {
+            pass_element(a, c);
+        } else if (c == ' ' || c == '\t' || c == '\r' || c == '\n') {
+            continue;
+        } else if (a->state == HTTP_ARRAY_START) {
+            a->state = c == '[' ? HTTP_ARRAY_OPEN : HTTP_ARRAY_NONE;
+            piece[i] = c == '[' ? ' ' : c;
+        } else if (c == '{' && (a->state == HTTP_ARRAY_OPEN || a->state == HTTP_ARRAY_COMMA)) {
+            a->state = HTTP_ARRAY_INSIDE;
+            a->depth = 1;
+        } else if (a->state == HTTP_ARRAY_AFTER ? c == ',' || c == ']' : a->state == HTTP_ARRAY_OPEN && c == ']') {
+            a->state = c == ',' ? HTTP_ARRAY_COMMA : HTTP_ARRAY_CLOSED;
+            piece[i] = ' ';
+        } else {
+            return i;
+        }
+    }
+    return len;
+}
+
+bool cmd_http_is_unwrapped(const struct http_array *a) {
+    return a->state == HTTP_ARRAY_START || a->state == HTTP_ARRAY_NONE || a->state == HTTP_ARRAY_CLOSED;
+}

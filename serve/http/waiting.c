@@ -1,0 +1,216 @@
+/* waiting.c: requests that wait for a time or for events. See server.h.
+ *
+ * One thread for each store follows the whole log and notes, for each bucket of stream names, the position after its newest
+ * event. The event loop then wakes only the requests that wait in those buckets, so an append costs nothing for the
+ * followers of other streams. */
+#include <poll.h>
+#include <pthread.h>
+
+#include "serve/http/server.h"
+#include "format/system_streams.h"
+
+#define BUCKETS (HTTP_ANY_STREAM + 1)
+#define SLICE_MS 1000
+#define STEP_EVENTS 4096
+
+struct http_watch {
+    struct http_served *store;
+    pthread_t thread;
+    atomic_bool is_closing, has_news, has_failed;
+    atomic_uint_fast64_t newest[BUCKETS];
+    /* for the event loop */
+    uint64_t seen[BUCKETS];
+    struct http_exchanges waiters[BUCKETS];
+};
+
+/* ---- timers: a binary heap, from index 1 ---- */
+
+static struct http_exchange **heap;
+static size_t heap_count, heap_room;
+
+static void place(struct http_exchange *x, size_t at) {
+    heap[x->timer = at] = x;
+}
+
+static void sift(struct http_exchange *x, size_t at) {
+    for (; at > 1 && heap[at / 2]->due_ms > x->due_ms; at /= 2)
+        place(heap[at / 2], at);
+    for (size_t child; (child = 2 * at) <= heap_count; at = child) {
+        child += child < heap_count && heap[child + 1]->due_ms < heap[child]->due_ms;
+        if (heap[child]->due_ms >= x->due_ms)
+            break;
+        place(heap[child], at);
+    }
+    place(x, at);
+}
+
+void cmd_http_set_timer(struct http_exchange *x, uint64_t due_ms) {
+    if (++heap_count >= heap_room)
+        heap = cmd_grow(heap, (heap_room = 2 * heap_room + 64) * sizeof(struct http_exchange *));
+    x->due_ms = due_ms;
+    sift(x, heap_count);
+}
+
+void cmd_http_release_timers(void) {
+    free(heap);
+}
+
+/* ---- the thread ---- */
+
+uint32_t cmd_http_bucket(struct esdb_text stream) {
+    const char *colon = fmt_is_system(stream) ? memchr(stream.at, ':', stream.len) : NULL;
+    size_t skip = colon ? (size_t)(colon + 1 - stream.at) : 0;
+    uint64_t hash = cmd_http_hash(HTTP_HASH_START, stream.at + skip, stream.len - skip);
+
+    return (uint32_t)((hash ^ hash >> 32) % HTTP_ANY_STREAM);
+}
+
+static void announce(struct http_watch *w, uint64_t end) {
+    w->newest[HTTP_ANY_STREAM] = end;
+    if (!atomic_exchange(&w->has_news, true))
+        cmd_http_wake_loop();
+}
+
+static void announce_all(struct http_watch *w, uint64_t end) {
+    for (size_t i = 0; i < HTTP_ANY_STREAM; i++)
+        w->newest[i] = end;
+    announce(w, end);
+}
+
+/* Returns 0 when the server ends or the store must be reopened. */
+static int follow(struct http_watch *w, esdb *db, unsigned generation, struct esdb_error *err) {
+    struct esdb_query q;
+    struct esdb_event e;
+    esdb_cursor *cursor;
+    int rc;
+
+    esdb_query_init(&q);
+    q.flags = ESDB_ALL | ESDB_WITH_SYSTEM;
+    if ((rc = esdb_end_position(db, &q.from_position, err)) != 0 || (rc = esdb_cursor_open(db, &q, &cursor, err)) != 0)
+        return rc;
+    announce_all(w, q.from_position);
+    while (rc >= 0 && !w->is_closing && generation == w->store->generation) {
+        for (int n = 0; n < STEP_EVENTS && (rc = esdb_cursor_next(cursor, &e, err)) == 0; n++)
+            atomic_store_explicit(&w->newest[cmd_http_bucket(e.stream_id)], e.position + 1, memory_order_relaxed);
+        if (esdb_cursor_position(cursor) != w->newest[HTTP_ANY_STREAM])
+            announce(w, esdb_cursor_position(cursor));
+        if (rc == ESDB_END)
+            rc = esdb_cursor_wait(cursor, SLICE_MS, err);
+    }
+    esdb_cursor_close(cursor);
+    return rc < 0 ? rc : 0;
+}
+
+static void *run(void *context) {
+    struct http_watch *w = context;
+    bool was_failing = false;
+    sigset_t set;
+
+    sigemptyset(&set);
+    sigaddset(&set, SIGUSR1);
+    pthread_sigmask(SIG_UNBLOCK, &set, NULL);
+    while (!w->is_closing) {
+        unsigned generation = w->store->generation;
+        struct esdb_error err = {0};
+        esdb *db = NULL;
+        int rc = esdb_open(w->store->store.path, ESDB_READ, &db, &err);
+
+        if (rc == 0)
+            rc = follow(w, db, generation, &err);
+        esdb_close(db);
+        if (rc != 0 && !was_failing)
+            cmd_report(rc, &err);
+        if (rc != 0) /* the handles of the workers may be as stale as this one */
+            w->store->generation++;
+        was_failing = rc != 0;
+        w->has_failed = true;
+        announce(w, w->newest[HTTP_ANY_STREAM]);
+        if (rc != 0 && !w->is_closing)
+            poll(NULL, 0, SLICE_MS);
+    }
+    return NULL;
+}
+
+static void interrupt(int number) {
+    (void)number;
+}
+
+static struct http_watch *start_watch(struct http_served *store) {
+    struct http_watch *w = cmd_alloc(sizeof *w);
+
+    w->store = store;
+    sigaction(SIGUSR1, &(struct sigaction){.sa_handler = interrupt}, NULL);
+    if (pthread_create(&w->thread, NULL, run, w) == 0)
+        return w;
+    free(w);
+    return NULL;
+}
+
+void cmd_http_stop_watch(struct http_watch *w) {
+    if (!w)
+        return;
+    w->is_closing = true;
+    pthread_kill(w->thread, SIGUSR1);
+    pthread_join(w->thread, NULL);
+    free(w);
+}
+
+/* ---- waiting ---- */
+
+bool cmd_http_wait_for_events(struct http_exchange *x) {
+    struct http_served *store = cmd_http_served(x);
+
+    if (!store->watch && !(store->watch = start_watch(store)))
+        return true; /* the timer remains, and the next request tries again */
+    if (store->watch->newest[x->next.bucket] > x->next.position)
+        return false;
+    LIST_INSERT_HEAD(&store->watch->waiters[x->next.bucket], x, waiter);
+    x->is_listed = true;
+    return true;
+}
+
+void cmd_http_end_waiting(struct http_exchange *x) {
+    if (x->is_listed)
+        LIST_REMOVE(x, waiter);
+    x->is_listed = false;
+    if (x->timer != 0 && x->timer <= --heap_count)
+        sift(heap[heap_count + 1], x->timer);
+    x->timer = 0;
+}
+
+/* After a failure, all are woken, to find out for themselves what has happened. */
+static void wake_waiters(struct http_watch *w) {
+    bool all = atomic_exchange(&w->has_failed, false);
+
+    for (size_t i = 0; i < BUCKETS; i++) {
+        uint64_t newest = LIST_EMPTY(&w->waiters[i]) ? w->seen[i] : w->newest[i];
+
+        if (newest == w->seen[i] && !all)
+            continue;
+        w->seen[i] = newest;
+        for (struct http_exchange *x = LIST_FIRST(&w->waiters[i]), *next; x; x = next) {
+            next = LIST_NEXT(x, waiter);
+            if (all || newest > x->next.position)
+                cmd_http_wake(x, false);
+        }
+    }
+}
+
+void cmd_http_wake_due(void) {
+    uint64_t now = cmd_now_ms();
+    struct http_served *store;
+
+    for (size_t i = 0; (store = cmd_http_store_at(i)) != NULL; i++)
+        if (store->watch && atomic_exchange(&store->watch->has_news, false))
+            wake_waiters(store->watch);
+    while (heap_count > 0 && heap[1]->due_ms <= now)
+        cmd_http_wake(heap[1], true);
+}
+
+int cmd_http_next_timer(void) {
+    uint64_t now = cmd_now_ms();
+
+    if (heap_count == 0 || heap[1]->due_ms > now + SLICE_MS)
+        return SLICE_MS;
+    return heap[1]->due_ms > now ? (int)(heap[1]->due_ms - now) : 0;
+}

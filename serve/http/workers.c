@@ -1,0 +1,484 @@
+/* workers.c: the threads that use stores. See request.h.
+ *
+ * A pool has a queue that any of its workers may take from, and each worker has one for requests that need this very
+ * worker. A writer takes all that is queued at once, appends each batch without waiting, and syncs once. */
+#include <errno.h>
+#include <pthread.h>
+#include <time.h>
+
+#include "serve/http/server.h"
+#include "format/system_streams.h"
+
+#define READERS 8 /* more than processors, since they also wait for the disk, for jq and for a cluster's leader */
+#define HOLDERS 4 /* of subscriptions */
+#define CHORE_MS 250
+#define IMPORT_EVENTS 64 /* the library defers indexing from this size of a frame on */
+
+/* An open store. It is closed when its worker has replaced it and no request is pinned to it any more. */
+struct http_handle {
+    esdb *db;
+    esdb_access *access; /* NULL: not needed yet */
+    struct http_worker *worker;
+    unsigned generation, view, users;
+    int64_t tokens_version; /* of FMT_TOKENS_STREAM, as far as its appends have noticed */
+    struct http_scans scans;
+};
+
+struct queue {
+    struct http_exchange *first, *last;
+};
+
+struct http_worker {
+    struct http_pool *pool;
+    pthread_t thread;
+    pthread_cond_t work;
+    struct queue own;
+    bool is_idle;
+    struct http_handle *handles[HTTP_STORES_MAX];
+    bool (*chore)(bool is_last);
+    uint64_t chore_ms;
+    uint64_t memory_ms; /* when to look at memory pressure again */
+};
+
+struct http_pool {
+    pthread_mutex_t mutex;
+    struct queue shared;
+    bool is_closing;
+    unsigned jobs_at_once, count;
+    struct http_worker workers[];
+};
+
+static struct http_pool *readers, *holders;
+static _Thread_local struct http_worker *self;
+
+static pthread_mutex_t returned_mutex = PTHREAD_MUTEX_INITIALIZER;
+static struct queue returned;
+
+static void push(struct queue *q, struct http_exchange *x) {
+    x->queued = NULL;
+    *(q->first ? &q->last->queued : &q->first) = x;
+    q->last = x;
+}
+
+static struct http_exchange *pop(struct queue *q) {
+    struct http_exchange *x = q->first;
+
+    if (x)
+        q->first = x->queued;
+    return x;
+}
+
+/* ---- handles ---- */
+
+static void drop_handle(struct http_handle *h) {
+    if (!h || --h->users > 0)
+        return;
+    esdb_access_close(h->access);
+    esdb_close(h->db);
+    free(h);
+}
+
+static bool refuse_replaced(struct http_exchange *x) {
+    const struct http_served *s = cmd_http_served(x);
+
+    if (s->inode == 0)
+        return cmd_http_problem(&x->r, 503, 6, "%s: the store's directory was moved or removed", s->store.path);
+    return cmd_http_problem(&x->r, 503, 6, "%s: the store was replaced during the request", s->store.path);
+}
+
+/* Replaces this worker's handle of the request's store. False: the answer is a problem. */
+static bool reopen(struct http_exchange *x) {
+    struct http_served *s = cmd_http_served(x);
+    struct http_handle h = {.worker = self, .users = 1, .tokens_version = ESDB_NO_STREAM};
+    struct esdb_error err = {0};
+    int rc;
+
+    h.generation = s->generation;
+    h.view = s->replacements;
+    rc = cmd_http_open_store(s, &h.db, &err);
+    cmd_http_notice_replacement(s); /* otherwise it is not known which directory was opened */
+    if (h.view != s->replacements || s->inode == 0) {
+        esdb_close(h.db);
+        return refuse_replaced(x);
+    }
+    if (rc != 0)
+        return cmd_http_problem(&x->r, 503, 6, "%s", err.text);
+    drop_handle(self->handles[s->index]);
+    self->handles[s->index] = memcpy(cmd_alloc(sizeof h), &h, sizeof h);
+    return true;
+}
+
+/* Sets x->handle and r->db. False: the answer is a problem. */
+static bool open_handle(struct http_exchange *x) {
+    struct http_served *s = cmd_http_served(x);
+    struct http_handle *h = x->pinned ? x->pinned : self->handles[s->index];
+
+    if (!x->pinned && (!h || h->generation != s->generation)) {
+        if (!reopen(x))
+            return false;
+        h = self->handles[s->index];
+    }
+    /* What was checked of links and subscriptions holds for one directory, whatever the bookmark says. */
+    if (x->view != 0 && x->view != h->view && (!x->r.has_bookmark || x->sources.is_watched))
+        return refuse_replaced(x);
+    x->view = h->view;
+    x->handle = h;
+    x->r.db = h->db;
+    return true;
+}
+
+bool cmd_http_check_place(struct http_request *r) {
+    struct http_exchange *x = cmd_http_exchange(r);
+
+    cmd_http_notice_replacement(cmd_http_served(x));
+    return x->view == cmd_http_served(x)->replacements || refuse_replaced(x);
+}
+
+unsigned cmd_http_view(const struct http_request *r) {
+    return cmd_http_exchange(r)->view;
+}
+
+esdb_access *cmd_http_access_of(struct http_exchange *x) {
+    struct esdb_error err = {0};
+    int rc = x->handle->access ? 0 : esdb_access_open(x->handle->db, &x->handle->access, &err);
+
+    if (rc != 0)
+        cmd_http_fail(&x->r, rc, &err);
+    return x->handle->access;
+}
+
+struct http_scans *cmd_http_scans_of(struct http_exchange *x) {
+    return &x->handle->scans;
+}
+
+void cmd_http_pin(struct http_request *r) {
+    struct http_exchange *x = cmd_http_exchange(r);
+
+    if (!x->pinned)
+        (x->pinned = x->handle)->users++;
+}
+
+void cmd_http_unpin(struct http_request *r) {
+    struct http_exchange *x = cmd_http_exchange(r);
+
+    drop_handle(x->pinned);
+    x->pinned = NULL;
+}
+
+/* ---- jobs ---- */
+
+/* Whatever was read from a store leaves through here. The checks come after the reading, so they know of every revocation and
+ * every new definition that precedes it. If they fail, nothing of the step remains: not its headers, nor its own problem. */
+static void check_output(struct http_exchange *x, size_t headers_before, size_t members_before) {
+    struct http_request *r = &x->r;
+    struct http_buffer out = r->out;
+    size_t headers = x->response_headers.len, members = r->members.len;
+
+    r->out = (struct http_buffer){0};
+    x->response_headers.len = headers_before;
+    r->members.len = members_before < members ? members_before : members;
+    if (cmd_http_is_still_admitted(x) && cmd_http_check_sources(r)) {
+        r->out = out;
+        x->response_headers.len = headers;
+        r->members.len = members;
+    } else {
+        cmd_http_release_buffer(&out);
+    }
+}
+
+/* The status of a read tells something even without a body. That of a change must say that it was made. */
+static bool has_output(const struct http_exchange *x) {
+    return x->r.out.len > 0 || (x->next.kind == HTTP_DONE && strcmp(x->r.route->method, "GET") == 0);
+}
+
+static void run_admitted(struct http_exchange *x) {
+    size_t headers = x->response_headers.len, members = x->r.members.len;
+    struct http_handle *h = x->handle;
+
+    h->users++; /* the step may unpin it */
+    x->next.step(&x->r);
+    if ((x->grants || x->sources.is_watched) && has_output(x))
+        check_output(x, headers, members);
+    drop_handle(h);
+}
+
+static void run_step(struct http_exchange *x) {
+    x->next.kind = HTTP_DONE;
+    if (x->view == 0)
+        cmd_http_notice_replacement(cmd_http_served(x));
+    if (open_handle(x)) {
+        if (x->is_releasing)
+            x->next.step(&x->r);
+        else if (cmd_http_is_still_admitted(x))
+            run_admitted(x);
+    }
+    x->r.db = NULL;
+    x->r.timed_out = false;
+}
+
+/* A batch expects the trust and revocations that its token was checked against. So none can come between the check and the
+ * frame, not even one that this node of a cluster has yet to receive. */
+static int expect_tokens(struct http_exchange *x) {
+    if (!x->grants)
+        return 0;
+    return esdb_batch_expect(x->next.batch, cmd_text(FMT_TOKENS_STREAM), x->handle->tokens_version,
+                             &x->r.appended->err);
+}
+
+static bool have_tokens_changed(const struct http_appended *a) {
+    return a->rc == ESDB_ECONFLICT && strcmp(a->err.stream_id, FMT_TOKENS_STREAM) == 0;
+}
+
+/* False: the answer is a problem. */
+static bool catch_up_with_tokens(struct http_exchange *x) {
+    struct esdb_error err = {0};
+    uint64_t end;
+    int64_t known = x->handle->tokens_version;
+    int rc = esdb_confirm(x->r.db, HTTP_LOCK_MS, &err);
+
+    if (rc == 0)
+        rc = esdb_end_position(x->r.db, &end, &err);
+    if (rc == 0)
+        rc = esdb_stream_version_at(x->r.db, cmd_text(FMT_TOKENS_STREAM), end, &x->handle->tokens_version, &err);
+    if (rc != 0)
+        return cmd_http_fail(&x->r, rc, &err);
+    if (x->handle->tokens_version == known)
+        return cmd_http_problem(&x->r, 503, 6, "trust and revocations are being changed; nothing was written");
+    return true;
+}
+
+/* Appends without waiting for the disk. False: it was not attempted, and the answer is a problem. */
+static bool write_batch(struct http_exchange *x) {
+    struct http_request *r = &x->r;
+    uint64_t now = cmd_now_ms();
+
+    if (!open_handle(x) || !cmd_http_is_still_admitted(x))
+        return false;
+    esdb_set_lock_timeout(r->db, x->due_ms > now ? (int)(x->due_ms - now) : 0);
+    esdb_set_checking(r->db, x->next.flags & HTTP_CHECK_ALL);
+    r->appended->rc = expect_tokens(x);
+    if (r->appended->rc == 0)
+        r->appended->rc = esdb_append(r->db, x->next.batch, (x->next.flags & ~HTTP_CHECK_ALL) | ESDB_NO_WAIT,
+                                      &r->appended->receipt, &r->appended->err);
+    esdb_set_lock_timeout(r->db, HTTP_LOCK_MS);
+    if (have_tokens_changed(r->appended)) {
+        *r->appended = (struct http_appended){0};
+        return catch_up_with_tokens(x) && write_batch(x);
+    }
+    if (r->appended->rc != ESDB_EUNAVAILABLE || x->pinned)
+        return true;
+    cmd_http_notice_changes(cmd_http_served(x)); /* the event loop may not have yet */
+    if (x->handle->generation == cmd_http_served(x)->generation)
+        return true;
+    *r->appended = (struct http_appended){0};
+    return write_batch(x);
+}
+
+/* The first commit syncs for all; the others find their frames durable. */
+static void commit_batch(struct http_exchange *x) {
+    struct http_request *r = &x->r;
+
+    if (r->appended->rc == 0)
+        r->appended->rc = esdb_commit(r->db, &r->appended->receipt, &r->appended->err);
+    if (r->appended->rc == 0 && r->appended->receipt.frame_index != 0) {
+        cmd_http_counts.appends++;
+        cmd_http_counts.events += r->appended->receipt.count;
+        if (r->appended->receipt.count >= IMPORT_EVENTS)
+            esdb_catch_up(r->db, NULL); /* on failure, the next append does it */
+    }
+    esdb_set_checking(r->db, x->next.flags & HTTP_CHECK_ALL); /* the step may look for the invalid events */
+    x->next.kind = HTTP_DONE;
+    x->next.step(r);
+}
+
+static void append_all(const struct queue *jobs, unsigned count) {
+    struct http_appended *results = cmd_alloc(count * sizeof *results), *result = results;
+
+    cmd_http_notice_replacement(cmd_http_served(jobs->first)); /* all have arrived, and are for this store */
+    for (struct http_exchange *x = jobs->first; x; x = x->queued, result++) {
+        x->r.appended = result;
+        if (write_batch(x))
+            x->handle->users++; /* the next job may replace the handle */
+        else
+            x->r.appended = NULL;
+    }
+    cmd_http_counts.syncs++;
+    for (struct http_exchange *x = jobs->first; x; x = x->queued) {
+        if (x->r.appended) {
+            commit_batch(x);
+            drop_handle(x->handle);
+        }
+        x->r.appended = NULL;
+        x->r.db = NULL;
+    }
+    free(results);
+}
+
+static void give_back(const struct queue *jobs) {
+    bool was_empty;
+
+    pthread_mutex_lock(&returned_mutex);
+    was_empty = !returned.first;
+    *(was_empty ? &returned.first : &returned.last->queued) = jobs->first;
+    returned.last = jobs->last;
+    pthread_mutex_unlock(&returned_mutex);
+    if (was_empty)
+        cmd_http_wake_loop();
+}
+
+void cmd_http_collect(void) {
+    struct queue jobs;
+
+    pthread_mutex_lock(&returned_mutex);
+    jobs = returned;
+    returned.first = NULL;
+    pthread_mutex_unlock(&returned_mutex);
+    for (struct http_exchange *x; (x = pop(&jobs)) != NULL;)
+        cmd_http_proceed(x);
+}
+
+/* ---- threads ---- */
+
+void cmd_http_set_chore(bool (*chore)(bool is_last)) {
+    self->chore = chore;
+}
+
+/* Waits for jobs, or for the time of the chore. Returns their number; -1: the pool is closing. */
+static int take(struct http_worker *w, struct queue *jobs) {
+    struct timespec until = {(time_t)(w->chore_ms / 1000), (long)(w->chore_ms % 1000) * 1000000};
+    struct http_pool *p = w->pool;
+    struct http_exchange *x;
+    int count = 0, rc = 0;
+
+    pthread_mutex_lock(&p->mutex);
+    while (!w->own.first && !p->shared.first && !p->is_closing && rc == 0) {
+        w->is_idle = true;
+        rc = w->chore ? pthread_cond_timedwait(&w->work, &p->mutex, &until) : pthread_cond_wait(&w->work, &p->mutex);
+    }
+    w->is_idle = false;
+    /* From both queues, so that neither starves the other. */
+    while ((unsigned)count < p->jobs_at_once && (x = pop(&p->shared)) != NULL) {
+        push(jobs, x);
+        count++;
+    }
+    if ((x = pop(&w->own)) != NULL) {
+        push(jobs, x);
+        count++;
+    }
+    if (count == 0 && p->is_closing)
+        count = -1;
+    pthread_mutex_unlock(&p->mutex);
+    return count;
+}
+
+/* Shrinks the caches of this worker's handles under memory pressure. */
+static void mind_memory(void) {
+    if (cmd_now_ms() < self->memory_ms)
+        return;
+    self->memory_ms = cmd_now_ms() + 1000;
+    for (size_t i = 0; esdb_memory_level(NULL) != ESDB_MEMORY_NORMAL && i < HTTP_STORES_MAX; i++)
+        if (self->handles[i])
+            esdb_shrink(self->handles[i]->db);
+}
+
+static void *work(void *context) {
+    self = context;
+    for (;;) {
+        struct queue jobs = {0};
+        int count = take(self, &jobs);
+
+        if (count < 0)
+            break;
+        if (count > 0 && jobs.first->next.kind == HTTP_APPEND)
+            append_all(&jobs, (unsigned)count);
+        else
+            for (struct http_exchange *x = jobs.first; x; x = x->queued)
+                run_step(x);
+        if (count > 0)
+            give_back(&jobs);
+        mind_memory();
+        if (self->chore && cmd_now_ms() >= self->chore_ms) {
+            self->chore = self->chore(false) ? self->chore : NULL;
+            self->chore_ms = cmd_now_ms() + CHORE_MS;
+        }
+    }
+    if (self->chore)
+        self->chore(true);
+    for (size_t i = 0; i < HTTP_STORES_MAX; i++)
+        drop_handle(self->handles[i]);
+    return NULL;
+}
+
+void cmd_http_work_on(struct http_request *r, const char *name, http_step *then) {
+    cmd_http_work(r, then);
+    cmd_http_exchange(r)->next.worker = &holders->workers[cmd_http_hash(HTTP_HASH_START, name, strlen(name)) % HOLDERS];
+}
+
+void cmd_http_submit(struct http_exchange *x) {
+    bool appends = x->next.kind == HTTP_APPEND;
+    struct http_worker *w = appends ? NULL : x->pinned ? x->pinned->worker : x->next.worker;
+    struct http_pool *p = appends ? cmd_http_writers_of(cmd_http_served(x)) : w ? w->pool : readers;
+
+    if (appends)
+        x->due_ms = cmd_now_ms() + (uint64_t)x->next.timeout_ms;
+    pthread_mutex_lock(&p->mutex);
+    push(w ? &w->own : &p->shared, x);
+    for (unsigned i = 0; !w && i < p->count; i++) /* the first that is idle, whose caches are warm */
+        if (p->workers[i].is_idle)
+            w = &p->workers[i];
+    if (w && w->is_idle)
+        w->is_idle = false;
+    else
+        w = NULL;
+    pthread_mutex_unlock(&p->mutex);
+    if (w)
+        pthread_cond_signal(&w->work);
+}
+
+struct http_pool *cmd_http_start_pool(unsigned threads, unsigned jobs_at_once) {
+    struct http_pool *p = cmd_alloc(sizeof *p + threads * sizeof *p->workers);
+    pthread_condattr_t attr;
+    int rc = 0;
+
+    pthread_mutex_init(&p->mutex, NULL);
+    pthread_condattr_init(&attr);
+    pthread_condattr_setclock(&attr, CLOCK_MONOTONIC);
+    p->jobs_at_once = jobs_at_once;
+    while (p->count < threads && rc == 0) {
+        struct http_worker *w = &p->workers[p->count];
+
+        w->pool = p;
+        pthread_cond_init(&w->work, &attr);
+        p->count += (rc = pthread_create(&w->thread, NULL, work, w)) == 0;
+    }
+    pthread_condattr_destroy(&attr);
+    if (rc == 0)
+        return p;
+    cmd_message("cannot start a thread: %s", strerror(rc));
+    cmd_http_stop_pool(p);
+    return NULL;
+}
+
+void cmd_http_stop_pool(struct http_pool *p) {
+    if (!p)
+        return;
+    pthread_mutex_lock(&p->mutex);
+    p->is_closing = true;
+    pthread_mutex_unlock(&p->mutex);
+    for (unsigned i = 0; i < p->count; i++) {
+        pthread_cond_signal(&p->workers[i].work);
+        pthread_join(p->workers[i].thread, NULL);
+        pthread_cond_destroy(&p->workers[i].work);
+    }
+    pthread_mutex_destroy(&p->mutex);
+    free(p);
+}
+
+int cmd_http_start_workers(void) {
+    return (readers = cmd_http_start_pool(READERS, 1)) && (holders = cmd_http_start_pool(HOLDERS, 1)) ? 0 : 1;
+}
+
+void cmd_http_stop_workers(void) {
+    cmd_http_stop_pool(readers);
+    cmd_http_stop_pool(holders);
+}

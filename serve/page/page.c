@@ -1,0 +1,75 @@
+/* page.c: the page for a browser. Its files, in page/, are compiled in as they are. They contain nothing of the
+ * store, so anyone may get them; the page then makes the same requests as any other client. */
+#include <ctype.h>
+
+#include "serve/http/request.h"
+
+#define HTML "text/html; charset=utf-8"
+#define SCRIPT "text/javascript; charset=utf-8"
+
+/* Nothing inline, nothing from elsewhere, and no way to turn a string into markup. */
+#define POLICY                                                                                                       \
+    "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; base-uri 'none'; " \
+    "form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'"
+
+#define FILES(X)                            \
+    X(index, html, HTML)                    \
+    X(page, css, "text/css; charset=utf-8") \
+    X(icon, svg, "image/svg+xml")           \
+    X(page, js, SCRIPT)                     \
+    X(requests, js, SCRIPT)                 \
+    X(elements, js, SCRIPT)                 \
+    X(json_text, js, SCRIPT)                \
+    X(view_events, js, SCRIPT)              \
+    X(view_event, js, SCRIPT)               \
+    X(view_streams, js, SCRIPT)             \
+    X(view_subscriptions, js, SCRIPT)       \
+    X(view_store, js, SCRIPT)
+
+/* The assembler reads the file, relative to the top of the source tree, and a NUL is added. */
+#define INCLUDE(symbol, path)                                                                                     \
+    __asm__(".pushsection .rodata\n.globl " #symbol "\n.hidden " #symbol "\n" #symbol ":\n.incbin \"" path "\"\n" \
+            ".byte 0\n.popsection");                                                                              \
+    extern const char symbol[] __attribute__((visibility("hidden")));
+#define DEFINE(name, suffix, type) INCLUDE(cmd_page_##name##_##suffix, "serve/page/" #name "." #suffix)
+#define ENTRY(name, suffix, type) {#name "." #suffix, type, cmd_page_##name##_##suffix},
+
+FILES(DEFINE)
+
+static const struct { const char *name, *type, *text; } files[] = {FILES(ENTRY)};
+
+static void send_file(struct http_request *r) {
+    const char *name = r->names[0] ? r->names[0] : "index.html";
+
+    for (size_t i = 0; i < sizeof files / sizeof *files; i++) {
+        if (strcmp(files[i].name, name) != 0)
+            continue;
+        r->type = files[i].type;
+        cmd_http_set_header(r, "Content-Security-Policy", POLICY);
+        cmd_http_set_header(r, "Cross-Origin-Opener-Policy", "same-origin");
+        cmd_http_set_header(r, "Referrer-Policy", "no-referrer");
+        cmd_http_text(&r->out, files[i].text);
+        return;
+    }
+    cmd_http_problem(r, 404, 2, "%s: the page has no such file", name);
+}
+
+/* The page's links are relative, so its address must end with a slash. The redirect is relative too, for
+ * proxies that add a prefix. */
+static void add_slash(struct http_request *r) {
+    struct http_buffer location = {0};
+
+    for (const unsigned char *c = (const unsigned char *)r->names[0]; *c; c++)
+        cmd_http_printf(&location, isalnum(*c) || strchr("-._", *c) ? "%c" : "%%%02X", *c);
+    cmd_http_printf(&location, "/");
+    cmd_http_set_header(r, "Location", location.at);
+    cmd_http_release_buffer(&location);
+    r->status = 307;
+}
+
+const struct http_route cmd_http_page_routes[] = {
+    {"GET", "/", .resource = HTTP_ON_NOTHING, send_file, .ignores_unknown = true},
+    {"GET", "/page/{file}", .resource = HTTP_ON_NOTHING, send_file},
+    {"GET", "/stores/{name}", .resource = HTTP_ON_NOTHING, add_slash},
+    {0},
+};

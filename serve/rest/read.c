@@ -1,0 +1,307 @@
+/* read.c: GET /streams/NAME and GET /events. The server reads ranges and simple filters itself; for the other options of
+ * esdb-read, it runs that. */
+#include "serve/rest/read.h"
+
+#include "cmd/common/bare_position.h"
+#include "serve/http/marks.h"
+#include "serve/rest/seen.h"
+#include "serve/http/server.h"
+#include "format/system_streams.h"
+
+#define FIRST_ROOM (32u << 10) /* for a typical stream, without growing */
+
+static const struct http_parameter range_parameters[] = {
+    {"from", "POSITION", "from this position on; when following also start, end or a time", 0},
+    {"to", "POSITION", "up to this position, inclusive", 0},
+    {"versions", "A..B", "only these versions of each stream, inclusive; also A.., ..B, N", 0},
+    {"limit", "N", "at most N events", 0},
+    {"first", NULL, "the first event only", 0},
+    {"reverse", NULL, "newest first", 0},
+    {"count", NULL, "the number of events only", HTTP_BY_TOOL},
+    {"count-by", "KEYS", "count by type, stream, category, day, hour, month, year, or a path", HTTP_BY_TOOL},
+    {"sum", "PATH", "with count-by: also the sum of the numbers there", HTTP_BY_TOOL},
+    {"any", NULL, "no events; 404 if none matches", HTTP_BY_TOOL},
+    {"exit-status", NULL, "404 if nothing matched", HTTP_BY_TOOL},
+    {"explain", "[FORM]", "how the events were found, in the header Esdb-Message: text or json", HTTP_BY_TOOL},
+    {"consistent", NULL, "in a cluster: with everything that was committed anywhere before now", HTTP_BY_TOOL},
+    {"wait-for", "POSITION", "wait until the event at this position is here", HTTP_BY_TOOL},
+    {"timeout", "TIME", "how long to wait for these; default 5s", HTTP_BY_TOOL},
+    {0},
+};
+
+static const struct http_parameter follow_parameters[] = {
+    {"follow", NULL, "go on with new events, as JSON lines; implied by Accept: text/event-stream", 0},
+    {"lines", "N", "when following: begin with the last N matching events", 0},
+    {"until-end", NULL, "when following: stop where the store ended at the start", 0},
+    {"heartbeat", "[SECONDS]", "when following: a marker when all was sent, and every SECONDS (10) while idle", 0},
+    {0},
+};
+
+struct reading {
+    struct http_query query;
+    esdb_cursor *cursor;
+    bool is_array;
+    uint64_t count;
+    uint64_t end_version;     /* of one intact stream: nothing follows the event before it; 0: unknown */
+    struct esdb_error damage; /* the first, or a failure to upcast; reported after the events that could be read */
+};
+
+/* ---- parameters ---- */
+
+static bool take_versions(struct http_request *r, struct esdb_query *q) {
+    const char *value = cmd_http_parameter(r, "versions"), *dots = value ? strstr(value, "..") : NULL;
+    char from[32] = "0";
+    size_t len;
+
+    if (!value)
+        return true;
+    len = dots ? (size_t)(dots - value) : strlen(value);
+    if (len > 0)
+        snprintf(from, sizeof from, "%.*s", (int)len, value);
+    if (len >= sizeof from || (len == 0 && (!dots || dots[2] == '\0')) || !cmd_parse_number(from, &q->from_version) ||
+        ((!dots || dots[2] != '\0') && !cmd_parse_number(dots ? dots + 2 : from, &q->to_version)))
+        return cmd_http_invalid(r, "--versions: '%s' is not a range of versions (as 3..7, 3.., ..7, 3)", value);
+    return q->from_version <= q->to_version || cmd_http_invalid(r, "--versions: %s is backwards", value);
+}
+
+bool cmd_http_parse_range(struct http_request *r, struct esdb_query *q) {
+    if (cmd_http_parameter(r, "first")) {
+        if (cmd_http_parameter(r, "limit"))
+            return cmd_http_invalid(r, "--first and -n are mutually exclusive");
+        q->limit = 1;
+    }
+    q->step_max = HTTP_STEP_EVENTS;
+    return cmd_http_position(r, "to", &q->to_position) && take_versions(r, q) &&
+           cmd_http_number(r, "limit", 0, UINT64_MAX, &q->limit);
+}
+
+bool cmd_http_warn_of_removals(struct http_request *r, const struct esdb_query *q) {
+    const char *from = cmd_http_parameter(r, "from");
+    struct esdb_error err = {0};
+    uint64_t position;
+    int rc = from && cmd_parse_position(from, &position) ? cmd_check_bare_position(r->db, q, &err) : 0;
+
+    if (rc == ESDB_EINCOMPLETE)
+        cmd_http_warn(r, err.text);
+    return rc == 0 || rc == ESDB_EINCOMPLETE || cmd_http_fail(r, rc, &err);
+}
+
+/* ---- streams that are named ---- */
+
+/* Copies a name without its escapes. False: it is a pattern. */
+static bool unescape(const struct esdb_query *q, struct esdb_text name, struct http_buffer *out) {
+    bool is_literal = q->flags & ESDB_LITERAL;
+
+    out->len = 0;
+    for (size_t i = 0; i < name.len; i++) {
+        if (!is_literal && (name.at[i] == '*' || name.at[i] == '?'))
+            return false;
+        i += !is_literal && name.at[i] == '\\' && i + 1 < name.len;
+        cmd_http_add(out, name.at + i, 1);
+    }
+    return true;
+}
+
+bool cmd_http_check_streams(struct http_request *r, const struct esdb_query *q) {
+    struct http_buffer name = {0}, messages = {0};
+    int code = 0;
+
+    if (cmd_http_parameter(r, "link")) /* it exists even if its streams do not */
+        return true;
+    for (size_t i = 0; i < q->stream_count; i++) {
+        struct esdb_error err = {0};
+        struct esdb_stream_info info;
+        int rc = unescape(q, q->streams[i], &name)
+                     ? esdb_stream_info(r->db, (struct esdb_text){name.at, name.len}, &info, &err)
+                     : 0;
+
+        if (rc != 0)
+            cmd_http_printf(&messages, "%s%s", code != 0 ? "\n" : "", err.text);
+        code = code != 0 ? code : rc;
+    }
+    if (code != 0)
+        cmd_http_problem(r, cmd_http_status_of(esdb_exit_status(code)), esdb_exit_status(code), "%s", messages.at);
+    cmd_http_release_buffer(&name);
+    cmd_http_release_buffer(&messages);
+    return code == 0;
+}
+
+/* ---- entity tags ---- */
+
+/* Sets the ETag. Besides the stream's newest event, the answer depends on its deletions and erasures, the query and the media
+ * type. Returns whether the client has this answer already. */
+static bool set_tag(struct http_request *r, const struct esdb_stream_info *info) {
+    const char *known = cmd_http_header(r, "If-None-Match"), *query = strchrnul(cmd_http_exchange(r)->raw_target, '?');
+    const uint64_t numbers[] = {info->first_version, info->count};
+    uint64_t hash = cmd_http_hash(HTTP_HASH_START, numbers, sizeof numbers), changed;
+    char name[sizeof FMT_META_PREFIX + 255], tag[HTTP_MARK_ROOM];
+    struct esdb_stream_info meta = {0};
+    struct esdb_bookmark after;
+
+    snprintf(name, sizeof name, FMT_META_PREFIX "%s", r->names[0]);
+    esdb_stream_info(r->db, cmd_text(name), &meta, NULL);
+    changed = meta.last_position > info->last_position ? meta.last_position : info->last_position;
+    cmd_http_make_bookmark(r->db, changed + 1, &after);
+    hash = cmd_http_hash(hash, query, strlen(query));
+    hash = cmd_http_hash(hash, r->type, strlen(r->type));
+    cmd_http_print_tag(tag, r->names[0], info->last_version, &after, &hash);
+    cmd_http_set_header(r, "ETag", tag);
+    return known &&
+           (cmd_http_has_tag(known, tag) || cmd_http_has_released_tag(r->db, known, info, &meta, query, r->type));
+}
+
+/* Sets the headers that describe the stream, and limits the query to that version. False: the answer is complete. */
+static bool describe(struct http_request *r, struct reading *g) {
+    struct esdb_query *q = &g->query.q;
+    char version[24];
+    struct esdb_error err = {0};
+    struct esdb_stream_info info;
+    int rc = esdb_stream_info(r->db, q->streams[0], &info, &err);
+
+    if (rc != 0) /* of a damaged stream, the cursor still returns what it can */
+        return rc == ESDB_ECORRUPT || cmd_http_fail(r, rc, &err);
+    if (q->to_version > info.last_version)
+        q->to_version = info.last_version;
+    g->end_version = q->flags & ESDB_REVERSE ? 0 : q->to_version + 1;
+    version[cmd_put_number(version, info.last_version)] = '\0';
+    cmd_http_set_header(r, "Esdb-Version", version);
+    if (q->since_us > 0 || q->until_us < UINT64_MAX ||
+        q->flags & ESDB_UPCAST) /* may depend on the time, or on schemas */
+        return true;
+    if (set_tag(r, &info))
+        r->status = 304;
+    if (r->status == 304 || r->is_head)
+        cmd_http_stream(r); /* the length is not 0, but unknown */
+    return r->status != 304 && !r->is_head;
+}
+
+/* ---- reading ---- */
+
+static void release(struct http_request *r) {
+    struct reading *g = r->state;
+
+    esdb_cursor_close(g->cursor);
+    cmd_http_release_query(&g->query);
+    free(g);
+}
+
+static void finish(struct http_request *r, int rc, const struct esdb_error *err) {
+    struct reading *g = r->state;
+    const struct esdb_query *q = &g->query.q;
+
+    esdb_cursor_close(g->cursor);
+    g->cursor = NULL;
+    cmd_http_unpin(r);
+    if (rc < 0)
+        cmd_http_fail(r, rc, err);
+    else if (g->damage.code != 0)
+        cmd_http_fail(r, g->damage.code, &g->damage);
+    else if ((r->names[0] || (g->count > 0 && q->stream_count == 1) || cmd_http_check_streams(r, q)) && g->is_array)
+        cmd_http_text(&r->out, g->count > 0 ? "\n]\n" : "[]\n");
+}
+
+static void read_part(struct http_request *r) {
+    struct reading *g = r->state;
+    struct esdb_error err = {0};
+    struct esdb_event e;
+    int rc = 0;
+
+    for (int n = 0; r->out.len < HTTP_PART_SIZE && n < HTTP_STEP_EVENTS && rc == 0; n++) {
+        if ((rc = esdb_cursor_next(g->cursor, &e, &err)) != 0)
+            break;
+        if (g->is_array)
+            cmd_http_text(&r->out, g->count > 0 ? ",\n" : "[\n");
+        g->count++;
+        cmd_http_event(&r->out, &e);
+        if (!g->is_array)
+            cmd_http_add(&r->out, "\n", 1);
+        if (e.version + 1 == g->end_version)
+            rc = ESDB_END;
+    }
+    bool is_skipped = rc == ESDB_ECORRUPT || (rc == ESDB_EINVALID && g->query.q.flags & ESDB_UPCAST);
+
+    if (is_skipped && g->damage.code == 0)
+        g->damage = err;
+    if (rc == ESDB_END || (rc < 0 && !is_skipped)) {
+        finish(r, rc, &err);
+        return;
+    }
+    if (r->out.len >= HTTP_PART_SIZE)
+        cmd_http_stream(r);
+    cmd_http_work(r, read_part);
+}
+
+static void open_cursor(struct http_request *r) {
+    struct reading *g = r->state;
+    struct esdb_error err = {0};
+    int rc;
+
+    if (!cmd_http_join_link(r, &g->query) || !cmd_http_put_seen(r, &g->query.q) || (r->names[0] && !describe(r, g)))
+        return;
+    if (!cmd_http_warn_of_removals(r, &g->query.q))
+        return;
+    if ((rc = esdb_cursor_resume(r->db, &g->query.q, NULL, 0, &g->cursor, &err)) != 0) {
+        cmd_http_fail(r, rc, &err);
+        return;
+    }
+    cmd_http_pin(r);
+    cmd_http_reserve(&r->out, FIRST_ROOM);
+    read_part(r);
+}
+
+static void read_here(struct http_request *r, bool is_array) {
+    struct reading *g = r->state = cmd_alloc(sizeof *g);
+    struct esdb_query *q = &g->query.q;
+
+    r->release = release;
+    g->is_array = is_array;
+    if (!cmd_http_parse_query(r, r->names[0], &g->query) || !cmd_http_parse_range(r, q) ||
+        !cmd_http_position(r, "from", &q->from_position))
+        return;
+    q->flags |= cmd_http_parameter(r, "reverse") ? ESDB_REVERSE : 0;
+    if (q->from_position > q->to_position)
+        cmd_http_invalid(r, "--from is after --to");
+    else
+        cmd_http_work(r, open_cursor);
+}
+
+static void begin(struct http_request *r) {
+    enum { LINES, EVENT_STREAM, ARRAY };
+    static const char *const types[] = {HTTP_LINES, HTTP_EVENT_STREAM, HTTP_JSON, NULL};
+    bool by_tool = cmd_http_tool_parameter(r, NULL), follows = cmd_http_parameter(r, "follow");
+    int form = cmd_http_negotiate(r, types);
+
+    if (form < 0)
+        return;
+    cmd_http_set_header(r, "Vary", "Accept");
+    r->type = types[follows && form == ARRAY ? LINES : form];
+    if (follows || form == EVENT_STREAM) {
+        cmd_http_follow(r);
+        return;
+    }
+    for (const struct http_parameter *p = follow_parameters; p->name; p++)
+        if (cmd_http_parameter(r, p->name)) {
+            cmd_http_invalid(r, "%s requires follow, or Accept: " HTTP_EVENT_STREAM, p->name);
+            return;
+        }
+    if (by_tool)
+        cmd_http_print_by_tool(r);
+    else
+        read_here(r, form == ARRAY);
+}
+
+const struct http_route cmd_http_read_routes[] = {
+    {"GET", "/streams/{stream}", "readStream", "Read or follow a stream", ESDB_STREAM_READ, HTTP_ON_STREAM, begin,
+     .tool = "esdb-read --literal",
+     .parameters = {range_parameters, cmd_http_filter_parameters, cmd_http_time_parameters, cmd_http_output_parameters,
+                    follow_parameters, cmd_http_seen_parameters},
+     .exposes = HTTP_SEEN, .headers = (const char *const[]){"If-None-Match", "Last-Event-ID", NULL},
+     .gives = HTTP_LINES, .negotiates = true},
+    {"GET", "/events", "readEvents", "Read or follow several streams, or all", ESDB_STREAM_READ, HTTP_ON_STREAMS, begin,
+     .tool = "esdb-read",
+     .parameters = {cmd_http_stream_parameters, range_parameters, cmd_http_filter_parameters, cmd_http_time_parameters,
+                    cmd_http_output_parameters, follow_parameters, cmd_http_seen_parameters},
+     .exposes = HTTP_SEEN, .headers = (const char *const[]){"Last-Event-ID", NULL}, .gives = HTTP_LINES,
+     .negotiates = true},
+    {0},
+};

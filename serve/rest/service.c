@@ -1,0 +1,161 @@
+/* service.c: the routes about the server and its stores: /health, /metrics, /stat, /cluster, /openapi.json. */
+#include <inttypes.h>
+
+#include "serve/rest/openapi.h"
+#include "serve/http/server.h"
+
+#define HEALTH_MS 1000 /* for the answer of esdb-raftd */
+
+/* ---- health ---- */
+
+/* ESDB_EUSAGE: the store is not replicated, or its daemon does not know the question. */
+static int ask_daemon(struct http_request *r, const char *question) {
+    char *answer = NULL;
+    int rc;
+
+    esdb_set_lock_timeout(r->db, HEALTH_MS);
+    rc = esdb_cluster_ask(r->db, question, &answer, NULL);
+    esdb_set_lock_timeout(r->db, HTTP_LOCK_MS);
+    free(answer);
+    return rc;
+}
+
+/* Anyone may ask, so the answer does not say more than what is wrong. */
+static void check_store(struct http_request *r, const char *question, const char *problem) {
+    struct esdb_stat stat;
+    int rc;
+
+    if (esdb_stat(r->db, &stat, NULL) != 0 || stat.poisoned) {
+        cmd_http_problem(r, 503, 6, "the store cannot be used; esdb-stat says why");
+        return;
+    }
+    rc = ask_daemon(r, question);
+    if (rc == ESDB_EUSAGE) /* every version of the daemon answers this one */
+        rc = ask_daemon(r, "health");
+    if (rc != 0 && rc != ESDB_EUSAGE)
+        cmd_http_problem(r, 503, 6, "%s; esdb-cluster status says why", problem);
+    else
+        cmd_http_text(&r->out, "{\"status\":\"ok\"}\n");
+}
+
+static void check_node(struct http_request *r) {
+    check_store(r, "ready", "this node is not ready");
+}
+
+static void check_cluster(struct http_request *r) {
+    check_store(r, "health", "the cluster is not healthy");
+}
+
+static void health(struct http_request *r) {
+    if (cmd_http_is_stopping())
+        cmd_http_problem(r, 503, 6, "the server is shutting down");
+    else if (r->store)
+        cmd_http_work(r, check_node);
+    else
+        cmd_http_text(&r->out, "{\"status\":\"ok\"}\n");
+}
+
+/* False: the request has been answered. */
+static bool names_store(struct http_request *r) {
+    if (!r->store)
+        cmd_http_problem(r, 404, 2, "this server has several stores: the path must begin with /stores/NAME");
+    return r->store != NULL;
+}
+
+static void cluster_health(struct http_request *r) {
+    if (names_store(r))
+        cmd_http_work(r, check_cluster);
+}
+
+/* The audience of a token is not a secret, and a client needs it to sign one. */
+static void put_id(struct http_request *r) {
+    struct esdb_settings settings;
+    char id[37];
+
+    esdb_get_settings(r->db, &settings);
+    cmd_uuid_text(settings.store_id, id);
+    cmd_http_printf(&r->out, "{\"store_id\":\"%s\"}\n", id);
+}
+
+static void identify(struct http_request *r) {
+    if (r->store)
+        cmd_http_work(r, put_id);
+    else
+        cmd_http_problem(r, 404, 2, "this server has several stores: the path must begin with /stores/NAME");
+}
+
+/* ---- metrics, in the text format of Prometheus ---- */
+
+static void put_head(struct http_buffer *b, const char *name, const char *help) {
+    cmd_http_printf(b, "# HELP esdb_%s %s\n# TYPE esdb_%s %s\n", name, help, name,
+                    strstr(name, "_total") ? "counter" : "gauge");
+}
+
+static void put_metric(struct http_buffer *b, const char *name, const char *help, uint64_t value) {
+    put_head(b, name, help);
+    cmd_http_printf(b, "esdb_%s %" PRIu64 "\n", name, value);
+}
+
+static void measure_store(struct http_request *r) {
+    struct http_buffer *server = r->state;
+    struct esdb_error err = {0};
+    struct esdb_stat s;
+    int rc = esdb_stat(r->db, &s, &err);
+
+    if (rc != 0) {
+        cmd_http_fail(r, rc, &err);
+        return;
+    }
+    put_metric(&r->out, "end_position", "The position of the next event.", s.end_position);
+    put_metric(&r->out, "last_event_timestamp_seconds", "The time of the newest event.", s.last_epoch_us / 1000000);
+    put_metric(&r->out, "log_bytes", "Disk space of the log.", s.log_size);
+    put_metric(&r->out, "index_bytes", "Disk space of indexes and tables.", s.index_size + s.table_size);
+    put_metric(&r->out, "segments", "Files of the log.", s.segments);
+    put_metric(&r->out, "poisoned", "1 if appends are refused after an I/O error.", s.poisoned);
+    cmd_http_add(&r->out, server->at, server->len);
+}
+
+static void release_metrics(struct http_request *r) {
+    cmd_http_release_buffer(r->state);
+    free(r->state);
+}
+
+/* The counts belong to the event loop, but must not be in r->out before a worker has checked the token. */
+static void metrics(struct http_request *r) {
+    struct http_buffer *b = r->state = cmd_alloc(sizeof *b);
+    const struct http_counts *c = &cmd_http_counts;
+    struct esdb_memory memory;
+
+    r->release = release_metrics;
+    put_head(b, "http_responses_total", "Responses by class of status.");
+    for (int i = 2; i <= 5; i++)
+        cmd_http_printf(b, "esdb_http_responses_total{code=\"%dxx\"} %" PRIu64 "\n", i, c->answers[i]);
+    put_metric(b, "http_connections", "Open connections.", c->connections);
+    put_metric(b, "http_requests_waiting", "Followers and other requests that wait.", c->waiting);
+    put_metric(b, "http_tools_running", "Tools that run for requests.", c->tools);
+    put_metric(b, "http_appends_total", "Frames appended.", c->appends);
+    put_metric(b, "http_appended_events_total", "Events appended.", c->events);
+    put_metric(b, "http_commits_total", "Groups of appends that shared a sync.", c->syncs);
+    put_metric(b, "memory_pressure_level", "Memory pressure: 0 normal, 1 elevated, 2 critical.",
+               esdb_memory_level(&memory));
+    put_metric(b, "memory_pressure_changes_total", "Changes of that level.", memory.changes);
+    cmd_http_work(r, measure_store);
+}
+
+const struct http_route cmd_http_service_routes[] = {
+    {"GET", "/health", "checkHealth", "Check that the store can be used through this node", .resource = HTTP_ON_NOTHING,
+     health, .gives = HTTP_JSON, .negotiates = true},
+    {"GET", "/health/cluster", "checkClusterHealth", "Check that all nodes of the store are healthy",
+     .resource = HTTP_ON_NOTHING, cluster_health, .gives = HTTP_JSON, .negotiates = true},
+    {"GET", "/id", "getStoreId", "Get the id of the store, which tokens name", .resource = HTTP_ON_NOTHING, identify,
+     .gives = HTTP_JSON},
+    {"GET", "/openapi.json", "getOpenApi", "Get this description", .resource = HTTP_ON_NOTHING, cmd_http_openapi,
+     .gives = HTTP_JSON},
+    {"GET", "/metrics", "getMetrics", "Get metrics for Prometheus", ESDB_STORE_READ, HTTP_ON_STORE, metrics,
+     .gives = "text/plain; version=0.0.4", .negotiates = true},
+    {"GET", "/stat", "getStat", "Get a summary of the store", ESDB_STORE_READ, HTTP_ON_STORE, cmd_http_run_tool,
+     .tool = "esdb-stat --json", .gives = HTTP_JSON},
+    {"GET", "/cluster", "getCluster", "Get the status of a replicated store's nodes", ESDB_STORE_READ, HTTP_ON_STORE,
+     cmd_http_run_tool, .tool = "esdb-cluster status --json", .gives = HTTP_JSON},
+    {0},
+};

@@ -1,0 +1,387 @@
+/* subscriptions.c: durable subscriptions: creating them, taking and answering events, and the actions of esdb-sub. */
+#include <inttypes.h>
+
+#include "cmd/common/link_stream.h"
+#include "serve/tools/held.h"
+#include "serve/rest/query.h"
+#include "serve/http/server.h"
+
+#define TAKE_EVENTS 100
+#define TAKE_BYTES (1u << 20) /* no further event is taken once the answer has this size */
+#define LEASE_MS 30000
+#define LEASE_MAX_MS 3600000
+#define LOOK_MS 250 /* for events that others give back, which the log does not show */
+
+static void on_holder(struct http_request *r, http_step *step) {
+    cmd_http_work_on(r, r->names[0], step);
+}
+
+/* After an error, the next request starts again from what is in the store. */
+static void fail(struct http_request *r, int rc, const struct esdb_error *err) {
+    cmd_http_let_go(r);
+    r->out.len = 0;
+    cmd_http_fail(r, rc, err);
+}
+
+/* Names of clients are separate for each issuer of tokens. */
+static uint64_t client_number(const struct http_request *r, const char *name) {
+    const char *issuer = cmd_http_client(r);
+
+    return cmd_http_hash(cmd_http_hash(HTTP_HASH_START, issuer, strlen(issuer) + 1), name, strlen(name)) | 1;
+}
+
+/* ---- taking ---- */
+
+struct taking {
+    uint64_t client, limit, lease_ms, deadline_ms;
+    bool is_array;
+};
+
+static void take(struct http_request *r);
+
+static void look_again(struct http_request *r) {
+    on_holder(r, take);
+}
+
+/* Returns the number of events, and in *rc why there are no more. */
+static uint64_t take_some(struct http_request *r, struct es_answers *a, int *rc, struct esdb_error *err) {
+    const struct taking *t = r->state;
+    struct esdb_event e;
+    uint64_t count = 0;
+
+    while (count < t->limit && r->out.len < TAKE_BYTES &&
+           (*rc = es_answers_take(a, t->client, t->lease_ms, &e, err)) == 0 &&
+           (*rc = cmd_http_check_copy(r, &e, err)) == 0) {
+        cmd_http_text(&r->out, !t->is_array ? "" : count > 0 ? ",\n" : "[\n");
+        cmd_http_event(&r->out, &e);
+        cmd_http_text(&r->out, t->is_array ? "" : "\n");
+        count++;
+    }
+    return count;
+}
+
+/* Returns whether there are any. They are told only once, so the request must not go on waiting. */
+static bool pass_on_warnings(struct http_request *r, struct es_answers *a) {
+    if (es_answers_warnings(a)[0] == '\0')
+        return false;
+    cmd_http_warn(r, es_answers_warnings(a));
+    es_answers_clear_warnings(a);
+    return true;
+}
+
+static void take(struct http_request *r) {
+    const struct taking *t = r->state;
+    struct es_answers *a = cmd_http_hold(r);
+    struct esdb_error err = {0};
+    uint64_t end, count = 0, now;
+    int rc;
+
+    if (!a)
+        return;
+    if ((rc = esdb_end_position(r->db, &end, &err)) == 0)
+        count = take_some(r, a, &rc, &err);
+    now = cmd_now_ms();
+
+    bool has_news = pass_on_warnings(r, a) || count > 0;
+
+    if (rc < 0 && (rc != ESDB_ECORRUPT || count == 0)) /* damage is reported to the next request */
+        fail(r, rc, &err);
+    else if (count == 0 && rc == ESDB_PAUSED) /* an empty answer says that nothing waits */
+        on_holder(r, take);
+    else if (!has_news && now < t->deadline_ms && !r->stopping)
+        cmd_http_await(r, cmd_text(NULL), end, t->deadline_ms - now < LOOK_MS ? (int)(t->deadline_ms - now) : LOOK_MS,
+                       look_again);
+    else if (t->is_array)
+        cmd_http_text(&r->out, count > 0 ? "\n]\n" : "[]\n");
+}
+
+static void release(struct http_request *r) {
+    free(r->state);
+}
+
+static void begin_taking(struct http_request *r) {
+    static const char *const types[] = {HTTP_LINES, HTTP_JSON, NULL};
+    struct taking *t = r->state = cmd_alloc(sizeof *t);
+    const char *client = cmd_http_parameter(r, "client");
+    int form = cmd_http_negotiate(r, types);
+    uint64_t wait_ms = 0, random;
+    char name[17];
+
+    r->release = release;
+    *t = (struct taking){.limit = TAKE_EVENTS, .lease_ms = LEASE_MS, .is_array = form == 1};
+    if (form < 0 || !cmd_http_number(r, "limit", 1, ESDB_TAKEN_MAX, &t->limit) ||
+        !cmd_http_milliseconds(r, "lease", LEASE_MAX_MS, &t->lease_ms) ||
+        !cmd_http_milliseconds(r, "wait", HTTP_WAIT_MAX_MS, &wait_ms))
+        return;
+    if (t->lease_ms == 0) {
+        cmd_http_invalid(r, "--lease: must be longer than 0");
+        return;
+    }
+    if (!client) {
+        arc4random_buf(&random, sizeof random);
+        snprintf(name, sizeof name, "%016" PRIx64, random);
+        cmd_http_set_header(r, "Esdb-Client", client = name);
+    }
+    r->type = types[form];
+    t->client = client_number(r, client);
+    t->deadline_ms = cmd_now_ms() + wait_ms;
+    on_holder(r, take);
+}
+
+/* ---- answering ---- */
+
+/* Collects the parameter `position`, whose values may be lists. False: the answer is a problem. */
+static bool parse_positions(struct http_request *r, struct http_buffer *positions) {
+    const char *value;
+    uint64_t position;
+
+    for (size_t at = 0; (value = cmd_http_next_parameter(r, "position", &at)) != NULL;)
+        for (const char *rest = value;; rest++) {
+            if (!(rest = cmd_http_parse_digits(rest, 10, &position)) || (*rest != ',' && *rest != '\0'))
+                return cmd_http_invalid(r, "'%s' is not a POSITION", value);
+            cmd_http_add(positions, (const char *)&position, sizeof position);
+            if (*rest == '\0')
+                break;
+        }
+    return true;
+}
+
+static void give_all(struct http_request *r, struct es_answers *a, const uint64_t *positions, size_t count,
+                     enum esdb_handled said) {
+    uint64_t client = client_number(r, cmd_http_parameter(r, "client"));
+    const char *reason = cmd_http_parameter(r, "reason");
+    struct esdb_error err = {0};
+    size_t lost = 0;
+    int rc = 0;
+
+    for (size_t i = 0; i < count && rc >= 0; i++)
+        if ((rc = es_answers_give(a, client, positions[i], said, reason, &err)) == ESDB_END && said != ESDB_FAILED)
+            cmd_http_printf(&r->members, "%s%" PRIu64, lost++ ? "," : ",\"positions\":[", positions[i]);
+    cmd_http_text(&r->members, lost > 0 ? "]" : "");
+    if (rc < 0 || (rc = es_answers_save(a, &err)) != 0)
+        fail(r, rc, &err);
+    else if (lost > 0)
+        cmd_http_problem(
+            r, 409, 3,
+            "%s: %zu of the events will be delivered again: the lease has expired, or an earlier event of the "
+            "stream has failed",
+            r->names[0], lost);
+}
+
+static void answer(struct http_request *r) {
+    const char *verb = strrchr(r->route->path, '/') + 1;
+    struct http_buffer positions = {0};
+    struct es_answers *a;
+
+    if (parse_positions(r, &positions) && (a = cmd_http_hold(r)) != NULL)
+        give_all(r, a, (const void *)positions.at, positions.len / sizeof(uint64_t),
+                 strcmp(verb, "ack") == 0    ? ESDB_HANDLED
+                 : strcmp(verb, "park") == 0 ? ESDB_REFUSED
+                                             : ESDB_FAILED);
+    cmd_http_release_buffer(&positions);
+}
+
+static void begin_answer(struct http_request *r) {
+    on_holder(r, answer);
+}
+
+static void renew(struct http_request *r) {
+    uint64_t lease_ms = LEASE_MS;
+    struct es_answers *a;
+
+    if (cmd_http_milliseconds(r, "lease", LEASE_MAX_MS, &lease_ms) && (a = cmd_http_hold(r)) != NULL)
+        esdb_consumer_lease(es_answers_consumer(a), client_number(r, cmd_http_parameter(r, "client")), lease_ms);
+}
+
+static void begin_renewal(struct http_request *r) {
+    on_holder(r, renew);
+}
+
+/* ---- creating ---- */
+
+static int find_start(esdb *db, const struct http_from *from, uint64_t *out, struct esdb_error *err) {
+    *out = from->position;
+    if (from->epoch_us != 0)
+        return esdb_position_at(db, from->epoch_us, out, err);
+    return from->position == ESDB_FROM_END ? esdb_end_position(db, out, err) : 0;
+}
+
+/* Makes an existing subscription what the request asks for. ESDB_END: it differs, and may not be changed. */
+static int adapt(struct http_request *r, esdb_subscription *s, const struct esdb_query *q, uint64_t start,
+                 struct esdb_error *err) {
+    struct esdb_subscription_info info;
+    bool differs, seeks = cmd_http_parameter(r, "from");
+    char *json;
+    int rc;
+
+    if ((rc = esdb_subscription_info(s, &info, err)) != 0 || (rc = esdb_selector_write(q, &json, err)) != 0)
+        return rc;
+    differs = strlen(json) != info.selector.len || memcmp(json, info.selector.at, info.selector.len) != 0;
+    free(json);
+    if (!cmd_http_parameter(r, "change"))
+        return differs ? ESDB_END : 0;
+    if (differs || seeks)
+        cmd_http_let_go(r);
+    if (differs)
+        rc = esdb_subscription_change(s, q, 0, err);
+    return rc == 0 && seeks ? esdb_subscription_seek(s, start, 0, err) : rc;
+}
+
+static void define(struct http_request *r, const struct esdb_query *q, const struct http_from *from, bool exists) {
+    struct esdb_text name = cmd_text(r->names[0]);
+    struct esdb_error err = {0};
+    esdb_subscription *s = NULL;
+    char warning[CMD_LINK_WARNING_ROOM];
+    uint64_t start;
+    int rc = find_start(r->db, from, &start, &err);
+
+    if (start < q->from_position) /* of a link */
+        start = q->from_position;
+    if (rc == 0 && !exists && (rc = esdb_subscription_create(r->db, name, q, start, 0, false, &s, &err)) == 0)
+        r->status = 201;
+    else if (rc == 0 && (rc = esdb_subscription_open(r->db, name, 0, &s, &err)) == 0)
+        rc = adapt(r, s, q, start, &err);
+    esdb_subscription_close(s);
+    if (rc == ESDB_END)
+        cmd_http_problem(r, 409, 2, "%s: exists with a different selector; --change replaces it", r->names[0]);
+    else if (rc != 0)
+        cmd_http_fail(r, rc, &err);
+    else if (cmd_names_absent_link_stream(r->db, q, warning))
+        cmd_http_warn(r, warning);
+}
+
+static void create(struct http_request *r) {
+    const char *refused = cmd_http_tool_parameter(r, "select");
+    struct http_query query = {0};
+    struct http_from from = {0};
+    bool exists;
+
+    if (refused)
+        cmd_http_invalid(r, "%s cannot be used for a subscription over HTTP", refused);
+    else if (cmd_http_parse_query(r, NULL, &query) && cmd_http_parse_from(r, &from) && cmd_http_join_link(r, &query) &&
+             cmd_http_allow_query(r, ESDB_STREAM_READ, &query.q) && cmd_http_allow_selector(r, &exists))
+        define(r, &query.q, &from, exists);
+    cmd_http_release_query(&query);
+}
+
+static void begin_creation(struct http_request *r) {
+    on_holder(r, create);
+}
+
+/* ---- by esdb-sub and esdb-fold ---- */
+
+static void let_go_and_run(struct http_request *r) {
+    cmd_http_let_go(r);
+    cmd_http_run_tool(r);
+}
+
+static void change_by_tool(struct http_request *r) {
+    on_holder(r, let_go_and_run);
+}
+
+static void check_and_run(struct http_request *r) {
+    if (cmd_http_allow_selector(r, NULL) && cmd_http_allow_parked(r))
+        cmd_http_run_tool(r);
+}
+
+static void show_by_tool(struct http_request *r) {
+    cmd_http_work(r, check_and_run);
+}
+
+/* Without streams in the request, the recorded ones are folded. */
+static void project(struct http_request *r) {
+    bool exists, names = cmd_http_parameter(r, "stream") || cmd_http_parameter(r, "all") ||
+                         cmd_http_parameter(r, "id") || cmd_http_parameter(r, "link");
+
+    if (cmd_http_allow_selector(r, &exists) && ((exists && !names) || cmd_http_allow_named(r, ESDB_STREAM_READ)))
+        cmd_http_run_tool(r);
+}
+
+static void begin_projection(struct http_request *r) {
+    cmd_http_work(r, project);
+}
+
+static const struct http_parameter starting[] = {
+    {"from", "WHERE", "where a new one begins: start (default), end, a position or a time", 0},
+    {"change", NULL, "replace the selector of an existing one, and with from its position", 0},
+    {0},
+};
+static const struct http_parameter taking[] = {
+    {"limit", "N", "at most N events; default 100", 0},
+    {"wait", "TIME", "how long to wait for the first one, up to 60s; default 0", 0},
+    {"lease", "TIME", "events without an answer within this time count as refused; default 30s", 0},
+    {"client", "NAME", "who takes them; default: a new name, returned in the header Esdb-Client", 0},
+    {0},
+};
+static const struct http_parameter holder[] = {{"client", "NAME", "who has taken the events", HTTP_REQUIRED}, {0}};
+static const struct http_parameter answered[] = {
+    {"position", "POSITION", "of an event, or several with commas", HTTP_REQUIRED | HTTP_MANY},
+    {0},
+};
+static const struct http_parameter why[] = {{"reason", "TEXT", "recorded when the event is parked", 0}, {0}};
+static const struct http_parameter leasing[] = {{"lease", "TIME", "from now; 0 gives the events back; default 30s", 0},
+                                                {0}};
+static const struct http_parameter nonempty[] = {{"exit-status", NULL, "404 if there is none", 0}, {0}};
+static const struct http_parameter lagging[] = {{"max", "N", "409 if one has more than N events to go", 0}, {0}};
+static const struct http_parameter forcing[] = {{"force", NULL, "even if another process holds it", 0}, {0}};
+static const struct http_parameter seeking[] = {
+    {"to", "WHERE", "start, end, pos:N or a time", HTTP_REQUIRED | HTTP_OPERAND},
+    {0},
+};
+static const struct http_parameter last[] = {
+    {"position", "POSITION", "this event and all before it are done", HTTP_REQUIRED | HTTP_OPERAND},
+    {0},
+};
+static const struct http_parameter parked[] = {{"position", "POSITION", "of a parked event", HTTP_MANY | HTTP_OPERAND},
+                                               {0}};
+static const struct http_parameter every[] = {{"every", NULL, "all parked events", 0}, {0}};
+static const struct http_parameter anew[] = {{"change", NULL, "begin again, with other streams or another program", 0},
+                                             {0}};
+
+#define READ ESDB_SUBSCRIPTION_READ, HTTP_ON_SUBSCRIPTION
+#define CONSUME ESDB_SUBSCRIPTION_CONSUME, HTTP_ON_SUBSCRIPTION
+#define MANAGE ESDB_SUBSCRIPTION_MANAGE, HTTP_ON_SUBSCRIPTION
+
+const struct http_route cmd_http_subscription_routes[] = {
+    {"PUT", "/subscriptions/{name}", "createSubscription", "Create a subscription, unless it exists", MANAGE,
+     begin_creation, .parameters = {cmd_http_stream_parameters, cmd_http_filter_parameters, starting}},
+    {"POST", "/subscriptions/{name}/take", "takeEvents", "Take events of a subscription", CONSUME, begin_taking,
+     .parameters = {taking}, .exposes = "Esdb-Client", .gives = HTTP_LINES, .negotiates = true},
+    {"POST", "/subscriptions/{name}/ack", "acknowledgeEvents", "Acknowledge events, in any order", CONSUME,
+     begin_answer, .parameters = {holder, answered}},
+    {"POST", "/subscriptions/{name}/refuse", "refuseEvents",
+     "Have events delivered again later, and parked after five retries", CONSUME, begin_answer,
+     .parameters = {holder, answered, why}},
+    {"POST", "/subscriptions/{name}/park", "parkEvents", "Park events", CONSUME, begin_answer,
+     .parameters = {holder, answered, why}},
+    {"POST", "/subscriptions/{name}/lease", "renewLease", "Extend or end the lease of a client's events", CONSUME,
+     begin_renewal, .parameters = {holder, leasing}},
+
+    {"GET", "/subscriptions", "listSubscriptions", "List subscriptions", READ, cmd_http_run_tool,
+     .tool = "esdb-sub list", .parameters = {nonempty}, .gives = HTTP_LINES},
+    {"GET", "/lag", "getLags", "Get the lag of all subscriptions", READ, cmd_http_run_tool, .tool = "esdb-sub lag",
+     .parameters = {lagging}, .gives = HTTP_LINES},
+    {"GET", "/subscriptions/{name}", "describeSubscription", "Describe a subscription", READ, cmd_http_run_tool,
+     .tool = "esdb-sub info", .gives = HTTP_JSON},
+    {"GET", "/subscriptions/{name}/lag", "getLag", "Get the lag of a subscription", READ, cmd_http_run_tool,
+     .tool = "esdb-sub lag", .parameters = {lagging}, .gives = HTTP_JSON},
+    {"DELETE", "/subscriptions/{name}", "removeSubscription", "Remove a subscription", MANAGE, change_by_tool,
+     .tool = "esdb-sub remove --json", .parameters = {forcing}, .gives = HTTP_JSON},
+    {"POST", "/subscriptions/{name}/seek", "seekSubscription", "Move a subscription", MANAGE, change_by_tool,
+     .tool = "esdb-sub seek --json", .parameters = {seeking, forcing}, .gives = HTTP_JSON},
+    {"POST", "/subscriptions/{name}/checkpoint", "advanceSubscription", "Acknowledge all events up to a position",
+     MANAGE, change_by_tool, .tool = "esdb-sub ack --json", .parameters = {last}, .gives = HTTP_JSON},
+    {"GET", "/subscriptions/{name}/parked", "listParked", "List parked events", READ, show_by_tool,
+     .tool = "esdb-sub parked list", .parameters = {parked, nonempty}, .gives = HTTP_LINES},
+    {"GET", "/subscriptions/{name}/parked/show", "showParked", "List parked events with their content", READ,
+     show_by_tool, .tool = "esdb-sub parked show", .parameters = {parked, nonempty}, .gives = HTTP_LINES},
+    {"POST", "/subscriptions/{name}/parked/retry", "retryParked", "Have parked events delivered again", MANAGE,
+     cmd_http_run_tool, .tool = "esdb-sub parked retry --json", .parameters = {parked, every}, .gives = HTTP_LINES},
+    {"POST", "/subscriptions/{name}/parked/drop", "dropParked", "Give up parked events", MANAGE, cmd_http_run_tool,
+     .tool = "esdb-sub parked drop --json", .parameters = {parked, every}, .gives = HTTP_LINES},
+    {"POST", "/projections/{name}", "project", "Continue a projection and get its state", MANAGE, begin_projection,
+     .tool = "esdb-fold --name=",
+     .parameters = {cmd_http_stream_parameters, cmd_http_filter_parameters, cmd_http_fold_parameters, anew},
+     .gives = HTTP_JSON},
+    {0},
+};

@@ -1,0 +1,81 @@
+/* run_request.c: see run_request.h. */
+#include "serve/tools/run_request.h"
+
+#define WORDS_MAX 4096
+#define TOO_MANY "more than 4096 arguments"
+#define MALFORMED "the body is not the request of a tool"
+#define VARIABLE_CHARACTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_"
+
+static void add_word(struct http_buffer *b, const char *prefix, struct esdb_text text) {
+    cmd_http_text(b, prefix);
+    cmd_http_add(b, text.at, text.len);
+    cmd_http_add(b, "", 1);
+}
+
+/* Adds the options, or the operands, to the words and to the pairs. */
+static void take_words(struct run_request *q, struct esdb_text rest, char type) {
+    struct cmd_packet p;
+
+    while (cmd_packet_take(&rest, &p)) {
+        char *copy = q->texts.at + q->texts.len, *equals;
+
+        if (p.type != type)
+            continue;
+        add_word(&q->words, type == RUN_OPTION ? "--" : "", p.text);
+        add_word(&q->texts, "", p.text);
+        if (type == RUN_OPERAND) {
+            q->pairs[q->options + q->operands++] = (struct http_pair){"stream", copy};
+            continue;
+        }
+        if ((equals = strchr(copy, '=')) != NULL)
+            *equals++ = '\0';
+        q->pairs[q->options++] = (struct http_pair){copy, equals};
+    }
+}
+
+static bool is_named(struct esdb_text variable, size_t len, const char *name) {
+    return len == strlen(name) && memcmp(variable.at, name, len) == 0;
+}
+
+/* Of the variables that the server sets, only PARKED_END could give a client more than it has. */
+static bool take_variable(struct run_request *q, struct esdb_text text) {
+    size_t len = 0;
+
+    while (len < text.len && strchr(VARIABLE_CHARACTERS, text.at[len]))
+        len++;
+    if (len == text.len || text.at[len] != '=' || is_named(text, len, "PARKED_END"))
+        return false;
+    add_word(&q->variables, RUN_VARIABLE_PREFIX, text);
+    q->confirms |= is_named(text, len, "CONFIRM");
+    return true;
+}
+
+const char *cmd_run_request_parse(struct esdb_text body, struct run_request *q) {
+    struct esdb_text rest = body;
+    struct cmd_packet p;
+    size_t count = 0;
+
+    while (cmd_packet_take(&rest, &p)) {
+        if (++count > WORDS_MAX)
+            return TOO_MANY;
+        if (p.type == RUN_INPUT)
+            q->input = p.text;
+        else if (memchr(p.text.at, '\0', p.text.len) || (p.type == RUN_VARIABLE && !take_variable(q, p.text)))
+            return MALFORMED;
+    }
+    if (rest.len > 0)
+        return MALFORMED;
+    cmd_http_reserve(&q->texts, body.len - q->input.len + 1); /* so that it does not move */
+    q->pairs = cmd_alloc((count + 1) * sizeof *q->pairs);
+    take_words(q, body, RUN_OPTION);
+    add_word(&q->words, "--", cmd_text(""));
+    take_words(q, body, RUN_OPERAND);
+    return NULL;
+}
+
+void cmd_run_request_release(struct run_request *q) {
+    cmd_http_release_buffer(&q->words);
+    cmd_http_release_buffer(&q->variables);
+    cmd_http_release_buffer(&q->texts);
+    free(q->pairs);
+}

@@ -1,0 +1,25 @@
+/* run_request.h: the body of POST /tools/TOOL (serve/wire/run_protocol.h), taken apart. No I/O. */
+#ifndef CMD_RUN_REQUEST_H
+#define CMD_RUN_REQUEST_H
+
+#include "serve/http/syntax.h"
+#include "serve/wire/run_protocol.h"
+
+/* In the buffers, each word ends with a NUL. */
+struct run_request {
+    struct http_buffer words;     /* --OPTION..., "--", OPERAND... */
+    struct http_buffer variables; /* for the tool's environment */
+    struct esdb_text input;       /* points into the body. at == NULL: it is sent later */
+    bool confirms;                /* it has the variable CONFIRM */
+
+    /* The words again, for the checks: the options, then the operands as values of "stream". */
+    struct http_pair *pairs;
+    size_t options, operands;
+    struct http_buffer texts; /* of the pairs */
+};
+
+/* Fills *out, which is all zero, and must be released in any case. Returns NULL, or what is wrong: a static string. */
+const char *cmd_run_request_parse(struct esdb_text body, struct run_request *out);
+void cmd_run_request_release(struct run_request *q);
+
+#endif

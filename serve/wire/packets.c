@@ -1,0 +1,95 @@
+/* packets.c: see packets.h. */
+#include "serve/wire/packets.h"
+
+#include <endian.h>
+#include <unistd.h>
+
+#include "libcore/base/remote_wire.h"
+
+#define READ_SIZE (256u << 10)
+
+enum { ABSENT = '-', NUMBER = 'n', TEXT = 't' };
+
+void cmd_packet_add(struct http_buffer *b, char type, struct esdb_text text) {
+    char head[ES_PACKET_HEAD];
+
+    es_packet_put_head(head, type, text.len);
+    cmd_http_add(b, head, sizeof head);
+    cmd_http_add(b, text.at, text.len);
+}
+
+bool cmd_packet_take(struct esdb_text *rest, struct cmd_packet *out) {
+    size_t len;
+
+    if (rest->len < ES_PACKET_HEAD || (len = es_packet_len(rest->at)) > rest->len - ES_PACKET_HEAD)
+        return false;
+    *out = (struct cmd_packet){rest->at[0], {rest->at + ES_PACKET_HEAD, len}};
+    *rest = (struct esdb_text){out->text.at + len, rest->len - ES_PACKET_HEAD - len};
+    return true;
+}
+
+/* ---- records ---- */
+
+void cmd_record_add_number(struct http_buffer *b, uint64_t n) {
+    n = htole64(n);
+    cmd_packet_add(b, NUMBER, (struct esdb_text){(const char *)&n, sizeof n});
+}
+
+void cmd_record_add_text(struct http_buffer *b, struct esdb_text text) {
+    cmd_packet_add(b, text.at ? TEXT : ABSENT, text.at ? text : cmd_text(NULL));
+}
+
+uint64_t cmd_record_number(struct esdb_text *rest) {
+    struct cmd_packet p;
+    uint64_t n = 0;
+
+    if (cmd_packet_take(rest, &p) && p.text.len == sizeof n)
+        memcpy(&n, p.text.at, sizeof n);
+    return le64toh(n);
+}
+
+struct esdb_text cmd_record_text(struct esdb_text *rest) {
+    struct cmd_packet p;
+
+    return cmd_packet_take(rest, &p) && p.type == TEXT ? p.text : cmd_text(NULL);
+}
+
+/* ---- packets that arrive in pieces ---- */
+
+static void drop_taken(struct cmd_packets *p) {
+    if (p->taken > 0)
+        memmove(p->bytes.at, p->bytes.at + p->taken, p->bytes.len -= p->taken);
+    p->taken = 0;
+}
+
+void cmd_packets_add(struct cmd_packets *p, struct esdb_text piece) {
+    drop_taken(p);
+    cmd_http_add(&p->bytes, piece.at, piece.len);
+}
+
+ssize_t cmd_packets_read(struct cmd_packets *p, int fd) {
+    ssize_t n;
+
+    drop_taken(p);
+    if ((n = read(fd, cmd_http_reserve(&p->bytes, READ_SIZE), READ_SIZE)) > 0)
+        p->bytes.len += (size_t)n;
+    return n;
+}
+
+struct esdb_text cmd_packets_rest(const struct cmd_packets *p) {
+    return (struct esdb_text){cmd_text_of(&p->bytes).at + p->taken, p->bytes.len - p->taken};
+}
+
+bool cmd_packets_next(struct cmd_packets *p, struct cmd_packet *out) {
+    struct esdb_text rest = cmd_packets_rest(p);
+
+    if (!cmd_packet_take(&rest, out))
+        return false;
+    p->taken = p->bytes.len - rest.len;
+    return true;
+}
+
+void cmd_packets_release(struct cmd_packets *p) {
+    cmd_http_release_buffer(&p->bytes);
+    p->taken = 0;
+}
