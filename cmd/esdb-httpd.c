@@ -3,8 +3,8 @@
 
 #include "cmd/common/config.h"
 #include "serve/http/memory.h"
-#include "serve/rest/openapi.h"
 #include "serve/http/server.h"
+#include "serve/rest/openapi.h"
 
 enum {
     OPT_LISTEN = 256,
@@ -100,7 +100,7 @@ static void take(struct http_options *o, const struct cmd_args *args, int id) {
 }
 
 int main(int argc, char **argv) {
-    struct http_options *o = &cmd_http_options;
+    struct http_options *o = &sv_options;
     struct cmd_args args;
     int id, status;
 
@@ -108,7 +108,7 @@ int main(int argc, char **argv) {
     *o = (struct http_options){.connections_max = CONNECTIONS, .timeout_ms = TIMEOUT_MS};
     while ((id = cmd_next_option(&args)) != 0) {
         if (id == OPT_ROUTES) {
-            cmd_http_print_routes(cmd_stdout());
+            sv_print_routes(cmd_stdout());
             return cmd_finish(0);
         }
         take(o, &args, id);
@@ -120,6 +120,6 @@ int main(int argc, char **argv) {
     if ((!o->named_stores || cmd_store_given()) && (status = cmd_store_path(&o->store)) != 0)
         return cmd_finish(status);
     cmd_config_hide_from_children(); /* requests must not depend on this host's defaults */
-    cmd_http_observe();
-    return cmd_finish(cmd_http_serve());
+    sv_observe();
+    return cmd_finish(sv_serve());
 }

@@ -9,8 +9,8 @@
 #include "cmd/common/memory_settings.h"
 #include "cmd/common/notify.h"
 #include "replicate/discovery/announcement.h"
-#include "replicate/node/daemon.h"
 #include "replicate/membership/invitation.h"
+#include "replicate/node/daemon.h"
 
 #define LISTEN "0.0.0.0:7411"
 

@@ -3,8 +3,8 @@
 #ifndef FMT_EVENT_KEYS_H
 #define FMT_EVENT_KEYS_H
 
-#include "format/text/json_path.h"
 #include "format/limits.h"
+#include "format/text/json_path.h"
 
 /* Never renumbered: each value seeds the hashes of its kind. */
 enum fmt_event_key {

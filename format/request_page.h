@@ -6,8 +6,8 @@
  *      8  u64  made: bit i: request i is pending (a hint)
  *     16  u32  combiner: 1: pending requests are about to be appended (a hint)
  */
-#ifndef FMT_REQUESTS_H
-#define FMT_REQUESTS_H
+#ifndef FMT_REQUEST_PAGE_H
+#define FMT_REQUEST_PAGE_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -19,8 +19,8 @@
  * 116  u32  level               likewise: the level of compression; 0: the default. Informative
  * 120  u64  checksum            XXH3-64 of bytes 0 .. 120
  */
-#ifndef FMT_SEGMENT_H
-#define FMT_SEGMENT_H
+#ifndef FMT_SEGMENT_FORMAT_H
+#define FMT_SEGMENT_FORMAT_H
 
 #include "format/frame.h"
 

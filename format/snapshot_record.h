@@ -8,8 +8,8 @@
  *   $snapshot-deleted   none      {"latest":30,"first":31,"last":41}          latest: null if none is left
  *
  * `latest` is the highest version that has a snapshot after this event, so readers usually need only the newest event. */
-#ifndef FMT_SNAPSHOT_H
-#define FMT_SNAPSHOT_H
+#ifndef FMT_SNAPSHOT_RECORD_H
+#define FMT_SNAPSHOT_RECORD_H
 
 #include "format/event.h"
 

@@ -32,8 +32,8 @@
  * number (u32). Keys are compared as bytes, and a prefix sorts before longer keys. Children precede their parents in
  * the file, so a search cannot loop.
  */
-#ifndef FMT_TABLE_H
-#define FMT_TABLE_H
+#ifndef FMT_TABLE_FORMAT_H
+#define FMT_TABLE_FORMAT_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,6 +1,6 @@
 /* append_input.h: appends events for esdb-append, once its options are known. */
-#ifndef CMD_APPEND_H
-#define CMD_APPEND_H
+#ifndef CMD_APPEND_INPUT_H
+#define CMD_APPEND_INPUT_H
 
 #include "cmd/common/cmd.h"
 

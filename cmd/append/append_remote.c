@@ -13,9 +13,9 @@
 #include <stdio.h>
 
 #include "cmd/remote/remote_http.h"
-#include "serve/wire/run_protocol.h"
 #include "libcore/append/append_wire.h"
 #include "libcore/import/remote_store.h"
+#include "serve/wire/run_protocol.h"
 
 #define GRACE_MS 10000 /* the server's own time-out comes first, and reports the reason */
 
@@ -58,11 +58,11 @@ static int request_batch(esdb_batch *b, unsigned flags, struct esdb_receipt *out
     int rc;
 
     is_answered = false;
-    cmd_http_printf(&target, "/tools/esdb-append/batch?check=%d&by-source=%d", checks, (flags & ESDB_BY_SOURCE) != 0);
+    sv_printf(&target, "/tools/esdb-append/batch?check=%d&by-source=%d", checks, (flags & ESDB_BY_SOURCE) != 0);
     if (bookmark[0])
         cmd_target_add(&target, "bookmark", cmd_text(bookmark));
     else if (last_epoch_us != 0)
-        cmd_http_printf(&target, "&after=%" PRIu64 "&after-time=%" PRIu64, last_position, last_epoch_us);
+        sv_printf(&target, "&after=%" PRIu64 "&after-time=%" PRIu64, last_position, last_epoch_us);
     cmd_target_add(&target, "address", cmd_text(cmd_address()->text));
     if (es_append_encode(&r, b, &wire) != 0)
         rc = cmd_remote_fail(err, -ENOMEM, "out of memory");
@@ -70,11 +70,11 @@ static int request_batch(esdb_batch *b, unsigned flags, struct esdb_receipt *out
         rc = cmd_request(&connection, target.at, (struct esdb_text){(char *)wire.at, wire.len}, patience_ms + GRACE_MS,
                          err);
     es_buffer_release(&wire);
-    cmd_http_release_buffer(&target);
+    sv_release_buffer(&target);
     if (rc != 0)
         return rc;
     *err = (struct esdb_error){0};
-    for (struct esdb_text rest = cmd_packets_rest(&connection.body); cmd_packet_take(&rest, &p);)
+    for (struct esdb_text rest = sv_packets_rest(&connection.body); sv_packet_take(&rest, &p);)
         if ((is_answered = p.type == BATCH_ANSWER))
             return es_answer_decode((const unsigned char *)p.text.at, p.text.len, b, out, err);
     return cmd_remote_incomplete(err);
@@ -95,7 +95,7 @@ static void remember(const struct esdb_receipt *receipt) {
     last_position = receipt->last_position;
     last_epoch_us = receipt->epoch_us;
     bookmark[0] = '\0';
-    for (struct esdb_text rest = cmd_packets_rest(&connection.body); cmd_packet_take(&rest, &p);)
+    for (struct esdb_text rest = sv_packets_rest(&connection.body); sv_packet_take(&rest, &p);)
         if (p.type == BATCH_BOOKMARK && p.text.len < sizeof bookmark)
             snprintf(bookmark, sizeof bookmark, "%.*s", (int)p.text.len, p.text.at);
 }
@@ -137,10 +137,10 @@ static int append(esdb_batch *b, unsigned flags, struct esdb_receipt *out, struc
 static void each_invalid(const esdb_batch *b, es_rejected_fn fn, void *context) {
     struct cmd_packet p;
 
-    for (struct esdb_text rest = cmd_packets_rest(&connection.body); is_answered && cmd_packet_take(&rest, &p);) {
+    for (struct esdb_text rest = sv_packets_rest(&connection.body); is_answered && sv_packet_take(&rest, &p);) {
         struct esdb_error why = {.code = ESDB_EINVALID};
-        uint64_t index = cmd_record_number(&p.text);
-        struct esdb_text reason = cmd_record_text(&p.text);
+        uint64_t index = sv_record_number(&p.text);
+        struct esdb_text reason = sv_record_text(&p.text);
 
         if (p.type != BATCH_INVALID || index >= esdb_batch_count(b) || !reason.at)
             continue;
@@ -166,14 +166,14 @@ int cmd_remote_find(struct esdb_text id, const char *key, struct esdb_text *meta
     do {
         struct http_buffer target = {0};
 
-        cmd_http_printf(&target, "/tools/esdb-append/metadata?key=%s&consistent=%d", key, cmd_address_has_changed());
+        sv_printf(&target, "/tools/esdb-append/metadata?key=%s&consistent=%d", key, cmd_address_has_changed());
         cmd_target_add(&target, "id", id);
         rc = cmd_request(&connection, target.at, cmd_text(NULL), patience_ms + GRACE_MS, &why);
-        cmd_http_release_buffer(&target);
+        sv_release_buffer(&target);
         if (rc == 0 && connection.body.bytes.len == 0)
             rc = cmd_remote_incomplete(&why);
     } while (may_pass(rc) && cmd_try_again(&attempts));
-    *metadata = cmd_packets_rest(&connection.body);
+    *metadata = sv_packets_rest(&connection.body);
     if (rc != 0)
         return pass_error(rc == ESDB_EUNKNOWN ? ESDB_EUNAVAILABLE : rc, &why, err);
     return metadata->at[0] == '{' ? 0 : ESDB_END;

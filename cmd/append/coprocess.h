@@ -1,6 +1,6 @@
 /* coprocess.h: detects whether the tool runs as a coprocess, whose caller writes an event and waits for the receipt. */
-#ifndef CMD_COPROCESS_H
-#define CMD_COPROCESS_H
+#ifndef CMD_APPEND_COPROCESS_H
+#define CMD_APPEND_COPROCESS_H
 
 #include <stdbool.h>
 

@@ -1,6 +1,6 @@
 /* decompress.h: reads standard input, and decompresses it if it begins like a .gz or .zst file. */
-#ifndef CMD_DECOMPRESS_H
-#define CMD_DECOMPRESS_H
+#ifndef CMD_APPEND_DECOMPRESS_H
+#define CMD_APPEND_DECOMPRESS_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,7 +1,7 @@
 /* event_options.h: options that describe events: the metadata of all events, or a complete event instead of standard
  * input. */
-#ifndef CMD_EVENT_OPTIONS_H
-#define CMD_EVENT_OPTIONS_H
+#ifndef CMD_APPEND_EVENT_OPTIONS_H
+#define CMD_APPEND_EVENT_OPTIONS_H
 
 #include "cmd/append/json_object.h"
 

@@ -1,6 +1,6 @@
 /* json_object.h: builds a JSON object from options: -d KEY=VALUE, -m KEY=VALUE, --tag TAG. */
-#ifndef CMD_JSON_OBJECT_H
-#define CMD_JSON_OBJECT_H
+#ifndef CMD_APPEND_JSON_OBJECT_H
+#define CMD_APPEND_JSON_OBJECT_H
 
 #include "cmd/common/cmd.h"
 

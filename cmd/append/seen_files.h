@@ -1,6 +1,6 @@
 /* seen_files.h: esdb-append --seen FILE. */
-#ifndef CMD_SEEN_FILES_H
-#define CMD_SEEN_FILES_H
+#ifndef CMD_APPEND_SEEN_FILES_H
+#define CMD_APPEND_SEEN_FILES_H
 
 #include "cmd/common/cmd.h"
 

@@ -1,6 +1,6 @@
 /* backup_actions.h: internal interface of the files of esdb-backup. */
-#ifndef CMD_BACKUP_H
-#define CMD_BACKUP_H
+#ifndef CMD_BACKUP_ACTIONS_H
+#define CMD_BACKUP_ACTIONS_H
 
 #include "cmd/common/cmd.h"
 

@@ -1,6 +1,6 @@
 /* compressor.h: compresses a stream of bytes into one frame, with a checksum, as zstd(1) and lz4(1) read it. */
-#ifndef CMD_COMPRESSOR_H
-#define CMD_COMPRESSOR_H
+#ifndef CMD_BACKUP_COMPRESSOR_H
+#define CMD_BACKUP_COMPRESSOR_H
 
 #include "cmd/common/cmd.h"
 

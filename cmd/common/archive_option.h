@@ -1,6 +1,6 @@
 /* archive_option.h: shared by the tools that use archives. */
-#ifndef CMD_ARCHIVE_H
-#define CMD_ARCHIVE_H
+#ifndef CMD_COMMON_ARCHIVE_OPTION_H
+#define CMD_COMMON_ARCHIVE_OPTION_H
 
 #include "cmd/common/cmd.h"
 

@@ -1,7 +1,7 @@
 /* bare_position.h: --from with a position, which unlike a bookmark does not say what its reader has seen. Events that
  * retention has removed after it are therefore worth a warning, and no more. */
-#ifndef CMD_BARE_POSITION_H
-#define CMD_BARE_POSITION_H
+#ifndef CMD_COMMON_BARE_POSITION_H
+#define CMD_COMMON_BARE_POSITION_H
 
 #include "libcore/esdb.h"
 

@@ -9,8 +9,8 @@
 
 #include "cmd/common/internal.h"
 #include "format/cloudevent.h"
-#include "format/text/json_path.h"
 #include "format/limits.h"
+#include "format/text/json_path.h"
 
 /* Returns whether a string's body contains no control characters, which CloudEvents does not allow in strings. */
 static bool is_clean(struct esdb_text body) {

@@ -20,8 +20,8 @@
  *
  * The output can be imported again and gives the same event, except that members of metadata follow the order of the
  * attributes. */
-#ifndef CMD_CLOUDEVENTS_H
-#define CMD_CLOUDEVENTS_H
+#ifndef CMD_COMMON_CLOUDEVENTS_H
+#define CMD_COMMON_CLOUDEVENTS_H
 
 #include "cmd/common/cmd.h"
 

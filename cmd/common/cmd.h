@@ -26,8 +26,8 @@
  *       return cmd_finish(status);
  *   }
  */
-#ifndef CMD_H
-#define CMD_H
+#ifndef CMD_COMMON_CMD_H
+#define CMD_COMMON_CMD_H
 
 #include <signal.h>
 #include <stdbool.h>

@@ -7,8 +7,8 @@
  *
  * They are read at first use, which costs one system call for each file that does not exist. Options override them:
  * see config_options.h. */
-#ifndef CMD_CONFIG_H
-#define CMD_CONFIG_H
+#ifndef CMD_COMMON_CONFIG_H
+#define CMD_COMMON_CONFIG_H
 
 #include "cmd/common/config_file.h"
 

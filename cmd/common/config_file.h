@@ -1,7 +1,7 @@
 /* config_file.h: parses one config.yaml (esdb-config(5)). It may have at most 64 KiB, and no anchors, aliases or tags.
  * Nothing is printed: problems are collected, so that the caller can report all of them, the first, or none. */
-#ifndef CMD_CONFIG_FILE_H
-#define CMD_CONFIG_FILE_H
+#ifndef CMD_COMMON_CONFIG_FILE_H
+#define CMD_COMMON_CONFIG_FILE_H
 
 #include "cmd/common/config_keys.h"
 

@@ -1,7 +1,7 @@
 /* config_keys.h: the settings of config.yaml, in one table. A new setting is a row there, a paragraph in
  * esdb-config(5), and a line in packaging/etc/config.yaml. */
-#ifndef CMD_CONFIG_KEYS_H
-#define CMD_CONFIG_KEYS_H
+#ifndef CMD_COMMON_CONFIG_KEYS_H
+#define CMD_COMMON_CONFIG_KEYS_H
 
 #include "cmd/common/cmd.h"
 

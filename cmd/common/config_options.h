@@ -1,7 +1,7 @@
 /* config_options.h: turns settings into options. After the last option of the command line, cmd_next_option() returns
  * those that the configuration has for the tool and that were not given, so a tool needs no code of its own for them. */
-#ifndef CMD_CONFIG_OPTIONS_H
-#define CMD_CONFIG_OPTIONS_H
+#ifndef CMD_COMMON_CONFIG_OPTIONS_H
+#define CMD_COMMON_CONFIG_OPTIONS_H
 
 #include "cmd/common/cmd.h"
 

@@ -1,6 +1,6 @@
 /* consistency.h: options for tools that read a store which may be a replica on this host: how current it must be. */
-#ifndef CMD_FRESH_H
-#define CMD_FRESH_H
+#ifndef CMD_COMMON_CONSISTENCY_H
+#define CMD_COMMON_CONSISTENCY_H
 
 #include "cmd/common/cmd.h"
 

@@ -1,6 +1,6 @@
 /* internal.h: internal interface of the files in cmd/common. */
-#ifndef CMD_INTERNAL_H
-#define CMD_INTERNAL_H
+#ifndef CMD_COMMON_INTERNAL_H
+#define CMD_COMMON_INTERNAL_H
 
 #include "cmd/common/cmd.h"
 

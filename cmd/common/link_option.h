@@ -1,6 +1,6 @@
 /* link_option.h: --link NAME, which selects the events of a link. For a store at an address, that is left to the server. */
-#ifndef CMD_LINK_OPTION_H
-#define CMD_LINK_OPTION_H
+#ifndef CMD_COMMON_LINK_OPTION_H
+#define CMD_COMMON_LINK_OPTION_H
 
 #include "cmd/common/cmd.h"
 

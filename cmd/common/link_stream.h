@@ -1,6 +1,6 @@
 /* link_stream.h: "$link:NAME" of a link without a program, which never has events. */
-#ifndef CMD_LINK_STREAM_H
-#define CMD_LINK_STREAM_H
+#ifndef CMD_COMMON_LINK_STREAM_H
+#define CMD_COMMON_LINK_STREAM_H
 
 #include "cmd/common/cmd.h"
 

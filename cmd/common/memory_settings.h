@@ -1,6 +1,6 @@
 /* memory_settings.h: the settings for memory pressure (esdb/pressure.h) that all tools share. */
-#ifndef CMD_MEMORY_SETTINGS_H
-#define CMD_MEMORY_SETTINGS_H
+#ifndef CMD_COMMON_MEMORY_SETTINGS_H
+#define CMD_COMMON_MEMORY_SETTINGS_H
 
 #include "cmd/common/cmd.h"
 

@@ -1,7 +1,7 @@
 /* notify.h: reports the state of this process to the service manager. It uses the protocol of sd_notify(3), so that a
  * unit can have Type=notify and WatchdogSec=. Does nothing without $NOTIFY_SOCKET. */
-#ifndef CMD_NOTIFY_H
-#define CMD_NOTIFY_H
+#ifndef CMD_COMMON_NOTIFY_H
+#define CMD_COMMON_NOTIFY_H
 
 /* Sends assignments, one per line: "READY=1", "STOPPING=1", "STATUS=...". They are sent unchanged, and lost if the
  * manager does not accept them within a second. The first call of any function here takes the socket's address out of

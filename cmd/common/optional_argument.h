@@ -1,6 +1,6 @@
 /* optional_argument.h: an optional argument must follow '='. After a space it is an operand, which is an easy mistake. */
-#ifndef CMD_OPTIONAL_ARGUMENT_H
-#define CMD_OPTIONAL_ARGUMENT_H
+#ifndef CMD_COMMON_OPTIONAL_ARGUMENT_H
+#define CMD_COMMON_OPTIONAL_ARGUMENT_H
 
 #include "cmd/common/cmd.h"
 

@@ -1,6 +1,6 @@
 /* retention_options.h: arguments that several tools take: ages and codecs. */
-#ifndef CMD_RETENTION_OPTIONS_H
-#define CMD_RETENTION_OPTIONS_H
+#ifndef CMD_COMMON_RETENTION_OPTIONS_H
+#define CMD_COMMON_RETENTION_OPTIONS_H
 
 #include "cmd/common/cmd.h"
 

@@ -1,6 +1,6 @@
 /* seen_option.h: --seen FILE for tools that read: saves the condition that esdb-append --seen checks. */
-#ifndef CMD_SEEN_OPTION_H
-#define CMD_SEEN_OPTION_H
+#ifndef CMD_COMMON_SEEN_OPTION_H
+#define CMD_COMMON_SEEN_OPTION_H
 
 #include "cmd/common/cmd.h"
 

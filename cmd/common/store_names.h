@@ -1,6 +1,6 @@
 /* store_names.h: the stores that a server offers. */
-#ifndef CMD_STORE_NAMES_H
-#define CMD_STORE_NAMES_H
+#ifndef CMD_COMMON_STORE_NAMES_H
+#define CMD_COMMON_STORE_NAMES_H
 
 /* Reads the configuration files again, and calls fn for each store with a directory in the first file that names stores:
  * a user who lists stores to serve does not publish those of the system with them. Returns 0, even if there is no file,

@@ -1,8 +1,8 @@
 /* text_table.h: prints aligned columns at a terminal. The first rows are held back to determine the widths of the
  * columns. After that, the columns are fixed: a longer text only shifts the rest of its own row. The last column is cut
  * at the right margin. */
-#ifndef CMD_TABLE_H
-#define CMD_TABLE_H
+#ifndef CMD_COMMON_TEXT_TABLE_H
+#define CMD_COMMON_TEXT_TABLE_H
 
 #include "cmd/common/cmd.h"
 

@@ -1,8 +1,8 @@
 /* write_behind.h: a thread that writes one buffer of output while the next one is filled. It reports no errors: what
  * one write() did not take is handed back, for the caller to write in the usual way. No signal interrupts it, so it is not
  * for tools that call cmd_catch_signals(). */
-#ifndef CMD_WRITE_BEHIND_H
-#define CMD_WRITE_BEHIND_H
+#ifndef CMD_COMMON_WRITE_BEHIND_H
+#define CMD_COMMON_WRITE_BEHIND_H
 
 #include <stdbool.h>
 

@@ -4,11 +4,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "format/text/base64.h"
 #include "format/bytes.h"
 #include "format/compressed_blocks.h"
-#include "format/text/json.h"
 #include "format/segment_format.h"
+#include "format/text/base64.h"
+#include "format/text/json.h"
 
 struct survey {
     struct dump *d;

@@ -1,6 +1,6 @@
 /* fold_run.h: what esdb-fold does once its options are known. Each returns an exit status, after the messages. */
-#ifndef CMD_FOLD_H
-#define CMD_FOLD_H
+#ifndef CMD_FOLD_RUN_H
+#define CMD_FOLD_RUN_H
 
 #include "cmd/common/cmd.h"
 

@@ -17,9 +17,9 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "libcore/filter/jq_wire.h"
 #include "cmd/helpers/sandbox.h"
 #include "cmd/helpers/socket.h"
+#include "libcore/filter/jq_wire.h"
 
 #define COMPILE_MS 5000u /* processor time that a program may take to compile */
 

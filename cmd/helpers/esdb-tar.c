@@ -16,9 +16,9 @@
 #include <sys/time.h>
 #include <unistd.h>
 
-#include "libcore/archive/archive_wire.h"
 #include "cmd/helpers/sandbox.h"
 #include "cmd/helpers/socket.h"
+#include "libcore/archive/archive_wire.h"
 
 #define LZ4_LEVEL_MAX 9u /* that libarchive accepts */
 

@@ -1,6 +1,6 @@
 /* sandbox.h: confines a process before it runs untrusted code. sandbox.c lists what it may still do. */
-#ifndef JQ_SANDBOX_H
-#define JQ_SANDBOX_H
+#ifndef CMD_HELPERS_SANDBOX_H
+#define CMD_HELPERS_SANDBOX_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,6 +1,6 @@
 /* socket.h: I/O between a helper and its parent, on descriptor 0. */
-#ifndef HELPER_SOCKET_H
-#define HELPER_SOCKET_H
+#ifndef CMD_HELPERS_SOCKET_H
+#define CMD_HELPERS_SOCKET_H
 
 #include <stddef.h>
 

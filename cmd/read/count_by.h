@@ -1,6 +1,6 @@
 /* count_by.h: --count-by: counts events by key. */
-#ifndef CMD_COUNT_BY_H
-#define CMD_COUNT_BY_H
+#ifndef CMD_READ_COUNT_BY_H
+#define CMD_READ_COUNT_BY_H
 
 #include "cmd/common/cmd.h"
 

@@ -33,7 +33,7 @@ static void parse_unix(struct cmd_address *a, struct http_buffer *url) {
     if (name == path || (*name && !name[1]))
         cmd_usage_error("%s: expected unix:PATH or unix:PATH#NAME", a->text);
     a->socket = copy(path, (size_t)(name - path));
-    cmd_http_printf(url, "http://localhost%s%s", *name ? "/stores/" : "", *name ? name + 1 : "");
+    sv_printf(url, "http://localhost%s%s", *name ? "/stores/" : "", *name ? name + 1 : "");
 }
 
 /* A path of one segment is the name of a store. A longer one is taken as it is, for a proxy that adds a prefix. */
@@ -47,8 +47,8 @@ static void parse_url(const struct cmd_address *a, struct http_buffer *url) {
         cmd_usage_error("%s: expected https://HOST[:PORT][/NAME]", a->text);
     while (len > 0 && path[len - 1] == '/')
         len--;
-    cmd_http_printf(url, "%.*s%s%.*s", (int)(path - a->text), a->text,
-                    len > 0 && !memchr(path + 1, '/', len - 1) ? "/stores" : "", (int)len, path);
+    sv_printf(url, "%.*s%s%.*s", (int)(path - a->text), a->text,
+              len > 0 && !memchr(path + 1, '/', len - 1) ? "/stores" : "", (int)len, path);
 }
 
 void cmd_addresses_parse(const char *list) {

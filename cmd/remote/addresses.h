@@ -1,6 +1,6 @@
 /* addresses.h: the addresses of a store, the one in use, and when to try the next. */
-#ifndef CMD_ADDRESSES_H
-#define CMD_ADDRESSES_H
+#ifndef CMD_REMOTE_ADDRESSES_H
+#define CMD_REMOTE_ADDRESSES_H
 
 #include "cmd/common/cmd.h"
 

@@ -24,9 +24,9 @@ static const char *long_name(const char *option) {
 static void add_pair(struct http_buffer *b, char type, struct esdb_text name, const char *value) {
     struct http_buffer pair = {0};
 
-    cmd_http_printf(&pair, "%.*s%s%s", (int)name.len, name.at, value ? "=" : "", value ? value : "");
-    cmd_packet_add(b, type, cmd_text_of(&pair));
-    cmd_http_release_buffer(&pair);
+    sv_printf(&pair, "%.*s%s%s", (int)name.len, name.at, value ? "=" : "", value ? value : "");
+    sv_packet_add(b, type, sv_text_of(&pair));
+    sv_release_buffer(&pair);
 }
 
 void cmd_add_variable(struct http_buffer *request, const char *name, const char *value) {
@@ -58,10 +58,10 @@ static bool is(struct esdb_text option, const char *name) {
 
 void cmd_record_program(const char *text) {
     const size_t suffix = strlen("-file");
-    struct esdb_text rest = {cmd_text_of(&options).at + last, options.len - last}, name;
+    struct esdb_text rest = {sv_text_of(&options).at + last, options.len - last}, name;
     struct cmd_packet p;
 
-    if (!cmd_packet_take(&rest, &p) || (name = name_of(p.text)).len <= suffix)
+    if (!sv_packet_take(&rest, &p) || (name = name_of(p.text)).len <= suffix)
         return;
     options.len = last;
     add_pair(&options, RUN_OPTION, (struct esdb_text){name.at, name.len - suffix}, text);
@@ -70,7 +70,7 @@ void cmd_record_program(const char *text) {
 bool cmd_record_has(const char *name) {
     struct cmd_packet p;
 
-    for (struct esdb_text rest = cmd_text_of(&options); cmd_packet_take(&rest, &p);)
+    for (struct esdb_text rest = sv_text_of(&options); sv_packet_take(&rest, &p);)
         if (is(p.text, name))
             return true;
     return false;
@@ -93,10 +93,10 @@ static bool stays(struct esdb_text option) {
 void cmd_record_write(struct http_buffer *request, const char *without) {
     struct cmd_packet p;
 
-    for (struct esdb_text rest = cmd_text_of(&options); cmd_packet_take(&rest, &p);)
+    for (struct esdb_text rest = sv_text_of(&options); sv_packet_take(&rest, &p);)
         if (!stays(p.text) && !is(p.text, without))
-            cmd_packet_add(request, RUN_OPTION, p.text);
+            sv_packet_add(request, RUN_OPTION, p.text);
     for (int i = 0; i < arguments->count; i++)
         if (!cmd_stands_for_option(arguments->operands[i]))
-            cmd_packet_add(request, RUN_OPERAND, cmd_text(arguments->operands[i]));
+            sv_packet_add(request, RUN_OPERAND, cmd_text(arguments->operands[i]));
 }

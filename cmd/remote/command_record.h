@@ -1,6 +1,6 @@
 /* command_record.h: the command line as it is sent to a server: with long names, and with programs instead of their files. */
-#ifndef CMD_COMMAND_RECORD_H
-#define CMD_COMMAND_RECORD_H
+#ifndef CMD_REMOTE_COMMAND_RECORD_H
+#define CMD_REMOTE_COMMAND_RECORD_H
 
 #include "serve/wire/run_protocol.h"
 

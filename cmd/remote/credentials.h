@@ -1,6 +1,6 @@
 /* credentials.h: the token for requests: read from $ESDB_TOKEN_FILE, or else signed with $ESDB_KEY_FILE. */
-#ifndef CMD_CREDENTIALS_H
-#define CMD_CREDENTIALS_H
+#ifndef CMD_REMOTE_CREDENTIALS_H
+#define CMD_REMOTE_CREDENTIALS_H
 
 #include "cmd/common/cmd.h"
 

@@ -15,9 +15,9 @@
 #include "cmd/remote/credentials.h"
 #include "format/text/json.h"
 #include "format/text/json_path.h"
+#include "libcore/base/remote_wire.h"
 #include "libcore/files/helper.h"
 #include "libcore/os/spawn.h"
-#include "libcore/base/remote_wire.h"
 
 #define IDENTIFY_MS (ES_HTTP_CONNECT_MS + 1000)
 #define PROBLEM_MAX (1u << 20) /* bytes of a response that is not a success */
@@ -107,14 +107,14 @@ static void stop(struct cmd_connection *c) {
             ;
         close(c->fd);
     }
-    cmd_packets_release(&c->from_helper);
+    sv_packets_release(&c->from_helper);
     c->pid = 0;
     c->is_running = false;
 }
 
 void cmd_connection_close(struct cmd_connection *c) {
     stop(c);
-    cmd_packets_release(&c->body);
+    sv_packets_release(&c->body);
 }
 
 /* A failure shows when the response is read. */
@@ -149,14 +149,14 @@ static int send_request(struct cmd_connection *c, const char *target, struct esd
         stop(c);
     if (c->pid == 0 && (rc = start(c, err)) != 0)
         return rc;
-    cmd_http_printf(&url, "%s%s", cmd_address()->url, target);
-    send_part(c, ES_HTTP_URL, cmd_text_of(&url));
+    sv_printf(&url, "%s%s", cmd_address()->url, target);
+    send_part(c, ES_HTTP_URL, sv_text_of(&url));
     send_part(c, ES_HTTP_SOCKET, cmd_text(cmd_address()->socket));
     send_part(c, ES_HTTP_TOKEN, cmd_text(token));
     send_part(c, ES_HTTP_CA_FILE, cmd_text(ca_file));
     send_part(c, ES_HTTP_BODY, body);
     send_part(c, ES_HTTP_SEND, cmd_text(""));
-    cmd_http_release_buffer(&url);
+    sv_release_buffer(&url);
     c->body.bytes.len = c->body.taken = c->status = 0;
     c->is_running = true;
     c->may_act = false;
@@ -167,7 +167,7 @@ static int send_request(struct cmd_connection *c, const char *target, struct esd
 
 /* A proxy cannot know how far the server came. */
 static int judge_status(const struct cmd_connection *c, struct esdb_error *err) {
-    int rc = cmd_remote_problem(cmd_packets_rest(&c->body), err);
+    int rc = cmd_remote_problem(sv_packets_rest(&c->body), err);
 
     if (rc != 0)
         return rc;
@@ -192,7 +192,7 @@ static int take_packet(struct cmd_connection *c, const struct cmd_packet *p, str
         return 0;
     case ES_HTTP_DATA:
         if (c->status == 200 || c->body.bytes.len < PROBLEM_MAX)
-            cmd_packets_add(&c->body, p->text);
+            sv_packets_add(&c->body, p->text);
         return 0;
     }
     c->is_running = false;
@@ -217,12 +217,12 @@ int cmd_request_continue(struct cmd_connection *c, int wait_ms, struct esdb_erro
     }
     if (ready <= 0)
         return 0;
-    if (cmd_packets_read(&c->from_helper, c->fd) <= 0) {
+    if (sv_packets_read(&c->from_helper, c->fd) <= 0) {
         stop(c);
         return cmd_remote_fail(err, c->may_act ? ESDB_EUNKNOWN : -EIO, "the helper esdb-http has ended");
     }
     c->heard_ms = cmd_now_ms();
-    while (rc == 0 && cmd_packets_next(&c->from_helper, &p))
+    while (rc == 0 && sv_packets_next(&c->from_helper, &p))
         rc = take_packet(c, &p, err);
     return rc;
 }
@@ -247,8 +247,7 @@ static int identify(struct cmd_connection *c, struct esdb_error *err) {
     if (cmd_address()->is_identified || (cmd_address_count() == 1 && !cmd_credentials_need_id()))
         return 0;
     rc = finish(c, send_request(c, "/id", cmd_text(NULL), NULL, IDENTIFY_MS, err), err);
-    if (rc == 0 &&
-        !(member(cmd_packets_rest(&c->body), "store_id", text, sizeof text) && esdb_store_id_parse(text, id)))
+    if (rc == 0 && !(member(sv_packets_rest(&c->body), "store_id", text, sizeof text) && esdb_store_id_parse(text, id)))
         rc = cmd_remote_incomplete(err);
     if (rc != 0)
         return rc == ESDB_EUNKNOWN ? (err->code = ESDB_EUNAVAILABLE) : rc;
@@ -282,10 +281,10 @@ int cmd_request(struct cmd_connection *c, const char *target, struct esdb_text b
 }
 
 void cmd_target_add(struct http_buffer *target, const char *name, struct esdb_text value) {
-    cmd_http_printf(target, "%c%s=", memchr(target->at, '?', target->len) ? '&' : '?', name);
+    sv_printf(target, "%c%s=", memchr(target->at, '?', target->len) ? '&' : '?', name);
     for (size_t i = 0; i < value.len; i++) {
         unsigned char c = (unsigned char)value.at[i];
 
-        cmd_http_printf(target, (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') ? "%c" : "%%%02X", c);
+        sv_printf(target, (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') ? "%c" : "%%%02X", c);
     }
 }

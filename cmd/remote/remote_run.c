@@ -67,11 +67,11 @@ int cmd_run_begin(struct cmd_run *r, struct esdb_text request) {
 
     snprintf(target, sizeof target, "/tools/%s", cmd_tool()->name);
     describe_client(&body);
-    cmd_http_add(&body, request.at, request.len);
+    sv_add(&body, request.at, request.len);
     r->id[0] = '\0';
-    r->ended = cmd_request_begin(&r->down, target, cmd_text_of(&body), SILENCE_MS, &r->err);
+    r->ended = cmd_request_begin(&r->down, target, sv_text_of(&body), SILENCE_MS, &r->err);
     r->token = r->ended == 0 ? cmd_token_generation() : 0;
-    cmd_http_release_buffer(&body);
+    sv_release_buffer(&body);
     return r->ended;
 }
 
@@ -94,10 +94,10 @@ static int send_to(struct cmd_run *r, const char *to, struct esdb_text *bytes) {
     rc = cmd_request(&r->up, target, piece, SEND_MS, &r->err);
     if (rc != 0 && rc != ESDB_ENOTFOUND)
         return r->err.code = ESDB_EUNKNOWN;
-    answer = cmd_packets_rest(&r->up.body);
+    answer = sv_packets_rest(&r->up.body);
     if (rc == 0 && answer.len == 0)
         return cmd_remote_incomplete(&r->err);
-    if (rc == 0 && (taken = cmd_record_number(&answer)) > piece.len)
+    if (rc == 0 && (taken = sv_record_number(&answer)) > piece.len)
         taken = piece.len;
     if (taken > 0)
         *bytes = (struct esdb_text){bytes->at + taken, bytes->len - taken};
@@ -128,7 +128,7 @@ int cmd_run_stop(struct cmd_run *r) {
 
 /* The response is over, and the tool's exit was not in it. */
 static int explain_end(struct cmd_run *r) {
-    struct esdb_text rest = cmd_packets_rest(&r->down.body);
+    struct esdb_text rest = sv_packets_rest(&r->down.body);
     int rc = 0;
 
     if (r->down.status == 200 && rest.len > 0 && rest.at[0] == RUN_BROKEN)
@@ -150,14 +150,14 @@ static bool is_id(struct esdb_text text) {
 
 /* ESDB_PAUSED: there is none for the caller. */
 static int take_packet(struct cmd_run *r, struct cmd_packet *out) {
-    while (r->down.status == 200 && cmd_packets_next(&r->down.body, out)) {
+    while (r->down.status == 200 && sv_packets_next(&r->down.body, out)) {
         if (out->type == RUN_STARTED && is_id(out->text))
             snprintf(r->id, sizeof r->id, "%.*s", RUN_ID_SIZE - 1, out->text.at);
         if (!r->id[0] || out->type == RUN_STARTED || out->type == RUN_IDLE)
             continue;
         if (out->type != RUN_EXIT)
             return 0;
-        r->status = (int)(cmd_record_number(&out->text) & 255);
+        r->status = (int)(sv_record_number(&out->text) & 255);
         return ESDB_END;
     }
     return ESDB_PAUSED;
@@ -218,10 +218,10 @@ static int add_input(struct http_buffer *request) {
     if (saves && isatty(STDIN_FILENO))
         cmd_message("reading the state from the terminal; press Ctrl-D to end");
     while (n > 0 && input.bytes.len <= FMT_SNAPSHOT_STATE_MAX)
-        if ((n = cmd_packets_read(&input, STDIN_FILENO)) < 0)
+        if ((n = sv_packets_read(&input, STDIN_FILENO)) < 0)
             cmd_message("standard input: %s", strerror(errno));
-    cmd_packet_add(request, RUN_INPUT, cmd_packets_rest(&input));
-    cmd_packets_release(&input);
+    sv_packet_add(request, RUN_INPUT, sv_packets_rest(&input));
+    sv_packets_release(&input);
     return n < 0;
 }
 
@@ -256,11 +256,11 @@ int cmd_run_remotely(bool changes) {
 
     cmd_record_write(&request, NULL);
     for (bool again = status == 0; again; again = again && !r.has_output && cmd_try_again(&attempts)) {
-        rc = run_once(&r, cmd_text_of(&request));
+        rc = run_once(&r, sv_text_of(&request));
         again = rc == ESDB_END ? cmd_run_may_move(&r, &attempts)
                                : rc == ESDB_EUNAVAILABLE || (rc == ESDB_EUNKNOWN && !changes);
     }
-    cmd_http_release_buffer(&request);
+    sv_release_buffer(&request);
     cmd_run_release(&r);
     if (rc == ESDB_END || cmd_stopped) /* only esdb-stat --watch catches signals */
         exit(cmd_finish(rc == ESDB_END ? r.status : 0));

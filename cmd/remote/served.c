@@ -72,12 +72,12 @@ void cmd_served_send(char type, struct esdb_text text) {
 bool cmd_served_receive(struct cmd_packet *out, bool waits) {
     static struct cmd_packets control;
 
-    while (!cmd_packets_next(&control, out)) {
+    while (!sv_packets_next(&control, out)) {
         ssize_t n;
 
         if (!waits && poll(&(struct pollfd){RUN_CONTROL_FD, POLLIN, 0}, 1, 0) <= 0)
             return false;
-        if ((n = cmd_packets_read(&control, RUN_CONTROL_FD)) == 0 || (n < 0 && errno != EINTR))
+        if ((n = sv_packets_read(&control, RUN_CONTROL_FD)) == 0 || (n < 0 && errno != EINTR))
             _exit(1);
     }
     return true;

@@ -1,6 +1,6 @@
 /* served.h: a tool that esdb-httpd runs for a client. See README.md. */
-#ifndef CMD_SERVED_H
-#define CMD_SERVED_H
+#ifndef CMD_REMOTE_SERVED_H
+#define CMD_REMOTE_SERVED_H
 
 #include "serve/wire/run_protocol.h"
 

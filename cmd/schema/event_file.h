@@ -1,6 +1,6 @@
 /* event_file.h: splits a file or standard input into JSON objects, which may span lines. */
-#ifndef CMD_EVENT_FILE_H
-#define CMD_EVENT_FILE_H
+#ifndef CMD_SCHEMA_EVENT_FILE_H
+#define CMD_SCHEMA_EVENT_FILE_H
 
 #include "cmd/common/cmd.h"
 #include "format/text/json.h"

@@ -8,9 +8,9 @@
 #include <unistd.h>
 
 #include "cmd/common/internal.h"
+#include "format/limits.h"
 #include "format/text/encoding.h"
 #include "format/text/json.h"
-#include "format/limits.h"
 
 /* ---- saving ---- */
 

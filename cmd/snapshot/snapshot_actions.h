@@ -1,6 +1,6 @@
 /* snapshot_actions.h: the actions of esdb-snapshot, once its options are known. Each returns an exit status, after the messages. */
-#ifndef CMD_SNAPSHOT_H
-#define CMD_SNAPSHOT_H
+#ifndef CMD_SNAPSHOT_ACTIONS_H
+#define CMD_SNAPSHOT_ACTIONS_H
 
 #include "cmd/common/cmd.h"
 

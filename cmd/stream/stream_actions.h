@@ -1,6 +1,6 @@
 /* stream_actions.h: the actions of esdb-stream. Each returns an exit status, after the messages. */
-#ifndef CMD_STREAM_H
-#define CMD_STREAM_H
+#ifndef CMD_STREAM_ACTIONS_H
+#define CMD_STREAM_ACTIONS_H
 
 #include "cmd/common/cmd.h"
 

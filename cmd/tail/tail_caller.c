@@ -34,30 +34,30 @@ static void add_call(struct caller *c, char type, const uint64_t *numbers, size_
     struct http_buffer record = {0};
 
     for (size_t i = 0; i < count; i++)
-        cmd_record_add_number(&record, numbers[i]);
+        sv_record_add_number(&record, numbers[i]);
     if (why) {
-        cmd_record_add_number(&record, (uint64_t)(int64_t)why->exit_status);
-        cmd_record_add_text(&record, why->reason);
-        cmd_record_add_text(&record, why->stderr_tail);
+        sv_record_add_number(&record, (uint64_t)(int64_t)why->exit_status);
+        sv_record_add_text(&record, why->reason);
+        sv_record_add_text(&record, why->stderr_tail);
     }
-    cmd_packet_add(&c->calls, type, cmd_text_of(&record));
-    cmd_http_release_buffer(&record);
+    sv_packet_add(&c->calls, type, sv_text_of(&record));
+    sv_release_buffer(&record);
 }
 
 static void take_packet(struct caller *c, struct cmd_packet *p) {
     if (p->type == RUN_EVENT && c->asking > 0) {
-        cmd_packet_add(&c->ahead[c->asking].bytes, p->type, p->text);
+        sv_packet_add(&c->ahead[c->asking].bytes, p->type, p->text);
     } else if (p->type == RUN_STATE) {
-        bool is_answer = cmd_record_number(&p->text);
+        bool is_answer = sv_record_number(&p->text);
 
         c->has_answer |= is_answer;
-        c->state = (enum cmd_call_state)cmd_record_number(&p->text);
-        c->consumer.c.parked = cmd_record_number(&p->text);
+        c->state = (enum cmd_call_state)sv_record_number(&p->text);
+        c->consumer.c.parked = sv_record_number(&p->text);
 
-        uint64_t again_ms = cmd_record_number(&p->text);
+        uint64_t again_ms = sv_record_number(&p->text);
 
         c->again_ms = is_answer ? cmd_now_ms() + again_ms : 0;
-        c->erasures = cmd_record_number(&p->text);
+        c->erasures = sv_record_number(&p->text);
     } else {
         c->take(c->context, p);
     }
@@ -79,7 +79,7 @@ static void receive(struct caller *c, bool waits) {
 
 static void send_calls(struct caller *c) {
     if (c->over == 0 && c->calls.len > 0)
-        c->over = cmd_run_control(c->run, cmd_text_of(&c->calls));
+        c->over = cmd_run_control(c->run, sv_text_of(&c->calls));
     c->calls.len = 0;
 }
 
@@ -103,13 +103,13 @@ static void decode(struct esdb_text record, uint64_t numbers[3], struct esdb_eve
                                  &e->data_content_type, &e->metadata_content_type};
 
     for (int i = 0; i < 3; i++)
-        numbers[i] = cmd_record_number(&record);
-    e->position = cmd_record_number(&record);
-    e->version = cmd_record_number(&record);
-    e->epoch_us = cmd_record_number(&record);
+        numbers[i] = sv_record_number(&record);
+    e->position = sv_record_number(&record);
+    e->version = sv_record_number(&record);
+    e->epoch_us = sv_record_number(&record);
     for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
-        *texts[i] = cmd_record_text(&record);
-    e->binary = cmd_record_number(&record);
+        *texts[i] = sv_record_text(&record);
+    e->binary = sv_record_number(&record);
 }
 
 /* Returns a delivery with copies of the event's names; NULL: they are invalid. */
@@ -151,11 +151,11 @@ static int take(void *context, uint64_t worker, uint32_t most, struct es_deliver
     struct cmd_packet p;
     uint64_t numbers[3];
 
-    if (cmd_packets_rest(ahead).len == 0 && most > 0 && result(c) == 0) {
+    if (sv_packets_rest(ahead).len == 0 && most > 0 && result(c) == 0) {
         ahead->bytes.len = ahead->taken = 0;
         ask(c, CALL_TAKE, worker, most);
     }
-    if (c->over != 0 || !cmd_packets_next(ahead, &p))
+    if (c->over != 0 || !sv_packets_next(ahead, &p))
         return result(c) != 0 ? result(c) : ESDB_END;
     decode(p.text, numbers, e);
     if (!(*out = keep(c, e)))
@@ -173,7 +173,7 @@ static void give_back_ahead(struct caller *c, uint64_t worker) {
     struct esdb_event e;
     uint64_t numbers[3];
 
-    while (cmd_packets_next(&c->ahead[worker], &p)) {
+    while (sv_packets_next(&c->ahead[worker], &p)) {
         decode(p.text, numbers, &e);
         add_call(c, CALL_ANSWER, (uint64_t[]){worker, e.position, ESDB_STOP}, 3, NULL);
     }
@@ -263,8 +263,8 @@ int cmd_tail_call(struct tail *t, struct cmd_run *run, void (*take_other)(void *
     while (c.taken)
         forget(c.taken->delivery);
     for (uint32_t i = 0; i <= options.workers; i++)
-        cmd_packets_release(&c.ahead[i]);
+        sv_packets_release(&c.ahead[i]);
     free(c.ahead);
-    cmd_http_release_buffer(&c.calls);
+    sv_release_buffer(&c.calls);
     return c.over;
 }

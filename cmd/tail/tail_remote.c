@@ -40,7 +40,7 @@ static void carry_out(struct following *f, const struct cmd_packet *p) {
 static void release_held(struct following *f) {
     struct cmd_packet p;
 
-    for (struct esdb_text rest = cmd_text_of(&f->held); cmd_packet_take(&rest, &p);)
+    for (struct esdb_text rest = sv_text_of(&f->held); sv_packet_take(&rest, &p);)
         carry_out(f, &p);
     f->held.len = 0;
 }
@@ -72,7 +72,7 @@ static void take_packet(void *context, const struct cmd_packet *p) {
     } else if (p->type == RUN_NOTIFY && begins(p->text, TAIL_STANDING_BY)) {
         cmd_notify(TAIL_STANDING_BY);
     } else if (!f->t->name && f->t->command.mode == ES_COMMAND_NONE) {
-        cmd_packet_add(&f->held, p->type, p->text);
+        sv_packet_add(&f->held, p->type, p->text);
     } else {
         carry_out(f, p);
     }
@@ -93,8 +93,8 @@ static int begin(struct following *f) {
     cmd_add_variable(&request, "CURSOR", f->has_cursor ? f->cursor : NULL);
     if (t->command.mode != ES_COMMAND_NONE)
         cmd_add_variable(&request, "COMMAND", t->command.mode == ES_COMMAND_LOOP ? "exec-loop" : "exec");
-    rc = cmd_run_begin(&f->run, cmd_text_of(&request));
-    cmd_http_release_buffer(&request);
+    rc = cmd_run_begin(&f->run, sv_text_of(&request));
+    sv_release_buffer(&request);
     f->held.len = 0;
     return rc;
 }
@@ -184,7 +184,7 @@ int cmd_tail_remote(struct tail *t) {
             break;
     }
     status = conclude(&f, rc);
-    cmd_http_release_buffer(&f.held);
+    sv_release_buffer(&f.held);
     cmd_run_release(&f.run);
     return status;
 }

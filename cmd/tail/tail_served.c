@@ -27,7 +27,7 @@ static void note(struct serving *s, int rc) {
 }
 
 static void send_record(struct serving *s, char type) {
-    cmd_served_send(type, cmd_text_of(&s->record));
+    cmd_served_send(type, sv_text_of(&s->record));
     s->record.len = 0;
 }
 
@@ -64,11 +64,11 @@ static void send_state(struct serving *s, bool is_answer) {
         cmd_tail_mark(p->c.db, p->c.cursor, s->marked,
                       p->c.passed_code == 0 && p->c.unselected == 0 && p->c.parked == 0);
     }
-    cmd_record_add_number(&s->record, is_answer);
-    cmd_record_add_number(&s->record, s->state);
-    cmd_record_add_number(&s->record, p->c.parked);
-    cmd_record_add_number(&s->record, (uint64_t)again_ms);
-    cmd_record_add_number(&s->record, s->erasures);
+    sv_record_add_number(&s->record, is_answer);
+    sv_record_add_number(&s->record, s->state);
+    sv_record_add_number(&s->record, p->c.parked);
+    sv_record_add_number(&s->record, (uint64_t)again_ms);
+    sv_record_add_number(&s->record, s->erasures);
     send_record(s, RUN_STATE);
 }
 
@@ -85,10 +85,10 @@ static int send_event(struct serving *s, const struct es_delivery *d, const stru
     if (s->t->name)
         cmd_tail_mark_history(s->p->c.db, e->position);
     for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++)
-        cmd_record_add_number(&s->record, numbers[i]);
+        sv_record_add_number(&s->record, numbers[i]);
     for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
-        cmd_record_add_text(&s->record, texts[i]);
-    cmd_record_add_number(&s->record, e->binary);
+        sv_record_add_text(&s->record, texts[i]);
+    sv_record_add_number(&s->record, e->binary);
     send_record(s, RUN_EVENT);
     return 0;
 }
@@ -113,11 +113,11 @@ static void take(struct serving *s, uint64_t worker, uint64_t most) {
 }
 
 static void answer(struct serving *s, struct es_delivery *d, struct esdb_text rest) {
-    uint64_t said = cmd_record_number(&rest);
-    struct es_failure why = {.exit_status = (int)(int64_t)cmd_record_number(&rest)};
+    uint64_t said = sv_record_number(&rest);
+    struct es_failure why = {.exit_status = (int)(int64_t)sv_record_number(&rest)};
 
-    why.reason = cmd_record_text(&rest);
-    why.stderr_tail = cmd_record_text(&rest);
+    why.reason = sv_record_text(&rest);
+    why.stderr_tail = sv_record_text(&rest);
     if (!why.reason.at)
         why.reason = cmd_text("");
     if (said <= ESDB_REFUSED)
@@ -125,7 +125,7 @@ static void answer(struct serving *s, struct es_delivery *d, struct esdb_text re
 }
 
 static void take_call(struct serving *s, char type, struct esdb_text rest) {
-    uint64_t first = cmd_record_number(&rest), second = cmd_record_number(&rest);
+    uint64_t first = sv_record_number(&rest), second = sv_record_number(&rest);
     struct es_delivery *d = NULL;
 
     if ((type == CALL_ANSWER || type == CALL_RETRY_BATCH) && first > 0)
@@ -133,7 +133,7 @@ static void take_call(struct serving *s, char type, struct esdb_text rest) {
     if (type == CALL_ANSWER && d)
         answer(s, d, rest);
     if (type == CALL_RETRY_BATCH && d)
-        es_pull_retry_batch(s->p, d, cmd_record_number(&rest));
+        es_pull_retry_batch(s->p, d, sv_record_number(&rest));
     if (type == CALL_TAKE)
         take(s, first, second);
     if (type == CALL_TAKE || type == CALL_ASK)
@@ -168,7 +168,7 @@ int cmd_tail_answer_calls(struct tail *t, struct esdb_consumer *p, int *status) 
             take_call(&s, call.type, call.text);
         else
             wait_for_call(&s);
-    cmd_http_release_buffer(&s.record);
+    sv_release_buffer(&s.record);
     *status = s.status;
     return s.rc;
 }

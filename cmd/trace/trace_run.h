@@ -1,6 +1,6 @@
 /* trace_run.h: the commands of esdb-trace. */
-#ifndef CMD_TRACE_H
-#define CMD_TRACE_H
+#ifndef CMD_TRACE_RUN_H
+#define CMD_TRACE_RUN_H
 
 #include "cmd/common/cmd.h"
 #include "cmd/trace/trace_otlp.h"

@@ -1,6 +1,6 @@
 /* Base 64 as in RFC 4648 section 4: the standard alphabet, always padded, no line breaks. */
-#ifndef FMT_BASE64_H
-#define FMT_BASE64_H
+#ifndef FMT_TEXT_BASE64_H
+#define FMT_TEXT_BASE64_H
 
 #include <stddef.h>
 

@@ -1,7 +1,7 @@
 /* encoding.h: detects text with a byte order mark, or not in UTF-8 at all, as saved by Windows programs and
  * spreadsheets. */
-#ifndef FMT_ENCODING_H
-#define FMT_ENCODING_H
+#ifndef FMT_TEXT_ENCODING_H
+#define FMT_TEXT_ENCODING_H
 
 #include <stddef.h>
 

@@ -7,8 +7,8 @@
  * FMT_JSON_DEPTH_MAX levels of nesting. Nesting is counted per value, so the limit for an event's data does not depend
  * on whether it is part of a larger object. What RFC 8259 leaves open is accepted and preserved: numbers of any size
  * and precision, escapes of lone surrogates ("\ud800"), duplicate keys inside a value. */
-#ifndef FMT_JSON_H
-#define FMT_JSON_H
+#ifndef FMT_TEXT_JSON_H
+#define FMT_TEXT_JSON_H
 
 #include <stdbool.h>
 #include <stddef.h>

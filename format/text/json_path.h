@@ -4,8 +4,8 @@
  * The input must be a single valid value without white space between tokens, as stored in events (fmt_json_scan,
  * fmt_json_strip). Other input gives meaningless results, but still in linear time and without reading outside the
  * input. Unless noted otherwise, strings and keys are passed and returned in their JSON form, including quotes. */
-#ifndef FMT_JSON_PATH_H
-#define FMT_JSON_PATH_H
+#ifndef FMT_TEXT_JSON_PATH_H
+#define FMT_TEXT_JSON_PATH_H
 
 #include <stdbool.h>
 #include <stddef.h>

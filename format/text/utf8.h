@@ -1,6 +1,6 @@
 /* UTF-8 as defined by RFC 3629 and Unicode table 3-7: no overlong forms, no surrogates, nothing above U+10FFFF. */
-#ifndef FMT_UTF8_H
-#define FMT_UTF8_H
+#ifndef FMT_TEXT_UTF8_H
+#define FMT_TEXT_UTF8_H
 
 #include <stdbool.h>
 #include <stddef.h>

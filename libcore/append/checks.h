@@ -1,6 +1,6 @@
 /* checks.h: what may refuse an append, or make it unnecessary. Standalone and replicated stores both decide here. */
-#ifndef ES_CHECKS_H
-#define ES_CHECKS_H
+#ifndef ES_APPEND_CHECKS_H
+#define ES_APPEND_CHECKS_H
 
 #include "libcore/append/batch.h"
 #include "libcore/log/recover.h"

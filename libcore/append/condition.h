@@ -6,8 +6,8 @@
  *
  * They are checked in two steps, so that the lock is held briefly however old they are: the committed events without
  * the lock, then only the later ones under it. b->searched records how far the first step came. */
-#ifndef ES_CONDITION_H
-#define ES_CONDITION_H
+#ifndef ES_APPEND_CONDITION_H
+#define ES_APPEND_CONDITION_H
 
 #include "libcore/append/batch.h"
 #include "libcore/log/recover.h"

@@ -1,7 +1,7 @@
 /* condition_search.h: searches the newest part of the log for an event that changes the result of a query. Unlike a
  * cursor, it also sees events that are not committed yet, and hidden ones. */
-#ifndef ES_CONDITION_SEARCH_H
-#define ES_CONDITION_SEARCH_H
+#ifndef ES_APPEND_CONDITION_SEARCH_H
+#define ES_APPEND_CONDITION_SEARCH_H
 
 #include "libcore/filter/filter.h"
 #include "libcore/filter/stream_filter.h"

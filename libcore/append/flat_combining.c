@@ -6,11 +6,11 @@
 #include <string.h>
 
 #include "libcore/append/append.h"
-#include "libcore/os/calls.h"
 #include "libcore/index/live.h"
 #include "libcore/log/lock.h"
 #include "libcore/log/moved.h"
 #include "libcore/log/shared_head.h"
+#include "libcore/os/calls.h"
 
 #define MEETINGS 4  /* contentions before joining, doubled after each try: most processes append an event or two */
 #define FRAMES 8    /* per combiner: requests that arrive during a write are synced with the rest */

@@ -11,8 +11,8 @@
  *   TAKEN    -> ANSWERED   likewise
  *   any      -> ANSWERED   its owner, with the append lock: no combiner has taken it, or that one is dead
  */
-#ifndef ES_COMBINE_H
-#define ES_COMBINE_H
+#ifndef ES_APPEND_FLAT_COMBINING_H
+#define ES_APPEND_FLAT_COMBINING_H
 
 #include "format/request_page.h"
 #include "libcore/append/batch.h"

@@ -1,7 +1,7 @@
 /* idempotent.h: detects events that were appended already. An event whose id is remembered (removed_ids.h) counts as
  * existing, with any content. */
-#ifndef ES_IDEMPOTENT_H
-#define ES_IDEMPOTENT_H
+#ifndef ES_APPEND_IDEMPOTENT_H
+#define ES_APPEND_IDEMPOTENT_H
 
 #include "format/event.h"
 #include "libcore/append/batch.h"

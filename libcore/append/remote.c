@@ -9,8 +9,8 @@
 #include "libcore/append/append.h"
 #include "libcore/append/append_wire.h"
 #include "libcore/base/error.h"
-#include "libcore/os/calls.h"
 #include "libcore/log/moved.h"
+#include "libcore/os/calls.h"
 
 #define RETRY_MS 20
 #define BUSY_MS 320       /* longest pause before a daemon with too many clients is asked again */

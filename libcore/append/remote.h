@@ -1,6 +1,6 @@
 /* remote.h: appends to a replicated store through the socket of the daemon that owns its log. */
-#ifndef ES_REMOTE_H
-#define ES_REMOTE_H
+#ifndef ES_APPEND_REMOTE_H
+#define ES_APPEND_REMOTE_H
 
 #include "libcore/append/batch.h"
 #include "libcore/files/handle.h"

@@ -5,8 +5,8 @@
 #include <stdio.h>
 
 #include "format/checksum.h"
-#include "format/text/json_path.h"
 #include "format/system_streams.h"
+#include "format/text/json_path.h"
 #include "libcore/base/number.h"
 #include "libcore/os/calls.h"
 

@@ -2,8 +2,8 @@
  * append is still recognized. FORMAT.md section 6.
  *
  * The record has the id as its own event_id, so the index of ids finds it where it would have found the event. */
-#ifndef ES_REMOVED_IDS_H
-#define ES_REMOVED_IDS_H
+#ifndef ES_APPEND_REMOVED_IDS_H
+#define ES_APPEND_REMOVED_IDS_H
 
 #include "format/event.h"
 #include "libcore/esdb.h"

@@ -5,19 +5,19 @@
 
 #include "libcore/append/append.h"
 #include "libcore/append/remote.h"
-#include "libcore/os/calls.h"
+#include "libcore/files/active_segment.h"
+#include "libcore/files/file_names.h"
+#include "libcore/files/segment.h"
 #include "libcore/index/directory.h"
 #include "libcore/index/live.h"
 #include "libcore/index/sealed_index.h"
 #include "libcore/index/segment_view.h"
 #include "libcore/index/version_cache.h"
-#include "libcore/files/active_segment.h"
 #include "libcore/log/commit.h"
-#include "libcore/files/file_names.h"
 #include "libcore/log/live_handle.h"
 #include "libcore/log/lock.h"
-#include "libcore/files/segment.h"
 #include "libcore/log/shared_head.h"
+#include "libcore/os/calls.h"
 
 #define POLL_MS 10
 

@@ -1,6 +1,6 @@
 /* roll.h: rolling: closing a segment and continuing in the next one. FORMAT.md section 10. */
-#ifndef ES_ROLL_H
-#define ES_ROLL_H
+#ifndef ES_APPEND_ROLL_H
+#define ES_APPEND_ROLL_H
 
 #include "libcore/log/recover.h"
 

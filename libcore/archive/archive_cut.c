@@ -2,8 +2,8 @@
 #include <errno.h>
 
 #include "libcore/archive/archive.h"
-#include "libcore/index/tombstones.h"
 #include "libcore/files/compress.h"
+#include "libcore/index/tombstones.h"
 #include "libcore/query/hidden.h"
 #include "libcore/query/one_event.h"
 

@@ -8,8 +8,8 @@
 #include "format/text/utf8.h"
 #include "libcore/archive/archive.h"
 #include "libcore/base/json_put.h"
-#include "libcore/os/calls.h"
 #include "libcore/index/tombstones.h"
+#include "libcore/os/calls.h"
 #include "libcore/query/erased_event.h"
 
 /* An event_id to erase; the list is sorted by id. */

@@ -5,8 +5,8 @@
 #include "libcore/archive/archive.h"
 #include "libcore/archive/archive_child.h"
 #include "libcore/base/event_json.h"
-#include "libcore/os/calls.h"
 #include "libcore/os/archive_calls.h"
+#include "libcore/os/calls.h"
 
 #define TAIL_SIZE (1u << 20)
 #define CHUNK_SIZE ES_TAR_DATA_MAX

@@ -7,8 +7,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "format/text/json_path.h"
 #include "format/system_streams.h"
+#include "format/text/json_path.h"
 #include "libcore/append/append.h"
 #include "libcore/append/roll.h"
 #include "libcore/archive/archive.h"

@@ -9,8 +9,8 @@
 #include <sys/wait.h>
 
 #include "libcore/archive/archive.h"
-#include "libcore/os/calls.h"
 #include "libcore/os/archive_calls.h"
+#include "libcore/os/calls.h"
 
 #define COPY_SIZE (256u << 10)
 #define LIST_MAX (256u << 20) /* maximum size of a command's list */

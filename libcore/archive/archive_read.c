@@ -5,11 +5,11 @@
 
 #include "format/system_streams.h"
 #include "libcore/archive/archive.h"
-#include "libcore/os/calls.h"
 #include "libcore/filter/filter.h"
 #include "libcore/filter/jq_filter.h"
 #include "libcore/filter/stream_filter.h"
 #include "libcore/index/tombstones.h"
+#include "libcore/os/calls.h"
 #include "libcore/query/cursor.h"
 #include "libcore/query/erasure_watch.h"
 #include "libcore/query/hidden.h"

@@ -16,11 +16,11 @@
 #include <string.h>
 
 #include "libcore/backup/backup_files.h"
-#include "libcore/files/new_directory.h"
-#include "libcore/os/calls.h"
 #include "libcore/files/file_names.h"
+#include "libcore/files/new_directory.h"
 #include "libcore/log/read_horizon.h"
 #include "libcore/log/tail_scan.h"
+#include "libcore/os/calls.h"
 
 #define REREAD_SHARE 16u        /* reread at least 1/REREAD_SHARE of the earlier backup, */
 #define REREAD_MIN (1ull << 30) /* and at least this much, which is all of a small one */

@@ -7,8 +7,8 @@
 #include <string.h>
 
 #include "format/checksum.h"
-#include "libcore/os/calls.h"
 #include "libcore/index/directory_units.h"
+#include "libcore/os/calls.h"
 
 #define COPY_BYTES (1u << 20)
 

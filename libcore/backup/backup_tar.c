@@ -8,9 +8,9 @@
 
 #include "format/checksum.h"
 #include "libcore/backup/backup_files.h"
-#include "libcore/os/calls.h"
 #include "libcore/base/tar.h"
 #include "libcore/log/read_horizon.h"
+#include "libcore/os/calls.h"
 
 #define PIECE (1u << 20)
 #define NAME_MAX_TAR 60u /* of the directory, so that paths fit into a tar header */

@@ -6,8 +6,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "format/text/json_path.h"
 #include "format/system_streams.h"
+#include "format/text/json_path.h"
 #include "libcore/append/append.h"
 #include "libcore/base/buffer_printf.h"
 #include "libcore/base/json_put.h"

@@ -8,8 +8,8 @@
  *
  * What was created after the restored position is not defined. The log does not show which stream a removed event was
  * of, so a loss is assumed unless it is ruled out. */
-#ifndef ES_LOST_RECORDS_H
-#define ES_LOST_RECORDS_H
+#ifndef ES_BACKUP_LOST_RECORDS_H
+#define ES_BACKUP_LOST_RECORDS_H
 
 #include "libcore/backup/backup_files.h"
 

@@ -26,11 +26,11 @@
 #include "format/snapshot_record.h"
 #include "format/system_streams.h"
 #include "libcore/base/hash_index.h"
-#include "libcore/os/calls.h"
 #include "libcore/index/copy_source.h"
 #include "libcore/index/stream_names.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/log/read_horizon.h"
+#include "libcore/os/calls.h"
 
 #define ITEMS(buffer, type) ((type *)(void *)(buffer).at)
 #define COUNT(buffer, type) ((buffer).len / sizeof(type))

@@ -5,8 +5,8 @@
  *
  * The new log has its own frames and checksum chain, so it is a different history: it cannot replace an incremental
  * backup that may still contain the lost events. */
-#ifndef ES_SALVAGE_H
-#define ES_SALVAGE_H
+#ifndef ES_BACKUP_SALVAGE_H
+#define ES_BACKUP_SALVAGE_H
 
 #include "format/event.h"
 #include "libcore/backup/backup_files.h"

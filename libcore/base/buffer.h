@@ -1,6 +1,6 @@
 /* buffer.h: a growable array of bytes. */
-#ifndef ES_BUFFER_H
-#define ES_BUFFER_H
+#ifndef ES_BASE_BUFFER_H
+#define ES_BASE_BUFFER_H
 
 #include <stddef.h>
 #include <string.h>

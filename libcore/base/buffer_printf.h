@@ -1,6 +1,6 @@
 /* buffer_printf.h: formatted text in a buffer. */
-#ifndef ES_BUFFER_PRINTF_H
-#define ES_BUFFER_PRINTF_H
+#ifndef ES_BASE_BUFFER_PRINTF_H
+#define ES_BASE_BUFFER_PRINTF_H
 
 #include "libcore/base/buffer.h"
 

@@ -1,7 +1,7 @@
 /* decimal.h: adding JSON numbers exactly, as decimals: 0.1 and 0.2 are 0.3. What does not fit is refused, nothing is ever
  * rounded. */
-#ifndef ES_DECIMAL_H
-#define ES_DECIMAL_H
+#ifndef ES_BASE_DECIMAL_H
+#define ES_BASE_DECIMAL_H
 
 #include <stdbool.h>
 #include <stdint.h>

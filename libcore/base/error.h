@@ -1,6 +1,6 @@
 /* error.h: records the first cause of a failure, with its location; reports notices. */
-#ifndef ES_ERROR_H
-#define ES_ERROR_H
+#ifndef ES_BASE_ERROR_H
+#define ES_BASE_ERROR_H
 
 #include "libcore/esdb.h"
 

@@ -1,6 +1,6 @@
 /* event_json.h: an event as a line of JSON, and the JSON inside an event. */
-#ifndef ES_EVENT_JSON_H
-#define ES_EVENT_JSON_H
+#ifndef ES_BASE_EVENT_JSON_H
+#define ES_BASE_EVENT_JSON_H
 
 #include "libcore/base/buffer.h"
 #include "libcore/esdb.h"

@@ -1,7 +1,7 @@
 /* hash_index.h: finds elements of an array by the hash of their keys. Elements are identified by their numbers; the caller
  * compares the keys. */
-#ifndef ES_HASH_INDEX_H
-#define ES_HASH_INDEX_H
+#ifndef ES_BASE_HASH_INDEX_H
+#define ES_BASE_HASH_INDEX_H
 
 #include <stdbool.h>
 #include <stdint.h>

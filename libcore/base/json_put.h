@@ -1,6 +1,6 @@
 /* json_put.h: writing JSON into a buffer. 0 or -ENOMEM each. */
-#ifndef ES_JSON_PUT_H
-#define ES_JSON_PUT_H
+#ifndef ES_BASE_JSON_PUT_H
+#define ES_BASE_JSON_PUT_H
 
 #include "libcore/base/buffer.h"
 #include "libcore/esdb.h"

@@ -1,6 +1,6 @@
 /* number.h: numbers as decimal text: parsing, printing, and comparing JSON numbers exactly, whatever their size. */
-#ifndef ES_NUMBER_H
-#define ES_NUMBER_H
+#ifndef ES_BASE_NUMBER_H
+#define ES_BASE_NUMBER_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,6 +1,6 @@
 /* pattern.h: names and patterns of streams and types. */
-#ifndef ES_PATTERN_H
-#define ES_PATTERN_H
+#ifndef ES_BASE_PATTERN_H
+#define ES_BASE_PATTERN_H
 
 #include "libcore/esdb.h"
 

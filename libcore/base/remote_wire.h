@@ -2,8 +2,8 @@
  * a tool and its helper esdb-http. No I/O.
  *
  *   0 u8 type   1 u32 length, little-endian   5 bytes */
-#ifndef ES_REMOTE_WIRE_H
-#define ES_REMOTE_WIRE_H
+#ifndef ES_BASE_REMOTE_WIRE_H
+#define ES_BASE_REMOTE_WIRE_H
 
 #include <stddef.h>
 

@@ -1,7 +1,7 @@
 /* tar.h: regular files as a tar archive (POSIX.1-1988 ustar), written as a stream. Just what a backup needs, so that it
  * does not have to start a helper with libarchive in it. Reading archives is left to tar. */
-#ifndef ES_TAR_H
-#define ES_TAR_H
+#ifndef ES_BASE_TAR_H
+#define ES_BASE_TAR_H
 
 #include <stddef.h>
 #include <stdint.h>

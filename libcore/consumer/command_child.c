@@ -17,9 +17,9 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "libcore/consumer/command_worker.h"
 #include "libcore/os/calls.h"
 #include "libcore/os/spawn.h"
-#include "libcore/consumer/command_worker.h"
 
 enum {
     STOP_STATUS = 255, /* exit status of a child that stops everything, as in xargs(1) */

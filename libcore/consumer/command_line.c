@@ -8,9 +8,9 @@
 #include <unistd.h>
 
 #include "format/text/json_path.h"
-#include "libcore/os/spawn.h"
-#include "libcore/observe/spans.h"
 #include "libcore/consumer/command_worker.h"
+#include "libcore/observe/spans.h"
+#include "libcore/os/spawn.h"
 
 extern char **environ;
 

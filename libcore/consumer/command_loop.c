@@ -9,8 +9,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "libcore/os/calls.h"
 #include "libcore/consumer/command_worker.h"
+#include "libcore/os/calls.h"
 
 bool es_loop_can_take(const struct es_commands *s, const struct es_worker *w, uint64_t now) {
     if (w->count >= s->o->window || w->end != ES_END_NOT || w->input.len - w->sent >= ES_INPUT_BYTES)

@@ -4,8 +4,8 @@
  *   command_child.c   children: starting, ending, timeouts, stderr
  *   command_loop.c    line protocol of ES_COMMAND_LOOP
  *   command_line.c    arguments and environment of a child */
-#ifndef ES_COMMAND_WORKER_H
-#define ES_COMMAND_WORKER_H
+#ifndef ES_CONSUMER_COMMAND_WORKER_H
+#define ES_CONSUMER_COMMAND_WORKER_H
 
 #include <poll.h>
 #include <signal.h>

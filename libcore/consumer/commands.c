@@ -3,8 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "libcore/os/calls.h"
 #include "libcore/consumer/command_worker.h"
+#include "libcore/os/calls.h"
 
 enum {
     LOOK_AHEAD = 64, /* events per worker that may wait for earlier ones of their streams */

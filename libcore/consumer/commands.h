@@ -17,8 +17,8 @@
  *
  * While this runs, SIGCHLD is blocked and handled here (children of other libraries are left alone), and SIGPIPE is
  * ignored. Only one can run per process. */
-#ifndef ES_COMMANDS_H
-#define ES_COMMANDS_H
+#ifndef ES_CONSUMER_COMMANDS_H
+#define ES_CONSUMER_COMMANDS_H
 
 #include "libcore/consumer/pull.h"
 

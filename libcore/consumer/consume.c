@@ -7,8 +7,8 @@
 #include <sys/timerfd.h>
 
 #include "libcore/base/error.h"
-#include "libcore/os/calls.h"
 #include "libcore/consumer/pull.h"
+#include "libcore/os/calls.h"
 
 enum {
     SAVE_EVENTS = 10000,

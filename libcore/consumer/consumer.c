@@ -7,9 +7,9 @@
 #include <stdlib.h>
 
 #include "format/system_streams.h"
-#include "libcore/os/calls.h"
-#include "libcore/observe/pressure_level.h"
 #include "libcore/log/moved.h"
+#include "libcore/observe/pressure_level.h"
+#include "libcore/os/calls.h"
 
 #define LOOK_MS 2     /* less than it takes to replace a store, and to erase an event in the new one */
 #define TRUST_MS 1000 /* appenders may know the store by its new path: their checks replace ours only so long */

@@ -15,8 +15,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "libcore/os/calls.h"
 #include "libcore/consumer/consumer.h"
+#include "libcore/os/calls.h"
 #include "libcore/subscription/subscription.h"
 
 enum { PARTS = ESDB_GROUP_PARTS, LOOK_MS = 500 /* interval for checking the other members */ };

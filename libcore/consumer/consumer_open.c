@@ -4,9 +4,9 @@
 #include <unistd.h>
 
 #include "libcore/base/error.h"
-#include "libcore/observe/spans.h"
 #include "libcore/consumer/consumer.h"
 #include "libcore/files/handle.h"
+#include "libcore/observe/spans.h"
 
 static int refuse(struct es_consumer *c, enum es_refusal why, int code, const char *text) {
     c->refusal = why;

@@ -7,8 +7,8 @@
  *
  * Only the newest one counts, and only while "$sub:NAME" has every version after V, and none of them has created, changed or
  * moved the subscription. Consumers that do not read it deliver those events again. */
-#ifndef ES_DURABLE_ANSWERS_H
-#define ES_DURABLE_ANSWERS_H
+#ifndef ES_CONSUMER_DURABLE_ANSWERS_H
+#define ES_CONSUMER_DURABLE_ANSWERS_H
 
 #include "libcore/esdb.h"
 

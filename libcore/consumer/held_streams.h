@@ -1,6 +1,6 @@
 /* held_streams.h: for --park stream: which streams have parked events, so that later events are parked as well. */
-#ifndef ES_HELD_STREAMS_H
-#define ES_HELD_STREAMS_H
+#ifndef ES_CONSUMER_HELD_STREAMS_H
+#define ES_CONSUMER_HELD_STREAMS_H
 
 #include "libcore/consumer/consumer.h"
 

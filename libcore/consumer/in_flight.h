@@ -10,8 +10,8 @@
  * hashed to lanes; two streams in the same lane wait for each other.
  *
  * Only names and positions are kept in memory. An event that is delivered again is read from the log again. */
-#ifndef ES_IN_FLIGHT_H
-#define ES_IN_FLIGHT_H
+#ifndef ES_CONSUMER_IN_FLIGHT_H
+#define ES_CONSUMER_IN_FLIGHT_H
 
 #include "libcore/esdb.h"
 

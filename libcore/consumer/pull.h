@@ -6,8 +6,8 @@
  *   pull.h        combines them: leases, retries, parking
  *
  * Functions that return int: 0, or a code with the cause in `c.err`, which the caller clears. */
-#ifndef ES_PULL_H
-#define ES_PULL_H
+#ifndef ES_CONSUMER_PULL_H
+#define ES_CONSUMER_PULL_H
 
 #include "libcore/consumer/held_streams.h"
 #include "libcore/consumer/in_flight.h"

@@ -7,8 +7,8 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
-#include "libcore/os/calls.h"
 #include "libcore/consumer/store_waker.h"
+#include "libcore/os/calls.h"
 
 enum { SLICE_MS = 1000, AGAIN_MS = 10 };
 

@@ -1,7 +1,7 @@
 /* store_waker.h: a descriptor that becomes readable when events are appended, for poll() together with other
  * descriptors. A thread with its own handle waits for them. */
-#ifndef ES_STORE_WAKER_H
-#define ES_STORE_WAKER_H
+#ifndef ES_CONSUMER_STORE_WAKER_H
+#define ES_CONSUMER_STORE_WAKER_H
 
 #include "libcore/esdb.h"
 

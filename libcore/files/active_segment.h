@@ -1,6 +1,6 @@
 /* active_segment.h: the active segment, to which frames are appended: creating, opening, allocating. */
-#ifndef ES_ACTIVE_SEGMENT_H
-#define ES_ACTIVE_SEGMENT_H
+#ifndef ES_FILES_ACTIVE_SEGMENT_H
+#define ES_FILES_ACTIVE_SEGMENT_H
 
 #include "libcore/files/segment.h"
 

@@ -1,7 +1,7 @@
 /* backup_end.h: what the manifest of a backup proves about its log, for readers that use the backup as a store.
  * libcore/backup has the full manifest. FORMAT.md section 2. */
-#ifndef ES_BACKUP_END_H
-#define ES_BACKUP_END_H
+#ifndef ES_FILES_BACKUP_END_H
+#define ES_FILES_BACKUP_END_H
 
 #include "libcore/files/handle.h"
 

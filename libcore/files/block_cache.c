@@ -7,8 +7,8 @@
 #include <string.h>
 
 #include "libcore/base/error.h"
-#include "libcore/os/memory_budget.h"
 #include "libcore/os/calls.h"
+#include "libcore/os/memory_budget.h"
 
 #define SLOTS 4u       /* a look-up holds at most one block; every process must fault in the page of each slot */
 #define READS_MAX 512u /* per table, which is then mapped: a page fault at a random place costs two reads of a block */

@@ -1,7 +1,7 @@
 /* block_cache.h: reads tables block by block. A look-up touches only a few blocks of a table with thousands; reading
  * those costs a fraction of mapping the file and faulting in its pages. Many tables share a few blocks of memory. */
-#ifndef ES_BLOCK_CACHE_H
-#define ES_BLOCK_CACHE_H
+#ifndef ES_FILES_BLOCK_CACHE_H
+#define ES_FILES_BLOCK_CACHE_H
 
 #include "libcore/files/table_file.h"
 

@@ -1,7 +1,7 @@
 /* compress.h: writes compressed segments (format/compressed_blocks.h). Takes the content in order, and writes blocks,
  * table and header. */
-#ifndef ES_PACK_H
-#define ES_PACK_H
+#ifndef ES_FILES_COMPRESS_H
+#define ES_FILES_COMPRESS_H
 
 #include "format/compressed_blocks.h"
 #include "libcore/base/buffer.h"

@@ -4,8 +4,8 @@
  * (es_decompressed_need, which walks call themselves). The latest 16 MiB stay in memory, plus the size of the largest
  * single request, for all contents of a handle together. A scan has a content of its own, of which about 4 MiB stay.
  * Damaged blocks read as zeros; the checks of frames and events then detect the damage. */
-#ifndef ES_COMPRESSED_SEGMENT_H
-#define ES_COMPRESSED_SEGMENT_H
+#ifndef ES_FILES_COMPRESSED_SEGMENT_H
+#define ES_FILES_COMPRESSED_SEGMENT_H
 
 #include "format/compressed_blocks.h"
 #include "libcore/base/error.h"

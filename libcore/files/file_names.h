@@ -1,7 +1,7 @@
 /* file_names.h: the names of the files that esdb creates in a store. Code that removes files only removes those with
  * such names. */
-#ifndef ES_FILE_NAMES_H
-#define ES_FILE_NAMES_H
+#ifndef ES_FILES_FILE_NAMES_H
+#define ES_FILES_FILE_NAMES_H
 
 #include <stdbool.h>
 

@@ -1,6 +1,6 @@
 /* handle.h: an open store, as libcore sees it. */
-#ifndef ES_STORE_H
-#define ES_STORE_H
+#ifndef ES_FILES_HANDLE_H
+#define ES_FILES_HANDLE_H
 
 #include <sys/types.h>
 

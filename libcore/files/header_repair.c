@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "libcore/os/calls.h"
 #include "libcore/files/segment.h"
+#include "libcore/os/calls.h"
 
 /* A segment file with a damaged header. */
 struct damaged {

@@ -1,7 +1,7 @@
 /* header_repair.h: restores damaged segment headers. A header holds no event, but without it none of the segment's
  * events can be read. FORMAT.md section 11. */
-#ifndef ES_HEADER_REPAIR_H
-#define ES_HEADER_REPAIR_H
+#ifndef ES_FILES_HEADER_REPAIR_H
+#define ES_FILES_HEADER_REPAIR_H
 
 #include "libcore/files/handle.h"
 

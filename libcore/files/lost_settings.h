@@ -1,7 +1,7 @@
 /* lost_settings.h: detects a log without its store.yaml. Such a directory is a damaged store, not a free place for a
  * new one. */
-#ifndef ES_LOST_SETTINGS_H
-#define ES_LOST_SETTINGS_H
+#ifndef ES_FILES_LOST_SETTINGS_H
+#define ES_FILES_LOST_SETTINGS_H
 
 #include "libcore/files/handle.h"
 

@@ -7,8 +7,8 @@
  *   .NAME.esdb-next  for a moment, the new one, while the one before is removed: a directory of a lower layer of overlayfs
  *                    cannot be renamed. Until NAME is there again, readers find a part of it, or nothing
  */
-#ifndef ES_NEW_DIRECTORY_H
-#define ES_NEW_DIRECTORY_H
+#ifndef ES_FILES_NEW_DIRECTORY_H
+#define ES_FILES_NEW_DIRECTORY_H
 
 #include <limits.h>
 #include <stdbool.h>

@@ -18,8 +18,8 @@
  *   88  u64   cut                truncation of this frame and all later ones is in progress; 0: none
  *   96  u64   checksum           XXH3-64 of bytes 0 .. 96 and of the configuration, folded
  *  512        configuration */
-#ifndef ES_RAFT_STATE_H
-#define ES_RAFT_STATE_H
+#ifndef ES_FILES_RAFT_STATE_H
+#define ES_FILES_RAFT_STATE_H
 
 #include "libcore/files/handle.h"
 

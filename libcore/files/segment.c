@@ -7,9 +7,9 @@
 #include <string.h>
 
 #include "format/bytes.h"
-#include "libcore/os/memory_budget.h"
-#include "libcore/os/calls.h"
 #include "libcore/files/block_cache.h"
+#include "libcore/os/calls.h"
+#include "libcore/os/memory_budget.h"
 
 static const char *suffix(enum es_name_kind kind) {
     return kind == ES_NAME_LOG ? "log" : kind == ES_NAME_INDEX ? "idx" : "live";

@@ -1,12 +1,12 @@
 /* segment.h: log segments: listing, opening, mapping and reading. */
-#ifndef ES_SEGMENT_H
-#define ES_SEGMENT_H
+#ifndef ES_FILES_SEGMENT_H
+#define ES_FILES_SEGMENT_H
 
 #include <sys/stat.h>
 
 #include "libcore/files/compressed_segment.h"
-#include "libcore/files/segment_reader.h"
 #include "libcore/files/handle.h"
+#include "libcore/files/segment_reader.h"
 #include "libcore/files/table_file.h"
 
 /* A segment that is open for reading. Stays open until the store is closed or one of the functions below closes it. */

@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "format/limits.h"
-#include "libcore/os/calls.h"
 #include "libcore/files/segment.h"
+#include "libcore/os/calls.h"
 
 #define STEP_MIN (16u << 10) /* doubles with each read: reading only a few events uses little memory */
 #define STEP_MAX (256u << 10)

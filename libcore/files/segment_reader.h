@@ -1,8 +1,8 @@
 /* segment_reader.h: reads a plain segment forwards into memory that is reused. A mapping would avoid the copy, but the
  * first access to its pages takes several times as long, especially in a virtual machine; and if the disk fails or the
  * file is truncated, reading returns an error instead of raising a signal. */
-#ifndef ES_READER_H
-#define ES_READER_H
+#ifndef ES_FILES_SEGMENT_READER_H
+#define ES_FILES_SEGMENT_READER_H
 
 #include <stddef.h>
 

@@ -12,8 +12,8 @@
 #include "format/text/utf8.h"
 #include "libcore/base/buffer.h"
 #include "libcore/base/error.h"
-#include "libcore/os/calls.h"
 #include "libcore/files/lost_settings.h"
+#include "libcore/os/calls.h"
 
 #define STORE_YAML "store.yaml"
 

@@ -1,6 +1,6 @@
 /* settings.h: store.yaml, the identity and settings of a store. FORMAT.md section 2. */
-#ifndef ES_SETTINGS_H
-#define ES_SETTINGS_H
+#ifndef ES_FILES_SETTINGS_H
+#define ES_FILES_SETTINGS_H
 
 #include "libcore/esdb.h"
 

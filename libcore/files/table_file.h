@@ -1,7 +1,7 @@
 /* table_file.h: tables (format/table_format.h) as files and in memory: opening, building and replacing them
  * atomically. */
-#ifndef ES_TABLE_FILE_H
-#define ES_TABLE_FILE_H
+#ifndef ES_FILES_TABLE_FILE_H
+#define ES_FILES_TABLE_FILE_H
 
 #include <sys/types.h>
 

@@ -8,9 +8,9 @@
 
 #include "libcore/base/error.h"
 #include "libcore/files/helper.h"
+#include "libcore/filter/jq_wire.h"
 #include "libcore/os/calls.h"
 #include "libcore/os/child.h"
-#include "libcore/filter/jq_wire.h"
 
 #define HELPER "esdb-jq"
 #define HELPERS_MAX 2u

@@ -28,8 +28,8 @@
  * A handle may be used by one thread at a time, not necessarily the one that opened it. The helpers exit with the
  * process. They get its time zone (TZ or that of the system) and nothing else from its environment.
  */
-#ifndef ES_JQ_CHILD_H
-#define ES_JQ_CHILD_H
+#ifndef ES_FILTER_JQ_CHILD_H
+#define ES_FILTER_JQ_CHILD_H
 
 #include "libcore/base/buffer.h"
 #include "libcore/esdb.h"

@@ -1,7 +1,7 @@
 /* jq_filter.h: filters events with jq if --select has no native form. Undecided events are queued in order with the
  * others, so that reading and filtering overlap. jq only decides; it would print numbers above 2^53 inexactly. */
-#ifndef ES_SELECT_H
-#define ES_SELECT_H
+#ifndef ES_FILTER_JQ_FILTER_H
+#define ES_FILTER_JQ_FILTER_H
 
 #include "libcore/base/error.h"
 #include "libcore/filter/filter.h"

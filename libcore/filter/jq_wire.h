@@ -9,8 +9,8 @@
  *   es_jq_batch, lines                 ->                                              (repeatedly)
  *                                      <-    es_jq_answer RESULTS, [output counts,] verdicts, failure, [output]
  */
-#ifndef ES_JQ_WIRE_H
-#define ES_JQ_WIRE_H
+#ifndef ES_FILTER_JQ_WIRE_H
+#define ES_FILTER_JQ_WIRE_H
 
 #include <stdint.h>
 

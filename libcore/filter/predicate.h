@@ -1,6 +1,6 @@
 /* predicate.h: --select and --match evaluated natively on stored events. */
-#ifndef ES_PREDICATE_H
-#define ES_PREDICATE_H
+#ifndef ES_FILTER_PREDICATE_H
+#define ES_FILTER_PREDICATE_H
 
 #include "libcore/esdb.h"
 

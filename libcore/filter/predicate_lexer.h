@@ -1,6 +1,6 @@
 /* predicate_lexer.h: the tokens of jq expressions, as far as predicates need them. */
-#ifndef ES_PREDICATE_LEXER_H
-#define ES_PREDICATE_LEXER_H
+#ifndef ES_FILTER_PREDICATE_LEXER_H
+#define ES_FILTER_PREDICATE_LEXER_H
 
 #include "format/event.h"
 #include "libcore/esdb.h"

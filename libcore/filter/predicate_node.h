@@ -1,6 +1,6 @@
 /* predicate_node.h: a compiled predicate. */
-#ifndef ES_PREDICATE_NODE_H
-#define ES_PREDICATE_NODE_H
+#ifndef ES_FILTER_PREDICATE_NODE_H
+#define ES_FILTER_PREDICATE_NODE_H
 
 #include "libcore/filter/predicate.h"
 #include "libcore/filter/predicate_value.h"

@@ -1,7 +1,7 @@
 /* predicate_parser.h: shared by the files that parse --select expressions; see predicate_parse.c for the grammar.
  * Functions that return a node return NULL on failure and set rc. */
-#ifndef ES_PREDICATE_PARSER_H
-#define ES_PREDICATE_PARSER_H
+#ifndef ES_FILTER_PREDICATE_PARSER_H
+#define ES_FILTER_PREDICATE_PARSER_H
 
 #include "libcore/filter/predicate_lexer.h"
 #include "libcore/filter/predicate_node.h"

@@ -1,6 +1,6 @@
 /* predicate_value.h: values in predicates: parts of stored events, literals, and results of jq functions. */
-#ifndef ES_PREDICATE_VALUE_H
-#define ES_PREDICATE_VALUE_H
+#ifndef ES_FILTER_PREDICATE_VALUE_H
+#define ES_FILTER_PREDICATE_VALUE_H
 
 #include "format/text/json_path.h"
 #include "libcore/esdb.h"

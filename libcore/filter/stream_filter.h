@@ -1,6 +1,6 @@
 /* stream_filter.h: selects streams by names, patterns, regular expressions, and partition. */
-#ifndef ES_STREAM_FILTER_H
-#define ES_STREAM_FILTER_H
+#ifndef ES_FILTER_STREAM_FILTER_H
+#define ES_FILTER_STREAM_FILTER_H
 
 #include <locale.h>
 #include <regex.h>

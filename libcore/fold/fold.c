@@ -7,9 +7,9 @@
 
 #include "format/checksum.h"
 #include "format/text/json.h"
-#include "libcore/os/memory_budget.h"
 #include "libcore/base/number.h"
 #include "libcore/filter/predicate.h"
+#include "libcore/os/memory_budget.h"
 
 /* ---- opening ---- */
 

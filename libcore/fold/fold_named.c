@@ -12,10 +12,10 @@
 #include "libcore/base/buffer_printf.h"
 #include "libcore/base/json_put.h"
 #include "libcore/base/number.h"
+#include "libcore/fold/fold.h"
 #include "libcore/query/copies.h"
 #include "libcore/query/one_event.h"
 #include "libcore/query/projection.h"
-#include "libcore/fold/fold.h"
 #include "libcore/subscription/subscription.h"
 
 #define LEASE_SLICE_MS 1000

@@ -8,8 +8,8 @@
 #include "format/system_streams.h"
 #include "libcore/filter/filter.h"
 #include "libcore/filter/stream_filter.h"
-#include "libcore/query/copies.h"
 #include "libcore/fold/fold.h"
+#include "libcore/query/copies.h"
 #include "libcore/snapshot/snapshot.h"
 
 /* ---- which snapshots fit ---- */

@@ -5,9 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "libcore/os/memory_budget.h"
 #include "libcore/esdb.h"
 #include "libcore/fold/tagged_internal.h"
+#include "libcore/os/memory_budget.h"
 
 #define FEW 12u /* up to this many entries are searched linearly */
 

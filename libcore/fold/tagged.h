@@ -16,8 +16,8 @@
  *   es_tagged_check(&keys, &state, &patch, why);          // changes the patch only
  *   es_tagged_apply(&state, &patch);                      // cannot fail but for memory
  */
-#ifndef ES_TAGGED_H
-#define ES_TAGGED_H
+#ifndef ES_FOLD_TAGGED_H
+#define ES_FOLD_TAGGED_H
 
 #include "libcore/base/buffer.h"
 #include "libcore/base/decimal.h"

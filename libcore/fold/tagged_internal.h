@@ -1,6 +1,6 @@
 /* tagged_internal.h: between tagged.c and tagged_parse.c. */
-#ifndef ES_TAGGED_INTERNAL_H
-#define ES_TAGGED_INTERNAL_H
+#ifndef ES_FOLD_TAGGED_INTERNAL_H
+#define ES_FOLD_TAGGED_INTERNAL_H
 
 #include "libcore/fold/tagged.h"
 

@@ -7,8 +7,8 @@
 
 #include "format/checksum.h"
 #include "libcore/base/json_put.h"
-#include "libcore/os/memory_budget.h"
 #include "libcore/fold/fold.h"
+#include "libcore/os/memory_budget.h"
 
 #define KEYS_MAX 8u
 #define SIZE_MAX_BYTES (256u << 20) /* memory for groups: about 3 million */

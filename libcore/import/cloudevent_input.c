@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "format/cloudevent.h"
-#include "format/text/json_path.h"
 #include "format/limits.h"
+#include "format/text/json_path.h"
 #include "libcore/import/event_time.h"
 
 __attribute__((format(printf, 2, 3))) static bool wrong(struct es_cloudevent *c, const char *format, ...) {

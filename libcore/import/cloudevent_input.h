@@ -1,7 +1,7 @@
 /* cloudevent_input.h: converts CloudEvents 1.0 in JSON (structured mode) to events. The mapping is in
  * esdb-append(1). */
-#ifndef ES_CLOUDEVENT_INPUT_H
-#define ES_CLOUDEVENT_INPUT_H
+#ifndef ES_IMPORT_CLOUDEVENT_INPUT_H
+#define ES_IMPORT_CLOUDEVENT_INPUT_H
 
 #include "format/event.h"
 #include "format/text/json.h"

@@ -1,8 +1,8 @@
 /* copied_store.h: checks, for the option `system`, that system streams remain valid in the copy. They refer to versions
  * and positions, which change if events are missing in the input (truncated, deleted or erased ones), or if the copy
  * had other events before. */
-#ifndef ES_COPIED_STORE_H
-#define ES_COPIED_STORE_H
+#ifndef ES_IMPORT_COPIED_STORE_H
+#define ES_IMPORT_COPIED_STORE_H
 
 #include "libcore/import/ingest.h"
 

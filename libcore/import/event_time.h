@@ -1,6 +1,6 @@
 /* event_time.h: parses the times of events: epoch_us, and `time` of CloudEvents. */
-#ifndef ES_EVENT_TIME_H
-#define ES_EVENT_TIME_H
+#ifndef ES_IMPORT_EVENT_TIME_H
+#define ES_IMPORT_EVENT_TIME_H
 
 #include "libcore/esdb.h"
 

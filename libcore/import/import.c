@@ -6,15 +6,15 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "libcore/append/batch.h"
 #include "libcore/base/error.h"
-#include "libcore/os/calls.h"
 #include "libcore/import/copied_store.h"
 #include "libcore/import/ingest.h"
 #include "libcore/import/mapping.h"
 #include "libcore/import/pipeline.h"
 #include "libcore/import/resume.h"
 #include "libcore/import/source_event.h"
-#include "libcore/append/batch.h"
+#include "libcore/os/calls.h"
 
 #define FRAME_BYTES (1u << 20) /* append a frame that has reached this size */
 #define BATCH_EVENTS_MAX (1u << 20)

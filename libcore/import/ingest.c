@@ -7,10 +7,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "format/limits.h"
 #include "format/text/base64.h"
 #include "format/text/encoding.h"
 #include "format/text/json_path.h"
-#include "format/limits.h"
 #include "format/text/utf8.h"
 #include "libcore/append/idempotent.h"
 #include "libcore/base/error.h"

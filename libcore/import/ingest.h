@@ -1,7 +1,7 @@
 /* ingest.h: parses events from bytes: JSON, CloudEvents, lines of text, rows, or the whole input as the data of one
  * event. */
-#ifndef ES_INGEST_H
-#define ES_INGEST_H
+#ifndef ES_IMPORT_INGEST_H
+#define ES_IMPORT_INGEST_H
 
 #include "format/text/json.h"
 #include "libcore/base/buffer.h"

@@ -1,9 +1,9 @@
 /* ingest_data.c: events that consist only of data: each line, or the whole input. */
 #include <string.h>
 
+#include "format/limits.h"
 #include "format/text/encoding.h"
 #include "format/text/json_path.h"
-#include "format/limits.h"
 #include "format/text/utf8.h"
 #include "libcore/import/ingest_inside.h"
 

@@ -1,6 +1,6 @@
 /* ingest_inside.h: internal interface of the files that implement ingest.h. */
-#ifndef ES_INGEST_INSIDE_H
-#define ES_INGEST_INSIDE_H
+#ifndef ES_IMPORT_INGEST_INSIDE_H
+#define ES_IMPORT_INGEST_INSIDE_H
 
 #include "libcore/import/ingest.h"
 

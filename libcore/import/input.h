@@ -1,6 +1,6 @@
 /* input.h: buffers the bytes of an import, and finds the line and byte of a place in the input. */
-#ifndef ES_INPUT_H
-#define ES_INPUT_H
+#ifndef ES_IMPORT_INPUT_H
+#define ES_IMPORT_INPUT_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,7 +1,7 @@
 /* mapping.h: converts JSON objects of any shape to events: which members contain the type, the stream and the time. See
  * --map in esdb-append(1). */
-#ifndef ES_MAPPING_H
-#define ES_MAPPING_H
+#ifndef ES_IMPORT_MAPPING_H
+#define ES_IMPORT_MAPPING_H
 
 #include "format/text/json.h"
 #include "libcore/esdb.h"

@@ -1,6 +1,6 @@
 /* metadata_members.h: members that are added to the metadata of each event. */
-#ifndef ES_METADATA_MEMBERS_H
-#define ES_METADATA_MEMBERS_H
+#ifndef ES_IMPORT_METADATA_MEMBERS_H
+#define ES_IMPORT_METADATA_MEMBERS_H
 
 #include "libcore/esdb.h"
 

@@ -13,10 +13,10 @@
 #include "format/text/json.h"
 #include "libcore/base/buffer.h"
 #include "libcore/base/error.h"
-#include "libcore/os/memory_budget.h"
-#include "libcore/os/calls.h"
 #include "libcore/import/rejected.h"
 #include "libcore/import/sealer.h"
+#include "libcore/os/calls.h"
+#include "libcore/os/memory_budget.h"
 
 #define QUEUE_FRAMES 8
 #define QUEUE_BYTES (4u << 20)     /* more takes memory, and is no faster */

@@ -4,8 +4,8 @@
  * thread appends finished frames, starts writing them to disk, and makes many of them durable with one sync, while the
  * caller fills the next ones. In both cases, a receipt is returned only when its frame is durable, and receipts are in
  * order. */
-#ifndef ES_PIPELINE_H
-#define ES_PIPELINE_H
+#ifndef ES_IMPORT_PIPELINE_H
+#define ES_IMPORT_PIPELINE_H
 
 #include "libcore/base/buffer.h"
 #include "libcore/import/remote_store.h"

@@ -1,7 +1,7 @@
 /* rejected.h: what an import does with events that fail the check of their schema. Checks run when a frame is appended,
  * long after its events were parsed. */
-#ifndef ES_REJECTED_H
-#define ES_REJECTED_H
+#ifndef ES_IMPORT_REJECTED_H
+#define ES_IMPORT_REJECTED_H
 
 #include "libcore/base/buffer.h"
 #include "libcore/import/remote_store.h"

@@ -1,6 +1,6 @@
 /* remote_store.h: an import into a store that this process cannot open. The caller carries its frames there. */
-#ifndef ES_REMOTE_STORE_H
-#define ES_REMOTE_STORE_H
+#ifndef ES_IMPORT_REMOTE_STORE_H
+#define ES_IMPORT_REMOTE_STORE_H
 
 #include "libcore/append/removed_ids.h" /* ES_SOURCE_KEY */
 #include "libcore/esdb.h"

@@ -5,8 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "format/text/json_path.h"
 #include "format/system_streams.h"
+#include "format/text/json_path.h"
 #include "libcore/base/error.h"
 #include "libcore/base/number.h"
 #include "libcore/import/mapping.h"

@@ -1,7 +1,7 @@
 /* resume.h: records how much of an input is written. The newest event of the stream "$import:NAME" contains it, in the
  * same frame as the imported events, so that neither exists without the other, however the import ends. */
-#ifndef ES_RESUME_H
-#define ES_RESUME_H
+#ifndef ES_IMPORT_RESUME_H
+#define ES_IMPORT_RESUME_H
 
 #include "libcore/import/ingest.h"
 

@@ -1,6 +1,6 @@
 /* rows.h: parses CSV (RFC 4180) and TSV with a header: each row becomes a JSON object with a member for each column. */
-#ifndef ES_ROWS_H
-#define ES_ROWS_H
+#ifndef ES_IMPORT_ROWS_H
+#define ES_IMPORT_ROWS_H
 
 #include "libcore/base/buffer.h"
 #include "libcore/esdb.h"

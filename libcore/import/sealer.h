@@ -1,6 +1,6 @@
 /* sealer.h: builds the indexes of the segments that an import closes, in a separate thread. */
-#ifndef ES_SEALER_H
-#define ES_SEALER_H
+#ifndef ES_IMPORT_SEALER_H
+#define ES_IMPORT_SEALER_H
 
 #include "libcore/esdb.h"
 

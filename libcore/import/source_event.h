@@ -5,8 +5,8 @@
  * records a fingerprint of its source event in the metadata. If the usual ids are taken by events with a different
  * fingerprint, the ids are derived from the fingerprint as well. Events without a fingerprint, as version 0.1 wrote
  * them, match any source event from before the first restore. The incarnation in a name is used for nothing else, because nodes of a cluster may disagree on it. */
-#ifndef ES_SOURCE_EVENT_H
-#define ES_SOURCE_EVENT_H
+#ifndef ES_IMPORT_SOURCE_EVENT_H
+#define ES_IMPORT_SOURCE_EVENT_H
 
 #include "libcore/base/buffer.h"
 #include "libcore/import/remote_store.h"

@@ -5,10 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "libcore/os/memory_budget.h"
-#include "libcore/index/live.h"
 #include "libcore/files/segment.h"
 #include "libcore/files/segment_reader.h"
+#include "libcore/index/live.h"
+#include "libcore/os/memory_budget.h"
 
 #define NO_STREAM UINT32_MAX
 

@@ -1,6 +1,6 @@
 /* active_streams.h: lists the streams of the active segment, which no table contains yet. */
-#ifndef ES_FRESH_STREAMS_H
-#define ES_FRESH_STREAMS_H
+#ifndef ES_INDEX_ACTIVE_STREAMS_H
+#define ES_INDEX_ACTIVE_STREAMS_H
 
 #include "libcore/index/segment_view.h"
 #include "libcore/log/recover.h"

@@ -12,10 +12,10 @@
 
 #include "format/text/json_path.h"
 #include "libcore/base/number.h"
+#include "libcore/files/segment.h"
 #include "libcore/index/bookmark.h"
 #include "libcore/index/segment_view.h"
 #include "libcore/log/read_horizon.h"
-#include "libcore/files/segment.h"
 
 /* Finds the newest segment that begins at or before the position. */
 static int find_segment(esdb *db, uint64_t position, struct es_segment **out, struct esdb_error *err) {

@@ -1,6 +1,6 @@
 /* bookmark.h: the frame before a position distinguishes the histories of a store. See esdb/bookmarks.h. */
-#ifndef ES_BOOKMARK_H
-#define ES_BOOKMARK_H
+#ifndef ES_INDEX_BOOKMARK_H
+#define ES_INDEX_BOOKMARK_H
 
 #include "format/frame.h"
 #include "libcore/files/handle.h"

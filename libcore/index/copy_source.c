@@ -1,7 +1,7 @@
 #include "libcore/index/copy_source.h"
 
-#include "format/text/json_path.h"
 #include "format/system_streams.h"
+#include "format/text/json_path.h"
 #include "libcore/base/number.h"
 
 bool es_copy_source_read(struct esdb_text object, struct es_copy_source *out) {

@@ -1,7 +1,7 @@
 /* copy_source.h: system events that repeat something of a user's event name it by stream and version: the copies that
  * links make, and parked events. They are gone once that event is erased or its stream is permanently deleted. */
-#ifndef ES_COPY_SOURCE_H
-#define ES_COPY_SOURCE_H
+#ifndef ES_INDEX_COPY_SOURCE_H
+#define ES_INDEX_COPY_SOURCE_H
 
 #include "format/system_streams.h"
 #include "libcore/index/tombstones.h"

@@ -5,10 +5,10 @@
 #include <stdlib.h>
 
 #include "format/bytes.h"
-#include "libcore/os/calls.h"
+#include "libcore/files/handle.h"
 #include "libcore/index/directory_units.h"
 #include "libcore/index/seal.h"
-#include "libcore/files/handle.h"
+#include "libcore/os/calls.h"
 
 #define PLANS_MAX 8u /* other processes keep merging tables: from then on, search the segments instead */
 

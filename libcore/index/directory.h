@@ -11,8 +11,8 @@
  * covers are searched instead.
  *
  * A directory is a snapshot of the sealed segments that it was opened with. It belongs to one thread. */
-#ifndef ES_DIRECTORY_H
-#define ES_DIRECTORY_H
+#ifndef ES_INDEX_DIRECTORY_H
+#define ES_INDEX_DIRECTORY_H
 
 #include <sys/types.h>
 

@@ -5,10 +5,10 @@
 #include <stdlib.h>
 
 #include "format/bytes.h"
-#include "libcore/os/calls.h"
+#include "libcore/files/file_names.h"
 #include "libcore/index/directory.h"
 #include "libcore/index/directory_units.h"
-#include "libcore/files/file_names.h"
+#include "libcore/os/calls.h"
 
 #define FAN 8u
 

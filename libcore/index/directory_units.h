@@ -1,11 +1,11 @@
 /* directory_units.h: internals of the directory: the units that together cover the sealed segments, each a table or one
  * segment's own index. Shared by directory.c, directory_walk.c and directory_merge.c only. */
-#ifndef ES_DIRECTORY_UNITS_H
-#define ES_DIRECTORY_UNITS_H
+#ifndef ES_INDEX_DIRECTORY_UNITS_H
+#define ES_INDEX_DIRECTORY_UNITS_H
 
-#include "libcore/index/directory.h"
 #include "libcore/files/block_cache.h"
 #include "libcore/files/table_file.h"
+#include "libcore/index/directory.h"
 
 /* Sizes of an entry in PLACES. The first version has zeros in place of the posting, and no rewritten_us. */
 enum { ES_PLACE_SIZE = 32, ES_PLACE_SIZE_FIRST = 24 };

@@ -1,6 +1,6 @@
 /* key_sort.h: sorts the keys of a segment's events by their hashes. */
-#ifndef ES_KEY_SORT_H
-#define ES_KEY_SORT_H
+#ifndef ES_INDEX_KEY_SORT_H
+#define ES_INDEX_KEY_SORT_H
 
 #include <stddef.h>
 #include <stdint.h>

@@ -3,11 +3,11 @@
 #include <errno.h>
 
 #include "format/event_keys.h"
-#include "libcore/os/pressure_files.h"
 #include "libcore/index/live_internal.h"
 #include "libcore/index/version_cache.h"
 #include "libcore/log/live_handle.h"
 #include "libcore/log/log_tail.h"
+#include "libcore/os/pressure_files.h"
 
 /* Returns how far back the jump of a stream's n-th event (n > 0) goes: Myers' skew-binary rule. n is a sum of numbers
  * 2^k - 1, each as large as possible; the jump subtracts the smallest. */

@@ -1,12 +1,12 @@
 /* live.h: the live index of the active segment (format/live_index.h). */
-#ifndef ES_LIVE_H
-#define ES_LIVE_H
+#ifndef ES_INDEX_LIVE_H
+#define ES_INDEX_LIVE_H
 
 #include "libcore/append/batch.h"
+#include "libcore/files/handle.h"
+#include "libcore/files/segment.h"
 #include "libcore/log/live_handle.h"
 #include "libcore/log/recover.h"
-#include "libcore/files/segment.h"
-#include "libcore/files/handle.h"
 
 /* Makes the live index of the active segment cover everything up to *tail, with room for more; append lock held. Opens,
  * creates or rebuilds the index, and adds the missing frames. A failure such as a full disk is an error only if `must`

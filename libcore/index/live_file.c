@@ -2,11 +2,11 @@
 #include <fcntl.h>
 #include <stdio.h>
 
-#include "libcore/os/memory_budget.h"
-#include "libcore/os/calls.h"
 #include "libcore/index/live_internal.h"
 #include "libcore/log/live_handle.h"
 #include "libcore/log/shared_head.h"
+#include "libcore/os/calls.h"
+#include "libcore/os/memory_budget.h"
 
 #define CALLS_OF_EVENT 16u        /* approximate number of system calls per added event */
 #define CALLS_OF_PAGE 16u         /* the first store into a page costs at most as much as this number of calls */

@@ -1,6 +1,6 @@
 /* live_internal.h: shared by live.c, live_file.c and live_find.c. */
-#ifndef ES_LIVE_INTERNAL_H
-#define ES_LIVE_INTERNAL_H
+#ifndef ES_INDEX_LIVE_INTERNAL_H
+#define ES_INDEX_LIVE_INTERNAL_H
 
 #include <stdatomic.h>
 #include <string.h>

@@ -1,7 +1,7 @@
 /* point_read.h: reads single events from a segment. Mapping a segment and accessing one of its pages costs several
  * times as much as reading a few thousand bytes, so streams with a few events in each of many segments are read. */
-#ifndef ES_POINT_READ_H
-#define ES_POINT_READ_H
+#ifndef ES_INDEX_POINT_READ_H
+#define ES_INDEX_POINT_READ_H
 
 #include "libcore/base/buffer.h"
 #include "libcore/index/segment_view.h"

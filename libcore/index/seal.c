@@ -8,10 +8,10 @@
 #include "format/event_keys.h"
 #include "format/segment_format.h"
 #include "libcore/base/hash_index.h"
-#include "libcore/os/memory_budget.h"
-#include "libcore/os/calls.h"
-#include "libcore/index/key_sort.h"
 #include "libcore/files/table_file.h"
+#include "libcore/index/key_sort.h"
+#include "libcore/os/calls.h"
+#include "libcore/os/memory_budget.h"
 
 /* No segment contains more events, even counting those that retention has removed. This bounds memory use if position
  * numbers are damaged. */

@@ -1,7 +1,7 @@
 /* seal.h: the index of one segment as an immutable table (format/table_format.h, FMT_TABLE_SEGMENT): building and
  * searching it. Events are identified by ordinals: position - the segment's first position. */
-#ifndef ES_SEAL_H
-#define ES_SEAL_H
+#ifndef ES_INDEX_SEAL_H
+#define ES_INDEX_SEAL_H
 
 #include "format/segment_format.h"
 #include "format/table_format.h"

@@ -6,12 +6,12 @@
 
 #include "format/bytes.h"
 #include "format/frame.h"
-#include "libcore/os/memory_budget.h"
-#include "libcore/os/calls.h"
-#include "libcore/index/directory.h"
-#include "libcore/index/seal.h"
 #include "libcore/files/block_cache.h"
 #include "libcore/files/segment_reader.h"
+#include "libcore/index/directory.h"
+#include "libcore/index/seal.h"
+#include "libcore/os/calls.h"
+#include "libcore/os/memory_budget.h"
 
 #define KEPT_OPEN 64u           /* segments, for the next look-up */
 #define KEPT_MAPPED (16u << 20) /* larger mappings would add up to the size of the store */

@@ -1,6 +1,6 @@
 /* sealed_index.h: the sealed index of a segment that is open for reading: from its file, or built in memory. */
-#ifndef ES_SEALED_INDEX_H
-#define ES_SEALED_INDEX_H
+#ifndef ES_INDEX_SEALED_INDEX_H
+#define ES_INDEX_SEALED_INDEX_H
 
 #include "libcore/base/buffer.h"
 #include "libcore/files/segment.h"

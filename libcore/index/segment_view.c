@@ -3,14 +3,14 @@
 #include <errno.h>
 #include <string.h>
 
-#include "libcore/os/memory_budget.h"
-#include "libcore/os/calls.h"
 #include "libcore/index/directory.h"
 #include "libcore/index/live.h"
 #include "libcore/index/point_read.h"
 #include "libcore/index/sealed_index.h"
 #include "libcore/log/live_handle.h"
 #include "libcore/log/tail_scan.h"
+#include "libcore/os/calls.h"
+#include "libcore/os/memory_budget.h"
 
 #define MANY_LOOK_UPS 128u
 

@@ -1,11 +1,11 @@
 /* segment_view.h: a uniform interface to a segment's index, whether it is the live one, a sealed file, or built in
  * memory because neither exists. Ordinals count events from the segment's first position. Damage in an index never
  * affects results: the index is rebuilt from the log. */
-#ifndef ES_INDEX_H
-#define ES_INDEX_H
+#ifndef ES_INDEX_SEGMENT_VIEW_H
+#define ES_INDEX_SEGMENT_VIEW_H
 
-#include "libcore/index/seal.h"
 #include "libcore/files/segment.h"
+#include "libcore/index/seal.h"
 
 /* A segment as seen through its index, up to a number of events. Valid until the store is closed. */
 struct es_view {

@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "libcore/os/memory_budget.h"
 #include "libcore/index/segment_view.h"
 #include "libcore/log/recover.h"
+#include "libcore/os/memory_budget.h"
 
 int es_each_sealed_stream(esdb *db, uint64_t active, struct esdb_text prefix,
                           int (*fn)(void *context, const struct es_directory_stream *s), void *context,

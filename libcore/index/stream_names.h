@@ -1,9 +1,9 @@
 /* stream_names.h: lists streams by the prefix of their names, without reading all the others. */
-#ifndef ES_STREAM_NAMES_H
-#define ES_STREAM_NAMES_H
+#ifndef ES_INDEX_STREAM_NAMES_H
+#define ES_INDEX_STREAM_NAMES_H
 
-#include "libcore/index/directory.h"
 #include "libcore/files/handle.h"
+#include "libcore/index/directory.h"
 
 /* Lists the names of all streams that begin with `prefix`, deleted or not, in byte order, without duplicates. Includes
  * streams whose events are not visible yet. *names is a single allocation, which the caller frees. */

@@ -6,11 +6,11 @@
 
 #include "format/checksum.h"
 #include "format/system_streams.h"
-#include "libcore/os/memory_budget.h"
-#include "libcore/os/calls.h"
 #include "libcore/index/stream_names.h"
 #include "libcore/log/lock.h"
 #include "libcore/log/shared_head.h"
+#include "libcore/os/calls.h"
+#include "libcore/os/memory_budget.h"
 
 /* ---- one stream ---- */
 

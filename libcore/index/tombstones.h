@@ -1,8 +1,8 @@
 /* tombstones.h: which events of streams are hidden, as of a position, by deletions, truncations and closed names.
  * Events in "$meta:STREAM" record this (format/stream_marks.h); delete.c writes them. This state is called the life of
  * a stream. System streams have none. */
-#ifndef ES_TOMBSTONES_H
-#define ES_TOMBSTONES_H
+#ifndef ES_INDEX_TOMBSTONES_H
+#define ES_INDEX_TOMBSTONES_H
 
 #include "format/stream_marks.h"
 #include "libcore/base/buffer.h"

@@ -3,8 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "libcore/os/memory_budget.h"
 #include "libcore/log/shared_head.h"
+#include "libcore/os/memory_budget.h"
 
 #define KNOWN_MAX 262144u /* streams; at most 32 MiB of slots */
 

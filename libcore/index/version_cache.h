@@ -2,8 +2,8 @@
  * up in the index and the log what it has just written. The cache is complete from a place in the log on, its base:
  * streams that it does not contain have not changed since. So an import needs no index of its own events; the live
  * index is updated later (live.h). Valid only as long as no other process appends. */
-#ifndef ES_KNOWN_H
-#define ES_KNOWN_H
+#ifndef ES_INDEX_VERSION_CACHE_H
+#define ES_INDEX_VERSION_CACHE_H
 
 #include "libcore/append/batch.h"
 #include "libcore/files/handle.h"

@@ -14,8 +14,8 @@
 
 #include "libcore/base/buffer.h"
 #include "libcore/base/error.h"
-#include "libcore/index/copy_source.h"
 #include "libcore/files/handle.h"
+#include "libcore/index/copy_source.h"
 
 enum es_link_stream { ES_LINK_DEFINITIONS, ES_LINK_CHECKPOINTS, ES_LINK_COPIES, ES_LINK_SKIPS, ES_LINK_STREAMS };
 enum es_link_kind { ES_LINK_CREATED, ES_LINK_STARTED, ES_LINK_STOPPED, ES_LINK_DELETED, ES_LINK_KINDS };

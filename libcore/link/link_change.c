@@ -8,8 +8,8 @@
 #include "format/system_streams.h"
 #include "format/text/utf8.h"
 #include "libcore/append/roll.h"
-#include "libcore/os/calls.h"
 #include "libcore/link/link_program.h"
+#include "libcore/os/calls.h"
 
 /* Every creation appends to this stream and expects its version, so that two at once cannot close a cycle unseen. */
 

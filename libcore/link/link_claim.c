@@ -6,9 +6,9 @@
 
 #include "format/checksum.h"
 #include "format/system_streams.h"
-#include "libcore/os/calls.h"
-#include "libcore/link/link.h"
 #include "libcore/files/raft_state.h"
+#include "libcore/link/link.h"
+#include "libcore/os/calls.h"
 
 /* The byte that a subscription with the name of the link's stream would have. None can have such a name. */
 static uint64_t lock_byte(const char *name) {

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 
 #include "libcore/base/event_json.h"
-#include "libcore/os/calls.h"
 #include "libcore/link/link_program.h"
+#include "libcore/os/calls.h"
 #include "libcore/query/copies.h"
 #include "libcore/query/hidden.h"
 #include "libcore/schema/large_numbers.h"

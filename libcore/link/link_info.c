@@ -2,9 +2,9 @@
 #include <stdlib.h>
 
 #include "format/system_streams.h"
-#include "libcore/os/calls.h"
 #include "libcore/index/stream_names.h"
 #include "libcore/link/link.h"
+#include "libcore/os/calls.h"
 #include "libcore/query/one_event.h"
 
 #define SPEED_LASTS_US 5000000u /* a busy runner saves more often than this */

@@ -4,10 +4,10 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "format/system_streams.h"
 #include "format/text/base64.h"
 #include "format/text/json.h"
 #include "format/text/json_path.h"
-#include "format/system_streams.h"
 #include "format/text/utf8.h"
 #include "libcore/base/json_put.h"
 #include "libcore/schema/large_numbers.h"

@@ -4,8 +4,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "format/text/json_path.h"
 #include "format/system_streams.h"
+#include "format/text/json_path.h"
 #include "format/text/utf8.h"
 #include "libcore/base/json_put.h"
 #include "libcore/base/number.h"

@@ -8,10 +8,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "libcore/os/calls.h"
+#include "libcore/link/link_copier.h"
 #include "libcore/observe/pressure_level.h"
 #include "libcore/observe/spans.h"
-#include "libcore/link/link_copier.h"
+#include "libcore/os/calls.h"
 
 #define WAIT_MS 1000u        /* longest sleep */
 #define STANDBY_MS 200u      /* between attempts at a link that has another runner */

@@ -1,8 +1,8 @@
 /* provenance.c: see provenance.h. */
 #include "libcore/link/provenance.h"
 
-#include "format/text/json_path.h"
 #include "format/system_streams.h"
+#include "format/text/json_path.h"
 #include "libcore/index/copy_source.h"
 #include "libcore/link/link.h"
 #include "libcore/query/hidden.h"

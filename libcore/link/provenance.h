@@ -1,6 +1,6 @@
 /* provenance.h: what the log records about where derived data came from, for those who decide who may read it. */
-#ifndef ES_PROVENANCE_H
-#define ES_PROVENANCE_H
+#ifndef ES_LINK_PROVENANCE_H
+#define ES_LINK_PROVENANCE_H
 
 #include "libcore/esdb.h"
 

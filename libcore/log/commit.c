@@ -2,12 +2,12 @@
 
 #include <errno.h>
 
-#include "libcore/os/calls.h"
 #include "libcore/files/active_segment.h"
 #include "libcore/log/lock.h"
 #include "libcore/log/moved.h"
 #include "libcore/log/recover.h"
 #include "libcore/log/shared_head.h"
+#include "libcore/os/calls.h"
 
 #define SLICE_MS 20 /* a leader may die: waiters check again after this long */
 #define PATIENCE 6  /* number of lock time-outs to wait: a disk may stall for long, and "unknown" is a poor result */

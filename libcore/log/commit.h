@@ -1,7 +1,7 @@
 /* commit.h: group commit: concurrent appenders share one sync of the log. FORMAT.md section 10; modelled in
  * tests/model/commit.pml. Waiters only try the sync lock and sleep on a futex: blocking on the lock hardly batches. */
-#ifndef ES_COMMIT_H
-#define ES_COMMIT_H
+#ifndef ES_LOG_COMMIT_H
+#define ES_LOG_COMMIT_H
 
 #include "libcore/files/handle.h"
 

@@ -2,8 +2,8 @@
 
 #include <stddef.h>
 
-#include "libcore/os/calls.h"
 #include "libcore/log/shared_head.h"
+#include "libcore/os/calls.h"
 
 void es_live_close(esdb *db) {
     es_munmap(db->live.map, db->live.size);

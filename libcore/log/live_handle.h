@@ -1,7 +1,7 @@
 /* live_handle.h: closes and removes the live index file that a handle has open. Only libcore/index/live.h knows its
  * contents. */
-#ifndef ES_LIVE_HANDLE_H
-#define ES_LIVE_HANDLE_H
+#ifndef ES_LOG_LIVE_HANDLE_H
+#define ES_LOG_LIVE_HANDLE_H
 
 #include "libcore/files/handle.h"
 

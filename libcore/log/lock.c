@@ -2,10 +2,10 @@
 
 #include <errno.h>
 
-#include "libcore/os/calls.h"
 #include "libcore/log/live_handle.h"
 #include "libcore/log/moved.h"
 #include "libcore/log/shared_head.h"
+#include "libcore/os/calls.h"
 
 #define LOCK_SLICE_MS 20 /* waiters check again after this long even without a wake-up: the holder may have died */
 #define TURN_US 40u      /* about the time that it takes to fall asleep and be woken */

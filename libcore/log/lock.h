@@ -1,6 +1,6 @@
 /* lock.h: the append lock and the sync lock. Lock order: append, then sync. */
-#ifndef ES_LOCK_H
-#define ES_LOCK_H
+#ifndef ES_LOG_LOCK_H
+#define ES_LOG_LOCK_H
 
 #include "libcore/files/handle.h"
 

@@ -5,13 +5,13 @@
 #include <string.h>
 
 #include "format/bytes.h"
-#include "libcore/os/calls.h"
 #include "libcore/files/active_segment.h"
 #include "libcore/log/poison.h"
 #include "libcore/log/quarantine.h"
 #include "libcore/log/recover.h"
 #include "libcore/log/shared_head.h"
 #include "libcore/log/tail_scan.h"
+#include "libcore/os/calls.h"
 
 /* Listing all segments before creating each new one would slow down an import as the number of segments grows. */
 #define SEGMENTS_A_LOOK 16u

@@ -1,6 +1,6 @@
 /* log_tail.h: the tail of the log, where the next frame is appended. FORMAT.md section 10. */
-#ifndef ES_TAIL_H
-#define ES_TAIL_H
+#ifndef ES_LOG_TAIL_H
+#define ES_LOG_TAIL_H
 
 #include "libcore/files/handle.h"
 

@@ -7,10 +7,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "libcore/os/calls.h"
-#include "libcore/os/child.h"
 #include "libcore/files/segment.h"
 #include "libcore/log/shared_head.h"
+#include "libcore/os/calls.h"
+#include "libcore/os/child.h"
 
 #define GONE_MS 100
 #define LOOK_MS 1000

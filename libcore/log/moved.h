@@ -1,8 +1,8 @@
 /* moved.h: checks whether a store is still at its path. Locks, mappings and open directories belong to an inode: if the
  * store is moved away, replaced, or loses its lock file, a process that has it open would continue with files that no
  * other process sees. */
-#ifndef ES_MOVED_H
-#define ES_MOVED_H
+#ifndef ES_LOG_MOVED_H
+#define ES_LOG_MOVED_H
 
 #include <sys/stat.h>
 

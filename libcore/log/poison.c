@@ -5,8 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "libcore/os/calls.h"
 #include "libcore/log/shared_head.h"
+#include "libcore/os/calls.h"
 
 struct poison_text {
     const char *what;

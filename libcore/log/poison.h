@@ -1,6 +1,6 @@
 /* poison.h: after an I/O error a store is poisoned and refuses appends. FORMAT.md section 12. */
-#ifndef ES_POISON_H
-#define ES_POISON_H
+#ifndef ES_LOG_POISON_H
+#define ES_LOG_POISON_H
 
 #include "libcore/files/handle.h"
 

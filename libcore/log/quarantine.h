@@ -1,7 +1,7 @@
 /* quarantine.h: keeps bytes of the log that recovery considers unfinished appends. Only a person removes these files.
  * FORMAT.md section 2 describes them. */
-#ifndef ES_QUARANTINE_H
-#define ES_QUARANTINE_H
+#ifndef ES_LOG_QUARANTINE_H
+#define ES_LOG_QUARANTINE_H
 
 #include "format/event.h"
 #include "libcore/files/handle.h"

@@ -2,7 +2,6 @@
 
 #include <stdlib.h>
 
-#include "libcore/os/calls.h"
 #include "libcore/files/backup_end.h"
 #include "libcore/log/commit.h"
 #include "libcore/log/lock.h"
@@ -13,6 +12,7 @@
 #include "libcore/log/recover.h"
 #include "libcore/log/shared_head.h"
 #include "libcore/log/tail_scan.h"
+#include "libcore/os/calls.h"
 
 #define READER_PATIENCE_MS 100 /* readers never wait long for writers, which may be stopped */
 #define POLL_MS 10             /* interval for checking while other processes sync */

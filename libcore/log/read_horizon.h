@@ -1,6 +1,6 @@
 /* read_horizon.h: the read horizon, up to which readers may return events. FORMAT.md section 11. */
-#ifndef ES_VISIBLE_H
-#define ES_VISIBLE_H
+#ifndef ES_LOG_READ_HORIZON_H
+#define ES_LOG_READ_HORIZON_H
 
 #include "libcore/files/handle.h"
 

@@ -3,15 +3,15 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "libcore/os/calls.h"
 #include "libcore/files/active_segment.h"
+#include "libcore/files/raft_state.h"
 #include "libcore/log/live_handle.h"
 #include "libcore/log/lock.h"
 #include "libcore/log/quarantine.h"
-#include "libcore/files/raft_state.h"
 #include "libcore/log/segment_chain.h"
 #include "libcore/log/shared_head.h"
 #include "libcore/log/tail_scan.h"
+#include "libcore/os/calls.h"
 
 static int open_last_segment(esdb *db, struct es_segment **seg, struct esdb_error *err) {
     uint64_t *names;

@@ -7,14 +7,14 @@
  * A bad frame in the active segment is TORN if it looks like an unfinished append and nothing proves that it was ever
  * durable: it is quarantined (quarantine.h), then zeroed. Everything else is CORRUPT and never changed. Only bytes that
  * were never acknowledged, according to a valid head page, are zeroed without a copy. */
-#ifndef ES_RECOVER_H
-#define ES_RECOVER_H
+#ifndef ES_LOG_RECOVER_H
+#define ES_LOG_RECOVER_H
 
+#include "libcore/files/handle.h"
+#include "libcore/files/segment.h"
 #include "libcore/log/log_tail.h"
 #include "libcore/log/poison.h"
 #include "libcore/log/read_horizon.h"
-#include "libcore/files/segment.h"
-#include "libcore/files/handle.h"
 
 /* Rebuilds the head page from the log. Append lock held. */
 int es_rebuild(esdb *db, struct esdb_error *err);

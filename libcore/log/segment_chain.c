@@ -5,9 +5,9 @@
 #include <stdlib.h>
 
 #include "format/bytes.h"
-#include "libcore/os/calls.h"
 #include "libcore/files/active_segment.h"
 #include "libcore/log/shared_head.h"
+#include "libcore/os/calls.h"
 
 static bool is_missing(const esdb *db, uint64_t segment) {
     char name[ES_NAME_SIZE];

@@ -1,7 +1,7 @@
 /* segment_chain.h: checks that log/ is complete and of a single history. Copies can be incomplete, or put over another
  * store: then each segment is valid by itself, and only the links between them show what is missing. */
-#ifndef ES_SEGMENT_CHAIN_H
-#define ES_SEGMENT_CHAIN_H
+#ifndef ES_LOG_SEGMENT_CHAIN_H
+#define ES_LOG_SEGMENT_CHAIN_H
 
 #include "libcore/log/tail_scan.h"
 

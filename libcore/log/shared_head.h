@@ -1,6 +1,6 @@
 /* shared_head.h: the mapped head page of an open store (format/head.h has its layout). */
-#ifndef ES_SHARED_HEAD_H
-#define ES_SHARED_HEAD_H
+#ifndef ES_LOG_SHARED_HEAD_H
+#define ES_LOG_SHARED_HEAD_H
 
 #include <stdatomic.h>
 

@@ -1,10 +1,10 @@
 /* tail_scan.h: determines the end of the last segment from its bytes. Shared by recover.c, log_tail.c, read_horizon.c
  * and verify.c. */
-#ifndef ES_TAIL_SCAN_H
-#define ES_TAIL_SCAN_H
+#ifndef ES_LOG_TAIL_SCAN_H
+#define ES_LOG_TAIL_SCAN_H
 
-#include "libcore/files/segment.h"
 #include "libcore/files/handle.h"
+#include "libcore/files/segment.h"
 
 struct es_tail_scan {
     struct fmt_mark end;  /* after the last frame of the unbroken chain */

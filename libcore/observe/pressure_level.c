@@ -5,10 +5,10 @@
 #include <sys/wait.h>
 
 #include "libcore/base/error.h"
+#include "libcore/observe/spans.h"
 #include "libcore/os/calls.h"
 #include "libcore/os/child.h"
 #include "libcore/os/pressure_files.h"
-#include "libcore/observe/spans.h"
 
 #define TURN_MS 5000u     /* for which postponed work runs */
 #define COMMAND_MS 60000u /* after which the command is killed */

@@ -1,6 +1,6 @@
 /* pressure_level.h: the decisions of esdb/pressure.h, without measuring. */
-#ifndef ES_PRESSURE_LEVEL_H
-#define ES_PRESSURE_LEVEL_H
+#ifndef ES_OBSERVE_PRESSURE_LEVEL_H
+#define ES_OBSERVE_PRESSURE_LEVEL_H
 
 #include "libcore/esdb.h"
 

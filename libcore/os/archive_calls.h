@@ -1,6 +1,6 @@
 /* archive_calls.h: the system calls for archives: temporary files and the commands that keep archives. As in calls.h. */
-#ifndef ES_OS_ARCHIVE_H
-#define ES_OS_ARCHIVE_H
+#ifndef ES_OS_ARCHIVE_CALLS_H
+#define ES_OS_ARCHIVE_CALLS_H
 
 /* A file without a name, for reading and writing, in $TMPDIR, /var/tmp or /tmp: gone when it is closed. Its descriptor. */
 int es_scratch_file(void);

@@ -1,7 +1,7 @@
 /* calls.h: every system call of libcore, in one replaceable table, so that tests can fail any of them. Functions return what
  * the system call returns, or -errno; EINTR is retried here where that is right. */
-#ifndef ES_OS_H
-#define ES_OS_H
+#ifndef ES_OS_CALLS_H
+#define ES_OS_CALLS_H
 
 #include <stdbool.h>
 #include <stddef.h>

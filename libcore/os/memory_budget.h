@@ -1,7 +1,7 @@
 /* memory_budget.h: refuses large allocations that would exceed the limit of the process's control group. malloc() does
  * not fail there: the kernel kills the process when it touches the memory, which leaves no message. */
-#ifndef ES_MEMORY_BUDGET_H
-#define ES_MEMORY_BUDGET_H
+#ifndef ES_OS_MEMORY_BUDGET_H
+#define ES_OS_MEMORY_BUDGET_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,6 +1,6 @@
 /* pressure_files.h: reads memory usage and pressure stall information from the kernel. */
-#ifndef ES_OS_PRESSURE_H
-#define ES_OS_PRESSURE_H
+#ifndef ES_OS_PRESSURE_FILES_H
+#define ES_OS_PRESSURE_FILES_H
 
 #include "libcore/esdb.h"
 

@@ -14,8 +14,8 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "libcore/os/calls.h"
 #include "libcore/esdb.h"
+#include "libcore/os/calls.h"
 
 #define DIRECT_LINES 16u
 #define TICK_MS 50u

@@ -1,8 +1,8 @@
 /* copies.h: system events that contain data of other events (FMT_HOLDS_COPIES): snapshots, states of projections, parked
  * events, and the copies and skipped events of links. Such a copy is stale if it may contain an erased event, or one of a
  * permanently deleted stream. Cursors and lookups withhold stale copies, and compaction blanks them. */
-#ifndef ES_COPIES_H
-#define ES_COPIES_H
+#ifndef ES_QUERY_COPIES_H
+#define ES_QUERY_COPIES_H
 
 #include "format/event.h"
 #include "libcore/base/buffer.h"

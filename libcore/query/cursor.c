@@ -5,10 +5,10 @@
 #include <string.h>
 
 #include "format/system_streams.h"
-#include "libcore/os/calls.h"
-#include "libcore/observe/spans.h"
 #include "libcore/index/copy_source.h"
 #include "libcore/log/moved.h"
+#include "libcore/observe/spans.h"
+#include "libcore/os/calls.h"
 #include "libcore/query/cursor.h"
 #include "libcore/query/hidden.h"
 #include "libcore/query/removals.h"

@@ -1,6 +1,6 @@
 /* cursor.h: the structure of esdb_cursor, for cursor.c and cursor_wait.c. */
-#ifndef ES_CURSOR_H
-#define ES_CURSOR_H
+#ifndef ES_QUERY_CURSOR_H
+#define ES_QUERY_CURSOR_H
 
 #include "libcore/filter/filter.h"
 #include "libcore/filter/jq_filter.h"

@@ -1,9 +1,9 @@
 /* cursor_wait.c: waits for new events, and notices meanwhile if the store is replaced. */
 #include <errno.h>
 
-#include "libcore/os/calls.h"
 #include "libcore/log/moved.h"
 #include "libcore/log/shared_head.h"
+#include "libcore/os/calls.h"
 #include "libcore/query/cursor.h"
 
 #define WAIT_SLICE_MS 1000 /* the longest sleep, in case a wake-up was missed */

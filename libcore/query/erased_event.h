@@ -1,7 +1,7 @@
 /* erased_event.h: identifies the event that an "$event-erased" refers to. The version is not enough, because a store that
  * was restored from an older copy may have given it to another event. FORMAT.md section 6. */
-#ifndef ES_ERASED_EVENT_H
-#define ES_ERASED_EVENT_H
+#ifndef ES_QUERY_ERASED_EVENT_H
+#define ES_QUERY_ERASED_EVENT_H
 
 #include "libcore/base/buffer.h"
 #include "libcore/index/segment_view.h"

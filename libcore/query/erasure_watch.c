@@ -4,10 +4,10 @@
 
 #include "format/checksum.h"
 #include "format/system_streams.h"
-#include "libcore/os/calls.h"
 #include "libcore/index/copy_source.h"
 #include "libcore/log/read_horizon.h"
 #include "libcore/log/shared_head.h"
+#include "libcore/os/calls.h"
 #include "libcore/query/one_event.h"
 
 #define LOOK_MS 100

@@ -3,8 +3,8 @@
  * A reader knows the tombstones of the moment when it began, and keeps segments open that compaction has replaced. What
  * is erased later must not be delivered all the same. As long as no event is appended to any "$meta:" stream, asking costs
  * one load from the head page. */
-#ifndef ES_ERASURE_WATCH_H
-#define ES_ERASURE_WATCH_H
+#ifndef ES_QUERY_ERASURE_WATCH_H
+#define ES_QUERY_ERASURE_WATCH_H
 
 #include <stdatomic.h>
 

@@ -1,6 +1,6 @@
 /* hidden.h: flags of struct esdb_query, and of struct esdb_lookup, that the library alone sets. */
-#ifndef ES_HIDDEN_H
-#define ES_HIDDEN_H
+#ifndef ES_QUERY_HIDDEN_H
+#define ES_QUERY_HIDDEN_H
 
 #include "libcore/esdb.h"
 

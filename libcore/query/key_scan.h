@@ -1,7 +1,7 @@
 /* key_scan.h: the events that may have one of some keys (format/event_keys.h), in order of positions, through the
  * indexes of all segments. */
-#ifndef ES_KEY_SCAN_H
-#define ES_KEY_SCAN_H
+#ifndef ES_QUERY_KEY_SCAN_H
+#define ES_QUERY_KEY_SCAN_H
 
 #include "libcore/base/buffer.h"
 #include "libcore/index/point_read.h"

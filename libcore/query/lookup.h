@@ -1,7 +1,7 @@
 /* lookup.h: finding single events, by position, id or what their metadata names, many times: what a cursor does for each
  * query (what is visible, which segments there are, what is hidden) is done once. */
-#ifndef ES_LOOKUP_H
-#define ES_LOOKUP_H
+#ifndef ES_QUERY_LOOKUP_H
+#define ES_QUERY_LOOKUP_H
 
 #include "format/event_keys.h"
 #include "libcore/index/point_read.h"

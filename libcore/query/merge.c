@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "libcore/os/memory_budget.h"
 #include "libcore/index/tombstones.h"
+#include "libcore/os/memory_budget.h"
 
 #define PIECE 1024u         /* places fetched at a time */
 #define KEPT8 (2u << 20)    /* 16 MiB of a mapped segment may stay in memory behind a reader */

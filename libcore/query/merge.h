@@ -1,6 +1,6 @@
 /* merge.h: reads the events of named streams in position order, using the indexes. */
-#ifndef ES_MERGE_H
-#define ES_MERGE_H
+#ifndef ES_QUERY_MERGE_H
+#define ES_QUERY_MERGE_H
 
 #include "libcore/index/directory.h"
 #include "libcore/index/point_read.h"

@@ -1,6 +1,6 @@
 /* one_event.h: reading one stream, or one of its events, with a cursor. */
-#ifndef ES_ONE_EVENT_H
-#define ES_ONE_EVENT_H
+#ifndef ES_QUERY_ONE_EVENT_H
+#define ES_QUERY_ONE_EVENT_H
 
 #include "libcore/esdb.h"
 

@@ -2,8 +2,8 @@
 
 #include <errno.h>
 
-#include "format/text/json_path.h"
 #include "format/system_streams.h"
+#include "format/text/json_path.h"
 #include "libcore/base/json_put.h"
 #include "libcore/base/number.h"
 #include "libcore/filter/stream_filter.h"

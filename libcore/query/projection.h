@@ -1,7 +1,7 @@
 /* projection.h: what the state of a projection was made from, and whether it still stands for that. FORMAT.md,
  * "Projections". */
-#ifndef ES_PROJECTION_H
-#define ES_PROJECTION_H
+#ifndef ES_QUERY_PROJECTION_H
+#define ES_QUERY_PROJECTION_H
 
 #include "libcore/base/buffer.h"
 #include "libcore/base/error.h"

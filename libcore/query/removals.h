@@ -1,11 +1,11 @@
 /* removals.h: what retention has removed. Compaction leaves no trace of truncated events, so the metadata of the
  * "$stream-truncated" event records where they were, and whether they were archived. This lets readers notice that
  * they missed events, or that an archive is missing. FORMAT.md section 6. */
-#ifndef ES_REMOVALS_H
-#define ES_REMOVALS_H
+#ifndef ES_QUERY_REMOVALS_H
+#define ES_QUERY_REMOVALS_H
 
-#include "libcore/filter/stream_filter.h"
 #include "libcore/files/handle.h"
+#include "libcore/filter/stream_filter.h"
 
 struct es_removal {
     struct esdb_text stream;

@@ -3,9 +3,9 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "libcore/os/calls.h"
 #include "libcore/index/sealed_index.h"
 #include "libcore/log/tail_scan.h"
+#include "libcore/os/calls.h"
 
 /* ---- where to begin ---- */
 

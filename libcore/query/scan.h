@@ -1,6 +1,6 @@
 /* scan.h: reads events in position order directly from the log, forwards (following it) or backwards. */
-#ifndef ES_SCAN_H
-#define ES_SCAN_H
+#ifndef ES_QUERY_SCAN_H
+#define ES_QUERY_SCAN_H
 
 #include "libcore/index/point_read.h"
 #include "libcore/index/segment_view.h"

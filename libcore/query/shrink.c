@@ -1,11 +1,11 @@
 /* shrink.c: what a handle does under memory pressure. See esdb/pressure.h. */
 #include <malloc.h>
 
-#include "libcore/os/pressure_files.h"
-#include "libcore/observe/pressure_level.h"
+#include "libcore/files/segment.h"
 #include "libcore/index/directory.h"
 #include "libcore/index/version_cache.h"
-#include "libcore/files/segment.h"
+#include "libcore/observe/pressure_level.h"
+#include "libcore/os/pressure_files.h"
 
 #define FAR_BEHIND 10000u /* events; a follower that is nearer to the end reads pages that are in memory anyway */
 

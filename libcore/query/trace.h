@@ -5,8 +5,8 @@
  *   trace_chain.c  the chain alone, which needs no graph
  *
  * A text is a string that events carry: an event id, a causation id, a stream, a type. Each is kept once. */
-#ifndef ES_TRACE_H
-#define ES_TRACE_H
+#ifndef ES_QUERY_TRACE_H
+#define ES_QUERY_TRACE_H
 
 #include "libcore/base/buffer.h"
 #include "libcore/base/hash_index.h"

@@ -1,6 +1,6 @@
 /* unquoted.h: reading on behalf of somebody who may not see the events, such as to count a subscription's lag. */
-#ifndef ES_UNQUOTED_H
-#define ES_UNQUOTED_H
+#ifndef ES_QUERY_UNQUOTED_H
+#define ES_QUERY_UNQUOTED_H
 
 #include "libcore/esdb.h"
 

@@ -9,16 +9,16 @@
 #include "format/event.h"
 #include "format/system_streams.h"
 #include "libcore/append/roll.h"
-#include "libcore/os/calls.h"
+#include "libcore/files/active_segment.h"
 #include "libcore/index/directory.h"
 #include "libcore/index/live.h"
 #include "libcore/index/version_cache.h"
-#include "libcore/files/active_segment.h"
 #include "libcore/log/commit.h"
 #include "libcore/log/live_handle.h"
 #include "libcore/log/lock.h"
 #include "libcore/log/shared_head.h"
 #include "libcore/log/tail_scan.h"
+#include "libcore/os/calls.h"
 
 #define LOCK_PATIENCE 500 /* ms: a reader that rebuilds the head page holds the lock briefly */
 

@@ -3,14 +3,14 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "libcore/os/calls.h"
 #include "libcore/files/active_segment.h"
+#include "libcore/files/segment.h"
+#include "libcore/files/settings.h"
 #include "libcore/log/commit.h"
 #include "libcore/log/lock.h"
 #include "libcore/log/moved.h"
-#include "libcore/files/segment.h"
-#include "libcore/files/settings.h"
 #include "libcore/log/shared_head.h"
+#include "libcore/os/calls.h"
 #include "libcore/replica/replica_internal.h"
 
 struct es_replica_syncer {

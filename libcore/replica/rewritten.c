@@ -1,9 +1,9 @@
 /* rewritten.c: segments that esdb-scavenge rewrites while the node runs. It replaces the file of a closed segment at any
  * time and without notice. A mapping continues to show the old file; a segment that is opened later shows the new one,
  * in which frames may have moved, or have been replaced by holes. */
-#include "libcore/os/calls.h"
 #include "libcore/index/sealed_index.h"
 #include "libcore/index/version_cache.h"
+#include "libcore/os/calls.h"
 #include "libcore/replica/replica_internal.h"
 
 uint64_t es_replica_compacted(const struct es_replica *r) {

@@ -2,10 +2,10 @@
  * background. */
 #include <stdlib.h>
 
-#include "libcore/os/calls.h"
-#include "libcore/observe/pressure_level.h"
 #include "libcore/files/segment.h"
 #include "libcore/log/shared_head.h"
+#include "libcore/observe/pressure_level.h"
+#include "libcore/os/calls.h"
 #include "libcore/replica/replica.h"
 
 #define STEP (1u << 20) /* bytes between checks of the clock */

@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "libcore/os/calls.h"
 #include "libcore/log/tail_scan.h"
+#include "libcore/os/calls.h"
 
 #define FOLDER "fetch"
 

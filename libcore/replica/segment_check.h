@@ -8,8 +8,8 @@
  * checksums must lead from the last frame that is committed here to the one that the leader named (the logical digest
  * of all frames between them). The log files of two nodes differ only in what FORMAT.md section 4 calls local:
  * `synced_index`, which is correct for a segment that was completely synced before it got its name. */
-#ifndef ES_INSTALL_H
-#define ES_INSTALL_H
+#ifndef ES_REPLICA_SEGMENT_CHECK_H
+#define ES_REPLICA_SEGMENT_CHECK_H
 
 #include "libcore/replica/replica.h"
 

@@ -10,12 +10,12 @@
 #include <string.h>
 
 #include "format/bytes.h"
-#include "libcore/os/calls.h"
-#include "libcore/index/sealed_index.h"
 #include "libcore/files/active_segment.h"
+#include "libcore/index/sealed_index.h"
 #include "libcore/log/live_handle.h"
 #include "libcore/log/lock.h"
 #include "libcore/log/shared_head.h"
+#include "libcore/os/calls.h"
 #include "libcore/replica/replica_internal.h"
 #include "libcore/replica/segment_check.h"
 

@@ -8,10 +8,10 @@
 #include "format/system_streams.h"
 #include "libcore/archive/archive.h"
 #include "libcore/filter/stream_filter.h"
+#include "libcore/fold/fold.h"
 #include "libcore/index/segment_view.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/query/one_event.h"
-#include "libcore/fold/fold.h"
 
 /* One check. */
 struct past {

@@ -1,6 +1,6 @@
 /* compact_choice.h: decides which events and segments a compaction changes. */
-#ifndef ES_COMPACT_CHOICE_H
-#define ES_COMPACT_CHOICE_H
+#ifndef ES_RETENTION_COMPACT_CHOICE_H
+#define ES_RETENTION_COMPACT_CHOICE_H
 
 #include "libcore/index/point_read.h"
 #include "libcore/index/segment_view.h"

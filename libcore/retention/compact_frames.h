@@ -1,7 +1,7 @@
 /* compact_frames.h: rewrites a segment without some of its events, using thinned frames and holes. Works on bytes only;
  * the caller decides which events to remove. FORMAT.md section 4. */
-#ifndef ES_THIN_H
-#define ES_THIN_H
+#ifndef ES_RETENTION_COMPACT_FRAMES_H
+#define ES_RETENTION_COMPACT_FRAMES_H
 
 #include "format/event.h"
 #include "format/segment_format.h"

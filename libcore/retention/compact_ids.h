@@ -1,8 +1,8 @@
 /* compact_ids.h: records the derived ids of the events that a rewritten segment loses (append/removed_ids.h). Every
  * removal ends in such a rewrite, whoever decided it. The records are committed before the new file replaces the old
  * one, so every copy of the log that lacks an event has its record. */
-#ifndef ES_COMPACT_IDS_H
-#define ES_COMPACT_IDS_H
+#ifndef ES_RETENTION_COMPACT_IDS_H
+#define ES_RETENTION_COMPACT_IDS_H
 
 #include "format/event.h"
 #include "libcore/files/handle.h"

@@ -3,9 +3,9 @@
 #include <errno.h>
 #include <fcntl.h>
 
-#include "libcore/os/calls.h"
 #include "libcore/files/compress.h"
 #include "libcore/files/compressed_segment.h"
+#include "libcore/os/calls.h"
 #include "libcore/retention/compact_frames.h"
 #include "libcore/retention/compact_ids.h"
 

@@ -1,7 +1,7 @@
 /* compact_segment.h: rewrites a sealed segment without some of its events, compressed or decompressed, or both. The new
  * file is written, synced, read back from disk, and renamed over the old one. FORMAT.md section 10. */
-#ifndef ES_REWRITE_H
-#define ES_REWRITE_H
+#ifndef ES_RETENTION_COMPACT_SEGMENT_H
+#define ES_RETENTION_COMPACT_SEGMENT_H
 
 #include "libcore/files/handle.h"
 

@@ -4,10 +4,10 @@
 #include <string.h>
 
 #include "format/system_streams.h"
+#include "libcore/fold/fold.h"
 #include "libcore/os/calls.h"
 #include "libcore/query/one_event.h"
 #include "libcore/retention/retention.h"
-#include "libcore/fold/fold.h"
 #include "libcore/snapshot/snapshot.h"
 #include "libcore/subscription/subscription.h"
 

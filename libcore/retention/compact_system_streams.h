@@ -2,12 +2,12 @@
  * decision: compaction removes those that it finds in closed segments. The newest event of a stream is never removed.
  * format/system_streams.c says what is kept of each. Compaction first has subscriptions restate their selectors
  * (es_subs_restate), so that only their newest events remain. */
-#ifndef ES_SUPERSEDED_H
-#define ES_SUPERSEDED_H
+#ifndef ES_RETENTION_COMPACT_SYSTEM_STREAMS_H
+#define ES_RETENTION_COMPACT_SYSTEM_STREAMS_H
 
+#include "libcore/files/handle.h"
 #include "libcore/index/segment_view.h"
 #include "libcore/index/tombstones.h"
-#include "libcore/files/handle.h"
 
 /* Zero-initialized. Caches the result for the last stream. */
 struct es_superseded {

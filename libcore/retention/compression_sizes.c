@@ -2,10 +2,10 @@
 #include <fcntl.h>
 #include <stdlib.h>
 
-#include "libcore/os/calls.h"
 #include "libcore/files/compress.h"
-#include "libcore/log/read_horizon.h"
 #include "libcore/files/segment.h"
+#include "libcore/log/read_horizon.h"
+#include "libcore/os/calls.h"
 #include "libcore/retention/compact_segment.h"
 
 #define SAMPLES 64u /* blocks of a segment that an estimate compresses: 2 MiB */

@@ -1,6 +1,6 @@
 /* erase.h: the part of compaction that concerns archives. */
-#ifndef ES_ERASE_H
-#define ES_ERASE_H
+#ifndef ES_RETENTION_ERASE_H
+#define ES_RETENTION_ERASE_H
 
 #include "libcore/esdb.h"
 

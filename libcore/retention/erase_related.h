@@ -1,6 +1,6 @@
 /* erase_related.h: carries erasures over to the originals and restored copies of the erased events (origin.h). */
-#ifndef ES_ERASE_RELATED_H
-#define ES_ERASE_RELATED_H
+#ifndef ES_RETENTION_ERASE_RELATED_H
+#define ES_RETENTION_ERASE_RELATED_H
 
 #include "libcore/files/handle.h"
 

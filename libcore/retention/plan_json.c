@@ -3,10 +3,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "format/text/json.h"
-#include "format/text/json_path.h"
 #include "format/limits.h"
 #include "format/system_streams.h"
+#include "format/text/json.h"
+#include "format/text/json_path.h"
 #include "libcore/base/buffer_printf.h"
 #include "libcore/base/json_put.h"
 #include "libcore/base/number.h"

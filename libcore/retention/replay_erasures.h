@@ -1,6 +1,6 @@
 /* replay_erasures.h: applies the erasures of one store to another store with the same history. */
-#ifndef ES_ERASURES_H
-#define ES_ERASURES_H
+#ifndef ES_RETENTION_REPLAY_ERASURES_H
+#define ES_RETENTION_REPLAY_ERASURES_H
 
 #include "libcore/files/handle.h"
 

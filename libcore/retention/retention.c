@@ -6,14 +6,14 @@
 
 #include "format/system_streams.h"
 #include "libcore/archive/archive.h"
-#include "libcore/os/calls.h"
-#include "libcore/observe/spans.h"
+#include "libcore/files/segment.h"
 #include "libcore/index/sealed_index.h"
 #include "libcore/index/segment_view.h"
 #include "libcore/index/stream_names.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/log/lock.h"
-#include "libcore/files/segment.h"
+#include "libcore/observe/spans.h"
+#include "libcore/os/calls.h"
 #include "libcore/query/erased_event.h"
 #include "libcore/retention/compact_system_streams.h"
 

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "format/text/json_path.h"
 #include "format/system_streams.h"
+#include "format/text/json_path.h"
 #include "libcore/base/number.h"
 #include "libcore/index/stream_names.h"
 #include "libcore/index/tombstones.h"

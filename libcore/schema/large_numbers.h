@@ -1,7 +1,7 @@
 /* large_numbers.h: jq 1.6 rounds integers from 2^53 on, even those that a program only passes through. These functions
  * note them before an event goes to jq, and put them back into the result. */
-#ifndef ES_LARGE_NUMBERS_H
-#define ES_LARGE_NUMBERS_H
+#ifndef ES_SCHEMA_LARGE_NUMBERS_H
+#define ES_SCHEMA_LARGE_NUMBERS_H
 
 #include "libcore/base/buffer.h"
 #include "libcore/esdb.h"

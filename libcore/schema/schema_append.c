@@ -7,8 +7,8 @@
 #include "format/limits.h"
 #include "format/system_streams.h"
 #include "libcore/append/append.h"
-#include "libcore/os/calls.h"
 #include "libcore/observe/spans.h"
+#include "libcore/os/calls.h"
 #include "libcore/schema/schema.h"
 
 void esdb_set_checking(esdb *db, bool all) {

@@ -6,13 +6,13 @@
 #include <stdlib.h>
 
 #include "format/event.h"
-#include "format/text/json_path.h"
 #include "format/system_streams.h"
+#include "format/text/json_path.h"
+#include "libcore/append/batch.h"
 #include "libcore/base/event_json.h"
 #include "libcore/base/json_put.h"
 #include "libcore/base/number.h"
 #include "libcore/filter/jq_child.h"
-#include "libcore/append/batch.h"
 #include "libcore/index/segment_view.h"
 #include "libcore/schema/large_numbers.h"
 #include "libcore/schema/schema.h"

@@ -7,8 +7,8 @@
 #include "format/system_streams.h"
 #include "format/text/utf8.h"
 #include "libcore/base/json_put.h"
-#include "libcore/os/calls.h"
 #include "libcore/files/handle.h"
+#include "libcore/os/calls.h"
 #include "libcore/schema/schema.h"
 
 /* ---- testing ---- */

@@ -3,8 +3,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "format/text/json_path.h"
 #include "format/system_streams.h"
+#include "format/text/json_path.h"
 #include "libcore/filter/jq_child.h"
 #include "libcore/query/one_event.h"
 #include "libcore/schema/schema.h"

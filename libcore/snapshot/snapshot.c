@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "format/text/json.h"
 #include "format/system_streams.h"
+#include "format/text/json.h"
 #include "libcore/observe/spans.h"
 #include "libcore/query/one_event.h"
 #include "libcore/snapshot/snapshot_codec.h"

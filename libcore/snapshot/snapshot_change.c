@@ -7,8 +7,8 @@
 #include "format/checksum.h"
 #include "format/system_streams.h"
 #include "libcore/base/event_json.h"
-#include "libcore/os/calls.h"
 #include "libcore/observe/spans.h"
+#include "libcore/os/calls.h"
 #include "libcore/snapshot/snapshot.h"
 #include "libcore/snapshot/snapshot_codec.h"
 

@@ -7,15 +7,15 @@
 
 #include "format/limits.h"
 #include "libcore/append/flat_combining.h"
-#include "libcore/os/calls.h"
-#include "libcore/index/directory.h"
-#include "libcore/index/version_cache.h"
 #include "libcore/files/active_segment.h"
 #include "libcore/files/block_cache.h"
 #include "libcore/files/compressed_segment.h"
+#include "libcore/index/directory.h"
+#include "libcore/index/version_cache.h"
 #include "libcore/log/live_handle.h"
 #include "libcore/log/moved.h"
 #include "libcore/log/shared_head.h"
+#include "libcore/os/calls.h"
 
 #define LOCK_TIMEOUT_MS 5000
 

@@ -1,7 +1,7 @@
 /* open.h: opening, creating and closing stores. This is a layer above the index, because closing a handle releases what
  * the index has attached to it. */
-#ifndef ES_OPEN_H
-#define ES_OPEN_H
+#ifndef ES_STORE_OPEN_H
+#define ES_STORE_OPEN_H
 
 #include "libcore/files/handle.h"
 

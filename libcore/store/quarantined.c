@@ -10,9 +10,9 @@
 #include "format/frame.h"
 #include "format/system_streams.h"
 #include "libcore/base/event_json.h"
-#include "libcore/os/calls.h"
 #include "libcore/index/segment_view.h"
 #include "libcore/log/quarantine.h"
+#include "libcore/os/calls.h"
 
 #define RESTORED_KEY "\nrestored_us: "
 

@@ -3,17 +3,17 @@
 #include <stdlib.h>
 
 #include "libcore/append/roll.h"
-#include "libcore/os/calls.h"
-#include "libcore/index/directory.h"
-#include "libcore/index/live.h"
-#include "libcore/index/segment_view.h"
 #include "libcore/files/active_segment.h"
 #include "libcore/files/file_names.h"
 #include "libcore/files/header_repair.h"
+#include "libcore/index/directory.h"
+#include "libcore/index/live.h"
+#include "libcore/index/segment_view.h"
 #include "libcore/log/live_handle.h"
 #include "libcore/log/lock.h"
 #include "libcore/log/recover.h"
 #include "libcore/log/shared_head.h"
+#include "libcore/os/calls.h"
 
 /* ---- derived files ---- */
 

@@ -1,11 +1,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "libcore/os/calls.h"
+#include "libcore/files/segment.h"
 #include "libcore/index/segment_view.h"
 #include "libcore/log/recover.h"
-#include "libcore/files/segment.h"
 #include "libcore/log/shared_head.h"
+#include "libcore/os/calls.h"
 
 struct tally {
     int dir;

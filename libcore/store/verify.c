@@ -7,18 +7,18 @@
 
 #include "format/bytes.h"
 #include "format/checksum.h"
-#include "format/text/json.h"
 #include "format/stream_marks.h"
 #include "format/system_streams.h"
-#include "libcore/os/memory_budget.h"
-#include "libcore/os/calls.h"
+#include "format/text/json.h"
+#include "libcore/files/backup_end.h"
 #include "libcore/index/directory.h"
 #include "libcore/index/sealed_index.h"
 #include "libcore/index/segment_view.h"
-#include "libcore/files/backup_end.h"
 #include "libcore/log/recover.h"
 #include "libcore/log/shared_head.h"
 #include "libcore/log/tail_scan.h"
+#include "libcore/os/calls.h"
+#include "libcore/os/memory_budget.h"
 
 #define PROGRESS_BYTES (16u << 20)
 #define MANY_SLOTS 65536u /* smaller tables fit into the processor's cache */

@@ -4,16 +4,16 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "format/text/json_path.h"
 #include "format/system_streams.h"
+#include "format/text/json_path.h"
 #include "libcore/append/append.h"
 #include "libcore/append/roll.h"
 #include "libcore/base/json_put.h"
 #include "libcore/base/number.h"
-#include "libcore/os/calls.h"
 #include "libcore/index/copy_source.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/log/quarantine.h"
+#include "libcore/os/calls.h"
 #include "libcore/query/erased_event.h"
 #include "libcore/query/hidden.h"
 #include "libcore/query/lookup.h"

@@ -1,6 +1,6 @@
 /* delete.h: deletes, undeletes and truncates streams. */
-#ifndef ES_DELETE_H
-#define ES_DELETE_H
+#ifndef ES_STREAM_DELETE_H
+#define ES_STREAM_DELETE_H
 
 #include "libcore/esdb.h"
 

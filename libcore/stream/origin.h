@@ -8,8 +8,8 @@
  *
  * Streams are named by a hash, so nothing remains of the name of a permanently deleted one. The range of the original
  * times distinguishes the events from others that have the same versions in another history. */
-#ifndef ES_ORIGIN_H
-#define ES_ORIGIN_H
+#ifndef ES_STREAM_ORIGIN_H
+#define ES_STREAM_ORIGIN_H
 
 #include "libcore/base/buffer.h"
 #include "libcore/files/handle.h"

@@ -2,8 +2,8 @@
  * comparing the clocks of two hosts: a lease of another node has expired once this handle has seen no newer one for its
  * whole length. */
 
-#include "libcore/os/calls.h"
 #include "libcore/files/raft_state.h"
+#include "libcore/os/calls.h"
 #include "libcore/subscription/subscription.h"
 
 #define POLL_MS 100

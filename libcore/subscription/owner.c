@@ -1,7 +1,7 @@
 /* owner.c: which names are valid, and whether one belongs to a projection or to consumers. Neither may hold,
  * move or change what is the other's. */
-#include "format/text/json_path.h"
 #include "format/system_streams.h"
+#include "format/text/json_path.h"
 #include "format/text/utf8.h"
 #include "libcore/base/number.h"
 #include "libcore/index/segment_view.h"

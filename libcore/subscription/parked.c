@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "format/text/json_path.h"
 #include "format/system_streams.h"
+#include "format/text/json_path.h"
 #include "format/text/utf8.h"
 #include "libcore/base/json_put.h"
 #include "libcore/base/number.h"

@@ -1,6 +1,6 @@
 /* parked.h: events that could not be delivered: "$parked:NAME". FORMAT.md, "Subscriptions". */
-#ifndef ES_PARKED_H
-#define ES_PARKED_H
+#ifndef ES_SUBSCRIPTION_PARKED_H
+#define ES_SUBSCRIPTION_PARKED_H
 
 #include "libcore/esdb.h"
 

@@ -8,10 +8,10 @@
 #include "format/checksum.h"
 #include "format/system_streams.h"
 #include "libcore/base/json_put.h"
-#include "libcore/os/calls.h"
-#include "libcore/observe/spans.h"
 #include "libcore/log/commit.h"
 #include "libcore/log/shared_head.h"
+#include "libcore/observe/spans.h"
+#include "libcore/os/calls.h"
 #include "libcore/query/one_event.h"
 #include "libcore/subscription/parked.h"
 

@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "format/checksum.h"
-#include "format/text/json_path.h"
 #include "format/system_streams.h"
+#include "format/text/json_path.h"
 #include "format/text/utf8.h"
 #include "libcore/append/append.h"
 #include "libcore/base/error.h"

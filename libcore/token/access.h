@@ -1,7 +1,7 @@
 /* access.h: a store's trusted issuers and revocations: the events of "$tokens" (FORMAT.md, "Trust and revocations").
  * Scavenging never removes them. */
-#ifndef ES_ACCESS_H
-#define ES_ACCESS_H
+#ifndef ES_TOKEN_ACCESS_H
+#define ES_TOKEN_ACCESS_H
 
 #include "libcore/token/did_key.h"
 

@@ -1,6 +1,6 @@
 /* did_key.h: Ed25519 public keys as did:key identifiers: "did:key:z", then the bytes ed 01 and the key in base 58. */
-#ifndef ES_DID_KEY_H
-#define ES_DID_KEY_H
+#ifndef ES_TOKEN_DID_KEY_H
+#define ES_TOKEN_DID_KEY_H
 
 #include "libcore/esdb.h"
 

@@ -1,6 +1,6 @@
 /* grant.h: the syntax of actions and resources, and what a grant covers. */
-#ifndef ES_GRANT_H
-#define ES_GRANT_H
+#ifndef ES_TOKEN_GRANT_H
+#define ES_TOKEN_GRANT_H
 
 #include "format/limits.h"
 #include "libcore/token/did_key.h"

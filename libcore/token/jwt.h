@@ -1,6 +1,6 @@
 /* jwt.h: a decoded token, and the checks that need no store. */
-#ifndef ES_JWT_H
-#define ES_JWT_H
+#ifndef ES_TOKEN_JWT_H
+#define ES_TOKEN_JWT_H
 
 #include "libcore/token/did_key.h"
 

@@ -1,6 +1,6 @@
 /* key_file.h: a secret key in memory. The public functions are in esdb/tokens.h. */
-#ifndef ES_KEY_FILE_H
-#define ES_KEY_FILE_H
+#ifndef ES_TOKEN_KEY_FILE_H
+#define ES_TOKEN_KEY_FILE_H
 
 #include <sodium.h>
 

@@ -1,6 +1,6 @@
 /* logging.h: the daemon's log, as plain lines or JSON. */
-#ifndef RD_LOGGING_H
-#define RD_LOGGING_H
+#ifndef RD_COMMON_LOGGING_H
+#define RD_COMMON_LOGGING_H
 
 struct rd_daemon_options;
 

@@ -1,6 +1,6 @@
 /* name_list.h: names of nodes as text, in options such as --expect a,b,c and in messages. */
-#ifndef RD_NAME_LIST_H
-#define RD_NAME_LIST_H
+#ifndef RD_COMMON_NAME_LIST_H
+#define RD_COMMON_NAME_LIST_H
 
 #include "replicate/common/node_config.h"
 

@@ -14,8 +14,8 @@
 
 #include "format/text/utf8.h"
 #include "libcore/base/error.h"
-#include "libcore/os/calls.h"
 #include "libcore/files/settings.h"
+#include "libcore/os/calls.h"
 
 #define DEPTH_MAX 32
 #define NAME_LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"

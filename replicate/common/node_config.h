@@ -1,6 +1,6 @@
 /* node_config.h: the configuration of a node, a YAML file described in esdb-raftd(8). Parsing does no I/O. */
-#ifndef RD_CONFIG_H
-#define RD_CONFIG_H
+#ifndef RD_COMMON_NODE_CONFIG_H
+#define RD_COMMON_NODE_CONFIG_H
 
 #include <sys/socket.h>
 

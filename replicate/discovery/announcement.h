@@ -8,8 +8,8 @@
  *    32  32  its public key
  *    64      "NAME HOST:PORT"
  *   end  32  HMAC-SHA-256 of all that precedes it */
-#ifndef RD_ANNOUNCEMENT_H
-#define RD_ANNOUNCEMENT_H
+#ifndef RD_DISCOVERY_ANNOUNCEMENT_H
+#define RD_DISCOVERY_ANNOUNCEMENT_H
 
 #include "replicate/common/node_config.h"
 

@@ -24,8 +24,8 @@
 #include "format/bytes.h"
 #include "format/head.h"
 #include "libcore/base/error.h"
-#include "replicate/discovery/discovery.h"
 #include "replicate/common/name_list.h"
+#include "replicate/discovery/discovery.h"
 
 #define AGREEMENT "founding" /* in raft/: a roster of the founders, with the proposed incarnation */
 #define NONCE_SIZE 16u

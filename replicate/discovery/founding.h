@@ -1,7 +1,7 @@
 /* founding.h: --expect: the named nodes found a cluster once all of them are empty and agree. founding.c has the
  * protocol. */
-#ifndef RD_FOUNDING_H
-#define RD_FOUNDING_H
+#ifndef RD_DISCOVERY_FOUNDING_H
+#define RD_DISCOVERY_FOUNDING_H
 
 #include "replicate/node/daemon_internal.h"
 

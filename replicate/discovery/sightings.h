@@ -1,7 +1,7 @@
 /* sightings.h: where discovery would find nodes at this moment. --recover needs that before the event loop runs, since
  * the addresses in its book may be out of date. */
-#ifndef RD_SIGHTINGS_H
-#define RD_SIGHTINGS_H
+#ifndef RD_DISCOVERY_SIGHTINGS_H
+#define RD_DISCOVERY_SIGHTINGS_H
 
 #include "replicate/discovery/discovery_search.h"
 

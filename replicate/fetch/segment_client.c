@@ -14,8 +14,8 @@
 
 #include "libcore/base/error.h"
 #include "libcore/os/calls.h"
-#include "replicate/node/daemon_internal.h"
 #include "replicate/fetch/segment_protocol.h"
+#include "replicate/node/daemon_internal.h"
 
 #define PATIENCE_MS 3000u /* without any answer from a peer */
 #define REST_MS 500u      /* after all peers were asked without success */

@@ -1,7 +1,7 @@
 /* segment_protocol.h: messages with which a node that is far behind fetches segments from a peer: first the manifest, a
  * list of segments, then their contents in chunks. No I/O. WIRE.md section 5; segment_protocol.c defines the encoding. */
-#ifndef RD_SEGMENT_PROTOCOL_H
-#define RD_SEGMENT_PROTOCOL_H
+#ifndef RD_FETCH_SEGMENT_PROTOCOL_H
+#define RD_FETCH_SEGMENT_PROTOCOL_H
 
 #include "libcore/replica/segment_check.h"
 #include "replicate/raft/message.h"

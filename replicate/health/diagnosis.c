@@ -2,8 +2,8 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "replicate/health/health.h"
 #include "replicate/common/name_list.h"
+#include "replicate/health/health.h"
 
 bool rd_diagnose(struct rd_diagnosis *out, const char *format, ...) {
     va_list args;

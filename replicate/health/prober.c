@@ -12,8 +12,8 @@
 #include <string.h>
 
 #include "format/bytes.h"
-#include "replicate/health/health.h"
 #include "replicate/fetch/segment_protocol.h"
+#include "replicate/health/health.h"
 
 enum { RD_PROBE = 40, RD_REPORT = 41 };
 #define PROBE_SIZE 24u

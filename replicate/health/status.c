@@ -4,8 +4,8 @@
 
 #include "libcore/base/buffer_printf.h"
 #include "libcore/os/calls.h"
-#include "replicate/node/daemon_internal.h"
 #include "replicate/health/health.h"
+#include "replicate/node/daemon_internal.h"
 
 static const char *role_of(const struct rd_daemon *d) {
     return d->leads ? "leader" : d->leader ? "follower" : "candidate";

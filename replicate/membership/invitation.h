@@ -4,8 +4,8 @@
  *   "esdb_invitation": 1, "node": NAME, "store_id": UUID, "secret_key": KEY, "election_timeout_ms": N, "heartbeat_ms": N
  *
  * Without secret_key, it is only good for the node that has the key that the roster lists for NAME. */
-#ifndef RD_INVITATION_H
-#define RD_INVITATION_H
+#ifndef RD_MEMBERSHIP_INVITATION_H
+#define RD_MEMBERSHIP_INVITATION_H
 
 #include "replicate/membership/roster.h"
 

@@ -8,10 +8,10 @@
 
 #include "libcore/base/error.h"
 #include "libcore/base/number.h"
-#include "libcore/os/calls.h"
 #include "libcore/files/settings.h"
-#include "replicate/net/call.h"
+#include "libcore/os/calls.h"
 #include "replicate/membership/invitation.h"
+#include "replicate/net/call.h"
 #include "replicate/net/net.h"
 
 #define CALL_MS 2000u

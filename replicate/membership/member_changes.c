@@ -11,8 +11,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "replicate/node/daemon_internal.h"
 #include "replicate/common/name_list.h"
+#include "replicate/node/daemon_internal.h"
 #include "replicate/node/observe.h"
 
 /* ---- quorums ---- */

@@ -9,8 +9,8 @@
 
 #include "format/bytes.h"
 #include "libcore/base/error.h"
-#include "replicate/node/daemon_internal.h"
 #include "replicate/common/name_list.h"
+#include "replicate/node/daemon_internal.h"
 
 #define SILENT_MS 1000u /* a node that has sent nothing for this long is not responding, */
 #define SILENT_BEATS 4u /* unless heartbeats are rarer than that */

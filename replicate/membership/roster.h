@@ -9,8 +9,8 @@
  * Members that are false or empty are omitted, and unknown ones ignored. An event has no incarnation and version, and
  * lists only the records that it replaces. Its data never begins with {"name":, which version 0.1 would take for a
  * request to add that node again. */
-#ifndef RD_ROSTER_H
-#define RD_ROSTER_H
+#ifndef RD_MEMBERSHIP_ROSTER_H
+#define RD_MEMBERSHIP_ROSTER_H
 
 #include "replicate/common/node_config.h"
 

@@ -2,8 +2,8 @@
  *
  * A key proves who a node is. An address is only a hint: the net tries each one until the handshake succeeds. An entry
  * keeps its index, by which the rest of the daemon refers to the peer. contacts.c fills the book. */
-#ifndef RD_BOOK_H
-#define RD_BOOK_H
+#ifndef RD_NET_BOOK_H
+#define RD_NET_BOOK_H
 
 #include "replicate/common/node_config.h"
 

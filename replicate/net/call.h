@@ -1,7 +1,7 @@
 /* call.h: a single request to a running node, answered on the same connection. A node makes calls before it takes part
  * in the cluster: to join it, and to recover it. They block. WIRE.md section 5. */
-#ifndef RD_CALL_H
-#define RD_CALL_H
+#ifndef RD_NET_CALL_H
+#define RD_NET_CALL_H
 
 #include "replicate/membership/roster.h"
 

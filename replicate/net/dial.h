@@ -1,6 +1,6 @@
 /* dial.h: tries the addresses of a peer in turn, and keeps track of why they fail. */
-#ifndef RD_DIAL_H
-#define RD_DIAL_H
+#ifndef RD_NET_DIAL_H
+#define RD_NET_DIAL_H
 
 #include <netdb.h>
 #include <stdbool.h>

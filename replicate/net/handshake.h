@@ -11,8 +11,8 @@
  *
  * Any invalid input leads to FAILED: nothing is sent, and the connection must be closed.
  */
-#ifndef RD_HANDSHAKE_H
-#define RD_HANDSHAKE_H
+#ifndef RD_NET_HANDSHAKE_H
+#define RD_NET_HANDSHAKE_H
 
 #include <sodium.h>
 

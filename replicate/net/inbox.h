@@ -1,6 +1,6 @@
 /* inbox.h: reassembles messages from the encrypted records of a connection. No I/O. */
-#ifndef RD_INBOX_H
-#define RD_INBOX_H
+#ifndef RD_NET_INBOX_H
+#define RD_NET_INBOX_H
 
 #include "libcore/base/buffer.h"
 #include "replicate/net/handshake.h"

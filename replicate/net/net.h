@@ -11,8 +11,8 @@
 
 #include <uv.h>
 
-#include "replicate/net/book.h"
 #include "replicate/membership/roster.h"
+#include "replicate/net/book.h"
 
 struct rd_net;
 

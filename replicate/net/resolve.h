@@ -1,7 +1,7 @@
 /* resolve.h: host name resolution. Since it can block for long and cannot be interrupted, each look-up runs in its own
  * thread, which does not delay the end of the process. */
-#ifndef RD_LOOKUP_H
-#define RD_LOOKUP_H
+#ifndef RD_NET_RESOLVE_H
+#define RD_NET_RESOLVE_H
 
 #include <netdb.h>
 #include <stdbool.h>

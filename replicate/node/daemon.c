@@ -6,11 +6,11 @@
 #include <stdlib.h>
 
 #include "libcore/base/error.h"
-#include "replicate/node/daemon_internal.h"
+#include "replicate/common/logging.h"
 #include "replicate/discovery/discovery.h"
 #include "replicate/discovery/founding.h"
 #include "replicate/health/health.h"
-#include "replicate/common/logging.h"
+#include "replicate/node/daemon_internal.h"
 #include "replicate/node/observe.h"
 
 #define HOUSEKEEPING_MS 50

@@ -34,8 +34,8 @@
  *   net.c               connections between nodes (../WIRE.md): net_connect.c (retries), resolve.c (asynchronous DNS), dial.c (choice of
  *                       address), handshake.c (authentication, encryption), inbox.c (reassembly of messages)
  *   outgoing.c          merges and sends consensus messages */
-#ifndef RD_DAEMON_H
-#define RD_DAEMON_H
+#ifndef RD_NODE_DAEMON_H
+#define RD_NODE_DAEMON_H
 
 #include "replicate/common/node_config.h"
 

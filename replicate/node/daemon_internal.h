@@ -1,10 +1,10 @@
 /* daemon_internal.h: interfaces between the parts of the daemon. */
-#ifndef RD_DAEMON_INTERNAL_H
-#define RD_DAEMON_INTERNAL_H
+#ifndef RD_NODE_DAEMON_INTERNAL_H
+#define RD_NODE_DAEMON_INTERNAL_H
 
 #include "libcore/base/buffer.h"
-#include "replicate/node/daemon.h"
 #include "replicate/net/net.h"
+#include "replicate/node/daemon.h"
 #include "replicate/storage/node_log.h"
 #include "replicate/storage/node_store.h"
 

@@ -3,10 +3,10 @@
 
 #include "format/bytes.h"
 #include "libcore/append/append_wire.h"
-#include "replicate/node/daemon_internal.h"
 #include "replicate/discovery/founding.h"
-#include "replicate/health/health.h"
 #include "replicate/fetch/segment_protocol.h"
+#include "replicate/health/health.h"
+#include "replicate/node/daemon_internal.h"
 
 static size_t size_max(void *context, unsigned type) {
     (void)context;

@@ -1,6 +1,6 @@
 /* observe.h: telemetry of the node, and what it does under memory pressure. */
-#ifndef RD_OBSERVE_H
-#define RD_OBSERVE_H
+#ifndef RD_NODE_OBSERVE_H
+#define RD_NODE_OBSERVE_H
 
 #include <stdbool.h>
 

@@ -9,10 +9,10 @@
 
 #include "format/system_streams.h"
 #include "libcore/base/error.h"
-#include "replicate/net/call.h"
-#include "replicate/node/daemon_internal.h"
 #include "replicate/common/name_list.h"
 #include "replicate/discovery/sightings.h"
+#include "replicate/net/call.h"
+#include "replicate/node/daemon_internal.h"
 
 /* Where a node's log ends. */
 struct log_end {

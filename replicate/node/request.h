@@ -1,6 +1,6 @@
 /* request.h: an append in progress; shared by requests.c, which describes its states, and submit.c. */
-#ifndef RD_REQUEST_H
-#define RD_REQUEST_H
+#ifndef RD_NODE_REQUEST_H
+#define RD_NODE_REQUEST_H
 
 #include "replicate/node/daemon_internal.h"
 

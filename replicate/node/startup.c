@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "libcore/base/error.h"
-#include "replicate/node/daemon_internal.h"
 #include "replicate/membership/invitation.h"
+#include "replicate/node/daemon_internal.h"
 
 const char *rd_own_command(const struct rd_daemon *d, char out[RD_COMMAND_SIZE]) {
     const struct rd_daemon_options *o = d->options;

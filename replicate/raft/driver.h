@@ -23,8 +23,8 @@
  *   probe.c         confirmation of leadership for linearizable reads
  *   full_disk.c     receiving frames when space is short
  *   message.c       the encoding of messages */
-#ifndef REP_DRIVER_H
-#define REP_DRIVER_H
+#ifndef REP_RAFT_DRIVER_H
+#define REP_RAFT_DRIVER_H
 
 #include "replicate/raft/message.h"
 

@@ -12,8 +12,8 @@
  *   D1  stored <= synced, stored <= last, committed <= synced <= last
  *   D2  committed never decreases, and nothing at or below it is ever cut
  *   D3  at most one persisted report per step, strictly increasing, never while installing */
-#ifndef REP_DRIVER_INTERNAL_H
-#define REP_DRIVER_INTERNAL_H
+#ifndef REP_RAFT_DRIVER_INTERNAL_H
+#define REP_RAFT_DRIVER_INTERNAL_H
 
 #include <raft.h>
 

@@ -3,8 +3,8 @@
  *
  * A message does not name its sender: the receiver knows it from the authenticated connection, and passes its id to the
  * driver together with the message. */
-#ifndef REP_MESSAGE_H
-#define REP_MESSAGE_H
+#ifndef REP_RAFT_MESSAGE_H
+#define REP_RAFT_MESSAGE_H
 
 #include <stdbool.h>
 #include <stddef.h>

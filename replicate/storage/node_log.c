@@ -6,13 +6,13 @@
 #include <sys/stat.h>
 
 #include "format/frame.h"
-#include "libcore/store/open.h"
 #include "libcore/append/roll.h"
 #include "libcore/base/error.h"
 #include "libcore/base/number.h"
 #include "libcore/os/calls.h"
 #include "libcore/replica/replica.h"
 #include "libcore/replica/segment_check.h"
+#include "libcore/store/open.h"
 #include "replicate/storage/node_store.h"
 
 /* Frames before the committed one from which slow peers can catch up; 72 bytes each at startup. */

@@ -1,6 +1,6 @@
 /* node_log.h: the store of a node as used by the daemon: the raft log is the event log. */
-#ifndef RD_LOG_H
-#define RD_LOG_H
+#ifndef RD_STORAGE_NODE_LOG_H
+#define RD_STORAGE_NODE_LOG_H
 
 #include "libcore/esdb.h"
 #include "replicate/raft/driver.h"

@@ -1,6 +1,6 @@
 /* node_store.h: the store's directory before it is opened: identifying, creating, converting and replacing it. */
-#ifndef RD_NODE_STORE_H
-#define RD_NODE_STORE_H
+#ifndef RD_STORAGE_NODE_STORE_H
+#define RD_STORAGE_NODE_STORE_H
 
 #include "libcore/esdb.h"
 

@@ -5,8 +5,8 @@
 #include <strings.h>
 #include <time.h>
 
-#include "serve/http/server.h"
 #include "format/system_streams.h"
+#include "serve/http/server.h"
 
 #define NAMES_MAX 256 /* streams that one request may name */
 
@@ -24,32 +24,32 @@ static uint64_t clock_ms(void) {
     return (uint64_t)t.tv_sec * 1000 + (uint64_t)t.tv_nsec / 1000000;
 }
 
-void cmd_http_drop_grants(struct http_grants *g) {
+void sv_drop_grants(struct http_grants *g) {
     if (!g || --g->users > 0)
         return;
     esdb_token_free(g->token);
     free(g);
 }
 
-const esdb_token *cmd_http_token(const struct http_request *r) {
-    const struct http_grants *g = cmd_http_exchange(r)->grants;
+const esdb_token *sv_token(const struct http_request *r) {
+    const struct http_grants *g = sv_exchange(r)->grants;
 
     return g ? g->token : NULL;
 }
 
-const char *cmd_http_client(const struct http_request *r) {
-    return cmd_http_token(r) ? esdb_token_link(cmd_http_token(r), 0)->issuer : "";
+const char *sv_client(const struct http_request *r) {
+    return sv_token(r) ? esdb_token_link(sv_token(r), 0)->issuer : "";
 }
 
-char *cmd_http_authority(const struct http_request *r) {
+char *sv_authority(const struct http_request *r) {
     const struct esdb_token_link *link = NULL;
     struct http_buffer text = {0};
 
-    for (size_t i = 0; cmd_http_token(r) && esdb_token_link(cmd_http_token(r), i); i++)
-        link = esdb_token_link(cmd_http_token(r), i);
-    cmd_http_printf(&text, "%s%s", link ? link->issuer : "", link ? link->audience : "");
+    for (size_t i = 0; sv_token(r) && esdb_token_link(sv_token(r), i); i++)
+        link = esdb_token_link(sv_token(r), i);
+    sv_printf(&text, "%s%s", link ? link->issuer : "", link ? link->audience : "");
     for (size_t i = 0; link && i < link->grant_count; i++)
-        cmd_http_printf(&text, "\n%s\n%s", link->grants[i].action, link->grants[i].resource);
+        sv_printf(&text, "\n%s\n%s", link->grants[i].action, link->grants[i].resource);
     return text.at;
 }
 
@@ -61,67 +61,66 @@ static bool is_system(struct esdb_text name, bool is_pattern) {
     return fmt_is_system((struct esdb_text){name.at + at, name.len - at});
 }
 
-bool cmd_http_refuse_system(struct http_request *r, struct esdb_text name) {
-    return cmd_http_problem(r, 403, 7, "%.*s: system streams are not available over HTTP", (int)name.len, name.at);
+bool sv_refuse_system(struct http_request *r, struct esdb_text name) {
+    return sv_problem(r, 403, 7, "%.*s: system streams are not available over HTTP", (int)name.len, name.at);
 }
 
-bool cmd_http_may(const struct http_request *r, enum esdb_action action, struct esdb_text name) {
-    return !is_system(name, false) && (!cmd_http_token(r) || esdb_token_allows(cmd_http_token(r), action, name));
+bool sv_may(const struct http_request *r, enum esdb_action action, struct esdb_text name) {
+    return !is_system(name, false) && (!sv_token(r) || esdb_token_allows(sv_token(r), action, name));
 }
 
-bool cmd_http_allow(struct http_request *r, enum esdb_action action, struct esdb_text name) {
-    if (cmd_http_may(r, action, name))
+bool sv_allow(struct http_request *r, enum esdb_action action, struct esdb_text name) {
+    if (sv_may(r, action, name))
         return true;
     if (is_system(name, false))
-        return cmd_http_refuse_system(r, name);
-    return cmd_http_problem(r, 403, 7, "the token does not allow %s%s%.*s", esdb_action_name(action),
-                            name.len > 0 ? " on " : "", (int)name.len, name.at);
+        return sv_refuse_system(r, name);
+    return sv_problem(r, 403, 7, "the token does not allow %s%s%.*s", esdb_action_name(action),
+                      name.len > 0 ? " on " : "", (int)name.len, name.at);
 }
 
-bool cmd_http_allow_pattern(struct http_request *r, enum esdb_action action, struct esdb_text pattern) {
+bool sv_allow_pattern(struct http_request *r, enum esdb_action action, struct esdb_text pattern) {
     if (is_system(pattern, true))
-        return cmd_http_refuse_system(r, pattern);
-    return !cmd_http_token(r) || esdb_token_allows_pattern(cmd_http_token(r), action, pattern) ||
-           cmd_http_problem(r, 403, 7, "the token does not allow %s on %.*s", esdb_action_name(action),
-                            (int)pattern.len, pattern.at);
+        return sv_refuse_system(r, pattern);
+    return !sv_token(r) || esdb_token_allows_pattern(sv_token(r), action, pattern) ||
+           sv_problem(r, 403, 7, "the token does not allow %s on %.*s", esdb_action_name(action), (int)pattern.len,
+                      pattern.at);
 }
 
-bool cmd_http_allow_named(struct http_request *r, enum esdb_action action) {
+bool sv_allow_named(struct http_request *r, enum esdb_action action) {
     struct esdb_text streams[NAMES_MAX];
     struct esdb_query q = {.streams = streams};
-    const char *name, *link = cmd_http_parameter(r, "link");
+    const char *name, *link = sv_parameter(r, "link");
 
-    q.flags = (cmd_http_parameter(r, "all") ? ESDB_ALL : 0) | (cmd_http_parameter(r, "regex") ? ESDB_REGEX : 0) |
-              (cmd_http_parameter(r, "literal") ? ESDB_LITERAL : 0);
+    q.flags = (sv_parameter(r, "all") ? ESDB_ALL : 0) | (sv_parameter(r, "regex") ? ESDB_REGEX : 0) |
+              (sv_parameter(r, "literal") ? ESDB_LITERAL : 0);
     if (q.flags & ESDB_REGEX && q.flags & ESDB_LITERAL)
-        return cmd_http_invalid(r, "--regex and --literal are mutually exclusive");
-    if (link && (q.flags || cmd_http_parameter(r, "stream")))
-        return cmd_http_invalid(r, "--link cannot be used with a STREAM, --all, --system, --literal or --regex");
+        return sv_invalid(r, "--regex and --literal are mutually exclusive");
+    if (link && (q.flags || sv_parameter(r, "stream")))
+        return sv_invalid(r, "--link cannot be used with a STREAM, --all, --system, --literal or --regex");
     if (link && r->db && action == ESDB_STREAM_READ)
-        return cmd_http_allow_link(r, cmd_text(link));
-    for (size_t at = 0; (name = cmd_http_next_parameter(r, "stream", &at)) != NULL;) {
+        return sv_allow_link(r, cmd_text(link));
+    for (size_t at = 0; (name = sv_next_parameter(r, "stream", &at)) != NULL;) {
         if (q.stream_count == NAMES_MAX)
-            return cmd_http_invalid(r, "more than %d streams; use a pattern", NAMES_MAX);
+            return sv_invalid(r, "more than %d streams; use a pattern", NAMES_MAX);
         streams[q.stream_count++] = cmd_text(name);
     }
-    return cmd_http_allow_query(r, action, &q);
+    return sv_allow_query(r, action, &q);
 }
 
-bool cmd_http_may_all(const struct http_request *r, enum esdb_action action) {
-    return !cmd_http_token(r) || esdb_token_allows_pattern(cmd_http_token(r), action, cmd_text("*"));
+bool sv_may_all(const struct http_request *r, enum esdb_action action) {
+    return !sv_token(r) || esdb_token_allows_pattern(sv_token(r), action, cmd_text("*"));
 }
 
-bool cmd_http_may_named(const struct http_request *r, enum esdb_action action) {
-    const esdb_token *t = cmd_http_token(r);
+bool sv_may_named(const struct http_request *r, enum esdb_action action) {
+    const esdb_token *t = sv_token(r);
     const char *name;
 
-    if (cmd_http_may_all(r, action))
+    if (sv_may_all(r, action))
         return true;
-    if (!cmd_http_parameter(r, "stream") || cmd_http_parameter(r, "all") || cmd_http_parameter(r, "regex"))
+    if (!sv_parameter(r, "stream") || sv_parameter(r, "all") || sv_parameter(r, "regex"))
         return false;
-    for (size_t at = 0; (name = cmd_http_next_parameter(r, "stream", &at)) != NULL;)
-        if (!(cmd_http_parameter(r, "literal") ? esdb_token_allows : esdb_token_allows_pattern)(t, action,
-                                                                                                cmd_text(name)))
+    for (size_t at = 0; (name = sv_next_parameter(r, "stream", &at)) != NULL;)
+        if (!(sv_parameter(r, "literal") ? esdb_token_allows : esdb_token_allows_pattern)(t, action, cmd_text(name)))
             return false;
     return true;
 }
@@ -131,15 +130,14 @@ static bool allow_route(struct http_request *r) {
 
     switch (r->route->resource) {
     case HTTP_ON_STORE:
-        return cmd_http_allow(r, action, cmd_text(""));
+        return sv_allow(r, action, cmd_text(""));
     case HTTP_ON_STREAM:
     case HTTP_ON_SUBSCRIPTION:
-        return r->names[0] ? cmd_http_allow(r, action, cmd_text(r->names[0]))
-                           : cmd_http_allow_pattern(r, action, cmd_text("*"));
+        return r->names[0] ? sv_allow(r, action, cmd_text(r->names[0])) : sv_allow_pattern(r, action, cmd_text("*"));
     case HTTP_ON_PATTERN:
-        return cmd_http_allow_pattern(r, action, cmd_text(r->names[0]));
+        return sv_allow_pattern(r, action, cmd_text(r->names[0]));
     case HTTP_ON_STREAMS:
-        return cmd_http_allow_named(r, action);
+        return sv_allow_named(r, action);
     default:
         return true;
     }
@@ -147,15 +145,15 @@ static bool allow_route(struct http_request *r) {
 
 static void begin_with_link(struct http_request *r) {
     if (allow_route(r))
-        cmd_http_on_loop(r, r->route->begin);
+        sv_on_loop(r, r->route->begin);
 }
 
 static void begin_route(struct http_request *r) {
-    if (cmd_http_options.read_only && !r->is_head && strcmp(r->route->method, "GET") != 0 &&
+    if (sv_options.read_only && !r->is_head && strcmp(r->route->method, "GET") != 0 &&
         r->route->resource != HTTP_ON_COMMAND)
-        cmd_http_problem(r, 403, 7, "this server is read-only");
-    else if (cmd_http_parameter(r, "link"))
-        cmd_http_work(r, begin_with_link);
+        sv_problem(r, 403, 7, "this server is read-only");
+    else if (sv_parameter(r, "link"))
+        sv_work(r, begin_with_link);
     else if (allow_route(r))
         r->route->begin(r);
 }
@@ -163,23 +161,23 @@ static void begin_route(struct http_request *r) {
 /* ---- tokens ---- */
 
 static const char *bearer_of(const struct http_request *r) {
-    const char *value = cmd_http_header(r, "Authorization");
+    const char *value = sv_header(r, "Authorization");
 
     return value && strncasecmp(value, "Bearer ", 7) == 0 ? value + 7 + strspn(value + 7, " ") : NULL;
 }
 
 static bool refuse_token(struct http_request *r, int rc, const struct esdb_error *err) {
-    return rc == ESDB_EDENIED ? cmd_http_problem(r, 401, 7, "%s", err->text) : cmd_http_fail(r, rc, err);
+    return rc == ESDB_EDENIED ? sv_problem(r, 401, 7, "%s", err->text) : sv_fail(r, rc, err);
 }
 
-bool cmd_http_is_still_admitted(struct http_exchange *x) {
+bool sv_is_still_admitted(struct http_exchange *x) {
     struct esdb_error err = {0};
     esdb_access *access;
     int rc;
 
     if (!x->grants)
         return true;
-    if (!(access = cmd_http_access_of(x)))
+    if (!(access = sv_access_of(x)))
         return false;
     rc = esdb_token_check(access, x->grants->token, clock_ms() / 1000, &err);
     return rc == 0 || refuse_token(&x->r, rc, &err);
@@ -197,33 +195,33 @@ static bool have_same_grants(const esdb_token *a, const esdb_token *b) {
     return true;
 }
 
-bool cmd_http_take_over_token(struct http_request *running, struct http_request *r) {
-    struct http_exchange *x = cmd_http_exchange(running);
-    struct http_grants *g = cmd_http_exchange(r)->grants;
+bool sv_take_over_token(struct http_request *running, struct http_request *r) {
+    struct http_exchange *x = sv_exchange(running);
+    struct http_grants *g = sv_exchange(r)->grants;
 
-    if (running->store != r->store || !have_same_grants(cmd_http_token(running), cmd_http_token(r)))
-        return cmd_http_problem(r, 403, 7, "the token has another issuer or other grants than the first one");
+    if (running->store != r->store || !have_same_grants(sv_token(running), sv_token(r)))
+        return sv_problem(r, 403, 7, "the token has another issuer or other grants than the first one");
     if (g && g != x->renewed && g != x->grants) {
-        cmd_http_drop_grants(x->renewed);
+        sv_drop_grants(x->renewed);
         (x->renewed = g)->users++;
     }
     return true;
 }
 
 static void admit_with_token(struct http_request *r) {
-    struct http_exchange *x = cmd_http_exchange(r);
+    struct http_exchange *x = sv_exchange(r);
     uint64_t end = esdb_token_link(x->grants->token, 0)->expires * 1000, now = clock_ms();
 
     x->grants->users++;
-    cmd_http_drop_grants(x->peer->grants);
+    sv_drop_grants(x->peer->grants);
     x->peer->grants = x->grants;
     x->expires_ms = cmd_now_ms() + (end > now ? end - now : 0) + 1;
     begin_route(r);
 }
 
 static void verify(struct http_request *r) {
-    struct http_exchange *x = cmd_http_exchange(r);
-    esdb_access *access = cmd_http_access_of(x);
+    struct http_exchange *x = sv_exchange(r);
+    esdb_access *access = sv_access_of(x);
     struct esdb_error err = {0};
     esdb_token *token;
     int rc;
@@ -236,60 +234,59 @@ static void verify(struct http_request *r) {
     }
     x->grants = cmd_alloc(sizeof *x->grants);
     *x->grants = (struct http_grants){token, r->store, 1};
-    cmd_http_on_loop(r, admit_with_token);
+    sv_on_loop(r, admit_with_token);
 }
 
 /* ---- clients without a token ---- */
 
 static bool is_own_origin(const struct http_exchange *x, const char *origin) {
-    const char *host = cmd_http_header(&x->r, "Host"), *rest = strstr(origin, "://");
+    const char *host = sv_header(&x->r, "Host"), *rest = strstr(origin, "://");
 
     return host && rest && strcasecmp(rest + 3, host) == 0;
 }
 
-bool cmd_http_check_origin(struct http_exchange *x) {
-    const char *origin = cmd_http_header(&x->r, "Origin");
+bool sv_check_origin(struct http_exchange *x) {
+    const char *origin = sv_header(&x->r, "Origin");
     struct http_buffer names = {0};
     size_t i = 0;
 
-    if (cmd_http_options.origin_count > 0)
-        cmd_http_set_header(&x->r, "Vary", "Origin");
+    if (sv_options.origin_count > 0)
+        sv_set_header(&x->r, "Vary", "Origin");
     if (!origin || is_own_origin(x, origin))
         return true;
-    while (i < cmd_http_options.origin_count && strcmp(cmd_http_options.origins[i], origin) != 0)
+    while (i < sv_options.origin_count && strcmp(sv_options.origins[i], origin) != 0)
         i++;
-    if (i == cmd_http_options.origin_count)
-        return cmd_http_problem(&x->r, 403, 7, "the origin %.200s is not allowed; see --allow-origin", origin);
-    cmd_http_printf(&names, "ETag, Esdb-Version, Esdb-Message, Retry-After, WWW-Authenticate");
+    if (i == sv_options.origin_count)
+        return sv_problem(&x->r, 403, 7, "the origin %.200s is not allowed; see --allow-origin", origin);
+    sv_printf(&names, "ETag, Esdb-Version, Esdb-Message, Retry-After, WWW-Authenticate");
     if (x->r.route && x->r.route->exposes)
-        cmd_http_printf(&names, ", %s", x->r.route->exposes);
-    cmd_http_set_header(&x->r, "Access-Control-Allow-Origin", origin);
-    cmd_http_set_header(&x->r, "Access-Control-Expose-Headers", names.at);
-    cmd_http_release_buffer(&names);
+        sv_printf(&names, ", %s", x->r.route->exposes);
+    sv_set_header(&x->r, "Access-Control-Allow-Origin", origin);
+    sv_set_header(&x->r, "Access-Control-Expose-Headers", names.at);
+    sv_release_buffer(&names);
     return true;
 }
 
 /* Returns why the client needs a token; NULL: it does not. A browser or a proxy of the server's user acts for others. */
 static const char *why_token(struct http_exchange *x) {
-    const char *host = cmd_http_header(&x->r, "Host"), *origin = cmd_http_header(&x->r, "Origin");
+    const char *host = sv_header(&x->r, "Host"), *origin = sv_header(&x->r, "Origin");
 
-    if (cmd_http_options.without_token)
+    if (sv_options.without_token)
         return NULL;
-    cmd_http_identify(x->peer);
+    sv_identify(x->peer);
     if (x->peer->kind != HTTP_PEER_OWNER)
         return x->peer->kind == HTTP_PEER_LOCAL ? "from other users" : "from other hosts";
-    if (host && !x->peer->is_unix && !cmd_http_is_local_host(host)) /* DNS rebinding */
+    if (host && !x->peer->is_unix && !sv_is_local_host(host)) /* DNS rebinding */
         return "unless the Host is localhost or a loopback address";
     if (origin && !is_own_origin(x, origin))
         return "from other origins";
-    if (cmd_http_header(&x->r, "Forwarded") || cmd_http_header(&x->r, "X-Forwarded-For") ||
-        cmd_http_header(&x->r, "Via"))
+    if (sv_header(&x->r, "Forwarded") || sv_header(&x->r, "X-Forwarded-For") || sv_header(&x->r, "Via"))
         return "through a proxy";
     return NULL;
 }
 
-void cmd_http_admit(struct http_request *r) {
-    struct http_exchange *x = cmd_http_exchange(r);
+void sv_admit(struct http_request *r) {
+    struct http_exchange *x = sv_exchange(r);
     struct http_grants *known = x->peer->grants;
     const char *bearer = bearer_of(r), *why;
 
@@ -299,11 +296,11 @@ void cmd_http_admit(struct http_request *r) {
         (x->grants = known)->users++;
         admit_with_token(r);
     } else if (bearer) {
-        cmd_http_work(r, verify);
-    } else if (cmd_http_header(r, "Authorization")) {
-        cmd_http_problem(r, 401, 7, "the Authorization header must be: Bearer TOKEN");
+        sv_work(r, verify);
+    } else if (sv_header(r, "Authorization")) {
+        sv_problem(r, 401, 7, "the Authorization header must be: Bearer TOKEN");
     } else if ((why = why_token(x)) != NULL) {
-        cmd_http_problem(r, 401, 7, "a token is required %s; see esdb-token(1)", why);
+        sv_problem(r, 401, 7, "a token is required %s; see esdb-token(1)", why);
     } else {
         begin_route(r);
     }

@@ -5,8 +5,8 @@
  * records. A single one refuses the whole request: otherwise a count or a filter would tell of it. */
 #include "serve/auth/sources.h"
 
-#include "serve/http/server.h"
 #include "format/system_streams.h"
+#include "serve/http/server.h"
 
 #define LINK_DEPTH_MAX 16 /* of links that select links */
 #define CREATED_ANEW "%s: the link was created anew while it was read"
@@ -35,7 +35,7 @@ struct walk {
 static bool allow_streams(struct walk *w, const struct esdb_query *q);
 
 static struct http_sources *sources_of(const struct http_request *r) {
-    return &cmd_http_exchange(r)->sources;
+    return &sv_exchange(r)->sources;
 }
 
 static size_t link_count(const struct http_sources *s) {
@@ -54,7 +54,7 @@ static bool look_at_log(struct http_request *r, uint64_t *end, int64_t *link_cre
 
     if (rc == 0 && link_creations)
         rc = esdb_stream_version_at(r->db, cmd_text(FMT_LINK_CREATIONS_STREAM), *end, link_creations, &err);
-    return rc == 0 || cmd_http_fail(r, rc, &err);
+    return rc == 0 || sv_fail(r, rc, &err);
 }
 
 /* Comes before a name is looked up, so that no later change is missed. */
@@ -78,10 +78,10 @@ static struct noted_link *note(struct http_request *r, const struct esdb_link_in
             continue;
         if (link_at(s, i)->created_us == link.created_us)
             return link_at(s, i);
-        cmd_http_problem(r, 503, 6, CREATED_ANEW, link.name);
+        sv_problem(r, 503, 6, CREATED_ANEW, link.name);
         return NULL;
     }
-    cmd_http_add(&s->links, (const char *)&link, sizeof link);
+    sv_add(&s->links, (const char *)&link, sizeof link);
     return link_at(s, link_count(s) - 1);
 }
 
@@ -89,8 +89,8 @@ static struct noted_link *note(struct http_request *r, const struct esdb_link_in
 
 /* Returns what is left to check of a range without an end. */
 static struct es_copy_range *rest_of(struct http_request *r, const char *link, const struct es_copy_range *range) {
-    struct http_scans *scans = cmd_http_scans_of(cmd_http_exchange(r));
-    const char *token = esdb_token_link(cmd_http_token(r), 0)->id;
+    struct http_scans *scans = sv_scans_of(sv_exchange(r));
+    const char *token = esdb_token_link(sv_token(r), 0)->id;
     struct http_scan *scan;
 
     for (scan = scans->kept; scan < scans->kept + HTTP_SCANS_KEPT; scan++)
@@ -114,17 +114,16 @@ static bool allow_copies(const struct walk *w, const char *link, struct esdb_tex
     if (w->projection)
         rc = es_projection_first_version(r->db, cmd_text(w->projection), stream, &range.begin, &err);
     if (rc < 0)
-        return cmd_http_fail(r, rc, &err);
+        return sv_fail(r, rc, &err);
     if (rc == 0)
         range.which = ES_COPIES_EVER;
     if (range.end > vouched)
         range.end = vouched;
-    rc = es_token_check_copies(r->db, cmd_http_token(r), stream,
-                               range.end == UINT64_MAX ? rest_of(r, link, &range) : &range, &err);
+    rc = es_token_check_copies(r->db, sv_token(r), stream, range.end == UINT64_MAX ? rest_of(r, link, &range) : &range,
+                               &err);
     if (rc == ESDB_EDENIED)
-        return cmd_http_problem(r, 403, 7, "%s: the token does not cover the copies that an earlier link has made",
-                                link);
-    return rc == 0 || cmd_http_fail(r, rc, &err);
+        return sv_problem(r, 403, 7, "%s: the token does not cover the copies that an earlier link has made", link);
+    return rc == 0 || sv_fail(r, rc, &err);
 }
 
 /* ---- links ---- */
@@ -157,7 +156,7 @@ static bool allow_records(struct walk *w, const struct walk *inner, const esdb_l
 /* A link shows what its sources contain. What is left of one that does not exist may come from any stream. */
 static bool allow_link(struct walk *w, struct esdb_text name) {
     struct http_request *r = w->r;
-    bool is_restricted = !cmd_http_may_all(r, ESDB_STREAM_READ), is_allowed;
+    bool is_restricted = !sv_may_all(r, ESDB_STREAM_READ), is_allowed;
     struct esdb_error err = {0};
     struct esdb_link_info info;
     esdb_selector *sources = NULL;
@@ -166,7 +165,7 @@ static bool allow_link(struct walk *w, struct esdb_text name) {
     int rc;
 
     if (w->depth == LINK_DEPTH_MAX)
-        return cmd_http_problem(r, 403, 7, "%.*s: links are nested too deeply", (int)name.len, name.at);
+        return sv_problem(r, 403, 7, "%.*s: links are nested too deeply", (int)name.len, name.at);
     if (is_restricted && !watch(r))
         return false;
     if ((rc = esdb_link_open(r->db, name, &link, &err)) == 0) {
@@ -180,8 +179,8 @@ static bool allow_link(struct walk *w, struct esdb_text name) {
         is_allowed =
             allow_streams(&inner, esdb_selector_query(sources)) && (!is_restricted || allow_records(w, &inner, link));
     } else {
-        is_allowed = cmd_http_allow_pattern(r, ESDB_STREAM_READ, cmd_text("*")) &&
-                     (rc == ESDB_ENOTFOUND || cmd_http_fail(r, rc, &err));
+        is_allowed =
+            sv_allow_pattern(r, ESDB_STREAM_READ, cmd_text("*")) && (rc == ESDB_ENOTFOUND || sv_fail(r, rc, &err));
     }
     esdb_selector_close(sources);
     esdb_link_close(link);
@@ -193,18 +192,18 @@ static bool allow_streams(struct walk *w, const struct esdb_query *q) {
     bool is_allowed = true;
 
     if (q->flags & ESDB_WITH_SYSTEM)
-        return cmd_http_refuse_system(r, cmd_text("--system"));
+        return sv_refuse_system(r, cmd_text("--system"));
     if (q->stream_count == 0 || q->flags & (ESDB_ALL | ESDB_REGEX))
-        is_allowed = cmd_http_allow_pattern(r, w->action, cmd_text("*"));
+        is_allowed = sv_allow_pattern(r, w->action, cmd_text("*"));
     for (size_t i = 0; is_allowed && i < q->stream_count && !(q->flags & ESDB_REGEX); i++) {
         struct esdb_text name = q->streams[i];
 
         if (r->db && w->action == ESDB_STREAM_READ && fmt_is_link_stream(name))
             is_allowed = allow_link(w, fmt_name_after(name, FMT_LINK_PREFIX));
         else if (q->flags & ESDB_LITERAL)
-            is_allowed = cmd_http_allow(r, w->action, name);
+            is_allowed = sv_allow(r, w->action, name);
         else
-            is_allowed = cmd_http_allow_pattern(r, w->action, name);
+            is_allowed = sv_allow_pattern(r, w->action, name);
     }
     return is_allowed;
 }
@@ -214,43 +213,43 @@ static bool allow_streams(struct walk *w, const struct esdb_query *q) {
 static struct walk begin_walk(struct http_request *r, enum esdb_action action) {
     struct walk w = {r, action, .reach = {0, UINT64_MAX, ES_COPIES_VISIBLE}};
 
-    if (cmd_http_parameter(r, "with-archive"))
+    if (sv_parameter(r, "with-archive"))
         w.reach.which = ES_COPIES_EVER;
-    else if (cmd_http_parameter(r, "as-of"))
+    else if (sv_parameter(r, "as-of"))
         w.reach.which = ES_COPIES_IN_LOG;
     return w;
 }
 
-bool cmd_http_allow_query(struct http_request *r, enum esdb_action action, const struct esdb_query *q) {
+bool sv_allow_query(struct http_request *r, enum esdb_action action, const struct esdb_query *q) {
     struct walk w = begin_walk(r, action);
 
     return allow_streams(&w, q);
 }
 
-bool cmd_http_allow_link(struct http_request *r, struct esdb_text name) {
+bool sv_allow_link(struct http_request *r, struct esdb_text name) {
     struct walk w = begin_walk(r, ESDB_STREAM_READ);
 
     return allow_link(&w, name);
 }
 
-bool cmd_http_allow_version(struct http_request *r, struct esdb_text stream, uint64_t version) {
+bool sv_allow_version(struct http_request *r, struct esdb_text stream, uint64_t version) {
     struct walk w = {r, ESDB_STREAM_READ, .reach = {version, version + 1, ES_COPIES_EVER}};
 
     return allow_streams(&w, &(struct esdb_query){.streams = &stream, .stream_count = 1, .flags = ESDB_LITERAL});
 }
 
-bool cmd_http_watch_subscription(struct http_request *r) {
-    if (cmd_http_is_owner(r))
+bool sv_watch_subscription(struct http_request *r) {
+    if (sv_is_owner(r))
         return true;
     sources_of(r)->subscription = r->names[0];
     return watch(r);
 }
 
-void cmd_http_unwatch_subscription(const struct http_request *r) {
+void sv_unwatch_subscription(const struct http_request *r) {
     sources_of(r)->subscription = NULL;
 }
 
-bool cmd_http_allow_selected(struct http_request *r, const struct esdb_query *selected) {
+bool sv_allow_selected(struct http_request *r, const struct esdb_query *selected) {
     struct walk w = begin_walk(r, ESDB_STREAM_READ);
 
     w.projection = sources_of(r)->subscription;
@@ -260,7 +259,7 @@ bool cmd_http_allow_selected(struct http_request *r, const struct esdb_query *se
 /* ---- checking again ---- */
 
 static int allow_new_selector(void *r, const struct esdb_query *selected) {
-    return cmd_http_allow_selected(r, selected) ? 0 : ESDB_EDENIED;
+    return sv_allow_selected(r, selected) ? 0 : ESDB_EDENIED;
 }
 
 /* Not only the present one: a tool may have used any of them. */
@@ -270,7 +269,7 @@ static bool check_selectors(struct http_request *r) {
     int rc = es_selectors_since(r->db, cmd_text(s->subscription), s->checked_end, allow_new_selector, r, &err);
 
     if (rc < 0 && err.code != 0)
-        cmd_http_fail(r, rc, &err);
+        sv_fail(r, rc, &err);
     return rc == 0;
 }
 
@@ -287,7 +286,7 @@ static bool check_links(struct http_request *r, bool any_is_new) {
     return true;
 }
 
-bool cmd_http_check_sources(struct http_request *r) {
+bool sv_check_sources(struct http_request *r) {
     struct http_sources *s = sources_of(r);
     int64_t link_creations = s->link_creations;
     uint64_t end;
@@ -305,7 +304,7 @@ bool cmd_http_check_sources(struct http_request *r) {
     return true;
 }
 
-int cmd_http_check_copy(const struct http_request *r, const struct esdb_event *e, struct esdb_error *err) {
+int sv_check_copy(const struct http_request *r, const struct esdb_event *e, struct esdb_error *err) {
     const struct http_sources *s = sources_of(r);
 
     for (size_t i = 0; i < link_count(s) && fmt_is_link_stream(e->stream_id); i++) {

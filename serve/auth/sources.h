@@ -2,13 +2,13 @@
  *
  * A link or a subscription is only a name, which can be given other streams at any time. Whatever admits a request to one goes
  * through the functions here, which note it in the exchange. No step hands anything to the client until
- * cmd_http_check_sources() has looked at those names again (workers.c), so neither a route nor a tool in a child
+ * sv_check_sources() has looked at those names again (workers.c), so neither a route nor a tool in a child
  * process has to. */
-#ifndef CMD_HTTP_SOURCES_H
-#define CMD_HTTP_SOURCES_H
+#ifndef SV_AUTH_SOURCES_H
+#define SV_AUTH_SOURCES_H
 
-#include "serve/http/request.h"
 #include "libcore/link/provenance.h"
+#include "serve/http/request.h"
 
 /* The names that an answer depends on. All zero: none. */
 struct http_sources {
@@ -31,23 +31,23 @@ struct http_scans {
 
 /* All of these are for workers. False: the answer is a problem. */
 
-bool cmd_http_allow_link(struct http_request *r, struct esdb_text name);
+bool sv_allow_link(struct http_request *r, struct esdb_text name);
 
 /* For a record that tells of the event with this version. */
-bool cmd_http_allow_version(struct http_request *r, struct esdb_text stream, uint64_t version);
+bool sv_allow_version(struct http_request *r, struct esdb_text stream, uint64_t version);
 
 /* For the subscription or projection r->names[0]: call the first before reading its selector, and the second with that. */
-bool cmd_http_watch_subscription(struct http_request *r);
-bool cmd_http_allow_selected(struct http_request *r, const struct esdb_query *selected);
+bool sv_watch_subscription(struct http_request *r);
+bool sv_allow_selected(struct http_request *r, const struct esdb_query *selected);
 
 /* For a request that turns out to read nothing by that selector. */
-void cmd_http_unwatch_subscription(const struct http_request *r);
+void sv_unwatch_subscription(const struct http_request *r);
 
 /* Checks that the client may still read all that the request was admitted to. */
-bool cmd_http_check_sources(struct http_request *r);
+bool sv_check_sources(struct http_request *r);
 
 /* For a cursor that is older than the request, and may still give copies that were deleted with their link: returns
  * ESDB_EUNAVAILABLE for those. */
-int cmd_http_check_copy(const struct http_request *r, const struct esdb_event *e, struct esdb_error *err);
+int sv_check_copy(const struct http_request *r, const struct esdb_event *e, struct esdb_error *err);
 
 #endif

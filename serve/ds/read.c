@@ -4,10 +4,10 @@
 #include <inttypes.h>
 #include <time.h>
 
+#include "format/text/base64.h"
 #include "serve/ds/stream.h"
 #include "serve/http/marks.h"
 #include "serve/http/memory.h"
-#include "format/text/base64.h"
 
 #define CHUNK_SIZE (1u << 20) /* an answer ends with the message that reaches this size */
 #define CHUNK_EVENTS 65536    /* since messages can be empty */
@@ -46,7 +46,7 @@ static uint64_t next_cursor(const struct reader *d) {
 /* ---- messages ---- */
 
 static void put_base64(struct http_buffer *b, struct esdb_text bytes) {
-    char *at = cmd_http_reserve(b, fmt_base64_encoded_size(bytes.len));
+    char *at = sv_reserve(b, fmt_base64_encoded_size(bytes.len));
 
     b->len += fmt_base64_encode(bytes.at, bytes.len, at);
 }
@@ -54,13 +54,13 @@ static void put_base64(struct http_buffer *b, struct esdb_text bytes) {
 /* Events that did not come through /ds may have any kind of data, or none. */
 static void put_element(struct http_buffer *b, const struct esdb_event *e) {
     if (!e->data.at) {
-        cmd_http_text(b, "null");
+        sv_text(b, "null");
     } else if (e->binary) {
-        cmd_http_text(b, "\"");
+        sv_text(b, "\"");
         put_base64(b, e->data);
-        cmd_http_text(b, "\"");
+        sv_text(b, "\"");
     } else {
-        cmd_http_add(b, e->data.at, e->data.len);
+        sv_add(b, e->data.at, e->data.len);
     }
 }
 
@@ -84,19 +84,19 @@ static int open_cursor(esdb *db, const struct reader *d, esdb_cursor **out, stru
 /* Returns false. `err` is needed only for errors of the store. */
 static bool refuse(struct http_request *r, int rc, const struct esdb_error *err) {
     if (rc == ESDB_EHISTORY)
-        return cmd_http_problem(r, 409, esdb_exit_status(rc),
-                                "%s: the offset is of another stream, or another history of this one", r->names[0]);
+        return sv_problem(r, 409, esdb_exit_status(rc),
+                          "%s: the offset is of another stream, or another history of this one", r->names[0]);
     if (rc == ESDB_EINCOMPLETE)
-        return cmd_http_problem(r, 410, esdb_exit_status(rc),
-                                "%s: was truncated or deleted after this offset; -1 reads what is left", r->names[0]);
-    return cmd_http_fail(r, rc, err);
+        return sv_problem(r, 410, esdb_exit_status(rc),
+                          "%s: was truncated or deleted after this offset; -1 reads what is left", r->names[0]);
+    return sv_fail(r, rc, err);
 }
 
 /* Adds the messages after the offset to `out`, and advances it. A report of the cursor is passed on when it is the first
  * thing to be read. False: the answer is a problem. */
 static bool read_chunk(struct http_request *r, size_t size, struct http_buffer *out, size_t *count) {
     struct reader *d = r->state;
-    bool is_json = cmd_ds_kind(d->stream.settings.type) == DS_JSON;
+    bool is_json = sv_ds_kind(d->stream.settings.type) == DS_JSON;
     struct esdb_error err = {0};
     struct esdb_event e;
     struct ds_tail reached = {0};
@@ -109,10 +109,10 @@ static bool read_chunk(struct http_request *r, size_t size, struct http_buffer *
         rc = ESDB_END;
     while (rc == 0 && out->len < size && *count < CHUNK_EVENTS && (rc = esdb_cursor_next(cursor, &e, &err)) == 0) {
         if (is_json) {
-            cmd_http_add(out, *count == 0 ? "[" : ",", 1);
+            sv_add(out, *count == 0 ? "[" : ",", 1);
             put_element(out, &e);
         } else {
-            cmd_http_add(out, e.data.at, e.data.len);
+            sv_add(out, e.data.at, e.data.len);
         }
         ++*count;
         reached = (struct ds_tail){e.version + 1, e.position + 1};
@@ -122,9 +122,9 @@ static bool read_chunk(struct http_request *r, size_t size, struct http_buffer *
         return refuse(r, rc, &err);
     if (rc == ESDB_END)
         reached = d->stream.tail;
-    cmd_ds_make_offset(r->db, &d->stream, reached.version, reached.position, &d->offset);
+    sv_ds_make_offset(r->db, &d->stream, reached.version, reached.position, &d->offset);
     if (is_json && *count > 0)
-        cmd_http_text(out, "]");
+        sv_text(out, "]");
     return true;
 }
 
@@ -135,20 +135,20 @@ static bool load(struct http_request *r) {
     struct reader *d = r->state;
     struct ds_stream *s = &d->stream;
 
-    if (!cmd_ds_load(r, s))
+    if (!sv_ds_load(r, s))
         return false;
     bool is_short = !s->exists || d->offset.version > s->tail.version || d->offset.bookmark.position > s->end_position;
 
-    if (!d->has_begun && is_short && !(cmd_ds_confirm(r) && cmd_ds_load(r, s)))
+    if (!d->has_begun && is_short && !(sv_ds_confirm(r) && sv_ds_load(r, s)))
         return false;
-    return s->exists || cmd_ds_not_found(r);
+    return s->exists || sv_ds_not_found(r);
 }
 
 /* Checks what only the client's own offset needs. Its bookmark is checked when it is read from. */
 static int check_given(struct http_request *r, const struct ds_offset *at, struct esdb_error *err) {
     if (at->is_released)
-        return cmd_http_check_released_offset(r->db, r->names[0], at->version, at->released_us, err);
-    return at->stream == cmd_http_name_hash(r->names[0]) ? 0 : ESDB_EHISTORY;
+        return sv_check_released_offset(r->db, r->names[0], at->version, at->released_us, err);
+    return at->stream == sv_name_hash(r->names[0]) ? 0 : ESDB_EHISTORY;
 }
 
 static bool is_overtaken(const struct reader *d) {
@@ -185,7 +185,7 @@ static bool check_offset(struct http_request *r) {
 static bool prepare(struct http_request *r) {
     if (!load(r) || !check_offset(r))
         return false;
-    cmd_ds_prolong(r->db, &((struct reader *)r->state)->stream);
+    sv_ds_prolong(r->db, &((struct reader *)r->state)->stream);
     return true;
 }
 
@@ -193,7 +193,7 @@ static void wait_for_more(struct http_request *r, uint64_t now_ms, http_step *th
     const struct reader *d = r->state;
     const struct ds_stream *s = &d->stream;
 
-    cmd_http_await(r, cmd_text(s->name), s->end_position, cmd_ds_patience_ms(s, (int)(d->due_ms - now_ms)), then);
+    sv_await(r, cmd_text(s->name), s->end_position, sv_ds_patience_ms(s, (int)(d->due_ms - now_ms)), then);
 }
 
 /* ---- catch-up reads and long polls ---- */
@@ -202,16 +202,16 @@ static void wait_for_more(struct http_request *r, uint64_t now_ms, http_step *th
 static bool set_tag(struct http_request *r, uint64_t from, size_t count) {
     const struct reader *d = r->state;
     const struct ds_stream *s = &d->stream;
-    const char *known = cmd_http_header(r, "If-None-Match");
+    const char *known = sv_header(r, "If-None-Match");
     char offset[DS_OFFSET_ROOM], tag[DS_OFFSET_ROOM + 80];
     const char *end = "";
 
     if (is_at_tail(d))
         end = s->settings.is_closed ? ":c" : ":u";
     snprintf(tag, sizeof tag, "\"%" PRIu64 ":%" PRIu64 "+%zu:%s%s\"", s->generation.created, from, count,
-             cmd_ds_put_offset(offset, &d->offset), end);
-    cmd_http_set_header(r, "ETag", tag);
-    return known && cmd_http_has_tag(known, tag);
+             sv_ds_put_offset(offset, &d->offset), end);
+    sv_set_header(r, "ETag", tag);
+    return known && sv_has_tag(known, tag);
 }
 
 static void answer_chunk(struct http_request *r) {
@@ -231,19 +231,19 @@ static void answer_chunk(struct http_request *r) {
         return;
     }
     r->type = s->settings.type;
-    cmd_ds_set_offset(r, s, &d->offset);
+    sv_ds_set_offset(r, s, &d->offset);
     if (is_at_tail(d))
-        cmd_http_set_header(r, "Stream-Up-To-Date", "true");
+        sv_set_header(r, "Stream-Up-To-Date", "true");
     if (d->mode == LONG_POLL) {
         snprintf(cursor, sizeof cursor, "%" PRIu64, next_cursor(d));
-        cmd_http_set_header(r, "Stream-Cursor", cursor);
+        sv_set_header(r, "Stream-Cursor", cursor);
     }
     if (d->mode == LONG_POLL && count == 0)
         r->status = 204;
-    else if (count == 0 && cmd_ds_kind(r->type) == DS_JSON)
-        cmd_http_text(&r->out, "[]");
+    else if (count == 0 && sv_ds_kind(r->type) == DS_JSON)
+        sv_text(&r->out, "[]");
     if (d->from == FROM_NOW || r->status == 204)
-        cmd_http_set_header(r, "Cache-Control", "no-store");
+        sv_set_header(r, "Cache-Control", "no-store");
     else if (set_tag(r, from, count))
         r->status = 304; /* the body only gives its length */
 }
@@ -251,36 +251,36 @@ static void answer_chunk(struct http_request *r) {
 /* ---- server-sent events ---- */
 
 static void put_data(struct http_buffer *b, const struct ds_stream *s, struct esdb_text chunk) {
-    cmd_http_text(b, "event: data\n");
-    if (cmd_ds_kind(s->settings.type) == DS_BYTES) {
-        cmd_http_text(b, "data:");
+    sv_text(b, "event: data\n");
+    if (sv_ds_kind(s->settings.type) == DS_BYTES) {
+        sv_text(b, "data:");
         put_base64(b, chunk);
-        cmd_http_text(b, "\n");
+        sv_text(b, "\n");
     } else {
-        char *at = cmd_http_reserve(b, cmd_ds_lines_room(chunk));
+        char *at = sv_reserve(b, sv_ds_lines_room(chunk));
 
-        b->len += cmd_ds_put_lines(chunk, at);
+        b->len += sv_ds_put_lines(chunk, at);
     }
-    cmd_http_text(b, "\n");
+    sv_text(b, "\n");
 }
 
 static void put_control(struct http_buffer *b, const struct reader *d, bool is_last) {
     char offset[DS_OFFSET_ROOM];
 
-    cmd_http_printf(b, "event: control\ndata:{\"streamNextOffset\":\"%s\"", cmd_ds_put_offset(offset, &d->offset));
+    sv_printf(b, "event: control\ndata:{\"streamNextOffset\":\"%s\"", sv_ds_put_offset(offset, &d->offset));
     if (is_last)
-        cmd_http_text(b, ",\"streamClosed\":true");
+        sv_text(b, ",\"streamClosed\":true");
     else
-        cmd_http_printf(b, ",\"streamCursor\":\"%" PRIu64 "\"", next_cursor(d));
-    cmd_http_text(b, is_at_tail(d) ? ",\"upToDate\":true}\n\n" : "}\n\n");
+        sv_printf(b, ",\"streamCursor\":\"%" PRIu64 "\"", next_cursor(d));
+    sv_text(b, is_at_tail(d) ? ",\"upToDate\":true}\n\n" : "}\n\n");
 }
 
 static void begin_events(struct http_request *r, const struct ds_stream *s) {
     r->type = HTTP_EVENT_STREAM;
-    cmd_http_set_header(r, "X-Accel-Buffering", "no");
-    if (cmd_ds_kind(s->settings.type) == DS_BYTES)
-        cmd_http_set_header(r, "Stream-SSE-Data-Encoding", "base64");
-    cmd_http_stream(r);
+    sv_set_header(r, "X-Accel-Buffering", "no");
+    if (sv_ds_kind(s->settings.type) == DS_BYTES)
+        sv_set_header(r, "Stream-SSE-Data-Encoding", "base64");
+    sv_stream(r);
 }
 
 /* When the server stops, the answer simply ends: clients reconnect with the last offset. */
@@ -298,12 +298,12 @@ static void send_events(struct http_request *r) {
         begin_events(r, s);
     if (chunk.len > 0)
         put_data(&r->out, s, (struct esdb_text){chunk.at, chunk.len});
-    cmd_http_release_buffer(&chunk);
+    sv_release_buffer(&chunk);
     is_last = is_at_tail(d) && s->settings.is_closed;
     if (is_first || is_last || d->offset.version != from)
         put_control(&r->out, d, is_last);
     else if (now_ms >= d->due_ms)
-        cmd_http_text(&r->out, ":\n\n");
+        sv_text(&r->out, ":\n\n");
     if (r->out.len > 0)
         d->due_ms = now_ms + HTTP_KEEP_ALIVE_MS;
     if (is_last || r->stopping)
@@ -311,7 +311,7 @@ static void send_events(struct http_request *r) {
     if (is_at_tail(d))
         wait_for_more(r, now_ms, send_events);
     else
-        cmd_http_work(r, send_events);
+        sv_work(r, send_events);
 }
 
 /* ---- HEAD ---- */
@@ -327,21 +327,21 @@ static void set_expiry(struct http_request *r, uint64_t epoch_us) {
         snprintf(text + len, sizeof text - len, "Z");
     else
         snprintf(text + len, sizeof text - len, ".%0*uZ", us % 1000 ? 6 : 3, us % 1000 ? us : us / 1000);
-    cmd_http_set_header(r, "Stream-Expires-At", text);
+    sv_set_header(r, "Stream-Expires-At", text);
 }
 
 static void describe(struct http_request *r) {
     const struct ds_stream *s = &((struct reader *)r->state)->stream;
     char ttl[24];
 
-    cmd_http_set_header(r, "Cache-Control", "no-store");
+    sv_set_header(r, "Cache-Control", "no-store");
     if (!load(r))
         return;
     r->type = s->settings.type;
-    cmd_ds_set_tail(r, s);
+    sv_ds_set_tail(r, s);
     if (s->settings.ttl_s != DS_NEVER) {
         snprintf(ttl, sizeof ttl, "%" PRIu64, s->settings.ttl_s);
-        cmd_http_set_header(r, "Stream-TTL", ttl);
+        sv_set_header(r, "Stream-TTL", ttl);
     }
     if (s->settings.expires_us != DS_NEVER)
         set_expiry(r, s->settings.expires_us);
@@ -350,34 +350,34 @@ static void describe(struct http_request *r) {
 /* ---- the request ---- */
 
 static bool parse(struct http_request *r, struct reader *d) {
-    const char *offset = cmd_http_parameter(r, "offset"), *live = cmd_http_parameter(r, "live");
+    const char *offset = sv_parameter(r, "offset"), *live = sv_parameter(r, "live");
     uint64_t cursor = 0, timeout_s = HTTP_KEEP_ALIVE_MS / 1000;
 
     if (live && strcmp(live, "long-poll") != 0 && strcmp(live, "sse") != 0)
-        return cmd_http_invalid(r, "live: invalid value '%s'; use long-poll, sse", live);
+        return sv_invalid(r, "live: invalid value '%s'; use long-poll, sse", live);
     if (live && !offset)
-        return cmd_http_invalid(r, "live=%s needs an offset; -1 is the beginning", live);
+        return sv_invalid(r, "live=%s needs an offset; -1 is the beginning", live);
     d->mode = !live ? CATCH_UP : strcmp(live, "sse") == 0 ? SSE : LONG_POLL;
     d->from = !offset || strcmp(offset, "-1") == 0 ? FROM_START : strcmp(offset, "now") == 0 ? FROM_NOW : FROM_OFFSET;
-    if (d->from == FROM_OFFSET && !cmd_ds_parse_offset(offset, &d->offset))
-        return cmd_http_invalid(r, "offset: invalid value '%s'; use -1, now, a Stream-Next-Offset", offset);
-    if (!cmd_http_number(r, "cursor", 0, DS_NUMBER_MAX, &cursor) ||
-        !cmd_http_number(r, "timeout", 0, HTTP_WAIT_MAX_MS / 1000, &timeout_s))
+    if (d->from == FROM_OFFSET && !sv_ds_parse_offset(offset, &d->offset))
+        return sv_invalid(r, "offset: invalid value '%s'; use -1, now, a Stream-Next-Offset", offset);
+    if (!sv_number(r, "cursor", 0, DS_NUMBER_MAX, &cursor) ||
+        !sv_number(r, "timeout", 0, HTTP_WAIT_MAX_MS / 1000, &timeout_s))
         return false;
-    if (cmd_http_parameter(r, "timeout") && d->mode != LONG_POLL)
-        return cmd_http_invalid(r, "timeout needs live=long-poll");
+    if (sv_parameter(r, "timeout") && d->mode != LONG_POLL)
+        return sv_invalid(r, "timeout needs live=long-poll");
     if (cursor >= next_cursor(d))
         d->cursor = cursor + 1 + cmd_epoch_us() % CURSOR_JITTER;
     d->due_ms = cmd_now_ms() + 1000 * timeout_s;
     return true;
 }
 
-void cmd_ds_begin_read(struct http_request *r) {
+void sv_ds_begin_read(struct http_request *r) {
     struct reader *d = r->state = cmd_alloc(sizeof *d);
 
     r->release = release;
     if (r->is_head)
-        cmd_http_work(r, describe);
-    else if (parse(r, d) && (d->mode == CATCH_UP || cmd_http_admit_follower(r)))
-        cmd_http_work(r, d->mode == SSE ? send_events : answer_chunk);
+        sv_work(r, describe);
+    else if (parse(r, d) && (d->mode == CATCH_UP || sv_admit_follower(r)))
+        sv_work(r, d->mode == SSE ? send_events : answer_chunk);
 }

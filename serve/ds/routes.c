@@ -1,6 +1,6 @@
 /* routes.c: /ds/NAME, the Durable Streams protocol. See stream.h. */
-#include "serve/ds/stream.h"
 #include "format/text/utf8.h"
+#include "serve/ds/stream.h"
 
 #define PATH "/ds/{name...}"
 #define RESERVED "__ds" /* for the protocol's subscriptions */
@@ -39,44 +39,44 @@ static bool check_name(struct http_request *r) {
     size_t len = strlen(name);
 
     if (len > FMT_STREAM_ID_MAX || fmt_has_control(name, len))
-        return cmd_http_problem(r, 400, 8, "a stream's name has at most %u bytes, and no control characters",
-                                FMT_STREAM_ID_MAX);
+        return sv_problem(r, 400, 8, "a stream's name has at most %u bytes, and no control characters",
+                          FMT_STREAM_ID_MAX);
     if (strcspn(name, "/") == strlen(RESERVED) && strncmp(name, RESERVED, strlen(RESERVED)) == 0)
-        return cmd_http_invalid(r, "the subscriptions of Durable Streams are not supported; see /subscriptions");
+        return sv_invalid(r, "the subscriptions of Durable Streams are not supported; see /subscriptions");
     return true;
 }
 
 /* Clients choose content types and contents, so a browser must not run, show or embed what it gets from here. */
 static bool admit(struct http_request *r) {
-    cmd_http_set_header(r, "Content-Security-Policy", "sandbox; default-src 'none'");
-    cmd_http_set_header(r, "Cross-Origin-Resource-Policy", "same-origin");
+    sv_set_header(r, "Content-Security-Policy", "sandbox; default-src 'none'");
+    sv_set_header(r, "Cross-Origin-Resource-Policy", "same-origin");
     return check_name(r);
 }
 
 static void begin_read(struct http_request *r) {
-    cmd_http_set_header(r, "Content-Disposition", "attachment");
+    sv_set_header(r, "Content-Disposition", "attachment");
     if (admit(r))
-        cmd_ds_begin_read(r);
+        sv_ds_begin_read(r);
 }
 
 static void begin_create(struct http_request *r) {
-    if (admit(r) && cmd_http_check_headers(r, binding_headers))
-        cmd_ds_begin_create(r);
+    if (admit(r) && sv_check_headers(r, binding_headers))
+        sv_ds_begin_create(r);
 }
 
 static void begin_append(struct http_request *r) {
-    if (admit(r) && cmd_http_check_headers(r, binding_headers))
-        cmd_ds_begin_append(r);
+    if (admit(r) && sv_check_headers(r, binding_headers))
+        sv_ds_begin_append(r);
 }
 
 static void begin_delete(struct http_request *r) {
-    if (admit(r) && cmd_http_check_headers(r, binding_headers))
-        cmd_ds_begin_delete(r);
+    if (admit(r) && sv_check_headers(r, binding_headers))
+        sv_ds_begin_delete(r);
 }
 
 /* The protocol has its own specification, so the routes are not in /openapi.json. Its clients may send unknown
  * parameters. */
-const struct http_route cmd_http_ds_routes[] = {
+const struct http_route sv_ds_routes[] = {
     {"GET", PATH, NULL, "Durable Streams: read or follow a stream", ESDB_STREAM_READ, HTTP_ON_STREAM, begin_read,
      .parameters = {read_parameters}, .ignores_unknown = true, .headers = read_headers, .exposes = EXPOSED},
     {"PUT", PATH, NULL, "Durable Streams: create a stream", ESDB_STREAM_APPEND, HTTP_ON_STREAM, begin_create,

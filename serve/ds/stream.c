@@ -3,10 +3,10 @@
 
 #include <inttypes.h>
 
+#include "format/system_streams.h"
+#include "format/text/json_path.h"
 #include "serve/http/marks.h"
 #include "serve/http/server.h"
-#include "format/text/json_path.h"
-#include "format/system_streams.h"
 
 #define NAME_ROOM (FMT_STREAM_NAME_MAX + 1)
 #define PROLONG_TIMEOUT_MS 250 /* a read does not wait longer for a store that cannot be written */
@@ -111,7 +111,7 @@ static bool take_record(void *context, const struct esdb_event *e) {
     s->settings.is_closed = flag_of(e, "closed");
     string_of(e, "seq", s->seq, sizeof s->seq);
     string_of(e, "content_type", type, sizeof type);
-    if (!cmd_ds_parse_type(type, s->settings.type))
+    if (!sv_ds_parse_type(type, s->settings.type))
         memcpy(s->settings.type, defaults.type, sizeof defaults.type);
     return true;
 }
@@ -249,8 +249,8 @@ static bool take_producer(void *context, const struct esdb_event *e) {
     return true;
 }
 
-int cmd_ds_load_producer(esdb *db, const struct ds_stream *s, const char *id, struct ds_producer *out,
-                         struct esdb_error *err) {
+int sv_ds_load_producer(esdb *db, const struct ds_stream *s, const char *id, struct ds_producer *out,
+                        struct esdb_error *err) {
     struct producer_search search = {out, s};
     char hash[37];
     /* With its NUL, because names and ids can contain spaces. */
@@ -266,62 +266,62 @@ int cmd_ds_load_producer(esdb *db, const struct ds_stream *s, const char *id, st
 /* ---- writing records ---- */
 
 static void begin_record(struct http_buffer *data, const struct ds_stream *s, bool is_closed) {
-    cmd_http_printf(data, "{\"first\":%" PRIu64 ",\"created\":%" PRIu64 "%s", s->generation.first,
-                    s->generation.created, is_closed ? ",\"closed\":true" : "");
+    sv_printf(data, "{\"first\":%" PRIu64 ",\"created\":%" PRIu64 "%s", s->generation.first, s->generation.created,
+              is_closed ? ",\"closed\":true" : "");
 }
 
 /* Releases `data`. */
 static int end_record(esdb_batch *b, struct esdb_text stream, const char *type, struct http_buffer *data,
                       struct esdb_error *err) {
-    cmd_http_text(data, "}");
+    sv_text(data, "}");
     const struct esdb_new_event e = {
         .stream_id = stream, .event_type = cmd_text(type), .data = {data->at, data->len}, .system = true};
     int rc = esdb_batch_add(b, &e, err);
 
-    cmd_http_release_buffer(data);
+    sv_release_buffer(data);
     return rc;
 }
 
-int cmd_ds_add_record(esdb_batch *b, const struct ds_stream *s, struct esdb_error *err) {
+int sv_ds_add_record(esdb_batch *b, const struct ds_stream *s, struct esdb_error *err) {
     struct http_buffer data = {0};
     char name[NAME_ROOM];
 
     begin_record(&data, s, s->settings.is_closed);
-    cmd_http_text(&data, ",\"content_type\":");
-    cmd_http_string(&data, cmd_text(s->settings.type));
+    sv_text(&data, ",\"content_type\":");
+    sv_string(&data, cmd_text(s->settings.type));
     if (s->settings.ttl_s != DS_NEVER)
-        cmd_http_printf(&data, ",\"ttl\":%" PRIu64, s->settings.ttl_s);
+        sv_printf(&data, ",\"ttl\":%" PRIu64, s->settings.ttl_s);
     if (s->settings.expires_us != DS_NEVER)
-        cmd_http_printf(&data, ",\"expires_us\":%" PRIu64, s->settings.expires_us);
+        sv_printf(&data, ",\"expires_us\":%" PRIu64, s->settings.expires_us);
     if (s->seq[0]) {
-        cmd_http_text(&data, ",\"seq\":");
-        cmd_http_string(&data, cmd_text(s->seq));
+        sv_text(&data, ",\"seq\":");
+        sv_string(&data, cmd_text(s->seq));
     }
     return end_record(b, system_name(name, FMT_DS_PREFIX, s), s->exists ? "$ds-state" : "$ds-deleted", &data, err);
 }
 
-int cmd_ds_add_producer(esdb_batch *b, const struct ds_stream *s, const struct ds_producer *p, struct esdb_error *err) {
+int sv_ds_add_producer(esdb_batch *b, const struct ds_stream *s, const struct ds_producer *p, struct esdb_error *err) {
     struct http_buffer data = {0};
     int rc = esdb_batch_expect(b, cmd_text(p->stream), p->record, err);
 
     if (rc != 0)
         return rc;
     begin_record(&data, s, p->has_closed);
-    cmd_http_printf(&data, ",\"epoch\":%" PRIu64 ",\"seq\":%" PRIu64, p->epoch, p->seq);
+    sv_printf(&data, ",\"epoch\":%" PRIu64 ",\"seq\":%" PRIu64, p->epoch, p->seq);
     return end_record(b, cmd_text(p->stream), "$ds-produced", &data, err);
 }
 
 /* Any version will do for a stream that has events, so that concurrent appends do not conflict. */
-int cmd_ds_expect(esdb_batch *b, const struct ds_stream *s, struct esdb_error *err) {
+int sv_ds_expect(esdb_batch *b, const struct ds_stream *s, struct esdb_error *err) {
     char name[NAME_ROOM];
     int rc = esdb_batch_expect(b, system_name(name, FMT_DS_PREFIX, s), s->record, err);
 
     if (rc != 0)
         return rc;
-    return esdb_batch_expect(b, cmd_text(s->name), cmd_ds_has_events(s) ? ESDB_EXISTS : ESDB_NO_STREAM, err);
+    return esdb_batch_expect(b, cmd_text(s->name), sv_ds_has_events(s) ? ESDB_EXISTS : ESDB_NO_STREAM, err);
 }
 
-bool cmd_ds_is_outdated(int rc, const struct esdb_error *err) {
+bool sv_ds_is_outdated(int rc, const struct esdb_error *err) {
     return rc == ESDB_ECONFLICT && err->expected != err->actual;
 }
 
@@ -333,7 +333,7 @@ static int save(esdb *db, const struct ds_stream *s, struct esdb_error *err) {
 
     if (rc != 0)
         return rc;
-    if ((rc = cmd_ds_expect(b, s, err)) == 0 && (rc = cmd_ds_add_record(b, s, err)) == 0 &&
+    if ((rc = sv_ds_expect(b, s, err)) == 0 && (rc = sv_ds_add_record(b, s, err)) == 0 &&
         (rc = esdb_append(db, b, s->exists ? 0 : ESDB_USE_RESERVE, &receipt, err)) == 0)
         esdb_wait_position(db, receipt.last_position, HTTP_LOCK_MS, NULL);
     esdb_batch_close(b);
@@ -350,8 +350,8 @@ static int save_deleted(esdb *db, const struct ds_stream *s, struct esdb_error *
 
 /* The record remains, so that undeleting the stream restores everything; unless its generation has no events, whose deletion
  * would void it. */
-int cmd_ds_delete(esdb *db, const struct ds_stream *s, struct esdb_error *err) {
-    int rc = cmd_ds_has_events(s) ? esdb_stream_delete(db, cmd_text(s->name), ESDB_EXISTS, false, NULL, err) : 0;
+int sv_ds_delete(esdb *db, const struct ds_stream *s, struct esdb_error *err) {
+    int rc = sv_ds_has_events(s) ? esdb_stream_delete(db, cmd_text(s->name), ESDB_EXISTS, false, NULL, err) : 0;
 
     return rc == 0 && s->tail.version <= s->generation.first ? save_deleted(db, s, err) : rc;
 }
@@ -363,15 +363,15 @@ int cmd_ds_delete(esdb *db, const struct ds_stream *s, struct esdb_error *err) {
 static int expire(esdb *db, const struct ds_stream *s, struct esdb_error *err) {
     int rc = 0;
 
-    if (cmd_ds_has_events(s))
+    if (sv_ds_has_events(s))
         rc = esdb_stream_delete(db, cmd_text(s->name), (int64_t)s->tail.version - 1, false, NULL, err);
     if (rc == 0)
         rc = save_deleted(db, s, err);
-    return rc == ESDB_ENOTFOUND || cmd_ds_is_outdated(rc, err) ? 0 : rc;
+    return rc == ESDB_ENOTFOUND || sv_ds_is_outdated(rc, err) ? 0 : rc;
 }
 
-void cmd_ds_prolong(esdb *db, const struct ds_stream *s) {
-    if (s->settings.ttl_s == DS_NEVER || cmd_http_options.read_only ||
+void sv_ds_prolong(esdb *db, const struct ds_stream *s) {
+    if (s->settings.ttl_s == DS_NEVER || sv_options.read_only ||
         cmd_epoch_us() < s->used_us + SLACK_US(s->settings.ttl_s))
         return;
     esdb_set_lock_timeout(db, PROLONG_TIMEOUT_MS);
@@ -379,7 +379,7 @@ void cmd_ds_prolong(esdb *db, const struct ds_stream *s) {
     esdb_set_lock_timeout(db, HTTP_LOCK_MS);
 }
 
-int cmd_ds_patience_ms(const struct ds_stream *s, int max_ms) {
+int sv_ds_patience_ms(const struct ds_stream *s, int max_ms) {
     uint64_t now = cmd_epoch_us(), expires_us = s->settings.expires_us;
     uint64_t us = s->settings.ttl_s != DS_NEVER ? SLACK_US(s->settings.ttl_s) : expires_us > now ? expires_us - now : 0;
 
@@ -388,58 +388,58 @@ int cmd_ds_patience_ms(const struct ds_stream *s, int max_ms) {
 
 /* ---- requests ---- */
 
-bool cmd_ds_load(struct http_request *r, struct ds_stream *out) {
+bool sv_ds_load(struct http_request *r, struct ds_stream *out) {
     uint64_t deadline_ms = cmd_now_ms() + HTTP_LOCK_MS;
     struct esdb_error err = {0};
     int rc = load(r->db, r->names[0], out, &err);
 
     if (rc == 0 && is_expired(out)) { /* in a cluster, it may have been prolonged through another node */
-        if (!cmd_ds_confirm(r))
+        if (!sv_ds_confirm(r))
             return false;
         rc = load(r->db, r->names[0], out, &err);
     }
     while (rc == 0 && is_expired(out)) {
-        if (cmd_http_options.read_only || (rc = expire(r->db, out, &err)) != 0) {
+        if (sv_options.read_only || (rc = expire(r->db, out, &err)) != 0) {
             out->exists = false; /* only a PUT needs it to be really gone */
-            return strcmp(r->route->method, "PUT") != 0 || cmd_http_fail(r, rc, &err);
+            return strcmp(r->route->method, "PUT") != 0 || sv_fail(r, rc, &err);
         }
         err.code = 0;
         rc = load(r->db, r->names[0], out, &err);
         if (rc == 0 && is_expired(out) && cmd_now_ms() >= deadline_ms)
-            return cmd_http_problem(r, 503, 6, "%s: has expired, but is still being appended to; try again", out->name);
+            return sv_problem(r, 503, 6, "%s: has expired, but is still being appended to; try again", out->name);
     }
-    return rc == 0 || cmd_http_fail(r, rc, &err);
+    return rc == 0 || sv_fail(r, rc, &err);
 }
 
-bool cmd_ds_confirm(struct http_request *r) {
+bool sv_ds_confirm(struct http_request *r) {
     struct esdb_error err = {0};
     int rc = esdb_confirm(r->db, HTTP_LOCK_MS, &err);
 
-    return rc == 0 || cmd_http_fail(r, rc, &err);
+    return rc == 0 || sv_fail(r, rc, &err);
 }
 
-void cmd_ds_make_offset(esdb *db, const struct ds_stream *s, uint64_t version, uint64_t position,
-                        struct ds_offset *out) {
+void sv_ds_make_offset(esdb *db, const struct ds_stream *s, uint64_t version, uint64_t position,
+                       struct ds_offset *out) {
     *out = (struct ds_offset){
-        .version = version, .follows_event = version > s->deleted_before, .stream = cmd_http_name_hash(s->name)};
-    cmd_http_make_bookmark(db, position, &out->bookmark);
+        .version = version, .follows_event = version > s->deleted_before, .stream = sv_name_hash(s->name)};
+    sv_make_bookmark(db, position, &out->bookmark);
 }
 
-void cmd_ds_set_offset(struct http_request *r, const struct ds_stream *s, const struct ds_offset *offset) {
+void sv_ds_set_offset(struct http_request *r, const struct ds_stream *s, const struct ds_offset *offset) {
     char text[DS_OFFSET_ROOM];
 
-    cmd_http_set_header(r, "Stream-Next-Offset", cmd_ds_put_offset(text, offset));
+    sv_set_header(r, "Stream-Next-Offset", sv_ds_put_offset(text, offset));
     if (s->settings.is_closed && offset->version >= s->tail.version)
-        cmd_http_set_header(r, "Stream-Closed", "true");
+        sv_set_header(r, "Stream-Closed", "true");
 }
 
-void cmd_ds_set_tail(struct http_request *r, const struct ds_stream *s) {
+void sv_ds_set_tail(struct http_request *r, const struct ds_stream *s) {
     struct ds_offset offset;
 
-    cmd_ds_make_offset(r->db, s, s->tail.version, s->tail.position, &offset);
-    cmd_ds_set_offset(r, s, &offset);
+    sv_ds_make_offset(r->db, s, s->tail.version, s->tail.position, &offset);
+    sv_ds_set_offset(r, s, &offset);
 }
 
-bool cmd_ds_not_found(struct http_request *r) {
-    return cmd_http_problem(r, 404, 4, "%s: no such stream", r->names[0]);
+bool sv_ds_not_found(struct http_request *r) {
+    return sv_problem(r, 404, 4, "%s: no such stream", r->names[0]);
 }

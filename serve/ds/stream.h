@@ -8,8 +8,8 @@
  *
  * The server keeps none of it. A request loads the state, decides, and appends records and messages as one frame that
  * expects the versions it has seen; after a conflict it starts over. All functions with a request are for workers. */
-#ifndef CMD_DS_STREAM_H
-#define CMD_DS_STREAM_H
+#ifndef SV_DS_STREAM_H
+#define SV_DS_STREAM_H
 
 #include "serve/ds/syntax.h"
 #include "serve/http/request.h"
@@ -64,58 +64,57 @@ struct ds_producer {
 
 /* ---- loading ---- */
 
-static inline bool cmd_ds_has_events(const struct ds_stream *s) {
+static inline bool sv_ds_has_events(const struct ds_stream *s) {
     return s->tail.version > s->deleted_before;
 }
 
 /* Loads the stream r->names[0], which need not exist. False: the answer is a problem. */
-bool cmd_ds_load(struct http_request *r, struct ds_stream *out);
+bool sv_ds_load(struct http_request *r, struct ds_stream *out);
 
 /* In a cluster, waits until this node has everything that was committed before. False: the answer is a problem. */
-bool cmd_ds_confirm(struct http_request *r);
+bool sv_ds_confirm(struct http_request *r);
 
-int cmd_ds_load_producer(esdb *db, const struct ds_stream *s, const char *id, struct ds_producer *out,
-                         struct esdb_error *err);
+int sv_ds_load_producer(esdb *db, const struct ds_stream *s, const char *id, struct ds_producer *out,
+                        struct esdb_error *err);
 
 /* ---- changing ---- */
 
 /* Makes the batch fail unless the stream's record is unchanged, and the stream was not deleted or created since. */
-int cmd_ds_expect(esdb_batch *b, const struct ds_stream *s, struct esdb_error *err);
+int sv_ds_expect(esdb_batch *b, const struct ds_stream *s, struct esdb_error *err);
 
 /* These add records. They must precede the messages of their frame. */
-int cmd_ds_add_record(esdb_batch *b, const struct ds_stream *s, struct esdb_error *err);
-int cmd_ds_add_producer(esdb_batch *b, const struct ds_stream *s, const struct ds_producer *p, struct esdb_error *err);
+int sv_ds_add_record(esdb_batch *b, const struct ds_stream *s, struct esdb_error *err);
+int sv_ds_add_producer(esdb_batch *b, const struct ds_stream *s, const struct ds_producer *p, struct esdb_error *err);
 
 /* Returns whether an append failed only because another one came first. */
-bool cmd_ds_is_outdated(int rc, const struct esdb_error *err);
+bool sv_ds_is_outdated(int rc, const struct esdb_error *err);
 
-int cmd_ds_delete(esdb *db, const struct ds_stream *s, struct esdb_error *err);
+int sv_ds_delete(esdb *db, const struct ds_stream *s, struct esdb_error *err);
 
 /* ---- lifetimes ---- */
 
 /* Records that a stream with a TTL is being read, if that is due and possible. */
-void cmd_ds_prolong(esdb *db, const struct ds_stream *s);
+void sv_ds_prolong(esdb *db, const struct ds_stream *s);
 
 /* Returns how long a reader may wait before it must load the stream again, to prolong it or see it expire. */
-int cmd_ds_patience_ms(const struct ds_stream *s, int max_ms);
+int sv_ds_patience_ms(const struct ds_stream *s, int max_ms);
 
 /* ---- answers ---- */
 
 /* Makes the offset before a version. `position`: as in struct ds_tail. */
-void cmd_ds_make_offset(esdb *db, const struct ds_stream *s, uint64_t version, uint64_t position,
-                        struct ds_offset *out);
+void sv_ds_make_offset(esdb *db, const struct ds_stream *s, uint64_t version, uint64_t position, struct ds_offset *out);
 
 /* Set Stream-Next-Offset, and Stream-Closed if that is the end of a closed stream. */
-void cmd_ds_set_offset(struct http_request *r, const struct ds_stream *s, const struct ds_offset *offset);
-void cmd_ds_set_tail(struct http_request *r, const struct ds_stream *s);
+void sv_ds_set_offset(struct http_request *r, const struct ds_stream *s, const struct ds_offset *offset);
+void sv_ds_set_tail(struct http_request *r, const struct ds_stream *s);
 
-bool cmd_ds_not_found(struct http_request *r); /* returns false */
+bool sv_ds_not_found(struct http_request *r); /* returns false */
 
 /* ---- the first steps of requests ---- */
 
-void cmd_ds_begin_read(struct http_request *r);
-void cmd_ds_begin_create(struct http_request *r);
-void cmd_ds_begin_append(struct http_request *r);
-void cmd_ds_begin_delete(struct http_request *r);
+void sv_ds_begin_read(struct http_request *r);
+void sv_ds_begin_create(struct http_request *r);
+void sv_ds_begin_append(struct http_request *r);
+void sv_ds_begin_delete(struct http_request *r);
 
 #endif

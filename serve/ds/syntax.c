@@ -23,7 +23,7 @@ static bool parse_digits(const char *at, size_t len, uint64_t *out) {
     return true;
 }
 
-bool cmd_ds_parse_number(struct esdb_text text, uint64_t *out) {
+bool sv_ds_parse_number(struct esdb_text text, uint64_t *out) {
     uint64_t n;
 
     if (text.len == 0 || text.len > 16 || (text.len > 1 && text.at[0] == '0') || !parse_digits(text.at, text.len, &n) ||
@@ -41,7 +41,7 @@ static const char *skip_shape(const char *text, const char *shape) {
     return text;
 }
 
-bool cmd_ds_parse_time(const char *text, uint64_t *epoch_us) {
+bool sv_ds_parse_time(const char *text, uint64_t *epoch_us) {
     char upper[64] = "";
     size_t len = strlen(text);
     const char *zone;
@@ -67,7 +67,7 @@ static void replace_all(char *text, char from, char to) {
             *text = to;
 }
 
-const char *cmd_ds_put_offset(char out[DS_OFFSET_ROOM], const struct ds_offset *offset) {
+const char *sv_ds_put_offset(char out[DS_OFFSET_ROOM], const struct ds_offset *offset) {
     char bookmark[ESDB_BOOKMARK_SIZE];
 
     esdb_bookmark_print(&offset->bookmark, bookmark);
@@ -94,7 +94,7 @@ static bool parse_place(const char *text, struct ds_offset *out) {
     return esdb_bookmark_parse((struct esdb_text){bookmark, strlen(bookmark)}, &out->bookmark, NULL) == 0;
 }
 
-bool cmd_ds_parse_offset(const char *text, struct ds_offset *out) {
+bool sv_ds_parse_offset(const char *text, struct ds_offset *out) {
     struct ds_offset offset = {0};
     const char *rest;
 
@@ -116,7 +116,7 @@ static size_t media_type_len(const char *type) {
     return strcspn(type, "; ");
 }
 
-bool cmd_ds_parse_type(const char *text, char out[DS_TYPE_ROOM]) {
+bool sv_ds_parse_type(const char *text, char out[DS_TYPE_ROOM]) {
     size_t len = strlen(text), media_len = media_type_len(text), slash;
     char after = text[media_len + strspn(text + media_len, " ")];
 
@@ -135,14 +135,12 @@ bool cmd_ds_parse_type(const char *text, char out[DS_TYPE_ROOM]) {
            slash + 1 + strspn(out + slash + 1, TOKEN_CHARACTERS) == media_len;
 }
 
-bool cmd_ds_is_same_type(const char *a, const char *b) {
+bool sv_ds_is_same_type(const char *a, const char *b) {
     return media_type_len(a) == media_type_len(b) && memcmp(a, b, media_type_len(a)) == 0;
 }
 
-enum ds_kind cmd_ds_kind(const char *type) {
-    return cmd_ds_is_same_type(type, "application/json") ? DS_JSON
-           : strncmp(type, "text/", 5) == 0              ? DS_TEXT
-                                                         : DS_BYTES;
+enum ds_kind sv_ds_kind(const char *type) {
+    return sv_ds_is_same_type(type, "application/json") ? DS_JSON : strncmp(type, "text/", 5) == 0 ? DS_TEXT : DS_BYTES;
 }
 
 /* ---- server-sent events ---- */
@@ -151,7 +149,7 @@ static bool ends_line(char c) {
     return c == '\n' || c == '\r';
 }
 
-size_t cmd_ds_lines_room(struct esdb_text text) {
+size_t sv_ds_lines_room(struct esdb_text text) {
     size_t lines = 1;
 
     for (size_t i = 0; i < text.len; i++)
@@ -159,7 +157,7 @@ size_t cmd_ds_lines_room(struct esdb_text text) {
     return text.len + lines * (sizeof "data: \n" - 1);
 }
 
-size_t cmd_ds_put_lines(struct esdb_text text, char *out) {
+size_t sv_ds_put_lines(struct esdb_text text, char *out) {
     char *at = out;
 
     for (size_t i = 0; i <= text.len; i++) {

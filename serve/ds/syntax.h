@@ -1,6 +1,6 @@
 /* syntax.h: the values in requests and answers of the Durable Streams protocol. Pure functions on buffers. */
-#ifndef CMD_DS_SYNTAX_H
-#define CMD_DS_SYNTAX_H
+#ifndef SV_DS_SYNTAX_H
+#define SV_DS_SYNTAX_H
 
 #include "format/limits.h"
 #include "libcore/esdb.h"
@@ -8,10 +8,10 @@
 #define DS_NUMBER_MAX ((UINT64_C(1) << 53) - 1) /* exact in JavaScript */
 
 /* Parses a decimal number up to DS_NUMBER_MAX, without a sign or leading zeros. */
-bool cmd_ds_parse_number(struct esdb_text text, uint64_t *out);
+bool sv_ds_parse_number(struct esdb_text text, uint64_t *out);
 
 /* Parses a time as in RFC 3339. */
-bool cmd_ds_parse_time(const char *text, uint64_t *epoch_us);
+bool sv_ds_parse_time(const char *text, uint64_t *epoch_us);
 
 /* ---- offsets ---- */
 
@@ -27,8 +27,8 @@ struct ds_offset {
 };
 
 #define DS_OFFSET_ROOM (ESDB_BOOKMARK_SIZE + 32)
-const char *cmd_ds_put_offset(char out[DS_OFFSET_ROOM], const struct ds_offset *offset); /* returns `out` */
-bool cmd_ds_parse_offset(const char *text, struct ds_offset *out);
+const char *sv_ds_put_offset(char out[DS_OFFSET_ROOM], const struct ds_offset *offset); /* returns `out` */
+bool sv_ds_parse_offset(const char *text, struct ds_offset *out);
 
 /* ---- content types ---- */
 
@@ -37,16 +37,16 @@ bool cmd_ds_parse_offset(const char *text, struct ds_offset *out);
 enum ds_kind { DS_JSON, DS_TEXT, DS_BYTES };
 
 /* Checks that `text` is one media type, with or without parameters, and copies it with type and subtype in lower case. */
-bool cmd_ds_parse_type(const char *text, char out[DS_TYPE_ROOM]);
+bool sv_ds_parse_type(const char *text, char out[DS_TYPE_ROOM]);
 
-/* These take results of cmd_ds_parse_type(), and ignore parameters. */
-bool cmd_ds_is_same_type(const char *a, const char *b);
-enum ds_kind cmd_ds_kind(const char *type);
+/* These take results of sv_ds_parse_type(), and ignore parameters. */
+bool sv_ds_is_same_type(const char *a, const char *b);
+enum ds_kind sv_ds_kind(const char *type);
 
 /* ---- server-sent events ---- */
 
 /* Writes text as "data:" lines, so that nothing in it can end the event. CR and CRLF arrive as LF. Returns the length. */
-size_t cmd_ds_put_lines(struct esdb_text text, char *out);
-size_t cmd_ds_lines_room(struct esdb_text text);
+size_t sv_ds_put_lines(struct esdb_text text, char *out);
+size_t sv_ds_lines_room(struct esdb_text text);
 
 #endif

@@ -7,13 +7,13 @@
 #include <inttypes.h>
 #include <strings.h>
 
-#include "serve/ds/stream.h"
-#include "serve/http/server.h"
+#include "format/system_streams.h"
 #include "format/text/json.h"
 #include "format/text/json_path.h"
-#include "format/system_streams.h"
 #include "format/text/utf8.h"
 #include "libcore/append/batch.h"
+#include "serve/ds/stream.h"
+#include "serve/http/server.h"
 
 #define TTL_MAX_S UINT64_C(3155760000) /* a hundred years */
 #define HOST_MAX 260                   /* a name and a port */
@@ -50,7 +50,7 @@ static void set_number(struct http_request *r, const char *name, uint64_t n) {
     char text[24];
 
     snprintf(text, sizeof text, "%" PRIu64, n);
-    cmd_http_set_header(r, name, text);
+    sv_set_header(r, name, text);
 }
 
 /* ---- the batch ---- */
@@ -66,12 +66,12 @@ static bool strip_json(struct http_request *r) {
         return true;
     if (fmt_json_scan(r->body.at, r->body.len, &value, &err) != FMT_JSON_OK) {
         fmt_utf8_place(r->body.at, err.offset, &line, &column);
-        return cmd_http_problem(r, 400, 8, "line %zu, column %zu: invalid JSON: %s", line, column, err.what);
+        return sv_problem(r, 400, 8, "line %zu, column %zu: invalid JSON: %s", line, column, err.what);
     }
-    char *at = cmd_http_reserve(&stripped, value.len);
+    char *at = sv_reserve(&stripped, value.len);
 
     stripped.len = fmt_json_strip(&value, at);
-    cmd_http_release_buffer(&r->body);
+    sv_release_buffer(&r->body);
     r->body = stripped;
     w->is_stripped = true;
     return true;
@@ -83,7 +83,7 @@ static bool add_messages(struct http_request *r) {
     const struct ds_stream *s = &w->stream;
     struct esdb_new_event e = {.stream_id = cmd_text(s->name),
                                .event_type = cmd_text(DS_EVENT_TYPE),
-                               .binary = cmd_ds_kind(s->settings.type) != DS_JSON};
+                               .binary = sv_ds_kind(s->settings.type) != DS_JSON};
     uint32_t records = esdb_batch_count(w->batch);
     struct esdb_error err = {0};
     struct fmt_json_walk walk;
@@ -102,9 +102,9 @@ static bool add_messages(struct http_request *r) {
         for (fmt_json_walk_init(&walk, e.data); rc == 0 && fmt_json_element(&walk, &e.data);)
             rc = es_batch_add_valid(w->batch, &e, &err);
     if (rc == ESDB_EINVALID || rc == ESDB_EUSAGE) /* names are valid, so it is a size */
-        return cmd_http_problem(r, 413, 8, "%s", err.text);
+        return sv_problem(r, 413, 8, "%s", err.text);
     w->has_messages = esdb_batch_count(w->batch) > records;
-    return rc == 0 || cmd_http_fail(r, rc, &err);
+    return rc == 0 || sv_fail(r, rc, &err);
 }
 
 /* Fills the batch with the changes to w->stream and w->producer. False: the answer is a problem. */
@@ -118,12 +118,12 @@ static bool fill_batch(struct http_request *r, bool with_record) {
     else
         rc = esdb_batch_open(&w->batch);
     if (rc == 0)
-        rc = cmd_ds_expect(w->batch, &w->stream, &err);
+        rc = sv_ds_expect(w->batch, &w->stream, &err);
     if (rc == 0 && with_record)
-        rc = cmd_ds_add_record(w->batch, &w->stream, &err);
+        rc = sv_ds_add_record(w->batch, &w->stream, &err);
     if (rc == 0 && w->producer_id)
-        rc = cmd_ds_add_producer(w->batch, &w->stream, &w->producer, &err);
-    return rc == 0 ? add_messages(r) : cmd_http_fail(r, rc, &err);
+        rc = sv_ds_add_producer(w->batch, &w->stream, &w->producer, &err);
+    return rc == 0 ? add_messages(r) : sv_fail(r, rc, &err);
 }
 
 /* ---- appending ---- */
@@ -132,9 +132,9 @@ static void try_again(struct http_request *r) {
     const struct writer *w = r->state;
 
     if (cmd_now_ms() - w->began_ms < HTTP_WAIT_MAX_MS / 2 && !r->stopping)
-        cmd_http_work(r, w->decide);
+        sv_work(r, w->decide);
     else
-        cmd_http_problem(r, 503, 6, "%s: other requests keep changing it; nothing was written", r->names[0]);
+        sv_problem(r, 503, 6, "%s: other requests keep changing it; nothing was written", r->names[0]);
 }
 
 /* Lets the client's next read from this node of a cluster see the frame. Without messages, the receipt does not say where
@@ -145,12 +145,12 @@ static void settle(struct http_request *r) {
     struct ds_stream now;
     int rc = esdb_wait_position(r->db, w->last_position, HTTP_LOCK_MS, &err);
 
-    if (!w->has_messages && cmd_ds_has_events(&w->stream)) {
+    if (!w->has_messages && sv_ds_has_events(&w->stream)) {
         if (rc != 0) {
-            cmd_http_problem(r, 504, 10, "%s: was closed, but this node does not know where it ends yet", r->names[0]);
+            sv_problem(r, 504, 10, "%s: was closed, but this node does not know where it ends yet", r->names[0]);
             return;
         }
-        if (!cmd_ds_load(r, &now))
+        if (!sv_ds_load(r, &now))
             return;
         if (now.exists && now.generation.first == w->stream.generation.first)
             w->stream.tail = now.tail;
@@ -163,12 +163,12 @@ static void appended(struct http_request *r) {
     struct writer *w = r->state;
     uint64_t end;
 
-    if (cmd_ds_is_outdated(a->rc, &a->err)) {
+    if (sv_ds_is_outdated(a->rc, &a->err)) {
         try_again(r);
         return;
     }
     if (a->rc != 0) {
-        cmd_http_fail(r, a->rc, &a->err);
+        sv_fail(r, a->rc, &a->err);
         return;
     }
     w->last_position = a->receipt.last_position;
@@ -178,32 +178,32 @@ static void appended(struct http_request *r) {
     if (w->has_messages && esdb_end_position(r->db, &end, NULL) == 0 && end > w->last_position)
         w->answer(r);
     else
-        cmd_http_work(r, settle);
+        sv_work(r, settle);
 }
 
 static void receive(struct http_request *r) {
     struct writer *w = r->state;
 
     w->began_ms = cmd_now_ms();
-    cmd_http_work(r, w->decide);
+    sv_work(r, w->decide);
 }
 
 static struct writer *begin(struct http_request *r, http_step *decide, http_step *answer) {
     struct writer *w = r->state = cmd_alloc(sizeof *w);
-    const char *type = cmd_http_header(r, "Content-Type"), *closed = cmd_http_header(r, "Stream-Closed");
+    const char *type = sv_header(r, "Content-Type"), *closed = sv_header(r, "Stream-Closed");
 
     r->release = release;
     w->decide = decide;
     w->answer = answer;
     w->wanted.is_closed = closed && strcasecmp(closed, "true") == 0;
-    if (type && !cmd_ds_parse_type(type, w->wanted.type))
+    if (type && !sv_ds_parse_type(type, w->wanted.type))
         w->wanted.type[0] = '\0';
     return w;
 }
 
 static bool refuse_type(struct http_request *r) {
-    return cmd_http_invalid(r, "Content-Type must be one media type of at most %u bytes, such as application/json",
-                            FMT_CONTENT_TYPE_MAX);
+    return sv_invalid(r, "Content-Type must be one media type of at most %u bytes, such as application/json",
+                      FMT_CONTENT_TYPE_MAX);
 }
 
 /* ---- PUT ---- */
@@ -211,23 +211,22 @@ static bool refuse_type(struct http_request *r) {
 /* Clients expect an absolute URL. */
 static void set_location(struct http_request *r) {
     const struct writer *w = r->state;
-    const char *host = cmd_http_header(r, "Host"), *scheme = cmd_http_header(r, "X-Forwarded-Proto");
-    const char *target = cmd_http_exchange(r)->raw_target;
+    const char *host = sv_header(r, "Host"), *scheme = sv_header(r, "X-Forwarded-Proto");
+    const char *target = sv_exchange(r)->raw_target;
     struct http_buffer url = {0};
 
     if (*target == '/' && host && strlen(host) <= HOST_MAX)
-        cmd_http_printf(&url, "%s://%s", w->is_tls || (scheme && strcmp(scheme, "https") == 0) ? "https" : "http",
-                        host);
-    cmd_http_printf(&url, "%.*s", (int)strcspn(target, "?"), target);
-    cmd_http_set_header(r, "Location", url.at);
-    cmd_http_release_buffer(&url);
+        sv_printf(&url, "%s://%s", w->is_tls || (scheme && strcmp(scheme, "https") == 0) ? "https" : "http", host);
+    sv_printf(&url, "%.*s", (int)strcspn(target, "?"), target);
+    sv_set_header(r, "Location", url.at);
+    sv_release_buffer(&url);
 }
 
 static void answer_existing(struct http_request *r) {
     const struct ds_stream *s = &((struct writer *)r->state)->stream;
 
     r->type = s->settings.type;
-    cmd_ds_set_tail(r, s);
+    sv_ds_set_tail(r, s);
 }
 
 static void answer_created(struct http_request *r) {
@@ -237,12 +236,12 @@ static void answer_created(struct http_request *r) {
 }
 
 static void compare_settings(struct http_request *r, const struct ds_settings *has, const struct ds_settings *wanted) {
-    if (!cmd_ds_is_same_type(has->type, wanted->type))
-        cmd_http_problem(r, 409, 3, "%s: already exists with the content type %s", r->names[0], has->type);
+    if (!sv_ds_is_same_type(has->type, wanted->type))
+        sv_problem(r, 409, 3, "%s: already exists with the content type %s", r->names[0], has->type);
     else if (has->ttl_s != wanted->ttl_s || has->expires_us != wanted->expires_us)
-        cmd_http_problem(r, 409, 3, "%s: already exists with another lifetime", r->names[0]);
+        sv_problem(r, 409, 3, "%s: already exists with another lifetime", r->names[0]);
     else if (has->is_closed != wanted->is_closed)
-        cmd_http_problem(r, 409, 3, "%s: already exists, and is %s", r->names[0], has->is_closed ? "closed" : "open");
+        sv_problem(r, 409, 3, "%s: already exists, and is %s", r->names[0], has->is_closed ? "closed" : "open");
     else
         answer_existing(r);
 }
@@ -251,45 +250,45 @@ static void decide_create(struct http_request *r) {
     struct writer *w = r->state;
     struct ds_stream *s = &w->stream;
 
-    if (!cmd_ds_confirm(r) || !cmd_ds_load(r, s))
+    if (!sv_ds_confirm(r) || !sv_ds_load(r, s))
         return;
     if (s->exists) {
         compare_settings(r, &s->settings, &w->wanted);
         return;
     }
     if (s->is_forbidden) {
-        cmd_http_problem(r, 409, 3, "%s: was permanently deleted; its name cannot be reused", s->name);
+        sv_problem(r, 409, 3, "%s: was permanently deleted; its name cannot be reused", s->name);
         return;
     }
     s->exists = true;
     s->settings = w->wanted;
     s->generation.created = (uint64_t)(s->record + 2);
     if (fill_batch(r, true))
-        cmd_http_append(r, w->batch, 0, HTTP_LOCK_MS, appended);
+        sv_append(r, w->batch, 0, HTTP_LOCK_MS, appended);
 }
 
 /* A lifetime is a deletion, so it needs that grant. */
 static bool parse_lifetime(struct http_request *r, struct ds_settings *out) {
-    const char *ttl = cmd_http_header(r, "Stream-TTL"), *expires = cmd_http_header(r, "Stream-Expires-At");
+    const char *ttl = sv_header(r, "Stream-TTL"), *expires = sv_header(r, "Stream-Expires-At");
 
     out->ttl_s = out->expires_us = DS_NEVER;
     if (ttl && expires)
-        return cmd_http_invalid(r, "Stream-TTL and Stream-Expires-At are mutually exclusive");
-    if (ttl && (!cmd_ds_parse_number(cmd_text(ttl), &out->ttl_s) || out->ttl_s > TTL_MAX_S))
-        return cmd_http_invalid(r, "Stream-TTL must be a number of seconds, at most %" PRIu64, TTL_MAX_S);
-    if (expires && !cmd_ds_parse_time(expires, &out->expires_us))
-        return cmd_http_invalid(r, "Stream-Expires-At must be a time such as 2030-01-31T12:00:00Z");
-    return (!ttl && !expires) || cmd_http_allow(r, ESDB_STREAM_DELETE, cmd_text(r->names[0]));
+        return sv_invalid(r, "Stream-TTL and Stream-Expires-At are mutually exclusive");
+    if (ttl && (!sv_ds_parse_number(cmd_text(ttl), &out->ttl_s) || out->ttl_s > TTL_MAX_S))
+        return sv_invalid(r, "Stream-TTL must be a number of seconds, at most %" PRIu64, TTL_MAX_S);
+    if (expires && !sv_ds_parse_time(expires, &out->expires_us))
+        return sv_invalid(r, "Stream-Expires-At must be a time such as 2030-01-31T12:00:00Z");
+    return (!ttl && !expires) || sv_allow(r, ESDB_STREAM_DELETE, cmd_text(r->names[0]));
 }
 
-void cmd_ds_begin_create(struct http_request *r) {
+void sv_ds_begin_create(struct http_request *r) {
     struct writer *w = begin(r, decide_create, answer_created);
 
-    w->is_tls = cmd_http_exchange(r)->peer->is_tls;
-    if (!cmd_http_header(r, "Content-Type"))
-        cmd_ds_parse_type("application/octet-stream", w->wanted.type);
+    w->is_tls = sv_exchange(r)->peer->is_tls;
+    if (!sv_header(r, "Content-Type"))
+        sv_ds_parse_type("application/octet-stream", w->wanted.type);
     if ((w->wanted.type[0] || refuse_type(r)) && parse_lifetime(r, &w->wanted))
-        cmd_http_read_body(r, receive);
+        sv_read_body(r, receive);
 }
 
 /* ---- POST ---- */
@@ -299,7 +298,7 @@ static void answer_appended(struct http_request *r) {
     const struct writer *w = r->state;
 
     r->status = w->producer_id && w->has_messages ? 200 : 204;
-    cmd_ds_set_tail(r, &w->stream);
+    sv_ds_set_tail(r, &w->stream);
     if (w->producer_id && w->producer.is_known) {
         set_number(r, "Producer-Epoch", w->producer.epoch);
         set_number(r, "Producer-Seq", w->producer.seq);
@@ -318,8 +317,8 @@ static bool check_open(struct http_request *r) {
         answer_appended(r);
         return false;
     }
-    cmd_ds_set_tail(r, &w->stream);
-    return cmd_http_problem(r, 409, 3, "%s: is closed", r->names[0]);
+    sv_ds_set_tail(r, &w->stream);
+    return sv_problem(r, 409, 3, "%s: is closed", r->names[0]);
 }
 
 static bool check_type(struct http_request *r) {
@@ -330,8 +329,8 @@ static bool check_type(struct http_request *r) {
         return true;
     if (!w->wanted.type[0])
         return refuse_type(r);
-    return cmd_ds_is_same_type(type, w->wanted.type) ||
-           cmd_http_problem(r, 409, 3, "%s: has the content type %s, not %s", r->names[0], type, w->wanted.type);
+    return sv_ds_is_same_type(type, w->wanted.type) ||
+           sv_problem(r, 409, 3, "%s: has the content type %s, not %s", r->names[0], type, w->wanted.type);
 }
 
 static bool refuse_gap(struct http_request *r, uint64_t expected) {
@@ -339,15 +338,15 @@ static bool refuse_gap(struct http_request *r, uint64_t expected) {
     uint64_t waited_ms = cmd_now_ms() - w->began_ms;
 
     if (w->number - expected <= AHEAD_MAX && waited_ms < AHEAD_MS && !r->stopping) {
-        cmd_http_await(r, cmd_text(r->names[0]), w->stream.end_position, (int)(AHEAD_MS - waited_ms), w->decide);
+        sv_await(r, cmd_text(r->names[0]), w->stream.end_position, (int)(AHEAD_MS - waited_ms), w->decide);
         return false;
     }
     if (w->producer.is_known && w->epoch > w->producer.epoch)
-        return cmd_http_invalid(r, "a new Producer-Epoch must begin with Producer-Seq 0");
+        return sv_invalid(r, "a new Producer-Epoch must begin with Producer-Seq 0");
     set_number(r, "Producer-Expected-Seq", expected);
     set_number(r, "Producer-Received-Seq", w->number);
-    return cmd_http_problem(r, 409, 3, "%s: expected Producer-Seq %" PRIu64 ", received %" PRIu64, r->names[0],
-                            expected, w->number);
+    return sv_problem(r, 409, 3, "%s: expected Producer-Seq %" PRIu64 ", received %" PRIu64, r->names[0], expected,
+                      w->number);
 }
 
 static bool refuse_lost(struct http_request *r, uint64_t epoch) {
@@ -357,9 +356,9 @@ static bool refuse_lost(struct http_request *r, uint64_t epoch) {
         set_number(r, "Producer-Epoch", epoch);
         snprintf(advice, sizeof advice, "begin an epoch above %" PRIu64, epoch);
     }
-    return cmd_http_problem(r, 403, esdb_exit_status(ESDB_EHISTORY),
-                            "%s: the producer's state was lost in a restore; see which messages are there, and %s",
-                            r->names[0], advice);
+    return sv_problem(r, 403, esdb_exit_status(ESDB_EHISTORY),
+                      "%s: the producer's state was lost in a restore; see which messages are there, and %s",
+                      r->names[0], advice);
 }
 
 static bool check_producer(struct http_request *r) {
@@ -371,7 +370,7 @@ static bool check_producer(struct http_request *r) {
         return refuse_lost(r, p->epoch);
     if (p->is_known && w->epoch < p->epoch) {
         set_number(r, "Producer-Epoch", p->epoch);
-        return cmd_http_problem(r, 403, 3, "%s: the producer has moved on to epoch %" PRIu64, r->names[0], p->epoch);
+        return sv_problem(r, 403, 3, "%s: the producer has moved on to epoch %" PRIu64, r->names[0], p->epoch);
     }
     if (w->number < expected) {
         answer_appended(r);
@@ -384,7 +383,7 @@ static bool check_seq(struct http_request *r) {
     const struct writer *w = r->state;
 
     return strcmp(w->seq, w->stream.seq) > 0 ||
-           cmd_http_problem(r, 409, 3, "%s: Stream-Seq must sort after '%s'", r->names[0], w->stream.seq);
+           sv_problem(r, 409, 3, "%s: Stream-Seq must sort after '%s'", r->names[0], w->stream.seq);
 }
 
 static bool load_for_append(struct http_request *r) {
@@ -392,12 +391,12 @@ static bool load_for_append(struct http_request *r) {
     struct esdb_error err = {0};
     int rc;
 
-    if (!cmd_ds_confirm(r) || !cmd_ds_load(r, &w->stream))
+    if (!sv_ds_confirm(r) || !sv_ds_load(r, &w->stream))
         return false;
     if (!w->stream.exists)
-        return cmd_ds_not_found(r);
-    rc = w->producer_id ? cmd_ds_load_producer(r->db, &w->stream, w->producer_id, &w->producer, &err) : 0;
-    return rc == 0 || cmd_http_fail(r, rc, &err);
+        return sv_ds_not_found(r);
+    rc = w->producer_id ? sv_ds_load_producer(r->db, &w->stream, w->producer_id, &w->producer, &err) : 0;
+    return rc == 0 || sv_fail(r, rc, &err);
 }
 
 static void decide_append(struct http_request *r) {
@@ -406,7 +405,7 @@ static void decide_append(struct http_request *r) {
 
     w->has_messages = false;
     if (r->body.len == 0 && !w->wanted.is_closed) {
-        cmd_http_problem(r, 400, 8, "the body is empty");
+        sv_problem(r, 400, 8, "the body is empty");
         return;
     }
     if (!load_for_append(r) || !check_open(r) || !check_type(r) || (w->producer_id && !check_producer(r)) ||
@@ -421,35 +420,35 @@ static void decide_append(struct http_request *r) {
     if (!fill_batch(r, w->seq || w->wanted.is_closed))
         return;
     if (r->body.len > 0 && !w->has_messages)
-        cmd_http_problem(r, 400, 8, "the array is empty");
+        sv_problem(r, 400, 8, "the array is empty");
     else
-        cmd_http_append(r, w->batch, 0, HTTP_LOCK_MS, appended);
+        sv_append(r, w->batch, 0, HTTP_LOCK_MS, appended);
 }
 
 static bool parse_producer(struct http_request *r, struct writer *w) {
-    const char *epoch = cmd_http_header(r, "Producer-Epoch"), *number = cmd_http_header(r, "Producer-Seq");
+    const char *epoch = sv_header(r, "Producer-Epoch"), *number = sv_header(r, "Producer-Seq");
 
-    w->producer_id = cmd_http_header(r, "Producer-Id");
+    w->producer_id = sv_header(r, "Producer-Id");
     if (!w->producer_id && !epoch && !number)
         return true;
     if (!w->producer_id || !*w->producer_id || !epoch || !number)
-        return cmd_http_invalid(r, "Producer-Id, Producer-Epoch and Producer-Seq must be given together");
-    return (cmd_ds_parse_number(cmd_text(epoch), &w->epoch) && cmd_ds_parse_number(cmd_text(number), &w->number)) ||
-           cmd_http_invalid(r, "Producer-Epoch and Producer-Seq must be numbers from 0 to %" PRIu64, DS_NUMBER_MAX);
+        return sv_invalid(r, "Producer-Id, Producer-Epoch and Producer-Seq must be given together");
+    return (sv_ds_parse_number(cmd_text(epoch), &w->epoch) && sv_ds_parse_number(cmd_text(number), &w->number)) ||
+           sv_invalid(r, "Producer-Epoch and Producer-Seq must be numbers from 0 to %" PRIu64, DS_NUMBER_MAX);
 }
 
 static bool parse_seq(struct http_request *r, struct writer *w) {
-    size_t len = (w->seq = cmd_http_header(r, "Stream-Seq")) ? strlen(w->seq) : 0;
+    size_t len = (w->seq = sv_header(r, "Stream-Seq")) ? strlen(w->seq) : 0;
 
     return !w->seq || (len > 0 && len < DS_SEQ_ROOM && fmt_utf8_valid(w->seq, len, NULL)) ||
-           cmd_http_invalid(r, "Stream-Seq must be 1 to %d bytes of UTF-8", DS_SEQ_ROOM - 1);
+           sv_invalid(r, "Stream-Seq must be 1 to %d bytes of UTF-8", DS_SEQ_ROOM - 1);
 }
 
-void cmd_ds_begin_append(struct http_request *r) {
+void sv_ds_begin_append(struct http_request *r) {
     struct writer *w = begin(r, decide_append, answer_appended);
 
     if (parse_producer(r, w) && parse_seq(r, w))
-        cmd_http_read_body(r, receive);
+        sv_read_body(r, receive);
 }
 
 /* ---- DELETE ---- */
@@ -459,17 +458,17 @@ static void decide_delete(struct http_request *r) {
     struct esdb_error err = {0};
     int rc;
 
-    if (!cmd_ds_confirm(r) || !cmd_ds_load(r, s))
+    if (!sv_ds_confirm(r) || !sv_ds_load(r, s))
         return;
     if (!s->exists)
-        cmd_ds_not_found(r);
-    else if (cmd_ds_is_outdated(rc = cmd_ds_delete(r->db, s, &err), &err))
+        sv_ds_not_found(r);
+    else if (sv_ds_is_outdated(rc = sv_ds_delete(r->db, s, &err), &err))
         try_again(r);
     else if (rc != 0)
-        cmd_http_fail(r, rc, &err);
+        sv_fail(r, rc, &err);
 }
 
-void cmd_ds_begin_delete(struct http_request *r) {
+void sv_ds_begin_delete(struct http_request *r) {
     begin(r, decide_delete, NULL);
     receive(r);
 }

@@ -3,41 +3,41 @@
 #include <inttypes.h>
 #include <stdarg.h>
 
-#include "serve/http/server.h"
 #include "cmd/remote/served.h"
+#include "serve/http/server.h"
 
 #define WARNINGS_MAX 1024 /* bytes; proxies limit the size of headers */
 
-void cmd_http_set_header(struct http_request *r, const char *name, const char *value) {
-    struct http_buffer *headers = &cmd_http_exchange(r)->response_headers;
+void sv_set_header(struct http_request *r, const char *name, const char *value) {
+    struct http_buffer *headers = &sv_exchange(r)->response_headers;
 
-    cmd_http_add(headers, name, strlen(name) + 1);
-    cmd_http_add(headers, value, strlen(value) + 1);
+    sv_add(headers, name, strlen(name) + 1);
+    sv_add(headers, value, strlen(value) + 1);
 }
 
-bool cmd_http_is_owner(const struct http_request *r) {
-    return r->route && r->route->resource != HTTP_ON_NOTHING && !cmd_http_options.without_token &&
-           !cmd_http_header(r, "Authorization");
+bool sv_is_owner(const struct http_request *r) {
+    return r->route && r->route->resource != HTTP_ON_NOTHING && !sv_options.without_token &&
+           !sv_header(r, "Authorization");
 }
 
 static void hide_directory(const struct http_request *r, char *text, size_t room) {
-    if (r->store && !cmd_http_is_owner(r))
+    if (r->store && !sv_is_owner(r))
         cmd_replace_path(text, room, r->store->path, HTTP_HIDDEN_PATH);
 }
 
-void cmd_http_warn(struct http_request *r, const char *messages) {
+void sv_warn(struct http_request *r, const char *messages) {
     struct http_buffer value = {0};
     char text[WARNINGS_MAX + 1];
 
     snprintf(text, sizeof text, "%s", messages);
     hide_directory(r, text, sizeof text);
-    cmd_http_string(&value, cmd_text(text));
-    cmd_http_add(&value, "", 1);
-    cmd_http_set_header(r, "Esdb-Message", value.at);
-    cmd_http_release_buffer(&value);
+    sv_string(&value, cmd_text(text));
+    sv_add(&value, "", 1);
+    sv_set_header(r, "Esdb-Message", value.at);
+    sv_release_buffer(&value);
 }
 
-unsigned cmd_http_status_of(int exit_status) {
+unsigned sv_status_of(int exit_status) {
     static const unsigned statuses[] = {200, 500, 400, 409, 404, 500, 503, 403, 400, 409, 504};
 
     return exit_status >= 0 && exit_status <= 10 ? statuses[exit_status] : 500;
@@ -71,21 +71,21 @@ static const char *title_of(unsigned status) {
 
 static void put_problem(struct http_buffer *b, const struct http_request *r, unsigned status, int exit_status,
                         const char *detail) {
-    cmd_http_printf(b, "{\"title\":\"%s\",\"status\":%u,\"exit_status\":%d,\"detail\":", title_of(status), status,
-                    exit_status);
-    cmd_http_string(b, cmd_text(detail));
-    cmd_http_add(b, r->members.at, r->members.len);
+    sv_printf(b, "{\"title\":\"%s\",\"status\":%u,\"exit_status\":%d,\"detail\":", title_of(status), status,
+              exit_status);
+    sv_string(b, cmd_text(detail));
+    sv_add(b, r->members.at, r->members.len);
     if (exit_status == 10)
-        cmd_http_text(b, ",\"outcome\":\"unknown\"");
+        sv_text(b, ",\"outcome\":\"unknown\"");
 }
 
 static void break_off(struct http_exchange *x, unsigned status, int exit_status, const char *detail) {
     struct http_buffer *out = &x->r.out;
     bool is_sse = x->r.type && strcmp(x->r.type, HTTP_EVENT_STREAM) == 0;
 
-    cmd_http_text(out, is_sse ? "event: problem\ndata: " : "\n");
+    sv_text(out, is_sse ? "event: problem\ndata: " : "\n");
     put_problem(out, &x->r, status, exit_status, detail);
-    cmd_http_text(out, is_sse ? "}\n\n" : "}\n");
+    sv_text(out, is_sse ? "}\n\n" : "}\n");
     x->is_broken = true;
 }
 
@@ -96,23 +96,23 @@ static void replace_answer(struct http_exchange *x, unsigned status, int exit_st
     r->out = (struct http_buffer){0};
     put_problem(&r->out, r, status, exit_status, detail);
     if (output.len > 0) {
-        cmd_http_text(&r->out, ",\"output\":");
-        cmd_http_string(&r->out, (struct esdb_text){output.at, output.len});
+        sv_text(&r->out, ",\"output\":");
+        sv_string(&r->out, (struct esdb_text){output.at, output.len});
     }
-    cmd_http_text(&r->out, "}\n");
-    cmd_http_release_buffer(&output);
+    sv_text(&r->out, "}\n");
+    sv_release_buffer(&output);
     r->status = status;
     r->type = "application/problem+json";
     x->streams = false;
     if (status == 401)
-        cmd_http_set_header(r, "WWW-Authenticate",
-                            cmd_http_header(r, "Authorization") ? "Bearer error=\"invalid_token\"" : "Bearer");
+        sv_set_header(r, "WWW-Authenticate",
+                      sv_header(r, "Authorization") ? "Bearer error=\"invalid_token\"" : "Bearer");
     if (status == 503)
-        cmd_http_set_header(r, "Retry-After", "1");
+        sv_set_header(r, "Retry-After", "1");
 }
 
-bool cmd_http_problem(struct http_request *r, unsigned status, int exit_status, const char *format, ...) {
-    struct http_exchange *x = cmd_http_exchange(r);
+bool sv_problem(struct http_request *r, unsigned status, int exit_status, const char *format, ...) {
+    struct http_exchange *x = sv_exchange(r);
     char detail[8192];
     va_list args;
 
@@ -130,17 +130,17 @@ bool cmd_http_problem(struct http_request *r, unsigned status, int exit_status, 
     return false;
 }
 
-bool cmd_http_fail(struct http_request *r, int code, const struct esdb_error *err) {
+bool sv_fail(struct http_request *r, int code, const struct esdb_error *err) {
     int exit_status = esdb_exit_status(code);
-    unsigned status = code == -ENOSPC || code == -EDQUOT ? 507 : cmd_http_status_of(exit_status);
+    unsigned status = code == -ENOSPC || code == -EDQUOT ? 507 : sv_status_of(exit_status);
     bool has_cause = err && err->code != 0;
 
     if (code == ESDB_ECONFLICT && has_cause && err->stream_id[0] != '\0' && err->expected != ESDB_ANY &&
         err->expected != err->actual) {
         status = 412;
-        cmd_http_text(&r->members, ",\"stream_id\":");
-        cmd_http_string(&r->members, cmd_text(err->stream_id));
-        cmd_http_printf(&r->members, ",\"expected\":%" PRId64 ",\"actual\":%" PRId64, err->expected, err->actual);
+        sv_text(&r->members, ",\"stream_id\":");
+        sv_string(&r->members, cmd_text(err->stream_id));
+        sv_printf(&r->members, ",\"expected\":%" PRId64 ",\"actual\":%" PRId64, err->expected, err->actual);
     }
-    return cmd_http_problem(r, status, exit_status, "%s", has_cause ? err->text : esdb_strerror(code));
+    return sv_problem(r, status, exit_status, "%s", has_cause ? err->text : esdb_strerror(code));
 }

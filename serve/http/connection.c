@@ -31,7 +31,7 @@ static enum MHD_Result suspend(struct http_exchange *x) {
     return MHD_YES;
 }
 
-void cmd_http_resume(struct http_exchange *x) {
+void sv_resume(struct http_exchange *x) {
     if (!x->is_suspended)
         return;
     MHD_resume_connection(x->connection);
@@ -39,7 +39,7 @@ void cmd_http_resume(struct http_exchange *x) {
     has_resumed = true;
 }
 
-bool cmd_http_has_resumed(void) {
+bool sv_has_resumed(void) {
     bool has = has_resumed;
 
     has_resumed = false;
@@ -48,8 +48,8 @@ bool cmd_http_has_resumed(void) {
 
 /* ---- answers ---- */
 
-void cmd_http_set_patience(struct http_exchange *x, bool must_answer) {
-    unsigned limit_ms = must_answer ? cmd_http_options.timeout_ms : 0;
+void sv_set_patience(struct http_exchange *x, bool must_answer) {
+    unsigned limit_ms = must_answer ? sv_options.timeout_ms : 0;
 
     x->is_patient = true;
     setsockopt(x->peer->fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &limit_ms, sizeof limit_ms); /* fails on a Unix socket */
@@ -57,7 +57,7 @@ void cmd_http_set_patience(struct http_exchange *x, bool must_answer) {
 
 static ssize_t on_send(void *context, uint64_t offset, char *out, size_t room) {
     struct http_exchange *x = context;
-    size_t len = x->is_gone ? 0 : cmd_http_send(x, out, room);
+    size_t len = x->is_gone ? 0 : sv_send(x, out, room);
 
     (void)offset;
     if (len > 0)
@@ -88,7 +88,7 @@ static void add_headers(const struct http_exchange *x) {
     MHD_add_response_header(x->response, "X-Content-Type-Options", "nosniff");
     if (!has_caching && strcmp(x->method, "POST") != 0)
         MHD_add_response_header(x->response, "Cache-Control", "no-cache");
-    if (cmd_http_is_stopping())
+    if (sv_is_stopping())
         MHD_add_response_header(x->response, "Connection", "close");
 }
 
@@ -99,7 +99,7 @@ static void avoid_last_chunk(const struct http_exchange *x) {
         MHD_set_response_options(x->response, MHD_RF_HTTP_1_0_COMPATIBLE_STRICT, MHD_RO_END);
 }
 
-void cmd_http_respond(struct http_exchange *x) {
+void sv_respond(struct http_exchange *x) {
     struct http_request *r = &x->r;
 
     x->sent_status = r->status ? r->status : !x->streams && r->out.len == 0 && !r->type ? 204 : 200;
@@ -113,8 +113,8 @@ void cmd_http_respond(struct http_exchange *x) {
         add_headers(x);
     else
         x->is_gone = true;
-    cmd_http_release_buffer(&x->response_headers);
-    cmd_http_resume(x);
+    sv_release_buffer(&x->response_headers);
+    sv_resume(x);
 }
 
 static enum MHD_Result queue_response(struct http_exchange *x) {
@@ -135,7 +135,7 @@ static struct http_peer *peer_of(struct MHD_Connection *connection) {
 
 /* The only place where the target is still as the client sent it. */
 static void *on_target(void *context, const char *target, struct MHD_Connection *connection) {
-    struct http_exchange *x = cmd_http_new(target ? target : "");
+    struct http_exchange *x = sv_new(target ? target : "");
     char *query = target ? strchr(target, '?') : NULL;
 
     (void)context;
@@ -152,20 +152,20 @@ static void *on_target(void *context, const char *target, struct MHD_Connection 
 static enum MHD_Result copy_header(void *context, enum MHD_ValueKind kind, const char *name, const char *value) {
     struct http_exchange *x = context;
     struct http_buffer *b = &x->request_headers;
-    const char *earlier = cmd_http_header(&x->r, name);
+    const char *earlier = sv_header(&x->r, name);
     size_t len = value ? strlen(value) : 0, at;
 
     (void)kind;
     while (len > 0 && (value[len - 1] == ' ' || value[len - 1] == '\t'))
         len--;
     if (!earlier) {
-        cmd_http_add(b, name, strlen(name) + 1);
-        cmd_http_add(b, value, len);
-        cmd_http_add(b, "", 1);
+        sv_add(b, name, strlen(name) + 1);
+        sv_add(b, value, len);
+        sv_add(b, "", 1);
         return MHD_YES;
     }
     at = (size_t)(earlier - b->at) + strlen(earlier);
-    cmd_http_reserve(b, len + 1);
+    sv_reserve(b, len + 1);
     memmove(b->at + at + 1 + len, b->at + at, b->len - at);
     b->at[at] = ',';
     memcpy(b->at + at + 1, len ? value : "", len);
@@ -175,18 +175,17 @@ static enum MHD_Result copy_header(void *context, enum MHD_ValueKind kind, const
 
 /* Returns the announced size of the body; UINT64_MAX: unknown. */
 static uint64_t body_size(const struct http_exchange *x) {
-    const char *length = cmd_http_header(&x->r, "Content-Length");
+    const char *length = sv_header(&x->r, "Content-Length");
     uint64_t size = 0;
 
-    return cmd_http_header(&x->r, "Transfer-Encoding") || (length && !cmd_parse_number(length, &size)) ? UINT64_MAX
-                                                                                                       : size;
+    return sv_header(&x->r, "Transfer-Encoding") || (length && !cmd_parse_number(length, &size)) ? UINT64_MAX : size;
 }
 
 /* A proxy might see the end of such a body elsewhere than this server does (RFC 9112, section 6.3). */
 static bool is_ambiguous(const struct http_exchange *x) {
-    const char *coding = cmd_http_header(&x->r, "Transfer-Encoding");
+    const char *coding = sv_header(&x->r, "Transfer-Encoding");
 
-    return coding ? strcasecmp(coding, "chunked") != 0 || cmd_http_header(&x->r, "Content-Length")
+    return coding ? strcasecmp(coding, "chunked") != 0 || sv_header(&x->r, "Content-Length")
                   : body_size(x) == UINT64_MAX;
 }
 
@@ -204,15 +203,15 @@ static void begin(struct http_exchange *x, const char *method) {
     x->method = static_method(method);
     MHD_get_connection_values(x->connection, MHD_HEADER_KIND, copy_header, x);
     if (is_ambiguous(x)) {
-        cmd_http_set_header(&x->r, "Connection", "close");
-        cmd_http_invalid(&x->r, "a body needs either one Content-Length, or Transfer-Encoding: chunked");
-    } else if (cmd_http_route(x)) {
+        sv_set_header(&x->r, "Connection", "close");
+        sv_invalid(&x->r, "a body needs either one Content-Length, or Transfer-Encoding: chunked");
+    } else if (sv_route(x)) {
         if (!x->r.route->takes && body_size(x) > 0)
-            cmd_http_invalid(&x->r, "%s %s takes no body; parameters belong in the URL", method, x->r.route->path);
+            sv_invalid(&x->r, "%s %s takes no body; parameters belong in the URL", method, x->r.route->path);
         else
-            cmd_http_admit(&x->r);
+            sv_admit(&x->r);
     }
-    cmd_http_proceed(x);
+    sv_proceed(x);
 }
 
 /* Returning without an answer makes libmicrohttpd read the body, after "100 Continue" if the client waits for that. */
@@ -220,7 +219,7 @@ static enum MHD_Result after_headers(struct http_exchange *x) {
     if (x->state != HTTP_READING && body_size(x) > 0) {
         if (!x->response)
             return suspend(x);
-        if (body_size(x) > DRAIN_MAX || cmd_http_header(&x->r, "Expect"))
+        if (body_size(x) > DRAIN_MAX || sv_header(&x->r, "Expect"))
             return queue_response(x);
     }
     x->is_past_headers = true;
@@ -229,7 +228,7 @@ static enum MHD_Result after_headers(struct http_exchange *x) {
 
 static enum MHD_Result on_piece(struct http_exchange *x, const char *bytes, size_t *len) {
     if (!x->response)
-        cmd_http_receive(x, bytes, *len);
+        sv_receive(x, bytes, *len);
     else if (x->discarding_ms == 0)
         x->discarding_ms = cmd_now_ms();
     else if (cmd_now_ms() - x->discarding_ms > DISCARD_MS)
@@ -253,7 +252,7 @@ static enum MHD_Result on_request(void *context, struct MHD_Connection *connecti
     if (*len > 0)
         return on_piece(x, bytes, len);
     if (!x->is_received)
-        cmd_http_receive(x, NULL, 0);
+        sv_receive(x, NULL, 0);
     return x->response ? queue_response(x) : suspend(x);
 }
 
@@ -266,11 +265,11 @@ static void complete(struct http_exchange *x, bool is_whole) {
     x->response = NULL;
     x->is_suspended = false;
     x->peer->idle_ms = now;
-    cmd_http_counts.answers[x->sent_status / 100 % 6]++;
-    if (cmd_http_options.verbose && x->method) /* without the query, which may contain data */
+    sv_counts.answers[x->sent_status / 100 % 6]++;
+    if (sv_options.verbose && x->method) /* without the query, which may contain data */
         cmd_message("%s %.*s %u %" PRIu64 " ms%s", x->method, (int)strcspn(x->raw_target, "?"), x->raw_target,
                     x->sent_status, now - x->began_ms, is_whole ? "" : " (incomplete)");
-    cmd_http_closed(x);
+    sv_closed(x);
 }
 
 static void on_completed(void *context, struct MHD_Connection *connection, void **exchange,
@@ -293,27 +292,27 @@ static void on_connection(void *is_tls, struct MHD_Connection *connection, void 
         peer->is_tls = is_tls != NULL;
         peer->idle_ms = cmd_now_ms();
         LIST_INSERT_HEAD(&peers, peer, link);
-        cmd_http_counts.connections++;
+        sv_counts.connections++;
     } else if (peer) {
         if (peer->exchange) /* libmicrohttpd 0.9.75 does not report the end of a request whose target it cannot parse */
             complete(peer->exchange, false);
         LIST_REMOVE(peer, link);
-        cmd_http_drop_grants(peer->grants);
+        sv_drop_grants(peer->grants);
         free(peer);
-        cmd_http_counts.connections--;
+        sv_counts.connections--;
     }
 }
 
 /* The time-out of libmicrohttpd restarts with every byte, so it does not stop a client that sends its headers slowly. */
-void cmd_http_close_idle(uint64_t now_ms) {
+void sv_close_idle(uint64_t now_ms) {
     struct http_peer *peer;
 
     LIST_FOREACH(peer, &peers, link)
-    if (peer->idle_ms != 0 && now_ms > peer->idle_ms + cmd_http_options.timeout_ms)
+    if (peer->idle_ms != 0 && now_ms > peer->idle_ms + sv_options.timeout_ms)
         shutdown(peer->fd, SHUT_RDWR);
 }
 
-struct MHD_Daemon *cmd_http_new_daemon(int fd, const char *cert, const char *key) {
+struct MHD_Daemon *sv_new_daemon(int fd, const char *cert, const char *key) {
     struct MHD_OptionItem tls[] = {
         {MHD_OPTION_HTTPS_MEM_CERT, 0, (void *)cert},
         {MHD_OPTION_HTTPS_MEM_KEY, 0, (void *)key},
@@ -324,8 +323,8 @@ struct MHD_Daemon *cmd_http_new_daemon(int fd, const char *cert, const char *key
     return MHD_start_daemon(MHD_USE_EPOLL | MHD_ALLOW_SUSPEND_RESUME | (cert ? MHD_USE_TLS : 0), 0, NULL, NULL,
                             on_request, NULL, MHD_OPTION_LISTEN_SOCKET, fd, MHD_OPTION_URI_LOG_CALLBACK, on_target,
                             NULL, MHD_OPTION_NOTIFY_COMPLETED, on_completed, NULL, MHD_OPTION_NOTIFY_CONNECTION,
-                            on_connection, cert, MHD_OPTION_CONNECTION_LIMIT, cmd_http_options.connections_max,
+                            on_connection, cert, MHD_OPTION_CONNECTION_LIMIT, sv_options.connections_max,
                             MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)CONNECTION_MEMORY,
-                            MHD_OPTION_CONNECTION_TIMEOUT, (cmd_http_options.timeout_ms + 999) / 1000, MHD_OPTION_ARRAY,
+                            MHD_OPTION_CONNECTION_TIMEOUT, (sv_options.timeout_ms + 999) / 1000, MHD_OPTION_ARRAY,
                             cert ? tls : tls + 3, MHD_OPTION_END);
 }

@@ -46,12 +46,12 @@ static void release(struct daemon *d) {
     free(d);
 }
 
-int cmd_http_start_daemon(int fd, bool is_tls) {
-    const struct http_options *o = &cmd_http_options;
+int sv_start_daemon(int fd, bool is_tls) {
+    const struct http_options *o = &sv_options;
     struct daemon *d = cmd_alloc(sizeof *d);
 
     if (!is_tls || ((d->cert = read_pem(o->tls_cert)) && (d->key = read_pem(o->tls_key)))) {
-        d->mhd = cmd_http_new_daemon(fcntl(fd, F_DUPFD_CLOEXEC, 0), d->cert, d->key);
+        d->mhd = sv_new_daemon(fcntl(fd, F_DUPFD_CLOEXEC, 0), d->cert, d->key);
         if (!d->mhd && is_tls)
             cmd_message("%s, %s: not a certificate and its unencrypted key in PEM", o->tls_cert, o->tls_key);
         else if (!d->mhd)
@@ -64,7 +64,7 @@ int cmd_http_start_daemon(int fd, bool is_tls) {
     d->fd = fd;
     d->next = daemons;
     daemons = d;
-    cmd_http_watch_fd(MHD_get_daemon_info(d->mhd, MHD_DAEMON_INFO_EPOLL_FD)->epoll_fd, NULL);
+    sv_watch_fd(MHD_get_daemon_info(d->mhd, MHD_DAEMON_INFO_EPOLL_FD)->epoll_fd, NULL);
     return 0;
 }
 
@@ -76,19 +76,19 @@ static void retire(struct daemon *d) {
     d->fd = -1;
 }
 
-int cmd_http_reload_tls(void) {
+int sv_reload_tls(void) {
     int status = 0;
 
     for (struct daemon *d = daemons; d && status == 0; d = d->next)
-        if (d->cert && d->fd >= 0 && (status = cmd_http_start_daemon(d->fd, true)) == 0)
+        if (d->cert && d->fd >= 0 && (status = sv_start_daemon(d->fd, true)) == 0)
             retire(d);
     return status;
 }
 
-int cmd_http_run_daemons(void) {
+int sv_run_daemons(void) {
     int wait_ms = IDLE_MS;
 
-    cmd_http_has_resumed();
+    sv_has_resumed();
     for (struct daemon **link = &daemons, *d; (d = *link) != NULL;) {
         MHD_UNSIGNED_LONG_LONG ms;
 
@@ -102,10 +102,10 @@ int cmd_http_run_daemons(void) {
             link = &d->next;
         }
     }
-    return cmd_http_has_resumed() ? 0 : wait_ms;
+    return sv_has_resumed() ? 0 : wait_ms;
 }
 
-void cmd_http_stop_listening(void) {
+void sv_stop_listening(void) {
     for (struct daemon *d = daemons; d; d = d->next)
         if (d->fd >= 0) {
             close(d->fd);
@@ -113,7 +113,7 @@ void cmd_http_stop_listening(void) {
         }
 }
 
-void cmd_http_stop_daemons(void) {
+void sv_stop_daemons(void) {
     for (struct daemon *next; daemons; daemons = next) {
         next = daemons->next;
         release(daemons);

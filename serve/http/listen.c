@@ -63,8 +63,7 @@ static int open_unix(const char *name, const char *path) {
 }
 
 static bool needs_tls(const struct sockaddr *address) {
-    return address->sa_family != AF_UNIX && !cmd_http_is_loopback(address) && !cmd_http_options.tls_cert &&
-           !cmd_http_options.without_tls;
+    return address->sa_family != AF_UNIX && !sv_is_loopback(address) && !sv_options.tls_cert && !sv_options.without_tls;
 }
 
 #define NEEDS_TLS \
@@ -105,13 +104,13 @@ static int serve_on(int fd) {
         return -refuse("$LISTEN_FDS", NEEDS_TLS, 2);
     fcntl(fd, F_SETFD, FD_CLOEXEC);
     fcntl(fd, F_SETFL, O_NONBLOCK);
-    is_tls = cmd_http_options.tls_cert && address->sa_family != AF_UNIX;
+    is_tls = sv_options.tls_cert && address->sa_family != AF_UNIX;
     if (address->sa_family == AF_UNIX)
         cmd_out_printf(cmd_stdout(), "unix:%.108s\n", ((struct sockaddr_un *)&storage)->sun_path);
     else if (getnameinfo(address, len, host, sizeof host, port, sizeof port, NI_NUMERICHOST | NI_NUMERICSERV) == 0)
         cmd_out_printf(cmd_stdout(), address->sa_family == AF_INET6 ? "%s://[%s]:%s\n" : "%s://%s:%s\n",
                        is_tls ? "https" : "http", host, port);
-    return cmd_http_start_daemon(fd, is_tls);
+    return sv_start_daemon(fd, is_tls);
 }
 
 static size_t passed_sockets(void) {
@@ -121,8 +120,8 @@ static size_t passed_sockets(void) {
     return pid && fds && cmd_parse_number(pid, &n) && n == (uint64_t)getpid() && cmd_parse_number(fds, &n) ? n : 0;
 }
 
-int cmd_http_listen(void) {
-    const struct http_options *o = &cmd_http_options;
+int sv_listen(void) {
+    const struct http_options *o = &sv_options;
     size_t passed = passed_sockets(), own = passed + o->listen_count == 0 ? 1 : o->listen_count;
     int status = 0;
 
@@ -141,7 +140,7 @@ int cmd_http_listen(void) {
     return status != 0 ? status : cmd_out_flush(cmd_stdout());
 }
 
-void cmd_http_remove_sockets(void) {
+void sv_remove_sockets(void) {
     while (made_count > 0)
         unlink(made[--made_count]);
 }

@@ -17,7 +17,7 @@
 /* What a descriptor in the epoll set stands for, in the low bits of the pointer to its exchange. */
 enum { AWAITED, CLIENT, SIGNALS, WAKE, KIND_MASK = 3 };
 
-struct http_options cmd_http_options;
+struct http_options sv_options;
 
 static int epoll = -1, signals = -1, wake = -1;
 static uint64_t stop_ms; /* when running requests are abandoned; 0: no signal has come */
@@ -29,31 +29,31 @@ static void watch(int fd, uint32_t events, const struct http_exchange *x, unsign
         cmd_message("epoll_ctl: %s", strerror(errno));
 }
 
-void cmd_http_watch_fd(int fd, struct http_exchange *x) {
+void sv_watch_fd(int fd, struct http_exchange *x) {
     watch(fd, EPOLLIN, x, AWAITED);
 }
 
 /* libmicrohttpd does not watch suspended connections. */
-void cmd_http_watch_client(struct http_exchange *x) {
+void sv_watch_client(struct http_exchange *x) {
     if (!x->is_watched)
         watch(x->peer->fd, EPOLLRDHUP | EPOLLONESHOT, x, CLIENT);
     x->is_watched = true;
 }
 
-void cmd_http_unwatch(int fd) {
+void sv_unwatch(int fd) {
     epoll_ctl(epoll, EPOLL_CTL_DEL, fd, NULL);
 }
 
-void cmd_http_wake_loop(void) {
+void sv_wake_loop(void) {
     eventfd_write(wake, 1);
 }
 
 /* ---- signals ---- */
 
 static void reload(void) {
-    int status = cmd_http_reload_tls();
+    int status = sv_reload_tls();
 
-    status |= cmd_http_load_stores();
+    status |= sv_load_stores();
     cmd_message(status == 0 ? "reloaded" : "reloaded with errors; what could not be loaded is unchanged");
 }
 
@@ -70,9 +70,9 @@ static void take_signal(void) {
     } else {
         stop_ms = cmd_now_ms() + GRACE_MS;
         cmd_notify("STOPPING=1");
-        cmd_http_stop_listening();
-        cmd_http_remove_sockets();
-        cmd_http_wind_down(false);
+        sv_stop_listening();
+        sv_remove_sockets();
+        sv_wind_down(false);
     }
 }
 
@@ -90,9 +90,9 @@ static void wait_for_something(int timeout_ms) {
         if (kind == SIGNALS)
             take_signal();
         else if (kind == CLIENT)
-            cmd_http_abandon(x);
+            sv_abandon(x);
         else if (x && x->state == HTTP_WAITING)
-            cmd_http_wake(x, false);
+            sv_wake(x, false);
     }
 }
 
@@ -104,19 +104,19 @@ static void run(void) {
         int timeout_ms, timer_ms;
 
         if (now >= tick_ms) {
-            cmd_http_close_idle(now);
-            cmd_http_check_stores();
+            sv_close_idle(now);
+            sv_check_stores();
             esdb_memory_level(NULL); /* notices a change while there are no requests */
             tick_ms = now + TICK_MS;
         }
         if (stop_ms != 0 && now >= stop_ms)
-            cmd_http_wind_down(true);
-        cmd_http_collect();
-        cmd_http_wake_due();
-        timeout_ms = cmd_http_run_daemons();
-        if ((timer_ms = cmd_http_next_timer()) < timeout_ms)
+            sv_wind_down(true);
+        sv_collect();
+        sv_wake_due();
+        timeout_ms = sv_run_daemons();
+        if ((timer_ms = sv_next_timer()) < timeout_ms)
             timeout_ms = timer_ms;
-        if (stop_ms != 0 && cmd_http_counts.exchanges == 0)
+        if (stop_ms != 0 && sv_counts.exchanges == 0)
             return;
         cmd_notify_alive(&timeout_ms);
         wait_for_something(timeout_ms);
@@ -133,8 +133,8 @@ static void fit_descriptors(void) {
     limit.rlim_cur = limit.rlim_max;
     setrlimit(RLIMIT_NOFILE, &limit);
     room = limit.rlim_cur > 2 * OWN_DESCRIPTORS ? limit.rlim_cur - OWN_DESCRIPTORS : limit.rlim_cur / 2;
-    if (room < cmd_http_options.connections_max)
-        cmd_http_options.connections_max = (unsigned)room;
+    if (room < sv_options.connections_max)
+        sv_options.connections_max = (unsigned)room;
 }
 
 static int open_loop(void) {
@@ -158,20 +158,20 @@ static int open_loop(void) {
     return 0;
 }
 
-int cmd_http_serve(void) {
+int sv_serve(void) {
     int status;
 
     fit_descriptors();
     cmd_notify("STATUS=starting"); /* takes its socket out of the environment before there are threads */
-    if ((status = open_loop()) == 0 && (status = cmd_http_load_stores()) == 0 &&
-        (status = cmd_http_start_workers()) == 0 && (status = cmd_http_listen()) == 0) {
+    if ((status = open_loop()) == 0 && (status = sv_load_stores()) == 0 && (status = sv_start_workers()) == 0 &&
+        (status = sv_listen()) == 0) {
         cmd_notify("READY=1\nSTATUS=serving");
         run();
     }
-    cmd_http_stop_daemons();
-    cmd_http_remove_sockets();
-    cmd_http_stop_workers();
-    cmd_http_close_stores();
-    cmd_http_release_timers();
+    sv_stop_daemons();
+    sv_remove_sockets();
+    sv_stop_workers();
+    sv_close_stores();
+    sv_release_timers();
     return status;
 }

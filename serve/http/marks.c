@@ -9,11 +9,11 @@
 
 #define BEHIND_MS 5000
 
-uint32_t cmd_http_name_hash(const char *stream) {
+uint32_t sv_name_hash(const char *stream) {
     return esdb_partition((struct esdb_text){stream, strlen(stream)}, UINT32_MAX);
 }
 
-void cmd_http_make_bookmark(esdb *db, uint64_t position, struct esdb_bookmark *out) {
+void sv_make_bookmark(esdb *db, uint64_t position, struct esdb_bookmark *out) {
     *out = (struct esdb_bookmark){.position = position};
     if (esdb_bookmark_make(db, position, out, NULL) == ESDB_ENOTFOUND &&
         esdb_wait_position(db, position - 1, BEHIND_MS, NULL) == 0)
@@ -26,11 +26,11 @@ static const char *parse_mark(const char *text, struct http_mark *out) {
     size_t len;
 
     *out = (struct http_mark){.form = HTTP_BARE_NUMBER};
-    text = cmd_http_parse_digits(text, 10, &out->number);
+    text = sv_parse_digits(text, 10, &out->number);
     if (!text || *text != '-')
         return text;
     text++;
-    rest = cmd_http_parse_released(text, &out->released);
+    rest = sv_parse_released(text, &out->released);
     if (rest) {
         out->form = HTTP_RELEASED_MARK;
         return rest;
@@ -43,7 +43,7 @@ static const char *parse_mark(const char *text, struct http_mark *out) {
 /* ---- ids ---- */
 
 /* Every event has one, so this does without printf. */
-size_t cmd_http_print_id(char out[HTTP_MARK_ROOM], const struct esdb_bookmark *b) {
+size_t sv_print_id(char out[HTTP_MARK_ROOM], const struct esdb_bookmark *b) {
     char bookmark[ESDB_BOOKMARK_SIZE];
     size_t len = esdb_bookmark_print(b, bookmark), digits = strcspn(bookmark, "~:");
 
@@ -53,27 +53,26 @@ size_t cmd_http_print_id(char out[HTTP_MARK_ROOM], const struct esdb_bookmark *b
     return digits + 1 + len;
 }
 
-bool cmd_http_parse_id(const char *text, struct http_mark *out) {
+bool sv_parse_id(const char *text, struct http_mark *out) {
     const char *rest = parse_mark(text, out);
 
     if (out->form != HTTP_BOOKMARK)
         out->bookmark.position = out->number;
     else if (rest && *rest == '.')
-        rest = cmd_http_parse_digits(rest + 1, 16, &out->link_us);
+        rest = sv_parse_digits(rest + 1, 16, &out->link_us);
     return rest && *rest == '\0' && out->bookmark.position == out->number;
 }
 
 /* ---- entity tags ---- */
 
-void cmd_http_print_tag(char out[HTTP_MARK_ROOM], const char *stream, uint64_t version, const struct esdb_bookmark *b,
-                        const uint64_t *representation) {
+void sv_print_tag(char out[HTTP_MARK_ROOM], const char *stream, uint64_t version, const struct esdb_bookmark *b,
+                  const uint64_t *representation) {
     char bookmark[ESDB_BOOKMARK_SIZE], suffix[24] = "";
 
     esdb_bookmark_print(b, bookmark);
     if (representation)
         snprintf(suffix, sizeof suffix, ".%" PRIx64, *representation);
-    snprintf(out, HTTP_MARK_ROOM, "\"%" PRIu64 "-%s.%" PRIx32 "%s\"", version, bookmark, cmd_http_name_hash(stream),
-             suffix);
+    snprintf(out, HTTP_MARK_ROOM, "\"%" PRIu64 "-%s.%" PRIx32 "%s\"", version, bookmark, sv_name_hash(stream), suffix);
 }
 
 static const char *parse_name_hash(const char *text, uint32_t *out) {
@@ -81,12 +80,12 @@ static const char *parse_name_hash(const char *text, uint32_t *out) {
 
     if (*text != '.')
         return NULL;
-    text = cmd_http_parse_digits(text + 1, 16, &hash);
+    text = sv_parse_digits(text + 1, 16, &hash);
     *out = (uint32_t)hash;
     return hash <= UINT32_MAX ? text : NULL;
 }
 
-bool cmd_http_parse_tag(const char *text, struct http_mark *out) {
+bool sv_parse_tag(const char *text, struct http_mark *out) {
     const char *rest = strncmp(text, "W/", 2) == 0 ? text + 2 : text;
     const char *quote = *rest == '"' ? "\"" : "";
 
@@ -98,10 +97,10 @@ bool cmd_http_parse_tag(const char *text, struct http_mark *out) {
     return rest && strcmp(rest, quote) == 0;
 }
 
-int cmd_http_check_tag(esdb *db, const char *stream, const struct http_mark *m, struct esdb_error *err) {
+int sv_check_tag(esdb *db, const char *stream, const struct http_mark *m, struct esdb_error *err) {
     if (m->form == HTTP_BARE_NUMBER)
         return 0;
     if (m->form == HTTP_RELEASED_MARK)
-        return cmd_http_check_released_tag(db, stream, m->number, &m->released);
-    return m->stream == cmd_http_name_hash(stream) ? esdb_bookmark_check(db, &m->bookmark, err) : ESDB_EHISTORY;
+        return sv_check_released_tag(db, stream, m->number, &m->released);
+    return m->stream == sv_name_hash(stream) ? esdb_bookmark_check(db, &m->bookmark, err) : ESDB_EHISTORY;
 }

@@ -5,8 +5,8 @@
  *
  * STREAM is a hash of its name; LINK tells a link from others of its name (link_option.h).
  * Clients may also send the leading number alone, or a form in released_marks.h. */
-#ifndef CMD_HTTP_MARKS_H
-#define CMD_HTTP_MARKS_H
+#ifndef SV_HTTP_MARKS_H
+#define SV_HTTP_MARKS_H
 
 #include "serve/http/released_marks.h"
 
@@ -21,23 +21,23 @@ struct http_mark {
     struct http_released_mark released;
 };
 
-uint32_t cmd_http_name_hash(const char *stream);
+uint32_t sv_name_hash(const char *stream);
 
 /* Makes the bookmark of a position that was read or appended. A node of a cluster may have to wait for it. If that takes too
  * long, or the log is damaged there, the bookmark has no history. */
-void cmd_http_make_bookmark(esdb *db, uint64_t position, struct esdb_bookmark *out);
+void sv_make_bookmark(esdb *db, uint64_t position, struct esdb_bookmark *out);
 
 /* Returns the length, and adds a NUL. */
-size_t cmd_http_print_id(char out[HTTP_MARK_ROOM], const struct esdb_bookmark *b);
-bool cmd_http_parse_id(const char *text, struct http_mark *out);
+size_t sv_print_id(char out[HTTP_MARK_ROOM], const struct esdb_bookmark *b);
+bool sv_parse_id(const char *text, struct http_mark *out);
 
 /* With its quotes. representation NULL: of an append. */
-void cmd_http_print_tag(char out[HTTP_MARK_ROOM], const char *stream, uint64_t version, const struct esdb_bookmark *b,
-                        const uint64_t *representation);
+void sv_print_tag(char out[HTTP_MARK_ROOM], const char *stream, uint64_t version, const struct esdb_bookmark *b,
+                  const uint64_t *representation);
 /* The quotes are optional. Accepts weak tags, too: proxies that compress make them of strong ones. */
-bool cmd_http_parse_tag(const char *text, struct http_mark *out);
+bool sv_parse_tag(const char *text, struct http_mark *out);
 
 /* ESDB_EHISTORY: the tag is not of this stream in this history. Its version is left to the expectation of an append. */
-int cmd_http_check_tag(esdb *db, const char *stream, const struct http_mark *m, struct esdb_error *err);
+int sv_check_tag(esdb *db, const char *stream, const struct http_mark *m, struct esdb_error *err);
 
 #endif

@@ -9,7 +9,7 @@ static bool is_descriptor(const char *destination) {
            strncmp(destination, "/dev/fd/", 8) == 0 || strncmp(destination, "/proc/self/fd/", 14) == 0;
 }
 
-void cmd_http_observe(void) {
+void sv_observe(void) {
     const char *destination = getenv("ESDB_TRACE");
 
     /* What a tool writes to standard output and standard error is sent to the client. */
@@ -18,6 +18,6 @@ void cmd_http_observe(void) {
     cmd_watch_memory();
 }
 
-bool cmd_http_admit_follower(struct http_request *r) {
-    return !esdb_memory_defers() || cmd_http_problem(r, 503, 6, "memory pressure is critical; follow again later");
+bool sv_admit_follower(struct http_request *r) {
+    return !esdb_memory_defers() || sv_problem(r, 503, 6, "memory pressure is critical; follow again later");
 }

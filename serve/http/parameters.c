@@ -4,7 +4,7 @@
 
 #include "serve/http/server.h"
 
-const char *cmd_http_next_parameter(const struct http_request *r, const char *name, size_t *at) {
+const char *sv_next_parameter(const struct http_request *r, const char *name, size_t *at) {
     while (*at < r->target.pair_count) {
         const struct http_pair *p = &r->target.pairs[(*at)++];
 
@@ -14,38 +14,38 @@ const char *cmd_http_next_parameter(const struct http_request *r, const char *na
     return NULL;
 }
 
-const char *cmd_http_parameter(const struct http_request *r, const char *name) {
+const char *sv_parameter(const struct http_request *r, const char *name) {
     size_t at = 0;
 
-    return cmd_http_next_parameter(r, name, &at);
+    return sv_next_parameter(r, name, &at);
 }
 
-bool cmd_http_number(struct http_request *r, const char *name, uint64_t min, uint64_t max, uint64_t *out) {
-    const char *value = cmd_http_parameter(r, name);
+bool sv_number(struct http_request *r, const char *name, uint64_t min, uint64_t max, uint64_t *out) {
+    const char *value = sv_parameter(r, name);
     uint64_t n;
 
     if (!value)
         return true;
     if (!cmd_parse_number(value, &n))
-        return cmd_http_invalid(r, "--%s: '%s' is not a number", name, value);
+        return sv_invalid(r, "--%s: '%s' is not a number", name, value);
     if (n < min || n > max)
-        return cmd_http_invalid(r, "--%s: %s is outside of %" PRIu64 " .. %" PRIu64, name, value, min, max);
+        return sv_invalid(r, "--%s: %s is outside of %" PRIu64 " .. %" PRIu64, name, value, min, max);
     *out = n;
     return true;
 }
 
-bool cmd_http_position(struct http_request *r, const char *name, uint64_t *out) {
-    const char *value = cmd_http_parameter(r, name);
+bool sv_position(struct http_request *r, const char *name, uint64_t *out) {
+    const char *value = sv_parameter(r, name);
 
-    return !value || cmd_parse_position(value, out) || cmd_http_invalid(r, "--%s: '%s' is not a number", name, value);
+    return !value || cmd_parse_position(value, out) || sv_invalid(r, "--%s: '%s' is not a number", name, value);
 }
 
-bool cmd_http_milliseconds(struct http_request *r, const char *name, uint64_t max, uint64_t *out) {
+bool sv_milliseconds(struct http_request *r, const char *name, uint64_t max, uint64_t *out) {
     static const struct {
         const char *name;
         uint64_t ms;
     } units[] = {{"", 1}, {"ms", 1}, {"s", 1000}, {"min", 60000}, {"h", 3600000}};
-    const char *value = cmd_http_parameter(r, name), *unit;
+    const char *value = sv_parameter(r, name), *unit;
     uint64_t ms = 0;
 
     if (!value)
@@ -55,15 +55,15 @@ bool cmd_http_milliseconds(struct http_request *r, const char *name, uint64_t ma
         if (strcasecmp(unit, units[i].name) == 0)
             ms = units[i].ms;
     if (ms == 0 || unit == value || unit - value > 10)
-        return cmd_http_invalid(r, "--%s: '%s' is not a time (as 250, 250ms, 2s)", name, value);
+        return sv_invalid(r, "--%s: '%s' is not a time (as 250, 250ms, 2s)", name, value);
     if ((ms *= strtoull(value, NULL, 10)) > max)
-        return cmd_http_invalid(r, "--%s: at most %" PRIu64 "s", name, max / 1000);
+        return sv_invalid(r, "--%s: at most %" PRIu64 "s", name, max / 1000);
     *out = ms;
     return true;
 }
 
-const char *cmd_http_next_header(const struct http_request *r, size_t *at, const char **value) {
-    const struct http_buffer *headers = &cmd_http_exchange(r)->request_headers;
+const char *sv_next_header(const struct http_request *r, size_t *at, const char **value) {
+    const struct http_buffer *headers = &sv_exchange(r)->request_headers;
     const char *name;
 
     if (*at >= headers->len)
@@ -74,10 +74,10 @@ const char *cmd_http_next_header(const struct http_request *r, size_t *at, const
     return name;
 }
 
-const char *cmd_http_header(const struct http_request *r, const char *name) {
+const char *sv_header(const struct http_request *r, const char *name) {
     const char *key, *value;
 
-    for (size_t at = 0; (key = cmd_http_next_header(r, &at, &value)) != NULL;)
+    for (size_t at = 0; (key = sv_next_header(r, &at, &value)) != NULL;)
         if (strcasecmp(key, name) == 0)
             return value;
     return NULL;
@@ -89,22 +89,22 @@ static bool is_listed(const char *const *list, const char *name) {
     return list && *list;
 }
 
-bool cmd_http_check_headers(struct http_request *r, const char *const *names) {
+bool sv_check_headers(struct http_request *r, const char *const *names) {
     for (const char *const *name = names; *name; name++)
-        if (!is_listed(r->route->headers, *name) && cmd_http_header(r, *name))
-            return cmd_http_invalid(r, "%s is not supported with %s %s", *name, r->route->method, r->route->path);
+        if (!is_listed(r->route->headers, *name) && sv_header(r, *name))
+            return sv_invalid(r, "%s is not supported with %s %s", *name, r->route->method, r->route->path);
     return true;
 }
 
-int cmd_http_negotiate(struct http_request *r, const char *const *types) {
-    const char *accept = cmd_http_header(r, "Accept");
+int sv_negotiate(struct http_request *r, const char *const *types) {
+    const char *accept = sv_header(r, "Accept");
     unsigned best = 0;
     int chosen = -1;
 
     if (!accept || *accept == '\0')
         return 0;
     for (int i = 0; types[i]; i++) {
-        unsigned quality = cmd_http_quality(accept, types[i]);
+        unsigned quality = sv_quality(accept, types[i]);
 
         if (quality > best) {
             best = quality;
@@ -112,6 +112,6 @@ int cmd_http_negotiate(struct http_request *r, const char *const *types) {
         }
     }
     if (chosen < 0)
-        cmd_http_problem(r, 406, 2, "the answer is %s, which the Accept header excludes", types[0]);
+        sv_problem(r, 406, 2, "the answer is %s, which the Accept header excludes", types[0]);
     return chosen;
 }

@@ -17,7 +17,7 @@ union address {
     struct sockaddr_storage room;
 };
 
-bool cmd_http_is_loopback(const struct sockaddr *address) {
+bool sv_is_loopback(const struct sockaddr *address) {
     const union address *a = (const union address *)(const void *)address;
 
     if (address->sa_family == AF_INET)
@@ -64,7 +64,7 @@ static bool is_own_socket(const union address *client, const union address *serv
            answer.body.idiag_inode != 0 && answer.body.idiag_uid == geteuid();
 }
 
-void cmd_http_identify(struct http_peer *peer) {
+void sv_identify(struct http_peer *peer) {
     union address client = {0}, server = {0};
     socklen_t client_len = sizeof client, server_len = sizeof server;
     struct ucred user;
@@ -80,6 +80,6 @@ void cmd_http_identify(struct http_peer *peer) {
         peer->kind = getsockopt(peer->fd, SOL_SOCKET, SO_PEERCRED, &user, &user_len) == 0 && user.uid == geteuid()
                          ? HTTP_PEER_OWNER
                          : HTTP_PEER_LOCAL;
-    else if (cmd_http_is_loopback(&client.any) && cmd_http_is_loopback(&server.any))
+    else if (sv_is_loopback(&client.any) && sv_is_loopback(&server.any))
         peer->kind = is_own_socket(&client, &server) ? HTTP_PEER_OWNER : HTTP_PEER_LOCAL;
 }

@@ -5,18 +5,18 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "serve/http/syntax.h"
-#include "format/text/json_path.h"
 #include "format/system_streams.h"
+#include "format/text/json_path.h"
+#include "serve/http/syntax.h"
 
-const char *cmd_http_parse_released(const char *text, struct http_released_mark *out) {
+const char *sv_parse_released(const char *text, struct http_released_mark *out) {
     uint64_t store;
 
-    text = cmd_http_parse_digits(text, 16, &store);
+    text = sv_parse_digits(text, 16, &store);
     if (!text || *text != '-' || store > UINT32_MAX)
         return NULL;
     out->store = (uint32_t)store;
-    return cmd_http_parse_digits(text + 1, 16, &out->epoch_us);
+    return sv_parse_digits(text + 1, 16, &out->epoch_us);
 }
 
 static uint32_t store_part(const esdb *db) {
@@ -48,8 +48,7 @@ static int check_none_later(esdb *db, uint64_t position, uint64_t epoch_us, stru
     return rc == 0 && later < position ? ESDB_EHISTORY : rc;
 }
 
-int cmd_http_check_released_id(esdb *db, uint64_t position, const struct http_released_mark *m,
-                               struct esdb_error *err) {
+int sv_check_released_id(esdb *db, uint64_t position, const struct http_released_mark *m, struct esdb_error *err) {
     struct esdb_query q;
     uint64_t epoch_us;
     int rc;
@@ -69,7 +68,7 @@ int cmd_http_check_released_id(esdb *db, uint64_t position, const struct http_re
     return epoch_us == m->epoch_us ? 0 : ESDB_EHISTORY;
 }
 
-int cmd_http_check_released_tag(esdb *db, const char *stream, uint64_t version, const struct http_released_mark *m) {
+int sv_check_released_tag(esdb *db, const char *stream, uint64_t version, const struct http_released_mark *m) {
     struct esdb_stream_info info;
 
     if (m->store != store_part(db))
@@ -85,7 +84,7 @@ static bool number_in(struct esdb_text object, const char *key, uint64_t *out) {
 
     /* A brace or a comma ends the digits. */
     return object.at && fmt_json_member(object, (struct esdb_text){key, strlen(key)}, &value) &&
-           cmd_http_parse_digits(value.at, 10, out);
+           sv_parse_digits(value.at, 10, out);
 }
 
 /* Retention records the time of the last event that it removes. Sets *epoch_us if that has the version. */
@@ -112,8 +111,8 @@ static int time_of_removed(esdb *db, const char *stream, uint64_t version, uint6
     return 0;
 }
 
-int cmd_http_check_released_offset(esdb *db, const char *stream, uint64_t version, uint64_t epoch_us,
-                                   struct esdb_error *err) {
+int sv_check_released_offset(esdb *db, const char *stream, uint64_t version, uint64_t epoch_us,
+                             struct esdb_error *err) {
     struct esdb_text name = {stream, strlen(stream)};
     struct esdb_stream_info info;
     struct esdb_query q;
@@ -135,7 +134,7 @@ int cmd_http_check_released_offset(esdb *db, const char *stream, uint64_t versio
     return rc == 0 && found != 0 && found != epoch_us ? ESDB_EHISTORY : rc;
 }
 
-int cmd_http_check_released_receipt(esdb *db, uint64_t position, uint64_t epoch_us, struct esdb_error *err) {
+int sv_check_released_receipt(esdb *db, uint64_t position, uint64_t epoch_us, struct esdb_error *err) {
     uint64_t end;
     int rc = esdb_end_position(db, &end, err);
 
@@ -146,15 +145,15 @@ int cmd_http_check_released_receipt(esdb *db, uint64_t position, uint64_t epoch_
     return check_none_later(db, position + 1, epoch_us, err);
 }
 
-bool cmd_http_has_released_tag(esdb *db, const char *list, const struct esdb_stream_info *info,
-                               const struct esdb_stream_info *meta, const char *query, const char *type) {
+bool sv_has_released_tag(esdb *db, const char *list, const struct esdb_stream_info *info,
+                         const struct esdb_stream_info *meta, const char *query, const char *type) {
     uint64_t numbers[] = {info->first_version, info->count, meta->last_position, meta->last_epoch_us};
-    uint64_t hash = cmd_http_hash(HTTP_HASH_START, numbers, sizeof numbers);
+    uint64_t hash = sv_hash(HTTP_HASH_START, numbers, sizeof numbers);
     char tag[80];
 
-    hash = cmd_http_hash(hash, query, strlen(query));
-    hash = cmd_http_hash(hash, type, strlen(type));
+    hash = sv_hash(hash, query, strlen(query));
+    hash = sv_hash(hash, type, strlen(type));
     snprintf(tag, sizeof tag, "\"%" PRIu64 "-%08" PRIx32 "-%" PRIx64 ".%" PRIx64 "\"", info->last_version,
              store_part(db), info->last_epoch_us, hash);
-    return cmd_http_has_tag(list, tag);
+    return sv_has_tag(list, tag);
 }

@@ -7,8 +7,8 @@
  *
  * That fails when the clock is behind, since all new events then get the same time. None of them is handed out any more.
  * The checks return 0, ESDB_EHISTORY without a message, or an error of the store. */
-#ifndef CMD_RELEASED_MARKS_H
-#define CMD_RELEASED_MARKS_H
+#ifndef SV_HTTP_RELEASED_MARKS_H
+#define SV_HTTP_RELEASED_MARKS_H
 
 #include "libcore/esdb.h"
 
@@ -18,17 +18,16 @@ struct http_released_mark {
 };
 
 /* Parses "STORE-TIME". Returns what follows, or NULL. */
-const char *cmd_http_parse_released(const char *text, struct http_released_mark *out);
+const char *sv_parse_released(const char *text, struct http_released_mark *out);
 
-int cmd_http_check_released_id(esdb *db, uint64_t position, const struct http_released_mark *m, struct esdb_error *err);
-int cmd_http_check_released_tag(esdb *db, const char *stream, uint64_t version, const struct http_released_mark *m);
-int cmd_http_check_released_offset(esdb *db, const char *stream, uint64_t version, uint64_t epoch_us,
-                                   struct esdb_error *err);
-int cmd_http_check_released_receipt(esdb *db, uint64_t position, uint64_t epoch_us, struct esdb_error *err);
+int sv_check_released_id(esdb *db, uint64_t position, const struct http_released_mark *m, struct esdb_error *err);
+int sv_check_released_tag(esdb *db, const char *stream, uint64_t version, const struct http_released_mark *m);
+int sv_check_released_offset(esdb *db, const char *stream, uint64_t version, uint64_t epoch_us, struct esdb_error *err);
+int sv_check_released_receipt(esdb *db, uint64_t position, uint64_t epoch_us, struct esdb_error *err);
 
 /* Returns whether an If-None-Match has the tag that a read with this query string and media type would have got. `meta`
  * describes the stream's deletions. */
-bool cmd_http_has_released_tag(esdb *db, const char *list, const struct esdb_stream_info *info,
-                               const struct esdb_stream_info *meta, const char *query, const char *type);
+bool sv_has_released_tag(esdb *db, const char *list, const struct esdb_stream_info *info,
+                         const struct esdb_stream_info *meta, const char *query, const char *type);
 
 #endif

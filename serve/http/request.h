@@ -8,13 +8,13 @@
  * Steps. A request is handled in short steps and belongs to one thread at a time, so routes need no locks. The first
  * step, `begin`, runs on the event loop and must not block. A step may name one successor:
  *
- *   cmd_http_read_body(r, step)      when the body has arrived                       on the event loop
- *   cmd_http_work(r, step)           as soon as possible                             on a worker, with r->db
- *   cmd_http_append(r, ..., step)    when the batch is durable, or has failed        on the writer, with r->db
- *   cmd_http_await(r, ..., step)     when there are new events, or time is up        on a worker, with r->db
+ *   sv_read_body(r, step)      when the body has arrived                       on the event loop
+ *   sv_work(r, step)           as soon as possible                             on a worker, with r->db
+ *   sv_append(r, ..., step)    when the batch is durable, or has failed        on the writer, with r->db
+ *   sv_await(r, ..., step)     when there are new events, or time is up        on a worker, with r->db
  *
  * If it names none, the answer is complete: r->status, r->type, the headers and r->out are sent. After
- * cmd_http_stream(), r->out is sent after every step instead, and the next step waits while the client is behind. A
+ * sv_stream(), r->out is sent after every step instead, and the next step waits while the client is behind. A
  * request that waits costs no thread. If the client goes away, no further step runs; r->release is always called.
  *
  * One view. Every r->db of a request is of the same directory, which was at the store's path after the request had arrived.
@@ -26,19 +26,19 @@
  *       int rc = esdb_end_position(r->db, &end, &err);
  *
  *       if (rc != 0)
- *           cmd_http_fail(r, rc, &err);
+ *           sv_fail(r, rc, &err);
  *       else
- *           cmd_http_printf(&r->out, "%" PRIu64 "\n", end);
+ *           sv_printf(&r->out, "%" PRIu64 "\n", end);
  *   }
- *   static void begin(struct http_request *r) { cmd_http_work(r, count); }
+ *   static void begin(struct http_request *r) { sv_work(r, count); }
  *
  * A file brings its routes as a table, which is named in the list in routes.c. */
-#ifndef CMD_HTTPD_H
-#define CMD_HTTPD_H
+#ifndef SV_HTTP_REQUEST_H
+#define SV_HTTP_REQUEST_H
 
 #include "cmd/common/cmd.h"
-#include "serve/wire/http_buffer.h"
 #include "serve/http/syntax.h"
+#include "serve/wire/http_buffer.h"
 
 #define HTTP_BODY_MAX (64u << 20)   /* of a frame */
 #define HTTP_PART_SIZE (128u << 10) /* a step of a streamed answer ends once r->out has this size */
@@ -79,7 +79,7 @@ enum http_resource {
     HTTP_ON_PATTERN,      /* all streams that the pattern r->names[0] matches */
     HTTP_ON_STREAMS,      /* all streams that the parameters stream, literal and regex can match; by default all */
     HTTP_ON_SUBSCRIPTION, /* the subscription r->names[0]; without a name, all of them */
-    HTTP_ON_BODY,         /* streams that the body names: the route calls cmd_http_allow() for each */
+    HTTP_ON_BODY,         /* streams that the body names: the route calls sv_allow() for each */
     HTTP_ON_COMMAND,      /* the route checks everything, including --read-only */
 };
 
@@ -93,7 +93,7 @@ struct http_route {
     enum esdb_action action;
     enum http_resource resource;
     http_step *begin;
-    const char *tool; /* for cmd_http_run_tool(): program and first arguments, separated by spaces */
+    const char *tool; /* for sv_run_tool(): program and first arguments, separated by spaces */
     const struct http_parameter *parameters[HTTP_TABLES_MAX]; /* tables; all other parameters are refused ... */
     bool ignores_unknown;                                     /* ... unless this is set */
     /* The request headers that it evaluates, ending with NULL; may be NULL. Unless it is a GET, other conditions are refused. */
@@ -126,14 +126,14 @@ struct http_request {
     const char *names[2]; /* the variables of the route's path */
     struct http_target target;
     bool is_head;
-    struct http_buffer body; /* see cmd_http_read_body() */
+    struct http_buffer body; /* see sv_read_body() */
     bool body_ended;
 
     /* For the current step. */
     esdb *db;                       /* NULL on the event loop. Open for appending, if the server may append */
-    bool timed_out;                 /* after cmd_http_await(): time is up */
+    bool timed_out;                 /* after sv_await(): time is up */
     bool stopping;                  /* the server is shutting down: finish instead of waiting again */
-    struct http_appended *appended; /* after cmd_http_append() */
+    struct http_appended *appended; /* after sv_append() */
 
     /* The answer. */
     unsigned status;  /* default: 200, or 204 if the body is empty and the route gives nothing */
@@ -141,7 +141,7 @@ struct http_request {
     struct http_buffer out;
     struct http_buffer members; /* further members for a problem document: ,"line":3 */
 
-    uint64_t parked_end; /* cmd_http_allow_parked() has checked what was parked before this position */
+    uint64_t parked_end; /* sv_allow_parked() has checked what was parked before this position */
 
     /* The route's own. */
     bool
@@ -151,120 +151,119 @@ struct http_request {
 };
 
 /* Returns the value of a parameter, "" for a switch that is on, or NULL. */
-const char *cmd_http_parameter(const struct http_request *r, const char *name);
+const char *sv_parameter(const struct http_request *r, const char *name);
 /* Iterates over the values of a repeated parameter; *at begins at 0. */
-const char *cmd_http_next_parameter(const struct http_request *r, const char *name, size_t *at);
+const char *sv_next_parameter(const struct http_request *r, const char *name, size_t *at);
 
 /* These leave *out unchanged if the parameter is absent. False: it is invalid, and the answer is a problem. */
-bool cmd_http_number(struct http_request *r, const char *name, uint64_t min, uint64_t max, uint64_t *out);
-bool cmd_http_position(struct http_request *r, const char *name, uint64_t *out);
-bool cmd_http_milliseconds(struct http_request *r, const char *name, uint64_t max, uint64_t *out);
+bool sv_number(struct http_request *r, const char *name, uint64_t min, uint64_t max, uint64_t *out);
+bool sv_position(struct http_request *r, const char *name, uint64_t *out);
+bool sv_milliseconds(struct http_request *r, const char *name, uint64_t max, uint64_t *out);
 
 /* Returns the value of a request header, or NULL. Repeated headers are joined by commas. */
-const char *cmd_http_header(const struct http_request *r, const char *name);
+const char *sv_header(const struct http_request *r, const char *name);
 
 /* Iterates over the request headers: returns a name and sets its value. *at begins at 0. */
-const char *cmd_http_next_header(const struct http_request *r, size_t *at, const char **value);
+const char *sv_next_header(const struct http_request *r, size_t *at, const char **value);
 
 /* Refuses the request if it has one of these headers, which end with NULL, and its route does not list that. False: the answer is
  * a problem. */
-bool cmd_http_check_headers(struct http_request *r, const char *const *names);
+bool sv_check_headers(struct http_request *r, const char *const *names);
 
 /* Returns the index of the media type that the client prefers among `types`, which end with NULL. -1: it accepts none,
  * and the answer is a problem. */
-int cmd_http_negotiate(struct http_request *r, const char *const *types);
+int sv_negotiate(struct http_request *r, const char *const *types);
 
 /* ---- the next step ---- */
 
 /* Collects the whole body in r->body, at most HTTP_BODY_MAX. */
-void cmd_http_read_body(struct http_request *r, http_step *then);
+void sv_read_body(struct http_request *r, http_step *then);
 /* Replaces r->body with the next part of a body of any size: a megabyte, the rest, or what has come within linger_ms. */
-void cmd_http_read_part(struct http_request *r, int linger_ms, http_step *then);
+void sv_read_part(struct http_request *r, int linger_ms, http_step *then);
 
-void cmd_http_work(struct http_request *r, http_step *then);
+void sv_work(struct http_request *r, http_step *then);
 
 /* While a request is pinned, its steps run on the same worker with the same r->db, so that it can keep a cursor. Call
  * these on a worker; close the cursor before unpinning, or in r->release. */
-void cmd_http_pin(struct http_request *r);
-void cmd_http_unpin(struct http_request *r);
+void sv_pin(struct http_request *r);
+void sv_unpin(struct http_request *r);
 
 /* Appends the batch, which is borrowed until `then`; flags as for esdb_append(). All batches that wait for the writer
  * share one sync. `then` delays other appends: it should only write the answer, or name another step. */
 #define HTTP_LOCK_MS 5000
 #define HTTP_CHECK_ALL (1u << 31) /* a further flag: as with esdb_set_checking() */
-void cmd_http_append(struct http_request *r, esdb_batch *b, unsigned flags, int timeout_ms, http_step *then);
+void sv_append(struct http_request *r, esdb_batch *b, unsigned flags, int timeout_ms, http_step *then);
 
 /* Waits until there is an event at or after `position` in a stream (at == NULL: in any), or in one of its system
  * streams ("$meta:STREAM"), or for timeout_ms. It may also end without a reason. UINT64_MAX: only waits for the time. */
-void cmd_http_await(struct http_request *r, struct esdb_text stream, uint64_t position, int timeout_ms,
-                    http_step *then);
+void sv_await(struct http_request *r, struct esdb_text stream, uint64_t position, int timeout_ms, http_step *then);
 
 /* Waits until a descriptor is readable, at most HTTP_KEEP_ALIVE_MS. */
-void cmd_http_await_fd(struct http_request *r, int fd, http_step *then);
+void sv_await_fd(struct http_request *r, int fd, http_step *then);
 
 /* Answers with the output of r->route->tool. Parameters become its options, the variables of the path its operands,
  * and the body its standard input. May be used as `begin`. */
-void cmd_http_run_tool(struct http_request *r);
+void sv_run_tool(struct http_request *r);
 
 /* On a worker: checks that the store's path still leads to r->db, for whatever opens it. False: the answer is a problem. */
-bool cmd_http_check_place(struct http_request *r);
+bool sv_check_place(struct http_request *r);
 
 /* On a worker: returns a number that is the same for two requests if their stores are the same directory. */
-unsigned cmd_http_view(const struct http_request *r);
+unsigned sv_view(const struct http_request *r);
 
 /* ---- answers ---- */
 
 /* Adds a response header. The value is copied. Cache-Control is no-cache unless it is set. */
-void cmd_http_set_header(struct http_request *r, const char *name, const char *value);
+void sv_set_header(struct http_request *r, const char *name, const char *value);
 
 /* Passes on warnings of a request that succeeds, one per line: as a JSON string in the header Esdb-Message. */
-void cmd_http_warn(struct http_request *r, const char *messages);
+void sv_warn(struct http_request *r, const char *messages);
 
 /* Sends status and headers after this step, and r->out after this and every later one. */
-void cmd_http_stream(struct http_request *r);
+void sv_stream(struct http_request *r);
 
 /* Ends the request with a problem document (RFC 9457): `exit_status` and the message are those of the tool. What is in
  * r->out becomes its member "output". If the answer has begun, the document is its last line, or the server-sent event
  * "problem", and the last chunk is withheld. Returns false. */
-bool cmd_http_problem(struct http_request *r, unsigned status, int exit_status, const char *format, ...)
+bool sv_problem(struct http_request *r, unsigned status, int exit_status, const char *format, ...)
     __attribute__((format(printf, 4, 5)));
-#define cmd_http_invalid(r, ...) cmd_http_problem(r, 400, 2, __VA_ARGS__)
+#define sv_invalid(r, ...) sv_problem(r, 400, 2, __VA_ARGS__)
 
 /* The same for an error of the library. */
-bool cmd_http_fail(struct http_request *r, int code, const struct esdb_error *err);
+bool sv_fail(struct http_request *r, int code, const struct esdb_error *err);
 
 /* Returns the HTTP status for an exit status. */
-unsigned cmd_http_status_of(int exit_status);
+unsigned sv_status_of(int exit_status);
 
 /* ---- access ---- */
 
 /* Returns whether the client may do the action on the stream or subscription with exactly this name. Never true for
  * system streams. */
-bool cmd_http_may(const struct http_request *r, enum esdb_action action, struct esdb_text name);
+bool sv_may(const struct http_request *r, enum esdb_action action, struct esdb_text name);
 
 /* Likewise, but if not, the answer is a problem. The second is for all streams that a query can match; on a
  * worker, the stream of a link counts as the streams that the link selects. */
-bool cmd_http_allow(struct http_request *r, enum esdb_action action, struct esdb_text name);
-bool cmd_http_allow_query(struct http_request *r, enum esdb_action action, const struct esdb_query *q);
+bool sv_allow(struct http_request *r, enum esdb_action action, struct esdb_text name);
+bool sv_allow_query(struct http_request *r, enum esdb_action action, const struct esdb_query *q);
 
 /* Likewise for the parameters stream, all, literal and regex and, on a worker, link. */
-bool cmd_http_allow_named(struct http_request *r, enum esdb_action action);
+bool sv_allow_named(struct http_request *r, enum esdb_action action);
 
 /* Returns whether the client may do the action on all streams or subscriptions, without answering. */
-bool cmd_http_may_all(const struct http_request *r, enum esdb_action action);
+bool sv_may_all(const struct http_request *r, enum esdb_action action);
 
 /* Returns whether the token covers the streams in those parameters, without answering. A link needs a grant for all streams. */
-bool cmd_http_may_named(const struct http_request *r, enum esdb_action action);
+bool sv_may_named(const struct http_request *r, enum esdb_action action);
 
 /* Returns whether the client is known to be the server's own user. Others see HTTP_HIDDEN_PATH for the store's directory. */
 #define HTTP_HIDDEN_PATH "STORE"
-bool cmd_http_is_owner(const struct http_request *r);
+bool sv_is_owner(const struct http_request *r);
 
 /* Identifies the client: the issuer of its token, or "" for the server's own user. */
-const char *cmd_http_client(const struct http_request *r);
+const char *sv_client(const struct http_request *r);
 
 /* Describes what a trusted issuer has granted, and to whom; "": the client has no token. Unlike the issuer of its token, a client
  * cannot change this by delegating to further keys. Free the result. */
-char *cmd_http_authority(const struct http_request *r);
+char *sv_authority(const struct http_request *r);
 
 #endif

@@ -1,18 +1,18 @@
 /* routes.c: the list of all routes, and finding the one for a request. See server.h. */
-#include "serve/rest/seen.h"
 #include "serve/http/server.h"
+#include "serve/rest/seen.h"
 
 /* One line for each file that has routes. The first route that fits is taken. */
-#define TABLES(X)                   \
-    X(cmd_http_append_routes)       \
-    X(cmd_http_read_routes)         \
-    X(cmd_http_subscription_routes) \
-    X(cmd_http_tool_routes)         \
-    X(cmd_http_page_routes)         \
-    X(cmd_http_ds_routes)           \
-    X(cmd_http_run_routes)          \
-    X(cmd_http_batch_routes)        \
-    X(cmd_http_service_routes)
+#define TABLES(X)             \
+    X(sv_append_routes)       \
+    X(sv_read_routes)         \
+    X(sv_subscription_routes) \
+    X(sv_tool_routes)         \
+    X(sv_page_routes)         \
+    X(sv_ds_routes)           \
+    X(sv_run_routes)          \
+    X(sv_batch_routes)        \
+    X(sv_service_routes)
 
 #define DECLARE(table) extern const struct http_route table[];
 #define NAME(table) table,
@@ -21,7 +21,7 @@ static const struct http_route *const tables[] = {TABLES(NAME)};
 
 #define ROUTES_MAX 256 /* in a table */
 
-const struct http_route *cmd_http_next_route(size_t *at) {
+const struct http_route *sv_next_route(size_t *at) {
     for (; *at / ROUTES_MAX < sizeof tables / sizeof *tables; *at += ROUTES_MAX - *at % ROUTES_MAX) {
         const struct http_route *route = &tables[*at / ROUTES_MAX][*at % ROUTES_MAX];
 
@@ -33,7 +33,7 @@ const struct http_route *cmd_http_next_route(size_t *at) {
     return NULL;
 }
 
-const struct http_parameter *cmd_http_find_parameter(const struct http_route *route, const char *name) {
+const struct http_parameter *sv_find_parameter(const struct http_route *route, const char *name) {
     for (size_t i = 0; i < HTTP_TABLES_MAX && route->parameters[i]; i++)
         for (const struct http_parameter *p = route->parameters[i]; p->name; p++)
             if (strcmp(p->name, name) == 0)
@@ -70,36 +70,36 @@ static bool list_methods(struct http_exchange *x, char **segments, size_t count)
     struct http_buffer methods = {0}, headers = {0};
     const struct http_route *route;
 
-    cmd_http_printf(&headers, "Authorization, Content-Type");
-    for (size_t at = 0; (route = cmd_http_next_route(&at)) != NULL;) {
+    sv_printf(&headers, "Authorization, Content-Type");
+    for (size_t at = 0; (route = sv_next_route(&at)) != NULL;) {
         if (!fits(route->path, segments, count, NULL))
             continue;
-        cmd_http_printf(&methods, "%s, %s", route->method, strcmp(route->method, "GET") == 0 ? "HEAD, " : "");
+        sv_printf(&methods, "%s, %s", route->method, strcmp(route->method, "GET") == 0 ? "HEAD, " : "");
         for (const char *const *name = route->headers; name && *name; name++)
-            cmd_http_printf(&headers, ", %s", *name);
+            sv_printf(&headers, ", %s", *name);
     }
     if (methods.len == 0) {
-        cmd_http_problem(&x->r, 404, 2, "no such path; /openapi.json lists them (a / in a name is %%2F)");
+        sv_problem(&x->r, 404, 2, "no such path; /openapi.json lists them (a / in a name is %%2F)");
     } else {
-        cmd_http_printf(&methods, "OPTIONS");
-        cmd_http_set_header(&x->r, "Allow", methods.at);
+        sv_printf(&methods, "OPTIONS");
+        sv_set_header(&x->r, "Allow", methods.at);
         if (strcmp(x->method, "OPTIONS") != 0) {
-            cmd_http_problem(&x->r, 405, 2, "this path only allows %s", methods.at);
-        } else if (cmd_http_header(&x->r, "Origin")) {
-            cmd_http_set_header(&x->r, "Access-Control-Allow-Methods", methods.at);
-            cmd_http_set_header(&x->r, "Access-Control-Allow-Headers", headers.at);
-            cmd_http_set_header(&x->r, "Access-Control-Max-Age", "600");
+            sv_problem(&x->r, 405, 2, "this path only allows %s", methods.at);
+        } else if (sv_header(&x->r, "Origin")) {
+            sv_set_header(&x->r, "Access-Control-Allow-Methods", methods.at);
+            sv_set_header(&x->r, "Access-Control-Allow-Headers", headers.at);
+            sv_set_header(&x->r, "Access-Control-Max-Age", "600");
         }
     }
-    cmd_http_release_buffer(&methods);
-    cmd_http_release_buffer(&headers);
+    sv_release_buffer(&methods);
+    sv_release_buffer(&headers);
     return false;
 }
 
 static const struct http_route *find(const char *method, char **segments, size_t count) {
     const struct http_route *route;
 
-    for (size_t at = 0; (route = cmd_http_next_route(&at)) != NULL;)
+    for (size_t at = 0; (route = sv_next_route(&at)) != NULL;)
         if (strcmp(route->method, method) == 0 && fits(route->path, segments, count, NULL))
             break;
     return route;
@@ -119,28 +119,28 @@ static bool check_parameters(struct http_request *r) {
     t->pair_count = 0;
     for (size_t i = 0; i < given; i++) {
         struct http_pair pair = t->pairs[i];
-        const struct http_parameter *p = cmd_http_find_parameter(r->route, pair.name);
+        const struct http_parameter *p = sv_find_parameter(r->route, pair.name);
 
         if (!p && r->route->ignores_unknown)
             continue;
         if (!p)
-            return cmd_http_invalid(r, "unknown parameter '%s' for %s %s", pair.name, r->route->method, r->route->path);
-        if (!(p->flags & HTTP_MANY) && cmd_http_parameter(r, pair.name))
-            return cmd_http_invalid(r, "--%s is given twice", pair.name);
+            return sv_invalid(r, "unknown parameter '%s' for %s %s", pair.name, r->route->method, r->route->path);
+        if (!(p->flags & HTTP_MANY) && sv_parameter(r, pair.name))
+            return sv_invalid(r, "--%s is given twice", pair.name);
         if (p->argument && p->argument[0] != '[' && !pair.value)
-            return cmd_http_invalid(r, "--%s needs an argument", pair.name);
+            return sv_invalid(r, "--%s needs an argument", pair.name);
         if (!p->argument && pair.value && is_one_of(pair.value, "false", "False", "0"))
             continue;
         if (!p->argument && pair.value && *pair.value && !is_one_of(pair.value, "true", "True", "1"))
-            return cmd_http_invalid(r, "--%s: invalid value '%s'; use true, false", pair.name, pair.value);
+            return sv_invalid(r, "--%s: invalid value '%s'; use true, false", pair.name, pair.value);
         if (!p->argument || (p->argument[0] == '[' && pair.value && *pair.value == '\0'))
             pair.value = NULL;
         t->pairs[t->pair_count++] = pair;
     }
     for (size_t i = 0; i < HTTP_TABLES_MAX && r->route->parameters[i]; i++)
         for (const struct http_parameter *p = r->route->parameters[i]; p->name; p++)
-            if (p->flags & HTTP_REQUIRED && !cmd_http_parameter(r, p->name))
-                return cmd_http_invalid(r, "missing parameter %s=%s", p->name, p->argument);
+            if (p->flags & HTTP_REQUIRED && !sv_parameter(r, p->name))
+                return sv_invalid(r, "missing parameter %s=%s", p->name, p->argument);
     return true;
 }
 
@@ -151,33 +151,33 @@ static const char *const conditions[] = {"If-Match", "If-None-Match", HTTP_SEEN,
 
 static bool check_request(struct http_request *r, const char *store) {
     const struct http_route *route = r->route;
-    const char *encoding = cmd_http_header(r, "Content-Encoding");
+    const char *encoding = sv_header(r, "Content-Encoding");
 
     if (!r->store && store)
-        return cmd_http_problem(r, 404, 2, "%s: no such store", store);
+        return sv_problem(r, 404, 2, "%s: no such store", store);
     if (!r->store && route->resource != HTTP_ON_NOTHING)
-        return cmd_http_problem(r, 404, 2, "this server has several stores: the path must begin with /stores/NAME");
+        return sv_problem(r, 404, 2, "this server has several stores: the path must begin with /stores/NAME");
     if (encoding && strcmp(encoding, "identity") != 0)
-        return cmd_http_problem(r, 415, 8, "Content-Encoding is not supported");
-    if (strcmp(route->method, "GET") != 0 && !cmd_http_check_headers(r, conditions))
+        return sv_problem(r, 415, 8, "Content-Encoding is not supported");
+    if (strcmp(route->method, "GET") != 0 && !sv_check_headers(r, conditions))
         return false;
     r->type = route->gives;
-    if (route->gives && !route->negotiates && cmd_http_negotiate(r, (const char *const[]){route->gives, NULL}) < 0)
+    if (route->gives && !route->negotiates && sv_negotiate(r, (const char *const[]){route->gives, NULL}) < 0)
         return false;
     return check_parameters(r);
 }
 
-bool cmd_http_route(struct http_exchange *x) {
+bool sv_route(struct http_exchange *x) {
     struct http_request *r = &x->r;
     const char *wrong, *store = NULL;
     char **segments;
     size_t count;
 
     if (strlen(x->raw_target) > HTTP_TARGET_MAX)
-        return cmd_http_problem(r, 414, 2, "the URL is longer than %u bytes", HTTP_TARGET_MAX);
-    x->target_room = cmd_grow(NULL, cmd_http_target_room(x->raw_target));
-    if ((wrong = cmd_http_parse_target(x->raw_target, x->target_room, &r->target)) != NULL)
-        return cmd_http_invalid(r, "invalid URL: %s", wrong);
+        return sv_problem(r, 414, 2, "the URL is longer than %u bytes", HTTP_TARGET_MAX);
+    x->target_room = cmd_grow(NULL, sv_target_room(x->raw_target));
+    if ((wrong = sv_parse_target(x->raw_target, x->target_room, &r->target)) != NULL)
+        return sv_invalid(r, "invalid URL: %s", wrong);
     segments = r->target.segments;
     count = r->target.segment_count;
     if (count > 2 && strcmp(segments[0], "stores") == 0) {
@@ -185,11 +185,11 @@ bool cmd_http_route(struct http_exchange *x) {
         segments += 2;
         count -= 2;
     }
-    r->store = (const struct http_store *)cmd_http_find_store(store);
+    r->store = (const struct http_store *)sv_find_store(store);
     r->is_head = strcmp(x->method, "HEAD") == 0;
     if (!(r->route = find(x->method, segments, count)) && r->is_head)
         r->route = find("GET", segments, count);
-    if (!cmd_http_check_origin(x))
+    if (!sv_check_origin(x))
         return false;
     if (!r->route)
         return list_methods(x, segments, count);

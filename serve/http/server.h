@@ -8,8 +8,8 @@
  *   sources.c     who may read copies, and what names stand for
  *
  * Unless noted otherwise, everything here is for the event loop only. */
-#ifndef CMD_HTTP_SERVER_H
-#define CMD_HTTP_SERVER_H
+#ifndef SV_HTTP_SERVER_H
+#define SV_HTTP_SERVER_H
 
 #include <stdatomic.h>
 #include <sys/queue.h>
@@ -33,10 +33,10 @@ struct http_options {
 };
 
 /* Constant once the server runs; for all threads. */
-extern struct http_options cmd_http_options;
+extern struct http_options sv_options;
 
 /* Serves until a signal comes. Returns an exit status. */
-int cmd_http_serve(void);
+int sv_serve(void);
 
 /* ---- stores (stores.c) ---- */
 
@@ -54,17 +54,17 @@ struct http_served {
 };
 
 /* Opens the stores, at the start and on SIGHUP. Returns 0, or an exit status after a message. */
-int cmd_http_load_stores(void);
-void cmd_http_check_stores(void); /* notices changes of all */
-void cmd_http_close_stores(void);
-struct http_served *cmd_http_find_store(const char *name); /* NULL: the store at / */
-struct http_served *cmd_http_store_at(size_t index);       /* NULL after the last */
-struct http_pool *cmd_http_writers_of(struct http_served *s);
+int sv_load_stores(void);
+void sv_check_stores(void); /* notices changes of all */
+void sv_close_stores(void);
+struct http_served *sv_find_store(const char *name); /* NULL: the store at / */
+struct http_served *sv_store_at(size_t index);       /* NULL after the last */
+struct http_pool *sv_writers_of(struct http_served *s);
 
 /* For all threads. */
-void cmd_http_notice_replacement(struct http_served *s); /* of the directory */
-void cmd_http_notice_changes(struct http_served *s);     /* that, or new settings */
-int cmd_http_open_store(struct http_served *s, esdb **out, struct esdb_error *err);
+void sv_notice_replacement(struct http_served *s); /* of the directory */
+void sv_notice_changes(struct http_served *s);     /* that, or new settings */
+int sv_open_store(struct http_served *s, esdb **out, struct esdb_error *err);
 
 /* ---- exchanges: a request with the server's own members ---- */
 
@@ -129,27 +129,26 @@ struct http_exchange {
 
 LIST_HEAD(http_exchanges, http_exchange);
 
-static inline struct http_exchange *cmd_http_exchange(const struct http_request *r) {
+static inline struct http_exchange *sv_exchange(const struct http_request *r) {
     return (struct http_exchange *)r;
 }
 
-static inline struct http_served *cmd_http_served(const struct http_exchange *x) {
+static inline struct http_served *sv_served(const struct http_exchange *x) {
     return (struct http_served *)x->r.store;
 }
 
 /* ---- steps.c ---- */
 
-struct http_exchange *cmd_http_new(const char *raw_target);
-void cmd_http_on_loop(struct http_request *r,
-                      http_step *then);                      /* from a worker: the next step runs on the event loop */
-void cmd_http_proceed(struct http_exchange *x);              /* a step has returned */
-void cmd_http_wake(struct http_exchange *x, bool timed_out); /* what it waits for has come */
-void cmd_http_receive(struct http_exchange *x, const char *bytes, size_t len); /* len 0: the body has ended */
-size_t cmd_http_send(struct http_exchange *x, char *out, size_t room);         /* takes streamed bytes */
-void cmd_http_abandon(struct http_exchange *x);                                /* the client is gone */
-void cmd_http_closed(struct http_exchange *x);                                 /* libmicrohttpd is done with it */
-void cmd_http_wind_down(bool by_force); /* ends waiting; by force: abandons all exchanges */
-bool cmd_http_is_stopping(void);
+struct http_exchange *sv_new(const char *raw_target);
+void sv_on_loop(struct http_request *r, http_step *then); /* from a worker: the next step runs on the event loop */
+void sv_proceed(struct http_exchange *x);                 /* a step has returned */
+void sv_wake(struct http_exchange *x, bool timed_out);    /* what it waits for has come */
+void sv_receive(struct http_exchange *x, const char *bytes, size_t len); /* len 0: the body has ended */
+size_t sv_send(struct http_exchange *x, char *out, size_t room);         /* takes streamed bytes */
+void sv_abandon(struct http_exchange *x);                                /* the client is gone */
+void sv_closed(struct http_exchange *x);                                 /* libmicrohttpd is done with it */
+void sv_wind_down(bool by_force); /* ends waiting; by force: abandons all exchanges */
+bool sv_is_stopping(void);
 
 /* For /metrics. */
 struct http_counts {
@@ -157,99 +156,99 @@ struct http_counts {
     uint64_t connections, exchanges, waiting;
     atomic_uint_fast64_t appends, events, syncs, tools; /* tools: running now */
 };
-extern struct http_counts cmd_http_counts;
+extern struct http_counts sv_counts;
 
 /* ---- routes.c ---- */
 
 /* Sets route, store, names and parameters. False: the answer is complete. */
-bool cmd_http_route(struct http_exchange *x);
+bool sv_route(struct http_exchange *x);
 
 /* Iterates over all routes; *at begins at 0. For all threads. */
-const struct http_route *cmd_http_next_route(size_t *at);
-const struct http_parameter *cmd_http_find_parameter(const struct http_route *route, const char *name);
+const struct http_route *sv_next_route(size_t *at);
+const struct http_parameter *sv_find_parameter(const struct http_route *route, const char *name);
 
 /* ---- access.c ---- */
 
 /* Checks the Origin header, and allows named origins to read the answer. False: the answer is a problem. */
-bool cmd_http_check_origin(struct http_exchange *x);
+bool sv_check_origin(struct http_exchange *x);
 /* The first step of every routed request: checks the client's rights, then calls the route's `begin`. */
-void cmd_http_admit(struct http_request *r);
+void sv_admit(struct http_request *r);
 /* On a worker, before each step: checks that the token is still valid. False: the answer is a problem. */
-bool cmd_http_is_still_admitted(struct http_exchange *x);
+bool sv_is_still_admitted(struct http_exchange *x);
 /* Checks that r is from the same client as a request that is running, with the same grants, and gives that one its token.
  * False: the answer to r is a problem. */
-bool cmd_http_take_over_token(struct http_request *running, struct http_request *r);
-void cmd_http_drop_grants(struct http_grants *g); /* NULL is allowed */
+bool sv_take_over_token(struct http_request *running, struct http_request *r);
+void sv_drop_grants(struct http_grants *g); /* NULL is allowed */
 
-/* For all threads, like cmd_http_allow(). */
-const esdb_token *cmd_http_token(const struct http_request *r); /* NULL: none */
-bool cmd_http_allow_pattern(struct http_request *r, enum esdb_action action, struct esdb_text pattern);
-bool cmd_http_refuse_system(struct http_request *r, struct esdb_text name);
+/* For all threads, like sv_allow(). */
+const esdb_token *sv_token(const struct http_request *r); /* NULL: none */
+bool sv_allow_pattern(struct http_request *r, enum esdb_action action, struct esdb_text pattern);
+bool sv_refuse_system(struct http_request *r, struct esdb_text name);
 
 /* ---- connection.c ---- */
 
 /* Starts a daemon that takes over a listening socket. cert, key: PEM, which must outlive it; NULL: no TLS. */
-struct MHD_Daemon *cmd_http_new_daemon(int fd, const char *cert, const char *key);
-bool cmd_http_has_resumed(void);                /* since the last call: the daemons must run again */
-void cmd_http_close_idle(uint64_t now_ms);      /* closes connections that take too long to send a request */
-void cmd_http_respond(struct http_exchange *x); /* status and headers are final */
-void cmd_http_resume(struct http_exchange *x);
+struct MHD_Daemon *sv_new_daemon(int fd, const char *cert, const char *key);
+bool sv_has_resumed(void);                /* since the last call: the daemons must run again */
+void sv_close_idle(uint64_t now_ms);      /* closes connections that take too long to send a request */
+void sv_respond(struct http_exchange *x); /* status and headers are final */
+void sv_resume(struct http_exchange *x);
 /* Lets the client take any time to read the answer. `must_answer`: unless its host does not even acknowledge packets. */
-void cmd_http_set_patience(struct http_exchange *x, bool must_answer);
+void sv_set_patience(struct http_exchange *x, bool must_answer);
 
 /* ---- daemons.c; functions that return a status have printed a message ---- */
 
-int cmd_http_start_daemon(int fd, bool is_tls); /* takes a listening socket */
-int cmd_http_reload_tls(void);
-int cmd_http_run_daemons(void); /* returns the milliseconds until the next call is due */
-void cmd_http_stop_listening(void);
-void cmd_http_stop_daemons(void);
+int sv_start_daemon(int fd, bool is_tls); /* takes a listening socket */
+int sv_reload_tls(void);
+int sv_run_daemons(void); /* returns the milliseconds until the next call is due */
+void sv_stop_listening(void);
+void sv_stop_daemons(void);
 
 /* ---- listen.c, peer.c ---- */
 
-int cmd_http_listen(void); /* prints the addresses. 0, or an exit status after a message */
-void cmd_http_remove_sockets(void);
+int sv_listen(void); /* prints the addresses. 0, or an exit status after a message */
+void sv_remove_sockets(void);
 struct sockaddr;
-bool cmd_http_is_loopback(const struct sockaddr *address);
-void cmd_http_identify(struct http_peer *peer);
+bool sv_is_loopback(const struct sockaddr *address);
+void sv_identify(struct http_peer *peer);
 
 /* ---- loop.c ---- */
 
-/* Makes the loop call cmd_http_wake() once when the descriptor is readable, or cmd_http_abandon() when the client closes
+/* Makes the loop call sv_wake() once when the descriptor is readable, or sv_abandon() when the client closes
  * its connection. With x NULL, it only makes another round. */
-void cmd_http_watch_fd(int fd, struct http_exchange *x);
-void cmd_http_watch_client(struct http_exchange *x);
-void cmd_http_unwatch(int fd);
-void cmd_http_wake_loop(void); /* for all threads */
+void sv_watch_fd(int fd, struct http_exchange *x);
+void sv_watch_client(struct http_exchange *x);
+void sv_unwatch(int fd);
+void sv_wake_loop(void); /* for all threads */
 
 /* ---- workers.c ---- */
 
-struct http_pool *cmd_http_start_pool(unsigned threads, unsigned jobs_at_once); /* NULL after a message */
-void cmd_http_stop_pool(struct http_pool *p);
-int cmd_http_start_workers(void);
-void cmd_http_stop_workers(void);
+struct http_pool *sv_start_pool(unsigned threads, unsigned jobs_at_once); /* NULL after a message */
+void sv_stop_pool(struct http_pool *p);
+int sv_start_workers(void);
+void sv_stop_workers(void);
 /* On a worker: returns the trusted issuers and revocations of r->db. NULL: the answer is a problem. */
-esdb_access *cmd_http_access_of(struct http_exchange *x);
-struct http_scans *cmd_http_scans_of(struct http_exchange *x); /* on a worker */
-void cmd_http_submit(struct http_exchange *x);
-void cmd_http_collect(void); /* proceeds with the exchanges whose steps have returned */
+esdb_access *sv_access_of(struct http_exchange *x);
+struct http_scans *sv_scans_of(struct http_exchange *x); /* on a worker */
+void sv_submit(struct http_exchange *x);
+void sv_collect(void); /* proceeds with the exchanges whose steps have returned */
 
-/* Like cmd_http_work(), but all requests with the same name go to the same worker. For all threads. */
-void cmd_http_work_on(struct http_request *r, const char *name, http_step *then);
+/* Like sv_work(), but all requests with the same name go to the same worker. For all threads. */
+void sv_work_on(struct http_request *r, const char *name, http_step *then);
 /* On a worker: has it call `chore` four times a second, until that returns false, and once more when it ends. */
-void cmd_http_set_chore(bool (*chore)(bool is_last));
+void sv_set_chore(bool (*chore)(bool is_last));
 
 /* ---- waiting.c ---- */
 
-#define HTTP_ANY_STREAM 4096u                      /* the bucket after those of single streams */
-uint32_t cmd_http_bucket(struct esdb_text stream); /* for all threads */
+#define HTTP_ANY_STREAM 4096u                /* the bucket after those of single streams */
+uint32_t sv_bucket(struct esdb_text stream); /* for all threads */
 
-void cmd_http_set_timer(struct http_exchange *x, uint64_t due_ms);
-bool cmd_http_wait_for_events(struct http_exchange *x); /* false: they are there already */
-void cmd_http_end_waiting(struct http_exchange *x);     /* removes its timer, too */
-void cmd_http_wake_due(void);
-int cmd_http_next_timer(void); /* in milliseconds; at most 1000 */
-void cmd_http_stop_watch(struct http_watch *w);
-void cmd_http_release_timers(void);
+void sv_set_timer(struct http_exchange *x, uint64_t due_ms);
+bool sv_wait_for_events(struct http_exchange *x); /* false: they are there already */
+void sv_end_waiting(struct http_exchange *x);     /* removes its timer, too */
+void sv_wake_due(void);
+int sv_next_timer(void); /* in milliseconds; at most 1000 */
+void sv_stop_watch(struct http_watch *w);
+void sv_release_timers(void);
 
 #endif

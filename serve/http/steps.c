@@ -1,7 +1,7 @@
 /* steps.c: carries a request from one step to the next. See request.h.
  *
  *   NEW --begin--> READING  the body is being collected    --\
- *                  AWAY     a worker has it                   >-- cmd_http_proceed() --> ... --> ENDED
+ *                  AWAY     a worker has it                   >-- sv_proceed() --> ... --> ENDED
  *                  WAITING  for events, time or a descriptor -/
  *                  BLOCKED  the client has not taken the previous part of the answer
  *
@@ -14,7 +14,7 @@
 #define BODIES_MAX (4 * (size_t)HTTP_BODY_MAX) /* of all requests together */
 #define BODY_SMALL (64u << 10)                 /* is accepted even then */
 
-struct http_counts cmd_http_counts;
+struct http_counts sv_counts;
 
 static struct http_exchanges exchanges;
 static size_t bodies_size;
@@ -23,7 +23,7 @@ static bool is_stopping;
 /* ---- what a step can ask for ---- */
 
 static struct http_exchange *set_next(struct http_request *r, int kind, http_step *then) {
-    struct http_exchange *x = cmd_http_exchange(r);
+    struct http_exchange *x = sv_exchange(r);
 
     x->next.kind = kind;
     x->next.step = then;
@@ -31,25 +31,25 @@ static struct http_exchange *set_next(struct http_request *r, int kind, http_ste
     return x;
 }
 
-void cmd_http_read_body(struct http_request *r, http_step *then) {
-    const char *length = cmd_http_header(r, "Content-Length");
+void sv_read_body(struct http_request *r, http_step *then) {
+    const char *length = sv_header(r, "Content-Length");
     uint64_t size;
 
     if (length && cmd_parse_number(length, &size) && size > HTTP_BODY_MAX)
-        cmd_http_problem(r, 413, 8, "the body is larger than %u MiB", HTTP_BODY_MAX >> 20);
+        sv_problem(r, 413, 8, "the body is larger than %u MiB", HTTP_BODY_MAX >> 20);
     else
         set_next(r, HTTP_BODY, then);
 }
 
-void cmd_http_read_part(struct http_request *r, int linger_ms, http_step *then) {
+void sv_read_part(struct http_request *r, int linger_ms, http_step *then) {
     set_next(r, HTTP_PART, then)->next.timeout_ms = linger_ms;
 }
 
-void cmd_http_work(struct http_request *r, http_step *then) {
+void sv_work(struct http_request *r, http_step *then) {
     set_next(r, HTTP_WORK, then);
 }
 
-void cmd_http_append(struct http_request *r, esdb_batch *b, unsigned flags, int timeout_ms, http_step *then) {
+void sv_append(struct http_request *r, esdb_batch *b, unsigned flags, int timeout_ms, http_step *then) {
     struct http_exchange *x = set_next(r, HTTP_APPEND, then);
 
     x->next.batch = b;
@@ -57,16 +57,15 @@ void cmd_http_append(struct http_request *r, esdb_batch *b, unsigned flags, int 
     x->next.timeout_ms = timeout_ms;
 }
 
-void cmd_http_await(struct http_request *r, struct esdb_text stream, uint64_t position, int timeout_ms,
-                    http_step *then) {
+void sv_await(struct http_request *r, struct esdb_text stream, uint64_t position, int timeout_ms, http_step *then) {
     struct http_exchange *x = set_next(r, HTTP_AWAIT, then);
 
-    x->next.bucket = stream.at ? cmd_http_bucket(stream) : HTTP_ANY_STREAM;
+    x->next.bucket = stream.at ? sv_bucket(stream) : HTTP_ANY_STREAM;
     x->next.position = position;
     x->next.timeout_ms = timeout_ms;
 }
 
-void cmd_http_await_fd(struct http_request *r, int fd, http_step *then) {
+void sv_await_fd(struct http_request *r, int fd, http_step *then) {
     struct http_exchange *x = set_next(r, HTTP_AWAIT_FD, then);
 
     x->next.fd = fd;
@@ -74,24 +73,24 @@ void cmd_http_await_fd(struct http_request *r, int fd, http_step *then) {
     x->next.timeout_ms = HTTP_KEEP_ALIVE_MS;
 }
 
-void cmd_http_on_loop(struct http_request *r, http_step *then) {
+void sv_on_loop(struct http_request *r, http_step *then) {
     set_next(r, HTTP_ON_LOOP, then);
 }
 
-void cmd_http_stream(struct http_request *r) {
-    cmd_http_exchange(r)->streams = true;
+void sv_stream(struct http_request *r) {
+    sv_exchange(r)->streams = true;
 }
 
 /* ---- beginning and ending ---- */
 
-struct http_exchange *cmd_http_new(const char *raw_target) {
+struct http_exchange *sv_new(const char *raw_target) {
     size_t size = strlen(raw_target) + 1;
     struct http_exchange *x = cmd_alloc(sizeof *x + size);
 
     x->raw_target = memcpy(x + 1, raw_target, size);
     x->began_ms = cmd_now_ms();
     LIST_INSERT_HEAD(&exchanges, x, all);
-    cmd_http_counts.exchanges++;
+    sv_counts.exchanges++;
     return x;
 }
 
@@ -106,33 +105,33 @@ static void destroy(struct http_exchange *x) {
 
     if (x->r.release)
         x->r.release(&x->r);
-    cmd_http_drop_grants(x->grants);
-    cmd_http_drop_grants(x->renewed);
+    sv_drop_grants(x->grants);
+    sv_drop_grants(x->renewed);
     uncount_body(x);
     for (size_t i = 0; i < sizeof buffers / sizeof *buffers; i++)
-        cmd_http_release_buffer(buffers[i]);
+        sv_release_buffer(buffers[i]);
     LIST_REMOVE(x, all);
-    cmd_http_counts.exchanges--;
+    sv_counts.exchanges--;
     free(x->target_room);
     free(x);
 }
 
 static void submit(struct http_exchange *x) {
     if (x->renewed) {
-        cmd_http_drop_grants(x->grants);
+        sv_drop_grants(x->grants);
         x->grants = x->renewed;
         x->renewed = NULL;
     }
     x->state = HTTP_AWAY;
     x->r.stopping = is_stopping;
-    cmd_http_submit(x);
+    sv_submit(x);
 }
 
 static void release_pinned(struct http_request *r) {
     if (r->release)
         r->release(r);
     r->release = NULL;
-    cmd_http_unpin(r);
+    sv_unpin(r);
 }
 
 /* No step of the route runs any more. */
@@ -140,10 +139,10 @@ static void end(struct http_exchange *x) {
     x->state = HTTP_ENDED;
     if (x->pinned) {
         x->is_releasing = true;
-        cmd_http_work(&x->r, release_pinned);
+        sv_work(&x->r, release_pinned);
         submit(x);
     } else if (x->connection) {
-        cmd_http_resume(x);
+        sv_resume(x);
     } else {
         destroy(x);
     }
@@ -151,45 +150,45 @@ static void end(struct http_exchange *x) {
 
 static void stop_waiting(struct http_exchange *x) {
     if (x->state == HTTP_WAITING) {
-        cmd_http_counts.waiting--;
+        sv_counts.waiting--;
         if (x->next.kind == HTTP_AWAIT_FD)
-            cmd_http_unwatch(x->next.fd);
+            sv_unwatch(x->next.fd);
     }
     if (x->state != HTTP_AWAY)
-        cmd_http_end_waiting(x);
+        sv_end_waiting(x);
 }
 
-void cmd_http_abandon(struct http_exchange *x) {
+void sv_abandon(struct http_exchange *x) {
     x->is_gone = true;
     if (x->connection) {
         shutdown(x->peer->fd, SHUT_RDWR); /* makes libmicrohttpd notice */
-        cmd_http_resume(x);
+        sv_resume(x);
     }
     stop_waiting(x);
     if (x->state != HTTP_AWAY)
         end(x);
 }
 
-void cmd_http_closed(struct http_exchange *x) {
+void sv_closed(struct http_exchange *x) {
     if (x->is_watched)
-        cmd_http_unwatch(x->peer->fd);
+        sv_unwatch(x->peer->fd);
     x->connection = NULL;
     x->peer = NULL;
-    cmd_http_abandon(x);
+    sv_abandon(x);
 }
 
-bool cmd_http_is_stopping(void) {
+bool sv_is_stopping(void) {
     return is_stopping;
 }
 
-void cmd_http_wind_down(bool by_force) {
+void sv_wind_down(bool by_force) {
     is_stopping = true;
     for (struct http_exchange *x = LIST_FIRST(&exchanges), *next; x; x = next) {
         next = LIST_NEXT(x, all);
         if (by_force)
-            cmd_http_abandon(x);
+            sv_abandon(x);
         else if (x->state == HTTP_WAITING)
-            cmd_http_wake(x, true);
+            sv_wake(x, true);
     }
 }
 
@@ -197,8 +196,8 @@ void cmd_http_wind_down(bool by_force) {
 
 /* Passes what has arrived to the next step. */
 static void deliver_body(struct http_exchange *x) {
-    cmd_http_end_waiting(x);
-    cmd_http_release_buffer(&x->r.body);
+    sv_end_waiting(x);
+    sv_release_buffer(&x->r.body);
     x->r.body = x->incoming;
     x->r.body_ended = x->is_received;
     x->incoming = (struct http_buffer){0};
@@ -206,34 +205,34 @@ static void deliver_body(struct http_exchange *x) {
         uncount_body(x);
     x->next.kind = HTTP_DONE;
     if (x->expires_ms && cmd_now_ms() >= x->expires_ms)
-        cmd_http_problem(&x->r, 401, 7, "the token has expired");
+        sv_problem(&x->r, 401, 7, "the token has expired");
     else
         x->next.step(&x->r);
-    cmd_http_proceed(x);
+    sv_proceed(x);
 }
 
 static void check_body(struct http_exchange *x) {
     bool in_parts = x->next.kind == HTTP_PART;
 
     if (x->incoming.len > HTTP_BODY_MAX) {
-        cmd_http_problem(&x->r, 413, 8, "the body is larger than %u MiB", HTTP_BODY_MAX >> 20);
+        sv_problem(&x->r, 413, 8, "the body is larger than %u MiB", HTTP_BODY_MAX >> 20);
     } else if (x->is_received || (in_parts && x->incoming.len >= BODY_PART_SIZE)) {
         deliver_body(x);
         return;
     } else if (bodies_size > BODIES_MAX && x->incoming.len > BODY_SMALL && !in_parts) {
-        cmd_http_problem(&x->r, 503, 6, "the server is receiving too many large bodies; nothing was written");
+        sv_problem(&x->r, 503, 6, "the server is receiving too many large bodies; nothing was written");
     } else {
         if (in_parts && x->incoming.len > 0 && x->timer == 0)
-            cmd_http_set_timer(x, cmd_now_ms() + (uint64_t)x->next.timeout_ms);
+            sv_set_timer(x, cmd_now_ms() + (uint64_t)x->next.timeout_ms);
         return;
     }
-    cmd_http_release_buffer(&x->incoming);
+    sv_release_buffer(&x->incoming);
     uncount_body(x);
-    cmd_http_proceed(x);
+    sv_proceed(x);
 }
 
-void cmd_http_receive(struct http_exchange *x, const char *bytes, size_t len) {
-    cmd_http_add(&x->incoming, bytes, len);
+void sv_receive(struct http_exchange *x, const char *bytes, size_t len) {
+    sv_add(&x->incoming, bytes, len);
     x->counted += len;
     bodies_size += len;
     x->is_received = len == 0;
@@ -254,11 +253,11 @@ static bool pass_part(struct http_exchange *x) {
     x->sending = x->r.out;
     x->sent = spare.len = 0;
     x->r.out = spare;
-    cmd_http_resume(x);
+    sv_resume(x);
     return true;
 }
 
-size_t cmd_http_send(struct http_exchange *x, char *out, size_t room) {
+size_t sv_send(struct http_exchange *x, char *out, size_t room) {
     size_t len = x->sending.len - x->sent < room ? x->sending.len - x->sent : room;
 
     if (len == 0)
@@ -266,9 +265,9 @@ size_t cmd_http_send(struct http_exchange *x, char *out, size_t room) {
     memcpy(out, x->sending.at + x->sent, len);
     x->sent += len;
     if (x->sent == x->sending.len && x->state == HTTP_BLOCKED)
-        cmd_http_proceed(x);
+        sv_proceed(x);
     else if (x->sent == x->sending.len && x->state == HTTP_WAITING) { /* idle followers keep no buffers */
-        cmd_http_release_buffer(&x->sending);
+        sv_release_buffer(&x->sending);
         x->sent = 0;
     }
     return len;
@@ -280,22 +279,21 @@ static void begin_waiting(struct http_exchange *x) {
     uint64_t due_ms = cmd_now_ms() + (uint64_t)x->next.timeout_ms;
 
     x->state = HTTP_WAITING;
-    cmd_http_counts.waiting++;
-    cmd_http_watch_client(x);
+    sv_counts.waiting++;
+    sv_watch_client(x);
     if (x->next.kind == HTTP_AWAIT_FD)
-        cmd_http_watch_fd(x->next.fd, x);
+        sv_watch_fd(x->next.fd, x);
     if (x->r.out.len == 0)
-        cmd_http_release_buffer(&x->r.out);
+        sv_release_buffer(&x->r.out);
     if (is_stopping && !x->r.stopping)
-        cmd_http_wake(x, true);
-    else if (x->next.position != UINT64_MAX && !cmd_http_wait_for_events(x))
-        cmd_http_wake(x, false);
+        sv_wake(x, true);
+    else if (x->next.position != UINT64_MAX && !sv_wait_for_events(x))
+        sv_wake(x, false);
     else
-        cmd_http_set_timer(x, x->expires_ms && x->expires_ms < due_ms && x->next.kind == HTTP_AWAIT ? x->expires_ms
-                                                                                                    : due_ms);
+        sv_set_timer(x, x->expires_ms && x->expires_ms < due_ms && x->next.kind == HTTP_AWAIT ? x->expires_ms : due_ms);
 }
 
-void cmd_http_wake(struct http_exchange *x, bool timed_out) {
+void sv_wake(struct http_exchange *x, bool timed_out) {
     if (x->state == HTTP_READING) {
         deliver_body(x);
         return;
@@ -306,14 +304,14 @@ void cmd_http_wake(struct http_exchange *x, bool timed_out) {
     submit(x);
 }
 
-void cmd_http_proceed(struct http_exchange *x) {
+void sv_proceed(struct http_exchange *x) {
     if (x->is_gone || x->is_releasing) {
         end(x);
         return;
     }
     if (!x->has_begun && (x->streams || x->next.kind == HTTP_DONE)) {
         x->has_begun = true;
-        cmd_http_respond(x);
+        sv_respond(x);
     }
     if (x->streams && !pass_part(x)) {
         x->state = HTTP_BLOCKED;
@@ -326,13 +324,13 @@ void cmd_http_proceed(struct http_exchange *x) {
     case HTTP_BODY:
     case HTTP_PART:
         x->state = HTTP_READING;
-        cmd_http_resume(x);
+        sv_resume(x);
         check_body(x);
         break;
     case HTTP_ON_LOOP:
         x->next.kind = HTTP_DONE;
         x->next.step(&x->r);
-        cmd_http_proceed(x);
+        sv_proceed(x);
         break;
     case HTTP_WORK:
     case HTTP_APPEND:

@@ -12,11 +12,11 @@
 static struct http_served *stores[HTTP_STORES_MAX];
 static size_t store_count;
 
-struct http_served *cmd_http_store_at(size_t index) {
+struct http_served *sv_store_at(size_t index) {
     return index < store_count ? stores[index] : NULL;
 }
 
-struct http_served *cmd_http_find_store(const char *name) {
+struct http_served *sv_find_store(const char *name) {
     for (size_t i = 0; i < store_count; i++) {
         const char *its = stores[i]->store.name;
 
@@ -33,7 +33,7 @@ static bool is_in_place(const struct http_served *s, struct stat *st) {
     return st->st_dev == s->device && st->st_ino == s->inode;
 }
 
-void cmd_http_notice_replacement(struct http_served *s) {
+void sv_notice_replacement(struct http_served *s) {
     static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER; /* so that each is counted once */
     struct stat st;
 
@@ -50,11 +50,11 @@ void cmd_http_notice_replacement(struct http_served *s) {
 }
 
 /* A store that becomes replicated gets a new store.yaml. */
-void cmd_http_notice_changes(struct http_served *s) {
+void sv_notice_changes(struct http_served *s) {
     char path[PATH_MAX];
     struct stat st = {0};
 
-    cmd_http_notice_replacement(s);
+    sv_notice_replacement(s);
     snprintf(path, sizeof path, "%s/store.yaml", s->store.path);
     stat(path, &st);
     if (st.st_ino == s->settings_inode)
@@ -74,8 +74,8 @@ static bool is_replicated(esdb *db) {
     return rc != ESDB_EUSAGE;
 }
 
-int cmd_http_open_store(struct http_served *s, esdb **out, struct esdb_error *err) {
-    int rc = esdb_open(s->store.path, cmd_http_options.read_only ? ESDB_READ : ESDB_APPEND, out, err);
+int sv_open_store(struct http_served *s, esdb **out, struct esdb_error *err) {
+    int rc = esdb_open(s->store.path, sv_options.read_only ? ESDB_READ : ESDB_APPEND, out, err);
 
     if (rc == 0)
         s->is_replicated = is_replicated(*out);
@@ -83,11 +83,11 @@ int cmd_http_open_store(struct http_served *s, esdb **out, struct esdb_error *er
 }
 
 static struct http_pool *start_writers(bool for_replicated) {
-    return for_replicated ? cmd_http_start_pool(REPLICATED_WRITERS, 1) : cmd_http_start_pool(1, APPENDS_AT_ONCE);
+    return for_replicated ? sv_start_pool(REPLICATED_WRITERS, 1) : sv_start_pool(1, APPENDS_AT_ONCE);
 }
 
 /* Either kind can append to any store, so the first one will do if the second cannot be started. */
-struct http_pool *cmd_http_writers_of(struct http_served *s) {
+struct http_pool *sv_writers_of(struct http_served *s) {
     bool kind = s->is_replicated;
 
     if (!s->writers[kind])
@@ -117,17 +117,17 @@ static int add(const char *name, const char *path, esdb *db) {
     s->is_listed = true;
     s->is_replicated = kind;
     s->writers[kind] = writers;
-    cmd_http_notice_changes(s);
+    sv_notice_changes(s);
     stores[store_count++] = s;
     return 0;
 }
 
 /* Serves the store at `path` under the name, instead of the one that had it so far. */
 static int serve(const char *name, const char *path) {
-    struct http_served *old = cmd_http_find_store(name);
+    struct http_served *old = sv_find_store(name);
     struct esdb_error err = {0};
     esdb *db;
-    int status = 0, rc = esdb_open(path, cmd_http_options.read_only ? ESDB_READ : ESDB_APPEND, &db, &err);
+    int status = 0, rc = esdb_open(path, sv_options.read_only ? ESDB_READ : ESDB_APPEND, &db, &err);
 
     if (rc != 0)
         return cmd_report(rc, &err);
@@ -141,8 +141,8 @@ static int serve(const char *name, const char *path) {
 
 /* Collects names and paths, each with its NUL. */
 static void collect(void *context, const char *name, const char *path) {
-    cmd_http_add(context, name, strlen(name) + 1);
-    cmd_http_add(context, path, strlen(path) + 1);
+    sv_add(context, name, strlen(name) + 1);
+    sv_add(context, path, strlen(path) + 1);
 }
 
 static const char *after(const char *text) {
@@ -174,30 +174,30 @@ static int serve_named(void) {
 
         status = status != 0 ? status : failed;
     }
-    cmd_http_release_buffer(&list);
+    sv_release_buffer(&list);
     return status;
 }
 
-int cmd_http_load_stores(void) {
-    int status = cmd_http_options.store ? serve(NULL, cmd_http_options.store) : 0;
-    int named = cmd_http_options.named_stores ? serve_named() : 0;
+int sv_load_stores(void) {
+    int status = sv_options.store ? serve(NULL, sv_options.store) : 0;
+    int named = sv_options.named_stores ? serve_named() : 0;
 
     return status != 0 ? status : named;
 }
 
-void cmd_http_check_stores(void) {
+void sv_check_stores(void) {
     for (size_t i = 0; i < store_count; i++)
         if (stores[i]->is_listed)
-            cmd_http_notice_changes(stores[i]);
+            sv_notice_changes(stores[i]);
 }
 
-void cmd_http_close_stores(void) {
+void sv_close_stores(void) {
     while (store_count > 0) {
         struct http_served *s = stores[--store_count];
 
-        cmd_http_stop_watch(s->watch);
-        cmd_http_stop_pool(s->writers[false]);
-        cmd_http_stop_pool(s->writers[true]);
+        sv_stop_watch(s->watch);
+        sv_stop_pool(s->writers[false]);
+        sv_stop_pool(s->writers[true]);
         free(s->store.name);
         free(s->store.path);
         free(s);

@@ -15,7 +15,7 @@ static size_t occurrences(const char *text, char c) {
     return n;
 }
 
-size_t cmd_http_target_room(const char *raw) {
+size_t sv_target_room(const char *raw) {
     return (occurrences(raw, '&') + 1) * sizeof(struct http_pair) + occurrences(raw, '/') * sizeof(char *) +
            strlen(raw) + 1;
 }
@@ -48,7 +48,7 @@ static const char *decode(const char **raw, const char *ends, bool is_query, cha
     return fmt_utf8_valid(begin, (size_t)(o - begin), NULL) ? NULL : "invalid UTF-8";
 }
 
-const char *cmd_http_parse_target(const char *raw, void *room, struct http_target *out) {
+const char *sv_parse_target(const char *raw, void *room, struct http_target *out) {
     struct http_target t = {.pairs = room};
     const char *wrong = NULL;
     char *to;
@@ -103,7 +103,7 @@ static unsigned weight(const char *at, const char *end) {
     return 1000;
 }
 
-unsigned cmd_http_quality(const char *accept, const char *type) {
+unsigned sv_quality(const char *accept, const char *type) {
     size_t type_len = strcspn(type, ";"), major = strcspn(type, "/") + 1;
     unsigned best = 0, q = 0;
 
@@ -126,7 +126,7 @@ unsigned cmd_http_quality(const char *accept, const char *type) {
     return q > 0 ? 4 * q + best : 0;
 }
 
-bool cmd_http_has_tag(const char *list, const char *tag) {
+bool sv_has_tag(const char *list, const char *tag) {
     if (strcmp(list, "*") == 0)
         return true;
     for (size_t len; *(list += strspn(list, " \t,")) != '\0'; list += len) {
@@ -138,7 +138,7 @@ bool cmd_http_has_tag(const char *list, const char *tag) {
     return false;
 }
 
-bool cmd_http_is_local_host(const char *host) {
+bool sv_is_local_host(const char *host) {
     size_t len = *host == '[' ? strcspn(host, "]") + (strchr(host, ']') != NULL) : strcspn(host, ":");
     const char *port = host + len;
 
@@ -150,7 +150,7 @@ bool cmd_http_is_local_host(const char *host) {
            (strncmp(host, "127.", 4) == 0 && strspn(host, "0123456789.") == len);
 }
 
-const char *cmd_http_parse_digits(const char *text, int base, uint64_t *out) {
+const char *sv_parse_digits(const char *text, int base, uint64_t *out) {
     const char *p = text;
 
     *out = 0;
@@ -177,7 +177,7 @@ static void pass_element(struct http_array *a, char c) {
         a->state = HTTP_ARRAY_AFTER;
 }
 
-size_t cmd_http_unwrap(struct http_array *a, char *piece, size_t len) {
+size_t sv_unwrap(struct http_array *a, char *piece, size_t len) {
     for (size_t i = 0; i < len && a->state != HTTP_ARRAY_NONE; i++) {
         char c = piece[i];
 
@@ -201,6 +201,6 @@ size_t cmd_http_unwrap(struct http_array *a, char *piece, size_t len) {
     return len;
 }
 
-bool cmd_http_is_unwrapped(const struct http_array *a) {
+bool sv_is_unwrapped(const struct http_array *a) {
     return a->state == HTTP_ARRAY_START || a->state == HTTP_ARRAY_NONE || a->state == HTTP_ARRAY_CLOSED;
 }

@@ -1,6 +1,6 @@
 /* syntax.h: the parts of a request that esdb-httpd parses itself. Pure functions on buffers. */
-#ifndef CMD_HTTP_SYNTAX_H
-#define CMD_HTTP_SYNTAX_H
+#ifndef SV_HTTP_SYNTAX_H
+#define SV_HTTP_SYNTAX_H
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -23,30 +23,30 @@ struct http_target {
     size_t pair_count;
 };
 
-/* Returns the size of the memory that cmd_http_parse_target() needs. */
-size_t cmd_http_target_room(const char *raw);
+/* Returns the size of the memory that sv_parse_target() needs. */
+size_t sv_target_room(const char *raw);
 
 /* Splits a target and then decodes its parts, so that %2F and %26 are ordinary characters. `room` is aligned as by
  * malloc(). Returns NULL, or what is wrong. */
-const char *cmd_http_parse_target(const char *raw, void *room, struct http_target *out);
+const char *sv_parse_target(const char *raw, void *room, struct http_target *out);
 
 /* ---- headers ---- */
 
 /* Returns how much an Accept header wants a media type: 0: not at all. Of equal qualities, the more specific wins. */
-unsigned cmd_http_quality(const char *accept, const char *type);
+unsigned sv_quality(const char *accept, const char *type);
 
 /* Returns whether a list of entity tags, as in If-None-Match, has `tag` (with its quotes), weak or strong, or is "*". */
-bool cmd_http_has_tag(const char *list, const char *tag);
+bool sv_has_tag(const char *list, const char *tag);
 
 /* Returns whether a Host header names this machine in a way that DNS cannot change. */
-bool cmd_http_is_local_host(const char *host);
+bool sv_is_local_host(const char *host);
 
 /* Parses at least one digit, up to INT64_MAX. Returns what follows, or NULL. */
-const char *cmd_http_parse_digits(const char *text, int base, uint64_t *out);
+const char *sv_parse_digits(const char *text, int base, uint64_t *out);
 
 /* FNV-1a, continued from `hash`. */
 #define HTTP_HASH_START UINT64_C(0xcbf29ce484222325)
-static inline uint64_t cmd_http_hash(uint64_t hash, const void *bytes, size_t len) {
+static inline uint64_t sv_hash(uint64_t hash, const void *bytes, size_t len) {
     for (size_t i = 0; i < len; i++)
         hash = (hash ^ ((const unsigned char *)bytes)[i]) * UINT64_C(0x100000001b3);
     return hash;
@@ -72,9 +72,9 @@ struct http_array {
 /* If the body is an array, replaces its brackets and the commas between its elements in the next piece by spaces. What is
  * left is one event after another, each at its original line and byte. Returns `len`, or the offset of the first byte that
  * cannot be there. The elements are not validated. */
-size_t cmd_http_unwrap(struct http_array *a, char *piece, size_t len);
+size_t sv_unwrap(struct http_array *a, char *piece, size_t len);
 
 /* Returns whether the body may end here. */
-bool cmd_http_is_unwrapped(const struct http_array *a);
+bool sv_is_unwrapped(const struct http_array *a);
 
 #endif

@@ -6,8 +6,8 @@
 #include <poll.h>
 #include <pthread.h>
 
-#include "serve/http/server.h"
 #include "format/system_streams.h"
+#include "serve/http/server.h"
 
 #define BUCKETS (HTTP_ANY_STREAM + 1)
 #define SLICE_MS 1000
@@ -44,23 +44,23 @@ static void sift(struct http_exchange *x, size_t at) {
     place(x, at);
 }
 
-void cmd_http_set_timer(struct http_exchange *x, uint64_t due_ms) {
+void sv_set_timer(struct http_exchange *x, uint64_t due_ms) {
     if (++heap_count >= heap_room)
         heap = cmd_grow(heap, (heap_room = 2 * heap_room + 64) * sizeof(struct http_exchange *));
     x->due_ms = due_ms;
     sift(x, heap_count);
 }
 
-void cmd_http_release_timers(void) {
+void sv_release_timers(void) {
     free(heap);
 }
 
 /* ---- the thread ---- */
 
-uint32_t cmd_http_bucket(struct esdb_text stream) {
+uint32_t sv_bucket(struct esdb_text stream) {
     const char *colon = fmt_is_system(stream) ? memchr(stream.at, ':', stream.len) : NULL;
     size_t skip = colon ? (size_t)(colon + 1 - stream.at) : 0;
-    uint64_t hash = cmd_http_hash(HTTP_HASH_START, stream.at + skip, stream.len - skip);
+    uint64_t hash = sv_hash(HTTP_HASH_START, stream.at + skip, stream.len - skip);
 
     return (uint32_t)((hash ^ hash >> 32) % HTTP_ANY_STREAM);
 }
@@ -68,7 +68,7 @@ uint32_t cmd_http_bucket(struct esdb_text stream) {
 static void announce(struct http_watch *w, uint64_t end) {
     w->newest[HTTP_ANY_STREAM] = end;
     if (!atomic_exchange(&w->has_news, true))
-        cmd_http_wake_loop();
+        sv_wake_loop();
 }
 
 static void announce_all(struct http_watch *w, uint64_t end) {
@@ -91,7 +91,7 @@ static int follow(struct http_watch *w, esdb *db, unsigned generation, struct es
     announce_all(w, q.from_position);
     while (rc >= 0 && !w->is_closing && generation == w->store->generation) {
         for (int n = 0; n < STEP_EVENTS && (rc = esdb_cursor_next(cursor, &e, err)) == 0; n++)
-            atomic_store_explicit(&w->newest[cmd_http_bucket(e.stream_id)], e.position + 1, memory_order_relaxed);
+            atomic_store_explicit(&w->newest[sv_bucket(e.stream_id)], e.position + 1, memory_order_relaxed);
         if (esdb_cursor_position(cursor) != w->newest[HTTP_ANY_STREAM])
             announce(w, esdb_cursor_position(cursor));
         if (rc == ESDB_END)
@@ -146,7 +146,7 @@ static struct http_watch *start_watch(struct http_served *store) {
     return NULL;
 }
 
-void cmd_http_stop_watch(struct http_watch *w) {
+void sv_stop_watch(struct http_watch *w) {
     if (!w)
         return;
     w->is_closing = true;
@@ -157,8 +157,8 @@ void cmd_http_stop_watch(struct http_watch *w) {
 
 /* ---- waiting ---- */
 
-bool cmd_http_wait_for_events(struct http_exchange *x) {
-    struct http_served *store = cmd_http_served(x);
+bool sv_wait_for_events(struct http_exchange *x) {
+    struct http_served *store = sv_served(x);
 
     if (!store->watch && !(store->watch = start_watch(store)))
         return true; /* the timer remains, and the next request tries again */
@@ -169,7 +169,7 @@ bool cmd_http_wait_for_events(struct http_exchange *x) {
     return true;
 }
 
-void cmd_http_end_waiting(struct http_exchange *x) {
+void sv_end_waiting(struct http_exchange *x) {
     if (x->is_listed)
         LIST_REMOVE(x, waiter);
     x->is_listed = false;
@@ -191,23 +191,23 @@ static void wake_waiters(struct http_watch *w) {
         for (struct http_exchange *x = LIST_FIRST(&w->waiters[i]), *next; x; x = next) {
             next = LIST_NEXT(x, waiter);
             if (all || newest > x->next.position)
-                cmd_http_wake(x, false);
+                sv_wake(x, false);
         }
     }
 }
 
-void cmd_http_wake_due(void) {
+void sv_wake_due(void) {
     uint64_t now = cmd_now_ms();
     struct http_served *store;
 
-    for (size_t i = 0; (store = cmd_http_store_at(i)) != NULL; i++)
+    for (size_t i = 0; (store = sv_store_at(i)) != NULL; i++)
         if (store->watch && atomic_exchange(&store->watch->has_news, false))
             wake_waiters(store->watch);
     while (heap_count > 0 && heap[1]->due_ms <= now)
-        cmd_http_wake(heap[1], true);
+        sv_wake(heap[1], true);
 }
 
-int cmd_http_next_timer(void) {
+int sv_next_timer(void) {
     uint64_t now = cmd_now_ms();
 
     if (heap_count == 0 || heap[1]->due_ms > now + SLICE_MS)

@@ -6,8 +6,8 @@
 #include <pthread.h>
 #include <time.h>
 
-#include "serve/http/server.h"
 #include "format/system_streams.h"
+#include "serve/http/server.h"
 
 #define READERS 8 /* more than processors, since they also wait for the disk, for jq and for a cluster's leader */
 #define HOLDERS 4 /* of subscriptions */
@@ -79,30 +79,30 @@ static void drop_handle(struct http_handle *h) {
 }
 
 static bool refuse_replaced(struct http_exchange *x) {
-    const struct http_served *s = cmd_http_served(x);
+    const struct http_served *s = sv_served(x);
 
     if (s->inode == 0)
-        return cmd_http_problem(&x->r, 503, 6, "%s: the store's directory was moved or removed", s->store.path);
-    return cmd_http_problem(&x->r, 503, 6, "%s: the store was replaced during the request", s->store.path);
+        return sv_problem(&x->r, 503, 6, "%s: the store's directory was moved or removed", s->store.path);
+    return sv_problem(&x->r, 503, 6, "%s: the store was replaced during the request", s->store.path);
 }
 
 /* Replaces this worker's handle of the request's store. False: the answer is a problem. */
 static bool reopen(struct http_exchange *x) {
-    struct http_served *s = cmd_http_served(x);
+    struct http_served *s = sv_served(x);
     struct http_handle h = {.worker = self, .users = 1, .tokens_version = ESDB_NO_STREAM};
     struct esdb_error err = {0};
     int rc;
 
     h.generation = s->generation;
     h.view = s->replacements;
-    rc = cmd_http_open_store(s, &h.db, &err);
-    cmd_http_notice_replacement(s); /* otherwise it is not known which directory was opened */
+    rc = sv_open_store(s, &h.db, &err);
+    sv_notice_replacement(s); /* otherwise it is not known which directory was opened */
     if (h.view != s->replacements || s->inode == 0) {
         esdb_close(h.db);
         return refuse_replaced(x);
     }
     if (rc != 0)
-        return cmd_http_problem(&x->r, 503, 6, "%s", err.text);
+        return sv_problem(&x->r, 503, 6, "%s", err.text);
     drop_handle(self->handles[s->index]);
     self->handles[s->index] = memcpy(cmd_alloc(sizeof h), &h, sizeof h);
     return true;
@@ -110,7 +110,7 @@ static bool reopen(struct http_exchange *x) {
 
 /* Sets x->handle and r->db. False: the answer is a problem. */
 static bool open_handle(struct http_exchange *x) {
-    struct http_served *s = cmd_http_served(x);
+    struct http_served *s = sv_served(x);
     struct http_handle *h = x->pinned ? x->pinned : self->handles[s->index];
 
     if (!x->pinned && (!h || h->generation != s->generation)) {
@@ -127,39 +127,39 @@ static bool open_handle(struct http_exchange *x) {
     return true;
 }
 
-bool cmd_http_check_place(struct http_request *r) {
-    struct http_exchange *x = cmd_http_exchange(r);
+bool sv_check_place(struct http_request *r) {
+    struct http_exchange *x = sv_exchange(r);
 
-    cmd_http_notice_replacement(cmd_http_served(x));
-    return x->view == cmd_http_served(x)->replacements || refuse_replaced(x);
+    sv_notice_replacement(sv_served(x));
+    return x->view == sv_served(x)->replacements || refuse_replaced(x);
 }
 
-unsigned cmd_http_view(const struct http_request *r) {
-    return cmd_http_exchange(r)->view;
+unsigned sv_view(const struct http_request *r) {
+    return sv_exchange(r)->view;
 }
 
-esdb_access *cmd_http_access_of(struct http_exchange *x) {
+esdb_access *sv_access_of(struct http_exchange *x) {
     struct esdb_error err = {0};
     int rc = x->handle->access ? 0 : esdb_access_open(x->handle->db, &x->handle->access, &err);
 
     if (rc != 0)
-        cmd_http_fail(&x->r, rc, &err);
+        sv_fail(&x->r, rc, &err);
     return x->handle->access;
 }
 
-struct http_scans *cmd_http_scans_of(struct http_exchange *x) {
+struct http_scans *sv_scans_of(struct http_exchange *x) {
     return &x->handle->scans;
 }
 
-void cmd_http_pin(struct http_request *r) {
-    struct http_exchange *x = cmd_http_exchange(r);
+void sv_pin(struct http_request *r) {
+    struct http_exchange *x = sv_exchange(r);
 
     if (!x->pinned)
         (x->pinned = x->handle)->users++;
 }
 
-void cmd_http_unpin(struct http_request *r) {
-    struct http_exchange *x = cmd_http_exchange(r);
+void sv_unpin(struct http_request *r) {
+    struct http_exchange *x = sv_exchange(r);
 
     drop_handle(x->pinned);
     x->pinned = NULL;
@@ -177,12 +177,12 @@ static void check_output(struct http_exchange *x, size_t headers_before, size_t 
     r->out = (struct http_buffer){0};
     x->response_headers.len = headers_before;
     r->members.len = members_before < members ? members_before : members;
-    if (cmd_http_is_still_admitted(x) && cmd_http_check_sources(r)) {
+    if (sv_is_still_admitted(x) && sv_check_sources(r)) {
         r->out = out;
         x->response_headers.len = headers;
         r->members.len = members;
     } else {
-        cmd_http_release_buffer(&out);
+        sv_release_buffer(&out);
     }
 }
 
@@ -205,11 +205,11 @@ static void run_admitted(struct http_exchange *x) {
 static void run_step(struct http_exchange *x) {
     x->next.kind = HTTP_DONE;
     if (x->view == 0)
-        cmd_http_notice_replacement(cmd_http_served(x));
+        sv_notice_replacement(sv_served(x));
     if (open_handle(x)) {
         if (x->is_releasing)
             x->next.step(&x->r);
-        else if (cmd_http_is_still_admitted(x))
+        else if (sv_is_still_admitted(x))
             run_admitted(x);
     }
     x->r.db = NULL;
@@ -241,9 +241,9 @@ static bool catch_up_with_tokens(struct http_exchange *x) {
     if (rc == 0)
         rc = esdb_stream_version_at(x->r.db, cmd_text(FMT_TOKENS_STREAM), end, &x->handle->tokens_version, &err);
     if (rc != 0)
-        return cmd_http_fail(&x->r, rc, &err);
+        return sv_fail(&x->r, rc, &err);
     if (x->handle->tokens_version == known)
-        return cmd_http_problem(&x->r, 503, 6, "trust and revocations are being changed; nothing was written");
+        return sv_problem(&x->r, 503, 6, "trust and revocations are being changed; nothing was written");
     return true;
 }
 
@@ -252,7 +252,7 @@ static bool write_batch(struct http_exchange *x) {
     struct http_request *r = &x->r;
     uint64_t now = cmd_now_ms();
 
-    if (!open_handle(x) || !cmd_http_is_still_admitted(x))
+    if (!open_handle(x) || !sv_is_still_admitted(x))
         return false;
     esdb_set_lock_timeout(r->db, x->due_ms > now ? (int)(x->due_ms - now) : 0);
     esdb_set_checking(r->db, x->next.flags & HTTP_CHECK_ALL);
@@ -267,8 +267,8 @@ static bool write_batch(struct http_exchange *x) {
     }
     if (r->appended->rc != ESDB_EUNAVAILABLE || x->pinned)
         return true;
-    cmd_http_notice_changes(cmd_http_served(x)); /* the event loop may not have yet */
-    if (x->handle->generation == cmd_http_served(x)->generation)
+    sv_notice_changes(sv_served(x)); /* the event loop may not have yet */
+    if (x->handle->generation == sv_served(x)->generation)
         return true;
     *r->appended = (struct http_appended){0};
     return write_batch(x);
@@ -281,8 +281,8 @@ static void commit_batch(struct http_exchange *x) {
     if (r->appended->rc == 0)
         r->appended->rc = esdb_commit(r->db, &r->appended->receipt, &r->appended->err);
     if (r->appended->rc == 0 && r->appended->receipt.frame_index != 0) {
-        cmd_http_counts.appends++;
-        cmd_http_counts.events += r->appended->receipt.count;
+        sv_counts.appends++;
+        sv_counts.events += r->appended->receipt.count;
         if (r->appended->receipt.count >= IMPORT_EVENTS)
             esdb_catch_up(r->db, NULL); /* on failure, the next append does it */
     }
@@ -294,7 +294,7 @@ static void commit_batch(struct http_exchange *x) {
 static void append_all(const struct queue *jobs, unsigned count) {
     struct http_appended *results = cmd_alloc(count * sizeof *results), *result = results;
 
-    cmd_http_notice_replacement(cmd_http_served(jobs->first)); /* all have arrived, and are for this store */
+    sv_notice_replacement(sv_served(jobs->first)); /* all have arrived, and are for this store */
     for (struct http_exchange *x = jobs->first; x; x = x->queued, result++) {
         x->r.appended = result;
         if (write_batch(x))
@@ -302,7 +302,7 @@ static void append_all(const struct queue *jobs, unsigned count) {
         else
             x->r.appended = NULL;
     }
-    cmd_http_counts.syncs++;
+    sv_counts.syncs++;
     for (struct http_exchange *x = jobs->first; x; x = x->queued) {
         if (x->r.appended) {
             commit_batch(x);
@@ -323,10 +323,10 @@ static void give_back(const struct queue *jobs) {
     returned.last = jobs->last;
     pthread_mutex_unlock(&returned_mutex);
     if (was_empty)
-        cmd_http_wake_loop();
+        sv_wake_loop();
 }
 
-void cmd_http_collect(void) {
+void sv_collect(void) {
     struct queue jobs;
 
     pthread_mutex_lock(&returned_mutex);
@@ -334,12 +334,12 @@ void cmd_http_collect(void) {
     returned.first = NULL;
     pthread_mutex_unlock(&returned_mutex);
     for (struct http_exchange *x; (x = pop(&jobs)) != NULL;)
-        cmd_http_proceed(x);
+        sv_proceed(x);
 }
 
 /* ---- threads ---- */
 
-void cmd_http_set_chore(bool (*chore)(bool is_last)) {
+void sv_set_chore(bool (*chore)(bool is_last)) {
     self->chore = chore;
 }
 
@@ -409,15 +409,15 @@ static void *work(void *context) {
     return NULL;
 }
 
-void cmd_http_work_on(struct http_request *r, const char *name, http_step *then) {
-    cmd_http_work(r, then);
-    cmd_http_exchange(r)->next.worker = &holders->workers[cmd_http_hash(HTTP_HASH_START, name, strlen(name)) % HOLDERS];
+void sv_work_on(struct http_request *r, const char *name, http_step *then) {
+    sv_work(r, then);
+    sv_exchange(r)->next.worker = &holders->workers[sv_hash(HTTP_HASH_START, name, strlen(name)) % HOLDERS];
 }
 
-void cmd_http_submit(struct http_exchange *x) {
+void sv_submit(struct http_exchange *x) {
     bool appends = x->next.kind == HTTP_APPEND;
     struct http_worker *w = appends ? NULL : x->pinned ? x->pinned->worker : x->next.worker;
-    struct http_pool *p = appends ? cmd_http_writers_of(cmd_http_served(x)) : w ? w->pool : readers;
+    struct http_pool *p = appends ? sv_writers_of(sv_served(x)) : w ? w->pool : readers;
 
     if (appends)
         x->due_ms = cmd_now_ms() + (uint64_t)x->next.timeout_ms;
@@ -435,7 +435,7 @@ void cmd_http_submit(struct http_exchange *x) {
         pthread_cond_signal(&w->work);
 }
 
-struct http_pool *cmd_http_start_pool(unsigned threads, unsigned jobs_at_once) {
+struct http_pool *sv_start_pool(unsigned threads, unsigned jobs_at_once) {
     struct http_pool *p = cmd_alloc(sizeof *p + threads * sizeof *p->workers);
     pthread_condattr_t attr;
     int rc = 0;
@@ -455,11 +455,11 @@ struct http_pool *cmd_http_start_pool(unsigned threads, unsigned jobs_at_once) {
     if (rc == 0)
         return p;
     cmd_message("cannot start a thread: %s", strerror(rc));
-    cmd_http_stop_pool(p);
+    sv_stop_pool(p);
     return NULL;
 }
 
-void cmd_http_stop_pool(struct http_pool *p) {
+void sv_stop_pool(struct http_pool *p) {
     if (!p)
         return;
     pthread_mutex_lock(&p->mutex);
@@ -474,11 +474,11 @@ void cmd_http_stop_pool(struct http_pool *p) {
     free(p);
 }
 
-int cmd_http_start_workers(void) {
-    return (readers = cmd_http_start_pool(READERS, 1)) && (holders = cmd_http_start_pool(HOLDERS, 1)) ? 0 : 1;
+int sv_start_workers(void) {
+    return (readers = sv_start_pool(READERS, 1)) && (holders = sv_start_pool(HOLDERS, 1)) ? 0 : 1;
 }
 
-void cmd_http_stop_workers(void) {
-    cmd_http_stop_pool(readers);
-    cmd_http_stop_pool(holders);
+void sv_stop_workers(void) {
+    sv_stop_pool(readers);
+    sv_stop_pool(holders);
 }

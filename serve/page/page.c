@@ -31,8 +31,8 @@
     __asm__(".pushsection .rodata\n.globl " #symbol "\n.hidden " #symbol "\n" #symbol ":\n.incbin \"" path "\"\n" \
             ".byte 0\n.popsection");                                                                              \
     extern const char symbol[] __attribute__((visibility("hidden")));
-#define DEFINE(name, suffix, type) INCLUDE(cmd_page_##name##_##suffix, "serve/page/" #name "." #suffix)
-#define ENTRY(name, suffix, type) {#name "." #suffix, type, cmd_page_##name##_##suffix},
+#define DEFINE(name, suffix, type) INCLUDE(sv_page_##name##_##suffix, "serve/page/" #name "." #suffix)
+#define ENTRY(name, suffix, type) {#name "." #suffix, type, sv_page_##name##_##suffix},
 
 FILES(DEFINE)
 
@@ -45,13 +45,13 @@ static void send_file(struct http_request *r) {
         if (strcmp(files[i].name, name) != 0)
             continue;
         r->type = files[i].type;
-        cmd_http_set_header(r, "Content-Security-Policy", POLICY);
-        cmd_http_set_header(r, "Cross-Origin-Opener-Policy", "same-origin");
-        cmd_http_set_header(r, "Referrer-Policy", "no-referrer");
-        cmd_http_text(&r->out, files[i].text);
+        sv_set_header(r, "Content-Security-Policy", POLICY);
+        sv_set_header(r, "Cross-Origin-Opener-Policy", "same-origin");
+        sv_set_header(r, "Referrer-Policy", "no-referrer");
+        sv_text(&r->out, files[i].text);
         return;
     }
-    cmd_http_problem(r, 404, 2, "%s: the page has no such file", name);
+    sv_problem(r, 404, 2, "%s: the page has no such file", name);
 }
 
 /* The page's links are relative, so its address must end with a slash. The redirect is relative too, for
@@ -60,14 +60,14 @@ static void add_slash(struct http_request *r) {
     struct http_buffer location = {0};
 
     for (const unsigned char *c = (const unsigned char *)r->names[0]; *c; c++)
-        cmd_http_printf(&location, isalnum(*c) || strchr("-._", *c) ? "%c" : "%%%02X", *c);
-    cmd_http_printf(&location, "/");
-    cmd_http_set_header(r, "Location", location.at);
-    cmd_http_release_buffer(&location);
+        sv_printf(&location, isalnum(*c) || strchr("-._", *c) ? "%c" : "%%%02X", *c);
+    sv_printf(&location, "/");
+    sv_set_header(r, "Location", location.at);
+    sv_release_buffer(&location);
     r->status = 307;
 }
 
-const struct http_route cmd_http_page_routes[] = {
+const struct http_route sv_page_routes[] = {
     {"GET", "/", .resource = HTTP_ON_NOTHING, send_file, .ignores_unknown = true},
     {"GET", "/page/{file}", .resource = HTTP_ON_NOTHING, send_file},
     {"GET", "/stores/{name}", .resource = HTTP_ON_NOTHING, add_slash},

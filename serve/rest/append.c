@@ -7,12 +7,12 @@
  *                                                           `appended` to `parse` */
 #include <inttypes.h>
 
+#include "libcore/append/batch.h"
+#include "libcore/import/ingest.h"
+#include "libcore/import/rejected.h"
 #include "serve/rest/append_parameters.h"
 #include "serve/rest/binary_cloudevent.h"
 #include "serve/rest/seen.h"
-#include "libcore/import/ingest.h"
-#include "libcore/import/rejected.h"
-#include "libcore/append/batch.h"
 
 #define SMALL_BODY (16u << 10)   /* is parsed on the event loop, which takes less time than passing it on */
 #define FRAME_BYTES (1u << 20)   /* with batch=N, as in esdb-append */
@@ -28,7 +28,7 @@ struct appending {
     struct es_buffer event_lines; /* u64: the line of each event of the batch */
     struct es_rejected rejected;  /* by schemas */
     bool is_prepared, has_cloudevents;
-    bool has_seen_system; /* see cmd_http_expect_seen() */
+    bool has_seen_system; /* see sv_expect_seen() */
     bool is_paused;       /* the client has paused, so what has arrived is appended */
     bool is_cut;          /* the array is invalid after the input that was added */
     bool is_last;         /* the batch is the last one */
@@ -42,8 +42,8 @@ static void release(struct http_request *r) {
     struct appending *a = r->state;
 
     es_ingest_release(&a->ingest);
-    cmd_http_release_append(&a->o);
-    cmd_http_release_buffer(&a->messages);
+    sv_release_append(&a->o);
+    sv_release_buffer(&a->messages);
     esdb_batch_close(a->batch);
     es_buffer_release(&a->event_lines);
     free(a->only);
@@ -57,7 +57,7 @@ static void key_id(const struct http_request *r, uint64_t nth, char out[37]) {
     const struct appending *a = r->state;
     char name[37];
 
-    esdb_cloudevent_id(cmd_text(*cmd_http_client(r) ? cmd_http_client(r) : "local"), cmd_text(a->o.key), name, NULL);
+    esdb_cloudevent_id(cmd_text(*sv_client(r) ? sv_client(r) : "local"), cmd_text(a->o.key), name, NULL);
     esdb_source_id(cmd_text(name), 0, nth, out, NULL);
 }
 
@@ -87,16 +87,16 @@ static bool had_more(struct http_request *r) {
 /* ---- receipts ---- */
 
 static void put_member(struct http_buffer *b, const char *before, uint64_t n) {
-    cmd_http_text(b, before);
-    char *at = cmd_http_reserve(b, 20);
+    sv_text(b, before);
+    char *at = sv_reserve(b, 20);
 
     b->len += cmd_put_number(at, n);
 }
 
 static void put_stream(struct http_buffer *b, const char *before, const struct esdb_receipt_stream *s) {
-    cmd_http_text(b, before);
-    cmd_http_text(b, "\"stream_id\":");
-    cmd_http_string(b, s->stream_id);
+    sv_text(b, before);
+    sv_text(b, "\"stream_id\":");
+    sv_string(b, s->stream_id);
     put_member(b, ",\"first_version\":", s->first_version);
     put_member(b, ",\"last_version\":", s->last_version);
 }
@@ -114,18 +114,18 @@ static void put_receipt(struct http_buffer *b, const struct esdb_receipt *r, uin
         put_member(b, ",\"stream_count\":", r->stream_count);
     for (size_t i = 0; r->stream_count > 1 && r->stream_count <= STREAMS_SHOWN && i < r->stream_count; i++) {
         put_stream(b, i == 0 ? ",\"streams\":[{" : ",{", &r->streams[i]);
-        cmd_http_text(b, i + 1 == r->stream_count ? "}]" : "}");
+        sv_text(b, i + 1 == r->stream_count ? "}]" : "}");
     }
-    cmd_http_text(b, r->existed ? ",\"existed\":true}\n" : "}\n");
+    sv_text(b, r->existed ? ",\"existed\":true}\n" : "}\n");
 }
 
 static void set_tag(struct http_request *r, const struct esdb_receipt *receipt) {
     struct esdb_bookmark after;
     char tag[HTTP_MARK_ROOM];
 
-    cmd_http_make_bookmark(r->db, receipt->last_position + 1, &after);
-    cmd_http_print_tag(tag, r->names[0], receipt->streams->last_version, &after, NULL);
-    cmd_http_set_header(r, "ETag", tag);
+    sv_make_bookmark(r->db, receipt->last_position + 1, &after);
+    sv_print_tag(tag, r->names[0], receipt->streams->last_version, &after, NULL);
+    sv_set_header(r, "ETag", tag);
 }
 
 /* ---- ending ---- */
@@ -135,14 +135,14 @@ static void note_progress(struct http_request *r) {
     const struct appending *a = r->state;
 
     r->members.len = 0;
-    cmd_http_printf(&r->members, ",\"events\":%" PRIu64 ",\"lines\":%" PRIu64, a->events, a->lines);
+    sv_printf(&r->members, ",\"events\":%" PRIu64 ",\"lines\":%" PRIu64, a->events, a->lines);
 }
 
 static void add_message(struct appending *a, const char *text) {
     struct es_place place = es_input_place(&a->ingest.in, a->ingest.bad.at);
 
     if (a->messages.len < MESSAGES_MAX || a->has_failed)
-        cmd_http_printf(&a->messages, "line %" PRIu64 ", byte %" PRIu64 ": %s\n", place.line, place.byte, text);
+        sv_printf(&a->messages, "line %" PRIu64 ", byte %" PRIu64 ": %s\n", place.line, place.byte, text);
 }
 
 static void note_skipped(void *context, const char *text) {
@@ -150,7 +150,7 @@ static void note_skipped(void *context, const char *text) {
 
     a->skipped++;
     if (a->messages.len < MESSAGES_MAX)
-        cmd_http_printf(&a->messages, "%s\n", text);
+        sv_printf(&a->messages, "%s\n", text);
 }
 
 static void report_invalid(struct http_request *r) {
@@ -159,22 +159,22 @@ static void report_invalid(struct http_request *r) {
 
     if (a->rejected.line > 0) {
         a->messages.len = 0; /* they are about a later line */
-        cmd_http_printf(&a->messages, "%s\n", a->rejected.err.text);
-        cmd_http_printf(&r->members, ",\"line\":%" PRIu64, a->rejected.line);
+        sv_printf(&a->messages, "%s\n", a->rejected.err.text);
+        sv_printf(&r->members, ",\"line\":%" PRIu64, a->rejected.line);
     } else if (a->has_failed) {
         struct es_place place = es_input_place(&a->ingest.in, a->ingest.bad.at);
 
-        cmd_http_printf(&r->members, ",\"line\":%" PRIu64 ",\"byte\":%" PRIu64, place.line, place.byte);
+        sv_printf(&r->members, ",\"line\":%" PRIu64 ",\"byte\":%" PRIu64, place.line, place.byte);
     }
     if (a->skipped > 0)
-        cmd_http_printf(&a->messages, "%" PRIu64 " event%s written, %" PRIu64 " bad event%s skipped", a->events, s,
-                        a->skipped, a->skipped == 1 ? "" : "s");
+        sv_printf(&a->messages, "%" PRIu64 " event%s written, %" PRIu64 " bad event%s skipped", a->events, s,
+                  a->skipped, a->skipped == 1 ? "" : "s");
     else if (a->events == 0)
-        cmd_http_printf(&a->messages, "nothing was written");
+        sv_printf(&a->messages, "nothing was written");
     else
-        cmd_http_printf(&a->messages, "%" PRIu64 " event%s written, up to line %" PRIu64 ": go on with line %" PRIu64,
-                        a->events, s, a->lines, a->lines + 1);
-    cmd_http_problem(r, 400, 8, "%s", a->messages.at);
+        sv_printf(&a->messages, "%" PRIu64 " event%s written, up to line %" PRIu64 ": go on with line %" PRIu64,
+                  a->events, s, a->lines, a->lines + 1);
+    sv_problem(r, 400, 8, "%s", a->messages.at);
 }
 
 static void finish(struct http_request *r) {
@@ -206,9 +206,9 @@ static bool check_existing(struct http_request *r) {
     const struct esdb_receipt *receipt = &r->appended->receipt;
 
     for (size_t i = 0; i < receipt->stream_count; i++)
-        if (!cmd_http_may(r, ESDB_STREAM_APPEND, receipt->streams[i].stream_id))
-            return cmd_http_problem(r, 409, 3, "--source: events with these ids exist in another stream");
-    return !a->o.key || !had_more(r) || cmd_http_problem(r, 409, 3, "Idempotency-Key was used with other events");
+        if (!sv_may(r, ESDB_STREAM_APPEND, receipt->streams[i].stream_id))
+            return sv_problem(r, 409, 3, "--source: events with these ids exist in another stream");
+    return !a->o.key || !had_more(r) || sv_problem(r, 409, 3, "Idempotency-Key was used with other events");
 }
 
 /* Returns whether schemas have rejected events. Then the request has ended, or the others are appended. */
@@ -234,16 +234,15 @@ static void appended(struct http_request *r) {
     if (r->appended->rc == ESDB_EINVALID && take_rejected(r))
         return;
     if (a->o.lacks_cause && (r->appended->rc == ESDB_ECONFLICT || a->found == 0)) {
-        cmd_http_refuse_missing_cause(r);
+        sv_refuse_missing_cause(r);
         return;
     }
     if (r->appended->rc == ESDB_ECONFLICT && strcmp(r->appended->err.stream_id, ESDB_SEEN_STREAM) == 0) {
-        cmd_http_problem(r, 412, 3, "%s",
-                         a->has_seen_system && *cmd_http_client(r) ? HTTP_SEEN_CONFLICT : r->appended->err.text);
+        sv_problem(r, 412, 3, "%s", a->has_seen_system && *sv_client(r) ? HTTP_SEEN_CONFLICT : r->appended->err.text);
         return;
     }
     if (r->appended->rc != 0) {
-        cmd_http_fail(r, r->appended->rc, &r->appended->err);
+        sv_fail(r, r->appended->rc, &r->appended->err);
         return;
     }
     if (receipt->existed && !check_existing(r))
@@ -259,12 +258,12 @@ static void appended(struct http_request *r) {
     if (a->is_last) {
         finish(r);
     } else if (r->out.len > RECEIPTS_MAX) {
-        cmd_http_problem(r, 413, 8, "too many frames for one request: go on with line %" PRIu64, a->lines + 1);
+        sv_problem(r, 413, 8, "too many frames for one request: go on with line %" PRIu64, a->lines + 1);
     } else {
         chain(&a->o.expected, receipt);
         esdb_batch_clear(a->batch);
         a->event_lines.len = 0;
-        cmd_http_work(r, parse);
+        sv_work(r, parse);
     }
 }
 
@@ -272,12 +271,11 @@ static void append(struct http_request *r) {
     struct appending *a = r->state;
     const struct http_append_options *o = &a->o;
 
-    cmd_http_append(r, a->batch,
-                    (o->import.idempotent || o->key ? ESDB_IDEMPOTENT : 0) |
-                        (cmd_http_parameter(r, "check") ? HTTP_CHECK_ALL : 0) |
-                        (o->import.source.at ? ESDB_IDEMPOTENT_ANYWHERE : 0) |
-                        (a->has_cloudevents && o->import.idempotent ? ESDB_BY_SOURCE : 0),
-                    (int)o->timeout_ms, appended);
+    sv_append(r, a->batch,
+              (o->import.idempotent || o->key ? ESDB_IDEMPOTENT : 0) | (sv_parameter(r, "check") ? HTTP_CHECK_ALL : 0) |
+                  (o->import.source.at ? ESDB_IDEMPOTENT_ANYWHERE : 0) |
+                  (a->has_cloudevents && o->import.idempotent ? ESDB_BY_SOURCE : 0),
+              (int)o->timeout_ms, appended);
 }
 
 /* `before_last`: the event that was read last is not in the batch. An empty batch only checks the expectations. */
@@ -292,11 +290,11 @@ static void submit(struct http_request *r, bool before_last) {
         int rc;
 
         if (!x->stream_id.at) {
-            cmd_http_invalid(r, "no events in the body: --expect needs a STREAM");
+            sv_invalid(r, "no events in the body: --expect needs a STREAM");
             return;
         }
         if ((rc = esdb_batch_expect(a->batch, x->stream_id, x->expected, &err)) != 0) {
-            cmd_http_fail(r, rc, &err);
+            sv_fail(r, rc, &err);
             return;
         }
     }
@@ -317,8 +315,8 @@ static bool check_only(struct http_request *r, struct esdb_text stream) {
         }
     if (!a->only || (strlen(a->only) == stream.len && memcmp(a->only, stream.at, stream.len) == 0))
         return true;
-    return cmd_http_invalid(r, "line %" PRIu64 ": a second stream, %.*s: --expect is ambiguous (use -e STREAM=VERSION)",
-                            es_input_place(&a->ingest.in, a->ingest.event_at).line, (int)stream.len, stream.at);
+    return sv_invalid(r, "line %" PRIu64 ": a second stream, %.*s: --expect is ambiguous (use -e STREAM=VERSION)",
+                      es_input_place(&a->ingest.in, a->ingest.event_at).line, (int)stream.len, stream.at);
 }
 
 /* Adds an event to the batch. ES_INGEST_FAILED: the answer is a problem. */
@@ -329,7 +327,7 @@ static enum es_ingest_result add_event(struct http_request *r, struct esdb_new_e
     int rc;
 
     err.code = 0;
-    if (!r->names[0] && (!cmd_http_allow(r, ESDB_STREAM_APPEND, e->stream_id) || !check_only(r, e->stream_id)))
+    if (!r->names[0] && (!sv_allow(r, ESDB_STREAM_APPEND, e->stream_id) || !check_only(r, e->stream_id)))
         return ES_INGEST_FAILED;
     if (a->o.key && e->event_id.len > 0) {
         es_ingest_refuse(&a->ingest,
@@ -351,7 +349,7 @@ static enum es_ingest_result add_event(struct http_request *r, struct esdb_new_e
     if (rc == 0)
         rc = es_buffer_add(&a->event_lines, &line, sizeof line);
     a->has_cloudevents |= a->ingest.is_cloudevent;
-    return rc == 0 || cmd_http_fail(r, rc, &err) ? ES_INGEST_EVENT : ES_INGEST_FAILED;
+    return rc == 0 || sv_fail(r, rc, &err) ? ES_INGEST_EVENT : ES_INGEST_FAILED;
 }
 
 /* Returns whether parsing goes on after an invalid event. */
@@ -391,7 +389,7 @@ static void run_dry(struct http_request *r, bool has_ended) {
         a->is_last = has_ended;
         submit(r, false);
     } else {
-        cmd_http_read_part(r, (int)a->o.import.linger_ms, receive);
+        sv_read_part(r, (int)a->o.import.linger_ms, receive);
     }
 }
 
@@ -404,7 +402,7 @@ static void parse(struct http_request *r) {
     while ((result = es_ingest_next(&a->ingest, &e, true)) != ES_INGEST_MORE && result != ES_INGEST_END) {
         a->found++;
         if (result == ES_INGEST_FAILED)
-            cmd_http_problem(r, 503, 6, "out of memory");
+            sv_problem(r, 503, 6, "out of memory");
         else if (result == ES_INGEST_EVENT)
             result = add_event(r, &e);
         if (result == ES_INGEST_FAILED || (result == ES_INGEST_BAD && !take_bad(r)))
@@ -422,8 +420,8 @@ static void parse(struct http_request *r) {
 static bool needs_store(const struct http_request *r) {
     const struct appending *a = r->state;
 
-    return !a->is_prepared && (a->o.expected.mark.form != HTTP_BARE_NUMBER || cmd_http_parameter(r, "caused-by") ||
-                               cmd_http_header(r, HTTP_SEEN));
+    return !a->is_prepared &&
+           (a->o.expected.mark.form != HTTP_BARE_NUMBER || sv_parameter(r, "caused-by") || sv_header(r, HTTP_SEEN));
 }
 
 static bool prepare(struct http_request *r) {
@@ -432,15 +430,15 @@ static bool prepare(struct http_request *r) {
     int rc;
 
     err.code = 0;
-    if (needs_store(r) && (!cmd_http_check_mark(r, &a->o.expected.mark) || !cmd_http_find_cause(r, &a->o)))
+    if (needs_store(r) && (!sv_check_mark(r, &a->o.expected.mark) || !sv_find_cause(r, &a->o)))
         return false;
     a->is_prepared = true;
     if ((rc = es_ingest_init(&a->ingest, &a->o.import, &err)) != 0 || (rc = esdb_batch_open(&a->batch)) != 0)
-        return cmd_http_fail(r, rc, &err);
+        return sv_fail(r, rc, &err);
     a->ingest.needs_object = true;
-    if (cmd_http_parameter(r, "caused-by"))
+    if (sv_parameter(r, "caused-by"))
         es_ingest_require_cause(&a->ingest);
-    return cmd_http_expect_seen(r, a->batch, &a->has_seen_system);
+    return sv_expect_seen(r, a->batch, &a->has_seen_system);
 }
 
 static void add_input(struct http_request *r) {
@@ -450,27 +448,27 @@ static void add_input(struct http_request *r) {
 
     if (!a->is_prepared && !prepare(r))
         return;
-    if (a->o.is_binary_cloudevent && !cmd_http_structure_cloudevent(r))
+    if (a->o.is_binary_cloudevent && !sv_structure_cloudevent(r))
         return;
     len = r->body.len;
     if (a->o.import.form == ESDB_IMPORT_JSON)
-        len = cmd_http_unwrap(&a->array, r->body.at, len);
-    a->is_cut = len < r->body.len || (r->body_ended && !cmd_http_is_unwrapped(&a->array));
+        len = sv_unwrap(&a->array, r->body.at, len);
+    a->is_cut = len < r->body.len || (r->body_ended && !sv_is_unwrapped(&a->array));
     a->is_paused = len < FRAME_BYTES;
     if (len > 0)
         rc = es_input_add(&a->ingest.in, r->body.at, len);
     if (rc == 0 && (r->body_ended || a->is_cut))
         rc = es_input_add(&a->ingest.in, NULL, 0);
-    cmd_http_release_buffer(&r->body);
+    sv_release_buffer(&r->body);
     if (rc != 0)
-        cmd_http_problem(r, 503, 6, "out of memory");
+        sv_problem(r, 503, 6, "out of memory");
     else
         parse(r);
 }
 
 static void receive(struct http_request *r) {
     if (r->body.len > SMALL_BODY || needs_store(r) || !((struct appending *)r->state)->o.import.atomic)
-        cmd_http_work(r, add_input);
+        sv_work(r, add_input);
     else
         add_input(r);
 }
@@ -479,27 +477,27 @@ static void begin(struct http_request *r) {
     struct appending *a = r->state = cmd_alloc(sizeof *a);
 
     r->release = release;
-    if (!cmd_http_parse_append(r, &a->o))
+    if (!sv_parse_append(r, &a->o))
         return;
     a->o.import.tell = note_skipped;
     a->o.import.context = a;
     if (a->o.import.atomic) {
-        cmd_http_read_body(r, receive);
+        sv_read_body(r, receive);
         return;
     }
     r->type = HTTP_LINES;
     note_progress(r);
-    cmd_http_read_part(r, (int)a->o.import.linger_ms, receive);
+    sv_read_part(r, (int)a->o.import.linger_ms, receive);
 }
 
-const struct http_route cmd_http_append_routes[] = {
+const struct http_route sv_append_routes[] = {
     {"POST", "/streams/{stream}", "appendToStream", "Append events to a stream", ESDB_STREAM_APPEND, HTTP_ON_STREAM,
-     begin, .parameters = {cmd_http_append_parameters},
+     begin, .parameters = {sv_append_parameters},
      .headers = (const char *const[]){"If-Match", "If-None-Match", "Idempotency-Key", HTTP_SEEN,
                                       HTTP_CLOUDEVENT_HEADERS, NULL},
      .takes = HTTP_LINES, .gives = HTTP_JSON, .negotiates = true},
     {"POST", "/events", "appendEvents", "Append events that name their streams", ESDB_STREAM_APPEND, HTTP_ON_BODY,
-     begin, .parameters = {cmd_http_append_parameters},
+     begin, .parameters = {sv_append_parameters},
      .headers = (const char *const[]){"Idempotency-Key", HTTP_SEEN, HTTP_CLOUDEVENT_HEADERS, NULL}, .takes = HTTP_LINES,
      .gives = HTTP_JSON, .negotiates = true},
     {0},

@@ -1,13 +1,13 @@
 /* append_parameters.c: see append_parameters.h. */
 #include "serve/rest/append_parameters.h"
 
+#include "format/text/json_path.h"
 #include "serve/rest/binary_cloudevent.h"
 #include "serve/rest/seen.h"
-#include "format/text/json_path.h"
 
 #define KEY_MAX 255
 
-const struct http_parameter cmd_http_append_parameters[] = {
+const struct http_parameter sv_append_parameters[] = {
     {"expect", "VERSION", "any, no-stream, exists, N, or STREAM=VERSION", HTTP_MANY},
     {"idempotent", NULL, "events whose ids exist already are not written again", 0},
     {"source", "NAME:POSITION", "exactly once: ids are derived from this, and a repeat writes nothing", 0},
@@ -32,7 +32,7 @@ const struct http_parameter cmd_http_append_parameters[] = {
     {0},
 };
 
-void cmd_http_release_append(struct http_append_options *o) {
+void sv_release_append(struct http_append_options *o) {
     cmd_object_release(&o->metadata);
     free(o->expected.list);
     free(o->maps);
@@ -46,9 +46,9 @@ static bool add_string(struct http_append_options *o, struct esdb_text key, stru
     struct http_buffer json = {0};
     bool is_added;
 
-    cmd_http_string(&json, text);
+    sv_string(&json, text);
     is_added = cmd_object_add(&o->metadata, key, (struct esdb_text){json.at, json.len});
-    cmd_http_release_buffer(&json);
+    sv_release_buffer(&json);
     o->import.metadata = o->metadata.text;
     return is_added;
 }
@@ -58,17 +58,17 @@ static bool take_metadata(struct http_request *r, struct http_append_options *o)
     const char *value, *equals;
     bool is_valid = true;
 
-    for (size_t at = 0; (value = cmd_http_next_parameter(r, "metadata", &at)) != NULL;) {
+    for (size_t at = 0; (value = sv_next_parameter(r, "metadata", &at)) != NULL;) {
         if (!(equals = strchr(value, '=')) || equals == value)
-            return cmd_http_invalid(r, "--metadata: '%s' must be KEY=VALUE", value);
+            return sv_invalid(r, "--metadata: '%s' must be KEY=VALUE", value);
         if (!add_string(o, (struct esdb_text){value, (size_t)(equals - value)}, cmd_text(equals + 1)))
-            return cmd_http_invalid(r, "--metadata: '%s' names a key that was given before", value);
+            return sv_invalid(r, "--metadata: '%s' names a key that was given before", value);
     }
-    for (size_t at = 0; is_valid && (value = cmd_http_next_parameter(r, "tag", &at)) != NULL;)
-        if ((is_valid = *value != '\0' || cmd_http_invalid(r, "--tag: is empty")))
+    for (size_t at = 0; is_valid && (value = sv_next_parameter(r, "tag", &at)) != NULL;)
+        if ((is_valid = *value != '\0' || sv_invalid(r, "--tag: is empty")))
             cmd_array_add(&tags, cmd_text(value));
     if (is_valid && tags.text.at && !cmd_object_add(&o->metadata, cmd_text("tags"), tags.text))
-        is_valid = cmd_http_invalid(r, "-m tags=...: use --tag alone");
+        is_valid = sv_invalid(r, "-m tags=...: use --tag alone");
     cmd_object_release(&tags);
     o->import.metadata = o->metadata.text;
     return is_valid;
@@ -86,16 +86,16 @@ static void add_correlation(struct http_append_options *o, const struct esdb_eve
     o->import.metadata = o->metadata.text;
 }
 
-bool cmd_http_refuse_missing_cause(struct http_request *r) {
-    const char *id = cmd_http_parameter(r, "caused-by");
+bool sv_refuse_missing_cause(struct http_request *r) {
+    const char *id = sv_parameter(r, "caused-by");
 
-    return cmd_http_problem(r, 404, 4,
-                            "--caused-by: no event has the id %s; of one in another store: -m causation_id=%s", id, id);
+    return sv_problem(r, 404, 4, "--caused-by: no event has the id %s; of one in another store: -m causation_id=%s", id,
+                      id);
 }
 
 /* An event that the client may not read does not exist for it. */
-bool cmd_http_find_cause(struct http_request *r, struct http_append_options *o) {
-    struct esdb_text id = cmd_text(cmd_http_parameter(r, "caused-by"));
+bool sv_find_cause(struct http_request *r, struct http_append_options *o) {
+    struct esdb_text id = cmd_text(sv_parameter(r, "caused-by"));
     struct esdb_error err = {0};
     struct esdb_event cause;
     struct esdb_query q;
@@ -105,22 +105,22 @@ bool cmd_http_find_cause(struct http_request *r, struct http_append_options *o) 
     if (!id.at)
         return true;
     if (!add_string(o, cmd_text("causation_id"), id))
-        return cmd_http_invalid(r, "-m causation_id=...: --caused-by gives it");
+        return sv_invalid(r, "-m causation_id=...: --caused-by gives it");
     esdb_query_init(&q);
     q.flags = ESDB_ALL;
     q.ids = &id;
     q.id_count = 1;
     if ((rc = esdb_cursor_open(r->db, &q, &cursor, &err)) != 0)
-        return cmd_http_fail(r, rc, &err);
-    while ((rc = esdb_cursor_next(cursor, &cause, &err)) == 0 && !cmd_http_may(r, ESDB_STREAM_READ, cause.stream_id))
+        return sv_fail(r, rc, &err);
+    while ((rc = esdb_cursor_next(cursor, &cause, &err)) == 0 && !sv_may(r, ESDB_STREAM_READ, cause.stream_id))
         continue;
     if (rc == 0)
         add_correlation(o, &cause);
     esdb_cursor_close(cursor);
     o->lacks_cause = rc == ESDB_END;
     if (o->lacks_cause)
-        return o->key || o->import.idempotent || o->import.source.at || cmd_http_refuse_missing_cause(r);
-    return rc == 0 || cmd_http_fail(r, rc, &err);
+        return o->key || o->import.idempotent || o->import.source.at || sv_refuse_missing_cause(r);
+    return rc == 0 || sv_fail(r, rc, &err);
 }
 
 /* ---- the form of the body ---- */
@@ -133,33 +133,33 @@ static bool take_form(struct http_request *r, struct esdb_import_options *i) {
         {"lines", ESDB_IMPORT_LINES}, {"raw", ESDB_IMPORT_RAW}, {"csv", ESDB_IMPORT_CSV}, {"tsv", ESDB_IMPORT_TSV}};
 
     for (size_t k = 0; k < sizeof forms / sizeof *forms; k++) {
-        if (!cmd_http_parameter(r, forms[k].name))
+        if (!sv_parameter(r, forms[k].name))
             continue;
         if (i->form != ESDB_IMPORT_JSON)
-            return cmd_http_invalid(r, "--lines, --raw, --csv and --tsv are mutually exclusive");
+            return sv_invalid(r, "--lines, --raw, --csv and --tsv are mutually exclusive");
         i->form = forms[k].form;
     }
-    i->content_type = cmd_text(cmd_http_parameter(r, "content-type"));
-    i->event_type = cmd_text(cmd_http_parameter(r, "type"));
-    i->ignore_unknown = cmd_http_parameter(r, "ignore-unknown");
+    i->content_type = cmd_text(sv_parameter(r, "content-type"));
+    i->event_type = cmd_text(sv_parameter(r, "type"));
+    i->ignore_unknown = sv_parameter(r, "ignore-unknown");
     if (i->content_type.at && i->content_type.len == 0)
-        return cmd_http_invalid(r, "--content-type: is empty");
-    return !i->event_type.at || i->event_type.len > 0 || cmd_http_invalid(r, "--type: the event type is empty");
+        return sv_invalid(r, "--content-type: is empty");
+    return !i->event_type.at || i->event_type.len > 0 || sv_invalid(r, "--type: the event type is empty");
 }
 
 static bool take_maps(struct http_request *r, struct http_append_options *o) {
     struct esdb_import_options *i = &o->import;
     const char *value, *equals;
 
-    for (size_t at = 0; (value = cmd_http_next_parameter(r, "map", &at)) != NULL;) {
+    for (size_t at = 0; (value = sv_next_parameter(r, "map", &at)) != NULL;) {
         if (!(equals = strchr(value, '=')))
-            return cmd_http_invalid(r, "--map: '%s' must be KEY=PATH, as in event_type=.kind", value);
+            return sv_invalid(r, "--map: '%s' must be KEY=PATH, as in event_type=.kind", value);
         if (strncmp(value, "epoch_us=", 9) == 0)
-            return cmd_http_problem(r, 403, 7, "--map epoch_us: the times of events cannot be set over HTTP");
+            return sv_problem(r, 403, 7, "--map epoch_us: the times of events cannot be set over HTTP");
         i->maps = o->maps = cmd_grow(o->maps, (i->map_count + 1) * sizeof *o->maps);
         o->maps[i->map_count++] = (struct esdb_import_map){{value, (size_t)(equals - value)}, cmd_text(equals + 1)};
     }
-    for (size_t at = 0; (value = cmd_http_next_parameter(r, "text", &at)) != NULL;) {
+    for (size_t at = 0; (value = sv_next_parameter(r, "text", &at)) != NULL;) {
         i->text_columns = o->columns = cmd_grow(o->columns, (i->text_column_count + 1) * sizeof *o->columns);
         o->columns[i->text_column_count++] = cmd_text(value);
     }
@@ -170,13 +170,12 @@ static bool take_maps(struct http_request *r, struct http_append_options *o) {
 static bool take_binary_cloudevent(struct http_request *r, struct http_append_options *o) {
     struct esdb_import_options *i = &o->import;
 
-    o->is_binary_cloudevent = cmd_http_is_binary_cloudevent(r);
+    o->is_binary_cloudevent = sv_is_binary_cloudevent(r);
     if (!o->is_binary_cloudevent)
         return true;
     if ((i->form != ESDB_IMPORT_JSON && i->form != ESDB_IMPORT_RAW) || i->map_count > 0 || !i->atomic)
-        return cmd_http_invalid(r,
-                                "with ce-specversion, the body is the data of one CloudEvent: lines, csv, tsv, map and "
-                                "batch cannot be used");
+        return sv_invalid(r, "with ce-specversion, the body is the data of one CloudEvent: lines, csv, tsv, map and "
+                             "batch cannot be used");
     i->form = ESDB_IMPORT_JSON;
     i->content_type = cmd_text(NULL);
     return true;
@@ -185,58 +184,57 @@ static bool take_binary_cloudevent(struct http_request *r, struct http_append_op
 /* ---- frames and retries ---- */
 
 static bool take_retries(struct http_request *r, struct http_append_options *o) {
-    const char *source = cmd_http_parameter(r, "source"), *colon = source ? strrchr(source, ':') : NULL;
+    const char *source = sv_parameter(r, "source"), *colon = source ? strrchr(source, ':') : NULL;
     struct esdb_import_options *i = &o->import;
 
-    i->idempotent = cmd_http_parameter(r, "idempotent");
+    i->idempotent = sv_parameter(r, "idempotent");
     if (source && (!colon || colon == source || !cmd_parse_number(colon + 1, &i->source_position)))
-        return cmd_http_invalid(r, "--source: '%s' must be NAME:POSITION", source);
+        return sv_invalid(r, "--source: '%s' must be NAME:POSITION", source);
     if (source && colon - source > 255)
-        return cmd_http_invalid(r, "--source: the name is longer than 255 bytes");
+        return sv_invalid(r, "--source: the name is longer than 255 bytes");
     if (source)
         i->source = (struct esdb_text){source, (size_t)(colon - source)};
-    if (!(o->key = cmd_http_header(r, "Idempotency-Key")))
+    if (!(o->key = sv_header(r, "Idempotency-Key")))
         return true;
     if (*o->key == '\0' || strlen(o->key) > KEY_MAX)
-        return cmd_http_invalid(r, "Idempotency-Key must have 1 to %d bytes", KEY_MAX);
-    return !source || cmd_http_invalid(r, "Idempotency-Key and source are mutually exclusive");
+        return sv_invalid(r, "Idempotency-Key must have 1 to %d bytes", KEY_MAX);
+    return !source || sv_invalid(r, "Idempotency-Key and source are mutually exclusive");
 }
 
 static bool take_frames(struct http_request *r, struct http_append_options *o) {
-    const char *on_error = cmd_http_parameter(r, "on-error");
+    const char *on_error = sv_parameter(r, "on-error");
     struct esdb_import_options *i = &o->import;
     uint64_t batch = i->batch_events, linger_ms = i->linger_ms;
 
     o->timeout_ms = HTTP_LOCK_MS;
-    if (!cmd_http_number(r, "batch", 1, 1u << 20, &batch) ||
-        !cmd_http_milliseconds(r, "linger", HTTP_WAIT_MAX_MS, &linger_ms) ||
-        !cmd_http_milliseconds(r, "timeout", HTTP_WAIT_MAX_MS, &o->timeout_ms))
+    if (!sv_number(r, "batch", 1, 1u << 20, &batch) || !sv_milliseconds(r, "linger", HTTP_WAIT_MAX_MS, &linger_ms) ||
+        !sv_milliseconds(r, "timeout", HTTP_WAIT_MAX_MS, &o->timeout_ms))
         return false;
     if (on_error && strcmp(on_error, "stop") != 0 && strcmp(on_error, "skip") != 0)
-        return cmd_http_invalid(r, "--on-error: invalid value '%s'; use stop, skip", on_error);
+        return sv_invalid(r, "--on-error: invalid value '%s'; use stop, skip", on_error);
     i->batch_events = (uint32_t)batch;
     i->linger_ms = (uint32_t)linger_ms;
     i->skip_bad = on_error && strcmp(on_error, "skip") == 0;
-    i->atomic = !cmd_http_parameter(r, "batch");
-    if (i->atomic && (i->skip_bad || cmd_http_parameter(r, "linger")))
-        return cmd_http_invalid(r, "linger and on-error=skip require batch=N: otherwise the body is one frame");
-    if (!i->atomic && cmd_http_header(r, HTTP_SEEN))
-        return cmd_http_invalid(r, HTTP_SEEN " makes one frame: --batch and --linger cannot be used with it");
-    if (!i->atomic && (i->source.at || o->key || cmd_http_parameter(r, "atomic")))
-        return cmd_http_invalid(r, "%s makes one frame: --batch and --linger cannot be used with it",
-                                o->key         ? "Idempotency-Key"
-                                : i->source.at ? "--source"
-                                               : "--atomic");
+    i->atomic = !sv_parameter(r, "batch");
+    if (i->atomic && (i->skip_bad || sv_parameter(r, "linger")))
+        return sv_invalid(r, "linger and on-error=skip require batch=N: otherwise the body is one frame");
+    if (!i->atomic && sv_header(r, HTTP_SEEN))
+        return sv_invalid(r, HTTP_SEEN " makes one frame: --batch and --linger cannot be used with it");
+    if (!i->atomic && (i->source.at || o->key || sv_parameter(r, "atomic")))
+        return sv_invalid(r, "%s makes one frame: --batch and --linger cannot be used with it",
+                          o->key         ? "Idempotency-Key"
+                          : i->source.at ? "--source"
+                                         : "--atomic");
     return true;
 }
 
-bool cmd_http_parse_append(struct http_request *r, struct http_append_options *o) {
+bool sv_parse_append(struct http_request *r, struct http_append_options *o) {
     struct esdb_error err;
 
     err.code = 0;
     esdb_import_options_init(&o->import);
     o->import.stream_id = cmd_text(r->names[0]);
     return take_form(r, &o->import) && take_maps(r, o) && take_metadata(r, o) && take_retries(r, o) &&
-           take_frames(r, o) && take_binary_cloudevent(r, o) && cmd_http_parse_expected(r, &o->expected) &&
-           (esdb_import_options_check(&o->import, &err) == 0 || cmd_http_invalid(r, "%s", err.text));
+           take_frames(r, o) && take_binary_cloudevent(r, o) && sv_parse_expected(r, &o->expected) &&
+           (esdb_import_options_check(&o->import, &err) == 0 || sv_invalid(r, "%s", err.text));
 }

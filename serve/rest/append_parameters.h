@@ -1,11 +1,11 @@
 /* append_parameters.h: the parameters of POST /streams/NAME and POST /events. */
-#ifndef CMD_APPEND_PARAMETERS_H
-#define CMD_APPEND_PARAMETERS_H
+#ifndef SV_REST_APPEND_PARAMETERS_H
+#define SV_REST_APPEND_PARAMETERS_H
 
 #include "cmd/append/json_object.h"
 #include "serve/rest/expect.h"
 
-extern const struct http_parameter cmd_http_append_parameters[];
+extern const struct http_parameter sv_append_parameters[];
 
 struct http_append_options {
     struct esdb_import_options import; /* `atomic` unless the body is streamed; refers to the members below */
@@ -20,11 +20,11 @@ struct http_append_options {
 };
 
 /* *o is zero before; release it even after a failure. False: the answer is a problem. */
-bool cmd_http_parse_append(struct http_request *r, struct http_append_options *o);
-void cmd_http_release_append(struct http_append_options *o);
+bool sv_parse_append(struct http_request *r, struct http_append_options *o);
+void sv_release_append(struct http_append_options *o);
 
 /* On a worker: adds the metadata that the parameter caused-by stands for. False: the answer is a problem. */
-bool cmd_http_find_cause(struct http_request *r, struct http_append_options *o);
-bool cmd_http_refuse_missing_cause(struct http_request *r); /* returns false */
+bool sv_find_cause(struct http_request *r, struct http_append_options *o);
+bool sv_refuse_missing_cause(struct http_request *r); /* returns false */
 
 #endif

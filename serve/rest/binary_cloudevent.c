@@ -11,12 +11,12 @@
 #define PREFIX "ce-"
 #define STRUCTURED "application/cloudevents"
 
-bool cmd_http_is_binary_cloudevent(const struct http_request *r) {
+bool sv_is_binary_cloudevent(const struct http_request *r) {
     const char *type;
 
-    if (!cmd_http_header(r, PREFIX "specversion"))
+    if (!sv_header(r, PREFIX "specversion"))
         return false;
-    type = cmd_http_header(r, "Content-Type");
+    type = sv_header(r, "Content-Type");
     return !type || strncasecmp(type, STRUCTURED, strlen(STRUCTURED)) != 0;
 }
 
@@ -40,20 +40,20 @@ static void decode(const char *at, struct http_buffer *out) {
             c = (char)strtol((const char[]){at[1], at[2], '\0'}, NULL, 16);
             at += 2;
         }
-        cmd_http_add(out, &c, 1);
+        sv_add(out, &c, 1);
     }
 }
 
 static void put_attribute(struct http_buffer *event, const char *name, struct esdb_text value) {
     size_t name_at;
 
-    cmd_http_text(event, event->len == 0 ? "{" : ",");
+    sv_text(event, event->len == 0 ? "{" : ",");
     name_at = event->len;
-    cmd_http_string(event, cmd_text(name));
+    sv_string(event, cmd_text(name));
     for (size_t i = name_at; i < event->len; i++)
         event->at[i] = (char)tolower((unsigned char)event->at[i]);
-    cmd_http_text(event, ":");
-    cmd_http_string(event, value);
+    sv_text(event, ":");
+    sv_string(event, value);
 }
 
 static bool put_attributes(struct http_request *r, struct http_buffer *event) {
@@ -61,8 +61,8 @@ static bool put_attributes(struct http_request *r, struct http_buffer *event) {
     const char *name, *value;
     bool is_valid = true;
 
-    cmd_http_reserve(&text, 1);
-    for (size_t at = 0; is_valid && (name = cmd_http_next_header(r, &at, &value)) != NULL;) {
+    sv_reserve(&text, 1);
+    for (size_t at = 0; is_valid && (name = sv_next_header(r, &at, &value)) != NULL;) {
         if (strncasecmp(name, PREFIX, strlen(PREFIX)) != 0)
             continue;
         text.len = 0;
@@ -70,9 +70,9 @@ static bool put_attributes(struct http_request *r, struct http_buffer *event) {
         if (fmt_utf8_valid(text.at, text.len, NULL))
             put_attribute(event, name + strlen(PREFIX), (struct esdb_text){text.at, text.len});
         else
-            is_valid = cmd_http_problem(r, 400, 8, "CloudEvent: %.60s is not UTF-8", name);
+            is_valid = sv_problem(r, 400, 8, "CloudEvent: %.60s is not UTF-8", name);
     }
-    cmd_http_release_buffer(&text);
+    sv_release_buffer(&text);
     return is_valid;
 }
 
@@ -94,31 +94,31 @@ static bool put_data(struct http_request *r, const char *type, struct http_buffe
     if (body->len == 0)
         return true;
     if ((!type || is_json_type(type)) && fmt_json_scan(body->at, body->len, &value, &wrong) == FMT_JSON_OK) {
-        cmd_http_text(event, ",\"data\":");
-        event->len += fmt_json_strip(&value, cmd_http_reserve(event, value.len));
+        sv_text(event, ",\"data\":");
+        event->len += fmt_json_strip(&value, sv_reserve(event, value.len));
         return true;
     }
     if (type && is_json_type(type))
-        return cmd_http_problem(r, 400, 8, "CloudEvent: the data is not JSON, although its type says so: byte %zu: %s",
-                                wrong.offset + 1, wrong.what);
-    cmd_http_text(event, ",\"data_base64\":\"");
-    event->len += fmt_base64_encode(body->at, body->len, cmd_http_reserve(event, fmt_base64_encoded_size(body->len)));
-    cmd_http_text(event, "\"");
+        return sv_problem(r, 400, 8, "CloudEvent: the data is not JSON, although its type says so: byte %zu: %s",
+                          wrong.offset + 1, wrong.what);
+    sv_text(event, ",\"data_base64\":\"");
+    event->len += fmt_base64_encode(body->at, body->len, sv_reserve(event, fmt_base64_encoded_size(body->len)));
+    sv_text(event, "\"");
     return true;
 }
 
-bool cmd_http_structure_cloudevent(struct http_request *r) {
-    const char *attribute = cmd_http_header(r, PREFIX "datacontenttype"), *type = cmd_http_parameter(r, "content-type");
+bool sv_structure_cloudevent(struct http_request *r) {
+    const char *attribute = sv_header(r, PREFIX "datacontenttype"), *type = sv_parameter(r, "content-type");
     struct http_buffer event = {0};
     bool is_valid = put_attributes(r, &event);
 
     if (!type && !attribute)
-        type = cmd_http_header(r, "Content-Type");
+        type = sv_header(r, "Content-Type");
     if (type)
         put_attribute(&event, "datacontenttype", cmd_text(type));
     is_valid = is_valid && put_data(r, type ? type : attribute, &event);
-    cmd_http_text(&event, "}");
-    cmd_http_release_buffer(&r->body);
+    sv_text(&event, "}");
+    sv_release_buffer(&r->body);
     r->body = event;
     return is_valid;
 }

@@ -4,13 +4,13 @@
 static bool add(struct http_request *r, struct http_expected *x, struct esdb_text stream, int64_t expected) {
     if (!stream.at)
         stream = cmd_text(r->names[0]);
-    else if (!cmd_http_may(r, r->route->action, stream) && !cmd_http_allow(r, ESDB_STREAM_READ, stream))
+    else if (!sv_may(r, r->route->action, stream) && !sv_allow(r, ESDB_STREAM_READ, stream))
         return false; /* a conflict would reveal its version */
     for (size_t i = 0; i < x->count; i++) {
         struct esdb_text other = x->list[i].stream_id;
 
         if (other.len == stream.len && (stream.len == 0 || memcmp(other.at, stream.at, stream.len) == 0))
-            return cmd_http_invalid(r, "the expected version of a stream is given twice");
+            return sv_invalid(r, "the expected version of a stream is given twice");
     }
     x->list = cmd_grow(x->list, (x->count + 1) * sizeof *x->list);
     x->list[x->count++] = (struct esdb_import_expectation){stream, expected};
@@ -23,7 +23,7 @@ static bool add_parameter(struct http_request *r, struct http_expected *x, const
     uint64_t n;
 
     if (equals == value)
-        return cmd_http_invalid(r, "--expect: '%s': the stream's name is empty", value);
+        return sv_invalid(r, "--expect: '%s': the stream's name is empty", value);
     if (strcmp(text, "any") == 0 || strcmp(text, "-2") == 0)
         return add(r, x, stream, ESDB_ANY);
     if (strcmp(text, "no-stream") == 0 || strcmp(text, "-1") == 0)
@@ -31,38 +31,36 @@ static bool add_parameter(struct http_request *r, struct http_expected *x, const
     if (strcmp(text, "exists") == 0)
         return add(r, x, stream, ESDB_EXISTS);
     if (!cmd_parse_number(text, &n) || n > INT64_MAX)
-        return cmd_http_invalid(r, "--expect: invalid value '%s'; use any (-2), no-stream (-1), exists, a version",
-                                text);
+        return sv_invalid(r, "--expect: invalid value '%s'; use any (-2), no-stream (-1), exists, a version", text);
     return add(r, x, stream, (int64_t)n);
 }
 
 static bool add_match(struct http_request *r, struct http_expected *x, const char *value) {
     if (strcmp(value, "*") == 0)
         return add(r, x, cmd_text(NULL), ESDB_EXISTS);
-    if (!cmd_http_parse_tag(value, &x->mark))
-        return cmd_http_invalid(r, "If-Match must be one ETag of the stream, a version such as \"4\", or *");
+    if (!sv_parse_tag(value, &x->mark))
+        return sv_invalid(r, "If-Match must be one ETag of the stream, a version such as \"4\", or *");
     return add(r, x, cmd_text(NULL), (int64_t)x->mark.number);
 }
 
-bool cmd_http_parse_expected(struct http_request *r, struct http_expected *out) {
-    const char *match = cmd_http_header(r, "If-Match"), *none = cmd_http_header(r, "If-None-Match"), *value;
+bool sv_parse_expected(struct http_request *r, struct http_expected *out) {
+    const char *match = sv_header(r, "If-Match"), *none = sv_header(r, "If-None-Match"), *value;
 
     if (none && strcmp(none, "*") != 0)
-        return cmd_http_invalid(r, "If-None-Match must be *");
+        return sv_invalid(r, "If-None-Match must be *");
     if ((match && !add_match(r, out, match)) || (none && !add(r, out, cmd_text(NULL), ESDB_NO_STREAM)))
         return false;
-    for (size_t at = 0; (value = cmd_http_next_parameter(r, "expect", &at)) != NULL;)
+    for (size_t at = 0; (value = sv_next_parameter(r, "expect", &at)) != NULL;)
         if (!add_parameter(r, out, value))
             return false;
     return true;
 }
 
-bool cmd_http_check_mark(struct http_request *r, const struct http_mark *mark) {
+bool sv_check_mark(struct http_request *r, const struct http_mark *mark) {
     struct esdb_error err = {0};
-    int rc = cmd_http_check_tag(r->db, r->names[0], mark, &err);
+    int rc = sv_check_tag(r->db, r->names[0], mark, &err);
 
     if (rc == ESDB_EHISTORY)
-        return cmd_http_problem(r, 412, 3, "%s: If-Match is of another store, or another history of this one",
-                                r->names[0]);
-    return rc == 0 || cmd_http_fail(r, rc, &err);
+        return sv_problem(r, 412, 3, "%s: If-Match is of another store, or another history of this one", r->names[0]);
+    return rc == 0 || sv_fail(r, rc, &err);
 }

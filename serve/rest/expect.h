@@ -1,6 +1,6 @@
 /* expect.h: expected versions, from If-Match, If-None-Match and the parameter `expect`. */
-#ifndef CMD_HTTP_EXPECT_H
-#define CMD_HTTP_EXPECT_H
+#ifndef SV_REST_EXPECT_H
+#define SV_REST_EXPECT_H
 
 #include "serve/http/marks.h"
 #include "serve/http/request.h"
@@ -13,9 +13,9 @@ struct http_expected {
 
 /* Expectations without a name are for r->names[0], if there is one. Free out->list even after a failure. False: the answer is a
  * problem. */
-bool cmd_http_parse_expected(struct http_request *r, struct http_expected *out);
+bool sv_parse_expected(struct http_request *r, struct http_expected *out);
 
 /* On a worker, unless the mark is a bare number: checks that it is of this stream and history. False: the answer is a problem. */
-bool cmd_http_check_mark(struct http_request *r, const struct http_mark *mark);
+bool sv_check_mark(struct http_request *r, const struct http_mark *mark);
 
 #endif

@@ -30,7 +30,7 @@ static void release(struct http_request *r) {
     struct follower *f = r->state;
 
     esdb_cursor_close(f->cursor);
-    cmd_http_release_query(&f->query);
+    sv_release_query(&f->query);
     free(f);
 }
 
@@ -39,7 +39,7 @@ static void close_cursor(struct http_request *r) {
 
     esdb_cursor_close(f->cursor);
     f->cursor = NULL;
-    cmd_http_unpin(r);
+    sv_unpin(r);
 }
 
 /* ---- sending ---- */
@@ -50,12 +50,12 @@ static void put_id(struct http_request *r) {
     char *at;
 
     esdb_cursor_bookmark(f->cursor, &b);
-    cmd_http_text(&r->out, "id: ");
-    at = cmd_http_reserve(&r->out, HTTP_MARK_ROOM);
-    r->out.len += cmd_http_print_id(at, &b);
+    sv_text(&r->out, "id: ");
+    at = sv_reserve(&r->out, HTTP_MARK_ROOM);
+    r->out.len += sv_print_id(at, &b);
     if (f->id_suffix[0])
-        cmd_http_text(&r->out, f->id_suffix);
-    cmd_http_text(&r->out, "\n");
+        sv_text(&r->out, f->id_suffix);
+    sv_text(&r->out, "\n");
 }
 
 static void put_event(struct http_request *r, const struct esdb_event *e) {
@@ -63,10 +63,10 @@ static void put_event(struct http_request *r, const struct esdb_event *e) {
 
     if (f->is_sse) {
         put_id(r);
-        cmd_http_text(&r->out, "data: ");
+        sv_text(&r->out, "data: ");
     }
-    cmd_http_event(&r->out, e);
-    cmd_http_text(&r->out, f->is_sse ? "\n\n" : "\n");
+    sv_event(&r->out, e);
+    sv_text(&r->out, f->is_sse ? "\n\n" : "\n");
 }
 
 static void put_heartbeat(struct http_request *r) {
@@ -74,9 +74,9 @@ static void put_heartbeat(struct http_request *r) {
     struct timespec now;
 
     clock_gettime(CLOCK_REALTIME, &now);
-    cmd_http_printf(&r->out, "%s{\"heartbeat\":true,\"position\":%" PRIu64 ",\"epoch_us\":%" PRIu64 "}\n%s",
-                    f->is_sse ? "event: heartbeat\ndata: " : "", f->query.q.from_position,
-                    (uint64_t)now.tv_sec * 1000000 + (uint64_t)now.tv_nsec / 1000, f->is_sse ? "\n" : "");
+    sv_printf(&r->out, "%s{\"heartbeat\":true,\"position\":%" PRIu64 ",\"epoch_us\":%" PRIu64 "}\n%s",
+              f->is_sse ? "event: heartbeat\ndata: " : "", f->query.q.from_position,
+              (uint64_t)now.tv_sec * 1000000 + (uint64_t)now.tv_nsec / 1000, f->is_sse ? "\n" : "");
     f->next_heartbeat_ms = cmd_now_ms() + f->heartbeat_ms;
 }
 
@@ -85,7 +85,7 @@ static uint64_t keep_alive(struct http_request *r, uint64_t now) {
     struct follower *f = r->state;
 
     if (r->out.len == 0 && now >= f->sent_ms + HTTP_KEEP_ALIVE_MS)
-        cmd_http_text(&r->out, f->is_sse ? ":\n\n" : "\n");
+        sv_text(&r->out, f->is_sse ? ":\n\n" : "\n");
     if (r->out.len > 0)
         f->sent_ms = now;
     return f->sent_ms + HTTP_KEEP_ALIVE_MS;
@@ -103,8 +103,7 @@ static void wait_for_more(struct http_request *r) {
     due_ms = keep_alive(r, now);
     if (f->heartbeat_ms > 0 && f->next_heartbeat_ms < due_ms)
         due_ms = f->next_heartbeat_ms;
-    cmd_http_await(r, cmd_http_is_single(q) ? q->streams[0] : cmd_text(NULL), q->from_position, (int)(due_ms - now),
-                   send_events);
+    sv_await(r, sv_is_single(q) ? q->streams[0] : cmd_text(NULL), q->from_position, (int)(due_ms - now), send_events);
 }
 
 /* A position after the end of the store has no history yet, so the earlier bookmark remains in force. */
@@ -133,9 +132,9 @@ static void caught_up(struct http_request *r) {
         if (f->heartbeat_ms > 0)
             put_heartbeat(r);
     } else if (rc == ESDB_EINCOMPLETE) {
-        cmd_http_problem(r, 410, esdb_exit_status(rc), "%s", err.text);
+        sv_problem(r, 410, esdb_exit_status(rc), "%s", err.text);
     } else if (rc < 0) {
-        cmd_http_fail(r, rc, &err);
+        sv_fail(r, rc, &err);
     } else {
         wait_for_more(r);
     }
@@ -150,13 +149,13 @@ static void report(struct http_request *r, int rc, const struct esdb_error *err)
 
     if (rc == ESDB_EINCOMPLETE || rc == ESDB_ESELECT || rc == ESDB_EINVALID) {
         esdb_cursor_bookmark(f->cursor, &after);
-        cmd_http_print_id(id, &after);
-        cmd_http_printf(&r->members, ",\"next_event_id\":\"%s%s\"", id, f->id_suffix);
+        sv_print_id(id, &after);
+        sv_printf(&r->members, ",\"next_event_id\":\"%s%s\"", id, f->id_suffix);
     }
     if (rc == ESDB_EINCOMPLETE)
-        cmd_http_problem(r, 410, esdb_exit_status(rc), "%s", err->text);
+        sv_problem(r, 410, esdb_exit_status(rc), "%s", err->text);
     else
-        cmd_http_fail(r, rc, err);
+        sv_fail(r, rc, err);
 }
 
 /* False: the answer is a problem. */
@@ -166,8 +165,8 @@ static bool open_cursor(struct http_request *r, const struct esdb_bookmark *from
     int rc = esdb_cursor_resume(r->db, &f->query.q, from, 0, &f->cursor, &err);
 
     if (rc != 0)
-        return cmd_http_fail(r, rc, &err);
-    cmd_http_pin(r);
+        return sv_fail(r, rc, &err);
+    sv_pin(r);
     return true;
 }
 
@@ -187,14 +186,14 @@ static void send_events(struct http_request *r) {
     if (rc < 0) {
         report(r, rc, &err);
     } else if (r->stopping) {
-        cmd_http_problem(r, 503, 6, "the server is shutting down");
+        sv_problem(r, 503, 6, "the server is shutting down");
     } else if (rc == ESDB_END) {
-        cmd_http_stream(r);
+        sv_stream(r);
         caught_up(r);
     } else {
-        cmd_http_stream(r);
+        sv_stream(r);
         keep_alive(r, cmd_now_ms());
-        cmd_http_work(r, send_events);
+        sv_work(r, send_events);
     }
 }
 
@@ -207,16 +206,16 @@ static bool check_last_id(struct http_request *r, uint64_t end) {
     int rc = m->number > end ? esdb_bookmark_check(r->db, &m->bookmark, &err) : 0;
 
     if (rc == 0 && m->number > end && m->form != HTTP_BARE_NUMBER)
-        return cmd_http_problem(r, 503, 6, "this node has not reached position %" PRIu64 " yet", m->number);
+        return sv_problem(r, 503, 6, "this node has not reached position %" PRIu64 " yet", m->number);
     if (rc != 0)
-        return cmd_http_fail(r, rc, &err);
+        return sv_fail(r, rc, &err);
     if (m->form == HTTP_RELEASED_MARK)
-        rc = cmd_http_check_released_id(r->db, m->number, &m->released, &err);
+        rc = sv_check_released_id(r->db, m->number, &m->released, &err);
     if (rc == ESDB_EHISTORY)
-        return cmd_http_problem(
-            r, 409, esdb_exit_status(rc),
-            "Last-Event-ID: position %" PRIu64 " is of another store, or another history of this one", m->number);
-    return rc == 0 || cmd_http_fail(r, rc, &err);
+        return sv_problem(r, 409, esdb_exit_status(rc),
+                          "Last-Event-ID: position %" PRIu64 " is of another store, or another history of this one",
+                          m->number);
+    return rc == 0 || sv_fail(r, rc, &err);
 }
 
 /* Finds out which link is followed, if any. False: the answer is a problem. */
@@ -225,16 +224,16 @@ static bool take_link(struct http_request *r) {
     struct esdb_error err;
     int rc;
 
-    if (!cmd_http_join_link(r, &f->query))
+    if (!sv_join_link(r, &f->query))
         return false;
-    f->link = cmd_link_watch_of(cmd_http_parameter(r, "link"), f->query.link);
+    f->link = cmd_link_watch_of(sv_parameter(r, "link"), f->query.link);
     if (f->query.link)
         snprintf(f->id_suffix, sizeof f->id_suffix, ".%" PRIx64, f->link.created_us);
     rc = cmd_link_check_reader(f->query.link, f->resumed.link_us, &err);
     if (rc != 0)
-        return cmd_http_problem(r, 410, esdb_exit_status(rc), "Last-Event-ID: %s", err.text);
+        return sv_problem(r, 410, esdb_exit_status(rc), "Last-Event-ID: %s", err.text);
     if (err.text[0])
-        cmd_http_warn(r, err.text);
+        sv_warn(r, err.text);
     return true;
 }
 
@@ -243,13 +242,13 @@ static void start_sending(struct http_request *r) {
     struct follower *f = r->state;
     const struct esdb_bookmark *from = f->resumes ? &f->resumed.bookmark : NULL;
 
-    if ((!f->resumes && !cmd_http_warn_of_removals(r, &f->query.q)) || !open_cursor(r, from))
+    if ((!f->resumes && !sv_warn_of_removals(r, &f->query.q)) || !open_cursor(r, from))
         return;
     if (f->is_sse) {
         put_id(r);
-        cmd_http_text(&r->out, "\n");
+        sv_text(&r->out, "\n");
     }
-    cmd_http_set_header(r, "X-Accel-Buffering", "no");
+    sv_set_header(r, "X-Accel-Buffering", "no");
     f->sent_ms = cmd_now_ms();
     r->has_bookmark = true;
     send_events(r);
@@ -265,12 +264,12 @@ static void search_back(struct http_request *r) {
     for (int n = 0; n < HTTP_STEP_EVENTS && (rc = esdb_cursor_next(f->cursor, &e, &err)) == 0; n++)
         f->query.q.from_position = e.position;
     if (rc == 0 || rc == ESDB_PAUSED) {
-        cmd_http_work(r, search_back);
+        sv_work(r, search_back);
         return;
     }
     close_cursor(r);
     if (rc < 0)
-        cmd_http_fail(r, rc, &err);
+        sv_fail(r, rc, &err);
     else
         start_sending(r);
 }
@@ -284,7 +283,7 @@ static int open_backwards(struct http_request *r, uint64_t end, struct esdb_erro
     back.to_position = back.to_position < end ? back.to_position : end - 1;
     back.limit = f->lines;
     f->query.q.from_position = end;
-    cmd_http_pin(r);
+    sv_pin(r);
     /* It only looks for a place to begin. What follows that is reported on the way forward. */
     return esdb_cursor_resume(r->db, &back, NULL, ESDB_IGNORE_REMOVALS | ESDB_IGNORE_FAILED_SELECT, &f->cursor, err);
 }
@@ -297,7 +296,7 @@ static void find_start(struct http_request *r) {
     int rc = esdb_end_position(r->db, &end, &err);
 
     if (rc == 0 &&
-        (!take_link(r) || (f->resumes && !check_last_id(r, end)) || (f->until_end && !cmd_http_check_streams(r, q))))
+        (!take_link(r) || (f->resumes && !check_last_id(r, end)) || (f->until_end && !sv_check_streams(r, q))))
         return;
     if (f->until_end && end == 0)
         q->limit = 0;
@@ -311,39 +310,39 @@ static void find_start(struct http_request *r) {
     if (rc == 0 && !f->resumes && f->lines != UINT64_MAX && end > 0)
         rc = open_backwards(r, end, &err);
     if (rc != 0)
-        cmd_http_fail(r, rc, &err);
+        sv_fail(r, rc, &err);
     else
         (f->cursor ? search_back : start_sending)(r);
 }
 
 static bool parse(struct http_request *r, struct follower *f) {
-    const char *id = cmd_http_header(r, "Last-Event-ID"), *heartbeat = cmd_http_parameter(r, "heartbeat");
-    const char *refused = cmd_http_parameter(r, "reverse") ? "reverse"
-                          : cmd_http_parameter(r, "seen")  ? "seen"
-                                                           : cmd_http_tool_parameter(r, "select");
+    const char *id = sv_header(r, "Last-Event-ID"), *heartbeat = sv_parameter(r, "heartbeat");
+    const char *refused = sv_parameter(r, "reverse") ? "reverse"
+                          : sv_parameter(r, "seen")  ? "seen"
+                                                     : sv_tool_parameter(r, "select");
     uint64_t seconds = heartbeat ? HEARTBEAT_S : 0;
 
     if (refused)
-        return cmd_http_invalid(r, "%s cannot be used when following", refused);
-    if (cmd_http_parameter(r, "lines") && cmd_http_parameter(r, "from"))
-        return cmd_http_invalid(r, "-n and --from are mutually exclusive");
+        return sv_invalid(r, "%s cannot be used when following", refused);
+    if (sv_parameter(r, "lines") && sv_parameter(r, "from"))
+        return sv_invalid(r, "-n and --from are mutually exclusive");
     f->resumes = id && *id;
-    if (f->resumes && !cmd_http_parse_id(id, &f->resumed))
-        return cmd_http_invalid(r, "Last-Event-ID: not the id of an event of this server");
-    if (heartbeat && *heartbeat && !cmd_http_number(r, "heartbeat", 1, 86400, &seconds))
+    if (f->resumes && !sv_parse_id(id, &f->resumed))
+        return sv_invalid(r, "Last-Event-ID: not the id of an event of this server");
+    if (heartbeat && *heartbeat && !sv_number(r, "heartbeat", 1, 86400, &seconds))
         return false;
     f->heartbeat_ms = 1000 * seconds;
-    f->until_end = cmd_http_parameter(r, "until-end");
+    f->until_end = sv_parameter(r, "until-end");
     f->lines = UINT64_MAX;
-    return cmd_http_parse_query(r, r->names[0], &f->query) && cmd_http_parse_range(r, &f->query.q) &&
-           cmd_http_parse_from(r, &f->from) && cmd_http_number(r, "lines", 0, UINT64_MAX - 1, &f->lines);
+    return sv_parse_query(r, r->names[0], &f->query) && sv_parse_range(r, &f->query.q) && sv_parse_from(r, &f->from) &&
+           sv_number(r, "lines", 0, UINT64_MAX - 1, &f->lines);
 }
 
-void cmd_http_follow(struct http_request *r) {
+void sv_follow(struct http_request *r) {
     struct follower *f = r->state = cmd_alloc(sizeof *f);
 
     r->release = release;
     f->is_sse = strcmp(r->type, HTTP_EVENT_STREAM) == 0;
-    if (parse(r, f) && cmd_http_admit_follower(r))
-        cmd_http_work(r, find_start);
+    if (parse(r, f) && sv_admit_follower(r))
+        sv_work(r, find_start);
 }

@@ -40,88 +40,88 @@ static const char components[] =
 /* Separates the members of an object, or the elements of an array. */
 static void put_comma(struct http_buffer *b) {
     if (b->at[b->len - 1] != '{' && b->at[b->len - 1] != '[')
-        cmd_http_text(b, ",");
+        sv_text(b, ",");
 }
 
 static void put_parameter(struct http_buffer *b, const struct http_parameter *p) {
     bool is_number = p->argument && (strcmp(p->argument, "N") == 0 || strcmp(p->argument, "[SECONDS]") == 0);
 
     put_comma(b);
-    cmd_http_printf(b, "{\"name\":\"%s\",\"in\":\"query\",\"required\":%s,\"description\":", p->name,
-                    p->flags & HTTP_REQUIRED ? "true" : "false");
-    cmd_http_string(b, cmd_text(p->help));
-    cmd_http_printf(b, p->flags & HTTP_MANY ? ",\"schema\":{\"type\":\"array\",\"items\":%s}}" : ",\"schema\":%s}",
-                    !p->argument ? "{\"type\":\"boolean\"}"
-                    : is_number  ? INTEGER
-                                 : STRING);
+    sv_printf(b, "{\"name\":\"%s\",\"in\":\"query\",\"required\":%s,\"description\":", p->name,
+              p->flags & HTTP_REQUIRED ? "true" : "false");
+    sv_string(b, cmd_text(p->help));
+    sv_printf(b, p->flags & HTTP_MANY ? ",\"schema\":{\"type\":\"array\",\"items\":%s}}" : ",\"schema\":%s}",
+              !p->argument ? "{\"type\":\"boolean\"}"
+              : is_number  ? INTEGER
+                           : STRING);
 }
 
 static void put_parameters(struct http_buffer *b, const struct http_route *route) {
-    cmd_http_text(b, ",\"parameters\":[");
+    sv_text(b, ",\"parameters\":[");
     for (const char *name = route->path; (name = strchr(name, '{')) != NULL;) {
         name++;
         put_comma(b);
-        cmd_http_printf(b, "{\"name\":\"%.*s\",\"in\":\"path\",\"required\":true,\"schema\":" STRING "}",
-                        (int)strcspn(name, "}"), name);
+        sv_printf(b, "{\"name\":\"%.*s\",\"in\":\"path\",\"required\":true,\"schema\":" STRING "}",
+                  (int)strcspn(name, "}"), name);
     }
     for (size_t i = 0; i < HTTP_TABLES_MAX && route->parameters[i]; i++)
         for (const struct http_parameter *p = route->parameters[i]; p->name; p++)
             put_parameter(b, p);
     for (const char *const *name = route->headers; name && *name; name++) {
         put_comma(b);
-        cmd_http_printf(b, "{\"name\":\"%s\",\"in\":\"header\",\"schema\":" STRING "}", *name);
+        sv_printf(b, "{\"name\":\"%s\",\"in\":\"header\",\"schema\":" STRING "}", *name);
     }
-    cmd_http_text(b, "]");
+    sv_text(b, "]");
 }
 
 static void put_content(struct http_buffer *b, const char *type) {
-    cmd_http_printf(b, "\"%s\":{\"schema\":%s}", type, strcmp(type, HTTP_JSON) == 0 ? "{}" : STRING);
+    sv_printf(b, "\"%s\":{\"schema\":%s}", type, strcmp(type, HTTP_JSON) == 0 ? "{}" : STRING);
 }
 
 static void put_bodies(struct http_buffer *b, const struct http_route *route) {
     bool appends = route->action == ESDB_STREAM_APPEND;
 
     if (route->takes) {
-        cmd_http_text(b, ",\"requestBody\":{\"required\":true,\"content\":{");
+        sv_text(b, ",\"requestBody\":{\"required\":true,\"content\":{");
         if (appends)
-            cmd_http_text(b, "\"" HTTP_JSON "\":{\"schema\":{\"type\":\"array\",\"items\":" REF("NewEvent") "}},");
+            sv_text(b, "\"" HTTP_JSON "\":{\"schema\":{\"type\":\"array\",\"items\":" REF("NewEvent") "}},");
         put_content(b, route->takes);
-        cmd_http_text(b, "}}");
+        sv_text(b, "}}");
     }
-    cmd_http_text(b, ",\"responses\":{\"default\":{\"$ref\":\"#/components/responses/Problem\"},");
+    sv_text(b, ",\"responses\":{\"default\":{\"$ref\":\"#/components/responses/Problem\"},");
     if (!route->gives) {
-        cmd_http_text(b, "\"204\":{\"description\":\"Done\"}}");
+        sv_text(b, "\"204\":{\"description\":\"Done\"}}");
         return;
     }
-    cmd_http_text(b, "\"200\":{\"description\":\"Success\",");
+    sv_text(b, "\"200\":{\"description\":\"Success\",");
     if (route->exposes && !strchr(route->exposes, ','))
-        cmd_http_printf(b, "\"headers\":{\"%s\":{\"schema\":" STRING "}},", route->exposes);
-    cmd_http_text(b, "\"content\":{");
+        sv_printf(b, "\"headers\":{\"%s\":{\"schema\":" STRING "}},", route->exposes);
+    sv_text(b, "\"content\":{");
     if (route->negotiates && strcmp(route->gives, HTTP_LINES) == 0)
-        cmd_http_text(b, "\"" HTTP_JSON "\":{\"schema\":{\"type\":\"array\",\"items\":" REF("Event") "}},");
-    if (cmd_http_find_parameter(route, "follow"))
-        cmd_http_text(b, "\"" HTTP_EVENT_STREAM "\":{\"schema\":" STRING "},");
+        sv_text(b, "\"" HTTP_JSON "\":{\"schema\":{\"type\":\"array\",\"items\":" REF("Event") "}},");
+    if (sv_find_parameter(route, "follow"))
+        sv_text(b, "\"" HTTP_EVENT_STREAM "\":{\"schema\":" STRING "},");
     if (appends)
-        cmd_http_text(b, "\"" HTTP_JSON "\":{\"schema\":" REF("Receipt") "}");
+        sv_text(b, "\"" HTTP_JSON "\":{\"schema\":" REF("Receipt") "}");
     else
         put_content(b, route->gives);
-    cmd_http_text(b, "}}}");
+    sv_text(b, "}}}");
 }
 
 static void put_operation(struct http_buffer *b, const struct http_route *route) {
     put_comma(b);
-    cmd_http_text(b, "\"");
+    sv_text(b, "\"");
     for (const char *c = route->method; *c; c++)
-        cmd_http_printf(b, "%c", tolower(*c));
-    cmd_http_printf(b, "\":{\"operationId\":\"%s\",\"summary\":", route->id);
-    cmd_http_string(b, cmd_text(route->summary));
+        sv_printf(b, "%c", tolower(*c));
+    sv_printf(b, "\":{\"operationId\":\"%s\",\"summary\":", route->id);
+    sv_string(b, cmd_text(route->summary));
     if (route->resource == HTTP_ON_NOTHING)
-        cmd_http_text(b, ",\"security\":[]");
+        sv_text(b, ",\"security\":[]");
     else
-        cmd_http_printf(b, ",\"description\":\"A token must grant %s.\"", esdb_action_name(route->action));
+        sv_printf(b, ",\"description\":\"A token must grant %s.\"", esdb_action_name(route->action));
     put_parameters(b, route);
     put_bodies(b, route);
-    cmd_http_text(b, "}");
+    sv_text(b, "}");
 }
 
 /* Adds all operations of a path, if this route is the first that has it. */
@@ -129,36 +129,36 @@ static void put_path(struct http_buffer *b, const struct http_route *first) {
     const struct http_route *route;
     bool is_open = false;
 
-    for (size_t at = 0; (route = cmd_http_next_route(&at)) != NULL;) {
+    for (size_t at = 0; (route = sv_next_route(&at)) != NULL;) {
         if (!route->id || strcmp(route->path, first->path) != 0)
             continue;
         if (!is_open && route != first)
             return;
         if (!is_open) {
             put_comma(b);
-            cmd_http_printf(b, "\n\"%s\":{", route->path);
+            sv_printf(b, "\n\"%s\":{", route->path);
         }
         is_open = true;
         put_operation(b, route);
     }
-    cmd_http_text(b, "}");
+    sv_text(b, "}");
 }
 
-void cmd_http_openapi(struct http_request *r) {
+void sv_openapi(struct http_request *r) {
     const struct http_route *route;
 
-    cmd_http_text(&r->out, "{\"openapi\":\"3.0.3\",\"info\":{\"title\":\"esdb\",\"version\":\"" ESDB_VERSION "\"},"
-                           "\"servers\":[{\"url\":\".\"}],\"security\":[{\"token\":[]},{}],\"paths\":{");
-    for (size_t at = 0; (route = cmd_http_next_route(&at)) != NULL;)
+    sv_text(&r->out, "{\"openapi\":\"3.0.3\",\"info\":{\"title\":\"esdb\",\"version\":\"" ESDB_VERSION "\"},"
+                     "\"servers\":[{\"url\":\".\"}],\"security\":[{\"token\":[]},{}],\"paths\":{");
+    for (size_t at = 0; (route = sv_next_route(&at)) != NULL;)
         if (route->id)
             put_path(&r->out, route);
-    cmd_http_printf(&r->out, "},\n%s}\n", components);
+    sv_printf(&r->out, "},\n%s}\n", components);
 }
 
-void cmd_http_print_routes(struct cmd_out *out) {
+void sv_print_routes(struct cmd_out *out) {
     const struct http_route *route;
 
-    for (size_t at = 0; (route = cmd_http_next_route(&at)) != NULL;) {
+    for (size_t at = 0; (route = sv_next_route(&at)) != NULL;) {
         cmd_out_printf(out, "%s %s\n    %s (%s)\n", route->method, route->path, route->summary,
                        route->resource == HTTP_ON_NOTHING ? "no token" : esdb_action_name(route->action));
         for (size_t i = 0; i < HTTP_TABLES_MAX && route->parameters[i]; i++)

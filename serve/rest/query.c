@@ -3,10 +3,10 @@
 
 #include <time.h>
 
-#include "serve/rest/seen.h"
 #include "serve/http/server.h"
+#include "serve/rest/seen.h"
 
-const struct http_parameter cmd_http_stream_parameters[] = {
+const struct http_parameter sv_stream_parameters[] = {
     {"stream", "PATTERN", "name or pattern of streams; default: all", HTTP_MANY | HTTP_OPERAND},
     {"all", NULL, "all streams", 0},
     {"link", "NAME", "the events of this link, instead of streams", 0},
@@ -15,7 +15,7 @@ const struct http_parameter cmd_http_stream_parameters[] = {
     {0},
 };
 
-const struct http_parameter cmd_http_filter_parameters[] = {
+const struct http_parameter sv_filter_parameters[] = {
     {"type", "TYPE", "of this event type, or pattern; several: any of them", HTTP_MANY},
     {"where", "KEY=VALUE", "with this member in the metadata; several: all of them", HTTP_MANY},
     {"tag", "TAG", "with this element of metadata.tags; several: any of them", HTTP_MANY},
@@ -29,7 +29,7 @@ const struct http_parameter cmd_http_filter_parameters[] = {
     {0},
 };
 
-const struct http_parameter cmd_http_time_parameters[] = {
+const struct http_parameter sv_time_parameters[] = {
     {"since", "TIME", "from this time on: 2025-11-23T15:04Z, @SECONDS, -2h", 0},
     {"until", "TIME", "up to this time, inclusive", 0},
     {"as-of", "WHEN", "the store as it was at a time, or when pos:N was its newest event", HTTP_BY_TOOL},
@@ -37,7 +37,7 @@ const struct http_parameter cmd_http_time_parameters[] = {
     {0},
 };
 
-const struct http_parameter cmd_http_output_parameters[] = {
+const struct http_parameter sv_output_parameters[] = {
     {"output", "FORMAT", "json (default), data, table or cloudevents", HTTP_BY_TOOL},
     {"fields", "NAMES", "only these members, separated by commas", HTTP_BY_TOOL},
     {"jq", "PROGRAM", "what this jq program makes of each event", HTTP_BY_TOOL},
@@ -53,9 +53,9 @@ static bool take_list(struct http_request *r, const char *name, const char *what
     const char *value;
 
     *list = *next;
-    for (size_t at = 0; (value = cmd_http_next_parameter(r, name, &at)) != NULL; ++*count) {
+    for (size_t at = 0; (value = sv_next_parameter(r, name, &at)) != NULL; ++*count) {
         if (*value == '\0')
-            return cmd_http_invalid(r, "--%s: the %s is empty", name, what);
+            return sv_invalid(r, "--%s: the %s is empty", name, what);
         *(*next)++ = cmd_text(value);
     }
     return true;
@@ -64,9 +64,9 @@ static bool take_list(struct http_request *r, const char *name, const char *what
 static bool take_where(struct http_request *r, struct http_query *query) {
     const char *value, *equals;
 
-    for (size_t at = 0; (value = cmd_http_next_parameter(r, "where", &at)) != NULL;) {
+    for (size_t at = 0; (value = sv_next_parameter(r, "where", &at)) != NULL;) {
         if (!(equals = strchr(value, '=')) || equals == value)
-            return cmd_http_invalid(r, "--where: '%s' must be KEY=VALUE", value);
+            return sv_invalid(r, "--where: '%s' must be KEY=VALUE", value);
         query->q.where = query->where = cmd_grow(query->where, (query->q.where_count + 1) * sizeof *query->where);
         query->where[query->q.where_count++] =
             (struct esdb_where){{value, (size_t)(equals - value)}, cmd_text(equals + 1)};
@@ -75,8 +75,8 @@ static bool take_where(struct http_request *r, struct http_query *query) {
 }
 
 static bool take_text(struct http_request *r, const char *name, const char *what, struct esdb_text *out) {
-    *out = cmd_text(cmd_http_parameter(r, name));
-    return !out->at || out->len > 0 || cmd_http_invalid(r, "--%s: the %s is empty", name, what);
+    *out = cmd_text(sv_parameter(r, name));
+    return !out->at || out->len > 0 || sv_invalid(r, "--%s: the %s is empty", name, what);
 }
 
 static int parse_time(const char *text, uint64_t *out, struct esdb_error *err) {
@@ -87,15 +87,15 @@ static int parse_time(const char *text, uint64_t *out, struct esdb_error *err) {
 }
 
 static bool take_time(struct http_request *r, const char *name, uint64_t *out) {
-    const char *value = cmd_http_parameter(r, name);
+    const char *value = sv_parameter(r, name);
     struct esdb_error err;
 
     err.code = 0;
-    return !value || parse_time(value, out, &err) == 0 || cmd_http_invalid(r, "--%s: '%s': %s", name, value, err.text);
+    return !value || parse_time(value, out, &err) == 0 || sv_invalid(r, "--%s: '%s': %s", name, value, err.text);
 }
 
 static bool take_partition(struct http_request *r, struct esdb_query *q) {
-    const char *value = cmd_http_parameter(r, "partition"), *slash;
+    const char *value = sv_parameter(r, "partition"), *slash;
     char first[16] = "";
     uint64_t k, n;
 
@@ -104,23 +104,23 @@ static bool take_partition(struct http_request *r, struct esdb_query *q) {
     if ((slash = strchr(value, '/')) && (size_t)(slash - value) < sizeof first)
         memcpy(first, value, (size_t)(slash - value));
     if (!slash || !cmd_parse_number(first, &k) || !cmd_parse_number(slash + 1, &n) || k < 1 || k > n || n > UINT32_MAX)
-        return cmd_http_invalid(r, "--partition: '%s' must be K/N with K of 1 .. N", value);
+        return sv_invalid(r, "--partition: '%s' must be K/N with K of 1 .. N", value);
     q->partition = (uint32_t)k;
     q->partitions = (uint32_t)n;
     return true;
 }
 
 static bool check(struct http_request *r, const struct esdb_query *q) {
-    if (q->stream_count > 0 && cmd_http_parameter(r, "all"))
-        return cmd_http_invalid(r, "--all and a stream's name are mutually exclusive");
+    if (q->stream_count > 0 && sv_parameter(r, "all"))
+        return sv_invalid(r, "--all and a stream's name are mutually exclusive");
     if (q->flags & ESDB_ALL_TAGS && q->tag_count == 0)
-        return cmd_http_invalid(r, "--all-tags needs --tag");
+        return sv_invalid(r, "--all-tags needs --tag");
     if (q->flags & ESDB_INVERT && !esdb_query_has_filter(q))
-        return cmd_http_invalid(r, "-v needs a filter: --type, --where, --tag, --id, --match or --select");
-    return q->since_us <= q->until_us || cmd_http_invalid(r, "--since is after --until");
+        return sv_invalid(r, "-v needs a filter: --type, --where, --tag, --id, --match or --select");
+    return q->since_us <= q->until_us || sv_invalid(r, "--since is after --until");
 }
 
-bool cmd_http_parse_query(struct http_request *r, const char *stream, struct http_query *out) {
+bool sv_parse_query(struct http_request *r, const char *stream, struct http_query *out) {
     struct esdb_text *next = out->texts = cmd_alloc((r->target.pair_count + 1) * sizeof *next);
     struct esdb_query *q = &out->q;
 
@@ -132,11 +132,10 @@ bool cmd_http_parse_query(struct http_request *r, const char *stream, struct htt
     } else if (!take_list(r, "stream", "name", &next, &q->streams, &q->stream_count)) {
         return false;
     }
-    q->flags = (q->stream_count == 0 && !cmd_http_parameter(r, "link") ? ESDB_ALL : 0) |
-               (cmd_http_parameter(r, "upcast") ? ESDB_UPCAST : 0) |
-               (stream || cmd_http_parameter(r, "literal") ? ESDB_LITERAL : 0) |
-               (cmd_http_parameter(r, "all-tags") ? ESDB_ALL_TAGS : 0) |
-               (cmd_http_parameter(r, "invert-match") ? ESDB_INVERT : 0);
+    q->flags = (q->stream_count == 0 && !sv_parameter(r, "link") ? ESDB_ALL : 0) |
+               (sv_parameter(r, "upcast") ? ESDB_UPCAST : 0) |
+               (stream || sv_parameter(r, "literal") ? ESDB_LITERAL : 0) |
+               (sv_parameter(r, "all-tags") ? ESDB_ALL_TAGS : 0) | (sv_parameter(r, "invert-match") ? ESDB_INVERT : 0);
     return take_list(r, "type", "event type", &next, &q->types, &q->type_count) &&
            take_list(r, "tag", "tag", &next, &q->tags, &q->tag_count) &&
            take_list(r, "id", "event id", &next, &q->ids, &q->id_count) && take_where(r, out) &&
@@ -145,37 +144,37 @@ bool cmd_http_parse_query(struct http_request *r, const char *stream, struct htt
            check(r, q);
 }
 
-bool cmd_http_join_link(struct http_request *r, struct http_query *query) {
-    const char *name = cmd_http_parameter(r, "link");
+bool sv_join_link(struct http_request *r, struct http_query *query) {
+    const char *name = sv_parameter(r, "link");
     struct esdb_error err = {0};
     struct esdb_query own;
     int rc;
 
     if (!name)
         return true;
-    if (!cmd_http_allow_named(r, ESDB_STREAM_READ))
+    if (!sv_allow_named(r, ESDB_STREAM_READ))
         return false;
     rc = esdb_link_open(r->db, cmd_text(name), &query->link, &err);
     if (rc != 0)
-        return cmd_http_fail(r, rc, &err);
+        return sv_fail(r, rc, &err);
     rc = esdb_link_narrow(query->link, &query->q, &err);
     if (rc == ESDB_EUSAGE)
-        return cmd_http_invalid(r, "--link %s", err.text);
+        return sv_invalid(r, "--link %s", err.text);
     if (rc != 0)
-        return cmd_http_fail(r, rc, &err);
+        return sv_fail(r, rc, &err);
     esdb_link_query(query->link, &own);
     query->start = own.from_position;
-    return cmd_http_allow_query(r, ESDB_STREAM_READ, &query->q); /* it may have been replaced since the request began */
+    return sv_allow_query(r, ESDB_STREAM_READ, &query->q); /* it may have been replaced since the request began */
 }
 
-void cmd_http_release_query(struct http_query *query) {
+void sv_release_query(struct http_query *query) {
     esdb_link_close(query->link);
     free(query->texts);
     free(query->where);
 }
 
-bool cmd_http_parse_from(struct http_request *r, struct http_from *out) {
-    const char *text = cmd_http_parameter(r, "from"), *digits;
+bool sv_parse_from(struct http_request *r, struct http_from *out) {
+    const char *text = sv_parameter(r, "from"), *digits;
 
     if (!text)
         return true;
@@ -186,10 +185,10 @@ bool cmd_http_parse_from(struct http_request *r, struct http_from *out) {
     out->position = 0;
     digits = text + (*text == '+' || *text == '-'); /* "-1" is an invalid position, not a second ago */
     return (digits[strspn(digits, "0123456789")] != '\0' && parse_time(text, &out->epoch_us, NULL) == 0) ||
-           cmd_http_invalid(r, "--from: invalid value '%s'; use start, end, POSITION, TIME", text);
+           sv_invalid(r, "--from: invalid value '%s'; use start, end, POSITION, TIME", text);
 }
 
-bool cmd_http_is_single(const struct esdb_query *q) {
+bool sv_is_single(const struct esdb_query *q) {
     if (q->stream_count != 1 || q->flags & ESDB_REGEX)
         return false;
     for (size_t i = 0; i < q->streams[0].len && !(q->flags & ESDB_LITERAL); i++)
@@ -198,24 +197,24 @@ bool cmd_http_is_single(const struct esdb_query *q) {
     return true;
 }
 
-const char *cmd_http_tool_parameter(const struct http_request *r, const char *except) {
+const char *sv_tool_parameter(const struct http_request *r, const char *except) {
     for (size_t i = 0; i < r->target.pair_count; i++) {
         const char *name = r->target.pairs[i].name;
 
-        if (cmd_http_find_parameter(r->route, name)->flags & HTTP_BY_TOOL && (!except || strcmp(name, except) != 0))
+        if (sv_find_parameter(r->route, name)->flags & HTTP_BY_TOOL && (!except || strcmp(name, except) != 0))
             return name;
     }
     return NULL;
 }
 
-void cmd_http_print_by_tool(struct http_request *r) {
-    const char *output = cmd_http_parameter(r, "output");
+void sv_print_by_tool(struct http_request *r) {
+    const char *output = sv_parameter(r, "output");
 
-    if (cmd_http_parameter(r, "null") || (output && strcmp(output, "data") == 0))
+    if (sv_parameter(r, "null") || (output && strcmp(output, "data") == 0))
         r->type = "application/octet-stream";
-    else if (cmd_http_parameter(r, "raw-output") || (output && strcmp(output, "table") == 0))
+    else if (sv_parameter(r, "raw-output") || (output && strcmp(output, "table") == 0))
         r->type = HTTP_TEXT;
     else
         r->type = HTTP_LINES;
-    cmd_http_see_and_run(r);
+    sv_see_and_run(r);
 }

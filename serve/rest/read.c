@@ -3,10 +3,10 @@
 #include "serve/rest/read.h"
 
 #include "cmd/common/bare_position.h"
-#include "serve/http/marks.h"
-#include "serve/rest/seen.h"
-#include "serve/http/server.h"
 #include "format/system_streams.h"
+#include "serve/http/marks.h"
+#include "serve/http/server.h"
+#include "serve/rest/seen.h"
 
 #define FIRST_ROOM (32u << 10) /* for a typical stream, without growing */
 
@@ -49,7 +49,7 @@ struct reading {
 /* ---- parameters ---- */
 
 static bool take_versions(struct http_request *r, struct esdb_query *q) {
-    const char *value = cmd_http_parameter(r, "versions"), *dots = value ? strstr(value, "..") : NULL;
+    const char *value = sv_parameter(r, "versions"), *dots = value ? strstr(value, "..") : NULL;
     char from[32] = "0";
     size_t len;
 
@@ -60,30 +60,30 @@ static bool take_versions(struct http_request *r, struct esdb_query *q) {
         snprintf(from, sizeof from, "%.*s", (int)len, value);
     if (len >= sizeof from || (len == 0 && (!dots || dots[2] == '\0')) || !cmd_parse_number(from, &q->from_version) ||
         ((!dots || dots[2] != '\0') && !cmd_parse_number(dots ? dots + 2 : from, &q->to_version)))
-        return cmd_http_invalid(r, "--versions: '%s' is not a range of versions (as 3..7, 3.., ..7, 3)", value);
-    return q->from_version <= q->to_version || cmd_http_invalid(r, "--versions: %s is backwards", value);
+        return sv_invalid(r, "--versions: '%s' is not a range of versions (as 3..7, 3.., ..7, 3)", value);
+    return q->from_version <= q->to_version || sv_invalid(r, "--versions: %s is backwards", value);
 }
 
-bool cmd_http_parse_range(struct http_request *r, struct esdb_query *q) {
-    if (cmd_http_parameter(r, "first")) {
-        if (cmd_http_parameter(r, "limit"))
-            return cmd_http_invalid(r, "--first and -n are mutually exclusive");
+bool sv_parse_range(struct http_request *r, struct esdb_query *q) {
+    if (sv_parameter(r, "first")) {
+        if (sv_parameter(r, "limit"))
+            return sv_invalid(r, "--first and -n are mutually exclusive");
         q->limit = 1;
     }
     q->step_max = HTTP_STEP_EVENTS;
-    return cmd_http_position(r, "to", &q->to_position) && take_versions(r, q) &&
-           cmd_http_number(r, "limit", 0, UINT64_MAX, &q->limit);
+    return sv_position(r, "to", &q->to_position) && take_versions(r, q) &&
+           sv_number(r, "limit", 0, UINT64_MAX, &q->limit);
 }
 
-bool cmd_http_warn_of_removals(struct http_request *r, const struct esdb_query *q) {
-    const char *from = cmd_http_parameter(r, "from");
+bool sv_warn_of_removals(struct http_request *r, const struct esdb_query *q) {
+    const char *from = sv_parameter(r, "from");
     struct esdb_error err = {0};
     uint64_t position;
     int rc = from && cmd_parse_position(from, &position) ? cmd_check_bare_position(r->db, q, &err) : 0;
 
     if (rc == ESDB_EINCOMPLETE)
-        cmd_http_warn(r, err.text);
-    return rc == 0 || rc == ESDB_EINCOMPLETE || cmd_http_fail(r, rc, &err);
+        sv_warn(r, err.text);
+    return rc == 0 || rc == ESDB_EINCOMPLETE || sv_fail(r, rc, &err);
 }
 
 /* ---- streams that are named ---- */
@@ -97,16 +97,16 @@ static bool unescape(const struct esdb_query *q, struct esdb_text name, struct h
         if (!is_literal && (name.at[i] == '*' || name.at[i] == '?'))
             return false;
         i += !is_literal && name.at[i] == '\\' && i + 1 < name.len;
-        cmd_http_add(out, name.at + i, 1);
+        sv_add(out, name.at + i, 1);
     }
     return true;
 }
 
-bool cmd_http_check_streams(struct http_request *r, const struct esdb_query *q) {
+bool sv_check_streams(struct http_request *r, const struct esdb_query *q) {
     struct http_buffer name = {0}, messages = {0};
     int code = 0;
 
-    if (cmd_http_parameter(r, "link")) /* it exists even if its streams do not */
+    if (sv_parameter(r, "link")) /* it exists even if its streams do not */
         return true;
     for (size_t i = 0; i < q->stream_count; i++) {
         struct esdb_error err = {0};
@@ -116,13 +116,13 @@ bool cmd_http_check_streams(struct http_request *r, const struct esdb_query *q) 
                      : 0;
 
         if (rc != 0)
-            cmd_http_printf(&messages, "%s%s", code != 0 ? "\n" : "", err.text);
+            sv_printf(&messages, "%s%s", code != 0 ? "\n" : "", err.text);
         code = code != 0 ? code : rc;
     }
     if (code != 0)
-        cmd_http_problem(r, cmd_http_status_of(esdb_exit_status(code)), esdb_exit_status(code), "%s", messages.at);
-    cmd_http_release_buffer(&name);
-    cmd_http_release_buffer(&messages);
+        sv_problem(r, sv_status_of(esdb_exit_status(code)), esdb_exit_status(code), "%s", messages.at);
+    sv_release_buffer(&name);
+    sv_release_buffer(&messages);
     return code == 0;
 }
 
@@ -131,9 +131,9 @@ bool cmd_http_check_streams(struct http_request *r, const struct esdb_query *q) 
 /* Sets the ETag. Besides the stream's newest event, the answer depends on its deletions and erasures, the query and the media
  * type. Returns whether the client has this answer already. */
 static bool set_tag(struct http_request *r, const struct esdb_stream_info *info) {
-    const char *known = cmd_http_header(r, "If-None-Match"), *query = strchrnul(cmd_http_exchange(r)->raw_target, '?');
+    const char *known = sv_header(r, "If-None-Match"), *query = strchrnul(sv_exchange(r)->raw_target, '?');
     const uint64_t numbers[] = {info->first_version, info->count};
-    uint64_t hash = cmd_http_hash(HTTP_HASH_START, numbers, sizeof numbers), changed;
+    uint64_t hash = sv_hash(HTTP_HASH_START, numbers, sizeof numbers), changed;
     char name[sizeof FMT_META_PREFIX + 255], tag[HTTP_MARK_ROOM];
     struct esdb_stream_info meta = {0};
     struct esdb_bookmark after;
@@ -141,13 +141,12 @@ static bool set_tag(struct http_request *r, const struct esdb_stream_info *info)
     snprintf(name, sizeof name, FMT_META_PREFIX "%s", r->names[0]);
     esdb_stream_info(r->db, cmd_text(name), &meta, NULL);
     changed = meta.last_position > info->last_position ? meta.last_position : info->last_position;
-    cmd_http_make_bookmark(r->db, changed + 1, &after);
-    hash = cmd_http_hash(hash, query, strlen(query));
-    hash = cmd_http_hash(hash, r->type, strlen(r->type));
-    cmd_http_print_tag(tag, r->names[0], info->last_version, &after, &hash);
-    cmd_http_set_header(r, "ETag", tag);
-    return known &&
-           (cmd_http_has_tag(known, tag) || cmd_http_has_released_tag(r->db, known, info, &meta, query, r->type));
+    sv_make_bookmark(r->db, changed + 1, &after);
+    hash = sv_hash(hash, query, strlen(query));
+    hash = sv_hash(hash, r->type, strlen(r->type));
+    sv_print_tag(tag, r->names[0], info->last_version, &after, &hash);
+    sv_set_header(r, "ETag", tag);
+    return known && (sv_has_tag(known, tag) || sv_has_released_tag(r->db, known, info, &meta, query, r->type));
 }
 
 /* Sets the headers that describe the stream, and limits the query to that version. False: the answer is complete. */
@@ -159,19 +158,19 @@ static bool describe(struct http_request *r, struct reading *g) {
     int rc = esdb_stream_info(r->db, q->streams[0], &info, &err);
 
     if (rc != 0) /* of a damaged stream, the cursor still returns what it can */
-        return rc == ESDB_ECORRUPT || cmd_http_fail(r, rc, &err);
+        return rc == ESDB_ECORRUPT || sv_fail(r, rc, &err);
     if (q->to_version > info.last_version)
         q->to_version = info.last_version;
     g->end_version = q->flags & ESDB_REVERSE ? 0 : q->to_version + 1;
     version[cmd_put_number(version, info.last_version)] = '\0';
-    cmd_http_set_header(r, "Esdb-Version", version);
+    sv_set_header(r, "Esdb-Version", version);
     if (q->since_us > 0 || q->until_us < UINT64_MAX ||
         q->flags & ESDB_UPCAST) /* may depend on the time, or on schemas */
         return true;
     if (set_tag(r, &info))
         r->status = 304;
     if (r->status == 304 || r->is_head)
-        cmd_http_stream(r); /* the length is not 0, but unknown */
+        sv_stream(r); /* the length is not 0, but unknown */
     return r->status != 304 && !r->is_head;
 }
 
@@ -181,7 +180,7 @@ static void release(struct http_request *r) {
     struct reading *g = r->state;
 
     esdb_cursor_close(g->cursor);
-    cmd_http_release_query(&g->query);
+    sv_release_query(&g->query);
     free(g);
 }
 
@@ -191,13 +190,13 @@ static void finish(struct http_request *r, int rc, const struct esdb_error *err)
 
     esdb_cursor_close(g->cursor);
     g->cursor = NULL;
-    cmd_http_unpin(r);
+    sv_unpin(r);
     if (rc < 0)
-        cmd_http_fail(r, rc, err);
+        sv_fail(r, rc, err);
     else if (g->damage.code != 0)
-        cmd_http_fail(r, g->damage.code, &g->damage);
-    else if ((r->names[0] || (g->count > 0 && q->stream_count == 1) || cmd_http_check_streams(r, q)) && g->is_array)
-        cmd_http_text(&r->out, g->count > 0 ? "\n]\n" : "[]\n");
+        sv_fail(r, g->damage.code, &g->damage);
+    else if ((r->names[0] || (g->count > 0 && q->stream_count == 1) || sv_check_streams(r, q)) && g->is_array)
+        sv_text(&r->out, g->count > 0 ? "\n]\n" : "[]\n");
 }
 
 static void read_part(struct http_request *r) {
@@ -210,11 +209,11 @@ static void read_part(struct http_request *r) {
         if ((rc = esdb_cursor_next(g->cursor, &e, &err)) != 0)
             break;
         if (g->is_array)
-            cmd_http_text(&r->out, g->count > 0 ? ",\n" : "[\n");
+            sv_text(&r->out, g->count > 0 ? ",\n" : "[\n");
         g->count++;
-        cmd_http_event(&r->out, &e);
+        sv_event(&r->out, &e);
         if (!g->is_array)
-            cmd_http_add(&r->out, "\n", 1);
+            sv_add(&r->out, "\n", 1);
         if (e.version + 1 == g->end_version)
             rc = ESDB_END;
     }
@@ -227,8 +226,8 @@ static void read_part(struct http_request *r) {
         return;
     }
     if (r->out.len >= HTTP_PART_SIZE)
-        cmd_http_stream(r);
-    cmd_http_work(r, read_part);
+        sv_stream(r);
+    sv_work(r, read_part);
 }
 
 static void open_cursor(struct http_request *r) {
@@ -236,16 +235,16 @@ static void open_cursor(struct http_request *r) {
     struct esdb_error err = {0};
     int rc;
 
-    if (!cmd_http_join_link(r, &g->query) || !cmd_http_put_seen(r, &g->query.q) || (r->names[0] && !describe(r, g)))
+    if (!sv_join_link(r, &g->query) || !sv_put_seen(r, &g->query.q) || (r->names[0] && !describe(r, g)))
         return;
-    if (!cmd_http_warn_of_removals(r, &g->query.q))
+    if (!sv_warn_of_removals(r, &g->query.q))
         return;
     if ((rc = esdb_cursor_resume(r->db, &g->query.q, NULL, 0, &g->cursor, &err)) != 0) {
-        cmd_http_fail(r, rc, &err);
+        sv_fail(r, rc, &err);
         return;
     }
-    cmd_http_pin(r);
-    cmd_http_reserve(&r->out, FIRST_ROOM);
+    sv_pin(r);
+    sv_reserve(&r->out, FIRST_ROOM);
     read_part(r);
 }
 
@@ -255,52 +254,52 @@ static void read_here(struct http_request *r, bool is_array) {
 
     r->release = release;
     g->is_array = is_array;
-    if (!cmd_http_parse_query(r, r->names[0], &g->query) || !cmd_http_parse_range(r, q) ||
-        !cmd_http_position(r, "from", &q->from_position))
+    if (!sv_parse_query(r, r->names[0], &g->query) || !sv_parse_range(r, q) ||
+        !sv_position(r, "from", &q->from_position))
         return;
-    q->flags |= cmd_http_parameter(r, "reverse") ? ESDB_REVERSE : 0;
+    q->flags |= sv_parameter(r, "reverse") ? ESDB_REVERSE : 0;
     if (q->from_position > q->to_position)
-        cmd_http_invalid(r, "--from is after --to");
+        sv_invalid(r, "--from is after --to");
     else
-        cmd_http_work(r, open_cursor);
+        sv_work(r, open_cursor);
 }
 
 static void begin(struct http_request *r) {
     enum { LINES, EVENT_STREAM, ARRAY };
     static const char *const types[] = {HTTP_LINES, HTTP_EVENT_STREAM, HTTP_JSON, NULL};
-    bool by_tool = cmd_http_tool_parameter(r, NULL), follows = cmd_http_parameter(r, "follow");
-    int form = cmd_http_negotiate(r, types);
+    bool by_tool = sv_tool_parameter(r, NULL), follows = sv_parameter(r, "follow");
+    int form = sv_negotiate(r, types);
 
     if (form < 0)
         return;
-    cmd_http_set_header(r, "Vary", "Accept");
+    sv_set_header(r, "Vary", "Accept");
     r->type = types[follows && form == ARRAY ? LINES : form];
     if (follows || form == EVENT_STREAM) {
-        cmd_http_follow(r);
+        sv_follow(r);
         return;
     }
     for (const struct http_parameter *p = follow_parameters; p->name; p++)
-        if (cmd_http_parameter(r, p->name)) {
-            cmd_http_invalid(r, "%s requires follow, or Accept: " HTTP_EVENT_STREAM, p->name);
+        if (sv_parameter(r, p->name)) {
+            sv_invalid(r, "%s requires follow, or Accept: " HTTP_EVENT_STREAM, p->name);
             return;
         }
     if (by_tool)
-        cmd_http_print_by_tool(r);
+        sv_print_by_tool(r);
     else
         read_here(r, form == ARRAY);
 }
 
-const struct http_route cmd_http_read_routes[] = {
+const struct http_route sv_read_routes[] = {
     {"GET", "/streams/{stream}", "readStream", "Read or follow a stream", ESDB_STREAM_READ, HTTP_ON_STREAM, begin,
      .tool = "esdb-read --literal",
-     .parameters = {range_parameters, cmd_http_filter_parameters, cmd_http_time_parameters, cmd_http_output_parameters,
-                    follow_parameters, cmd_http_seen_parameters},
+     .parameters = {range_parameters, sv_filter_parameters, sv_time_parameters, sv_output_parameters, follow_parameters,
+                    sv_seen_parameters},
      .exposes = HTTP_SEEN, .headers = (const char *const[]){"If-None-Match", "Last-Event-ID", NULL},
      .gives = HTTP_LINES, .negotiates = true},
     {"GET", "/events", "readEvents", "Read or follow several streams, or all", ESDB_STREAM_READ, HTTP_ON_STREAMS, begin,
      .tool = "esdb-read",
-     .parameters = {cmd_http_stream_parameters, range_parameters, cmd_http_filter_parameters, cmd_http_time_parameters,
-                    cmd_http_output_parameters, follow_parameters, cmd_http_seen_parameters},
+     .parameters = {sv_stream_parameters, range_parameters, sv_filter_parameters, sv_time_parameters,
+                    sv_output_parameters, follow_parameters, sv_seen_parameters},
      .exposes = HTTP_SEEN, .headers = (const char *const[]){"Last-Event-ID", NULL}, .gives = HTTP_LINES,
      .negotiates = true},
     {0},

@@ -1,22 +1,22 @@
 /* read.h: what reading (read.c) and following (follow.c) share. */
-#ifndef CMD_ROUTE_READ_H
-#define CMD_ROUTE_READ_H
+#ifndef SV_REST_READ_H
+#define SV_REST_READ_H
 
 #include "serve/rest/query.h"
 
 #define HTTP_STEP_EVENTS 20000 /* examined in one step */
 
 /* Completes a query with to, versions, limit and first. False: the answer is a problem. */
-bool cmd_http_parse_range(struct http_request *r, struct esdb_query *q);
+bool sv_parse_range(struct http_request *r, struct esdb_query *q);
 
 /* Checks that the streams exist that the query names without wildcards. False: the answer is a problem. */
-bool cmd_http_check_streams(struct http_request *r, const struct esdb_query *q);
+bool sv_check_streams(struct http_request *r, const struct esdb_query *q);
 
 /* Warns if the parameter `from` is a position after which retention has removed selected events. A position alone does not say
  * that the client has missed them. False: the answer is a problem. */
-bool cmd_http_warn_of_removals(struct http_request *r, const struct esdb_query *q);
+bool sv_warn_of_removals(struct http_request *r, const struct esdb_query *q);
 
 /* The first step of following; r->type says in which form. */
-void cmd_http_follow(struct http_request *r);
+void sv_follow(struct http_request *r);
 
 #endif

@@ -4,15 +4,15 @@
  * read what it selects. */
 #include "serve/rest/seen.h"
 
-#include "serve/rest/query.h"
+#include "format/system_streams.h"
 #include "format/text/base64.h"
 #include "format/text/json.h"
 #include "format/text/json_path.h"
-#include "format/system_streams.h"
+#include "serve/rest/query.h"
 
 #define SEEN_MAX 6144 /* bytes of a header, which shares a buffer of 16 KiB with the request */
 
-const struct http_parameter cmd_http_seen_parameters[] = {
+const struct http_parameter sv_seen_parameters[] = {
     {"seen", NULL, "describe what was read in the header Esdb-Seen, as a condition for an append", HTTP_NOT_FOR_TOOL},
     {0},
 };
@@ -24,49 +24,49 @@ static void translate(char *text, size_t len, const char from[2], const char to[
 
 /* ---- reading ---- */
 
-bool cmd_http_put_seen(struct http_request *r, const struct esdb_query *q) {
+bool sv_put_seen(struct http_request *r, const struct esdb_query *q) {
     struct esdb_error err = {0};
     char encoded[SEEN_MAX + 1], *text;
     size_t len;
     int rc;
 
-    if (!cmd_http_parameter(r, "seen"))
+    if (!sv_parameter(r, "seen"))
         return true;
-    if (q->flags & ESDB_REGEX || cmd_http_parameter(r, "regex") || cmd_http_parameter(r, "as-of"))
-        return cmd_http_invalid(r, "seen cannot be used with as-of or a regular expression");
+    if (q->flags & ESDB_REGEX || sv_parameter(r, "regex") || sv_parameter(r, "as-of"))
+        return sv_invalid(r, "seen cannot be used with as-of or a regular expression");
     if ((rc = esdb_seen(r->db, q, &text, &err)) != 0)
-        return cmd_http_fail(r, rc, &err);
+        return sv_fail(r, rc, &err);
     len = fmt_base64_encoded_size(strlen(text)) > SEEN_MAX ? 0 : fmt_base64_encode(text, strlen(text), encoded);
     free(text);
     if (len == 0)
-        return cmd_http_invalid(r, "seen: too many streams, types and tags for a header; use patterns");
+        return sv_invalid(r, "seen: too many streams, types and tags for a header; use patterns");
     translate(encoded, len, "+/", "-_");
     encoded[len] = '\0';
     encoded[strcspn(encoded, "=")] = '\0';
-    cmd_http_set_header(r, HTTP_SEEN, encoded);
+    sv_set_header(r, HTTP_SEEN, encoded);
     return true;
 }
 
 static void see(struct http_request *r) {
     struct http_query query = {0};
 
-    if (cmd_http_parse_query(r, r->names[0], &query) && cmd_http_join_link(r, &query) && cmd_http_put_seen(r, &query.q))
-        cmd_http_run_tool(r);
-    cmd_http_release_query(&query);
+    if (sv_parse_query(r, r->names[0], &query) && sv_join_link(r, &query) && sv_put_seen(r, &query.q))
+        sv_run_tool(r);
+    sv_release_query(&query);
 }
 
-void cmd_http_see_and_run(struct http_request *r) {
-    if (cmd_http_parameter(r, "seen"))
-        cmd_http_work(r, see);
+void sv_see_and_run(struct http_request *r) {
+    if (sv_parameter(r, "seen"))
+        sv_work(r, see);
     else
-        cmd_http_run_tool(r);
+        sv_run_tool(r);
 }
 
 /* ---- appending ---- */
 
 static bool decode(struct esdb_text value, struct http_buffer *out) {
     out->len = 0;
-    cmd_http_printf(out, "%.*s%.*s", (int)value.len, value.at, (int)(-value.len % 4), "===");
+    sv_printf(out, "%.*s%.*s", (int)value.len, value.at, (int)(-value.len % 4), "===");
     translate(out->at, out->len, "-_", "+/");
     return fmt_base64_decode(out->at, out->len, out->at, &out->len, NULL) == 0 && out->len > 0 && out->at[0] == '{';
 }
@@ -79,21 +79,21 @@ static bool allow_condition(struct http_request *r, struct esdb_text condition, 
     bool is_allowed;
 
     if (!fmt_json_member(condition, cmd_text("selector"), &json))
-        return cmd_http_invalid(r, "invalid condition: it has no selector");
+        return sv_invalid(r, "invalid condition: it has no selector");
     if (esdb_selector_read(json, &selector, &err) != 0)
-        return cmd_http_invalid(r, "%s", err.text);
+        return sv_invalid(r, "%s", err.text);
     q = esdb_selector_query(selector);
     if (q->flags & ESDB_REGEX) /* the leader of a cluster would have to compile it */
-        is_allowed = cmd_http_invalid(r, "a condition with a regular expression cannot be used over HTTP");
+        is_allowed = sv_invalid(r, "a condition with a regular expression cannot be used over HTTP");
     else
-        is_allowed = cmd_http_allow_query(r, ESDB_STREAM_READ, q);
+        is_allowed = sv_allow_query(r, ESDB_STREAM_READ, q);
     for (size_t i = 0; i < q->stream_count; i++)
         *names_system |= fmt_is_system(q->streams[i]);
     esdb_selector_close(selector);
     return is_allowed;
 }
 
-bool cmd_http_expect_conditions(struct http_request *r, esdb_batch *b, struct esdb_text text, bool *names_system) {
+bool sv_expect_conditions(struct http_request *r, esdb_batch *b, struct esdb_text text, bool *names_system) {
     char *compact = cmd_alloc(text.len + 1);
     struct esdb_error err = {0};
     bool is_valid = true;
@@ -104,22 +104,21 @@ bool cmd_http_expect_conditions(struct http_request *r, esdb_batch *b, struct es
         int rc = fmt_envelope_scan(text.at + at, text.len - at, true, &used, &object, &wrong);
 
         if (rc != FMT_JSON_OK) {
-            is_valid =
-                (rc == FMT_JSON_EMPTY && at > 0) || cmd_http_invalid(r, "invalid condition: it is not a JSON object");
+            is_valid = (rc == FMT_JSON_EMPTY && at > 0) || sv_invalid(r, "invalid condition: it is not a JSON object");
             break;
         }
         struct fmt_json_value value = {object.whole.at, object.whole.len, '{', true};
         struct esdb_text one = {compact, fmt_json_strip(&value, compact)};
 
         is_valid = allow_condition(r, one, names_system) &&
-                   ((rc = esdb_batch_expect_seen(b, one, &err)) == 0 || cmd_http_fail(r, rc, &err));
+                   ((rc = esdb_batch_expect_seen(b, one, &err)) == 0 || sv_fail(r, rc, &err));
     }
     free(compact);
     return is_valid;
 }
 
-bool cmd_http_expect_seen(struct http_request *r, esdb_batch *b, bool *names_system) {
-    const char *at = cmd_http_header(r, HTTP_SEEN);
+bool sv_expect_seen(struct http_request *r, esdb_batch *b, bool *names_system) {
+    const char *at = sv_header(r, HTTP_SEEN);
     struct http_buffer json = {0};
     bool is_valid = true;
 
@@ -129,11 +128,11 @@ bool cmd_http_expect_seen(struct http_request *r, esdb_batch *b, bool *names_sys
 
         end += strspn(end, " \t");
         if ((*end != ',' && *end != '\0') || !decode(value, &json))
-            is_valid = cmd_http_invalid(r, HTTP_SEEN ": not the header of a read with the parameter seen");
+            is_valid = sv_invalid(r, HTTP_SEEN ": not the header of a read with the parameter seen");
         else
-            is_valid = cmd_http_expect_conditions(r, b, (struct esdb_text){json.at, json.len}, names_system);
+            is_valid = sv_expect_conditions(r, b, (struct esdb_text){json.at, json.len}, names_system);
         at = *end == ',' ? end + 1 : NULL;
     }
-    cmd_http_release_buffer(&json);
+    sv_release_buffer(&json);
     return is_valid;
 }

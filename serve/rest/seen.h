@@ -1,27 +1,27 @@
 /* seen.h: decisions on what was read (esdb/decisions.h). A condition travels in the header Esdb-Seen, in base64url. */
-#ifndef CMD_HTTP_SEEN_H
-#define CMD_HTTP_SEEN_H
+#ifndef SV_REST_SEEN_H
+#define SV_REST_SEEN_H
 
 #include "serve/http/request.h"
 
 #define HTTP_SEEN "Esdb-Seen"
 #define HTTP_SEEN_CONFLICT "what was read has changed; read again" /* without saying where */
 
-extern const struct http_parameter cmd_http_seen_parameters[];
+extern const struct http_parameter sv_seen_parameters[];
 
 /* These run on a worker. False: the answer is a problem. */
 
 /* Before reading: sets the header if the request has the parameter `seen`. */
-bool cmd_http_put_seen(struct http_request *r, const struct esdb_query *q);
+bool sv_put_seen(struct http_request *r, const struct esdb_query *q);
 
 /* Likewise for the request's own query, and then runs the route's tool. May be used as `begin`. */
-void cmd_http_see_and_run(struct http_request *r);
+void sv_see_and_run(struct http_request *r);
 
 /* Adds the conditions in the request's header to a batch. *names_system: one of them selects a system stream, so the
  * message of a conflict may name a stream that the client must not know. */
-bool cmd_http_expect_seen(struct http_request *r, esdb_batch *b, bool *names_system);
+bool sv_expect_seen(struct http_request *r, esdb_batch *b, bool *names_system);
 
 /* Likewise for conditions as esdb_seen() writes them, one after the other. */
-bool cmd_http_expect_conditions(struct http_request *r, esdb_batch *b, struct esdb_text text, bool *names_system);
+bool sv_expect_conditions(struct http_request *r, esdb_batch *b, struct esdb_text text, bool *names_system);
 
 #endif

@@ -1,8 +1,8 @@
 /* service.c: the routes about the server and its stores: /health, /metrics, /stat, /cluster, /openapi.json. */
 #include <inttypes.h>
 
-#include "serve/rest/openapi.h"
 #include "serve/http/server.h"
+#include "serve/rest/openapi.h"
 
 #define HEALTH_MS 1000 /* for the answer of esdb-raftd */
 
@@ -26,16 +26,16 @@ static void check_store(struct http_request *r, const char *question, const char
     int rc;
 
     if (esdb_stat(r->db, &stat, NULL) != 0 || stat.poisoned) {
-        cmd_http_problem(r, 503, 6, "the store cannot be used; esdb-stat says why");
+        sv_problem(r, 503, 6, "the store cannot be used; esdb-stat says why");
         return;
     }
     rc = ask_daemon(r, question);
     if (rc == ESDB_EUSAGE) /* every version of the daemon answers this one */
         rc = ask_daemon(r, "health");
     if (rc != 0 && rc != ESDB_EUSAGE)
-        cmd_http_problem(r, 503, 6, "%s; esdb-cluster status says why", problem);
+        sv_problem(r, 503, 6, "%s; esdb-cluster status says why", problem);
     else
-        cmd_http_text(&r->out, "{\"status\":\"ok\"}\n");
+        sv_text(&r->out, "{\"status\":\"ok\"}\n");
 }
 
 static void check_node(struct http_request *r) {
@@ -47,24 +47,24 @@ static void check_cluster(struct http_request *r) {
 }
 
 static void health(struct http_request *r) {
-    if (cmd_http_is_stopping())
-        cmd_http_problem(r, 503, 6, "the server is shutting down");
+    if (sv_is_stopping())
+        sv_problem(r, 503, 6, "the server is shutting down");
     else if (r->store)
-        cmd_http_work(r, check_node);
+        sv_work(r, check_node);
     else
-        cmd_http_text(&r->out, "{\"status\":\"ok\"}\n");
+        sv_text(&r->out, "{\"status\":\"ok\"}\n");
 }
 
 /* False: the request has been answered. */
 static bool names_store(struct http_request *r) {
     if (!r->store)
-        cmd_http_problem(r, 404, 2, "this server has several stores: the path must begin with /stores/NAME");
+        sv_problem(r, 404, 2, "this server has several stores: the path must begin with /stores/NAME");
     return r->store != NULL;
 }
 
 static void cluster_health(struct http_request *r) {
     if (names_store(r))
-        cmd_http_work(r, check_cluster);
+        sv_work(r, check_cluster);
 }
 
 /* The audience of a token is not a secret, and a client needs it to sign one. */
@@ -74,26 +74,26 @@ static void put_id(struct http_request *r) {
 
     esdb_get_settings(r->db, &settings);
     cmd_uuid_text(settings.store_id, id);
-    cmd_http_printf(&r->out, "{\"store_id\":\"%s\"}\n", id);
+    sv_printf(&r->out, "{\"store_id\":\"%s\"}\n", id);
 }
 
 static void identify(struct http_request *r) {
     if (r->store)
-        cmd_http_work(r, put_id);
+        sv_work(r, put_id);
     else
-        cmd_http_problem(r, 404, 2, "this server has several stores: the path must begin with /stores/NAME");
+        sv_problem(r, 404, 2, "this server has several stores: the path must begin with /stores/NAME");
 }
 
 /* ---- metrics, in the text format of Prometheus ---- */
 
 static void put_head(struct http_buffer *b, const char *name, const char *help) {
-    cmd_http_printf(b, "# HELP esdb_%s %s\n# TYPE esdb_%s %s\n", name, help, name,
-                    strstr(name, "_total") ? "counter" : "gauge");
+    sv_printf(b, "# HELP esdb_%s %s\n# TYPE esdb_%s %s\n", name, help, name,
+              strstr(name, "_total") ? "counter" : "gauge");
 }
 
 static void put_metric(struct http_buffer *b, const char *name, const char *help, uint64_t value) {
     put_head(b, name, help);
-    cmd_http_printf(b, "esdb_%s %" PRIu64 "\n", name, value);
+    sv_printf(b, "esdb_%s %" PRIu64 "\n", name, value);
 }
 
 static void measure_store(struct http_request *r) {
@@ -103,7 +103,7 @@ static void measure_store(struct http_request *r) {
     int rc = esdb_stat(r->db, &s, &err);
 
     if (rc != 0) {
-        cmd_http_fail(r, rc, &err);
+        sv_fail(r, rc, &err);
         return;
     }
     put_metric(&r->out, "end_position", "The position of the next event.", s.end_position);
@@ -112,24 +112,24 @@ static void measure_store(struct http_request *r) {
     put_metric(&r->out, "index_bytes", "Disk space of indexes and tables.", s.index_size + s.table_size);
     put_metric(&r->out, "segments", "Files of the log.", s.segments);
     put_metric(&r->out, "poisoned", "1 if appends are refused after an I/O error.", s.poisoned);
-    cmd_http_add(&r->out, server->at, server->len);
+    sv_add(&r->out, server->at, server->len);
 }
 
 static void release_metrics(struct http_request *r) {
-    cmd_http_release_buffer(r->state);
+    sv_release_buffer(r->state);
     free(r->state);
 }
 
 /* The counts belong to the event loop, but must not be in r->out before a worker has checked the token. */
 static void metrics(struct http_request *r) {
     struct http_buffer *b = r->state = cmd_alloc(sizeof *b);
-    const struct http_counts *c = &cmd_http_counts;
+    const struct http_counts *c = &sv_counts;
     struct esdb_memory memory;
 
     r->release = release_metrics;
     put_head(b, "http_responses_total", "Responses by class of status.");
     for (int i = 2; i <= 5; i++)
-        cmd_http_printf(b, "esdb_http_responses_total{code=\"%dxx\"} %" PRIu64 "\n", i, c->answers[i]);
+        sv_printf(b, "esdb_http_responses_total{code=\"%dxx\"} %" PRIu64 "\n", i, c->answers[i]);
     put_metric(b, "http_connections", "Open connections.", c->connections);
     put_metric(b, "http_requests_waiting", "Followers and other requests that wait.", c->waiting);
     put_metric(b, "http_tools_running", "Tools that run for requests.", c->tools);
@@ -139,23 +139,23 @@ static void metrics(struct http_request *r) {
     put_metric(b, "memory_pressure_level", "Memory pressure: 0 normal, 1 elevated, 2 critical.",
                esdb_memory_level(&memory));
     put_metric(b, "memory_pressure_changes_total", "Changes of that level.", memory.changes);
-    cmd_http_work(r, measure_store);
+    sv_work(r, measure_store);
 }
 
-const struct http_route cmd_http_service_routes[] = {
+const struct http_route sv_service_routes[] = {
     {"GET", "/health", "checkHealth", "Check that the store can be used through this node", .resource = HTTP_ON_NOTHING,
      health, .gives = HTTP_JSON, .negotiates = true},
     {"GET", "/health/cluster", "checkClusterHealth", "Check that all nodes of the store are healthy",
      .resource = HTTP_ON_NOTHING, cluster_health, .gives = HTTP_JSON, .negotiates = true},
     {"GET", "/id", "getStoreId", "Get the id of the store, which tokens name", .resource = HTTP_ON_NOTHING, identify,
      .gives = HTTP_JSON},
-    {"GET", "/openapi.json", "getOpenApi", "Get this description", .resource = HTTP_ON_NOTHING, cmd_http_openapi,
+    {"GET", "/openapi.json", "getOpenApi", "Get this description", .resource = HTTP_ON_NOTHING, sv_openapi,
      .gives = HTTP_JSON},
     {"GET", "/metrics", "getMetrics", "Get metrics for Prometheus", ESDB_STORE_READ, HTTP_ON_STORE, metrics,
      .gives = "text/plain; version=0.0.4", .negotiates = true},
-    {"GET", "/stat", "getStat", "Get a summary of the store", ESDB_STORE_READ, HTTP_ON_STORE, cmd_http_run_tool,
+    {"GET", "/stat", "getStat", "Get a summary of the store", ESDB_STORE_READ, HTTP_ON_STORE, sv_run_tool,
      .tool = "esdb-stat --json", .gives = HTTP_JSON},
     {"GET", "/cluster", "getCluster", "Get the status of a replicated store's nodes", ESDB_STORE_READ, HTTP_ON_STORE,
-     cmd_http_run_tool, .tool = "esdb-cluster status --json", .gives = HTTP_JSON},
+     sv_run_tool, .tool = "esdb-cluster status --json", .gives = HTTP_JSON},
     {0},
 };

@@ -2,9 +2,9 @@
 #include <inttypes.h>
 
 #include "cmd/common/link_stream.h"
-#include "serve/tools/held.h"
-#include "serve/rest/query.h"
 #include "serve/http/server.h"
+#include "serve/rest/query.h"
+#include "serve/tools/held.h"
 
 #define TAKE_EVENTS 100
 #define TAKE_BYTES (1u << 20) /* no further event is taken once the answer has this size */
@@ -13,21 +13,21 @@
 #define LOOK_MS 250 /* for events that others give back, which the log does not show */
 
 static void on_holder(struct http_request *r, http_step *step) {
-    cmd_http_work_on(r, r->names[0], step);
+    sv_work_on(r, r->names[0], step);
 }
 
 /* After an error, the next request starts again from what is in the store. */
 static void fail(struct http_request *r, int rc, const struct esdb_error *err) {
-    cmd_http_let_go(r);
+    sv_let_go(r);
     r->out.len = 0;
-    cmd_http_fail(r, rc, err);
+    sv_fail(r, rc, err);
 }
 
 /* Names of clients are separate for each issuer of tokens. */
 static uint64_t client_number(const struct http_request *r, const char *name) {
-    const char *issuer = cmd_http_client(r);
+    const char *issuer = sv_client(r);
 
-    return cmd_http_hash(cmd_http_hash(HTTP_HASH_START, issuer, strlen(issuer) + 1), name, strlen(name)) | 1;
+    return sv_hash(sv_hash(HTTP_HASH_START, issuer, strlen(issuer) + 1), name, strlen(name)) | 1;
 }
 
 /* ---- taking ---- */
@@ -50,11 +50,10 @@ static uint64_t take_some(struct http_request *r, struct es_answers *a, int *rc,
     uint64_t count = 0;
 
     while (count < t->limit && r->out.len < TAKE_BYTES &&
-           (*rc = es_answers_take(a, t->client, t->lease_ms, &e, err)) == 0 &&
-           (*rc = cmd_http_check_copy(r, &e, err)) == 0) {
-        cmd_http_text(&r->out, !t->is_array ? "" : count > 0 ? ",\n" : "[\n");
-        cmd_http_event(&r->out, &e);
-        cmd_http_text(&r->out, t->is_array ? "" : "\n");
+           (*rc = es_answers_take(a, t->client, t->lease_ms, &e, err)) == 0 && (*rc = sv_check_copy(r, &e, err)) == 0) {
+        sv_text(&r->out, !t->is_array ? "" : count > 0 ? ",\n" : "[\n");
+        sv_event(&r->out, &e);
+        sv_text(&r->out, t->is_array ? "" : "\n");
         count++;
     }
     return count;
@@ -64,14 +63,14 @@ static uint64_t take_some(struct http_request *r, struct es_answers *a, int *rc,
 static bool pass_on_warnings(struct http_request *r, struct es_answers *a) {
     if (es_answers_warnings(a)[0] == '\0')
         return false;
-    cmd_http_warn(r, es_answers_warnings(a));
+    sv_warn(r, es_answers_warnings(a));
     es_answers_clear_warnings(a);
     return true;
 }
 
 static void take(struct http_request *r) {
     const struct taking *t = r->state;
-    struct es_answers *a = cmd_http_hold(r);
+    struct es_answers *a = sv_hold(r);
     struct esdb_error err = {0};
     uint64_t end, count = 0, now;
     int rc;
@@ -89,10 +88,10 @@ static void take(struct http_request *r) {
     else if (count == 0 && rc == ESDB_PAUSED) /* an empty answer says that nothing waits */
         on_holder(r, take);
     else if (!has_news && now < t->deadline_ms && !r->stopping)
-        cmd_http_await(r, cmd_text(NULL), end, t->deadline_ms - now < LOOK_MS ? (int)(t->deadline_ms - now) : LOOK_MS,
-                       look_again);
+        sv_await(r, cmd_text(NULL), end, t->deadline_ms - now < LOOK_MS ? (int)(t->deadline_ms - now) : LOOK_MS,
+                 look_again);
     else if (t->is_array)
-        cmd_http_text(&r->out, count > 0 ? "\n]\n" : "[]\n");
+        sv_text(&r->out, count > 0 ? "\n]\n" : "[]\n");
 }
 
 static void release(struct http_request *r) {
@@ -102,25 +101,25 @@ static void release(struct http_request *r) {
 static void begin_taking(struct http_request *r) {
     static const char *const types[] = {HTTP_LINES, HTTP_JSON, NULL};
     struct taking *t = r->state = cmd_alloc(sizeof *t);
-    const char *client = cmd_http_parameter(r, "client");
-    int form = cmd_http_negotiate(r, types);
+    const char *client = sv_parameter(r, "client");
+    int form = sv_negotiate(r, types);
     uint64_t wait_ms = 0, random;
     char name[17];
 
     r->release = release;
     *t = (struct taking){.limit = TAKE_EVENTS, .lease_ms = LEASE_MS, .is_array = form == 1};
-    if (form < 0 || !cmd_http_number(r, "limit", 1, ESDB_TAKEN_MAX, &t->limit) ||
-        !cmd_http_milliseconds(r, "lease", LEASE_MAX_MS, &t->lease_ms) ||
-        !cmd_http_milliseconds(r, "wait", HTTP_WAIT_MAX_MS, &wait_ms))
+    if (form < 0 || !sv_number(r, "limit", 1, ESDB_TAKEN_MAX, &t->limit) ||
+        !sv_milliseconds(r, "lease", LEASE_MAX_MS, &t->lease_ms) ||
+        !sv_milliseconds(r, "wait", HTTP_WAIT_MAX_MS, &wait_ms))
         return;
     if (t->lease_ms == 0) {
-        cmd_http_invalid(r, "--lease: must be longer than 0");
+        sv_invalid(r, "--lease: must be longer than 0");
         return;
     }
     if (!client) {
         arc4random_buf(&random, sizeof random);
         snprintf(name, sizeof name, "%016" PRIx64, random);
-        cmd_http_set_header(r, "Esdb-Client", client = name);
+        sv_set_header(r, "Esdb-Client", client = name);
     }
     r->type = types[form];
     t->client = client_number(r, client);
@@ -135,11 +134,11 @@ static bool parse_positions(struct http_request *r, struct http_buffer *position
     const char *value;
     uint64_t position;
 
-    for (size_t at = 0; (value = cmd_http_next_parameter(r, "position", &at)) != NULL;)
+    for (size_t at = 0; (value = sv_next_parameter(r, "position", &at)) != NULL;)
         for (const char *rest = value;; rest++) {
-            if (!(rest = cmd_http_parse_digits(rest, 10, &position)) || (*rest != ',' && *rest != '\0'))
-                return cmd_http_invalid(r, "'%s' is not a POSITION", value);
-            cmd_http_add(positions, (const char *)&position, sizeof position);
+            if (!(rest = sv_parse_digits(rest, 10, &position)) || (*rest != ',' && *rest != '\0'))
+                return sv_invalid(r, "'%s' is not a POSITION", value);
+            sv_add(positions, (const char *)&position, sizeof position);
             if (*rest == '\0')
                 break;
         }
@@ -148,24 +147,23 @@ static bool parse_positions(struct http_request *r, struct http_buffer *position
 
 static void give_all(struct http_request *r, struct es_answers *a, const uint64_t *positions, size_t count,
                      enum esdb_handled said) {
-    uint64_t client = client_number(r, cmd_http_parameter(r, "client"));
-    const char *reason = cmd_http_parameter(r, "reason");
+    uint64_t client = client_number(r, sv_parameter(r, "client"));
+    const char *reason = sv_parameter(r, "reason");
     struct esdb_error err = {0};
     size_t lost = 0;
     int rc = 0;
 
     for (size_t i = 0; i < count && rc >= 0; i++)
         if ((rc = es_answers_give(a, client, positions[i], said, reason, &err)) == ESDB_END && said != ESDB_FAILED)
-            cmd_http_printf(&r->members, "%s%" PRIu64, lost++ ? "," : ",\"positions\":[", positions[i]);
-    cmd_http_text(&r->members, lost > 0 ? "]" : "");
+            sv_printf(&r->members, "%s%" PRIu64, lost++ ? "," : ",\"positions\":[", positions[i]);
+    sv_text(&r->members, lost > 0 ? "]" : "");
     if (rc < 0 || (rc = es_answers_save(a, &err)) != 0)
         fail(r, rc, &err);
     else if (lost > 0)
-        cmd_http_problem(
-            r, 409, 3,
-            "%s: %zu of the events will be delivered again: the lease has expired, or an earlier event of the "
-            "stream has failed",
-            r->names[0], lost);
+        sv_problem(r, 409, 3,
+                   "%s: %zu of the events will be delivered again: the lease has expired, or an earlier event of the "
+                   "stream has failed",
+                   r->names[0], lost);
 }
 
 static void answer(struct http_request *r) {
@@ -173,12 +171,12 @@ static void answer(struct http_request *r) {
     struct http_buffer positions = {0};
     struct es_answers *a;
 
-    if (parse_positions(r, &positions) && (a = cmd_http_hold(r)) != NULL)
+    if (parse_positions(r, &positions) && (a = sv_hold(r)) != NULL)
         give_all(r, a, (const void *)positions.at, positions.len / sizeof(uint64_t),
                  strcmp(verb, "ack") == 0    ? ESDB_HANDLED
                  : strcmp(verb, "park") == 0 ? ESDB_REFUSED
                                              : ESDB_FAILED);
-    cmd_http_release_buffer(&positions);
+    sv_release_buffer(&positions);
 }
 
 static void begin_answer(struct http_request *r) {
@@ -189,8 +187,8 @@ static void renew(struct http_request *r) {
     uint64_t lease_ms = LEASE_MS;
     struct es_answers *a;
 
-    if (cmd_http_milliseconds(r, "lease", LEASE_MAX_MS, &lease_ms) && (a = cmd_http_hold(r)) != NULL)
-        esdb_consumer_lease(es_answers_consumer(a), client_number(r, cmd_http_parameter(r, "client")), lease_ms);
+    if (sv_milliseconds(r, "lease", LEASE_MAX_MS, &lease_ms) && (a = sv_hold(r)) != NULL)
+        esdb_consumer_lease(es_answers_consumer(a), client_number(r, sv_parameter(r, "client")), lease_ms);
 }
 
 static void begin_renewal(struct http_request *r) {
@@ -210,7 +208,7 @@ static int find_start(esdb *db, const struct http_from *from, uint64_t *out, str
 static int adapt(struct http_request *r, esdb_subscription *s, const struct esdb_query *q, uint64_t start,
                  struct esdb_error *err) {
     struct esdb_subscription_info info;
-    bool differs, seeks = cmd_http_parameter(r, "from");
+    bool differs, seeks = sv_parameter(r, "from");
     char *json;
     int rc;
 
@@ -218,10 +216,10 @@ static int adapt(struct http_request *r, esdb_subscription *s, const struct esdb
         return rc;
     differs = strlen(json) != info.selector.len || memcmp(json, info.selector.at, info.selector.len) != 0;
     free(json);
-    if (!cmd_http_parameter(r, "change"))
+    if (!sv_parameter(r, "change"))
         return differs ? ESDB_END : 0;
     if (differs || seeks)
-        cmd_http_let_go(r);
+        sv_let_go(r);
     if (differs)
         rc = esdb_subscription_change(s, q, 0, err);
     return rc == 0 && seeks ? esdb_subscription_seek(s, start, 0, err) : rc;
@@ -243,25 +241,25 @@ static void define(struct http_request *r, const struct esdb_query *q, const str
         rc = adapt(r, s, q, start, &err);
     esdb_subscription_close(s);
     if (rc == ESDB_END)
-        cmd_http_problem(r, 409, 2, "%s: exists with a different selector; --change replaces it", r->names[0]);
+        sv_problem(r, 409, 2, "%s: exists with a different selector; --change replaces it", r->names[0]);
     else if (rc != 0)
-        cmd_http_fail(r, rc, &err);
+        sv_fail(r, rc, &err);
     else if (cmd_names_absent_link_stream(r->db, q, warning))
-        cmd_http_warn(r, warning);
+        sv_warn(r, warning);
 }
 
 static void create(struct http_request *r) {
-    const char *refused = cmd_http_tool_parameter(r, "select");
+    const char *refused = sv_tool_parameter(r, "select");
     struct http_query query = {0};
     struct http_from from = {0};
     bool exists;
 
     if (refused)
-        cmd_http_invalid(r, "%s cannot be used for a subscription over HTTP", refused);
-    else if (cmd_http_parse_query(r, NULL, &query) && cmd_http_parse_from(r, &from) && cmd_http_join_link(r, &query) &&
-             cmd_http_allow_query(r, ESDB_STREAM_READ, &query.q) && cmd_http_allow_selector(r, &exists))
+        sv_invalid(r, "%s cannot be used for a subscription over HTTP", refused);
+    else if (sv_parse_query(r, NULL, &query) && sv_parse_from(r, &from) && sv_join_link(r, &query) &&
+             sv_allow_query(r, ESDB_STREAM_READ, &query.q) && sv_allow_selector(r, &exists))
         define(r, &query.q, &from, exists);
-    cmd_http_release_query(&query);
+    sv_release_query(&query);
 }
 
 static void begin_creation(struct http_request *r) {
@@ -271,8 +269,8 @@ static void begin_creation(struct http_request *r) {
 /* ---- by esdb-sub and esdb-fold ---- */
 
 static void let_go_and_run(struct http_request *r) {
-    cmd_http_let_go(r);
-    cmd_http_run_tool(r);
+    sv_let_go(r);
+    sv_run_tool(r);
 }
 
 static void change_by_tool(struct http_request *r) {
@@ -280,25 +278,25 @@ static void change_by_tool(struct http_request *r) {
 }
 
 static void check_and_run(struct http_request *r) {
-    if (cmd_http_allow_selector(r, NULL) && cmd_http_allow_parked(r))
-        cmd_http_run_tool(r);
+    if (sv_allow_selector(r, NULL) && sv_allow_parked(r))
+        sv_run_tool(r);
 }
 
 static void show_by_tool(struct http_request *r) {
-    cmd_http_work(r, check_and_run);
+    sv_work(r, check_and_run);
 }
 
 /* Without streams in the request, the recorded ones are folded. */
 static void project(struct http_request *r) {
-    bool exists, names = cmd_http_parameter(r, "stream") || cmd_http_parameter(r, "all") ||
-                         cmd_http_parameter(r, "id") || cmd_http_parameter(r, "link");
+    bool exists,
+        names = sv_parameter(r, "stream") || sv_parameter(r, "all") || sv_parameter(r, "id") || sv_parameter(r, "link");
 
-    if (cmd_http_allow_selector(r, &exists) && ((exists && !names) || cmd_http_allow_named(r, ESDB_STREAM_READ)))
-        cmd_http_run_tool(r);
+    if (sv_allow_selector(r, &exists) && ((exists && !names) || sv_allow_named(r, ESDB_STREAM_READ)))
+        sv_run_tool(r);
 }
 
 static void begin_projection(struct http_request *r) {
-    cmd_http_work(r, project);
+    sv_work(r, project);
 }
 
 static const struct http_parameter starting[] = {
@@ -342,9 +340,9 @@ static const struct http_parameter anew[] = {{"change", NULL, "begin again, with
 #define CONSUME ESDB_SUBSCRIPTION_CONSUME, HTTP_ON_SUBSCRIPTION
 #define MANAGE ESDB_SUBSCRIPTION_MANAGE, HTTP_ON_SUBSCRIPTION
 
-const struct http_route cmd_http_subscription_routes[] = {
+const struct http_route sv_subscription_routes[] = {
     {"PUT", "/subscriptions/{name}", "createSubscription", "Create a subscription, unless it exists", MANAGE,
-     begin_creation, .parameters = {cmd_http_stream_parameters, cmd_http_filter_parameters, starting}},
+     begin_creation, .parameters = {sv_stream_parameters, sv_filter_parameters, starting}},
     {"POST", "/subscriptions/{name}/take", "takeEvents", "Take events of a subscription", CONSUME, begin_taking,
      .parameters = {taking}, .exposes = "Esdb-Client", .gives = HTTP_LINES, .negotiates = true},
     {"POST", "/subscriptions/{name}/ack", "acknowledgeEvents", "Acknowledge events, in any order", CONSUME,
@@ -357,13 +355,13 @@ const struct http_route cmd_http_subscription_routes[] = {
     {"POST", "/subscriptions/{name}/lease", "renewLease", "Extend or end the lease of a client's events", CONSUME,
      begin_renewal, .parameters = {holder, leasing}},
 
-    {"GET", "/subscriptions", "listSubscriptions", "List subscriptions", READ, cmd_http_run_tool,
-     .tool = "esdb-sub list", .parameters = {nonempty}, .gives = HTTP_LINES},
-    {"GET", "/lag", "getLags", "Get the lag of all subscriptions", READ, cmd_http_run_tool, .tool = "esdb-sub lag",
+    {"GET", "/subscriptions", "listSubscriptions", "List subscriptions", READ, sv_run_tool, .tool = "esdb-sub list",
+     .parameters = {nonempty}, .gives = HTTP_LINES},
+    {"GET", "/lag", "getLags", "Get the lag of all subscriptions", READ, sv_run_tool, .tool = "esdb-sub lag",
      .parameters = {lagging}, .gives = HTTP_LINES},
-    {"GET", "/subscriptions/{name}", "describeSubscription", "Describe a subscription", READ, cmd_http_run_tool,
+    {"GET", "/subscriptions/{name}", "describeSubscription", "Describe a subscription", READ, sv_run_tool,
      .tool = "esdb-sub info", .gives = HTTP_JSON},
-    {"GET", "/subscriptions/{name}/lag", "getLag", "Get the lag of a subscription", READ, cmd_http_run_tool,
+    {"GET", "/subscriptions/{name}/lag", "getLag", "Get the lag of a subscription", READ, sv_run_tool,
      .tool = "esdb-sub lag", .parameters = {lagging}, .gives = HTTP_JSON},
     {"DELETE", "/subscriptions/{name}", "removeSubscription", "Remove a subscription", MANAGE, change_by_tool,
      .tool = "esdb-sub remove --json", .parameters = {forcing}, .gives = HTTP_JSON},
@@ -376,12 +374,11 @@ const struct http_route cmd_http_subscription_routes[] = {
     {"GET", "/subscriptions/{name}/parked/show", "showParked", "List parked events with their content", READ,
      show_by_tool, .tool = "esdb-sub parked show", .parameters = {parked, nonempty}, .gives = HTTP_LINES},
     {"POST", "/subscriptions/{name}/parked/retry", "retryParked", "Have parked events delivered again", MANAGE,
-     cmd_http_run_tool, .tool = "esdb-sub parked retry --json", .parameters = {parked, every}, .gives = HTTP_LINES},
-    {"POST", "/subscriptions/{name}/parked/drop", "dropParked", "Give up parked events", MANAGE, cmd_http_run_tool,
+     sv_run_tool, .tool = "esdb-sub parked retry --json", .parameters = {parked, every}, .gives = HTTP_LINES},
+    {"POST", "/subscriptions/{name}/parked/drop", "dropParked", "Give up parked events", MANAGE, sv_run_tool,
      .tool = "esdb-sub parked drop --json", .parameters = {parked, every}, .gives = HTTP_LINES},
     {"POST", "/projections/{name}", "project", "Continue a projection and get its state", MANAGE, begin_projection,
-     .tool = "esdb-fold --name=",
-     .parameters = {cmd_http_stream_parameters, cmd_http_filter_parameters, cmd_http_fold_parameters, anew},
+     .tool = "esdb-fold --name=", .parameters = {sv_stream_parameters, sv_filter_parameters, sv_fold_parameters, anew},
      .gives = HTTP_JSON},
     {0},
 };

@@ -34,18 +34,18 @@ static const struct http_parameter policy[] = {
 };
 
 static bool check_deletion(struct http_request *r, const struct http_expected *x) {
-    const char *confirm = cmd_http_parameter(r, "confirm"), *stream = r->names[0];
-    bool hard = cmd_http_parameter(r, "hard");
+    const char *confirm = sv_parameter(r, "confirm"), *stream = r->names[0];
+    bool hard = sv_parameter(r, "hard");
 
     if (x->count > 1 || (x->count == 1 && x->list->stream_id.at != stream))
-        return cmd_http_invalid(r, "--expect: only the version of the stream itself can be expected");
+        return sv_invalid(r, "--expect: only the version of the stream itself can be expected");
     if (hard && !confirm)
-        return cmd_http_invalid(r, "--hard is permanent and requires --confirm=%s", stream);
+        return sv_invalid(r, "--hard is permanent and requires --confirm=%s", stream);
     if (confirm && !hard)
-        return cmd_http_invalid(r, "--confirm requires --hard");
+        return sv_invalid(r, "--confirm requires --hard");
     if (confirm && strcmp(confirm, stream) != 0)
-        return cmd_http_invalid(r, "--confirm=%s does not match STREAM %s: nothing was deleted", confirm, stream);
-    return cmd_http_check_mark(r, &x->mark);
+        return sv_invalid(r, "--confirm=%s does not match STREAM %s: nothing was deleted", confirm, stream);
+    return sv_check_mark(r, &x->mark);
 }
 
 /* Not by the tool, which could neither check an ETag nor report both versions of a conflict. */
@@ -54,20 +54,20 @@ static void delete_now(struct http_request *r) {
     struct esdb_error err = {0};
     int rc;
 
-    if (cmd_http_parse_expected(r, &x) && check_deletion(r, &x) &&
+    if (sv_parse_expected(r, &x) && check_deletion(r, &x) &&
         (rc = esdb_stream_delete(r->db, cmd_text(r->names[0]), x.count > 0 ? x.list->expected : ESDB_ANY,
-                                 cmd_http_parameter(r, "hard"), NULL, &err)) != 0)
-        cmd_http_fail(r, rc, &err);
+                                 sv_parameter(r, "hard"), NULL, &err)) != 0)
+        sv_fail(r, rc, &err);
     free(x.list);
 }
 
 static void delete_stream(struct http_request *r) {
-    cmd_http_work(r, delete_now);
+    sv_work(r, delete_now);
 }
 
 /* ---- states and snapshots ---- */
 
-const struct http_parameter cmd_http_fold_parameters[] = {
+const struct http_parameter sv_fold_parameters[] = {
     {"reduce", "PROGRAM", "a jq program: . is the state, $event the event", 0},
     {"sum", "PATH", "the sum of the numbers there", 0},
     {"count", "EXPR", "the number of events for which this jq expression is true", 0},
@@ -111,18 +111,17 @@ static const struct http_parameter snapshot[] = {
 static const struct http_parameter pruning[] = {{"keep", "N", "number of snapshots to keep", HTTP_REQUIRED}, {0}};
 
 static void fold(struct http_request *r) {
-    if (cmd_http_parameter(r, "per-stream") && !r->names[0])
+    if (sv_parameter(r, "per-stream") && !r->names[0])
         r->type = HTTP_LINES;
-    if (!cmd_http_parameter(r, "save-snapshot") ||
-        (r->names[0] ? cmd_http_allow(r, ESDB_SNAPSHOT_WRITE, cmd_text(r->names[0]))
-                     : cmd_http_allow_named(r, ESDB_SNAPSHOT_WRITE)))
-        cmd_http_see_and_run(r);
+    if (!sv_parameter(r, "save-snapshot") || (r->names[0] ? sv_allow(r, ESDB_SNAPSHOT_WRITE, cmd_text(r->names[0]))
+                                                          : sv_allow_named(r, ESDB_SNAPSHOT_WRITE)))
+        sv_see_and_run(r);
 }
 
 static void load_snapshot(struct http_request *r) {
-    if (cmd_http_parameter(r, "json"))
+    if (sv_parameter(r, "json"))
         r->type = HTTP_JSON;
-    cmd_http_run_tool(r);
+    sv_run_tool(r);
 }
 
 /* ---- traces: links lead anywhere, so they need a grant for all streams ---- */
@@ -138,65 +137,63 @@ static const struct http_parameter most[] = {{"max", "N", "fail if more than N e
 static const struct http_parameter by[] = {{"by", "WHAT", "the kind of id: event or correlation", 0}, {0}};
 static const struct http_parameter indirect[] = {{"all", NULL, "include indirect effects", 0}, {0}};
 
-#define TRACE_EVENTS(command, id, summary, ...)                                                                    \
-    {                                                                                                              \
-        "GET", "/traces/" command "/{id}", id, summary, ESDB_STREAM_READ, HTTP_ON_STREAMS, cmd_http_print_by_tool, \
-            .tool = "esdb-trace " command, .parameters = {events, cmd_http_output_parameters, __VA_ARGS__},        \
-            .gives = HTTP_LINES                                                                                    \
+#define TRACE_EVENTS(command, id, summary, ...)                                                              \
+    {                                                                                                        \
+        "GET", "/traces/" command "/{id}", id, summary, ESDB_STREAM_READ, HTTP_ON_STREAMS, sv_print_by_tool, \
+            .tool = "esdb-trace " command, .parameters = {events, sv_output_parameters, __VA_ARGS__},        \
+            .gives = HTTP_LINES                                                                              \
     }
-#define TRACE_GRAPH(command, options, id, summary, type)                                                      \
-    {                                                                                                         \
-        "GET", "/traces/" command "/{id}", id, summary, ESDB_STREAM_READ, HTTP_ON_STREAMS, cmd_http_run_tool, \
-            .tool = "esdb-trace " command options, .parameters = {by, most}, .gives = type                    \
+#define TRACE_GRAPH(command, options, id, summary, type)                                                \
+    {                                                                                                   \
+        "GET", "/traces/" command "/{id}", id, summary, ESDB_STREAM_READ, HTTP_ON_STREAMS, sv_run_tool, \
+            .tool = "esdb-trace " command options, .parameters = {by, most}, .gives = type              \
     }
 
-const struct http_route cmd_http_tool_routes[] = {
-    {"GET", "/streams", "listStreams", "List streams", ESDB_STREAM_READ, HTTP_ON_STREAMS, cmd_http_run_tool,
+const struct http_route sv_tool_routes[] = {
+    {"GET", "/streams", "listStreams", "List streams", ESDB_STREAM_READ, HTTP_ON_STREAMS, sv_run_tool,
      .tool = "esdb-stream list", .parameters = {listing, fresh}, .gives = HTTP_LINES},
     {"GET", "/streams/{stream}/info", "describeStream", "Describe a stream", ESDB_STREAM_READ, HTTP_ON_STREAM,
-     cmd_http_run_tool, .tool = "esdb-stream info", .parameters = {fresh}, .gives = HTTP_JSON},
+     sv_run_tool, .tool = "esdb-stream info", .parameters = {fresh}, .gives = HTTP_JSON},
     {"GET", "/streams/{stream}/version", "getVersion", "Get the version of a stream", ESDB_STREAM_READ, HTTP_ON_STREAM,
-     cmd_http_run_tool, .tool = "esdb-stream version", .parameters = {version, fresh}, .gives = HTTP_JSON},
+     sv_run_tool, .tool = "esdb-stream version", .parameters = {version, fresh}, .gives = HTTP_JSON},
     {"DELETE", "/streams/{stream}", "deleteStream", "Delete a stream", ESDB_STREAM_DELETE, HTTP_ON_STREAM,
      delete_stream, .parameters = {deletion}, .headers = (const char *const[]){"If-Match", "If-None-Match", NULL}},
     {"POST", "/streams/{stream}/undelete", "undeleteStream", "Undo the deletion of a stream", ESDB_STREAM_DELETE,
-     HTTP_ON_STREAM, cmd_http_run_tool, .tool = "esdb-stream undelete"},
+     HTTP_ON_STREAM, sv_run_tool, .tool = "esdb-stream undelete"},
     {"POST", "/streams/{stream}/truncate", "truncateStream", "Hide the older events of a stream permanently",
-     ESDB_STREAM_DELETE, HTTP_ON_STREAM, cmd_http_run_tool, .tool = "esdb-stream truncate", .parameters = {truncation}},
-    {"GET", "/policies", "listPolicies", "List retention policies", ESDB_STREAM_READ, HTTP_ON_STREAMS,
-     cmd_http_run_tool, .tool = "esdb-stream set", .gives = HTTP_LINES},
+     ESDB_STREAM_DELETE, HTTP_ON_STREAM, sv_run_tool, .tool = "esdb-stream truncate", .parameters = {truncation}},
+    {"GET", "/policies", "listPolicies", "List retention policies", ESDB_STREAM_READ, HTTP_ON_STREAMS, sv_run_tool,
+     .tool = "esdb-stream set", .gives = HTTP_LINES},
     {"PUT", "/policies/{pattern}", "setPolicy", "Set the retention policy of streams", ESDB_STREAM_DELETE,
-     HTTP_ON_PATTERN, cmd_http_run_tool, .tool = "esdb-stream set", .parameters = {policy}},
+     HTTP_ON_PATTERN, sv_run_tool, .tool = "esdb-stream set", .parameters = {policy}},
 
     {"GET", "/state/{stream}", "foldStream", "Fold a stream into its state", ESDB_STREAM_READ, HTTP_ON_STREAM, fold,
      .tool = "esdb-fold --literal",
-     .parameters = {cmd_http_fold_parameters, folding, cmd_http_filter_parameters, cmd_http_time_parameters,
-                    cmd_http_seen_parameters},
+     .parameters = {sv_fold_parameters, folding, sv_filter_parameters, sv_time_parameters, sv_seen_parameters},
      .exposes = HTTP_SEEN, .gives = HTTP_JSON},
     {"POST", "/state/{stream}", "saveState", "Fold a stream and save its state as a snapshot", ESDB_STREAM_READ,
-     HTTP_ON_STREAM, fold, .tool = "esdb-fold --literal", .parameters = {saving, cmd_http_fold_parameters, folding},
+     HTTP_ON_STREAM, fold, .tool = "esdb-fold --literal", .parameters = {saving, sv_fold_parameters, folding},
      .gives = HTTP_JSON},
     {"GET", "/state", "foldStreams", "Fold several streams, or all", ESDB_STREAM_READ, HTTP_ON_STREAMS, fold,
      .tool = "esdb-fold",
-     .parameters = {cmd_http_stream_parameters, cmd_http_fold_parameters, folding, cmd_http_filter_parameters,
-                    cmd_http_time_parameters, cmd_http_seen_parameters},
+     .parameters = {sv_stream_parameters, sv_fold_parameters, folding, sv_filter_parameters, sv_time_parameters,
+                    sv_seen_parameters},
      .exposes = HTTP_SEEN, .gives = HTTP_JSON, .negotiates = true},
     {"POST", "/state", "saveStates", "Fold several streams and save their states as snapshots", ESDB_STREAM_READ,
      HTTP_ON_STREAMS, fold, .tool = "esdb-fold",
-     .parameters = {saving, cmd_http_stream_parameters, cmd_http_fold_parameters, folding}, .gives = HTTP_JSON,
-     .negotiates = true},
+     .parameters = {saving, sv_stream_parameters, sv_fold_parameters, folding}, .gives = HTTP_JSON, .negotiates = true},
 
     {"GET", "/snapshots/{stream}", "loadSnapshot", "Load a snapshot of a stream", ESDB_SNAPSHOT_READ, HTTP_ON_STREAM,
      load_snapshot, .tool = "esdb-snapshot load", .parameters = {at, loading, as_of},
      .gives = "application/octet-stream", .negotiates = true},
     {"PUT", "/snapshots/{stream}", "saveSnapshot", "Save a snapshot of a stream", ESDB_SNAPSHOT_WRITE, HTTP_ON_STREAM,
-     cmd_http_run_tool, .tool = "esdb-snapshot save", .parameters = {snapshot}, .takes = HTTP_JSON, .gives = HTTP_JSON},
+     sv_run_tool, .tool = "esdb-snapshot save", .parameters = {snapshot}, .takes = HTTP_JSON, .gives = HTTP_JSON},
     {"DELETE", "/snapshots/{stream}", "deleteSnapshots", "Delete snapshots of a stream", ESDB_SNAPSHOT_WRITE,
-     HTTP_ON_STREAM, cmd_http_run_tool, .tool = "esdb-snapshot delete", .parameters = {at}, .gives = HTTP_JSON},
+     HTTP_ON_STREAM, sv_run_tool, .tool = "esdb-snapshot delete", .parameters = {at}, .gives = HTTP_JSON},
     {"GET", "/snapshots/{stream}/list", "listSnapshots", "List the snapshots of a stream", ESDB_SNAPSHOT_READ,
-     HTTP_ON_STREAM, cmd_http_run_tool, .tool = "esdb-snapshot list", .parameters = {as_of}, .gives = HTTP_LINES},
+     HTTP_ON_STREAM, sv_run_tool, .tool = "esdb-snapshot list", .parameters = {as_of}, .gives = HTTP_LINES},
     {"POST", "/snapshots/{stream}/prune", "pruneSnapshots", "Delete all but the newest snapshots of a stream",
-     ESDB_SNAPSHOT_WRITE, HTTP_ON_STREAM, cmd_http_run_tool, .tool = "esdb-snapshot prune", .parameters = {pruning},
+     ESDB_SNAPSHOT_WRITE, HTTP_ON_STREAM, sv_run_tool, .tool = "esdb-snapshot prune", .parameters = {pruning},
      .gives = HTTP_JSON},
 
     TRACE_EVENTS("effects", "traceEffects", "Events that an event caused", indirect, most),
@@ -209,8 +206,8 @@ const struct http_route cmd_http_tool_routes[] = {
     TRACE_EVENTS("roots", "traceRoots", "The events of a graph that have no cause", by, most),
     TRACE_EVENTS("leaves", "traceLeaves", "The events of a graph that have no effect", by, most),
     {"GET", "/traces/path/{id}/{to}", "tracePath", "The events from a cause to an effect", ESDB_STREAM_READ,
-     HTTP_ON_STREAMS, cmd_http_print_by_tool, .tool = "esdb-trace path",
-     .parameters = {events, cmd_http_output_parameters, most}, .gives = HTTP_LINES},
+     HTTP_ON_STREAMS, sv_print_by_tool, .tool = "esdb-trace path", .parameters = {events, sv_output_parameters, most},
+     .gives = HTTP_LINES},
     TRACE_GRAPH("graph", "", "traceGraph", "The graph of an event or a correlation", HTTP_JSON),
     TRACE_GRAPH("stats", " --json", "traceStats", "The size and depth of a graph", HTTP_JSON),
     TRACE_GRAPH("dot", "", "traceDot", "A graph for Graphviz", "text/vnd.graphviz"),

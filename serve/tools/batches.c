@@ -1,21 +1,21 @@
 /* batches.c: what esdb-append needs of a store at an address. See cmd/append/append_remote.c. */
 #include <inttypes.h>
 
-#include "serve/http/marks.h"
-#include "serve/rest/seen.h"
-#include "serve/http/server.h"
 #include "cmd/remote/served.h"
-#include "format/text/json_path.h"
 #include "format/system_streams.h"
+#include "format/text/json_path.h"
 #include "libcore/append/append_wire.h"
 #include "libcore/import/rejected.h"
 #include "libcore/import/remote_store.h"
+#include "serve/http/marks.h"
+#include "serve/http/server.h"
+#include "serve/rest/seen.h"
 
 #define TIMEOUT_MAX_MS HTTP_WAIT_MAX_MS
 
 struct submission {
     esdb_batch *batch;
-    bool has_seen_system; /* see cmd_http_expect_seen() */
+    bool has_seen_system; /* see sv_expect_seen() */
 };
 
 /* ---- appending ---- */
@@ -30,10 +30,10 @@ static void release(struct http_request *r) {
 static int add_invalid(void *context, uint32_t index, const struct esdb_error *why) {
     struct http_buffer record = {0};
 
-    cmd_record_add_number(&record, index);
-    cmd_record_add_text(&record, cmd_text(why->text));
-    cmd_packet_add(context, BATCH_INVALID, cmd_text_of(&record));
-    cmd_http_release_buffer(&record);
+    sv_record_add_number(&record, index);
+    sv_record_add_text(&record, cmd_text(why->text));
+    sv_packet_add(context, BATCH_INVALID, sv_text_of(&record));
+    sv_release_buffer(&record);
     return 0;
 }
 
@@ -41,8 +41,8 @@ static void add_bookmark(struct http_request *r, uint64_t position) {
     struct esdb_bookmark b;
     char text[ESDB_BOOKMARK_SIZE];
 
-    cmd_http_make_bookmark(r->db, position, &b);
-    cmd_packet_add(&r->out, BATCH_BOOKMARK, (struct esdb_text){text, esdb_bookmark_print(&b, text)});
+    sv_make_bookmark(r->db, position, &b);
+    sv_packet_add(&r->out, BATCH_BOOKMARK, (struct esdb_text){text, esdb_bookmark_print(&b, text)});
 }
 
 static void answer(struct http_request *r) {
@@ -51,52 +51,51 @@ static void answer(struct http_request *r) {
     struct es_buffer wire = {0};
 
     for (size_t i = 0; a->rc == 0 && i < a->receipt.stream_count; i++)
-        if (a->receipt.existed && !cmd_http_may(r, ESDB_STREAM_APPEND, a->receipt.streams[i].stream_id)) {
-            cmd_http_problem(r, 409, 3, "--source: events with these ids exist in another stream");
+        if (a->receipt.existed && !sv_may(r, ESDB_STREAM_APPEND, a->receipt.streams[i].stream_id)) {
+            sv_problem(r, 409, 3, "--source: events with these ids exist in another stream");
             return;
         }
     if (a->rc == 0 && a->receipt.count > 0)
         add_bookmark(r, a->receipt.last_position + 1);
     if (a->rc == ESDB_EINVALID)
         es_rejected_each(r->db, s->batch, add_invalid, &r->out);
-    if (a->rc == ESDB_ECONFLICT && s->has_seen_system && *cmd_http_client(r) &&
+    if (a->rc == ESDB_ECONFLICT && s->has_seen_system && *sv_client(r) &&
         strcmp(a->err.stream_id, ESDB_SEEN_STREAM) == 0)
         snprintf(a->err.text, sizeof a->err.text, HTTP_SEEN_CONFLICT);
-    cmd_replace_path(a->err.text, sizeof a->err.text, r->store->path, cmd_http_parameter(r, "address"));
+    cmd_replace_path(a->err.text, sizeof a->err.text, r->store->path, sv_parameter(r, "address"));
     if (es_answer_encode(0, a->rc, &a->receipt, &a->err, &wire) == 0)
-        cmd_packet_add(&r->out, BATCH_ANSWER, (struct esdb_text){(char *)wire.at, wire.len});
+        sv_packet_add(&r->out, BATCH_ANSWER, (struct esdb_text){(char *)wire.at, wire.len});
     else
-        cmd_http_problem(r, 504, 10, "out of memory");
+        sv_problem(r, 504, 10, "out of memory");
     es_buffer_release(&wire);
 }
 
 static bool refuse_history(struct http_request *r, int rc, uint64_t position, const struct esdb_error *err) {
     if (rc != ESDB_EHISTORY)
-        return cmd_http_fail(r, rc, err);
-    return cmd_http_problem(r, 409, esdb_exit_status(rc),
-                            "the event that was written at position %" PRIu64
-                            " is missing; the store may have been restored from an older copy",
-                            position);
+        return sv_fail(r, rc, err);
+    return sv_problem(r, 409, esdb_exit_status(rc),
+                      "the event that was written at position %" PRIu64
+                      " is missing; the store may have been restored from an older copy",
+                      position);
 }
 
 /* Checks that the store has the last event that was acknowledged to the client. */
 static bool check_history(struct http_request *r) {
-    const char *text = cmd_http_parameter(r, "bookmark");
+    const char *text = sv_parameter(r, "bookmark");
     uint64_t position = 0, epoch_us = 0;
     struct esdb_error err = {0};
     struct esdb_bookmark b;
     int rc = 0;
 
-    if (!cmd_http_number(r, "after", 0, INT64_MAX, &position) ||
-        !cmd_http_number(r, "after-time", 1, INT64_MAX, &epoch_us))
+    if (!sv_number(r, "after", 0, INT64_MAX, &position) || !sv_number(r, "after-time", 1, INT64_MAX, &epoch_us))
         return false;
     if (epoch_us != 0)
-        rc = cmd_http_check_released_receipt(r->db, position, epoch_us, &err);
+        rc = sv_check_released_receipt(r->db, position, epoch_us, &err);
     if (rc != 0 || !text)
         return rc == 0 || refuse_history(r, rc, position, &err);
     rc = esdb_bookmark_parse(cmd_text(text), &b, &err);
     if (rc != 0)
-        return cmd_http_fail(r, rc, &err);
+        return sv_fail(r, rc, &err);
     rc = esdb_bookmark_check(r->db, &b, &err);
     return rc == 0 || refuse_history(r, rc, b.position > 0 ? b.position - 1 : 0, &err);
 }
@@ -113,14 +112,14 @@ static bool allow_batch(struct http_request *r, struct submission *s) {
         const struct es_batch_stream *stream = es_batch_stream_at(b, i);
         struct esdb_text name = es_batch_name(b, stream);
 
-        is_allowed = cmd_http_may(r, ESDB_STREAM_APPEND, name) ||
-                     cmd_http_allow(r, stream->events > 0 ? ESDB_STREAM_APPEND : ESDB_STREAM_READ, name);
+        is_allowed = sv_may(r, ESDB_STREAM_APPEND, name) ||
+                     sv_allow(r, stream->events > 0 ? ESDB_STREAM_APPEND : ESDB_STREAM_READ, name);
     }
     for (uint32_t i = 0; is_allowed && i < esdb_batch_count(b); i++)
         if (es_batch_event_at(b, i)->epoch_us != 0)
-            is_allowed = cmd_http_problem(r, 403, 7, "the times of events cannot be set over HTTP");
-    is_allowed = is_allowed &&
-                 cmd_http_expect_conditions(r, b, (struct esdb_text){(char *)seen.at, seen.len}, &s->has_seen_system);
+            is_allowed = sv_problem(r, 403, 7, "the times of events cannot be set over HTTP");
+    is_allowed =
+        is_allowed && sv_expect_conditions(r, b, (struct esdb_text){(char *)seen.at, seen.len}, &s->has_seen_system);
     es_buffer_release(&seen);
     return is_allowed;
 }
@@ -134,23 +133,23 @@ static void decode(struct http_request *r) {
     r->release = release;
     if (rc == 0)
         rc = es_append_decode((unsigned char *)r->body.at, r->body.len, &request, s->batch, &err);
-    cmd_http_release_buffer(&r->body);
+    sv_release_buffer(&r->body);
     if (rc != 0)
-        cmd_http_fail(r, rc, &err);
+        sv_fail(r, rc, &err);
     else if (allow_batch(r, s) && check_history(r))
-        cmd_http_append(r, s->batch,
-                        (request.flags & (ESDB_IDEMPOTENT | ESDB_IDEMPOTENT_ANYWHERE)) |
-                            (cmd_http_parameter(r, "by-source") ? ESDB_BY_SOURCE : 0) |
-                            (cmd_http_parameter(r, "check") ? HTTP_CHECK_ALL : 0),
-                        request.timeout_ms < TIMEOUT_MAX_MS ? (int)request.timeout_ms : TIMEOUT_MAX_MS, answer);
+        sv_append(r, s->batch,
+                  (request.flags & (ESDB_IDEMPOTENT | ESDB_IDEMPOTENT_ANYWHERE)) |
+                      (sv_parameter(r, "by-source") ? ESDB_BY_SOURCE : 0) |
+                      (sv_parameter(r, "check") ? HTTP_CHECK_ALL : 0),
+                  request.timeout_ms < TIMEOUT_MAX_MS ? (int)request.timeout_ms : TIMEOUT_MAX_MS, answer);
 }
 
 static void receive(struct http_request *r) {
-    cmd_http_work(r, decode);
+    sv_work(r, decode);
 }
 
 static void begin_append(struct http_request *r) {
-    cmd_http_read_body(r, receive);
+    sv_read_body(r, receive);
 }
 
 /* ---- looking up a cause or a source ---- */
@@ -158,13 +157,13 @@ static void begin_append(struct http_request *r) {
 /* Answers with an object that has only the member `key` of the event's metadata, or with null. An event that the client may
  * not see does not exist for it. It may know the fingerprints of what it may append, and of removed events. */
 static void find(struct http_request *r) {
-    struct esdb_text id = cmd_text(cmd_http_parameter(r, "id")), key = cmd_text(cmd_http_parameter(r, "key")), value;
+    struct esdb_text id = cmd_text(sv_parameter(r, "id")), key = cmd_text(sv_parameter(r, "key")), value;
     bool is_own = strcmp(key.at, ES_SOURCE_KEY) == 0;
     struct esdb_error err = {0};
     esdb_cursor *cursor = NULL;
     struct esdb_event e;
     struct esdb_query q;
-    int rc = cmd_http_parameter(r, "consistent") ? esdb_confirm(r->db, HTTP_LOCK_MS, &err) : 0;
+    int rc = sv_parameter(r, "consistent") ? esdb_confirm(r->db, HTTP_LOCK_MS, &err) : 0;
 
     esdb_query_init(&q);
     q.flags = is_own ? ESDB_ALL | ESDB_WITH_SYSTEM : ESDB_ALL;
@@ -173,24 +172,23 @@ static void find(struct http_request *r) {
     if (rc == 0)
         rc = esdb_cursor_open(r->db, &q, &cursor, &err);
     while (rc == 0 && (rc = esdb_cursor_next(cursor, &e, &err)) == 0)
-        if (cmd_http_may(r, ESDB_STREAM_READ, e.stream_id) ||
-            (is_own &&
-             (cmd_http_may(r, ESDB_STREAM_APPEND, e.stream_id) || fmt_text_is(e.stream_id, FMT_REMOVED_IDS_STREAM))))
+        if (sv_may(r, ESDB_STREAM_READ, e.stream_id) || (is_own && (sv_may(r, ESDB_STREAM_APPEND, e.stream_id) ||
+                                                                    fmt_text_is(e.stream_id, FMT_REMOVED_IDS_STREAM))))
             break;
     if (rc < 0) {
-        cmd_http_fail(r, rc, &err);
+        sv_fail(r, rc, &err);
     } else if (rc == 0 && e.metadata.at && fmt_json_member(e.metadata, key, &value)) {
-        cmd_http_text(&r->out, "{");
-        cmd_http_string(&r->out, key);
-        cmd_http_printf(&r->out, ":%.*s}", (int)value.len, value.at);
+        sv_text(&r->out, "{");
+        sv_string(&r->out, key);
+        sv_printf(&r->out, ":%.*s}", (int)value.len, value.at);
     } else {
-        cmd_http_text(&r->out, rc == 0 ? "{}" : "null");
+        sv_text(&r->out, rc == 0 ? "{}" : "null");
     }
     esdb_cursor_close(cursor);
 }
 
 static void begin_lookup(struct http_request *r) {
-    cmd_http_work(r, find);
+    sv_work(r, find);
 }
 
 static const struct http_parameter appending[] = {
@@ -210,7 +208,7 @@ static const struct http_parameter finding[] = {
     {0},
 };
 
-const struct http_route cmd_http_batch_routes[] = {
+const struct http_route sv_batch_routes[] = {
     {"POST", "/tools/esdb-append/batch", NULL, "For the tools: append a frame", ESDB_STREAM_APPEND, HTTP_ON_BODY,
      begin_append, .parameters = {appending}, .takes = CMD_PACKETS_TYPE, .gives = CMD_PACKETS_TYPE},
     {"GET", "/tools/esdb-append/metadata", NULL, "For the tools: look up a cause or a source", ESDB_STREAM_READ,

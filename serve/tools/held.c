@@ -9,7 +9,7 @@
 struct held {
     struct held *next;
     const struct http_store *store;
-    unsigned view; /* see cmd_http_view() */
+    unsigned view; /* see sv_view() */
     esdb *db;      /* its own, which outlives those of the worker */
     struct es_answers *answers;
     esdb_selector *selector;
@@ -27,7 +27,7 @@ static void let_go(struct held **link) {
     *link = h->next;
     es_answers_close(h->answers, NULL); /* every answer that was confirmed is durable already */
     esdb_selector_close(h->selector);
-    cmd_http_release_buffer(&h->parked);
+    sv_release_buffer(&h->parked);
     esdb_close(h->db);
     free(h);
 }
@@ -57,7 +57,7 @@ static struct held **find(const struct http_request *r) {
     return link;
 }
 
-void cmd_http_let_go(const struct http_request *r) {
+void sv_let_go(const struct http_request *r) {
     if (*find(r))
         let_go(find(r));
 }
@@ -92,15 +92,15 @@ static bool list_parked_streams(struct http_request *r, struct http_buffer *stre
 
         if ((rc = esdb_parked_get(r->db, name, &list[i], &p, &texts, &err)) != 0)
             continue;
-        cmd_http_add(&found, p.stream_id.at, p.stream_id.len);
-        cmd_http_add(&found, "", 1);
-        cmd_http_add(&found, (const char *)&p.version, sizeof p.version);
+        sv_add(&found, p.stream_id.at, p.stream_id.len);
+        sv_add(&found, "", 1);
+        sv_add(&found, (const char *)&p.version, sizeof p.version);
         free(texts);
     }
     free(list);
-    cmd_http_release_buffer(rc < 0 ? &found : streams);
+    sv_release_buffer(rc < 0 ? &found : streams);
     if (rc < 0)
-        return cmd_http_fail(r, rc, &err);
+        return sv_fail(r, rc, &err);
     *streams = found;
     return true;
 }
@@ -112,7 +112,7 @@ static bool allow_each(struct http_request *r, const struct http_buffer *streams
         struct esdb_text name = cmd_text(streams->at + at);
 
         memcpy(&version, name.at + name.len + 1, sizeof version);
-        if (!cmd_http_allow_version(r, name, version))
+        if (!sv_allow_version(r, name, version))
             return false;
     }
     return true;
@@ -120,33 +120,33 @@ static bool allow_each(struct http_request *r, const struct http_buffer *streams
 
 static bool may_read_each(const struct http_request *r, const struct http_buffer *streams) {
     for (size_t at = 0; at < streams->len; at += strlen(streams->at + at) + 1 + sizeof(uint64_t))
-        if (!cmd_http_may(r, ESDB_STREAM_READ, cmd_text(streams->at + at)))
+        if (!sv_may(r, ESDB_STREAM_READ, cmd_text(streams->at + at)))
             return false;
     return true;
 }
 
-bool cmd_http_allow_parked(struct http_request *r) {
+bool sv_allow_parked(struct http_request *r) {
     struct http_buffer streams = {0};
     bool is_allowed = list_parked_streams(r, &streams) && allow_each(r, &streams);
 
-    cmd_http_release_buffer(&streams);
+    sv_release_buffer(&streams);
     return is_allowed;
 }
 
-bool cmd_http_allow_selector(struct http_request *r, bool *exists) {
+bool sv_allow_selector(struct http_request *r, bool *exists) {
     struct esdb_error err = {0};
     esdb_selector *selector;
     bool is_allowed;
     int rc;
 
-    if (!cmd_http_watch_subscription(r))
+    if (!sv_watch_subscription(r))
         return false;
     rc = read_selector(r->db, r->names[0], &selector, &err);
     if (exists)
         *exists = rc != ESDB_ENOTFOUND;
     if (rc != 0)
-        return (exists && !*exists) || cmd_http_fail(r, rc, &err);
-    is_allowed = cmd_http_allow_selected(r, esdb_selector_query(selector));
+        return (exists && !*exists) || sv_fail(r, rc, &err);
+    is_allowed = sv_allow_selected(r, esdb_selector_query(selector));
     esdb_selector_close(selector);
     return is_allowed;
 }
@@ -157,30 +157,30 @@ static bool take_hold(struct http_request *r, struct held **link) {
     struct held *h;
     int rc;
 
-    if (!cmd_http_allow_selector(r, NULL))
+    if (!sv_allow_selector(r, NULL))
         return false;
     *link = h = cmd_alloc(sizeof *h + strlen(r->names[0]) + 1);
     memcpy(h->name, r->names[0], strlen(r->names[0]));
     h->store = r->store;
-    h->view = cmd_http_view(r);
+    h->view = sv_view(r);
     if ((rc = esdb_open(r->store->path, ESDB_APPEND, &h->db, &err)) != 0 ||
         (rc = es_answers_open(h->db, h->name, &h->answers, &err)) != 0 ||
         (rc = read_selector(r->db, h->name, &h->selector, &err)) != 0) {
         let_go(link);
-        return cmd_http_fail(r, rc, &err);
+        return sv_fail(r, rc, &err);
     }
-    if (!cmd_http_check_place(r) || !list_parked_streams(r, &h->parked)) {
+    if (!sv_check_place(r) || !list_parked_streams(r, &h->parked)) {
         let_go(link);
         return false;
     }
-    cmd_http_set_chore(tend);
+    sv_set_chore(tend);
     return true;
 }
 
-struct es_answers *cmd_http_hold(struct http_request *r) {
+struct es_answers *sv_hold(struct http_request *r) {
     struct held **link = find(r), *h;
 
-    if (*link && (*link)->view != cmd_http_view(r)) {
+    if (*link && (*link)->view != sv_view(r)) {
         let_go(link);
         link = find(r);
     }
@@ -188,7 +188,7 @@ struct es_answers *cmd_http_hold(struct http_request *r) {
         return NULL;
     h = *link;
     h->used_ms = cmd_now_ms();
-    if (!cmd_http_allow_query(r, ESDB_STREAM_READ, esdb_selector_query(h->selector)))
+    if (!sv_allow_query(r, ESDB_STREAM_READ, esdb_selector_query(h->selector)))
         return NULL;
     /* Before a refusal the list is read again, since the events may have been dropped. */
     return may_read_each(r, &h->parked) || (list_parked_streams(r, &h->parked) && allow_each(r, &h->parked))

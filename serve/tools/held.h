@@ -1,24 +1,24 @@
 /* held.h: the subscriptions that the server holds for its clients.
  *
- * Each belongs to the worker that cmd_http_work_on() chooses for its name; call these functions there. It is held from the first
+ * Each belongs to the worker that sv_work_on() chooses for its name; call these functions there. It is held from the first
  * request that needs it until it has been idle for a while. */
-#ifndef CMD_HTTP_HELD_H
-#define CMD_HTTP_HELD_H
+#ifndef SV_TOOLS_HELD_H
+#define SV_TOOLS_HELD_H
 
-#include "serve/http/request.h"
 #include "libcore/consumer/durable_answers.h"
+#include "serve/http/request.h"
 
 /* Returns the subscription r->names[0], if the client may read its events. NULL: the answer is a problem. */
-struct es_answers *cmd_http_hold(struct http_request *r);
+struct es_answers *sv_hold(struct http_request *r);
 
 /* Releases it, if it is held. Events that clients have taken are delivered again. */
-void cmd_http_let_go(const struct http_request *r);
+void sv_let_go(const struct http_request *r);
 
 /* On any worker: checks that the client may read all that the subscription selects. *exists: NULL if it must exist. False:
  * the answer is a problem. */
-bool cmd_http_allow_selector(struct http_request *r, bool *exists);
+bool sv_allow_selector(struct http_request *r, bool *exists);
 
 /* Likewise for the streams of its parked events, which an earlier selector may have selected. Sets r->parked_end. */
-bool cmd_http_allow_parked(struct http_request *r);
+bool sv_allow_parked(struct http_request *r);
 
 #endif

@@ -17,18 +17,18 @@ static bool allow_jq_timeout(struct http_request *r, const char *name) {
     const char *value;
     uint64_t ms;
 
-    for (size_t at = 0; (value = cmd_http_next_parameter(r, name, &at)) != NULL;)
+    for (size_t at = 0; (value = sv_next_parameter(r, name, &at)) != NULL;)
         if (cmd_parse_milliseconds(value, &ms) && ms > JQ_TIMEOUT_MAX_MS)
-            return cmd_http_invalid(r, "--%s: the server allows at most %ds", name, JQ_TIMEOUT_MAX_MS / 1000);
+            return sv_invalid(r, "--%s: the server allows at most %ds", name, JQ_TIMEOUT_MAX_MS / 1000);
     return true;
 }
 
-bool cmd_http_allow_demands(struct http_request *r) {
-    if (cmd_http_is_owner(r))
+bool sv_allow_demands(struct http_request *r) {
+    if (sv_is_owner(r))
         return true;
     /* With an id or a tag, its counts would show whether any stream has that. */
-    if (cmd_http_parameter(r, "explain") && !cmd_http_may_all(r, ESDB_STREAM_READ))
-        return cmd_http_problem(r, 403, 7, "--explain counts the events of all streams, and needs stream/read on *");
+    if (sv_parameter(r, "explain") && !sv_may_all(r, ESDB_STREAM_READ))
+        return sv_problem(r, 403, 7, "--explain counts the events of all streams, and needs stream/read on *");
     return allow_jq_timeout(r, "jq-timeout") && allow_jq_timeout(r, "select-timeout");
 }
 
@@ -37,9 +37,9 @@ bool cmd_http_allow_demands(struct http_request *r) {
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 static char *route_holders[ROUTE_TURNS], *address_holders[ADDRESS_TURNS]; /* owned; NULL: free */
 
-bool cmd_http_take_turn(struct http_request *r, enum http_tool_kind kind, bool refuses, struct http_turn *out) {
+bool sv_take_turn(struct http_request *r, enum http_tool_kind kind, bool refuses, struct http_turn *out) {
     char **holders = kind == HTTP_FOR_ROUTE ? route_holders : address_holders, **vacant = NULL;
-    char *client = cmd_http_authority(r);
+    char *client = sv_authority(r);
     unsigned turns = kind == HTTP_FOR_ROUTE ? ROUTE_TURNS : ADDRESS_TURNS, own = 0, left = 0;
 
     pthread_mutex_lock(&mutex);
@@ -51,18 +51,17 @@ bool cmd_http_take_turn(struct http_request *r, enum http_tool_kind kind, bool r
     if (vacant && own < left) {
         *(out->holder = vacant) = client;
         client = NULL;
-        cmd_http_counts.tools++;
+        sv_counts.tools++;
     }
     pthread_mutex_unlock(&mutex);
     free(client);
     if (own < left || !refuses)
         return own < left;
-    return left == 0
-               ? cmd_http_problem(r, 503, 6, "the server is already running %u tools", turns)
-               : cmd_http_problem(r, 503, 6, "the server is already running this client's share of %u tools", own);
+    return left == 0 ? sv_problem(r, 503, 6, "the server is already running %u tools", turns)
+                     : sv_problem(r, 503, 6, "the server is already running this client's share of %u tools", own);
 }
 
-void cmd_http_end_turn(struct http_turn *t) {
+void sv_end_turn(struct http_turn *t) {
     if (!t->holder)
         return;
     pthread_mutex_lock(&mutex);
@@ -70,5 +69,5 @@ void cmd_http_end_turn(struct http_turn *t) {
     *t->holder = NULL;
     pthread_mutex_unlock(&mutex);
     t->holder = NULL;
-    cmd_http_counts.tools--;
+    sv_counts.tools--;
 }

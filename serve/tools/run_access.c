@@ -4,8 +4,8 @@
  * No option names a file or a command. */
 #include "serve/tools/run_access.h"
 
-#include "serve/tools/held.h"
 #include "serve/http/server.h"
+#include "serve/tools/held.h"
 
 /* "name" has no value, "name?" may have one, and "name=" needs one: otherwise the tool would take the next word for it. */
 #define SELECTION                                                                                              \
@@ -109,7 +109,7 @@ static bool refuse_option(struct http_request *r, const char *name) {
     for (size_t i = 0; i < sizeof reasons / sizeof *reasons; i++)
         if (strcmp(name, reasons[i].name) == 0)
             why = reasons[i].why;
-    return cmd_http_invalid(r, "--%.100s cannot be used with an address: %s", name, why);
+    return sv_invalid(r, "--%.100s cannot be used with an address: %s", name, why);
 }
 
 static bool allow_options(struct http_request *r, const char *tool) {
@@ -120,7 +120,7 @@ static bool allow_options(struct http_request *r, const char *tool) {
         if (strcmp(tools[i].tool, tool) == 0)
             options = tools[i].options;
     if (!options)
-        return cmd_http_problem(r, 404, 2, "%s cannot be used with an address", tool);
+        return sv_problem(r, 404, 2, "%s cannot be used with an address", tool);
     for (const struct http_pair *p = r->target.pairs; p < r->target.pairs + r->target.pair_count; p++) {
         if (!has_word(options, p->name, p->value != NULL))
             return refuse_option(r, p->name);
@@ -128,7 +128,7 @@ static bool allow_options(struct http_request *r, const char *tool) {
         links += strcmp(p->name, "link") == 0;
     }
     /* The tool would take the last one, and the checks the first. */
-    return (names < 2 && links < 2) || cmd_http_invalid(r, "--%s is given twice", names > 1 ? "name" : "link");
+    return (names < 2 && links < 2) || sv_invalid(r, "--%s is given twice", names > 1 ? "name" : "link");
 }
 
 /* ---- operands ---- */
@@ -152,33 +152,33 @@ static bool may_change(struct http_request *r, enum esdb_action action) {
     bool reads = action == ESDB_STREAM_READ || action == ESDB_SNAPSHOT_READ || action == ESDB_SUBSCRIPTION_READ ||
                  action == ESDB_STORE_READ;
 
-    return reads || !cmd_http_options.read_only || cmd_http_problem(r, 403, 7, "this server is read-only");
+    return reads || !sv_options.read_only || sv_problem(r, 403, 7, "this server is read-only");
 }
 
 static bool allow_name(struct http_request *r, enum esdb_action action, const char *name) {
-    return may_change(r, action) && cmd_http_allow(r, action, cmd_text(name));
+    return may_change(r, action) && sv_allow(r, action, cmd_text(name));
 }
 
 static bool allow_pattern(struct http_request *r, enum esdb_action action, const char *pattern) {
     struct esdb_text text = cmd_text(pattern);
 
     return may_change(r, action) &&
-           cmd_http_allow_query(r, action, &(struct esdb_query){.streams = &text, .stream_count = 1});
+           sv_allow_query(r, action, &(struct esdb_query){.streams = &text, .stream_count = 1});
 }
 
 static bool allow_streams(const struct check *c, enum esdb_action action) {
     bool is_allowed;
 
     c->r->target.pair_count += c->count;
-    is_allowed = may_change(c->r, action) && cmd_http_allow_named(c->r, action);
+    is_allowed = may_change(c->r, action) && sv_allow_named(c->r, action);
     c->r->target.pair_count -= c->count;
     return is_allowed;
 }
 
 static bool allow_names(const struct check *c, enum esdb_action action) {
-    if (cmd_http_parameter(c->r, "link"))
+    if (sv_parameter(c->r, "link"))
         return action == ESDB_STREAM_READ ? allow_streams(c, action)
-                                          : cmd_http_problem(c->r, 403, 7, "a link cannot be changed over HTTP");
+                                          : sv_problem(c->r, 403, 7, "a link cannot be changed over HTTP");
     for (size_t i = 0; i < c->count; i++)
         if (!allow_name(c->r, action, c->operands[i].value))
             return false;
@@ -188,28 +188,27 @@ static bool allow_names(const struct check *c, enum esdb_action action) {
 /* Checks the action on a subscription, and that the client may read both what it selects and what it is to select. */
 static bool allow_subscription(const struct check *c, enum esdb_action action, const char *name) {
     struct http_request *r = c->r;
-    bool exists, selects = c->count > 0 || cmd_http_parameter(r, "all") || cmd_http_parameter(r, "id") ||
-                           cmd_http_parameter(r, "link");
+    bool exists, selects = c->count > 0 || sv_parameter(r, "all") || sv_parameter(r, "id") || sv_parameter(r, "link");
 
     r->names[0] = name;
-    if (!allow_name(r, action, name) || !cmd_http_allow_selector(r, &exists) ||
+    if (!allow_name(r, action, name) || !sv_allow_selector(r, &exists) ||
         (selects && !allow_streams(c, ESDB_STREAM_READ)))
         return false;
-    return !(cmd_http_parameter(r, "change") || (selects && !exists)) || allow_name(r, ESDB_SUBSCRIPTION_MANAGE, name);
+    return !(sv_parameter(r, "change") || (selects && !exists)) || allow_name(r, ESDB_SUBSCRIPTION_MANAGE, name);
 }
 
 static bool allow_operands(struct check *c, const struct rule *rule) {
     struct http_request *r = c->r;
-    const char *name = cmd_http_parameter(r, "name");
-    bool sets = cmd_http_parameter(r, "max-age") || cmd_http_parameter(r, "max-count");
+    const char *name = sv_parameter(r, "name");
+    bool sets = sv_parameter(r, "max-age") || sv_parameter(r, "max-count");
 
     switch (rule->operands) {
     case NOTHING:
         return allow_pattern(r, rule->action, "*");
     case SUMMARY:
-        return (c->count == 0 || cmd_http_invalid(r, "the store is named by the address")) &&
+        return (c->count == 0 || sv_invalid(r, "the store is named by the address")) &&
                allow_name(r, rule->action, "") &&
-               (!(cmd_http_parameter(r, "watch") || cmd_http_parameter(r, "prometheus")) ||
+               (!(sv_parameter(r, "watch") || sv_parameter(r, "prometheus")) ||
                 allow_pattern(r, ESDB_SUBSCRIPTION_READ, "*"));
     case NAMES:
         return allow_names(c, rule->action);
@@ -217,20 +216,20 @@ static bool allow_operands(struct check *c, const struct rule *rule) {
         return allow_name(r, rule->action, shift(c));
     case PARKED_EVENTS:
         name = shift(c);
-        return allow_subscription(&(struct check){r, NULL, 0}, rule->action, name) && cmd_http_allow_parked(r);
+        return allow_subscription(&(struct check){r, NULL, 0}, rule->action, name) && sv_allow_parked(r);
     case POLICY:
-        return cmd_http_parameter(r, "link") ? allow_names(c, rule->action)
-               : sets || c->count > 0        ? allow_pattern(r, rule->action, shift(c))
-                                             : allow_pattern(r, ESDB_STREAM_READ, "*");
+        return sv_parameter(r, "link") ? allow_names(c, rule->action)
+               : sets || c->count > 0  ? allow_pattern(r, rule->action, shift(c))
+                                       : allow_pattern(r, ESDB_STREAM_READ, "*");
     case NEW_SELECTION:
         name = shift(c);
         return allow_subscription(c, rule->action, name);
     case FOLLOWED:
-        return name ? allow_subscription(c, ESDB_SUBSCRIPTION_CONSUME, name) && cmd_http_allow_parked(r)
+        return name ? allow_subscription(c, ESDB_SUBSCRIPTION_CONSUME, name) && sv_allow_parked(r)
                     : allow_streams(c, rule->action);
     case FOLDED:
         return (name ? allow_subscription(c, ESDB_SUBSCRIPTION_MANAGE, name) : allow_streams(c, rule->action)) &&
-               (!cmd_http_parameter(r, "save-snapshot") || allow_streams(c, ESDB_SNAPSHOT_WRITE));
+               (!sv_parameter(r, "save-snapshot") || allow_streams(c, ESDB_SNAPSHOT_WRITE));
     default:
         return allow_streams(c, rule->action);
     }
@@ -242,7 +241,7 @@ static bool fits(const struct rule *rule, const char *tool, const struct check *
            (!rule->second || (c->count > 1 && has_word(rule->second, c->operands[1].value, false)));
 }
 
-bool cmd_http_allow_run(struct http_request *r, const char *tool, size_t operands) {
+bool sv_allow_run(struct http_request *r, const char *tool, size_t operands) {
     struct check c = {r, r->target.pairs + r->target.pair_count, operands};
     const struct rule *rule = rules, *end = rules + sizeof rules / sizeof *rules;
     bool is_allowed;
@@ -253,7 +252,7 @@ bool cmd_http_allow_run(struct http_request *r, const char *tool, size_t operand
     while (rule < end && !fits(rule, tool, &c))
         rule++;
     if (rule == end)
-        return cmd_http_invalid(r, "'%.100s' cannot be used with an address: the server does not offer it", shift(&c));
+        return sv_invalid(r, "'%.100s' cannot be used with an address: the server does not offer it", shift(&c));
     if (rule->first)
         shift(&c);
     if (rule->second)

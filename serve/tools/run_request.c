@@ -7,16 +7,16 @@
 #define VARIABLE_CHARACTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_"
 
 static void add_word(struct http_buffer *b, const char *prefix, struct esdb_text text) {
-    cmd_http_text(b, prefix);
-    cmd_http_add(b, text.at, text.len);
-    cmd_http_add(b, "", 1);
+    sv_text(b, prefix);
+    sv_add(b, text.at, text.len);
+    sv_add(b, "", 1);
 }
 
 /* Adds the options, or the operands, to the words and to the pairs. */
 static void take_words(struct run_request *q, struct esdb_text rest, char type) {
     struct cmd_packet p;
 
-    while (cmd_packet_take(&rest, &p)) {
+    while (sv_packet_take(&rest, &p)) {
         char *copy = q->texts.at + q->texts.len, *equals;
 
         if (p.type != type)
@@ -50,12 +50,12 @@ static bool take_variable(struct run_request *q, struct esdb_text text) {
     return true;
 }
 
-const char *cmd_run_request_parse(struct esdb_text body, struct run_request *q) {
+const char *sv_run_request_parse(struct esdb_text body, struct run_request *q) {
     struct esdb_text rest = body;
     struct cmd_packet p;
     size_t count = 0;
 
-    while (cmd_packet_take(&rest, &p)) {
+    while (sv_packet_take(&rest, &p)) {
         if (++count > WORDS_MAX)
             return TOO_MANY;
         if (p.type == RUN_INPUT)
@@ -65,7 +65,7 @@ const char *cmd_run_request_parse(struct esdb_text body, struct run_request *q) 
     }
     if (rest.len > 0)
         return MALFORMED;
-    cmd_http_reserve(&q->texts, body.len - q->input.len + 1); /* so that it does not move */
+    sv_reserve(&q->texts, body.len - q->input.len + 1); /* so that it does not move */
     q->pairs = cmd_alloc((count + 1) * sizeof *q->pairs);
     take_words(q, body, RUN_OPTION);
     add_word(&q->words, "--", cmd_text(""));
@@ -73,9 +73,9 @@ const char *cmd_run_request_parse(struct esdb_text body, struct run_request *q) 
     return NULL;
 }
 
-void cmd_run_request_release(struct run_request *q) {
-    cmd_http_release_buffer(&q->words);
-    cmd_http_release_buffer(&q->variables);
-    cmd_http_release_buffer(&q->texts);
+void sv_run_request_release(struct run_request *q) {
+    sv_release_buffer(&q->words);
+    sv_release_buffer(&q->variables);
+    sv_release_buffer(&q->texts);
     free(q->pairs);
 }

@@ -1,6 +1,6 @@
 /* run_request.h: the body of POST /tools/TOOL (serve/wire/run_protocol.h), taken apart. No I/O. */
-#ifndef CMD_RUN_REQUEST_H
-#define CMD_RUN_REQUEST_H
+#ifndef SV_TOOLS_RUN_REQUEST_H
+#define SV_TOOLS_RUN_REQUEST_H
 
 #include "serve/http/syntax.h"
 #include "serve/wire/run_protocol.h"
@@ -19,7 +19,7 @@ struct run_request {
 };
 
 /* Fills *out, which is all zero, and must be released in any case. Returns NULL, or what is wrong: a static string. */
-const char *cmd_run_request_parse(struct esdb_text body, struct run_request *out);
-void cmd_run_request_release(struct run_request *q);
+const char *sv_run_request_parse(struct esdb_text body, struct run_request *out);
+void sv_run_request_release(struct run_request *q);
 
 #endif

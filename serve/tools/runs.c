@@ -8,12 +8,12 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "serve/http/server.h"
 #include "serve/tools/held.h"
 #include "serve/tools/limits.h"
-#include "serve/http/server.h"
-#include "serve/tools/tool.h"
 #include "serve/tools/run_access.h"
 #include "serve/tools/run_request.h"
+#include "serve/tools/tool.h"
 
 #define MESSAGES_MAX 16384
 
@@ -54,12 +54,12 @@ static void release(struct http_request *r) {
     struct run *run = r->state;
 
     unlist(run);
-    cmd_http_end_child(&run->child);
+    sv_end_child(&run->child);
     close_pipe(&run->input);
     close_pipe(&run->control);
-    cmd_packets_release(&run->output);
-    cmd_run_request_release(&run->request);
-    cmd_http_end_turn(&run->turn);
+    sv_packets_release(&run->output);
+    sv_run_request_release(&run->request);
+    sv_end_turn(&run->turn);
     free(run);
 }
 
@@ -77,18 +77,18 @@ static void conclude(struct http_request *r) {
     waitpid(run->child.pid, &how, 0);
     run->child.pid = 0;
     if ((len = pread(run->child.messages, text, sizeof text, 0)) > 0)
-        cmd_packet_add(&r->out, RUN_MESSAGE, (struct esdb_text){text, (size_t)len});
+        sv_packet_add(&r->out, RUN_MESSAGE, (struct esdb_text){text, (size_t)len});
     if (WIFSIGNALED(how)) {
-        cmd_http_problem(r, 503, 6, "%s was ended by signal %d", run->tool, WTERMSIG(how));
+        sv_problem(r, 503, 6, "%s was ended by signal %d", run->tool, WTERMSIG(how));
         return;
     }
     /* A follower whose store was replaced has only lost its connection. Its next run finds out whether the history is the same. */
     if (WEXITSTATUS(how) == esdb_exit_status(ESDB_EUNAVAILABLE) && strcmp(run->tool, "esdb-tail") == 0 &&
-        !cmd_http_check_place(r))
+        !sv_check_place(r))
         return;
-    cmd_record_add_number(&record, (uint64_t)WEXITSTATUS(how));
-    cmd_packet_add(&r->out, RUN_EXIT, cmd_text_of(&record));
-    cmd_http_release_buffer(&record);
+    sv_record_add_number(&record, (uint64_t)WEXITSTATUS(how));
+    sv_packet_add(&r->out, RUN_EXIT, sv_text_of(&record));
+    sv_release_buffer(&record);
 }
 
 /* Somebody else may park events while esdb-tail waits for a subscription. It sends a notification when that wait is over. */
@@ -97,49 +97,49 @@ static bool allow_newly_parked(struct http_request *r) {
     struct cmd_packet p;
     bool notifies = false;
 
-    if (!r->names[0] || !*cmd_http_client(r))
+    if (!r->names[0] || !*sv_client(r))
         return true;
-    for (struct esdb_text rest = cmd_packets_rest(&run->output); cmd_packet_take(&rest, &p);)
+    for (struct esdb_text rest = sv_packets_rest(&run->output); sv_packet_take(&rest, &p);)
         notifies |= p.type == RUN_NOTIFY;
-    return !notifies || cmd_http_allow_parked(r);
+    return !notifies || sv_allow_parked(r);
 }
 
 /* Only whole packets are passed on, so that the server can add its own. */
 static void relay(struct http_request *r) {
     struct run *run = r->state;
-    ssize_t n = cmd_packets_read(&run->output, run->child.output);
+    ssize_t n = sv_packets_read(&run->output, run->child.output);
     uint64_t now = cmd_now_ms();
     struct cmd_packet p;
 
     if (n > 0 && !allow_newly_parked(r))
         return;
-    while (cmd_packets_next(&run->output, &p))
-        cmd_packet_add(&r->out, p.type, p.text);
+    while (sv_packets_next(&run->output, &p))
+        sv_packet_add(&r->out, p.type, p.text);
     if (r->out.len == 0 && now >= run->sent_ms + HTTP_KEEP_ALIVE_MS / 2) {
-        cmd_packet_add(&r->out, RUN_IDLE, cmd_text(""));
-        if (cmd_packets_rest(&run->output).len == 0)
-            cmd_packets_release(&run->output);
+        sv_packet_add(&r->out, RUN_IDLE, cmd_text(""));
+        if (sv_packets_rest(&run->output).len == 0)
+            sv_packets_release(&run->output);
     }
     if (r->out.len > 0)
         run->sent_ms = now;
     if (n == 0)
         conclude(r);
-    else if (r->stopping && (strcmp(run->tool, "esdb-tail") == 0 || cmd_http_parameter(r, "watch")))
-        cmd_http_problem(r, 503, 6, "the server is shutting down");
+    else if (r->stopping && (strcmp(run->tool, "esdb-tail") == 0 || sv_parameter(r, "watch")))
+        sv_problem(r, 503, 6, "the server is shutting down");
     else
-        cmd_http_await_fd(r, run->child.output, relay);
+        sv_await_fd(r, run->child.output, relay);
 }
 
 /* A pager or a busy command may stop reading for hours. But a subscription must not stay with a host that has vanished. */
 static void begin_relaying(struct http_request *r) {
     struct run *run = r->state;
 
-    cmd_http_set_patience(cmd_http_exchange(r), r->names[0] != NULL);
-    cmd_http_set_header(r, "X-Accel-Buffering", "no");
-    cmd_packet_add(&r->out, RUN_STARTED, cmd_text(run->id));
+    sv_set_patience(sv_exchange(r), r->names[0] != NULL);
+    sv_set_header(r, "X-Accel-Buffering", "no");
+    sv_packet_add(&r->out, RUN_STARTED, cmd_text(run->id));
     run->sent_ms = cmd_now_ms();
-    cmd_http_stream(r);
-    cmd_http_await_fd(r, run->child.output, relay);
+    sv_stream(r);
+    sv_await_fd(r, run->child.output, relay);
 }
 
 /* ---- starting ---- */
@@ -149,8 +149,8 @@ static void make_words(const struct run *run, struct http_buffer *words) {
     const char *path = run->r->store->path;
     char *here = path[0] == '/' ? NULL : getcwd(NULL, 0);
 
-    cmd_http_printf(words, "%s%c--store=%s%s%s%c", run->tool, '\0', here ? here : "", here ? "/" : "", path, '\0');
-    cmd_http_add(words, run->request.words.at, run->request.words.len);
+    sv_printf(words, "%s%c--store=%s%s%s%c", run->tool, '\0', here ? here : "", here ? "/" : "", path, '\0');
+    sv_add(words, run->request.words.at, run->request.words.len);
     free(here);
 }
 
@@ -158,12 +158,12 @@ static void make_words(const struct run *run, struct http_buffer *words) {
 static void make_variables(const struct run *run, struct http_buffer *variables) {
     struct http_request *r = run->r;
 
-    cmd_http_add_variable(variables, "SERVED", "1");
+    sv_add_variable(variables, "SERVED", "1");
     r->target.pair_count += run->request.operands;
-    cmd_http_restrict_tool(r, run->tool, NULL, variables);
+    sv_restrict_tool(r, run->tool, NULL, variables);
     r->target.pair_count -= run->request.operands;
-    cmd_http_add(variables, run->request.variables.at, run->request.variables.len);
-    cmd_http_add_variable(variables, "ADDRESS", HTTP_HIDDEN_PATH);
+    sv_add(variables, run->request.variables.at, run->request.variables.len);
+    sv_add_variable(variables, "ADDRESS", HTTP_HIDDEN_PATH);
 }
 
 /* Returns the end for the tool; -1: see errno. */
@@ -183,11 +183,11 @@ static int spawn(struct run *run) {
 
     make_words(run, &words);
     make_variables(run, &variables);
-    input = run->request.input.at ? cmd_http_memory_file(run->request.input) : open_pipe(&run->input);
+    input = run->request.input.at ? sv_memory_file(run->request.input) : open_pipe(&run->input);
     control = input < 0 ? -1 : open_pipe(&run->control);
-    rc = control < 0 ? errno : cmd_http_start_child(&run->child, &words, &variables, input, control);
-    cmd_http_release_buffer(&words);
-    cmd_http_release_buffer(&variables);
+    rc = control < 0 ? errno : sv_start_child(&run->child, &words, &variables, input, control);
+    sv_release_buffer(&words);
+    sv_release_buffer(&variables);
     close_pipe(&input);
     close_pipe(&control);
     return rc;
@@ -209,18 +209,18 @@ static bool catch_up(struct http_request *r, const struct run *run) {
     struct esdb_error err = {0};
     int rc = run->request.confirms && strcmp(run->tool, "esdb-sub") == 0 ? esdb_confirm(r->db, HTTP_LOCK_MS, &err) : 0;
 
-    return rc == 0 || cmd_http_fail(r, rc, &err);
+    return rc == 0 || sv_fail(r, rc, &err);
 }
 
 static bool admit(struct http_request *r, struct run *run) {
-    const char *wrong = cmd_run_request_parse(cmd_text_of(&r->body), &run->request);
+    const char *wrong = sv_run_request_parse(sv_text_of(&r->body), &run->request);
 
     if (wrong)
-        return cmd_http_invalid(r, "%s", wrong);
+        return sv_invalid(r, "%s", wrong);
     r->target.pairs = run->request.pairs;
     r->target.pair_count = run->request.options;
-    return catch_up(r, run) && cmd_http_allow_run(r, run->tool, run->request.operands) && cmd_http_allow_demands(r) &&
-           cmd_http_check_place(r) && cmd_http_take_turn(r, HTTP_FOR_ADDRESS, true, &run->turn);
+    return catch_up(r, run) && sv_allow_run(r, run->tool, run->request.operands) && sv_allow_demands(r) &&
+           sv_check_place(r) && sv_take_turn(r, HTTP_FOR_ADDRESS, true, &run->turn);
 }
 
 static void start(struct http_request *r) {
@@ -228,17 +228,17 @@ static void start(struct http_request *r) {
     int rc;
 
     if (admit(r, run)) {
-        cmd_http_pin(r); /* so that release(), which waits for the process, does not run on the event loop */
+        sv_pin(r); /* so that release(), which waits for the process, does not run on the event loop */
         if ((rc = spawn(run)) == E2BIG) {
-            cmd_http_invalid(r, "an argument or a program is too long for an address; the limit is 128 KiB");
+            sv_invalid(r, "an argument or a program is too long for an address; the limit is 128 KiB");
         } else if (rc != 0) {
-            cmd_http_problem(r, 500, 1, "cannot run %s: %s", run->tool, strerror(rc));
+            sv_problem(r, 500, 1, "cannot run %s: %s", run->tool, strerror(rc));
         } else {
             list(run);
-            cmd_http_on_loop(r, begin_relaying);
+            sv_on_loop(r, begin_relaying);
         }
     }
-    cmd_http_release_buffer(&r->body);
+    sv_release_buffer(&r->body);
 }
 
 static void receive(struct http_request *r) {
@@ -246,11 +246,11 @@ static void receive(struct http_request *r) {
 
     r->release = release;
     *run = (struct run){.r = r, .tool = r->names[0], .child = {0, -1, -1}, .input = -1, .control = -1};
-    cmd_http_work(r, start);
+    sv_work(r, start);
 }
 
 static void begin_run(struct http_request *r) {
-    cmd_http_read_body(r, receive);
+    sv_read_body(r, receive);
 }
 
 /* ---- input for a tool that runs ---- */
@@ -261,7 +261,7 @@ static void pass_on(struct http_request *r, struct run *run, const char *to) {
     ssize_t n = 0;
 
     if (!fd && strcmp(to, "stop") != 0) {
-        cmd_http_invalid(r, "--to: invalid value '%s'; use input, control, stop", to);
+        sv_invalid(r, "--to: invalid value '%s'; use input, control, stop", to);
         return;
     }
     if (!fd)
@@ -270,36 +270,36 @@ static void pass_on(struct http_request *r, struct run *run, const char *to) {
         n = errno == EAGAIN ? 0 : (ssize_t)r->body.len;
     else if (r->body.len == 0 && fd == &run->input)
         close_pipe(fd);
-    cmd_record_add_number(&r->out, (uint64_t)n);
+    sv_record_add_number(&r->out, (uint64_t)n);
 }
 
 static void take_input(struct http_request *r) {
     struct run *run;
 
     pthread_mutex_lock(&mutex);
-    for (run = LIST_FIRST(&runs); run && strcmp(run->id, cmd_http_parameter(r, "run")) != 0;)
+    for (run = LIST_FIRST(&runs); run && strcmp(run->id, sv_parameter(r, "run")) != 0;)
         run = LIST_NEXT(run, link);
     if (!run)
-        cmd_http_problem(r, 404, 4, "no such run");
-    else if (cmd_http_take_over_token(run->r, r))
-        pass_on(r, run, cmd_http_parameter(r, "to"));
+        sv_problem(r, 404, 4, "no such run");
+    else if (sv_take_over_token(run->r, r))
+        pass_on(r, run, sv_parameter(r, "to"));
     pthread_mutex_unlock(&mutex);
 }
 
 static void return_to_loop(struct http_request *r) {
-    cmd_http_on_loop(r, take_input);
+    sv_on_loop(r, take_input);
 }
 
 /* Input makes a tool write, and only a worker notices that a token was revoked. */
 static void receive_input(struct http_request *r) {
-    if (cmd_http_token(r))
-        cmd_http_work(r, return_to_loop);
+    if (sv_token(r))
+        sv_work(r, return_to_loop);
     else
         take_input(r);
 }
 
 static void begin_input(struct http_request *r) {
-    cmd_http_read_body(r, receive_input);
+    sv_read_body(r, receive_input);
 }
 
 static const struct http_parameter addressing[] = {
@@ -308,7 +308,7 @@ static const struct http_parameter addressing[] = {
     {0},
 };
 
-const struct http_route cmd_http_run_routes[] = {
+const struct http_route sv_run_routes[] = {
     {"POST", "/tools/input", NULL, "For the tools: send input to a tool that runs", ESDB_STREAM_READ, HTTP_ON_COMMAND,
      begin_input, .parameters = {addressing}, .takes = CMD_PACKETS_TYPE, .gives = CMD_PACKETS_TYPE},
     {"POST", "/tools/{tool}", NULL, "For the tools: run one; the action depends on its arguments", ESDB_STREAM_READ,

@@ -1,4 +1,4 @@
-/* tool.c: answers a request by running a tool. See cmd_http_run_tool() in request.h.
+/* tool.c: answers a request by running a tool. See sv_run_tool() in request.h.
  *
  * The answer is then exactly what the tool prints, and neither a runaway program nor a crash affects the server. No shell is
  * involved, only listed parameters become options, each as one word --NAME=VALUE, and operands follow "--". The pipe
@@ -15,10 +15,10 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "serve/tools/limits.h"
-#include "serve/http/server.h"
-#include "serve/wire/run_protocol.h"
 #include "libcore/os/spawn.h"
+#include "serve/http/server.h"
+#include "serve/tools/limits.h"
+#include "serve/wire/run_protocol.h"
 
 #define TURN_MS 20
 #define PATIENCE_MS 5000        /* for a turn */
@@ -39,14 +39,14 @@ static bool is_tool(const char *command, const char *tool) {
 
 /* Adds a word, made of up to three texts, with a NUL. */
 static void add_word(struct http_buffer *words, const char *a, const char *b, const char *c) {
-    cmd_http_printf(words, "%s%s%s%s", a, b, c ? "=" : "", c ? c : "");
-    cmd_http_add(words, "", 1);
+    sv_printf(words, "%s%s%s%s", a, b, c ? "=" : "", c ? c : "");
+    sv_add(words, "", 1);
 }
 
 static void add_parameters(const struct http_request *r, bool operands, struct http_buffer *words) {
     for (size_t i = 0; i < r->target.pair_count; i++) {
         const struct http_pair *p = &r->target.pairs[i];
-        unsigned flags = cmd_http_find_parameter(r->route, p->name)->flags;
+        unsigned flags = sv_find_parameter(r->route, p->name)->flags;
 
         if (!(flags & HTTP_OPERAND) == operands || flags & HTTP_NOT_FOR_TOOL)
             continue;
@@ -64,13 +64,13 @@ static void make_words(const struct http_request *r, struct http_buffer *words) 
     for (const char *at = r->route->tool; *at; at += strspn(at, " ")) {
         size_t len = strcspn(at, " ");
 
-        cmd_http_add(words, at, len);
+        sv_add(words, at, len);
         at += len;
         add_word(words, "", at[-1] == '=' ? r->names[name++] : "", NULL);
     }
     add_word(words, "--", "store", r->store->path);
-    if (r->route->resource == HTTP_ON_STREAMS && cmd_http_find_parameter(r->route, "literal") &&
-        cmd_http_find_parameter(r->route, "all") && !cmd_http_parameter(r, "stream") && !cmd_http_parameter(r, "link"))
+    if (r->route->resource == HTTP_ON_STREAMS && sv_find_parameter(r->route, "literal") &&
+        sv_find_parameter(r->route, "all") && !sv_parameter(r, "stream") && !sv_parameter(r, "link"))
         add_word(words, "--", "all", NULL);
     add_parameters(r, false, words);
     add_word(words, "--", "", NULL);
@@ -113,8 +113,8 @@ static int spawn(char **argv, char **env, const int fds[4], pid_t *pid) {
     return rc;
 }
 
-int cmd_http_start_child(struct http_child *c, const struct http_buffer *words, const struct http_buffer *variables,
-                         int input, int control) {
+int sv_start_child(struct http_child *c, const struct http_buffer *words, const struct http_buffer *variables,
+                   int input, int control) {
     char **argv, **env;
     int ends[2], rc;
 
@@ -132,7 +132,7 @@ int cmd_http_start_child(struct http_child *c, const struct http_buffer *words, 
     return rc;
 }
 
-int cmd_http_memory_file(struct esdb_text text) {
+int sv_memory_file(struct esdb_text text) {
     int fd = memfd_create("body", MFD_CLOEXEC);
 
     if (fd < 0 || text.len == 0 || pwrite(fd, text.at, text.len, 0) == (ssize_t)text.len)
@@ -142,7 +142,7 @@ int cmd_http_memory_file(struct esdb_text text) {
     return -1;
 }
 
-void cmd_http_end_child(struct http_child *c) {
+void sv_end_child(struct http_child *c) {
     if (c->pid > 0) {
         kill(c->pid, SIGKILL);
         waitpid(c->pid, NULL, 0);
@@ -153,40 +153,40 @@ void cmd_http_end_child(struct http_child *c) {
         close(c->messages);
 }
 
-void cmd_http_add_variable(struct http_buffer *variables, const char *name, const char *value) {
+void sv_add_variable(struct http_buffer *variables, const char *name, const char *value) {
     add_word(variables, RUN_VARIABLE_PREFIX, name, value);
 }
 
-void cmd_http_restrict_tool(const struct http_request *r, const char *tool, const char *stream,
-                            struct http_buffer *variables) {
+void sv_restrict_tool(const struct http_request *r, const char *tool, const char *stream,
+                      struct http_buffer *variables) {
     char end[24];
 
     if (is_tool(tool, "esdb-fold") &&
-        !(stream ? cmd_http_may(r, ESDB_SNAPSHOT_READ, cmd_text(stream)) : cmd_http_may_named(r, ESDB_SNAPSHOT_READ)))
-        cmd_http_add_variable(variables, "NO_SNAPSHOTS", "1");
+        !(stream ? sv_may(r, ESDB_SNAPSHOT_READ, cmd_text(stream)) : sv_may_named(r, ESDB_SNAPSHOT_READ)))
+        sv_add_variable(variables, "NO_SNAPSHOTS", "1");
     if (is_tool(tool, "esdb-sub")) {
         snprintf(end, sizeof end, "%" PRIu64, r->parked_end);
-        cmd_http_add_variable(variables, "PARKED_END", end);
-        cmd_http_unwatch_subscription(r); /* it shows no other events */
+        sv_add_variable(variables, "PARKED_END", end);
+        sv_unwatch_subscription(r); /* it shows no other events */
     }
 }
 
 /* 0 or an errno. */
 static int start(struct http_request *r, struct child *c) {
     struct http_buffer words = {0}, variables = {0};
-    int rc, input = cmd_http_memory_file((struct esdb_text){r->body.at, r->body.len});
+    int rc, input = sv_memory_file((struct esdb_text){r->body.at, r->body.len});
 
     if (input < 0)
         return errno;
-    cmd_http_release_buffer(&r->body);
+    sv_release_buffer(&r->body);
     make_words(r, &words);
-    cmd_http_add_variable(&variables, "ROUTE", "1");
-    if (!cmd_http_is_owner(r))
-        cmd_http_add_variable(&variables, "ADDRESS", HTTP_HIDDEN_PATH);
-    cmd_http_restrict_tool(r, r->route->tool, r->route->resource == HTTP_ON_STREAM ? r->names[0] : NULL, &variables);
-    rc = cmd_http_start_child(&c->process, &words, &variables, input, -1);
-    cmd_http_release_buffer(&words);
-    cmd_http_release_buffer(&variables);
+    sv_add_variable(&variables, "ROUTE", "1");
+    if (!sv_is_owner(r))
+        sv_add_variable(&variables, "ADDRESS", HTTP_HIDDEN_PATH);
+    sv_restrict_tool(r, r->route->tool, r->route->resource == HTTP_ON_STREAM ? r->names[0] : NULL, &variables);
+    rc = sv_start_child(&c->process, &words, &variables, input, -1);
+    sv_release_buffer(&words);
+    sv_release_buffer(&variables);
     close(input);
     return rc;
 }
@@ -194,8 +194,8 @@ static int start(struct http_request *r, struct child *c) {
 static void release(struct http_request *r) {
     struct child *c = r->state;
 
-    cmd_http_end_child(&c->process);
-    cmd_http_end_turn(&c->turn);
+    sv_end_child(&c->process);
+    sv_end_turn(&c->turn);
     free(c);
     r->release = NULL;
 }
@@ -226,14 +226,14 @@ static void conclude(struct http_request *r) {
     c->process.pid = 0;
     read_messages(c, messages);
     release(r);
-    cmd_http_unpin(r);
+    sv_unpin(r);
     if (WIFSIGNALED(how))
-        cmd_http_problem(r, 500, 1, "%.*s was ended by signal %d", (int)strcspn(r->route->tool, " "), r->route->tool,
-                         WTERMSIG(how));
+        sv_problem(r, 500, 1, "%.*s was ended by signal %d", (int)strcspn(r->route->tool, " "), r->route->tool,
+                   WTERMSIG(how));
     else if (WEXITSTATUS(how) != 0)
-        cmd_http_problem(r, cmd_http_status_of(WEXITSTATUS(how)), WEXITSTATUS(how), "%s", messages);
+        sv_problem(r, sv_status_of(WEXITSTATUS(how)), WEXITSTATUS(how), "%s", messages);
     else if (messages[0] != '\0')
-        cmd_http_warn(r, messages);
+        sv_warn(r, messages);
 }
 
 /* A tool that has output has opened the store, which must be the one that the condition and the checks were made of. A change that
@@ -242,10 +242,10 @@ static bool check_same_store(struct http_request *r) {
     bool only_reads = strcmp(r->route->method, "GET") == 0;
     size_t len = r->out.len;
 
-    if (cmd_http_exchange(r)->has_begun || (!only_reads && !cmd_http_parameter(r, "seen")))
+    if (sv_exchange(r)->has_begun || (!only_reads && !sv_parameter(r, "seen")))
         return true;
     r->out.len = 0; /* a problem document would quote it */
-    if (!cmd_http_check_place(r))
+    if (!sv_check_place(r))
         return false;
     r->out.len = len;
     return true;
@@ -256,7 +256,7 @@ static void relay(struct http_request *r) {
     size_t len = r->out.len;
     ssize_t n = 1;
 
-    while (len < HTTP_PART_SIZE && (n = read(c->process.output, cmd_http_reserve(&r->out, 16384), 16384)) > 0)
+    while (len < HTTP_PART_SIZE && (n = read(c->process.output, sv_reserve(&r->out, 16384), 16384)) > 0)
         r->out.len = len += (size_t)n;
     if ((n == 0 || len >= HTTP_PART_SIZE) && !check_same_store(r))
         return;
@@ -265,41 +265,40 @@ static void relay(struct http_request *r) {
         return;
     }
     if (r->out.len >= HTTP_PART_SIZE)
-        cmd_http_stream(r);
-    cmd_http_await_fd(r, c->process.output, relay);
+        sv_stream(r);
+    sv_await_fd(r, c->process.output, relay);
 }
 
 static void take_turn(struct http_request *r) {
     struct child *c = r->state;
-    bool is_late = r->stopping || cmd_now_ms() - cmd_http_exchange(r)->began_ms > PATIENCE_MS;
+    bool is_late = r->stopping || cmd_now_ms() - sv_exchange(r)->began_ms > PATIENCE_MS;
     int rc;
 
-    if (!cmd_http_check_place(r))
+    if (!sv_check_place(r))
         return;
-    if (!cmd_http_take_turn(r, HTTP_FOR_ROUTE, is_late, &c->turn)) {
+    if (!sv_take_turn(r, HTTP_FOR_ROUTE, is_late, &c->turn)) {
         if (!is_late)
-            cmd_http_await(r, cmd_text(NULL), UINT64_MAX, TURN_MS, take_turn);
+            sv_await(r, cmd_text(NULL), UINT64_MAX, TURN_MS, take_turn);
         return;
     }
-    cmd_http_pin(r); /* so that release(), which waits for the process, does not run on the event loop */
+    sv_pin(r); /* so that release(), which waits for the process, does not run on the event loop */
     if ((rc = start(r, c)) != 0)
-        cmd_http_problem(r, 500, 1, "cannot run %.*s: %s", (int)strcspn(r->route->tool, " "), r->route->tool,
-                         strerror(rc));
+        sv_problem(r, 500, 1, "cannot run %.*s: %s", (int)strcspn(r->route->tool, " "), r->route->tool, strerror(rc));
     else
-        cmd_http_await_fd(r, c->process.output, relay);
+        sv_await_fd(r, c->process.output, relay);
 }
 
-void cmd_http_run_tool(struct http_request *r) {
+void sv_run_tool(struct http_request *r) {
     struct child *c;
 
     if (r->route->takes && !r->body_ended) {
-        cmd_http_read_body(r, cmd_http_run_tool);
+        sv_read_body(r, sv_run_tool);
         return;
     }
-    if (!cmd_http_allow_demands(r))
+    if (!sv_allow_demands(r))
         return;
     r->state = c = cmd_alloc(sizeof *c);
     r->release = release;
     c->process.output = c->process.messages = -1;
-    cmd_http_work(r, take_turn);
+    sv_work(r, take_turn);
 }

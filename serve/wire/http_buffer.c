@@ -9,12 +9,12 @@
 
 #define ROOM_MIN 240u
 
-void cmd_http_release_buffer(struct http_buffer *b) {
+void sv_release_buffer(struct http_buffer *b) {
     free(b->at);
     *b = (struct http_buffer){0};
 }
 
-char *cmd_http_reserve(struct http_buffer *b, size_t n) {
+char *sv_reserve(struct http_buffer *b, size_t n) {
     if (!b->at || b->room - b->len < n) {
         size_t room = b->room ? 2 * b->room : ROOM_MIN;
 
@@ -24,20 +24,20 @@ char *cmd_http_reserve(struct http_buffer *b, size_t n) {
     return b->at + b->len;
 }
 
-void cmd_http_add(struct http_buffer *b, const char *bytes, size_t len) {
+void sv_add(struct http_buffer *b, const char *bytes, size_t len) {
     if (len == 0)
         return;
-    memcpy(cmd_http_reserve(b, len), bytes, len);
+    memcpy(sv_reserve(b, len), bytes, len);
     b->len += len;
 }
 
-void cmd_http_text(struct http_buffer *b, const char *text) {
-    cmd_http_add(b, text, strlen(text));
+void sv_text(struct http_buffer *b, const char *text) {
+    sv_add(b, text, strlen(text));
 }
 
-void cmd_http_printf(struct http_buffer *b, const char *format, ...) {
+void sv_printf(struct http_buffer *b, const char *format, ...) {
     for (size_t wanted = 1;;) {
-        char *at = cmd_http_reserve(b, wanted);
+        char *at = sv_reserve(b, wanted);
         va_list args;
 
         va_start(args, format);
@@ -50,24 +50,24 @@ void cmd_http_printf(struct http_buffer *b, const char *format, ...) {
     }
 }
 
-void cmd_http_string(struct http_buffer *b, struct esdb_text text) {
-    cmd_http_text(b, "\"");
+void sv_string(struct http_buffer *b, struct esdb_text text) {
+    sv_text(b, "\"");
     while (text.len > 0) {
         size_t good = text.len;
         bool is_valid = fmt_utf8_valid(text.at, text.len, &good);
-        char *at = cmd_http_reserve(b, 6 * text.len);
+        char *at = sv_reserve(b, 6 * text.len);
 
         b->len += fmt_json_escape(text.at, is_valid ? text.len : good, at);
         if (is_valid)
             break;
-        cmd_http_text(b, "\\ufffd");
+        sv_text(b, "\\ufffd");
         text = (struct esdb_text){text.at + good + 1, text.len - good - 1};
     }
-    cmd_http_text(b, "\"");
+    sv_text(b, "\"");
 }
 
-void cmd_http_event(struct http_buffer *b, const struct esdb_event *e) {
-    char *at = cmd_http_reserve(b, esdb_event_json_room(e));
+void sv_event(struct http_buffer *b, const struct esdb_event *e) {
+    char *at = sv_reserve(b, esdb_event_json_room(e));
 
     b->len += esdb_event_json(e, at);
 }

@@ -1,7 +1,7 @@
 /* http_buffer.h: a growing array of bytes. As with cmd_alloc(), running out of memory ends the process; what clients can
  * make the server hold is limited elsewhere. */
-#ifndef CMD_HTTP_BUFFER_H
-#define CMD_HTTP_BUFFER_H
+#ifndef SV_WIRE_HTTP_BUFFER_H
+#define SV_WIRE_HTTP_BUFFER_H
 
 #include "libcore/esdb.h"
 
@@ -11,19 +11,19 @@ struct http_buffer {
     size_t len, room;
 };
 
-void cmd_http_release_buffer(struct http_buffer *b); /* empty afterwards */
+void sv_release_buffer(struct http_buffer *b); /* empty afterwards */
 
 /* Returns room for n more bytes; add what was written to b->len. */
-char *cmd_http_reserve(struct http_buffer *b, size_t n);
+char *sv_reserve(struct http_buffer *b, size_t n);
 
-void cmd_http_add(struct http_buffer *b, const char *bytes, size_t len);
-void cmd_http_text(struct http_buffer *b, const char *text);
-void cmd_http_printf(struct http_buffer *b, const char *format, ...) __attribute__((format(printf, 2, 3)));
+void sv_add(struct http_buffer *b, const char *bytes, size_t len);
+void sv_text(struct http_buffer *b, const char *text);
+void sv_printf(struct http_buffer *b, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
 /* Adds a JSON string with its quotes. Bytes that are not UTF-8 become U+FFFD. */
-void cmd_http_string(struct http_buffer *b, struct esdb_text text);
+void sv_string(struct http_buffer *b, struct esdb_text text);
 
 /* Adds an event as esdb-read prints it, without a newline. */
-void cmd_http_event(struct http_buffer *b, const struct esdb_event *e);
+void sv_event(struct http_buffer *b, const struct esdb_event *e);
 
 #endif

@@ -10,15 +10,15 @@
 
 enum { ABSENT = '-', NUMBER = 'n', TEXT = 't' };
 
-void cmd_packet_add(struct http_buffer *b, char type, struct esdb_text text) {
+void sv_packet_add(struct http_buffer *b, char type, struct esdb_text text) {
     char head[ES_PACKET_HEAD];
 
     es_packet_put_head(head, type, text.len);
-    cmd_http_add(b, head, sizeof head);
-    cmd_http_add(b, text.at, text.len);
+    sv_add(b, head, sizeof head);
+    sv_add(b, text.at, text.len);
 }
 
-bool cmd_packet_take(struct esdb_text *rest, struct cmd_packet *out) {
+bool sv_packet_take(struct esdb_text *rest, struct cmd_packet *out) {
     size_t len;
 
     if (rest->len < ES_PACKET_HEAD || (len = es_packet_len(rest->at)) > rest->len - ES_PACKET_HEAD)
@@ -30,28 +30,28 @@ bool cmd_packet_take(struct esdb_text *rest, struct cmd_packet *out) {
 
 /* ---- records ---- */
 
-void cmd_record_add_number(struct http_buffer *b, uint64_t n) {
+void sv_record_add_number(struct http_buffer *b, uint64_t n) {
     n = htole64(n);
-    cmd_packet_add(b, NUMBER, (struct esdb_text){(const char *)&n, sizeof n});
+    sv_packet_add(b, NUMBER, (struct esdb_text){(const char *)&n, sizeof n});
 }
 
-void cmd_record_add_text(struct http_buffer *b, struct esdb_text text) {
-    cmd_packet_add(b, text.at ? TEXT : ABSENT, text.at ? text : cmd_text(NULL));
+void sv_record_add_text(struct http_buffer *b, struct esdb_text text) {
+    sv_packet_add(b, text.at ? TEXT : ABSENT, text.at ? text : cmd_text(NULL));
 }
 
-uint64_t cmd_record_number(struct esdb_text *rest) {
+uint64_t sv_record_number(struct esdb_text *rest) {
     struct cmd_packet p;
     uint64_t n = 0;
 
-    if (cmd_packet_take(rest, &p) && p.text.len == sizeof n)
+    if (sv_packet_take(rest, &p) && p.text.len == sizeof n)
         memcpy(&n, p.text.at, sizeof n);
     return le64toh(n);
 }
 
-struct esdb_text cmd_record_text(struct esdb_text *rest) {
+struct esdb_text sv_record_text(struct esdb_text *rest) {
     struct cmd_packet p;
 
-    return cmd_packet_take(rest, &p) && p.type == TEXT ? p.text : cmd_text(NULL);
+    return sv_packet_take(rest, &p) && p.type == TEXT ? p.text : cmd_text(NULL);
 }
 
 /* ---- packets that arrive in pieces ---- */
@@ -62,34 +62,34 @@ static void drop_taken(struct cmd_packets *p) {
     p->taken = 0;
 }
 
-void cmd_packets_add(struct cmd_packets *p, struct esdb_text piece) {
+void sv_packets_add(struct cmd_packets *p, struct esdb_text piece) {
     drop_taken(p);
-    cmd_http_add(&p->bytes, piece.at, piece.len);
+    sv_add(&p->bytes, piece.at, piece.len);
 }
 
-ssize_t cmd_packets_read(struct cmd_packets *p, int fd) {
+ssize_t sv_packets_read(struct cmd_packets *p, int fd) {
     ssize_t n;
 
     drop_taken(p);
-    if ((n = read(fd, cmd_http_reserve(&p->bytes, READ_SIZE), READ_SIZE)) > 0)
+    if ((n = read(fd, sv_reserve(&p->bytes, READ_SIZE), READ_SIZE)) > 0)
         p->bytes.len += (size_t)n;
     return n;
 }
 
-struct esdb_text cmd_packets_rest(const struct cmd_packets *p) {
-    return (struct esdb_text){cmd_text_of(&p->bytes).at + p->taken, p->bytes.len - p->taken};
+struct esdb_text sv_packets_rest(const struct cmd_packets *p) {
+    return (struct esdb_text){sv_text_of(&p->bytes).at + p->taken, p->bytes.len - p->taken};
 }
 
-bool cmd_packets_next(struct cmd_packets *p, struct cmd_packet *out) {
-    struct esdb_text rest = cmd_packets_rest(p);
+bool sv_packets_next(struct cmd_packets *p, struct cmd_packet *out) {
+    struct esdb_text rest = sv_packets_rest(p);
 
-    if (!cmd_packet_take(&rest, out))
+    if (!sv_packet_take(&rest, out))
         return false;
     p->taken = p->bytes.len - rest.len;
     return true;
 }
 
-void cmd_packets_release(struct cmd_packets *p) {
-    cmd_http_release_buffer(&p->bytes);
+void sv_packets_release(struct cmd_packets *p) {
+    sv_release_buffer(&p->bytes);
     p->taken = 0;
 }

@@ -1,7 +1,7 @@
 /* run_protocol.h: what a tool and esdb-httpd exchange under /tools/. See README.md. Clients and servers of different versions
  * meet: packets of an unknown type are ignored, and records only grow at their end. */
-#ifndef CMD_RUN_PROTOCOL_H
-#define CMD_RUN_PROTOCOL_H
+#ifndef SV_WIRE_RUN_PROTOCOL_H
+#define SV_WIRE_RUN_PROTOCOL_H
 
 #include "serve/wire/packets.h"
 

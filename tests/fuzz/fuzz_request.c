@@ -3,21 +3,21 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "format/text/json.h"
 #include "serve/ds/syntax.c" /* fuzz targets are not linked with the tools' code */
 #include "serve/http/marks.c"
-#include "serve/http/syntax.c"
 #include "serve/http/released_marks.c"
-#include "format/text/json.h"
+#include "serve/http/syntax.c"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 /* Whatever is decoded is UTF-8, and there is a segment for each slash of the path. */
 static void try_target(const char *raw) {
-    void *room = malloc(cmd_http_target_room(raw));
+    void *room = malloc(sv_target_room(raw));
     struct http_target t;
 
     assert(room);
-    if (!cmd_http_parse_target(raw, room, &t)) {
+    if (!sv_parse_target(raw, room, &t)) {
         assert(*raw != '/' || t.segment_count == occurrences(raw, '/') - occurrences(strchrnul(raw, '?'), '/'));
         for (size_t i = 0; i < t.segment_count; i++)
             assert(fmt_utf8_valid(t.segments[i], strlen(t.segments[i]), NULL));
@@ -31,16 +31,16 @@ static void try_headers(const char *text) {
     char again[HTTP_MARK_ROOM];
     struct http_mark m, same;
 
-    assert(cmd_http_quality(text, "application/json") <= 4003);
-    assert(!cmd_http_has_tag(text, "\"7\"") || strstr(text, "\"7\"") || *text == '*');
-    assert(!cmd_http_is_local_host(text) || !strpbrk(text, "@/ "));
-    if (cmd_http_parse_id(text, &m)) {
-        assert(cmd_http_print_id(again, &m.bookmark) < sizeof again && cmd_http_parse_id(again, &same));
+    assert(sv_quality(text, "application/json") <= 4003);
+    assert(!sv_has_tag(text, "\"7\"") || strstr(text, "\"7\"") || *text == '*');
+    assert(!sv_is_local_host(text) || !strpbrk(text, "@/ "));
+    if (sv_parse_id(text, &m)) {
+        assert(sv_print_id(again, &m.bookmark) < sizeof again && sv_parse_id(again, &same));
         assert(same.number == m.number && strcmp(same.bookmark.history, m.bookmark.history) == 0);
     }
-    if (cmd_http_parse_tag(text, &m)) {
-        cmd_http_print_tag(again, "s", m.number, &m.bookmark, NULL);
-        assert(cmd_http_parse_tag(again, &same) && same.number == m.number && same.stream == cmd_http_name_hash("s"));
+    if (sv_parse_tag(text, &m)) {
+        sv_print_tag(again, "s", m.number, &m.bookmark, NULL);
+        assert(sv_parse_tag(again, &same) && same.number == m.number && same.stream == sv_name_hash("s"));
     }
 }
 
@@ -55,9 +55,9 @@ static void try_array(const char *body, size_t size) {
     int rc;
 
     assert(whole && pieces);
-    len = cmd_http_unwrap(&a, memcpy(whole, body, size), size);
+    len = sv_unwrap(&a, memcpy(whole, body, size), size);
     memcpy(pieces, body, size);
-    while (at < size && cmd_http_unwrap(&b, pieces + at, 1) == 1)
+    while (at < size && sv_unwrap(&b, pieces + at, 1) == 1)
         at++;
     assert(at == len && a.state == b.state && memcmp(whole, pieces, size) == 0);
     for (at = 0; (rc = fmt_envelope_scan(whole + at, len - at, true, &consumed, &envelope, &err)) == FMT_JSON_OK;)
@@ -74,25 +74,25 @@ static void try_ds_values(const char *text) {
     struct ds_offset offset, next;
     uint64_t n;
 
-    if (cmd_ds_parse_offset(text, &offset))
-        assert(cmd_ds_parse_offset(cmd_ds_put_offset(again, &offset), &next) && next.version == offset.version);
-    if (cmd_ds_parse_number((struct esdb_text){text, strlen(text)}, &n))
+    if (sv_ds_parse_offset(text, &offset))
+        assert(sv_ds_parse_offset(sv_ds_put_offset(again, &offset), &next) && next.version == offset.version);
+    if (sv_ds_parse_number((struct esdb_text){text, strlen(text)}, &n))
         assert(snprintf(again, sizeof again, "%" PRIu64, n) > 0 && strcmp(again, text) == 0 && n <= DS_NUMBER_MAX);
-    if (cmd_ds_parse_time(text, &n))
+    if (sv_ds_parse_time(text, &n))
         assert(strlen(text) >= strlen("1970-01-01T00:00:00Z"));
-    if (!cmd_ds_parse_type(text, type))
+    if (!sv_ds_parse_type(text, type))
         return;
-    assert(!strpbrk(type, "\r\n,") && cmd_ds_parse_type(type, same) && strcmp(type, same) == 0);
-    assert(cmd_ds_kind(type) != DS_JSON || strncasecmp(text, "application/json", 16) == 0);
+    assert(!strpbrk(type, "\r\n,") && sv_ds_parse_type(type, same) && strcmp(type, same) == 0);
+    assert(sv_ds_kind(type) != DS_JSON || strncasecmp(text, "application/json", 16) == 0);
 }
 
 /* A receiver of server-sent events sees only data lines, and in them the text with LF for each line break. */
 static void try_ds_lines(struct esdb_text text) {
-    char *lines = malloc(cmd_ds_lines_room(text));
+    char *lines = malloc(sv_ds_lines_room(text));
     size_t len, from = 0;
 
     assert(lines);
-    len = cmd_ds_put_lines(text, lines);
+    len = sv_ds_put_lines(text, lines);
     assert(!memchr(lines, '\r', len) && lines[len - 1] == '\n');
     for (const char *at = lines, *end; at < lines + len; at = end + 1) {
         end = memchr(at, '\n', (size_t)(lines + len - at));

@@ -4,10 +4,10 @@
 #include <stdlib.h>
 
 #include "cmd/common/option_numbers.c" /* the linker drops what is not called */
-#include "serve/wire/http_buffer.c"
 #include "serve/http/parameters.c"
 #include "serve/tools/run_access.c"
 #include "serve/tools/run_request.c"
+#include "serve/wire/http_buffer.c"
 #include "serve/wire/packets.c"
 #include "tests/fuzz/tool_memory.h"
 
@@ -15,10 +15,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 /* ---- the server around the checks ---- */
 
-struct http_options cmd_http_options;
+struct http_options sv_options;
 static unsigned grants, problems;
 
-bool cmd_http_problem(struct http_request *r, unsigned status, int exit_status, const char *format, ...) {
+bool sv_problem(struct http_request *r, unsigned status, int exit_status, const char *format, ...) {
     (void)r, (void)format;
     assert(status >= 400 && exit_status != 0);
     problems++;
@@ -29,30 +29,30 @@ static bool is_granted(struct esdb_text name) {
     return name.len >= 2 && memcmp(name.at, "ok", 2) == 0;
 }
 
-bool cmd_http_allow(struct http_request *r, enum esdb_action action, struct esdb_text name) {
+bool sv_allow(struct http_request *r, enum esdb_action action, struct esdb_text name) {
     grants++;
-    return action == ESDB_STORE_READ || is_granted(name) || cmd_http_problem(r, 403, 7, "denied");
+    return action == ESDB_STORE_READ || is_granted(name) || sv_problem(r, 403, 7, "denied");
 }
 
-bool cmd_http_allow_query(struct http_request *r, enum esdb_action action, const struct esdb_query *q) {
-    return cmd_http_allow(r, action, q->streams[0]);
+bool sv_allow_query(struct http_request *r, enum esdb_action action, const struct esdb_query *q) {
+    return sv_allow(r, action, q->streams[0]);
 }
 
-bool cmd_http_allow_named(struct http_request *r, enum esdb_action action) {
-    const char *name = cmd_http_parameter(r, "stream");
-    bool is_allowed = cmd_http_allow(r, action, cmd_text(name));
+bool sv_allow_named(struct http_request *r, enum esdb_action action) {
+    const char *name = sv_parameter(r, "stream");
+    bool is_allowed = sv_allow(r, action, cmd_text(name));
 
-    for (size_t at = 0; is_allowed && (name = cmd_http_next_parameter(r, "stream", &at)) != NULL;)
-        is_allowed = cmd_http_allow(r, action, cmd_text(name));
+    for (size_t at = 0; is_allowed && (name = sv_next_parameter(r, "stream", &at)) != NULL;)
+        is_allowed = sv_allow(r, action, cmd_text(name));
     return is_allowed;
 }
 
-bool cmd_http_allow_selector(struct http_request *r, bool *exists) {
+bool sv_allow_selector(struct http_request *r, bool *exists) {
     *exists = strlen(r->names[0]) % 2;
     return true;
 }
 
-bool cmd_http_allow_parked(struct http_request *r) {
+bool sv_allow_parked(struct http_request *r) {
     return r->names[0] != NULL;
 }
 
@@ -99,20 +99,20 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     struct http_request r = {0};
     struct run_request q = {0};
 
-    if (size > 0 && !cmd_run_request_parse((struct esdb_text){(const char *)data + 1, size - 1}, &q)) {
+    if (size > 0 && !sv_run_request_parse((struct esdb_text){(const char *)data + 1, size - 1}, &q)) {
         const char *tool = tools[data[0] % (sizeof tools / sizeof *tools)].tool;
 
         check_words(&q);
         r.target.pairs = q.pairs;
         r.target.pair_count = q.options;
         grants = problems = 0;
-        if (cmd_http_allow_run(&r, tool, q.operands)) {
+        if (sv_allow_run(&r, tool, q.operands)) {
             assert(grants > 0 && problems == 0);
             check_allowed(tool, &q);
         } else {
             assert(problems == 1);
         }
     }
-    cmd_run_request_release(&q);
+    sv_run_request_release(&q);
     return 0;
 }

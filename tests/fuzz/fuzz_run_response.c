@@ -29,7 +29,7 @@ uint64_t cmd_now_ms(void) {
 }
 
 static void record(void *transcript, const struct cmd_packet *p) {
-    cmd_packet_add(transcript, p->type, p->text);
+    sv_packet_add(transcript, p->type, p->text);
 }
 
 /* Passes a packet on as for a worker that is waiting for events. */
@@ -39,15 +39,15 @@ static void deliver(struct caller *c, struct cmd_packet *p) {
     uint64_t numbers[3];
 
     take_packet(c, p);
-    if (!cmd_packets_next(&c->ahead[c->asking], p))
+    if (!sv_packets_next(&c->ahead[c->asking], p))
         return;
     decode(p->text, numbers, &e);
     if (!(d = keep(c, &e)))
         return;
     assert(d->event_id.len == e.event_id.len && memcmp(d->event_id.at, e.event_id.at, e.event_id.len) == 0);
-    cmd_record_add_text(c->context, d->stream_id);
-    cmd_record_add_text(c->context, e.data);
-    cmd_record_add_text(c->context, e.metadata);
+    sv_record_add_text(c->context, d->stream_id);
+    sv_record_add_text(c->context, e.data);
+    sv_record_add_text(c->context, e.metadata);
     forget(d);
 }
 
@@ -73,8 +73,8 @@ static void respond(struct esdb_text body, const char *status, size_t piece, str
     }
     assert(run.status >= 0 && run.status <= 255);
     assert(!run.id[strspn(run.id, "0123456789abcdef")]); /* it goes into a URL */
-    cmd_http_printf(transcript, "%d %d %s", rc, run.status, run.err.text);
-    cmd_packets_release(&ahead[1]);
+    sv_printf(transcript, "%d %d %s", rc, run.status, run.err.text);
+    sv_packets_release(&ahead[1]);
     cmd_run_release(&run);
 }
 
@@ -89,7 +89,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     respond(body, statuses[data[0] % 4], size, &whole);
     respond(body, statuses[data[0] % 4], data[0] / 4 + 1u, &pieces);
     assert(whole.len == pieces.len && memcmp(whole.at, pieces.at, whole.len) == 0);
-    cmd_http_release_buffer(&whole);
-    cmd_http_release_buffer(&pieces);
+    sv_release_buffer(&whole);
+    sv_release_buffer(&pieces);
     return 0;
 }

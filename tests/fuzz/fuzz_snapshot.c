@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "format/text/json.h"
 #include "format/snapshot_record.h"
+#include "format/text/json.h"
 #include "libcore/esdb.h"
 #include "libcore/snapshot/snapshot_codec.h"
 

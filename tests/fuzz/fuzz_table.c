@@ -7,8 +7,8 @@
 #include "format/bytes.h"
 #include "format/checksum.h"
 #include "format/table_format.h"
-#include "libcore/index/seal.h"
 #include "libcore/files/table_file.h"
+#include "libcore/index/seal.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

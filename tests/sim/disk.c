@@ -7,8 +7,8 @@
 
 #include "format/event.h"
 #include "libcore/base/error.h"
-#include "libcore/os/calls.h"
 #include "libcore/log/read_horizon.h"
+#include "libcore/os/calls.h"
 #include "libcore/replica/replica.h"
 #include "libcore/replica/segment_check.h"
 #include "tests/sim/sim_os.h"

@@ -13,8 +13,8 @@
 #include <cmocka.h>
 
 #include "format/head.h"
-#include "libcore/os/calls.h"
 #include "libcore/esdb.h"
+#include "libcore/os/calls.h"
 
 #define TEST_SMALL_SEGMENT (64u << 10)
 #define TEST_PATH 256

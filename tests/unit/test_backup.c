@@ -8,9 +8,9 @@
 
 #include "libcore/backup/backup_files.h"
 #include "libcore/backup/backup_manifest.h"
-#include "libcore/files/new_directory.h"
 #include "libcore/base/tar.h"
 #include "libcore/files/handle.h"
+#include "libcore/files/new_directory.h"
 
 static void fill_manifest(struct es_backup_manifest *m, size_t segments) {
     *m = (struct es_backup_manifest){.incarnation = 1 + test_random() % FMT_WORD_MAX,

@@ -14,9 +14,9 @@
 
 #include "format/bytes.h"
 #include "format/checksum.h"
-#include "libcore/os/calls.h"
 #include "libcore/files/compress.h"
 #include "libcore/files/compressed_segment.h"
+#include "libcore/os/calls.h"
 
 enum { HEADER = FMT_SEGMENT_HEADER_SIZE, MIB = 1 << 20 };
 

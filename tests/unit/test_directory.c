@@ -16,9 +16,9 @@
 
 #include <cmocka.h>
 
+#include "libcore/files/table_file.h"
 #include "libcore/index/directory.h"
 #include "libcore/index/seal.h"
-#include "libcore/files/table_file.h"
 #include "tests/unit/make_segment.h"
 
 enum { SEGMENTS_MAX = 600, STREAMS = 40 };

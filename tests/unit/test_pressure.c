@@ -5,9 +5,9 @@
 #include <limits.h>
 #include <sys/stat.h>
 
-#include "libcore/os/pressure_files.h"
-#include "libcore/observe/pressure_level.h"
 #include "libcore/files/handle.h"
+#include "libcore/observe/pressure_level.h"
+#include "libcore/os/pressure_files.h"
 
 #define NORMAL ESDB_MEMORY_NORMAL
 #define ELEVATED ESDB_MEMORY_ELEVATED

@@ -4,8 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "replicate/net/book.h"
 #include "replicate/membership/roster.h"
+#include "replicate/net/book.h"
 
 #include <cmocka.h>
 

@@ -14,8 +14,8 @@
 
 #include "format/bytes.h"
 #include "format/event_keys.h"
-#include "libcore/index/seal.h"
 #include "libcore/files/table_file.h"
+#include "libcore/index/seal.h"
 #include "tests/unit/make_segment.h"
 
 static uint64_t random_state;
