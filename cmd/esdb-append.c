@@ -191,9 +191,9 @@ static void find_source_event(struct esdb_import_options *o) {
 
     if (!o->source.at || !text || !cmd_parse_number(text, &position) || position != o->source_position)
         return;
-    o->source_stream_id = cmd_text(getenv("ESDB_STREAM_ID"));
-    o->source_event_id = cmd_text(getenv("ESDB_EVENT_ID"));
-    o->correlation_id = cmd_text(getenv("ESDB_CORRELATION_ID"));
+    o->source_stream_id = fmt_text(getenv("ESDB_STREAM_ID"));
+    o->source_event_id = fmt_text(getenv("ESDB_EVENT_ID"));
+    o->correlation_id = fmt_text(getenv("ESDB_CORRELATION_ID"));
 }
 
 static void parse_map(struct parsed *p, const struct cmd_args *args) {
@@ -204,7 +204,7 @@ static void parse_map(struct parsed *p, const struct cmd_args *args) {
         cmd_usage_error("%s: '%s' must be KEY=PATH, as in event_type=.kind", args->option, args->value);
     p->maps = cmd_grow(p->maps, (o->map_count + 1) * sizeof *p->maps);
     p->maps[o->map_count++] =
-        (struct esdb_import_map){{args->value, (size_t)(equals - args->value)}, cmd_text(equals + 1)};
+        (struct esdb_import_map){{args->value, (size_t)(equals - args->value)}, fmt_text(equals + 1)};
     o->maps = p->maps;
 }
 
@@ -235,12 +235,12 @@ static void parse_option(struct parsed *p, const struct cmd_args *args, int id) 
     case OPT_CONTENT_TYPE:
         if (*args->value == '\0')
             cmd_usage_error("%s: is empty", args->option);
-        o->content_type = cmd_text(args->value);
+        o->content_type = fmt_text(args->value);
         break;
     case 't':
         if (*args->value == '\0')
             cmd_usage_error("%s: the event type is empty", args->option);
-        o->event_type = cmd_text(args->value);
+        o->event_type = fmt_text(args->value);
         break;
     case 'e':
         parse_expect(p, args);
@@ -292,7 +292,7 @@ static void check_event(struct parsed *p) {
 
 static bool maps_id(const struct esdb_import_options *o) {
     for (size_t i = 0; i < o->map_count; i++)
-        if (equal(o->maps[i].key, cmd_text("event_id")))
+        if (equal(o->maps[i].key, fmt_text("event_id")))
             return true;
     return false;
 }
@@ -344,7 +344,7 @@ static void parse(struct parsed *p, struct cmd_args *args) {
     if (args->count == 1) {
         if (args->operands[0][0] == '\0')
             cmd_usage_error("the stream's name is empty");
-        o->stream_id = cmd_text(args->operands[0]);
+        o->stream_id = fmt_text(args->operands[0]);
     }
     find_source_event(o);
     check(p);

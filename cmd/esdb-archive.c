@@ -118,7 +118,7 @@ static void check(struct cmd_archive_request *r, struct cmd_args *args) {
         cmd_usage_error("--from is after --to");
     if (r->count_only && cmd_output_given())
         cmd_usage_error("--count cannot be used with --output, --fields, --jq or -0");
-    if (r->into && (r->into[0] == '\0' || fmt_is_system(cmd_text(r->into))))
+    if (r->into && (r->into[0] == '\0' || fmt_is_system(fmt_text(r->into))))
         cmd_usage_error("--into: '%s' is empty or a system stream", r->into);
     if (r->action == READ || (r->action == LIST && (count > 0 || cmd_selection_given(count))))
         cmd_select(&r->q, args->operands + 1, count);

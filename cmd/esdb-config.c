@@ -53,13 +53,13 @@ struct request {
 
 static void put_json(struct cmd_out *out, const struct row *r) {
     cmd_out_text(out, "{\"key\":");
-    cmd_out_json(out, cmd_text(r->key));
+    cmd_out_json(out, fmt_text(r->key));
     cmd_out_text(out, ",\"value\":");
-    cmd_out_json(out, cmd_text(r->value));
+    cmd_out_json(out, fmt_text(r->value));
     cmd_out_printf(out, ",\"source\":\"%s\"", r->source ? r->source->name : "default");
     if (r->source && r->source->path) {
         cmd_out_text(out, ",\"file\":");
-        cmd_out_json(out, cmd_text(r->source->path));
+        cmd_out_json(out, fmt_text(r->source->path));
         cmd_out_printf(out, ",\"line\":%zu", r->entry->line);
     } else if (r->source) {
         cmd_out_printf(out, ",\"variable\":\"%s\"", r->entry->variable);
@@ -68,7 +68,7 @@ static void put_json(struct cmd_out *out, const struct row *r) {
 }
 
 static void put_column(struct cmd_out *out, const char *text, size_t width) {
-    cmd_out_plain(out, cmd_text(text));
+    cmd_out_plain(out, fmt_text(text));
     cmd_out_printf(out, "%*s", (int)(strlen(text) < width ? width - strlen(text) : 0) + 2, "");
 }
 
@@ -77,7 +77,7 @@ static void put_plain(struct cmd_out *out, const struct row *r) {
     put_column(out, r->key, KEY_WIDTH);
     put_column(out, r->value, VALUE_WIDTH);
     if (r->source && r->source->path) {
-        cmd_out_plain(out, cmd_text(r->source->path));
+        cmd_out_plain(out, fmt_text(r->source->path));
         cmd_out_printf(out, ":%zu", r->entry->line);
     } else {
         cmd_out_printf(out, "%s%s", r->source ? "$" : "default", r->source ? r->entry->variable : "");
@@ -92,7 +92,7 @@ static void put(struct request *q, const struct row *r) {
         return;
     q->found++;
     if (q->wanted) {
-        cmd_out_plain(cmd_stdout(), cmd_text(r->value));
+        cmd_out_plain(cmd_stdout(), fmt_text(r->value));
         cmd_out_text(cmd_stdout(), "\n");
     } else {
         (q->json ? put_json : put_plain)(cmd_stdout(), r);
@@ -175,7 +175,7 @@ static int check_source(const struct cmd_config_source *s) {
     struct cmd_out *out = cmd_stdout();
     int status = report(s);
     if (status == 0 && s->path && out->terminal) {
-        cmd_out_plain(out, cmd_text(s->path));
+        cmd_out_plain(out, fmt_text(s->path));
         cmd_out_text(out, s->exists ? ": valid\n" : ": does not exist\n");
         cmd_out_flush(out);
     }

@@ -181,7 +181,7 @@ static void put_file(struct dump *d, enum kind kind) {
         return;
     }
     cmd_out_text(d->out, "==> ");
-    cmd_out_plain(d->out, cmd_text(d->file));
+    cmd_out_plain(d->out, fmt_text(d->file));
     cmd_out_printf(d->out, " (%s, %zu bytes) <==\n", kind_names[kind], d->size);
     if (!d->bytes)
         cmd_out_printf(d->out, "%10s %10s  what\n", "offset", "length");

@@ -126,7 +126,7 @@ static void take_kind(struct cmd_fold_request *r, const struct cmd_args *args, e
             "--reduce, --reduce-file, --sum, --count and --stats are mutually exclusive and cannot be repeated");
     r->has_kind = true;
     r->options.kind = kind;
-    r->options.program = cmd_text(args->value);
+    r->options.program = fmt_text(args->value);
 }
 
 static void take_flag(struct cmd_fold_request *r, int id) {
@@ -148,14 +148,14 @@ static void take(struct cmd_fold_request *r, const struct cmd_args *args, int id
     case OPT_INIT:
         if (r->options.init.at)
             cmd_usage_error("--init is given twice");
-        r->options.init = cmd_text(args->value);
+        r->options.init = fmt_text(args->value);
         break;
     case OPT_REDUCE:
         take_kind(r, args, ESDB_FOLD_REDUCE);
         break;
     case OPT_REDUCE_FILE:
         take_kind(r, args, ESDB_FOLD_REDUCE);
-        r->options.program = cmd_text(cmd_read_program(args)); /* valid as long as the process */
+        r->options.program = fmt_text(cmd_read_program(args)); /* valid as long as the process */
         break;
     case OPT_ABSENT:
         r->absent = cmd_fold_json(args);

@@ -111,7 +111,7 @@ static int print_store(const char *path, bool created) {
     esdb_get_settings(db, &s);
     esdb_close(db);
     cmd_out_text(out, "{\"path\":");
-    cmd_out_json(out, cmd_text(path));
+    cmd_out_json(out, fmt_text(path));
     cmd_out_text(out, ",\"store_id\":\"");
     for (int i = 0; i < 16; i++)
         cmd_out_printf(out, "%s%02x", i == 4 || i == 6 || i == 8 || i == 10 ? "-" : "", s.store_id[i]);

@@ -177,10 +177,10 @@ static void check_own(const struct cmd_scavenge_request *q, const char *pattern)
     bool keeps_newest = q->r.keep == 1 && !q->r.before_us && q->r.before_version == UINT64_MAX;
     const struct fmt_system_stream *row;
 
-    if (!fmt_is_system(cmd_text(pattern)))
+    if (!fmt_is_system(fmt_text(pattern)))
         return;
     for (size_t i = 0; (row = fmt_system_stream_at(i)) != NULL; i++)
-        if (row->keeps != FMT_KEEPS_ALL && fmt_text_begins(cmd_text(pattern), row->prefix))
+        if (row->keeps != FMT_KEEPS_ALL && fmt_text_begins(fmt_text(pattern), row->prefix))
             break;
     if (!row)
         cmd_usage_error("'%s': nothing is scavenged from this system stream", pattern);
@@ -232,7 +232,7 @@ static int check_arguments(esdb *db, const struct cmd_scavenge_request *q) {
     bool is_place = q->after_archive && fnmatch("@(/|./|../|exec:|file:)*", q->after_archive, FNM_EXTMATCH) == 0;
     const char *word = is_codec ? q->after_compress : q->after_archive;
     if (!(is_codec || (is_place && !strpbrk(word, "*?"))) ||
-        esdb_stream_info(db, cmd_text(word), &info, NULL) != ESDB_ENOTFOUND)
+        esdb_stream_info(db, fmt_text(word), &info, NULL) != ESDB_ENOTFOUND)
         return 0;
     cmd_message("%s: no such stream; write %s=%s", word, is_codec ? "--compress" : "--archive", word);
     return 2;
@@ -261,7 +261,7 @@ int main(int argc, char **argv) {
     archive_if_in_doubt(&q);
     struct esdb_text *names = cmd_alloc((size_t)(args.count + 1) * sizeof *names);
     for (int i = 0; i < args.count; i++)
-        names[i] = cmd_text(args.operands[i]);
+        names[i] = fmt_text(args.operands[i]);
     q.r.streams = names;
     q.r.stream_count = (size_t)args.count;
     q.r.with_bytes = q.dry_run || q.plan;

@@ -96,13 +96,13 @@ static int register_schema(esdb *db, const struct cmd_schema_request *r) {
 static int unregister_schema(esdb *db, const struct cmd_schema_request *r) {
     struct esdb_error err = {0};
 
-    return cmd_report(esdb_schema_unregister(db, cmd_text(r->operands[0]), &err), &err);
+    return cmd_report(esdb_schema_unregister(db, fmt_text(r->operands[0]), &err), &err);
 }
 
 static int enforce(esdb *db, const struct cmd_schema_request *r) {
     struct esdb_error err = {0};
 
-    return cmd_report(esdb_schema_enforce(db, cmd_text(r->operands[0]), !r->off, &err), &err);
+    return cmd_report(esdb_schema_enforce(db, fmt_text(r->operands[0]), !r->off, &err), &err);
 }
 
 /* An action that has both functions changes the store if it has an operand. */
@@ -152,7 +152,7 @@ static void take(struct cmd_schema_request *r, const struct cmd_args *args, int 
         cmd_schema_add_check(&r->def, args);
         break;
     case OPT_CHECK_WITH:
-        r->def.check_with = cmd_text(args->value);
+        r->def.check_with = fmt_text(args->value);
         break;
     case OPT_EXAMPLE:
         cmd_schema_add_examples(&r->def, args);
@@ -163,7 +163,7 @@ static void take(struct cmd_schema_request *r, const struct cmd_args *args, int 
             cmd_usage_error("%s: must be the number of a step, or check", args->option);
         break;
     case OPT_TYPE:
-        r->type = cmd_text(args->value);
+        r->type = fmt_text(args->value);
         break;
     default:
         r->replace |= id == OPT_REPLACE;
@@ -204,7 +204,7 @@ static const struct action *parse(struct cmd_schema_request *r, struct cmd_args 
     if (defines && r->def.version == 0)
         cmd_usage_error("%s: missing --version N", a->name);
     if (defines) {
-        r->def.event_type = cmd_text(r->operands[0]);
+        r->def.event_type = fmt_text(r->operands[0]);
         cmd_schema_options_check(&r->def);
     }
     return a;

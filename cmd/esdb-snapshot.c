@@ -196,7 +196,7 @@ static void parse(struct cmd_snapshot_request *r, struct cmd_args *args) {
         free(given[i]);
     }
     check(r, args);
-    r->stream = cmd_text(args->operands[1]);
+    r->stream = fmt_text(args->operands[1]);
 }
 
 /* Resolves --as-of once the store is open. */

@@ -127,7 +127,7 @@ static int watch(const struct request *r) {
     cmd_catch_signals();
     cmd_watch_stdout();
     for (uint64_t count = 1; !cmd_stopped; count++) {
-        uint64_t due_ms = cmd_now_ms() + r->interval_ms;
+        uint64_t due_ms = es_monotonic_ms() + r->interval_ms;
 
         status = show(r);
         int output_status = cmd_out_flush(cmd_stdout());
@@ -136,7 +136,7 @@ static int watch(const struct request *r) {
         if ((status != 0 && count == 1) || count == r->limit)
             break;
         for (uint64_t now;
-             !cmd_stopped && (now = cmd_now_ms()) < due_ms;) /* in slices: a signal may come just before */
+             !cmd_stopped && (now = es_monotonic_ms()) < due_ms;) /* in slices: a signal may come just before */
             poll(NULL, 0, due_ms - now < 1000 ? (int)(due_ms - now) : 1000);
     }
     return status;

@@ -258,7 +258,7 @@ static int partition(const struct cmd_args *args) {
     uint64_t n;
     if (!cmd_parse_number(args->operands[2], &n) || n < 1 || n > UINT32_MAX)
         cmd_usage_error("partition: '%s' is out of range: 1 .. %u", args->operands[2], UINT32_MAX);
-    cmd_out_number(cmd_stdout(), esdb_partition(cmd_text(args->operands[1]), (uint32_t)n));
+    cmd_out_number(cmd_stdout(), esdb_partition(fmt_text(args->operands[1]), (uint32_t)n));
     cmd_out_add(cmd_stdout(), "\n", 1);
     return 0;
 }

@@ -135,7 +135,7 @@ static uint64_t parse_time(const struct cmd_args *args) {
     struct esdb_error err = {0};
     uint64_t epoch_us;
 
-    if (esdb_time_parse(cmd_text(args->value), cmd_epoch_us(), &epoch_us, &err) < 0)
+    if (esdb_time_parse(fmt_text(args->value), es_clock_us(), &epoch_us, &err) < 0)
         cmd_usage_error("%s: '%s': %s", args->option, args->value, err.text);
     return epoch_us < 1000000 ? 1 : epoch_us / 1000000; /* 0 would mean "now" */
 }
@@ -165,7 +165,7 @@ static void take_option(struct token_request *r, int id, const struct cmd_args *
     else if (id == OPT_NOT_BEFORE)
         r->signing.not_before = parse_time(args);
     else if (id == OPT_FACTS)
-        r->signing.facts = cmd_text(args->value);
+        r->signing.facts = fmt_text(args->value);
     else if (id == OPT_TO)
         r->signing.delegate_to = args->value;
     else if (id == OPT_ACTION)

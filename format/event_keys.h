@@ -3,6 +3,7 @@
 #ifndef FMT_EVENT_KEYS_H
 #define FMT_EVENT_KEYS_H
 
+#include "format/event.h"
 #include "format/limits.h"
 #include "format/text/json_path.h"
 

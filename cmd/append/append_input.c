@@ -63,10 +63,10 @@ static void keep_for_person(struct run *r, struct esdb_text lines) {
 
 /* Summarizes what was not shown as receipts at a terminal. */
 static void summarize(const struct run *r, const struct esdb_import_result *result) {
-    uint64_t ms = cmd_now_ms() - r->begin_ms;
+    uint64_t ms = es_monotonic_ms() - r->begin_ms;
 
     if (r->first && r->receipts == 1)
-        print_now(cmd_text(r->first));
+        print_now(fmt_text(r->first));
     else if (r->receipts > (r->is_file ? 1 : RECEIPTS_SHOWN))
         cmd_message("%" PRIu64 " events appended in %lu frames, up to position %" PRIu64 ", in %" PRIu64 ".%" PRIu64
                     " s",
@@ -265,7 +265,7 @@ static void catch_signals(void) {
 }
 
 int cmd_append(struct cmd_append *a, esdb *db) {
-    struct run r = {.a = a, .input.plain = a->import.form == ESDB_IMPORT_RAW, .begin_ms = cmd_now_ms()};
+    struct run r = {.a = a, .input.plain = a->import.form == ESDB_IMPORT_RAW, .begin_ms = es_monotonic_ms()};
     struct esdb_import_options options = a->import;
     struct esdb_import_result result;
     struct esdb_error err = {0};

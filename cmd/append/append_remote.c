@@ -60,10 +60,10 @@ static int request_batch(esdb_batch *b, unsigned flags, struct esdb_receipt *out
     is_answered = false;
     sv_printf(&target, "/tools/esdb-append/batch?check=%d&by-source=%d", checks, (flags & ESDB_BY_SOURCE) != 0);
     if (bookmark[0])
-        cmd_target_add(&target, "bookmark", cmd_text(bookmark));
+        cmd_target_add(&target, "bookmark", fmt_text(bookmark));
     else if (last_epoch_us != 0)
         sv_printf(&target, "&after=%" PRIu64 "&after-time=%" PRIu64, last_position, last_epoch_us);
-    cmd_target_add(&target, "address", cmd_text(cmd_address()->text));
+    cmd_target_add(&target, "address", fmt_text(cmd_address()->text));
     if (es_append_encode(&r, b, &wire) != 0)
         rc = cmd_remote_fail(err, -ENOMEM, "out of memory");
     else
@@ -168,7 +168,7 @@ int cmd_remote_find(struct esdb_text id, const char *key, struct esdb_text *meta
 
         sv_printf(&target, "/tools/esdb-append/metadata?key=%s&consistent=%d", key, cmd_address_has_changed());
         cmd_target_add(&target, "id", id);
-        rc = cmd_request(&connection, target.at, cmd_text(NULL), patience_ms + GRACE_MS, &why);
+        rc = cmd_request(&connection, target.at, fmt_text(NULL), patience_ms + GRACE_MS, &why);
         sv_release_buffer(&target);
         if (rc == 0 && connection.body.bytes.len == 0)
             rc = cmd_remote_incomplete(&why);

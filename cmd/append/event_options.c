@@ -41,7 +41,7 @@ void cmd_event_option(struct cmd_event_options *e, const struct cmd_args *args, 
     case CMD_OPT_TEXT:
         if (!strchr(args->value, '=')) {
             e->columns = cmd_grow(e->columns, (e->column_count + 1) * sizeof *e->columns);
-            e->columns[e->column_count++] = cmd_text(args->value);
+            e->columns[e->column_count++] = fmt_text(args->value);
             break;
         } /* fall through */
     case 'd':
@@ -60,7 +60,7 @@ void cmd_event_option(struct cmd_event_options *e, const struct cmd_args *args, 
         e->event_id = once(e->event_id, args);
         break;
     case CMD_OPT_TAG:
-        cmd_array_add(&e->tags, cmd_text(once(NULL, args)));
+        cmd_array_add(&e->tags, fmt_text(once(NULL, args)));
         break;
     case CMD_OPT_CAUSED_BY:
         e->caused_by = once(e->caused_by, args);
@@ -86,7 +86,7 @@ static bool add_string(struct cmd_object *o, const char *key, struct esdb_text s
     bool added;
 
     json[0] = json[len + 1] = '"';
-    added = cmd_object_add(o, cmd_text(key), (struct esdb_text){json, len + 2});
+    added = cmd_object_add(o, fmt_text(key), (struct esdb_text){json, len + 2});
     free(json);
     return added;
 }
@@ -94,20 +94,20 @@ static bool add_string(struct cmd_object *o, const char *key, struct esdb_text s
 void cmd_event_options_check(struct cmd_event_options *e) {
     char *room = e->data_json ? cmd_alloc(strlen(e->data_json)) : NULL;
 
-    if (e->tags.text.at && !cmd_object_add(&e->metadata, cmd_text("tags"), e->tags.text))
+    if (e->tags.text.at && !cmd_object_add(&e->metadata, fmt_text("tags"), e->tags.text))
         cmd_usage_error("-m tags=... cannot be used with --tag");
     if ((e->data.text.at != NULL) + (e->data_json != NULL) + e->no_data > 1)
         cmd_usage_error("-d or --text, --data-json and --no-data are mutually exclusive");
     if (e->event_id && !e->given)
         cmd_usage_error("--event-id requires -d, --data-json or --no-data");
     if (e->event_id)
-        add_string(&e->event, "event_id", cmd_text(e->event_id));
+        add_string(&e->event, "event_id", fmt_text(e->event_id));
     if (e->data_json)
-        cmd_object_add(&e->event, cmd_text("data"), stripped(e->data_json, room));
+        cmd_object_add(&e->event, fmt_text("data"), stripped(e->data_json, room));
     else if (e->data.text.at)
-        cmd_object_add(&e->event, cmd_text("data"), e->data.text);
+        cmd_object_add(&e->event, fmt_text("data"), e->data.text);
     else if (e->no_data && !e->event.text.at)
-        e->event.text = cmd_text("{}");
+        e->event.text = fmt_text("{}");
     free(room);
 }
 
@@ -116,10 +116,10 @@ void cmd_event_options_check(struct cmd_event_options *e) {
 static void add_correlation(struct cmd_event_options *e, const struct esdb_event *cause) {
     struct esdb_text value;
 
-    if (!fmt_json_member(cause->metadata, cmd_text("correlation_id"), &value) || *value.at == 'n')
+    if (!fmt_json_member(cause->metadata, fmt_text("correlation_id"), &value) || *value.at == 'n')
         add_string(&e->metadata, "correlation_id", cause->event_id);
     else if (*value.at == '"')
-        cmd_object_add(&e->metadata, cmd_text("correlation_id"), value);
+        cmd_object_add(&e->metadata, fmt_text("correlation_id"), value);
     else /* a number is stored as a string */
         add_string(&e->metadata, "correlation_id", value);
 }
@@ -142,7 +142,7 @@ static int find(esdb *db, struct esdb_text id, esdb_cursor **cursor, struct esdb
 }
 
 int cmd_event_find_cause(struct cmd_event_options *e, esdb *db, bool *is_gone) {
-    struct esdb_text id = cmd_text(e->caused_by);
+    struct esdb_text id = fmt_text(e->caused_by);
     struct esdb_error err = {0};
     struct esdb_event cause;
     esdb_cursor *cursor = NULL;

@@ -73,7 +73,7 @@ void cmd_object_add_option(struct cmd_object *o, const struct cmd_args *args, bo
         cmd_usage_error("%s: '%s' must be KEY=VALUE", args->option, args->value);
     if (!fmt_utf8_valid(args->value, len, NULL))
         cmd_usage_error("%s: '%s' is not valid UTF-8", args->option, args->value);
-    value = cmd_text(equals + 1);
+    value = fmt_text(equals + 1);
     string = cmd_alloc(6 * value.len + 2);
     if (!typed || !is_scalar(value.at))
         value = (struct esdb_text){string, (size_t)(put_string(string, value) - string)};

@@ -5,12 +5,12 @@
 static void put_key(const char *key, struct esdb_text stream, uint64_t from, uint64_t to, bool json) {
     struct cmd_out *out = cmd_stdout();
     if (!json) {
-        cmd_out_plain(out, cmd_text(key));
+        cmd_out_plain(out, fmt_text(key));
         cmd_out_add(out, "\n", 1);
         return;
     }
     cmd_out_text(out, "{\"key\":");
-    cmd_out_json(out, cmd_text(key));
+    cmd_out_json(out, fmt_text(key));
     cmd_out_text(out, ",\"stream_id\":");
     cmd_out_json(out, stream);
     cmd_out_printf(out, ",\"from\":%" PRIu64 ",\"to\":%" PRIu64 "}\n", from, to);
@@ -81,11 +81,11 @@ static int verify_one(void *context, const char *key, struct esdb_text stream, u
         v->status = cmd_report(rc, &err);
     } else if (!v->r->quiet && v->r->json) {
         cmd_out_text(cmd_stdout(), "{\"key\":");
-        cmd_out_json(cmd_stdout(), cmd_text(key));
+        cmd_out_json(cmd_stdout(), fmt_text(key));
         cmd_out_printf(cmd_stdout(), ",\"count\":%" PRIu64 ",\"bytes\":%" PRIu64 ",\"own\":%s}\n", info.count,
                        info.size, info.own ? "true" : "false");
     } else if (!v->r->quiet) {
-        cmd_out_plain(cmd_stdout(), cmd_text(key));
+        cmd_out_plain(cmd_stdout(), fmt_text(key));
         cmd_out_printf(cmd_stdout(), ": ok, %" PRIu64 " events%s\n", info.count, info.own ? "" : " of another store");
     }
     return 0;
@@ -105,7 +105,7 @@ static int restore_each(esdb *db, esdb_archive *a, esdb *erasures, struct cmd_ar
     for (int i = 0; i < count; i++) {
         struct esdb_error err = {0};
         struct esdb_archive_restored done;
-        int rc = esdb_archive_restore(a, keys[i], db, cmd_text(r->into), r->new_times, erasures, &done, &err);
+        int rc = esdb_archive_restore(a, keys[i], db, fmt_text(r->into), r->new_times, erasures, &done, &err);
         if (rc < 0) {
             int status = cmd_report(rc, &err);
             if (rc == ESDB_ECONFLICT && !r->new_times && !err.stream_id[0])
@@ -116,11 +116,11 @@ static int restore_each(esdb *db, esdb_archive *a, esdb *erasures, struct cmd_ar
             continue;
         if (r->json) {
             cmd_out_text(cmd_stdout(), "{\"key\":");
-            cmd_out_json(cmd_stdout(), cmd_text(keys[i]));
+            cmd_out_json(cmd_stdout(), fmt_text(keys[i]));
             cmd_out_printf(cmd_stdout(), ",\"from\":%" PRIu64 ",\"to\":%" PRIu64 ",\"count\":%" PRIu64 "}\n", done.from,
                            done.to, done.count);
         } else {
-            cmd_out_plain(cmd_stdout(), cmd_text(keys[i]));
+            cmd_out_plain(cmd_stdout(), fmt_text(keys[i]));
             cmd_out_printf(cmd_stdout(), ": %" PRIu64 " events restored\n", done.count);
         }
     }
@@ -160,13 +160,13 @@ int cmd_archive_parse_keys(const struct cmd_archive_request *r, char **keys, int
         struct esdb_error err = {0};
         char stream[256];
         uint64_t from, to;
-        int rc = esdb_archive_key_parse(cmd_text(keys[i]), stream, &from, &to, &err);
+        int rc = esdb_archive_key_parse(fmt_text(keys[i]), stream, &from, &to, &err);
         if (rc < 0) {
             status = cmd_report(rc, &err);
         } else if (r->json) {
-            put_key(keys[i], cmd_text(stream), from, to, true);
+            put_key(keys[i], fmt_text(stream), from, to, true);
         } else {
-            cmd_out_plain(cmd_stdout(), cmd_text(stream));
+            cmd_out_plain(cmd_stdout(), fmt_text(stream));
             cmd_out_printf(cmd_stdout(), "  versions %" PRIu64 " to %" PRIu64 "\n", from, to);
         }
     }

@@ -47,7 +47,7 @@ static int add_event(struct writer *w, const struct bench_plan *plan, uint64_t n
     number ^= number >> 31;
     int len = snprintf(stream, sizeof stream, "bench-%llu", (unsigned long long)(number % plan->streams));
     struct esdb_new_event e = {
-        .stream_id = {stream, (size_t)len}, .event_type = cmd_text("BenchEvent"), .data = {w->data, plan->size}};
+        .stream_id = {stream, (size_t)len}, .event_type = fmt_text("BenchEvent"), .data = {w->data, plan->size}};
     return esdb_batch_add(w->batch, &e, err);
 }
 

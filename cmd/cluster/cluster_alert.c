@@ -47,18 +47,18 @@ static int start(char *const *command, const struct cluster_alert *a, pid_t *pid
 }
 
 static void wait_for(const char *name, pid_t pid) {
-    uint64_t end = cmd_now_ms() + COMMAND_MS;
+    uint64_t end = es_monotonic_ms() + COMMAND_MS;
     int status = 0;
 
     while (waitpid(pid, &status, WNOHANG) == 0) {
-        if (cmd_stopped || cmd_now_ms() >= end)
+        if (cmd_stopped || es_monotonic_ms() >= end)
             kill(-pid, SIGKILL);
         poll(NULL, 0, AGAIN_MS);
     }
     if (WIFEXITED(status) && WEXITSTATUS(status) != 0)
         cmd_message("%s: exit status %d", name, WEXITSTATUS(status));
     else if (WIFSIGNALED(status) && !cmd_stopped)
-        cmd_message("%s: %s", name, cmd_now_ms() >= end ? "killed after a minute" : strsignal(WTERMSIG(status)));
+        cmd_message("%s: %s", name, es_monotonic_ms() >= end ? "killed after a minute" : strsignal(WTERMSIG(status)));
 }
 
 int cmd_cluster_alert_end(const struct cluster_request *r, const struct cluster_alert *a) {

@@ -38,7 +38,7 @@ static bool is_leader(esdb *db, const char *node) {
 /* Repeats the request until it has taken effect: it may be lost, or arrive during an election. */
 int cmd_cluster_transfer(esdb *db, const struct cluster_request *r) {
     const char *node = r->operands[0];
-    uint64_t end = cmd_now_ms() + r->timeout_ms;
+    uint64_t end = es_monotonic_ms() + r->timeout_ms;
 
     for (bool first = true;; first = false) {
         struct esdb_error err = {0};
@@ -50,12 +50,12 @@ int cmd_cluster_transfer(esdb *db, const struct cluster_request *r) {
         free(answer);
         if (rc < 0 && rc != ESDB_EUNAVAILABLE)
             return cmd_report(rc, &err);
-        for (uint64_t again = cmd_now_ms() + TRANSFER_AGAIN_MS; cmd_now_ms() < again; poll(NULL, 0, 20)) {
+        for (uint64_t again = es_monotonic_ms() + TRANSFER_AGAIN_MS; es_monotonic_ms() < again; poll(NULL, 0, 20)) {
             if (is_leader(db, node))
                 return 0;
-            if (cmd_now_ms() >= end && rc < 0)
+            if (es_monotonic_ms() >= end && rc < 0)
                 return cmd_report(rc, &err);
-            if (cmd_now_ms() >= end) {
+            if (es_monotonic_ms() >= end) {
                 cmd_message(
                     "timed out: %s is not the leader yet; see esdb-cluster status, or run this command on the leader",
                     node);
@@ -72,7 +72,7 @@ static bool is_done(const char *state, bool add) {
 }
 
 static int wait_member(esdb *db, const char *node, bool add, uint64_t timeout_ms) {
-    uint64_t end = cmd_now_ms() + timeout_ms;
+    uint64_t end = es_monotonic_ms() + timeout_ms;
 
     for (;;) {
         struct esdb_error err = {0};
@@ -80,13 +80,13 @@ static int wait_member(esdb *db, const char *node, bool add, uint64_t timeout_ms
         int rc = ask_node(db, "node", node, &answer, &err);
         bool done = rc == 0 && is_done(answer, add);
 
-        if (!done && cmd_now_ms() >= end && rc == 0)
+        if (!done && es_monotonic_ms() >= end && rc == 0)
             cmd_message("timed out: %s is still %s; the change continues in the background", node,
                         strcmp(answer, "no member") == 0 ? "not a member" : answer);
         free(answer);
         if (done)
             return 0;
-        if (cmd_now_ms() >= end)
+        if (es_monotonic_ms() >= end)
             return rc < 0 ? cmd_report(rc, &err) : 6;
         poll(NULL, 0, AGAIN_MS);
     }
@@ -94,9 +94,9 @@ static int wait_member(esdb *db, const char *node, bool add, uint64_t timeout_ms
 
 /* Changes are requested with an event, which is replicated to all nodes and carried out by the leader. */
 static int append(esdb *db, const char *type, const char *data, int64_t expected, struct esdb_error *err) {
-    const struct esdb_new_event e = {.stream_id = cmd_text(FMT_CLUSTER_STREAM),
-                                     .event_type = cmd_text(type),
-                                     .data = cmd_text(data),
+    const struct esdb_new_event e = {.stream_id = fmt_text(FMT_CLUSTER_STREAM),
+                                     .event_type = fmt_text(type),
+                                     .data = fmt_text(data),
                                      .system = true};
     struct esdb_receipt receipt;
     esdb_batch *batch = NULL;
@@ -115,13 +115,13 @@ static int append(esdb *db, const char *type, const char *data, int64_t expected
 static int change(esdb *db, bool add, const struct cluster_request *r) {
     static const char format[] = "{\"name\":\"%s\"}";
     const char *node = r->operands[0];
-    uint64_t end = cmd_now_ms() + r->timeout_ms;
+    uint64_t end = es_monotonic_ms() + r->timeout_ms;
     struct esdb_error err = {0};
     char *answer, data[sizeof format + 256];
     int rc;
 
     while ((rc = ask_node(db, add ? "node" : "leave", node, &answer, &err)) == ESDB_EUNAVAILABLE &&
-           cmd_now_ms() < end) { /* a voter may be silent for a moment only */
+           es_monotonic_ms() < end) { /* a voter may be silent for a moment only */
         err = (struct esdb_error){0};
         poll(NULL, 0, AGAIN_MS);
     }
@@ -181,7 +181,7 @@ static bool is_older(esdb *db) {
 }
 
 static int propose(esdb *db, const char *question, uint64_t timeout_ms) {
-    for (uint64_t end = cmd_now_ms() + timeout_ms;; poll(NULL, 0, AGAIN_MS)) {
+    for (uint64_t end = es_monotonic_ms() + timeout_ms;; poll(NULL, 0, AGAIN_MS)) {
         struct esdb_error err = {0};
         char *proposal = NULL;
         int rc = esdb_cluster_ask(db, question, &proposal, &err);
@@ -191,7 +191,7 @@ static int propose(esdb *db, const char *question, uint64_t timeout_ms) {
         free(proposal);
         if (rc == 0)
             return 0;
-        if ((rc == ESDB_ECONFLICT || rc == ESDB_EUNAVAILABLE) && cmd_now_ms() < end)
+        if ((rc == ESDB_ECONFLICT || rc == ESDB_EUNAVAILABLE) && es_monotonic_ms() < end)
             continue;
         if (rc == ESDB_EUSAGE && is_older(db)) {
             cmd_message("the running esdb-raftd is too old for this; upgrade and restart it on every node first");

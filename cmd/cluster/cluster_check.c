@@ -80,7 +80,7 @@ static void put_text(struct cmd_out *out, const struct cluster_examination *e) {
                        e->view.leader, e->view.term, e->committed);
     for (const struct cluster_finding *f = e->findings; f < e->findings + e->count; f++) {
         get_advice(f, advice);
-        cmd_out_plain(out, cmd_text(f->problem));
+        cmd_out_plain(out, fmt_text(f->problem));
         cmd_out_printf(out, "\n    %s\n", advice);
     }
 }
@@ -97,7 +97,7 @@ static void put_finding(struct cmd_out *out, const struct cluster_finding *f) {
     if (f->frame)
         cmd_out_printf(out, ",\"frame\":%" PRIu64, f->frame);
     cmd_out_text(out, ",\"problem\":");
-    cmd_out_json(out, cmd_text(f->problem));
+    cmd_out_json(out, fmt_text(f->problem));
     get_advice(f, advice);
     cmd_out_printf(out, ",\"advice\":\"%s\"}", advice);
 }
@@ -135,8 +135,8 @@ static bool is_awaited(const char *path) {
 static int examine_patiently(esdb *db, struct cluster_examination *e, struct esdb_error *err) {
     int rc;
 
-    e->until = cmd_now_ms() + (e->timeout_ms < PATIENCE_MS ? e->timeout_ms : PATIENCE_MS);
-    while ((rc = cmd_cluster_examine(db, e, err)) == 0 && cmd_now_ms() + AGAIN_MS < e->until &&
+    e->until = es_monotonic_ms() + (e->timeout_ms < PATIENCE_MS ? e->timeout_ms : PATIENCE_MS);
+    while ((rc = cmd_cluster_examine(db, e, err)) == 0 && es_monotonic_ms() + AGAIN_MS < e->until &&
            (e->verdict == CLUSTER_DEGRADED || e->verdict == CLUSTER_NO_QUORUM))
         poll(NULL, 0, AGAIN_MS);
     return rc;

@@ -174,7 +174,7 @@ static uint64_t catch_up(const struct cluster_examination *e, const struct clust
     struct cluster_node now;
     uint64_t has = n->committed;
 
-    for (int pause = 0; has < e->committed && (pause == 0 || cmd_now_ms() < e->until); pause = AGAIN_MS) {
+    for (int pause = 0; has < e->committed && (pause == 0 || es_monotonic_ms() < e->until); pause = AGAIN_MS) {
         poll(NULL, 0, pause);
         if (cmd_cluster_probe(e->db, e->timeout_ms, n->name, n->older ? e->committed : 0, &now, NULL) == 0 &&
             now.committed > has)

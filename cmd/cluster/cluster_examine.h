@@ -27,7 +27,7 @@ struct cluster_examination {
     /* set by the caller */
     enum cluster_scope scope;
     uint64_t timeout_ms; /* for an answer */
-    uint64_t until;      /* cmd_now_ms(): how long nodes may take to catch up */
+    uint64_t until;      /* es_monotonic_ms(): how long nodes may take to catch up */
     /* the result */
     enum cluster_verdict verdict;
     struct cluster_view view;

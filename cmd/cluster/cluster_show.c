@@ -39,7 +39,7 @@ static void put_health(struct cmd_out *out, const struct cluster_node *n) {
         cmd_out_printf(out, "%s, commit %" PRIu64 "%s", n->leads ? "leader" : "follower", n->committed,
                        n->older ? " or later (older version)" : "");
     else
-        cmd_out_plain(out, cmd_text(n->problem));
+        cmd_out_plain(out, fmt_text(n->problem));
     if (n->failures > 0)
         cmd_out_printf(out, " (%" PRIu64 " failed probe%s)", n->failures, n->failures == 1 ? "" : "s");
     cmd_out_text(out, "\n");

@@ -96,7 +96,7 @@ int cmd_cluster_probe(esdb *db, uint64_t timeout_ms, const char *name, uint64_t 
 void cmd_cluster_put_node(struct cmd_out *out, const struct cluster_node *n) {
     cmd_out_printf(out, "\"node\":\"%s\",\"state\":\"%s\",\"condition\":\"%s\",\"problem\":", n->name, n->state,
                    n->condition);
-    cmd_out_json(out, cmd_text(cmd_cluster_is(n, "ok") ? "" : n->problem));
+    cmd_out_json(out, fmt_text(cmd_cluster_is(n, "ok") ? "" : n->problem));
     cmd_out_printf(out, ",\"failures\":%" PRIu64 ",\"membership\":\"%s\"", n->failures, n->membership);
     if (cmd_cluster_answers(n))
         cmd_out_printf(out, ",\"leads\":%s,\"commit\":%" PRIu64 ",\"older_version\":%s", n->leads ? "true" : "false",

@@ -53,7 +53,7 @@ static int ask_health(const char *path, uint64_t left_ms, struct esdb_error *err
         return rc;
     }
     e.timeout_ms = left_ms > ROUND_MS ? left_ms : ROUND_MS;
-    e.until = cmd_now_ms() + (left_ms < ROUND_MS ? left_ms : ROUND_MS);
+    e.until = es_monotonic_ms() + (left_ms < ROUND_MS ? left_ms : ROUND_MS);
     rc = cmd_cluster_examine(db, &e, err);
     if (rc == ESDB_EUSAGE) {
         *err = (struct esdb_error){0};
@@ -69,19 +69,19 @@ static int ask_health(const char *path, uint64_t left_ms, struct esdb_error *err
 
 /* A node that was just started may have no store yet, or one that is being bootstrapped. */
 int cmd_cluster_wait(esdb *db, const struct cluster_request *r) {
-    uint64_t end = cmd_now_ms() + r->timeout_ms;
+    uint64_t end = es_monotonic_ms() + r->timeout_ms;
     const char *path;
     int status = cmd_store_path(&path);
 
     (void)db;
     while (status == 0) {
         struct esdb_error err = {0};
-        uint64_t now = cmd_now_ms();
+        uint64_t now = es_monotonic_ms();
         int rc = ask_health(path, end > now ? end - now : 0, &err);
 
         if (rc == 0)
             return 0;
-        if ((rc != ESDB_EUNAVAILABLE && rc != ESDB_EUSAGE) || cmd_now_ms() >= end)
+        if ((rc != ESDB_EUNAVAILABLE && rc != ESDB_EUSAGE) || es_monotonic_ms() >= end)
             return cmd_report(rc, &err);
         poll(NULL, 0, AGAIN_MS);
     }

@@ -46,7 +46,7 @@ static int report(const struct cluster_request *r, const struct cluster_node *n,
         bool recovered = strcmp(n->state, "healthy") == 0 && previous[0] && strcmp(previous, "unknown") != 0;
 
         cmd_out_printf(out, "node %s %s%s", n->name, n->state, explains ? ": " : recovered ? " again" : "");
-        cmd_out_plain(out, cmd_text(explains ? n->problem : ""));
+        cmd_out_plain(out, fmt_text(explains ? n->problem : ""));
         cmd_out_text(out, "\n");
     }
     return cmd_cluster_alert_end(r, &(struct cluster_alert){n->name, n->state, previous});

@@ -9,7 +9,7 @@ int cmd_check_bare_position(esdb *db, const struct esdb_query *q, struct esdb_er
     esdb_cursor *cursor;
 
     none.flags &= ~(unsigned)(ESDB_REVERSE | ESDB_UPCAST);
-    none.select = cmd_text(NULL);
+    none.select = fmt_text(NULL);
     none.limit = 0;
 
     int rc = esdb_cursor_resume(db, &none, &(struct esdb_bookmark){0}, 0, &cursor, err);

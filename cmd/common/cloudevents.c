@@ -212,7 +212,7 @@ void cmd_cloudevents_print(struct cmd_out *out, const struct esdb_event *e) {
     put_metadata(out, e, &x);
     if (e->data_content_type.len > 0 || e->data.at) {
         put_name(out, "datacontenttype");
-        cmd_out_json(out, e->data_content_type.len > 0 ? e->data_content_type : cmd_text("application/json"));
+        cmd_out_json(out, e->data_content_type.len > 0 ? e->data_content_type : fmt_text("application/json"));
     }
     if (e->data.at && e->binary) {
         put_name(out, "data_base64");

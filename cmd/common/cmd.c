@@ -94,13 +94,6 @@ void *cmd_grow(void *at, size_t size) {
     return allocated(realloc(at, size));
 }
 
-uint64_t cmd_epoch_us(void) {
-    struct timespec now;
-
-    clock_gettime(CLOCK_REALTIME, &now);
-    return (uint64_t)now.tv_sec * 1000000 + (uint64_t)now.tv_nsec / 1000;
-}
-
 /* ---- messages ---- */
 
 static const char *store_option;

@@ -34,7 +34,12 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "format/text/compare.h"
+#include "libcore/base/json_writer.h"
+#include "libcore/base/number.h"
+#include "libcore/base/status.h"
 #include "libcore/esdb.h"
+#include "libcore/os/clock.h"
 
 /* ---- options: one table defines parsing, -h, --help and --help=options (for pages and completions) ---- */
 
@@ -232,6 +237,10 @@ void cmd_out_printf(struct cmd_out *out, const char *format, ...) __attribute__(
 void cmd_out_json(struct cmd_out *out, struct esdb_text text);
 /* Prints JSON as it is stored; at a terminal with the same escapes. */
 void cmd_out_stored_json(struct cmd_out *out, struct esdb_text json);
+/* A line of JSON: cmd_record() opens an object, whose members the caller adds with es_put_...(); cmd_print_record()
+ * closes it and prints it to stdout. There is one such buffer, which the next call reuses. Exits 1 without memory. */
+struct es_buffer *cmd_record(void);
+void cmd_print_record(struct es_buffer *record);
 /* Prints text for people: at a terminal, control characters, including C1, and direction marks appear as \xNN. */
 void cmd_out_plain(struct cmd_out *out, struct esdb_text text);
 
@@ -342,10 +351,6 @@ bool cmd_position_or_time(const struct cmd_args *args, uint64_t *out);
  * message for each one that does not: "NAME: text" or, if `text` is NULL, the known reason. */
 int cmd_check_streams(esdb *db, const struct esdb_query *q, const char *text);
 
-static inline struct esdb_text cmd_text(const char *s) {
-    return (struct esdb_text){s, s ? __builtin_strlen(s) : 0};
-}
-
 /* ---- progress: a line on stderr at a terminal, after a second of work ---- */
 
 struct cmd_progress {
@@ -360,13 +365,5 @@ void cmd_progress_end(struct cmd_progress *p); /* clears the line; call before a
 
 /* Prints a finding of a verification as a line, or as a JSON object. */
 void cmd_put_finding(const struct esdb_finding *f, bool json);
-
-/* ---- miscellaneous ---- */
-
-uint64_t cmd_now_ms(void);   /* of a monotonic clock */
-uint64_t cmd_epoch_us(void); /* the time of day */
-
-/* Prints a UUID: 8-4-4-4-12 hexadecimal digits. */
-void cmd_uuid_text(const unsigned char at[16], char out[37]);
 
 #endif

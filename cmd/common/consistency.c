@@ -43,12 +43,12 @@ void cmd_consistency_check(void) {
 int cmd_consistency_wait(esdb *db) {
     if (!fresh.consistent && !fresh.has_position)
         return 0;
-    uint64_t end = cmd_now_ms() + fresh.timeout_ms;
+    uint64_t end = es_monotonic_ms() + fresh.timeout_ms;
     struct esdb_error err = {0};
     int rc = fresh.consistent ? esdb_confirm(db, (int)fresh.timeout_ms, &err) : 0;
 
     if (rc == 0 && fresh.has_position) {
-        uint64_t now = cmd_now_ms();
+        uint64_t now = es_monotonic_ms();
 
         rc = esdb_wait_position(db, fresh.position, now < end ? (int)(end - now) : 0, &err);
     }

@@ -24,7 +24,7 @@ static void load(const char *name) {
     if (status != 0)
         exit(cmd_finish(status));
     if ((rc = esdb_open(path, ESDB_READ, &db, &err)) != 0 ||
-        (rc = esdb_link_open(db, cmd_text(name), &loaded, &err)) != 0)
+        (rc = esdb_link_open(db, fmt_text(name), &loaded, &err)) != 0)
         exit(cmd_finish(cmd_report(rc, &err)));
 }
 
@@ -92,7 +92,7 @@ void cmd_link_check_subscription(const char *name) {
     if (!loaded)
         return;
     esdb_link_query(loaded, &own);
-    if (own.from_version == 0 || esdb_subscription_open(db, cmd_text(name), 0, &s, NULL) != 0)
+    if (own.from_version == 0 || esdb_subscription_open(db, fmt_text(name), 0, &s, NULL) != 0)
         return;
     if (esdb_subscription_info(s, &info, NULL) == 0 && info.saved_us < created_us(loaded))
         (void)cmd_link_admit(name, info.saved_us); /* it notes no link; an earlier time stands for one */
@@ -107,11 +107,11 @@ int cmd_link_watch_check(struct cmd_link_watch *w, esdb *store, struct esdb_erro
     struct esdb_error why = {0};
     esdb_link *now = NULL;
 
-    if (!w->name || cmd_now_ms() < w->next_ms)
+    if (!w->name || es_monotonic_ms() < w->next_ms)
         return 0;
-    w->next_ms = cmd_now_ms() + WATCH_MS;
+    w->next_ms = es_monotonic_ms() + WATCH_MS;
 
-    int rc = esdb_link_open(store, cmd_text(w->name), &now, &why);
+    int rc = esdb_link_open(store, fmt_text(w->name), &now, &why);
     bool is_same = rc == 0 && created_us(now) == w->created_us;
 
     esdb_link_close(now);

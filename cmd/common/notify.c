@@ -57,7 +57,7 @@ void cmd_notify(const char *state) {
     int fd;
 
     if (cmd_is_served())
-        cmd_served_send(RUN_NOTIFY, cmd_text(state));
+        cmd_served_send(RUN_NOTIFY, fmt_text(state));
     if (!to.known)
         take_environment();
     if (to.len == 0 || (fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0)) < 0)
@@ -74,7 +74,7 @@ void cmd_notify_alive(int *timeout_ms) {
         take_environment();
     if (to.every_ms == 0)
         return;
-    now = cmd_now_ms();
+    now = es_monotonic_ms();
     if (now >= to.next_ms) {
         cmd_notify("WATCHDOG=1");
         to.next_ms = now + to.every_ms;

@@ -167,13 +167,6 @@ static void widen_pipe(struct cmd_out *out) {
     done = true;
 }
 
-void cmd_uuid_text(const unsigned char at[16], char out[37]) {
-    size_t n = 0;
-
-    for (int i = 0; i < 16; i++)
-        n += (size_t)snprintf(out + n, 37 - n, "%s%02x", i == 4 || i == 6 || i == 8 || i == 10 ? "-" : "", at[i]);
-}
-
 /* Writes out the buffer unless n more bytes fit into it. */
 static void make_room(struct cmd_out *out, size_t n) {
     if (out->len == 0 || out->len + n <= out->full)
@@ -334,6 +327,22 @@ void cmd_out_stored_json(struct cmd_out *out, struct esdb_text json) {
         done = i + n;
     }
     cmd_out_add(out, json.at + done, json.len - done);
+}
+
+struct es_buffer *cmd_record(void) {
+    static struct es_buffer record;
+
+    es_buffer_clear(&record);
+    es_put_object(&record, NULL);
+    return &record;
+}
+
+void cmd_print_record(struct es_buffer *record) {
+    es_put_end(record);
+    if (es_buffer_check(record) != 0)
+        exit(cmd_finish(cmd_report(-ENOMEM, &(struct esdb_error){0})));
+    cmd_out_stored_json(cmd_stdout(), es_buffer_text(record));
+    cmd_out_text(cmd_stdout(), "\n");
 }
 
 void cmd_out_json(struct cmd_out *out, struct esdb_text text) {

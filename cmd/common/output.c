@@ -391,7 +391,7 @@ static void print_aligned(struct cmd_out *out, const struct esdb_event *e, const
                                                .width = usual[f],
                                                .is_number = f == POSITION || f == VERSION};
         if ((f == DATA || f == DATA_BASE64) && e->binary)
-            texts[i] = cmd_text("(binary)");
+            texts[i] = fmt_text("(binary)");
         if ((f == EPOCH_US || f == TIME) && texts[i].len > LOCAL_TIME)
             texts[i].len = LOCAL_TIME;
     }
@@ -442,7 +442,7 @@ static void print_for_people(struct cmd_out *out, const struct esdb_event *e) {
     }
     cmd_table_row(out, columns, 4,
                   (const struct esdb_text[]){
-                      {time, len}, e->stream_id, e->event_type, e->binary ? cmd_text("(binary)") : e->data},
+                      {time, len}, e->stream_id, e->event_type, e->binary ? fmt_text("(binary)") : e->data},
                   '\n');
 }
 

@@ -74,7 +74,7 @@ static void check_expression(const char *text) {
 static struct esdb_text take_text(const struct cmd_args *args, const char *what) {
     if (*args->value == '\0')
         cmd_usage_error("%s: the %s is empty", args->option, what);
-    return cmd_text(args->value);
+    return fmt_text(args->value);
 }
 
 static void add(struct list *l, struct esdb_text text) {
@@ -88,7 +88,7 @@ static void add_where(const struct cmd_args *args) {
     if (!equals || equals == args->value)
         cmd_usage_error("%s: '%s' must be KEY=VALUE", args->option, args->value);
     wheres = cmd_grow(wheres, (where_count + 1) * sizeof *wheres);
-    wheres[where_count++] = (struct esdb_where){{args->value, (size_t)(equals - args->value)}, cmd_text(equals + 1)};
+    wheres[where_count++] = (struct esdb_where){{args->value, (size_t)(equals - args->value)}, fmt_text(equals + 1)};
 }
 
 /* Takes a filter that can be given only once, because a second one would have to be ignored. */
@@ -104,14 +104,14 @@ static void take_select_file(const struct cmd_args *args) {
     if (chosen.select.at)
         cmd_usage_error("--select and --select-file are mutually exclusive");
     select_file = cmd_read_program(args);
-    chosen.select = cmd_text(select_file);
+    chosen.select = fmt_text(select_file);
 }
 
 uint64_t cmd_time(const struct cmd_args *args) {
     struct esdb_error err = {0};
     uint64_t us;
 
-    if (esdb_time_parse(cmd_text(args->value), cmd_epoch_us(), &us, &err) != 0)
+    if (esdb_time_parse(fmt_text(args->value), es_clock_us(), &us, &err) != 0)
         cmd_usage_error("%s: '%s': %s", args->option, args->value, err.text);
     return us;
 }
@@ -315,7 +315,7 @@ void cmd_select(struct esdb_query *q, char *const *names, int count) {
             cmd_usage_error("a stream's name is empty");
         if (chosen.flags & ESDB_REGEX)
             check_expression(names[i]);
-        add(&streams, cmd_text(names[i]));
+        add(&streams, fmt_text(names[i]));
     }
     q->streams = streams.at;
     q->stream_count = streams.count;

@@ -11,7 +11,7 @@ bool cmd_parse_age(const char *text, uint64_t *out) {
     char time[64];
     snprintf(time, sizeof time, "-%s", text);
     if (strcmp(text, "0") != 0 &&
-        (text[0] < '0' || text[0] > '9' || esdb_time_parse(cmd_text(time), now, &then, NULL) != 0 || then >= now))
+        (text[0] < '0' || text[0] > '9' || esdb_time_parse(fmt_text(time), now, &then, NULL) != 0 || then >= now))
         return false;
     *out = now - then;
     return true;

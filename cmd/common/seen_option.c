@@ -59,7 +59,7 @@ int cmd_seen_end(int status) {
         int failed = cmd_print_written();
 
         if (failed == 0)
-            failed = cmd_seen_write(cmd_text(condition));
+            failed = cmd_seen_write(fmt_text(condition));
         status = failed ? failed : status;
     }
     free(condition);

@@ -124,7 +124,7 @@ static void print_titles(struct cmd_out *out) {
     struct cell titles[CMD_TABLE_COLUMNS_MAX];
 
     for (int i = 0; i < table.count; i++)
-        titles[i] = make_cell(cmd_text(table.columns[i].title));
+        titles[i] = make_cell(fmt_text(table.columns[i].title));
     cmd_out_color(out, CMD_DIM);
     print_row(out, titles);
     cmd_out_color(out, CMD_PLAIN);

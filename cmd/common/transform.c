@@ -75,7 +75,7 @@ void cmd_print_begin(void) {
         return;
     if (!cmd_output_is_plain())
         cmd_usage_error("--jq cannot be used with --output or --fields");
-    rc = esdb_jq_open(cmd_text(program), &o, &jq, &err);
+    rc = esdb_jq_open(fmt_text(program), &o, &jq, &err);
     if (rc != 0)
         exit(cmd_finish(cmd_report(rc, &err)));
     cmd_before_finish = finish;

@@ -22,7 +22,7 @@ static void put_key(struct dump *d, const char *key) {
 void cmd_dump_begin(struct dump *d, uint64_t offset, uint64_t length, const char *what) {
     if (d->json) {
         cmd_out_text(d->out, "{\"file\":");
-        cmd_out_json(d->out, cmd_text(d->file));
+        cmd_out_json(d->out, fmt_text(d->file));
         cmd_out_printf(d->out, ",\"offset\":%" PRIu64 ",\"length\":%" PRIu64 ",\"what\":\"%s\"", offset, length, what);
         return;
     }
@@ -68,7 +68,7 @@ void cmd_dump_hex(struct dump *d, const char *key, const unsigned char *at, size
 
 void cmd_dump_uuid(struct dump *d, const char *key, const unsigned char at[16]) {
     char text[37];
-    cmd_uuid_text(at, text);
+    es_uuid_print(at, text);
     cmd_dump_text(d, key, text, 36);
 }
 
@@ -98,7 +98,7 @@ void cmd_dump_text(struct dump *d, const char *key, const char *at, size_t len) 
 void cmd_dump_word(struct dump *d, const char *key, const char *value) {
     put_key(d, key);
     if (d->json)
-        cmd_out_json(d->out, cmd_text(value));
+        cmd_out_json(d->out, fmt_text(value));
     else
         cmd_out_text(d->out, value);
 }

@@ -118,7 +118,7 @@ static void show_progress(void *context, uint64_t done, uint64_t total) {
 }
 
 static int fold_all(esdb *db, struct cmd_fold_request *r, esdb_fold *fold, struct esdb_error *err) {
-    int rc = r->name ? esdb_fold_continue(fold, db, cmd_text(r->name), r->selects ? &r->query : NULL, r->change, 0, err)
+    int rc = r->name ? esdb_fold_continue(fold, db, fmt_text(r->name), r->selects ? &r->query : NULL, r->change, 0, err)
                      : esdb_fold_read(fold, db, &r->query, err);
 
     cmd_progress_end(&r->progress);

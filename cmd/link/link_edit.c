@@ -3,12 +3,12 @@
 
 int cmd_link_create(esdb *db, const struct link_request *r) {
     struct esdb_link_definition d = {
-        .selection = &r->selection, .program = cmd_text(r->program), .timeout_ms = (uint32_t)r->timeout_ms};
+        .selection = &r->selection, .program = fmt_text(r->program), .timeout_ms = (uint32_t)r->timeout_ms};
     struct esdb_error err = {0};
     int rc = cmd_tail_find_from(db, &r->from, &d.start, &err);
 
     if (rc == 0)
-        rc = esdb_link_create(db, cmd_text(r->names[0]), &d, &err);
+        rc = esdb_link_create(db, fmt_text(r->names[0]), &d, &err);
     if (rc == 1)
         rc = err.code = ESDB_EINCOMPLETE;
     return cmd_report(rc, &err);
@@ -20,7 +20,7 @@ static int change_each(esdb *db, const struct link_request *r,
 
     for (int i = 0; i < r->count; i++) {
         struct esdb_error err = {0};
-        int one = cmd_report(change(db, cmd_text(r->names[i]), &err), &err);
+        int one = cmd_report(change(db, fmt_text(r->names[i]), &err), &err);
 
         status = status ? status : one;
     }

@@ -34,7 +34,7 @@ int cmd_link_run(esdb *db, const struct link_request *r) {
     int status;
 
     for (int i = 0; i < r->count; i++)
-        names[i] = cmd_text(r->names[i]);
+        names[i] = fmt_text(r->names[i]);
     cmd_watch_memory();
     cmd_catch_signals();
     status = cmd_report(esdb_links_run(db, &o, &err), &err);

@@ -80,7 +80,7 @@ static void put_page(struct cmd_out *out, const struct esdb_link_info *i, const 
     char time[CMD_TIME_ROOM];
 
     put_line(out, "link", i->name);
-    put_line(out, "state", cmd_text(states[i->state]));
+    put_line(out, "state", fmt_text(states[i->state]));
     if (i->program.at)
         put_progress(out, i, lag);
     put_line(out, "selector", i->selector);
@@ -94,7 +94,7 @@ static void put_row(struct cmd_out *out, const struct esdb_link_info *i) {
                                                       {.title = "SKIPPED", .is_number = true},
                                                       {.title = "LINK"}};
     char copied[20], skipped[20];
-    const struct esdb_text texts[] = {cmd_text(states[i->state]),
+    const struct esdb_text texts[] = {fmt_text(states[i->state]),
                                       {copied, cmd_put_number(copied, i->copied)},
                                       {skipped, cmd_put_number(skipped, i->skipped)},
                                       i->name};
@@ -179,7 +179,7 @@ int cmd_link_info(esdb *db, const struct link_request *r) {
         if (i > 0 && cmd_stdout()->terminal && !r->json && !r->skipped)
             cmd_out_text(cmd_stdout(), "\n");
 
-        int one = show(db, r, cmd_text(r->names[i]), show_whole);
+        int one = show(db, r, fmt_text(r->names[i]), show_whole);
 
         status = status ? status : one;
     }

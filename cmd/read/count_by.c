@@ -10,9 +10,9 @@ esdb_tally *cmd_count_by_begin(const char *keys, const char *sum) {
     struct esdb_error err = {0};
     static esdb_tally *t; /* stays reachable at a usage error */
 
-    if (esdb_tally_open(cmd_text(keys), cmd_text(sum), &t, &err) != 0)
+    if (esdb_tally_open(fmt_text(keys), fmt_text(sum), &t, &err) != 0)
         cmd_usage_error("%s: %s",
-                        sum && esdb_tally_open(cmd_text(keys), cmd_text(NULL), &t, NULL) == 0 ? "--sum" : "--count-by",
+                        sum && esdb_tally_open(fmt_text(keys), fmt_text(NULL), &t, NULL) == 0 ? "--sum" : "--count-by",
                         err.text);
     return t;
 }

@@ -84,7 +84,7 @@ bool cmd_address_has_changed(void) {
 }
 
 bool cmd_try_again(struct cmd_attempts *a) {
-    uint64_t now = cmd_now_ms(), rounds = ++a->failures / count;
+    uint64_t now = es_monotonic_ms(), rounds = ++a->failures / count;
 
     if (a->failures == 1)
         a->first_ms = now;

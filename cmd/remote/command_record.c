@@ -31,11 +31,11 @@ static void add_pair(struct http_buffer *b, char type, struct esdb_text name, co
 
 void cmd_add_variable(struct http_buffer *request, const char *name, const char *value) {
     if (value)
-        add_pair(request, RUN_VARIABLE, cmd_text(name), value);
+        add_pair(request, RUN_VARIABLE, fmt_text(name), value);
 }
 
 void cmd_add_option(struct http_buffer *request, const char *name, const char *value) {
-    add_pair(request, RUN_OPTION, cmd_text(name), value);
+    add_pair(request, RUN_OPTION, fmt_text(name), value);
 }
 
 void cmd_record_option(const struct cmd_args *args) {
@@ -98,5 +98,5 @@ void cmd_record_write(struct http_buffer *request, const char *without) {
             sv_packet_add(request, RUN_OPTION, p.text);
     for (int i = 0; i < arguments->count; i++)
         if (!cmd_stands_for_option(arguments->operands[i]))
-            sv_packet_add(request, RUN_OPERAND, cmd_text(arguments->operands[i]));
+            sv_packet_add(request, RUN_OPERAND, fmt_text(arguments->operands[i]));
 }

@@ -40,7 +40,7 @@ static int read_token(const char *path, char **out, struct esdb_error *err) {
 
 int cmd_credentials_refresh(const unsigned char store_id[16], struct esdb_error *err) {
     const char *token_file = cmd_config_store_file("ESDB_TOKEN_FILE");
-    uint64_t now = cmd_epoch_us() / 1000000, expires = now + 2 * REREAD_S;
+    uint64_t now = es_clock_us() / 1000000, expires = now + 2 * REREAD_S;
     char *token;
     int rc;
 

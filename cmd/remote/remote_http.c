@@ -48,7 +48,7 @@ static bool member(struct esdb_text object, const char *key, char *out, size_t r
     size_t len;
 
     if (fmt_json_scan(object.at, object.len, &whole, &wrong) != FMT_JSON_OK || whole.kind != '{' || whole.has_space ||
-        !fmt_json_member((struct esdb_text){whole.at, whole.len}, cmd_text(key), &value))
+        !fmt_json_member((struct esdb_text){whole.at, whole.len}, fmt_text(key), &value))
         return false;
     if (*value.at == '"' && (len = fmt_json_decode(value, out, room - 1)) != SIZE_MAX)
         out[len] = '\0';
@@ -151,17 +151,17 @@ static int send_request(struct cmd_connection *c, const char *target, struct esd
         return rc;
     sv_printf(&url, "%s%s", cmd_address()->url, target);
     send_part(c, ES_HTTP_URL, sv_text_of(&url));
-    send_part(c, ES_HTTP_SOCKET, cmd_text(cmd_address()->socket));
-    send_part(c, ES_HTTP_TOKEN, cmd_text(token));
-    send_part(c, ES_HTTP_CA_FILE, cmd_text(ca_file));
+    send_part(c, ES_HTTP_SOCKET, fmt_text(cmd_address()->socket));
+    send_part(c, ES_HTTP_TOKEN, fmt_text(token));
+    send_part(c, ES_HTTP_CA_FILE, fmt_text(ca_file));
     send_part(c, ES_HTTP_BODY, body);
-    send_part(c, ES_HTTP_SEND, cmd_text(""));
+    send_part(c, ES_HTTP_SEND, fmt_text(""));
     sv_release_buffer(&url);
     c->body.bytes.len = c->body.taken = c->status = 0;
     c->is_running = true;
     c->may_act = false;
     c->silence_ms = silence_ms;
-    c->heard_ms = cmd_now_ms();
+    c->heard_ms = es_monotonic_ms();
     return 0;
 }
 
@@ -207,7 +207,8 @@ static int take_packet(struct cmd_connection *c, const struct cmd_packet *p, str
 }
 
 int cmd_request_continue(struct cmd_connection *c, int wait_ms, struct esdb_error *err) {
-    uint64_t silent_ms = cmd_now_ms() - c->heard_ms, left = silent_ms < c->silence_ms ? c->silence_ms - silent_ms : 0;
+    uint64_t silent_ms = es_monotonic_ms() - c->heard_ms,
+             left = silent_ms < c->silence_ms ? c->silence_ms - silent_ms : 0;
     int ready = poll(&(struct pollfd){c->fd, POLLIN, 0}, 1, left < (uint64_t)wait_ms ? (int)left : wait_ms), rc = 0;
     struct cmd_packet p;
 
@@ -221,7 +222,7 @@ int cmd_request_continue(struct cmd_connection *c, int wait_ms, struct esdb_erro
         stop(c);
         return cmd_remote_fail(err, c->may_act ? ESDB_EUNKNOWN : -EIO, "the helper esdb-http has ended");
     }
-    c->heard_ms = cmd_now_ms();
+    c->heard_ms = es_monotonic_ms();
     while (rc == 0 && sv_packets_next(&c->from_helper, &p))
         rc = take_packet(c, &p, err);
     return rc;
@@ -246,7 +247,7 @@ static int identify(struct cmd_connection *c, struct esdb_error *err) {
 
     if (cmd_address()->is_identified || (cmd_address_count() == 1 && !cmd_credentials_need_id()))
         return 0;
-    rc = finish(c, send_request(c, "/id", cmd_text(NULL), NULL, IDENTIFY_MS, err), err);
+    rc = finish(c, send_request(c, "/id", fmt_text(NULL), NULL, IDENTIFY_MS, err), err);
     if (rc == 0 && !(member(sv_packets_rest(&c->body), "store_id", text, sizeof text) && esdb_store_id_parse(text, id)))
         rc = cmd_remote_incomplete(err);
     if (rc != 0)

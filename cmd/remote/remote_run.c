@@ -167,7 +167,7 @@ int cmd_run_next(struct cmd_run *r, int wait_ms, struct cmd_packet *out) {
     int rc = take_packet(r, out);
 
     if (rc == ESDB_PAUSED && r->ended == 0) {
-        if (r->id[0] && r->token != cmd_token_generation() && (rc = cmd_run_control(r, cmd_text(""))) != 0)
+        if (r->id[0] && r->token != cmd_token_generation() && (rc = cmd_run_control(r, fmt_text(""))) != 0)
             return rc;
         r->ended = cmd_request_continue(&r->down, wait_ms, &r->err);
         rc = take_packet(r, out);

@@ -39,15 +39,15 @@ static void put_archives(struct cmd_out *out, const struct cmd_written *w, size_
     size_t first = *next;
     char name[256];
     uint64_t from, to;
-    for (; *next < w->count && esdb_archive_key_parse(cmd_text(w->keys[*next]), name, &from, &to, NULL) == 0 &&
+    for (; *next < w->count && esdb_archive_key_parse(fmt_text(w->keys[*next]), name, &from, &to, NULL) == 0 &&
            strlen(name) == stream.len && memcmp(name, stream.at, stream.len) == 0;
          ++*next) {
         if (*next == first) {
             cmd_out_text(out, json ? ",\"archive\":" : "  archived in ");
-            (json ? cmd_out_json : cmd_out_plain)(out, cmd_text(w->where));
+            (json ? cmd_out_json : cmd_out_plain)(out, fmt_text(w->where));
         }
         cmd_out_text(out, *next > first ? "," : json ? ",\"keys\":[" : " as ");
-        (json ? cmd_out_json : cmd_out_plain)(out, cmd_text(w->keys[*next]));
+        (json ? cmd_out_json : cmd_out_plain)(out, fmt_text(w->keys[*next]));
     }
     cmd_out_text(out, !json ? "\n" : *next > first ? "]}\n" : "}\n");
 }

@@ -98,11 +98,11 @@ static int erase(esdb *db, const struct cmd_scavenge_request *q, bool *compacts)
     struct esdb_error err = {0};
     struct esdb_text *ids = cmd_alloc(q->id_count * sizeof *ids);
     uint64_t *counts = cmd_alloc(q->id_count * sizeof *counts);
-    const struct esdb_text source = q->source ? cmd_text(q->source) : (struct esdb_text){NULL, 0};
+    const struct esdb_text source = q->source ? fmt_text(q->source) : (struct esdb_text){NULL, 0};
     int missing = 0;
     for (size_t i = 0; i < q->id_count; i++)
-        ids[i] = cmd_text(q->ids[i]);
-    int rc = esdb_event_erase_all(db, ids, q->id_count, source, cmd_text(q->reason ? q->reason : ""), counts, &err);
+        ids[i] = fmt_text(q->ids[i]);
+    int rc = esdb_event_erase_all(db, ids, q->id_count, source, fmt_text(q->reason ? q->reason : ""), counts, &err);
     const bool searched = rc == 0 || rc == ESDB_EINCOMPLETE;
     *compacts = searched;
     for (size_t i = 0; i < q->id_count; i++) {

@@ -132,7 +132,7 @@ static int filter_file(struct filter *f) {
         if (status == 0 && rc == FMT_JSON_MORE)
             status = cmd_event_file_read(&f->file);
         if (status == 0 && rc == FMT_JSON_ERROR)
-            report(f, line, cmd_text("invalid JSON; the rest is not read"), what);
+            report(f, line, fmt_text("invalid JSON; the rest is not read"), what);
         if (status != 0 || rc == FMT_JSON_ERROR || rc == FMT_JSON_EMPTY)
             return status;
     }

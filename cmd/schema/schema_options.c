@@ -29,18 +29,18 @@ void cmd_schema_add_step(struct esdb_schema *def, const struct cmd_args *args) {
     if (steps[from - 1].at)
         cmd_usage_error("%s: step %" PRIu64 " is given twice", args->option, from);
     file.value = equals + 1;
-    steps[from - 1] = cmd_text(cmd_read_program(&file));
+    steps[from - 1] = fmt_text(cmd_read_program(&file));
     def->steps = steps;
 }
 
 void cmd_schema_add_check(struct esdb_schema *def, const struct cmd_args *args) {
     check = cmd_read_program(args);
-    def->check = cmd_text(check);
+    def->check = fmt_text(check);
 }
 
 void cmd_schema_add_former_type(struct esdb_schema *def, const struct cmd_args *args) {
     def->former_types = former_types = cmd_grow(former_types, (def->former_type_count + 1) * sizeof *former_types);
-    former_types[def->former_type_count++] = cmd_text(args->value);
+    former_types[def->former_type_count++] = fmt_text(args->value);
 }
 
 /* Without white space, so that formatting a file does not change the definition. */

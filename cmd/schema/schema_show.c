@@ -74,10 +74,10 @@ static void print_row(const esdb_schemas *s, const struct esdb_schema *def) {
                                 (int)def->former_types[i].len, def->former_types[i].at);
     const struct esdb_text texts[] = {
         def->event_type,
-        cmd_text(version),
-        def->check_with.at ? def->check_with : cmd_text(def->check.at ? "jq" : "-"),
-        cmd_text(esdb_schemas_is_enforced(s, def->event_type) ? "yes" : "no"),
-        cmd_text(former),
+        fmt_text(version),
+        def->check_with.at ? def->check_with : fmt_text(def->check.at ? "jq" : "-"),
+        fmt_text(esdb_schemas_is_enforced(s, def->event_type) ? "yes" : "no"),
+        fmt_text(former),
     };
     cmd_table_row(cmd_stdout(), columns, sizeof columns / sizeof *columns, texts, '\n');
 }
@@ -87,7 +87,7 @@ int cmd_schema_list(esdb_schemas *s, const struct cmd_schema_request *r) {
     int status = 0;
 
     for (size_t i = 0; (def = esdb_schemas_at(s, i)); i++) {
-        if (r->count > 0 && !esdb_pattern_match(cmd_text(r->operands[0]), def->event_type))
+        if (r->count > 0 && !esdb_pattern_match(fmt_text(r->operands[0]), def->event_type))
             continue;
         if (def->version == 0)
             status = usable(def, NULL);
@@ -118,7 +118,7 @@ static int print_program(const struct esdb_schema *def, const struct cmd_schema_
 }
 
 int cmd_schema_get(esdb_schemas *s, const struct cmd_schema_request *r) {
-    const struct esdb_schema *def = esdb_schemas_find(s, cmd_text(r->operands[0]));
+    const struct esdb_schema *def = esdb_schemas_find(s, fmt_text(r->operands[0]));
     int status = usable(def, r->operands[0]);
 
     if (status == 0 && (r->step > 0 || r->get_check))
@@ -129,7 +129,7 @@ int cmd_schema_get(esdb_schemas *s, const struct cmd_schema_request *r) {
 }
 
 int cmd_schema_version(esdb_schemas *s, const struct cmd_schema_request *r) {
-    const struct esdb_schema *def = esdb_schemas_find(s, cmd_text(r->operands[0]));
+    const struct esdb_schema *def = esdb_schemas_find(s, fmt_text(r->operands[0]));
     int status = usable(def, r->operands[0]);
 
     if (status == 0)
@@ -167,7 +167,7 @@ int cmd_schema_test_stored(esdb_schemas *s, const struct cmd_schema_request *r) 
 
     for (size_t i = 0; r->count > 0 ? i < (size_t)r->count : esdb_schemas_at(s, i) != NULL; i++) {
         const char *asked = r->count > 0 ? r->operands[i] : "";
-        const struct esdb_schema *def = r->count > 0 ? esdb_schemas_find(s, cmd_text(asked)) : esdb_schemas_at(s, i);
+        const struct esdb_schema *def = r->count > 0 ? esdb_schemas_find(s, fmt_text(asked)) : esdb_schemas_at(s, i);
         int result = usable(def, asked);
 
         if (result == 0)

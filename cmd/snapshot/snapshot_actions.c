@@ -126,7 +126,7 @@ static int check_history(esdb *db, const char *history, uint64_t *end, struct es
 
     if (!history)
         return esdb_end_position(db, end, err); /* a pipeline that computes the state starts at about this time */
-    if (esdb_bookmark_parse(cmd_text(history), &b, NULL) != 0 || !b.history[0])
+    if (esdb_bookmark_parse(fmt_text(history), &b, NULL) != 0 || !b.history[0])
         cmd_usage_error("--history: invalid mark '%s'; use the one that load --json prints", history);
     *end = b.position;
     return esdb_bookmark_check(db, &b, err);

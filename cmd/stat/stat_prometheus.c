@@ -98,7 +98,7 @@ static int replace_file(const char *path, const char *at, size_t len) {
 }
 
 static bool open_metrics(struct metrics *m, const char *label, const char *value) {
-    *m = (struct metrics){.label = label, .value = cmd_text(value)};
+    *m = (struct metrics){.label = label, .value = fmt_text(value)};
     return (m->text = open_memstream(&m->at, &m->len)) != NULL;
 }
 

@@ -81,7 +81,7 @@ int cmd_stat_take(struct stat_sample *s, bool with_subscriptions) {
     int rc;
 
     *s = (struct stat_sample){
-        .epoch_us = cmd_epoch_us(), .monotonic_ms = cmd_now_ms(), .has_subscriptions = with_subscriptions};
+        .epoch_us = es_clock_us(), .monotonic_ms = es_monotonic_ms(), .has_subscriptions = with_subscriptions};
     if ((rc = cmd_open_store(ESDB_READ, &s->db)) != 0)
         return rc;
     rc = esdb_stat(s->db, &s->stat, &err);

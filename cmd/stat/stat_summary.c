@@ -100,7 +100,7 @@ static void put_warnings(struct cmd_out *out, const struct esdb_stat *s) {
     if (s->poisoned) {
         put_label(out, "poisoned");
         cmd_out_color(out, CMD_BAD);
-        cmd_out_plain(out, cmd_text(s->poison[0] ? s->poison : "an I/O error"));
+        cmd_out_plain(out, fmt_text(s->poison[0] ? s->poison : "an I/O error"));
         cmd_out_text(out, "\n");
         cmd_out_color(out, CMD_PLAIN);
         put_label(out, "");
@@ -111,9 +111,9 @@ static void put_warnings(struct cmd_out *out, const struct esdb_stat *s) {
 void cmd_stat_page(struct cmd_out *out, const struct stat_sample *sample) {
     const struct esdb_stat *s = &sample->stat;
     char id[37];
-    cmd_uuid_text(s->store_id, id);
+    es_uuid_print(s->store_id, id);
     put_label(out, "store");
-    cmd_out_plain(out, cmd_text(cmd_store_label(sample->db)));
+    cmd_out_plain(out, fmt_text(cmd_store_label(sample->db)));
     cmd_out_text(out, "\n");
     put_label(out, "id");
     cmd_out_printf(out, "%s\n", id);
@@ -208,9 +208,9 @@ void cmd_stat_json(struct cmd_out *out, const struct stat_sample *sample) {
                    {"quarantine_files", sample->quarantine_files},
                    {"quarantine_events", sample->quarantine_events}};
     char id[37];
-    cmd_uuid_text(s->store_id, id);
+    es_uuid_print(s->store_id, id);
     cmd_out_text(out, "{\"path\":");
-    cmd_out_json(out, cmd_text(cmd_store_label(sample->db)));
+    cmd_out_json(out, fmt_text(cmd_store_label(sample->db)));
     /* The incarnation is a string, since most JSON readers cannot represent 64-bit numbers. */
     cmd_out_printf(out, ",\"store_id\":\"%s\",\"incarnation\":\"%016" PRIx64 "\",\"durability\":\"%s\",\"shared\":%s",
                    id, s->incarnation, s->settings.durability == ESDB_DURABLE ? "fsync" : "none",
@@ -225,7 +225,7 @@ void cmd_stat_json(struct cmd_out *out, const struct stat_sample *sample) {
                    ",\"head\":\"%s\",\"clock_behind_us\":%" PRId64 ",\"poisoned\":%s,\"poison\":", head_name(s->head),
                    s->clock_behind_us, s->poisoned ? "true" : "false");
     if (s->poisoned)
-        cmd_out_json(out, cmd_text(s->poison));
+        cmd_out_json(out, fmt_text(s->poison));
     else
         cmd_out_text(out, "null");
     cmd_out_printf(out, ",\"replicated\":%s,\"daemon\":%s", sample->replication != STAT_STANDALONE ? "true" : "false",
@@ -281,7 +281,7 @@ void cmd_stat_row(struct cmd_out *out, const struct stat_sample *s) {
     put_rate(out, s);
     cmd_out_printf(out, " %9.1f %6zu %9" PRIu64 " %7" PRIu64 "  ", mebibytes(s->stat.log_used), parked,
                    slowest->lag.events, slowest->lag_us / 1000000);
-    cmd_out_plain(out, slowest == &none ? cmd_text("-") : slowest->info.name);
+    cmd_out_plain(out, slowest == &none ? fmt_text("-") : slowest->info.name);
     cmd_out_color(out, CMD_BAD);
     cmd_out_text(out, s->stat.poisoned ? "  (poisoned)" : "");
     cmd_out_text(out, s->replication == STAT_DAEMON_SILENT ? "  (esdb-raftd cannot be reached)" : "");
@@ -328,13 +328,13 @@ void cmd_stat_memory_json(struct cmd_out *out, const struct esdb_memory *m,
                           const struct esdb_memory_settings *settings) {
     cmd_out_printf(
         out, "{\"epoch_us\":%" PRIu64 ",\"level\":\"%s\",\"source\":\"%s\",\"used\":%" PRIu64 ",\"limit\":%" PRIu64,
-        cmd_epoch_us(), esdb_memory_level_name(m->level), m->source, m->used, m->limit);
+        es_clock_us(), esdb_memory_level_name(m->level), m->source, m->used, m->limit);
     cmd_out_printf(out, ",\"stall_some\":%.2f,\"stall_full\":%.2f,\"elevated\":%u,\"critical\":%u}\n",
                    m->stall_some / 100.0, m->stall_full / 100.0, settings->elevated, settings->critical);
 }
 
 void cmd_stat_memory_row(struct cmd_out *out, const struct esdb_memory *m) {
-    begin_row(out, " used_MiB limit_MiB  used%  some%  full%  pressure", cmd_epoch_us());
+    begin_row(out, " used_MiB limit_MiB  used%  some%  full%  pressure", es_clock_us());
     cmd_out_printf(out, " %9.1f %9.1f %6.1f %6.2f %6.2f  ", mebibytes(m->used), mebibytes(m->limit), percent_used(m),
                    m->stall_some / 100.0, m->stall_full / 100.0);
     put_level(out, m->level);

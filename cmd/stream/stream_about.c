@@ -33,7 +33,7 @@ static void put_info(struct cmd_out *out, const struct esdb_stream_info *s, bool
 
 /* Checks whether later versions that existed at that time may have been removed since. */
 static int check_removed(esdb *db, const char *stream, int64_t version, uint64_t end) {
-    struct esdb_text name = cmd_text(stream);
+    struct esdb_text name = fmt_text(stream);
     struct esdb_error err = {0};
     struct esdb_query q;
     esdb_query_init(&q);
@@ -55,7 +55,7 @@ static int put_version_at(esdb *db, const char *stream, uint64_t at_us) {
     int64_t version;
     int rc = esdb_position_at(db, at_us == UINT64_MAX ? at_us : at_us + 1, &end, &err);
     if (rc == 0)
-        rc = esdb_stream_version_at(db, cmd_text(stream), end, &version, &err);
+        rc = esdb_stream_version_at(db, fmt_text(stream), end, &version, &err);
     if (rc != 0)
         return cmd_report(rc, &err);
     int status = end > 0 ? check_removed(db, stream, version, end) : 0;
@@ -73,7 +73,7 @@ int cmd_stream_about(esdb *db, const struct cmd_stream_request *r, char **stream
     for (int i = 0; i < count; i++) {
         struct esdb_stream_info info;
         struct esdb_error err = {0};
-        int rc = esdb_stream_info(db, cmd_text(streams[i]), &info, &err);
+        int rc = esdb_stream_info(db, fmt_text(streams[i]), &info, &err);
         if (rc == ESDB_ENOTFOUND && r->action == EXISTS) {
             status = status ? status : 4;
         } else if (rc != 0) {

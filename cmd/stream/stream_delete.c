@@ -2,7 +2,7 @@
 #include "cmd/stream/stream_actions.h"
 
 int cmd_stream_change(esdb *db, const struct cmd_stream_request *r, const char *stream) {
-    struct esdb_text name = cmd_text(stream);
+    struct esdb_text name = fmt_text(stream);
     struct esdb_error err = {0};
     int rc = 0;
     if (r->action == DELETE)

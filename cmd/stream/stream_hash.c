@@ -9,7 +9,7 @@ int cmd_stream_hash(const struct cmd_stream_request *r, char **streams, int coun
     if (!json)
         cmd_out_printf(out, "%-16s  %-16s  %-16s  stream\n", "xxh64", "xxh3", "fnv1a");
     for (int i = 0; i < count; i++) {
-        struct esdb_text name = cmd_text(streams[i]);
+        struct esdb_text name = fmt_text(streams[i]);
         struct esdb_hashes h;
         esdb_stream_hashes(name, &h);
         if (json) {

@@ -78,7 +78,7 @@ int cmd_stream_list(esdb *db, const struct cmd_stream_request *r, char **pattern
     struct source *sources = cmd_alloc((size_t)wanted * sizeof *sources);
 
     while (opened < wanted && rc == 0) {
-        struct esdb_text pattern = count ? cmd_text(patterns[opened]) : (struct esdb_text){0};
+        struct esdb_text pattern = count ? fmt_text(patterns[opened]) : (struct esdb_text){0};
         rc = esdb_stream_list_open(db, pattern, r->flags, &sources[opened].list, &err);
         if (rc == 0)
             opened++;

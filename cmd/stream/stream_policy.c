@@ -57,7 +57,7 @@ static uint64_t other_limit(const struct cmd_stream_request *r, const char *opti
 
 static int set(esdb *db, const struct cmd_stream_request *r, const char *pattern, const struct esdb_policy *old) {
     struct esdb_error err = {0};
-    struct esdb_policy p = {cmd_text(pattern), r->max_age_us, r->max_count};
+    struct esdb_policy p = {fmt_text(pattern), r->max_age_us, r->max_count};
     if (old && !r->has_max_age)
         p.max_age_us = other_limit(r, "--max-age", pattern, old->max_age_us);
     if (old && !r->has_max_count)

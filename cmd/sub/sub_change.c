@@ -10,7 +10,7 @@
 /* Begins a JSON object that reports what was done, for --json. */
 static void say(const char *name, const char *done) {
     cmd_out_text(cmd_stdout(), "{\"name\":");
-    cmd_out_json(cmd_stdout(), cmd_text(name));
+    cmd_out_json(cmd_stdout(), fmt_text(name));
     cmd_out_printf(cmd_stdout(), ",\"done\":\"%s\"", done);
 }
 
@@ -21,7 +21,7 @@ static int create(esdb *db, const struct sub_request *r, const char *name) {
     int rc = cmd_tail_find_from(db, &r->from, &start, &err);
 
     if (rc == 0)
-        rc = esdb_subscription_create(db, cmd_text(name), &r->query, start,
+        rc = esdb_subscription_create(db, fmt_text(name), &r->query, start,
                                       r->group ? ESDB_GROUP_PARTS : r->query.partitions, r->group, &s, &err);
     esdb_subscription_close(s);
     if (rc == 0)
@@ -36,7 +36,7 @@ static int create(esdb *db, const struct sub_request *r, const char *name) {
 static int remove_one(esdb *db, const struct sub_request *r, const char *name) {
     struct esdb_error err = {0};
     esdb_subscription *s = NULL;
-    int rc = esdb_subscription_open(db, cmd_text(name), 0, &s, &err);
+    int rc = esdb_subscription_open(db, fmt_text(name), 0, &s, &err);
 
     if (rc == 0)
         rc = esdb_subscription_remove(s, r->force ? ESDB_FORCE : 0, &err);
@@ -63,7 +63,7 @@ static int move(esdb *db, const struct sub_request *r, const char *name, uint64_
                 const struct tail_from *from, struct esdb_error *err) {
     struct esdb_subscription_info info;
     esdb_subscription *s = NULL;
-    int rc = esdb_subscription_open(db, cmd_text(name), 0, &s, err);
+    int rc = esdb_subscription_open(db, fmt_text(name), 0, &s, err);
 
     if (rc == 0 && r->action == SEEK)
         rc = cmd_tail_find_from(db, from, &position, err);
@@ -172,7 +172,7 @@ static int list_parked(esdb *db, const char *action, const char *name, const str
     for (size_t i = 0; i < n && rc >= 0; i++) {
         if (count > 0 && !is_named(list[i].position, positions, count))
             continue;
-        if ((rc = print_record(db, cmd_text(stream), list[i].version, &err)) != 0)
+        if ((rc = print_record(db, fmt_text(stream), list[i].version, &err)) != 0)
             continue;
         cmd_out_printf(cmd_stdout(), ",\"retry\":%s", list[i].retry ? "true" : "false");
         if (strcmp(action, "show") == 0)
@@ -203,7 +203,7 @@ static int find_missing(const char *name, const struct esdb_parked_entry *list, 
 
 static int mark(esdb *db, const struct sub_request *r, const char *name, uint64_t position, enum esdb_parked_mark as) {
     struct esdb_error err = {0};
-    int rc = esdb_parked_mark(db, cmd_text(name), position, as, &err);
+    int rc = esdb_parked_mark(db, fmt_text(name), position, as, &err);
 
     if (rc != 0)
         return cmd_report(rc, &err);
@@ -238,10 +238,10 @@ int cmd_sub_parked(esdb *db, const struct sub_request *r, char **operands, int c
         cmd_usage_error("parked %s: give either POSITIONs or --every", action);
     for (int i = 2; i < count; i++)
         (void)parse_position(operands[i]);
-    if ((rc = esdb_subscription_open(db, cmd_text(name), 0, &s, &err)) != 0)
+    if ((rc = esdb_subscription_open(db, fmt_text(name), 0, &s, &err)) != 0)
         return cmd_report(rc, &err);
     esdb_subscription_close(s);
-    if ((rc = esdb_parked_list_before(db, cmd_text(name), prints ? shown_end() : UINT64_MAX, &list, &n, &err)) != 0)
+    if ((rc = esdb_parked_list_before(db, fmt_text(name), prints ? shown_end() : UINT64_MAX, &list, &n, &err)) != 0)
         return cmd_report(rc, &err);
     if (prints)
         status = list_parked(db, action, name, list, n, operands + 2, count - 2);

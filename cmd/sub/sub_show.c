@@ -25,7 +25,7 @@ static void put_member(struct cmd_out *out, const char *key, uint64_t n) {
 }
 
 static uint64_t seconds_behind(const struct esdb_subscription_lag *lag) {
-    uint64_t now = cmd_epoch_us();
+    uint64_t now = es_clock_us();
 
     return lag->epoch_us > 0 && now > lag->epoch_us ? (now - lag->epoch_us) / 1000000 : 0;
 }
@@ -273,7 +273,7 @@ static int open_all(esdb *db, const struct esdb_text *all, char **names, size_t 
 
     for (size_t i = 0; i < n && (status == 0 || !all); i++) {
         struct esdb_error err = {0};
-        int rc = esdb_subscription_open(db, all ? all[i] : cmd_text(names[i]), 0, &shown[i].sub, &err);
+        int rc = esdb_subscription_open(db, all ? all[i] : fmt_text(names[i]), 0, &shown[i].sub, &err);
         int failed = rc == 0 || (all && rc == ESDB_ENOTFOUND) ? 0 : cmd_report(rc, &err);
 
         if (rc != 0)
@@ -322,7 +322,7 @@ int cmd_sub_exists(esdb *db, const struct sub_request *r, char **names, int coun
     for (int i = 0; i < count; i++) {
         struct esdb_error err = {0};
         esdb_subscription *s = NULL;
-        int rc = esdb_subscription_open(db, cmd_text(names[i]), 0, &s, &err);
+        int rc = esdb_subscription_open(db, fmt_text(names[i]), 0, &s, &err);
 
         esdb_subscription_close(s);
         if (rc == ESDB_ENOTFOUND)
@@ -331,7 +331,7 @@ int cmd_sub_exists(esdb *db, const struct sub_request *r, char **names, int coun
             status = cmd_report(rc, &err);
         if (r->json && (rc == 0 || rc == ESDB_ENOTFOUND)) {
             cmd_out_text(cmd_stdout(), "{\"name\":");
-            cmd_out_json(cmd_stdout(), cmd_text(names[i]));
+            cmd_out_json(cmd_stdout(), fmt_text(names[i]));
             cmd_out_printf(cmd_stdout(), ",\"exists\":%s}\n", rc == 0 ? "true" : "false");
         }
     }

@@ -56,7 +56,7 @@ static void take_packet(struct caller *c, struct cmd_packet *p) {
 
         uint64_t again_ms = sv_record_number(&p->text);
 
-        c->again_ms = is_answer ? cmd_now_ms() + again_ms : 0;
+        c->again_ms = is_answer ? es_monotonic_ms() + again_ms : 0;
         c->erasures = sv_record_number(&p->text);
     } else {
         c->take(c->context, p);
@@ -212,7 +212,7 @@ static int tend(void *context, bool wants_more, int *timeout_ms, int *fd) {
     if (result(c) != 0 || c->state == CALLS_FINISHED)
         return result(c) != 0 ? result(c) : ESDB_END;
     if (wants_more)
-        es_wait_at_most(timeout_ms, c->again_ms > (now = cmd_now_ms()) ? c->again_ms - now : 0);
+        es_wait_at_most(timeout_ms, c->again_ms > (now = es_monotonic_ms()) ? c->again_ms - now : 0);
     return 0;
 }
 

@@ -166,7 +166,7 @@ static struct esdb_text describe(esdb *db, const struct esdb_bookmark *b, char t
         len += (size_t)snprintf(text + len, TAIL_CURSOR_ROOM - len, "checked %" PRIu64 "\n", b->checked);
     if (cmd_link_selected())
         snprintf(text + len, TAIL_CURSOR_ROOM - len, "link %" PRIu64 "\n", cmd_link_created_us());
-    return cmd_text(text);
+    return fmt_text(text);
 }
 
 int cmd_tail_cursor_save(esdb *db, const char *path, const struct esdb_bookmark *b) {
@@ -188,9 +188,9 @@ void cmd_tail_mark(esdb *db, esdb_cursor *cursor, uint64_t position, bool can_co
         return;
     b = cmd_tail_bookmark(db, cursor, position);
     if (!can_continue)
-        cmd_served_send(RUN_LAST_MARK, cmd_text(""));
+        cmd_served_send(RUN_LAST_MARK, fmt_text(""));
     else if (!b.history[0] && esdb_end_position(db, &end, NULL) == 0 && b.position > end)
-        cmd_served_send(RUN_MARK, cmd_text(""));
+        cmd_served_send(RUN_MARK, fmt_text(""));
     else
         cmd_served_send(RUN_MARK, describe(db, &b, text));
 }

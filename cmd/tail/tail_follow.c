@@ -84,7 +84,7 @@ static int find_last(struct tail *t, esdb *db, uint64_t end, struct esdb_error *
 
 static void print_heartbeat(const esdb_cursor *cursor) {
     cmd_out_printf(cmd_stdout(), "{\"heartbeat\":true,\"position\":%llu,\"epoch_us\":%llu}\n",
-                   (unsigned long long)esdb_cursor_position(cursor), (unsigned long long)cmd_epoch_us());
+                   (unsigned long long)esdb_cursor_position(cursor), (unsigned long long)es_clock_us());
 }
 
 /* Saves the bookmark in the cursor file, after everything before it was written out. False: that failed. */
@@ -132,7 +132,7 @@ static bool wait_for_more(struct tail *t, esdb *db, esdb_cursor *cursor, uint64_
     cmd_print_flush(cmd_stdout());
     mark(t, db, cursor);
     do {
-        uint64_t now = cmd_now_ms();
+        uint64_t now = es_monotonic_ms();
 
         if (t->heartbeat && now >= *next_heartbeat) {
             print_heartbeat(cursor);

@@ -22,7 +22,7 @@ struct tail_from cmd_tail_parse_from(const char *what, const char *text) {
         return from;
     from.kind = TAIL_FROM_TIME;
     if (is_number(text) || /* an invalid position; "-1" does not mean a second ago */
-        esdb_time_parse(cmd_text(text), cmd_epoch_us(), &from.value, &err) != 0)
+        esdb_time_parse(fmt_text(text), es_clock_us(), &from.value, &err) != 0)
         cmd_usage_error("%s: invalid value '%s'; use start, end, POSITION, TIME", what, text);
     return from;
 }

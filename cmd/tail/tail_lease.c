@@ -136,7 +136,7 @@ static int open_own(struct named_lease *l, const struct named *n, uint64_t *bega
 
     if (rc != 0)
         return rc;
-    if ((rc = esdb_subscription_open(l->db, cmd_text(n->t->name), n->t->part, &l->sub, err)) == 0) {
+    if ((rc = esdb_subscription_open(l->db, fmt_text(n->t->name), n->t->part, &l->sub, err)) == 0) {
         esdb_subscription_set_lease(l->sub, l->ms);
         rc = esdb_subscription_renew(l->sub, l->epoch, 0, began, err);
     }

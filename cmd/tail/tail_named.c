@@ -275,7 +275,7 @@ static int explain(struct named *n, int rc) {
 static void check_selector(const struct es_consumer *c) {
     esdb_selector *selector;
 
-    if (esdb_selector_read(cmd_text(c->selector), &selector, NULL) != 0)
+    if (esdb_selector_read(fmt_text(c->selector), &selector, NULL) != 0)
         return;
     cmd_warn_of_absent_link_stream(c->db, esdb_selector_query(selector));
     esdb_selector_close(selector);

@@ -123,7 +123,7 @@ static int wait_for_more(struct following *f) {
     if ((rc = pass_input(f, fds[1].revents != 0)) != 0 || !cmd_stopped || f->is_stopping)
         return rc;
     f->is_stopping = true;
-    f->run.down.heard_ms = cmd_now_ms();
+    f->run.down.heard_ms = es_monotonic_ms();
     f->run.down.silence_ms = STOP_MS;
     cmd_notify("STOPPING=1");
     return f->is_established && f->run.id[0] ? cmd_run_stop(&f->run) : -ECANCELED;

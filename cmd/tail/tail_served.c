@@ -119,7 +119,7 @@ static void answer(struct serving *s, struct es_delivery *d, struct esdb_text re
     why.reason = sv_record_text(&rest);
     why.stderr_tail = sv_record_text(&rest);
     if (!why.reason.at)
-        why.reason = cmd_text("");
+        why.reason = fmt_text("");
     if (said <= ESDB_REFUSED)
         note(s, es_pull_answer(s->p, d, (enum esdb_handled)said, &why));
 }
@@ -162,7 +162,7 @@ int cmd_tail_answer_calls(struct tail *t, struct esdb_consumer *p, int *status) 
     struct serving s = {.t = t, .p = p, .marked = UINT64_MAX};
     struct cmd_packet call;
 
-    cmd_served_send(RUN_CALLS, cmd_text(""));
+    cmd_served_send(RUN_CALLS, fmt_text(""));
     while (!s.has_quit)
         if (cmd_served_receive(&call, false))
             take_call(&s, call.type, call.text);

@@ -19,23 +19,23 @@ static void put_line(struct cmd_out *out, const char *label, struct esdb_text va
 }
 
 static void put_link(struct cmd_out *out, const char *title, const struct esdb_token_link *l) {
-    uint64_t now = cmd_epoch_us() / 1000000;
+    uint64_t now = es_clock_us() / 1000000;
     char when[CMD_TIME_ROOM];
     struct esdb_text facts;
 
-    put_line(out, title, cmd_text(l->id), "");
-    put_line(out, "issuer", cmd_text(l->issuer), "");
-    put_line(out, "audience", cmd_text(l->audience), "");
+    put_line(out, title, fmt_text(l->id), "");
+    put_line(out, "issuer", fmt_text(l->issuer), "");
+    put_line(out, "audience", fmt_text(l->audience), "");
     put_line(out, "not before", cmd_token_time(l->not_before, when), now < l->not_before ? " (not yet valid)" : "");
     put_line(out, "expires", cmd_token_time(l->expires, when), now >= l->expires ? " (expired)" : "");
     for (size_t i = 0; i < l->grant_count; i++) {
         put_label(out, "allows");
-        cmd_out_plain(out, cmd_text(l->grants[i].action));
+        cmd_out_plain(out, fmt_text(l->grants[i].action));
         cmd_out_text(out, " on ");
-        cmd_out_plain(out, cmd_text(l->grants[i].resource));
+        cmd_out_plain(out, fmt_text(l->grants[i].resource));
         cmd_out_text(out, "\n");
     }
-    if (fmt_json_member(l->claims, cmd_text("fct"), &facts))
+    if (fmt_json_member(l->claims, fmt_text("fct"), &facts))
         put_line(out, "facts", facts, "");
 }
 
@@ -47,7 +47,7 @@ static void print_chain(const char *did, const esdb_token *t, bool json) {
     if (did && json)
         cmd_out_printf(out, "{\"did\":\"%s\"}\n", did);
     else if (did)
-        put_line(out, "key", cmd_text(did), "");
+        put_line(out, "key", fmt_text(did), "");
     for (size_t i = 0; t && (l = esdb_token_link(t, i)) != NULL; i++) {
         if (json) {
             cmd_out_printf(out, "{\"id\":\"%s\",\"claims\":", l->id);
@@ -106,12 +106,12 @@ static bool is_allowed(const esdb_token *t, enum esdb_action action, const char 
         name = after(path ? path : resource, on_subscription ? "subscription/" : "stream/");
     else
         name = resource;
-    return name && esdb_token_allows_pattern(t, action, cmd_text(name));
+    return name && esdb_token_allows_pattern(t, action, fmt_text(name));
 }
 
 static int verify(const struct token_store *s, const struct token_request *r, struct esdb_text text) {
     const char *resource = r->resource ? r->resource : "store";
-    uint64_t now = r->at ? r->at : cmd_epoch_us() / 1000000; /* only now: the token may have come late through a pipe */
+    uint64_t now = r->at ? r->at : es_clock_us() / 1000000; /* only now: the token may have come late through a pipe */
     struct esdb_error err = {0};
     esdb_token *t;
     int rc = esdb_token_verify(s->access, text, now, &t, &err), status = cmd_report(rc, &err);

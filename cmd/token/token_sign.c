@@ -19,7 +19,7 @@ static void warn_if_refused(const struct token_store *s, const char *text, uint6
     struct esdb_error err = {0};
     esdb_token *t = NULL;
 
-    if (esdb_token_verify(s->access, cmd_text(text), begins, &t, &err) < 0)
+    if (esdb_token_verify(s->access, fmt_text(text), begins, &t, &err) < 0)
         cmd_message("warning: the store would refuse this token: %s", err.text);
     esdb_token_free(t);
 }
@@ -32,7 +32,7 @@ static int print_token(const char *text, bool json) {
         cmd_out_printf(cmd_stdout(), "%s\n", text);
         return 0;
     }
-    int rc = esdb_token_parse(cmd_text(text), &t, &err);
+    int rc = esdb_token_parse(fmt_text(text), &t, &err);
 
     if (rc < 0)
         return cmd_report(rc, &err);
@@ -46,7 +46,7 @@ static int print_token(const char *text, bool json) {
 static int sign(const struct token_request *r, const unsigned char *store_id, const struct token_store *s) {
     struct esdb_token_request request = r->signing;
     struct esdb_error err = {0};
-    uint64_t now = cmd_epoch_us() / 1000000, begins = request.not_before ? request.not_before : now, expires;
+    uint64_t now = es_clock_us() / 1000000, begins = request.not_before ? request.not_before : now, expires;
     char *text, when[CMD_TIME_ROOM];
     esdb_key *key;
     int rc = esdb_key_open(r->key_file, &key, &err);

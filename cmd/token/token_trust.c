@@ -14,7 +14,7 @@ struct listing {
 
 static void put_json(struct cmd_out *out, const struct esdb_access_entry *e) {
     cmd_out_text(out, "{\"id\":");
-    cmd_out_json(out, cmd_text(e->id));
+    cmd_out_json(out, fmt_text(e->id));
     cmd_out_printf(out, ",\"epoch_us\":%llu", (unsigned long long)e->epoch_us);
     if (!e->revoked)
         cmd_out_printf(out, ",\"max_ttl\":%llu", (unsigned long long)e->max_ttl);
@@ -22,7 +22,7 @@ static void put_json(struct cmd_out *out, const struct esdb_access_entry *e) {
         cmd_out_printf(out, ",\"expires\":%llu", (unsigned long long)e->expires);
     if (e->reason) {
         cmd_out_text(out, ",\"reason\":");
-        cmd_out_json(out, cmd_text(e->reason));
+        cmd_out_json(out, fmt_text(e->reason));
     }
     cmd_out_text(out, "}\n");
 }
@@ -39,7 +39,7 @@ static void put_issuer(struct cmd_out *out, const struct esdb_access_entry *e) {
     for (unit = units; e->max_ttl % unit->seconds != 0;)
         unit++;
     snprintf(ttl, sizeof ttl, "%llu%c", (unsigned long long)(e->max_ttl / unit->seconds), unit->name);
-    const struct esdb_text row[] = {cmd_text(e->id), cmd_text(ttl), cmd_token_time(e->epoch_us / 1000000, when)};
+    const struct esdb_text row[] = {fmt_text(e->id), fmt_text(ttl), cmd_token_time(e->epoch_us / 1000000, when)};
 
     cmd_table_row(out, columns, 3, row, '\n');
 }
@@ -49,13 +49,13 @@ static void put_revocation(struct cmd_out *out, const struct esdb_access_entry *
     char when[CMD_TIME_ROOM];
 
     cmd_out_color(out, CMD_KEY);
-    cmd_out_plain(out, cmd_text(e->id));
+    cmd_out_plain(out, fmt_text(e->id));
     cmd_out_color(out, CMD_PLAIN);
     cmd_out_text(out, "\n    revoked ");
     cmd_out_plain(out, cmd_token_time(e->epoch_us / 1000000, when));
     if (e->reason) {
         cmd_out_text(out, ": ");
-        cmd_out_plain(out, cmd_text(e->reason));
+        cmd_out_plain(out, fmt_text(e->reason));
     }
     cmd_out_text(out, "\n");
 }
@@ -69,7 +69,7 @@ static int put_entry(void *context, const struct esdb_access_entry *e) {
 }
 
 static int list(const struct token_request *r, bool revocations) {
-    struct listing l = {revocations, r->json || !cmd_stdout()->terminal, r->all ? 0 : cmd_epoch_us() / 1000000};
+    struct listing l = {revocations, r->json || !cmd_stdout()->terminal, r->all ? 0 : es_clock_us() / 1000000};
     struct esdb_error err = {0};
     struct token_store s;
     int status = cmd_token_store_open(ESDB_READ, &s);
@@ -136,7 +136,7 @@ static bool is_id(const char *operand) {
 
 /* Accepts a token as an argument, unlike the other actions: it is about to become worthless. */
 static int revoke_one(esdb_access *a, const struct token_request *r, const char *operand) {
-    struct esdb_text text = cmd_text(operand);
+    struct esdb_text text = fmt_text(operand);
     struct esdb_error err = {0};
     esdb_token *t = NULL;
 

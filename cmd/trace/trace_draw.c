@@ -381,7 +381,7 @@ void cmd_draw_stats(struct cmd_out *out, esdb_trace *t, bool json) {
         if (s.is_cyclic)
             cmd_draw_cycle(t, cycle, sizeof cycle);
         cmd_out_printf(out, "%s%-8s ", s.is_cyclic ? "depth    -\n" : "", "cycle");
-        put_visible(out, cmd_text(cycle));
+        put_visible(out, fmt_text(cycle));
         cmd_out_text(out, "\n");
     }
 }

@@ -42,7 +42,7 @@ static struct esdb_text member(const struct esdb_event *e, const char *key, char
     struct esdb_text value;
     size_t len;
 
-    if (!fmt_json_member(e->metadata, cmd_text(key), &value))
+    if (!fmt_json_member(e->metadata, fmt_text(key), &value))
         return (struct esdb_text){room, 0};
     if (*value.at != '"')
         return (struct esdb_text){value.at, strchr("-0123456789", *value.at) && value.len <= VALUE_MAX ? value.len : 0};
@@ -215,11 +215,11 @@ void cmd_otlp_print(struct cmd_otlp *o, struct cmd_out *out, const esdb *db) {
     if (!service || !*service || !fmt_utf8_valid(service, strlen(service), &bad))
         service = "esdb";
     esdb_get_settings(db, &settings);
-    cmd_uuid_text(settings.store_id, id);
+    es_uuid_print(settings.store_id, id);
     if (o->count > 0)
         connect_spans(o);
-    put_string(out, "{\"resourceSpans\":[{\"resource\":{\"attributes\":[", "service.name", cmd_text(service));
-    put_string(out, ",", "esdb.store_id", cmd_text(id));
+    put_string(out, "{\"resourceSpans\":[{\"resource\":{\"attributes\":[", "service.name", fmt_text(service));
+    put_string(out, ",", "esdb.store_id", fmt_text(id));
     cmd_out_text(out, "]},\"scopeSpans\":[{\"scope\":{\"name\":\"esdb-trace\",\"version\":\"" ESDB_VERSION
                       "\"},\"spans\":[");
     for (size_t i = 0; i < o->count && !out->failed; i++) {

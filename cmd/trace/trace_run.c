@@ -31,7 +31,7 @@ static int print_event(struct cmd_trace_request *r, const struct esdb_event *e) 
 static int print_query(struct cmd_trace_request *r, struct esdb_query *q, const char *key, struct esdb_text id,
                        const char *without) {
     struct cmd_out *out = cmd_stdout();
-    struct esdb_text self = cmd_text(without);
+    struct esdb_text self = fmt_text(without);
     struct esdb_error err = {0};
     struct esdb_event e;
     esdb_cursor *cursor;
@@ -47,7 +47,7 @@ static int print_query(struct cmd_trace_request *r, struct esdb_query *q, const 
             if (rc != ESDB_ECORRUPT)
                 break;
             err = (struct esdb_error){0};
-        } else if ((!key || esdb_event_names(&e, cmd_text(key), id)) &&
+        } else if ((!key || esdb_event_names(&e, fmt_text(key), id)) &&
                    (!without || self.len != e.event_id.len || memcmp(self.at, e.event_id.at, self.len) != 0)) {
             if ((rc = print_event(r, &e)) != 0) {
                 status = rc;
@@ -60,7 +60,7 @@ static int print_query(struct cmd_trace_request *r, struct esdb_query *q, const 
 }
 
 static int print_keyed(struct cmd_trace_request *r, const char *key, const char *id, const char *without) {
-    struct esdb_where where = {cmd_text(key), cmd_text(id)};
+    struct esdb_where where = {fmt_text(key), fmt_text(id)};
     struct esdb_query q;
 
     esdb_query_init(&q);
@@ -142,7 +142,7 @@ static int report_open(int rc, const struct esdb_error *err, const char *id) {
 int cmd_trace_chain(struct cmd_trace_request *r, char **ids) {
     struct esdb_error err = {0};
     struct esdb_chain c;
-    int status, rc = esdb_chain(r->lookup, cmd_text(ids[0]), r->max, &c, &err);
+    int status, rc = esdb_chain(r->lookup, fmt_text(ids[0]), r->max, &c, &err);
 
     if (rc != 0)
         return report_open(rc, &err, ids[0]);
@@ -206,7 +206,7 @@ static int print_nodes(struct cmd_trace_request *r, const esdb_trace *t, enum wh
 
 static int open_trace(struct cmd_trace_request *r, enum esdb_trace_what what, const char *id, uint32_t depth_max,
                       esdb_trace **out, struct esdb_error *err) {
-    struct esdb_trace_query q = {.what = what, .id = cmd_text(id), .depth_max = depth_max, .event_max = r->max};
+    struct esdb_trace_query q = {.what = what, .id = fmt_text(id), .depth_max = depth_max, .event_max = r->max};
 
     return esdb_trace_open(r->lookup, &q, out, err);
 }
@@ -219,7 +219,7 @@ int cmd_trace_cause(struct cmd_trace_request *r, char **ids) {
 
     if (rc != 0)
         return report_open(rc, &err, ids[0]);
-    start = esdb_trace_find(t, cmd_text(ids[0]));
+    start = esdb_trace_find(t, fmt_text(ids[0]));
     status = print_nodes(r, t, CAUSES, start);
     status = worse(status, report_gaps(r, t));
     if (r->printed == 0 && status == 0 && start >= 0 && esdb_trace_get_node(t, (size_t)start)->cause_count > 0) {
@@ -239,7 +239,7 @@ int cmd_trace_ancestors(struct cmd_trace_request *r, char **ids) {
 
     if (rc != 0)
         return report_open(rc, &err, ids[0]);
-    status = print_nodes(r, t, OTHERS, esdb_trace_find(t, cmd_text(ids[0])));
+    status = print_nodes(r, t, OTHERS, esdb_trace_find(t, fmt_text(ids[0])));
     status = worse(status, report_gaps(r, t));
     esdb_trace_close(t);
     return status;
@@ -273,7 +273,7 @@ int cmd_trace_effects(struct cmd_trace_request *r, char **ids) {
     rc = open_trace(r, ESDB_TRACE_EFFECTS, ids[0], 0, &t, &err);
     if (rc != 0)
         return report_open(rc, &err, ids[0]);
-    status = print_nodes(r, t, OTHERS, esdb_trace_find(t, cmd_text(ids[0])));
+    status = print_nodes(r, t, OTHERS, esdb_trace_find(t, fmt_text(ids[0])));
     esdb_trace_get_info(t, &info);
     status = worse(status, report_damage(r));
     esdb_trace_close(t);
@@ -293,8 +293,8 @@ int cmd_trace_path(struct cmd_trace_request *r, char **ids) {
     if (rc != 0)
         return report_open(rc, &err, ids[1]);
     esdb_trace_get_info(t, &info);
-    from = esdb_trace_find(t, cmd_text(ids[0]));
-    to = esdb_trace_find(t, cmd_text(ids[1]));
+    from = esdb_trace_find(t, fmt_text(ids[0]));
+    to = esdb_trace_find(t, fmt_text(ids[1]));
     rc = from < 0 || to < 0 ? ESDB_ENOTFOUND : esdb_trace_path(t, (uint32_t)from, (uint32_t)to, &nodes, &count, &err);
     if (rc == 0) {
         l.at = cmd_alloc(info.events * sizeof *l.at);
@@ -374,7 +374,7 @@ static void show_json(struct cmd_trace_request *r, esdb_trace *t, const char *id
 
 static void show_dot(struct cmd_trace_request *r, esdb_trace *t, const char *id) {
     (void)r;
-    cmd_draw_dot(cmd_stdout(), t, cmd_text(id));
+    cmd_draw_dot(cmd_stdout(), t, fmt_text(id));
 }
 
 static void show_tree(struct cmd_trace_request *r, esdb_trace *t, const char *id) {

@@ -1,4 +1,4 @@
-/* compare.h: comparing borrowed strings byte by byte. An absent text equals an empty one. Header only. */
+/* compare.h: making borrowed strings, and comparing them byte by byte. An absent text equals an empty one. Header only. */
 #ifndef FMT_TEXT_COMPARE_H
 #define FMT_TEXT_COMPARE_H
 
@@ -11,6 +11,19 @@
 #define FMT_LEN(literal) (sizeof("" literal) - 1)
 #define FMT_TEXT(literal) ((struct esdb_text){(literal), FMT_LEN(literal)})
 
+/* NULL is an absent text. */
+static inline struct esdb_text fmt_text(const char *string) {
+    return (struct esdb_text){string, string ? strlen(string) : 0};
+}
+
+static inline bool fmt_is_digit(char c) {
+    return c >= '0' && c <= '9';
+}
+
+static inline bool fmt_begins(const char *string, const char *prefix) {
+    return strncmp(string, prefix, strlen(prefix)) == 0;
+}
+
 static inline bool fmt_text_equal(struct esdb_text a, struct esdb_text b) {
     return a.len == b.len && (a.len == 0 || memcmp(a.at, b.at, a.len) == 0);
 }
@@ -21,6 +34,10 @@ static inline bool fmt_text_is(struct esdb_text text, const char *word) {
 
 static inline bool fmt_text_begins(struct esdb_text text, const char *prefix) {
     return text.len >= strlen(prefix) && memcmp(text.at, prefix, strlen(prefix)) == 0;
+}
+
+static inline bool fmt_text_ends(struct esdb_text text, const char *suffix) {
+    return text.len >= strlen(suffix) && memcmp(text.at + text.len - strlen(suffix), suffix, strlen(suffix)) == 0;
 }
 
 /* Returns < 0, 0 or > 0. A prefix comes before the longer text. */

@@ -45,9 +45,10 @@ int es_condition_write(esdb *db, const struct esdb_query *q, uint64_t end_positi
         rc = esdb_selector_write(&wide, &selector, err);
     if (rc < 0)
         return rc;
-    bool failed = es_put_text(&b, "{\"end_position\":") || es_put_number(&b, end_position) ||
-                  es_put_text(&b, ",\"history\":\"") || es_put_text(&b, end.history) ||
-                  es_put_text(&b, "\",\"selector\":") || es_put_text(&b, selector) || es_buffer_add(&b, "}", 2);
+    bool failed = es_buffer_add_string(&b, "{\"end_position\":") || es_splice_number(&b, end_position) ||
+                  es_buffer_add_string(&b, ",\"history\":\"") || es_buffer_add_string(&b, end.history) ||
+                  es_buffer_add_string(&b, "\",\"selector\":") || es_buffer_add_string(&b, selector) ||
+                  es_buffer_add(&b, "}", 2);
     free(selector);
     if (failed) {
         es_buffer_release(&b);

@@ -70,8 +70,8 @@ static int note(struct erasing *x, uint64_t version) {
     int len = snprintf(text, sizeof text, "%s{\"version\":%" PRIu64 ",\"epoch_us\":%" PRIu64, x->notes.len ? "," : "",
                        version, es_clock_us());
     int rc = es_buffer_add(&x->notes, text, (size_t)len);
-    if (rc == 0 && x->reason.len > 0 && (rc = es_put_text(&x->notes, ",\"reason\":")) == 0)
-        rc = es_put_string(&x->notes, x->reason);
+    if (rc == 0 && x->reason.len > 0 && (rc = es_buffer_add_string(&x->notes, ",\"reason\":")) == 0)
+        rc = es_splice_string(&x->notes, x->reason);
     return rc == 0 ? es_buffer_add(&x->notes, "}", 1) : rc;
 }
 

@@ -4,7 +4,7 @@
 #include "format/text/json.h"
 #include "format/text/json_path.h"
 #include "libcore/archive/archive.h"
-#include "libcore/base/buffer_printf.h"
+#include "libcore/base/buffer.h"
 #include "libcore/base/number.h"
 
 void es_archive_manifest_release(struct es_archive_manifest *m) {

@@ -43,8 +43,8 @@ static int append_note(esdb *db, const char *place, struct esdb_error *err) {
     size_t len = strlen(place);
     snprintf(id, sizeof id, "place-%016llx", (unsigned long long)fmt_checksum(place, len));
     int rc = 0;
-    if (es_put_text(&data, "{\"where\":") < 0 || es_put_string(&data, (struct esdb_text){place, len}) < 0 ||
-        es_put_text(&data, "}") < 0)
+    if (es_buffer_add_string(&data, "{\"where\":") < 0 || es_splice_string(&data, (struct esdb_text){place, len}) < 0 ||
+        es_buffer_add_string(&data, "}") < 0)
         rc = es_fail(err, -ENOMEM, "%s", db->path);
     struct esdb_new_event e = {.stream_id = {FMT_ARCHIVES_STREAM, sizeof FMT_ARCHIVES_STREAM - 1},
                                .event_type = {TYPE, sizeof TYPE - 1},

@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "format/checksum.h"
-#include "libcore/base/buffer_printf.h"
+#include "libcore/base/buffer.h"
 #include "libcore/os/calls.h"
 
 #define SIZE_MAX_MANIFEST (64u << 20) /* half a million segments: 64 TiB of log */

@@ -9,7 +9,7 @@
 #include "format/system_streams.h"
 #include "format/text/json_path.h"
 #include "libcore/append/append.h"
-#include "libcore/base/buffer_printf.h"
+#include "libcore/base/buffer.h"
 #include "libcore/base/json_put.h"
 #include "libcore/base/number.h"
 #include "libcore/index/segment_view.h"
@@ -122,10 +122,10 @@ static int append(struct mending *m, struct esdb_text stream, struct esdb_text t
 }
 
 static int mark_lost(struct mending *m, struct esdb_text stream, struct esdb_text later) {
-    bool failed = es_put_text(&m->data, "{");
+    bool failed = es_buffer_add_string(&m->data, "{");
     if (later.len > 0)
-        failed |= es_put_text(&m->data, "\"later\":") || es_buffer_add(&m->data, later.at, later.len);
-    failed |= es_put_text(&m->data, "}") != 0;
+        failed |= es_buffer_add_string(&m->data, "\"later\":") || es_buffer_add(&m->data, later.at, later.len);
+    failed |= es_buffer_add_string(&m->data, "}") != 0;
     return append(m, stream, FMT_TEXT(FMT_RECORD_LOST), failed);
 }
 
@@ -144,9 +144,9 @@ static bool end_with_members(struct mending *m, struct esdb_text object, const c
     fmt_json_walk_init(&w, object);
     while (!failed && fmt_json_next_member(&w, &key, &value))
         if (!is_listed(key, except))
-            failed = es_put_text(&m->data, ",") || es_buffer_add(&m->data, key.at, key.len) ||
-                     es_put_text(&m->data, ":") || es_buffer_add(&m->data, value.at, value.len);
-    return failed || es_put_text(&m->data, "}");
+            failed = es_buffer_add_string(&m->data, ",") || es_buffer_add(&m->data, key.at, key.len) ||
+                     es_buffer_add_string(&m->data, ":") || es_buffer_add(&m->data, value.at, value.len);
+    return failed || es_buffer_add_string(&m->data, "}");
 }
 
 static bool existed_then(const struct mending *m, const struct esdb_event *definition) {

@@ -1,26 +1,71 @@
 #include "libcore/base/buffer.h"
 
-#include <errno.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "libcore/os/memory_budget.h"
 
 #define LARGE (4u << 20) /* from here on, unused room costs more than growing often */
 
+static int fail(struct es_buffer *b) {
+    b->failed = true;
+    return -ENOMEM;
+}
+
 int es_buffer_grow(struct es_buffer *b, size_t more) {
     size_t room = b->room ? b->room : 256; /* many never hold more: a page that is not touched costs nothing */
     while (room - b->len < more) {
         if (room > SIZE_MAX / 2)
-            return -ENOMEM;
+            return fail(b);
         room += room < LARGE ? room : room / 4;
     }
     unsigned char *at = es_realloc(b->at, room);
     if (!at)
-        return -ENOMEM;
+        return fail(b);
     b->at = at;
     b->room = room;
     return 0;
+}
+
+int es_buffer_add_string(struct es_buffer *b, const char *string) {
+    return es_buffer_add(b, string, strlen(string));
+}
+
+int es_buffer_vprintf(struct es_buffer *b, const char *format, va_list args) {
+    for (size_t wanted = 1; es_buffer_reserve(b, wanted) == 0;) {
+        va_list copy;
+        va_copy(copy, args);
+        int n = vsnprintf(b->chars + b->len, b->room - b->len, format, copy);
+        va_end(copy);
+        if (n < 0)
+            break;
+        wanted = (size_t)n + 1;
+        if (wanted <= b->room - b->len) {
+            b->len += (size_t)n;
+            return 0;
+        }
+    }
+    return fail(b);
+}
+
+int es_buffer_printf(struct es_buffer *b, const char *format, ...) {
+    va_list args;
+    va_start(args, format);
+    int rc = es_buffer_vprintf(b, format, args);
+    va_end(args);
+    return rc;
+}
+
+char *es_buffer_take(struct es_buffer *b) {
+    char *string = NULL;
+    es_buffer_add(b, "", 1);
+    if (!b->failed) {
+        string = b->chars;
+        b->chars = NULL;
+    }
+    es_buffer_release(b);
+    return string;
 }
 
 void es_buffer_release(struct es_buffer *b) {

@@ -3,11 +3,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#define PLAIN_DIGITS 40 /* longer ones are written with an exponent */
+#include "format/text/compare.h"
 
-static bool is_digit(char c) {
-    return (unsigned char)(c - '0') < 10;
-}
+#define PLAIN_DIGITS 40 /* longer ones are written with an exponent */
 
 /* 10^38: one more than the largest coefficient. */
 static __int128 limit(void) {
@@ -22,7 +20,7 @@ static bool read_digits(const char **at, const char *end, struct es_decimal *d) 
     int64_t zeros = 0, places = 0; /* behind the point */
     unsigned digits = 0;
     bool point = false;
-    for (; p < end && (is_digit(*p) || *p == '.'); p++) {
+    for (; p < end && (fmt_is_digit(*p) || *p == '.'); p++) {
         if (*p == '.') {
             point = true;
             continue;
@@ -50,7 +48,7 @@ static int64_t read_exponent(const char *p, const char *end) {
     int64_t value = 0;
     if (p < end && (*p == '-' || *p == '+'))
         p++;
-    for (; p < end && is_digit(*p); p++)
+    for (; p < end && fmt_is_digit(*p); p++)
         if (value <= ES_DECIMAL_EXPONENT_MAX * 10)
             value = value * 10 + (*p - '0');
     return negative ? -value : value;
@@ -64,7 +62,7 @@ bool es_decimal_parse(struct esdb_text number, struct es_decimal *out) {
     if (end - p <= 18) { /* most are short integers */
         int64_t value = 0;
         const char *q = p;
-        for (; q < end && is_digit(*q); q++)
+        for (; q < end && fmt_is_digit(*q); q++)
             value = value * 10 + (*q - '0');
         if (q == end) {
             *out = (struct es_decimal){negative ? -value : value, 0};

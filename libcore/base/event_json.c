@@ -113,7 +113,7 @@ static int put_base64(struct es_buffer *out, struct esdb_text bytes) {
 }
 
 static int quote(struct esdb_text *text, struct es_buffer *room) {
-    int rc = fmt_utf8_valid(text->at, text->len, NULL) ? es_put_string(room, *text) : put_base64(room, *text);
+    int rc = fmt_utf8_valid(text->at, text->len, NULL) ? es_splice_string(room, *text) : put_base64(room, *text);
     if (rc == 0)
         *text = (struct esdb_text){(const char *)room->at, room->len};
     return rc;

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "format/bytes.h"
+#include "format/text/compare.h"
 #include "format/text/json_path.h"
 
 #define DIGITS_CERTAIN 15               /* DBL_DIG: so many survive the way into a double and back */
@@ -86,10 +87,6 @@ struct decimal {
     size_t count; /* of digits */
 };
 
-static bool is_digit(char c) {
-    return (unsigned char)(c - '0') < 10;
-}
-
 /* The exponent after an 'e'. */
 static int64_t read_exponent(const char *p, const char *end) {
     bool negative = p < end && *p == '-';
@@ -97,7 +94,7 @@ static int64_t read_exponent(const char *p, const char *end) {
 
     if (p < end && (*p == '-' || *p == '+'))
         p++;
-    for (; p < end && is_digit(*p); p++)
+    for (; p < end && fmt_is_digit(*p); p++)
         if (value < EXPONENT_MAX)
             value = value * 10 + (*p - '0');
     if (value > EXPONENT_MAX)
@@ -113,7 +110,7 @@ static struct decimal take_apart(struct esdb_text text) {
         d.negative = true;
         p++;
     }
-    for (; p < end && (is_digit(*p) || *p == '.'); p++) {
+    for (; p < end && (fmt_is_digit(*p) || *p == '.'); p++) {
         if (*p == '.') {
             point = p;
         } else if (*p != '0') {

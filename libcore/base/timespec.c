@@ -4,6 +4,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "format/text/compare.h"
 #include "libcore/base/error.h"
 
 #define SECOND 1000000ull
@@ -35,12 +36,8 @@ static bool at_end(const struct scan *s) {
     return s->at == s->end;
 }
 
-static bool is_digit(char c) {
-    return c >= '0' && c <= '9';
-}
-
 static bool next_is_digit(const struct scan *s) {
-    return s->at < s->end && is_digit(*s->at);
+    return s->at < s->end && fmt_is_digit(*s->at);
 }
 
 static bool take(struct scan *s, char c) {
@@ -226,7 +223,7 @@ static int parse_date(struct scan *s, uint64_t *out) {
     days = month_days[month - 1] + (month == 2 && year % 4 == 0 && (year % 100 != 0 || year % 400 == 0) ? 1u : 0);
     if ((rc = take_digits(s, 2, 1, days, "day", &day)) != 0)
         return rc;
-    if (take(s, 'T') || take(s, 't') || (!at_end(s) && s->end - s->at > 1 && *s->at == ' ' && is_digit(s->at[1]))) {
+    if (take(s, 'T') || take(s, 't') || (!at_end(s) && s->end - s->at > 1 && *s->at == ' ' && fmt_is_digit(s->at[1]))) {
         skip_blanks(s);
         if ((rc = take_clock(s, &second_of_day, &us)) != 0)
             return rc;
@@ -321,7 +318,7 @@ static int take_unit(struct scan *s, uint64_t *us) {
     const char *start = s->at;
     size_t len;
 
-    while (!at_end(s) && !is_digit(*s->at) && *s->at != ' ' && *s->at != '\t')
+    while (!at_end(s) && !fmt_is_digit(*s->at) && *s->at != ' ' && *s->at != '\t')
         s->at++;
     len = (size_t)(s->at - start);
     *us = SECOND;
@@ -388,7 +385,7 @@ static int parse_relative(struct scan *s, uint64_t *out) {
 static int parse_number(struct scan *s, uint64_t *out) {
     size_t digits = 0;
 
-    while (s->at + digits < s->end && is_digit(s->at[digits]))
+    while (s->at + digits < s->end && fmt_is_digit(s->at[digits]))
         digits++;
     if (s->at + digits == s->end)
         return parse_microseconds(s, out);
@@ -418,7 +415,7 @@ int esdb_time_parse(struct esdb_text text, uint64_t now_us, uint64_t *epoch_us, 
         rc = wrong(&s, s.at, "expected a time, such as 2025-11-23, 2025-11-23T15:04:05Z, -2h or yesterday");
     else if (take(&s, '@'))
         rc = parse_epoch(&s, &us);
-    else if (is_digit(*s.at))
+    else if (fmt_is_digit(*s.at))
         rc = parse_number(&s, &us);
     else if (*s.at == '-' || *s.at == '+')
         rc = parse_relative(&s, &us);

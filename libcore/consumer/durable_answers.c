@@ -125,22 +125,22 @@ static int encode(const struct es_answers *a, struct es_buffer *b) {
     uint64_t read = es_consumer_position(&a->t->c), last = 0;
     const uint64_t *open = (const void *)a->open.at;
     const char *separator = "";
-    int rc = es_put_text(b, "{\"state\":") | es_put_number(b, (uint64_t)a->t->c.sub->state.version) |
-             es_put_member(b, "until", a->settled_end) | es_put_text(b, ",\"open\":[");
+    int rc = es_buffer_add_string(b, "{\"state\":") | es_splice_number(b, (uint64_t)a->t->c.sub->state.version) |
+             es_splice_member(b, "until", a->settled_end) | es_buffer_add_string(b, ",\"open\":[");
 
     for (const struct es_delivery *d = a->t->flight.oldest; d; d = d->newer)
         if (!d->parked && d->position < a->settled_end && !was_settled(a, d->position)) {
-            rc |= es_put_text(b, separator) | es_put_number(b, d->position - last);
+            rc |= es_buffer_add_string(b, separator) | es_splice_number(b, d->position - last);
             last = d->position;
             separator = ",";
         }
     for (size_t i = 0; i < a->open.len / sizeof *open; i++)
         if (open[i] >= read) {
-            rc |= es_put_text(b, separator) | es_put_number(b, open[i] - last);
+            rc |= es_buffer_add_string(b, separator) | es_splice_number(b, open[i] - last);
             last = open[i];
             separator = ",";
         }
-    return (rc | es_put_text(b, "]}")) != 0 ? -ENOMEM : 0;
+    return (rc | es_buffer_add_string(b, "]}")) != 0 ? -ENOMEM : 0;
 }
 
 /* Expects the subscription's version, so that a holder that was replaced writes nothing. */

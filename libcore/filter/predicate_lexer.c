@@ -2,19 +2,16 @@
 
 #include <string.h>
 
+#include "format/text/compare.h"
 #include "format/text/json_path.h"
 #include "libcore/base/error.h"
-
-static bool is_digit(char c) {
-    return c >= '0' && c <= '9';
-}
 
 static bool is_name_start(char c) {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '_';
 }
 
 static bool is_name(char c) {
-    return is_name_start(c) || is_digit(c);
+    return is_name_start(c) || fmt_is_digit(c);
 }
 
 static char peek(const struct es_lexer *l, size_t ahead) {
@@ -35,7 +32,7 @@ static void take_name(struct es_lexer *l, size_t from, struct es_token *out) {
 }
 
 static const char *skip_digits(const char *p, const char *end) {
-    while (p < end && is_digit(*p))
+    while (p < end && fmt_is_digit(*p))
         p++;
     return p;
 }
@@ -69,7 +66,7 @@ static void take_number(struct es_lexer *l, struct es_token *out) {
 }
 
 static bool is_hex(char c) {
-    return is_digit(c) || (c >= 'a' && c <= 'f') || (c >= 'A' && c <= 'F');
+    return fmt_is_digit(c) || (c >= 'a' && c <= 'f') || (c >= 'A' && c <= 'F');
 }
 
 /* Returns whether the escape at p (a backslash) is valid in JSON. Sets its length. */
@@ -186,14 +183,14 @@ void es_lexer_next(struct es_lexer *l, struct es_token *out) {
         out->kind = ES_TOKEN_FIELD;
         if (is_name_start(peek(l, 1)))
             take_name(l, 1, out);
-        else if (peek(l, 1) == '.' || is_digit(peek(l, 1)))
+        else if (peek(l, 1) == '.' || fmt_is_digit(peek(l, 1)))
             out->kind = ES_TOKEN_OTHER;
         else
             out->kind = take(l, 1, ES_TOKEN_DOT);
     } else if (is_name_start(c)) {
         out->kind = ES_TOKEN_NAME;
         take_name(l, 0, out);
-    } else if (is_digit(c)) {
+    } else if (fmt_is_digit(c)) {
         take_number(l, out);
     } else if (c == '"') {
         take_string(l, out);

@@ -43,10 +43,10 @@ static void *sorted(const void *at, size_t count, size_t size, int (*compare)(co
 }
 
 static int begin_member(struct es_buffer *b, const char *key) {
-    int rc = es_put_text(b, b->len > 1 ? ",\"" : "\"");
+    int rc = es_buffer_add_string(b, b->len > 1 ? ",\"" : "\"");
     if (rc == 0)
-        rc = es_put_text(b, key);
-    return rc == 0 ? es_put_text(b, "\":") : rc;
+        rc = es_buffer_add_string(b, key);
+    return rc == 0 ? es_buffer_add_string(b, "\":") : rc;
 }
 
 static int put_list(struct es_buffer *b, const char *key, const struct esdb_text *at, size_t count) {
@@ -57,12 +57,12 @@ static int put_list(struct es_buffer *b, const char *key, const struct esdb_text
     for (size_t i = 0; rc == 0 && i < count; i++) {
         if (i > 0 && fmt_text_compare(list[i - 1], list[i]) == 0)
             continue;
-        rc = es_put_text(b, i ? "," : "[");
+        rc = es_buffer_add_string(b, i ? "," : "[");
         if (rc == 0)
-            rc = es_put_string(b, list[i]);
+            rc = es_splice_string(b, list[i]);
     }
     free(list);
-    return rc == 0 ? es_put_text(b, "]") : rc;
+    return rc == 0 ? es_buffer_add_string(b, "]") : rc;
 }
 
 static int put_wheres(struct es_buffer *b, const struct esdb_query *q) {
@@ -73,18 +73,18 @@ static int put_wheres(struct es_buffer *b, const struct esdb_query *q) {
     for (size_t i = 0; rc == 0 && i < q->where_count; i++) {
         if (i > 0 && compare_wheres(&list[i - 1], &list[i]) == 0)
             continue;
-        rc = es_put_text(b, i ? ",[" : "[[");
+        rc = es_buffer_add_string(b, i ? ",[" : "[[");
         if (rc == 0)
-            rc = es_put_string(b, list[i].key);
+            rc = es_splice_string(b, list[i].key);
         if (rc == 0)
-            rc = es_put_text(b, ",");
+            rc = es_buffer_add_string(b, ",");
         if (rc == 0)
-            rc = es_put_string(b, list[i].value);
+            rc = es_splice_string(b, list[i].value);
         if (rc == 0)
-            rc = es_put_text(b, "]");
+            rc = es_buffer_add_string(b, "]");
     }
     free(list);
-    return rc == 0 ? es_put_text(b, "]") : rc;
+    return rc == 0 ? es_buffer_add_string(b, "]") : rc;
 }
 
 static int put_match(struct es_buffer *b, struct esdb_text match, struct esdb_error *err) {
@@ -103,12 +103,12 @@ static int put_match(struct es_buffer *b, struct esdb_text match, struct esdb_er
 }
 
 static int put_all(struct es_buffer *b, const struct esdb_query *q, struct esdb_error *err) {
-    int rc = es_put_text(b, "{");
+    int rc = es_buffer_add_string(b, "{");
     for (int i = 0; rc == 0 && i < FLAGS; i++)
         if (q->flags & flags[i].flag) {
             rc = begin_member(b, flags[i].key);
             if (rc == 0)
-                rc = es_put_text(b, "true");
+                rc = es_buffer_add_string(b, "true");
         }
     if (rc == 0)
         rc = put_list(b, "streams", q->streams, q->stream_count);
@@ -125,12 +125,12 @@ static int put_all(struct es_buffer *b, const struct esdb_query *q, struct esdb_
     if (rc == 0 && q->select.at) {
         rc = begin_member(b, "select");
         if (rc == 0)
-            rc = es_put_string(b, q->select);
+            rc = es_splice_string(b, q->select);
     }
     if (rc == 0 && q->select_timeout_ms) {
         rc = begin_member(b, "select_timeout_ms");
         if (rc == 0)
-            rc = es_put_number(b, q->select_timeout_ms);
+            rc = es_splice_number(b, q->select_timeout_ms);
     }
     return rc == 0 ? es_buffer_add(b, "}", 2) : rc; /* including its NUL */
 }

@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "format/system_streams.h"
-#include "libcore/base/buffer_printf.h"
+#include "libcore/base/buffer.h"
 #include "libcore/base/json_put.h"
 #include "libcore/base/number.h"
 #include "libcore/fold/fold.h"
@@ -155,9 +155,10 @@ static int encode(const struct named *n, struct es_buffer *b) {
     bool failed =
         es_buffer_printf(b, "{\"position\":%" PRIu64 ",\"created_us\":%" PRIu64 ",\"fold\":", n->made.position,
                          n->info.created_us) ||
-        es_put_string(b, (struct esdb_text){mark, es_fold_mark(n->fold, mark)}) || es_put_text(b, ",\"selector\":") ||
-        es_buffer_add(b, n->info.selector.at, n->info.selector.len) || es_sources_put(&n->made.sources, b) ||
-        es_put_text(b, ",\"state\":") || es_fold_print(n->fold, &n->fold->state[0], true, b) || es_put_text(b, "}");
+        es_splice_string(b, (struct esdb_text){mark, es_fold_mark(n->fold, mark)}) ||
+        es_buffer_add_string(b, ",\"selector\":") || es_buffer_add(b, n->info.selector.at, n->info.selector.len) ||
+        es_sources_put(&n->made.sources, b) || es_buffer_add_string(b, ",\"state\":") ||
+        es_fold_print(n->fold, &n->fold->state[0], true, b) || es_buffer_add_string(b, "}");
     return failed ? -ENOMEM : 0;
 }
 

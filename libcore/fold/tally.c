@@ -347,22 +347,22 @@ static int put_line(esdb_tally *t, const struct group *g) {
     for (size_t i = 0; rc == 0 && i < t->parts; i++) {
         t->names[i] = (struct esdb_text){t->part[i].name, strlen(t->part[i].name)};
         t->values[i] = take_part(&at, &kind);
-        rc = es_put_text(&t->line, i == 0 ? "{" : ",");
+        rc = es_buffer_add_string(&t->line, i == 0 ? "{" : ",");
         if (rc == 0)
-            rc = es_put_string(&t->line, t->names[i]);
+            rc = es_splice_string(&t->line, t->names[i]);
         if (rc == 0)
-            rc = es_put_text(&t->line, ":");
+            rc = es_buffer_add_string(&t->line, ":");
         if (rc == 0)
-            rc = kind == 's' ? es_put_string(&t->line, t->values[i])
+            rc = kind == 's' ? es_splice_string(&t->line, t->values[i])
                              : es_buffer_add(&t->line, t->values[i].at, t->values[i].len);
     }
     if (rc == 0)
-        rc = es_put_member(&t->line, "count", g->count);
+        rc = es_splice_member(&t->line, "count", g->count);
     if (rc == 0 && t->has_sum)
-        rc = es_put_text(&t->line, ",\"sum\":");
+        rc = es_buffer_add_string(&t->line, ",\"sum\":");
     if (rc == 0 && t->has_sum)
         rc = es_buffer_add(&t->line, sum, es_decimal_print(&g->sum, sum));
-    return rc == 0 ? es_put_text(&t->line, "}\n") : rc;
+    return rc == 0 ? es_buffer_add_string(&t->line, "}\n") : rc;
 }
 
 int esdb_tally_next(esdb_tally *t, struct esdb_tally_group *out, struct esdb_error *err) {

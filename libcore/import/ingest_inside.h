@@ -2,6 +2,7 @@
 #ifndef ES_IMPORT_INGEST_INSIDE_H
 #define ES_IMPORT_INGEST_INSIDE_H
 
+#include "format/limits.h"
 #include "libcore/import/ingest.h"
 
 /* Maximum length of an event's text, including white space: base64 data is a third longer than the event may be. */

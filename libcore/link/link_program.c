@@ -22,11 +22,11 @@ static int wrap(struct es_buffer *b, struct esdb_text program, struct esdb_text 
         "\n)] as $__answers | if $__answers == [false] then empty elif $__answers - [true, false] != [] then "
         "error(\"--select gave \\($__answers - [true, false] | .[0] | tojson), which is neither true nor false\") "
         "elif $__answers - [false] == [] then empty else ";
-    bool failed =
-        es_put_text(b, "try [") ||
-        (select.at && (es_put_text(b, "[(") || es_buffer_add(b, select.at, select.len) || es_put_text(b, decide))) ||
-        es_put_text(b, "(") || es_buffer_add(b, program.at, program.len) ||
-        es_put_text(b, select.at ? "\n) end" : "\n)") || es_put_text(b, "] catch tostring");
+    bool failed = es_buffer_add_string(b, "try [") ||
+                  (select.at && (es_buffer_add_string(b, "[(") || es_buffer_add(b, select.at, select.len) ||
+                                 es_buffer_add_string(b, decide))) ||
+                  es_buffer_add_string(b, "(") || es_buffer_add(b, program.at, program.len) ||
+                  es_buffer_add_string(b, select.at ? "\n) end" : "\n)") || es_buffer_add_string(b, "] catch tostring");
     return failed ? -ENOMEM : 0;
 }
 
@@ -65,9 +65,9 @@ int es_link_put_origin(struct es_buffer *out, const struct esdb_event *e) {
         fmt_json_member(e->metadata, es_link_text(ES_LINK_ORIGIN_KEY), &origin) && origin.len > 2 &&
         origin.at[0] == '{')
         return es_buffer_add(out, origin.at, origin.len);
-    bool failed = es_put_text(out, "{\"stream_id\":") || es_put_string(out, e->stream_id) ||
-                  es_put_member(out, "version", e->version) || es_put_member(out, "position", e->position) ||
-                  es_put_text(out, "}");
+    bool failed = es_buffer_add_string(out, "{\"stream_id\":") || es_splice_string(out, e->stream_id) ||
+                  es_splice_member(out, "version", e->version) || es_splice_member(out, "position", e->position) ||
+                  es_buffer_add_string(out, "}");
     return failed ? -ENOMEM : 0;
 }
 
@@ -105,21 +105,21 @@ static struct esdb_text put_metadata(struct es_buffer *scratch, const struct fmt
     size_t begin = scratch->len;
     struct esdb_text key, value;
     struct fmt_json_walk w;
-    es_put_text(scratch, "{");
+    es_buffer_add_string(scratch, "{");
     fmt_json_walk_init(&w, members);
     while (fmt_json_next_member(&w, &key, &value))
         if (!fmt_json_string_equal(key, es_link_text(ES_LINK_ORIGIN_KEY))) {
             es_buffer_add(scratch, key.at, (size_t)(value.at + value.len - key.at));
-            es_put_text(scratch, ",");
+            es_buffer_add_string(scratch, ",");
         }
     if (version.len > 0 && es_link_schema_version(members).len == 0) {
-        es_put_text(scratch, "\"" VERSION_KEY "\":");
+        es_buffer_add_string(scratch, "\"" VERSION_KEY "\":");
         es_buffer_add(scratch, version.at, version.len);
-        es_put_text(scratch, ",");
+        es_buffer_add_string(scratch, ",");
     }
-    es_put_text(scratch, "\"" ES_LINK_ORIGIN_KEY "\":");
+    es_buffer_add_string(scratch, "\"" ES_LINK_ORIGIN_KEY "\":");
     es_buffer_add(scratch, origin.at, origin.len);
-    es_put_text(scratch, "}");
+    es_buffer_add_string(scratch, "}");
     return (struct esdb_text){(char *)scratch->at + begin, scratch->len - begin};
 }
 
@@ -223,10 +223,10 @@ int es_link_add_skip(esdb_batch *b, const esdb_link *l, const struct es_link_sou
     if (!fmt_utf8_valid(text.at, text.len, &bad)) /* it was cut within a character */
         text.len = bad;
     scratch->len = 0;
-    if (es_buffer_add(scratch, s->origin.at, s->origin.len - 1) || es_put_text(scratch, ",\"event_id\":") ||
-        es_put_string(scratch, s->event_id) || es_put_text(scratch, ",\"event_type\":") ||
-        es_put_string(scratch, s->event_type) || es_put_text(scratch, ",\"reason\":") || es_put_string(scratch, text) ||
-        es_put_text(scratch, "}"))
+    if (es_buffer_add(scratch, s->origin.at, s->origin.len - 1) || es_buffer_add_string(scratch, ",\"event_id\":") ||
+        es_splice_string(scratch, s->event_id) || es_buffer_add_string(scratch, ",\"event_type\":") ||
+        es_splice_string(scratch, s->event_type) || es_buffer_add_string(scratch, ",\"reason\":") ||
+        es_splice_string(scratch, text) || es_buffer_add_string(scratch, "}"))
         return es_fail(err, -ENOMEM, "%s", l->name);
     const struct esdb_new_event e = {.stream_id = l->stream[ES_LINK_SKIPS],
                                      .event_type = es_link_text("$link-skipped"),

@@ -2,7 +2,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "libcore/base/buffer_printf.h"
+#include "libcore/base/buffer.h"
 #include "libcore/link/link.h"
 #include "libcore/query/one_event.h"
 

@@ -44,7 +44,7 @@ static int put_numbers(struct es_buffer *b, const struct number *numbers, const 
     for (; rc == 0 && numbers->key; numbers++) {
         uint64_t n;
         memcpy(&n, (const char *)from + numbers->offset, sizeof n);
-        rc = n ? es_put_member(b, numbers->key, n) : 0;
+        rc = n ? es_splice_member(b, numbers->key, n) : 0;
     }
     return rc;
 }
@@ -56,9 +56,9 @@ int es_link_add_event(esdb_batch *b, struct esdb_text stream, const char *type, 
 }
 
 static int encode_record(struct es_buffer *b, const struct es_link_record *r) {
-    bool failed = es_put_text(b, "{\"selector\":") || es_buffer_add(b, r->selector.at, r->selector.len) ||
-                  (r->program.at && (es_put_text(b, ",\"program\":") || es_put_string(b, r->program))) ||
-                  put_numbers(b, record_numbers, r) || es_put_text(b, "}");
+    bool failed = es_buffer_add_string(b, "{\"selector\":") || es_buffer_add(b, r->selector.at, r->selector.len) ||
+                  (r->program.at && (es_buffer_add_string(b, ",\"program\":") || es_splice_string(b, r->program))) ||
+                  put_numbers(b, record_numbers, r) || es_buffer_add_string(b, "}");
     return failed ? -ENOMEM : 0;
 }
 
@@ -78,8 +78,9 @@ static int encode_checkpoint(struct es_buffer *b, const struct es_link_checkpoin
     char node[32] = "";
     if (c->node)
         snprintf(node, sizeof node, ",\"node\":\"%016llx\"", (unsigned long long)c->node);
-    bool failed = es_put_text(b, "{\"host\":") || es_put_string(b, es_link_text(c->host)) ||
-                  put_numbers(b, checkpoint_numbers, c) || es_put_text(b, node) || es_put_text(b, "}");
+    bool failed = es_buffer_add_string(b, "{\"host\":") || es_splice_string(b, es_link_text(c->host)) ||
+                  put_numbers(b, checkpoint_numbers, c) || es_buffer_add_string(b, node) ||
+                  es_buffer_add_string(b, "}");
     return failed ? -ENOMEM : 0;
 }
 

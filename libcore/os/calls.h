@@ -10,6 +10,8 @@
 #include <sys/statfs.h>
 #include <sys/types.h>
 
+#include "libcore/os/clock.h"
+
 /* The raw calls. Tests replace members before a store is opened (es_os is one per process). */
 struct es_os {
     int (*openat)(int dir, const char *path, int flags, mode_t mode);
@@ -114,11 +116,6 @@ int es_receive_all(int fd, void *at, size_t len, uint64_t deadline);
 /* Waits for data, then returns the available bytes, at least one. */
 ssize_t es_receive_some(int fd, void *at, size_t room, uint64_t deadline);
 
-uint64_t es_clock_us(void);     /* wall clock, microseconds since 1970 */
-uint64_t es_monotonic_ms(void); /* for time-outs */
-uint64_t es_monotonic_us(void);
-uint64_t es_boottime_ms(void); /* includes time in suspend */
-void es_sleep_ms(int ms);
 int es_random(void *buf, size_t len);
 int es_boot_id(unsigned char out[16]);
 uid_t es_uid(void);

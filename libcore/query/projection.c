@@ -81,15 +81,15 @@ int es_sources_read(struct es_sources *s, struct esdb_text data, const struct es
 
 int es_sources_put(const struct es_sources *s, struct es_buffer *out) {
     if (s->is_any)
-        return es_put_text(out, ",\"sources\":null");
-    int rc = es_put_text(out, ",\"sources\":[");
+        return es_buffer_add_string(out, ",\"sources\":null");
+    int rc = es_buffer_add_string(out, ",\"sources\":[");
     for (size_t at = 0; rc == 0 && at < s->names.len;) {
         if (at > 0)
-            rc = es_put_text(out, ",");
+            rc = es_buffer_add_string(out, ",");
         if (rc == 0)
-            rc = es_put_string(out, next_source(s, &at));
+            rc = es_splice_string(out, next_source(s, &at));
     }
-    return rc == 0 ? es_put_text(out, "]") : rc;
+    return rc == 0 ? es_buffer_add_string(out, "]") : rc;
 }
 
 /* ---- what has changed since ---- */

@@ -7,7 +7,7 @@
 #include "format/system_streams.h"
 #include "format/text/json.h"
 #include "format/text/json_path.h"
-#include "libcore/base/buffer_printf.h"
+#include "libcore/base/buffer.h"
 #include "libcore/base/json_put.h"
 #include "libcore/base/number.h"
 #include "libcore/index/bookmark.h"
@@ -21,7 +21,7 @@ static void id_text(const unsigned char id[16], char out[33]) {
 static int put_cut(struct es_buffer *b, const struct esdb_cut *c, bool first) {
     int rc = es_buffer_printf(b, "%s\n  {\"stream_id\":", first ? "" : ",");
     if (rc == 0)
-        rc = es_put_string(b, c->stream_id);
+        rc = es_splice_string(b, c->stream_id);
     if (rc == 0)
         rc = es_buffer_printf(b, ",\"from\":%llu,\"to\":%llu,\"count\":%llu,\"bytes\":%llu}",
                               (unsigned long long)c->from, (unsigned long long)c->before - 1,

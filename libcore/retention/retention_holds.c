@@ -255,7 +255,7 @@ static int load_all(esdb *db, struct es_holds *h, const struct fmt_system_stream
 int es_holds_load(esdb *db, struct es_holds *out, struct esdb_error *err) {
     const struct fmt_system_stream *row;
     int rc = 0;
-    *out = (struct es_holds){{0}, {0}};
+    *out = (struct es_holds){0};
     for (size_t i = 0; rc == 0 && (row = fmt_system_stream_at(i)) != NULL; i++)
         if (row->flags & FMT_HOLDS_BACK)
             rc = load_all(db, out, row, err);

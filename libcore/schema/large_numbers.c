@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "format/text/compare.h"
 #include "libcore/schema/schema.h"
 
 #define LARGE 9007199254740992.0 /* 2^53 */
@@ -16,21 +17,17 @@ struct number {
     bool kept; /* the result has exactly this text */
 };
 
-static bool is_digit(char c) {
-    return c >= '0' && c <= '9';
-}
-
 /* Finds the next number of a JSON text, and removes everything up to its end. */
 static bool take_number(struct esdb_text *json, struct esdb_text *out) {
     size_t i = 0;
-    for (; i < json->len && json->at[i] != '-' && !is_digit(json->at[i]); i++)
+    for (; i < json->len && json->at[i] != '-' && !fmt_is_digit(json->at[i]); i++)
         if (json->at[i] == '"')
             for (i++; i < json->len && json->at[i] != '"'; i++)
                 i += json->at[i] == '\\';
     if (i >= json->len)
         return false;
     size_t first = i;
-    while (i < json->len && (is_digit(json->at[i]) || memchr("+-.eE", json->at[i], 5)))
+    while (i < json->len && (fmt_is_digit(json->at[i]) || memchr("+-.eE", json->at[i], 5)))
         i++;
     *out = (struct esdb_text){json->at + first, i - first};
     *json = (struct esdb_text){json->at + i, json->len - i};
@@ -51,7 +48,7 @@ static double value_of(struct esdb_text n) {
             text[len++] = n.at[i];
     }
     for (size_t k = i; k < n.len && exponent < 10000; k++)
-        exponent = is_digit(n.at[k]) ? exponent * 10 + (n.at[k] - '0') : 0;
+        exponent = fmt_is_digit(n.at[k]) ? exponent * 10 + (n.at[k] - '0') : 0;
     snprintf(text + len, sizeof text - len, "e%d",
              (i + 1 < n.len && n.at[i + 1] == '-' ? -exponent : exponent) - decimals);
     return strtod(text, NULL);
@@ -61,7 +58,7 @@ static bool is_large_integer(struct esdb_text n) {
     if (n.len < LARGE_DIGITS)
         return false;
     for (size_t i = 1; i < n.len; i++)
-        if (!is_digit(n.at[i]))
+        if (!fmt_is_digit(n.at[i]))
             return false;
     double value = value_of(n);
     return value >= LARGE || value <= -LARGE;

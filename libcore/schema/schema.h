@@ -125,8 +125,4 @@ static inline struct esdb_text es_take_line(struct esdb_text *lines) {
     return line;
 }
 
-static inline struct esdb_text es_buffer_text(const struct es_buffer *b) {
-    return (struct esdb_text){b->at ? (const char *)b->at : "", b->len};
-}
-
 #endif

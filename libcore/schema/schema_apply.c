@@ -100,11 +100,11 @@ static int plan_check(struct job *j, size_t i) {
 static int put_line(struct job *j, const struct esdb_event *e) {
     if (j->kind == ES_CHECK)
         return es_event_json(e, &j->lines);
-    if (es_put_text(&j->lines, "[") || es_put_number(&j->lines, version_of(e)) || es_put_text(&j->lines, ",") ||
-        es_event_json(e, &j->lines))
+    if (es_buffer_add_string(&j->lines, "[") || es_splice_number(&j->lines, version_of(e)) ||
+        es_buffer_add_string(&j->lines, ",") || es_event_json(e, &j->lines))
         return -ENOMEM;
     j->lines.len--; /* the newline */
-    return es_put_text(&j->lines, "]\n");
+    return es_buffer_add_string(&j->lines, "]\n");
 }
 
 /* Steps change the content of an event, never its place or identity. */

@@ -112,8 +112,8 @@ static int add_change(struct change *c, const esdb_schemas *now, const struct es
                       struct esdb_error *err) {
     int rc = 0;
     c->data.len = 0;
-    if (es_put_text(&c->data, "{\"enforced\":") || es_strings_encode(enforced, count, &c->data) ||
-        es_put_text(&c->data, ",\"types\":") || put_types(c, now) || es_put_text(&c->data, "}"))
+    if (es_buffer_add_string(&c->data, "{\"enforced\":") || es_strings_encode(enforced, count, &c->data) ||
+        es_buffer_add_string(&c->data, ",\"types\":") || put_types(c, now) || es_buffer_add_string(&c->data, "}"))
         return -ENOMEM;
     if ((count > 0) != (now->enforced_count > 0))
         rc = add_event(c, FMT_TEXT(FMT_ENFORCED_STREAM), count > 0 ? "$enforcement-began" : "$enforcement-ended",

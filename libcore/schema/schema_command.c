@@ -121,10 +121,10 @@ static bool answered(struct esdb_text name, int status, struct esdb_text output,
 
 static int put_answer(struct es_buffer *answers, struct esdb_text line) {
     if (fmt_text_equal(line, FMT_TEXT("true")))
-        return es_put_text(answers, "true\n");
+        return es_buffer_add_string(answers, "true\n");
     if (line.len == 0 || fmt_text_equal(line, FMT_TEXT("false")))
         line = FMT_TEXT("the check yields false");
-    return es_put_string(answers, line) || es_put_text(answers, "\n") ? -ENOMEM : 0;
+    return es_splice_string(answers, line) || es_buffer_add_string(answers, "\n") ? -ENOMEM : 0;
 }
 
 int es_schema_run_command(struct esdb_text name, struct esdb_text lines, uint32_t count, struct es_buffer *answers,

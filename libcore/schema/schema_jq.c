@@ -30,8 +30,8 @@ static const char check_driver[] =
 
 /* The empty line ends a comment at the end of the program, even one that ends with a backslash. */
 static int put_function(struct es_buffer *b, const char *name, struct esdb_text program) {
-    bool failed = es_put_text(b, "def ") || es_put_text(b, name) || es_put_text(b, ": ") ||
-                  es_buffer_add(b, program.at, program.len) || es_put_text(b, "\n\n;");
+    bool failed = es_buffer_add_string(b, "def ") || es_buffer_add_string(b, name) || es_buffer_add_string(b, ": ") ||
+                  es_buffer_add(b, program.at, program.len) || es_buffer_add_string(b, "\n\n;");
     return failed ? -ENOMEM : 0;
 }
 
@@ -43,17 +43,17 @@ static int put_steps(struct es_buffer *b, const struct esdb_schema *def) {
         rc = put_function(b, text, def->steps[from - 1]);
     }
     if (rc == 0)
-        rc = es_put_text(b, steps_driver);
+        rc = es_buffer_add_string(b, steps_driver);
     for (uint32_t from = 1; rc == 0 && from < def->version; from++) {
         snprintf(text, sizeof text, " | esdb_step(%u; esdb_step_%u)", from, from);
-        rc = es_put_text(b, text);
+        rc = es_buffer_add_string(b, text);
     }
     return rc;
 }
 
 static int put_check(struct es_buffer *b, const struct esdb_schema *def) {
     int rc = put_function(b, "esdb_check", def->check);
-    return rc < 0 ? rc : es_put_text(b, check_driver);
+    return rc < 0 ? rc : es_buffer_add_string(b, check_driver);
 }
 
 static int open_program(const struct esdb_schema *def, const char *what, struct esdb_text program, struct es_jq **out,
@@ -126,7 +126,7 @@ static void stop(const struct run *r) {
 }
 
 static int put_failure(struct es_buffer *answers, struct esdb_text reason) {
-    return es_put_string(answers, reason) || es_put_text(answers, "\n") ? -ENOMEM : 0;
+    return es_splice_string(answers, reason) || es_buffer_add_string(answers, "\n") ? -ENOMEM : 0;
 }
 
 /* Returns ESDB_END, and the reason in *why, if the events made jq halt, crash, or exceed a limit. */

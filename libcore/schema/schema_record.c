@@ -90,23 +90,24 @@ int es_schema_validate(const struct esdb_schema *def, struct esdb_error *err) {
 /* ---- encoding ---- */
 
 int es_strings_encode(const struct esdb_text *strings, size_t count, struct es_buffer *out) {
-    bool failed = es_put_text(out, "[") < 0;
+    bool failed = es_buffer_add_string(out, "[") < 0;
     for (size_t i = 0; !failed && i < count; i++)
-        failed = (i > 0 && es_put_text(out, ",") < 0) || es_put_string(out, strings[i]) < 0;
-    return failed ? -ENOMEM : es_put_text(out, "]");
+        failed = (i > 0 && es_buffer_add_string(out, ",") < 0) || es_splice_string(out, strings[i]) < 0;
+    return failed ? -ENOMEM : es_buffer_add_string(out, "]");
 }
 
 int es_schema_encode(const struct esdb_schema *def, struct es_buffer *out) {
-    if (es_put_text(out, "{\"version\":") || es_put_number(out, def->version) || es_put_text(out, ",\"steps\":") ||
-        es_strings_encode(def->steps, def->version - 1, out) || es_put_text(out, ",\"former_types\":") ||
-        es_strings_encode(def->former_types, def->former_type_count, out) || es_put_text(out, ",\"examples\":") ||
-        es_strings_encode(def->examples, def->example_count, out))
+    if (es_buffer_add_string(out, "{\"version\":") || es_splice_number(out, def->version) ||
+        es_buffer_add_string(out, ",\"steps\":") || es_strings_encode(def->steps, def->version - 1, out) ||
+        es_buffer_add_string(out, ",\"former_types\":") ||
+        es_strings_encode(def->former_types, def->former_type_count, out) ||
+        es_buffer_add_string(out, ",\"examples\":") || es_strings_encode(def->examples, def->example_count, out))
         return -ENOMEM;
-    if (def->check.at && (es_put_text(out, ",\"check\":") || es_put_string(out, def->check)))
+    if (def->check.at && (es_buffer_add_string(out, ",\"check\":") || es_splice_string(out, def->check)))
         return -ENOMEM;
-    if (def->check_with.at && (es_put_text(out, ",\"check_with\":") || es_put_string(out, def->check_with)))
+    if (def->check_with.at && (es_buffer_add_string(out, ",\"check_with\":") || es_splice_string(out, def->check_with)))
         return -ENOMEM;
-    return es_put_text(out, "}");
+    return es_buffer_add_string(out, "}");
 }
 
 /* ---- decoding ---- */

@@ -173,8 +173,8 @@ static int put_data(const struct change *c, const struct fmt_tombstone *l, struc
     out->len--; /* the brace */
     int len = snprintf(text, sizeof text, ",\"version\":%llu", (unsigned long long)c->before);
     rc = es_buffer_add(out, text, (size_t)len);
-    if (rc == 0 && c->reason.len && (rc = es_put_text(out, ",\"reason\":")) == 0)
-        rc = es_put_string(out, c->reason);
+    if (rc == 0 && c->reason.len && (rc = es_buffer_add_string(out, ",\"reason\":")) == 0)
+        rc = es_splice_string(out, c->reason);
     return rc == 0 ? es_buffer_add(out, "}", 1) : rc;
 }
 

@@ -62,40 +62,40 @@ static int append(esdb *db, struct esdb_text stream, const char *type, struct es
 static int put_any(struct es_buffer *b, const char *key, struct esdb_text text) {
     char *copy = malloc(text.len + 1);
     size_t bad;
-    int rc = copy ? es_put_text(b, key) : -ENOMEM;
+    int rc = copy ? es_buffer_add_string(b, key) : -ENOMEM;
     if (copy && text.len)
         memcpy(copy, text.at, text.len);
     for (size_t at = 0; copy && !fmt_utf8_valid(copy + at, text.len - at, &bad); at += bad)
         copy[at + bad] = '?';
     if (rc == 0)
-        rc = es_put_string(b, (struct esdb_text){copy, text.len});
+        rc = es_splice_string(b, (struct esdb_text){copy, text.len});
     free(copy);
     return rc;
 }
 
 static int encode(struct es_buffer *b, const struct esdb_parked *p) {
-    int rc = es_put_text(b, "{\"position\":");
+    int rc = es_buffer_add_string(b, "{\"position\":");
     if (rc == 0)
-        rc = es_put_number(b, p->position);
+        rc = es_splice_number(b, p->position);
     if (rc == 0)
         rc = put_any(b, ",\"stream_id\":", p->stream_id);
     if (rc == 0)
-        rc = es_put_member(b, "version", p->version);
+        rc = es_splice_member(b, "version", p->version);
     if (rc == 0)
         rc = put_any(b, ",\"event_type\":", p->event_type);
     if (rc == 0)
         rc = put_any(b, ",\"event_id\":", p->event_id);
     if (rc == 0)
-        rc = es_put_member(b, "epoch_us", p->epoch_us);
+        rc = es_splice_member(b, "epoch_us", p->epoch_us);
     if (rc == 0)
         rc = put_any(b, ",\"reason\":", p->reason);
     if (rc == 0)
-        rc = es_put_member(b, "attempts", p->attempts);
+        rc = es_splice_member(b, "attempts", p->attempts);
     if (rc == 0 && p->exit_status >= 0)
-        rc = es_put_member(b, "exit_status", (uint64_t)p->exit_status);
+        rc = es_splice_member(b, "exit_status", (uint64_t)p->exit_status);
     if (rc == 0 && p->stderr_tail.len > 0)
         rc = put_any(b, ",\"stderr\":", p->stderr_tail);
-    return rc == 0 ? es_put_text(b, "}") : rc;
+    return rc == 0 ? es_buffer_add_string(b, "}") : rc;
 }
 
 /* Expects the version of "$meta:STREAM" at which a user's event is still there. ESDB_END: it is not. */

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "format/text/json_path.h"
-#include "libcore/base/buffer_printf.h"
+#include "libcore/base/buffer.h"
 #include "libcore/base/json_put.h"
 #include "libcore/base/number.h"
 #include "libcore/subscription/subscription.h"
@@ -24,10 +24,10 @@ const char *es_sub_type(enum es_sub_kind kind) {
 
 static int put_holder(struct es_buffer *b, const struct es_sub_state *s) {
     if (!s->host[0])
-        return es_put_text(b, ",\"holder\":null");
-    int rc = es_put_text(b, ",\"holder\":{\"host\":");
+        return es_buffer_add_string(b, ",\"holder\":null");
+    int rc = es_buffer_add_string(b, ",\"holder\":{\"host\":");
     if (rc == 0)
-        rc = es_put_string(b, (struct esdb_text){s->host, strlen(s->host)});
+        rc = es_splice_string(b, (struct esdb_text){s->host, strlen(s->host)});
     return rc == 0 ? es_buffer_printf(b, ",\"pid\":%" PRIu64 ",\"since_us\":%" PRIu64 "}", s->pid, s->since_us) : rc;
 }
 
@@ -44,23 +44,23 @@ static int put_counts(struct es_buffer *b, const struct esdb_subscription_counts
         b, ",\"counts\":{\"delivered\":%" PRIu64 ",\"retried\":%" PRIu64 ",\"parked\":%" PRIu64 ",\"dropped\":%" PRIu64,
         c->delivered, c->retried, c->parked, c->dropped);
     if (rc == 0 && c->warned)
-        rc = es_put_member(b, "warned", c->warned);
-    return rc == 0 ? es_put_text(b, "}") : rc;
+        rc = es_splice_member(b, "warned", c->warned);
+    return rc == 0 ? es_buffer_add_string(b, "}") : rc;
 }
 
 static int put_record(struct es_buffer *b, const struct es_sub_record *r) {
-    int rc = es_put_text(b, ",\"selector\":");
+    int rc = es_buffer_add_string(b, ",\"selector\":");
     if (rc == 0)
         rc = es_buffer_add(b, r->selector, r->selector_len);
     if (rc == 0)
-        rc = es_put_member(b, "start", r->start);
+        rc = es_splice_member(b, "start", r->start);
     if (rc == 0 && r->parts)
-        rc = es_put_member(b, r->group ? "group" : "partitions", r->parts);
+        rc = es_splice_member(b, r->group ? "group" : "partitions", r->parts);
     if (rc == 0 && r->owner != ES_SUB_OWNER_UNKNOWN)
         rc = es_buffer_printf(b, ",\"projection\":%s", r->owner == ES_SUB_OWNER_PROJECTION ? "true" : "false");
     if (rc == 0 && r->made_since)
-        rc = es_put_member(b, "made_since", r->made_since);
-    return rc == 0 ? es_put_member(b, "created_us", r->created_us) : rc;
+        rc = es_splice_member(b, "made_since", r->made_since);
+    return rc == 0 ? es_splice_member(b, "created_us", r->created_us) : rc;
 }
 
 int es_sub_encode(struct es_buffer *b, const struct es_sub_state *s, const struct es_sub_record *record,
@@ -69,7 +69,7 @@ int es_sub_encode(struct es_buffer *b, const struct es_sub_state *s, const struc
     int rc = es_buffer_printf(b, "{\"position\":%" PRIu64 ",\"epoch\":%" PRIu64 ",\"record\":%" PRIu64, s->position,
                               s->epoch, s->record);
     if (rc == 0)
-        rc = es_put_member(b, "checked", s->checked);
+        rc = es_splice_member(b, "checked", s->checked);
     if (rc == 0)
         rc = put_holder(b, s);
     if (rc == 0 && s->lease.node)
@@ -79,8 +79,8 @@ int es_sub_encode(struct es_buffer *b, const struct es_sub_state *s, const struc
     if (rc == 0 && record)
         rc = put_record(b, record);
     if (rc == 0 && more)
-        rc = es_put_text(b, more);
-    return rc == 0 ? es_put_text(b, "}") : rc;
+        rc = es_buffer_add_string(b, more);
+    return rc == 0 ? es_buffer_add_string(b, "}") : rc;
 }
 
 /* ---- reading ---- */

@@ -390,12 +390,12 @@ int esdb_subscription_drop(esdb_subscription *s, uint64_t position, const uint64
     if (rc < 0)
         return rc;
     more.dropped += count;
-    rc = es_put_text(&data, ",\"dropped\":[");
+    rc = es_buffer_add_string(&data, ",\"dropped\":[");
     for (size_t i = 0; rc == 0 && i < count; i++) {
         if (i > 0)
-            rc = es_put_text(&data, ",");
+            rc = es_buffer_add_string(&data, ",");
         if (rc == 0)
-            rc = es_put_number(&data, dropped[i]);
+            rc = es_splice_number(&data, dropped[i]);
     }
     if (rc == 0)
         rc = es_buffer_add(&data, "]", 2);

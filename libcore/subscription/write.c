@@ -57,7 +57,7 @@ int es_sub_restate(esdb_subscription *s, struct esdb_error *err) {
     struct es_buffer saved = {0};
     if (next.kind == ES_SUB_DROPPED) /* do not repeat the positions */
         next.kind = ES_SUB_CHECKPOINT;
-    int rc = es_put_member(&saved, "saved_us", next.saved_us);
+    int rc = es_splice_member(&saved, "saved_us", next.saved_us);
     if (rc == 0)
         rc = es_buffer_add(&saved, "", 1);
     if (rc < 0)

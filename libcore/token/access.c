@@ -241,11 +241,12 @@ int esdb_token_verify(esdb_access *a, struct esdb_text text, uint64_t now, esdb_
 /* ---- writing records ---- */
 
 static int put_record(struct es_buffer *b, const char *store, const char *id, const struct esdb_access_entry *e) {
-    bool failed = es_put_text(b, "{\"id\":") || es_put_string(b, text_of(id)) || es_put_text(b, ",\"store\":") ||
-                  es_put_string(b, text_of(store)) || (e->max_ttl && es_put_member(b, "max_ttl", e->max_ttl)) ||
-                  (e->expires && es_put_member(b, "expires", e->expires)) ||
-                  (e->reason && (es_put_text(b, ",\"reason\":") || es_put_string(b, text_of(e->reason)))) ||
-                  es_put_text(b, "}");
+    bool failed = es_buffer_add_string(b, "{\"id\":") || es_splice_string(b, text_of(id)) ||
+                  es_buffer_add_string(b, ",\"store\":") || es_splice_string(b, text_of(store)) ||
+                  (e->max_ttl && es_splice_member(b, "max_ttl", e->max_ttl)) ||
+                  (e->expires && es_splice_member(b, "expires", e->expires)) ||
+                  (e->reason && (es_buffer_add_string(b, ",\"reason\":") || es_splice_string(b, text_of(e->reason)))) ||
+                  es_buffer_add_string(b, "}");
     return failed ? -ENOMEM : 0;
 }
 

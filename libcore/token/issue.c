@@ -128,11 +128,11 @@ static int choose_claims(struct draft *d, const esdb_key *k) {
 /* ---- encoding. These functions return whether memory ran out ---- */
 
 static bool put_string(struct es_buffer *b, const char *before, const char *text) {
-    return es_put_text(b, before) || es_put_string(b, (struct esdb_text){text, strlen(text)});
+    return es_buffer_add_string(b, before) || es_splice_string(b, (struct esdb_text){text, strlen(text)});
 }
 
 static bool put_facts(struct es_buffer *b, const struct fmt_json_value *facts) {
-    if (es_put_text(b, ",\"fct\":") || es_buffer_reserve(b, facts->len))
+    if (es_buffer_add_string(b, ",\"fct\":") || es_buffer_reserve(b, facts->len))
         return true;
     b->len += fmt_json_strip(facts, (char *)b->at + b->len);
     return false;
@@ -145,18 +145,19 @@ static bool put_claims(struct es_buffer *b, const struct draft *d, const char *i
     sodium_bin2base64(nonce, sizeof nonce, random, sizeof random, BASE64URL);
     bool failed = put_string(b, "{\"iss\":", issuer) ||
                   put_string(b, ",\"aud\":", d->request->delegate_to ? d->request->delegate_to : d->store) ||
-                  es_put_member(b, "nbf", d->not_before) || es_put_member(b, "exp", d->expires) ||
-                  es_put_member(b, "iat", d->now) || put_string(b, ",\"nnc\":", nonce);
+                  es_splice_member(b, "nbf", d->not_before) || es_splice_member(b, "exp", d->expires) ||
+                  es_splice_member(b, "iat", d->now) || put_string(b, ",\"nnc\":", nonce);
     for (size_t i = 0; !failed && i < d->grant_count; i++)
         failed = put_string(b, i == 0 ? ",\"att\":[{\"can\":" : "},{\"can\":", d->grants[i].action) ||
                  put_string(b, ",\"with\":", d->grants[i].resource);
-    return failed || es_put_text(b, "}]") || (d->facts.at && put_facts(b, &d->facts)) || es_put_text(b, ",\"prf\":[") ||
-           (d->proof && put_string(b, "", d->proof->id)) || es_put_text(b, "]}");
+    return failed || es_buffer_add_string(b, "}]") || (d->facts.at && put_facts(b, &d->facts)) ||
+           es_buffer_add_string(b, ",\"prf\":[") || (d->proof && put_string(b, "", d->proof->id)) ||
+           es_buffer_add_string(b, "]}");
 }
 
 static bool put_base64url(struct es_buffer *b, const char *before, const void *bytes, size_t len) {
     size_t room = sodium_base64_encoded_len(len, BASE64URL);
-    if (es_put_text(b, before) || es_buffer_reserve(b, room))
+    if (es_buffer_add_string(b, before) || es_buffer_reserve(b, room))
         return true;
     b->len += strlen(sodium_bin2base64((char *)b->at + b->len, room, bytes, len, BASE64URL));
     return false;
@@ -173,7 +174,7 @@ static bool put_token(struct es_buffer *b, const struct draft *d, const esdb_key
         return true;
     crypto_sign_detached(signature, NULL, b->at, b->len, k->secret);
     return put_base64url(b, ".", signature, sizeof signature) ||
-           (k->delegation && (es_put_text(b, separator) || es_put_text(b, k->delegation->text))) ||
+           (k->delegation && (es_buffer_add_string(b, separator) || es_buffer_add_string(b, k->delegation->text))) ||
            es_buffer_add(b, "", 1);
 }
 

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "libcore/base/buffer_printf.h"
+#include "libcore/base/buffer.h"
 #include "libcore/base/error.h"
 #include "replicate/discovery/discovery.h"
 #include "replicate/discovery/founding.h"

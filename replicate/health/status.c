@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "libcore/base/buffer_printf.h"
+#include "libcore/base/buffer.h"
 #include "libcore/os/calls.h"
 #include "replicate/health/health.h"
 #include "replicate/node/daemon_internal.h"

@@ -98,17 +98,17 @@ bool sv_allow_named(struct http_request *r, enum esdb_action action) {
     if (link && (q.flags || sv_parameter(r, "stream")))
         return sv_invalid(r, "--link cannot be used with a STREAM, --all, --system, --literal or --regex");
     if (link && r->db && action == ESDB_STREAM_READ)
-        return sv_allow_link(r, cmd_text(link));
+        return sv_allow_link(r, fmt_text(link));
     for (size_t at = 0; (name = sv_next_parameter(r, "stream", &at)) != NULL;) {
         if (q.stream_count == NAMES_MAX)
             return sv_invalid(r, "more than %d streams; use a pattern", NAMES_MAX);
-        streams[q.stream_count++] = cmd_text(name);
+        streams[q.stream_count++] = fmt_text(name);
     }
     return sv_allow_query(r, action, &q);
 }
 
 bool sv_may_all(const struct http_request *r, enum esdb_action action) {
-    return !sv_token(r) || esdb_token_allows_pattern(sv_token(r), action, cmd_text("*"));
+    return !sv_token(r) || esdb_token_allows_pattern(sv_token(r), action, fmt_text("*"));
 }
 
 bool sv_may_named(const struct http_request *r, enum esdb_action action) {
@@ -120,7 +120,7 @@ bool sv_may_named(const struct http_request *r, enum esdb_action action) {
     if (!sv_parameter(r, "stream") || sv_parameter(r, "all") || sv_parameter(r, "regex"))
         return false;
     for (size_t at = 0; (name = sv_next_parameter(r, "stream", &at)) != NULL;)
-        if (!(sv_parameter(r, "literal") ? esdb_token_allows : esdb_token_allows_pattern)(t, action, cmd_text(name)))
+        if (!(sv_parameter(r, "literal") ? esdb_token_allows : esdb_token_allows_pattern)(t, action, fmt_text(name)))
             return false;
     return true;
 }
@@ -130,12 +130,12 @@ static bool allow_route(struct http_request *r) {
 
     switch (r->route->resource) {
     case HTTP_ON_STORE:
-        return sv_allow(r, action, cmd_text(""));
+        return sv_allow(r, action, fmt_text(""));
     case HTTP_ON_STREAM:
     case HTTP_ON_SUBSCRIPTION:
-        return r->names[0] ? sv_allow(r, action, cmd_text(r->names[0])) : sv_allow_pattern(r, action, cmd_text("*"));
+        return r->names[0] ? sv_allow(r, action, fmt_text(r->names[0])) : sv_allow_pattern(r, action, fmt_text("*"));
     case HTTP_ON_PATTERN:
-        return sv_allow_pattern(r, action, cmd_text(r->names[0]));
+        return sv_allow_pattern(r, action, fmt_text(r->names[0]));
     case HTTP_ON_STREAMS:
         return sv_allow_named(r, action);
     default:
@@ -215,7 +215,7 @@ static void admit_with_token(struct http_request *r) {
     x->grants->users++;
     sv_drop_grants(x->peer->grants);
     x->peer->grants = x->grants;
-    x->expires_ms = cmd_now_ms() + (end > now ? end - now : 0) + 1;
+    x->expires_ms = es_monotonic_ms() + (end > now ? end - now : 0) + 1;
     begin_route(r);
 }
 
@@ -228,7 +228,7 @@ static void verify(struct http_request *r) {
 
     if (!access)
         return;
-    if ((rc = esdb_token_verify(access, cmd_text(bearer_of(r)), clock_ms() / 1000, &token, &err)) != 0) {
+    if ((rc = esdb_token_verify(access, fmt_text(bearer_of(r)), clock_ms() / 1000, &token, &err)) != 0) {
         refuse_token(r, rc, &err);
         return;
     }
@@ -292,7 +292,7 @@ void sv_admit(struct http_request *r) {
 
     if (r->route->resource == HTTP_ON_NOTHING) {
         r->route->begin(r);
-    } else if (bearer && known && known->store == r->store && esdb_token_is(known->token, cmd_text(bearer))) {
+    } else if (bearer && known && known->store == r->store && esdb_token_is(known->token, fmt_text(bearer))) {
         (x->grants = known)->users++;
         admit_with_token(r);
     } else if (bearer) {

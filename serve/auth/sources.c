@@ -53,7 +53,7 @@ static bool look_at_log(struct http_request *r, uint64_t *end, int64_t *link_cre
     int rc = esdb_end_position(r->db, end, &err);
 
     if (rc == 0 && link_creations)
-        rc = esdb_stream_version_at(r->db, cmd_text(FMT_LINK_CREATIONS_STREAM), *end, link_creations, &err);
+        rc = esdb_stream_version_at(r->db, fmt_text(FMT_LINK_CREATIONS_STREAM), *end, link_creations, &err);
     return rc == 0 || sv_fail(r, rc, &err);
 }
 
@@ -112,7 +112,7 @@ static bool allow_copies(const struct walk *w, const char *link, struct esdb_tex
     int rc = ESDB_END;
 
     if (w->projection)
-        rc = es_projection_first_version(r->db, cmd_text(w->projection), stream, &range.begin, &err);
+        rc = es_projection_first_version(r->db, fmt_text(w->projection), stream, &range.begin, &err);
     if (rc < 0)
         return sv_fail(r, rc, &err);
     if (rc == 0)
@@ -180,7 +180,7 @@ static bool allow_link(struct walk *w, struct esdb_text name) {
             allow_streams(&inner, esdb_selector_query(sources)) && (!is_restricted || allow_records(w, &inner, link));
     } else {
         is_allowed =
-            sv_allow_pattern(r, ESDB_STREAM_READ, cmd_text("*")) && (rc == ESDB_ENOTFOUND || sv_fail(r, rc, &err));
+            sv_allow_pattern(r, ESDB_STREAM_READ, fmt_text("*")) && (rc == ESDB_ENOTFOUND || sv_fail(r, rc, &err));
     }
     esdb_selector_close(sources);
     esdb_link_close(link);
@@ -192,9 +192,9 @@ static bool allow_streams(struct walk *w, const struct esdb_query *q) {
     bool is_allowed = true;
 
     if (q->flags & ESDB_WITH_SYSTEM)
-        return sv_refuse_system(r, cmd_text("--system"));
+        return sv_refuse_system(r, fmt_text("--system"));
     if (q->stream_count == 0 || q->flags & (ESDB_ALL | ESDB_REGEX))
-        is_allowed = sv_allow_pattern(r, w->action, cmd_text("*"));
+        is_allowed = sv_allow_pattern(r, w->action, fmt_text("*"));
     for (size_t i = 0; is_allowed && i < q->stream_count && !(q->flags & ESDB_REGEX); i++) {
         struct esdb_text name = q->streams[i];
 
@@ -266,7 +266,7 @@ static int allow_new_selector(void *r, const struct esdb_query *selected) {
 static bool check_selectors(struct http_request *r) {
     const struct http_sources *s = sources_of(r);
     struct esdb_error err = {0};
-    int rc = es_selectors_since(r->db, cmd_text(s->subscription), s->checked_end, allow_new_selector, r, &err);
+    int rc = es_selectors_since(r->db, fmt_text(s->subscription), s->checked_end, allow_new_selector, r, &err);
 
     if (rc < 0 && err.code != 0)
         sv_fail(r, rc, &err);
@@ -280,7 +280,7 @@ static bool check_links(struct http_request *r, bool any_is_new) {
         struct noted_link link = *link_at(s, i); /* the list may move */
         struct walk w = {r, ESDB_STREAM_READ, .reach = link.reach, .projection = link.projection};
 
-        if (link.is_read && (any_is_new || link.needs_every_copy) && !allow_link(&w, cmd_text(link.name)))
+        if (link.is_read && (any_is_new || link.needs_every_copy) && !allow_link(&w, fmt_text(link.name)))
             return false;
     }
     return true;

@@ -37,7 +37,7 @@ static bool is_at_tail(const struct reader *d) {
 }
 
 static uint64_t next_cursor(const struct reader *d) {
-    uint64_t now_s = cmd_epoch_us() / 1000000;
+    uint64_t now_s = es_clock_us() / 1000000;
     uint64_t interval = now_s > CURSOR_EPOCH_S ? (now_s - CURSOR_EPOCH_S) / CURSOR_INTERVAL_S : 0;
 
     return interval > d->cursor ? interval : d->cursor;
@@ -66,7 +66,7 @@ static void put_element(struct http_buffer *b, const struct esdb_event *e) {
 
 /* Loading the stream has shown what was removed until then. */
 static int open_cursor(esdb *db, const struct reader *d, esdb_cursor **out, struct esdb_error *err) {
-    struct esdb_text name = cmd_text(d->stream.name);
+    struct esdb_text name = fmt_text(d->stream.name);
     struct esdb_bookmark from = d->offset.bookmark;
     struct esdb_query q;
 
@@ -193,7 +193,7 @@ static void wait_for_more(struct http_request *r, uint64_t now_ms, http_step *th
     const struct reader *d = r->state;
     const struct ds_stream *s = &d->stream;
 
-    sv_await(r, cmd_text(s->name), s->end_position, sv_ds_patience_ms(s, (int)(d->due_ms - now_ms)), then);
+    sv_await(r, fmt_text(s->name), s->end_position, sv_ds_patience_ms(s, (int)(d->due_ms - now_ms)), then);
 }
 
 /* ---- catch-up reads and long polls ---- */
@@ -217,7 +217,7 @@ static bool set_tag(struct http_request *r, uint64_t from, size_t count) {
 static void answer_chunk(struct http_request *r) {
     struct reader *d = r->state;
     const struct ds_stream *s = &d->stream;
-    uint64_t from, now_ms = cmd_now_ms();
+    uint64_t from, now_ms = es_monotonic_ms();
     char cursor[24];
     size_t count;
 
@@ -288,7 +288,7 @@ static void send_events(struct http_request *r) {
     struct reader *d = r->state;
     const struct ds_stream *s = &d->stream;
     struct http_buffer chunk = {0};
-    uint64_t from = d->offset.version, now_ms = cmd_now_ms();
+    uint64_t from = d->offset.version, now_ms = es_monotonic_ms();
     bool is_first = !d->has_begun, is_last;
     size_t count;
 
@@ -367,8 +367,8 @@ static bool parse(struct http_request *r, struct reader *d) {
     if (sv_parameter(r, "timeout") && d->mode != LONG_POLL)
         return sv_invalid(r, "timeout needs live=long-poll");
     if (cursor >= next_cursor(d))
-        d->cursor = cursor + 1 + cmd_epoch_us() % CURSOR_JITTER;
-    d->due_ms = cmd_now_ms() + 1000 * timeout_s;
+        d->cursor = cursor + 1 + es_clock_us() % CURSOR_JITTER;
+    d->due_ms = es_monotonic_ms() + 1000 * timeout_s;
     return true;
 }
 

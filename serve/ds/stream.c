@@ -18,7 +18,7 @@ static const struct ds_settings defaults = {HTTP_JSON, DS_NEVER, DS_NEVER, false
 
 static struct esdb_text system_name(char out[NAME_ROOM], const char *prefix, const struct ds_stream *s) {
     snprintf(out, NAME_ROOM, "%s%s", prefix, s->name);
-    return cmd_text(out);
+    return fmt_text(out);
 }
 
 static bool is_text(struct esdb_text text, const char *other) {
@@ -32,7 +32,7 @@ static uint64_t number_of(const struct esdb_event *e, const char *key, uint64_t 
     char digits[24] = "";
     uint64_t n;
 
-    if (!fmt_json_member(e->data, cmd_text(key), &value) || value.len >= sizeof digits)
+    if (!fmt_json_member(e->data, fmt_text(key), &value) || value.len >= sizeof digits)
         return absent;
     memcpy(digits, value.at, value.len);
     return cmd_parse_number(digits, &n) ? n : absent;
@@ -41,12 +41,12 @@ static uint64_t number_of(const struct esdb_event *e, const char *key, uint64_t 
 static bool flag_of(const struct esdb_event *e, const char *key) {
     struct esdb_text value;
 
-    return fmt_json_member(e->data, cmd_text(key), &value) && is_text(value, "true");
+    return fmt_json_member(e->data, fmt_text(key), &value) && is_text(value, "true");
 }
 
 static void string_of(const struct esdb_event *e, const char *key, char *out, size_t room) {
     struct esdb_text value;
-    size_t len = fmt_json_member(e->data, cmd_text(key), &value) ? fmt_json_decode(value, out, room - 1) : 0;
+    size_t len = fmt_json_member(e->data, fmt_text(key), &value) ? fmt_json_decode(value, out, room - 1) : 0;
 
     out[len == SIZE_MAX ? 0 : len] = '\0';
 }
@@ -130,7 +130,7 @@ static int lift_expiry(esdb *db, struct ds_stream *s, uint64_t newest_us, struct
     if (newest_us < s->settings.expires_us)
         return 0;
     if (!is_later)
-        rc = read_back(db, cmd_text(s->name), s->end_position, take_foreign, &is_later, err);
+        rc = read_back(db, fmt_text(s->name), s->end_position, take_foreign, &is_later, err);
     if (is_later)
         s->settings.expires_us = DS_NEVER;
     return rc;
@@ -143,7 +143,7 @@ static uint64_t expiry_us(const struct ds_stream *s) {
 }
 
 static bool is_expired(const struct ds_stream *s) {
-    return s->exists && cmd_epoch_us() >= expiry_us(s);
+    return s->exists && es_clock_us() >= expiry_us(s);
 }
 
 /* An undelete after the record counts like an append by another tool. */
@@ -183,7 +183,7 @@ static int load(esdb *db, const char *name, struct ds_stream *s, struct esdb_err
     *s = (struct ds_stream){.name = name, .settings = defaults, .record = -1};
     if ((rc = esdb_end_position(db, &s->end_position, err)) != 0)
         return rc;
-    if ((rc = esdb_stream_info(db, cmd_text(name), &info, &why)) != 0 && rc != ESDB_ENOTFOUND) {
+    if ((rc = esdb_stream_info(db, fmt_text(name), &info, &why)) != 0 && rc != ESDB_ENOTFOUND) {
         *err = why;
         return rc;
     }
@@ -227,7 +227,7 @@ static void take_lost(const struct ds_stream *s, const struct esdb_event *e, str
 
     p->is_lost = true;
     p->epoch = DS_NEVER;
-    if (!e->data.at || !fmt_json_member(e->data, cmd_text("later"), &later.data))
+    if (!e->data.at || !fmt_json_member(e->data, fmt_text("later"), &later.data))
         return;
     p->epoch = number_of(&later, "epoch", DS_NEVER);
     p->is_lost = generation_of(&later).first >= s->deleted_before;
@@ -254,13 +254,13 @@ int sv_ds_load_producer(esdb *db, const struct ds_stream *s, const char *id, str
     struct producer_search search = {out, s};
     char hash[37];
     /* With its NUL, because names and ids can contain spaces. */
-    int rc = esdb_cloudevent_id((struct esdb_text){s->name, strlen(s->name) + 1}, cmd_text(id), hash, err);
+    int rc = esdb_cloudevent_id((struct esdb_text){s->name, strlen(s->name) + 1}, fmt_text(id), hash, err);
 
     if (rc != 0)
         return rc;
     *out = (struct ds_producer){.record = -1};
     snprintf(out->stream, sizeof out->stream, FMT_DS_PRODUCER_PREFIX "%s", hash);
-    return read_back(db, cmd_text(out->stream), s->end_position, take_producer, &search, err);
+    return read_back(db, fmt_text(out->stream), s->end_position, take_producer, &search, err);
 }
 
 /* ---- writing records ---- */
@@ -275,7 +275,7 @@ static int end_record(esdb_batch *b, struct esdb_text stream, const char *type, 
                       struct esdb_error *err) {
     sv_text(data, "}");
     const struct esdb_new_event e = {
-        .stream_id = stream, .event_type = cmd_text(type), .data = {data->at, data->len}, .system = true};
+        .stream_id = stream, .event_type = fmt_text(type), .data = {data->at, data->len}, .system = true};
     int rc = esdb_batch_add(b, &e, err);
 
     sv_release_buffer(data);
@@ -288,27 +288,27 @@ int sv_ds_add_record(esdb_batch *b, const struct ds_stream *s, struct esdb_error
 
     begin_record(&data, s, s->settings.is_closed);
     sv_text(&data, ",\"content_type\":");
-    sv_string(&data, cmd_text(s->settings.type));
+    sv_string(&data, fmt_text(s->settings.type));
     if (s->settings.ttl_s != DS_NEVER)
         sv_printf(&data, ",\"ttl\":%" PRIu64, s->settings.ttl_s);
     if (s->settings.expires_us != DS_NEVER)
         sv_printf(&data, ",\"expires_us\":%" PRIu64, s->settings.expires_us);
     if (s->seq[0]) {
         sv_text(&data, ",\"seq\":");
-        sv_string(&data, cmd_text(s->seq));
+        sv_string(&data, fmt_text(s->seq));
     }
     return end_record(b, system_name(name, FMT_DS_PREFIX, s), s->exists ? "$ds-state" : "$ds-deleted", &data, err);
 }
 
 int sv_ds_add_producer(esdb_batch *b, const struct ds_stream *s, const struct ds_producer *p, struct esdb_error *err) {
     struct http_buffer data = {0};
-    int rc = esdb_batch_expect(b, cmd_text(p->stream), p->record, err);
+    int rc = esdb_batch_expect(b, fmt_text(p->stream), p->record, err);
 
     if (rc != 0)
         return rc;
     begin_record(&data, s, p->has_closed);
     sv_printf(&data, ",\"epoch\":%" PRIu64 ",\"seq\":%" PRIu64, p->epoch, p->seq);
-    return end_record(b, cmd_text(p->stream), "$ds-produced", &data, err);
+    return end_record(b, fmt_text(p->stream), "$ds-produced", &data, err);
 }
 
 /* Any version will do for a stream that has events, so that concurrent appends do not conflict. */
@@ -318,7 +318,7 @@ int sv_ds_expect(esdb_batch *b, const struct ds_stream *s, struct esdb_error *er
 
     if (rc != 0)
         return rc;
-    return esdb_batch_expect(b, cmd_text(s->name), sv_ds_has_events(s) ? ESDB_EXISTS : ESDB_NO_STREAM, err);
+    return esdb_batch_expect(b, fmt_text(s->name), sv_ds_has_events(s) ? ESDB_EXISTS : ESDB_NO_STREAM, err);
 }
 
 bool sv_ds_is_outdated(int rc, const struct esdb_error *err) {
@@ -351,7 +351,7 @@ static int save_deleted(esdb *db, const struct ds_stream *s, struct esdb_error *
 /* The record remains, so that undeleting the stream restores everything; unless its generation has no events, whose deletion
  * would void it. */
 int sv_ds_delete(esdb *db, const struct ds_stream *s, struct esdb_error *err) {
-    int rc = sv_ds_has_events(s) ? esdb_stream_delete(db, cmd_text(s->name), ESDB_EXISTS, false, NULL, err) : 0;
+    int rc = sv_ds_has_events(s) ? esdb_stream_delete(db, fmt_text(s->name), ESDB_EXISTS, false, NULL, err) : 0;
 
     return rc == 0 && s->tail.version <= s->generation.first ? save_deleted(db, s, err) : rc;
 }
@@ -364,7 +364,7 @@ static int expire(esdb *db, const struct ds_stream *s, struct esdb_error *err) {
     int rc = 0;
 
     if (sv_ds_has_events(s))
-        rc = esdb_stream_delete(db, cmd_text(s->name), (int64_t)s->tail.version - 1, false, NULL, err);
+        rc = esdb_stream_delete(db, fmt_text(s->name), (int64_t)s->tail.version - 1, false, NULL, err);
     if (rc == 0)
         rc = save_deleted(db, s, err);
     return rc == ESDB_ENOTFOUND || sv_ds_is_outdated(rc, err) ? 0 : rc;
@@ -372,7 +372,7 @@ static int expire(esdb *db, const struct ds_stream *s, struct esdb_error *err) {
 
 void sv_ds_prolong(esdb *db, const struct ds_stream *s) {
     if (s->settings.ttl_s == DS_NEVER || sv_options.read_only ||
-        cmd_epoch_us() < s->used_us + SLACK_US(s->settings.ttl_s))
+        es_clock_us() < s->used_us + SLACK_US(s->settings.ttl_s))
         return;
     esdb_set_lock_timeout(db, PROLONG_TIMEOUT_MS);
     save(db, s, NULL); /* after a conflict, somebody else has prolonged it */
@@ -380,7 +380,7 @@ void sv_ds_prolong(esdb *db, const struct ds_stream *s) {
 }
 
 int sv_ds_patience_ms(const struct ds_stream *s, int max_ms) {
-    uint64_t now = cmd_epoch_us(), expires_us = s->settings.expires_us;
+    uint64_t now = es_clock_us(), expires_us = s->settings.expires_us;
     uint64_t us = s->settings.ttl_s != DS_NEVER ? SLACK_US(s->settings.ttl_s) : expires_us > now ? expires_us - now : 0;
 
     return us / 1000 < (uint64_t)max_ms ? (int)(us / 1000) + 1 : max_ms;
@@ -389,7 +389,7 @@ int sv_ds_patience_ms(const struct ds_stream *s, int max_ms) {
 /* ---- requests ---- */
 
 bool sv_ds_load(struct http_request *r, struct ds_stream *out) {
-    uint64_t deadline_ms = cmd_now_ms() + HTTP_LOCK_MS;
+    uint64_t deadline_ms = es_monotonic_ms() + HTTP_LOCK_MS;
     struct esdb_error err = {0};
     int rc = load(r->db, r->names[0], out, &err);
 
@@ -405,7 +405,7 @@ bool sv_ds_load(struct http_request *r, struct ds_stream *out) {
         }
         err.code = 0;
         rc = load(r->db, r->names[0], out, &err);
-        if (rc == 0 && is_expired(out) && cmd_now_ms() >= deadline_ms)
+        if (rc == 0 && is_expired(out) && es_monotonic_ms() >= deadline_ms)
             return sv_problem(r, 503, 6, "%s: has expired, but is still being appended to; try again", out->name);
     }
     return rc == 0 || sv_fail(r, rc, &err);

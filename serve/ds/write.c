@@ -81,8 +81,8 @@ static bool strip_json(struct http_request *r) {
 static bool add_messages(struct http_request *r) {
     struct writer *w = r->state;
     const struct ds_stream *s = &w->stream;
-    struct esdb_new_event e = {.stream_id = cmd_text(s->name),
-                               .event_type = cmd_text(DS_EVENT_TYPE),
+    struct esdb_new_event e = {.stream_id = fmt_text(s->name),
+                               .event_type = fmt_text(DS_EVENT_TYPE),
                                .binary = sv_ds_kind(s->settings.type) != DS_JSON};
     uint32_t records = esdb_batch_count(w->batch);
     struct esdb_error err = {0};
@@ -95,7 +95,7 @@ static bool add_messages(struct http_request *r) {
     if (!e.binary && !strip_json(r))
         return false;
     e.data = (struct esdb_text){r->body.at, r->body.len};
-    e.data_content_type = cmd_text(e.binary ? s->settings.type : NULL);
+    e.data_content_type = fmt_text(e.binary ? s->settings.type : NULL);
     if (e.binary || e.data.at[0] != '[')
         rc = es_batch_add_valid(w->batch, &e, &err);
     else
@@ -131,7 +131,7 @@ static bool fill_batch(struct http_request *r, bool with_record) {
 static void try_again(struct http_request *r) {
     const struct writer *w = r->state;
 
-    if (cmd_now_ms() - w->began_ms < HTTP_WAIT_MAX_MS / 2 && !r->stopping)
+    if (es_monotonic_ms() - w->began_ms < HTTP_WAIT_MAX_MS / 2 && !r->stopping)
         sv_work(r, w->decide);
     else
         sv_problem(r, 503, 6, "%s: other requests keep changing it; nothing was written", r->names[0]);
@@ -184,7 +184,7 @@ static void appended(struct http_request *r) {
 static void receive(struct http_request *r) {
     struct writer *w = r->state;
 
-    w->began_ms = cmd_now_ms();
+    w->began_ms = es_monotonic_ms();
     sv_work(r, w->decide);
 }
 
@@ -274,11 +274,11 @@ static bool parse_lifetime(struct http_request *r, struct ds_settings *out) {
     out->ttl_s = out->expires_us = DS_NEVER;
     if (ttl && expires)
         return sv_invalid(r, "Stream-TTL and Stream-Expires-At are mutually exclusive");
-    if (ttl && (!sv_ds_parse_number(cmd_text(ttl), &out->ttl_s) || out->ttl_s > TTL_MAX_S))
+    if (ttl && (!sv_ds_parse_number(fmt_text(ttl), &out->ttl_s) || out->ttl_s > TTL_MAX_S))
         return sv_invalid(r, "Stream-TTL must be a number of seconds, at most %" PRIu64, TTL_MAX_S);
     if (expires && !sv_ds_parse_time(expires, &out->expires_us))
         return sv_invalid(r, "Stream-Expires-At must be a time such as 2030-01-31T12:00:00Z");
-    return (!ttl && !expires) || sv_allow(r, ESDB_STREAM_DELETE, cmd_text(r->names[0]));
+    return (!ttl && !expires) || sv_allow(r, ESDB_STREAM_DELETE, fmt_text(r->names[0]));
 }
 
 void sv_ds_begin_create(struct http_request *r) {
@@ -335,10 +335,10 @@ static bool check_type(struct http_request *r) {
 
 static bool refuse_gap(struct http_request *r, uint64_t expected) {
     const struct writer *w = r->state;
-    uint64_t waited_ms = cmd_now_ms() - w->began_ms;
+    uint64_t waited_ms = es_monotonic_ms() - w->began_ms;
 
     if (w->number - expected <= AHEAD_MAX && waited_ms < AHEAD_MS && !r->stopping) {
-        sv_await(r, cmd_text(r->names[0]), w->stream.end_position, (int)(AHEAD_MS - waited_ms), w->decide);
+        sv_await(r, fmt_text(r->names[0]), w->stream.end_position, (int)(AHEAD_MS - waited_ms), w->decide);
         return false;
     }
     if (w->producer.is_known && w->epoch > w->producer.epoch)
@@ -433,7 +433,7 @@ static bool parse_producer(struct http_request *r, struct writer *w) {
         return true;
     if (!w->producer_id || !*w->producer_id || !epoch || !number)
         return sv_invalid(r, "Producer-Id, Producer-Epoch and Producer-Seq must be given together");
-    return (sv_ds_parse_number(cmd_text(epoch), &w->epoch) && sv_ds_parse_number(cmd_text(number), &w->number)) ||
+    return (sv_ds_parse_number(fmt_text(epoch), &w->epoch) && sv_ds_parse_number(fmt_text(number), &w->number)) ||
            sv_invalid(r, "Producer-Epoch and Producer-Seq must be numbers from 0 to %" PRIu64, DS_NUMBER_MAX);
 }
 

@@ -31,7 +31,7 @@ void sv_warn(struct http_request *r, const char *messages) {
 
     snprintf(text, sizeof text, "%s", messages);
     hide_directory(r, text, sizeof text);
-    sv_string(&value, cmd_text(text));
+    sv_string(&value, fmt_text(text));
     sv_add(&value, "", 1);
     sv_set_header(r, "Esdb-Message", value.at);
     sv_release_buffer(&value);
@@ -73,7 +73,7 @@ static void put_problem(struct http_buffer *b, const struct http_request *r, uns
                         const char *detail) {
     sv_printf(b, "{\"title\":\"%s\",\"status\":%u,\"exit_status\":%d,\"detail\":", title_of(status), status,
               exit_status);
-    sv_string(b, cmd_text(detail));
+    sv_string(b, fmt_text(detail));
     sv_add(b, r->members.at, r->members.len);
     if (exit_status == 10)
         sv_text(b, ",\"outcome\":\"unknown\"");
@@ -139,7 +139,7 @@ bool sv_fail(struct http_request *r, int code, const struct esdb_error *err) {
         err->expected != err->actual) {
         status = 412;
         sv_text(&r->members, ",\"stream_id\":");
-        sv_string(&r->members, cmd_text(err->stream_id));
+        sv_string(&r->members, fmt_text(err->stream_id));
         sv_printf(&r->members, ",\"expected\":%" PRId64 ",\"actual\":%" PRId64, err->expected, err->actual);
     }
     return sv_problem(r, status, exit_status, "%s", has_cause ? err->text : esdb_strerror(code));

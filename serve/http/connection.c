@@ -230,8 +230,8 @@ static enum MHD_Result on_piece(struct http_exchange *x, const char *bytes, size
     if (!x->response)
         sv_receive(x, bytes, *len);
     else if (x->discarding_ms == 0)
-        x->discarding_ms = cmd_now_ms();
-    else if (cmd_now_ms() - x->discarding_ms > DISCARD_MS)
+        x->discarding_ms = es_monotonic_ms();
+    else if (es_monotonic_ms() - x->discarding_ms > DISCARD_MS)
         return MHD_NO;
     *len = 0;
     return !x->response && x->state != HTTP_READING && x->incoming.len >= INCOMING_MAX ? suspend(x) : MHD_YES;
@@ -257,7 +257,7 @@ static enum MHD_Result on_request(void *context, struct MHD_Connection *connecti
 }
 
 static void complete(struct http_exchange *x, bool is_whole) {
-    uint64_t now = cmd_now_ms();
+    uint64_t now = es_monotonic_ms();
 
     x->peer->exchange = NULL;
     if (x->response)
@@ -290,7 +290,7 @@ static void on_connection(void *is_tls, struct MHD_Connection *connection, void 
         *context = peer = cmd_alloc(sizeof *peer);
         peer->fd = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
         peer->is_tls = is_tls != NULL;
-        peer->idle_ms = cmd_now_ms();
+        peer->idle_ms = es_monotonic_ms();
         LIST_INSERT_HEAD(&peers, peer, link);
         sv_counts.connections++;
     } else if (peer) {

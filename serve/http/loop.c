@@ -68,7 +68,7 @@ static void take_signal(void) {
     } else if (stop_ms != 0) {
         stop_ms = 1;
     } else {
-        stop_ms = cmd_now_ms() + GRACE_MS;
+        stop_ms = es_monotonic_ms() + GRACE_MS;
         cmd_notify("STOPPING=1");
         sv_stop_listening();
         sv_remove_sockets();
@@ -100,7 +100,7 @@ static void run(void) {
     uint64_t tick_ms = 0;
 
     for (;;) {
-        uint64_t now = cmd_now_ms();
+        uint64_t now = es_monotonic_ms();
         int timeout_ms, timer_ms;
 
         if (now >= tick_ms) {

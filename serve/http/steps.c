@@ -88,7 +88,7 @@ struct http_exchange *sv_new(const char *raw_target) {
     struct http_exchange *x = cmd_alloc(sizeof *x + size);
 
     x->raw_target = memcpy(x + 1, raw_target, size);
-    x->began_ms = cmd_now_ms();
+    x->began_ms = es_monotonic_ms();
     LIST_INSERT_HEAD(&exchanges, x, all);
     sv_counts.exchanges++;
     return x;
@@ -204,7 +204,7 @@ static void deliver_body(struct http_exchange *x) {
     if (x->next.kind == HTTP_PART)
         uncount_body(x);
     x->next.kind = HTTP_DONE;
-    if (x->expires_ms && cmd_now_ms() >= x->expires_ms)
+    if (x->expires_ms && es_monotonic_ms() >= x->expires_ms)
         sv_problem(&x->r, 401, 7, "the token has expired");
     else
         x->next.step(&x->r);
@@ -223,7 +223,7 @@ static void check_body(struct http_exchange *x) {
         sv_problem(&x->r, 503, 6, "the server is receiving too many large bodies; nothing was written");
     } else {
         if (in_parts && x->incoming.len > 0 && x->timer == 0)
-            sv_set_timer(x, cmd_now_ms() + (uint64_t)x->next.timeout_ms);
+            sv_set_timer(x, es_monotonic_ms() + (uint64_t)x->next.timeout_ms);
         return;
     }
     sv_release_buffer(&x->incoming);
@@ -276,7 +276,7 @@ size_t sv_send(struct http_exchange *x, char *out, size_t room) {
 /* ---- going on ---- */
 
 static void begin_waiting(struct http_exchange *x) {
-    uint64_t due_ms = cmd_now_ms() + (uint64_t)x->next.timeout_ms;
+    uint64_t due_ms = es_monotonic_ms() + (uint64_t)x->next.timeout_ms;
 
     x->state = HTTP_WAITING;
     sv_counts.waiting++;

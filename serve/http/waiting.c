@@ -197,7 +197,7 @@ static void wake_waiters(struct http_watch *w) {
 }
 
 void sv_wake_due(void) {
-    uint64_t now = cmd_now_ms();
+    uint64_t now = es_monotonic_ms();
     struct http_served *store;
 
     for (size_t i = 0; (store = sv_store_at(i)) != NULL; i++)
@@ -208,7 +208,7 @@ void sv_wake_due(void) {
 }
 
 int sv_next_timer(void) {
-    uint64_t now = cmd_now_ms();
+    uint64_t now = es_monotonic_ms();
 
     if (heap_count == 0 || heap[1]->due_ms > now + SLICE_MS)
         return SLICE_MS;

@@ -221,7 +221,7 @@ static void run_step(struct http_exchange *x) {
 static int expect_tokens(struct http_exchange *x) {
     if (!x->grants)
         return 0;
-    return esdb_batch_expect(x->next.batch, cmd_text(FMT_TOKENS_STREAM), x->handle->tokens_version,
+    return esdb_batch_expect(x->next.batch, fmt_text(FMT_TOKENS_STREAM), x->handle->tokens_version,
                              &x->r.appended->err);
 }
 
@@ -239,7 +239,7 @@ static bool catch_up_with_tokens(struct http_exchange *x) {
     if (rc == 0)
         rc = esdb_end_position(x->r.db, &end, &err);
     if (rc == 0)
-        rc = esdb_stream_version_at(x->r.db, cmd_text(FMT_TOKENS_STREAM), end, &x->handle->tokens_version, &err);
+        rc = esdb_stream_version_at(x->r.db, fmt_text(FMT_TOKENS_STREAM), end, &x->handle->tokens_version, &err);
     if (rc != 0)
         return sv_fail(&x->r, rc, &err);
     if (x->handle->tokens_version == known)
@@ -250,7 +250,7 @@ static bool catch_up_with_tokens(struct http_exchange *x) {
 /* Appends without waiting for the disk. False: it was not attempted, and the answer is a problem. */
 static bool write_batch(struct http_exchange *x) {
     struct http_request *r = &x->r;
-    uint64_t now = cmd_now_ms();
+    uint64_t now = es_monotonic_ms();
 
     if (!open_handle(x) || !sv_is_still_admitted(x))
         return false;
@@ -373,9 +373,9 @@ static int take(struct http_worker *w, struct queue *jobs) {
 
 /* Shrinks the caches of this worker's handles under memory pressure. */
 static void mind_memory(void) {
-    if (cmd_now_ms() < self->memory_ms)
+    if (es_monotonic_ms() < self->memory_ms)
         return;
-    self->memory_ms = cmd_now_ms() + 1000;
+    self->memory_ms = es_monotonic_ms() + 1000;
     for (size_t i = 0; esdb_memory_level(NULL) != ESDB_MEMORY_NORMAL && i < HTTP_STORES_MAX; i++)
         if (self->handles[i])
             esdb_shrink(self->handles[i]->db);
@@ -397,9 +397,9 @@ static void *work(void *context) {
         if (count > 0)
             give_back(&jobs);
         mind_memory();
-        if (self->chore && cmd_now_ms() >= self->chore_ms) {
+        if (self->chore && es_monotonic_ms() >= self->chore_ms) {
             self->chore = self->chore(false) ? self->chore : NULL;
-            self->chore_ms = cmd_now_ms() + CHORE_MS;
+            self->chore_ms = es_monotonic_ms() + CHORE_MS;
         }
     }
     if (self->chore)
@@ -420,7 +420,7 @@ void sv_submit(struct http_exchange *x) {
     struct http_pool *p = appends ? sv_writers_of(sv_served(x)) : w ? w->pool : readers;
 
     if (appends)
-        x->due_ms = cmd_now_ms() + (uint64_t)x->next.timeout_ms;
+        x->due_ms = es_monotonic_ms() + (uint64_t)x->next.timeout_ms;
     pthread_mutex_lock(&p->mutex);
     push(w ? &w->own : &p->shared, x);
     for (unsigned i = 0; !w && i < p->count; i++) /* the first that is idle, whose caches are warm */

@@ -57,8 +57,8 @@ static void key_id(const struct http_request *r, uint64_t nth, char out[37]) {
     const struct appending *a = r->state;
     char name[37];
 
-    esdb_cloudevent_id(cmd_text(*sv_client(r) ? sv_client(r) : "local"), cmd_text(a->o.key), name, NULL);
-    esdb_source_id(cmd_text(name), 0, nth, out, NULL);
+    esdb_cloudevent_id(fmt_text(*sv_client(r) ? sv_client(r) : "local"), fmt_text(a->o.key), name, NULL);
+    esdb_source_id(fmt_text(name), 0, nth, out, NULL);
 }
 
 /* Returns whether the first request with this key had more events. */

@@ -61,13 +61,13 @@ static bool take_metadata(struct http_request *r, struct http_append_options *o)
     for (size_t at = 0; (value = sv_next_parameter(r, "metadata", &at)) != NULL;) {
         if (!(equals = strchr(value, '=')) || equals == value)
             return sv_invalid(r, "--metadata: '%s' must be KEY=VALUE", value);
-        if (!add_string(o, (struct esdb_text){value, (size_t)(equals - value)}, cmd_text(equals + 1)))
+        if (!add_string(o, (struct esdb_text){value, (size_t)(equals - value)}, fmt_text(equals + 1)))
             return sv_invalid(r, "--metadata: '%s' names a key that was given before", value);
     }
     for (size_t at = 0; is_valid && (value = sv_next_parameter(r, "tag", &at)) != NULL;)
         if ((is_valid = *value != '\0' || sv_invalid(r, "--tag: is empty")))
-            cmd_array_add(&tags, cmd_text(value));
-    if (is_valid && tags.text.at && !cmd_object_add(&o->metadata, cmd_text("tags"), tags.text))
+            cmd_array_add(&tags, fmt_text(value));
+    if (is_valid && tags.text.at && !cmd_object_add(&o->metadata, fmt_text("tags"), tags.text))
         is_valid = sv_invalid(r, "-m tags=...: use --tag alone");
     cmd_object_release(&tags);
     o->import.metadata = o->metadata.text;
@@ -75,7 +75,7 @@ static bool take_metadata(struct http_request *r, struct http_append_options *o)
 }
 
 static void add_correlation(struct http_append_options *o, const struct esdb_event *cause) {
-    struct esdb_text key = cmd_text("correlation_id"), value;
+    struct esdb_text key = fmt_text("correlation_id"), value;
 
     if (!cause->metadata.at || !fmt_json_member(cause->metadata, key, &value) || value.at[0] == 'n')
         add_string(o, key, cause->event_id);
@@ -95,7 +95,7 @@ bool sv_refuse_missing_cause(struct http_request *r) {
 
 /* An event that the client may not read does not exist for it. */
 bool sv_find_cause(struct http_request *r, struct http_append_options *o) {
-    struct esdb_text id = cmd_text(sv_parameter(r, "caused-by"));
+    struct esdb_text id = fmt_text(sv_parameter(r, "caused-by"));
     struct esdb_error err = {0};
     struct esdb_event cause;
     struct esdb_query q;
@@ -104,7 +104,7 @@ bool sv_find_cause(struct http_request *r, struct http_append_options *o) {
 
     if (!id.at)
         return true;
-    if (!add_string(o, cmd_text("causation_id"), id))
+    if (!add_string(o, fmt_text("causation_id"), id))
         return sv_invalid(r, "-m causation_id=...: --caused-by gives it");
     esdb_query_init(&q);
     q.flags = ESDB_ALL;
@@ -139,8 +139,8 @@ static bool take_form(struct http_request *r, struct esdb_import_options *i) {
             return sv_invalid(r, "--lines, --raw, --csv and --tsv are mutually exclusive");
         i->form = forms[k].form;
     }
-    i->content_type = cmd_text(sv_parameter(r, "content-type"));
-    i->event_type = cmd_text(sv_parameter(r, "type"));
+    i->content_type = fmt_text(sv_parameter(r, "content-type"));
+    i->event_type = fmt_text(sv_parameter(r, "type"));
     i->ignore_unknown = sv_parameter(r, "ignore-unknown");
     if (i->content_type.at && i->content_type.len == 0)
         return sv_invalid(r, "--content-type: is empty");
@@ -157,11 +157,11 @@ static bool take_maps(struct http_request *r, struct http_append_options *o) {
         if (strncmp(value, "epoch_us=", 9) == 0)
             return sv_problem(r, 403, 7, "--map epoch_us: the times of events cannot be set over HTTP");
         i->maps = o->maps = cmd_grow(o->maps, (i->map_count + 1) * sizeof *o->maps);
-        o->maps[i->map_count++] = (struct esdb_import_map){{value, (size_t)(equals - value)}, cmd_text(equals + 1)};
+        o->maps[i->map_count++] = (struct esdb_import_map){{value, (size_t)(equals - value)}, fmt_text(equals + 1)};
     }
     for (size_t at = 0; (value = sv_next_parameter(r, "text", &at)) != NULL;) {
         i->text_columns = o->columns = cmd_grow(o->columns, (i->text_column_count + 1) * sizeof *o->columns);
-        o->columns[i->text_column_count++] = cmd_text(value);
+        o->columns[i->text_column_count++] = fmt_text(value);
     }
     return true;
 }
@@ -177,7 +177,7 @@ static bool take_binary_cloudevent(struct http_request *r, struct http_append_op
         return sv_invalid(r, "with ce-specversion, the body is the data of one CloudEvent: lines, csv, tsv, map and "
                              "batch cannot be used");
     i->form = ESDB_IMPORT_JSON;
-    i->content_type = cmd_text(NULL);
+    i->content_type = fmt_text(NULL);
     return true;
 }
 
@@ -233,7 +233,7 @@ bool sv_parse_append(struct http_request *r, struct http_append_options *o) {
 
     err.code = 0;
     esdb_import_options_init(&o->import);
-    o->import.stream_id = cmd_text(r->names[0]);
+    o->import.stream_id = fmt_text(r->names[0]);
     return take_form(r, &o->import) && take_maps(r, o) && take_metadata(r, o) && take_retries(r, o) &&
            take_frames(r, o) && take_binary_cloudevent(r, o) && sv_parse_expected(r, &o->expected) &&
            (esdb_import_options_check(&o->import, &err) == 0 || sv_invalid(r, "%s", err.text));

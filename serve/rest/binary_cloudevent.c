@@ -49,7 +49,7 @@ static void put_attribute(struct http_buffer *event, const char *name, struct es
 
     sv_text(event, event->len == 0 ? "{" : ",");
     name_at = event->len;
-    sv_string(event, cmd_text(name));
+    sv_string(event, fmt_text(name));
     for (size_t i = name_at; i < event->len; i++)
         event->at[i] = (char)tolower((unsigned char)event->at[i]);
     sv_text(event, ":");
@@ -115,7 +115,7 @@ bool sv_structure_cloudevent(struct http_request *r) {
     if (!type && !attribute)
         type = sv_header(r, "Content-Type");
     if (type)
-        put_attribute(&event, "datacontenttype", cmd_text(type));
+        put_attribute(&event, "datacontenttype", fmt_text(type));
     is_valid = is_valid && put_data(r, type ? type : attribute, &event);
     sv_text(&event, "}");
     sv_release_buffer(&r->body);

@@ -3,7 +3,7 @@
 
 static bool add(struct http_request *r, struct http_expected *x, struct esdb_text stream, int64_t expected) {
     if (!stream.at)
-        stream = cmd_text(r->names[0]);
+        stream = fmt_text(r->names[0]);
     else if (!sv_may(r, r->route->action, stream) && !sv_allow(r, ESDB_STREAM_READ, stream))
         return false; /* a conflict would reveal its version */
     for (size_t i = 0; i < x->count; i++) {
@@ -37,10 +37,10 @@ static bool add_parameter(struct http_request *r, struct http_expected *x, const
 
 static bool add_match(struct http_request *r, struct http_expected *x, const char *value) {
     if (strcmp(value, "*") == 0)
-        return add(r, x, cmd_text(NULL), ESDB_EXISTS);
+        return add(r, x, fmt_text(NULL), ESDB_EXISTS);
     if (!sv_parse_tag(value, &x->mark))
         return sv_invalid(r, "If-Match must be one ETag of the stream, a version such as \"4\", or *");
-    return add(r, x, cmd_text(NULL), (int64_t)x->mark.number);
+    return add(r, x, fmt_text(NULL), (int64_t)x->mark.number);
 }
 
 bool sv_parse_expected(struct http_request *r, struct http_expected *out) {
@@ -48,7 +48,7 @@ bool sv_parse_expected(struct http_request *r, struct http_expected *out) {
 
     if (none && strcmp(none, "*") != 0)
         return sv_invalid(r, "If-None-Match must be *");
-    if ((match && !add_match(r, out, match)) || (none && !add(r, out, cmd_text(NULL), ESDB_NO_STREAM)))
+    if ((match && !add_match(r, out, match)) || (none && !add(r, out, fmt_text(NULL), ESDB_NO_STREAM)))
         return false;
     for (size_t at = 0; (value = sv_next_parameter(r, "expect", &at)) != NULL;)
         if (!add_parameter(r, out, value))

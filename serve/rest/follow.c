@@ -77,7 +77,7 @@ static void put_heartbeat(struct http_request *r) {
     sv_printf(&r->out, "%s{\"heartbeat\":true,\"position\":%" PRIu64 ",\"epoch_us\":%" PRIu64 "}\n%s",
               f->is_sse ? "event: heartbeat\ndata: " : "", f->query.q.from_position,
               (uint64_t)now.tv_sec * 1000000 + (uint64_t)now.tv_nsec / 1000, f->is_sse ? "\n" : "");
-    f->next_heartbeat_ms = cmd_now_ms() + f->heartbeat_ms;
+    f->next_heartbeat_ms = es_monotonic_ms() + f->heartbeat_ms;
 }
 
 /* Sends a comment, or an empty line, if nothing was sent for a while. Returns when that is due next. */
@@ -96,14 +96,14 @@ static void send_events(struct http_request *r);
 static void wait_for_more(struct http_request *r) {
     struct follower *f = r->state;
     const struct esdb_query *q = &f->query.q;
-    uint64_t now = cmd_now_ms(), due_ms;
+    uint64_t now = es_monotonic_ms(), due_ms;
 
     if (f->heartbeat_ms > 0 && now >= f->next_heartbeat_ms)
         put_heartbeat(r);
     due_ms = keep_alive(r, now);
     if (f->heartbeat_ms > 0 && f->next_heartbeat_ms < due_ms)
         due_ms = f->next_heartbeat_ms;
-    sv_await(r, sv_is_single(q) ? q->streams[0] : cmd_text(NULL), q->from_position, (int)(due_ms - now), send_events);
+    sv_await(r, sv_is_single(q) ? q->streams[0] : fmt_text(NULL), q->from_position, (int)(due_ms - now), send_events);
 }
 
 /* A position after the end of the store has no history yet, so the earlier bookmark remains in force. */
@@ -192,7 +192,7 @@ static void send_events(struct http_request *r) {
         caught_up(r);
     } else {
         sv_stream(r);
-        keep_alive(r, cmd_now_ms());
+        keep_alive(r, es_monotonic_ms());
         sv_work(r, send_events);
     }
 }
@@ -249,7 +249,7 @@ static void start_sending(struct http_request *r) {
         sv_text(&r->out, "\n");
     }
     sv_set_header(r, "X-Accel-Buffering", "no");
-    f->sent_ms = cmd_now_ms();
+    f->sent_ms = es_monotonic_ms();
     r->has_bookmark = true;
     send_events(r);
 }

@@ -49,7 +49,7 @@ static void put_parameter(struct http_buffer *b, const struct http_parameter *p)
     put_comma(b);
     sv_printf(b, "{\"name\":\"%s\",\"in\":\"query\",\"required\":%s,\"description\":", p->name,
               p->flags & HTTP_REQUIRED ? "true" : "false");
-    sv_string(b, cmd_text(p->help));
+    sv_string(b, fmt_text(p->help));
     sv_printf(b, p->flags & HTTP_MANY ? ",\"schema\":{\"type\":\"array\",\"items\":%s}}" : ",\"schema\":%s}",
               !p->argument ? "{\"type\":\"boolean\"}"
               : is_number  ? INTEGER
@@ -114,7 +114,7 @@ static void put_operation(struct http_buffer *b, const struct http_route *route)
     for (const char *c = route->method; *c; c++)
         sv_printf(b, "%c", tolower(*c));
     sv_printf(b, "\":{\"operationId\":\"%s\",\"summary\":", route->id);
-    sv_string(b, cmd_text(route->summary));
+    sv_string(b, fmt_text(route->summary));
     if (route->resource == HTTP_ON_NOTHING)
         sv_text(b, ",\"security\":[]");
     else

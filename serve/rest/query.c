@@ -56,7 +56,7 @@ static bool take_list(struct http_request *r, const char *name, const char *what
     for (size_t at = 0; (value = sv_next_parameter(r, name, &at)) != NULL; ++*count) {
         if (*value == '\0')
             return sv_invalid(r, "--%s: the %s is empty", name, what);
-        *(*next)++ = cmd_text(value);
+        *(*next)++ = fmt_text(value);
     }
     return true;
 }
@@ -69,13 +69,13 @@ static bool take_where(struct http_request *r, struct http_query *query) {
             return sv_invalid(r, "--where: '%s' must be KEY=VALUE", value);
         query->q.where = query->where = cmd_grow(query->where, (query->q.where_count + 1) * sizeof *query->where);
         query->where[query->q.where_count++] =
-            (struct esdb_where){{value, (size_t)(equals - value)}, cmd_text(equals + 1)};
+            (struct esdb_where){{value, (size_t)(equals - value)}, fmt_text(equals + 1)};
     }
     return true;
 }
 
 static bool take_text(struct http_request *r, const char *name, const char *what, struct esdb_text *out) {
-    *out = cmd_text(sv_parameter(r, name));
+    *out = fmt_text(sv_parameter(r, name));
     return !out->at || out->len > 0 || sv_invalid(r, "--%s: the %s is empty", name, what);
 }
 
@@ -83,7 +83,7 @@ static int parse_time(const char *text, uint64_t *out, struct esdb_error *err) {
     struct timespec now;
 
     clock_gettime(CLOCK_REALTIME, &now);
-    return esdb_time_parse(cmd_text(text), (uint64_t)now.tv_sec * 1000000 + (uint64_t)now.tv_nsec / 1000, out, err);
+    return esdb_time_parse(fmt_text(text), (uint64_t)now.tv_sec * 1000000 + (uint64_t)now.tv_nsec / 1000, out, err);
 }
 
 static bool take_time(struct http_request *r, const char *name, uint64_t *out) {
@@ -128,7 +128,7 @@ bool sv_parse_query(struct http_request *r, const char *stream, struct http_quer
     if (stream) {
         q->streams = next;
         q->stream_count = 1;
-        *next++ = cmd_text(stream);
+        *next++ = fmt_text(stream);
     } else if (!take_list(r, "stream", "name", &next, &q->streams, &q->stream_count)) {
         return false;
     }
@@ -154,7 +154,7 @@ bool sv_join_link(struct http_request *r, struct http_query *query) {
         return true;
     if (!sv_allow_named(r, ESDB_STREAM_READ))
         return false;
-    rc = esdb_link_open(r->db, cmd_text(name), &query->link, &err);
+    rc = esdb_link_open(r->db, fmt_text(name), &query->link, &err);
     if (rc != 0)
         return sv_fail(r, rc, &err);
     rc = esdb_link_narrow(query->link, &query->q, &err);

@@ -139,7 +139,7 @@ static bool set_tag(struct http_request *r, const struct esdb_stream_info *info)
     struct esdb_bookmark after;
 
     snprintf(name, sizeof name, FMT_META_PREFIX "%s", r->names[0]);
-    esdb_stream_info(r->db, cmd_text(name), &meta, NULL);
+    esdb_stream_info(r->db, fmt_text(name), &meta, NULL);
     changed = meta.last_position > info->last_position ? meta.last_position : info->last_position;
     sv_make_bookmark(r->db, changed + 1, &after);
     hash = sv_hash(hash, query, strlen(query));

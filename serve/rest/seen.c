@@ -78,7 +78,7 @@ static bool allow_condition(struct http_request *r, struct esdb_text condition, 
     struct esdb_text json;
     bool is_allowed;
 
-    if (!fmt_json_member(condition, cmd_text("selector"), &json))
+    if (!fmt_json_member(condition, fmt_text("selector"), &json))
         return sv_invalid(r, "invalid condition: it has no selector");
     if (esdb_selector_read(json, &selector, &err) != 0)
         return sv_invalid(r, "%s", err.text);

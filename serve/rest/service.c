@@ -73,7 +73,7 @@ static void put_id(struct http_request *r) {
     char id[37];
 
     esdb_get_settings(r->db, &settings);
-    cmd_uuid_text(settings.store_id, id);
+    es_uuid_print(settings.store_id, id);
     sv_printf(&r->out, "{\"store_id\":\"%s\"}\n", id);
 }
 

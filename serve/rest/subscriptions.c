@@ -79,7 +79,7 @@ static void take(struct http_request *r) {
         return;
     if ((rc = esdb_end_position(r->db, &end, &err)) == 0)
         count = take_some(r, a, &rc, &err);
-    now = cmd_now_ms();
+    now = es_monotonic_ms();
 
     bool has_news = pass_on_warnings(r, a) || count > 0;
 
@@ -88,7 +88,7 @@ static void take(struct http_request *r) {
     else if (count == 0 && rc == ESDB_PAUSED) /* an empty answer says that nothing waits */
         on_holder(r, take);
     else if (!has_news && now < t->deadline_ms && !r->stopping)
-        sv_await(r, cmd_text(NULL), end, t->deadline_ms - now < LOOK_MS ? (int)(t->deadline_ms - now) : LOOK_MS,
+        sv_await(r, fmt_text(NULL), end, t->deadline_ms - now < LOOK_MS ? (int)(t->deadline_ms - now) : LOOK_MS,
                  look_again);
     else if (t->is_array)
         sv_text(&r->out, count > 0 ? "\n]\n" : "[]\n");
@@ -123,7 +123,7 @@ static void begin_taking(struct http_request *r) {
     }
     r->type = types[form];
     t->client = client_number(r, client);
-    t->deadline_ms = cmd_now_ms() + wait_ms;
+    t->deadline_ms = es_monotonic_ms() + wait_ms;
     on_holder(r, take);
 }
 
@@ -226,7 +226,7 @@ static int adapt(struct http_request *r, esdb_subscription *s, const struct esdb
 }
 
 static void define(struct http_request *r, const struct esdb_query *q, const struct http_from *from, bool exists) {
-    struct esdb_text name = cmd_text(r->names[0]);
+    struct esdb_text name = fmt_text(r->names[0]);
     struct esdb_error err = {0};
     esdb_subscription *s = NULL;
     char warning[CMD_LINK_WARNING_ROOM];

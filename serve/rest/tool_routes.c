@@ -55,7 +55,7 @@ static void delete_now(struct http_request *r) {
     int rc;
 
     if (sv_parse_expected(r, &x) && check_deletion(r, &x) &&
-        (rc = esdb_stream_delete(r->db, cmd_text(r->names[0]), x.count > 0 ? x.list->expected : ESDB_ANY,
+        (rc = esdb_stream_delete(r->db, fmt_text(r->names[0]), x.count > 0 ? x.list->expected : ESDB_ANY,
                                  sv_parameter(r, "hard"), NULL, &err)) != 0)
         sv_fail(r, rc, &err);
     free(x.list);
@@ -113,7 +113,7 @@ static const struct http_parameter pruning[] = {{"keep", "N", "number of snapsho
 static void fold(struct http_request *r) {
     if (sv_parameter(r, "per-stream") && !r->names[0])
         r->type = HTTP_LINES;
-    if (!sv_parameter(r, "save-snapshot") || (r->names[0] ? sv_allow(r, ESDB_SNAPSHOT_WRITE, cmd_text(r->names[0]))
+    if (!sv_parameter(r, "save-snapshot") || (r->names[0] ? sv_allow(r, ESDB_SNAPSHOT_WRITE, fmt_text(r->names[0]))
                                                           : sv_allow_named(r, ESDB_SNAPSHOT_WRITE)))
         sv_see_and_run(r);
 }

@@ -31,7 +31,7 @@ static int add_invalid(void *context, uint32_t index, const struct esdb_error *w
     struct http_buffer record = {0};
 
     sv_record_add_number(&record, index);
-    sv_record_add_text(&record, cmd_text(why->text));
+    sv_record_add_text(&record, fmt_text(why->text));
     sv_packet_add(context, BATCH_INVALID, sv_text_of(&record));
     sv_release_buffer(&record);
     return 0;
@@ -93,7 +93,7 @@ static bool check_history(struct http_request *r) {
         rc = sv_check_released_receipt(r->db, position, epoch_us, &err);
     if (rc != 0 || !text)
         return rc == 0 || refuse_history(r, rc, position, &err);
-    rc = esdb_bookmark_parse(cmd_text(text), &b, &err);
+    rc = esdb_bookmark_parse(fmt_text(text), &b, &err);
     if (rc != 0)
         return sv_fail(r, rc, &err);
     rc = esdb_bookmark_check(r->db, &b, &err);
@@ -157,7 +157,7 @@ static void begin_append(struct http_request *r) {
 /* Answers with an object that has only the member `key` of the event's metadata, or with null. An event that the client may
  * not see does not exist for it. It may know the fingerprints of what it may append, and of removed events. */
 static void find(struct http_request *r) {
-    struct esdb_text id = cmd_text(sv_parameter(r, "id")), key = cmd_text(sv_parameter(r, "key")), value;
+    struct esdb_text id = fmt_text(sv_parameter(r, "id")), key = fmt_text(sv_parameter(r, "key")), value;
     bool is_own = strcmp(key.at, ES_SOURCE_KEY) == 0;
     struct esdb_error err = {0};
     esdb_cursor *cursor = NULL;

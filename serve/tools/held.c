@@ -41,7 +41,7 @@ static bool tend(bool is_last) {
 
         if (rc < 0)
             cmd_report(rc, &err);
-        if (rc != 0 || is_last || (taken == 0 && cmd_now_ms() - h->used_ms > (pending > 0 ? RETRIES_MS : IDLE_MS)))
+        if (rc != 0 || is_last || (taken == 0 && es_monotonic_ms() - h->used_ms > (pending > 0 ? RETRIES_MS : IDLE_MS)))
             let_go(link);
         else
             link = &h->next;
@@ -65,7 +65,7 @@ void sv_let_go(const struct http_request *r) {
 static int read_selector(esdb *db, const char *name, esdb_selector **out, struct esdb_error *err) {
     struct esdb_subscription_info info;
     esdb_subscription *s;
-    int rc = esdb_subscription_open(db, cmd_text(name), 0, &s, err);
+    int rc = esdb_subscription_open(db, fmt_text(name), 0, &s, err);
 
     if (rc != 0)
         return rc;
@@ -77,7 +77,7 @@ static int read_selector(esdb *db, const char *name, esdb_selector **out, struct
 
 /* Sets *streams to a list of the parked events: for each, the name of its stream with a NUL, and its version. */
 static bool list_parked_streams(struct http_request *r, struct http_buffer *streams) {
-    struct esdb_text name = cmd_text(r->names[0]);
+    struct esdb_text name = fmt_text(r->names[0]);
     struct http_buffer found = {0};
     struct esdb_parked_entry *list = NULL;
     struct esdb_error err = {0};
@@ -109,7 +109,7 @@ static bool allow_each(struct http_request *r, const struct http_buffer *streams
     uint64_t version;
 
     for (size_t at = 0; at < streams->len; at += strlen(streams->at + at) + 1 + sizeof version) {
-        struct esdb_text name = cmd_text(streams->at + at);
+        struct esdb_text name = fmt_text(streams->at + at);
 
         memcpy(&version, name.at + name.len + 1, sizeof version);
         if (!sv_allow_version(r, name, version))
@@ -120,7 +120,7 @@ static bool allow_each(struct http_request *r, const struct http_buffer *streams
 
 static bool may_read_each(const struct http_request *r, const struct http_buffer *streams) {
     for (size_t at = 0; at < streams->len; at += strlen(streams->at + at) + 1 + sizeof(uint64_t))
-        if (!sv_may(r, ESDB_STREAM_READ, cmd_text(streams->at + at)))
+        if (!sv_may(r, ESDB_STREAM_READ, fmt_text(streams->at + at)))
             return false;
     return true;
 }
@@ -187,7 +187,7 @@ struct es_answers *sv_hold(struct http_request *r) {
     if (!*link && !take_hold(r, link))
         return NULL;
     h = *link;
-    h->used_ms = cmd_now_ms();
+    h->used_ms = es_monotonic_ms();
     if (!sv_allow_query(r, ESDB_STREAM_READ, esdb_selector_query(h->selector)))
         return NULL;
     /* Before a refusal the list is read again, since the events may have been dropped. */

@@ -156,11 +156,11 @@ static bool may_change(struct http_request *r, enum esdb_action action) {
 }
 
 static bool allow_name(struct http_request *r, enum esdb_action action, const char *name) {
-    return may_change(r, action) && sv_allow(r, action, cmd_text(name));
+    return may_change(r, action) && sv_allow(r, action, fmt_text(name));
 }
 
 static bool allow_pattern(struct http_request *r, enum esdb_action action, const char *pattern) {
-    struct esdb_text text = cmd_text(pattern);
+    struct esdb_text text = fmt_text(pattern);
 
     return may_change(r, action) &&
            sv_allow_query(r, action, &(struct esdb_query){.streams = &text, .stream_count = 1});

@@ -68,7 +68,7 @@ const char *sv_run_request_parse(struct esdb_text body, struct run_request *q) {
     sv_reserve(&q->texts, body.len - q->input.len + 1); /* so that it does not move */
     q->pairs = cmd_alloc((count + 1) * sizeof *q->pairs);
     take_words(q, body, RUN_OPTION);
-    add_word(&q->words, "--", cmd_text(""));
+    add_word(&q->words, "--", fmt_text(""));
     take_words(q, body, RUN_OPERAND);
     return NULL;
 }

@@ -108,7 +108,7 @@ static bool allow_newly_parked(struct http_request *r) {
 static void relay(struct http_request *r) {
     struct run *run = r->state;
     ssize_t n = sv_packets_read(&run->output, run->child.output);
-    uint64_t now = cmd_now_ms();
+    uint64_t now = es_monotonic_ms();
     struct cmd_packet p;
 
     if (n > 0 && !allow_newly_parked(r))
@@ -116,7 +116,7 @@ static void relay(struct http_request *r) {
     while (sv_packets_next(&run->output, &p))
         sv_packet_add(&r->out, p.type, p.text);
     if (r->out.len == 0 && now >= run->sent_ms + HTTP_KEEP_ALIVE_MS / 2) {
-        sv_packet_add(&r->out, RUN_IDLE, cmd_text(""));
+        sv_packet_add(&r->out, RUN_IDLE, fmt_text(""));
         if (sv_packets_rest(&run->output).len == 0)
             sv_packets_release(&run->output);
     }
@@ -136,8 +136,8 @@ static void begin_relaying(struct http_request *r) {
 
     sv_set_patience(sv_exchange(r), r->names[0] != NULL);
     sv_set_header(r, "X-Accel-Buffering", "no");
-    sv_packet_add(&r->out, RUN_STARTED, cmd_text(run->id));
-    run->sent_ms = cmd_now_ms();
+    sv_packet_add(&r->out, RUN_STARTED, fmt_text(run->id));
+    run->sent_ms = es_monotonic_ms();
     sv_stream(r);
     sv_await_fd(r, run->child.output, relay);
 }

@@ -162,7 +162,7 @@ void sv_restrict_tool(const struct http_request *r, const char *tool, const char
     char end[24];
 
     if (is_tool(tool, "esdb-fold") &&
-        !(stream ? sv_may(r, ESDB_SNAPSHOT_READ, cmd_text(stream)) : sv_may_named(r, ESDB_SNAPSHOT_READ)))
+        !(stream ? sv_may(r, ESDB_SNAPSHOT_READ, fmt_text(stream)) : sv_may_named(r, ESDB_SNAPSHOT_READ)))
         sv_add_variable(variables, "NO_SNAPSHOTS", "1");
     if (is_tool(tool, "esdb-sub")) {
         snprintf(end, sizeof end, "%" PRIu64, r->parked_end);
@@ -271,14 +271,14 @@ static void relay(struct http_request *r) {
 
 static void take_turn(struct http_request *r) {
     struct child *c = r->state;
-    bool is_late = r->stopping || cmd_now_ms() - sv_exchange(r)->began_ms > PATIENCE_MS;
+    bool is_late = r->stopping || es_monotonic_ms() - sv_exchange(r)->began_ms > PATIENCE_MS;
     int rc;
 
     if (!sv_check_place(r))
         return;
     if (!sv_take_turn(r, HTTP_FOR_ROUTE, is_late, &c->turn)) {
         if (!is_late)
-            sv_await(r, cmd_text(NULL), UINT64_MAX, TURN_MS, take_turn);
+            sv_await(r, fmt_text(NULL), UINT64_MAX, TURN_MS, take_turn);
         return;
     }
     sv_pin(r); /* so that release(), which waits for the process, does not run on the event loop */

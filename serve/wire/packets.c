@@ -36,7 +36,7 @@ void sv_record_add_number(struct http_buffer *b, uint64_t n) {
 }
 
 void sv_record_add_text(struct http_buffer *b, struct esdb_text text) {
-    sv_packet_add(b, text.at ? TEXT : ABSENT, text.at ? text : cmd_text(NULL));
+    sv_packet_add(b, text.at ? TEXT : ABSENT, text.at ? text : fmt_text(NULL));
 }
 
 uint64_t sv_record_number(struct esdb_text *rest) {
@@ -51,7 +51,7 @@ uint64_t sv_record_number(struct esdb_text *rest) {
 struct esdb_text sv_record_text(struct esdb_text *rest) {
     struct cmd_packet p;
 
-    return sv_packet_take(rest, &p) && p.type == TEXT ? p.text : cmd_text(NULL);
+    return sv_packet_take(rest, &p) && p.type == TEXT ? p.text : fmt_text(NULL);
 }
 
 /* ---- packets that arrive in pieces ---- */

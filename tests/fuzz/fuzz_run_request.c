@@ -40,10 +40,10 @@ bool sv_allow_query(struct http_request *r, enum esdb_action action, const struc
 
 bool sv_allow_named(struct http_request *r, enum esdb_action action) {
     const char *name = sv_parameter(r, "stream");
-    bool is_allowed = sv_allow(r, action, cmd_text(name));
+    bool is_allowed = sv_allow(r, action, fmt_text(name));
 
     for (size_t at = 0; is_allowed && (name = sv_next_parameter(r, "stream", &at)) != NULL;)
-        is_allowed = sv_allow(r, action, cmd_text(name));
+        is_allowed = sv_allow(r, action, fmt_text(name));
     return is_allowed;
 }
 
@@ -92,7 +92,7 @@ static void check_allowed(const char *tool, const struct run_request *q) {
         assert(!p->value || !has_word("with-archive prometheus", p->name, false));
     }
     for (size_t i = 0; takes_streams && i < q->operands; i++)
-        assert(is_granted(cmd_text(q->pairs[q->options + i].value)));
+        assert(is_granted(fmt_text(q->pairs[q->options + i].value)));
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {

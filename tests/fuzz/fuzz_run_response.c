@@ -24,7 +24,7 @@ struct cmd_address *cmd_address(void) {
     return &address;
 }
 
-uint64_t cmd_now_ms(void) {
+uint64_t es_monotonic_ms(void) {
     return 1;
 }
 
@@ -56,7 +56,7 @@ static void respond(struct esdb_text body, const char *status, size_t piece, str
     struct cmd_packets ahead[2] = {0};
     struct cmd_run run = {0};
     struct caller c = {.run = &run, .take = record, .context = transcript, .ahead = ahead, .asking = 1};
-    struct cmd_packet p = {ES_HTTP_STATUS, cmd_text(status)};
+    struct cmd_packet p = {ES_HTTP_STATUS, fmt_text(status)};
     int rc = ESDB_PAUSED;
 
     take_from_helper(&run.down, &p, &run.err);

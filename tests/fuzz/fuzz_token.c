@@ -18,7 +18,7 @@ static char did[ESDB_DID_SIZE];
 
 static void put_encoded(struct es_buffer *b, const char *before, const void *bytes, size_t len) {
     size_t room = sodium_base64_encoded_len(len, BASE64URL);
-    es_put_text(b, before);
+    es_buffer_add_string(b, before);
     es_buffer_reserve(b, room);
     b->len += strlen(sodium_bin2base64((char *)b->at + b->len, room, bytes, len, BASE64URL));
 }
@@ -27,10 +27,10 @@ static void put_encoded(struct es_buffer *b, const char *before, const void *byt
 static void prepend(struct es_buffer *chain, const char *line, size_t len, char id[ESDB_TOKEN_ID_SIZE]) {
     unsigned char signature[crypto_sign_BYTES], hash[crypto_hash_sha256_BYTES];
     struct es_buffer claims = {0}, jwt = {0};
-    es_put_text(&claims, " ");
+    es_buffer_add_string(&claims, " ");
     for (size_t i = 0; i < len; i++) {
         if (line[i] == '@' && ++i < len)
-            es_put_text(&claims, line[i] == 'K' ? did : line[i] == 'P' ? id : STORE);
+            es_buffer_add_string(&claims, line[i] == 'K' ? did : line[i] == 'P' ? id : STORE);
         else if (i < len)
             es_buffer_add(&claims, line + i, 1);
     }
@@ -39,7 +39,7 @@ static void prepend(struct es_buffer *chain, const char *line, size_t len, char 
     put_encoded(&jwt, ".", signature, sizeof signature);
     crypto_hash_sha256(hash, jwt.at, jwt.len);
     sodium_bin2hex(id, ESDB_TOKEN_ID_SIZE, hash, sizeof hash);
-    es_put_text(&jwt, chain->len ? "~" : "");
+    es_buffer_add_string(&jwt, chain->len ? "~" : "");
     es_buffer_add(&jwt, chain->at, chain->len);
     es_buffer_release(&claims);
     es_buffer_release(chain);

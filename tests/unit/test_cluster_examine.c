@@ -6,6 +6,8 @@
 
 #include <cmocka.h>
 
+#include "libcore/os/clock.h"
+#define es_monotonic_ms() UINT64_C(0) /* equal to e.until, so there is no waiting */
 #include "cmd/cluster/cluster_examine.c"
 
 #define NODES 5
@@ -33,10 +35,6 @@ static struct cluster_node report(size_t i, uint64_t index) {
         n.index = 0;
     n.checksum = n.index + (nodes[i].fork && n.index >= nodes[i].fork ? FRAMES : 0);
     return n;
-}
-
-uint64_t cmd_now_ms(void) {
-    return 0; /* equal to e.until, so there is no waiting */
 }
 
 int cmd_cluster_survey(esdb *db, uint64_t timeout_ms, struct cluster_view *out, struct esdb_error *err) {

@@ -1,0 +1,23 @@
+#include "format/text/hex.h"
+
+void fmt_hex_print(const void *bytes, size_t len, char *out) {
+    static const char digits[] = "0123456789abcdef";
+    const unsigned char *at = bytes;
+    for (size_t i = 0; i < len; i++) {
+        *out++ = digits[at[i] >> 4];
+        *out++ = digits[at[i] & 15];
+    }
+    *out = '\0';
+}
+
+bool fmt_hex_parse(const char *digits, size_t len, void *out) {
+    unsigned char *to = out;
+    for (size_t i = 0; i < len; i++) {
+        int high = fmt_hex_digit(digits[2 * i]);
+        int low = high < 0 ? -1 : fmt_hex_digit(digits[2 * i + 1]);
+        if (low < 0)
+            return false;
+        to[i] = (unsigned char)(high << 4 | low);
+    }
+    return true;
+}

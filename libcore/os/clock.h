@@ -1,0 +1,13 @@
+/* clock.h: the clocks, for the library, the tools and the servers. */
+#ifndef ES_OS_CLOCK_H
+#define ES_OS_CLOCK_H
+
+#include <stdint.h>
+
+uint64_t es_clock_us(void);     /* wall clock, microseconds since 1970 */
+uint64_t es_monotonic_ms(void); /* for time-outs */
+uint64_t es_monotonic_us(void);
+uint64_t es_boottime_ms(void); /* includes time in suspend */
+void es_sleep_ms(int ms);
+
+#endif
