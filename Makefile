@@ -26,11 +26,11 @@ CMD_SRC := $(filter-out cmd/helpers/%,$(wildcard cmd/*/*.c))
 # Helper executables, which tools start: the only programs that link libraries which nobody else should.
 LIBEXEC_SRC := $(wildcard cmd/helpers/esdb-*.c)
 LIBEXEC_SHARED_SRC := $(filter-out $(LIBEXEC_SRC),$(wildcard cmd/helpers/*.c))
-UNIT_SRC := $(wildcard tests/unit/test_*.c)
-UNIT_SHARED_SRC := $(filter-out $(UNIT_SRC),$(wildcard tests/unit/*.c))
+UNIT_SRC := $(wildcard tests/unit/*/test_*.c)
+UNIT_SHARED_SRC := $(wildcard tests/unit/*.c)
 # Test programs: one file, one program; a name ending in shim is a library for LD_PRELOAD.
-SHIM_SRC := $(wildcard tests/faults/*shim.c tests/bench/*shim.c)
-HELPER_SRC := $(filter-out $(SHIM_SRC),$(wildcard tests/faults/*.c tests/bench/*.c))
+SHIM_SRC := $(wildcard tests/faults/programs/*shim.c tests/bench/*shim.c)
+HELPER_SRC := $(filter-out $(SHIM_SRC),$(wildcard tests/faults/programs/*.c tests/bench/*.c))
 FUZZ_SRC := $(wildcard tests/fuzz/fuzz_*.c)
 SIM_SRC := $(wildcard tests/sim/*.c)
 
@@ -53,7 +53,7 @@ DYNAMIC_TOOLS := esdb-raftd esdb-httpd
 # Linked dynamically, so that security updates of TLS reach a server without a rebuild.
 SHARED_LIBS_esdb-httpd := microhttpd
 # Tools, tests and fuzz targets of replication: linked with replicate/ and its libraries.
-REPLICATED := esdb-raftd $(patsubst tests/unit/%.c,%,$(shell grep -l '^\#include "replicate/' tests/unit/test_*.c 2>/dev/null)) \
+REPLICATED := esdb-raftd $(basename $(notdir $(wildcard tests/unit/cluster/*.c))) \
     $(patsubst tests/fuzz/%.c,%,$(shell grep -l '^\#include "replicate/' tests/fuzz/fuzz_*.c 2>/dev/null))
 
 # ---- variants: each has its own build directory ---------------------------------------------------------------------
@@ -128,9 +128,9 @@ REPLICATE_LIB := $(BUILD)/libreplicate.a
 CMD_LIB := $(BUILD)/libcmd.a # an archive, so that each tool gets only what it uses
 TOOLS := $(patsubst cmd/%.c,$(BUILD)/bin/%,$(TOOL_SRC))
 LIBEXECS := $(patsubst cmd/helpers/%.c,$(BUILD)/libexec/esdb/%,$(LIBEXEC_SRC))
-UNIT_TESTS := $(patsubst tests/unit/%.c,$(BUILD)/unit/%,$(UNIT_SRC))
-HELPERS := $(patsubst tests/%.c,$(BUILD)/%,$(HELPER_SRC))
-SHIMS := $(patsubst tests/%.c,$(BUILD)/%.so,$(SHIM_SRC))
+UNIT_TESTS := $(patsubst %.c,$(BUILD)/unit/%,$(notdir $(UNIT_SRC)))
+HELPERS := $(patsubst tests/%.c,$(BUILD)/%,$(subst /programs/,/,$(HELPER_SRC)))
+SHIMS := $(patsubst tests/%.c,$(BUILD)/%.so,$(subst /programs/,/,$(SHIM_SRC)))
 SIM := $(BUILD)/sim/sim
 FUZZERS := $(patsubst tests/fuzz/%.c,$(BUILD)/fuzz/%,$(FUZZ_SRC))
 ALL_OBJ := $(call obj,$(FORMAT_SRC) $(LIBCORE_SRC) $(REPLICATE_SRC) $(SERVE_SRC) $(CMD_SRC) $(TOOL_SRC) $(LIBEXEC_SRC) $(LIBEXEC_SHARED_SRC) $(UNIT_SRC) $(UNIT_SHARED_SRC) $(HELPER_SRC) $(SHIM_SRC) $(FUZZ_SRC) $(SIM_SRC))
@@ -231,13 +231,16 @@ $(LIBEXECS): $(BUILD)/libexec/esdb/%: $(COMPILED)/obj/cmd/helpers/%.o $(call obj
 	$(call say,LD,$@)
 	$(Q)$(CC) $(LIBEXEC_FLAGS) $(LDFLAGS_ALL) -pie -o $@ $(filter %.o,$^) $(addprefix -l,$(LIBS_$*))
 
-$(UNIT_TESTS): $(BUILD)/unit/%: $(COMPILED)/obj/tests/unit/%.o $(call obj,$(UNIT_SHARED_SRC)) $(STATIC_LIB)
+# A test program's source is found by its name, in whichever folder it is.
+test_obj = $(call obj,$(filter %/$(notdir $(1)).c,$(UNIT_SRC) $(HELPER_SRC) $(SHIM_SRC)))
+.SECONDEXPANSION:
+$(UNIT_TESTS): $(BUILD)/unit/%: $$(call test_obj,$$*) $(call obj,$(UNIT_SHARED_SRC)) $(STATIC_LIB)
 	@mkdir -p $(@D)
 	$(call say,LD,$@)
 	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $(filter %.o,$^) $(call replicate_libs,$*) $(STATIC_LIB) -lcmocka $(call static_libs,$(LIBS_lib)) \
 	    $(addprefix -l,$(LIBS_$*))
 
-$(HELPERS): $(BUILD)/%: $(COMPILED)/obj/tests/%.o $(STATIC_LIB)
+$(HELPERS): $(BUILD)/%: $$(call test_obj,$$*) $(STATIC_LIB)
 	@mkdir -p $(@D)
 	$(call say,LD,$@)
 	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $< $(STATIC_LIB) $(call static_libs,$(LIBS_lib) m)
@@ -249,7 +252,7 @@ $(SIM): $(call obj,$(SIM_SRC)) $(REPLICATE_LIB) $(STATIC_LIB)
 	$(call say,LD,$@)
 	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $(filter %.o,$^) $(REPLICATE_LIB) $(RAFT_LIB) $(STATIC_LIB) $(call static_libs,$(LIBS_lib) m)
 
-$(SHIMS): $(BUILD)/%.so: $(COMPILED)/obj/tests/%.o
+$(SHIMS): $(BUILD)/%.so: $$(call test_obj,$$*)
 	@mkdir -p $(@D)
 	$(call say,LD,$@)
 	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -shared -o $@ $< -ldl

@@ -1,6 +1,6 @@
 /* Fuzzes --select and, where the expression is valid for it, --match. The first newline separates the expression
  * from the event, which need not be JSON. Checks only for crashes, out-of-bounds reads and hangs; results are
- * compared in tests/unit/test_predicate_jq.c. */
+ * compared in tests/unit/features/test_predicate_jq.c. */
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>

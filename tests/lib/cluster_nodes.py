@@ -1,6 +1,6 @@
 """Nodes of a cluster, each in a network namespace of its own, and what can happen to them.
 
-A Cluster makes keys, configurations, namespaces (tests/faults/netswitch.c carries the packets) and a small disk for each
+A Cluster makes keys, configurations, namespaces (tests/faults/programs/netswitch.c carries the packets) and a small disk for each
 node. Where this machine lets nobody make namespaces, the nodes listen on loopback: then nothing happens to the network."""
 
 import atexit

@@ -1,7 +1,7 @@
 """Hosts for nodes of esdb-raftd, with a name server, on a network that no other process can see.
 
 The calling program is run again in mount and network namespaces of its own. In them, each host has a network namespace
-and a host name; tests/faults/netswitch.c carries the packets, and dnsmasq answers for the domain of a Kubernetes service."""
+and a host name; tests/faults/programs/netswitch.c carries the packets, and dnsmasq answers for the domain of a Kubernetes service."""
 
 import atexit
 import ctypes

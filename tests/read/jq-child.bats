@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# The jq child: programs that misbehave, helpers that end or lie. tests/unit/test_jq_sandbox.c tries what native code could.
+# The jq child: programs that misbehave, helpers that end or lie. tests/unit/features/test_jq_sandbox.c tries what native code could.
 load ../lib/load
 
 setup() {

@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# esdb-token: keys, issuing, delegating, inspecting and verifying. Forged tokens are in tests/unit/test_token.c.
+# esdb-token: keys, issuing, delegating, inspecting and verifying. Forged tokens are in tests/unit/features/test_token.c.
 # shellcheck disable=SC2154 # stderr is set by run_split
 load ../lib/load
 load ../lib/pages

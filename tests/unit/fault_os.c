@@ -1,4 +1,4 @@
-#include "fault_os.h"
+#include "tests/unit/fault_os.h"
 
 #include <errno.h>
 #include <stdio.h>

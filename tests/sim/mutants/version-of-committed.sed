@@ -1,4 +1,4 @@
 # what: expected versions are not checked
-# file: libcore/append/append.c
+# file: libcore/append/checks.c
 # store: disk
 s/if \(s->expects && !meets\(s\)\)/if (0)/

@@ -4,7 +4,7 @@
 
 #include "libcore/files/raft_state.h"
 #include "libcore/replica/replica.h"
-#include "store_fixture.h"
+#include "tests/unit/store_fixture.h"
 
 #define STATE_SIZE (2 * ES_RAFT_SLOT_SIZE)
 

@@ -3,7 +3,7 @@
 #include <unistd.h>
 
 #include "libcore/replica/replica_internal.h"
-#include "store_fixture.h"
+#include "tests/unit/store_fixture.h"
 
 #define KEPT 3u /* frames before the removed ones, and after them in the same segment */
 
