@@ -1,8 +1,7 @@
-/* stat_prometheus.c: the text format of Prometheus, version 0.0.4. Metrics that esdb-httpd has too have the same names.
+/* stat_prometheus.c: a sample as metrics for Prometheus. Metrics that esdb-httpd has too have the same names.
  * See stat_sample.h. */
 #include <errno.h>
 #include <fcntl.h>
-#include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -10,59 +9,7 @@
 #include <unistd.h>
 
 #include "cmd/stat/stat_sample.h"
-#include "format/text/utf8.h"
-
-struct metrics {
-    FILE *text;
-    char *at; /* owned; the text once it is closed */
-    size_t len;
-    const char *label; /* that all samples have; node_exporter refuses equal samples in two files */
-    struct esdb_text value;
-    const char *name; /* of the current metric */
-};
-
-/* ---- the format ---- */
-
-static void put_label(FILE *f, const char *label, struct esdb_text value) {
-    fprintf(f, "%s=\"", label);
-    for (const char *at = value.at, *end = at + value.len; at < end;) {
-        int n = (unsigned char)*at < 0x80 ? 1 : fmt_utf8_sequence(at, end);
-
-        if (*at == '"' || *at == '\\' || *at == '\n')
-            fprintf(f, "\\%c", *at == '\n' ? 'n' : *at);
-        else if (n > 0)
-            fwrite(at, 1, (size_t)n, f);
-        else
-            fprintf(f, "%%%02X", (unsigned char)*at);
-        at += n > 0 ? n : 1;
-    }
-    fputc('"', f);
-}
-
-static void begin_metric(struct metrics *m, const char *name, const char *help) {
-    m->name = name;
-    fprintf(m->text, "# HELP esdb_%s %s\n# TYPE esdb_%s %s\n", name, help, name,
-            strstr(name, "_total") ? "counter" : "gauge");
-}
-
-/* A value of a metric of seconds or of a ratio is given in millionths. */
-static void put_sample(struct metrics *m, const struct stat_subscription *sub, uint64_t value) {
-    fprintf(m->text, "esdb_%s{", m->name);
-    put_label(m->text, m->label, m->value);
-    if (sub) {
-        fputc(',', m->text);
-        put_label(m->text, "subscription", sub->info.name);
-    }
-    if (strstr(m->name, "_seconds") || strstr(m->name, "_ratio"))
-        fprintf(m->text, "} %" PRIu64 ".%06" PRIu64 "\n", value / 1000000, value % 1000000);
-    else
-        fprintf(m->text, "} %" PRIu64 "\n", value);
-}
-
-static void put_metric(struct metrics *m, const char *name, const char *help, uint64_t value) {
-    begin_metric(m, name, help);
-    put_sample(m, NULL, value);
-}
+#include "libcore/base/prometheus.h"
 
 /* ---- the destination ---- */
 
@@ -97,40 +44,40 @@ static int replace_file(const char *path, const char *at, size_t len) {
     return esdb_exit_status(-failure);
 }
 
-static bool open_metrics(struct metrics *m, const char *label, const char *value) {
-    *m = (struct metrics){.label = label, .value = fmt_text(value)};
-    return (m->text = open_memstream(&m->at, &m->len)) != NULL;
+/* All samples have the label: node_exporter refuses equal samples in two files. */
+static struct es_metrics labelled(struct es_buffer *text, const char *label, const char *value) {
+    return (struct es_metrics){.out = text, .common = {label, fmt_text(value)}, .in_millionths = true};
 }
 
-static int deliver(struct metrics *m, const char *path) {
+static int deliver(struct es_buffer *text, const char *path) {
     int status = 0;
 
-    if (!m->text || fclose(m->text) != 0)
+    if (es_buffer_check(text) != 0)
         status = cmd_report(-ENOMEM, NULL);
     else if (path)
-        status = replace_file(path, m->at, m->len);
+        status = replace_file(path, text->chars, text->len);
     else
-        cmd_out_add(cmd_stdout(), m->at, m->len);
-    free(m->at);
+        cmd_out_add(cmd_stdout(), text->chars, text->len);
+    es_buffer_release(text);
     return status;
 }
 
 /* ---- the metrics ---- */
 
-static void put_store(struct metrics *m, const struct stat_sample *s) {
-    put_metric(m, "end_position", "The position of the next event.", s->stat.end_position);
-    put_metric(m, "last_event_timestamp_seconds", "The time of the newest event.", s->stat.last_epoch_us);
-    put_metric(m, "log_bytes", "Disk space of the log.", s->stat.log_size);
-    put_metric(m, "log_used_bytes", "The part of it that holds frames.", s->stat.log_used);
-    put_metric(m, "index_bytes", "Disk space of indexes and tables.", s->stat.index_size + s->stat.table_size);
-    put_metric(m, "segments", "Files of the log.", s->stat.segments);
-    put_metric(m, "poisoned", "1 if appends are refused after an I/O error.", s->stat.poisoned);
-    put_metric(m, "quarantine_files", "Files with bytes that recovery has set aside.", s->quarantine_files);
+static void put_store(struct es_metrics *m, const struct stat_sample *s) {
+    es_metrics_put(m, "end_position", "The position of the next event.", s->stat.end_position);
+    es_metrics_put(m, "last_event_timestamp_seconds", "The time of the newest event.", s->stat.last_epoch_us);
+    es_metrics_put(m, "log_bytes", "Disk space of the log.", s->stat.log_size);
+    es_metrics_put(m, "log_used_bytes", "The part of it that holds frames.", s->stat.log_used);
+    es_metrics_put(m, "index_bytes", "Disk space of indexes and tables.", s->stat.index_size + s->stat.table_size);
+    es_metrics_put(m, "segments", "Files of the log.", s->stat.segments);
+    es_metrics_put(m, "poisoned", "1 if appends are refused after an I/O error.", s->stat.poisoned);
+    es_metrics_put(m, "quarantine_files", "Files with bytes that recovery has set aside.", s->quarantine_files);
     if (s->replication != STAT_STANDALONE)
-        put_metric(m, "daemon_up", "1 if esdb-raftd answers.", s->replication == STAT_DAEMON_ANSWERS);
+        es_metrics_put(m, "daemon_up", "1 if esdb-raftd answers.", s->replication == STAT_DAEMON_ANSWERS);
 }
 
-static void put_subscriptions(struct metrics *m, const struct stat_sample *s) {
+static void put_subscriptions(struct es_metrics *m, const struct stat_sample *s) {
     static const char *const kinds[][2] = {
         {"subscription_lag_events", "Matching events that were not handled yet."},
         {"subscription_lag_seconds", "The age of the oldest of them."},
@@ -142,7 +89,7 @@ static void put_subscriptions(struct metrics *m, const struct stat_sample *s) {
     };
 
     for (size_t k = 0; k < sizeof kinds / sizeof *kinds && s->subscription_count > 0; k++) {
-        begin_metric(m, kinds[k][0], kinds[k][1]);
+        es_metrics_begin(m, kinds[k][0], kinds[k][1]);
         for (size_t i = 0; i < s->subscription_count; i++) {
             const struct stat_subscription *sub = &s->subscriptions[i];
             const struct esdb_subscription_counts *n = &sub->info.counts;
@@ -150,7 +97,7 @@ static void put_subscriptions(struct metrics *m, const struct stat_sample *s) {
                                        n->delivered,    n->retried,  n->dropped};
 
             _Static_assert(sizeof values / sizeof *values == sizeof kinds / sizeof *kinds, "a value for each metric");
-            put_sample(m, sub, values[k]);
+            es_metrics_sample(m, "subscription", sub->info.name, values[k]);
         }
     }
 }
@@ -159,24 +106,22 @@ int cmd_stat_prometheus(const char *path, const struct stat_sample *s) {
     const char *label = cmd_store_label(s->db);
     bool is_own = strcmp(label, esdb_path(s->db)) == 0; /* otherwise a client's address */
     char absolute[PATH_MAX];
-    struct metrics m;
+    struct es_buffer text = {0};
+    struct es_metrics m = labelled(&text, "store", is_own && realpath(label, absolute) ? absolute : label);
 
-    if (open_metrics(&m, "store", is_own && realpath(label, absolute) ? absolute : label)) {
-        put_store(&m, s);
-        put_subscriptions(&m, s);
-    }
-    return deliver(&m, path);
+    put_store(&m, s);
+    put_subscriptions(&m, s);
+    return deliver(&text, path);
 }
 
 int cmd_stat_memory_prometheus(const char *path, const struct esdb_memory *memory, const char *cgroup) {
-    struct metrics m;
+    struct es_buffer text = {0};
+    struct es_metrics m = labelled(&text, "cgroup", cgroup ? cgroup : "self");
 
-    if (open_metrics(&m, "cgroup", cgroup ? cgroup : "self")) {
-        put_metric(&m, "memory_pressure_level", "Memory pressure: 0 normal, 1 elevated, 2 critical.", memory->level);
-        put_metric(&m, "memory_used_bytes", "Memory in use, without inactive page cache.", memory->used);
-        put_metric(&m, "memory_limit_bytes", "Its limit; 0 if unknown.", memory->limit);
-        put_metric(&m, "memory_stall_ratio", "Share of the last 10 s in which tasks waited for memory.",
+    es_metrics_put(&m, "memory_pressure_level", "Memory pressure: 0 normal, 1 elevated, 2 critical.", memory->level);
+    es_metrics_put(&m, "memory_used_bytes", "Memory in use, without inactive page cache.", memory->used);
+    es_metrics_put(&m, "memory_limit_bytes", "Its limit; 0 if unknown.", memory->limit);
+    es_metrics_put(&m, "memory_stall_ratio", "Share of the last 10 s in which tasks waited for memory.",
                    (uint64_t)memory->stall_some * 100);
-    }
-    return deliver(&m, path);
+    return deliver(&text, path);
 }

@@ -6,8 +6,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "libcore/base/buffer.h"
+#include "format/text/compare.h"
 #include "libcore/base/error.h"
+#include "libcore/base/prometheus.h"
 #include "replicate/discovery/discovery.h"
 #include "replicate/discovery/founding.h"
 #include "replicate/health/health.h"
@@ -56,105 +57,92 @@ static void close_scraper(struct scraper *s) {
 
 /* ---- metrics ---- */
 
-static void put_one(struct es_buffer *out, const char *name, const char *type, const char *help, uint64_t value) {
-    es_buffer_printf(out, "# HELP %s %s\n# TYPE %s %s\n%s %llu\n", name, help, name, type, name,
-                     (unsigned long long)value);
-}
-
-static void put_peers(const struct rd_daemon *d, struct es_buffer *out) {
+static void put_peers(const struct rd_daemon *d, struct es_metrics *m) {
     const struct rep_server *s;
     size_t count = rep_members(d->driver, &s);
     uint64_t last = rep_next_index(d->driver) - 1, match;
-    es_buffer_printf(out,
-                     "# HELP esdb_raft_voter Members: 1 has a vote, 0 is catching up.\n# TYPE esdb_raft_voter gauge\n");
+    es_metrics_begin(m, "raft_voter", "Members: 1 has a vote, 0 is catching up.");
     for (size_t i = 0; i < count; i++)
-        es_buffer_printf(out, "esdb_raft_voter{peer=\"%s\"} %d\n", s[i].address, s[i].role == REP_VOTER);
-    es_buffer_printf(out, "# HELP esdb_raft_peer_connected Whether the peer is connected.\n"
-                          "# TYPE esdb_raft_peer_connected gauge\n");
+        es_metrics_sample(m, "peer", fmt_text(s[i].address), s[i].role == REP_VOTER);
+    es_metrics_begin(m, "raft_peer_connected", "Whether the peer is connected.");
     for (size_t i = 0; i < d->book.count; i++)
         if (i != d->book.self)
-            es_buffer_printf(out, "esdb_raft_peer_connected{peer=\"%s\"} %d\n", d->book.nodes[i].name,
-                             rd_net_is_up(d->net, i));
+            es_metrics_sample(m, "peer", fmt_text(d->book.nodes[i].name), rd_net_is_up(d->net, i));
     if (!d->leads)
         return;
-    es_buffer_printf(out, "# HELP esdb_raft_match_index Newest frame confirmed by the peer; reported by the leader.\n"
-                          "# TYPE esdb_raft_match_index gauge\n");
+    es_metrics_begin(m, "raft_match_index", "Newest frame confirmed by the peer; reported by the leader.");
     for (size_t i = 0; i < count; i++)
         if (s[i].id != d->raft_id && rep_match(d->driver, s[i].id, &match))
-            es_buffer_printf(out, "esdb_raft_match_index{peer=\"%s\"} %llu\n", s[i].address, (unsigned long long)match);
-    es_buffer_printf(out, "# HELP esdb_raft_lag_frames Frames not yet confirmed by the peer; reported by the leader.\n"
-                          "# TYPE esdb_raft_lag_frames gauge\n");
+            es_metrics_sample(m, "peer", fmt_text(s[i].address), match);
+    es_metrics_begin(m, "raft_lag_frames", "Frames not yet confirmed by the peer; reported by the leader.");
     for (size_t i = 0; i < count; i++)
         if (s[i].id != d->raft_id && rep_match(d->driver, s[i].id, &match))
-            es_buffer_printf(out, "esdb_raft_lag_frames{peer=\"%s\"} %llu\n", s[i].address,
-                             (unsigned long long)(last - match));
-    es_buffer_printf(out, "# HELP esdb_raft_queued_bytes Bytes waiting to be sent to the peer.\n"
-                          "# TYPE esdb_raft_queued_bytes gauge\n");
+            es_metrics_sample(m, "peer", fmt_text(s[i].address), last - match);
+    es_metrics_begin(m, "raft_queued_bytes", "Bytes waiting to be sent to the peer.");
     for (size_t i = 0; i < d->book.count; i++)
         if (i != d->book.self)
-            es_buffer_printf(out, "esdb_raft_queued_bytes{peer=\"%s\"} %zu\n", d->book.nodes[i].name,
-                             rd_net_queued(d->net, i));
+            es_metrics_sample(m, "peer", fmt_text(d->book.nodes[i].name), rd_net_queued(d->net, i));
 }
 
-static void put_states(const struct rd_health *h, struct es_buffer *out) {
-    es_buffer_printf(out, "# HELP esdb_raft_node_state State of each node, according to this node's probes.\n"
-                          "# TYPE esdb_raft_node_state gauge\n");
-    for (const struct rd_node_health *n = h->nodes; n < h->nodes + REP_SERVERS_MAX; n++)
+static void put_states(const struct rd_health *h, struct es_metrics *m) {
+    es_metrics_begin(m, "raft_node_state", "State of each node, according to this node's probes.");
+    for (const struct rd_node_health *n = h->nodes; n < h->nodes + REP_SERVERS_MAX; n++) {
+        struct es_metrics of_node = *m;
+        of_node.common = (struct es_label){"peer", fmt_text(n->name)};
         for (enum rd_state s = RD_UNKNOWN; n->name[0] && s < RD_STATES; s++)
-            es_buffer_printf(out, "esdb_raft_node_state{peer=\"%s\",state=\"%s\"} %d\n", n->name, rd_state_word(s),
-                             n->state == s);
-    es_buffer_printf(out, "# HELP esdb_raft_probe_failures Consecutive failed probes of the node.\n"
-                          "# TYPE esdb_raft_probe_failures gauge\n");
+            es_metrics_sample(&of_node, "state", fmt_text(rd_state_word(s)), n->state == s);
+    }
+    es_metrics_begin(m, "raft_probe_failures", "Consecutive failed probes of the node.");
     for (const struct rd_node_health *n = h->nodes; n < h->nodes + REP_SERVERS_MAX; n++)
         if (n->name[0])
-            es_buffer_printf(out, "esdb_raft_probe_failures{peer=\"%s\"} %llu\n", n->name,
-                             (unsigned long long)n->failures);
+            es_metrics_sample(m, "peer", fmt_text(n->name), n->failures);
 }
 
-static void put_discovery(const struct rd_discovery *y, struct es_buffer *out) {
+static void put_discovery(const struct rd_discovery *y, struct es_metrics *m) {
     const struct rd_discovery_counts counts = rd_discovery_counts(y);
-    put_one(out, "esdb_discovery_announcements_total", "counter", "Announcements accepted.", counts.accepted);
-    put_one(out, "esdb_discovery_strangers_total", "counter",
-            "Datagrams without the secret, or from a node that may not join.", counts.strangers);
-    put_one(out, "esdb_discovery_replays_total", "counter", "Announcements that were repeated or out of date.",
-            counts.replays);
+    es_metrics_put(m, "discovery_announcements_total", "Announcements accepted.", counts.accepted);
+    es_metrics_put(m, "discovery_strangers_total", "Datagrams without the secret, or from a node that may not join.",
+                   counts.strangers);
+    es_metrics_put(m, "discovery_replays_total", "Announcements that were repeated or out of date.", counts.replays);
+}
+
+static void put_role(const struct rd_daemon *d, struct es_buffer *out) {
+    struct es_metrics m = {.out = out, .common = {"node", fmt_text(d->config->node)}};
+    es_metrics_begin(&m, "raft_role", "Role of the node.");
+    es_metrics_sample(&m, "role", FMT_TEXT("leader"), d->leads);
+    es_metrics_sample(&m, "role", FMT_TEXT("follower"), !d->leads && d->leader != 0);
+    es_metrics_sample(&m, "role", FMT_TEXT("candidate"), d->leader == 0);
 }
 
 static void put_metrics(const struct rd_daemon *d, struct es_buffer *out) {
+    struct es_metrics m = {.out = out};
     struct esdb_memory memory;
     const char *why;
-    put_one(out, "esdb_raft_up", "gauge", "Whether the node participates (1) or waits for a store (0).",
-            d->driver != NULL);
-    put_one(out, "esdb_raft_ready", "gauge", "Whether /health/ready succeeds.", rd_health_is_ready(d->health, &why));
+    es_metrics_put(&m, "raft_up", "Whether the node participates (1) or waits for a store (0).", d->driver != NULL);
+    es_metrics_put(&m, "raft_ready", "Whether /health/ready succeeds.", rd_health_is_ready(d->health, &why));
     if (d->discovery)
-        put_discovery(d->discovery, out);
+        put_discovery(d->discovery, &m);
     if (!d->driver)
         return;
-    es_buffer_printf(out, "# HELP esdb_raft_role Role of the node.\n# TYPE esdb_raft_role gauge\n");
-    es_buffer_printf(out, "esdb_raft_role{node=\"%s\",role=\"leader\"} %d\n", d->config->node, d->leads);
-    es_buffer_printf(out, "esdb_raft_role{node=\"%s\",role=\"follower\"} %d\n", d->config->node,
-                     !d->leads && d->leader != 0);
-    es_buffer_printf(out, "esdb_raft_role{node=\"%s\",role=\"candidate\"} %d\n", d->config->node, d->leader == 0);
-    put_one(out, "esdb_raft_term", "gauge", "Current term.", rep_term(d->driver));
-    put_one(out, "esdb_raft_committed_index", "gauge", "Newest frame that is committed and durable on this node.",
-            rep_committed(d->driver));
-    put_one(out, "esdb_raft_last_index", "gauge", "Newest frame in this node's log.", rep_next_index(d->driver) - 1);
-    put_one(out, "esdb_raft_disk_full", "gauge", "Whether the disk is full.", rd_disk_is_full(d));
-    put_one(out, "esdb_raft_elections_total", "counter", "Number of times this node became leader.",
-            d->counted.elections);
-    put_one(out, "esdb_requests_waiting", "gauge", "Appends not yet answered.", rd_requests_count(d->requests));
-    put_one(out, "esdb_appends_total", "counter", "Appends answered with a receipt by this node.", d->counted.appends);
-    put_one(out, "esdb_appended_events_total", "counter", "Events in these appends.", d->counted.events);
-    put_one(out, "esdb_refusals_total", "counter", "Appends answered with an error by this node.", d->counted.refusals);
-    put_one(out, "esdb_written_frames_total", "counter", "Frames written to this node's log.", d->counted.frames);
-    put_one(out, "esdb_written_bytes_total", "counter", "Bytes of these frames received from clients or the leader.",
-            d->counted.bytes);
+    put_role(d, out);
+    es_metrics_put(&m, "raft_term", "Current term.", rep_term(d->driver));
+    es_metrics_put(&m, "raft_committed_index", "Newest frame that is committed and durable on this node.",
+                   rep_committed(d->driver));
+    es_metrics_put(&m, "raft_last_index", "Newest frame in this node's log.", rep_next_index(d->driver) - 1);
+    es_metrics_put(&m, "raft_disk_full", "Whether the disk is full.", rd_disk_is_full(d));
+    es_metrics_put(&m, "raft_elections_total", "Number of times this node became leader.", d->counted.elections);
+    es_metrics_put(&m, "requests_waiting", "Appends not yet answered.", rd_requests_count(d->requests));
+    es_metrics_put(&m, "appends_total", "Appends answered with a receipt by this node.", d->counted.appends);
+    es_metrics_put(&m, "appended_events_total", "Events in these appends.", d->counted.events);
+    es_metrics_put(&m, "refusals_total", "Appends answered with an error by this node.", d->counted.refusals);
+    es_metrics_put(&m, "written_frames_total", "Frames written to this node's log.", d->counted.frames);
+    es_metrics_put(&m, "written_bytes_total", "Bytes of these frames received from clients or the leader.",
+                   d->counted.bytes);
     esdb_memory_level(&memory);
-    put_one(out, "esdb_memory_pressure_level", "gauge", "Memory pressure: 0 normal, 1 elevated, 2 critical.",
-            memory.level);
-    put_one(out, "esdb_memory_pressure_changes_total", "counter", "Changes of that level.", memory.changes);
-    put_peers(d, out);
-    put_states(d->health, out);
+    es_metrics_put(&m, "memory_pressure_level", "Memory pressure: 0 normal, 1 elevated, 2 critical.", memory.level);
+    es_metrics_put(&m, "memory_pressure_changes_total", "Changes of that level.", memory.changes);
+    put_peers(d, &m);
+    put_states(d->health, &m);
 }
 
 /* ---- HTTP ---- */

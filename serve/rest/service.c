@@ -1,6 +1,5 @@
 /* service.c: the routes about the server and its stores: /health, /metrics, /stat, /cluster, /openapi.json. */
-#include <inttypes.h>
-
+#include "libcore/base/prometheus.h"
 #include "serve/http/server.h"
 #include "serve/rest/openapi.h"
 
@@ -86,18 +85,9 @@ static void identify(struct http_request *r) {
 
 /* ---- metrics, in the text format of Prometheus ---- */
 
-static void put_head(struct http_buffer *b, const char *name, const char *help) {
-    sv_printf(b, "# HELP esdb_%s %s\n# TYPE esdb_%s %s\n", name, help, name,
-              strstr(name, "_total") ? "counter" : "gauge");
-}
-
-static void put_metric(struct http_buffer *b, const char *name, const char *help, uint64_t value) {
-    put_head(b, name, help);
-    sv_printf(b, "esdb_%s %" PRIu64 "\n", name, value);
-}
-
 static void measure_store(struct http_request *r) {
-    struct http_buffer *server = r->state;
+    struct es_buffer *server = r->state, text = {0};
+    struct es_metrics m = {.out = &text};
     struct esdb_error err = {0};
     struct esdb_stat s;
     int rc = esdb_stat(r->db, &s, &err);
@@ -106,39 +96,46 @@ static void measure_store(struct http_request *r) {
         sv_fail(r, rc, &err);
         return;
     }
-    put_metric(&r->out, "end_position", "The position of the next event.", s.end_position);
-    put_metric(&r->out, "last_event_timestamp_seconds", "The time of the newest event.", s.last_epoch_us / 1000000);
-    put_metric(&r->out, "log_bytes", "Disk space of the log.", s.log_size);
-    put_metric(&r->out, "index_bytes", "Disk space of indexes and tables.", s.index_size + s.table_size);
-    put_metric(&r->out, "segments", "Files of the log.", s.segments);
-    put_metric(&r->out, "poisoned", "1 if appends are refused after an I/O error.", s.poisoned);
-    sv_add(&r->out, server->at, server->len);
+    es_metrics_put(&m, "end_position", "The position of the next event.", s.end_position);
+    es_metrics_put(&m, "last_event_timestamp_seconds", "The time of the newest event.", s.last_epoch_us / 1000000);
+    es_metrics_put(&m, "log_bytes", "Disk space of the log.", s.log_size);
+    es_metrics_put(&m, "index_bytes", "Disk space of indexes and tables.", s.index_size + s.table_size);
+    es_metrics_put(&m, "segments", "Files of the log.", s.segments);
+    es_metrics_put(&m, "poisoned", "1 if appends are refused after an I/O error.", s.poisoned);
+    es_buffer_add_text(&text, es_buffer_text(server));
+    if (es_buffer_check(&text) != 0 || es_buffer_check(server) != 0)
+        sv_fail(r, -ENOMEM, &err);
+    else
+        sv_add(&r->out, text.chars, text.len);
+    es_buffer_release(&text);
 }
 
 static void release_metrics(struct http_request *r) {
-    sv_release_buffer(r->state);
+    es_buffer_release(r->state);
     free(r->state);
 }
 
 /* The counts belong to the event loop, but must not be in r->out before a worker has checked the token. */
 static void metrics(struct http_request *r) {
-    struct http_buffer *b = r->state = cmd_alloc(sizeof *b);
+    static const char *const classes[] = {[2] = "2xx", "3xx", "4xx", "5xx"};
+    struct es_metrics m = {.out = cmd_alloc(sizeof *m.out)};
     const struct http_counts *c = &sv_counts;
     struct esdb_memory memory;
 
+    r->state = m.out;
     r->release = release_metrics;
-    put_head(b, "http_responses_total", "Responses by class of status.");
+    es_metrics_begin(&m, "http_responses_total", "Responses by class of status.");
     for (int i = 2; i <= 5; i++)
-        sv_printf(b, "esdb_http_responses_total{code=\"%dxx\"} %" PRIu64 "\n", i, c->answers[i]);
-    put_metric(b, "http_connections", "Open connections.", c->connections);
-    put_metric(b, "http_requests_waiting", "Followers and other requests that wait.", c->waiting);
-    put_metric(b, "http_tools_running", "Tools that run for requests.", c->tools);
-    put_metric(b, "http_appends_total", "Frames appended.", c->appends);
-    put_metric(b, "http_appended_events_total", "Events appended.", c->events);
-    put_metric(b, "http_commits_total", "Groups of appends that shared a sync.", c->syncs);
-    put_metric(b, "memory_pressure_level", "Memory pressure: 0 normal, 1 elevated, 2 critical.",
-               esdb_memory_level(&memory));
-    put_metric(b, "memory_pressure_changes_total", "Changes of that level.", memory.changes);
+        es_metrics_sample(&m, "code", fmt_text(classes[i]), c->answers[i]);
+    es_metrics_put(&m, "http_connections", "Open connections.", c->connections);
+    es_metrics_put(&m, "http_requests_waiting", "Followers and other requests that wait.", c->waiting);
+    es_metrics_put(&m, "http_tools_running", "Tools that run for requests.", c->tools);
+    es_metrics_put(&m, "http_appends_total", "Frames appended.", c->appends);
+    es_metrics_put(&m, "http_appended_events_total", "Events appended.", c->events);
+    es_metrics_put(&m, "http_commits_total", "Groups of appends that shared a sync.", c->syncs);
+    es_metrics_put(&m, "memory_pressure_level", "Memory pressure: 0 normal, 1 elevated, 2 critical.",
+                   esdb_memory_level(&memory));
+    es_metrics_put(&m, "memory_pressure_changes_total", "Changes of that level.", memory.changes);
     sv_work(r, measure_store);
 }
 
