@@ -2,7 +2,7 @@
 #ifndef ES_APPEND_H
 #define ES_APPEND_H
 
-#include "libcore/append/batch.h"
+#include "libcore/batch/batch.h"
 #include "libcore/log/recover.h"
 
 /* An internal flag of esdb_append: the caller retries after a conflict. That result is not reported to others, so the

@@ -20,7 +20,7 @@
 #ifndef ES_APPEND_WIRE_H
 #define ES_APPEND_WIRE_H
 
-#include "libcore/append/batch.h"
+#include "libcore/batch/batch.h"
 
 #define ES_WIRE_APPEND 48u
 #define ES_WIRE_ANSWER 49u

@@ -2,7 +2,7 @@
 #ifndef ES_APPEND_CHECKS_H
 #define ES_APPEND_CHECKS_H
 
-#include "libcore/append/batch.h"
+#include "libcore/batch/batch.h"
 #include "libcore/log/recover.h"
 
 /* Checks the batch's ids, conditions, expected versions and times against the log up to `tail`, and finds the next

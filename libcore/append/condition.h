@@ -9,7 +9,7 @@
 #ifndef ES_APPEND_CONDITION_H
 #define ES_APPEND_CONDITION_H
 
-#include "libcore/append/batch.h"
+#include "libcore/batch/batch.h"
 #include "libcore/log/recover.h"
 
 /* Writes the condition for a query that has read everything before end_position. The caller frees *out. */

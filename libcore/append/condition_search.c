@@ -9,9 +9,9 @@
 #include <stdlib.h>
 
 #include "format/event_keys.h"
-#include "format/stream_marks.h"
 #include "format/system_streams.h"
-#include "libcore/append/batch.h"
+#include "format/tombstone_record.h"
+#include "libcore/batch/batch.h"
 #include "libcore/index/point_read.h"
 #include "libcore/index/sealed_index.h"
 

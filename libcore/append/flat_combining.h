@@ -15,7 +15,7 @@
 #define ES_APPEND_FLAT_COMBINING_H
 
 #include "format/request_page.h"
-#include "libcore/append/batch.h"
+#include "libcore/batch/batch.h"
 #include "libcore/files/handle.h"
 
 /* Lets this handle publish requests once it has contended for the lock often enough. Append lock held. */

@@ -4,7 +4,7 @@
 #define ES_APPEND_IDEMPOTENT_H
 
 #include "format/event.h"
-#include "libcore/append/batch.h"
+#include "libcore/batch/batch.h"
 #include "libcore/files/handle.h"
 
 /* An expected version that no stream has, for events whose cause is gone. Ids are looked up before expectations, so the batch

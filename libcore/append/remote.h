@@ -2,7 +2,7 @@
 #ifndef ES_APPEND_REMOTE_H
 #define ES_APPEND_REMOTE_H
 
-#include "libcore/append/batch.h"
+#include "libcore/batch/batch.h"
 #include "libcore/files/handle.h"
 
 #define ES_SOCKET "esdb.sock"

@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "libcore/append/batch.h"
 #include "libcore/base/error.h"
+#include "libcore/batch/batch.h"
 #include "libcore/import/copied_store.h"
 #include "libcore/import/ingest.h"
 #include "libcore/import/mapping.h"

@@ -2,7 +2,7 @@
 #ifndef ES_INDEX_LIVE_H
 #define ES_INDEX_LIVE_H
 
-#include "libcore/append/batch.h"
+#include "libcore/batch/batch.h"
 #include "libcore/files/handle.h"
 #include "libcore/files/segment.h"
 #include "libcore/log/live_handle.h"

@@ -1,10 +1,10 @@
 /* tombstones.h: which events of streams are hidden, as of a position, by deletions, truncations and closed names.
- * Events in "$meta:STREAM" record this (format/stream_marks.h); delete.c writes them. This state is called the life of
+ * Events in "$meta:STREAM" record this (format/tombstone_record.h); delete.c writes them. This state is called the life of
  * a stream. System streams have none. */
 #ifndef ES_INDEX_TOMBSTONES_H
 #define ES_INDEX_TOMBSTONES_H
 
-#include "format/stream_marks.h"
+#include "format/tombstone_record.h"
 #include "libcore/base/buffer.h"
 #include "libcore/base/error.h"
 #include "libcore/index/segment_view.h"
@@ -20,7 +20,7 @@ struct es_stream_tombstones {
     uint64_t archived_from;    /* lower versions are hidden in archives too */
     bool closed;
     int64_t meta_version;    /* of the newest event in "$meta:STREAM", of whatever type; -1: none */
-    struct esdb_text erased; /* ranges of erased versions (format/stream_marks.h); points into the log */
+    struct esdb_text erased; /* ranges of erased versions (format/tombstone_record.h); points into the log */
 };
 
 /* Finds the life of a stream according to the events before end_position. Returns 0; ESDB_ECORRUPT: the event that

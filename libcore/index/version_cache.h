@@ -5,7 +5,7 @@
 #ifndef ES_INDEX_VERSION_CACHE_H
 #define ES_INDEX_VERSION_CACHE_H
 
-#include "libcore/append/batch.h"
+#include "libcore/batch/batch.h"
 #include "libcore/files/handle.h"
 
 #define ES_KNOWN_NAME_MAX 36u /* longer names are stored elsewhere: a slot is one cache line */

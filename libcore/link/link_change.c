@@ -4,9 +4,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "format/stream_marks.h"
 #include "format/system_streams.h"
 #include "format/text/utf8.h"
+#include "format/tombstone_record.h"
 #include "libcore/append/roll.h"
 #include "libcore/link/link_program.h"
 #include "libcore/os/calls.h"

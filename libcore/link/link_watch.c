@@ -1,7 +1,7 @@
 #include "libcore/link/link_watch.h"
 
-#include "format/stream_marks.h"
 #include "format/system_streams.h"
+#include "format/tombstone_record.h"
 
 int es_link_watch_init(struct es_link_watch *w, esdb *db, struct esdb_error *err) {
     const struct esdb_text streams[] = {es_link_text(FMT_LINK_DEFINITION_PREFIX "*"),

@@ -6,9 +6,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "format/stream_marks.h"
 #include "format/system_streams.h"
 #include "format/text/json_path.h"
+#include "format/tombstone_record.h"
 #include "libcore/base/number.h"
 #include "libcore/index/bookmark.h"
 

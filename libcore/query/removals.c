@@ -5,9 +5,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "format/stream_marks.h"
 #include "format/system_streams.h"
 #include "format/text/json_path.h"
+#include "format/tombstone_record.h"
 #include "libcore/base/number.h"
 #include "libcore/log/shared_head.h"
 

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "format/stream_marks.h"
 #include "format/system_streams.h"
+#include "format/tombstone_record.h"
 #include "libcore/archive/archive.h"
 #include "libcore/filter/stream_filter.h"
 #include "libcore/fold/fold.h"

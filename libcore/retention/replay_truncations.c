@@ -5,8 +5,8 @@
 
 #include <errno.h>
 
-#include "format/stream_marks.h"
 #include "format/system_streams.h"
+#include "format/tombstone_record.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/query/hidden.h"
 #include "libcore/query/one_event.h"

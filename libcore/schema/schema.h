@@ -18,9 +18,9 @@
 #define ES_SCHEMA_H
 
 #include "format/text/compare.h"
-#include "libcore/append/batch.h"
 #include "libcore/base/buffer.h"
 #include "libcore/base/error.h"
+#include "libcore/batch/batch.h"
 
 #define ES_SCHEMA_REGISTERED "$schema-registered"
 #define ES_SCHEMA_UNREGISTERED "$schema-unregistered"

@@ -7,9 +7,9 @@
 
 #include "format/bytes.h"
 #include "format/checksum.h"
-#include "format/stream_marks.h"
 #include "format/system_streams.h"
 #include "format/text/json.h"
+#include "format/tombstone_record.h"
 #include "libcore/files/backup_end.h"
 #include "libcore/index/directory.h"
 #include "libcore/index/sealed_index.h"

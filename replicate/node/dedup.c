@@ -8,7 +8,7 @@
 
 #include "format/checksum.h"
 #include "format/event.h"
-#include "libcore/append/batch.h"
+#include "libcore/batch/batch.h"
 #include "replicate/node/daemon_internal.h"
 
 #define SLOTS 65536u

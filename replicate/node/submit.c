@@ -2,7 +2,7 @@
 #include <errno.h>
 
 #include "format/frame.h"
-#include "libcore/append/batch.h"
+#include "libcore/batch/batch.h"
 #include "replicate/node/request.h"
 
 /* The answer is decided, but must wait until the frames it depends on are committed. */

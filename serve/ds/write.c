@@ -11,7 +11,7 @@
 #include "format/text/json.h"
 #include "format/text/json_path.h"
 #include "format/text/utf8.h"
-#include "libcore/append/batch.h"
+#include "libcore/batch/batch.h"
 #include "serve/ds/stream.h"
 #include "serve/http/server.h"
 

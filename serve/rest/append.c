@@ -7,7 +7,7 @@
  *                                                           `appended` to `parse` */
 #include <inttypes.h>
 
-#include "libcore/append/batch.h"
+#include "libcore/batch/batch.h"
 #include "libcore/import/ingest.h"
 #include "libcore/import/rejected.h"
 #include "serve/rest/append_parameters.h"

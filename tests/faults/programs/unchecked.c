@@ -1,7 +1,7 @@
 /* unchecked STORE STREAM DATA [METADATA]: appends any text as JSON, as programs could with older versions of the library. */
 #include <string.h>
 
-#include "libcore/append/batch.h"
+#include "libcore/batch/batch.h"
 
 static struct esdb_text text_of(const char *s) {
     return (struct esdb_text){s, s ? strlen(s) : 0};

@@ -1,7 +1,7 @@
 /* Tombstones: the codec, hidden events at every position compared with a model, the word in head, and times. */
 #include "tests/unit/store_fixture.h"
 
-#include "format/stream_marks.h"
+#include "format/tombstone_record.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/log/shared_head.h"
 

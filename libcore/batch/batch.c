@@ -1,4 +1,4 @@
-#include "libcore/append/batch.h"
+#include "libcore/batch/batch.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -9,9 +9,9 @@
 #include "format/checksum.h"
 #include "format/event.h"
 #include "format/frame.h"
-#include "format/stream_marks.h"
 #include "format/system_streams.h"
 #include "format/text/utf8.h"
+#include "format/tombstone_record.h"
 #include "libcore/base/error.h"
 #include "libcore/base/event_json.h"
 #include "libcore/os/calls.h"

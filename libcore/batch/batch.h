@@ -1,6 +1,6 @@
 /* batch.h: a frame under construction. */
-#ifndef ES_APPEND_BATCH_H
-#define ES_APPEND_BATCH_H
+#ifndef ES_BATCH_BATCH_H
+#define ES_BATCH_BATCH_H
 
 #include "format/text/json.h"
 #include "libcore/base/buffer.h"

@@ -1,4 +1,4 @@
-/* stream_marks.h: events that delete, undelete, truncate or permanently delete a stream. FORMAT.md
+/* tombstone_record.h: events that delete, undelete, truncate or permanently delete a stream. FORMAT.md
  * section 6.
  *
  * These events are in the system stream "$meta:S" of a stream S. Each contains the complete state after it, so only the
@@ -19,8 +19,8 @@
  *
  * Once the events of a closed stream are gone, its name is removed as well, and "$meta:$closed:HASH" records the
  * closing. */
-#ifndef FMT_STREAM_MARKS_H
-#define FMT_STREAM_MARKS_H
+#ifndef FMT_TOMBSTONE_RECORD_H
+#define FMT_TOMBSTONE_RECORD_H
 
 #include "format/event.h"
 #include "format/system_streams.h"

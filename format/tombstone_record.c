@@ -1,4 +1,4 @@
-#include "format/stream_marks.h"
+#include "format/tombstone_record.h"
 
 #include <string.h>
 
