@@ -13,7 +13,7 @@
  *                                     264  u32  appenders: number of waiters for it (a hint)
  *                                     272  u64  round (word): newest frame covered by the latest sync, times 2, plus a
  *                                               parity bit that changes with each sync
- *                                     280  u64  life (word): all events of $meta: streams are before this position;
+ *                                     280  u64  tombstones_end (word): all events of $meta: streams are before this position;
  *                                               0: none exist. Invalid: unknown
  *                                     288  u64  appender (word): inode of the lock file of the append lock
  *                                     296  u32  appender_pid: the process that holds it
@@ -61,14 +61,14 @@ struct fmt_head {
     _Atomic uint64_t in_progress; /* 208 1: a sync is in progress */
     _Atomic uint64_t poisoned;    /* 216 */
     char pad3[32];
-    _Atomic uint32_t wake;          /* 256 */
-    _Atomic uint32_t appender_wake; /* 260 */
-    _Atomic uint32_t appenders;     /* 264 */
-    uint32_t zero2;                 /* 268 */
-    _Atomic uint64_t round;         /* 272 */
-    _Atomic uint64_t life;          /* 280 */
-    _Atomic uint64_t appender;      /* 288 */
-    _Atomic uint32_t appender_pid;  /* 296 */
+    _Atomic uint32_t wake;           /* 256 */
+    _Atomic uint32_t appender_wake;  /* 260 */
+    _Atomic uint32_t appenders;      /* 264 */
+    uint32_t zero2;                  /* 268 */
+    _Atomic uint64_t round;          /* 272 */
+    _Atomic uint64_t tombstones_end; /* 280 */
+    _Atomic uint64_t appender;       /* 288 */
+    _Atomic uint32_t appender_pid;   /* 296 */
     char pad4[84];
     struct fmt_mark appended_mark[2];  /* 384 */
     struct fmt_mark synced_mark[2];    /* 512 */

@@ -400,7 +400,7 @@ static void walk(struct dump *d, const struct fmt_segment *header) {
 }
 
 /* Prints the blocks by their offset in the file, then the frames by their offset in the uncompressed segment. */
-static void dump_packed(struct dump *d, const struct fmt_segment *header) {
+static void dump_compressed(struct dump *d, const struct fmt_segment *header) {
     const unsigned char *file = d->base;
     size_t size = d->size;
     struct fmt_segment plain = fmt_compressed_plain(header);
@@ -425,7 +425,7 @@ void cmd_dump_segment(struct dump *d) {
     if (!begin(d, &header))
         return;
     if (fmt_is_compressed(&header))
-        dump_packed(d, &header);
+        dump_compressed(d, &header);
     else
         walk(d, &header);
 }

@@ -154,7 +154,7 @@ int es_append_locked(esdb *db, esdb_batch *b, unsigned flags, struct es_tail *ta
         rc = allocate(db, tail->mark.end_offset + b->frame.len, flags, err);
     if (rc != 0)
         return rc;
-    if (b->tells_life) /* first, so that readers of the frame know that there is something to look for */
+    if (b->has_tombstones) /* first, so that readers of the frame know that there is something to look for */
         es_head_set_tombstones(db, tail->mark.end_position + esdb_batch_count(b));
     struct fmt_frame f;
     seal_frame(db, b, tail, es_next_term(tail), clock_us, &f);
@@ -322,7 +322,7 @@ int es_prepare_frame(esdb *db, esdb_batch *b, unsigned flags, const struct es_ta
 
 int esdb_catch_up(esdb *db, struct esdb_error *err) {
     struct es_tail tail = {0};
-    if (!db->known) /* no import: the index is up to date */
+    if (!db->version_cache) /* no import: the index is up to date */
         return 0;
     int rc = es_lock_append(db, err);
     if (rc < 0)

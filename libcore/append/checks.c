@@ -45,14 +45,14 @@ static bool meets(const struct es_batch_stream *s) {
 }
 
 /* Determines whether the stream exists despite deletions, and refuses names that were permanently deleted. */
-static int current_life(struct es_view *active, struct esdb_text name, struct es_batch_stream *s,
-                        struct esdb_error *err) {
-    struct es_stream_tombstones life;
-    int rc = es_tombstones_in_view(active, name, active->end_position, &life, err);
+static int apply_tombstones(struct es_view *active, struct esdb_text name, struct es_batch_stream *s,
+                            struct esdb_error *err) {
+    struct es_stream_tombstones tombstones;
+    int rc = es_tombstones_in_view(active, name, active->end_position, &tombstones, err);
     if (rc < 0)
         return rc;
-    s->exists = es_tombstones_exists(&life, s->current);
-    if (!life.closed || (s->events == 0 && !s->expects))
+    s->exists = es_tombstones_exists(&tombstones, s->current);
+    if (!tombstones.closed || (s->events == 0 && !s->expects))
         return 0;
     if (err && err->code == 0) {
         err->expected = s->expected;
@@ -62,14 +62,14 @@ static int current_life(struct es_view *active, struct esdb_text name, struct es
 }
 
 /* Finds the version of a stream's newest event (-1: none), its place in the active segment, and whether the stream
- * exists. any_life: some stream may have a life (tombstones.h). */
-static int current_version(struct es_view *active, struct esdb_text name, struct es_batch_stream *s, bool any_life,
-                           struct esdb_error *err) {
-    const struct es_cached_stream *known = s->known = es_version_cache_find(active->db, s->hash, name);
-    if (known) { /* cached by an append of this handle, and not deleted since */
-        s->current = known->version;
-        s->last = known->last;
-        s->exists = known->version >= 0;
+ * exists. any_tombstones: some stream may have tombstones (tombstones.h). */
+static int current_version(struct es_view *active, struct esdb_text name, struct es_batch_stream *s,
+                           bool any_tombstones, struct esdb_error *err) {
+    const struct es_cached_stream *cached = s->cached = es_version_cache_find(active->db, s->hash, name);
+    if (cached) { /* cached by an append of this handle, and not deleted since */
+        s->current = cached->version;
+        s->last = cached->last;
+        s->exists = cached->version >= 0;
         return 0;
     }
     uint64_t version;
@@ -81,7 +81,7 @@ static int current_version(struct es_view *active, struct esdb_text name, struct
     if (rc < 0 && rc != ESDB_ENOTFOUND)
         return rc;
     /* A stream without events may have been closed, and completely removed. */
-    return any_life && !fmt_is_system(name) ? current_life(active, name, s, err) : 0;
+    return any_tombstones && !fmt_is_system(name) ? apply_tombstones(active, name, s, err) : 0;
 }
 
 /* Refuses user events that were not checked, while schemas are enforced: schema/schema_append.c. */
@@ -105,10 +105,10 @@ static int require_check(struct es_view *active, const esdb_batch *b, struct esd
  * Streams that are not in this handle's cache have not changed since `indexed`. */
 static int number_streams(esdb *db, esdb_batch *b, const struct fmt_mark *indexed, struct esdb_error *err) {
     struct es_view active;
-    bool any_life;
+    bool any_tombstones;
     int rc = es_view_open(db, indexed->segment, indexed->end_position, &active, err);
     if (rc == 0)
-        rc = es_tombstones_any(&active, &any_life, err);
+        rc = es_tombstones_any(&active, &any_tombstones, err);
     if (rc < 0)
         return rc;
     for (uint32_t i = 0; i < es_batch_streams(b); i++) {
@@ -116,7 +116,7 @@ static int number_streams(esdb *db, esdb_batch *b, const struct fmt_mark *indexe
         struct esdb_text name = es_batch_name(b, s);
         if (i + AHEAD < es_batch_streams(b))
             es_version_cache_expect(db, es_batch_stream_at(b, i + AHEAD)->hash);
-        rc = current_version(&active, name, s, any_life, err);
+        rc = current_version(&active, name, s, any_tombstones, err);
         if (rc < 0)
             return rc;
         s->next = (uint64_t)(s->current + 1);
@@ -129,7 +129,7 @@ static int number_streams(esdb *db, esdb_batch *b, const struct fmt_mark *indexe
             s->next = s->begin;
         }
     }
-    return any_life ? require_check(&active, b, err) : 0;
+    return any_tombstones ? require_check(&active, b, err) : 0;
 }
 
 /* Checks that given times do not go backwards. */

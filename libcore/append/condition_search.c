@@ -58,13 +58,14 @@ static bool is_selected(struct es_watched *w, const struct fmt_event *e) {
 /* Returns whether the event hides or shows events of a selected stream, which is *stream. If only a hash of the name is
  * left, it may have been any stream. */
 static bool changes_selected(struct es_watched *w, const struct fmt_event *e, struct esdb_text *stream) {
-    struct fmt_tombstone life;
-    if (!fmt_is_meta(e->stream_id) || !fmt_tombstone_decode(e, &life))
+    struct fmt_tombstone tombstones;
+    if (!fmt_is_meta(e->stream_id) || !fmt_tombstone_decode(e, &tombstones))
         return false;
     *stream = fmt_name_after(e->stream_id, FMT_META_PREFIX);
     bool is_hash = e->stream_id.len == FMT_CLOSED_LEN &&
                    memcmp(e->stream_id.at, FMT_CLOSED_PREFIX, sizeof FMT_CLOSED_PREFIX - 1) == 0;
-    bool hides_copies = w->has_system && (life.kind == FMT_TOMBSTONE_ERASED || life.kind == FMT_TOMBSTONE_CLOSED);
+    bool hides_copies =
+        w->has_system && (tombstones.kind == FMT_TOMBSTONE_ERASED || tombstones.kind == FMT_TOMBSTONE_CLOSED);
     return is_hash || hides_copies || es_stream_filter_wants(&w->streams, *stream);
 }
 

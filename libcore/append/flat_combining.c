@@ -12,10 +12,10 @@
 #include "libcore/log/shared_head.h"
 #include "libcore/os/calls.h"
 
-#define MEETINGS 4  /* contentions before joining, doubled after each try: most processes append an event or two */
-#define FRAMES 8    /* per combiner: requests that arrive during a write are synced with the rest */
-#define PATIENCE 20 /* milliseconds after which the combiner may have died */
-#define GRACE 200   /* milliseconds, plus the lock time-out, for a combiner that writes: "unknown" is a poor result */
+#define CONTENTIONS 4 /* contentions before joining, doubled after each try: most processes append an event or two */
+#define FRAMES 8      /* per combiner: requests that arrive during a write are synced with the rest */
+#define PATIENCE 20   /* milliseconds after which the combiner may have died */
+#define GRACE 200     /* milliseconds, plus the lock time-out, for a combiner that writes: "unknown" is a poor result */
 
 struct es_requests {
     struct fmt_requests *shared;
@@ -67,8 +67,8 @@ static struct fmt_requests *map_file(esdb *db) {
 }
 
 void es_combine_join(esdb *db) {
-    db->meetings += db->head && db->head->appenders != 0;
-    if (db->requests || db->meetings < (unsigned)MEETINGS << db->join_tries)
+    db->contentions += db->head && db->head->appenders != 0;
+    if (db->requests || db->contentions < (unsigned)CONTENTIONS << db->join_tries)
         return;
     db->join_tries += db->join_tries < 20;
     struct es_requests *q = db->requests = calloc(1, sizeof *q);

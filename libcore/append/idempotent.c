@@ -137,7 +137,7 @@ int es_find_remembered(esdb *db, const struct fmt_mark *end, const struct fmt_ev
  * count. */
 static int leave_deleted(esdb *db, const struct fmt_mark *tail, struct lookup *l, struct esdb_error *err) {
     struct esdb_text stream = {l->wanted.stream_id.at, l->wanted.stream_id.len};
-    struct es_stream_tombstones life;
+    struct es_stream_tombstones tombstones;
     struct es_view active;
     bool any = false;
     int rc = es_view_open(db, tail->segment, tail->end_position, &active, err);
@@ -145,8 +145,8 @@ static int leave_deleted(esdb *db, const struct fmt_mark *tail, struct lookup *l
         rc = es_tombstones_any(&active, &any, err);
     if (rc < 0 || !any)
         return rc;
-    rc = es_tombstones_in_view(&active, stream, UINT64_MAX, &life, err);
-    l->found = rc == 0 && !life.closed && l->event.version >= life.deleted_before;
+    rc = es_tombstones_in_view(&active, stream, UINT64_MAX, &tombstones, err);
+    l->found = rc == 0 && !tombstones.closed && l->event.version >= tombstones.deleted_before;
     return rc;
 }
 

@@ -57,7 +57,7 @@ bool es_has_index(const esdb *db, uint64_t segment) {
 /* Returns whether an open segment must stay open: the active one, the one closed just before it, the one in which an
  * import began, and those with an index that is only in memory so far. */
 static bool is_needed(esdb *db, const struct es_segment *s) {
-    return s->name >= db->sealed_until || (db->known && s->name == es_version_cache_base(db)->segment) ||
+    return s->name >= db->sealed_until || (db->version_cache && s->name == es_version_cache_base(db)->segment) ||
            (s->has_index && s->index.image.at && !es_has_index(db, s->name));
 }
 
@@ -251,7 +251,7 @@ void es_seal_rolled(esdb *db, uint64_t active) {
     }
     if (es_try_lock(db->lock, ES_LOCK_COMPACTION) != 0)
         return; /* another process is doing it */
-    if (seal_closed(db, active, false, NULL) == -ENOMEM && db->known) {
+    if (seal_closed(db, active, false, NULL) == -ENOMEM && db->version_cache) {
         es_version_cache_release(db);
         seal_closed(db, active, false, NULL);
     }

@@ -185,11 +185,11 @@ struct es_tombstones;
 int es_archives_outdate(esdb *db, struct esdb_error *err);
 
 /* Records, if it is news and the store can be appended to, that a place holds nothing that was erased before `end`. */
-void es_archive_note_examined(esdb_archive *a, const struct es_tombstones *life, uint64_t end);
+void es_archive_note_examined(esdb_archive *a, const struct es_tombstones *tombstones, uint64_t end);
 
 /* ESDB_EINCOMPLETE: a known place may hold erased events. Makes sure that this is still known after compaction has
  * forgotten the names of permanently deleted streams. */
-int es_archives_check_examined(esdb *db, const struct es_tombstones *life, struct esdb_error *err);
+int es_archives_check_examined(esdb *db, const struct es_tombstones *tombstones, struct esdb_error *err);
 
 /* ESDB_EINCOMPLETE: a known place is not in db->archives. */
 int es_archives_check_reached(esdb *db, struct esdb_error *err);

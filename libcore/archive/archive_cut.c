@@ -74,14 +74,14 @@ static int cut_range(esdb_archive *a, struct esdb_text stream, uint64_t from, ui
 /* Archives versions before `from` that were deleted but not truncated, because undeleting the stream would show
  * them. */
 static int cut_deleted(esdb_archive *a, struct esdb_text stream, uint64_t from, struct esdb_error *err) {
-    struct es_stream_tombstones life;
-    struct es_buffer erased = {0}; /* a copy: life.erased points into the log */
-    int rc = es_tombstones_of(a->db, stream, UINT64_MAX, &life, err);
-    if (rc < 0 || life.truncated_before >= from)
+    struct es_stream_tombstones tombstones;
+    struct es_buffer erased = {0}; /* a copy: tombstones.erased points into the log */
+    int rc = es_tombstones_of(a->db, stream, UINT64_MAX, &tombstones, err);
+    if (rc < 0 || tombstones.truncated_before >= from)
         return rc;
-    if (es_buffer_add(&erased, life.erased.at, life.erased.len) < 0)
+    if (es_buffer_add(&erased, tombstones.erased.at, tombstones.erased.len) < 0)
         return es_fail(err, -ENOMEM, "an archive");
-    rc = cut_range(a, stream, life.truncated_before, from, ES_WITH_HIDDEN,
+    rc = cut_range(a, stream, tombstones.truncated_before, from, ES_WITH_HIDDEN,
                    (struct esdb_text){(const char *)erased.at, erased.len}, err);
     es_buffer_release(&erased);
     return rc;

@@ -120,13 +120,13 @@ static int rewrite(struct erasing *x, const struct es_archive_entry *entry, stru
 static int decide(struct erasing *x, const struct es_archive_entry *entry, struct esdb_error *err) {
     esdb *db = x->a->db;
     struct esdb_text stream = {entry->stream, entry->stream_len};
-    struct es_stream_tombstones life;
-    int rc = es_tombstones_of(db, stream, UINT64_MAX, &life, err);
+    struct es_stream_tombstones tombstones;
+    int rc = es_tombstones_of(db, stream, UINT64_MAX, &tombstones, err);
     size_t count;
     const struct found *f = found(x, &count);
     for (size_t i = 0; rc == 0 && i < count; i++) {
         struct esdb_error why = {0};
-        if (life.closed || f[i].version >= life.truncated_before)
+        if (tombstones.closed || f[i].version >= tombstones.truncated_before)
             continue;
         rc = es_version_erase(db, stream, f[i].version, f[i].epoch_us, x->reason, &why);
         if (rc == ESDB_ENOTFOUND) /* permanently deleted meanwhile */
@@ -205,11 +205,11 @@ int esdb_archive_erase(esdb_archive *a, struct esdb_text event_id, struct esdb_t
 /* ---- recorded erasures and permanent deletions ---- */
 
 static bool is_closed(const struct es_tombstones *l, struct esdb_text stream) {
-    struct es_stream_tombstones life;
+    struct es_stream_tombstones tombstones;
     char name[FMT_CLOSED_LEN];
-    es_tombstones_find(l, stream, &life);
+    es_tombstones_find(l, stream, &tombstones);
     size_t len = fmt_tombstone_closed_name(stream, name);
-    return life.closed ||
+    return tombstones.closed ||
            es_tombstones_knows(l, (struct esdb_text){name + FMT_LEN(FMT_META_PREFIX), len - FMT_LEN(FMT_META_PREFIX)});
 }
 
@@ -225,14 +225,14 @@ static int forget_one(esdb_archive *a, const char *key, bool *gone, struct esdb_
 }
 
 /* Completes erasures that did not reach an archive: they were interrupted, or made on another node. */
-static int erase_recorded(esdb_archive *a, const struct es_tombstones *life, const struct es_archive_entry *entry,
+static int erase_recorded(esdb_archive *a, const struct es_tombstones *tombstones, const struct es_archive_entry *entry,
                           struct esdb_error *err) {
     const struct esdb_text stream = {entry->stream, entry->stream_len};
     uint64_t erased = 0;
     struct erasing x = {.a = a, .ids = &(struct wanted){.count = &erased}};
     size_t count;
     bool overlaps = false;
-    for (const struct es_version_range *r = es_tombstones_ranges(life, stream, &count); count-- > 0; r++)
+    for (const struct es_version_range *r = es_tombstones_ranges(tombstones, stream, &count); count-- > 0; r++)
         overlaps |= r->from <= entry->to && r->to >= entry->from;
     int rc = overlaps ? es_erased_events(a->db, stream, &x.recorded, err) : 0;
     if (rc == 0 && overlaps)
@@ -244,22 +244,22 @@ static int erase_recorded(esdb_archive *a, const struct es_tombstones *life, con
 }
 
 int esdb_archive_forget(esdb_archive *a, uint64_t *count, struct esdb_error *err) {
-    struct es_tombstones *life = NULL;
+    struct es_tombstones *tombstones = NULL;
     struct es_archive_entry *list = NULL;
     size_t n = 0;
     *count = 0;
     uint64_t end = 0;
     int first = 0, rc = esdb_end_position(a->db, &end, err);
     if (rc == 0)
-        rc = es_tombstones_open(a->db, UINT64_MAX, &life, err);
-    if (rc == 0 && es_tombstones_have_erasures(life))
+        rc = es_tombstones_open(a->db, UINT64_MAX, &tombstones, err);
+    if (rc == 0 && es_tombstones_have_erasures(tombstones))
         rc = es_archive_entries(a, NULL, NULL, &list, &n, err);
     for (size_t i = 0; rc == 0 && i < n; i++) { /* an unreadable archive does not prevent deleting the others */
         struct esdb_error why = {0};
         bool gone = false;
-        int one = is_closed(life, (struct esdb_text){list[i].stream, list[i].stream_len})
+        int one = is_closed(tombstones, (struct esdb_text){list[i].stream, list[i].stream_len})
                       ? forget_one(a, list[i].key, &gone, &why)
-                      : erase_recorded(a, life, &list[i], &why);
+                      : erase_recorded(a, tombstones, &list[i], &why);
         *count += gone && one == 0;
         if (one < 0 && first == 0) {
             first = one;
@@ -269,7 +269,7 @@ int esdb_archive_forget(esdb_archive *a, uint64_t *count, struct esdb_error *err
     }
     free(list);
     if (rc == 0 && first == 0)
-        es_archive_note_examined(a, life, end);
-    es_tombstones_close(life);
+        es_archive_note_examined(a, tombstones, end);
+    es_tombstones_close(tombstones);
     return rc < 0 ? rc : first;
 }

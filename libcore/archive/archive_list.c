@@ -86,10 +86,10 @@ static bool hides_others(const esdb_archive *a) {
 /* A command has to fetch a whole archive to show its manifest, so there a list trusts the keys of versions that the store
  * has removed. */
 static bool is_listed(esdb_archive *a, const struct es_archive_entry *e) {
-    struct es_stream_tombstones life;
+    struct es_stream_tombstones tombstones;
     if (a->command &&
-        es_tombstones_of(a->db, (struct esdb_text){e->stream, e->stream_len}, UINT64_MAX, &life, NULL) == 0 &&
-        e->to < life.truncated_before)
+        es_tombstones_of(a->db, (struct esdb_text){e->stream, e->stream_len}, UINT64_MAX, &tombstones, NULL) == 0 &&
+        e->to < tombstones.truncated_before)
         return true;
     return !es_archive_is_foreign(a, e->key);
 }

@@ -159,13 +159,14 @@ int esdb_archive_delete(esdb_archive *a, const char *key, struct esdb_error *err
     char name[FMT_STREAM_NAME_MAX];
     struct esdb_text stream = {name, 0};
     struct es_archive_deletion d;
-    struct es_stream_tombstones life;
+    struct es_stream_tombstones tombstones;
     esdb *db = a->db;
     int rc = check_owner(a, key, err);
     if (rc == 0)
         rc = es_archive_remove(a, key, err);
     if (rc < 0 || !fmt_archive_key_parse((struct esdb_text){key, strlen(key)}, name, &stream.len, &d.from, &d.to) ||
-        es_tombstones_of(db, stream, UINT64_MAX, &life, NULL) < 0 || life.closed || life.truncated_before <= d.from)
+        es_tombstones_of(db, stream, UINT64_MAX, &tombstones, NULL) < 0 || tombstones.closed ||
+        tombstones.truncated_before <= d.from)
         return rc;
     d.stream = es_origin_name(db->settings.user.store_id, stream);
     if (db->flags & ESDB_APPEND || esdb_open(a->db->path, ESDB_APPEND, &db, NULL) == 0) {

@@ -85,7 +85,7 @@ static int find_record(esdb *db, const char *where, uint64_t *out, struct esdb_e
 
 struct search {
     esdb *db;
-    const struct es_tombstones *life;
+    const struct es_tombstones *tombstones;
     const char *only; /* NULL: any place */
     bool loaded;
     uint64_t recorded; /* erasures before this position must reach the places, according to the records */
@@ -94,13 +94,13 @@ struct search {
 };
 
 static int load_erased(struct search *s) {
-    const struct es_tombstones *life = s->life;
+    const struct es_tombstones *tombstones = s->tombstones;
     int rc = find_record(s->db, NULL, &s->recorded, s->err);
     s->erased = s->recorded;
     s->loaded = true;
-    for (size_t i = 0; rc == 0 && i < life->slots; i++) {
-        const struct es_tombstones_entry *e = &life->slot[i];
-        const struct esdb_text stream = {(const char *)life->names.at + e->name_at, e->name_len};
+    for (size_t i = 0; rc == 0 && i < tombstones->slots; i++) {
+        const struct es_tombstones_entry *e = &tombstones->slot[i];
+        const struct esdb_text stream = {(const char *)tombstones->names.at + e->name_at, e->name_len};
         char meta[FMT_NAME_ROOM];
         struct es_event_trace deletion;
         if (!e->name_len || e->first_version != UINT64_MAX || fmt_is_system(stream))
@@ -128,9 +128,9 @@ static int check_examined(void *context, const char *where, uint64_t position) {
     return rc == 0 && examined < s->erased ? fail_unexamined(where, s->err) : rc;
 }
 
-int es_archives_check_examined(esdb *db, const struct es_tombstones *life, struct esdb_error *err) {
+int es_archives_check_examined(esdb *db, const struct es_tombstones *tombstones, struct esdb_error *err) {
     struct esdb_error why = {0};
-    struct search s = {.db = db, .life = life, .err = &why};
+    struct search s = {.db = db, .tombstones = tombstones, .err = &why};
     int rc = es_archive_places(db, check_examined, &s, &why);
     if (rc == ESDB_EINCOMPLETE && s.erased > s.recorded) {
         int failed = append_record(db, NULL, s.erased, err);
@@ -140,9 +140,9 @@ int es_archives_check_examined(esdb *db, const struct es_tombstones *life, struc
     return es_pass_on(err, rc, &why);
 }
 
-void es_archive_note_examined(esdb_archive *a, const struct es_tombstones *life, uint64_t end) {
+void es_archive_note_examined(esdb_archive *a, const struct es_tombstones *tombstones, uint64_t end) {
     char *place = a->own ? NULL : es_archive_spelt(a->where);
-    struct search s = {.db = a->db, .life = life, .only = place};
+    struct search s = {.db = a->db, .tombstones = tombstones, .only = place};
     if (place && es_archive_places(a->db, check_examined, &s, NULL) == ESDB_EINCOMPLETE)
         (void)append_record(a->db, place, end, NULL);
     free(place);

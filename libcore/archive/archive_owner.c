@@ -34,15 +34,15 @@ static bool diverges(esdb *db, const struct es_archive_manifest *m) {
 
 /* Returns whether the store surely never had the stream. */
 static bool never_had(esdb *db, struct esdb_text stream) {
-    struct es_stream_tombstones life;
+    struct es_stream_tombstones tombstones;
     char closed[FMT_CLOSED_LEN];
     int64_t version, closing;
     const struct esdb_text hashed = {closed, fmt_tombstone_closed_name(stream, closed)};
     if (es_stream_version_before(db, stream, UINT64_MAX, &version, NULL) < 0 ||
         es_stream_version_before(db, hashed, UINT64_MAX, &closing, NULL) < 0 ||
-        es_tombstones_of(db, stream, UINT64_MAX, &life, NULL) < 0)
+        es_tombstones_of(db, stream, UINT64_MAX, &tombstones, NULL) < 0)
         return false;
-    return version < 0 && closing < 0 && life.meta_version < 0;
+    return version < 0 && closing < 0 && tombstones.meta_version < 0;
 }
 
 /* ---- what a handle has learnt, so that lists need not open an archive again ---- */

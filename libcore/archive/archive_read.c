@@ -38,7 +38,7 @@ struct esdb_archive_cursor {
     struct es_select select;
     struct es_erasure_watch erasures; /* since opening */
     struct es_stream_tombstones
-        life;               /* of the stream whose archive is being read; used to skip events that were erased since */
+        tombstones;         /* of the stream whose archive is being read; used to skip events that were erased since */
     uint64_t first_version; /* of that stream: older events were already hidden at as_of */
     struct es_buffer origins; /* of the store */
     uint64_t origin;          /* name of that stream in them */
@@ -66,14 +66,14 @@ static int take(void *context, const struct esdb_event *e, struct esdb_text line
     const struct esdb_query *q = &c->q;
     if (e->position < q->from_position || e->position > q->to_position || e->position > q->as_of ||
         e->version < q->from_version || e->version > q->to_version || e->epoch_us < q->since_us ||
-        e->epoch_us > q->until_us || e->version < c->first_version || c->life.closed ||
-        es_tombstones_in_ranges(c->life.erased, e->version) ||
+        e->epoch_us > q->until_us || e->version < c->first_version || c->tombstones.closed ||
+        es_tombstones_in_ranges(c->tombstones.erased, e->version) ||
         es_origin_is_erased(&c->origins, c->origin, e->version, e->epoch_us))
         return 0;
     enum es_verdict verdict = es_filter_judge(&c->filter, e);
     if (verdict == ES_VERDICT_NO)
         return 0;
-    if ((q->flags & ESDB_AS_SHOWN) && e->version >= c->life.first_version && !fmt_is_system(e->stream_id)) {
+    if ((q->flags & ESDB_AS_SHOWN) && e->version >= c->tombstones.first_version && !fmt_is_system(e->stream_id)) {
         c->never_cut = true; /* the store still shows it, or never had it */
         return 0;
     }
@@ -84,9 +84,9 @@ static int take(void *context, const struct esdb_event *e, struct esdb_text line
 }
 
 /* Determines which versions of a stream are shown. */
-static int look_at_life(esdb_archive_cursor *c, esdb *db, struct esdb_text stream, struct esdb_error *err) {
+static int load_tombstones(esdb_archive_cursor *c, esdb *db, struct esdb_text stream, struct esdb_error *err) {
     struct es_stream_tombstones then;
-    int rc = es_tombstones_of(db, stream, UINT64_MAX, &c->life, err);
+    int rc = es_tombstones_of(db, stream, UINT64_MAX, &c->tombstones, err);
     c->first_version = 0;
     c->origin = es_origin_name(db->settings.user.store_id, stream);
     if (rc < 0 || !(c->q.flags & ESDB_AS_SHOWN))
@@ -121,7 +121,7 @@ static int gather(esdb_archive_cursor *c, esdb_archive *a, struct esdb_error *er
         enum es_archive_owner owner;
         if (list[i].to < c->q.from_version || list[i].from > c->q.to_version)
             continue;
-        rc = look_at_life(c, a->db, (struct esdb_text){list[i].stream, list[i].stream_len}, err);
+        rc = load_tombstones(c, a->db, (struct esdb_text){list[i].stream, list[i].stream_len}, err);
         if (rc < 0)
             break;
         c->never_cut = false;

@@ -48,7 +48,7 @@ struct restoring {
     bool own;            /* the archive is of this store: */
     int64_t source_meta; /* then es_stream_tombstones.meta_version of its stream when erased events were marked */
     int64_t last;        /* newest version of the stream in the store; -1: it never existed */
-    struct es_stream_tombstones life;
+    struct es_stream_tombstones tombstones;
     struct es_buffer erased; /* ranges, including those of the store */
     struct es_buffer line, room;
     esdb_batch *batch;
@@ -112,19 +112,19 @@ static int mark_erased_copies(struct restoring *r, esdb *by, struct esdb_error *
 
 /* Marks the events that `by` has erased. */
 static int mark_erased(struct restoring *r, esdb *by, struct esdb_error *err) {
-    struct es_stream_tombstones life;
+    struct es_stream_tombstones tombstones;
     struct place *p = (struct place *)(void *)r->places.at;
     struct esdb_text source = {r->m.stream, r->m.stream_len};
     bool own = es_archive_is_of(by, &r->m);
     int rc = mark_erased_copies(r, by, err);
     if (rc == 0)
-        rc = es_tombstones_of(by, source, UINT64_MAX, &life, err);
-    if (rc == 0 && own && life.closed)
+        rc = es_tombstones_of(by, source, UINT64_MAX, &tombstones, err);
+    if (rc == 0 && own && tombstones.closed)
         return es_fail_stream(err, ESDB_ECONFLICT, source, "was permanently deleted; its events cannot be restored");
     struct es_buffer events = {0};
-    bool any = rc == 0 && life.erased.len > 0;
+    bool any = rc == 0 && tombstones.erased.len > 0;
     for (size_t i = 0; any && i < place_count(r); i++)
-        p[i].marked = es_tombstones_in_ranges(life.erased, p[i].version);
+        p[i].marked = es_tombstones_in_ranges(tombstones.erased, p[i].version);
     if (any)
         rc = es_erased_events(by, source, &events, err);
     for (size_t i = 0; rc == 0 && any && i < place_count(r); i++)
@@ -132,7 +132,7 @@ static int mark_erased(struct restoring *r, esdb *by, struct esdb_error *err) {
     es_buffer_release(&events);
     if (rc == 0 && own && by == r->db) {
         r->own = true;
-        r->source_meta = life.meta_version;
+        r->source_meta = tombstones.meta_version;
     }
     return rc;
 }
@@ -164,8 +164,8 @@ static int look(struct restoring *r, struct esdb_error *err) {
     r->erased.len = 0;
     if (rc != 0 && rc != ESDB_ENOTFOUND)
         return rc;
-    rc = es_tombstones_in_view(&active, r->stream, vis.end_position, &r->life, err);
-    return rc == 0 && es_buffer_add(&r->erased, r->life.erased.at, r->life.erased.len) < 0
+    rc = es_tombstones_in_view(&active, r->stream, vis.end_position, &r->tombstones, err);
+    return rc == 0 && es_buffer_add(&r->erased, r->tombstones.erased.at, r->tombstones.erased.len) < 0
                ? es_fail(err, -ENOMEM, "%s", r->db->path)
                : rc;
 }
@@ -210,13 +210,15 @@ static int is_restored(struct restoring *r, size_t i, bool *out, struct esdb_err
 
 /* Erases events that were restored before they were erased. *changed: there were some. */
 static int erase_restored(struct restoring *r, bool *changed, struct esdb_error *err) {
-    const struct esdb_text erased = {(const char *)r->erased.at,
-                                     r->erased.len}; /* r->life.erased points into the log, which may be remapped */
+    const struct esdb_text erased = {
+        (const char *)r->erased.at,
+        r->erased.len}; /* r->tombstones.erased points into the log, which may be remapped */
     int rc = 0;
     for (size_t i = 0; rc == 0 && i < place_count(r) && (int64_t)place_at(r, i)->version <= r->last; i++) {
         uint64_t version = place_at(r, i)->version;
         bool there = false;
-        if (place_at(r, i)->erased && version >= r->life.first_version && !es_tombstones_in_ranges(erased, version))
+        if (place_at(r, i)->erased && version >= r->tombstones.first_version &&
+            !es_tombstones_in_ranges(erased, version))
             rc = is_restored(r, i, &there, err);
         if (rc == 0 && there)
             rc = es_version_erase(r->db, r->stream, version, 0, (struct esdb_text){"restored", 8}, err);
@@ -306,7 +308,7 @@ static bool gap_was_erased(struct restoring *r) {
 /* Checks that the archive fits the stream. *next: the first event to append. */
 static int check_order(struct restoring *r, size_t *next, struct esdb_error *err) {
     *next = 0;
-    if (r->life.closed)
+    if (r->tombstones.closed)
         return es_fail_stream(err, ESDB_ECONFLICT, r->stream, "was permanently deleted; its name cannot be reused");
     if (r->last < 0)
         return 0;
@@ -325,45 +327,45 @@ static int add_range(struct restoring *r, uint64_t from, uint64_t to) {
 }
 
 /* Adds the event of "$meta:STREAM" that applies from this frame on. */
-static int add_life(struct restoring *r, uint64_t epoch_us, struct esdb_error *err) {
+static int add_tombstones(struct restoring *r, uint64_t epoch_us, struct esdb_error *err) {
     char name[FMT_STREAM_NAME_MAX];
-    struct fmt_tombstone life = {.kind = r->erased.len ? FMT_TOMBSTONE_ERASED : FMT_TOMBSTONE_TRUNCATED,
-                                 .deleted_before = r->life.deleted_before,
-                                 .truncated_before = r->life.truncated_before,
-                                 .erased = {(const char *)r->erased.at, r->erased.len},
-                                 .archived_from = r->life.archived_from};
-    const char *type = fmt_tombstone_type(life.kind);
+    struct fmt_tombstone tombstones = {.kind = r->erased.len ? FMT_TOMBSTONE_ERASED : FMT_TOMBSTONE_TRUNCATED,
+                                       .deleted_before = r->tombstones.deleted_before,
+                                       .truncated_before = r->tombstones.truncated_before,
+                                       .erased = {(const char *)r->erased.at, r->erased.len},
+                                       .archived_from = r->tombstones.archived_from};
+    const char *type = fmt_tombstone_type(tombstones.kind);
     struct esdb_text meta = {name, FMT_LEN(FMT_META_PREFIX) + r->stream.len};
     struct es_buffer data = {0};
     memcpy(name, FMT_META_PREFIX, FMT_LEN(FMT_META_PREFIX));
     memcpy(name + FMT_LEN(FMT_META_PREFIX), r->stream.at, r->stream.len);
     if (es_buffer_reserve(&data, FMT_TOMBSTONE_ROOM + r->erased.len) < 0)
         return es_fail(err, -ENOMEM, "%s", r->db->path);
-    data.len = fmt_tombstone_encode(&life, (char *)data.at);
+    data.len = fmt_tombstone_encode(&tombstones, (char *)data.at);
     struct esdb_new_event e = {.stream_id = meta,
                                .event_type = {type, strlen(type)},
                                .data = {(const char *)data.at, data.len},
                                .system = true,
                                .epoch_us = epoch_us};
-    int rc = esdb_batch_expect(r->batch, meta, r->life.meta_version, err);
+    int rc = esdb_batch_expect(r->batch, meta, r->tombstones.meta_version, err);
     if (rc == 0)
         rc = esdb_batch_add(r->batch, &e, err);
-    r->life.meta_version++;
+    r->tombstones.meta_version++;
     es_buffer_release(&data);
     return rc;
 }
 
 /* Makes the append fail with a conflict if events were erased since they were checked. */
-static int expect_source(struct restoring *r, bool has_life, struct esdb_error *err) {
+static int expect_source(struct restoring *r, bool has_tombstones, struct esdb_error *err) {
     char name[FMT_STREAM_NAME_MAX];
     struct esdb_text source = {r->m.stream, r->m.stream_len};
     bool same = fmt_text_equal(source, r->stream);
-    if (!r->own || (same && has_life)) /* add_life already does this */
+    if (!r->own || (same && has_tombstones)) /* add_tombstones already does this */
         return 0;
     memcpy(name, FMT_META_PREFIX, FMT_LEN(FMT_META_PREFIX));
     memcpy(name + FMT_LEN(FMT_META_PREFIX), source.at, source.len);
     return esdb_batch_expect(r->batch, (struct esdb_text){name, FMT_LEN(FMT_META_PREFIX) + source.len},
-                             same ? r->life.meta_version : r->source_meta, err);
+                             same ? r->tombstones.meta_version : r->source_meta, err);
 }
 
 static int add_event(struct restoring *r, const struct esdb_event *e, struct esdb_error *err) {
@@ -459,11 +461,11 @@ static int fill(struct restoring *r, size_t *next, struct esdb_error *err) {
     if (rc == 0)
         rc = read_event(r, *next, &first, err);
     if (begins)
-        r->life.truncated_before = version;
+        r->tombstones.truncated_before = version;
     if (rc == 0)
         rc = expect_source(r, begins || r->erased.len > erased, err);
     if (rc == 0 && (begins || r->erased.len > erased)) /* before the events that it applies to: FORMAT.md, I8 */
-        rc = add_life(r, r->new_times ? 0 : first.epoch_us, err);
+        rc = add_tombstones(r, r->new_times ? 0 : first.epoch_us, err);
     if (rc == 0)
         rc = add_events(r, *next, end, version, err);
     if (rc == 0)

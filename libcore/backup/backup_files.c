@@ -192,9 +192,9 @@ int es_check_segment(const struct fmt_segment *header, struct fmt_walk *w, uint6
 }
 
 /* Checks the frame table of a compressed file, because valid frames do not prove it. */
-static int check_packed(const struct es_segment_file *f, const char *path, struct esdb_error *err) {
-    const char *wrong = f->memory ? fmt_compressed_table_check(&f->packed.header, f->map, f->map_len) : NULL;
-    return wrong ? damaged(path, f->packed.header.table_offset, wrong, false, err) : 0;
+static int check_compressed(const struct es_segment_file *f, const char *path, struct esdb_error *err) {
+    const char *wrong = f->memory ? fmt_compressed_table_check(&f->compressed.header, f->map, f->map_len) : NULL;
+    return wrong ? damaged(path, f->compressed.header.table_offset, wrong, false, err) : 0;
 }
 
 int es_check_segment_file(int log, const char *path, const unsigned char store_id[16], uint64_t name,
@@ -217,7 +217,7 @@ int es_check_segment_file(int log, const char *path, const unsigned char store_i
     if (rc < 0)
         return es_fail(err, rc, "%s", where);
     es_segment_file_walk(&f, &w);
-    rc = check_packed(&f, where, err);
+    rc = check_compressed(&f, where, err);
     if (rc == 0)
         rc = es_check_segment(&f.header, &w, name, store_id, where, start, end, err);
     if (rc == 0)

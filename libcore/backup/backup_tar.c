@@ -64,8 +64,8 @@ static int put_segment(struct stream *s, uint64_t name) {
     w.size = (size_t)size;
     rc = es_check_segment(&seg->header, &w, name, s->db->settings.user.store_id, where, &s->start, &s->end, s->err);
     if (seg->is_compressed) { /* write it as it is, compressed */
-        file = seg->packed.map;
-        size = seg->packed.map_len;
+        file = seg->compressed.map;
+        size = seg->compressed.map_len;
     }
     if (rc == 0)
         rc = put_file(s, path, 0440, file, size);

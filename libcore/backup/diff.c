@@ -14,7 +14,7 @@
 struct diff {
     esdb *db[2];
     struct es_horizon visible[2];
-    struct es_tombstones *life[2]; /* owned */
+    struct es_tombstones *tombstones[2]; /* owned */
     void (*progress)(void *context, uint64_t done, uint64_t total);
     void *context;
     struct esdb_diff_result r;
@@ -134,7 +134,8 @@ static void note(struct diff *d, uint64_t position, const char *what) {
 /* Returns whether both sides hide the event, so that it does not matter if one has removed it. */
 static bool is_hidden(const struct diff *d, const struct fmt_event *e) {
     struct esdb_text stream = {e->stream_id.at, e->stream_id.len};
-    return es_tombstones_hides(d->life[0], stream, e->version) && es_tombstones_hides(d->life[1], stream, e->version);
+    return es_tombstones_hides(d->tombstones[0], stream, e->version) &&
+           es_tombstones_hides(d->tombstones[1], stream, e->version);
 }
 
 static int compare_all_events(struct diff *d) {
@@ -184,12 +185,12 @@ int esdb_diff(esdb *a, esdb *b, void (*progress)(void *context, uint64_t done, u
     if (rc == 0)
         rc = compare_segments(&d);
     for (int i = 0; rc == 0 && i < 2; i++)
-        rc = es_tombstones_open(d.db[i], UINT64_MAX, &d.life[i], err);
+        rc = es_tombstones_open(d.db[i], UINT64_MAX, &d.tombstones[i], err);
     d.r.equal = d.position; /* positions of removed events count as equal if both sides have removed them */
     if (rc == 0)
         rc = compare_all_events(&d);
-    es_tombstones_close(d.life[0]);
-    es_tombstones_close(d.life[1]);
+    es_tombstones_close(d.tombstones[0]);
+    es_tombstones_close(d.tombstones[1]);
     if (rc < 0)
         return rc;
     d.r.same = d.r.what == NULL;

@@ -71,8 +71,8 @@ struct pass {
 
 struct salvage {
     esdb *from;
-    struct es_tombstones *life; /* owned; NULL: unknown */
-    struct es_horizon visible;  /* where to stop; segment UNKNOWN: at the end of the files */
+    struct es_tombstones *tombstones; /* owned; NULL: unknown */
+    struct es_horizon visible;        /* where to stop; segment UNKNOWN: at the end of the files */
     struct pass pass;
     struct es_salvage_writer *writer; /* NULL in the first pass */
     struct es_buffer losses;          /* struct loss */
@@ -112,14 +112,14 @@ static int add_need(struct salvage *s, const struct stream *stream, uint64_t bef
     struct versions need = {(uint32_t)(stream - ITEMS(s->streams, struct stream)), stream->next, before, stream->gap,
                             s->pass.gaps};
     struct esdb_text name = name_of(s, need.stream);
-    struct es_stream_tombstones life = {0};
+    struct es_stream_tombstones tombstones = {0};
     if (need.from >= before || need.gap == need.end_gap || (fmt_is_system(name) && need.from == 0))
         return 0;
-    if (s->life)
-        es_tombstones_find(s->life, name, &life);
-    if (life.truncated_before > need.from)
-        need.from = life.truncated_before;
-    return life.closed || need.from >= before ? 0 : es_buffer_add(&s->needs, &need, sizeof need);
+    if (s->tombstones)
+        es_tombstones_find(s->tombstones, name, &tombstones);
+    if (tombstones.truncated_before > need.from)
+        need.from = tombstones.truncated_before;
+    return tombstones.closed || need.from >= before ? 0 : es_buffer_add(&s->needs, &need, sizeof need);
 }
 
 /* Notes that a user's stream had this version. If its event is lost, the version must not be handed out again. */
@@ -498,8 +498,8 @@ static int run(struct salvage *s, uint64_t known_end, struct es_salvage_writer *
     int rc = es_segment_list(s->from, &names, &count, s->err);
     if (rc < 0)
         return rc;
-    if (es_tombstones_open(s->from, UINT64_MAX, &s->life, NULL) < 0)
-        s->life = NULL;
+    if (es_tombstones_open(s->from, UINT64_MAX, &s->tombstones, NULL) < 0)
+        s->tombstones = NULL;
     rc = scan_log(s, names, count, known_end);
     s->knows_streams = true;
     if (rc == 0 && s->has_damaged_bookkeeping) {
@@ -529,7 +529,7 @@ int es_salvage(esdb *from, uint64_t known_end, int log, const struct esdb_verify
     for (size_t i = 0; i < sizeof buffers / sizeof *buffers; i++)
         es_buffer_release(buffers[i]);
     es_hash_index_release(&s.by_name);
-    es_tombstones_close(s.life);
+    es_tombstones_close(s.tombstones);
     if (rc == -ESTALE)
         return es_fail(err, ESDB_EUNAVAILABLE, "%s: changed while it was being salvaged; try again", from->path);
     return rc < 0 ? es_fail(err, rc, "salvaging %s", from->path) : 0;

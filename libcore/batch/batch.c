@@ -49,7 +49,7 @@ void esdb_batch_clear(esdb_batch *b) {
     b->frame.len = FMT_FRAME_HEADER_SIZE;
     b->clock_ms = es_clock_us() / 1000;
     b->events.len = b->streams.len = b->names.len = b->receipt.len = b->seen.len = 0;
-    b->tells_life = b->is_whole = b->keeps = false;
+    b->has_tombstones = b->is_whole = b->keeps = false;
     b->none_below = b->schemas = 0;
     es_hash_index_clear(&b->by_name);
 }
@@ -207,7 +207,7 @@ int es_batch_find_stream(esdb_batch *b, struct esdb_text name, uint32_t *out) {
         es_buffer_add(&b->streams, &fresh, sizeof fresh) < 0)
         return -ENOMEM;
     es_buffer_add(&b->names, name.at, name.len);
-    b->tells_life |= fmt_is_meta(name);
+    b->has_tombstones |= fmt_is_meta(name);
     if (fmt_text_is(name, FMT_SCHEMAS_STREAM))
         b->schemas = es_batch_streams(b);
     *out = es_batch_streams(b) - 1;
@@ -321,7 +321,7 @@ void es_batch_remove(esdb_batch *b, const bool *removed) {
 
 bool es_batch_is_plain(const esdb_batch *b) {
     const struct es_batch_stream *s = es_batch_stream_at(b, 0);
-    return es_batch_streams(b) == 1 && s->events > 0 && !s->expects && !s->begins && !b->tells_life && !b->keeps &&
+    return es_batch_streams(b) == 1 && s->events > 0 && !s->expects && !s->begins && !b->has_tombstones && !b->keeps &&
            b->seen.len == 0;
 }
 

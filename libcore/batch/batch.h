@@ -9,8 +9,6 @@
 
 struct es_cached_stream;
 
-/* Appenders must know of schemas: schema/schema.h. */
-
 /* A stream of a batch. Its events are numbered, and its expected version is checked, when the batch is appended. */
 struct es_batch_stream {
     size_t name_at; /* in esdb_batch.names */
@@ -21,11 +19,11 @@ struct es_batch_stream {
     bool expects;
     bool begins; /* the first event of the batch must get the version `begin`; a new stream begins there */
     uint64_t begin;
-    int64_t current;                /* version before this batch, -1: none; valid while appending */
-    bool exists;                    /* that version exists and was not deleted; valid while appending */
-    uint64_t next;                  /* version of the next event */
-    uint32_t last;                  /* newest event in the active segment: ordinal + 1; 0: none; ES_LAST_UNKNOWN */
-    struct es_cached_stream *known; /* entry in the handle's version cache, NULL: none; valid while appending */
+    int64_t current;                 /* version before this batch, -1: none; valid while appending */
+    bool exists;                     /* that version exists and was not deleted; valid while appending */
+    uint64_t next;                   /* version of the next event */
+    uint32_t last;                   /* newest event in the active segment: ordinal + 1; 0: none; ES_LAST_UNKNOWN */
+    struct es_cached_stream *cached; /* entry in the handle's version cache, NULL: none; valid while appending */
 };
 #define ES_LAST_UNKNOWN UINT32_MAX
 
@@ -46,7 +44,7 @@ struct esdb_batch {
     size_t chance_left;
     bool drew;           /* random bytes were requested before */
     uint64_t clock_ms;   /* for event ids: not older than the random bytes */
-    bool tells_life;     /* refers to a "$meta:" stream */
+    bool has_tombstones; /* refers to a "$meta:" stream */
     bool is_whole;       /* has an event of a stream with FMT_PART_OF_FRAME */
     uint32_t schemas;    /* number of the stream "$schemas" + 1; 0: not in the batch */
     bool keeps;          /* contains a given id or time, or ids that may be in the log already */

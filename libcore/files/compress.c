@@ -52,7 +52,7 @@ void es_block_encoder_release(struct es_block_encoder *e) {
     *e = (struct es_block_encoder){.codec = e->codec};
 }
 
-static int begin(struct es_packer *p, const unsigned char *bytes, size_t len) {
+static int begin(struct es_compressor *p, const unsigned char *bytes, size_t len) {
     bool newer;
     if (fmt_segment_decode(bytes, len, &p->header, &newer) || fmt_is_compressed(&p->header))
         return -EINVAL;
@@ -65,7 +65,7 @@ static int begin(struct es_packer *p, const unsigned char *bytes, size_t len) {
     return 0;
 }
 
-static int flush(struct es_packer *p) {
+static int flush(struct es_compressor *p) {
     int rc = es_pwrite(p->fd, p->pending.at, p->pending.len, p->written - p->pending.len);
     if (rc == 0) {
         es_write_ahead(p->fd, p->written - p->pending.len, p->pending.len);
@@ -75,7 +75,7 @@ static int flush(struct es_packer *p) {
 }
 
 /* Compresses the collected content into the next block. */
-static int end_block(struct es_packer *p) {
+static int end_block(struct es_compressor *p) {
     uint32_t i = (uint32_t)(p->table.len / FMT_COMPRESSED_ENTRY_SIZE);
     size_t before = i == 0 ? p->header.header_len : 0, at = p->pending.len;
     unsigned char entry[FMT_COMPRESSED_ENTRY_SIZE];
@@ -94,7 +94,7 @@ static int end_block(struct es_packer *p) {
     return rc == 0 && p->pending.len >= WRITE_SIZE ? flush(p) : rc;
 }
 
-int es_packer_put(struct es_packer *p, const unsigned char *bytes, size_t len) {
+int es_compressor_put(struct es_compressor *p, const unsigned char *bytes, size_t len) {
     int rc = p->written > 0 ? 0 : begin(p, bytes, len);
     while (rc == 0 && len > 0) {
         size_t room = FMT_COMPRESSED_BLOCK - p->block.len, step = len < room ? len : room;
@@ -107,7 +107,7 @@ int es_packer_put(struct es_packer *p, const unsigned char *bytes, size_t len) {
     return rc;
 }
 
-int es_packer_end(struct es_packer *p) {
+int es_compressor_end(struct es_compressor *p) {
     unsigned char header[FMT_SEGMENT_HEADER_SIZE], checksum[8];
     int rc = p->block.len > 0 ? end_block(p) : 0;
     if (rc < 0)
@@ -126,7 +126,7 @@ int es_packer_end(struct es_packer *p) {
     return rc == 0 ? es_pwrite(p->fd, header, sizeof header, 0) : rc;
 }
 
-void es_packer_release(struct es_packer *p) {
+void es_compressor_release(struct es_compressor *p) {
     es_block_encoder_release(&p->encoder);
     es_buffer_release(&p->block);
     es_buffer_release(&p->table);

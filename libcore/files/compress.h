@@ -38,7 +38,7 @@ void es_block_encoder_release(struct es_block_encoder *e);
 /* ---- files ---- */
 
 /* Initialise as {.fd = ..., .encoder.codec = ...}; fd: an empty file that is open for writing, owned by the caller. */
-struct es_packer {
+struct es_compressor {
     int fd;
     struct es_block_encoder encoder;
     struct es_buffer block;   /* content collected for the next block */
@@ -50,11 +50,11 @@ struct es_packer {
 
 /* Adds the next bytes of the content; the first call must pass the whole segment header. Returns 0, -errno or
  * -ENOMEM. */
-int es_packer_put(struct es_packer *p, const unsigned char *bytes, size_t len);
+int es_compressor_put(struct es_compressor *p, const unsigned char *bytes, size_t len);
 
 /* Writes the last block, the table and finally the header, which makes the file a valid segment. */
-int es_packer_end(struct es_packer *p);
+int es_compressor_end(struct es_compressor *p);
 
-void es_packer_release(struct es_packer *p);
+void es_compressor_release(struct es_compressor *p);
 
 #endif

@@ -313,14 +313,14 @@ int es_segment_file_open(int fd, uint64_t size, struct es_segment_file *out, con
     *out = f;
     if (!fmt_is_compressed(&header))
         return 0;
-    out->packed = (struct es_compressed){.header = header, .map = f.map, .map_len = f.map_len};
+    out->compressed = (struct es_compressed){.header = header, .map = f.map, .map_len = f.map_len};
     out->memory = es_block_memory_new();
-    rc = out->memory ? es_decompressed_open(&out->unpacked, &out->packed, out->memory, true) : -ENOMEM;
+    rc = out->memory ? es_decompressed_open(&out->decompressed, &out->compressed, out->memory, true) : -ENOMEM;
     if (rc < 0) {
         es_segment_file_close(out);
         return rc;
     }
-    out->base = out->unpacked.at;
+    out->base = out->decompressed.at;
     out->size = (size_t)header.content_size;
     return 0;
 }
@@ -329,7 +329,7 @@ void es_segment_file_walk(struct es_segment_file *f, struct fmt_walk *w) {
     fmt_walk_init(w, &f->header, f->base, f->size);
     if (f->memory) {
         w->need = es_decompressed_need;
-        w->context = &f->unpacked;
+        w->context = &f->decompressed;
     }
 }
 
@@ -339,7 +339,7 @@ void es_segment_file_passed(struct es_segment_file *f, size_t *forgotten, size_t
 }
 
 void es_segment_file_close(struct es_segment_file *f) {
-    es_decompressed_close(&f->unpacked);
+    es_decompressed_close(&f->decompressed);
     es_block_memory_free(f->memory);
     es_munmap(f->map, f->map_len);
     *f = (struct es_segment_file){0};

@@ -61,8 +61,8 @@ struct es_segment_file {
     size_t size;               /* of the content */
     unsigned char *map;        /* the mapped file */
     size_t map_len;
-    struct es_compressed packed;
-    struct es_decompressed unpacked;
+    struct es_compressed compressed;
+    struct es_decompressed decompressed;
     struct es_block_memory *memory;
 };
 

@@ -2,6 +2,7 @@
 #ifndef ES_FILES_HANDLE_H
 #define ES_FILES_HANDLE_H
 
+#include <assert.h>
 #include <sys/types.h>
 
 #include "format/head.h"
@@ -91,9 +92,10 @@ struct esdb {
     char *path; /* as given */
     unsigned flags;
     int lock_timeout_ms;
-    int dir, log, tables; /* directories; tables may be -1 for readers */
-    int lock;             /* -1: this handle cannot write */
-    dev_t device;         /* of the directory */
+    int dir, log, tables;          /* directories; tables may be -1 for readers */
+    int lock;                      /* -1: this handle cannot write */
+    bool holds_append, holds_sync; /* locks of this handle, kept by log/lock.c; for assertions */
+    dev_t device;                  /* of the directory */
     ino_t inode;
     bool copies_up; /* read-only handle: the first writer may copy the files that are mapped here (es_copies_up) */
     struct es_lock_path place; /* of the lock file: moved.h */
@@ -104,7 +106,7 @@ struct esdb {
     struct es_settings settings;
     ino_t settings_inode;      /* of the store.yaml that settings were read from, or of an older one */
     unsigned char boot_id[16]; /* of the running kernel, as this process or another living one sees it */
-    bool vouches;              /* the lock byte of that boot id is held */
+    bool holds_boot;           /* the lock byte of that boot id is held */
 
     struct fmt_head *head; /* NULL: absent or of a wrong size */
     int head_fd;
@@ -119,12 +121,12 @@ struct esdb {
     struct es_block_cache *block_cache;             /* of the segments' indexes; NULL: not needed yet */
     struct es_block_memory *block_memory;           /* of compressed segments; NULL: not needed yet */
     struct es_directory *directory;
-    uint64_t directory_until;       /* the directory covers the segments before this one */
-    uint64_t log_begins;            /* name of the first segment when the directory was built; 0: there was none */
-    struct es_version_cache *known; /* versions known from this handle's own appends: version_cache.h */
-    struct es_requests *requests;   /* flat_combining.h; NULL: not joined */
-    unsigned meetings;              /* how often this handle waited for the append lock, or others for this handle */
-    unsigned join_tries;            /* attempts to obtain requests */
+    uint64_t directory_until; /* the directory covers the segments before this one */
+    uint64_t log_begins;      /* name of the first segment when the directory was built; 0: there was none */
+    struct es_version_cache *version_cache; /* of this handle's own appends: version_cache.h */
+    struct es_requests *requests;           /* flat_combining.h; NULL: not joined */
+    unsigned contentions;     /* how often this handle waited for the append lock, or others for this handle */
+    unsigned join_tries;      /* attempts to obtain requests */
     uint64_t tail_generation; /* of the head page with which this handle last checked for segments after the tail */
     uint64_t checked_index;   /* newest frame whose bytes this handle wrote or checked */
     uint64_t confirmed_index; /* newest frame that this reader has made durable without a valid head page */

@@ -189,9 +189,9 @@ static int open_for_reading(const esdb *db, struct es_segment *s, struct esdb_er
         es_close(&s->fd);
     if (rc == 0 && fmt_is_compressed(&s->header)) {
         s->is_compressed = true;
-        s->packed.header = s->header;
+        s->compressed.header = s->header;
         s->header = fmt_compressed_plain(&s->header);
-        s->size = s->packed.header.content_size;
+        s->size = s->compressed.header.content_size;
     }
     return rc;
 }
@@ -281,17 +281,17 @@ struct es_block_memory *es_block_memory_of(esdb *db) {
 
 /* Maps the file of a compressed segment. */
 static int map_file(struct es_segment *s) {
-    struct fmt_segment header = s->packed.header;
-    return s->packed.map ? 0 : es_compressed_open(s->fd, s->file_size, &header, &s->packed);
+    struct fmt_segment header = s->compressed.header;
+    return s->compressed.map ? 0 : es_compressed_open(s->fd, s->file_size, &header, &s->compressed);
 }
 
-static int map_packed(esdb *db, struct es_segment *s) {
+static int map_compressed(esdb *db, struct es_segment *s) {
     struct es_block_memory *memory = es_block_memory_of(db);
     int rc = memory ? map_file(s) : -ENOMEM;
     if (rc == 0)
-        rc = es_decompressed_open(&s->unpacked, &s->packed, memory, false);
+        rc = es_decompressed_open(&s->decompressed, &s->compressed, memory, false);
     if (rc == 0)
-        s->map = s->unpacked.at;
+        s->map = s->decompressed.at;
     return rc;
 }
 
@@ -299,7 +299,7 @@ int es_segment_map(esdb *db, struct es_segment *s, struct esdb_error *err) {
     void *map = NULL;
     if (s->map)
         return 0;
-    int rc = s->is_compressed ? map_packed(db, s) : es_mmap(s->fd, s->map_len, false, &map);
+    int rc = s->is_compressed ? map_compressed(db, s) : es_mmap(s->fd, s->map_len, false, &map);
     if (rc == 0 && s->is_compressed)
         return 0;
     if (rc < 0)
@@ -327,7 +327,7 @@ void es_segment_walk(struct es_segment *s, struct fmt_walk *w) {
     fmt_walk_init(w, &s->header, s->map, (size_t)s->size);
     if (s->is_compressed) {
         w->need = es_decompressed_need;
-        w->context = &s->unpacked;
+        w->context = &s->decompressed;
     }
 }
 
@@ -367,7 +367,7 @@ ssize_t es_segment_read(esdb *db, struct es_segment *s, void *buf, size_t len, u
         len = (size_t)(s->size - offset);
     int rc = memory ? map_file(s) : -ENOMEM;
     if (rc == 0)
-        rc = es_compressed_read(&s->packed, memory, offset, len, buf);
+        rc = es_compressed_read(&s->compressed, memory, offset, len, buf);
     if (rc == 1 && (rc = es_segment_map(db, s, NULL)) == 0) {
         es_segment_need(s, offset, len);
         memcpy(buf, s->map + offset, len);
@@ -444,8 +444,8 @@ static void close_first(esdb *db, struct es_segment **list) {
         es_table_close(&s->index);
     es_segment_forget_spoiled(s);
     if (s->is_compressed) {
-        es_decompressed_close(&s->unpacked);
-        es_compressed_close(&s->packed);
+        es_decompressed_close(&s->decompressed);
+        es_compressed_close(&s->compressed);
     } else
         es_munmap(s->map, s->map_len);
     es_close(&s->fd);

@@ -25,10 +25,10 @@ struct es_segment {
     uint64_t covered_position; /* events before this position are known to be within size */
     struct fmt_segment
         header; /* of the content if the segment is compressed: then all offsets, and size, refer to the content */
-    bool is_compressed; /* compressed: packed.header is set; the other fields once it is mapped */
+    bool is_compressed; /* then compressed.header is set; the other fields once it is mapped */
     uint64_t file_size; /* size of the file itself */
-    struct es_compressed packed;
-    struct es_decompressed unpacked;
+    struct es_compressed compressed;
+    struct es_decompressed decompressed;
     bool has_index;            /* index is open */
     bool partial;              /* the index was made while the segment could still grow */
     uint64_t index_end;        /* position up to which it was requested: entries beyond it are meaningless */
@@ -63,7 +63,7 @@ int es_segment_get_current(esdb *db, uint64_t name, struct es_segment **out, str
  * MiB, were requested. Does nothing for plain segments. */
 static inline void es_segment_need(struct es_segment *s, uint64_t from, uint64_t len) {
     if (s->is_compressed)
-        es_decompressed_need(&s->unpacked, (size_t)from, (size_t)(from + len));
+        es_decompressed_need(&s->decompressed, (size_t)from, (size_t)(from + len));
 }
 
 /* Initialises a walk over a whole mapped segment. */

@@ -49,14 +49,14 @@ static int bad_snapshot(struct esdb_text stream, uint64_t version, const char *w
 static int begin_with_snapshot(esdb_fold *f, esdb *db, struct esdb_text stream, const struct esdb_query *q,
                                struct esdb_error *err) {
     struct esdb_snapshot_query wanted = {.max_version = q->to_version, .as_of = q->as_of};
-    struct es_stream_tombstones life;
+    struct es_stream_tombstones tombstones;
     struct esdb_snapshot s;
     struct es_tagged_why why;
-    int rc = es_tombstones_of(db, stream, q->as_of < UINT64_MAX ? q->as_of + 1 : UINT64_MAX, &life, err);
+    int rc = es_tombstones_of(db, stream, q->as_of < UINT64_MAX ? q->as_of + 1 : UINT64_MAX, &tombstones, err);
     if (rc < 0)
         return rc;
-    if (life.truncated_before > 0) /* an older one would leave a gap */
-        wanted.min_version = life.truncated_before - 1;
+    if (tombstones.truncated_before > 0) /* an older one would leave a gap */
+        wanted.min_version = tombstones.truncated_before - 1;
     rc = es_snapshot_find(db, stream, &wanted, fits, f, &s, err);
     if (rc < 0)
         return rc;
@@ -108,10 +108,11 @@ static int begin_with_snapshots(esdb_fold *f, esdb *db, struct es_stream_filter 
 }
 
 /* Counts the versions from .. before - 1 that were not erased. */
-static uint64_t not_erased(const struct es_tombstones *life, struct esdb_text stream, uint64_t from, uint64_t before) {
+static uint64_t not_erased(const struct es_tombstones *tombstones, struct esdb_text stream, uint64_t from,
+                           uint64_t before) {
     size_t count;
     uint64_t n = before > from ? before - from : 0;
-    for (const struct es_version_range *r = es_tombstones_ranges(life, stream, &count); n > 0 && count-- > 0; r++)
+    for (const struct es_version_range *r = es_tombstones_ranges(tombstones, stream, &count); n > 0 && count-- > 0; r++)
         if (r->to >= from && r->from < before)
             n -= (r->to < before ? r->to + 1 : before) - (r->from > from ? r->from : from);
     return n;
@@ -120,11 +121,11 @@ static uint64_t not_erased(const struct es_tombstones *life, struct esdb_text st
 /* Marks incomplete states: the stream's first events were removed, and the state does not start from a snapshot. */
 static int find_lacking(esdb_fold *f, esdb *db, struct es_stream_filter *filter, const struct esdb_text *names,
                         size_t count, uint64_t to_version, struct esdb_error *err) {
-    struct es_tombstones *life = NULL;
-    int rc = es_tombstones_open_some(db, names, count, f->end, &life, err);
-    for (size_t i = 0; rc == 0 && i < life->slots; i++) {
-        const struct es_tombstones_entry *e = &life->slot[i];
-        struct esdb_text stream = {(const char *)life->names.at + e->name_at, e->name_len};
+    struct es_tombstones *tombstones = NULL;
+    int rc = es_tombstones_open_some(db, names, count, f->end, &tombstones, err);
+    for (size_t i = 0; rc == 0 && i < tombstones->slots; i++) {
+        const struct es_tombstones_entry *e = &tombstones->slot[i];
+        struct esdb_text stream = {(const char *)tombstones->names.at + e->name_at, e->name_len};
         if (!e->name_len || e->truncated_before <= e->deleted_before || e->first_version == UINT64_MAX ||
             !es_stream_filter_wants(filter, stream))
             continue;
@@ -134,10 +135,11 @@ static int find_lacking(esdb_fold *f, esdb *db, struct es_stream_filter *filter,
         else if (f->state[s].snapshot_version < 0) {
             uint64_t before = to_version < e->truncated_before ? to_version + 1 : e->truncated_before;
             f->state[s].lacks = e->truncated_before;
-            f->state[s].missing = f->archive.source ? not_erased(life, stream, e->deleted_before, before) : UINT64_MAX;
+            f->state[s].missing =
+                f->archive.source ? not_erased(tombstones, stream, e->deleted_before, before) : UINT64_MAX;
         }
     }
-    es_tombstones_close(life);
+    es_tombstones_close(tombstones);
     return rc;
 }
 
@@ -213,18 +215,18 @@ static int complete(esdb_fold *f, esdb *db, const struct esdb_text *names, size_
 /* Counts the erased versions at the end of each stream: an append must expect the last of them. */
 static int count_erased_after(esdb_fold *f, esdb *db, const struct esdb_text *names, size_t name_count,
                               uint64_t to_version, struct esdb_error *err) {
-    struct es_tombstones *life = NULL;
-    int rc = es_tombstones_open_some(db, names, name_count, f->end, &life, err);
+    struct es_tombstones *tombstones = NULL;
+    int rc = es_tombstones_open_some(db, names, name_count, f->end, &tombstones, err);
     for (struct es_fold_state *s = f->state; rc == 0 && s < f->state + f->count; s++) {
         uint64_t next = (uint64_t)(s->version + 1);
         size_t count;
-        for (const struct es_version_range *r = es_tombstones_ranges(life, es_fold_name(f, s), &count); count-- > 0;
-             r++)
+        for (const struct es_version_range *r = es_tombstones_ranges(tombstones, es_fold_name(f, s), &count);
+             count-- > 0; r++)
             if (r->from <= next && next <= r->to && next <= to_version)
                 next = (r->to < to_version ? r->to : to_version) + 1;
         s->erased_after = next - (uint64_t)(s->version + 1);
     }
-    es_tombstones_close(life);
+    es_tombstones_close(tombstones);
     return rc;
 }
 

@@ -19,12 +19,12 @@ bool es_copy_source_of(struct esdb_text stream, struct esdb_text metadata, struc
            es_copy_source_read(object, out);
 }
 
-bool es_copy_source_is_gone(const struct es_tombstones *life, const struct es_copy_source *o) {
+bool es_copy_source_is_gone(const struct es_tombstones *tombstones, const struct es_copy_source *o) {
     struct esdb_text stream = es_copy_source_stream(o);
     char closed[FMT_CLOSED_LEN];
-    if (es_tombstones_first(life, stream) == UINT64_MAX || es_tombstones_erased(life, stream, o->version))
+    if (es_tombstones_first(tombstones, stream) == UINT64_MAX || es_tombstones_erased(tombstones, stream, o->version))
         return true;
     size_t len = fmt_tombstone_closed_name(stream, closed);
-    return es_tombstones_knows(life,
+    return es_tombstones_knows(tombstones,
                                (struct esdb_text){closed + FMT_LEN(FMT_META_PREFIX), len - FMT_LEN(FMT_META_PREFIX)});
 }

@@ -25,13 +25,13 @@ bool es_copy_source_read(struct esdb_text object, struct es_copy_source *out);
 bool es_copy_source_of(struct esdb_text stream, struct esdb_text metadata, struct es_copy_source *out);
 
 /* Returns whether the event was erased, or its stream permanently deleted. */
-bool es_copy_source_is_gone(const struct es_tombstones *life, const struct es_copy_source *o);
+bool es_copy_source_is_gone(const struct es_tombstones *tombstones, const struct es_copy_source *o);
 
-/* Returns whether an event is a link's copy of such an event. Called for every event of a scan. life may be NULL. */
-static inline bool es_tombstones_hides_copy(const struct es_tombstones *life, const struct fmt_event *e) {
+/* Returns whether an event is a link's copy of such an event. Called for every event of a scan. tombstones may be NULL. */
+static inline bool es_tombstones_hides_copy(const struct es_tombstones *tombstones, const struct fmt_event *e) {
     struct es_copy_source o;
-    return life && life->count > 0 && fmt_is_link_stream(e->stream_id) &&
-           es_copy_source_of(e->stream_id, e->metadata, &o) && es_copy_source_is_gone(life, &o);
+    return tombstones && tombstones->count > 0 && fmt_is_link_stream(e->stream_id) &&
+           es_copy_source_of(e->stream_id, e->metadata, &o) && es_copy_source_is_gone(tombstones, &o);
 }
 
 #endif

@@ -42,8 +42,8 @@ struct addition {
     uint64_t offset, stream_hash;
     uint32_t ordinal, frame_event;
     uint32_t last; /* ES_LAST_UNKNOWN, or the stream's newest event in the index: ordinal + 1; 0: none */
-    struct es_cached_stream *known; /* may be NULL */
-    uint32_t key_count;             /* FEW_KEYS + 1: more than fit here */
+    struct es_cached_stream *cached; /* may be NULL */
+    uint32_t key_count;              /* FEW_KEYS + 1: more than fit here */
     uint64_t key[8];
 };
 #define FEW_KEYS 8u
@@ -208,8 +208,8 @@ static int see(esdb *db, const struct es_segment *seg, uint64_t end, struct addi
     if (fmt_event_decode(seg->map + next->offset, (size_t)(end - next->offset), &out->event))
         return ESDB_ECORRUPT;
     out->stream_hash = es_live_stream_hash(stream_of(out));
-    out->known = es_version_cache_find(db, out->stream_hash, stream_of(out));
-    out->last = out->known ? out->known->last : ES_LAST_UNKNOWN;
+    out->cached = es_version_cache_find(db, out->stream_hash, stream_of(out));
+    out->last = out->cached ? out->cached->last : ES_LAST_UNKNOWN;
     collect_keys(out);
     prefetch(db, out);
     next->offset += out->event.event_len;
@@ -227,13 +227,13 @@ static int replay_frame(esdb *db, struct es_segment *seg, const struct fmt_frame
             if (see(db, seg, offset + f->frame_len, &next, &ring[seen % AHEAD]) < 0)
                 return ESDB_ECORRUPT;
         struct addition *a = &ring[i % AHEAD];
-        if (a->known) /* an event in between may belong to the same stream */
-            a->last = a->known->last;
+        if (a->cached) /* an event in between may belong to the same stream */
+            a->last = a->cached->last;
         int rc = add(db, seg, a, &run);
         if (rc < 0)
             return rc;
-        if (a->known)
-            a->known->last = a->ordinal + 1;
+        if (a->cached)
+            a->cached->last = a->ordinal + 1;
     }
     return pass_frame(db, first + f->count, &run, f, offset);
 }

@@ -48,7 +48,7 @@ static int fetch(struct es_window *w, const struct es_view *v, uint64_t offset) 
     size_t have = held(w, seg->name, offset);
     if (have < FMT_EVENT_HEADER_SIZE || have < fmt_event_len(w->bytes.at + (offset - w->at))) {
         uint64_t block =
-            seg->is_compressed ? seg->packed.header.block_size - offset % seg->packed.header.block_size : small;
+            seg->is_compressed ? seg->compressed.header.block_size - offset % seg->compressed.header.block_size : small;
         if (block < small) /* reading into the next block costs as much again */
             small = block < FMT_EVENT_HEADER_SIZE ? FMT_EVENT_HEADER_SIZE : block;
         int rc = fill(w, v, offset, (size_t)(room < small ? room : small));

@@ -100,11 +100,11 @@ int es_seal_segment(struct es_segment *s, uint64_t end_position, fmt_block_sink 
                     struct esdb_error *err) {
     struct es_segment once = *s; /* where memory is short, keeps no decompressed blocks that the walk has passed */
     if (!s->is_compressed || !es_memory_is_short() ||
-        es_decompressed_open(&once.unpacked, &s->packed, s->unpacked.memory, true) < 0)
+        es_decompressed_open(&once.decompressed, &s->compressed, s->decompressed.memory, true) < 0)
         return seal_segment(s, end_position, sink, context, err);
-    once.map = once.unpacked.at;
+    once.map = once.decompressed.at;
     int rc = seal_segment(&once, end_position, sink, context, err);
-    es_decompressed_close(&once.unpacked);
+    es_decompressed_close(&once.decompressed);
     return rc;
 }
 

@@ -25,7 +25,7 @@ static void put(struct es_stream_tombstones *out, const struct fmt_tombstone *l)
         out->first_version = UINT64_MAX;
 }
 
-/* Searches one segment for the newest event of a $meta: stream before end_position that records a life.
+/* Searches one segment for the newest event of a $meta: stream before end_position that is a tombstone.
  * out->meta_version is set to the first event found, whatever its type. ESDB_ENOTFOUND: none here. */
 static int newest_in(struct es_view *v, struct esdb_text meta, uint64_t end_position, struct es_stream_tombstones *out,
                      struct esdb_error *err) {
@@ -69,14 +69,14 @@ static struct esdb_text meta_name(struct esdb_text stream, char room[FMT_STREAM_
     return (struct esdb_text){room, FMT_LEN(FMT_META_PREFIX) + stream.len};
 }
 
-static bool has_no_life(struct esdb_text stream) {
+static bool has_no_tombstones(struct esdb_text stream) {
     return stream.len == 0 || (fmt_is_system(stream) && !fmt_is_link_stream(stream)) || stream.len > FMT_STREAM_ID_MAX;
 }
 
-/* Finds the newest event that records a life, in any segment. ESDB_ENOTFOUND: there is none. */
+/* Finds the newest tombstone, in any segment. ESDB_ENOTFOUND: there is none. */
 static int newest_of(struct es_view *active, struct esdb_text meta, uint64_t end_position,
-                     struct es_stream_tombstones *life, struct esdb_error *err) {
-    int rc = newest_in(active, meta, end_position, life, err);
+                     struct es_stream_tombstones *tombstones, struct esdb_error *err) {
+    int rc = newest_in(active, meta, end_position, tombstones, err);
     if (rc != ESDB_ENOTFOUND)
         return rc;
     struct es_directory *d;
@@ -86,7 +86,7 @@ static int newest_of(struct es_view *active, struct esdb_text meta, uint64_t end
     if (rc == 0)
         rc = es_directory_places(d, meta, &place, &count, err);
     if (rc == 0)
-        rc = newest_in_places(active->db, place, count, meta, end_position, life, err);
+        rc = newest_in_places(active->db, place, count, meta, end_position, tombstones, err);
     free(place);
     return rc;
 }
@@ -94,36 +94,36 @@ static int newest_of(struct es_view *active, struct esdb_text meta, uint64_t end
 int es_tombstones_in_view(struct es_view *active, struct esdb_text stream, uint64_t end_position,
                           struct es_stream_tombstones *out, struct esdb_error *err) {
     char room[FMT_STREAM_NAME_MAX], closed[FMT_CLOSED_LEN];
-    struct es_stream_tombstones life = {.meta_version = -1}, forgotten = life;
-    if (has_no_life(stream)) {
-        *out = life;
+    struct es_stream_tombstones tombstones = {.meta_version = -1}, forgotten = tombstones;
+    if (has_no_tombstones(stream)) {
+        *out = tombstones;
         return 0;
     }
-    int rc = newest_of(active, meta_name(stream, room), end_position, &life, err);
+    int rc = newest_of(active, meta_name(stream, room), end_position, &tombstones, err);
     if (rc == ESDB_ENOTFOUND) { /* this record may be all that is left of a closed stream */
         size_t len = fmt_tombstone_closed_name(stream, closed);
         rc = newest_of(active, (struct esdb_text){closed, len}, end_position, &forgotten, err);
         if (rc == 0) {
             forgotten.meta_version = -1;
-            life = forgotten;
+            tombstones = forgotten;
         }
     }
     if (rc == ESDB_ENOTFOUND) /* it may have been in a damaged segment */
         rc = es_index_is_whole(active->db, err);
     if (rc == 0)
-        *out = life;
+        *out = tombstones;
     return rc;
 }
 
 /* Finds what is visible, and where to search for such events: before *end. ESDB_END: there are none. */
 static int find_end(esdb *db, uint64_t end_position, struct es_horizon *vis, uint64_t *end, struct esdb_error *err) {
-    uint64_t life;
+    uint64_t tombstones;
     int rc = es_horizon(db, vis, err);
     if (rc < 0)
         return rc;
     *end = end_position < vis->end_position ? end_position : vis->end_position;
-    if (es_head_tombstones(db, vis->index, &life) && life < *end)
-        *end = life;
+    if (es_head_tombstones(db, vis->index, &tombstones) && tombstones < *end)
+        *end = tombstones;
     return *end == 0 ? ESDB_END : 0;
 }
 
@@ -132,7 +132,7 @@ int es_tombstones_of(esdb *db, struct esdb_text stream, uint64_t end_position, s
     struct es_horizon vis;
     struct es_view active;
     uint64_t end;
-    int rc = has_no_life(stream) ? ESDB_END : find_end(db, end_position, &vis, &end, err);
+    int rc = has_no_tombstones(stream) ? ESDB_END : find_end(db, end_position, &vis, &end, err);
     if (rc == ESDB_END)
         *out = (struct es_stream_tombstones){.meta_version = -1};
     if (rc != 0)
@@ -157,7 +157,7 @@ static struct es_tombstones_entry *probe(const struct es_tombstones *l, uint64_t
 
 static const struct es_tombstones_entry *find(const struct es_tombstones *l, struct esdb_text stream) {
     static const struct es_tombstones_entry none;
-    if (l->count == 0 || has_no_life(stream))
+    if (l->count == 0 || has_no_tombstones(stream))
         return &none;
     return probe(l, fmt_checksum(stream.at, stream.len), stream);
 }
@@ -248,27 +248,27 @@ static struct es_tombstones_entry *entry_of(struct es_tombstones *l, struct esdb
     return e;
 }
 
-static int set(struct es_tombstones *l, struct es_tombstones_entry *e, const struct es_stream_tombstones *life) {
-    struct esdb_text erased = life->erased;
+static int set(struct es_tombstones *l, struct es_tombstones_entry *e, const struct es_stream_tombstones *tombstones) {
+    struct esdb_text erased = tombstones->erased;
     struct es_version_range r;
     e->erased_at = (uint32_t)(l->erased.len / sizeof r);
     e->erased = 0;
     for (; erased.len > 0 && fmt_tombstone_next_erased(&erased, &r.from, &r.to); e->erased++)
         if (es_buffer_add(&l->erased, &r, sizeof r) < 0)
             return -ENOMEM;
-    e->first_version = life->first_version;
-    e->deleted_before = life->deleted_before;
-    e->truncated_before = life->truncated_before;
-    e->meta_version = (uint64_t)life->meta_version;
+    e->first_version = tombstones->first_version;
+    e->deleted_before = tombstones->deleted_before;
+    e->truncated_before = tombstones->truncated_before;
+    e->meta_version = (uint64_t)tombstones->meta_version;
     return 0;
 }
 
 int es_tombstones_take(struct es_tombstones *l, const struct fmt_event *e) {
-    struct fmt_tombstone life;
-    if (!fmt_is_meta(e->stream_id) || !fmt_tombstone_decode(e, &life))
+    struct fmt_tombstone tombstones;
+    if (!fmt_is_meta(e->stream_id) || !fmt_tombstone_decode(e, &tombstones))
         return 0;
     struct esdb_text stream = fmt_name_after(e->stream_id, FMT_META_PREFIX);
-    if (has_no_life(stream))
+    if (has_no_tombstones(stream))
         return 0;
     size_t count = l->count;
     struct es_tombstones_entry *entry = entry_of(l, stream);
@@ -277,21 +277,21 @@ int es_tombstones_take(struct es_tombstones *l, const struct fmt_event *e) {
     if (l->count == count && e->version <= entry->meta_version)
         return 0;
     struct es_stream_tombstones now = {.meta_version = (int64_t)e->version};
-    put(&now, &life);
+    put(&now, &tombstones);
     return set(l, entry, &now);
 }
 
-/* Stores the life recorded by one $meta: stream. After damage, the known life stays. */
-static int keep(struct es_tombstones *l, struct esdb_text meta, int found, const struct es_stream_tombstones *life,
-                struct esdb_error *err) {
+/* Stores the tombstones of one $meta: stream. After damage, the known ones stay. */
+static int keep(struct es_tombstones *l, struct esdb_text meta, int found,
+                const struct es_stream_tombstones *tombstones, struct esdb_error *err) {
     if (found == ESDB_ECORRUPT || found == ESDB_ENOTFOUND)
         return 0;
     if (found < 0)
         return es_pass_on(err, found, &l->damage);
     struct esdb_text stream = fmt_name_after(meta, FMT_META_PREFIX);
     struct es_tombstones_entry *e = entry_of(l, stream);
-    if (!e || set(l, e, life) < 0)
-        return es_fail(err, -ENOMEM, "life of streams");
+    if (!e || set(l, e, tombstones) < 0)
+        return es_fail(err, -ENOMEM, "tombstones");
     return 0;
 }
 
@@ -307,9 +307,9 @@ static int gather_view(struct es_tombstones *l, struct es_view *v, uint64_t end,
     l->any |= names.len > 0;
     for (size_t at = 0; rc == 0 && at < names.len; at += 1 + names.at[at]) {
         struct esdb_text meta = {(const char *)names.at + at + 1, names.at[at]};
-        struct es_stream_tombstones life = {.meta_version = -1};
+        struct es_stream_tombstones tombstones = {.meta_version = -1};
         if (meta.len > FMT_LEN(FMT_META_PREFIX) && !is_known(l, meta))
-            rc = keep(l, meta, newest_in(v, meta, end, &life, &l->damage), &life, err);
+            rc = keep(l, meta, newest_in(v, meta, end, &tombstones, &l->damage), &tombstones, err);
     }
     es_buffer_release(&names);
     return rc;
@@ -317,29 +317,29 @@ static int gather_view(struct es_tombstones *l, struct es_view *v, uint64_t end,
 
 struct gather {
     esdb *db;
-    struct es_tombstones *life;
+    struct es_tombstones *tombstones;
     uint64_t end;
     struct esdb_error *err;
 };
 
 static int gather_sealed(void *context, const struct es_directory_stream *s) {
     struct gather *g = context;
-    struct es_stream_tombstones life = {.meta_version = -1};
+    struct es_stream_tombstones tombstones = {.meta_version = -1};
     if (s->stream_id.len == prefix.len)
         return 0;
-    g->life->any = true;
-    if (is_known(g->life, s->stream_id))
+    g->tombstones->any = true;
+    if (is_known(g->tombstones, s->stream_id))
         return 0;
-    int found = newest_in_places(g->db, s->places, s->place_count, s->stream_id, g->end, &life, &g->life->damage);
-    return keep(g->life, s->stream_id, found, &life, g->err);
+    int found =
+        newest_in_places(g->db, s->places, s->place_count, s->stream_id, g->end, &tombstones, &g->tombstones->damage);
+    return keep(g->tombstones, s->stream_id, found, &tombstones, g->err);
 }
 
 /* Updates the head page after a complete search, so that other readers need not search. Does nothing while a process is
  * appending. */
 static void tell_head(esdb *db, const struct es_tombstones *l, const struct es_horizon *vis) {
     uint64_t end;
-    if (!es_writable(db) || es_head_tombstones(db, vis->index, &end) || l->damage.code != 0 ||
-        es_try_lock(db->lock, ES_LOCK_APPEND) != 0)
+    if (!es_writable(db) || es_head_tombstones(db, vis->index, &end) || l->damage.code != 0 || !es_try_lock_bare(db))
         return;
     if (es_head_valid(db) && es_head_appended(db) == vis->index)
         es_head_set_tombstones(db, l->any ? vis->end_position : 0);
@@ -373,7 +373,7 @@ static int gather_each(struct es_tombstones *l, esdb *db, const struct es_horizo
 static int gather(struct es_tombstones *l, esdb *db, const struct es_horizon *vis, uint64_t end,
                   struct esdb_error *err) {
     struct es_view active;
-    struct gather g = {.db = db, .life = l, .end = end, .err = err};
+    struct gather g = {.db = db, .tombstones = l, .end = end, .err = err};
     int rc = es_view_open(db, vis->segment, vis->end_position, &active, err);
     if (rc == 0)
         rc = gather_view(l, &active, end, err);
@@ -412,13 +412,13 @@ int es_tombstones_open(esdb *db, uint64_t end_position, struct es_tombstones **o
 static bool gather_some(struct es_tombstones *l, esdb *db, const struct esdb_text *streams, size_t count,
                         uint64_t end) {
     for (size_t i = 0; i < count; i++) {
-        struct es_stream_tombstones life;
-        if (es_tombstones_of(db, streams[i], end, &life, NULL) < 0)
+        struct es_stream_tombstones tombstones;
+        if (es_tombstones_of(db, streams[i], end, &tombstones, NULL) < 0)
             return false;
-        if (life.meta_version < 0)
+        if (tombstones.meta_version < 0)
             continue;
         struct es_tombstones_entry *e = entry_of(l, streams[i]);
-        if (!e || set(l, e, &life) < 0)
+        if (!e || set(l, e, &tombstones) < 0)
             return false;
     }
     return true;

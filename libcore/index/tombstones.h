@@ -1,6 +1,5 @@
 /* tombstones.h: which events of streams are hidden, as of a position, by deletions, truncations and closed names.
- * Events in "$meta:STREAM" record this (format/tombstone_record.h); delete.c writes them. This state is called the life of
- * a stream. System streams have none. */
+ * Tombstones, events in "$meta:STREAM", record this (format/tombstone_record.h); delete.c writes them. System streams have none. */
 #ifndef ES_INDEX_TOMBSTONES_H
 #define ES_INDEX_TOMBSTONES_H
 
@@ -12,7 +11,7 @@
 
 /* ---- one stream ---- */
 
-/* The life of one stream. All zero, except that meta_version is -1: nothing was ever deleted. */
+/* The tombstones of one stream. All zero, except that meta_version is -1: nothing was ever deleted. */
 struct es_stream_tombstones {
     uint64_t first_version;    /* lower versions are hidden; UINT64_MAX: all are, permanently */
     uint64_t deleted_before;   /* lower versions are deleted; 0: none */
@@ -23,8 +22,8 @@ struct es_stream_tombstones {
     struct esdb_text erased; /* ranges of erased versions (format/tombstone_record.h); points into the log */
 };
 
-/* Finds the life of a stream according to the events before end_position. Returns 0; ESDB_ECORRUPT: the event that
- * records it is damaged. */
+/* Finds the tombstones of a stream according to the events before end_position. Returns 0; ESDB_ECORRUPT: the event that
+ * records them is damaged. */
 int es_tombstones_of(esdb *db, struct esdb_text stream, uint64_t end_position, struct es_stream_tombstones *out,
                      struct esdb_error *err);
 
@@ -38,7 +37,7 @@ static inline bool es_tombstones_exists(const struct es_stream_tombstones *l, in
     return last >= 0 && !l->closed && (uint64_t)last >= l->deleted_before;
 }
 
-/* Determines whether any stream may have a life; append lock held, the view covers everything appended. Uses the head
+/* Determines whether any stream may have tombstones; append lock held, the view covers everything appended. Uses the head
  * page; if that does not know, searches the store and updates the head page. */
 int es_tombstones_any(struct es_view *active, bool *any, struct esdb_error *err);
 
@@ -69,7 +68,7 @@ struct es_tombstones {
     struct esdb_error damage; /* the first damaged event or index found: hidden events may be visible */
 };
 
-/* Collects what is hidden by the events before end_position. Costs almost nothing if no stream of the store has a life.
+/* Collects what is hidden by the events before end_position. Costs almost nothing if the store has no tombstones.
  * Damage is not an error: it is recorded in (*out)->damage. The append lock must not be held. The caller closes
  * *out. */
 int es_tombstones_open(esdb *db, uint64_t end_position, struct es_tombstones **out, struct esdb_error *err);
@@ -82,7 +81,7 @@ void es_tombstones_close(struct es_tombstones *l); /* NULL is allowed */
  * Returns 0 or -ENOMEM. */
 int es_tombstones_take(struct es_tombstones *l, const struct fmt_event *e);
 
-/* Finds the known life of a stream, without erased versions. */
+/* Finds the known tombstones of a stream, without erased versions. */
 void es_tombstones_find(const struct es_tombstones *l, struct esdb_text stream, struct es_stream_tombstones *out);
 
 /* Returns whether anything is known about this name, of a stream or "$closed:HASH". */

@@ -29,12 +29,12 @@ static void forget(struct es_version_cache *k) {
 }
 
 void es_version_cache_release(esdb *db) {
-    if (!db->known)
+    if (!db->version_cache)
         return;
-    es_buffer_release(&db->known->names);
-    free(db->known->slot);
-    free(db->known);
-    db->known = NULL;
+    es_buffer_release(&db->version_cache->names);
+    free(db->version_cache->slot);
+    free(db->version_cache);
+    db->version_cache = NULL;
 }
 
 /* Enters another segment: versions stay valid, but places do not, because no stream has an event there yet. */
@@ -48,24 +48,24 @@ static void enter_segment(struct es_version_cache *k, uint64_t segment) {
 }
 
 void es_version_cache_forget_places(esdb *db) {
-    struct es_version_cache *k = db->known;
+    struct es_version_cache *k = db->version_cache;
     for (size_t i = 0; k && i < k->slots; i++)
         k->slot[i].last = ES_LAST_UNKNOWN;
 }
 
 void es_version_cache_places_at(esdb *db, uint64_t frames) {
-    if (db->known && db->known->indexed != frames)
+    if (db->version_cache && db->version_cache->indexed != frames)
         es_version_cache_forget_places(db);
     es_version_cache_places_pass(db, frames);
 }
 
 void es_version_cache_places_pass(esdb *db, uint64_t frames) {
-    if (db->known)
-        db->known->indexed = frames;
+    if (db->version_cache)
+        db->version_cache->indexed = frames;
 }
 
 bool es_version_cache_holds(esdb *db, const struct fmt_mark *tail) {
-    struct es_version_cache *k = db->known;
+    struct es_version_cache *k = db->version_cache;
     if (!k || !k->holds)
         return false;
     if (k->index != tail->index || k->generation != es_head_generation(db)) {
@@ -77,9 +77,9 @@ bool es_version_cache_holds(esdb *db, const struct fmt_mark *tail) {
 }
 
 void es_version_cache_start(esdb *db, const struct fmt_mark *tail) {
-    if (!db->known && !(db->known = calloc(1, sizeof *db->known)))
+    if (!db->version_cache && !(db->version_cache = calloc(1, sizeof *db->version_cache)))
         return;
-    struct es_version_cache *k = db->known;
+    struct es_version_cache *k = db->version_cache;
     forget(k);
     k->holds = true;
     k->base = *tail;
@@ -90,13 +90,13 @@ void es_version_cache_start(esdb *db, const struct fmt_mark *tail) {
 }
 
 const struct fmt_mark *es_version_cache_base(const esdb *db) {
-    return &db->known->base;
+    return &db->version_cache->base;
 }
 
 /* Returns the name in a slot. A long name is stored in `names`, at the offset that the slot contains. */
 static const char *name_of(const struct es_version_cache *k, const struct es_cached_stream *s) {
     size_t at;
-    if (s->name_len <= ES_KNOWN_NAME_MAX)
+    if (s->name_len <= ES_CACHED_NAME_MAX)
         return s->name;
     memcpy(&at, s->name, sizeof at);
     return (const char *)k->names.at + at;
@@ -111,14 +111,14 @@ static struct es_cached_stream *probe(const struct es_version_cache *k, uint64_t
 }
 
 struct es_cached_stream *es_version_cache_find(const esdb *db, uint64_t hash, struct esdb_text name) {
-    if (!db->known || db->known->used == 0)
+    if (!db->version_cache || db->version_cache->used == 0)
         return NULL;
-    struct es_cached_stream *found = probe(db->known, hash, name);
+    struct es_cached_stream *found = probe(db->version_cache, hash, name);
     return found->name_len ? found : NULL;
 }
 
 void es_version_cache_expect(const esdb *db, uint64_t hash) {
-    const struct es_version_cache *k = db->known;
+    const struct es_version_cache *k = db->version_cache;
     if (k && k->slots)
         __builtin_prefetch(&k->slot[hash & (k->slots - 1)], 1);
 }
@@ -150,10 +150,10 @@ static bool keep(struct es_version_cache *k, const struct es_batch_stream *s, st
         slot = probe(k, s->hash, name);
     if (!slot->name_len) {
         size_t at = k->names.len;
-        if (name.len > ES_KNOWN_NAME_MAX && es_buffer_add(&k->names, name.at, name.len) < 0)
+        if (name.len > ES_CACHED_NAME_MAX && es_buffer_add(&k->names, name.at, name.len) < 0)
             return false;
         *slot = (struct es_cached_stream){.hash = s->hash, .name_len = (uint8_t)name.len};
-        if (name.len > ES_KNOWN_NAME_MAX)
+        if (name.len > ES_CACHED_NAME_MAX)
             memcpy(slot->name, &at, sizeof at);
         else
             memcpy(slot->name, name.at, name.len);
@@ -165,10 +165,10 @@ static bool keep(struct es_version_cache *k, const struct es_batch_stream *s, st
 }
 
 void es_version_cache_keep(esdb *db, const esdb_batch *b, const struct fmt_mark *tail) {
-    struct es_version_cache *k = db->known;
+    struct es_version_cache *k = db->version_cache;
     if (!k || !k->holds)
         return;
-    if (b->tells_life) { /* it may delete streams that are cached here */
+    if (b->has_tombstones) { /* it may delete streams that are cached here */
         forget(k);
         return;
     }
@@ -178,7 +178,7 @@ void es_version_cache_keep(esdb *db, const esdb_batch *b, const struct fmt_mark 
         const struct es_batch_stream *s = es_batch_stream_at(b, i);
         if (!s->events && !s->exists) /* deleted, and only expected: it would be mistaken for an existing stream */
             continue;
-        if (!keep(k, s, k->slot == slots ? s->known : NULL, es_batch_name(b, s))) {
+        if (!keep(k, s, k->slot == slots ? s->cached : NULL, es_batch_name(b, s))) {
             forget(k);
             return;
         }

@@ -8,14 +8,14 @@
 #include "libcore/batch/batch.h"
 #include "libcore/files/handle.h"
 
-#define ES_KNOWN_NAME_MAX 36u /* longer names are stored elsewhere: a slot is one cache line */
+#define ES_CACHED_NAME_MAX 36u /* longer names are stored elsewhere: a slot is one cache line */
 
 struct es_cached_stream {
     uint64_t hash;
     int64_t version;
     uint32_t last;    /* in the live index, as in struct es_batch_stream */
     uint8_t name_len; /* 0: an empty slot */
-    char name[ES_KNOWN_NAME_MAX];
+    char name[ES_CACHED_NAME_MAX];
 };
 
 /* Returns whether the cache is complete since its base, because no other process has appended; otherwise clears it.
@@ -35,7 +35,7 @@ struct es_cached_stream *es_version_cache_find(const esdb *db, uint64_t hash, st
 void es_version_cache_expect(const esdb *db, uint64_t hash);
 
 /* Caches the streams of a batch that was written; append lock held, *tail is the new end of the log. If this is
- * impossible (memory, too many streams), clears the cache. `known` of each stream in the batch must be the result of
+ * impossible (memory, too many streams), clears the cache. `cached` of each stream in the batch must be the result of
  * es_version_cache_find since the last call. */
 void es_version_cache_keep(esdb *db, const esdb_batch *b, const struct fmt_mark *tail);
 

@@ -182,12 +182,13 @@ static int decide_delete(const esdb_link *l, const void *context, esdb_batch *b,
 }
 
 static int add_truncation(const esdb_link *l, uint64_t before, esdb_batch *b, struct esdb_error *err) {
-    const struct fmt_tombstone life = {
+    const struct fmt_tombstone tombstones = {
         .kind = FMT_TOMBSTONE_TRUNCATED, .truncated_before = before, .archived_from = before};
     char meta[FMT_STREAM_NAME_MAX + 1], data[FMT_TOMBSTONE_ROOM];
     snprintf(meta, sizeof meta, FMT_META_PREFIX FMT_LINK_PREFIX "%s", l->name);
-    size_t len = fmt_tombstone_encode(&life, data);
-    return es_link_add_event(b, es_link_text(meta), fmt_tombstone_type(life.kind), (struct esdb_text){data, len}, err);
+    size_t len = fmt_tombstone_encode(&tombstones, data);
+    return es_link_add_event(b, es_link_text(meta), fmt_tombstone_type(tombstones.kind), (struct esdb_text){data, len},
+                             err);
 }
 
 static int decide_delete_stream(const esdb_link *l, const void *context, esdb_batch *b, struct esdb_error *err) {

@@ -239,12 +239,12 @@ int es_link_add_skip(esdb_batch *b, const esdb_link *l, const struct es_link_sou
 int es_link_add_removal(esdb_batch *b, const esdb_link *l, const struct esdb_error *report, uint64_t position,
                         struct es_buffer *scratch, struct esdb_error *err) {
     struct esdb_event last = {.stream_id = es_link_text(report->stream_id), .position = position};
-    struct es_stream_tombstones life;
+    struct es_stream_tombstones tombstones;
     struct es_buffer origin = {0};
-    int rc = es_tombstones_of(l->db, last.stream_id, UINT64_MAX, &life, err);
+    int rc = es_tombstones_of(l->db, last.stream_id, UINT64_MAX, &tombstones, err);
     if (rc < 0)
         return rc;
-    last.version = life.truncated_before > 0 ? life.truncated_before - 1 : 0;
+    last.version = tombstones.truncated_before > 0 ? tombstones.truncated_before - 1 : 0;
     if (es_link_put_origin(&origin, &last) < 0)
         rc = es_fail(err, -ENOMEM, "%s", l->name);
     struct es_link_source s = {.origin = {(const char *)origin.at, origin.len}};

@@ -133,10 +133,10 @@ int es_link_check_sources(const esdb_link *l, const struct esdb_query *q, struct
  * where the last of them, or the next one, was. */
 static bool lacks(esdb *db, const struct es_tombstones *then, struct esdb_text stream, uint64_t before,
                   uint64_t start) {
-    struct es_stream_tombstones life;
+    struct es_stream_tombstones tombstones;
     struct es_event_trace trace;
-    es_tombstones_find(then, stream, &life);
-    if (life.truncated_before >= before)
+    es_tombstones_find(then, stream, &tombstones);
+    if (tombstones.truncated_before >= before)
         return false;
     if (es_stream_trace(db, stream, before - 1, &trace, NULL) == 0)
         return trace.position >= start;

@@ -89,13 +89,13 @@ int es_projection_first_version(esdb *db, struct esdb_text name, struct esdb_tex
     if (rc < 0)
         return rc;
     struct es_tombstones *then;
-    struct es_stream_tombstones life;
+    struct es_stream_tombstones tombstones;
     rc = es_tombstones_open_some(db, &stream, 1, position, &then, err);
     if (rc < 0)
         return rc;
-    es_tombstones_find(then, stream, &life);
+    es_tombstones_find(then, stream, &tombstones);
     es_tombstones_close(then);
-    *out = life.truncated_before;
+    *out = tombstones.truncated_before;
     return 0;
 }
 

@@ -132,10 +132,10 @@ static void check_each(const struct returned *r, const char *kind, list_names *l
 
 int esdb_stream_undelete(esdb *db, struct esdb_text stream_id, struct esdb_receipt *out, struct esdb_error *err) {
     struct returned r = {db, stream_id, UINT64_MAX};
-    struct es_stream_tombstones life;
+    struct es_stream_tombstones tombstones;
     bool is_name = stream_id.len > 0 && stream_id.len <= FMT_STREAM_ID_MAX;
-    if (is_name && es_tombstones_of(db, stream_id, UINT64_MAX, &life, NULL) == 0 && life.deleted_before > 0)
-        r.last_version = life.deleted_before - 1;
+    if (is_name && es_tombstones_of(db, stream_id, UINT64_MAX, &tombstones, NULL) == 0 && tombstones.deleted_before > 0)
+        r.last_version = tombstones.deleted_before - 1;
     int rc = es_stream_undelete(db, stream_id, out, err);
     if (rc != 0)
         return rc;

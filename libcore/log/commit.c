@@ -110,7 +110,7 @@ int es_commit(esdb *db, uint64_t index, uint64_t generation, struct esdb_error *
         if (rc == 0) {
             uint32_t round = 0;
             rc = es_head_synced(db) >= index ? 0 : es_lead(db, &round, err);
-            es_unlock(db->lock, ES_LOCK_SYNC);
+            es_unlock_sync_quietly(db);
             es_head_wake_round(db, round);
         } else if (rc == -EAGAIN) { /* woken, timed out or interrupted: check again */
             es_futex_wait(&db->head->wake, wake, es_round_for(db, index), SLICE_MS);

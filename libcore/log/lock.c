@@ -58,7 +58,7 @@ static int wait_for(esdb *db, uint64_t byte, _Atomic uint32_t *wake, _Atomic uin
     }
     if (waits && waiters) {
         atomic_fetch_sub(waiters, 1);
-        db->meetings++;
+        db->contentions++;
     }
     if (alone < 0)
         return alone;
@@ -86,7 +86,10 @@ int es_lock_append_unless(esdb *db, bool (*moot)(const esdb *db), struct esdb_er
     struct fmt_head *h = db->head;
     int rc = wait_for(db, ES_LOCK_APPEND, h ? &h->appender_wake : NULL, h ? &h->appenders : NULL,
                       "the append lock is busy", moot, err);
-    return rc < 0 ? rc : look_around(db, err);
+    if (rc < 0)
+        return rc;
+    db->holds_append = true;
+    return look_around(db, err);
 }
 
 int es_lock_append(esdb *db, struct esdb_error *err) {
@@ -94,13 +97,25 @@ int es_lock_append(esdb *db, struct esdb_error *err) {
 }
 
 int es_lock_bare(esdb *db, struct esdb_error *err) {
-    return wait_for(db, ES_LOCK_APPEND, NULL, NULL, "the append lock is busy", NULL, err);
+    int rc = wait_for(db, ES_LOCK_APPEND, NULL, NULL, "the append lock is busy", NULL, err);
+    db->holds_append = rc == 0;
+    return rc;
+}
+
+bool es_try_lock_bare(esdb *db) {
+    db->holds_append = es_try_lock(db->lock, ES_LOCK_APPEND) == 0;
+    return db->holds_append;
+}
+
+void es_unlock_bare(esdb *db) {
+    db->holds_append = false;
+    es_unlock(db->lock, ES_LOCK_APPEND);
 }
 
 void es_unlock_append(esdb *db) {
     es_live_share(db);
     es_end_appending(db);
-    es_unlock(db->lock, ES_LOCK_APPEND);
+    es_unlock_bare(db);
     struct fmt_head *h = db->head;
     if (h && h->appenders != 0) {
         atomic_fetch_add(&h->appender_wake, 1);
@@ -109,11 +124,15 @@ void es_unlock_append(esdb *db) {
 }
 
 int es_try_lock_sync(esdb *db) {
-    return es_try_lock(db->lock, ES_LOCK_SYNC);
+    int rc = es_try_lock(db->lock, ES_LOCK_SYNC);
+    db->holds_sync = rc == 0;
+    return rc;
 }
 
 int es_lock_sync(esdb *db, struct esdb_error *err) {
-    return wait_for(db, ES_LOCK_SYNC, db->head ? &db->head->wake : NULL, NULL, "the sync lock is busy", NULL, err);
+    int rc = wait_for(db, ES_LOCK_SYNC, db->head ? &db->head->wake : NULL, NULL, "the sync lock is busy", NULL, err);
+    db->holds_sync = rc == 0;
+    return rc;
 }
 
 int es_lock_compaction(esdb *db, struct esdb_error *err) {
@@ -123,7 +142,12 @@ int es_lock_compaction(esdb *db, struct esdb_error *err) {
     return rc;
 }
 
-void es_unlock_sync(esdb *db) {
+void es_unlock_sync_quietly(esdb *db) {
+    db->holds_sync = false;
     es_unlock(db->lock, ES_LOCK_SYNC);
+}
+
+void es_unlock_sync(esdb *db) {
+    es_unlock_sync_quietly(db);
     es_head_wake(db);
 }

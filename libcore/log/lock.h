@@ -1,4 +1,6 @@
-/* lock.h: the append lock and the sync lock. Lock order: append, then sync. */
+/* lock.h: the append lock and the sync lock. Lock order: append, then sync.
+ *
+ * db->holds_append and db->holds_sync tell what a handle holds. A function that needs a lock asserts it. */
 #ifndef ES_LOG_LOCK_H
 #define ES_LOG_LOCK_H
 
@@ -12,8 +14,11 @@ int es_lock_append(esdb *db, struct esdb_error *err);
 int es_lock_append_unless(esdb *db, bool (*moot)(const esdb *db), struct esdb_error *err);
 void es_unlock_append(esdb *db);
 
-/* Takes only the append lock, while a store is being created and has no head page. Released with es_unlock. */
+/* Only the append lock, without the head page: for a store that is being created, and for readers. es_unlock_bare wakes
+ * nobody. */
 int es_lock_bare(esdb *db, struct esdb_error *err);
+bool es_try_lock_bare(esdb *db);
+void es_unlock_bare(esdb *db);
 
 /* Tries the sync lock. 0, or -EAGAIN. */
 int es_try_lock_sync(esdb *db);
@@ -26,5 +31,6 @@ int es_lock_compaction(esdb *db, struct esdb_error *err);
 
 /* Releases the sync lock, then wakes all processes that wait for a watermark. */
 void es_unlock_sync(esdb *db);
+void es_unlock_sync_quietly(esdb *db); /* wakes nobody */
 
 #endif

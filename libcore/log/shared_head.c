@@ -53,23 +53,23 @@ static uint64_t boot_byte(const unsigned char boot_id[16]) {
 
 /* Adopts the boot id of the head page if a living process that has the store open uses it: then it is the same boot.
  * Two processes with different ids would invalidate each other's head page. */
-static void meet(esdb *db) {
+static void adopt_boot_id(esdb *db) {
     const struct fmt_head *h = db->head;
     if (!h || memcmp(h->boot_id, db->boot_id, sizeof h->boot_id) == 0 || !es_head_of_other_boot(db))
         return;
     int fd = es_writable(db) ? db->lock : es_openat(db->dir, "lock", O_RDONLY, 0);
     if (fd >= 0 && es_is_locked(fd, boot_byte(h->boot_id))) {
         memcpy(db->boot_id, h->boot_id, sizeof db->boot_id);
-        db->vouches = false;
+        db->holds_boot = false;
     }
     if (!es_writable(db))
         es_close(&fd);
 }
 
 /* Called before this handle writes: locks the byte of its boot id, so that other processes can rely on it. */
-static void vouch(esdb *db) {
-    if (!db->vouches)
-        db->vouches = es_share_lock(db->lock, boot_byte(db->boot_id)) == 0;
+static void lock_boot_byte(esdb *db) {
+    if (!db->holds_boot)
+        db->holds_boot = es_share_lock(db->lock, boot_byte(db->boot_id)) == 0;
 }
 
 static int create(esdb *db) {
@@ -91,8 +91,8 @@ static int create(esdb *db) {
 
 int es_head_refresh(esdb *db, struct esdb_error *err) {
     if (same_file(db)) {
-        meet(db);
-        vouch(db);
+        adopt_boot_id(db);
+        lock_boot_byte(db);
         return 0;
     }
     es_head_close(db);
@@ -100,8 +100,8 @@ int es_head_refresh(esdb *db, struct esdb_error *err) {
     if (rc < 0)
         return es_fail_open(err, rc, db->path, "head");
     rc = es_head_open(db, err);
-    meet(db);
-    vouch(db);
+    adopt_boot_id(db);
+    lock_boot_byte(db);
     if (rc == 0 && !db->head)
         rc = es_fail(err, ESDB_EDENIED, "%s/head: not a regular file of %u bytes", db->path, FMT_HEAD_SIZE);
     return rc;
@@ -112,7 +112,7 @@ void es_head_look_again(esdb *db) {
         es_head_close(db);
         es_head_open(db, NULL);
     }
-    meet(db);
+    adopt_boot_id(db);
 }
 
 bool es_word_get(const _Atomic uint64_t *word, uint64_t *value) {
@@ -196,15 +196,16 @@ bool es_head_poisoned(const esdb *db) {
 }
 
 bool es_head_tombstones(const esdb *db, uint64_t index, uint64_t *end) {
-    return db->head && es_head_valid(db) && es_head_appended(db) >= index && es_word_get(&db->head->life, end);
+    return db->head && es_head_valid(db) && es_head_appended(db) >= index &&
+           es_word_get(&db->head->tombstones_end, end);
 }
 
 void es_head_set_tombstones(esdb *db, uint64_t end) {
-    es_word_set(&db->head->life, end);
+    es_word_set(&db->head->tombstones_end, end);
 }
 
 void es_head_forget_tombstones(esdb *db) {
-    atomic_store(&db->head->life, 0);
+    atomic_store(&db->head->tombstones_end, 0);
 }
 
 bool es_mark_find(const struct fmt_mark mark[2], uint64_t index, struct fmt_mark *out) {

@@ -47,11 +47,11 @@ uint64_t es_head_committed(const esdb *db); /* in a standalone store: what is sy
 uint64_t es_head_generation(const esdb *db);
 bool es_head_poisoned(const esdb *db);
 
-/* Finds the range of events about the life of streams, such as deletions: all have positions below *end; 0: there are
+/* Finds the range of tombstones: all have positions below *end; 0: there are
  * none. Returns false if this is unknown, or if the head page is older than frame `index`. */
 bool es_head_tombstones(const esdb *db, uint64_t index, uint64_t *end);
 
-/* Append lock held: called before a frame with such an event is written, or after a search for them. */
+/* Append lock held: called before a frame with a tombstone is written, or after a search for them. */
 void es_head_set_tombstones(esdb *db, uint64_t end);
 
 /* Append lock held: called when frames appear that this head page does not know. */

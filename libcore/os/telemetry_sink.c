@@ -281,7 +281,7 @@ uint64_t es_telemetry_dropped(void) {
     return atomic_load_explicit(&out.dropped, memory_order_relaxed);
 }
 
-/* ---- the life of the process ---- */
+/* ---- start and end of the process ---- */
 
 /* A signal handler that ends the process may have interrupted the holder of the lock. */
 static bool lock_briefly(void) {

@@ -34,13 +34,13 @@ static struct fmt_event as_stored(const struct esdb_event *e) {
 /* ---- parked events ---- */
 
 static int source_is_gone(struct es_copies *c, const struct es_copy_source *o, bool *out, struct esdb_error *err) {
-    struct es_stream_tombstones life;
-    if (c->life) {
-        *out = es_copy_source_is_gone(c->life, o);
+    struct es_stream_tombstones tombstones;
+    if (c->tombstones) {
+        *out = es_copy_source_is_gone(c->tombstones, o);
         return 0;
     }
-    int rc = es_tombstones_of(c->db, es_copy_source_stream(o), UINT64_MAX, &life, err);
-    *out = rc == 0 && (life.closed || es_tombstones_in_ranges(life.erased, o->version));
+    int rc = es_tombstones_of(c->db, es_copy_source_stream(o), UINT64_MAX, &tombstones, err);
+    *out = rc == 0 && (tombstones.closed || es_tombstones_in_ranges(tombstones.erased, o->version));
     return rc;
 }
 
@@ -156,14 +156,14 @@ static bool is_in(const struct es_buffer *versions, uint64_t version) {
 }
 
 static int load_stream(struct es_copies *c, struct esdb_text stream, struct esdb_error *err) {
-    struct es_stream_tombstones life;
+    struct es_stream_tombstones tombstones;
     c->stale.len = c->stream_len = 0;
-    int rc = es_tombstones_of(c->db, stream, UINT64_MAX, &life, err);
-    if (rc == 0 && !life.closed && life.erased.len > 0)
+    int rc = es_tombstones_of(c->db, stream, UINT64_MAX, &tombstones, err);
+    if (rc == 0 && !tombstones.closed && tombstones.erased.len > 0)
         rc = find_stale_snapshots(c->db, stream, &c->stale, err);
     if (rc < 0)
         return rc;
-    c->is_closed = life.closed;
+    c->is_closed = tombstones.closed;
     c->stream_len = stream.len;
     memcpy(c->stream, stream.at, stream.len);
     return 0;
@@ -171,10 +171,10 @@ static int load_stream(struct es_copies *c, struct esdb_text stream, struct esdb
 
 static int snapshot_is_stale(struct es_copies *c, const struct fmt_event *e, bool *out, struct esdb_error *err) {
     struct esdb_text stream = fmt_name_after(e->stream_id, FMT_SNAPSHOT_PREFIX);
-    if (c->life) { /* saves a search for most streams */
+    if (c->tombstones) { /* saves a search for most streams */
         size_t ranges;
-        *out = es_tombstones_first(c->life, stream) == UINT64_MAX;
-        es_tombstones_ranges(c->life, stream, &ranges);
+        *out = es_tombstones_first(c->tombstones, stream) == UINT64_MAX;
+        es_tombstones_ranges(c->tombstones, stream, &ranges);
         if (*out || ranges == 0)
             return 0;
     }
@@ -206,8 +206,8 @@ static const struct {
 
 static bool has_tombstones(const struct es_copies *c) {
     uint64_t end;
-    if (c->life)
-        return c->life->count > 0;
+    if (c->tombstones)
+        return c->tombstones->count > 0;
     return !es_head_tombstones(c->db, 0, &end) || end > 0;
 }
 

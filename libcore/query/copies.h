@@ -8,12 +8,12 @@
 #include "libcore/base/buffer.h"
 #include "libcore/index/tombstones.h"
 
-/* A cache that holds until the next erasure. Set db and life, and zero the rest. */
+/* A cache that holds until the next erasure. Set db and tombstones, and zero the rest. */
 struct es_copies {
     esdb *db;
-    const struct es_tombstones *life; /* borrowed; NULL: each stream is looked up */
-    struct es_buffer stale;           /* stale snapshots of `stream` */
-    bool is_closed;                   /* `stream` was permanently deleted */
+    const struct es_tombstones *tombstones; /* borrowed; NULL: each stream is looked up */
+    struct es_buffer stale;                 /* stale snapshots of `stream` */
+    bool is_closed;                         /* `stream` was permanently deleted */
     char stream[FMT_STREAM_NAME_MAX];
     size_t stream_len;
 };

@@ -48,9 +48,9 @@ static int bound_by_time(struct esdb_cursor *c, const struct es_horizon *v, stru
     return 0;
 }
 
-static int open_life(struct esdb_cursor *c, const struct es_horizon *v, struct esdb_error *err) {
-    bool past = c->life_end < v->end_position;
-    int rc = es_tombstones_open(c->db, past ? c->life_end : v->end_position, &c->life, err);
+static int open_tombstones(struct esdb_cursor *c, const struct es_horizon *v, struct esdb_error *err) {
+    bool past = c->tombstones_end < v->end_position;
+    int rc = es_tombstones_open(c->db, past ? c->tombstones_end : v->end_position, &c->tombstones, err);
     if (rc == 0 && past && !(c->flags & ES_WITH_HIDDEN))
         rc = es_tombstones_open(c->db, v->end_position, &c->present, err);
     return rc;
@@ -65,13 +65,14 @@ static int open_merge(struct esdb_cursor *c, const struct es_horizon *v, const s
                                     .to_version = c->to_version,
                                     .from_position = c->from_position,
                                     .to_position = c->to_position,
-                                    .life_end = c->life_end < v->end_position ? c->life_end : v->end_position,
+                                    .tombstones_end =
+                                        c->tombstones_end < v->end_position ? c->tombstones_end : v->end_position,
                                     .reverse = c->flags & ESDB_REVERSE};
     int rc = es_merge_init(&c->merge, c->db, names, count, &range, v, err);
     bool by_event = c->merge.erased || c->merge.damage.code != 0; /* with damage, a merge may not know all deletions */
     for (size_t i = 0; i < count; i++)                            /* copies are hidden with their sources */
         by_event |= fmt_is_link_stream(names[i]);
-    return rc == 0 && by_event ? open_life(c, v, err) : rc;
+    return rc == 0 && by_event ? open_tombstones(c, v, err) : rc;
 }
 
 static int open_keys(struct esdb_cursor *c, const struct es_horizon *v, const uint64_t *hashes, size_t count,
@@ -105,7 +106,7 @@ static int choose(struct esdb_cursor *c, const struct es_horizon *v, struct esdb
     if (rc == 0 && history && (!names || c->filter.ids.count > 0))
         rc = es_filter_keys(&c->filter, &hashes, &hash_count, &key);
     if (rc == 0 && (hash_count > 0 || !names))
-        rc = open_life(c, v, err);
+        rc = open_tombstones(c, v, err);
     if (rc < 0)
         es_fail(err, rc, "%s", c->db->path);
     else if (hash_count > 0)
@@ -182,9 +183,9 @@ int esdb_cursor_open(esdb *db, const struct esdb_query *q, esdb_cursor **out, st
                               .flags = q->flags,
                               .from_position = q->from_position,
                               .to_position = q->as_of < q->to_position ? q->as_of : q->to_position,
-                              .life_end = q->flags & ES_WITH_HIDDEN ? 0
-                                          : q->as_of < UINT64_MAX   ? q->as_of + 1
-                                                                    : UINT64_MAX,
+                              .tombstones_end = q->flags & ES_WITH_HIDDEN ? 0
+                                                : q->as_of < UINT64_MAX   ? q->as_of + 1
+                                                                          : UINT64_MAX,
                               .from_version = q->from_version,
                               .to_version = q->to_version,
                               .since_us = q->since_us,
@@ -233,7 +234,7 @@ int esdb_cursor_resume(esdb *db, const struct esdb_query *q, const struct esdb_b
 }
 
 static void release_plan(struct esdb_cursor *c) {
-    es_tombstones_close(c->life);
+    es_tombstones_close(c->tombstones);
     es_tombstones_close(c->present);
     es_merge_release(&c->merge);
     es_key_scan_release(&c->keys);
@@ -311,7 +312,7 @@ static int pass_gap(struct esdb_cursor *c, struct esdb_error *err) {
     if (!c->removals.resumes || c->flags & ESDB_REVERSE)
         return ESDB_EINCOMPLETE;
     release_plan(c);
-    c->life = c->present = NULL;
+    c->tombstones = c->present = NULL;
     c->merge = (struct es_merge){0};
     c->keys = (struct es_key_scan){0};
     c->scan = (struct es_scan){0};
@@ -361,7 +362,7 @@ static int open_named_tombstones(struct esdb_cursor *c, uint64_t end_position, s
     struct esdb_text *names = NULL;
     size_t count = 0;
     (void)es_stream_filter_names(&c->streams, &names, &count); /* without them, all are collected */
-    int rc = es_tombstones_open_some(c->db, names, count, end_position, &c->life, err);
+    int rc = es_tombstones_open_some(c->db, names, count, end_position, &c->tombstones, err);
     free(names);
     return rc;
 }
@@ -370,7 +371,7 @@ static int open_named_tombstones(struct esdb_cursor *c, uint64_t end_position, s
 static int at_end(struct esdb_cursor *c, struct esdb_error *err) {
     if ((c->state == MERGE || c->state == KEYS) && !(c->flags & ESDB_REVERSE)) {
         struct es_horizon v = c->scan.visible;
-        int rc = c->life ? 0 : open_named_tombstones(c, v.end_position, err);
+        int rc = c->tombstones ? 0 : open_named_tombstones(c, v.end_position, err);
         c->state = SCAN;
         return rc < 0 ? rc : es_scan_init(&c->scan, c->db, v.end_position, &v, err);
     }
@@ -387,9 +388,9 @@ static bool beyond(const struct esdb_cursor *c, const struct fmt_event *e, uint6
                                    : position > c->to_position || e->epoch_us > c->until_us;
 }
 
-static bool is_gone(const struct es_tombstones *life, const struct fmt_event *e) {
-    return es_tombstones_erased(life, e->stream_id, e->version) ||
-           es_tombstones_first(life, e->stream_id) == UINT64_MAX;
+static bool is_gone(const struct es_tombstones *tombstones, const struct fmt_event *e) {
+    return es_tombstones_erased(tombstones, e->stream_id, e->version) ||
+           es_tombstones_first(tombstones, e->stream_id) == UINT64_MAX;
 }
 
 static bool wanted(struct esdb_cursor *c, const struct fmt_event *e, uint64_t position) {
@@ -398,8 +399,8 @@ static bool wanted(struct esdb_cursor *c, const struct fmt_event *e, uint64_t po
         e->flags & FMT_EVENT_ERASED || (c->present && is_gone(c->present, e)))
         return false;
     return (c->state == MERGE || es_stream_filter_wants(&c->streams, e->stream_id)) &&
-           !es_tombstones_hides(c->life, e->stream_id, e->version) &&
-           !es_tombstones_hides_copy(c->present ? c->present : c->life, e);
+           !es_tombstones_hides(c->tombstones, e->stream_id, e->version) &&
+           !es_tombstones_hides_copy(c->present ? c->present : c->tombstones, e);
 }
 
 /* Returns whether this call has done enough for now. A single event can take long: a --select program, a slow disk. */
@@ -443,7 +444,7 @@ static int next_candidate(void *context, struct esdb_event *out, enum es_verdict
         }
         c->explain.events_read++;
         c->seen = position + 1;
-        if (c->life && (rc = es_tombstones_take(c->life, &e)) < 0)
+        if (c->tombstones && (rc = es_tombstones_take(c->tombstones, &e)) < 0)
             return es_fail(err, rc, "%s", c->db->path);
         if (!wanted(c, &e, position))
             continue;

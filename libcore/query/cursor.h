@@ -38,16 +38,16 @@ struct esdb_cursor {
     unsigned flags;
     struct es_stream_filter streams;
     struct es_filter filter;
-    struct es_tombstones *life; /* owned; a merge handles deletions itself, but not erasures */
+    struct es_tombstones *tombstones; /* owned; a merge handles deletions itself, but not erasures */
     struct es_tombstones
-        *present; /* owned; with as_of: the present life, since what is erased is hidden in the past too */
+        *present; /* owned; with as_of: the present ones, since what is erased is hidden in the past too */
     uint64_t from_position, to_position, from_version, to_version, since_us, until_us;
-    uint64_t life_end; /* ignore deletions from this position on */
-    uint64_t left;     /* remaining number of events to return */
-    uint64_t step_max; /* maximum number of events examined per call; UINT64_MAX: unlimited */
-    uint64_t stepped;  /* examined by this call */
-    uint64_t late_ms;  /* when this call must end; 0: not set yet */
-    uint64_t seen;     /* everything before this position was considered (forwards) */
+    uint64_t tombstones_end; /* ignore deletions from this position on */
+    uint64_t left;           /* remaining number of events to return */
+    uint64_t step_max;       /* maximum number of events examined per call; UINT64_MAX: unlimited */
+    uint64_t stepped;        /* examined by this call */
+    uint64_t late_ms;        /* when this call must end; 0: not set yet */
+    uint64_t seen;           /* everything before this position was considered (forwards) */
     struct es_merge merge;
     struct es_key_scan keys;
     struct es_scan scan;

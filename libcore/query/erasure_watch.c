@@ -23,9 +23,9 @@ void es_erasure_watch_release(struct es_erasure_watch *w) {
 /* Returns a word that changes before an erasure becomes visible; never 0. Without a head page nothing is written. */
 static uint64_t stamp_of(struct es_erasure_watch *w) {
     const struct fmt_head *head = w->db->head;
-    uint64_t life = head ? atomic_load(&head->life) : 0;
-    if (life != 0)
-        return life;
+    uint64_t tombstones = head ? atomic_load(&head->tombstones_end) : 0;
+    if (tombstones != 0)
+        return tombstones;
     if (es_monotonic_ms() >= w->look_ms) {
         w->look_ms = es_monotonic_ms() + LOOK_MS;
         es_head_look_again(w->db);
@@ -68,9 +68,9 @@ static int note_erasures(struct es_erasure_watch *w, struct esdb_error *err) {
 
 static int catch_up(struct es_erasure_watch *w, uint64_t stamp, struct esdb_error *err) {
     struct es_horizon v;
-    uint64_t life_end = 0;
-    bool is_known = es_head_tombstones(w->db, 0, &life_end);
-    if (is_known && life_end <= w->known_end) {
+    uint64_t tombstones_end = 0;
+    bool is_known = es_head_tombstones(w->db, 0, &tombstones_end);
+    if (is_known && tombstones_end <= w->known_end) {
         w->stamp = stamp;
         return 0;
     }
@@ -85,19 +85,19 @@ static int catch_up(struct es_erasure_watch *w, uint64_t stamp, struct esdb_erro
         return rc;
     if (v.end_position > w->known_end)
         w->known_end = v.end_position;
-    if (life_end <= v.end_position) /* otherwise such an event is being written, or is not committed yet */
+    if (tombstones_end <= v.end_position) /* otherwise such an event is being written, or is not committed yet */
         w->stamp = stamp;
     return 0;
 }
 
 static int look_up(const struct es_erasure_watch *w, struct esdb_text stream, uint64_t version, bool *gone,
                    struct esdb_error *err) {
-    struct es_stream_tombstones life;
+    struct es_stream_tombstones tombstones;
     uint64_t bit = fmt_checksum(stream.at, stream.len) % ES_ERASURE_WATCH_BITS;
     if (!(w->streams[bit / 8] & 1u << bit % 8))
         return 0;
-    int rc = es_tombstones_of(w->db, stream, UINT64_MAX, &life, err);
-    *gone = rc == 0 && (life.closed || es_tombstones_in_ranges(life.erased, version));
+    int rc = es_tombstones_of(w->db, stream, UINT64_MAX, &tombstones, err);
+    *gone = rc == 0 && (tombstones.closed || es_tombstones_in_ranges(tombstones.erased, version));
     return rc;
 }
 

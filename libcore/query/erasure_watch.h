@@ -38,7 +38,7 @@ int es_erasure_watch_ask(struct es_erasure_watch *w, const struct esdb_event *e,
 /* Returns true if asking about the event is needless. Called for every event that is read. */
 static inline bool es_erasure_watch_is_quiet(const struct es_erasure_watch *w, const struct esdb_event *e) {
     const struct fmt_head *head = w->db->head;
-    return w->count == 0 && w->stamp != 0 && head && atomic_load(&head->life) == w->stamp &&
+    return w->count == 0 && w->stamp != 0 && head && atomic_load(&head->tombstones_end) == w->stamp &&
            !fmt_is_system(e->stream_id);
 }
 

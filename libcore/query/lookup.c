@@ -79,15 +79,15 @@ int esdb_lookup_open(esdb *db, unsigned flags, esdb_lookup **out, struct esdb_er
     db->borrowers++;
     int rc = es_horizon(db, &l->visible, err);
     if (rc == 0)
-        rc = es_tombstones_open(db, l->visible.end_position, &l->life, err);
+        rc = es_tombstones_open(db, l->visible.end_position, &l->tombstones, err);
     if (rc == 0)
         rc = list_segments(l, err);
     if (rc < 0) {
         esdb_lookup_close(l);
         return rc;
     }
-    l->copies = (struct es_copies){.db = db, .life = l->life};
-    l->damage = l->life->damage;
+    l->copies = (struct es_copies){.db = db, .tombstones = l->tombstones};
+    l->damage = l->tombstones->damage;
     (void)es_horizon_is_whole(db, &l->visible, &l->damage);
     *out = l;
     return 0;
@@ -98,7 +98,7 @@ void esdb_lookup_close(esdb_lookup *l) {
         return;
     l->db->borrowers--;
     es_copies_release(&l->copies);
-    es_tombstones_close(l->life);
+    es_tombstones_close(l->tombstones);
     es_window_release(&l->window);
     es_buffer_release(&l->room);
     for (size_t i = 0; i < l->kept_slots; i++)
@@ -234,7 +234,7 @@ static int read_event(struct esdb_lookup *l, struct es_view *v, uint32_t ordinal
     if (rc < 0)
         return note(l, rc, &wrong, err);
     if ((fmt_is_system(e.stream_id) && !(l->flags & ESDB_WITH_SYSTEM)) || e.flags & FMT_EVENT_ERASED ||
-        (!(l->flags & ES_WITH_HIDDEN) && es_tombstones_hides(l->life, e.stream_id, e.version)))
+        (!(l->flags & ES_WITH_HIDDEN) && es_tombstones_hides(l->tombstones, e.stream_id, e.version)))
         return ESDB_ENOTFOUND;
     es_event_show(&e, v->seg->header.first_position + ordinal, out);
     if (!fmt_is_system(e.stream_id) || l->flags & ES_WITH_HIDDEN)

@@ -25,7 +25,7 @@ struct esdb_lookup {
     esdb *db;
     unsigned flags; /* ESDB_WITH_SYSTEM; ES_WITH_HIDDEN, set after opening */
     struct es_horizon visible;
-    struct es_tombstones *life;
+    struct es_tombstones *tombstones;
     struct es_copies copies;
     struct es_lookup_segment *segment; /* ascending; owned */
     size_t count;

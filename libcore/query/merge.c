@@ -50,16 +50,16 @@ static void choose_places(struct es_stream_reader *r) {
 }
 
 static bool is_past(const struct es_stream_reader *r) {
-    return r->range.life_end < r->visible.end_position;
+    return r->range.tombstones_end < r->visible.end_position;
 }
 
 /* If the stream's deletion may have been in a damaged part, intact events are returned and *damage is set. */
-static int find_life(struct es_stream_reader *r, struct esdb_text name, uint64_t end, struct es_stream_tombstones *life,
-                     struct esdb_error *damage, struct esdb_error *err) {
+static int find_tombstones(struct es_stream_reader *r, struct esdb_text name, uint64_t end,
+                           struct es_stream_tombstones *tombstones, struct esdb_error *damage, struct esdb_error *err) {
     struct esdb_error why = {0};
-    int rc = es_tombstones_of(r->db, name, end, life, &why);
+    int rc = es_tombstones_of(r->db, name, end, tombstones, &why);
     if (rc == ESDB_ECORRUPT) {
-        *life = (struct es_stream_tombstones){.meta_version = -1};
+        *tombstones = (struct es_stream_tombstones){.meta_version = -1};
         *damage = why;
         return 0;
     }
@@ -96,7 +96,7 @@ static int find_places(const struct es_stream_reader *r, struct esdb_text name, 
 
 static int reader_init(struct es_stream_reader *r, struct esdb_text name, struct esdb_error *damage,
                        struct esdb_error *err) {
-    struct es_stream_tombstones life, present = {0};
+    struct es_stream_tombstones tombstones, present = {0};
     struct es_place *places = NULL;
     size_t count = 0;
     r->name = strndup(name.at, name.len);
@@ -106,16 +106,16 @@ static int reader_init(struct es_stream_reader *r, struct esdb_text name, struct
         return es_fail(err, -ENOMEM, "%s", r->db->path);
     int rc = find_places(r, name, &places, &count, err);
     if (rc == 0 && is_past(r))
-        rc = find_life(r, name, r->visible.end_position, &present, damage, err);
+        rc = find_tombstones(r, name, r->visible.end_position, &present, damage, err);
     if (rc == 0)
-        rc = find_life(r, name, r->range.life_end, &life, damage, err);
+        rc = find_tombstones(r, name, r->range.tombstones_end, &tombstones, damage, err);
     if (rc < 0) {
         free(places);
         return rc;
     }
-    r->erased = life.erased.len > 0 || present.erased.len > 0 || present.closed;
-    if (life.first_version > r->range.from_version)
-        r->range.from_version = life.first_version;
+    r->erased = tombstones.erased.len > 0 || present.erased.len > 0 || present.closed;
+    if (tombstones.first_version > r->range.from_version)
+        r->range.from_version = tombstones.first_version;
     r->places = es_realloc(places, (count + 1) * sizeof *places);
     if (!r->places) {
         free(places);

@@ -10,7 +10,7 @@
 struct es_stream_range {
     uint64_t from_version, to_version;
     uint64_t from_position, to_position;
-    uint64_t life_end; /* deletions from this position on are ignored */
+    uint64_t tombstones_end; /* deletions from this position on are ignored */
     bool reverse;
 };
 

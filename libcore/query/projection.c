@@ -241,20 +241,20 @@ static int check_stream_whole(esdb *db, struct esdb_text stream, uint64_t since,
 int es_projection_check_whole(esdb *db, const struct esdb_query *q, uint64_t since, bool with_archive,
                               struct esdb_error *err) {
     struct es_stream_filter filter;
-    struct es_tombstones *life = NULL;
+    struct es_tombstones *tombstones = NULL;
     int rc = es_stream_filter_init(&filter, q, err);
     if (rc < 0)
         return rc;
-    rc = es_tombstones_open(db, UINT64_MAX, &life, err);
-    for (size_t i = 0; rc == 0 && i < life->slots; i++) {
-        const struct es_tombstones_entry *e = &life->slot[i];
+    rc = es_tombstones_open(db, UINT64_MAX, &tombstones, err);
+    for (size_t i = 0; rc == 0 && i < tombstones->slots; i++) {
+        const struct es_tombstones_entry *e = &tombstones->slot[i];
         if (!e->name_len || e->truncated_before <= e->deleted_before || e->first_version == UINT64_MAX)
             continue;
-        struct esdb_text stream = {(const char *)life->names.at + e->name_at, e->name_len};
+        struct esdb_text stream = {(const char *)tombstones->names.at + e->name_at, e->name_len};
         if (es_stream_filter_wants(&filter, stream))
             rc = check_stream_whole(db, stream, since, with_archive, err);
     }
-    es_tombstones_close(life);
+    es_tombstones_close(tombstones);
     es_stream_filter_release(&filter);
     return rc;
 }

@@ -107,9 +107,9 @@ static int note_missed(void *context, const struct es_removal *r, struct esdb_er
 int es_removals_check(esdb *db, struct es_stream_filter *streams, const struct esdb_query *q, uint64_t from,
                       uint64_t end, struct esdb_error *err) {
     struct missed m = {.stream = ""};
-    uint64_t life_end;
-    if (es_head_tombstones(db, 0, &life_end) && life_end < end)
-        end = life_end;
+    uint64_t tombstones_end;
+    if (es_head_tombstones(db, 0, &tombstones_end) && tombstones_end < end)
+        end = tombstones_end;
     if (from >= end || q->from_position >= end)
         return 0;
     int rc = es_removals_each(db, streams, q, from, end - 1, note_missed, &m, err);

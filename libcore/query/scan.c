@@ -59,7 +59,7 @@ static int open_bytes(struct es_scan *s, struct es_segment *seg, struct esdb_err
     es_decompressed_close(&s->content);
     int rc = es_segment_read_walk(seg, &s->reader, &s->walk);
     if (rc == 0 && seg->is_compressed) {
-        rc = open_content(s, &seg->packed);
+        rc = open_content(s, &seg->compressed);
         s->walk.context = &s->content;
     }
     return rc < 0 ? es_fail(err, rc, "%s: reading a segment", s->db->path) : 0;

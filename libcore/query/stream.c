@@ -142,11 +142,11 @@ static void leave_out(struct esdb_stream_info *s, uint64_t from, uint64_t to) {
 
 /* Corrects the count of a link's stream. Its copies vanish with their sources, of which its own "$meta:" stream knows
  * nothing, so in a store with erasures they have to be read. */
-static int count_copies(esdb *db, const struct es_tombstones *life, struct esdb_stream_info *s,
+static int count_copies(esdb *db, const struct es_tombstones *tombstones, struct esdb_stream_info *s,
                         struct esdb_error *err) {
     struct esdb_event e;
     esdb_cursor *c;
-    if (!fmt_is_link_stream(s->stream_id) || !es_tombstones_have_erasures(life))
+    if (!fmt_is_link_stream(s->stream_id) || !es_tombstones_have_erasures(tombstones))
         return 0;
     struct esdb_query q = es_stream_query(&s->stream_id, ESDB_WITH_SYSTEM);
     q.to_version = s->last_version;
@@ -161,19 +161,19 @@ static int count_copies(esdb *db, const struct es_tombstones *life, struct esdb_
 }
 
 static int describe_link(const struct whereabouts *w, struct esdb_stream_info *s, struct esdb_error *err) {
-    struct es_tombstones *life;
-    int rc = es_tombstones_open(w->db, w->visible.end_position, &life, err);
+    struct es_tombstones *tombstones;
+    int rc = es_tombstones_open(w->db, w->visible.end_position, &tombstones, err);
     if (rc < 0)
         return rc;
-    rc = count_copies(w->db, life, s, err);
-    es_tombstones_close(life);
+    rc = count_copies(w->db, tombstones, s, err);
+    es_tombstones_close(tombstones);
     return rc;
 }
 
 /* Describes a stream, considering deletions and truncations. */
 static int describe(struct whereabouts *w, struct esdb_stream_info *out, struct esdb_error *err) {
     struct fmt_event e;
-    struct es_stream_tombstones life;
+    struct es_stream_tombstones tombstones;
     int rc = find_version(w, UINT64_MAX, &e, &out->last_position, err);
     if (rc < 0)
         return rc;
@@ -181,17 +181,17 @@ static int describe(struct whereabouts *w, struct esdb_stream_info *out, struct 
     out->last_epoch_us = e.epoch_us;
     rc = first_of_all(w, &e, &out->first_position, err);
     if (rc == 0)
-        rc = es_tombstones_of(w->db, w->stream, w->visible.end_position, &life, err);
+        rc = es_tombstones_of(w->db, w->stream, w->visible.end_position, &tombstones, err);
     if (rc < 0)
         return rc;
-    if (!es_tombstones_exists(&life, (int64_t)out->last_version)) {
-        w->why = life.closed ? ": it was permanently deleted" : ": it was deleted";
+    if (!es_tombstones_exists(&tombstones, (int64_t)out->last_version)) {
+        w->why = tombstones.closed ? ": it was permanently deleted" : ": it was deleted";
         return ESDB_ENOTFOUND;
     }
-    out->first_version = e.version > life.first_version ? e.version : life.first_version;
+    out->first_version = e.version > tombstones.first_version ? e.version : tombstones.first_version;
     out->count = out->last_version + 1 - out->first_version;
     bool is_empty = out->count == 0;
-    for (uint64_t from, to; life.erased.len > 0 && fmt_tombstone_next_erased(&life.erased, &from, &to);)
+    for (uint64_t from, to; tombstones.erased.len > 0 && fmt_tombstone_next_erased(&tombstones.erased, &from, &to);)
         leave_out(out, from, to);
     if (is_empty)
         out->first_position = out->last_position;
@@ -254,7 +254,7 @@ int es_stream_trace(esdb *db, struct esdb_text stream_id, uint64_t version, stru
 int esdb_stream_version_at(esdb *db, struct esdb_text stream_id, uint64_t end_position, int64_t *version,
                            struct esdb_error *err) {
     struct whereabouts w = {.db = db, .stream = stream_id};
-    struct es_stream_tombstones life;
+    struct es_stream_tombstones tombstones;
     struct fmt_event e;
     int64_t last = -1;
     int rc = find_places(&w, err);
@@ -267,16 +267,16 @@ int esdb_stream_version_at(esdb *db, struct esdb_text stream_id, uint64_t end_po
     if (rc == 0)
         last = (int64_t)e.version;
     if (rc == 0 || rc == ESDB_ENOTFOUND)
-        rc = es_tombstones_of(db, stream_id, end_position, &life, err);
+        rc = es_tombstones_of(db, stream_id, end_position, &tombstones, err);
     if (rc < 0)
         return rc;
     /* What was hidden then had been there, also when nothing is left of it. */
-    for (uint64_t from, to; life.erased.len > 0 && fmt_tombstone_next_erased(&life.erased, &from, &to);)
+    for (uint64_t from, to; tombstones.erased.len > 0 && fmt_tombstone_next_erased(&tombstones.erased, &from, &to);)
         if (last < (int64_t)to)
             last = (int64_t)to;
-    if (!life.closed && last + 1 < (int64_t)life.first_version)
-        last = (int64_t)life.first_version - 1;
-    *version = es_tombstones_exists(&life, last) ? last : -1;
+    if (!tombstones.closed && last + 1 < (int64_t)tombstones.first_version)
+        last = (int64_t)tombstones.first_version - 1;
+    *version = es_tombstones_exists(&tombstones, last) ? last : -1;
     return 0;
 }
 
@@ -294,10 +294,10 @@ struct esdb_stream_list {
     struct es_directory_stream old; /* the current stream of the walk */
     bool has_old;
     struct es_horizon visible;
-    struct es_tombstones *life;     /* owned */
-    struct esdb_error damage;       /* the first damaged event */
-    bool told;                      /* whether the indexes are complete */
-    char name[FMT_STREAM_NAME_MAX]; /* of the last stream returned */
+    struct es_tombstones *tombstones; /* owned */
+    struct esdb_error damage;         /* the first damaged event */
+    bool told;                        /* whether the indexes are complete */
+    char name[FMT_STREAM_NAME_MAX];   /* of the last stream returned */
 };
 
 static int next_old(struct esdb_stream_list *l, struct esdb_error *err) {
@@ -323,7 +323,7 @@ int esdb_stream_list_open(esdb *db, struct esdb_text pattern, unsigned flags, es
         rc = es_horizon(db, &vis, err);
     l->visible = vis;
     if (rc == 0)
-        rc = es_tombstones_open(db, vis.end_position, &l->life, err);
+        rc = es_tombstones_open(db, vis.end_position, &l->tombstones, err);
     if (rc == 0)
         rc = es_active_streams(db, &vis, &l->fresh, &l->fresh_count, &l->fresh_names, &l->damage, err);
     if (rc == 0)
@@ -347,7 +347,7 @@ void esdb_stream_list_close(esdb_stream_list *l) {
     es_directory_walk_close(l->walk);
     es_directory_close(l->directory);
     es_pattern_release(&l->pattern);
-    es_tombstones_close(l->life);
+    es_tombstones_close(l->tombstones);
     free(l->fresh);
     free(l->fresh_names);
     free(l);
@@ -381,16 +381,16 @@ static int take(struct esdb_stream_list *l, struct esdb_stream_info *out, char n
 
 /* Applies deletions, truncations and erasures. False: the stream no longer exists. */
 static bool is_alive(const struct esdb_stream_list *l, struct esdb_stream_info *s) {
-    struct es_stream_tombstones life;
-    es_tombstones_find(l->life, s->stream_id, &life);
-    if (!es_tombstones_exists(&life, (int64_t)s->last_version))
+    struct es_stream_tombstones tombstones;
+    es_tombstones_find(l->tombstones, s->stream_id, &tombstones);
+    if (!es_tombstones_exists(&tombstones, (int64_t)s->last_version))
         return false;
-    if (life.first_version > s->first_version) {
-        s->first_version = life.first_version;
+    if (tombstones.first_version > s->first_version) {
+        s->first_version = tombstones.first_version;
         s->count = s->last_version + 1 - s->first_version;
     }
     size_t count;
-    const struct es_version_range *erased = es_tombstones_ranges(l->life, s->stream_id, &count);
+    const struct es_version_range *erased = es_tombstones_ranges(l->tombstones, s->stream_id, &count);
     for (size_t i = 0; i < count; i++)
         leave_out(s, erased[i].from, erased[i].to);
     return true;
@@ -401,7 +401,7 @@ int esdb_stream_list_next(esdb_stream_list *l, struct esdb_stream_info *out, str
         int rc = take(l, out, l->name, err);
         if (rc == ESDB_END && !l->told) {
             l->told = true;
-            const struct esdb_error *damage = l->damage.code ? &l->damage : &l->life->damage;
+            const struct esdb_error *damage = l->damage.code ? &l->damage : &l->tombstones->damage;
             int whole = damage->code == ESDB_ECORRUPT
                             ? es_fail_at(err, ESDB_ECORRUPT, damage->file, damage->offset, "%s", damage->text)
                             : es_index_is_whole(l->db, err);
@@ -414,6 +414,6 @@ int esdb_stream_list_next(esdb_stream_list *l, struct esdb_stream_info *out, str
         bool system = fmt_is_system(out->stream_id);
         if ((!system || l->with_system) && (l->all || es_pattern_matches(&l->pattern, out->stream_id)) &&
             is_alive(l, out))
-            return count_copies(l->db, l->life, out, err);
+            return count_copies(l->db, l->tombstones, out, err);
     }
 }

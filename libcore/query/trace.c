@@ -77,11 +77,11 @@ static int intern(struct esdb_trace *t, struct esdb_text text, uint32_t *out) {
 
 /* ---- gathering ---- */
 
-static int queue(struct esdb_trace *t, uint32_t text, enum es_trace_mark mark) {
+static int queue(struct esdb_trace *t, uint32_t text, enum es_trace_flag flag) {
     struct es_trace_text *x = es_trace_text_at(t, text);
-    if (x->marks & mark)
+    if (x->flags & flag)
         return 0;
-    x->marks |= (uint8_t)mark;
+    x->flags |= (uint8_t)flag;
     return es_buffer_add(&t->queue, &text, sizeof text);
 }
 
@@ -130,13 +130,13 @@ static int take_all(struct esdb_trace *t, enum fmt_event_key key, struct esdb_te
 
 static int ask_events(struct esdb_trace *t, uint32_t text, unsigned next, struct esdb_error *err) {
     struct es_trace_text *x = es_trace_text_at(t, text);
-    x->marks |= ES_TRACE_ASKED;
+    x->flags |= ES_TRACE_ASKED;
     return take_all(t, FMT_EVENT_KEY_ID, (struct esdb_text){x->at, x->len}, next, err);
 }
 
 /* Processes the queue, including what is added meanwhile, breadth first: at most `levels` (0: all) links from the
  * start. */
-static int walk(struct esdb_trace *t, enum es_trace_mark way, uint32_t levels, struct esdb_error *err) {
+static int walk(struct esdb_trace *t, enum es_trace_flag way, uint32_t levels, struct esdb_error *err) {
     size_t level_end = t->queue.len / sizeof(uint32_t);
     uint32_t level = 0;
     int rc = 0;
@@ -182,19 +182,19 @@ static int look_elsewhere(struct esdb_trace *t, uint32_t text, struct esdb_error
     struct es_trace_text *x = es_trace_text_at(t, text);
     struct es_found found;
     struct esdb_event e;
-    if (x->marks & ES_TRACE_ASKED)
+    if (x->flags & ES_TRACE_ASKED)
         return 0;
     es_found_open(&found, t->lookup, FMT_EVENT_KEY_ID, (struct esdb_text){x->at, x->len}, false, 0, UINT64_MAX);
     int rc = es_found_next(&found, &e, err);
     es_found_close(&found);
-    x->marks |= ES_TRACE_ASKED | (rc == 0 ? ES_TRACE_IN_STORE : 0);
+    x->flags |= ES_TRACE_ASKED | (rc == 0 ? ES_TRACE_IN_STORE : 0);
     return rc == ESDB_END ? 0 : rc;
 }
 
 static int gather_correlation(struct esdb_trace *t, struct esdb_text id, struct esdb_error *err) {
     int rc = take_all(t, FMT_EVENT_KEY_CORRELATION, id, 0, err);
     for (size_t i = 0; i < es_trace_event_count(t); i++) /* these need not be searched */
-        es_trace_text_at(t, es_trace_event_at(t, i)->id)->marks |= ES_TRACE_ASKED;
+        es_trace_text_at(t, es_trace_event_at(t, i)->id)->flags |= ES_TRACE_ASKED;
     for (size_t i = 0; rc == 0 && i < es_trace_event_count(t); i++) {
         uint32_t cause = es_trace_event_at(t, i)->cause;
         if (cause != ES_TRACE_NONE)

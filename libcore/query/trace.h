@@ -17,7 +17,7 @@
 #define ES_TRACE_TEXT_MAX 255u /* a longer causation_id cannot be an event's id: its beginning is for people */
 
 /* What has been done about a text, as an id. */
-enum es_trace_mark {
+enum es_trace_flag {
     ES_TRACE_QUEUED_UP = 1,   /* its events will be looked for */
     ES_TRACE_ASKED = 2,       /* they were: when there is none, it is missing */
     ES_TRACE_QUEUED_DOWN = 4, /* its effects will be looked for */
@@ -28,7 +28,7 @@ struct es_trace_text {
     const char *at; /* in the arena */
     uint32_t node;  /* ES_TRACE_NONE: no gathered event has this id. Known when the graph is made */
     uint8_t len;
-    uint8_t marks; /* enum es_trace_mark */
+    uint8_t flags; /* enum es_trace_flag */
 };
 
 struct es_trace_event {

@@ -109,7 +109,7 @@ static int make_gaps(struct esdb_trace *t, struct edge *gaps, size_t count) {
     if (!t->gaps)
         return -ENOMEM;
     for (size_t i = 0; i < count; i++) {
-        bool in_store = es_trace_text_at(t, gaps[i].to)->marks & ES_TRACE_IN_STORE;
+        bool in_store = es_trace_text_at(t, gaps[i].to)->flags & ES_TRACE_IN_STORE;
         t->gaps[i] = (struct esdb_trace_gap){
             .causation_id = text_of(t, gaps[i].to), .effect = gaps[i].from, .in_store = in_store};
         t->info.missing += !in_store;
@@ -130,7 +130,7 @@ static int make_edges(struct esdb_trace *t) {
         uint32_t effect = es_trace_text_at(t, e->id)->node;
         if (cause->node != ES_TRACE_NONE)
             edges[edge_count++] = (struct edge){cause->node, effect};
-        else if (cause->marks & ES_TRACE_ASKED)
+        else if (cause->flags & ES_TRACE_ASKED)
             gaps[gap_count++] = (struct edge){effect, e->cause};
     }
     if (rc == 0)

@@ -362,8 +362,8 @@ int es_replica_prepare(struct es_replica *r, esdb_batch *b, unsigned flags, uint
     return 0;
 }
 
-/* Records in the head page that the frame contains events about the life of streams, so that readers look for them. */
-static void tell_life(struct es_replica *r, const struct fmt_frame *f, const unsigned char *frame) {
+/* Records in the head page that the frame contains tombstones, so that readers look for them. */
+static void note_tombstones(struct es_replica *r, const struct fmt_frame *f, const unsigned char *frame) {
     struct fmt_event e;
     size_t at = f->header_len;
     for (uint32_t i = 0; i < f->count; i++) {
@@ -403,8 +403,8 @@ int es_replica_append(struct es_replica *r, const unsigned char *frame, size_t l
     if (rc < 0)
         return rc;
     if (f.kind == FMT_FRAME_EVENTS && !b)
-        tell_life(r, &f, frame);
-    else if (b && b->tells_life)
+        note_tombstones(r, &f, frame);
+    else if (b && b->has_tombstones)
         es_head_set_tombstones(r->db, f.first_position + f.count);
     copy = b ? b->frame.at : malloc(len);
     if (!copy)

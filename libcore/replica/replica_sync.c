@@ -46,7 +46,7 @@ int es_replica_sync(struct es_replica_syncer *s, uint64_t *upto, struct esdb_err
     if (rc < 0)
         return rc;
     if ((rc = es_check_place(s->db, err)) < 0) { /* frames written there would be lost */
-        es_unlock(s->db->lock, ES_LOCK_SYNC);
+        es_unlock_sync_quietly(s->db);
         return rc;
     }
     uint64_t cuts = s->replica->cuts;
@@ -58,7 +58,7 @@ int es_replica_sync(struct es_replica_syncer *s, uint64_t *upto, struct esdb_err
     rc = es_lead(s->db, NULL, err);
     if (rc == 0)
         *upto = es_head_synced(s->db);
-    es_unlock(s->db->lock, ES_LOCK_SYNC);
+    es_unlock_sync_quietly(s->db);
     return rc;
 }
 

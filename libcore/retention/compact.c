@@ -67,7 +67,7 @@ static int form_changes(struct es_compaction *c, uint64_t name, bool *out, struc
         return 0;
     int rc = es_segment_open(c->db, name, &seg, err);
     *out = rc == 0 && (seg->is_compressed != (c->form == ES_COMPRESSED) ||
-                       (seg->is_compressed && !es_codec_fits(&seg->packed.header, c->codec)));
+                       (seg->is_compressed && !es_codec_fits(&seg->compressed.header, c->codec)));
     return rc;
 }
 
@@ -171,19 +171,19 @@ static int remove_left_over(void *context, const char *name) {
     return 0;
 }
 
-static void release_life(struct es_compaction *c) {
+static void release_tombstones(struct es_compaction *c) {
     es_copies_release(&c->copies);
-    es_tombstones_close(c->life);
-    c->life = NULL;
+    es_tombstones_close(c->tombstones);
+    c->tombstones = NULL;
 }
 
 /* Finds what is hidden as of c->visible. */
-static int load_life(struct es_compaction *c, struct esdb_error *err) {
-    release_life(c);
-    int rc = es_tombstones_open(c->db, c->visible.end_position, &c->life, err);
-    c->copies = (struct es_copies){.db = c->db, .life = c->life};
-    if (rc == 0 && c->life->damage.code != 0) /* it is uncertain which events are hidden */
-        rc = es_fail(err, c->life->damage.code, "%s", c->life->damage.text);
+static int load_tombstones(struct es_compaction *c, struct esdb_error *err) {
+    release_tombstones(c);
+    int rc = es_tombstones_open(c->db, c->visible.end_position, &c->tombstones, err);
+    c->copies = (struct es_copies){.db = c->db, .tombstones = c->tombstones};
+    if (rc == 0 && c->tombstones->damage.code != 0) /* it is uncertain which events are hidden */
+        rc = es_fail(err, c->tombstones->damage.code, "%s", c->tombstones->damage.text);
     return rc;
 }
 
@@ -194,7 +194,7 @@ static int look(struct es_compaction *c, bool may_roll, struct esdb_error *err) 
     if (rc == 0)
         rc = es_view_open(c->db, c->visible.segment, c->visible.end_position, &c->active, err);
     if (rc == 0)
-        rc = load_life(c, err);
+        rc = load_tombstones(c, err);
     if (rc == 0 && may_roll)
         rc = es_compaction_must_roll(c, &roll, err);
     if (rc < 0 || !roll)
@@ -231,9 +231,9 @@ static int leave_rewritten(struct es_compaction *c, uint64_t name, struct esdb_e
     es_segment_drop(c->db, name);
     if (!es_memory_is_short() || renew_index(c, name, &rewritten_us, NULL) != -ENOMEM || c->forgets)
         return 0;
-    release_life(c);
+    release_tombstones(c);
     (void)renew_index(c, name, &rewritten_us, NULL);
-    return load_life(c, err);
+    return load_tombstones(c, err);
 }
 
 static int each(struct es_compaction *c, const uint64_t *names, size_t count, struct esdb_error *err) {
@@ -272,12 +272,12 @@ static int each(struct es_compaction *c, const uint64_t *names, size_t count, st
     return rc;
 }
 
-/* Collects the names of permanently deleted streams that were not forgotten yet; they point into life->names. */
+/* Collects the names of permanently deleted streams that were not forgotten yet; they point into tombstones->names. */
 static int closed_names(const struct es_compaction *c, struct es_buffer *out) {
     int rc = 0;
-    for (size_t i = 0; rc == 0 && i < c->life->slots; i++) {
-        const struct es_tombstones_entry *e = &c->life->slot[i];
-        struct esdb_text name = {(const char *)c->life->names.at + e->name_at, e->name_len};
+    for (size_t i = 0; rc == 0 && i < c->tombstones->slots; i++) {
+        const struct es_tombstones_entry *e = &c->tombstones->slot[i];
+        struct esdb_text name = {(const char *)c->tombstones->names.at + e->name_at, e->name_len};
         if (e->name_len && e->first_version == UINT64_MAX && !fmt_is_system(name))
             rc = es_buffer_add(out, &name, sizeof name);
     }
@@ -304,17 +304,17 @@ static int forget_closed(struct es_compaction *c, const uint64_t *names, size_t 
 
 /* Returns whether the event was erased or belongs to a permanently deleted stream. */
 static bool is_gone(void *context, const struct fmt_event *e) {
-    const struct es_tombstones *life = context;
+    const struct es_tombstones *tombstones = context;
     struct esdb_text stream = {e->stream_id.at, e->stream_id.len};
-    return es_tombstones_first(life, stream) == UINT64_MAX || es_tombstones_erased(life, stream, e->version) ||
-           es_tombstones_hides_copy(life, e);
+    return es_tombstones_first(tombstones, stream) == UINT64_MAX ||
+           es_tombstones_erased(tombstones, stream, e->version) || es_tombstones_hides_copy(tombstones, e);
 }
 
 /* Releases what decided the fate of events; look() finds it again. */
 static void release_choice(struct es_compaction *c, const uint64_t *names, size_t count) {
     for (size_t i = 0; c->db->borrowers == 1 && i < count; i++)
         es_segment_drop(c->db, names[i]);
-    release_life(c);
+    release_tombstones(c);
 }
 
 static int compact(struct es_compaction *c, struct esdb_error *err) {
@@ -329,8 +329,8 @@ static int compact(struct es_compaction *c, struct esdb_error *err) {
         es_list_all(c->db->dir, "log", remove_left_over, c);
     if (rc == 0)
         rc = es_combine_clear(c->db, err);
-    if (rc == 0 && c->life)
-        rc = es_quarantine_erase(c->db, is_gone, c->life, (struct esdb_text){0}, &quarantined, err);
+    if (rc == 0 && c->tombstones)
+        rc = es_quarantine_erase(c->db, is_gone, c->tombstones, (struct esdb_text){0}, &quarantined, err);
     if (rc == 0)
         rc = each(c, names, count, err);
     if (rc == 0)

@@ -43,16 +43,17 @@ static int system_fate(struct es_compaction *c, const struct fmt_event *e) {
 /* Removes only what cannot become visible again: a deleted stream can be undeleted. */
 int es_compaction_fate(void *context, const struct fmt_event *e) {
     struct es_compaction *c = context;
-    struct es_stream_tombstones life;
+    struct es_stream_tombstones tombstones;
     bool newest = false;
-    es_tombstones_find(c->life, e->stream_id, &life);
-    if (life.closed || es_is_about_closed(c->life, c->forgets, e->stream_id))
+    es_tombstones_find(c->tombstones, e->stream_id, &tombstones);
+    if (tombstones.closed || es_is_about_closed(c->tombstones, c->forgets, e->stream_id))
         return ES_REMOVE;
-    if (fmt_is_system(e->stream_id) && e->version >= life.truncated_before)
+    if (fmt_is_system(e->stream_id) && e->version >= tombstones.truncated_before)
         return system_fate(c, e);
-    if (e->version >= life.truncated_before)
-        return es_tombstones_erased(c->life, e->stream_id, e->version) ? ES_BLANK : ES_KEEP;
-    int rc = e->version + 1 < life.truncated_before ? 0 : is_newest(c, e->stream_id, e->version, &newest, &c->problem);
+    if (e->version >= tombstones.truncated_before)
+        return es_tombstones_erased(c->tombstones, e->stream_id, e->version) ? ES_BLANK : ES_KEEP;
+    int rc =
+        e->version + 1 < tombstones.truncated_before ? 0 : is_newest(c, e->stream_id, e->version, &newest, &c->problem);
     return rc < 0 ? rc : newest ? ES_BLANK : ES_REMOVE;
 }
 
@@ -73,7 +74,7 @@ static int is_blank(struct es_compaction *c, struct es_view *v, const struct es_
 static int erased_change(struct es_compaction *c, struct es_view *v, struct esdb_text name,
                          const struct es_stream_slot *s, bool *out, struct esdb_error *err) {
     size_t count;
-    const struct es_version_range *r = es_tombstones_ranges(c->life, name, &count);
+    const struct es_version_range *r = es_tombstones_ranges(c->tombstones, name, &count);
     int rc = 0;
     for (size_t i = 0; rc == 0 && !*out && i < count; i++) {
         uint64_t from = r[i].from > s->first_version ? r[i].from : s->first_version;
@@ -90,7 +91,7 @@ static int erased_change(struct es_compaction *c, struct es_view *v, struct esdb
 static int copies_change(struct es_compaction *c, struct es_view *v, struct esdb_text name,
                          const struct es_stream_slot *s, bool *out, struct esdb_error *err) {
     int rc = 0;
-    if (c->life->count == 0 || !es_copies_are_in(name))
+    if (c->tombstones->count == 0 || !es_copies_are_in(name))
         return 0;
     for (uint32_t nth = 0; rc == 0 && !*out && nth < s->count; nth++) {
         struct fmt_event e;
@@ -122,16 +123,16 @@ static int superseded_change(struct es_compaction *c, struct es_view *v, struct 
 /* Sets *out if compaction would change a segment's events of one stream. */
 static int stream_changes(struct es_compaction *c, struct es_view *v, struct esdb_text name,
                           const struct es_stream_slot *s, bool *out, struct esdb_error *err) {
-    struct es_stream_tombstones life;
+    struct es_stream_tombstones tombstones;
     bool newest = true, blank;
-    es_tombstones_find(c->life, name, &life);
-    *out = life.closed || es_is_about_closed(c->life, c->forgets, name);
+    es_tombstones_find(c->tombstones, name, &tombstones);
+    *out = tombstones.closed || es_is_about_closed(c->tombstones, c->forgets, name);
     int rc = *out ? 0 : superseded_change(c, v, name, s, out, err);
     if (rc == 0 && !*out)
         rc = copies_change(c, v, name, s, out, err);
     if (rc < 0 || *out)
         return rc;
-    if (s->first_version >= life.truncated_before)
+    if (s->first_version >= tombstones.truncated_before)
         return erased_change(c, v, name, s, out, err);
     *out = s->count > 1;
     if (*out)
@@ -169,7 +170,7 @@ int es_compaction_changes(struct es_compaction *c, uint64_t name, bool *out, str
 /* Checks one stream in the active segment: sets *must if an event was erased, adds the truncated ones to *hidden. */
 static int active_stream(struct es_compaction *c, const struct es_tombstones_entry *e, bool *must, uint64_t *hidden,
                          struct esdb_error *err) {
-    struct esdb_text name = {(const char *)c->life->names.at + e->name_at, e->name_len};
+    struct esdb_text name = {(const char *)c->tombstones->names.at + e->name_at, e->name_len};
     struct es_view_stream s;
     struct fmt_event first = {0};
     uint32_t ordinal;
@@ -183,7 +184,7 @@ static int active_stream(struct es_compaction *c, const struct es_tombstones_ent
         return rc == ESDB_ENOTFOUND ? 0 : rc;
     if (first.version < e->truncated_before)
         *hidden += e->truncated_before - first.version < s.count ? e->truncated_before - first.version : s.count;
-    const struct es_version_range *r = es_tombstones_ranges(c->life, name, &ranges);
+    const struct es_version_range *r = es_tombstones_ranges(c->tombstones, name, &ranges);
     for (size_t k = 0; k < ranges; k++)
         *must |= r[k].to >= first.version; /* the segment has all events of the stream from `first` on */
     return 0;
@@ -192,7 +193,7 @@ static int active_stream(struct es_compaction *c, const struct es_tombstones_ent
 /* Sets *must if the active segment contains copies of erased events. */
 static int active_copies(struct es_compaction *c, bool *must, struct esdb_error *err) {
     struct es_buffer names = {0};
-    int rc = c->life->count > 0 ? es_view_names(&c->active, FMT_TEXT(FMT_SYSTEM_PREFIX), &names, err) : 0;
+    int rc = c->tombstones->count > 0 ? es_view_names(&c->active, FMT_TEXT(FMT_SYSTEM_PREFIX), &names, err) : 0;
     for (size_t at = 0; rc == 0 && !*must && at < names.len; at += 1u + names.at[at]) {
         struct esdb_text name = {(const char *)names.at + at + 1, names.at[at]};
         struct es_view_stream s = {0};
@@ -217,9 +218,9 @@ int es_compaction_must_roll(struct es_compaction *c, bool *out, struct esdb_erro
     uint64_t hidden = 0;
     int rc = 0;
     *out = false;
-    for (size_t i = 0; rc == 0 && !*out && i < c->life->slots; i++) {
-        const struct es_tombstones_entry *e = &c->life->slot[i];
-        const char *name = (const char *)c->life->names.at + e->name_at;
+    for (size_t i = 0; rc == 0 && !*out && i < c->tombstones->slots; i++) {
+        const struct es_tombstones_entry *e = &c->tombstones->slot[i];
+        const char *name = (const char *)c->tombstones->names.at + e->name_at;
         if (e->name_len && e->first_version == UINT64_MAX && !fmt_is_system((struct esdb_text){name, e->name_len}))
             *out = true; /* at least its $meta: stream exists, which contains its name */
         else if (e->name_len && (e->truncated_before > 0 || e->erased > 0))

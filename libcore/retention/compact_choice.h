@@ -14,9 +14,9 @@ struct es_compaction {
     esdb *db;
     struct es_horizon visible;
     struct es_view active;
-    struct es_tombstones *life; /* owned */
-    uint64_t rolled;            /* the segment that was closed for this compaction, so it must be rewritten; 0: none */
-    bool unrolled;              /* the disk was too full to close the active segment */
+    struct es_tombstones *tombstones; /* owned */
+    uint64_t rolled; /* the segment that was closed for this compaction, so it must be rewritten; 0: none */
+    bool unrolled;   /* the disk was too full to close the active segment */
     enum es_rewrite_form form;
     const struct esdb_codec *codec; /* as in struct es_rewrite */
     bool forgets;                   /* final pass: also remove the $meta: streams of permanently deleted streams */

@@ -17,8 +17,8 @@ struct rewriting {
     struct es_segment_file old;
     size_t forgotten;
     int fd; /* the new file */
-    bool packs;
-    struct es_packer packer;
+    bool compresses;
+    struct es_compressor compressor;
     struct es_buffer pending; /* output that was not written yet, if not compressing */
     uint64_t written;
     struct es_leaving_ids ids;
@@ -38,16 +38,16 @@ static int flush(struct rewriting *x) {
 
 static int put(void *context, const unsigned char *bytes, size_t len) {
     struct rewriting *x = context;
-    if (x->packs)
-        return es_packer_put(&x->packer, bytes, len);
+    if (x->compresses)
+        return es_compressor_put(&x->compressor, bytes, len);
     int rc = es_buffer_add(&x->pending, bytes, len);
     return rc == 0 && x->pending.len >= WRITE_SIZE ? flush(x) : rc;
 }
 
 static int end(struct rewriting *x) {
-    int rc = x->packs ? es_packer_end(&x->packer) : flush(x);
-    if (x->packs)
-        x->written = x->packer.written;
+    int rc = x->compresses ? es_compressor_end(&x->compressor) : flush(x);
+    if (x->compresses)
+        x->written = x->compressor.written;
     return rc;
 }
 
@@ -72,7 +72,8 @@ static const char *compare(struct rewriting *x, struct es_segment_file *made) {
     struct fmt_walk w;
     struct fmt_frame f;
     size_t forgotten = 0;
-    const char *wrong = x->packs ? fmt_compressed_table_check(&made->packed.header, made->map, made->map_len) : NULL;
+    const char *wrong =
+        x->compresses ? fmt_compressed_table_check(&made->compressed.header, made->map, made->map_len) : NULL;
     if (wrong)
         return wrong;
     es_segment_file_walk(made, &w);
@@ -105,13 +106,13 @@ static int check(struct rewriting *x) {
 /* Implements the fill function of es_create_durably. */
 static int fill(void *context, int fd) {
     struct rewriting *x = context;
-    x->fd = x->packer.fd = fd;
+    x->fd = x->compressor.fd = fd;
     int rc = es_thin(&x->thinner, x->old.base, x->old.size, x->err);
     if (rc == 0)
         rc = es_leaving_ids_flush(&x->ids, &x->unrecorded);
     if (rc == 0)
         rc = end(x);
-    if (rc == 0 && x->r->nothing_new && x->packs && !es_is_worth_compressing(x->old.size, x->written)) {
+    if (rc == 0 && x->r->nothing_new && x->compresses && !es_is_worth_compressing(x->old.size, x->written)) {
         x->r->kept = true;
         return -ECANCELED;
     }
@@ -136,21 +137,21 @@ static int run(struct rewriting *x, const char *file) {
     int rc = open_old(x, file);
     if (rc < 0)
         return rc;
-    bool was_packed = x->old.memory != NULL;
+    bool was_compressed = x->old.memory != NULL;
     uint64_t now = es_clock_us(), before = x->old.header.rewritten_us;
-    x->packs = r->form == ES_AS_IT_WAS ? was_packed : r->form == ES_COMPRESSED;
-    bool same_codec = was_packed && es_codec_fits(&x->old.packed.header, r->codec);
+    x->compresses = r->form == ES_AS_IT_WAS ? was_compressed : r->form == ES_COMPRESSED;
+    bool same_codec = was_compressed && es_codec_fits(&x->old.compressed.header, r->codec);
     if (same_codec)
-        x->packer.encoder.codec = es_codec_of(&x->old.packed.header);
+        x->compressor.encoder.codec = es_codec_of(&x->old.compressed.header);
     else if (r->codec)
-        x->packer.encoder.codec = *r->codec;
+        x->compressor.encoder.codec = *r->codec;
     x->thinner = (struct es_frame_compactor){.fate = fate_in,
                                              .leaves = leaves,
                                              .put = put,
                                              .passed = passed,
                                              .context = x,
-                                             .need = was_packed ? es_decompressed_need : NULL,
-                                             .need_context = &x->old.unpacked,
+                                             .need = was_compressed ? es_decompressed_need : NULL,
+                                             .need_context = &x->old.decompressed,
                                              .decision_index = r->decision_index,
                                              .next_index = r->next,
                                              .rewritten_us = now > before ? now : before + 1};
@@ -158,11 +159,11 @@ static int run(struct rewriting *x, const char *file) {
     r->events = x->thinner.events;
     r->bytes_before = x->old.map_len;
     r->bytes = x->written;
-    r->compressed = x->packs && !same_codec;
-    r->decompressed = was_packed && !x->packs;
+    r->compressed = x->compresses && !same_codec;
+    r->decompressed = was_compressed && !x->compresses;
     es_thin_release(&x->thinner);
     es_leaving_ids_release(&x->ids);
-    es_packer_release(&x->packer);
+    es_compressor_release(&x->compressor);
     es_buffer_release(&x->pending);
     es_segment_file_close(&x->old);
     return r->kept ? 0 : rc;

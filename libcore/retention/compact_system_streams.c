@@ -247,7 +247,7 @@ static bool has_wildcards(struct esdb_text pattern) {
            memchr(pattern.at, '\\', pattern.len);
 }
 
-bool es_is_about_closed(const struct es_tombstones *life, bool with_meta, struct esdb_text name) {
+bool es_is_about_closed(const struct es_tombstones *tombstones, bool with_meta, struct esdb_text name) {
     const struct fmt_system_stream *row = fmt_system_stream_of(name);
     if (!row || row->owner != FMT_OWNER_STREAM)
         return false;
@@ -256,8 +256,8 @@ bool es_is_about_closed(const struct es_tombstones *life, bool with_meta, struct
     if (is_policy && has_wildcards(owner)) /* it also applies to other streams */
         return false;
     if (fmt_is_system(owner))
-        return is_policy && es_is_about_closed(life, false, owner);
+        return is_policy && es_is_about_closed(tombstones, false, owner);
     if (fmt_is_meta(name) && !is_policy && !with_meta)
         return false;
-    return es_tombstones_first(life, owner) == UINT64_MAX;
+    return es_tombstones_first(tombstones, owner) == UINT64_MAX;
 }

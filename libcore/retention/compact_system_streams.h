@@ -37,6 +37,6 @@ void es_superseded_release(struct es_superseded *s);
 
 /* Returns whether a stream goes with a permanently deleted stream. Its $meta: stream counts only with_meta: that one is
  * removed last, because until then it hides the remaining events. */
-bool es_is_about_closed(const struct es_tombstones *life, bool with_meta, struct esdb_text name);
+bool es_is_about_closed(const struct es_tombstones *tombstones, bool with_meta, struct esdb_text name);
 
 #endif

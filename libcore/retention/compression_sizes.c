@@ -31,7 +31,7 @@ int esdb_codec_usage(esdb *db, enum esdb_codec_kind kind, struct esdb_compressio
     for (size_t i = 0; i < count; i++) {
         struct es_segment *s;
         if (es_segment_open(db, names[i], &s, NULL) < 0 || !s->is_compressed ||
-            es_codec_of(&s->packed.header).kind != kind)
+            es_codec_of(&s->compressed.header).kind != kind)
             continue;
         sum.segments++;
         sum.bytes_before += s->size;
@@ -79,7 +79,7 @@ static int estimate(esdb *db, uint64_t name, struct es_block_encoder *e, struct 
     if (rc < 0)
         return es_fail_at(err, rc, path, 0, "%s/%s%s%s", db->path, path, wrong ? ": " : "", wrong ? wrong : "");
     uint64_t bytes = f.size;
-    if (!f.memory || !es_codec_fits(&f.packed.header, &e->codec))
+    if (!f.memory || !es_codec_fits(&f.compressed.header, &e->codec))
         rc = sample(&f, e, &bytes);
     bool changes = es_is_worth_compressing(f.size, bytes);
     sum->segments += changes;

@@ -225,15 +225,15 @@ static int forget_in_reach(esdb *db, struct esdb_error *err) {
 }
 
 int es_archives_forget(esdb *db, struct esdb_error *err) {
-    struct es_tombstones *life;
-    int rc = es_tombstones_open(db, UINT64_MAX, &life, err);
+    struct es_tombstones *tombstones;
+    int rc = es_tombstones_open(db, UINT64_MAX, &tombstones, err);
     if (rc < 0)
         return rc;
-    if (es_tombstones_have_erasures(life)) {
+    if (es_tombstones_have_erasures(tombstones)) {
         int reached = forget_in_reach(db, err);
-        int others = es_archives_check_examined(db, life, err);
+        int others = es_archives_check_examined(db, tombstones, err);
         rc = reached < 0 ? reached : others;
     }
-    es_tombstones_close(life);
+    es_tombstones_close(tombstones);
     return rc;
 }

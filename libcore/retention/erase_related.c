@@ -48,13 +48,13 @@ static int load_names(struct walk *w) {
  * history whose times overlap. */
 static int is_spared(struct walk *w, struct esdb_text stream, uint64_t version, uint64_t epoch_us, bool *out) {
     struct es_event_trace there;
-    struct es_stream_tombstones life;
+    struct es_stream_tombstones tombstones;
     int rc = es_stream_trace(w->by, stream, version, &there, w->err);
     *out = false;
     if (rc < 0 || !there.checksum || there.epoch_us != epoch_us)
         return rc == ESDB_ENOTFOUND ? 0 : rc;
-    rc = es_tombstones_of(w->by, stream, UINT64_MAX, &life, w->err);
-    *out = rc == 0 && !life.closed && !es_tombstones_in_ranges(life.erased, version);
+    rc = es_tombstones_of(w->by, stream, UINT64_MAX, &tombstones, w->err);
+    *out = rc == 0 && !tombstones.closed && !es_tombstones_in_ranges(tombstones.erased, version);
     return rc;
 }
 
@@ -79,16 +79,16 @@ static int is_other_removed(struct walk *w, struct esdb_text stream, struct targ
 }
 
 static int erase_in(struct walk *w, struct esdb_text stream, const struct target *t) {
-    struct es_stream_tombstones life;
+    struct es_stream_tombstones tombstones;
     struct es_event_trace there;
     bool spared = false;
-    int rc = es_tombstones_of(w->db, stream, UINT64_MAX, &life, w->err);
-    if (rc < 0 || life.closed || es_tombstones_in_ranges(life.erased, t->version))
+    int rc = es_tombstones_of(w->db, stream, UINT64_MAX, &tombstones, w->err);
+    if (rc < 0 || tombstones.closed || es_tombstones_in_ranges(tombstones.erased, t->version))
         return rc;
     rc = es_stream_trace(w->db, stream, t->version, &there, w->err);
     if (rc == ESDB_ENOTFOUND) { /* a truncated event may have left snapshots and the like, or be in an archive */
         there.epoch_us = t->first_epoch_us == t->last_epoch_us ? t->first_epoch_us : 0;
-        spared = t->version >= life.truncated_before;
+        spared = t->version >= tombstones.truncated_before;
         rc = spared ? 0 : is_other_removed(w, stream, *t, &spared);
     } else if (rc == 0 && (there.epoch_us < t->first_epoch_us || there.epoch_us > t->last_epoch_us)) {
         spared = true;
@@ -97,7 +97,7 @@ static int erase_in(struct walk *w, struct esdb_text stream, const struct target
     }
     if (rc < 0 || spared)
         return rc;
-    w->count += t->version >= life.first_version;
+    w->count += t->version >= tombstones.first_version;
     w->changed = true;
     return es_version_erase(w->db, stream, t->version, there.epoch_us, w->reason, w->err);
 }

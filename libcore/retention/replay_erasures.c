@@ -37,10 +37,11 @@ static int complete(esdb *from, struct esdb_text stream, struct es_erased_event 
 /* Returns whether `to` has what a salvage puts in the place of that event. Its time is lost, but copies of it may not be. */
 static bool stands_in(const struct taking *t, struct esdb_text stream, uint64_t version) {
     struct es_event_trace erased, emptied;
-    struct es_stream_tombstones life;
+    struct es_stream_tombstones tombstones;
     return es_stream_trace(t->to, stream, version, &emptied, NULL) == 0 && emptied.checksum == 0 &&
-           es_tombstones_of(t->to, stream, UINT64_MAX, &life, NULL) == 0 && version >= life.truncated_before &&
-           es_stream_trace(t->from, stream, version, &erased, NULL) == 0 && erased.position == emptied.position;
+           es_tombstones_of(t->to, stream, UINT64_MAX, &tombstones, NULL) == 0 &&
+           version >= tombstones.truncated_before && es_stream_trace(t->from, stream, version, &erased, NULL) == 0 &&
+           erased.position == emptied.position;
 }
 
 /* Sets *out if the erased event exists in `to`, visible or not. A different event can have its version and position if
@@ -48,7 +49,7 @@ static bool stands_in(const struct taking *t, struct esdb_text stream, uint64_t 
 static int is_there(struct taking *t, struct esdb_text stream, const struct es_erased_event *x,
                     const struct esdb_event *decision, bool *out) {
     struct es_event_trace there;
-    struct es_stream_tombstones life;
+    struct es_stream_tombstones tombstones;
     int rc = es_event_identity(t->to, stream, x->version, &there, t->err);
     *out = rc == 0 && es_erased_event_is(x, there.epoch_us, there.checksum) &&
            (x->epoch_us || (there.position < decision->position && there.epoch_us <= decision->epoch_us));
@@ -56,17 +57,17 @@ static int is_there(struct taking *t, struct esdb_text stream, const struct es_e
         *out = stands_in(t, stream, x->version);
     if (rc != ESDB_ENOTFOUND)
         return rc;
-    rc = es_tombstones_of(t->to, stream, UINT64_MAX, &life, t->err); /* truncated: an archive could restore it */
-    *out = rc == 0 && !life.closed && x->version < life.truncated_before;
+    rc = es_tombstones_of(t->to, stream, UINT64_MAX, &tombstones, t->err); /* truncated: an archive could restore it */
+    *out = rc == 0 && !tombstones.closed && x->version < tombstones.truncated_before;
     return rc;
 }
 
 static int erase(struct taking *t, struct esdb_text stream, uint64_t version, uint64_t epoch_us) {
-    struct es_stream_tombstones life;
-    int rc = es_tombstones_of(t->to, stream, UINT64_MAX, &life, t->err);
-    if (rc < 0 || life.closed || es_tombstones_in_ranges(life.erased, version))
+    struct es_stream_tombstones tombstones;
+    int rc = es_tombstones_of(t->to, stream, UINT64_MAX, &tombstones, t->err);
+    if (rc < 0 || tombstones.closed || es_tombstones_in_ranges(tombstones.erased, version))
         return rc;
-    t->count += version >= life.first_version;
+    t->count += version >= tombstones.first_version;
     t->changed = true;
     return es_version_erase(t->to, stream, version, epoch_us, (struct esdb_text){"restored", 8}, t->err);
 }

@@ -31,17 +31,18 @@ static int oldest(esdb *db, struct esdb_text stream, uint64_t *out, struct esdb_
 /* Adds a struct es_truncation to *list if visible versions below `before` are missing from the start of the stream. */
 static int find_gap(esdb *db, struct esdb_text stream, uint64_t before, struct es_buffer *list,
                     struct esdb_error *err) {
-    struct es_stream_tombstones life;
+    struct es_stream_tombstones tombstones;
     struct es_event_trace trace;
     uint64_t first = 0;
-    int rc = es_tombstones_of(db, stream, UINT64_MAX, &life, err);
-    if (rc < 0 || life.first_version >= before)
+    int rc = es_tombstones_of(db, stream, UINT64_MAX, &tombstones, err);
+    if (rc < 0 || tombstones.first_version >= before)
         return rc;
-    if (es_stream_trace(db, stream, life.first_version, &trace, NULL) == 0)
+    if (es_stream_trace(db, stream, tombstones.first_version, &trace, NULL) == 0)
         return 0;
-    if ((rc = oldest(db, stream, &first, err)) < 0 || first <= life.first_version)
+    if ((rc = oldest(db, stream, &first, err)) < 0 || first <= tombstones.first_version)
         return rc;
-    struct es_truncation t = {.stream = stream, .from = life.first_version, .before = first < before ? first : before};
+    struct es_truncation t = {
+        .stream = stream, .from = tombstones.first_version, .before = first < before ? first : before};
     return es_buffer_add(list, &t, sizeof t) < 0 ? es_fail(err, -ENOMEM, "%s", db->path) : 0;
 }
 
@@ -53,16 +54,16 @@ struct removed {
 };
 
 /* Adds the event of "$meta:STREAM" that lets the stream begin at `version`: FORMAT.md, I8. */
-static int add_beginning(esdb_batch *b, struct esdb_text stream, const struct es_stream_tombstones *life,
+static int add_beginning(esdb_batch *b, struct esdb_text stream, const struct es_stream_tombstones *tombstones,
                          uint64_t version, struct esdb_error *err) {
     char name[FMT_NAME_ROOM];
     struct es_buffer data = {0};
     const char *type = fmt_tombstone_type(FMT_TOMBSTONE_TRUNCATED);
     const struct fmt_tombstone t = {.kind = FMT_TOMBSTONE_TRUNCATED,
-                                    .deleted_before = life->deleted_before,
+                                    .deleted_before = tombstones->deleted_before,
                                     .truncated_before = version,
-                                    .erased = life->erased,
-                                    .archived_from = life->archived_from};
+                                    .erased = tombstones->erased,
+                                    .archived_from = tombstones->archived_from};
     if (es_buffer_reserve(&data, FMT_TOMBSTONE_ROOM + t.erased.len) < 0)
         return es_fail(err, -ENOMEM, "a truncation");
     data.len = fmt_tombstone_encode(&t, (char *)data.at);
@@ -81,19 +82,19 @@ static int add_beginning(esdb_batch *b, struct esdb_text stream, const struct es
  * away the copies of the event that it stands for. */
 static int begin_after(esdb *db, struct esdb_text stream, uint64_t version, struct esdb_error *err) {
     const struct esdb_new_event placeholder = {.stream_id = stream, .event_type = FMT_TEXT(PLACEHOLDER_TYPE)};
-    struct es_stream_tombstones life;
+    struct es_stream_tombstones tombstones;
     struct esdb_receipt receipt;
     esdb_batch *b;
-    int rc = es_tombstones_of(db, stream, UINT64_MAX, &life, err);
-    if (rc < 0 || life.closed)
+    int rc = es_tombstones_of(db, stream, UINT64_MAX, &tombstones, err);
+    if (rc < 0 || tombstones.closed)
         return rc;
-    if (version < life.first_version)
-        version = life.first_version;
+    if (version < tombstones.first_version)
+        version = tombstones.first_version;
     if ((rc = esdb_batch_open(&b)) < 0)
         return es_fail(err, rc, "%s", db->path);
     rc = esdb_batch_expect(b, stream, ESDB_NO_STREAM, err);
     if (rc == 0 && version > 0)
-        rc = add_beginning(b, stream, &life, version, err);
+        rc = add_beginning(b, stream, &tombstones, version, err);
     if (rc == 0)
         rc = esdb_batch_add(b, &placeholder, err);
     if (rc == 0)
@@ -138,11 +139,11 @@ static int begin_removed_streams(esdb *from, esdb *to, uint64_t end, struct esdb
 
 int es_truncations_take(esdb *from, esdb *to, uint64_t end, struct esdb_error *err) {
     struct es_buffer list = {0};
-    struct es_tombstones *life = NULL;
-    int rc = es_tombstones_open(from, UINT64_MAX, &life, err);
-    for (size_t i = 0; rc == 0 && i < life->slots; i++) {
-        const struct es_tombstones_entry *e = &life->slot[i];
-        struct esdb_text stream = {(const char *)life->names.at + e->name_at, e->name_len};
+    struct es_tombstones *tombstones = NULL;
+    int rc = es_tombstones_open(from, UINT64_MAX, &tombstones, err);
+    for (size_t i = 0; rc == 0 && i < tombstones->slots; i++) {
+        const struct es_tombstones_entry *e = &tombstones->slot[i];
+        struct esdb_text stream = {(const char *)tombstones->names.at + e->name_at, e->name_len};
         if (e->name_len && e->truncated_before > 0 && !fmt_is_system(stream))
             rc = find_gap(to, stream, e->truncated_before, &list, err);
     }
@@ -150,6 +151,6 @@ int es_truncations_take(esdb *from, esdb *to, uint64_t end, struct esdb_error *e
         rc = es_streams_truncate(to, (struct es_truncation *)(void *)list.at, list.len / sizeof(struct es_truncation),
                                  err);
     es_buffer_release(&list);
-    es_tombstones_close(life);
+    es_tombstones_close(tombstones);
     return rc == 0 ? begin_removed_streams(from, to, end, err) : rc;
 }

@@ -313,9 +313,9 @@ const struct esdb_cut *esdb_plan_cuts(const esdb_plan *p, size_t *count) {
 
 /* Sets *deleted if events of the cut were deleted since the plan was made, although the stream still exists. */
 static int deleted_since(struct maker *m, const struct esdb_cut *cut, bool *deleted, struct esdb_error *err) {
-    struct es_stream_tombstones life;
-    int rc = es_tombstones_of(m->db, cut->stream_id, UINT64_MAX, &life, err);
-    *deleted = rc == 0 && life.deleted_before > cut->from;
+    struct es_stream_tombstones tombstones;
+    int rc = es_tombstones_of(m->db, cut->stream_id, UINT64_MAX, &tombstones, err);
+    *deleted = rc == 0 && tombstones.deleted_before > cut->from;
     return rc;
 }
 

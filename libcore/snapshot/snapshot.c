@@ -27,7 +27,7 @@ int es_snapshot_walk_init(struct es_snapshot_walk *w, esdb *db, struct esdb_text
     *w = (struct es_snapshot_walk){.db = db, .stream = stream, .stream_version = -1};
     int rc = es_snapshot_check_name(stream, err);
     if (rc == 0)
-        rc = es_tombstones_of(db, stream, as_of < UINT64_MAX ? as_of + 1 : UINT64_MAX, &w->life, err);
+        rc = es_tombstones_of(db, stream, as_of < UINT64_MAX ? as_of + 1 : UINT64_MAX, &w->tombstones, err);
     if (rc < 0)
         return rc;
     memcpy(room, FMT_SNAPSHOT_PREFIX, FMT_LEN(FMT_SNAPSHOT_PREFIX));
@@ -60,7 +60,7 @@ static bool decode(const struct esdb_event *e, struct fmt_snapshot *out) {
 /* A state computed while the stream's first events were deleted becomes invalid when they are undeleted. */
 static bool is_deleted(const struct es_snapshot_walk *w, uint64_t version, uint64_t from) {
     const struct es_snapshot_range *r = (const struct es_snapshot_range *)(const void *)w->deleted.at;
-    if (w->life.closed || version < w->life.deleted_before || from != w->life.deleted_before)
+    if (w->tombstones.closed || version < w->tombstones.deleted_before || from != w->tombstones.deleted_before)
         return true;
     for (size_t i = 0; i < w->deleted.len / sizeof *r; i++)
         if (version >= r[i].first && version <= r[i].last)

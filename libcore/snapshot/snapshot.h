@@ -12,7 +12,7 @@ struct es_snapshot_walk {
     esdb *db;
     struct esdb_text stream; /* borrowed */
     esdb_cursor *cursor;     /* NULL: there are none */
-    struct es_stream_tombstones life;
+    struct es_stream_tombstones tombstones;
     struct es_buffer deleted; /* ranges, struct es_snapshot_range */
     int64_t stream_version;   /* of the newest event in "$snapshot:STREAM"; -1: none */
     bool begun;

@@ -23,8 +23,9 @@ struct known {
     int64_t meta_version; /* of the event that says so */
 };
 
-static struct known known_of(const struct es_stream_tombstones *life) {
-    return (struct known){life->deleted_before, fmt_checksum(life->erased.at, life->erased.len), life->meta_version};
+static struct known known_of(const struct es_stream_tombstones *tombstones) {
+    return (struct known){tombstones->deleted_before, fmt_checksum(tombstones->erased.at, tombstones->erased.len),
+                          tombstones->meta_version};
 }
 
 /* Appends the event. Returns ESDB_ECONFLICT, without setting *err, after a concurrent change or if `known` is outdated
@@ -72,7 +73,7 @@ static int check_version(esdb *db, struct esdb_text stream, uint64_t wanted, str
                          struct esdb_error *err) {
     struct es_horizon visible;
     struct es_view active;
-    struct es_stream_tombstones life;
+    struct es_stream_tombstones tombstones;
     uint64_t version = 0;
     int rc = es_horizon(db, &visible, err);
     if (rc == 0)
@@ -83,19 +84,19 @@ static int check_version(esdb *db, struct esdb_text stream, uint64_t wanted, str
     if (rc == ESDB_ENOTFOUND)
         return fail(stream, rc, "no such stream", err);
     if (rc == 0)
-        rc = es_tombstones_in_view(&active, stream, visible.end_position, &life, err);
+        rc = es_tombstones_in_view(&active, stream, visible.end_position, &tombstones, err);
     if (rc < 0)
         return rc;
-    if (!es_tombstones_exists(&life, (int64_t)version))
+    if (!es_tombstones_exists(&tombstones, (int64_t)version))
         return fail(stream, ESDB_ENOTFOUND, "no such stream: it was deleted", err);
     if (wanted > version)
         return es_fail(err, ESDB_ECONFLICT,
                        "%.*s: cannot save a snapshot of version %llu: the stream is at version %llu", (int)stream.len,
                        stream.at, (unsigned long long)wanted, (unsigned long long)version);
-    if (wanted < life.deleted_before)
+    if (wanted < tombstones.deleted_before)
         return es_fail(err, ESDB_ECONFLICT, "%.*s: cannot save a snapshot of version %llu: that version was deleted",
                        (int)stream.len, stream.at, (unsigned long long)wanted);
-    *now = known_of(&life);
+    *now = known_of(&tombstones);
     return 0;
 }
 
@@ -175,7 +176,7 @@ int esdb_snapshot_save_of(esdb *db, struct esdb_text stream_id, const struct esd
 
 static int encode_and_save(esdb *db, struct esdb_text stream_id, const struct esdb_new_snapshot *s, uint64_t as_of_end,
                            uint64_t read_end, struct esdb_receipt *out, struct esdb_error *err) {
-    struct es_stream_tombstones life, shown;
+    struct es_stream_tombstones tombstones, shown;
     struct known then = {0};
     struct es_buffer compressed = {0};
     struct esdb_receipt r = {0};
@@ -186,9 +187,9 @@ static int encode_and_save(esdb *db, struct esdb_text stream_id, const struct es
     if (rc == 0)
         rc = es_tombstones_of(db, stream_id, as_of_end, &shown, err);
     if (rc == 0)
-        rc = es_tombstones_of(db, stream_id, read_end, &life, err);
+        rc = es_tombstones_of(db, stream_id, read_end, &tombstones, err);
     if (rc == 0) {
-        then = known_of(&life);
+        then = known_of(&tombstones);
         then.deleted_before = shown.deleted_before;
     }
     if (rc < 0)

@@ -134,7 +134,7 @@ static int create_in(esdb *db, bool made, struct es_raft_state *state, struct es
         rc = create_files(db, state, err);
     if (made && rc < 0 && rc != -EEXIST)
         take_back(db);
-    es_unlock(db->lock, ES_LOCK_APPEND);
+    es_unlock_bare(db);
     if (rc == 0 && (rc = sync_parent(db->path)) < 0)
         es_fail(err, rc, "%s: syncing the parent directory", db->path);
     return rc;

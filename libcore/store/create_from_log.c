@@ -126,7 +126,7 @@ int esdb_create_from_log(const char *path, const struct esdb_settings *settings,
             es_notice("%s: the log does not record its settings; using segment size %llu, durability %s, shared %s",
                       path, (unsigned long long)db->settings.user.segment_size,
                       settings->durability == ESDB_DURABLE ? "fsync" : "none", settings->shared_group ? "group" : "no");
-        es_unlock(db->lock, ES_LOCK_APPEND);
+        es_unlock_bare(db);
     }
     esdb_close(db);
     return rc;

@@ -344,7 +344,7 @@ static int check_join(struct check *c, const char *path) {
 /* Checks each block of a compressed segment, and its table. Offsets are those in the file; the text has the lost
  * offsets of the segment, which are those of its frames. */
 static int check_blocks(struct check *c, const char *path) {
-    const struct es_compressed *p = &c->seg->packed;
+    const struct es_compressed *p = &c->seg->compressed;
     const struct fmt_segment *s = &p->header;
     struct es_block_memory *memory = es_block_memory_of(c->db);
     int rc = memory ? 0 : -ENOMEM;

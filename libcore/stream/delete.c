@@ -40,7 +40,7 @@ struct change {
 /* The current state of the stream. */
 struct state {
     int64_t last; /* -1: it never existed */
-    struct es_stream_tombstones life;
+    struct es_stream_tombstones tombstones;
     struct es_erased_event event; /* that is to be erased */
 };
 
@@ -69,7 +69,7 @@ static int look(const struct change *c, struct state *out, struct esdb_error *er
         rc = identify(c, &out->event, err);
     if (rc != 0 && rc != ESDB_ENOTFOUND)
         return rc;
-    return es_tombstones_in_view(&active, c->stream, vis.end_position, &out->life, err);
+    return es_tombstones_in_view(&active, c->stream, vis.end_position, &out->tombstones, err);
 }
 
 static int refuse(const struct change *c, int code, const char *why, struct esdb_error *err) {
@@ -86,39 +86,40 @@ bool es_tombstones_in_ranges(struct esdb_text erased, uint64_t version) {
 
 /* Determines the contents of the event. Returns 1: nothing to do. */
 static int decide(const struct change *c, const struct state *s, struct fmt_tombstone *out, struct esdb_error *err) {
-    bool exists = es_tombstones_exists(&s->life, s->last);
-    *out = (struct fmt_tombstone){c->kind, s->life.deleted_before, s->life.truncated_before, s->life.erased,
-                                  s->life.archived_from};
+    bool exists = es_tombstones_exists(&s->tombstones, s->last);
+    *out = (struct fmt_tombstone){c->kind, s->tombstones.deleted_before, s->tombstones.truncated_before,
+                                  s->tombstones.erased, s->tombstones.archived_from};
     if (s->last < 0)
         return refuse(c, ESDB_ENOTFOUND, "no such stream", err);
-    if (s->life.closed && c->kind == FMT_TOMBSTONE_UNDELETED)
+    if (s->tombstones.closed && c->kind == FMT_TOMBSTONE_UNDELETED)
         return refuse(c, ESDB_ECONFLICT, "was permanently deleted and cannot be restored", err);
-    if (s->life.closed)
+    if (s->tombstones.closed)
         return refuse(c, ESDB_ENOTFOUND, "no such stream: it was permanently deleted", err);
     if (c->kind == FMT_TOMBSTONE_UNDELETED) {
         out->deleted_before = 0;
-        return s->life.deleted_before ? 0 : refuse(c, ESDB_ENOTFOUND, "has no deleted events", err);
+        return s->tombstones.deleted_before ? 0 : refuse(c, ESDB_ENOTFOUND, "has no deleted events", err);
     }
     if (c->kind == FMT_TOMBSTONE_ERASED)
-        return es_tombstones_in_ranges(s->life.erased, c->before);
+        return es_tombstones_in_ranges(s->tombstones.erased, c->before);
     if (!exists && c->kind != FMT_TOMBSTONE_CLOSED)
         return refuse(c, ESDB_ENOTFOUND, "no such stream: it was deleted", err);
     if (c->kind != FMT_TOMBSTONE_TRUNCATED) {
         out->deleted_before = (uint64_t)s->last + 1;
         return 0;
     }
-    if (s->life.first_version < c->from)
+    if (s->tombstones.first_version < c->from)
         return refuse(c, ESDB_ENOTFOUND, "was undeleted", err);
     if (!c->by_retention && c->before > out->archived_from)
         out->archived_from = c->before;
-    if (c->before <= s->life.truncated_before) /* events truncated by retention may still be visible in archives */
-        return out->archived_from == s->life.archived_from;
+    if (c->before <=
+        s->tombstones.truncated_before) /* events truncated by retention may still be visible in archives */
+        return out->archived_from == s->tombstones.archived_from;
     out->truncated_before = c->before;
     if (c->before > (uint64_t)s->last + 1)
         return es_fail(err, ESDB_ECONFLICT, "%.*s: cannot be truncated before version %llu: its last is %lld",
                        (int)c->stream.len, c->stream.at, (unsigned long long)c->before, (long long)s->last);
     /* Events deleted now must not return with an undeletion, but retention leaves deleted events alone. */
-    return c->before <= (c->by_retention ? s->life.first_version : s->life.truncated_before);
+    return c->before <= (c->by_retention ? s->tombstones.first_version : s->tombstones.truncated_before);
 }
 
 /* Returns whether the change depends on the stream's newest event, which is the case if exactly the events up to it are
@@ -159,14 +160,14 @@ static int put_erased(struct es_buffer *b, struct esdb_text erased, uint64_t mor
 /* Writes the event's data: the state and, for an erasure, the erased version and the reason. */
 static int put_data(const struct change *c, const struct fmt_tombstone *l, struct es_buffer *out) {
     struct es_buffer erased = {0};
-    struct fmt_tombstone life = *l;
+    struct fmt_tombstone tombstones = *l;
     char text[64];
     int rc = put_erased(&erased, l->erased, c->kind == FMT_TOMBSTONE_ERASED ? c->before : UINT64_MAX);
-    life.erased = (struct esdb_text){(const char *)erased.at, erased.len};
+    tombstones.erased = (struct esdb_text){(const char *)erased.at, erased.len};
     if (rc == 0)
         rc = es_buffer_reserve(out, FMT_TOMBSTONE_ROOM + erased.len);
     if (rc == 0)
-        out->len = fmt_tombstone_encode(&life, (char *)out->at);
+        out->len = fmt_tombstone_encode(&tombstones, (char *)out->at);
     es_buffer_release(&erased);
     if (rc < 0 || c->kind != FMT_TOMBSTONE_ERASED)
         return rc;
@@ -183,9 +184,9 @@ static size_t print_removal(const struct change *c, const struct state *s, char 
     struct es_event_trace first, last;
     if (es_stream_trace(c->db, c->stream, c->before - 1, &last, NULL) < 0)
         return 0;
-    if (es_stream_trace(c->db, c->stream, s->life.truncated_before, &first, NULL) < 0)
+    if (es_stream_trace(c->db, c->stream, s->tombstones.truncated_before, &first, NULL) < 0)
         first = (struct es_event_trace){0};
-    const struct es_removal r = {.first_version = s->life.truncated_before,
+    const struct es_removal r = {.first_version = s->tombstones.truncated_before,
                                  .first_position = first.position,
                                  .first_epoch_us = first.epoch_us,
                                  .last_version = c->before - 1,
@@ -214,7 +215,7 @@ static int add(const struct change *c, const struct state *s, const struct fmt_t
                                                        : 0;
     if (event_len)
         e.metadata = (struct esdb_text){event, event_len};
-    int rc = esdb_batch_expect(b, meta, s->life.meta_version, err); /* first, so that a conflict names it */
+    int rc = esdb_batch_expect(b, meta, s->tombstones.meta_version, err); /* first, so that a conflict names it */
     if (rc == 0 && is_exact(c))
         rc = esdb_batch_expect(b, c->stream, s->last, err);
     else if (rc == 0 && c->expected != ESDB_ANY)
@@ -462,13 +463,13 @@ static int erase_parked(esdb *db, struct esdb_text event_id, struct esdb_text re
 /* Includes deleted and truncated events, since they are still in the log. */
 static int erase_found(struct es_found *f, struct esdb_text source, struct esdb_text reason, uint64_t *count,
                        struct esdb_error *err) {
-    const struct es_tombstones *life = f->lookup->life;
+    const struct es_tombstones *tombstones = f->lookup->tombstones;
     esdb *db = f->lookup->db;
     struct esdb_event e;
     int rc;
     while ((rc = es_found_next(f, &e, err)) == 0) {
         struct es_copy_source o;
-        if (!is_from(e.metadata, source) || !find_target(&e, &o) || es_copy_source_is_gone(life, &o))
+        if (!is_from(e.metadata, source) || !find_target(&e, &o) || es_copy_source_is_gone(tombstones, &o))
             continue;
         uint64_t epoch_us = fmt_is_system(e.stream_id) ? 0 : e.epoch_us;
         rc = erase_target(db, &o, epoch_us, reason, count, err);

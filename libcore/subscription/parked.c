@@ -101,13 +101,13 @@ static int encode(struct es_buffer *b, const struct esdb_parked *p) {
 /* Expects the version of "$meta:STREAM" at which a user's event is still there. ESDB_END: it is not. */
 static int expect_event(esdb *db, const struct esdb_parked *p, esdb_batch *b, struct esdb_error *err) {
     char room[FMT_NAME_ROOM];
-    struct es_stream_tombstones life;
-    int rc = es_tombstones_of(db, p->stream_id, UINT64_MAX, &life, err);
+    struct es_stream_tombstones tombstones;
+    int rc = es_tombstones_of(db, p->stream_id, UINT64_MAX, &tombstones, err);
     if (rc < 0)
         return rc;
-    if (life.closed || es_tombstones_in_ranges(life.erased, p->version))
+    if (tombstones.closed || es_tombstones_in_ranges(tombstones.erased, p->version))
         return ESDB_END;
-    return esdb_batch_expect(b, fmt_name_join(room, FMT_META_PREFIX, p->stream_id), life.meta_version, err);
+    return esdb_batch_expect(b, fmt_name_join(room, FMT_META_PREFIX, p->stream_id), tombstones.meta_version, err);
 }
 
 /* Likewise for a copy, which may descend from any stream. */

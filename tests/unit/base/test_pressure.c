@@ -177,11 +177,11 @@ static void test_shrinking_at_any_moment_frees_caches_and_changes_nothing(void *
             read_and_shrink(&s, &m);
     }
     append_some(&s, &m, 100);
-    assert_non_null(s.db->known);
+    assert_non_null(s.db->version_cache);
     read_and_shrink(&s, &m);
     assert_non_null(s.db->block_memory);
     esdb_shrink(s.db);
-    assert_null(s.db->known);
+    assert_null(s.db->version_cache);
     assert_null(s.db->block_memory);
     test_model_check(&m, s.path, m.count);
     test_model_release(&m);

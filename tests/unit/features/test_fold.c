@@ -162,7 +162,7 @@ static void test_per_stream_is_the_same(void **unused) {
     test_store_close(&s);
 }
 
-/* ---- lives ---- */
+/* ---- tombstones ---- */
 
 static void expect_state(esdb *db, const char *stream, const char *wanted, int64_t wanted_snapshot) {
     int64_t snapshot = -1;
@@ -173,7 +173,7 @@ static void expect_state(esdb *db, const char *stream, const char *wanted, int64
 }
 
 /* A snapshot survives truncation that leaves no gap, and is deleted and restored with its stream. */
-static void test_snapshots_and_the_life_of_streams(void **unused) {
+static void test_snapshots_and_tombstones(void **unused) {
     struct esdb_error err = {0};
     struct test_store s;
     struct esdb_text a = test_text("a");
@@ -405,7 +405,7 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_with_and_without_snapshots),
         cmocka_unit_test(test_per_stream_is_the_same),
-        cmocka_unit_test(test_snapshots_and_the_life_of_streams),
+        cmocka_unit_test(test_snapshots_and_tombstones),
         cmocka_unit_test(test_reducers_do_not_mix),
         cmocka_unit_test(test_random_snapshots),
         cmocka_unit_test(test_states_come_back),

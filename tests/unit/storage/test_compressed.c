@@ -37,21 +37,21 @@ static unsigned char *make_content(size_t size) {
 
 /* A file with the compressed form, put in pieces of any length. */
 static int pack(const unsigned char *content, size_t size, uint64_t *written) {
-    struct es_packer p = {.fd = memfd_create("packed", MFD_CLOEXEC)};
+    struct es_compressor p = {.fd = memfd_create("packed", MFD_CLOEXEC)};
     size_t step = size < 1000 ? size : 1000;
     assert_true(p.fd >= 0);
     for (size_t at = 0; at < size; at += step, step = size - at < 100001 ? size - at : 100001)
-        assert_int_equal(es_packer_put(&p, content + at, step), 0);
-    assert_int_equal(es_packer_end(&p), 0);
+        assert_int_equal(es_compressor_put(&p, content + at, step), 0);
+    assert_int_equal(es_compressor_end(&p), 0);
     *written = p.written;
-    es_packer_release(&p);
+    es_compressor_release(&p);
     struct stat st;
     assert_int_equal(fstat(p.fd, &st), 0);
     assert_int_equal(st.st_size, *written);
     return p.fd;
 }
 
-static void open_packed(int fd, uint64_t size, struct es_compressed *p) {
+static void open_compressed(int fd, uint64_t size, struct es_compressed *p) {
     unsigned char bytes[HEADER];
     struct fmt_segment s;
     bool newer;
@@ -61,7 +61,7 @@ static void open_packed(int fd, uint64_t size, struct es_compressed *p) {
     assert_int_equal(es_compressed_open(fd, size, &s, p), 0);
 }
 
-static void what_is_packed_comes_back(void **state) {
+static void what_is_compressed_comes_back(void **state) {
     (void)state;
     static const size_t sizes[] = {
         HEADER + 1, 1000, FMT_COMPRESSED_BLOCK - 1, FMT_COMPRESSED_BLOCK, FMT_COMPRESSED_BLOCK + 1, 3 * MIB + 5};
@@ -72,10 +72,10 @@ static void what_is_packed_comes_back(void **state) {
         uint64_t written;
         int fd = pack(content, sizes[k], &written);
         assert_int_equal(es_segment_file_open(fd, written, &f, &wrong), 0);
-        assert_null(fmt_compressed_table_check(&f.packed.header, f.map, f.map_len));
+        assert_null(fmt_compressed_table_check(&f.compressed.header, f.map, f.map_len));
         assert_int_equal(f.size, sizes[k]);
         assert_int_equal(f.header.rewritten_us, 7);
-        es_decompressed_need(&f.unpacked, 0, f.size);
+        es_decompressed_need(&f.decompressed, 0, f.size);
         assert_memory_equal(f.base, content, sizes[k]); /* with the header of the content */
         es_segment_file_close(&f);
         close(fd);
@@ -103,7 +103,7 @@ static void memory_is_bounded_in_any_order(void **state) {
     uint64_t written, seed = 9;
     int fd = pack(content, SIZE, &written);
     struct es_block_memory *m = es_block_memory_new();
-    open_packed(fd, written, &p);
+    open_compressed(fd, written, &p);
     assert_int_equal(es_decompressed_open(&u[0], &p, m, false), 0); /* two that share the memory */
     assert_int_equal(es_decompressed_open(&u[1], &p, m, false), 0);
     for (int n = 0; n < 6000; n++) {
@@ -137,10 +137,10 @@ static void an_ascending_reader_keeps_little(void **state) {
     for (int round = 0; round < 2; round++) /* and once more from the beginning */
         for (size_t at = 0; at < SIZE; at += 70000) {
             size_t end = at + 70001 < SIZE ? at + 70001 : SIZE;
-            es_decompressed_need(&f.unpacked, at, end);
+            es_decompressed_need(&f.decompressed, at, end);
             assert_memory_equal(f.base + at, content + at, end - at);
         }
-    assert_true(resident(f.unpacked.at, SIZE) <= 8 * MIB);
+    assert_true(resident(f.decompressed.at, SIZE) <= 8 * MIB);
     es_segment_file_close(&f);
     close(fd);
     free(content);
@@ -154,7 +154,7 @@ static void single_reads_go_through_a_few_blocks_unless_they_want_the_same_again
     uint64_t written;
     int fd = pack(content, SIZE, &written), rc = 0, reads = 0;
     struct es_block_memory *m = es_block_memory_new();
-    open_packed(fd, written, &p);
+    open_compressed(fd, written, &p);
     for (size_t at = HEADER; at + sizeof out < SIZE; at += 9973) { /* ascending, across block boundaries */
         assert_int_equal(es_compressed_read(&p, m, at, sizeof out, out), 0);
         assert_memory_equal(out, content + at, sizeof out);
@@ -189,7 +189,7 @@ static void a_damaged_block_reads_as_zeros_and_costs_no_other(void **state) {
     struct es_compressed p;
     uint64_t written;
     int fd = pack(content, SIZE, &written);
-    open_packed(fd, written, &p);
+    open_compressed(fd, written, &p);
     for (int where = 0; where < 2; where++) { /* in the block, in its entry */
         struct es_block_memory *m = es_block_memory_new();
         struct es_decompressed u;
@@ -221,12 +221,12 @@ static bool is_found(int fd, uint64_t size, const unsigned char *content, size_t
         assert_non_null(wrong);
         return true;
     }
-    bool found = !f.memory || fmt_compressed_table_check(&f.packed.header, f.map, f.map_len);
-    for (uint32_t i = 0; f.memory && i < fmt_compressed_count(&f.packed.header); i++) {
+    bool found = !f.memory || fmt_compressed_table_check(&f.compressed.header, f.map, f.map_len);
+    for (uint32_t i = 0; f.memory && i < fmt_compressed_count(&f.compressed.header); i++) {
         size_t at = (size_t)i * FMT_COMPRESSED_BLOCK, from = i ? at : HEADER;
         size_t end = at + FMT_COMPRESSED_BLOCK < content_size ? at + FMT_COMPRESSED_BLOCK : content_size;
-        bool bad = es_compressed_check(&f.packed, f.memory, i) != NULL;
-        es_decompressed_need(&f.unpacked, from, end);
+        bool bad = es_compressed_check(&f.compressed, f.memory, i) != NULL;
+        es_decompressed_need(&f.decompressed, from, end);
         if (bad)
             assert_true(fmt_all_zero(f.base + from, end - from));
         else
@@ -343,7 +343,7 @@ static void the_header_is_checked(void **state) {
 
 int main(void) {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_is_packed_comes_back),
+        cmocka_unit_test(what_is_compressed_comes_back),
         cmocka_unit_test(memory_is_bounded_in_any_order),
         cmocka_unit_test(an_ascending_reader_keeps_little),
         cmocka_unit_test(single_reads_go_through_a_few_blocks_unless_they_want_the_same_again),

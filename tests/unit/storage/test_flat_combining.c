@@ -22,7 +22,7 @@ enum { OTHER = 7 }; /* a request that no handle here has */
 static void join(esdb *db) {
     struct esdb_error err = {0};
     assert_done(es_lock_append(db, &err), &err);
-    db->meetings = UINT_MAX / 2;
+    db->contentions = UINT_MAX / 2;
     es_combine_join(db);
     assert_non_null(db->requests);
     es_unlock_append(db);
@@ -408,7 +408,7 @@ static void a_file_of_another_format_is_neither_used_nor_cleared(void **state) {
     memset(foreign, 'x', sizeof foreign);
     for (size_t len = sizeof foreign - 1, now; len <= sizeof foreign; len++) { /* another magic, then another size */
         test_file_write(path, foreign, len);
-        s.db->meetings = UINT_MAX / 2;
+        s.db->contentions = UINT_MAX / 2;
         test_append(&s, "a", "{}");
         assert_null(s.db->requests);
         assert_done(es_combine_clear(s.db, &err), &err);

@@ -10,7 +10,7 @@
 
 /* ---- the codec ---- */
 
-static struct fmt_event life_event(const char *type, const char *data) {
+static struct fmt_event tombstone_event(const char *type, const char *data) {
     return (struct fmt_event){.flags = FMT_EVENT_HAS_DATA,
                               .stream_id = {"$meta:a", 7},
                               .event_type = {type, strlen(type)},
@@ -29,7 +29,7 @@ static void what_is_written_is_read(void **state) {
                                       i % 2 ? test_random() >> (1 + test_below(63)) : 0};
             struct fmt_tombstone back;
             data[fmt_tombstone_encode(&l, data)] = '\0';
-            struct fmt_event e = life_event(fmt_tombstone_type(l.kind), data);
+            struct fmt_event e = tombstone_event(fmt_tombstone_type(l.kind), data);
             assert_true(fmt_tombstone_decode(&e, &back));
             assert_int_equal(back.kind, l.kind);
             assert_int_equal(back.deleted_before, l.deleted_before);
@@ -62,11 +62,11 @@ static void what_is_not_as_specified_says_nothing(void **state) {
     };
     struct fmt_tombstone l;
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-        struct fmt_event e = life_event(cases[i].type, cases[i].data);
+        struct fmt_event e = tombstone_event(cases[i].type, cases[i].data);
         if (fmt_tombstone_decode(&e, &l) != cases[i].good)
             fail_msg("%s %s", cases[i].type, cases[i].data);
     }
-    struct fmt_event e = life_event(cases[0].type, cases[0].data);
+    struct fmt_event e = tombstone_event(cases[0].type, cases[0].data);
     e.flags |= FMT_EVENT_BINARY;
     assert_false(fmt_tombstone_decode(&e, &l));
     e.flags = 0;
@@ -84,7 +84,7 @@ static void what_is_not_as_specified_says_nothing(void **state) {
 /* After each event of the log: the whole state. */
 struct picture {
     int64_t last[STREAMS];
-    struct es_stream_tombstones life[STREAMS];
+    struct es_stream_tombstones tombstones[STREAMS];
     uint64_t epoch_us;
 };
 
@@ -102,12 +102,12 @@ static struct picture *next_picture(struct model *m, uint64_t epoch_us) {
     return &m->at[++m->end];
 }
 
-static void note_life(struct model *m, int stream, const struct esdb_receipt *r, uint64_t deleted, uint64_t truncated,
-                      bool closed) {
+static void note_tombstones(struct model *m, int stream, const struct esdb_receipt *r, uint64_t deleted,
+                            uint64_t truncated, bool closed) {
     if (r->frame_index == 0)
         return;
     assert_int_equal(r->first_position, m->end);
-    struct es_stream_tombstones *l = &next_picture(m, r->epoch_us)->life[stream];
+    struct es_stream_tombstones *l = &next_picture(m, r->epoch_us)->tombstones[stream];
     l->deleted_before = deleted;
     l->truncated_before = truncated;
     l->closed = closed;
@@ -120,7 +120,7 @@ static void step_append(struct test_store *s, struct model *m, int stream) {
     struct esdb_error err = {0};
     const struct picture *p = &m->at[m->end];
     int64_t last = p->last[stream];
-    bool exists = es_tombstones_exists(&p->life[stream], last), fits = true;
+    bool exists = es_tombstones_exists(&p->tombstones[stream], last), fits = true;
     esdb_batch_clear(s->batch);
     test_add(s->batch, names[stream], "t", NULL, test_data(10 + test_below(2000)));
     static const int64_t choices[] = {ESDB_ANY, ESDB_NO_STREAM, ESDB_EXISTS, 0};
@@ -134,7 +134,7 @@ static void step_append(struct test_store *s, struct model *m, int stream) {
         fits = exists;
     else if (choice == 3)
         fits = expected == last;
-    fits = fits && !p->life[stream].closed;
+    fits = fits && !p->tombstones[stream].closed;
     assert_int_equal(esdb_batch_expect(s->batch, test_text(names[stream]), expected, NULL), 0);
     int rc = esdb_append(s->db, s->batch, 0, &r, &err);
     assert_code(rc, fits ? 0 : ESDB_ECONFLICT, &err);
@@ -149,7 +149,7 @@ static void step_change(struct test_store *s, struct model *m, int stream, uint3
     struct esdb_receipt r = {0};
     struct esdb_error err = {0};
     struct esdb_text name = test_text(names[stream]);
-    struct es_stream_tombstones l = m->at[m->end].life[stream];
+    struct es_stream_tombstones l = m->at[m->end].tombstones[stream];
     int64_t last = m->at[m->end].last[stream];
     bool exists = es_tombstones_exists(&l, last);
     uint64_t before = test_below((uint32_t)last + 4);
@@ -158,27 +158,27 @@ static void step_change(struct test_store *s, struct model *m, int stream, uint3
     case 0:
         rc = esdb_stream_delete(s->db, name, ESDB_ANY, false, &r, &err);
         assert_code(rc, exists ? 0 : ESDB_ENOTFOUND, &err);
-        note_life(m, stream, &r, (uint64_t)last + 1, l.truncated_before, false);
+        note_tombstones(m, stream, &r, (uint64_t)last + 1, l.truncated_before, false);
         break;
     case 1:
         rc = esdb_stream_undelete(s->db, name, &r, &err);
         assert_code(rc, l.closed ? ESDB_ECONFLICT : l.deleted_before ? 0 : ESDB_ENOTFOUND, &err);
-        note_life(m, stream, &r, 0, l.truncated_before, false);
+        note_tombstones(m, stream, &r, 0, l.truncated_before, false);
         break;
     case 2:
         rc = esdb_stream_truncate(s->db, name, before, &r, &err);
         assert_code(rc, !exists ? ESDB_ENOTFOUND : before > (uint64_t)last + 1 ? ESDB_ECONFLICT : 0, &err);
         assert_int_equal(r.frame_index != 0, rc == 0 && before > l.truncated_before);
-        note_life(m, stream, &r, l.deleted_before, before, false);
+        note_tombstones(m, stream, &r, l.deleted_before, before, false);
         break;
     default:
         rc = esdb_stream_delete(s->db, name, last, true, &r, &err);
         assert_code(rc, last >= 0 && !l.closed ? 0 : ESDB_ENOTFOUND, &err);
-        note_life(m, stream, &r, (uint64_t)last + 1, l.truncated_before, true);
+        note_tombstones(m, stream, &r, (uint64_t)last + 1, l.truncated_before, true);
     }
 }
 
-static void same_life(const struct es_stream_tombstones *a, const struct es_stream_tombstones *b) {
+static void same_tombstones(const struct es_stream_tombstones *a, const struct es_stream_tombstones *b) {
     assert_int_equal(a->first_version, b->first_version);
     assert_int_equal(a->deleted_before, b->deleted_before);
     assert_int_equal(a->truncated_before, b->truncated_before);
@@ -197,16 +197,16 @@ static void check_as_of(esdb *db, const struct model *m, uint64_t end) {
         struct es_stream_tombstones one;
         int64_t version;
         assert_done(es_tombstones_of(db, name, end, &one, &err), &err);
-        same_life(&one, &p->life[i]);
+        same_tombstones(&one, &p->tombstones[i]);
         assert_int_equal(es_tombstones_first(all, name), one.first_version);
         es_tombstones_find(all, name, &one);
-        assert_int_equal(one.deleted_before, p->life[i].deleted_before);
-        assert_int_equal(one.closed, p->life[i].closed);
+        assert_int_equal(one.deleted_before, p->tombstones[i].deleted_before);
+        assert_int_equal(one.closed, p->tombstones[i].closed);
         for (uint64_t v = 0; v < 8; v++)
             assert_int_equal(es_tombstones_hides(all, name, one.first_version + v - 4),
                              one.first_version + v - 4 < one.first_version);
         assert_done(esdb_stream_version_at(db, name, end, &version, &err), &err);
-        assert_int_equal(version, es_tombstones_exists(&p->life[i], p->last[i]) ? p->last[i] : -1);
+        assert_int_equal(version, es_tombstones_exists(&p->tombstones[i], p->last[i]) ? p->last[i] : -1);
     }
     assert_int_equal(all->damage.code, 0);
     es_tombstones_close(all);
@@ -223,7 +223,7 @@ static void check_taking(esdb *db, const struct model *m, uint64_t from) {
     assert_done(es_tombstones_open(db, from, &l, &err), &err);
     esdb_query_init(&q);
     q.flags =
-        ESDB_ALL | ESDB_WITH_SYSTEM; /* system streams are always shown, old life events too: they change nothing */
+        ESDB_ALL | ESDB_WITH_SYSTEM; /* system streams are always shown, old tombstones too: they change nothing */
     assert_done(esdb_cursor_open(db, &q, &c, &err), &err);
     while ((rc = esdb_cursor_next(c, &e, &err)) == 0) {
         struct fmt_event f = {.version = e.version,
@@ -234,12 +234,12 @@ static void check_taking(esdb *db, const struct model *m, uint64_t from) {
         assert_int_equal(es_tombstones_take(l, &f), 0);
         if (e.position < from) /* what is older than what is known changes nothing */
             for (int i = 0; i < STREAMS; i++)
-                assert_int_equal(es_tombstones_first(l, test_text(names[i])), m->at[from].life[i].first_version);
+                assert_int_equal(es_tombstones_first(l, test_text(names[i])), m->at[from].tombstones[i].first_version);
     }
     assert_code(rc, ESDB_END, &err);
     esdb_cursor_close(c);
     for (int i = 0; i < STREAMS; i++)
-        assert_int_equal(es_tombstones_first(l, test_text(names[i])), m->at[m->end].life[i].first_version);
+        assert_int_equal(es_tombstones_first(l, test_text(names[i])), m->at[m->end].tombstones[i].first_version);
     es_tombstones_close(l);
 }
 
@@ -286,7 +286,7 @@ static void check_now(esdb *db, const struct model *m) {
     struct esdb_stream_info i;
     int listed = 0, living = 0, rc;
     for (int k = 0; k < STREAMS; k++) {
-        const struct es_stream_tombstones *l = &m->at[m->end].life[k];
+        const struct es_stream_tombstones *l = &m->at[m->end].tombstones[k];
         int64_t last = m->at[m->end].last[k];
         bool exists = es_tombstones_exists(l, last);
         rc = esdb_stream_info(db, test_text(names[k]), &i, &err);
@@ -308,14 +308,14 @@ static void check_now(esdb *db, const struct model *m) {
     esdb_stream_list_close(list);
 }
 
-static void random_lives_are_those_of_the_model(void **state) {
+static void random_tombstones_are_those_of_the_model(void **state) {
     (void)state;
     struct test_store s;
     struct model m = {.at = calloc(STEPS_MAX, sizeof(struct picture))};
     assert_non_null(m.at);
     for (int k = 0; k < STREAMS; k++) {
         m.at[0].last[k] = -1;
-        m.at[0].life[k].meta_version = -1;
+        m.at[0].tombstones[k].meta_version = -1;
     }
     test_store_open(&s, TEST_SMALL_SEGMENT);
     for (int i = 0; i < 900; i++) {
@@ -351,7 +351,7 @@ static void random_lives_are_those_of_the_model(void **state) {
 
 /* ---- the word in head ---- */
 
-static uint64_t life_word(struct test_store *s) {
+static uint64_t tombstones_word(struct test_store *s) {
     uint64_t end = 0;
     return es_head_tombstones(s->db, 0, &end) ? end : UINT64_MAX;
 }
@@ -370,14 +370,14 @@ static void head_knows_whether_there_is_anything_to_look_for(void **state) {
     test_store_open(&s, TEST_SMALL_SEGMENT);
     test_append(&s, "a", "1");
     test_append(&s, "a", "1");
-    assert_int_equal(life_word(&s), 0);
+    assert_int_equal(tombstones_word(&s), 0);
     struct fmt_head *h = test_head_map(&s), old = *h;
     assert_done(esdb_stream_delete(s.db, test_text("a"), ESDB_ANY, false, NULL, &err), &err);
-    assert_int_equal(life_word(&s), 3);
+    assert_int_equal(tombstones_word(&s), 3);
     expect_exists(&s, "a", ESDB_ECONFLICT);
-    atomic_store(&h->life, 12345); /* damaged */
+    atomic_store(&h->tombstones_end, 12345); /* damaged */
     expect_exists(&s, "a", ESDB_ECONFLICT);
-    assert_int_equal(life_word(&s), 3);
+    assert_int_equal(tombstones_word(&s), 3);
     *h = old; /* a copy from before the deletion, which records no deletion */
     test_store_reopen(&s);
     expect_exists(&s, "a", ESDB_ECONFLICT);
@@ -387,7 +387,7 @@ static void head_knows_whether_there_is_anything_to_look_for(void **state) {
     assert_done(es_tombstones_open(s.db, UINT64_MAX, &l, &err), &err); /* adopts, looks, and lets the others know */
     assert_int_equal(l->count, 1);
     es_tombstones_close(l);
-    assert_int_equal(life_word(&s), 3);
+    assert_int_equal(tombstones_word(&s), 3);
     struct esdb_stream_info i;
     assert_int_equal(esdb_stream_info(s.db, test_text("a"), &i, NULL), ESDB_ENOTFOUND);
     test_append(&s, "b", "1");
@@ -400,7 +400,7 @@ static void head_knows_whether_there_is_anything_to_look_for(void **state) {
     memset(h, 0, sizeof *h);
     test_store_reopen(&s);
     expect_exists(&s, "a", ESDB_ECONFLICT);
-    atomic_store(&h->life, fmt_word_encode(0)); /* left over in a page that is rebuilt */
+    atomic_store(&h->tombstones_end, fmt_word_encode(0)); /* left over in a page that is rebuilt */
     atomic_store(&h->generation, 0);
     test_store_reopen(&s);
     expect_exists(&s, "a", ESDB_ECONFLICT);
@@ -574,7 +574,7 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(what_is_written_is_read),
         cmocka_unit_test(what_is_not_as_specified_says_nothing),
-        cmocka_unit_test(random_lives_are_those_of_the_model),
+        cmocka_unit_test(random_tombstones_are_those_of_the_model),
         cmocka_unit_test(head_knows_whether_there_is_anything_to_look_for),
         cmocka_unit_test(an_import_notices_deletions),
         cmocka_unit_test(undurable_events_count_for_a_deletion),

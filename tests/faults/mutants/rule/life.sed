@@ -2,4 +2,4 @@
 # file: libcore/append/append.c
 # row: kill-life
 /^ *es_head_set_tombstones\(db, tail->mark\.end_position/d
-s/^    if \(b->tells_life\) \/\*.*/    (void)es_head_set_tombstones;/
+s/^    if \(b->has_tombstones\) \/\*.*/    (void)es_head_set_tombstones;/
