@@ -117,6 +117,7 @@ say = $(if $(V),,@printf '  %-5s %s\n' '$(1)' '$(2)')
 PREFIX ?= /usr/local
 LIBDIR ?= $(PREFIX)/lib
 LIBEXECDIR ?= $(PREFIX)/libexec/esdb
+DEBUGDIR ?= $(if $(filter /usr /usr/local,$(PREFIX)),/usr,$(PREFIX))/lib/debug
 DESTDIR ?=
 
 # ---- names of what is made ------------------------------------------------------------------------------------------
@@ -207,21 +208,23 @@ $(BUILD)/libesdb.so: $(SHARED_LIB)
 replicate_libs = $(if $(filter $(1),$(REPLICATED)),$(REPLICATE_LIB) $(STATIC_LIB) $(call static_libs,$(LIBS_replicate)) -ldl)
 static_libs = $(patsubst %,-l:lib%.a,$(filter-out m,$(1))) $(patsubst %,-l%,$(filter m,$(1)))
 
-$(TOOLS): $(BUILD)/bin/%: $(COMPILED)/obj/cmd/%.o $(CMD_LIB) $(STATIC_LIB)
+$(addprefix $(BUILD)/bin/,$(DYNAMIC_TOOLS)): $(BUILD)/bin/%: $(COMPILED)/obj/cmd/%.o $(CMD_LIB) $(STATIC_LIB)
 	@mkdir -p $(@D)
 	$(call say,LD,$@)
-	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) $(if $(filter $*,$(DYNAMIC_TOOLS)),-pie,$(LINK_TOOL)) -o $@ \
+	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -pie -o $@ \
 	    $(filter %.o,$^) $(CMD_LIB) $(call replicate_libs,$*) $(STATIC_LIB) $(call static_libs,$(LIBS_lib) $(LIBS_$*)) \
 	    $(addprefix -l,$(SHARED_LIBS_$*))
 
-# All static tools as one program, for the container images.
+# All other tools are one program, and links to it.
 STATIC_TOOLS := $(filter-out $(DYNAMIC_TOOLS),$(notdir $(TOOLS)))
 TOOL_LIBS := $(LIBS_lib) $(sort $(foreach tool,$(STATIC_TOOLS),$(LIBS_$(tool))))
-MULTICALL := $(BUILD)/multicall/esdb
-$(MULTICALL): $(STATIC_TOOLS:%=$(COMPILED)/obj/cmd/%.o) $(CMD_LIB) $(STATIC_LIB) packaging/multicall.c
+$(BUILD)/bin/esdb: $(STATIC_TOOLS:%=$(COMPILED)/obj/cmd/%.o) $(CMD_LIB) $(STATIC_LIB) packaging/multicall.c
+	@mkdir -p $(@D)
 	$(call say,LD,$@)
-	$(Q)packaging/link-multicall $@ '$(filter %.o,$^)' '$(CC)' $(CPPFLAGS_ALL) $(CFLAGS_ALL) $(LDFLAGS_ALL) -static-pie \
+	$(Q)packaging/link-multicall $@ '$(filter %.o,$^)' '$(CC)' $(CPPFLAGS_ALL) $(CFLAGS_ALL) $(LDFLAGS_ALL) $(LINK_TOOL) \
 	    $(CMD_LIB) $(STATIC_LIB) $(call static_libs,$(TOOL_LIBS))
+$(addprefix $(BUILD)/bin/,$(filter-out esdb,$(STATIC_TOOLS))): $(BUILD)/bin/esdb
+	@ln -sf esdb $@
 
 # Locked in with a limit on memory, which no sanitizer and no coverage counter survives: built plainly in every variant.
 LIBEXEC_FLAGS = $(filter-out -fsanitize% -fno-sanitize% --coverage,$(CFLAGS_ALL))
@@ -286,7 +289,7 @@ SUBMAKE = $(MAKE) $(if $(filter -j%,$(MAKEFLAGS)),,$(SUBJOBS))
 
 DEPS := deps-build deps-test deps-interop deps-lint deps-bench deps-bench-cluster deps-torture deps-fuzz deps-coverage deps-deb deps-packages deps-cross
 .PHONY: demo demo-cluster check interop lint bench bench-peers bench-growth bench-http bench-ds bench-links bench-decisions bench-cluster torture fuzz fuzz-build coverage fresh-machine format
-.PHONY: deb dist image image-full check-packages check-cross install uninstall clean help $(DEPS)
+.PHONY: deb dist image image-full check-packages check-cross install install-debug uninstall clean help $(DEPS)
 
 # Tests, benchmarks and demonstrations never read the configuration of the machine or of its user.
 ISOLATED := demo demo-cluster check interop lint torture coverage bench $(addprefix bench-,peers growth http ds links decisions cluster)
@@ -352,7 +355,7 @@ format: deps-lint
 
 # Packages go to $(OUT).
 OUT := $(BUILD)/packages
-PACKAGING = OUT='$(OUT)' MULTICALL=$(MULTICALL) STATIC_TOOLS='$(STATIC_TOOLS)' LINKED_LIBS='c $(TOOL_LIBS) $(LIBS_replicate)'
+PACKAGING = OUT='$(OUT)' STATIC_TOOLS='$(STATIC_TOOLS)' LINKED_LIBS='c $(TOOL_LIBS) $(LIBS_replicate)'
 dist:
 	@$(PACKAGING) packaging/dist
 
@@ -361,7 +364,7 @@ deb: deps-build deps-deb
 	@$(PACKAGING) packaging/deb
 
 image image-full: deps-build
-	+@$(SUBMAKE) all $(MULTICALL)
+	+@$(SUBMAKE) all
 	@$(PACKAGING) packaging/image $(@:image%=esdb%)
 
 # lintian on the Debian packages; the images in a container runtime.
@@ -379,13 +382,15 @@ fresh-machine:
 
 # Places are for scripts/install alone: in the environment of everything else, a "make install PREFIX=..." that is run there
 # would take LIBDIR for its user's wish.
-$(BUILD)/esdb.pc install uninstall: export PREFIX := $(PREFIX)
-$(BUILD)/esdb.pc install uninstall: export LIBDIR := $(LIBDIR)
-$(BUILD)/esdb.pc install uninstall: export LIBEXECDIR := $(LIBEXECDIR)
-$(BUILD)/esdb.pc install uninstall: export DESTDIR := $(DESTDIR)
+PLACED := $(BUILD)/esdb.pc install install-debug uninstall
+$(PLACED): export PREFIX := $(PREFIX)
+$(PLACED): export LIBDIR := $(LIBDIR)
+$(PLACED): export LIBEXECDIR := $(LIBEXECDIR)
+$(PLACED): export DEBUGDIR := $(DEBUGDIR)
+$(PLACED): export DESTDIR := $(DESTDIR)
 
-install: all
-	@scripts/install install
+install install-debug: all
+	@scripts/install $@
 
 uninstall:
 	@scripts/install uninstall

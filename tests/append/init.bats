@@ -197,6 +197,21 @@ esdb-init: try 'esdb-init --help'"
     assert_output 'beside: x'
 }
 
+@test "a link with another name runs the tool that it leads to" {
+    mkdir own
+    ln -s "$BUILD_DIR/bin/esdb-read" own/show
+    ln -s show own/again
+    ln -s own/again ./far
+    for link in own/show own/again ./far; do
+        run "$link" --help
+        assert_line --index 0 --regexp '^esdb-read - '
+    done
+    PATH=$PWD/own:$PATH run again --help
+    assert_line --index 0 --regexp '^esdb-read - '
+    run bash -c 'exec -a worker esdb-read --help'
+    assert_line --index 0 --regexp '^esdb-read - '
+}
+
 @test "esdb with an unknown tool suggests similar ones" {
     run_split esdb raed
     assert_message 2 "esdb: unknown tool 'raed'

@@ -144,6 +144,15 @@ END
         [ ! -e "$page" ] || assert_file_exist "$root/usr/share/man/man${page##*.}/$(basename "$page")"
     done
 
+    assert_equal "$(readlink "$root/usr/bin/esdb-read")" esdb
+    assert [ "$(du -s --apparent-size -B 1000000 "$root" | cut -f 1)" -le 20 ]
+    run readelf -S "$root/usr/bin/esdb" "$root/usr/bin/esdb-httpd" "$root/usr/lib/libesdb.so" "$root/usr/lib/libesdb.a"
+    refute_output --partial .debug_info
+
+    make -C "$REPO" install-debug DESTDIR="$root" PREFIX=/usr >/dev/null
+    id=$(readelf -n "$root/usr/bin/esdb" | sed -n 's/.*Build ID: //p')
+    assert_file_exist "$root/usr/lib/debug/.build-id/${id:0:2}/${id:2}.debug"
+
     run make -C "$REPO" uninstall DESTDIR="$root" PREFIX=/usr
     assert_success
     run find "$root" ! -type d

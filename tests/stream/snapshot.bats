@@ -376,11 +376,3 @@ forged() {
     [ "$runs" -gt 20 ] && [ "$status" -eq 0 ] && [ "$news" -gt 1 ]
     esdb-verify >/dev/null
 }
-
-@test "esdb-append and esdb-read can decompress segments, but contain no compressor" {
-    skip_if_variant
-    for tool in esdb-append esdb-read; do
-        run bash -c "nm '$BUILD_DIR/bin/$tool' | grep -ciE 'ZSTD_(create|free)CCtx|ZSTD_compress'"
-        assert_output 0
-    done
-}
