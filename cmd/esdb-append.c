@@ -287,7 +287,7 @@ static void check_event(struct parsed *p) {
     if (!o->stream_id.at || !o->event_type.at)
         cmd_usage_error("%s needs %s", p->event.given, o->stream_id.at ? "-t TYPE" : "a STREAM");
     o->form = ESDB_IMPORT_EVENT;
-    p->append.event = p->event.event.text;
+    p->append.event = es_buffer_text(&p->event.event);
 }
 
 static bool maps_id(const struct esdb_import_options *o) {
@@ -395,7 +395,7 @@ int main(int argc, char **argv) {
     if ((status = open_store(&p, &db)) != 0)
         return cmd_finish(status);
     if ((status = cmd_event_find_cause(&p.event, db, &p.append.lacks_cause)) == 0) {
-        p.append.import.metadata = p.event.metadata.text;
+        p.append.import.metadata = es_buffer_text(&p.event.metadata);
         p.append.cause = p.event.caused_by;
         status = cmd_append(&p.append, db);
     }

@@ -1,19 +1,21 @@
 /* event_options.c: see event_options.h. */
 #include "cmd/append/event_options.h"
 
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "cmd/append/append_remote.h"
 #include "format/text/json.h"
-#include "format/text/json_path.h"
 #include "format/text/utf8.h"
+#include "libcore/base/json_object.h"
+#include "libcore/request/value.h"
 
 void cmd_event_options_release(struct cmd_event_options *e) {
-    cmd_object_release(&e->data);
-    cmd_object_release(&e->metadata);
-    cmd_object_release(&e->tags);
-    cmd_object_release(&e->event);
+    es_buffer_release(&e->data);
+    es_buffer_release(&e->metadata);
+    es_buffer_release(&e->tags);
+    es_buffer_release(&e->event);
     free(e->columns);
 }
 
@@ -36,6 +38,28 @@ static const char *check_json(const struct cmd_args *args) {
     return args->value;
 }
 
+/* Returns whether the text is a JSON number, true, false or null. */
+static bool is_scalar(struct esdb_text text) {
+    struct fmt_json_error err;
+    struct fmt_json_value v;
+
+    return fmt_json_scan(text.at, text.len, &v, &err) == FMT_JSON_OK && v.len == text.len && !strchr("{[\"", v.kind);
+}
+
+/* Adds the KEY=VALUE of the current option as a string; `typed`: a scalar keeps its type. */
+static void add_pair(struct es_buffer *object, const struct cmd_args *args, bool typed) {
+    struct esdb_error err = {0};
+    struct esdb_text key, value;
+
+    if (typed && *args->value == '{')
+        cmd_usage_error("%s takes KEY=VALUE; use --data-json for JSON", args->option);
+    if (es_parse_pair(args->value, &key, &value, &err) != 0)
+        cmd_usage_error("%s: %s", args->option, err.text);
+    once(NULL, args);
+    if (!(typed && is_scalar(value) ? es_object_add_json(object, key, value) : es_object_add_text(object, key, value)))
+        cmd_usage_error("%s: '%s' repeats a key", args->option, args->value);
+}
+
 void cmd_event_option(struct cmd_event_options *e, const struct cmd_args *args, int id) {
     switch (id) {
     case CMD_OPT_TEXT:
@@ -45,7 +69,7 @@ void cmd_event_option(struct cmd_event_options *e, const struct cmd_args *args, 
             break;
         } /* fall through */
     case 'd':
-        cmd_object_add_option(&e->data, args, id == 'd');
+        add_pair(&e->data, args, id == 'd');
         e->given = "-d";
         break;
     case CMD_OPT_DATA_JSON:
@@ -60,13 +84,13 @@ void cmd_event_option(struct cmd_event_options *e, const struct cmd_args *args, 
         e->event_id = once(e->event_id, args);
         break;
     case CMD_OPT_TAG:
-        cmd_array_add(&e->tags, fmt_text(once(NULL, args)));
+        es_array_add_text(&e->tags, fmt_text(once(NULL, args)));
         break;
     case CMD_OPT_CAUSED_BY:
         e->caused_by = once(e->caused_by, args);
         break;
     case 'm':
-        cmd_object_add_option(&e->metadata, args, false);
+        add_pair(&e->metadata, args, false);
         break;
     }
 }
@@ -79,49 +103,26 @@ static struct esdb_text stripped(const char *json, char *room) {
     return (struct esdb_text){room, fmt_json_strip(&v, room)};
 }
 
-/* False: the object already has the key. */
-static bool add_string(struct cmd_object *o, const char *key, struct esdb_text string) {
-    char *json = cmd_alloc(6 * string.len + 2);
-    size_t len = fmt_json_escape(string.at, string.len, json + 1);
-    bool added;
-
-    json[0] = json[len + 1] = '"';
-    added = cmd_object_add(o, fmt_text(key), (struct esdb_text){json, len + 2});
-    free(json);
-    return added;
-}
-
 void cmd_event_options_check(struct cmd_event_options *e) {
     char *room = e->data_json ? cmd_alloc(strlen(e->data_json)) : NULL;
 
-    if (e->tags.text.at && !cmd_object_add(&e->metadata, fmt_text("tags"), e->tags.text))
+    if (e->tags.len > 0 && !es_object_add_json(&e->metadata, fmt_text("tags"), es_buffer_text(&e->tags)))
         cmd_usage_error("-m tags=... cannot be used with --tag");
-    if ((e->data.text.at != NULL) + (e->data_json != NULL) + e->no_data > 1)
+    if ((e->data.len > 0) + (e->data_json != NULL) + e->no_data > 1)
         cmd_usage_error("-d or --text, --data-json and --no-data are mutually exclusive");
     if (e->event_id && !e->given)
         cmd_usage_error("--event-id requires -d, --data-json or --no-data");
     if (e->event_id)
-        add_string(&e->event, "event_id", fmt_text(e->event_id));
+        es_object_add_text(&e->event, fmt_text("event_id"), fmt_text(e->event_id));
     if (e->data_json)
-        cmd_object_add(&e->event, fmt_text("data"), stripped(e->data_json, room));
-    else if (e->data.text.at)
-        cmd_object_add(&e->event, fmt_text("data"), e->data.text);
-    else if (e->no_data && !e->event.text.at)
-        e->event.text = fmt_text("{}");
+        es_object_add_json(&e->event, fmt_text("data"), stripped(e->data_json, room));
+    else if (e->data.len > 0)
+        es_object_add_json(&e->event, fmt_text("data"), es_buffer_text(&e->data));
+    else if (e->no_data && e->event.len == 0)
+        es_buffer_add_string(&e->event, "{}");
     free(room);
-}
-
-/* Adds the correlation id of the cause or, if there is none, the id of the cause. -m correlation_id=... takes
- * precedence. */
-static void add_correlation(struct cmd_event_options *e, const struct esdb_event *cause) {
-    struct esdb_text value;
-
-    if (!fmt_json_member(cause->metadata, fmt_text("correlation_id"), &value) || *value.at == 'n')
-        add_string(&e->metadata, "correlation_id", cause->event_id);
-    else if (*value.at == '"')
-        cmd_object_add(&e->metadata, fmt_text("correlation_id"), value);
-    else /* a number is stored as a string */
-        add_string(&e->metadata, "correlation_id", value);
+    if (e->data.failed || e->metadata.failed || e->tags.failed || e->event.failed)
+        exit(cmd_finish(cmd_report(-ENOMEM, &(struct esdb_error){0})));
 }
 
 /* Close *cursor even after a failure. */
@@ -151,11 +152,13 @@ int cmd_event_find_cause(struct cmd_event_options *e, esdb *db, bool *is_gone) {
     if (!e->caused_by)
         return 0;
     rc = find(db, id, &cursor, &cause, &err);
-    if (!add_string(&e->metadata, "causation_id", id))
+    if (!es_object_add_text(&e->metadata, fmt_text("causation_id"), id))
         cmd_usage_error("-m causation_id=... cannot be used with --caused-by");
     if (rc == 0)
-        add_correlation(e, &cause);
+        es_object_add_correlation(&e->metadata, &cause);
     esdb_cursor_close(cursor);
+    if (e->metadata.failed)
+        rc = -ENOMEM;
     *is_gone = rc == ESDB_END;
     return *is_gone ? 0 : cmd_report(rc, &err);
 }

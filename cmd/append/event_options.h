@@ -3,19 +3,19 @@
 #ifndef CMD_APPEND_EVENT_OPTIONS_H
 #define CMD_APPEND_EVENT_OPTIONS_H
 
-#include "cmd/append/json_object.h"
+#include "cmd/common/cmd.h"
 
 enum { CMD_OPT_TEXT = 300, CMD_OPT_DATA_JSON, CMD_OPT_NO_DATA, CMD_OPT_EVENT_ID, CMD_OPT_TAG, CMD_OPT_CAUSED_BY };
 
 /* Zero-initialized. */
 struct cmd_event_options {
-    const char *given; /* the option that requires an event from arguments; NULL: none */
-    struct cmd_object data, metadata, tags;
+    const char *given;                     /* the option that requires an event from arguments; NULL: none */
+    struct es_buffer data, metadata, tags; /* json_object.h */
     const char *data_json, *event_id, *caused_by;
     bool no_data;
     struct esdb_text *columns; /* --text without a value: columns of rows; owned */
     size_t column_count;
-    struct cmd_object event; /* that event, as JSON */
+    struct es_buffer event; /* that event, as JSON */
 };
 
 void cmd_event_options_release(struct cmd_event_options *e);

@@ -7,41 +7,20 @@
 #include <string.h>
 
 #include "format/checksum.h"
-#include "format/text/json.h"
 #include "format/text/json_path.h"
 #include "format/text/utf8.h"
 #include "libcore/base/error.h"
-
-static struct esdb_text text_of(const char *s) {
-    return (struct esdb_text){s, strlen(s)};
-}
-
-/* Adds a string to the JSON object in *b, unless it has the key. The caller has reserved the room. */
-static void add_member(struct es_buffer *b, const char *key, struct esdb_text value) {
-    char *object = (char *)b->at, *p = object + b->len - 1;
-    struct esdb_text own;
-
-    if (fmt_json_member((struct esdb_text){object, b->len}, text_of(key), &own))
-        return;
-    p += snprintf(p, b->room - b->len, "%s\"%s\":\"", b->len > 2 ? "," : "", key);
-    p += fmt_json_escape(value.at, value.len, p);
-    *p++ = '"';
-    *p++ = '}';
-    b->len = (size_t)(p - object);
-}
+#include "libcore/base/json_object.h"
 
 static int complete_metadata(struct es_source_event *s, struct esdb_import_options *o) {
-    struct esdb_text given = o->metadata.at ? o->metadata : text_of("{}");
     struct esdb_text correlation = o->correlation_id.len > 0 ? o->correlation_id : o->source_event_id;
 
-    if (es_buffer_add(&s->metadata, given.at, given.len) != 0 ||
-        es_buffer_reserve(&s->metadata, 6 * (o->source_event_id.len + correlation.len) + 128) != 0)
-        return -ENOMEM;
-    add_member(&s->metadata, "causation_id", o->source_event_id);
-    add_member(&s->metadata, "correlation_id", correlation);
-    add_member(&s->metadata, ES_SOURCE_KEY, text_of(s->fingerprint));
-    o->metadata = (struct esdb_text){(char *)s->metadata.at, s->metadata.len};
-    return 0;
+    es_buffer_add_text(&s->metadata, o->metadata);
+    es_object_add_text(&s->metadata, FMT_TEXT("causation_id"), o->source_event_id);
+    es_object_add_text(&s->metadata, FMT_TEXT("correlation_id"), correlation);
+    es_object_add_text(&s->metadata, FMT_TEXT(ES_SOURCE_KEY), fmt_text(s->fingerprint));
+    o->metadata = es_buffer_text(&s->metadata);
+    return es_buffer_check(&s->metadata);
 }
 
 /* Returns the name without the "@INCARNATION" that esdb-tail adds after a restore. */
@@ -57,9 +36,9 @@ static struct esdb_text without_incarnation(struct esdb_text name) {
 static bool has_source(const struct es_source_event *s, struct esdb_text metadata, bool otherwise) {
     struct esdb_text value;
 
-    if (!fmt_json_member(metadata, text_of(ES_SOURCE_KEY), &value) || *value.at != '"')
+    if (!fmt_json_member(metadata, fmt_text(ES_SOURCE_KEY), &value) || *value.at != '"')
         return otherwise;
-    return fmt_json_string_equal(value, text_of(s->fingerprint));
+    return fmt_json_string_equal(value, fmt_text(s->fingerprint));
 }
 
 enum { GIVEN, PLAIN, DISTINCT, NAMES };
@@ -112,7 +91,7 @@ static int look_up_remote(struct choice *c, const struct es_remote_store *remote
  * source store was restored. */
 static int choose_name(const struct es_source_event *s, esdb *db, const struct es_remote_store *remote,
                        struct esdb_import_options *o, struct esdb_error *err) {
-    struct esdb_text names[NAMES] = {o->source, without_incarnation(o->source), text_of(s->name)};
+    struct esdb_text names[NAMES] = {o->source, without_incarnation(o->source), fmt_text(s->name)};
     struct choice c = {.s = s, .used = NAMES, .unused = names[PLAIN].len == names[GIVEN].len ? PLAIN : DISTINCT};
     char text[NAMES][37];
     int rc = 0;
@@ -141,7 +120,7 @@ int es_source_event_init(struct es_source_event *s, esdb *db, const struct es_re
         return 0;
     if (!is_utf8(o->source_event_id) || !is_utf8(o->correlation_id))
         return es_fail(err, ESDB_EUSAGE, "the id or correlation id of the source event is not valid UTF-8");
-    if ((rc = esdb_cloudevent_id(o->source_stream_id.at ? o->source_stream_id : text_of(""), o->source_event_id, id,
+    if ((rc = esdb_cloudevent_id(o->source_stream_id.at ? o->source_stream_id : fmt_text(""), o->source_event_id, id,
                                  err)) != 0)
         return rc;
     snprintf(s->fingerprint, sizeof s->fingerprint, "%016" PRIx64, fmt_checksum(id, 36));

@@ -1,7 +1,6 @@
 /* append_parameters.c: see append_parameters.h. */
 #include "serve/rest/append_parameters.h"
 
-#include "format/text/json_path.h"
 #include "serve/rest/binary_cloudevent.h"
 #include "serve/rest/seen.h"
 
@@ -33,7 +32,7 @@ const struct http_parameter sv_append_parameters[] = {
 };
 
 void sv_release_append(struct http_append_options *o) {
-    cmd_object_release(&o->metadata);
+    es_buffer_release(&o->metadata);
     free(o->expected.list);
     free(o->maps);
     free(o->columns);
@@ -41,49 +40,31 @@ void sv_release_append(struct http_append_options *o) {
 
 /* ---- metadata ---- */
 
-/* False: the key is there already. */
-static bool add_string(struct http_append_options *o, struct esdb_text key, struct esdb_text text) {
-    struct http_buffer json = {0};
-    bool is_added;
-
-    sv_string(&json, text);
-    is_added = cmd_object_add(&o->metadata, key, (struct esdb_text){json.at, json.len});
-    sv_release_buffer(&json);
-    o->import.metadata = o->metadata.text;
-    return is_added;
+static bool use_metadata(struct http_request *r, struct http_append_options *o) {
+    o->import.metadata = es_buffer_text(&o->metadata);
+    return es_buffer_check(&o->metadata) == 0 || sv_problem(r, 503, 6, "out of memory");
 }
 
 static bool take_metadata(struct http_request *r, struct http_append_options *o) {
-    struct cmd_object tags = {0};
+    struct es_buffer tags = {0};
     const char *value, *equals;
     bool is_valid = true;
 
     for (size_t at = 0; (value = sv_next_parameter(r, "metadata", &at)) != NULL;) {
         if (!(equals = strchr(value, '=')) || equals == value)
             return sv_invalid(r, "--metadata: '%s' must be KEY=VALUE", value);
-        if (!add_string(o, (struct esdb_text){value, (size_t)(equals - value)}, fmt_text(equals + 1)))
+        if (!es_object_add_text(&o->metadata, (struct esdb_text){value, (size_t)(equals - value)},
+                                fmt_text(equals + 1)))
             return sv_invalid(r, "--metadata: '%s' names a key that was given before", value);
     }
     for (size_t at = 0; is_valid && (value = sv_next_parameter(r, "tag", &at)) != NULL;)
         if ((is_valid = *value != '\0' || sv_invalid(r, "--tag: is empty")))
-            cmd_array_add(&tags, fmt_text(value));
-    if (is_valid && tags.text.at && !cmd_object_add(&o->metadata, fmt_text("tags"), tags.text))
+            es_array_add_text(&tags, fmt_text(value));
+    if (is_valid && tags.len > 0 && !es_object_add_json(&o->metadata, fmt_text("tags"), es_buffer_text(&tags)))
         is_valid = sv_invalid(r, "-m tags=...: use --tag alone");
-    cmd_object_release(&tags);
-    o->import.metadata = o->metadata.text;
-    return is_valid;
-}
-
-static void add_correlation(struct http_append_options *o, const struct esdb_event *cause) {
-    struct esdb_text key = fmt_text("correlation_id"), value;
-
-    if (!cause->metadata.at || !fmt_json_member(cause->metadata, key, &value) || value.at[0] == 'n')
-        add_string(o, key, cause->event_id);
-    else if (value.at[0] != '"')
-        add_string(o, key, value);
-    else
-        cmd_object_add(&o->metadata, key, value);
-    o->import.metadata = o->metadata.text;
+    o->metadata.failed |= tags.failed;
+    es_buffer_release(&tags);
+    return is_valid && use_metadata(r, o);
 }
 
 bool sv_refuse_missing_cause(struct http_request *r) {
@@ -104,7 +85,7 @@ bool sv_find_cause(struct http_request *r, struct http_append_options *o) {
 
     if (!id.at)
         return true;
-    if (!add_string(o, fmt_text("causation_id"), id))
+    if (!es_object_add_text(&o->metadata, fmt_text("causation_id"), id))
         return sv_invalid(r, "-m causation_id=...: --caused-by gives it");
     esdb_query_init(&q);
     q.flags = ESDB_ALL;
@@ -115,8 +96,10 @@ bool sv_find_cause(struct http_request *r, struct http_append_options *o) {
     while ((rc = esdb_cursor_next(cursor, &cause, &err)) == 0 && !sv_may(r, ESDB_STREAM_READ, cause.stream_id))
         continue;
     if (rc == 0)
-        add_correlation(o, &cause);
+        es_object_add_correlation(&o->metadata, &cause);
     esdb_cursor_close(cursor);
+    if (!use_metadata(r, o))
+        return false;
     o->lacks_cause = rc == ESDB_END;
     if (o->lacks_cause)
         return o->key || o->import.idempotent || o->import.source.at || sv_refuse_missing_cause(r);

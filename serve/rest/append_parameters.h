@@ -2,7 +2,7 @@
 #ifndef SV_REST_APPEND_PARAMETERS_H
 #define SV_REST_APPEND_PARAMETERS_H
 
-#include "cmd/append/json_object.h"
+#include "libcore/base/json_object.h"
 #include "serve/rest/expect.h"
 
 extern const struct http_parameter sv_append_parameters[];
@@ -14,7 +14,7 @@ struct http_append_options {
     const char *key; /* Idempotency-Key; NULL: none */
     bool is_binary_cloudevent;
     bool lacks_cause; /* the event of caused-by is gone, so only a repeat can succeed */
-    struct cmd_object metadata;
+    struct es_buffer metadata;
     struct esdb_import_map *maps; /* owned */
     struct esdb_text *columns;    /* owned */
 };
