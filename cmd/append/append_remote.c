@@ -52,25 +52,25 @@ static int pass_error(int rc, const struct esdb_error *why, struct esdb_error *e
 static int request_batch(esdb_batch *b, unsigned flags, struct esdb_receipt *out, struct esdb_error *err) {
     struct es_append_request r = {.flags = flags & (ESDB_IDEMPOTENT | ESDB_IDEMPOTENT_ANYWHERE),
                                   .timeout_ms = (uint32_t)patience_ms};
-    struct http_buffer target = {0};
+    struct es_buffer target = {0};
     struct es_buffer wire = {0};
-    struct cmd_packet p;
+    struct sv_packet p;
     int rc;
 
     is_answered = false;
-    sv_printf(&target, "/tools/esdb-append/batch?check=%d&by-source=%d", checks, (flags & ESDB_BY_SOURCE) != 0);
+    es_buffer_printf(&target, "/tools/esdb-append/batch?check=%d&by-source=%d", checks, (flags & ESDB_BY_SOURCE) != 0);
     if (bookmark[0])
         cmd_target_add(&target, "bookmark", fmt_text(bookmark));
     else if (last_epoch_us != 0)
-        sv_printf(&target, "&after=%" PRIu64 "&after-time=%" PRIu64, last_position, last_epoch_us);
+        es_buffer_printf(&target, "&after=%" PRIu64 "&after-time=%" PRIu64, last_position, last_epoch_us);
     cmd_target_add(&target, "address", fmt_text(cmd_address()->text));
     if (es_append_encode(&r, b, &wire) != 0)
         rc = cmd_remote_fail(err, -ENOMEM, "out of memory");
     else
-        rc = cmd_request(&connection, target.at, (struct esdb_text){(char *)wire.at, wire.len}, patience_ms + GRACE_MS,
-                         err);
+        rc = cmd_request(&connection, cmd_buffer_text(&target).at, (struct esdb_text){(char *)wire.at, wire.len},
+                         patience_ms + GRACE_MS, err);
     es_buffer_release(&wire);
-    sv_release_buffer(&target);
+    es_buffer_release(&target);
     if (rc != 0)
         return rc;
     *err = (struct esdb_error){0};
@@ -90,7 +90,7 @@ static int send_batch(esdb_batch *b, unsigned flags, struct esdb_receipt *out, s
 }
 
 static void remember(const struct esdb_receipt *receipt) {
-    struct cmd_packet p;
+    struct sv_packet p;
 
     last_position = receipt->last_position;
     last_epoch_us = receipt->epoch_us;
@@ -135,7 +135,7 @@ static int append(esdb_batch *b, unsigned flags, struct esdb_receipt *out, struc
 }
 
 static void each_invalid(const esdb_batch *b, es_rejected_fn fn, void *context) {
-    struct cmd_packet p;
+    struct sv_packet p;
 
     for (struct esdb_text rest = sv_packets_rest(&connection.body); is_answered && sv_packet_take(&rest, &p);) {
         struct esdb_error why = {.code = ESDB_EINVALID};
@@ -164,12 +164,12 @@ int cmd_remote_find(struct esdb_text id, const char *key, struct esdb_text *meta
     int rc;
 
     do {
-        struct http_buffer target = {0};
+        struct es_buffer target = {0};
 
-        sv_printf(&target, "/tools/esdb-append/metadata?key=%s&consistent=%d", key, cmd_address_has_changed());
+        es_buffer_printf(&target, "/tools/esdb-append/metadata?key=%s&consistent=%d", key, cmd_address_has_changed());
         cmd_target_add(&target, "id", id);
-        rc = cmd_request(&connection, target.at, fmt_text(NULL), patience_ms + GRACE_MS, &why);
-        sv_release_buffer(&target);
+        rc = cmd_request(&connection, cmd_buffer_text(&target).at, fmt_text(NULL), patience_ms + GRACE_MS, &why);
+        es_buffer_release(&target);
         if (rc == 0 && connection.body.bytes.len == 0)
             rc = cmd_remote_incomplete(&why);
     } while (may_pass(rc) && cmd_try_again(&attempts));

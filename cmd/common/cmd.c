@@ -94,6 +94,12 @@ void *cmd_grow(void *at, size_t size) {
     return allocated(realloc(at, size));
 }
 
+struct esdb_text cmd_buffer_text(const struct es_buffer *b) {
+    if (b->failed)
+        allocated(NULL);
+    return b->at ? es_buffer_text(b) : FMT_TEXT("");
+}
+
 /* ---- messages ---- */
 
 static const char *store_option;

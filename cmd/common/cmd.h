@@ -174,6 +174,9 @@ int cmd_report(int code, const struct esdb_error *err);
 void *cmd_alloc(size_t size); /* zeroed */
 void *cmd_grow(void *at, size_t size);
 
+/* Returns the contents of a buffer, never an absent text. Exits 1 if some are missing for lack of memory. */
+struct esdb_text cmd_buffer_text(const struct es_buffer *b);
+
 /* ---- the store ---- */
 
 /* Finds the path of the store to use: -S, or else $ESDB_STORE. A value without '/' that is not an existing directory is

@@ -5,7 +5,6 @@
 #include <stdio.h>
 
 #include "cmd/common/notify.h"
-#include "serve/wire/http_buffer.h"
 
 #define ADDRESSES_MAX 32
 #define PAUSE_FIRST_MS 50
@@ -27,17 +26,17 @@ static char *copy(const char *text, size_t len) {
     return memcpy(cmd_alloc(len + 1), text, len);
 }
 
-static void parse_unix(struct cmd_address *a, struct http_buffer *url) {
+static void parse_unix(struct cmd_address *a, struct es_buffer *url) {
     const char *path = a->text + strlen("unix:"), *name = strchrnul(path, '#');
 
     if (name == path || (*name && !name[1]))
         cmd_usage_error("%s: expected unix:PATH or unix:PATH#NAME", a->text);
     a->socket = copy(path, (size_t)(name - path));
-    sv_printf(url, "http://localhost%s%s", *name ? "/stores/" : "", *name ? name + 1 : "");
+    es_buffer_printf(url, "http://localhost%s%s", *name ? "/stores/" : "", *name ? name + 1 : "");
 }
 
 /* A path of one segment is the name of a store. A longer one is taken as it is, for a proxy that adds a prefix. */
-static void parse_url(const struct cmd_address *a, struct http_buffer *url) {
+static void parse_url(const struct cmd_address *a, struct es_buffer *url) {
     const char *host = strstr(a->text, "://") + 3, *path = strchrnul(host, '/');
     size_t len = strlen(path);
 
@@ -47,15 +46,15 @@ static void parse_url(const struct cmd_address *a, struct http_buffer *url) {
         cmd_usage_error("%s: expected https://HOST[:PORT][/NAME]", a->text);
     while (len > 0 && path[len - 1] == '/')
         len--;
-    sv_printf(url, "%.*s%s%.*s", (int)(path - a->text), a->text,
-              len > 0 && !memchr(path + 1, '/', len - 1) ? "/stores" : "", (int)len, path);
+    es_buffer_printf(url, "%.*s%s%.*s", (int)(path - a->text), a->text,
+                     len > 0 && !memchr(path + 1, '/', len - 1) ? "/stores" : "", (int)len, path);
 }
 
 void cmd_addresses_parse(const char *list) {
     count = 0;
     for (const char *at = list, *end = NULL; !end || *end; at = end + 1) {
         struct cmd_address *a = &addresses[count];
-        struct http_buffer url = {0};
+        struct es_buffer url = {0};
 
         if (count++ == ADDRESSES_MAX)
             cmd_usage_error("a store can have at most %d addresses", ADDRESSES_MAX);
@@ -67,7 +66,7 @@ void cmd_addresses_parse(const char *list) {
             parse_unix(a, &url);
         else
             parse_url(a, &url);
-        a->url = url.at;
+        a->url = (char *)cmd_buffer_text(&url).at;
     }
 }
 

@@ -4,8 +4,8 @@
 #include "cmd/common/internal.h"
 
 static const struct cmd_args *arguments;
-static struct http_buffer options; /* packets */
-static size_t last;                /* where the last one begins */
+static struct es_buffer options; /* packets */
+static size_t last;              /* where the last one begins */
 
 void cmd_record_begin(const struct cmd_args *args) {
     arguments = args;
@@ -21,20 +21,19 @@ static const char *long_name(const char *option) {
     return NULL;
 }
 
-static void add_pair(struct http_buffer *b, char type, struct esdb_text name, const char *value) {
-    struct http_buffer pair = {0};
+static void add_pair(struct es_buffer *b, char type, struct esdb_text name, const char *value) {
+    struct es_buffer pair = {0};
 
-    sv_printf(&pair, "%.*s%s%s", (int)name.len, name.at, value ? "=" : "", value ? value : "");
-    sv_packet_add(b, type, sv_text_of(&pair));
-    sv_release_buffer(&pair);
+    es_buffer_printf(&pair, "%.*s%s%s", (int)name.len, name.at, value ? "=" : "", value ? value : "");
+    sv_packet_add_record(b, type, &pair);
 }
 
-void cmd_add_variable(struct http_buffer *request, const char *name, const char *value) {
+void cmd_add_variable(struct es_buffer *request, const char *name, const char *value) {
     if (value)
         add_pair(request, RUN_VARIABLE, fmt_text(name), value);
 }
 
-void cmd_add_option(struct http_buffer *request, const char *name, const char *value) {
+void cmd_add_option(struct es_buffer *request, const char *name, const char *value) {
     add_pair(request, RUN_OPTION, fmt_text(name), value);
 }
 
@@ -58,8 +57,8 @@ static bool is(struct esdb_text option, const char *name) {
 
 void cmd_record_program(const char *text) {
     const size_t suffix = strlen("-file");
-    struct esdb_text rest = {sv_text_of(&options).at + last, options.len - last}, name;
-    struct cmd_packet p;
+    struct esdb_text rest = {cmd_buffer_text(&options).at + last, options.len - last}, name;
+    struct sv_packet p;
 
     if (!sv_packet_take(&rest, &p) || (name = name_of(p.text)).len <= suffix)
         return;
@@ -68,9 +67,9 @@ void cmd_record_program(const char *text) {
 }
 
 bool cmd_record_has(const char *name) {
-    struct cmd_packet p;
+    struct sv_packet p;
 
-    for (struct esdb_text rest = sv_text_of(&options); sv_packet_take(&rest, &p);)
+    for (struct esdb_text rest = cmd_buffer_text(&options); sv_packet_take(&rest, &p);)
         if (is(p.text, name))
             return true;
     return false;
@@ -90,10 +89,10 @@ static bool stays(struct esdb_text option) {
     return false;
 }
 
-void cmd_record_write(struct http_buffer *request, const char *without) {
-    struct cmd_packet p;
+void cmd_record_write(struct es_buffer *request, const char *without) {
+    struct sv_packet p;
 
-    for (struct esdb_text rest = sv_text_of(&options); sv_packet_take(&rest, &p);)
+    for (struct esdb_text rest = cmd_buffer_text(&options); sv_packet_take(&rest, &p);)
         if (!stays(p.text) && !is(p.text, without))
             sv_packet_add(request, RUN_OPTION, p.text);
     for (int i = 0; i < arguments->count; i++)

@@ -2,6 +2,7 @@
 #ifndef CMD_REMOTE_COMMAND_RECORD_H
 #define CMD_REMOTE_COMMAND_RECORD_H
 
+#include "cmd/common/cmd.h"
 #include "serve/wire/run_protocol.h"
 
 /* For cmd_begin(): *args must remain valid. */
@@ -17,10 +18,10 @@ bool cmd_record_has(const char *name);
 const char *cmd_record_action(void); /* the first operand, or "" */
 
 /* Adds the options and operands as packets, except for the option `without` (may be NULL). */
-void cmd_record_write(struct http_buffer *request, const char *without);
+void cmd_record_write(struct es_buffer *request, const char *without);
 
 /* Add an option, whose value may be NULL; or a variable, unless its value is NULL. */
-void cmd_add_option(struct http_buffer *request, const char *name, const char *value);
-void cmd_add_variable(struct http_buffer *request, const char *name, const char *value);
+void cmd_add_option(struct es_buffer *request, const char *name, const char *value);
+void cmd_add_variable(struct es_buffer *request, const char *name, const char *value);
 
 #endif

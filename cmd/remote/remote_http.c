@@ -142,21 +142,21 @@ static void send_part(const struct cmd_connection *c, char type, struct esdb_tex
 static int send_request(struct cmd_connection *c, const char *target, struct esdb_text body, const char *token,
                         uint64_t silence_ms, struct esdb_error *err) {
     const char *ca_file = cmd_config_store_file("ESDB_CA_FILE");
-    struct http_buffer url = {0};
+    struct es_buffer url = {0};
     int rc;
 
     if (c->is_running)
         stop(c);
     if (c->pid == 0 && (rc = start(c, err)) != 0)
         return rc;
-    sv_printf(&url, "%s%s", cmd_address()->url, target);
-    send_part(c, ES_HTTP_URL, sv_text_of(&url));
+    es_buffer_printf(&url, "%s%s", cmd_address()->url, target);
+    send_part(c, ES_HTTP_URL, cmd_buffer_text(&url));
     send_part(c, ES_HTTP_SOCKET, fmt_text(cmd_address()->socket));
     send_part(c, ES_HTTP_TOKEN, fmt_text(token));
     send_part(c, ES_HTTP_CA_FILE, fmt_text(ca_file));
     send_part(c, ES_HTTP_BODY, body);
     send_part(c, ES_HTTP_SEND, fmt_text(""));
-    sv_release_buffer(&url);
+    es_buffer_release(&url);
     c->body.bytes.len = c->body.taken = c->status = 0;
     c->is_running = true;
     c->may_act = false;
@@ -181,7 +181,7 @@ static int judge_status(const struct cmd_connection *c, struct esdb_error *err) 
                            "HTTP status %u, from a proxy or another server than esdb-httpd", c->status);
 }
 
-static int take_packet(struct cmd_connection *c, const struct cmd_packet *p, struct esdb_error *err) {
+static int take_packet(struct cmd_connection *c, const struct sv_packet *p, struct esdb_error *err) {
     switch (p->type) {
     case ES_HTTP_SENDING:
         c->may_act = true;
@@ -193,6 +193,7 @@ static int take_packet(struct cmd_connection *c, const struct cmd_packet *p, str
     case ES_HTTP_DATA:
         if (c->status == 200 || c->body.bytes.len < PROBLEM_MAX)
             sv_packets_add(&c->body, p->text);
+        cmd_buffer_text(&c->body.bytes); /* no piece may be left out */
         return 0;
     }
     c->is_running = false;
@@ -210,7 +211,7 @@ int cmd_request_continue(struct cmd_connection *c, int wait_ms, struct esdb_erro
     uint64_t silent_ms = es_monotonic_ms() - c->heard_ms,
              left = silent_ms < c->silence_ms ? c->silence_ms - silent_ms : 0;
     int ready = poll(&(struct pollfd){c->fd, POLLIN, 0}, 1, left < (uint64_t)wait_ms ? (int)left : wait_ms), rc = 0;
-    struct cmd_packet p;
+    struct sv_packet p;
 
     if (ready == 0 && left == 0) {
         stop(c);
@@ -281,11 +282,11 @@ int cmd_request(struct cmd_connection *c, const char *target, struct esdb_text b
     return finish(c, cmd_request_begin(c, target, body, silence_ms, err), err);
 }
 
-void cmd_target_add(struct http_buffer *target, const char *name, struct esdb_text value) {
-    sv_printf(target, "%c%s=", memchr(target->at, '?', target->len) ? '&' : '?', name);
+void cmd_target_add(struct es_buffer *target, const char *name, struct esdb_text value) {
+    es_buffer_printf(target, "%c%s=", memchr(cmd_buffer_text(target).at, '?', target->len) ? '&' : '?', name);
     for (size_t i = 0; i < value.len; i++) {
         unsigned char c = (unsigned char)value.at[i];
 
-        sv_printf(target, (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') ? "%c" : "%%%02X", c);
+        es_buffer_printf(target, (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') ? "%c" : "%%%02X", c);
     }
 }

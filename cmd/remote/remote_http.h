@@ -5,6 +5,7 @@
 #ifndef CMD_REMOTE_HTTP_H
 #define CMD_REMOTE_HTTP_H
 
+#include "cmd/common/cmd.h"
 #include "cmd/remote/addresses.h"
 #include "serve/wire/packets.h"
 
@@ -12,11 +13,11 @@
 struct cmd_connection {
     pid_t pid;
     int fd; /* readable when cmd_request_continue() has something to do */
-    struct cmd_packets from_helper;
+    struct sv_packets from_helper;
 
     /* Of the current request. */
-    struct cmd_packets body; /* of the response, as far as it has come */
-    unsigned status;         /* 0: not known yet */
+    struct sv_packets body; /* of the response, as far as it has come */
+    unsigned status;        /* 0: not known yet */
     bool is_running, may_act;
     uint64_t silence_ms, heard_ms; /* the longest wait for a sign of the server, and the time of the last one */
 };
@@ -35,7 +36,7 @@ int cmd_request(struct cmd_connection *c, const char *target, struct esdb_text b
                 struct esdb_error *err);
 
 /* Adds "&NAME=VALUE" to a target, percent-encoded. */
-void cmd_target_add(struct http_buffer *target, const char *name, struct esdb_text value);
+void cmd_target_add(struct es_buffer *target, const char *name, struct esdb_text value);
 
 /* Returns a number that changes whenever requests begin to carry a new token. */
 unsigned cmd_token_generation(void);

@@ -36,7 +36,7 @@ static const char *zone_name(char room[PATH_MAX]) {
     return zone && *zone == ':' ? zone + 1 : zone;
 }
 
-static void describe_client(struct http_buffer *b) {
+static void describe_client(struct es_buffer *b) {
     const struct cmd_out *out = cmd_stdout();
     const char *format = cmd_config_value("defaults.output"), *timeout = cmd_config_value("defaults.timeout");
     char zone[PATH_MAX], offset[24], width[24];
@@ -62,16 +62,16 @@ static void describe_client(struct http_buffer *b) {
 }
 
 int cmd_run_begin(struct cmd_run *r, struct esdb_text request) {
-    struct http_buffer body = {0};
+    struct es_buffer body = {0};
     char target[64];
 
     snprintf(target, sizeof target, "/tools/%s", cmd_tool()->name);
     describe_client(&body);
-    sv_add(&body, request.at, request.len);
+    es_buffer_add(&body, request.at, request.len);
     r->id[0] = '\0';
-    r->ended = cmd_request_begin(&r->down, target, sv_text_of(&body), SILENCE_MS, &r->err);
+    r->ended = cmd_request_begin(&r->down, target, cmd_buffer_text(&body), SILENCE_MS, &r->err);
     r->token = r->ended == 0 ? cmd_token_generation() : 0;
-    sv_release_buffer(&body);
+    es_buffer_release(&body);
     return r->ended;
 }
 
@@ -149,7 +149,7 @@ static bool is_id(struct esdb_text text) {
 }
 
 /* ESDB_PAUSED: there is none for the caller. */
-static int take_packet(struct cmd_run *r, struct cmd_packet *out) {
+static int take_packet(struct cmd_run *r, struct sv_packet *out) {
     while (r->down.status == 200 && sv_packets_next(&r->down.body, out)) {
         if (out->type == RUN_STARTED && is_id(out->text))
             snprintf(r->id, sizeof r->id, "%.*s", RUN_ID_SIZE - 1, out->text.at);
@@ -163,7 +163,7 @@ static int take_packet(struct cmd_run *r, struct cmd_packet *out) {
     return ESDB_PAUSED;
 }
 
-int cmd_run_next(struct cmd_run *r, int wait_ms, struct cmd_packet *out) {
+int cmd_run_next(struct cmd_run *r, int wait_ms, struct sv_packet *out) {
     int rc = take_packet(r, out);
 
     if (rc == ESDB_PAUSED && r->ended == 0) {
@@ -175,7 +175,7 @@ int cmd_run_next(struct cmd_run *r, int wait_ms, struct cmd_packet *out) {
     return rc == ESDB_PAUSED && r->ended != 0 ? explain_end(r) : rc;
 }
 
-void cmd_run_show(struct cmd_run *r, const struct cmd_packet *p) {
+void cmd_run_show(struct cmd_run *r, const struct sv_packet *p) {
     struct cmd_out *out = cmd_stdout();
 
     if (p->type == RUN_MESSAGE) {
@@ -210,9 +210,9 @@ bool cmd_can_run_remotely(void) {
 }
 
 /* Only the state of a snapshot comes from standard input. Returns 0, or an exit status after a message. */
-static int add_input(struct http_buffer *request) {
+static int add_input(struct es_buffer *request) {
     bool saves = strcmp(cmd_tool()->name, "esdb-snapshot") == 0 && strcmp(cmd_record_action(), "save") == 0;
-    struct cmd_packets input = {0};
+    struct sv_packets input = {0};
     ssize_t n = saves;
 
     if (saves && isatty(STDIN_FILENO))
@@ -227,7 +227,7 @@ static int add_input(struct http_buffer *request) {
 
 static int run_once(struct cmd_run *r, struct esdb_text request) {
     struct esdb_span span = {.op = "request", .store = cmd_address()->text};
-    struct cmd_packet p;
+    struct sv_packet p;
     int rc;
 
     esdb_span_start(&span);
@@ -250,17 +250,17 @@ static int report_loss(const struct cmd_run *r, int rc, bool changes) {
 
 int cmd_run_remotely(bool changes) {
     struct cmd_attempts attempts = {CMD_PATIENCE_MS, 0, 0};
-    struct http_buffer request = {0};
+    struct es_buffer request = {0};
     struct cmd_run r = {0};
     int rc = 0, status = add_input(&request);
 
     cmd_record_write(&request, NULL);
     for (bool again = status == 0; again; again = again && !r.has_output && cmd_try_again(&attempts)) {
-        rc = run_once(&r, sv_text_of(&request));
+        rc = run_once(&r, cmd_buffer_text(&request));
         again = rc == ESDB_END ? cmd_run_may_move(&r, &attempts)
                                : rc == ESDB_EUNAVAILABLE || (rc == ESDB_EUNKNOWN && !changes);
     }
-    sv_release_buffer(&request);
+    es_buffer_release(&request);
     cmd_run_release(&r);
     if (rc == ESDB_END || cmd_stopped) /* only esdb-stat --watch catches signals */
         exit(cmd_finish(rc == ESDB_END ? r.status : 0));

@@ -33,10 +33,10 @@ int cmd_run_begin(struct cmd_run *r, struct esdb_text request);
 
 /* Returns the next packet, which is valid until the next call. ESDB_PAUSED: none has come within wait_ms, or a signal has.
  * ESDB_END: the tool has exited. */
-int cmd_run_next(struct cmd_run *r, int wait_ms, struct cmd_packet *out);
+int cmd_run_next(struct cmd_run *r, int wait_ms, struct sv_packet *out);
 
 /* Carries out a packet with output, a message or the condition of --seen; ignores others. Exits if that fails. */
-void cmd_run_show(struct cmd_run *r, const struct cmd_packet *p);
+void cmd_run_show(struct cmd_run *r, const struct sv_packet *p);
 
 /* These do nothing if the tool has exited. The first sends all bytes to its control pipe. The second sends what fits into its
  * standard input, and advances *bytes; len 0 ends the input. The third sends SIGTERM. */

@@ -69,8 +69,8 @@ void cmd_served_send(char type, struct esdb_text text) {
     pthread_mutex_unlock(&mutex);
 }
 
-bool cmd_served_receive(struct cmd_packet *out, bool waits) {
-    static struct cmd_packets control;
+bool cmd_served_receive(struct sv_packet *out, bool waits) {
+    static struct sv_packets control;
 
     while (!sv_packets_next(&control, out)) {
         ssize_t n;
@@ -94,7 +94,7 @@ static void send_output(const char *at, size_t len) {
 }
 
 static void send_and_wait(const char *at, size_t len) {
-    struct cmd_packet written;
+    struct sv_packet written;
 
     cmd_served_send(RUN_OUTPUT_CONFIRMED, (struct esdb_text){at, len});
     cmd_served_receive(&written, true);

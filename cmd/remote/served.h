@@ -2,6 +2,7 @@
 #ifndef CMD_REMOTE_SERVED_H
 #define CMD_REMOTE_SERVED_H
 
+#include "cmd/common/cmd.h"
 #include "serve/wire/run_protocol.h"
 
 /* For cmd_begin(): adopts the client's terminal, locale and time zone. */
@@ -25,7 +26,7 @@ bool cmd_served_message(struct esdb_text line);
 void cmd_served_confirm_output(void);
 
 /* Returns the next packet of the control pipe; it is valid until the next call. False: there is none yet. */
-bool cmd_served_receive(struct cmd_packet *out, bool waits);
+bool cmd_served_receive(struct sv_packet *out, bool waits);
 
 /* Replaces an absolute path in a text, which has `room` bytes and may be cut. */
 void cmd_replace_path(char *text, size_t room, const char *path, const char *instead);

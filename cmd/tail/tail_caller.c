@@ -15,11 +15,11 @@ struct taken {
 
 struct caller {
     struct cmd_run *run;
-    void (*take)(void *context, const struct cmd_packet *p);
+    void (*take)(void *context, const struct sv_packet *p);
     void *context;
     struct esdb_consumer consumer; /* only what the commands need of one */
-    struct http_buffer calls;      /* not sent yet */
-    struct cmd_packets *ahead;     /* for each worker, events that it has not begun; owned */
+    struct es_buffer calls;        /* not sent yet */
+    struct sv_packets *ahead;      /* for each worker, events that it has not begun; owned */
     uint64_t asking;               /* the worker that is waiting for events; 0: none */
     struct taken *taken;
     enum cmd_call_state state;
@@ -31,7 +31,7 @@ struct caller {
 /* ---- calls ---- */
 
 static void add_call(struct caller *c, char type, const uint64_t *numbers, size_t count, const struct es_failure *why) {
-    struct http_buffer record = {0};
+    struct es_buffer record = {0};
 
     for (size_t i = 0; i < count; i++)
         sv_record_add_number(&record, numbers[i]);
@@ -40,13 +40,13 @@ static void add_call(struct caller *c, char type, const uint64_t *numbers, size_
         sv_record_add_text(&record, why->reason);
         sv_record_add_text(&record, why->stderr_tail);
     }
-    sv_packet_add(&c->calls, type, sv_text_of(&record));
-    sv_release_buffer(&record);
+    sv_packet_add_record(&c->calls, type, &record);
 }
 
-static void take_packet(struct caller *c, struct cmd_packet *p) {
+static void take_packet(struct caller *c, struct sv_packet *p) {
     if (p->type == RUN_EVENT && c->asking > 0) {
         sv_packet_add(&c->ahead[c->asking].bytes, p->type, p->text);
+        cmd_buffer_text(&c->ahead[c->asking].bytes); /* no event may be left out */
     } else if (p->type == RUN_STATE) {
         bool is_answer = sv_record_number(&p->text);
 
@@ -65,7 +65,7 @@ static void take_packet(struct caller *c, struct cmd_packet *p) {
 
 /* Takes the packets that have come; with `waits`, at least up to the answer. */
 static void receive(struct caller *c, bool waits) {
-    struct cmd_packet p;
+    struct sv_packet p;
     int rc;
 
     for (c->has_answer = !waits; c->over == 0;)
@@ -79,7 +79,7 @@ static void receive(struct caller *c, bool waits) {
 
 static void send_calls(struct caller *c) {
     if (c->over == 0 && c->calls.len > 0)
-        c->over = cmd_run_control(c->run, sv_text_of(&c->calls));
+        c->over = cmd_run_control(c->run, cmd_buffer_text(&c->calls));
     c->calls.len = 0;
 }
 
@@ -147,8 +147,8 @@ static void forget(struct es_delivery *d) {
 static int take(void *context, uint64_t worker, uint32_t most, struct es_delivery **out, struct esdb_event *e,
                 uint64_t *fork) {
     struct caller *c = context;
-    struct cmd_packets *ahead = &c->ahead[worker];
-    struct cmd_packet p;
+    struct sv_packets *ahead = &c->ahead[worker];
+    struct sv_packet p;
     uint64_t numbers[3];
 
     if (sv_packets_rest(ahead).len == 0 && most > 0 && result(c) == 0) {
@@ -169,7 +169,7 @@ static int take(void *context, uint64_t worker, uint32_t most, struct es_deliver
 
 /* They must not overtake an event that is delivered again. */
 static void give_back_ahead(struct caller *c, uint64_t worker) {
-    struct cmd_packet p;
+    struct sv_packet p;
     struct esdb_event e;
     uint64_t numbers[3];
 
@@ -241,7 +241,7 @@ int cmd_tail_check_command(const struct tail *t) {
     return es_commands_check(&consumer, &t->command);
 }
 
-int cmd_tail_call(struct tail *t, struct cmd_run *run, void (*take_other)(void *context, const struct cmd_packet *p),
+int cmd_tail_call(struct tail *t, struct cmd_run *run, void (*take_other)(void *context, const struct sv_packet *p),
                   void *context) {
     struct esdb_consume_options o;
     struct caller c = {.run = run, .take = take_other, .context = context, .consumer = consumer_for(t, &o)};
@@ -265,6 +265,6 @@ int cmd_tail_call(struct tail *t, struct cmd_run *run, void (*take_other)(void *
     for (uint32_t i = 0; i <= options.workers; i++)
         sv_packets_release(&c.ahead[i]);
     free(c.ahead);
-    sv_release_buffer(&c.calls);
+    es_buffer_release(&c.calls);
     return c.over;
 }

@@ -26,7 +26,7 @@ int cmd_tail_answer_calls(struct tail *t, struct esdb_consumer *p, int *status);
 
 /* In the client (tail_caller.c): runs commands until the served tool is finished. `take`: gets all packets that are not
  * about calls. Returns 0, or the result of cmd_run_next() if the run is over. */
-int cmd_tail_call(struct tail *t, struct cmd_run *run, void (*take)(void *context, const struct cmd_packet *p),
+int cmd_tail_call(struct tail *t, struct cmd_run *run, void (*take)(void *context, const struct sv_packet *p),
                   void *context);
 
 /* Checks the command before anything is sent. Returns as es_commands_check(). */

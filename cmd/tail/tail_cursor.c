@@ -188,11 +188,11 @@ void cmd_tail_mark(esdb *db, esdb_cursor *cursor, uint64_t position, bool can_co
         return;
     b = cmd_tail_bookmark(db, cursor, position);
     if (!can_continue)
-        cmd_served_send(RUN_LAST_MARK, fmt_text(""));
+        cmd_served_send(RUN_LAST_BOOKMARK, fmt_text(""));
     else if (!b.history[0] && esdb_end_position(db, &end, NULL) == 0 && b.position > end)
-        cmd_served_send(RUN_MARK, fmt_text(""));
+        cmd_served_send(RUN_BOOKMARK, fmt_text(""));
     else
-        cmd_served_send(RUN_MARK, describe(db, &b, text));
+        cmd_served_send(RUN_BOOKMARK, describe(db, &b, text));
 }
 
 void cmd_tail_mark_history(esdb *db, uint64_t position) {
@@ -205,5 +205,5 @@ void cmd_tail_mark_history(esdb *db, uint64_t position) {
     struct esdb_bookmark b = {.position = end};
 
     (void)esdb_bookmark_make(db, end, &b, NULL); /* fails where the log is damaged */
-    cmd_served_send(RUN_MARK, describe(db, &b, text));
+    cmd_served_send(RUN_BOOKMARK, describe(db, &b, text));
 }

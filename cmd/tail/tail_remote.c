@@ -20,8 +20,8 @@ struct following {
     struct cmd_attempts attempts;
     char cursor[TAIL_CURSOR_ROOM];
     bool has_cursor;
-    struct http_buffer held; /* packets since the last mark */
-    bool is_established;     /* a run has begun to follow */
+    struct es_buffer held; /* packets since the last mark */
+    bool is_established;   /* a run has begun to follow */
     bool can_continue, is_interrupted, is_stopping;
 
     char input[4096]; /* with --ack stdin and --pull */
@@ -31,16 +31,16 @@ struct following {
 
 /* ---- packets ---- */
 
-static void carry_out(struct following *f, const struct cmd_packet *p) {
+static void carry_out(struct following *f, const struct sv_packet *p) {
     cmd_run_show(&f->run, p);
     if (p->type == RUN_CURSOR && f->t->cursor_file && cmd_tail_cursor_write(f->t->cursor_file, p->text) != 0)
         exit(cmd_finish(1));
 }
 
 static void release_held(struct following *f) {
-    struct cmd_packet p;
+    struct sv_packet p;
 
-    for (struct esdb_text rest = sv_text_of(&f->held); sv_packet_take(&rest, &p);)
+    for (struct esdb_text rest = cmd_buffer_text(&f->held); sv_packet_take(&rest, &p);)
         carry_out(f, &p);
     f->held.len = 0;
 }
@@ -57,13 +57,13 @@ static bool begins(struct esdb_text text, const char *prefix) {
     return text.len >= strlen(prefix) && memcmp(text.at, prefix, strlen(prefix)) == 0;
 }
 
-static void take_packet(void *context, const struct cmd_packet *p) {
+static void take_packet(void *context, const struct sv_packet *p) {
     struct following *f = context;
 
-    if (p->type == RUN_MARK || p->type == RUN_LAST_MARK) {
+    if (p->type == RUN_BOOKMARK || p->type == RUN_LAST_BOOKMARK) {
         establish(f);
         release_held(f);
-        f->can_continue = p->type == RUN_MARK;
+        f->can_continue = p->type == RUN_BOOKMARK;
         f->has_cursor = p->text.len > 0;
         snprintf(f->cursor, sizeof f->cursor, "%.*s", (int)p->text.len, p->text.at);
     } else if (p->type == RUN_NOTIFY && begins(p->text, TAIL_FOLLOWING)) {
@@ -83,7 +83,7 @@ static void take_packet(void *context, const struct cmd_packet *p) {
 /* A subscription is not changed a second time. Its last holder, which the server may not have given up yet, is waited for. */
 static int begin(struct following *f) {
     const struct tail *t = f->t;
-    struct http_buffer request = {0};
+    struct es_buffer request = {0};
     int rc;
 
     cmd_record_write(&request, f->is_established ? "change" : NULL);
@@ -93,8 +93,8 @@ static int begin(struct following *f) {
     cmd_add_variable(&request, "CURSOR", f->has_cursor ? f->cursor : NULL);
     if (t->command.mode != ES_COMMAND_NONE)
         cmd_add_variable(&request, "COMMAND", t->command.mode == ES_COMMAND_LOOP ? "exec-loop" : "exec");
-    rc = cmd_run_begin(&f->run, sv_text_of(&request));
-    sv_release_buffer(&request);
+    rc = cmd_run_begin(&f->run, cmd_buffer_text(&request));
+    es_buffer_release(&request);
     f->held.len = 0;
     return rc;
 }
@@ -130,7 +130,7 @@ static int wait_for_more(struct following *f) {
 }
 
 static int follow_once(struct following *f) {
-    struct cmd_packet p;
+    struct sv_packet p;
     int rc = begin(f);
 
     while (rc == 0) {
@@ -184,7 +184,7 @@ int cmd_tail_remote(struct tail *t) {
             break;
     }
     status = conclude(&f, rc);
-    sv_release_buffer(&f.held);
+    es_buffer_release(&f.held);
     cmd_run_release(&f.run);
     return status;
 }

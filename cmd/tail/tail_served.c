@@ -11,7 +11,7 @@
 struct serving {
     struct tail *t;
     struct esdb_consumer *p;
-    struct http_buffer record;
+    struct es_buffer record;
     enum cmd_call_state state;
     bool is_armed, has_quit;
     uint64_t marked;   /* the position of the last mark */
@@ -27,7 +27,7 @@ static void note(struct serving *s, int rc) {
 }
 
 static void send_record(struct serving *s, char type) {
-    cmd_served_send(type, sv_text_of(&s->record));
+    cmd_served_send(type, cmd_buffer_text(&s->record));
     s->record.len = 0;
 }
 
@@ -160,7 +160,7 @@ static void wait_for_call(struct serving *s) {
 
 int cmd_tail_answer_calls(struct tail *t, struct esdb_consumer *p, int *status) {
     struct serving s = {.t = t, .p = p, .marked = UINT64_MAX};
-    struct cmd_packet call;
+    struct sv_packet call;
 
     cmd_served_send(RUN_CALLS, fmt_text(""));
     while (!s.has_quit)
@@ -168,7 +168,7 @@ int cmd_tail_answer_calls(struct tail *t, struct esdb_consumer *p, int *status) 
             take_call(&s, call.type, call.text);
         else
             wait_for_call(&s);
-    sv_release_buffer(&s.record);
+    es_buffer_release(&s.record);
     *status = s.status;
     return s.rc;
 }

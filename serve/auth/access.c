@@ -43,14 +43,14 @@ const char *sv_client(const struct http_request *r) {
 
 char *sv_authority(const struct http_request *r) {
     const struct esdb_token_link *link = NULL;
-    struct http_buffer text = {0};
+    struct es_buffer text = {0};
 
     for (size_t i = 0; sv_token(r) && esdb_token_link(sv_token(r), i); i++)
         link = esdb_token_link(sv_token(r), i);
-    sv_printf(&text, "%s%s", link ? link->issuer : "", link ? link->audience : "");
+    es_buffer_printf(&text, "%s%s", link ? link->issuer : "", link ? link->audience : "");
     for (size_t i = 0; link && i < link->grant_count; i++)
-        sv_printf(&text, "\n%s\n%s", link->grants[i].action, link->grants[i].resource);
-    return text.at;
+        es_buffer_printf(&text, "\n%s\n%s", link->grants[i].action, link->grants[i].resource);
+    return es_buffer_take(&text);
 }
 
 /* ---- grants ---- */
@@ -232,7 +232,7 @@ static void verify(struct http_request *r) {
         refuse_token(r, rc, &err);
         return;
     }
-    x->grants = cmd_alloc(sizeof *x->grants);
+    x->grants = sv_alloc(sizeof *x->grants);
     *x->grants = (struct http_grants){token, r->store, 1};
     sv_on_loop(r, admit_with_token);
 }
@@ -247,7 +247,7 @@ static bool is_own_origin(const struct http_exchange *x, const char *origin) {
 
 bool sv_check_origin(struct http_exchange *x) {
     const char *origin = sv_header(&x->r, "Origin");
-    struct http_buffer names = {0};
+    const char *exposed = x->r.route ? x->r.route->exposes : NULL;
     size_t i = 0;
 
     if (sv_options.origin_count > 0)
@@ -258,12 +258,10 @@ bool sv_check_origin(struct http_exchange *x) {
         i++;
     if (i == sv_options.origin_count)
         return sv_problem(&x->r, 403, 7, "the origin %.200s is not allowed; see --allow-origin", origin);
-    sv_printf(&names, "ETag, Esdb-Version, Esdb-Message, Retry-After, WWW-Authenticate");
-    if (x->r.route && x->r.route->exposes)
-        sv_printf(&names, ", %s", x->r.route->exposes);
     sv_set_header(&x->r, "Access-Control-Allow-Origin", origin);
-    sv_set_header(&x->r, "Access-Control-Expose-Headers", names.at);
-    sv_release_buffer(&names);
+    sv_print_header(&x->r, "Access-Control-Expose-Headers",
+                    "ETag, Esdb-Version, Esdb-Message, Retry-After, WWW-Authenticate%s%s", exposed ? ", " : "",
+                    exposed ? exposed : "");
     return true;
 }
 

@@ -81,8 +81,8 @@ static struct noted_link *note(struct http_request *r, const struct esdb_link_in
         sv_problem(r, 503, 6, CREATED_ANEW, link.name);
         return NULL;
     }
-    sv_add(&s->links, (const char *)&link, sizeof link);
-    return link_at(s, link_count(s) - 1);
+    es_buffer_add(&s->links, &link, sizeof link);
+    return sv_check_buffer(r, &s->links) ? link_at(s, link_count(s) - 1) : NULL;
 }
 
 /* ---- copies ---- */

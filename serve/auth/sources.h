@@ -12,7 +12,7 @@
 
 /* The names that an answer depends on. All zero: none. */
 struct http_sources {
-    struct http_buffer links; /* owned; of struct noted_link */
+    struct es_buffer links;   /* owned; of struct noted_link */
     const char *subscription; /* NULL: none */
     bool is_watched;          /* the members below are set */
     uint64_t checked_end;     /* what the log says before this position was checked */

@@ -4,7 +4,6 @@
 #include <inttypes.h>
 #include <time.h>
 
-#include "format/text/base64.h"
 #include "serve/ds/stream.h"
 #include "serve/http/marks.h"
 #include "serve/http/memory.h"
@@ -28,10 +27,6 @@ struct reader {
     struct ds_stream stream;
 };
 
-static void release(struct http_request *r) {
-    free(r->state);
-}
-
 static bool is_at_tail(const struct reader *d) {
     return d->offset.version >= d->stream.tail.version;
 }
@@ -45,23 +40,14 @@ static uint64_t next_cursor(const struct reader *d) {
 
 /* ---- messages ---- */
 
-static void put_base64(struct http_buffer *b, struct esdb_text bytes) {
-    char *at = sv_reserve(b, fmt_base64_encoded_size(bytes.len));
-
-    b->len += fmt_base64_encode(bytes.at, bytes.len, at);
-}
-
 /* Events that did not come through /ds may have any kind of data, or none. */
-static void put_element(struct http_buffer *b, const struct esdb_event *e) {
-    if (!e->data.at) {
-        sv_text(b, "null");
-    } else if (e->binary) {
-        sv_text(b, "\"");
-        put_base64(b, e->data);
-        sv_text(b, "\"");
-    } else {
-        sv_add(b, e->data.at, e->data.len);
-    }
+static void put_element(struct es_buffer *b, const struct esdb_event *e) {
+    if (!e->data.at)
+        es_buffer_add_string(b, "null");
+    else if (e->binary)
+        sv_add_base64(b, e->data, "\"");
+    else
+        es_buffer_add_text(b, e->data);
 }
 
 /* Loading the stream has shown what was removed until then. */
@@ -94,7 +80,7 @@ static bool refuse(struct http_request *r, int rc, const struct esdb_error *err)
 
 /* Adds the messages after the offset to `out`, and advances it. A report of the cursor is passed on when it is the first
  * thing to be read. False: the answer is a problem. */
-static bool read_chunk(struct http_request *r, size_t size, struct http_buffer *out, size_t *count) {
+static bool read_chunk(struct http_request *r, size_t size, struct es_buffer *out, size_t *count) {
     struct reader *d = r->state;
     bool is_json = sv_ds_kind(d->stream.settings.type) == DS_JSON;
     struct esdb_error err = {0};
@@ -109,10 +95,10 @@ static bool read_chunk(struct http_request *r, size_t size, struct http_buffer *
         rc = ESDB_END;
     while (rc == 0 && out->len < size && *count < CHUNK_EVENTS && (rc = esdb_cursor_next(cursor, &e, &err)) == 0) {
         if (is_json) {
-            sv_add(out, *count == 0 ? "[" : ",", 1);
+            es_buffer_add(out, *count == 0 ? "[" : ",", 1);
             put_element(out, &e);
         } else {
-            sv_add(out, e.data.at, e.data.len);
+            es_buffer_add(out, e.data.at, e.data.len);
         }
         ++*count;
         reached = (struct ds_tail){e.version + 1, e.position + 1};
@@ -124,7 +110,7 @@ static bool read_chunk(struct http_request *r, size_t size, struct http_buffer *
         reached = d->stream.tail;
     sv_ds_make_offset(r->db, &d->stream, reached.version, reached.position, &d->offset);
     if (is_json && *count > 0)
-        sv_text(out, "]");
+        es_buffer_add_string(out, "]");
     return true;
 }
 
@@ -218,7 +204,6 @@ static void answer_chunk(struct http_request *r) {
     struct reader *d = r->state;
     const struct ds_stream *s = &d->stream;
     uint64_t from, now_ms = es_monotonic_ms();
-    char cursor[24];
     size_t count;
 
     if (!prepare(r))
@@ -234,14 +219,12 @@ static void answer_chunk(struct http_request *r) {
     sv_ds_set_offset(r, s, &d->offset);
     if (is_at_tail(d))
         sv_set_header(r, "Stream-Up-To-Date", "true");
-    if (d->mode == LONG_POLL) {
-        snprintf(cursor, sizeof cursor, "%" PRIu64, next_cursor(d));
-        sv_set_header(r, "Stream-Cursor", cursor);
-    }
+    if (d->mode == LONG_POLL)
+        sv_print_header(r, "Stream-Cursor", "%" PRIu64, next_cursor(d));
     if (d->mode == LONG_POLL && count == 0)
         r->status = 204;
     else if (count == 0 && sv_ds_kind(r->type) == DS_JSON)
-        sv_text(&r->out, "[]");
+        es_buffer_add_string(&r->out, "[]");
     if (d->from == FROM_NOW || r->status == 204)
         sv_set_header(r, "Cache-Control", "no-store");
     else if (set_tag(r, from, count))
@@ -250,29 +233,30 @@ static void answer_chunk(struct http_request *r) {
 
 /* ---- server-sent events ---- */
 
-static void put_data(struct http_buffer *b, const struct ds_stream *s, struct esdb_text chunk) {
-    sv_text(b, "event: data\n");
+static void put_data(struct es_buffer *b, const struct ds_stream *s, struct esdb_text chunk) {
+    es_buffer_add_string(b, "event: data\n");
     if (sv_ds_kind(s->settings.type) == DS_BYTES) {
-        sv_text(b, "data:");
-        put_base64(b, chunk);
-        sv_text(b, "\n");
-    } else {
-        char *at = sv_reserve(b, sv_ds_lines_room(chunk));
-
-        b->len += sv_ds_put_lines(chunk, at);
+        es_buffer_add_string(b, "data:");
+        sv_add_base64(b, chunk, "");
+        es_buffer_add_string(b, "\n");
+    } else if (es_buffer_reserve(b, sv_ds_lines_room(chunk)) == 0) {
+        b->len += sv_ds_put_lines(chunk, b->chars + b->len);
     }
-    sv_text(b, "\n");
+    es_buffer_add_string(b, "\n");
 }
 
-static void put_control(struct http_buffer *b, const struct reader *d, bool is_last) {
+static void put_control(struct es_buffer *b, const struct reader *d, bool is_last) {
     char offset[DS_OFFSET_ROOM];
 
-    sv_printf(b, "event: control\ndata:{\"streamNextOffset\":\"%s\"", sv_ds_put_offset(offset, &d->offset));
+    es_buffer_add_string(b, "event: control\ndata:{");
+    es_put_string(b, "streamNextOffset", sv_ds_put_offset(offset, &d->offset));
     if (is_last)
-        sv_text(b, ",\"streamClosed\":true");
+        es_put_bool(b, "streamClosed", true);
     else
-        sv_printf(b, ",\"streamCursor\":\"%" PRIu64 "\"", next_cursor(d));
-    sv_text(b, is_at_tail(d) ? ",\"upToDate\":true}\n\n" : "}\n\n");
+        es_put_formatted(b, "streamCursor", "%" PRIu64, next_cursor(d));
+    if (is_at_tail(d))
+        es_put_bool(b, "upToDate", true);
+    es_buffer_add_string(b, "}\n\n");
 }
 
 static void begin_events(struct http_request *r, const struct ds_stream *s) {
@@ -287,7 +271,7 @@ static void begin_events(struct http_request *r, const struct ds_stream *s) {
 static void send_events(struct http_request *r) {
     struct reader *d = r->state;
     const struct ds_stream *s = &d->stream;
-    struct http_buffer chunk = {0};
+    struct es_buffer chunk = {0};
     uint64_t from = d->offset.version, now_ms = es_monotonic_ms();
     bool is_first = !d->has_begun, is_last;
     size_t count;
@@ -297,13 +281,14 @@ static void send_events(struct http_request *r) {
     if (is_first)
         begin_events(r, s);
     if (chunk.len > 0)
-        put_data(&r->out, s, (struct esdb_text){chunk.at, chunk.len});
-    sv_release_buffer(&chunk);
+        put_data(&r->out, s, es_buffer_text(&chunk));
+    r->out.failed |= chunk.failed;
+    es_buffer_release(&chunk);
     is_last = is_at_tail(d) && s->settings.is_closed;
     if (is_first || is_last || d->offset.version != from)
         put_control(&r->out, d, is_last);
     else if (now_ms >= d->due_ms)
-        sv_text(&r->out, ":\n\n");
+        es_buffer_add_string(&r->out, ":\n\n");
     if (r->out.len > 0)
         d->due_ms = now_ms + HTTP_KEEP_ALIVE_MS;
     if (is_last || r->stopping)
@@ -332,17 +317,14 @@ static void set_expiry(struct http_request *r, uint64_t epoch_us) {
 
 static void describe(struct http_request *r) {
     const struct ds_stream *s = &((struct reader *)r->state)->stream;
-    char ttl[24];
 
     sv_set_header(r, "Cache-Control", "no-store");
     if (!load(r))
         return;
     r->type = s->settings.type;
     sv_ds_set_tail(r, s);
-    if (s->settings.ttl_s != DS_NEVER) {
-        snprintf(ttl, sizeof ttl, "%" PRIu64, s->settings.ttl_s);
-        sv_set_header(r, "Stream-TTL", ttl);
-    }
+    if (s->settings.ttl_s != DS_NEVER)
+        sv_print_header(r, "Stream-TTL", "%" PRIu64, s->settings.ttl_s);
     if (s->settings.expires_us != DS_NEVER)
         set_expiry(r, s->settings.expires_us);
 }
@@ -373,9 +355,8 @@ static bool parse(struct http_request *r, struct reader *d) {
 }
 
 void sv_ds_begin_read(struct http_request *r) {
-    struct reader *d = r->state = cmd_alloc(sizeof *d);
+    struct reader *d = sv_new_state(r, sizeof *d, NULL);
 
-    r->release = release;
     if (r->is_head)
         sv_work(r, describe);
     else if (parse(r, d) && (d->mode == CATCH_UP || sv_admit_follower(r)))

@@ -265,49 +265,50 @@ int sv_ds_load_producer(esdb *db, const struct ds_stream *s, const char *id, str
 
 /* ---- writing records ---- */
 
-static void begin_record(struct http_buffer *data, const struct ds_stream *s, bool is_closed) {
-    sv_printf(data, "{\"first\":%" PRIu64 ",\"created\":%" PRIu64 "%s", s->generation.first, s->generation.created,
-              is_closed ? ",\"closed\":true" : "");
+static void begin_record(struct es_buffer *data, const struct ds_stream *s, bool is_closed) {
+    es_put_object(data, NULL);
+    es_put_number(data, "first", s->generation.first);
+    es_put_number(data, "created", s->generation.created);
+    if (is_closed)
+        es_put_bool(data, "closed", true);
 }
 
 /* Releases `data`. */
-static int end_record(esdb_batch *b, struct esdb_text stream, const char *type, struct http_buffer *data,
+static int end_record(esdb_batch *b, struct esdb_text stream, const char *type, struct es_buffer *data,
                       struct esdb_error *err) {
-    sv_text(data, "}");
+    es_put_end(data);
     const struct esdb_new_event e = {
-        .stream_id = stream, .event_type = fmt_text(type), .data = {data->at, data->len}, .system = true};
-    int rc = esdb_batch_add(b, &e, err);
+        .stream_id = stream, .event_type = fmt_text(type), .data = es_buffer_text(data), .system = true};
+    int rc = data->failed ? -ENOMEM : esdb_batch_add(b, &e, err);
 
-    sv_release_buffer(data);
+    es_buffer_release(data);
     return rc;
 }
 
 int sv_ds_add_record(esdb_batch *b, const struct ds_stream *s, struct esdb_error *err) {
-    struct http_buffer data = {0};
+    struct es_buffer data = {0};
     char name[NAME_ROOM];
 
     begin_record(&data, s, s->settings.is_closed);
-    sv_text(&data, ",\"content_type\":");
-    sv_string(&data, fmt_text(s->settings.type));
+    es_put_string(&data, "content_type", s->settings.type);
     if (s->settings.ttl_s != DS_NEVER)
-        sv_printf(&data, ",\"ttl\":%" PRIu64, s->settings.ttl_s);
+        es_put_number(&data, "ttl", s->settings.ttl_s);
     if (s->settings.expires_us != DS_NEVER)
-        sv_printf(&data, ",\"expires_us\":%" PRIu64, s->settings.expires_us);
-    if (s->seq[0]) {
-        sv_text(&data, ",\"seq\":");
-        sv_string(&data, fmt_text(s->seq));
-    }
+        es_put_number(&data, "expires_us", s->settings.expires_us);
+    if (s->seq[0])
+        es_put_string(&data, "seq", s->seq);
     return end_record(b, system_name(name, FMT_DS_PREFIX, s), s->exists ? "$ds-state" : "$ds-deleted", &data, err);
 }
 
 int sv_ds_add_producer(esdb_batch *b, const struct ds_stream *s, const struct ds_producer *p, struct esdb_error *err) {
-    struct http_buffer data = {0};
+    struct es_buffer data = {0};
     int rc = esdb_batch_expect(b, fmt_text(p->stream), p->record, err);
 
     if (rc != 0)
         return rc;
     begin_record(&data, s, p->has_closed);
-    sv_printf(&data, ",\"epoch\":%" PRIu64 ",\"seq\":%" PRIu64, p->epoch, p->seq);
+    es_put_number(&data, "epoch", p->epoch);
+    es_put_number(&data, "seq", p->seq);
     return end_record(b, fmt_text(p->stream), "$ds-produced", &data, err);
 }
 

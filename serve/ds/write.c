@@ -43,35 +43,27 @@ static void release(struct http_request *r) {
     struct writer *w = r->state;
 
     esdb_batch_close(w->batch);
-    free(w);
-}
-
-static void set_number(struct http_request *r, const char *name, uint64_t n) {
-    char text[24];
-
-    snprintf(text, sizeof text, "%" PRIu64, n);
-    sv_set_header(r, name, text);
 }
 
 /* ---- the batch ---- */
 
 static bool strip_json(struct http_request *r) {
     struct writer *w = r->state;
-    struct http_buffer stripped = {0};
+    struct es_buffer stripped = {0};
     struct fmt_json_value value;
     struct fmt_json_error err;
     size_t line, column;
 
     if (w->is_stripped)
         return true;
-    if (fmt_json_scan(r->body.at, r->body.len, &value, &err) != FMT_JSON_OK) {
-        fmt_utf8_place(r->body.at, err.offset, &line, &column);
+    if (fmt_json_scan(r->body.chars, r->body.len, &value, &err) != FMT_JSON_OK) {
+        fmt_utf8_place(r->body.chars, err.offset, &line, &column);
         return sv_problem(r, 400, 8, "line %zu, column %zu: invalid JSON: %s", line, column, err.what);
     }
-    char *at = sv_reserve(&stripped, value.len);
-
-    stripped.len = fmt_json_strip(&value, at);
-    sv_release_buffer(&r->body);
+    if (es_buffer_reserve(&stripped, value.len) != 0)
+        return sv_check_buffer(r, &stripped);
+    stripped.len = fmt_json_strip(&value, stripped.chars);
+    es_buffer_release(&r->body);
     r->body = stripped;
     w->is_stripped = true;
     return true;
@@ -94,7 +86,7 @@ static bool add_messages(struct http_request *r) {
         return true;
     if (!e.binary && !strip_json(r))
         return false;
-    e.data = (struct esdb_text){r->body.at, r->body.len};
+    e.data = es_buffer_text(&r->body);
     e.data_content_type = fmt_text(e.binary ? s->settings.type : NULL);
     if (e.binary || e.data.at[0] != '[')
         rc = es_batch_add_valid(w->batch, &e, &err);
@@ -189,10 +181,9 @@ static void receive(struct http_request *r) {
 }
 
 static struct writer *begin(struct http_request *r, http_step *decide, http_step *answer) {
-    struct writer *w = r->state = cmd_alloc(sizeof *w);
+    struct writer *w = sv_new_state(r, sizeof *w, release);
     const char *type = sv_header(r, "Content-Type"), *closed = sv_header(r, "Stream-Closed");
 
-    r->release = release;
     w->decide = decide;
     w->answer = answer;
     w->wanted.is_closed = closed && strcasecmp(closed, "true") == 0;
@@ -213,13 +204,13 @@ static void set_location(struct http_request *r) {
     const struct writer *w = r->state;
     const char *host = sv_header(r, "Host"), *scheme = sv_header(r, "X-Forwarded-Proto");
     const char *target = sv_exchange(r)->raw_target;
-    struct http_buffer url = {0};
+    bool is_tls = w->is_tls || (scheme && strcmp(scheme, "https") == 0);
+    int len = (int)strcspn(target, "?");
 
     if (*target == '/' && host && strlen(host) <= HOST_MAX)
-        sv_printf(&url, "%s://%s", w->is_tls || (scheme && strcmp(scheme, "https") == 0) ? "https" : "http", host);
-    sv_printf(&url, "%.*s", (int)strcspn(target, "?"), target);
-    sv_set_header(r, "Location", url.at);
-    sv_release_buffer(&url);
+        sv_print_header(r, "Location", "%s://%s%.*s", is_tls ? "https" : "http", host, len, target);
+    else
+        sv_print_header(r, "Location", "%.*s", len, target);
 }
 
 static void answer_existing(struct http_request *r) {
@@ -300,8 +291,8 @@ static void answer_appended(struct http_request *r) {
     r->status = w->producer_id && w->has_messages ? 200 : 204;
     sv_ds_set_tail(r, &w->stream);
     if (w->producer_id && w->producer.is_known) {
-        set_number(r, "Producer-Epoch", w->producer.epoch);
-        set_number(r, "Producer-Seq", w->producer.seq);
+        sv_print_header(r, "Producer-Epoch", "%" PRIu64, w->producer.epoch);
+        sv_print_header(r, "Producer-Seq", "%" PRIu64, w->producer.seq);
     }
 }
 
@@ -343,8 +334,8 @@ static bool refuse_gap(struct http_request *r, uint64_t expected) {
     }
     if (w->producer.is_known && w->epoch > w->producer.epoch)
         return sv_invalid(r, "a new Producer-Epoch must begin with Producer-Seq 0");
-    set_number(r, "Producer-Expected-Seq", expected);
-    set_number(r, "Producer-Received-Seq", w->number);
+    sv_print_header(r, "Producer-Expected-Seq", "%" PRIu64, expected);
+    sv_print_header(r, "Producer-Received-Seq", "%" PRIu64, w->number);
     return sv_problem(r, 409, 3, "%s: expected Producer-Seq %" PRIu64 ", received %" PRIu64, r->names[0], expected,
                       w->number);
 }
@@ -353,7 +344,7 @@ static bool refuse_lost(struct http_request *r, uint64_t epoch) {
     char advice[48] = "use another Producer-Id";
 
     if (epoch != DS_NEVER) {
-        set_number(r, "Producer-Epoch", epoch);
+        sv_print_header(r, "Producer-Epoch", "%" PRIu64, epoch);
         snprintf(advice, sizeof advice, "begin an epoch above %" PRIu64, epoch);
     }
     return sv_problem(r, 403, esdb_exit_status(ESDB_EHISTORY),
@@ -369,7 +360,7 @@ static bool check_producer(struct http_request *r) {
     if (p->is_lost && w->epoch <= p->epoch)
         return refuse_lost(r, p->epoch);
     if (p->is_known && w->epoch < p->epoch) {
-        set_number(r, "Producer-Epoch", p->epoch);
+        sv_print_header(r, "Producer-Epoch", "%" PRIu64, p->epoch);
         return sv_problem(r, 403, 3, "%s: the producer has moved on to epoch %" PRIu64, r->names[0], p->epoch);
     }
     if (w->number < expected) {

@@ -1,18 +1,41 @@
 /* answer.c: response headers and problem documents. See request.h. */
 #include <errno.h>
-#include <inttypes.h>
 #include <stdarg.h>
 
 #include "cmd/remote/served.h"
+#include "format/text/base64.h"
 #include "serve/http/server.h"
 
 #define WARNINGS_MAX 1024 /* bytes; proxies limit the size of headers */
 
 void sv_set_header(struct http_request *r, const char *name, const char *value) {
-    struct http_buffer *headers = &sv_exchange(r)->response_headers;
+    struct es_buffer *headers = &sv_exchange(r)->response_headers;
 
-    sv_add(headers, name, strlen(name) + 1);
-    sv_add(headers, value, strlen(value) + 1);
+    es_buffer_add(headers, name, strlen(name) + 1);
+    es_buffer_add(headers, value, strlen(value) + 1);
+}
+
+void sv_print_header(struct http_request *r, const char *name, const char *format, ...) {
+    struct es_buffer *headers = &sv_exchange(r)->response_headers;
+    va_list args;
+
+    es_buffer_add(headers, name, strlen(name) + 1);
+    va_start(args, format);
+    es_buffer_vprintf(headers, format, args);
+    va_end(args);
+    es_buffer_add(headers, "", 1);
+}
+
+void sv_add_event(struct es_buffer *b, const struct esdb_event *e) {
+    if (es_buffer_reserve(b, esdb_event_json_room(e)) == 0)
+        b->len += esdb_event_json(e, b->chars + b->len);
+}
+
+void sv_add_base64(struct es_buffer *b, struct esdb_text bytes, const char *quote) {
+    es_buffer_add_string(b, quote);
+    if (es_buffer_reserve(b, fmt_base64_encoded_size(bytes.len) + 1) == 0)
+        b->len += fmt_base64_encode(bytes.at, bytes.len, b->chars + b->len);
+    es_buffer_add_string(b, quote);
 }
 
 bool sv_is_owner(const struct http_request *r) {
@@ -26,15 +49,14 @@ static void hide_directory(const struct http_request *r, char *text, size_t room
 }
 
 void sv_warn(struct http_request *r, const char *messages) {
-    struct http_buffer value = {0};
+    struct es_buffer *headers = &sv_exchange(r)->response_headers;
     char text[WARNINGS_MAX + 1];
 
     snprintf(text, sizeof text, "%s", messages);
     hide_directory(r, text, sizeof text);
-    sv_string(&value, fmt_text(text));
-    sv_add(&value, "", 1);
-    sv_set_header(r, "Esdb-Message", value.at);
-    sv_release_buffer(&value);
+    es_buffer_add(headers, "Esdb-Message", sizeof "Esdb-Message");
+    es_put_string(headers, NULL, text);
+    es_buffer_add(headers, "", 1);
 }
 
 unsigned sv_status_of(int exit_status) {
@@ -69,38 +91,39 @@ static const char *title_of(unsigned status) {
     return status < 500 ? "Bad Request" : "Internal Server Error";
 }
 
-static void put_problem(struct http_buffer *b, const struct http_request *r, unsigned status, int exit_status,
+static void put_problem(struct es_buffer *b, const struct http_request *r, unsigned status, int exit_status,
                         const char *detail) {
-    sv_printf(b, "{\"title\":\"%s\",\"status\":%u,\"exit_status\":%d,\"detail\":", title_of(status), status,
-              exit_status);
-    sv_string(b, fmt_text(detail));
-    sv_add(b, r->members.at, r->members.len);
-    if (exit_status == 10)
-        sv_text(b, ",\"outcome\":\"unknown\"");
+    es_put_object(b, NULL);
+    es_put_string(b, "title", title_of(status));
+    es_put_number(b, "status", status);
+    es_put_signed(b, "exit_status", exit_status);
+    es_put_string(b, "detail", detail);
+    if (r->members.len > 0)
+        es_put_json(b, NULL, es_buffer_text(&r->members));
+    if (exit_status == ES_EXIT_UNKNOWN)
+        es_put_string(b, "outcome", "unknown");
 }
 
 static void break_off(struct http_exchange *x, unsigned status, int exit_status, const char *detail) {
-    struct http_buffer *out = &x->r.out;
+    struct es_buffer *out = &x->r.out;
     bool is_sse = x->r.type && strcmp(x->r.type, HTTP_EVENT_STREAM) == 0;
 
-    sv_text(out, is_sse ? "event: problem\ndata: " : "\n");
+    es_buffer_add_string(out, is_sse ? "event: problem\ndata: " : "\n");
     put_problem(out, &x->r, status, exit_status, detail);
-    sv_text(out, is_sse ? "}\n\n" : "}\n");
+    es_buffer_add_string(out, is_sse ? "}\n\n" : "}\n");
     x->is_broken = true;
 }
 
 static void replace_answer(struct http_exchange *x, unsigned status, int exit_status, const char *detail) {
     struct http_request *r = &x->r;
-    struct http_buffer output = r->out;
+    struct es_buffer output = r->out;
 
-    r->out = (struct http_buffer){0};
+    r->out = (struct es_buffer){.failed = output.failed};
     put_problem(&r->out, r, status, exit_status, detail);
-    if (output.len > 0) {
-        sv_text(&r->out, ",\"output\":");
-        sv_string(&r->out, (struct esdb_text){output.at, output.len});
-    }
-    sv_text(&r->out, "}\n");
-    sv_release_buffer(&output);
+    if (output.len > 0)
+        es_put_text(&r->out, "output", es_buffer_text(&output));
+    es_buffer_add_string(&r->out, "}\n");
+    es_buffer_release(&output);
     r->status = status;
     r->type = "application/problem+json";
     x->streams = false;
@@ -138,9 +161,9 @@ bool sv_fail(struct http_request *r, int code, const struct esdb_error *err) {
     if (code == ESDB_ECONFLICT && has_cause && err->stream_id[0] != '\0' && err->expected != ESDB_ANY &&
         err->expected != err->actual) {
         status = 412;
-        sv_text(&r->members, ",\"stream_id\":");
-        sv_string(&r->members, fmt_text(err->stream_id));
-        sv_printf(&r->members, ",\"expected\":%" PRId64 ",\"actual\":%" PRId64, err->expected, err->actual);
+        es_put_string(&r->members, "stream_id", err->stream_id);
+        es_put_signed(&r->members, "expected", err->expected);
+        es_put_signed(&r->members, "actual", err->actual);
     }
     return sv_problem(r, status, exit_status, "%s", has_cause ? err->text : esdb_strerror(code));
 }

@@ -71,13 +71,13 @@ static ssize_t on_send(void *context, uint64_t offset, char *out, size_t room) {
 }
 
 static void add_headers(const struct http_exchange *x) {
-    const struct http_buffer *headers = &x->response_headers;
+    const struct es_buffer *headers = &x->response_headers;
     bool has_caching = false;
 
     for (size_t at = 0; at < headers->len;) {
-        const char *name = headers->at + at, *value = name + strlen(name) + 1;
+        const char *name = headers->chars + at, *value = name + strlen(name) + 1;
 
-        at = (size_t)(value - headers->at) + strlen(value) + 1;
+        at = (size_t)(value - headers->chars) + strlen(value) + 1;
         if (x->sent_status >= 400 && strcasecmp(name, "ETag") == 0)
             continue;
         has_caching |= strcasecmp(name, "Cache-Control") == 0;
@@ -113,7 +113,7 @@ void sv_respond(struct http_exchange *x) {
         add_headers(x);
     else
         x->is_gone = true;
-    sv_release_buffer(&x->response_headers);
+    es_buffer_release(&x->response_headers);
     sv_resume(x);
 }
 
@@ -151,24 +151,26 @@ static void *on_target(void *context, const char *target, struct MHD_Connection 
 
 static enum MHD_Result copy_header(void *context, enum MHD_ValueKind kind, const char *name, const char *value) {
     struct http_exchange *x = context;
-    struct http_buffer *b = &x->request_headers;
-    const char *earlier = sv_header(&x->r, name);
+    struct es_buffer *b = &x->request_headers;
     size_t len = value ? strlen(value) : 0, at;
 
     (void)kind;
     while (len > 0 && (value[len - 1] == ' ' || value[len - 1] == '\t'))
         len--;
+    if (es_buffer_reserve(b, strlen(name) + len + 2) != 0)
+        return MHD_NO;
+    const char *earlier = sv_header(&x->r, name);
+
     if (!earlier) {
-        sv_add(b, name, strlen(name) + 1);
-        sv_add(b, value, len);
-        sv_add(b, "", 1);
+        es_buffer_add(b, name, strlen(name) + 1);
+        es_buffer_add(b, value, len);
+        es_buffer_add(b, "", 1);
         return MHD_YES;
     }
-    at = (size_t)(earlier - b->at) + strlen(earlier);
-    sv_reserve(b, len + 1);
-    memmove(b->at + at + 1 + len, b->at + at, b->len - at);
-    b->at[at] = ',';
-    memcpy(b->at + at + 1, len ? value : "", len);
+    at = (size_t)(earlier - b->chars) + strlen(earlier);
+    memmove(b->chars + at + 1 + len, b->chars + at, b->len - at);
+    b->chars[at] = ',';
+    memcpy(b->chars + at + 1, len ? value : "", len);
     b->len += len + 1;
     return MHD_YES;
 }
@@ -205,7 +207,7 @@ static void begin(struct http_exchange *x, const char *method) {
     if (is_ambiguous(x)) {
         sv_set_header(&x->r, "Connection", "close");
         sv_invalid(&x->r, "a body needs either one Content-Length, or Transfer-Encoding: chunked");
-    } else if (sv_route(x)) {
+    } else if (sv_check_buffer(&x->r, &x->request_headers) && sv_route(x)) {
         if (!x->r.route->takes && body_size(x) > 0)
             sv_invalid(&x->r, "%s %s takes no body; parameters belong in the URL", method, x->r.route->path);
         else
@@ -287,7 +289,7 @@ static void on_connection(void *is_tls, struct MHD_Connection *connection, void 
     struct http_peer *peer = *context;
 
     if (what == MHD_CONNECTION_NOTIFY_STARTED) {
-        *context = peer = cmd_alloc(sizeof *peer);
+        *context = peer = sv_alloc(sizeof *peer);
         peer->fd = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
         peer->is_tls = is_tls != NULL;
         peer->idle_ms = es_monotonic_ms();

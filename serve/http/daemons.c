@@ -24,7 +24,7 @@ static struct daemon *daemons;
 /* Returns the content of a file with a NUL. NULL after a message. */
 static char *read_pem(const char *path) {
     FILE *file = fopen(path, "re");
-    char *text = file ? cmd_alloc(PEM_MAX + 1) : NULL;
+    char *text = file ? sv_alloc(PEM_MAX + 1) : NULL;
 
     if (!file || (fread(text, 1, PEM_MAX, file) < PEM_MAX && ferror(file))) {
         cmd_message("%s: %s", path, strerror(errno));
@@ -48,7 +48,7 @@ static void release(struct daemon *d) {
 
 int sv_start_daemon(int fd, bool is_tls) {
     const struct http_options *o = &sv_options;
-    struct daemon *d = cmd_alloc(sizeof *d);
+    struct daemon *d = sv_alloc(sizeof *d);
 
     if (!is_tls || ((d->cert = read_pem(o->tls_cert)) && (d->key = read_pem(o->tls_key)))) {
         d->mhd = sv_new_daemon(fcntl(fd, F_DUPFD_CLOEXEC, 0), d->cert, d->key);

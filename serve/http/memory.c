@@ -18,6 +18,18 @@ void sv_observe(void) {
     cmd_watch_memory();
 }
 
+void *sv_alloc(size_t size) {
+    return cmd_alloc(size);
+}
+
+void *sv_grow(void *at, size_t size) {
+    return cmd_grow(at, size);
+}
+
+bool sv_check_buffer(struct http_request *r, const struct es_buffer *b) {
+    return es_buffer_check(b) == 0 || sv_problem(r, 503, 6, "out of memory");
+}
+
 bool sv_admit_follower(struct http_request *r) {
     return !esdb_memory_defers() || sv_problem(r, 503, 6, "memory pressure is critical; follow again later");
 }

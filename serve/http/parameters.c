@@ -63,14 +63,14 @@ bool sv_milliseconds(struct http_request *r, const char *name, uint64_t max, uin
 }
 
 const char *sv_next_header(const struct http_request *r, size_t *at, const char **value) {
-    const struct http_buffer *headers = &sv_exchange(r)->request_headers;
+    const struct es_buffer *headers = &sv_exchange(r)->request_headers;
     const char *name;
 
     if (*at >= headers->len)
         return NULL;
-    name = headers->at + *at;
+    name = headers->chars + *at;
     *value = name + strlen(name) + 1;
-    *at = (size_t)(*value - headers->at) + strlen(*value) + 1;
+    *at = (size_t)(*value - headers->chars) + strlen(*value) + 1;
     return name;
 }
 

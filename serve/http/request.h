@@ -15,7 +15,7 @@
  *
  * If it names none, the answer is complete: r->status, r->type, the headers and r->out are sent. After
  * sv_stream(), r->out is sent after every step instead, and the next step waits while the client is behind. A
- * request that waits costs no thread. If the client goes away, no further step runs; r->release is always called.
+ * request that waits costs no thread. If the client goes away, no further step runs; r->state is always released.
  *
  * One view. Every r->db of a request is of the same directory, which was at the store's path after the request had arrived.
  * If another one takes its place between two steps, the request ends with 503, unless it is pinned or r->has_bookmark.
@@ -28,7 +28,7 @@
  *       if (rc != 0)
  *           sv_fail(r, rc, &err);
  *       else
- *           sv_printf(&r->out, "%" PRIu64 "\n", end);
+ *           es_buffer_printf(&r->out, "%" PRIu64 "\n", end);
  *   }
  *   static void begin(struct http_request *r) { sv_work(r, count); }
  *
@@ -38,7 +38,6 @@
 
 #include "cmd/common/cmd.h"
 #include "serve/http/syntax.h"
-#include "serve/wire/http_buffer.h"
 
 #define HTTP_BODY_MAX (64u << 20)   /* of a frame */
 #define HTTP_PART_SIZE (128u << 10) /* a step of a streamed answer ends once r->out has this size */
@@ -126,7 +125,7 @@ struct http_request {
     const char *names[2]; /* the variables of the route's path */
     struct http_target target;
     bool is_head;
-    struct http_buffer body; /* see sv_read_body() */
+    struct es_buffer body; /* see sv_read_body() */
     bool body_ended;
 
     /* For the current step. */
@@ -138,17 +137,28 @@ struct http_request {
     /* The answer. */
     unsigned status;  /* default: 200, or 204 if the body is empty and the route gives nothing */
     const char *type; /* static, or valid as long as the request; NULL: none */
-    struct http_buffer out;
-    struct http_buffer members; /* further members for a problem document: ,"line":3 */
+    struct es_buffer out;
+    struct es_buffer members; /* further members for a problem document, from es_put_...() */
 
     uint64_t parked_end; /* sv_allow_parked() has checked what was parked before this position */
 
     /* The route's own. */
     bool
         has_bookmark; /* every step from now on resumes from one, and so finds out itself whether the history is the same */
-    void *state;
-    http_step *release; /* frees `state`: on the worker that the request is pinned to, otherwise on the event loop */
+    void *state;      /* see sv_new_state() */
 };
+
+/* Sets and returns r->state: zeroed memory that is freed with the request. `release`, which may be NULL, frees what it refers to:
+ * on the worker that the request is pinned to, otherwise on the event loop. */
+void *sv_new_state(struct http_request *r, size_t size, http_step *release);
+
+/* For small things. They do not return without memory. */
+void *sv_alloc(size_t size); /* zeroed */
+void *sv_grow(void *at, size_t size);
+
+/* Call before the contents of a buffer are used. False: some are missing, and the answer is a problem. The server itself sees to
+ * r->out, r->members and the headers: it closes the connection rather than send them incomplete. */
+bool sv_check_buffer(struct http_request *r, const struct es_buffer *b);
 
 /* Returns the value of a parameter, "" for a switch that is on, or NULL. */
 const char *sv_parameter(const struct http_request *r, const char *name);
@@ -184,7 +194,7 @@ void sv_read_part(struct http_request *r, int linger_ms, http_step *then);
 void sv_work(struct http_request *r, http_step *then);
 
 /* While a request is pinned, its steps run on the same worker with the same r->db, so that it can keep a cursor. Call
- * these on a worker; close the cursor before unpinning, or in r->release. */
+ * these on a worker; close the cursor before unpinning, or when the state is released. */
 void sv_pin(struct http_request *r);
 void sv_unpin(struct http_request *r);
 
@@ -215,6 +225,14 @@ unsigned sv_view(const struct http_request *r);
 
 /* Adds a response header. The value is copied. Cache-Control is no-cache unless it is set. */
 void sv_set_header(struct http_request *r, const char *name, const char *value);
+void sv_print_header(struct http_request *r, const char *name, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+
+/* Adds an event as esdb-read prints it, without a newline. */
+void sv_add_event(struct es_buffer *b, const struct esdb_event *e);
+
+/* Adds bytes in base64, between two `quote`. */
+void sv_add_base64(struct es_buffer *b, struct esdb_text bytes, const char *quote);
 
 /* Passes on warnings of a request that succeeds, one per line: as a JSON string in the header Esdb-Message. */
 void sv_warn(struct http_request *r, const char *messages);
@@ -263,7 +281,7 @@ bool sv_is_owner(const struct http_request *r);
 const char *sv_client(const struct http_request *r);
 
 /* Describes what a trusted issuer has granted, and to whom; "": the client has no token. Unlike the issuer of its token, a client
- * cannot change this by delegating to further keys. Free the result. */
+ * cannot change this by delegating to further keys. Free the result; NULL: no memory. */
 char *sv_authority(const struct http_request *r);
 
 #endif

@@ -67,32 +67,33 @@ static bool fits(const char *path, char **segments, size_t count, struct http_re
 
 /* Answers OPTIONS, including preflight requests of browsers, and methods that the path does not have. */
 static bool list_methods(struct http_exchange *x, char **segments, size_t count) {
-    struct http_buffer methods = {0}, headers = {0};
+    struct es_buffer methods = {0}, headers = {0};
     const struct http_route *route;
 
-    sv_printf(&headers, "Authorization, Content-Type");
+    es_buffer_printf(&headers, "Authorization, Content-Type");
     for (size_t at = 0; (route = sv_next_route(&at)) != NULL;) {
         if (!fits(route->path, segments, count, NULL))
             continue;
-        sv_printf(&methods, "%s, %s", route->method, strcmp(route->method, "GET") == 0 ? "HEAD, " : "");
+        es_buffer_printf(&methods, "%s, %s", route->method, strcmp(route->method, "GET") == 0 ? "HEAD, " : "");
         for (const char *const *name = route->headers; name && *name; name++)
-            sv_printf(&headers, ", %s", *name);
+            es_buffer_printf(&headers, ", %s", *name);
     }
-    if (methods.len == 0) {
+    if (methods.failed || headers.failed) {
+        x->r.out.failed = true;
+    } else if (methods.len == 0) {
         sv_problem(&x->r, 404, 2, "no such path; /openapi.json lists them (a / in a name is %%2F)");
     } else {
-        sv_printf(&methods, "OPTIONS");
-        sv_set_header(&x->r, "Allow", methods.at);
+        sv_print_header(&x->r, "Allow", "%sOPTIONS", methods.chars);
         if (strcmp(x->method, "OPTIONS") != 0) {
-            sv_problem(&x->r, 405, 2, "this path only allows %s", methods.at);
+            sv_problem(&x->r, 405, 2, "this path only allows %sOPTIONS", methods.chars);
         } else if (sv_header(&x->r, "Origin")) {
-            sv_set_header(&x->r, "Access-Control-Allow-Methods", methods.at);
-            sv_set_header(&x->r, "Access-Control-Allow-Headers", headers.at);
+            sv_print_header(&x->r, "Access-Control-Allow-Methods", "%sOPTIONS", methods.chars);
+            sv_set_header(&x->r, "Access-Control-Allow-Headers", headers.chars);
             sv_set_header(&x->r, "Access-Control-Max-Age", "600");
         }
     }
-    sv_release_buffer(&methods);
-    sv_release_buffer(&headers);
+    es_buffer_release(&methods);
+    es_buffer_release(&headers);
     return false;
 }
 
@@ -175,7 +176,7 @@ bool sv_route(struct http_exchange *x) {
 
     if (strlen(x->raw_target) > HTTP_TARGET_MAX)
         return sv_problem(r, 414, 2, "the URL is longer than %u bytes", HTTP_TARGET_MAX);
-    x->target_room = cmd_grow(NULL, sv_target_room(x->raw_target));
+    x->target_room = sv_grow(NULL, sv_target_room(x->raw_target));
     if ((wrong = sv_parse_target(x->raw_target, x->target_room, &r->target)) != NULL)
         return sv_invalid(r, "invalid URL: %s", wrong);
     segments = r->target.segments;

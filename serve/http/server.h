@@ -85,7 +85,7 @@ struct http_exchange {
     char *raw_target;
     void *target_room;
     const char *method;
-    struct http_buffer request_headers; /* name, NUL, value, NUL, ... */
+    struct es_buffer request_headers; /* name, NUL, value, NUL, ... */
     uint64_t began_ms;
 
     /* These belong to whoever runs a step. */
@@ -100,7 +100,8 @@ struct http_exchange {
         int timeout_ms;
         struct http_worker *worker; /* NULL: any */
     } next;
-    struct http_buffer response_headers;
+    http_step *release; /* of r.state; NULL: none */
+    struct es_buffer response_headers;
     bool streams, has_begun, is_broken; /* has_begun: the headers are sent; is_broken: withhold the last chunk */
     struct http_handle *handle, *pinned;
     unsigned view;              /* the `replacements` of its store when it got its first handle; 0: it has had none */
@@ -118,7 +119,7 @@ struct http_exchange {
     struct http_peer *peer;
     unsigned sent_status;
     bool is_suspended, is_past_headers, is_received, is_gone, is_watched, is_releasing, is_patient;
-    struct http_buffer incoming, sending;
+    struct es_buffer incoming, sending;
     size_t sent;            /* of `sending` */
     size_t counted;         /* bytes of the body that count against the limit for all bodies */
     uint64_t discarding_ms; /* since when the body has been dropped; 0: it is not */

@@ -6,6 +6,7 @@
  *                  BLOCKED  the client has not taken the previous part of the answer
  *
  * An exchange is freed when it has ENDED and libmicrohttpd is done with it. */
+#include <assert.h>
 #include <sys/socket.h>
 
 #include "serve/http/server.h"
@@ -85,7 +86,7 @@ void sv_stream(struct http_request *r) {
 
 struct http_exchange *sv_new(const char *raw_target) {
     size_t size = strlen(raw_target) + 1;
-    struct http_exchange *x = cmd_alloc(sizeof *x + size);
+    struct http_exchange *x = sv_alloc(sizeof *x + size);
 
     x->raw_target = memcpy(x + 1, raw_target, size);
     x->began_ms = es_monotonic_ms();
@@ -94,22 +95,37 @@ struct http_exchange *sv_new(const char *raw_target) {
     return x;
 }
 
+void *sv_new_state(struct http_request *r, size_t size, http_step *release) {
+    assert(!r->state);
+    sv_exchange(r)->release = release;
+    r->state = sv_alloc(size);
+    return r->state;
+}
+
+static void release_state(struct http_request *r) {
+    struct http_exchange *x = sv_exchange(r);
+
+    if (x->release)
+        x->release(r);
+    x->release = NULL;
+}
+
 static void uncount_body(struct http_exchange *x) {
     bodies_size -= x->counted;
     x->counted = 0;
 }
 
 static void destroy(struct http_exchange *x) {
-    struct http_buffer *buffers[] = {&x->r.body,           &x->r.out,    &x->r.members, &x->request_headers,
-                                     &x->response_headers, &x->incoming, &x->sending,   &x->sources.links};
+    struct es_buffer *buffers[] = {&x->r.body,           &x->r.out,    &x->r.members, &x->request_headers,
+                                   &x->response_headers, &x->incoming, &x->sending,   &x->sources.links};
 
-    if (x->r.release)
-        x->r.release(&x->r);
+    release_state(&x->r);
+    free(x->r.state);
     sv_drop_grants(x->grants);
     sv_drop_grants(x->renewed);
     uncount_body(x);
     for (size_t i = 0; i < sizeof buffers / sizeof *buffers; i++)
-        sv_release_buffer(buffers[i]);
+        es_buffer_release(buffers[i]);
     LIST_REMOVE(x, all);
     sv_counts.exchanges--;
     free(x->target_room);
@@ -128,9 +144,7 @@ static void submit(struct http_exchange *x) {
 }
 
 static void release_pinned(struct http_request *r) {
-    if (r->release)
-        r->release(r);
-    r->release = NULL;
+    release_state(r);
     sv_unpin(r);
 }
 
@@ -197,16 +211,16 @@ void sv_wind_down(bool by_force) {
 /* Passes what has arrived to the next step. */
 static void deliver_body(struct http_exchange *x) {
     sv_end_waiting(x);
-    sv_release_buffer(&x->r.body);
+    es_buffer_release(&x->r.body);
     x->r.body = x->incoming;
     x->r.body_ended = x->is_received;
-    x->incoming = (struct http_buffer){0};
+    x->incoming = (struct es_buffer){0};
     if (x->next.kind == HTTP_PART)
         uncount_body(x);
     x->next.kind = HTTP_DONE;
     if (x->expires_ms && es_monotonic_ms() >= x->expires_ms)
         sv_problem(&x->r, 401, 7, "the token has expired");
-    else
+    else if (sv_check_buffer(&x->r, &x->r.body))
         x->next.step(&x->r);
     sv_proceed(x);
 }
@@ -226,13 +240,13 @@ static void check_body(struct http_exchange *x) {
             sv_set_timer(x, es_monotonic_ms() + (uint64_t)x->next.timeout_ms);
         return;
     }
-    sv_release_buffer(&x->incoming);
+    es_buffer_release(&x->incoming);
     uncount_body(x);
     sv_proceed(x);
 }
 
 void sv_receive(struct http_exchange *x, const char *bytes, size_t len) {
-    sv_add(&x->incoming, bytes, len);
+    es_buffer_add(&x->incoming, bytes, len);
     x->counted += len;
     bodies_size += len;
     x->is_received = len == 0;
@@ -244,7 +258,7 @@ void sv_receive(struct http_exchange *x, const char *bytes, size_t len) {
 
 /* Hands r->out over to the connection. False: it is still sending the previous part. */
 static bool pass_part(struct http_exchange *x) {
-    struct http_buffer spare = x->sending;
+    struct es_buffer spare = x->sending;
 
     if (x->r.out.len == 0)
         return true;
@@ -267,7 +281,7 @@ size_t sv_send(struct http_exchange *x, char *out, size_t room) {
     if (x->sent == x->sending.len && x->state == HTTP_BLOCKED)
         sv_proceed(x);
     else if (x->sent == x->sending.len && x->state == HTTP_WAITING) { /* idle followers keep no buffers */
-        sv_release_buffer(&x->sending);
+        es_buffer_release(&x->sending);
         x->sent = 0;
     }
     return len;
@@ -284,7 +298,7 @@ static void begin_waiting(struct http_exchange *x) {
     if (x->next.kind == HTTP_AWAIT_FD)
         sv_watch_fd(x->next.fd, x);
     if (x->r.out.len == 0)
-        sv_release_buffer(&x->r.out);
+        es_buffer_release(&x->r.out);
     if (is_stopping && !x->r.stopping)
         sv_wake(x, true);
     else if (x->next.position != UINT64_MAX && !sv_wait_for_events(x))
@@ -304,7 +318,15 @@ void sv_wake(struct http_exchange *x, bool timed_out) {
     submit(x);
 }
 
+static bool is_incomplete(const struct http_exchange *x) {
+    return x->request_headers.failed || x->response_headers.failed || x->r.out.failed || x->r.members.failed;
+}
+
 void sv_proceed(struct http_exchange *x) {
+    if (!x->is_gone && is_incomplete(x)) { /* no problem document, which would deny a change that was made */
+        cmd_message("out of memory; a connection is closed");
+        x->is_gone = true;
+    }
     if (x->is_gone || x->is_releasing) {
         end(x);
         return;

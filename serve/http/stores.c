@@ -96,7 +96,7 @@ struct http_pool *sv_writers_of(struct http_served *s) {
 }
 
 static char *copy(const char *text) {
-    return text ? memcpy(cmd_alloc(strlen(text) + 1), text, strlen(text)) : NULL;
+    return text ? memcpy(sv_alloc(strlen(text) + 1), text, strlen(text)) : NULL;
 }
 
 static int add(const char *name, const char *path, esdb *db) {
@@ -111,7 +111,7 @@ static int add(const char *name, const char *path, esdb *db) {
     writers = start_writers(kind);
     if (!writers)
         return 1;
-    s = cmd_alloc(sizeof *s);
+    s = sv_alloc(sizeof *s);
     s->store = (struct http_store){copy(name), copy(path)};
     s->index = store_count;
     s->is_listed = true;
@@ -141,25 +141,27 @@ static int serve(const char *name, const char *path) {
 
 /* Collects names and paths, each with its NUL. */
 static void collect(void *context, const char *name, const char *path) {
-    sv_add(context, name, strlen(name) + 1);
-    sv_add(context, path, strlen(path) + 1);
+    es_buffer_add(context, name, strlen(name) + 1);
+    es_buffer_add(context, path, strlen(path) + 1);
 }
 
 static const char *after(const char *text) {
     return text + strlen(text) + 1;
 }
 
-static bool has_name(const struct http_buffer *list, const char *name) {
-    for (const char *at = list->at; at && at < list->at + list->len; at = after(after(at)))
+static bool has_name(const struct es_buffer *list, const char *name) {
+    for (const char *at = list->chars; at && at < list->chars + list->len; at = after(after(at)))
         if (strcmp(at, name) == 0)
             return true;
     return false;
 }
 
 static int serve_named(void) {
-    struct http_buffer list = {0};
+    struct es_buffer list = {0};
     int status = cmd_config_stores(collect, &list);
 
+    if (status == 0)
+        status = cmd_report(es_buffer_check(&list), NULL);
     if (status == 0 && list.len == 0) {
         cmd_message("--stores: no store is named in config.yaml; see esdb(7)");
         status = 2;
@@ -169,12 +171,12 @@ static int serve_named(void) {
     for (size_t i = 0; i < store_count && status == 0; i++)
         if (stores[i]->store.name && !has_name(&list, stores[i]->store.name))
             stores[i]->is_listed = false;
-    for (const char *at = list.at; at && at < list.at + list.len; at = after(after(at))) {
+    for (const char *at = list.chars; at && at < list.chars + list.len; at = after(after(at))) {
         int failed = serve(at, after(at));
 
         status = status != 0 ? status : failed;
     }
-    sv_release_buffer(&list);
+    es_buffer_release(&list);
     return status;
 }
 

@@ -46,7 +46,7 @@ static void sift(struct http_exchange *x, size_t at) {
 
 void sv_set_timer(struct http_exchange *x, uint64_t due_ms) {
     if (++heap_count >= heap_room)
-        heap = cmd_grow(heap, (heap_room = 2 * heap_room + 64) * sizeof(struct http_exchange *));
+        heap = sv_grow(heap, (heap_room = 2 * heap_room + 64) * sizeof(struct http_exchange *));
     x->due_ms = due_ms;
     sift(x, heap_count);
 }
@@ -136,7 +136,7 @@ static void interrupt(int number) {
 }
 
 static struct http_watch *start_watch(struct http_served *store) {
-    struct http_watch *w = cmd_alloc(sizeof *w);
+    struct http_watch *w = sv_alloc(sizeof *w);
 
     w->store = store;
     sigaction(SIGUSR1, &(struct sigaction){.sa_handler = interrupt}, NULL);

@@ -104,7 +104,7 @@ static bool reopen(struct http_exchange *x) {
     if (rc != 0)
         return sv_problem(&x->r, 503, 6, "%s", err.text);
     drop_handle(self->handles[s->index]);
-    self->handles[s->index] = memcpy(cmd_alloc(sizeof h), &h, sizeof h);
+    self->handles[s->index] = memcpy(sv_alloc(sizeof h), &h, sizeof h);
     return true;
 }
 
@@ -171,10 +171,10 @@ void sv_unpin(struct http_request *r) {
  * every new definition that precedes it. If they fail, nothing of the step remains: not its headers, nor its own problem. */
 static void check_output(struct http_exchange *x, size_t headers_before, size_t members_before) {
     struct http_request *r = &x->r;
-    struct http_buffer out = r->out;
+    struct es_buffer out = r->out;
     size_t headers = x->response_headers.len, members = r->members.len;
 
-    r->out = (struct http_buffer){0};
+    r->out = (struct es_buffer){0};
     x->response_headers.len = headers_before;
     r->members.len = members_before < members ? members_before : members;
     if (sv_is_still_admitted(x) && sv_check_sources(r)) {
@@ -182,7 +182,7 @@ static void check_output(struct http_exchange *x, size_t headers_before, size_t 
         x->response_headers.len = headers;
         r->members.len = members;
     } else {
-        sv_release_buffer(&out);
+        es_buffer_release(&out);
     }
 }
 
@@ -292,7 +292,7 @@ static void commit_batch(struct http_exchange *x) {
 }
 
 static void append_all(const struct queue *jobs, unsigned count) {
-    struct http_appended *results = cmd_alloc(count * sizeof *results), *result = results;
+    struct http_appended *results = sv_alloc(count * sizeof *results), *result = results;
 
     sv_notice_replacement(sv_served(jobs->first)); /* all have arrived, and are for this store */
     for (struct http_exchange *x = jobs->first; x; x = x->queued, result++) {
@@ -436,7 +436,7 @@ void sv_submit(struct http_exchange *x) {
 }
 
 struct http_pool *sv_start_pool(unsigned threads, unsigned jobs_at_once) {
-    struct http_pool *p = cmd_alloc(sizeof *p + threads * sizeof *p->workers);
+    struct http_pool *p = sv_alloc(sizeof *p + threads * sizeof *p->workers);
     pthread_condattr_t attr;
     int rc = 0;
 

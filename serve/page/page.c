@@ -48,7 +48,7 @@ static void send_file(struct http_request *r) {
         sv_set_header(r, "Content-Security-Policy", POLICY);
         sv_set_header(r, "Cross-Origin-Opener-Policy", "same-origin");
         sv_set_header(r, "Referrer-Policy", "no-referrer");
-        sv_text(&r->out, files[i].text);
+        es_buffer_add_string(&r->out, files[i].text);
         return;
     }
     sv_problem(r, 404, 2, "%s: the page has no such file", name);
@@ -57,14 +57,14 @@ static void send_file(struct http_request *r) {
 /* The page's links are relative, so its address must end with a slash. The redirect is relative too, for
  * proxies that add a prefix. */
 static void add_slash(struct http_request *r) {
-    struct http_buffer location = {0};
+    struct es_buffer location = {0};
 
-    for (const unsigned char *c = (const unsigned char *)r->names[0]; *c; c++)
-        sv_printf(&location, isalnum(*c) || strchr("-._", *c) ? "%c" : "%%%02X", *c);
-    sv_printf(&location, "/");
-    sv_set_header(r, "Location", location.at);
-    sv_release_buffer(&location);
     r->status = 307;
+    for (const unsigned char *c = (const unsigned char *)r->names[0]; *c; c++)
+        es_buffer_printf(&location, isalnum(*c) || strchr("-._", *c) ? "%c" : "%%%02X", *c);
+    if (sv_check_buffer(r, &location))
+        sv_print_header(r, "Location", "%s/", location.chars);
+    es_buffer_release(&location);
 }
 
 const struct http_route sv_page_routes[] = {

@@ -35,7 +35,7 @@ struct appending {
     bool has_failed;      /* at an invalid event, which is reported once the batch is appended */
     char *only;           /* the stream of an expectation without a name; owned */
     uint64_t found, skipped, events, lines, batch_lines;
-    struct http_buffer messages;
+    struct es_buffer messages;
 };
 
 static void release(struct http_request *r) {
@@ -43,11 +43,10 @@ static void release(struct http_request *r) {
 
     es_ingest_release(&a->ingest);
     sv_release_append(&a->o);
-    sv_release_buffer(&a->messages);
+    es_buffer_release(&a->messages);
     esdb_batch_close(a->batch);
     es_buffer_release(&a->event_lines);
     free(a->only);
-    free(a);
 }
 
 /* ---- Idempotency-Key ---- */
@@ -86,37 +85,36 @@ static bool had_more(struct http_request *r) {
 
 /* ---- receipts ---- */
 
-static void put_member(struct http_buffer *b, const char *before, uint64_t n) {
-    sv_text(b, before);
-    char *at = sv_reserve(b, 20);
-
-    b->len += cmd_put_number(at, n);
+static void put_stream(struct es_buffer *b, const struct esdb_receipt_stream *s) {
+    es_put_text(b, "stream_id", s->stream_id);
+    es_put_number(b, "first_version", s->first_version);
+    es_put_number(b, "last_version", s->last_version);
 }
 
-static void put_stream(struct http_buffer *b, const char *before, const struct esdb_receipt_stream *s) {
-    sv_text(b, before);
-    sv_text(b, "\"stream_id\":");
-    sv_string(b, s->stream_id);
-    put_member(b, ",\"first_version\":", s->first_version);
-    put_member(b, ",\"last_version\":", s->last_version);
-}
-
-static void put_receipt(struct http_buffer *b, const struct esdb_receipt *r, uint64_t lines) {
+static void put_receipt(struct es_buffer *b, const struct esdb_receipt *r, uint64_t lines) {
+    es_put_object(b, NULL);
     if (r->frame_index != 0)
-        put_member(b, "{\"frame\":", r->frame_index);
-    put_member(b, r->frame_index != 0 ? ",\"first_position\":" : "{\"first_position\":", r->first_position);
-    put_member(b, ",\"last_position\":", r->last_position);
-    put_member(b, ",\"count\":", r->count);
-    put_member(b, ",\"lines\":", lines);
+        es_put_number(b, "frame", r->frame_index);
+    es_put_number(b, "first_position", r->first_position);
+    es_put_number(b, "last_position", r->last_position);
+    es_put_number(b, "count", r->count);
+    es_put_number(b, "lines", lines);
     if (r->stream_count == 1)
-        put_stream(b, ",", r->streams);
+        put_stream(b, r->streams);
     else
-        put_member(b, ",\"stream_count\":", r->stream_count);
-    for (size_t i = 0; r->stream_count > 1 && r->stream_count <= STREAMS_SHOWN && i < r->stream_count; i++) {
-        put_stream(b, i == 0 ? ",\"streams\":[{" : ",{", &r->streams[i]);
-        sv_text(b, i + 1 == r->stream_count ? "}]" : "}");
+        es_put_number(b, "stream_count", r->stream_count);
+    if (r->stream_count > 1 && r->stream_count <= STREAMS_SHOWN) {
+        es_put_array(b, "streams");
+        for (size_t i = 0; i < r->stream_count; i++) {
+            es_put_object(b, NULL);
+            put_stream(b, &r->streams[i]);
+            es_put_end(b);
+        }
+        es_put_array_end(b);
     }
-    sv_text(b, r->existed ? ",\"existed\":true}\n" : "}\n");
+    if (r->existed)
+        es_put_bool(b, "existed", true);
+    es_buffer_add_string(b, "}\n");
 }
 
 static void set_tag(struct http_request *r, const struct esdb_receipt *receipt) {
@@ -135,14 +133,15 @@ static void note_progress(struct http_request *r) {
     const struct appending *a = r->state;
 
     r->members.len = 0;
-    sv_printf(&r->members, ",\"events\":%" PRIu64 ",\"lines\":%" PRIu64, a->events, a->lines);
+    es_put_number(&r->members, "events", a->events);
+    es_put_number(&r->members, "lines", a->lines);
 }
 
 static void add_message(struct appending *a, const char *text) {
     struct es_place place = es_input_place(&a->ingest.in, a->ingest.bad.at);
 
     if (a->messages.len < MESSAGES_MAX || a->has_failed)
-        sv_printf(&a->messages, "line %" PRIu64 ", byte %" PRIu64 ": %s\n", place.line, place.byte, text);
+        es_buffer_printf(&a->messages, "line %" PRIu64 ", byte %" PRIu64 ": %s\n", place.line, place.byte, text);
 }
 
 static void note_skipped(void *context, const char *text) {
@@ -150,7 +149,7 @@ static void note_skipped(void *context, const char *text) {
 
     a->skipped++;
     if (a->messages.len < MESSAGES_MAX)
-        sv_printf(&a->messages, "%s\n", text);
+        es_buffer_printf(&a->messages, "%s\n", text);
 }
 
 static void report_invalid(struct http_request *r) {
@@ -159,22 +158,24 @@ static void report_invalid(struct http_request *r) {
 
     if (a->rejected.line > 0) {
         a->messages.len = 0; /* they are about a later line */
-        sv_printf(&a->messages, "%s\n", a->rejected.err.text);
-        sv_printf(&r->members, ",\"line\":%" PRIu64, a->rejected.line);
+        es_buffer_printf(&a->messages, "%s\n", a->rejected.err.text);
+        es_put_number(&r->members, "line", a->rejected.line);
     } else if (a->has_failed) {
         struct es_place place = es_input_place(&a->ingest.in, a->ingest.bad.at);
 
-        sv_printf(&r->members, ",\"line\":%" PRIu64 ",\"byte\":%" PRIu64, place.line, place.byte);
+        es_put_number(&r->members, "line", place.line);
+        es_put_number(&r->members, "byte", place.byte);
     }
     if (a->skipped > 0)
-        sv_printf(&a->messages, "%" PRIu64 " event%s written, %" PRIu64 " bad event%s skipped", a->events, s,
-                  a->skipped, a->skipped == 1 ? "" : "s");
+        es_buffer_printf(&a->messages, "%" PRIu64 " event%s written, %" PRIu64 " bad event%s skipped", a->events, s,
+                         a->skipped, a->skipped == 1 ? "" : "s");
     else if (a->events == 0)
-        sv_printf(&a->messages, "nothing was written");
+        es_buffer_printf(&a->messages, "nothing was written");
     else
-        sv_printf(&a->messages, "%" PRIu64 " event%s written, up to line %" PRIu64 ": go on with line %" PRIu64,
-                  a->events, s, a->lines, a->lines + 1);
-    sv_problem(r, 400, 8, "%s", a->messages.at);
+        es_buffer_printf(&a->messages, "%" PRIu64 " event%s written, up to line %" PRIu64 ": go on with line %" PRIu64,
+                         a->events, s, a->lines, a->lines + 1);
+    if (sv_check_buffer(r, &a->messages))
+        sv_problem(r, 400, 8, "%s", a->messages.chars);
 }
 
 static void finish(struct http_request *r) {
@@ -310,7 +311,7 @@ static bool check_only(struct http_request *r, struct esdb_text stream) {
 
     for (size_t i = 0; i < a->o.expected.count; i++)
         if (!a->o.expected.list[i].stream_id.at) {
-            a->only = memcpy(cmd_alloc(stream.len + 1), stream.at, stream.len);
+            a->only = memcpy(sv_alloc(stream.len + 1), stream.at, stream.len);
             a->o.expected.list[i].stream_id = (struct esdb_text){a->only, stream.len};
         }
     if (!a->only || (strlen(a->only) == stream.len && memcmp(a->only, stream.at, stream.len) == 0))
@@ -452,14 +453,14 @@ static void add_input(struct http_request *r) {
         return;
     len = r->body.len;
     if (a->o.import.form == ESDB_IMPORT_JSON)
-        len = sv_unwrap(&a->array, r->body.at, len);
+        len = sv_unwrap(&a->array, r->body.chars, len);
     a->is_cut = len < r->body.len || (r->body_ended && !sv_is_unwrapped(&a->array));
     a->is_paused = len < FRAME_BYTES;
     if (len > 0)
-        rc = es_input_add(&a->ingest.in, r->body.at, len);
+        rc = es_input_add(&a->ingest.in, r->body.chars, len);
     if (rc == 0 && (r->body_ended || a->is_cut))
         rc = es_input_add(&a->ingest.in, NULL, 0);
-    sv_release_buffer(&r->body);
+    es_buffer_release(&r->body);
     if (rc != 0)
         sv_problem(r, 503, 6, "out of memory");
     else
@@ -474,9 +475,8 @@ static void receive(struct http_request *r) {
 }
 
 static void begin(struct http_request *r) {
-    struct appending *a = r->state = cmd_alloc(sizeof *a);
+    struct appending *a = sv_new_state(r, sizeof *a, release);
 
-    r->release = release;
     if (!sv_parse_append(r, &a->o))
         return;
     a->o.import.tell = note_skipped;

@@ -42,7 +42,7 @@ void sv_release_append(struct http_append_options *o) {
 
 static bool use_metadata(struct http_request *r, struct http_append_options *o) {
     o->import.metadata = es_buffer_text(&o->metadata);
-    return es_buffer_check(&o->metadata) == 0 || sv_problem(r, 503, 6, "out of memory");
+    return sv_check_buffer(r, &o->metadata);
 }
 
 static bool take_metadata(struct http_request *r, struct http_append_options *o) {
@@ -139,11 +139,11 @@ static bool take_maps(struct http_request *r, struct http_append_options *o) {
             return sv_invalid(r, "--map: '%s' must be KEY=PATH, as in event_type=.kind", value);
         if (strncmp(value, "epoch_us=", 9) == 0)
             return sv_problem(r, 403, 7, "--map epoch_us: the times of events cannot be set over HTTP");
-        i->maps = o->maps = cmd_grow(o->maps, (i->map_count + 1) * sizeof *o->maps);
+        i->maps = o->maps = sv_grow(o->maps, (i->map_count + 1) * sizeof *o->maps);
         o->maps[i->map_count++] = (struct esdb_import_map){{value, (size_t)(equals - value)}, fmt_text(equals + 1)};
     }
     for (size_t at = 0; (value = sv_next_parameter(r, "text", &at)) != NULL;) {
-        i->text_columns = o->columns = cmd_grow(o->columns, (i->text_column_count + 1) * sizeof *o->columns);
+        i->text_columns = o->columns = sv_grow(o->columns, (i->text_column_count + 1) * sizeof *o->columns);
         o->columns[i->text_column_count++] = fmt_text(value);
     }
     return true;

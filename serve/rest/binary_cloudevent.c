@@ -4,7 +4,6 @@
 #include <ctype.h>
 #include <strings.h>
 
-#include "format/text/base64.h"
 #include "format/text/json.h"
 #include "format/text/utf8.h"
 
@@ -23,7 +22,7 @@ bool sv_is_binary_cloudevent(const struct http_request *r) {
 /* ---- attributes ---- */
 
 /* Removes the quotes of a quoted string, and decodes %XX. Many senders do not encode, so any other % stands for itself. */
-static void decode(const char *at, struct http_buffer *out) {
+static void decode(const char *at, struct es_buffer *out) {
     const char *end = at + strlen(at);
     bool is_quoted = end - at >= 2 && at[0] == '"' && end[-1] == '"';
 
@@ -40,39 +39,37 @@ static void decode(const char *at, struct http_buffer *out) {
             c = (char)strtol((const char[]){at[1], at[2], '\0'}, NULL, 16);
             at += 2;
         }
-        sv_add(out, &c, 1);
+        es_buffer_add(out, &c, 1);
     }
 }
 
-static void put_attribute(struct http_buffer *event, const char *name, struct esdb_text value) {
-    size_t name_at;
+static void put_attribute(struct es_buffer *event, const char *name, struct esdb_text value) {
+    size_t name_at = event->len;
 
-    sv_text(event, event->len == 0 ? "{" : ",");
-    name_at = event->len;
-    sv_string(event, fmt_text(name));
+    es_put_key(event, fmt_text(name));
     for (size_t i = name_at; i < event->len; i++)
-        event->at[i] = (char)tolower((unsigned char)event->at[i]);
-    sv_text(event, ":");
-    sv_string(event, value);
+        event->at[i] = (unsigned char)tolower(event->at[i]);
+    es_put_text(event, NULL, value);
 }
 
-static bool put_attributes(struct http_request *r, struct http_buffer *event) {
-    struct http_buffer text = {0};
+static bool put_attributes(struct http_request *r, struct es_buffer *event) {
+    struct es_buffer text = {0};
     const char *name, *value;
     bool is_valid = true;
 
-    sv_reserve(&text, 1);
     for (size_t at = 0; is_valid && (name = sv_next_header(r, &at, &value)) != NULL;) {
         if (strncasecmp(name, PREFIX, strlen(PREFIX)) != 0)
             continue;
         text.len = 0;
         decode(value, &text);
-        if (fmt_utf8_valid(text.at, text.len, NULL))
-            put_attribute(event, name + strlen(PREFIX), (struct esdb_text){text.at, text.len});
+        if (!sv_check_buffer(r, &text))
+            is_valid = false;
+        else if (text.len == 0 || fmt_utf8_valid(text.chars, text.len, NULL))
+            put_attribute(event, name + strlen(PREFIX), es_buffer_text(&text));
         else
             is_valid = sv_problem(r, 400, 8, "CloudEvent: %.60s is not UTF-8", name);
     }
-    sv_release_buffer(&text);
+    es_buffer_release(&text);
     return is_valid;
 }
 
@@ -86,30 +83,32 @@ static bool is_json_type(const char *type) {
 }
 
 /* Without a type, the data is JSON if it can be. */
-static bool put_data(struct http_request *r, const char *type, struct http_buffer *event) {
-    const struct http_buffer *body = &r->body;
+static bool put_data(struct http_request *r, const char *type, struct es_buffer *event) {
+    const struct es_buffer *body = &r->body;
     struct fmt_json_error wrong;
     struct fmt_json_value value;
 
     if (body->len == 0)
         return true;
-    if ((!type || is_json_type(type)) && fmt_json_scan(body->at, body->len, &value, &wrong) == FMT_JSON_OK) {
-        sv_text(event, ",\"data\":");
-        event->len += fmt_json_strip(&value, sv_reserve(event, value.len));
+    if ((!type || is_json_type(type)) && fmt_json_scan(body->chars, body->len, &value, &wrong) == FMT_JSON_OK) {
+        es_put_key(event, FMT_TEXT("data"));
+        if (es_buffer_reserve(event, value.len) == 0)
+            event->len += fmt_json_strip(&value, event->chars + event->len);
         return true;
     }
     if (type && is_json_type(type))
         return sv_problem(r, 400, 8, "CloudEvent: the data is not JSON, although its type says so: byte %zu: %s",
                           wrong.offset + 1, wrong.what);
-    sv_text(event, ",\"data_base64\":\"");
-    event->len += fmt_base64_encode(body->at, body->len, sv_reserve(event, fmt_base64_encoded_size(body->len)));
-    sv_text(event, "\"");
+    es_put_key(event, FMT_TEXT("data_base64"));
+    sv_add_base64(event, es_buffer_text(body), "\"");
     return true;
 }
 
 bool sv_structure_cloudevent(struct http_request *r) {
     const char *attribute = sv_header(r, PREFIX "datacontenttype"), *type = sv_parameter(r, "content-type");
-    struct http_buffer event = {0};
+    struct es_buffer event = {0};
+
+    es_put_object(&event, NULL);
     bool is_valid = put_attributes(r, &event);
 
     if (!type && !attribute)
@@ -117,8 +116,8 @@ bool sv_structure_cloudevent(struct http_request *r) {
     if (type)
         put_attribute(&event, "datacontenttype", fmt_text(type));
     is_valid = is_valid && put_data(r, type ? type : attribute, &event);
-    sv_text(&event, "}");
-    sv_release_buffer(&r->body);
+    es_put_end(&event);
+    es_buffer_release(&r->body);
     r->body = event;
-    return is_valid;
+    return is_valid && sv_check_buffer(r, &event);
 }

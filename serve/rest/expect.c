@@ -12,7 +12,7 @@ static bool add(struct http_request *r, struct http_expected *x, struct esdb_tex
         if (other.len == stream.len && (stream.len == 0 || memcmp(other.at, stream.at, stream.len) == 0))
             return sv_invalid(r, "the expected version of a stream is given twice");
     }
-    x->list = cmd_grow(x->list, (x->count + 1) * sizeof *x->list);
+    x->list = sv_grow(x->list, (x->count + 1) * sizeof *x->list);
     x->list[x->count++] = (struct esdb_import_expectation){stream, expected};
     return true;
 }

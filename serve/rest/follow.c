@@ -3,7 +3,6 @@
  * A follower has a cursor only while it has events to send. In between it is a bookmark, which waits in the event loop.
  * The id of a server-sent event is the bookmark after it (marks.h). */
 #include <inttypes.h>
-#include <time.h>
 
 #include "cmd/common/link_option.h"
 #include "serve/http/marks.h"
@@ -31,7 +30,6 @@ static void release(struct http_request *r) {
 
     esdb_cursor_close(f->cursor);
     sv_release_query(&f->query);
-    free(f);
 }
 
 static void close_cursor(struct http_request *r) {
@@ -47,15 +45,14 @@ static void close_cursor(struct http_request *r) {
 static void put_id(struct http_request *r) {
     const struct follower *f = r->state;
     struct esdb_bookmark b;
-    char *at;
 
     esdb_cursor_bookmark(f->cursor, &b);
-    sv_text(&r->out, "id: ");
-    at = sv_reserve(&r->out, HTTP_MARK_ROOM);
-    r->out.len += sv_print_id(at, &b);
+    es_buffer_add_string(&r->out, "id: ");
+    if (es_buffer_reserve(&r->out, HTTP_MARK_ROOM) == 0)
+        r->out.len += sv_print_id(r->out.chars + r->out.len, &b);
     if (f->id_suffix[0])
-        sv_text(&r->out, f->id_suffix);
-    sv_text(&r->out, "\n");
+        es_buffer_add_string(&r->out, f->id_suffix);
+    es_buffer_add_string(&r->out, "\n");
 }
 
 static void put_event(struct http_request *r, const struct esdb_event *e) {
@@ -63,20 +60,21 @@ static void put_event(struct http_request *r, const struct esdb_event *e) {
 
     if (f->is_sse) {
         put_id(r);
-        sv_text(&r->out, "data: ");
+        es_buffer_add_string(&r->out, "data: ");
     }
-    sv_event(&r->out, e);
-    sv_text(&r->out, f->is_sse ? "\n\n" : "\n");
+    sv_add_event(&r->out, e);
+    es_buffer_add_string(&r->out, f->is_sse ? "\n\n" : "\n");
 }
 
 static void put_heartbeat(struct http_request *r) {
     struct follower *f = r->state;
-    struct timespec now;
 
-    clock_gettime(CLOCK_REALTIME, &now);
-    sv_printf(&r->out, "%s{\"heartbeat\":true,\"position\":%" PRIu64 ",\"epoch_us\":%" PRIu64 "}\n%s",
-              f->is_sse ? "event: heartbeat\ndata: " : "", f->query.q.from_position,
-              (uint64_t)now.tv_sec * 1000000 + (uint64_t)now.tv_nsec / 1000, f->is_sse ? "\n" : "");
+    es_buffer_add_string(&r->out, f->is_sse ? "event: heartbeat\ndata: " : "");
+    es_put_object(&r->out, NULL);
+    es_put_bool(&r->out, "heartbeat", true);
+    es_put_number(&r->out, "position", f->query.q.from_position);
+    es_put_number(&r->out, "epoch_us", es_clock_us());
+    es_buffer_add_string(&r->out, f->is_sse ? "}\n\n" : "}\n");
     f->next_heartbeat_ms = es_monotonic_ms() + f->heartbeat_ms;
 }
 
@@ -85,7 +83,7 @@ static uint64_t keep_alive(struct http_request *r, uint64_t now) {
     struct follower *f = r->state;
 
     if (r->out.len == 0 && now >= f->sent_ms + HTTP_KEEP_ALIVE_MS)
-        sv_text(&r->out, f->is_sse ? ":\n\n" : "\n");
+        es_buffer_add_string(&r->out, f->is_sse ? ":\n\n" : "\n");
     if (r->out.len > 0)
         f->sent_ms = now;
     return f->sent_ms + HTTP_KEEP_ALIVE_MS;
@@ -150,7 +148,7 @@ static void report(struct http_request *r, int rc, const struct esdb_error *err)
     if (rc == ESDB_EINCOMPLETE || rc == ESDB_ESELECT || rc == ESDB_EINVALID) {
         esdb_cursor_bookmark(f->cursor, &after);
         sv_print_id(id, &after);
-        sv_printf(&r->members, ",\"next_event_id\":\"%s%s\"", id, f->id_suffix);
+        es_put_formatted(&r->members, "next_event_id", "%s%s", id, f->id_suffix);
     }
     if (rc == ESDB_EINCOMPLETE)
         sv_problem(r, 410, esdb_exit_status(rc), "%s", err->text);
@@ -246,7 +244,7 @@ static void start_sending(struct http_request *r) {
         return;
     if (f->is_sse) {
         put_id(r);
-        sv_text(&r->out, "\n");
+        es_buffer_add_string(&r->out, "\n");
     }
     sv_set_header(r, "X-Accel-Buffering", "no");
     f->sent_ms = es_monotonic_ms();
@@ -339,9 +337,8 @@ static bool parse(struct http_request *r, struct follower *f) {
 }
 
 void sv_follow(struct http_request *r) {
-    struct follower *f = r->state = cmd_alloc(sizeof *f);
+    struct follower *f = sv_new_state(r, sizeof *f, release);
 
-    r->release = release;
     f->is_sse = strcmp(r->type, HTTP_EVENT_STREAM) == 0;
     if (parse(r, f) && sv_admit_follower(r))
         sv_work(r, find_start);

@@ -38,94 +38,95 @@ static const char components[] =
                    ",\"outcome\":" STRING "}}}}";
 
 /* Separates the members of an object, or the elements of an array. */
-static void put_comma(struct http_buffer *b) {
-    if (b->at[b->len - 1] != '{' && b->at[b->len - 1] != '[')
-        sv_text(b, ",");
+static void put_comma(struct es_buffer *b) {
+    if (b->len > 0 && b->at[b->len - 1] != '{' && b->at[b->len - 1] != '[')
+        es_buffer_add_string(b, ",");
 }
 
-static void put_parameter(struct http_buffer *b, const struct http_parameter *p) {
+static void put_parameter(struct es_buffer *b, const struct http_parameter *p) {
     bool is_number = p->argument && (strcmp(p->argument, "N") == 0 || strcmp(p->argument, "[SECONDS]") == 0);
 
     put_comma(b);
-    sv_printf(b, "{\"name\":\"%s\",\"in\":\"query\",\"required\":%s,\"description\":", p->name,
-              p->flags & HTTP_REQUIRED ? "true" : "false");
-    sv_string(b, fmt_text(p->help));
-    sv_printf(b, p->flags & HTTP_MANY ? ",\"schema\":{\"type\":\"array\",\"items\":%s}}" : ",\"schema\":%s}",
-              !p->argument ? "{\"type\":\"boolean\"}"
-              : is_number  ? INTEGER
-                           : STRING);
+    es_buffer_printf(b, "{\"name\":\"%s\",\"in\":\"query\",\"required\":%s,\"description\":", p->name,
+                     p->flags & HTTP_REQUIRED ? "true" : "false");
+    es_put_text(b, NULL, fmt_text(p->help));
+    es_buffer_printf(b, p->flags & HTTP_MANY ? ",\"schema\":{\"type\":\"array\",\"items\":%s}}" : ",\"schema\":%s}",
+                     !p->argument ? "{\"type\":\"boolean\"}"
+                     : is_number  ? INTEGER
+                                  : STRING);
 }
 
-static void put_parameters(struct http_buffer *b, const struct http_route *route) {
-    sv_text(b, ",\"parameters\":[");
+static void put_parameters(struct es_buffer *b, const struct http_route *route) {
+    es_buffer_add_string(b, ",\"parameters\":[");
     for (const char *name = route->path; (name = strchr(name, '{')) != NULL;) {
         name++;
         put_comma(b);
-        sv_printf(b, "{\"name\":\"%.*s\",\"in\":\"path\",\"required\":true,\"schema\":" STRING "}",
-                  (int)strcspn(name, "}"), name);
+        es_buffer_printf(b, "{\"name\":\"%.*s\",\"in\":\"path\",\"required\":true,\"schema\":" STRING "}",
+                         (int)strcspn(name, "}"), name);
     }
     for (size_t i = 0; i < HTTP_TABLES_MAX && route->parameters[i]; i++)
         for (const struct http_parameter *p = route->parameters[i]; p->name; p++)
             put_parameter(b, p);
     for (const char *const *name = route->headers; name && *name; name++) {
         put_comma(b);
-        sv_printf(b, "{\"name\":\"%s\",\"in\":\"header\",\"schema\":" STRING "}", *name);
+        es_buffer_printf(b, "{\"name\":\"%s\",\"in\":\"header\",\"schema\":" STRING "}", *name);
     }
-    sv_text(b, "]");
+    es_buffer_add_string(b, "]");
 }
 
-static void put_content(struct http_buffer *b, const char *type) {
-    sv_printf(b, "\"%s\":{\"schema\":%s}", type, strcmp(type, HTTP_JSON) == 0 ? "{}" : STRING);
+static void put_content(struct es_buffer *b, const char *type) {
+    es_buffer_printf(b, "\"%s\":{\"schema\":%s}", type, strcmp(type, HTTP_JSON) == 0 ? "{}" : STRING);
 }
 
-static void put_bodies(struct http_buffer *b, const struct http_route *route) {
+static void put_bodies(struct es_buffer *b, const struct http_route *route) {
     bool appends = route->action == ESDB_STREAM_APPEND;
 
     if (route->takes) {
-        sv_text(b, ",\"requestBody\":{\"required\":true,\"content\":{");
+        es_buffer_add_string(b, ",\"requestBody\":{\"required\":true,\"content\":{");
         if (appends)
-            sv_text(b, "\"" HTTP_JSON "\":{\"schema\":{\"type\":\"array\",\"items\":" REF("NewEvent") "}},");
+            es_buffer_add_string(b,
+                                 "\"" HTTP_JSON "\":{\"schema\":{\"type\":\"array\",\"items\":" REF("NewEvent") "}},");
         put_content(b, route->takes);
-        sv_text(b, "}}");
+        es_buffer_add_string(b, "}}");
     }
-    sv_text(b, ",\"responses\":{\"default\":{\"$ref\":\"#/components/responses/Problem\"},");
+    es_buffer_add_string(b, ",\"responses\":{\"default\":{\"$ref\":\"#/components/responses/Problem\"},");
     if (!route->gives) {
-        sv_text(b, "\"204\":{\"description\":\"Done\"}}");
+        es_buffer_add_string(b, "\"204\":{\"description\":\"Done\"}}");
         return;
     }
-    sv_text(b, "\"200\":{\"description\":\"Success\",");
+    es_buffer_add_string(b, "\"200\":{\"description\":\"Success\",");
     if (route->exposes && !strchr(route->exposes, ','))
-        sv_printf(b, "\"headers\":{\"%s\":{\"schema\":" STRING "}},", route->exposes);
-    sv_text(b, "\"content\":{");
+        es_buffer_printf(b, "\"headers\":{\"%s\":{\"schema\":" STRING "}},", route->exposes);
+    es_buffer_add_string(b, "\"content\":{");
     if (route->negotiates && strcmp(route->gives, HTTP_LINES) == 0)
-        sv_text(b, "\"" HTTP_JSON "\":{\"schema\":{\"type\":\"array\",\"items\":" REF("Event") "}},");
+        es_buffer_add_string(b, "\"" HTTP_JSON "\":{\"schema\":{\"type\":\"array\",\"items\":" REF("Event") "}},");
     if (sv_find_parameter(route, "follow"))
-        sv_text(b, "\"" HTTP_EVENT_STREAM "\":{\"schema\":" STRING "},");
+        es_buffer_add_string(b, "\"" HTTP_EVENT_STREAM "\":{\"schema\":" STRING "},");
     if (appends)
-        sv_text(b, "\"" HTTP_JSON "\":{\"schema\":" REF("Receipt") "}");
+        es_buffer_add_string(b, "\"" HTTP_JSON "\":{\"schema\":" REF("Receipt") "}");
     else
         put_content(b, route->gives);
-    sv_text(b, "}}}");
+    es_buffer_add_string(b, "}}}");
 }
 
-static void put_operation(struct http_buffer *b, const struct http_route *route) {
+static void put_operation(struct es_buffer *b, const struct http_route *route) {
     put_comma(b);
-    sv_text(b, "\"");
+    es_buffer_add_string(b, "\"");
     for (const char *c = route->method; *c; c++)
-        sv_printf(b, "%c", tolower(*c));
-    sv_printf(b, "\":{\"operationId\":\"%s\",\"summary\":", route->id);
-    sv_string(b, fmt_text(route->summary));
+        es_buffer_printf(b, "%c", tolower(*c));
+    es_buffer_printf(b, "\":{\"operationId\":\"%s\",\"summary\":", route->id);
+    es_put_text(b, NULL, fmt_text(route->summary));
     if (route->resource == HTTP_ON_NOTHING)
-        sv_text(b, ",\"security\":[]");
+        es_buffer_add_string(b, ",\"security\":[]");
     else
-        sv_printf(b, ",\"description\":\"A token must grant %s.\"", esdb_action_name(route->action));
+        es_buffer_printf(b, ",\"description\":\"A token must grant %s.\"", esdb_action_name(route->action));
     put_parameters(b, route);
     put_bodies(b, route);
-    sv_text(b, "}");
+    es_buffer_add_string(b, "}");
 }
 
 /* Adds all operations of a path, if this route is the first that has it. */
-static void put_path(struct http_buffer *b, const struct http_route *first) {
+static void put_path(struct es_buffer *b, const struct http_route *first) {
     const struct http_route *route;
     bool is_open = false;
 
@@ -136,23 +137,24 @@ static void put_path(struct http_buffer *b, const struct http_route *first) {
             return;
         if (!is_open) {
             put_comma(b);
-            sv_printf(b, "\n\"%s\":{", route->path);
+            es_buffer_printf(b, "\n\"%s\":{", route->path);
         }
         is_open = true;
         put_operation(b, route);
     }
-    sv_text(b, "}");
+    es_buffer_add_string(b, "}");
 }
 
 void sv_openapi(struct http_request *r) {
     const struct http_route *route;
 
-    sv_text(&r->out, "{\"openapi\":\"3.0.3\",\"info\":{\"title\":\"esdb\",\"version\":\"" ESDB_VERSION "\"},"
-                     "\"servers\":[{\"url\":\".\"}],\"security\":[{\"token\":[]},{}],\"paths\":{");
+    es_buffer_add_string(&r->out,
+                         "{\"openapi\":\"3.0.3\",\"info\":{\"title\":\"esdb\",\"version\":\"" ESDB_VERSION "\"},"
+                         "\"servers\":[{\"url\":\".\"}],\"security\":[{\"token\":[]},{}],\"paths\":{");
     for (size_t at = 0; (route = sv_next_route(&at)) != NULL;)
         if (route->id)
             put_path(&r->out, route);
-    sv_printf(&r->out, "},\n%s}\n", components);
+    es_buffer_printf(&r->out, "},\n%s}\n", components);
 }
 
 void sv_print_routes(struct cmd_out *out) {

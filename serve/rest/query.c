@@ -67,7 +67,7 @@ static bool take_where(struct http_request *r, struct http_query *query) {
     for (size_t at = 0; (value = sv_next_parameter(r, "where", &at)) != NULL;) {
         if (!(equals = strchr(value, '=')) || equals == value)
             return sv_invalid(r, "--where: '%s' must be KEY=VALUE", value);
-        query->q.where = query->where = cmd_grow(query->where, (query->q.where_count + 1) * sizeof *query->where);
+        query->q.where = query->where = sv_grow(query->where, (query->q.where_count + 1) * sizeof *query->where);
         query->where[query->q.where_count++] =
             (struct esdb_where){{value, (size_t)(equals - value)}, fmt_text(equals + 1)};
     }
@@ -121,7 +121,7 @@ static bool check(struct http_request *r, const struct esdb_query *q) {
 }
 
 bool sv_parse_query(struct http_request *r, const char *stream, struct http_query *out) {
-    struct esdb_text *next = out->texts = cmd_alloc((r->target.pair_count + 1) * sizeof *next);
+    struct esdb_text *next = out->texts = sv_alloc((r->target.pair_count + 1) * sizeof *next);
     struct esdb_query *q = &out->q;
 
     esdb_query_init(q);

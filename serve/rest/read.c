@@ -89,7 +89,7 @@ bool sv_warn_of_removals(struct http_request *r, const struct esdb_query *q) {
 /* ---- streams that are named ---- */
 
 /* Copies a name without its escapes. False: it is a pattern. */
-static bool unescape(const struct esdb_query *q, struct esdb_text name, struct http_buffer *out) {
+static bool unescape(const struct esdb_query *q, struct esdb_text name, struct es_buffer *out) {
     bool is_literal = q->flags & ESDB_LITERAL;
 
     out->len = 0;
@@ -97,13 +97,13 @@ static bool unescape(const struct esdb_query *q, struct esdb_text name, struct h
         if (!is_literal && (name.at[i] == '*' || name.at[i] == '?'))
             return false;
         i += !is_literal && name.at[i] == '\\' && i + 1 < name.len;
-        sv_add(out, name.at + i, 1);
+        es_buffer_add(out, name.at + i, 1);
     }
     return true;
 }
 
 bool sv_check_streams(struct http_request *r, const struct esdb_query *q) {
-    struct http_buffer name = {0}, messages = {0};
+    struct es_buffer name = {0}, messages = {0};
     int code = 0;
 
     if (sv_parameter(r, "link")) /* it exists even if its streams do not */
@@ -111,19 +111,19 @@ bool sv_check_streams(struct http_request *r, const struct esdb_query *q) {
     for (size_t i = 0; i < q->stream_count; i++) {
         struct esdb_error err = {0};
         struct esdb_stream_info info;
-        int rc = unescape(q, q->streams[i], &name)
-                     ? esdb_stream_info(r->db, (struct esdb_text){name.at, name.len}, &info, &err)
-                     : 0;
+        int rc = unescape(q, q->streams[i], &name) ? esdb_stream_info(r->db, es_buffer_text(&name), &info, &err) : 0;
 
         if (rc != 0)
-            sv_printf(&messages, "%s%s", code != 0 ? "\n" : "", err.text);
+            es_buffer_printf(&messages, "%s%s", code != 0 ? "\n" : "", err.text);
         code = code != 0 ? code : rc;
     }
-    if (code != 0)
-        sv_problem(r, sv_status_of(esdb_exit_status(code)), esdb_exit_status(code), "%s", messages.at);
-    sv_release_buffer(&name);
-    sv_release_buffer(&messages);
-    return code == 0;
+    bool is_complete = sv_check_buffer(r, &name) && sv_check_buffer(r, &messages);
+
+    if (is_complete && code != 0)
+        sv_problem(r, sv_status_of(esdb_exit_status(code)), esdb_exit_status(code), "%s", messages.chars);
+    es_buffer_release(&name);
+    es_buffer_release(&messages);
+    return is_complete && code == 0;
 }
 
 /* ---- entity tags ---- */
@@ -181,7 +181,6 @@ static void release(struct http_request *r) {
 
     esdb_cursor_close(g->cursor);
     sv_release_query(&g->query);
-    free(g);
 }
 
 static void finish(struct http_request *r, int rc, const struct esdb_error *err) {
@@ -196,7 +195,7 @@ static void finish(struct http_request *r, int rc, const struct esdb_error *err)
     else if (g->damage.code != 0)
         sv_fail(r, g->damage.code, &g->damage);
     else if ((r->names[0] || (g->count > 0 && q->stream_count == 1) || sv_check_streams(r, q)) && g->is_array)
-        sv_text(&r->out, g->count > 0 ? "\n]\n" : "[]\n");
+        es_buffer_add_string(&r->out, g->count > 0 ? "\n]\n" : "[]\n");
 }
 
 static void read_part(struct http_request *r) {
@@ -209,11 +208,11 @@ static void read_part(struct http_request *r) {
         if ((rc = esdb_cursor_next(g->cursor, &e, &err)) != 0)
             break;
         if (g->is_array)
-            sv_text(&r->out, g->count > 0 ? ",\n" : "[\n");
+            es_buffer_add_string(&r->out, g->count > 0 ? ",\n" : "[\n");
         g->count++;
-        sv_event(&r->out, &e);
+        sv_add_event(&r->out, &e);
         if (!g->is_array)
-            sv_add(&r->out, "\n", 1);
+            es_buffer_add(&r->out, "\n", 1);
         if (e.version + 1 == g->end_version)
             rc = ESDB_END;
     }
@@ -244,15 +243,14 @@ static void open_cursor(struct http_request *r) {
         return;
     }
     sv_pin(r);
-    sv_reserve(&r->out, FIRST_ROOM);
+    es_buffer_reserve(&r->out, FIRST_ROOM);
     read_part(r);
 }
 
 static void read_here(struct http_request *r, bool is_array) {
-    struct reading *g = r->state = cmd_alloc(sizeof *g);
+    struct reading *g = sv_new_state(r, sizeof *g, release);
     struct esdb_query *q = &g->query.q;
 
-    r->release = release;
     g->is_array = is_array;
     if (!sv_parse_query(r, r->names[0], &g->query) || !sv_parse_range(r, q) ||
         !sv_position(r, "from", &q->from_position))

@@ -64,11 +64,13 @@ void sv_see_and_run(struct http_request *r) {
 
 /* ---- appending ---- */
 
-static bool decode(struct esdb_text value, struct http_buffer *out) {
+static bool decode(struct esdb_text value, struct es_buffer *out) {
     out->len = 0;
-    sv_printf(out, "%.*s%.*s", (int)value.len, value.at, (int)(-value.len % 4), "===");
-    translate(out->at, out->len, "-_", "+/");
-    return fmt_base64_decode(out->at, out->len, out->at, &out->len, NULL) == 0 && out->len > 0 && out->at[0] == '{';
+    if (es_buffer_printf(out, "%.*s%.*s", (int)value.len, value.at, (int)(-value.len % 4), "===") != 0)
+        return false;
+    translate(out->chars, out->len, "-_", "+/");
+    return fmt_base64_decode(out->chars, out->len, out->chars, &out->len, NULL) == 0 && out->len > 0 &&
+           out->chars[0] == '{';
 }
 
 static bool allow_condition(struct http_request *r, struct esdb_text condition, bool *names_system) {
@@ -94,7 +96,7 @@ static bool allow_condition(struct http_request *r, struct esdb_text condition, 
 }
 
 bool sv_expect_conditions(struct http_request *r, esdb_batch *b, struct esdb_text text, bool *names_system) {
-    char *compact = cmd_alloc(text.len + 1);
+    char *compact = sv_alloc(text.len + 1);
     struct esdb_error err = {0};
     bool is_valid = true;
 
@@ -119,7 +121,7 @@ bool sv_expect_conditions(struct http_request *r, esdb_batch *b, struct esdb_tex
 
 bool sv_expect_seen(struct http_request *r, esdb_batch *b, bool *names_system) {
     const char *at = sv_header(r, HTTP_SEEN);
-    struct http_buffer json = {0};
+    struct es_buffer json = {0};
     bool is_valid = true;
 
     while (at && is_valid) {
@@ -128,11 +130,12 @@ bool sv_expect_seen(struct http_request *r, esdb_batch *b, bool *names_system) {
 
         end += strspn(end, " \t");
         if ((*end != ',' && *end != '\0') || !decode(value, &json))
-            is_valid = sv_invalid(r, HTTP_SEEN ": not the header of a read with the parameter seen");
+            is_valid = sv_check_buffer(r, &json) &&
+                       sv_invalid(r, HTTP_SEEN ": not the header of a read with the parameter seen");
         else
-            is_valid = sv_expect_conditions(r, b, (struct esdb_text){json.at, json.len}, names_system);
+            is_valid = sv_expect_conditions(r, b, es_buffer_text(&json), names_system);
         at = *end == ',' ? end + 1 : NULL;
     }
-    sv_release_buffer(&json);
+    es_buffer_release(&json);
     return is_valid;
 }

@@ -34,7 +34,7 @@ static void check_store(struct http_request *r, const char *question, const char
     if (rc != 0 && rc != ESDB_EUSAGE)
         sv_problem(r, 503, 6, "%s; esdb-cluster status says why", problem);
     else
-        sv_text(&r->out, "{\"status\":\"ok\"}\n");
+        es_buffer_add_string(&r->out, "{\"status\":\"ok\"}\n");
 }
 
 static void check_node(struct http_request *r) {
@@ -51,7 +51,7 @@ static void health(struct http_request *r) {
     else if (r->store)
         sv_work(r, check_node);
     else
-        sv_text(&r->out, "{\"status\":\"ok\"}\n");
+        es_buffer_add_string(&r->out, "{\"status\":\"ok\"}\n");
 }
 
 /* False: the request has been answered. */
@@ -69,11 +69,11 @@ static void cluster_health(struct http_request *r) {
 /* The audience of a token is not a secret, and a client needs it to sign one. */
 static void put_id(struct http_request *r) {
     struct esdb_settings settings;
-    char id[37];
 
     esdb_get_settings(r->db, &settings);
-    es_uuid_print(settings.store_id, id);
-    sv_printf(&r->out, "{\"store_id\":\"%s\"}\n", id);
+    es_put_object(&r->out, NULL);
+    es_put_uuid(&r->out, "store_id", settings.store_id);
+    es_buffer_add_string(&r->out, "}\n");
 }
 
 static void identify(struct http_request *r) {
@@ -86,8 +86,8 @@ static void identify(struct http_request *r) {
 /* ---- metrics, in the text format of Prometheus ---- */
 
 static void measure_store(struct http_request *r) {
-    struct es_buffer *server = r->state, text = {0};
-    struct es_metrics m = {.out = &text};
+    const struct es_buffer *server = r->state;
+    struct es_metrics m = {.out = &r->out};
     struct esdb_error err = {0};
     struct esdb_stat s;
     int rc = esdb_stat(r->db, &s, &err);
@@ -102,28 +102,21 @@ static void measure_store(struct http_request *r) {
     es_metrics_put(&m, "index_bytes", "Disk space of indexes and tables.", s.index_size + s.table_size);
     es_metrics_put(&m, "segments", "Files of the log.", s.segments);
     es_metrics_put(&m, "poisoned", "1 if appends are refused after an I/O error.", s.poisoned);
-    es_buffer_add_text(&text, es_buffer_text(server));
-    if (es_buffer_check(&text) != 0 || es_buffer_check(server) != 0)
-        sv_fail(r, -ENOMEM, &err);
-    else
-        sv_add(&r->out, text.chars, text.len);
-    es_buffer_release(&text);
+    es_buffer_add_text(&r->out, es_buffer_text(server));
+    r->out.failed |= server->failed;
 }
 
 static void release_metrics(struct http_request *r) {
     es_buffer_release(r->state);
-    free(r->state);
 }
 
 /* The counts belong to the event loop, but must not be in r->out before a worker has checked the token. */
 static void metrics(struct http_request *r) {
     static const char *const classes[] = {[2] = "2xx", "3xx", "4xx", "5xx"};
-    struct es_metrics m = {.out = cmd_alloc(sizeof *m.out)};
+    struct es_metrics m = {.out = sv_new_state(r, sizeof *m.out, release_metrics)};
     const struct http_counts *c = &sv_counts;
     struct esdb_memory memory;
 
-    r->state = m.out;
-    r->release = release_metrics;
     es_metrics_begin(&m, "http_responses_total", "Responses by class of status.");
     for (int i = 2; i <= 5; i++)
         es_metrics_sample(&m, "code", fmt_text(classes[i]), c->answers[i]);

@@ -51,9 +51,9 @@ static uint64_t take_some(struct http_request *r, struct es_answers *a, int *rc,
 
     while (count < t->limit && r->out.len < TAKE_BYTES &&
            (*rc = es_answers_take(a, t->client, t->lease_ms, &e, err)) == 0 && (*rc = sv_check_copy(r, &e, err)) == 0) {
-        sv_text(&r->out, !t->is_array ? "" : count > 0 ? ",\n" : "[\n");
-        sv_event(&r->out, &e);
-        sv_text(&r->out, t->is_array ? "" : "\n");
+        es_buffer_add_string(&r->out, !t->is_array ? "" : count > 0 ? ",\n" : "[\n");
+        sv_add_event(&r->out, &e);
+        es_buffer_add_string(&r->out, t->is_array ? "" : "\n");
         count++;
     }
     return count;
@@ -91,22 +91,17 @@ static void take(struct http_request *r) {
         sv_await(r, fmt_text(NULL), end, t->deadline_ms - now < LOOK_MS ? (int)(t->deadline_ms - now) : LOOK_MS,
                  look_again);
     else if (t->is_array)
-        sv_text(&r->out, count > 0 ? "\n]\n" : "[]\n");
-}
-
-static void release(struct http_request *r) {
-    free(r->state);
+        es_buffer_add_string(&r->out, count > 0 ? "\n]\n" : "[]\n");
 }
 
 static void begin_taking(struct http_request *r) {
     static const char *const types[] = {HTTP_LINES, HTTP_JSON, NULL};
-    struct taking *t = r->state = cmd_alloc(sizeof *t);
+    struct taking *t = sv_new_state(r, sizeof *t, NULL);
     const char *client = sv_parameter(r, "client");
     int form = sv_negotiate(r, types);
     uint64_t wait_ms = 0, random;
     char name[17];
 
-    r->release = release;
     *t = (struct taking){.limit = TAKE_EVENTS, .lease_ms = LEASE_MS, .is_array = form == 1};
     if (form < 0 || !sv_number(r, "limit", 1, ESDB_TAKEN_MAX, &t->limit) ||
         !sv_milliseconds(r, "lease", LEASE_MAX_MS, &t->lease_ms) ||
@@ -130,7 +125,7 @@ static void begin_taking(struct http_request *r) {
 /* ---- answering ---- */
 
 /* Collects the parameter `position`, whose values may be lists. False: the answer is a problem. */
-static bool parse_positions(struct http_request *r, struct http_buffer *positions) {
+static bool parse_positions(struct http_request *r, struct es_buffer *positions) {
     const char *value;
     uint64_t position;
 
@@ -138,11 +133,11 @@ static bool parse_positions(struct http_request *r, struct http_buffer *position
         for (const char *rest = value;; rest++) {
             if (!(rest = sv_parse_digits(rest, 10, &position)) || (*rest != ',' && *rest != '\0'))
                 return sv_invalid(r, "'%s' is not a POSITION", value);
-            sv_add(positions, (const char *)&position, sizeof position);
+            es_buffer_add(positions, (const char *)&position, sizeof position);
             if (*rest == '\0')
                 break;
         }
-    return true;
+    return sv_check_buffer(r, positions);
 }
 
 static void give_all(struct http_request *r, struct es_answers *a, const uint64_t *positions, size_t count,
@@ -153,10 +148,16 @@ static void give_all(struct http_request *r, struct es_answers *a, const uint64_
     size_t lost = 0;
     int rc = 0;
 
-    for (size_t i = 0; i < count && rc >= 0; i++)
-        if ((rc = es_answers_give(a, client, positions[i], said, reason, &err)) == ESDB_END && said != ESDB_FAILED)
-            sv_printf(&r->members, "%s%" PRIu64, lost++ ? "," : ",\"positions\":[", positions[i]);
-    sv_text(&r->members, lost > 0 ? "]" : "");
+    for (size_t i = 0; i < count && rc >= 0; i++) {
+        rc = es_answers_give(a, client, positions[i], said, reason, &err);
+        if (rc != ESDB_END || said == ESDB_FAILED)
+            continue;
+        if (lost++ == 0)
+            es_put_array(&r->members, "positions");
+        es_put_number(&r->members, NULL, positions[i]);
+    }
+    if (lost > 0)
+        es_put_array_end(&r->members);
     if (rc < 0 || (rc = es_answers_save(a, &err)) != 0)
         fail(r, rc, &err);
     else if (lost > 0)
@@ -168,7 +169,7 @@ static void give_all(struct http_request *r, struct es_answers *a, const uint64_
 
 static void answer(struct http_request *r) {
     const char *verb = strrchr(r->route->path, '/') + 1;
-    struct http_buffer positions = {0};
+    struct es_buffer positions = {0};
     struct es_answers *a;
 
     if (parse_positions(r, &positions) && (a = sv_hold(r)) != NULL)
@@ -176,7 +177,7 @@ static void answer(struct http_request *r) {
                  strcmp(verb, "ack") == 0    ? ESDB_HANDLED
                  : strcmp(verb, "park") == 0 ? ESDB_REFUSED
                                              : ESDB_FAILED);
-    sv_release_buffer(&positions);
+    es_buffer_release(&positions);
 }
 
 static void begin_answer(struct http_request *r) {

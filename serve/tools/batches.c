@@ -24,16 +24,14 @@ static void release(struct http_request *r) {
     struct submission *s = r->state;
 
     esdb_batch_close(s->batch);
-    free(s);
 }
 
 static int add_invalid(void *context, uint32_t index, const struct esdb_error *why) {
-    struct http_buffer record = {0};
+    struct es_buffer record = {0};
 
     sv_record_add_number(&record, index);
     sv_record_add_text(&record, fmt_text(why->text));
-    sv_packet_add(context, BATCH_INVALID, sv_text_of(&record));
-    sv_release_buffer(&record);
+    sv_packet_add_record(context, BATCH_INVALID, &record);
     return 0;
 }
 
@@ -64,7 +62,7 @@ static void answer(struct http_request *r) {
         snprintf(a->err.text, sizeof a->err.text, HTTP_SEEN_CONFLICT);
     cmd_replace_path(a->err.text, sizeof a->err.text, r->store->path, sv_parameter(r, "address"));
     if (es_answer_encode(0, a->rc, &a->receipt, &a->err, &wire) == 0)
-        sv_packet_add(&r->out, BATCH_ANSWER, (struct esdb_text){(char *)wire.at, wire.len});
+        sv_packet_add(&r->out, BATCH_ANSWER, es_buffer_text(&wire));
     else
         sv_problem(r, 504, 10, "out of memory");
     es_buffer_release(&wire);
@@ -118,22 +116,20 @@ static bool allow_batch(struct http_request *r, struct submission *s) {
     for (uint32_t i = 0; is_allowed && i < esdb_batch_count(b); i++)
         if (es_batch_event_at(b, i)->epoch_us != 0)
             is_allowed = sv_problem(r, 403, 7, "the times of events cannot be set over HTTP");
-    is_allowed =
-        is_allowed && sv_expect_conditions(r, b, (struct esdb_text){(char *)seen.at, seen.len}, &s->has_seen_system);
+    is_allowed = is_allowed && sv_expect_conditions(r, b, es_buffer_text(&seen), &s->has_seen_system);
     es_buffer_release(&seen);
     return is_allowed;
 }
 
 static void decode(struct http_request *r) {
-    struct submission *s = r->state = cmd_alloc(sizeof *s);
+    struct submission *s = sv_new_state(r, sizeof *s, release);
     struct es_append_request request;
     struct esdb_error err = {0};
     int rc = esdb_batch_open(&s->batch);
 
-    r->release = release;
     if (rc == 0)
-        rc = es_append_decode((unsigned char *)r->body.at, r->body.len, &request, s->batch, &err);
-    sv_release_buffer(&r->body);
+        rc = es_append_decode(r->body.at, r->body.len, &request, s->batch, &err);
+    es_buffer_release(&r->body);
     if (rc != 0)
         sv_fail(r, rc, &err);
     else if (allow_batch(r, s) && check_history(r))
@@ -178,11 +174,11 @@ static void find(struct http_request *r) {
     if (rc < 0) {
         sv_fail(r, rc, &err);
     } else if (rc == 0 && e.metadata.at && fmt_json_member(e.metadata, key, &value)) {
-        sv_text(&r->out, "{");
-        sv_string(&r->out, key);
-        sv_printf(&r->out, ":%.*s}", (int)value.len, value.at);
+        es_put_object(&r->out, NULL);
+        es_put_json(&r->out, key.at, value);
+        es_put_end(&r->out);
     } else {
-        sv_text(&r->out, rc == 0 ? "{}" : "null");
+        es_buffer_add_string(&r->out, rc == 0 ? "{}" : "null");
     }
     esdb_cursor_close(cursor);
 }
@@ -210,7 +206,7 @@ static const struct http_parameter finding[] = {
 
 const struct http_route sv_batch_routes[] = {
     {"POST", "/tools/esdb-append/batch", NULL, "For the tools: append a frame", ESDB_STREAM_APPEND, HTTP_ON_BODY,
-     begin_append, .parameters = {appending}, .takes = CMD_PACKETS_TYPE, .gives = CMD_PACKETS_TYPE},
+     begin_append, .parameters = {appending}, .takes = SV_PACKETS_TYPE, .gives = SV_PACKETS_TYPE},
     {"GET", "/tools/esdb-append/metadata", NULL, "For the tools: look up a cause or a source", ESDB_STREAM_READ,
      HTTP_ON_BODY, begin_lookup, .parameters = {finding}, .gives = HTTP_JSON},
     {0},

@@ -13,7 +13,7 @@ struct held {
     esdb *db;      /* its own, which outlives those of the worker */
     struct es_answers *answers;
     esdb_selector *selector;
-    struct http_buffer
+    struct es_buffer
         parked; /* see list_parked_streams(); those parked since it was taken are covered by the selector */
     uint64_t used_ms;
     char name[];
@@ -27,7 +27,7 @@ static void let_go(struct held **link) {
     *link = h->next;
     es_answers_close(h->answers, NULL); /* every answer that was confirmed is durable already */
     esdb_selector_close(h->selector);
-    sv_release_buffer(&h->parked);
+    es_buffer_release(&h->parked);
     esdb_close(h->db);
     free(h);
 }
@@ -76,9 +76,9 @@ static int read_selector(esdb *db, const char *name, esdb_selector **out, struct
 }
 
 /* Sets *streams to a list of the parked events: for each, the name of its stream with a NUL, and its version. */
-static bool list_parked_streams(struct http_request *r, struct http_buffer *streams) {
+static bool list_parked_streams(struct http_request *r, struct es_buffer *streams) {
     struct esdb_text name = fmt_text(r->names[0]);
-    struct http_buffer found = {0};
+    struct es_buffer found = {0};
     struct esdb_parked_entry *list = NULL;
     struct esdb_error err = {0};
     size_t count = 0;
@@ -92,24 +92,26 @@ static bool list_parked_streams(struct http_request *r, struct http_buffer *stre
 
         if ((rc = esdb_parked_get(r->db, name, &list[i], &p, &texts, &err)) != 0)
             continue;
-        sv_add(&found, p.stream_id.at, p.stream_id.len);
-        sv_add(&found, "", 1);
-        sv_add(&found, (const char *)&p.version, sizeof p.version);
+        es_buffer_add(&found, p.stream_id.at, p.stream_id.len);
+        es_buffer_add(&found, "", 1);
+        es_buffer_add(&found, (const char *)&p.version, sizeof p.version);
         free(texts);
     }
     free(list);
-    sv_release_buffer(rc < 0 ? &found : streams);
+    if (rc >= 0)
+        rc = es_buffer_check(&found);
+    es_buffer_release(rc < 0 ? &found : streams);
     if (rc < 0)
         return sv_fail(r, rc, &err);
     *streams = found;
     return true;
 }
 
-static bool allow_each(struct http_request *r, const struct http_buffer *streams) {
+static bool allow_each(struct http_request *r, const struct es_buffer *streams) {
     uint64_t version;
 
-    for (size_t at = 0; at < streams->len; at += strlen(streams->at + at) + 1 + sizeof version) {
-        struct esdb_text name = fmt_text(streams->at + at);
+    for (size_t at = 0; at < streams->len; at += strlen(streams->chars + at) + 1 + sizeof version) {
+        struct esdb_text name = fmt_text(streams->chars + at);
 
         memcpy(&version, name.at + name.len + 1, sizeof version);
         if (!sv_allow_version(r, name, version))
@@ -118,18 +120,18 @@ static bool allow_each(struct http_request *r, const struct http_buffer *streams
     return true;
 }
 
-static bool may_read_each(const struct http_request *r, const struct http_buffer *streams) {
-    for (size_t at = 0; at < streams->len; at += strlen(streams->at + at) + 1 + sizeof(uint64_t))
-        if (!sv_may(r, ESDB_STREAM_READ, fmt_text(streams->at + at)))
+static bool may_read_each(const struct http_request *r, const struct es_buffer *streams) {
+    for (size_t at = 0; at < streams->len; at += strlen(streams->chars + at) + 1 + sizeof(uint64_t))
+        if (!sv_may(r, ESDB_STREAM_READ, fmt_text(streams->chars + at)))
             return false;
     return true;
 }
 
 bool sv_allow_parked(struct http_request *r) {
-    struct http_buffer streams = {0};
+    struct es_buffer streams = {0};
     bool is_allowed = list_parked_streams(r, &streams) && allow_each(r, &streams);
 
-    sv_release_buffer(&streams);
+    es_buffer_release(&streams);
     return is_allowed;
 }
 
@@ -159,7 +161,7 @@ static bool take_hold(struct http_request *r, struct held **link) {
 
     if (!sv_allow_selector(r, NULL))
         return false;
-    *link = h = cmd_alloc(sizeof *h + strlen(r->names[0]) + 1);
+    *link = h = sv_alloc(sizeof *h + strlen(r->names[0]) + 1);
     memcpy(h->name, r->names[0], strlen(r->names[0]));
     h->store = r->store;
     h->view = sv_view(r);

@@ -42,6 +42,8 @@ bool sv_take_turn(struct http_request *r, enum http_tool_kind kind, bool refuses
     char *client = sv_authority(r);
     unsigned turns = kind == HTTP_FOR_ROUTE ? ROUTE_TURNS : ADDRESS_TURNS, own = 0, left = 0;
 
+    if (!client)
+        return refuses && sv_problem(r, 503, 6, "out of memory");
     pthread_mutex_lock(&mutex);
     for (unsigned i = 0; i < turns; i++) {
         own += holders[i] && *client && strcmp(holders[i], client) == 0;

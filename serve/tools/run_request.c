@@ -1,23 +1,25 @@
 /* run_request.c: see run_request.h. */
 #include "serve/tools/run_request.h"
 
+#include "serve/http/request.h"
+
 #define WORDS_MAX 4096
 #define TOO_MANY "more than 4096 arguments"
 #define MALFORMED "the body is not the request of a tool"
 #define VARIABLE_CHARACTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_"
 
-static void add_word(struct http_buffer *b, const char *prefix, struct esdb_text text) {
-    sv_text(b, prefix);
-    sv_add(b, text.at, text.len);
-    sv_add(b, "", 1);
+static void add_word(struct es_buffer *b, const char *prefix, struct esdb_text text) {
+    es_buffer_add_string(b, prefix);
+    es_buffer_add(b, text.at, text.len);
+    es_buffer_add(b, "", 1);
 }
 
 /* Adds the options, or the operands, to the words and to the pairs. */
 static void take_words(struct run_request *q, struct esdb_text rest, char type) {
-    struct cmd_packet p;
+    struct sv_packet p;
 
     while (sv_packet_take(&rest, &p)) {
-        char *copy = q->texts.at + q->texts.len, *equals;
+        char *copy = q->texts.chars + q->texts.len, *equals;
 
         if (p.type != type)
             continue;
@@ -52,7 +54,7 @@ static bool take_variable(struct run_request *q, struct esdb_text text) {
 
 const char *sv_run_request_parse(struct esdb_text body, struct run_request *q) {
     struct esdb_text rest = body;
-    struct cmd_packet p;
+    struct sv_packet p;
     size_t count = 0;
 
     while (sv_packet_take(&rest, &p)) {
@@ -65,8 +67,9 @@ const char *sv_run_request_parse(struct esdb_text body, struct run_request *q) {
     }
     if (rest.len > 0)
         return MALFORMED;
-    sv_reserve(&q->texts, body.len - q->input.len + 1); /* so that it does not move */
-    q->pairs = cmd_alloc((count + 1) * sizeof *q->pairs);
+    if (es_buffer_reserve(&q->texts, body.len - q->input.len + 1) != 0) /* so that it does not move */
+        return "out of memory";
+    q->pairs = sv_alloc((count + 1) * sizeof *q->pairs);
     take_words(q, body, RUN_OPTION);
     add_word(&q->words, "--", fmt_text(""));
     take_words(q, body, RUN_OPERAND);
@@ -74,8 +77,8 @@ const char *sv_run_request_parse(struct esdb_text body, struct run_request *q) {
 }
 
 void sv_run_request_release(struct run_request *q) {
-    sv_release_buffer(&q->words);
-    sv_release_buffer(&q->variables);
-    sv_release_buffer(&q->texts);
+    es_buffer_release(&q->words);
+    es_buffer_release(&q->variables);
+    es_buffer_release(&q->texts);
     free(q->pairs);
 }

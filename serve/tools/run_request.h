@@ -7,15 +7,15 @@
 
 /* In the buffers, each word ends with a NUL. */
 struct run_request {
-    struct http_buffer words;     /* --OPTION..., "--", OPERAND... */
-    struct http_buffer variables; /* for the tool's environment */
-    struct esdb_text input;       /* points into the body. at == NULL: it is sent later */
-    bool confirms;                /* it has the variable CONFIRM */
+    struct es_buffer words;     /* --OPTION..., "--", OPERAND... */
+    struct es_buffer variables; /* for the tool's environment */
+    struct esdb_text input;     /* points into the body. at == NULL: it is sent later */
+    bool confirms;              /* it has the variable CONFIRM */
 
     /* The words again, for the checks: the options, then the operands as values of "stream". */
     struct http_pair *pairs;
     size_t options, operands;
-    struct http_buffer texts; /* of the pairs */
+    struct es_buffer texts; /* of the pairs */
 };
 
 /* Fills *out, which is all zero, and must be released in any case. Returns NULL, or what is wrong: a static string. */

@@ -23,7 +23,7 @@ struct run {
     struct run_request request; /* has the request's parameters */
     struct http_turn turn;
     struct http_child child;
-    struct cmd_packets output;
+    struct sv_packets output;
     uint64_t sent_ms;
 
     /* Under the mutex while it is listed. */
@@ -60,7 +60,6 @@ static void release(struct http_request *r) {
     sv_packets_release(&run->output);
     sv_run_request_release(&run->request);
     sv_end_turn(&run->turn);
-    free(run);
 }
 
 /* ---- the tool's output ---- */
@@ -68,7 +67,7 @@ static void release(struct http_request *r) {
 /* Its standard error has what it could not send as a packet. */
 static void conclude(struct http_request *r) {
     struct run *run = r->state;
-    struct http_buffer record = {0};
+    struct es_buffer record = {0};
     char text[MESSAGES_MAX];
     ssize_t len;
     int how = 0;
@@ -87,14 +86,13 @@ static void conclude(struct http_request *r) {
         !sv_check_place(r))
         return;
     sv_record_add_number(&record, (uint64_t)WEXITSTATUS(how));
-    sv_packet_add(&r->out, RUN_EXIT, sv_text_of(&record));
-    sv_release_buffer(&record);
+    sv_packet_add_record(&r->out, RUN_EXIT, &record);
 }
 
 /* Somebody else may park events while esdb-tail waits for a subscription. It sends a notification when that wait is over. */
 static bool allow_newly_parked(struct http_request *r) {
     const struct run *run = r->state;
-    struct cmd_packet p;
+    struct sv_packet p;
     bool notifies = false;
 
     if (!r->names[0] || !*sv_client(r))
@@ -109,8 +107,10 @@ static void relay(struct http_request *r) {
     struct run *run = r->state;
     ssize_t n = sv_packets_read(&run->output, run->child.output);
     uint64_t now = es_monotonic_ms();
-    struct cmd_packet p;
+    struct sv_packet p;
 
+    if (!sv_check_buffer(r, &run->output.bytes))
+        return;
     if (n > 0 && !allow_newly_parked(r))
         return;
     while (sv_packets_next(&run->output, &p))
@@ -145,24 +145,24 @@ static void begin_relaying(struct http_request *r) {
 /* ---- starting ---- */
 
 /* Messages name the store by its absolute path, which the tool can replace without touching other words. */
-static void make_words(const struct run *run, struct http_buffer *words) {
+static void make_words(const struct run *run, struct es_buffer *words) {
     const char *path = run->r->store->path;
     char *here = path[0] == '/' ? NULL : getcwd(NULL, 0);
 
-    sv_printf(words, "%s%c--store=%s%s%s%c", run->tool, '\0', here ? here : "", here ? "/" : "", path, '\0');
-    sv_add(words, run->request.words.at, run->request.words.len);
+    es_buffer_printf(words, "%s%c--store=%s%s%s%c", run->tool, '\0', here ? here : "", here ? "/" : "", path, '\0');
+    es_buffer_add(words, run->request.words.at, run->request.words.len);
     free(here);
 }
 
 /* Of two variables with the same name, the tool sees the first. */
-static void make_variables(const struct run *run, struct http_buffer *variables) {
+static void make_variables(const struct run *run, struct es_buffer *variables) {
     struct http_request *r = run->r;
 
     sv_add_variable(variables, "SERVED", "1");
     r->target.pair_count += run->request.operands;
     sv_restrict_tool(r, run->tool, NULL, variables);
     r->target.pair_count -= run->request.operands;
-    sv_add(variables, run->request.variables.at, run->request.variables.len);
+    es_buffer_add(variables, run->request.variables.at, run->request.variables.len);
     sv_add_variable(variables, "ADDRESS", HTTP_HIDDEN_PATH);
 }
 
@@ -178,7 +178,7 @@ static int open_pipe(int *ours) {
 
 /* 0 or an errno. */
 static int spawn(struct run *run) {
-    struct http_buffer words = {0}, variables = {0};
+    struct es_buffer words = {0}, variables = {0};
     int input, control, rc;
 
     make_words(run, &words);
@@ -186,8 +186,8 @@ static int spawn(struct run *run) {
     input = run->request.input.at ? sv_memory_file(run->request.input) : open_pipe(&run->input);
     control = input < 0 ? -1 : open_pipe(&run->control);
     rc = control < 0 ? errno : sv_start_child(&run->child, &words, &variables, input, control);
-    sv_release_buffer(&words);
-    sv_release_buffer(&variables);
+    es_buffer_release(&words);
+    es_buffer_release(&variables);
     close_pipe(&input);
     close_pipe(&control);
     return rc;
@@ -213,8 +213,11 @@ static bool catch_up(struct http_request *r, const struct run *run) {
 }
 
 static bool admit(struct http_request *r, struct run *run) {
-    const char *wrong = sv_run_request_parse(sv_text_of(&r->body), &run->request);
+    const char *wrong = sv_run_request_parse(es_buffer_text(&r->body), &run->request);
 
+    if (!sv_check_buffer(r, &run->request.texts) || !sv_check_buffer(r, &run->request.words) ||
+        !sv_check_buffer(r, &run->request.variables))
+        return false;
     if (wrong)
         return sv_invalid(r, "%s", wrong);
     r->target.pairs = run->request.pairs;
@@ -238,13 +241,12 @@ static void start(struct http_request *r) {
             sv_on_loop(r, begin_relaying);
         }
     }
-    sv_release_buffer(&r->body);
+    es_buffer_release(&r->body);
 }
 
 static void receive(struct http_request *r) {
-    struct run *run = r->state = cmd_alloc(sizeof *run);
+    struct run *run = sv_new_state(r, sizeof *run, release);
 
-    r->release = release;
     *run = (struct run){.r = r, .tool = r->names[0], .child = {0, -1, -1}, .input = -1, .control = -1};
     sv_work(r, start);
 }
@@ -266,7 +268,7 @@ static void pass_on(struct http_request *r, struct run *run, const char *to) {
     }
     if (!fd)
         kill(run->child.pid, SIGTERM);
-    else if (r->body.len > 0 && (n = write(*fd, r->body.at, r->body.len)) < 0)
+    else if (r->body.len > 0 && (n = write(*fd, r->body.chars, r->body.len)) < 0)
         n = errno == EAGAIN ? 0 : (ssize_t)r->body.len;
     else if (r->body.len == 0 && fd == &run->input)
         close_pipe(fd);
@@ -310,8 +312,8 @@ static const struct http_parameter addressing[] = {
 
 const struct http_route sv_run_routes[] = {
     {"POST", "/tools/input", NULL, "For the tools: send input to a tool that runs", ESDB_STREAM_READ, HTTP_ON_COMMAND,
-     begin_input, .parameters = {addressing}, .takes = CMD_PACKETS_TYPE, .gives = CMD_PACKETS_TYPE},
+     begin_input, .parameters = {addressing}, .takes = SV_PACKETS_TYPE, .gives = SV_PACKETS_TYPE},
     {"POST", "/tools/{tool}", NULL, "For the tools: run one; the action depends on its arguments", ESDB_STREAM_READ,
-     HTTP_ON_COMMAND, begin_run, .takes = CMD_PACKETS_TYPE, .gives = CMD_PACKETS_TYPE},
+     HTTP_ON_COMMAND, begin_run, .takes = SV_PACKETS_TYPE, .gives = SV_PACKETS_TYPE},
     {0},
 };

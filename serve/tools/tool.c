@@ -38,12 +38,12 @@ static bool is_tool(const char *command, const char *tool) {
 /* ---- the command line ---- */
 
 /* Adds a word, made of up to three texts, with a NUL. */
-static void add_word(struct http_buffer *words, const char *a, const char *b, const char *c) {
-    sv_printf(words, "%s%s%s%s", a, b, c ? "=" : "", c ? c : "");
-    sv_add(words, "", 1);
+static void add_word(struct es_buffer *words, const char *a, const char *b, const char *c) {
+    es_buffer_printf(words, "%s%s%s%s", a, b, c ? "=" : "", c ? c : "");
+    es_buffer_add(words, "", 1);
 }
 
-static void add_parameters(const struct http_request *r, bool operands, struct http_buffer *words) {
+static void add_parameters(const struct http_request *r, bool operands, struct es_buffer *words) {
     for (size_t i = 0; i < r->target.pair_count; i++) {
         const struct http_pair *p = &r->target.pairs[i];
         unsigned flags = sv_find_parameter(r->route, p->name)->flags;
@@ -58,13 +58,13 @@ static void add_parameters(const struct http_request *r, bool operands, struct h
 }
 
 /* A word of the route that ends in '=' takes the first name. */
-static void make_words(const struct http_request *r, struct http_buffer *words) {
+static void make_words(const struct http_request *r, struct es_buffer *words) {
     size_t name = 0;
 
     for (const char *at = r->route->tool; *at; at += strspn(at, " ")) {
         size_t len = strcspn(at, " ");
 
-        sv_add(words, at, len);
+        es_buffer_add(words, at, len);
         at += len;
         add_word(words, "", at[-1] == '=' ? r->names[name++] : "", NULL);
     }
@@ -82,17 +82,17 @@ static void make_words(const struct http_request *r, struct http_buffer *words) 
 /* ---- the process ---- */
 
 /* Returns pointers to the words, followed by those of `more`, which may be NULL. */
-static char **list_of(const struct http_buffer *words, char *const *more) {
+static char **list_of(const struct es_buffer *words, char *const *more) {
     size_t count = 0, own = 0;
     char **list;
 
     for (size_t at = 0; at < words->len; at++)
-        own += words->at[at] == '\0';
+        own += words->chars[at] == '\0';
     while (more && more[count])
         count++;
-    list = cmd_alloc((own + count + 1) * sizeof *list);
+    list = sv_alloc((own + count + 1) * sizeof *list);
     for (size_t i = 0; i < own + count; i++)
-        list[i] = i >= own ? more[i - own] : i == 0 ? words->at : list[i - 1] + strlen(list[i - 1]) + 1;
+        list[i] = i >= own ? more[i - own] : i == 0 ? words->chars : list[i - 1] + strlen(list[i - 1]) + 1;
     return list;
 }
 
@@ -113,11 +113,13 @@ static int spawn(char **argv, char **env, const int fds[4], pid_t *pid) {
     return rc;
 }
 
-int sv_start_child(struct http_child *c, const struct http_buffer *words, const struct http_buffer *variables,
-                   int input, int control) {
+int sv_start_child(struct http_child *c, const struct es_buffer *words, const struct es_buffer *variables, int input,
+                   int control) {
     char **argv, **env;
     int ends[2], rc;
 
+    if (words->failed || variables->failed)
+        return ENOMEM;
     if ((c->messages = memfd_create("messages", MFD_CLOEXEC)) < 0 || pipe2(ends, O_CLOEXEC) != 0)
         return errno;
     c->output = ends[0];
@@ -153,12 +155,11 @@ void sv_end_child(struct http_child *c) {
         close(c->messages);
 }
 
-void sv_add_variable(struct http_buffer *variables, const char *name, const char *value) {
+void sv_add_variable(struct es_buffer *variables, const char *name, const char *value) {
     add_word(variables, RUN_VARIABLE_PREFIX, name, value);
 }
 
-void sv_restrict_tool(const struct http_request *r, const char *tool, const char *stream,
-                      struct http_buffer *variables) {
+void sv_restrict_tool(const struct http_request *r, const char *tool, const char *stream, struct es_buffer *variables) {
     char end[24];
 
     if (is_tool(tool, "esdb-fold") &&
@@ -173,20 +174,20 @@ void sv_restrict_tool(const struct http_request *r, const char *tool, const char
 
 /* 0 or an errno. */
 static int start(struct http_request *r, struct child *c) {
-    struct http_buffer words = {0}, variables = {0};
-    int rc, input = sv_memory_file((struct esdb_text){r->body.at, r->body.len});
+    struct es_buffer words = {0}, variables = {0};
+    int rc, input = sv_memory_file(es_buffer_text(&r->body));
 
     if (input < 0)
         return errno;
-    sv_release_buffer(&r->body);
+    es_buffer_release(&r->body);
     make_words(r, &words);
     sv_add_variable(&variables, "ROUTE", "1");
     if (!sv_is_owner(r))
         sv_add_variable(&variables, "ADDRESS", HTTP_HIDDEN_PATH);
     sv_restrict_tool(r, r->route->tool, r->route->resource == HTTP_ON_STREAM ? r->names[0] : NULL, &variables);
     rc = sv_start_child(&c->process, &words, &variables, input, -1);
-    sv_release_buffer(&words);
-    sv_release_buffer(&variables);
+    es_buffer_release(&words);
+    es_buffer_release(&variables);
     close(input);
     return rc;
 }
@@ -196,8 +197,7 @@ static void release(struct http_request *r) {
 
     sv_end_child(&c->process);
     sv_end_turn(&c->turn);
-    free(c);
-    r->release = NULL;
+    *c = (struct child){.process = {0, -1, -1}};
 }
 
 /* ---- the answer ---- */
@@ -256,7 +256,8 @@ static void relay(struct http_request *r) {
     size_t len = r->out.len;
     ssize_t n = 1;
 
-    while (len < HTTP_PART_SIZE && (n = read(c->process.output, sv_reserve(&r->out, 16384), 16384)) > 0)
+    while (len < HTTP_PART_SIZE && es_buffer_reserve(&r->out, 16384) == 0 &&
+           (n = read(c->process.output, r->out.at + len, 16384)) > 0)
         r->out.len = len += (size_t)n;
     if ((n == 0 || len >= HTTP_PART_SIZE) && !check_same_store(r))
         return;
@@ -297,8 +298,7 @@ void sv_run_tool(struct http_request *r) {
     }
     if (!sv_allow_demands(r))
         return;
-    r->state = c = cmd_alloc(sizeof *c);
-    r->release = release;
+    c = sv_new_state(r, sizeof *c, release);
     c->process.output = c->process.messages = -1;
     sv_work(r, take_turn);
 }

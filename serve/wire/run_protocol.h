@@ -6,7 +6,7 @@
 #include "serve/wire/packets.h"
 
 /* The body of POST /tools/TOOL. */
-enum cmd_run_request {
+enum sv_run_request {
     RUN_OPTION = 'o',   /* NAME or NAME=VALUE, with the long name */
     RUN_OPERAND = 'a',  /* the action comes first */
     RUN_VARIABLE = 'v', /* NAME=VALUE, for cmd_client_variable() */
@@ -20,7 +20,7 @@ enum cmd_run_request {
  *   ZONE, OFFSET the time zone as in $TZ, and its seconds east of UTC
  *   CONFIRM      the client has changed its address, so the node must prove that it is up to date
  *   SEEN         --seen was given
- *   CURSOR_FILE  the name of --cursor-file                         CURSOR   its content, or the last RUN_MARK
+ *   CURSOR_FILE  the name of --cursor-file                         CURSOR   its content, or the last RUN_BOOKMARK
  *   COMMAND      "exec" or "exec-loop"
  *   NO_SNAPSHOTS set by the server: a fold must not start from snapshots
  *   PARKED_END   set by the server: esdb-sub shows the events that were parked when the store ended at this position
@@ -29,15 +29,15 @@ enum cmd_run_request {
 #define RUN_VARIABLE_PREFIX "ESDB_CLIENT_"
 
 /* The response. */
-enum cmd_run_response {
+enum sv_run_response {
     RUN_STARTED = 'h', /* the id of the run, for POST /tools/input */
     RUN_OUTPUT = 'o',
     RUN_OUTPUT_CONFIRMED = 'w', /* likewise; the tool waits for a packet on its control pipe when it was written */
     RUN_MESSAGE = 'e',          /* for standard error */
     RUN_SEEN = 's',             /* for the file of --seen */
     RUN_CURSOR = 'c',           /* for the file of --cursor-file */
-    RUN_MARK = 'm',             /* a cursor that continues after the output so far. Empty: the command line does */
-    RUN_LAST_MARK = 'l',        /* likewise, but nothing can continue */
+    RUN_BOOKMARK = 'm',         /* a cursor that continues after the output so far. Empty: the command line does */
+    RUN_LAST_BOOKMARK = 'l',    /* likewise, but nothing can continue */
     RUN_NOTIFY = 'n',           /* for the service manager */
     RUN_CALLS = 'g',            /* the tool answers calls from now on (tail_calls.h) */
     RUN_EVENT = 'E',
@@ -51,7 +51,7 @@ enum cmd_run_response {
 #define RUN_CONTROL_FD 3
 
 /* The response to POST /tools/esdb-append/batch. */
-enum cmd_batch_response {
+enum sv_batch_response {
     BATCH_INVALID = 'i',  /* a record for each event that fails its schema: index, reason */
     BATCH_BOOKMARK = 'b', /* after the batch, as text; earlier releases send none */
     BATCH_ANSWER = 'a',   /* as in append_wire.h */

@@ -7,7 +7,6 @@
 #include "serve/http/parameters.c"
 #include "serve/tools/run_access.c"
 #include "serve/tools/run_request.c"
-#include "serve/wire/http_buffer.c"
 #include "serve/wire/packets.c"
 #include "tests/fuzz/tool_memory.h"
 
@@ -17,6 +16,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 struct http_options sv_options;
 static unsigned grants, problems;
+
+void *sv_alloc(size_t size) {
+    return cmd_alloc(size);
+}
 
 bool sv_problem(struct http_request *r, unsigned status, int exit_status, const char *format, ...) {
     (void)r, (void)format;
@@ -64,7 +67,7 @@ static const char *next_word(const char *word) {
 
 /* The tool gets exactly the words that the checks see, and only variables that are meant for it. */
 static void check_words(const struct run_request *q) {
-    const char *word = q->words.at;
+    const char *word = q->words.chars;
 
     for (size_t i = 0; i < q->options; i++, word = next_word(word)) {
         const struct http_pair *p = &q->pairs[i];
@@ -77,9 +80,9 @@ static void check_words(const struct run_request *q) {
     word = next_word(word);
     for (size_t i = 0; i < q->operands; i++, word = next_word(word))
         assert(strcmp(word, q->pairs[q->options + i].value) == 0);
-    assert(word == q->words.at + q->words.len);
-    for (size_t at = 0; at < q->variables.len; at += strlen(q->variables.at + at) + 1)
-        assert(strncmp(q->variables.at + at, RUN_VARIABLE_PREFIX, strlen(RUN_VARIABLE_PREFIX)) == 0);
+    assert(word == q->words.chars + q->words.len);
+    for (size_t at = 0; at < q->variables.len; at += strlen(q->variables.chars + at) + 1)
+        assert(strncmp(q->variables.chars + at, RUN_VARIABLE_PREFIX, strlen(RUN_VARIABLE_PREFIX)) == 0);
 }
 
 /* No option names a file, a command or system streams, and a tool that takes only streams gets none without a grant. */

@@ -4,7 +4,6 @@
 #include <stdlib.h>
 
 #include "cmd/common/option_numbers.c" /* the linker drops what is not called */
-#include "serve/wire/http_buffer.c"
 #include "serve/wire/packets.c"
 #define take_packet take_from_helper
 #include "cmd/remote/remote_http.c"
@@ -28,12 +27,12 @@ uint64_t es_monotonic_ms(void) {
     return 1;
 }
 
-static void record(void *transcript, const struct cmd_packet *p) {
+static void record(void *transcript, const struct sv_packet *p) {
     sv_packet_add(transcript, p->type, p->text);
 }
 
 /* Passes a packet on as for a worker that is waiting for events. */
-static void deliver(struct caller *c, struct cmd_packet *p) {
+static void deliver(struct caller *c, struct sv_packet *p) {
     struct es_delivery *d;
     struct esdb_event e;
     uint64_t numbers[3];
@@ -52,19 +51,19 @@ static void deliver(struct caller *c, struct cmd_packet *p) {
 }
 
 /* Adds to the transcript what the client takes from the response, and how that ends. */
-static void respond(struct esdb_text body, const char *status, size_t piece, struct http_buffer *transcript) {
-    struct cmd_packets ahead[2] = {0};
+static void respond(struct esdb_text body, const char *status, size_t piece, struct es_buffer *transcript) {
+    struct sv_packets ahead[2] = {0};
     struct cmd_run run = {0};
     struct caller c = {.run = &run, .take = record, .context = transcript, .ahead = ahead, .asking = 1};
-    struct cmd_packet p = {ES_HTTP_STATUS, fmt_text(status)};
+    struct sv_packet p = {ES_HTTP_STATUS, fmt_text(status)};
     int rc = ESDB_PAUSED;
 
     take_from_helper(&run.down, &p, &run.err);
     for (size_t at = 0; rc == ESDB_PAUSED && run.ended == 0; at += p.text.len) {
-        p = (struct cmd_packet){at < body.len ? ES_HTTP_DATA : ES_HTTP_COMPLETE,
-                                {body.at + at, piece < body.len - at ? piece : body.len - at}};
+        p = (struct sv_packet){at < body.len ? ES_HTTP_DATA : ES_HTTP_COMPLETE,
+                               {body.at + at, piece < body.len - at ? piece : body.len - at}};
         run.ended = take_from_helper(&run.down, &p, &run.err);
-        for (struct cmd_packet taken; (rc = take_from_run(&run, &taken)) == 0;)
+        for (struct sv_packet taken; (rc = take_from_run(&run, &taken)) == 0;)
             deliver(&c, &taken);
     }
     if (rc == ESDB_PAUSED) {
@@ -73,14 +72,14 @@ static void respond(struct esdb_text body, const char *status, size_t piece, str
     }
     assert(run.status >= 0 && run.status <= 255);
     assert(!run.id[strspn(run.id, "0123456789abcdef")]); /* it goes into a URL */
-    sv_printf(transcript, "%d %d %s", rc, run.status, run.err.text);
+    es_buffer_printf(transcript, "%d %d %s", rc, run.status, run.err.text);
     sv_packets_release(&ahead[1]);
     cmd_run_release(&run);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     static const char *const statuses[] = {"200", "200", "403", "502"};
-    struct http_buffer whole = {0}, pieces = {0};
+    struct es_buffer whole = {0}, pieces = {0};
 
     if (size == 0 || size > PROBLEM_MAX)
         return 0;
@@ -89,7 +88,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     respond(body, statuses[data[0] % 4], size, &whole);
     respond(body, statuses[data[0] % 4], data[0] / 4 + 1u, &pieces);
     assert(whole.len == pieces.len && memcmp(whole.at, pieces.at, whole.len) == 0);
-    sv_release_buffer(&whole);
-    sv_release_buffer(&pieces);
+    es_buffer_release(&whole);
+    es_buffer_release(&pieces);
     return 0;
 }

@@ -20,4 +20,9 @@ void *cmd_grow(void *at, size_t size) {
     return at;
 }
 
+struct esdb_text cmd_buffer_text(const struct es_buffer *b) {
+    assert(!b->failed);
+    return b->at ? es_buffer_text(b) : FMT_TEXT("");
+}
+
 #endif
