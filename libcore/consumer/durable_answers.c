@@ -64,7 +64,7 @@ static int check_since(const struct es_answers *a, uint64_t version, struct esdb
     struct es_sub_state state;
     struct esdb_event e;
     esdb_cursor *cursor;
-    int rc = open_stream(a, (struct esdb_text){s->stream, s->stream_len}, 0, version + 1, &cursor, err);
+    int rc = open_stream(a, fmt_text(s->stream), 0, version + 1, &cursor, err);
 
     if (rc != 0)
         return rc;
@@ -156,8 +156,7 @@ static int write_record(struct es_answers *a) {
     if ((rc = es_consumer_look(c)) == 0 && (rc = encode(a, &data)) == 0 && (rc = esdb_batch_open(&b)) == 0) {
         e.data = (struct esdb_text){(const char *)data.at, data.len};
         if ((rc = esdb_batch_add(b, &e, &c->err)) == 0)
-            rc = esdb_batch_expect(b, (struct esdb_text){c->sub->stream, c->sub->stream_len}, c->sub->state.version,
-                                   &c->err);
+            rc = esdb_batch_expect(b, fmt_text(c->sub->stream), c->sub->state.version, &c->err);
     }
     if (rc == 0)
         rc = esdb_append(c->db, b, ESDB_USE_RESERVE, &receipt, &c->err);

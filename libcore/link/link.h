@@ -12,10 +12,8 @@
 #ifndef ES_LINK_H
 #define ES_LINK_H
 
-#include "libcore/base/buffer.h"
-#include "libcore/base/error.h"
-#include "libcore/files/handle.h"
 #include "libcore/index/copy_source.h"
+#include "libcore/subscription/subscription.h"
 
 enum es_link_stream { ES_LINK_DEFINITIONS, ES_LINK_CHECKPOINTS, ES_LINK_COPIES, ES_LINK_SKIPS, ES_LINK_STREAMS };
 enum es_link_kind { ES_LINK_CREATED, ES_LINK_STARTED, ES_LINK_STOPPED, ES_LINK_DELETED, ES_LINK_KINDS };
@@ -57,10 +55,6 @@ struct esdb_link {
     struct es_buffer wheres, select; /* of esdb_link_narrow() */
 };
 
-static inline struct esdb_text es_link_text(const char *s) {
-    return (struct esdb_text){s, strlen(s)};
-}
-
 static inline bool es_link_exists(const esdb_link *l) {
     return l->record.kind != ES_LINK_DELETED;
 }
@@ -79,9 +73,10 @@ int es_link_load(esdb *db, struct esdb_text name, esdb_link **out, struct esdb_e
 int es_link_must_exist(const esdb_link *l, struct esdb_error *err);
 int es_link_must_have_program(const esdb_link *l, struct esdb_error *err);
 
-/* Adds an event to a system stream. */
-int es_link_add_event(esdb_batch *b, struct esdb_text stream, const char *type, struct esdb_text data,
-                      struct esdb_error *err);
+/* Decode an event of "$link-def:NAME" or "$link-state:NAME". Texts point into the event, and `program` is still a JSON
+ * string. False: it is invalid or of a newer version, and *out has what could be understood. */
+bool es_link_decode_record(const struct esdb_event *e, struct es_link_record *out);
+bool es_link_decode_checkpoint(const struct esdb_event *e, struct es_link_checkpoint *out);
 
 /* Add the next definition, or the next checkpoint, to a batch that then expects what `l` has loaded: the first its
  * definition, the second both. */
@@ -109,9 +104,6 @@ int es_link_lacks_history(esdb *db, const struct esdb_query *q, uint64_t start, 
 /* Take and release the link's lock byte on this host. False: another process has it. */
 bool es_link_lock(esdb *db, const char *name);
 void es_link_unlock(esdb *db, const char *name);
-
-/* Finds the raft id of this node; 0: the store is not replicated. */
-int es_link_find_node(esdb *db, uint64_t *out, struct esdb_error *err);
 
 /* Returns whether the checkpoint has a lease of a node other than `node`; and whether that lease still lasts according
  * to the clocks of both. */

@@ -11,25 +11,17 @@
 #include "libcore/link/link_program.h"
 #include "libcore/os/calls.h"
 
-/* Every creation appends to this stream and expects its version, so that two at once cannot close a cycle unseen. */
-
 /* Fills the batch with a change of the link, or leaves it empty. */
 typedef int (*decide_fn)(const esdb_link *l, const void *context, esdb_batch *b, struct esdb_error *err);
 
-/* Returns 1 if another process came first. */
 static int try_change(const esdb_link *l, decide_fn decide, const void *context, esdb_batch *b,
                       struct esdb_error *err) {
     struct esdb_receipt receipt;
-    struct esdb_error why = {0};
     esdb_batch_clear(b);
     int rc = decide(l, context, b, err);
     if (rc < 0 || esdb_batch_count(b) == 0)
         return rc;
-    rc = esdb_append(l->db, b, ESDB_USE_RESERVE, &receipt, &why);
-    if (rc == ESDB_ECONFLICT)
-        return 1;
-    if (rc < 0 && err && err->code == 0)
-        *err = why;
+    rc = es_system_append(l->db, b, ESDB_USE_RESERVE, &receipt, err);
     return rc == 0 && l->db->settings.replicated ? es_await_visible(l->db, receipt.frame_index, err) : rc;
 }
 
@@ -47,12 +39,9 @@ static int change(esdb *db, struct esdb_text name, decide_fn decide, const void 
         if (rc == 0)
             rc = try_change(l, decide, context, b, err);
         esdb_link_close(l);
-    } while (rc == 1 && es_monotonic_ms() < deadline);
+    } while (rc == ES_SUB_OVERTAKEN && es_monotonic_ms() < deadline);
     esdb_batch_close(b);
-    if (rc == 1)
-        rc = es_fail(err, ESDB_EUNAVAILABLE, "%.*s: is being changed by other processes; try again", (int)name.len,
-                     name.at);
-    return rc;
+    return rc == ES_SUB_OVERTAKEN ? es_system_contended(name, err) : rc;
 }
 
 /* Returns whether the link, which may be deleted, has copies that were not deleted. */
@@ -67,14 +56,12 @@ struct creation {
     char *selector; /* owned */
 };
 
+/* Every creation appends to this stream and expects its version, so that two at once cannot close a cycle unseen. */
 static int add_creation(esdb *db, esdb_batch *b, struct esdb_error *err) {
+    struct esdb_text stream = FMT_TEXT(FMT_LINK_CREATIONS_STREAM);
     int64_t version;
-    int rc = esdb_stream_version_at(db, es_link_text(FMT_LINK_CREATIONS_STREAM), UINT64_MAX, &version, err);
-    if (rc == 0)
-        rc = esdb_batch_expect(b, es_link_text(FMT_LINK_CREATIONS_STREAM), version, err);
-    return rc == 0 ? es_link_add_event(b, es_link_text(FMT_LINK_CREATIONS_STREAM), "$link-added", (struct esdb_text){0},
-                                       err)
-                   : rc;
+    int rc = esdb_stream_version_at(db, stream, UINT64_MAX, &version, err);
+    return rc == 0 ? es_system_add_next(b, stream, version, "$link-added", &(struct es_buffer){0}, err) : rc;
 }
 
 static int decide_create(const esdb_link *l, const void *context, esdb_batch *b, struct esdb_error *err) {
@@ -83,7 +70,7 @@ static int decide_create(const esdb_link *l, const void *context, esdb_batch *b,
     const struct es_link_checkpoint first = {
         .position = d->start, .next_copy = l->checkpoint.next_copy, .next_skip = l->checkpoint.next_skip};
     const struct es_link_record record = {.kind = ES_LINK_CREATED,
-                                          .selector = es_link_text(c->selector),
+                                          .selector = fmt_text(c->selector),
                                           .program = d->program,
                                           .timeout_ms = d->timeout_ms,
                                           .start = d->start,
@@ -136,10 +123,8 @@ int esdb_link_create(esdb *db, struct esdb_text name, const struct esdb_link_def
     if (rc < 0)
         return rc;
     int lacks = es_link_lacks_history(db, d->selection, d->start, &history);
-    rc = lacks < 0 ? lacks : change(db, name, decide_create, &c, err);
+    rc = lacks < 0 ? es_pass_on(err, lacks, &history) : change(db, name, decide_create, &c, err);
     free(c.selector);
-    if (lacks < 0 && err && err->code == 0)
-        *err = history;
     if (rc == 0 && lacks && err)
         snprintf(err->text, sizeof err->text, "%.*s: created, but its history is incomplete: %.256s", (int)name.len,
                  name.at, history.text);
@@ -187,8 +172,7 @@ static int add_truncation(const esdb_link *l, uint64_t before, esdb_batch *b, st
     char meta[FMT_STREAM_NAME_MAX + 1], data[FMT_TOMBSTONE_ROOM];
     snprintf(meta, sizeof meta, FMT_META_PREFIX FMT_LINK_PREFIX "%s", l->name);
     size_t len = fmt_tombstone_encode(&tombstones, data);
-    return es_link_add_event(b, es_link_text(meta), fmt_tombstone_type(tombstones.kind), (struct esdb_text){data, len},
-                             err);
+    return es_system_add(b, fmt_text(meta), fmt_tombstone_type(tombstones.kind), (struct esdb_text){data, len}, err);
 }
 
 static int decide_delete_stream(const esdb_link *l, const void *context, esdb_batch *b, struct esdb_error *err) {

@@ -2,20 +2,15 @@
  * releases when the process dies. Other nodes of a replicated store cannot see that byte, so there each checkpoint is
  * also a lease. */
 #include <fcntl.h>
-#include <stdio.h>
 
-#include "format/checksum.h"
 #include "format/system_streams.h"
-#include "libcore/files/raft_state.h"
 #include "libcore/link/link.h"
 #include "libcore/os/calls.h"
 
 /* The byte that a subscription with the name of the link's stream would have. None can have such a name. */
 static uint64_t lock_byte(const char *name) {
-    char stream[FMT_STREAM_NAME_MAX + 1];
-    int len = snprintf(stream, sizeof stream, FMT_LINK_PREFIX "%s", name);
-    uint64_t hash = fmt_checksum(stream, (size_t)len) & ((UINT64_C(1) << 54) - 1);
-    return ES_LOCK_SUBSCRIPTIONS + hash * ES_LOCK_SUBSCRIPTION_BYTES;
+    char room[FMT_NAME_ROOM];
+    return es_sub_lock_byte(fmt_name_join(room, FMT_LINK_PREFIX, fmt_text(name)), 0);
 }
 
 bool es_link_lock(esdb *db, const char *name) {
@@ -24,14 +19,6 @@ bool es_link_lock(esdb *db, const char *name) {
 
 void es_link_unlock(esdb *db, const char *name) {
     es_unlock(db->lock, lock_byte(name));
-}
-
-int es_link_find_node(esdb *db, uint64_t *out, struct esdb_error *err) {
-    struct es_raft_state raft = {0};
-    int rc = db->settings.replicated ? es_raft_state_load(db, &raft, err) : 0;
-    if (rc == 0)
-        *out = raft.node;
-    return rc;
 }
 
 bool es_link_has_foreign_lease(const esdb_link *l, uint64_t node) {
@@ -58,7 +45,7 @@ enum esdb_link_state es_link_state(const esdb_link *l) {
         return ESDB_LINK_VIEW;
     if (!es_link_is_started(l))
         return ESDB_LINK_STOPPED;
-    if (es_link_find_node(l->db, &node, NULL) < 0)
+    if (es_lease_find_node(l->db, &node, NULL) < 0)
         return ESDB_LINK_STARTED;
     if (es_link_has_foreign_lease(l, node))
         return es_link_lease_lasts(l) ? ESDB_LINK_RUNNING : ESDB_LINK_NO_RUNNER;

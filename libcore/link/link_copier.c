@@ -192,13 +192,14 @@ static int receive(struct es_link_copier *c, struct esdb_error *jq_err, struct e
 static int add_event(struct es_link_copier *c, struct in_jq *b, const struct esdb_event *e) {
     struct pending p = {e->position, e->epoch_us, b->texts.len, e->event_id.len, e->event_type.len, 0, 0, 0};
     struct esdb_text version = es_link_schema_version(e->metadata);
-    if (es_buffer_add(&b->texts, e->event_id.at, p.id_len) || es_buffer_add(&b->texts, e->event_type.at, p.type_len) ||
-        es_link_put_origin(&b->texts, e) || es_event_json(e, &c->lines))
-        return -ENOMEM;
+    es_buffer_add_text(&b->texts, e->event_id);
+    es_buffer_add_text(&b->texts, e->event_type);
+    es_link_put_origin(&b->texts, e);
     p.origin_len = b->texts.len - p.at - p.id_len - p.type_len;
     p.version_len = version.len;
-    size_t numbers_at = b->texts.len + version.len;
-    if (es_buffer_add(&b->texts, version.at, version.len) || es_large_numbers_note(e, &b->texts))
+    es_buffer_add_text(&b->texts, version);
+    size_t numbers_at = b->texts.len;
+    if (es_event_json(e, &c->lines) || es_large_numbers_note(e, &b->texts) || es_buffer_check(&b->texts))
         return -ENOMEM;
     p.numbers_len = b->texts.len - numbers_at;
     return es_buffer_add(&b->events, &p, sizeof p);
@@ -216,8 +217,7 @@ static int next_event(struct es_link_copier *c, struct esdb_event *out, struct e
         c->bad.offset = esdb_cursor_position(c->cursor);
     if (rc == ESDB_EINVALID || rc == ESDB_EINCOMPLETE)
         return ESDB_END;
-    if (rc < 0 && err && err->code == 0)
-        *err = c->bad;
+    es_pass_on(err, rc, &c->bad);
     c->bad.code = 0;
     return rc;
 }
@@ -328,8 +328,7 @@ static int advance(struct es_link_copier *c, bool *more, struct esdb_error *err)
         *more = true;
         return survive_program(c, jq_err.text, err);
     }
-    if (jq_err.code != 0 && err && err->code == 0)
-        *err = jq_err;
+    es_pass_on(err, jq_err.code, &jq_err);
     return rc;
 }
 
@@ -337,9 +336,11 @@ int es_link_copier_step(struct es_link_copier *c, struct esdb_error *err) {
     uint64_t until = es_monotonic_ms() + STEP_MS;
     bool more = true;
     int rc = c->watch->erasures != c->erasures ? read_again(c, err) : 0;
-    do
-        rc = rc == 0 ? advance(c, &more, err) : rc;
-    while (rc == 0 && (more || c->count > 0) && es_monotonic_ms() < until);
+    while (rc == 0 && (more || c->count > 0)) {
+        rc = advance(c, &more, err);
+        if (es_monotonic_ms() >= until)
+            break;
+    }
     if (rc == 0 && is_due(c))
         rc = save(c, err);
     return rc == OUTDATED ? read_again(c, err) : rc;

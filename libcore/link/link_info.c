@@ -23,7 +23,7 @@ int esdb_link_open(esdb *db, struct esdb_text name, esdb_link **out, struct esdb
 }
 
 int esdb_link_names(esdb *db, struct esdb_text **names, size_t *count, struct esdb_error *err) {
-    const struct esdb_text prefix = es_link_text(FMT_LINK_DEFINITION_PREFIX);
+    const struct esdb_text prefix = fmt_text(FMT_LINK_DEFINITION_PREFIX);
     struct esdb_text *all;
     size_t all_count, kept = 0;
     int rc = es_stream_names(db, prefix, &all, &all_count, err);
@@ -54,7 +54,7 @@ int es_link_open_sources(const esdb_link *l, const struct es_link_checkpoint *fr
 void esdb_link_info(const esdb_link *l, struct esdb_link_info *out) {
     const struct es_link_record *r = &l->record;
     const struct es_link_checkpoint *c = &l->checkpoint;
-    *out = (struct esdb_link_info){.name = es_link_text(l->name),
+    *out = (struct esdb_link_info){.name = fmt_text(l->name),
                                    .selector = r->selector,
                                    .program = r->program,
                                    .stream = r->program.at ? l->stream[ES_LINK_COPIES] : (struct esdb_text){0},
@@ -66,7 +66,7 @@ void esdb_link_info(const esdb_link *l, struct esdb_link_info *out) {
                                    .skipped = c->next_skip - r->first_skip,
                                    .last_position = c->last_position,
                                    .last_epoch_us = c->last_epoch_us,
-                                   .host = es_link_text(c->host),
+                                   .host = fmt_text(c->host),
                                    .pid = c->pid};
     bool may_run = out->state == ESDB_LINK_RUNNING || out->state == ESDB_LINK_STARTED;
     if (may_run && es_clock_us() < c->saved_us + SPEED_LASTS_US)
@@ -87,8 +87,7 @@ int esdb_link_lag(const esdb_link *l, uint64_t *events, uint64_t *epoch_us, stru
             rc = why.code = 0;
         count += rc == 0;
     }
-    if (why.code != 0 && err && err->code == 0)
-        *err = why;
+    es_pass_on(err, why.code, &why);
     esdb_cursor_close(c);
     if (rc < 0)
         return rc;

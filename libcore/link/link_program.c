@@ -9,7 +9,6 @@
 #include "format/text/json.h"
 #include "format/text/json_path.h"
 #include "format/text/utf8.h"
-#include "libcore/base/json_put.h"
 #include "libcore/schema/large_numbers.h"
 
 #define VERSION_KEY "schema_version"
@@ -17,25 +16,25 @@
 /* ---- the program ---- */
 
 /* A newline ends each part, since it may end with a comment. */
-static int wrap(struct es_buffer *b, struct esdb_text program, struct esdb_text select) {
+static void wrap(struct es_buffer *b, struct esdb_text program, struct esdb_text select) {
     static const char decide[] =
         "\n)] as $__answers | if $__answers == [false] then empty elif $__answers - [true, false] != [] then "
         "error(\"--select gave \\($__answers - [true, false] | .[0] | tojson), which is neither true nor false\") "
         "elif $__answers - [false] == [] then empty else ";
-    bool failed = es_buffer_add_string(b, "try [") ||
-                  (select.at && (es_buffer_add_string(b, "[(") || es_buffer_add(b, select.at, select.len) ||
-                                 es_buffer_add_string(b, decide))) ||
-                  es_buffer_add_string(b, "(") || es_buffer_add(b, program.at, program.len) ||
-                  es_buffer_add_string(b, select.at ? "\n) end" : "\n)") || es_buffer_add_string(b, "] catch tostring");
-    return failed ? -ENOMEM : 0;
+    es_buffer_add_string(b, "try [");
+    if (select.at)
+        es_buffer_printf(b, "[(%.*s%s", (int)select.len, select.at, decide);
+    es_buffer_add_string(b, "(");
+    es_buffer_add_text(b, program);
+    es_buffer_add_string(b, select.at ? "\n) end] catch tostring" : "\n)] catch tostring");
 }
 
 static int open_wrapped(struct esdb_text program, struct esdb_text select, uint32_t timeout_ms, struct es_jq **out,
                         struct esdb_error *err) {
     const struct es_jq_options o = {.transform = true, .timeout_ms = timeout_ms, .timeout_option = "--jq-timeout"};
     struct es_buffer text = {0};
-    int rc = wrap(&text, program, select);
-    rc = rc < 0 ? es_fail(err, rc, "jq") : es_jq_open((struct esdb_text){(char *)text.at, text.len}, &o, out, err);
+    wrap(&text, program, select);
+    int rc = es_buffer_check(&text) ? es_fail(err, -ENOMEM, "jq") : es_jq_open(es_buffer_text(&text), &o, out, err);
     es_buffer_release(&text);
     return rc;
 }
@@ -59,22 +58,22 @@ int es_link_program_open(const esdb_link *l, struct es_jq **out, struct esdb_err
 
 /* ---- copies ---- */
 
-int es_link_put_origin(struct es_buffer *out, const struct esdb_event *e) {
+void es_link_put_origin(struct es_buffer *out, const struct esdb_event *e) {
     struct esdb_text origin;
-    if (fmt_is_link_stream(e->stream_id) && e->metadata.at &&
-        fmt_json_member(e->metadata, es_link_text(ES_LINK_ORIGIN_KEY), &origin) && origin.len > 2 &&
-        origin.at[0] == '{')
-        return es_buffer_add(out, origin.at, origin.len);
-    bool failed = es_buffer_add_string(out, "{\"stream_id\":") || es_splice_string(out, e->stream_id) ||
-                  es_splice_member(out, "version", e->version) || es_splice_member(out, "position", e->position) ||
-                  es_buffer_add_string(out, "}");
-    return failed ? -ENOMEM : 0;
+    if (fmt_is_link_stream(e->stream_id) && e->metadata.at && fmt_json_find(e->metadata, ES_LINK_ORIGIN_KEY, &origin) &&
+        origin.len > 2 && origin.at[0] == '{') {
+        es_buffer_add_text(out, origin);
+        return;
+    }
+    es_buffer_add_string(out, "{"); /* without a comma, whatever precedes it */
+    es_put_text(out, "stream_id", e->stream_id);
+    es_put_number(out, "version", e->version);
+    es_put_number(out, "position", e->position);
+    es_put_end(out);
 }
 
 struct esdb_text es_link_schema_version(struct esdb_text metadata) {
-    struct esdb_text version;
-    return metadata.len > 0 && fmt_json_member(metadata, es_link_text(VERSION_KEY), &version) ? version
-                                                                                              : es_link_text("");
+    return metadata.len > 0 ? fmt_json_get(metadata, VERSION_KEY) : (struct esdb_text){0};
 }
 
 __attribute__((format(printf, 2, 3))) static int refuse(char reason[ES_LINK_REASON_SIZE], const char *format, ...) {
@@ -89,7 +88,8 @@ static bool is_given(const struct fmt_json_value *v) {
     return v->at && v->kind != 'n';
 }
 
-/* The following functions write to `scratch`, which has room for everything, so that it does not move. */
+/* The following functions write to `scratch`, which has room for everything, so that it does not move. That, and
+ * the cost for each copy, is why they do not use json_writer.h. */
 
 static struct esdb_text decode(struct es_buffer *scratch, struct esdb_text string) {
     char *at = (char *)scratch->at + scratch->len;
@@ -101,14 +101,14 @@ static struct esdb_text decode(struct es_buffer *scratch, struct esdb_text strin
 /* The program's metadata, with the origin in place of any that it has, and with `version` unless it has one. */
 static struct esdb_text put_metadata(struct es_buffer *scratch, const struct fmt_json_value *given,
                                      struct esdb_text origin, struct esdb_text version) {
-    struct esdb_text members = is_given(given) ? (struct esdb_text){given->at, given->len} : es_link_text("{}");
+    struct esdb_text members = is_given(given) ? (struct esdb_text){given->at, given->len} : fmt_text("{}");
     size_t begin = scratch->len;
     struct esdb_text key, value;
     struct fmt_json_walk w;
     es_buffer_add_string(scratch, "{");
     fmt_json_walk_init(&w, members);
     while (fmt_json_next_member(&w, &key, &value))
-        if (!fmt_json_string_equal(key, es_link_text(ES_LINK_ORIGIN_KEY))) {
+        if (!fmt_json_string_equal(key, fmt_text(ES_LINK_ORIGIN_KEY))) {
             es_buffer_add(scratch, key.at, (size_t)(value.at + value.len - key.at));
             es_buffer_add_string(scratch, ",");
         }
@@ -151,10 +151,8 @@ static int take_members(const struct fmt_envelope *v, const struct es_link_sourc
     if (base64.at && is_given(data))
         return refuse(reason, "data and data_base64 are mutually exclusive");
     /* Without its version, a copy would count as version 1, and would be upcast again. */
-    bool same_type = e->event_type.len == source->event_type.len &&
-                     memcmp(e->event_type.at, source->event_type.at, e->event_type.len) == 0;
-    e->metadata =
-        put_metadata(scratch, metadata, source->origin, same_type ? source->schema_version : es_link_text(""));
+    bool same_type = fmt_text_equal(e->event_type, source->event_type);
+    e->metadata = put_metadata(scratch, metadata, source->origin, same_type ? source->schema_version : fmt_text(""));
     e->binary = base64.at != NULL;
     e->data = e->binary ? base64 : (struct esdb_text){data->at, data->len};
     if (e->binary && fmt_base64_decode(base64.at, base64.len, (char *)base64.at, &e->data.len, NULL) < 0)
@@ -218,38 +216,39 @@ int es_link_add_copy(esdb_batch *b, const esdb_link *l, const struct es_link_sou
 
 int es_link_add_skip(esdb_batch *b, const esdb_link *l, const struct es_link_source *s, const char *reason,
                      struct es_buffer *scratch, struct esdb_error *err) {
-    struct esdb_text text = es_link_text(reason);
+    struct esdb_text text = fmt_text(reason);
     size_t bad;
     if (!fmt_utf8_valid(text.at, text.len, &bad)) /* it was cut within a character */
         text.len = bad;
-    scratch->len = 0;
-    if (es_buffer_add(scratch, s->origin.at, s->origin.len - 1) || es_buffer_add_string(scratch, ",\"event_id\":") ||
-        es_splice_string(scratch, s->event_id) || es_buffer_add_string(scratch, ",\"event_type\":") ||
-        es_splice_string(scratch, s->event_type) || es_buffer_add_string(scratch, ",\"reason\":") ||
-        es_splice_string(scratch, text) || es_buffer_add_string(scratch, "}"))
+    es_buffer_clear(scratch);
+    es_buffer_add(scratch, s->origin.at, s->origin.len - 1);
+    es_put_text(scratch, "event_id", s->event_id);
+    es_put_text(scratch, "event_type", s->event_type);
+    es_put_text(scratch, "reason", text);
+    es_put_end(scratch);
+    if (es_buffer_check(scratch) != 0)
         return es_fail(err, -ENOMEM, "%s", l->name);
     const struct esdb_new_event e = {.stream_id = l->stream[ES_LINK_SKIPS],
-                                     .event_type = es_link_text("$link-skipped"),
+                                     .event_type = fmt_text("$link-skipped"),
                                      .event_id = s->event_id,
-                                     .data = {(char *)scratch->at, scratch->len},
+                                     .data = es_buffer_text(scratch),
                                      .system = true};
     return esdb_batch_add(b, &e, err);
 }
 
 int es_link_add_removal(esdb_batch *b, const esdb_link *l, const struct esdb_error *report, uint64_t position,
                         struct es_buffer *scratch, struct esdb_error *err) {
-    struct esdb_event last = {.stream_id = es_link_text(report->stream_id), .position = position};
+    struct esdb_event last = {.stream_id = fmt_text(report->stream_id), .position = position};
     struct es_stream_tombstones tombstones;
     struct es_buffer origin = {0};
     int rc = es_tombstones_of(l->db, last.stream_id, UINT64_MAX, &tombstones, err);
     if (rc < 0)
         return rc;
     last.version = tombstones.truncated_before > 0 ? tombstones.truncated_before - 1 : 0;
-    if (es_link_put_origin(&origin, &last) < 0)
-        rc = es_fail(err, -ENOMEM, "%s", l->name);
-    struct es_link_source s = {.origin = {(const char *)origin.at, origin.len}};
-    if (rc == 0)
-        rc = es_link_add_skip(b, l, &s, report->text, scratch, err);
+    es_link_put_origin(&origin, &last);
+    struct es_link_source s = {.origin = es_buffer_text(&origin)};
+    rc = es_buffer_check(&origin) ? es_fail(err, -ENOMEM, "%s", l->name)
+                                  : es_link_add_skip(b, l, &s, report->text, scratch, err);
     es_buffer_release(&origin);
     return rc;
 }

@@ -27,8 +27,8 @@ struct es_link_source {
 };
 
 /* Adds the origin of an event to `out`. The origin of a copy is that of the user's event from which it descends, so
- * that erasure reaches through a chain of links. 0 or -ENOMEM. */
-int es_link_put_origin(struct es_buffer *out, const struct esdb_event *e);
+ * that erasure reaches through a chain of links. */
+void es_link_put_origin(struct es_buffer *out, const struct esdb_event *e);
 
 /* Returns metadata.schema_version as JSON, or an empty text. */
 struct esdb_text es_link_schema_version(struct esdb_text metadata);

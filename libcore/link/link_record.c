@@ -1,18 +1,16 @@
 /* link_record.c: reads and writes the definition and the checkpoint of a link. */
 #include <errno.h>
+#include <inttypes.h>
 #include <stddef.h>
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "format/system_streams.h"
 #include "format/text/json_path.h"
 #include "format/text/utf8.h"
-#include "libcore/base/json_put.h"
 #include "libcore/base/number.h"
 #include "libcore/index/segment_view.h"
 #include "libcore/link/link.h"
 #include "libcore/query/one_event.h"
-#include "libcore/subscription/subscription.h"
 
 #define CHECKPOINT_TYPE "$link-checkpoint"
 
@@ -39,71 +37,42 @@ static const struct number checkpoint_numbers[] = {OF_CHECKPOINT(position),     
 
 /* ---- writing ---- */
 
-static int put_numbers(struct es_buffer *b, const struct number *numbers, const void *from) {
-    int rc = 0;
-    for (; rc == 0 && numbers->key; numbers++) {
+static void put_numbers(struct es_buffer *b, const struct number *numbers, const void *from) {
+    for (; numbers->key; numbers++) {
         uint64_t n;
         memcpy(&n, (const char *)from + numbers->offset, sizeof n);
-        rc = n ? es_splice_member(b, numbers->key, n) : 0;
+        if (n)
+            es_put_number(b, numbers->key, n);
     }
-    return rc;
-}
-
-int es_link_add_event(esdb_batch *b, struct esdb_text stream, const char *type, struct esdb_text data,
-                      struct esdb_error *err) {
-    struct esdb_new_event e = {.stream_id = stream, .event_type = es_link_text(type), .data = data, .system = true};
-    return esdb_batch_add(b, &e, err);
-}
-
-static int encode_record(struct es_buffer *b, const struct es_link_record *r) {
-    bool failed = es_buffer_add_string(b, "{\"selector\":") || es_buffer_add(b, r->selector.at, r->selector.len) ||
-                  (r->program.at && (es_buffer_add_string(b, ",\"program\":") || es_splice_string(b, r->program))) ||
-                  put_numbers(b, record_numbers, r) || es_buffer_add_string(b, "}");
-    return failed ? -ENOMEM : 0;
 }
 
 int es_link_add_record(esdb_batch *b, const esdb_link *l, const struct es_link_record *r, struct esdb_error *err) {
-    struct esdb_text stream = l->stream[ES_LINK_DEFINITIONS];
     struct es_buffer data = {0};
-    int rc = encode_record(&data, r) < 0 ? es_fail(err, -ENOMEM, "%s", l->name) : 0;
-    if (rc == 0)
-        rc = esdb_batch_expect(b, stream, l->record.version, err);
-    if (rc == 0)
-        rc = es_link_add_event(b, stream, types[r->kind], (struct esdb_text){(char *)data.at, data.len}, err);
-    es_buffer_release(&data);
-    return rc;
-}
-
-static int encode_checkpoint(struct es_buffer *b, const struct es_link_checkpoint *c) {
-    char node[32] = "";
-    if (c->node)
-        snprintf(node, sizeof node, ",\"node\":\"%016llx\"", (unsigned long long)c->node);
-    bool failed = es_buffer_add_string(b, "{\"host\":") || es_splice_string(b, es_link_text(c->host)) ||
-                  put_numbers(b, checkpoint_numbers, c) || es_buffer_add_string(b, node) ||
-                  es_buffer_add_string(b, "}");
-    return failed ? -ENOMEM : 0;
+    es_put_object(&data, NULL);
+    es_put_json(&data, "selector", r->selector);
+    if (r->program.at)
+        es_put_text(&data, "program", r->program);
+    put_numbers(&data, record_numbers, r);
+    es_put_end(&data);
+    return es_system_add_next(b, l->stream[ES_LINK_DEFINITIONS], l->record.version, types[r->kind], &data, err);
 }
 
 int es_link_add_checkpoint(esdb_batch *b, const esdb_link *l, const struct es_link_checkpoint *c,
                            struct esdb_error *err) {
-    struct esdb_text stream = l->stream[ES_LINK_CHECKPOINTS];
     struct es_buffer data = {0};
-    int rc = encode_checkpoint(&data, c) < 0 ? es_fail(err, -ENOMEM, "%s", l->name) : 0;
-    if (rc == 0)
-        rc = esdb_batch_expect(b, l->stream[ES_LINK_DEFINITIONS], l->record.version, err);
-    if (rc == 0)
-        rc = esdb_batch_expect(b, stream, l->checkpoint.version, err);
-    if (rc == 0)
-        rc = es_link_add_event(b, stream, CHECKPOINT_TYPE, (struct esdb_text){(char *)data.at, data.len}, err);
-    es_buffer_release(&data);
-    return rc;
+    int rc = esdb_batch_expect(b, l->stream[ES_LINK_DEFINITIONS], l->record.version, err);
+    if (rc < 0)
+        return rc;
+    es_put_object(&data, NULL);
+    es_put_string(&data, "host", c->host);
+    put_numbers(&data, checkpoint_numbers, c);
+    if (c->node)
+        es_put_formatted(&data, "node", "%016" PRIx64, c->node);
+    es_put_end(&data);
+    return es_system_add_next(b, l->stream[ES_LINK_CHECKPOINTS], l->checkpoint.version, CHECKPOINT_TYPE, &data, err);
 }
 
 /* ---- reading ---- */
-
-static bool is_type(const struct esdb_event *e, const char *type) {
-    return e->event_type.len == strlen(type) && fmt_text_begins(e->event_type, type);
-}
 
 static bool is_object(const struct esdb_event *e) {
     return e->data.len > 0 && !e->binary && e->data.at[0] == '{';
@@ -115,7 +84,7 @@ static size_t take_numbers(struct esdb_text object, const struct number *numbers
     for (; numbers->key; numbers++) {
         struct esdb_text value;
         uint64_t n;
-        if (!fmt_json_member(object, es_link_text(numbers->key), &value))
+        if (!fmt_json_find(object, numbers->key, &value))
             continue;
         if (!es_json_number(object, numbers->key, &n))
             return SIZE_MAX;
@@ -125,61 +94,60 @@ static size_t take_numbers(struct esdb_text object, const struct number *numbers
     return count;
 }
 
-static int unreadable(const struct esdb_event *e, struct esdb_error *err) {
-    return es_fail(err, ESDB_EUSAGE, "%.*s: version %llu is invalid, or was written by a newer version of esdb",
-                   (int)e->stream_id.len, e->stream_id.at, (unsigned long long)e->version);
+/* An unknown member may change what the link means, so it is refused. */
+bool es_link_decode_record(const struct esdb_event *e, struct es_link_record *r) {
+    *r = (struct es_link_record){.version = (int64_t)e->version};
+    while (r->kind < ES_LINK_KINDS && !fmt_text_is(e->event_type, types[r->kind]))
+        r->kind++;
+    if (!is_object(e))
+        return false;
+    r->selector = fmt_json_get(e->data, "selector");
+    r->program = fmt_json_get(e->data, "program");
+    size_t texts = r->program.at ? 2 : 1;
+    return r->kind < ES_LINK_KINDS && r->selector.at && (!r->program.at || r->program.at[0] == '"') &&
+           take_numbers(e->data, record_numbers, r) == fmt_json_count(e->data) - texts && r->timeout_ms <= UINT32_MAX;
 }
 
-/* An unknown member may change what the link means, so it is refused. */
-static int decode_record(esdb_link *l, const struct esdb_event *e, struct esdb_error *err) {
+bool es_link_decode_checkpoint(const struct esdb_event *e, struct es_link_checkpoint *c) {
+    struct esdb_text value;
+    *c = (struct es_link_checkpoint){.version = (int64_t)e->version, .saved_us = e->epoch_us, .checked = e->position};
+    c->is_lost = fmt_text_is(e->event_type, FMT_RECORD_LOST);
+    if (c->is_lost)
+        return true;
+    if (!is_object(e) || take_numbers(e->data, checkpoint_numbers, c) == SIZE_MAX)
+        return false;
+    if (fmt_json_find(e->data, "host", &value))
+        (void)fmt_json_decode(value, c->host, sizeof c->host - 1);
+    if (fmt_json_find(e->data, "node", &value) && value.len == 18 && value.at[0] == '"')
+        c->node = strtoull(value.at + 1, NULL, 16);
+    return fmt_text_is(e->event_type, CHECKPOINT_TYPE);
+}
+
+/* Copies the texts of the record out of its event, and reads the selector. */
+static int keep_record(esdb_link *l, struct esdb_error *err) {
     struct es_link_record *r = &l->record;
-    struct esdb_text selector, program = {0};
-    int kind = 0;
-    while (kind < ES_LINK_KINDS && !is_type(e, types[kind]))
-        kind++;
-    if (kind == ES_LINK_KINDS || !is_object(e) || !fmt_json_member(e->data, es_link_text("selector"), &selector))
-        return unreadable(e, err);
-    size_t texts = 1u + fmt_json_member(e->data, es_link_text("program"), &program);
-    if (take_numbers(e->data, record_numbers, r) != fmt_json_count(e->data) - texts ||
-        (program.at && program.at[0] != '"') || r->timeout_ms > UINT32_MAX)
-        return unreadable(e, err);
-    l->texts = malloc(selector.len + program.len);
+    l->texts = malloc(r->selector.len + r->program.len);
     if (!l->texts)
         return es_fail(err, -ENOMEM, "%s", l->name);
-    memcpy(l->texts, selector.at, selector.len);
-    r->version = (int64_t)e->version;
-    r->kind = (enum es_link_kind)kind;
-    r->selector = (struct esdb_text){l->texts, selector.len};
-    if (program.at)
-        r->program =
-            (struct esdb_text){l->texts + selector.len, fmt_json_decode(program, l->texts + selector.len, program.len)};
+    r->selector.at = memcpy(l->texts, r->selector.at, r->selector.len);
+    char *program = l->texts + r->selector.len;
+    if (r->program.at)
+        r->program = (struct esdb_text){program, fmt_json_decode(r->program, program, r->program.len)};
     return es_link_exists(l) ? esdb_selector_read(r->selector, &l->selector, err) : 0;
 }
 
-static int decode_checkpoint(esdb_link *l, const struct esdb_event *e, struct esdb_error *err) {
-    struct es_link_checkpoint *c = &l->checkpoint;
-    struct esdb_text value;
-    *c = (struct es_link_checkpoint){.version = (int64_t)e->version, .saved_us = e->epoch_us, .checked = e->position};
-    if (is_type(e, FMT_RECORD_LOST)) {
-        c->is_lost = true;
-        return 0;
-    }
-    if (!is_type(e, CHECKPOINT_TYPE) || !is_object(e) || take_numbers(e->data, checkpoint_numbers, c) == SIZE_MAX)
-        return unreadable(e, err);
-    if (fmt_json_member(e->data, es_link_text("host"), &value))
-        (void)fmt_json_decode(value, c->host, sizeof c->host - 1);
-    if (fmt_json_member(e->data, es_link_text("node"), &value) && value.len == 18 && value.at[0] == '"')
-        c->node = strtoull(value.at + 1, NULL, 16);
-    return 0;
-}
-
 static int load_newest(esdb_link *l, enum es_link_stream stream, struct esdb_error *err) {
+    bool is_record = stream == ES_LINK_DEFINITIONS;
     esdb_cursor *cursor;
     struct esdb_event e;
     int rc = es_one_event(l->db, l->stream[stream], -1, &cursor, &e, err);
     if (rc != 0)
         return rc == ESDB_END ? 0 : rc;
-    rc = stream == ES_LINK_DEFINITIONS ? decode_record(l, &e, err) : decode_checkpoint(l, &e, err);
+    if (is_record ? !es_link_decode_record(&e, &l->record) : !es_link_decode_checkpoint(&e, &l->checkpoint))
+        rc = es_fail(err, ESDB_EUSAGE, "%s: version %" PRIu64 " is invalid, or was written by a newer version of esdb",
+                     l->stream_names[stream], e.version);
+    else if (is_record)
+        rc = keep_record(l, err);
     esdb_cursor_close(cursor);
     return rc;
 }
@@ -227,10 +195,8 @@ int es_link_load(esdb *db, struct esdb_text name, esdb_link **out, struct esdb_e
                      .record = {.version = -1, .kind = ES_LINK_DELETED, .selector = FMT_TEXT("{}")},
                      .checkpoint = {.version = -1}};
     memcpy(l->name, name.at, name.len);
-    for (int i = 0; i < ES_LINK_STREAMS; i++) {
-        snprintf(l->stream_names[i], sizeof l->stream_names[i], "%s%.*s", prefixes[i], (int)name.len, name.at);
-        l->stream[i] = es_link_text(l->stream_names[i]);
-    }
+    for (int i = 0; i < ES_LINK_STREAMS; i++)
+        l->stream[i] = fmt_name_join(l->stream_names[i], prefixes[i], name);
     rc = load_newest(l, ES_LINK_DEFINITIONS, err); /* first, so that the checkpoint is not older */
     if (rc == 0)
         rc = load_newest(l, ES_LINK_CHECKPOINTS, err);

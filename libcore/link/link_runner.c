@@ -3,6 +3,7 @@
  *   dormant --(its definition changes)--> waiting --(lock byte, lease, claim)--> served
  *      ^                                   |   ^                                   |
  *      +---(stopped, deleted, no program)--+   +---(error, changed definition)-----+ */
+#include <assert.h>
 #include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -25,8 +26,7 @@ struct slot {
     struct es_link_copier *copier; /* owned; set while the link is served */
     uint64_t retry_ms;             /* when to try to serve it */
     int told;                      /* the error that was reported last */
-    int64_t lease_version;         /* the newest checkpoint of another node, */
-    uint64_t lease_since_ms;       /* and since when this process has seen it */
+    struct es_lease_seen seen;
     uint64_t skips, tell_skips_ms; /* skipped events that were not reported yet, and when they may be */
     bool was_overtaken;            /* one of them stands for events that retention had removed */
     bool postponed;                /* it is far behind, and memory pressure is critical */
@@ -64,26 +64,21 @@ static void let_go(struct runner *r, struct slot *s) {
     es_link_unlock(r->db, s->name);
 }
 
-/* A runner that stays does not compare clocks: the lease of another node has expired once no newer checkpoint was seen
- * for its whole length. */
+/* Only a runner that stays can watch a lease for its whole length; one that runs once compares clocks. */
 static bool is_leased(const struct runner *r, struct slot *s) {
     const struct es_link_checkpoint *c = &s->link->checkpoint;
-    uint64_t now = es_monotonic_ms();
     if (!es_link_has_foreign_lease(s->link, r->node))
         return false;
     if (r->o->once)
         return es_link_lease_lasts(s->link);
-    if (s->lease_version != c->version) {
-        s->lease_version = c->version;
-        s->lease_since_ms = now;
-    }
-    return now - s->lease_since_ms < c->lease_ms;
+    return es_lease_left_ms(&s->seen, c->node, (uint64_t)c->version, c->lease_ms) > 0;
 }
 
 /* Tries to serve a link. Without an error and without a copier, it is not started. */
 static int take(struct runner *r, struct slot *s, struct esdb_error *err) {
+    assert(!s->link && !s->copier);
     bool locked = es_link_lock(r->db, s->name);
-    int rc = es_link_load(r->db, es_link_text(s->name), &s->link, err);
+    int rc = es_link_load(r->db, fmt_text(s->name), &s->link, err);
     if (rc == 0 && es_link_is_started(s->link)) {
         const struct es_link_checkpoint *c = &s->link->checkpoint;
         if (c->is_lost) /* starting over would copy events twice */
@@ -109,7 +104,7 @@ static bool is_postponed(struct runner *r, struct slot *s) {
 static int step(struct runner *r, struct slot *s, struct esdb_error *err) {
     const struct es_link_checkpoint *c = &s->link->checkpoint;
     uint64_t copies = c->next_copy, skips = c->next_skip;
-    struct esdb_span span = {.op = "link", .store = r->db->path, .name = es_link_text(s->name)};
+    struct esdb_span span = {.op = "link", .store = r->db->path, .name = fmt_text(s->name)};
     uint64_t end;
     if (esdb_telemetry_is_on() && esdb_end_position(r->db, &end, NULL) == 0 && es_link_copier_position(s->copier) < end)
         esdb_span_start(&span); /* an idle link writes no lines */
@@ -154,13 +149,13 @@ static void describe_skips(struct slot *s, struct esdb_error *out) {
 
 static int add_slot(struct runner *r, struct esdb_text name, struct esdb_error *err) {
     for (size_t i = 0; i < r->count; i++)
-        if (strlen(r->slots[i].name) == name.len && memcmp(r->slots[i].name, name.at, name.len) == 0)
+        if (fmt_text_is(name, r->slots[i].name))
             return 0;
     struct slot *grown = realloc(r->slots, (r->count + 1) * sizeof *grown);
     if (!grown)
         return es_fail(err, -ENOMEM, "links");
     r->slots = grown;
-    grown[r->count] = (struct slot){.lease_version = -1};
+    grown[r->count] = (struct slot){0};
     memcpy(grown[r->count++].name, name.at, name.len);
     return 0;
 }
@@ -237,7 +232,7 @@ static void postpone(struct runner *r, struct slot *s, int code, const struct es
     s->told = code;
 }
 
-static void tend(struct runner *r, struct slot *s) {
+static void take_turn(struct runner *r, struct slot *s) {
     struct esdb_error why = {0};
     int rc = 0;
     if (!s->copier && es_monotonic_ms() >= s->retry_ms) {
@@ -276,7 +271,7 @@ static int serve(struct runner *r, struct esdb_error *err) {
         esdb_memory_tend(r->db, UINT64_MAX, &r->memory_ms);
         rc = follow_definitions(r, err);
         for (size_t i = 0; rc == 0 && i < r->count; i++)
-            tend(r, &r->slots[i]);
+            take_turn(r, &r->slots[i]);
         if (rc == 0)
             rc = await_work(r, wait_ms, err);
     }
@@ -366,16 +361,14 @@ static int run_once(struct runner *r, struct esdb_error *err) {
             note_failure(r, &why, &first);
         }
     }
-    if (first.code != 0 && err && err->code == 0)
-        *err = first;
-    return first.code;
+    return es_pass_on(err, first.code, &first);
 }
 
 int esdb_links_run(esdb *db, const struct esdb_links_options *o, struct esdb_error *err) {
     struct runner r = {.db = db, .o = o};
     if (!(db->flags & ESDB_APPEND))
         return es_fail(err, ESDB_EUSAGE, "%s: was not opened for appending", db->path);
-    int rc = es_link_find_node(db, &r.node, err);
+    int rc = es_lease_find_node(db, &r.node, err);
     if (r.node)
         r.lease_ms = o->lease_ms ? o->lease_ms : ESDB_LEASE_MS;
     if (rc == 0 && r.node && (o->once || o->name_count > 0)) /* a link may just have been created on another node */

@@ -4,10 +4,9 @@
 #include "format/tombstone_record.h"
 
 int es_link_watch_init(struct es_link_watch *w, esdb *db, struct esdb_error *err) {
-    const struct esdb_text streams[] = {es_link_text(FMT_LINK_DEFINITION_PREFIX "*"),
-                                        es_link_text(FMT_META_PREFIX "*")};
-    const struct esdb_text types[] = {es_link_text("$link-*"), es_link_text(fmt_tombstone_type(FMT_TOMBSTONE_ERASED)),
-                                      es_link_text(fmt_tombstone_type(FMT_TOMBSTONE_CLOSED))};
+    const struct esdb_text streams[] = {fmt_text(FMT_LINK_DEFINITION_PREFIX "*"), fmt_text(FMT_META_PREFIX "*")};
+    const struct esdb_text types[] = {fmt_text("$link-*"), fmt_text(fmt_tombstone_type(FMT_TOMBSTONE_ERASED)),
+                                      fmt_text(fmt_tombstone_type(FMT_TOMBSTONE_CLOSED))};
     struct esdb_query q;
     *w = (struct es_link_watch){.changed = true};
     esdb_query_init(&q);

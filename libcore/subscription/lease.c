@@ -1,7 +1,4 @@
-/* lease.c: leases of subscriptions in replicated stores (subscription.h). Correctness does not depend on
- * comparing the clocks of two hosts: a lease of another node has expired once this handle has seen no newer one for its
- * whole length. */
-
+/* lease.c: leases of subscriptions in replicated stores. See lease.h and subscription.h. */
 #include "libcore/files/raft_state.h"
 #include "libcore/os/calls.h"
 #include "libcore/subscription/subscription.h"
@@ -9,18 +6,29 @@
 #define POLL_MS 100
 #define RELEASE_MS 1000 /* a process that exits waits no longer than this, since its lease expires anyway */
 
-int es_sub_find_node(esdb_subscription *s, struct esdb_error *err) {
-    struct es_raft_state raft;
-    if (!s->db->settings.replicated || s->node)
-        return 0;
-    int rc = es_raft_state_load(s->db, &raft, err);
+int es_lease_find_node(esdb *db, uint64_t *out, struct esdb_error *err) {
+    struct es_raft_state raft = {0};
+    int rc = db->settings.replicated ? es_raft_state_load(db, &raft, err) : 0;
     if (rc == 0)
-        s->node = raft.node;
+        *out = raft.node;
     return rc;
+}
+
+int es_sub_find_node(esdb_subscription *s, struct esdb_error *err) {
+    return s->node ? 0 : es_lease_find_node(s->db, &s->node, err);
 }
 
 int es_sub_catch_up(esdb_subscription *s, struct esdb_error *err) {
     return s->db->settings.replicated ? esdb_confirm(s->db, s->db->lock_timeout_ms, err) : 0;
+}
+
+/* ---- the contender ---- */
+
+uint64_t es_lease_left_ms(struct es_lease_seen *seen, uint64_t node, uint64_t version, uint64_t lease_ms) {
+    uint64_t now = es_monotonic_ms();
+    if (seen->node != node || seen->version != version)
+        *seen = (struct es_lease_seen){node, version, now};
+    return now - seen->since_ms >= lease_ms ? 0 : lease_ms - (now - seen->since_ms);
 }
 
 static bool is_foreign(const esdb_subscription *s, const struct es_sub_lease *l) {
@@ -29,13 +37,7 @@ static bool is_foreign(const esdb_subscription *s, const struct es_sub_lease *l)
 
 uint64_t es_sub_lease_left(esdb_subscription *s, uint32_t part, const struct es_sub_state *state) {
     const struct es_sub_lease *l = &state->lease;
-    struct es_sub_seen *seen = &s->seen[part];
-    uint64_t now = es_monotonic_ms();
-    if (!is_foreign(s, l))
-        return 0;
-    if (seen->node != l->node || seen->renewed != l->renewed)
-        *seen = (struct es_sub_seen){l->node, l->renewed, now};
-    return now - seen->since_ms >= l->ms ? 0 : l->ms - (now - seen->since_ms);
+    return is_foreign(s, l) ? es_lease_left_ms(&s->seen[part], l->node, l->renewed, l->ms) : 0;
 }
 
 uint64_t es_sub_lease_rest(const struct es_sub_state *state) {
@@ -66,6 +68,8 @@ int es_sub_lease_wait(esdb_subscription *s, uint64_t deadline, struct esdb_error
     }
 }
 
+/* ---- the holder ---- */
+
 void es_sub_lease_follow_up(const esdb_subscription *s, struct es_sub_state *next) {
     uint64_t version = (uint64_t)(s->state.version + 1);
     bool changes = next->kind != ES_SUB_CLAIMED && next->kind != ES_SUB_RENEWED && next->kind != ES_SUB_RELEASED;
@@ -82,8 +86,7 @@ void esdb_subscription_set_lease(esdb_subscription *s, uint64_t lease_ms) {
 }
 
 static bool is_ours(const esdb_subscription *s, uint64_t epoch) {
-    bool group = s->part == 0 && s->record.parts > 0;
-    return s->state.lease.node == s->node && s->state.lease.ms > 0 && (group || s->state.epoch == epoch);
+    return s->state.lease.node == s->node && s->state.lease.ms > 0 && (es_sub_is_divided(s) || s->state.epoch == epoch);
 }
 
 /* Like write_state for the same state, except for the lease. */
@@ -96,7 +99,7 @@ static int write_lease(esdb_subscription *s, enum es_sub_kind kind, uint64_t beg
     next.lease.began_ms = began_ms;
     if (kind == ES_SUB_RELEASED)
         next.lease.ms = 0;
-    return es_sub_write_state(s, &next, es_sub_wanted_again(s, &record), NULL, 0, err);
+    return es_sub_write_state(s, &next, es_sub_wanted_again(s, &record), NULL, err);
 }
 
 int esdb_subscription_renew(esdb_subscription *s, uint64_t epoch, uint64_t after_ms, uint64_t *began_ms,
@@ -120,7 +123,19 @@ int esdb_subscription_renew(esdb_subscription *s, uint64_t epoch, uint64_t after
             return rc;
         rc = es_sub_catch_up(s, err);
     }
-    return rc < 0 ? rc : es_fail(err, ESDB_EUNAVAILABLE, "%s: is being changed by other processes; try again", s->name);
+    return rc < 0 ? rc : es_system_contended(es_sub_name(s), err);
+}
+
+int es_lease_open(struct es_lease *l, esdb *db, const esdb_subscription *held, struct esdb_error *err) {
+    *l = (struct es_lease){.epoch = held->state.epoch, .ms = held->state.lease.ms};
+    int rc = esdb_subscription_open(db, es_sub_name(held), held->part, &l->sub, err);
+    if (rc == 0)
+        l->sub->lease_ms = l->ms;
+    return rc;
+}
+
+int es_lease_renew(struct es_lease *l, uint64_t after_ms, struct esdb_error *err) {
+    return esdb_subscription_renew(l->sub, l->epoch, after_ms, &l->began_ms, err);
 }
 
 /* For a group: the last member. */
@@ -133,16 +148,16 @@ static bool may_release(esdb_subscription *s) {
 }
 
 void es_sub_lease_release(esdb_subscription *s) {
-    int patience = s->db->lock_timeout_ms, rc = ES_SUB_OVERTAKEN;
+    int timeout_ms = s->db->lock_timeout_ms, rc = ES_SUB_OVERTAKEN;
     uint64_t epoch = s->state.epoch;
     if (!may_release(s))
         return;
-    s->db->lock_timeout_ms = patience < RELEASE_MS ? patience : RELEASE_MS;
+    s->db->lock_timeout_ms = timeout_ms < RELEASE_MS ? timeout_ms : RELEASE_MS;
     s->leases = false;
     for (int i = 0; i < 3 && rc == ES_SUB_OVERTAKEN; i++) {
         rc = es_sub_reload(s, NULL) == 0 && is_ours(s, epoch) ? write_lease(s, ES_SUB_RELEASED, 0, NULL) : 0;
         if (rc == ES_SUB_OVERTAKEN && es_sub_catch_up(s, NULL) < 0)
             rc = 0;
     }
-    s->db->lock_timeout_ms = patience;
+    s->db->lock_timeout_ms = timeout_ms;
 }

@@ -89,7 +89,7 @@ static int next_waiting(esdb *db, esdb_cursor *cursor, struct esdb_event *e, str
         rc = es_cursor_next_unquoted(cursor, e, why);
     if (rc != ESDB_ESELECT && rc != ESDB_EINVALID)
         return rc;
-    e->stream_id = (struct esdb_text){why->stream_id, strlen(why->stream_id)};
+    e->stream_id = fmt_text(why->stream_id);
     e->position = why->offset;
     e->epoch_us = time_at(db, why->offset);
     return 0;
@@ -112,14 +112,15 @@ static void keep_behind(const esdb_subscription *s, struct esdb_subscription_lag
 struct counted {
     esdb_subscription **sub;
     struct esdb_subscription_lag **lag;
-    size_t count, begun; /* started: the cursor has reached the positions of this many */
-    uint64_t events;     /* events returned by the cursor */
-    uint64_t *before;    /* number of these before the first one of each subscription; owned */
+    const uint64_t *part_position; /* for a partitioned one as a whole, which is counted alone; otherwise NULL */
+    size_t count, begun;           /* begun: the cursor has reached the positions of this many */
+    uint64_t events;               /* events returned by the cursor */
+    uint64_t *before;              /* number of these before the first one of each subscription; owned */
 };
 
 /* An event matches: it is the first one for subscriptions that start after the previous event. */
 static void count_event(struct counted *c, const struct esdb_event *e) {
-    while (c->begun < c->count && c->sub[c->begun]->state.position <= e->position) {
+    while (c->begun < c->count && (c->part_position || c->sub[c->begun]->state.position <= e->position)) {
         c->before[c->begun] = c->events;
         c->lag[c->begun]->position = e->position;
         c->lag[c->begun++]->epoch_us = e->epoch_us;
@@ -139,6 +140,9 @@ static int count_with(struct counted *c, const struct esdb_query *q, uint64_t ma
         return rc;
     while (rc == 0 && c->events < max) {
         rc = next_waiting(db, cursor, &e, &why);
+        if (rc == 0 && c->part_position &&
+            e.position < c->part_position[esdb_partition(e.stream_id, c->sub[0]->record.parts) - 1])
+            continue;
         if (rc == 0)
             count_event(c, &e);
         if (!stops(&why))
@@ -153,10 +157,26 @@ static int count_with(struct counted *c, const struct esdb_query *q, uint64_t ma
     return rc < 0 ? es_pass_on(err, rc, &why) : 0;
 }
 
-static int count_undivided(struct counted *c, uint64_t max, struct esdb_error *err) {
-    const esdb_subscription *s = c->sub[0];
+/* Finds the position of each partition, and the lowest of them. */
+static int load_parts(const esdb_subscription *s, uint64_t *position, uint64_t *lowest, struct esdb_error *err) {
+    *lowest = UINT64_MAX;
+    for (uint32_t i = 0; i < s->record.parts; i++) {
+        struct es_sub_state part;
+        int rc = es_sub_load_state(s, i + 1, &part, err);
+        if (rc < 0)
+            return rc;
+        position[i] = part.position;
+        if (part.position < *lowest)
+            *lowest = part.position;
+    }
+    return 0;
+}
+
+static int count_waiting(struct counted c, uint64_t max, struct esdb_error *err) {
+    const esdb_subscription *s = c.sub[0];
+    uint64_t part_position[ES_SUB_PARTS_MAX];
     esdb_selector *selector;
-    int rc = esdb_selector_read((struct esdb_text){s->record.selector, s->record.selector_len}, &selector, err);
+    int rc = esdb_selector_read(es_sub_selector(s), &selector, err);
     if (rc < 0)
         return rc;
     struct esdb_query q = *esdb_selector_query(selector);
@@ -164,66 +184,25 @@ static int count_undivided(struct counted *c, uint64_t max, struct esdb_error *e
     if (s->part) {
         q.partition = s->part;
         q.partitions = s->record.parts;
+    } else if (es_sub_is_divided(s)) {
+        c.part_position = part_position;
+        rc = load_parts(s, part_position, &q.from_position, err);
     }
-    c->before = malloc(c->count * sizeof *c->before);
-    rc = c->before ? count_with(c, &q, max, err) : es_fail(err, -ENOMEM, "%s", s->name);
-    free(c->before);
+    c.before = malloc(c.count * sizeof *c.before);
+    if (rc == 0)
+        rc = c.before ? count_with(&c, &q, max, err) : es_fail(err, -ENOMEM, "%s", s->name);
+    free(c.before);
     esdb_selector_close(selector);
     return rc;
-}
-
-/* For a partitioned subscription as a whole: each partition has its own position. */
-static int count_divided(const esdb_subscription *s, uint64_t max, struct esdb_subscription_lag *lag,
-                         struct esdb_error *err) {
-    struct es_sub_state part[ES_SUB_PARTS_MAX];
-    struct esdb_error why = {0};
-    esdb_selector *selector;
-    esdb_cursor *cursor;
-    struct esdb_event e;
-    int rc = esdb_selector_read((struct esdb_text){s->record.selector, s->record.selector_len}, &selector, err);
-    if (rc < 0)
-        return rc;
-    struct esdb_query q = *esdb_selector_query(selector);
-    q.from_position = UINT64_MAX;
-    for (uint32_t i = 0; rc == 0 && i < s->record.parts; i++) {
-        rc = es_sub_load_state(s, i + 1, &part[i], err);
-        if (rc == 0 && part[i].position < q.from_position)
-            q.from_position = part[i].position;
-    }
-    if (rc == 0)
-        rc = esdb_cursor_resume(s->db, &q, NULL, 0, &cursor, err);
-    esdb_selector_close(selector);
-    if (rc < 0)
-        return rc;
-    while (rc == 0 && lag->events < max) {
-        rc = next_waiting(s->db, cursor, &e, &why);
-        if (rc == 0 && e.position < part[esdb_partition(e.stream_id, s->record.parts) - 1].position)
-            continue;
-        if (rc == 0 && lag->events++ == 0) {
-            lag->epoch_us = e.epoch_us;
-            lag->position = e.position;
-        }
-        if (stops(&why) && lag->damage.code == 0)
-            lag->damage = why;
-        if (rc == ESDB_ECORRUPT)
-            rc = 0;
-    }
-    esdb_cursor_close(cursor);
-    return rc < 0 ? es_pass_on(err, rc, &why) : 0;
-}
-
-static bool is_divided(const esdb_subscription *s) {
-    return s->part == 0 && s->record.parts > 0;
 }
 
 int esdb_subscription_lag(esdb_subscription *s, uint64_t max, struct esdb_subscription_lag *out,
                           struct esdb_error *err) {
     struct esdb_subscription_lag lag = {0}, *at = &lag;
-    struct counted c = {.sub = &s, .lag = &at, .count = 1};
     int rc = esdb_end_position(s->db, &lag.end_position, err);
     lag.position = lag.end_position;
     if (rc == 0)
-        rc = is_divided(s) ? count_divided(s, max, &lag, err) : count_undivided(&c, max, err);
+        rc = count_waiting((struct counted){.sub = &s, .lag = &at, .count = 1}, max, err);
     keep_behind(s, &lag);
     if (rc == 0)
         *out = lag;
@@ -237,10 +216,9 @@ struct member {
     struct esdb_subscription_lag *lag;
 };
 
-/* Returns whether they have the same selector and partition. */
+/* Returns 0 if they have the same selector and partition. */
 static int compare_choices(const esdb_subscription *x, const esdb_subscription *y) {
-    int order = fmt_text_compare((struct esdb_text){x->record.selector, x->record.selector_len},
-                                 (struct esdb_text){y->record.selector, y->record.selector_len});
+    int order = fmt_text_compare(es_sub_selector(x), es_sub_selector(y));
     if (order == 0)
         order = (x->record.parts > y->record.parts) - (x->record.parts < y->record.parts);
     return order ? order : (x->part > y->part) - (x->part < y->part);
@@ -253,13 +231,9 @@ static int compare_members(const void *a, const void *b) {
 }
 
 /* An error only affects subscriptions with the same selector. */
-static void count_choice(struct counted *c) {
+static void count_choice(const struct counted *c) {
     struct esdb_error why = {0};
-    int rc;
-    c->begun = 0;
-    c->events = 0;
-    rc = is_divided(c->sub[0]) ? count_divided(c->sub[0], UINT64_MAX, c->lag[0], &why)
-                               : count_undivided(c, UINT64_MAX, &why);
+    int rc = count_waiting(*c, UINT64_MAX, &why);
     for (size_t i = 0; rc < 0 && i < c->count; i++) {
         uint64_t end = c->lag[i]->end_position;
         why = (struct esdb_error){0};
@@ -290,7 +264,7 @@ int esdb_subscription_lags(esdb_subscription **s, size_t count, struct esdb_subs
         lag[i] = member[i].lag;
     }
     for (size_t i = 0, n; rc == 0 && i < count; i += n) {
-        for (n = 1; i + n < count && !is_divided(sub[i]) && compare_choices(sub[i], sub[i + n]) == 0;)
+        for (n = 1; i + n < count && !es_sub_is_divided(sub[i]) && compare_choices(sub[i], sub[i + n]) == 0;)
             n++;
         count_choice(&(struct counted){.sub = sub + i, .lag = lag + i, .count = n});
     }

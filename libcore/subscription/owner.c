@@ -22,7 +22,7 @@ int es_sub_check_name(struct esdb_text name, struct esdb_error *err) {
  * left. */
 static int has_state(const esdb_subscription *s, bool *out, struct esdb_error *err) {
     char room[FMT_NAME_ROOM];
-    struct esdb_text stream = fmt_name_join(room, FMT_FOLD_PREFIX, (struct esdb_text){s->name, s->name_len});
+    struct esdb_text stream = fmt_name_join(room, FMT_FOLD_PREFIX, es_sub_name(s));
     struct es_event_trace trace;
     struct esdb_event e;
     esdb_cursor *cursor;

@@ -1,101 +1,58 @@
 #include "libcore/subscription/parked.h"
 
 #include <errno.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "format/system_streams.h"
 #include "format/text/json_path.h"
 #include "format/text/utf8.h"
-#include "libcore/base/json_put.h"
 #include "libcore/base/number.h"
 #include "libcore/observe/spans.h"
 #include "libcore/query/copies.h"
 #include "libcore/query/one_event.h"
 #include "libcore/subscription/subscription.h"
 
-#define CONFLICTS_MAX 1000
-#define MARKS_PER_FRAME 4096
+#define DROPS_PER_FRAME 4096
 
-static const char *const marks[] = {
+static const char *const outcome_types[] = {
     [ESDB_PARKED_RETRY] = "$parked-retry",
     [ESDB_PARKED_DONE] = "$parked-done",
     [ESDB_PARKED_DROPPED] = "$parked-dropped",
 };
 
-static struct esdb_text stream_of(struct esdb_text name, char room[FMT_STREAM_NAME_MAX + 1]) {
-    int len = snprintf(room, FMT_STREAM_NAME_MAX + 1, FMT_PARKED_PREFIX "%.*s", (int)name.len, name.at);
-    return (struct esdb_text){room, (size_t)len};
-}
-
-/* Adds an event to a batch that has its conditions, and appends it. Returns as es_sub_write_state. */
-static int append_to(esdb *db, esdb_batch *b, struct esdb_text stream, const char *type, struct esdb_text data,
-                     struct esdb_error *err) {
-    struct esdb_new_event e = {.stream_id = stream, .event_type = {type, strlen(type)}, .data = data, .system = true};
-    struct esdb_receipt receipt;
-    struct esdb_error why = {0};
-    int rc = esdb_batch_add(b, &e, err);
-    if (rc < 0)
-        return rc;
-    rc = esdb_append(db, b, 0, &receipt, &why);
-    return rc == ESDB_ECONFLICT ? ES_SUB_OVERTAKEN : es_pass_on(err, rc, &why);
-}
-
-/* Appends to `stream` if it has the expected version. */
-static int append(esdb *db, struct esdb_text stream, const char *type, struct esdb_text data, int64_t expected,
-                  struct esdb_error *err) {
-    esdb_batch *b;
-    int rc = esdb_batch_open(&b);
-    if (rc < 0)
-        return es_fail(err, rc, "%s", db->path);
-    rc = esdb_batch_expect(b, stream, expected, err);
-    if (rc == 0)
-        rc = append_to(db, b, stream, type, data, err);
-    esdb_batch_close(b);
-    return rc;
+static struct esdb_text stream_of(struct esdb_text name, char room[FMT_NAME_ROOM]) {
+    return fmt_name_join(room, FMT_PARKED_PREFIX, name);
 }
 
 /* ---- parking ---- */
 
 /* The output of a command may be invalid UTF-8; invalid bytes are replaced by question marks. */
-static int put_any(struct es_buffer *b, const char *key, struct esdb_text text) {
-    char *copy = malloc(text.len + 1);
+static void put_any(struct es_buffer *b, const char *key, struct esdb_text text) {
+    struct es_buffer copy = {0};
     size_t bad;
-    int rc = copy ? es_buffer_add_string(b, key) : -ENOMEM;
-    if (copy && text.len)
-        memcpy(copy, text.at, text.len);
-    for (size_t at = 0; copy && !fmt_utf8_valid(copy + at, text.len - at, &bad); at += bad)
-        copy[at + bad] = '?';
-    if (rc == 0)
-        rc = es_splice_string(b, (struct esdb_text){copy, text.len});
-    free(copy);
-    return rc;
+    b->failed |= es_buffer_add_text(&copy, text) != 0;
+    for (size_t at = 0; at < copy.len && !fmt_utf8_valid(copy.chars + at, copy.len - at, &bad); at += bad)
+        copy.chars[at + bad] = '?';
+    es_put_text(b, key, es_buffer_text(&copy));
+    es_buffer_release(&copy);
 }
 
-static int encode(struct es_buffer *b, const struct esdb_parked *p) {
-    int rc = es_buffer_add_string(b, "{\"position\":");
-    if (rc == 0)
-        rc = es_splice_number(b, p->position);
-    if (rc == 0)
-        rc = put_any(b, ",\"stream_id\":", p->stream_id);
-    if (rc == 0)
-        rc = es_splice_member(b, "version", p->version);
-    if (rc == 0)
-        rc = put_any(b, ",\"event_type\":", p->event_type);
-    if (rc == 0)
-        rc = put_any(b, ",\"event_id\":", p->event_id);
-    if (rc == 0)
-        rc = es_splice_member(b, "epoch_us", p->epoch_us);
-    if (rc == 0)
-        rc = put_any(b, ",\"reason\":", p->reason);
-    if (rc == 0)
-        rc = es_splice_member(b, "attempts", p->attempts);
-    if (rc == 0 && p->exit_status >= 0)
-        rc = es_splice_member(b, "exit_status", (uint64_t)p->exit_status);
-    if (rc == 0 && p->stderr_tail.len > 0)
-        rc = put_any(b, ",\"stderr\":", p->stderr_tail);
-    return rc == 0 ? es_buffer_add_string(b, "}") : rc;
+static void encode(struct es_buffer *b, const struct esdb_parked *p) {
+    es_put_object(b, NULL);
+    es_put_number(b, "position", p->position);
+    put_any(b, "stream_id", p->stream_id);
+    es_put_number(b, "version", p->version);
+    put_any(b, "event_type", p->event_type);
+    put_any(b, "event_id", p->event_id);
+    es_put_number(b, "epoch_us", p->epoch_us);
+    put_any(b, "reason", p->reason);
+    es_put_number(b, "attempts", p->attempts);
+    if (p->exit_status >= 0)
+        es_put_number(b, "exit_status", (uint64_t)p->exit_status);
+    if (p->stderr_tail.len > 0)
+        put_any(b, "stderr", p->stderr_tail);
+    es_put_end(b);
 }
 
 /* Expects the version of "$meta:STREAM" at which a user's event is still there. ESDB_END: it is not. */
@@ -125,51 +82,41 @@ static int expect_copy(esdb *db, const struct esdb_parked *p, esdb_batch *b, str
 }
 
 /* An erasure blanks the records that precede it, so none may follow it. ESDB_PAUSED: one may have come in between. */
-static int try_to_park(esdb_subscription *s, const struct esdb_parked *p, struct esdb_text data,
-                       struct esdb_error *err) {
-    char room[FMT_STREAM_NAME_MAX + 1];
-    struct esdb_text stream = stream_of((struct esdb_text){s->name, s->name_len}, room);
-    esdb_batch *b;
-    int rc = esdb_batch_open(&b);
-    if (rc < 0)
-        return es_fail(err, rc, "%s", s->db->path);
+static int try_to_park(esdb_subscription *s, const struct esdb_parked *p, esdb_batch *b, struct esdb_error *err) {
+    char room[FMT_NAME_ROOM];
+    struct es_buffer data = {0};
+    struct esdb_receipt receipt;
+    int rc = 0;
+    esdb_batch_clear(b);
     if (es_copies_are_in(p->stream_id))
         rc = expect_copy(s->db, p, b, err);
     else if (p->stream_id.len > 0 && p->stream_id.len <= FMT_STREAM_ID_MAX && !fmt_is_system(p->stream_id))
         rc = expect_event(s->db, p, b, err);
-    if (rc == 0) {
-        rc = append_to(s->db, b, stream, ES_PARKED_TYPE, data, err);
-        if (rc == ES_SUB_OVERTAKEN)
-            rc = ESDB_PAUSED;
-    }
-    esdb_batch_close(b);
-    return rc;
+    if (rc != 0)
+        return rc;
+    encode(&data, p);
+    rc = es_system_add_next(b, stream_of(es_sub_name(s), room), ESDB_ANY, ES_PARKED_TYPE, &data, err);
+    if (rc == 0)
+        rc = es_system_append(s->db, b, 0, &receipt, err);
+    return rc == ES_SUB_OVERTAKEN ? ESDB_PAUSED : rc;
 }
 
-static int park(esdb_subscription *s, const struct esdb_parked *p, struct esdb_text data, struct esdb_error *err) {
-    for (int i = 0; i < CONFLICTS_MAX; i++) {
-        int rc = try_to_park(s, p, data, err);
-        if (rc != ESDB_PAUSED)
-            return rc;
-        rc = es_sub_catch_up(s, err);
-        if (rc < 0)
+static int park(esdb_subscription *s, const struct esdb_parked *p, esdb_batch *b, struct esdb_error *err) {
+    for (int i = 0; i < ES_SUB_CONFLICTS_MAX; i++) {
+        int rc = try_to_park(s, p, b, err);
+        if (rc != ESDB_PAUSED || (rc = es_sub_catch_up(s, err)) < 0)
             return rc;
     }
-    return es_fail(err, ESDB_EUNAVAILABLE, "%.*s: is being changed by other processes; try again",
-                   (int)p->stream_id.len, p->stream_id.at);
+    return es_system_contended(p->stream_id, err);
 }
 
 int es_parked_add(esdb_subscription *s, const struct esdb_parked *p, struct esdb_error *err) {
-    struct es_buffer data = {0};
-    struct esdb_span span = {
-        .op = "park", .store = esdb_path(s->db), .stream = p->stream_id, .name = {s->name, s->name_len}};
+    struct esdb_span span = {.op = "park", .store = esdb_path(s->db), .stream = p->stream_id, .name = es_sub_name(s)};
+    esdb_batch *b = NULL;
     esdb_span_start(&span);
-    int rc = encode(&data, p);
-    if (rc < 0)
-        es_fail(err, rc, "%s", s->name);
-    else
-        rc = park(s, p, (struct esdb_text){(char *)data.at, data.len}, err);
-    es_buffer_release(&data);
+    int rc = esdb_batch_open(&b);
+    rc = rc < 0 ? es_fail(err, rc, "%s", s->db->path) : park(s, p, b, err);
+    esdb_batch_close(b);
     return esdb_span_end(&span, rc, ESDB_FIELDS(ES_COUNT("position", p->position), ES_COUNT("attempt", p->attempts)));
 }
 
@@ -204,7 +151,7 @@ static int follow(struct es_buffer *b, const struct esdb_event *e) {
     struct esdb_parked_entry *list = (struct esdb_parked_entry *)(void *)b->at;
     size_t count = b->len / sizeof *list, size = sizeof *list;
     bool parks = fmt_text_is(e->event_type, ES_PARKED_TYPE);
-    bool retries = fmt_text_is(e->event_type, marks[ESDB_PARKED_RETRY]);
+    bool retries = fmt_text_is(e->event_type, outcome_types[ESDB_PARKED_RETRY]);
     uint64_t position;
     if (!es_json_number(data_of(e), "position", &position))
         return 0;
@@ -257,7 +204,7 @@ static int load(esdb *db, struct esdb_text stream, uint64_t end, struct es_buffe
 
 int esdb_parked_list_before(esdb *db, struct esdb_text name, uint64_t end, struct esdb_parked_entry **list,
                             size_t *count, struct esdb_error *err) {
-    char room[FMT_STREAM_NAME_MAX + 1];
+    char room[FMT_NAME_ROOM];
     struct es_buffer found = {0};
     int64_t last;
     int rc = es_sub_check_name(name, err);
@@ -278,9 +225,9 @@ int esdb_parked_list(esdb *db, struct esdb_text name, struct esdb_parked_entry *
 }
 
 int es_parked_any_settled(esdb *db, struct esdb_text name, uint64_t from_position, bool *out, struct esdb_error *err) {
-    char room[FMT_STREAM_NAME_MAX + 1];
-    const char *done = marks[ESDB_PARKED_DONE], *dropped = marks[ESDB_PARKED_DROPPED];
-    const struct esdb_text types[] = {{done, strlen(done)}, {dropped, strlen(dropped)}};
+    char room[FMT_NAME_ROOM];
+    const struct esdb_text types[] = {fmt_text(outcome_types[ESDB_PARKED_DONE]),
+                                      fmt_text(outcome_types[ESDB_PARKED_DROPPED])};
     struct esdb_query q;
     struct esdb_event e;
     esdb_cursor *cursor;
@@ -322,10 +269,11 @@ static void decode(const struct esdb_event *e, struct esdb_parked *out, char *te
 
 int esdb_parked_get(esdb *db, struct esdb_text name, const struct esdb_parked_entry *entry, struct esdb_parked *out,
                     char **texts, struct esdb_error *err) {
-    char room[FMT_STREAM_NAME_MAX + 1];
+    char room[FMT_NAME_ROOM];
     struct esdb_event e;
     esdb_cursor *cursor;
-    int rc = es_one_event(db, stream_of(name, room), (int64_t)entry->version, &cursor, &e, err);
+    struct esdb_text stream = stream_of(name, room);
+    int rc = stream.at ? es_one_event(db, stream, (int64_t)entry->version, &cursor, &e, err) : ESDB_END;
     if (rc != 0)
         return rc;
     char *at = malloc(e.data.len + 1); /* no decoded string is longer */
@@ -337,42 +285,53 @@ int esdb_parked_get(esdb *db, struct esdb_text name, const struct esdb_parked_en
     return at ? 0 : es_fail(err, -ENOMEM, "%s", db->path);
 }
 
+/* ---- what becomes of parked events ---- */
+
+static int add_outcome(esdb_batch *b, struct esdb_text name, int64_t expected, enum esdb_parked_mark outcome,
+                       uint64_t position, struct esdb_error *err) {
+    char room[FMT_NAME_ROOM];
+    struct es_buffer data = {0};
+    es_put_object(&data, NULL);
+    es_put_number(&data, "position", position);
+    es_put_end(&data);
+    return es_system_add_next(b, stream_of(name, room), expected, outcome_types[outcome], &data, err);
+}
+
+static int try_outcome(esdb *db, struct esdb_text name, uint64_t position, enum esdb_parked_mark outcome, esdb_batch *b,
+                       struct esdb_error *err) {
+    char room[FMT_NAME_ROOM];
+    struct es_buffer found = {0};
+    struct esdb_receipt receipt;
+    int64_t last;
+    int rc = load(db, stream_of(name, room), UINT64_MAX, &found, &last, err);
+    const struct esdb_parked_entry *list = (struct esdb_parked_entry *)(void *)found.at;
+    size_t count = found.len / sizeof *list, at = place_of(list, count, position);
+    bool there = at < count && list[at].position == position, again = there && list[at].retry;
+    es_buffer_release(&found);
+    if (rc < 0 || (outcome == ESDB_PARKED_RETRY && again))
+        return rc;
+    if (!there)
+        return es_fail(err, ESDB_ENOTFOUND, "%.*s: no parked event at position %llu", (int)name.len, name.at,
+                       (unsigned long long)position);
+    esdb_batch_clear(b);
+    rc = add_outcome(b, name, last, outcome, position, err);
+    return rc < 0 ? rc : es_system_append(db, b, 0, &receipt, err);
+}
+
 int esdb_parked_mark(esdb *db, struct esdb_text name, uint64_t position, enum esdb_parked_mark mark,
                      struct esdb_error *err) {
-    char room[FMT_STREAM_NAME_MAX + 1], data[64];
+    esdb_batch *b;
     int rc = es_sub_check_name(name, err);
-    if (rc < 0)
-        return rc;
-    struct esdb_text stream = stream_of(name, room);
+    if (rc < 0 || (rc = esdb_batch_open(&b)) < 0)
+        return es_fail(err, rc, "%s", db->path);
     rc = ES_SUB_OVERTAKEN;
-    for (int i = 0; rc == ES_SUB_OVERTAKEN && i < CONFLICTS_MAX; i++) {
-        struct es_buffer found = {0};
-        int64_t last;
-        rc = load(db, stream, UINT64_MAX, &found, &last, err);
-        const struct esdb_parked_entry *list = (struct esdb_parked_entry *)(void *)found.at;
-        size_t count = found.len / sizeof *list, at = place_of(list, count, position);
-        bool there = at < count && list[at].position == position, again = there && list[at].retry;
-        es_buffer_release(&found);
-        if (rc < 0)
-            return rc;
-        if (!there)
-            return es_fail(err, ESDB_ENOTFOUND, "%.*s: no parked event at position %llu", (int)name.len, name.at,
-                           (unsigned long long)position);
-        if (mark == ESDB_PARKED_RETRY && again)
-            return 0;
-        int len = snprintf(data, sizeof data, "{\"position\":%llu}", (unsigned long long)position);
-        rc = append(db, stream, marks[mark], (struct esdb_text){data, (size_t)len}, last, err);
-    }
-    return rc == ES_SUB_OVERTAKEN
-               ? es_fail(err, ESDB_EUNAVAILABLE, "%.*s: is being changed by other processes; try again", (int)name.len,
-                         name.at)
-               : rc;
+    for (int i = 0; rc == ES_SUB_OVERTAKEN && i < ES_SUB_CONFLICTS_MAX; i++)
+        rc = try_outcome(db, name, position, mark, b, err);
+    esdb_batch_close(b);
+    return rc == ES_SUB_OVERTAKEN ? es_system_contended(name, err) : rc;
 }
 
 int es_parked_drop_all(esdb *db, struct esdb_text name, struct esdb_error *err) {
-    char room[FMT_STREAM_NAME_MAX + 1], data[64];
-    const char *type = marks[ESDB_PARKED_DROPPED];
-    struct esdb_new_event e = {.stream_id = stream_of(name, room), .event_type = {type, strlen(type)}, .system = true};
     struct esdb_parked_entry *list = NULL;
     struct esdb_receipt receipt;
     esdb_batch *b = NULL;
@@ -381,10 +340,8 @@ int es_parked_drop_all(esdb *db, struct esdb_text name, struct esdb_error *err) 
     if (rc == 0 && count > 0 && (rc = esdb_batch_open(&b)) < 0)
         es_fail(err, rc, "%s", db->path);
     for (size_t i = 0; rc == 0 && i < count; i++) {
-        int len = snprintf(data, sizeof data, "{\"position\":%llu}", (unsigned long long)list[i].position);
-        e.data = (struct esdb_text){data, (size_t)len};
-        rc = esdb_batch_add(b, &e, err);
-        if (rc == 0 && (i + 1 == count || esdb_batch_count(b) == MARKS_PER_FRAME)) {
+        rc = add_outcome(b, name, ESDB_ANY, ESDB_PARKED_DROPPED, list[i].position, err);
+        if (rc == 0 && (i + 1 == count || esdb_batch_count(b) == DROPS_PER_FRAME)) {
             rc = esdb_append(db, b, 0, &receipt, err);
             esdb_batch_clear(b);
         }

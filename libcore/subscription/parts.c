@@ -8,21 +8,13 @@
 #include "libcore/os/calls.h"
 #include "libcore/subscription/subscription.h"
 
-static void add_counts(struct esdb_subscription_counts *sum, const struct esdb_subscription_counts *c) {
-    sum->delivered += c->delivered;
-    sum->retried += c->retried;
-    sum->parked += c->parked;
-    sum->dropped += c->dropped;
-    sum->warned += c->warned;
-}
-
 uint32_t es_sub_count_locked(const esdb_subscription *s, uint32_t first, uint32_t last) {
     int fd = s->db->lock, own = -1;
     uint32_t count = 0;
     if (fd < 0)
         fd = own = es_openat(s->db->dir, "lock", O_RDONLY, 0);
     for (uint32_t i = first; fd >= 0 && i <= last; i++)
-        count += es_is_locked(fd, es_sub_lock_byte(s, i));
+        count += es_is_locked(fd, es_sub_lock_byte(es_sub_name(s), i));
     es_close(&own);
     return count;
 }
@@ -39,7 +31,7 @@ int es_sub_parts_info(const esdb_subscription *s, struct esdb_subscription_info 
             position = part.position;
         if (part.saved_us > out->saved_us)
             out->saved_us = part.saved_us;
-        add_counts(&out->counts, &part.counts);
+        es_sub_add_counts(&out->counts, &part.counts);
         elsewhere += es_sub_lease_guess(s, &part) > 0;
     }
     out->position = position;
@@ -51,109 +43,35 @@ int es_sub_parts_info(const esdb_subscription *s, struct esdb_subscription_info 
 
 /* ---- changing all ---- */
 
-static int add(esdb_batch *b, struct esdb_text stream, const struct es_sub_state *next, int64_t expected,
-               const struct es_sub_record *record, const char *more, struct esdb_error *err) {
-    struct es_buffer data = {0};
-    const char *type = es_sub_type(next->kind);
-    int rc = es_sub_encode(&data, next, record, more);
-    struct esdb_new_event e = {
-        .stream_id = stream, .event_type = {type, strlen(type)}, .data = {(char *)data.at, data.len}, .system = true};
-    if (rc < 0)
-        es_fail(err, rc, "%.*s", (int)stream.len, stream.at);
-    if (rc == 0)
-        rc = esdb_batch_expect(b, stream, expected, err);
-    if (rc == 0)
-        rc = esdb_batch_add(b, &e, err);
-    es_buffer_release(&data);
+int es_sub_parts_add(const esdb_subscription *s, const struct es_sub_change *c, uint64_t record,
+                     struct esdb_error *err) {
+    int rc = 0;
+    for (uint32_t i = 1; rc == 0 && i <= s->record.parts; i++) {
+        char room[FMT_STREAM_NAME_MAX + 1];
+        struct es_buffer data = {0};
+        struct es_sub_state next;
+        rc = es_sub_load_state(s, i, &next, err);
+        if (rc < 0 || (c->kind == ES_SUB_ACKED && next.position >= c->position))
+            continue;
+        es_sub_apply(c, &next);
+        if (c->kind != ES_SUB_ACKED) {
+            next.epoch++;
+            next.host[0] = '\0';
+        }
+        next.lease.changed = (uint64_t)(next.version + 1);
+        next.kind = c->kind;
+        next.record = record;
+        es_sub_encode(&data, &next, NULL, NULL);
+        rc = es_system_add_next(s->batch, es_sub_stream(s, i, room), next.version, es_sub_type(next.kind), &data, err);
+    }
     return rc;
-}
-
-static int add_part(const esdb_subscription *s, esdb_batch *b, uint32_t i, const struct es_sub_change *c,
-                    uint64_t record, struct esdb_error *err) {
-    char room[FMT_STREAM_NAME_MAX + 1];
-    struct es_sub_state next;
-    int rc = es_sub_load_state(s, i, &next, err);
-    if (rc < 0)
-        return rc;
-    int64_t expected = next.version;
-    if (c->kind == ES_SUB_ACKED && next.position >= c->position)
-        return 0;
-    if (c->moves || c->position > next.position)
-        next.position = c->position;
-    if (c->moves)
-        next.checked = c->checked;
-    if (c->kind != ES_SUB_ACKED) {
-        next.epoch++;
-        next.host[0] = '\0';
-    }
-    if (c->frees)
-        next.lease.ms = 0;
-    next.lease.changed = (uint64_t)(expected + 1);
-    next.kind = c->kind;
-    next.record = record;
-    return add(b, es_sub_stream(s, i, room), &next, expected, NULL, NULL, err);
-}
-
-/* 1: a conflict with another process. */
-static int try_change(esdb_subscription *s, const struct es_sub_change *c, esdb_batch *b, struct esdb_error *err) {
-    char room[FMT_STREAM_NAME_MAX + 1];
-    struct es_sub_state next = es_sub_follow_up(s, c->kind);
-    struct es_sub_record record = c->record ? *c->record : s->record;
-    struct esdb_receipt receipt;
-    struct esdb_error why = {0};
-    int64_t version = s->state.version + 1;
-    next.record = c->record ? (uint64_t)version : s->record.version;
-    if (c->moves) {
-        next.position = c->position;
-        next.checked = c->checked;
-    }
-    next.epoch += c->deposes;
-    next.host[0] = '\0';
-    if (c->frees)
-        next.lease.ms = 0;
-    record.version = next.record;
-    esdb_batch_clear(b);
-    int rc = add(b, es_sub_stream(s, 0, room), &next, s->state.version, c->record ? &record : NULL, c->data, err);
-    for (uint32_t i = 1; rc == 0 && i <= s->record.parts; i++)
-        rc = add_part(s, b, i, c, next.record, err);
-    if (rc < 0)
-        return rc;
-    rc = esdb_append(s->db, b, 0, &receipt, &why);
-    if (rc == ESDB_ECONFLICT)
-        return ES_SUB_OVERTAKEN;
-    if (rc < 0)
-        return es_pass_on(err, rc, &why);
-    next.version = version;
-    next.saved_us = receipt.epoch_us;
-    s->state = next;
-    return 0;
-}
-
-int es_sub_parts_change(esdb_subscription *s, const struct es_sub_change *c, struct esdb_error *err) {
-    esdb_batch *b;
-    int rc = esdb_batch_open(&b);
-    if (rc < 0)
-        return es_fail(err, rc, "%s", s->name);
-    rc = ES_SUB_OVERTAKEN;
-    for (int i = 0; rc == ES_SUB_OVERTAKEN && i < ES_SUB_CONFLICTS_MAX; i++) {
-        rc = try_change(s, c, b, err);
-        int again = rc == ES_SUB_OVERTAKEN ? es_sub_catch_up(s, err) : 0;
-        if (rc == ES_SUB_OVERTAKEN && again == 0)
-            again = es_sub_reload(s, err);
-        if (again < 0)
-            rc = again;
-    }
-    esdb_batch_close(b);
-    return rc == ES_SUB_OVERTAKEN
-               ? es_fail(err, ESDB_EUNAVAILABLE, "%s: is being changed by other processes; try again", s->name)
-               : rc;
 }
 
 /* ---- holding all ---- */
 
 void es_sub_parts_release(const esdb_subscription *s, uint32_t count) {
     for (uint32_t i = 1; i <= count; i++)
-        es_unlock(s->db->lock, es_sub_lock_byte(s, i));
+        es_unlock(s->db->lock, es_sub_lock_byte(es_sub_name(s), i));
 }
 
 static int part_held(const esdb_subscription *s, uint32_t i, const struct es_sub_state *part, struct esdb_error *err) {
@@ -178,7 +96,7 @@ static int wait_part(esdb_subscription *s, uint32_t i, struct esdb_error *err) {
 
 int es_sub_parts_hold(esdb_subscription *s, struct esdb_error *err) {
     for (uint32_t i = 1; i <= s->record.parts; i++) {
-        int rc = es_try_lock(s->db->lock, es_sub_lock_byte(s, i));
+        int rc = es_try_lock(s->db->lock, es_sub_lock_byte(es_sub_name(s), i));
         struct es_sub_state part;
         if (rc == 0 && (rc = wait_part(s, i, err)) == 0)
             continue;
@@ -203,31 +121,24 @@ static int lease_whole(esdb_subscription *s, int timeout_ms, struct esdb_error *
     int rc = es_sub_find_node(s, err);
     if (rc < 0 || !s->node)
         return rc;
-    for (rc = ES_SUB_OVERTAKEN; rc == ES_SUB_OVERTAKEN;) {
+    while ((rc = es_sub_lease_wait(s, deadline, err)) == 0) {
         struct es_sub_record record;
-        rc = es_sub_lease_wait(s, deadline, err);
-        if (rc < 0)
-            return rc;
         struct es_sub_state next = s->state;
         next.kind = ES_SUB_RENEWED;
         if (next.lease.node != s->node || next.lease.ms == 0) {
             next.kind = ES_SUB_CLAIMED;
-            next.epoch++;
-            es_host_name(next.host, sizeof next.host);
-            next.pid = (uint64_t)es_pid();
-            next.since_us = es_clock_us();
+            es_sub_put_claim(&next);
         }
         s->leases = s->held = true;
         es_sub_lease_follow_up(s, &next);
         s->leases = s->held = false;
-        rc = es_sub_write_state(s, &next, es_sub_wanted_again(s, &record), NULL, 0, err);
-        int again = rc == ES_SUB_OVERTAKEN ? es_sub_catch_up(s, err) : 0;
-        if (again == 0 && rc == ES_SUB_OVERTAKEN)
-            again = es_sub_load(s, err);
-        if (again < 0)
-            return again;
+        rc = es_sub_write_state(s, &next, es_sub_wanted_again(s, &record), NULL, err);
+        if (rc != ES_SUB_OVERTAKEN)
+            return rc < 0 ? rc : es_sub_catch_up(s, err);
+        if ((rc = es_sub_catch_up(s, err)) < 0 || (rc = es_sub_load(s, err)) < 0)
+            break;
     }
-    return rc < 0 ? rc : es_sub_catch_up(s, err);
+    return rc;
 }
 
 int esdb_subscription_join(esdb_subscription *s, int timeout_ms, struct esdb_error *err) {
@@ -237,7 +148,7 @@ int esdb_subscription_join(esdb_subscription *s, int timeout_ms, struct esdb_err
     if (leased < 0)
         return leased;
     for (uint32_t i = ES_SUB_MEMBER_FIRST; !s->member && i <= ES_SUB_MEMBER_LAST; i++) {
-        int rc = es_try_lock(s->db->lock, es_sub_lock_byte(s, i));
+        int rc = es_try_lock(s->db->lock, es_sub_lock_byte(es_sub_name(s), i));
         if (rc == 0)
             s->member = i;
         else if (rc != -EAGAIN)

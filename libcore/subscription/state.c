@@ -1,11 +1,10 @@
+/* state.c: encodes and decodes the events of a subscription. FORMAT.md, "Subscriptions". */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "format/text/json_path.h"
-#include "libcore/base/buffer.h"
-#include "libcore/base/json_put.h"
 #include "libcore/base/number.h"
 #include "libcore/subscription/subscription.h"
 
@@ -22,65 +21,74 @@ const char *es_sub_type(enum es_sub_kind kind) {
 
 /* ---- writing ---- */
 
-static int put_holder(struct es_buffer *b, const struct es_sub_state *s) {
-    if (!s->host[0])
-        return es_buffer_add_string(b, ",\"holder\":null");
-    int rc = es_buffer_add_string(b, ",\"holder\":{\"host\":");
-    if (rc == 0)
-        rc = es_splice_string(b, (struct esdb_text){s->host, strlen(s->host)});
-    return rc == 0 ? es_buffer_printf(b, ",\"pid\":%" PRIu64 ",\"since_us\":%" PRIu64 "}", s->pid, s->since_us) : rc;
+static void put_holder(struct es_buffer *b, const struct es_sub_state *s) {
+    if (!s->host[0]) {
+        es_put_null(b, "holder");
+        return;
+    }
+    es_put_object(b, "holder");
+    es_put_string(b, "host", s->host);
+    es_put_number(b, "pid", s->pid);
+    es_put_number(b, "since_us", s->since_us);
+    es_put_end(b);
 }
 
 /* The node is a string: it is beyond the precision of numbers in jq. */
-static int put_lease(struct es_buffer *b, const struct es_sub_lease *l) {
-    return es_buffer_printf(b,
-                            ",\"lease\":{\"node\":\"%016" PRIx64 "\",\"ms\":%" PRIu64 ",\"renewed\":%" PRIu64
-                            ",\"began_ms\":%" PRIu64 ",\"changed\":%" PRIu64 "}",
-                            l->node, l->ms, l->renewed, l->began_ms, l->changed);
+static void put_lease(struct es_buffer *b, const struct es_sub_lease *l) {
+    es_put_object(b, "lease");
+    es_put_formatted(b, "node", "%016" PRIx64, l->node);
+    es_put_number(b, "ms", l->ms);
+    es_put_number(b, "renewed", l->renewed);
+    es_put_number(b, "began_ms", l->began_ms);
+    es_put_number(b, "changed", l->changed);
+    es_put_end(b);
 }
 
-static int put_counts(struct es_buffer *b, const struct esdb_subscription_counts *c) {
-    int rc = es_buffer_printf(
-        b, ",\"counts\":{\"delivered\":%" PRIu64 ",\"retried\":%" PRIu64 ",\"parked\":%" PRIu64 ",\"dropped\":%" PRIu64,
-        c->delivered, c->retried, c->parked, c->dropped);
-    if (rc == 0 && c->warned)
-        rc = es_splice_member(b, "warned", c->warned);
-    return rc == 0 ? es_buffer_add_string(b, "}") : rc;
+static void put_counts(struct es_buffer *b, const struct esdb_subscription_counts *c) {
+    es_put_object(b, "counts");
+    es_put_number(b, "delivered", c->delivered);
+    es_put_number(b, "retried", c->retried);
+    es_put_number(b, "parked", c->parked);
+    es_put_number(b, "dropped", c->dropped);
+    if (c->warned)
+        es_put_number(b, "warned", c->warned);
+    es_put_end(b);
 }
 
-static int put_record(struct es_buffer *b, const struct es_sub_record *r) {
-    int rc = es_buffer_add_string(b, ",\"selector\":");
-    if (rc == 0)
-        rc = es_buffer_add(b, r->selector, r->selector_len);
-    if (rc == 0)
-        rc = es_splice_member(b, "start", r->start);
-    if (rc == 0 && r->parts)
-        rc = es_splice_member(b, r->group ? "group" : "partitions", r->parts);
-    if (rc == 0 && r->owner != ES_SUB_OWNER_UNKNOWN)
-        rc = es_buffer_printf(b, ",\"projection\":%s", r->owner == ES_SUB_OWNER_PROJECTION ? "true" : "false");
-    if (rc == 0 && r->made_since)
-        rc = es_splice_member(b, "made_since", r->made_since);
-    return rc == 0 ? es_splice_member(b, "created_us", r->created_us) : rc;
+static void put_record(struct es_buffer *b, const struct es_sub_record *r) {
+    es_put_json(b, "selector", (struct esdb_text){r->selector, r->selector_len});
+    es_put_number(b, "start", r->start);
+    if (r->parts)
+        es_put_number(b, r->group ? "group" : "partitions", r->parts);
+    if (r->owner != ES_SUB_OWNER_UNKNOWN)
+        es_put_bool(b, "projection", r->owner == ES_SUB_OWNER_PROJECTION);
+    if (r->made_since)
+        es_put_number(b, "made_since", r->made_since);
+    es_put_number(b, "created_us", r->created_us);
 }
 
-int es_sub_encode(struct es_buffer *b, const struct es_sub_state *s, const struct es_sub_record *record,
-                  const char *more) {
-    b->len = 0;
-    int rc = es_buffer_printf(b, "{\"position\":%" PRIu64 ",\"epoch\":%" PRIu64 ",\"record\":%" PRIu64, s->position,
-                              s->epoch, s->record);
-    if (rc == 0)
-        rc = es_splice_member(b, "checked", s->checked);
-    if (rc == 0)
-        rc = put_holder(b, s);
-    if (rc == 0 && s->lease.node)
-        rc = put_lease(b, &s->lease);
-    if (rc == 0)
-        rc = put_counts(b, &s->counts);
-    if (rc == 0 && record)
-        rc = put_record(b, record);
-    if (rc == 0 && more)
-        rc = es_buffer_add_string(b, more);
-    return rc == 0 ? es_buffer_add_string(b, "}") : rc;
+void es_sub_encode(struct es_buffer *b, const struct es_sub_state *s, const struct es_sub_record *record,
+                   const struct es_sub_change *change) {
+    es_put_object(b, NULL);
+    es_put_number(b, "position", s->position);
+    es_put_number(b, "epoch", s->epoch);
+    es_put_number(b, "record", s->record);
+    es_put_number(b, "checked", s->checked);
+    put_holder(b, s);
+    if (s->lease.node)
+        put_lease(b, &s->lease);
+    put_counts(b, &s->counts);
+    if (record)
+        put_record(b, record);
+    if (change && change->restates)
+        es_put_number(b, "saved_us", s->saved_us);
+    if (change && change->kind == ES_SUB_DROPPED) {
+        es_put_array(b, "dropped");
+        for (size_t i = 0; i < change->dropped_count; i++)
+            es_put_number(b, NULL, change->dropped[i]);
+        es_put_array_end(b);
+    }
+    es_put_end(b);
 }
 
 /* ---- reading ---- */
@@ -121,7 +129,7 @@ static uint64_t find_checked(const struct esdb_event *e) {
 
 bool es_sub_decode(const struct esdb_event *e, struct es_sub_state *out) {
     struct es_sub_state s = {.version = (int64_t)e->version};
-    struct esdb_text data = {e->data.at, e->data.len};
+    struct esdb_text data = e->data;
     if (!e->data.at || e->binary || !find_kind(e->event_type, &s.kind) ||
         !es_json_number(data, "position", &s.position) || !es_json_number(data, "epoch", &s.epoch) ||
         !es_json_number(data, "record", &s.record))
@@ -148,7 +156,7 @@ bool es_sub_decode(const struct esdb_event *e, struct es_sub_state *out) {
 }
 
 int es_sub_decode_record(const struct esdb_event *e, struct es_sub_record *out) {
-    struct esdb_text data = {e->data.at, e->data.len}, selector = fmt_json_get(data, "selector");
+    struct esdb_text data = e->data, selector = fmt_json_get(data, "selector");
     struct es_sub_record r = {.version = e->version};
     uint64_t parts = 0;
     if (!e->data.at || e->binary || !selector.at || selector.at[0] != '{' || !es_json_number(data, "start", &r.start) ||
@@ -164,11 +172,9 @@ int es_sub_decode_record(const struct esdb_event *e, struct es_sub_record *out) 
         r.owner = fmt_text_is(projection, "true") ? ES_SUB_OWNER_PROJECTION : ES_SUB_OWNER_CONSUMER;
     (void)es_json_number(data, "made_since", &r.made_since);
     r.selector_len = selector.len;
-    r.selector = malloc(selector.len + 1);
+    r.selector = strndup(selector.at, selector.len);
     if (!r.selector)
         return -ENOMEM;
-    memcpy(r.selector, selector.at, selector.len);
-    r.selector[selector.len] = '\0';
     *out = r;
     return 0;
 }

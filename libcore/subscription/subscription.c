@@ -1,5 +1,6 @@
 #include "libcore/subscription/subscription.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -7,7 +8,6 @@
 
 #include "format/checksum.h"
 #include "format/system_streams.h"
-#include "libcore/base/json_put.h"
 #include "libcore/log/commit.h"
 #include "libcore/log/shared_head.h"
 #include "libcore/observe/spans.h"
@@ -27,17 +27,13 @@ struct esdb_text es_sub_stream(const esdb_subscription *s, uint32_t part, char r
     return (struct esdb_text){room, (size_t)len};
 }
 
-static void set_stream(esdb_subscription *s) {
-    s->stream_len = es_sub_stream(s, s->part, s->stream).len;
-}
-
-uint64_t es_sub_lock_byte(const esdb_subscription *s, uint32_t byte) {
-    uint64_t hash = fmt_checksum(s->name, s->name_len) & ((UINT64_C(1) << 54) - 1);
+uint64_t es_sub_lock_byte(struct esdb_text name, uint32_t byte) {
+    uint64_t hash = fmt_checksum(name.at, name.len) & ((UINT64_C(1) << 54) - 1);
     return ES_LOCK_SUBSCRIPTIONS + hash * ES_LOCK_SUBSCRIPTION_BYTES + byte;
 }
 
 static uint64_t lock_byte(const esdb_subscription *s) {
-    return es_sub_lock_byte(s, s->part);
+    return es_sub_lock_byte(es_sub_name(s), s->part);
 }
 
 /* ---- reading ---- */
@@ -140,7 +136,7 @@ static int open_bare(esdb *db, struct esdb_text name, esdb_subscription **out, s
     memcpy(s->name, name.at, name.len);
     s->name_len = name.len;
     s->lease_ms = ESDB_LEASE_MS;
-    set_stream(s);
+    es_sub_stream(s, 0, s->stream);
     *out = s;
     return 0;
 }
@@ -156,7 +152,7 @@ int esdb_subscription_open(esdb *db, struct esdb_text name, uint32_t part, esdb_
         rc = es_fail(err, ESDB_EUSAGE, "%s: has %u partitions, not %u", s->name, s->record.parts, part);
     if (rc == 0 && part) {
         s->part = part;
-        set_stream(s);
+        es_sub_stream(s, part, s->stream);
         rc = es_sub_load(s, err);
     }
     if (rc < 0) {
@@ -174,7 +170,7 @@ void esdb_subscription_close(esdb_subscription *s) {
     if (s->held)
         es_unlock(s->db->lock, lock_byte(s));
     if (s->member)
-        es_unlock(s->db->lock, es_sub_lock_byte(s, s->member));
+        es_unlock(s->db->lock, es_sub_lock_byte(es_sub_name(s), s->member));
     esdb_batch_close(s->batch);
     free(s->record.selector);
     free(s);
@@ -186,8 +182,8 @@ int esdb_subscription_info(esdb_subscription *s, struct esdb_subscription_info *
     uint32_t held = s->held ? 1 : es_sub_count_locked(s, s->part, s->part);
     (void)es_sub_find_node(s, NULL); /* a reader without write access may not get this information */
     uint64_t left = es_sub_lease_guess(s, &s->state);
-    *out = (struct esdb_subscription_info){.name = {s->name, s->name_len},
-                                           .selector = {s->record.selector, s->record.selector_len},
+    *out = (struct esdb_subscription_info){.name = es_sub_name(s),
+                                           .selector = es_sub_selector(s),
                                            .start = s->record.start,
                                            .position = s->state.position,
                                            .epoch = s->state.epoch,
@@ -196,7 +192,7 @@ int esdb_subscription_info(esdb_subscription *s, struct esdb_subscription_info *
                                            .parts = s->record.parts,
                                            .part = s->part,
                                            .group = s->record.group,
-                                           .host = {s->state.host, strlen(s->state.host)},
+                                           .host = fmt_text(s->state.host),
                                            .pid = s->state.pid,
                                            .since_us = s->state.since_us,
                                            .held = held > 0 || left > 0,
@@ -205,7 +201,7 @@ int esdb_subscription_info(esdb_subscription *s, struct esdb_subscription_info *
                                            .lease_left_ms = es_sub_lease_rest(&s->state),
                                            .lapsing = es_sub_lease_left(s, s->part, &s->state) > 0 && left == 0,
                                            .counts = s->state.counts};
-    return s->part == 0 && s->record.parts > 0 ? es_sub_parts_info(s, out, err) : 0;
+    return es_sub_is_divided(s) ? es_sub_parts_info(s, out, err) : 0;
 }
 
 int64_t esdb_subscription_version(const esdb_subscription *s) {
@@ -225,8 +221,8 @@ static int lost(const esdb_subscription *s, const struct es_sub_state *now, stru
 int es_sub_reload(esdb_subscription *s, struct esdb_error *err) {
     struct es_sub_state now;
     int rc = es_sub_load_state(s, s->part, &now, err);
-    if (rc < 0 ||
-        now.version < s->state.version) /* replicated stores: events written by this node have not arrived here yet */
+    /* In a replicated store, events that this node has written may not have arrived here yet. */
+    if (rc < 0 || now.version < s->state.version)
         return rc;
     bool other = now.epoch != s->state.epoch;
     if (now.kind == ES_SUB_REMOVED && now.version >= 0 && (s->part == 0 || other))
@@ -300,6 +296,7 @@ static int hold_here(esdb_subscription *s, uint64_t deadline, struct esdb_error 
 }
 
 static void let_go(esdb_subscription *s) {
+    assert(s->held);
     es_unlock(s->db->lock, lock_byte(s));
     s->held = s->claimed = s->leases = s->leased = false;
 }
@@ -375,7 +372,7 @@ int esdb_subscription_save(esdb_subscription *s, uint64_t position, const struct
     }
     if (rc < 0)
         return rc;
-    struct esdb_span span = {.op = "checkpoint", .store = esdb_path(s->db), .name = {s->name, s->name_len}};
+    struct esdb_span span = {.op = "checkpoint", .store = esdb_path(s->db), .name = es_sub_name(s)};
     esdb_span_start(&span);
     rc = es_sub_carry_out(
         s, &(struct es_sub_change){.kind = ES_SUB_CHECKPOINT, .position = position, .more = more, .flags = flags}, err);
@@ -385,30 +382,11 @@ int esdb_subscription_save(esdb_subscription *s, uint64_t position, const struct
 int esdb_subscription_drop(esdb_subscription *s, uint64_t position, const uint64_t *dropped, size_t count,
                            const struct esdb_subscription_counts *other, struct esdb_error *err) {
     struct esdb_subscription_counts more = other ? *other : (struct esdb_subscription_counts){0};
-    struct es_buffer data = {0};
+    struct es_sub_change c = {
+        .kind = ES_SUB_DROPPED, .position = position, .more = &more, .dropped = dropped, .dropped_count = count};
     int rc = must_hold(s, err);
-    if (rc < 0)
-        return rc;
     more.dropped += count;
-    rc = es_buffer_add_string(&data, ",\"dropped\":[");
-    for (size_t i = 0; rc == 0 && i < count; i++) {
-        if (i > 0)
-            rc = es_buffer_add_string(&data, ",");
-        if (rc == 0)
-            rc = es_splice_number(&data, dropped[i]);
-    }
-    if (rc == 0)
-        rc = es_buffer_add(&data, "]", 2);
-    if (rc < 0)
-        es_fail(err, rc, "%s", s->name);
-    else
-        rc = es_sub_carry_out(
-            s,
-            &(struct es_sub_change){
-                .kind = ES_SUB_DROPPED, .position = position, .more = &more, .data = (const char *)data.at},
-            err);
-    es_buffer_release(&data);
-    return rc;
+    return rc < 0 ? rc : es_sub_carry_out(s, &c, err);
 }
 
 /* ---- by any process ---- */
@@ -438,10 +416,9 @@ int esdb_subscription_ack(esdb_subscription *s, uint64_t position, struct esdb_e
 /* Holds it temporarily. If a lease of another node seems to have expired, waits until that is certain. */
 static int hold_shortly(esdb_subscription *s, struct esdb_error *err) {
     struct esdb_error why = {0};
-    uint64_t wait_ms = 0;
     int rc = hold_here(s, 0, &why);
-    if (rc == ESDB_EUNAVAILABLE && es_sub_lease_left(s, s->part, &s->state) > 0 && !es_sub_lease_guess(s, &s->state)) {
-        wait_ms = es_sub_lease_left(s, s->part, &s->state);
+    uint64_t wait_ms = rc == ESDB_EUNAVAILABLE ? es_sub_lease_left(s, s->part, &s->state) : 0;
+    if (wait_ms > 0 && !es_sub_lease_guess(s, &s->state)) {
         why = (struct esdb_error){0};
         rc = hold_here(s, es_monotonic_ms() + wait_ms + POLL_MS, &why);
     }
@@ -450,14 +427,15 @@ static int hold_shortly(esdb_subscription *s, struct esdb_error *err) {
 
 /* Holds it temporarily, or takes it over from its holder. */
 static int intrude(esdb_subscription *s, struct es_sub_change *c, struct esdb_error *err) {
-    bool held = s->held;
+    bool held = s->held, forces = c->flags & ESDB_FORCE, holds_parts = false;
     struct esdb_error why = {0};
-    int rc = c->flags & ESDB_FORCE ? hold_here(s, 0, &why) : hold_shortly(s, &why);
-    c->frees = rc == 0 && !(c->flags & ESDB_FORCE);
-    if (rc == 0 && s->part == 0 && s->record.parts > 0 && !(c->flags & ESDB_FORCE))
+    int rc = forces ? hold_here(s, 0, &why) : hold_shortly(s, &why);
+    c->frees = rc == 0 && !forces;
+    if (c->frees && es_sub_is_divided(s)) {
         rc = es_sub_parts_hold(s, &why);
-    bool parts = rc == 0 && s->part == 0 && s->record.parts > 0 && !(c->flags & ESDB_FORCE);
-    if (rc == ESDB_EUNAVAILABLE && c->flags & ESDB_FORCE)
+        holds_parts = rc == 0;
+    }
+    if (rc == ESDB_EUNAVAILABLE && forces)
         rc = es_sub_reload(s, err);
     else
         es_pass_on(err, rc, &why);
@@ -467,7 +445,7 @@ static int intrude(esdb_subscription *s, struct es_sub_change *c, struct esdb_er
         c->deposes = !held;
         rc = es_sub_carry_out(s, c, err);
     }
-    if (parts)
+    if (holds_parts)
         es_sub_parts_release(s, s->record.parts);
     if (!held && s->held)
         let_go(s);
@@ -496,7 +474,7 @@ int esdb_subscription_seek(esdb_subscription *s, uint64_t position, unsigned fla
 
 int esdb_subscription_remove(esdb_subscription *s, unsigned flags, struct esdb_error *err) {
     int rc = intrude(s, &(struct es_sub_change){.kind = ES_SUB_REMOVED, .flags = flags}, err);
-    return rc < 0 ? rc : es_parked_drop_all(s->db, (struct esdb_text){s->name, s->name_len}, err);
+    return rc < 0 ? rc : es_parked_drop_all(s->db, es_sub_name(s), err);
 }
 
 /* ---- the selector ---- */
@@ -549,12 +527,12 @@ static int create(esdb *db, struct esdb_text name, const struct esdb_query *q, c
     if (rc == 0) {
         struct es_sub_state next = {
             .kind = ES_SUB_CREATED, .position = record->start, .checked = s->record.checked, .epoch = s->state.epoch};
-        rc = es_sub_write_state(s, &next, &s->record, NULL, 0, err);
+        rc = es_sub_write_state(s, &next, &s->record, NULL, err);
     }
-    int known = rc >= 0 ? es_sub_catch_up(s, err) : 0;
-    if (known < 0)
-        rc = known;
-    if (rc == ES_SUB_OVERTAKEN)
+    bool is_overtaken = rc == ES_SUB_OVERTAKEN;
+    if (rc >= 0)
+        rc = es_sub_catch_up(s, err);
+    if (rc == 0 && is_overtaken)
         rc = es_fail(err, ESDB_ECONFLICT, "%s: was created by another process at the same time", s->name);
     if (rc < 0) {
         esdb_subscription_close(s);

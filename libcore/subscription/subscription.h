@@ -11,24 +11,19 @@
  * writes nothing if the epoch has changed.
  *
  * Other hosts of a replicated store cannot see the lock byte, so there the holder also has a lease. Each of its events
- * says for how long no other node may claim the subscription; an idle holder renews it. A contender waits until it has
- * seen no newer event for that long, by its own clock. The holder counts from before it sent the event, so its time
- * runs out first (lease.c). */
+ * says for how long no other node may claim the subscription; an idle holder renews it (lease.h). */
 #ifndef ES_SUBSCRIPTION_H
 #define ES_SUBSCRIPTION_H
 
-#include "libcore/base/buffer.h"
-#include "libcore/base/error.h"
+#include "format/text/compare.h"
 #include "libcore/files/handle.h"
+#include "libcore/subscription/lease.h"
+#include "libcore/subscription/system_events.h"
 
 #define ES_SUB_PARTS_MAX 64u    /* lock bytes 1 .. 64 of the subscription's; byte 0 is that of the whole */
 #define ES_SUB_MEMBER_FIRST 65u /* each member of a group locks one of these */
 #define ES_SUB_MEMBER_LAST 127u
-#define ES_SUB_RESTATE 100        /* number of states after which the record is repeated */
-#define ES_SUB_CONFLICTS_MAX 1000 /* maximum number of retries after conflicts */
-
-/* Another process has written first: reload the state and retry the change. */
-#define ES_SUB_OVERTAKEN 1
+#define ES_SUB_RESTATE 100 /* number of states after which the record is repeated */
 
 enum es_sub_kind {
     ES_SUB_CREATED,
@@ -87,7 +82,7 @@ struct esdb_subscription {
     esdb *db;
     char name[FMT_STREAM_ID_MAX + 1];
     char stream[FMT_STREAM_NAME_MAX + 1]; /* where its states are */
-    size_t name_len, stream_len;
+    size_t name_len;
     uint32_t part;   /* 0: whole */
     uint32_t member; /* its lock byte; 0: not a member of a group */
     struct es_sub_state state;
@@ -100,20 +95,45 @@ struct esdb_subscription {
     bool leases; /* the holder's events start a lease */
     bool leased; /* and the newest one did */
     uint64_t lease_ms;
-    uint64_t node; /* raft id of this node; 0: not known yet, or a standalone store */
-    struct es_sub_seen {
-        uint64_t node, renewed, since_ms;
-    } seen[ES_SUB_PARTS_MAX +
-           1]; /* when leases of other nodes were first seen, by the local clock; for the whole and each partition */
-    esdb_batch *batch; /* owned; NULL: not needed yet */
+    uint64_t node;                                   /* raft id of this node; 0: not known yet, or a standalone store */
+    struct es_lease_seen seen[ES_SUB_PARTS_MAX + 1]; /* for the whole and each partition */
+    esdb_batch *batch;                               /* owned; NULL: not needed yet */
 };
+
+/* A change to the state, which is retried after conflicts. */
+struct es_sub_change {
+    enum es_sub_kind kind;
+    bool moves; /* to `position`; else only forwards to it */
+    uint64_t position;
+    uint64_t checked; /* if it moves */
+    const struct esdb_subscription_counts *more;
+    const uint64_t *dropped; /* ES_SUB_DROPPED: their positions */
+    size_t dropped_count;
+    const struct es_sub_record *record;
+    bool restates; /* the state is repeated, and keeps its time */
+    bool deposes;  /* invalidates the current claim */
+    bool frees;    /* ends the lease */
+    unsigned flags;
+};
+
+static inline struct esdb_text es_sub_name(const esdb_subscription *s) {
+    return (struct esdb_text){s->name, s->name_len};
+}
+
+static inline struct esdb_text es_sub_selector(const esdb_subscription *s) {
+    return (struct esdb_text){s->record.selector, s->record.selector_len};
+}
+
+/* Returns whether the handle is that of a partitioned subscription as a whole. */
+static inline bool es_sub_is_divided(const esdb_subscription *s) {
+    return s->part == 0 && s->record.parts > 0;
+}
 
 /* ---- state.c ---- */
 
-/* Writes the data of an event. `record`: the members of a created or changed one; NULL: none. `more`: further members,
- * beginning with ','; NULL: none. 0 or -ENOMEM. */
-int es_sub_encode(struct es_buffer *b, const struct es_sub_state *s, const struct es_sub_record *record,
-                  const char *more);
+/* Writes the data of an event. `record`: the members of a created or changed one. It and `change` may be NULL. */
+void es_sub_encode(struct es_buffer *b, const struct es_sub_state *s, const struct es_sub_record *record,
+                   const struct es_sub_change *change);
 const char *es_sub_type(enum es_sub_kind kind);
 
 /* False: not an event of a subscription. */
@@ -137,7 +157,8 @@ int es_sub_reload(esdb_subscription *s, struct esdb_error *err);
 
 /* The name of the stream of a part, or of the whole (0), in `room`. */
 struct esdb_text es_sub_stream(const esdb_subscription *s, uint32_t part, char room[FMT_STREAM_NAME_MAX + 1]);
-uint64_t es_sub_lock_byte(const esdb_subscription *s, uint32_t byte);
+/* Returns one of the lock bytes of a name. */
+uint64_t es_sub_lock_byte(struct esdb_text name, uint32_t byte);
 
 /* ---- owner.c ---- */
 
@@ -154,29 +175,20 @@ int es_sub_check_owner(esdb_subscription *s, struct esdb_error *err);
 int es_sub_restate(esdb_subscription *s, struct esdb_error *err);
 /* Likewise for all subscriptions that depend on older events (list.c). Failures are left for the next time. */
 void es_subs_restate(esdb *db);
-/* Writes one event that follows the known state; `record`: to be repeated in it. ES_SUB_OVERTAKEN: the
- * state is not changed. */
-int es_sub_write_state(esdb_subscription *s, struct es_sub_state *next, struct es_sub_record *record, const char *more,
-                       unsigned flags, struct esdb_error *err);
+/* Writes one event that follows the known state; `record`: to be repeated in it. It and `change` may be NULL.
+ * ES_SUB_OVERTAKEN: the state is not changed. */
+int es_sub_write_state(esdb_subscription *s, struct es_sub_state *next, struct es_sub_record *record,
+                       const struct es_sub_change *change, struct esdb_error *err);
 /* Returns the record if it is due to be repeated, which lets compaction remove earlier events (compact_system_streams.h); otherwise NULL. */
 struct es_sub_record *es_sub_wanted_again(const esdb_subscription *s, struct es_sub_record *record);
 
-/* A change to the state, which is retried after conflicts. */
-struct es_sub_change {
-    enum es_sub_kind kind;
-    bool moves; /* to `position`; else only forwards to it */
-    uint64_t position;
-    uint64_t checked; /* if it moves */
-    const struct esdb_subscription_counts *more;
-    const char *data; /* further members */
-    const struct es_sub_record *record;
-    bool deposes; /* invalidates the current claim */
-    bool frees;   /* ends the lease */
-    unsigned flags;
-};
-
 /* Returns the default state for the next event. A holder's first event is its claim. */
 struct es_sub_state es_sub_follow_up(const esdb_subscription *s, enum es_sub_kind kind);
+/* Makes the state that of a new claim by this process. */
+void es_sub_put_claim(struct es_sub_state *next);
+/* Gives the state the position and the end of the lease that a change asks for. */
+void es_sub_apply(const struct es_sub_change *c, struct es_sub_state *next);
+void es_sub_add_counts(struct esdb_subscription_counts *sum, const struct esdb_subscription_counts *more);
 
 /* The checkpoint is a bookmark, which needs no history. The holder notes up to where it has looked for removals, and
  * whether it has warned of one; the next state records that. */
@@ -216,9 +228,10 @@ void es_sub_lease_release(esdb_subscription *s);
 /* Counts the lock bytes in this range that other open files hold. */
 uint32_t es_sub_count_locked(const esdb_subscription *s, uint32_t first, uint32_t last);
 
-/* Its state is that of its parts; a change is made to it and to all of them in one frame. */
+/* Its state is that of its parts; a change is added to s->batch for all of them, to be one frame with its own. */
 int es_sub_parts_info(const esdb_subscription *s, struct esdb_subscription_info *out, struct esdb_error *err);
-int es_sub_parts_change(esdb_subscription *s, const struct es_sub_change *c, struct esdb_error *err);
+int es_sub_parts_add(const esdb_subscription *s, const struct es_sub_change *c, uint64_t record,
+                     struct esdb_error *err);
 /* Holds all parts at once. ESDB_EUNAVAILABLE: another process holds one; the message names it. */
 int es_sub_parts_hold(esdb_subscription *s, struct esdb_error *err);
 void es_sub_parts_release(const esdb_subscription *s, uint32_t count);

@@ -153,7 +153,9 @@ static void a_state_comes_back_as_it_was(void **state) {
         struct es_buffer data = {0};
         memset(s.host, 'h', sizeof s.host - 1); /* the longest */
         record.selector_len = 2;
-        assert_int_equal(es_sub_encode(&data, &s, &record, ",\"dropped\":[1,2]"), 0);
+        struct es_sub_change drop = {.kind = ES_SUB_DROPPED, .dropped = (const uint64_t[]){1, 2}, .dropped_count = 2};
+        es_sub_encode(&data, &s, &record, &drop);
+        assert_int_equal(es_buffer_check(&data), 0);
         struct esdb_event e = event_of(es_sub_type(s.kind), &data);
         assert_true(es_sub_decode(&e, &back));
         assert_memory_equal(&back.counts, &s.counts, sizeof s.counts);
