@@ -1,4 +1,4 @@
-/* tail_from.c: parses start, end, pos:N or a time. See tail.h. */
+/* from_option.c: parses start, end, pos:N or a time. See tail.h. */
 #include <string.h>
 
 #include "cmd/common/link_option.h"
