@@ -372,7 +372,7 @@ static int open_store(const struct parsed *p, esdb **out) {
     if (cmd_store_is_remote()) {
         if (p->create)
             cmd_usage_error("--create cannot be used with an address: a server creates no stores");
-        cmd_remote_store_open(p->has_timeout ? p->timeout_ms : CMD_PATIENCE_MS, p->check);
+        cmd_remote_store_open(p->has_timeout ? p->timeout_ms : CMD_RETRY_MS, p->check);
         return 0;
     }
     if ((status = open_directory(p->create, out)) != 0)

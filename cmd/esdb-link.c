@@ -116,7 +116,7 @@ static void take_option(struct link_request *r, const struct cmd_args *args, int
     else if (id == OPT_LEASE)
         r->lease_ms = duration(args, 500);
     else if (id == OPT_FROM)
-        r->from = cmd_tail_parse_from(args->option, args->value);
+        r->from = cmd_parse_from(args->option, args->value);
     r->once |= id == OPT_ONCE;
     r->json |= id == OPT_JSON;
     r->skipped |= id == OPT_SKIPPED;

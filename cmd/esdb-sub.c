@@ -143,7 +143,7 @@ static void parse(struct sub_request *r, struct cmd_args *args) {
         r->exit_status |= id == OPT_EXIT_STATUS;
         r->group |= id == OPT_GROUP;
         if (id == OPT_FROM) {
-            r->from = cmd_tail_parse_from(args->option, args->value);
+            r->from = cmd_parse_from(args->option, args->value);
         } else if (id == OPT_MAX) {
             r->has_max = true;
             r->max = cmd_number(args);
@@ -190,7 +190,7 @@ int main(int argc, char **argv) {
     int status = cmd_open_store(changes ? ESDB_APPEND : ESDB_READ, &db);
 
     if (status != 0)
-        return cmd_finish(r.nagios ? 3 : status);
+        return cmd_finish(r.nagios ? NAGIOS_UNKNOWN : status);
     if (!changes && r.action != EXISTS) /* the others print nothing unless --json is given */
         r.json = r.json || !cmd_stdout()->terminal;
     if (r.action == PARKED)

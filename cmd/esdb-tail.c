@@ -186,7 +186,7 @@ static void parse(struct tail *t, struct cmd_args *args) {
         } else if (id == 'f') {
             continue;
         } else if (id == OPT_FROM) {
-            t->from = cmd_tail_parse_from(args->option, args->value);
+            t->from = cmd_parse_from(args->option, args->value);
             t->has_from = true;
             t->from_last = false;
         } else if (id == OPT_UNTIL_END) {
@@ -222,7 +222,7 @@ static void parse(struct tail *t, struct cmd_args *args) {
                     (unsigned long long)t->last);
     if (t->name && t->q.since_us > 0) {
         t->has_from = true;
-        t->from = (struct tail_from){TAIL_FROM_TIME, t->q.since_us};
+        t->from = (struct cmd_from){.epoch_us = t->q.since_us};
         t->q.since_us = 0;
     }
     if (t->heartbeat && !cmd_output_is_json())
@@ -242,9 +242,9 @@ static int run_named(esdb *db, struct tail *t) {
 
     cmd_link_check_subscription(t->name);
     if (cmd_within_link(0) > 0) {
-        if ((rc = cmd_tail_find_from(db, &t->from, &position, &err)) != 0)
+        if ((rc = cmd_find_from(db, &t->from, &position, &err)) != 0)
             return cmd_report(rc, &err);
-        t->from = (struct tail_from){TAIL_FROM_POSITION, position};
+        t->from = (struct cmd_from){.position = position};
     }
     return cmd_tail_named(db, t);
 }

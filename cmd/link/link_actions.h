@@ -2,14 +2,14 @@
 #ifndef CMD_LINK_ACTIONS_H
 #define CMD_LINK_ACTIONS_H
 
-#include "cmd/tail/tail.h"
+#include "cmd/common/from_option.h"
 
 /* The parsed command line. */
 struct link_request {
     char **names;
     int count;
     struct esdb_query selection;
-    struct tail_from from;
+    struct cmd_from from;
     const char *program; /* NULL: none */
     uint64_t timeout_ms, lease_ms;
     bool json, once, skipped, with_stream;

@@ -1,7 +1,6 @@
 /* link_show.c: esdb-link list and info. */
 #include <inttypes.h>
 #include <stdlib.h>
-#include <time.h>
 
 #include "cmd/common/text_table.h"
 #include "cmd/link/link_actions.h"
@@ -16,39 +15,52 @@ struct lag {
     uint64_t events, seconds;
 };
 
-static void put_text_or_null(struct cmd_out *out, const char *key, struct esdb_text text) {
-    cmd_out_printf(out, ",\"%s\":%s", key, text.at ? "" : "null");
+static void put_text_or_null(struct es_buffer *b, const char *key, struct esdb_text text) {
     if (text.at)
-        cmd_out_json(out, text);
+        es_put_text(b, key, text);
+    else
+        es_put_null(b, key);
+}
+
+static void put_details(struct es_buffer *b, const struct esdb_link_info *i, const struct lag *lag) {
+    es_put_number(b, "lag", lag->events);
+    es_put_number(b, "lag_seconds", lag->seconds);
+    es_put_number(b, "events_per_second", i->events_per_second);
+    if (i->copied > 0) {
+        es_put_object(b, "last_event");
+        es_put_number(b, "position", i->last_position);
+        es_put_number(b, "epoch_us", i->last_epoch_us);
+        es_put_end(b);
+    } else {
+        es_put_null(b, "last_event");
+    }
+    if (i->state == ESDB_LINK_RUNNING) {
+        es_put_object(b, "runner");
+        es_put_number(b, "pid", i->pid);
+        es_put_text(b, "host", i->host);
+        es_put_end(b);
+    } else {
+        es_put_null(b, "runner");
+    }
+    es_put_number(b, "start", i->start);
+    es_put_number(b, "created_us", i->created_us);
+    es_put_json(b, "selector", i->selector);
+    put_text_or_null(b, "program", i->program);
 }
 
 /* lag: NULL for the short form of list. */
-static void put_json(struct cmd_out *out, const struct esdb_link_info *i, const struct lag *lag) {
-    cmd_out_text(out, "{\"name\":");
-    cmd_out_json(out, i->name);
-    cmd_out_printf(out, ",\"state\":\"%s\",\"copied\":%" PRIu64 ",\"skipped\":%" PRIu64 ",\"checkpoint\":%" PRIu64,
-                   states[i->state], i->copied, i->skipped, i->position);
-    put_text_or_null(out, "stream_id", i->stream);
-    if (!lag) {
-        cmd_out_text(out, "}\n");
-        return;
-    }
-    cmd_out_printf(out, ",\"lag\":%" PRIu64 ",\"lag_seconds\":%" PRIu64 ",\"events_per_second\":%" PRIu64, lag->events,
-                   lag->seconds, i->events_per_second);
-    if (i->copied > 0)
-        cmd_out_printf(out, ",\"last_event\":{\"position\":%" PRIu64 ",\"epoch_us\":%" PRIu64 "}", i->last_position,
-                       i->last_epoch_us);
-    else
-        cmd_out_text(out, ",\"last_event\":null");
-    if (i->state == ESDB_LINK_RUNNING) {
-        cmd_out_printf(out, ",\"runner\":{\"pid\":%" PRIu64, i->pid);
-        put_text_or_null(out, "host", i->host);
-    }
-    cmd_out_text(out, i->state == ESDB_LINK_RUNNING ? "}" : ",\"runner\":null");
-    cmd_out_printf(out, ",\"start\":%" PRIu64 ",\"created_us\":%" PRIu64 ",\"selector\":", i->start, i->created_us);
-    cmd_out_stored_json(out, i->selector);
-    put_text_or_null(out, "program", i->program);
-    cmd_out_text(out, "}\n");
+static void print_json(const struct esdb_link_info *i, const struct lag *lag) {
+    struct es_buffer *b = cmd_record();
+
+    es_put_text(b, "name", i->name);
+    es_put_string(b, "state", states[i->state]);
+    es_put_number(b, "copied", i->copied);
+    es_put_number(b, "skipped", i->skipped);
+    es_put_number(b, "checkpoint", i->position);
+    put_text_or_null(b, "stream_id", i->stream);
+    if (lag)
+        put_details(b, i, lag);
+    cmd_print_record(b);
 }
 
 static void put_line(struct cmd_out *out, const char *label, struct esdb_text text) {
@@ -107,50 +119,41 @@ static void put_skipped(void *context, struct esdb_text json) {
     cmd_out_text(context, "\n");
 }
 
-/* The following show one link, and return a code. */
-
-static int show_brief(const esdb_link *l, const struct link_request *r, struct esdb_error *err) {
+/* lag: NULL for the short form of list. */
+static void print_link(const esdb_link *l, const struct link_request *r, const struct lag *lag) {
     struct cmd_out *out = cmd_stdout();
     struct esdb_link_info info;
 
-    (void)err;
     esdb_link_info(l, &info);
     if (r->json || !out->terminal)
-        put_json(out, &info, NULL);
+        print_json(&info, lag);
+    else if (lag)
+        put_page(out, &info, lag);
     else
         put_row(out, &info);
-    return 0;
 }
 
-static int show_whole(const esdb_link *l, const struct link_request *r, struct esdb_error *err) {
-    struct cmd_out *out = cmd_stdout();
-    struct esdb_link_info info;
-    struct lag lag = {0};
-    uint64_t first_us, now = (uint64_t)time(NULL);
-    int rc;
+static int find_lag(const esdb_link *l, struct lag *lag, struct esdb_error *err) {
+    uint64_t first_us, now = es_clock_us() / 1000000;
+    int rc = esdb_link_lag(l, &lag->events, &first_us, err);
 
-    if (r->skipped)
-        return esdb_link_skipped(l, put_skipped, out, err);
-    if ((rc = esdb_link_lag(l, &lag.events, &first_us, err)) != 0)
-        return rc;
-    if (lag.events > 0 && now > first_us / 1000000)
-        lag.seconds = now - first_us / 1000000;
-    esdb_link_info(l, &info);
-    if (r->json || !out->terminal)
-        put_json(out, &info, &lag);
-    else
-        put_page(out, &info, &lag);
-    return 0;
+    if (rc == 0 && lag->events > 0 && now > first_us / 1000000)
+        lag->seconds = now - first_us / 1000000;
+    return rc;
 }
 
-static int show(esdb *db, const struct link_request *r, struct esdb_text name,
-                int (*how)(const esdb_link *l, const struct link_request *r, struct esdb_error *err)) {
+static int show(esdb *db, const struct link_request *r, struct esdb_text name, bool is_brief) {
     struct esdb_error err = {0};
+    struct lag lag = {0};
     esdb_link *l = NULL;
     int rc = esdb_link_open(db, name, &l, &err);
 
-    if (rc == 0)
-        rc = how(l, r, &err);
+    if (rc == 0 && is_brief)
+        print_link(l, r, NULL);
+    else if (rc == 0 && r->skipped)
+        rc = esdb_link_skipped(l, put_skipped, cmd_stdout(), &err);
+    else if (rc == 0 && (rc = find_lag(l, &lag, &err)) == 0)
+        print_link(l, r, &lag);
     esdb_link_close(l);
     return cmd_report(rc, &err);
 }
@@ -164,7 +167,7 @@ int cmd_link_list(esdb *db, const struct link_request *r) {
     if (status != 0)
         return status;
     for (size_t i = 0; i < count; i++) {
-        int one = show(db, r, names[i], show_brief);
+        int one = show(db, r, names[i], true);
 
         status = status ? status : one;
     }
@@ -179,7 +182,7 @@ int cmd_link_info(esdb *db, const struct link_request *r) {
         if (i > 0 && cmd_stdout()->terminal && !r->json && !r->skipped)
             cmd_out_text(cmd_stdout(), "\n");
 
-        int one = show(db, r, fmt_text(r->names[i]), show_whole);
+        int one = show(db, r, fmt_text(r->names[i]), false);
 
         status = status ? status : one;
     }

@@ -88,10 +88,10 @@ bool cmd_try_again(struct cmd_attempts *a) {
     if (a->failures == 1)
         a->first_ms = now;
     addresses[current].is_identified = false;
-    if (cmd_stopped || (rounds > 0 && now - a->first_ms >= a->patience_ms))
+    if (cmd_stopped || (rounds > 0 && now - a->first_ms >= a->retry_ms))
         return false;
     if (a->failures % count == 0) {
-        uint64_t left = a->patience_ms - (now - a->first_ms);
+        uint64_t left = a->retry_ms - (now - a->first_ms);
         int pause_ms = PAUSE_FIRST_MS << (rounds - 1 < PAUSE_DOUBLINGS ? rounds - 1 : PAUSE_DOUBLINGS);
 
         cmd_notify_alive(&pause_ms);

@@ -4,7 +4,7 @@
 
 #include "cmd/common/cmd.h"
 
-#define CMD_PATIENCE_MS 5000 /* how long to try again after a failure, unless --timeout says otherwise */
+#define CMD_RETRY_MS 5000 /* how long to try again after a failure, unless --timeout says otherwise */
 
 struct cmd_address {
     char *text;         /* as it was given */
@@ -22,9 +22,9 @@ struct cmd_address *cmd_address(void); /* the one in use */
 size_t cmd_address_count(void);
 bool cmd_address_has_changed(void);
 
-/* Set patience_ms, and zero the rest. */
+/* Set retry_ms, and zero the rest. */
 struct cmd_attempts {
-    uint64_t patience_ms; /* from the first failure on; UINT64_MAX: unlimited */
+    uint64_t retry_ms; /* from the first failure on; UINT64_MAX: unlimited */
     uint64_t first_ms;
     unsigned failures;
 };

@@ -249,7 +249,7 @@ static int report_loss(const struct cmd_run *r, int rc, bool changes) {
 }
 
 int cmd_run_remotely(bool changes) {
-    struct cmd_attempts attempts = {CMD_PATIENCE_MS, 0, 0};
+    struct cmd_attempts attempts = {CMD_RETRY_MS, 0, 0};
     struct es_buffer request = {0};
     struct cmd_run r = {0};
     int rc = 0, status = add_input(&request);

@@ -2,9 +2,11 @@
 #ifndef CMD_SUB_H
 #define CMD_SUB_H
 
-#include "cmd/tail/tail.h"
+#include "cmd/common/from_option.h"
 
 enum sub_action { LIST, INFO, LAG, ACK, SEEK, EXISTS, REMOVE, PARKED, CHECK, CREATE, SUB_ACTIONS };
+
+enum { NAGIOS_OK, NAGIOS_WARNING, NAGIOS_CRITICAL, NAGIOS_UNKNOWN }; /* exit statuses with --nagios */
 
 /* The parsed command line. */
 struct sub_request {
@@ -13,7 +15,7 @@ struct sub_request {
     bool has_max, has_warn;
     uint64_t max, warn;
     struct esdb_query query; /* create: the selector */
-    struct tail_from from;   /* create */
+    struct cmd_from from;    /* create */
     bool group;
 };
 

@@ -7,28 +7,33 @@
 #include "cmd/sub/sub.h"
 #include "format/system_streams.h"
 
-/* Begins a JSON object that reports what was done, for --json. */
-static void say(const char *name, const char *done) {
-    cmd_out_text(cmd_stdout(), "{\"name\":");
-    cmd_out_json(cmd_stdout(), fmt_text(name));
-    cmd_out_printf(cmd_stdout(), ",\"done\":\"%s\"", done);
+/* With --json, reports what was done. key: of the position that it concerns; NULL: none. */
+static void say(const struct sub_request *r, const char *name, const char *done, const char *key, uint64_t position) {
+    if (!r->json)
+        return;
+
+    struct es_buffer *b = cmd_record();
+
+    es_put_string(b, "name", name);
+    es_put_string(b, "done", done);
+    if (key)
+        es_put_number(b, key, position);
+    cmd_print_record(b);
 }
 
 static int create(esdb *db, const struct sub_request *r, const char *name) {
     struct esdb_error err = {0};
     esdb_subscription *s = NULL;
     uint64_t start;
-    int rc = cmd_tail_find_from(db, &r->from, &start, &err);
+    int rc = cmd_find_from(db, &r->from, &start, &err);
 
     if (rc == 0)
         rc = esdb_subscription_create(db, fmt_text(name), &r->query, start,
                                       r->group ? ESDB_GROUP_PARTS : r->query.partitions, r->group, &s, &err);
     esdb_subscription_close(s);
-    if (rc == 0)
+    if (rc == 0) {
         cmd_warn_of_absent_link_stream(db, &r->query);
-    if (rc == 0 && r->json) {
-        say(name, "create");
-        cmd_out_printf(cmd_stdout(), ",\"checkpoint\":%llu}\n", (unsigned long long)start);
+        say(r, name, "create", "checkpoint", start);
     }
     return cmd_report(rc, &err);
 }
@@ -41,13 +46,9 @@ static int remove_one(esdb *db, const struct sub_request *r, const char *name) {
     if (rc == 0)
         rc = esdb_subscription_remove(s, r->force ? ESDB_FORCE : 0, &err);
     esdb_subscription_close(s);
-    if (rc != 0)
-        return cmd_report(rc, &err);
-    if (r->json) {
-        say(name, "remove");
-        cmd_out_text(cmd_stdout(), "}\n");
-    }
-    return 0;
+    if (rc == 0)
+        say(r, name, "remove", NULL, 0);
+    return cmd_report(rc, &err);
 }
 
 static uint64_t parse_position(const char *text) {
@@ -58,56 +59,46 @@ static uint64_t parse_position(const char *text) {
     return position;
 }
 
-/* Carries out ack or seek. Returns a code. */
-static int move(esdb *db, const struct sub_request *r, const char *name, uint64_t position,
-                const struct tail_from *from, struct esdb_error *err) {
+/* Carries out ack or seek. */
+static int move(esdb *db, const struct sub_request *r, const char *name, const char *where) {
+    bool acks = r->action == ACK;
+    uint64_t position = acks ? parse_position(where) : 0;
+    struct cmd_from from = acks ? (struct cmd_from){0} : cmd_parse_from("seek", where);
     struct esdb_subscription_info info;
+    struct esdb_error err = {0};
     esdb_subscription *s = NULL;
-    int rc = esdb_subscription_open(db, fmt_text(name), 0, &s, err);
+    int rc = esdb_subscription_open(db, fmt_text(name), 0, &s, &err);
 
-    if (rc == 0 && r->action == SEEK)
-        rc = cmd_tail_find_from(db, from, &position, err);
-    if (rc == 0)
-        rc = r->action == ACK ? esdb_subscription_ack(s, position, err)
-                              : esdb_subscription_seek(s, position, r->force ? ESDB_FORCE : 0, err);
-    if (rc == 0 && r->json && (rc = esdb_subscription_info(s, &info, err)) == 0) {
-        say(name, r->action == ACK ? "ack" : "seek");
-        cmd_out_printf(cmd_stdout(), ",\"checkpoint\":%llu}\n", (unsigned long long)info.position);
-    }
+    if (rc == 0 && acks)
+        rc = esdb_subscription_ack(s, position, &err);
+    else if (rc == 0 && (rc = cmd_find_from(db, &from, &position, &err)) == 0)
+        rc = esdb_subscription_seek(s, position, r->force ? ESDB_FORCE : 0, &err);
+    if (rc == 0 && r->json && (rc = esdb_subscription_info(s, &info, &err)) == 0)
+        say(r, name, acks ? "ack" : "seek", "checkpoint", info.position);
     esdb_subscription_close(s);
-    return rc;
+    return cmd_report(rc, &err);
 }
 
 int cmd_sub_change(esdb *db, const struct sub_request *r, char **operands, int count) {
-    struct esdb_error err = {0};
-    struct tail_from from = {0};
-    uint64_t position = 0;
     int status = 0;
 
     if (r->action == CREATE)
         return create(db, r, operands[0]);
-    if (r->action == REMOVE) {
-        for (int i = 0; i < count; i++) {
-            int failed = remove_one(db, r, operands[i]);
+    if (r->action != REMOVE)
+        return move(db, r, operands[0], operands[1]);
+    for (int i = 0; i < count; i++) {
+        int failed = remove_one(db, r, operands[i]);
 
-            status = status ? status : failed;
-        }
-        return status;
+        status = status ? status : failed;
     }
-    if (r->action == ACK)
-        position = parse_position(operands[1]);
-    else
-        from = cmd_tail_parse_from("seek", operands[1]);
-
-    int rc = move(db, r, operands[0], position, &from, &err);
-
-    return rc == 0 ? 0 : cmd_report(rc, &err);
+    return status;
 }
 
 /* ---- parked ---- */
 
-/* Prints the record of a parked event, without the closing brace. ESDB_END: it no longer exists. */
-static int print_record(esdb *db, struct esdb_text stream, uint64_t version, struct esdb_error *err) {
+/* Adds the members of the record of a parked event. ESDB_END: it no longer exists. */
+static int put_record(struct es_buffer *b, esdb *db, struct esdb_text stream, uint64_t version,
+                      struct esdb_error *err) {
     struct esdb_query q;
     struct esdb_event e;
     esdb_cursor *cursor;
@@ -120,18 +111,16 @@ static int print_record(esdb *db, struct esdb_text stream, uint64_t version, str
     q.from_version = q.to_version = version;
     if ((rc = esdb_cursor_resume(db, &q, NULL, 0, &cursor, err)) != 0)
         return rc;
-    if ((rc = esdb_cursor_next(cursor, &e, err)) == 0) {
-        cmd_out_stored_json(cmd_stdout(), (struct esdb_text){e.data.at, e.data.len - 1});
-        cmd_out_printf(cmd_stdout(), ",\"parked_us\":%llu", (unsigned long long)e.epoch_us);
+    if ((rc = esdb_cursor_next(cursor, &e, err)) == 0 && e.data.len >= 2) {
+        es_buffer_add(b, e.data.at + 1, e.data.len - 2);
+        es_put_number(b, "parked_us", e.epoch_us);
     }
     esdb_cursor_close(cursor);
     return rc;
 }
 
-/* Prints the event at a position, or null if it was deleted. */
-static int print_event(esdb *db, uint64_t position, struct esdb_error *err) {
-    struct esdb_text json = {"null", 4};
-    char *text = NULL;
+/* Adds the event at a position, or null if it was deleted. */
+static int put_event(struct es_buffer *b, esdb *db, uint64_t position, struct esdb_error *err) {
     struct esdb_query q;
     struct esdb_event e;
     esdb_cursor *cursor;
@@ -142,13 +131,11 @@ static int print_event(esdb *db, uint64_t position, struct esdb_error *err) {
     q.from_position = q.to_position = position;
     if ((rc = esdb_cursor_resume(db, &q, NULL, 0, &cursor, err)) != 0)
         return rc;
-    if ((rc = esdb_cursor_next(cursor, &e, err)) == 0) {
-        text = cmd_alloc(esdb_event_json_room(&e));
-        json = (struct esdb_text){text, esdb_event_json(&e, text)};
-    }
-    cmd_out_text(cmd_stdout(), ",\"event\":");
-    cmd_out_stored_json(cmd_stdout(), json);
-    free(text);
+    es_put_key(b, FMT_TEXT("event"));
+    if ((rc = esdb_cursor_next(cursor, &e, err)) != 0)
+        es_put_null(b, NULL);
+    else if (es_buffer_reserve(b, esdb_event_json_room(&e)) == 0)
+        b->len += esdb_event_json(&e, b->chars + b->len);
     esdb_cursor_close(cursor);
     return rc == ESDB_END ? 0 : rc;
 }
@@ -162,24 +149,23 @@ static bool is_named(uint64_t position, char **positions, int count) {
 
 static int list_parked(esdb *db, const char *action, const char *name, const struct esdb_parked_entry *list, size_t n,
                        char **positions, int count) {
-    size_t size = strlen(name) + sizeof FMT_PARKED_PREFIX;
-    char *stream = cmd_alloc(size);
+    char room[FMT_NAME_ROOM];
+    struct esdb_text stream = fmt_name_join(room, FMT_PARKED_PREFIX, fmt_text(name));
     struct esdb_error err = {0};
     int rc = 0;
 
-    memcpy(stream, FMT_PARKED_PREFIX, 8);
-    memcpy(stream + 8, name, strlen(name));
     for (size_t i = 0; i < n && rc >= 0; i++) {
+        struct es_buffer *b = cmd_record();
+
         if (count > 0 && !is_named(list[i].position, positions, count))
             continue;
-        if ((rc = print_record(db, fmt_text(stream), list[i].version, &err)) != 0)
+        if ((rc = put_record(b, db, stream, list[i].version, &err)) != 0)
             continue;
-        cmd_out_printf(cmd_stdout(), ",\"retry\":%s", list[i].retry ? "true" : "false");
+        es_put_bool(b, "retry", list[i].retry);
         if (strcmp(action, "show") == 0)
-            rc = print_event(db, list[i].position, &err);
-        cmd_out_text(cmd_stdout(), "}\n");
+            rc = put_event(b, db, list[i].position, &err);
+        cmd_print_record(b);
     }
-    free(stream);
     return rc >= 0 ? 0 : cmd_report(rc, &err);
 }
 
@@ -195,23 +181,20 @@ static int find_missing(const char *name, const struct esdb_parked_entry *list, 
             at++;
         if (at == n) {
             cmd_message("%s: no parked event at position %llu", name, (unsigned long long)position);
-            status = 4;
+            status = ES_EXIT_NOT_FOUND;
         }
     }
     return status;
 }
 
-static int mark(esdb *db, const struct sub_request *r, const char *name, uint64_t position, enum esdb_parked_mark as) {
+static int decide(esdb *db, const struct sub_request *r, const char *name, uint64_t position,
+                  enum esdb_parked_mark as) {
     struct esdb_error err = {0};
     int rc = esdb_parked_mark(db, fmt_text(name), position, as, &err);
 
-    if (rc != 0)
-        return cmd_report(rc, &err);
-    if (r->json) {
-        say(name, as == ESDB_PARKED_RETRY ? "retry" : "drop");
-        cmd_out_printf(cmd_stdout(), ",\"position\":%llu}\n", (unsigned long long)position);
-    }
-    return 0;
+    if (rc == 0)
+        say(r, name, as == ESDB_PARKED_RETRY ? "retry" : "drop", "position", position);
+    return cmd_report(rc, &err);
 }
 
 /* A server has checked its client's grants against the events that were parked at that time. */
@@ -248,12 +231,12 @@ int cmd_sub_parked(esdb *db, const struct sub_request *r, char **operands, int c
     if (prints && status == 0)
         status = find_missing(name, list, n, operands + 2, count - 2);
     for (size_t i = 0; i < n && r->all && !prints && status == 0; i++)
-        status = mark(db, r, name, list[i].position, as);
+        status = decide(db, r, name, list[i].position, as);
     for (int i = 2; i < count && !prints; i++) {
-        int failed = mark(db, r, name, parse_position(operands[i]), as);
+        int failed = decide(db, r, name, parse_position(operands[i]), as);
 
         status = status ? status : failed;
     }
     free(list);
-    return status == 0 && r->exit_status && n == 0 ? 4 : status;
+    return status == 0 && r->exit_status && n == 0 ? ES_EXIT_NOT_FOUND : status;
 }

@@ -20,10 +20,6 @@ struct verdict {
     char worst_name[256];
 };
 
-static void put_member(struct cmd_out *out, const char *key, uint64_t n) {
-    cmd_out_printf(out, ",\"%s\":%llu", key, (unsigned long long)n);
-}
-
 static uint64_t seconds_behind(const struct esdb_subscription_lag *lag) {
     uint64_t now = es_clock_us();
 
@@ -32,58 +28,59 @@ static uint64_t seconds_behind(const struct esdb_subscription_lag *lag) {
 
 /* ---- one subscription ---- */
 
-static void put_json(struct cmd_out *out, const struct shown *s, enum sub_action action) {
-    const struct esdb_subscription_info *i = &s->info;
+static void put_holding(struct es_buffer *b, const struct esdb_subscription_info *i) {
+    es_put_bool(b, "held", i->held);
+    if (i->host.len == 0) {
+        es_put_null(b, "holder");
+    } else {
+        es_put_object(b, "holder");
+        es_put_text(b, "host", i->host);
+        es_put_number(b, "pid", i->pid);
+        es_put_number(b, "since_us", i->since_us);
+        es_put_end(b);
+    }
+    es_put_number(b, "epoch", i->epoch);
+    if (i->node) {
+        es_put_formatted(b, "node", "%016llx", (unsigned long long)i->node);
+        es_put_number(b, "lease_ms", i->lease_ms);
+        es_put_number(b, "lease_left_ms", i->lease_left_ms);
+    }
+    es_put_number(b, "created_us", i->created_us);
+    es_put_number(b, "saved_us", i->saved_us);
+}
 
-    cmd_out_text(out, "{\"name\":");
-    cmd_out_json(out, i->name);
-    put_member(out, "checkpoint", i->position);
+static void print_json(const struct shown *s, enum sub_action action) {
+    const struct esdb_subscription_info *i = &s->info;
+    struct es_buffer *b = cmd_record();
+
+    es_put_text(b, "name", i->name);
+    es_put_number(b, "checkpoint", i->position);
     if (action != LIST) {
-        put_member(out, "head", s->lag.end_position);
-        put_member(out, "lag", s->lag.events);
-        put_member(out, "lag_seconds", seconds_behind(&s->lag));
-        put_member(out, "parked", s->parked);
+        es_put_number(b, "head", s->lag.end_position);
+        es_put_number(b, "lag", s->lag.events);
+        es_put_number(b, "lag_seconds", seconds_behind(&s->lag));
+        es_put_number(b, "parked", s->parked);
     }
-    if (action == LIST || action == INFO) {
-        cmd_out_printf(out, ",\"held\":%s,\"holder\":", i->held ? "true" : "false");
-        if (i->host.len == 0) {
-            cmd_out_text(out, "null");
-        } else {
-            cmd_out_text(out, "{\"host\":");
-            cmd_out_json(out, i->host);
-            put_member(out, "pid", i->pid);
-            put_member(out, "since_us", i->since_us);
-            cmd_out_text(out, "}");
-        }
-        put_member(out, "epoch", i->epoch);
-        if (i->node) {
-            cmd_out_printf(out, ",\"node\":\"%016llx\"", (unsigned long long)i->node);
-            put_member(out, "lease_ms", i->lease_ms);
-            put_member(out, "lease_left_ms", i->lease_left_ms);
-        }
-        put_member(out, "created_us", i->created_us);
-        put_member(out, "saved_us", i->saved_us);
-    }
+    if (action == LIST || action == INFO)
+        put_holding(b, i);
     if (action == INFO && i->parts > 0) {
-        put_member(out, "parts", i->parts);
-        put_member(out, "parts_held", i->parts_held);
-        cmd_out_printf(out, ",\"group\":%s", i->group ? "true" : "false");
+        es_put_number(b, "parts", i->parts);
+        es_put_number(b, "parts_held", i->parts_held);
+        es_put_bool(b, "group", i->group);
         if (i->group)
-            put_member(out, "members", i->members);
+            es_put_number(b, "members", i->members);
     }
     if (action == INFO) {
-        put_member(out, "start", i->start);
-        put_member(out, "delivered", i->counts.delivered);
-        put_member(out, "retried", i->counts.retried);
-        put_member(out, "parked_ever", i->counts.parked);
-        put_member(out, "dropped", i->counts.dropped);
-        put_member(out, "warned", i->counts.warned);
+        es_put_number(b, "start", i->start);
+        es_put_number(b, "delivered", i->counts.delivered);
+        es_put_number(b, "retried", i->counts.retried);
+        es_put_number(b, "parked_ever", i->counts.parked);
+        es_put_number(b, "dropped", i->counts.dropped);
+        es_put_number(b, "warned", i->counts.warned);
     }
-    if (action == LIST || action == INFO) {
-        cmd_out_text(out, ",\"selector\":");
-        cmd_out_stored_json(out, i->selector);
-    }
-    cmd_out_text(out, "}\n");
+    if (action == LIST || action == INFO)
+        es_put_json(b, "selector", i->selector);
+    cmd_print_record(b);
 }
 
 static void put_time(struct cmd_out *out, uint64_t epoch_us) {
@@ -196,7 +193,7 @@ static int show_one(esdb *db, const struct sub_request *r, struct shown *s, stru
         return cmd_report(rc, &err);
     judge(r, s, v);
     if (r->json && !r->nagios)
-        put_json(out, s, r->action);
+        print_json(s, r->action);
     else if (r->action == INFO)
         put_page(out, s);
     else if (!r->nagios)
@@ -221,7 +218,7 @@ static int find_lags(struct shown *shown, size_t n) {
             shown[n].lag = lag[--count];
     free(sub);
     free(lag);
-    return rc == 0 ? 0 : cmd_report(rc, &err);
+    return cmd_report(rc, &err);
 }
 
 static void put_titles(const struct sub_request *r) {
@@ -237,9 +234,11 @@ static void put_titles(const struct sub_request *r) {
 /* Prints the line of a Nagios plugin, and returns its exit status. */
 static int nagios(const struct sub_request *r, const struct verdict *v, int failed) {
     static const char *const words[] = {"OK", "WARNING", "CRITICAL", "UNKNOWN"};
-    int status = failed ? 3 : v->over ? 2 : v->warned || v->parked ? 1 : 0;
+    int status = v->warned || v->parked ? NAGIOS_WARNING : NAGIOS_OK;
     struct cmd_out *out = cmd_stdout();
 
+    if (failed || v->over)
+        status = failed ? NAGIOS_UNKNOWN : NAGIOS_CRITICAL;
     cmd_out_printf(out, "ESDB %s - %llu subscriptions, greatest lag %llu", words[status], (unsigned long long)v->count,
                    (unsigned long long)v->worst);
     if (v->worst > 0) {
@@ -257,13 +256,6 @@ static int nagios(const struct sub_request *r, const struct verdict *v, int fail
         cmd_out_number(out, r->max);
     cmd_out_printf(out, " parked=%llu\n", (unsigned long long)v->parked);
     return status;
-}
-
-static int all_names(esdb *db, struct esdb_text **names, size_t *count) {
-    struct esdb_error err = {0};
-    int rc = esdb_subscription_names(db, names, count, &err);
-
-    return rc == 0 ? 0 : cmd_report(rc, &err);
 }
 
 /* Opens the named subscriptions, or those that were listed, except for any that were removed since. Returns 0 or an
@@ -288,8 +280,11 @@ int cmd_sub_show(esdb *db, const struct sub_request *r, char **names, int count)
     struct esdb_text *all = NULL;
     struct shown *shown;
     size_t n = (size_t)count;
-    int status = count == 0 ? all_names(db, &all, &n) : 0, failed = 0;
+    struct esdb_error err = {0};
+    int status = 0, failed = 0;
 
+    if (count == 0)
+        status = cmd_report(esdb_subscription_names(db, &all, &n, &err), &err);
     shown = cmd_alloc((n + 1) * sizeof *shown);
     if (status == 0) {
         put_titles(r);
@@ -312,8 +307,8 @@ int cmd_sub_show(esdb *db, const struct sub_request *r, char **names, int count)
     if (r->nagios)
         return nagios(r, &v, status);
     if (status == 0 && v.over > 0)
-        return 9;
-    return status == 0 && r->exit_status && n == 0 ? 4 : status;
+        return ES_EXIT_INCOMPLETE;
+    return status == 0 && r->exit_status && n == 0 ? ES_EXIT_NOT_FOUND : status;
 }
 
 int cmd_sub_exists(esdb *db, const struct sub_request *r, char **names, int count) {
@@ -326,13 +321,15 @@ int cmd_sub_exists(esdb *db, const struct sub_request *r, char **names, int coun
 
         esdb_subscription_close(s);
         if (rc == ESDB_ENOTFOUND)
-            status = status ? status : 4;
+            status = status ? status : ES_EXIT_NOT_FOUND;
         else if (rc != 0)
             status = cmd_report(rc, &err);
         if (r->json && (rc == 0 || rc == ESDB_ENOTFOUND)) {
-            cmd_out_text(cmd_stdout(), "{\"name\":");
-            cmd_out_json(cmd_stdout(), fmt_text(names[i]));
-            cmd_out_printf(cmd_stdout(), ",\"exists\":%s}\n", rc == 0 ? "true" : "false");
+            struct es_buffer *b = cmd_record();
+
+            es_put_string(b, "name", names[i]);
+            es_put_bool(b, "exists", rc == 0);
+            cmd_print_record(b);
         }
     }
     return status;

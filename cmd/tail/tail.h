@@ -2,26 +2,15 @@
 #ifndef CMD_TAIL_H
 #define CMD_TAIL_H
 
-#include "cmd/common/cmd.h"
+#include "cmd/common/from_option.h"
 #include "libcore/consumer/commands.h"
-
-/* Where to begin. */
-struct tail_from {
-    enum { TAIL_FROM_START, TAIL_FROM_END, TAIL_FROM_POSITION, TAIL_FROM_TIME } kind;
-    uint64_t value; /* a position, or epoch_us */
-};
-
-/* Parses the argument of the current option, or of an action. Exits 2, naming `what`, if it is invalid. */
-struct tail_from cmd_tail_parse_from(const char *what, const char *text);
-/* Finds the position that it stands for now. 0 or a code. */
-int cmd_tail_find_from(esdb *db, const struct tail_from *from, uint64_t *position, struct esdb_error *err);
 
 /* The parsed command line. */
 struct tail {
     struct esdb_query q;
     uint64_t last;  /* number of past events, if from_last */
     bool from_last; /* begin with the last events, not at `from` */
-    struct tail_from from;
+    struct cmd_from from;
     bool until_end;
     bool heartbeat;
     uint64_t heartbeat_ms;

@@ -209,7 +209,7 @@ static int find_range(struct tail *t, esdb *db, int *missing, struct esdb_error 
     else if (rc == 0 && t->from_last)
         rc = find_last(t, db, end, err);
     else if (rc == 0 && t->has_from)
-        rc = cmd_tail_find_from(db, &t->from, &t->q.from_position, err);
+        rc = cmd_find_from(db, &t->from, &t->q.from_position, err);
     if (rc != 0)
         return rc;
     if (!t->until_end) {
@@ -226,7 +226,7 @@ static int find_range(struct tail *t, esdb *db, int *missing, struct esdb_error 
 }
 
 static int open_cursor(struct tail *t, esdb *db, esdb_cursor **out, struct esdb_error *err) {
-    if (!t->has_cursor && t->has_from && t->from.kind == TAIL_FROM_POSITION)
+    if (!t->has_cursor && t->has_from && t->from.is_position)
         cmd_warn_of_removals(db, &t->q);
     return esdb_cursor_resume(db, &t->q, t->has_cursor ? &t->saved : NULL, 0, out, err);
 }

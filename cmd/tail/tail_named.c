@@ -305,10 +305,8 @@ int cmd_tail_named(esdb *db, struct tail *t) {
     struct esdb_consume_options o = {
         .name = t->name,
         .query = t->selects ? &t->q : NULL,
-        .from_position = t->from.kind == TAIL_FROM_POSITION ? t->from.value
-                         : t->from.kind == TAIL_FROM_END    ? ESDB_FROM_END
-                                                            : 0,
-        .from_us = t->from.kind == TAIL_FROM_TIME ? t->from.value : 0,
+        .from_position = t->from.position,
+        .from_us = t->from.epoch_us,
         .change = t->change,
         .seek = t->has_from,
         .group = t->group,

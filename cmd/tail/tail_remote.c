@@ -50,7 +50,7 @@ static void establish(struct following *f) {
         cmd_message("continuing at %s", cmd_address()->text);
     f->is_interrupted = false;
     f->is_established = true;
-    f->attempts = (struct cmd_attempts){f->t->once || f->t->until_end ? CMD_PATIENCE_MS : UINT64_MAX, 0, 0};
+    f->attempts = (struct cmd_attempts){f->t->once || f->t->until_end ? CMD_RETRY_MS : UINT64_MAX, 0, 0};
 }
 
 static bool begins(struct esdb_text text, const char *prefix) {
@@ -170,7 +170,7 @@ static int conclude(struct following *f, int rc) {
 
 int cmd_tail_remote(struct tail *t) {
     struct following f = {
-        .t = t, .attempts = {CMD_PATIENCE_MS, 0, 0}, .can_continue = true, .passes_input = t->acks_by_stdin || t->pull};
+        .t = t, .attempts = {CMD_RETRY_MS, 0, 0}, .can_continue = true, .passes_input = t->acks_by_stdin || t->pull};
     int rc, status = t->command.mode != ES_COMMAND_NONE ? cmd_tail_check_command(t) : 0;
 
     if (status != 0 ||
