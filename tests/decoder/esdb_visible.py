@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""esdb_visible.py: what of a store is shown, by "The life of streams" in format/FORMAT.md section 6.
+"""esdb_visible.py: what of a store is shown, by "Tombstones" in format/FORMAT.md section 6.
 
 usage: esdb_decode.py STORE | esdb_visible.py [POSITION]
 

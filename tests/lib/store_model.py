@@ -1,4 +1,4 @@
-"""store_model.py: what a store holds and shows, by "The life of streams" in format/FORMAT.md: the model that
+"""store_model.py: what a store holds and shows, by "Tombstones" in format/FORMAT.md: the model that
 model_check.py compares the tools with."""
 
 from __future__ import annotations
