@@ -41,8 +41,8 @@ load ../lib/pages
     assert_failure
 }
 
-@test "the first two blocks are the commands for a new machine" {
-    run awk '/^```/ { if (inside) { inside = 0; if (++n == 2) exit } else inside = 1; next } inside' "$REPO/README.md"
+@test "the quick start has the commands for a new machine" {
+    run awk '/^## / { wanted = $0 == "## Quick start" } wanted && /^```/ { inside = !inside; next } inside' "$REPO/README.md"
     assert_output 'sudo apt-get update && sudo apt-get install -y git make
 git clone "$URL" esdb && cd esdb
 make demo
