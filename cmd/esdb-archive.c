@@ -1,7 +1,7 @@
 /* esdb-archive: lists, reads, verifies, restores and deletes archived events. */
-#include <string.h>
 
 #include "cmd/archive/archive_actions.h"
+#include "cmd/common/action.h"
 #include "cmd/common/archive_option.h"
 #include "format/system_streams.h"
 
@@ -83,18 +83,8 @@ static const struct cmd_tool tool = {
 
 static const char *const actions[ACTIONS] = {"list", "read", "verify", "restore", "exists", "delete", "parse-key"};
 
-static enum cmd_archive_action find_action(const struct cmd_args *args) {
-    static const char all[] = "list, read, verify, restore, exists, delete or parse-key";
-    if (args->count == 0)
-        cmd_usage_error("missing action; use %s", all);
-    for (int i = 0; i < ACTIONS; i++)
-        if (strcmp(args->operands[0], actions[i]) == 0)
-            return (enum cmd_archive_action)i;
-    cmd_usage_error("unknown action '%s'; use %s", args->operands[0], all);
-}
-
 static void check(struct cmd_archive_request *r, struct cmd_args *args) {
-    r->action = find_action(args);
+    r->action = (enum cmd_archive_action)CMD_FIND_ACTION(args, actions);
     int count = args->count - 1;
     const char *name = actions[r->action];
     if (r->action != READ && (r->foreign || cmd_output_given()))

@@ -2,8 +2,8 @@
 #include <errno.h>
 #include <ftw.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <linux/magic.h>
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,10 +11,11 @@
 #include <unistd.h>
 
 #include "cmd/bench/bench.h"
+#include "cmd/common/action.h"
 #include "cmd/common/cmd.h"
 #include "format/limits.h"
 
-enum { APPEND = 1, READ = 2, TAIL = 4, FLOOR = 8 }; /* actions, also combined as sets */
+enum action { APPEND, READ, TAIL, FLOOR };
 enum {
     OPT_EVENTS = 256,
     OPT_SIZE,
@@ -78,17 +79,17 @@ static const struct cmd_tool tool = {
 };
 
 static const struct {
-    int action;
     const char *name, *operation;
-} actions[] = {{APPEND, "append", "an append"},
-               {READ, "read", "a read"},
-               {TAIL, "tail", "a follower, after the acknowledgement"},
-               {FLOOR, "floor", "a write with sync"}};
-enum { ACTIONS = sizeof actions / sizeof actions[0] };
+    uint64_t events; /* by default */
+    int (*run)(const struct bench_plan *plan, struct bench_result *out);
+} actions[] = {[APPEND] = {"append", "an append", 10000, cmd_bench_append},
+               [READ] = {"read", "a read", 100000, cmd_bench_read},
+               [TAIL] = {"tail", "a follower, after the acknowledgement", 1000, cmd_bench_tail},
+               [FLOOR] = {"floor", "a write with sync", 10000, cmd_bench_floor}};
 
 /* The parsed command line. */
 struct request {
-    int action; /* index in `actions` */
+    enum action action;
     struct bench_plan plan;
     const char *kind, *dir;
     bool json;
@@ -148,54 +149,33 @@ static void parse_option(struct request *r, const struct cmd_args *args, int id)
 static void check_options(const struct request *r) {
     static const struct {
         int id, actions;
-    } meaning[] = {{'w', APPEND | TAIL | FLOOR}, {OPT_BATCH, APPEND},     {OPT_STREAMS, APPEND | READ | TAIL},
-                   {OPT_READERS, READ},          {OPT_READS, READ},       {OPT_FOLLOWERS, TAIL},
-                   {OPT_INTERVAL, TAIL},         {OPT_KIND, READ | FLOOR}};
+    } meaning[] = {{'w', 1 << APPEND | 1 << TAIL | 1 << FLOOR},
+                   {OPT_BATCH, 1 << APPEND},
+                   {OPT_STREAMS, 1 << APPEND | 1 << READ | 1 << TAIL},
+                   {OPT_READERS, 1 << READ},
+                   {OPT_READS, 1 << READ},
+                   {OPT_FOLLOWERS, 1 << TAIL},
+                   {OPT_INTERVAL, 1 << TAIL},
+                   {OPT_KIND, 1 << READ | 1 << FLOOR}};
     for (size_t i = 0; i < sizeof meaning / sizeof meaning[0]; i++)
-        if (r->given[meaning[i].id] && !(meaning[i].actions & actions[r->action].action))
+        if (r->given[meaning[i].id] && !(meaning[i].actions & 1 << r->action))
             cmd_usage_error("%s cannot be used with %s", r->given[meaning[i].id], actions[r->action].name);
-    if (cmd_store_given() && (r->dir || actions[r->action].action == FLOOR))
+    if (cmd_store_given() && (r->dir || r->action == FLOOR))
         cmd_usage_error("-S cannot be used %s", r->dir ? "together with --dir" : "for floor");
 }
 
 static void set_kind(struct request *r) {
-    bool is_read = actions[r->action].action == READ;
-    static const char *const kinds[2][2] = {{"write-sync", "lock-write-sync"}, {"scan", "stream"}};
+    const char *usual = r->action == READ ? "scan" : "write-sync";
+    const char *other = r->action == READ ? "stream" : "lock-write-sync";
     if (!r->kind)
-        r->kind = kinds[is_read][0];
-    int i = strcmp(r->kind, kinds[is_read][0]) == 0 ? 0 : strcmp(r->kind, kinds[is_read][1]) == 0 ? 1 : 2;
-    if (i == 2)
-        cmd_usage_error("--kind: invalid value '%s'; use %s or %s", r->kind, kinds[is_read][0], kinds[is_read][1]);
-    r->plan.read_kind = i ? READ_STREAM : READ_SCAN;
-    r->plan.locked = i;
+        r->kind = usual;
+    bool is_other = strcmp(r->kind, other) == 0;
+    if (!is_other && strcmp(r->kind, usual) != 0)
+        cmd_usage_error("--kind: invalid value '%s'; use %s or %s", r->kind, usual, other);
+    r->plan.read_kind = is_other ? READ_STREAM : READ_SCAN;
+    r->plan.locked = is_other;
     if (r->plan.reads == 0)
-        r->plan.reads = i ? 10000 : r->plan.processes;
-}
-
-static void set_defaults(struct request *r) {
-    int action = actions[r->action].action;
-    struct bench_plan *plan = &r->plan;
-    plan->processes = plan->processes ? plan->processes : 1;
-    plan->followers = action != TAIL ? 0 : plan->followers ? plan->followers : 1;
-    if (!plan->events)
-        plan->events = action == READ ? 100000 : action == TAIL ? 1000 : 10000;
-    plan->size = plan->size ? plan->size : 250;
-    plan->batch = plan->batch ? plan->batch : 1;
-    plan->streams = plan->streams ? plan->streams : 100;
-    if (!r->given[OPT_INTERVAL])
-        plan->interval_us = 1000;
-    set_kind(r);
-}
-
-static int find_action(const struct cmd_args *args) {
-    if (args->count == 0)
-        cmd_usage_error("missing action; use append, read, tail or floor");
-    if (args->count > 1)
-        cmd_usage_error("unexpected operand '%s'", args->operands[1]);
-    for (int i = 0; i < ACTIONS; i++)
-        if (strcmp(args->operands[0], actions[i].name) == 0)
-            return i;
-    cmd_usage_error("unknown action '%s'; use append, read, tail or floor", args->operands[0]);
+        r->plan.reads = is_other ? 10000 : r->plan.processes;
 }
 
 /* ---- the temporary store ---- */
@@ -210,24 +190,21 @@ static void remove_folder(const char *path) {
         cmd_message("%s: cannot remove it: %s", path, strerror(errno));
 }
 
-/* Creates a directory in --dir, $TMPDIR or /tmp; NULL after a message. The caller frees it. */
-static char *make_folder(const char *dir) {
+/* Creates a directory in --dir, $TMPDIR or /tmp. False after a message. */
+static bool make_folder(const char *dir, char path[PATH_MAX]) {
     if (!dir)
         dir = getenv("TMPDIR");
     if (!dir || !*dir)
         dir = "/tmp";
-    size_t room = strlen(dir) + 32;
-    char *path = cmd_alloc(room);
-    snprintf(path, room, "%s/esdb-bench.XXXXXX", dir);
+    snprintf(path, PATH_MAX, "%s/esdb-bench.XXXXXX", dir);
     if (!mkdtemp(path)) {
         cmd_message("%s: %s", path, strerror(errno));
-        free(path);
-        return NULL;
+        return false;
     }
     struct statfs fs;
     if (statfs(path, &fs) == 0 && (fs.f_type == TMPFS_MAGIC || fs.f_type == RAMFS_MAGIC))
         cmd_message("%s is in memory, not on a disk: choose another directory with --dir", dir);
-    return path;
+    return true;
 }
 
 /* ---- the report ---- */
@@ -243,34 +220,36 @@ static double rate(uint64_t count, uint64_t ns) {
 }
 
 static void put_json(const struct request *r, const struct bench_result *result) {
-    struct cmd_out *out = cmd_stdout();
+    struct es_buffer *b = cmd_record();
     const struct bench_plan *plan = &r->plan;
-    int action = actions[r->action].action;
-    cmd_out_printf(out, "{\"action\":\"%s\"", actions[r->action].name);
-    if (action & (READ | FLOOR))
-        cmd_out_printf(out, ",\"kind\":\"%s\"", r->kind);
-    cmd_out_printf(out, ",\"%s\":%u", action == READ ? "readers" : "writers", plan->processes);
-    if (action == TAIL)
-        cmd_out_printf(out, ",\"followers\":%u,\"interval_us\":%" PRIu64, plan->followers, plan->interval_us);
-    cmd_out_printf(out, ",\"events\":%" PRIu64 ",\"size\":%" PRIu64, result->events, plan->size);
-    if (action == APPEND)
-        cmd_out_printf(out, ",\"batch\":%" PRIu64, plan->batch);
-    if (action != FLOOR)
-        cmd_out_printf(out, ",\"streams\":%" PRIu64, plan->streams);
-    cmd_out_printf(out, ",\"operations\":%" PRIu64 ",\"seconds\":%.6f,\"rate\":%.1f", result->operations,
-                   (double)result->elapsed_ns / 1e9, rate(result->events, result->elapsed_ns));
+    es_put_string(b, "action", actions[r->action].name);
+    if (r->action == READ || r->action == FLOOR)
+        es_put_string(b, "kind", r->kind);
+    es_put_number(b, r->action == READ ? "readers" : "writers", plan->processes);
+    if (r->action == TAIL) {
+        es_put_number(b, "followers", plan->followers);
+        es_put_number(b, "interval_us", plan->interval_us);
+    }
+    es_put_number(b, "events", result->events);
+    es_put_number(b, "size", plan->size);
+    if (r->action == APPEND)
+        es_put_number(b, "batch", plan->batch);
+    if (r->action != FLOOR)
+        es_put_number(b, "streams", plan->streams);
+    es_put_number(b, "operations", result->operations);
+    es_put_fraction(b, "seconds", (double)result->elapsed_ns / 1e9, 6);
+    es_put_fraction(b, "rate", rate(result->events, result->elapsed_ns), 1);
     for (int i = 0; i < PERCENTILES; i++)
-        cmd_out_printf(out, ",\"%s\":%.1f", percentiles[i].name,
-                       (double)cmd_bench_percentile(result, percentiles[i].share) / 1e3);
-    cmd_out_text(out, "}\n");
+        es_put_fraction(b, percentiles[i].name, (double)cmd_bench_percentile(result, percentiles[i].share) / 1e3, 1);
+    cmd_print_record(b);
 }
 
 static void put_table(const struct request *r, const struct bench_result *result) {
     struct cmd_out *out = cmd_stdout();
     const struct bench_plan *plan = &r->plan;
-    int action = actions[r->action].action;
+    enum action action = r->action;
     cmd_out_printf(out, "%s", actions[r->action].name);
-    if (action & (READ | FLOOR))
+    if (action == READ || action == FLOOR)
         cmd_out_printf(out, " %s", r->kind);
     cmd_out_printf(out, ": %u %s%s", plan->processes, action == READ ? "reader" : "writer",
                    plan->processes == 1 ? "" : "s");
@@ -298,62 +277,46 @@ static void put_table(const struct request *r, const struct bench_result *result
 
 /* ---- running ---- */
 
-static int run(struct request *r, bool fill, struct bench_result *result) {
-    switch (actions[r->action].action) {
-    case APPEND:
-        return cmd_bench_append(&r->plan, result);
-    case READ: {
-        int status = fill ? cmd_bench_fill(&r->plan) : 0;
-        return status ? status : cmd_bench_read(&r->plan, result);
-    }
-    case TAIL:
-        return cmd_bench_tail(&r->plan, result);
-    default:
-        return cmd_bench_floor(&r->plan, result);
-    }
-}
-
 /* Uses a temporary directory, which is removed in any case. */
 static int run_in_folder(struct request *r, struct bench_result *result) {
     struct esdb_error err = {0};
-    char *folder = make_folder(r->dir), *store = NULL;
-    int status = 0;
-    if (!folder)
-        return 1;
-    r->plan.store = folder;
-    if (actions[r->action].action != FLOOR) {
-        struct esdb_settings settings = {0};
-        size_t room = strlen(folder) + 8;
-        store = cmd_alloc(room);
-        snprintf(store, room, "%s/store", folder);
-        r->plan.store = store;
-        status = cmd_report(esdb_create(store, &settings, &err), &err);
-    }
+    char folder[PATH_MAX], store[PATH_MAX + sizeof "/store"];
+    if (!make_folder(r->dir, folder))
+        return ES_EXIT_SYSTEM;
+    snprintf(store, sizeof store, "%s/store", folder);
+    r->plan.store = r->action == FLOOR ? folder : store;
+    int status = r->action == FLOOR ? 0 : cmd_report(esdb_create(store, &(struct esdb_settings){0}, &err), &err);
+    if (status == 0 && r->action == READ)
+        status = cmd_bench_fill(&r->plan);
     if (status == 0)
-        status = run(r, true, result);
+        status = actions[r->action].run(&r->plan, result);
+    r->plan.store = NULL;
     remove_folder(folder);
-    free(store);
-    free(folder);
     return status;
 }
 
 int main(int argc, char **argv) {
     struct cmd_args args;
-    struct request r = {0};
+    struct request r = {
+        .plan = {.processes = 1, .followers = 1, .size = 250, .batch = 1, .streams = 100, .interval_us = 1000}};
     struct bench_result result = {0};
     int id, status;
 
     cmd_begin(&tool, &args, argc, argv);
     while ((id = cmd_next_option(&args)) != 0)
         parse_option(&r, &args, id);
-    r.action = find_action(&args);
+    if (args.count > 1)
+        cmd_usage_error("unexpected operand '%s'", args.operands[1]);
+    r.action = (enum action)CMD_FIND_ACTION(&args, actions);
     check_options(&r);
-    set_defaults(&r);
+    if (r.plan.events == 0)
+        r.plan.events = actions[r.action].events;
+    set_kind(&r);
     cmd_catch_signals();
     if (cmd_store_given()) {
         status = cmd_store_path(&r.plan.store);
         if (status == 0)
-            status = run(&r, false, &result);
+            status = actions[r.action].run(&r.plan, &result);
     } else {
         status = run_in_folder(&r, &result);
     }
@@ -361,10 +324,8 @@ int main(int argc, char **argv) {
         put_json(&r, &result);
     else if (status == 0)
         put_table(&r, &result);
-    cmd_bench_result_release(&result);
-    if (cmd_stopped) { /* the directory has been removed: now end by the signal */
-        signal(cmd_stopped, SIG_DFL);
-        raise(cmd_stopped);
-    }
+    free(result.latency);
+    if (cmd_stopped) /* only now that the directory has been removed */
+        cmd_end_by_signal(cmd_stopped);
     return cmd_finish(status);
 }

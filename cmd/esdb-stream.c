@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "cmd/append/append_input.h"
+#include "cmd/common/action.h"
 #include "cmd/common/consistency.h"
 #include "cmd/common/link_option.h"
 #include "cmd/common/retention_options.h"
@@ -153,16 +154,6 @@ static unsigned actions_of(int option) {
     }
 }
 
-static enum cmd_stream_action find_action(const struct cmd_args *args) {
-    static const char all[] = "list, info, version, exists, delete, undelete, truncate, set, partition or hash";
-    if (args->count == 0)
-        cmd_usage_error("missing action; use %s", all);
-    for (int i = 0; i < STREAM_ACTIONS; i++)
-        if (strcmp(args->operands[0], actions[i].name) == 0)
-            return (enum cmd_stream_action)i;
-    cmd_usage_error("unknown action '%s'; use %s", args->operands[0], all);
-}
-
 /* Rejects options of other actions. */
 static void refuse_foreign(enum cmd_stream_action action, int option, const char *name) {
     char owners[64] = "";
@@ -243,7 +234,7 @@ static void parse(struct cmd_stream_request *r, struct cmd_args *args) {
         else if (id == 'e')
             r->expected = cmd_expected(args, args->value);
     }
-    r->action = find_action(args);
+    r->action = (enum cmd_stream_action)CMD_FIND_ACTION(args, actions);
     cmd_consistency_check();
     for (int i = 0; i <= OPT_BEFORE; i++)
         if (given[i])

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cmd/common/action.h"
 #include "cmd/token/token.h"
 
 enum {
@@ -132,12 +133,9 @@ static uint64_t parse_duration(const struct cmd_args *args) {
 }
 
 static uint64_t parse_time(const struct cmd_args *args) {
-    struct esdb_error err = {0};
-    uint64_t epoch_us;
+    uint64_t seconds = cmd_time(args) / 1000000;
 
-    if (esdb_time_parse(fmt_text(args->value), es_clock_us(), &epoch_us, &err) < 0)
-        cmd_usage_error("%s: '%s': %s", args->option, args->value, err.text);
-    return epoch_us < 1000000 ? 1 : epoch_us / 1000000; /* 0 would mean "now" */
+    return seconds ? seconds : 1; /* 0 would mean "now" */
 }
 
 static void add_grant(struct token_request *r, const struct cmd_args *args) {
@@ -180,17 +178,6 @@ static void take_option(struct token_request *r, int id, const struct cmd_args *
         r->reason = args->value;
 }
 
-static const struct action *find_action(const struct cmd_args *args) {
-    static const char all[] = "keygen, issue, delegate, inspect, verify, trust, revoke or revocations";
-
-    if (args->count == 0 || cmd_token_is_text(args->operands[0]))
-        cmd_usage_error("missing action; use %s", all);
-    for (size_t i = 0; i < sizeof actions / sizeof *actions; i++)
-        if (strcmp(args->operands[0], actions[i].name) == 0)
-            return &actions[i];
-    cmd_usage_error("unknown action '%s'; use %s", args->operands[0], all);
-}
-
 int main(int argc, char **argv) {
     struct token_request r = {0};
     struct cmd_args args;
@@ -202,7 +189,9 @@ int main(int argc, char **argv) {
         given |= O(id);
         take_option(&r, id, &args);
     }
-    const struct action *action = find_action(&args);
+    if (args.count > 0 && cmd_token_is_text(args.operands[0])) /* a message must not repeat it */
+        args.count = 0;
+    const struct action *action = &actions[CMD_FIND_ACTION(&args, actions)];
 
     r.operands = args.operands + 1;
     r.count = args.count - 1;

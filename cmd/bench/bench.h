@@ -59,7 +59,6 @@ struct bench_work {
 int cmd_bench_run(const struct bench_plan *plan, const struct bench_work *work, unsigned processes, uint64_t operations,
                   void *shared, struct bench_result *out);
 void *cmd_bench_shared(size_t size); /* zeroed memory that child processes share; exits 1 without memory */
-void cmd_bench_result_release(struct bench_result *r);
 
 /* The latency that `share` (0 .. 1) of the operations stay within; nanoseconds. */
 uint64_t cmd_bench_percentile(const struct bench_result *r, double share);

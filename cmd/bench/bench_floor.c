@@ -22,7 +22,7 @@ struct end {
 
 static int fail(const char *what, const char *path) {
     cmd_message("%s: %s: %s", path, what, strerror(errno));
-    return 1;
+    return ES_EXIT_SYSTEM;
 }
 
 /* Opens the process's file, or that of all, and allocates it as the store allocates its segments. */
@@ -33,8 +33,10 @@ static int floor_prepare(struct bench_process *p, void **state) {
     uint64_t records = plan->locked ? plan->events : p->count;
     int n = snprintf(path, sizeof path, "%s/floor-%u", plan->store, plan->locked ? 0 : p->number);
     *state = f;
-    if (n < 0 || (size_t)n >= sizeof path)
-        return errno = ENAMETOOLONG, fail("open", plan->store);
+    if (n < 0 || (size_t)n >= sizeof path) {
+        errno = ENAMETOOLONG;
+        return fail("open", plan->store);
+    }
     f->record = cmd_alloc(plan->size);
     memset(f->record, 'x', plan->size);
     f->fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);

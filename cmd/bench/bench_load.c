@@ -191,15 +191,9 @@ struct times {
     uint64_t at[];      /* events, then events for each follower */
 };
 
-static int tail_prepare(struct bench_process *p, void **state) {
-    struct times *times = p->shared;
+static int follower_prepare(struct bench_process *p, void **state) {
+    const struct times *times = p->shared;
     struct esdb_error err = {0};
-    if (p->number < p->plan->processes) {
-        int status = append_prepare(p, state);
-        if (status != 0)
-            times->failed = 1;
-        return status;
-    }
     esdb *db;
     esdb_cursor *cursor = NULL;
     struct esdb_query q;
@@ -210,9 +204,15 @@ static int tail_prepare(struct bench_process *p, void **state) {
     if (rc == 0)
         rc = esdb_cursor_open(db, &q, &cursor, &err);
     *state = cursor;
-    if (rc != 0)
-        times->failed = 1;
     return cmd_report(rc, &err);
+}
+
+static int tail_prepare(struct bench_process *p, void **state) {
+    struct times *times = p->shared;
+    int status = p->number < p->plan->processes ? append_prepare(p, state) : follower_prepare(p, state);
+    if (status != 0)
+        times->failed = 1;
+    return status;
 }
 
 static void pause_for(uint64_t us) {

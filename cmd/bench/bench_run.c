@@ -22,7 +22,7 @@ void *cmd_bench_shared(size_t size) {
     void *at = mmap(NULL, size ? size : 1, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
     if (at == MAP_FAILED) {
         cmd_message("out of memory");
-        exit(cmd_finish(1));
+        exit(cmd_finish(ES_EXIT_SYSTEM));
     }
     return at;
 }
@@ -43,11 +43,6 @@ uint64_t cmd_bench_percentile(const struct bench_result *r, double share) {
     return r->latency[nth < r->operations ? nth : r->operations - 1];
 }
 
-void cmd_bench_result_release(struct bench_result *r) {
-    free(r->latency);
-    *r = (struct bench_result){0};
-}
-
 /* Shared by parent and children. */
 struct board {
     uint64_t begin_ns;
@@ -64,7 +59,7 @@ static void child(struct bench_process *p, const struct bench_work *work, struct
     signal(SIGTERM, SIG_DFL);
     int status = work->prepare(p, &state);
     if (write(ready, &byte, 1) != 1)
-        _exit(1);
+        _exit(ES_EXIT_SYSTEM);
     close(ready); /* when all are closed, nobody is waited for any more */
     while (read(start, &byte, 1) < 0 && errno == EINTR)
         ;
@@ -88,8 +83,8 @@ static int wait_all(const pid_t *pids, unsigned count) {
             usleep(2000);
         }
         if (ended < 0)
-            return 1;
-        int code = WIFEXITED(status) ? WEXITSTATUS(status) : 1;
+            return ES_EXIT_SYSTEM;
+        int code = WIFEXITED(status) ? WEXITSTATUS(status) : ES_EXIT_SYSTEM;
         if (WIFSIGNALED(status) && !cmd_stopped)
             cmd_message("a process was killed by signal %d", WTERMSIG(status));
         worst = worst ? worst : code;
@@ -146,10 +141,10 @@ int cmd_bench_run(const struct bench_plan *plan, const struct bench_work *work, 
     int status = wait_all(pids, started);
     if (started < processes && !cmd_stopped) {
         cmd_message("%u processes could not be started: %s", processes, strerror(errno));
-        status = 1;
+        status = ES_EXIT_SYSTEM;
     }
     if (cmd_stopped)
-        status = 1;
+        status = ES_EXIT_SYSTEM;
     if (status == 0) {
         *out = (struct bench_result){.operations = operations, .latency = cmd_alloc(size ? size : 1)};
         memcpy(out->latency, latency, size);
