@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cmd/common/cmd.h"
+#include "cmd/common/verify_output.h"
 
 enum { OPT_JSON = 256, OPT_REPAIR, OPT_REBUILD, OPT_RESTORE };
 
@@ -38,26 +38,6 @@ static const struct cmd_tool tool = {
     .statuses = CMD_STATUS(0) | CMD_STATUS(1) | CMD_STATUS(2) | CMD_STATUS(5) | CMD_STATUS(6) | CMD_STATUS(7),
 };
 
-/* The state of a verification. */
-struct job {
-    bool json, quiet;
-    uint64_t damaged;
-    struct cmd_progress progress;
-};
-
-static int put_finding(void *context, const struct esdb_finding *f) {
-    struct job *job = context;
-    job->damaged += f->kind == ESDB_FINDING_DAMAGE;
-    cmd_progress_end(&job->progress);
-    cmd_put_finding(f, job->json);
-    return 0;
-}
-
-static void show_progress(void *context, uint64_t done, uint64_t total) {
-    struct job *job = context;
-    cmd_progress_update(&job->progress, done, total, true);
-}
-
 static const char *plural(uint64_t n) {
     return n == 1 ? "" : "s";
 }
@@ -65,17 +45,20 @@ static const char *plural(uint64_t n) {
 static void put_summary(const struct esdb_verify_result *r, bool json) {
     struct cmd_out *out = cmd_stdout();
     if (json) {
-        cmd_out_printf(out,
-                       "{\"segments\":%" PRIu64 ",\"frames\":%" PRIu64 ",\"events\":%" PRIu64 ",\"streams\":%" PRIu64
-                       ",\"bytes\":%" PRIu64 ",\"damaged\":%" PRIu64 ",\"torn\":%" PRIu64 ",\"derived\":%" PRIu64
-                       ",\"ok\":%s}\n",
-                       r->segments, r->frames, r->events, r->streams, r->bytes, r->damaged, r->torn, r->derived,
-                       r->damaged ? "false" : "true");
+        struct es_buffer *b = cmd_record();
+        es_put_number(b, "segments", r->segments);
+        es_put_number(b, "frames", r->frames);
+        es_put_number(b, "events", r->events);
+        es_put_number(b, "streams", r->streams);
+        es_put_number(b, "bytes", r->bytes);
+        es_put_number(b, "damaged", r->damaged);
+        es_put_number(b, "torn", r->torn);
+        es_put_number(b, "derived", r->derived);
+        es_put_bool(b, "ok", r->damaged == 0);
+        cmd_print_record(b);
         return;
     }
-    cmd_out_color(out, r->damaged ? CMD_BAD : CMD_GOOD);
-    cmd_out_text(out, r->damaged ? "damaged" : "ok");
-    cmd_out_color(out, CMD_PLAIN);
+    cmd_put_verdict(r->damaged > 0);
     cmd_out_printf(out,
                    ": %" PRIu64 " event%s of %" PRIu64 " stream%s in %" PRIu64 " frame%s and %" PRIu64
                    " segment%s, %" PRIu64 " bytes",
@@ -91,18 +74,17 @@ static void put_summary(const struct esdb_verify_result *r, bool json) {
 }
 
 static int put_quarantined(void *context, const struct esdb_quarantined *q) {
-    const struct job *job = context;
+    const struct esdb_verify_options *o = context;
     struct esdb_finding f = {.kind = ESDB_FINDING_NOTE};
     snprintf(f.file, sizeof f.file, "%s", q->file);
     snprintf(f.text, sizeof f.text,
              "%" PRIu64 " bytes of log/%016" PRIx64 ".log, offset %" PRIu64 " (%s), with %" PRIu64 " whole event%s",
              q->length, q->segment, q->offset, q->reason, q->events, plural(q->events));
-    cmd_put_finding(&f, job->json);
-    return 0;
+    return o->finding(o->context, &f);
 }
 
-static int verify(struct job *job) {
-    struct esdb_verify_options o = {.finding = put_finding, .progress = show_progress, .context = job};
+static int verify(struct cmd_verification *job, bool quiet) {
+    struct esdb_verify_options o = cmd_verification_options(job);
     struct esdb_verify_result result = {0};
     struct esdb_error err = {0};
     esdb *db;
@@ -113,14 +95,13 @@ static int verify(struct job *job) {
     int rc = esdb_verify(db, &o, &result, &err);
     cmd_progress_end(&job->progress);
     if (rc == 0 || rc == ESDB_ECORRUPT) {
-        int listed = esdb_quarantine_list(db, put_quarantined, job, &err);
+        int listed = esdb_quarantine_list(db, put_quarantined, &o, &err);
         rc = rc == 0 ? listed : rc;
     }
     esdb_close(db);
-    /* Damage has already been reported line by line; the summary counts it. */
-    if (rc != 0 && !(rc == ESDB_ECORRUPT && job->damaged > 0))
+    if (cmd_verification_failed(job, rc))
         return cmd_report(rc, &err);
-    if (!job->quiet)
+    if (!quiet)
         put_summary(&result, job->json);
     return esdb_exit_status(rc);
 }
@@ -158,15 +139,15 @@ static int rebuild(void) {
 }
 
 int main(int argc, char **argv) {
-    struct job job = {0};
+    struct cmd_verification job = {0};
     struct cmd_args args;
-    bool want_repair = false, want_rebuild = false, want_restore = false;
+    bool quiet = false, want_repair = false, want_rebuild = false, want_restore = false;
     int id, status = 0;
 
     cmd_begin(&tool, &args, argc, argv);
     while ((id = cmd_next_option(&args)) != 0) {
         job.json = job.json || id == OPT_JSON;
-        job.quiet = job.quiet || id == 'q';
+        quiet = quiet || id == 'q';
         want_repair = want_repair || id == OPT_REPAIR;
         want_rebuild = want_rebuild || id == OPT_REBUILD;
         want_restore = want_restore || id == OPT_RESTORE;
@@ -184,6 +165,6 @@ int main(int argc, char **argv) {
     if (status == 0 && want_restore)
         status = restore_quarantined();
     if (status == 0)
-        status = verify(&job);
+        status = verify(&job, quiet);
     return cmd_finish(status);
 }

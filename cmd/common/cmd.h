@@ -366,7 +366,4 @@ void cmd_progress_begin(struct cmd_progress *p, const char *what);
 void cmd_progress_update(struct cmd_progress *p, uint64_t done, uint64_t total, bool bytes);
 void cmd_progress_end(struct cmd_progress *p); /* clears the line; call before any message */
 
-/* Prints a finding of a verification as a line, or as a JSON object. */
-void cmd_put_finding(const struct esdb_finding *f, bool json);
-
 #endif

@@ -1,7 +1,6 @@
-/* verify_output.c: prints the findings of a verification. See cmd.h. */
-#include <inttypes.h>
+#include "cmd/common/verify_output.h"
 
-#include "cmd/common/cmd.h"
+#include <inttypes.h>
 
 static const char *kind_name(int kind) {
     switch (kind) {
@@ -16,27 +15,57 @@ static const char *kind_name(int kind) {
     }
 }
 
-void cmd_put_finding(const struct esdb_finding *f, bool json) {
-    struct cmd_out *out = cmd_stdout();
-    if (json) {
-        cmd_out_printf(out, "{\"finding\":\"%s\",\"file\":", kind_name(f->kind));
-        cmd_out_json(out, fmt_text(f->file));
-        cmd_out_printf(out, ",\"offset\":%" PRIu64 ",\"text\":", f->offset);
-        cmd_out_json(out, fmt_text(f->text));
-        cmd_out_text(out, "}\n");
-    } else {
-        cmd_out_color(out, f->kind == ESDB_FINDING_DAMAGE ? CMD_BAD : CMD_WARN);
-        cmd_out_text(out, kind_name(f->kind));
-        cmd_out_color(out, CMD_PLAIN);
-        if (f->file[0]) {
-            cmd_out_text(out, ": ");
-            cmd_out_plain(out, fmt_text(f->file));
-            cmd_out_printf(out, ": %" PRIu64, f->offset);
-        }
+static void put_line(struct cmd_out *out, const struct esdb_finding *f) {
+    cmd_out_color(out, f->kind == ESDB_FINDING_DAMAGE ? CMD_BAD : CMD_WARN);
+    cmd_out_text(out, kind_name(f->kind));
+    cmd_out_color(out, CMD_PLAIN);
+    if (f->file[0]) {
         cmd_out_text(out, ": ");
-        cmd_out_plain(out, fmt_text(f->text));
-        cmd_out_text(out, "\n");
+        cmd_out_plain(out, fmt_text(f->file));
+        cmd_out_printf(out, ": %" PRIu64, f->offset);
+    }
+    cmd_out_text(out, ": ");
+    cmd_out_plain(out, fmt_text(f->text));
+    cmd_out_text(out, "\n");
+}
+
+static int put_finding(void *context, const struct esdb_finding *f) {
+    struct cmd_verification *v = context;
+    struct cmd_out *out = cmd_stdout();
+    if (v->only_log && (f->kind == ESDB_FINDING_DERIVED || f->kind == ESDB_FINDING_NOTE))
+        return 0;
+    v->damaged += f->kind == ESDB_FINDING_DAMAGE;
+    cmd_progress_end(&v->progress);
+    if (v->json) {
+        struct es_buffer *b = cmd_record();
+        es_put_string(b, "finding", kind_name(f->kind));
+        es_put_string(b, "file", f->file);
+        es_put_number(b, "offset", f->offset);
+        es_put_string(b, "text", f->text);
+        cmd_print_record(b);
+    } else {
+        put_line(out, f);
     }
     if (out->terminal)
         cmd_out_flush(out);
+    return 0;
+}
+
+static void show_progress(void *context, uint64_t done, uint64_t total) {
+    struct cmd_verification *v = context;
+    cmd_progress_update(&v->progress, done, total, true);
+}
+
+struct esdb_verify_options cmd_verification_options(struct cmd_verification *v) {
+    return (struct esdb_verify_options){.finding = put_finding, .progress = show_progress, .context = v};
+}
+
+bool cmd_verification_failed(const struct cmd_verification *v, int rc) {
+    return rc != 0 && !(rc == ESDB_ECORRUPT && v->damaged > 0);
+}
+
+void cmd_put_verdict(bool is_damaged) {
+    cmd_out_color(cmd_stdout(), is_damaged ? CMD_BAD : CMD_GOOD);
+    cmd_out_text(cmd_stdout(), is_damaged ? "damaged" : "ok");
+    cmd_out_color(cmd_stdout(), CMD_PLAIN);
 }
