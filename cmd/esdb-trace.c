@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cmd/common/action.h"
 #include "cmd/common/internal.h"
 #include "cmd/trace/trace_run.h"
 
@@ -76,38 +77,25 @@ enum allowed { EVENTS = 1, ALL = 2, BY = 4, MAX = 8, JSON = 16 };
 static const struct command {
     const char *name;
     int (*run)(struct cmd_trace_request *r, char **ids);
+    enum cmd_trace_view view;
     unsigned allowed; /* enum allowed */
     int ids;
 } commands[] = {
-    {"effects", cmd_trace_effects, EVENTS | ALL | MAX, 1},
-    {"cause", cmd_trace_cause, EVENTS | MAX, 1},
-    {"chain", cmd_trace_chain, EVENTS | MAX, 1},
-    {"ancestors", cmd_trace_ancestors, EVENTS | MAX, 1},
-    {"path", cmd_trace_path, EVENTS | MAX, 2},
-    {"correlated", cmd_trace_correlated, EVENTS, 1},
-    {"actor", cmd_trace_actor, EVENTS, 1},
-    {"graph", cmd_trace_graph, BY | MAX, 1},
-    {"dot", cmd_trace_dot, BY | MAX, 1},
-    {"tree", cmd_trace_tree, BY | MAX, 1},
-    {"stats", cmd_trace_stats, BY | MAX | JSON, 1},
-    {"topo", cmd_trace_topo, EVENTS | BY | MAX, 1},
-    {"roots", cmd_trace_roots, EVENTS | BY | MAX, 1},
-    {"leaves", cmd_trace_leaves, EVENTS | BY | MAX, 1},
+    {"effects", cmd_trace_effects, CMD_TRACE_EVENTS, EVENTS | ALL | MAX, 1},
+    {"cause", cmd_trace_causes, CMD_TRACE_DIRECT, EVENTS | MAX, 1},
+    {"chain", cmd_trace_chain, CMD_TRACE_EVENTS, EVENTS | MAX, 1},
+    {"ancestors", cmd_trace_causes, CMD_TRACE_EVENTS, EVENTS | MAX, 1},
+    {"path", cmd_trace_path, CMD_TRACE_EVENTS, EVENTS | MAX, 2},
+    {"correlated", cmd_trace_keyed, CMD_TRACE_EVENTS, EVENTS, 1},
+    {"actor", cmd_trace_keyed, CMD_TRACE_ACTOR, EVENTS, 1},
+    {"graph", cmd_trace_graph, CMD_TRACE_JSON, BY | MAX, 1},
+    {"dot", cmd_trace_graph, CMD_TRACE_DOT, BY | MAX, 1},
+    {"tree", cmd_trace_graph, CMD_TRACE_TREE, BY | MAX, 1},
+    {"stats", cmd_trace_graph, CMD_TRACE_STATS, BY | MAX | JSON, 1},
+    {"topo", cmd_trace_graph, CMD_TRACE_TOPO, EVENTS | BY | MAX, 1},
+    {"roots", cmd_trace_graph, CMD_TRACE_ROOTS, EVENTS | BY | MAX, 1},
+    {"leaves", cmd_trace_graph, CMD_TRACE_LEAVES, EVENTS | BY | MAX, 1},
 };
-#define COMMANDS (sizeof commands / sizeof *commands)
-
-static const struct command *find_command(const struct cmd_args *args) {
-    static const char names[] =
-        "effects, cause, chain, ancestors, path, correlated, actor, graph, dot, tree, stats, topo, "
-        "roots or leaves";
-
-    if (args->count == 0)
-        cmd_usage_error("missing action; use %s", names);
-    for (size_t i = 0; i < COMMANDS; i++)
-        if (strcmp(args->operands[0], commands[i].name) == 0)
-            return &commands[i];
-    cmd_usage_error("unknown action '%s'; use %s", args->operands[0], names);
-}
 
 /* Rejects options of other commands. `used` holds the name of an option for each bit of enum allowed. */
 static void check(const struct command *c, const struct cmd_args *args, char (*used)[16]) {
@@ -175,8 +163,8 @@ static int run_as_spans(const struct command *c, struct cmd_trace_request *r, ch
     r->otlp = &otlp;
     status = c->run(r, ids);
     r->otlp = NULL;
-    if (status == 0 || status == 5 || status == 9)
-        cmd_otlp_print(&otlp, cmd_stdout(), r->db);
+    if (status == 0 || status == ES_EXIT_DAMAGED || status == ES_EXIT_INCOMPLETE)
+        cmd_otlp_print(&otlp, r->db);
     cmd_otlp_release(&otlp);
     return status;
 }
@@ -197,7 +185,8 @@ int main(int argc, char **argv) {
         if (bit >= 0)
             snprintf(used[bit], sizeof used[bit], "%s", args.option);
     }
-    c = find_command(&args);
+    c = &commands[CMD_FIND_ACTION(&args, commands)];
+    r.view = c->view;
     check(c, &args, used);
     if (c->run == cmd_trace_effects && *used[3] && !r.all && !cmd_output_is_own())
         cmd_usage_error("effects: --max requires --all");
@@ -208,7 +197,7 @@ int main(int argc, char **argv) {
     if (status == 0)
         status = cmd_output_is_own() ? run_as_spans(c, &r, args.operands + 1) : c->run(&r, args.operands + 1);
     if (status == 0 && r.exit_status && r.printed == 0)
-        status = 4;
+        status = ES_EXIT_NOT_FOUND;
     esdb_lookup_close(r.lookup);
     cmd_leave_store(r.db);
     return cmd_finish(status);

@@ -5,11 +5,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 
 #include "cmd/common/internal.h"
-#include "format/text/json.h"
 
+#define PART_SIZE (64u << 10)
 #define TEXT_MAX 255u /* maximum length of an id, a type, a stream */
 
 /* ---- pieces ---- */
@@ -41,109 +40,97 @@ void cmd_draw_cycle(esdb_trace *t, char *text, size_t room) {
 
 /* ---- JSON ---- */
 
-static void put_ids(struct cmd_out *out, const esdb_trace *t, const char *key, const uint32_t *nodes, size_t count) {
-    cmd_out_printf(out, ",\"%s\":[", key);
-    for (size_t i = 0; i < count; i++) {
-        cmd_out_text(out, i ? "," : "");
-        cmd_out_json(out, id_of(t, nodes[i]));
-    }
-    cmd_out_text(out, "]");
+void cmd_draw_part(struct es_buffer *record) {
+    if (record->failed || record->len < PART_SIZE)
+        return;
+    cmd_out_stored_json(cmd_stdout(), (struct esdb_text){record->chars, record->len - 1});
+    record->at[0] = record->at[record->len - 1]; /* tells the writer whether a comma is due */
+    record->len = 1;
 }
 
-static void put_roots(struct cmd_out *out, const esdb_trace *t, size_t nodes) {
-    bool is_first = true;
+static void put_roots(struct es_buffer *b, const esdb_trace *t, size_t nodes) {
+    uint32_t first = 0;
 
-    for (size_t i = 0; i < nodes; i++)
-        if (esdb_trace_get_node(t, i)->cause_count == 0) {
-            if (is_first) {
-                cmd_out_json(out, id_of(t, (uint32_t)i));
-                cmd_out_text(out, ",\"roots\":[");
-            } else {
-                cmd_out_text(out, ",");
-            }
-            is_first = false;
-            cmd_out_json(out, id_of(t, (uint32_t)i));
-        }
-    cmd_out_text(out, is_first ? "null,\"roots\":[]" : "]");
+    while (first < nodes && esdb_trace_get_node(t, first)->cause_count > 0)
+        first++;
+    if (first < nodes)
+        es_put_text(b, "root", id_of(t, first));
+    else
+        es_put_null(b, "root");
+    es_put_array(b, "roots");
+    for (uint32_t i = first; i < nodes; i++)
+        if (esdb_trace_get_node(t, i)->cause_count == 0)
+            es_put_text(b, NULL, id_of(t, i));
+    es_put_array_end(b);
 }
 
-static void put_node(struct cmd_out *out, const struct esdb_trace_node *n) {
-    cmd_out_text(out, "{\"event_id\":");
-    cmd_out_json(out, n->event_id);
-    cmd_out_text(out, ",\"event_type\":");
-    cmd_out_json(out, n->event_type);
-    cmd_out_text(out, ",\"stream_id\":");
-    cmd_out_json(out, n->stream_id);
-    cmd_out_printf(out, ",\"version\":%llu,\"epoch_us\":%llu,\"positions\":[", (unsigned long long)n->version,
-                   (unsigned long long)n->epoch_us);
-    for (size_t i = 0; i < n->event_count; i++) {
-        cmd_out_text(out, i ? "," : "");
-        cmd_out_number(out, n->positions[i]);
-    }
-    cmd_out_text(out, "]}");
+static void put_node(struct es_buffer *b, const struct esdb_trace_node *n) {
+    es_put_object(b, NULL);
+    es_put_text(b, "event_id", n->event_id);
+    es_put_text(b, "event_type", n->event_type);
+    es_put_text(b, "stream_id", n->stream_id);
+    es_put_number(b, "version", n->version);
+    es_put_number(b, "epoch_us", n->epoch_us);
+    es_put_array(b, "positions");
+    for (size_t i = 0; i < n->event_count; i++)
+        es_put_number(b, NULL, n->positions[i]);
+    es_put_array_end(b);
+    es_put_end(b);
+    cmd_draw_part(b);
 }
 
-static void put_edges(struct cmd_out *out, const esdb_trace *t, size_t nodes) {
-    const char *separator = "{\"from\":";
-
-    cmd_out_text(out, "],\"edges\":[");
-    for (size_t i = 0; i < nodes; i++) {
-        const struct esdb_trace_node *n = esdb_trace_get_node(t, i);
-
-        for (size_t k = 0; k < n->effect_count; k++) {
-            cmd_out_text(out, separator);
-            separator = ",{\"from\":";
-            cmd_out_json(out, n->event_id);
-            cmd_out_text(out, ",\"to\":");
-            cmd_out_json(out, id_of(t, n->effects[k]));
-            cmd_out_text(out, "}");
-        }
-    }
-    cmd_out_text(out, "]");
+static void put_edge(struct es_buffer *b, const char *from_key, struct esdb_text from, const char *to_key,
+                     struct esdb_text to) {
+    es_put_object(b, NULL);
+    es_put_text(b, from_key, from);
+    es_put_text(b, to_key, to);
+    es_put_end(b);
+    cmd_draw_part(b);
 }
 
-static void put_gaps(struct cmd_out *out, const esdb_trace *t, size_t gaps, const char *key, bool in_store) {
-    const char *separator = "{\"causation_id\":";
-
-    cmd_out_printf(out, ",\"%s\":[", key);
+static void put_gaps(struct es_buffer *b, const esdb_trace *t, size_t gaps, const char *key, bool in_store) {
+    es_put_array(b, key);
     for (size_t i = 0; i < gaps; i++) {
         const struct esdb_trace_gap *g = esdb_trace_get_gap(t, i);
 
-        if (g->in_store != in_store)
-            continue;
-        cmd_out_text(out, separator);
-        separator = ",{\"causation_id\":";
-        cmd_out_json(out, g->causation_id);
-        cmd_out_text(out, ",\"effect\":");
-        cmd_out_json(out, id_of(t, g->effect));
-        cmd_out_text(out, "}");
+        if (g->in_store == in_store)
+            put_edge(b, "causation_id", g->causation_id, "effect", id_of(t, g->effect));
     }
-    cmd_out_text(out, "]");
+    es_put_array_end(b);
 }
 
-static void put_cycle(struct cmd_out *out, const esdb_trace *t, bool is_cyclic) {
+static void put_cycle(struct es_buffer *b, const esdb_trace *t, bool is_cyclic) {
     size_t count = 0;
     const uint32_t *cycle = is_cyclic ? esdb_trace_get_order(t, &count) : NULL;
 
-    put_ids(out, t, "cycle", cycle, count);
+    es_put_array(b, "cycle");
+    for (size_t i = 0; i < count; i++)
+        es_put_text(b, NULL, id_of(t, cycle[i]));
+    es_put_array_end(b);
 }
 
-void cmd_draw_json(struct cmd_out *out, esdb_trace *t) {
+void cmd_draw_json(esdb_trace *t) {
+    struct es_buffer *b = cmd_record();
     struct esdb_trace_info info;
 
     esdb_trace_get_info(t, &info);
-    cmd_out_text(out, "{\"root\":");
-    put_roots(out, t, info.nodes);
-    cmd_out_text(out, ",\"nodes\":[");
+    put_roots(b, t, info.nodes);
+    es_put_array(b, "nodes");
+    for (size_t i = 0; i < info.nodes; i++)
+        put_node(b, esdb_trace_get_node(t, i));
+    es_put_array_end(b);
+    es_put_array(b, "edges");
     for (size_t i = 0; i < info.nodes; i++) {
-        cmd_out_text(out, i ? "," : "");
-        put_node(out, esdb_trace_get_node(t, i));
+        const struct esdb_trace_node *n = esdb_trace_get_node(t, i);
+
+        for (size_t k = 0; k < n->effect_count; k++)
+            put_edge(b, "from", n->event_id, "to", id_of(t, n->effects[k]));
     }
-    put_edges(out, t, info.nodes);
-    put_gaps(out, t, info.gaps, "missing", false);
-    put_gaps(out, t, info.gaps, "outside", true);
-    put_cycle(out, t, info.is_cyclic);
-    cmd_out_text(out, "}\n");
+    es_put_array_end(b);
+    put_gaps(b, t, info.gaps, "missing", false);
+    put_gaps(b, t, info.gaps, "outside", true);
+    put_cycle(b, t, info.is_cyclic);
+    cmd_print_record(b);
 }
 
 /* ---- Graphviz ---- */
@@ -286,7 +273,7 @@ static void put_node_gaps(const struct tree *r, uint32_t node) {
     }
 }
 
-static void put_line(const struct tree *r, uint32_t node, const char *mark) {
+static void put_line(const struct tree *r, uint32_t node, const char *remark) {
     const struct esdb_trace_node *n = esdb_trace_get_node(r->t, node);
 
     put_indent(r);
@@ -300,7 +287,7 @@ static void put_line(const struct tree *r, uint32_t node, const char *mark) {
     if (n->event_count > 1)
         cmd_out_printf(r->out, "  (%zu events)", n->event_count);
     put_node_gaps(r, node);
-    cmd_out_text(r->out, mark);
+    cmd_out_text(r->out, remark);
     cmd_out_text(r->out, "\n");
 }
 
@@ -364,24 +351,27 @@ void cmd_draw_stats(struct cmd_out *out, esdb_trace *t, bool json) {
                   {"roots", s.roots},
                   {"leaves", s.leaves},
                   {"missing", s.missing},
-                  {"outside", s.gaps - s.missing},
-                  {"depth", s.depth}};
-    const size_t plain = s.is_cyclic ? 7 : 8; /* a cyclic graph has no depth */
+                  {"outside", s.gaps - s.missing}};
+    char cycle[800] = "none";
 
-    for (size_t i = 0; i < plain; i++)
-        cmd_out_printf(out, json ? "%s\"%s\":%zu" : "%s%-8s %zu\n", json ? i ? "," : "{" : "", counts[i].name,
-                       counts[i].count);
     if (json) {
-        cmd_out_text(out, s.is_cyclic ? ",\"depth\":null" : "");
-        put_cycle(out, t, s.is_cyclic);
-        cmd_out_text(out, "}\n");
-    } else {
-        char cycle[800] = "none";
+        struct es_buffer *b = cmd_record();
 
-        if (s.is_cyclic)
-            cmd_draw_cycle(t, cycle, sizeof cycle);
-        cmd_out_printf(out, "%s%-8s ", s.is_cyclic ? "depth    -\n" : "", "cycle");
-        put_visible(out, fmt_text(cycle));
-        cmd_out_text(out, "\n");
+        for (size_t i = 0; i < sizeof counts / sizeof *counts; i++)
+            es_put_number(b, counts[i].name, counts[i].count);
+        es_put_number_or_null(b, "depth", !s.is_cyclic, s.depth);
+        put_cycle(b, t, s.is_cyclic);
+        cmd_print_record(b);
+        return;
     }
+    for (size_t i = 0; i < sizeof counts / sizeof *counts; i++)
+        cmd_out_printf(out, "%-8s %zu\n", counts[i].name, counts[i].count);
+    if (s.is_cyclic) {
+        cmd_draw_cycle(t, cycle, sizeof cycle);
+        cmd_out_text(out, "depth    -\ncycle    ");
+    } else {
+        cmd_out_printf(out, "depth    %zu\ncycle    ", (size_t)s.depth);
+    }
+    put_visible(out, fmt_text(cycle));
+    cmd_out_text(out, "\n");
 }

@@ -5,7 +5,10 @@
 #include "cmd/common/cmd.h"
 
 /* One JSON object: root, roots, nodes, edges, missing, outside, cycle. */
-void cmd_draw_json(struct cmd_out *out, esdb_trace *t);
+void cmd_draw_json(esdb_trace *t);
+
+/* Call after an object in a cmd_record(): prints what there is if that is much, so that memory stays bounded. */
+void cmd_draw_part(struct es_buffer *record);
 
 /* The DOT language of Graphviz. `name` becomes the name of the graph. */
 void cmd_draw_dot(struct cmd_out *out, esdb_trace *t, struct esdb_text name);

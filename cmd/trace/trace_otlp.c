@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cmd/trace/trace_draw.h"
 #include "format/text/json_path.h"
 #include "format/text/utf8.h"
 
@@ -173,58 +174,97 @@ static void connect_spans(struct cmd_otlp *o) {
 
 /* ---- printing ---- */
 
-static void put_string(struct cmd_out *out, const char *before, const char *key, struct esdb_text value) {
-    cmd_out_printf(out, "%s{\"key\":\"%s\",\"value\":{\"stringValue\":", before, key);
-    cmd_out_json(out, value);
-    cmd_out_text(out, "}}");
+static void put_attribute(struct es_buffer *b, const char *key, const char *type, struct esdb_text value) {
+    es_put_object(b, NULL);
+    es_put_string(b, "key", key);
+    es_put_object(b, "value");
+    es_put_text(b, type, value);
+    es_put_end(b);
+    es_put_end(b);
 }
 
-static void put_integer(struct cmd_out *out, const char *key, uint64_t value) {
-    cmd_out_printf(out, ",{\"key\":\"%s\",\"value\":{\"intValue\":\"%" PRIu64 "\"}}", key, value);
+static void put_integer(struct es_buffer *b, const char *key, uint64_t value) {
+    char digits[20];
+
+    put_attribute(b, key, "intValue", (struct esdb_text){digits, (size_t)(es_number_print(digits, value) - digits)});
 }
 
-static void put_span(struct cmd_out *out, const struct otlp_span *s) {
+/* Begins an object with the ids of a span. */
+static void put_ids(struct es_buffer *b, const struct context *c) {
+    es_put_object(b, NULL);
+    es_put_string(b, "traceId", c->trace);
+    es_put_string(b, "spanId", c->span);
+}
+
+/* Ends an object and the array of which it is the only element. */
+static void end_only_element(struct es_buffer *b) {
+    es_put_end(b);
+    es_put_array_end(b);
+}
+
+static void put_span(struct es_buffer *b, const struct otlp_span *s) {
     const char *parent = s->follows_cause ? s->cause->own.span : s->given.span;
 
-    cmd_out_printf(out, "{\"traceId\":\"%s\",\"spanId\":\"%s\"", s->own.trace, s->own.span);
+    put_ids(b, &s->own);
     if (*parent)
-        cmd_out_printf(out, ",\"parentSpanId\":\"%s\"", parent);
-    cmd_out_text(out, ",\"name\":");
-    cmd_out_json(out, s->text[TYPE]);
-    cmd_out_printf(out, ",\"kind\":1,\"startTimeUnixNano\":\"%" PRIu64 "000\",\"endTimeUnixNano\":\"%" PRIu64 "000\"",
-                   s->follows_cause ? s->cause->epoch_us : s->epoch_us, s->epoch_us);
-    put_string(out, ",\"attributes\":[", "esdb.stream_id", s->text[STREAM]);
-    put_string(out, ",", "esdb.event_id", s->text[EVENT_ID]);
+        es_put_string(b, "parentSpanId", parent);
+    es_put_text(b, "name", s->text[TYPE]);
+    es_put_number(b, "kind", 1);
+    es_put_formatted(b, "startTimeUnixNano", "%" PRIu64 "000", s->follows_cause ? s->cause->epoch_us : s->epoch_us);
+    es_put_formatted(b, "endTimeUnixNano", "%" PRIu64 "000", s->epoch_us);
+    es_put_array(b, "attributes");
+    put_attribute(b, "esdb.stream_id", "stringValue", s->text[STREAM]);
+    put_attribute(b, "esdb.event_id", "stringValue", s->text[EVENT_ID]);
     if (s->text[CORRELATION_ID].len > 0)
-        put_string(out, ",", "esdb.correlation_id", s->text[CORRELATION_ID]);
-    put_integer(out, "esdb.version", s->version);
-    put_integer(out, "esdb.position", s->position);
-    cmd_out_text(out, "]");
-    if (s->cause && !s->follows_cause)
-        cmd_out_printf(out, ",\"links\":[{\"traceId\":\"%s\",\"spanId\":\"%s\"}]", s->cause->own.trace,
-                       s->cause->own.span);
-    cmd_out_text(out, "}");
+        put_attribute(b, "esdb.correlation_id", "stringValue", s->text[CORRELATION_ID]);
+    put_integer(b, "esdb.version", s->version);
+    put_integer(b, "esdb.position", s->position);
+    es_put_array_end(b);
+    if (s->cause && !s->follows_cause) {
+        es_put_array(b, "links");
+        put_ids(b, &s->cause->own);
+        end_only_element(b);
+    }
+    es_put_end(b);
+    cmd_draw_part(b);
 }
 
-void cmd_otlp_print(struct cmd_otlp *o, struct cmd_out *out, const esdb *db) {
+static void put_resource(struct es_buffer *b, const esdb *db) {
     const char *service = getenv("OTEL_SERVICE_NAME");
     struct esdb_settings settings;
     char id[37];
-    size_t bad;
 
-    if (!service || !*service || !fmt_utf8_valid(service, strlen(service), &bad))
+    if (!service || !*service || !fmt_utf8_valid(service, strlen(service), NULL))
         service = "esdb";
     esdb_get_settings(db, &settings);
     es_uuid_print(settings.store_id, id);
+    es_put_object(b, "resource");
+    es_put_array(b, "attributes");
+    put_attribute(b, "service.name", "stringValue", fmt_text(service));
+    put_attribute(b, "esdb.store_id", "stringValue", fmt_text(id));
+    es_put_array_end(b);
+    es_put_end(b);
+}
+
+void cmd_otlp_print(struct cmd_otlp *o, const esdb *db) {
+    struct es_buffer *b = cmd_record();
+
     if (o->count > 0)
         connect_spans(o);
-    put_string(out, "{\"resourceSpans\":[{\"resource\":{\"attributes\":[", "service.name", fmt_text(service));
-    put_string(out, ",", "esdb.store_id", fmt_text(id));
-    cmd_out_text(out, "]},\"scopeSpans\":[{\"scope\":{\"name\":\"esdb-trace\",\"version\":\"" ESDB_VERSION
-                      "\"},\"spans\":[");
-    for (size_t i = 0; i < o->count && !out->failed; i++) {
-        cmd_out_text(out, i ? "," : "");
-        put_span(out, &o->spans[i]);
-    }
-    cmd_out_text(out, "]}]}]}\n");
+    es_put_array(b, "resourceSpans");
+    es_put_object(b, NULL);
+    put_resource(b, db);
+    es_put_array(b, "scopeSpans");
+    es_put_object(b, NULL);
+    es_put_object(b, "scope");
+    es_put_string(b, "name", "esdb-trace");
+    es_put_string(b, "version", ESDB_VERSION);
+    es_put_end(b);
+    es_put_array(b, "spans");
+    for (size_t i = 0; i < o->count && !cmd_stdout()->failed; i++)
+        put_span(b, &o->spans[i]);
+    es_put_array_end(b);
+    end_only_element(b);
+    end_only_element(b);
+    cmd_print_record(b);
 }

@@ -14,7 +14,7 @@ struct cmd_otlp {
 void cmd_otlp_add(struct cmd_otlp *o, const struct esdb_event *e);
 
 /* Prints one ExportTraceServiceRequest. */
-void cmd_otlp_print(struct cmd_otlp *o, struct cmd_out *out, const esdb *db);
+void cmd_otlp_print(struct cmd_otlp *o, const esdb *db);
 void cmd_otlp_release(struct cmd_otlp *o);
 
 #endif

@@ -1,6 +1,7 @@
 /* trace_run.c: the commands of esdb-trace. See trace_run.h. */
 #include "cmd/trace/trace_run.h"
 
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -10,14 +11,14 @@
 
 /* Keeps the first non-zero status, except that damage takes precedence over an incomplete answer. */
 static int worse(int a, int b) {
-    return a == 0 || (b == 5 && (a == 4 || a == 9)) ? b : a;
+    return a == 0 || (b == ES_EXIT_DAMAGED && (a == ES_EXIT_NOT_FOUND || a == ES_EXIT_INCOMPLETE)) ? b : a;
 }
 
 /* Returns 0, or an exit status after a message. */
 static int print_event(struct cmd_trace_request *r, const struct esdb_event *e) {
     if (r->otlp && r->printed >= r->max) {
         cmd_message("more than %llu events: use a higher --max", (unsigned long long)r->max);
-        return 2;
+        return ES_EXIT_USAGE;
     }
     if (r->otlp)
         cmd_otlp_add(r->otlp, e);
@@ -27,15 +28,20 @@ static int print_event(struct cmd_trace_request *r, const struct esdb_event *e) 
     return 0;
 }
 
-/* Prints the results of a query; with `key`, only events whose `key` is `id`. Skips the event `without`. */
-static int print_query(struct cmd_trace_request *r, struct esdb_query *q, const char *key, struct esdb_text id,
-                       const char *without) {
+/* Prints the events whose `key` in the metadata is `id`, except the event `without`. */
+static int print_keyed(struct cmd_trace_request *r, const char *key, const char *id, const char *without) {
+    struct esdb_where where = {fmt_text(key), fmt_text(id)};
     struct cmd_out *out = cmd_stdout();
-    struct esdb_text self = fmt_text(without);
     struct esdb_error err = {0};
+    struct esdb_query q;
     struct esdb_event e;
     esdb_cursor *cursor;
-    int status = 0, rc = esdb_cursor_resume(r->db, q, NULL, 0, &cursor, &err);
+
+    esdb_query_init(&q);
+    q.flags = ESDB_ALL | r->flags;
+    q.where = &where;
+    q.where_count = 1;
+    int status = 0, rc = esdb_cursor_resume(r->db, &q, NULL, 0, &cursor, &err);
 
     if (rc != 0)
         return cmd_report(rc, &err);
@@ -47,8 +53,7 @@ static int print_query(struct cmd_trace_request *r, struct esdb_query *q, const 
             if (rc != ESDB_ECORRUPT)
                 break;
             err = (struct esdb_error){0};
-        } else if ((!key || esdb_event_names(&e, fmt_text(key), id)) &&
-                   (!without || self.len != e.event_id.len || memcmp(self.at, e.event_id.at, self.len) != 0)) {
+        } else if (esdb_event_names(&e, where.key, where.value) && (!without || !fmt_text_is(e.event_id, without))) {
             if ((rc = print_event(r, &e)) != 0) {
                 status = rc;
                 break;
@@ -57,17 +62,6 @@ static int print_query(struct cmd_trace_request *r, struct esdb_query *q, const 
     }
     esdb_cursor_close(cursor);
     return status;
-}
-
-static int print_keyed(struct cmd_trace_request *r, const char *key, const char *id, const char *without) {
-    struct esdb_where where = {fmt_text(key), fmt_text(id)};
-    struct esdb_query q;
-
-    esdb_query_init(&q);
-    q.flags = ESDB_ALL | r->flags;
-    q.where = &where;
-    q.where_count = 1;
-    return print_query(r, &q, key, where.value, without);
 }
 
 /* Prints the events at the given positions, in this order or reversed. */
@@ -101,7 +95,7 @@ static int report_damage(const struct cmd_trace_request *r) {
 
 static int not_found(const char *id, const char *what) {
     cmd_message("%s: %s", id, what);
-    return 4;
+    return ES_EXIT_NOT_FOUND;
 }
 
 #define GAPS_TOLD 10u
@@ -124,7 +118,7 @@ static int report_gaps(const struct cmd_trace_request *r, const esdb_trace *t) {
     }
     if (info.missing > told)
         cmd_message("... and %zu more", info.missing - told);
-    return worse(report_damage(r), info.missing > 0 ? 9 : 0);
+    return worse(report_damage(r), info.missing > 0 ? ES_EXIT_INCOMPLETE : 0);
 }
 
 static int report_open(int rc, const struct esdb_error *err, const char *id) {
@@ -132,7 +126,7 @@ static int report_open(int rc, const struct esdb_error *err, const char *id) {
         return not_found(id, "no such event");
     if (rc == ESDB_EUSAGE) {
         cmd_message("%s: %s: use a higher --max", id, err->text);
-        return 2;
+        return ES_EXIT_USAGE;
     }
     return cmd_report(rc, err);
 }
@@ -149,30 +143,54 @@ int cmd_trace_chain(struct cmd_trace_request *r, char **ids) {
     status = print_positions(r, c.positions, c.count);
     cmd_out_flush(cmd_stdout());
     status = worse(status, report_damage(r));
-    if (c.is_cycle || c.broken.at) {
-        if (c.is_cycle)
-            cmd_message(
-                "%s: its causes form a cycle: the event at position %llu was caused by the one at position %llu",
-                ids[0], (unsigned long long)c.positions[0], (unsigned long long)c.positions[c.cycle]);
-        else
-            cmd_message("%s: the cause of the event at position %llu, %.*s, is not in the store", ids[0],
-                        (unsigned long long)c.positions[0], (int)c.broken.len, c.broken.at);
-        status = worse(status, 9);
-    }
+    if (c.is_cycle)
+        cmd_message("%s: its causes form a cycle: the event at position %" PRIu64
+                    " was caused by the one at position %" PRIu64,
+                    ids[0], c.positions[0], c.positions[c.cycle]);
+    else if (c.broken.at)
+        cmd_message("%s: the cause of the event at position %" PRIu64 ", %.*s, is not in the store", ids[0],
+                    c.positions[0], (int)c.broken.len, c.broken.at);
+    if (c.is_cycle || c.broken.at)
+        status = worse(status, ES_EXIT_INCOMPLETE);
     esdb_chain_release(&c);
     return status;
 }
 
 /* ---- lists of nodes ---- */
 
+/* The positions of their events. */
 struct list {
     uint64_t *at; /* owned */
     size_t count;
 };
 
+static struct list list_for(const esdb_trace *t) {
+    struct esdb_trace_info info;
+
+    esdb_trace_get_info(t, &info);
+    return (struct list){cmd_alloc((info.events + 1) * sizeof(uint64_t)), 0};
+}
+
 static void add_node(struct list *l, const struct esdb_trace_node *n) {
     memcpy(l->at + l->count, n->positions, n->event_count * sizeof *n->positions);
     l->count += n->event_count;
+}
+
+/* Frees the list. */
+static int print_list(struct cmd_trace_request *r, struct list l) {
+    int status = print_positions(r, l.at, l.count);
+
+    free(l.at);
+    cmd_out_flush(cmd_stdout());
+    return status;
+}
+
+static int print_in_order(struct cmd_trace_request *r, const esdb_trace *t, const uint32_t *nodes, size_t count) {
+    struct list l = list_for(t);
+
+    for (size_t i = 0; i < count; i++)
+        add_node(&l, esdb_trace_get_node(t, nodes[i]));
+    return print_list(r, l);
 }
 
 static int compare_positions(const void *a, const void *b) {
@@ -181,274 +199,195 @@ static int compare_positions(const void *a, const void *b) {
     return (*x > *y) - (*x < *y);
 }
 
-enum which { OTHERS, CAUSES, ROOTS, LEAVES };
-
-/* Prints the events of some nodes in order of position. `start`: the node of the given event, or -1. */
-static int print_nodes(struct cmd_trace_request *r, const esdb_trace *t, enum which which, int64_t start) {
+/* Prints the events of the roots, of the leaves, or else of all nodes but that of `id`, in order of position. */
+static int print_nodes(struct cmd_trace_request *r, const esdb_trace *t, const char *id) {
+    const int64_t start = esdb_trace_find(t, fmt_text(id));
     struct esdb_trace_info info;
-    struct list l = {0};
-    int status;
+    struct list l = list_for(t);
 
     esdb_trace_get_info(t, &info);
-    l.at = cmd_alloc((info.events + 1) * sizeof *l.at);
     for (size_t i = 0; i < info.nodes; i++) {
         const struct esdb_trace_node *n = esdb_trace_get_node(t, i);
+        bool is_wanted = (int64_t)i != start;
 
-        if (which == ROOTS ? n->cause_count == 0 : which == LEAVES ? n->effect_count == 0 : (int64_t)i != start)
+        if (r->view == CMD_TRACE_ROOTS)
+            is_wanted = n->cause_count == 0;
+        else if (r->view == CMD_TRACE_LEAVES)
+            is_wanted = n->effect_count == 0;
+        if (is_wanted)
             add_node(&l, n);
     }
     qsort(l.at, l.count, sizeof *l.at, compare_positions);
-    status = print_positions(r, l.at, l.count);
-    free(l.at);
-    cmd_out_flush(cmd_stdout());
-    return status;
+    return print_list(r, l);
 }
 
-static int open_trace(struct cmd_trace_request *r, enum esdb_trace_what what, const char *id, uint32_t depth_max,
-                      esdb_trace **out, struct esdb_error *err) {
-    struct esdb_trace_query q = {.what = what, .id = fmt_text(id), .depth_max = depth_max, .event_max = r->max};
+static int open_trace(struct cmd_trace_request *r, enum esdb_trace_what what, const char *id, esdb_trace **out,
+                      struct esdb_error *err) {
+    struct esdb_trace_query q = {.what = what, .id = fmt_text(id), .event_max = r->max};
 
+    if (r->view == CMD_TRACE_DIRECT)
+        q.depth_max = 1;
     return esdb_trace_open(r->lookup, &q, out, err);
 }
 
-int cmd_trace_cause(struct cmd_trace_request *r, char **ids) {
+/* Returns 0, or an exit status after a message. */
+static int open_from_event(struct cmd_trace_request *r, enum esdb_trace_what what, const char *id, esdb_trace **out) {
     struct esdb_error err = {0};
-    esdb_trace *t;
-    int64_t start;
-    int status, rc = open_trace(r, ESDB_TRACE_CAUSES, ids[0], 1, &t, &err);
 
-    if (rc != 0)
-        return report_open(rc, &err, ids[0]);
-    start = esdb_trace_find(t, fmt_text(ids[0]));
-    status = print_nodes(r, t, CAUSES, start);
-    status = worse(status, report_gaps(r, t));
-    if (r->printed == 0 && status == 0 && start >= 0 && esdb_trace_get_node(t, (size_t)start)->cause_count > 0) {
-        cmd_message("%s: is its own cause", ids[0]);
-        status = 9;
-    } else if (r->printed == 0 && status == 0 && r->limit > 0) {
-        status = not_found(ids[0], "has no cause");
-    }
-    esdb_trace_close(t);
-    return status;
+    return report_open(open_trace(r, what, id, out, &err), &err, id);
 }
 
-int cmd_trace_ancestors(struct cmd_trace_request *r, char **ids) {
-    struct esdb_error err = {0};
-    esdb_trace *t;
-    int status, rc = open_trace(r, ESDB_TRACE_CAUSES, ids[0], 0, &t, &err);
+/* Says why no direct cause was printed. */
+static int report_no_cause(const struct cmd_trace_request *r, const esdb_trace *t, const char *id) {
+    int64_t start = esdb_trace_find(t, fmt_text(id));
 
-    if (rc != 0)
-        return report_open(rc, &err, ids[0]);
-    status = print_nodes(r, t, OTHERS, esdb_trace_find(t, fmt_text(ids[0])));
+    if (start >= 0 && esdb_trace_get_node(t, (size_t)start)->cause_count > 0) {
+        cmd_message("%s: is its own cause", id);
+        return ES_EXIT_INCOMPLETE;
+    }
+    return r->limit > 0 ? not_found(id, "has no cause") : 0;
+}
+
+int cmd_trace_causes(struct cmd_trace_request *r, char **ids) {
+    esdb_trace *t;
+    int status = open_from_event(r, ESDB_TRACE_CAUSES, ids[0], &t);
+
+    if (status != 0)
+        return status;
+    status = print_nodes(r, t, ids[0]);
     status = worse(status, report_gaps(r, t));
+    if (r->view == CMD_TRACE_DIRECT && r->printed == 0 && status == 0)
+        status = report_no_cause(r, t, ids[0]);
     esdb_trace_close(t);
     return status;
 }
 
 /* Returns 0 if an event has this id, otherwise an exit status after a message. */
 static int check_event(struct cmd_trace_request *r, const char *id) {
-    struct esdb_error err = {0};
     esdb_trace *t;
-    struct esdb_trace_info info;
-    int status, rc = open_trace(r, ESDB_TRACE_EVENTS, id, 0, &t, &err);
+    int status = open_from_event(r, ESDB_TRACE_EVENTS, id, &t);
 
-    if (rc != 0)
-        return report_open(rc, &err, id);
-    esdb_trace_get_info(t, &info);
-    status = report_damage(r);
+    if (status != 0)
+        return status;
     esdb_trace_close(t);
-    return status;
+    return report_damage(r);
 }
 
 int cmd_trace_effects(struct cmd_trace_request *r, char **ids) {
-    struct esdb_error err = {0};
-    struct esdb_trace_info info;
     esdb_trace *t;
-    int status, rc;
+    int status;
 
     if (!r->all) {
         status = print_keyed(r, "causation_id", ids[0], ids[0]);
         return r->printed == 0 && status == 0 ? check_event(r, ids[0]) : status;
     }
-    rc = open_trace(r, ESDB_TRACE_EFFECTS, ids[0], 0, &t, &err);
-    if (rc != 0)
-        return report_open(rc, &err, ids[0]);
-    status = print_nodes(r, t, OTHERS, esdb_trace_find(t, fmt_text(ids[0])));
-    esdb_trace_get_info(t, &info);
-    status = worse(status, report_damage(r));
+    status = open_from_event(r, ESDB_TRACE_EFFECTS, ids[0], &t);
+    if (status != 0)
+        return status;
+    status = print_nodes(r, t, ids[0]);
     esdb_trace_close(t);
-    return status;
+    return worse(status, report_damage(r));
+}
+
+/* A broken chain may have led there. */
+static int report_no_path(struct cmd_trace_request *r, const esdb_trace *t, bool has_first, char **ids) {
+    int status = has_first ? 0 : check_event(r, ids[0]);
+
+    if (status == 0)
+        status = report_gaps(r, t);
+    if (status == 0 || status == ES_EXIT_INCOMPLETE)
+        cmd_message("%s is not a %scause of %s", ids[0], status ? "known " : "", ids[1]);
+    return status ? status : ES_EXIT_NOT_FOUND;
 }
 
 int cmd_trace_path(struct cmd_trace_request *r, char **ids) {
     struct esdb_error err = {0};
-    struct list l = {0};
     const uint32_t *nodes = NULL;
-    struct esdb_trace_info info;
     esdb_trace *t;
     size_t count = 0;
-    int64_t from, to;
-    int status, rc = open_trace(r, ESDB_TRACE_CAUSES, ids[1], 0, &t, &err);
+    int status = open_from_event(r, ESDB_TRACE_CAUSES, ids[1], &t);
 
-    if (rc != 0)
-        return report_open(rc, &err, ids[1]);
-    esdb_trace_get_info(t, &info);
-    from = esdb_trace_find(t, fmt_text(ids[0]));
-    to = esdb_trace_find(t, fmt_text(ids[1]));
-    rc = from < 0 || to < 0 ? ESDB_ENOTFOUND : esdb_trace_path(t, (uint32_t)from, (uint32_t)to, &nodes, &count, &err);
-    if (rc == 0) {
-        l.at = cmd_alloc(info.events * sizeof *l.at);
-        for (size_t i = 0; i < count; i++)
-            add_node(&l, esdb_trace_get_node(t, nodes[i]));
-        status = print_positions(r, l.at, l.count);
-        free(l.at);
-    } else if (rc == ESDB_ENOTFOUND) {
-        /* A broken chain may have led there. */
-        status = from < 0 ? check_event(r, ids[0]) : 0;
-        if (status == 0)
-            status = report_gaps(r, t);
-        if (status == 0 || status == 9) {
-            cmd_message("%s is not a %scause of %s", ids[0], status == 9 ? "known " : "", ids[1]);
-            status = status ? status : 4;
-        }
-    } else {
+    if (status != 0)
+        return status;
+    int64_t from = esdb_trace_find(t, fmt_text(ids[0])), to = esdb_trace_find(t, fmt_text(ids[1]));
+    int rc =
+        from < 0 || to < 0 ? ESDB_ENOTFOUND : esdb_trace_path(t, (uint32_t)from, (uint32_t)to, &nodes, &count, &err);
+
+    if (rc == 0)
+        status = print_in_order(r, t, nodes, count);
+    else if (rc == ESDB_ENOTFOUND)
+        status = report_no_path(r, t, from >= 0, ids);
+    else
         status = cmd_report(rc, &err);
-    }
     esdb_trace_close(t);
     return status;
 }
 
 /* ---- by correlation and by actor ---- */
 
-int cmd_trace_correlated(struct cmd_trace_request *r, char **ids) {
-    int status = print_keyed(r, "correlation_id", ids[0], NULL);
+int cmd_trace_keyed(struct cmd_trace_request *r, char **ids) {
+    const char *key = r->view == CMD_TRACE_ACTOR ? "actor_id" : "correlation_id";
+    int status = print_keyed(r, key, ids[0], NULL);
 
-    return status == 0 && r->printed == 0 && r->limit > 0 ? not_found(ids[0], "no event has this correlation_id")
-                                                          : status;
-}
-
-int cmd_trace_actor(struct cmd_trace_request *r, char **ids) {
-    int status = print_keyed(r, "actor_id", ids[0], NULL);
-
-    return status == 0 && r->printed == 0 && r->limit > 0 ? not_found(ids[0], "no event has this actor_id") : status;
+    if (status != 0 || r->printed > 0 || r->limit == 0)
+        return status;
+    cmd_message("%s: no event has this %s", ids[0], key);
+    return ES_EXIT_NOT_FOUND;
 }
 
 /* ---- graphs ---- */
 
 /* Builds the graph for an id. Returns 0, or an exit status after a message. */
 static int open_graph(struct cmd_trace_request *r, const char *id, esdb_trace **out) {
+    static const char *const missing[] = {[CMD_TRACE_BY_ANY] = "no event and no correlation has this id",
+                                          [CMD_TRACE_BY_EVENT] = "no such event",
+                                          [CMD_TRACE_BY_CORRELATION] = "no event has this correlation_id"};
     struct esdb_error err = {0};
     int rc = ESDB_ENOTFOUND;
 
     if (r->by != CMD_TRACE_BY_CORRELATION)
-        rc = open_trace(r, ESDB_TRACE_GRAPH, id, 0, out, &err);
+        rc = open_trace(r, ESDB_TRACE_GRAPH, id, out, &err);
     if (rc == ESDB_ENOTFOUND && r->by != CMD_TRACE_BY_EVENT) {
         err = (struct esdb_error){0};
-        rc = open_trace(r, ESDB_TRACE_CORRELATION, id, 0, out, &err);
+        rc = open_trace(r, ESDB_TRACE_CORRELATION, id, out, &err);
     }
-    if (rc == ESDB_ENOTFOUND)
-        return not_found(id, r->by == CMD_TRACE_BY_EVENT         ? "no such event"
-                             : r->by == CMD_TRACE_BY_CORRELATION ? "no event has this correlation_id"
-                                                                 : "no event and no correlation has this id");
-    return rc == 0 ? 0 : report_open(rc, &err, id);
+    return rc == ESDB_ENOTFOUND ? not_found(id, missing[r->by]) : report_open(rc, &err, id);
 }
 
-static int with_graph(struct cmd_trace_request *r, char **ids,
-                      void (*show)(struct cmd_trace_request *r, esdb_trace *t, const char *id)) {
-    esdb_trace *t;
-    int status = open_graph(r, ids[0], &t);
+static int print_causes_first(struct cmd_trace_request *r, esdb_trace *t, const char *id) {
+    struct esdb_trace_info info;
+    char text[800];
+    size_t count;
+    const uint32_t *order = esdb_trace_get_order(t, &count);
 
-    if (status != 0)
-        return status;
-    show(r, t, ids[0]);
-    cmd_out_flush(cmd_stdout());
-    status = report_gaps(r, t);
-    esdb_trace_close(t);
-    return status;
-}
-
-static void show_json(struct cmd_trace_request *r, esdb_trace *t, const char *id) {
-    (void)r, (void)id;
-    cmd_draw_json(cmd_stdout(), t);
-}
-
-static void show_dot(struct cmd_trace_request *r, esdb_trace *t, const char *id) {
-    (void)r;
-    cmd_draw_dot(cmd_stdout(), t, fmt_text(id));
-}
-
-static void show_tree(struct cmd_trace_request *r, esdb_trace *t, const char *id) {
-    (void)r, (void)id;
-    cmd_draw_tree(cmd_stdout(), t);
-}
-
-static void show_stats(struct cmd_trace_request *r, esdb_trace *t, const char *id) {
-    (void)id;
-    cmd_draw_stats(cmd_stdout(), t, r->json);
+    esdb_trace_get_info(t, &info);
+    if (!info.is_cyclic)
+        return print_in_order(r, t, order, count);
+    cmd_draw_cycle(t, text, sizeof text);
+    cmd_message("%s: cannot order a cyclic graph: %s", id, text);
+    return ES_EXIT_INCOMPLETE;
 }
 
 int cmd_trace_graph(struct cmd_trace_request *r, char **ids) {
-    return with_graph(r, ids, show_json);
-}
-
-int cmd_trace_dot(struct cmd_trace_request *r, char **ids) {
-    return with_graph(r, ids, show_dot);
-}
-
-int cmd_trace_tree(struct cmd_trace_request *r, char **ids) {
-    return with_graph(r, ids, show_tree);
-}
-
-int cmd_trace_stats(struct cmd_trace_request *r, char **ids) {
-    return with_graph(r, ids, show_stats);
-}
-
-static int some_nodes(struct cmd_trace_request *r, char **ids, enum which which) {
+    struct cmd_out *out = cmd_stdout();
     esdb_trace *t;
     int status = open_graph(r, ids[0], &t);
 
     if (status != 0)
         return status;
-    status = print_nodes(r, t, which, -1);
-    status = worse(status, report_gaps(r, t));
-    esdb_trace_close(t);
-    return status;
-}
-
-int cmd_trace_roots(struct cmd_trace_request *r, char **ids) {
-    return some_nodes(r, ids, ROOTS);
-}
-
-int cmd_trace_leaves(struct cmd_trace_request *r, char **ids) {
-    return some_nodes(r, ids, LEAVES);
-}
-
-int cmd_trace_topo(struct cmd_trace_request *r, char **ids) {
-    struct esdb_trace_info info;
-    struct list l = {0};
-    const uint32_t *order;
-    esdb_trace *t;
-    size_t count;
-    int status = open_graph(r, ids[0], &t);
-
-    if (status != 0)
-        return status;
-    esdb_trace_get_info(t, &info);
-    order = esdb_trace_get_order(t, &count);
-    if (info.is_cyclic) {
-        char text[800];
-
-        cmd_draw_cycle(t, text, sizeof text);
-        cmd_message("%s: cannot order a cyclic graph: %s", ids[0], text);
-        status = 9;
-    } else {
-        l.at = cmd_alloc((info.events + 1) * sizeof *l.at);
-        for (size_t i = 0; i < count; i++)
-            add_node(&l, esdb_trace_get_node(t, order[i]));
-        status = print_positions(r, l.at, l.count);
-        free(l.at);
-        cmd_out_flush(cmd_stdout());
-    }
+    if (r->view == CMD_TRACE_JSON)
+        cmd_draw_json(t);
+    else if (r->view == CMD_TRACE_DOT)
+        cmd_draw_dot(out, t, fmt_text(ids[0]));
+    else if (r->view == CMD_TRACE_TREE)
+        cmd_draw_tree(out, t);
+    else if (r->view == CMD_TRACE_STATS)
+        cmd_draw_stats(out, t, r->json);
+    else if (r->view == CMD_TRACE_TOPO)
+        status = print_causes_first(r, t, ids[0]);
+    else
+        status = print_nodes(r, t, ids[0]);
+    cmd_out_flush(out);
     status = worse(status, report_gaps(r, t));
     esdb_trace_close(t);
     return status;
