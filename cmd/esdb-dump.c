@@ -2,6 +2,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -49,11 +50,22 @@ static const struct cmd_tool tool = {
 
 static int worst; /* exit status so far, apart from damage */
 
-static void fail(const char *path, int error) {
-    cmd_message("%s: %s", path, strerror(error));
-    int status = error == EACCES || error == EPERM ? 7 : error == ENOENT ? 4 : 1;
+static void note_failure(int status) {
     if (worst == 0)
         worst = status;
+}
+
+static void fail(const char *path, int error) {
+    cmd_message("%s: %s", path, strerror(error));
+    if (error == EACCES || error == EPERM)
+        note_failure(ES_EXIT_DENIED);
+    else
+        note_failure(error == ENOENT ? ES_EXIT_NOT_FOUND : ES_EXIT_SYSTEM);
+}
+
+static void refuse(const char *path, const char *why) {
+    cmd_message("%s: %s", path, why);
+    note_failure(ES_EXIT_USAGE);
 }
 
 /* A whole file in memory, read-only; size 0: at is NULL. The descriptor is closed. */
@@ -62,33 +74,20 @@ struct bytes {
     size_t size;
 };
 
-static bool map_file(const char *path, bool told, struct bytes *out) {
-    struct stat st;
+/* Returns 0, -errno, or 1 if it is not a regular file. */
+static int map_file(const char *path, struct bytes *out) {
+    struct stat st = {0};
     int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
-    if (fd < 0 || fstat(fd, &st) != 0) {
-        if (told)
-            fail(path, errno);
-        if (fd >= 0)
-            close(fd);
-        return false;
-    }
+    if (fd < 0)
+        return -errno;
+    int rc = fstat(fd, &st) == 0 ? !S_ISREG(st.st_mode) : -errno;
     *out = (struct bytes){NULL, (size_t)st.st_size};
-    bool good = S_ISREG(st.st_mode);
-    int error = EINVAL;
-    if (good && out->size > 0) {
-        void *at = mmap(NULL, out->size, PROT_READ, MAP_SHARED, fd, 0);
-        good = at != MAP_FAILED;
-        error = errno;
-        out->at = good ? at : NULL;
+    if (rc == 0 && out->size > 0) {
+        out->at = mmap(NULL, out->size, PROT_READ, MAP_SHARED, fd, 0);
+        rc = out->at == MAP_FAILED ? -errno : 0;
     }
     close(fd);
-    if (!good && told) {
-        if (S_ISREG(st.st_mode))
-            fail(path, error);
-        else
-            cmd_message("%s: not a regular file", path), worst = worst ? worst : 2;
-    }
-    return good;
+    return rc;
 }
 
 static void unmap_file(struct bytes *b) {
@@ -106,32 +105,35 @@ static char *join(const char *a, size_t a_len, const char *b) {
 /* ---- type of a file ---- */
 
 enum kind { SEGMENT, HEAD, LIVE, TABLE, OTHER };
-static const char *const kind_names[] = {"segment", "head", "live index", "table", "unknown"};
+static const struct {
+    const char *name;
+    const char *magic; /* 8 bytes */
+    size_t magic_at;
+    const char *pattern; /* of the file's name */
+} kinds[] = {
+    [SEGMENT] = {"segment", FMT_SEGMENT_MAGIC, 0, "*.log"},
+    [HEAD] = {"head", FMT_HEAD_MAGIC, 0, "head"},
+    [LIVE] = {"live index", FMT_LIVE_MAGIC, 0, "*.live"},
+    [TABLE] = {"table", FMT_TABLE_MAGIC, 8, "*.idx"},
+    [OTHER] = {"unknown", NULL, 0, NULL},
+};
 
-static bool ends_with(const char *text, const char *end) {
-    size_t n = strlen(text), m = strlen(end);
-    return n >= m && strcmp(text + n - m, end) == 0;
+static bool is_named_as(enum kind kind, const char *name) {
+    return fnmatch(kinds[kind].pattern, name, 0) == 0;
+}
+
+static int is_segment(const struct dirent *e) {
+    return strlen(e->d_name) == 20 && is_named_as(SEGMENT, e->d_name);
 }
 
 /* Determined by the magic number; if that is damaged, by the name; otherwise by finding a frame. */
 static enum kind kind_of(const char *path, const struct bytes *b) {
-    const char *name = strrchr(path, '/') ? strrchr(path, '/') + 1 : path;
-    if (b->size >= 8 && memcmp(b->at, FMT_SEGMENT_MAGIC, 8) == 0)
-        return SEGMENT;
-    if (b->size >= 8 && memcmp(b->at, FMT_HEAD_MAGIC, 8) == 0)
-        return HEAD;
-    if (b->size >= 8 && memcmp(b->at, FMT_LIVE_MAGIC, 8) == 0)
-        return LIVE;
-    if (b->size >= 16 && memcmp(b->at + 8, FMT_TABLE_MAGIC, 8) == 0)
-        return TABLE;
-    if (ends_with(name, ".log"))
-        return SEGMENT;
-    if (strcmp(name, "head") == 0)
-        return HEAD;
-    if (ends_with(name, ".live"))
-        return LIVE;
-    if (ends_with(name, ".idx"))
-        return TABLE;
+    for (enum kind k = 0; k < OTHER; k++)
+        if (b->size >= kinds[k].magic_at + 8 && memcmp(b->at + kinds[k].magic_at, kinds[k].magic, 8) == 0)
+            return k;
+    for (enum kind k = 0; k < OTHER; k++)
+        if (is_named_as(k, basename(path)))
+            return k;
     struct fmt_walk w = {.base = b->at, .size = b->size};
     struct fmt_frame f;
     return fmt_walk_resync(&w, 0, 0, &f) ? SEGMENT : OTHER;
@@ -150,7 +152,7 @@ static void find_newest(struct dump *d, char *dir) {
     d->newest[0] = '\0';
     DIR *list = opendir(dir);
     for (struct dirent *e; list && (e = readdir(list)) != NULL;)
-        if (strlen(e->d_name) == 20 && ends_with(e->d_name, ".log") && strcmp(e->d_name, d->newest) > 0)
+        if (is_segment(e) && strcmp(e->d_name, d->newest) > 0)
             memcpy(d->newest, e->d_name, 21);
     if (list)
         closedir(list);
@@ -164,9 +166,9 @@ static void look_around(struct dump *d, const char *path) {
     const char *name = path + dir_len;
     find_newest(d, join(path, dir_len, "."));
     d->last = strcmp(d->newest, name) <= 0;
-    struct bytes b;
+    struct bytes b = {0};
     d->proof_known = false;
-    if (ends_with(name, ".log") && map_file(head, false, &b)) {
+    if (is_named_as(SEGMENT, name) && map_file(head, &b) == 0) {
         d->proof_known = cmd_dump_head_proof(b.at, b.size, &d->proof);
         unmap_file(&b);
     }
@@ -176,20 +178,25 @@ static void look_around(struct dump *d, const char *path) {
 static void put_file(struct dump *d, enum kind kind) {
     if (d->json) {
         cmd_dump_begin(d, 0, d->size, "file");
-        cmd_dump_word(d, "kind", kind_names[kind]);
+        cmd_dump_word(d, "kind", kinds[kind].name);
         cmd_dump_end(d);
         return;
     }
     cmd_out_text(d->out, "==> ");
     cmd_out_plain(d->out, fmt_text(d->file));
-    cmd_out_printf(d->out, " (%s, %zu bytes) <==\n", kind_names[kind], d->size);
+    cmd_out_printf(d->out, " (%s, %zu bytes) <==\n", kinds[kind].name, d->size);
     if (!d->bytes)
         cmd_out_printf(d->out, "%10s %10s  what\n", "offset", "length");
 }
 
 static void dump_file(struct dump *d, const char *path, const char *shown) {
-    struct bytes b;
-    if (!map_file(path, true, &b))
+    struct bytes b = {0};
+    int rc = map_file(path, &b);
+    if (rc < 0)
+        fail(path, -rc);
+    else if (rc > 0)
+        refuse(path, "not a regular file");
+    if (rc != 0)
         return;
     enum kind kind = kind_of(path, &b);
     d->file = shown;
@@ -210,8 +217,7 @@ static void dump_file(struct dump *d, const char *path, const char *shown) {
     } else if (d->bytes) {
         cmd_dump_raw_fields(d, 0, d->size, "bytes", "not an esdb file");
     } else {
-        cmd_message("%s: not a file of an esdb store", path);
-        worst = worst ? worst : 2;
+        refuse(path, "not a file of an esdb store");
     }
     unmap_file(&b);
 }
@@ -224,11 +230,8 @@ static int by_name(const struct dirent **a, const struct dirent **b) {
 static int is_visible(const struct dirent *e) {
     return e->d_name[0] != '.';
 }
-static int is_segment(const struct dirent *e) {
-    return strlen(e->d_name) == 20 && ends_with(e->d_name, ".log");
-}
 static int is_index(const struct dirent *e) {
-    return ends_with(e->d_name, ".idx") || ends_with(e->d_name, ".live");
+    return is_named_as(TABLE, e->d_name) || is_named_as(LIVE, e->d_name);
 }
 
 /* Dumps the matching files of a directory of the store. Returns their number; -1: no such directory. */
@@ -255,13 +258,10 @@ static void dump_store(struct dump *d, const char *store, bool all) {
     errno = 0;
     int count = dump_folder(d, store, "log", is_segment);
     if (count < 0) {
-        int error = errno;
-        if (error == ENOENT || error == ENOTDIR) {
-            cmd_message("%s: not a store: it has no directory 'log'", store);
-            worst = worst ? worst : 2;
-        } else {
-            fail(store, error);
-        }
+        if (errno == ENOENT || errno == ENOTDIR)
+            refuse(store, "not a store: it has no directory 'log'");
+        else
+            fail(store, errno);
         return;
     }
     if (all) {
@@ -278,7 +278,7 @@ static void dump_store(struct dump *d, const char *store, bool all) {
 
 static bool parse_offset(const char *text, size_t len, uint64_t *out) {
     char copy[24], *end;
-    if (len == 0 || len >= sizeof copy || text[0] < '0' || text[0] > '9')
+    if (len == 0 || len >= sizeof copy || !fmt_is_digit(text[0]))
         return false;
     memcpy(copy, text, len);
     copy[len] = '\0';
@@ -353,7 +353,7 @@ int main(int argc, char **argv) {
         dump_store(&d, store, all);
     }
     free(d.dir);
-    if (d.newer && worst == 0)
-        worst = 2;
-    return cmd_finish(d.damaged ? 5 : worst);
+    if (d.newer)
+        note_failure(ES_EXIT_USAGE);
+    return cmd_finish(d.damaged ? ES_EXIT_DAMAGED : worst);
 }

@@ -25,10 +25,11 @@
 struct dump {
     struct cmd_out *out;
     bool json;
-    bool events;       /* also print events, index entries and keys */
-    bool bytes;        /* annotate the bytes from .. to instead of printing frames */
-    uint64_t from, to; /* inclusive */
-    const char *file;  /* as shown */
+    struct es_buffer *record; /* with json: the one that is being written */
+    bool events;              /* also print events, index entries and keys */
+    bool bytes;               /* annotate the bytes from .. to instead of printing frames */
+    uint64_t from, to;        /* inclusive */
+    const char *file;         /* as shown */
     const unsigned char *base;
     size_t size;
     bool damaged;     /* damage was found: exit 5 */
@@ -48,16 +49,17 @@ struct dump {
 /* A record starts with its location and type ("frame"), followed by values, either as key=value or as JSON members. */
 void cmd_dump_begin(struct dump *d, uint64_t offset, uint64_t length, const char *what);
 void cmd_dump_number(struct dump *d, const char *key, uint64_t value);
-void cmd_dump_word(struct dump *d, const char *key, const char *value);          /* a plain English word or text */
-void cmd_dump_text(struct dump *d, const char *key, const char *at, size_t len); /* arbitrary bytes */
+void cmd_dump_word(struct dump *d, const char *key, const char *value);     /* a plain English word or text */
+void cmd_dump_text(struct dump *d, const char *key, struct esdb_text text); /* arbitrary bytes */
 void cmd_dump_checksum(struct dump *d, const char *key, uint64_t value);
 void cmd_dump_time(struct dump *d, const char *key, uint64_t epoch_us);
 void cmd_dump_hex(struct dump *d, const char *key, const unsigned char *at, size_t len);
 void cmd_dump_uuid(struct dump *d, const char *key, const unsigned char at[16]);
-void cmd_dump_json(struct dump *d, const char *key, struct esdb_text value); /* --json only */
+void cmd_dump_state(struct dump *d, const char *state); /* of its checksum */
 void cmd_dump_end(struct dump *d);
 
-/* A damage record, which sets the exit status. */
+/* A whole record with a text. A damage record also sets the exit status. */
+void cmd_dump_note(struct dump *d, uint64_t offset, uint64_t length, const char *what, const char *text);
 void cmd_dump_damage(struct dump *d, uint64_t offset, uint64_t length, const char *text);
 
 /* Returns whether [offset, offset + length) overlaps the range to be annotated. */
@@ -75,6 +77,7 @@ bool cmd_dump_blocks(struct dump *d, const struct fmt_segment *s, unsigned char 
 
 /* ---- dump_fields.c: with --bytes, everything at an offset in the file ---- */
 
+const char *cmd_dump_frame_kind(uint8_t kind);
 void cmd_dump_segment_header_fields(struct dump *d, uint64_t at);
 void cmd_dump_frame_header_fields(struct dump *d, uint64_t at);
 void cmd_dump_event_fields(struct dump *d, uint64_t at, uint64_t room);

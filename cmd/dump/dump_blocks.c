@@ -9,6 +9,18 @@
 #include "format/bytes.h"
 #include "format/compressed_blocks.h"
 
+struct storage {
+    const char *name, *meaning;
+};
+
+static const struct storage *storage_of(const struct fmt_segment *s, const struct fmt_compressed_block *b) {
+    static const struct storage plain = {"plain", "as it is"}, lz4 = {"lz4", "a block of lz4"},
+                                zstd = {"zstd", "a frame of zstd"};
+    if (b->stored_len == b->len)
+        return &plain;
+    return fmt_is_lz4(s) ? &lz4 : &zstd;
+}
+
 static void put_block(struct dump *d, const struct fmt_segment *s, uint32_t i, const struct fmt_compressed_block *b) {
     char range[64];
     snprintf(range, sizeof range, "%llu..%llu", (unsigned long long)b->content_offset,
@@ -19,12 +31,11 @@ static void put_block(struct dump *d, const struct fmt_segment *s, uint32_t i, c
         cmd_dump_number(d, "content_offset", b->content_offset);
         cmd_dump_number(d, "content_length", b->len);
         cmd_dump_checksum(d, "checksum", b->checksum);
-        cmd_dump_word(d, "state", "ok");
     } else {
         cmd_dump_word(d, "content", range);
-        cmd_dump_word(d, "checksum", "ok");
     }
-    cmd_dump_word(d, "stored", b->stored_len == b->len ? "plain" : fmt_is_lz4(s) ? "lz4" : "zstd");
+    cmd_dump_state(d, "ok");
+    cmd_dump_word(d, "stored", storage_of(s, b)->name);
     cmd_dump_end(d);
 }
 
@@ -63,7 +74,7 @@ static void annotate_table(struct dump *d, const struct fmt_segment *s) {
         uint64_t len = i < count ? FMT_COMPRESSED_ENTRY_SIZE : 8;
         char name[32];
         snprintf(name, sizeof name, "entry %u", i);
-        if (fmt_inside(at, len, d->size) && cmd_dump_wanted(d, at, len))
+        if (fmt_inside(at, len, d->size))
             cmd_dump_raw_fields(d, at, len, i < count ? name : "table checksum",
                                 i < count ? "offset, stored_len, checksum" : "of the entries");
     }
@@ -78,11 +89,7 @@ bool cmd_dump_blocks(struct dump *d, const struct fmt_segment *s, unsigned char 
         const char *bad = fmt_compressed_find(s, d->base, d->size, i, &b);
         if (!bad && d->bytes) {
             snprintf(name, sizeof name, "block %u", i);
-            if (cmd_dump_wanted(d, b.offset, b.stored_len))
-                cmd_dump_raw_fields(d, b.offset, b.stored_len, name,
-                                    b.stored_len == b.len ? "as it is"
-                                    : fmt_is_lz4(s)       ? "a block of lz4"
-                                                          : "a frame of zstd");
+            cmd_dump_raw_fields(d, b.offset, b.stored_len, name, storage_of(s, &b)->meaning);
         }
         if (!bad && content)
             bad = decompress(z, d, s, &b, content + b.content_offset);

@@ -1,4 +1,4 @@
-/* Files derived from the log: head page, live index, tables. */
+/* Files derived from the log: the head page and the live index. */
 #include "cmd/dump/dump.h"
 
 #include <stdio.h>
@@ -74,7 +74,7 @@ bool cmd_dump_head_proof(const unsigned char *at, size_t len, uint64_t *index) {
     return fmt_word_decode(fmt_get64(at + 192), index);
 }
 
-static void put_head_word(struct dump *d, const char *key, size_t at) {
+static void put_word(struct dump *d, const char *key, size_t at) {
     uint64_t value, word = fmt_get64(d->base + at);
     if (word == 0)
         cmd_dump_word(d, key, "unset");
@@ -86,6 +86,20 @@ static void put_head_word(struct dump *d, const char *key, size_t at) {
         cmd_dump_number(d, key, value);
 }
 
+/* Prints the words and counters that a table of fields lists between its checksum and `last`, inclusive. */
+static void put_changing(struct dump *d, const struct field *f, const char *last) {
+    bool changes = false;
+    for (size_t at = 0;; at += f->size, f++) {
+        if (changes && f->type == WORD)
+            put_word(d, f->name, at);
+        else if (changes && f->type == U32)
+            cmd_dump_number(d, f->name, fmt_get32(d->base + at));
+        if (strcmp(f->name, last) == 0)
+            return;
+        changes |= f->type == SUM;
+    }
+}
+
 static void put_head(struct dump *d, const struct fmt_head *h, bool intact) {
     cmd_dump_begin(d, 0, d->size, "head");
     cmd_dump_number(d, "version", h->version);
@@ -93,18 +107,8 @@ static void put_head(struct dump *d, const struct fmt_head *h, bool intact) {
     cmd_dump_number(d, "device", h->device);
     cmd_dump_number(d, "inode", h->inode);
     cmd_dump_checksum(d, "incarnation", h->incarnation);
-    put_head_word(d, "generation", 64);
-    put_head_word(d, "appended", 128);
-    put_head_word(d, "synced", 192);
-    put_head_word(d, "committed", 200);
-    put_head_word(d, "in_progress", 208);
-    put_head_word(d, "poisoned", 216);
-    cmd_dump_number(d, "wake", fmt_get32(d->base + 256));
-    cmd_dump_number(d, "appender_wake", fmt_get32(d->base + 260));
-    cmd_dump_number(d, "appenders", fmt_get32(d->base + 264));
-    put_head_word(d, "round", 272);
-    put_head_word(d, "life", 280);
-    cmd_dump_word(d, d->json ? "state" : "checksum", intact ? "ok" : "wrong");
+    put_changing(d, head_identity, "life");
+    cmd_dump_state(d, intact ? "ok" : "wrong");
     cmd_dump_end(d);
 }
 
@@ -117,25 +121,22 @@ static void put_mark(struct dump *d, unsigned i) {
         if (!cmd_dump_wanted(d, at, MARK_SIZE))
             return;
         struct sum sums[] = {{"check", fmt_mark_check(&m)}, {0}};
-        cmd_dump_heading(d, at, mark_names[i]);
-        cmd_dump_table_of_fields(d, at, mark, sums);
+        cmd_dump_structure(d, at, mark_names[i], mark, sums);
         return;
     }
     cmd_dump_begin(d, at, MARK_SIZE, "mark");
     cmd_dump_word(d, "of", i < 2 ? "appended" : "synced");
     cmd_dump_number(d, "index", m.index);
-    char name[17];
-    snprintf(name, sizeof name, "%016llx", (unsigned long long)m.segment);
-    cmd_dump_word(d, "segment", name);
+    cmd_dump_checksum(d, "segment", m.segment);
     cmd_dump_number(d, "frame_offset", m.frame_offset);
     cmd_dump_number(d, "end_offset", m.end_offset);
     cmd_dump_number(d, "end_position", m.end_position);
     cmd_dump_time(d, "last_epoch_us", m.last_epoch_us);
     cmd_dump_checksum(d, "frame_checksum", m.checksum);
-    cmd_dump_word(d, d->json ? "state" : "checksum",
-                  fmt_all_zero(&m, sizeof m)      ? "unset"
-                  : fmt_mark_check(&m) == m.check ? "ok"
-                                                  : "wrong");
+    if (fmt_all_zero(&m, sizeof m))
+        cmd_dump_state(d, "unset");
+    else
+        cmd_dump_state(d, fmt_mark_check(&m) == m.check ? "ok" : "wrong");
     cmd_dump_end(d);
 }
 
@@ -148,8 +149,7 @@ void cmd_dump_head(struct dump *d) {
     bool intact = fmt_head_check(&h) == h.check;
     if (d->bytes) {
         struct sum sums[] = {{"check", fmt_head_check(&h)}, {0}};
-        cmd_dump_heading(d, 0, "head page");
-        cmd_dump_table_of_fields(d, 0, head_identity, sums);
+        cmd_dump_structure(d, 0, "head page", head_identity, sums);
     } else {
         put_head(d, &h, intact);
     }
@@ -196,22 +196,16 @@ static const struct field live_entry[] = {
 };
 
 static void put_live_header(struct dump *d, const struct fmt_live_header *h, bool intact) {
-    char name[17];
-    snprintf(name, sizeof name, "%016llx", (unsigned long long)h->segment);
     cmd_dump_begin(d, 0, FMT_LIVE_HEADER_SIZE, "live");
-    cmd_dump_word(d, "segment", name);
+    cmd_dump_checksum(d, "segment", h->segment);
     cmd_dump_uuid(d, "boot_id", h->boot_id);
     cmd_dump_number(d, "device", h->device);
     cmd_dump_number(d, "inode", h->inode);
     cmd_dump_number(d, "generation", h->generation);
     cmd_dump_number(d, "capacity", h->capacity);
     cmd_dump_number(d, "key_capacity", h->key_capacity);
-    put_head_word(d, "events", 128);
-    put_head_word(d, "frames", 136);
-    put_head_word(d, "offset8", 144);
-    put_head_word(d, "retired", 152);
-    put_head_word(d, "keys", 160);
-    cmd_dump_word(d, d->json ? "state" : "checksum", intact ? "ok" : "wrong");
+    put_changing(d, live_header, "keys");
+    cmd_dump_state(d, intact ? "ok" : "wrong");
     cmd_dump_end(d);
 }
 
@@ -223,8 +217,7 @@ static void put_live_entry(struct dump *d, uint32_t i) {
     if (d->bytes && cmd_dump_wanted(d, at, sizeof e)) {
         char title[40];
         snprintf(title, sizeof title, "entry %u", i);
-        cmd_dump_heading(d, at, title);
-        cmd_dump_table_of_fields(d, at, live_entry, NULL);
+        cmd_dump_structure(d, at, title, live_entry, NULL);
     } else if (!d->bytes && d->events) {
         cmd_dump_begin(d, at, sizeof e, "entry");
         cmd_dump_number(d, "number", i);
@@ -234,7 +227,7 @@ static void put_live_entry(struct dump *d, uint32_t i) {
         cmd_dump_number(d, "jump", e.jump);
         cmd_dump_hex(d, "stream_hash", (const unsigned char *)&e.stream_hash, 4);
         cmd_dump_number(d, "frame_event", e.frame_event);
-        cmd_dump_word(d, d->json ? "state" : "checksum", intact ? "ok" : "wrong");
+        cmd_dump_state(d, intact ? "ok" : "wrong");
         cmd_dump_end(d);
     }
     if (!intact)
@@ -251,8 +244,7 @@ void cmd_dump_live_index(struct dump *d) {
     bool intact = fmt_live_header_check(&h) == h.check;
     if (d->bytes) {
         struct sum sums[] = {{"check", fmt_live_header_check(&h)}, {0}};
-        cmd_dump_heading(d, 0, "live index header");
-        cmd_dump_table_of_fields(d, 0, live_header, sums);
+        cmd_dump_structure(d, 0, "live index header", live_header, sums);
     } else {
         put_live_header(d, &h, intact);
     }

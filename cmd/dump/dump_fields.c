@@ -11,6 +11,7 @@
 #include "format/checksum.h"
 #include "format/head.h"
 #include "format/segment_format.h"
+#include "format/text/hex.h"
 #include "format/text/utf8.h"
 
 static const struct field segment_header[] = {
@@ -98,28 +99,44 @@ static const struct field hole[] = {
 
 /* ---- values ---- */
 
+uint64_t cmd_dump_field_number(const struct field *f, const unsigned char *at) {
+    uint64_t n = 0;
+    for (unsigned i = f->size < 8 ? f->size : 8; i-- > 0;)
+        n = n << 8 | at[i];
+    return n;
+}
+
+const char *cmd_dump_frame_kind(uint8_t kind) {
+    static const char *const names[] = {[FMT_FRAME_EVENTS] = "events",
+                                        [FMT_FRAME_BARRIER] = "barrier",
+                                        [FMT_FRAME_CONFIGURATION] = "configuration",
+                                        [FMT_FRAME_HOLE] = "hole",
+                                        [FMT_FRAME_THINNED] = "thinned"};
+    return kind < sizeof names / sizeof *names && names[kind] ? names[kind] : "unknown";
+}
+
 /* Formats the value as text in `to`; true if it is a number. */
 static bool format_value(const struct field *f, const unsigned char *at, char *to, size_t room) {
-    uint64_t v = f->size == 8 ? fmt_get64(at) : f->size == 4 ? fmt_get32(at) : f->size == 2 ? fmt_get16(at) : at[0];
+    uint64_t v = cmd_dump_field_number(f, at);
     size_t n = 0;
     switch (f->type) {
-    case HEX:
     case UUID:
-        for (unsigned i = 0; f->size == 16 && i < f->size; i++)
-            n += (size_t)snprintf(to + n, room - n, "%s%02x",
-                                  f->type == UUID && (i == 4 || i == 6 || i == 8 || i == 10) ? "-" : "", at[i]);
-        if (f->size != 16)
-            snprintf(to, room, "%0*" PRIx64, f->size * 2, v);
+        es_uuid_print(at, to);
         return false;
+    case HEX:
     case SUM:
-        snprintf(to, room, "%016" PRIx64, v);
+        if (f->size > 8)
+            fmt_hex_print(at, f->size, to);
+        else
+            snprintf(to, room, "%0*" PRIx64, f->size * 2, v);
         return false;
     case ZERO:
         snprintf(to, room, "%s", fmt_all_zero(at, f->size) ? "zeros" : "not zero");
         return false;
     case TEXT:
-        for (unsigned i = 0; i < f->size && at[i] >= ' ' && at[i] < 0x7f; i++)
-            n += (size_t)snprintf(to + n, room - n, "%c", at[i]);
+        while (n < f->size && at[n] >= ' ' && at[n] < 0x7f)
+            n++;
+        snprintf(to, room, "%.*s", (int)n, (const char *)at);
         return false;
     case WORD: {
         uint64_t inner;
@@ -140,7 +157,6 @@ static bool format_value(const struct field *f, const unsigned char *at, char *t
 }
 
 static const char *format_meaning(const struct field *f, const unsigned char *at, char *to, size_t room) {
-    static const char *const kinds[] = {"", "events", "barrier", "configuration", "hole"};
     char time[CMD_TIME_ROOM];
     static const char *const frame_flags[] = {"", [FMT_FRAME_ROLLS] = "the segment ends after this frame",
                                               [FMT_FRAME_WHOLE] = "is restored whole or not at all",
@@ -149,7 +165,7 @@ static const char *format_meaning(const struct field *f, const unsigned char *at
 
     switch (f->type) {
     case FRAME_KIND:
-        return at[0] > 0 && at[0] < sizeof kinds / sizeof kinds[0] ? kinds[at[0]] : "unknown";
+        return cmd_dump_frame_kind(at[0]);
     case FRAME_FLAGS:
         return at[0] < sizeof frame_flags / sizeof *frame_flags ? frame_flags[at[0]] : "unknown";
     case EVENT_FLAGS: {
@@ -172,7 +188,7 @@ static const char *format_meaning(const struct field *f, const unsigned char *at
 
 /* ---- output ---- */
 
-void cmd_dump_heading(struct dump *d, uint64_t at, const char *title) {
+static void put_heading(struct dump *d, uint64_t at, const char *title) {
     if (d->json)
         return;
     cmd_out_add(d->out, "\n", 1);
@@ -194,14 +210,18 @@ static void put_bytes(struct dump *d, uint64_t at, size_t len) {
     cmd_out_add(d->out, "  ", 2);
 }
 
+/* Ends a line without trailing spaces. */
+static void end_line(struct cmd_out *out) {
+    while (out->len > 0 && out->at[out->len - 1] == ' ')
+        out->len--;
+    cmd_out_add(out, "\n", 1);
+}
+
 /* The rest of a field that needs more than one line. */
 static void put_more_bytes(struct dump *d, uint64_t at, size_t len) {
     for (size_t done = 8; done < len; done += 8) {
         put_bytes(d, at + done, len - done < 8 ? len - done : 8);
-        d->out->len -= 2; /* no trailing spaces */
-        while (d->out->len > 0 && d->out->at[d->out->len - 1] == ' ')
-            d->out->len--;
-        cmd_out_add(d->out, "\n", 1);
+        end_line(d->out);
     }
 }
 
@@ -216,7 +236,7 @@ static void put_field(struct dump *d, uint64_t at, const struct field *f, const 
         cmd_dump_word(d, "name", f->name);
         cmd_dump_hex(d, "bytes", d->base + at, f->size);
         if (number)
-            cmd_dump_json(d, "value", (struct esdb_text){value, strlen(value)});
+            es_put_json(d->record, "value", fmt_text(value));
         else
             cmd_dump_word(d, "value", value);
         cmd_dump_word(d, "meaning", meaning);
@@ -238,9 +258,7 @@ static void put_field(struct dump *d, uint64_t at, const struct field *f, const 
         cmd_out_printf(d->out, " WRONG: %016" PRIx64 " is right", sum->right);
         cmd_out_color(d->out, CMD_PLAIN);
     }
-    while (d->out->len > 0 && d->out->at[d->out->len - 1] == ' ')
-        d->out->len--;
-    cmd_out_add(d->out, "\n", 1);
+    end_line(d->out);
     if (f->type != ZERO)
         put_more_bytes(d, at, f->size);
 }
@@ -250,7 +268,7 @@ uint64_t cmd_dump_table_of_fields(struct dump *d, uint64_t at, const struct fiel
     for (const struct field *f = fields; f->name; at += f->size, f++) {
         const struct sum *sum = NULL;
         for (const struct sum *s = sums; s && s->name; s++)
-            if (s->name == f->name || strcmp(s->name, f->name) == 0)
+            if (strcmp(s->name, f->name) == 0)
                 sum = s;
         if (at + f->size > d->size)
             return d->size;
@@ -259,6 +277,12 @@ uint64_t cmd_dump_table_of_fields(struct dump *d, uint64_t at, const struct fiel
     }
     assert(at > begin);
     return at;
+}
+
+uint64_t cmd_dump_structure(struct dump *d, uint64_t at, const char *title, const struct field *fields,
+                            const struct sum *sums) {
+    put_heading(d, at, title);
+    return cmd_dump_table_of_fields(d, at, fields, sums);
 }
 
 /* The printable half of a line of text or raw bytes: complete UTF-8 characters are shown. */
@@ -272,7 +296,7 @@ static void put_ascii(struct dump *d, uint64_t at, size_t len) {
 }
 
 void cmd_dump_raw_fields(struct dump *d, uint64_t at, uint64_t length, const char *name, const char *meaning) {
-    if (length == 0 || !cmd_dump_wanted(d, at, length))
+    if (!cmd_dump_wanted(d, at, length))
         return;
     bool zeros = fmt_all_zero(d->base + at, length);
     if (d->json) {
@@ -283,7 +307,7 @@ void cmd_dump_raw_fields(struct dump *d, uint64_t at, uint64_t length, const cha
         if (zeros)
             cmd_dump_word(d, "value", "zeros");
         if (!zeros && fmt_utf8_valid((const char *)d->base + at, length, NULL))
-            cmd_dump_text(d, "value", (const char *)d->base + at, length);
+            cmd_dump_text(d, "value", (struct esdb_text){(const char *)d->base + at, length});
         cmd_dump_word(d, "meaning", meaning);
         cmd_dump_end(d);
         return;
@@ -313,12 +337,11 @@ void cmd_dump_raw_fields(struct dump *d, uint64_t at, uint64_t length, const cha
 void cmd_dump_segment_header_fields(struct dump *d, uint64_t at) {
     if (!cmd_dump_wanted(d, at, FMT_SEGMENT_HEADER_SIZE))
         return;
-    cmd_dump_heading(d, at, "segment header");
     struct sum sums[] = {{"checksum", 0}, {0}};
     if (d->size - at >= FMT_SEGMENT_HEADER_SIZE)
         sums[0].right = fmt_checksum(d->base + at, 120);
     bool compressed = d->size - at >= 32 && fmt_get64(d->base + at + 24) & FMT_FEATURE_COMPRESSED;
-    uint64_t end = cmd_dump_table_of_fields(d, at, segment_header, sums);
+    uint64_t end = cmd_dump_structure(d, at, "segment header", segment_header, sums);
     end = cmd_dump_table_of_fields(d, end, compressed ? compressed_header : plain_header, sums);
     uint32_t header_len = d->size - at >= 12 ? fmt_get32(d->base + at + 8) : 0;
     if (header_len > end - at && header_len <= 4096 && fmt_inside(at, header_len, d->size))
@@ -328,7 +351,6 @@ void cmd_dump_segment_header_fields(struct dump *d, uint64_t at) {
 void cmd_dump_frame_header_fields(struct dump *d, uint64_t at) {
     if (!cmd_dump_wanted(d, at, FMT_FRAME_HEADER_SIZE))
         return;
-    cmd_dump_heading(d, at, "frame header");
     const unsigned char *p = d->base + at;
     struct fmt_frame f;
     struct sum sums[] = {{"checksum", fmt_checksum(p, 88)},
@@ -340,24 +362,22 @@ void cmd_dump_frame_header_fields(struct dump *d, uint64_t at) {
     bool whole = fmt_frame_decode(p, d->size - at, &f) == NULL && f.frame_len <= d->size - at;
     if (whole && fmt_frame_check(&f, p, &bad) == NULL)
         sums[2] = (struct sum){"payload_checksum", f.payload_checksum};
-    cmd_dump_table_of_fields(d, at, frame_header, sums);
+    cmd_dump_structure(d, at, "frame header", frame_header, sums);
     if (whole && f.header_len > FMT_FRAME_HEADER_SIZE)
         cmd_dump_raw_fields(d, at + FMT_FRAME_HEADER_SIZE, f.header_len - FMT_FRAME_HEADER_SIZE, "later fields",
                             "of a newer version");
 }
 
 void cmd_dump_hole_fields(struct dump *d, uint64_t at) {
-    if (!cmd_dump_wanted(d, at, FMT_HOLE_SIZE))
-        return;
-    cmd_dump_heading(d, at, "hole");
-    cmd_dump_table_of_fields(d, at, hole, NULL);
+    if (cmd_dump_wanted(d, at, FMT_HOLE_SIZE))
+        cmd_dump_structure(d, at, "hole", hole, NULL);
 }
 
 void cmd_dump_event_fields(struct dump *d, uint64_t at, uint64_t room) {
     const unsigned char *p = d->base + at;
     struct fmt_event e;
     const char *wrong = fmt_event_decode(p, room, &e);
-    cmd_dump_heading(d, at, "event");
+    put_heading(d, at, "event");
     struct sum sums[] = {{0}, {0}};
     if (!wrong)
         sums[0] = (struct sum){"checksum", fmt_checksum(p + 8, e.event_len - 8)};

@@ -20,10 +20,14 @@ struct sum {
     uint64_t right;
 };
 
-/* Prints a line with the name of the structure that follows. No effect with --json. */
-void cmd_dump_heading(struct dump *d, uint64_t at, const char *title);
+/* Returns the value of a field of 1, 2, 4 or 8 bytes. */
+uint64_t cmd_dump_field_number(const struct field *f, const unsigned char *at);
 
 /* Annotates the fields at an offset, as far as requested and inside the file. Returns the offset after them. */
 uint64_t cmd_dump_table_of_fields(struct dump *d, uint64_t at, const struct field *fields, const struct sum *sums);
+
+/* The same, after a line with the name of the structure, which --json omits. */
+uint64_t cmd_dump_structure(struct dump *d, uint64_t at, const char *title, const struct field *fields,
+                            const struct sum *sums);
 
 #endif

@@ -18,23 +18,6 @@ struct survey {
     uint64_t durable; /* frames up to here are proven durable by later frames or by the head page */
 };
 
-static const char *kind_name(uint8_t kind) {
-    switch (kind) {
-    case FMT_FRAME_EVENTS:
-        return "events";
-    case FMT_FRAME_BARRIER:
-        return "barrier";
-    case FMT_FRAME_CONFIGURATION:
-        return "configuration";
-    case FMT_FRAME_HOLE:
-        return "hole";
-    case FMT_FRAME_THINNED:
-        return "thinned";
-    default:
-        return "unknown";
-    }
-}
-
 /* Only called after a fault, since it searches the whole rest of the file. */
 static uint64_t durable_index(struct survey *s) {
     if (s->durable_known)
@@ -70,47 +53,43 @@ static void report(struct survey *s, size_t offset, size_t length, const char *t
     cmd_dump_end(d);
 }
 
-static void put_content(struct dump *d, const char *key, struct esdb_text t, bool is_json) {
+static void put_content(struct es_buffer *b, const char *key, struct esdb_text t, bool is_json) {
     struct fmt_json_value value;
     struct fmt_json_error error;
-    if (!d->json)
-        return;
     if (is_json && fmt_json_scan(t.at, t.len, &value, &error) == FMT_JSON_OK) {
-        cmd_dump_json(d, key, t);
+        es_put_json(b, key, (struct esdb_text){value.at, value.len});
         return;
     }
-    char named[64], *text = cmd_alloc(fmt_base64_encoded_size(t.len) + 2);
+    char named[64], *text = cmd_alloc(fmt_base64_encoded_size(t.len) + 1);
     snprintf(named, sizeof named, "%s_base64", key);
-    size_t len = fmt_base64_encode(t.at, t.len, text + 1);
-    text[0] = text[len + 1] = '"';
-    cmd_dump_json(d, named, (struct esdb_text){text, len + 2});
+    es_put_text(b, named, (struct esdb_text){text, fmt_base64_encode(t.at, t.len, text)});
     free(text);
 }
 
 static void put_event(struct dump *d, size_t offset, const struct fmt_event *e, uint64_t position) {
     cmd_dump_begin(d, offset, e->event_len, "event");
     cmd_dump_number(d, "position", position);
-    cmd_dump_text(d, "stream_id", e->stream_id.at, e->stream_id.len);
+    cmd_dump_text(d, "stream_id", e->stream_id);
     cmd_dump_number(d, "version", e->version);
-    cmd_dump_text(d, "event_type", e->event_type.at, e->event_type.len);
-    cmd_dump_text(d, "event_id", e->event_id.at, e->event_id.len);
+    cmd_dump_text(d, "event_type", e->event_type);
+    cmd_dump_text(d, "event_id", e->event_id);
     cmd_dump_time(d, "epoch_us", e->epoch_us);
     cmd_dump_number(d, "data_len", e->data.len);
     cmd_dump_number(d, "metadata_len", e->metadata.len);
     if (e->data_content_type.len)
-        cmd_dump_text(d, "data_content_type", e->data_content_type.at, e->data_content_type.len);
+        cmd_dump_text(d, "data_content_type", e->data_content_type);
     if (e->metadata_content_type.len)
-        cmd_dump_text(d, "metadata_content_type", e->metadata_content_type.at, e->metadata_content_type.len);
+        cmd_dump_text(d, "metadata_content_type", e->metadata_content_type);
     if (d->json) {
         cmd_dump_number(d, "flags", e->flags);
         cmd_dump_hex(d, "salt", e->salt, FMT_SALT_SIZE);
         cmd_dump_checksum(d, "checksum", e->checksum);
+        if (e->flags & FMT_EVENT_HAS_DATA)
+            put_content(d->record, "data", e->data, !(e->flags & FMT_EVENT_BINARY));
+        if (e->flags & FMT_EVENT_HAS_METADATA)
+            put_content(d->record, "metadata", e->metadata, true);
     }
-    if (e->flags & FMT_EVENT_HAS_DATA)
-        put_content(d, "data", e->data, !(e->flags & FMT_EVENT_BINARY));
-    if (e->flags & FMT_EVENT_HAS_METADATA)
-        put_content(d, "metadata", e->metadata, true);
-    cmd_dump_word(d, d->json ? "state" : "checksum", fmt_event_intact(d->base + offset, e) ? "ok" : "wrong");
+    cmd_dump_state(d, fmt_event_intact(d->base + offset, e) ? "ok" : "wrong");
     cmd_dump_end(d);
 }
 
@@ -158,7 +137,7 @@ static const char *flags_word(unsigned flags) {
 
 static void put_frame(struct dump *d, size_t offset, const struct fmt_frame *f, bool intact) {
     cmd_dump_begin(d, offset, f->frame_len, "frame");
-    cmd_dump_word(d, "kind", kind_name(f->kind));
+    cmd_dump_word(d, "kind", cmd_dump_frame_kind(f->kind));
     if (d->json)
         cmd_dump_number(d, "kind_number", f->kind);
     cmd_dump_number(d, "index", f->index);
@@ -169,7 +148,7 @@ static void put_frame(struct dump *d, size_t offset, const struct fmt_frame *f, 
         cmd_dump_number(d, "flags", f->flags);
     else
         cmd_dump_word(d, "flags", flags_word(f->flags));
-    cmd_dump_word(d, d->json ? "state" : "checksum", intact ? "ok" : "wrong");
+    cmd_dump_state(d, intact ? "ok" : "wrong");
     cmd_dump_number(d, "committed", f->committed_index);
     if (f->synced_intact)
         cmd_dump_number(d, "synced", f->synced_index);
@@ -201,9 +180,7 @@ static void annotate_frame(struct dump *d, size_t offset, const struct fmt_frame
                             "runs", "original places of the remaining events, and a checksum");
     if (fmt_frame_has_events(f))
         put_events(d, offset, f);
-    else if (f->kind == FMT_FRAME_HOLE)
-        return;
-    else if (f->frame_len > f->header_len)
+    else if (f->kind != FMT_FRAME_HOLE)
         cmd_dump_raw_fields(d, offset + f->header_len, f->frame_len - f->header_len, "payload",
                             "of this kind of frame");
 }
@@ -278,15 +255,11 @@ static void show_end(struct survey *s) {
     struct fmt_walk *w = &s->w;
     size_t zeros = w->size - w->offset;
     if (d->bytes) {
-        if (zeros)
-            cmd_dump_raw_fields(d, w->offset, zeros, "zeros", "preallocated, not yet used");
+        cmd_dump_raw_fields(d, w->offset, zeros, "zeros", "preallocated, not yet used");
         return;
     }
-    if (zeros) {
-        cmd_dump_begin(d, w->offset, zeros, "zeros");
-        cmd_dump_word(d, "text", "preallocated, not yet used");
-        cmd_dump_end(d);
-    }
+    if (zeros)
+        cmd_dump_note(d, w->offset, zeros, "zeros", "preallocated, not yet used");
     if (!d->last && !w->rolled)
         cmd_dump_damage(d, w->offset, 0, "the segment lacks its closing frame");
     if (d->last && d->proof_known && d->proof >= w->index) {
@@ -316,13 +289,13 @@ static void put_segment_header(struct dump *d, const struct fmt_segment *s) {
     cmd_dump_time(d, "created_us", s->created_us);
     cmd_dump_checksum(d, "features_optional", s->features_optional);
     cmd_dump_checksum(d, "features_required", s->features_required);
-    cmd_dump_word(d, d->json ? "state" : "checksum", "ok");
+    cmd_dump_state(d, "ok");
     cmd_dump_end(d);
 }
 
 /* Returns the first index according to the file's name, 16 hexadecimal digits; 0: another name. */
 static uint64_t index_of_name(const char *file) {
-    const char *name = strrchr(file, '/') ? strrchr(file, '/') + 1 : file;
+    const char *name = basename(file);
     char *end;
     uint64_t index = strtoull(name, &end, 16);
     return end == name + 16 && strcmp(end, ".log") == 0 ? index : 0;
@@ -356,9 +329,7 @@ static bool begin(struct dump *d, struct fmt_segment *s) {
         put_segment_header(d, s);
     if (wrong && newer) {
         d->newer = true;
-        cmd_dump_begin(d, 0, d->size, "newer");
-        cmd_dump_word(d, "text", wrong);
-        cmd_dump_end(d);
+        cmd_dump_note(d, 0, d->size, "newer", wrong);
         return false;
     }
     if (wrong) {

@@ -133,9 +133,9 @@ static void put_table_header(struct dump *d, const struct fmt_table *t) {
 static void put_values(struct dump *d, const unsigned char *at, const struct field *fields) {
     for (const struct field *f = fields; f->name; at += f->size, f++) {
         if (f->type == HEX)
-            cmd_dump_checksum(d, f->name, f->size == 4 ? fmt_get32(at) : fmt_get64(at));
+            cmd_dump_checksum(d, f->name, cmd_dump_field_number(f, at));
         else
-            cmd_dump_number(d, f->name, f->size == 4 ? fmt_get32(at) : f->size == 8 ? fmt_get64(at) : fmt_get16(at));
+            cmd_dump_number(d, f->name, cmd_dump_field_number(f, at));
     }
 }
 
@@ -165,7 +165,7 @@ static void put_keys(struct dump *d, const struct fmt_table *t, bool parent, uin
                 cmd_dump_raw_fields(d, at + 4 + key_len, value_len, "value", "");
         } else {
             cmd_dump_begin(d, at, 4 + key_len + value_len, parent ? "parent" : "key");
-            cmd_dump_text(d, "key", (const char *)d->base + at + 4, key_len);
+            cmd_dump_text(d, "key", (struct esdb_text){(const char *)d->base + at + 4, key_len});
             if (fields)
                 put_values(d, d->base + at + 4 + key_len, fields);
             cmd_dump_end(d);
@@ -229,8 +229,7 @@ static void put_block(struct dump *d, const struct fmt_table *t, uint32_t number
         if (!cmd_dump_wanted(d, at, FMT_BLOCK_SIZE))
             return;
         struct sum sums[] = {{"checksum", right}, {0}};
-        cmd_dump_heading(d, at, "block");
-        cmd_dump_table_of_fields(d, at, block_header, NULL);
+        cmd_dump_structure(d, at, "block", block_header, NULL);
         put_block_content(d, t, number);
         cmd_dump_table_of_fields(d, at + 4088, block_sum, sums);
     } else {
@@ -241,7 +240,7 @@ static void put_block(struct dump *d, const struct fmt_table *t, uint32_t number
         cmd_dump_number(d, "entries", fmt_get16(p + 4));
         if (s && s->entry_size == 0)
             cmd_dump_word(d, "level", is_parent(s, number) ? "parent" : "leaf");
-        cmd_dump_word(d, d->json ? "state" : "checksum", intact ? "ok" : "wrong");
+        cmd_dump_state(d, intact ? "ok" : "wrong");
         cmd_dump_end(d);
     }
     if (!intact)
