@@ -108,7 +108,7 @@ static int check_restored(const char *backup, uint64_t end_position) {
     }
     if (rc == 1)
         cmd_message("--to: restored without some events: %s", err.text);
-    return rc == 1 ? 9 : rc < 0 ? cmd_report(rc, &err) : 0;
+    return rc == 1 ? ES_EXIT_INCOMPLETE : cmd_report(rc, &err);
 }
 
 static int is_trusted_issuer(void *context, const struct esdb_access_entry *e) {
@@ -165,7 +165,7 @@ static int salvage(struct request *q, const char *damaged, const char *target) {
     uint64_t losses = 0;
     const struct esdb_verify_options o = {.finding = show_loss, .context = &losses};
     int status = finish(q, esdb_salvage(damaged, target, q->to.erasures, &o, &r, &err), &r, &err);
-    return status == 0 && losses > 0 ? 9 : status;
+    return status == 0 && losses > 0 ? ES_EXIT_INCOMPLETE : status;
 }
 
 static void parse_to(struct request *q, const struct cmd_args *args) {

@@ -51,20 +51,20 @@ struct request {
     size_t found;
 };
 
-static void put_json(struct cmd_out *out, const struct row *r) {
-    cmd_out_text(out, "{\"key\":");
-    cmd_out_json(out, fmt_text(r->key));
-    cmd_out_text(out, ",\"value\":");
-    cmd_out_json(out, fmt_text(r->value));
-    cmd_out_printf(out, ",\"source\":\"%s\"", r->source ? r->source->name : "default");
+static void put_json(const struct row *r) {
+    struct es_buffer *b = cmd_record();
+    es_put_string(b, "key", r->key);
+    es_put_text(b, "value", fmt_text(r->value));
+    es_put_string(b, "source", r->source ? r->source->name : "default");
     if (r->source && r->source->path) {
-        cmd_out_text(out, ",\"file\":");
-        cmd_out_json(out, fmt_text(r->source->path));
-        cmd_out_printf(out, ",\"line\":%zu", r->entry->line);
+        es_put_string(b, "file", r->source->path);
+        es_put_number(b, "line", r->entry->line);
     } else if (r->source) {
-        cmd_out_printf(out, ",\"variable\":\"%s\"", r->entry->variable);
+        es_put_string(b, "variable", r->entry->variable);
     }
-    cmd_out_text(out, r->is_overridden ? ",\"overridden\":true}\n" : "}\n");
+    if (r->is_overridden)
+        es_put_bool(b, "overridden", true);
+    cmd_print_record(b);
 }
 
 static void put_column(struct cmd_out *out, const char *text, size_t width) {
@@ -94,8 +94,10 @@ static void put(struct request *q, const struct row *r) {
     if (q->wanted) {
         cmd_out_plain(cmd_stdout(), fmt_text(r->value));
         cmd_out_text(cmd_stdout(), "\n");
+    } else if (q->json) {
+        put_json(r);
     } else {
-        (q->json ? put_json : put_plain)(cmd_stdout(), r);
+        put_plain(cmd_stdout(), r);
     }
 }
 
@@ -147,7 +149,7 @@ static int report(const struct cmd_config_source *s) {
     int status = 0;
     for (size_t i = 0; i < s->problem_count; i++) {
         cmd_message("%s", s->problems[i].text);
-        status = s->problems[i].is_warning ? status : 2;
+        status = s->problems[i].is_warning ? status : ES_EXIT_USAGE;
     }
     return status;
 }
@@ -156,7 +158,7 @@ static int show(struct request *q) {
     const struct cmd_config *c = cmd_config();
     char text[CMD_KEY_ROOM];
     int status = 0;
-    if (q->wanted && !cmd_key_find(q->wanted) && strncmp(q->wanted, "stores.", 7) != 0) {
+    if (q->wanted && !cmd_key_find(q->wanted) && !fmt_begins(q->wanted, "stores.")) {
         cmd_key_explain_unknown(q->wanted, text);
         cmd_usage_error("%s", cmd_key_is_section(q->wanted) ? "get: name a key, not a section" : text);
     }
@@ -168,7 +170,7 @@ static int show(struct request *q) {
         put_stores(q, c, &c->sources[i]);
     for (const struct cmd_key *k = cmd_keys; k->name; k++)
         put_key(q, c, k);
-    return q->found > 0 ? 0 : 4;
+    return q->found > 0 ? 0 : ES_EXIT_NOT_FOUND;
 }
 
 static int check_source(const struct cmd_config_source *s) {

@@ -1,6 +1,5 @@
 /* esdb-diff: compares the events of two stores. */
 #include <inttypes.h>
-#include <string.h>
 
 #include "cmd/common/cmd.h"
 
@@ -34,16 +33,20 @@ static void show_progress(void *context, uint64_t done, uint64_t total) {
 }
 
 static void put_json(const struct esdb_diff_result *r) {
-    struct cmd_out *out = cmd_stdout();
-    cmd_out_printf(out,
-                   "{\"same\":%s,\"equal\":%" PRIu64 ",\"different\":%" PRIu64 ",\"only_a\":%" PRIu64
-                   ",\"only_b\":%" PRIu64 ",\"end_position_a\":%" PRIu64 ",\"end_position_b\":%" PRIu64
-                   ",\"same_segments\":%" PRIu64,
-                   r->same ? "true" : "false", r->equal, r->different, r->only[0], r->only[1], r->end_position[0],
-                   r->end_position[1], r->same_segments);
-    if (!r->same)
-        cmd_out_printf(out, ",\"first_position\":%" PRIu64 ",\"what\":\"%s\"", r->first, r->what);
-    cmd_out_text(out, "}\n");
+    struct es_buffer *b = cmd_record();
+    es_put_bool(b, "same", r->same);
+    es_put_number(b, "equal", r->equal);
+    es_put_number(b, "different", r->different);
+    es_put_number(b, "only_a", r->only[0]);
+    es_put_number(b, "only_b", r->only[1]);
+    es_put_number(b, "end_position_a", r->end_position[0]);
+    es_put_number(b, "end_position_b", r->end_position[1]);
+    es_put_number(b, "same_segments", r->same_segments);
+    if (!r->same) {
+        es_put_number(b, "first_position", r->first);
+        es_put_string(b, "what", r->what);
+    }
+    cmd_print_record(b);
 }
 
 static void put_text(const struct esdb_diff_result *r) {
@@ -94,9 +97,9 @@ int main(int argc, char **argv) {
         cmd_progress_end(&progress);
         status = cmd_report(rc, &err);
         if (rc == 0 && !quiet)
-            json ? put_json(&r) : put_text(&r);
-        if (rc == 0)
-            status = r.same ? 0 : 9;
+            (json ? put_json : put_text)(&r);
+        if (rc == 0 && !r.same)
+            status = ES_EXIT_INCOMPLETE;
     }
     esdb_close(a);
     esdb_close(b);

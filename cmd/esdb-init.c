@@ -102,7 +102,6 @@ static void parse_option(const struct cmd_args *args, int id, struct esdb_settin
 static int print_store(const char *path, bool created) {
     struct esdb_settings s;
     struct esdb_error err = {0};
-    struct cmd_out *out = cmd_stdout();
     esdb *db;
     int rc = esdb_open(path, ESDB_READ, &db, &err);
 
@@ -110,12 +109,11 @@ static int print_store(const char *path, bool created) {
         return cmd_report(rc, &err);
     esdb_get_settings(db, &s);
     esdb_close(db);
-    cmd_out_text(out, "{\"path\":");
-    cmd_out_json(out, fmt_text(path));
-    cmd_out_text(out, ",\"store_id\":\"");
-    for (int i = 0; i < 16; i++)
-        cmd_out_printf(out, "%s%02x", i == 4 || i == 6 || i == 8 || i == 10 ? "-" : "", s.store_id[i]);
-    cmd_out_printf(out, "\",\"created\":%s}\n", created ? "true" : "false");
+    struct es_buffer *b = cmd_record();
+    es_put_string(b, "path", path);
+    es_put_uuid(b, "store_id", s.store_id);
+    es_put_bool(b, "created", created);
+    cmd_print_record(b);
     return 0;
 }
 
@@ -196,13 +194,9 @@ int main(int argc, char **argv) {
 
     rc = from_log ? esdb_create_from_log(path, &settings, &err) : esdb_create(path, &settings, &err);
     exists = rc == -EEXIST && is_store(path);
-    if (exists && !if_missing) {
-        cmd_message("%s: already an event store", path);
-        return cmd_finish(2);
-    }
-    if (rc == -EEXIST && !exists) {
-        cmd_message("%s: not an empty directory", path);
-        return cmd_finish(2);
+    if (rc == -EEXIST && !(exists && if_missing)) {
+        cmd_message("%s: %s", path, exists ? "already an event store" : "not an empty directory");
+        return cmd_finish(ES_EXIT_USAGE);
     }
     if (rc != 0 && !exists)
         return cmd_finish(cmd_report(rc, &err));

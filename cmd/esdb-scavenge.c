@@ -235,7 +235,7 @@ static int check_arguments(esdb *db, const struct cmd_scavenge_request *q) {
         esdb_stream_info(db, fmt_text(word), &info, NULL) != ESDB_ENOTFOUND)
         return 0;
     cmd_message("%s: no such stream; write %s=%s", word, is_codec ? "--compress" : "--archive", word);
-    return 2;
+    return ES_EXIT_USAGE;
 }
 
 /* A configuration file that cannot be read may ask for an archive. Refusing to run would break scripts for esdb 0.1, which

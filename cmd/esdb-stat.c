@@ -90,8 +90,10 @@ static int show_store(const struct request *r) {
 
     if (status == 0 && r->prometheus)
         status = cmd_stat_prometheus(r->file, &s);
+    else if (status == 0 && r->json)
+        cmd_stat_json(&s);
     else if (status == 0)
-        (r->json ? cmd_stat_json : r->interval_ms ? cmd_stat_row : cmd_stat_page)(cmd_stdout(), &s);
+        (r->interval_ms ? cmd_stat_row : cmd_stat_page)(cmd_stdout(), &s);
     cmd_stat_release(&s);
     return status;
 }
@@ -109,10 +111,12 @@ static int show_memory(const struct request *r) {
         return cmd_report(rc, &err);
     if (r->prometheus)
         return cmd_stat_memory_prometheus(r->file, &m, settings.cgroup);
-    if (r->interval_ms && !r->json)
+    if (r->json)
+        cmd_stat_memory_json(&m, &settings);
+    else if (r->interval_ms)
         cmd_stat_memory_row(cmd_stdout(), &m);
     else
-        (r->json ? cmd_stat_memory_json : cmd_stat_memory_page)(cmd_stdout(), &m, &settings);
+        cmd_stat_memory_page(cmd_stdout(), &m, &settings);
     return 0;
 }
 
@@ -154,7 +158,7 @@ int main(int argc, char **argv) {
     if (args.count == 1)
         cmd_set_store(args.operands[0]);
     int status = r.interval_ms ? watch(&r) : show(&r);
-    if (status == 2 && r.bare && args.count == 1)
+    if (status == ES_EXIT_USAGE && r.bare && args.count == 1)
         cmd_message("if that is the argument of %s, write %s=%s", r.bare, r.bare, args.operands[0]);
     return cmd_finish(status);
 }

@@ -2,23 +2,23 @@
 
 #include <inttypes.h>
 
-static void put_key(const char *key, struct esdb_text stream, uint64_t from, uint64_t to, bool json) {
-    struct cmd_out *out = cmd_stdout();
-    if (!json) {
-        cmd_out_plain(out, fmt_text(key));
-        cmd_out_add(out, "\n", 1);
-        return;
-    }
-    cmd_out_text(out, "{\"key\":");
-    cmd_out_json(out, fmt_text(key));
-    cmd_out_text(out, ",\"stream_id\":");
-    cmd_out_json(out, stream);
-    cmd_out_printf(out, ",\"from\":%" PRIu64 ",\"to\":%" PRIu64 "}\n", from, to);
+static void print_key_record(const char *key, struct esdb_text stream, uint64_t from, uint64_t to) {
+    struct es_buffer *b = cmd_record();
+    es_put_string(b, "key", key);
+    es_put_text(b, "stream_id", stream);
+    es_put_number(b, "from", from);
+    es_put_number(b, "to", to);
+    cmd_print_record(b);
 }
 
 static int list_one(void *context, const char *key, struct esdb_text stream, uint64_t from, uint64_t to) {
     const struct cmd_archive_request *r = context;
-    put_key(key, stream, from, to, r->json);
+    if (r->json) {
+        print_key_record(key, stream, from, to);
+    } else {
+        cmd_out_plain(cmd_stdout(), fmt_text(key));
+        cmd_out_text(cmd_stdout(), "\n");
+    }
     return 0;
 }
 
@@ -27,7 +27,7 @@ static int list(esdb_archive *a, struct cmd_archive_request *r, int count) {
     bool chosen = count > 0 || cmd_selection_given(count);
     int rc = esdb_archive_list(a, chosen ? &r->q : NULL, list_one, r, &err);
     cmd_out_flush(cmd_stdout());
-    return rc < 0 ? cmd_report(rc, &err) : count > 0 ? cmd_check_archived(a, &r->q) : 0;
+    return rc == 0 && count > 0 ? cmd_check_archived(a, &r->q) : cmd_report(rc, &err);
 }
 
 static int read_archives(esdb *db, esdb_archive *a, struct cmd_archive_request *r) {
@@ -59,7 +59,7 @@ static int read_archives(esdb *db, esdb_archive *a, struct cmd_archive_request *
     if (status == 0 &&
         (count == 0 || r->q.stream_count > 1)) /* an event of the only stream shows that there is an archive */
         status = cmd_check_archived(a, &r->q);
-    return status == 0 && r->exit_status && count == 0 ? 4 : status;
+    return status == 0 && r->exit_status && count == 0 ? ES_EXIT_NOT_FOUND : status;
 }
 
 struct verification {
@@ -73,17 +73,17 @@ static int verify_one(void *context, const char *key, struct esdb_text stream, u
     struct esdb_error err = {0};
     struct esdb_archive_info info;
     int rc = esdb_archive_verify(v->a, key, &info, &err);
-    (void)stream;
-    (void)from;
-    (void)to;
+    (void)stream, (void)from, (void)to;
     if (rc < 0) {
         cmd_out_flush(cmd_stdout());
         v->status = cmd_report(rc, &err);
     } else if (!v->r->quiet && v->r->json) {
-        cmd_out_text(cmd_stdout(), "{\"key\":");
-        cmd_out_json(cmd_stdout(), fmt_text(key));
-        cmd_out_printf(cmd_stdout(), ",\"count\":%" PRIu64 ",\"bytes\":%" PRIu64 ",\"own\":%s}\n", info.count,
-                       info.size, info.own ? "true" : "false");
+        struct es_buffer *b = cmd_record();
+        es_put_string(b, "key", key);
+        es_put_number(b, "count", info.count);
+        es_put_number(b, "bytes", info.size);
+        es_put_bool(b, "own", info.own);
+        cmd_print_record(b);
     } else if (!v->r->quiet) {
         cmd_out_plain(cmd_stdout(), fmt_text(key));
         cmd_out_printf(cmd_stdout(), ": ok, %" PRIu64 " events%s\n", info.count, info.own ? "" : " of another store");
@@ -115,10 +115,12 @@ static int restore_each(esdb *db, esdb_archive *a, esdb *erasures, struct cmd_ar
         if (r->quiet)
             continue;
         if (r->json) {
-            cmd_out_text(cmd_stdout(), "{\"key\":");
-            cmd_out_json(cmd_stdout(), fmt_text(keys[i]));
-            cmd_out_printf(cmd_stdout(), ",\"from\":%" PRIu64 ",\"to\":%" PRIu64 ",\"count\":%" PRIu64 "}\n", done.from,
-                           done.to, done.count);
+            struct es_buffer *b = cmd_record();
+            es_put_string(b, "key", keys[i]);
+            es_put_number(b, "from", done.from);
+            es_put_number(b, "to", done.to);
+            es_put_number(b, "count", done.count);
+            cmd_print_record(b);
         } else {
             cmd_out_plain(cmd_stdout(), fmt_text(keys[i]));
             cmd_out_printf(cmd_stdout(), ": %" PRIu64 " events restored\n", done.count);
@@ -145,7 +147,7 @@ static int each(esdb_archive *a, struct cmd_archive_request *r, char **keys, int
         struct esdb_error err = {0};
         int rc = (r->action == EXISTS ? esdb_archive_exists : esdb_archive_delete)(a, keys[i], &err);
         if (rc == ESDB_ENOTFOUND && r->action == EXISTS)
-            status = status ? status : 4;
+            status = status ? status : ES_EXIT_NOT_FOUND;
         else if (rc < 0)
             status = cmd_report(rc, &err);
         else if (r->action == DELETE && !r->quiet && cmd_stdout()->terminal)
@@ -164,7 +166,7 @@ int cmd_archive_parse_keys(const struct cmd_archive_request *r, char **keys, int
         if (rc < 0) {
             status = cmd_report(rc, &err);
         } else if (r->json) {
-            put_key(keys[i], fmt_text(stream), from, to, true);
+            print_key_record(keys[i], fmt_text(stream), from, to);
         } else {
             cmd_out_plain(cmd_stdout(), fmt_text(stream));
             cmd_out_printf(cmd_stdout(), "  versions %" PRIu64 " to %" PRIu64 "\n", from, to);

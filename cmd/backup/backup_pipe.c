@@ -67,11 +67,15 @@ static const char *name_of(const char *path, char real[PATH_MAX]) {
     return slash && slash[1] ? slash + 1 : "store";
 }
 
+static const char *directory_of(const char *file, char path[PATH_MAX]) {
+    const char *slash = strrchr(file, '/');
+    snprintf(path, PATH_MAX, "%.*s", slash ? (int)(slash - file + 1) : 1, slash ? file : ".");
+    return path;
+}
+
 static int sync_directory(const char *file) {
     char path[PATH_MAX];
-    const char *slash = strrchr(file, '/');
-    snprintf(path, sizeof path, "%.*s", slash ? (int)(slash - file + 1) : 1, slash ? file : ".");
-    int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    int fd = open(directory_of(file, path), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     int rc = fd < 0 || fsync(fd) < 0 ? -errno : 0;
     if (fd >= 0)
         close(fd);
@@ -85,7 +89,7 @@ static int write_archive(esdb *db, struct archive *a, const char *name, struct e
     int rc = a->codec ? write_compressed(db, a, name, &o, r, &err) : esdb_backup_tar(db, name, put, &o, r, &err);
     cmd_progress_end(&a->progress);
     if (a->fd < 0 && cmd_stdout()->failed)
-        return 1; /* already reported */
+        return ES_EXIT_SYSTEM; /* already reported */
     return cmd_backup_report(rc, &err);
 }
 
@@ -102,17 +106,15 @@ static int claim(const char *temporary, int *out) {
     cmd_message("%s: %s", temporary, busy ? "is being written by another process" : strerror(errno));
     if (fd >= 0)
         close(fd);
-    return busy ? 6 : 1;
+    return busy ? ES_EXIT_UNAVAILABLE : ES_EXIT_SYSTEM;
 }
 
 /* Refuses a file in a store's directory, log/ or tables/, where it could replace a file of the store. */
 static void check_outside(const char *file) {
-    const char *slash = strrchr(file, '/');
     char path[PATH_MAX + 32], real[PATH_MAX];
-    snprintf(path, sizeof path, "%.*s", slash ? (int)(slash - file + 1) : 1, slash ? file : ".");
-    if (!realpath(path, real))
+    if (!realpath(directory_of(file, path), real))
         return;
-    slash = strrchr(real, '/');
+    const char *slash = strrchr(real, '/');
     snprintf(path, sizeof path, "%s%s/store.yaml", real,
              strcmp(slash, "/log") && strcmp(slash, "/tables") ? "" : "/..");
     if (access(path, F_OK) == 0)
@@ -151,7 +153,7 @@ static int write_file(esdb *db, struct archive *a, const char *file, const char 
     bool done = status != 0 || (is_synced && rename(temporary, file) == 0 && sync_directory(file) == 0);
     if (!done) {
         cmd_message("%s: %s", file, strerror(errno));
-        status = 1;
+        status = ES_EXIT_SYSTEM;
     }
     if (status != 0)
         unlink(temporary);

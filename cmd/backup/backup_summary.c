@@ -26,15 +26,26 @@ int cmd_backup_report(int rc, const struct esdb_error *err) {
     return status;
 }
 
+static void print_record(const struct esdb_backup_result *r) {
+    struct es_buffer *b = cmd_record();
+    es_put_number(b, "end_position", r->end_position);
+    es_put_number(b, "last_epoch_us", r->last_epoch_us);
+    es_put_number(b, "segments", r->segments);
+    es_put_number(b, "bytes", r->bytes);
+    es_put_number(b, "kept", r->kept);
+    es_put_number(b, "linked", r->linked);
+    es_put_number(b, "cloned", r->cloned);
+    es_put_number(b, "copied", r->copied);
+    es_put_number(b, "new_bytes", r->new_bytes);
+    es_put_bool(b, "incremental", r->incremental);
+    es_put_number(b, "erased", r->erased);
+    cmd_print_record(b);
+}
+
 void cmd_backup_summary(const struct esdb_backup_result *r, const char *what, bool json) {
     struct cmd_out *out = cmd_stdout();
     if (json) {
-        cmd_out_printf(out,
-                       "{\"end_position\":%" PRIu64 ",\"last_epoch_us\":%" PRIu64 ",\"segments\":%" PRIu64
-                       ",\"bytes\":%" PRIu64 ",\"kept\":%" PRIu64 ",\"linked\":%" PRIu64 ",\"cloned\":%" PRIu64
-                       ",\"copied\":%" PRIu64 ",\"new_bytes\":%" PRIu64 ",\"incremental\":%s,\"erased\":%" PRIu64 "}\n",
-                       r->end_position, r->last_epoch_us, r->segments, r->bytes, r->kept, r->linked, r->cloned,
-                       r->copied, r->new_bytes, r->incremental ? "true" : "false", r->erased);
+        print_record(r);
         return;
     }
     cmd_out_printf(out, "%s: %" PRIu64 " positions in %" PRIu64 " segment%s, %" PRIu64 " bytes (", what,

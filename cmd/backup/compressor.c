@@ -30,15 +30,15 @@ int cmd_compressor_init(struct cmd_compressor *c, const struct esdb_codec *codec
         .compressionLevel = (int)codec->level};
     size_t room = LZ4F_compressBound(PIECE, &frame);
     *c = (struct cmd_compressor){.buffer = cmd_grow(NULL, room), .room = room, .put = put, .context = context};
-    if (codec->kind == ESDB_LZ4)
-        return LZ4F_isError(LZ4F_createCompressionContext(&c->lz4, LZ4F_VERSION))
-                   ? -ENOMEM
-                   : put_lz4(c, LZ4F_compressBegin(c->lz4, c->buffer, room, &frame));
+    if (codec->kind == ESDB_LZ4) {
+        if (LZ4F_isError(LZ4F_createCompressionContext(&c->lz4, LZ4F_VERSION)))
+            return -ENOMEM;
+        return put_lz4(c, LZ4F_compressBegin(c->lz4, c->buffer, room, &frame));
+    }
     c->zstd = ZSTD_createCCtx();
-    return !c->zstd || ZSTD_isError(ZSTD_CCtx_setParameter(c->zstd, ZSTD_c_compressionLevel, (int)codec->level)) ||
-                   ZSTD_isError(ZSTD_CCtx_setParameter(c->zstd, ZSTD_c_checksumFlag, 1))
-               ? -ENOMEM
-               : 0;
+    if (!c->zstd || ZSTD_isError(ZSTD_CCtx_setParameter(c->zstd, ZSTD_c_compressionLevel, (int)codec->level)))
+        return -ENOMEM;
+    return ZSTD_isError(ZSTD_CCtx_setParameter(c->zstd, ZSTD_c_checksumFlag, 1)) ? -ENOMEM : 0;
 }
 
 int cmd_compressor_add(struct cmd_compressor *c, const void *bytes, size_t len) {

@@ -25,7 +25,7 @@ static struct esdb_text read_file(const char *name) {
     }
     if (n < 0) {
         cmd_message("%s: %s", name, strerror(errno));
-        exit(1);
+        exit(ES_EXIT_SYSTEM);
     }
     if (fd > 0)
         close(fd);
@@ -39,10 +39,10 @@ static int make_plan(esdb *db, const struct cmd_scavenge_request *q, esdb_plan *
     const char *encoding = fmt_wide_encoding(json.at, json.len);
     if (encoding) {
         cmd_message("%s: is " FMT_WIDE_TEXT, q->apply, encoding, encoding);
-        exit(8);
+        exit(ES_EXIT_INVALID);
     }
-    size_t mark = fmt_bom(json.at, json.len);
-    int rc = esdb_plan_read(db, (struct esdb_text){json.at + mark, json.len - mark}, out, err);
+    size_t bom = fmt_bom(json.at, json.len);
+    int rc = esdb_plan_read(db, (struct esdb_text){json.at + bom, json.len - bom}, out, err);
     free((char *)json.at);
     return rc;
 }
@@ -72,7 +72,7 @@ static int report(esdb *db, const struct cmd_scavenge_request *q, int rc, const 
     unsigned named = 0;
     if (rc == ESDB_EINCOMPLETE && esdb_archive_places(db, q->where, show_place, &named, NULL) == 0 && named > 0)
         return esdb_exit_status(rc);
-    return rc < 0 ? cmd_report(rc, err) : 0;
+    return cmd_report(rc, err);
 }
 
 static int compact(esdb *db, const struct cmd_scavenge_request *q, struct esdb_error *err) {
@@ -86,7 +86,7 @@ static int compact(esdb *db, const struct cmd_scavenge_request *q, struct esdb_e
         rc = esdb_decompress(db, &c, err);
     else
         rc = esdb_compact(db, &c, err);
-    if (rc == 0 || esdb_exit_status(rc) == 9 || c.segments > 0)
+    if (rc == 0 || esdb_exit_status(rc) == ES_EXIT_INCOMPLETE || c.segments > 0)
         cmd_show_compaction(q, &c);
     if (c.left > 0)
         cmd_message("%llu segments were not compacted", (unsigned long long)c.left);
@@ -98,18 +98,18 @@ static int erase(esdb *db, const struct cmd_scavenge_request *q, bool *compacts)
     struct esdb_error err = {0};
     struct esdb_text *ids = cmd_alloc(q->id_count * sizeof *ids);
     uint64_t *counts = cmd_alloc(q->id_count * sizeof *counts);
-    const struct esdb_text source = q->source ? fmt_text(q->source) : (struct esdb_text){NULL, 0};
     int missing = 0;
     for (size_t i = 0; i < q->id_count; i++)
         ids[i] = fmt_text(q->ids[i]);
-    int rc = esdb_event_erase_all(db, ids, q->id_count, source, fmt_text(q->reason ? q->reason : ""), counts, &err);
+    int rc = esdb_event_erase_all(db, ids, q->id_count, fmt_text(q->source), fmt_text(q->reason ? q->reason : ""),
+                                  counts, &err);
     const bool searched = rc == 0 || rc == ESDB_EINCOMPLETE;
     *compacts = searched;
     for (size_t i = 0; i < q->id_count; i++) {
         *compacts |= counts[i] > 0;
         if (searched && counts[i] == 0) {
             cmd_message("%s: no such event", q->ids[i]);
-            missing = 4;
+            missing = ES_EXIT_NOT_FOUND;
         }
     }
     free(ids);
@@ -187,7 +187,8 @@ int cmd_scavenge(esdb *db, const struct cmd_scavenge_request *q) {
     struct esdb_error err = {0};
     struct cmd_written written = {0};
     esdb_plan *p;
-    int status = 0, missing = check_names(db, q), rc = make_plan(db, q, &p, &err);
+    int status = 0, missing = check_names(db, q);
+    int rc = make_plan(db, q, &p, &err);
     if (rc < 0)
         return cmd_report(rc, &err);
     if (q->plan)

@@ -20,7 +20,8 @@ static void find_replication(struct stat_sample *s) {
     esdb_set_lock_timeout(s->db, DAEMON_TIMEOUT_MS);
     rc = esdb_cluster_ask(s->db, "leader", &answer, NULL);
     free(answer);
-    s->replication = rc == ESDB_EUSAGE ? STAT_STANDALONE : rc == 0 ? STAT_DAEMON_ANSWERS : STAT_DAEMON_SILENT;
+    if (rc != ESDB_EUSAGE)
+        s->replication = rc == 0 ? STAT_DAEMON_ANSWERS : STAT_DAEMON_SILENT;
 }
 
 static int open_subscriptions(struct stat_sample *s, struct esdb_error *err) {

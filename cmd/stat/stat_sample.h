@@ -31,15 +31,14 @@ void cmd_stat_release(struct stat_sample *s);
 /* ---- stat_summary.c ---- */
 
 void cmd_stat_page(struct cmd_out *out, const struct stat_sample *s);
-void cmd_stat_json(struct cmd_out *out, const struct stat_sample *s);
+void cmd_stat_json(const struct stat_sample *s);
 
 /* A row for each sample of a series, with titles before the first. */
 void cmd_stat_row(struct cmd_out *out, const struct stat_sample *s);
 
 void cmd_stat_memory_page(struct cmd_out *out, const struct esdb_memory *m,
                           const struct esdb_memory_settings *settings);
-void cmd_stat_memory_json(struct cmd_out *out, const struct esdb_memory *m,
-                          const struct esdb_memory_settings *settings);
+void cmd_stat_memory_json(const struct esdb_memory *m, const struct esdb_memory_settings *settings);
 void cmd_stat_memory_row(struct cmd_out *out, const struct esdb_memory *m);
 
 /* ---- stat_prometheus.c ---- */

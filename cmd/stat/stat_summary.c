@@ -1,5 +1,7 @@
 /* stat_summary.c: prints samples as a page, as JSON and as rows. See stat_sample.h. */
 #include <inttypes.h>
+#include <limits.h>
+#include <stdio.h>
 
 #include "cmd/stat/stat_sample.h"
 
@@ -16,26 +18,53 @@ static const char *head_name(enum esdb_head_state state) {
     }
 }
 
-/* For each codec in use: ", lz4 3.1x", or an element of the array "codecs". */
-static void put_codecs(struct cmd_out *out, esdb *db, bool json) {
-    const char *separator = json ? "" : ", ";
-    for (enum esdb_codec_kind kind = ESDB_ZSTD; esdb_codec_name(kind); kind++) {
-        struct esdb_compression c;
-        if (esdb_codec_usage(db, kind, &c, NULL) != 0 || c.segments == 0)
-            continue;
-        double ratio = (double)c.bytes_before / (double)c.bytes;
-        if (json)
-            cmd_out_printf(out,
-                           "%s{\"codec\":\"%s\",\"segments\":%" PRIu64 ",\"content\":%" PRIu64 ",\"used\":%" PRIu64
-                           ",\"ratio\":%.2f}",
-                           separator, esdb_codec_name(kind), c.segments, c.bytes_before, c.bytes, ratio);
-        else
-            cmd_out_printf(out, "%s%s %.1fx", separator, esdb_codec_name(kind), ratio);
-        separator = json ? "," : ", ";
-    }
+/* Returns false if no segment is compressed with that codec. */
+static bool find_usage(esdb *db, enum esdb_codec_kind kind, struct esdb_compression *out) {
+    return esdb_codec_usage(db, kind, out, NULL) == 0 && out->segments > 0;
+}
+
+static double ratio(const struct esdb_compression *c) {
+    return (double)c->bytes_before / (double)c->bytes;
+}
+
+static const char *durability_name(const struct esdb_stat *s) {
+    return s->settings.durability == ESDB_DURABLE ? "fsync" : "none";
 }
 
 /* ---- text ---- */
+
+/* A value as text, to be used as an argument of put_line(). */
+struct shown {
+    char text[64];
+};
+
+/* "1.2 MiB (1258291 bytes)" */
+static struct shown size_of(uint64_t bytes) {
+    static const char *const units[] = {"bytes", "KiB", "MiB", "GiB", "TiB"};
+    struct shown s;
+    double n = (double)bytes;
+    int i = 0;
+    for (; n >= 1024 && i < 4; i++)
+        n /= 1024;
+    if (i == 0)
+        snprintf(s.text, sizeof s.text, "%" PRIu64 " bytes", bytes);
+    else
+        snprintf(s.text, sizeof s.text, "%.1f %s (%" PRIu64 " bytes)", n, units[i], bytes);
+    return s;
+}
+
+static struct shown time_of(uint64_t epoch_us) {
+    struct shown s;
+    s.text[cmd_put_time(s.text, epoch_us)] = '\0';
+    return s;
+}
+
+/* "1 file", "2 files" */
+static struct shown count_of(uint64_t n, const char *noun) {
+    struct shown s;
+    snprintf(s.text, sizeof s.text, "%" PRIu64 " %s%s", n, noun, n == 1 ? "" : "s");
+    return s;
+}
 
 static void put_label(struct cmd_out *out, const char *label) {
     cmd_out_color(out, CMD_DIM);
@@ -43,68 +72,50 @@ static void put_label(struct cmd_out *out, const char *label) {
     cmd_out_color(out, CMD_PLAIN);
 }
 
-/* "1.2 MiB (1258291 bytes)" */
-static void put_size(struct cmd_out *out, uint64_t bytes) {
-    static const char *const units[] = {"bytes", "KiB", "MiB", "GiB", "TiB"};
-    double n = (double)bytes;
-    int i = 0;
-    for (; n >= 1024 && i < 4; i++)
-        n /= 1024;
-    if (i == 0)
-        cmd_out_printf(out, "%" PRIu64 " bytes", bytes);
-    else
-        cmd_out_printf(out, "%.1f %s (%" PRIu64 " bytes)", n, units[i], bytes);
-}
-
-static void put_time(struct cmd_out *out, uint64_t epoch_us) {
-    char text[CMD_TIME_ROOM];
-    cmd_out_add(out, text, cmd_put_time(text, epoch_us));
-}
-
-static void put_quarantined(struct cmd_out *out, const struct stat_sample *sample) {
-    if (sample->quarantine_files == 0)
-        return;
-    put_label(out, "quarantine");
-    cmd_out_color(out, CMD_WARN);
-    cmd_out_printf(out, "%" PRIu64 " file%s with %" PRIu64 " whole event%s: esdb-verify lists them\n",
-                   sample->quarantine_files, sample->quarantine_files == 1 ? "" : "s", sample->quarantine_events,
-                   sample->quarantine_events == 1 ? "" : "s");
-    cmd_out_color(out, CMD_PLAIN);
-}
-
-static void put_replication(struct cmd_out *out, const struct stat_sample *sample) {
-    bool is_silent = sample->replication == STAT_DAEMON_SILENT;
-    if (sample->replication == STAT_STANDALONE)
-        return;
-    put_label(out, "replicated");
-    cmd_out_color(out, is_silent ? CMD_WARN : CMD_PLAIN);
-    cmd_out_text(out, is_silent ? "yes, but esdb-raftd cannot be reached: reads may be out of date\n"
-                                : "yes; see esdb-cluster status\n");
-    cmd_out_color(out, CMD_PLAIN);
-}
-
-static void put_warnings(struct cmd_out *out, const struct esdb_stat *s) {
-    if (s->settings.durability == ESDB_NOT_DURABLE) {
-        put_label(out, "warning");
-        cmd_out_color(out, CMD_WARN);
-        cmd_out_text(out, "durability is none: a system crash can lose events\n");
+__attribute__((format(printf, 4, 5))) static void put_line(struct cmd_out *out, const char *label, enum cmd_color color,
+                                                           const char *format, ...) {
+    char text[PATH_MAX];
+    va_list args;
+    va_start(args, format);
+    vsnprintf(text, sizeof text, format, args);
+    va_end(args);
+    put_label(out, label);
+    if (color != CMD_PLAIN)
+        cmd_out_color(out, color);
+    cmd_out_plain(out, fmt_text(text));
+    cmd_out_text(out, "\n");
+    if (color != CMD_PLAIN)
         cmd_out_color(out, CMD_PLAIN);
-    }
-    if (s->clock_behind_us > 0) {
-        put_label(out, "warning");
-        cmd_out_color(out, CMD_WARN);
-        cmd_out_printf(out, "this machine's clock is %.1f s behind the newest event\n",
-                       (double)s->clock_behind_us / 1e6);
-        cmd_out_color(out, CMD_PLAIN);
-    }
+}
+
+static void put_compressed(struct cmd_out *out, const struct stat_sample *sample) {
+    const struct esdb_stat *s = &sample->stat;
+    struct esdb_compression c;
+    put_label(out, "compressed");
+    cmd_out_printf(out, "%s, %s in %s", count_of(s->compressed, "segment").text, size_of(s->compressed_content).text,
+                   size_of(s->compressed_used).text);
+    for (enum esdb_codec_kind kind = ESDB_ZSTD; esdb_codec_name(kind); kind++)
+        if (find_usage(sample->db, kind, &c))
+            cmd_out_printf(out, ", %s %.1fx", esdb_codec_name(kind), ratio(&c));
+    cmd_out_text(out, "\n");
+}
+
+static void put_warnings(struct cmd_out *out, const struct stat_sample *sample) {
+    const struct esdb_stat *s = &sample->stat;
+    if (sample->replication == STAT_DAEMON_SILENT)
+        put_line(out, "replicated", CMD_WARN, "yes, but esdb-raftd cannot be reached: reads may be out of date");
+    if (sample->quarantine_files > 0)
+        put_line(out, "quarantine", CMD_WARN, "%s with %s: esdb-verify lists them",
+                 count_of(sample->quarantine_files, "file").text,
+                 count_of(sample->quarantine_events, "whole event").text);
+    if (s->settings.durability == ESDB_NOT_DURABLE)
+        put_line(out, "warning", CMD_WARN, "durability is none: a system crash can lose events");
+    if (s->clock_behind_us > 0)
+        put_line(out, "warning", CMD_WARN, "this machine's clock is %.1f s behind the newest event",
+                 (double)s->clock_behind_us / 1e6);
     if (s->poisoned) {
-        put_label(out, "poisoned");
-        cmd_out_color(out, CMD_BAD);
-        cmd_out_plain(out, fmt_text(s->poison[0] ? s->poison : "an I/O error"));
-        cmd_out_text(out, "\n");
-        cmd_out_color(out, CMD_PLAIN);
-        put_label(out, "");
-        cmd_out_text(out, "appends are refused until esdb-verify --repair\n");
+        put_line(out, "poisoned", CMD_BAD, "%s", s->poison[0] ? s->poison : "an I/O error");
+        put_line(out, "", CMD_PLAIN, "appends are refused until esdb-verify --repair");
     }
 }
 
@@ -112,127 +123,104 @@ void cmd_stat_page(struct cmd_out *out, const struct stat_sample *sample) {
     const struct esdb_stat *s = &sample->stat;
     char id[37];
     es_uuid_print(s->store_id, id);
-    put_label(out, "store");
-    cmd_out_plain(out, fmt_text(cmd_store_label(sample->db)));
-    cmd_out_text(out, "\n");
-    put_label(out, "id");
-    cmd_out_printf(out, "%s\n", id);
-    put_label(out, "incarnation");
-    cmd_out_printf(out, "%016" PRIx64 "\n", s->incarnation);
-    put_label(out, "created");
-    put_time(out, s->created_us);
-    cmd_out_text(out, "\n");
-    put_label(out, "settings");
-    cmd_out_printf(out, "durability %s, shared %s\n", s->settings.durability == ESDB_DURABLE ? "fsync" : "none",
-                   s->settings.shared_group ? "group" : "no");
-    put_label(out, "segment size");
-    put_size(out, s->settings.segment_size);
-    cmd_out_text(out, "\n");
-    put_label(out, "events");
-    cmd_out_printf(out, "%" PRIu64 "\n", s->end_position);
+    put_line(out, "store", CMD_PLAIN, "%s", cmd_store_label(sample->db));
+    put_line(out, "id", CMD_PLAIN, "%s", id);
+    put_line(out, "incarnation", CMD_PLAIN, "%016" PRIx64, s->incarnation);
+    put_line(out, "created", CMD_PLAIN, "%s", time_of(s->created_us).text);
+    put_line(out, "settings", CMD_PLAIN, "durability %s, shared %s", durability_name(s),
+             s->settings.shared_group ? "group" : "no");
+    put_line(out, "segment size", CMD_PLAIN, "%s", size_of(s->settings.segment_size).text);
+    put_line(out, "events", CMD_PLAIN, "%" PRIu64, s->end_position);
     if (s->end_position > 0) {
-        put_label(out, "first event");
-        put_time(out, s->first_epoch_us);
-        cmd_out_text(out, "\n");
-        put_label(out, "last event");
-        put_time(out, s->last_epoch_us);
-        cmd_out_text(out, "\n");
+        put_line(out, "first event", CMD_PLAIN, "%s", time_of(s->first_epoch_us).text);
+        put_line(out, "last event", CMD_PLAIN, "%s", time_of(s->last_epoch_us).text);
     }
-    put_label(out, "frames");
-    cmd_out_printf(out, "appended %" PRIu64 ", synced %" PRIu64 ", committed %" PRIu64 "\n", s->appended, s->synced,
-                   s->committed);
-    put_label(out, "log");
-    put_size(out, s->log_size);
-    cmd_out_printf(out, " in %" PRIu64 " segment%s\n", s->segments, s->segments == 1 ? "" : "s");
-    put_label(out, "used");
-    put_size(out, s->log_used);
-    cmd_out_text(out, "\n");
-    if (s->compressed > 0) {
-        put_label(out, "compressed");
-        cmd_out_printf(out, "%" PRIu64 " segment%s, ", s->compressed, s->compressed == 1 ? "" : "s");
-        put_size(out, s->compressed_content);
-        cmd_out_text(out, " in ");
-        put_size(out, s->compressed_used);
-        put_codecs(out, sample->db, false);
-        cmd_out_text(out, "\n");
-    }
-    put_label(out, "indexes");
-    put_size(out, s->index_size);
-    cmd_out_text(out, "\n");
-    put_label(out, "tables");
-    put_size(out, s->table_size);
-    cmd_out_printf(out, " in %" PRIu64 " file%s\n", s->tables, s->tables == 1 ? "" : "s");
-    put_label(out, "head");
-    cmd_out_printf(out, "%s\n", head_name(s->head));
-    put_replication(out, sample);
-    put_quarantined(out, sample);
-    put_warnings(out, s);
+    put_line(out, "frames", CMD_PLAIN, "appended %" PRIu64 ", synced %" PRIu64 ", committed %" PRIu64, s->appended,
+             s->synced, s->committed);
+    put_line(out, "log", CMD_PLAIN, "%s in %s", size_of(s->log_size).text, count_of(s->segments, "segment").text);
+    put_line(out, "used", CMD_PLAIN, "%s", size_of(s->log_used).text);
+    if (s->compressed > 0)
+        put_compressed(out, sample);
+    put_line(out, "indexes", CMD_PLAIN, "%s", size_of(s->index_size).text);
+    put_line(out, "tables", CMD_PLAIN, "%s in %s", size_of(s->table_size).text, count_of(s->tables, "file").text);
+    put_line(out, "head", CMD_PLAIN, "%s", head_name(s->head));
+    if (sample->replication == STAT_DAEMON_ANSWERS)
+        put_line(out, "replicated", CMD_PLAIN, "yes; see esdb-cluster status");
+    put_warnings(out, sample);
 }
 
 /* ---- JSON ---- */
 
-static void put_subscriptions(struct cmd_out *out, const struct stat_sample *sample) {
-    cmd_out_printf(out, ",\"epoch_us\":%" PRIu64 ",\"subscriptions\":[", sample->epoch_us);
-    for (size_t i = 0; i < sample->subscription_count; i++) {
-        const struct stat_subscription *sub = &sample->subscriptions[i];
-        cmd_out_text(out, i ? ",{\"name\":" : "{\"name\":");
-        cmd_out_json(out, sub->info.name);
-        cmd_out_printf(out, ",\"lag\":%" PRIu64 ",\"lag_seconds\":%" PRIu64 ",\"parked\":%zu,\"held\":%s}",
-                       sub->lag.events, sub->lag_us / 1000000, sub->parked, sub->info.held ? "true" : "false");
+static void put_codecs(struct es_buffer *b, const struct stat_sample *sample) {
+    struct esdb_compression c;
+    es_put_array(b, "codecs");
+    for (enum esdb_codec_kind kind = ESDB_ZSTD; sample->stat.compressed > 0 && esdb_codec_name(kind); kind++) {
+        if (!find_usage(sample->db, kind, &c))
+            continue;
+        es_put_object(b, NULL);
+        es_put_string(b, "codec", esdb_codec_name(kind));
+        es_put_number(b, "segments", c.segments);
+        es_put_number(b, "content", c.bytes_before);
+        es_put_number(b, "used", c.bytes);
+        es_put_fraction(b, "ratio", ratio(&c), 2);
+        es_put_end(b);
     }
-    cmd_out_text(out, "]");
+    es_put_array_end(b);
 }
 
-void cmd_stat_json(struct cmd_out *out, const struct stat_sample *sample) {
+static void put_subscriptions(struct es_buffer *b, const struct stat_sample *sample) {
+    es_put_number(b, "epoch_us", sample->epoch_us);
+    es_put_array(b, "subscriptions");
+    for (size_t i = 0; i < sample->subscription_count; i++) {
+        const struct stat_subscription *sub = &sample->subscriptions[i];
+        es_put_object(b, NULL);
+        es_put_text(b, "name", sub->info.name);
+        es_put_number(b, "lag", sub->lag.events);
+        es_put_number(b, "lag_seconds", sub->lag_us / 1000000);
+        es_put_number(b, "parked", sub->parked);
+        es_put_bool(b, "held", sub->info.held);
+        es_put_end(b);
+    }
+    es_put_array_end(b);
+}
+
+void cmd_stat_json(const struct stat_sample *sample) {
     const struct esdb_stat *s = &sample->stat;
-    const struct {
-        const char *key;
-        uint64_t value;
-    } numbers[] = {{"created_us", s->created_us},
-                   {"segment_size", s->settings.segment_size},
-                   {"end_position", s->end_position},
-                   {"first_epoch_us", s->first_epoch_us},
-                   {"last_epoch_us", s->last_epoch_us},
-                   {"appended", s->appended},
-                   {"synced", s->synced},
-                   {"committed", s->committed},
-                   {"segments", s->segments},
-                   {"tables", s->tables},
-                   {"log_size", s->log_size},
-                   {"log_used", s->log_used},
-                   {"compressed", s->compressed},
-                   {"compressed_used", s->compressed_used},
-                   {"compressed_content", s->compressed_content},
-                   {"index_size", s->index_size},
-                   {"table_size", s->table_size},
-                   {"quarantine_files", sample->quarantine_files},
-                   {"quarantine_events", sample->quarantine_events}};
-    char id[37];
-    es_uuid_print(s->store_id, id);
-    cmd_out_text(out, "{\"path\":");
-    cmd_out_json(out, fmt_text(cmd_store_label(sample->db)));
-    /* The incarnation is a string, since most JSON readers cannot represent 64-bit numbers. */
-    cmd_out_printf(out, ",\"store_id\":\"%s\",\"incarnation\":\"%016" PRIx64 "\",\"durability\":\"%s\",\"shared\":%s",
-                   id, s->incarnation, s->settings.durability == ESDB_DURABLE ? "fsync" : "none",
-                   s->settings.shared_group ? "\"group\"" : "null");
-    for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++)
-        cmd_out_printf(out, ",\"%s\":%" PRIu64, numbers[i].key, numbers[i].value);
-    cmd_out_text(out, ",\"codecs\":[");
-    if (s->compressed > 0)
-        put_codecs(out, sample->db, true);
-    cmd_out_text(out, "]");
-    cmd_out_printf(out,
-                   ",\"head\":\"%s\",\"clock_behind_us\":%" PRId64 ",\"poisoned\":%s,\"poison\":", head_name(s->head),
-                   s->clock_behind_us, s->poisoned ? "true" : "false");
-    if (s->poisoned)
-        cmd_out_json(out, fmt_text(s->poison));
-    else
-        cmd_out_text(out, "null");
-    cmd_out_printf(out, ",\"replicated\":%s,\"daemon\":%s", sample->replication != STAT_STANDALONE ? "true" : "false",
-                   sample->replication == STAT_DAEMON_ANSWERS ? "true" : "false");
+    struct es_buffer *b = cmd_record();
+    es_put_string(b, "path", cmd_store_label(sample->db));
+    es_put_uuid(b, "store_id", s->store_id);
+    es_put_formatted(b, "incarnation", "%016" PRIx64, s->incarnation); /* most JSON readers lack 64-bit numbers */
+    es_put_string(b, "durability", durability_name(s));
+    es_put_string(b, "shared", s->settings.shared_group ? "group" : NULL);
+    es_put_number(b, "created_us", s->created_us);
+    es_put_number(b, "segment_size", s->settings.segment_size);
+    es_put_number(b, "end_position", s->end_position);
+    es_put_number(b, "first_epoch_us", s->first_epoch_us);
+    es_put_number(b, "last_epoch_us", s->last_epoch_us);
+    es_put_number(b, "appended", s->appended);
+    es_put_number(b, "synced", s->synced);
+    es_put_number(b, "committed", s->committed);
+    es_put_number(b, "segments", s->segments);
+    es_put_number(b, "tables", s->tables);
+    es_put_number(b, "log_size", s->log_size);
+    es_put_number(b, "log_used", s->log_used);
+    es_put_number(b, "compressed", s->compressed);
+    es_put_number(b, "compressed_used", s->compressed_used);
+    es_put_number(b, "compressed_content", s->compressed_content);
+    es_put_number(b, "index_size", s->index_size);
+    es_put_number(b, "table_size", s->table_size);
+    es_put_number(b, "quarantine_files", sample->quarantine_files);
+    es_put_number(b, "quarantine_events", sample->quarantine_events);
+    put_codecs(b, sample);
+    es_put_string(b, "head", head_name(s->head));
+    es_put_signed(b, "clock_behind_us", s->clock_behind_us);
+    es_put_bool(b, "poisoned", s->poisoned);
+    es_put_string(b, "poison", s->poisoned ? s->poison : NULL);
+    es_put_bool(b, "replicated", sample->replication != STAT_STANDALONE);
+    es_put_bool(b, "daemon", sample->replication == STAT_DAEMON_ANSWERS);
     if (sample->has_subscriptions)
-        put_subscriptions(out, sample);
-    cmd_out_text(out, "}\n");
+        put_subscriptions(b, sample);
+    cmd_print_record(b);
 }
 
 /* ---- rows ---- */
@@ -296,7 +284,9 @@ static double percent_used(const struct esdb_memory *m) {
 }
 
 static void put_level(struct cmd_out *out, enum esdb_memory_level level) {
-    cmd_out_color(out, level == ESDB_MEMORY_CRITICAL ? CMD_BAD : level == ESDB_MEMORY_ELEVATED ? CMD_WARN : CMD_GOOD);
+    static const enum cmd_color colors[] = {
+        [ESDB_MEMORY_NORMAL] = CMD_GOOD, [ESDB_MEMORY_ELEVATED] = CMD_WARN, [ESDB_MEMORY_CRITICAL] = CMD_BAD};
+    cmd_out_color(out, colors[level]);
     cmd_out_text(out, esdb_memory_level_name(level));
     cmd_out_color(out, CMD_PLAIN);
     cmd_out_text(out, "\n");
@@ -306,31 +296,29 @@ void cmd_stat_memory_page(struct cmd_out *out, const struct esdb_memory *m,
                           const struct esdb_memory_settings *settings) {
     put_label(out, "pressure");
     put_level(out, m->level);
-    put_label(out, "source");
-    cmd_out_printf(out, "%s\n", m->source);
+    put_line(out, "source", CMD_PLAIN, "%s", m->source);
     if (m->limit > 0) {
-        put_label(out, "used");
-        put_size(out, m->used);
-        cmd_out_printf(out, ", %.1f%%\n", percent_used(m));
-        put_label(out, "limit");
-        put_size(out, m->limit);
-        cmd_out_text(out, "\n");
+        put_line(out, "used", CMD_PLAIN, "%s, %.1f%%", size_of(m->used).text, percent_used(m));
+        put_line(out, "limit", CMD_PLAIN, "%s", size_of(m->limit).text);
     }
-    put_label(out, "stalled");
-    cmd_out_printf(out, "some tasks %.2f%%, all tasks %.2f%% of the last 10 s\n", m->stall_some / 100.0,
-                   m->stall_full / 100.0);
-    put_label(out, "thresholds");
-    cmd_out_printf(out, "elevated %u%%, critical %u%%, hysteresis %u, stall %u%%\n", settings->elevated,
-                   settings->critical, settings->hysteresis, settings->stall);
+    put_line(out, "stalled", CMD_PLAIN, "some tasks %.2f%%, all tasks %.2f%% of the last 10 s", m->stall_some / 100.0,
+             m->stall_full / 100.0);
+    put_line(out, "thresholds", CMD_PLAIN, "elevated %u%%, critical %u%%, hysteresis %u, stall %u%%",
+             settings->elevated, settings->critical, settings->hysteresis, settings->stall);
 }
 
-void cmd_stat_memory_json(struct cmd_out *out, const struct esdb_memory *m,
-                          const struct esdb_memory_settings *settings) {
-    cmd_out_printf(
-        out, "{\"epoch_us\":%" PRIu64 ",\"level\":\"%s\",\"source\":\"%s\",\"used\":%" PRIu64 ",\"limit\":%" PRIu64,
-        es_clock_us(), esdb_memory_level_name(m->level), m->source, m->used, m->limit);
-    cmd_out_printf(out, ",\"stall_some\":%.2f,\"stall_full\":%.2f,\"elevated\":%u,\"critical\":%u}\n",
-                   m->stall_some / 100.0, m->stall_full / 100.0, settings->elevated, settings->critical);
+void cmd_stat_memory_json(const struct esdb_memory *m, const struct esdb_memory_settings *settings) {
+    struct es_buffer *b = cmd_record();
+    es_put_number(b, "epoch_us", es_clock_us());
+    es_put_string(b, "level", esdb_memory_level_name(m->level));
+    es_put_string(b, "source", m->source);
+    es_put_number(b, "used", m->used);
+    es_put_number(b, "limit", m->limit);
+    es_put_fraction(b, "stall_some", m->stall_some / 100.0, 2);
+    es_put_fraction(b, "stall_full", m->stall_full / 100.0, 2);
+    es_put_number(b, "elevated", settings->elevated);
+    es_put_number(b, "critical", settings->critical);
+    cmd_print_record(b);
 }
 
 void cmd_stat_memory_row(struct cmd_out *out, const struct esdb_memory *m) {

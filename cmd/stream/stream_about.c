@@ -7,19 +7,13 @@ static void put_time(struct cmd_out *out, const char *label, uint64_t epoch_us) 
 }
 
 static void put_info(struct cmd_out *out, const struct esdb_stream_info *s, bool json) {
-    const struct {
-        const char *key;
-        uint64_t value;
-    } more[] = {{"first_position", s->first_position},
-                {"last_position", s->last_position},
-                {"first_epoch_us", s->first_epoch_us},
-                {"last_epoch_us", s->last_epoch_us}};
     if (json) {
-        cmd_stream_put(out, s, true);
-        out->len -= 2; /* the members below come before the brace and the newline */
-        for (size_t i = 0; i < sizeof more / sizeof more[0]; i++)
-            cmd_out_printf(out, ",\"%s\":%llu", more[i].key, (unsigned long long)more[i].value);
-        cmd_out_text(out, "}\n");
+        struct es_buffer *b = cmd_stream_record(s);
+        es_put_number(b, "first_position", s->first_position);
+        es_put_number(b, "last_position", s->last_position);
+        es_put_number(b, "first_epoch_us", s->first_epoch_us);
+        es_put_number(b, "last_epoch_us", s->last_epoch_us);
+        cmd_print_record(b);
         return;
     }
     cmd_out_printf(out, "%-10s ", "stream");
@@ -45,7 +39,7 @@ static int check_removed(esdb *db, const char *stream, int64_t version, uint64_t
     int rc = esdb_past_is_whole(db, &q, &err);
     if (rc == 1)
         cmd_message("--at: %s", err.text);
-    return rc < 0 ? cmd_report(rc, &err) : rc == 1 ? 9 : 0;
+    return rc == 1 ? ES_EXIT_INCOMPLETE : cmd_report(rc, &err);
 }
 
 static int put_version_at(esdb *db, const char *stream, uint64_t at_us) {
@@ -75,7 +69,7 @@ int cmd_stream_about(esdb *db, const struct cmd_stream_request *r, char **stream
         struct esdb_error err = {0};
         int rc = esdb_stream_info(db, fmt_text(streams[i]), &info, &err);
         if (rc == ESDB_ENOTFOUND && r->action == EXISTS) {
-            status = status ? status : 4;
+            status = status ? status : ES_EXIT_NOT_FOUND;
         } else if (rc != 0) {
             int failed = cmd_report(rc, &err);
             status = status ? status : failed;
@@ -84,8 +78,7 @@ int cmd_stream_about(esdb *db, const struct cmd_stream_request *r, char **stream
                 cmd_out_add(out, "\n", 1);
             put_info(out, &info, r->json);
         } else if (r->action == VERSION) {
-            cmd_out_number(out, info.last_version);
-            cmd_out_add(out, "\n", 1);
+            cmd_out_printf(out, "%llu\n", (unsigned long long)info.last_version);
         }
     }
     return status;

@@ -47,7 +47,7 @@ int cmd_stream_policy(esdb *db, const struct cmd_stream_request *r, const char *
 /* hash: needs no store. */
 int cmd_stream_hash(const struct cmd_stream_request *r, char **streams, int count);
 
-/* Prints a stream as a line of JSON, or of the table. */
-void cmd_stream_put(struct cmd_out *out, const struct esdb_stream_info *s, bool json);
+/* Begins the record of a stream, as cmd_record() does. */
+struct es_buffer *cmd_stream_record(const struct esdb_stream_info *s);
 
 #endif

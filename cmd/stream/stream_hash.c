@@ -13,16 +13,17 @@ int cmd_stream_hash(const struct cmd_stream_request *r, char **streams, int coun
         struct esdb_hashes h;
         esdb_stream_hashes(name, &h);
         if (json) {
-            cmd_out_text(out, "{\"stream_id\":");
-            cmd_out_json(out, name);
-            cmd_out_printf(out,
-                           ",\"xxh64\":\"%016" PRIx64 "\",\"xxh3\":\"%016" PRIx64 "\",\"fnv1a\":\"%016" PRIx64 "\"}",
-                           h.xxh64, h.xxh3, h.fnv1a);
+            struct es_buffer *b = cmd_record();
+            es_put_text(b, "stream_id", name);
+            es_put_formatted(b, "xxh64", "%016" PRIx64, h.xxh64);
+            es_put_formatted(b, "xxh3", "%016" PRIx64, h.xxh3);
+            es_put_formatted(b, "fnv1a", "%016" PRIx64, h.fnv1a);
+            cmd_print_record(b);
         } else {
             cmd_out_printf(out, "%016" PRIx64 "  %016" PRIx64 "  %016" PRIx64 "  ", h.xxh64, h.xxh3, h.fnv1a);
             cmd_out_plain(out, name);
+            cmd_out_text(out, "\n");
         }
-        cmd_out_text(out, "\n");
     }
     return 0;
 }

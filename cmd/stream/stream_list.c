@@ -1,6 +1,6 @@
 /* stream_list.c: esdb-stream list. */
+#include <inttypes.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "cmd/stream/stream_actions.h"
 
@@ -10,29 +10,23 @@ struct source {
     bool ended;
 };
 
-void cmd_stream_put(struct cmd_out *out, const struct esdb_stream_info *s, bool json) {
-    if (!json) {
-        cmd_out_printf(out, "%10llu %10llu %10llu  ", (unsigned long long)s->count,
-                       (unsigned long long)s->first_version, (unsigned long long)s->last_version);
-        cmd_out_plain(out, s->stream_id);
-        cmd_out_add(out, "\n", 1);
-        return;
-    }
-    cmd_out_text(out, "{\"stream_id\":");
-    cmd_out_json(out, s->stream_id);
-    cmd_out_text(out, ",\"count\":");
-    cmd_out_number(out, s->count);
-    cmd_out_text(out, ",\"first_version\":");
-    cmd_out_number(out, s->first_version);
-    cmd_out_text(out, ",\"last_version\":");
-    cmd_out_number(out, s->last_version);
-    cmd_out_text(out, "}\n");
+struct es_buffer *cmd_stream_record(const struct esdb_stream_info *s) {
+    struct es_buffer *b = cmd_record();
+    es_put_text(b, "stream_id", s->stream_id);
+    es_put_number(b, "count", s->count);
+    es_put_number(b, "first_version", s->first_version);
+    es_put_number(b, "last_version", s->last_version);
+    return b;
 }
 
-/* Compares names in byte order; a prefix comes first. */
-static int compare(struct esdb_text a, struct esdb_text b) {
-    int order = memcmp(a.at, b.at, a.len < b.len ? a.len : b.len);
-    return order ? order : (a.len > b.len) - (a.len < b.len);
+static void put_stream(struct cmd_out *out, const struct esdb_stream_info *s, bool json) {
+    if (json) {
+        cmd_print_record(cmd_stream_record(s));
+        return;
+    }
+    cmd_out_printf(out, "%10" PRIu64 " %10" PRIu64 " %10" PRIu64 "  ", s->count, s->first_version, s->last_version);
+    cmd_out_plain(out, s->stream_id);
+    cmd_out_add(out, "\n", 1);
 }
 
 static int advance(struct source *s, struct esdb_error *err) {
@@ -44,7 +38,7 @@ static int advance(struct source *s, struct esdb_error *err) {
 static struct source *least(struct source *sources, int count) {
     struct source *best = NULL;
     for (int i = 0; i < count; i++)
-        if (!sources[i].ended && (!best || compare(sources[i].info.stream_id, best->info.stream_id) < 0))
+        if (!sources[i].ended && (!best || fmt_text_compare(sources[i].info.stream_id, best->info.stream_id) < 0))
             best = &sources[i];
     return best;
 }
@@ -58,11 +52,11 @@ static int merge(struct source *sources, int count, const struct cmd_stream_requ
         rc = advance(&sources[i], err);
     for (struct source *s; rc == 0 && !out->failed && (s = least(sources, count)) != NULL;) {
         if (!r->count)
-            cmd_stream_put(out, &s->info, r->json);
+            put_stream(out, &s->info, r->json);
         if (++*printed == 1)
             cmd_out_flush(out); /* show the first line at once, however long the rest takes */
         for (struct source *t = sources; t < sources + count && rc == 0; t++)
-            if (t != s && !t->ended && compare(t->info.stream_id, s->info.stream_id) == 0)
+            if (t != s && !t->ended && fmt_text_equal(t->info.stream_id, s->info.stream_id))
                 rc = advance(t, err);
         if (rc == 0)
             rc = advance(s, err);
@@ -95,9 +89,7 @@ int cmd_stream_list(esdb *db, const struct cmd_stream_request *r, char **pattern
     free(sources);
     if (rc != 0)
         return cmd_report(rc, &err);
-    if (r->count) {
-        cmd_out_number(out, printed);
-        cmd_out_add(out, "\n", 1);
-    }
-    return r->exit_status && printed == 0 ? 4 : 0;
+    if (r->count)
+        cmd_out_printf(out, "%" PRIu64 "\n", printed);
+    return r->exit_status && printed == 0 ? ES_EXIT_NOT_FOUND : 0;
 }

@@ -1,17 +1,16 @@
 /* stream_policy.c: esdb-stream set. */
 #include <stdlib.h>
-#include <string.h>
 
 #include "cmd/stream/stream_actions.h"
 
-static void put_json(struct cmd_out *out, const struct esdb_policy *p) {
-    cmd_out_text(out, "{\"pattern\":");
-    cmd_out_json(out, p->pattern);
+static void print_record(const struct esdb_policy *p) {
+    struct es_buffer *b = cmd_record();
+    es_put_text(b, "pattern", p->pattern);
     if (p->max_age_us)
-        cmd_out_printf(out, ",\"max_age_us\":%llu", (unsigned long long)p->max_age_us);
+        es_put_number(b, "max_age_us", p->max_age_us);
     if (p->max_count)
-        cmd_out_printf(out, ",\"max_count\":%llu", (unsigned long long)p->max_count);
-    cmd_out_text(out, "}\n");
+        es_put_number(b, "max_count", p->max_count);
+    cmd_print_record(b);
 }
 
 /* Prints an age as the option accepts it, in the largest unit that divides it. */
@@ -40,12 +39,6 @@ static void put_plain(struct cmd_out *out, const struct esdb_policy *p) {
         cmd_out_text(out, " old");
     }
     cmd_out_text(out, "\n");
-}
-
-static int print_all(const struct esdb_policy *p, size_t count) {
-    for (size_t i = 0; i < count; i++)
-        put_json(cmd_stdout(), &p[i]);
-    return 0;
 }
 
 /* Returns the limit that is not given: with --update, the old one; otherwise none, after a message if there was one. */
@@ -78,10 +71,12 @@ int cmd_stream_policy(esdb *db, const struct cmd_stream_request *r, const char *
     int rc = esdb_policies(db, &all, &count, &err);
     if (rc < 0)
         return cmd_report(rc, &err);
-    for (size_t i = 0; pattern && i < count; i++)
-        if (all[i].pattern.len == strlen(pattern) && memcmp(all[i].pattern.at, pattern, all[i].pattern.len) == 0)
+    for (size_t i = 0; i < count; i++)
+        if (!pattern)
+            print_record(&all[i]);
+        else if (fmt_text_is(all[i].pattern, pattern))
             old = &all[i];
-    int status = pattern ? set(db, r, pattern, old) : print_all(all, count);
+    int status = pattern ? set(db, r, pattern, old) : 0;
     free(all);
     return status;
 }

@@ -23,6 +23,7 @@ int cmd_token_issue(const struct token_request *r); /* also delegate */
 /* token_inspect.c */
 int cmd_token_inspect(const struct token_request *r);
 int cmd_token_verify(const struct token_request *r);
+void cmd_token_print_did(const char *did); /* as a record */
 
 /* token_trust.c */
 int cmd_token_trust(const struct token_request *r);

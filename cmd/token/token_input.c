@@ -37,7 +37,7 @@ int cmd_token_read(const char *file, struct esdb_text *out) {
         return esdb_exit_status(-error);
     }
     *out = len < sizeof text ? trim(text, len) : (struct esdb_text){text, len};
-    if (!from_stdin && out->len > 5 && memcmp(out->at, "-----", 5) == 0) {
+    if (!from_stdin && out->len > 5 && fmt_text_begins(*out, "-----")) {
         explicit_bzero(text, len);
         *out = (struct esdb_text){NULL, 0};
     }

@@ -39,23 +39,32 @@ static void put_link(struct cmd_out *out, const char *title, const struct esdb_t
         put_line(out, "facts", facts, "");
 }
 
+void cmd_token_print_did(const char *did) {
+    struct es_buffer *b = cmd_record();
+
+    es_put_string(b, "did", did);
+    cmd_print_record(b);
+}
+
 /* Prints the key's did, if there is one, and the links of t, which may be NULL. */
 static void print_chain(const char *did, const esdb_token *t, bool json) {
     struct cmd_out *out = cmd_stdout();
     const struct esdb_token_link *l;
 
     if (did && json)
-        cmd_out_printf(out, "{\"did\":\"%s\"}\n", did);
+        cmd_token_print_did(did);
     else if (did)
         put_line(out, "key", fmt_text(did), "");
     for (size_t i = 0; t && (l = esdb_token_link(t, i)) != NULL; i++) {
         if (json) {
-            cmd_out_printf(out, "{\"id\":\"%s\",\"claims\":", l->id);
-            cmd_out_stored_json(out, l->claims);
-            cmd_out_text(out, "}\n");
+            struct es_buffer *b = cmd_record();
+
+            es_put_string(b, "id", l->id);
+            es_put_json(b, "claims", l->claims);
+            cmd_print_record(b);
         } else {
             cmd_out_text(out, did || i > 0 ? "\n" : "");
-            put_link(out, strncmp(l->audience, "did:", 4) == 0 ? "delegation" : "token", l);
+            put_link(out, fmt_begins(l->audience, "did:") ? "delegation" : "token", l);
         }
     }
 }
@@ -90,7 +99,7 @@ static enum esdb_action find_action(const char *name) {
 }
 
 static const char *after(const char *text, const char *prefix) {
-    return strncmp(text, prefix, strlen(prefix)) == 0 ? text + strlen(prefix) : NULL;
+    return fmt_begins(text, prefix) ? text + strlen(prefix) : NULL;
 }
 
 /* The resource is written as for --allow, but its name may be any pattern. */
@@ -114,13 +123,13 @@ static int verify(const struct token_store *s, const struct token_request *r, st
     uint64_t now = r->at ? r->at : es_clock_us() / 1000000; /* only now: the token may have come late through a pipe */
     struct esdb_error err = {0};
     esdb_token *t;
-    int rc = esdb_token_verify(s->access, text, now, &t, &err), status = cmd_report(rc, &err);
+    int rc = esdb_token_verify(s->access, text, now, &t, &err), status = 0;
 
     if (rc < 0)
-        return status;
+        return cmd_report(rc, &err);
     if (r->action && !is_allowed(t, find_action(r->action), resource)) {
         cmd_message("token does not allow %s on %s", r->action, resource);
-        status = esdb_exit_status(ESDB_EDENIED);
+        status = ES_EXIT_DENIED;
     } else if (r->json) {
         print_chain(NULL, t, true);
     }

@@ -1,6 +1,5 @@
 /* token_sign.c: esdb-token keygen, issue and delegate. */
 #include <stdlib.h>
-#include <string.h>
 
 #include "cmd/token/token.h"
 
@@ -9,8 +8,10 @@ int cmd_token_keygen(const struct token_request *r) {
     char did[ESDB_DID_SIZE];
     int rc = esdb_key_create(r->operands[0], did, &err);
 
-    if (rc == 0)
-        cmd_out_printf(cmd_stdout(), r->json ? "{\"did\":\"%s\"}\n" : "%s\n", did);
+    if (rc == 0 && r->json)
+        cmd_token_print_did(did);
+    else if (rc == 0)
+        cmd_out_printf(cmd_stdout(), "%s\n", did);
     return cmd_report(rc, &err);
 }
 
@@ -36,8 +37,12 @@ static int print_token(const char *text, bool json) {
 
     if (rc < 0)
         return cmd_report(rc, &err);
-    cmd_out_printf(cmd_stdout(), "{\"token\":\"%s\",\"id\":\"%s\",\"expires\":%llu}\n", text, esdb_token_link(t, 0)->id,
-                   (unsigned long long)esdb_token_link(t, 0)->expires);
+    struct es_buffer *b = cmd_record();
+
+    es_put_string(b, "token", text);
+    es_put_string(b, "id", esdb_token_link(t, 0)->id);
+    es_put_number(b, "expires", esdb_token_link(t, 0)->expires);
+    cmd_print_record(b);
     esdb_token_free(t);
     return 0;
 }
@@ -83,7 +88,7 @@ int cmd_token_issue(const struct token_request *r) {
         return status;
     if (esdb_store_id_parse(named, settings.store_id))
         return sign(r, settings.store_id, NULL);
-    if (strncmp(named, "esdb://", 7) == 0)
+    if (fmt_begins(named, "esdb://"))
         cmd_usage_error("%s: invalid store id; expected a UUID in lower case, as esdb-stat prints it", named);
     if ((status = cmd_token_store_open(ESDB_READ, &s)) != 0)
         return status;

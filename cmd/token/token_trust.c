@@ -12,19 +12,18 @@ struct listing {
     uint64_t expired_by; /* omits tokens that had expired at this time */
 };
 
-static void put_json(struct cmd_out *out, const struct esdb_access_entry *e) {
-    cmd_out_text(out, "{\"id\":");
-    cmd_out_json(out, fmt_text(e->id));
-    cmd_out_printf(out, ",\"epoch_us\":%llu", (unsigned long long)e->epoch_us);
+static void print_record(const struct esdb_access_entry *e) {
+    struct es_buffer *b = cmd_record();
+
+    es_put_string(b, "id", e->id);
+    es_put_number(b, "epoch_us", e->epoch_us);
     if (!e->revoked)
-        cmd_out_printf(out, ",\"max_ttl\":%llu", (unsigned long long)e->max_ttl);
+        es_put_number(b, "max_ttl", e->max_ttl);
     if (e->expires)
-        cmd_out_printf(out, ",\"expires\":%llu", (unsigned long long)e->expires);
-    if (e->reason) {
-        cmd_out_text(out, ",\"reason\":");
-        cmd_out_json(out, fmt_text(e->reason));
-    }
-    cmd_out_text(out, "}\n");
+        es_put_number(b, "expires", e->expires);
+    if (e->reason)
+        es_put_string(b, "reason", e->reason);
+    cmd_print_record(b);
 }
 
 static void put_issuer(struct cmd_out *out, const struct esdb_access_entry *e) {
@@ -63,8 +62,12 @@ static void put_revocation(struct cmd_out *out, const struct esdb_access_entry *
 static int put_entry(void *context, const struct esdb_access_entry *e) {
     const struct listing *l = context;
 
-    if (e->revoked == l->revocations && (e->expires == 0 || e->expires > l->expired_by))
-        (l->json ? put_json : e->revoked ? put_revocation : put_issuer)(cmd_stdout(), e);
+    if (e->revoked != l->revocations || (e->expires && e->expires <= l->expired_by))
+        return 0;
+    if (l->json)
+        print_record(e);
+    else
+        (e->revoked ? put_revocation : put_issuer)(cmd_stdout(), e);
     return 0;
 }
 
@@ -130,7 +133,7 @@ int cmd_token_trust(const struct token_request *r) {
 }
 
 static bool is_id(const char *operand) {
-    return strncmp(operand, "did:", 4) == 0 ||
+    return fmt_begins(operand, "did:") ||
            (strlen(operand) == ESDB_TOKEN_ID_SIZE - 1 && strspn(operand, "0123456789abcdef") == strlen(operand));
 }
 
@@ -148,7 +151,7 @@ static int revoke_one(esdb_access *a, const struct token_request *r, const char 
         return status;
     if (!text.at) {
         cmd_message("%s: is a key file; revoke the key or its delegation by the id that inspect shows", operand);
-        return esdb_exit_status(ESDB_EUSAGE);
+        return ES_EXIT_USAGE;
     }
     int rc = esdb_token_parse(text, &t, &err);
 
