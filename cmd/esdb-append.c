@@ -7,7 +7,7 @@
 #include "cmd/append/append_input.h"
 #include "cmd/append/append_remote.h"
 #include "cmd/append/event_options.h"
-#include "cmd/remote/addresses.h"
+#include "cmd/config/addresses.h"
 
 enum {
     OPT_LINES = 256,

@@ -1,8 +1,8 @@
 /* esdb-archive: lists, reads, verifies, restores and deletes archived events. */
 
 #include "cmd/archive/archive_actions.h"
-#include "cmd/common/action.h"
-#include "cmd/common/archive_option.h"
+#include "cmd/options/action.h"
+#include "cmd/select/archive_option.h"
 #include "format/system_streams.h"
 
 enum {

@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "cmd/bench/bench.h"
-#include "cmd/common/action.h"
+#include "cmd/options/action.h"
 #include "cmd/common/cmd.h"
 #include "format/limits.h"
 

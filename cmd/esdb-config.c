@@ -6,9 +6,9 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "cmd/common/config.h"
+#include "cmd/config/config.h"
 #include "cmd/common/internal.h"
-#include "cmd/common/memory_settings.h"
+#include "cmd/options/memory_settings.h"
 
 enum { OPT_JSON = 256 };
 

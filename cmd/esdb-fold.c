@@ -1,9 +1,9 @@
 /* esdb-fold: folds events into state. */
 #include <string.h>
 
-#include "cmd/common/archive_option.h"
+#include "cmd/select/archive_option.h"
 #include "cmd/common/internal.h"
-#include "cmd/common/seen_option.h"
+#include "cmd/select/seen_option.h"
 #include "cmd/fold/fold_run.h"
 
 enum {

@@ -1,7 +1,7 @@
 /* esdb-httpd: serves stores over HTTP. */
 #include <string.h>
 
-#include "cmd/common/config.h"
+#include "cmd/config/config.h"
 #include "serve/http/memory.h"
 #include "serve/http/server.h"
 #include "serve/rest/openapi.h"

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "cmd/common/cmd.h"
-#include "cmd/common/config_options.h"
+#include "cmd/options/config_options.h"
 #include "cmd/common/retention_options.h"
 #include "format/limits.h"
 

@@ -6,8 +6,8 @@
 #include <unistd.h>
 
 #include "cmd/common/cmd.h"
-#include "cmd/common/memory_settings.h"
-#include "cmd/common/notify.h"
+#include "cmd/options/memory_settings.h"
+#include "cmd/process/notify.h"
 #include "replicate/discovery/announcement.h"
 #include "replicate/membership/invitation.h"
 #include "replicate/node/daemon.h"

@@ -7,16 +7,16 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "cmd/common/archive_option.h"
-#include "cmd/common/bare_position.h"
-#include "cmd/common/consistency.h"
+#include "cmd/select/archive_option.h"
+#include "cmd/select/bare_position.h"
+#include "cmd/select/consistency.h"
 #include "cmd/common/internal.h"
-#include "cmd/common/link_option.h"
-#include "cmd/common/seen_option.h"
+#include "cmd/select/link_option.h"
+#include "cmd/select/seen_option.h"
 #include "cmd/read/count_by.h"
 #include "cmd/read/pager.h"
 #include "cmd/remote/remote_run.h"
-#include "cmd/remote/served.h"
+#include "cmd/process/served.h"
 #include "format/text/json.h"
 
 enum {

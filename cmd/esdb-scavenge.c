@@ -3,9 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cmd/common/archive_option.h"
-#include "cmd/common/config.h"
-#include "cmd/common/memory_settings.h"
+#include "cmd/select/archive_option.h"
+#include "cmd/config/config.h"
+#include "cmd/options/memory_settings.h"
 #include "cmd/common/optional_argument.h"
 #include "cmd/common/retention_options.h"
 #include "cmd/scavenge/scavenge.h"

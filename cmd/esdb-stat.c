@@ -2,7 +2,7 @@
 #include <poll.h>
 #include <string.h>
 
-#include "cmd/common/memory_settings.h"
+#include "cmd/options/memory_settings.h"
 #include "cmd/common/optional_argument.h"
 #include "cmd/stat/stat_sample.h"
 

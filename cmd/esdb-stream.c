@@ -3,9 +3,9 @@
 #include <string.h>
 
 #include "cmd/append/append_input.h"
-#include "cmd/common/action.h"
-#include "cmd/common/consistency.h"
-#include "cmd/common/link_option.h"
+#include "cmd/options/action.h"
+#include "cmd/select/consistency.h"
+#include "cmd/select/link_option.h"
 #include "cmd/common/retention_options.h"
 #include "cmd/stream/stream_actions.h"
 

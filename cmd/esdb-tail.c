@@ -2,9 +2,9 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "cmd/common/link_option.h"
-#include "cmd/common/memory_settings.h"
-#include "cmd/remote/served.h"
+#include "cmd/select/link_option.h"
+#include "cmd/options/memory_settings.h"
+#include "cmd/process/served.h"
 #include "cmd/tail/tail.h"
 
 enum {

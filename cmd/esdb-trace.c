@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cmd/common/action.h"
+#include "cmd/options/action.h"
 #include "cmd/common/internal.h"
 #include "cmd/trace/trace_run.h"
 

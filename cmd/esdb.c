@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "cmd/common/cmd.h"
-#include "cmd/common/spelling.h"
+#include "cmd/config/spelling.h"
 #include "libcore/os/spawn.h"
 
 static const struct cmd_group groups[] = {{NULL, NULL}};

@@ -277,7 +277,7 @@ size_t cmd_put_time(char *at, uint64_t epoch_us);
 /* Flushes and closes stdout. Returns `status`, or 1 if it was 0 and the output could not be written. */
 int cmd_finish(int status);
 
-/* ---- printing events (output group; cmd/common/output.c) ---- */
+/* ---- printing events (output group; cmd/output/events.c) ---- */
 
 /* Prints one event according to --output, --fields, -0 and --color. */
 void cmd_print_event(struct cmd_out *out, const struct esdb_event *e);
@@ -309,7 +309,7 @@ void cmd_print_on_nothing(void (*fn)(void *context, uint64_t position), void *co
  * (heartbeats). */
 bool cmd_output_is_json(void);
 
-/* ---- selecting events (selection, filter and time groups; cmd/common/query_options.c) ---- */
+/* ---- selecting events (selection, filter and time groups; cmd/select/query_options.c) ---- */
 
 /* Completes `q` with the options of these groups and the streams named as operands. Exits 2 if neither STREAM nor --all
  * nor --id was given, or if options contradict each other. The texts are valid until cmd_finish(). */

@@ -3,7 +3,7 @@
 
 #include <getopt.h>
 
-#include "cmd/common/config_options.h"
+#include "cmd/options/config_options.h"
 
 const char *cmd_operand_after_option(const struct cmd_args *args) {
     bool follows = !args->value && !cmd_option_is_configured() && optind < args->argc && args->argv[optind][0] != '-';

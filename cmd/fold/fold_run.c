@@ -9,8 +9,8 @@
 #include <unistd.h>
 
 #include "cmd/common/internal.h"
-#include "cmd/common/link_option.h"
-#include "cmd/remote/served.h"
+#include "cmd/select/link_option.h"
+#include "cmd/process/served.h"
 #include "format/text/encoding.h"
 #include "format/text/json.h"
 

@@ -2,7 +2,7 @@
 #ifndef CMD_LINK_ACTIONS_H
 #define CMD_LINK_ACTIONS_H
 
-#include "cmd/common/from_option.h"
+#include "cmd/select/from_option.h"
 
 /* The parsed command line. */
 struct link_request {

@@ -1,8 +1,8 @@
 /* link_run.c: esdb-link run. */
 #include <stdlib.h>
 
-#include "cmd/common/memory_settings.h"
-#include "cmd/common/notify.h"
+#include "cmd/options/memory_settings.h"
+#include "cmd/process/notify.h"
 #include "cmd/link/link_actions.h"
 
 static bool go_on(void *context, int *wait_ms) {

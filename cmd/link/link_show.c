@@ -2,7 +2,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "cmd/common/text_table.h"
+#include "cmd/output/text_table.h"
 #include "cmd/link/link_actions.h"
 
 static const char *const states[] = {[ESDB_LINK_VIEW] = "view",

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "cmd/common/internal.h"
-#include "cmd/common/text_table.h"
+#include "cmd/output/text_table.h"
 
 esdb_tally *cmd_count_by_begin(const char *keys, const char *sum) {
     struct esdb_error err = {0};

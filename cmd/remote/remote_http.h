@@ -6,7 +6,7 @@
 #define CMD_REMOTE_HTTP_H
 
 #include "cmd/common/cmd.h"
-#include "cmd/remote/addresses.h"
+#include "cmd/config/addresses.h"
 #include "serve/wire/packets.h"
 
 /* A helper process with its connection. All zero: not started yet. */

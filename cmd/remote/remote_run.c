@@ -8,9 +8,9 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "cmd/common/config.h"
+#include "cmd/config/config.h"
 #include "cmd/common/internal.h"
-#include "cmd/common/seen_option.h"
+#include "cmd/select/seen_option.h"
 #include "format/limits.h"
 
 #define SILENCE_MS 45000 /* the server shows every 15 seconds that it is alive */

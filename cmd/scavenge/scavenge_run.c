@@ -6,7 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cmd/common/archive_option.h"
+#include "cmd/select/archive_option.h"
 #include "cmd/scavenge/scavenge.h"
 #include "format/text/encoding.h"
 

@@ -2,7 +2,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "cmd/common/text_table.h"
+#include "cmd/output/text_table.h"
 #include "cmd/schema/schema_actions.h"
 
 /* Returns 0, or an exit status after a message if there is no schema or its record is not valid. */

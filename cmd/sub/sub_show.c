@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "cmd/common/internal.h"
-#include "cmd/remote/served.h"
+#include "cmd/process/served.h"
 #include "cmd/sub/sub.h"
 
 /* A subscription to print. */

@@ -1,5 +1,5 @@
 /* exec_options.c: options of esdb-tail that pass events to a command. See tail.h. */
-#include "cmd/remote/served.h"
+#include "cmd/process/served.h"
 #include "cmd/tail/tail.h"
 
 enum {

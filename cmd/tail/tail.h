@@ -2,7 +2,7 @@
 #ifndef CMD_TAIL_H
 #define CMD_TAIL_H
 
-#include "cmd/common/from_option.h"
+#include "cmd/select/from_option.h"
 #include "libcore/consumer/commands.h"
 
 /* The parsed command line. */

@@ -2,7 +2,7 @@
 #include <errno.h>
 #include <unistd.h>
 
-#include "cmd/common/notify.h"
+#include "cmd/process/notify.h"
 #include "cmd/tail/tail_calls.h"
 
 #define NAME_MAX_LEN 255 /* of a stream, a type or an id */

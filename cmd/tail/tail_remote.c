@@ -7,7 +7,7 @@
 #include <poll.h>
 #include <unistd.h>
 
-#include "cmd/common/notify.h"
+#include "cmd/process/notify.h"
 #include "cmd/tail/tail_calls.h"
 
 #define SLICE_MS 1000

@@ -1,7 +1,7 @@
 /* tail_served.c: the consumer for commands that run on the client's host. See tail_calls.h. */
 #include <poll.h>
 
-#include "cmd/remote/served.h"
+#include "cmd/process/served.h"
 #include "cmd/tail/tail_calls.h"
 
 #define TAKE_BYTES (4u << 20) /* no further event is added to an answer of this size */

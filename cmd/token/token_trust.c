@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cmd/common/text_table.h"
+#include "cmd/output/text_table.h"
 #include "cmd/token/token.h"
 
 /* ---- lists ---- */

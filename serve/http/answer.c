@@ -2,7 +2,7 @@
 #include <errno.h>
 #include <stdarg.h>
 
-#include "cmd/remote/served.h"
+#include "cmd/process/served.h"
 #include "format/text/base64.h"
 #include "serve/http/server.h"
 

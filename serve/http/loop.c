@@ -6,7 +6,7 @@
 #include <sys/signalfd.h>
 #include <unistd.h>
 
-#include "cmd/common/notify.h"
+#include "cmd/process/notify.h"
 #include "serve/http/server.h"
 
 #define GRACE_MS 10000 /* for running requests, after a signal to end */

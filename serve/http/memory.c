@@ -1,7 +1,7 @@
 /* memory.c: see memory.h. */
 #include "serve/http/memory.h"
 
-#include "cmd/common/memory_settings.h"
+#include "cmd/options/memory_settings.h"
 
 /* Returns whether a value of ESDB_TRACE, as esdb_telemetry_main() leaves it, names one of the process's descriptors. */
 static bool is_descriptor(const char *destination) {

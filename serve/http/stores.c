@@ -3,7 +3,7 @@
 #include <pthread.h>
 #include <sys/stat.h>
 
-#include "cmd/common/store_names.h"
+#include "cmd/config/store_names.h"
 #include "serve/http/server.h"
 
 #define APPENDS_AT_ONCE 1024

@@ -4,7 +4,7 @@
  * The id of a server-sent event is the bookmark after it (marks.h). */
 #include <inttypes.h>
 
-#include "cmd/common/link_option.h"
+#include "cmd/select/link_option.h"
 #include "serve/http/marks.h"
 #include "serve/http/memory.h"
 #include "serve/rest/read.h"

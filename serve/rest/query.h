@@ -1,4 +1,4 @@
-/* query.h: the parameters that select events, as cmd/common/query_options.c has them for the tools. */
+/* query.h: the parameters that select events, as cmd/select/query_options.c has them for the tools. */
 #ifndef SV_REST_QUERY_H
 #define SV_REST_QUERY_H
 

@@ -2,7 +2,7 @@
  * esdb-read, it runs that. */
 #include "serve/rest/read.h"
 
-#include "cmd/common/bare_position.h"
+#include "cmd/select/bare_position.h"
 #include "format/system_streams.h"
 #include "serve/http/marks.h"
 #include "serve/http/server.h"

@@ -1,7 +1,7 @@
 /* subscriptions.c: durable subscriptions: creating them, taking and answering events, and the actions of esdb-sub. */
 #include <inttypes.h>
 
-#include "cmd/common/link_stream.h"
+#include "cmd/select/link_stream.h"
 #include "serve/http/server.h"
 #include "serve/rest/query.h"
 #include "serve/tools/held.h"

@@ -1,7 +1,7 @@
 /* batches.c: what esdb-append needs of a store at an address. See cmd/append/append_remote.c. */
 #include <inttypes.h>
 
-#include "cmd/remote/served.h"
+#include "cmd/process/served.h"
 #include "format/system_streams.h"
 #include "format/text/json_path.h"
 #include "libcore/append/append_wire.h"

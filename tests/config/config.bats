@@ -245,7 +245,7 @@ serve() {
     sed -n '/^##/,$s/^#\([^#]\)/\1/p' "$REPO/packaging/etc/config.yaml" >"$USER_FILE"
     run_split esdb-config check
     assert_message 0 ''
-    sed -n 's/^ *{"\([a-z_.]*\)", CMD_KEY.*/\1/p' "$REPO/cmd/common/config_keys.c" | sort >keys
+    sed -n 's/^ *{"\([a-z_.]*\)", CMD_KEY.*/\1/p' "$REPO/cmd/config/config_keys.c" | sort >keys
     esdb-config --all | jq -r 'select(.source == "user") | .key' | grep -v '^stores' | sort -u | diff keys -
     grep '^\.It Cm' "$REPO/man/esdb-config.5" | grep -oE '[a-z]+\.[a-z_.]+' | sort | diff keys -
 }

@@ -3,11 +3,11 @@
 #include <assert.h>
 
 /* Fuzz targets are not linked with the tools' code. */
-#include "cmd/common/config_file.c"
-#include "cmd/common/config_keys.c"
-#include "cmd/common/option_numbers.c"
+#include "cmd/config/config_file.c"
+#include "cmd/config/config_keys.c"
+#include "cmd/options/arguments.c"
 #include "cmd/common/retention_options.c"
-#include "cmd/common/spelling.c"
+#include "cmd/config/spelling.c"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -3,7 +3,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#include "cmd/common/option_numbers.c" /* the linker drops what is not called */
+#include "cmd/options/arguments.c" /* the linker drops what is not called */
 #include "serve/http/parameters.c"
 #include "serve/tools/run_access.c"
 #include "serve/tools/run_request.c"

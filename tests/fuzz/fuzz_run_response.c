@@ -3,7 +3,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#include "cmd/common/option_numbers.c" /* the linker drops what is not called */
+#include "cmd/options/arguments.c" /* the linker drops what is not called */
 #include "serve/wire/packets.c"
 #define take_packet take_from_helper
 #include "cmd/remote/remote_http.c"

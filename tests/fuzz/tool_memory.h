@@ -1,4 +1,4 @@
-/* The allocators of cmd/common/cmd.c, for targets that include other files of the tools. */
+/* The allocators of cmd/process/process.c, for targets that include other files of the tools. */
 #ifndef FUZZ_TOOL_MEMORY_H
 #define FUZZ_TOOL_MEMORY_H
 

@@ -1,0 +1,103 @@
+/* addresses.c: see addresses.h. */
+#include "cmd/config/addresses.h"
+
+#include <poll.h>
+#include <stdio.h>
+
+#include "cmd/process/notify.h"
+
+#define ADDRESSES_MAX 32
+#define PAUSE_FIRST_MS 50
+#define PAUSE_DOUBLINGS 5
+
+static struct cmd_address addresses[ADDRESSES_MAX];
+static size_t count, current;
+static bool has_changed;
+
+static bool begins(const char *text, const char *prefix) {
+    return strncmp(text, prefix, strlen(prefix)) == 0;
+}
+
+bool cmd_is_address(const char *text) {
+    return begins(text, "http://") || begins(text, "https://") || begins(text, "unix:");
+}
+
+static char *copy(const char *text, size_t len) {
+    return memcpy(cmd_alloc(len + 1), text, len);
+}
+
+static void parse_unix(struct cmd_address *a, struct es_buffer *url) {
+    const char *path = a->text + strlen("unix:"), *name = strchrnul(path, '#');
+
+    if (name == path || (*name && !name[1]))
+        cmd_usage_error("%s: expected unix:PATH or unix:PATH#NAME", a->text);
+    a->socket = copy(path, (size_t)(name - path));
+    es_buffer_printf(url, "http://localhost%s%s", *name ? "/stores/" : "", *name ? name + 1 : "");
+}
+
+/* A path of one segment is the name of a store. A longer one is taken as it is, for a proxy that adds a prefix. */
+static void parse_url(const struct cmd_address *a, struct es_buffer *url) {
+    const char *host = strstr(a->text, "://") + 3, *path = strchrnul(host, '/');
+    size_t len = strlen(path);
+
+    if (memchr(host, '@', (size_t)(path - host))) /* it may contain a password, so it is not repeated */
+        cmd_usage_error("an address cannot contain a user or a password; use ESDB_KEY_FILE or ESDB_TOKEN_FILE");
+    if (path == host || strpbrk(host, "?# \t\n"))
+        cmd_usage_error("%s: expected https://HOST[:PORT][/NAME]", a->text);
+    while (len > 0 && path[len - 1] == '/')
+        len--;
+    es_buffer_printf(url, "%.*s%s%.*s", (int)(path - a->text), a->text,
+                     len > 0 && !memchr(path + 1, '/', len - 1) ? "/stores" : "", (int)len, path);
+}
+
+void cmd_addresses_parse(const char *list) {
+    count = 0;
+    for (const char *at = list, *end = NULL; !end || *end; at = end + 1) {
+        struct cmd_address *a = &addresses[count];
+        struct es_buffer url = {0};
+
+        if (count++ == ADDRESSES_MAX)
+            cmd_usage_error("a store can have at most %d addresses", ADDRESSES_MAX);
+        end = strchrnul(at, ',');
+        a->text = copy(at, (size_t)(end - at));
+        if (!cmd_is_address(a->text))
+            cmd_usage_error("'%s' is not an address; it must begin with https://, http:// or unix:", a->text);
+        if (begins(a->text, "unix:"))
+            parse_unix(a, &url);
+        else
+            parse_url(a, &url);
+        a->url = (char *)cmd_buffer_text(&url).at;
+    }
+}
+
+struct cmd_address *cmd_address(void) {
+    return &addresses[current];
+}
+
+size_t cmd_address_count(void) {
+    return count;
+}
+
+bool cmd_address_has_changed(void) {
+    return has_changed;
+}
+
+bool cmd_try_again(struct cmd_attempts *a) {
+    uint64_t now = es_monotonic_ms(), rounds = ++a->failures / count;
+
+    if (a->failures == 1)
+        a->first_ms = now;
+    addresses[current].is_identified = false;
+    if (cmd_stopped || (rounds > 0 && now - a->first_ms >= a->retry_ms))
+        return false;
+    if (a->failures % count == 0) {
+        uint64_t left = a->retry_ms - (now - a->first_ms);
+        int pause_ms = PAUSE_FIRST_MS << (rounds - 1 < PAUSE_DOUBLINGS ? rounds - 1 : PAUSE_DOUBLINGS);
+
+        cmd_notify_alive(&pause_ms);
+        poll(NULL, 0, left < (uint64_t)pause_ms ? (int)left : pause_ms);
+    }
+    current = (current + 1) % count;
+    has_changed |= count > 1;
+    return !cmd_stopped;
+}

@@ -1,0 +1,36 @@
+/* addresses.h: the addresses of a store, the one in use, and when to try the next. */
+#ifndef CMD_CONFIG_ADDRESSES_H
+#define CMD_CONFIG_ADDRESSES_H
+
+#include "cmd/common/cmd.h"
+
+#define CMD_RETRY_MS 5000 /* how long to try again after a failure, unless --timeout says otherwise */
+
+struct cmd_address {
+    char *text;         /* as it was given */
+    char *url;          /* of the store's routes, without a final slash */
+    char *socket;       /* NULL: TCP */
+    bool is_identified; /* it has answered with the store's id since it last failed */
+};
+
+bool cmd_is_address(const char *text);
+
+/* Takes a list of addresses, separated by commas. They are valid until the process ends. Exits 2 if one is invalid. */
+void cmd_addresses_parse(const char *list);
+
+struct cmd_address *cmd_address(void); /* the one in use */
+size_t cmd_address_count(void);
+bool cmd_address_has_changed(void);
+
+/* Set retry_ms, and zero the rest. */
+struct cmd_attempts {
+    uint64_t retry_ms; /* from the first failure on; UINT64_MAX: unlimited */
+    uint64_t first_ms;
+    unsigned failures;
+};
+
+/* Call after a failure. Moves to the next address, and pauses once all have failed. False: each was tried and time is up,
+ * or a signal has come. */
+bool cmd_try_again(struct cmd_attempts *a);
+
+#endif

@@ -1,0 +1,424 @@
+/* config_file.c: see config_file.h. Each read_ function begins at the first event of a value and ends at its last.
+ *
+ * Files that only name stores were read leniently by esdb 0.1, and must keep working: a bad path affects only its
+ * store, a repeated name replaces the earlier one, and there may be several documents, or just a word. */
+#include "cmd/config/config_file.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+#include <yaml.h>
+
+#include "format/limits.h"
+#include "format/text/utf8.h"
+
+#define PROBLEMS_MAX 100 /* of the kind that makes a file unusable; then parsing stops */
+
+struct reader {
+    struct cmd_config_source *source;
+    const char *text;
+    yaml_parser_t parser;
+    yaml_event_t event; /* the current one; of the type YAML_NO_EVENT once parsing has stopped */
+    bool has_stopped;
+    unsigned errors;
+    char *files[CMD_STORE_FILES]; /* of the current store; owned */
+    size_t file_lines[CMD_STORE_FILES];
+};
+
+const struct cmd_store_file cmd_store_files[CMD_STORE_FILES] = {
+    {"key_file", "ESDB_KEY_FILE"}, {"token_file", "ESDB_TOKEN_FILE"}, {"ca_file", "ESDB_CA_FILE"}};
+
+/* ---- results ---- */
+
+static char *join(const char *a, const char *b, const char *c) {
+    size_t size = strlen(a) + strlen(b) + strlen(c) + 1;
+    char *text = cmd_alloc(size);
+    snprintf(text, size, "%s%s%s", a, b, c);
+    return text;
+}
+
+static char *copy(const char *text) {
+    return join(text, "", "");
+}
+
+static char *with_home(const char *path) {
+    const char *home = strncmp(path, "~/", 2) == 0 ? getenv("HOME") : NULL;
+    return home ? join(home, path + 1, "") : copy(path);
+}
+
+static void add_entry(struct cmd_config_source *s, struct cmd_config_entry e) {
+    s->entries = cmd_grow(s->entries, (s->entry_count + 1) * sizeof *s->entries);
+    s->entries[s->entry_count++] = e;
+}
+
+static struct cmd_config_problem *add_problem(struct cmd_config_source *s, const char *place, const char *text) {
+    s->problems = cmd_grow(s->problems, (s->problem_count + 1) * sizeof *s->problems);
+    s->problems[s->problem_count] = (struct cmd_config_problem){.text = join(place, ": ", text)};
+    return &s->problems[s->problem_count++];
+}
+
+static struct cmd_config_problem *__attribute__((format(printf, 3, 4)))
+problem_at(struct reader *r, size_t line, const char *format, ...) {
+    char text[2 * CMD_KEY_ROOM];
+    int len = snprintf(text, sizeof text, "line %zu: ", line);
+    va_list args;
+    va_start(args, format);
+    vsnprintf(text + len, sizeof text - (size_t)len, format, args);
+    va_end(args);
+    return add_problem(r->source, r->source->path, text);
+}
+
+void cmd_config_source_release(struct cmd_config_source *s) {
+    for (size_t i = 0; i < s->entry_count; i++) {
+        free(s->entries[i].store);
+        free(s->entries[i].value);
+        for (int k = 0; k < CMD_STORE_FILES; k++)
+            free(s->entries[i].files[k]);
+    }
+    for (size_t i = 0; i < s->problem_count; i++) {
+        free(s->problems[i].text);
+        free(s->problems[i].store);
+    }
+    free(s->entries);
+    free(s->problems);
+    *s = (struct cmd_config_source){.name = s->name, .path = s->path};
+}
+
+const char *cmd_config_error(const struct cmd_config_source *s) {
+    for (size_t i = 0; i < s->problem_count; i++)
+        if (!s->problems[i].store && !s->problems[i].is_warning)
+            return s->problems[i].text;
+    return NULL;
+}
+
+/* ---- events ---- */
+
+static size_t line_of(const struct reader *r) {
+    return r->event.start_mark.line + 1;
+}
+
+/* Returns the text of the current event, or NULL if it is not a scalar. */
+static const char *scalar(const struct reader *r) {
+    return r->event.type == YAML_SCALAR_EVENT ? (const char *)r->event.data.scalar.value : NULL;
+}
+
+static const char *forbidden(const yaml_event_t *e) {
+    if (e->type == YAML_ALIAS_EVENT)
+        return "aliases are not allowed";
+    if ((e->type == YAML_SCALAR_EVENT && (e->data.scalar.anchor || e->data.scalar.tag)) ||
+        (e->type == YAML_MAPPING_START_EVENT && (e->data.mapping_start.anchor || e->data.mapping_start.tag)) ||
+        (e->type == YAML_SEQUENCE_START_EVENT && (e->data.sequence_start.anchor || e->data.sequence_start.tag)))
+        return "anchors and tags are not allowed";
+    if (e->type == YAML_SCALAR_EVENT && memchr(e->data.scalar.value, '\0', e->data.scalar.length))
+        return "a NUL character";
+    return NULL;
+}
+
+/* For text that libyaml cannot decode, it only gives the offset. */
+static void syntax_error(struct reader *r) {
+    const yaml_parser_t *p = &r->parser;
+    size_t line = p->problem_mark.line + 1, column = p->problem_mark.column + 1;
+    char text[CMD_KEY_ROOM];
+    if (p->error == YAML_READER_ERROR)
+        fmt_utf8_place(r->text, p->problem_offset, &line, &column);
+    snprintf(text, sizeof text, "line %zu, column %zu: %s", line, column, p->problem ? p->problem : "out of memory");
+    add_problem(r->source, r->source->path, text);
+}
+
+/* Moves to the next event. False: parsing has stopped. */
+static bool next(struct reader *r) {
+    yaml_event_delete(&r->event);
+    if (r->has_stopped || r->errors >= PROBLEMS_MAX) {
+        r->has_stopped = true;
+    } else if (!yaml_parser_parse(&r->parser, &r->event)) {
+        syntax_error(r);
+        r->has_stopped = true;
+    } else if (forbidden(&r->event)) {
+        problem_at(r, line_of(r), "%s", forbidden(&r->event));
+        yaml_event_delete(&r->event);
+        r->has_stopped = true;
+    }
+    return !r->has_stopped;
+}
+
+static void skip_value(struct reader *r) {
+    int depth = 0;
+    r->errors++;
+    do {
+        yaml_event_type_t type = r->event.type;
+        depth += type == YAML_MAPPING_START_EVENT || type == YAML_SEQUENCE_START_EVENT;
+        depth -= type == YAML_MAPPING_END_EVENT || type == YAML_SEQUENCE_END_EVENT;
+    } while (depth > 0 && next(r));
+}
+
+static void refuse_value(struct reader *r, const char *name, const char *what) {
+    problem_at(r, line_of(r), "%s%s%s", name, *name ? ": " : "", what);
+    skip_value(r);
+}
+
+/* Calls fn at the value of each key of a map. An empty value is an empty map; anything else gets the message. */
+typedef void member_fn(struct reader *r, const char *parent, const char *key, size_t line);
+static void read_map(struct reader *r, const char *name, const char *message, member_fn *fn) {
+    if (r->event.type != YAML_MAPPING_START_EVENT) {
+        if (!scalar(r) || *scalar(r))
+            refuse_value(r, "", message);
+        return;
+    }
+    while (next(r) && r->event.type != YAML_MAPPING_END_EVENT) {
+        size_t line = line_of(r);
+        char *key = scalar(r) ? copy(scalar(r)) : NULL;
+        if (!key)
+            refuse_value(r, "", "a key must be plain text");
+        if (next(r) && key)
+            fn(r, name, key, line);
+        else if (!r->has_stopped)
+            skip_value(r);
+        free(key);
+    }
+}
+
+/* Moves to the next text of a value that is one text or a list of them; *count is 0 at first. False: there is none. */
+static bool next_item(struct reader *r, const char *name, size_t *count, bool is_list) {
+    if (!is_list && *count > 0)
+        return false;
+    while (!is_list || (next(r) && r->event.type != YAML_SEQUENCE_END_EVENT)) {
+        ++*count;
+        if (scalar(r))
+            return true;
+        refuse_value(r, name, "must be a single value; put it in quotes if it contains [ ] { } or ': '");
+        if (!is_list)
+            return false;
+    }
+    if (*count == 0 && !r->has_stopped)
+        problem_at(r, line_of(r), "%s: the list is empty", name);
+    return false;
+}
+
+/* ---- stores ---- */
+
+bool cmd_config_is_address(const char *value) {
+    return strncmp(value, "http://", 7) == 0 || strncmp(value, "https://", 8) == 0 || strncmp(value, "unix:", 5) == 0;
+}
+
+static void add_store(struct reader *r, const char *name, const char *value, size_t line) {
+    const struct cmd_config_source *s = r->source;
+    for (size_t i = s->entry_count; i-- > 0;)
+        if (s->entries[i].store && strcmp(s->entries[i].store, name) == 0) {
+            problem_at(r, line, "warning: the store '%.80s' replaces that of line %zu", name, s->entries[i].line)
+                ->is_warning = true;
+            break;
+        }
+    add_entry(r->source, (struct cmd_config_entry){.store = copy(name), .value = with_home(value), .line = line});
+}
+
+static void read_directory(struct reader *r, const char *name, size_t line) {
+    if (!scalar(r))
+        refuse_value(r, "directory", "must be a path");
+    else if (cmd_is_absolute(scalar(r)))
+        add_store(r, name, scalar(r), line);
+    else
+        problem_at(r, line_of(r), "the path of a store must begin with '/' or '~/'")->store = copy(name);
+}
+
+static void read_addresses(struct reader *r, const char *name, size_t line) {
+    bool is_list = r->event.type == YAML_SEQUENCE_START_EVENT;
+    char *all = NULL;
+    for (size_t count = 0; next_item(r, "addresses", &count, is_list);) {
+        char *longer = all ? join(all, ",", scalar(r)) : copy(scalar(r));
+        if (!cmd_config_is_address(scalar(r)))
+            problem_at(r, line_of(r), "'%.80s' must begin with https://, http:// or unix:", scalar(r))->store =
+                copy(name);
+        free(all);
+        all = longer;
+    }
+    if (all && cmd_config_is_address(all))
+        add_store(r, name, all, line);
+    free(all);
+}
+
+static void read_store_member(struct reader *r, const char *name, const char *key, size_t line) {
+    int file = 0;
+    while (file < CMD_STORE_FILES && strcmp(key, cmd_store_files[file].key) != 0)
+        file++;
+    if (file < CMD_STORE_FILES && (r->files[file] || !scalar(r) || !cmd_is_absolute(scalar(r)))) {
+        refuse_value(r, key, "must be given once, as a path that begins with / or ~/");
+    } else if (file < CMD_STORE_FILES) {
+        r->files[file] = with_home(scalar(r));
+        r->file_lines[file] = line;
+    } else if (strcmp(key, "directory") == 0) {
+        read_directory(r, name, line);
+    } else if (strcmp(key, "addresses") == 0) {
+        read_addresses(r, name, line);
+    } else {
+        problem_at(r, line, "unknown key 'stores.%.80s.%.40s'; use directory, addresses, key_file, token_file, ca_file",
+                   name, key);
+        skip_value(r);
+    }
+}
+
+/* Moves the files that were read to the store, if there is one. */
+static void attach_files(struct reader *r, struct cmd_config_entry *store) {
+    for (int i = 0; i < CMD_STORE_FILES; i++) {
+        if (store && r->files[i] && !cmd_config_is_address(store->value))
+            problem_at(r, r->file_lines[i], "stores.%.80s: %s requires addresses", store->store,
+                       cmd_store_files[i].key);
+        if (store) {
+            store->files[i] = r->files[i];
+            store->file_lines[i] = r->file_lines[i];
+        } else {
+            free(r->files[i]);
+        }
+        r->files[i] = NULL;
+    }
+}
+
+static void read_store(struct reader *r, const char *parent, const char *name, size_t line) {
+    const struct cmd_config_source *s = r->source;
+    size_t entries = s->entry_count, problems = s->problem_count;
+    (void)parent;
+    if (scalar(r) && cmd_config_is_address(scalar(r))) {
+        read_addresses(r, name, line);
+    } else if (scalar(r)) {
+        read_directory(r, name, line);
+    } else {
+        read_map(r, name, "stores: must be a map of names to paths", read_store_member);
+        if (s->entry_count > entries + 1 || (s->entry_count == entries && s->problem_count == problems))
+            problem_at(r, line, "stores.%.80s: must have either directory or addresses", name);
+        attach_files(r, s->entry_count > entries ? &s->entries[entries] : NULL);
+    }
+}
+
+/* ---- settings ---- */
+
+static void read_setting(struct reader *r, const struct cmd_key *key, size_t line) {
+    struct cmd_config_source *s = r->source;
+    bool is_list = key->kind == CMD_KEY_LIST && r->event.type == YAML_SEQUENCE_START_EVENT;
+    char why[CMD_KEY_ROOM];
+    for (size_t i = 0; i < s->entry_count; i++)
+        if (s->entries[i].key == key) {
+            problem_at(r, line, "%s: is already set in line %zu", key->name, s->entries[i].line);
+            skip_value(r);
+            return;
+        }
+    for (size_t count = 0; next_item(r, key->name, &count, is_list);) {
+        size_t at = is_list ? line_of(r) : line;
+        if (cmd_key_accepts(key, scalar(r), why))
+            add_entry(s, (struct cmd_config_entry){.key = key, .value = with_home(scalar(r)), .line = at});
+        else
+            problem_at(r, at, "%s: %s", key->name, why);
+    }
+}
+
+static void read_member(struct reader *r, const char *section, const char *key, size_t line) {
+    char name[CMD_KEY_ROOM], text[CMD_KEY_ROOM];
+    snprintf(name, sizeof name, "%.80s%s%.80s", section, *section ? "." : "", key);
+    if (strcmp(name, "stores") == 0) {
+        read_map(r, name, "stores: must be a map of names to paths", read_store);
+    } else if (cmd_key_is_section(name)) {
+        r->source->has_settings = true;
+        snprintf(text, sizeof text, "%.80s: must be a map of keys to values", name);
+        read_map(r, name, text, read_member);
+    } else if (cmd_key_find(name)) {
+        r->source->has_settings = true;
+        read_setting(r, cmd_key_find(name), line);
+    } else {
+        r->source->has_settings |= cmd_key_explain_unknown(name, text);
+        problem_at(r, line, "%s", text);
+        skip_value(r);
+    }
+}
+
+/* ---- sources ---- */
+
+/* Returns whether a line begins with the name of a section. If it is indented, a map must follow: otherwise it may be a
+ * store of that name. */
+static bool begins_section(const char *line) {
+    char word[CMD_KEY_ROOM];
+    size_t indent = strspn(line, " \t"), len = strspn(line + indent, "abcdefghijklmnopqrstuvwxyz");
+    const char *rest = line + indent + len;
+    snprintf(word, sizeof word, "%.*s", (int)len, line + indent);
+    bool map_follows = *rest == ':' && strchr("{#\r", rest[1 + strspn(rest + 1, " \t")]); /* or the line ends */
+    return cmd_key_is_section(word) && (indent == 0 || map_follows);
+}
+
+/* For text with errors, whose structure cannot be trusted. */
+static bool seems_to_have_settings(const char *text, size_t len) {
+    for (size_t at = 0, end = 0; at < len; at = end + 1) {
+        char line[CMD_KEY_ROOM];
+        for (end = at; end < len && text[end] != '\n';)
+            end++;
+        snprintf(line, sizeof line, "%.*s", (int)(end - at), text + at);
+        if (begins_section(line))
+            return true;
+    }
+    return false;
+}
+
+void cmd_config_parse(struct cmd_config_source *s, const char *text, size_t len) {
+    struct reader r = {.source = s, .text = text};
+    if (len > FMT_SETTINGS_SIZE_MAX || !yaml_parser_initialize(&r.parser)) {
+        add_problem(s, s->path, len > FMT_SETTINGS_SIZE_MAX ? "larger than 64 KiB" : "out of memory");
+        s->has_settings = seems_to_have_settings(text, len);
+        return;
+    }
+    yaml_parser_set_input_string(&r.parser, (const unsigned char *)text, len);
+    while (next(&r) && r.event.type != YAML_STREAM_END_EVENT) {
+        if (r.event.type != YAML_DOCUMENT_START_EVENT || !next(&r))
+            continue;
+        if (scalar(&r) && *scalar(&r))
+            problem_at(&r, line_of(&r), "warning: '%.40s' is ignored; write 'key: value'", scalar(&r))->is_warning =
+                true;
+        else
+            read_map(&r, "", "must be a map", read_member);
+    }
+    if (cmd_config_error(s))
+        s->has_settings |= seems_to_have_settings(text, len);
+    yaml_event_delete(&r.event);
+    yaml_parser_delete(&r.parser);
+}
+
+void cmd_config_read_file(struct cmd_config_source *s, bool is_required) {
+    int fd = open(s->path, O_RDONLY | O_CLOEXEC);
+    s->exists = fd >= 0 || (errno != ENOENT && errno != ENOTDIR);
+    if (fd < 0) {
+        s->is_unreadable = s->exists;
+        if (s->exists || is_required)
+            add_problem(s, s->path, strerror(errno));
+        return;
+    }
+    char *text = cmd_grow(NULL, FMT_SETTINGS_SIZE_MAX + 1);
+    size_t len = 0;
+    ssize_t n;
+    do {
+        n = read(fd, text + len, FMT_SETTINGS_SIZE_MAX + 1 - len);
+        len += n > 0 ? (size_t)n : 0;
+    } while ((n > 0 && len <= FMT_SETTINGS_SIZE_MAX) || (n < 0 && errno == EINTR));
+    s->is_unreadable = n < 0;
+    if (n < 0)
+        add_problem(s, s->path, strerror(errno));
+    else if (len > 0)
+        cmd_config_parse(s, text, len);
+    close(fd);
+    free(text);
+}
+
+void cmd_config_read_environment(struct cmd_config_source *s) {
+    char why[CMD_KEY_ROOM];
+    s->exists = s->has_settings = true;
+    for (const struct cmd_key *k = cmd_keys; k->name; k++) {
+        const char *variable = k->variable, *value = variable ? getenv(variable) : NULL;
+        const char *no_color = strcmp(k->name, "defaults.color") == 0 ? getenv("NO_COLOR") : NULL;
+        if (!(value && *value) && no_color && *no_color) {
+            variable = "NO_COLOR";
+            value = "never";
+        }
+        if (value && *value && cmd_key_accepts(k, value, why))
+            add_entry(s, (struct cmd_config_entry){.key = k, .value = copy(value), .variable = variable});
+        else if (value && *value)
+            add_problem(s, variable, why);
+    }
+}

@@ -1,0 +1,20 @@
+#include "cmd/options/action.h"
+
+size_t cmd_find_action(const struct cmd_args *args, const void *table, size_t count, size_t row_size) {
+    struct es_buffer names = {0};
+
+    for (size_t i = 0; i < count; i++) {
+        const char *name = *(const char *const *)(const void *)((const char *)table + i * row_size);
+
+        if (args->count > 0 && strcmp(args->operands[0], name) == 0) {
+            es_buffer_release(&names);
+            return i;
+        }
+        if (i > 0)
+            es_buffer_add_string(&names, i + 1 < count ? ", " : " or ");
+        es_buffer_add_string(&names, name);
+    }
+    if (args->count == 0)
+        cmd_usage_error("missing action; use %.*s", (int)names.len, names.chars);
+    cmd_usage_error("unknown action '%s'; use %.*s", args->operands[0], (int)names.len, names.chars);
+}

@@ -1,0 +1,489 @@
+/* events.c: prints events: --output json, data, table or cloudevents, --fields, -0, --color. See cmd.h. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "cmd/output/cloudevents.h"
+#include "cmd/config/config.h"
+#include "cmd/common/internal.h"
+#include "cmd/output/text_table.h"
+#include "format/text/base64.h"
+#include "format/text/json.h"
+
+const struct cmd_option cmd_color_options[] = {
+    {0, "color", "WHEN", "auto (at a terminal, unless $NO_COLOR is set), always, never", CMD_OPT_COLOR},
+    {0, NULL, NULL, NULL, 0},
+};
+
+const struct cmd_option cmd_output_options[] = {
+    {0, "output", "FORMAT", "json (default), data (the data alone), table (columns), cloudevents", CMD_OPT_OUTPUT},
+    {0, "json", NULL, "same as --output json, even on a terminal", CMD_OPT_JSON},
+    {0, "fields", "NAMES", "print only these fields, in this order, like event_type,data", CMD_OPT_FIELDS},
+    {0, "jq", "PROGRAM", "print the output of this jq program for each event", CMD_OPT_JQ},
+    {0, "jq-file", "FILE", "read the program of --jq from FILE", CMD_OPT_JQ_FILE},
+    {0, "jq-timeout", "TIME", "CPU time limit per batch of events; default 1s", CMD_OPT_JQ_TIMEOUT},
+    {'R', "raw-output", NULL, "with --jq: print strings without quotes", CMD_OPT_RAW_OUTPUT | CMD_NEWER},
+    {'0', "null", NULL, "end each item with a NUL character instead of a newline", CMD_OPT_NULL},
+    {0, "color", "WHEN", "auto (at a terminal, unless $NO_COLOR is set), always, never", CMD_OPT_COLOR},
+    {0, NULL, NULL, NULL, 0},
+};
+
+enum field {
+    POSITION,
+    STREAM_ID,
+    VERSION,
+    EVENT_ID,
+    EVENT_TYPE,
+    EPOCH_US,
+    DATA,
+    METADATA,
+    DATA_CONTENT_TYPE,
+    METADATA_CONTENT_TYPE,
+    DATA_BASE64,
+    TIME,
+    FIELDS,
+};
+
+/* In the order of JSON lines. DATA also stands for data_base64. */
+static const char *const field_names[FIELDS] = {
+    "position",    "stream_id", "version",  "event_id",          "event_type",
+    "epoch_us",    "data",      "metadata", "data_content_type", "metadata_content_type",
+    "data_base64", "time",
+};
+
+static enum { JSON, DATA_ALONE, TABLE, CLOUDEVENTS, PEOPLE } format = JSON;
+static const char *const formats[] = {"json", "data", "table", "cloudevents"};
+static enum field fields[FIELDS];
+static int field_count; /* 0: no --fields */
+static char terminator = '\n';
+static bool output_given, raw_strings;
+static enum cmd_color_when color_when = CMD_COLOR_NOT_GIVEN;
+static const char *own_format;
+static bool is_own, is_for_people;
+
+void cmd_output_allow(const char *name) {
+    own_format = name;
+}
+
+bool cmd_output_is_own(void) {
+    return is_own;
+}
+
+bool cmd_output_is_shaped(void) {
+    return field_count > 0 || terminator == '\0' || cmd_transform_wanted();
+}
+
+static int find_word(const char *text, size_t len, const char *const *words, int count) {
+    for (int i = 0; i < count; i++)
+        if (strlen(words[i]) == len && memcmp(text, words[i], len) == 0)
+            return i;
+    return -1;
+}
+
+enum cmd_color_when cmd_color_when(void) {
+    return color_when;
+}
+
+bool cmd_output_given(void) {
+    return output_given || cmd_transform_wanted();
+}
+
+bool cmd_output_is_raw(void) {
+    return raw_strings;
+}
+
+bool cmd_output_is_plain(void) {
+    return format == JSON && field_count == 0;
+}
+
+void cmd_print_for_people(void) {
+    if (cmd_output_given() || !cmd_stdout()->terminal)
+        return;
+
+    const char *configured = cmd_config_value("defaults.output");
+    int i = configured ? find_word(configured, strlen(configured), formats, 4) : -1;
+
+    format = i < 0 ? PEOPLE : i;
+    is_for_people = true;
+}
+
+bool cmd_output_is_for_people(void) {
+    return is_for_people;
+}
+
+bool cmd_output_is_json(void) {
+    return cmd_output_is_plain() && !cmd_transform_wanted();
+}
+
+/* ---- options ---- */
+
+/* Rejects an unknown field and suggests a similar one, such as event_type for "type". */
+static void unknown_field(const char *option, const char *name, size_t len) {
+    for (int i = 0; i < FIELDS; i++)
+        if (len > 1 && memmem(field_names[i], strlen(field_names[i]), name, len))
+            cmd_usage_error("%s: there is no field '%.*s'; did you mean %s?", option, (int)len, name, field_names[i]);
+    cmd_usage_error("%s: there is no field '%.*s'", option, (int)len, name);
+}
+
+static void take_fields(const struct cmd_args *args) {
+    bool used[FIELDS] = {false};
+
+    field_count = 0;
+    for (const char *at = args->value;; at++) {
+        size_t len = strcspn(at, ",");
+        int f = find_word(at, len, field_names, FIELDS);
+
+        if (f < 0)
+            unknown_field(args->option, at, len);
+        if (used[f])
+            cmd_usage_error("%s: %s appears twice", args->option, field_names[f]);
+        used[f] = true;
+        fields[field_count++] = (enum field)f;
+        at += len;
+        if (*at == '\0')
+            return;
+    }
+}
+
+static void check_fields(void) {
+    if (field_count > 0 && (format == DATA_ALONE || format == CLOUDEVENTS))
+        cmd_usage_error("--fields requires --output json or table");
+}
+
+bool cmd_output_option(const struct cmd_args *args, int id) {
+    static const char *const whens[] = {"auto", "always", "never"};
+    int i;
+
+    if (cmd_transform_option(args, id))
+        return true;
+    output_given |= id == CMD_OPT_OUTPUT || id == CMD_OPT_JSON || id == CMD_OPT_FIELDS || id == CMD_OPT_NULL;
+    switch (id) {
+    case CMD_OPT_RAW_OUTPUT:
+        raw_strings = true;
+        return true;
+    case CMD_OPT_JSON:
+        is_own = false;
+        format = JSON;
+        return true;
+    case CMD_OPT_OUTPUT:
+        if ((is_own = own_format && strcmp(args->value, own_format) == 0))
+            return true;
+        i = find_word(args->value, strlen(args->value), formats, 4);
+        if (i < 0)
+            cmd_usage_error("%s: invalid value '%s'; use json, data, table, cloudevents%s%s", args->option, args->value,
+                            own_format ? ", " : "", own_format ? own_format : "");
+        format = i;
+        check_fields();
+        return true;
+    case CMD_OPT_COLOR:
+        i = find_word(args->value, strlen(args->value), whens, 3);
+        if (i < 0)
+            cmd_usage_error("%s: invalid value '%s'; use auto, always, never", args->option, args->value);
+        color_when = (enum cmd_color_when)i;
+        return true;
+    case CMD_OPT_FIELDS:
+        take_fields(args);
+        check_fields();
+        return true;
+    case CMD_OPT_NULL:
+        terminator = '\0';
+        return true;
+    default:
+        return false;
+    }
+}
+
+/* ---- pieces ---- */
+
+void cmd_out_base64(struct cmd_out *out, struct esdb_text bytes) {
+    const size_t piece = 48u << 10; /* a multiple of 3 */
+
+    for (size_t at = 0, n; at < bytes.len; at += n) {
+        n = bytes.len - at < piece ? bytes.len - at : piece;
+        cmd_out_advance(out, fmt_base64_encode(bytes.at + at, n, cmd_out_reserve(out, fmt_base64_encoded_size(n))));
+    }
+}
+
+/* ---- JSON lines ---- */
+
+/* Prints the usual line: every field, no colour, no terminal. */
+static void print_line(struct cmd_out *out, const struct esdb_event *e) {
+    static char *large; /* for a line that does not fit into the output buffer; reused */
+    static size_t large_room;
+    size_t room = esdb_event_json_room(e) + 1, len;
+
+    if (room <= out->room) {
+        char *at = cmd_out_reserve(out, room);
+
+        len = esdb_event_json(e, at);
+        at[len] = terminator;
+        cmd_out_advance(out, len + 1);
+        return;
+    }
+    if (room > large_room)
+        large = cmd_grow(large, large_room = room);
+    len = esdb_event_json(e, large);
+    large[len] = terminator;
+    cmd_out_add(out, large, len + 1);
+}
+
+/* Returns whether there is something to print for f. */
+static bool has_field(const struct esdb_event *e, enum field f) {
+    switch (f) {
+    case DATA:
+        return e->data.at && !e->binary;
+    case DATA_BASE64:
+        return e->data.at && e->binary;
+    case METADATA:
+        return e->metadata.at;
+    case DATA_CONTENT_TYPE:
+        return e->data_content_type.len > 0;
+    case METADATA_CONTENT_TYPE:
+        return e->metadata_content_type.len > 0;
+    default:
+        return true;
+    }
+}
+
+static void print_value(struct cmd_out *out, const struct esdb_event *e, enum field f) {
+    switch (f) {
+    case POSITION:
+        cmd_out_number(out, e->position);
+        break;
+    case VERSION:
+        cmd_out_number(out, e->version);
+        break;
+    case EPOCH_US:
+        cmd_out_number(out, e->epoch_us);
+        break;
+    case STREAM_ID:
+        cmd_out_json(out, e->stream_id);
+        break;
+    case EVENT_ID:
+        cmd_out_json(out, e->event_id);
+        break;
+    case EVENT_TYPE:
+        cmd_out_json(out, e->event_type);
+        break;
+    case DATA_CONTENT_TYPE:
+        cmd_out_json(out, e->data_content_type);
+        break;
+    case METADATA_CONTENT_TYPE:
+        cmd_out_json(out, e->metadata_content_type);
+        break;
+    case DATA:
+        cmd_out_stored_json(out, e->data);
+        break;
+    case METADATA:
+        cmd_out_stored_json(out, e->metadata);
+        break;
+    case TIME:
+        cmd_out_add(out, "\"", 1);
+        cmd_out_advance(out, cmd_put_time(cmd_out_reserve(out, CMD_TIME_ROOM), e->epoch_us));
+        cmd_out_add(out, "\"", 1);
+        break;
+    default:
+        cmd_out_add(out, "\"", 1);
+        cmd_out_base64(out, e->data);
+        cmd_out_add(out, "\"", 1);
+    }
+}
+
+/* Prints any line: selected fields, colours, a terminal. */
+static void print_fields(struct cmd_out *out, const struct esdb_event *e) {
+    static const enum field all[] = {POSITION, STREAM_ID,   VERSION,  EVENT_ID,          EVENT_TYPE,           EPOCH_US,
+                                     DATA,     DATA_BASE64, METADATA, DATA_CONTENT_TYPE, METADATA_CONTENT_TYPE};
+    const enum field *list = field_count > 0 ? fields : all;
+    int count = field_count > 0 ? field_count : (int)(sizeof all / sizeof *all);
+    const char *separator = "{";
+
+    for (int i = 0; i < count; i++) {
+        enum field f = list[i];
+
+        /* --fields data also prints binary data, under its own key. */
+        if (field_count > 0 && f == DATA && has_field(e, DATA_BASE64))
+            f = DATA_BASE64;
+        if (!has_field(e, f))
+            continue;
+        cmd_out_text(out, separator);
+        separator = ",";
+        cmd_out_color(out, CMD_KEY);
+        cmd_out_printf(out, "\"%s\"", field_names[f]);
+        cmd_out_color(out, CMD_PLAIN);
+        cmd_out_text(out, ":");
+        print_value(out, e, f);
+    }
+    cmd_out_text(out, *separator == '{' ? "{}" : "}");
+    cmd_out_add(out, &terminator, 1);
+}
+
+/* ---- only data ---- */
+
+/* Prints the text of a JSON string. */
+static void print_string(struct cmd_out *out, struct esdb_text json) {
+    struct fmt_json_value v = {json.at, json.len, '"', false};
+    char *text = cmd_grow(NULL, json.len);
+    size_t len;
+
+    if (fmt_json_unescape(&v, text, &len) == 0)
+        cmd_out_plain(out, (struct esdb_text){text, len});
+    else
+        cmd_out_stored_json(out, json); /* a lone surrogate is not valid text */
+    free(text);
+}
+
+static void print_data(struct cmd_out *out, const struct esdb_event *e) {
+    bool is_text = e->data_content_type.len > 5 && memcmp(e->data_content_type.at, "text/", 5) == 0;
+
+    if (e->binary) {
+        cmd_out_plain(out, e->data);
+    } else if (e->data.at && is_text && e->data.at[0] == '"') {
+        print_string(out, e->data);
+    } else if (e->data.at) {
+        cmd_out_stored_json(out, e->data);
+    }
+    cmd_out_add(out, &terminator, 1);
+}
+
+/* ---- table ---- */
+
+#define SECONDS 19u    /* a time without its fraction */
+#define LOCAL_TIME 26u /* a time without its zone, which is the reader's own, to save columns at a terminal */
+
+static const enum field table_fields[] = {POSITION, EPOCH_US, STREAM_ID, VERSION, EVENT_TYPE, DATA};
+
+/* Returns the text of a column; `room` is for those that are generated here. */
+static struct esdb_text cell(const struct esdb_event *e, enum field f, char room[CMD_TIME_ROOM]) {
+    switch (f) {
+    case POSITION:
+        return (struct esdb_text){room, cmd_put_number(room, e->position)};
+    case VERSION:
+        return (struct esdb_text){room, cmd_put_number(room, e->version)};
+    case EPOCH_US:
+    case TIME:
+        return (struct esdb_text){room, cmd_put_time(room, e->epoch_us)};
+    case STREAM_ID:
+        return e->stream_id;
+    case EVENT_ID:
+        return e->event_id;
+    case EVENT_TYPE:
+        return e->event_type;
+    case METADATA:
+        return e->metadata;
+    case DATA_CONTENT_TYPE:
+        return e->data_content_type;
+    case METADATA_CONTENT_TYPE:
+        return e->metadata_content_type;
+    default:
+        return e->binary ? (struct esdb_text){NULL, 0} : e->data;
+    }
+}
+
+/* Prints aligned columns at a terminal. */
+static void print_aligned(struct cmd_out *out, const struct esdb_event *e, const enum field *list, int count,
+                          struct esdb_text *texts) {
+    static const unsigned usual[FIELDS] = {3, 9, 7, 36, 10, LOCAL_TIME, 20, 20, 16, 16, 20, LOCAL_TIME};
+    struct cmd_table_column columns[FIELDS];
+
+    for (int i = 0; i < count; i++) {
+        enum field f = list[i];
+
+        columns[i] = (struct cmd_table_column){.title = f == EPOCH_US ? "time" : field_names[f],
+                                               .width = usual[f],
+                                               .is_number = f == POSITION || f == VERSION};
+        if ((f == DATA || f == DATA_BASE64) && e->binary)
+            texts[i] = fmt_text("(binary)");
+        if ((f == EPOCH_US || f == TIME) && texts[i].len > LOCAL_TIME)
+            texts[i].len = LOCAL_TIME;
+    }
+    cmd_table_row(out, columns, count, texts, terminator);
+}
+
+static void print_table(struct cmd_out *out, const struct esdb_event *e) {
+    const enum field *list = field_count > 0 ? fields : table_fields;
+    int count = field_count > 0 ? field_count : (int)(sizeof table_fields / sizeof *table_fields);
+    char room[FIELDS][CMD_TIME_ROOM];
+    struct esdb_text texts[FIELDS];
+
+    for (int i = 0; i < count; i++)
+        texts[i] = cell(e, list[i], room[i]);
+    if (out->terminal) {
+        for (int i = 0; i < count; i++)
+            if ((list[i] == EPOCH_US || list[i] == TIME) && texts[i].len > LOCAL_TIME)
+                room[i][10] = ' '; /* easier to read; --since accepts this form, too */
+        print_aligned(out, e, list, count, texts);
+        return;
+    }
+    for (int i = 0; i < count; i++) {
+        if (i > 0)
+            cmd_out_add(out, "\t", 1);
+        if ((list[i] == DATA || list[i] == DATA_BASE64) && e->binary)
+            cmd_out_base64(out, e->data);
+        else
+            cmd_out_add(out, texts[i].at ? texts[i].at : "", texts[i].len);
+    }
+    cmd_out_add(out, &terminator, 1);
+}
+
+/* Prints an event for people at a terminal: time, stream, type and data. */
+static void print_for_people(struct cmd_out *out, const struct esdb_event *e) {
+    unsigned most = out->width > 64 ? out->width / 4 : 16; /* maximum for a name, so that there is room for the data */
+    const struct cmd_table_column columns[] = {
+        {.width = SECONDS, .color = CMD_DIM},
+        {.width = 1, .most = most, .color = CMD_KEY},
+        {.width = 1, .most = most, .color = CMD_GOOD},
+        {.width = 1},
+    };
+    char time[CMD_TIME_ROOM];
+    size_t len = cmd_put_time(time, e->epoch_us);
+
+    if (len > SECONDS) {
+        time[10] = ' ';
+        len = SECONDS;
+    }
+    cmd_table_row(out, columns, 4,
+                  (const struct esdb_text[]){
+                      {time, len}, e->stream_id, e->event_type, e->binary ? fmt_text("(binary)") : e->data},
+                  '\n');
+}
+
+static void print_cloudevent(struct cmd_out *out, const struct esdb_event *e) {
+    cmd_cloudevents_print(out, e);
+    cmd_out_add(out, &terminator, 1);
+}
+
+void cmd_print_lines(struct cmd_out *out, struct esdb_text lines) {
+    const char *end = lines.at + lines.len;
+
+    if (terminator == '\n' && !out->terminal && !raw_strings) {
+        cmd_out_add(out, lines.at, lines.len);
+        return;
+    }
+    for (const char *at = lines.at, *next; at < end; at = next + 1) {
+        next = memchr(at, '\n', (size_t)(end - at));
+
+        struct esdb_text line = {at, (size_t)(next - at)};
+
+        if (raw_strings && *at == '"')
+            print_string(out, line);
+        else
+            cmd_out_stored_json(out, line);
+        cmd_out_add(out, &terminator, 1);
+    }
+}
+
+void cmd_print_event(struct cmd_out *out, const struct esdb_event *e) {
+    if (cmd_transform_wanted())
+        cmd_transform_event(out, e);
+    else if (format == DATA_ALONE)
+        print_data(out, e);
+    else if (format == TABLE)
+        print_table(out, e);
+    else if (format == PEOPLE)
+        print_for_people(out, e);
+    else if (format == CLOUDEVENTS)
+        print_cloudevent(out, e);
+    else if (field_count > 0 || out->terminal || out->color)
+        print_fields(out, e);
+    else
+        print_line(out, e);
+}

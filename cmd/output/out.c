@@ -1,0 +1,399 @@
+/* out.c: the buffer of stdout, and functions that print values. See cmd.h. */
+#include <assert.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <poll.h>
+#include <pthread.h>
+#include <signal.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "cmd/config/config.h"
+#include "cmd/common/internal.h"
+#include "cmd/process/write_behind.h"
+#include "format/text/json.h"
+#include "format/text/utf8.h"
+
+#define OUT_ROOM (256u << 10)
+#define OUT_FIRST (8u << 10)
+#define STOP_PATIENCE_MS 200 /* after a signal: how long to wait for a slow reader */
+#define OUT_PIPE (1 << 20)   /* a pipe of this size holds four buffers, so that the reader can fall behind */
+#define OUT_PIECE (16u << 10)
+
+static struct cmd_out standard = {.fd = -1};
+static char buffers[2][OUT_ROOM]; /* not on the heap: only the pages that are used take memory */
+
+static bool want_color(bool terminal) {
+    const char *no_color = getenv("NO_COLOR"), *term = getenv("TERM");
+
+    if (cmd_color_when() == CMD_COLOR_ALWAYS || cmd_color_when() == CMD_COLOR_NEVER)
+        return cmd_color_when() == CMD_COLOR_ALWAYS;
+    if (!terminal) /* whatever the configuration says: scripts do not expect colours */
+        return false;
+
+    const char *when = cmd_config_value("defaults.color");
+
+    if (cmd_color_when() == CMD_COLOR_NOT_GIVEN && when && strcmp(when, "auto") != 0)
+        return strcmp(when, "always") == 0;
+    return !(no_color && *no_color) && term && *term && strcmp(term, "dumb") != 0;
+}
+
+static unsigned terminal_width(void) {
+    struct winsize size;
+
+    if (ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) != 0)
+        return 0;
+    return size.ws_col > 0 ? size.ws_col : 80;
+}
+
+bool cmd_locale_is_utf8(void) {
+    static const char *const names[] = {"LC_ALL", "LC_CTYPE", "LANG"};
+
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
+        const char *value = getenv(names[i]);
+
+        if (value && *value)
+            return strcasestr(value, "utf-8") || strcasestr(value, "utf8");
+    }
+    return false;
+}
+
+struct cmd_out *cmd_stdout(void) {
+    if (standard.fd < 0) {
+        standard.fd = STDOUT_FILENO;
+        standard.terminal = isatty(STDOUT_FILENO);
+        standard.width = terminal_width();
+        standard.color = want_color(standard.terminal);
+        standard.room = OUT_ROOM;
+        standard.full = OUT_FIRST;
+        standard.at = buffers[0];
+    }
+    return &standard;
+}
+
+/* ---- writing ---- */
+
+void cmd_end_by_signal(int number) {
+    struct sigaction action = {.sa_handler = SIG_DFL};
+    sigset_t set;
+
+    esdb_telemetry_flush();
+    sigaction(number, &action, NULL);
+    sigemptyset(&set);
+    sigaddset(&set, number);
+    pthread_sigmask(SIG_UNBLOCK, &set, NULL);
+    kill(getpid(), number);
+    _exit(1);
+}
+
+/* After a signal: writes as much as an active reader accepts, in pieces that cannot block, so that its last line is
+ * complete. */
+static ssize_t write_last(const struct cmd_out *out, const char *at, size_t len) {
+    struct pollfd p = {out->fd, POLLOUT, 0};
+
+    if (poll(&p, 1, STOP_PATIENCE_MS) <= 0) {
+        errno = ETIMEDOUT;
+        return -1;
+    }
+    return write(out->fd, at, len < PIPE_BUF ? len : PIPE_BUF);
+}
+
+static void write_out(struct cmd_out *out, const char *at, size_t len) {
+    if (out->sink) {
+        out->sink(at, len);
+        return;
+    }
+    while (len > 0 && !out->failed) {
+        ssize_t n = cmd_stopped ? write_last(out, at, len) : write(out->fd, at, len);
+
+        if (n >= 0) {
+            at += n;
+            len -= (size_t)n;
+        } else if (errno == EPIPE) {
+            cmd_end_by_signal(SIGPIPE); /* the reader is gone */
+        } else if (errno == EAGAIN) {
+            struct pollfd p = {out->fd, POLLOUT, 0}; /* another process made the descriptor non-blocking */
+
+            poll(&p, 1, -1);
+        } else if (errno != EINTR) {
+            out->failed = true;
+            if (!cmd_stopped)
+                cmd_message("writing to standard output: %s", strerror(errno));
+        }
+    }
+}
+
+/* Completes the write of the other buffer, if there is one. */
+static void catch_up(struct cmd_out *out) {
+    struct esdb_text rest = cmd_write_behind_wait();
+
+    if (rest.len > 0)
+        write_out(out, rest.at, rest.len);
+}
+
+static void flush(struct cmd_out *out) {
+    size_t len = out->len;
+
+    out->len = 0;
+    catch_up(out);
+    if (len > 0)
+        write_out(out, out->at, len);
+}
+
+/* Has a thread write the buffer, and continues in the other one. Returns false if the caller must flush. */
+static bool flush_behind(struct cmd_out *out) {
+    catch_up(out);
+    if (!out->writes_behind || out->terminal || out->sink || out->failed ||
+        !cmd_write_behind((struct esdb_text){out->at, out->len}))
+        return false;
+    out->at = buffers[out->at == buffers[0]];
+    out->len = 0;
+    return true;
+}
+
+/* Enlarges the pipe. This is worth its cost only if more than one buffer is printed. */
+static void widen_pipe(struct cmd_out *out) {
+    static bool done;
+
+    if (!done)
+        fcntl(out->fd, F_SETPIPE_SZ, OUT_PIPE); /* fails if it is not a pipe, or not permitted: then it is unchanged */
+    done = true;
+}
+
+/* Writes out the buffer unless n more bytes fit into it. */
+static void make_room(struct cmd_out *out, size_t n) {
+    if (out->len == 0 || out->len + n <= out->full)
+        return;
+    if (out->full < out->room) {
+        out->full *= 2;
+        flush(out);
+        return;
+    }
+    widen_pipe(out);
+    if (!flush_behind(out))
+        flush(out);
+}
+
+char *cmd_out_reserve(struct cmd_out *out, size_t n) {
+    assert(n <= out->room);
+    make_room(out, n);
+    return out->at + out->len;
+}
+
+void cmd_out_add(struct cmd_out *out, const char *bytes, size_t len) {
+    make_room(out, len);
+    if (len > out->room) {
+        catch_up(out);
+        write_out(out, bytes, len);
+        return;
+    }
+    if (len > 0) /* otherwise, bytes may be NULL */
+        memcpy(out->at + out->len, bytes, len);
+    out->len += len;
+}
+
+int cmd_out_flush(struct cmd_out *out) {
+    if (out->before_flush)
+        out->before_flush(out);
+    flush(out);
+    return out->failed && !cmd_stopped;
+}
+
+int (*cmd_before_finish)(void);
+
+int cmd_finish_printing(int status) {
+    int (*before)(void) = cmd_before_finish;
+
+    cmd_before_finish = NULL;
+    if (before) {
+        int own = before();
+
+        if (status == 0 || (status == 4 && own != 0)) /* events left out matter more than an empty result */
+            status = own;
+    }
+    return status;
+}
+
+int cmd_finish(int status) {
+    status = cmd_finish_printing(status);
+    if (standard.fd >= 0) {
+        if (cmd_out_flush(&standard) != 0 && status == 0)
+            status = 1;
+        if (close(standard.fd) != 0 && errno != EINTR && !standard.failed) {
+            cmd_message("closing standard output: %s", strerror(errno));
+            if (status == 0)
+                status = 1;
+        }
+        standard = (struct cmd_out){.fd = -1};
+    }
+    cmd_selection_release();
+    return status;
+}
+
+static void *watch(void *unused) {
+    struct pollfd p = {STDOUT_FILENO, 0, 0}; /* POLLERR and POLLHUP are always reported */
+
+    (void)unused;
+    while (poll(&p, 1, -1) <= 0 || !(p.revents & (POLLERR | POLLHUP)))
+        ;
+    cmd_end_by_signal(SIGPIPE);
+    return NULL;
+}
+
+void cmd_watch_stdout(void) {
+    struct stat st;
+    pthread_t thread;
+    sigset_t all, old;
+
+    if (fstat(STDOUT_FILENO, &st) != 0 || !(S_ISFIFO(st.st_mode) || S_ISSOCK(st.st_mode) || S_ISCHR(st.st_mode)))
+        return;
+    sigfillset(&all);
+    pthread_sigmask(SIG_SETMASK, &all, &old); /* signals belong to the thread that waits for events */
+    if (pthread_create(&thread, NULL, watch, NULL) == 0)
+        pthread_detach(thread);
+    pthread_sigmask(SIG_SETMASK, &old, NULL);
+}
+
+/* ---- values ---- */
+
+void cmd_out_text(struct cmd_out *out, const char *text) {
+    cmd_out_add(out, text, strlen(text));
+}
+
+size_t cmd_put_number(char *at, uint64_t n) {
+    static const char pairs[] =
+        "00010203040506070809101112131415161718192021222324252627282930313233343536373839404142434445464748"
+        "4950515253545556575859606162636465666768697071727374757677787980818283848586878889909192939495969798"
+        "99";
+    char digits[20];
+    size_t i = sizeof digits;
+
+    for (; n >= 100; n /= 100)
+        memcpy(digits + (i -= 2), pairs + n % 100 * 2, 2);
+    if (n >= 10)
+        memcpy(digits + (i -= 2), pairs + n * 2, 2);
+    else
+        digits[--i] = (char)('0' + n);
+    memcpy(at, digits + i, sizeof digits - i);
+    return sizeof digits - i;
+}
+
+void cmd_out_number(struct cmd_out *out, uint64_t n) {
+    cmd_out_advance(out, cmd_put_number(cmd_out_reserve(out, 20), n));
+}
+
+void cmd_out_printf(struct cmd_out *out, const char *format, ...) {
+    char text[4096];
+    va_list args;
+
+    va_start(args, format);
+    int n = vsnprintf(text, sizeof text, format, args);
+    va_end(args);
+    if (n > 0)
+        cmd_out_add(out, text, (size_t)n < sizeof text ? (size_t)n : sizeof text - 1);
+}
+
+/* Prints the escape for something that must not reach a terminal: a byte, or a character of fmt_utf8_is_unseen. */
+static void put_escape(struct cmd_out *out, const char *at, size_t n) {
+    const unsigned char *u = (const unsigned char *)at;
+    unsigned code = n == 3 ? (u[0] & 15u) << 12 | (u[1] & 63u) << 6 | (u[2] & 63u) : u[n - 1];
+
+    cmd_out_printf(out, "\\u%04x", code);
+}
+
+void cmd_out_stored_json(struct cmd_out *out, struct esdb_text json) {
+    size_t done = 0;
+
+    if (!out->terminal) {
+        cmd_out_add(out, json.at, json.len);
+        return;
+    }
+    for (size_t i = 0, n; i < json.len; i += n) {
+        unsigned char c = (unsigned char)json.at[i];
+        int bytes = c < 0x80 ? 1 : fmt_utf8_sequence(json.at + i, json.at + json.len);
+
+        n = bytes > 0 ? (size_t)bytes : 1;
+        if (bytes > 0 && c >= 0x20 && c != 0x7f && !fmt_utf8_is_unseen(json.at + i, bytes))
+            continue;
+        cmd_out_add(out, json.at + done, i - done);
+        put_escape(out, json.at + i, n);
+        done = i + n;
+    }
+    cmd_out_add(out, json.at + done, json.len - done);
+}
+
+struct es_buffer *cmd_record(void) {
+    static struct es_buffer record;
+
+    es_buffer_clear(&record);
+    es_put_object(&record, NULL);
+    return &record;
+}
+
+void cmd_print_record(struct es_buffer *record) {
+    es_put_end(record);
+    if (es_buffer_check(record) != 0)
+        exit(cmd_finish(cmd_report(-ENOMEM, &(struct esdb_error){0})));
+    cmd_out_stored_json(cmd_stdout(), es_buffer_text(record));
+    cmd_out_text(cmd_stdout(), "\n");
+}
+
+void cmd_out_json(struct cmd_out *out, struct esdb_text text) {
+    cmd_out_add(out, "\"", 1);
+    for (size_t at = 0, n; at < text.len; at += n) {
+        char escaped[6 * 512];
+        size_t len;
+
+        n = text.len - at < 512 ? text.len - at : 512;
+        while (at + n < text.len && n > 508 && ((unsigned char)text.at[at + n] & 0xc0) == 0x80)
+            n--; /* do not split a character */
+        len = fmt_json_escape(text.at + at, n, escaped);
+        cmd_out_stored_json(out, (struct esdb_text){escaped, len});
+    }
+    cmd_out_add(out, "\"", 1);
+}
+
+void cmd_out_plain(struct cmd_out *out, struct esdb_text text) {
+    if (!out->terminal) {
+        cmd_out_add(out, text.at, text.len);
+        return;
+    }
+    for (size_t at = 0, n; at < text.len; at += n) {
+        n = text.len - at < OUT_PIECE ? text.len - at : OUT_PIECE;
+        /* Do not split a character. */
+        while (at + n < text.len && n > OUT_PIECE - 4 && (text.at[at + n] & 0xc0) == 0x80)
+            n--;
+        cmd_out_advance(out, cmd_make_visible(text.at + at, n, "\n\t", cmd_out_reserve(out, 4 * n)));
+    }
+}
+
+void cmd_out_color(struct cmd_out *out, enum cmd_color color) {
+    static const char *const sequences[] = {
+        [CMD_PLAIN] = "\033[0m", [CMD_KEY] = "\033[34;1m", [CMD_DIM] = "\033[2m",
+        [CMD_GOOD] = "\033[32m", [CMD_WARN] = "\033[33m",  [CMD_BAD] = "\033[31m",
+    };
+
+    if (out->color)
+        cmd_out_text(out, sequences[color]);
+}
+
+size_t cmd_put_time(char *at, uint64_t epoch_us) {
+    time_t seconds = (time_t)(epoch_us / 1000000);
+    struct tm tm;
+    char zone[8];
+
+    if (!localtime_r(&seconds, &tm) || tm.tm_year > 9999 - 1900)
+        return cmd_put_number(at, epoch_us); /* beyond the year 9999 */
+    strftime(zone, sizeof zone, "%z", &tm);
+    return (size_t)snprintf(at, CMD_TIME_ROOM, "%04u-%02u-%02uT%02u:%02u:%02u.%06u%.3s:%.2s",
+                            (unsigned)tm.tm_year % 10000 + 1900, (unsigned)tm.tm_mon % 12 + 1,
+                            (unsigned)tm.tm_mday % 32, (unsigned)tm.tm_hour % 24, (unsigned)tm.tm_min % 60,
+                            (unsigned)tm.tm_sec % 61, (unsigned)(epoch_us % 1000000), zone, zone + 3);
+}

@@ -1,0 +1,182 @@
+/* text_table.c: see text_table.h. */
+#include "cmd/output/text_table.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "cmd/common/internal.h"
+#include "format/text/utf8.h"
+
+#define KEPT_ROWS 100
+#define CELL_BYTES 1024u /* maximum of a text; more does not fit into a line */
+#define COLUMN_MAX 64u   /* default maximum of all columns except the last */
+
+struct cell {
+    char *at; /* with control characters made visible; owned */
+    size_t len;
+    bool is_cut;
+};
+
+static struct {
+    struct cmd_table_column columns[CMD_TABLE_COLUMNS_MAX];
+    int count;
+    char end;
+    unsigned terminal; /* its width in columns */
+    bool is_begun;     /* the titles were printed, and the widths are fixed */
+    struct cell rows[KEPT_ROWS][CMD_TABLE_COLUMNS_MAX];
+    int row_count;
+} table;
+
+/* Returns how many bytes of the text fit into `columns`; *used: the columns that they take. Wide characters (East
+ * Asian, emoji) count as two, which is correct for nearly all. */
+static size_t fit(const char *text, size_t len, unsigned columns, unsigned *used) {
+    size_t i = 0;
+
+    *used = 0;
+    while (i < len) {
+        unsigned char c = (unsigned char)text[i];
+        int n = c < 0x80 ? 1 : fmt_utf8_sequence(text + i, text + len);
+        unsigned second = n > 1 ? (unsigned char)text[i + 1] : 0;
+        unsigned width = 1;
+
+        if (n <= 0)
+            n = 1;
+        if (c == 0xcc || (c == 0xcd && second < 0xb0))
+            width = 0; /* combining marks */
+        else if ((c >= 0xe3 && c <= 0xed && !(c == 0xea && second < 0xb0)) || (c == 0xef && second >= 0xbc) ||
+                 (c == 0xf0 && second >= 0x9f))
+            width = 2;
+        if (*used + width > columns)
+            break;
+        *used += width;
+        i += (size_t)n;
+    }
+    return i;
+}
+
+static struct cell make_cell(struct esdb_text text) {
+    char shown[4 * CELL_BYTES];
+    size_t raw = text.len < CELL_BYTES ? text.len : CELL_BYTES;
+    struct cell c = {.len = cmd_make_visible(text.at, raw, "", shown), .is_cut = raw < text.len};
+
+    c.at = cmd_alloc(c.len + 1);
+    memcpy(c.at, shown, c.len);
+    return c;
+}
+
+static void print_spaces(struct cmd_out *out, unsigned n) {
+    cmd_out_printf(out, "%*s", (int)n, "");
+}
+
+static unsigned most(const struct cmd_table_column *k) {
+    return k->most ? k->most : COLUMN_MAX;
+}
+
+/* Prints as much of the cell as fits into `room` columns, with `…` at its end if it was cut. Returns the columns
+ * used. */
+static unsigned print_cell(struct cmd_out *out, const struct cell *c, unsigned room) {
+    unsigned used;
+    size_t bytes = fit(c->at, c->len, room, &used);
+    bool is_cut = bytes < c->len || c->is_cut;
+
+    if (is_cut && room > 0) {
+        bytes = fit(c->at, c->len, room - 1, &used);
+        used++;
+    }
+    cmd_out_add(out, c->at, bytes);
+    if (is_cut && room > 0)
+        cmd_out_text(out, "\u2026");
+    return used;
+}
+
+static void print_row(struct cmd_out *out, const struct cell *cells) {
+    unsigned column = 0, begin = 0; /* current column; where the next cell should begin */
+
+    for (int i = 0; i < table.count; i++) {
+        const struct cmd_table_column *k = &table.columns[i];
+        unsigned used;
+
+        if (k->color != CMD_PLAIN)
+            cmd_out_color(out, k->color);
+        if (i == table.count - 1) {
+            print_cell(out, &cells[i], table.terminal > column ? table.terminal - column : 0);
+            break;
+        }
+        if (k->is_number) {
+            fit(cells[i].at, cells[i].len, most(k), &used);
+            if (column + used < begin + k->width) {
+                print_spaces(out, begin + k->width - used - column);
+                column = begin + k->width - used;
+            }
+        }
+        column += print_cell(out, &cells[i], most(k));
+        if (k->color != CMD_PLAIN)
+            cmd_out_color(out, CMD_PLAIN);
+        begin += k->width + 2;
+        used = column + 2 < begin ? begin - column : 2;
+        print_spaces(out, used);
+        column += used;
+    }
+    cmd_out_add(out, &table.end, 1);
+}
+
+static void print_titles(struct cmd_out *out) {
+    struct cell titles[CMD_TABLE_COLUMNS_MAX];
+
+    for (int i = 0; i < table.count; i++)
+        titles[i] = make_cell(fmt_text(table.columns[i].title));
+    cmd_out_color(out, CMD_DIM);
+    print_row(out, titles);
+    cmd_out_color(out, CMD_PLAIN);
+    for (int i = 0; i < table.count; i++)
+        free(titles[i].at);
+}
+
+/* Prints the rows that were held back. */
+static void begin(struct cmd_out *out) {
+    out->before_flush = NULL;
+    table.is_begun = true;
+    for (int r = 0; r < table.row_count; r++)
+        for (int i = 0; i < table.count; i++) {
+            unsigned used;
+
+            fit(table.rows[r][i].at, table.rows[r][i].len, most(&table.columns[i]), &used);
+            if (used > table.columns[i].width)
+                table.columns[i].width = used;
+        }
+    if (table.columns[0].title)
+        print_titles(out);
+    for (int r = 0; r < table.row_count; r++) {
+        print_row(out, table.rows[r]);
+        for (int i = 0; i < table.count; i++)
+            free(table.rows[r][i].at);
+    }
+    table.row_count = 0;
+}
+
+void cmd_table_row(struct cmd_out *out, const struct cmd_table_column *columns, int count,
+                   const struct esdb_text *texts, char end) {
+    struct cell *row = table.rows[table.row_count++];
+
+    if (table.count == 0) {
+        memcpy(table.columns, columns, (size_t)count * sizeof *columns);
+        for (int i = 0; i < count; i++)
+            if (columns[i].title && strlen(columns[i].title) > table.columns[i].width)
+                table.columns[i].width = (unsigned)strlen(columns[i].title);
+        table.count = count;
+        table.end = end;
+        table.terminal = out->width;
+        out->before_flush = begin;
+    }
+    for (int i = 0; i < count; i++)
+        row[i] = make_cell(texts[i]);
+    if (!table.is_begun) {
+        if (table.row_count == KEPT_ROWS)
+            begin(out);
+        return;
+    }
+    print_row(out, row);
+    for (int i = 0; i < count; i++)
+        free(row[i].at);
+    table.row_count = 0;
+}

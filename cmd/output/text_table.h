@@ -1,0 +1,24 @@
+/* text_table.h: prints aligned columns at a terminal. The first rows are held back to determine the widths of the
+ * columns. After that, the columns are fixed: a longer text only shifts the rest of its own row. The last column is cut
+ * at the right margin. */
+#ifndef CMD_OUTPUT_TEXT_TABLE_H
+#define CMD_OUTPUT_TEXT_TABLE_H
+
+#include "cmd/common/cmd.h"
+
+#define CMD_TABLE_COLUMNS_MAX 16
+
+struct cmd_table_column {
+    const char *title; /* NULL in the first column: no titles */
+    unsigned width;    /* minimum */
+    bool is_number;    /* aligned right */
+    unsigned most;     /* longer texts are cut; 0: at the default width */
+    enum cmd_color color;
+};
+
+/* Prints a row, and the titles before the first one. There is one table per process. `columns` and `end`, which ends a
+ * row, are those of the first row. */
+void cmd_table_row(struct cmd_out *out, const struct cmd_table_column *columns, int count,
+                   const struct esdb_text *texts, char end);
+
+#endif

@@ -1,0 +1,153 @@
+/* served.c: see served.h. */
+#include "cmd/process/served.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <pthread.h>
+#include <stdio.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "libcore/base/remote_wire.h"
+
+#define CONFIRM_MS 5000
+#define ZONE_CHARACTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_+-.,:/<>"
+
+static bool is_served, has_opened;
+
+const char *cmd_client_variable(const char *name) {
+    char full[64];
+
+    snprintf(full, sizeof full, RUN_VARIABLE_PREFIX "%s", name);
+    return getenv(full);
+}
+
+bool cmd_is_served(void) {
+    return is_served;
+}
+
+void cmd_replace_path(char *text, size_t room, const char *path, const char *instead) {
+    size_t len = strlen(path), new_len = strlen(instead);
+    const char *end = text + room - 1;
+
+    for (char *at = text; path[0] == '/' && (at = strstr(at, path)) != NULL && new_len <= (size_t)(end - at);) {
+        size_t rest = strnlen(at + len, (size_t)(end - at) - new_len);
+
+        memmove(at + new_len, at + len, rest);
+        memcpy(at, instead, new_len);
+        at += new_len;
+        at[rest] = '\0';
+    }
+}
+
+/* ---- packets ---- */
+
+static void write_all(const char *at, size_t len) {
+    while (len > 0) {
+        ssize_t n = write(STDOUT_FILENO, at, len);
+
+        if (n < 0 && errno != EINTR)
+            _exit(1);
+        at += n > 0 ? n : 0;
+        len -= n > 0 ? (size_t)n : 0;
+    }
+}
+
+void cmd_served_send(char type, struct esdb_text text) {
+    static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
+    char small[4096];
+
+    es_packet_put_head(small, type, text.len);
+    size_t joined = text.len <= sizeof small - ES_PACKET_HEAD ? text.len : 0;
+
+    if (joined > 0)
+        memcpy(small + ES_PACKET_HEAD, text.at, joined);
+    pthread_mutex_lock(&mutex);
+    write_all(small, ES_PACKET_HEAD + joined);
+    write_all(text.at, text.len - joined);
+    pthread_mutex_unlock(&mutex);
+}
+
+bool cmd_served_receive(struct sv_packet *out, bool waits) {
+    static struct sv_packets control;
+
+    while (!sv_packets_next(&control, out)) {
+        ssize_t n;
+
+        if (!waits && poll(&(struct pollfd){RUN_CONTROL_FD, POLLIN, 0}, 1, 0) <= 0)
+            return false;
+        if ((n = sv_packets_read(&control, RUN_CONTROL_FD)) == 0 || (n < 0 && errno != EINTR))
+            _exit(1);
+    }
+    return true;
+}
+
+bool cmd_served_message(struct esdb_text line) {
+    if (has_opened)
+        cmd_served_send(RUN_MESSAGE, line);
+    return has_opened;
+}
+
+static void send_output(const char *at, size_t len) {
+    cmd_served_send(RUN_OUTPUT, (struct esdb_text){at, len});
+}
+
+static void send_and_wait(const char *at, size_t len) {
+    struct sv_packet written;
+
+    cmd_served_send(RUN_OUTPUT_CONFIRMED, (struct esdb_text){at, len});
+    cmd_served_receive(&written, true);
+}
+
+void cmd_served_confirm_output(void) {
+    cmd_stdout()->sink = send_and_wait;
+}
+
+/* ---- the client's surroundings ---- */
+
+/* A zone must not name a file. If this host does not know it, or knows it differently, the current offset has to do. */
+static void take_zone(void) {
+    const char *zone = cmd_client_variable("ZONE"), *given = cmd_client_variable("OFFSET");
+    long offset = given ? strtol(given, NULL, 10) % 86400 : 0;
+    bool is_name = zone && !zone[strspn(zone, ZONE_CHARACTERS)] && !strchr("/:.", zone[0]) && !strstr(zone, "..");
+    time_t now = time(NULL);
+    char fixed[64];
+    struct tm tm;
+
+    setenv("TZ", is_name ? zone : "UTC0", 1);
+    tzset();
+    if (localtime_r(&now, &tm) && tm.tm_gmtoff == offset)
+        return;
+    snprintf(fixed, sizeof fixed, "LOCAL%c%ld:%02ld", offset > 0 ? '-' : '+', labs(offset) / 3600,
+             labs(offset) / 60 % 60);
+    setenv("TZ", fixed, 1);
+    tzset();
+}
+
+void cmd_served_begin(void) {
+    const char *width = cmd_client_variable("WIDTH");
+    struct cmd_out *out;
+    uint64_t columns;
+
+    if (!(is_served = getenv(RUN_VARIABLE_PREFIX "SERVED")))
+        return;
+    fcntl(RUN_CONTROL_FD, F_SETFD, FD_CLOEXEC);
+    take_zone();
+    setenv("LC_ALL", cmd_client_variable("UTF8") ? "C.UTF-8" : "C", 1);
+    out = cmd_stdout();
+    out->sink = send_output;
+    out->terminal = width && cmd_parse_number(width, &columns) && columns <= UINT16_MAX;
+    out->width = out->terminal ? (unsigned)columns : 0;
+    out->color = cmd_client_variable("COLOR");
+}
+
+int cmd_served_opened(esdb *db) {
+    struct esdb_error err = {0};
+
+    if (!is_served)
+        return 0;
+    /* The client has parsed the same command line, and has printed the same warnings. */
+    has_opened = ftruncate(STDERR_FILENO, 0) == 0 && lseek(STDERR_FILENO, 0, SEEK_SET) == 0;
+    return cmd_client_variable("CONFIRM") ? cmd_report(esdb_confirm(db, CONFIRM_MS, &err), &err) : 0;
+}

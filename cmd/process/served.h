@@ -1,0 +1,34 @@
+/* served.h: a tool that esdb-httpd runs for a client. See README.md. */
+#ifndef CMD_PROCESS_SERVED_H
+#define CMD_PROCESS_SERVED_H
+
+#include "cmd/common/cmd.h"
+#include "serve/wire/run_protocol.h"
+
+/* For cmd_begin(): adopts the client's terminal, locale and time zone. */
+void cmd_served_begin(void);
+
+/* For cmd_open_store(). Returns 0, or an exit status after a message. */
+int cmd_served_opened(esdb *db);
+
+bool cmd_is_served(void);
+
+/* Returns a variable of run_protocol.h, or NULL. */
+const char *cmd_client_variable(const char *name);
+
+/* Sends a packet. Ends the process if the server is gone. */
+void cmd_served_send(char type, struct esdb_text text);
+
+/* False: the message belongs on standard error. */
+bool cmd_served_message(struct esdb_text line);
+
+/* From now on, writing to standard output returns when the client has written it. */
+void cmd_served_confirm_output(void);
+
+/* Returns the next packet of the control pipe; it is valid until the next call. False: there is none yet. */
+bool cmd_served_receive(struct sv_packet *out, bool waits);
+
+/* Replaces an absolute path in a text, which has `room` bytes and may be cut. */
+void cmd_replace_path(char *text, size_t room, const char *path, const char *instead);
+
+#endif

@@ -1,0 +1,15 @@
+/* archive_option.h: shared by the tools that use archives. */
+#ifndef CMD_SELECT_ARCHIVE_OPTION_H
+#define CMD_SELECT_ARCHIVE_OPTION_H
+
+#include "cmd/common/cmd.h"
+
+/* Returns the place of archives that an option names: a folder, exec:CMD, or file:/FOLDER, which is converted to the
+ * folder in the same memory. Exits 2 after a message if such a URL is invalid or names another host. Returns NULL for
+ * NULL. */
+const char *cmd_archive_where(const struct cmd_args *args);
+
+/* Opens the place of archives; where NULL: the default one. Returns 0, or an exit status after a message. */
+int cmd_archive_open(esdb *db, const char *where, unsigned flags, esdb_archive **out);
+
+#endif

@@ -1,0 +1,68 @@
+#include "cmd/select/seen_option.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "cmd/common/internal.h"
+#include "cmd/process/served.h"
+
+static const char *path;
+static int fd = -1;
+static char *condition; /* owned */
+
+void cmd_seen_option(const struct cmd_args *args) {
+    if (path)
+        cmd_usage_error("%s is given twice", args->option);
+    if (*args->value == '\0' || strcmp(args->value, "-") == 0)
+        cmd_usage_error("%s needs the name of a file", args->option);
+    path = args->value;
+}
+
+static int report(void) {
+    cmd_message("--seen: %s: %s", path, strerror(errno));
+    return 1;
+}
+
+void cmd_seen_clear(void) {
+    if (path && (fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOCTTY, 0666)) < 0)
+        exit(report());
+}
+
+int cmd_seen_begin(esdb *db, const struct esdb_query *q) {
+    struct esdb_error err = {0};
+    uint64_t us;
+
+    if (!path && !cmd_client_variable("SEEN"))
+        return 0;
+    if (cmd_as_of_time(&us) && q->as_of == UINT64_MAX) {
+        cmd_message("--seen: the store was still empty at the time of --as-of");
+        return 2;
+    }
+    return cmd_report(esdb_seen(db, q, &condition, &err), &err);
+}
+
+int cmd_seen_write(struct esdb_text text) {
+    if (cmd_is_served())
+        cmd_served_send(RUN_SEEN, text);
+    else if (path && (dprintf(fd, "%.*s\n", (int)text.len, text.at) < 0 || close(fd) != 0))
+        return report();
+    return 0;
+}
+
+int cmd_seen_end(int status) {
+    status = cmd_finish_printing(status);
+    if (condition && (status == 0 || status == 4)) {
+        int failed = cmd_print_written();
+
+        if (failed == 0)
+            failed = cmd_seen_write(fmt_text(condition));
+        status = failed ? failed : status;
+    }
+    free(condition);
+    condition = NULL;
+    return status;
+}

@@ -1,0 +1,27 @@
+/* seen_option.h: --seen FILE for tools that read: saves the condition that esdb-append --seen checks. */
+#ifndef CMD_SELECT_SEEN_OPTION_H
+#define CMD_SELECT_SEEN_OPTION_H
+
+#include "cmd/common/cmd.h"
+
+#define CMD_SEEN_OPTION(id) \
+    { 0, "seen", "FILE", "record in FILE what was read, for esdb-append --seen", (id) | CMD_NEWER }
+
+/* Takes the current option. Exits 2 if it is repeated. */
+void cmd_seen_option(const struct cmd_args *args);
+
+/* Call after the options. Empties the file, so that a failed read leaves no older condition behind. Exits 1 if that is
+ * impossible. */
+void cmd_seen_clear(void);
+
+/* Call just before reading. Returns 0, or an exit status after a message. */
+int cmd_seen_begin(esdb *db, const struct esdb_query *q);
+
+/* Call with the exit status after the last output. Writes the file if the result was complete (0, or 4: nothing was
+ * found) and has left the process. Returns the status, or 1 if the file could not be written. */
+int cmd_seen_end(int status);
+
+/* Writes a condition to the file. Returns 0, or 1 after a message. */
+int cmd_seen_write(struct esdb_text text);
+
+#endif
