@@ -8,81 +8,8 @@
 #include "cmd/append/append_remote.h"
 #include "cmd/append/event_options.h"
 #include "cmd/config/addresses.h"
+#include "libcore/request/append_options.h"
 
-enum {
-    OPT_LINES = 256,
-    OPT_RAW,
-    OPT_CONTENT_TYPE,
-    OPT_IGNORE_UNKNOWN,
-    OPT_PRESERVE,
-    OPT_SYSTEM,
-    OPT_ATOMIC,
-    OPT_IDEMPOTENT,
-    OPT_SOURCE,
-    OPT_RESUME,
-    OPT_CREATE,
-    OPT_BATCH,
-    OPT_LINGER,
-    OPT_ON_ERROR,
-    OPT_TIMEOUT,
-    OPT_CSV,
-    OPT_TSV,
-    OPT_MAP,
-    OPT_SEEN,
-    OPT_CHECK,
-};
-
-static const struct cmd_option event_options[] = {
-    {'d', "data", "KEY=VALUE", "set a member of the data; VALUE is a number, true, false, null or text",
-     'd' | CMD_NEWER},
-    {0, "text", "KEY=VALUE", "the same, always as text; with --csv and --tsv, KEY alone names a text column",
-     CMD_OPT_TEXT | CMD_NEWER},
-    {0, "data-json", "JSON", "set the data to this JSON", CMD_OPT_DATA_JSON | CMD_NEWER},
-    {0, "no-data", NULL, "append an event without data", CMD_OPT_NO_DATA | CMD_NEWER},
-    {0, "event-id", "ID", "set the event id; default: a new UUIDv7", CMD_OPT_EVENT_ID | CMD_NEWER},
-    {0, NULL, NULL, NULL, 0},
-};
-static const struct cmd_option input_options[] = {
-    {0, "lines", NULL, "append each line as the text of one event (needs STREAM and -t)", OPT_LINES},
-    {0, "raw", NULL, "append the whole input as one event (needs STREAM and -t)", OPT_RAW},
-    {0, "csv", NULL, "append each row of a table with a header as one event", OPT_CSV | CMD_NEWER},
-    {0, "tsv", NULL, "the same, separated by tabs", OPT_TSV | CMD_NEWER},
-    {0, "map", "KEY=PATH", "take event_type, stream_id, event_id, epoch_us or metadata.NAME from a member or column",
-     OPT_MAP | CMD_NEWER},
-    {0, "content-type", "TYPE", "content type for --lines and --raw; application/json is parsed as JSON",
-     OPT_CONTENT_TYPE},
-    {'t', "type", "TYPE", "default event type", 0},
-    {'m', "metadata", "KEY=VALUE", "add KEY to the metadata of each event that lacks it", 0},
-    {0, "tag", "TAG", "add TAG to metadata.tags", CMD_OPT_TAG | CMD_NEWER},
-    {0, "caused-by", "EVENT_ID", "set causation_id and correlation_id from this event", CMD_OPT_CAUSED_BY | CMD_NEWER},
-    {0, "ignore-unknown", NULL, "drop unknown keys instead of rejecting the event", OPT_IGNORE_UNKNOWN},
-    {0, "preserve", NULL, "keep epoch_us from the input; times must not decrease", OPT_PRESERVE},
-    {0, "system", NULL, "with --preserve: accept system streams ($...), to copy a store", OPT_SYSTEM},
-    {0, "on-error", "WHAT", "stop (default) at an invalid event, or skip it; exit status 8 either way", OPT_ON_ERROR},
-    {0, NULL, NULL, NULL, 0},
-};
-static const struct cmd_option append_options[] = {
-    {'e', "expect", "VERSION", "expected version: any, no-stream, exists or N; or STREAM=VERSION, repeatable", 0},
-    {0, "check", NULL, "check events against their schemas (esdb-schema), even if not enforced", OPT_CHECK | CMD_NEWER},
-    {0, "seen", "FILE", "append only if what esdb-read --seen FILE read is unchanged; repeatable; implies --atomic",
-     OPT_SEEN | CMD_NEWER},
-    {0, "atomic", NULL, "write the whole input as one frame, or nothing", OPT_ATOMIC},
-    {0, "idempotent", NULL, "do not write events again whose ids already exist", OPT_IDEMPOTENT},
-    {0, "source", "NAME:POSITION", "write exactly once: derive the event ids from this source", OPT_SOURCE},
-    {0, "resume", "NAME", "continue where the last import with this NAME stopped", OPT_RESUME | CMD_NEWER},
-    {0, "create", NULL, "create the store if it does not exist", OPT_CREATE},
-    {0, "batch", "N", "maximum number of events per frame, 1 .. 1048576; default 4096", OPT_BATCH},
-    {0, "linger", "MS", "how long a frame waits for more input; default 50", OPT_LINGER},
-    {0, "timeout", "TIME", "how long to wait for a lock, or for a cluster's majority; default 5s", OPT_TIMEOUT},
-    {'q', "quiet", NULL, "print no receipts", 0},
-    {0, NULL, NULL, NULL, 0},
-};
-static const struct cmd_group groups[] = {
-    {"An event from arguments (standard input is not read; needs STREAM and -t)", event_options},
-    {"Input", input_options},
-    {"Appending", append_options},
-    CMD_GROUP_STORE,
-    {NULL, NULL}};
 static const struct cmd_tool tool = {
     .name = "esdb-append",
     .synopsis = "[options] [STREAM]",
@@ -135,7 +62,7 @@ static const struct cmd_tool tool = {
              "is given, and a message says how many.\n"
              "\n"
              "STORE may be the address of esdb-httpd, or several: https://a/shop,https://b/shop",
-    .groups = groups,
+    .groups = es_append_groups,
     .statuses = CMD_STATUS_APPEND | CMD_STATUS(4) | CMD_STATUS(9),
 };
 
@@ -157,7 +84,9 @@ static bool equal(struct esdb_text a, struct esdb_text b) {
 static void parse_expect(struct parsed *p, const struct cmd_args *args) {
     struct esdb_import_options *o = &p->append.import;
     const char *equals = strrchr(args->value, '=');
-    struct esdb_import_expectation x = {{NULL, 0}, cmd_expected(args, equals ? equals + 1 : args->value)};
+    struct esdb_import_expectation x = {
+        {NULL, 0},
+        cmd_expected(&(struct cmd_args){.option = args->option, .value = equals ? equals + 1 : args->value})};
 
     if (equals)
         x.stream_id = (struct esdb_text){args->value, (size_t)(equals - args->value)};

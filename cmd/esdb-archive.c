@@ -18,37 +18,37 @@ enum {
     OPT_JSON
 };
 
-static const struct cmd_option options[] = {
-    {0, "archive", "WHERE", "a directory, exec:CMD or file:URL; default: STORE/archive", OPT_ARCHIVE},
-    {'q', "quiet", NULL, "verify, restore, delete: print nothing", 0},
-    {0, "json", NULL, "print JSON objects, one per line, even on a terminal", OPT_JSON},
+static const struct es_option options[] = {
+    {0, "archive", "WHERE", "a directory, exec:CMD or file:URL; default: STORE/archive", .id = OPT_ARCHIVE},
+    {'q', "quiet", NULL, "verify, restore, delete: print nothing", .id = 'q'},
+    {0, "json", NULL, "print JSON objects, one per line, even on a terminal", .id = OPT_JSON},
     {0},
 };
-static const struct cmd_option restore_options[] = {
-    {0, "into", "STREAM", "restore into this stream instead of the original one", OPT_INTO},
-    {0, "new-times", NULL, "use the current time; required if the store has newer events", OPT_NEW_TIMES},
-    {0, "erasures", "STORE", "skip events that STORE, the archives' own store, has erased", OPT_ERASURES},
+static const struct es_option restore_options[] = {
+    {0, "into", "STREAM", "restore into this stream instead of the original one", .id = OPT_INTO},
+    {0, "new-times", NULL, "use the current time; required if the store has newer events", .id = OPT_NEW_TIMES},
+    {0, "erasures", "STORE", "skip events that STORE, the archives' own store, has erased", .id = OPT_ERASURES},
     {0},
 };
-static const struct cmd_option read_options[] = {
-    {0, "from", "POSITION", "from this position on", OPT_FROM},
-    {0, "to", "POSITION", "up to this position, inclusive", OPT_TO},
-    {0, "versions", "A..B", "only these versions of each stream, inclusive; A.., ..B, N", OPT_VERSIONS},
-    {'n', "limit", "N", "print at most N events", 0},
-    {'r', "reverse", NULL, "newest first", 0},
-    {0, "count", NULL, "print the number of events only", OPT_COUNT},
-    {0, "exit-status", NULL, "exit with status 4 if nothing matched", OPT_EXIT_STATUS},
+static const struct es_option read_options[] = {
+    {0, "from", "POSITION", "from this position on", .id = OPT_FROM},
+    {0, "to", "POSITION", "up to this position, inclusive", .id = OPT_TO},
+    {0, "versions", "A..B", "only these versions of each stream, inclusive; A.., ..B, N", .id = OPT_VERSIONS},
+    {'n', "limit", "N", "print at most N events", .id = 'n'},
+    {'r', "reverse", NULL, "newest first", .id = 'r'},
+    {0, "count", NULL, "print the number of events only", .id = OPT_COUNT},
+    {0, "exit-status", NULL, "exit with status 4 if nothing matched", .id = OPT_EXIT_STATUS},
     {0},
 };
-static const struct cmd_group groups[] = {{"Options", options},
-                                          {"Options for restore", restore_options},
-                                          {"Options for read", read_options},
-                                          CMD_GROUP_SELECTION,
-                                          CMD_GROUP_FILTER,
-                                          CMD_GROUP_TIME,
-                                          CMD_GROUP_OUTPUT,
-                                          CMD_GROUP_STORE,
-                                          {0}};
+static const struct es_option_group groups[] = {{"Options", options},
+                                                {"Options for restore", restore_options},
+                                                {"Options for read", read_options},
+                                                ES_GROUP_SELECTION,
+                                                ES_GROUP_FILTER,
+                                                ES_GROUP_TIME,
+                                                ES_GROUP_OUTPUT,
+                                                ES_GROUP_STORE,
+                                                {0}};
 static const struct cmd_tool tool = {
     .name = "esdb-archive",
     .synopsis = "list [options] [STREAM...]\n"

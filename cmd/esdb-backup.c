@@ -3,30 +3,29 @@
 #include <sys/stat.h>
 
 #include "cmd/backup/backup_actions.h"
-#include "cmd/common/optional_argument.h"
-#include "cmd/common/retention_options.h"
+#include "cmd/common/cmd.h"
 
 enum { OPT_COPY = 256, OPT_NAME, OPT_VERIFY, OPT_JSON, OPT_TO, OPT_ERASURES, OPT_SALVAGE, OPT_COMPRESS };
 
-static const struct cmd_option options[] = {
-    {0, "copy", NULL, "copy all files instead of using hard links or reflinks", OPT_COPY},
-    {'o', "tar", "FILE", "write a tar archive instead; - is standard output", 0},
-    {0, "name", "NAME", "with --tar: the directory in the archive (default: that of the store)", OPT_NAME},
+static const struct es_option options[] = {
+    {0, "copy", NULL, "copy all files instead of using hard links or reflinks", .id = OPT_COPY},
+    {'o', "tar", "FILE", "write a tar archive instead; - is standard output", .id = 'o'},
+    {0, "name", "NAME", "with --tar: the directory in the archive (default: that of the store)", .id = OPT_NAME},
     {0, "compress", "[CODEC]", "with --tar: compress it with zstd (default) or lz4, optionally with :LEVEL",
-     OPT_COMPRESS | CMD_NEWER},
-    {0, "verify", NULL, "check a backup against its manifest", OPT_VERIFY},
-    {'q', "quiet", NULL, "print no summary", 0},
-    {0, "json", NULL, "print the summary as a JSON object", OPT_JSON},
+     OPT_COMPRESS, .flags = ES_NEWER},
+    {0, "verify", NULL, "check a backup against its manifest", .id = OPT_VERIFY},
+    {'q', "quiet", NULL, "print no summary", .id = 'q'},
+    {0, "json", NULL, "print the summary as a JSON object", .id = OPT_JSON},
     {0},
 };
-static const struct cmd_option restore_options[] = {
-    {0, "to", "WHEN", "restore up to a TIME, or up to the event at pos:N; default: everything", OPT_TO},
-    {0, "erasures", "STORE", "reapply the erasures and revocations that STORE has recorded since", OPT_ERASURES},
-    {0, "salvage", NULL, "recover the intact events of a damaged backup or store", OPT_SALVAGE | CMD_NEWER},
+static const struct es_option restore_options[] = {
+    {0, "to", "WHEN", "restore up to a TIME, or up to the event at pos:N; default: everything", .id = OPT_TO},
+    {0, "erasures", "STORE", "reapply the erasures and revocations that STORE has recorded since", .id = OPT_ERASURES},
+    {0, "salvage", NULL, "recover the intact events of a damaged backup or store", OPT_SALVAGE, .flags = ES_NEWER},
     {0},
 };
-static const struct cmd_group groups[] = {
-    {"Options", options}, {"Options for restore", restore_options}, CMD_GROUP_STORE, CMD_GROUP_COLOR, {0}};
+static const struct es_option_group groups[] = {
+    {"Options", options}, {"Options for restore", restore_options}, ES_GROUP_STORE, ES_GROUP_COLOR, {0}};
 static const struct cmd_tool tool = {
     .name = "esdb-backup",
     .synopsis = "[options] TARGET\n"

@@ -11,8 +11,8 @@
 #include <unistd.h>
 
 #include "cmd/bench/bench.h"
-#include "cmd/options/action.h"
 #include "cmd/common/cmd.h"
+#include "cmd/options/action.h"
 #include "format/limits.h"
 
 enum action { APPEND, READ, TAIL, FLOOR };
@@ -31,26 +31,27 @@ enum {
     OPT_END,
 };
 
-static const struct cmd_option load_options[] = {
-    {'w', "writers", "N", "append, tail, floor: number of writing processes; default 1", 0},
-    {0, "events", "N", "total number of events; default 10000 (read 100000, tail 1000)", OPT_EVENTS},
-    {0, "size", "BYTES", "size of an event's data, or of a record for floor; default 250", OPT_SIZE},
-    {0, "batch", "N", "append: events per append; default 1", OPT_BATCH},
-    {0, "streams", "N", "append, read, tail: number of streams; default 100", OPT_STREAMS},
-    {0, "readers", "N", "read: number of reading processes; default 1", OPT_READERS},
-    {0, "reads", "N", "read: number of reads; default 10000 streams, or one scan per reader", OPT_READS},
-    {0, "followers", "N", "tail: number of following processes; default 1", OPT_FOLLOWERS},
-    {0, "interval", "TIME", "tail: pause before each append; default 1ms", OPT_INTERVAL},
-    {0, "kind", "KIND", "read: scan (default) or stream; floor: write-sync (default) or lock-write-sync", OPT_KIND},
+static const struct es_option load_options[] = {
+    {'w', "writers", "N", "append, tail, floor: number of writing processes; default 1", .id = 'w'},
+    {0, "events", "N", "total number of events; default 10000 (read 100000, tail 1000)", .id = OPT_EVENTS},
+    {0, "size", "BYTES", "size of an event's data, or of a record for floor; default 250", .id = OPT_SIZE},
+    {0, "batch", "N", "append: events per append; default 1", .id = OPT_BATCH},
+    {0, "streams", "N", "append, read, tail: number of streams; default 100", .id = OPT_STREAMS},
+    {0, "readers", "N", "read: number of reading processes; default 1", .id = OPT_READERS},
+    {0, "reads", "N", "read: number of reads; default 10000 streams, or one scan per reader", .id = OPT_READS},
+    {0, "followers", "N", "tail: number of following processes; default 1", .id = OPT_FOLLOWERS},
+    {0, "interval", "TIME", "tail: pause before each append; default 1ms", .id = OPT_INTERVAL},
+    {0, "kind", "KIND", "read: scan (default) or stream; floor: write-sync (default) or lock-write-sync",
+     .id = OPT_KIND},
     {0},
 };
-static const struct cmd_option other_options[] = {
-    {0, "dir", "DIR", "directory for the temporary store; default $TMPDIR, else /tmp", OPT_DIR},
-    {0, "json", NULL, "print a JSON object; latencies in microseconds", OPT_JSON},
+static const struct es_option other_options[] = {
+    {0, "dir", "DIR", "directory for the temporary store; default $TMPDIR, else /tmp", .id = OPT_DIR},
+    {0, "json", NULL, "print a JSON object; latencies in microseconds", .id = OPT_JSON},
     {0},
 };
-static const struct cmd_group groups[] = {
-    {"Load", load_options}, {"Options", other_options}, CMD_GROUP_STORE, CMD_GROUP_COLOR, {0}};
+static const struct es_option_group groups[] = {
+    {"Load", load_options}, {"Options", other_options}, ES_GROUP_STORE, ES_GROUP_COLOR, {0}};
 static const struct cmd_tool tool = {
     .name = "esdb-bench",
     .synopsis = "append [options]\n"

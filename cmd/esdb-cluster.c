@@ -19,21 +19,22 @@ enum {
     OPT_EXEC
 };
 
-static const struct cmd_option options[] = {
-    {0, "json", NULL, "status, members, health, check, watch: print JSON objects, one per line", OPT_JSON},
-    {0, "healthy", NULL, "wait: until every configured node is a voter and up to date", OPT_HEALTHY},
-    {0, "deep", NULL, "check: find the first frame in which logs differ", OPT_DEEP | CMD_NEWER},
-    {0, "watch", NULL, "check: repeat it, and print each change", OPT_WATCH | CMD_NEWER},
-    {0, "nodes", NULL, "watch: also print changes in the state of each node", OPT_NODES | CMD_NEWER},
-    {0, "exec", NULL, "watch, check --watch: run the COMMAND after -- for each change, with JSON on stdin",
-     OPT_EXEC | CMD_NEWER},
-    {0, "wait", NULL, "add, remove: wait until it is done", OPT_WAIT},
-    {0, "replica", NULL, "invite: the node gets all events, but never votes", OPT_REPLICA | CMD_NEWER},
-    {0, "expires", "TIME", "invite, replace: how long the invitation is valid; default 1h", OPT_EXPIRES | CMD_NEWER},
-    {0, "timeout", "TIME", "how long to wait for the operation, or for the daemon; default 5s", OPT_TIMEOUT},
-    {0, NULL, NULL, NULL, 0},
+static const struct es_option options[] = {
+    {0, "json", NULL, "status, members, health, check, watch: print JSON objects, one per line", .id = OPT_JSON},
+    {0, "healthy", NULL, "wait: until every configured node is a voter and up to date", .id = OPT_HEALTHY},
+    {0, "deep", NULL, "check: find the first frame in which logs differ", OPT_DEEP, .flags = ES_NEWER},
+    {0, "watch", NULL, "check: repeat it, and print each change", OPT_WATCH, .flags = ES_NEWER},
+    {0, "nodes", NULL, "watch: also print changes in the state of each node", OPT_NODES, .flags = ES_NEWER},
+    {0, "exec", NULL, "watch, check --watch: run the COMMAND after -- for each change, with JSON on stdin", OPT_EXEC,
+     .flags = ES_NEWER},
+    {0, "wait", NULL, "add, remove: wait until it is done", .id = OPT_WAIT},
+    {0, "replica", NULL, "invite: the node gets all events, but never votes", OPT_REPLICA, .flags = ES_NEWER},
+    {0, "expires", "TIME", "invite, replace: how long the invitation is valid; default 1h", OPT_EXPIRES,
+     .flags = ES_NEWER},
+    {0, "timeout", "TIME", "how long to wait for the operation, or for the daemon; default 5s", .id = OPT_TIMEOUT},
+    {0},
 };
-static const struct cmd_group groups[] = {{"Options", options}, CMD_GROUP_STORE, CMD_GROUP_COLOR, {NULL, NULL}};
+static const struct es_option_group groups[] = {{"Options", options}, ES_GROUP_STORE, ES_GROUP_COLOR, {NULL, NULL}};
 static const struct cmd_tool tool = {
     .name = "esdb-cluster",
     .synopsis = "status [--json]\n"
@@ -137,13 +138,13 @@ static void check_usage(const struct action *a, const struct cmd_args *args, uns
         cmd_usage_error("%s: missing %s", a->name, a->operands);
     if (args->count - 1 > a->count)
         cmd_usage_error(a->count ? "%s: too many operands" : "%s takes no operands", a->name);
-    for (const struct cmd_option *o = options; o->long_name; o++) {
-        unsigned bit = O(o->id & ~CMD_NEWER);
+    for (const struct es_option *o = options; o->name; o++) {
+        unsigned bit = O(o->id);
 
         if (given & bit & ~(a->options | O(OPT_TIMEOUT)))
-            cmd_usage_error("--%s can only be used with %s", o->long_name, action_names(bit, " and "));
+            cmd_usage_error("--%s can only be used with %s", o->name, action_names(bit, " and "));
         if (a->required & bit & ~given)
-            cmd_usage_error("%s: requires --%s", a->name, o->long_name);
+            cmd_usage_error("%s: requires --%s", a->name, o->name);
     }
 }
 

@@ -6,18 +6,19 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "cmd/common/cmd.h"
+#include "cmd/config/addresses.h"
 #include "cmd/config/config.h"
-#include "cmd/common/internal.h"
 #include "cmd/options/memory_settings.h"
 
 enum { OPT_JSON = 256 };
 
-static const struct cmd_option options[] = {
-    {'a', "all", NULL, "include values that are overridden", 0},
-    {0, "json", NULL, "print JSON objects, one per line, even on a terminal", OPT_JSON},
+static const struct es_option options[] = {
+    {'a', "all", NULL, "include values that are overridden", .id = 'a'},
+    {0, "json", NULL, "print JSON objects, one per line, even on a terminal", .id = OPT_JSON},
     {0},
 };
-static const struct cmd_group groups[] = {{"Options for show", options}, {0}};
+static const struct es_option_group groups[] = {{"Options for show", options}, {0}};
 static const struct cmd_tool tool = {
     .name = "esdb-config",
     .synopsis = "[show] [options]\nget KEY\ncheck [FILE...]",
@@ -124,7 +125,7 @@ static void put_stores(struct request *q, const struct cmd_config *c, const stru
             const char *variable = cmd_store_files[k].variable, *value = getenv(variable);
             bool is_set = value && *value;
             snprintf(key, size, "stores.%s.%s", e->store, cmd_store_files[k].key);
-            if (is_set && !is_overridden && cmd_config_is_address(e->value))
+            if (is_set && !is_overridden && cmd_is_address(e->value))
                 put(q, &(struct row){key, value, c->sources, &(struct cmd_config_entry){.variable = variable}, false});
             if (e->files[k])
                 put(q, &(struct row){key, e->files[k], s, &(struct cmd_config_entry){.line = e->file_lines[k]},
@@ -239,7 +240,7 @@ int main(int argc, char **argv) {
         q.json |= id == OPT_JSON;
     }
     const char *action = args.count > 0 ? args.operands[0] : "show";
-    if (!cmd_has_word("show get check", action))
+    if (!es_has_word("show get check", action))
         cmd_usage_error("unknown action '%s'; use show, get or check", action);
     if (strcmp(action, "show") != 0 && (q.all || q.json))
         cmd_usage_error("%s can only be used with show", q.all ? "--all" : "--json");

@@ -5,12 +5,12 @@
 
 enum { OPT_JSON = 256 };
 
-static const struct cmd_option options[] = {
-    {'q', "quiet", NULL, "print nothing, only set the exit status", 0},
-    {0, "json", NULL, "print a JSON object", OPT_JSON},
+static const struct es_option options[] = {
+    {'q', "quiet", NULL, "print nothing, only set the exit status", .id = 'q'},
+    {0, "json", NULL, "print a JSON object", .id = OPT_JSON},
     {0},
 };
-static const struct cmd_group groups[] = {{"Options", options}, CMD_GROUP_COLOR, {0}};
+static const struct es_option_group groups[] = {{"Options", options}, ES_GROUP_COLOR, {0}};
 static const struct cmd_tool tool = {
     .name = "esdb-diff",
     .synopsis = "[options] A B",

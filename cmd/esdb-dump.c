@@ -19,14 +19,14 @@
 
 enum { OPT_JSON = 256 };
 
-static const struct cmd_option options[] = {
-    {'v', "events", NULL, "also print a line for each event, index entry or key", 0},
-    {'b', "bytes", "A..B", "explain the bytes from offset A to B field by field (0x for hexadecimal)", 0},
-    {'a', "all", NULL, "with a store: also print head, indexes and tables", 0},
-    {0, "json", NULL, "print JSON objects, one per line, with all details", OPT_JSON},
+static const struct es_option options[] = {
+    {'v', "events", NULL, "also print a line for each event, index entry or key", .id = 'v'},
+    {'b', "bytes", "A..B", "explain the bytes from offset A to B field by field (0x for hexadecimal)", .id = 'b'},
+    {'a', "all", NULL, "with a store: also print head, indexes and tables", .id = 'a'},
+    {0, "json", NULL, "print JSON objects, one per line, with all details", .id = OPT_JSON},
     {0},
 };
-static const struct cmd_group groups[] = {{"Options", options}, CMD_GROUP_STORE, CMD_GROUP_COLOR, {0}};
+static const struct es_option_group groups[] = {{"Options", options}, ES_GROUP_STORE, ES_GROUP_COLOR, {0}};
 static const struct cmd_tool tool = {
     .name = "esdb-dump",
     .synopsis = "[options] [FILE...]",

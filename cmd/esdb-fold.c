@@ -1,86 +1,12 @@
 /* esdb-fold: folds events into state. */
 #include <string.h>
 
-#include "cmd/select/archive_option.h"
-#include "cmd/common/internal.h"
-#include "cmd/select/seen_option.h"
+#include "cmd/common/cmd.h"
 #include "cmd/fold/fold_run.h"
+#include "cmd/select/archive_option.h"
+#include "cmd/select/seen_option.h"
+#include "libcore/request/fold_options.h"
 
-enum {
-    OPT_RIGHT = 256,
-    OPT_INIT,
-    OPT_DEEP,
-    OPT_NO_FINALIZE,
-    OPT_FINALIZE_ONLY,
-    OPT_MERGE,
-    OPT_REDUCE,
-    OPT_SUM,
-    OPT_COUNT,
-    OPT_STATS,
-    OPT_JQ_TIMEOUT,
-    OPT_SKIP_INVALID,
-    OPT_PER_STREAM,
-    OPT_UPTO,
-    OPT_SAVE,
-    OPT_NO_SNAPSHOT,
-    OPT_EXIT_STATUS,
-    OPT_REDUCE_FILE,
-    OPT_ABSENT,
-    OPT_NAME,
-    OPT_CHANGE,
-    OPT_WITH_ARCHIVE,
-    OPT_SEEN,
-};
-
-static const struct cmd_option how_options[] = {
-    {0, "right", NULL, "fold the newest event first, so the oldest plain value wins", OPT_RIGHT},
-    {0, "init", "JSON", "the initial state; default: {}, or null with --reduce", OPT_INIT},
-    {0, "deep", NULL, "merge nested objects instead of replacing them", OPT_DEEP},
-    {0, "no-finalize", NULL, "print the state with its tags, for --merge", OPT_NO_FINALIZE},
-    {0, "skip-invalid", NULL, "skip events that cannot be folded, then exit 8", OPT_SKIP_INVALID},
-    {0, "per-stream", NULL, "one state per stream, with stream_id, version and events", OPT_PER_STREAM},
-    {0, "absent", "JSON", "the state of a stream that does not exist, at version -1; else exit 4", OPT_ABSENT},
-    {0, "with-archive", "[WHERE]", "include archived events, from a directory, exec:CMD or file:URL",
-     OPT_WITH_ARCHIVE | CMD_NEWER},
-    {0, "exit-status", NULL, "exit with status 4 if there was nothing to fold", OPT_EXIT_STATUS},
-    CMD_SEEN_OPTION(OPT_SEEN),
-    {0},
-};
-static const struct cmd_option instead_options[] = {
-    {0, "reduce", "PROGRAM", "a jq program: . and $state are the state, $event the event", OPT_REDUCE},
-    {0, "reduce-file", "FILE", "the same, with the program in this file", OPT_REDUCE_FILE | CMD_NEWER},
-    {0, "sum", "PATH", "sum the numbers at a path such as .data.total", OPT_SUM},
-    {0, "count", "EXPR", "count the events for which this jq expression is true", OPT_COUNT},
-    {0, "stats", NULL, "counts of events, types and members of the data", OPT_STATS},
-    {0, "merge", NULL, "merge tagged states from standard input, one per line", OPT_MERGE},
-    {0, "finalize-only", NULL, "remove the tags from states on standard input, one per line", OPT_FINALIZE_ONLY},
-    {0, "jq-timeout", "TIME", "processor time for a batch of events; default 1s", OPT_JQ_TIMEOUT},
-    {0},
-};
-static const struct cmd_option named_options[] = {
-    {0, "name", "NAME", "store the state under this name; the next run folds only new events", OPT_NAME},
-    {0, "change", NULL, "with --name: start over, with other streams or another program", OPT_CHANGE},
-    {0},
-};
-static const struct cmd_option snapshot_options[] = {
-    {0, "upto", "VERSION", "fold up to this version of the stream, inclusive", OPT_UPTO},
-    {0, "save-snapshot", "[N]", "save the state if at least N events (default 1) follow the last snapshot", OPT_SAVE},
-    {0, "no-snapshot", NULL, "ignore snapshots and fold all events", OPT_NO_SNAPSHOT},
-    {0},
-};
-static const struct cmd_group groups[] = {
-    {"Folding", how_options},
-    {"Instead of tagged values", instead_options},
-    {"Projections: one state of many streams", named_options},
-    {"Snapshots", snapshot_options},
-    CMD_GROUP_SELECTION,
-    CMD_GROUP_FILTER,
-    CMD_GROUP_UPCAST,
-    CMD_GROUP_TIME,
-    CMD_GROUP_STORE,
-    CMD_GROUP_COLOR,
-    {0},
-};
 static const struct cmd_tool tool = {
     .name = "esdb-fold",
     .synopsis = "[options] STREAM...\n"
@@ -115,7 +41,7 @@ static const struct cmd_tool tool = {
         "One stream, or each one with --per-stream, starts from the latest snapshot that a fold of the same kind, or\n"
         "esdb-snapshot, has saved; not with filters, --right, --since and --until. --init cannot be combined with\n"
         "a snapshot; --no-snapshot ignores it.",
-    .groups = groups,
+    .groups = es_fold_groups,
     .statuses = CMD_STATUS_SELECT | CMD_STATUS(9) | CMD_STATUS(3) | CMD_STATUS(10),
 };
 

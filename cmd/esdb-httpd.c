@@ -23,26 +23,28 @@ enum {
 #define CONNECTIONS 20000
 #define TIMEOUT_MS 60000
 
-static const struct cmd_option listen_options[] = {
-    {0, "listen", "ADDRESS", "ADDRESS:PORT (port 0: any) or unix:PATH; repeatable; default 127.0.0.1:7480", OPT_LISTEN},
-    {0, "stores", NULL, "serve the stores of config.yaml, each under /stores/NAME/", OPT_STORES},
-    {0, "tls-cert", "FILE", "serve HTTPS with this certificate chain, in PEM", OPT_TLS_CERT},
-    {0, "tls-key", "FILE", "its private key, in PEM", OPT_TLS_KEY},
-    {0, "max-connections", "N", "for each address; further clients wait; default 20000", OPT_CONNECTIONS},
-    {0, "timeout", "TIME", "close connections that neither send nor receive for this long; default 60s", OPT_TIMEOUT},
-    {'v', "verbose", NULL, "print a line for each request on standard error", 0},
-    {0, "routes", NULL, "print all routes with their parameters, and exit", OPT_ROUTES},
+static const struct es_option listen_options[] = {
+    {0, "listen", "ADDRESS", "ADDRESS:PORT (port 0: any) or unix:PATH; repeatable; default 127.0.0.1:7480",
+     .id = OPT_LISTEN},
+    {0, "stores", NULL, "serve the stores of config.yaml, each under /stores/NAME/", .id = OPT_STORES},
+    {0, "tls-cert", "FILE", "serve HTTPS with this certificate chain, in PEM", .id = OPT_TLS_CERT},
+    {0, "tls-key", "FILE", "its private key, in PEM", .id = OPT_TLS_KEY},
+    {0, "max-connections", "N", "for each address; further clients wait; default 20000", .id = OPT_CONNECTIONS},
+    {0, "timeout", "TIME", "close connections that neither send nor receive for this long; default 60s",
+     .id = OPT_TIMEOUT},
+    {'v', "verbose", NULL, "print a line for each request on standard error", .id = 'v'},
+    {0, "routes", NULL, "print all routes with their parameters, and exit", .id = OPT_ROUTES},
     {0},
 };
-static const struct cmd_option access_options[] = {
-    {0, "allow-origin", "ORIGIN", "let pages of this origin call the server (CORS); repeatable", OPT_ORIGIN},
-    {0, "read-only", NULL, "refuse everything that would change a store", OPT_READ_ONLY},
-    {0, "insecure-no-tls", NULL, "serve other hosts without TLS, as behind a proxy", OPT_NO_TLS},
-    {0, "insecure-no-token", NULL, "let anyone who can connect do everything", OPT_NO_TOKEN},
+static const struct es_option access_options[] = {
+    {0, "allow-origin", "ORIGIN", "let pages of this origin call the server (CORS); repeatable", .id = OPT_ORIGIN},
+    {0, "read-only", NULL, "refuse everything that would change a store", .id = OPT_READ_ONLY},
+    {0, "insecure-no-tls", NULL, "serve other hosts without TLS, as behind a proxy", .id = OPT_NO_TLS},
+    {0, "insecure-no-token", NULL, "let anyone who can connect do everything", .id = OPT_NO_TOKEN},
     {0},
 };
-static const struct cmd_group groups[] = {
-    {"Options", listen_options}, {"Access", access_options}, CMD_GROUP_STORE, {0}};
+static const struct es_option_group groups[] = {
+    {"Options", listen_options}, {"Access", access_options}, ES_GROUP_STORE, {0}};
 static const struct cmd_tool tool = {
     .name = "esdb-httpd",
     .synopsis = "[options]",

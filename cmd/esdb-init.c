@@ -5,7 +5,6 @@
 
 #include "cmd/common/cmd.h"
 #include "cmd/options/config_options.h"
-#include "cmd/common/retention_options.h"
 #include "format/limits.h"
 
 enum {
@@ -20,21 +19,22 @@ enum {
     OPT_MAX_COUNT
 };
 
-static const struct cmd_option options[] = {
-    {0, "segment-size", "SIZE", "size of a log file, 64K .. 1G; default 128M", OPT_SEGMENT_SIZE},
-    {0, "shared", "WHO", "group: let the directory's group append, too (like git init --shared=group)", OPT_SHARED},
-    {0, "durability", "HOW", "fsync (default), or none: never sync, for throw-away stores", OPT_DURABILITY},
-    {0, "store-id", "UUID", "UUID of the store; default: random", OPT_STORE_ID},
+static const struct es_option options[] = {
+    {0, "segment-size", "SIZE", "size of a log file, 64K .. 1G; default 128M", .id = OPT_SEGMENT_SIZE},
+    {0, "shared", "WHO", "group: let the directory's group append, too (like git init --shared=group)",
+     .id = OPT_SHARED},
+    {0, "durability", "HOW", "fsync (default), or none: never sync, for throw-away stores", .id = OPT_DURABILITY},
+    {0, "store-id", "UUID", "UUID of the store; default: random", .id = OPT_STORE_ID},
     {0, "max-age", "AGE", "retention policy for all streams: older events may be removed: 90d, 12h; 0: no limit",
-     OPT_MAX_AGE | CMD_NEWER},
-    {0, "max-count", "N", "likewise: all but the newest N events may be removed; 0: no limit",
-     OPT_MAX_COUNT | CMD_NEWER},
-    {0, "if-missing", NULL, "succeed without changes if the store exists", OPT_IF_MISSING},
-    {0, "from-log", NULL, "recreate a missing store.yaml from the log", OPT_FROM_LOG},
-    {0, "json", NULL, "print a JSON object about the store", OPT_JSON},
-    {0, NULL, NULL, NULL, 0},
+     OPT_MAX_AGE, .flags = ES_NEWER},
+    {0, "max-count", "N", "likewise: all but the newest N events may be removed; 0: no limit", OPT_MAX_COUNT,
+     .flags = ES_NEWER},
+    {0, "if-missing", NULL, "succeed without changes if the store exists", .id = OPT_IF_MISSING},
+    {0, "from-log", NULL, "recreate a missing store.yaml from the log", .id = OPT_FROM_LOG},
+    {0, "json", NULL, "print a JSON object about the store", .id = OPT_JSON},
+    {0},
 };
-static const struct cmd_group groups[] = {{"Options", options}, CMD_GROUP_STORE, {NULL, NULL}};
+static const struct es_option_group groups[] = {{"Options", options}, ES_GROUP_STORE, {NULL, NULL}};
 static const struct cmd_tool tool = {
     .name = "esdb-init",
     .synopsis = "[options] [PATH]",

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cmd/common/internal.h"
+#include "cmd/common/cmd.h"
 #include "cmd/link/link_actions.h"
 
 enum {
@@ -20,36 +20,36 @@ enum {
 #define BIT(id) (1u << ((id)-OPT_JQ))
 #define DAY_MS 86400000u
 
-static const struct cmd_option create_options[] = {
-    {0, "jq", "PROGRAM", "copy the event that this jq program makes of each selected event", OPT_JQ},
-    {0, "jq-file", "FILE", "the same, with the program in this file", OPT_JQ_FILE},
-    {0, "jq-timeout", "TIME", "processor time for a batch of events, as 500ms, 2s; default 1s", OPT_JQ_TIMEOUT},
-    {0, "from", "WHERE", "begin at start (the default), end, pos:N or a TIME", OPT_FROM},
+static const struct es_option create_options[] = {
+    {0, "jq", "PROGRAM", "copy the event that this jq program makes of each selected event", .id = OPT_JQ},
+    {0, "jq-file", "FILE", "the same, with the program in this file", .id = OPT_JQ_FILE},
+    {0, "jq-timeout", "TIME", "processor time for a batch of events, as 500ms, 2s; default 1s", .id = OPT_JQ_TIMEOUT},
+    {0, "from", "WHERE", "begin at start (the default), end, pos:N or a TIME", .id = OPT_FROM},
     {0},
 };
-static const struct cmd_option run_options[] = {
-    {0, "once", NULL, "process the events that exist now, then exit", OPT_ONCE},
-    {0, "lease", "TIME", "in a cluster, how long other nodes wait for a silent runner; default 15s", OPT_LEASE},
+static const struct es_option run_options[] = {
+    {0, "once", NULL, "process the events that exist now, then exit", .id = OPT_ONCE},
+    {0, "lease", "TIME", "in a cluster, how long other nodes wait for a silent runner; default 15s", .id = OPT_LEASE},
     {0},
 };
-static const struct cmd_option show_options[] = {
-    {0, "json", NULL, "print JSON lines, at a terminal too", OPT_JSON},
-    {0, "skipped", NULL, "info: list the skipped events with their reasons, as JSON lines", OPT_SKIPPED},
+static const struct es_option show_options[] = {
+    {0, "json", NULL, "print JSON lines, at a terminal too", .id = OPT_JSON},
+    {0, "skipped", NULL, "info: list the skipped events with their reasons, as JSON lines", .id = OPT_SKIPPED},
     {0},
 };
-static const struct cmd_option delete_options[] = {
-    {0, "with-stream", NULL, "delete the link's copies too", OPT_WITH_STREAM},
+static const struct es_option delete_options[] = {
+    {0, "with-stream", NULL, "delete the link's copies too", .id = OPT_WITH_STREAM},
     {0},
 };
-static const struct cmd_group groups[] = {{"Options of create", create_options},
-                                          CMD_GROUP_SELECTION,
-                                          CMD_GROUP_FILTER,
-                                          CMD_GROUP_UPCAST,
-                                          {"Options of run", run_options},
-                                          {"Options of list and info", show_options},
-                                          {"Options of delete", delete_options},
-                                          CMD_GROUP_STORE,
-                                          {0}};
+static const struct es_option_group groups[] = {{"Options of create", create_options},
+                                                ES_GROUP_SELECTION,
+                                                ES_GROUP_FILTER,
+                                                ES_GROUP_UPCAST,
+                                                {"Options of run", run_options},
+                                                {"Options of list and info", show_options},
+                                                {"Options of delete", delete_options},
+                                                ES_GROUP_STORE,
+                                                {0}};
 static const struct cmd_tool tool = {
     .name = "esdb-link",
     .synopsis = "create [options] NAME STREAM...|--all\n"

@@ -28,23 +28,26 @@ enum {
     OPT_EXPECT
 };
 
-static const struct cmd_option options[] = {
-    {'c', "config", "FILE", "the node's configuration in YAML (required, except with --join)", OPT_CONFIG},
-    {0, "bootstrap", NULL, "bootstrap the store: this node becomes the first voter (on one node, once)", OPT_BOOTSTRAP},
-    {0, "expect", "NODES", "found a cluster once all these nodes (a,b,c) are empty and agree", OPT_EXPECT | CMD_NEWER},
-    {0, "join", "FILE", "join with an invitation from esdb-cluster invite; creates configuration and key",
-     OPT_JOIN | CMD_NEWER},
+static const struct es_option options[] = {
+    {'c', "config", "FILE", "the node's configuration in YAML (required, except with --join)", .id = OPT_CONFIG},
+    {0, "bootstrap", NULL, "bootstrap the store: this node becomes the first voter (on one node, once)",
+     .id = OPT_BOOTSTRAP},
+    {0, "expect", "NODES", "found a cluster once all these nodes (a,b,c) are empty and agree", OPT_EXPECT,
+     .flags = ES_NEWER},
+    {0, "join", "FILE", "join with an invitation from esdb-cluster invite; creates configuration and key", OPT_JOIN,
+     .flags = ES_NEWER},
     {0, "listen", "HOST:PORT", "with --join: the address for a new configuration; default " LISTEN,
-     OPT_LISTEN | CMD_NEWER},
-    {0, "rejoin", NULL, "start over: set the store aside and fetch everything from the other nodes", OPT_REJOIN},
-    {0, "recover", NULL, "continue with this node's log after the majority is lost for good", OPT_RECOVER | CMD_NEWER},
-    {0, "without", "NODES", "with --recover: the lost nodes, separated by commas", OPT_WITHOUT | CMD_NEWER},
-    {0, "log", "FORM", "format of messages on stderr: plain (default) or json", OPT_LOG},
-    {0, "check-config", NULL, "check configuration and key, print the node's public key, and exit", OPT_CHECK},
-    {0, "keygen", "FILE", "create a secret key in FILE (mode 0600), print its public key, and exit", OPT_KEYGEN},
-    {0, NULL, NULL, NULL, 0},
+     OPT_LISTEN, .flags = ES_NEWER},
+    {0, "rejoin", NULL, "start over: set the store aside and fetch everything from the other nodes", .id = OPT_REJOIN},
+    {0, "recover", NULL, "continue with this node's log after the majority is lost for good", OPT_RECOVER,
+     .flags = ES_NEWER},
+    {0, "without", "NODES", "with --recover: the lost nodes, separated by commas", OPT_WITHOUT, .flags = ES_NEWER},
+    {0, "log", "FORM", "format of messages on stderr: plain (default) or json", .id = OPT_LOG},
+    {0, "check-config", NULL, "check configuration and key, print the node's public key, and exit", .id = OPT_CHECK},
+    {0, "keygen", "FILE", "create a secret key in FILE (mode 0600), print its public key, and exit", .id = OPT_KEYGEN},
+    {0},
 };
-static const struct cmd_group groups[] = {{"Options", options}, CMD_GROUP_STORE, {NULL, NULL}};
+static const struct es_option_group groups[] = {{"Options", options}, ES_GROUP_STORE, {NULL, NULL}};
 static const struct cmd_tool tool = {
     .name = "esdb-raftd",
     .synopsis = "-c FILE [options]\n--join FILE [options]\n--keygen FILE",

@@ -7,61 +7,19 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "cmd/select/archive_option.h"
-#include "cmd/select/bare_position.h"
-#include "cmd/select/consistency.h"
-#include "cmd/common/internal.h"
-#include "cmd/select/link_option.h"
-#include "cmd/select/seen_option.h"
+#include "cmd/common/cmd.h"
+#include "cmd/process/served.h"
 #include "cmd/read/count_by.h"
 #include "cmd/read/pager.h"
 #include "cmd/remote/remote_run.h"
-#include "cmd/process/served.h"
+#include "cmd/select/archive_option.h"
+#include "cmd/select/bare_position.h"
+#include "cmd/select/consistency.h"
+#include "cmd/select/link_option.h"
+#include "cmd/select/seen_option.h"
 #include "format/text/json.h"
+#include "libcore/request/read_options.h"
 
-enum {
-    OPT_FROM = 256,
-    OPT_TO,
-    OPT_VERSIONS,
-    OPT_FIRST,
-    OPT_COUNT,
-    OPT_ANY,
-    OPT_EXIT_STATUS,
-    OPT_EXPLAIN,
-    OPT_WITH_ARCHIVE,
-    OPT_NO_PAGER,
-    OPT_COUNT_BY,
-    OPT_SUM,
-    OPT_SEEN
-};
-
-static const struct cmd_option range_options[] = {
-    {0, "from", "POSITION", "from this position on", OPT_FROM},
-    {0, "to", "POSITION", "up to this position, inclusive", OPT_TO},
-    {0, "versions", "A..B", "only these versions of each stream, inclusive; A.., ..B, N", OPT_VERSIONS},
-    {'n', "limit", "N", "print at most N events", 0},
-    {0, "with-archive", "[WHERE]", "include archived events, from a directory, exec:CMD or file:URL", OPT_WITH_ARCHIVE},
-    {0, "first", NULL, "print only the first event, like -n 1", OPT_FIRST},
-    {'r', "reverse", NULL, "newest first", 0},
-    {0, NULL, NULL, NULL, 0},
-};
-static const struct cmd_option answer_options[] = {
-    {0, "count", NULL, "print the number of events only", OPT_COUNT},
-    {0, "count-by", "KEYS",
-     "count by type, stream, category, hour, day, month, year or a path like .data.city; or by several: day,type",
-     OPT_COUNT_BY | CMD_NEWER},
-    {0, "sum", "PATH", "with --count-by: also add up the numbers at PATH, like .data.total", OPT_SUM},
-    {0, "any", NULL, "print nothing; exit with status 0 if an event matches, otherwise 4", OPT_ANY},
-    {0, "exit-status", NULL, "exit with status 4 if nothing matched", OPT_EXIT_STATUS},
-    CMD_SEEN_OPTION(OPT_SEEN),
-    {0, "no-pager", NULL, "do not use $PAGER on a terminal", OPT_NO_PAGER | CMD_NEWER},
-    {0, "explain", "[FORM]", "report on stderr how the events were found: text (default) or json", OPT_EXPLAIN},
-    {0, NULL, NULL, NULL, 0},
-};
-static const struct cmd_group groups[] = {
-    CMD_GROUP_SELECTION,         CMD_GROUP_FILTER, CMD_GROUP_UPCAST, CMD_GROUP_TIME,  {"Ranges", range_options},
-    {"Results", answer_options}, CMD_GROUP_OUTPUT, CMD_GROUP_FRESH,  CMD_GROUP_STORE, {NULL, NULL},
-};
 static const struct cmd_tool tool = {
     .name = "esdb-read",
     .synopsis = "[options] STREAM...\n[options] --all",
@@ -99,7 +57,7 @@ static const struct cmd_tool tool = {
         "Damaged parts of the log are reported and skipped, and the exit status is 5.\n"
         "\n"
         "STORE may be the address of esdb-httpd, or several: https://a/shop,https://b/shop",
-    .groups = groups,
+    .groups = es_read_groups,
     .statuses = CMD_STATUS_SELECT | CMD_STATUS(9),
 };
 

@@ -3,12 +3,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cmd/select/archive_option.h"
+#include "cmd/common/cmd.h"
 #include "cmd/config/config.h"
 #include "cmd/options/memory_settings.h"
-#include "cmd/common/optional_argument.h"
-#include "cmd/common/retention_options.h"
 #include "cmd/scavenge/scavenge.h"
+#include "cmd/select/archive_option.h"
 #include "format/system_streams.h"
 
 enum {
@@ -31,45 +30,46 @@ enum {
     OPT_DECOMPRESS,
 };
 
-static const struct cmd_option rules[] = {
-    {0, "before", "TIME", "events older than this: 2025-11-23, -90d, @SECONDS", OPT_BEFORE},
-    {0, "before-version", "N", "versions 0 to N - 1", OPT_BEFORE_VERSION},
-    {0, "keep", "N", "all but the last N events of each stream", OPT_KEEP},
+static const struct es_option rules[] = {
+    {0, "before", "TIME", "events older than this: 2025-11-23, -90d, @SECONDS", .id = OPT_BEFORE},
+    {0, "before-version", "N", "versions 0 to N - 1", .id = OPT_BEFORE_VERSION},
+    {0, "keep", "N", "all but the last N events of each stream", .id = OPT_KEEP},
     {0, "require-snapshot", NULL, "only events covered by a snapshot; the default, except for policies on logs",
-     OPT_REQUIRE_SNAPSHOT},
-    {0, "no-require-snapshot", NULL, "include events that no snapshot covers", OPT_NO_REQUIRE_SNAPSHOT},
+     .id = OPT_REQUIRE_SNAPSHOT},
+    {0, "no-require-snapshot", NULL, "include events that no snapshot covers", .id = OPT_NO_REQUIRE_SNAPSHOT},
     {0, "ignore-subscriptions", NULL, "include events that a subscription has not processed yet",
-     OPT_IGNORE_SUBSCRIPTIONS},
-    {'a', "all", NULL, "all streams except system streams", 0},
-    {0, "literal", NULL, "take PATTERN literally: *, ? and \\ are ordinary characters", OPT_LITERAL},
+     .id = OPT_IGNORE_SUBSCRIPTIONS},
+    {'a', "all", NULL, "all streams except system streams", .id = 'a'},
+    {0, "literal", NULL, "take PATTERN literally: *, ? and \\ are ordinary characters", .id = OPT_LITERAL},
     {0},
 };
-static const struct cmd_option erasing[] = {
-    {0, "erase", "EVENT_ID", "erase the events with this id; repeatable", OPT_ERASE},
-    {0, "source", "URI", "with --erase: only CloudEvents of this source", OPT_SOURCE | CMD_NEWER},
-    {0, "reason", "TEXT", "with --erase: the reason to record", OPT_REASON},
+static const struct es_option erasing[] = {
+    {0, "erase", "EVENT_ID", "erase the events with this id; repeatable", .id = OPT_ERASE},
+    {0, "source", "URI", "with --erase: only CloudEvents of this source", OPT_SOURCE, .flags = ES_NEWER},
+    {0, "reason", "TEXT", "with --erase: the reason to record", .id = OPT_REASON},
     {0},
 };
-static const struct cmd_option steps[] = {
-    {'n', "dry-run", NULL, "only show what would be removed; with --compress, what each codec would save", 0},
-    {0, "plan", NULL, "only print a plan for --apply", OPT_PLAN},
-    {0, "apply", "FILE", "apply a plan; - is standard input", OPT_APPLY},
+static const struct es_option steps[] = {
+    {'n', "dry-run", NULL, "only show what would be removed; with --compress, what each codec would save", .id = 'n'},
+    {0, "plan", NULL, "only print a plan for --apply", .id = OPT_PLAN},
+    {0, "apply", "FILE", "apply a plan; - is standard input", .id = OPT_APPLY},
     {0, "archive", "[WHERE]", "archive events first: to a directory, exec:CMD or file:URL; default: STORE/archive",
-     OPT_ARCHIVE},
+     .id = OPT_ARCHIVE},
     {0, "compress", "[CODEC]",
-     "also compress sealed segments and new archives: zstd (default) or lz4, optionally with :LEVEL", OPT_COMPRESS},
-    {0, "decompress", NULL, "also decompress compressed segments", OPT_DECOMPRESS},
-    {0, "no-compact", NULL, "only hide the events; a later run reclaims the space", OPT_NO_COMPACT},
-    {'q', "quiet", NULL, "print nothing", 0},
-    {0, "json", NULL, "print JSON objects, one per line, even on a terminal", OPT_JSON},
+     "also compress sealed segments and new archives: zstd (default) or lz4, optionally with :LEVEL",
+     .id = OPT_COMPRESS},
+    {0, "decompress", NULL, "also decompress compressed segments", .id = OPT_DECOMPRESS},
+    {0, "no-compact", NULL, "only hide the events; a later run reclaims the space", .id = OPT_NO_COMPACT},
+    {'q', "quiet", NULL, "print nothing", .id = 'q'},
+    {0, "json", NULL, "print JSON objects, one per line, even on a terminal", .id = OPT_JSON},
     {0},
 };
-static const struct cmd_group groups[] = {{"Rules (an event is removed only if it matches all of them)", rules},
-                                          {"Single events", erasing},
-                                          {"Options", steps},
-                                          CMD_GROUP_STORE,
-                                          CMD_GROUP_COLOR,
-                                          {0}};
+static const struct es_option_group groups[] = {{"Rules (an event is removed only if it matches all of them)", rules},
+                                                {"Single events", erasing},
+                                                {"Options", steps},
+                                                ES_GROUP_STORE,
+                                                ES_GROUP_COLOR,
+                                                {0}};
 static const struct cmd_tool tool = {
     .name = "esdb-scavenge",
     .synopsis = "[options] [PATTERN...]\n"

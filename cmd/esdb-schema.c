@@ -21,30 +21,32 @@ enum {
 #define BIT(option) (1u << ((option)-OPT_VERSION_N))
 #define DEFINITION (BIT(OPT_REPLACE) - 1)
 
-static const struct cmd_option definition_options[] = {
-    {0, "version", "N", "the current version of the type", OPT_VERSION_N},
-    {0, "step", "FROM=FILE", "jq program that turns an event of version FROM into the next; one for each", OPT_STEP},
-    {0, "renamed-from", "TYPE", "an earlier name of the type; repeatable", OPT_RENAMED_FROM},
-    {0, "check", "FILE", "jq program that yields true for a valid event of the current version", OPT_CHECK},
-    {0, "check-with", "NAME", "check with the command esdb/checks/NAME in ~/.config or /etc", OPT_CHECK_WITH},
-    {0, "example", "FILE", "events of any version that must pass the steps and the check; repeatable", OPT_EXAMPLE},
+static const struct es_option definition_options[] = {
+    {0, "version", "N", "the current version of the type", .id = OPT_VERSION_N},
+    {0, "step", "FROM=FILE", "jq program that turns an event of version FROM into the next; one for each",
+     .id = OPT_STEP},
+    {0, "renamed-from", "TYPE", "an earlier name of the type; repeatable", .id = OPT_RENAMED_FROM},
+    {0, "check", "FILE", "jq program that yields true for a valid event of the current version", .id = OPT_CHECK},
+    {0, "check-with", "NAME", "check with the command esdb/checks/NAME in ~/.config or /etc", .id = OPT_CHECK_WITH},
+    {0, "example", "FILE", "events of any version that must pass the steps and the check; repeatable",
+     .id = OPT_EXAMPLE},
     {0},
 };
-static const struct cmd_option other_options[] = {
-    {0, "replace", NULL, "with register: replace another definition of the same version", OPT_REPLACE},
-    {0, "program", "WHICH", "with get: print only a jq program: the number of a step, or check", OPT_PROGRAM},
-    {0, "off", NULL, "with enforce: remove the type or pattern from the enforced ones", OPT_OFF},
-    {0, "json", NULL, "with list: JSON even on a terminal", OPT_JSON},
-    {'t', "type", "TYPE", "with check and upcast: the type of events that have none", OPT_TYPE},
-    {'q', "quiet", NULL, "with register, check and test: print only errors", OPT_QUIET},
+static const struct es_option other_options[] = {
+    {0, "replace", NULL, "with register: replace another definition of the same version", .id = OPT_REPLACE},
+    {0, "program", "WHICH", "with get: print only a jq program: the number of a step, or check", .id = OPT_PROGRAM},
+    {0, "off", NULL, "with enforce: remove the type or pattern from the enforced ones", .id = OPT_OFF},
+    {0, "json", NULL, "with list: JSON even on a terminal", .id = OPT_JSON},
+    {'t', "type", "TYPE", "with check and upcast: the type of events that have none", .id = OPT_TYPE},
+    {'q', "quiet", NULL, "with register, check and test: print only errors", .id = OPT_QUIET},
     {0},
 };
-static const struct cmd_group groups[] = {
+static const struct es_option_group groups[] = {
     {"Definition (register, test)", definition_options},
     {"Other options", other_options},
-    {"Time (actions that change nothing)", cmd_as_of_options},
-    CMD_GROUP_STORE,
-    CMD_GROUP_COLOR,
+    {"Time (actions that change nothing)", es_as_of_options},
+    ES_GROUP_STORE,
+    ES_GROUP_COLOR,
     {0},
 };
 static const struct cmd_tool tool = {
@@ -173,10 +175,10 @@ static void take(struct cmd_schema_request *r, const struct cmd_args *args, int 
     }
 }
 
-static void refuse_options(const struct action *a, unsigned given, const struct cmd_option *options) {
-    for (const struct cmd_option *o = options; o->long_name; o++)
+static void refuse_options(const struct action *a, unsigned given, const struct es_option *options) {
+    for (const struct es_option *o = options; o->name; o++)
         if (given & ~a->options & BIT(o->id))
-            cmd_usage_error("--%s cannot be used with %s", o->long_name, a->name);
+            cmd_usage_error("--%s cannot be used with %s", o->name, a->name);
 }
 
 static const struct action *parse(struct cmd_schema_request *r, struct cmd_args *args) {

@@ -4,34 +4,8 @@
 #include <string.h>
 
 #include "cmd/snapshot/snapshot_actions.h"
+#include "libcore/request/snapshot_options.h"
 
-enum { OPT_VERSION_N = 256, OPT_RAW, OPT_AT, OPT_UPTO, OPT_JSON, OPT_KEEP, OPT_HISTORY, OPT_END };
-
-static const struct cmd_option save_options[] = {
-    {0, "version", "N", "version of the last event included in the state", OPT_VERSION_N},
-    {'m', "metadata", "KEY=VALUE", "metadata to save with it, shown by list; repeatable", 0},
-    {0, "raw", NULL, "save the bytes unchanged, even if they are JSON", OPT_RAW},
-    {0, "history", "MARK", "exit 9 unless the store has the history that load --json reported",
-     OPT_HISTORY | CMD_NEWER},
-    {0},
-};
-static const struct cmd_option choice_options[] = {
-    {0, "at", "VERSION", "the snapshot of exactly this version", OPT_AT},
-    {0, "upto", "VERSION", "with load and exists: the latest snapshot up to this version", OPT_UPTO},
-    {0, "json", NULL,
-     "with load: print version, time, metadata and state as an object; with list: JSON even on a terminal", OPT_JSON},
-    {0, "keep", "N", "with prune: number of snapshots to keep", OPT_KEEP},
-    {'q', "quiet", NULL, "with save, delete and prune: do not print a receipt", 0},
-    {0},
-};
-static const struct cmd_group groups[] = {
-    {"Options for save", save_options},
-    {"Options for other actions", choice_options},
-    {"Time (load, list, exists)", cmd_as_of_options},
-    CMD_GROUP_STORE,
-    CMD_GROUP_COLOR,
-    {0},
-};
 static const struct cmd_tool tool = {
     .name = "esdb-snapshot",
     .synopsis = "save --version N [options] STREAM <STATE\n"
@@ -60,7 +34,7 @@ static const struct cmd_tool tool = {
         "list prints JSON objects, one per line, or a table on a terminal, highest version first.\n"
         "Snapshots and their deletions are events in $snapshot:STREAM, so deleted snapshots can still be read as\n"
         "of an earlier position. Deleting a stream also deletes its snapshots.",
-    .groups = groups,
+    .groups = es_snapshot_groups,
     .statuses = CMD_STATUS_READ | CMD_STATUS(3) | CMD_STATUS(8) | CMD_STATUS(9) | CMD_STATUS(10),
 };
 

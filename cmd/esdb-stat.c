@@ -2,27 +2,14 @@
 #include <poll.h>
 #include <string.h>
 
+#include "cmd/common/cmd.h"
 #include "cmd/options/memory_settings.h"
-#include "cmd/common/optional_argument.h"
 #include "cmd/stat/stat_sample.h"
-
-enum { OPT_JSON = 256, OPT_WATCH, OPT_PROMETHEUS, OPT_MEMORY };
+#include "libcore/request/stat_options.h"
 
 #define INTERVAL_MS 2000
 #define INTERVAL_MIN_MS 100
 
-static const struct cmd_option options[] = {
-    {0, "json", NULL, "one JSON object, sizes in bytes, times in microseconds since 1970", OPT_JSON},
-    {0, "watch", "[TIME]", "print a line at this interval, with the lag of subscriptions; default 2s",
-     OPT_WATCH | CMD_NEWER},
-    {'n', "limit", "N", "with --watch: end after N times", 'n' | CMD_NEWER},
-    {0, "prometheus", "[FILE]", "print metrics for Prometheus, or replace FILE with them atomically",
-     OPT_PROMETHEUS | CMD_NEWER},
-    {0, "memory", "[CGROUP]", "show memory pressure instead; of this process, or a control group's directory",
-     OPT_MEMORY | CMD_NEWER},
-    {0},
-};
-static const struct cmd_group groups[] = {{"Options", options}, CMD_GROUP_STORE, CMD_GROUP_COLOR, {0}};
 static const struct cmd_tool tool = {
     .name = "esdb-stat",
     .synopsis = "[options] [STORE]\n--memory[=CGROUP] [options]",
@@ -36,7 +23,7 @@ static const struct cmd_tool tool = {
     .notes = "The state of the head page is shown as it was found; a stale or damaged one is then rebuilt.\n"
              "A store that is poisoned after an I/O error, and a clock that is behind the newest event, are shown as\n"
              "warnings. They do not affect the exit status.",
-    .groups = groups,
+    .groups = es_stat_groups,
     .statuses = CMD_STATUS(0) | CMD_STATUS(1) | CMD_STATUS(2) | CMD_STATUS(5) | CMD_STATUS(7),
 };
 

@@ -2,75 +2,13 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cmd/append/append_input.h"
+#include "cmd/common/cmd.h"
 #include "cmd/options/action.h"
 #include "cmd/select/consistency.h"
 #include "cmd/select/link_option.h"
-#include "cmd/common/retention_options.h"
 #include "cmd/stream/stream_actions.h"
+#include "libcore/request/stream_options.h"
 
-enum {
-    OPT_JSON = 256,
-    OPT_SYSTEM,
-    OPT_LITERAL,
-    OPT_COUNT,
-    OPT_EXIT_STATUS,
-    OPT_AT,
-    OPT_HARD,
-    OPT_CONFIRM,
-    OPT_MAX_AGE,
-    OPT_MAX_COUNT,
-    OPT_UPDATE,
-    OPT_LINK,
-    OPT_BEFORE,
-};
-
-static const struct cmd_option list_options[] = {
-    {0, "system", NULL, "include system streams ($...)", OPT_SYSTEM},
-    {0, "literal", NULL, "take PATTERN literally: *, ? and \\ are ordinary characters", OPT_LITERAL},
-    {0, "count", NULL, "print the number of streams only", OPT_COUNT},
-    {0, "exit-status", NULL, "exit with status 4 if nothing matched", OPT_EXIT_STATUS},
-    {0},
-};
-static const struct cmd_option options[] = {
-    {0, "json", NULL, "print JSON objects, one per line, even on a terminal", OPT_JSON},
-    {0},
-};
-static const struct cmd_option link_options[] = {
-    {0, "link", "NAME", "instead of STREAM: the stream of this link (esdb-link)", OPT_LINK | CMD_NEWER},
-    {0},
-};
-static const struct cmd_option version_options[] = {
-    {0, "at", "TIME", "print the version at that time; -1: the stream did not exist", OPT_AT},
-    {0},
-};
-static const struct cmd_option delete_options[] = {
-    {'e', "expect", "VERSION", "delete only if the stream is at this version: N, exists or any", 0},
-    {0, "hard", NULL, "delete permanently: the name cannot be reused", OPT_HARD},
-    {0, "confirm", "STREAM", "with --hard: repeat the name of the stream", OPT_CONFIRM},
-    {0},
-};
-static const struct cmd_option truncate_options[] = {
-    {0, "before", "VERSION", "the first version to keep", OPT_BEFORE},
-    {0},
-};
-static const struct cmd_option set_options[] = {
-    {0, "max-age", "AGE", "older events may be removed: 90d, 12h; 0: no limit", OPT_MAX_AGE},
-    {0, "max-count", "N", "all but the newest N events may be removed; 0: no limit", OPT_MAX_COUNT},
-    {0, "update", NULL, "keep the limit that is not given, instead of dropping it", OPT_UPDATE},
-    {0},
-};
-static const struct cmd_group groups[] = {{"Options for list", list_options},
-                                          {"Options for list, info and hash", options},
-                                          {"Options for info, version and exists", link_options},
-                                          {"Options for version", version_options},
-                                          {"Options for delete", delete_options},
-                                          {"Options for truncate", truncate_options},
-                                          {"Options for set", set_options},
-                                          CMD_GROUP_FRESH,
-                                          CMD_GROUP_STORE,
-                                          CMD_GROUP_COLOR,
-                                          {0}};
 static const struct cmd_tool tool = {
     .name = "esdb-stream",
     .synopsis = "list [options] [PATTERN...]\n"
@@ -116,7 +54,7 @@ static const struct cmd_tool tool = {
         "again.\n"
         "truncate permanently hides older events; the stream continues to exist.\n"
         "All three append events to $meta:STREAM, so the hidden events can still be read as of an earlier position.",
-    .groups = groups,
+    .groups = es_stream_groups,
     .statuses = CMD_STATUS_READ | CMD_STATUS(3) | CMD_STATUS(8) | CMD_STATUS(9) | CMD_STATUS(10),
 };
 
@@ -232,7 +170,7 @@ static void parse(struct cmd_stream_request *r, struct cmd_args *args) {
         else if (id == OPT_LINK)
             link = args->value;
         else if (id == 'e')
-            r->expected = cmd_expected(args, args->value);
+            r->expected = cmd_expected(args);
     }
     r->action = (enum cmd_stream_action)CMD_FIND_ACTION(args, actions);
     cmd_consistency_check();

@@ -3,48 +3,8 @@
 #include <string.h>
 
 #include "cmd/sub/sub.h"
+#include "libcore/request/sub_options.h"
 
-enum { OPT_JSON = 256, OPT_FORCE, OPT_ALL_PARKED, OPT_NAGIOS, OPT_MAX, OPT_WARN, OPT_EXIT_STATUS, OPT_FROM, OPT_GROUP };
-
-static const struct cmd_option options[] = {
-    {0, "json", NULL, "print JSON objects, even on a terminal and for actions that are otherwise silent", OPT_JSON},
-    {0},
-};
-static const struct cmd_option create_options[] = {
-    {0, "from", "WHERE", "begin at start (default), end, a POSITION or a TIME", OPT_FROM},
-    {0, "group", NULL, "let several processes share it, with esdb-tail --group", OPT_GROUP},
-    {0},
-};
-static const struct cmd_option list_options[] = {
-    {0, "exit-status", NULL, "exit with status 4 if the list is empty", OPT_EXIT_STATUS},
-    {0},
-};
-static const struct cmd_option lag_options[] = {
-    {0, "max", "N", "exit with status 9 (--nagios: 2) if a lag exceeds N events", OPT_MAX},
-    {0, "warn", "N", "with check: warn if a lag exceeds N events", OPT_WARN},
-    {0, "nagios", NULL, "with check: act as a Nagios plugin", OPT_NAGIOS},
-    {0},
-};
-static const struct cmd_option change_options[] = {
-    {0, "force", NULL, "even if a process holds the subscription; that process then exits", OPT_FORCE},
-    {0},
-};
-static const struct cmd_option parked_options[] = {
-    {0, "every", NULL, "all parked events, instead of a list of positions", OPT_ALL_PARKED},
-    {0},
-};
-static const struct cmd_group groups[] = {{"Options for create", create_options},
-                                          {"Streams, for create", cmd_selection_options},
-                                          CMD_GROUP_UPCAST,
-                                          {"Filters, for create", cmd_filter_options},
-                                          {"Options for list and parked list", list_options},
-                                          {"Options for lag and check", lag_options},
-                                          {"Options for seek and remove", change_options},
-                                          {"Options for parked retry and parked drop", parked_options},
-                                          {"Options for all actions", options},
-                                          CMD_GROUP_STORE,
-                                          CMD_GROUP_COLOR,
-                                          {0}};
 static const struct cmd_tool tool = {
     .name = "esdb-sub",
     .synopsis = "create [options] NAME STREAM...|--all\n"
@@ -78,7 +38,7 @@ static const struct cmd_tool tool = {
              "ack only moves forward (otherwise exit status 3); use seek to move back. If a process holds the\n"
              "subscription, seek and remove fail with status 6, unless --force is given.\n"
              "After parked retry, the current or next holder delivers the event again.",
-    .groups = groups,
+    .groups = es_sub_groups,
     .newer_groups = 0xf, /* the first four */
     .statuses = CMD_STATUS_SELECT | CMD_STATUS(3) | CMD_STATUS(9) | CMD_STATUS(10),
 };

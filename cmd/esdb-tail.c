@@ -2,30 +2,11 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "cmd/select/link_option.h"
 #include "cmd/options/memory_settings.h"
 #include "cmd/process/served.h"
+#include "cmd/select/link_option.h"
 #include "cmd/tail/tail.h"
-
-enum {
-    OPT_FROM = 256,
-    OPT_UNTIL_END,
-    OPT_HEARTBEAT,
-    OPT_NAME,
-    OPT_CHANGE,
-    OPT_GROUP,
-    OPT_WAIT,
-    OPT_IF_FREE,
-    OPT_LEASE,
-    OPT_ONCE,
-    OPT_ACK_EVERY,
-    OPT_ACK,
-    OPT_PULL,
-    OPT_MAX_QUEUE,
-    OPT_OVERFLOW,
-    OPT_WARN_AT,
-    OPT_CURSOR_FILE
-};
+#include "libcore/request/tail_options.h"
 
 #define HEARTBEAT_MS 10000
 #define ACK_EVENTS 10000 /* a checkpoint costs as much as a few hundred events */
@@ -35,46 +16,6 @@ enum {
 #define LEASE_MAX_MS 3600000
 #define MAX_QUEUE_MAX 1000000 /* 64 MB */
 
-static const struct cmd_option options[] = {
-    {'n', "lines", "N", "begin with the last N matching events; default 10", 0},
-    {'f', NULL, NULL, "ignored, for compatibility with tail: the tool always follows", 0},
-    {0, "from", "WHERE", "begin at: start, end, POSITION (or pos:POSITION), TIME", OPT_FROM},
-    {0, "since", "TIME", "begin at this time: 2025-11-23T15:04, @SECONDS, -2h, yesterday", CMD_OPT_SINCE},
-    {0, "until-end", NULL, "stop at the current end of the store", OPT_UNTIL_END},
-    {0, "heartbeat", "[SECONDS]", "print a marker line when caught up, and every SECONDS (10) while idle",
-     OPT_HEARTBEAT},
-    {0, "cursor-file", "FILE", "save the position in FILE, and resume from it if it exists", OPT_CURSOR_FILE},
-    {0, NULL, NULL, NULL, 0},
-};
-static const struct cmd_option named_options[] = {
-    {0, "name", "NAME", "save progress in the store under this name, and resume from it", OPT_NAME},
-    {0, "change", NULL, "replace the subscription's selector and, with --from, its position", OPT_CHANGE},
-    {0, "group", NULL, "share the subscription with other processes that use --group", OPT_GROUP},
-    {0, "wait", NULL, "if another process holds it, wait instead of exiting with status 6", OPT_WAIT},
-    {0, "if-free", NULL, "if another process holds it, exit 0 without a message; for cron", OPT_IF_FREE | CMD_NEWER},
-    {0, "lease", "TIME",
-     "in a cluster: how long this process may be silent before another host takes over; default 15s", OPT_LEASE},
-    {0, "once", NULL, "stop when all events that existed at the start are processed", OPT_ONCE},
-    {'e', "exit-status", NULL, "with --once: exit with status 4 if there was nothing to do", 0},
-    {0, "ack", "HOW", "auto (default): an event is processed once printed; stdin: once acknowledged there", OPT_ACK},
-    {0, "max-queue", "N", "maximum number of waiting or unacknowledged events; default 1000", OPT_MAX_QUEUE},
-    {0, "overflow", "WHAT", "if the queue is full: block (default), drop-oldest, drop-newest, error", OPT_OVERFLOW},
-    {0, "warn-at", "N", "warn when N events are waiting", OPT_WARN_AT},
-    {0, "pull", NULL, "print events only on request: 'demand N' on standard input", OPT_PULL},
-    {0, "ack-every", "N|TIME", "save the checkpoint after N events or a TIME; default 10000 and 1s", OPT_ACK_EVERY},
-    {0, NULL, NULL, NULL, 0},
-};
-static const struct cmd_group groups[] = {
-    CMD_GROUP_SELECTION,
-    CMD_GROUP_FILTER,
-    CMD_GROUP_UPCAST,
-    {"Following", options},
-    {"Durable subscriptions", named_options},
-    CMD_GROUP_EXEC,
-    CMD_GROUP_OUTPUT,
-    CMD_GROUP_STORE,
-    {NULL, NULL},
-};
 static const struct cmd_tool tool = {
     .name = "esdb-tail",
     .synopsis = "[options] STREAM...\n[options] --all\n[options] STREAM...|--all --exec -- COMMAND [ARGUMENT...]",
@@ -100,7 +41,7 @@ static const struct cmd_tool tool = {
              "Damaged parts of the log are reported and skipped, and the exit status is 5.\n"
              "\n"
              "STORE may be the address of esdb-httpd, or several: https://a/shop,https://b/shop",
-    .groups = groups,
+    .groups = es_tail_groups,
     .statuses = CMD_STATUS_SELECT | CMD_STATUS(3) | CMD_STATUS(9) | CMD_STATUS(10) | CMD_STATUS_DELIVERY,
 };
 

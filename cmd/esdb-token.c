@@ -23,43 +23,44 @@ enum {
     OPT_ALL,
 };
 
-static const struct cmd_option signing_options[] = {
-    {0, "key", "FILE", "sign with this key file (default: $ESDB_KEY_FILE)", OPT_KEY},
-    {0, "allow", "ACTION=RESOURCE", "add a grant; repeatable (default: all of the key's delegation)", OPT_ALLOW},
-    {0, "ttl", "DURATION", "lifetime, such as 90s, 15m, 12h or 30d (default: 15m)", OPT_TTL},
-    {0, "not-before", "TIME", "begin the lifetime at TIME (default: now)", OPT_NOT_BEFORE},
-    {0, "facts", "JSON", "add an object with notes of your own", OPT_FACTS},
-    {0, "to", "DID", "with delegate: the key that receives the grants", OPT_TO},
+static const struct es_option signing_options[] = {
+    {0, "key", "FILE", "sign with this key file (default: $ESDB_KEY_FILE)", .id = OPT_KEY},
+    {0, "allow", "ACTION=RESOURCE", "add a grant; repeatable (default: all of the key's delegation)", .id = OPT_ALLOW},
+    {0, "ttl", "DURATION", "lifetime, such as 90s, 15m, 12h or 30d (default: 15m)", .id = OPT_TTL},
+    {0, "not-before", "TIME", "begin the lifetime at TIME (default: now)", .id = OPT_NOT_BEFORE},
+    {0, "facts", "JSON", "add an object with notes of your own", .id = OPT_FACTS},
+    {0, "to", "DID", "with delegate: the key that receives the grants", .id = OPT_TO},
     {0},
 };
-static const struct cmd_option verify_options[] = {
-    {0, "action", "ACTION", "also require that the token allows this action", OPT_ACTION},
-    {0, "resource", "RESOURCE", "on this stream or subscription, or on all that a pattern can match", OPT_RESOURCE},
-    {0, "at", "TIME", "compare the token's lifetime with TIME (default: now)", OPT_AT},
+static const struct es_option verify_options[] = {
+    {0, "action", "ACTION", "also require that the token allows this action", .id = OPT_ACTION},
+    {0, "resource", "RESOURCE", "on this stream or subscription, or on all that a pattern can match",
+     .id = OPT_RESOURCE},
+    {0, "at", "TIME", "compare the token's lifetime with TIME (default: now)", .id = OPT_AT},
     {0},
 };
-static const struct cmd_option trust_options[] = {
-    {0, "max-ttl", "DURATION", "accept tokens that live this long (default: 1d)", OPT_MAX_TTL},
-    {0, "remove", NULL, "stop trusting the issuer", OPT_REMOVE},
+static const struct es_option trust_options[] = {
+    {0, "max-ttl", "DURATION", "accept tokens that live this long (default: 1d)", .id = OPT_MAX_TTL},
+    {0, "remove", NULL, "stop trusting the issuer", .id = OPT_REMOVE},
     {0},
 };
-static const struct cmd_option revoke_options[] = {
-    {0, "reason", "TEXT", "with revoke: record why", OPT_REASON},
-    {0, "all", NULL, "with revocations: include tokens that have expired", OPT_ALL},
+static const struct es_option revoke_options[] = {
+    {0, "reason", "TEXT", "with revoke: record why", .id = OPT_REASON},
+    {0, "all", NULL, "with revocations: include tokens that have expired", .id = OPT_ALL},
     {0},
 };
-static const struct cmd_option options[] = {
-    {0, "json", NULL, "print JSON objects, even on a terminal", OPT_JSON},
+static const struct es_option options[] = {
+    {0, "json", NULL, "print JSON objects, even on a terminal", .id = OPT_JSON},
     {0},
 };
-static const struct cmd_group groups[] = {{"Options for issue and delegate", signing_options},
-                                          {"Options for verify", verify_options},
-                                          {"Options for trust", trust_options},
-                                          {"Options for revoke and revocations", revoke_options},
-                                          {"Options for actions that print", options},
-                                          CMD_GROUP_STORE,
-                                          CMD_GROUP_COLOR,
-                                          {0}};
+static const struct es_option_group groups[] = {{"Options for issue and delegate", signing_options},
+                                                {"Options for verify", verify_options},
+                                                {"Options for trust", trust_options},
+                                                {"Options for revoke and revocations", revoke_options},
+                                                {"Options for actions that print", options},
+                                                ES_GROUP_STORE,
+                                                ES_GROUP_COLOR,
+                                                {0}};
 static const struct cmd_tool tool = {
     .name = "esdb-token",
     .synopsis = "keygen FILE\n"

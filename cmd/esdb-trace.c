@@ -3,31 +3,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cmd/common/cmd.h"
 #include "cmd/options/action.h"
-#include "cmd/common/internal.h"
 #include "cmd/trace/trace_run.h"
+#include "libcore/request/trace_options.h"
 
-enum { OPT_ALL = 256, OPT_BY, OPT_MAX, OPT_JSON, OPT_SYSTEM, OPT_EXIT_STATUS };
-
-static const struct cmd_option options[] = {
-    {0, "all", NULL, "effects: include indirect effects", OPT_ALL},
-    {0, "by", "WHAT", "type of ID: event or correlation; default: event if one exists", OPT_BY},
-    {0, "json", NULL, "stats: one JSON object", OPT_JSON},
-    {0, "max", "N", "fail if more than N events are linked; default 1000000", OPT_MAX},
-    {0, "system", NULL, "include events of system streams ($...)", OPT_SYSTEM},
-    {0},
-};
-static const struct cmd_option list_options[] = {
-    {'n', "limit", "N", "print at most N events", 0},
-    {'r', "reverse", NULL, "reverse the order", 0},
-    {0, "exit-status", NULL, "exit with status 4 if no event was printed", OPT_EXIT_STATUS},
-    {0},
-};
-static const struct cmd_group groups[] = {{"Options", options},
-                                          {"Options for commands that print events", list_options},
-                                          CMD_GROUP_OUTPUT,
-                                          CMD_GROUP_STORE,
-                                          {0}};
 static const struct cmd_tool tool = {
     .name = "esdb-trace",
     .synopsis = "effects [--all] [options] EVENT_ID\n"
@@ -68,7 +48,7 @@ static const struct cmd_tool tool = {
         "With --output otlp, the events are printed as one request of OpenTelemetry spans, in JSON.\n"
         "Causes that are not in the store are reported on stderr. In that case, or if a cycle prevents a chain or an\n"
         "order, the exit status is 9. It is 4 if there is no such event, or no path from A to B.",
-    .groups = groups,
+    .groups = es_trace_groups,
     .statuses = CMD_STATUS_SELECT | CMD_STATUS(9),
 };
 

@@ -7,15 +7,15 @@
 
 enum { OPT_JSON = 256, OPT_REPAIR, OPT_REBUILD, OPT_RESTORE };
 
-static const struct cmd_option options[] = {
-    {0, "repair", NULL, "allow appends again after an I/O error; restore damaged segment headers", OPT_REPAIR},
-    {0, "rebuild", NULL, "rebuild head, indexes and tables from the log", OPT_REBUILD},
-    {0, "restore-quarantined", NULL, "append complete events from quarantine/ again", OPT_RESTORE},
-    {'q', "quiet", NULL, "print findings only, without a summary", 0},
-    {0, "json", NULL, "print one JSON object per line", OPT_JSON},
+static const struct es_option options[] = {
+    {0, "repair", NULL, "allow appends again after an I/O error; restore damaged segment headers", .id = OPT_REPAIR},
+    {0, "rebuild", NULL, "rebuild head, indexes and tables from the log", .id = OPT_REBUILD},
+    {0, "restore-quarantined", NULL, "append complete events from quarantine/ again", .id = OPT_RESTORE},
+    {'q', "quiet", NULL, "print findings only, without a summary", .id = 'q'},
+    {0, "json", NULL, "print one JSON object per line", .id = OPT_JSON},
     {0},
 };
-static const struct cmd_group groups[] = {{"Options", options}, CMD_GROUP_STORE, CMD_GROUP_COLOR, {0}};
+static const struct es_option_group groups[] = {{"Options", options}, ES_GROUP_STORE, ES_GROUP_COLOR, {0}};
 static const struct cmd_tool tool = {
     .name = "esdb-verify",
     .synopsis = "[options] [STORE]",

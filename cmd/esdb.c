@@ -10,7 +10,7 @@
 #include "cmd/config/spelling.h"
 #include "libcore/os/spawn.h"
 
-static const struct cmd_group groups[] = {{NULL, NULL}};
+static const struct es_option_group groups[] = {{NULL, NULL}};
 static const struct cmd_tool tool = {
     .name = "esdb",
     .synopsis = "TOOL [argument...]\nhelp [TOOL]",

@@ -15,7 +15,7 @@
 #include "cmd/append/coprocess.h"
 #include "cmd/append/decompress.h"
 #include "cmd/append/seen_files.h"
-#include "cmd/common/internal.h"
+#include "cmd/common/cmd.h"
 #include "libcore/import/import.h"
 
 #define SLICE_MS 1000 /* maximum wait, in case a signal arrives between checking and waiting */

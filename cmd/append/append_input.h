@@ -16,10 +16,6 @@ struct cmd_append {
     bool cut;    /* set by cmd_append(): a signal came before the end of the input */
 };
 
-/* Parses an expected version: "any", "no-stream", "exists" or a number. Exits 2, naming the current option, if it is
- * invalid. */
-int64_t cmd_expected(const struct cmd_args *args, const char *text);
-
 /* Appends the event, or the events from standard input. Returns an exit status, after the messages. db NULL:
  * the store is at an address (append_remote.h). */
 int cmd_append(struct cmd_append *a, esdb *db);

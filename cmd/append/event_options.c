@@ -9,6 +9,7 @@
 #include "format/text/json.h"
 #include "format/text/utf8.h"
 #include "libcore/base/json_object.h"
+#include "libcore/request/append_options.h"
 #include "libcore/request/value.h"
 
 void cmd_event_options_release(struct cmd_event_options *e) {
@@ -62,7 +63,7 @@ static void add_pair(struct es_buffer *object, const struct cmd_args *args, bool
 
 void cmd_event_option(struct cmd_event_options *e, const struct cmd_args *args, int id) {
     switch (id) {
-    case CMD_OPT_TEXT:
+    case OPT_TEXT:
         if (!strchr(args->value, '=')) {
             e->columns = cmd_grow(e->columns, (e->column_count + 1) * sizeof *e->columns);
             e->columns[e->column_count++] = fmt_text(args->value);
@@ -72,21 +73,21 @@ void cmd_event_option(struct cmd_event_options *e, const struct cmd_args *args, 
         add_pair(&e->data, args, id == 'd');
         e->given = "-d";
         break;
-    case CMD_OPT_DATA_JSON:
+    case OPT_DATA_JSON:
         e->data_json = check_json(&(struct cmd_args){.option = args->option, .value = once(e->data_json, args)});
         e->given = "--data-json";
         break;
-    case CMD_OPT_NO_DATA:
+    case OPT_NO_DATA:
         e->no_data = true;
         e->given = "--no-data";
         break;
-    case CMD_OPT_EVENT_ID:
+    case OPT_EVENT_ID:
         e->event_id = once(e->event_id, args);
         break;
-    case CMD_OPT_TAG:
+    case OPT_TAG:
         es_array_add_text(&e->tags, fmt_text(once(NULL, args)));
         break;
-    case CMD_OPT_CAUSED_BY:
+    case OPT_CAUSED_BY:
         e->caused_by = once(e->caused_by, args);
         break;
     case 'm':

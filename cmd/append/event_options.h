@@ -5,8 +5,6 @@
 
 #include "cmd/common/cmd.h"
 
-enum { CMD_OPT_TEXT = 300, CMD_OPT_DATA_JSON, CMD_OPT_NO_DATA, CMD_OPT_EVENT_ID, CMD_OPT_TAG, CMD_OPT_CAUSED_BY };
-
 /* Zero-initialized. */
 struct cmd_event_options {
     const char *given;                     /* the option that requires an event from arguments; NULL: none */

@@ -14,14 +14,6 @@ static struct cmd_address addresses[ADDRESSES_MAX];
 static size_t count, current;
 static bool has_changed;
 
-static bool begins(const char *text, const char *prefix) {
-    return strncmp(text, prefix, strlen(prefix)) == 0;
-}
-
-bool cmd_is_address(const char *text) {
-    return begins(text, "http://") || begins(text, "https://") || begins(text, "unix:");
-}
-
 static char *copy(const char *text, size_t len) {
     return memcpy(cmd_alloc(len + 1), text, len);
 }
@@ -62,7 +54,7 @@ void cmd_addresses_parse(const char *list) {
         a->text = copy(at, (size_t)(end - at));
         if (!cmd_is_address(a->text))
             cmd_usage_error("'%s' is not an address; it must begin with https://, http:// or unix:", a->text);
-        if (begins(a->text, "unix:"))
+        if (fmt_begins(a->text, "unix:"))
             parse_unix(a, &url);
         else
             parse_url(a, &url);

@@ -2,7 +2,7 @@
 #ifndef CMD_CONFIG_ADDRESSES_H
 #define CMD_CONFIG_ADDRESSES_H
 
-#include "cmd/common/cmd.h"
+#include "cmd/process/process.h"
 
 #define CMD_RETRY_MS 5000 /* how long to try again after a failure, unless --timeout says otherwise */
 
@@ -13,7 +13,9 @@ struct cmd_address {
     bool is_identified; /* it has answered with the store's id since it last failed */
 };
 
-bool cmd_is_address(const char *text);
+static inline bool cmd_is_address(const char *text) {
+    return fmt_begins(text, "http://") || fmt_begins(text, "https://") || fmt_begins(text, "unix:");
+}
 
 /* Takes a list of addresses, separated by commas. They are valid until the process ends. Exits 2 if one is invalid. */
 void cmd_addresses_parse(const char *list);

@@ -13,6 +13,7 @@
 #include <unistd.h>
 #include <yaml.h>
 
+#include "cmd/config/addresses.h"
 #include "format/limits.h"
 #include "format/text/utf8.h"
 
@@ -200,10 +201,6 @@ static bool next_item(struct reader *r, const char *name, size_t *count, bool is
 
 /* ---- stores ---- */
 
-bool cmd_config_is_address(const char *value) {
-    return strncmp(value, "http://", 7) == 0 || strncmp(value, "https://", 8) == 0 || strncmp(value, "unix:", 5) == 0;
-}
-
 static void add_store(struct reader *r, const char *name, const char *value, size_t line) {
     const struct cmd_config_source *s = r->source;
     for (size_t i = s->entry_count; i-- > 0;)
@@ -229,13 +226,13 @@ static void read_addresses(struct reader *r, const char *name, size_t line) {
     char *all = NULL;
     for (size_t count = 0; next_item(r, "addresses", &count, is_list);) {
         char *longer = all ? join(all, ",", scalar(r)) : copy(scalar(r));
-        if (!cmd_config_is_address(scalar(r)))
+        if (!cmd_is_address(scalar(r)))
             problem_at(r, line_of(r), "'%.80s' must begin with https://, http:// or unix:", scalar(r))->store =
                 copy(name);
         free(all);
         all = longer;
     }
-    if (all && cmd_config_is_address(all))
+    if (all && cmd_is_address(all))
         add_store(r, name, all, line);
     free(all);
 }
@@ -263,7 +260,7 @@ static void read_store_member(struct reader *r, const char *name, const char *ke
 /* Moves the files that were read to the store, if there is one. */
 static void attach_files(struct reader *r, struct cmd_config_entry *store) {
     for (int i = 0; i < CMD_STORE_FILES; i++) {
-        if (store && r->files[i] && !cmd_config_is_address(store->value))
+        if (store && r->files[i] && !cmd_is_address(store->value))
             problem_at(r, r->file_lines[i], "stores.%.80s: %s requires addresses", store->store,
                        cmd_store_files[i].key);
         if (store) {
@@ -280,7 +277,7 @@ static void read_store(struct reader *r, const char *parent, const char *name, s
     const struct cmd_config_source *s = r->source;
     size_t entries = s->entry_count, problems = s->problem_count;
     (void)parent;
-    if (scalar(r) && cmd_config_is_address(scalar(r))) {
+    if (scalar(r) && cmd_is_address(scalar(r))) {
         read_addresses(r, name, line);
     } else if (scalar(r)) {
         read_directory(r, name, line);

@@ -46,7 +46,4 @@ void cmd_config_source_release(struct cmd_config_source *s);
 /* Returns the first problem that makes the source unusable, or NULL. */
 const char *cmd_config_error(const struct cmd_config_source *s);
 
-/* Returns whether the value of a store is a list of addresses. */
-bool cmd_config_is_address(const char *value);
-
 #endif

@@ -5,9 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cmd/common/internal.h"
-#include "cmd/common/retention_options.h"
 #include "cmd/config/spelling.h"
+#include "libcore/request/value.h"
 
 #define HOUR_MS 3600000
 
@@ -68,13 +67,6 @@ bool cmd_key_is_section(const char *name) {
     return false;
 }
 
-bool cmd_has_word(const char *list, const char *word) {
-    for (size_t len; list && *list; list += len + strspn(list + len, ", "))
-        if ((len = strcspn(list, ", ")) == strlen(word) && memcmp(list, word, len) == 0)
-            return true;
-    return false;
-}
-
 /* ---- values ---- */
 
 bool cmd_is_absolute(const char *value) {
@@ -100,20 +92,21 @@ bool cmd_key_accepts(const struct cmd_key *key, const char *value, char why[CMD_
         use = "true or false";
         break;
     case CMD_KEY_CHOICE:
-        ok = cmd_has_word(key->choices, value);
+        ok = es_has_word(key->choices, value);
         break;
     case CMD_KEY_NUMBER:
-        ok = cmd_parse_number(value, &n) && n >= least && n <= most;
+        ok = es_parse_number_in(value, least, most, &n, NULL) == 0;
         snprintf(range, sizeof range, "a number from %llu to %llu", least, most);
         use = most == UINT64_MAX ? "a number" : range;
         break;
     case CMD_KEY_TIME:
-        ok = cmd_parse_milliseconds(value, &n) && n >= least && n <= most;
+        ok = es_parse_duration(value, &n, NULL) == 0 && n >= least && n <= most;
         snprintf(range, sizeof range, "a time such as 30s or 2min, from %llus to %lluh", least / 1000, most / HOUR_MS);
         use = range;
         break;
     case CMD_KEY_AGE: /* a unit is required, and "m" might be taken for months */
-        ok = cmd_parse_age(value, &n) && (n == 0 || !(cmd_parse_number(value, &n) || value[strlen(value) - 1] == 'm'));
+        ok = es_parse_age(value, &n, NULL) == 0 &&
+             (n == 0 || !(cmd_parse_number(value, &n) || value[strlen(value) - 1] == 'm'));
         use = "an age such as 90d, 12h or 30min";
         break;
     case CMD_KEY_CODEC:
@@ -168,7 +161,7 @@ static void consider(struct guess *g, const char *known) {
             g->score = score;
         }
         size_t used = strlen(g->siblings);
-        if (is_sibling && !cmd_has_word(g->siblings, part))
+        if (is_sibling && !es_has_word(g->siblings, part))
             snprintf(g->siblings + used, sizeof g->siblings - used, "%s%s", used ? ", " : "", part);
     }
 }

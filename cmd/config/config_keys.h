@@ -3,7 +3,8 @@
 #ifndef CMD_CONFIG_CONFIG_KEYS_H
 #define CMD_CONFIG_CONFIG_KEYS_H
 
-#include "cmd/common/cmd.h"
+#include "cmd/process/process.h"
+#include "libcore/request/option.h"
 
 enum cmd_key_kind {
     CMD_KEY_TEXT,
@@ -43,17 +44,14 @@ bool cmd_key_accepts(const struct cmd_key *key, const char *value, char why[CMD_
  * a section of settings, or a default, was probably meant. */
 bool cmd_key_explain_unknown(const char *name, char out[CMD_KEY_ROOM]);
 
-/* Returns whether a list like "a, b" or "a b" contains the word. */
-bool cmd_has_word(const char *list, const char *word);
-
 /* Returns whether a path begins with / or ~/. */
 bool cmd_is_absolute(const char *value);
 
 static inline bool cmd_is_true(const char *value) {
-    return cmd_has_word("true True yes on", value);
+    return es_has_word("true True yes on", value);
 }
 static inline bool cmd_is_false(const char *value) {
-    return cmd_has_word("false False no off", value);
+    return es_has_word("false False no off", value);
 }
 
 #endif

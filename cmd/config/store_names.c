@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cmd/config/addresses.h"
 #include "cmd/config/config.h"
-#include "cmd/common/internal.h"
 
 static const struct cmd_config_entry *found; /* by the last lookup */
 
@@ -27,12 +27,12 @@ int cmd_config_store(const char *name, const char **out) {
     found = NULL;
     for (const struct cmd_config_source *s = c->sources + 1; s < c->sources + c->count; s++) {
         if (report(s, name)) /* after a file that is in order, a name may still be meant as a path */
-            return is_first ? 2 : 0;
+            return is_first ? ES_EXIT_USAGE : 0;
         for (size_t i = s->entry_count; i-- > 0;)
             if (s->entries[i].store && strcmp(s->entries[i].store, name) == 0) {
                 found = &s->entries[i];
                 *out = found->value;
-                return CMD_CONFIG_FOUND;
+                return 0;
             }
         is_first = is_first && !s->exists;
     }
@@ -56,10 +56,10 @@ int cmd_config_stores(cmd_named_store *fn, void *context) {
     for (size_t k = 1; k < c->count && status == 0 && !has_stores; k++) {
         struct cmd_config_source s = {.name = c->sources[k].name, .path = c->sources[k].path};
         cmd_config_read_file(&s, c->is_named);
-        status = report(&s, NULL) ? 2 : 0;
+        status = report(&s, NULL) ? ES_EXIT_USAGE : 0;
         for (size_t i = 0; i < s.entry_count && status == 0; i++) {
             has_stores |= s.entries[i].store != NULL;
-            if (s.entries[i].store && !cmd_config_is_address(s.entries[i].value))
+            if (s.entries[i].store && !cmd_is_address(s.entries[i].value))
                 fn(context, s.entries[i].store, s.entries[i].value);
         }
         cmd_config_source_release(&s);

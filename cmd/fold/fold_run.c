@@ -8,9 +8,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cmd/common/internal.h"
-#include "cmd/select/link_option.h"
+#include "cmd/common/cmd.h"
 #include "cmd/process/served.h"
+#include "cmd/select/link_option.h"
 #include "format/text/encoding.h"
 #include "format/text/json.h"
 

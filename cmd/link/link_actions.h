@@ -2,6 +2,7 @@
 #ifndef CMD_LINK_ACTIONS_H
 #define CMD_LINK_ACTIONS_H
 
+#include "cmd/common/cmd.h"
 #include "cmd/select/from_option.h"
 
 /* The parsed command line. */

@@ -1,9 +1,9 @@
 /* link_run.c: esdb-link run. */
 #include <stdlib.h>
 
+#include "cmd/link/link_actions.h"
 #include "cmd/options/memory_settings.h"
 #include "cmd/process/notify.h"
-#include "cmd/link/link_actions.h"
 
 static bool go_on(void *context, int *wait_ms) {
     bool *ready = context;

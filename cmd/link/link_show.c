@@ -2,8 +2,8 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "cmd/output/text_table.h"
 #include "cmd/link/link_actions.h"
+#include "cmd/output/text_table.h"
 
 static const char *const states[] = {[ESDB_LINK_VIEW] = "view",
                                      [ESDB_LINK_STOPPED] = "stopped",

@@ -2,7 +2,7 @@
 #ifndef CMD_OPTIONS_ACTION_H
 #define CMD_OPTIONS_ACTION_H
 
-#include "cmd/common/cmd.h"
+#include "cmd/options/arguments.h"
 
 /* Returns the index of the action in an array of names, or of structures that begin with a name. Exits 2, listing the
  * names, if it is missing or unknown. */

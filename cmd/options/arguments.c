@@ -1,102 +1,99 @@
-/* arguments.c: arguments of options that are numbers, sizes, times or choices. See cmd.h. */
-#include <string.h>
+/* arguments.c: see arguments.h. */
+#include "cmd/options/arguments.h"
 
-#include "cmd/common/internal.h"
-
-bool cmd_parse_number(const char *text, uint64_t *out) {
-    uint64_t n = 0;
-
-    if (*text == '\0')
-        return false;
-    for (; *text; text++) {
-        if (*text < '0' || *text > '9' || __builtin_mul_overflow(n, 10, &n) ||
-            __builtin_add_overflow(n, (uint64_t)(*text - '0'), &n))
-            return false;
-    }
-    *out = n;
-    return true;
+void cmd_check_argument(const struct cmd_args *args, int rc, const struct esdb_error *err) {
+    if (rc != 0)
+        cmd_usage_error("%s: %s", args->option, err->text);
 }
 
-uint64_t cmd_number(const struct cmd_args *args) {
-    uint64_t n;
+static uint64_t parse(const struct cmd_args *args, int (*parser)(const char *, uint64_t *, struct esdb_error *)) {
+    struct esdb_error err = {0};
+    uint64_t n = 0;
 
-    if (!cmd_parse_number(args->value, &n))
-        cmd_usage_error("%s: '%s' is not a number", args->option, args->value);
+    cmd_check_argument(args, parser(args->value, &n, &err), &err);
     return n;
 }
 
-uint64_t cmd_number_in(const struct cmd_args *args, uint64_t least, uint64_t most) {
-    uint64_t n = cmd_number(args);
+uint64_t cmd_number(const struct cmd_args *args) {
+    return parse(args, es_parse_number);
+}
 
-    if (n < least || n > most)
-        cmd_usage_error("%s: '%s' is out of range (%llu .. %llu)", args->option, args->value, (unsigned long long)least,
-                        (unsigned long long)most);
+uint64_t cmd_position(const struct cmd_args *args) {
+    return parse(args, es_parse_position);
+}
+
+uint64_t cmd_size(const struct cmd_args *args) {
+    return parse(args, es_parse_size);
+}
+
+uint64_t cmd_milliseconds(const struct cmd_args *args) {
+    return parse(args, es_parse_duration);
+}
+
+uint64_t cmd_time(const struct cmd_args *args) {
+    return parse(args, es_parse_time);
+}
+
+uint64_t cmd_first_time(const struct cmd_args *args) {
+    uint64_t us = cmd_time(args);
+
+    return us > 0 ? us : 1;
+}
+
+uint64_t cmd_age(const struct cmd_args *args) {
+    const char *unit = args->value + strspn(args->value, "0123456789");
+    uint64_t age_us = parse(args, es_parse_age);
+
+    if (age_us > 0 && *unit == '\0')
+        cmd_message("%s %s: seconds; write %sd for days", args->option, args->value, args->value);
+    else if (strcmp(unit, "m") == 0)
+        cmd_message("%s %s: minutes, not months", args->option, args->value);
+    return age_us;
+}
+
+uint64_t cmd_number_in(const struct cmd_args *args, uint64_t least, uint64_t most) {
+    struct esdb_error err = {0};
+    uint64_t n = 0;
+
+    cmd_check_argument(args, es_parse_number_in(args->value, least, most, &n, &err), &err);
     return n;
 }
 
 int cmd_choice(const struct cmd_args *args, const char *choices) {
-    int i = 0;
+    struct esdb_error err = {0};
+    int index = 0;
 
-    for (const char *at = choices; *at; at += strspn(at, ", "), i++) {
-        size_t len = strcspn(at, ",");
-
-        if (len == strlen(args->value) && memcmp(at, args->value, len) == 0)
-            return i;
-        at += len;
-    }
-    cmd_usage_error("%s: invalid value '%s'; use %s", args->option, args->value, choices);
+    cmd_check_argument(args, es_parse_choice(args->value, choices, &index, &err), &err);
+    return index;
 }
 
-bool cmd_parse_position(const char *text, uint64_t *out) {
-    return cmd_parse_number(strncmp(text, "pos:", 4) == 0 ? text + 4 : text, out);
+bool cmd_position_or_time(const struct cmd_args *args, uint64_t *out) {
+    struct esdb_error err = {0};
+    bool is_position;
+
+    cmd_check_argument(args, es_parse_position_or_time(args->value, &is_position, out, &err), &err);
+    return is_position;
 }
 
-uint64_t cmd_position(const struct cmd_args *args) {
-    uint64_t n;
+int64_t cmd_expected(const struct cmd_args *args) {
+    struct esdb_error err = {0};
+    int64_t expected = ESDB_ANY;
 
-    if (!cmd_parse_position(args->value, &n))
-        cmd_usage_error("%s: '%s' is not a number", args->option, args->value);
-    return n;
+    cmd_check_argument(args, es_parse_expected(args->value, &expected, &err), &err);
+    return expected;
 }
 
-/* Parses digits, followed by one of the given units or none. False: anything else. */
-static bool parse_with_unit(const char *text, const char *const *units, const uint64_t *factors, uint64_t *out) {
-    char digits[32];
-    size_t len = strspn(text, "0123456789");
+void cmd_versions(const struct cmd_args *args, struct esdb_query *q) {
+    struct esdb_error err = {0};
 
-    if (len == 0 || len >= sizeof digits)
-        return false;
-    memcpy(digits, text, len);
-    digits[len] = '\0';
-    if (!cmd_parse_number(digits, out))
-        return false;
-    for (int i = 0; units[i]; i++)
-        if (strcasecmp(text + len, units[i]) == 0)
-            return !__builtin_mul_overflow(*out, factors[i], out);
-    return false;
+    cmd_check_argument(args, es_parse_versions(args->value, q, &err), &err);
 }
 
-uint64_t cmd_size(const struct cmd_args *args) {
-    static const char *const units[] = {"", "k", "kib", "m", "mib", "g", "gib", NULL};
-    static const uint64_t factors[] = {1, 1u << 10, 1u << 10, 1u << 20, 1u << 20, 1u << 30, 1u << 30};
-    uint64_t n;
+struct esdb_codec cmd_codec(const struct cmd_args *args) {
+    struct esdb_codec codec = {ESDB_ZSTD, 0};
+    struct esdb_error err = {0};
 
-    if (!parse_with_unit(args->value, units, factors, &n))
-        cmd_usage_error("%s: '%s' is not a size (as 65536, 64K, 128M, 1G)", args->option, args->value);
-    return n;
-}
-
-bool cmd_parse_milliseconds(const char *text, uint64_t *out) {
-    static const char *const units[] = {"", "ms", "s", "min", "h", NULL};
-    static const uint64_t factors[] = {1, 1, 1000, 60000, 3600000};
-
-    return parse_with_unit(text, units, factors, out) && *out <= INT32_MAX;
-}
-
-uint64_t cmd_milliseconds(const struct cmd_args *args) {
-    uint64_t n;
-
-    if (!cmd_parse_milliseconds(args->value, &n))
-        cmd_usage_error("%s: '%s' is not a time (as 250, 250ms, 2s)", args->option, args->value);
-    return n;
+    if (args->value)
+        cmd_check_argument(args, esdb_codec_parse(args->value, &codec, &err), &err);
+    return codec;
 }

@@ -7,14 +7,16 @@
 #include <string.h>
 
 #include "cmd/config/config.h"
-#include "cmd/common/internal.h"
 
-typedef bool given_fn(const struct cmd_args *args, const char *name);
-
+static bool is_ignored;
 static struct {
     const struct cmd_key *key; /* NULL: not begun */
     size_t entry;              /* of its source: the next to look at */
 } at;
+
+void cmd_ignore_configured_options(void) {
+    is_ignored = true;
+}
 
 bool cmd_option_is_configured(void) {
     return at.key && at.key->name;
@@ -25,14 +27,14 @@ bool cmd_option_is_configured(void) {
 static void report_error(const struct cmd_config_source *s, bool is_named) {
     const char *error = cmd_config_error(s);
     bool guards =
-        s->is_unreadable && strcmp(cmd_tool()->name, "esdb-httpd") == 0 && cmd_config_is_unknown("httpd.read_only");
+        s->is_unreadable && strcmp(cmd_tool_name(), "esdb-httpd") == 0 && cmd_config_is_unknown("httpd.read_only");
     if (error && (s->has_settings || is_named || guards))
         cmd_usage_error("%s", error);
-    if (error && s->is_unreadable && cmd_has_word("esdb-scavenge esdb-httpd", cmd_tool()->name))
+    if (error && s->is_unreadable && es_has_word("esdb-scavenge esdb-httpd", cmd_tool_name()))
         cmd_message("warning: %s; the file is ignored", error);
 }
 
-void cmd_config_begin_options(void) {
+static void begin(void) {
     const struct cmd_config *c = cmd_config();
     for (size_t i = 0; i < c->count; i++)
         report_error(&c->sources[i], c->is_named);
@@ -40,29 +42,28 @@ void cmd_config_begin_options(void) {
     if (store)
         setenv("ESDB_STORE", store, 0);
     at.key = cmd_keys;
-    at.entry = 0;
 }
 
-static bool is_excluded(const struct cmd_args *args, const char *unless, given_fn *was_given) {
+static bool is_excluded(const char *unless) {
     for (size_t len; unless && *unless; unless += len + (unless[len] == ' ')) {
         char word[32];
         len = strcspn(unless, " ");
         snprintf(word, sizeof word, "%.*s", (int)len, unless);
-        if (word[0] == '$' ? getenv(word + 1) != NULL : was_given(args, word))
+        if (word[0] == '$' ? getenv(word + 1) != NULL : cmd_was_given(word))
             return true;
     }
     return false;
 }
 
-/* Returns the name of the key's option if this run of the tool needs it, or NULL. */
-static const char *option_of(const struct cmd_args *args, const struct cmd_key *key, given_fn *was_given) {
-    static char name[32];
-    if (!cmd_has_word(key->tools, cmd_tool()->name))
+/* Returns the key's option if this run of the tool needs it, or NULL. */
+static const struct es_option *option_of(const struct cmd_key *key) {
+    char name[32];
+    if (!es_has_word(key->tools, cmd_tool_name()))
         return NULL;
     snprintf(name, sizeof name, "%s", strrchr(key->name, '.') + 1);
     for (char *c = name; (c = strchr(c, '_'));)
         *c = '-';
-    return was_given(args, name) || is_excluded(args, key->unless, was_given) ? NULL : name;
+    return cmd_was_given(name) || is_excluded(key->unless) ? NULL : cmd_find_option(name);
 }
 
 /* False: the value is "false", which is the same as no option. */
@@ -79,14 +80,18 @@ static bool take(struct cmd_args *args, const struct cmd_config_source *s, const
     return !(is_switch && cmd_is_false(e->value));
 }
 
-const char *cmd_config_next_option(struct cmd_args *args, given_fn *was_given) {
+const struct es_option *cmd_configured_option(struct cmd_args *args) {
+    if (is_ignored)
+        return NULL;
+    if (!at.key)
+        begin();
     for (; at.key->name; at.key++, at.entry = 0) {
         const struct cmd_config_source *s = cmd_config_source_of(at.key);
-        const char *name = s ? option_of(args, at.key, was_given) : NULL;
-        while (name && at.entry < s->entry_count) {
+        const struct es_option *option = s ? option_of(at.key) : NULL;
+        while (option && at.entry < s->entry_count) {
             const struct cmd_config_entry *e = &s->entries[at.entry++];
             if (e->key == at.key && take(args, s, e))
-                return name;
+                return option;
         }
     }
     return NULL;

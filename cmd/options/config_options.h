@@ -3,19 +3,17 @@
 #ifndef CMD_OPTIONS_CONFIG_OPTIONS_H
 #define CMD_OPTIONS_CONFIG_OPTIONS_H
 
-#include "cmd/common/cmd.h"
+#include "cmd/options/parser.h"
 
 /* Returns whether the option that cmd_next_option() returned last is from the configuration. Then args->option names
  * its file, line and key. */
 bool cmd_option_is_configured(void);
 
-/* ---- for parser.c ---- */
+/* Call before the options are parsed, in a tool that must run even if the configuration is invalid. */
+void cmd_ignore_configured_options(void);
 
-/* Exits 2 if the configuration is invalid, and makes the default store that of $ESDB_STORE. */
-void cmd_config_begin_options(void);
-
-/* Sets args->option and args->value for the next setting, and returns the long name of its option; NULL: no more. */
-const char *cmd_config_next_option(struct cmd_args *args,
-                                   bool (*was_given)(const struct cmd_args *args, const char *name));
+/* As cmd_parse_option(), for the settings. The first call exits 2 if the configuration is invalid, and makes the default store
+ * that of $ESDB_STORE. */
+const struct es_option *cmd_configured_option(struct cmd_args *args);
 
 #endif

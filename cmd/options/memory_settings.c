@@ -2,6 +2,7 @@
 #include "cmd/options/memory_settings.h"
 
 #include "cmd/config/config.h"
+#include "cmd/options/arguments.h"
 
 /* Returns the setting as if it were an option, so that it is parsed like one. value NULL: not set. */
 static struct cmd_args setting(const struct cmd_config_source *from, const char *key) {

@@ -2,7 +2,7 @@
 #ifndef CMD_OPTIONS_MEMORY_SETTINGS_H
 #define CMD_OPTIONS_MEMORY_SETTINGS_H
 
-#include "cmd/common/cmd.h"
+#include "cmd/process/process.h"
 
 /* Fills in *s; its strings stay valid. Exits 2, naming the setting, if one is malformed. */
 void cmd_memory_settings(struct esdb_memory_settings *s);

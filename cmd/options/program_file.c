@@ -1,11 +1,10 @@
-/* program_file.c: reads jq programs from files. See internal.h. */
+/* program_file.c: reads jq programs from files. See arguments.h. */
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "cmd/common/internal.h"
-#include "cmd/remote/command_record.h"
+#include "cmd/options/parser.h"
 #include "format/text/encoding.h"
 #include "format/text/utf8.h"
 
@@ -52,6 +51,7 @@ char *cmd_read_program(const struct cmd_args *args) {
     len = clean(text, len);
     if (text[strspn(text, " \t\r\n")] == '\0')
         cmd_usage_error("%s: %s: is empty", args->option, args->value);
-    cmd_record_program(text);
-    return cmd_grow(text, len + 1);
+    text = cmd_grow(text, len + 1);
+    cmd_give_file_text(text);
+    return text;
 }

@@ -7,7 +7,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "cmd/common/internal.h"
+#include "cmd/options/store.h"
 #include "format/cloudevent.h"
 #include "format/limits.h"
 #include "format/text/json_path.h"

@@ -23,7 +23,7 @@
 #ifndef CMD_OUTPUT_CLOUDEVENTS_H
 #define CMD_OUTPUT_CLOUDEVENTS_H
 
-#include "cmd/common/cmd.h"
+#include "cmd/output/out.h"
 
 /* Prints an event without a newline. */
 void cmd_cloudevents_print(struct cmd_out *out, const struct esdb_event *e);

@@ -1,31 +1,16 @@
-/* events.c: prints events: --output json, data, table or cloudevents, --fields, -0, --color. See cmd.h. */
+/* events.c: see events.h. */
+#include "cmd/output/events.h"
+
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "cmd/output/cloudevents.h"
 #include "cmd/config/config.h"
-#include "cmd/common/internal.h"
+#include "cmd/output/cloudevents.h"
 #include "cmd/output/text_table.h"
-#include "format/text/base64.h"
+#include "cmd/output/transform.h"
 #include "format/text/json.h"
-
-const struct cmd_option cmd_color_options[] = {
-    {0, "color", "WHEN", "auto (at a terminal, unless $NO_COLOR is set), always, never", CMD_OPT_COLOR},
-    {0, NULL, NULL, NULL, 0},
-};
-
-const struct cmd_option cmd_output_options[] = {
-    {0, "output", "FORMAT", "json (default), data (the data alone), table (columns), cloudevents", CMD_OPT_OUTPUT},
-    {0, "json", NULL, "same as --output json, even on a terminal", CMD_OPT_JSON},
-    {0, "fields", "NAMES", "print only these fields, in this order, like event_type,data", CMD_OPT_FIELDS},
-    {0, "jq", "PROGRAM", "print the output of this jq program for each event", CMD_OPT_JQ},
-    {0, "jq-file", "FILE", "read the program of --jq from FILE", CMD_OPT_JQ_FILE},
-    {0, "jq-timeout", "TIME", "CPU time limit per batch of events; default 1s", CMD_OPT_JQ_TIMEOUT},
-    {'R', "raw-output", NULL, "with --jq: print strings without quotes", CMD_OPT_RAW_OUTPUT | CMD_NEWER},
-    {'0', "null", NULL, "end each item with a NUL character instead of a newline", CMD_OPT_NULL},
-    {0, "color", "WHEN", "auto (at a terminal, unless $NO_COLOR is set), always, never", CMD_OPT_COLOR},
-    {0, NULL, NULL, NULL, 0},
-};
+#include "libcore/request/common_options.h"
 
 enum field {
     POSITION,
@@ -51,12 +36,11 @@ static const char *const field_names[FIELDS] = {
 };
 
 static enum { JSON, DATA_ALONE, TABLE, CLOUDEVENTS, PEOPLE } format = JSON;
-static const char *const formats[] = {"json", "data", "table", "cloudevents"};
+#define FORMATS "json, data, table, cloudevents"
 static enum field fields[FIELDS];
 static int field_count; /* 0: no --fields */
 static char terminator = '\n';
 static bool output_given, raw_strings;
-static enum cmd_color_when color_when = CMD_COLOR_NOT_GIVEN;
 static const char *own_format;
 static bool is_own, is_for_people;
 
@@ -70,17 +54,6 @@ bool cmd_output_is_own(void) {
 
 bool cmd_output_is_shaped(void) {
     return field_count > 0 || terminator == '\0' || cmd_transform_wanted();
-}
-
-static int find_word(const char *text, size_t len, const char *const *words, int count) {
-    for (int i = 0; i < count; i++)
-        if (strlen(words[i]) == len && memcmp(text, words[i], len) == 0)
-            return i;
-    return -1;
-}
-
-enum cmd_color_when cmd_color_when(void) {
-    return color_when;
 }
 
 bool cmd_output_given(void) {
@@ -100,9 +73,11 @@ void cmd_print_for_people(void) {
         return;
 
     const char *configured = cmd_config_value("defaults.output");
-    int i = configured ? find_word(configured, strlen(configured), formats, 4) : -1;
+    int i = PEOPLE;
 
-    format = i < 0 ? PEOPLE : i;
+    if (configured)
+        es_parse_choice(configured, FORMATS, &i, NULL); /* "auto" is none of them */
+    format = i;
     is_for_people = true;
 }
 
@@ -130,9 +105,11 @@ static void take_fields(const struct cmd_args *args) {
     field_count = 0;
     for (const char *at = args->value;; at++) {
         size_t len = strcspn(at, ",");
-        int f = find_word(at, len, field_names, FIELDS);
+        int f = 0;
 
-        if (f < 0)
+        while (f < FIELDS && !fmt_text_is((struct esdb_text){at, len}, field_names[f]))
+            f++;
+        if (f == FIELDS)
             unknown_field(args->option, at, len);
         if (used[f])
             cmd_usage_error("%s: %s appears twice", args->option, field_names[f]);
@@ -149,58 +126,47 @@ static void check_fields(void) {
         cmd_usage_error("--fields requires --output json or table");
 }
 
-bool cmd_output_option(const struct cmd_args *args, int id) {
-    static const char *const whens[] = {"auto", "always", "never"};
-    int i;
+static void take_format(const struct cmd_args *args) {
+    char choices[64];
 
-    if (cmd_transform_option(args, id))
-        return true;
-    output_given |= id == CMD_OPT_OUTPUT || id == CMD_OPT_JSON || id == CMD_OPT_FIELDS || id == CMD_OPT_NULL;
-    switch (id) {
-    case CMD_OPT_RAW_OUTPUT:
-        raw_strings = true;
-        return true;
-    case CMD_OPT_JSON:
-        is_own = false;
-        format = JSON;
-        return true;
-    case CMD_OPT_OUTPUT:
-        if ((is_own = own_format && strcmp(args->value, own_format) == 0))
-            return true;
-        i = find_word(args->value, strlen(args->value), formats, 4);
-        if (i < 0)
-            cmd_usage_error("%s: invalid value '%s'; use json, data, table, cloudevents%s%s", args->option, args->value,
-                            own_format ? ", " : "", own_format ? own_format : "");
-        format = i;
-        check_fields();
-        return true;
-    case CMD_OPT_COLOR:
-        i = find_word(args->value, strlen(args->value), whens, 3);
-        if (i < 0)
-            cmd_usage_error("%s: invalid value '%s'; use auto, always, never", args->option, args->value);
-        color_when = (enum cmd_color_when)i;
-        return true;
-    case CMD_OPT_FIELDS:
-        take_fields(args);
-        check_fields();
-        return true;
-    case CMD_OPT_NULL:
-        terminator = '\0';
-        return true;
-    default:
-        return false;
-    }
+    snprintf(choices, sizeof choices, FORMATS "%s%s", own_format ? ", " : "", own_format ? own_format : "");
+
+    int chosen = cmd_choice(args, choices);
+
+    is_own = chosen > CLOUDEVENTS;
+    if (is_own)
+        return;
+    format = chosen;
+    check_fields();
 }
 
-/* ---- pieces ---- */
-
-void cmd_out_base64(struct cmd_out *out, struct esdb_text bytes) {
-    const size_t piece = 48u << 10; /* a multiple of 3 */
-
-    for (size_t at = 0, n; at < bytes.len; at += n) {
-        n = bytes.len - at < piece ? bytes.len - at : piece;
-        cmd_out_advance(out, fmt_base64_encode(bytes.at + at, n, cmd_out_reserve(out, fmt_base64_encoded_size(n))));
+bool cmd_output_option(const struct cmd_args *args, int id) {
+    switch (id) {
+    case ES_OPT_COLOR:
+        cmd_color_option(args);
+        return true;
+    case ES_OPT_RAW_OUTPUT:
+        raw_strings = true;
+        return true;
+    case ES_OPT_JSON:
+        is_own = false;
+        format = JSON;
+        break;
+    case ES_OPT_OUTPUT:
+        take_format(args);
+        break;
+    case ES_OPT_FIELDS:
+        take_fields(args);
+        check_fields();
+        break;
+    case ES_OPT_NULL:
+        terminator = '\0';
+        break;
+    default:
+        return cmd_transform_option(args, id);
     }
+    output_given = true;
+    return true;
 }
 
 /* ---- JSON lines ---- */

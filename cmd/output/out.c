@@ -1,4 +1,6 @@
-/* out.c: the buffer of stdout, and functions that print values. See cmd.h. */
+/* out.c: see out.h. */
+#include "cmd/output/out.h"
+
 #include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -16,31 +18,38 @@
 #include <unistd.h>
 
 #include "cmd/config/config.h"
-#include "cmd/common/internal.h"
+#include "cmd/process/served.h"
 #include "cmd/process/write_behind.h"
+#include "format/text/base64.h"
 #include "format/text/json.h"
 #include "format/text/utf8.h"
 
 #define OUT_ROOM (256u << 10)
 #define OUT_FIRST (8u << 10)
-#define STOP_PATIENCE_MS 200 /* after a signal: how long to wait for a slow reader */
-#define OUT_PIPE (1 << 20)   /* a pipe of this size holds four buffers, so that the reader can fall behind */
+#define STOP_WAIT_MS 200   /* after a signal: how long to wait for a slow reader */
+#define OUT_PIPE (1 << 20) /* a pipe of this size holds four buffers, so that the reader can fall behind */
 #define OUT_PIECE (16u << 10)
 
 static struct cmd_out standard = {.fd = -1};
 static char buffers[2][OUT_ROOM]; /* not on the heap: only the pages that are used take memory */
 
+static enum { AUTO, ALWAYS, NEVER, NOT_GIVEN } color_when = NOT_GIVEN;
+
+void cmd_color_option(const struct cmd_args *args) {
+    color_when = cmd_choice(args, "auto, always, never");
+}
+
 static bool want_color(bool terminal) {
     const char *no_color = getenv("NO_COLOR"), *term = getenv("TERM");
 
-    if (cmd_color_when() == CMD_COLOR_ALWAYS || cmd_color_when() == CMD_COLOR_NEVER)
-        return cmd_color_when() == CMD_COLOR_ALWAYS;
+    if (color_when == ALWAYS || color_when == NEVER)
+        return color_when == ALWAYS;
     if (!terminal) /* whatever the configuration says: scripts do not expect colours */
         return false;
 
     const char *when = cmd_config_value("defaults.color");
 
-    if (cmd_color_when() == CMD_COLOR_NOT_GIVEN && when && strcmp(when, "auto") != 0)
+    if (color_when == NOT_GIVEN && when && strcmp(when, "auto") != 0)
         return strcmp(when, "always") == 0;
     return !(no_color && *no_color) && term && *term && strcmp(term, "dumb") != 0;
 }
@@ -65,40 +74,54 @@ bool cmd_locale_is_utf8(void) {
     return false;
 }
 
+static void send_output(const char *at, size_t len) {
+    cmd_served_send(RUN_OUTPUT, (struct esdb_text){at, len});
+}
+
+static void send_and_wait(const char *at, size_t len) {
+    struct sv_packet written;
+
+    cmd_served_send(RUN_OUTPUT_CONFIRMED, (struct esdb_text){at, len});
+    cmd_served_receive(&written, true);
+}
+
+void cmd_served_confirm_output(void) {
+    cmd_stdout()->sink = send_and_wait;
+}
+
+/* The output of a tool that a server runs goes to the client, and must fit the client's terminal. */
+static void adopt_client(struct cmd_out *out) {
+    const char *width = cmd_client_variable("WIDTH");
+    uint64_t columns;
+
+    out->sink = send_output;
+    out->terminal = width && cmd_parse_number(width, &columns) && columns <= UINT16_MAX;
+    out->width = out->terminal ? (unsigned)columns : 0;
+    out->color = cmd_client_variable("COLOR");
+}
+
 struct cmd_out *cmd_stdout(void) {
-    if (standard.fd < 0) {
-        standard.fd = STDOUT_FILENO;
+    if (standard.fd >= 0)
+        return &standard;
+    standard = (struct cmd_out){.fd = STDOUT_FILENO, .at = buffers[0], .room = OUT_ROOM, .full = OUT_FIRST};
+    if (cmd_is_served()) {
+        adopt_client(&standard);
+    } else {
         standard.terminal = isatty(STDOUT_FILENO);
         standard.width = terminal_width();
         standard.color = want_color(standard.terminal);
-        standard.room = OUT_ROOM;
-        standard.full = OUT_FIRST;
-        standard.at = buffers[0];
     }
     return &standard;
 }
 
 /* ---- writing ---- */
 
-void cmd_end_by_signal(int number) {
-    struct sigaction action = {.sa_handler = SIG_DFL};
-    sigset_t set;
-
-    esdb_telemetry_flush();
-    sigaction(number, &action, NULL);
-    sigemptyset(&set);
-    sigaddset(&set, number);
-    pthread_sigmask(SIG_UNBLOCK, &set, NULL);
-    kill(getpid(), number);
-    _exit(1);
-}
-
 /* After a signal: writes as much as an active reader accepts, in pieces that cannot block, so that its last line is
  * complete. */
 static ssize_t write_last(const struct cmd_out *out, const char *at, size_t len) {
     struct pollfd p = {out->fd, POLLOUT, 0};
 
-    if (poll(&p, 1, STOP_PATIENCE_MS) <= 0) {
+    if (poll(&p, 1, STOP_WAIT_MS) <= 0) {
         errno = ETIMEDOUT;
         return -1;
     }
@@ -215,7 +238,8 @@ int cmd_finish_printing(int status) {
     if (before) {
         int own = before();
 
-        if (status == 0 || (status == 4 && own != 0)) /* events left out matter more than an empty result */
+        if (status == 0 ||
+            (status == ES_EXIT_NOT_FOUND && own != 0)) /* events left out matter more than an empty result */
             status = own;
     }
     return status;
@@ -225,15 +249,14 @@ int cmd_finish(int status) {
     status = cmd_finish_printing(status);
     if (standard.fd >= 0) {
         if (cmd_out_flush(&standard) != 0 && status == 0)
-            status = 1;
+            status = ES_EXIT_SYSTEM;
         if (close(standard.fd) != 0 && errno != EINTR && !standard.failed) {
             cmd_message("closing standard output: %s", strerror(errno));
             if (status == 0)
-                status = 1;
+                status = ES_EXIT_SYSTEM;
         }
         standard = (struct cmd_out){.fd = -1};
     }
-    cmd_selection_release();
     return status;
 }
 
@@ -265,24 +288,6 @@ void cmd_watch_stdout(void) {
 
 void cmd_out_text(struct cmd_out *out, const char *text) {
     cmd_out_add(out, text, strlen(text));
-}
-
-size_t cmd_put_number(char *at, uint64_t n) {
-    static const char pairs[] =
-        "00010203040506070809101112131415161718192021222324252627282930313233343536373839404142434445464748"
-        "4950515253545556575859606162636465666768697071727374757677787980818283848586878889909192939495969798"
-        "99";
-    char digits[20];
-    size_t i = sizeof digits;
-
-    for (; n >= 100; n /= 100)
-        memcpy(digits + (i -= 2), pairs + n % 100 * 2, 2);
-    if (n >= 10)
-        memcpy(digits + (i -= 2), pairs + n * 2, 2);
-    else
-        digits[--i] = (char)('0' + n);
-    memcpy(at, digits + i, sizeof digits - i);
-    return sizeof digits - i;
 }
 
 void cmd_out_number(struct cmd_out *out, uint64_t n) {
@@ -371,6 +376,15 @@ void cmd_out_plain(struct cmd_out *out, struct esdb_text text) {
         while (at + n < text.len && n > OUT_PIECE - 4 && (text.at[at + n] & 0xc0) == 0x80)
             n--;
         cmd_out_advance(out, cmd_make_visible(text.at + at, n, "\n\t", cmd_out_reserve(out, 4 * n)));
+    }
+}
+
+void cmd_out_base64(struct cmd_out *out, struct esdb_text bytes) {
+    const size_t piece = 48u << 10; /* a multiple of 3 */
+
+    for (size_t at = 0, n; at < bytes.len; at += n) {
+        n = bytes.len - at < piece ? bytes.len - at : piece;
+        cmd_out_advance(out, fmt_base64_encode(bytes.at + at, n, cmd_out_reserve(out, fmt_base64_encoded_size(n))));
     }
 }
 

@@ -4,7 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cmd/common/internal.h"
 #include "format/text/utf8.h"
 
 #define KEPT_ROWS 100

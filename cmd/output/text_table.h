@@ -4,7 +4,7 @@
 #ifndef CMD_OUTPUT_TEXT_TABLE_H
 #define CMD_OUTPUT_TEXT_TABLE_H
 
-#include "cmd/common/cmd.h"
+#include "cmd/output/out.h"
 
 #define CMD_TABLE_COLUMNS_MAX 16
 

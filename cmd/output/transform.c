@@ -1,11 +1,12 @@
-/* transform.c: --jq: passes events through a jq program before they are printed. See cmd.h. */
+/* transform.c: --jq: passes events through a jq program before they are printed. See events.h. */
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "cmd/common/internal.h"
+#include "cmd/options/parser.h"
+#include "cmd/output/transform.h"
+#include "libcore/request/common_options.h"
 
 static const char *program;
-static char *program_file; /* content of the program's file; valid as long as the process */
 static uint64_t timeout_ms;
 static esdb_jq *jq;
 static int status; /* exit status of the tool, because of the program */
@@ -13,17 +14,13 @@ static void (*on_nothing)(void *context, uint64_t position);
 static void *on_nothing_context;
 
 bool cmd_transform_option(const struct cmd_args *args, int id) {
-    if (id == CMD_OPT_JQ || id == CMD_OPT_JQ_FILE) {
-        if (program && (id == CMD_OPT_JQ_FILE) != (program_file != NULL))
-            cmd_usage_error("--jq and --jq-file are mutually exclusive");
+    if (id == ES_OPT_JQ || id == ES_OPT_JQ_FILE) {
         if (program)
-            cmd_usage_error("%s is given twice", args->option);
-        if (id == CMD_OPT_JQ_FILE)
-            program_file = cmd_read_program(args);
-        program = program_file ? program_file : args->value;
+            cmd_usage_error("--jq and --jq-file are mutually exclusive");
+        program = id == ES_OPT_JQ_FILE ? cmd_read_program(args) : args->value;
         return true;
     }
-    if (id != CMD_OPT_JQ_TIMEOUT)
+    if (id != ES_OPT_JQ_TIMEOUT)
         return false;
     timeout_ms = cmd_milliseconds(args);
     if (timeout_ms == 0 || timeout_ms > 86400000)
@@ -57,7 +54,7 @@ static int finish(void) {
         cmd_out_flush(cmd_stdout());
         cmd_message("--jq: the program failed on %" PRIu64 " event%s (first at position %" PRIu64 ": %s)",
                     failures.count, failures.count == 1 ? "" : "s", failures.position, failures.text);
-        status = 8;
+        status = ES_EXIT_INVALID;
     }
     return status;
 }

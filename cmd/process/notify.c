@@ -53,7 +53,7 @@ static void take_environment(void) {
 }
 
 void cmd_notify(const char *state) {
-    struct timeval patience = {.tv_sec = 1};
+    struct timeval timeout = {.tv_sec = 1};
     int fd;
 
     if (cmd_is_served())
@@ -62,7 +62,7 @@ void cmd_notify(const char *state) {
         take_environment();
     if (to.len == 0 || (fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0)) < 0)
         return;
-    setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof patience);
+    setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof timeout);
     sendto(fd, state, strlen(state), MSG_NOSIGNAL, (struct sockaddr *)&to.address, to.len);
     close(fd);
 }

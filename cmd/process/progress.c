@@ -1,9 +1,9 @@
-/* progress.c: shows the progress of long work at a terminal: rate, share, remaining time. See cmd.h. */
+/* progress.c: shows the progress of long work at a terminal: rate, share, remaining time. */
 #include <stdio.h>
 #include <time.h>
 #include <unistd.h>
 
-#include "cmd/common/cmd.h"
+#include "cmd/process/progress.h"
 
 #define FIRST_MS 1000
 #define EVERY_MS 200

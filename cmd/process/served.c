@@ -48,7 +48,7 @@ static void write_all(const char *at, size_t len) {
         ssize_t n = write(STDOUT_FILENO, at, len);
 
         if (n < 0 && errno != EINTR)
-            _exit(1);
+            _exit(ES_EXIT_SYSTEM);
         at += n > 0 ? n : 0;
         len -= n > 0 ? (size_t)n : 0;
     }
@@ -78,7 +78,7 @@ bool cmd_served_receive(struct sv_packet *out, bool waits) {
         if (!waits && poll(&(struct pollfd){RUN_CONTROL_FD, POLLIN, 0}, 1, 0) <= 0)
             return false;
         if ((n = sv_packets_read(&control, RUN_CONTROL_FD)) == 0 || (n < 0 && errno != EINTR))
-            _exit(1);
+            _exit(ES_EXIT_SYSTEM);
     }
     return true;
 }
@@ -87,21 +87,6 @@ bool cmd_served_message(struct esdb_text line) {
     if (has_opened)
         cmd_served_send(RUN_MESSAGE, line);
     return has_opened;
-}
-
-static void send_output(const char *at, size_t len) {
-    cmd_served_send(RUN_OUTPUT, (struct esdb_text){at, len});
-}
-
-static void send_and_wait(const char *at, size_t len) {
-    struct sv_packet written;
-
-    cmd_served_send(RUN_OUTPUT_CONFIRMED, (struct esdb_text){at, len});
-    cmd_served_receive(&written, true);
-}
-
-void cmd_served_confirm_output(void) {
-    cmd_stdout()->sink = send_and_wait;
 }
 
 /* ---- the client's surroundings ---- */
@@ -126,20 +111,11 @@ static void take_zone(void) {
 }
 
 void cmd_served_begin(void) {
-    const char *width = cmd_client_variable("WIDTH");
-    struct cmd_out *out;
-    uint64_t columns;
-
     if (!(is_served = getenv(RUN_VARIABLE_PREFIX "SERVED")))
         return;
     fcntl(RUN_CONTROL_FD, F_SETFD, FD_CLOEXEC);
     take_zone();
     setenv("LC_ALL", cmd_client_variable("UTF8") ? "C.UTF-8" : "C", 1);
-    out = cmd_stdout();
-    out->sink = send_output;
-    out->terminal = width && cmd_parse_number(width, &columns) && columns <= UINT16_MAX;
-    out->width = out->terminal ? (unsigned)columns : 0;
-    out->color = cmd_client_variable("COLOR");
 }
 
 int cmd_served_opened(esdb *db) {

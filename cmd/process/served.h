@@ -1,11 +1,11 @@
-/* served.h: a tool that esdb-httpd runs for a client. See README.md. */
+/* served.h: a tool that esdb-httpd runs for a client. See cmd/remote/README.md. */
 #ifndef CMD_PROCESS_SERVED_H
 #define CMD_PROCESS_SERVED_H
 
-#include "cmd/common/cmd.h"
+#include "cmd/process/process.h"
 #include "serve/wire/run_protocol.h"
 
-/* For cmd_begin(): adopts the client's terminal, locale and time zone. */
+/* For cmd_begin(): adopts the client's locale and time zone. */
 void cmd_served_begin(void);
 
 /* For cmd_open_store(). Returns 0, or an exit status after a message. */
@@ -21,9 +21,6 @@ void cmd_served_send(char type, struct esdb_text text);
 
 /* False: the message belongs on standard error. */
 bool cmd_served_message(struct esdb_text line);
-
-/* From now on, writing to standard output returns when the client has written it. */
-void cmd_served_confirm_output(void);
 
 /* Returns the next packet of the control pipe; it is valid until the next call. False: there is none yet. */
 bool cmd_served_receive(struct sv_packet *out, bool waits);

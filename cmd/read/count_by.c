@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "cmd/common/internal.h"
+#include "cmd/common/cmd.h"
 #include "cmd/output/text_table.h"
 
 esdb_tally *cmd_count_by_begin(const char *keys, const char *sum) {

@@ -2,19 +2,9 @@
 #ifndef CMD_REMOTE_COMMAND_RECORD_H
 #define CMD_REMOTE_COMMAND_RECORD_H
 
-#include "cmd/common/cmd.h"
+#include "cmd/process/process.h"
 #include "serve/wire/run_protocol.h"
 
-/* For cmd_begin(): *args must remain valid. */
-void cmd_record_begin(const struct cmd_args *args);
-
-/* Records the current option. */
-void cmd_record_option(const struct cmd_args *args);
-
-/* Replaces the option that was recorded last, --NAME-file, by --NAME with the file's text. */
-void cmd_record_program(const char *text);
-
-bool cmd_record_has(const char *name);
 const char *cmd_record_action(void); /* the first operand, or "" */
 
 /* Adds the options and operands as packets, except for the option `without` (may be NULL). */

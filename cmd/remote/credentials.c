@@ -4,7 +4,7 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "cmd/common/internal.h"
+#include "cmd/config/store_names.h"
 
 #define REREAD_S 5 /* another process may replace the token in its file */
 #define TOKEN_CHARACTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_.~"

@@ -2,7 +2,7 @@
 #ifndef CMD_REMOTE_CREDENTIALS_H
 #define CMD_REMOTE_CREDENTIALS_H
 
-#include "cmd/common/cmd.h"
+#include "cmd/process/process.h"
 
 struct cmd_credentials {
     char *token;         /* NULL: none */

@@ -11,7 +11,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "cmd/common/internal.h"
+#include "cmd/config/store_names.h"
 #include "cmd/remote/credentials.h"
 #include "format/text/json.h"
 #include "format/text/json_path.h"

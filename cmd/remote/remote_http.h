@@ -5,7 +5,6 @@
 #ifndef CMD_REMOTE_HTTP_H
 #define CMD_REMOTE_HTTP_H
 
-#include "cmd/common/cmd.h"
 #include "cmd/config/addresses.h"
 #include "serve/wire/packets.h"
 

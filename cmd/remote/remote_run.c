@@ -9,7 +9,8 @@
 #include <unistd.h>
 
 #include "cmd/config/config.h"
-#include "cmd/common/internal.h"
+#include "cmd/options/parser.h"
+#include "cmd/output/events.h"
 #include "cmd/select/seen_option.h"
 #include "format/limits.h"
 
@@ -48,7 +49,7 @@ static void describe_client(struct es_buffer *b) {
     snprintf(width, sizeof width, "%u", out->width);
     if (cmd_output_is_for_people() && format && strcmp(format, "auto") != 0)
         cmd_add_option(b, "output", format);
-    if (timeout && !cmd_record_has("timeout") && (cmd_record_has("consistent") || cmd_record_has("wait-for")))
+    if (timeout && !cmd_was_given("timeout") && (cmd_was_given("consistent") || cmd_was_given("wait-for")))
         cmd_add_option(b, "timeout", timeout);
     cmd_add_variable(b, "ADDRESS", cmd_address()->text);
     cmd_add_variable(b, "WIDTH", out->terminal ? width : NULL);
@@ -58,14 +59,14 @@ static void describe_client(struct es_buffer *b) {
     cmd_add_variable(b, "ZONE", zone_name(zone));
     cmd_add_variable(b, "OFFSET", offset);
     cmd_add_variable(b, "CONFIRM", cmd_address_has_changed() ? "1" : NULL);
-    cmd_add_variable(b, "SEEN", cmd_record_has("seen") ? "1" : NULL);
+    cmd_add_variable(b, "SEEN", cmd_was_given("seen") ? "1" : NULL);
 }
 
 int cmd_run_begin(struct cmd_run *r, struct esdb_text request) {
     struct es_buffer body = {0};
     char target[64];
 
-    snprintf(target, sizeof target, "/tools/%s", cmd_tool()->name);
+    snprintf(target, sizeof target, "/tools/%s", cmd_tool_name());
     describe_client(&body);
     es_buffer_add(&body, request.at, request.len);
     r->id[0] = '\0';
@@ -204,14 +205,14 @@ bool cmd_can_run_remotely(void) {
                                         "esdb-fold", "esdb-trace",  "esdb-stat"};
 
     for (size_t i = 0; i < sizeof names / sizeof *names; i++)
-        if (strcmp(cmd_tool()->name, names[i]) == 0)
+        if (strcmp(cmd_tool_name(), names[i]) == 0)
             return true;
     return false;
 }
 
 /* Only the state of a snapshot comes from standard input. Returns 0, or an exit status after a message. */
 static int add_input(struct es_buffer *request) {
-    bool saves = strcmp(cmd_tool()->name, "esdb-snapshot") == 0 && strcmp(cmd_record_action(), "save") == 0;
+    bool saves = strcmp(cmd_tool_name(), "esdb-snapshot") == 0 && strcmp(cmd_record_action(), "save") == 0;
     struct sv_packets input = {0};
     ssize_t n = saves;
 

@@ -6,8 +6,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cmd/select/archive_option.h"
 #include "cmd/scavenge/scavenge.h"
+#include "cmd/select/archive_option.h"
 #include "format/text/encoding.h"
 
 /* Reads a whole file, or stdin. Exits 1 after a message if that fails. */

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cmd/common/internal.h"
+#include "cmd/common/cmd.h"
 #include "cmd/schema/event_file.h"
 #include "cmd/schema/schema_actions.h"
 

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cmd/common/internal.h"
+#include "cmd/common/cmd.h"
 #include "cmd/schema/event_file.h"
 
 #define EXAMPLES_MAX 10000u /* more do not fit into a schema; this ends an endless input */

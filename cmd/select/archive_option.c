@@ -4,10 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
-static int digit(char c) {
-    const char *digits = "0123456789abcdef", *at = c ? strchr(digits, c >= 'A' && c <= 'F' ? c - 'A' + 'a' : c) : NULL;
-    return at ? (int)(at - digits) : -1;
-}
+#include "format/text/hex.h"
 
 /* Converts a file: URL (RFC 8089) to an absolute path on this host, and decodes %XX. */
 const char *cmd_archive_where(const struct cmd_args *args) {
@@ -21,12 +18,13 @@ const char *cmd_archive_where(const struct cmd_args *args) {
         from += 2;
     if (from[0] != '/' || from[1] == '/')
         cmd_usage_error("%s: '%s' is not a local directory, such as file:/srv/archives", args->option, at);
-    for (; *from; from++) {
-        int high = *from == '%' ? digit(from[1]) : -1, low = high >= 0 ? digit(from[2]) : -1;
-        if (*from == '%' && (low < 0 || high + low == 0))
+    for (; *from; out++) {
+        *out = *from++;
+        if (*out != '%')
+            continue;
+        if (!fmt_hex_parse(from, 1, out) || *out == '\0')
             cmd_usage_error("%s: a '%%' in a file: URL is followed by two hexadecimal digits", args->option);
-        *out++ = *from == '%' ? (char)(high * 16 + low) : *from;
-        from += *from == '%' ? 2 : 0;
+        from += 2;
     }
     *out = '\0';
     return at;

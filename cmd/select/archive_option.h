@@ -2,7 +2,7 @@
 #ifndef CMD_SELECT_ARCHIVE_OPTION_H
 #define CMD_SELECT_ARCHIVE_OPTION_H
 
-#include "cmd/common/cmd.h"
+#include "cmd/options/arguments.h"
 
 /* Returns the place of archives that an option names: a folder, exec:CMD, or file:/FOLDER, which is converted to the
  * folder in the same memory. Exits 2 after a message if such a URL is invalid or names another host. Returns NULL for

@@ -1,11 +1,13 @@
-/* as_of.c: the parts of the selection that need the store. See cmd.h. */
+/* as_of.c: see as_of.h. */
+#include "cmd/select/as_of.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "cmd/common/internal.h"
 #include "cmd/select/link_stream.h"
+#include "cmd/select/query_options.h"
 
 static uint64_t as_of_end = UINT64_MAX; /* --as-of: the position after the newest event at that time */
 
@@ -177,25 +179,4 @@ int cmd_check_archived(struct esdb_archive *place, const struct esdb_query *q) {
     }
     free(a.found);
     return status;
-}
-
-void cmd_versions(const struct cmd_args *args, struct esdb_query *q) {
-    const char *dots = strstr(args->value, "..");
-    char from[32] = "0";
-    size_t len = dots ? (size_t)(dots - args->value) : strlen(args->value);
-    bool ok = len < sizeof from && (len > 0 || (dots && dots[2] != '\0'));
-
-    if (ok && len > 0) {
-        memcpy(from, args->value, len);
-        from[len] = '\0';
-    }
-    ok = ok && cmd_parse_number(from, &q->from_version);
-    if (ok && !dots)
-        q->to_version = q->from_version;
-    else if (ok && dots[2] != '\0')
-        ok = cmd_parse_number(dots + 2, &q->to_version);
-    if (!ok)
-        cmd_usage_error("%s: '%s' is not a range of versions (as 3..7, 3.., ..7, 3)", args->option, args->value);
-    if (q->from_version > q->to_version)
-        cmd_usage_error("%s: %s is backwards", args->option, args->value);
 }

@@ -1,6 +1,6 @@
 #include "cmd/select/bare_position.h"
 
-#include "cmd/common/cmd.h"
+#include "cmd/process/process.h"
 
 /* A cursor reports removals before its first event, whatever its filters. */
 int cmd_check_bare_position(esdb *db, const struct esdb_query *q, struct esdb_error *err) {

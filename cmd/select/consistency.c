@@ -1,17 +1,10 @@
 #include "cmd/select/consistency.h"
 
 #include "cmd/options/config_options.h"
+#include "libcore/request/common_options.h"
 
 #define TIMEOUT_MS 5000
 #define TIMEOUT_MAX_MS 3600000
-
-const struct cmd_option cmd_consistency_options[] = {
-    {0, "consistent", NULL, "include everything committed on any node; requires a majority", CMD_OPT_CONSISTENT},
-    {0, "wait-for", "pos:N", "wait until this node has position N, as given in a receipt", CMD_OPT_WAIT_FOR},
-    {0, "timeout", "TIME", "how long --consistent and --wait-for wait before exit status 6; default 5s",
-     CMD_OPT_FRESH_TIMEOUT},
-    {0, NULL, NULL, NULL, 0},
-};
 
 static struct {
     bool consistent, has_position, has_timeout;
@@ -19,13 +12,13 @@ static struct {
 } fresh = {.timeout_ms = TIMEOUT_MS};
 
 bool cmd_consistency_option(int id, const struct cmd_args *args) {
-    if (id == CMD_OPT_CONSISTENT)
+    if (id == ES_OPT_CONSISTENT)
         fresh.consistent = true;
-    else if (id == CMD_OPT_WAIT_FOR) {
+    else if (id == ES_OPT_WAIT_FOR) {
         if (!cmd_parse_position(args->value, &fresh.position))
             cmd_usage_error("%s: '%s' is not pos:N, N a position", args->option, args->value);
         fresh.has_position = true;
-    } else if (id == CMD_OPT_FRESH_TIMEOUT) {
+    } else if (id == ES_OPT_FRESH_TIMEOUT) {
         fresh.has_timeout = !cmd_option_is_configured();
         fresh.timeout_ms = cmd_milliseconds(args);
         if (fresh.timeout_ms > TIMEOUT_MAX_MS)

@@ -2,13 +2,7 @@
 #ifndef CMD_SELECT_CONSISTENCY_H
 #define CMD_SELECT_CONSISTENCY_H
 
-#include "cmd/common/cmd.h"
-
-enum { CMD_OPT_CONSISTENT = 900, CMD_OPT_WAIT_FOR, CMD_OPT_FRESH_TIMEOUT };
-
-extern const struct cmd_option cmd_consistency_options[];
-#define CMD_GROUP_FRESH \
-    { "Replicated stores", cmd_consistency_options }
+#include "cmd/options/arguments.h"
 
 /* Handles the current option if it belongs to the group. Exits 2 if its argument is invalid. */
 bool cmd_consistency_option(int id, const struct cmd_args *args);

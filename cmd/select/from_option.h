@@ -2,7 +2,7 @@
 #ifndef CMD_SELECT_FROM_OPTION_H
 #define CMD_SELECT_FROM_OPTION_H
 
-#include "cmd/common/cmd.h"
+#include "cmd/options/arguments.h"
 
 /* As in struct esdb_consume_options. All zero: at the start. */
 struct cmd_from {

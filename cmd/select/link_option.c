@@ -5,9 +5,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cmd/options/store.h"
+#include "cmd/output/out.h"
+
 #define WATCH_MS 1000
 
-/* All owned. The store has a handle of its own, because tools choose their events before they open it. */
+/* They last as long as the process. The store has a handle of its own, because tools choose their events before they open it. */
 static esdb *db;
 static esdb_link *loaded;
 static char *text;
@@ -158,13 +161,4 @@ char *cmd_link_stream(const char *name) {
 
 bool cmd_is_link_stream(const char *operand) {
     return operand == text;
-}
-
-void cmd_link_option_release(void) {
-    esdb_link_close(loaded);
-    esdb_close(db);
-    free(text);
-    loaded = NULL;
-    db = NULL;
-    text = NULL;
 }

@@ -2,7 +2,7 @@
 #ifndef CMD_SELECT_LINK_OPTION_H
 #define CMD_SELECT_LINK_OPTION_H
 
-#include "cmd/common/cmd.h"
+#include "cmd/process/process.h"
 
 /* Gives q, which has no streams, those of the link. A link without a program also adds its filters and its start.
  * Exits if the link cannot be loaded, or its filters cannot be combined with those of q. The texts are valid until
@@ -46,7 +46,5 @@ uint64_t cmd_within_link(uint64_t position);
 /* Returns the name of the stream of a link with a program. Exits as above, and with 2 if it has no program. */
 char *cmd_link_stream(const char *name);
 bool cmd_is_link_stream(const char *operand); /* whether it is that result */
-
-void cmd_link_option_release(void); /* for cmd_finish() */
 
 #endif

@@ -2,7 +2,7 @@
 #ifndef CMD_SELECT_LINK_STREAM_H
 #define CMD_SELECT_LINK_STREAM_H
 
-#include "cmd/common/cmd.h"
+#include "cmd/process/process.h"
 
 #define CMD_LINK_WARNING_ROOM 640
 

@@ -7,16 +7,15 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cmd/common/internal.h"
+#include "cmd/output/events.h"
 #include "cmd/process/served.h"
+#include "cmd/select/query_options.h"
 
 static const char *path;
 static int fd = -1;
 static char *condition; /* owned */
 
 void cmd_seen_option(const struct cmd_args *args) {
-    if (path)
-        cmd_usage_error("%s is given twice", args->option);
     if (*args->value == '\0' || strcmp(args->value, "-") == 0)
         cmd_usage_error("%s needs the name of a file", args->option);
     path = args->value;
@@ -24,7 +23,7 @@ void cmd_seen_option(const struct cmd_args *args) {
 
 static int report(void) {
     cmd_message("--seen: %s: %s", path, strerror(errno));
-    return 1;
+    return ES_EXIT_SYSTEM;
 }
 
 void cmd_seen_clear(void) {
@@ -40,7 +39,7 @@ int cmd_seen_begin(esdb *db, const struct esdb_query *q) {
         return 0;
     if (cmd_as_of_time(&us) && q->as_of == UINT64_MAX) {
         cmd_message("--seen: the store was still empty at the time of --as-of");
-        return 2;
+        return ES_EXIT_USAGE;
     }
     return cmd_report(esdb_seen(db, q, &condition, &err), &err);
 }
@@ -55,7 +54,7 @@ int cmd_seen_write(struct esdb_text text) {
 
 int cmd_seen_end(int status) {
     status = cmd_finish_printing(status);
-    if (condition && (status == 0 || status == 4)) {
+    if (condition && (status == 0 || status == ES_EXIT_NOT_FOUND)) {
         int failed = cmd_print_written();
 
         if (failed == 0)

@@ -2,12 +2,9 @@
 #ifndef CMD_SELECT_SEEN_OPTION_H
 #define CMD_SELECT_SEEN_OPTION_H
 
-#include "cmd/common/cmd.h"
+#include "cmd/options/arguments.h"
 
-#define CMD_SEEN_OPTION(id) \
-    { 0, "seen", "FILE", "record in FILE what was read, for esdb-append --seen", (id) | CMD_NEWER }
-
-/* Takes the current option. Exits 2 if it is repeated. */
+/* Takes the current option. Exits 2 if it names no file. */
 void cmd_seen_option(const struct cmd_args *args);
 
 /* Call after the options. Empties the file, so that a failed read leaves no older condition behind. Exits 1 if that is

@@ -7,7 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cmd/common/internal.h"
+#include "cmd/common/cmd.h"
 #include "format/limits.h"
 #include "format/text/encoding.h"
 #include "format/text/json.h"

@@ -2,6 +2,7 @@
 #ifndef CMD_SUB_H
 #define CMD_SUB_H
 
+#include "cmd/common/cmd.h"
 #include "cmd/select/from_option.h"
 
 enum sub_action { LIST, INFO, LAG, ACK, SEEK, EXISTS, REMOVE, PARKED, CHECK, CREATE, SUB_ACTIONS };

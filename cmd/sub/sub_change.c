@@ -2,8 +2,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cmd/select/link_stream.h"
 #include "cmd/process/served.h"
+#include "cmd/select/link_stream.h"
 #include "cmd/sub/sub.h"
 #include "format/system_streams.h"
 

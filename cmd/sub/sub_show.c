@@ -2,7 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cmd/common/internal.h"
+#include "cmd/common/cmd.h"
 #include "cmd/process/served.h"
 #include "cmd/sub/sub.h"
 

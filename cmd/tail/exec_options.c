@@ -1,43 +1,13 @@
 /* exec_options.c: options of esdb-tail that pass events to a command. See tail.h. */
 #include "cmd/process/served.h"
 #include "cmd/tail/tail.h"
-
-enum {
-    OPT_EXEC = 700,
-    OPT_EXEC_LOOP,
-    OPT_BATCH,
-    OPT_WINDOW,
-    OPT_WORKERS,
-    OPT_ORDER,
-    OPT_RETRIES,
-    OPT_BACKOFF,
-    OPT_BACKOFF_MAX,
-    OPT_TIMEOUT,
-    OPT_STOP_TIMEOUT,
-    OPT_PARK,
-};
+#include "libcore/request/tail_options.h"
 
 enum {
     BATCH_MAX = 65536,
     WINDOW_MAX = 65536,
     WORKERS_MAX = 128 /* 4 descriptors each, of the usual 1024 */,
     RETRIES_MAX = 1000000
-};
-
-const struct cmd_option cmd_exec_option_list[] = {
-    {0, "exec", NULL, "run the COMMAND after -- for each event, with the event as JSON on stdin", OPT_EXEC},
-    {0, "exec-loop", NULL, "run COMMAND once; it reads events and answers each with ok or fail", OPT_EXEC_LOOP},
-    {0, "batch", "N", "with --exec: pass up to N events to each run", OPT_BATCH},
-    {0, "window", "N", "with --exec-loop: allow N unanswered events; default 1", OPT_WINDOW},
-    {0, "workers", "N", "run N commands concurrently; default 1", OPT_WORKERS},
-    {0, "order", "WHAT", "what order workers keep: stream (default), none", OPT_ORDER},
-    {0, "retries", "N", "retry a failed event up to N times; default 5", OPT_RETRIES},
-    {0, "backoff", "TIME", "delay before the first retry, doubled for each further one; default 1s", OPT_BACKOFF},
-    {0, "backoff-max", "TIME", "maximum delay before a retry; default 1min", OPT_BACKOFF_MAX},
-    {0, "timeout", "TIME", "time limit for an attempt; default: none", OPT_TIMEOUT},
-    {0, "stop-timeout", "TIME", "time for commands to finish after a signal; default 10s", OPT_STOP_TIMEOUT},
-    {0, "park", "WHAT", "after the last retry, park the event (default), its whole stream, or stop", OPT_PARK},
-    {0, NULL, NULL, NULL, 0},
 };
 
 /* Which options were given, to detect invalid combinations. */
@@ -83,7 +53,7 @@ bool cmd_exec_option(struct tail *t, const struct cmd_args *args, int id) {
         has_loop = true;
         return true;
     }
-    other_given = cmd_exec_option_list[id - OPT_EXEC].long_name;
+    other_given = es_tail_exec_options[id - OPT_EXEC].name;
     if (id == OPT_BATCH) {
         t->command.batch = (uint32_t)cmd_number_in(args, 1, BATCH_MAX);
         batch_given = other_given;

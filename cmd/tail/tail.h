@@ -2,6 +2,7 @@
 #ifndef CMD_TAIL_H
 #define CMD_TAIL_H
 
+#include "cmd/common/cmd.h"
 #include "cmd/select/from_option.h"
 #include "libcore/consumer/commands.h"
 
@@ -45,10 +46,6 @@ struct tail {
 };
 
 /* ---- the options of --exec (exec_options.c) ---- */
-
-extern const struct cmd_option cmd_exec_option_list[]; /* --exec, --exec-loop, --batch, --window, --workers ... */
-#define CMD_GROUP_EXEC \
-    { "Running a command", cmd_exec_option_list }
 
 void cmd_exec_options_init(struct tail *t);
 

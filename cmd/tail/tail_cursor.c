@@ -14,8 +14,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "cmd/select/link_option.h"
 #include "cmd/process/served.h"
+#include "cmd/select/link_option.h"
 #include "cmd/tail/tail.h"
 
 static void put_store_id(const esdb *db, char out[33]) {

@@ -1,8 +1,8 @@
 /* tail_exec.c: esdb-tail --exec without a name. See tail.h. */
 #include <unistd.h>
 
-#include "cmd/select/link_option.h"
 #include "cmd/process/served.h"
+#include "cmd/select/link_option.h"
 #include "cmd/tail/tail_calls.h"
 
 void cmd_tail_tell(void *context, const char *text) {

@@ -2,9 +2,9 @@
  * tail.h. */
 #include <poll.h>
 
+#include "cmd/process/served.h"
 #include "cmd/select/bare_position.h"
 #include "cmd/select/link_option.h"
-#include "cmd/process/served.h"
 #include "cmd/tail/tail.h"
 
 #define SAVE_EVENTS 10000     /* events between two updates of the cursor file */

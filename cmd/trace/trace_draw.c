@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cmd/common/internal.h"
+#include "cmd/common/cmd.h"
 
 #define PART_SIZE (64u << 10)
 #define TEXT_MAX 255u /* maximum length of an id, a type, a stream */

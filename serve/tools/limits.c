@@ -3,7 +3,7 @@
 
 #include <pthread.h>
 
-#include "cmd/common/internal.h"
+#include "cmd/common/cmd.h"
 #include "serve/http/server.h"
 
 #define JQ_TIMEOUT_MAX_MS 10000
@@ -18,7 +18,7 @@ static bool allow_jq_timeout(struct http_request *r, const char *name) {
     uint64_t ms;
 
     for (size_t at = 0; (value = sv_next_parameter(r, name, &at)) != NULL;)
-        if (cmd_parse_milliseconds(value, &ms) && ms > JQ_TIMEOUT_MAX_MS)
+        if (es_parse_duration(value, &ms, NULL) == 0 && ms > JQ_TIMEOUT_MAX_MS)
             return sv_invalid(r, "--%s: the server allows at most %ds", name, JQ_TIMEOUT_MAX_MS / 1000);
     return true;
 }

@@ -5,8 +5,6 @@
 /* Fuzz targets are not linked with the tools' code. */
 #include "cmd/config/config_file.c"
 #include "cmd/config/config_keys.c"
-#include "cmd/options/arguments.c"
-#include "cmd/common/retention_options.c"
 #include "cmd/config/spelling.c"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -44,7 +42,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     for (const struct cmd_config_entry *e = s.entries; e && e < s.entries + s.entry_count; e++) {
         assert(e->line > 0 && !e->key != !e->store);
         assert(e->key ? s.has_settings && cmd_key_accepts(e->key, e->value, why)
-                      : cmd_is_absolute(e->value) || cmd_config_is_address(e->value));
+                      : cmd_is_absolute(e->value) || cmd_is_address(e->value));
     }
     for (size_t i = 0; i < s.problem_count; i++)
         assert(strncmp(s.problems[i].text, "config.yaml: ", 13) == 0);

@@ -3,7 +3,6 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#include "cmd/options/arguments.c" /* the linker drops what is not called */
 #include "serve/http/parameters.c"
 #include "serve/tools/run_access.c"
 #include "serve/tools/run_request.c"

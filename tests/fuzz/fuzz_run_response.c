@@ -3,7 +3,6 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#include "cmd/options/arguments.c" /* the linker drops what is not called */
 #include "serve/wire/packets.c"
 #define take_packet take_from_helper
 #include "cmd/remote/remote_http.c"

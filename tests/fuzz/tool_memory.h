@@ -5,7 +5,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#include "cmd/common/cmd.h"
+#include "cmd/process/process.h"
 
 void *cmd_alloc(size_t size) {
     void *at = calloc(1, size);

@@ -1,0 +1,183 @@
+/* help.c: see help.h. */
+#include "cmd/common/help.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#define HELP_WIDTH 80u
+#define HELP_COLUMN 31u /* where the description of an option begins */
+
+/* Prints text from `column` on. A word that would cross the margin begins a new line, indented by `indent`. Returns the
+ * column after the last word. */
+static unsigned put_words(struct cmd_out *out, unsigned column, unsigned indent, const char *text, size_t len) {
+    const char *end = text + len;
+
+    while (text < end) {
+        size_t spaces = strspn(text, " "), word;
+
+        if (spaces > (size_t)(end - text))
+            spaces = (size_t)(end - text);
+        word = strcspn(text + spaces, " \n");
+        if (column > indent && column + spaces + word > HELP_WIDTH) {
+            cmd_out_printf(out, "\n%*s", (int)indent, "");
+            column = indent;
+            spaces = 0;
+            text += strspn(text, " ");
+        }
+        cmd_out_add(out, text, spaces + word);
+        column += (unsigned)(spaces + word);
+        text += spaces + word;
+    }
+    return column;
+}
+
+static void print_option(struct cmd_out *out, const struct es_option *o) {
+    char left[64] = "      ";
+    size_t len = strlen(left);
+
+    if (o->short_name)
+        len = (size_t)snprintf(left, sizeof left, "  -%c%s", o->short_name, o->name ? ", " : "");
+    if (o->name)
+        len += (size_t)snprintf(left + len, sizeof left - len, "--%s", o->name);
+    if (o->argument && o->argument[0] == '[')
+        snprintf(left + len, sizeof left - len, "[=%s", o->argument + 1);
+    else if (o->argument)
+        snprintf(left + len, sizeof left - len, " %s", o->argument);
+    if (strlen(left) > HELP_COLUMN - 2)
+        cmd_out_printf(out, "%s\n%*s", left, (int)HELP_COLUMN, "");
+    else
+        cmd_out_printf(out, "%-*s", (int)HELP_COLUMN, left);
+    put_words(out, HELP_COLUMN, HELP_COLUMN, o->help, strlen(o->help));
+    cmd_out_text(out, "\n");
+}
+
+static void print_indented(struct cmd_out *out, const char *text, const char *prefix) {
+    for (const char *end; *text; text = *end ? end + 1 : end) {
+        end = strchrnul(text, '\n');
+        cmd_out_printf(out, "%s%.*s\n", prefix, (int)(end - text), text);
+    }
+}
+
+/* Returns where the second column of an indented line begins. */
+static unsigned second_column(const char *line) {
+    size_t lead = strspn(line, " "), len = strcspn(line, "\n");
+
+    for (size_t i = lead; i + 2 < len; i++)
+        if (line[i] == ' ' && line[i + 1] == ' ')
+            return (unsigned)(i + strspn(line + i, " "));
+    return (unsigned)lead;
+}
+
+/* Fills lines up to the margin. An empty line ends a paragraph; a line that begins with a space is printed
+ * separately. */
+static void print_notes(struct cmd_out *out, const char *text) {
+    while (*text) {
+        const char *end = text;
+        unsigned column = 0, indent = *text == ' ' ? second_column(text) : 0;
+
+        do {
+            size_t len = strcspn(end, "\n");
+
+            if (column > 0 && column + 1 + strcspn(end, " \n") <= HELP_WIDTH) {
+                cmd_out_text(out, " ");
+                column++;
+            } else if (column > 0) {
+                cmd_out_text(out, "\n");
+                column = 0;
+            }
+            column = put_words(out, column, indent, end, len);
+            end += len + (end[len] == '\n');
+        } while (indent == 0 && *end && *end != ' ' && *end != '\n' && *text != '\n');
+        cmd_out_text(out, "\n");
+        text = end;
+    }
+}
+
+static void print_usage(struct cmd_out *out, const struct cmd_tool *tool) {
+    const char *word = "Usage:";
+    const char *text = tool->synopsis;
+
+    for (const char *end; *text; text = *end ? end + 1 : end) {
+        end = strchrnul(text, '\n');
+        cmd_out_printf(out, "%-6s %s %.*s\n", word, tool->name, (int)(end - text), text);
+        word = "";
+    }
+}
+
+/* Descriptions of the exit statuses, as in esdb(7). Those from 123 on are the same as in xargs(1). */
+static const char *const status_texts[] = {
+    "success",
+    "system or I/O error, or a poisoned store",
+    "usage or configuration error; no such store",
+    "conflict: expected version or event id; nothing of that frame was written",
+    "no such stream, or nothing matched",
+    "damage was found",
+    "unavailable: nothing was written, try again",
+    "permission denied",
+    "invalid input; the message gives the line, byte and reason",
+    "negative or incomplete result",
+    "outcome unknown: retrying with the same event ids and --idempotent is safe",
+    [CMD_STATUS_BIT(123)] = "events failed permanently",
+    [CMD_STATUS_BIT(124)] = "the command exited with status 255",
+    [CMD_STATUS_BIT(126)] = "the command cannot be run",
+    [CMD_STATUS_BIT(127)] = "the command was not found",
+};
+
+static void print_long_help(struct cmd_out *out, const struct cmd_tool *tool) {
+    cmd_out_printf(out, "%s - %s\n", tool->name, tool->summary);
+    if (tool->examples) {
+        cmd_out_text(out, "\nExamples:\n");
+        print_indented(out, tool->examples, "  ");
+    }
+    cmd_out_text(out, "\n");
+    print_usage(out, tool);
+    for (const struct es_option_group *g = tool->groups; g && g->title; g++) {
+        cmd_out_printf(out, "\n%s:\n", g->title);
+        for (const struct es_option *o = g->options; o->help; o++)
+            print_option(out, o);
+    }
+    cmd_out_text(out, "\nHelp:\n");
+    for (const struct es_option *o = cmd_help_options; o->help; o++)
+        print_option(out, o);
+    if (tool->notes) {
+        cmd_out_text(out, "\n");
+        print_notes(out, tool->notes);
+    }
+    cmd_out_text(out, "\nExit status:\n");
+    for (unsigned i = 0; i < sizeof status_texts / sizeof *status_texts; i++)
+        if (status_texts[i] && tool->statuses & 1u << i) {
+            cmd_out_printf(out, "  %2u  ", i < CMD_STATUS_BIT(123) ? i : i + 123 - CMD_STATUS_BIT(123));
+            put_words(out, 7, 7, status_texts[i], strlen(status_texts[i]));
+            cmd_out_text(out, "\n");
+        }
+}
+
+static void print_short_help(struct cmd_out *out, const struct cmd_tool *tool) {
+    print_usage(out, tool);
+    for (const struct es_option *const *o = cmd_all_options(); *o; o++)
+        print_option(out, *o);
+}
+
+static void print_option_lines(struct cmd_out *out) {
+    for (const struct es_option *const *all = cmd_all_options(); *all; all++) {
+        const struct es_option *o = *all;
+        char short_name[3] = {'-', o->short_name, '\0'};
+
+        cmd_out_printf(out, "%s\t%s%s\t%s\t%s\n", o->short_name ? short_name : "", o->name ? "--" : "",
+                       o->name ? o->name : "", o->argument ? o->argument : "", o->help);
+    }
+}
+
+void cmd_help(const struct cmd_tool *tool, const struct cmd_args *args) {
+    struct cmd_out *out = cmd_stdout();
+
+    if (args->value && strcmp(args->value, "options") != 0)
+        cmd_usage_error("--help=%s: only --help=options is known", args->value);
+    if (args->value)
+        print_option_lines(out);
+    else if (strcmp(args->option, "-h") == 0)
+        print_short_help(out, tool);
+    else
+        print_long_help(out, tool);
+    exit(cmd_finish(0));
+}

@@ -1,0 +1,49 @@
+/* events.h: prints events: --output json, data, table or cloudevents, --fields, --jq, -0. */
+#ifndef CMD_OUTPUT_EVENTS_H
+#define CMD_OUTPUT_EVENTS_H
+
+#include "cmd/output/out.h"
+
+/* Handles an option of the output group. False: the id does not belong to it. */
+bool cmd_output_option(const struct cmd_args *args, int id);
+
+/* Lets --output accept one more format, which the tool prints itself. Call before the options are parsed. */
+void cmd_output_allow(const char *name);
+bool cmd_output_is_own(void);    /* that format was chosen */
+bool cmd_output_is_shaped(void); /* --fields, --jq or -0 was given */
+
+/* Prints one event according to --output, --fields, -0 and --color. */
+void cmd_print_event(struct cmd_out *out, const struct esdb_event *e);
+
+/* Prints lines of JSON according to -R and -0. */
+void cmd_print_lines(struct cmd_out *out, struct esdb_text lines);
+
+/* At a terminal, unless a format was requested: prints one line per event, with what people read first. Call before
+ * cmd_print_begin(). */
+void cmd_print_for_people(void);
+bool cmd_output_is_for_people(void);
+
+/* Returns whether --output, --fields, --jq or -0 was given. For actions that print no events. */
+bool cmd_output_given(void);
+bool cmd_transform_wanted(void); /* --jq was given */
+
+/* Call after the options: starts the program of --jq. Exits if that fails. */
+void cmd_print_begin(void);
+
+/* Moves everything that was passed to cmd_print_event() to the output's buffer. Call before waiting, and before
+ * messages. cmd_finish() does this, too. */
+void cmd_print_flush(struct cmd_out *out);
+
+/* Writes out everything that was printed, also through --jq. Returns 0, or exit status 1 if not all of it has left the
+ * process: then no checkpoint, cursor file or acknowledgement may say that it was delivered. Call this before recording
+ * progress. */
+int cmd_print_written(void);
+
+/* From now on, calls fn for each event for which --jq has printed nothing. */
+void cmd_print_on_nothing(void (*fn)(void *context, uint64_t position), void *context);
+
+/* Returns whether events are printed as JSON, without --fields or --jq. Otherwise, there must be no marker lines
+ * (heartbeats). */
+bool cmd_output_is_json(void);
+
+#endif

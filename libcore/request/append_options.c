@@ -1,0 +1,76 @@
+/* append_options.c: the options of esdb-append. */
+#include "libcore/request/append_options.h"
+
+const struct es_option es_append_event_options[] = {
+    {'d', "data", "KEY=VALUE", "set a member of the data; VALUE is a number, true, false, null or text", 'd',
+     .flags = ES_NEWER},
+    {0, "text", "KEY=VALUE", "the same, always as text; with --csv and --tsv, KEY alone names a text column", OPT_TEXT,
+     .flags = ES_REST | ES_REPEATS | ES_NEWER, .rest_help = "a column that stays text where it looks like a number",
+     .rest_argument = "COLUMN"},
+    {0, "data-json", "JSON", "set the data to this JSON", OPT_DATA_JSON, .flags = ES_ONCE | ES_NEWER},
+    {0, "no-data", NULL, "append an event without data", OPT_NO_DATA, .flags = ES_NEWER},
+    {0, "event-id", "ID", "set the event id; default: a new UUIDv7", OPT_EVENT_ID, .flags = ES_ONCE | ES_NEWER},
+    {0},
+};
+
+const struct es_option es_append_input_options[] = {
+    {0, "lines", NULL, "append each line as the text of one event (needs STREAM and -t)", OPT_LINES, .flags = ES_REST,
+     .rest_help = "each line is the data of one event"},
+    {0, "raw", NULL, "append the whole input as one event (needs STREAM and -t)", OPT_RAW, .flags = ES_REST,
+     .rest_help = "the whole body is the data of one event"},
+    {0, "csv", NULL, "append each row of a table with a header as one event", OPT_CSV, .flags = ES_REST | ES_NEWER,
+     .rest_help = "a header, then a row for each event"},
+    {0, "tsv", NULL, "the same, separated by tabs", OPT_TSV, .flags = ES_REST | ES_NEWER},
+    {0, "map", "KEY=PATH", "take event_type, stream_id, event_id, epoch_us or metadata.NAME from a member or column",
+     OPT_MAP, .flags = ES_REST | ES_REPEATS | ES_NEWER,
+     .rest_help = "where other JSON, or a row, has event_type, stream_id, event_id or metadata.NAME"},
+    {0, "content-type", "TYPE", "content type for --lines and --raw; application/json is parsed as JSON",
+     OPT_CONTENT_TYPE, .flags = ES_REST, .rest_help = "of the data, with lines and raw"},
+    {'t', "type", "TYPE", "default event type", 't', .flags = ES_REST,
+     .rest_help = "the event type of events that name none"},
+    {'m', "metadata", "KEY=VALUE", "add KEY to the metadata of each event that lacks it", 'm',
+     .flags = ES_REST | ES_REPEATS, .rest_help = "add to each event's metadata"},
+    {0, "tag", "TAG", "add TAG to metadata.tags", OPT_TAG, .flags = ES_REST | ES_REPEATS | ES_NEWER,
+     .rest_help = "add to metadata.tags"},
+    {0, "caused-by", "EVENT_ID", "set causation_id and correlation_id from this event", OPT_CAUSED_BY,
+     .flags = ES_REST | ES_ONCE | ES_NEWER, .rest_help = "add causation_id, and the correlation_id of that event"},
+    {0, "ignore-unknown", NULL, "drop unknown keys instead of rejecting the event", OPT_IGNORE_UNKNOWN,
+     .flags = ES_REST, .rest_help = "drop unknown keys instead of refusing them"},
+    {0, "preserve", NULL, "keep epoch_us from the input; times must not decrease", .id = OPT_PRESERVE},
+    {0, "system", NULL, "with --preserve: accept system streams ($...), to copy a store", .id = OPT_SYSTEM},
+    {0, "on-error", "WHAT", "stop (default) at an invalid event, or skip it; exit status 8 either way", OPT_ON_ERROR,
+     .flags = ES_REST, .rest_help = "with batch: stop (default) at an invalid event, or skip it"},
+    {0},
+};
+
+const struct es_option es_append_frame_options[] = {
+    {'e', "expect", "VERSION", "expected version: any, no-stream, exists or N; or STREAM=VERSION, repeatable", 'e',
+     .flags = ES_REST | ES_REPEATS, .rest_help = "any, no-stream, exists, N, or STREAM=VERSION"},
+    {0, "check", NULL, "check events against their schemas (esdb-schema), even if not enforced", OPT_CHECK,
+     .flags = ES_REST | ES_NEWER, .rest_help = "check events against their schemas, even if these are not enforced"},
+    {0, "seen", "FILE", "append only if what esdb-read --seen FILE read is unchanged; repeatable; implies --atomic",
+     OPT_SEEN, .flags = ES_NEWER},
+    {0, "atomic", NULL, "write the whole input as one frame, or nothing", OPT_ATOMIC, .flags = ES_REST,
+     .rest_help = "the whole body in one frame; the default"},
+    {0, "idempotent", NULL, "do not write events again whose ids already exist", OPT_IDEMPOTENT, .flags = ES_REST,
+     .rest_help = "events whose ids exist already are not written again"},
+    {0, "source", "NAME:POSITION", "write exactly once: derive the event ids from this source", OPT_SOURCE,
+     .flags = ES_REST | ES_ONCE, .rest_help = "exactly once: ids are derived from this, and a repeat writes nothing"},
+    {0, "resume", "NAME", "continue where the last import with this NAME stopped", OPT_RESUME, .flags = ES_NEWER},
+    {0, "create", NULL, "create the store if it does not exist", .id = OPT_CREATE},
+    {0, "batch", "N", "maximum number of events per frame, 1 .. 1048576; default 4096", OPT_BATCH, .flags = ES_REST,
+     .rest_help = "stream the body, of any size, in frames of at most N events"},
+    {0, "linger", "MS", "how long a frame waits for more input; default 50", OPT_LINGER, .flags = ES_REST,
+     .rest_help = "with batch: how long a frame waits for more of the body; default 50ms", .rest_argument = "TIME"},
+    {0, "timeout", "TIME", "how long to wait for a lock, or for a cluster's majority; default 5s", OPT_TIMEOUT,
+     .flags = ES_REST, .rest_help = "how long to wait for a lock, or a cluster's majority; default 5s"},
+    {'q', "quiet", NULL, "print no receipts", .id = 'q'},
+    {0},
+};
+
+const struct es_option_group es_append_groups[] = {
+    {"An event from arguments (standard input is not read; needs STREAM and -t)", es_append_event_options},
+    {"Input", es_append_input_options},
+    {"Appending", es_append_frame_options},
+    ES_GROUP_STORE,
+    {0}};
