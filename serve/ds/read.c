@@ -5,7 +5,7 @@
 #include <time.h>
 
 #include "serve/ds/stream.h"
-#include "serve/http/marks.h"
+#include "serve/http/bookmarks.h"
 #include "serve/http/memory.h"
 
 #define CHUNK_SIZE (1u << 20) /* an answer ends with the message that reaches this size */

@@ -5,7 +5,7 @@
 
 #include "format/system_streams.h"
 #include "format/text/json_path.h"
-#include "serve/http/marks.h"
+#include "serve/http/bookmarks.h"
 #include "serve/http/server.h"
 
 #define NAME_ROOM (FMT_STREAM_NAME_MAX + 1)

@@ -16,7 +16,7 @@ bool sv_ds_parse_time(const char *text, uint64_t *epoch_us);
 /* ---- offsets ---- */
 
 /* A place between two events, written "VERSION_" with a fixed width, so that offsets sort as text; then "b" or "e", STREAM, "_",
- * and the bookmark with "_" for ":", so that nothing needs escaping in a URL. See released_marks.h for an earlier form. */
+ * and the bookmark with "_" for ":", so that nothing needs escaping in a URL. See released_bookmarks.h for an earlier form. */
 struct ds_offset {
     uint64_t version;              /* of the event after it */
     bool follows_event;            /* "e"; otherwise the stream begins here */

@@ -2,7 +2,7 @@
 #ifndef SV_REST_EXPECT_H
 #define SV_REST_EXPECT_H
 
-#include "serve/http/marks.h"
+#include "serve/http/bookmarks.h"
 #include "serve/http/request.h"
 
 struct http_expected {

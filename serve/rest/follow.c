@@ -1,11 +1,11 @@
 /* follow.c: following events, as server-sent events or as JSON lines.
  *
  * A follower has a cursor only while it has events to send. In between it is a bookmark, which waits in the event loop.
- * The id of a server-sent event is the bookmark after it (marks.h). */
+ * The id of a server-sent event is the bookmark after it (bookmarks.h). */
 #include <inttypes.h>
 
 #include "cmd/select/link_option.h"
-#include "serve/http/marks.h"
+#include "serve/http/bookmarks.h"
 #include "serve/http/memory.h"
 #include "serve/rest/read.h"
 

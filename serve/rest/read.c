@@ -4,7 +4,7 @@
 
 #include "cmd/select/bare_position.h"
 #include "format/system_streams.h"
-#include "serve/http/marks.h"
+#include "serve/http/bookmarks.h"
 #include "serve/http/server.h"
 #include "serve/rest/seen.h"
 

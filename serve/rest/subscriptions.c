@@ -4,7 +4,7 @@
 #include "cmd/select/link_stream.h"
 #include "serve/http/server.h"
 #include "serve/rest/query.h"
-#include "serve/tools/held.h"
+#include "serve/rest/held.h"
 
 #define TAKE_EVENTS 100
 #define TAKE_BYTES (1u << 20) /* no further event is taken once the answer has this size */

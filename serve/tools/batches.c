@@ -7,7 +7,7 @@
 #include "libcore/append/append_wire.h"
 #include "libcore/import/rejected.h"
 #include "libcore/import/remote_store.h"
-#include "serve/http/marks.h"
+#include "serve/http/bookmarks.h"
 #include "serve/http/server.h"
 #include "serve/rest/seen.h"
 

@@ -5,7 +5,7 @@
 #include "serve/tools/run_access.h"
 
 #include "serve/http/server.h"
-#include "serve/tools/held.h"
+#include "serve/rest/held.h"
 
 /* "name" has no value, "name?" may have one, and "name=" needs one: otherwise the tool would take the next word for it. */
 #define SELECTION                                                                                              \

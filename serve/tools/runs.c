@@ -9,11 +9,11 @@
 #include <unistd.h>
 
 #include "serve/http/server.h"
-#include "serve/tools/held.h"
-#include "serve/tools/limits.h"
+#include "serve/rest/held.h"
+#include "serve/runner/limits.h"
 #include "serve/tools/run_access.h"
 #include "serve/tools/run_request.h"
-#include "serve/tools/tool.h"
+#include "serve/runner/tool.h"
 
 #define MESSAGES_MAX 16384
 

@@ -5,8 +5,8 @@
 
 #include "format/text/json.h"
 #include "serve/ds/syntax.c" /* fuzz targets are not linked with the tools' code */
-#include "serve/http/marks.c"
-#include "serve/http/released_marks.c"
+#include "serve/http/bookmarks.c"
+#include "serve/http/released_bookmarks.c"
 #include "serve/http/syntax.c"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

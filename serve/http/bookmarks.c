@@ -1,5 +1,5 @@
-/* marks.c: see marks.h. */
-#include "serve/http/marks.h"
+/* bookmarks.c: see bookmarks.h. */
+#include "serve/http/bookmarks.h"
 
 #include <inttypes.h>
 #include <stdio.h>

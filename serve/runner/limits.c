@@ -1,5 +1,5 @@
 /* limits.c: see limits.h. */
-#include "serve/tools/limits.h"
+#include "serve/runner/limits.h"
 
 #include <pthread.h>
 

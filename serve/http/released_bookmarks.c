@@ -1,5 +1,5 @@
-/* released_marks.c: see released_marks.h. */
-#include "serve/http/released_marks.h"
+/* released_bookmarks.c: see released_bookmarks.h. */
+#include "serve/http/released_bookmarks.h"
 
 #include <inttypes.h>
 #include <stdio.h>

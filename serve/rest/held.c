@@ -1,5 +1,5 @@
 /* held.c: see held.h. */
-#include "serve/tools/held.h"
+#include "serve/rest/held.h"
 
 #include "serve/http/server.h"
 

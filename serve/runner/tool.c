@@ -3,7 +3,7 @@
  * The answer is then exactly what the tool prints, and neither a runaway program nor a crash affects the server. No shell is
  * involved, only listed parameters become options, each as one word --NAME=VALUE, and operands follow "--". The pipe
  * stops the tool while the client is behind; if the client goes away, the tool is killed. */
-#include "serve/tools/tool.h"
+#include "serve/runner/tool.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -17,7 +17,7 @@
 
 #include "libcore/os/spawn.h"
 #include "serve/http/server.h"
-#include "serve/tools/limits.h"
+#include "serve/runner/limits.h"
 #include "serve/wire/run_protocol.h"
 
 #define TURN_MS 20

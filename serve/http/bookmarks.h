@@ -1,14 +1,14 @@
-/* marks.h: bookmarks (esdb/bookmarks.h) as clients get them. Offsets of /ds are in syntax.h.
+/* bookmarks.h: bookmarks (esdb/bookmarks.h) as clients get them. Offsets of /ds are in syntax.h.
  *
  *   id of a server-sent event   POSITION-BOOKMARK[.LINK]     after the event
  *   entity tag                  "VERSION-BOOKMARK.STREAM"    after the stream's last change; a read adds ".REPRESENTATION"
  *
  * STREAM is a hash of its name; LINK tells a link from others of its name (link_option.h).
- * Clients may also send the leading number alone, or a form in released_marks.h. */
+ * Clients may also send the leading number alone, or a form in released_bookmarks.h. */
 #ifndef SV_HTTP_MARKS_H
 #define SV_HTTP_MARKS_H
 
-#include "serve/http/released_marks.h"
+#include "serve/http/released_bookmarks.h"
 
 #define HTTP_MARK_ROOM (ESDB_BOOKMARK_SIZE + 64)
 

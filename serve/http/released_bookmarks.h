@@ -1,4 +1,4 @@
-/* released_marks.h: the marks of earlier releases, which clients still hold. They name a history by the time of an event:
+/* released_bookmarks.h: the marks of earlier releases, which clients still hold. They name a history by the time of an event:
  *
  *   id of a server-sent event   POSITION-STORE-TIME                  of the event before the position
  *   entity tag                  "VERSION-STORE-TIME[.REPRESENTATION]"

@@ -1,0 +1,31 @@
+/* options.h: what the server is told by the program around it. */
+#ifndef SV_HTTP_OPTIONS_H
+#define SV_HTTP_OPTIONS_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+#define HTTP_LISTEN_MAX 16
+#define HTTP_ORIGINS_MAX 64
+
+struct http_options {
+    const char *listen[HTTP_LISTEN_MAX];
+    const char *origins[HTTP_ORIGINS_MAX];
+    size_t listen_count, origin_count;
+    const char *store; /* path of the store at /; NULL: none */
+    const char *tls_cert, *tls_key;
+    bool without_tls, without_token, read_only, verbose;
+    unsigned connections_max, timeout_ms;
+
+    /* Called on any thread. The second does not return. */
+    void (*message)(const char *format, ...) __attribute__((format(printf, 1, 2)));
+    void (*out_of_memory)(void);
+
+    /* Called on the event loop. The first two return 0, or an exit status after a message. */
+    int (*announce)(const char *addresses); /* one per line, once all accept connections */
+    int (*list_stores)(void (*take)(void *context, const char *name, const char *path), void *context); /* NULL: none */
+    void (*notify)(const char *state);      /* as in sd_notify(3) */
+    void (*notify_alive)(int *timeout_ms);  /* in each round; may shorten the wait for the next */
+};
+
+#endif
