@@ -1,10 +1,13 @@
 /* esdb-httpd: serves stores over HTTP. */
+#include <stdlib.h>
 #include <string.h>
 
+#include "cmd/common/cmd.h"
 #include "cmd/config/config.h"
-#include "serve/http/memory.h"
-#include "serve/http/server.h"
-#include "serve/rest/openapi.h"
+#include "cmd/config/store_names.h"
+#include "cmd/options/memory_settings.h"
+#include "cmd/process/notify.h"
+#include "serve/serve.h"
 
 enum {
     OPT_LISTEN = 256,
@@ -83,10 +86,11 @@ static void take(struct http_options *o, const struct cmd_args *args, int id) {
     o->read_only |= id == OPT_READ_ONLY;
     o->without_tls |= id == OPT_NO_TLS;
     o->without_token |= id == OPT_NO_TOKEN;
-    o->named_stores |= id == OPT_STORES;
     o->verbose |= id == 'v';
     if (id == OPT_LISTEN)
         add(args, o->listen, &o->listen_count, HTTP_LISTEN_MAX);
+    else if (id == OPT_STORES)
+        o->list_stores = cmd_config_stores;
     else if (id == OPT_ORIGIN)
         take_origin(o, args);
     else if (id == OPT_TLS_CERT)
@@ -101,27 +105,49 @@ static void take(struct http_options *o, const struct cmd_args *args, int id) {
         cmd_usage_error("%s: at least 1s", args->option);
 }
 
+static void out_of_memory(void) {
+    cmd_message("out of memory");
+    exit(ES_EXIT_SYSTEM);
+}
+
+static int announce(const char *addresses) {
+    cmd_out_text(cmd_stdout(), addresses);
+    return cmd_out_flush(cmd_stdout());
+}
+
+static int print_routes(void) {
+    struct es_buffer text = {0};
+
+    sv_describe(&text);
+    cmd_out_add(cmd_stdout(), cmd_buffer_text(&text).at, text.len);
+    es_buffer_release(&text);
+    return 0;
+}
+
 int main(int argc, char **argv) {
-    struct http_options *o = &sv_options;
+    struct http_options o = {.connections_max = CONNECTIONS,
+                             .timeout_ms = TIMEOUT_MS,
+                             .message = cmd_message,
+                             .out_of_memory = out_of_memory,
+                             .announce = announce,
+                             .notify = cmd_notify,
+                             .notify_alive = cmd_notify_alive};
     struct cmd_args args;
     int id, status;
 
     cmd_begin(&tool, &args, argc, argv);
-    *o = (struct http_options){.connections_max = CONNECTIONS, .timeout_ms = TIMEOUT_MS};
     while ((id = cmd_next_option(&args)) != 0) {
-        if (id == OPT_ROUTES) {
-            sv_print_routes(cmd_stdout());
-            return cmd_finish(0);
-        }
-        take(o, &args, id);
+        if (id == OPT_ROUTES)
+            return cmd_finish(print_routes());
+        take(&o, &args, id);
     }
     if (args.count > 0)
         cmd_usage_error("unexpected argument '%s'; name the store with -S", args.operands[0]);
-    if (!o->tls_cert != !o->tls_key)
+    if (!o.tls_cert != !o.tls_key)
         cmd_usage_error("--tls-cert and --tls-key must be given together");
-    if ((!o->named_stores || cmd_store_given()) && (status = cmd_store_path(&o->store)) != 0)
+    if ((!o.list_stores || cmd_store_given()) && (status = cmd_store_path(&o.store)) != 0)
         return cmd_finish(status);
     cmd_config_hide_from_children(); /* requests must not depend on this host's defaults */
-    sv_observe();
-    return cmd_finish(sv_serve());
+    cmd_watch_memory();
+    return cmd_finish(sv_serve(&o));
 }

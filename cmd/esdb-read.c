@@ -13,7 +13,6 @@
 #include "cmd/read/pager.h"
 #include "cmd/remote/remote_run.h"
 #include "cmd/select/archive_option.h"
-#include "cmd/select/bare_position.h"
 #include "cmd/select/consistency.h"
 #include "cmd/select/link_option.h"
 #include "cmd/select/seen_option.h"

@@ -11,6 +11,7 @@
 #include "cmd/process/served.h"
 #include "cmd/process/write_behind.h"
 #include "format/text/utf8.h"
+#include "serve/wire/run_protocol.h"
 
 /* ---- the process ---- */
 
@@ -170,7 +171,7 @@ static void message(const char *format, va_list args) {
     size_t begin = strlen(prefix);
 
     if (n >= 0 && hidden_path && cmd_client_variable("ADDRESS")) {
-        cmd_replace_path(text, sizeof text, hidden_path, cmd_client_variable("ADDRESS"));
+        sv_replace_path(text, sizeof text, hidden_path, cmd_client_variable("ADDRESS"));
         len = strlen(text);
     }
     memcpy(line, prefix, begin);

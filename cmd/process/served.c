@@ -27,20 +27,6 @@ bool cmd_is_served(void) {
     return is_served;
 }
 
-void cmd_replace_path(char *text, size_t room, const char *path, const char *instead) {
-    size_t len = strlen(path), new_len = strlen(instead);
-    const char *end = text + room - 1;
-
-    for (char *at = text; path[0] == '/' && (at = strstr(at, path)) != NULL && new_len <= (size_t)(end - at);) {
-        size_t rest = strnlen(at + len, (size_t)(end - at) - new_len);
-
-        memmove(at + new_len, at + len, rest);
-        memcpy(at, instead, new_len);
-        at += new_len;
-        at[rest] = '\0';
-    }
-}
-
 /* ---- packets ---- */
 
 static void write_all(const char *at, size_t len) {

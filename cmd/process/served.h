@@ -25,7 +25,4 @@ bool cmd_served_message(struct esdb_text line);
 /* Returns the next packet of the control pipe; it is valid until the next call. False: there is none yet. */
 bool cmd_served_receive(struct sv_packet *out, bool waits);
 
-/* Replaces an absolute path in a text, which has `room` bytes and may be cut. */
-void cmd_replace_path(char *text, size_t room, const char *path, const char *instead);
-
 #endif

@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cmd/select/link_stream.h"
 #include "cmd/select/query_options.h"
+#include "libcore/ops/reader_checks.h"
 
 static uint64_t as_of_end = UINT64_MAX; /* --as-of: the position after the newest event at that time */
 
@@ -179,4 +179,18 @@ int cmd_check_archived(struct esdb_archive *place, const struct esdb_query *q) {
     }
     free(a.found);
     return status;
+}
+
+void cmd_warn_of_removals(esdb *db, const struct esdb_query *q) {
+    struct esdb_error err = {0};
+
+    if (es_check_bare_position(db, q, &err) == ESDB_EINCOMPLETE)
+        cmd_message("warning: %s", err.text);
+}
+
+void cmd_warn_of_absent_link_stream(esdb *db, const struct esdb_query *q) {
+    char text[ES_LINK_WARNING_ROOM];
+
+    if (es_names_absent_link_stream(db, q, text))
+        cmd_message("%s", text);
 }

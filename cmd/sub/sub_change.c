@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "cmd/process/served.h"
-#include "cmd/select/link_stream.h"
+#include "cmd/select/as_of.h"
 #include "cmd/sub/sub.h"
 #include "format/system_streams.h"
 

@@ -3,7 +3,7 @@
 #include <poll.h>
 
 #include "cmd/process/served.h"
-#include "cmd/select/bare_position.h"
+#include "cmd/select/as_of.h"
 #include "cmd/select/link_option.h"
 #include "cmd/tail/tail.h"
 

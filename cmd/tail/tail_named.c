@@ -8,7 +8,7 @@
 
 #include "cmd/process/notify.h"
 #include "cmd/process/served.h"
-#include "cmd/select/link_stream.h"
+#include "cmd/select/as_of.h"
 #include "cmd/tail/tail_named.h"
 
 #define ATOMIC_WRITE 4096 /* bytes that a pipe accepts at once if it accepts any */

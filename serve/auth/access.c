@@ -1,11 +1,15 @@
-/* access.c: who may do what. See server.h, and ACCESS in esdb-httpd(8).
+/* access.c: see access.h.
  *
  * A token is verified on a worker when a connection first presents it. Its expiry, revocations and trust are checked again
- * before every step on a worker, when a step has something for the client, and when a batch is written (workers.c). */
+ * before every step on a worker, when a step has something for the client, and when a batch is written (http/workers.c). */
+#include "serve/auth/access.h"
+
+#include <assert.h>
 #include <strings.h>
-#include <time.h>
 
 #include "format/system_streams.h"
+#include "serve/auth/rules.h"
+#include "serve/auth/sources.h"
 #include "serve/http/server.h"
 
 #define NAMES_MAX 256 /* streams that one request may name */
@@ -17,14 +21,8 @@ struct http_grants {
     unsigned users;
 };
 
-static uint64_t clock_ms(void) {
-    struct timespec t;
-
-    clock_gettime(CLOCK_REALTIME, &t);
-    return (uint64_t)t.tv_sec * 1000 + (uint64_t)t.tv_nsec / 1000000;
-}
-
-void sv_drop_grants(struct http_grants *g) {
+static void drop_grants(struct http_grants *g) {
+    assert(!sv_is_on_worker());
     if (!g || --g->users > 0)
         return;
     esdb_token_free(g->token);
@@ -62,7 +60,7 @@ static bool is_system(struct esdb_text name, bool is_pattern) {
 }
 
 bool sv_refuse_system(struct http_request *r, struct esdb_text name) {
-    return sv_problem(r, 403, 7, "%.*s: system streams are not available over HTTP", (int)name.len, name.at);
+    return sv_deny(r, "%.*s: system streams are not available over HTTP", (int)name.len, name.at);
 }
 
 bool sv_may(const struct http_request *r, enum esdb_action action, struct esdb_text name) {
@@ -74,16 +72,15 @@ bool sv_allow(struct http_request *r, enum esdb_action action, struct esdb_text 
         return true;
     if (is_system(name, false))
         return sv_refuse_system(r, name);
-    return sv_problem(r, 403, 7, "the token does not allow %s%s%.*s", esdb_action_name(action),
-                      name.len > 0 ? " on " : "", (int)name.len, name.at);
+    return sv_deny(r, "the token does not allow %s%s%.*s", esdb_action_name(action), name.len > 0 ? " on " : "",
+                   (int)name.len, name.at);
 }
 
 bool sv_allow_pattern(struct http_request *r, enum esdb_action action, struct esdb_text pattern) {
     if (is_system(pattern, true))
         return sv_refuse_system(r, pattern);
     return !sv_token(r) || esdb_token_allows_pattern(sv_token(r), action, pattern) ||
-           sv_problem(r, 403, 7, "the token does not allow %s on %.*s", esdb_action_name(action), (int)pattern.len,
-                      pattern.at);
+           sv_deny(r, "the token does not allow %s on %.*s", esdb_action_name(action), (int)pattern.len, pattern.at);
 }
 
 bool sv_allow_named(struct http_request *r, enum esdb_action action) {
@@ -125,39 +122,6 @@ bool sv_may_named(const struct http_request *r, enum esdb_action action) {
     return true;
 }
 
-static bool allow_route(struct http_request *r) {
-    enum esdb_action action = r->route->action;
-
-    switch (r->route->resource) {
-    case HTTP_ON_STORE:
-        return sv_allow(r, action, fmt_text(""));
-    case HTTP_ON_STREAM:
-    case HTTP_ON_SUBSCRIPTION:
-        return r->names[0] ? sv_allow(r, action, fmt_text(r->names[0])) : sv_allow_pattern(r, action, fmt_text("*"));
-    case HTTP_ON_PATTERN:
-        return sv_allow_pattern(r, action, fmt_text(r->names[0]));
-    case HTTP_ON_STREAMS:
-        return sv_allow_named(r, action);
-    default:
-        return true;
-    }
-}
-
-static void begin_with_link(struct http_request *r) {
-    if (allow_route(r))
-        sv_on_loop(r, r->route->begin);
-}
-
-static void begin_route(struct http_request *r) {
-    if (sv_options.read_only && !r->is_head && strcmp(r->route->method, "GET") != 0 &&
-        r->route->resource != HTTP_ON_COMMAND)
-        sv_problem(r, 403, 7, "this server is read-only");
-    else if (sv_parameter(r, "link"))
-        sv_work(r, begin_with_link);
-    else if (allow_route(r))
-        r->route->begin(r);
-}
-
 /* ---- tokens ---- */
 
 static const char *bearer_of(const struct http_request *r) {
@@ -167,10 +131,11 @@ static const char *bearer_of(const struct http_request *r) {
 }
 
 static bool refuse_token(struct http_request *r, int rc, const struct esdb_error *err) {
-    return rc == ESDB_EDENIED ? sv_problem(r, 401, 7, "%s", err->text) : sv_fail(r, rc, err);
+    return rc == ESDB_EDENIED ? sv_problem(r, 401, ES_EXIT_DENIED, "%s", err->text) : sv_fail(r, rc, err);
 }
 
-bool sv_is_still_admitted(struct http_exchange *x) {
+static bool is_still_admitted(struct http_request *r) {
+    struct http_exchange *x = sv_exchange(r);
     struct esdb_error err = {0};
     esdb_access *access;
     int rc;
@@ -179,8 +144,8 @@ bool sv_is_still_admitted(struct http_exchange *x) {
         return true;
     if (!(access = sv_access_of(x)))
         return false;
-    rc = esdb_token_check(access, x->grants->token, clock_ms() / 1000, &err);
-    return rc == 0 || refuse_token(&x->r, rc, &err);
+    rc = esdb_token_check(access, x->grants->token, es_clock_us() / 1000000, &err);
+    return rc == 0 || refuse_token(r, rc, &err);
 }
 
 static bool have_same_grants(const esdb_token *a, const esdb_token *b) {
@@ -200,9 +165,9 @@ bool sv_take_over_token(struct http_request *running, struct http_request *r) {
     struct http_grants *g = sv_exchange(r)->grants;
 
     if (running->store != r->store || !have_same_grants(sv_token(running), sv_token(r)))
-        return sv_problem(r, 403, 7, "the token has another issuer or other grants than the first one");
+        return sv_deny(r, "the token has another issuer or other grants than the first one");
     if (g && g != x->renewed && g != x->grants) {
-        sv_drop_grants(x->renewed);
+        drop_grants(x->renewed);
         (x->renewed = g)->users++;
     }
     return true;
@@ -210,13 +175,13 @@ bool sv_take_over_token(struct http_request *running, struct http_request *r) {
 
 static void admit_with_token(struct http_request *r) {
     struct http_exchange *x = sv_exchange(r);
-    uint64_t end = esdb_token_link(x->grants->token, 0)->expires * 1000, now = clock_ms();
+    uint64_t end = esdb_token_link(x->grants->token, 0)->expires * 1000, now = es_clock_us() / 1000;
 
     x->grants->users++;
-    sv_drop_grants(x->peer->grants);
+    drop_grants(x->peer->grants);
     x->peer->grants = x->grants;
     x->expires_ms = es_monotonic_ms() + (end > now ? end - now : 0) + 1;
-    begin_route(r);
+    sv_admit_to_route(r);
 }
 
 static void verify(struct http_request *r) {
@@ -228,7 +193,7 @@ static void verify(struct http_request *r) {
 
     if (!access)
         return;
-    if ((rc = esdb_token_verify(access, fmt_text(bearer_of(r)), clock_ms() / 1000, &token, &err)) != 0) {
+    if ((rc = esdb_token_verify(access, fmt_text(bearer_of(r)), es_clock_us() / 1000000, &token, &err)) != 0) {
         refuse_token(r, rc, &err);
         return;
     }
@@ -238,32 +203,6 @@ static void verify(struct http_request *r) {
 }
 
 /* ---- clients without a token ---- */
-
-static bool is_own_origin(const struct http_exchange *x, const char *origin) {
-    const char *host = sv_header(&x->r, "Host"), *rest = strstr(origin, "://");
-
-    return host && rest && strcasecmp(rest + 3, host) == 0;
-}
-
-bool sv_check_origin(struct http_exchange *x) {
-    const char *origin = sv_header(&x->r, "Origin");
-    const char *exposed = x->r.route ? x->r.route->exposes : NULL;
-    size_t i = 0;
-
-    if (sv_options.origin_count > 0)
-        sv_set_header(&x->r, "Vary", "Origin");
-    if (!origin || is_own_origin(x, origin))
-        return true;
-    while (i < sv_options.origin_count && strcmp(sv_options.origins[i], origin) != 0)
-        i++;
-    if (i == sv_options.origin_count)
-        return sv_problem(&x->r, 403, 7, "the origin %.200s is not allowed; see --allow-origin", origin);
-    sv_set_header(&x->r, "Access-Control-Allow-Origin", origin);
-    sv_print_header(&x->r, "Access-Control-Expose-Headers",
-                    "ETag, Esdb-Version, Esdb-Message, Retry-After, WWW-Authenticate%s%s", exposed ? ", " : "",
-                    exposed ? exposed : "");
-    return true;
-}
 
 /* Returns why the client needs a token; NULL: it does not. A browser or a proxy of the server's user acts for others. */
 static const char *why_token(struct http_exchange *x) {
@@ -276,30 +215,32 @@ static const char *why_token(struct http_exchange *x) {
         return x->peer->kind == HTTP_PEER_LOCAL ? "from other users" : "from other hosts";
     if (host && !x->peer->is_unix && !sv_is_local_host(host)) /* DNS rebinding */
         return "unless the Host is localhost or a loopback address";
-    if (origin && !is_own_origin(x, origin))
+    if (origin && !sv_is_own_origin(&x->r, origin))
         return "from other origins";
     if (sv_header(&x->r, "Forwarded") || sv_header(&x->r, "X-Forwarded-For") || sv_header(&x->r, "Via"))
         return "through a proxy";
     return NULL;
 }
 
-void sv_admit(struct http_request *r) {
+static void admit(struct http_request *r) {
     struct http_exchange *x = sv_exchange(r);
     struct http_grants *known = x->peer->grants;
     const char *bearer = bearer_of(r), *why;
 
-    if (r->route->resource == HTTP_ON_NOTHING) {
-        r->route->begin(r);
+    if (r->route->is_public) {
+        sv_begin_route(r);
     } else if (bearer && known && known->store == r->store && esdb_token_is(known->token, fmt_text(bearer))) {
         (x->grants = known)->users++;
         admit_with_token(r);
     } else if (bearer) {
         sv_work(r, verify);
     } else if (sv_header(r, "Authorization")) {
-        sv_problem(r, 401, 7, "the Authorization header must be: Bearer TOKEN");
+        sv_problem(r, 401, ES_EXIT_DENIED, "the Authorization header must be: Bearer TOKEN");
     } else if ((why = why_token(x)) != NULL) {
-        sv_problem(r, 401, 7, "a token is required %s; see esdb-token(1)", why);
+        sv_problem(r, 401, ES_EXIT_DENIED, "a token is required %s; see esdb-token(1)", why);
     } else {
-        begin_route(r);
+        sv_admit_to_route(r);
     }
 }
+
+const struct http_guard sv_token_guard = {admit, is_still_admitted, sv_check_sources, drop_grants, sv_free_sources};

@@ -118,7 +118,8 @@ static bool allow_operands(struct http_request *r, enum esdb_action action) {
     const char *name;
 
     if (sv_parameter(r, "link"))
-        return action == ESDB_STREAM_READ ? sv_allow_named(r, action) : sv_deny(r, "a link cannot be changed over HTTP");
+        return action == ESDB_STREAM_READ ? sv_allow_named(r, action)
+                                          : sv_deny(r, "a link cannot be changed over HTTP");
     for (size_t at = 0; (name = sv_next_parameter(r, "stream", &at)) != NULL;)
         if (!sv_allow(r, action, fmt_text(name)))
             return false;
@@ -127,15 +128,18 @@ static bool allow_operands(struct http_request *r, enum esdb_action action) {
 
 /* Where a tool would report that the subscription is missing, or that it needs streams, a route does so, or takes all. */
 static bool allow_selection(struct http_request *r, const struct rule *rule, bool is_route) {
-    bool selects = sv_parameter(r, "stream") || sv_parameter(r, "all") || sv_parameter(r, "id") || sv_parameter(r, "link");
+    bool selects =
+        sv_parameter(r, "stream") || sv_parameter(r, "all") || sv_parameter(r, "id") || sv_parameter(r, "link");
     struct esdb_text name = fmt_text(r->names[0]);
     bool exists = true;
 
-    if (!sv_allow(r, rule->action, name) || !sv_allow_selector(r, is_route && rule->resource == PARKED ? NULL : &exists))
+    if (!sv_allow(r, rule->action, name) ||
+        !sv_allow_selector(r, is_route && rule->resource == PARKED ? NULL : &exists))
         return false;
     if ((selects || (is_route && !exists)) && !sv_allow_named(r, ESDB_STREAM_READ))
         return false;
-    if ((sv_parameter(r, "change") || (selects && !exists)) && !(may_change(r) && sv_allow(r, ESDB_SUBSCRIPTION_MANAGE, name)))
+    if ((sv_parameter(r, "change") || (selects && !exists)) &&
+        !(may_change(r) && sv_allow(r, ESDB_SUBSCRIPTION_MANAGE, name)))
         return false;
     return rule->resource != PARKED || sv_allow_parked(r);
 }
@@ -156,7 +160,8 @@ static bool allow_resource(struct http_request *r, const struct rule *rule, bool
     case NAME:
         return sv_allow(r, rule->action, fmt_text(name));
     case PATTERN:
-        return sv_parameter(r, "link") ? allow_operands(r, rule->action) : sv_allow_pattern(r, rule->action, fmt_text(name));
+        return sv_parameter(r, "link") ? allow_operands(r, rule->action)
+                                       : sv_allow_pattern(r, rule->action, fmt_text(name));
     case SELECTION:
     case PARKED:
         return allow_selection(r, rule, is_route);
@@ -236,7 +241,8 @@ bool sv_allow_tool(struct http_request *r, const char *tool) {
 
     for (size_t i = 1; i < 3; i++)
         words[i] = fmt_text(sv_next_parameter(r, "stream", &at));
-    bool has_policy = words[2].at || sv_parameter(r, "max-age") || sv_parameter(r, "max-count") || sv_parameter(r, "link");
+    bool has_policy =
+        words[2].at || sv_parameter(r, "max-age") || sv_parameter(r, "max-count") || sv_parameter(r, "link");
     const struct rule *rule = find_rule(words, sv_parameter(r, "name"), has_policy);
 
     if (!rule || rule->resource == BODY || rule->resource == COMMAND)

@@ -1,15 +1,34 @@
 /* sources.c: see sources.h.
  *
- * The definition of a link vouches for the copies that it has made of users' streams. It cannot for those of an earlier link of
- * the same name, nor for its own if they were made from such copies. Those are checked one by one, by the source that each
+ * The definition of a link covers the copies that it has made of users' streams. It does not cover those of an earlier link of
+ * the same name, nor its own if they were made from such copies. Those are checked one by one, by the source that each
  * records. A single one refuses the whole request: otherwise a count or a filter would tell of it. */
 #include "serve/auth/sources.h"
 
 #include "format/system_streams.h"
+#include "libcore/link/provenance.h"
 #include "serve/http/server.h"
 
 #define LINK_DEPTH_MAX 16 /* of links that select links */
 #define CREATED_ANEW "%s: the link was created anew while it was read"
+
+/* The names that an answer depends on. */
+struct http_sources {
+    struct es_buffer links;   /* owned; of struct noted_link */
+    const char *subscription; /* NULL: none */
+    uint64_t checked_end;     /* what the log says before this position was checked */
+    int64_t link_creations;   /* the version of FMT_LINK_CREATIONS_STREAM then */
+};
+
+/* How far the copies of some links were found readable with some tokens. It belongs to one handle of a store. */
+#define SCANS_KEPT 8
+struct scans {
+    struct scan {
+        char token[ESDB_TOKEN_ID_SIZE], link[ESDB_LINK_NAME_MAX + 1];
+        struct es_copy_range asked, rest;
+    } kept[SCANS_KEPT];
+    unsigned oldest;
+};
 
 struct noted_link {
     char name[ESDB_LINK_NAME_MAX + 1];
@@ -34,12 +53,19 @@ struct walk {
 
 static bool allow_streams(struct walk *w, const struct esdb_query *q);
 
+/* NULL: nothing is watched. */
 static struct http_sources *sources_of(const struct http_request *r) {
-    return &sv_exchange(r)->sources;
+    return sv_exchange(r)->sources;
+}
+
+void sv_free_sources(struct http_sources *s) {
+    if (s)
+        es_buffer_release(&s->links);
+    free(s);
 }
 
 static size_t link_count(const struct http_sources *s) {
-    return s->links.len / sizeof(struct noted_link);
+    return s ? s->links.len / sizeof(struct noted_link) : 0;
 }
 
 static struct noted_link *link_at(const struct http_sources *s, size_t i) {
@@ -59,11 +85,11 @@ static bool look_at_log(struct http_request *r, uint64_t *end, int64_t *link_cre
 
 /* Comes before a name is looked up, so that no later change is missed. */
 static bool watch(struct http_request *r) {
-    struct http_sources *s = sources_of(r);
+    struct http_sources s = {0};
 
-    if (!s->is_watched)
-        s->is_watched = look_at_log(r, &s->checked_end, &s->link_creations);
-    return s->is_watched;
+    if (!sources_of(r) && look_at_log(r, &s.checked_end, &s.link_creations))
+        sv_exchange(r)->sources = memcpy(sv_alloc(sizeof s), &s, sizeof s);
+    return sources_of(r) != NULL;
 }
 
 /* Returns the note for a link. NULL: the name has had another definition during the request, and the answer is a problem. There
@@ -78,7 +104,7 @@ static struct noted_link *note(struct http_request *r, const struct esdb_link_in
             continue;
         if (link_at(s, i)->created_us == link.created_us)
             return link_at(s, i);
-        sv_problem(r, 503, 6, CREATED_ANEW, link.name);
+        sv_unavailable(r, CREATED_ANEW, link.name);
         return NULL;
     }
     es_buffer_add(&s->links, &link, sizeof link);
@@ -89,23 +115,23 @@ static struct noted_link *note(struct http_request *r, const struct esdb_link_in
 
 /* Returns what is left to check of a range without an end. */
 static struct es_copy_range *rest_of(struct http_request *r, const char *link, const struct es_copy_range *range) {
-    struct http_scans *scans = sv_scans_of(sv_exchange(r));
+    struct scans *scans = sv_handle_notes(sv_exchange(r), sizeof *scans);
     const char *token = esdb_token_link(sv_token(r), 0)->id;
-    struct http_scan *scan;
+    struct scan *scan;
 
-    for (scan = scans->kept; scan < scans->kept + HTTP_SCANS_KEPT; scan++)
+    for (scan = scans->kept; scan < scans->kept + SCANS_KEPT; scan++)
         if (strcmp(scan->token, token) == 0 && strcmp(scan->link, link) == 0 && scan->asked.begin == range->begin &&
             scan->asked.which == range->which)
             return &scan->rest;
-    scan = &scans->kept[scans->oldest++ % HTTP_SCANS_KEPT];
+    scan = &scans->kept[scans->oldest++ % SCANS_KEPT];
     snprintf(scan->token, sizeof scan->token, "%s", token);
     snprintf(scan->link, sizeof scan->link, "%s", link);
     scan->asked = scan->rest = *range;
     return &scan->rest;
 }
 
-/* Checks the copies within reach that the definition does not vouch for: those below the version `vouched`. */
-static bool allow_copies(const struct walk *w, const char *link, struct esdb_text stream, uint64_t vouched) {
+/* Checks the copies within reach that the definition does not cover: those below the version `covered`. */
+static bool allow_copies(const struct walk *w, const char *link, struct esdb_text stream, uint64_t covered) {
     struct http_request *r = w->r;
     struct es_copy_range range = w->reach;
     struct esdb_error err = {0};
@@ -117,12 +143,12 @@ static bool allow_copies(const struct walk *w, const char *link, struct esdb_tex
         return sv_fail(r, rc, &err);
     if (rc == 0)
         range.which = ES_COPIES_EVER;
-    if (range.end > vouched)
-        range.end = vouched;
+    if (range.end > covered)
+        range.end = covered;
     rc = es_token_check_copies(r->db, sv_token(r), stream, range.end == UINT64_MAX ? rest_of(r, link, &range) : &range,
                                &err);
     if (rc == ESDB_EDENIED)
-        return sv_problem(r, 403, 7, "%s: the token does not cover the copies that an earlier link has made", link);
+        return sv_deny(r, "%s: the token does not cover the copies that an earlier link has made", link);
     return rc == 0 || sv_fail(r, rc, &err);
 }
 
@@ -165,7 +191,7 @@ static bool allow_link(struct walk *w, struct esdb_text name) {
     int rc;
 
     if (w->depth == LINK_DEPTH_MAX)
-        return sv_problem(r, 403, 7, "%.*s: links are nested too deeply", (int)name.len, name.at);
+        return sv_deny(r, "%.*s: links are nested too deeply", (int)name.len, name.at);
     if (is_restricted && !watch(r))
         return false;
     if ((rc = esdb_link_open(r->db, name, &link, &err)) == 0) {
@@ -232,34 +258,135 @@ bool sv_allow_link(struct http_request *r, struct esdb_text name) {
     return allow_link(&w, name);
 }
 
-bool sv_allow_version(struct http_request *r, struct esdb_text stream, uint64_t version) {
+/* For a record that tells of the event with this version. */
+static bool allow_version(struct http_request *r, struct esdb_text stream, uint64_t version) {
     struct walk w = {r, ESDB_STREAM_READ, .reach = {version, version + 1, ES_COPIES_EVER}};
 
     return allow_streams(&w, &(struct esdb_query){.streams = &stream, .stream_count = 1, .flags = ESDB_LITERAL});
 }
 
-bool sv_watch_subscription(struct http_request *r) {
+/* ---- subscriptions ---- */
+
+static bool watch_subscription(struct http_request *r) {
     if (sv_is_owner(r))
         return true;
+    if (!watch(r))
+        return false;
     sources_of(r)->subscription = r->names[0];
-    return watch(r);
+    return true;
 }
 
 void sv_unwatch_subscription(const struct http_request *r) {
-    sources_of(r)->subscription = NULL;
+    if (sources_of(r))
+        sources_of(r)->subscription = NULL;
 }
 
-bool sv_allow_selected(struct http_request *r, const struct esdb_query *selected) {
+static bool allow_selected(struct http_request *r, const struct esdb_query *selected) {
     struct walk w = begin_walk(r, ESDB_STREAM_READ);
 
-    w.projection = sources_of(r)->subscription;
+    w.projection = sources_of(r) ? sources_of(r)->subscription : NULL;
     return allow_streams(&w, selected);
+}
+
+int sv_read_selector(esdb *db, const char *name, esdb_selector **out, struct esdb_error *err) {
+    struct esdb_subscription_info info;
+    esdb_subscription *s;
+    int rc = esdb_subscription_open(db, fmt_text(name), 0, &s, err);
+
+    if (rc != 0)
+        return rc;
+    if ((rc = esdb_subscription_info(s, &info, err)) == 0)
+        rc = esdb_selector_read(info.selector, out, err);
+    esdb_subscription_close(s);
+    return rc;
+}
+
+/* For each event, the list has the name of its stream with a NUL, and its version. */
+bool sv_list_parked(struct http_request *r, struct es_buffer *streams) {
+    struct esdb_text name = fmt_text(r->names[0]);
+    struct es_buffer found = {0};
+    struct esdb_parked_entry *list = NULL;
+    struct esdb_error err = {0};
+    size_t count = 0;
+    int rc = esdb_end_position(r->db, &r->parked_end, &err);
+
+    if (rc == 0)
+        rc = esdb_parked_list_before(r->db, name, r->parked_end, &list, &count, &err);
+    for (size_t i = 0; rc >= 0 && i < count; i++) {
+        struct esdb_parked p;
+        char *texts;
+
+        if ((rc = esdb_parked_get(r->db, name, &list[i], &p, &texts, &err)) != 0)
+            continue;
+        es_buffer_add(&found, p.stream_id.at, p.stream_id.len);
+        es_buffer_add(&found, "", 1);
+        es_buffer_add(&found, (const char *)&p.version, sizeof p.version);
+        free(texts);
+    }
+    free(list);
+    if (rc >= 0)
+        rc = es_buffer_check(&found);
+    es_buffer_release(rc < 0 ? &found : streams);
+    if (rc < 0)
+        return sv_fail(r, rc, &err);
+    *streams = found;
+    return true;
+}
+
+static bool allow_each(struct http_request *r, const struct es_buffer *streams) {
+    uint64_t version;
+
+    for (size_t at = 0; at < streams->len; at += strlen(streams->chars + at) + 1 + sizeof version) {
+        struct esdb_text name = fmt_text(streams->chars + at);
+
+        memcpy(&version, name.at + name.len + 1, sizeof version);
+        if (!allow_version(r, name, version))
+            return false;
+    }
+    return true;
+}
+
+static bool may_read_each(const struct http_request *r, const struct es_buffer *streams) {
+    for (size_t at = 0; at < streams->len; at += strlen(streams->chars + at) + 1 + sizeof(uint64_t))
+        if (!sv_may(r, ESDB_STREAM_READ, fmt_text(streams->chars + at)))
+            return false;
+    return true;
+}
+
+bool sv_allow_parked(struct http_request *r) {
+    struct es_buffer streams = {0};
+    bool is_allowed = sv_list_parked(r, &streams) && allow_each(r, &streams);
+
+    es_buffer_release(&streams);
+    return is_allowed;
+}
+
+bool sv_allow_listed_parked(struct http_request *r, struct es_buffer *list) {
+    return may_read_each(r, list) || (sv_list_parked(r, list) && allow_each(r, list));
+}
+
+bool sv_allow_selector(struct http_request *r, bool *exists) {
+    struct esdb_error err = {0};
+    esdb_selector *selector;
+    bool is_allowed;
+    int rc;
+
+    if (!watch_subscription(r))
+        return false;
+    rc = sv_read_selector(r->db, r->names[0], &selector, &err);
+    if (exists)
+        *exists = rc != ESDB_ENOTFOUND;
+    if (rc != 0)
+        return (exists && !*exists) || sv_fail(r, rc, &err);
+    is_allowed = allow_selected(r, esdb_selector_query(selector));
+    esdb_selector_close(selector);
+    return is_allowed;
 }
 
 /* ---- checking again ---- */
 
 static int allow_new_selector(void *r, const struct esdb_query *selected) {
-    return sv_allow_selected(r, selected) ? 0 : ESDB_EDENIED;
+    return allow_selected(r, selected) ? 0 : ESDB_EDENIED;
 }
 
 /* Not only the present one: a tool may have used any of them. */
@@ -291,8 +418,6 @@ bool sv_check_sources(struct http_request *r) {
     int64_t link_creations = s->link_creations;
     uint64_t end;
 
-    if (!s->is_watched)
-        return true;
     if (!look_at_log(r, &end, link_count(s) > 0 ? &link_creations : NULL))
         return false;
     if (end == s->checked_end)

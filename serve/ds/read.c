@@ -4,9 +4,9 @@
 #include <inttypes.h>
 #include <time.h>
 
+#include "libcore/query/one_event.h"
 #include "serve/ds/stream.h"
 #include "serve/http/bookmarks.h"
-#include "serve/http/memory.h"
 
 #define CHUNK_SIZE (1u << 20) /* an answer ends with the message that reaches this size */
 #define CHUNK_EVENTS 65536    /* since messages can be empty */
@@ -54,12 +54,8 @@ static void put_element(struct es_buffer *b, const struct esdb_event *e) {
 static int open_cursor(esdb *db, const struct reader *d, esdb_cursor **out, struct esdb_error *err) {
     struct esdb_text name = fmt_text(d->stream.name);
     struct esdb_bookmark from = d->offset.bookmark;
-    struct esdb_query q;
+    struct esdb_query q = es_stream_query(&name, 0);
 
-    esdb_query_init(&q);
-    q.flags = ESDB_LITERAL;
-    q.streams = &name;
-    q.stream_count = 1;
     q.from_version = d->offset.version;
     q.to_version = d->stream.tail.version - 1;
     q.as_of = d->stream.end_position - 1;
@@ -125,7 +121,7 @@ static bool load(struct http_request *r) {
         return false;
     bool is_short = !s->exists || d->offset.version > s->tail.version || d->offset.bookmark.position > s->end_position;
 
-    if (!d->has_begun && is_short && !(sv_ds_confirm(r) && sv_ds_load(r, s)))
+    if (!d->has_begun && is_short && !(sv_confirm(r) && sv_ds_load(r, s)))
         return false;
     return s->exists || sv_ds_not_found(r);
 }
@@ -179,7 +175,7 @@ static void wait_for_more(struct http_request *r, uint64_t now_ms, http_step *th
     const struct reader *d = r->state;
     const struct ds_stream *s = &d->stream;
 
-    sv_await(r, fmt_text(s->name), s->end_position, sv_ds_patience_ms(s, (int)(d->due_ms - now_ms)), then);
+    sv_await(r, fmt_text(s->name), s->end_position, sv_ds_wait_ms(s, (int)(d->due_ms - now_ms)), then);
 }
 
 /* ---- catch-up reads and long polls ---- */
@@ -188,7 +184,6 @@ static void wait_for_more(struct http_request *r, uint64_t now_ms, http_step *th
 static bool set_tag(struct http_request *r, uint64_t from, size_t count) {
     const struct reader *d = r->state;
     const struct ds_stream *s = &d->stream;
-    const char *known = sv_header(r, "If-None-Match");
     char offset[DS_OFFSET_ROOM], tag[DS_OFFSET_ROOM + 80];
     const char *end = "";
 
@@ -196,8 +191,7 @@ static bool set_tag(struct http_request *r, uint64_t from, size_t count) {
         end = s->settings.is_closed ? ":c" : ":u";
     snprintf(tag, sizeof tag, "\"%" PRIu64 ":%" PRIu64 "+%zu:%s%s\"", s->generation.created, from, count,
              sv_ds_put_offset(offset, &d->offset), end);
-    sv_set_header(r, "ETag", tag);
-    return known && sv_has_tag(known, tag);
+    return sv_set_tag(r, tag);
 }
 
 static void answer_chunk(struct http_request *r) {
@@ -287,10 +281,7 @@ static void send_events(struct http_request *r) {
     is_last = is_at_tail(d) && s->settings.is_closed;
     if (is_first || is_last || d->offset.version != from)
         put_control(&r->out, d, is_last);
-    else if (now_ms >= d->due_ms)
-        es_buffer_add_string(&r->out, ":\n\n");
-    if (r->out.len > 0)
-        d->due_ms = now_ms + HTTP_KEEP_ALIVE_MS;
+    d->due_ms = sv_keep_alive(r, FMT_TEXT(":\n\n"), HTTP_KEEP_ALIVE_MS);
     if (is_last || r->stopping)
         return;
     if (is_at_tail(d))
@@ -339,8 +330,10 @@ static bool parse(struct http_request *r, struct reader *d) {
         return sv_invalid(r, "live: invalid value '%s'; use long-poll, sse", live);
     if (live && !offset)
         return sv_invalid(r, "live=%s needs an offset; -1 is the beginning", live);
-    d->mode = !live ? CATCH_UP : strcmp(live, "sse") == 0 ? SSE : LONG_POLL;
-    d->from = !offset || strcmp(offset, "-1") == 0 ? FROM_START : strcmp(offset, "now") == 0 ? FROM_NOW : FROM_OFFSET;
+    if (live)
+        d->mode = strcmp(live, "sse") == 0 ? SSE : LONG_POLL;
+    if (offset && strcmp(offset, "-1") != 0)
+        d->from = strcmp(offset, "now") == 0 ? FROM_NOW : FROM_OFFSET;
     if (d->from == FROM_OFFSET && !sv_ds_parse_offset(offset, &d->offset))
         return sv_invalid(r, "offset: invalid value '%s'; use -1, now, a Stream-Next-Offset", offset);
     if (!sv_number(r, "cursor", 0, DS_NUMBER_MAX, &cursor) ||

@@ -39,9 +39,9 @@ static bool check_name(struct http_request *r) {
     size_t len = strlen(name);
 
     if (len > FMT_STREAM_ID_MAX || fmt_has_control(name, len))
-        return sv_problem(r, 400, 8, "a stream's name has at most %u bytes, and no control characters",
+        return sv_problem(r, 400, ES_EXIT_INVALID, "a stream's name has at most %u bytes, and no control characters",
                           FMT_STREAM_ID_MAX);
-    if (strcspn(name, "/") == strlen(RESERVED) && strncmp(name, RESERVED, strlen(RESERVED)) == 0)
+    if (fmt_text_is((struct esdb_text){name, strcspn(name, "/")}, RESERVED))
         return sv_invalid(r, "the subscriptions of Durable Streams are not supported; see /subscriptions");
     return true;
 }
@@ -77,13 +77,13 @@ static void begin_delete(struct http_request *r) {
 /* The protocol has its own specification, so the routes are not in /openapi.json. Its clients may send unknown
  * parameters. */
 const struct http_route sv_ds_routes[] = {
-    {"GET", PATH, NULL, "Durable Streams: read or follow a stream", ESDB_STREAM_READ, HTTP_ON_STREAM, begin_read,
+    {"GET", PATH, NULL, "Durable Streams: read or follow a stream", "esdb-read", begin_read,
      .parameters = {read_parameters}, .ignores_unknown = true, .headers = read_headers, .exposes = EXPOSED},
-    {"PUT", PATH, NULL, "Durable Streams: create a stream", ESDB_STREAM_APPEND, HTTP_ON_STREAM, begin_create,
-     .ignores_unknown = true, .headers = create_headers, .exposes = EXPOSED, .takes = "*/*"},
-    {"POST", PATH, NULL, "Durable Streams: append to a stream, or close it", ESDB_STREAM_APPEND, HTTP_ON_STREAM,
-     begin_append, .ignores_unknown = true, .headers = append_headers, .exposes = EXPOSED, .takes = "*/*"},
-    {"DELETE", PATH, NULL, "Durable Streams: delete a stream", ESDB_STREAM_DELETE, HTTP_ON_STREAM, begin_delete,
+    {"PUT", PATH, NULL, "Durable Streams: create a stream", "esdb-append", begin_create, .ignores_unknown = true,
+     .headers = create_headers, .exposes = EXPOSED, .takes = "*/*"},
+    {"POST", PATH, NULL, "Durable Streams: append to a stream, or close it", "esdb-append", begin_append,
+     .ignores_unknown = true, .headers = append_headers, .exposes = EXPOSED, .takes = "*/*"},
+    {"DELETE", PATH, NULL, "Durable Streams: delete a stream", "esdb-stream delete", begin_delete,
      .ignores_unknown = true},
     {0},
 };

@@ -35,7 +35,7 @@ static uint64_t number_of(const struct esdb_event *e, const char *key, uint64_t 
     if (!fmt_json_member(e->data, fmt_text(key), &value) || value.len >= sizeof digits)
         return absent;
     memcpy(digits, value.at, value.len);
-    return cmd_parse_number(digits, &n) ? n : absent;
+    return es_digits_parse(fmt_text(digits), &n) ? n : absent;
 }
 
 static bool flag_of(const struct esdb_event *e, const char *key) {
@@ -380,7 +380,7 @@ void sv_ds_prolong(esdb *db, const struct ds_stream *s) {
     esdb_set_lock_timeout(db, HTTP_LOCK_MS);
 }
 
-int sv_ds_patience_ms(const struct ds_stream *s, int max_ms) {
+int sv_ds_wait_ms(const struct ds_stream *s, int max_ms) {
     uint64_t now = es_clock_us(), expires_us = s->settings.expires_us;
     uint64_t us = s->settings.ttl_s != DS_NEVER ? SLACK_US(s->settings.ttl_s) : expires_us > now ? expires_us - now : 0;
 
@@ -395,7 +395,7 @@ bool sv_ds_load(struct http_request *r, struct ds_stream *out) {
     int rc = load(r->db, r->names[0], out, &err);
 
     if (rc == 0 && is_expired(out)) { /* in a cluster, it may have been prolonged through another node */
-        if (!sv_ds_confirm(r))
+        if (!sv_confirm(r))
             return false;
         rc = load(r->db, r->names[0], out, &err);
     }
@@ -407,15 +407,8 @@ bool sv_ds_load(struct http_request *r, struct ds_stream *out) {
         err.code = 0;
         rc = load(r->db, r->names[0], out, &err);
         if (rc == 0 && is_expired(out) && es_monotonic_ms() >= deadline_ms)
-            return sv_problem(r, 503, 6, "%s: has expired, but is still being appended to; try again", out->name);
+            return sv_unavailable(r, "%s: has expired, but is still being appended to; try again", out->name);
     }
-    return rc == 0 || sv_fail(r, rc, &err);
-}
-
-bool sv_ds_confirm(struct http_request *r) {
-    struct esdb_error err = {0};
-    int rc = esdb_confirm(r->db, HTTP_LOCK_MS, &err);
-
     return rc == 0 || sv_fail(r, rc, &err);
 }
 
@@ -442,5 +435,5 @@ void sv_ds_set_tail(struct http_request *r, const struct ds_stream *s) {
 }
 
 bool sv_ds_not_found(struct http_request *r) {
-    return sv_problem(r, 404, 4, "%s: no such stream", r->names[0]);
+    return sv_problem(r, 404, ES_EXIT_NOT_FOUND, "%s: no such stream", r->names[0]);
 }

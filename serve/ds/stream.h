@@ -71,9 +71,6 @@ static inline bool sv_ds_has_events(const struct ds_stream *s) {
 /* Loads the stream r->names[0], which need not exist. False: the answer is a problem. */
 bool sv_ds_load(struct http_request *r, struct ds_stream *out);
 
-/* In a cluster, waits until this node has everything that was committed before. False: the answer is a problem. */
-bool sv_ds_confirm(struct http_request *r);
-
 int sv_ds_load_producer(esdb *db, const struct ds_stream *s, const char *id, struct ds_producer *out,
                         struct esdb_error *err);
 
@@ -97,7 +94,7 @@ int sv_ds_delete(esdb *db, const struct ds_stream *s, struct esdb_error *err);
 void sv_ds_prolong(esdb *db, const struct ds_stream *s);
 
 /* Returns how long a reader may wait before it must load the stream again, to prolong it or see it expire. */
-int sv_ds_patience_ms(const struct ds_stream *s, int max_ms);
+int sv_ds_wait_ms(const struct ds_stream *s, int max_ms);
 
 /* ---- answers ---- */
 

@@ -5,29 +5,18 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
+
+#include "format/text/compare.h"
+#include "libcore/base/number.h"
 
 #define OFFSET_DIGITS 16
 #define HASH_DIGITS 8
 #define TOKEN_CHARACTERS "abcdefghijklmnopqrstuvwxyz0123456789!#$&^_.+-" /* RFC 6838 */
 
-static bool parse_digits(const char *at, size_t len, uint64_t *out) {
-    uint64_t n = 0;
-
-    for (size_t i = 0; i < len; i++) {
-        if (at[i] < '0' || at[i] > '9')
-            return false;
-        n = 10 * n + (uint64_t)(at[i] - '0');
-    }
-    *out = n;
-    return true;
-}
-
 bool sv_ds_parse_number(struct esdb_text text, uint64_t *out) {
     uint64_t n;
 
-    if (text.len == 0 || text.len > 16 || (text.len > 1 && text.at[0] == '0') || !parse_digits(text.at, text.len, &n) ||
-        n > DS_NUMBER_MAX)
+    if ((text.len > 1 && text.at[0] == '0') || !es_digits_parse(text, &n) || n > DS_NUMBER_MAX)
         return false;
     *out = n;
     return true;
@@ -36,7 +25,7 @@ bool sv_ds_parse_number(struct esdb_text text, uint64_t *out) {
 /* Returns what follows the shape, in which 0 stands for a digit; NULL: the text does not begin like that. */
 static const char *skip_shape(const char *text, const char *shape) {
     for (; *shape; text++, shape++)
-        if (*shape == '0' ? !isdigit((unsigned char)*text) : *text != *shape)
+        if (*shape == '0' ? !fmt_is_digit(*text) : *text != *shape)
             return NULL;
     return text;
 }
@@ -91,17 +80,18 @@ static bool parse_place(const char *text, struct ds_offset *out) {
         return false;
     memcpy(bookmark, text, strlen(text) + 1);
     replace_all(bookmark, '_', ':');
-    return esdb_bookmark_parse((struct esdb_text){bookmark, strlen(bookmark)}, &out->bookmark, NULL) == 0;
+    return esdb_bookmark_parse(fmt_text(bookmark), &out->bookmark, NULL) == 0;
 }
 
 bool sv_ds_parse_offset(const char *text, struct ds_offset *out) {
     struct ds_offset offset = {0};
     const char *rest;
 
-    if (!parse_digits(text, OFFSET_DIGITS, &offset.version) || text[OFFSET_DIGITS] != '_')
+    if (!es_digits_parse((struct esdb_text){text, OFFSET_DIGITS}, &offset.version) || text[OFFSET_DIGITS] != '_')
         return false;
     rest = text + OFFSET_DIGITS + 1;
-    offset.is_released = parse_digits(rest, OFFSET_DIGITS, &offset.released_us) && rest[OFFSET_DIGITS] == '\0';
+    offset.is_released =
+        es_digits_parse((struct esdb_text){rest, OFFSET_DIGITS}, &offset.released_us) && rest[OFFSET_DIGITS] == '\0';
     if (offset.is_released)
         offset.follows_event = offset.released_us != 0;
     else if (!parse_place(rest, &offset))
@@ -140,7 +130,9 @@ bool sv_ds_is_same_type(const char *a, const char *b) {
 }
 
 enum ds_kind sv_ds_kind(const char *type) {
-    return sv_ds_is_same_type(type, "application/json") ? DS_JSON : strncmp(type, "text/", 5) == 0 ? DS_TEXT : DS_BYTES;
+    if (sv_ds_is_same_type(type, "application/json"))
+        return DS_JSON;
+    return fmt_begins(type, "text/") ? DS_TEXT : DS_BYTES;
 }
 
 /* ---- server-sent events ---- */

@@ -12,6 +12,7 @@
 #include "format/text/json_path.h"
 #include "format/text/utf8.h"
 #include "libcore/batch/batch.h"
+#include "serve/auth/access.h"
 #include "serve/ds/stream.h"
 #include "serve/http/server.h"
 
@@ -58,7 +59,7 @@ static bool strip_json(struct http_request *r) {
         return true;
     if (fmt_json_scan(r->body.chars, r->body.len, &value, &err) != FMT_JSON_OK) {
         fmt_utf8_place(r->body.chars, err.offset, &line, &column);
-        return sv_problem(r, 400, 8, "line %zu, column %zu: invalid JSON: %s", line, column, err.what);
+        return sv_problem(r, 400, ES_EXIT_INVALID, "line %zu, column %zu: invalid JSON: %s", line, column, err.what);
     }
     if (es_buffer_reserve(&stripped, value.len) != 0)
         return sv_check_buffer(r, &stripped);
@@ -94,7 +95,7 @@ static bool add_messages(struct http_request *r) {
         for (fmt_json_walk_init(&walk, e.data); rc == 0 && fmt_json_element(&walk, &e.data);)
             rc = es_batch_add_valid(w->batch, &e, &err);
     if (rc == ESDB_EINVALID || rc == ESDB_EUSAGE) /* names are valid, so it is a size */
-        return sv_problem(r, 413, 8, "%s", err.text);
+        return sv_problem(r, 413, ES_EXIT_INVALID, "%s", err.text);
     w->has_messages = esdb_batch_count(w->batch) > records;
     return rc == 0 || sv_fail(r, rc, &err);
 }
@@ -126,7 +127,7 @@ static void try_again(struct http_request *r) {
     if (es_monotonic_ms() - w->began_ms < HTTP_WAIT_MAX_MS / 2 && !r->stopping)
         sv_work(r, w->decide);
     else
-        sv_problem(r, 503, 6, "%s: other requests keep changing it; nothing was written", r->names[0]);
+        sv_unavailable(r, "%s: other requests keep changing it; nothing was written", r->names[0]);
 }
 
 /* Lets the client's next read from this node of a cluster see the frame. Without messages, the receipt does not say where
@@ -139,7 +140,8 @@ static void settle(struct http_request *r) {
 
     if (!w->has_messages && sv_ds_has_events(&w->stream)) {
         if (rc != 0) {
-            sv_problem(r, 504, 10, "%s: was closed, but this node does not know where it ends yet", r->names[0]);
+            sv_problem(r, 504, ES_EXIT_UNKNOWN, "%s: was closed, but this node does not know where it ends yet",
+                       r->names[0]);
             return;
         }
         if (!sv_ds_load(r, &now))
@@ -228,11 +230,11 @@ static void answer_created(struct http_request *r) {
 
 static void compare_settings(struct http_request *r, const struct ds_settings *has, const struct ds_settings *wanted) {
     if (!sv_ds_is_same_type(has->type, wanted->type))
-        sv_problem(r, 409, 3, "%s: already exists with the content type %s", r->names[0], has->type);
+        sv_conflict(r, "%s: already exists with the content type %s", r->names[0], has->type);
     else if (has->ttl_s != wanted->ttl_s || has->expires_us != wanted->expires_us)
-        sv_problem(r, 409, 3, "%s: already exists with another lifetime", r->names[0]);
+        sv_conflict(r, "%s: already exists with another lifetime", r->names[0]);
     else if (has->is_closed != wanted->is_closed)
-        sv_problem(r, 409, 3, "%s: already exists, and is %s", r->names[0], has->is_closed ? "closed" : "open");
+        sv_conflict(r, "%s: already exists, and is %s", r->names[0], has->is_closed ? "closed" : "open");
     else
         answer_existing(r);
 }
@@ -241,14 +243,14 @@ static void decide_create(struct http_request *r) {
     struct writer *w = r->state;
     struct ds_stream *s = &w->stream;
 
-    if (!sv_ds_confirm(r) || !sv_ds_load(r, s))
+    if (!sv_confirm(r) || !sv_ds_load(r, s))
         return;
     if (s->exists) {
         compare_settings(r, &s->settings, &w->wanted);
         return;
     }
     if (s->is_forbidden) {
-        sv_problem(r, 409, 3, "%s: was permanently deleted; its name cannot be reused", s->name);
+        sv_conflict(r, "%s: was permanently deleted; its name cannot be reused", s->name);
         return;
     }
     s->exists = true;
@@ -309,7 +311,7 @@ static bool check_open(struct http_request *r) {
         return false;
     }
     sv_ds_set_tail(r, &w->stream);
-    return sv_problem(r, 409, 3, "%s: is closed", r->names[0]);
+    return sv_conflict(r, "%s: is closed", r->names[0]);
 }
 
 static bool check_type(struct http_request *r) {
@@ -321,7 +323,7 @@ static bool check_type(struct http_request *r) {
     if (!w->wanted.type[0])
         return refuse_type(r);
     return sv_ds_is_same_type(type, w->wanted.type) ||
-           sv_problem(r, 409, 3, "%s: has the content type %s, not %s", r->names[0], type, w->wanted.type);
+           sv_conflict(r, "%s: has the content type %s, not %s", r->names[0], type, w->wanted.type);
 }
 
 static bool refuse_gap(struct http_request *r, uint64_t expected) {
@@ -336,8 +338,7 @@ static bool refuse_gap(struct http_request *r, uint64_t expected) {
         return sv_invalid(r, "a new Producer-Epoch must begin with Producer-Seq 0");
     sv_print_header(r, "Producer-Expected-Seq", "%" PRIu64, expected);
     sv_print_header(r, "Producer-Received-Seq", "%" PRIu64, w->number);
-    return sv_problem(r, 409, 3, "%s: expected Producer-Seq %" PRIu64 ", received %" PRIu64, r->names[0], expected,
-                      w->number);
+    return sv_conflict(r, "%s: expected Producer-Seq %" PRIu64 ", received %" PRIu64, r->names[0], expected, w->number);
 }
 
 static bool refuse_lost(struct http_request *r, uint64_t epoch) {
@@ -361,7 +362,8 @@ static bool check_producer(struct http_request *r) {
         return refuse_lost(r, p->epoch);
     if (p->is_known && w->epoch < p->epoch) {
         sv_print_header(r, "Producer-Epoch", "%" PRIu64, p->epoch);
-        return sv_problem(r, 403, 3, "%s: the producer has moved on to epoch %" PRIu64, r->names[0], p->epoch);
+        return sv_problem(r, 403, ES_EXIT_CONFLICT, "%s: the producer has moved on to epoch %" PRIu64, r->names[0],
+                          p->epoch);
     }
     if (w->number < expected) {
         answer_appended(r);
@@ -374,7 +376,7 @@ static bool check_seq(struct http_request *r) {
     const struct writer *w = r->state;
 
     return strcmp(w->seq, w->stream.seq) > 0 ||
-           sv_problem(r, 409, 3, "%s: Stream-Seq must sort after '%s'", r->names[0], w->stream.seq);
+           sv_conflict(r, "%s: Stream-Seq must sort after '%s'", r->names[0], w->stream.seq);
 }
 
 static bool load_for_append(struct http_request *r) {
@@ -382,7 +384,7 @@ static bool load_for_append(struct http_request *r) {
     struct esdb_error err = {0};
     int rc;
 
-    if (!sv_ds_confirm(r) || !sv_ds_load(r, &w->stream))
+    if (!sv_confirm(r) || !sv_ds_load(r, &w->stream))
         return false;
     if (!w->stream.exists)
         return sv_ds_not_found(r);
@@ -396,7 +398,7 @@ static void decide_append(struct http_request *r) {
 
     w->has_messages = false;
     if (r->body.len == 0 && !w->wanted.is_closed) {
-        sv_problem(r, 400, 8, "the body is empty");
+        sv_problem(r, 400, ES_EXIT_INVALID, "the body is empty");
         return;
     }
     if (!load_for_append(r) || !check_open(r) || !check_type(r) || (w->producer_id && !check_producer(r)) ||
@@ -411,7 +413,7 @@ static void decide_append(struct http_request *r) {
     if (!fill_batch(r, w->seq || w->wanted.is_closed))
         return;
     if (r->body.len > 0 && !w->has_messages)
-        sv_problem(r, 400, 8, "the array is empty");
+        sv_problem(r, 400, ES_EXIT_INVALID, "the array is empty");
     else
         sv_append(r, w->batch, 0, HTTP_LOCK_MS, appended);
 }
@@ -449,7 +451,7 @@ static void decide_delete(struct http_request *r) {
     struct esdb_error err = {0};
     int rc;
 
-    if (!sv_ds_confirm(r) || !sv_ds_load(r, s))
+    if (!sv_confirm(r) || !sv_ds_load(r, s))
         return;
     if (!s->exists)
         sv_ds_not_found(r);

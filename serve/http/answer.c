@@ -1,10 +1,10 @@
-/* answer.c: response headers and problem documents. See request.h. */
+/* answer.c: response headers, lists of events, warnings and problem documents, whoever has read the store. See request.h. */
 #include <errno.h>
 #include <stdarg.h>
 
-#include "cmd/process/served.h"
 #include "format/text/base64.h"
 #include "serve/http/server.h"
+#include "serve/wire/run_protocol.h"
 
 #define WARNINGS_MAX 1024 /* bytes; proxies limit the size of headers */
 
@@ -31,6 +31,38 @@ void sv_add_event(struct es_buffer *b, const struct esdb_event *e) {
         b->len += esdb_event_json(e, b->chars + b->len);
 }
 
+bool sv_set_tag(struct http_request *r, const char *tag) {
+    const char *known = sv_header(r, "If-None-Match");
+
+    sv_set_header(r, "ETag", tag);
+    return known && sv_has_tag(known, tag);
+}
+
+void sv_list_event(struct http_request *r, const struct esdb_event *e) {
+    if (r->is_array)
+        es_buffer_add(&r->out, r->listed > 0 ? ",\n" : "[\n", 2);
+    sv_add_event(&r->out, e);
+    if (!r->is_array)
+        es_buffer_add(&r->out, "\n", 1);
+    r->listed++;
+}
+
+void sv_end_list(struct http_request *r) {
+    if (r->is_array)
+        es_buffer_add_string(&r->out, r->listed > 0 ? "\n]\n" : "[]\n");
+}
+
+uint64_t sv_keep_alive(struct http_request *r, struct esdb_text filler, uint64_t interval_ms) {
+    struct http_exchange *x = sv_exchange(r);
+    uint64_t now = es_monotonic_ms();
+
+    if (r->out.len == 0 && x->sent_ms != 0 && now >= x->sent_ms + interval_ms)
+        es_buffer_add_text(&r->out, filler);
+    if (r->out.len > 0 || x->sent_ms == 0)
+        x->sent_ms = now;
+    return x->sent_ms + interval_ms;
+}
+
 void sv_add_base64(struct es_buffer *b, struct esdb_text bytes, const char *quote) {
     es_buffer_add_string(b, quote);
     if (es_buffer_reserve(b, fmt_base64_encoded_size(bytes.len) + 1) == 0)
@@ -39,13 +71,12 @@ void sv_add_base64(struct es_buffer *b, struct esdb_text bytes, const char *quot
 }
 
 bool sv_is_owner(const struct http_request *r) {
-    return r->route && r->route->resource != HTTP_ON_NOTHING && !sv_options.without_token &&
-           !sv_header(r, "Authorization");
+    return r->route && !r->route->is_public && !sv_options.without_token && !sv_header(r, "Authorization");
 }
 
 static void hide_directory(const struct http_request *r, char *text, size_t room) {
     if (r->store && !sv_is_owner(r))
-        cmd_replace_path(text, room, r->store->path, HTTP_HIDDEN_PATH);
+        sv_replace_path(text, room, r->store->path, HTTP_HIDDEN_PATH);
 }
 
 void sv_warn(struct http_request *r, const char *messages) {
@@ -62,7 +93,7 @@ void sv_warn(struct http_request *r, const char *messages) {
 unsigned sv_status_of(int exit_status) {
     static const unsigned statuses[] = {200, 500, 400, 409, 404, 500, 503, 403, 400, 409, 504};
 
-    return exit_status >= 0 && exit_status <= 10 ? statuses[exit_status] : 500;
+    return exit_status >= 0 && exit_status <= ES_EXIT_UNKNOWN ? statuses[exit_status] : 500;
 }
 
 static const char *title_of(unsigned status) {
@@ -143,7 +174,7 @@ bool sv_problem(struct http_request *r, unsigned status, int exit_status, const 
     vsnprintf(detail, sizeof detail, format, args);
     va_end(args);
     if (status >= 500 && status != 503 && r->route)
-        cmd_message("%s %s: %s", r->route->method, r->route->path, detail);
+        sv_options.message("%s %s: %s", r->route->method, r->route->path, detail);
     hide_directory(r, detail, sizeof detail);
     if (x->has_begun)
         break_off(x, status, exit_status, detail);

@@ -3,14 +3,14 @@
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <string.h>
 
+#include "format/text/compare.h"
 #include "serve/http/syntax.h"
 
 #define BEHIND_MS 5000
 
 uint32_t sv_name_hash(const char *stream) {
-    return esdb_partition((struct esdb_text){stream, strlen(stream)}, UINT32_MAX);
+    return esdb_partition(fmt_text(stream), UINT32_MAX);
 }
 
 void sv_make_bookmark(esdb *db, uint64_t position, struct esdb_bookmark *out) {
@@ -21,18 +21,18 @@ void sv_make_bookmark(esdb *db, uint64_t position, struct esdb_bookmark *out) {
 }
 
 /* Parses what ids and tags begin with. Returns what follows, or NULL. */
-static const char *parse_mark(const char *text, struct http_mark *out) {
+static const char *parse_common(const char *text, struct http_bookmark *out) {
     const char *rest;
     size_t len;
 
-    *out = (struct http_mark){.form = HTTP_BARE_NUMBER};
+    *out = (struct http_bookmark){.form = HTTP_BARE_NUMBER};
     text = sv_parse_digits(text, 10, &out->number);
     if (!text || *text != '-')
         return text;
     text++;
     rest = sv_parse_released(text, &out->released);
     if (rest) {
-        out->form = HTTP_RELEASED_MARK;
+        out->form = HTTP_RELEASED;
         return rest;
     }
     out->form = HTTP_BOOKMARK;
@@ -43,7 +43,7 @@ static const char *parse_mark(const char *text, struct http_mark *out) {
 /* ---- ids ---- */
 
 /* Every event has one, so this does without printf. */
-size_t sv_print_id(char out[HTTP_MARK_ROOM], const struct esdb_bookmark *b) {
+size_t sv_print_id(char out[HTTP_BOOKMARK_ROOM], const struct esdb_bookmark *b) {
     char bookmark[ESDB_BOOKMARK_SIZE];
     size_t len = esdb_bookmark_print(b, bookmark), digits = strcspn(bookmark, "~:");
 
@@ -53,8 +53,8 @@ size_t sv_print_id(char out[HTTP_MARK_ROOM], const struct esdb_bookmark *b) {
     return digits + 1 + len;
 }
 
-bool sv_parse_id(const char *text, struct http_mark *out) {
-    const char *rest = parse_mark(text, out);
+bool sv_parse_id(const char *text, struct http_bookmark *out) {
+    const char *rest = parse_common(text, out);
 
     if (out->form != HTTP_BOOKMARK)
         out->bookmark.position = out->number;
@@ -65,14 +65,15 @@ bool sv_parse_id(const char *text, struct http_mark *out) {
 
 /* ---- entity tags ---- */
 
-void sv_print_tag(char out[HTTP_MARK_ROOM], const char *stream, uint64_t version, const struct esdb_bookmark *b,
+void sv_print_tag(char out[HTTP_BOOKMARK_ROOM], const char *stream, uint64_t version, const struct esdb_bookmark *b,
                   const uint64_t *representation) {
     char bookmark[ESDB_BOOKMARK_SIZE], suffix[24] = "";
 
     esdb_bookmark_print(b, bookmark);
     if (representation)
         snprintf(suffix, sizeof suffix, ".%" PRIx64, *representation);
-    snprintf(out, HTTP_MARK_ROOM, "\"%" PRIu64 "-%s.%" PRIx32 "%s\"", version, bookmark, sv_name_hash(stream), suffix);
+    snprintf(out, HTTP_BOOKMARK_ROOM, "\"%" PRIu64 "-%s.%" PRIx32 "%s\"", version, bookmark, sv_name_hash(stream),
+             suffix);
 }
 
 static const char *parse_name_hash(const char *text, uint32_t *out) {
@@ -85,11 +86,11 @@ static const char *parse_name_hash(const char *text, uint32_t *out) {
     return hash <= UINT32_MAX ? text : NULL;
 }
 
-bool sv_parse_tag(const char *text, struct http_mark *out) {
-    const char *rest = strncmp(text, "W/", 2) == 0 ? text + 2 : text;
+bool sv_parse_tag(const char *text, struct http_bookmark *out) {
+    const char *rest = fmt_begins(text, "W/") ? text + 2 : text;
     const char *quote = *rest == '"' ? "\"" : "";
 
-    rest = parse_mark(rest + strlen(quote), out);
+    rest = parse_common(rest + strlen(quote), out);
     if (rest && out->form == HTTP_BOOKMARK)
         rest = parse_name_hash(rest, &out->stream);
     if (rest && *rest == '.' && out->form != HTTP_BARE_NUMBER)
@@ -97,10 +98,10 @@ bool sv_parse_tag(const char *text, struct http_mark *out) {
     return rest && strcmp(rest, quote) == 0;
 }
 
-int sv_check_tag(esdb *db, const char *stream, const struct http_mark *m, struct esdb_error *err) {
+int sv_check_tag(esdb *db, const char *stream, const struct http_bookmark *m, struct esdb_error *err) {
     if (m->form == HTTP_BARE_NUMBER)
         return 0;
-    if (m->form == HTTP_RELEASED_MARK)
+    if (m->form == HTTP_RELEASED)
         return sv_check_released_tag(db, stream, m->number, &m->released);
     return m->stream == sv_name_hash(stream) ? esdb_bookmark_check(db, &m->bookmark, err) : ESDB_EHISTORY;
 }

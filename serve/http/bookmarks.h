@@ -1,24 +1,24 @@
-/* bookmarks.h: bookmarks (esdb/bookmarks.h) as clients get them. Offsets of /ds are in syntax.h.
+/* bookmarks.h: bookmarks (esdb/bookmarks.h) as clients get them. Offsets of /ds are in ds/syntax.h.
  *
  *   id of a server-sent event   POSITION-BOOKMARK[.LINK]     after the event
  *   entity tag                  "VERSION-BOOKMARK.STREAM"    after the stream's last change; a read adds ".REPRESENTATION"
  *
- * STREAM is a hash of its name; LINK tells a link from others of its name (link_option.h).
+ * STREAM is a hash of its name; LINK tells a link from others of its name (libcore/ops/reader_checks.h).
  * Clients may also send the leading number alone, or a form in released_bookmarks.h. */
-#ifndef SV_HTTP_MARKS_H
-#define SV_HTTP_MARKS_H
+#ifndef SV_HTTP_BOOKMARKS_H
+#define SV_HTTP_BOOKMARKS_H
 
 #include "serve/http/released_bookmarks.h"
 
-#define HTTP_MARK_ROOM (ESDB_BOOKMARK_SIZE + 64)
+#define HTTP_BOOKMARK_ROOM (ESDB_BOOKMARK_SIZE + 64)
 
-struct http_mark {
-    enum { HTTP_BARE_NUMBER, HTTP_BOOKMARK, HTTP_RELEASED_MARK } form;
+struct http_bookmark {
+    enum { HTTP_BARE_NUMBER, HTTP_BOOKMARK, HTTP_RELEASED } form;
     uint64_t number;
     struct esdb_bookmark bookmark; /* of an id in another form: only the position */
     uint32_t stream;
     uint64_t link_us; /* 0: none */
-    struct http_released_mark released;
+    struct http_released released;
 };
 
 uint32_t sv_name_hash(const char *stream);
@@ -28,16 +28,16 @@ uint32_t sv_name_hash(const char *stream);
 void sv_make_bookmark(esdb *db, uint64_t position, struct esdb_bookmark *out);
 
 /* Returns the length, and adds a NUL. */
-size_t sv_print_id(char out[HTTP_MARK_ROOM], const struct esdb_bookmark *b);
-bool sv_parse_id(const char *text, struct http_mark *out);
+size_t sv_print_id(char out[HTTP_BOOKMARK_ROOM], const struct esdb_bookmark *b);
+bool sv_parse_id(const char *text, struct http_bookmark *out);
 
 /* With its quotes. representation NULL: of an append. */
-void sv_print_tag(char out[HTTP_MARK_ROOM], const char *stream, uint64_t version, const struct esdb_bookmark *b,
+void sv_print_tag(char out[HTTP_BOOKMARK_ROOM], const char *stream, uint64_t version, const struct esdb_bookmark *b,
                   const uint64_t *representation);
 /* The quotes are optional. Accepts weak tags, too: proxies that compress make them of strong ones. */
-bool sv_parse_tag(const char *text, struct http_mark *out);
+bool sv_parse_tag(const char *text, struct http_bookmark *out);
 
 /* ESDB_EHISTORY: the tag is not of this stream in this history. Its version is left to the expectation of an append. */
-int sv_check_tag(esdb *db, const char *stream, const struct http_mark *m, struct esdb_error *err);
+int sv_check_tag(esdb *db, const char *stream, const struct http_bookmark *m, struct esdb_error *err);
 
 #endif

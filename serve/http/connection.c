@@ -3,6 +3,7 @@
  * libmicrohttpd runs inside the event loop, one daemon for each listening socket. It calls on_request() after the headers,
  * for each piece of the body, and at its end; an answer can only be queued in the first or the last of these calls.
  * Whenever there is nothing to give it, the connection is suspended. */
+#include <assert.h>
 #include <inttypes.h>
 #include <microhttpd.h>
 #include <netinet/in.h>
@@ -48,10 +49,10 @@ bool sv_has_resumed(void) {
 
 /* ---- answers ---- */
 
-void sv_set_patience(struct http_exchange *x, bool must_answer) {
+void sv_allow_slow_client(struct http_exchange *x, bool must_answer) {
     unsigned limit_ms = must_answer ? sv_options.timeout_ms : 0;
 
-    x->is_patient = true;
+    x->may_be_slow = true;
     setsockopt(x->peer->fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &limit_ms, sizeof limit_ms); /* fails on a Unix socket */
 }
 
@@ -102,7 +103,10 @@ static void avoid_last_chunk(const struct http_exchange *x) {
 void sv_respond(struct http_exchange *x) {
     struct http_request *r = &x->r;
 
-    x->sent_status = r->status ? r->status : !x->streams && r->out.len == 0 && !r->type ? 204 : 200;
+    assert(!x->response && x->sent_status == 0);
+    if (r->status == 0)
+        r->status = !x->streams && r->out.len == 0 && !r->type ? 204 : 200;
+    x->sent_status = r->status;
     if (x->streams)
         x->response = MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, 1024, on_send, x, NULL);
     else /* the exchange outlives the response */
@@ -120,7 +124,7 @@ void sv_respond(struct http_exchange *x) {
 static enum MHD_Result queue_response(struct http_exchange *x) {
     enum MHD_Result result = MHD_queue_response(x->connection, x->sent_status, x->response);
 
-    if (x->is_patient) /* not earlier: libmicrohttpd 1.0 ignores this while the connection is suspended */
+    if (x->may_be_slow) /* not earlier: libmicrohttpd 1.0 ignores this while the connection is suspended */
         MHD_set_connection_option(x->connection, MHD_CONNECTION_OPTION_TIMEOUT, 0u);
     MHD_destroy_response(x->response);
     x->response = NULL;
@@ -180,7 +184,8 @@ static uint64_t body_size(const struct http_exchange *x) {
     const char *length = sv_header(&x->r, "Content-Length");
     uint64_t size = 0;
 
-    return sv_header(&x->r, "Transfer-Encoding") || (length && !cmd_parse_number(length, &size)) ? UINT64_MAX : size;
+    return sv_header(&x->r, "Transfer-Encoding") || (length && !es_digits_parse(fmt_text(length), &size)) ? UINT64_MAX
+                                                                                                          : size;
 }
 
 /* A proxy might see the end of such a body elsewhere than this server does (RFC 9112, section 6.3). */
@@ -211,7 +216,7 @@ static void begin(struct http_exchange *x, const char *method) {
         if (!x->r.route->takes && body_size(x) > 0)
             sv_invalid(&x->r, "%s %s takes no body; parameters belong in the URL", method, x->r.route->path);
         else
-            sv_admit(&x->r);
+            sv_guard->admit(&x->r);
     }
     sv_proceed(x);
 }
@@ -269,8 +274,8 @@ static void complete(struct http_exchange *x, bool is_whole) {
     x->peer->idle_ms = now;
     sv_counts.answers[x->sent_status / 100 % 6]++;
     if (sv_options.verbose && x->method) /* without the query, which may contain data */
-        cmd_message("%s %.*s %u %" PRIu64 " ms%s", x->method, (int)strcspn(x->raw_target, "?"), x->raw_target,
-                    x->sent_status, now - x->began_ms, is_whole ? "" : " (incomplete)");
+        sv_options.message("%s %.*s %u %" PRIu64 " ms%s", x->method, (int)strcspn(x->raw_target, "?"), x->raw_target,
+                           x->sent_status, now - x->began_ms, is_whole ? "" : " (incomplete)");
     sv_closed(x);
 }
 
@@ -299,7 +304,7 @@ static void on_connection(void *is_tls, struct MHD_Connection *connection, void 
         if (peer->exchange) /* libmicrohttpd 0.9.75 does not report the end of a request whose target it cannot parse */
             complete(peer->exchange, false);
         LIST_REMOVE(peer, link);
-        sv_drop_grants(peer->grants);
+        sv_guard->drop_grants(peer->grants);
         free(peer);
         sv_counts.connections--;
     }

@@ -27,7 +27,7 @@ static char *read_pem(const char *path) {
     char *text = file ? sv_alloc(PEM_MAX + 1) : NULL;
 
     if (!file || (fread(text, 1, PEM_MAX, file) < PEM_MAX && ferror(file))) {
-        cmd_message("%s: %s", path, strerror(errno));
+        sv_options.message("%s: %s", path, strerror(errno));
         free(text);
         text = NULL;
     }
@@ -53,13 +53,13 @@ int sv_start_daemon(int fd, bool is_tls) {
     if (!is_tls || ((d->cert = read_pem(o->tls_cert)) && (d->key = read_pem(o->tls_key)))) {
         d->mhd = sv_new_daemon(fcntl(fd, F_DUPFD_CLOEXEC, 0), d->cert, d->key);
         if (!d->mhd && is_tls)
-            cmd_message("%s, %s: not a certificate and its unencrypted key in PEM", o->tls_cert, o->tls_key);
+            sv_options.message("%s, %s: not a certificate and its unencrypted key in PEM", o->tls_cert, o->tls_key);
         else if (!d->mhd)
-            cmd_message("cannot start libmicrohttpd %s", MHD_get_version());
+            sv_options.message("cannot start libmicrohttpd %s", MHD_get_version());
     }
     if (!d->mhd) {
         release(d);
-        return is_tls ? 2 : 1;
+        return is_tls ? ES_EXIT_USAGE : ES_EXIT_SYSTEM;
     }
     d->fd = fd;
     d->next = daemons;

@@ -17,7 +17,7 @@ static const char *made[HTTP_LISTEN_MAX]; /* paths of Unix sockets */
 static size_t made_count;
 
 static int refuse(const char *address, const char *why, int status) {
-    cmd_message("%s: %s", address, why);
+    sv_options.message("%s: %s", address, why);
     return -status;
 }
 
@@ -32,8 +32,8 @@ static int bind_to(const char *name, const struct sockaddr *address, socklen_t l
     if (fd >= 0)
         close(fd);
     if (error == EADDRINUSE)
-        return refuse(name, "address already in use; choose another one with --listen", 6);
-    return refuse(name, strerror(error), error == EACCES ? 7 : 1);
+        return refuse(name, "address already in use; choose another one with --listen", ES_EXIT_UNAVAILABLE);
+    return refuse(name, strerror(error), error == EACCES ? ES_EXIT_DENIED : ES_EXIT_SYSTEM);
 }
 
 /* Removes a socket that a killed server has left behind. */
@@ -54,7 +54,7 @@ static int open_unix(const char *name, const char *path) {
     int fd;
 
     if (*path == '\0' || strlen(path) >= sizeof address.sun_path)
-        return refuse(name, "the path must have 1 to 107 bytes", 2);
+        return refuse(name, "the path must have 1 to 107 bytes", ES_EXIT_USAGE);
     memcpy(address.sun_path, path, strlen(path));
     remove_stale(&address);
     if ((fd = bind_to(name, (struct sockaddr *)&address, sizeof address)) >= 0)
@@ -77,19 +77,20 @@ static int open_tcp(const char *name) {
     uint64_t port;
     int rc;
 
-    if (!colon || colon == name || (size_t)(colon - name) >= sizeof host || !cmd_parse_number(colon + 1, &port) ||
-        port > 65535)
+    if (!colon || colon == name || (size_t)(colon - name) >= sizeof host ||
+        !es_digits_parse(fmt_text(colon + 1), &port) || port > 65535)
         return refuse(name, "invalid address; use ADDRESS:PORT, [IPV6]:PORT or unix:PATH", 2);
     snprintf(host, sizeof host, "%.*s", (int)(colon - name) - 2 * (int)brackets, name + brackets);
     if ((rc = getaddrinfo(host, colon + 1, &hints, &found)) != 0)
-        return refuse(name, gai_strerror(rc), 2);
-    rc = needs_tls(found->ai_addr) ? refuse(name, NEEDS_TLS, 2) : bind_to(name, found->ai_addr, found->ai_addrlen);
+        return refuse(name, gai_strerror(rc), ES_EXIT_USAGE);
+    rc = needs_tls(found->ai_addr) ? refuse(name, NEEDS_TLS, ES_EXIT_USAGE)
+                                   : bind_to(name, found->ai_addr, found->ai_addrlen);
     freeaddrinfo(found);
     return rc;
 }
 
-/* Starts serving on a socket and prints its address. */
-static int serve_on(int fd) {
+/* Starts serving on a socket, and adds a line with its address. */
+static int serve_on(int fd, struct es_buffer *addresses) {
     struct sockaddr_storage storage = {0};
     struct sockaddr *address = (struct sockaddr *)&storage;
     socklen_t len = sizeof storage, flag_len = sizeof(int);
@@ -101,15 +102,15 @@ static int serve_on(int fd) {
         getsockopt(fd, SOL_SOCKET, SO_ACCEPTCONN, &is_listening, &flag_len) != 0 || !is_listening)
         return -refuse("$LISTEN_FDS", "not a listening socket; use ListenStream= and Accept=no", 2);
     if (needs_tls(address))
-        return -refuse("$LISTEN_FDS", NEEDS_TLS, 2);
+        return -refuse("$LISTEN_FDS", NEEDS_TLS, ES_EXIT_USAGE);
     fcntl(fd, F_SETFD, FD_CLOEXEC);
     fcntl(fd, F_SETFL, O_NONBLOCK);
     is_tls = sv_options.tls_cert && address->sa_family != AF_UNIX;
     if (address->sa_family == AF_UNIX)
-        cmd_out_printf(cmd_stdout(), "unix:%.108s\n", ((struct sockaddr_un *)&storage)->sun_path);
+        es_buffer_printf(addresses, "unix:%.108s\n", ((struct sockaddr_un *)&storage)->sun_path);
     else if (getnameinfo(address, len, host, sizeof host, port, sizeof port, NI_NUMERICHOST | NI_NUMERICSERV) == 0)
-        cmd_out_printf(cmd_stdout(), address->sa_family == AF_INET6 ? "%s://[%s]:%s\n" : "%s://%s:%s\n",
-                       is_tls ? "https" : "http", host, port);
+        es_buffer_printf(addresses, address->sa_family == AF_INET6 ? "%s://[%s]:%s\n" : "%s://%s:%s\n",
+                         is_tls ? "https" : "http", host, port);
     return sv_start_daemon(fd, is_tls);
 }
 
@@ -117,27 +118,32 @@ static size_t passed_sockets(void) {
     const char *pid = getenv("LISTEN_PID"), *fds = getenv("LISTEN_FDS");
     uint64_t n;
 
-    return pid && fds && cmd_parse_number(pid, &n) && n == (uint64_t)getpid() && cmd_parse_number(fds, &n) ? n : 0;
+    return pid && fds && es_digits_parse(fmt_text(pid), &n) && n == (uint64_t)getpid() &&
+                   es_digits_parse(fmt_text(fds), &n)
+               ? n
+               : 0;
 }
 
 int sv_listen(void) {
     const struct http_options *o = &sv_options;
     size_t passed = passed_sockets(), own = passed + o->listen_count == 0 ? 1 : o->listen_count;
+    struct es_buffer addresses = {0};
     int status = 0;
 
     if (passed > HTTP_LISTEN_MAX - own)
-        return -refuse("$LISTEN_FDS", "too many sockets", 2);
+        return -refuse("$LISTEN_FDS", "too many sockets", ES_EXIT_USAGE);
     for (size_t i = 0; i < passed && status == 0; i++)
-        status = serve_on(FIRST_PASSED + (int)i);
+        status = serve_on(FIRST_PASSED + (int)i, &addresses);
     for (size_t i = 0; i < own && status == 0; i++) {
         const char *name = o->listen_count > 0 ? o->listen[i] : DEFAULT_ADDRESS;
-        int fd = strncmp(name, "unix:", 5) == 0 ? open_unix(name, name + 5) : open_tcp(name);
+        int fd = fmt_begins(name, "unix:") ? open_unix(name, name + 5) : open_tcp(name);
 
-        status = fd < 0 ? -fd : serve_on(fd);
+        status = fd < 0 ? -fd : serve_on(fd, &addresses);
     }
-    if (status != 0)
-        cmd_stdout()->len = 0;
-    return status != 0 ? status : cmd_out_flush(cmd_stdout());
+    if (status == 0)
+        status = addresses.failed ? sv_report(-ENOMEM, NULL) : o->announce(addresses.at ? addresses.chars : "");
+    es_buffer_release(&addresses);
+    return status;
 }
 
 void sv_remove_sockets(void) {

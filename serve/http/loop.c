@@ -1,12 +1,12 @@
 /* loop.c: the event loop of esdb-httpd, and its signals. See server.h. */
 #include <errno.h>
+#include <signal.h>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
 #include <sys/resource.h>
 #include <sys/signalfd.h>
 #include <unistd.h>
 
-#include "cmd/process/notify.h"
 #include "serve/http/server.h"
 
 #define GRACE_MS 10000 /* for running requests, after a signal to end */
@@ -18,15 +18,22 @@
 enum { AWAITED, CLIENT, SIGNALS, WAKE, KIND_MASK = 3 };
 
 struct http_options sv_options;
+const struct http_guard *sv_guard;
 
 static int epoll = -1, signals = -1, wake = -1;
 static uint64_t stop_ms; /* when running requests are abandoned; 0: no signal has come */
+
+int sv_report(int rc, const struct esdb_error *err) {
+    if (rc != 0)
+        sv_options.message("%s", err && err->code != 0 ? err->text : esdb_strerror(rc));
+    return esdb_exit_status(rc);
+}
 
 static void watch(int fd, uint32_t events, const struct http_exchange *x, unsigned kind) {
     struct epoll_event e = {.events = events, .data.u64 = (uintptr_t)x | kind};
 
     if (epoll_ctl(epoll, EPOLL_CTL_ADD, fd, &e) != 0)
-        cmd_message("epoll_ctl: %s", strerror(errno));
+        sv_options.message("epoll_ctl: %s", strerror(errno));
 }
 
 void sv_watch_fd(int fd, struct http_exchange *x) {
@@ -54,7 +61,7 @@ static void reload(void) {
     int status = sv_reload_tls();
 
     status |= sv_load_stores();
-    cmd_message(status == 0 ? "reloaded" : "reloaded with errors; what could not be loaded is unchanged");
+    sv_options.message(status == 0 ? "reloaded" : "reloaded with errors; what could not be loaded is unchanged");
 }
 
 static void take_signal(void) {
@@ -69,7 +76,7 @@ static void take_signal(void) {
         stop_ms = 1;
     } else {
         stop_ms = es_monotonic_ms() + GRACE_MS;
-        cmd_notify("STOPPING=1");
+        sv_options.notify("STOPPING=1");
         sv_stop_listening();
         sv_remove_sockets();
         sv_wind_down(false);
@@ -118,7 +125,7 @@ static void run(void) {
             timeout_ms = timer_ms;
         if (stop_ms != 0 && sv_counts.exchanges == 0)
             return;
-        cmd_notify_alive(&timeout_ms);
+        sv_options.notify_alive(&timeout_ms);
         wait_for_something(timeout_ms);
     }
 }
@@ -150,22 +157,24 @@ static int open_loop(void) {
     signal(SIGPIPE, SIG_IGN);
     if (signals < 0 || (epoll = epoll_create1(EPOLL_CLOEXEC)) < 0 ||
         (wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) < 0) {
-        cmd_message("cannot start the event loop: %s", strerror(errno));
-        return 1;
+        sv_options.message("cannot start the event loop: %s", strerror(errno));
+        return ES_EXIT_SYSTEM;
     }
     watch(signals, EPOLLIN, NULL, SIGNALS);
     watch(wake, EPOLLIN | EPOLLET, NULL, WAKE); /* every write is an edge, so it is never read */
     return 0;
 }
 
-int sv_serve(void) {
+int sv_run(const struct http_options *options, const struct http_guard *guard) {
     int status;
 
+    sv_options = *options;
+    sv_guard = guard;
     fit_descriptors();
-    cmd_notify("STATUS=starting"); /* takes its socket out of the environment before there are threads */
+    sv_options.notify("STATUS=starting"); /* takes its socket out of the environment before there are threads */
     if ((status = open_loop()) == 0 && (status = sv_load_stores()) == 0 && (status = sv_start_workers()) == 0 &&
         (status = sv_listen()) == 0) {
-        cmd_notify("READY=1\nSTATUS=serving");
+        sv_options.notify("READY=1\nSTATUS=serving");
         run();
     }
     sv_stop_daemons();

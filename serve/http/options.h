@@ -24,8 +24,8 @@ struct http_options {
     /* Called on the event loop. The first two return 0, or an exit status after a message. */
     int (*announce)(const char *addresses); /* one per line, once all accept connections */
     int (*list_stores)(void (*take)(void *context, const char *name, const char *path), void *context); /* NULL: none */
-    void (*notify)(const char *state);      /* as in sd_notify(3) */
-    void (*notify_alive)(int *timeout_ms);  /* in each round; may shorten the wait for the next */
+    void (*notify)(const char *state);     /* as in sd_notify(3) */
+    void (*notify_alive)(int *timeout_ms); /* in each round; may shorten the wait for the next */
 };
 
 #endif

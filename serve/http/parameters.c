@@ -2,6 +2,7 @@
 #include <inttypes.h>
 #include <strings.h>
 
+#include "libcore/request/value.h"
 #include "serve/http/server.h"
 
 const char *sv_next_parameter(const struct http_request *r, const char *name, size_t *at) {
@@ -26,7 +27,7 @@ bool sv_number(struct http_request *r, const char *name, uint64_t min, uint64_t 
 
     if (!value)
         return true;
-    if (!cmd_parse_number(value, &n))
+    if (!es_digits_parse(fmt_text(value), &n))
         return sv_invalid(r, "--%s: '%s' is not a number", name, value);
     if (n < min || n > max)
         return sv_invalid(r, "--%s: %s is outside of %" PRIu64 " .. %" PRIu64, name, value, min, max);
@@ -37,7 +38,8 @@ bool sv_number(struct http_request *r, const char *name, uint64_t min, uint64_t 
 bool sv_position(struct http_request *r, const char *name, uint64_t *out) {
     const char *value = sv_parameter(r, name);
 
-    return !value || cmd_parse_position(value, out) || sv_invalid(r, "--%s: '%s' is not a number", name, value);
+    return !value || es_parse_position(value, out, NULL) == 0 ||
+           sv_invalid(r, "--%s: '%s' is not a number", name, value);
 }
 
 bool sv_milliseconds(struct http_request *r, const char *name, uint64_t max, uint64_t *out) {
@@ -112,6 +114,6 @@ int sv_negotiate(struct http_request *r, const char *const *types) {
         }
     }
     if (chosen < 0)
-        sv_problem(r, 406, 2, "the answer is %s, which the Accept header excludes", types[0]);
+        sv_problem(r, 406, ES_EXIT_USAGE, "the answer is %s, which the Accept header excludes", types[0]);
     return chosen;
 }

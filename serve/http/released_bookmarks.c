@@ -3,13 +3,14 @@
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <string.h>
 
 #include "format/system_streams.h"
-#include "format/text/json_path.h"
+#include "format/text/compare.h"
+#include "libcore/base/number.h"
+#include "libcore/query/one_event.h"
 #include "serve/http/syntax.h"
 
-const char *sv_parse_released(const char *text, struct http_released_mark *out) {
+const char *sv_parse_released(const char *text, struct http_released *out) {
     uint64_t store;
 
     text = sv_parse_digits(text, 16, &store);
@@ -48,7 +49,7 @@ static int check_none_later(esdb *db, uint64_t position, uint64_t epoch_us, stru
     return rc == 0 && later < position ? ESDB_EHISTORY : rc;
 }
 
-int sv_check_released_id(esdb *db, uint64_t position, const struct http_released_mark *m, struct esdb_error *err) {
+int sv_check_released_id(esdb *db, uint64_t position, const struct http_released *m, struct esdb_error *err) {
     struct esdb_query q;
     uint64_t epoch_us;
     int rc;
@@ -68,54 +69,40 @@ int sv_check_released_id(esdb *db, uint64_t position, const struct http_released
     return epoch_us == m->epoch_us ? 0 : ESDB_EHISTORY;
 }
 
-int sv_check_released_tag(esdb *db, const char *stream, uint64_t version, const struct http_released_mark *m) {
+int sv_check_released_tag(esdb *db, const char *stream, uint64_t version, const struct http_released *m) {
     struct esdb_stream_info info;
 
     if (m->store != store_part(db))
         return ESDB_EHISTORY;
-    if (esdb_stream_info(db, (struct esdb_text){stream, strlen(stream)}, &info, NULL) != 0 ||
-        info.last_version != version)
+    if (esdb_stream_info(db, fmt_text(stream), &info, NULL) != 0 || info.last_version != version)
         return 0;
     return info.last_epoch_us == m->epoch_us ? 0 : ESDB_EHISTORY;
-}
-
-static bool number_in(struct esdb_text object, const char *key, uint64_t *out) {
-    struct esdb_text value;
-
-    /* A brace or a comma ends the digits. */
-    return object.at && fmt_json_member(object, (struct esdb_text){key, strlen(key)}, &value) &&
-           sv_parse_digits(value.at, 10, out);
 }
 
 /* Retention records the time of the last event that it removes. Sets *epoch_us if that has the version. */
 static int time_of_removed(esdb *db, const char *stream, uint64_t version, uint64_t *epoch_us, struct esdb_error *err) {
     char name[FMT_NAME_ROOM];
-    struct esdb_text meta = fmt_name_join(name, FMT_META_PREFIX, (struct esdb_text){stream, strlen(stream)});
-    struct esdb_query q;
+    struct esdb_text meta = fmt_name_join(name, FMT_META_PREFIX, fmt_text(stream));
+    struct esdb_query q = es_stream_query(&meta, ESDB_WITH_SYSTEM | ESDB_REVERSE);
     struct esdb_event e;
     esdb_cursor *cursor;
     uint64_t last;
-    int rc;
+    int rc = esdb_cursor_resume(db, &q, NULL, 0, &cursor, err);
 
-    esdb_query_init(&q);
-    q.flags = ESDB_LITERAL | ESDB_WITH_SYSTEM | ESDB_REVERSE;
-    q.streams = &meta;
-    q.stream_count = 1;
-    rc = esdb_cursor_resume(db, &q, NULL, 0, &cursor, err);
     if (rc != 0)
         return rc;
     while (*epoch_us == 0 && esdb_cursor_next(cursor, &e, NULL) == 0)
-        if (number_in(e.metadata, "last_version", &last) && last == version)
-            number_in(e.metadata, "last_epoch_us", epoch_us);
+        if (es_json_number(e.metadata, "last_version", &last) && last == version)
+            es_json_number(e.metadata, "last_epoch_us", epoch_us);
     esdb_cursor_close(cursor);
     return 0;
 }
 
 int sv_check_released_offset(esdb *db, const char *stream, uint64_t version, uint64_t epoch_us,
                              struct esdb_error *err) {
-    struct esdb_text name = {stream, strlen(stream)};
+    struct esdb_text name = fmt_text(stream);
     struct esdb_stream_info info;
-    struct esdb_query q;
+    struct esdb_query q = es_stream_query(&name, 0);
     uint64_t found = 0;
     int rc;
 
@@ -123,10 +110,6 @@ int sv_check_released_offset(esdb *db, const char *stream, uint64_t version, uin
         return 0;
     if (esdb_stream_info(db, name, &info, NULL) == 0 && info.last_version == version - 1) /* even if it is hidden */
         return info.last_epoch_us == epoch_us ? 0 : ESDB_EHISTORY;
-    esdb_query_init(&q);
-    q.flags = ESDB_LITERAL;
-    q.streams = &name;
-    q.stream_count = 1;
     q.from_version = q.to_version = version - 1;
     rc = time_of(db, &q, &found, err);
     if (rc == 0 && found == 0)

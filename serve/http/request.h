@@ -6,7 +6,7 @@
  * tool itself, in a child process.
  *
  * Steps. A request is handled in short steps and belongs to one thread at a time, so routes need no locks. The first
- * step, `begin`, runs on the event loop and must not block. A step may name one successor:
+ * step is `begin`. Steps on the event loop must not block. A step may name one successor:
  *
  *   sv_read_body(r, step)      when the body has arrived                       on the event loop
  *   sv_work(r, step)           as soon as possible                             on a worker, with r->db
@@ -20,23 +20,19 @@
  * One view. Every r->db of a request is of the same directory, which was at the store's path after the request had arrived.
  * If another one takes its place between two steps, the request ends with 503, unless it is pinned or r->has_bookmark.
  *
- *   static void count(struct http_request *r) {
- *       struct esdb_error err = {0};
- *       uint64_t end;
- *       int rc = esdb_end_position(r->db, &end, &err);
- *
- *       if (rc != 0)
- *           sv_fail(r, rc, &err);
- *       else
- *           es_buffer_printf(&r->out, "%" PRIu64 "\n", end);
- *   }
- *   static void begin(struct http_request *r) { sv_work(r, count); }
- *
- * A file brings its routes as a table, which is named in the list in routes.c. */
+ * ../README.md has an example. */
 #ifndef SV_HTTP_REQUEST_H
 #define SV_HTTP_REQUEST_H
 
-#include "cmd/common/cmd.h"
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "format/text/compare.h"
+#include "libcore/base/json_writer.h"
+#include "libcore/base/number.h"
+#include "libcore/base/status.h"
+#include "libcore/esdb.h"
+#include "libcore/os/clock.h"
 #include "serve/http/syntax.h"
 
 #define HTTP_BODY_MAX (64u << 20)   /* of a frame */
@@ -48,6 +44,8 @@
 #define HTTP_LINES "application/x-ndjson"
 #define HTTP_EVENT_STREAM "text/event-stream"
 #define HTTP_TEXT "text/plain; charset=utf-8"
+
+#define HTTP_SEEN "Esdb-Seen" /* a header; see rest/seen.h */
 
 struct http_request;
 typedef void http_step(struct http_request *r);
@@ -70,18 +68,6 @@ struct http_parameter {
     unsigned flags;
 };
 
-/* What the client needs the route's action on. Names of system streams are refused before `begin`. */
-enum http_resource {
-    HTTP_ON_STORE,        /* the store as a whole */
-    HTTP_ON_NOTHING,      /* the route is for anyone; r->store may be NULL, and then only `begin` may run */
-    HTTP_ON_STREAM,       /* the stream r->names[0] */
-    HTTP_ON_PATTERN,      /* all streams that the pattern r->names[0] matches */
-    HTTP_ON_STREAMS,      /* all streams that the parameters stream, literal and regex can match; by default all */
-    HTTP_ON_SUBSCRIPTION, /* the subscription r->names[0]; without a name, all of them */
-    HTTP_ON_BODY,         /* streams that the body names: the route calls sv_allow() for each */
-    HTTP_ON_COMMAND,      /* the route checks everything, including --read-only */
-};
-
 #define HTTP_TABLES_MAX 8
 
 struct http_route {
@@ -89,10 +75,14 @@ struct http_route {
     const char *path;   /* "/streams/{stream}"; at the end, "{name...}" also takes slashes */
     const char *id;     /* operationId in /openapi.json; NULL: not listed there */
     const char *summary;
-    enum esdb_action action;
-    enum http_resource resource;
+    /* The command line that it runs with sv_run_tool(), or whose work it does; words are separated by spaces. It decides which
+     * grants are needed (auth/rules.c). */
+    const char *tool;
     http_step *begin;
-    const char *tool; /* for sv_run_tool(): program and first arguments, separated by spaces */
+    enum { HTTP_LOOP, HTTP_WORKER, HTTP_HOLDER } thread; /* of `begin`; the last: sv_work_on() with names[0] */
+    bool collects_body;                                  /* before `begin`, as with sv_read_body() */
+    bool
+        is_public; /* for anyone, without `tool`. On the event loop, r->store may be NULL, and then only `begin` may run */
     const struct http_parameter *parameters[HTTP_TABLES_MAX]; /* tables; all other parameters are refused ... */
     bool ignores_unknown;                                     /* ... unless this is set */
     /* The request headers that it evaluates, ending with NULL; may be NULL. Unless it is a GET, other conditions are refused. */
@@ -139,13 +129,14 @@ struct http_request {
     const char *type; /* static, or valid as long as the request; NULL: none */
     struct es_buffer out;
     struct es_buffer members; /* further members for a problem document, from es_put_...() */
+    bool is_array;            /* for sv_list_event() */
+    uint64_t listed;          /* the number of its events */
 
     uint64_t parked_end; /* sv_allow_parked() has checked what was parked before this position */
 
     /* The route's own. */
-    bool
-        has_bookmark; /* every step from now on resumes from one, and so finds out itself whether the history is the same */
-    void *state;      /* see sv_new_state() */
+    bool has_bookmark; /* all further steps resume from one, and so notice another history themselves */
+    void *state;       /* see sv_new_state() */
 };
 
 /* Sets and returns r->state: zeroed memory that is freed with the request. `release`, which may be NULL, frees what it refers to:
@@ -192,6 +183,7 @@ void sv_read_body(struct http_request *r, http_step *then);
 void sv_read_part(struct http_request *r, int linger_ms, http_step *then);
 
 void sv_work(struct http_request *r, http_step *then);
+void sv_work_on(struct http_request *r, const char *name, http_step *then); /* always the same worker for a name */
 
 /* While a request is pinned, its steps run on the same worker with the same r->db, so that it can keep a cursor. Call
  * these on a worker; close the cursor before unpinning, or when the state is released. */
@@ -211,12 +203,14 @@ void sv_await(struct http_request *r, struct esdb_text stream, uint64_t position
 /* Waits until a descriptor is readable, at most HTTP_KEEP_ALIVE_MS. */
 void sv_await_fd(struct http_request *r, int fd, http_step *then);
 
-/* Answers with the output of r->route->tool. Parameters become its options, the variables of the path its operands,
- * and the body its standard input. May be used as `begin`. */
-void sv_run_tool(struct http_request *r);
-
 /* On a worker: checks that the store's path still leads to r->db, for whatever opens it. False: the answer is a problem. */
 bool sv_check_place(struct http_request *r);
+
+/* On a worker: in a cluster, waits until this node has all that was committed before. False: the answer is a problem. */
+bool sv_confirm(struct http_request *r);
+
+/* For a request that would begin to follow. False: memory is short, and the answer is a problem. */
+bool sv_admit_follower(struct http_request *r);
 
 /* On a worker: returns a number that is the same for two requests if their stores are the same directory. */
 unsigned sv_view(const struct http_request *r);
@@ -227,6 +221,16 @@ unsigned sv_view(const struct http_request *r);
 void sv_set_header(struct http_request *r, const char *name, const char *value);
 void sv_print_header(struct http_request *r, const char *name, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
+
+/* Sets the ETag, with its quotes. Returns whether the client has this answer already. */
+bool sv_set_tag(struct http_request *r, const char *tag);
+
+/* Answer with events: as lines, or with r->is_array as a JSON array. */
+void sv_list_event(struct http_request *r, const struct esdb_event *e);
+void sv_end_list(struct http_request *r);
+
+/* At the end of each step of a streamed answer: adds `filler` if nothing was sent for a while. Returns when that is due next. */
+uint64_t sv_keep_alive(struct http_request *r, struct esdb_text filler, uint64_t interval_ms);
 
 /* Adds an event as esdb-read prints it, without a newline. */
 void sv_add_event(struct es_buffer *b, const struct esdb_event *e);
@@ -245,7 +249,10 @@ void sv_stream(struct http_request *r);
  * "problem", and the last chunk is withheld. Returns false. */
 bool sv_problem(struct http_request *r, unsigned status, int exit_status, const char *format, ...)
     __attribute__((format(printf, 4, 5)));
-#define sv_invalid(r, ...) sv_problem(r, 400, 2, __VA_ARGS__)
+#define sv_invalid(r, ...) sv_problem(r, 400, ES_EXIT_USAGE, __VA_ARGS__)
+#define sv_deny(r, ...) sv_problem(r, 403, ES_EXIT_DENIED, __VA_ARGS__)
+#define sv_conflict(r, ...) sv_problem(r, 409, ES_EXIT_CONFLICT, __VA_ARGS__)
+#define sv_unavailable(r, ...) sv_problem(r, 503, ES_EXIT_UNAVAILABLE, __VA_ARGS__)
 
 /* The same for an error of the library. */
 bool sv_fail(struct http_request *r, int code, const struct esdb_error *err);
@@ -253,35 +260,8 @@ bool sv_fail(struct http_request *r, int code, const struct esdb_error *err);
 /* Returns the HTTP status for an exit status. */
 unsigned sv_status_of(int exit_status);
 
-/* ---- access ---- */
-
-/* Returns whether the client may do the action on the stream or subscription with exactly this name. Never true for
- * system streams. */
-bool sv_may(const struct http_request *r, enum esdb_action action, struct esdb_text name);
-
-/* Likewise, but if not, the answer is a problem. The second is for all streams that a query can match; on a
- * worker, the stream of a link counts as the streams that the link selects. */
-bool sv_allow(struct http_request *r, enum esdb_action action, struct esdb_text name);
-bool sv_allow_query(struct http_request *r, enum esdb_action action, const struct esdb_query *q);
-
-/* Likewise for the parameters stream, all, literal and regex and, on a worker, link. */
-bool sv_allow_named(struct http_request *r, enum esdb_action action);
-
-/* Returns whether the client may do the action on all streams or subscriptions, without answering. */
-bool sv_may_all(const struct http_request *r, enum esdb_action action);
-
-/* Returns whether the token covers the streams in those parameters, without answering. A link needs a grant for all streams. */
-bool sv_may_named(const struct http_request *r, enum esdb_action action);
-
 /* Returns whether the client is known to be the server's own user. Others see HTTP_HIDDEN_PATH for the store's directory. */
 #define HTTP_HIDDEN_PATH "STORE"
 bool sv_is_owner(const struct http_request *r);
-
-/* Identifies the client: the issuer of its token, or "" for the server's own user. */
-const char *sv_client(const struct http_request *r);
-
-/* Describes what a trusted issuer has granted, and to whom; "": the client has no token. Unlike the issuer of its token, a client
- * cannot change this by delegating to further keys. Free the result; NULL: no memory. */
-char *sv_authority(const struct http_request *r);
 
 #endif

@@ -1,36 +1,23 @@
-/* routes.c: the list of all routes, and finding the one for a request. See server.h. */
+/* routes.c: finds the route for a request. See server.h. */
+#include <assert.h>
+#include <strings.h>
+
 #include "serve/http/server.h"
-#include "serve/rest/seen.h"
 
-/* One line for each file that has routes. The first route that fits is taken. */
-#define TABLES(X)             \
-    X(sv_append_routes)       \
-    X(sv_read_routes)         \
-    X(sv_subscription_routes) \
-    X(sv_tool_routes)         \
-    X(sv_page_routes)         \
-    X(sv_ds_routes)           \
-    X(sv_run_routes)          \
-    X(sv_batch_routes)        \
-    X(sv_service_routes)
+#define ROUTES_MAX 255
 
-#define DECLARE(table) extern const struct http_route table[];
-#define NAME(table) table,
-TABLES(DECLARE)
-static const struct http_route *const tables[] = {TABLES(NAME)};
+static const struct http_route *routes[ROUTES_MAX + 1];
+static size_t route_count;
 
-#define ROUTES_MAX 256 /* in a table */
+void sv_add_routes(const struct http_route *table) {
+    for (; table->method; table++) {
+        assert(route_count < ROUTES_MAX && table->is_public == !table->tool);
+        routes[route_count++] = table;
+    }
+}
 
 const struct http_route *sv_next_route(size_t *at) {
-    for (; *at / ROUTES_MAX < sizeof tables / sizeof *tables; *at += ROUTES_MAX - *at % ROUTES_MAX) {
-        const struct http_route *route = &tables[*at / ROUTES_MAX][*at % ROUTES_MAX];
-
-        if (route->method) {
-            ++*at;
-            return route;
-        }
-    }
-    return NULL;
+    return routes[(*at)++];
 }
 
 const struct http_parameter *sv_find_parameter(const struct http_route *route, const char *name) {
@@ -81,11 +68,11 @@ static bool list_methods(struct http_exchange *x, char **segments, size_t count)
     if (methods.failed || headers.failed) {
         x->r.out.failed = true;
     } else if (methods.len == 0) {
-        sv_problem(&x->r, 404, 2, "no such path; /openapi.json lists them (a / in a name is %%2F)");
+        sv_problem(&x->r, 404, ES_EXIT_USAGE, "no such path; /openapi.json lists them (a / in a name is %%2F)");
     } else {
         sv_print_header(&x->r, "Allow", "%sOPTIONS", methods.chars);
         if (strcmp(x->method, "OPTIONS") != 0) {
-            sv_problem(&x->r, 405, 2, "this path only allows %sOPTIONS", methods.chars);
+            sv_problem(&x->r, 405, ES_EXIT_USAGE, "this path only allows %sOPTIONS", methods.chars);
         } else if (sv_header(&x->r, "Origin")) {
             sv_print_header(&x->r, "Access-Control-Allow-Methods", "%sOPTIONS", methods.chars);
             sv_set_header(&x->r, "Access-Control-Allow-Headers", headers.chars);
@@ -147,6 +134,37 @@ static bool check_parameters(struct http_request *r) {
 
 /* ---- the request ---- */
 
+bool sv_is_own_origin(const struct http_request *r, const char *origin) {
+    const char *host = sv_header(r, "Host"), *rest = strstr(origin, "://");
+
+    return host && rest && strcasecmp(rest + 3, host) == 0;
+}
+
+/* Allows named origins to read the answer. False: the answer is a problem. */
+static bool check_origin(struct http_request *r) {
+    const char *origin = sv_header(r, "Origin");
+    const char *exposed = r->route ? r->route->exposes : NULL;
+    size_t i = 0;
+
+    if (sv_options.origin_count > 0)
+        sv_set_header(r, "Vary", "Origin");
+    if (!origin || sv_is_own_origin(r, origin))
+        return true;
+    while (i < sv_options.origin_count && strcmp(sv_options.origins[i], origin) != 0)
+        i++;
+    if (i == sv_options.origin_count)
+        return sv_deny(r, "the origin %.200s is not allowed; see --allow-origin", origin);
+    sv_set_header(r, "Access-Control-Allow-Origin", origin);
+    sv_print_header(r, "Access-Control-Expose-Headers",
+                    "ETag, Esdb-Version, Esdb-Message, Retry-After, WWW-Authenticate%s%s", exposed ? ", " : "",
+                    exposed ? exposed : "");
+    return true;
+}
+
+bool sv_refuse_without_store(struct http_request *r) {
+    return sv_problem(r, 404, ES_EXIT_USAGE, "this server has several stores: the path must begin with /stores/NAME");
+}
+
 /* A change must not be carried out regardless of these (RFC 9110, section 13.1). */
 static const char *const conditions[] = {"If-Match", "If-None-Match", HTTP_SEEN, NULL};
 
@@ -155,11 +173,11 @@ static bool check_request(struct http_request *r, const char *store) {
     const char *encoding = sv_header(r, "Content-Encoding");
 
     if (!r->store && store)
-        return sv_problem(r, 404, 2, "%s: no such store", store);
-    if (!r->store && route->resource != HTTP_ON_NOTHING)
-        return sv_problem(r, 404, 2, "this server has several stores: the path must begin with /stores/NAME");
+        return sv_problem(r, 404, ES_EXIT_USAGE, "%s: no such store", store);
+    if (!r->store && !route->is_public)
+        return sv_refuse_without_store(r);
     if (encoding && strcmp(encoding, "identity") != 0)
-        return sv_problem(r, 415, 8, "Content-Encoding is not supported");
+        return sv_problem(r, 415, ES_EXIT_INVALID, "Content-Encoding is not supported");
     if (strcmp(route->method, "GET") != 0 && !sv_check_headers(r, conditions))
         return false;
     r->type = route->gives;
@@ -175,7 +193,7 @@ bool sv_route(struct http_exchange *x) {
     size_t count;
 
     if (strlen(x->raw_target) > HTTP_TARGET_MAX)
-        return sv_problem(r, 414, 2, "the URL is longer than %u bytes", HTTP_TARGET_MAX);
+        return sv_problem(r, 414, ES_EXIT_USAGE, "the URL is longer than %u bytes", HTTP_TARGET_MAX);
     x->target_room = sv_grow(NULL, sv_target_room(x->raw_target));
     if ((wrong = sv_parse_target(x->raw_target, x->target_room, &r->target)) != NULL)
         return sv_invalid(r, "invalid URL: %s", wrong);
@@ -190,7 +208,7 @@ bool sv_route(struct http_exchange *x) {
     r->is_head = strcmp(x->method, "HEAD") == 0;
     if (!(r->route = find(x->method, segments, count)) && r->is_head)
         r->route = find("GET", segments, count);
-    if (!sv_check_origin(x))
+    if (!check_origin(r))
         return false;
     if (!r->route)
         return list_methods(x, segments, count);

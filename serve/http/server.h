@@ -4,8 +4,7 @@
  *   connection.c  callbacks of libmicrohttpd                       daemons.c    its daemons, and TLS
  *   steps.c       carries out what a step has asked for            stores.c     the stores that are served
  *   workers.c     threads, their handles, the shared sync          routes.c     finds the route
- *   waiting.c     timers, and waiting for events                   access.c     who may do what
- *   sources.c     who may read copies, and what names stand for
+ *   waiting.c     timers, and waiting for events                   answer.c     headers, lists, problems
  *
  * Unless noted otherwise, everything here is for the event loop only. */
 #ifndef SV_HTTP_SERVER_H
@@ -14,29 +13,32 @@
 #include <stdatomic.h>
 #include <sys/queue.h>
 
-#include "serve/auth/sources.h"
+#include "serve/http/options.h"
 #include "serve/http/request.h"
 
-#define HTTP_LISTEN_MAX 16
-#define HTTP_ORIGINS_MAX 64
 #define HTTP_STORES_MAX 1024
 
-struct http_options {
-    const char *listen[HTTP_LISTEN_MAX];
-    const char *origins[HTTP_ORIGINS_MAX];
-    size_t listen_count, origin_count;
-    const char *store; /* path of the store at /; NULL: none */
-    bool named_stores; /* those of config.yaml, under /stores/ */
-    const char *tls_cert, *tls_key;
-    bool without_tls, without_token, read_only, verbose;
-    unsigned connections_max, timeout_ms;
+struct http_grants;
+struct http_sources;
+
+/* All that this folder knows of access control (auth/). False: the answer is a problem. */
+struct http_guard {
+    http_step *admit;                                  /* the first step: refuses, or leads to sv_begin_route() */
+    bool (*is_still_admitted)(struct http_request *r); /* on a worker: before each step, and before its output leaves */
+    bool (*check_sources)(struct http_request *r); /* on a worker: before the output leaves, if there are `sources` */
+    void (*drop_grants)(struct http_grants *g);    /* these two take NULL */
+    void (*free_sources)(struct http_sources *s);
 };
 
 /* Constant once the server runs; for all threads. */
 extern struct http_options sv_options;
+extern const struct http_guard *sv_guard;
 
 /* Serves until a signal comes. Returns an exit status. */
-int sv_serve(void);
+int sv_run(const struct http_options *options, const struct http_guard *guard);
+
+/* For all threads: passes on the text of an error, unless rc is 0. Returns the exit status. */
+int sv_report(int rc, const struct esdb_error *err);
 
 /* ---- stores (stores.c) ---- */
 
@@ -104,9 +106,10 @@ struct http_exchange {
     struct es_buffer response_headers;
     bool streams, has_begun, is_broken; /* has_begun: the headers are sent; is_broken: withhold the last chunk */
     struct http_handle *handle, *pinned;
-    unsigned view;              /* the `replacements` of its store when it got its first handle; 0: it has had none */
-    struct http_grants *grants; /* NULL: no token */
-    struct http_sources sources;
+    unsigned view;                /* the `replacements` of its store when it got its first handle; 0: it has had none */
+    struct http_grants *grants;   /* NULL: no token */
+    struct http_sources *sources; /* the names that the answer depends on; NULL: none */
+    uint64_t sent_ms;             /* see sv_keep_alive(); 0: it has not been called */
     uint64_t expires_ms;          /* of the token; 0: never */
     uint64_t due_ms;              /* of the timer, or the deadline of an append */
     struct http_exchange *queued; /* the next one in a queue of jobs */
@@ -118,7 +121,7 @@ struct http_exchange {
     struct MHD_Response *response;     /* owned; made, but not queued yet */
     struct http_peer *peer;
     unsigned sent_status;
-    bool is_suspended, is_past_headers, is_received, is_gone, is_watched, is_releasing, is_patient;
+    bool is_suspended, is_past_headers, is_received, is_gone, is_watched, is_releasing, may_be_slow;
     struct es_buffer incoming, sending;
     size_t sent;            /* of `sending` */
     size_t counted;         /* bytes of the body that count against the limit for all bodies */
@@ -141,6 +144,7 @@ static inline struct http_served *sv_served(const struct http_exchange *x) {
 /* ---- steps.c ---- */
 
 struct http_exchange *sv_new(const char *raw_target);
+void sv_begin_route(struct http_request *r);              /* once it is admitted */
 void sv_on_loop(struct http_request *r, http_step *then); /* from a worker: the next step runs on the event loop */
 void sv_proceed(struct http_exchange *x);                 /* a step has returned */
 void sv_wake(struct http_exchange *x, bool timed_out);    /* what it waits for has come */
@@ -161,6 +165,9 @@ extern struct http_counts sv_counts;
 
 /* ---- routes.c ---- */
 
+/* Adds a table, before the server runs. The first route that fits is taken. */
+void sv_add_routes(const struct http_route *table);
+
 /* Sets route, store, names and parameters. False: the answer is complete. */
 bool sv_route(struct http_exchange *x);
 
@@ -168,23 +175,8 @@ bool sv_route(struct http_exchange *x);
 const struct http_route *sv_next_route(size_t *at);
 const struct http_parameter *sv_find_parameter(const struct http_route *route, const char *name);
 
-/* ---- access.c ---- */
-
-/* Checks the Origin header, and allows named origins to read the answer. False: the answer is a problem. */
-bool sv_check_origin(struct http_exchange *x);
-/* The first step of every routed request: checks the client's rights, then calls the route's `begin`. */
-void sv_admit(struct http_request *r);
-/* On a worker, before each step: checks that the token is still valid. False: the answer is a problem. */
-bool sv_is_still_admitted(struct http_exchange *x);
-/* Checks that r is from the same client as a request that is running, with the same grants, and gives that one its token.
- * False: the answer to r is a problem. */
-bool sv_take_over_token(struct http_request *running, struct http_request *r);
-void sv_drop_grants(struct http_grants *g); /* NULL is allowed */
-
-/* For all threads, like sv_allow(). */
-const esdb_token *sv_token(const struct http_request *r); /* NULL: none */
-bool sv_allow_pattern(struct http_request *r, enum esdb_action action, struct esdb_text pattern);
-bool sv_refuse_system(struct http_request *r, struct esdb_text name);
+bool sv_is_own_origin(const struct http_request *r, const char *origin);
+bool sv_refuse_without_store(struct http_request *r); /* returns false */
 
 /* ---- connection.c ---- */
 
@@ -195,7 +187,7 @@ void sv_close_idle(uint64_t now_ms);      /* closes connections that take too lo
 void sv_respond(struct http_exchange *x); /* status and headers are final */
 void sv_resume(struct http_exchange *x);
 /* Lets the client take any time to read the answer. `must_answer`: unless its host does not even acknowledge packets. */
-void sv_set_patience(struct http_exchange *x, bool must_answer);
+void sv_allow_slow_client(struct http_exchange *x, bool must_answer);
 
 /* ---- daemons.c; functions that return a status have printed a message ---- */
 
@@ -207,7 +199,7 @@ void sv_stop_daemons(void);
 
 /* ---- listen.c, peer.c ---- */
 
-int sv_listen(void); /* prints the addresses. 0, or an exit status after a message */
+int sv_listen(void); /* announces the addresses. 0, or an exit status after a message */
 void sv_remove_sockets(void);
 struct sockaddr;
 bool sv_is_loopback(const struct sockaddr *address);
@@ -230,14 +222,14 @@ int sv_start_workers(void);
 void sv_stop_workers(void);
 /* On a worker: returns the trusted issuers and revocations of r->db. NULL: the answer is a problem. */
 esdb_access *sv_access_of(struct http_exchange *x);
-struct http_scans *sv_scans_of(struct http_exchange *x); /* on a worker */
+/* On a worker: returns the guard's own memory that belongs to r->db, which is zero at first. */
+void *sv_handle_notes(struct http_exchange *x, size_t size);
+bool sv_is_on_worker(void); /* for all threads */
 void sv_submit(struct http_exchange *x);
 void sv_collect(void); /* proceeds with the exchanges whose steps have returned */
 
-/* Like sv_work(), but all requests with the same name go to the same worker. For all threads. */
-void sv_work_on(struct http_request *r, const char *name, http_step *then);
-/* On a worker: has it call `chore` four times a second, until that returns false, and once more when it ends. */
-void sv_set_chore(bool (*chore)(bool is_last));
+/* On a worker: has it call `task` four times a second, until that returns false, and once more when it ends. */
+void sv_set_periodic(bool (*task)(bool is_last));
 
 /* ---- waiting.c ---- */
 

@@ -36,8 +36,8 @@ void sv_read_body(struct http_request *r, http_step *then) {
     const char *length = sv_header(r, "Content-Length");
     uint64_t size;
 
-    if (length && cmd_parse_number(length, &size) && size > HTTP_BODY_MAX)
-        sv_problem(r, 413, 8, "the body is larger than %u MiB", HTTP_BODY_MAX >> 20);
+    if (length && es_digits_parse(fmt_text(length), &size) && size > HTTP_BODY_MAX)
+        sv_problem(r, 413, ES_EXIT_INVALID, "the body is larger than %u MiB", HTTP_BODY_MAX >> 20);
     else
         set_next(r, HTTP_BODY, then);
 }
@@ -76,6 +76,22 @@ void sv_await_fd(struct http_request *r, int fd, http_step *then) {
 
 void sv_on_loop(struct http_request *r, http_step *then) {
     set_next(r, HTTP_ON_LOOP, then);
+}
+
+void sv_begin_route(struct http_request *r) {
+    const struct http_route *route = r->route;
+
+    assert(!sv_is_on_worker());
+    if (route->collects_body && !r->body_ended)
+        sv_read_body(r, sv_begin_route);
+    else if (route->thread == HTTP_LOOP)
+        route->begin(r);
+    else if (!r->store)
+        sv_refuse_without_store(r);
+    else if (route->thread == HTTP_HOLDER)
+        sv_work_on(r, r->names[0], route->begin);
+    else
+        sv_work(r, route->begin);
 }
 
 void sv_stream(struct http_request *r) {
@@ -117,12 +133,14 @@ static void uncount_body(struct http_exchange *x) {
 
 static void destroy(struct http_exchange *x) {
     struct es_buffer *buffers[] = {&x->r.body,           &x->r.out,    &x->r.members, &x->request_headers,
-                                   &x->response_headers, &x->incoming, &x->sending,   &x->sources.links};
+                                   &x->response_headers, &x->incoming, &x->sending};
 
+    assert(x->state == HTTP_ENDED && !x->connection && !x->pinned && x->timer == 0 && !x->is_listed);
     release_state(&x->r);
+    sv_guard->free_sources(x->sources);
     free(x->r.state);
-    sv_drop_grants(x->grants);
-    sv_drop_grants(x->renewed);
+    sv_guard->drop_grants(x->grants);
+    sv_guard->drop_grants(x->renewed);
     uncount_body(x);
     for (size_t i = 0; i < sizeof buffers / sizeof *buffers; i++)
         es_buffer_release(buffers[i]);
@@ -133,8 +151,9 @@ static void destroy(struct http_exchange *x) {
 }
 
 static void submit(struct http_exchange *x) {
+    assert(x->next.kind == HTTP_WORK || x->next.kind == HTTP_APPEND);
     if (x->renewed) {
-        sv_drop_grants(x->grants);
+        sv_guard->drop_grants(x->grants);
         x->grants = x->renewed;
         x->renewed = NULL;
     }
@@ -210,6 +229,7 @@ void sv_wind_down(bool by_force) {
 
 /* Passes what has arrived to the next step. */
 static void deliver_body(struct http_exchange *x) {
+    assert(x->next.kind == HTTP_BODY || x->next.kind == HTTP_PART);
     sv_end_waiting(x);
     es_buffer_release(&x->r.body);
     x->r.body = x->incoming;
@@ -219,7 +239,7 @@ static void deliver_body(struct http_exchange *x) {
         uncount_body(x);
     x->next.kind = HTTP_DONE;
     if (x->expires_ms && es_monotonic_ms() >= x->expires_ms)
-        sv_problem(&x->r, 401, 7, "the token has expired");
+        sv_problem(&x->r, 401, ES_EXIT_DENIED, "the token has expired");
     else if (sv_check_buffer(&x->r, &x->r.body))
         x->next.step(&x->r);
     sv_proceed(x);
@@ -229,12 +249,12 @@ static void check_body(struct http_exchange *x) {
     bool in_parts = x->next.kind == HTTP_PART;
 
     if (x->incoming.len > HTTP_BODY_MAX) {
-        sv_problem(&x->r, 413, 8, "the body is larger than %u MiB", HTTP_BODY_MAX >> 20);
+        sv_problem(&x->r, 413, ES_EXIT_INVALID, "the body is larger than %u MiB", HTTP_BODY_MAX >> 20);
     } else if (x->is_received || (in_parts && x->incoming.len >= BODY_PART_SIZE)) {
         deliver_body(x);
         return;
     } else if (bodies_size > BODIES_MAX && x->incoming.len > BODY_SMALL && !in_parts) {
-        sv_problem(&x->r, 503, 6, "the server is receiving too many large bodies; nothing was written");
+        sv_unavailable(&x->r, "the server is receiving too many large bodies; nothing was written");
     } else {
         if (in_parts && x->incoming.len > 0 && x->timer == 0)
             sv_set_timer(x, es_monotonic_ms() + (uint64_t)x->next.timeout_ms);
@@ -292,6 +312,8 @@ size_t sv_send(struct http_exchange *x, char *out, size_t room) {
 static void begin_waiting(struct http_exchange *x) {
     uint64_t due_ms = es_monotonic_ms() + (uint64_t)x->next.timeout_ms;
 
+    if (x->next.kind == HTTP_AWAIT && x->expires_ms && x->expires_ms < due_ms)
+        due_ms = x->expires_ms;
     x->state = HTTP_WAITING;
     sv_counts.waiting++;
     sv_watch_client(x);
@@ -304,10 +326,11 @@ static void begin_waiting(struct http_exchange *x) {
     else if (x->next.position != UINT64_MAX && !sv_wait_for_events(x))
         sv_wake(x, false);
     else
-        sv_set_timer(x, x->expires_ms && x->expires_ms < due_ms && x->next.kind == HTTP_AWAIT ? x->expires_ms : due_ms);
+        sv_set_timer(x, due_ms);
 }
 
 void sv_wake(struct http_exchange *x, bool timed_out) {
+    assert(x->state == HTTP_READING || x->state == HTTP_WAITING);
     if (x->state == HTTP_READING) {
         deliver_body(x);
         return;
@@ -323,8 +346,9 @@ static bool is_incomplete(const struct http_exchange *x) {
 }
 
 void sv_proceed(struct http_exchange *x) {
+    assert(!sv_is_on_worker() && x->state != HTTP_WAITING && x->state != HTTP_ENDED);
     if (!x->is_gone && is_incomplete(x)) { /* no problem document, which would deny a change that was made */
-        cmd_message("out of memory; a connection is closed");
+        sv_options.message("out of memory; a connection is closed");
         x->is_gone = true;
     }
     if (x->is_gone || x->is_releasing) {

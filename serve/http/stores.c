@@ -3,7 +3,6 @@
 #include <pthread.h>
 #include <sys/stat.h>
 
-#include "cmd/config/store_names.h"
 #include "serve/http/server.h"
 
 #define APPENDS_AT_ONCE 1024
@@ -105,12 +104,12 @@ static int add(const char *name, const char *path, esdb *db) {
     struct http_served *s;
 
     if (store_count == HTTP_STORES_MAX) {
-        cmd_message("%s: more than %d stores", path, HTTP_STORES_MAX);
-        return 2;
+        sv_options.message("%s: more than %d stores", path, HTTP_STORES_MAX);
+        return ES_EXIT_USAGE;
     }
     writers = start_writers(kind);
     if (!writers)
-        return 1;
+        return ES_EXIT_SYSTEM;
     s = sv_alloc(sizeof *s);
     s->store = (struct http_store){copy(name), copy(path)};
     s->index = store_count;
@@ -130,7 +129,7 @@ static int serve(const char *name, const char *path) {
     int status = 0, rc = esdb_open(path, sv_options.read_only ? ESDB_READ : ESDB_APPEND, &db, &err);
 
     if (rc != 0)
-        return cmd_report(rc, &err);
+        return sv_report(rc, &err);
     if (old && strcmp(old->store.path, path) == 0)
         old->generation++;
     else if ((status = add(name, path, db)) == 0 && old)
@@ -158,13 +157,13 @@ static bool has_name(const struct es_buffer *list, const char *name) {
 
 static int serve_named(void) {
     struct es_buffer list = {0};
-    int status = cmd_config_stores(collect, &list);
+    int status = sv_options.list_stores(collect, &list);
 
     if (status == 0)
-        status = cmd_report(es_buffer_check(&list), NULL);
+        status = sv_report(es_buffer_check(&list), NULL);
     if (status == 0 && list.len == 0) {
-        cmd_message("--stores: no store is named in config.yaml; see esdb(7)");
-        status = 2;
+        sv_options.message("--stores: no store is named in config.yaml; see esdb(7)");
+        status = ES_EXIT_USAGE;
     }
     if (status != 0)
         list.len = 0;
@@ -182,7 +181,7 @@ static int serve_named(void) {
 
 int sv_load_stores(void) {
     int status = sv_options.store ? serve(NULL, sv_options.store) : 0;
-    int named = sv_options.named_stores ? serve_named() : 0;
+    int named = sv_options.list_stores ? serve_named() : 0;
 
     return status != 0 ? status : named;
 }

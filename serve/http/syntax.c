@@ -3,6 +3,8 @@
 
 #include <strings.h>
 
+#include "format/text/compare.h"
+#include "format/text/hex.h"
 #include "format/text/utf8.h"
 
 /* ---- the request target ---- */
@@ -20,12 +22,6 @@ size_t sv_target_room(const char *raw) {
            strlen(raw) + 1;
 }
 
-static int hex_value(char c) {
-    if (c >= '0' && c <= '9')
-        return c - '0';
-    return (c | 0x20) >= 'a' && (c | 0x20) <= 'f' ? (c | 0x20) - 'a' + 10 : -1;
-}
-
 /* Decodes *raw up to one of the `ends` into *to, with a NUL, and advances both. */
 static const char *decode(const char **raw, const char *ends, bool is_query, char **to) {
     const char *p = *raw, *end = p + strcspn(p, ends);
@@ -36,9 +32,9 @@ static const char *decode(const char **raw, const char *ends, bool is_query, cha
             *o++ = is_query && *p == '+' ? ' ' : *p;
             continue;
         }
-        if (hex_value(p[1]) < 0 || hex_value(p[2]) < 0)
+        if (fmt_hex_digit(p[1]) < 0 || fmt_hex_digit(p[2]) < 0)
             return "% must be followed by two hexadecimal digits";
-        if ((*o++ = (char)(hex_value(p[1]) << 4 | hex_value(p[2]))) == '\0')
+        if ((*o++ = (char)(fmt_hex_digit(p[1]) << 4 | fmt_hex_digit(p[2]))) == '\0')
             return "%00 is not allowed";
         p += 2;
     }
@@ -96,7 +92,7 @@ static unsigned weight(const char *at, const char *end) {
         if (at[2] != '0' && at[2] != '.')
             break;
         at += 2 + (at[2] == '0');
-        for (unsigned unit = *at == '.' ? 100 : 0; unit > 0 && *++at >= '0' && *at <= '9'; unit /= 10)
+        for (unsigned unit = *at == '.' ? 100 : 0; unit > 0 && fmt_is_digit(*++at); unit /= 10)
             q += unit * (unsigned)(*at - '0');
         return q;
     }
@@ -130,7 +126,7 @@ bool sv_has_tag(const char *list, const char *tag) {
     if (strcmp(list, "*") == 0)
         return true;
     for (size_t len; *(list += strspn(list, " \t,")) != '\0'; list += len) {
-        list += strncmp(list, "W/", 2) == 0 ? 2 : 0;
+        list += fmt_begins(list, "W/") ? 2 : 0;
         len = strcspn(list, " \t,");
         if (len == strlen(tag) && memcmp(list, tag, len) == 0)
             return true;
@@ -145,16 +141,16 @@ bool sv_is_local_host(const char *host) {
     if (*port != '\0' && (*port != ':' || port[1 + strspn(port + 1, "0123456789")] != '\0'))
         return false;
     if (*host == '[')
-        return strncmp(host, "[::1]", 5) == 0;
+        return fmt_begins(host, "[::1]");
     return (len == 9 && strncasecmp(host, "localhost", len) == 0) ||
-           (strncmp(host, "127.", 4) == 0 && strspn(host, "0123456789.") == len);
+           (fmt_begins(host, "127.") && strspn(host, "0123456789.") == len);
 }
 
 const char *sv_parse_digits(const char *text, int base, uint64_t *out) {
     const char *p = text;
 
     *out = 0;
-    for (int value; (value = hex_value(*p)) >= 0 && value < base; p++) {
+    for (int value; (value = fmt_hex_digit(*p)) >= 0 && value < base; p++) {
         if (*out > ((uint64_t)INT64_MAX - (uint64_t)value) / (uint64_t)base)
             return NULL;
         *out = *out * (uint64_t)base + (uint64_t)value;

@@ -3,8 +3,10 @@
  * One thread for each store follows the whole log and notes, for each bucket of stream names, the position after its newest
  * event. The event loop then wakes only the requests that wait in those buckets, so an append costs nothing for the
  * followers of other streams. */
+#include <assert.h>
 #include <poll.h>
 #include <pthread.h>
+#include <signal.h>
 
 #include "format/system_streams.h"
 #include "serve/http/server.h"
@@ -45,6 +47,7 @@ static void sift(struct http_exchange *x, size_t at) {
 }
 
 void sv_set_timer(struct http_exchange *x, uint64_t due_ms) {
+    assert(!sv_is_on_worker() && x->timer == 0);
     if (++heap_count >= heap_room)
         heap = sv_grow(heap, (heap_room = 2 * heap_room + 64) * sizeof(struct http_exchange *));
     x->due_ms = due_ms;
@@ -119,7 +122,7 @@ static void *run(void *context) {
             rc = follow(w, db, generation, &err);
         esdb_close(db);
         if (rc != 0 && !was_failing)
-            cmd_report(rc, &err);
+            sv_report(rc, &err);
         if (rc != 0) /* the handles of the workers may be as stale as this one */
             w->store->generation++;
         was_failing = rc != 0;

@@ -2,6 +2,7 @@
  *
  * A pool has a queue that any of its workers may take from, and each worker has one for requests that need this very
  * worker. A writer takes all that is queued at once, appends each batch without waiting, and syncs once. */
+#include <assert.h>
 #include <errno.h>
 #include <pthread.h>
 #include <time.h>
@@ -11,7 +12,7 @@
 
 #define READERS 8 /* more than processors, since they also wait for the disk, for jq and for a cluster's leader */
 #define HOLDERS 4 /* of subscriptions */
-#define CHORE_MS 250
+#define TASK_MS 250
 #define IMPORT_EVENTS 64 /* the library defers indexing from this size of a frame on */
 
 /* An open store. It is closed when its worker has replaced it and no request is pinned to it any more. */
@@ -21,7 +22,7 @@ struct http_handle {
     struct http_worker *worker;
     unsigned generation, view, users;
     int64_t tokens_version; /* of FMT_TOKENS_STREAM, as far as its appends have noticed */
-    struct http_scans scans;
+    void *notes;            /* owned; see sv_handle_notes() */
 };
 
 struct queue {
@@ -35,8 +36,8 @@ struct http_worker {
     struct queue own;
     bool is_idle;
     struct http_handle *handles[HTTP_STORES_MAX];
-    bool (*chore)(bool is_last);
-    uint64_t chore_ms;
+    bool (*task)(bool is_last);
+    uint64_t task_ms;
     uint64_t memory_ms; /* when to look at memory pressure again */
 };
 
@@ -75,6 +76,7 @@ static void drop_handle(struct http_handle *h) {
         return;
     esdb_access_close(h->access);
     esdb_close(h->db);
+    free(h->notes);
     free(h);
 }
 
@@ -82,8 +84,8 @@ static bool refuse_replaced(struct http_exchange *x) {
     const struct http_served *s = sv_served(x);
 
     if (s->inode == 0)
-        return sv_problem(&x->r, 503, 6, "%s: the store's directory was moved or removed", s->store.path);
-    return sv_problem(&x->r, 503, 6, "%s: the store was replaced during the request", s->store.path);
+        return sv_unavailable(&x->r, "%s: the store's directory was moved or removed", s->store.path);
+    return sv_unavailable(&x->r, "%s: the store was replaced during the request", s->store.path);
 }
 
 /* Replaces this worker's handle of the request's store. False: the answer is a problem. */
@@ -102,7 +104,7 @@ static bool reopen(struct http_exchange *x) {
         return refuse_replaced(x);
     }
     if (rc != 0)
-        return sv_problem(&x->r, 503, 6, "%s", err.text);
+        return sv_unavailable(&x->r, "%s", err.text);
     drop_handle(self->handles[s->index]);
     self->handles[s->index] = memcpy(sv_alloc(sizeof h), &h, sizeof h);
     return true;
@@ -119,7 +121,7 @@ static bool open_handle(struct http_exchange *x) {
         h = self->handles[s->index];
     }
     /* What was checked of links and subscriptions holds for one directory, whatever the bookmark says. */
-    if (x->view != 0 && x->view != h->view && (!x->r.has_bookmark || x->sources.is_watched))
+    if (x->view != 0 && x->view != h->view && (!x->r.has_bookmark || x->sources))
         return refuse_replaced(x);
     x->view = h->view;
     x->handle = h;
@@ -147,20 +149,33 @@ esdb_access *sv_access_of(struct http_exchange *x) {
     return x->handle->access;
 }
 
-struct http_scans *sv_scans_of(struct http_exchange *x) {
-    return &x->handle->scans;
+void *sv_handle_notes(struct http_exchange *x, size_t size) {
+    assert(x->handle->worker == self);
+    if (!x->handle->notes)
+        x->handle->notes = sv_alloc(size);
+    return x->handle->notes;
+}
+
+bool sv_confirm(struct http_request *r) {
+    struct esdb_error err = {0};
+    int rc = esdb_confirm(r->db, HTTP_LOCK_MS, &err);
+
+    return rc == 0 || sv_fail(r, rc, &err);
 }
 
 void sv_pin(struct http_request *r) {
     struct http_exchange *x = sv_exchange(r);
 
+    assert(self && x->handle->worker == self);
     if (!x->pinned)
-        (x->pinned = x->handle)->users++;
+        x->handle->users++;
+    x->pinned = x->handle;
 }
 
 void sv_unpin(struct http_request *r) {
     struct http_exchange *x = sv_exchange(r);
 
+    assert(!x->pinned || x->pinned->worker == self);
     drop_handle(x->pinned);
     x->pinned = NULL;
 }
@@ -177,7 +192,7 @@ static void check_output(struct http_exchange *x, size_t headers_before, size_t 
     r->out = (struct es_buffer){0};
     x->response_headers.len = headers_before;
     r->members.len = members_before < members ? members_before : members;
-    if (sv_is_still_admitted(x) && sv_check_sources(r)) {
+    if (sv_guard->is_still_admitted(r) && (!x->sources || sv_guard->check_sources(r))) {
         r->out = out;
         x->response_headers.len = headers;
         r->members.len = members;
@@ -197,19 +212,20 @@ static void run_admitted(struct http_exchange *x) {
 
     h->users++; /* the step may unpin it */
     x->next.step(&x->r);
-    if ((x->grants || x->sources.is_watched) && has_output(x))
+    if ((x->grants || x->sources) && has_output(x))
         check_output(x, headers, members);
     drop_handle(h);
 }
 
 static void run_step(struct http_exchange *x) {
+    assert(x->next.kind == HTTP_WORK);
     x->next.kind = HTTP_DONE;
     if (x->view == 0)
         sv_notice_replacement(sv_served(x));
     if (open_handle(x)) {
         if (x->is_releasing)
             x->next.step(&x->r);
-        else if (sv_is_still_admitted(x))
+        else if (sv_guard->is_still_admitted(&x->r))
             run_admitted(x);
     }
     x->r.db = NULL;
@@ -234,16 +250,17 @@ static bool catch_up_with_tokens(struct http_exchange *x) {
     struct esdb_error err = {0};
     uint64_t end;
     int64_t known = x->handle->tokens_version;
-    int rc = esdb_confirm(x->r.db, HTTP_LOCK_MS, &err);
 
-    if (rc == 0)
-        rc = esdb_end_position(x->r.db, &end, &err);
+    if (!sv_confirm(&x->r))
+        return false;
+    int rc = esdb_end_position(x->r.db, &end, &err);
+
     if (rc == 0)
         rc = esdb_stream_version_at(x->r.db, fmt_text(FMT_TOKENS_STREAM), end, &x->handle->tokens_version, &err);
     if (rc != 0)
         return sv_fail(&x->r, rc, &err);
     if (x->handle->tokens_version == known)
-        return sv_problem(&x->r, 503, 6, "trust and revocations are being changed; nothing was written");
+        return sv_unavailable(&x->r, "trust and revocations are being changed; nothing was written");
     return true;
 }
 
@@ -252,7 +269,7 @@ static bool write_batch(struct http_exchange *x) {
     struct http_request *r = &x->r;
     uint64_t now = es_monotonic_ms();
 
-    if (!open_handle(x) || !sv_is_still_admitted(x))
+    if (!open_handle(x) || !sv_guard->is_still_admitted(&x->r))
         return false;
     esdb_set_lock_timeout(r->db, x->due_ms > now ? (int)(x->due_ms - now) : 0);
     esdb_set_checking(r->db, x->next.flags & HTTP_CHECK_ALL);
@@ -333,19 +350,25 @@ void sv_collect(void) {
     jobs = returned;
     returned.first = NULL;
     pthread_mutex_unlock(&returned_mutex);
-    for (struct http_exchange *x; (x = pop(&jobs)) != NULL;)
+    for (struct http_exchange *x; (x = pop(&jobs)) != NULL;) {
+        assert(x->state == HTTP_AWAY);
         sv_proceed(x);
+    }
 }
 
 /* ---- threads ---- */
 
-void sv_set_chore(bool (*chore)(bool is_last)) {
-    self->chore = chore;
+bool sv_is_on_worker(void) {
+    return self != NULL;
 }
 
-/* Waits for jobs, or for the time of the chore. Returns their number; -1: the pool is closing. */
+void sv_set_periodic(bool (*task)(bool is_last)) {
+    self->task = task;
+}
+
+/* Waits for jobs, or for the time of the periodic task. Returns their number; -1: the pool is closing. */
 static int take(struct http_worker *w, struct queue *jobs) {
-    struct timespec until = {(time_t)(w->chore_ms / 1000), (long)(w->chore_ms % 1000) * 1000000};
+    struct timespec until = {(time_t)(w->task_ms / 1000), (long)(w->task_ms % 1000) * 1000000};
     struct http_pool *p = w->pool;
     struct http_exchange *x;
     int count = 0, rc = 0;
@@ -353,7 +376,7 @@ static int take(struct http_worker *w, struct queue *jobs) {
     pthread_mutex_lock(&p->mutex);
     while (!w->own.first && !p->shared.first && !p->is_closing && rc == 0) {
         w->is_idle = true;
-        rc = w->chore ? pthread_cond_timedwait(&w->work, &p->mutex, &until) : pthread_cond_wait(&w->work, &p->mutex);
+        rc = w->task ? pthread_cond_timedwait(&w->work, &p->mutex, &until) : pthread_cond_wait(&w->work, &p->mutex);
     }
     w->is_idle = false;
     /* From both queues, so that neither starves the other. */
@@ -372,7 +395,7 @@ static int take(struct http_worker *w, struct queue *jobs) {
 }
 
 /* Shrinks the caches of this worker's handles under memory pressure. */
-static void mind_memory(void) {
+static void shrink_caches(void) {
     if (es_monotonic_ms() < self->memory_ms)
         return;
     self->memory_ms = es_monotonic_ms() + 1000;
@@ -396,14 +419,14 @@ static void *work(void *context) {
                 run_step(x);
         if (count > 0)
             give_back(&jobs);
-        mind_memory();
-        if (self->chore && es_monotonic_ms() >= self->chore_ms) {
-            self->chore = self->chore(false) ? self->chore : NULL;
-            self->chore_ms = es_monotonic_ms() + CHORE_MS;
+        shrink_caches();
+        if (self->task && es_monotonic_ms() >= self->task_ms) {
+            self->task = self->task(false) ? self->task : NULL;
+            self->task_ms = es_monotonic_ms() + TASK_MS;
         }
     }
-    if (self->chore)
-        self->chore(true);
+    if (self->task)
+        self->task(true);
     for (size_t i = 0; i < HTTP_STORES_MAX; i++)
         drop_handle(self->handles[i]);
     return NULL;
@@ -415,12 +438,15 @@ void sv_work_on(struct http_request *r, const char *name, http_step *then) {
 }
 
 void sv_submit(struct http_exchange *x) {
-    bool appends = x->next.kind == HTTP_APPEND;
-    struct http_worker *w = appends ? NULL : x->pinned ? x->pinned->worker : x->next.worker;
-    struct http_pool *p = appends ? sv_writers_of(sv_served(x)) : w ? w->pool : readers;
+    struct http_worker *w = x->pinned ? x->pinned->worker : x->next.worker;
+    struct http_pool *p = w ? w->pool : readers;
 
-    if (appends)
+    assert(!self && x->state == HTTP_AWAY);
+    if (x->next.kind == HTTP_APPEND) {
+        w = NULL;
+        p = sv_writers_of(sv_served(x));
         x->due_ms = es_monotonic_ms() + (uint64_t)x->next.timeout_ms;
+    }
     pthread_mutex_lock(&p->mutex);
     push(w ? &w->own : &p->shared, x);
     for (unsigned i = 0; !w && i < p->count; i++) /* the first that is idle, whose caches are warm */
@@ -454,7 +480,7 @@ struct http_pool *sv_start_pool(unsigned threads, unsigned jobs_at_once) {
     pthread_condattr_destroy(&attr);
     if (rc == 0)
         return p;
-    cmd_message("cannot start a thread: %s", strerror(rc));
+    sv_options.message("cannot start a thread: %s", strerror(rc));
     sv_stop_pool(p);
     return NULL;
 }
@@ -475,7 +501,7 @@ void sv_stop_pool(struct http_pool *p) {
 }
 
 int sv_start_workers(void) {
-    return (readers = sv_start_pool(READERS, 1)) && (holders = sv_start_pool(HOLDERS, 1)) ? 0 : 1;
+    return (readers = sv_start_pool(READERS, 1)) && (holders = sv_start_pool(HOLDERS, 1)) ? 0 : ES_EXIT_SYSTEM;
 }
 
 void sv_stop_workers(void) {

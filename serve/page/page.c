@@ -51,7 +51,7 @@ static void send_file(struct http_request *r) {
         es_buffer_add_string(&r->out, files[i].text);
         return;
     }
-    sv_problem(r, 404, 2, "%s: the page has no such file", name);
+    sv_problem(r, 404, ES_EXIT_USAGE, "%s: the page has no such file", name);
 }
 
 /* The page's links are relative, so its address must end with a slash. The redirect is relative too, for
@@ -68,8 +68,8 @@ static void add_slash(struct http_request *r) {
 }
 
 const struct http_route sv_page_routes[] = {
-    {"GET", "/", .resource = HTTP_ON_NOTHING, send_file, .ignores_unknown = true},
-    {"GET", "/page/{file}", .resource = HTTP_ON_NOTHING, send_file},
-    {"GET", "/stores/{name}", .resource = HTTP_ON_NOTHING, add_slash},
+    {"GET", "/", .begin = send_file, .is_public = true, .ignores_unknown = true},
+    {"GET", "/page/{file}", .begin = send_file, .is_public = true},
+    {"GET", "/stores/{name}", .begin = add_slash, .is_public = true},
     {0},
 };

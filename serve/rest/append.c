@@ -10,6 +10,7 @@
 #include "libcore/batch/batch.h"
 #include "libcore/import/ingest.h"
 #include "libcore/import/rejected.h"
+#include "serve/auth/access.h"
 #include "serve/rest/append_parameters.h"
 #include "serve/rest/binary_cloudevent.h"
 #include "serve/rest/seen.h"
@@ -119,7 +120,7 @@ static void put_receipt(struct es_buffer *b, const struct esdb_receipt *r, uint6
 
 static void set_tag(struct http_request *r, const struct esdb_receipt *receipt) {
     struct esdb_bookmark after;
-    char tag[HTTP_MARK_ROOM];
+    char tag[HTTP_BOOKMARK_ROOM];
 
     sv_make_bookmark(r->db, receipt->last_position + 1, &after);
     sv_print_tag(tag, r->names[0], receipt->streams->last_version, &after, NULL);
@@ -175,7 +176,7 @@ static void report_invalid(struct http_request *r) {
         es_buffer_printf(&a->messages, "%" PRIu64 " event%s written, up to line %" PRIu64 ": go on with line %" PRIu64,
                          a->events, s, a->lines, a->lines + 1);
     if (sv_check_buffer(r, &a->messages))
-        sv_problem(r, 400, 8, "%s", a->messages.chars);
+        sv_problem(r, 400, ES_EXIT_INVALID, "%s", a->messages.chars);
 }
 
 static void finish(struct http_request *r) {
@@ -208,8 +209,8 @@ static bool check_existing(struct http_request *r) {
 
     for (size_t i = 0; i < receipt->stream_count; i++)
         if (!sv_may(r, ESDB_STREAM_APPEND, receipt->streams[i].stream_id))
-            return sv_problem(r, 409, 3, "--source: events with these ids exist in another stream");
-    return !a->o.key || !had_more(r) || sv_problem(r, 409, 3, "Idempotency-Key was used with other events");
+            return sv_conflict(r, "--source: events with these ids exist in another stream");
+    return !a->o.key || !had_more(r) || sv_conflict(r, "Idempotency-Key was used with other events");
 }
 
 /* Returns whether schemas have rejected events. Then the request has ended, or the others are appended. */
@@ -239,7 +240,8 @@ static void appended(struct http_request *r) {
         return;
     }
     if (r->appended->rc == ESDB_ECONFLICT && strcmp(r->appended->err.stream_id, ESDB_SEEN_STREAM) == 0) {
-        sv_problem(r, 412, 3, "%s", a->has_seen_system && *sv_client(r) ? HTTP_SEEN_CONFLICT : r->appended->err.text);
+        sv_problem(r, 412, ES_EXIT_CONFLICT, "%s",
+                   a->has_seen_system && *sv_client(r) ? HTTP_SEEN_CONFLICT : r->appended->err.text);
         return;
     }
     if (r->appended->rc != 0) {
@@ -259,7 +261,7 @@ static void appended(struct http_request *r) {
     if (a->is_last) {
         finish(r);
     } else if (r->out.len > RECEIPTS_MAX) {
-        sv_problem(r, 413, 8, "too many frames for one request: go on with line %" PRIu64, a->lines + 1);
+        sv_problem(r, 413, ES_EXIT_INVALID, "too many frames for one request: go on with line %" PRIu64, a->lines + 1);
     } else {
         chain(&a->o.expected, receipt);
         esdb_batch_clear(a->batch);
@@ -403,7 +405,7 @@ static void parse(struct http_request *r) {
     while ((result = es_ingest_next(&a->ingest, &e, true)) != ES_INGEST_MORE && result != ES_INGEST_END) {
         a->found++;
         if (result == ES_INGEST_FAILED)
-            sv_problem(r, 503, 6, "out of memory");
+            sv_unavailable(r, "out of memory");
         else if (result == ES_INGEST_EVENT)
             result = add_event(r, &e);
         if (result == ES_INGEST_FAILED || (result == ES_INGEST_BAD && !take_bad(r)))
@@ -422,7 +424,7 @@ static bool needs_store(const struct http_request *r) {
     const struct appending *a = r->state;
 
     return !a->is_prepared &&
-           (a->o.expected.mark.form != HTTP_BARE_NUMBER || sv_parameter(r, "caused-by") || sv_header(r, HTTP_SEEN));
+           (a->o.expected.match.form != HTTP_BARE_NUMBER || sv_parameter(r, "caused-by") || sv_header(r, HTTP_SEEN));
 }
 
 static bool prepare(struct http_request *r) {
@@ -431,7 +433,7 @@ static bool prepare(struct http_request *r) {
     int rc;
 
     err.code = 0;
-    if (needs_store(r) && (!sv_check_mark(r, &a->o.expected.mark) || !sv_find_cause(r, &a->o)))
+    if (needs_store(r) && (!sv_check_match(r, &a->o.expected.match) || !sv_find_cause(r, &a->o)))
         return false;
     a->is_prepared = true;
     if ((rc = es_ingest_init(&a->ingest, &a->o.import, &err)) != 0 || (rc = esdb_batch_open(&a->batch)) != 0)
@@ -462,7 +464,7 @@ static void add_input(struct http_request *r) {
         rc = es_input_add(&a->ingest.in, NULL, 0);
     es_buffer_release(&r->body);
     if (rc != 0)
-        sv_problem(r, 503, 6, "out of memory");
+        sv_unavailable(r, "out of memory");
     else
         parse(r);
 }
@@ -491,13 +493,13 @@ static void begin(struct http_request *r) {
 }
 
 const struct http_route sv_append_routes[] = {
-    {"POST", "/streams/{stream}", "appendToStream", "Append events to a stream", ESDB_STREAM_APPEND, HTTP_ON_STREAM,
-     begin, .parameters = {sv_append_parameters},
+    {"POST", "/streams/{stream}", "appendToStream", "Append events to a stream", "esdb-append", begin,
+     .parameters = {sv_append_parameters},
      .headers = (const char *const[]){"If-Match", "If-None-Match", "Idempotency-Key", HTTP_SEEN,
                                       HTTP_CLOUDEVENT_HEADERS, NULL},
      .takes = HTTP_LINES, .gives = HTTP_JSON, .negotiates = true},
-    {"POST", "/events", "appendEvents", "Append events that name their streams", ESDB_STREAM_APPEND, HTTP_ON_BODY,
-     begin, .parameters = {sv_append_parameters},
+    {"POST", "/events", "appendEvents", "Append events that name their streams", "esdb-append", begin,
+     .parameters = {sv_append_parameters},
      .headers = (const char *const[]){"Idempotency-Key", HTTP_SEEN, HTTP_CLOUDEVENT_HEADERS, NULL}, .takes = HTTP_LINES,
      .gives = HTTP_JSON, .negotiates = true},
     {0},

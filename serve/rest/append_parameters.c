@@ -1,6 +1,7 @@
 /* append_parameters.c: see append_parameters.h. */
 #include "serve/rest/append_parameters.h"
 
+#include "serve/auth/access.h"
 #include "serve/rest/binary_cloudevent.h"
 #include "serve/rest/seen.h"
 
@@ -70,8 +71,8 @@ static bool take_metadata(struct http_request *r, struct http_append_options *o)
 bool sv_refuse_missing_cause(struct http_request *r) {
     const char *id = sv_parameter(r, "caused-by");
 
-    return sv_problem(r, 404, 4, "--caused-by: no event has the id %s; of one in another store: -m causation_id=%s", id,
-                      id);
+    return sv_problem(r, 404, ES_EXIT_NOT_FOUND,
+                      "--caused-by: no event has the id %s; of one in another store: -m causation_id=%s", id, id);
 }
 
 /* An event that the client may not read does not exist for it. */
@@ -138,7 +139,7 @@ static bool take_maps(struct http_request *r, struct http_append_options *o) {
         if (!(equals = strchr(value, '=')))
             return sv_invalid(r, "--map: '%s' must be KEY=PATH, as in event_type=.kind", value);
         if (strncmp(value, "epoch_us=", 9) == 0)
-            return sv_problem(r, 403, 7, "--map epoch_us: the times of events cannot be set over HTTP");
+            return sv_deny(r, "--map epoch_us: the times of events cannot be set over HTTP");
         i->maps = o->maps = sv_grow(o->maps, (i->map_count + 1) * sizeof *o->maps);
         o->maps[i->map_count++] = (struct esdb_import_map){{value, (size_t)(equals - value)}, fmt_text(equals + 1)};
     }
@@ -171,7 +172,7 @@ static bool take_retries(struct http_request *r, struct http_append_options *o) 
     struct esdb_import_options *i = &o->import;
 
     i->idempotent = sv_parameter(r, "idempotent");
-    if (source && (!colon || colon == source || !cmd_parse_number(colon + 1, &i->source_position)))
+    if (source && (!colon || colon == source || !es_digits_parse(fmt_text(colon + 1), &i->source_position)))
         return sv_invalid(r, "--source: '%s' must be NAME:POSITION", source);
     if (source && colon - source > 255)
         return sv_invalid(r, "--source: the name is longer than 255 bytes");

@@ -4,6 +4,7 @@
 #include <ctype.h>
 #include <strings.h>
 
+#include "format/text/hex.h"
 #include "format/text/json.h"
 #include "format/text/utf8.h"
 
@@ -35,8 +36,8 @@ static void decode(const char *at, struct es_buffer *out) {
 
         if (is_quoted && c == '\\' && end - at > 1) {
             c = *++at;
-        } else if (c == '%' && end - at > 2 && isxdigit((unsigned char)at[1]) && isxdigit((unsigned char)at[2])) {
-            c = (char)strtol((const char[]){at[1], at[2], '\0'}, NULL, 16);
+        } else if (c == '%' && end - at > 2 && fmt_hex_digit(at[1]) >= 0 && fmt_hex_digit(at[2]) >= 0) {
+            fmt_hex_parse(at + 1, 1, &c);
             at += 2;
         }
         es_buffer_add(out, &c, 1);
@@ -67,7 +68,7 @@ static bool put_attributes(struct http_request *r, struct es_buffer *event) {
         else if (text.len == 0 || fmt_utf8_valid(text.chars, text.len, NULL))
             put_attribute(event, name + strlen(PREFIX), es_buffer_text(&text));
         else
-            is_valid = sv_problem(r, 400, 8, "CloudEvent: %.60s is not UTF-8", name);
+            is_valid = sv_problem(r, 400, ES_EXIT_INVALID, "CloudEvent: %.60s is not UTF-8", name);
     }
     es_buffer_release(&text);
     return is_valid;
@@ -97,8 +98,9 @@ static bool put_data(struct http_request *r, const char *type, struct es_buffer 
         return true;
     }
     if (type && is_json_type(type))
-        return sv_problem(r, 400, 8, "CloudEvent: the data is not JSON, although its type says so: byte %zu: %s",
-                          wrong.offset + 1, wrong.what);
+        return sv_problem(r, 400, ES_EXIT_INVALID,
+                          "CloudEvent: the data is not JSON, although its type says so: byte %zu: %s", wrong.offset + 1,
+                          wrong.what);
     es_put_key(event, FMT_TEXT("data_base64"));
     sv_add_base64(event, es_buffer_text(body), "\"");
     return true;

@@ -1,17 +1,18 @@
 /* expect.c: see expect.h. */
 #include "serve/rest/expect.h"
 
+#include "libcore/request/value.h"
+#include "serve/auth/access.h"
+#include "serve/auth/rules.h"
+
 static bool add(struct http_request *r, struct http_expected *x, struct esdb_text stream, int64_t expected) {
     if (!stream.at)
         stream = fmt_text(r->names[0]);
-    else if (!sv_may(r, r->route->action, stream) && !sv_allow(r, ESDB_STREAM_READ, stream))
+    else if (!sv_may(r, sv_route_action(r->route), stream) && !sv_allow(r, ESDB_STREAM_READ, stream))
         return false; /* a conflict would reveal its version */
-    for (size_t i = 0; i < x->count; i++) {
-        struct esdb_text other = x->list[i].stream_id;
-
-        if (other.len == stream.len && (stream.len == 0 || memcmp(other.at, stream.at, stream.len) == 0))
+    for (size_t i = 0; i < x->count; i++)
+        if (fmt_text_equal(x->list[i].stream_id, stream))
             return sv_invalid(r, "the expected version of a stream is given twice");
-    }
     x->list = sv_grow(x->list, (x->count + 1) * sizeof *x->list);
     x->list[x->count++] = (struct esdb_import_expectation){stream, expected};
     return true;
@@ -20,27 +21,23 @@ static bool add(struct http_request *r, struct http_expected *x, struct esdb_tex
 static bool add_parameter(struct http_request *r, struct http_expected *x, const char *value) {
     const char *equals = strrchr(value, '='), *text = equals ? equals + 1 : value;
     struct esdb_text stream = {equals ? value : NULL, equals ? (size_t)(equals - value) : 0};
-    uint64_t n;
+    struct esdb_error err;
+    int64_t expected;
 
     if (equals == value)
         return sv_invalid(r, "--expect: '%s': the stream's name is empty", value);
-    if (strcmp(text, "any") == 0 || strcmp(text, "-2") == 0)
-        return add(r, x, stream, ESDB_ANY);
-    if (strcmp(text, "no-stream") == 0 || strcmp(text, "-1") == 0)
-        return add(r, x, stream, ESDB_NO_STREAM);
-    if (strcmp(text, "exists") == 0)
-        return add(r, x, stream, ESDB_EXISTS);
-    if (!cmd_parse_number(text, &n) || n > INT64_MAX)
-        return sv_invalid(r, "--expect: invalid value '%s'; use any (-2), no-stream (-1), exists, a version", text);
-    return add(r, x, stream, (int64_t)n);
+    err.code = 0;
+    if (es_parse_expected(text, &expected, &err) != 0)
+        return sv_invalid(r, "--expect: %s", err.text);
+    return add(r, x, stream, expected);
 }
 
 static bool add_match(struct http_request *r, struct http_expected *x, const char *value) {
     if (strcmp(value, "*") == 0)
         return add(r, x, fmt_text(NULL), ESDB_EXISTS);
-    if (!sv_parse_tag(value, &x->mark))
+    if (!sv_parse_tag(value, &x->match))
         return sv_invalid(r, "If-Match must be one ETag of the stream, a version such as \"4\", or *");
-    return add(r, x, fmt_text(NULL), (int64_t)x->mark.number);
+    return add(r, x, fmt_text(NULL), (int64_t)x->match.number);
 }
 
 bool sv_parse_expected(struct http_request *r, struct http_expected *out) {
@@ -56,11 +53,12 @@ bool sv_parse_expected(struct http_request *r, struct http_expected *out) {
     return true;
 }
 
-bool sv_check_mark(struct http_request *r, const struct http_mark *mark) {
+bool sv_check_match(struct http_request *r, const struct http_bookmark *match) {
     struct esdb_error err = {0};
-    int rc = sv_check_tag(r->db, r->names[0], mark, &err);
+    int rc = sv_check_tag(r->db, r->names[0], match, &err);
 
     if (rc == ESDB_EHISTORY)
-        return sv_problem(r, 412, 3, "%s: If-Match is of another store, or another history of this one", r->names[0]);
+        return sv_problem(r, 412, ES_EXIT_CONFLICT, "%s: If-Match is of another store, or another history of this one",
+                          r->names[0]);
     return rc == 0 || sv_fail(r, rc, &err);
 }

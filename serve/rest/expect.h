@@ -8,14 +8,14 @@
 struct http_expected {
     struct esdb_import_expectation *list; /* owned; a stream_id with at == NULL: the only stream of the body */
     size_t count;
-    struct http_mark mark; /* of If-Match */
+    struct http_bookmark match; /* of If-Match */
 };
 
 /* Expectations without a name are for r->names[0], if there is one. Free out->list even after a failure. False: the answer is a
  * problem. */
 bool sv_parse_expected(struct http_request *r, struct http_expected *out);
 
-/* On a worker, unless the mark is a bare number: checks that it is of this stream and history. False: the answer is a problem. */
-bool sv_check_mark(struct http_request *r, const struct http_mark *mark);
+/* On a worker, unless it is a bare number: checks that it is of this stream and history. False: the answer is a problem. */
+bool sv_check_match(struct http_request *r, const struct http_bookmark *match);
 
 #endif

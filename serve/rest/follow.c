@@ -4,9 +4,8 @@
  * The id of a server-sent event is the bookmark after it (bookmarks.h). */
 #include <inttypes.h>
 
-#include "cmd/select/link_option.h"
+#include "libcore/ops/reader_checks.h"
 #include "serve/http/bookmarks.h"
-#include "serve/http/memory.h"
 #include "serve/rest/read.h"
 
 #define HEARTBEAT_S 10
@@ -14,15 +13,15 @@
 struct follower {
     struct http_query query; /* from_position and limit advance */
     struct http_from from;
-    struct http_mark resumed; /* Last-Event-ID */
+    struct http_bookmark resumed; /* Last-Event-ID */
     bool resumes, is_sse, until_end;
     struct esdb_bookmark at; /* while it has no cursor */
     uint64_t lines;          /* UINT64_MAX: not given */
     esdb_cursor *cursor;
-    struct cmd_link_watch link;
+    struct es_link_watch link;
     char id_suffix[24];    /* names the link; "": none */
     uint64_t heartbeat_ms; /* 0: none */
-    uint64_t next_heartbeat_ms, sent_ms;
+    uint64_t next_heartbeat_ms;
 };
 
 static void release(struct http_request *r) {
@@ -48,7 +47,7 @@ static void put_id(struct http_request *r) {
 
     esdb_cursor_bookmark(f->cursor, &b);
     es_buffer_add_string(&r->out, "id: ");
-    if (es_buffer_reserve(&r->out, HTTP_MARK_ROOM) == 0)
+    if (es_buffer_reserve(&r->out, HTTP_BOOKMARK_ROOM) == 0)
         r->out.len += sv_print_id(r->out.chars + r->out.len, &b);
     if (f->id_suffix[0])
         es_buffer_add_string(&r->out, f->id_suffix);
@@ -78,15 +77,19 @@ static void put_heartbeat(struct http_request *r) {
     f->next_heartbeat_ms = es_monotonic_ms() + f->heartbeat_ms;
 }
 
-/* Sends a comment, or an empty line, if nothing was sent for a while. Returns when that is due next. */
-static uint64_t keep_alive(struct http_request *r, uint64_t now) {
-    struct follower *f = r->state;
+/* With a comment, or an empty line. */
+static uint64_t keep_alive(struct http_request *r) {
+    const struct follower *f = r->state;
 
-    if (r->out.len == 0 && now >= f->sent_ms + HTTP_KEEP_ALIVE_MS)
-        es_buffer_add_string(&r->out, f->is_sse ? ":\n\n" : "\n");
-    if (r->out.len > 0)
-        f->sent_ms = now;
-    return f->sent_ms + HTTP_KEEP_ALIVE_MS;
+    return sv_keep_alive(r, fmt_text(f->is_sse ? ":\n\n" : "\n"), HTTP_KEEP_ALIVE_MS);
+}
+
+/* What a follower has missed is gone. */
+static void fail(struct http_request *r, int rc, const struct esdb_error *err) {
+    if (rc == ESDB_EINCOMPLETE)
+        sv_problem(r, 410, ES_EXIT_INCOMPLETE, "%s", err->text);
+    else
+        sv_fail(r, rc, err);
 }
 
 static void send_events(struct http_request *r);
@@ -98,7 +101,7 @@ static void wait_for_more(struct http_request *r) {
 
     if (f->heartbeat_ms > 0 && now >= f->next_heartbeat_ms)
         put_heartbeat(r);
-    due_ms = keep_alive(r, now);
+    due_ms = keep_alive(r);
     if (f->heartbeat_ms > 0 && f->next_heartbeat_ms < due_ms)
         due_ms = f->next_heartbeat_ms;
     sv_await(r, sv_is_single(q) ? q->streams[0] : fmt_text(NULL), q->from_position, (int)(due_ms - now), send_events);
@@ -125,14 +128,12 @@ static void caught_up(struct http_request *r) {
     rc = f->until_end ? ESDB_ENOTFOUND : esdb_cursor_wait(f->cursor, 0, &err);
     close_cursor(r);
     if (rc >= 0)
-        rc = cmd_link_watch_check(&f->link, r->db, &err);
+        rc = es_link_watch_check(&f->link, r->db, &err);
     if (rc == ESDB_ENOTFOUND || f->query.q.from_position > f->query.q.to_position) {
         if (f->heartbeat_ms > 0)
             put_heartbeat(r);
-    } else if (rc == ESDB_EINCOMPLETE) {
-        sv_problem(r, 410, esdb_exit_status(rc), "%s", err.text);
     } else if (rc < 0) {
-        sv_fail(r, rc, &err);
+        fail(r, rc, &err);
     } else {
         wait_for_more(r);
     }
@@ -143,17 +144,14 @@ static void caught_up(struct http_request *r) {
 static void report(struct http_request *r, int rc, const struct esdb_error *err) {
     const struct follower *f = r->state;
     struct esdb_bookmark after;
-    char id[HTTP_MARK_ROOM];
+    char id[HTTP_BOOKMARK_ROOM];
 
     if (rc == ESDB_EINCOMPLETE || rc == ESDB_ESELECT || rc == ESDB_EINVALID) {
         esdb_cursor_bookmark(f->cursor, &after);
         sv_print_id(id, &after);
         es_put_formatted(&r->members, "next_event_id", "%s%s", id, f->id_suffix);
     }
-    if (rc == ESDB_EINCOMPLETE)
-        sv_problem(r, 410, esdb_exit_status(rc), "%s", err->text);
-    else
-        sv_fail(r, rc, err);
+    fail(r, rc, err);
 }
 
 /* False: the answer is a problem. */
@@ -184,13 +182,13 @@ static void send_events(struct http_request *r) {
     if (rc < 0) {
         report(r, rc, &err);
     } else if (r->stopping) {
-        sv_problem(r, 503, 6, "the server is shutting down");
+        sv_unavailable(r, "the server is shutting down");
     } else if (rc == ESDB_END) {
         sv_stream(r);
         caught_up(r);
     } else {
         sv_stream(r);
-        keep_alive(r, es_monotonic_ms());
+        keep_alive(r);
         sv_work(r, send_events);
     }
 }
@@ -199,15 +197,15 @@ static void send_events(struct http_request *r) {
 
 /* The cursor would wait for a position that this node of a cluster lacks, and then not know its history. */
 static bool check_last_id(struct http_request *r, uint64_t end) {
-    const struct http_mark *m = &((struct follower *)r->state)->resumed;
+    const struct http_bookmark *m = &((struct follower *)r->state)->resumed;
     struct esdb_error err = {0};
     int rc = m->number > end ? esdb_bookmark_check(r->db, &m->bookmark, &err) : 0;
 
     if (rc == 0 && m->number > end && m->form != HTTP_BARE_NUMBER)
-        return sv_problem(r, 503, 6, "this node has not reached position %" PRIu64 " yet", m->number);
+        return sv_unavailable(r, "this node has not reached position %" PRIu64 " yet", m->number);
     if (rc != 0)
         return sv_fail(r, rc, &err);
-    if (m->form == HTTP_RELEASED_MARK)
+    if (m->form == HTTP_RELEASED)
         rc = sv_check_released_id(r->db, m->number, &m->released, &err);
     if (rc == ESDB_EHISTORY)
         return sv_problem(r, 409, esdb_exit_status(rc),
@@ -224,10 +222,10 @@ static bool take_link(struct http_request *r) {
 
     if (!sv_join_link(r, &f->query))
         return false;
-    f->link = cmd_link_watch_of(sv_parameter(r, "link"), f->query.link);
+    f->link = es_link_watch_of(sv_parameter(r, "link"), f->query.link);
     if (f->query.link)
         snprintf(f->id_suffix, sizeof f->id_suffix, ".%" PRIx64, f->link.created_us);
-    rc = cmd_link_check_reader(f->query.link, f->resumed.link_us, &err);
+    rc = es_link_check_reader(f->query.link, f->resumed.link_us, &err);
     if (rc != 0)
         return sv_problem(r, 410, esdb_exit_status(rc), "Last-Event-ID: %s", err.text);
     if (err.text[0])
@@ -247,7 +245,6 @@ static void start_sending(struct http_request *r) {
         es_buffer_add_string(&r->out, "\n");
     }
     sv_set_header(r, "X-Accel-Buffering", "no");
-    f->sent_ms = es_monotonic_ms();
     r->has_bookmark = true;
     send_events(r);
 }
@@ -293,16 +290,22 @@ static void find_start(struct http_request *r) {
     uint64_t end = 0;
     int rc = esdb_end_position(r->db, &end, &err);
 
-    if (rc == 0 &&
-        (!take_link(r) || (f->resumes && !check_last_id(r, end)) || (f->until_end && !sv_check_streams(r, q))))
+    if (rc != 0) {
+        sv_fail(r, rc, &err);
+        return;
+    }
+    if (!take_link(r) || (f->resumes && !check_last_id(r, end)) || (f->until_end && !sv_check_streams(r, q)))
         return;
     if (f->until_end && end == 0)
         q->limit = 0;
     else if (f->until_end && end <= q->to_position)
         q->to_position = end - 1;
-    q->from_position = f->resumes ? f->resumed.number : f->from.position == ESDB_FROM_END ? end : f->from.position;
-    if (rc == 0 && !f->resumes && f->from.epoch_us != 0)
+    if (f->resumes)
+        q->from_position = f->resumed.number;
+    else if (f->from.epoch_us != 0)
         rc = esdb_position_at(r->db, f->from.epoch_us, &q->from_position, &err);
+    else
+        q->from_position = f->from.position == ESDB_FROM_END ? end : f->from.position;
     if (q->from_position < f->query.start)
         q->from_position = f->query.start;
     if (rc == 0 && !f->resumes && f->lines != UINT64_MAX && end > 0)
@@ -315,11 +318,11 @@ static void find_start(struct http_request *r) {
 
 static bool parse(struct http_request *r, struct follower *f) {
     const char *id = sv_header(r, "Last-Event-ID"), *heartbeat = sv_parameter(r, "heartbeat");
-    const char *refused = sv_parameter(r, "reverse") ? "reverse"
-                          : sv_parameter(r, "seen")  ? "seen"
-                                                     : sv_tool_parameter(r, "select");
+    const char *refused = sv_parameter(r, "seen") ? "seen" : sv_tool_parameter(r, "select");
     uint64_t seconds = heartbeat ? HEARTBEAT_S : 0;
 
+    if (sv_parameter(r, "reverse"))
+        refused = "reverse";
     if (refused)
         return sv_invalid(r, "%s cannot be used when following", refused);
     if (sv_parameter(r, "lines") && sv_parameter(r, "from"))

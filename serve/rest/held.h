@@ -2,8 +2,8 @@
  *
  * Each belongs to the worker that sv_work_on() chooses for its name; call these functions there. It is held from the first
  * request that needs it until it has been idle for a while. */
-#ifndef SV_TOOLS_HELD_H
-#define SV_TOOLS_HELD_H
+#ifndef SV_REST_HELD_H
+#define SV_REST_HELD_H
 
 #include "libcore/consumer/durable_answers.h"
 #include "serve/http/request.h"
@@ -12,13 +12,6 @@
 struct es_answers *sv_hold(struct http_request *r);
 
 /* Releases it, if it is held. Events that clients have taken are delivered again. */
-void sv_let_go(const struct http_request *r);
-
-/* On any worker: checks that the client may read all that the subscription selects. *exists: NULL if it must exist. False:
- * the answer is a problem. */
-bool sv_allow_selector(struct http_request *r, bool *exists);
-
-/* Likewise for the streams of its parked events, which an earlier selector may have selected. Sets r->parked_end. */
-bool sv_allow_parked(struct http_request *r);
+void sv_release_held(const struct http_request *r);
 
 #endif

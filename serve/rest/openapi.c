@@ -3,6 +3,7 @@
 
 #include <ctype.h>
 
+#include "serve/auth/rules.h"
 #include "serve/http/server.h"
 
 #define INTEGER "{\"type\":\"integer\",\"format\":\"int64\"}"
@@ -79,7 +80,7 @@ static void put_content(struct es_buffer *b, const char *type) {
 }
 
 static void put_bodies(struct es_buffer *b, const struct http_route *route) {
-    bool appends = route->action == ESDB_STREAM_APPEND;
+    bool appends = sv_route_action(route) == ESDB_STREAM_APPEND;
 
     if (route->takes) {
         es_buffer_add_string(b, ",\"requestBody\":{\"required\":true,\"content\":{");
@@ -116,10 +117,10 @@ static void put_operation(struct es_buffer *b, const struct http_route *route) {
         es_buffer_printf(b, "%c", tolower(*c));
     es_buffer_printf(b, "\":{\"operationId\":\"%s\",\"summary\":", route->id);
     es_put_text(b, NULL, fmt_text(route->summary));
-    if (route->resource == HTTP_ON_NOTHING)
+    if (route->is_public)
         es_buffer_add_string(b, ",\"security\":[]");
     else
-        es_buffer_printf(b, ",\"description\":\"A token must grant %s.\"", esdb_action_name(route->action));
+        es_buffer_printf(b, ",\"description\":\"A token must grant %s.\"", esdb_action_name(sv_route_action(route)));
     put_parameters(b, route);
     put_bodies(b, route);
     es_buffer_add_string(b, "}");
@@ -157,19 +158,19 @@ void sv_openapi(struct http_request *r) {
     es_buffer_printf(&r->out, "},\n%s}\n", components);
 }
 
-void sv_print_routes(struct cmd_out *out) {
+void sv_print_routes(struct es_buffer *out) {
     const struct http_route *route;
 
     for (size_t at = 0; (route = sv_next_route(&at)) != NULL;) {
-        cmd_out_printf(out, "%s %s\n    %s (%s)\n", route->method, route->path, route->summary,
-                       route->resource == HTTP_ON_NOTHING ? "no token" : esdb_action_name(route->action));
+        es_buffer_printf(out, "%s %s\n    %s (%s)\n", route->method, route->path, route->summary,
+                         route->is_public ? "no token" : esdb_action_name(sv_route_action(route)));
         for (size_t i = 0; i < HTTP_TABLES_MAX && route->parameters[i]; i++)
             for (const struct http_parameter *p = route->parameters[i]; p->name; p++) {
                 char left[64];
 
                 snprintf(left, sizeof left, "%s%s%s", p->name, p->argument ? "=" : "", p->argument ? p->argument : "");
-                cmd_out_printf(out, "    %-22s %s\n", left, p->help);
+                es_buffer_printf(out, "    %-22s %s\n", left, p->help);
             }
-        cmd_out_text(out, "\n");
+        es_buffer_add_string(out, "\n");
     }
 }

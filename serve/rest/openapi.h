@@ -8,6 +8,6 @@
 void sv_openapi(struct http_request *r);
 
 /* Prints the routes with their grants and parameters, for --routes. */
-void sv_print_routes(struct cmd_out *out);
+void sv_print_routes(struct es_buffer *out);
 
 #endif

@@ -3,6 +3,8 @@
 
 #include <time.h>
 
+#include "libcore/request/value.h"
+#include "serve/auth/access.h"
 #include "serve/http/server.h"
 #include "serve/rest/seen.h"
 
@@ -103,7 +105,8 @@ static bool take_partition(struct http_request *r, struct esdb_query *q) {
         return true;
     if ((slash = strchr(value, '/')) && (size_t)(slash - value) < sizeof first)
         memcpy(first, value, (size_t)(slash - value));
-    if (!slash || !cmd_parse_number(first, &k) || !cmd_parse_number(slash + 1, &n) || k < 1 || k > n || n > UINT32_MAX)
+    if (!slash || !es_digits_parse(fmt_text(first), &k) || !es_digits_parse(fmt_text(slash + 1), &n) || k < 1 ||
+        k > n || n > UINT32_MAX)
         return sv_invalid(r, "--partition: '%s' must be K/N with K of 1 .. N", value);
     q->partition = (uint32_t)k;
     q->partitions = (uint32_t)n;
@@ -180,7 +183,7 @@ bool sv_parse_from(struct http_request *r, struct http_from *out) {
         return true;
     *out = (struct http_from){strcmp(text, "end") == 0 ? ESDB_FROM_END : 0, 0};
     if (out->position == ESDB_FROM_END || strcmp(text, "start") == 0 ||
-        (cmd_parse_position(text, &out->position) && out->position <= INT64_MAX))
+        (es_parse_position(text, &out->position, NULL) == 0 && out->position <= INT64_MAX))
         return true;
     out->position = 0;
     digits = text + (*text == '+' || *text == '-'); /* "-1" is an invalid position, not a second ago */

@@ -2,8 +2,10 @@
  * esdb-read, it runs that. */
 #include "serve/rest/read.h"
 
-#include "cmd/select/bare_position.h"
 #include "format/system_streams.h"
+#include "libcore/base/pattern.h"
+#include "libcore/ops/reader_checks.h"
+#include "libcore/request/value.h"
 #include "serve/http/bookmarks.h"
 #include "serve/http/server.h"
 #include "serve/rest/seen.h"
@@ -40,8 +42,6 @@ static const struct http_parameter follow_parameters[] = {
 struct reading {
     struct http_query query;
     esdb_cursor *cursor;
-    bool is_array;
-    uint64_t count;
     uint64_t end_version;     /* of one intact stream: nothing follows the event before it; 0: unknown */
     struct esdb_error damage; /* the first, or a failure to upcast; reported after the events that could be read */
 };
@@ -49,19 +49,11 @@ struct reading {
 /* ---- parameters ---- */
 
 static bool take_versions(struct http_request *r, struct esdb_query *q) {
-    const char *value = sv_parameter(r, "versions"), *dots = value ? strstr(value, "..") : NULL;
-    char from[32] = "0";
-    size_t len;
+    const char *value = sv_parameter(r, "versions");
+    struct esdb_error err;
 
-    if (!value)
-        return true;
-    len = dots ? (size_t)(dots - value) : strlen(value);
-    if (len > 0)
-        snprintf(from, sizeof from, "%.*s", (int)len, value);
-    if (len >= sizeof from || (len == 0 && (!dots || dots[2] == '\0')) || !cmd_parse_number(from, &q->from_version) ||
-        ((!dots || dots[2] != '\0') && !cmd_parse_number(dots ? dots + 2 : from, &q->to_version)))
-        return sv_invalid(r, "--versions: '%s' is not a range of versions (as 3..7, 3.., ..7, 3)", value);
-    return q->from_version <= q->to_version || sv_invalid(r, "--versions: %s is backwards", value);
+    err.code = 0;
+    return !value || es_parse_versions(value, q, &err) == 0 || sv_invalid(r, "--versions: %s", err.text);
 }
 
 bool sv_parse_range(struct http_request *r, struct esdb_query *q) {
@@ -79,7 +71,7 @@ bool sv_warn_of_removals(struct http_request *r, const struct esdb_query *q) {
     const char *from = sv_parameter(r, "from");
     struct esdb_error err = {0};
     uint64_t position;
-    int rc = from && cmd_parse_position(from, &position) ? cmd_check_bare_position(r->db, q, &err) : 0;
+    int rc = from && es_parse_position(from, &position, NULL) == 0 ? es_check_bare_position(r->db, q, &err) : 0;
 
     if (rc == ESDB_EINCOMPLETE)
         sv_warn(r, err.text);
@@ -88,42 +80,37 @@ bool sv_warn_of_removals(struct http_request *r, const struct esdb_query *q) {
 
 /* ---- streams that are named ---- */
 
-/* Copies a name without its escapes. False: it is a pattern. */
-static bool unescape(const struct esdb_query *q, struct esdb_text name, struct es_buffer *out) {
-    bool is_literal = q->flags & ESDB_LITERAL;
+/* Returns 0 for a pattern, too. */
+static int find_stream(esdb *db, const struct esdb_query *q, struct esdb_text name, struct esdb_error *err) {
+    struct esdb_stream_info info;
+    struct es_pattern p = {0};
+    int rc = es_pattern_init(&p, name, q->flags & ESDB_LITERAL);
 
-    out->len = 0;
-    for (size_t i = 0; i < name.len; i++) {
-        if (!is_literal && (name.at[i] == '*' || name.at[i] == '?'))
-            return false;
-        i += !is_literal && name.at[i] == '\\' && i + 1 < name.len;
-        es_buffer_add(out, name.at + i, 1);
-    }
-    return true;
+    if (rc == 0 && p.literal)
+        rc = esdb_stream_info(db, (struct esdb_text){p.text, p.len}, &info, err);
+    es_pattern_release(&p);
+    return rc;
 }
 
 bool sv_check_streams(struct http_request *r, const struct esdb_query *q) {
-    struct es_buffer name = {0}, messages = {0};
-    int code = 0;
+    struct es_buffer messages = {0};
+    int status = 0;
 
     if (sv_parameter(r, "link")) /* it exists even if its streams do not */
         return true;
     for (size_t i = 0; i < q->stream_count; i++) {
         struct esdb_error err = {0};
-        struct esdb_stream_info info;
-        int rc = unescape(q, q->streams[i], &name) ? esdb_stream_info(r->db, es_buffer_text(&name), &info, &err) : 0;
+        int rc = find_stream(r->db, q, q->streams[i], &err);
 
         if (rc != 0)
-            es_buffer_printf(&messages, "%s%s", code != 0 ? "\n" : "", err.text);
-        code = code != 0 ? code : rc;
+            es_buffer_printf(&messages, "%s%s", status != 0 ? "\n" : "", err.text);
+        if (status == 0)
+            status = esdb_exit_status(rc);
     }
-    bool is_complete = sv_check_buffer(r, &name) && sv_check_buffer(r, &messages);
-
-    if (is_complete && code != 0)
-        sv_problem(r, sv_status_of(esdb_exit_status(code)), esdb_exit_status(code), "%s", messages.chars);
-    es_buffer_release(&name);
+    if (status != 0 && sv_check_buffer(r, &messages))
+        sv_problem(r, sv_status_of(status), status, "%s", messages.chars);
     es_buffer_release(&messages);
-    return is_complete && code == 0;
+    return status == 0;
 }
 
 /* ---- entity tags ---- */
@@ -134,19 +121,17 @@ static bool set_tag(struct http_request *r, const struct esdb_stream_info *info)
     const char *known = sv_header(r, "If-None-Match"), *query = strchrnul(sv_exchange(r)->raw_target, '?');
     const uint64_t numbers[] = {info->first_version, info->count};
     uint64_t hash = sv_hash(HTTP_HASH_START, numbers, sizeof numbers), changed;
-    char name[sizeof FMT_META_PREFIX + 255], tag[HTTP_MARK_ROOM];
+    char name[FMT_NAME_ROOM], tag[HTTP_BOOKMARK_ROOM];
     struct esdb_stream_info meta = {0};
     struct esdb_bookmark after;
 
-    snprintf(name, sizeof name, FMT_META_PREFIX "%s", r->names[0]);
-    esdb_stream_info(r->db, fmt_text(name), &meta, NULL);
+    esdb_stream_info(r->db, fmt_name_join(name, FMT_META_PREFIX, fmt_text(r->names[0])), &meta, NULL);
     changed = meta.last_position > info->last_position ? meta.last_position : info->last_position;
     sv_make_bookmark(r->db, changed + 1, &after);
     hash = sv_hash(hash, query, strlen(query));
     hash = sv_hash(hash, r->type, strlen(r->type));
     sv_print_tag(tag, r->names[0], info->last_version, &after, &hash);
-    sv_set_header(r, "ETag", tag);
-    return known && (sv_has_tag(known, tag) || sv_has_released_tag(r->db, known, info, &meta, query, r->type));
+    return sv_set_tag(r, tag) || (known && sv_has_released_tag(r->db, known, info, &meta, query, r->type));
 }
 
 /* Sets the headers that describe the stream, and limits the query to that version. False: the answer is complete. */
@@ -162,7 +147,7 @@ static bool describe(struct http_request *r, struct reading *g) {
     if (q->to_version > info.last_version)
         q->to_version = info.last_version;
     g->end_version = q->flags & ESDB_REVERSE ? 0 : q->to_version + 1;
-    version[cmd_put_number(version, info.last_version)] = '\0';
+    *es_number_print(version, info.last_version) = '\0';
     sv_set_header(r, "Esdb-Version", version);
     if (q->since_us > 0 || q->until_us < UINT64_MAX ||
         q->flags & ESDB_UPCAST) /* may depend on the time, or on schemas */
@@ -194,8 +179,8 @@ static void finish(struct http_request *r, int rc, const struct esdb_error *err)
         sv_fail(r, rc, err);
     else if (g->damage.code != 0)
         sv_fail(r, g->damage.code, &g->damage);
-    else if ((r->names[0] || (g->count > 0 && q->stream_count == 1) || sv_check_streams(r, q)) && g->is_array)
-        es_buffer_add_string(&r->out, g->count > 0 ? "\n]\n" : "[]\n");
+    else if (r->names[0] || (r->listed > 0 && q->stream_count == 1) || sv_check_streams(r, q))
+        sv_end_list(r);
 }
 
 static void read_part(struct http_request *r) {
@@ -207,12 +192,7 @@ static void read_part(struct http_request *r) {
     for (int n = 0; r->out.len < HTTP_PART_SIZE && n < HTTP_STEP_EVENTS && rc == 0; n++) {
         if ((rc = esdb_cursor_next(g->cursor, &e, &err)) != 0)
             break;
-        if (g->is_array)
-            es_buffer_add_string(&r->out, g->count > 0 ? ",\n" : "[\n");
-        g->count++;
-        sv_add_event(&r->out, &e);
-        if (!g->is_array)
-            es_buffer_add(&r->out, "\n", 1);
+        sv_list_event(r, &e);
         if (e.version + 1 == g->end_version)
             rc = ESDB_END;
     }
@@ -247,11 +227,10 @@ static void open_cursor(struct http_request *r) {
     read_part(r);
 }
 
-static void read_here(struct http_request *r, bool is_array) {
+static void read_here(struct http_request *r) {
     struct reading *g = sv_new_state(r, sizeof *g, release);
     struct esdb_query *q = &g->query.q;
 
-    g->is_array = is_array;
     if (!sv_parse_query(r, r->names[0], &g->query) || !sv_parse_range(r, q) ||
         !sv_position(r, "from", &q->from_position))
         return;
@@ -281,21 +260,20 @@ static void begin(struct http_request *r) {
             sv_invalid(r, "%s requires follow, or Accept: " HTTP_EVENT_STREAM, p->name);
             return;
         }
+    r->is_array = form == ARRAY;
     if (by_tool)
         sv_print_by_tool(r);
     else
-        read_here(r, form == ARRAY);
+        read_here(r);
 }
 
 const struct http_route sv_read_routes[] = {
-    {"GET", "/streams/{stream}", "readStream", "Read or follow a stream", ESDB_STREAM_READ, HTTP_ON_STREAM, begin,
-     .tool = "esdb-read --literal",
+    {"GET", "/streams/{stream}", "readStream", "Read or follow a stream", "esdb-read --literal", begin,
      .parameters = {range_parameters, sv_filter_parameters, sv_time_parameters, sv_output_parameters, follow_parameters,
                     sv_seen_parameters},
      .exposes = HTTP_SEEN, .headers = (const char *const[]){"If-None-Match", "Last-Event-ID", NULL},
      .gives = HTTP_LINES, .negotiates = true},
-    {"GET", "/events", "readEvents", "Read or follow several streams, or all", ESDB_STREAM_READ, HTTP_ON_STREAMS, begin,
-     .tool = "esdb-read",
+    {"GET", "/events", "readEvents", "Read or follow several streams, or all", "esdb-read", begin,
      .parameters = {sv_stream_parameters, range_parameters, sv_filter_parameters, sv_time_parameters,
                     sv_output_parameters, follow_parameters, sv_seen_parameters},
      .exposes = HTTP_SEEN, .headers = (const char *const[]){"Last-Event-ID", NULL}, .gives = HTTP_LINES,

@@ -8,7 +8,9 @@
 #include "format/text/base64.h"
 #include "format/text/json.h"
 #include "format/text/json_path.h"
+#include "serve/auth/access.h"
 #include "serve/rest/query.h"
+#include "serve/runner/tool.h"
 
 #define SEEN_MAX 6144 /* bytes of a header, which shares a buffer of 16 KiB with the request */
 
@@ -19,7 +21,8 @@ const struct http_parameter sv_seen_parameters[] = {
 
 static void translate(char *text, size_t len, const char from[2], const char to[2]) {
     for (size_t i = 0; i < len; i++)
-        text[i] = text[i] == from[0] ? to[0] : text[i] == from[1] ? to[1] : text[i];
+        if (text[i] == from[0] || text[i] == from[1])
+            text[i] = to[text[i] == from[1]];
 }
 
 /* ---- reading ---- */

@@ -4,7 +4,6 @@
 
 #include "serve/http/request.h"
 
-#define HTTP_SEEN "Esdb-Seen"
 #define HTTP_SEEN_CONFLICT "what was read has changed; read again" /* without saying where */
 
 extern const struct http_parameter sv_seen_parameters[];

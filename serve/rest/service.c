@@ -2,7 +2,9 @@
 #include "libcore/base/prometheus.h"
 #include "serve/http/server.h"
 #include "serve/rest/openapi.h"
+#include "serve/runner/tool.h"
 
+#define HEALTHY "{\"status\":\"ok\"}\n"
 #define HEALTH_MS 1000 /* for the answer of esdb-raftd */
 
 /* ---- health ---- */
@@ -25,16 +27,16 @@ static void check_store(struct http_request *r, const char *question, const char
     int rc;
 
     if (esdb_stat(r->db, &stat, NULL) != 0 || stat.poisoned) {
-        sv_problem(r, 503, 6, "the store cannot be used; esdb-stat says why");
+        sv_unavailable(r, "the store cannot be used; esdb-stat says why");
         return;
     }
     rc = ask_daemon(r, question);
     if (rc == ESDB_EUSAGE) /* every version of the daemon answers this one */
         rc = ask_daemon(r, "health");
     if (rc != 0 && rc != ESDB_EUSAGE)
-        sv_problem(r, 503, 6, "%s; esdb-cluster status says why", problem);
+        sv_unavailable(r, "%s; esdb-cluster status says why", problem);
     else
-        es_buffer_add_string(&r->out, "{\"status\":\"ok\"}\n");
+        es_buffer_add_string(&r->out, HEALTHY);
 }
 
 static void check_node(struct http_request *r) {
@@ -47,40 +49,21 @@ static void check_cluster(struct http_request *r) {
 
 static void health(struct http_request *r) {
     if (sv_is_stopping())
-        sv_problem(r, 503, 6, "the server is shutting down");
+        sv_unavailable(r, "the server is shutting down");
     else if (r->store)
         sv_work(r, check_node);
     else
-        es_buffer_add_string(&r->out, "{\"status\":\"ok\"}\n");
-}
-
-/* False: the request has been answered. */
-static bool names_store(struct http_request *r) {
-    if (!r->store)
-        sv_problem(r, 404, 2, "this server has several stores: the path must begin with /stores/NAME");
-    return r->store != NULL;
-}
-
-static void cluster_health(struct http_request *r) {
-    if (names_store(r))
-        sv_work(r, check_cluster);
+        es_buffer_add_string(&r->out, HEALTHY);
 }
 
 /* The audience of a token is not a secret, and a client needs it to sign one. */
-static void put_id(struct http_request *r) {
+static void identify(struct http_request *r) {
     struct esdb_settings settings;
 
     esdb_get_settings(r->db, &settings);
     es_put_object(&r->out, NULL);
     es_put_uuid(&r->out, "store_id", settings.store_id);
     es_buffer_add_string(&r->out, "}\n");
-}
-
-static void identify(struct http_request *r) {
-    if (r->store)
-        sv_work(r, put_id);
-    else
-        sv_problem(r, 404, 2, "this server has several stores: the path must begin with /stores/NAME");
 }
 
 /* ---- metrics, in the text format of Prometheus ---- */
@@ -133,19 +116,18 @@ static void metrics(struct http_request *r) {
 }
 
 const struct http_route sv_service_routes[] = {
-    {"GET", "/health", "checkHealth", "Check that the store can be used through this node", .resource = HTTP_ON_NOTHING,
-     health, .gives = HTTP_JSON, .negotiates = true},
+    {"GET", "/health", "checkHealth", "Check that the store can be used through this node", .begin = health,
+     .is_public = true, .gives = HTTP_JSON, .negotiates = true},
     {"GET", "/health/cluster", "checkClusterHealth", "Check that all nodes of the store are healthy",
-     .resource = HTTP_ON_NOTHING, cluster_health, .gives = HTTP_JSON, .negotiates = true},
-    {"GET", "/id", "getStoreId", "Get the id of the store, which tokens name", .resource = HTTP_ON_NOTHING, identify,
+     .begin = check_cluster, HTTP_WORKER, .is_public = true, .gives = HTTP_JSON, .negotiates = true},
+    {"GET", "/id", "getStoreId", "Get the id of the store, which tokens name", .begin = identify, HTTP_WORKER,
+     .is_public = true, .gives = HTTP_JSON},
+    {"GET", "/openapi.json", "getOpenApi", "Get this description", .begin = sv_openapi, .is_public = true,
      .gives = HTTP_JSON},
-    {"GET", "/openapi.json", "getOpenApi", "Get this description", .resource = HTTP_ON_NOTHING, sv_openapi,
-     .gives = HTTP_JSON},
-    {"GET", "/metrics", "getMetrics", "Get metrics for Prometheus", ESDB_STORE_READ, HTTP_ON_STORE, metrics,
+    {"GET", "/metrics", "getMetrics", "Get metrics for Prometheus", "esdb-stat", metrics,
      .gives = "text/plain; version=0.0.4", .negotiates = true},
-    {"GET", "/stat", "getStat", "Get a summary of the store", ESDB_STORE_READ, HTTP_ON_STORE, sv_run_tool,
-     .tool = "esdb-stat --json", .gives = HTTP_JSON},
-    {"GET", "/cluster", "getCluster", "Get the status of a replicated store's nodes", ESDB_STORE_READ, HTTP_ON_STORE,
-     sv_run_tool, .tool = "esdb-cluster status --json", .gives = HTTP_JSON},
+    {"GET", "/stat", "getStat", "Get a summary of the store", "esdb-stat --json", sv_run_tool, .gives = HTTP_JSON},
+    {"GET", "/cluster", "getCluster", "Get the status of a replicated store's nodes", "esdb-cluster status --json",
+     sv_run_tool, .gives = HTTP_JSON},
     {0},
 };

@@ -1,10 +1,11 @@
 /* subscriptions.c: durable subscriptions: creating them, taking and answering events, and the actions of esdb-sub. */
 #include <inttypes.h>
 
-#include "cmd/select/link_stream.h"
-#include "serve/http/server.h"
-#include "serve/rest/query.h"
+#include "libcore/ops/reader_checks.h"
+#include "serve/auth/sources.h"
 #include "serve/rest/held.h"
+#include "serve/rest/query.h"
+#include "serve/runner/tool.h"
 
 #define TAKE_EVENTS 100
 #define TAKE_BYTES (1u << 20) /* no further event is taken once the answer has this size */
@@ -12,13 +13,9 @@
 #define LEASE_MAX_MS 3600000
 #define LOOK_MS 250 /* for events that others give back, which the log does not show */
 
-static void on_holder(struct http_request *r, http_step *step) {
-    sv_work_on(r, r->names[0], step);
-}
-
 /* After an error, the next request starts again from what is in the store. */
 static void fail(struct http_request *r, int rc, const struct esdb_error *err) {
-    sv_let_go(r);
+    sv_release_held(r);
     r->out.len = 0;
     sv_fail(r, rc, err);
 }
@@ -34,29 +31,24 @@ static uint64_t client_number(const struct http_request *r, const char *name) {
 
 struct taking {
     uint64_t client, limit, lease_ms, deadline_ms;
-    bool is_array;
 };
 
 static void take(struct http_request *r);
 
-static void look_again(struct http_request *r) {
-    on_holder(r, take);
+static void go_to_holder(struct http_request *r) {
+    sv_work_on(r, r->names[0], take);
 }
 
-/* Returns the number of events, and in *rc why there are no more. */
-static uint64_t take_some(struct http_request *r, struct es_answers *a, int *rc, struct esdb_error *err) {
+/* Returns why there are no more. */
+static int take_some(struct http_request *r, struct es_answers *a, struct esdb_error *err) {
     const struct taking *t = r->state;
     struct esdb_event e;
-    uint64_t count = 0;
+    int rc = 0;
 
-    while (count < t->limit && r->out.len < TAKE_BYTES &&
-           (*rc = es_answers_take(a, t->client, t->lease_ms, &e, err)) == 0 && (*rc = sv_check_copy(r, &e, err)) == 0) {
-        es_buffer_add_string(&r->out, !t->is_array ? "" : count > 0 ? ",\n" : "[\n");
-        sv_add_event(&r->out, &e);
-        es_buffer_add_string(&r->out, t->is_array ? "" : "\n");
-        count++;
-    }
-    return count;
+    while (r->listed < t->limit && r->out.len < TAKE_BYTES &&
+           (rc = es_answers_take(a, t->client, t->lease_ms, &e, err)) == 0 && (rc = sv_check_copy(r, &e, err)) == 0)
+        sv_list_event(r, &e);
+    return rc;
 }
 
 /* Returns whether there are any. They are told only once, so the request must not go on waiting. */
@@ -72,26 +64,26 @@ static void take(struct http_request *r) {
     const struct taking *t = r->state;
     struct es_answers *a = sv_hold(r);
     struct esdb_error err = {0};
-    uint64_t end, count = 0, now;
+    uint64_t end, now;
     int rc;
 
     if (!a)
         return;
     if ((rc = esdb_end_position(r->db, &end, &err)) == 0)
-        count = take_some(r, a, &rc, &err);
+        rc = take_some(r, a, &err);
     now = es_monotonic_ms();
 
-    bool has_news = pass_on_warnings(r, a) || count > 0;
+    bool has_news = pass_on_warnings(r, a) || r->listed > 0;
 
-    if (rc < 0 && (rc != ESDB_ECORRUPT || count == 0)) /* damage is reported to the next request */
+    if (rc < 0 && (rc != ESDB_ECORRUPT || r->listed == 0)) /* damage is reported to the next request */
         fail(r, rc, &err);
-    else if (count == 0 && rc == ESDB_PAUSED) /* an empty answer says that nothing waits */
-        on_holder(r, take);
+    else if (r->listed == 0 && rc == ESDB_PAUSED) /* an empty answer says that nothing waits */
+        go_to_holder(r);
     else if (!has_news && now < t->deadline_ms && !r->stopping)
         sv_await(r, fmt_text(NULL), end, t->deadline_ms - now < LOOK_MS ? (int)(t->deadline_ms - now) : LOOK_MS,
-                 look_again);
-    else if (t->is_array)
-        es_buffer_add_string(&r->out, count > 0 ? "\n]\n" : "[]\n");
+                 go_to_holder);
+    else
+        sv_end_list(r);
 }
 
 static void begin_taking(struct http_request *r) {
@@ -102,7 +94,7 @@ static void begin_taking(struct http_request *r) {
     uint64_t wait_ms = 0, random;
     char name[17];
 
-    *t = (struct taking){.limit = TAKE_EVENTS, .lease_ms = LEASE_MS, .is_array = form == 1};
+    *t = (struct taking){.limit = TAKE_EVENTS, .lease_ms = LEASE_MS};
     if (form < 0 || !sv_number(r, "limit", 1, ESDB_TAKEN_MAX, &t->limit) ||
         !sv_milliseconds(r, "lease", LEASE_MAX_MS, &t->lease_ms) ||
         !sv_milliseconds(r, "wait", HTTP_WAIT_MAX_MS, &wait_ms))
@@ -117,9 +109,10 @@ static void begin_taking(struct http_request *r) {
         sv_set_header(r, "Esdb-Client", client = name);
     }
     r->type = types[form];
+    r->is_array = form == 1;
     t->client = client_number(r, client);
     t->deadline_ms = es_monotonic_ms() + wait_ms;
-    on_holder(r, take);
+    go_to_holder(r);
 }
 
 /* ---- answering ---- */
@@ -161,27 +154,23 @@ static void give_all(struct http_request *r, struct es_answers *a, const uint64_
     if (rc < 0 || (rc = es_answers_save(a, &err)) != 0)
         fail(r, rc, &err);
     else if (lost > 0)
-        sv_problem(r, 409, 3,
-                   "%s: %zu of the events will be delivered again: the lease has expired, or an earlier event of the "
-                   "stream has failed",
-                   r->names[0], lost);
+        sv_conflict(r,
+                    "%s: %zu of the events will be delivered again: the lease has expired, or an earlier event of the "
+                    "stream has failed",
+                    r->names[0], lost);
 }
 
 static void answer(struct http_request *r) {
     const char *verb = strrchr(r->route->path, '/') + 1;
+    enum esdb_handled said = strcmp(verb, "ack") == 0 ? ESDB_HANDLED : ESDB_FAILED;
     struct es_buffer positions = {0};
     struct es_answers *a;
 
+    if (strcmp(verb, "park") == 0)
+        said = ESDB_REFUSED;
     if (parse_positions(r, &positions) && (a = sv_hold(r)) != NULL)
-        give_all(r, a, (const void *)positions.at, positions.len / sizeof(uint64_t),
-                 strcmp(verb, "ack") == 0    ? ESDB_HANDLED
-                 : strcmp(verb, "park") == 0 ? ESDB_REFUSED
-                                             : ESDB_FAILED);
+        give_all(r, a, (const void *)positions.at, positions.len / sizeof(uint64_t), said);
     es_buffer_release(&positions);
-}
-
-static void begin_answer(struct http_request *r) {
-    on_holder(r, answer);
 }
 
 static void renew(struct http_request *r) {
@@ -190,10 +179,6 @@ static void renew(struct http_request *r) {
 
     if (sv_milliseconds(r, "lease", LEASE_MAX_MS, &lease_ms) && (a = sv_hold(r)) != NULL)
         esdb_consumer_lease(es_answers_consumer(a), client_number(r, sv_parameter(r, "client")), lease_ms);
-}
-
-static void begin_renewal(struct http_request *r) {
-    on_holder(r, renew);
 }
 
 /* ---- creating ---- */
@@ -215,12 +200,12 @@ static int adapt(struct http_request *r, esdb_subscription *s, const struct esdb
 
     if ((rc = esdb_subscription_info(s, &info, err)) != 0 || (rc = esdb_selector_write(q, &json, err)) != 0)
         return rc;
-    differs = strlen(json) != info.selector.len || memcmp(json, info.selector.at, info.selector.len) != 0;
+    differs = !fmt_text_is(info.selector, json);
     free(json);
     if (!sv_parameter(r, "change"))
         return differs ? ESDB_END : 0;
     if (differs || seeks)
-        sv_let_go(r);
+        sv_release_held(r);
     if (differs)
         rc = esdb_subscription_change(s, q, 0, err);
     return rc == 0 && seeks ? esdb_subscription_seek(s, start, 0, err) : rc;
@@ -230,7 +215,7 @@ static void define(struct http_request *r, const struct esdb_query *q, const str
     struct esdb_text name = fmt_text(r->names[0]);
     struct esdb_error err = {0};
     esdb_subscription *s = NULL;
-    char warning[CMD_LINK_WARNING_ROOM];
+    char warning[ES_LINK_WARNING_ROOM];
     uint64_t start;
     int rc = find_start(r->db, from, &start, &err);
 
@@ -242,10 +227,10 @@ static void define(struct http_request *r, const struct esdb_query *q, const str
         rc = adapt(r, s, q, start, &err);
     esdb_subscription_close(s);
     if (rc == ESDB_END)
-        sv_problem(r, 409, 2, "%s: exists with a different selector; --change replaces it", r->names[0]);
+        sv_problem(r, 409, ES_EXIT_USAGE, "%s: exists with a different selector; --change replaces it", r->names[0]);
     else if (rc != 0)
         sv_fail(r, rc, &err);
-    else if (cmd_names_absent_link_stream(r->db, q, warning))
+    else if (es_names_absent_link_stream(r->db, q, warning))
         sv_warn(r, warning);
 }
 
@@ -263,41 +248,11 @@ static void create(struct http_request *r) {
     sv_release_query(&query);
 }
 
-static void begin_creation(struct http_request *r) {
-    on_holder(r, create);
-}
-
-/* ---- by esdb-sub and esdb-fold ---- */
-
-static void let_go_and_run(struct http_request *r) {
-    sv_let_go(r);
-    sv_run_tool(r);
-}
+/* ---- by esdb-sub ---- */
 
 static void change_by_tool(struct http_request *r) {
-    on_holder(r, let_go_and_run);
-}
-
-static void check_and_run(struct http_request *r) {
-    if (sv_allow_selector(r, NULL) && sv_allow_parked(r))
-        sv_run_tool(r);
-}
-
-static void show_by_tool(struct http_request *r) {
-    sv_work(r, check_and_run);
-}
-
-/* Without streams in the request, the recorded ones are folded. */
-static void project(struct http_request *r) {
-    bool exists,
-        names = sv_parameter(r, "stream") || sv_parameter(r, "all") || sv_parameter(r, "id") || sv_parameter(r, "link");
-
-    if (sv_allow_selector(r, &exists) && ((exists && !names) || sv_allow_named(r, ESDB_STREAM_READ)))
-        sv_run_tool(r);
-}
-
-static void begin_projection(struct http_request *r) {
-    sv_work(r, project);
+    sv_release_held(r);
+    sv_run_tool(r);
 }
 
 static const struct http_parameter starting[] = {
@@ -337,49 +292,45 @@ static const struct http_parameter every[] = {{"every", NULL, "all parked events
 static const struct http_parameter anew[] = {{"change", NULL, "begin again, with other streams or another program", 0},
                                              {0}};
 
-#define READ ESDB_SUBSCRIPTION_READ, HTTP_ON_SUBSCRIPTION
-#define CONSUME ESDB_SUBSCRIPTION_CONSUME, HTTP_ON_SUBSCRIPTION
-#define MANAGE ESDB_SUBSCRIPTION_MANAGE, HTTP_ON_SUBSCRIPTION
-
 const struct http_route sv_subscription_routes[] = {
-    {"PUT", "/subscriptions/{name}", "createSubscription", "Create a subscription, unless it exists", MANAGE,
-     begin_creation, .parameters = {sv_stream_parameters, sv_filter_parameters, starting}},
-    {"POST", "/subscriptions/{name}/take", "takeEvents", "Take events of a subscription", CONSUME, begin_taking,
+    {"PUT", "/subscriptions/{name}", "createSubscription", "Create a subscription, unless it exists", "define", create,
+     HTTP_HOLDER, .parameters = {sv_stream_parameters, sv_filter_parameters, starting}},
+    {"POST", "/subscriptions/{name}/take", "takeEvents", "Take events of a subscription", "consume", begin_taking,
      .parameters = {taking}, .exposes = "Esdb-Client", .gives = HTTP_LINES, .negotiates = true},
-    {"POST", "/subscriptions/{name}/ack", "acknowledgeEvents", "Acknowledge events, in any order", CONSUME,
-     begin_answer, .parameters = {holder, answered}},
+    {"POST", "/subscriptions/{name}/ack", "acknowledgeEvents", "Acknowledge events, in any order", "consume", answer,
+     HTTP_HOLDER, .parameters = {holder, answered}},
     {"POST", "/subscriptions/{name}/refuse", "refuseEvents",
-     "Have events delivered again later, and parked after five retries", CONSUME, begin_answer,
+     "Have events delivered again later, and parked after five retries", "consume", answer, HTTP_HOLDER,
      .parameters = {holder, answered, why}},
-    {"POST", "/subscriptions/{name}/park", "parkEvents", "Park events", CONSUME, begin_answer,
+    {"POST", "/subscriptions/{name}/park", "parkEvents", "Park events", "consume", answer, HTTP_HOLDER,
      .parameters = {holder, answered, why}},
-    {"POST", "/subscriptions/{name}/lease", "renewLease", "Extend or end the lease of a client's events", CONSUME,
-     begin_renewal, .parameters = {holder, leasing}},
+    {"POST", "/subscriptions/{name}/lease", "renewLease", "Extend or end the lease of a client's events", "consume",
+     renew, HTTP_HOLDER, .parameters = {holder, leasing}},
 
-    {"GET", "/subscriptions", "listSubscriptions", "List subscriptions", READ, sv_run_tool, .tool = "esdb-sub list",
+    {"GET", "/subscriptions", "listSubscriptions", "List subscriptions", "esdb-sub list", sv_run_tool,
      .parameters = {nonempty}, .gives = HTTP_LINES},
-    {"GET", "/lag", "getLags", "Get the lag of all subscriptions", READ, sv_run_tool, .tool = "esdb-sub lag",
-     .parameters = {lagging}, .gives = HTTP_LINES},
-    {"GET", "/subscriptions/{name}", "describeSubscription", "Describe a subscription", READ, sv_run_tool,
-     .tool = "esdb-sub info", .gives = HTTP_JSON},
-    {"GET", "/subscriptions/{name}/lag", "getLag", "Get the lag of a subscription", READ, sv_run_tool,
-     .tool = "esdb-sub lag", .parameters = {lagging}, .gives = HTTP_JSON},
-    {"DELETE", "/subscriptions/{name}", "removeSubscription", "Remove a subscription", MANAGE, change_by_tool,
-     .tool = "esdb-sub remove --json", .parameters = {forcing}, .gives = HTTP_JSON},
-    {"POST", "/subscriptions/{name}/seek", "seekSubscription", "Move a subscription", MANAGE, change_by_tool,
-     .tool = "esdb-sub seek --json", .parameters = {seeking, forcing}, .gives = HTTP_JSON},
-    {"POST", "/subscriptions/{name}/checkpoint", "advanceSubscription", "Acknowledge all events up to a position",
-     MANAGE, change_by_tool, .tool = "esdb-sub ack --json", .parameters = {last}, .gives = HTTP_JSON},
-    {"GET", "/subscriptions/{name}/parked", "listParked", "List parked events", READ, show_by_tool,
-     .tool = "esdb-sub parked list", .parameters = {parked, nonempty}, .gives = HTTP_LINES},
-    {"GET", "/subscriptions/{name}/parked/show", "showParked", "List parked events with their content", READ,
-     show_by_tool, .tool = "esdb-sub parked show", .parameters = {parked, nonempty}, .gives = HTTP_LINES},
-    {"POST", "/subscriptions/{name}/parked/retry", "retryParked", "Have parked events delivered again", MANAGE,
-     sv_run_tool, .tool = "esdb-sub parked retry --json", .parameters = {parked, every}, .gives = HTTP_LINES},
-    {"POST", "/subscriptions/{name}/parked/drop", "dropParked", "Give up parked events", MANAGE, sv_run_tool,
-     .tool = "esdb-sub parked drop --json", .parameters = {parked, every}, .gives = HTTP_LINES},
-    {"POST", "/projections/{name}", "project", "Continue a projection and get its state", MANAGE, begin_projection,
-     .tool = "esdb-fold --name=", .parameters = {sv_stream_parameters, sv_filter_parameters, sv_fold_parameters, anew},
+    {"GET", "/lag", "getLags", "Get the lag of all subscriptions", "esdb-sub lag", sv_run_tool, .parameters = {lagging},
+     .gives = HTTP_LINES},
+    {"GET", "/subscriptions/{name}", "describeSubscription", "Describe a subscription", "esdb-sub info", sv_run_tool,
      .gives = HTTP_JSON},
+    {"GET", "/subscriptions/{name}/lag", "getLag", "Get the lag of a subscription", "esdb-sub lag", sv_run_tool,
+     .parameters = {lagging}, .gives = HTTP_JSON},
+    {"DELETE", "/subscriptions/{name}", "removeSubscription", "Remove a subscription", "esdb-sub remove --json",
+     change_by_tool, HTTP_HOLDER, .parameters = {forcing}, .gives = HTTP_JSON},
+    {"POST", "/subscriptions/{name}/seek", "seekSubscription", "Move a subscription", "esdb-sub seek --json",
+     change_by_tool, HTTP_HOLDER, .parameters = {seeking, forcing}, .gives = HTTP_JSON},
+    {"POST", "/subscriptions/{name}/checkpoint", "advanceSubscription", "Acknowledge all events up to a position",
+     "esdb-sub ack --json", change_by_tool, HTTP_HOLDER, .parameters = {last}, .gives = HTTP_JSON},
+    {"GET", "/subscriptions/{name}/parked", "listParked", "List parked events", "esdb-sub parked list", sv_run_tool,
+     .parameters = {parked, nonempty}, .gives = HTTP_LINES},
+    {"GET", "/subscriptions/{name}/parked/show", "showParked", "List parked events with their content",
+     "esdb-sub parked show", sv_run_tool, .parameters = {parked, nonempty}, .gives = HTTP_LINES},
+    {"POST", "/subscriptions/{name}/parked/retry", "retryParked", "Have parked events delivered again",
+     "esdb-sub parked retry --json", sv_run_tool, .parameters = {parked, every}, .gives = HTTP_LINES},
+    {"POST", "/subscriptions/{name}/parked/drop", "dropParked", "Give up parked events", "esdb-sub parked drop --json",
+     sv_run_tool, .parameters = {parked, every}, .gives = HTTP_LINES},
+    {"POST", "/projections/{name}", "project", "Continue a projection and get its state",
+     "esdb-fold --name=", sv_run_tool,
+     .parameters = {sv_stream_parameters, sv_filter_parameters, sv_fold_parameters, anew}, .gives = HTTP_JSON},
     {0},
 };

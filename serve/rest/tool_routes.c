@@ -2,6 +2,7 @@
 #include "serve/rest/expect.h"
 #include "serve/rest/query.h"
 #include "serve/rest/seen.h"
+#include "serve/runner/tool.h"
 
 /* ---- streams ---- */
 
@@ -45,11 +46,11 @@ static bool check_deletion(struct http_request *r, const struct http_expected *x
         return sv_invalid(r, "--confirm requires --hard");
     if (confirm && strcmp(confirm, stream) != 0)
         return sv_invalid(r, "--confirm=%s does not match STREAM %s: nothing was deleted", confirm, stream);
-    return sv_check_mark(r, &x->mark);
+    return sv_check_match(r, &x->match);
 }
 
 /* Not by the tool, which could neither check an ETag nor report both versions of a conflict. */
-static void delete_now(struct http_request *r) {
+static void delete_stream(struct http_request *r) {
     struct http_expected x = {0};
     struct esdb_error err = {0};
     int rc;
@@ -59,10 +60,6 @@ static void delete_now(struct http_request *r) {
                                  sv_parameter(r, "hard"), NULL, &err)) != 0)
         sv_fail(r, rc, &err);
     free(x.list);
-}
-
-static void delete_stream(struct http_request *r) {
-    sv_work(r, delete_now);
 }
 
 /* ---- states and snapshots ---- */
@@ -113,9 +110,7 @@ static const struct http_parameter pruning[] = {{"keep", "N", "number of snapsho
 static void fold(struct http_request *r) {
     if (sv_parameter(r, "per-stream") && !r->names[0])
         r->type = HTTP_LINES;
-    if (!sv_parameter(r, "save-snapshot") || (r->names[0] ? sv_allow(r, ESDB_SNAPSHOT_WRITE, fmt_text(r->names[0]))
-                                                          : sv_allow_named(r, ESDB_SNAPSHOT_WRITE)))
-        sv_see_and_run(r);
+    sv_see_and_run(r);
 }
 
 static void load_snapshot(struct http_request *r) {
@@ -124,7 +119,7 @@ static void load_snapshot(struct http_request *r) {
     sv_run_tool(r);
 }
 
-/* ---- traces: links lead anywhere, so they need a grant for all streams ---- */
+/* ---- traces ---- */
 
 static const struct http_parameter events[] = {
     {"limit", "N", "at most N events", 0},
@@ -137,64 +132,57 @@ static const struct http_parameter most[] = {{"max", "N", "fail if more than N e
 static const struct http_parameter by[] = {{"by", "WHAT", "the kind of id: event or correlation", 0}, {0}};
 static const struct http_parameter indirect[] = {{"all", NULL, "include indirect effects", 0}, {0}};
 
-#define TRACE_EVENTS(command, id, summary, ...)                                                              \
-    {                                                                                                        \
-        "GET", "/traces/" command "/{id}", id, summary, ESDB_STREAM_READ, HTTP_ON_STREAMS, sv_print_by_tool, \
-            .tool = "esdb-trace " command, .parameters = {events, sv_output_parameters, __VA_ARGS__},        \
-            .gives = HTTP_LINES                                                                              \
+#define TRACE_EVENTS(command, id, summary, ...)                                                  \
+    {                                                                                            \
+        "GET", "/traces/" command "/{id}", id, summary, "esdb-trace " command, sv_print_by_tool, \
+            .parameters = {events, sv_output_parameters, __VA_ARGS__}, .gives = HTTP_LINES       \
     }
-#define TRACE_GRAPH(command, options, id, summary, type)                                                \
-    {                                                                                                   \
-        "GET", "/traces/" command "/{id}", id, summary, ESDB_STREAM_READ, HTTP_ON_STREAMS, sv_run_tool, \
-            .tool = "esdb-trace " command options, .parameters = {by, most}, .gives = type              \
+#define TRACE_GRAPH(command, options, id, summary, type)                                            \
+    {                                                                                               \
+        "GET", "/traces/" command "/{id}", id, summary, "esdb-trace " command options, sv_run_tool, \
+            .parameters = {by, most}, .gives = type                                                 \
     }
 
 const struct http_route sv_tool_routes[] = {
-    {"GET", "/streams", "listStreams", "List streams", ESDB_STREAM_READ, HTTP_ON_STREAMS, sv_run_tool,
-     .tool = "esdb-stream list", .parameters = {listing, fresh}, .gives = HTTP_LINES},
-    {"GET", "/streams/{stream}/info", "describeStream", "Describe a stream", ESDB_STREAM_READ, HTTP_ON_STREAM,
-     sv_run_tool, .tool = "esdb-stream info", .parameters = {fresh}, .gives = HTTP_JSON},
-    {"GET", "/streams/{stream}/version", "getVersion", "Get the version of a stream", ESDB_STREAM_READ, HTTP_ON_STREAM,
-     sv_run_tool, .tool = "esdb-stream version", .parameters = {version, fresh}, .gives = HTTP_JSON},
-    {"DELETE", "/streams/{stream}", "deleteStream", "Delete a stream", ESDB_STREAM_DELETE, HTTP_ON_STREAM,
-     delete_stream, .parameters = {deletion}, .headers = (const char *const[]){"If-Match", "If-None-Match", NULL}},
-    {"POST", "/streams/{stream}/undelete", "undeleteStream", "Undo the deletion of a stream", ESDB_STREAM_DELETE,
-     HTTP_ON_STREAM, sv_run_tool, .tool = "esdb-stream undelete"},
+    {"GET", "/streams", "listStreams", "List streams", "esdb-stream list", sv_run_tool, .parameters = {listing, fresh},
+     .gives = HTTP_LINES},
+    {"GET", "/streams/{stream}/info", "describeStream", "Describe a stream", "esdb-stream info", sv_run_tool,
+     .parameters = {fresh}, .gives = HTTP_JSON},
+    {"GET", "/streams/{stream}/version", "getVersion", "Get the version of a stream", "esdb-stream version",
+     sv_run_tool, .parameters = {version, fresh}, .gives = HTTP_JSON},
+    {"DELETE", "/streams/{stream}", "deleteStream", "Delete a stream", "esdb-stream delete", delete_stream, HTTP_WORKER,
+     .parameters = {deletion}, .headers = (const char *const[]){"If-Match", "If-None-Match", NULL}},
+    {"POST", "/streams/{stream}/undelete", "undeleteStream", "Undo the deletion of a stream", "esdb-stream undelete",
+     .begin = sv_run_tool},
     {"POST", "/streams/{stream}/truncate", "truncateStream", "Hide the older events of a stream permanently",
-     ESDB_STREAM_DELETE, HTTP_ON_STREAM, sv_run_tool, .tool = "esdb-stream truncate", .parameters = {truncation}},
-    {"GET", "/policies", "listPolicies", "List retention policies", ESDB_STREAM_READ, HTTP_ON_STREAMS, sv_run_tool,
-     .tool = "esdb-stream set", .gives = HTTP_LINES},
-    {"PUT", "/policies/{pattern}", "setPolicy", "Set the retention policy of streams", ESDB_STREAM_DELETE,
-     HTTP_ON_PATTERN, sv_run_tool, .tool = "esdb-stream set", .parameters = {policy}},
+     "esdb-stream truncate", sv_run_tool, .parameters = {truncation}},
+    {"GET", "/policies", "listPolicies", "List retention policies", "esdb-stream set", sv_run_tool,
+     .gives = HTTP_LINES},
+    {"PUT", "/policies/{pattern}", "setPolicy", "Set the retention policy of streams", "esdb-stream set", sv_run_tool,
+     .parameters = {policy}},
 
-    {"GET", "/state/{stream}", "foldStream", "Fold a stream into its state", ESDB_STREAM_READ, HTTP_ON_STREAM, fold,
-     .tool = "esdb-fold --literal",
+    {"GET", "/state/{stream}", "foldStream", "Fold a stream into its state", "esdb-fold --literal", fold,
      .parameters = {sv_fold_parameters, folding, sv_filter_parameters, sv_time_parameters, sv_seen_parameters},
      .exposes = HTTP_SEEN, .gives = HTTP_JSON},
-    {"POST", "/state/{stream}", "saveState", "Fold a stream and save its state as a snapshot", ESDB_STREAM_READ,
-     HTTP_ON_STREAM, fold, .tool = "esdb-fold --literal", .parameters = {saving, sv_fold_parameters, folding},
-     .gives = HTTP_JSON},
-    {"GET", "/state", "foldStreams", "Fold several streams, or all", ESDB_STREAM_READ, HTTP_ON_STREAMS, fold,
-     .tool = "esdb-fold",
+    {"POST", "/state/{stream}", "saveState", "Fold a stream and save its state as a snapshot", "esdb-fold --literal",
+     fold, .parameters = {saving, sv_fold_parameters, folding}, .gives = HTTP_JSON},
+    {"GET", "/state", "foldStreams", "Fold several streams, or all", "esdb-fold", fold,
      .parameters = {sv_stream_parameters, sv_fold_parameters, folding, sv_filter_parameters, sv_time_parameters,
                     sv_seen_parameters},
      .exposes = HTTP_SEEN, .gives = HTTP_JSON, .negotiates = true},
-    {"POST", "/state", "saveStates", "Fold several streams and save their states as snapshots", ESDB_STREAM_READ,
-     HTTP_ON_STREAMS, fold, .tool = "esdb-fold",
+    {"POST", "/state", "saveStates", "Fold several streams and save their states as snapshots", "esdb-fold", fold,
      .parameters = {saving, sv_stream_parameters, sv_fold_parameters, folding}, .gives = HTTP_JSON, .negotiates = true},
 
-    {"GET", "/snapshots/{stream}", "loadSnapshot", "Load a snapshot of a stream", ESDB_SNAPSHOT_READ, HTTP_ON_STREAM,
-     load_snapshot, .tool = "esdb-snapshot load", .parameters = {at, loading, as_of},
-     .gives = "application/octet-stream", .negotiates = true},
-    {"PUT", "/snapshots/{stream}", "saveSnapshot", "Save a snapshot of a stream", ESDB_SNAPSHOT_WRITE, HTTP_ON_STREAM,
-     sv_run_tool, .tool = "esdb-snapshot save", .parameters = {snapshot}, .takes = HTTP_JSON, .gives = HTTP_JSON},
-    {"DELETE", "/snapshots/{stream}", "deleteSnapshots", "Delete snapshots of a stream", ESDB_SNAPSHOT_WRITE,
-     HTTP_ON_STREAM, sv_run_tool, .tool = "esdb-snapshot delete", .parameters = {at}, .gives = HTTP_JSON},
-    {"GET", "/snapshots/{stream}/list", "listSnapshots", "List the snapshots of a stream", ESDB_SNAPSHOT_READ,
-     HTTP_ON_STREAM, sv_run_tool, .tool = "esdb-snapshot list", .parameters = {as_of}, .gives = HTTP_LINES},
+    {"GET", "/snapshots/{stream}", "loadSnapshot", "Load a snapshot of a stream", "esdb-snapshot load", load_snapshot,
+     .parameters = {at, loading, as_of}, .gives = "application/octet-stream", .negotiates = true},
+    {"PUT", "/snapshots/{stream}", "saveSnapshot", "Save a snapshot of a stream", "esdb-snapshot save", sv_run_tool,
+     .parameters = {snapshot}, .collects_body = true, .takes = HTTP_JSON, .gives = HTTP_JSON},
+    {"DELETE", "/snapshots/{stream}", "deleteSnapshots", "Delete snapshots of a stream", "esdb-snapshot delete",
+     sv_run_tool, .parameters = {at}, .gives = HTTP_JSON},
+    {"GET", "/snapshots/{stream}/list", "listSnapshots", "List the snapshots of a stream", "esdb-snapshot list",
+     sv_run_tool, .parameters = {as_of}, .gives = HTTP_LINES},
     {"POST", "/snapshots/{stream}/prune", "pruneSnapshots", "Delete all but the newest snapshots of a stream",
-     ESDB_SNAPSHOT_WRITE, HTTP_ON_STREAM, sv_run_tool, .tool = "esdb-snapshot prune", .parameters = {pruning},
-     .gives = HTTP_JSON},
+     "esdb-snapshot prune", sv_run_tool, .parameters = {pruning}, .gives = HTTP_JSON},
 
     TRACE_EVENTS("effects", "traceEffects", "Events that an event caused", indirect, most),
     TRACE_EVENTS("cause", "traceCause", "The event that caused an event", most),
@@ -205,9 +193,8 @@ const struct http_route sv_tool_routes[] = {
     TRACE_EVENTS("topo", "traceTopo", "The events of a graph, causes first", by, most),
     TRACE_EVENTS("roots", "traceRoots", "The events of a graph that have no cause", by, most),
     TRACE_EVENTS("leaves", "traceLeaves", "The events of a graph that have no effect", by, most),
-    {"GET", "/traces/path/{id}/{to}", "tracePath", "The events from a cause to an effect", ESDB_STREAM_READ,
-     HTTP_ON_STREAMS, sv_print_by_tool, .tool = "esdb-trace path", .parameters = {events, sv_output_parameters, most},
-     .gives = HTTP_LINES},
+    {"GET", "/traces/path/{id}/{to}", "tracePath", "The events from a cause to an effect", "esdb-trace path",
+     sv_print_by_tool, .parameters = {events, sv_output_parameters, most}, .gives = HTTP_LINES},
     TRACE_GRAPH("graph", "", "traceGraph", "The graph of an event or a correlation", HTTP_JSON),
     TRACE_GRAPH("stats", " --json", "traceStats", "The size and depth of a graph", HTTP_JSON),
     TRACE_GRAPH("dot", "", "traceDot", "A graph for Graphviz", "text/vnd.graphviz"),

@@ -146,8 +146,9 @@ bool sv_start_child(struct http_request *r, struct esdb_text input, bool has_con
     if (!sv_check_buffer(r, &c->words) || !sv_check_buffer(r, &c->variables))
         return false;
     sv_pin(r); /* so that sv_end_child(), which waits for the process, does not run on the event loop */
-    bool is_open = (input.at ? open_file(input, &in) : open_pipe(1, &c->input, &in)) && open_pipe(0, &c->from_tool, &out) &&
-                   open_file(fmt_text(NULL), &c->messages) && (!has_control || open_pipe(1, &c->control, &control));
+    bool is_open = (input.at ? open_file(input, &in) : open_pipe(1, &c->input, &in)) &&
+                   open_pipe(0, &c->from_tool, &out) && open_file(fmt_text(NULL), &c->messages) &&
+                   (!has_control || open_pipe(1, &c->control, &control));
     int rc = is_open ? spawn(c, (const int[]){in, out, c->messages, control}) : errno;
 
     sv_close_fd(&in);
@@ -158,7 +159,8 @@ bool sv_start_child(struct http_request *r, struct esdb_text input, bool has_con
     es_buffer_release(&r->body);
     if (rc == E2BIG)
         return sv_invalid(r, "an argument or a program is too long for an address; the limit is 128 KiB");
-    return rc == 0 || sv_problem(r, 500, ES_EXIT_SYSTEM, "cannot run %.*s: %s", (int)c->tool.len, c->tool.at, strerror(rc));
+    return rc == 0 ||
+           sv_problem(r, 500, ES_EXIT_SYSTEM, "cannot run %.*s: %s", (int)c->tool.len, c->tool.at, strerror(rc));
 }
 
 /* ---- relaying ---- */

@@ -3,7 +3,8 @@
 
 #include <pthread.h>
 
-#include "cmd/common/cmd.h"
+#include "libcore/request/value.h"
+#include "serve/auth/access.h"
 #include "serve/http/server.h"
 
 #define JQ_TIMEOUT_MAX_MS 10000
@@ -28,7 +29,7 @@ bool sv_allow_demands(struct http_request *r) {
         return true;
     /* With an id or a tag, its counts would show whether any stream has that. */
     if (sv_parameter(r, "explain") && !sv_may_all(r, ESDB_STREAM_READ))
-        return sv_problem(r, 403, 7, "--explain counts the events of all streams, and needs stream/read on *");
+        return sv_deny(r, "--explain counts the events of all streams, and needs stream/read on *");
     return allow_jq_timeout(r, "jq-timeout") && allow_jq_timeout(r, "select-timeout");
 }
 
@@ -43,7 +44,7 @@ bool sv_take_turn(struct http_request *r, enum http_tool_kind kind, bool refuses
     unsigned turns = kind == HTTP_FOR_ROUTE ? ROUTE_TURNS : ADDRESS_TURNS, own = 0, left = 0;
 
     if (!client)
-        return refuses && sv_problem(r, 503, 6, "out of memory");
+        return refuses && sv_unavailable(r, "out of memory");
     pthread_mutex_lock(&mutex);
     for (unsigned i = 0; i < turns; i++) {
         own += holders[i] && *client && strcmp(holders[i], client) == 0;
@@ -59,8 +60,8 @@ bool sv_take_turn(struct http_request *r, enum http_tool_kind kind, bool refuses
     free(client);
     if (own < left || !refuses)
         return own < left;
-    return left == 0 ? sv_problem(r, 503, 6, "the server is already running %u tools", turns)
-                     : sv_problem(r, 503, 6, "the server is already running this client's share of %u tools", own);
+    return left == 0 ? sv_unavailable(r, "the server is already running %u tools", turns)
+                     : sv_unavailable(r, "the server is already running this client's share of %u tools", own);
 }
 
 void sv_end_turn(struct http_turn *t) {

@@ -1,6 +1,6 @@
 /* limits.h: what a client may demand of the tools that the server runs for it. For all threads. */
-#ifndef SV_TOOLS_LIMITS_H
-#define SV_TOOLS_LIMITS_H
+#ifndef SV_RUNNER_LIMITS_H
+#define SV_RUNNER_LIMITS_H
 
 #include "serve/http/request.h"
 

@@ -1,46 +1,21 @@
-/* tool.c: answers a request by running a tool. See sv_run_tool() in request.h.
- *
- * The answer is then exactly what the tool prints, and neither a runaway program nor a crash affects the server. No shell is
- * involved, only listed parameters become options, each as one word --NAME=VALUE, and operands follow "--". The pipe
- * stops the tool while the client is behind; if the client goes away, the tool is killed. */
+/* tool.c: see tool.h. Only listed parameters become options, each as one word --NAME=VALUE, and operands follow "--". */
 #include "serve/runner/tool.h"
 
-#include <errno.h>
-#include <fcntl.h>
-#include <inttypes.h>
-#include <limits.h>
-#include <signal.h>
-#include <sys/mman.h>
-#include <sys/resource.h>
 #include <sys/wait.h>
-#include <unistd.h>
 
-#include "libcore/os/spawn.h"
 #include "serve/http/server.h"
-#include "serve/runner/limits.h"
-#include "serve/wire/run_protocol.h"
+#include "serve/runner/child.h"
 
 #define TURN_MS 20
-#define PATIENCE_MS 5000        /* for a turn */
-#define MEMORY_MAX (2ull << 30) /* of each */
+#define TURN_TIMEOUT_MS 5000
 #define MESSAGES_MAX 4096
 #define PREFIX "esdb-"
-
-struct child {
-    struct http_child process;
-    struct http_turn turn;
-};
-
-static bool is_tool(const char *command, const char *tool) {
-    return strncmp(command, tool, strlen(tool)) == 0;
-}
 
 /* ---- the command line ---- */
 
 /* Adds a word, made of up to three texts, with a NUL. */
 static void add_word(struct es_buffer *words, const char *a, const char *b, const char *c) {
-    es_buffer_printf(words, "%s%s%s%s", a, b, c ? "=" : "", c ? c : "");
-    es_buffer_add(words, "", 1);
+    es_buffer_printf(words, "%s%s%s%s%c", a, b, c ? "=" : "", c ? c : "", '\0');
 }
 
 static void add_parameters(const struct http_request *r, bool operands, struct es_buffer *words) {
@@ -69,8 +44,8 @@ static void make_words(const struct http_request *r, struct es_buffer *words) {
         add_word(words, "", at[-1] == '=' ? r->names[name++] : "", NULL);
     }
     add_word(words, "--", "store", r->store->path);
-    if (r->route->resource == HTTP_ON_STREAMS && sv_find_parameter(r->route, "literal") &&
-        sv_find_parameter(r->route, "all") && !sv_parameter(r, "stream") && !sv_parameter(r, "link"))
+    if (!r->names[0] && sv_find_parameter(r->route, "literal") && sv_find_parameter(r->route, "all") &&
+        !sv_parameter(r, "stream") && !sv_parameter(r, "link"))
         add_word(words, "--", "all", NULL);
     add_parameters(r, false, words);
     add_word(words, "--", "", NULL);
@@ -79,226 +54,84 @@ static void make_words(const struct http_request *r, struct es_buffer *words) {
     add_parameters(r, true, words);
 }
 
-/* ---- the process ---- */
-
-/* Returns pointers to the words, followed by those of `more`, which may be NULL. */
-static char **list_of(const struct es_buffer *words, char *const *more) {
-    size_t count = 0, own = 0;
-    char **list;
-
-    for (size_t at = 0; at < words->len; at++)
-        own += words->chars[at] == '\0';
-    while (more && more[count])
-        count++;
-    list = sv_alloc((own + count + 1) * sizeof *list);
-    for (size_t i = 0; i < own + count; i++)
-        list[i] = i >= own ? more[i - own] : i == 0 ? words->chars : list[i - 1] + strlen(list[i - 1]) + 1;
-    return list;
-}
-
-static int spawn(char **argv, char **env, const int fds[4], pid_t *pid) {
-    char path[PATH_MAX + 32] = "";
-    const struct es_spawn tool = {
-        .program = path, .argv = argv, .environment = env, .fds = fds, .fd_count = 4, .group = ES_OWN_GROUP};
-    int rc;
-
-    if (readlink("/proc/self/exe", path, PATH_MAX) < 0)
-        return errno;
-    snprintf(strrchr(path, '/') + 1, 32, "%s", argv[0]);
-    rc = -es_spawn(&tool, pid);
-#ifndef __SANITIZE_ADDRESS__
-    if (rc == 0)
-        prlimit(*pid, RLIMIT_DATA, &(struct rlimit){MEMORY_MAX, MEMORY_MAX}, NULL);
-#endif
-    return rc;
-}
-
-int sv_start_child(struct http_child *c, const struct es_buffer *words, const struct es_buffer *variables, int input,
-                   int control) {
-    char **argv, **env;
-    int ends[2], rc;
-
-    if (words->failed || variables->failed)
-        return ENOMEM;
-    if ((c->messages = memfd_create("messages", MFD_CLOEXEC)) < 0 || pipe2(ends, O_CLOEXEC) != 0)
-        return errno;
-    c->output = ends[0];
-    fcntl(c->output, F_SETFL, O_NONBLOCK);
-    argv = list_of(words, NULL);
-    env = list_of(variables, environ);
-    if ((rc = spawn(argv, env, (const int[]){input, ends[1], c->messages, control}, &c->pid)) != 0)
-        c->pid = 0;
-    free(argv);
-    free(env);
-    close(ends[1]);
-    return rc;
-}
-
-int sv_memory_file(struct esdb_text text) {
-    int fd = memfd_create("body", MFD_CLOEXEC);
-
-    if (fd < 0 || text.len == 0 || pwrite(fd, text.at, text.len, 0) == (ssize_t)text.len)
-        return fd;
-    close(fd);
-    errno = ENOMEM;
-    return -1;
-}
-
-void sv_end_child(struct http_child *c) {
-    if (c->pid > 0) {
-        kill(c->pid, SIGKILL);
-        waitpid(c->pid, NULL, 0);
-    }
-    if (c->output >= 0)
-        close(c->output);
-    if (c->messages >= 0)
-        close(c->messages);
-}
-
-void sv_add_variable(struct es_buffer *variables, const char *name, const char *value) {
-    add_word(variables, RUN_VARIABLE_PREFIX, name, value);
-}
-
-void sv_restrict_tool(const struct http_request *r, const char *tool, const char *stream, struct es_buffer *variables) {
-    char end[24];
-
-    if (is_tool(tool, "esdb-fold") &&
-        !(stream ? sv_may(r, ESDB_SNAPSHOT_READ, fmt_text(stream)) : sv_may_named(r, ESDB_SNAPSHOT_READ)))
-        sv_add_variable(variables, "NO_SNAPSHOTS", "1");
-    if (is_tool(tool, "esdb-sub")) {
-        snprintf(end, sizeof end, "%" PRIu64, r->parked_end);
-        sv_add_variable(variables, "PARKED_END", end);
-        sv_unwatch_subscription(r); /* it shows no other events */
-    }
-}
-
-/* 0 or an errno. */
-static int start(struct http_request *r, struct child *c) {
-    struct es_buffer words = {0}, variables = {0};
-    int rc, input = sv_memory_file(es_buffer_text(&r->body));
-
-    if (input < 0)
-        return errno;
-    es_buffer_release(&r->body);
-    make_words(r, &words);
-    sv_add_variable(&variables, "ROUTE", "1");
-    if (!sv_is_owner(r))
-        sv_add_variable(&variables, "ADDRESS", HTTP_HIDDEN_PATH);
-    sv_restrict_tool(r, r->route->tool, r->route->resource == HTTP_ON_STREAM ? r->names[0] : NULL, &variables);
-    rc = sv_start_child(&c->process, &words, &variables, input, -1);
-    es_buffer_release(&words);
-    es_buffer_release(&variables);
-    close(input);
-    return rc;
-}
-
-static void release(struct http_request *r) {
-    struct child *c = r->state;
-
-    sv_end_child(&c->process);
-    sv_end_turn(&c->turn);
-    *c = (struct child){.process = {0, -1, -1}};
-}
-
 /* ---- the answer ---- */
 
-/* Reads the tool's messages without its name before each, and without the advice to try --help. */
-static void read_messages(const struct child *c, char out[MESSAGES_MAX]) {
+/* Output is held back until it is complete or large, so that a failure can still set the status.
+ *
+ * A tool that has output has opened the store, which must be the one that the condition and the checks were made of. A change that
+ * it has made is reported in any case. */
+static bool pass_on(struct http_request *r, bool has_ended) {
+    struct es_buffer *output = &((struct http_child *)r->state)->output.bytes;
+
+    if (!sv_exchange(r)->has_begun) {
+        if (!has_ended && output->len < HTTP_PART_SIZE)
+            return true;
+        if ((strcmp(r->route->method, "GET") == 0 || sv_parameter(r, "seen")) && !sv_check_place(r))
+            return false;
+    }
+    es_buffer_add_text(&r->out, es_buffer_text(output));
+    es_buffer_clear(output);
+    if (!has_ended)
+        sv_stream(r);
+    return true;
+}
+
+/* Copies the tool's messages without its name before each, and without the advice to try --help. */
+static void clean_messages(struct esdb_text messages, char out[MESSAGES_MAX]) {
     char text[MESSAGES_MAX], *rest = text, *line;
-    ssize_t n = pread(c->process.messages, text, sizeof text - 1, 0);
     size_t len = 0;
 
-    text[n > 0 ? n : 0] = out[0] = '\0';
+    snprintf(text, sizeof text, "%.*s", (int)messages.len, messages.at);
+    out[0] = '\0';
     while ((line = strsep(&rest, "\n")) != NULL) {
-        if (strncmp(line, PREFIX, strlen(PREFIX)) == 0 && strstr(line, ": "))
+        if (fmt_begins(line, PREFIX) && strstr(line, ": "))
             line = strstr(line, ": ") + 2;
-        if (*line && strncmp(line, "try '" PREFIX, strlen("try '" PREFIX)) != 0)
+        if (*line && !fmt_begins(line, "try '" PREFIX))
             len += (size_t)snprintf(out + len, MESSAGES_MAX - len, "%s%s", len > 0 ? "\n" : "", line);
     }
 }
 
-static void conclude(struct http_request *r) {
-    struct child *c = r->state;
-    char messages[MESSAGES_MAX];
-    int how = 0;
+static void report_exit(struct http_request *r, int how, struct esdb_text messages) {
+    const struct http_child *c = r->state;
+    char text[MESSAGES_MAX];
 
-    waitpid(c->process.pid, &how, 0);
-    c->process.pid = 0;
-    read_messages(c, messages);
-    release(r);
-    sv_unpin(r);
+    clean_messages(messages, text);
     if (WIFSIGNALED(how))
-        sv_problem(r, 500, 1, "%.*s was ended by signal %d", (int)strcspn(r->route->tool, " "), r->route->tool,
-                   WTERMSIG(how));
+        sv_problem(r, 500, ES_EXIT_SYSTEM, "%.*s was ended by signal %d", (int)c->tool.len, c->tool.at, WTERMSIG(how));
     else if (WEXITSTATUS(how) != 0)
-        sv_problem(r, sv_status_of(WEXITSTATUS(how)), WEXITSTATUS(how), "%s", messages);
-    else if (messages[0] != '\0')
-        sv_warn(r, messages);
+        sv_problem(r, sv_status_of(WEXITSTATUS(how)), WEXITSTATUS(how), "%s", text);
+    else if (text[0] != '\0')
+        sv_warn(r, text);
 }
 
-/* A tool that has output has opened the store, which must be the one that the condition and the checks were made of. A change that
- * it has made is reported in any case. False: the answer is a problem. */
-static bool check_same_store(struct http_request *r) {
-    bool only_reads = strcmp(r->route->method, "GET") == 0;
-    size_t len = r->out.len;
+/* ---- starting ---- */
 
-    if (sv_exchange(r)->has_begun || (!only_reads && !sv_parameter(r, "seen")))
-        return true;
-    r->out.len = 0; /* a problem document would quote it */
-    if (!sv_check_place(r))
-        return false;
-    r->out.len = len;
-    return true;
-}
-
-static void relay(struct http_request *r) {
-    struct child *c = r->state;
-    size_t len = r->out.len;
-    ssize_t n = 1;
-
-    while (len < HTTP_PART_SIZE && es_buffer_reserve(&r->out, 16384) == 0 &&
-           (n = read(c->process.output, r->out.at + len, 16384)) > 0)
-        r->out.len = len += (size_t)n;
-    if ((n == 0 || len >= HTTP_PART_SIZE) && !check_same_store(r))
-        return;
-    if (n == 0) {
-        conclude(r);
-        return;
-    }
-    if (r->out.len >= HTTP_PART_SIZE)
-        sv_stream(r);
-    sv_await_fd(r, c->process.output, relay);
-}
-
-static void take_turn(struct http_request *r) {
-    struct child *c = r->state;
-    bool is_late = r->stopping || es_monotonic_ms() - sv_exchange(r)->began_ms > PATIENCE_MS;
-    int rc;
+static void start(struct http_request *r) {
+    struct http_child *c = r->state;
+    bool is_late = r->stopping || es_monotonic_ms() - sv_exchange(r)->began_ms > TURN_TIMEOUT_MS;
 
     if (!sv_check_place(r))
         return;
     if (!sv_take_turn(r, HTTP_FOR_ROUTE, is_late, &c->turn)) {
         if (!is_late)
-            sv_await(r, fmt_text(NULL), UINT64_MAX, TURN_MS, take_turn);
+            sv_await(r, fmt_text(NULL), UINT64_MAX, TURN_MS, start);
         return;
     }
-    sv_pin(r); /* so that release(), which waits for the process, does not run on the event loop */
-    if ((rc = start(r, c)) != 0)
-        sv_problem(r, 500, 1, "cannot run %.*s: %s", (int)strcspn(r->route->tool, " "), r->route->tool, strerror(rc));
-    else
-        sv_await_fd(r, c->process.output, relay);
+    c->tool = (struct esdb_text){r->route->tool, strcspn(r->route->tool, " ")};
+    c->stream = strstr(r->route->tool, "--name=") ? NULL : r->names[0];
+    make_words(r, &c->words);
+    sv_add_variable(&c->variables, "ROUTE", "1");
+    if (!sv_is_owner(r))
+        sv_add_variable(&c->variables, "ADDRESS", HTTP_HIDDEN_PATH);
+    if (sv_start_child(r, r->body.at ? es_buffer_text(&r->body) : FMT_TEXT(""), false))
+        sv_await_child(r);
 }
 
 void sv_run_tool(struct http_request *r) {
-    struct child *c;
+    static const struct http_relay plain = {pass_on, report_exit};
 
-    if (r->route->takes && !r->body_ended) {
-        sv_read_body(r, sv_run_tool);
-        return;
-    }
     if (!sv_allow_demands(r))
         return;
-    c = sv_new_state(r, sizeof *c, release);
-    c->process.output = c->process.messages = -1;
-    sv_work(r, take_turn);
+    sv_new_child(r, sizeof(struct http_child), &plain, sv_end_child);
+    sv_work(r, start);
 }

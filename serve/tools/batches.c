@@ -1,15 +1,15 @@
 /* batches.c: what esdb-append needs of a store at an address. See cmd/append/append_remote.c. */
 #include <inttypes.h>
 
-#include "cmd/process/served.h"
 #include "format/system_streams.h"
 #include "format/text/json_path.h"
 #include "libcore/append/append_wire.h"
 #include "libcore/import/rejected.h"
 #include "libcore/import/remote_store.h"
+#include "serve/auth/access.h"
 #include "serve/http/bookmarks.h"
-#include "serve/http/server.h"
 #include "serve/rest/seen.h"
+#include "serve/wire/run_protocol.h"
 
 #define TIMEOUT_MAX_MS HTTP_WAIT_MAX_MS
 
@@ -50,7 +50,7 @@ static void answer(struct http_request *r) {
 
     for (size_t i = 0; a->rc == 0 && i < a->receipt.stream_count; i++)
         if (a->receipt.existed && !sv_may(r, ESDB_STREAM_APPEND, a->receipt.streams[i].stream_id)) {
-            sv_problem(r, 409, 3, "--source: events with these ids exist in another stream");
+            sv_conflict(r, "--source: events with these ids exist in another stream");
             return;
         }
     if (a->rc == 0 && a->receipt.count > 0)
@@ -60,11 +60,11 @@ static void answer(struct http_request *r) {
     if (a->rc == ESDB_ECONFLICT && s->has_seen_system && *sv_client(r) &&
         strcmp(a->err.stream_id, ESDB_SEEN_STREAM) == 0)
         snprintf(a->err.text, sizeof a->err.text, HTTP_SEEN_CONFLICT);
-    cmd_replace_path(a->err.text, sizeof a->err.text, r->store->path, sv_parameter(r, "address"));
+    sv_replace_path(a->err.text, sizeof a->err.text, r->store->path, sv_parameter(r, "address"));
     if (es_answer_encode(0, a->rc, &a->receipt, &a->err, &wire) == 0)
         sv_packet_add(&r->out, BATCH_ANSWER, es_buffer_text(&wire));
     else
-        sv_problem(r, 504, 10, "out of memory");
+        sv_problem(r, 504, ES_EXIT_UNKNOWN, "out of memory");
     es_buffer_release(&wire);
 }
 
@@ -115,7 +115,7 @@ static bool allow_batch(struct http_request *r, struct submission *s) {
     }
     for (uint32_t i = 0; is_allowed && i < esdb_batch_count(b); i++)
         if (es_batch_event_at(b, i)->epoch_us != 0)
-            is_allowed = sv_problem(r, 403, 7, "the times of events cannot be set over HTTP");
+            is_allowed = sv_deny(r, "the times of events cannot be set over HTTP");
     is_allowed = is_allowed && sv_expect_conditions(r, b, es_buffer_text(&seen), &s->has_seen_system);
     es_buffer_release(&seen);
     return is_allowed;
@@ -140,14 +140,6 @@ static void decode(struct http_request *r) {
                   request.timeout_ms < TIMEOUT_MAX_MS ? (int)request.timeout_ms : TIMEOUT_MAX_MS, answer);
 }
 
-static void receive(struct http_request *r) {
-    sv_work(r, decode);
-}
-
-static void begin_append(struct http_request *r) {
-    sv_read_body(r, receive);
-}
-
 /* ---- looking up a cause or a source ---- */
 
 /* Answers with an object that has only the member `key` of the event's metadata, or with null. An event that the client may
@@ -159,14 +151,15 @@ static void find(struct http_request *r) {
     esdb_cursor *cursor = NULL;
     struct esdb_event e;
     struct esdb_query q;
-    int rc = sv_parameter(r, "consistent") ? esdb_confirm(r->db, HTTP_LOCK_MS, &err) : 0;
 
+    if (sv_parameter(r, "consistent") && !sv_confirm(r))
+        return;
     esdb_query_init(&q);
     q.flags = is_own ? ESDB_ALL | ESDB_WITH_SYSTEM : ESDB_ALL;
     q.ids = &id;
     q.id_count = 1;
-    if (rc == 0)
-        rc = esdb_cursor_open(r->db, &q, &cursor, &err);
+    int rc = esdb_cursor_open(r->db, &q, &cursor, &err);
+
     while (rc == 0 && (rc = esdb_cursor_next(cursor, &e, &err)) == 0)
         if (sv_may(r, ESDB_STREAM_READ, e.stream_id) || (is_own && (sv_may(r, ESDB_STREAM_APPEND, e.stream_id) ||
                                                                     fmt_text_is(e.stream_id, FMT_REMOVED_IDS_STREAM))))
@@ -181,10 +174,6 @@ static void find(struct http_request *r) {
         es_buffer_add_string(&r->out, rc == 0 ? "{}" : "null");
     }
     esdb_cursor_close(cursor);
-}
-
-static void begin_lookup(struct http_request *r) {
-    sv_work(r, find);
 }
 
 static const struct http_parameter appending[] = {
@@ -205,9 +194,9 @@ static const struct http_parameter finding[] = {
 };
 
 const struct http_route sv_batch_routes[] = {
-    {"POST", "/tools/esdb-append/batch", NULL, "For the tools: append a frame", ESDB_STREAM_APPEND, HTTP_ON_BODY,
-     begin_append, .parameters = {appending}, .takes = SV_PACKETS_TYPE, .gives = SV_PACKETS_TYPE},
-    {"GET", "/tools/esdb-append/metadata", NULL, "For the tools: look up a cause or a source", ESDB_STREAM_READ,
-     HTTP_ON_BODY, begin_lookup, .parameters = {finding}, .gives = HTTP_JSON},
+    {"POST", "/tools/esdb-append/batch", NULL, "For the tools: append a frame", "esdb-append", decode, HTTP_WORKER,
+     .collects_body = true, .parameters = {appending}, .takes = SV_PACKETS_TYPE, .gives = SV_PACKETS_TYPE},
+    {"GET", "/tools/esdb-append/metadata", NULL, "For the tools: look up a cause or a source", "look-up", find,
+     HTTP_WORKER, .parameters = {finding}, .gives = HTTP_JSON},
     {0},
 };

@@ -4,8 +4,8 @@
 
 #include "serve/http/request.h"
 
-/* On a worker. The request's parameters are the options; `operands` follow them in the same array, as values of the parameter
- * "stream". Sets r->names[0] to the subscription that the tool consumes or folds, or to NULL. False: the answer is a problem. */
+/* The request's parameters are the options; `operands` follow them in the same array. Checks the options, makes the operands
+ * parameters too, and calls sv_allow_tool(). */
 bool sv_allow_run(struct http_request *r, const char *tool, size_t operands);
 
 #endif

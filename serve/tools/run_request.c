@@ -35,20 +35,16 @@ static void take_words(struct run_request *q, struct esdb_text rest, char type) 
     }
 }
 
-static bool is_named(struct esdb_text variable, size_t len, const char *name) {
-    return len == strlen(name) && memcmp(variable.at, name, len) == 0;
-}
-
 /* Of the variables that the server sets, only PARKED_END could give a client more than it has. */
 static bool take_variable(struct run_request *q, struct esdb_text text) {
     size_t len = 0;
 
     while (len < text.len && strchr(VARIABLE_CHARACTERS, text.at[len]))
         len++;
-    if (len == text.len || text.at[len] != '=' || is_named(text, len, "PARKED_END"))
+    if (len == text.len || text.at[len] != '=' || fmt_text_begins(text, "PARKED_END="))
         return false;
     add_word(&q->variables, RUN_VARIABLE_PREFIX, text);
-    q->confirms |= is_named(text, len, "CONFIRM");
+    q->confirms |= fmt_text_begins(text, "CONFIRM=");
     return true;
 }
 

@@ -1,4 +1,4 @@
-/* run_protocol.h: what a tool and esdb-httpd exchange under /tools/. See README.md. Clients and servers of different versions
+/* run_protocol.h: what a tool and esdb-httpd exchange under /tools/. See cmd/remote/README.md. Clients and servers of different versions
  * meet: packets of an unknown type are ignored, and records only grow at their end. */
 #ifndef SV_WIRE_RUN_PROTOCOL_H
 #define SV_WIRE_RUN_PROTOCOL_H
@@ -9,7 +9,7 @@
 enum sv_run_request {
     RUN_OPTION = 'o',   /* NAME or NAME=VALUE, with the long name */
     RUN_OPERAND = 'a',  /* the action comes first */
-    RUN_VARIABLE = 'v', /* NAME=VALUE, for cmd_client_variable() */
+    RUN_VARIABLE = 'v', /* NAME=VALUE, for the tool's environment */
     RUN_INPUT = 'i',    /* all of standard input; without it, that is sent later */
 };
 
@@ -27,6 +27,9 @@ enum sv_run_request {
  *   ROUTE        set by the server: the output is the answer of a route, unless the exit status is not 0
  *   SERVED       set by the server: standard output takes packets */
 #define RUN_VARIABLE_PREFIX "ESDB_CLIENT_"
+
+/* Replaces an absolute path in a text, which has `room` bytes and may be cut. */
+void sv_replace_path(char *text, size_t room, const char *path, const char *instead);
 
 /* The response. */
 enum sv_run_response {

@@ -28,8 +28,8 @@ static void try_target(const char *raw) {
 }
 
 static void try_headers(const char *text) {
-    char again[HTTP_MARK_ROOM];
-    struct http_mark m, same;
+    char again[HTTP_BOOKMARK_ROOM];
+    struct http_bookmark m, same;
 
     assert(sv_quality(text, "application/json") <= 4003);
     assert(!sv_has_tag(text, "\"7\"") || strstr(text, "\"7\"") || *text == '*');

@@ -3,6 +3,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "serve/auth/rules.c"
 #include "serve/http/parameters.c"
 #include "serve/tools/run_access.c"
 #include "serve/tools/run_request.c"
@@ -36,8 +37,8 @@ bool sv_allow(struct http_request *r, enum esdb_action action, struct esdb_text 
     return action == ESDB_STORE_READ || is_granted(name) || sv_problem(r, 403, 7, "denied");
 }
 
-bool sv_allow_query(struct http_request *r, enum esdb_action action, const struct esdb_query *q) {
-    return sv_allow(r, action, q->streams[0]);
+bool sv_allow_pattern(struct http_request *r, enum esdb_action action, struct esdb_text pattern) {
+    return sv_allow(r, action, pattern);
 }
 
 bool sv_allow_named(struct http_request *r, enum esdb_action action) {
@@ -50,6 +51,7 @@ bool sv_allow_named(struct http_request *r, enum esdb_action action) {
 }
 
 bool sv_allow_selector(struct http_request *r, bool *exists) {
+    assert(exists);
     *exists = strlen(r->names[0]) % 2;
     return true;
 }

@@ -1,0 +1,103 @@
+/* reader_checks.c: see reader_checks.h. */
+#include "libcore/ops/reader_checks.h"
+
+#include <stdio.h>
+
+#include "format/system_streams.h"
+#include "format/text/compare.h"
+#include "libcore/os/clock.h"
+
+#define WATCH_MS 1000
+
+/* A cursor reports removals before its first event, whatever its filters. */
+int es_check_bare_position(esdb *db, const struct esdb_query *q, struct esdb_error *err) {
+    struct esdb_query none = *q;
+    struct esdb_event e;
+    esdb_cursor *cursor;
+
+    none.flags &= ~(unsigned)(ESDB_REVERSE | ESDB_UPCAST);
+    none.select = fmt_text(NULL);
+    none.limit = 0;
+
+    int rc = esdb_cursor_resume(db, &none, &(struct esdb_bookmark){0}, 0, &cursor, err);
+
+    if (rc != 0)
+        return rc;
+    rc = esdb_cursor_next(cursor, &e, err);
+    esdb_cursor_close(cursor);
+    return rc < 0 ? rc : 0;
+}
+
+static bool lacks_program(esdb *db, struct esdb_text name) {
+    struct esdb_link_info info;
+    esdb_link *link;
+
+    if (esdb_link_open(db, name, &link, NULL) != 0)
+        return false;
+    esdb_link_info(link, &info);
+    esdb_link_close(link);
+    return info.state == ESDB_LINK_VIEW;
+}
+
+bool es_names_absent_link_stream(esdb *db, const struct esdb_query *q, char text[ES_LINK_WARNING_ROOM]) {
+    for (size_t i = 0; i < q->stream_count; i++) {
+        if (!fmt_is_link_stream(q->streams[i]))
+            continue;
+
+        struct esdb_text name = fmt_name_after(q->streams[i], FMT_LINK_PREFIX);
+
+        if (lacks_program(db, name)) {
+            snprintf(text, ES_LINK_WARNING_ROOM,
+                     "warning: link %.*s has no program, and therefore no stream; use --link %.*s", (int)name.len,
+                     name.at, (int)name.len, name.at);
+            return true;
+        }
+    }
+    return false;
+}
+
+uint64_t es_link_created_us(const esdb_link *link) {
+    struct esdb_link_info info;
+
+    esdb_link_info(link, &info);
+    return info.created_us;
+}
+
+int es_link_check_reader(const esdb_link *link, uint64_t read_us, struct esdb_error *err) {
+    struct esdb_link_info info;
+
+    *err = (struct esdb_error){0};
+    if (!link || read_us == 0 || read_us == es_link_created_us(link))
+        return 0;
+    esdb_link_info(link, &info);
+    err->code = info.program.at ? 0 : ESDB_EINCOMPLETE;
+    snprintf(err->text, sizeof err->text, "has read an earlier link, and %s the present %.*s",
+             info.program.at ? "continues with" : "would miss events of", (int)info.name.len, info.name.at);
+    return err->code;
+}
+
+struct es_link_watch es_link_watch_of(const char *name, const esdb_link *link) {
+    return (struct es_link_watch){.name = name, .created_us = link ? es_link_created_us(link) : 0};
+}
+
+int es_link_watch_check(struct es_link_watch *w, esdb *store, struct esdb_error *err) {
+    struct esdb_error why = {0};
+    esdb_link *now = NULL;
+
+    if (!w->name || es_monotonic_ms() < w->next_ms)
+        return 0;
+    w->next_ms = es_monotonic_ms() + WATCH_MS;
+
+    int rc = esdb_link_open(store, fmt_text(w->name), &now, &why);
+    bool is_same = rc == 0 && es_link_created_us(now) == w->created_us;
+
+    esdb_link_close(now);
+    if (is_same)
+        return 0;
+    if (rc == 0 || rc == ESDB_ENOTFOUND) {
+        why = (struct esdb_error){.code = ESDB_EINCOMPLETE};
+        snprintf(why.text, sizeof why.text, "%s: the link was deleted%s", w->name, rc == 0 ? " and created again" : "");
+    }
+    *err = why;
+    return why.code;
+}
