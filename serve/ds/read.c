@@ -21,7 +21,7 @@ struct reader {
     enum { FROM_START, FROM_NOW, FROM_OFFSET } from; /* as requested */
     bool has_begun;
     struct ds_offset offset; /* advances */
-    struct ds_generation generation;
+    struct es_ds_generation generation;
     uint64_t cursor; /* the lowest to answer with */
     uint64_t due_ms; /* the end of a long poll, or the next keep-alive comment */
     struct ds_stream stream;
@@ -314,9 +314,9 @@ static void describe(struct http_request *r) {
         return;
     r->type = s->settings.type;
     sv_ds_set_tail(r, s);
-    if (s->settings.ttl_s != DS_NEVER)
+    if (s->settings.ttl_s != ES_DS_NEVER)
         sv_print_header(r, "Stream-TTL", "%" PRIu64, s->settings.ttl_s);
-    if (s->settings.expires_us != DS_NEVER)
+    if (s->settings.expires_us != ES_DS_NEVER)
         set_expiry(r, s->settings.expires_us);
 }
 

@@ -1,59 +1,21 @@
 /* stream.c: see stream.h. */
 #include "serve/ds/stream.h"
 
-#include <inttypes.h>
-
 #include "format/system_streams.h"
 #include "format/text/json_path.h"
+#include "format/tombstone_record.h"
+#include "libcore/query/one_event.h"
 #include "serve/http/bookmarks.h"
 #include "serve/http/server.h"
 
-#define NAME_ROOM (FMT_STREAM_NAME_MAX + 1)
 #define PROLONG_TIMEOUT_MS 250 /* a read does not wait longer for a store that cannot be written */
 
 /* Reads are recorded only four times in a TTL. To make up for that, a stream lives a quarter of its TTL longer. */
 #define SLACK_US(ttl_s) ((ttl_s) * (1000000 / 4))
 
-static const struct ds_settings defaults = {HTTP_JSON, DS_NEVER, DS_NEVER, false};
-
-static struct esdb_text system_name(char out[NAME_ROOM], const char *prefix, const struct ds_stream *s) {
-    snprintf(out, NAME_ROOM, "%s%s", prefix, s->name);
-    return fmt_text(out);
-}
-
-static bool is_text(struct esdb_text text, const char *other) {
-    return text.len == strlen(other) && memcmp(text.at, other, text.len) == 0;
-}
+static const struct es_ds_settings defaults = {HTTP_JSON, ES_DS_NEVER, ES_DS_NEVER, false, ""};
 
 /* ---- reading records ---- */
-
-static uint64_t number_of(const struct esdb_event *e, const char *key, uint64_t absent) {
-    struct esdb_text value;
-    char digits[24] = "";
-    uint64_t n;
-
-    if (!fmt_json_member(e->data, fmt_text(key), &value) || value.len >= sizeof digits)
-        return absent;
-    memcpy(digits, value.at, value.len);
-    return es_digits_parse(fmt_text(digits), &n) ? n : absent;
-}
-
-static bool flag_of(const struct esdb_event *e, const char *key) {
-    struct esdb_text value;
-
-    return fmt_json_member(e->data, fmt_text(key), &value) && is_text(value, "true");
-}
-
-static void string_of(const struct esdb_event *e, const char *key, char *out, size_t room) {
-    struct esdb_text value;
-    size_t len = fmt_json_member(e->data, fmt_text(key), &value) ? fmt_json_decode(value, out, room - 1) : 0;
-
-    out[len == SIZE_MAX ? 0 : len] = '\0';
-}
-
-static struct ds_generation generation_of(const struct esdb_event *e) {
-    return (struct ds_generation){number_of(e, "first", 0), number_of(e, "created", 0)};
-}
 
 /* Returns whether no older event is needed. */
 typedef bool take_event(void *context, const struct esdb_event *e);
@@ -61,17 +23,13 @@ typedef bool take_event(void *context, const struct esdb_event *e);
 /* Passes the events of a system stream before a position to `take`, newest first. */
 static int read_back(esdb *db, struct esdb_text stream, uint64_t end_position, take_event *take, void *context,
                      struct esdb_error *err) {
-    struct esdb_query q;
+    struct esdb_query q = es_stream_query(&stream, ESDB_WITH_SYSTEM | ESDB_REVERSE);
     struct esdb_event e;
     esdb_cursor *cursor;
     int rc;
 
     if (end_position == 0)
         return 0;
-    esdb_query_init(&q);
-    q.flags = ESDB_WITH_SYSTEM | ESDB_LITERAL | ESDB_REVERSE;
-    q.streams = &stream;
-    q.stream_count = 1;
     q.to_position = end_position - 1;
     if ((rc = esdb_cursor_resume(db, &q, NULL, 0, &cursor, err)) != 0)
         return rc;
@@ -84,40 +42,40 @@ static int read_back(esdb *db, struct esdb_text stream, uint64_t end_position, t
 /* Sets the generation that the stream has without a record: it begins after the deleted events. */
 static bool take_tombstone(void *context, const struct esdb_event *e) {
     struct ds_stream *s = context;
-    uint64_t deleted_before = number_of(e, "deleted_before", DS_NEVER);
+    uint64_t deleted_before;
 
-    if (deleted_before == DS_NEVER)
+    if (!es_json_number(e->data, "deleted_before", &deleted_before))
         return false;
     s->generation.first = s->deleted_before = deleted_before;
     s->tail.position = deleted_before > 0 ? e->position + 1 : 0;
-    s->is_forbidden = is_text(e->event_type, "$stream-closed");
+    s->is_forbidden = fmt_text_is(e->event_type, fmt_tombstone_type(FMT_TOMBSTONE_CLOSED));
     return true;
 }
 
 /* A record is void once events of its generation are deleted, by whichever tool. */
 static bool take_record(void *context, const struct esdb_event *e) {
     struct ds_stream *s = context;
-    char type[DS_TYPE_ROOM];
+    struct es_ds_settings recorded;
 
     s->record = (int64_t)e->version;
     s->record_position = e->position;
-    if (!is_text(e->event_type, "$ds-state") || generation_of(e).first < s->generation.first || s->is_forbidden)
+    if (!fmt_text_is(e->event_type, ES_DS_STATE) || s->is_forbidden)
+        return true;
+    struct es_ds_generation g = es_ds_decode_settings(e->data, &recorded);
+
+    if (g.first < s->generation.first)
         return true;
     s->exists = true;
-    s->generation = generation_of(e);
+    s->generation = g;
     s->used_us = e->epoch_us;
-    s->settings.ttl_s = number_of(e, "ttl", DS_NEVER);
-    s->settings.expires_us = number_of(e, "expires_us", DS_NEVER);
-    s->settings.is_closed = flag_of(e, "closed");
-    string_of(e, "seq", s->seq, sizeof s->seq);
-    string_of(e, "content_type", type, sizeof type);
-    if (!sv_ds_parse_type(type, s->settings.type))
+    s->settings = recorded;
+    if (!sv_ds_parse_type(recorded.type, s->settings.type))
         memcpy(s->settings.type, defaults.type, sizeof defaults.type);
     return true;
 }
 
 static bool take_foreign(void *context, const struct esdb_event *e) {
-    *(bool *)context = !is_text(e->event_type, DS_EVENT_TYPE);
+    *(bool *)context = !fmt_text_is(e->event_type, DS_EVENT_TYPE);
     return true;
 }
 
@@ -132,14 +90,14 @@ static int lift_expiry(esdb *db, struct ds_stream *s, uint64_t newest_us, struct
     if (!is_later)
         rc = read_back(db, fmt_text(s->name), s->end_position, take_foreign, &is_later, err);
     if (is_later)
-        s->settings.expires_us = DS_NEVER;
+        s->settings.expires_us = ES_DS_NEVER;
     return rc;
 }
 
 static uint64_t expiry_us(const struct ds_stream *s) {
     uint64_t ttl_s = s->settings.ttl_s;
 
-    return ttl_s == DS_NEVER ? s->settings.expires_us : s->used_us + ttl_s * 1000000 + SLACK_US(ttl_s);
+    return ttl_s == ES_DS_NEVER ? s->settings.expires_us : s->used_us + ttl_s * 1000000 + SLACK_US(ttl_s);
 }
 
 static bool is_expired(const struct ds_stream *s) {
@@ -152,10 +110,10 @@ static bool take_undelete(void *context, const struct esdb_event *e) {
 
     if (e->position < s->record_position)
         return true;
-    if (!is_text(e->event_type, "$stream-undeleted"))
+    if (!fmt_text_is(e->event_type, fmt_tombstone_type(FMT_TOMBSTONE_UNDELETED)))
         return false;
     if (e->epoch_us >= s->settings.expires_us)
-        s->settings.expires_us = DS_NEVER;
+        s->settings.expires_us = ES_DS_NEVER;
     if (e->epoch_us > s->used_us)
         s->used_us = e->epoch_us;
     return true;
@@ -163,13 +121,13 @@ static bool take_undelete(void *context, const struct esdb_event *e) {
 
 /* A reader must not reverse an undelete. Events from before the generation never had its lifetime, so with them it has none. */
 static int honour_undelete(esdb *db, struct ds_stream *s, struct esdb_error *err) {
-    char system[NAME_ROOM];
+    char system[FMT_NAME_ROOM];
 
     if (s->start < s->generation.first)
-        s->settings.ttl_s = s->settings.expires_us = DS_NEVER;
+        s->settings.ttl_s = s->settings.expires_us = ES_DS_NEVER;
     if (!is_expired(s))
         return 0;
-    return read_back(db, system_name(system, FMT_META_PREFIX, s), UINT64_MAX, take_undelete, s, err);
+    return read_back(db, fmt_name_join(system, FMT_META_PREFIX, fmt_text(s->name)), UINT64_MAX, take_undelete, s, err);
 }
 
 /* Others may append meanwhile. The record is read as of the newest message, which it precedes in their frame, so the two
@@ -177,7 +135,7 @@ static int honour_undelete(esdb *db, struct ds_stream *s, struct esdb_error *err
 static int load(esdb *db, const char *name, struct ds_stream *s, struct esdb_error *err) {
     struct esdb_stream_info info = {0};
     struct esdb_error why = {0};
-    char system[NAME_ROOM];
+    char system[FMT_NAME_ROOM];
     int rc;
 
     *s = (struct ds_stream){.name = name, .settings = defaults, .record = -1};
@@ -192,9 +150,10 @@ static int load(esdb *db, const char *name, struct ds_stream *s, struct esdb_err
     if (rc == 0 && info.last_position >= s->end_position)
         s->end_position = info.last_position + 1;
     if (rc != 0 || info.first_version > 0) /* otherwise nothing is deleted */
-        rc = read_back(db, system_name(system, FMT_META_PREFIX, s), UINT64_MAX, take_tombstone, s, err);
-    if (rc != 0 ||
-        (rc = read_back(db, system_name(system, FMT_DS_PREFIX, s), s->end_position, take_record, s, err)) != 0)
+        rc = read_back(db, fmt_name_join(system, FMT_META_PREFIX, fmt_text(s->name)), UINT64_MAX, take_tombstone, s,
+                       err);
+    if (rc != 0 || (rc = read_back(db, fmt_name_join(system, FMT_DS_PREFIX, fmt_text(s->name)), s->end_position,
+                                   take_record, s, err)) != 0)
         return rc;
     s->start = s->tail.version = s->deleted_before;
     if (next <= s->deleted_before)
@@ -215,22 +174,20 @@ struct producer_search {
 };
 
 /* The messages of another generation count again after an undelete. A producer that has only closed it may have left none. */
-static bool is_in_force(const struct ds_stream *s, struct ds_generation g, const struct ds_producer *p) {
+static bool is_in_force(const struct ds_stream *s, struct es_ds_generation g, const struct ds_producer *p) {
     if (g.first == s->generation.first && g.created == s->generation.created)
         return true;
-    return g.first >= s->deleted_before && !(p->has_closed && p->seq == 0);
+    return g.first >= s->deleted_before && !(p->at.has_closed && p->at.seq == 0);
 }
 
 /* The record says, if possible, what the producer's state became later. */
 static void take_lost(const struct ds_stream *s, const struct esdb_event *e, struct ds_producer *p) {
-    struct esdb_event later = *e;
+    struct es_ds_progress then = {.epoch = ES_DS_NEVER};
+    struct esdb_text later;
 
-    p->is_lost = true;
-    p->epoch = DS_NEVER;
-    if (!e->data.at || !fmt_json_member(e->data, fmt_text("later"), &later.data))
-        return;
-    p->epoch = number_of(&later, "epoch", DS_NEVER);
-    p->is_lost = generation_of(&later).first >= s->deleted_before;
+    p->is_lost = !e->data.at || !fmt_json_member(e->data, FMT_TEXT("later"), &later) ||
+                 es_ds_decode_progress(later, &then).first >= s->deleted_before;
+    p->at.epoch = then.epoch;
 }
 
 static bool take_producer(void *context, const struct esdb_event *e) {
@@ -238,14 +195,13 @@ static bool take_producer(void *context, const struct esdb_event *e) {
     struct ds_producer *p = search->producer;
 
     p->record = (int64_t)e->version;
-    if (is_text(e->event_type, FMT_RECORD_LOST)) {
+    if (fmt_text_is(e->event_type, FMT_RECORD_LOST)) {
         take_lost(search->stream, e, p);
         return true;
     }
-    p->epoch = number_of(e, "epoch", 0);
-    p->seq = number_of(e, "seq", 0);
-    p->has_closed = flag_of(e, "closed");
-    p->is_known = is_in_force(search->stream, generation_of(e), p);
+    p->is_known = is_in_force(search->stream, es_ds_decode_progress(e->data, &p->at), p);
+    if (p->at.epoch == ES_DS_NEVER)
+        p->at.epoch = 0;
     return true;
 }
 
@@ -265,18 +221,9 @@ int sv_ds_load_producer(esdb *db, const struct ds_stream *s, const char *id, str
 
 /* ---- writing records ---- */
 
-static void begin_record(struct es_buffer *data, const struct ds_stream *s, bool is_closed) {
-    es_put_object(data, NULL);
-    es_put_number(data, "first", s->generation.first);
-    es_put_number(data, "created", s->generation.created);
-    if (is_closed)
-        es_put_bool(data, "closed", true);
-}
-
 /* Releases `data`. */
-static int end_record(esdb_batch *b, struct esdb_text stream, const char *type, struct es_buffer *data,
+static int add_record(esdb_batch *b, struct esdb_text stream, const char *type, struct es_buffer *data,
                       struct esdb_error *err) {
-    es_put_end(data);
     const struct esdb_new_event e = {
         .stream_id = stream, .event_type = fmt_text(type), .data = es_buffer_text(data), .system = true};
     int rc = data->failed ? -ENOMEM : esdb_batch_add(b, &e, err);
@@ -287,17 +234,11 @@ static int end_record(esdb_batch *b, struct esdb_text stream, const char *type, 
 
 int sv_ds_add_record(esdb_batch *b, const struct ds_stream *s, struct esdb_error *err) {
     struct es_buffer data = {0};
-    char name[NAME_ROOM];
+    char name[FMT_NAME_ROOM];
 
-    begin_record(&data, s, s->settings.is_closed);
-    es_put_string(&data, "content_type", s->settings.type);
-    if (s->settings.ttl_s != DS_NEVER)
-        es_put_number(&data, "ttl", s->settings.ttl_s);
-    if (s->settings.expires_us != DS_NEVER)
-        es_put_number(&data, "expires_us", s->settings.expires_us);
-    if (s->seq[0])
-        es_put_string(&data, "seq", s->seq);
-    return end_record(b, system_name(name, FMT_DS_PREFIX, s), s->exists ? "$ds-state" : "$ds-deleted", &data, err);
+    es_ds_encode_settings(&data, s->generation, &s->settings);
+    return add_record(b, fmt_name_join(name, FMT_DS_PREFIX, fmt_text(s->name)), s->exists ? ES_DS_STATE : ES_DS_DELETED,
+                      &data, err);
 }
 
 int sv_ds_add_producer(esdb_batch *b, const struct ds_stream *s, const struct ds_producer *p, struct esdb_error *err) {
@@ -306,16 +247,14 @@ int sv_ds_add_producer(esdb_batch *b, const struct ds_stream *s, const struct ds
 
     if (rc != 0)
         return rc;
-    begin_record(&data, s, p->has_closed);
-    es_put_number(&data, "epoch", p->epoch);
-    es_put_number(&data, "seq", p->seq);
-    return end_record(b, fmt_text(p->stream), "$ds-produced", &data, err);
+    es_ds_encode_progress(&data, s->generation, &p->at);
+    return add_record(b, fmt_text(p->stream), ES_DS_PRODUCED, &data, err);
 }
 
 /* Any version will do for a stream that has events, so that concurrent appends do not conflict. */
 int sv_ds_expect(esdb_batch *b, const struct ds_stream *s, struct esdb_error *err) {
-    char name[NAME_ROOM];
-    int rc = esdb_batch_expect(b, system_name(name, FMT_DS_PREFIX, s), s->record, err);
+    char name[FMT_NAME_ROOM];
+    int rc = esdb_batch_expect(b, fmt_name_join(name, FMT_DS_PREFIX, fmt_text(s->name)), s->record, err);
 
     if (rc != 0)
         return rc;
@@ -372,7 +311,7 @@ static int expire(esdb *db, const struct ds_stream *s, struct esdb_error *err) {
 }
 
 void sv_ds_prolong(esdb *db, const struct ds_stream *s) {
-    if (s->settings.ttl_s == DS_NEVER || sv_options.read_only ||
+    if (s->settings.ttl_s == ES_DS_NEVER || sv_options.read_only ||
         es_clock_us() < s->used_us + SLACK_US(s->settings.ttl_s))
         return;
     esdb_set_lock_timeout(db, PROLONG_TIMEOUT_MS);
@@ -382,7 +321,9 @@ void sv_ds_prolong(esdb *db, const struct ds_stream *s) {
 
 int sv_ds_wait_ms(const struct ds_stream *s, int max_ms) {
     uint64_t now = es_clock_us(), expires_us = s->settings.expires_us;
-    uint64_t us = s->settings.ttl_s != DS_NEVER ? SLACK_US(s->settings.ttl_s) : expires_us > now ? expires_us - now : 0;
+    uint64_t us = s->settings.ttl_s != ES_DS_NEVER ? SLACK_US(s->settings.ttl_s)
+                  : expires_us > now               ? expires_us - now
+                                                   : 0;
 
     return us / 1000 < (uint64_t)max_ms ? (int)(us / 1000) + 1 : max_ms;
 }

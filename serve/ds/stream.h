@@ -1,35 +1,18 @@
 /* stream.h: a stream as the Durable Streams protocol sees it (docs/durable-streams.md).
  *
- * Messages are the data of the stream's events. What the protocol knows beyond that is in records, the newest events of
- * two kinds of system streams (FORMAT.md section 6):
- *
- *   $ds:NAME            content type, lifetime, Stream-Seq, whether it is closed. Without one, the stream is JSON
- *   $ds-producer:HASH   epoch and sequence number of one producer
+ * Messages are the data of the stream's events. What the protocol knows beyond that is in records
+ * (libcore/stream/ds_record.h). Without one, the stream is JSON.
  *
  * The server keeps none of it. A request loads the state, decides, and appends records and messages as one frame that
  * expects the versions it has seen; after a conflict it starts over. All functions with a request are for workers. */
 #ifndef SV_DS_STREAM_H
 #define SV_DS_STREAM_H
 
+#include "libcore/stream/ds_record.h"
 #include "serve/ds/syntax.h"
 #include "serve/http/request.h"
 
 #define DS_EVENT_TYPE "Message"
-#define DS_SEQ_ROOM 256
-#define DS_NEVER UINT64_MAX
-
-/* What a PUT decides. */
-struct ds_settings {
-    char type[DS_TYPE_ROOM];
-    uint64_t ttl_s, expires_us; /* DS_NEVER: none */
-    bool is_closed;
-};
-
-/* Distinguishes the streams that have had one name. */
-struct ds_generation {
-    uint64_t first;   /* the version of its first event; an undelete may reveal earlier ones */
-    uint64_t created; /* 1 + the version of the record that created it; 0: it was not created by a PUT */
-};
 
 /* Where a stream ends. */
 struct ds_tail {
@@ -41,9 +24,8 @@ struct ds_stream {
     const char *name;
     bool exists;
     bool is_forbidden; /* permanently deleted */
-    struct ds_generation generation;
-    struct ds_settings settings;
-    char seq[DS_SEQ_ROOM]; /* the last Stream-Seq */
+    struct es_ds_generation generation;
+    struct es_ds_settings settings;
     uint64_t deleted_before;
     uint64_t start; /* the first version that is neither deleted nor truncated */
     struct ds_tail tail;
@@ -57,9 +39,8 @@ struct ds_producer {
     char stream[64]; /* of its records */
     int64_t record;  /* -1: none */
     bool is_known;   /* it has appended to what the stream now holds */
-    bool is_lost;    /* a restore has lost how far it came, in epochs up to `epoch`; DS_NEVER: in all */
-    uint64_t epoch, seq;
-    bool has_closed; /* with its last request */
+    bool is_lost;    /* a restore has lost how far it came, in epochs up to at.epoch; ES_DS_NEVER: in all */
+    struct es_ds_progress at;
 };
 
 /* ---- loading ---- */

@@ -25,11 +25,11 @@
 
 struct writer {
     /* From the request. */
-    struct ds_settings wanted; /* type[0] == '\0': no Content-Type, or an invalid one */
-    const char *seq;           /* NULL: none */
-    const char *producer_id;   /* NULL: none */
-    uint64_t epoch, number;    /* of the producer */
-    bool is_tls, is_stripped;  /* is_stripped: the body is valid JSON without white space */
+    struct es_ds_settings wanted; /* type[0] == '\0': no Content-Type, or an invalid one */
+    const char *seq;              /* NULL: none */
+    const char *producer_id;      /* NULL: none */
+    uint64_t epoch, number;       /* of the producer */
+    bool is_tls, is_stripped;     /* is_stripped: the body is valid JSON without white space */
 
     http_step *decide, *answer;
     uint64_t began_ms;
@@ -228,7 +228,8 @@ static void answer_created(struct http_request *r) {
     answer_existing(r);
 }
 
-static void compare_settings(struct http_request *r, const struct ds_settings *has, const struct ds_settings *wanted) {
+static void compare_settings(struct http_request *r, const struct es_ds_settings *has,
+                             const struct es_ds_settings *wanted) {
     if (!sv_ds_is_same_type(has->type, wanted->type))
         sv_conflict(r, "%s: already exists with the content type %s", r->names[0], has->type);
     else if (has->ttl_s != wanted->ttl_s || has->expires_us != wanted->expires_us)
@@ -261,10 +262,10 @@ static void decide_create(struct http_request *r) {
 }
 
 /* A lifetime is a deletion, so it needs that grant. */
-static bool parse_lifetime(struct http_request *r, struct ds_settings *out) {
+static bool parse_lifetime(struct http_request *r, struct es_ds_settings *out) {
     const char *ttl = sv_header(r, "Stream-TTL"), *expires = sv_header(r, "Stream-Expires-At");
 
-    out->ttl_s = out->expires_us = DS_NEVER;
+    out->ttl_s = out->expires_us = ES_DS_NEVER;
     if (ttl && expires)
         return sv_invalid(r, "Stream-TTL and Stream-Expires-At are mutually exclusive");
     if (ttl && (!sv_ds_parse_number(fmt_text(ttl), &out->ttl_s) || out->ttl_s > TTL_MAX_S))
@@ -293,8 +294,8 @@ static void answer_appended(struct http_request *r) {
     r->status = w->producer_id && w->has_messages ? 200 : 204;
     sv_ds_set_tail(r, &w->stream);
     if (w->producer_id && w->producer.is_known) {
-        sv_print_header(r, "Producer-Epoch", "%" PRIu64, w->producer.epoch);
-        sv_print_header(r, "Producer-Seq", "%" PRIu64, w->producer.seq);
+        sv_print_header(r, "Producer-Epoch", "%" PRIu64, w->producer.at.epoch);
+        sv_print_header(r, "Producer-Seq", "%" PRIu64, w->producer.at.seq);
     }
 }
 
@@ -306,7 +307,7 @@ static bool check_open(struct http_request *r) {
 
     if (!w->stream.settings.is_closed)
         return true;
-    if (r->body.len == 0 || (p->is_known && p->has_closed && p->epoch == w->epoch && p->seq == w->number)) {
+    if (r->body.len == 0 || (p->is_known && p->at.has_closed && p->at.epoch == w->epoch && p->at.seq == w->number)) {
         answer_appended(r);
         return false;
     }
@@ -334,7 +335,7 @@ static bool refuse_gap(struct http_request *r, uint64_t expected) {
         sv_await(r, fmt_text(r->names[0]), w->stream.end_position, (int)(AHEAD_MS - waited_ms), w->decide);
         return false;
     }
-    if (w->producer.is_known && w->epoch > w->producer.epoch)
+    if (w->producer.is_known && w->epoch > w->producer.at.epoch)
         return sv_invalid(r, "a new Producer-Epoch must begin with Producer-Seq 0");
     sv_print_header(r, "Producer-Expected-Seq", "%" PRIu64, expected);
     sv_print_header(r, "Producer-Received-Seq", "%" PRIu64, w->number);
@@ -344,7 +345,7 @@ static bool refuse_gap(struct http_request *r, uint64_t expected) {
 static bool refuse_lost(struct http_request *r, uint64_t epoch) {
     char advice[48] = "use another Producer-Id";
 
-    if (epoch != DS_NEVER) {
+    if (epoch != ES_DS_NEVER) {
         sv_print_header(r, "Producer-Epoch", "%" PRIu64, epoch);
         snprintf(advice, sizeof advice, "begin an epoch above %" PRIu64, epoch);
     }
@@ -356,14 +357,14 @@ static bool refuse_lost(struct http_request *r, uint64_t epoch) {
 static bool check_producer(struct http_request *r) {
     const struct writer *w = r->state;
     const struct ds_producer *p = &w->producer;
-    uint64_t expected = p->is_known && p->epoch == w->epoch ? p->seq + 1 : 0;
+    uint64_t expected = p->is_known && p->at.epoch == w->epoch ? p->at.seq + 1 : 0;
 
-    if (p->is_lost && w->epoch <= p->epoch)
-        return refuse_lost(r, p->epoch);
-    if (p->is_known && w->epoch < p->epoch) {
-        sv_print_header(r, "Producer-Epoch", "%" PRIu64, p->epoch);
+    if (p->is_lost && w->epoch <= p->at.epoch)
+        return refuse_lost(r, p->at.epoch);
+    if (p->is_known && w->epoch < p->at.epoch) {
+        sv_print_header(r, "Producer-Epoch", "%" PRIu64, p->at.epoch);
         return sv_problem(r, 403, ES_EXIT_CONFLICT, "%s: the producer has moved on to epoch %" PRIu64, r->names[0],
-                          p->epoch);
+                          p->at.epoch);
     }
     if (w->number < expected) {
         answer_appended(r);
@@ -375,8 +376,8 @@ static bool check_producer(struct http_request *r) {
 static bool check_seq(struct http_request *r) {
     const struct writer *w = r->state;
 
-    return strcmp(w->seq, w->stream.seq) > 0 ||
-           sv_conflict(r, "%s: Stream-Seq must sort after '%s'", r->names[0], w->stream.seq);
+    return strcmp(w->seq, w->stream.settings.seq) > 0 ||
+           sv_conflict(r, "%s: Stream-Seq must sort after '%s'", r->names[0], w->stream.settings.seq);
 }
 
 static bool load_for_append(struct http_request *r) {
@@ -405,11 +406,11 @@ static void decide_append(struct http_request *r) {
         (w->seq && !check_seq(r)))
         return;
     if (w->seq)
-        snprintf(w->stream.seq, sizeof w->stream.seq, "%s", w->seq);
-    w->stream.settings.is_closed = p->has_closed = w->wanted.is_closed;
+        snprintf(w->stream.settings.seq, sizeof w->stream.settings.seq, "%s", w->seq);
+    w->stream.settings.is_closed = p->at.has_closed = w->wanted.is_closed;
     p->is_known = true;
-    p->epoch = w->epoch;
-    p->seq = w->number;
+    p->at.epoch = w->epoch;
+    p->at.seq = w->number;
     if (!fill_batch(r, w->seq || w->wanted.is_closed))
         return;
     if (r->body.len > 0 && !w->has_messages)
@@ -433,8 +434,8 @@ static bool parse_producer(struct http_request *r, struct writer *w) {
 static bool parse_seq(struct http_request *r, struct writer *w) {
     size_t len = (w->seq = sv_header(r, "Stream-Seq")) ? strlen(w->seq) : 0;
 
-    return !w->seq || (len > 0 && len < DS_SEQ_ROOM && fmt_utf8_valid(w->seq, len, NULL)) ||
-           sv_invalid(r, "Stream-Seq must be 1 to %d bytes of UTF-8", DS_SEQ_ROOM - 1);
+    return !w->seq || (len > 0 && len < ES_DS_SEQ_ROOM && fmt_utf8_valid(w->seq, len, NULL)) ||
+           sv_invalid(r, "Stream-Seq must be 1 to %d bytes of UTF-8", ES_DS_SEQ_ROOM - 1);
 }
 
 void sv_ds_begin_append(struct http_request *r) {
