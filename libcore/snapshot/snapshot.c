@@ -23,19 +23,18 @@ int es_snapshot_check_name(struct esdb_text stream, struct esdb_error *err) {
 
 int es_snapshot_walk_init(struct es_snapshot_walk *w, esdb *db, struct esdb_text stream, uint64_t as_of,
                           struct esdb_error *err) {
-    char room[FMT_STREAM_NAME_MAX];
+    char room[FMT_NAME_ROOM];
+    uint64_t end = as_of < UINT64_MAX ? as_of + 1 : UINT64_MAX;
     *w = (struct es_snapshot_walk){.db = db, .stream = stream, .stream_version = -1};
     int rc = es_snapshot_check_name(stream, err);
     if (rc == 0)
-        rc = es_tombstones_of(db, stream, as_of < UINT64_MAX ? as_of + 1 : UINT64_MAX, &w->tombstones, err);
+        rc = es_tombstones_of(db, stream, end, &w->tombstones, err);
     if (rc < 0)
         return rc;
-    memcpy(room, FMT_SNAPSHOT_PREFIX, FMT_LEN(FMT_SNAPSHOT_PREFIX));
-    memcpy(room + FMT_LEN(FMT_SNAPSHOT_PREFIX), stream.at, stream.len);
-    struct esdb_text name = {room, FMT_LEN(FMT_SNAPSHOT_PREFIX) + stream.len};
+    struct esdb_text name = fmt_name_join(room, FMT_SNAPSHOT_PREFIX, stream);
     struct esdb_query q = es_stream_query(&name, ESDB_REVERSE | ESDB_WITH_SYSTEM);
     q.as_of = as_of;
-    rc = es_stream_version_before(db, name, as_of < UINT64_MAX ? as_of + 1 : UINT64_MAX, &w->stream_version, err);
+    rc = es_stream_version_before(db, name, end, &w->stream_version, err);
     if (rc == 0)
         rc = esdb_cursor_open(db, &q, &w->cursor, err);
     return rc;
@@ -229,9 +228,12 @@ void esdb_snapshot_release(struct esdb_snapshot *s) {
 
 /* ---- all of them ---- */
 
+/* The highest version first, and of these the newest. */
 static int by_version(const void *a, const void *b) {
     const struct esdb_snapshot *x = a, *y = b;
-    return (x->version < y->version) - (x->version > y->version);
+    if (x->version != y->version)
+        return x->version < y->version ? 1 : -1;
+    return (x->position < y->position) - (x->position > y->position);
 }
 
 void esdb_snapshots_free(struct esdb_snapshot *list, size_t count) {
@@ -240,7 +242,6 @@ void esdb_snapshots_free(struct esdb_snapshot *list, size_t count) {
     free(list);
 }
 
-/* Keeps the first one of each version, which is the newest. */
 static int gather(struct es_snapshot_walk *w, struct es_buffer *all, struct esdb_error *err) {
     struct esdb_event e;
     struct fmt_snapshot s;
@@ -263,16 +264,10 @@ static size_t sort(struct esdb_snapshot *list, size_t count) {
     if (count > 1)
         qsort(list, count, sizeof *list, by_version);
     for (size_t i = 0; i < count; i++) {
-        if (kept == 0 || list[kept - 1].version != list[i].version) {
+        if (kept == 0 || list[kept - 1].version != list[i].version)
             list[kept++] = list[i];
-        } else {
-            struct esdb_snapshot *same = &list[kept - 1], older = list[i];
-            if (older.position > same->position) {
-                older = *same;
-                *same = list[i];
-            }
-            esdb_snapshot_release(&older);
-        }
+        else
+            esdb_snapshot_release(&list[i]);
     }
     return kept;
 }

@@ -17,46 +17,39 @@ static int fail(struct esdb_text stream, int code, const char *why, struct esdb_
 }
 
 /* A summary of a stream's deletions and erasures. */
-struct known {
+struct removals {
     uint64_t deleted_before;
     uint64_t erased;      /* a checksum of the versions */
     int64_t meta_version; /* of the event that says so */
 };
 
-static struct known known_of(const struct es_stream_tombstones *tombstones) {
-    return (struct known){tombstones->deleted_before, fmt_checksum(tombstones->erased.at, tombstones->erased.len),
-                          tombstones->meta_version};
+static struct removals removals_of(const struct es_stream_tombstones *tombstones) {
+    return (struct removals){tombstones->deleted_before, fmt_checksum(tombstones->erased.at, tombstones->erased.len),
+                             tombstones->meta_version};
 }
 
-/* Appends the event. Returns ESDB_ECONFLICT, without setting *err, after a concurrent change or if `known` is outdated
+/* Appends the event. Returns ESDB_ECONFLICT, without setting *err, after a concurrent change or if `removals` is outdated
  * (NULL: not checked). */
 static int write_event(esdb *db, struct esdb_text stream, const struct fmt_snapshot *s, struct esdb_text data,
-                       int64_t stream_version, const struct known *known, esdb_batch *b, struct esdb_receipt *out,
+                       int64_t stream_version, const struct removals *removals, esdb_batch *b, struct esdb_receipt *out,
                        struct esdb_error *err) {
-    char name[FMT_STREAM_NAME_MAX], meta[FMT_STREAM_NAME_MAX];
+    char name[FMT_NAME_ROOM], meta[FMT_NAME_ROOM];
     struct esdb_error why = {0};
     struct es_buffer metadata = {0};
-    memcpy(name, FMT_SNAPSHOT_PREFIX, FMT_LEN(FMT_SNAPSHOT_PREFIX));
-    memcpy(name + FMT_LEN(FMT_SNAPSHOT_PREFIX), stream.at, stream.len);
-    const char *type = s->deletes ? FMT_SNAPSHOT_DELETED : FMT_SNAPSHOT_SAVED;
-    const char *content_type = s->zstd ? "application/zstd" : "application/octet-stream";
-    struct esdb_new_event e = {.stream_id = {name, FMT_LEN(FMT_SNAPSHOT_PREFIX) + stream.len},
-                               .event_type = {type, strlen(type)},
+    struct esdb_new_event e = {.stream_id = fmt_name_join(name, FMT_SNAPSHOT_PREFIX, stream),
+                               .event_type = fmt_text(s->deletes ? FMT_SNAPSHOT_DELETED : FMT_SNAPSHOT_SAVED),
                                .data = data,
                                .binary = data.at && (s->zstd || !s->json),
                                .system = true};
     if (e.binary)
-        e.data_content_type = (struct esdb_text){content_type, strlen(content_type)};
+        e.data_content_type = fmt_text(s->zstd ? "application/zstd" : "application/octet-stream");
     if (es_buffer_reserve(&metadata, FMT_SNAPSHOT_ROOM + s->metadata.len) < 0)
         return es_fail(err, -ENOMEM, "%s", esdb_path(db));
-    e.metadata = (struct esdb_text){(const char *)metadata.at, fmt_snapshot_encode(s, (char *)metadata.at)};
+    e.metadata = (struct esdb_text){metadata.chars, fmt_snapshot_encode(s, metadata.chars)};
     esdb_batch_clear(b);
     int rc = esdb_batch_expect(b, e.stream_id, stream_version, err);
-    memcpy(meta, FMT_META_PREFIX, FMT_LEN(FMT_META_PREFIX));
-    memcpy(meta + FMT_LEN(FMT_META_PREFIX), stream.at, stream.len);
-    if (rc == 0 && known)
-        rc = esdb_batch_expect(b, (struct esdb_text){meta, FMT_LEN(FMT_META_PREFIX) + stream.len}, known->meta_version,
-                               err);
+    if (rc == 0 && removals)
+        rc = esdb_batch_expect(b, fmt_name_join(meta, FMT_META_PREFIX, stream), removals->meta_version, err);
     if (rc == 0)
         rc = esdb_batch_add(b, &e, err);
     es_buffer_release(&metadata);
@@ -69,7 +62,7 @@ static int write_event(esdb *db, struct esdb_text stream, const struct fmt_snaps
 /* ---- saving ---- */
 
 /* Checks that the stream has reached the version. Visible events are never rolled back, so this stays true. */
-static int check_version(esdb *db, struct esdb_text stream, uint64_t wanted, struct known *now,
+static int check_version(esdb *db, struct esdb_text stream, uint64_t wanted, struct removals *now,
                          struct esdb_error *err) {
     struct es_horizon visible;
     struct es_view active;
@@ -96,12 +89,12 @@ static int check_version(esdb *db, struct esdb_text stream, uint64_t wanted, str
     if (wanted < tombstones.deleted_before)
         return es_fail(err, ESDB_ECONFLICT, "%.*s: cannot save a snapshot of version %llu: that version was deleted",
                        (int)stream.len, stream.at, (unsigned long long)wanted);
-    *now = known_of(&tombstones);
+    *now = removals_of(&tombstones);
     return 0;
 }
 
 /* Rejects a state that may contain events that were erased or deleted after they were read. */
-static int check_state(struct esdb_text stream, const struct known *then, const struct known *now,
+static int check_state(struct esdb_text stream, const struct removals *then, const struct removals *now,
                        struct esdb_error *err) {
     if (now->deleted_before != then->deleted_before)
         return fail(stream, ESDB_ECONFLICT, "the stream was deleted or undeleted in the meantime", err);
@@ -127,13 +120,13 @@ static int out_of_time(struct esdb_text stream, uint64_t deadline, struct esdb_e
                : fail(stream, ESDB_EUNAVAILABLE, "its snapshots are being changed by other processes; try again", err);
 }
 
-static int save(esdb *db, struct esdb_text stream, struct fmt_snapshot *s, const struct known *then,
+static int save(esdb *db, struct esdb_text stream, struct fmt_snapshot *s, const struct removals *then,
                 struct esdb_text data, esdb_batch *b, struct esdb_receipt *out, struct esdb_error *err) {
     uint64_t deadline = es_monotonic_ms() + (uint64_t)db->lock_timeout_ms;
     int rc;
     do {
         struct es_snapshot_walk w;
-        struct known now;
+        struct removals now;
         rc = check_version(db, stream, s->version, &now, err);
         if (rc == 0)
             rc = check_state(stream, then, &now, err);
@@ -177,7 +170,6 @@ int esdb_snapshot_save_of(esdb *db, struct esdb_text stream_id, const struct esd
 static int encode_and_save(esdb *db, struct esdb_text stream_id, const struct esdb_new_snapshot *s, uint64_t as_of_end,
                            uint64_t read_end, struct esdb_receipt *out, struct esdb_error *err) {
     struct es_stream_tombstones tombstones, shown;
-    struct known then = {0};
     struct es_buffer compressed = {0};
     struct esdb_receipt r = {0};
     esdb_batch *b = NULL;
@@ -188,12 +180,10 @@ static int encode_and_save(esdb *db, struct esdb_text stream_id, const struct es
         rc = es_tombstones_of(db, stream_id, as_of_end, &shown, err);
     if (rc == 0)
         rc = es_tombstones_of(db, stream_id, read_end, &tombstones, err);
-    if (rc == 0) {
-        then = known_of(&tombstones);
-        then.deleted_before = shown.deleted_before;
-    }
     if (rc < 0)
         return rc;
+    struct removals then = removals_of(&tombstones);
+    then.deleted_before = shown.deleted_before;
     rc = es_snapshot_compress(s->state, &compressed, &zstd);
     if (rc == 0)
         rc = esdb_batch_open(&b);
@@ -204,7 +194,7 @@ static int encode_and_save(esdb *db, struct esdb_text stream_id, const struct es
                              .json = s->json,
                              .zstd = zstd,
                              .metadata = {s->metadata.at, s->metadata.len}};
-    struct esdb_text data = zstd ? (struct esdb_text){(const char *)compressed.at, compressed.len} : s->state;
+    struct esdb_text data = zstd ? es_buffer_text(&compressed) : s->state;
     if (rc == 0 && !data.at)
         data.at = "";
     if (rc == 0 && data.len + s->metadata.len + 2 * FMT_EVENT_HEADER_SIZE + 1024 > FMT_EVENT_SIZE_MAX)
