@@ -7,7 +7,8 @@
 #include "format/text/json.h"
 #include "format/text/json_path.h"
 #include "libcore/base/error.h"
-#include "libcore/base/json_put.h"
+#include "libcore/base/json_writer.h"
+#include "libcore/base/number.h"
 
 struct esdb_selector {
     struct esdb_query query;
@@ -33,120 +34,77 @@ static int compare_wheres(const void *a, const void *b) {
     return order ? order : fmt_text_compare(x->value, y->value);
 }
 
-static void *sorted(const void *at, size_t count, size_t size, int (*compare)(const void *, const void *)) {
-    void *copy = malloc(count * size);
-    if (copy) {
-        memcpy(copy, at, count * size);
-        qsort(copy, count, size, compare);
-    }
-    return copy;
+static void put_text(struct es_buffer *b, const void *text) {
+    es_put_text(b, NULL, *(const struct esdb_text *)text);
 }
 
-static int begin_member(struct es_buffer *b, const char *key) {
-    int rc = es_buffer_add_string(b, b->len > 1 ? ",\"" : "\"");
-    if (rc == 0)
-        rc = es_buffer_add_string(b, key);
-    return rc == 0 ? es_buffer_add_string(b, "\":") : rc;
+static void put_where(struct es_buffer *b, const void *element) {
+    const struct esdb_where *where = element;
+    es_put_array(b, NULL);
+    es_put_text(b, NULL, where->key);
+    es_put_text(b, NULL, where->value);
+    es_put_array_end(b);
 }
 
-static int put_list(struct es_buffer *b, const char *key, const struct esdb_text *at, size_t count) {
-    if (count == 0)
-        return 0;
-    struct esdb_text *list = sorted(at, count, sizeof *at, fmt_text_order);
-    int rc = list ? begin_member(b, key) : -ENOMEM;
-    for (size_t i = 0; rc == 0 && i < count; i++) {
-        if (i > 0 && fmt_text_compare(list[i - 1], list[i]) == 0)
-            continue;
-        rc = es_buffer_add_string(b, i ? "," : "[");
-        if (rc == 0)
-            rc = es_splice_string(b, list[i]);
-    }
-    free(list);
-    return rc == 0 ? es_buffer_add_string(b, "]") : rc;
+struct element_type {
+    size_t size;
+    int (*compare)(const void *, const void *);
+    void (*put)(struct es_buffer *, const void *);
+};
+static const struct element_type of_texts = {sizeof(struct esdb_text), fmt_text_order, put_text};
+static const struct element_type of_wheres = {sizeof(struct esdb_where), compare_wheres, put_where};
+
+static void put_list(struct es_buffer *b, const char *key, const void *at, size_t count, const struct element_type *t) {
+    struct es_buffer list = {0};
+    b->failed |= es_buffer_add(&list, at, count * t->size) < 0;
+    if (list.len == 0)
+        return;
+    qsort(list.at, count, t->size, t->compare);
+    es_put_array(b, key);
+    for (const char *element = list.chars; element < list.chars + list.len; element += t->size)
+        if (element == list.chars || t->compare(element - t->size, element) != 0)
+            t->put(b, element);
+    es_put_array_end(b);
+    es_buffer_release(&list);
 }
 
-static int put_wheres(struct es_buffer *b, const struct esdb_query *q) {
-    if (q->where_count == 0)
-        return 0;
-    struct esdb_where *list = sorted(q->where, q->where_count, sizeof *q->where, compare_wheres);
-    int rc = list ? begin_member(b, "where") : -ENOMEM;
-    for (size_t i = 0; rc == 0 && i < q->where_count; i++) {
-        if (i > 0 && compare_wheres(&list[i - 1], &list[i]) == 0)
-            continue;
-        rc = es_buffer_add_string(b, i ? ",[" : "[[");
-        if (rc == 0)
-            rc = es_splice_string(b, list[i].key);
-        if (rc == 0)
-            rc = es_buffer_add_string(b, ",");
-        if (rc == 0)
-            rc = es_splice_string(b, list[i].value);
-        if (rc == 0)
-            rc = es_buffer_add_string(b, "]");
+static void put_selector(struct es_buffer *b, const struct esdb_query *q, const struct fmt_json_value *match) {
+    es_put_object(b, NULL);
+    for (int i = 0; i < FLAGS; i++)
+        if (q->flags & flags[i].flag)
+            es_put_bool(b, flags[i].key, true);
+    put_list(b, "streams", q->streams, q->stream_count, &of_texts);
+    put_list(b, "types", q->types, q->type_count, &of_texts);
+    put_list(b, "ids", q->ids, q->id_count, &of_texts);
+    put_list(b, "where", q->where, q->where_count, &of_wheres);
+    put_list(b, "tags", q->tags, q->tag_count, &of_texts);
+    if (q->match.at) {
+        es_put_key(b, FMT_TEXT("match"));
+        if (es_buffer_reserve(b, match->len) == 0)
+            b->len += fmt_json_strip(match, b->chars + b->len);
     }
-    free(list);
-    return rc == 0 ? es_buffer_add_string(b, "]") : rc;
-}
-
-static int put_match(struct es_buffer *b, struct esdb_text match, struct esdb_error *err) {
-    struct fmt_json_value value;
-    struct fmt_json_error wrong;
-    if (!match.at)
-        return 0;
-    if (fmt_json_scan(match.at, match.len, &value, &wrong) != FMT_JSON_OK)
-        return es_fail(err, ESDB_EUSAGE, "match: byte %zu: %s", wrong.offset, wrong.what);
-    int rc = begin_member(b, "match");
-    if (rc == 0)
-        rc = es_buffer_reserve(b, value.len);
-    if (rc == 0)
-        b->len += fmt_json_strip(&value, (char *)b->at + b->len);
-    return rc;
-}
-
-static int put_all(struct es_buffer *b, const struct esdb_query *q, struct esdb_error *err) {
-    int rc = es_buffer_add_string(b, "{");
-    for (int i = 0; rc == 0 && i < FLAGS; i++)
-        if (q->flags & flags[i].flag) {
-            rc = begin_member(b, flags[i].key);
-            if (rc == 0)
-                rc = es_buffer_add_string(b, "true");
-        }
-    if (rc == 0)
-        rc = put_list(b, "streams", q->streams, q->stream_count);
-    if (rc == 0)
-        rc = put_list(b, "types", q->types, q->type_count);
-    if (rc == 0)
-        rc = put_list(b, "ids", q->ids, q->id_count);
-    if (rc == 0)
-        rc = put_wheres(b, q);
-    if (rc == 0)
-        rc = put_list(b, "tags", q->tags, q->tag_count);
-    if (rc == 0)
-        rc = put_match(b, q->match, err);
-    if (rc == 0 && q->select.at) {
-        rc = begin_member(b, "select");
-        if (rc == 0)
-            rc = es_splice_string(b, q->select);
-    }
-    if (rc == 0 && q->select_timeout_ms) {
-        rc = begin_member(b, "select_timeout_ms");
-        if (rc == 0)
-            rc = es_splice_number(b, q->select_timeout_ms);
-    }
-    return rc == 0 ? es_buffer_add(b, "}", 2) : rc; /* including its NUL */
+    if (q->select.at)
+        es_put_text(b, "select", q->select);
+    if (q->select_timeout_ms)
+        es_put_number(b, "select_timeout_ms", q->select_timeout_ms);
+    es_put_end(b);
 }
 
 int esdb_selector_write(const struct esdb_query *q, char **json, struct esdb_error *err) {
     struct es_buffer b = {0};
-    struct fmt_json_value value;
+    struct fmt_json_value value = {0};
     struct fmt_json_error wrong;
-    int rc = put_all(&b, q, err);
-    if (rc == 0 && fmt_json_scan((char *)b.at, b.len - 1, &value, &wrong) != FMT_JSON_OK)
-        rc = es_fail(err, ESDB_EUSAGE, "cannot record the filters: %s", wrong.what);
-    if (rc < 0) {
+    if (q->match.at && fmt_json_scan(q->match.at, q->match.len, &value, &wrong) != FMT_JSON_OK)
+        return es_fail(err, ESDB_EUSAGE, "match: byte %zu: %s", wrong.offset, wrong.what);
+    put_selector(&b, q, &value);
+    if (!b.failed && fmt_json_scan(b.chars, b.len, &value, &wrong) != FMT_JSON_OK) {
         es_buffer_release(&b);
-        return rc == -ENOMEM ? es_fail(err, rc, "selector") : rc;
+        return es_fail(err, ESDB_EUSAGE, "cannot record the filters: %s", wrong.what);
     }
-    *json = (char *)b.at;
+    char *text = es_buffer_take(&b);
+    if (!text)
+        return es_fail(err, -ENOMEM, "selector");
+    *json = text;
     return 0;
 }
 
@@ -200,17 +158,15 @@ static bool take_wheres(struct esdb_selector *s, struct esdb_text value) {
 }
 
 static bool take_number(struct esdb_text value, uint32_t *out) {
-    uint64_t n = 0;
-    for (size_t i = 0; i < value.len; i++) {
-        if (value.at[i] < '0' || value.at[i] > '9' || (n = n * 10 + (uint64_t)(value.at[i] - '0')) > UINT32_MAX)
-            return false;
-    }
+    uint64_t n;
+    if (!es_digits_parse(value, &n) || n > UINT32_MAX)
+        return false;
     *out = (uint32_t)n;
-    return value.len > 0;
+    return true;
 }
 
 static bool is_key(struct esdb_text key, const char *name) {
-    return fmt_json_string_equal(key, (struct esdb_text){name, strlen(name)});
+    return fmt_json_string_equal(key, fmt_text(name));
 }
 
 static bool take_member(struct esdb_selector *s, struct esdb_text key, struct esdb_text value) {
@@ -218,7 +174,7 @@ static bool take_member(struct esdb_selector *s, struct esdb_text key, struct es
     for (int i = 0; i < FLAGS; i++)
         if (is_key(key, flags[i].key)) {
             q->flags |= flags[i].flag;
-            return value.len == 4 && memcmp(value.at, "true", 4) == 0;
+            return fmt_text_is(value, "true");
         }
     if (is_key(key, "streams"))
         return take_list(s, value, &q->streams, &q->stream_count);
@@ -243,7 +199,7 @@ static bool take_member(struct esdb_selector *s, struct esdb_text key, struct es
 }
 
 int esdb_selector_read(struct esdb_text json, struct esdb_selector **out, struct esdb_error *err) {
-    struct esdb_text all = {json.at, json.len}, key, value;
+    struct esdb_text key, value;
     struct fmt_json_walk w;
     struct esdb_selector *s = calloc(1, sizeof *s);
     size_t most = json.len / 2 + 1; /* an element has at least two bytes */
@@ -257,8 +213,8 @@ int esdb_selector_read(struct esdb_text json, struct esdb_selector **out, struct
         return es_fail(err, -ENOMEM, "selector");
     }
     esdb_query_init(&s->query);
-    fmt_json_walk_init(&w, all);
-    int rc = json.len >= 2 && json.at[0] == '{' ? 0 : foreign(all, err);
+    fmt_json_walk_init(&w, json);
+    int rc = json.len >= 2 && json.at[0] == '{' ? 0 : foreign(json, err);
     while (rc == 0 && fmt_json_next_member(&w, &key, &value))
         if (!take_member(s, key, value))
             rc = foreign(key, err);
