@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "format/text/compare.h"
+#include "format/text/hex.h"
 #include "format/text/json_path.h"
 #include "libcore/base/error.h"
 
@@ -18,7 +19,7 @@ static char peek(const struct es_lexer *l, size_t ahead) {
     return (size_t)(l->end - l->at) > ahead ? l->at[ahead] : '\0';
 }
 
-/* Returns the length of the name starting `from` characters ahead. */
+/* Takes the name that starts `from` characters ahead. */
 static void take_name(struct es_lexer *l, size_t from, struct es_token *out) {
     const char *p = l->at + from;
 
@@ -65,10 +66,6 @@ static void take_number(struct es_lexer *l, struct es_token *out) {
     l->at = p;
 }
 
-static bool is_hex(char c) {
-    return fmt_is_digit(c) || (c >= 'a' && c <= 'f') || (c >= 'A' && c <= 'F');
-}
-
 /* Returns whether the escape at p (a backslash) is valid in JSON. Sets its length. */
 static bool is_json_escape(const char *p, const char *end, size_t *len) {
     if (end - p < 2)
@@ -77,7 +74,7 @@ static bool is_json_escape(const char *p, const char *end, size_t *len) {
     if (p[1] != 'u')
         return p[1] != '\0' && strchr("\"\\/bfnrt", p[1]) != NULL;
     *len = 6;
-    return end - p >= 6 && is_hex(p[2]) && is_hex(p[3]) && is_hex(p[4]) && is_hex(p[5]);
+    return end - p >= 6 && fmt_hex_parse(p + 2, 2, (char[2]){0});
 }
 
 /* l->at is an opening quote. Interpolation, control characters and lone surrogates are left to jq. */
@@ -111,63 +108,28 @@ static enum es_token_kind take(struct es_lexer *l, size_t len, enum es_token_kin
     return kind;
 }
 
-/* Operators of several characters, or with a common beginning. */
-static enum es_token_kind take_operator(struct es_lexer *l) {
-    char next = peek(l, 1);
-
-    switch (*l->at) {
-    case '=':
-        return next == '=' ? take(l, 2, ES_TOKEN_EQ) : take(l, 1, ES_TOKEN_OPERATOR);
-    case '!':
-        return next == '=' ? take(l, 2, ES_TOKEN_NE) : ES_TOKEN_NO_CHARACTER;
-    case '<':
-        return next == '=' ? take(l, 2, ES_TOKEN_LE) : take(l, 1, ES_TOKEN_LT);
-    case '>':
-        return next == '=' ? take(l, 2, ES_TOKEN_GE) : take(l, 1, ES_TOKEN_GT);
-    case '|':
-        return next == '=' ? take(l, 2, ES_TOKEN_OPERATOR) : take(l, 1, ES_TOKEN_PIPE);
-    case '/':
-        if (next == '/')
-            return peek(l, 2) == '=' ? take(l, 3, ES_TOKEN_OPERATOR) : take(l, 2, ES_TOKEN_ALTERNATIVE);
-        return take(l, next == '=' ? 2 : 1, ES_TOKEN_OPERATOR);
-    case '-':
-        return next == '=' ? take(l, 2, ES_TOKEN_OPERATOR) : take(l, 1, ES_TOKEN_MINUS);
-    case '?':
-        return next == '/' ? ES_TOKEN_OTHER : take(l, 1, ES_TOKEN_QUESTION);
-    default: /* + * % */
-        return take(l, next == '=' ? 2 : 1, ES_TOKEN_OPERATOR);
-    }
-}
+/* A sign comes before the shorter ones that it begins with. */
+static const struct {
+    char text[4];
+    enum es_token_kind kind;
+} signs[] = {
+    {"==", ES_TOKEN_EQ},         {"!=", ES_TOKEN_NE},          {"<=", ES_TOKEN_LE},           {"<", ES_TOKEN_LT},
+    {">=", ES_TOKEN_GE},         {">", ES_TOKEN_GT},           {"|=", ES_TOKEN_OPERATOR},     {"|", ES_TOKEN_PIPE},
+    {"//=", ES_TOKEN_OPERATOR},  {"//", ES_TOKEN_ALTERNATIVE}, {"-=", ES_TOKEN_OPERATOR},     {"-", ES_TOKEN_MINUS},
+    {"?/", ES_TOKEN_OTHER},      {"?", ES_TOKEN_QUESTION},     {",", ES_TOKEN_COMMA},         {"(", ES_TOKEN_OPEN},
+    {")", ES_TOKEN_CLOSE},       {"[", ES_TOKEN_BRACKET},      {"]", ES_TOKEN_BRACKET_CLOSE}, {"{", ES_TOKEN_BRACE},
+    {"}", ES_TOKEN_BRACE_CLOSE}, {";", ES_TOKEN_SEMICOLON},    {":", ES_TOKEN_COLON},
+};
 
 static enum es_token_kind take_sign(struct es_lexer *l) {
-    switch (*l->at) {
-    case ',':
-        return take(l, 1, ES_TOKEN_COMMA);
-    case '(':
-        return take(l, 1, ES_TOKEN_OPEN);
-    case ')':
-        return take(l, 1, ES_TOKEN_CLOSE);
-    case '[':
-        return take(l, 1, ES_TOKEN_BRACKET);
-    case ']':
-        return take(l, 1, ES_TOKEN_BRACKET_CLOSE);
-    case '{':
-        return take(l, 1, ES_TOKEN_BRACE);
-    case '}':
-        return take(l, 1, ES_TOKEN_BRACE_CLOSE);
-    case ';':
-        return take(l, 1, ES_TOKEN_SEMICOLON);
-    case ':':
-        return take(l, 1, ES_TOKEN_COLON);
-    case '&':
-    case '\'':
-    case '`':
-    case '~':
-    case '^':
-        return ES_TOKEN_NO_CHARACTER;
-    default:
-        return ES_TOKEN_OTHER;
-    }
+    struct esdb_text rest = {l->at, (size_t)(l->end - l->at)};
+
+    for (size_t i = 0; i < sizeof signs / sizeof *signs; i++)
+        if (fmt_text_begins(rest, signs[i].text))
+            return take(l, strlen(signs[i].text), signs[i].kind);
+    if (memchr("=+*/%", *l->at, 5))
+        return take(l, peek(l, 1) == '=' ? 2 : 1, ES_TOKEN_OPERATOR);
+    return memchr("!&'`~^", *l->at, 6) ? ES_TOKEN_NO_CHARACTER : ES_TOKEN_OTHER;
 }
 
 void es_lexer_next(struct es_lexer *l, struct es_token *out) {
@@ -194,8 +156,6 @@ void es_lexer_next(struct es_lexer *l, struct es_token *out) {
         take_number(l, out);
     } else if (c == '"') {
         take_string(l, out);
-    } else if (c != '\0' && strchr("=!<>|/-?+*%", c)) {
-        out->kind = take_operator(l);
     } else {
         out->kind = take_sign(l);
     }

@@ -50,7 +50,25 @@ struct es_node *es_parser_new_node(struct es_parser *s, enum es_node_kind kind) 
     return n;
 }
 
+/* Returns what the next token compares for; 0: it is no comparison. */
+static unsigned char comparison(const struct es_parser *s) {
+    static const unsigned char orders[ES_TOKEN_OTHER + 1] = {
+        [ES_TOKEN_EQ] = ES_COMPARE_EQ, [ES_TOKEN_NE] = ES_COMPARE_NE, [ES_TOKEN_LT] = ES_COMPARE_LT,
+        [ES_TOKEN_LE] = ES_COMPARE_LE, [ES_TOKEN_GT] = ES_COMPARE_GT, [ES_TOKEN_GE] = ES_COMPARE_GE};
+
+    return orders[s->token.kind];
+}
+
 /* ---- misplaced tokens ---- */
+
+/* A token that is invalid anywhere, or that jq may know. */
+static struct es_node *fail_or_leave(struct es_parser *s) {
+    if (s->token.kind == ES_TOKEN_OPEN_STRING)
+        return es_parser_fail(s, s->token.at, "unterminated string");
+    if (s->token.kind == ES_TOKEN_NO_CHARACTER)
+        return es_parser_fail(s, s->token.at, "unknown operator");
+    return es_parser_leave_to_jq(s);
+}
 
 struct es_node *es_parser_operand_is_missing(struct es_parser *s) {
     switch (s->token.kind) {
@@ -61,22 +79,12 @@ struct es_node *es_parser_operand_is_missing(struct es_parser *s) {
     case ES_TOKEN_PIPE:
     case ES_TOKEN_COMMA:
     case ES_TOKEN_ALTERNATIVE:
-    case ES_TOKEN_EQ:
-    case ES_TOKEN_NE:
-    case ES_TOKEN_LT:
-    case ES_TOKEN_LE:
-    case ES_TOKEN_GT:
-    case ES_TOKEN_GE:
     case ES_TOKEN_OPERATOR:
     case ES_TOKEN_SEMICOLON:
     case ES_TOKEN_COLON:
         return es_parser_fail(s, s->token.at, "missing value");
-    case ES_TOKEN_OPEN_STRING:
-        return es_parser_fail(s, s->token.at, "unterminated string");
-    case ES_TOKEN_NO_CHARACTER:
-        return es_parser_fail(s, s->token.at, "unknown operator");
     default:
-        return es_parser_leave_to_jq(s);
+        return comparison(s) ? es_parser_fail(s, s->token.at, "missing value") : fail_or_leave(s);
     }
 }
 
@@ -113,19 +121,8 @@ struct es_node *es_parser_operator_is_missing(struct es_parser *s, enum es_token
     case ES_TOKEN_OPEN:
     case ES_TOKEN_BRACE:
         return es_parser_fail(s, s->token.at, "missing operator");
-    case ES_TOKEN_EQ:
-    case ES_TOKEN_NE:
-    case ES_TOKEN_LT:
-    case ES_TOKEN_LE:
-    case ES_TOKEN_GT:
-    case ES_TOKEN_GE:
-        return es_parser_fail(s, s->token.at, "comparisons cannot be chained");
-    case ES_TOKEN_OPEN_STRING:
-        return es_parser_fail(s, s->token.at, "unterminated string");
-    case ES_TOKEN_NO_CHARACTER:
-        return es_parser_fail(s, s->token.at, "unknown operator");
     default:
-        return es_parser_leave_to_jq(s);
+        return comparison(s) ? es_parser_fail(s, s->token.at, "comparisons cannot be chained") : fail_or_leave(s);
     }
 }
 
@@ -149,25 +146,6 @@ static struct es_node *parse_operand(struct es_parser *s) {
     return n;
 }
 
-static unsigned char comparison(enum es_token_kind kind) {
-    switch (kind) {
-    case ES_TOKEN_EQ:
-        return ES_COMPARE_EQ;
-    case ES_TOKEN_NE:
-        return ES_COMPARE_NE;
-    case ES_TOKEN_LT:
-        return ES_COMPARE_LT;
-    case ES_TOKEN_LE:
-        return ES_COMPARE_LE;
-    case ES_TOKEN_GT:
-        return ES_COMPARE_GT;
-    case ES_TOKEN_GE:
-        return ES_COMPARE_GE;
-    default:
-        return 0;
-    }
-}
-
 static struct es_node *pair(struct es_parser *s, enum es_node_kind kind, struct es_node *left, struct es_node *right) {
     struct es_node *n = s->rc == 0 ? es_parser_new_node(s, kind) : NULL;
 
@@ -180,7 +158,7 @@ static struct es_node *pair(struct es_parser *s, enum es_node_kind kind, struct 
 
 struct es_node *es_parse_comparison(struct es_parser *s) {
     struct es_node *left = parse_operand(s), *n;
-    unsigned char compare = s->rc == 0 ? comparison(s->token.kind) : 0;
+    unsigned char compare = s->rc == 0 ? comparison(s) : 0;
 
     if (compare == 0)
         return left;

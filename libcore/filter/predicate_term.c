@@ -109,6 +109,15 @@ static struct es_node *with_string(struct es_parser *s, enum es_node_kind kind) 
     return n;
 }
 
+/* Returns the value that the next token names: true, false or null. ES_UNSURE: none. */
+static enum es_kind constant(const struct es_parser *s) {
+    if (es_parser_is_name(s, "true"))
+        return ES_TRUE;
+    if (es_parser_is_name(s, "false"))
+        return ES_FALSE;
+    return es_parser_is_name(s, "null") ? ES_NULL : ES_UNSURE;
+}
+
 struct es_node *es_parse_scalar(struct es_parser *s) {
     if (s->token.kind == ES_TOKEN_STRING)
         return string(s);
@@ -118,13 +127,13 @@ struct es_node *es_parse_scalar(struct es_parser *s) {
         es_parser_next(s);
         return s->token.kind == ES_TOKEN_NUMBER ? number(s, true) : es_parser_leave_to_jq(s);
     }
-    if (es_parser_is_name(s, "true") || es_parser_is_name(s, "false") || es_parser_is_name(s, "null")) {
-        enum es_kind kind = es_parser_is_name(s, "true") ? ES_TRUE : es_parser_is_name(s, "false") ? ES_FALSE : ES_NULL;
 
-        es_parser_next(s);
-        return literal(s, kind);
-    }
-    return es_parser_leave_to_jq(s);
+    enum es_kind kind = constant(s);
+
+    if (kind == ES_UNSURE)
+        return es_parser_leave_to_jq(s);
+    es_parser_next(s);
+    return literal(s, kind);
 }
 
 /* IN(literal, ...). */
@@ -169,9 +178,9 @@ static struct es_node *parse_call(struct es_parser *s, struct esdb_text name) {
         {"has", ES_NODE_HAS},
     };
 
-    if (name.len == 2 && memcmp(name.at, "IN", 2) == 0)
+    if (fmt_text_is(name, "IN"))
         return parse_in(s);
-    if (name.len == 6 && memcmp(name.at, "select", 6) == 0)
+    if (fmt_text_is(name, "select"))
         return parse_select(s);
     for (size_t i = 0; i < sizeof functions / sizeof *functions; i++)
         if (fmt_text_is(name, functions[i].name))
@@ -191,7 +200,7 @@ static struct es_node *parse_name(struct es_parser *s) {
     };
     struct esdb_text name = s->token.text;
 
-    if (es_parser_is_name(s, "true") || es_parser_is_name(s, "false") || es_parser_is_name(s, "null"))
+    if (constant(s) != ES_UNSURE)
         return es_parse_scalar(s);
     if (es_parser_is_name(s, "and") || es_parser_is_name(s, "or"))
         return es_parser_fail(s, s->token.at, "missing value");
@@ -247,11 +256,17 @@ static struct es_node *parse_bracket(struct es_parser *s, struct es_node *of) {
     return n;
 }
 
+/* Takes the '?' after a step, if there is one. */
+static void take_question(struct es_parser *s, struct es_node *step) {
+    if (s->token.kind == ES_TOKEN_QUESTION && step) {
+        step->optional = true;
+        es_parser_next(s);
+    }
+}
+
 /* Parses the steps after a term: .name, ."name", ["name"], [1]. */
 static struct es_node *parse_steps(struct es_parser *s, struct es_node *n) {
     for (unsigned steps = 0; s->rc == 0; steps++) {
-        bool is_step = true;
-
         if (steps == STEPS_MAX)
             return es_parser_leave_to_jq(s);
         if (s->token.kind == ES_TOKEN_FIELD) {
@@ -267,14 +282,9 @@ static struct es_node *parse_steps(struct es_parser *s, struct es_node *n) {
             es_parser_next(s);
             n = parse_bracket(s, n);
         } else {
-            is_step = false;
-        }
-        if (!is_step)
             return s->token.kind == ES_TOKEN_QUESTION ? es_parser_leave_to_jq(s) : n;
-        if (s->token.kind == ES_TOKEN_QUESTION && n) {
-            n->optional = true;
-            es_parser_next(s);
         }
+        take_question(s, n);
     }
     return NULL;
 }
@@ -286,10 +296,7 @@ static struct es_node *parse_dot(struct es_parser *s) {
     if (s->token.kind == ES_TOKEN_STRING) {
         n = member(s, n, s->token.text);
         es_parser_next(s);
-        if (s->token.kind == ES_TOKEN_QUESTION && n) {
-            n->optional = true;
-            es_parser_next(s);
-        }
+        take_question(s, n);
     }
     return n;
 }

@@ -1,32 +1,28 @@
 #include "libcore/filter/predicate_value.h"
 
-#include <stdio.h>
 #include <string.h>
 
 #include "libcore/base/number.h"
 
 #define CONTAINER_LEVELS 8 /* nesting of arrays compared here */
 
-static const struct esdb_text field_names[ES_FIELDS] = {
-#define NAME(name) \
-    { name, sizeof(name) - 1 }
-    [ES_FIELD_POSITION] = NAME("position"),
-    [ES_FIELD_STREAM_ID] = NAME("stream_id"),
-    [ES_FIELD_VERSION] = NAME("version"),
-    [ES_FIELD_EVENT_ID] = NAME("event_id"),
-    [ES_FIELD_EVENT_TYPE] = NAME("event_type"),
-    [ES_FIELD_EPOCH_US] = NAME("epoch_us"),
-    [ES_FIELD_DATA] = NAME("data"),
-    [ES_FIELD_METADATA] = NAME("metadata"),
-    [ES_FIELD_DATA_CONTENT_TYPE] = NAME("data_content_type"),
-    [ES_FIELD_METADATA_CONTENT_TYPE] = NAME("metadata_content_type"),
-    [ES_FIELD_DATA_BASE64] = NAME("data_base64"),
-#undef NAME
+static const char *const field_names[ES_FIELDS] = {
+    [ES_FIELD_POSITION] = "position",
+    [ES_FIELD_STREAM_ID] = "stream_id",
+    [ES_FIELD_VERSION] = "version",
+    [ES_FIELD_EVENT_ID] = "event_id",
+    [ES_FIELD_EVENT_TYPE] = "event_type",
+    [ES_FIELD_EPOCH_US] = "epoch_us",
+    [ES_FIELD_DATA] = "data",
+    [ES_FIELD_METADATA] = "metadata",
+    [ES_FIELD_DATA_CONTENT_TYPE] = "data_content_type",
+    [ES_FIELD_METADATA_CONTENT_TYPE] = "metadata_content_type",
+    [ES_FIELD_DATA_BASE64] = "data_base64",
 };
 
 enum es_field es_field_by_name(struct esdb_text name) {
     for (int f = 0; f < ES_FIELDS; f++)
-        if (fmt_text_equal(name, field_names[f]))
+        if (fmt_text_is(name, field_names[f]))
             return (enum es_field)f;
     return ES_FIELDS;
 }
@@ -127,7 +123,9 @@ void es_value_of_json(struct esdb_text json, struct es_value *out) {
 /* ---- order ---- */
 
 static enum es_order order_of(int comparison) {
-    return comparison < 0 ? ES_LESS : comparison > 0 ? ES_GREATER : ES_EQUAL;
+    if (comparison == 0)
+        return ES_EQUAL;
+    return comparison < 0 ? ES_LESS : ES_GREATER;
 }
 
 static enum es_order reverse(enum es_order o) {
@@ -137,7 +135,7 @@ static enum es_order reverse(enum es_order o) {
 struct esdb_text es_value_number_text(const struct es_value *v, char room[ES_NUMBER_ROOM]) {
     if (v->text.at)
         return v->text;
-    return (struct esdb_text){room, (size_t)snprintf(room, ES_NUMBER_ROOM, "%llu", (unsigned long long)v->integer)};
+    return (struct esdb_text){room, (size_t)(es_number_print(room, (uint64_t)v->integer) - room)};
 }
 
 /* Compares a number with a plain fraction of at most 15 digits, such as 12.50: a fast path. */
@@ -168,7 +166,7 @@ static bool fraction_order(struct esdb_text fraction, int64_t integer, enum es_o
         return false;
     if (negative)
         digits = -digits;
-    *out = digits < other ? ES_LESS : digits > other ? ES_GREATER : ES_EQUAL;
+    *out = order_of((digits > other) - (digits < other));
     return true;
 }
 
@@ -176,7 +174,7 @@ static enum es_order number_order(const struct es_value *a, const struct es_valu
     enum es_order o;
 
     if (a->small && b->small)
-        return a->integer < b->integer ? ES_LESS : a->integer > b->integer ? ES_GREATER : ES_EQUAL;
+        return order_of((a->integer > b->integer) - (a->integer < b->integer));
     if (b->small && a->text.at && fraction_order(a->text, b->integer, &o))
         return o;
     if (a->small && b->text.at && fraction_order(b->text, a->integer, &o))
@@ -226,7 +224,7 @@ static enum es_order array_order(struct esdb_text a, struct esdb_text b, int lev
         struct es_value v, z;
 
         if (!has_x || !has_y)
-            return has_x ? ES_GREATER : has_y ? ES_LESS : ES_EQUAL;
+            return order_of(has_x - has_y);
         es_value_of_json(x, &v);
         es_value_of_json(y, &z);
 

@@ -118,8 +118,7 @@ static bool name_wanted(struct es_stream_filter *f, struct esdb_text stream) {
         return (!system || open) && regex_decides(f, stream);
     for (size_t i = 0; i < f->stream_count; i++) {
         const struct es_pattern *p = &f->streams[i];
-        bool named = fmt_is_system(
-            (struct esdb_text){p->text, p->len}); /* a name or pattern with this prefix includes system streams */
+        bool named = fmt_is_system((struct esdb_text){p->text, p->len}); /* such a pattern asks for system streams */
         if ((!system || open || named) && es_pattern_matches(p, stream))
             return true;
     }
