@@ -122,13 +122,7 @@ static int scalar_order(const struct es_value *v, const struct es_value *operand
             return (v->integer > operand->integer) - (v->integer < operand->integer);
         return es_number_compare(es_value_number_text(v, room), operand->text);
     }
-    if (v->stored)
-        return fmt_json_string_compare(v->text, operand->text);
-
-    size_t n = v->text.len < operand->text.len ? v->text.len : operand->text.len;
-    int order = n == 0 ? 0 : memcmp(v->text.at, operand->text.at, n);
-
-    return order != 0 ? order : (v->text.len > operand->text.len) - (v->text.len < operand->text.len);
+    return v->stored ? fmt_json_string_compare(v->text, operand->text) : fmt_text_compare(v->text, operand->text);
 }
 
 static bool value_equal(const struct es_value *v, const struct es_value *operand) {
@@ -171,16 +165,19 @@ static bool has_prefix(const struct node *n, const struct es_value *v) {
 
 static bool holds(const struct node *n, const struct es_value *v);
 
-/* Like matches(), for a member or field that may be absent (NULL). */
-static bool holds_for(const struct node *n, const struct es_value *v) {
-    if (v)
-        return holds(n, v);
+/* Returns whether a node has operators, and only of these two kinds. */
+static bool has_only(const struct node *n, enum match_kind a, enum match_kind b) {
     if (n->kind != MATCH_OPERATORS)
         return false;
     for (const struct node *op = n->child; op; op = op->next)
-        if (op->kind != MATCH_NE && op->kind != MATCH_NOT_EXISTS)
+        if (op->kind != a && op->kind != b)
             return false;
     return true;
+}
+
+/* Like holds(), for a member or field that may be absent (NULL). */
+static bool holds_for(const struct node *n, const struct es_value *v) {
+    return v ? holds(n, v) : has_only(n, MATCH_NE, MATCH_NOT_EXISTS);
 }
 
 static bool object_holds(const struct node *n, const struct es_value *v) {
@@ -298,46 +295,32 @@ static void set_operand(struct compiler *c, struct esdb_text json, struct node *
     }
 }
 
+#define KIND(kind) (1u << (kind))
+#define ORDERED (KIND(ES_NUMBER) | KIND(ES_STRING))
+
 static const struct {
     const char *name;
     enum match_kind kind;
+    unsigned operands; /* KIND() of each that it takes */
     const char *wants;
 } operators[] = {
-    {"$eq", MATCH_EQ, NULL},
-    {"$ne", MATCH_NE, NULL},
-    {"$gt", MATCH_GT, "a number or a string"},
-    {"$gte", MATCH_GTE, "a number or a string"},
-    {"$lt", MATCH_LT, "a number or a string"},
-    {"$lte", MATCH_LTE, "a number or a string"},
-    {"$in", MATCH_IN, "an array"},
-    {"$exists", MATCH_EXISTS, "true or false"},
-    {"$prefix", MATCH_PREFIX, "a string"},
+    {"$eq", MATCH_EQ, ~0u, NULL},
+    {"$ne", MATCH_NE, ~0u, NULL},
+    {"$gt", MATCH_GT, ORDERED, "a number or a string"},
+    {"$gte", MATCH_GTE, ORDERED, "a number or a string"},
+    {"$lt", MATCH_LT, ORDERED, "a number or a string"},
+    {"$lte", MATCH_LTE, ORDERED, "a number or a string"},
+    {"$in", MATCH_IN, KIND(ES_ARRAY), "an array"},
+    {"$exists", MATCH_EXISTS, KIND(ES_TRUE) | KIND(ES_FALSE), "true or false"},
+    {"$prefix", MATCH_PREFIX, KIND(ES_STRING), "a string"},
 };
-
-static bool suits(const struct node *n) {
-    enum es_kind kind = n->operand.kind;
-
-    switch (n->kind) {
-    case MATCH_EQ:
-    case MATCH_NE:
-        return true;
-    case MATCH_IN:
-        return kind == ES_ARRAY;
-    case MATCH_EXISTS:
-        return kind == ES_TRUE || kind == ES_FALSE;
-    case MATCH_PREFIX:
-        return kind == ES_STRING;
-    default:
-        return kind == ES_NUMBER || kind == ES_STRING;
-    }
-}
 
 static int compile_operator(struct compiler *c, struct esdb_text key, struct esdb_text value, struct node **out) {
     struct esdb_text name = fmt_json_body(key), found;
     size_t i = 0, count = sizeof operators / sizeof *operators;
     struct fmt_json_walk w;
 
-    while (i < count && (name.len != strlen(operators[i].name) || memcmp(name.at, operators[i].name, name.len) != 0))
+    while (i < count && !fmt_text_is(name, operators[i].name))
         i++;
     if (i == count)
         return es_fail(c->err, ESDB_EUSAGE,
@@ -348,7 +331,7 @@ static int compile_operator(struct compiler *c, struct esdb_text key, struct esd
     struct node *n = *out = new_node(c, operators[i].kind), **last = &n->child;
 
     set_operand(c, value, n);
-    if (!suits(n))
+    if (!(operators[i].operands & KIND(n->operand.kind)))
         return es_fail(c->err, ESDB_EUSAGE, "match: %s in \"%.*s\" takes %s", operators[i].name, QUOTED(c->key),
                        operators[i].wants);
     if (n->kind == MATCH_EXISTS && n->operand.kind == ES_FALSE)
@@ -440,16 +423,6 @@ static int compile(struct compiler *c, struct esdb_text json, struct node **out)
     return 0;
 }
 
-/* Returns whether a node only tests for existence. */
-static bool asks_existence(const struct node *n) {
-    if (n->kind != MATCH_OPERATORS)
-        return false;
-    for (const struct node *op = n->child; op; op = op->next)
-        if (op->kind != MATCH_EXISTS && op->kind != MATCH_NOT_EXISTS)
-            return false;
-    return true;
-}
-
 /* The keys at the top level of the pattern are fields of the event. */
 static int compile_fields(struct compiler *c) {
     struct node *root = c->m->root;
@@ -462,7 +435,7 @@ static int compile_fields(struct compiler *c) {
         part->field = es_field_by_name(part->key);
         if (part->field == ES_FIELDS)
             return es_fail(c->err, ESDB_EUSAGE, "match: events have no field '%.*s'", QUOTED(part->key));
-        if (part->field == ES_FIELD_DATA_BASE64 && !asks_existence(part))
+        if (part->field == ES_FIELD_DATA_BASE64 && !has_only(part, MATCH_EXISTS, MATCH_NOT_EXISTS))
             return es_fail(c->err, ESDB_EUSAGE, "match: data_base64 only supports $exists");
     }
     return 0;
@@ -499,11 +472,7 @@ int es_match_compile(struct esdb_text json, struct es_predicate **out, struct es
 
     if (p)
         p->match = c.m;
-    if (rc == 0)
-        *out = p;
-    else
-        es_predicate_close(p);
-    return rc;
+    return es_predicate_finish(p, rc, out);
 }
 
 void es_match_close(struct es_match *m) {

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "libcore/filter/path.h"
 #include "libcore/filter/predicate_node.h"
 
 #define UNSURE 3 /* in addition to ES_PREDICATE_NO and _YES */
@@ -41,22 +42,16 @@ static void step_member(const struct es_node *n, struct es_value *v) {
 }
 
 static void step_index(const struct es_node *n, struct es_value *v) {
-    struct fmt_json_walk w;
-    struct esdb_text found = {NULL, 0};
+    struct esdb_text found;
     int64_t i = n->value.integer;
 
     if (v->kind == ES_ARRAY) {
         if (i < 0)
             i += (int64_t)fmt_json_count(v->text);
-        fmt_json_walk_init(&w, v->text);
-        v->kind = ES_NULL;
-        if (i < 0)
-            return;
-        do
-            if (!fmt_json_element(&w, &found))
-                return;
-        while (i-- > 0);
-        es_value_of_json(found, v);
+        if (i >= 0 && es_array_element(v->text, (uint64_t)i, &found))
+            es_value_of_json(found, v);
+        else
+            v->kind = ES_NULL;
     } else if (v->kind != ES_NULL && v->kind < ES_EMPTY) {
         fail_step(n, v);
     }
@@ -110,19 +105,12 @@ static int is_in(const struct es_node *n, const struct es_value *v) {
     return ES_PREDICATE_NO;
 }
 
-static void set_integer(struct es_value *out, int64_t n) {
-    out->kind = ES_NUMBER;
-    out->small = true;
-    out->integer = n;
-    out->text = (struct esdb_text){NULL, 0};
-}
-
 static void set_type(struct es_value *out) {
     static const char *const names[] = {"null", "boolean", "boolean", "number", "string", "array", "object"};
 
     if (out->kind > ES_OBJECT)
         return;
-    out->text = (struct esdb_text){names[out->kind], strlen(names[out->kind])};
+    out->text = fmt_text(names[out->kind]);
     out->kind = ES_STRING;
     out->stored = false;
 }
@@ -151,45 +139,39 @@ static int64_t count_members(const struct es_value *v) {
     return n < 32 ? n : -1;
 }
 
-static void set_length(struct es_value *v) {
+/* Returns jq's length of a value. -1: it has none, or jq must tell. */
+static int64_t length_of(const struct es_value *v) {
     char room[ES_TEXT_ROOM];
     struct esdb_text text;
     int64_t n = 0;
 
     switch (v->kind) {
     case ES_NULL:
-        break;
+        return 0;
     case ES_NUMBER:
-        if (v->small)
-            set_integer(v, v->integer < 0 ? -v->integer : v->integer);
-        else
-            v->kind = ES_UNSURE; /* jq 1.6 converts it to a double */
-        return;
+        return v->small ? llabs(v->integer) : -1; /* jq 1.6 converts it to a double */
     case ES_STRING:
-        if (!es_value_text(v, room, &text)) {
-            v->kind = ES_UNSURE;
-            return;
-        }
+        if (!es_value_text(v, room, &text))
+            return -1;
         for (size_t i = 0; i < text.len; i++)
             n += ((unsigned char)text.at[i] & 0xc0) != 0x80;
-        break;
+        return n;
     case ES_ARRAY:
-        n = (int64_t)fmt_json_count(v->text);
-        break;
+        return (int64_t)fmt_json_count(v->text);
     case ES_OBJECT:
-        n = count_members(v);
-        if (n < 0) {
-            v->kind = ES_UNSURE;
-            return;
-        }
-        break;
-    case ES_EMPTY:
-        return;
+        return count_members(v);
     default:
-        v->kind = ES_UNSURE;
-        return;
+        return -1;
     }
-    set_integer(v, n);
+}
+
+static void set_length(struct es_value *v) {
+    int64_t n = length_of(v);
+
+    if (n >= 0)
+        *v = (struct es_value){.kind = ES_NUMBER, .small = true, .integer = n};
+    else if (v->kind != ES_EMPTY)
+        v->kind = ES_UNSURE;
 }
 
 /* ---- operators ---- */
@@ -205,7 +187,7 @@ static inline bool cannot_fail(unsigned fails, const struct esdb_event *e) {
 
 /* `and`: the first operand that is not `go_on` decides. `or` is the same with the opposite truth value. */
 static int chain(const struct es_node *n, const struct es_value *input, int go_on) {
-    uint64_t known = 0, bit = 1;
+    uint64_t passed = 0, bit = 1;
 
     if (n->value.small && input->event) {
         for (const struct es_node *part = n->child; part; part = part->next, bit <<= 1) {
@@ -217,12 +199,12 @@ static int chain(const struct es_node *n, const struct es_value *input, int go_o
             if (t == !go_on)
                 return t;
             if (t == go_on)
-                known |= bit;
+                passed |= bit;
         }
         bit = 1;
     }
     for (const struct es_node *part = n->child; part; part = part->next, bit <<= 1) {
-        int t = known & bit ? go_on : truth(part, input);
+        int t = passed & bit ? go_on : truth(part, input);
 
         if (t != go_on)
             return t;
@@ -380,17 +362,20 @@ int es_predicate_eval(const struct es_predicate *p, const struct esdb_event *e) 
     return t == UNSURE ? ES_PREDICATE_ASK : t == ES_PREDICATE_YES;
 }
 
-int es_predicate_compile(struct esdb_text expr, struct es_predicate **out, struct esdb_error *err) {
-    struct es_predicate *p = calloc(1, sizeof *p);
-    int rc = p ? es_predicate_parse(expr, p, err) : -ENOMEM;
-
-    if (rc == 0)
+int es_predicate_finish(struct es_predicate *p, int rc, struct es_predicate **out) {
+    if (rc == 0 && !p->match)
         rc = es_predicate_plan(p);
     if (rc == 0)
         *out = p;
     else
         es_predicate_close(p);
     return rc;
+}
+
+int es_predicate_compile(struct esdb_text expr, struct es_predicate **out, struct esdb_error *err) {
+    struct es_predicate *p = calloc(1, sizeof *p);
+
+    return es_predicate_finish(p, p ? es_predicate_parse(expr, p, err) : -ENOMEM, out);
 }
 
 void es_predicate_close(struct es_predicate *p) {

@@ -68,7 +68,6 @@ struct es_predicate {
     struct es_node *nodes;  /* all of them */
     size_t node_count, node_room;
     char *texts; /* of the literals */
-    size_t text_len;
 };
 
 /* Parses an expression into an empty predicate. Returns as es_predicate_compile; release partial results with
@@ -78,6 +77,9 @@ int es_predicate_parse(struct esdb_text expr, struct es_predicate *p, struct esd
 /* Determines the cost of each node and when it can fail. Returns 0, or ESDB_END: it may be so expensive that jq, which
  * has a timeout, should evaluate it. */
 int es_predicate_plan(struct es_predicate *p);
+
+/* Ends a compilation whose result so far is rc: plans p and hands it over, or closes it. */
+int es_predicate_finish(struct es_predicate *p, int rc, struct es_predicate **out);
 
 /* match.c */
 bool es_match_eval(const struct es_match *m, const struct esdb_event *e);

@@ -13,29 +13,10 @@
 #include "format/text/json_path.h"
 #include "libcore/base/error.h"
 #include "libcore/filter/jq_child.h"
-#include "libcore/filter/predicate_value.h"
+#include "libcore/filter/path.h"
 #include "libcore/fold/tagged.h"
 
 struct es_predicate;
-
-/* ---- paths ---- */
-
-struct es_path_step {
-    struct esdb_text name; /* leads into the program; at == NULL: an index */
-    uint64_t index;
-};
-#define ES_PATH_STEPS_MAX 64u
-struct es_path {
-    enum es_field field;
-    struct es_path_step step[ES_PATH_STEPS_MAX];
-    size_t count;
-};
-
-/* ".data.total", ".data.items[0].price", ".data[\"a key\"]". The text is borrowed. ESDB_EUSAGE. */
-int es_path_parse(struct esdb_text text, struct es_path *out, struct esdb_error *err);
-
-/* Finds the value at the path. Returns false if there is none. */
-bool es_path_find(const struct es_path *p, const struct esdb_event *e, struct es_value *out);
 
 /* Adds the number at the path, plain or tagged ({"$sum": N}); ignores a missing value or null. ESDB_EINVALID: it is something
  * else, or the sum does not fit. text: the path's. */

@@ -7,6 +7,7 @@
 
 #include "format/text/json_path.h"
 #include "libcore/base/error.h"
+#include "libcore/filter/path.h"
 #include "libcore/import/event_time.h"
 
 #define MAPS_MAX 64u /* the bits of es_mapped.used */
@@ -45,23 +46,11 @@ __attribute__((format(printf, 2, 3))) static bool wrong(struct es_mapped *m, con
 
 /* Returns the next name of a path, and advances the path. False: none, or invalid. */
 static bool next_name(struct esdb_text *path, struct esdb_text *name) {
-    const char *at = path->at + 1, *end = path->at + path->len, *stop;
+    struct es_path_step step;
+    bool found = es_path_next(path, ES_PATH_NAMES, &step);
 
-    if (path->len < 2 || path->at[0] != '.')
-        return false;
-    if (*at == '"') {
-        stop = memchr(at + 1, '"', (size_t)(end - at - 1));
-        if (!stop || (stop + 1 < end && stop[1] != '.'))
-            return false;
-        *name = (struct esdb_text){at + 1, (size_t)(stop - at - 1)};
-        stop++;
-    } else {
-        stop = memchr(at, '.', (size_t)(end - at));
-        stop = stop ? stop : end;
-        *name = (struct esdb_text){at, (size_t)(stop - at)};
-    }
-    *path = (struct esdb_text){stop, (size_t)(end - stop)};
-    return name->len > 0;
+    *name = step.name;
+    return found;
 }
 
 /* Returns whether an unquoted name looks like part of a jq expression. */
