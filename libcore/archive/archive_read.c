@@ -351,8 +351,6 @@ int esdb_archive_cursor_next(esdb_archive_cursor *c, struct esdb_event *out, str
 }
 
 void esdb_archive_cursor_explain(const esdb_archive_cursor *c, struct esdb_explain *out) {
-    *out = (struct esdb_explain){.path = "archives", .key = "", .select = "", .asked_jq = c->select.asked};
-    out->failed = c->select.failed;
-    out->failed_position = c->select.failed_position;
-    memcpy(out->failure, c->select.failure, sizeof out->failure);
+    *out = (struct esdb_explain){.path = "archives", .key = "", .select = ""};
+    es_select_explain(&c->select, out);
 }

@@ -36,6 +36,13 @@ void es_array_add_text(struct es_buffer *array, struct esdb_text text) {
     es_put_array_end(array);
 }
 
+void es_put_texts(struct es_buffer *b, const char *key, const struct esdb_text *texts, size_t count) {
+    es_put_array(b, key);
+    for (size_t i = 0; i < count; i++)
+        es_put_text(b, NULL, texts[i]);
+    es_put_array_end(b);
+}
+
 void es_object_add_correlation(struct es_buffer *metadata, const struct esdb_event *cause) {
     struct esdb_text key = FMT_TEXT("correlation_id"), value;
     if (!fmt_json_member(cause->metadata, key, &value) || *value.at == 'n')

@@ -12,6 +12,9 @@ bool es_object_add_text(struct es_buffer *object, struct esdb_text key, struct e
 
 void es_array_add_text(struct es_buffer *array, struct esdb_text text);
 
+/* As the functions of json_writer.h, for an array of strings. */
+void es_put_texts(struct es_buffer *b, const char *key, const struct esdb_text *texts, size_t count);
+
 /* Gives metadata without a correlation_id that of the cause or, if there is none, the id of the cause. */
 void es_object_add_correlation(struct es_buffer *metadata, const struct esdb_event *cause);
 

@@ -19,45 +19,35 @@ bool es_query_takes_all(const struct esdb_query *q) {
            q->until_us == UINT64_MAX;
 }
 
-/* ---- texts ---- */
+/* ---- compiling ---- */
 
-static void texts_release(struct es_texts *t) {
-    for (size_t i = 0; i < t->count; i++)
-        free((void *)t->at[i].at);
-    free(t->at);
-    *t = (struct es_texts){0};
+static int reserve_texts(struct es_filter *f, struct es_texts *t, size_t count) {
+    t->count = count;
+    t->at = count > 0 ? es_pool_alloc(&f->memory, count * sizeof *t->at) : NULL;
+    return count > 0 && !t->at ? -ENOMEM : 0;
 }
 
-static int copy_text(struct esdb_text from, struct esdb_text *out) {
-    char *copy = malloc(from.len + 1);
-    if (!copy)
+static int keep(struct es_filter *f, struct esdb_text from, struct esdb_text *out) {
+    *out = from;
+    return es_pool_keep(&f->memory, out);
+}
+
+static int copy_texts(struct es_filter *f, struct es_texts *t, const struct esdb_text *from, size_t count) {
+    int rc = reserve_texts(f, t, count);
+    for (size_t i = 0; rc == 0 && i < count; i++)
+        rc = keep(f, from[i], &t->at[i]);
+    return rc;
+}
+
+static int copy_where(struct es_filter *f, const struct esdb_query *q) {
+    if (reserve_texts(f, &f->where_keys, q->where_count) < 0 || reserve_texts(f, &f->where_values, q->where_count) < 0)
         return -ENOMEM;
-    if (from.len)
-        memcpy(copy, from.at, from.len);
-    out->at = copy;
-    out->len = from.len;
+    for (size_t i = 0; i < q->where_count; i++)
+        if (keep(f, q->where[i].key, &f->where_keys.at[i]) < 0 ||
+            keep(f, q->where[i].value, &f->where_values.at[i]) < 0)
+            return -ENOMEM;
     return 0;
 }
-
-static int texts_add(struct es_texts *t, struct esdb_text text) {
-    struct esdb_text *grown = realloc(t->at, (t->count + 1) * sizeof *grown);
-    if (!grown)
-        return -ENOMEM;
-    t->at = grown;
-    int rc = copy_text(text, &grown[t->count]);
-    if (rc == 0)
-        t->count++;
-    return rc;
-}
-
-static int texts_copy(struct es_texts *t, const struct esdb_text *from, size_t count) {
-    int rc = 0;
-    for (size_t i = 0; rc == 0 && i < count; i++)
-        rc = texts_add(t, from[i]);
-    return rc;
-}
-
-/* ---- compiling ---- */
 
 static int copy_types(struct es_filter *f, const struct esdb_query *q) {
     f->types = calloc(q->type_count + 1, sizeof *f->types);
@@ -70,7 +60,7 @@ static int copy_types(struct es_filter *f, const struct esdb_query *q) {
 }
 
 static int compile_select(struct es_filter *f, struct esdb_text program, struct esdb_error *err) {
-    int rc = copy_text(program, &f->program);
+    int rc = keep(f, program, &f->program);
     if (rc == 0)
         rc = es_predicate_compile(f->program, &f->select, err);
     f->asks_always = rc == ESDB_END;
@@ -83,14 +73,11 @@ int es_filter_init(struct es_filter *f, const struct esdb_query *q, struct esdb_
     *f = (struct es_filter){.all_tags = q->flags & ESDB_ALL_TAGS, .invert = q->flags & ESDB_INVERT};
     int rc = copy_types(f, q);
     if (rc == 0)
-        rc = texts_copy(&f->ids, q->ids, q->id_count);
+        rc = copy_texts(f, &f->ids, q->ids, q->id_count);
     if (rc == 0)
-        rc = texts_copy(&f->tags, q->tags, q->tag_count);
-    for (size_t i = 0; rc == 0 && i < q->where_count; i++) {
-        rc = texts_add(&f->where_keys, q->where[i].key);
-        if (rc == 0)
-            rc = texts_add(&f->where_values, q->where[i].value);
-    }
+        rc = copy_texts(f, &f->tags, q->tags, q->tag_count);
+    if (rc == 0)
+        rc = copy_where(f, q);
     if (rc == 0 && q->match.at)
         rc = es_match_compile(q->match, &f->match, err);
     if (rc == 0 && q->select.at)
@@ -107,13 +94,9 @@ void es_filter_release(struct es_filter *f) {
     for (size_t i = 0; i < f->type_count; i++)
         es_pattern_release(&f->types[i]);
     free(f->types);
-    texts_release(&f->ids);
-    texts_release(&f->tags);
-    texts_release(&f->where_keys);
-    texts_release(&f->where_values);
     es_predicate_close(f->match);
     es_predicate_close(f->select);
-    free((void *)f->program.at);
+    es_pool_release(&f->memory);
     *f = (struct es_filter){0};
 }
 
@@ -214,20 +197,17 @@ static size_t indexed_member(const struct es_filter *f, enum fmt_event_key *kind
     return SIZE_MAX;
 }
 
+/* Only names have keys, patterns do not. */
 static int hash_types(const struct es_filter *f, uint64_t **hashes, size_t *count) {
-    struct es_texts names = {0};
-    int rc = 0;
-    for (size_t i = 0; rc == 0 && i < f->type_count; i++) {
+    for (size_t i = 0; i < f->type_count; i++)
         if (!f->types[i].literal)
-            break;
-        rc = texts_add(&names, (struct esdb_text){f->types[i].text, f->types[i].len});
-    }
-    if (rc == 0 && names.count == f->type_count)
-        rc = hash_texts(FMT_EVENT_KEY_TYPE, names.at, names.count, hashes);
-    if (rc == 0 && names.count == f->type_count)
-        *count = names.count;
-    texts_release(&names);
-    return rc;
+            return 0;
+    if (!(*hashes = malloc(f->type_count * sizeof **hashes)))
+        return -ENOMEM;
+    for (size_t i = 0; i < f->type_count; i++)
+        (*hashes)[i] = fmt_event_key_hash(FMT_EVENT_KEY_TYPE, (struct esdb_text){f->types[i].text, f->types[i].len});
+    *count = f->type_count;
+    return 0;
 }
 
 int es_filter_keys(const struct es_filter *f, uint64_t **hashes, size_t *count, const char **name) {

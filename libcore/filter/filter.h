@@ -2,28 +2,27 @@
 #ifndef ES_FILTER_H
 #define ES_FILTER_H
 
-#include <regex.h>
-
-#include "libcore/base/buffer.h"
 #include "libcore/base/error.h"
 #include "libcore/base/pattern.h"
+#include "libcore/base/pool.h"
 #include "libcore/esdb.h"
 
 struct es_predicate;
 
 /* Copied strings of a query. */
 struct es_texts {
-    struct esdb_text *at; /* owned, including the bytes */
+    struct esdb_text *at;
     size_t count;
 };
 
 struct es_filter {
+    struct es_pool memory;    /* of the arrays and texts */
     struct es_pattern *types; /* owned */
     size_t type_count;
     struct es_texts ids, tags, where_keys, where_values;
     struct es_predicate *match; /* owned; NULL: none */
     struct es_predicate *select;
-    struct esdb_text program; /* the --select expression, owned; at == NULL: none */
+    struct esdb_text program; /* the --select expression; at == NULL: none */
     bool asks_always;         /* --select has no native form, but `select` may decide some events, as described for: */
     bool guard_decides_yes;   /* es_predicate_compile_guard */
     bool all_tags, invert;

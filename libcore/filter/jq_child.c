@@ -6,7 +6,9 @@
 #include <stdlib.h>
 #include <sys/wait.h>
 
+#include "format/text/compare.h"
 #include "libcore/base/error.h"
+#include "libcore/base/status.h"
 #include "libcore/files/helper.h"
 #include "libcore/filter/jq_wire.h"
 #include "libcore/os/calls.h"
@@ -86,7 +88,7 @@ static int fail_ended(struct es_jq *jq, struct helper *h, struct esdb_error *err
                            jq->options.memory_max >> 20);
         case ES_JQ_EXIT_PROTOCOL:
             return es_fail(err, ESDB_EUSAGE, "%s is from another release", jq->path);
-        case 127:
+        case ES_EXIT_NO_COMMAND:
             return es_fail(err, ESDB_EUSAGE, "%s cannot be started: is libjq installed?", jq->path);
         default:
             return es_fail(err, ESDB_EUNAVAILABLE, "the helper %s ended with status %d while %s the jq program", HELPER,
@@ -114,14 +116,14 @@ static int fail_nonsense(struct esdb_error *err) {
 
 /* ---- sending ---- */
 
-/* Returns the next batch of a helper that is not completely sent; NULL: none. */
-static struct slot *to_send(struct es_jq *jq, struct helper *h) {
+/* Advances *n to the next batch in progress that belongs to the helper, and returns it; NULL: none. */
+static struct slot *own_batch(struct es_jq *jq, const struct helper *h, uint64_t *n) {
     unsigned self = (unsigned)(h - jq->helper);
-    if (h->next < jq->first)
-        h->next = jq->first;
-    for (; h->next < jq->end; h->next++)
-        if (jq->slot[h->next % SLOTS].helper == self)
-            return &jq->slot[h->next % SLOTS];
+    if (*n < jq->first)
+        *n = jq->first;
+    for (; *n < jq->end; ++*n)
+        if (jq->slot[*n % SLOTS].helper == self)
+            return &jq->slot[*n % SLOTS];
     return NULL;
 }
 
@@ -136,7 +138,7 @@ static int push(struct es_jq *jq, struct helper *h, bool *more) {
         if (!h->greeted) {
             parts[count++] = (struct iovec){jq->greeting.at + skip, whole - skip};
         } else {
-            s = to_send(jq, h);
+            s = own_batch(jq, h, &h->next);
             if (!s)
                 return 0;
             whole = sizeof s->batch + s->lines.len;
@@ -169,16 +171,6 @@ static size_t body_len(const struct es_jq *jq, const struct es_jq_answer *a) {
     return a->count * each + a->failure_len + a->output_len;
 }
 
-static struct slot *answering(struct es_jq *jq, struct helper *h) {
-    unsigned self = (unsigned)(h - jq->helper);
-    if (h->answering < jq->first)
-        h->answering = jq->first;
-    for (; h->answering < jq->end; h->answering++)
-        if (jq->slot[h->answering % SLOTS].helper == self)
-            return &jq->slot[h->answering % SLOTS];
-    return NULL;
-}
-
 /* Returns whether the helper may send this answer now. */
 static bool expected(struct es_jq *jq, struct helper *h) {
     const struct es_jq_answer *a = &h->answer;
@@ -187,7 +179,7 @@ static bool expected(struct es_jq *jq, struct helper *h) {
     if (!h->ready)
         return (a->kind == ES_JQ_READY || a->kind == ES_JQ_REFUSED || a->kind == ES_JQ_NO_SANDBOX) && a->count == 0 &&
                a->output_len == 0;
-    struct slot *s = answering(jq, h);
+    struct slot *s = own_batch(jq, h, &h->answering);
     if (!s || h->answering >= h->next || (a->kind != ES_JQ_RESULTS && a->kind != ES_JQ_TOO_LARGE))
         return false;
     return a->count == (a->kind == ES_JQ_RESULTS ? s->batch.count : 0) && a->failed <= a->count &&
@@ -259,7 +251,7 @@ static int take_answer(struct es_jq *jq, struct helper *h, struct slot *s, struc
 static int pull(struct es_jq *jq, struct helper *h, bool *some, struct esdb_error *err) {
     for (;;) {
         struct es_jq_answer *a = &h->answer;
-        struct slot *s = h->ready ? answering(jq, h) : NULL;
+        struct slot *s = h->ready ? own_batch(jq, h, &h->answering) : NULL;
         struct es_buffer *body = s ? &s->body : &jq->text;
         unsigned char *at = (unsigned char *)a + h->got;
         size_t want = sizeof *a - h->got;
@@ -343,7 +335,7 @@ static int wait_for(struct es_jq *jq, const struct slot *s, struct esdb_error *e
 
 static int make_greeting(struct es_jq *jq, struct esdb_text program, struct esdb_error *err) {
     const struct es_jq_options *o = &jq->options;
-    struct esdb_text arguments = o->arguments.at ? o->arguments : (struct esdb_text){"", 0};
+    struct esdb_text arguments = o->arguments.at ? o->arguments : FMT_TEXT("");
     struct es_jq_start start = {.magic = ES_JQ_MAGIC,
                                 .version = ES_JQ_VERSION,
                                 .mode = o->transform ? ES_JQ_TRANSFORM : ES_JQ_SELECT,
@@ -356,11 +348,10 @@ static int make_greeting(struct es_jq *jq, struct esdb_text program, struct esdb
     if (program.len > ES_JQ_PROGRAM_MAX || arguments.len > ES_JQ_ARGUMENTS_MAX)
         return es_fail(err, ESDB_EUSAGE, "the jq program is larger than %u KiB, or its arguments than %u MiB",
                        ES_JQ_PROGRAM_MAX >> 10, ES_JQ_ARGUMENTS_MAX >> 20);
-    if (es_buffer_add(&jq->greeting, &start, sizeof start) < 0 ||
-        es_buffer_add(&jq->greeting, program.at, program.len) < 0 ||
-        es_buffer_add(&jq->greeting, arguments.at, arguments.len) < 0)
-        return es_fail(err, -ENOMEM, "a jq program");
-    return 0;
+    es_buffer_add(&jq->greeting, &start, sizeof start);
+    es_buffer_add_text(&jq->greeting, program);
+    es_buffer_add_text(&jq->greeting, arguments);
+    return jq->greeting.failed ? es_fail(err, -ENOMEM, "a jq program") : 0;
 }
 
 static int start_helper(struct es_jq *jq, struct esdb_error *err) {

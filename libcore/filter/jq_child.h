@@ -1,13 +1,8 @@
 /* jq_child.h: runs jq programs on JSON texts in sandboxed helper processes (cmd/helpers/esdb-jq.c).
  *
  * Results are returned in the order of the batches. Several batches can be in progress, so that the caller can collect
- * the next events while the helpers work. There are up to two helpers; the second is started when there is work for it.
- *
- *   for (;;) {
- *       while (es_jq_room(jq) > 0 && there is more)
- *           collect lines; es_jq_send(jq, &lines, count, err);
- *       rc = es_jq_receive(jq, &results, err);     // ESDB_END: no batch is in progress
- *   }
+ * the next events while the helpers work, as jq_queue.h does. There are up to two helpers; the second is started when there
+ * is work for it.
  *
  * All waits are bounded: programs that take too long are stopped, and a crashed helper is an error. After any error,
  * the handle can only be closed: a batch never gets a wrong or partial answer.
@@ -47,9 +42,7 @@ struct es_jq_options {
     size_t memory_max; /* bytes of address space of each helper; 0: 1 GiB (16 MiB of JSON may take 1 GiB) */
     unsigned helpers;  /* maximum number, 1 or 2; 0: one per core */
     struct esdb_text arguments; /* a JSON object: {"name": value} defines $name; at == NULL: none */
-    const char *
-        /* name of the option that sets timeout_ms, such as "--select-timeout", for messages; NULL: none */
-        timeout_option;
+    const char *timeout_option; /* the option that sets timeout_ms, such as "--select-timeout", for messages; or NULL */
 };
 
 /* Starts a helper and compiles the program. `program` and `o` (NULL: all zero) are only used during the call, except
@@ -57,12 +50,12 @@ struct es_jq_options {
 int es_jq_open(struct esdb_text program, const struct es_jq_options *o, struct es_jq **out, struct esdb_error *err);
 void es_jq_close(struct es_jq *jq); /* NULL is allowed; ends the helpers */
 
-/* Return how many batches can be sent now, and number of entries progress. */
+/* Return how many batches can be sent now, and how many are in progress. */
 unsigned es_jq_room(const struct es_jq *jq);
 unsigned es_jq_in_flight(const struct es_jq *jq);
 
-/* Sends a batch without waiting: `count` JSON texts (at most 1,048,576; 64 MiB), one per line, each ending with '
- * '. The handle takes over the contents of `lines` and replaces them with an empty buffer. -EAGAIN: no room, call
+/* Sends a batch without waiting: `count` JSON texts (at most 1,048,576; 64 MiB), one per line, each ending with a
+ * newline. The handle takes over the contents of `lines` and replaces them with an empty buffer. -EAGAIN: no room, call
  * es_jq_receive first (lines is unchanged). ESDB_EINVALID: too large. Inputs that libjq cannot process (1.6: nested
  * deeper than 256) count as failed. */
 int es_jq_send(struct es_jq *jq, struct es_buffer *lines, uint32_t count, struct esdb_error *err);

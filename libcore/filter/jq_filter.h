@@ -5,34 +5,15 @@
 
 #include "libcore/base/error.h"
 #include "libcore/filter/filter.h"
-#include "libcore/filter/jq_child.h"
-
-#define ES_SELECT_BATCHES ES_JQ_IN_FLIGHT
-
-/* Consecutive events, and the code that ended them. */
-struct es_select_batch {
-    struct es_buffer events; /* struct waiting, see jq_filter.c */
-    struct es_buffer bytes;  /* their strings, copied */
-    struct es_buffer lines;  /* for jq: the events to be decided */
-    struct es_buffer verdicts;
-    uint32_t asked;
-    char failure[256]; /* jq's message for the first failure that is still to come; "": not known */
-    size_t given;      /* events that were returned or dropped */
-    bool sent, answered;
-    int rc; /* the code that the source returned after them; 0: it has more */
-    struct esdb_error err;
-};
+#include "libcore/filter/jq_queue.h"
 
 struct es_select {
     const struct es_filter *filter; /* borrowed */
-    uint32_t timeout_ms;
-    bool reports;     /* an event on which jq fails is ESDB_ESELECT, and not just counted; set by the caller */
-    struct es_jq *jq; /* owned; NULL: not sent yet */
-    struct es_select_batch batch[ES_SELECT_BATCHES];
-    unsigned first, count; /* the batches in use, a ring */
-    uint32_t size;         /* number of events for jq in the next batch: few at first, for an early result */
-    uint64_t asked, failed, failed_position;
-    char failure[256];
+    bool reports;             /* an event on which jq fails is ESDB_ESELECT, and not just counted; set by the caller */
+    struct es_jq_queue queue; /* its notes are the events */
+    uint32_t size;            /* number of events for jq in the next batch: few at first, for an early result */
+    int rc;                   /* the code that the source returned after the queued events; 0: it has more */
+    struct esdb_error err;
 };
 
 /* Returns the next candidate: 0 and *verdict yes or ask, or any other result of esdb_cursor_next(). */
@@ -47,12 +28,20 @@ int es_select_start(struct es_select *s, struct esdb_error *err);
 
 /* Returns whether events are queued: then the source must not be read directly. */
 static inline bool es_select_waiting(const struct es_select *s) {
-    return s->count > 0;
+    return !es_jq_queue_is_empty(&s->queue);
 }
 
 /* Returns the next event that passes. e: a first candidate that was already taken from the source and must be decided
  * by jq, or NULL. Returns 0 (*out is valid until the next call), ESDB_ESELECT, or the source's result. */
 int es_select_next(struct es_select *s, const struct esdb_event *e, es_select_source source, void *context,
                    struct esdb_event *out, struct esdb_error *err);
+
+/* Sets what jq was asked and where it failed. The second returns the value for x->select. */
+void es_select_explain(const struct es_select *s, struct esdb_explain *x);
+const char *es_select_method(const struct es_select *s);
+
+/* Adds a copy of an event and its texts to a buffer. The second finds the event there, and returns its end. */
+void es_event_save(const struct esdb_event *e, struct es_buffer *b);
+const char *es_event_restore(const char *at, struct esdb_event *out);
 
 #endif

@@ -7,6 +7,7 @@
 
 #include "format/checksum.h"
 #include "format/text/json.h"
+#include "libcore/base/json_writer.h"
 #include "libcore/base/number.h"
 #include "libcore/filter/predicate.h"
 #include "libcore/os/memory_budget.h"
@@ -24,6 +25,18 @@ static int copy(struct esdb_text from, struct esdb_text *to) {
     to->at = at;
     to->len = from.len;
     return 0;
+}
+
+static void release_state(const esdb_fold *f, struct es_fold_state *s) {
+    if (f->kind == ESDB_FOLD_TAGGED)
+        es_tagged_release(&s->tagged);
+    else if (f->kind == ESDB_FOLD_REDUCE)
+        es_buffer_release(&s->json);
+    else if (f->kind == ESDB_FOLD_STATS && s->stats) {
+        es_tagged_release(&s->stats->types);
+        es_tagged_release(&s->stats->members);
+        free(s->stats);
+    }
 }
 
 /* Validates the initial state, removes white space, and checks its type. */
@@ -44,10 +57,7 @@ static int take_init(esdb_fold *f, struct esdb_text init, struct esdb_error *err
     struct es_fold_state probe = {0};
     struct es_tagged_why why;
     int rc = es_fold_begin_with(f, &probe, f->init, &why);
-    if (f->kind == ESDB_FOLD_TAGGED)
-        es_tagged_release(&probe.tagged);
-    else
-        es_buffer_release(&probe.json);
+    release_state(f, &probe);
     return rc == 0 ? 0 : es_fail(err, rc == ESDB_EINVALID ? ESDB_EUSAGE : rc, "the initial state: %s", why.text);
 }
 
@@ -98,18 +108,6 @@ int esdb_fold_open(const struct esdb_fold_options *o, esdb_fold **out, struct es
     return 0;
 }
 
-static void release_state(const esdb_fold *f, struct es_fold_state *s) {
-    if (f->kind == ESDB_FOLD_TAGGED)
-        es_tagged_release(&s->tagged);
-    else if (f->kind == ESDB_FOLD_REDUCE)
-        es_buffer_release(&s->json);
-    else if (f->kind == ESDB_FOLD_STATS && s->stats) {
-        es_tagged_release(&s->stats->types);
-        es_tagged_release(&s->stats->members);
-        free(s->stats);
-    }
-}
-
 void es_fold_clear(esdb_fold *f) {
     for (size_t i = 0; i < f->count; i++)
         release_state(f, &f->state[i]);
@@ -127,10 +125,9 @@ void esdb_fold_close(esdb_fold *f) {
     es_keys_release(&f->keys);
     es_tagged_release(&f->patch);
     es_predicate_close(f->predicate);
-    es_jq_close(f->jq.jq);
-    es_buffer_release(&f->jq.events);
-    es_buffer_release(&f->jq.items);
-    es_buffer_release(&f->jq.sent);
+    es_jq_queue_release(&f->jq);
+    es_buffer_release(&f->window);
+    es_buffer_release(&f->window_events);
     es_buffer_release(&f->names);
     es_buffer_release(&f->text);
     free((void *)(uintptr_t)f->program.at);
@@ -141,7 +138,7 @@ void esdb_fold_close(esdb_fold *f) {
 /* ---- states ---- */
 
 struct esdb_text es_fold_name(const esdb_fold *f, const struct es_fold_state *s) {
-    return (struct esdb_text){(const char *)f->names.at + s->name_at, s->name_len};
+    return (struct esdb_text){f->names.chars + s->name_at, s->name_len};
 }
 
 static int new_state(esdb_fold *f, struct esdb_text stream) {
@@ -171,7 +168,7 @@ static inline uint32_t find_state(const esdb_fold *f, struct esdb_text stream, u
     if (f->one && f->count > 0)
         return 0;
     for (uint32_t at = hash; es_hash_index_next(&f->by_name, hash, &at, &n);)
-        if (f->state[n].name_len == stream.len && memcmp(f->names.at + f->state[n].name_at, stream.at, stream.len) == 0)
+        if (fmt_text_equal(es_fold_name(f, &f->state[n]), stream))
             return n;
     return UINT32_MAX;
 }
@@ -316,9 +313,9 @@ int es_fold_event(esdb_fold *f, uint32_t state, const struct esdb_event *e, stru
 }
 
 int es_fold_finish(esdb_fold *f, struct esdb_error *err) {
-    return f->kind == ESDB_FOLD_REDUCE  ? es_fold_reduce_flush(f, err)
-           : f->kind == ESDB_FOLD_COUNT ? es_fold_count_flush(f, err)
-                                        : 0;
+    if (f->kind == ESDB_FOLD_REDUCE)
+        return es_fold_reduce_flush(f, err);
+    return f->kind == ESDB_FOLD_COUNT ? es_fold_count_flush(f, err) : 0;
 }
 
 int esdb_fold_add(esdb_fold *f, struct esdb_text state, struct esdb_error *err) {
@@ -349,45 +346,41 @@ void esdb_fold_get_skipped(const esdb_fold *f, struct esdb_fold_skipped *out) {
 
 /* ---- results ---- */
 
-static int print_stats(const esdb_fold *f, const struct es_fold_state *s, struct es_buffer *out) {
+static void put_stats(struct es_buffer *b, const char *key, const esdb_fold *f, const struct es_fold_state *s) {
     const struct es_stats *t = s->stats;
-    char text[512];
-    int len = snprintf(text, sizeof text, "{\"events\":%llu,\"with_data\":%llu,\"binary\":%llu,\"data_size\":%llu",
-                       (unsigned long long)s->events, (unsigned long long)t->with_data, (unsigned long long)t->binary,
-                       (unsigned long long)t->data_size);
-    if (s->events > 0)
-        len +=
-            snprintf(text + len, sizeof text - (size_t)len,
-                     ",\"first_position\":%llu,\"last_position\":%llu,\"first_epoch_us\":%llu,\"last_epoch_us\":%llu",
-                     (unsigned long long)t->first_position, (unsigned long long)t->last_position,
-                     (unsigned long long)t->first_epoch_us, (unsigned long long)t->last_epoch_us);
-    len += snprintf(text + len, sizeof text - (size_t)len, ",\"unique_types\":%u,\"types\":", t->types.count);
-    int rc = es_buffer_add(out, text, (size_t)len);
-    if (rc == 0)
-        rc = es_tagged_print(&f->keys, &t->types, true, out);
-    len = snprintf(text, sizeof text, ",\"unique_fields\":%u,\"fields\":", t->members.count);
-    if (rc == 0)
-        rc = es_buffer_add(out, text, (size_t)len);
-    if (rc == 0)
-        rc = es_tagged_print(&f->keys, &t->members, true, out);
-    return rc == 0 ? es_buffer_add(out, "}", 1) : rc;
+    es_put_object(b, key);
+    es_put_number(b, "events", s->events);
+    es_put_number(b, "with_data", t->with_data);
+    es_put_number(b, "binary", t->binary);
+    es_put_number(b, "data_size", t->data_size);
+    if (s->events > 0) {
+        es_put_number(b, "first_position", t->first_position);
+        es_put_number(b, "last_position", t->last_position);
+        es_put_number(b, "first_epoch_us", t->first_epoch_us);
+        es_put_number(b, "last_epoch_us", t->last_epoch_us);
+    }
+    es_put_number(b, "unique_types", t->types.count);
+    es_tagged_put(b, "types", &f->keys, &t->types, true);
+    es_put_number(b, "unique_fields", t->members.count);
+    es_tagged_put(b, "fields", &f->keys, &t->members, true);
+    es_put_end(b);
 }
 
-int es_fold_print(const esdb_fold *f, const struct es_fold_state *s, bool keep_tags, struct es_buffer *out) {
+void es_fold_put(struct es_buffer *b, const char *key, const esdb_fold *f, const struct es_fold_state *s,
+                 bool keep_tags) {
     char text[ES_DECIMAL_ROOM];
-    switch (f->kind) {
-    case ESDB_FOLD_TAGGED:
-        return es_tagged_print(&f->keys, &s->tagged, !keep_tags, out);
-    case ESDB_FOLD_REDUCE:
-        return s->json.len > 0 ? es_buffer_add(out, s->json.at, s->json.len) : es_buffer_add(out, "null", 4);
-    case ESDB_FOLD_SUM:
-        return es_buffer_add(out, text, es_decimal_print(&s->sum, text));
-    case ESDB_FOLD_COUNT:
-        return es_buffer_add(out, text, (size_t)snprintf(text, sizeof text, "%llu", (unsigned long long)s->count));
-    case ESDB_FOLD_STATS:
-        return print_stats(f, s, out);
-    }
-    return -EINVAL;
+    if (f->kind == ESDB_FOLD_TAGGED)
+        es_tagged_put(b, key, &f->keys, &s->tagged, !keep_tags);
+    else if (f->kind == ESDB_FOLD_REDUCE)
+        es_put_json(b, key, s->json.len > 0 ? es_buffer_text(&s->json) : FMT_TEXT("null"));
+    else if (f->kind == ESDB_FOLD_SUM)
+        es_put_json(b, key, (struct esdb_text){text, es_decimal_print(&s->sum, text)});
+    else if (f->kind == ESDB_FOLD_COUNT)
+        es_put_number(b, key, s->count);
+    else if (f->kind == ESDB_FOLD_STATS)
+        put_stats(b, key, f, s);
+    else
+        b->failed = true;
 }
 
 static int by_name(const void *a, const void *b, void *context) {
@@ -430,14 +423,15 @@ int esdb_fold_next(esdb_fold *f, struct esdb_fold_result *out, struct esdb_error
         f->next++;
         return lacks_events(f, s, err);
     }
-    f->text.len = 0;
-    if (es_fold_print(f, s, f->flags & ESDB_FOLD_KEEP_TAGS, &f->text) < 0)
+    es_buffer_clear(&f->text);
+    es_fold_put(&f->text, NULL, f, s, f->flags & ESDB_FOLD_KEEP_TAGS);
+    if (f->text.failed)
         return es_fail(err, -ENOMEM, "fold");
     f->next++;
     *out = (struct esdb_fold_result){.stream_id = es_fold_name(f, s),
                                      .version = s->name_len > 0 ? s->version + (int64_t)s->erased_after : -1,
                                      .snapshot_version = s->snapshot_version,
                                      .events = s->events,
-                                     .state = {(const char *)f->text.at, f->text.len}};
+                                     .state = es_buffer_text(&f->text)};
     return 0;
 }

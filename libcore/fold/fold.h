@@ -12,7 +12,7 @@
 
 #include "format/text/json_path.h"
 #include "libcore/base/error.h"
-#include "libcore/filter/jq_child.h"
+#include "libcore/filter/jq_queue.h"
 #include "libcore/filter/path.h"
 #include "libcore/fold/tagged.h"
 
@@ -50,22 +50,6 @@ struct es_fold_state {
     };
 };
 
-/* An event that waits for jq. */
-struct es_fold_item {
-    uint32_t state;
-    uint32_t len; /* of its JSON, at `at` */
-    size_t at;
-    uint64_t position, version;
-};
-
-struct es_fold_jq {
-    struct es_jq *jq;        /* owned; NULL: not started */
-    struct es_buffer events; /* JSON of those that wait */
-    struct es_buffer items;  /* struct es_fold_item */
-    struct es_buffer sent;   /* counting: items under way, those that wait behind them */
-    size_t answered;         /* of `sent` */
-};
-
 /* Merges archived events with those of a cursor (archive/archive_fold.c). source NULL: there are none. */
 struct es_fold_archive {
     void *source;
@@ -94,7 +78,8 @@ struct esdb_fold {
     struct es_tagged patch;
     struct es_path path;
     struct es_predicate *predicate; /* owned; NULL: jq decides about all events */
-    struct es_fold_jq jq;
+    struct es_jq_queue jq;
+    struct es_buffer window, window_events; /* reducing: the events that wait, and their JSON; see fold_reduce.c */
     struct es_fold_archive archive;
     struct es_fold_copies copies;
     struct es_fold_state *state; /* owned */
@@ -125,9 +110,9 @@ void es_fold_clear(esdb_fold *f);
 /* Initialises a state from a snapshot or --init. ESDB_EINVALID: unsuitable for this kind of fold. */
 int es_fold_begin_with(esdb_fold *f, struct es_fold_state *s, struct esdb_text json, struct es_tagged_why *why);
 
-/* Prints the signature of the fold that snapshots and projections record. Returns its length. */
-#define ES_FOLD_MARK_ROOM 64u
-size_t es_fold_mark(const esdb_fold *f, char out[ES_FOLD_MARK_ROOM]);
+/* Prints the signature of the fold that snapshots and projections record. Returns it. */
+#define ES_FOLD_SIGNATURE_ROOM 64u
+struct esdb_text es_fold_signature(const esdb_fold *f, char out[ES_FOLD_SIGNATURE_ROOM]);
 
 /* Replaces the initial state with stored JSON. */
 int es_fold_set_init(esdb_fold *f, struct esdb_text state, struct esdb_error *err);
@@ -143,8 +128,9 @@ int es_fold_skip(esdb_fold *f, const char *text, struct esdb_error *err);
 int es_fold_invalid(esdb_fold *f, struct esdb_text stream, uint64_t version, uint64_t position, const char *what,
                     struct esdb_error *err);
 
-/* Adds the state as JSON. 0 or -ENOMEM. */
-int es_fold_print(const esdb_fold *f, const struct es_fold_state *s, bool keep_tags, struct es_buffer *out);
+/* Writes the state as the functions of json_writer.h do. */
+void es_fold_put(struct es_buffer *b, const char *key, const esdb_fold *f, const struct es_fold_state *s,
+                 bool keep_tags);
 
 /* ---- jq ---- */
 

@@ -10,7 +10,7 @@
 
 #include "format/system_streams.h"
 #include "libcore/base/buffer.h"
-#include "libcore/base/json_put.h"
+#include "libcore/base/json_writer.h"
 #include "libcore/base/number.h"
 #include "libcore/fold/fold.h"
 #include "libcore/query/copies.h"
@@ -51,7 +51,7 @@ static int compare(struct named *n, const struct esdb_query *q, bool anew, struc
     int rc = q ? esdb_selector_write(q, &json, err) : ESDB_END;
     if (rc != 0)
         return rc == ESDB_END ? 0 : rc;
-    bool same = strlen(json) == n->info.selector.len && memcmp(json, n->info.selector.at, n->info.selector.len) == 0;
+    bool same = fmt_text_is(n->info.selector, json);
     free(json);
     if (!same && !anew)
         return es_fail_stream(err, ESDB_EUSAGE, n->name, "exists with a different selector: %.*s",
@@ -62,7 +62,7 @@ static int compare(struct named *n, const struct esdb_query *q, bool anew, struc
 }
 
 /* Only a process that watches a lease for its whole length can be sure that it has expired. */
-static int outwait_lease(struct named *n, int timeout_ms, struct esdb_error *err) {
+static int wait_out_lease(struct named *n, int timeout_ms, struct esdb_error *err) {
     struct esdb_error why = {0};
     int rc = esdb_subscription_hold(n->sub, timeout_ms, &why);
     while (rc == ESDB_EUNAVAILABLE && esdb_subscription_info(n->sub, &n->info, NULL) == 0 && n->info.lapsing) {
@@ -82,7 +82,7 @@ static int hold(struct named *n, const struct esdb_query *q, bool anew, int time
     if (rc < 0)
         return rc;
     n->sub->is_of_fold = true;
-    rc = outwait_lease(n, timeout_ms, err);
+    rc = wait_out_lease(n, timeout_ms, err);
     if (rc == 0)
         rc = esdb_subscription_info(n->sub, &n->info, err);
     return rc == 0 ? compare(n, q, anew, err) : rc;
@@ -104,8 +104,7 @@ static int set_made_since(struct named *n, uint64_t position, struct esdb_error 
 /* Uses a state of this subscription, unless its selector was changed afterwards or it is stale. */
 static int take_state(struct named *n, const struct esdb_event *e, struct esdb_error *err) {
     struct esdb_text state = fmt_json_get(e->data, "state");
-    char mark[ES_FOLD_MARK_ROOM];
-    size_t len = es_fold_mark(n->fold, mark);
+    char room[ES_FOLD_SIGNATURE_ROOM];
     enum es_stale stale;
     n->rebuilds = NULL;
     if (!fmt_text_equal(n->info.selector, fmt_json_get(e->data, "selector")))
@@ -113,7 +112,7 @@ static int take_state(struct named *n, const struct esdb_event *e, struct esdb_e
     if (!state.at || !es_json_number(e->data, "position", &n->made.position))
         return es_fail(err, ESDB_ECORRUPT, "%s: version %" PRIu64 " is not a valid projection state", n->room,
                        e->version);
-    if (!fmt_json_string_equal(fmt_json_get(e->data, "fold"), (struct esdb_text){mark, len}))
+    if (!fmt_json_string_equal(fmt_json_get(e->data, "fold"), es_fold_signature(n->fold, room)))
         return es_fail_stream(err, ESDB_EUSAGE, n->name,
                               "its state was computed with different options or a different program");
     n->made.passed = n->info.position > n->made.position ? n->info.position : n->made.position;
@@ -151,15 +150,16 @@ static int load(struct named *n, bool anew, struct esdb_error *err) {
 }
 
 static int encode(const struct named *n, struct es_buffer *b) {
-    char mark[ES_FOLD_MARK_ROOM];
-    bool failed =
-        es_buffer_printf(b, "{\"position\":%" PRIu64 ",\"created_us\":%" PRIu64 ",\"fold\":", n->made.position,
-                         n->info.created_us) ||
-        es_splice_string(b, (struct esdb_text){mark, es_fold_mark(n->fold, mark)}) ||
-        es_buffer_add_string(b, ",\"selector\":") || es_buffer_add(b, n->info.selector.at, n->info.selector.len) ||
-        es_sources_put(&n->made.sources, b) || es_buffer_add_string(b, ",\"state\":") ||
-        es_fold_print(n->fold, &n->fold->state[0], true, b) || es_buffer_add_string(b, "}");
-    return failed ? -ENOMEM : 0;
+    char room[ES_FOLD_SIGNATURE_ROOM];
+    es_put_object(b, NULL);
+    es_put_number(b, "position", n->made.position);
+    es_put_number(b, "created_us", n->info.created_us);
+    es_put_text(b, "fold", es_fold_signature(n->fold, room));
+    es_put_json(b, "selector", n->info.selector);
+    es_sources_put(&n->made.sources, b);
+    es_fold_put(b, "state", n->fold, &n->fold->state[0], true);
+    es_put_end(b);
+    return es_buffer_check(b);
 }
 
 /* Appends the state unless it has an event that was erased meanwhile, whose compaction may be over by now. SAVE_AGAIN:
@@ -199,7 +199,7 @@ static int save(struct named *n, struct esdb_error *err) {
     if (encode(n, &data) < 0 || esdb_batch_open(&b) < 0)
         rc = es_fail(err, -ENOMEM, "%s", n->room);
     for (int i = 0; rc == SAVE_AGAIN && i < SAVE_TRIES; i++)
-        rc = try_save(n, b, (struct esdb_text){(const char *)data.at, data.len}, err);
+        rc = try_save(n, b, es_buffer_text(&data), err);
     esdb_batch_close(b);
     es_buffer_release(&data);
     return rc;

@@ -6,6 +6,7 @@
 
 #include "format/checksum.h"
 #include "format/system_streams.h"
+#include "libcore/base/json_object.h"
 #include "libcore/filter/filter.h"
 #include "libcore/filter/stream_filter.h"
 #include "libcore/fold/fold.h"
@@ -14,30 +15,30 @@
 
 /* ---- which snapshots fit ---- */
 
-size_t es_fold_mark(const esdb_fold *f, char out[ES_FOLD_MARK_ROOM]) {
-    const char *skip = f->flags & ESDB_FOLD_SKIP_INVALID ? " skip-invalid" : "";
-    const char *how = f->kind == ESDB_FOLD_SUM ? "sum" : f->kind == ESDB_FOLD_COUNT ? "count" : "jq";
-    int len = f->kind == ESDB_FOLD_TAGGED
-                  ? snprintf(out, ES_FOLD_MARK_ROOM, "tagged%s%s", f->flags & ESDB_FOLD_DEEP ? " deep" : "", skip)
-                  : snprintf(out, ES_FOLD_MARK_ROOM, "%s %016llx%s", how,
-                             (unsigned long long)fmt_checksum(f->program.at, f->program.len), skip);
-    return (size_t)len;
+#define SKIPS " skip-invalid"
+
+struct esdb_text es_fold_signature(const esdb_fold *f, char out[ES_FOLD_SIGNATURE_ROOM]) {
+    const char *how = f->kind == ESDB_FOLD_SUM ? "sum" : "jq";
+    if (f->kind == ESDB_FOLD_COUNT)
+        how = "count";
+    const char *skip = f->flags & ESDB_FOLD_SKIP_INVALID ? SKIPS : "";
+    if (f->kind == ESDB_FOLD_TAGGED)
+        snprintf(out, ES_FOLD_SIGNATURE_ROOM, "tagged%s%s", f->flags & ESDB_FOLD_DEEP ? " deep" : "", skip);
+    else
+        snprintf(out, ES_FOLD_SIGNATURE_ROOM, "%s %016llx%s", how,
+                 (unsigned long long)fmt_checksum(f->program.at, f->program.len), skip);
+    return fmt_text(out);
 }
 
 /* Snapshots not made by a fold can be used by any fold. Snapshots made without invalid events can also be used by folds
  * that skip them. */
 static bool fits(void *context, struct esdb_text metadata) {
-    static const struct esdb_text key = {"fold", 4};
-    const esdb_fold *f = context;
-    struct esdb_text value;
-    char mark[ES_FOLD_MARK_ROOM];
-    size_t len = es_fold_mark(f, mark);
-    if (!metadata.at || !fmt_json_member(metadata, key, &value))
+    char room[ES_FOLD_SIGNATURE_ROOM];
+    struct esdb_text own = es_fold_signature(context, room), value = fmt_json_get(metadata, "fold");
+    if (!value.at || fmt_json_string_equal(value, own))
         return true;
-    if (fmt_json_string_equal(value, (struct esdb_text){mark, len}))
-        return true;
-    const char *skip = memmem(mark, len, " skip-invalid", strlen(" skip-invalid"));
-    return skip && fmt_json_string_equal(value, (struct esdb_text){mark, (size_t)(skip - mark)});
+    return fmt_text_ends(own, SKIPS) &&
+           fmt_json_string_equal(value, (struct esdb_text){own.at, own.len - FMT_LEN(SKIPS)});
 }
 
 static int bad_snapshot(struct esdb_text stream, uint64_t version, const char *why, struct esdb_error *err) {
@@ -88,10 +89,9 @@ static int begin_with_snapshot(esdb_fold *f, esdb *db, struct esdb_text stream, 
 /* Finds the snapshots of all streams that are wanted, by their names. */
 static int begin_with_snapshots(esdb_fold *f, esdb *db, struct es_stream_filter *filter, const struct esdb_query *q,
                                 struct esdb_error *err) {
-    static const char pattern[] = FMT_SNAPSHOT_PREFIX "*";
     struct esdb_stream_info info;
     esdb_stream_list *list;
-    int rc = esdb_stream_list_open(db, (struct esdb_text){pattern, sizeof pattern - 1}, ESDB_WITH_SYSTEM, &list, err);
+    int rc = esdb_stream_list_open(db, FMT_TEXT(FMT_SNAPSHOT_PREFIX "*"), ESDB_WITH_SYSTEM, &list, err);
     if (rc < 0)
         return rc;
     while ((rc = esdb_stream_list_next(list, &info, err)) == 0) {
@@ -118,7 +118,7 @@ static uint64_t not_erased(const struct es_tombstones *tombstones, struct esdb_t
     return n;
 }
 
-/* Marks incomplete states: the stream's first events were removed, and the state does not start from a snapshot. */
+/* Finds incomplete states: the stream's first events were removed, and the state does not start from a snapshot. */
 static int find_lacking(esdb_fold *f, esdb *db, struct es_stream_filter *filter, const struct esdb_text *names,
                         size_t count, uint64_t to_version, struct esdb_error *err) {
     struct es_tombstones *tombstones = NULL;
@@ -302,24 +302,23 @@ int esdb_fold_read(esdb_fold *f, esdb *db, const struct esdb_query *q, struct es
 /* ---- saving ---- */
 
 int esdb_fold_save(esdb_fold *f, esdb *db, uint64_t every, struct esdb_error *err) {
-    struct es_buffer text = {0};
-    char metadata[ES_FOLD_MARK_ROOM + 16], mark[ES_FOLD_MARK_ROOM];
+    struct es_buffer text = {0}, metadata = {0};
+    char room[ES_FOLD_SIGNATURE_ROOM];
     if (!f->savable || f->next == 0)
         return not_savable(err);
     const struct es_fold_state *s = &f->state[f->order[f->next - 1]];
     if (s->version < 0 || s->events < every)
         return ESDB_END;
-    int len = (int)es_fold_mark(f, mark);
-    len = snprintf(metadata, sizeof metadata, "{\"fold\":\"%.*s\"}", len, mark);
-    int rc = es_fold_print(f, s, true, &text);
-    if (rc < 0)
-        es_fail(err, rc, "fold");
+    es_object_add_text(&metadata, FMT_TEXT("fold"), es_fold_signature(f, room));
+    es_fold_put(&text, NULL, f, s, true);
     struct esdb_new_snapshot snapshot = {.version = (uint64_t)s->version,
-                                         .state = {(const char *)text.at, text.len},
+                                         .state = es_buffer_text(&text),
                                          .json = true,
-                                         .metadata = {metadata, (size_t)len}};
-    if (rc == 0)
-        rc = es_snapshot_save(db, es_fold_name(f, s), &snapshot, f->end, f->begun, NULL, err);
+                                         .metadata = es_buffer_text(&metadata)};
+    int rc = text.failed || metadata.failed
+                 ? es_fail(err, -ENOMEM, "fold")
+                 : es_snapshot_save(db, es_fold_name(f, s), &snapshot, f->end, f->begun, NULL, err);
     es_buffer_release(&text);
+    es_buffer_release(&metadata);
     return rc;
 }

@@ -5,6 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "format/text/compare.h"
+#include "libcore/base/json_writer.h"
 #include "libcore/esdb.h"
 #include "libcore/fold/tagged_internal.h"
 #include "libcore/os/memory_budget.h"
@@ -95,7 +97,7 @@ static int earlier_number(const struct es_keys *k, const struct es_tagged_entry 
     *out = a->is_decimal ? a->number : (struct es_decimal){0, 0};
     if (a->is_decimal || (a->text.len == 4 && a->text.at[0] == 'n'))
         return 0;
-    if (a->text.at[0] != '-' && (a->text.at[0] < '0' || a->text.at[0] > '9'))
+    if (a->text.at[0] != '-' && !fmt_is_digit(a->text.at[0]))
         return refuse(k, a->key, why, "$sum cannot be added to ", a->text);
     if (!es_decimal_parse(a->text, out))
         return refuse(k, a->key, why, "$sum would have more than 38 digits, after ", a->text);
@@ -213,40 +215,31 @@ int es_tagged_count(struct es_tagged *state, uint32_t key) {
 
 /* ---- printing ---- */
 
-static int print_value(const struct es_keys *k, const struct es_tagged_entry *e, bool finalize, struct es_buffer *out) {
+static void put_value(struct es_buffer *b, const char *key, const struct es_keys *k, const struct es_tagged_entry *e,
+                      bool finalize) {
     char room[ES_DECIMAL_ROOM];
     if (e->tag == ES_TAG_OBJECT)
-        return es_tagged_print(k, e->object, finalize || e->object->whole, out);
-    if (e->is_decimal)
-        return es_buffer_add(out, room, es_decimal_print(&e->number, room));
-    return es_buffer_add(out, e->text.at, e->text.len);
+        es_tagged_put(b, key, k, e->object, finalize || e->object->whole);
+    else
+        es_put_json(b, key, e->is_decimal ? (struct esdb_text){room, es_decimal_print(&e->number, room)} : e->text);
 }
 
-static int print_entry(const struct es_keys *k, const struct es_tagged_entry *e, bool finalize, struct es_buffer *out) {
-    struct esdb_text key = es_key_text(k, e->key);
-    bool overwrites = e->tag == ES_TAG_OVERWRITE || (e->tag == ES_TAG_OBJECT && e->object->whole);
-    const char *tag = finalize ? NULL : e->tag == ES_TAG_SUM ? "{\"$sum\":" : overwrites ? "{\"$overwrite\":" : NULL;
-    int rc = es_buffer_add(out, "\"", 1);
-    if (rc == 0)
-        rc = es_buffer_add(out, key.at, key.len);
-    if (rc == 0)
-        rc = es_buffer_add(out, "\":", 2);
-    if (rc == 0 && tag)
-        rc = es_buffer_add(out, tag, strlen(tag));
-    if (rc == 0)
-        rc = print_value(k, e, finalize, out);
-    if (rc == 0 && tag)
-        rc = es_buffer_add(out, "}", 1);
-    return rc;
-}
-
-int es_tagged_print(const struct es_keys *k, const struct es_tagged *state, bool finalize, struct es_buffer *out) {
-    int rc = es_buffer_add(out, "{", 1);
-    for (uint32_t i = 0; rc == 0 && i < state->count; i++) {
-        if (i > 0)
-            rc = es_buffer_add(out, ",", 1);
-        if (rc == 0)
-            rc = print_entry(k, &state->at[i], finalize, out);
+void es_tagged_put(struct es_buffer *b, const char *key, const struct es_keys *k, const struct es_tagged *state,
+                   bool finalize) {
+    es_put_object(b, key);
+    for (uint32_t i = 0; i < state->count; i++) {
+        const struct es_tagged_entry *e = &state->at[i];
+        bool overwrites = e->tag == ES_TAG_OVERWRITE || (e->tag == ES_TAG_OBJECT && e->object->whole);
+        es_buffer_add_string(b, i > 0 ? ",\"" : "\""); /* not es_put_key(): the name is escaped already */
+        es_buffer_add_text(b, es_key_text(k, e->key));
+        es_buffer_add_string(b, "\":");
+        if (finalize || (e->tag != ES_TAG_SUM && !overwrites)) {
+            put_value(b, NULL, k, e, finalize);
+        } else {
+            es_put_object(b, NULL);
+            put_value(b, overwrites ? "$overwrite" : "$sum", k, e, finalize);
+            es_put_end(b);
+        }
     }
-    return rc == 0 ? es_buffer_add(out, "}", 1) : rc;
+    es_put_end(b);
 }

@@ -94,7 +94,8 @@ int es_tagged_apply(struct es_tagged *state, const struct es_tagged *patch);
 /* Adds one to the sum of a key: for counting. 0, -ENOMEM. */
 int es_tagged_count(struct es_tagged *state, uint32_t key);
 
-/* Adds the state as JSON, with its tags or finalized. 0 or -ENOMEM. */
-int es_tagged_print(const struct es_keys *k, const struct es_tagged *state, bool finalize, struct es_buffer *out);
+/* Writes the state, with its tags or finalized, as the functions of json_writer.h do. */
+void es_tagged_put(struct es_buffer *b, const char *key, const struct es_keys *k, const struct es_tagged *state,
+                   bool finalize);
 
 #endif

@@ -94,7 +94,9 @@ static enum kind kind_of(struct esdb_text object, struct esdb_text *value) {
     }
     if (!tag_key.at)
         return IS_PLAIN;
-    return members > 1 ? IS_MIXED : fmt_json_string_equal(tag_key, sum_tag) ? IS_SUM : IS_OVERWRITE;
+    if (members > 1)
+        return IS_MIXED;
+    return fmt_json_string_equal(tag_key, sum_tag) ? IS_SUM : IS_OVERWRITE;
 }
 
 /* Returns whether there is a tag anywhere inside. */
@@ -151,13 +153,19 @@ static int parse_object(struct parser *p, struct esdb_text object, bool whole, s
 }
 
 static int parse_sum(struct parser *p, struct esdb_text key, struct esdb_text value, struct es_tagged_entry *e) {
-    if (*value.at != '-' && (*value.at < '0' || *value.at > '9'))
-        return refuse(p, key,
-                      *value.at == '"'   ? "$sum of a string: it must be a number"
-                      : *value.at == 'n' ? "$sum of null: it must be a number"
-                      : *value.at == '{' ? "$sum of an object: it must be a number"
-                      : *value.at == '[' ? "$sum of an array: it must be a number"
-                                         : "$sum of true or false: it must be a number");
+    switch (*value.at) {
+    case '"':
+        return refuse(p, key, "$sum of a string: it must be a number");
+    case 'n':
+        return refuse(p, key, "$sum of null: it must be a number");
+    case '{':
+        return refuse(p, key, "$sum of an object: it must be a number");
+    case '[':
+        return refuse(p, key, "$sum of an array: it must be a number");
+    case 't':
+    case 'f':
+        return refuse(p, key, "$sum of true or false: it must be a number");
+    }
     e->tag = ES_TAG_SUM;
     e->is_decimal = true;
     if (!es_decimal_parse(value, &e->number)) {
@@ -186,11 +194,12 @@ static int parse_value(struct parser *p, struct esdb_text key, struct esdb_text 
             return refuse(p, key, "a tag inside $overwrite");
         return parse_object(p, value, whole, e);
     }
-    if (holds_tag(value))
+    if (whole && holds_tag(value))
+        return refuse(p, key, "a tag inside $overwrite");
+    if (!whole && holds_tag(value))
         return refuse(p, key,
-                      whole     ? "a tag inside $overwrite"
-                      : p->deep ? "a tag inside an array"
-                                : "a tag inside a value, which is replaced whole (--deep goes into objects)");
+                      p->deep ? "a tag inside an array"
+                              : "a tag inside a value, which is replaced whole (--deep goes into objects)");
     e->tag = whole ? ES_TAG_OVERWRITE : ES_TAG_PLAIN;
     e->text = value;
     return 0;
@@ -206,12 +215,12 @@ static int parse_members(struct parser *p, struct esdb_text object, bool literal
         uint32_t number = es_key_number(p->keys, fmt_json_body(key));
         if (number == ES_KEY_NONE)
             return -ENOMEM;
-        uint32_t known = es_tagged_find(out, number);
+        uint32_t earlier = es_tagged_find(out, number);
         struct es_tagged_entry *e;
-        if (known == ES_KEY_NONE) {
+        if (earlier == ES_KEY_NONE) {
             e = es_tagged_new_entry(out, number);
         } else { /* the last of several members with the same name wins, as everywhere */
-            e = &out->at[known];
+            e = &out->at[earlier];
             es_tagged_drop_value(e, true);
         }
         int rc = e ? parse_value(p, key, value, literal, e) : -ENOMEM;

@@ -6,7 +6,7 @@
 #include <time.h>
 
 #include "format/checksum.h"
-#include "libcore/base/json_put.h"
+#include "libcore/base/json_writer.h"
 #include "libcore/fold/fold.h"
 #include "libcore/os/memory_budget.h"
 
@@ -27,7 +27,7 @@ struct part {
 
 /* Events with the same key. */
 struct group {
-    uint64_t hash, count;
+    uint64_t count;
     size_t at; /* of its key in `keys`: for each part a u32 length, 's' (text) or 'j' (JSON), and so many bytes */
     uint32_t len;
     struct es_decimal sum;
@@ -40,11 +40,11 @@ struct esdb_tally {
     struct es_path sum;
     struct esdb_text sum_text;
     bool has_sum;
+    char sum_digits[ES_DECIMAL_ROOM]; /* of the last result */
     struct es_buffer key, keys, line;
     struct group *group; /* owned */
     size_t count, room, next;
-    uint32_t *slot; /* group + 1; 0: empty; owned */
-    size_t slots;   /* a power of two, or 0 */
+    struct es_hash_index by_key;
     struct esdb_text names[KEYS_MAX], values[KEYS_MAX];
 };
 
@@ -84,7 +84,7 @@ static int add_part(esdb_tally *t, struct esdb_text text, struct esdb_error *err
         return es_fail(err, ESDB_EUSAGE, "a key has at most %u parts", KEYS_MAX);
     for (size_t i = 0; i < sizeof fields / sizeof *fields; i++)
         if (fmt_text_is(text, fields[i][0]))
-            path = (struct esdb_text){fields[i][1], strlen(fields[i][1])};
+            path = fmt_text(fields[i][1]);
     if (p.format)
         p.kind = TIME;
     else if (fmt_text_is(text, "category"))
@@ -146,7 +146,7 @@ void esdb_tally_close(esdb_tally *t) {
     es_buffer_release(&t->keys);
     es_buffer_release(&t->line);
     free(t->group);
-    free(t->slot);
+    es_hash_index_release(&t->by_key);
     free(t->program);
     free(t);
 }
@@ -182,7 +182,7 @@ static int put_number(struct es_buffer *key, const struct es_value *v) {
     struct es_decimal d;
     bool is_plain = true;
     for (size_t i = 0; i < text.len; i++)
-        is_plain &= text.at[i] >= '0' && text.at[i] <= '9';
+        is_plain &= fmt_is_digit(text.at[i]);
     if (!is_plain && es_decimal_parse(text, &d))
         text = (struct esdb_text){plain, es_decimal_print(&d, plain)};
     return put_part(key, 'j', text.at, text.len);
@@ -213,70 +213,51 @@ static int put_time(struct es_buffer *key, struct part *p, uint64_t epoch_us) {
     return put_part(key, 's', p->text, p->text_len);
 }
 
+static int put_category(struct es_buffer *key, struct esdb_text stream) {
+    const char *dash = memchr(stream.at, '-', stream.len);
+    return put_part(key, 's', stream.at, dash ? (size_t)(dash - stream.at) : stream.len);
+}
+
 static int make_key(esdb_tally *t, const struct esdb_event *e) {
     int rc = 0;
     t->key.len = 0;
     for (size_t i = 0; rc == 0 && i < t->parts; i++) {
         struct part *p = &t->part[i];
-        const char *dash = p->kind == CATEGORY ? memchr(e->stream_id.at, '-', e->stream_id.len) : NULL;
-        rc = p->kind == PATH ? put_path(&t->key, &p->path, e)
-             : p->kind == TIME
-                 ? put_time(&t->key, p, e->epoch_us)
-                 : put_part(&t->key, 's', e->stream_id.at, dash ? (size_t)(dash - e->stream_id.at) : e->stream_id.len);
+        if (p->kind == PATH)
+            rc = put_path(&t->key, &p->path, e);
+        else
+            rc = p->kind == TIME ? put_time(&t->key, p, e->epoch_us) : put_category(&t->key, e->stream_id);
     }
     return rc;
 }
 
-/* Twice as many slots as there may be groups. */
 static int grow(esdb_tally *t) {
-    size_t room = t->room ? t->room * 2 : 512, slots = room * 2;
+    size_t room = t->room ? t->room * 2 : 512;
     struct group *group = es_realloc(t->group, room * sizeof *group);
-    uint32_t *slot = es_calloc(slots, sizeof *slot);
-    if (group)
-        t->group = group;
-    if (!group || !slot) {
-        free(slot);
+    if (!group)
         return -ENOMEM;
-    }
-    free(t->slot);
-    t->slot = slot;
-    t->slots = slots;
+    t->group = group;
     t->room = room;
-    for (size_t i = 0; i < t->count; i++) {
-        size_t s = group[i].hash & (slots - 1);
-        while (slot[s])
-            s = (s + 1) & (slots - 1);
-        slot[s] = (uint32_t)i + 1;
-    }
     return 0;
 }
 
-/* Finds or adds the group of the current key. NULL: see *rc. */
-static struct group *find_group(esdb_tally *t, int *rc, struct esdb_error *err) {
-    uint64_t hash = fmt_checksum(t->key.at, t->key.len);
-    for (size_t s = hash; t->slots > 0; s++) {
-        uint32_t n = t->slot[s & (t->slots - 1)];
-        struct group *g = &t->group[n - 1];
-        if (n == 0)
-            break;
-        if (g->hash == hash && g->len == t->key.len && memcmp(t->keys.at + g->at, t->key.at, g->len) == 0)
-            return g;
-    }
-    if (t->keys.len + t->key.len + (t->count + 1) * sizeof(struct group) > SIZE_MAX_BYTES) {
-        *rc = es_fail(err, ESDB_EUSAGE, "too many different keys: %zu take %u MiB; use a coarser key or fewer events",
-                      t->count, SIZE_MAX_BYTES >> 20);
-        return NULL;
-    }
-    if ((t->count == t->room && grow(t) < 0) || es_buffer_add(&t->keys, t->key.at, t->key.len) < 0) {
-        *rc = es_fail(err, -ENOMEM, "tally");
-        return NULL;
-    }
-    size_t s = hash & (t->slots - 1);
-    while (t->slot[s])
-        s = (s + 1) & (t->slots - 1);
-    t->slot[s] = (uint32_t)t->count + 1;
-    t->group[t->count] = (struct group){.hash = hash, .at = t->keys.len - t->key.len, .len = (uint32_t)t->key.len};
-    return &t->group[t->count++];
+/* Finds or adds the group of the current key. */
+static int find_group(esdb_tally *t, uint32_t *n, struct esdb_error *err) {
+    uint32_t hash = (uint32_t)fmt_checksum(t->key.at, t->key.len);
+    for (uint32_t at = hash; es_hash_index_next(&t->by_key, hash, &at, n);)
+        if (fmt_text_equal((struct esdb_text){t->keys.chars + t->group[*n].at, t->group[*n].len},
+                           es_buffer_text(&t->key)))
+            return 0;
+    if (t->keys.len + t->key.len + (t->count + 1) * sizeof(struct group) > SIZE_MAX_BYTES)
+        return es_fail(err, ESDB_EUSAGE, "too many different keys: %zu take %u MiB; use a coarser key or fewer events",
+                       t->count, SIZE_MAX_BYTES >> 20);
+    if ((t->count == t->room && grow(t) < 0) || es_hash_index_reserve(&t->by_key) < 0 ||
+        es_buffer_add(&t->keys, t->key.at, t->key.len) < 0)
+        return es_fail(err, -ENOMEM, "tally");
+    *n = (uint32_t)t->count++;
+    es_hash_index_add(&t->by_key, hash, *n);
+    t->group[*n] = (struct group){.at = t->keys.len - t->key.len, .len = (uint32_t)t->key.len};
+    return 0;
 }
 
 /* An empty field of a CSV file becomes "", which a sum treats as absent. */
@@ -291,9 +272,11 @@ int esdb_tally_add(esdb_tally *t, const struct esdb_event *e, struct esdb_error 
     int rc = make_key(t, e);
     if (rc < 0)
         return es_fail(err, rc, "tally");
-    struct group *g = find_group(t, &rc, err);
-    if (!g)
+    uint32_t n = 0;
+    rc = find_group(t, &n, err);
+    if (rc < 0)
         return rc;
+    struct group *g = &t->group[n];
     g->count++;
     if (t->has_sum && es_path_sum(&t->sum, t->sum_text, e, &g->sum, &why) < 0 && !is_empty_string(&t->sum, e))
         return es_fail_stream(err, ESDB_EINVALID, e->stream_id, "version %llu: %s", (unsigned long long)e->version,
@@ -339,53 +322,46 @@ static int order(const void *a, const void *b, void *context) {
     return 0;
 }
 
-static int put_line(esdb_tally *t, const struct group *g) {
+static int put_line(esdb_tally *t, const struct group *g, struct esdb_text sum) {
     const unsigned char *at = t->keys.at + g->at;
-    char sum[ES_DECIMAL_ROOM], kind;
-    int rc = 0;
-    t->line.len = 0;
-    for (size_t i = 0; rc == 0 && i < t->parts; i++) {
-        t->names[i] = (struct esdb_text){t->part[i].name, strlen(t->part[i].name)};
+    char kind;
+    es_buffer_clear(&t->line);
+    es_put_object(&t->line, NULL);
+    for (size_t i = 0; i < t->parts; i++) {
+        t->names[i] = fmt_text(t->part[i].name);
         t->values[i] = take_part(&at, &kind);
-        rc = es_buffer_add_string(&t->line, i == 0 ? "{" : ",");
-        if (rc == 0)
-            rc = es_splice_string(&t->line, t->names[i]);
-        if (rc == 0)
-            rc = es_buffer_add_string(&t->line, ":");
-        if (rc == 0)
-            rc = kind == 's' ? es_splice_string(&t->line, t->values[i])
-                             : es_buffer_add(&t->line, t->values[i].at, t->values[i].len);
+        if (kind == 's')
+            es_put_text(&t->line, t->part[i].name, t->values[i]);
+        else
+            es_put_json(&t->line, t->part[i].name, t->values[i]);
     }
-    if (rc == 0)
-        rc = es_splice_member(&t->line, "count", g->count);
-    if (rc == 0 && t->has_sum)
-        rc = es_buffer_add_string(&t->line, ",\"sum\":");
-    if (rc == 0 && t->has_sum)
-        rc = es_buffer_add(&t->line, sum, es_decimal_print(&g->sum, sum));
-    return rc == 0 ? es_buffer_add_string(&t->line, "}\n") : rc;
+    es_put_number(&t->line, "count", g->count);
+    if (t->has_sum)
+        es_put_json(&t->line, "sum", sum);
+    es_buffer_add_string(&t->line, "}\n");
+    return es_buffer_check(&t->line);
 }
 
 int esdb_tally_next(esdb_tally *t, struct esdb_tally_group *out, struct esdb_error *err) {
     if (t->next == 0 && t->count > 1) {
         if (!es_sort(t->group, t->count, sizeof *t->group, order, t))
             return es_fail(err, -ENOMEM, "sorting the groups");
-        t->slots = 0; /* sorting invalidates the hash table */
+        es_hash_index_clear(&t->by_key); /* sorting has invalidated it */
     }
     if (t->next == t->count)
         return ESDB_END;
     const struct group *g = &t->group[t->next];
-    if (put_line(t, g) < 0)
+    struct esdb_text sum = {0};
+    if (t->has_sum)
+        sum = (struct esdb_text){t->sum_digits, es_decimal_print(&g->sum, t->sum_digits)};
+    if (put_line(t, g, sum) < 0)
         return es_fail(err, -ENOMEM, "tally");
     t->next++;
-    size_t end = t->line.len - 2, sum = end; /* before "}\n" */
-    while (t->line.at[sum - 1] != ':')
-        sum--;
     *out = (struct esdb_tally_group){.names = t->names,
                                      .values = t->values,
                                      .parts = t->parts,
                                      .count = g->count,
-                                     .json = {(const char *)t->line.at, t->line.len}};
-    if (t->has_sum)
-        out->sum = (struct esdb_text){(const char *)t->line.at + sum, end - sum};
+                                     .sum = sum,
+                                     .json = es_buffer_text(&t->line)};
     return 0;
 }

@@ -10,8 +10,8 @@
 #include "libcore/query/copies.h"
 #include "libcore/query/hidden.h"
 #include "libcore/schema/large_numbers.h"
+#include "libcore/schema/schema.h"
 
-#define BATCH_EVENTS 4096u    /* for jq */
 #define FRAME_SIZE (1u << 20) /* a frame is written at this size, so the largest event still fits */
 #define STEP_EVENTS 65536u    /* examined by the cursor at a time */
 #define STEP_MS 100u          /* a link's turn ends after this time */
@@ -20,28 +20,18 @@
 #define SPEED_MS 1000u        /* the speed is measured over this time */
 #define OUTDATED 1            /* result: something was erased, so the events that were read must be read again */
 
-/* An event in jq. Its id, type, origin, schema version and large numbers are in the batch's `texts`. */
+/* The note of an event in jq is its id, type, origin, schema version and large numbers, followed by this. */
 struct pending {
     uint64_t position, epoch_us;
-    size_t at, id_len, type_len, origin_len, version_len, numbers_len;
-};
-
-/* A batch in jq. */
-struct in_jq {
-    struct es_buffer events; /* struct pending */
-    struct es_buffer texts;
-    uint64_t end; /* position of the cursor after it */
+    size_t id_len, type_len, origin_len, version_len, numbers_len;
 };
 
 struct es_link_copier {
     esdb_link *link;
     struct es_link_watch *watch;
-    esdb_cursor *cursor; /* owned */
-    struct es_jq *jq;    /* owned */
-    struct in_jq ring[ES_JQ_IN_FLIGHT];
-    unsigned first, count;
-    struct es_buffer lines, scratch;
-    uint64_t single_until; /* events before this position go to jq one at a time, to find the one that kills it */
+    esdb_cursor *cursor;   /* owned */
+    struct es_jq_queue jq; /* each batch ends with an entry without a line, at the position of the cursor after it */
+    struct es_buffer program, scratch;
     struct esdb_error bad; /* code != 0: reading pauses at a report of the cursor, at position `offset` */
     bool was_overtaken;    /* see es_link_copier_was_overtaken() */
     uint64_t erasures;     /* of the watch, when the oldest unsaved event was read */
@@ -106,20 +96,32 @@ static bool is_due(const struct es_link_copier *c) {
 
 /* ---- the answers of jq ---- */
 
-static struct in_jq *batch_at(struct es_link_copier *c, unsigned nth) {
-    return &c->ring[(c->first + nth) % ES_JQ_IN_FLIGHT];
+static void put_note(struct es_buffer *b, const struct esdb_event *e) {
+    struct esdb_text version = es_link_schema_version(e->metadata);
+    struct pending p = {e->position, e->epoch_us, e->event_id.len, e->event_type.len, 0, version.len, 0};
+    es_buffer_add_text(b, e->event_id);
+    es_buffer_add_text(b, e->event_type);
+    size_t begin = b->len;
+    es_link_put_origin(b, e);
+    p.origin_len = b->len - begin;
+    es_buffer_add_text(b, version);
+    begin = b->len;
+    es_large_numbers_note(e, b);
+    p.numbers_len = b->len - begin;
+    es_buffer_add(b, &p, sizeof p);
 }
 
-static struct es_link_source source_at(const struct in_jq *b, size_t i) {
-    const struct pending *p = (const struct pending *)(const void *)b->events.at + i;
-    const char *at = (const char *)b->texts.at + p->at, *version = at + p->id_len + p->type_len + p->origin_len;
-    return (struct es_link_source){.position = p->position,
-                                   .epoch_us = p->epoch_us,
-                                   .event_id = {at, p->id_len},
-                                   .event_type = {at + p->id_len, p->type_len},
-                                   .origin = {at + p->id_len + p->type_len, p->origin_len},
-                                   .schema_version = {version, p->version_len},
-                                   .large_numbers = {version + p->version_len, p->numbers_len}};
+static struct es_link_source source_of(struct esdb_text note) {
+    struct pending p;
+    memcpy(&p, note.at + note.len - sizeof p, sizeof p);
+    const char *origin = note.at + p.id_len + p.type_len, *version = origin + p.origin_len;
+    return (struct es_link_source){.position = p.position,
+                                   .epoch_us = p.epoch_us,
+                                   .event_id = {note.at, p.id_len},
+                                   .event_type = {note.at + p.id_len, p.type_len},
+                                   .origin = {origin, p.origin_len},
+                                   .schema_version = {version, p.version_len},
+                                   .large_numbers = {version + p.version_len, p.numbers_len}};
 }
 
 /* Records the outcome for one event. */
@@ -139,75 +141,38 @@ static int settle(struct es_link_copier *c, const struct es_link_source *s, int 
     return esdb_batch_size(c->frame) >= FRAME_SIZE ? save(c, err) : 0;
 }
 
-/* Takes `count` lines from the output, and returns the first. */
-static struct esdb_text take_lines(struct esdb_text *output, uint32_t count) {
-    struct esdb_text first = {"", 0};
-    for (uint32_t i = 0; i < count && output->len > 0; i++) {
-        const char *end = memchr(output->at, '\n', output->len);
-        size_t len = end ? (size_t)(end - output->at) : output->len - 1;
-        if (i == 0)
-            first = (struct esdb_text){output->at, len};
-        *output = (struct esdb_text){output->at + len + 1, output->len - len - 1};
+/* An event is skipped for a crash, or for lack of time or memory, only if it was alone in jq. */
+static int take_reply(struct es_link_copier *c, const struct es_jq_reply *r, struct esdb_error *err) {
+    char reason[ES_LINK_REASON_SIZE];
+    if (!r->was_asked) {
+        c->next.position = r->position;
+        return 0;
     }
-    return first;
-}
-
-static int take_results(struct es_link_copier *c, const struct in_jq *b, const struct es_jq_results *r,
-                        struct esdb_error *err) {
+    struct es_link_source s = source_of(r->note);
     struct esdb_text output = r->output;
-    char reason[ES_LINK_REASON_SIZE] = "";
-    int rc = 0;
-    for (uint32_t i = 0; rc == 0 && i < r->count; i++) {
-        struct es_link_source s = source_at(b, i);
-        struct esdb_text answer = take_lines(&output, r->output_count[i]);
-        int outcome = ES_LINK_FAILED;
-        if (r->verdict[i] != ES_JQ_FAILED)
-            outcome = es_link_add_copy(c->frame, c->link, &s, answer, &c->scratch, reason, err);
-        else if (i == r->first_failed) /* beyond the wrapper's reach; only the first has a message */
-            snprintf(reason, sizeof reason, "%.*s", (int)r->failure.len, r->failure.at);
-        else
-            snprintf(reason, sizeof reason, "the program halted, or the event is nested too deeply for jq");
-        rc = settle(c, &s, outcome, reason, err);
-    }
-    return rc;
+    int outcome = ES_LINK_FAILED;
+    if (r->verdict != ES_JQ_FAILED)
+        outcome = es_link_add_copy(c->frame, c->link, &s, es_take_line(&output), &c->scratch, reason, err);
+    else if (r->failure.at) /* beyond the wrapper's reach */
+        snprintf(reason, sizeof reason, "%.*s", (int)r->failure.len, r->failure.at);
+    else
+        snprintf(reason, sizeof reason, "the program halted, or the event is nested too deeply for jq");
+    return settle(c, &s, outcome, reason, err);
 }
 
-/* Waits for the oldest batch. Errors of jq go to `jq_err`. */
-static int receive(struct es_link_copier *c, struct esdb_error *jq_err, struct esdb_error *err) {
-    const struct in_jq *b = batch_at(c, 0);
-    struct es_jq_results r;
-    int rc = es_jq_receive(c->jq, &r, jq_err);
-    if (rc < 0)
-        return rc;
-    c->first = (c->first + 1) % ES_JQ_IN_FLIGHT;
-    c->count--;
-    rc = take_results(c, b, &r, err);
-    if (rc == 0)
-        c->next.position = b->end;
-    return rc;
+/* Waits for the oldest batch. Of one that is being retried, takes a single event, so that the link's turn can end. */
+static int receive(struct es_link_copier *c, struct esdb_error *err) {
+    struct es_jq_reply r;
+    int rc;
+    while ((rc = es_jq_queue_next(&c->jq, &r, err)) == 0) {
+        rc = take_reply(c, &r, err);
+        if (rc != 0 || r.was_alone)
+            return rc;
+    }
+    return rc == ESDB_END ? 0 : rc;
 }
 
 /* ---- reading ---- */
-
-static int add_event(struct es_link_copier *c, struct in_jq *b, const struct esdb_event *e) {
-    struct pending p = {e->position, e->epoch_us, b->texts.len, e->event_id.len, e->event_type.len, 0, 0, 0};
-    struct esdb_text version = es_link_schema_version(e->metadata);
-    es_buffer_add_text(&b->texts, e->event_id);
-    es_buffer_add_text(&b->texts, e->event_type);
-    es_link_put_origin(&b->texts, e);
-    p.origin_len = b->texts.len - p.at - p.id_len - p.type_len;
-    p.version_len = version.len;
-    es_buffer_add_text(&b->texts, version);
-    size_t numbers_at = b->texts.len;
-    if (es_event_json(e, &c->lines) || es_large_numbers_note(e, &b->texts) || es_buffer_check(&b->texts))
-        return -ENOMEM;
-    p.numbers_len = b->texts.len - numbers_at;
-    return es_buffer_add(&b->events, &p, sizeof p);
-}
-
-static bool is_single(const struct es_link_copier *c) {
-    return c->next.position < c->single_until;
-}
 
 /* An event that cannot be upcast ends the batch, since it must be recorded after those before it. So do events that
  * retention has removed. */
@@ -236,62 +201,53 @@ static int skip_removed(struct es_link_copier *c, struct esdb_error *err) {
 
 /* Likewise an event that cannot be upcast. It may have been hidden meanwhile. */
 static int skip_bad(struct es_link_copier *c, struct esdb_error *err) {
-    struct in_jq *b = batch_at(c, 0);
+    struct es_buffer note = {0};
     struct esdb_query q;
     struct esdb_event e;
     esdb_cursor *stored = NULL;
     esdb_query_init(&q);
     q.flags = ESDB_ALL | ESDB_WITH_SYSTEM;
     q.from_position = q.to_position = c->bad.offset;
-    b->events.len = b->texts.len = c->lines.len = 0;
     c->bad.code = 0;
     int rc = esdb_cursor_resume(c->link->db, &q, NULL, 0, &stored, err);
-    if (rc == 0 && (rc = esdb_cursor_next(stored, &e, err)) == 0 && add_event(c, b, &e) < 0)
-        rc = es_fail(err, -ENOMEM, "%s", c->link->name);
+    if (rc == 0 && (rc = esdb_cursor_next(stored, &e, err)) == 0)
+        put_note(&note, &e);
     esdb_cursor_close(stored);
     if (rc != 0)
         return rc < 0 ? rc : 0;
-    struct es_link_source s = source_at(b, 0);
-    return settle(c, &s, ES_LINK_FAILED, c->bad.text, err);
+    if (note.failed) {
+        rc = es_fail(err, -ENOMEM, "%s", c->link->name);
+    } else {
+        struct es_link_source s = source_of(es_buffer_text(&note));
+        rc = settle(c, &s, ES_LINK_FAILED, c->bad.text, err);
+    }
+    es_buffer_release(&note);
+    return rc;
 }
 
 /* Reads a batch and sends it to jq. *more: the cursor may have further events right now. */
-static int send_batch(struct es_link_copier *c, bool *more, struct esdb_error *jq_err, struct esdb_error *err) {
-    struct in_jq *b = batch_at(c, c->count);
-    uint32_t count = 0, most = is_single(c) ? 1 : BATCH_EVENTS;
+static int send_batch(struct es_link_copier *c, bool *more, struct esdb_error *err) {
+    struct es_jq_queue *q = &c->jq;
     struct esdb_event e;
     int rc = 0;
-    b->events.len = b->texts.len = c->lines.len = 0;
-    for (; count < most && c->lines.len < ES_JQ_BATCH_SIZE && (rc = next_event(c, &e, err)) == 0; count++)
-        if (add_event(c, b, &e) < 0)
-            return es_fail(err, -ENOMEM, "%s", c->link->name);
+    while (rc == 0 && !es_jq_queue_is_full(q) && (rc = next_event(c, &e, err)) == 0) {
+        put_note(&q->open.notes, &e);
+        es_event_json(&e, &q->open.lines);
+        rc = es_jq_queue_add(q, e.position, err);
+    }
     if (rc < 0) /* also for damage: a link never passes over an event */
         return rc;
     *more = rc == 0 || c->bad.code != 0;
-    b->end = c->bad.code != 0 ? c->bad.offset : esdb_cursor_position(c->cursor);
-    if (count == 0 && c->count == 0)
-        c->next.position = b->end;
-    if (count == 0)
+    uint64_t end = c->bad.code != 0 ? c->bad.offset : esdb_cursor_position(c->cursor);
+    if (q->open.asked == 0 && es_jq_queue_is_empty(q))
+        c->next.position = end;
+    if (q->open.asked == 0)
         return 0;
-    c->count++;
-    return es_jq_send(c->jq, &c->lines, count, jq_err);
+    rc = es_jq_queue_add(q, end, err);
+    return rc < 0 ? rc : es_jq_queue_send(q, err);
 }
 
-/* Forgets the batches in jq, and reads on from c->next.position. */
-static int rewind_cursor(struct es_link_copier *c, struct esdb_error *err) {
-    if (c->count > 0) {
-        es_jq_close(c->jq);
-        c->jq = NULL;
-        c->count = 0;
-    }
-    esdb_cursor_close(c->cursor);
-    c->cursor = NULL;
-    c->bad.code = 0;
-    int rc = c->jq ? 0 : es_link_program_open(c->link, &c->jq, err);
-    return rc == 0 ? es_link_open_sources(c->link, &c->next, STEP_EVENTS, &c->cursor, err) : rc;
-}
-
-/* Forgets the frame too. */
+/* Forgets the frame and the batches in jq, and reads on from c->next.position. */
 static int read_again(struct es_link_copier *c, struct esdb_error *err) {
     if (esdb_batch_count(c->frame) > 0) {
         esdb_batch_clear(c->frame);
@@ -299,44 +255,30 @@ static int read_again(struct es_link_copier *c, struct esdb_error *err) {
         c->unsaved = 0;
     }
     c->erasures = c->watch->erasures;
-    return rewind_cursor(c, err);
-}
-
-/* The program ran out of time or memory, or crashed. An event is skipped for that only if it was alone in jq. */
-static int survive_program(struct es_link_copier *c, const char *reason, struct esdb_error *err) {
-    int rc = 0;
-    if (is_single(c) && c->count == 1 && batch_at(c, 0)->events.len == sizeof(struct pending)) {
-        struct es_link_source s = source_at(batch_at(c, 0), 0);
-        rc = settle(c, &s, ES_LINK_FAILED, reason, err);
-    } else {
-        c->single_until = esdb_cursor_position(c->cursor);
-    }
-    return rc == 0 ? rewind_cursor(c, err) : rc;
+    if (!es_jq_queue_is_empty(&c->jq))
+        es_jq_queue_release(&c->jq);
+    esdb_cursor_close(c->cursor);
+    c->cursor = NULL;
+    c->bad.code = 0;
+    int rc = es_link_program_start(c->link, &c->jq, &c->program, err);
+    return rc == 0 ? es_link_open_sources(c->link, &c->next, STEP_EVENTS, &c->cursor, err) : rc;
 }
 
 /* Keeps jq busy, and takes one batch from it. */
 static int advance(struct es_link_copier *c, bool *more, struct esdb_error *err) {
-    struct esdb_error jq_err = {0};
     int rc = 0;
-    if (c->bad.code != 0 && c->count == 0)
+    if (c->bad.code != 0 && es_jq_queue_is_empty(&c->jq))
         rc = c->bad.code == ESDB_EINCOMPLETE ? skip_removed(c, err) : skip_bad(c, err);
-    while (rc == 0 && *more && c->bad.code == 0 && (is_single(c) ? c->count == 0 : es_jq_room(c->jq) > 0))
-        rc = send_batch(c, more, &jq_err, err);
-    if (rc == 0 && c->count > 0)
-        rc = receive(c, &jq_err, err);
-    if (jq_err.code == ESDB_EUSAGE || jq_err.code == ESDB_EDENIED) {
-        *more = true;
-        return survive_program(c, jq_err.text, err);
-    }
-    es_pass_on(err, jq_err.code, &jq_err);
-    return rc;
+    while (rc == 0 && *more && c->bad.code == 0 && es_jq_queue_has_room(&c->jq))
+        rc = send_batch(c, more, err);
+    return rc == 0 && !es_jq_queue_is_empty(&c->jq) ? receive(c, err) : rc;
 }
 
 int es_link_copier_step(struct es_link_copier *c, struct esdb_error *err) {
     uint64_t until = es_monotonic_ms() + STEP_MS;
     bool more = true;
     int rc = c->watch->erasures != c->erasures ? read_again(c, err) : 0;
-    while (rc == 0 && (more || c->count > 0)) {
+    while (rc == 0 && (more || !es_jq_queue_is_empty(&c->jq))) {
         rc = advance(c, &more, err);
         if (es_monotonic_ms() >= until)
             break;
@@ -390,14 +332,10 @@ int es_link_copier_finish(struct es_link_copier *c, struct esdb_error *err) {
 void es_link_copier_close(struct es_link_copier *c) {
     if (!c)
         return;
-    for (unsigned i = 0; i < ES_JQ_IN_FLIGHT; i++) {
-        es_buffer_release(&c->ring[i].events);
-        es_buffer_release(&c->ring[i].texts);
-    }
-    es_buffer_release(&c->lines);
+    es_jq_queue_release(&c->jq);
+    es_buffer_release(&c->program);
     es_buffer_release(&c->scratch);
     esdb_batch_close(c->frame);
-    es_jq_close(c->jq);
     esdb_cursor_close(c->cursor);
     free(c);
 }

@@ -29,31 +29,34 @@ static void wrap(struct es_buffer *b, struct esdb_text program, struct esdb_text
     es_buffer_add_string(b, select.at ? "\n) end] catch tostring" : "\n)] catch tostring");
 }
 
-static int open_wrapped(struct esdb_text program, struct esdb_text select, uint32_t timeout_ms, struct es_jq **out,
-                        struct esdb_error *err) {
-    const struct es_jq_options o = {.transform = true, .timeout_ms = timeout_ms, .timeout_option = "--jq-timeout"};
+static int start_wrapped(struct esdb_text program, struct esdb_text select, uint32_t timeout_ms, struct es_jq_queue *q,
+                         struct es_buffer *text, struct esdb_error *err) {
+    es_buffer_clear(text);
+    wrap(text, program, select);
+    q->program = es_buffer_text(text);
+    q->options = (struct es_jq_options){.transform = true, .timeout_ms = timeout_ms, .timeout_option = "--jq-timeout"};
+    q->retry = ES_JQ_RETRY_CRASHES;
+    return es_buffer_check(text) ? es_fail(err, -ENOMEM, "jq") : es_jq_queue_start(q, err);
+}
+
+int es_link_program_check(struct esdb_text program, struct esdb_text select, struct esdb_error *err) {
+    struct es_jq_queue q = {.program =
+                                program}; /* first alone, so that messages refer to the text that the user wrote */
     struct es_buffer text = {0};
-    wrap(&text, program, select);
-    int rc = es_buffer_check(&text) ? es_fail(err, -ENOMEM, "jq") : es_jq_open(es_buffer_text(&text), &o, out, err);
+    int rc = es_jq_queue_start(&q, err);
+    es_jq_queue_release(&q);
+    if (rc == 0)
+        rc = start_wrapped(program, select, 0, &q, &text, err);
+    es_jq_queue_release(&q);
     es_buffer_release(&text);
     return rc;
 }
 
-int es_link_program_check(struct esdb_text program, struct esdb_text select, struct esdb_error *err) {
-    struct es_jq *alone = NULL, *wrapped = NULL;
-    int rc = es_jq_open(program, NULL, &alone, err); /* its messages refer to the text that the user wrote */
-    if (rc == 0)
-        rc = open_wrapped(program, select, 0, &wrapped, err);
-    es_jq_close(wrapped);
-    es_jq_close(alone);
-    return rc;
-}
-
-int es_link_program_open(const esdb_link *l, struct es_jq **out, struct esdb_error *err) {
-    const struct esdb_query *q = esdb_selector_query(l->selector);
-    uint64_t timeout_ms = (l->record.timeout_ms ? l->record.timeout_ms : 1000) + q->select_timeout_ms;
-    return open_wrapped(l->record.program, q->select, timeout_ms < UINT32_MAX ? (uint32_t)timeout_ms : UINT32_MAX, out,
-                        err);
+int es_link_program_start(const esdb_link *l, struct es_jq_queue *q, struct es_buffer *text, struct esdb_error *err) {
+    const struct esdb_query *query = esdb_selector_query(l->selector);
+    uint64_t timeout_ms = (l->record.timeout_ms ? l->record.timeout_ms : 1000) + query->select_timeout_ms;
+    return start_wrapped(l->record.program, query->select, timeout_ms < UINT32_MAX ? (uint32_t)timeout_ms : UINT32_MAX,
+                         q, text, err);
 }
 
 /* ---- copies ---- */

@@ -6,7 +6,7 @@
 #ifndef ES_LINK_PROGRAM_H
 #define ES_LINK_PROGRAM_H
 
-#include "libcore/filter/jq_child.h"
+#include "libcore/filter/jq_queue.h"
 #include "libcore/link/link.h"
 
 #define ES_LINK_REASON_SIZE 512u
@@ -14,8 +14,8 @@
 /* Checks that the program compiles, alone and wrapped. Errors as for es_jq_open. */
 int es_link_program_check(struct esdb_text program, struct esdb_text select, struct esdb_error *err);
 
-/* Starts the wrapped program of a link. The caller closes *out. */
-int es_link_program_open(const esdb_link *l, struct es_jq **out, struct esdb_error *err);
+/* Starts the wrapped program of a link in an empty queue, which borrows `text`. Release both either way. */
+int es_link_program_start(const esdb_link *l, struct es_jq_queue *q, struct es_buffer *text, struct esdb_error *err);
 
 /* What a copy needs of the event that it is made from. */
 struct es_link_source {

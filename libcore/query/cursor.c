@@ -558,10 +558,7 @@ void esdb_cursor_explain(const esdb_cursor *c, struct esdb_explain *out) {
     out->segments_read = c->merge.segments + c->keys.segments + c->scan.segments + c->back.segments;
     if (out->segments_read > count) /* the newest part was read by key; continue reading after it */
         out->segments_read = count;
-    out->asked_jq = c->select.asked;
-    out->failed = c->select.failed;
-    out->failed_position = c->select.failed_position;
-    memcpy(out->failure, c->select.failure, sizeof out->failure);
+    es_select_explain(&c->select, out);
     if (c->filter.program.at)
-        out->select = c->filter.asks_always ? "jq" : c->select.asked ? "native, else jq" : "native";
+        out->select = es_select_method(&c->select);
 }

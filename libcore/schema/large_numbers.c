@@ -5,7 +5,6 @@
 #include <stdlib.h>
 
 #include "format/text/compare.h"
-#include "libcore/schema/schema.h"
 
 #define LARGE 9007199254740992.0 /* 2^53 */
 #define LARGE_DIGITS 16u
@@ -17,8 +16,7 @@ struct number {
     bool kept; /* the result has exactly this text */
 };
 
-/* Finds the next number of a JSON text, and removes everything up to its end. */
-static bool take_number(struct esdb_text *json, struct esdb_text *out) {
+bool es_json_next_number(struct esdb_text *json, struct esdb_text *out) {
     size_t i = 0;
     for (; i < json->len && json->at[i] != '-' && !fmt_is_digit(json->at[i]); i++)
         if (json->at[i] == '"')
@@ -65,7 +63,7 @@ static bool is_large_integer(struct esdb_text n) {
 }
 
 static int note(struct esdb_text json, struct es_buffer *list) {
-    for (struct esdb_text n; take_number(&json, &n);)
+    for (struct esdb_text n; es_json_next_number(&json, &n);)
         if (is_large_integer(n) && (es_buffer_add(list, n.at, n.len) || es_buffer_add(list, ",", 1)))
             return -ENOMEM;
     return 0;
@@ -94,7 +92,7 @@ static int by_text(const void *a, const void *b) {
 /* Fills `numbers` in order and without repetitions, and returns their count. */
 static size_t sort_list(struct esdb_text list, struct number *numbers) {
     size_t count = 0, distinct = 0;
-    for (struct esdb_text n; take_number(&list, &n);)
+    for (struct esdb_text n; es_json_next_number(&list, &n);)
         numbers[count++] = (struct number){value_of(n), n, false};
     qsort(numbers, count, sizeof *numbers, by_text);
     for (size_t i = 0; i < count; i++)
@@ -106,7 +104,7 @@ static size_t sort_list(struct esdb_text list, struct number *numbers) {
 /* Returns whether jq has kept all of them, as later versions do. */
 static bool are_kept(struct number *numbers, size_t count, struct esdb_text json) {
     size_t kept = 0;
-    for (struct number n = {0}; take_number(&json, &n.text);) {
+    for (struct number n = {0}; es_json_next_number(&json, &n.text);) {
         n.value = value_of(n.text);
         struct number *found = bsearch(&n, numbers, count, sizeof n, by_text);
         if (found && !found->kept) {
@@ -121,7 +119,7 @@ static int replace(const struct number *numbers, size_t count, struct esdb_text 
     struct esdb_text rest = *json;
     const char *copied = json->at;
     room->len = 0;
-    for (struct number n = {0}; take_number(&rest, &n.text);) {
+    for (struct number n = {0}; es_json_next_number(&rest, &n.text);) {
         n.value = value_of(n.text);
         const struct number *found = bsearch(&n, numbers, count, sizeof n, by_value);
         if (!found)

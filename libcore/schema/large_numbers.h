@@ -8,6 +8,9 @@
 
 #define ES_LARGE_NUMBERS_MERGED "jq rounds different integers of the event to the same number"
 
+/* Finds the next number of a JSON text, and removes everything up to its end. */
+bool es_json_next_number(struct esdb_text *json, struct esdb_text *out);
+
 /* Adds such integers of the event's data and metadata to `list`, each followed by a comma. 0 or -ENOMEM. */
 int es_large_numbers_note(const struct esdb_event *e, struct es_buffer *list);
 

@@ -20,6 +20,7 @@
 #include "format/text/compare.h"
 #include "libcore/base/buffer.h"
 #include "libcore/base/error.h"
+#include "libcore/base/pool.h"
 #include "libcore/batch/batch.h"
 
 #define ES_SCHEMA_REGISTERED "$schema-registered"
@@ -28,18 +29,11 @@
 #define ES_SCHEMA_RECORD_MAX (512u << 10) /* all steps form one program, of which jq accepts 1 MiB */
 #define ES_SCHEMA_BATCH_EVENTS 1024u      /* with ES_JQ_BATCH_SIZE: how much is given to a program at once */
 
-/* Allocations that are freed together. All zero: none. */
-struct es_pool {
-    struct es_buffer blocks; /* void *, owned */
-};
-void *es_pool_alloc(struct es_pool *p, size_t size); /* NULL: out of memory */
-void es_pool_release(struct es_pool *p);
-
 enum es_program_kind { ES_STEPS, ES_CHECK, ES_PROGRAM_KINDS };
 
 struct es_schema {
     struct esdb_schema def;
-    struct es_jq *jq[ES_PROGRAM_KINDS]; /* owned; NULL: not running */
+    struct es_schema_program *running[ES_PROGRAM_KINDS]; /* owned; NULL: none */
 };
 
 /* A current or former name of a type. */
@@ -71,11 +65,10 @@ struct esdb_schemas {
 /* Checks all that can be checked without running a program. ESDB_EUSAGE. */
 int es_schema_validate(const struct esdb_schema *def, struct esdb_error *err);
 
-/* Add the data of a "$schema-registered" event, and an array of strings. 0 or -ENOMEM. */
+/* Adds the data of a "$schema-registered" event. 0 or -ENOMEM. */
 int es_schema_encode(const struct esdb_schema *def, struct es_buffer *out);
-int es_strings_encode(const struct esdb_text *strings, size_t count, struct es_buffer *out);
 
-/* Decode them into the pool; def->event_type must be set. 0, -ENOMEM, or ESDB_EINVALID: not of that form. */
+/* Decode that, and an array of strings, into the pool; def->event_type must be set. 0, -ENOMEM, or ESDB_EINVALID: not of that form. */
 int es_schema_decode(struct esdb_text data, struct es_pool *pool, struct esdb_schema *def);
 int es_strings_decode(struct esdb_text array, struct es_pool *pool, const struct esdb_text **out, size_t *count);
 
@@ -105,13 +98,15 @@ int es_schemas_each_invalid(esdb_schemas *s, const esdb_batch *b, bool all, es_i
 
 /* ---- schema_jq.c, schema_command.c ----
  *
- * Both take `count` lines, and add one line of JSON to `answers` for each: a string, which says why the event failed;
+ * Both take lines, and add one line of JSON to `answers` for each: a string, which says why the event failed;
  * or else the upcast event, or `true` from a check. The input of a step is [VERSION, EVENT], that of a check EVENT. */
 
 int es_schema_run_jq(esdb_schemas *s, struct es_schema *schema, enum es_program_kind kind, struct esdb_text lines,
-                     uint32_t count, struct es_buffer *answers, struct esdb_error *err);
+                     struct es_buffer *answers, struct esdb_error *err);
 int es_schema_run_command(struct esdb_text name, struct esdb_text lines, uint32_t count, struct es_buffer *answers,
                           struct esdb_error *err);
+
+void es_schema_stop(esdb_schemas *s, struct es_schema *schema, enum es_program_kind kind); /* ends its jq, if any */
 
 /* Compiles each program by itself, so that none can depend on the text around it. Errors as for es_jq_open(). */
 int es_schema_compile(const struct esdb_schema *def, struct esdb_error *err);

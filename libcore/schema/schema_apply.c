@@ -9,7 +9,6 @@
 #include "format/system_streams.h"
 #include "format/text/json_path.h"
 #include "libcore/base/event_json.h"
-#include "libcore/base/json_put.h"
 #include "libcore/base/number.h"
 #include "libcore/batch/batch.h"
 #include "libcore/filter/jq_child.h"
@@ -100,11 +99,11 @@ static int plan_check(struct job *j, size_t i) {
 static int put_line(struct job *j, const struct esdb_event *e) {
     if (j->kind == ES_CHECK)
         return es_event_json(e, &j->lines);
-    if (es_buffer_add_string(&j->lines, "[") || es_splice_number(&j->lines, version_of(e)) ||
-        es_buffer_add_string(&j->lines, ",") || es_event_json(e, &j->lines))
-        return -ENOMEM;
-    j->lines.len--; /* the newline */
-    return es_buffer_add_string(&j->lines, "]\n");
+    es_buffer_printf(&j->lines, "[%llu,", (unsigned long long)version_of(e));
+    if (es_event_json(e, &j->lines) == 0)
+        j->lines.len--; /* the newline */
+    es_buffer_add_string(&j->lines, "]\n");
+    return es_buffer_check(&j->lines);
 }
 
 /* Steps change the content of an event, never its place or identity. */
@@ -170,7 +169,7 @@ static int run_batch(struct job *j, size_t first) {
     struct esdb_text lines = es_buffer_text(&j->lines);
     if (rc == 0)
         rc = command ? es_schema_run_command(schema->def.check_with, lines, count, &j->answers, j->err)
-                     : es_schema_run_jq(j->set, schema, j->kind, lines, count, &j->answers, j->err);
+                     : es_schema_run_jq(j->set, schema, j->kind, lines, &j->answers, j->err);
     struct esdb_text answers = es_buffer_text(&j->answers);
     for (size_t i = first; rc == 0 && i < end; i++)
         if (j->waiting[i] == schema) {

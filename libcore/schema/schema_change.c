@@ -1,12 +1,11 @@
 /* schema_change.c: tests, registers, unregisters and enforces schemas. Each change is decided on the current schemas and
  * written as one frame that expects their version; after a conflict it is decided again. */
 #include <errno.h>
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "format/system_streams.h"
 #include "format/text/utf8.h"
-#include "libcore/base/json_put.h"
+#include "libcore/base/json_object.h"
 #include "libcore/files/handle.h"
 #include "libcore/os/calls.h"
 #include "libcore/schema/schema.h"
@@ -77,15 +76,14 @@ struct change {
 
 static int add_event(struct change *c, struct esdb_text stream, const char *type, struct esdb_text data,
                      struct esdb_error *err) {
-    struct esdb_new_event e = {.stream_id = stream, .event_type = {type, strlen(type)}, .data = data, .system = true};
+    struct esdb_new_event e = {.stream_id = stream, .event_type = fmt_text(type), .data = data, .system = true};
     return esdb_batch_add(c->batch, &e, err);
 }
 
 static int add_record(struct change *c, struct esdb_text event_type, const char *type, struct esdb_text data,
                       struct esdb_error *err) {
-    char name[FMT_STREAM_NAME_MAX + 1];
-    snprintf(name, sizeof name, FMT_SCHEMA_PREFIX "%.*s", (int)event_type.len, event_type.at);
-    return add_event(c, (struct esdb_text){name, strlen(name)}, type, data, err);
+    char room[FMT_NAME_ROOM];
+    return add_event(c, fmt_name_join(room, FMT_SCHEMA_PREFIX, event_type), type, data, err);
 }
 
 /* Adds the types that have a schema after the change. */
@@ -102,18 +100,20 @@ static int put_types(struct change *c, const esdb_schemas *now) {
     if (c->def)
         types[count++] = c->def->event_type;
     qsort(types, count, sizeof *types, fmt_text_order);
-    int rc = es_strings_encode(types, count, &c->data);
+    es_put_texts(&c->data, "types", types, count);
     free(types);
-    return rc;
+    return 0;
 }
 
 /* Records the change, and what is registered and enforced after it. */
 static int add_change(struct change *c, const esdb_schemas *now, const struct esdb_text *enforced, size_t count,
                       struct esdb_error *err) {
-    int rc = 0;
-    c->data.len = 0;
-    if (es_buffer_add_string(&c->data, "{\"enforced\":") || es_strings_encode(enforced, count, &c->data) ||
-        es_buffer_add_string(&c->data, ",\"types\":") || put_types(c, now) || es_buffer_add_string(&c->data, "}"))
+    es_buffer_clear(&c->data);
+    es_put_object(&c->data, NULL);
+    es_put_texts(&c->data, "enforced", enforced, count);
+    int rc = put_types(c, now);
+    es_put_end(&c->data);
+    if (rc < 0 || c->data.failed)
         return -ENOMEM;
     if ((count > 0) != (now->enforced_count > 0))
         rc = add_event(c, FMT_TEXT(FMT_ENFORCED_STREAM), count > 0 ? "$enforcement-began" : "$enforcement-ended",
@@ -133,7 +133,7 @@ static int attempt(esdb *db, struct change *c, bool *raced, struct esdb_error *e
     if (rc < 0)
         return rc;
     esdb_batch_clear(c->batch);
-    c->data.len = 0;
+    es_buffer_clear(&c->data);
     rc = c->decide(c, now, err);
     esdb_schemas_close(now);
     c->changed = esdb_batch_count(c->batch) > 0;
@@ -279,8 +279,7 @@ static int decide_enforce(struct change *c, const esdb_schemas *now, struct esdb
 }
 
 int esdb_schema_enforce(esdb *db, struct esdb_text pattern, bool on, struct esdb_error *err) {
-    size_t bad;
-    if (pattern.len == 0 || pattern.len > FMT_EVENT_TYPE_MAX || !fmt_utf8_valid(pattern.at, pattern.len, &bad))
+    if (pattern.len == 0 || pattern.len > FMT_EVENT_TYPE_MAX || !fmt_utf8_valid(pattern.at, pattern.len, NULL))
         return es_fail(err, ESDB_EUSAGE, "a pattern must be 1 to %u bytes of UTF-8", FMT_EVENT_TYPE_MAX);
     return commit(db, &(struct change){.decide = decide_enforce, .name = pattern, .on = on}, err);
 }

@@ -12,7 +12,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "libcore/base/json_put.h"
+#include "libcore/base/json_writer.h"
 #include "libcore/os/calls.h"
 #include "libcore/os/child.h"
 #include "libcore/os/spawn.h"
@@ -120,11 +120,13 @@ static bool answered(struct esdb_text name, int status, struct esdb_text output,
 }
 
 static int put_answer(struct es_buffer *answers, struct esdb_text line) {
-    if (fmt_text_equal(line, FMT_TEXT("true")))
-        return es_buffer_add_string(answers, "true\n");
-    if (line.len == 0 || fmt_text_equal(line, FMT_TEXT("false")))
-        line = FMT_TEXT("the check yields false");
-    return es_splice_string(answers, line) || es_buffer_add_string(answers, "\n") ? -ENOMEM : 0;
+    if (fmt_text_is(line, "true"))
+        es_put_bool(answers, NULL, true);
+    else
+        es_put_text(answers, NULL,
+                    line.len == 0 || fmt_text_is(line, "false") ? FMT_TEXT("the check yields false") : line);
+    es_buffer_add_string(answers, "\n");
+    return es_buffer_check(answers);
 }
 
 int es_schema_run_command(struct esdb_text name, struct esdb_text lines, uint32_t count, struct es_buffer *answers,
@@ -137,7 +139,7 @@ int es_schema_run_command(struct esdb_text name, struct esdb_text lines, uint32_
     struct esdb_text rest = es_buffer_text(&output);
     bool trusted = rc == 0 && answered(name, status, rest, count, reason);
     for (uint32_t i = 0; rc == 0 && i < count; i++)
-        rc = put_answer(answers, trusted ? es_take_line(&rest) : (struct esdb_text){reason, strlen(reason)});
+        rc = put_answer(answers, trusted ? es_take_line(&rest) : fmt_text(reason));
     es_buffer_release(&output);
     return rc;
 }

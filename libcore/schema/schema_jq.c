@@ -1,10 +1,12 @@
 /* schema_jq.c: runs the steps and the check of a schema in jq. All steps of a schema form one program, so an event is
  * parsed and printed once however old it is. */
+#include <assert.h>
 #include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 
-#include "libcore/base/json_put.h"
-#include "libcore/filter/jq_child.h"
+#include "libcore/base/json_writer.h"
+#include "libcore/filter/jq_queue.h"
 #include "libcore/schema/schema.h"
 
 #define RUNNING_MAX 64u /* processes that are kept between batches; each takes two descriptors */
@@ -28,63 +30,56 @@ static const char check_driver[] =
     "  else map(select(. != true)) | if . == [] then true else .[0]"
     "    | if type == \"string\" then . else \"the check yields \\(tojson)\" end end end";
 
+static const char *const kind_names[] = {[ES_STEPS] = "steps", [ES_CHECK] = "check"};
+
 /* The empty line ends a comment at the end of the program, even one that ends with a backslash. */
-static int put_function(struct es_buffer *b, const char *name, struct esdb_text program) {
-    bool failed = es_buffer_add_string(b, "def ") || es_buffer_add_string(b, name) || es_buffer_add_string(b, ": ") ||
-                  es_buffer_add(b, program.at, program.len) || es_buffer_add_string(b, "\n\n;");
-    return failed ? -ENOMEM : 0;
+static void put_body(struct es_buffer *b, struct esdb_text program) {
+    es_buffer_add_text(b, program);
+    es_buffer_add_string(b, "\n\n;");
 }
 
-static int put_steps(struct es_buffer *b, const struct esdb_schema *def) {
-    char text[64];
-    int rc = 0;
-    for (uint32_t from = 1; rc == 0 && from < def->version; from++) {
-        snprintf(text, sizeof text, "esdb_step_%u", from);
-        rc = put_function(b, text, def->steps[from - 1]);
+static int put_driver(struct es_buffer *b, const struct esdb_schema *def, enum es_program_kind kind) {
+    if (kind == ES_CHECK) {
+        es_buffer_add_string(b, "def esdb_check: ");
+        put_body(b, def->check);
+        es_buffer_add_string(b, check_driver);
+        return es_buffer_check(b);
     }
-    if (rc == 0)
-        rc = es_buffer_add_string(b, steps_driver);
-    for (uint32_t from = 1; rc == 0 && from < def->version; from++) {
-        snprintf(text, sizeof text, " | esdb_step(%u; esdb_step_%u)", from, from);
-        rc = es_buffer_add_string(b, text);
+    for (uint32_t from = 1; from < def->version; from++) {
+        es_buffer_printf(b, "def esdb_step_%u: ", from);
+        put_body(b, def->steps[from - 1]);
     }
-    return rc;
+    es_buffer_add_string(b, steps_driver);
+    for (uint32_t from = 1; from < def->version; from++)
+        es_buffer_printf(b, " | esdb_step(%u; esdb_step_%u)", from, from);
+    return es_buffer_check(b);
 }
 
-static int put_check(struct es_buffer *b, const struct esdb_schema *def) {
-    int rc = put_function(b, "esdb_check", def->check);
-    return rc < 0 ? rc : es_buffer_add_string(b, check_driver);
-}
-
-static int open_program(const struct esdb_schema *def, const char *what, struct esdb_text program, struct es_jq **out,
-                        struct esdb_error *err) {
+static int start(struct es_jq_queue *q, const struct esdb_schema *def, const char *what, struct esdb_text program,
+                 struct esdb_error *err) {
     struct esdb_error why = {0};
-    int rc = es_jq_open(program, &(struct es_jq_options){.transform = true, .helpers = 1}, out, &why);
+    *q = (struct es_jq_queue){
+        .program = program, .options = {.transform = true, .helpers = 1}, .retry = ES_JQ_RETRY_FAILURES};
+    int rc = es_jq_queue_start(q, &why);
     return rc < 0 ? es_fail_stream(err, rc, def->event_type, "%s: %s", what, why.text) : 0;
 }
 
-static int open_driver(const struct esdb_schema *def, enum es_program_kind kind, struct es_jq **out,
-                       struct esdb_error *err) {
-    struct es_buffer program = {0};
-    int rc = kind == ES_STEPS ? put_steps(&program, def) : put_check(&program, def);
-    if (rc == 0)
-        rc = open_program(def, kind == ES_STEPS ? "steps" : "check", es_buffer_text(&program), out, err);
-    es_buffer_release(&program);
-    return rc;
-}
+/* ---- compiling ---- */
 
 static int compile(const struct esdb_schema *def, const char *what, struct esdb_text program, struct esdb_error *err) {
-    struct es_jq *jq = NULL;
-    int rc = open_program(def, what, program, &jq, err);
-    es_jq_close(jq);
+    struct es_jq_queue q;
+    int rc = start(&q, def, what, program, err);
+    es_jq_queue_release(&q);
     return rc;
 }
 
 /* A program of nothing but comments or definitions compiles by itself, but not as the body of a function. */
 static int compile_driver(const struct esdb_schema *def, enum es_program_kind kind, struct esdb_error *err) {
-    struct es_jq *jq = NULL;
-    int rc = open_driver(def, kind, &jq, err);
-    es_jq_close(jq);
+    struct es_buffer text = {0};
+    int rc = put_driver(&text, def, kind);
+    if (rc == 0)
+        rc = compile(def, kind_names[kind], es_buffer_text(&text), err);
+    es_buffer_release(&text);
     return rc;
 }
 
@@ -104,77 +99,60 @@ int es_schema_compile(const struct esdb_schema *def, struct esdb_error *err) {
 
 /* ---- running ---- */
 
-struct run {
-    esdb_schemas *set;
-    struct es_schema *schema;
-    enum es_program_kind kind;
-    struct es_buffer *answers;
+struct es_schema_program {
+    struct es_buffer text;
+    struct es_jq_queue queue;
 };
 
-static int start(const struct run *r, struct esdb_error *err) {
-    if (r->schema->jq[r->kind])
-        return 0;
-    int rc = open_driver(&r->schema->def, r->kind, &r->schema->jq[r->kind], err);
-    r->set->running += rc == 0;
-    return rc;
+static int start_program(esdb_schemas *s, struct es_schema *schema, enum es_program_kind kind, struct esdb_error *err) {
+    struct es_schema_program *p = calloc(1, sizeof *p);
+    if (!p)
+        return -ENOMEM;
+    schema->running[kind] = p;
+    s->running++;
+    int rc = put_driver(&p->text, &schema->def, kind);
+    return rc < 0 ? rc : start(&p->queue, &schema->def, kind_names[kind], es_buffer_text(&p->text), err);
 }
 
-static void stop(const struct run *r) {
-    r->set->running -= r->schema->jq[r->kind] != NULL;
-    es_jq_close(r->schema->jq[r->kind]);
-    r->schema->jq[r->kind] = NULL;
+void es_schema_stop(esdb_schemas *s, struct es_schema *schema, enum es_program_kind kind) {
+    struct es_schema_program *p = schema->running[kind];
+    if (!p)
+        return;
+    assert(s->running > 0);
+    es_jq_queue_release(&p->queue);
+    es_buffer_release(&p->text);
+    free(p);
+    schema->running[kind] = NULL;
+    s->running--;
 }
 
-static int put_failure(struct es_buffer *answers, struct esdb_text reason) {
-    return es_splice_string(answers, reason) || es_buffer_add_string(answers, "\n") ? -ENOMEM : 0;
+/* The drivers catch all failures of an event, unless it makes jq halt, crash, or exceed a limit. */
+static int put_answer(void *answers, const struct es_jq_reply *r, struct esdb_error *err) {
+    (void)err;
+    if (r->verdict != ES_JQ_FAILED && r->output_count == 1)
+        return es_buffer_add_text(answers, r->output);
+    es_put_formatted(answers, NULL, "%s%.*s", r->has_crashed ? "" : "the jq program stopped: ", (int)r->failure.len,
+                     r->failure.at ? r->failure.at : "");
+    es_buffer_add_string(answers, "\n");
+    return es_buffer_check(answers);
 }
 
-/* Returns ESDB_END, and the reason in *why, if the events made jq halt, crash, or exceed a limit. */
-static int run_batch(const struct run *r, struct esdb_text lines, uint32_t count, struct esdb_error *why) {
-    struct es_jq *jq = r->schema->jq[r->kind];
-    struct es_buffer batch = {0};
-    struct es_jq_results results;
-    int rc = es_buffer_add(&batch, lines.at, lines.len);
-    if (rc == 0)
-        rc = es_jq_send(jq, &batch, count, why);
-    es_buffer_release(&batch);
-    if (rc == 0)
-        rc = es_jq_receive(jq, &results, why);
-    if (rc != 0) {
-        stop(r);
-        return rc == ESDB_EUSAGE || rc == ESDB_EDENIED || rc == ESDB_EINVALID ? ESDB_END : rc;
-    }
-    for (uint32_t i = 0; i < count; i++)
-        if (results.verdict[i] == ES_JQ_FAILED || results.output_count[i] != 1) {
-            es_fail(why, ESDB_EINVALID, "the jq program stopped: %.*s", (int)results.failure.len, results.failure.at);
-            return ESDB_END;
-        }
-    return es_buffer_add(r->answers, results.output.at, results.output.len);
-}
-
-/* If the batch as a whole fails, each event is run by itself: only those that fail again are lost. */
-static int run(const struct run *r, struct esdb_text lines, uint32_t count, struct esdb_error *err) {
-    struct esdb_error why = {0};
-    int rc = start(r, err);
-    if (rc == 0)
-        rc = run_batch(r, lines, count, &why);
-    es_pass_on(err, rc, &why);
-    if (rc != ESDB_END)
-        return rc;
-    if (count == 1)
-        return put_failure(r->answers, (struct esdb_text){why.text, strlen(why.text)});
-    for (rc = 0; rc == 0 && lines.len > 0;) {
+static int run(struct es_jq_queue *q, struct esdb_text lines, struct es_buffer *answers, struct esdb_error *err) {
+    int rc = 0;
+    while (rc == 0 && lines.len > 0) {
         struct esdb_text line = es_take_line(&lines);
-        rc = run(r, (struct esdb_text){line.at, line.len + 1}, 1, err);
+        es_buffer_add(&q->open.lines, line.at, line.len + 1);
+        rc = es_jq_queue_add(q, 0, err);
     }
-    return rc;
+    return rc < 0 ? rc : es_jq_queue_run(q, true, put_answer, answers, err);
 }
 
 int es_schema_run_jq(esdb_schemas *s, struct es_schema *schema, enum es_program_kind kind, struct esdb_text lines,
-                     uint32_t count, struct es_buffer *answers, struct esdb_error *err) {
-    struct run r = {s, schema, kind, answers};
-    int rc = run(&r, lines, count, err);
-    if (s->running > RUNNING_MAX)
-        stop(&r);
+                     struct es_buffer *answers, struct esdb_error *err) {
+    int rc = schema->running[kind] ? 0 : start_program(s, schema, kind, err);
+    if (rc == 0)
+        rc = run(&schema->running[kind]->queue, lines, answers, err);
+    if (rc < 0 || s->running > RUNNING_MAX)
+        es_schema_stop(s, schema, kind);
     return rc;
 }

@@ -7,7 +7,7 @@
 #include "format/system_streams.h"
 #include "format/text/json_path.h"
 #include "format/text/utf8.h"
-#include "libcore/base/json_put.h"
+#include "libcore/base/json_object.h"
 #include "libcore/base/number.h"
 #include "libcore/schema/schema.h"
 
@@ -16,8 +16,7 @@
 /* ---- rules ---- */
 
 static bool is_utf8(struct esdb_text t) {
-    size_t bad;
-    return t.at && fmt_utf8_valid(t.at, t.len, &bad);
+    return t.at && fmt_utf8_valid(t.at, t.len, NULL);
 }
 
 static int validate_type(struct esdb_text t, struct esdb_error *err) {
@@ -34,7 +33,7 @@ static int validate_type(struct esdb_text t, struct esdb_error *err) {
 static bool is_check_name(struct esdb_text t) {
     for (size_t i = 0; i < t.len; i++) {
         char c = t.at[i];
-        bool alphanumeric = (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
+        bool alphanumeric = fmt_is_digit(c) || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
         if (!alphanumeric && (i == 0 || (c != '.' && c != '_' && c != '-')))
             return false;
     }
@@ -89,25 +88,18 @@ int es_schema_validate(const struct esdb_schema *def, struct esdb_error *err) {
 
 /* ---- encoding ---- */
 
-int es_strings_encode(const struct esdb_text *strings, size_t count, struct es_buffer *out) {
-    bool failed = es_buffer_add_string(out, "[") < 0;
-    for (size_t i = 0; !failed && i < count; i++)
-        failed = (i > 0 && es_buffer_add_string(out, ",") < 0) || es_splice_string(out, strings[i]) < 0;
-    return failed ? -ENOMEM : es_buffer_add_string(out, "]");
-}
-
 int es_schema_encode(const struct esdb_schema *def, struct es_buffer *out) {
-    if (es_buffer_add_string(out, "{\"version\":") || es_splice_number(out, def->version) ||
-        es_buffer_add_string(out, ",\"steps\":") || es_strings_encode(def->steps, def->version - 1, out) ||
-        es_buffer_add_string(out, ",\"former_types\":") ||
-        es_strings_encode(def->former_types, def->former_type_count, out) ||
-        es_buffer_add_string(out, ",\"examples\":") || es_strings_encode(def->examples, def->example_count, out))
-        return -ENOMEM;
-    if (def->check.at && (es_buffer_add_string(out, ",\"check\":") || es_splice_string(out, def->check)))
-        return -ENOMEM;
-    if (def->check_with.at && (es_buffer_add_string(out, ",\"check_with\":") || es_splice_string(out, def->check_with)))
-        return -ENOMEM;
-    return es_buffer_add_string(out, "}");
+    es_put_object(out, NULL);
+    es_put_number(out, "version", def->version);
+    es_put_texts(out, "steps", def->steps, def->version - 1);
+    es_put_texts(out, "former_types", def->former_types, def->former_type_count);
+    es_put_texts(out, "examples", def->examples, def->example_count);
+    if (def->check.at)
+        es_put_text(out, "check", def->check);
+    if (def->check_with.at)
+        es_put_text(out, "check_with", def->check_with);
+    es_put_end(out);
+    return es_buffer_check(out);
 }
 
 /* ---- decoding ---- */

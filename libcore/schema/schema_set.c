@@ -1,11 +1,9 @@
 /* schema_set.c: loads all schemas of a store as of one position, and finds them by the names of their types. */
 #include <errno.h>
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "format/system_streams.h"
 #include "format/text/json_path.h"
-#include "libcore/filter/jq_child.h"
 #include "libcore/query/one_event.h"
 #include "libcore/schema/schema.h"
 
@@ -83,14 +81,11 @@ static int newest(const esdb_schemas *s, struct esdb_text stream, esdb_cursor **
 /* A record that is not valid enforces everything rather than nothing. */
 static int take_lists(esdb_schemas *s, const struct esdb_event *e) {
     static const struct esdb_text everything = {"*", 1};
-    struct esdb_text list;
     int rc = ESDB_EINVALID;
-    if (e->data.at && !e->binary && fmt_json_member(e->data, FMT_TEXT("enforced"), &list))
-        rc = es_strings_decode(list, &s->memory, &s->enforced, &s->enforced_count);
+    if (!e->binary)
+        rc = es_strings_decode(fmt_json_get(e->data, "enforced"), &s->memory, &s->enforced, &s->enforced_count);
     if (rc == 0)
-        rc = fmt_json_member(e->data, FMT_TEXT("types"), &list)
-                 ? es_strings_decode(list, &s->memory, &s->types, &s->type_count)
-                 : ESDB_EINVALID;
+        rc = es_strings_decode(fmt_json_get(e->data, "types"), &s->memory, &s->types, &s->type_count);
     if (rc != ESDB_EINVALID)
         return rc;
     s->enforced = &everything;
@@ -131,11 +126,11 @@ static int load_schemas(esdb_schemas *s, struct esdb_error *err) {
     if (!(s->schemas = es_pool_alloc(&s->memory, s->type_count * sizeof *s->schemas)))
         return -ENOMEM;
     for (size_t i = 0; rc >= 0 && i < s->type_count; i++) {
-        char stream[FMT_STREAM_NAME_MAX + 1];
+        char room[FMT_NAME_ROOM];
         struct esdb_event e;
         esdb_cursor *c;
-        snprintf(stream, sizeof stream, FMT_SCHEMA_PREFIX "%.*s", (int)s->types[i].len, s->types[i].at);
-        if ((rc = newest(s, (struct esdb_text){stream, strlen(stream)}, &c, &e, err)) != 0)
+        struct esdb_text stream = fmt_name_join(room, FMT_SCHEMA_PREFIX, s->types[i]);
+        if (!stream.at || (rc = newest(s, stream, &c, &e, err)) != 0)
             continue;
         rc = add_schema(s, s->types[i], &e);
         esdb_cursor_close(c);
@@ -146,7 +141,7 @@ static int load_schemas(esdb_schemas *s, struct esdb_error *err) {
 void es_schemas_release(esdb_schemas *s) {
     for (size_t i = 0; i < s->count; i++)
         for (int kind = 0; kind < ES_PROGRAM_KINDS; kind++)
-            es_jq_close(s->schemas[i].jq[kind]);
+            es_schema_stop(s, &s->schemas[i], kind);
     es_pool_release(&s->memory);
     es_pool_release(&s->results);
 }

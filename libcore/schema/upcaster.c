@@ -18,9 +18,9 @@ struct queue {
     struct esdb_event events[ES_SCHEMA_BATCH_EVENTS];
     const char *failures[ES_SCHEMA_BATCH_EVENTS];
     size_t count, given;
-    size_t room;           /* number of events in the next queue */
-    struct es_pool copies; /* the texts of the stored events */
-    int rc;                /* what the source returned after them; 0: it has more */
+    size_t room;             /* number of events in the next queue */
+    struct es_buffer copies; /* of the stored events */
+    int rc;                  /* what the source returned after them; 0: it has more */
     struct esdb_error err;
 };
 
@@ -42,35 +42,29 @@ struct esdb_upcaster {
 
 /* ---- the two queries ---- */
 
-/* Adds a copy of each name of a schema that one of the query's types matches by any name. */
-static int add_names(esdb_upcaster *u, const struct esdb_query *q, struct esdb_text *types, size_t *count) {
-    for (size_t i = 0; i < u->schemas->name_count; i++) {
-        const struct es_schema_name *name = &u->schemas->names[i];
-        bool wanted = false;
-        for (size_t k = 0; !wanted && k < q->type_count; k++)
-            wanted = es_schema_matches(&name->schema->def, q->types[k]);
-        if (!wanted || name->schema->def.former_type_count == 0)
-            continue;
-        char *copy = es_pool_alloc(&u->types, name->text.len);
-        if (!copy)
-            return -ENOMEM;
-        types[(*count)++] = (struct esdb_text){memcpy(copy, name->text.at, name->text.len), name->text.len};
-    }
-    return 0;
+static bool is_wanted(const struct esdb_schema *def, const struct esdb_query *q) {
+    for (size_t i = 0; i < q->type_count; i++)
+        if (es_schema_matches(def, q->types[i]))
+            return true;
+    return false;
 }
 
+/* Adds all names of each schema that one of the query's types matches by any name. They are copied, since the schemas
+ * may be loaded again. */
 static int add_former_types(esdb_upcaster *u, struct esdb_query *q) {
-    size_t count = q->type_count;
-    struct esdb_text *types = es_pool_alloc(&u->types, (count + u->schemas->name_count) * sizeof *types);
-    if (!types || add_names(u, q, types, &count) < 0)
+    const esdb_schemas *s = u->schemas;
+    struct esdb_text *types = es_pool_alloc(&u->types, (q->type_count + s->name_count) * sizeof *types);
+    size_t count = 0;
+    if (!types)
         return -ENOMEM;
-    for (size_t i = 0; i < q->type_count; i++) {
-        char *copy = es_pool_alloc(&u->types, q->types[i].len);
-        if (!copy)
+    for (size_t i = 0; i < q->type_count; i++)
+        types[count++] = q->types[i];
+    for (const struct es_schema_name *name = s->names; name < s->names + s->name_count; name++)
+        if (name->schema->def.former_type_count > 0 && is_wanted(&name->schema->def, q))
+            types[count++] = name->text;
+    for (size_t i = 0; i < count; i++)
+        if (es_pool_keep(&u->types, &types[i]) < 0)
             return -ENOMEM;
-        types[i] =
-            (struct esdb_text){q->types[i].len ? memcpy(copy, q->types[i].at, q->types[i].len) : copy, q->types[i].len};
-    }
     u->selected = q->types = types;
     u->selected_count = q->type_count = count;
     return 0;
@@ -140,31 +134,11 @@ void esdb_upcaster_close(esdb_upcaster *u) {
     es_filter_release(&u->filter);
     esdb_schemas_close(u->schemas);
     es_pool_release(&u->types);
-    es_pool_release(&u->queue.copies);
+    es_buffer_release(&u->queue.copies);
     free(u);
 }
 
 /* ---- the queue ---- */
-
-/* Copies the event, and adds its size to *size. */
-static int enqueue(struct queue *q, const struct esdb_event *event, size_t *size) {
-    struct esdb_event *e = &q->events[q->count];
-    struct esdb_text *texts[] = {&e->stream_id,         &e->event_type,           &e->event_id, &e->data, &e->metadata,
-                                 &e->data_content_type, &e->metadata_content_type};
-    size_t len = 0;
-    *e = *event;
-    for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
-        len += texts[i]->len;
-    char *at = es_pool_alloc(&q->copies, len);
-    if (!at)
-        return -ENOMEM;
-    for (size_t i = 0; i < sizeof texts / sizeof *texts; at += texts[i++]->len)
-        if (texts[i]->at)
-            texts[i]->at = memcpy(at, texts[i]->at, texts[i]->len);
-    *size += len;
-    q->count++;
-    return 0;
-}
 
 /* An event that is newer than the loaded schemas may depend on a change of them. The types of the source cannot change,
  * so after a rename it would pass over events. */
@@ -176,19 +150,30 @@ static int catch_up(esdb_upcaster *u, uint64_t position, struct esdb_error *err)
                        : rc;
 }
 
-static int fill(esdb_upcaster *u, const struct esdb_event *first, struct esdb_error *err) {
+/* Copies the event, and as many of the following ones as are upcast together. */
+static int collect(esdb_upcaster *u, const struct esdb_event *first) {
     struct queue *q = &u->queue;
     struct esdb_event e;
-    size_t size = 0;
-    es_pool_release(&q->copies);
-    q->count = q->given = 0;
+    es_buffer_clear(&q->copies);
+    q->given = 0;
     q->err = (struct esdb_error){0};
-    int rc = enqueue(q, first, &size);
-    while (rc == 0 && q->count < q->room && size < ES_JQ_BATCH_SIZE &&
-           (q->rc = u->source(u->context, &e, &q->err)) == 0)
-        rc = enqueue(q, &e, &size);
+    es_event_save(first, &q->copies);
+    for (q->count = 1; q->count < q->room && q->copies.len - q->count * sizeof e < ES_JQ_BATCH_SIZE; q->count++) {
+        if (q->copies.failed || (q->rc = u->source(u->context, &e, &q->err)) != 0)
+            break;
+        es_event_save(&e, &q->copies);
+    }
     if (q->room < ES_SCHEMA_BATCH_EVENTS)
         q->room *= 2;
+    const char *at = q->copies.chars;
+    for (size_t i = 0; i < q->count && !q->copies.failed; i++)
+        at = es_event_restore(at, &q->events[i]);
+    return es_buffer_check(&q->copies);
+}
+
+static int fill(esdb_upcaster *u, const struct esdb_event *first, struct esdb_error *err) {
+    struct queue *q = &u->queue;
+    int rc = collect(u, first);
     if (rc == 0)
         rc = catch_up(u, q->events[q->count - 1].position, err);
     if (rc == 0)
@@ -216,8 +201,7 @@ static int next_upcast(esdb_upcaster *u, struct esdb_event *out, struct esdb_err
         return dequeue(q, out, err);
     int rc = q->rc;
     q->rc = 0;
-    if (rc < 0 && err->code == 0)
-        *err = q->err;
+    es_pass_on(err, rc, &q->err);
     if (rc == 0)
         rc = u->source(u->context, out, err);
     if (rc == 0)
@@ -296,10 +280,7 @@ uint64_t esdb_upcaster_position(const esdb_upcaster *u, const esdb_cursor *c) {
 
 void esdb_upcaster_explain(const esdb_upcaster *u, struct esdb_explain *x) {
     x->events = u->given;
-    x->asked_jq = u->select.asked;
-    x->failed = u->select.failed;
-    x->failed_position = u->select.failed_position;
-    memcpy(x->failure, u->select.failure, sizeof x->failure);
+    es_select_explain(&u->select, x);
     if (u->filter.program.at)
-        x->select = u->filter.asks_always ? "jq" : u->select.asked ? "native, else jq" : "native";
+        x->select = es_select_method(&u->select);
 }

@@ -33,7 +33,8 @@ static struct es_buffer print(const struct es_tagged *state, bool finalize) {
     struct fmt_json_value value;
     struct fmt_json_error wrong;
 
-    assert(es_tagged_print(&keys, state, finalize, &out) == 0);
+    es_tagged_put(&out, NULL, &keys, state, finalize);
+    assert(es_buffer_check(&out) == 0);
     assert(fmt_json_scan((const char *)out.at, out.len, &value, &wrong) == FMT_JSON_OK && !value.has_space);
     return out;
 }

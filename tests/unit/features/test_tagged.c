@@ -27,7 +27,8 @@ static int add(struct es_tagged *state, const char *json, bool deep, struct es_t
 
 static char *print(const struct es_tagged *state, bool finalize) {
     struct es_buffer out = {0};
-    assert_int_equal(es_tagged_print(&keys, state, finalize, &out), 0);
+    es_tagged_put(&out, NULL, &keys, state, finalize);
+    assert_int_equal(es_buffer_check(&out), 0);
     assert_int_equal(es_buffer_add(&out, "", 1), 0);
     return (char *)out.at;
 }

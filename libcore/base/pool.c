@@ -1,7 +1,6 @@
-/* schema_pool.c: allocations that are freed together. See schema.h. */
-#include <stdlib.h>
+#include "libcore/base/pool.h"
 
-#include "libcore/schema/schema.h"
+#include <stdlib.h>
 
 void *es_pool_alloc(struct es_pool *p, size_t size) {
     void *block = calloc(1, size ? size : 1);
@@ -10,6 +9,16 @@ void *es_pool_alloc(struct es_pool *p, size_t size) {
         return NULL;
     }
     return block;
+}
+
+int es_pool_keep(struct es_pool *p, struct esdb_text *text) {
+    char *copy = es_pool_alloc(p, text->len);
+    if (!copy)
+        return -ENOMEM;
+    if (text->len > 0)
+        memcpy(copy, text->at, text->len);
+    text->at = copy;
+    return 0;
 }
 
 void es_pool_release(struct es_pool *p) {
