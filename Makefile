@@ -2,6 +2,7 @@
 #
 #   make            libesdb.a, libesdb.so, all tools            -> build/
 #   make demo       installs what is missing, builds, shows esdb at work on real input
+#   make quick      the most telling tests, in a minute
 #   make check      all tests; last line "N passed, N failed"
 #   make help       every target and variable
 
@@ -288,11 +289,11 @@ SUBJOBS := -j$(shell nproc 2>/dev/null || echo 2)
 SUBMAKE = $(MAKE) $(if $(filter -j%,$(MAKEFLAGS)),,$(SUBJOBS))
 
 DEPS := deps-build deps-test deps-interop deps-lint deps-bench deps-bench-cluster deps-torture deps-fuzz deps-coverage deps-deb deps-packages deps-cross
-.PHONY: demo demo-cluster check interop lint bench bench-peers bench-growth bench-http bench-ds bench-links bench-decisions bench-cluster torture fuzz fuzz-build coverage fresh-machine format
+.PHONY: demo demo-cluster quick check interop lint bench bench-peers bench-growth bench-http bench-ds bench-links bench-decisions bench-cluster torture fuzz fuzz-build coverage fresh-machine format
 .PHONY: deb dist image image-full check-packages check-cross install install-debug uninstall clean help $(DEPS)
 
 # Tests, benchmarks and demonstrations never read the configuration of the machine or of its user.
-ISOLATED := demo demo-cluster check interop lint torture coverage bench $(addprefix bench-,peers growth http ds links decisions cluster)
+ISOLATED := demo demo-cluster quick check interop lint torture coverage bench $(addprefix bench-,peers growth http ds links decisions cluster)
 $(ISOLATED): export ESDB_CONFIG := /dev/null
 $(ISOLATED): export ESDB_CONFIG_SYSTEM := /nonexistent/esdb/config.yaml
 
@@ -309,10 +310,10 @@ demo-cluster: deps-build
 	+@$(SUBMAKE) all
 	@scripts/demo-cluster.sh
 
-# TESTS="tests/append/append.bats …" runs some files only, FILTER=REGEX some tests, UNIT=0 no unit tests.
-check: deps-build deps-test
+# TESTS="tests/append/append.bats tests/unit/base/test_json.c" runs some files only, FILTER=REGEX some tests; scripts/check has more.
+quick check: deps-build deps-test
 	+@$(SUBMAKE) all unit helpers
-	@TESTS='$(TESTS)' FILTER='$(FILTER)' scripts/check
+	@TESTS='$(TESTS)' FILTER='$(FILTER)' QUICK=$(if $(filter quick,$@),1) scripts/check
 
 # Against other implementations, which come from the npm registry.
 interop: deps-build deps-test deps-interop

@@ -10,6 +10,7 @@ setup() {
 # one TYPE...: an event line for each type.
 one() { for type in "$@"; do printf '{"event_type":"%s"}\n' "$type"; done; }
 
+# bats test_tags=quick
 @test "an event goes in and comes out, with a receipt" {
     run_split esdb-append orders-1 <<<'{"event_type":"Placed","data":{"total":12.50},"metadata":{"by":"me"}}'
     assert_success
@@ -31,6 +32,7 @@ one() { for type in "$@"; do printf '{"event_type":"%s"}\n' "$type"; done; }
     done
 }
 
+# bats test_tags=quick
 @test "several streams in one frame: the receipt lists them" {
     run_split esdb-append <<<'{"stream_id":"a","event_type":"A"}{"stream_id":"b","event_type":"B"}{"stream_id":"a","event_type":"A"}'
     assert_success
@@ -50,6 +52,7 @@ one() { for type in "$@"; do printf '{"event_type":"%s"}\n' "$type"; done; }
     assert_message 0 ''
 }
 
+# bats test_tags=quick
 @test "frames end after --batch events" {
     run_split esdb-append --batch 2 s < <(one A A A A A)
     assert_success

@@ -57,6 +57,7 @@ EVENT
     assert_equal "$(jq -c 'select(.id == "e") | [has("data"), has("datacontenttype")]' out)" '[false,false]'
 }
 
+# bats test_tags=quick
 @test "CloudEvents round-trip: the copy is the same, byte for byte" {
     varied | esdb-append -q --preserve
     esdb-read --all --output cloudevents | esdb-append -q -S copy --preserve

@@ -2,6 +2,7 @@
 # esdb-init, the dispatcher esdb, what all tools share: options, help, and which store is meant.
 load ../lib/load
 
+# bats test_tags=quick
 @test "esdb-init creates a store and prints nothing" {
     run_split esdb-init store
     assert_success

@@ -17,6 +17,7 @@ esdb-append: nothing was written"
     assert_equal "$(esdb-read --all --count)" 0
 }
 
+# bats test_tags=quick
 @test "JSON survives byte for byte, white space between tokens aside" {
     cat >in <<'JSON'
 { "event_type" : "A", "data" : { "n" : 123456789012345678901234567890, "f": 1.0, "e": 1e400, "z": -0.0E+05,

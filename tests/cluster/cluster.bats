@@ -14,6 +14,7 @@ append() {
     printf '{"event_type":"T","data":{"n":%d}}\n' "$2" | esdb-append -S "$1" --timeout 30s "${@:3}" stream
 }
 
+# bats test_tags=quick
 @test "an append on any node is on all of them" {
     cluster_start a b c
     run append b 1

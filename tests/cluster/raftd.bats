@@ -17,6 +17,7 @@ load ../lib/cluster
     assert_failure 1
 }
 
+# bats test_tags=quick
 @test "check-config: prints the public key, or names file, line, column and field" {
     cluster_configure a b
     run esdb-raftd -c a.yaml --check-config

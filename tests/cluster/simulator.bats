@@ -37,6 +37,7 @@ seeds() {
     assert_success
 }
 
+# bats test_tags=quick
 @test "a seed is a run: twice the same" {
     for store in memory disk; do
         "$sim" --store "$store" --directory "$shm" --first 7 --trace | sed 's/[0-9.]* s, [0-9.]* seeds.s$//' >one

@@ -17,6 +17,7 @@ note() {
     esdb-append -q -t Noted -d "n=$2" -d text=new "$1" --event-id "new-$2"
 }
 
+# bats test_tags=quick
 @test "0.2.0: its store gives the same answers, also after a scavenge" {
     run -0 esdb-verify -q
     "$OLD/answers" | diff "$OLD/expected.answers" -
@@ -33,6 +34,7 @@ note() {
     esdb-diff -q backup shop
 }
 
+# bats test_tags=quick
 @test "0.2.0: subscriptions, links, projections and imports continue where they were" {
     note order-3 5
     for name in mailer 'shared --group'; do

@@ -25,6 +25,7 @@ origin() {
     esdb-config | jq -r --arg key "$1" 'select(.key == $key) | "\(.value) \(.source) \(.line // .variable)"'
 }
 
+# bats test_tags=quick
 @test "the environment overrides the user's file, which overrides the system's, key by key" {
     assert_equal "$(origin defaults.timeout)" '5s default null'
     system 'defaults:\n  color: always\n  timeout: 1s\nhttpd:\n  listen: [a:1, b:2]'

@@ -27,6 +27,7 @@ active() {
     printf '%s\n' "$1"/log/*.log | tail -n 1
 }
 
+# bats test_tags=quick
 @test "a backup holds every event, is read like a store, and is verified" {
     filled
     run esdb-backup bk
@@ -107,6 +108,7 @@ active() {
     esdb-backup --verify bk
 }
 
+# bats test_tags=quick
 @test "an incremental backup reuses old segments and copies new ones" {
     filled
     esdb-backup -q bk

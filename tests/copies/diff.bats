@@ -27,6 +27,7 @@ filled() {
     assert_equal "$(jq -c '[.same, .equal, .same_segments]' <<<"$output")" '[true,2000,0]'
 }
 
+# bats test_tags=quick
 @test "events that only one store has are counted, and the first is named" {
     filled
     cp -a a b

@@ -25,6 +25,7 @@ is_sound() {
     esdb-backup -q -S "$1" "$1.backup"
 }
 
+# bats test_tags=quick
 @test "a backup that was damaged through a hard link is refused, and salvaged with positions and versions" {
     esdb-backup -q bk
     spoil shop '"n502."'

@@ -26,6 +26,7 @@ decides() {
 
 @test "docs/deciding.md runs and prints what it shows" { run_page docs/deciding.md; }
 
+# bats test_tags=quick
 @test "only an event with the selected stream, type and tags conflicts, and nothing is written" {
     add s-1 A --tag x --tag y
     see 's-*' -t A --tag x --tag y --all-tags

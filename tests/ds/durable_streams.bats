@@ -50,6 +50,7 @@ is_gone() {
     [ "$CODE" = 404 ]
 }
 
+# bats test_tags=quick
 @test "messages are the data of events, for /ds and for the tools" {
     printf '%s\n' '{"event_type":"A","data":{"n":1}}' '{"event_type":"B"}' '{"event_type":"C","data_base64":"AP8="}' |
         esdb-append -q 'a/*'

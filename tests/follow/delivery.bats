@@ -59,6 +59,7 @@ in_order() {
 
 # ---- a command an event ----
 
+# bats test_tags=quick
 @test "an event on stdin, its fields in the environment, placeholders in the arguments" {
     echo '{"stream_id":"a b$(id)`id`\"'\''\\","event_type":"T{x}","event_id":"i-1","data":{"n":1}}' | esdb-append -q
     handler show <<'SH'
@@ -97,6 +98,7 @@ $(esdb-read --all)"
     assert_message 2 'esdb-tail: x{source}: {source} needs --name'
 }
 
+# bats test_tags=quick
 @test "events are given in order of positions, each once" {
     { events 30 s; events 30 t; } | esdb-append -q
     deliver --exec -- sh -c 'echo $ESDB_POSITION' >positions
@@ -131,6 +133,7 @@ esdb-tail: try 'esdb-tail --help'"
     assert_regex "$stderr" "'--'"
 }
 
+# bats test_tags=quick
 @test "new events are given as they come, and SIGTERM ends it, status 0" {
     events 2 s | esdb-append -q
     follow --exec -- sh -c 'echo $ESDB_POSITION'

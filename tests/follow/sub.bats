@@ -16,6 +16,7 @@ checkpoint() { esdb-sub info "$1" | jq .checkpoint; }
 # made NAME ARGUMENT...: a subscription that has processed everything.
 made() { esdb-tail --name "$@" --once >/dev/null; }
 
+# bats test_tags=quick
 @test "list, info, lag, exists" {
     events 4 s | esdb-append -q
     made b s --type Odd

@@ -44,6 +44,7 @@ checkpoint() { esdb-read "\$sub:$1" --reverse -n 1 | jq .data.position; }
     done
 }
 
+# bats test_tags=quick
 @test "first use creates; the next continues where the last ended" {
     events 3 s | esdb-append -q
     run esdb-tail --name mail s --once --fields data

@@ -21,6 +21,7 @@ has_lines() { [ "$(lines_of out)" -ge "$1" ]; }
 
 numbers() { jq .data.n out | paste -sd' '; }
 
+# bats test_tags=quick
 @test "the last ten, then live" {
     events 15 s | esdb-append -q
     follow s
@@ -81,6 +82,7 @@ numbers() { jq .data.n out | paste -sd' '; }
     assert_equal "$(numbers)" '5'
 }
 
+# bats test_tags=quick
 @test "--from start, end, POSITION" {
     events 5 s | esdb-append -q
     run esdb-tail s --from start --until-end --fields position

@@ -58,6 +58,7 @@ certificate() {
     assert_equal "$(header Access-Control-Allow-Origin)" https://shop.example
 }
 
+# bats test_tags=quick
 @test "every route that is not public needs a grant" {
     trust
     grant 'stream/append=elsewhere'

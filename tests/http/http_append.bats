@@ -6,6 +6,7 @@ load ../lib/http
 
 A='{"event_type":"A"}'
 
+# bats test_tags=quick
 @test "an append is answered with the receipt that esdb-append prints" {
     start_server
     esdb-init twin
@@ -48,6 +49,7 @@ A='{"event_type":"A"}'
     expect 404 GET /streams/s
 }
 
+# bats test_tags=quick
 @test "If-Match and If-None-Match are expected versions" {
     start_server
     expect 412 POST /streams/s -d "$A" -H 'If-Match: *'

@@ -18,6 +18,7 @@ same_as() {
     fi
 }
 
+# bats test_tags=quick
 @test "parameters select what the options of esdb-read select" {
     { events 6 order-1; events 4 order-2; events 1 'a*'; } | esdb-append -q -m shop=7 --tag red
     start_server
@@ -127,6 +128,7 @@ same_as() {
     expect 500 GET '/streams/s?from=4999'
 }
 
+# bats test_tags=quick
 @test "a follower gets history, then what anyone appends, and only that" {
     events 2 order-1 | esdb-append -q
     start_server

@@ -31,6 +31,7 @@ takes() {
     expect 404 POST /subscriptions/other/take
 }
 
+# bats test_tags=quick
 @test "clients share a subscription, each stream in order" {
     subscribe
     takes limit=1 0

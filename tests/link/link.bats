@@ -18,6 +18,7 @@ reasons() {
 
 @test "the examples of esdb-link(1) run" { run_examples esdb-link.1; }
 
+# bats test_tags=quick
 @test "a copy keeps its id, names its source, and has what the program gave it" {
     echo '{"event_type":"A","event_id":"one","data":{"n":1},"metadata":{"secret":1}}' | esdb-append -q s
     esdb-link create l s --jq '{data: {m: .data.n}, event_id: "other", metadata: {link_source: 0, k: 2}}'

@@ -103,6 +103,7 @@ schema_check 8 invalid input"
     python3 "$BATS_TEST_DIRNAME/compare_lines.py" "$REPO/docs/observing.md" store.jsonl some.jsonl node.jsonl
 }
 
+# bats test_tags=quick
 @test "unset, empty, 0 and false are off; 1, 2 and true are standard error" {
     for value in '' 0 false No OFF; do
         ESDB_TRACE=$value run_split esdb-append -q -t A --no-data s

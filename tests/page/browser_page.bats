@@ -4,10 +4,12 @@ load ../lib/load
 load ../lib/http
 load ../lib/pages
 
+# bats test_tags=quick
 @test "every file of the page is served unchanged and without a token, under a content security policy" {
     local file
     start_server
     for file in "$BATS_TEST_DIRNAME"/../../serve/page/*; do
+        [[ $file != *.[ch] && $file != *.md ]] || continue
         expect 200 GET "/page/${file##*/}" -H 'Via: 1.1 proxy'
         cmp body "$file"
     done

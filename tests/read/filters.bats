@@ -104,6 +104,7 @@ positions() { esdb-read "$@" | jq .position | paste -sd' '; }
     assert_equal "$(positions --all -t 'Order????')" '2 4 7'
 }
 
+# bats test_tags=quick
 @test "--where: strings, numbers, true, null; all of several" {
     shop
     assert_equal "$(positions --all --where shop=north)" '0 2 3'

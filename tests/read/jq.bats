@@ -9,6 +9,7 @@ shop() {
         '{"event_type":"Paid","data":{"total":7},"metadata":{"n":9007199254740993}}' | esdb-append -q order-1
 }
 
+# bats test_tags=quick
 @test "--jq prints the program's output for each event, in order" {
     shop
     run_split esdb-read order-1 --jq '.version, .data.total'

@@ -17,12 +17,14 @@ three_streams() {
 # positions ARGUMENT...: the positions that esdb-read prints, on one line.
 positions() { esdb-read "$@" | jq .position | paste -sd' '; }
 
+# bats test_tags=quick
 @test "a line has all fields, in order" {
     esdb-append -q --preserve s <<<'{"event_id":"i","event_type":"T","epoch_us":1700000000000001,"data":{"a":1},"metadata":[2],"data_content_type":"x/y","metadata_content_type":"y/z"}'
     run esdb-read s
     assert_output '{"position":0,"stream_id":"s","version":0,"event_id":"i","event_type":"T","epoch_us":1700000000000001,"data":{"a":1},"metadata":[2],"data_content_type":"x/y","metadata_content_type":"y/z"}'
 }
 
+# bats test_tags=quick
 @test "streams, patterns, --all" {
     three_streams
     assert_equal "$(positions --all)" '0 1 2 3 4 5 6 7 8'

@@ -114,6 +114,7 @@ END
     assert_equal "$(esdb-read --all --system --count)" 0
 }
 
+# bats test_tags=quick
 @test "an address may name a store, a Unix socket or several servers, and may come from the configuration" {
     esdb-append -q -t A --no-data s
     printf 'stores:\n  shop: %s\n' "$(realpath "$ESDB_STORE")" >server.yaml

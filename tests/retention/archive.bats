@@ -34,6 +34,7 @@ nothing_half() {
 
 # ---- writing ----
 
+# bats test_tags=quick
 @test "removed events are archived under the versions that the archive contains" {
     events 10 orders-1 | esdb-append -q
     esdb-read orders-1 --versions 0..5 >going

@@ -53,6 +53,7 @@ largest_packed() {
     find store/log -name '*.log' | sort | head -n 1
 }
 
+# bats test_tags=quick
 @test "--compress: the log is smaller, and everything is read as before" {
     filled
     local before after

@@ -63,6 +63,7 @@ system() {
     assert_equal "$(versions a)" '3 '
 }
 
+# bats test_tags=quick
 @test "--before-version N removes 0 to N - 1" {
     events 6 a | esdb-append -q
     scavenge --before-version 4 a
@@ -115,6 +116,7 @@ system() {
     decoded
 }
 
+# bats test_tags=quick
 @test "only events that a snapshot covers are removed" {
     events 10 a | esdb-append -q
     run_split esdb-scavenge --keep 1 a

@@ -10,6 +10,7 @@ teardown() {
     cluster_stop
 }
 
+# bats test_tags=quick
 @test "appending checks only if asked to, or if the type is enforced" {
     register_3 --check check.jq
     with_n 0 | esdb-append -q s

@@ -5,6 +5,7 @@
 load ../lib/load
 load schema
 
+# bats test_tags=quick
 @test "events of all versions and types come out in order, as jq would convert them" {
     register_3
     esdb-schema register -q U --version 2 --step 1=2.jq

@@ -24,6 +24,7 @@ frame_at() {
     esdb-dump --json $log | jq "select(.what == \"frame\" and .index == $1) | .offset"
 }
 
+# bats test_tags=quick
 @test "a line for each frame: offset, length, kind, index, term, position, count, flags, checksum" {
     run esdb-dump $log
     assert_success

@@ -61,8 +61,11 @@ known() {
     skip "$reason"
 }
 
+# bats test_tags=quick
 @test "good: first, made by the tools" { golden first; }
+# bats test_tags=quick
 @test "good: rolled, made by the tools, with an index" { golden rolled; }
+# bats test_tags=quick
 @test "good: streams, binary data, metadata, names, frames of many events" { golden streams; }
 @test "good: segments, closed by a barrier or by a flag" { golden segments; }
 @test "good: directory, a table and missing indexes" { golden directory; }

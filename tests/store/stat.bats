@@ -6,6 +6,7 @@ stat_of() {
     jq -r "$1" <<<"$output"
 }
 
+# bats test_tags=quick
 @test "the summary shows the size of a store" {
     new_store shop
     events 5 orders-1 | esdb-append -q

@@ -14,6 +14,7 @@ sealed_store() {
         esdb-append -q --batch 25
 }
 
+# bats test_tags=quick
 @test "an intact store is ok: one summary line, status 0, nothing written" {
     new_store
     events 5 a | esdb-append -q --batch 2
@@ -44,6 +45,7 @@ sealed_store() {
     assert_equal "$(jq .segments <<<"${lines[-1]}")" "$(find store/log -name '*.log' | wc -l)"
 }
 
+# bats test_tags=quick
 @test "a damaged byte of an event is named with file and offset, and is status 5" {
     new_store
     events 3 a | esdb-append -q --batch 1
@@ -78,6 +80,7 @@ sealed_store() {
     assert_success
 }
 
+# bats test_tags=quick
 @test "an incomplete append is reported as torn, with status 0" {
     new_store
     events 2 a | esdb-append -q --batch 1

@@ -31,6 +31,7 @@ now_us() {
     esdb-read --all --system -r -n 1 | jq .epoch_us
 }
 
+# bats test_tags=quick
 @test "a deleted stream is gone from reads, lists, patterns, --all, info, version and exists" {
     run_split esdb-stream delete a
     assert_success

@@ -14,6 +14,7 @@ put() {
     printf '{"event_type":"T","data":%s}\n' "$@" | esdb-append -q "$stream"
 }
 
+# bats test_tags=quick
 @test "tagged values: sums, replacements, plain values, missing ones" {
     put a '{"n":{"$sum":1},"name":"x"}' '{"n":{"$sum":2.5},"name":{"$overwrite":"y"}}' '{"other":null}' '{"n":{"$sum":-1}}'
     run esdb-fold a

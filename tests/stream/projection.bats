@@ -11,6 +11,7 @@ setup() {
 
 total='.[$event.stream_id] += $event.data.total'
 
+# bats test_tags=quick
 @test "--name continues where it stopped, and needs its streams only once" {
     run esdb-fold --name totals --reduce "$total" 'order-*'
     assert_output '{"order-1":10,"order-2":20,"order-3":30}'

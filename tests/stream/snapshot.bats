@@ -20,6 +20,7 @@ versions() {
     esdb-snapshot list "$@" orders-1 | jq -r .version | tr '\n' ' '
 }
 
+# bats test_tags=quick
 @test "save and load: the highest version, one of them, the latest up to one" {
     save 2
     save 7

@@ -14,6 +14,7 @@ names() {
     jq -r .stream_id <<<"$output" | tr '\n' ' '
 }
 
+# bats test_tags=quick
 @test "list prints streams in byte order with counts and versions, as JSON lines in a pipe" {
     run esdb-stream list
     assert_success

@@ -73,6 +73,7 @@ ids() {
     assert_output ''
 }
 
+# bats test_tags=quick
 @test "cause, ancestors and path follow causes" {
     order
     ids cause closed

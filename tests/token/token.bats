@@ -130,6 +130,7 @@ END
     esdb-token verify <<<"$output"
 }
 
+# bats test_tags=quick
 @test "verify answers for actions, names, patterns and times" {
     guarded_store
     issue --allow 'stream/read=order-*' --allow subscription/read=mailer --allow store/read=store --not-before 2100-01-01 >token

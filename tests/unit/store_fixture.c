@@ -14,9 +14,7 @@
 static uint64_t random_state = 1;
 
 void test_seed(void) {
-    const char *seed = getenv("SEED");
-    random_state = seed ? strtoull(seed, NULL, 10) : (uint64_t)time(NULL) * 2654435761u + (uint64_t)getpid();
-    print_message("SEED=%" PRIu64 "\n", random_state);
+    random_state = test_choose_seed();
 }
 
 uint64_t test_random(void) { /* splitmix64 */

@@ -15,6 +15,7 @@
 #include "format/head.h"
 #include "libcore/esdb.h"
 #include "libcore/os/calls.h"
+#include "tests/unit/this_run.h"
 
 #define TEST_SMALL_SEGMENT (64u << 10)
 #define TEST_PATH 256

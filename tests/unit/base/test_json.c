@@ -15,6 +15,7 @@
 #include <cmocka.h>
 
 #include "format/text/json.h"
+#include "tests/unit/this_run.h"
 
 static const char sample[] =
     "{\"stream_id\":\"order-77\", \"event_type\":\"OrderPlaced\",\r\n\t\"data\":{\"order_id\":12,\"total\":-12.50e+3,"
@@ -526,9 +527,6 @@ int main(void) {
         cmocka_unit_test(escape_uses_short_forms_and_escapes_nothing_else),
         cmocka_unit_test(unescape_undoes_escape),
     };
-    const char *seed = getenv("SEED");
-
-    random_state = seed != NULL ? strtoull(seed, NULL, 10) : (uint64_t)time(NULL);
-    print_message("SEED=%llu\n", (unsigned long long)random_state);
+    random_state = test_choose_seed();
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

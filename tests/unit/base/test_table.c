@@ -19,6 +19,7 @@
 #include "format/checksum.h"
 #include "libcore/base/error.h"
 #include "libcore/files/table_file.h"
+#include "tests/unit/this_run.h"
 
 static uint64_t random_state;
 
@@ -170,6 +171,7 @@ static bool read_all(const struct fmt_table *t, size_t numbers, size_t keys, siz
 }
 
 static void every_flipped_byte_is_found_at_touch(void **state) {
+    skip_if_quick();
     (void)state;
     struct es_buffer image = {0};
     struct fmt_table t;
@@ -319,8 +321,6 @@ int main(void) {
         cmocka_unit_test(what_the_sink_says_is_handed_back),
         cmocka_unit_test(files_are_replaced_whole),
     };
-    const char *seed = getenv("SEED");
-    random_state = seed ? strtoull(seed, NULL, 10) : (uint64_t)time(NULL) * 2654435761u + 1;
-    print_message("SEED=%" PRIu64 "\n", random_state);
+    random_state = test_choose_seed();
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -11,6 +11,7 @@
 
 #include "format/bytes.h"
 
+#include "tests/unit/this_run.h"
 #include <cmocka.h>
 
 #define TYPE 40u
@@ -329,6 +330,7 @@ static void test_addresses(void **state) {
 
 /* An unreachable peer is logged once, with the cause for each of its addresses. */
 static void test_unreachable(void **state) {
+    skip_if_quick();
     (void)state;
     begin(3);
     name_peer(0, 1, "two.example"); /* no listener there */

@@ -218,6 +218,7 @@ static void every_query_gives_what_the_model_gives(void **state) {
 }
 
 static void derived_files_may_be_missing(void **state) {
+    skip_if_quick();
     (void)state;
     for (int round = 0; round < 12; round++) {
         struct test_store s;
@@ -245,6 +246,7 @@ static void derived_files_may_be_missing(void **state) {
 
 /* Cursors that are open while the log grows under them, by their own handle and by another one. */
 static void open_cursors_go_on_while_the_log_grows(void **state) {
+    skip_if_quick();
     (void)state;
     enum { CURSORS = 8 };
     for (int round = 0; round < 48; round++) {

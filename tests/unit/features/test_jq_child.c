@@ -106,6 +106,7 @@ static void arguments_are_variables(void **state) {
 
 /* Batches of very different cost, with the maximum number in flight, come back complete and in order. */
 static void results_come_in_the_order_of_the_batches(void **state) {
+    skip_if_quick();
     (void)state;
     struct es_jq_options o = {.transform = true, .helpers = 2};
     struct es_jq *jq = open_jq("if .n % 7 == 0 then (last(range(3000)) | empty), .n else .n end", &o);
@@ -139,6 +140,7 @@ static void results_come_in_the_order_of_the_batches(void **state) {
 
 /* Both directions exceed any socket buffer, so neither side may block on the other. */
 static void large_batches_both_ways_do_not_lock_up(void **state) {
+    skip_if_quick();
     (void)state;
     struct es_jq *jq = open_jq("., .", &(struct es_jq_options){.transform = true, .timeout_ms = 30000});
     struct es_buffer lines = {0};
@@ -238,6 +240,7 @@ static void after_a_failure_the_handle_only_fails(void **state) {
 
 /* The time limit applies to each batch separately. */
 static void many_batches_may_take_longer_than_one(void **state) {
+    skip_if_quick();
     (void)state;
     struct es_jq *jq = open_jq("last(range(200000))", &(struct es_jq_options){.timeout_ms = 300, .helpers = 1});
     for (unsigned i = 0; i < 20; i++) {
@@ -251,6 +254,7 @@ static void on_alarm(int number) {
     (void)number;
 }
 static void signals_of_the_process_interrupt_nothing(void **state) {
+    skip_if_quick();
     (void)state;
     struct sigaction action = {.sa_handler = on_alarm}, old;
     struct itimerval often = {{0, 500}, {0, 500}}, off = {{0, 0}, {0, 0}};

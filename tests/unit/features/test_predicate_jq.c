@@ -140,6 +140,7 @@ static void run_batch(const struct batch *b, jq_state *jq, struct counts *counts
 }
 
 static void answers_are_those_of_libjq(void **state) {
+    skip_if_quick();
     static struct batch b;
     struct counts counts = {0};
     const char *text = getenv("PAIRS");
@@ -246,6 +247,7 @@ static void make_guarded(struct batch *b, bool *decides_yes, struct counts *coun
 }
 
 static void first_operands_decide_as_in_libjq(void **state) {
+    skip_if_quick();
     static struct batch b;
     static struct gen_event e;
     bool decides_yes[EXPRESSIONS];
@@ -403,6 +405,7 @@ static void every_two_values_are_compared_as_in_libjq(void **state) {
 
 /* This parser and libjq must agree on what they accept and reject. */
 static void mistakes_are_those_of_libjq(void **state) {
+    skip_if_quick();
     unsigned refused = 0, accepted = 0, left = 0;
 
     (void)state;

@@ -225,6 +225,7 @@ static void expectations_are_checked_when_made(void **state) {
 }
 
 static void a_frame_holds_a_million_events(void **state) {
+    skip_if_quick();
     (void)state;
     struct test_store s;
     struct esdb_error err = {0};

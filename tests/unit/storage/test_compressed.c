@@ -17,6 +17,7 @@
 #include "libcore/files/compress.h"
 #include "libcore/files/compressed_segment.h"
 #include "libcore/os/calls.h"
+#include "tests/unit/this_run.h"
 
 enum { HEADER = FMT_SEGMENT_HEADER_SIZE, MIB = 1 << 20 };
 
@@ -95,6 +96,7 @@ static size_t resident(void *at, size_t len) {
 }
 
 static void memory_is_bounded_in_any_order(void **state) {
+    skip_if_quick();
     (void)state;
     enum { SIZE = 48 * MIB };
     unsigned char *content = make_content(SIZE);

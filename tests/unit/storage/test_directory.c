@@ -20,6 +20,7 @@
 #include "libcore/index/directory.h"
 #include "libcore/index/seal.h"
 #include "tests/unit/make_segment.h"
+#include "tests/unit/this_run.h"
 
 enum { SEGMENTS_MAX = 600, STREAMS = 40 };
 
@@ -477,6 +478,7 @@ static void a_table_of_another_log_is_not_believed(void **state) {
 }
 
 static void every_flipped_byte_of_a_table_is_harmless(void **state) {
+    skip_if_quick();
     (void)state;
     struct world *w = world_open();
     for (size_t i = 0; i < 8; i++)
@@ -507,6 +509,7 @@ static void every_flipped_byte_of_a_table_is_harmless(void **state) {
 }
 
 static void a_flipped_byte_of_a_segment_index_is_found(void **state) {
+    skip_if_quick();
     (void)state;
     struct world *w = world_open();
     for (size_t i = 0; i < 3; i++)
@@ -617,8 +620,6 @@ int main(void) {
         cmocka_unit_test(a_table_merged_away_under_a_reader_is_replaced),
         cmocka_unit_test(damaged_segments_are_not_merged),
     };
-    const char *seed = getenv("SEED");
-    random_state = seed ? strtoull(seed, NULL, 10) : (uint64_t)time(NULL) * 2654435761u + 1;
-    print_message("SEED=%" PRIu64 "\n", random_state);
+    random_state = test_choose_seed();
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -476,11 +476,13 @@ static bool run_once(const struct scenario *sc, enum fault_call call, unsigned n
     return fired;
 }
 
-/* With BOUNDED set, as in tests/faults, tries one call in four, different ones in each run. */
+/* With BOUNDED set, as in tests/faults, tries one call in four; the seed says which. A quick run has one scenario. */
 static void run_all(enum fault_call call, int error, enum manner manner) {
     unsigned step = getenv("BOUNDED") ? 4 : 1;
     for (size_t i = 0; i < sizeof scenarios / sizeof *scenarios; i++) {
-        unsigned nth = 1 + (unsigned)getpid() % step;
+        if (test_run_is_quick() && scenarios[i].act != act_first_append)
+            continue;
+        unsigned nth = 1 + test_below(step);
         while (run_once(&scenarios[i], call, nth, error, manner))
             nth += step;
     }
@@ -632,5 +634,6 @@ int main(void) {
         T(after_a_failed_sync_nothing_is_acknowledged_until_repair),
         T(every_waiter_of_a_failed_sync_is_told),
     };
+    test_seed();
     return cmocka_run_group_tests(tests, make_template, show_count);
 }

@@ -218,6 +218,7 @@ static void check_append(struct test_store *s, esdb *db, const struct test_model
 
 /* Corrupting any byte of the file leaves results correct, because entries and words are self-checking. */
 static void every_flipped_byte_is_harmless(void **state) {
+    skip_if_quick();
     (void)state;
     struct test_store s;
     struct test_model m = {0};

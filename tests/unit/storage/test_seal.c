@@ -17,6 +17,7 @@
 #include "libcore/files/table_file.h"
 #include "libcore/index/seal.h"
 #include "tests/unit/make_segment.h"
+#include "tests/unit/this_run.h"
 
 static uint64_t random_state;
 
@@ -365,8 +366,6 @@ int main(void) {
         cmocka_unit_test(hostile_segments_do_no_harm),
         cmocka_unit_test(positions_that_run_away_cost_no_memory),
     };
-    const char *seed = getenv("SEED");
-    random_state = seed ? strtoull(seed, NULL, 10) : (uint64_t)time(NULL) * 2654435761u + 1;
-    print_message("SEED=%" PRIu64 "\n", random_state);
+    random_state = test_choose_seed();
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -203,6 +203,7 @@ static void damage_derived(const struct test_store *s, const struct test_model *
 }
 
 static void a_flipped_byte_in_a_derived_file_is_found_and_harmless(void **state) {
+    skip_if_quick();
     (void)state;
     struct test_store s;
     struct test_model m = {0};

@@ -1,0 +1,58 @@
+#!/usr/bin/env bats
+# The tests themselves: their map in tests/README.md, the quick ones, and the shards.
+load ../lib/load
+
+setup() {
+    esdb_setup
+    cd "$REPO" || return 1
+}
+
+# mapped COLUMN: the names in that column of the map.
+mapped() {
+    awk -F '|' -v column="$1" '/^## / { inside = /source folder/ } inside && /^\| `/ { print $(column + 1) }' tests/README.md |
+        grep -o '`[^`]*`' | tr -d '`'
+}
+
+# bats test_tags=quick
+@test "the map has each source folder once, and no other" {
+    run diff <(find format libcore replicate serve cmd -name '*.c' -printf '%h\n' | sort -u) <(mapped 1 | sort)
+    assert_output ''
+}
+
+# bats test_tags=quick
+@test "the tests that the map and the durations name exist" {
+    local pattern
+    while read -r pattern; do
+        compgen -G "$pattern" >/dev/null || fail "there is no $pattern"
+    done < <(mapped 2 | sed 's|^|tests/unit/|'; mapped 3 | sed 's|^|tests/|'; awk '!/^#/ { print $2 }' tests/durations)
+}
+
+# bats test_tags=quick
+@test "each subject has a quick test, and no quick test needs root" {
+    local folder
+    for folder in $(dirname tests/*/*.bats | sort -u); do
+        [[ $folder == tests/matrix || $folder == tests/packages ]] || grep -q -x '# bats test_tags=quick' "$folder"/*.bats ||
+            fail "$folder has no quick test"
+    done
+    run awk '
+        tagged && !/^@test / { print FILENAME ":" FNR ": no test follows the tag" }
+        /^@test / { quick = tagged }
+        { tagged = $0 == "# bats test_tags=quick" }
+        /^# *bats .*tags/ && !tagged { print FILENAME ":" FNR ": an unknown tag" }
+        quick && /^ *needs_root$/ { print FILENAME ":" FNR ": a quick test needs root" }' tests/*/*.bats
+    assert_output ''
+}
+
+@test "each line is in exactly one shard" {
+    assert_equal "$(for k in 1 2 3 4 5 6; do seq 20 | SHARD=$k/6 scripts/shard; done | sort -n)" "$(seq 20)"
+    assert_equal "$(seq 20 | SHARD='' scripts/shard)" "$(seq 20)"
+    SHARD=7/6 run -2 scripts/shard </dev/null
+}
+
+@test "the seed is that of the sources unless it is given, and decides the order" {
+    unset RUN_SEED
+    assert_regex "$(scripts/seed)" '^[1-9][0-9]*$'
+    assert_equal "$(scripts/seed)" "$(scripts/seed)"
+    assert_equal "$(seq 20 | RUN_SEED=1 scripts/shuffle)" "$(seq 20 | RUN_SEED=1 scripts/shuffle)"
+    assert_not_equal "$(seq 20 | RUN_SEED=1 scripts/shuffle)" "$(seq 20 | RUN_SEED=2 scripts/shuffle)"
+}
