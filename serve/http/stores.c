@@ -138,45 +138,37 @@ static int serve(const char *name, const char *path) {
     return status;
 }
 
-/* Collects names and paths, each with its NUL. */
-static void collect(void *context, const char *name, const char *path) {
-    es_buffer_add(context, name, strlen(name) + 1);
-    es_buffer_add(context, path, strlen(path) + 1);
-}
+struct loading {
+    bool has_any, is_named[HTTP_STORES_MAX];
+    int status; /* of the first that has failed */
+};
 
-static const char *after(const char *text) {
-    return text + strlen(text) + 1;
-}
+static void take_named(void *context, const char *name, const char *path) {
+    struct loading *l = context;
+    int status = serve(name, path);
+    const struct http_served *s = sv_find_store(name);
 
-static bool has_name(const struct es_buffer *list, const char *name) {
-    for (const char *at = list->chars; at && at < list->chars + list->len; at = after(after(at)))
-        if (strcmp(at, name) == 0)
-            return true;
-    return false;
+    l->has_any = true;
+    if (s)
+        l->is_named[s->index] = true;
+    if (l->status == 0)
+        l->status = status;
 }
 
 static int serve_named(void) {
-    struct es_buffer list = {0};
-    int status = sv_options.list_stores(collect, &list);
+    struct loading l = {0};
+    int status = sv_options.list_stores(take_named, &l);
 
-    if (status == 0)
-        status = sv_report(es_buffer_check(&list), NULL);
-    if (status == 0 && list.len == 0) {
-        sv_options.message("--stores: no store is named in config.yaml; see esdb(7)");
-        status = ES_EXIT_USAGE;
-    }
     if (status != 0)
-        list.len = 0;
-    for (size_t i = 0; i < store_count && status == 0; i++)
-        if (stores[i]->store.name && !has_name(&list, stores[i]->store.name))
-            stores[i]->is_listed = false;
-    for (const char *at = list.chars; at && at < list.chars + list.len; at = after(after(at))) {
-        int failed = serve(at, after(at));
-
-        status = status != 0 ? status : failed;
+        return status;
+    if (!l.has_any) {
+        sv_options.message("--stores: no store is named in config.yaml; see esdb(7)");
+        return ES_EXIT_USAGE;
     }
-    es_buffer_release(&list);
-    return status;
+    for (size_t i = 0; i < store_count; i++)
+        if (stores[i]->store.name && !l.is_named[i])
+            stores[i]->is_listed = false;
+    return l.status;
 }
 
 int sv_load_stores(void) {
