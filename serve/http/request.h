@@ -120,6 +120,7 @@ struct http_request {
 
     /* For the current step. */
     esdb *db;                       /* NULL on the event loop. Open for appending, if the server may append */
+    esdb_cursor *cursor;            /* see sv_open_cursor(); NULL: none */
     bool timed_out;                 /* after sv_await(): time is up */
     bool stopping;                  /* the server is shutting down: finish instead of waiting again */
     struct http_appended *appended; /* after sv_append() */
@@ -185,10 +186,13 @@ void sv_read_part(struct http_request *r, int linger_ms, http_step *then);
 void sv_work(struct http_request *r, http_step *then);
 void sv_work_on(struct http_request *r, const char *name, http_step *then); /* always the same worker for a name */
 
-/* While a request is pinned, its steps run on the same worker with the same r->db, so that it can keep a cursor. Call
- * these on a worker; close the cursor before unpinning, or when the state is released. */
+/* While a request is pinned, its steps run on the same worker with the same r->db. Call these on a worker. */
 void sv_pin(struct http_request *r);
-void sv_unpin(struct http_request *r);
+void sv_unpin(struct http_request *r); /* closes r->cursor */
+
+/* Opens r->cursor as esdb_cursor_resume() does, and pins the request. False: the answer is a problem. */
+bool sv_open_cursor(struct http_request *r, const struct esdb_query *q, const struct esdb_bookmark *from,
+                    unsigned flags);
 
 /* Appends the batch, which is borrowed until `then`; flags as for esdb_append(). All batches that wait for the writer
  * share one sync. `then` delays other appends: it should only write the answer, or name another step. */

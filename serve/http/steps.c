@@ -163,8 +163,8 @@ static void submit(struct http_exchange *x) {
 }
 
 static void release_pinned(struct http_request *r) {
+    sv_unpin(r); /* first, since the cursor refers to the state */
     release_state(r);
-    sv_unpin(r);
 }
 
 /* No step of the route runs any more. */

@@ -176,8 +176,23 @@ void sv_unpin(struct http_request *r) {
     struct http_exchange *x = sv_exchange(r);
 
     assert(!x->pinned || x->pinned->worker == self);
+    esdb_cursor_close(r->cursor);
+    r->cursor = NULL;
     drop_handle(x->pinned);
     x->pinned = NULL;
+}
+
+bool sv_open_cursor(struct http_request *r, const struct esdb_query *q, const struct esdb_bookmark *from,
+                    unsigned flags) {
+    struct esdb_error err = {0};
+
+    assert(!r->cursor);
+    int rc = esdb_cursor_resume(r->db, q, from, flags, &r->cursor, &err);
+
+    if (rc != 0)
+        return sv_fail(r, rc, &err);
+    sv_pin(r);
+    return true;
 }
 
 /* ---- jobs ---- */

@@ -17,7 +17,6 @@ struct follower {
     bool resumes, is_sse, until_end;
     struct esdb_bookmark at; /* while it has no cursor */
     uint64_t lines;          /* UINT64_MAX: not given */
-    esdb_cursor *cursor;
     struct es_link_watch link;
     char id_suffix[24];    /* names the link; "": none */
     uint64_t heartbeat_ms; /* 0: none */
@@ -27,16 +26,7 @@ struct follower {
 static void release(struct http_request *r) {
     struct follower *f = r->state;
 
-    esdb_cursor_close(f->cursor);
     sv_release_query(&f->query);
-}
-
-static void close_cursor(struct http_request *r) {
-    struct follower *f = r->state;
-
-    esdb_cursor_close(f->cursor);
-    f->cursor = NULL;
-    sv_unpin(r);
 }
 
 /* ---- sending ---- */
@@ -45,7 +35,7 @@ static void put_id(struct http_request *r) {
     const struct follower *f = r->state;
     struct esdb_bookmark b;
 
-    esdb_cursor_bookmark(f->cursor, &b);
+    esdb_cursor_bookmark(r->cursor, &b);
     es_buffer_add_string(&r->out, "id: ");
     if (es_buffer_reserve(&r->out, HTTP_BOOKMARK_ROOM) == 0)
         r->out.len += sv_print_id(r->out.chars + r->out.len, &b);
@@ -108,10 +98,10 @@ static void wait_for_more(struct http_request *r) {
 }
 
 /* A position after the end of the store has no history yet, so the earlier bookmark remains in force. */
-static void keep_place(struct follower *f) {
+static void keep_place(struct follower *f, esdb_cursor *cursor) {
     struct esdb_bookmark b;
 
-    esdb_cursor_bookmark(f->cursor, &b);
+    esdb_cursor_bookmark(cursor, &b);
     f->query.q.from_position = b.position;
     f->at.checked = b.checked;
     if (b.history[0])
@@ -124,9 +114,9 @@ static void caught_up(struct http_request *r) {
     struct esdb_error err = {0};
     int rc;
 
-    keep_place(f);
-    rc = f->until_end ? ESDB_ENOTFOUND : esdb_cursor_wait(f->cursor, 0, &err);
-    close_cursor(r);
+    keep_place(f, r->cursor);
+    rc = f->until_end ? ESDB_ENOTFOUND : esdb_cursor_wait(r->cursor, 0, &err);
+    sv_unpin(r);
     if (rc >= 0)
         rc = es_link_watch_check(&f->link, r->db, &err);
     if (rc == ESDB_ENOTFOUND || f->query.q.from_position > f->query.q.to_position) {
@@ -147,23 +137,11 @@ static void report(struct http_request *r, int rc, const struct esdb_error *err)
     char id[HTTP_BOOKMARK_ROOM];
 
     if (rc == ESDB_EINCOMPLETE || rc == ESDB_ESELECT || rc == ESDB_EINVALID) {
-        esdb_cursor_bookmark(f->cursor, &after);
+        esdb_cursor_bookmark(r->cursor, &after);
         sv_print_id(id, &after);
         es_put_formatted(&r->members, "next_event_id", "%s%s", id, f->id_suffix);
     }
     fail(r, rc, err);
-}
-
-/* False: the answer is a problem. */
-static bool open_cursor(struct http_request *r, const struct esdb_bookmark *from) {
-    struct follower *f = r->state;
-    struct esdb_error err = {0};
-    int rc = esdb_cursor_resume(r->db, &f->query.q, from, 0, &f->cursor, &err);
-
-    if (rc != 0)
-        return sv_fail(r, rc, &err);
-    sv_pin(r);
-    return true;
 }
 
 static void send_events(struct http_request *r) {
@@ -173,9 +151,9 @@ static void send_events(struct http_request *r) {
     struct esdb_event e;
     int rc = 0;
 
-    if (!f->cursor && !open_cursor(r, &f->at))
+    if (!r->cursor && !sv_open_cursor(r, q, &f->at, 0))
         return;
-    while (!r->stopping && r->out.len < HTTP_PART_SIZE && (rc = esdb_cursor_next(f->cursor, &e, &err)) == 0) {
+    while (!r->stopping && r->out.len < HTTP_PART_SIZE && (rc = esdb_cursor_next(r->cursor, &e, &err)) == 0) {
         put_event(r, &e);
         q->limit -= q->limit != UINT64_MAX;
     }
@@ -238,7 +216,7 @@ static void start_sending(struct http_request *r) {
     struct follower *f = r->state;
     const struct esdb_bookmark *from = f->resumes ? &f->resumed.bookmark : NULL;
 
-    if ((!f->resumes && !sv_warn_of_removals(r, &f->query.q)) || !open_cursor(r, from))
+    if ((!f->resumes && !sv_warn_of_removals(r, &f->query.q)) || !sv_open_cursor(r, &f->query.q, from, 0))
         return;
     if (f->is_sse) {
         put_id(r);
@@ -256,20 +234,20 @@ static void search_back(struct http_request *r) {
     struct esdb_event e;
     int rc = 0;
 
-    for (int n = 0; n < HTTP_STEP_EVENTS && (rc = esdb_cursor_next(f->cursor, &e, &err)) == 0; n++)
+    for (int n = 0; n < HTTP_STEP_EVENTS && (rc = esdb_cursor_next(r->cursor, &e, &err)) == 0; n++)
         f->query.q.from_position = e.position;
     if (rc == 0 || rc == ESDB_PAUSED) {
         sv_work(r, search_back);
         return;
     }
-    close_cursor(r);
+    sv_unpin(r);
     if (rc < 0)
         sv_fail(r, rc, &err);
     else
         start_sending(r);
 }
 
-static int open_backwards(struct http_request *r, uint64_t end, struct esdb_error *err) {
+static void begin_search(struct http_request *r, uint64_t end) {
     struct follower *f = r->state;
     struct esdb_query back = f->query.q;
 
@@ -278,9 +256,9 @@ static int open_backwards(struct http_request *r, uint64_t end, struct esdb_erro
     back.to_position = back.to_position < end ? back.to_position : end - 1;
     back.limit = f->lines;
     f->query.q.from_position = end;
-    sv_pin(r);
     /* It only looks for a place to begin. What follows that is reported on the way forward. */
-    return esdb_cursor_resume(r->db, &back, NULL, ESDB_IGNORE_REMOVALS | ESDB_IGNORE_FAILED_SELECT, &f->cursor, err);
+    if (sv_open_cursor(r, &back, NULL, ESDB_IGNORE_REMOVALS | ESDB_IGNORE_FAILED_SELECT))
+        search_back(r);
 }
 
 static void find_start(struct http_request *r) {
@@ -308,12 +286,12 @@ static void find_start(struct http_request *r) {
         q->from_position = f->from.position == ESDB_FROM_END ? end : f->from.position;
     if (q->from_position < f->query.start)
         q->from_position = f->query.start;
-    if (rc == 0 && !f->resumes && f->lines != UINT64_MAX && end > 0)
-        rc = open_backwards(r, end, &err);
     if (rc != 0)
         sv_fail(r, rc, &err);
+    else if (!f->resumes && f->lines != UINT64_MAX && end > 0)
+        begin_search(r, end);
     else
-        (f->cursor ? search_back : start_sending)(r);
+        start_sending(r);
 }
 
 static bool parse(struct http_request *r, struct follower *f) {

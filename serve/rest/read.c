@@ -41,7 +41,6 @@ static const struct http_parameter follow_parameters[] = {
 
 struct reading {
     struct http_query query;
-    esdb_cursor *cursor;
     uint64_t end_version;     /* of one intact stream: nothing follows the event before it; 0: unknown */
     struct esdb_error damage; /* the first, or a failure to upcast; reported after the events that could be read */
 };
@@ -164,7 +163,6 @@ static bool describe(struct http_request *r, struct reading *g) {
 static void release(struct http_request *r) {
     struct reading *g = r->state;
 
-    esdb_cursor_close(g->cursor);
     sv_release_query(&g->query);
 }
 
@@ -172,8 +170,6 @@ static void finish(struct http_request *r, int rc, const struct esdb_error *err)
     struct reading *g = r->state;
     const struct esdb_query *q = &g->query.q;
 
-    esdb_cursor_close(g->cursor);
-    g->cursor = NULL;
     sv_unpin(r);
     if (rc < 0)
         sv_fail(r, rc, err);
@@ -190,7 +186,7 @@ static void read_part(struct http_request *r) {
     int rc = 0;
 
     for (int n = 0; r->out.len < HTTP_PART_SIZE && n < HTTP_STEP_EVENTS && rc == 0; n++) {
-        if ((rc = esdb_cursor_next(g->cursor, &e, &err)) != 0)
+        if ((rc = esdb_cursor_next(r->cursor, &e, &err)) != 0)
             break;
         sv_list_event(r, &e);
         if (e.version + 1 == g->end_version)
@@ -211,18 +207,11 @@ static void read_part(struct http_request *r) {
 
 static void open_cursor(struct http_request *r) {
     struct reading *g = r->state;
-    struct esdb_error err = {0};
-    int rc;
 
     if (!sv_join_link(r, &g->query) || !sv_put_seen(r, &g->query.q) || (r->names[0] && !describe(r, g)))
         return;
-    if (!sv_warn_of_removals(r, &g->query.q))
+    if (!sv_warn_of_removals(r, &g->query.q) || !sv_open_cursor(r, &g->query.q, NULL, 0))
         return;
-    if ((rc = esdb_cursor_resume(r->db, &g->query.q, NULL, 0, &g->cursor, &err)) != 0) {
-        sv_fail(r, rc, &err);
-        return;
-    }
-    sv_pin(r);
     es_buffer_reserve(&r->out, FIRST_ROOM);
     read_part(r);
 }
