@@ -168,7 +168,8 @@ bool sv_take_over_token(struct http_request *running, struct http_request *r) {
         return sv_deny(r, "the token has another issuer or other grants than the first one");
     if (g && g != x->renewed && g != x->grants) {
         drop_grants(x->renewed);
-        (x->renewed = g)->users++;
+        x->renewed = g;
+        g->users++;
     }
     return true;
 }
@@ -224,13 +225,14 @@ static const char *why_token(struct http_exchange *x) {
 
 static void admit(struct http_request *r) {
     struct http_exchange *x = sv_exchange(r);
-    struct http_grants *known = x->peer->grants;
+    struct http_grants *cached = x->peer->grants;
     const char *bearer = bearer_of(r), *why;
 
     if (r->route->is_public) {
         sv_begin_route(r);
-    } else if (bearer && known && known->store == r->store && esdb_token_is(known->token, fmt_text(bearer))) {
-        (x->grants = known)->users++;
+    } else if (bearer && cached && cached->store == r->store && esdb_token_is(cached->token, fmt_text(bearer))) {
+        x->grants = cached;
+        cached->users++;
         admit_with_token(r);
     } else if (bearer) {
         sv_work(r, verify);

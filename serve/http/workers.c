@@ -264,7 +264,7 @@ static bool have_tokens_changed(const struct http_appended *a) {
 static bool catch_up_with_tokens(struct http_exchange *x) {
     struct esdb_error err = {0};
     uint64_t end;
-    int64_t known = x->handle->tokens_version;
+    int64_t before = x->handle->tokens_version;
 
     if (!sv_confirm(&x->r))
         return false;
@@ -274,7 +274,7 @@ static bool catch_up_with_tokens(struct http_exchange *x) {
         rc = esdb_stream_version_at(x->r.db, fmt_text(FMT_TOKENS_STREAM), end, &x->handle->tokens_version, &err);
     if (rc != 0)
         return sv_fail(&x->r, rc, &err);
-    if (x->handle->tokens_version == known)
+    if (x->handle->tokens_version == before)
         return sv_unavailable(&x->r, "trust and revocations are being changed; nothing was written");
     return true;
 }
@@ -490,7 +490,9 @@ struct http_pool *sv_start_pool(unsigned threads, unsigned jobs_at_once) {
 
         w->pool = p;
         pthread_cond_init(&w->work, &attr);
-        p->count += (rc = pthread_create(&w->thread, NULL, work, w)) == 0;
+        rc = pthread_create(&w->thread, NULL, work, w);
+        if (rc == 0)
+            p->count++;
     }
     pthread_condattr_destroy(&attr);
     if (rc == 0)

@@ -47,12 +47,16 @@ bool sv_take_turn(struct http_request *r, enum http_tool_kind kind, bool refuses
         return refuses && sv_unavailable(r, "out of memory");
     pthread_mutex_lock(&mutex);
     for (unsigned i = 0; i < turns; i++) {
-        own += holders[i] && *client && strcmp(holders[i], client) == 0;
-        left += !holders[i];
-        vacant = holders[i] ? vacant : &holders[i];
+        if (!holders[i]) {
+            left++;
+            vacant = &holders[i];
+        } else if (*client && strcmp(holders[i], client) == 0) {
+            own++;
+        }
     }
     if (vacant && own < left) {
-        *(out->holder = vacant) = client;
+        *vacant = client;
+        out->holder = vacant;
         client = NULL;
         sv_counts.tools++;
     }
