@@ -3,6 +3,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#define es_monotonic_ms constant_ms /* the library's clock is linked, too */
 #include "serve/wire/packets.c"
 #define take_packet take_from_helper
 #include "cmd/remote/remote_http.c"
@@ -22,7 +23,7 @@ struct cmd_address *cmd_address(void) {
     return &address;
 }
 
-uint64_t es_monotonic_ms(void) {
+uint64_t constant_ms(void) {
     return 1;
 }
 
