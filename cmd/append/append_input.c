@@ -16,7 +16,7 @@
 #include "cmd/append/decompress.h"
 #include "cmd/append/seen_files.h"
 #include "cmd/common/cmd.h"
-#include "libcore/import/import.h"
+#include "libcore/ops/importing.h"
 
 #define SLICE_MS 1000 /* maximum wait, in case a signal arrives between checking and waiting */
 
@@ -127,7 +127,7 @@ static void read_all(struct run *r) {
             continue;
         if (n < 0) {
             snprintf(text, sizeof text, "standard input: %s", r->input.wrong);
-            r->status = errno == EBADMSG ? 8 : 1;
+            r->status = errno == EBADMSG ? ES_EXIT_INVALID : ES_EXIT_SYSTEM;
             tell(r, text);
             return;
         }
@@ -162,7 +162,7 @@ static int check_name(const struct cmd_append *a, esdb *db) {
         return 0;
     if (isatty(STDIN_FILENO)) {
         cmd_message("%s is a file, not a stream; to import it, use esdb-append <%s", name.at, name.at);
-        return 2;
+        return ES_EXIT_USAGE;
     }
     if (!is_text) /* a log file and its stream may well have the same name */
         cmd_message("warning: %s is taken as the name of a new stream; to import the file, use esdb-append <%s",
@@ -213,19 +213,20 @@ static bool expects_unnamed(const struct esdb_import_options *o) {
 
 /* Reports that the input contained no events. */
 static int tell_empty(const struct esdb_import_options *o) {
-    bool is_wrong = expects_unnamed(o);
     bool is_typed = o->form == ESDB_IMPORT_JSON && o->map_count == 0 && o->stream_id.at && o->event_type.at;
 
-    if (is_wrong || !o->resume)
-        cmd_message("no events on standard input%s", is_wrong   ? ": --expect needs a STREAM"
-                                                     : is_typed ? "; --no-data appends an event without data"
-                                                                : "");
-    return is_wrong ? 2 : 0;
+    if (expects_unnamed(o)) {
+        cmd_message("no events on standard input: --expect needs a STREAM");
+        return ES_EXIT_USAGE;
+    }
+    if (!o->resume)
+        cmd_message("no events on standard input%s", is_typed ? "; --no-data appends an event without data" : "");
+    return 0;
 }
 
 static int report_missing_cause(const char *id) {
     cmd_message("--caused-by: no event has the id %s; for an event of another store, use -m causation_id=%s", id, id);
-    return 4;
+    return ES_EXIT_NOT_FOUND;
 }
 
 /* Reports the outcome, after the receipts. Returns the exit status. */
@@ -242,7 +243,7 @@ static int conclude(const struct run *r, int rc, const struct esdb_import_result
     else if (rc != 0)
         status = cmd_report(rc, err);
     else if (status == 0 && result->skipped > 0)
-        status = 8;
+        status = ES_EXIT_INVALID;
     else if (status == 0 && result->found == 0 && !r->a->cut)
         status = tell_empty(o);
     if (!r->a->quiet && result->events > 0 && cmd_stdout()->failed)
@@ -273,8 +274,6 @@ int cmd_append(struct cmd_append *a, esdb *db) {
 
     if (a->lacks_cause && !options.idempotent && !options.source.at)
         return report_missing_cause(a->cause);
-    if (a->lacks_cause)
-        options.expectation_count = 0; /* a repeat is not held to them */
     options.receipts = a->quiet ? NULL : print_receipts;
     options.tell = tell;
     options.context = &r;

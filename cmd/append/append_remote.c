@@ -13,21 +13,20 @@
 #include <stdio.h>
 
 #include "cmd/remote/remote_http.h"
-#include "libcore/append/append_wire.h"
-#include "libcore/import/remote_store.h"
+#include "libcore/ops/importing.h"
 #include "serve/wire/run_protocol.h"
 
 #define GRACE_MS 10000 /* the server's own time-out comes first, and reports the reason */
 
 static struct cmd_connection connection;
-static uint64_t patience_ms;
+static uint64_t wait_ms;
 static bool checks;
 static uint64_t last_position, last_epoch_us; /* of the last receipt; epoch 0: none */
 static char bookmark[ESDB_BOOKMARK_SIZE];     /* likewise; "": the server gave none, or takes none */
 static bool is_answered; /* the result of the last batch is that of the store, not of the way there */
 
 void cmd_remote_store_open(uint64_t timeout_ms, bool checks_all) {
-    patience_ms = timeout_ms;
+    wait_ms = timeout_ms;
     checks = checks_all;
 }
 
@@ -50,8 +49,6 @@ static int pass_error(int rc, const struct esdb_error *why, struct esdb_error *e
 /* ---- appending ---- */
 
 static int request_batch(esdb_batch *b, unsigned flags, struct esdb_receipt *out, struct esdb_error *err) {
-    struct es_append_request r = {.flags = flags & (ESDB_IDEMPOTENT | ESDB_IDEMPOTENT_ANYWHERE),
-                                  .timeout_ms = (uint32_t)patience_ms};
     struct es_buffer target = {0};
     struct es_buffer wire = {0};
     struct sv_packet p;
@@ -64,11 +61,10 @@ static int request_batch(esdb_batch *b, unsigned flags, struct esdb_receipt *out
     else if (last_epoch_us != 0)
         es_buffer_printf(&target, "&after=%" PRIu64 "&after-time=%" PRIu64, last_position, last_epoch_us);
     cmd_target_add(&target, "address", fmt_text(cmd_address()->text));
-    if (es_append_encode(&r, b, &wire) != 0)
+    if (es_remote_request(b, flags, (uint32_t)wait_ms, &wire) != 0)
         rc = cmd_remote_fail(err, -ENOMEM, "out of memory");
     else
-        rc = cmd_request(&connection, cmd_buffer_text(&target).at, (struct esdb_text){(char *)wire.at, wire.len},
-                         patience_ms + GRACE_MS, err);
+        rc = cmd_request(&connection, cmd_buffer_text(&target).at, es_buffer_text(&wire), wait_ms + GRACE_MS, err);
     es_buffer_release(&wire);
     es_buffer_release(&target);
     if (rc != 0)
@@ -76,7 +72,7 @@ static int request_batch(esdb_batch *b, unsigned flags, struct esdb_receipt *out
     *err = (struct esdb_error){0};
     for (struct esdb_text rest = sv_packets_rest(&connection.body); sv_packet_take(&rest, &p);)
         if ((is_answered = p.type == BATCH_ANSWER))
-            return es_answer_decode((const unsigned char *)p.text.at, p.text.len, b, out, err);
+            return es_remote_answer(p.text, b, out, err);
     return cmd_remote_incomplete(err);
 }
 
@@ -110,8 +106,8 @@ static void explain_unknown(struct esdb_error *why, bool may_repeat) {
 /* Once an outcome is unknown, only the store itself can settle it: with a receipt, or with a conflict. */
 static int append(esdb_batch *b, unsigned flags, struct esdb_receipt *out, struct esdb_error *err) {
     struct esdb_span span = {.op = "append", .store = cmd_address()->text};
-    bool by_id = flags & (ESDB_IDEMPOTENT | ESDB_IDEMPOTENT_ANYWHERE), may_repeat = by_id || !b->keeps;
-    struct cmd_attempts attempts = {patience_ms, 0, 0};
+    bool by_id = flags & (ESDB_IDEMPOTENT | ESDB_IDEMPOTENT_ANYWHERE), may_repeat = by_id || es_remote_may_repeat(b);
+    struct cmd_attempts attempts = {wait_ms, 0, 0};
     struct esdb_error why, unknown = {0};
     int rc;
 
@@ -159,7 +155,7 @@ int cmd_remote_import_open(const struct esdb_import_options *o, esdb_import **ou
 /* ---- looking up ---- */
 
 int cmd_remote_find(struct esdb_text id, const char *key, struct esdb_text *metadata, struct esdb_error *err) {
-    struct cmd_attempts attempts = {patience_ms, 0, 0};
+    struct cmd_attempts attempts = {wait_ms, 0, 0};
     struct esdb_error why;
     int rc;
 
@@ -168,7 +164,7 @@ int cmd_remote_find(struct esdb_text id, const char *key, struct esdb_text *meta
 
         es_buffer_printf(&target, "/tools/esdb-append/metadata?key=%s&consistent=%d", key, cmd_address_has_changed());
         cmd_target_add(&target, "id", id);
-        rc = cmd_request(&connection, cmd_buffer_text(&target).at, fmt_text(NULL), patience_ms + GRACE_MS, &why);
+        rc = cmd_request(&connection, cmd_buffer_text(&target).at, fmt_text(NULL), wait_ms + GRACE_MS, &why);
         es_buffer_release(&target);
         if (rc == 0 && connection.body.bytes.len == 0)
             rc = cmd_remote_incomplete(&why);

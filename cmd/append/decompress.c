@@ -79,7 +79,9 @@ static const char *inflate_some(struct cmd_decompressor *d, char *at, size_t roo
     d->at = d->len - d->gzip.avail_in;
     *made = (size_t)((char *)d->gzip.next_out - at);
     d->has_ended = rc == Z_STREAM_END;
-    return rc == Z_OK || rc == Z_STREAM_END || rc == Z_BUF_ERROR ? NULL : d->gzip.msg ? d->gzip.msg : "invalid data";
+    if (rc == Z_OK || rc == Z_STREAM_END || rc == Z_BUF_ERROR)
+        return NULL;
+    return d->gzip.msg ? d->gzip.msg : "invalid data";
 }
 
 static const char *unzstd_some(struct cmd_decompressor *d, char *at, size_t room, size_t *made) {

@@ -1,10 +1,16 @@
-/* import.h: what esdb-append needs of an import besides esdb/imports.h. */
+/* import.h: what ops/ needs of an import besides esdb/imports.h. */
 #ifndef ES_IMPORT_H
 #define ES_IMPORT_H
 
-#include "libcore/esdb.h"
+#include "libcore/import/framer.h"
 
-/* See es_ingest_require_cause() and, if the cause is gone, es_ingest_expect_repeat(). Call before the first input. */
-void es_import_require_cause(esdb_import *i, bool is_gone);
+/* esdb_import_open(), where one of db and remote is NULL. */
+int es_import_open(esdb *db, const struct es_remote_store *remote, const struct esdb_import_options *o,
+                   esdb_import **out, struct esdb_error *err);
+
+struct es_framer *es_import_framer(esdb_import *i);
+
+/* Returns whether the events get their times from the input. */
+bool es_import_keeps_times(const struct esdb_import_options *o);
 
 #endif

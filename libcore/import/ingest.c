@@ -12,7 +12,6 @@
 #include "format/text/encoding.h"
 #include "format/text/json_path.h"
 #include "format/text/utf8.h"
-#include "libcore/append/idempotent.h"
 #include "libcore/base/error.h"
 #include "libcore/base/number.h"
 #include "libcore/import/cloudevent_input.h"
@@ -41,20 +40,12 @@ enum es_ingest_result es_ingest_bad_syntax(struct es_ingest *g, const char *at, 
 /* ---- opening and closing ---- */
 
 int es_ingest_init(struct es_ingest *g, const struct esdb_import_options *o, struct esdb_error *err) {
-    *g = (struct es_ingest){.o = o, .rows.o = o};
+    *g = (struct es_ingest){.o = o, .needs_object = true, .rows.o = o};
     int rc = es_members_init(&g->members, o->metadata, err);
 
     if (o->source_event_id.len > 0)
         es_members_set_rule(&g->members, ES_SOURCE_KEY, ES_MEMBER_REPLACES);
     return rc;
-}
-
-void es_ingest_require_cause(struct es_ingest *g) {
-    es_members_set_rule(&g->members, "causation_id", ES_MEMBER_REQUIRED);
-}
-
-int es_ingest_expect_repeat(esdb_batch *b, const struct esdb_new_event *e, struct esdb_error *err) {
-    return esdb_batch_expect(b, e->stream_id, ES_REPEAT_ONLY, err);
 }
 
 void es_ingest_release(struct es_ingest *g) {

@@ -52,13 +52,6 @@ struct es_ingest {
 int es_ingest_init(struct es_ingest *g, const struct esdb_import_options *o, struct esdb_error *err);
 void es_ingest_release(struct es_ingest *g);
 
-/* Makes an event invalid if its causation_id differs from the one in the options, which is otherwise a default. */
-void es_ingest_require_cause(struct es_ingest *g);
-
-/* For an event whose cause is gone: the batch then writes nothing, and is a conflict unless it repeats an earlier append. No
- * other expectation may follow. */
-int es_ingest_expect_repeat(esdb_batch *b, const struct esdb_new_event *e, struct esdb_error *err);
-
 /* Reads the header of rows, which --resume must not skip. False: more input is needed. */
 bool es_ingest_header(struct es_ingest *g);
 

@@ -1,19 +1,15 @@
 /* pipeline.c: see pipeline.h. */
 #include "libcore/import/pipeline.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <pthread.h>
 #include <signal.h>
-#include <stdarg.h>
 #include <stdatomic.h>
-#include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
-#include "format/text/json.h"
-#include "libcore/base/buffer.h"
+#include "format/text/compare.h"
 #include "libcore/base/error.h"
-#include "libcore/import/rejected.h"
 #include "libcore/import/sealer.h"
 #include "libcore/os/calls.h"
 #include "libcore/os/memory_budget.h"
@@ -27,20 +23,10 @@
 #define COMMIT_BYTES (32u << 20)   /* maximum between two syncs */
 #define RECEIPTS_BYTES (1u << 20)
 #define IDLE_MS 20 /* without input for this time, update the index; an empty queue often fills again at once */
-#define STREAMS_SHOWN 100
 
-struct expectation {
-    char *stream_id; /* owned */
-    size_t len;
-    int64_t expected;
-};
-
-struct frame {
-    esdb_batch *batch;
-    uint64_t lines;
+struct queued {
+    struct es_frame frame;
     size_t size;
-    unsigned flags;
-    struct es_buffer event_lines; /* owned */
 };
 
 /* Frames that were appended and are not durable yet. */
@@ -58,14 +44,11 @@ struct es_pipeline {
     esdb *db;
     const struct es_remote_store *remote; /* instead of db; then there is no thread, and nothing is pending */
     const struct esdb_import_options *o;
-    unsigned flags;
-    struct expectation *expectations;
-    size_t expectation_count;
+    struct es_framer *framer;
     struct pending pending;
     bool unindexed; /* frames were appended since the index was updated */
     struct esdb_import_result result;
-    struct esdb_error err; /* of the failure */
-    struct es_rejected rejected;
+    struct esdb_error err;    /* of the failure */
     struct es_sealer *sealer; /* NULL: none */
 
     /* shared */
@@ -74,7 +57,7 @@ struct es_pipeline {
     pthread_t thread;
     pthread_mutex_t mutex;
     pthread_cond_t work, space;
-    struct frame queue[QUEUE_FRAMES];
+    struct queued queue[QUEUE_FRAMES];
     unsigned first, count;
     size_t queue_bytes;
     bool hurry, closing;
@@ -83,8 +66,7 @@ struct es_pipeline {
     unsigned spare_count;
 };
 
-struct es_pipeline *es_pipeline_open(esdb *db, const struct es_remote_store *remote,
-                                     const struct esdb_import_options *o, unsigned flags) {
+struct es_pipeline *es_pipeline_open(esdb *db, const struct es_remote_store *remote, struct es_framer *framer) {
     struct es_pipeline *p = calloc(1, sizeof *p);
     pthread_condattr_t attr;
 
@@ -92,8 +74,8 @@ struct es_pipeline *es_pipeline_open(esdb *db, const struct es_remote_store *rem
         return NULL;
     p->db = db;
     p->remote = remote;
-    p->o = o;
-    p->flags = flags;
+    p->o = framer->o;
+    p->framer = framer;
     pthread_mutex_init(&p->mutex, NULL);
     pthread_condattr_init(&attr);
     pthread_condattr_setclock(&attr, CLOCK_MONOTONIC);
@@ -101,63 +83,6 @@ struct es_pipeline *es_pipeline_open(esdb *db, const struct es_remote_store *rem
     pthread_cond_init(&p->space, NULL);
     pthread_condattr_destroy(&attr);
     return p;
-}
-
-int es_pipeline_expect(struct es_pipeline *p, struct esdb_text stream_id, int64_t expected) {
-    struct expectation *more = realloc(p->expectations, (p->expectation_count + 1) * sizeof *more);
-    char *copy = more ? malloc(stream_id.len + 1) : NULL;
-
-    if (more)
-        p->expectations = more;
-    if (!copy)
-        return -ENOMEM;
-    memcpy(copy, stream_id.at, stream_id.len);
-    more[p->expectation_count++] = (struct expectation){copy, stream_id.len, expected};
-    return 0;
-}
-
-/* ---- receipts ---- */
-
-/* The caller has reserved the room. */
-__attribute__((format(printf, 2, 3))) static void put(struct es_buffer *b, const char *format, ...) {
-    va_list args;
-
-    va_start(args, format);
-    b->len += (size_t)vsnprintf((char *)b->at + b->len, b->room - b->len, format, args);
-    va_end(args);
-}
-
-typedef unsigned long long ull; /* for printf */
-
-static void put_stream(struct es_buffer *b, const struct esdb_receipt_stream *s) {
-    put(b, "\"stream_id\":\"");
-    b->len += fmt_json_escape(s->stream_id.at, s->stream_id.len, (char *)b->at + b->len);
-    put(b, "\",\"first_version\":%llu,\"last_version\":%llu", (ull)s->first_version, (ull)s->last_version);
-}
-
-static int put_receipt(struct es_buffer *b, const struct esdb_receipt *r, uint64_t lines) {
-    size_t shown = r->stream_count <= STREAMS_SHOWN ? r->stream_count : 0, room = 512;
-
-    for (size_t i = 0; i < shown; i++)
-        room += 6 * r->streams[i].stream_id.len + 128;
-    if (es_buffer_reserve(b, room) != 0)
-        return -ENOMEM;
-    put(b, "{");
-    if (r->frame_index != 0)
-        put(b, "\"frame\":%llu,", (ull)r->frame_index);
-    put(b, "\"first_position\":%llu,\"last_position\":%llu,\"count\":%u,\"lines\":%llu,", (ull)r->first_position,
-        (ull)r->last_position, (unsigned)r->count, (ull)lines);
-    if (r->stream_count == 1)
-        put_stream(b, r->streams);
-    else
-        put(b, "\"stream_count\":%zu", r->stream_count);
-    for (size_t i = 0; i < shown && shown > 1; i++) {
-        put(b, i == 0 ? ",\"streams\":[{" : ",{");
-        put_stream(b, &r->streams[i]);
-        put(b, i + 1 == shown ? "}]" : "}");
-    }
-    put(b, "%s}\n", r->existed ? ",\"existed\":true" : "");
-    return 0;
 }
 
 /* ---- appending and committing ---- */
@@ -178,7 +103,7 @@ static void settle(struct es_pipeline *p) {
     if (d->events > 0)
         p->result.last_position = d->last_position;
     if (d->receipts.len > 0)
-        p->o->receipts(p->o->context, (struct esdb_text){(char *)d->receipts.at, d->receipts.len});
+        p->o->receipts(p->o->context, es_buffer_text(&d->receipts));
     d->any = false;
     d->events = d->bytes = d->receipts.len = 0;
 }
@@ -199,28 +124,6 @@ static void commit(struct es_pipeline *p) {
         es_sealer_poke(p->sealer);
 }
 
-static int demand(struct es_pipeline *p, esdb_batch *b, struct esdb_error *err) {
-    for (size_t i = 0; i < p->expectation_count; i++) {
-        const struct expectation *x = &p->expectations[i];
-        int rc = esdb_batch_expect(b, (struct esdb_text){x->stream_id, x->len}, x->expected, err);
-
-        if (rc != 0)
-            return rc;
-    }
-    return 0;
-}
-
-/* Makes the next frame expect the versions that this one wrote. */
-static void chain(struct es_pipeline *p, const struct esdb_receipt *r) {
-    for (size_t i = 0; i < p->expectation_count; i++) {
-        struct expectation *x = &p->expectations[i];
-
-        for (size_t j = 0; j < r->stream_count && x->expected != ESDB_ANY; j++)
-            if (r->streams[j].stream_id.len == x->len && memcmp(r->streams[j].stream_id.at, x->stream_id, x->len) == 0)
-                x->expected = (int64_t)r->streams[j].last_version;
-    }
-}
-
 /* Returns the receipt without the progress record. */
 static struct esdb_receipt without_own(const struct es_pipeline *p, const struct esdb_receipt *r) {
     struct esdb_receipt shown = *r;
@@ -235,37 +138,51 @@ static struct esdb_receipt without_own(const struct es_pipeline *p, const struct
 
 static bool has_stream(const struct esdb_receipt *r, struct esdb_text name) {
     for (size_t i = 0; i < r->stream_count; i++)
-        if (r->streams[i].stream_id.len == name.len && memcmp(r->streams[i].stream_id.at, name.at, name.len) == 0)
+        if (fmt_text_equal(r->streams[i].stream_id, name))
             return true;
     return false;
 }
 
 /* Appends what the schemas accept of a frame. */
-static int append_valid(struct es_pipeline *p, struct frame *f, unsigned flags, struct esdb_receipt *r,
+static int append_valid(struct es_pipeline *p, struct es_frame *f, unsigned flags, struct esdb_receipt *r,
                         struct esdb_error *err) {
-    int rc;
+    for (;;) {
+        int rc = p->remote ? p->remote->append(f->batch, flags, r, err) : esdb_append(p->db, f->batch, flags, r, err);
 
-    while ((rc = p->remote ? p->remote->append(f->batch, flags, r, err)
-                           : esdb_append(p->db, f->batch, flags, r, err)) == ESDB_EINVALID &&
-           es_rejected_remove(&p->rejected, p->db, p->remote, p->o, f->batch, &f->event_lines))
+        if (rc != ESDB_EINVALID)
+            return rc;
+        if (!es_framer_reject(p->framer, p->db, p->remote, f))
+            break;
         *err = (struct esdb_error){0};
-    if (p->rejected.line > 0)
-        f->lines = p->rejected.line - 1;
-    if (p->rejected.line > 0 && rc == ESDB_EINVALID)
-        *err = p->rejected.err;
-    return rc;
+    }
+    if (p->framer->rejected.line > 0)
+        *err = p->framer->rejected.err;
+    return ESDB_EINVALID;
+}
+
+/* Keeps the receipt until the frame is durable. */
+static void keep_receipt(struct es_pipeline *p, const struct esdb_receipt *r, uint64_t lines) {
+    struct es_buffer *receipts = &p->pending.receipts;
+    struct esdb_error err = {0};
+    size_t before = receipts->len;
+
+    es_put_receipt(receipts, r, lines);
+    if (receipts->failed) {
+        receipts->len = before;
+        fail(p, es_fail(&err, -ENOMEM, "a receipt"), &err);
+    }
 }
 
 /* Appends one frame. `wait`: returns only when it is durable. */
-static void append(struct es_pipeline *p, struct frame *f, bool wait) {
+static void append(struct es_pipeline *p, struct queued *q, bool wait) {
+    struct es_frame *f = &q->frame;
     struct pending *d = &p->pending;
     struct esdb_error err = {0};
     struct esdb_receipt r, shown;
-    int rc = demand(p, f->batch, &err);
+    int rc = es_framer_demand(p->framer, f, &err);
 
     if (rc == 0)
-        rc = append_valid(p, f, p->flags | f->flags | (wait ? 0 : ESDB_NO_WAIT) | (p->sealer ? ESDB_NO_SEAL : 0), &r,
-                          &err);
+        rc = append_valid(p, f, f->flags | (wait ? 0 : ESDB_NO_WAIT) | (p->sealer ? ESDB_NO_SEAL : 0), &r, &err);
     if (rc != 0) {
         commit(p); /* earlier frames are valid, and are reported first */
         fail(p, rc, &err);
@@ -282,21 +199,21 @@ static void append(struct es_pipeline *p, struct frame *f, bool wait) {
     shown = without_own(p, &r);
     d->events += shown.count;
     d->last_position = shown.last_position;
-    d->bytes += f->size;
+    d->bytes += q->size;
     d->lines = f->lines;
-    if (p->expectation_count > 0)
-        chain(p, &r);
-    if (p->o->receipts && shown.count > 0 && (rc = put_receipt(&d->receipts, &shown, f->lines)) != 0)
-        fail(p, es_fail(&err, rc, "a receipt"), &err);
-    if (p->rejected.line > 0)
-        fail(p, ESDB_EINVALID, &p->rejected.err);
+    es_framer_chain(p->framer, &r);
+    if (p->o->receipts && shown.count > 0)
+        keep_receipt(p, &shown, f->lines);
+    if (p->framer->rejected.line > 0)
+        fail(p, ESDB_EINVALID, &p->framer->rejected.err);
     if (wait)
         settle(p);
 }
 
 /* ---- batches ---- */
 
-esdb_batch *es_pipeline_batch(struct es_pipeline *p) {
+/* NULL: out of memory. */
+static esdb_batch *empty_batch(struct es_pipeline *p) {
     esdb_batch *b = NULL;
 
     pthread_mutex_lock(&p->mutex);
@@ -306,18 +223,18 @@ esdb_batch *es_pipeline_batch(struct es_pipeline *p) {
     return b || esdb_batch_open(&b) == 0 ? b : NULL;
 }
 
-static void give_back(struct es_pipeline *p, struct frame *f) {
+static void give_back(struct es_pipeline *p, struct queued *f) {
     bool kept;
 
-    es_buffer_release(&f->event_lines);
-    esdb_batch_clear(f->batch);
+    es_buffer_release(&f->frame.event_lines);
+    esdb_batch_clear(f->frame.batch);
     pthread_mutex_lock(&p->mutex);
     kept = f->size <= KEEP_BYTES && p->spare_count < sizeof p->spare / sizeof *p->spare;
     if (kept)
-        p->spare[p->spare_count++] = f->batch;
+        p->spare[p->spare_count++] = f->frame.batch;
     pthread_mutex_unlock(&p->mutex);
     if (!kept)
-        esdb_batch_close(f->batch);
+        esdb_batch_close(f->frame.batch);
 }
 
 /* ---- the second thread ---- */
@@ -332,7 +249,7 @@ static struct timespec deadline(const struct es_pipeline *p) {
 
 /* Waits for a frame. 1: it is in *out. 0: none for now; make pending frames durable or, if there are none, update the
  * index. -1: finished. */
-static int take(struct es_pipeline *p, struct frame *out) {
+static int take(struct es_pipeline *p, struct queued *out) {
     struct timespec until = deadline(p);
     int answer = 1;
 
@@ -365,7 +282,7 @@ static int take(struct es_pipeline *p, struct frame *out) {
 static void *run(void *context) {
     struct es_pipeline *p = context;
     struct pending *d = &p->pending;
-    struct frame f;
+    struct queued f;
     int answer;
 
     while ((answer = take(p, &f)) >= 0) {
@@ -388,43 +305,48 @@ static void *run(void *context) {
     return NULL;
 }
 
-static bool start(struct es_pipeline *p) {
+static void start(struct es_pipeline *p) {
     sigset_t all, old;
 
     if (es_address_space() < THREADS_SPACE || !es_memory_grants(THREADS_MEMORY))
-        return false;
+        return;
     sigfillset(&all);
     pthread_sigmask(SIG_SETMASK, &all, &old); /* signals belong to the program's threads */
     if (!p->sealer)
         p->sealer = es_sealer_start(p->db);
     p->has_thread = pthread_create(&p->thread, NULL, run, p) == 0;
     pthread_sigmask(SIG_SETMASK, &old, NULL);
-    return p->has_thread;
 }
 
-int es_pipeline_submit(struct es_pipeline *p, esdb_batch *b, struct es_buffer *event_lines, uint64_t lines,
-                       unsigned flags, bool full) {
-    struct frame f = {b, lines, esdb_batch_size(b), flags, *event_lines};
+static void enqueue(struct es_pipeline *p, const struct queued *f, bool full) {
+    pthread_mutex_lock(&p->mutex);
+    assert(!p->closing);
+    while (p->count == QUEUE_FRAMES || (p->count > 0 && p->queue_bytes + f->size > QUEUE_BYTES))
+        pthread_cond_wait(&p->space, &p->mutex);
+    p->queue[(p->first + p->count) % QUEUE_FRAMES] = *f;
+    p->count++;
+    p->queue_bytes += f->size;
+    p->hurry = !full;
+    p->busy = true;
+    pthread_cond_signal(&p->work);
+    pthread_mutex_unlock(&p->mutex);
+}
 
-    *event_lines = (struct es_buffer){0};
-    if (!p->has_thread && !(full && p->pending.bytes >= THREAD_BYTES && start(p))) {
+int es_pipeline_submit(struct es_pipeline *p, struct es_frame *frame, bool full) {
+    struct queued f = {*frame, esdb_batch_size(frame->batch)};
+
+    if (!p->has_thread && full && p->pending.bytes >= THREAD_BYTES)
+        start(p);
+    if (p->has_thread) {
+        enqueue(p, &f, full);
+    } else {
         if (atomic_load(&p->failed) == 0)
             append(p, &f, !full || p->remote);
         if (p->pending.bytes >= COMMIT_BYTES)
             commit(p);
         give_back(p, &f);
-        return atomic_load(&p->failed);
     }
-    pthread_mutex_lock(&p->mutex);
-    while (p->count == QUEUE_FRAMES || (p->count > 0 && p->queue_bytes + f.size > QUEUE_BYTES))
-        pthread_cond_wait(&p->space, &p->mutex);
-    p->queue[(p->first + p->count) % QUEUE_FRAMES] = f;
-    p->count++;
-    p->queue_bytes += f.size;
-    p->hurry = !full;
-    p->busy = true;
-    pthread_cond_signal(&p->work);
-    pthread_mutex_unlock(&p->mutex);
+    *frame = (struct es_frame){.batch = empty_batch(p)};
     return atomic_load(&p->failed);
 }
 
@@ -452,21 +374,15 @@ int es_pipeline_close(struct es_pipeline *p, struct esdb_import_result *out, str
         pthread_mutex_unlock(&p->mutex);
         pthread_join(p->thread, NULL);
     }
+    assert(p->count == 0 && p->queue_bytes == 0); /* the thread ends only when it has taken every frame */
     commit(p);
     if (p->db)
         esdb_catch_up(p->db, NULL); /* on failure, the next append does it */
     es_sealer_stop(p->sealer);
-    out->events = p->result.events;
-    out->skipped += p->rejected.skipped;
-    out->lines = p->result.lines;
-    out->last_position = p->result.last_position;
-    if ((rc = atomic_load(&p->failed)) != 0 && err && err->code == 0)
-        *err = p->err;
+    *out = p->result;
+    rc = es_pass_on(err, atomic_load(&p->failed), &p->err);
     while (p->spare_count > 0)
         esdb_batch_close(p->spare[--p->spare_count]);
-    for (size_t i = 0; i < p->expectation_count; i++)
-        free(p->expectations[i].stream_id);
-    free(p->expectations);
     es_buffer_release(&p->pending.receipts);
     pthread_mutex_destroy(&p->mutex);
     pthread_cond_destroy(&p->work);

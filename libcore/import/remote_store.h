@@ -17,8 +17,4 @@ struct es_remote_store {
     int (*find)(struct esdb_text id, const char *key, struct esdb_text *metadata, struct esdb_error *err);
 };
 
-/* Like esdb_import_open(). ESDB_EUSAGE: the options need system streams, or set the times of events. */
-int es_import_open_remote(const struct es_remote_store *store, const struct esdb_import_options *o, esdb_import **out,
-                          struct esdb_error *err);
-
 #endif

@@ -1,53 +1,42 @@
 /* append.c: POST /streams/NAME and POST /events.
  *
- * The body is parsed by the library's parser, as for esdb-append. esdb_import_open() is not used, because it keeps a thread
+ * The body is cut into frames by the library's framer, as for esdb-append. esdb_import_open() is not used, because it keeps a thread
  * and a handle until its frames are durable; here, batches of many requests wait for one writer.
  *
  *   begin -> receive -> parse -> [writer] -> appended       with batch=N, `parse` also goes back to `receive`, and
  *                                                           `appended` to `parse` */
 #include <inttypes.h>
 
-#include "libcore/batch/batch.h"
-#include "libcore/import/ingest.h"
-#include "libcore/import/rejected.h"
+#include "libcore/import/framer.h"
 #include "serve/auth/access.h"
 #include "serve/rest/append_parameters.h"
 #include "serve/rest/binary_cloudevent.h"
 #include "serve/rest/seen.h"
 
 #define SMALL_BODY (16u << 10)   /* is parsed on the event loop, which takes less time than passing it on */
-#define FRAME_BYTES (1u << 20)   /* with batch=N, as in esdb-append */
 #define RECEIPTS_MAX (16u << 20) /* they cannot be sent before the body has ended */
 #define MESSAGES_MAX 4096
-#define STREAMS_SHOWN 100
 
 struct appending {
     struct http_append_options o;
-    struct es_ingest ingest;
+    struct es_framer framer;
     struct http_array array;
-    esdb_batch *batch;
-    struct es_buffer event_lines; /* u64: the line of each event of the batch */
-    struct es_rejected rejected;  /* by schemas */
-    bool is_prepared, has_cloudevents;
-    bool has_seen_system; /* see sv_expect_seen() */
-    bool is_paused;       /* the client has paused, so what has arrived is appended */
-    bool is_cut;          /* the array is invalid after the input that was added */
-    bool is_last;         /* the batch is the last one */
-    bool has_failed;      /* at an invalid event, which is reported once the batch is appended */
-    char *only;           /* the stream of an expectation without a name; owned */
-    uint64_t found, skipped, events, lines, batch_lines;
-    struct es_buffer messages;
+    bool is_prepared;
+    bool has_seen_system;      /* see sv_expect_seen() */
+    bool is_paused;            /* the client has paused, so what has arrived is appended */
+    bool is_cut;               /* the array is invalid after the input that was added */
+    bool is_last;              /* the batch is the last one */
+    char id[37];               /* of the current event, from Idempotency-Key */
+    uint64_t events, lines;    /* that are durable */
+    struct es_buffer messages; /* about skipped events */
 };
 
 static void release(struct http_request *r) {
     struct appending *a = r->state;
 
-    es_ingest_release(&a->ingest);
+    es_framer_release(&a->framer);
     sv_release_append(&a->o);
     es_buffer_release(&a->messages);
-    esdb_batch_close(a->batch);
-    es_buffer_release(&a->event_lines);
-    free(a->only);
 }
 
 /* ---- Idempotency-Key ---- */
@@ -84,39 +73,7 @@ static bool had_more(struct http_request *r) {
     return had;
 }
 
-/* ---- receipts ---- */
-
-static void put_stream(struct es_buffer *b, const struct esdb_receipt_stream *s) {
-    es_put_text(b, "stream_id", s->stream_id);
-    es_put_number(b, "first_version", s->first_version);
-    es_put_number(b, "last_version", s->last_version);
-}
-
-static void put_receipt(struct es_buffer *b, const struct esdb_receipt *r, uint64_t lines) {
-    es_put_object(b, NULL);
-    if (r->frame_index != 0)
-        es_put_number(b, "frame", r->frame_index);
-    es_put_number(b, "first_position", r->first_position);
-    es_put_number(b, "last_position", r->last_position);
-    es_put_number(b, "count", r->count);
-    es_put_number(b, "lines", lines);
-    if (r->stream_count == 1)
-        put_stream(b, r->streams);
-    else
-        es_put_number(b, "stream_count", r->stream_count);
-    if (r->stream_count > 1 && r->stream_count <= STREAMS_SHOWN) {
-        es_put_array(b, "streams");
-        for (size_t i = 0; i < r->stream_count; i++) {
-            es_put_object(b, NULL);
-            put_stream(b, &r->streams[i]);
-            es_put_end(b);
-        }
-        es_put_array_end(b);
-    }
-    if (r->existed)
-        es_put_bool(b, "existed", true);
-    es_buffer_add_string(b, "}\n");
-}
+/* ---- ending ---- */
 
 static void set_tag(struct http_request *r, const struct esdb_receipt *receipt) {
     struct esdb_bookmark after;
@@ -127,8 +84,6 @@ static void set_tag(struct http_request *r, const struct esdb_receipt *receipt) 
     sv_set_header(r, "ETag", tag);
 }
 
-/* ---- ending ---- */
-
 /* Makes any problem document from now on say how much is durable. */
 static void note_progress(struct http_request *r) {
     const struct appending *a = r->state;
@@ -138,38 +93,31 @@ static void note_progress(struct http_request *r) {
     es_put_number(&r->members, "lines", a->lines);
 }
 
-static void add_message(struct appending *a, const char *text) {
-    struct es_place place = es_input_place(&a->ingest.in, a->ingest.bad.at);
-
-    if (a->messages.len < MESSAGES_MAX || a->has_failed)
-        es_buffer_printf(&a->messages, "line %" PRIu64 ", byte %" PRIu64 ": %s\n", place.line, place.byte, text);
-}
-
 static void note_skipped(void *context, const char *text) {
-    struct appending *a = context;
+    struct appending *a = ((struct http_request *)context)->state;
 
-    a->skipped++;
     if (a->messages.len < MESSAGES_MAX)
         es_buffer_printf(&a->messages, "%s\n", text);
 }
 
-static void report_invalid(struct http_request *r) {
+static void report_invalid(struct http_request *r, uint64_t skipped) {
     struct appending *a = r->state;
+    const struct es_framer *f = &a->framer;
     const char *s = a->events == 1 ? "" : "s";
 
-    if (a->rejected.line > 0) {
-        a->messages.len = 0; /* they are about a later line */
-        es_buffer_printf(&a->messages, "%s\n", a->rejected.err.text);
-        es_put_number(&r->members, "line", a->rejected.line);
-    } else if (a->has_failed) {
-        struct es_place place = es_input_place(&a->ingest.in, a->ingest.bad.at);
+    if (f->rejected.line > 0) {
+        es_buffer_printf(&a->messages, "%s\n", f->rejected.err.text);
+        es_put_number(&r->members, "line", f->rejected.line);
+    } else if (f->has_stopped) {
+        struct es_place place = es_input_place(&f->ingest.in, f->ingest.bad.at);
 
+        es_buffer_printf(&a->messages, "%s\n", f->err.text);
         es_put_number(&r->members, "line", place.line);
         es_put_number(&r->members, "byte", place.byte);
     }
-    if (a->skipped > 0)
+    if (skipped > 0)
         es_buffer_printf(&a->messages, "%" PRIu64 " event%s written, %" PRIu64 " bad event%s skipped", a->events, s,
-                         a->skipped, a->skipped == 1 ? "" : "s");
+                         skipped, skipped == 1 ? "" : "s");
     else if (a->events == 0)
         es_buffer_printf(&a->messages, "nothing was written");
     else
@@ -180,10 +128,11 @@ static void report_invalid(struct http_request *r) {
 }
 
 static void finish(struct http_request *r) {
-    const struct appending *a = r->state;
+    const struct es_framer *f = &((const struct appending *)r->state)->framer;
+    uint64_t skipped = f->skipped + f->rejected.skipped;
 
-    if (a->has_failed || a->skipped > 0 || a->rejected.line > 0)
-        report_invalid(r);
+    if (f->has_stopped || skipped > 0 || f->rejected.line > 0)
+        report_invalid(r, skipped);
     else if (r->out.len == 0)
         r->status = 204;
 }
@@ -192,15 +141,6 @@ static void finish(struct http_request *r) {
 
 static void parse(struct http_request *r);
 static void append(struct http_request *r);
-
-/* Makes the next frame expect the versions that this one wrote. */
-static void chain(struct http_expected *x, const struct esdb_receipt *receipt) {
-    for (struct esdb_import_expectation *e = x->list; e && e < x->list + x->count; e++)
-        for (size_t i = 0; i < receipt->stream_count && e->expected != ESDB_ANY; i++)
-            if (receipt->streams[i].stream_id.len == e->stream_id.len &&
-                memcmp(receipt->streams[i].stream_id.at, e->stream_id.at, e->stream_id.len) == 0)
-                e->expected = (int64_t)receipt->streams[i].last_version;
-}
 
 /* False: the events that were found belong to another request, and the answer is a problem. */
 static bool check_existing(struct http_request *r) {
@@ -216,17 +156,14 @@ static bool check_existing(struct http_request *r) {
 /* Returns whether schemas have rejected events. Then the request has ended, or the others are appended. */
 static bool take_rejected(struct http_request *r) {
     struct appending *a = r->state;
-    bool again = es_rejected_remove(&a->rejected, r->db, NULL, &a->o.import, a->batch, &a->event_lines);
+    bool again = es_framer_reject(&a->framer, r->db, NULL, &a->framer.frame), ends = a->framer.rejected.line > 0;
 
-    if (a->rejected.line > 0) {
-        a->is_last = true;
-        a->batch_lines = a->rejected.line - 1;
-    }
+    a->is_last |= ends;
     if (again)
         append(r);
-    else if (a->rejected.line > 0)
+    else if (ends)
         finish(r);
-    return again || a->rejected.line > 0;
+    return again || ends;
 }
 
 static void appended(struct http_request *r) {
@@ -235,7 +172,7 @@ static void appended(struct http_request *r) {
 
     if (r->appended->rc == ESDB_EINVALID && take_rejected(r))
         return;
-    if (a->o.lacks_cause && (r->appended->rc == ESDB_ECONFLICT || a->found == 0)) {
+    if (a->o.lacks_cause && (r->appended->rc == ESDB_ECONFLICT || a->framer.found == 0)) {
         sv_refuse_missing_cause(r);
         return;
     }
@@ -251,9 +188,9 @@ static void appended(struct http_request *r) {
     if (receipt->existed && !check_existing(r))
         return;
     a->events += receipt->count;
-    a->lines = a->batch_lines;
+    a->lines = a->framer.frame.lines;
     if (receipt->count > 0)
-        put_receipt(&r->out, receipt, a->lines);
+        es_put_receipt(&r->out, receipt, a->lines);
     if (!a->o.import.atomic)
         note_progress(r);
     else if (r->names[0] && receipt->stream_count == 1 && !a->o.import.source.at)
@@ -263,159 +200,91 @@ static void appended(struct http_request *r) {
     } else if (r->out.len > RECEIPTS_MAX) {
         sv_problem(r, 413, ES_EXIT_INVALID, "too many frames for one request: go on with line %" PRIu64, a->lines + 1);
     } else {
-        chain(&a->o.expected, receipt);
-        esdb_batch_clear(a->batch);
-        a->event_lines.len = 0;
+        es_framer_chain(&a->framer, receipt);
+        esdb_batch_clear(a->framer.frame.batch);
+        es_buffer_clear(&a->framer.frame.event_lines);
         sv_work(r, parse);
     }
 }
 
 static void append(struct http_request *r) {
     struct appending *a = r->state;
-    const struct http_append_options *o = &a->o;
+    unsigned own = (a->o.key ? ESDB_IDEMPOTENT : 0) | (sv_parameter(r, "check") ? HTTP_CHECK_ALL : 0);
 
-    sv_append(r, a->batch,
-              (o->import.idempotent || o->key ? ESDB_IDEMPOTENT : 0) | (sv_parameter(r, "check") ? HTTP_CHECK_ALL : 0) |
-                  (o->import.source.at ? ESDB_IDEMPOTENT_ANYWHERE : 0) |
-                  (a->has_cloudevents && o->import.idempotent ? ESDB_BY_SOURCE : 0),
-              (int)o->timeout_ms, appended);
+    sv_append(r, a->framer.frame.batch, a->framer.frame.flags | own, (int)a->o.timeout_ms, appended);
 }
 
-/* `before_last`: the event that was read last is not in the batch. An empty batch only checks the expectations. */
-static void submit(struct http_request *r, bool before_last) {
+static void submit(struct http_request *r, bool is_last) {
     struct appending *a = r->state;
-    const struct http_append_options *o = &a->o;
+    struct es_framer *f = &a->framer;
     struct esdb_error err;
+    int rc;
 
     err.code = 0;
-    for (size_t i = 0; i < o->expected.count && !o->lacks_cause; i++) {
-        const struct esdb_import_expectation *x = &o->expected.list[i];
-        int rc;
-
-        if (!x->stream_id.at) {
-            sv_invalid(r, "no events in the body: --expect needs a STREAM");
-            return;
-        }
-        if ((rc = esdb_batch_expect(a->batch, x->stream_id, x->expected, &err)) != 0) {
-            sv_fail(r, rc, &err);
-            return;
-        }
-    }
-    a->batch_lines = es_ingest_reached(&a->ingest, before_last).lines;
-    append(r);
+    a->is_last = is_last;
+    es_framer_end_frame(f);
+    if (f->unnamed && !f->only.at)
+        sv_invalid(r, "no events in the body: --expect needs a STREAM");
+    else if ((rc = es_framer_demand(f, &f->frame, &err)) != 0)
+        sv_fail(r, rc, &err);
+    else
+        append(r);
 }
 
 /* ---- events ---- */
 
-/* Gives an expectation without a name its stream. False: there is a second one, and the answer is a problem. */
-static bool check_only(struct http_request *r, struct esdb_text stream) {
+/* ES_INGEST_FAILED: the answer is a problem. */
+static enum es_ingest_result admit(void *context, struct esdb_new_event *e) {
+    struct http_request *r = context;
     struct appending *a = r->state;
 
-    for (size_t i = 0; i < a->o.expected.count; i++)
-        if (!a->o.expected.list[i].stream_id.at) {
-            a->only = memcpy(sv_alloc(stream.len + 1), stream.at, stream.len);
-            a->o.expected.list[i].stream_id = (struct esdb_text){a->only, stream.len};
-        }
-    if (!a->only || (strlen(a->only) == stream.len && memcmp(a->only, stream.at, stream.len) == 0))
-        return true;
-    return sv_invalid(r, "line %" PRIu64 ": a second stream, %.*s: --expect is ambiguous (use -e STREAM=VERSION)",
-                      es_input_place(&a->ingest.in, a->ingest.event_at).line, (int)stream.len, stream.at);
-}
-
-/* Adds an event to the batch. ES_INGEST_FAILED: the answer is a problem. */
-static enum es_ingest_result add_event(struct http_request *r, struct esdb_new_event *e) {
-    struct appending *a = r->state;
-    struct esdb_error err;
-    char id[37];
-    int rc;
-
-    err.code = 0;
-    if (!r->names[0] && (!sv_allow(r, ESDB_STREAM_APPEND, e->stream_id) || !check_only(r, e->stream_id)))
+    if (!r->names[0] && !sv_allow(r, ESDB_STREAM_APPEND, e->stream_id))
         return ES_INGEST_FAILED;
     if (a->o.key && e->event_id.len > 0) {
-        es_ingest_refuse(&a->ingest,
+        es_ingest_refuse(&a->framer.ingest,
                          "Idempotency-Key makes the event ids; for ids of your own, use ?idempotent instead");
         return ES_INGEST_BAD;
     }
     if (a->o.key) {
-        key_id(r, a->found, id);
-        e->event_id = (struct esdb_text){id, sizeof id - 1};
+        key_id(r, a->framer.found, a->id);
+        e->event_id = (struct esdb_text){a->id, sizeof a->id - 1};
     }
-    if ((rc = es_batch_add_valid(a->batch, e, &err)) == ESDB_EINVALID || rc == ESDB_EUSAGE) {
-        es_ingest_refuse(&a->ingest, err.text);
-        return ES_INGEST_BAD;
-    }
-    uint64_t line = es_input_advance(&a->ingest.in, a->ingest.event_at);
-
-    if (rc == 0 && a->o.lacks_cause)
-        rc = es_ingest_expect_repeat(a->batch, e, &err);
-    if (rc == 0)
-        rc = es_buffer_add(&a->event_lines, &line, sizeof line);
-    a->has_cloudevents |= a->ingest.is_cloudevent;
-    return rc == 0 || sv_fail(r, rc, &err) ? ES_INGEST_EVENT : ES_INGEST_FAILED;
-}
-
-/* Returns whether parsing goes on after an invalid event. */
-static bool take_bad(struct http_request *r) {
-    struct appending *a = r->state;
-
-    a->has_failed = !a->o.import.skip_bad || a->ingest.bad.final;
-    add_message(a, a->ingest.bad.text);
-    if (!a->has_failed) {
-        a->skipped++;
-        es_ingest_skip(&a->ingest);
-        return true;
-    }
-    a->is_last = true;
-    if (a->o.import.atomic || esdb_batch_count(a->batch) == 0)
-        finish(r);
-    else
-        submit(r, true);
-    return false;
+    return ES_INGEST_EVENT;
 }
 
 static void receive(struct http_request *r);
 
-/* No complete event is left in the input. */
-static void run_dry(struct http_request *r, bool has_ended) {
-    struct appending *a = r->state;
-    bool has_events = esdb_batch_count(a->batch) > 0;
-
-    if (a->is_cut) {
-        a->ingest.bad.at = a->ingest.in.end;
-        a->ingest.bad.syntax = a->ingest.bad.final = true;
-        snprintf(a->ingest.bad.text, sizeof a->ingest.bad.text, "invalid JSON: expected an array of objects");
-        take_bad(r);
-    } else if (has_ended && !has_events && a->events > 0) {
-        finish(r);
-    } else if (has_ended || (has_events && a->is_paused)) {
-        a->is_last = has_ended;
-        submit(r, false);
-    } else {
-        sv_read_part(r, (int)a->o.import.linger_ms, receive);
-    }
-}
-
 static void parse(struct http_request *r) {
     struct appending *a = r->state;
-    const struct esdb_import_options *o = &a->o.import;
-    enum es_ingest_result result;
-    struct esdb_new_event e;
+    struct es_framer *f = &a->framer;
+    enum es_framer_state state = es_framer_fill(f, true);
+    bool has_events = esdb_batch_count(f->frame.batch) > 0;
 
-    while ((result = es_ingest_next(&a->ingest, &e, true)) != ES_INGEST_MORE && result != ES_INGEST_END) {
-        a->found++;
-        if (result == ES_INGEST_FAILED)
-            sv_unavailable(r, "out of memory");
-        else if (result == ES_INGEST_EVENT)
-            result = add_event(r, &e);
-        if (result == ES_INGEST_FAILED || (result == ES_INGEST_BAD && !take_bad(r)))
-            return;
-        if (!o->atomic && (esdb_batch_count(a->batch) >= o->batch_events || esdb_batch_size(a->batch) >= FRAME_BYTES)) {
+    if (a->is_cut && (state == ES_FRAMER_MORE || state == ES_FRAMER_END))
+        state = es_framer_stop(f, "invalid JSON: expected an array of objects");
+    switch (state) {
+    case ES_FRAMER_MORE:
+        if (has_events && a->is_paused)
             submit(r, false);
-            return;
-        }
+        else
+            sv_read_part(r, (int)a->o.import.linger_ms, receive);
+        break;
+    case ES_FRAMER_FULL:
+        submit(r, false);
+        break;
+    case ES_FRAMER_END:
+    case ES_FRAMER_STOPPED:
+        if (state == ES_FRAMER_END ? has_events || a->events == 0 : has_events && !a->o.import.atomic)
+            submit(r, true);
+        else
+            finish(r);
+        break;
+    case ES_FRAMER_FAILED:
+        if (f->err.code == -ENOMEM)
+            sv_unavailable(r, "out of memory");
+        else if (f->err.code != 0)
+            sv_fail(r, f->err.code, &f->err);
     }
-    run_dry(r, result == ES_INGEST_END);
 }
 
 /* ---- the body ---- */
@@ -436,12 +305,12 @@ static bool prepare(struct http_request *r) {
     if (needs_store(r) && (!sv_check_match(r, &a->o.expected.match) || !sv_find_cause(r, &a->o)))
         return false;
     a->is_prepared = true;
-    if ((rc = es_ingest_init(&a->ingest, &a->o.import, &err)) != 0 || (rc = esdb_batch_open(&a->batch)) != 0)
+    if ((rc = es_framer_init(&a->framer, &a->o.import, &err)) != 0)
         return sv_fail(r, rc, &err);
-    a->ingest.needs_object = true;
+    a->framer.admit = admit;
     if (sv_parameter(r, "caused-by"))
-        es_ingest_require_cause(&a->ingest);
-    return sv_expect_seen(r, a->batch, &a->has_seen_system);
+        es_framer_require_cause(&a->framer, a->o.lacks_cause);
+    return sv_expect_seen(r, a->framer.frame.batch, &a->has_seen_system);
 }
 
 static void add_input(struct http_request *r) {
@@ -457,11 +326,11 @@ static void add_input(struct http_request *r) {
     if (a->o.import.form == ESDB_IMPORT_JSON)
         len = sv_unwrap(&a->array, r->body.chars, len);
     a->is_cut = len < r->body.len || (r->body_ended && !sv_is_unwrapped(&a->array));
-    a->is_paused = len < FRAME_BYTES;
+    a->is_paused = len < ES_FRAME_BYTES;
     if (len > 0)
-        rc = es_input_add(&a->ingest.in, r->body.chars, len);
+        rc = es_input_add(&a->framer.ingest.in, r->body.chars, len);
     if (rc == 0 && (r->body_ended || a->is_cut))
-        rc = es_input_add(&a->ingest.in, NULL, 0);
+        rc = es_input_add(&a->framer.ingest.in, NULL, 0);
     es_buffer_release(&r->body);
     if (rc != 0)
         sv_unavailable(r, "out of memory");
@@ -482,7 +351,9 @@ static void begin(struct http_request *r) {
     if (!sv_parse_append(r, &a->o))
         return;
     a->o.import.tell = note_skipped;
-    a->o.import.context = a;
+    a->o.import.context = r;
+    a->o.import.expectations = a->o.expected.list;
+    a->o.import.expectation_count = a->o.expected.count;
     if (a->o.import.atomic) {
         sv_read_body(r, receive);
         return;

@@ -1,0 +1,324 @@
+#include "libcore/import/framer.h"
+
+#include <assert.h>
+#include <stdio.h>
+
+#include "format/limits.h"
+#include "format/text/compare.h"
+#include "libcore/append/idempotent.h"
+#include "libcore/base/error.h"
+#include "libcore/base/json_writer.h"
+#include "libcore/batch/batch.h"
+#include "libcore/os/clock.h"
+
+#define STREAMS_SHOWN 100 /* in a receipt */
+
+static_assert(ES_FRAME_BYTES + FMT_EVENT_SIZE_MAX < FMT_FRAME_SIZE_MAX, "any event fits into a frame that is not full");
+
+int es_framer_expect(struct es_framer *f, struct esdb_text stream_id, int64_t expected) {
+    struct esdb_import_expectation x = {stream_id, expected};
+
+    return es_buffer_add(&f->expectations, &x, sizeof x);
+}
+
+int es_framer_init(struct es_framer *f, const struct esdb_import_options *o, struct esdb_error *err) {
+    *f = (struct es_framer){.o = o, .skips_bad = o->skip_bad};
+    int rc = es_ingest_init(&f->ingest, o, err);
+
+    for (size_t k = 0; k < o->expectation_count; k++) {
+        const struct esdb_import_expectation *x = &o->expectations[k];
+
+        if (x->stream_id.at || o->stream_id.at)
+            es_framer_expect(f, x->stream_id.at ? x->stream_id : o->stream_id, x->expected);
+        else
+            f->unnamed = x;
+    }
+    if (rc == 0 && (f->expectations.failed || esdb_batch_open(&f->frame.batch) != 0))
+        return es_fail(err, -ENOMEM, "import");
+    return rc;
+}
+
+void es_framer_release(struct es_framer *f) {
+    es_ingest_release(&f->ingest);
+    esdb_batch_close(f->frame.batch);
+    es_buffer_release(&f->frame.event_lines);
+    es_buffer_release(&f->only);
+    es_buffer_release(&f->expectations);
+}
+
+void es_framer_require_cause(struct es_framer *f, bool is_gone) {
+    assert(f->found == 0);
+    es_members_set_rule(&f->ingest.members, "causation_id", ES_MEMBER_REQUIRED);
+    f->lacks_cause = is_gone;
+    if (is_gone) {
+        f->unnamed = NULL;
+        es_buffer_clear(&f->expectations);
+    }
+}
+
+/* ---- events ---- */
+
+static uint64_t line_of_event(const struct es_framer *f) {
+    return es_input_place(&f->ingest.in, f->ingest.event_at).line;
+}
+
+/* Checks that there is only one stream, as an expectation without a stream name requires. */
+static int check_only(struct es_framer *f, struct esdb_text stream) {
+    if (f->only.at && fmt_text_equal(es_buffer_text(&f->only), stream))
+        return 0;
+    if (f->only.at)
+        return es_fail(&f->err, ESDB_EUSAGE,
+                       "line %llu: a second stream, %.*s: --expect is ambiguous (use -e STREAM=VERSION)",
+                       (unsigned long long)line_of_event(f), (int)stream.len, stream.at);
+    if (es_buffer_add_text(&f->only, stream) != 0 ||
+        es_framer_expect(f, es_buffer_text(&f->only), f->unnamed->expected) != 0)
+        return es_fail(&f->err, -ENOMEM, "the stream");
+    return 0;
+}
+
+/* Returns whether the whole input is one line that contains CR, which old systems use to end lines. */
+static bool has_old_lines(const struct es_ingest *g, const struct esdb_new_event *e) {
+    return g->in.eof && g->in.base == 0 && g->event_at == 0 && e->data.len > 6 &&
+           memchr(g->in.at, '\r', g->in.end - 1) && !memchr(g->in.at, '\n', g->in.end);
+}
+
+/* Warns, once, that a line is stored differently than the user may expect. */
+static void warn_line(struct es_framer *f, const struct esdb_new_event *e) {
+    bool is_old = has_old_lines(&f->ingest, e);
+    char text[160];
+
+    if (f->has_warned || !(e->binary || is_old))
+        return;
+    f->has_warned = true;
+    if (is_old)
+        snprintf(text, sizeof text,
+                 "warning: the input has no line feed, so it is stored as one event (tr '\\r' '\\n' converts its line "
+                 "endings)");
+    else
+        snprintf(text, sizeof text,
+                 "warning: line %llu is not UTF-8; this and any later such line is stored as binary data",
+                 (unsigned long long)line_of_event(f));
+    f->o->tell(f->o->context, text);
+}
+
+/* Passes on the warning about a row's columns. */
+static void warn_row(struct es_framer *f) {
+    char text[400];
+
+    snprintf(text, sizeof text, "warning: line %llu: %s", (unsigned long long)line_of_event(f), f->ingest.rows.warning);
+    f->o->tell(f->o->context, text);
+}
+
+/* Reports an event that the batch has rejected. */
+static void refuse(struct es_framer *f, const struct esdb_new_event *e, const char *text) {
+    char room[ES_WRONG_ROOM];
+    enum fmt_envelope_key key;
+    const char *wrong = es_event_wrong(e, &key, room);
+
+    if (wrong)
+        es_ingest_refuse_key(&f->ingest, key, wrong);
+    else
+        es_ingest_refuse(&f->ingest, text);
+}
+
+/* Checks that preserved times do not decrease. The append checks this, too, but does not know the line. If events may
+ * already exist, only the append can decide. */
+static bool check_time(struct es_framer *f, const struct esdb_new_event *e) {
+    char text[300], newest[ES_EVENT_TIME_TEXT], own[ES_EVENT_TIME_TEXT];
+
+    if (e->epoch_us == 0 || e->epoch_us >= f->newest_us || f->o->idempotent || f->o->source.at) {
+        f->newest_us = e->epoch_us ? e->epoch_us : f->newest_us;
+        f->is_stores &= e->epoch_us == 0;
+        return true;
+    }
+    es_event_time_put(own, e->epoch_us);
+    es_event_time_put(newest, f->newest_us);
+    snprintf(text, sizeof text,
+             "the time %s is before that of %s, %s; %s, or drop --preserve or --map epoch_us to keep all events", own,
+             f->is_stores ? "the store's newest event (system events count, too)" : "the previous event", newest,
+             f->is_stores ? "import older history first, into a new store" : "sort the input by time");
+    es_ingest_refuse(&f->ingest, text);
+    return false;
+}
+
+/* Adds an event to the frame. *code: of the import if it stops at this event. */
+static enum es_ingest_result add_event(struct es_framer *f, const struct esdb_new_event *e, int *code) {
+    struct es_frame *frame = &f->frame;
+    char why[256];
+    int rc;
+
+    if (f->unnamed && check_only(f, e->stream_id) != 0)
+        return ES_INGEST_FAILED;
+    if (f->o->system && !es_copied_store_check(&f->copied, &f->ingest, e, why)) {
+        es_ingest_refuse_key(&f->ingest, FMT_KEY_POSITION, why);
+        return ES_INGEST_BAD;
+    }
+    if (!check_time(f, e)) {
+        *code = ESDB_ECONFLICT;
+        return ES_INGEST_BAD;
+    }
+    if (frame->event_lines.len == 0)
+        f->begin_ms = es_monotonic_ms();
+    rc = es_batch_add_valid(frame->batch, e, &f->err);
+    if (rc == ESDB_EINVALID || rc == ESDB_EUSAGE) {
+        refuse(f, e, f->err.text);
+        f->err = (struct esdb_error){0};
+        return ES_INGEST_BAD;
+    }
+    if (rc == 0 && f->lacks_cause)
+        rc = esdb_batch_expect(frame->batch, e->stream_id, ES_REPEAT_ONLY, &f->err);
+    uint64_t line = es_input_advance(&f->ingest.in, f->ingest.event_at);
+
+    if (rc == 0)
+        rc = es_buffer_add(&frame->event_lines, &line, sizeof line);
+    if (rc != 0) {
+        es_fail(&f->err, rc, "an event");
+        return ES_INGEST_FAILED;
+    }
+    f->last_us = e->epoch_us;
+    f->has_cloudevents |= f->ingest.is_cloudevent;
+    if (f->warns && f->o->form == ESDB_IMPORT_LINES)
+        warn_line(f, e);
+    else if (f->warns && f->ingest.rows.warning[0])
+        warn_row(f);
+    return ES_INGEST_EVENT;
+}
+
+/* Skips the invalid event, or stops at it. Returns whether parsing goes on. */
+static bool take_bad(struct es_framer *f, int code) {
+    struct es_place place = es_input_place(&f->ingest.in, f->ingest.bad.at);
+    char text[sizeof f->err.text];
+
+    if (f->o->form == ESDB_IMPORT_EVENT)
+        snprintf(text, sizeof text, "%s", f->ingest.bad.text);
+    else
+        snprintf(text, sizeof text, "line %llu, byte %llu: %s", (unsigned long long)place.line,
+                 (unsigned long long)place.byte, f->ingest.bad.text);
+    f->has_stopped = !f->skips_bad || f->ingest.bad.final;
+    if (f->has_stopped) {
+        es_fail(&f->err, code, "%s", text);
+        return false;
+    }
+    f->skipped++;
+    if (f->o->tell)
+        f->o->tell(f->o->context, text);
+    es_ingest_skip(&f->ingest);
+    return true;
+}
+
+/* ---- frames ---- */
+
+static bool is_full(const struct es_framer *f) {
+    const esdb_batch *b = f->frame.batch;
+
+    return !f->o->atomic && (esdb_batch_count(b) >= f->o->batch_events || esdb_batch_size(b) >= ES_FRAME_BYTES);
+}
+
+enum es_framer_state es_framer_fill(struct es_framer *f, bool paused) {
+    assert(!f->has_stopped);
+    for (;;) {
+        struct esdb_new_event e;
+        enum es_ingest_result result = es_ingest_next(&f->ingest, &e, paused);
+        int code = ESDB_EINVALID;
+
+        if (result == ES_INGEST_MORE || result == ES_INGEST_END)
+            return result == ES_INGEST_END ? ES_FRAMER_END : ES_FRAMER_MORE;
+        f->found++;
+        if (result == ES_INGEST_FAILED)
+            es_fail(&f->err, -ENOMEM, "an event");
+        if (result == ES_INGEST_EVENT && f->admit)
+            result = f->admit(f->o->context, &e);
+        if (result == ES_INGEST_EVENT)
+            result = add_event(f, &e, &code);
+        if (result == ES_INGEST_FAILED)
+            return ES_FRAMER_FAILED;
+        if (result == ES_INGEST_BAD && !take_bad(f, code))
+            return ES_FRAMER_STOPPED;
+        if (result == ES_INGEST_EVENT && is_full(f))
+            return ES_FRAMER_FULL;
+    }
+}
+
+enum es_framer_state es_framer_stop(struct es_framer *f, const char *why) {
+    f->ingest.bad.at = f->ingest.in.end;
+    f->ingest.bad.syntax = f->ingest.bad.final = true;
+    snprintf(f->ingest.bad.text, sizeof f->ingest.bad.text, "%s", why);
+    take_bad(f, ESDB_EINVALID);
+    return ES_FRAMER_STOPPED;
+}
+
+struct es_reached es_framer_end_frame(struct es_framer *f) {
+    struct es_reached reached = es_ingest_reached(&f->ingest, f->has_stopped);
+
+    f->frame.lines = reached.lines;
+    f->frame.flags = f->o->source.at ? ESDB_IDEMPOTENT_ANYWHERE : 0;
+    if (f->o->idempotent)
+        f->frame.flags |= f->has_cloudevents ? ESDB_IDEMPOTENT | ESDB_BY_SOURCE : ESDB_IDEMPOTENT;
+    return reached;
+}
+
+/* ---- appending ---- */
+
+static struct esdb_import_expectation *expectation_at(const struct es_framer *f, size_t i) {
+    struct esdb_import_expectation *all = (void *)f->expectations.at;
+
+    return i < f->expectations.len / sizeof *all ? &all[i] : NULL;
+}
+
+int es_framer_demand(const struct es_framer *f, struct es_frame *frame, struct esdb_error *err) {
+    const struct esdb_import_expectation *x;
+    int rc = 0;
+
+    for (size_t i = 0; rc == 0 && (x = expectation_at(f, i)); i++)
+        rc = esdb_batch_expect(frame->batch, x->stream_id, x->expected, err);
+    return rc;
+}
+
+bool es_framer_reject(struct es_framer *f, esdb *db, const struct es_remote_store *remote, struct es_frame *frame) {
+    bool again = es_rejected_remove(&f->rejected, db, remote, f->o, frame->batch, &frame->event_lines);
+
+    if (f->rejected.line > 0)
+        frame->lines = f->rejected.line - 1;
+    return again;
+}
+
+void es_framer_chain(struct es_framer *f, const struct esdb_receipt *r) {
+    struct esdb_import_expectation *x;
+
+    for (size_t i = 0; (x = expectation_at(f, i)); i++)
+        for (size_t k = 0; k < r->stream_count && x->expected != ESDB_ANY; k++)
+            if (fmt_text_equal(r->streams[k].stream_id, x->stream_id))
+                x->expected = (int64_t)r->streams[k].last_version;
+}
+
+static void put_stream(struct es_buffer *b, const struct esdb_receipt_stream *s) {
+    es_put_text(b, "stream_id", s->stream_id);
+    es_put_number(b, "first_version", s->first_version);
+    es_put_number(b, "last_version", s->last_version);
+}
+
+void es_put_receipt(struct es_buffer *b, const struct esdb_receipt *r, uint64_t lines) {
+    es_put_object(b, NULL);
+    if (r->frame_index != 0)
+        es_put_number(b, "frame", r->frame_index);
+    es_put_number(b, "first_position", r->first_position);
+    es_put_number(b, "last_position", r->last_position);
+    es_put_number(b, "count", r->count);
+    es_put_number(b, "lines", lines);
+    if (r->stream_count == 1)
+        put_stream(b, r->streams);
+    else
+        es_put_number(b, "stream_count", r->stream_count);
+    if (r->stream_count > 1 && r->stream_count <= STREAMS_SHOWN) {
+        es_put_array(b, "streams");
+        for (size_t i = 0; i < r->stream_count; i++) {
+            es_put_object(b, NULL);
+            put_stream(b, &r->streams[i]);
+            es_put_end(b);
+        }
+        es_put_array_end(b);
+    }
+    if (r->existed)
+        es_put_bool(b, "existed", true);
+    es_buffer_add_string(b, "}\n");
+}

@@ -1,0 +1,96 @@
+/* framer.h: cuts the events of an input into frames. It has no thread, does not wait and does not append: import.c drives it
+ * for a program, and the HTTP server for a request.
+ *
+ *   es_input_add --> es_framer_fill --> es_framer_end_frame           the side that parses
+ *                          .------------------'
+ *   es_framer_demand --> append --> es_framer_chain, es_put_receipt   the side that appends, in any one thread
+ *                         ^  '--> ESDB_EINVALID: es_framer_reject
+ *                         '---------------------------' */
+#ifndef ES_IMPORT_FRAMER_H
+#define ES_IMPORT_FRAMER_H
+
+#include "libcore/import/copied_store.h"
+#include "libcore/import/rejected.h"
+
+#define ES_FRAME_BYTES (1u << 20) /* a frame that has reached this size is full */
+
+struct es_frame {
+    esdb_batch *batch;            /* owned */
+    struct es_buffer event_lines; /* u64: the line of each of its events */
+    uint64_t lines;               /* of the input that are done once it is written */
+    unsigned flags;               /* for esdb_append() */
+};
+
+struct es_framer {
+    const struct esdb_import_options *o;
+    struct es_ingest ingest;
+    struct es_frame frame; /* being filled */
+    uint64_t begin_ms;     /* when its first event arrived */
+    uint64_t last_us;      /* epoch_us of its last event; 0: none was given */
+    uint64_t found, skipped;
+    bool has_cloudevents, lacks_cause;
+    bool has_stopped; /* at an invalid event */
+    bool has_warned;  /* about a line that is stored differently than expected */
+    struct esdb_error err;
+    const struct esdb_import_expectation *unnamed; /* applies to the input's only stream; NULL: none */
+    struct es_buffer only;                         /* that stream, once it is known */
+
+    /* The driver may set these after es_framer_init(). */
+    bool skips_bad;
+    bool warns; /* through o->tell */
+    struct es_copied_store copied;
+    uint64_t newest_us; /* newest time in the store and in the events so far, as far as it is known */
+    bool is_stores;     /* newest_us is from the store, not from this input */
+    /* Sees each event first, with o->context, and may change it. ES_INGEST_BAD: after es_ingest_refuse(). */
+    enum es_ingest_result (*admit)(void *context, struct esdb_new_event *e);
+
+    /* From the first frame on, these belong to the side that appends. */
+    struct es_buffer expectations; /* struct esdb_import_expectation */
+    struct es_rejected rejected;
+};
+
+/* The options are borrowed. 0 or a code; release it either way. */
+int es_framer_init(struct es_framer *f, const struct esdb_import_options *o, struct esdb_error *err);
+void es_framer_release(struct es_framer *f);
+
+/* Adds an expectation to those of the options, before the first input. The name is borrowed. 0 or -ENOMEM. */
+int es_framer_expect(struct es_framer *f, struct esdb_text stream_id, int64_t expected);
+
+/* Makes an event invalid if its causation_id differs from the one in the options, which is otherwise a default. If the cause
+ * is gone, nothing is written: a frame is a conflict unless it repeats an earlier append, and is held to no expectation. */
+void es_framer_require_cause(struct es_framer *f, bool is_gone);
+
+/* ---- parsing ---- */
+
+enum es_framer_state {
+    ES_FRAMER_MORE,    /* more input is needed */
+    ES_FRAMER_FULL,    /* append the frame, and go on with an empty one */
+    ES_FRAMER_END,     /* of the input */
+    ES_FRAMER_STOPPED, /* at an invalid event: see err. Unless the import is atomic, the frame is still to be appended */
+    ES_FRAMER_FAILED,  /* nothing more is to be appended: see err, which is empty if `admit` has failed */
+};
+
+/* Adds the events of the input so far to the frame. `paused`: as for es_ingest_next(). */
+enum es_framer_state es_framer_fill(struct es_framer *f, bool paused);
+
+/* Stops as if invalid JSON followed the input. Returns ES_FRAMER_STOPPED. */
+enum es_framer_state es_framer_stop(struct es_framer *f, const char *why);
+
+/* Completes the frame, and returns how much of the input it covers. An empty frame only checks the expectations. */
+struct es_reached es_framer_end_frame(struct es_framer *f);
+
+/* ---- appending ---- */
+
+/* Adds the expectations to a frame. */
+int es_framer_demand(const struct es_framer *f, struct es_frame *frame, struct esdb_error *err);
+
+/* As es_rejected_remove(). If f->rejected.line is set afterwards, the import ends with this frame. */
+bool es_framer_reject(struct es_framer *f, esdb *db, const struct es_remote_store *remote, struct es_frame *frame);
+
+/* Makes the next frame expect the versions that this one wrote. */
+void es_framer_chain(struct es_framer *f, const struct esdb_receipt *r);
+
+/* Adds a receipt as a line of JSON. */
+void es_put_receipt(struct es_buffer *b, const struct esdb_receipt *r, uint64_t lines);
+
+#endif

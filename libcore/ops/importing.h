@@ -1,0 +1,25 @@
+/* importing.h: what esdb-append needs besides esdb/imports.h: --caused-by, and a store at an address. */
+#ifndef ES_OPS_IMPORTING_H
+#define ES_OPS_IMPORTING_H
+
+#include "libcore/base/buffer.h"
+#include "libcore/import/remote_store.h"
+
+/* Makes an event invalid if its causation_id differs from the one in the options. `is_gone`: the store lacks that event, so
+ * only the repetition of an earlier append succeeds. Call before the first input. */
+void es_import_require_cause(esdb_import *i, bool is_gone);
+
+/* Like esdb_import_open(). ESDB_EUSAGE: the options need system streams, or set the times of events. */
+int es_import_open_remote(const struct es_remote_store *store, const struct esdb_import_options *o, esdb_import **out,
+                          struct esdb_error *err);
+
+/* Adds the request that appends a batch to `out`. Of the flags, only those of idempotence are sent. 0 or -ENOMEM. */
+int es_remote_request(const esdb_batch *b, unsigned flags, uint32_t timeout_ms, struct es_buffer *out);
+
+/* Decodes its answer, and returns as esdb_append(). ESDB_EUNKNOWN also if it is malformed. */
+int es_remote_answer(struct esdb_text answer, esdb_batch *b, struct esdb_receipt *out, struct esdb_error *err);
+
+/* Returns whether all ids of a batch are new ones, so that sending it with ESDB_IDEMPOTENT finds only itself. */
+bool es_remote_may_repeat(const esdb_batch *b);
+
+#endif
