@@ -120,16 +120,13 @@ static const struct action {
 };
 
 static uint64_t parse_duration(const struct cmd_args *args) {
-    static const struct {
-        const char *name;
-        uint64_t seconds;
-    } units[] = {{"", 1}, {"s", 1}, {"m", 60}, {"min", 60}, {"h", 3600}, {"d", 86400}, {"w", 604800}, {"y", 31557600}};
-    size_t digits = strspn(args->value, "0123456789");
-    uint64_t n = digits <= 10 ? strtoull(args->value, NULL, 10) : 0;
+    static const struct es_unit units[] = {{"", 1},      {"s", 1},      {"m", 60},       {"min", 60}, {"h", 3600},
+                                           {"d", 86400}, {"w", 604800}, {"y", 31557600}, {0}};
+    uint64_t seconds;
 
-    for (size_t i = 0; digits > 0 && i < sizeof units / sizeof *units; i++)
-        if (strcmp(args->value + digits, units[i].name) == 0 && n * units[i].seconds >= ESDB_TOKEN_TTL_MIN)
-            return n * units[i].seconds;
+    if (strspn(args->value, "0123456789") <= 10 && es_scaled_parse(args->value, units, false, &seconds) &&
+        seconds >= ESDB_TOKEN_TTL_MIN)
+        return seconds;
     cmd_usage_error("%s: '%s' is not a duration of at least 60s, such as 15m, 12h or 30d", args->option, args->value);
 }
 

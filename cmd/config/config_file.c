@@ -1,4 +1,4 @@
-/* config_file.c: see config_file.h. Each read_ function begins at the first event of a value and ends at its last.
+/* config_file.c: see config_file.h. Each read_ function begins at the first item of a value and ends at its last.
  *
  * Files that only name stores were read leniently by esdb 0.1, and must keep working: a bad path affects only its
  * store, a repeated name replaces the earlier one, and there may be several documents, or just a word. */
@@ -11,19 +11,16 @@
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
-#include <yaml.h>
 
 #include "cmd/config/addresses.h"
 #include "format/limits.h"
-#include "format/text/utf8.h"
+#include "libcore/base/yaml_reader.h"
 
 #define PROBLEMS_MAX 100 /* of the kind that makes a file unusable; then parsing stops */
 
 struct reader {
     struct cmd_config_source *source;
-    const char *text;
-    yaml_parser_t parser;
-    yaml_event_t event; /* the current one; of the type YAML_NO_EVENT once parsing has stopped */
+    struct es_yaml yaml; /* its item is ES_YAML_END once parsing has stopped */
     bool has_stopped;
     unsigned errors;
     char *files[CMD_STORE_FILES]; /* of the current store; owned */
@@ -96,63 +93,51 @@ const char *cmd_config_error(const struct cmd_config_source *s) {
     return NULL;
 }
 
-/* ---- events ---- */
+/* ---- items ---- */
 
 static size_t line_of(const struct reader *r) {
-    return r->event.start_mark.line + 1;
+    return r->yaml.place.line;
 }
 
-/* Returns the text of the current event, or NULL if it is not a scalar. */
+/* Returns the text of the current item, or NULL if it is not a scalar. */
 static const char *scalar(const struct reader *r) {
-    return r->event.type == YAML_SCALAR_EVENT ? (const char *)r->event.data.scalar.value : NULL;
+    return r->yaml.scalar;
 }
 
-static const char *forbidden(const yaml_event_t *e) {
-    if (e->type == YAML_ALIAS_EVENT)
+static const char *forbidden(const struct es_yaml *y) {
+    if (y->kind == ES_YAML_ALIAS)
         return "aliases are not allowed";
-    if ((e->type == YAML_SCALAR_EVENT && (e->data.scalar.anchor || e->data.scalar.tag)) ||
-        (e->type == YAML_MAPPING_START_EVENT && (e->data.mapping_start.anchor || e->data.mapping_start.tag)) ||
-        (e->type == YAML_SEQUENCE_START_EVENT && (e->data.sequence_start.anchor || e->data.sequence_start.tag)))
+    if (y->has_anchor || y->has_tag)
         return "anchors and tags are not allowed";
-    if (e->type == YAML_SCALAR_EVENT && memchr(e->data.scalar.value, '\0', e->data.scalar.length))
-        return "a NUL character";
-    return NULL;
+    return y->has_nul ? "a NUL character" : NULL;
 }
 
-/* For text that libyaml cannot decode, it only gives the offset. */
-static void syntax_error(struct reader *r) {
-    const yaml_parser_t *p = &r->parser;
-    size_t line = p->problem_mark.line + 1, column = p->problem_mark.column + 1;
-    char text[CMD_KEY_ROOM];
-    if (p->error == YAML_READER_ERROR)
-        fmt_utf8_place(r->text, p->problem_offset, &line, &column);
-    snprintf(text, sizeof text, "line %zu, column %zu: %s", line, column, p->problem ? p->problem : "out of memory");
-    add_problem(r->source, r->source->path, text);
-}
-
-/* Moves to the next event. False: parsing has stopped. */
+/* Moves to the next item. False: parsing has stopped. */
 static bool next(struct reader *r) {
-    yaml_event_delete(&r->event);
-    if (r->has_stopped || r->errors >= PROBLEMS_MAX) {
-        r->has_stopped = true;
-    } else if (!yaml_parser_parse(&r->parser, &r->event)) {
-        syntax_error(r);
-        r->has_stopped = true;
-    } else if (forbidden(&r->event)) {
-        problem_at(r, line_of(r), "%s", forbidden(&r->event));
-        yaml_event_delete(&r->event);
-        r->has_stopped = true;
+    struct es_yaml *y = &r->yaml;
+    char text[CMD_KEY_ROOM];
+    if (!r->has_stopped && r->errors < PROBLEMS_MAX) {
+        if (es_yaml_next(y) != 0) {
+            snprintf(text, sizeof text, "line %zu, column %zu: %s", y->place.line, y->place.column, y->problem);
+            add_problem(r->source, r->source->path, text);
+        } else if (forbidden(y)) {
+            problem_at(r, line_of(r), "%s", forbidden(y));
+        } else {
+            return true;
+        }
     }
-    return !r->has_stopped;
+    r->has_stopped = true;
+    y->kind = ES_YAML_END;
+    y->scalar = NULL;
+    return false;
 }
 
 static void skip_value(struct reader *r) {
     int depth = 0;
     r->errors++;
     do {
-        yaml_event_type_t type = r->event.type;
-        depth += type == YAML_MAPPING_START_EVENT || type == YAML_SEQUENCE_START_EVENT;
-        depth -= type == YAML_MAPPING_END_EVENT || type == YAML_SEQUENCE_END_EVENT;
+        depth += r->yaml.kind == ES_YAML_MAP || r->yaml.kind == ES_YAML_LIST;
+        depth -= r->yaml.kind == ES_YAML_CLOSE;
     } while (depth > 0 && next(r));
 }
 
@@ -164,12 +149,12 @@ static void refuse_value(struct reader *r, const char *name, const char *what) {
 /* Calls fn at the value of each key of a map. An empty value is an empty map; anything else gets the message. */
 typedef void member_fn(struct reader *r, const char *parent, const char *key, size_t line);
 static void read_map(struct reader *r, const char *name, const char *message, member_fn *fn) {
-    if (r->event.type != YAML_MAPPING_START_EVENT) {
+    if (r->yaml.kind != ES_YAML_MAP) {
         if (!scalar(r) || *scalar(r))
             refuse_value(r, "", message);
         return;
     }
-    while (next(r) && r->event.type != YAML_MAPPING_END_EVENT) {
+    while (next(r) && r->yaml.kind != ES_YAML_CLOSE) {
         size_t line = line_of(r);
         char *key = scalar(r) ? copy(scalar(r)) : NULL;
         if (!key)
@@ -186,7 +171,7 @@ static void read_map(struct reader *r, const char *name, const char *message, me
 static bool next_item(struct reader *r, const char *name, size_t *count, bool is_list) {
     if (!is_list && *count > 0)
         return false;
-    while (!is_list || (next(r) && r->event.type != YAML_SEQUENCE_END_EVENT)) {
+    while (!is_list || (next(r) && r->yaml.kind != ES_YAML_CLOSE)) {
         ++*count;
         if (scalar(r))
             return true;
@@ -222,7 +207,7 @@ static void read_directory(struct reader *r, const char *name, size_t line) {
 }
 
 static void read_addresses(struct reader *r, const char *name, size_t line) {
-    bool is_list = r->event.type == YAML_SEQUENCE_START_EVENT;
+    bool is_list = r->yaml.kind == ES_YAML_LIST;
     char *all = NULL;
     for (size_t count = 0; next_item(r, "addresses", &count, is_list);) {
         char *longer = all ? join(all, ",", scalar(r)) : copy(scalar(r));
@@ -293,7 +278,7 @@ static void read_store(struct reader *r, const char *parent, const char *name, s
 
 static void read_setting(struct reader *r, const struct cmd_key *key, size_t line) {
     struct cmd_config_source *s = r->source;
-    bool is_list = key->kind == CMD_KEY_LIST && r->event.type == YAML_SEQUENCE_START_EVENT;
+    bool is_list = key->kind == CMD_KEY_LIST && r->yaml.kind == ES_YAML_LIST;
     char why[CMD_KEY_ROOM];
     for (size_t i = 0; i < s->entry_count; i++)
         if (s->entries[i].key == key) {
@@ -356,15 +341,14 @@ static bool seems_to_have_settings(const char *text, size_t len) {
 }
 
 void cmd_config_parse(struct cmd_config_source *s, const char *text, size_t len) {
-    struct reader r = {.source = s, .text = text};
-    if (len > FMT_SETTINGS_SIZE_MAX || !yaml_parser_initialize(&r.parser)) {
+    struct reader r = {.source = s};
+    if (len > FMT_SETTINGS_SIZE_MAX || es_yaml_init(&r.yaml, text, len) != 0) {
         add_problem(s, s->path, len > FMT_SETTINGS_SIZE_MAX ? "larger than 64 KiB" : "out of memory");
         s->has_settings = seems_to_have_settings(text, len);
         return;
     }
-    yaml_parser_set_input_string(&r.parser, (const unsigned char *)text, len);
-    while (next(&r) && r.event.type != YAML_STREAM_END_EVENT) {
-        if (r.event.type != YAML_DOCUMENT_START_EVENT || !next(&r))
+    while (next(&r) && r.yaml.kind != ES_YAML_END) {
+        if (r.yaml.kind != ES_YAML_DOCUMENT || !next(&r))
             continue;
         if (scalar(&r) && *scalar(&r))
             problem_at(&r, line_of(&r), "warning: '%.40s' is ignored; write 'key: value'", scalar(&r))->is_warning =
@@ -374,8 +358,7 @@ void cmd_config_parse(struct cmd_config_source *s, const char *text, size_t len)
     }
     if (cmd_config_error(s))
         s->has_settings |= seems_to_have_settings(text, len);
-    yaml_event_delete(&r.event);
-    yaml_parser_delete(&r.parser);
+    es_yaml_release(&r.yaml);
 }
 
 void cmd_config_read_file(struct cmd_config_source *s, bool is_required) {

@@ -6,16 +6,16 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <yaml.h>
 
 #include "format/limits.h"
-#include "format/text/utf8.h"
 #include "libcore/base/buffer.h"
 #include "libcore/base/error.h"
+#include "libcore/base/yaml_reader.h"
 #include "libcore/files/lost_settings.h"
 #include "libcore/os/calls.h"
 
 #define STORE_YAML "store.yaml"
+#define KEY_ROOM 64
 
 bool es_uuid_parse(const char *text, unsigned char out[16]) {
     unsigned char id[16] = {0};
@@ -113,51 +113,22 @@ static bool set(struct es_settings *s, const char *key, const char *value) {
     return number;
 }
 
-static const char no_memory[] = "no memory", not_yaml[] = "not YAML";
-
-/* Parses a flat mapping of scalars. Returns NULL or a description of the error. */
-static const char *parse(yaml_parser_t *parser, struct es_settings *s, size_t *line) {
-    char key[64] = "";
-    int depth = 0;
-    for (bool done = false; !done;) {
-        yaml_event_t e;
-        *line = parser->mark.line + 1;
-        if (!yaml_parser_parse(parser, &e))
-            return parser->error == YAML_MEMORY_ERROR ? no_memory : not_yaml;
-        const char *wrong = NULL;
-        *line = e.start_mark.line + 1;
-        switch (e.type) {
-        case YAML_MAPPING_START_EVENT:
-            wrong = ++depth > 1 ? "a setting is not a plain value" : e.data.mapping_start.anchor ? "an anchor" : NULL;
-            break;
-        case YAML_SCALAR_EVENT: {
-            const char *text = (const char *)e.data.scalar.value;
-            if (depth == 0 || e.data.scalar.anchor || e.data.scalar.tag)
-                wrong = "expected a flat mapping of settings";
-            else if (!key[0])
-                snprintf(key, sizeof key, "%s", text);
-            else {
-                if (!set(s, key, text))
-                    wrong = "invalid value for a setting";
-                key[0] = '\0';
-            }
-            break;
-        }
-        case YAML_ALIAS_EVENT:
-        case YAML_SEQUENCE_START_EVENT:
-            wrong = "a setting is not a plain value";
-            break;
-        case YAML_STREAM_END_EVENT:
-            done = true;
-            break;
-        default:
-            break;
-        }
-        yaml_event_delete(&e);
-        if (wrong)
-            return wrong;
+/* Takes an item of a flat mapping of scalars. `key` is "" unless a value is due. Returns NULL or what is wrong. */
+static const char *take_item(const struct es_yaml *y, int *maps, char key[KEY_ROOM], struct es_settings *s) {
+    *maps += y->kind == ES_YAML_MAP;
+    if (*maps > 1 || y->kind == ES_YAML_LIST || y->kind == ES_YAML_ALIAS)
+        return "a setting is not a plain value";
+    if (!y->scalar)
+        return y->has_anchor ? "an anchor" : NULL;
+    if (*maps == 0 || y->has_anchor || y->has_tag)
+        return "expected a flat mapping of settings";
+    if (!key[0]) {
+        snprintf(key, KEY_ROOM, "%s", y->scalar);
+        return NULL;
     }
-    return NULL;
+    bool is_valid = set(s, key, y->scalar);
+    key[0] = '\0';
+    return is_valid ? NULL : "invalid value for a setting";
 }
 
 static int check(const struct es_settings *s, const char *path, struct esdb_error *err) {
@@ -203,25 +174,19 @@ static bool parse_printed(const char *text, size_t len, struct es_settings *out)
 /* Parses settings that were edited by hand. */
 static int parse_yaml(const unsigned char *text, size_t len, const char *path, struct es_settings *out,
                       struct esdb_error *err) {
-    yaml_parser_t parser;
-    if (!yaml_parser_initialize(&parser))
-        return es_fail(err, -ENOMEM, "%s/" STORE_YAML, path);
-    yaml_parser_set_input_string(&parser, text, len);
-    size_t line = 0;
-    const char *wrong = parse(&parser, out, &line);
-    size_t column = parser.problem_mark.column + 1;
-    const char *problem = parser.problem;
-    if (wrong == not_yaml)
-        line = parser.problem_mark.line + 1;
-    if (parser.error == YAML_READER_ERROR) /* then libyaml only reports the offset */
-        fmt_utf8_place((const char *)text, parser.problem_offset, &line, &column);
-    yaml_parser_delete(&parser);
-    if (wrong == not_yaml)
-        return es_fail(err, ESDB_EUSAGE, "%s/" STORE_YAML ", line %zu, column %zu: not YAML: %s", path, line, column,
-                       problem ? problem : "unreadable");
-    if (wrong == no_memory)
-        return es_fail(err, -ENOMEM, "%s/" STORE_YAML, path);
-    return wrong ? es_fail(err, ESDB_EUSAGE, "%s/" STORE_YAML ", line %zu: %s", path, line, wrong) : 0;
+    struct es_yaml y;
+    char key[KEY_ROOM] = "";
+    const char *wrong = NULL;
+    int maps = 0, rc = es_yaml_init(&y, (const char *)text, len);
+    while (rc == 0 && !wrong && (rc = es_yaml_next(&y)) == 0 && y.kind != ES_YAML_END)
+        wrong = take_item(&y, &maps, key, out);
+    es_yaml_release(&y);
+    if (rc == ESDB_EUSAGE)
+        return es_fail(err, rc, "%s/" STORE_YAML ", line %zu, column %zu: not YAML: %s", path, y.place.line,
+                       y.place.column, y.problem);
+    if (rc != 0)
+        return es_fail(err, rc, "%s/" STORE_YAML, path);
+    return wrong ? es_fail(err, ESDB_EUSAGE, "%s/" STORE_YAML ", line %zu: %s", path, y.place.line, wrong) : 0;
 }
 
 int es_settings_parse(const unsigned char *text, size_t len, const char *path, struct es_settings *out,

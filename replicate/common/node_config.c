@@ -10,14 +10,13 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
-#include <yaml.h>
 
-#include "format/text/utf8.h"
 #include "libcore/base/error.h"
+#include "libcore/base/yaml_reader.h"
 #include "libcore/files/settings.h"
 #include "libcore/os/calls.h"
+#include "libcore/request/value.h"
 
-#define DEPTH_MAX 32
 #define NAME_LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
 
 enum kind {
@@ -93,59 +92,35 @@ static const struct field peer_fields[] = {
 #define COUNT_OF(a) (sizeof(a) / sizeof(a)[0])
 
 struct reader {
-    yaml_parser_t parser;
-    yaml_event_t event; /* the current event */
-    bool has_event;
-    int depth;
-    const char *file, *text;
+    struct es_yaml yaml;
+    const char *file;
     struct rd_config *out;
     struct esdb_error *err;
-    char path[128];             /* the current field, such as "peers[2].address" */
-    yaml_mark_t beat;           /* the later one of heartbeat and election_timeout */
-    yaml_mark_t discovery, end; /* of that field, and of the top mapping */
+    char path[128];                      /* the current field, such as "peers[2].address" */
+    struct es_yaml_place beat;           /* the later one of heartbeat and election_timeout */
+    struct es_yaml_place discovery, end; /* of that field, and of the top mapping */
     bool has_discovery;
 };
 
-/* ---- events ---- */
+/* ---- items ---- */
 
-static int wrong_at(struct reader *r, yaml_mark_t mark, const char *what) {
-    return es_fail(r->err, ESDB_EUSAGE, "%s:%zu:%zu: %s%s%s", r->file, mark.line + 1, mark.column + 1, r->path,
+static int wrong_at(struct reader *r, struct es_yaml_place place, const char *what) {
+    return es_fail(r->err, ESDB_EUSAGE, "%s:%zu:%zu: %s%s%s", r->file, place.line, place.column, r->path,
                    r->path[0] ? ": " : "", what);
 }
 
 static int wrong(struct reader *r, const char *what) {
-    return wrong_at(r, r->event.start_mark, what);
+    return wrong_at(r, r->yaml.place, what);
 }
 
 static int next(struct reader *r) {
-    if (r->has_event)
-        yaml_event_delete(&r->event);
-    r->has_event = false;
-    if (!yaml_parser_parse(&r->parser, &r->event)) {
-        if (r->parser.error == YAML_MEMORY_ERROR)
-            return es_fail(r->err, -ENOMEM, "%s", r->file);
-        r->path[0] = '\0';
-        char text[200];
-        snprintf(text, sizeof text, "not YAML: %s", r->parser.problem ? r->parser.problem : "unreadable");
-        yaml_mark_t mark = r->parser.problem_mark;
-        if (r->parser.error == YAML_READER_ERROR) { /* libyaml then reports only the offset */
-            fmt_utf8_place(r->text, r->parser.problem_offset, &mark.line, &mark.column);
-            mark.line--;
-            mark.column--;
-        }
-        return wrong_at(r, mark, text);
-    }
-    r->has_event = true;
-    const yaml_event_t *e = &r->event;
-    bool start = e->type == YAML_MAPPING_START_EVENT || e->type == YAML_SEQUENCE_START_EVENT;
-    if (start && ++r->depth > DEPTH_MAX)
-        return wrong(r, "nested too deeply");
-    if (e->type == YAML_MAPPING_END_EVENT || e->type == YAML_SEQUENCE_END_EVENT)
-        r->depth--;
-    if (e->type == YAML_ALIAS_EVENT ||
-        (e->type == YAML_SCALAR_EVENT && (e->data.scalar.anchor || e->data.scalar.tag)) ||
-        (e->type == YAML_MAPPING_START_EVENT && (e->data.mapping_start.anchor || e->data.mapping_start.tag)) ||
-        (e->type == YAML_SEQUENCE_START_EVENT && (e->data.sequence_start.anchor || e->data.sequence_start.tag)))
+    const struct es_yaml *y = &r->yaml;
+    int rc = es_yaml_next(&r->yaml);
+    if (rc == ESDB_EUSAGE)
+        return es_fail(r->err, rc, "%s:%zu:%zu: not YAML: %s", r->file, y->place.line, y->place.column, y->problem);
+    if (rc < 0)
+        return es_fail(r->err, rc, "%s", r->file);
+    if (y->kind == ES_YAML_ALIAS || y->has_anchor || y->has_tag)
         return wrong(r, "anchors, aliases and tags are not allowed");
     return 0;
 }
@@ -196,34 +171,6 @@ bool rd_address_equal(const struct rd_address *a, const struct rd_address *b) {
     return a->port == b->port && strcmp(a->host, b->host) == 0;
 }
 
-/* Parses a number with one of the given units, each a name and a factor. */
-static bool take_number(const char *text, const char *const *unit, const uint64_t *factor, size_t units,
-                        uint64_t *out) {
-    char *end;
-    if (*text < '0' || *text > '9')
-        return false;
-    errno = 0;
-    uint64_t n = strtoull(text, &end, 10);
-    if (errno)
-        return false;
-    for (size_t i = 0; i < units; i++)
-        if (strcmp(end, unit[i]) == 0)
-            return !__builtin_mul_overflow(n, factor[i], out);
-    return false;
-}
-
-static bool take_duration(const char *text, uint64_t *out) {
-    static const char *const unit[] = {"ms", "s", "min"};
-    static const uint64_t factor[] = {1, 1000, 60000};
-    return take_number(text, unit, factor, 3, out);
-}
-
-static bool take_size(const char *text, uint64_t *out) {
-    static const char *const unit[] = {"", "K", "M", "G"};
-    static const uint64_t factor[] = {1, 1 << 10, 1 << 20, 1 << 30};
-    return take_number(text, unit, factor, 4, out);
-}
-
 /* Resolves a path relative to the directory of the configuration file. */
 static bool take_path(const char *file, const char *text, char out[RD_PATH_SIZE]) {
     const char *slash = strrchr(file, '/');
@@ -238,13 +185,23 @@ static bool take_group(const char *text, struct rd_address *out) {
            IN_MULTICAST(ntohl(ip.s_addr));
 }
 
-static int set_number(struct reader *r, const struct field *f, const char *value, bool parsed, uint64_t n, void *at) {
+/* Stricter than the options of the tools: a duration needs its unit. */
+static int set_number(struct reader *r, const struct field *f, void *at) {
+    static const struct {
+        struct es_unit units[5];
+        const char *example;
+    } forms[] = {
+        [DURATION] = {{{"ms", 1}, {"s", 1000}, {"min", 60000}}, "a time like 200ms, 5s or 1min"},
+        [SIZE] = {{{"", 1}, {"K", 1 << 10}, {"M", 1 << 20}, {"G", 1 << 30}}, "a size like 65536, 64K, 16M or 1G"},
+        [COUNT] = {{{"", 1}}, "a number"},
+    };
+    const char *value = r->yaml.scalar;
     char text[160];
-    if (!parsed) {
-        snprintf(text, sizeof text, "'%.40s' is not %s", value,
-                 f->kind == DURATION ? "a time like 200ms, 5s or 1min"
-                 : f->kind == SIZE   ? "a size like 65536, 64K, 16M or 1G"
-                                     : "a number");
+    uint64_t n;
+    if (at == &r->out->heartbeat_ms || at == &r->out->election_timeout_ms)
+        r->beat = r->yaml.place;
+    if (!es_scaled_parse(value, forms[f->kind].units, false, &n)) {
+        snprintf(text, sizeof text, "'%.40s' is not %s", value, forms[f->kind].example);
         return wrong(r, text);
     }
     if (n < f->min || n > f->max) {
@@ -258,14 +215,12 @@ static int set_number(struct reader *r, const struct field *f, const char *value
 
 static int set_scalar(struct reader *r, const struct field *f, void *base) {
     void *at = (char *)base + f->at;
-    if (r->event.type != YAML_SCALAR_EVENT)
+    if (r->yaml.kind != ES_YAML_SCALAR)
         return wrong(r, f->kind == ADDRESS ? "must be HOST:PORT, or \"[IPV6]:PORT\" in quotation marks"
                                            : "must be a single plain value");
-    const char *value = (const char *)r->event.data.scalar.value;
-    if (strlen(value) != r->event.data.scalar.length)
+    const char *value = r->yaml.scalar;
+    if (r->yaml.has_nul)
         return wrong(r, "contains a NUL byte");
-    uint64_t n = 0;
-    bool parsed;
     switch (f->kind) {
     case NAME:
         if (!rd_is_name(value))
@@ -288,12 +243,7 @@ static int set_scalar(struct reader *r, const struct field *f, void *base) {
     case PUBLIC_KEY:
         return rd_key_parse(value, at) ? 0 : wrong(r, "must be the 44 characters that esdb-raftd --keygen printed");
     default: /* any kind of number */
-        parsed = f->kind == DURATION ? take_duration(value, &n)
-                 : f->kind == SIZE   ? take_size(value, &n)
-                                     : take_number(value, (const char *const[]){""}, (const uint64_t[]){1}, 1, &n);
-        if (at == &r->out->heartbeat_ms || at == &r->out->election_timeout_ms)
-            r->beat = r->event.start_mark;
-        return set_number(r, f, value, parsed, n, at);
+        return set_number(r, f, at);
     }
 }
 
@@ -305,9 +255,9 @@ static int read_mapping(struct reader *r, const struct field *fields, size_t cou
 static int read_hosts(struct reader *r) {
     struct rd_discovery_config *c = &r->out->discovery;
     int rc;
-    if (r->event.type != YAML_SEQUENCE_START_EVENT)
+    if (r->yaml.kind != ES_YAML_LIST)
         return wrong(r, "must be a list: [HOST:PORT, ...]");
-    while ((rc = next(r)) == 0 && r->event.type != YAML_SEQUENCE_END_EVENT) {
+    while ((rc = next(r)) == 0 && r->yaml.kind != ES_YAML_CLOSE) {
         if (c->host_count == REP_SERVERS_MAX)
             return wrong(r, "more than 16 addresses");
         rc = set_scalar(r, &(struct field){.kind = ADDRESS}, &c->hosts[c->host_count]);
@@ -329,7 +279,7 @@ static int read_value(struct reader *r, const struct field *f, void *base) {
         return read_hosts(r);
     if (f->kind == DISCOVERY) {
         r->has_discovery = true;
-        r->discovery = r->event.start_mark;
+        r->discovery = r->yaml.place;
         return read_mapping(r, discovery_fields, COUNT_OF(discovery_fields), base);
     }
     if (f->kind == LIMITS)
@@ -339,22 +289,22 @@ static int read_value(struct reader *r, const struct field *f, void *base) {
     return set_scalar(r, f, base);
 }
 
-/* The current event is its beginning. */
+/* The current item is its beginning. */
 static int read_mapping(struct reader *r, const struct field *fields, size_t count, void *base) {
     unsigned seen = 0;
     size_t prefix = strlen(r->path);
-    if (r->event.type != YAML_MAPPING_START_EVENT)
+    if (r->yaml.kind != ES_YAML_MAP)
         return wrong(r, "must be 'field: value' lines");
     for (;;) {
         int rc = next(r);
         if (rc < 0)
             return rc;
         r->path[prefix] = '\0';
-        if (r->event.type == YAML_MAPPING_END_EVENT)
+        if (r->yaml.kind == ES_YAML_CLOSE)
             break;
-        if (r->event.type != YAML_SCALAR_EVENT)
+        if (r->yaml.kind != ES_YAML_SCALAR)
             return wrong(r, "field names must be plain text");
-        const char *name = (const char *)r->event.data.scalar.value;
+        const char *name = r->yaml.scalar;
         snprintf(r->path + prefix, sizeof r->path - prefix, "%s%.40s", prefix ? "." : "", name);
         size_t i = 0;
         while (i < count && strcmp(fields[i].name, name) != 0)
@@ -377,39 +327,39 @@ static int read_mapping(struct reader *r, const struct field *fields, size_t cou
     return 0;
 }
 
-static int check_peer(struct reader *r, size_t n, yaml_mark_t mark) {
+static int check_peer(struct reader *r, size_t n, struct es_yaml_place place) {
     const struct rd_peer_config *p = r->out->peers;
     if (p[n].address.port == 0)
-        return wrong_at(r, mark, "address: a peer's port cannot be 0");
+        return wrong_at(r, place, "address: a peer's port cannot be 0");
     for (size_t i = 0; i < n; i++) {
         if (strcmp(p[i].name, p[n].name) == 0)
-            return wrong_at(r, mark, "name: used by another peer");
+            return wrong_at(r, place, "name: used by another peer");
         if (memcmp(p[i].public_key, p[n].public_key, RD_KEY_SIZE) == 0)
-            return wrong_at(r, mark, "public_key: used by another peer");
+            return wrong_at(r, place, "public_key: used by another peer");
         if (rd_address_equal(&p[i].address, &p[n].address))
-            return wrong_at(r, mark, "address: used by another peer");
+            return wrong_at(r, place, "address: used by another peer");
     }
     return 0;
 }
 
 static int read_peers(struct reader *r) {
-    if (r->event.type != YAML_SEQUENCE_START_EVENT)
+    if (r->yaml.kind != ES_YAML_LIST)
         return wrong(r, "must be a list: '- name: ...'");
     for (;;) {
         snprintf(r->path, sizeof r->path, "peers");
         int rc = next(r);
         if (rc < 0)
             return rc;
-        if (r->event.type == YAML_SEQUENCE_END_EVENT)
+        if (r->yaml.kind == ES_YAML_CLOSE)
             return 0;
         size_t n = r->out->peer_count;
-        yaml_mark_t mark = r->event.start_mark;
+        struct es_yaml_place place = r->yaml.place;
         if (n == REP_SERVERS_MAX)
             return wrong(r, "more than 16 nodes");
         snprintf(r->path, sizeof r->path, "peers[%zu]", n + 1);
         rc = read_mapping(r, peer_fields, COUNT_OF(peer_fields), &r->out->peers[n]);
         if (rc == 0)
-            rc = check_peer(r, n, mark);
+            rc = check_peer(r, n, place);
         if (rc < 0)
             return rc;
         r->out->peer_count++;
@@ -451,7 +401,7 @@ static const char *check_discovery(const struct rd_config *c, bool given) {
 /* Checks relations between fields. */
 static int check_whole(struct reader *r) {
     struct rd_config *c = r->out;
-    yaml_mark_t top = {0, 0, 0};
+    struct es_yaml_place top = {1, 1};
     int rc = c->node[0] ? 0 : name_node(r);
     if (rc < 0)
         return rc;
@@ -471,16 +421,16 @@ static int read_document(struct reader *r) {
     int rc;
     do
         rc = next(r);
-    while (rc == 0 && (r->event.type == YAML_STREAM_START_EVENT || r->event.type == YAML_DOCUMENT_START_EVENT));
-    if (rc == 0 && r->event.type == YAML_STREAM_END_EVENT)
+    while (rc == 0 && r->yaml.kind == ES_YAML_DOCUMENT);
+    if (rc == 0 && r->yaml.kind == ES_YAML_END)
         return wrong(r, "is empty");
     if (rc == 0)
         rc = read_mapping(r, top_fields, COUNT_OF(top_fields), r->out);
-    r->end = r->event.start_mark;
-    while (rc == 0 && r->event.type != YAML_STREAM_END_EVENT) {
+    r->end = r->yaml.place;
+    while (rc == 0 && r->yaml.kind != ES_YAML_END) {
         rc = next(r);
         r->path[0] = '\0';
-        if (rc == 0 && r->event.type == YAML_DOCUMENT_START_EVENT)
+        if (rc == 0 && r->yaml.kind == ES_YAML_DOCUMENT)
             return wrong(r, "more than one document");
     }
     return rc == 0 ? check_whole(r) : rc;
@@ -498,16 +448,13 @@ int rd_config_parse(const char *file, const char *text, size_t len, struct rd_co
                           .send_buffer_bytes = 64u << 20,
                           .trail_bytes = 256u << 20,
                           .fetch_rate_bytes = 256u << 20};
-    struct reader r = {.file = file, .text = text, .out = &c, .err = err};
+    struct reader r = {.file = file, .out = &c, .err = err, .beat = {1, 1}, .discovery = {1, 1}};
     if (len > RD_CONFIG_SIZE_MAX)
         return es_fail(err, ESDB_EUSAGE, "%s: larger than 64 KiB", file);
-    if (!yaml_parser_initialize(&r.parser))
+    if (es_yaml_init(&r.yaml, text, len) != 0)
         return es_fail(err, -ENOMEM, "%s", file);
-    yaml_parser_set_input_string(&r.parser, (const unsigned char *)text, len);
     int rc = read_document(&r);
-    if (r.has_event)
-        yaml_event_delete(&r.event);
-    yaml_parser_delete(&r.parser);
+    es_yaml_release(&r.yaml);
     if (rc == 0)
         *out = c;
     return rc;
