@@ -69,48 +69,28 @@ static const struct cmd_tool tool = {
 /* The parsed command line. */
 struct parsed {
     struct cmd_append append;
+    struct es_append_request request;
     struct esdb_import_expectation *expectations; /* owned */
     struct cmd_event_options event;
-    struct esdb_import_map *maps; /* owned */
-    uint64_t timeout_ms;
-    bool has_timeout, has_batch, create;
-    bool check;
+    bool create, check;
 };
 
-static bool equal(struct esdb_text a, struct esdb_text b) {
-    return a.at && b.at ? a.len == b.len && memcmp(a.at, b.at, a.len) == 0 : a.at == b.at;
-}
-
 static void parse_expect(struct parsed *p, const struct cmd_args *args) {
-    struct esdb_import_options *o = &p->append.import;
-    const char *equals = strrchr(args->value, '=');
-    struct esdb_import_expectation x = {
-        {NULL, 0},
-        cmd_expected(&(struct cmd_args){.option = args->option, .value = equals ? equals + 1 : args->value})};
+    struct esdb_import_options *o = &p->request.import;
+    struct esdb_import_expectation x;
+    struct esdb_error err = {0};
 
-    if (equals)
-        x.stream_id = (struct esdb_text){args->value, (size_t)(equals - args->value)};
-    if (equals && x.stream_id.len == 0)
-        cmd_usage_error("%s: '%s': the stream's name is empty", args->option, args->value);
-    for (size_t i = 0; i < o->expectation_count; i++)
-        if (equal(p->expectations[i].stream_id, x.stream_id))
-            cmd_usage_error("%s%s%.*s is given twice", args->option,
-                            equals ? ": " : " without STREAM=", (int)x.stream_id.len, equals ? x.stream_id.at : "");
+    cmd_check_argument(args, es_parse_expectation(args->value, &x, &err), &err);
+    for (size_t i = 0; i < o->expectation_count; i++) {
+        if (!fmt_text_equal(p->expectations[i].stream_id, x.stream_id))
+            continue;
+        if (!x.stream_id.at)
+            cmd_usage_error("%s without STREAM= is given twice", args->option);
+        cmd_usage_error("%s: %.*s is given twice", args->option, (int)x.stream_id.len, x.stream_id.at);
+    }
     p->expectations = cmd_grow(p->expectations, (o->expectation_count + 1) * sizeof *p->expectations);
     p->expectations[o->expectation_count++] = x;
     o->expectations = p->expectations;
-}
-
-static void parse_source(struct esdb_import_options *o, const struct cmd_args *args) {
-    const char *colon = strrchr(args->value, ':');
-
-    if (!colon || colon == args->value || !cmd_parse_number(colon + 1, &o->source_position))
-        cmd_usage_error("%s: '%s' must be NAME:POSITION", args->option, args->value);
-    if (colon - args->value > 255)
-        cmd_usage_error("%s: the name is longer than 255 bytes", args->option);
-    if (o->source.at)
-        cmd_usage_error("%s is given twice", args->option);
-    o->source = (struct esdb_text){args->value, (size_t)(colon - args->value)};
 }
 
 /* Takes the source event from the environment, if this is a command that esdb-tail runs for it. */
@@ -125,88 +105,33 @@ static void find_source_event(struct esdb_import_options *o) {
     o->correlation_id = fmt_text(getenv("ESDB_CORRELATION_ID"));
 }
 
-static void parse_map(struct parsed *p, const struct cmd_args *args) {
-    struct esdb_import_options *o = &p->append.import;
-    const char *equals = strchr(args->value, '=');
-
-    if (!equals)
-        cmd_usage_error("%s: '%s' must be KEY=PATH, as in event_type=.kind", args->option, args->value);
-    p->maps = cmd_grow(p->maps, (o->map_count + 1) * sizeof *p->maps);
-    p->maps[o->map_count++] =
-        (struct esdb_import_map){{args->value, (size_t)(equals - args->value)}, fmt_text(equals + 1)};
-    o->maps = p->maps;
-}
-
-static void parse_form(struct esdb_import_options *o, int id) {
-    enum esdb_import_form form = id == OPT_RAW   ? ESDB_IMPORT_RAW
-                                 : id == OPT_CSV ? ESDB_IMPORT_CSV
-                                 : id == OPT_TSV ? ESDB_IMPORT_TSV
-                                                 : ESDB_IMPORT_LINES;
-
-    if (o->form != ESDB_IMPORT_JSON && o->form != form)
-        cmd_usage_error("--lines, --raw, --csv and --tsv are mutually exclusive");
-    o->form = form;
-}
-
 static void parse_option(struct parsed *p, const struct cmd_args *args, int id) {
-    struct esdb_import_options *o = &p->append.import;
+    struct esdb_import_options *o = &p->request.import;
+    struct esdb_error err = {0};
+    int rc = es_append_take(&p->request, id, args->value, &err);
 
-    switch (id) {
-    case OPT_LINES:
-    case OPT_RAW:
-    case OPT_CSV:
-    case OPT_TSV:
-        parse_form(o, id);
-        break;
-    case OPT_MAP:
-        parse_map(p, args);
-        break;
-    case OPT_CONTENT_TYPE:
-        if (*args->value == '\0')
-            cmd_usage_error("%s: is empty", args->option);
-        o->content_type = fmt_text(args->value);
-        break;
-    case 't':
-        if (*args->value == '\0')
-            cmd_usage_error("%s: the event type is empty", args->option);
-        o->event_type = fmt_text(args->value);
-        break;
-    case 'e':
+    if (rc != ESDB_END)
+        cmd_check_argument(args, rc, &err);
+    if (id == OPT_TIMEOUT && p->request.timeout_ms > 3600000)
+        cmd_usage_error("%s: at most 1 hour", args->option);
+    o->preserve |= id == OPT_PRESERVE;
+    o->system |= id == OPT_SYSTEM;
+    p->create |= id == OPT_CREATE;
+    p->check |= id == OPT_CHECK;
+    p->append.quiet |= id == 'q';
+    if (id == 'e') {
         parse_expect(p, args);
-        break;
-    case OPT_SOURCE:
-        parse_source(o, args);
-        break;
-    case OPT_SEEN:
+    } else if (id == OPT_RESUME) {
+        o->resume = args->value;
+    } else if (id == OPT_SEEN) {
         p->append.seen = cmd_grow(p->append.seen, (p->append.seen_count + 1) * sizeof *p->append.seen);
         p->append.seen[p->append.seen_count++] = args->value;
-        break;
-    case OPT_RESUME:
-        o->resume = args->value;
-        break;
-    case OPT_BATCH:
-        o->batch_events = (uint32_t)cmd_number_in(args, 1, 1u << 20);
-        p->has_batch = true;
-        break;
-    case OPT_LINGER:
-        o->linger_ms = (uint32_t)cmd_milliseconds(args);
-        p->has_batch = true;
-        break;
-    case OPT_TIMEOUT:
-        p->has_timeout = true;
-        p->timeout_ms = cmd_milliseconds(args);
-        if (p->timeout_ms > 3600000)
-            cmd_usage_error("%s: at most 1 hour", args->option);
-        break;
-    case OPT_ON_ERROR:
-        o->skip_bad = cmd_choice(args, "stop, skip") == 1;
-        break;
     }
 }
 
 /* Checks the options of an event from arguments, which replaces the input. */
 static void check_event(struct parsed *p) {
-    struct esdb_import_options *o = &p->append.import;
+    struct esdb_import_options *o = &p->request.import;
 
     if (o->form != ESDB_IMPORT_JSON || o->resume || o->map_count > 0)
         cmd_usage_error("%s builds an event from arguments: %s cannot be used with it", p->event.given,
@@ -221,28 +146,32 @@ static void check_event(struct parsed *p) {
 
 static bool maps_id(const struct esdb_import_options *o) {
     for (size_t i = 0; i < o->map_count; i++)
-        if (equal(o->maps[i].key, fmt_text("event_id")))
+        if (fmt_text_is(o->maps[i].key, "event_id"))
             return true;
     return false;
 }
 
 static void check(struct parsed *p) {
-    struct esdb_import_options *o = &p->append.import;
+    struct esdb_import_options *o = &p->request.import;
+    bool has_batch = p->request.has_batch || p->request.has_linger;
     struct esdb_error err = {0};
+    int rc = es_append_finish(&p->request, &err);
 
+    if (rc == ESDB_EUSAGE)
+        cmd_usage_error("%s", err.text);
+    if (rc != 0)
+        exit(cmd_finish(cmd_report(rc, &err)));
     cmd_event_options_check(&p->event);
-    o->text_columns = p->event.columns;
-    o->text_column_count = p->event.column_count;
-    p->append.prompt = !p->append.quiet && !p->has_batch && o->expectation_count == 0;
+    p->append.prompt = !p->append.quiet && !has_batch && o->expectation_count == 0;
     if (p->event.given)
         check_event(p);
-    if (p->append.seen && (p->has_batch || o->resume || o->skip_bad))
+    if (p->append.seen && (has_batch || o->resume || o->skip_bad))
         cmd_usage_error("--seen writes a single frame: --batch, --linger, --resume and --on-error=skip cannot be used "
                         "with it");
     o->atomic |= p->append.seen != NULL;
     if (esdb_import_options_check(o, &err) != 0)
         cmd_usage_error("%s", err.text);
-    if (p->has_batch && (o->atomic || o->source.at))
+    if (has_batch && (o->atomic || o->source.at))
         cmd_usage_error("%s writes a single frame: --batch and --linger cannot be used with it",
                         o->source.at ? "--source" : "--atomic");
     if (o->source.at && (p->event.event_id || maps_id(o)))
@@ -251,21 +180,12 @@ static void check(struct parsed *p) {
 }
 
 static void parse(struct parsed *p, struct cmd_args *args) {
-    struct esdb_import_options *o = &p->append.import;
+    struct esdb_import_options *o = &p->request.import;
     int id;
 
-    while ((id = cmd_next_option(args)) != 0) {
-        o->ignore_unknown |= id == OPT_IGNORE_UNKNOWN;
-        o->preserve |= id == OPT_PRESERVE;
-        o->system |= id == OPT_SYSTEM;
-        o->atomic |= id == OPT_ATOMIC;
-        o->idempotent |= id == OPT_IDEMPOTENT;
-        p->create |= id == OPT_CREATE;
-        p->check |= id == OPT_CHECK;
-        p->append.quiet |= id == 'q';
-        parse_option(p, args, id);
-        cmd_event_option(&p->event, args, id);
-    }
+    while ((id = cmd_next_option(args)) != 0)
+        if (!cmd_event_option(&p->event, args, id))
+            parse_option(p, args, id);
     if (args->count > 1)
         cmd_usage_error(access(args->operands[args->count - 1], R_OK) == 0
                             ? "too many arguments; to import a file, redirect it: esdb-append STREAM <FILE"
@@ -301,14 +221,14 @@ static int open_store(const struct parsed *p, esdb **out) {
     if (cmd_store_is_remote()) {
         if (p->create)
             cmd_usage_error("--create cannot be used with an address: a server creates no stores");
-        cmd_remote_store_open(p->has_timeout ? p->timeout_ms : CMD_RETRY_MS, p->check);
+        cmd_remote_store_open(p->request.has_timeout ? p->request.timeout_ms : CMD_RETRY_MS, p->check);
         return 0;
     }
     if ((status = open_directory(p->create, out)) != 0)
         return status;
     esdb_set_checking(*out, p->check);
-    if (p->has_timeout)
-        esdb_set_lock_timeout(*out, (int)p->timeout_ms);
+    if (p->request.has_timeout)
+        esdb_set_lock_timeout(*out, (int)p->request.timeout_ms);
     return 0;
 }
 
@@ -319,19 +239,19 @@ int main(int argc, char **argv) {
     esdb *db;
 
     cmd_begin(&tool, &args, argc, argv);
-    esdb_import_options_init(&p.append.import);
+    esdb_import_options_init(&p.request.import);
     parse(&p, &args);
     if ((status = open_store(&p, &db)) != 0)
         return cmd_finish(status);
-    if ((status = cmd_event_find_cause(&p.event, db, &p.append.lacks_cause)) == 0) {
-        p.append.import.metadata = es_buffer_text(&p.event.metadata);
+    if ((status = cmd_event_find_cause(&p.event, &p.request, db, &p.append.lacks_cause)) == 0) {
+        p.append.import = p.request.import;
         p.append.cause = p.event.caused_by;
         status = cmd_append(&p.append, db);
     }
     cmd_leave_store(db);
     cmd_remote_store_close();
     free(p.expectations);
-    free(p.maps);
+    es_append_release(&p.request);
     free(p.append.seen);
     cmd_event_options_release(&p.event);
     status = cmd_finish(status);

@@ -1,5 +1,11 @@
-/* append_options.c: the options of esdb-append. */
+/* append_options.c: see append_options.h. */
 #include "libcore/request/append_options.h"
+
+#include "format/text/compare.h"
+#include "libcore/base/error.h"
+#include "libcore/base/json_object.h"
+#include "libcore/base/number.h"
+#include "libcore/request/value.h"
 
 const struct es_option es_append_event_options[] = {
     {'d', "data", "KEY=VALUE", "set a member of the data; VALUE is a number, true, false, null or text", 'd',
@@ -74,3 +80,153 @@ const struct es_option_group es_append_groups[] = {
     {"Appending", es_append_frame_options},
     ES_GROUP_STORE,
     {0}};
+
+#define SOURCE_NAME_MAX 255
+#define BATCH_MAX (1u << 20)
+
+static int set_switch(bool *on) {
+    *on = true;
+    return 0;
+}
+
+static int set_form(struct es_append_request *a, enum esdb_import_form form) {
+    a->has_several_forms |= a->import.form != ESDB_IMPORT_JSON && a->import.form != form;
+    a->import.form = form;
+    return 0;
+}
+
+static int set_text(const char *value, const char *if_empty, struct esdb_text *out, struct esdb_error *err) {
+    *out = fmt_text(value);
+    return out->len > 0 ? 0 : es_fail(err, ESDB_EUSAGE, "%s", if_empty);
+}
+
+static int set_source(struct esdb_import_options *o, const char *value, struct esdb_error *err) {
+    const char *colon = strrchr(value, ':');
+
+    if (!colon || colon == value || !es_digits_parse(fmt_text(colon + 1), &o->source_position))
+        return es_fail(err, ESDB_EUSAGE, "'%.300s' must be NAME:POSITION", value);
+    if (colon - value > SOURCE_NAME_MAX)
+        return es_fail(err, ESDB_EUSAGE, "the name is longer than %d bytes", SOURCE_NAME_MAX);
+    o->source = (struct esdb_text){value, (size_t)(colon - value)};
+    return 0;
+}
+
+static int add_map(struct es_append_request *a, const char *value, struct esdb_error *err) {
+    const char *equals = strchr(value, '=');
+
+    if (!equals)
+        return es_fail(err, ESDB_EUSAGE, "'%.200s' must be KEY=PATH, as in event_type=.kind", value);
+
+    struct esdb_import_map map = {{value, (size_t)(equals - value)}, fmt_text(equals + 1)};
+
+    es_buffer_add(&a->maps, &map, sizeof map);
+    return 0;
+}
+
+static int add_metadata(struct es_append_request *a, const char *pair, struct esdb_error *err) {
+    struct esdb_text key, value;
+    int rc = es_parse_pair(pair, &key, &value, err);
+
+    if (rc == 0)
+        rc = es_parse_text(pair, err);
+    if (rc == 0 && !es_object_add_text(&a->metadata, key, value))
+        rc = es_fail(err, ESDB_EUSAGE, "'%.200s' repeats a key", pair);
+    return rc;
+}
+
+/* A lack of memory is remembered in the buffers, for es_append_finish(). */
+int es_append_take(struct es_append_request *a, int id, const char *value, struct esdb_error *err) {
+    struct esdb_import_options *o = &a->import;
+    struct esdb_text text = fmt_text(value);
+    uint64_t n = 0;
+    int rc, choice = 0;
+
+    switch (id) {
+    case OPT_LINES:
+        return set_form(a, ESDB_IMPORT_LINES);
+    case OPT_RAW:
+        return set_form(a, ESDB_IMPORT_RAW);
+    case OPT_CSV:
+        return set_form(a, ESDB_IMPORT_CSV);
+    case OPT_TSV:
+        return set_form(a, ESDB_IMPORT_TSV);
+    case OPT_MAP:
+        return add_map(a, value, err);
+    case OPT_TEXT:
+        es_buffer_add(&a->columns, &text, sizeof text);
+        return 0;
+    case OPT_CONTENT_TYPE:
+        return set_text(value, "is empty", &o->content_type, err);
+    case 't':
+        return set_text(value, "the event type is empty", &o->event_type, err);
+    case 'm':
+        return add_metadata(a, value, err);
+    case OPT_TAG:
+        es_array_add_text(&a->tags, text);
+        return es_parse_text(value, err);
+    case OPT_IGNORE_UNKNOWN:
+        return set_switch(&o->ignore_unknown);
+    case OPT_ATOMIC:
+        return set_switch(&o->atomic);
+    case OPT_IDEMPOTENT:
+        return set_switch(&o->idempotent);
+    case OPT_SOURCE:
+        return set_source(o, value, err);
+    case OPT_ON_ERROR:
+        rc = es_parse_choice(value, "stop, skip", &choice, err);
+        o->skip_bad = choice == 1;
+        return rc;
+    case OPT_BATCH:
+        rc = es_parse_number_in(value, 1, BATCH_MAX, &n, err);
+        o->batch_events = (uint32_t)n;
+        a->has_batch = true;
+        return rc;
+    case OPT_LINGER:
+        rc = es_parse_duration(value, &n, err);
+        o->linger_ms = (uint32_t)n;
+        a->has_linger = true;
+        return rc;
+    case OPT_TIMEOUT:
+        a->has_timeout = true;
+        return es_parse_duration(value, &a->timeout_ms, err);
+    default:
+        return ESDB_END;
+    }
+}
+
+static int use_metadata(struct es_append_request *a, struct esdb_error *err) {
+    a->import.metadata = es_buffer_text(&a->metadata);
+    return a->metadata.failed ? es_fail(err, -ENOMEM, "the metadata") : 0;
+}
+
+int es_append_finish(struct es_append_request *a, struct esdb_error *err) {
+    struct esdb_import_options *o = &a->import;
+
+    if (a->tags.failed || a->maps.failed || a->columns.failed)
+        return es_fail(err, -ENOMEM, "the options");
+    if (a->has_several_forms)
+        return es_fail(err, ESDB_EUSAGE, "--lines, --raw, --csv and --tsv are mutually exclusive");
+    if (a->tags.len > 0 && !es_object_add_json(&a->metadata, FMT_TEXT("tags"), es_buffer_text(&a->tags)))
+        return es_fail(err, ESDB_EUSAGE, "-m tags=... cannot be used with --tag");
+    o->maps = (const void *)a->maps.at;
+    o->map_count = a->maps.len / sizeof *o->maps;
+    o->text_columns = (const void *)a->columns.at;
+    o->text_column_count = a->columns.len / sizeof *o->text_columns;
+    return use_metadata(a, err);
+}
+
+int es_append_add_cause(struct es_append_request *a, struct esdb_text id, const struct esdb_event *cause,
+                        struct esdb_error *err) {
+    if (!es_object_add_text(&a->metadata, FMT_TEXT("causation_id"), id))
+        return es_fail(err, ESDB_EUSAGE, "-m causation_id=... cannot be used with --caused-by");
+    if (cause)
+        es_object_add_correlation(&a->metadata, cause);
+    return use_metadata(a, err);
+}
+
+void es_append_release(struct es_append_request *a) {
+    es_buffer_release(&a->metadata);
+    es_buffer_release(&a->tags);
+    es_buffer_release(&a->maps);
+    es_buffer_release(&a->columns);
+}

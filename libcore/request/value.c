@@ -6,6 +6,7 @@
 #include <strings.h>
 
 #include "format/text/compare.h"
+#include "format/text/utf8.h"
 #include "libcore/base/error.h"
 #include "libcore/base/number.h"
 #include "libcore/os/clock.h"
@@ -116,6 +117,12 @@ int es_parse_position_or_time(const char *text, bool *is_position, uint64_t *out
 
 /* ---- others ---- */
 
+int es_parse_text(const char *text, struct esdb_error *err) {
+    if (*text == '\0')
+        return es_fail(err, ESDB_EUSAGE, "is empty");
+    return fmt_utf8_valid(text, strlen(text), NULL) ? 0 : refuse(text, "is not valid UTF-8", err);
+}
+
 int es_parse_choice(const char *text, const char *choices, int *index, struct esdb_error *err) {
     int i = 0;
 
@@ -171,6 +178,32 @@ int es_parse_expected(const char *text, int64_t *out, struct esdb_error *err) {
         *out = (int64_t)n;
     else
         return refuse_other_than(text, "any (-2), no-stream (-1), exists, a version", err);
+    return 0;
+}
+
+int es_parse_expectation(const char *text, struct esdb_import_expectation *out, struct esdb_error *err) {
+    const char *equals = strrchr(text, '=');
+
+    if (equals == text)
+        return es_fail(err, ESDB_EUSAGE, "'%.200s': the stream's name is empty", text);
+    out->stream_id = equals ? text_before(text, equals) : fmt_text(NULL);
+    return es_parse_expected(equals ? equals + 1 : text, &out->expected, err);
+}
+
+int es_parse_from(const char *text, struct es_from *out, struct esdb_error *err) {
+    const char *digits = text + (*text == '+' || *text == '-'); /* "-1" is an invalid position, not a second ago */
+    uint64_t n;
+
+    if (strcmp(text, "start") == 0)
+        *out = (struct es_from){0};
+    else if (strcmp(text, "end") == 0)
+        *out = (struct es_from){.position = ESDB_FROM_END};
+    else if (es_parse_position(text, &n, NULL) == 0 && n <= INT64_MAX)
+        *out = (struct es_from){.position = n, .is_position = true};
+    else if (digits[strspn(digits, DIGITS)] != '\0' && es_parse_time(text, &n, NULL) == 0)
+        *out = (struct es_from){.epoch_us = n};
+    else
+        return refuse_other_than(text, "start, end, POSITION, TIME", err);
     return 0;
 }
 

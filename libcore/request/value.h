@@ -25,6 +25,9 @@ int es_parse_time(const char *text, uint64_t *epoch_us, struct esdb_error *err);
 /* Either of the two. A number that could also be a year or a date is refused. */
 int es_parse_position_or_time(const char *text, bool *is_position, uint64_t *out, struct esdb_error *err);
 
+/* Only checks that the text is UTF-8, and not empty. */
+int es_parse_text(const char *text, struct esdb_error *err);
+
 /* One of a list like "stop, skip". */
 int es_parse_choice(const char *text, const char *choices, int *index, struct esdb_error *err);
 
@@ -36,6 +39,17 @@ int es_parse_partition(const char *text, struct esdb_query *q, struct esdb_error
 
 /* A version, "any" (-2), "no-stream" (-1) or "exists". */
 int es_parse_expected(const char *text, int64_t *out, struct esdb_error *err);
+
+/* Such a version, or "STREAM=VERSION". Without a stream, out->stream_id.at is NULL. */
+int es_parse_expectation(const char *text, struct esdb_import_expectation *out, struct esdb_error *err);
+
+/* Where to begin: "start", "end" (ESDB_FROM_END), a position or a time. */
+struct es_from {
+    uint64_t position;
+    uint64_t epoch_us; /* if not 0, the first event at or after this time instead */
+    bool is_position;  /* it was given as a number */
+};
+int es_parse_from(const char *text, struct es_from *out, struct esdb_error *err);
 
 /* "KEY=VALUE", where KEY is not empty. Both results point into the text. */
 int es_parse_pair(const char *text, struct esdb_text *key, struct esdb_text *value, struct esdb_error *err);
