@@ -163,7 +163,7 @@ static void parse(struct tail *t, struct cmd_args *args) {
                     (unsigned long long)t->last);
     if (t->name && t->q.since_us > 0) {
         t->has_from = true;
-        t->from = (struct cmd_from){.epoch_us = t->q.since_us};
+        t->from = (struct es_from){.epoch_us = t->q.since_us};
         t->q.since_us = 0;
     }
     if (t->heartbeat && !cmd_output_is_json())
@@ -185,7 +185,7 @@ static int run_named(esdb *db, struct tail *t) {
     if (cmd_within_link(0) > 0) {
         if ((rc = cmd_find_from(db, &t->from, &position, &err)) != 0)
             return cmd_report(rc, &err);
-        t->from = (struct cmd_from){.position = position};
+        t->from = (struct es_from){.position = position};
     }
     return cmd_tail_named(db, t);
 }

@@ -10,7 +10,7 @@ struct link_request {
     char **names;
     int count;
     struct esdb_query selection;
-    struct cmd_from from;
+    struct es_from from;
     const char *program; /* NULL: none */
     uint64_t timeout_ms, lease_ms;
     bool json, once, skipped, with_stream;

@@ -27,6 +27,8 @@ bool cmd_selection_option(const struct cmd_args *args, int id) {
     if (rc == ESDB_END)
         return false;
     cmd_check_argument(args, rc, &err);
+    if (id == ES_OPT_SINCE) /* so that cmd_since() tells whether it was given */
+        chosen.q.since_us = chosen.q.since_us > 0 ? chosen.q.since_us : 1;
     return true;
 }
 

@@ -16,7 +16,7 @@ struct sub_request {
     bool has_max, has_warn;
     uint64_t max, warn;
     struct esdb_query query; /* create: the selector */
-    struct cmd_from from;    /* create */
+    struct es_from from;     /* create */
     bool group;
 };
 

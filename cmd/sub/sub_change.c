@@ -63,7 +63,7 @@ static uint64_t parse_position(const char *text) {
 static int move(esdb *db, const struct sub_request *r, const char *name, const char *where) {
     bool acks = r->action == ACK;
     uint64_t position = acks ? parse_position(where) : 0;
-    struct cmd_from from = acks ? (struct cmd_from){0} : cmd_parse_from("seek", where);
+    struct es_from from = acks ? (struct es_from){0} : cmd_parse_from("seek", where);
     struct esdb_subscription_info info;
     struct esdb_error err = {0};
     esdb_subscription *s = NULL;

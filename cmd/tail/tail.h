@@ -11,7 +11,7 @@ struct tail {
     struct esdb_query q;
     uint64_t last;  /* number of past events, if from_last */
     bool from_last; /* begin with the last events, not at `from` */
-    struct cmd_from from;
+    struct es_from from;
     bool until_end;
     bool heartbeat;
     uint64_t heartbeat_ms;

@@ -36,6 +36,10 @@ struct es_option {
     const char *rest_help, *rest_argument; /* as a parameter; NULL: the same */
 };
 
+static inline const char *es_rest_argument(const struct es_option *o) {
+    return o->rest_argument ? o->rest_argument : o->argument;
+}
+
 struct es_option_group {
     const char *title; /* of its section in the help; NULL ends the list of groups */
     const struct es_option *options;

@@ -3,7 +3,6 @@
 
 #include "format/text/compare.h"
 #include "libcore/base/error.h"
-#include "libcore/request/value.h"
 
 #define AS_OF                                                                                                       \
     {                                                                                                               \
@@ -119,14 +118,6 @@ static int set_timeout(struct esdb_query *q, const char *value, struct esdb_erro
     return ms > 0 ? 0 : es_fail(err, ESDB_EUSAGE, "must be longer than 0");
 }
 
-static int set_since(struct esdb_query *q, const char *value, struct esdb_error *err) {
-    int rc = es_parse_time(value, &q->since_us, err);
-
-    if (q->since_us == 0) /* that means "not given", and no event is older than 1 */
-        q->since_us = 1;
-    return rc;
-}
-
 static int set_as_of(struct es_selection *s, const char *value, struct esdb_error *err) {
     bool is_position;
     uint64_t n;
@@ -182,7 +173,7 @@ int es_selection_take(struct es_selection *s, int id, const char *value, struct 
     case ES_OPT_UPCAST:
         return set_flag(s, ESDB_UPCAST);
     case ES_OPT_SINCE:
-        return set_since(q, value, err);
+        return es_parse_time(value, &q->since_us, err);
     case ES_OPT_UNTIL:
         return es_parse_time(value, &q->until_us, err);
     case ES_OPT_AS_OF:
@@ -234,4 +225,13 @@ void es_selection_release(struct es_selection *s) {
     es_buffer_release(&s->tags);
     es_buffer_release(&s->ids);
     es_buffer_release(&s->wheres);
+}
+
+int es_find_from(esdb *db, const struct es_from *from, uint64_t *position, struct esdb_error *err) {
+    if (from->epoch_us > 0)
+        return esdb_position_at(db, from->epoch_us, position, err);
+    if (from->position == ESDB_FROM_END)
+        return esdb_end_position(db, position, err);
+    *position = from->position;
+    return 0;
 }

@@ -7,6 +7,7 @@
 #include "libcore/base/buffer.h"
 #include "libcore/esdb.h"
 #include "libcore/request/option.h"
+#include "libcore/request/value.h"
 
 enum {
     ES_OPT_STREAM = 2100,
@@ -68,5 +69,8 @@ int es_selection_take(struct es_selection *s, int id, const char *value, struct 
 int es_selection_finish(const struct es_selection *s, struct esdb_query *q, struct esdb_error *err);
 
 void es_selection_release(struct es_selection *s);
+
+/* Finds the position that a beginning stands for now. 0 or a code. */
+int es_find_from(esdb *db, const struct es_from *from, uint64_t *position, struct esdb_error *err);
 
 #endif

@@ -8,11 +8,11 @@
     "Location, Stream-Next-Offset, Stream-Up-To-Date, Stream-Closed, Stream-Cursor, Stream-TTL, Stream-Expires-At, " \
     "Stream-SSE-Data-Encoding, Producer-Epoch, Producer-Seq, Producer-Expected-Seq, Producer-Received-Seq"
 
-static const struct http_parameter read_parameters[] = {
-    {"offset", "OFFSET", "where to begin: -1 (default), now, or a Stream-Next-Offset", 0},
-    {"live", "MODE", "wait for new messages: long-poll or sse", 0},
-    {"cursor", "N", "the Stream-Cursor of the previous answer", 0},
-    {"timeout", "SECONDS", "how long a long poll waits; default 15", 0},
+static const struct es_option read_parameters[] = {
+    {0, "offset", "OFFSET", "where to begin: -1 (default), now, or a Stream-Next-Offset", .flags = ES_REST},
+    {0, "live", "MODE", "wait for new messages: long-poll or sse", .flags = ES_REST},
+    {0, "cursor", "N", "the Stream-Cursor of the previous answer", .flags = ES_REST},
+    {0, "timeout", "SECONDS", "how long a long poll waits; default 15", .flags = ES_REST},
     {0},
 };
 
@@ -78,7 +78,7 @@ static void begin_delete(struct http_request *r) {
  * parameters. */
 const struct http_route sv_ds_routes[] = {
     {"GET", PATH, NULL, "Durable Streams: read or follow a stream", "esdb-read", begin_read,
-     .parameters = {read_parameters}, .ignores_unknown = true, .headers = read_headers, .exposes = EXPOSED},
+     .parameters = {HTTP_ALL(read_parameters)}, .ignores_unknown = true, .headers = read_headers, .exposes = EXPOSED},
     {"PUT", PATH, NULL, "Durable Streams: create a stream", "esdb-append", begin_create, .ignores_unknown = true,
      .headers = create_headers, .exposes = EXPOSED, .takes = "*/*"},
     {"POST", PATH, NULL, "Durable Streams: append to a stream, or close it", "esdb-append", begin_append,

@@ -5,6 +5,67 @@
 #include "libcore/request/value.h"
 #include "serve/http/server.h"
 
+/* ---- the rows of a route ---- */
+
+static bool offers(const struct http_parameters *list, const struct es_option *o) {
+    return o->flags & ES_REST && (!list->names || es_has_word(list->names, o->name));
+}
+
+const struct es_option *sv_find_parameter(const struct http_route *route, const char *name) {
+    for (const struct http_parameters *list = route->parameters; list->table; list++) {
+        const struct es_option *o = es_option_find(list->table, name);
+
+        if (o && offers(list, o))
+            return o;
+    }
+    return NULL;
+}
+
+static bool is_one_of(const char *value, const char *a, const char *b, const char *c) {
+    return strcmp(value, a) == 0 || strcmp(value, b) == 0 || strcmp(value, c) == 0;
+}
+
+static bool check_required(struct http_request *r) {
+    for (const struct http_parameters *list = r->route->parameters; list->table; list++)
+        for (const struct es_option *o = list->table; o->help; o++)
+            if (o->flags & ES_REQUIRED && offers(list, o) && !sv_parameter(r, o->name))
+                return sv_invalid(r, "missing parameter %s=%s", o->name, es_rest_argument(o));
+    return true;
+}
+
+bool sv_check_parameters(struct http_request *r) {
+    struct http_target *t = &r->target;
+    size_t given = t->pair_count;
+
+    t->pair_count = 0;
+    for (size_t i = 0; i < given; i++) {
+        struct http_pair pair = t->pairs[i];
+        const struct es_option *p = sv_find_parameter(r->route, pair.name);
+
+        if (!p && r->route->ignores_unknown)
+            continue;
+        if (!p)
+            return sv_invalid(r, "unknown parameter '%s' for %s %s", pair.name, r->route->method, r->route->path);
+
+        const char *argument = es_rest_argument(p);
+
+        if (!(p->flags & ES_REPEATS) && sv_parameter(r, pair.name))
+            return sv_invalid(r, "--%s is given twice", pair.name);
+        if (argument && argument[0] != '[' && !pair.value)
+            return sv_invalid(r, "--%s needs an argument", pair.name);
+        if (!argument && pair.value && is_one_of(pair.value, "false", "False", "0"))
+            continue;
+        if (!argument && pair.value && *pair.value && !is_one_of(pair.value, "true", "True", "1"))
+            return sv_invalid(r, "--%s: invalid value '%s'; use true, false", pair.name, pair.value);
+        if (!argument || (argument[0] == '[' && pair.value && *pair.value == '\0'))
+            pair.value = NULL;
+        t->pairs[t->pair_count++] = pair;
+    }
+    return check_required(r);
+}
+
+/* ---- values ---- */
+
 const char *sv_next_parameter(const struct http_request *r, const char *name, size_t *at) {
     while (*at < r->target.pair_count) {
         const struct http_pair *p = &r->target.pairs[(*at)++];
@@ -21,48 +82,41 @@ const char *sv_parameter(const struct http_request *r, const char *name) {
     return sv_next_parameter(r, name, &at);
 }
 
+bool sv_check_value(struct http_request *r, const char *name, int rc, const struct esdb_error *err) {
+    if (rc == ESDB_EUSAGE)
+        return sv_invalid(r, "--%s: %s", name, err->text);
+    return rc == 0 || sv_fail(r, rc, err);
+}
+
 bool sv_number(struct http_request *r, const char *name, uint64_t min, uint64_t max, uint64_t *out) {
     const char *value = sv_parameter(r, name);
-    uint64_t n;
+    struct esdb_error err;
 
-    if (!value)
-        return true;
-    if (!es_digits_parse(fmt_text(value), &n))
-        return sv_invalid(r, "--%s: '%s' is not a number", name, value);
-    if (n < min || n > max)
-        return sv_invalid(r, "--%s: %s is outside of %" PRIu64 " .. %" PRIu64, name, value, min, max);
-    *out = n;
-    return true;
+    err.code = 0;
+    return !value || sv_check_value(r, name, es_parse_number_in(value, min, max, out, &err), &err);
 }
 
 bool sv_position(struct http_request *r, const char *name, uint64_t *out) {
     const char *value = sv_parameter(r, name);
+    struct esdb_error err;
 
-    return !value || es_parse_position(value, out, NULL) == 0 ||
-           sv_invalid(r, "--%s: '%s' is not a number", name, value);
+    err.code = 0;
+    return !value || sv_check_value(r, name, es_parse_position(value, out, &err), &err);
 }
 
 bool sv_milliseconds(struct http_request *r, const char *name, uint64_t max, uint64_t *out) {
-    static const struct {
-        const char *name;
-        uint64_t ms;
-    } units[] = {{"", 1}, {"ms", 1}, {"s", 1000}, {"min", 60000}, {"h", 3600000}};
-    const char *value = sv_parameter(r, name), *unit;
-    uint64_t ms = 0;
+    const char *value = sv_parameter(r, name);
+    struct esdb_error err;
 
+    err.code = 0;
     if (!value)
         return true;
-    unit = value + strspn(value, "0123456789");
-    for (size_t i = 0; i < sizeof units / sizeof *units; i++)
-        if (strcasecmp(unit, units[i].name) == 0)
-            ms = units[i].ms;
-    if (ms == 0 || unit == value || unit - value > 10)
-        return sv_invalid(r, "--%s: '%s' is not a time (as 250, 250ms, 2s)", name, value);
-    if ((ms *= strtoull(value, NULL, 10)) > max)
-        return sv_invalid(r, "--%s: at most %" PRIu64 "s", name, max / 1000);
-    *out = ms;
-    return true;
+    if (!sv_check_value(r, name, es_parse_duration(value, out, &err), &err))
+        return false;
+    return *out <= max || sv_invalid(r, "--%s: at most %" PRIu64 "s", name, max / 1000);
 }
+
+/* ---- headers ---- */
 
 const char *sv_next_header(const struct http_request *r, size_t *at, const char **value) {
     const struct es_buffer *headers = &sv_exchange(r)->request_headers;

@@ -33,6 +33,7 @@
 #include "libcore/base/status.h"
 #include "libcore/esdb.h"
 #include "libcore/os/clock.h"
+#include "libcore/request/option.h"
 #include "serve/http/syntax.h"
 
 #define HTTP_BODY_MAX (64u << 20)   /* of a frame */
@@ -52,23 +53,15 @@ typedef void http_step(struct http_request *r);
 
 /* ---- routes ---- */
 
-enum http_parameter_flags {
-    HTTP_MANY = 1, /* may be repeated */
-    HTTP_REQUIRED = 2,
-    HTTP_OPERAND = 4, /* an operand of the tool, not an option */
-    HTTP_BY_TOOL = 8, /* the route passes the request on to its tool if this is given */
-    HTTP_NOT_FOR_TOOL = 16,
+/* Query parameters are rows of libcore/request/option.h with the flag ES_REST: those of the route's tool, or its own. A switch is
+ * given as NAME, NAME=true or NAME=false. */
+struct http_parameters {
+    const struct es_option *table; /* NULL ends the list */
+    const char *names;             /* of the rows that are meant, separated by spaces; NULL: all */
 };
-
-/* A query parameter. It has the name of the tool's option. */
-struct http_parameter {
-    const char *name;     /* NULL ends the table */
-    const char *argument; /* "N"; "[N]": optional; NULL: a switch, given as NAME, NAME=true or NAME=false */
-    const char *help;
-    unsigned flags;
-};
-
-#define HTTP_TABLES_MAX 8
+#define HTTP_ALL(table) \
+    { table, NULL }
+#define HTTP_TABLES_MAX 14 /* including the end */
 
 struct http_route {
     const char *method; /* GET also serves HEAD. NULL ends the table */
@@ -83,8 +76,8 @@ struct http_route {
     bool collects_body;                                  /* before `begin`, as with sv_read_body() */
     bool
         is_public; /* for anyone, without `tool`. On the event loop, r->store may be NULL, and then only `begin` may run */
-    const struct http_parameter *parameters[HTTP_TABLES_MAX]; /* tables; all other parameters are refused ... */
-    bool ignores_unknown;                                     /* ... unless this is set */
+    struct http_parameters parameters[HTTP_TABLES_MAX]; /* all others are refused ... */
+    bool ignores_unknown;                               /* ... unless this is set */
     /* The request headers that it evaluates, ending with NULL; may be NULL. Unless it is a GET, other conditions are refused. */
     const char *const *headers;
     const char *exposes; /* names of response headers for CORS, separated by commas. May be NULL */
@@ -156,6 +149,9 @@ bool sv_check_buffer(struct http_request *r, const struct es_buffer *b);
 const char *sv_parameter(const struct http_request *r, const char *name);
 /* Iterates over the values of a repeated parameter; *at begins at 0. */
 const char *sv_next_parameter(const struct http_request *r, const char *name, size_t *at);
+
+/* Returns true if rc is 0. Otherwise the answer is a problem, with the text of a parser (libcore/request/value.h). */
+bool sv_check_value(struct http_request *r, const char *name, int rc, const struct esdb_error *err);
 
 /* These leave *out unchanged if the parameter is absent. False: it is invalid, and the answer is a problem. */
 bool sv_number(struct http_request *r, const char *name, uint64_t min, uint64_t max, uint64_t *out);

@@ -20,14 +20,6 @@ const struct http_route *sv_next_route(size_t *at) {
     return routes[(*at)++];
 }
 
-const struct http_parameter *sv_find_parameter(const struct http_route *route, const char *name) {
-    for (size_t i = 0; i < HTTP_TABLES_MAX && route->parameters[i]; i++)
-        for (const struct http_parameter *p = route->parameters[i]; p->name; p++)
-            if (strcmp(p->name, name) == 0)
-                return p;
-    return NULL;
-}
-
 /* ---- the path ---- */
 
 /* Returns whether the route's path fits the segments. If r is not NULL, sets its names. */
@@ -93,45 +85,6 @@ static const struct http_route *find(const char *method, char **segments, size_t
     return route;
 }
 
-/* ---- parameters ---- */
-
-static bool is_one_of(const char *value, const char *a, const char *b, const char *c) {
-    return strcmp(value, a) == 0 || strcmp(value, b) == 0 || strcmp(value, c) == 0;
-}
-
-/* Checks the parameters against the route's list. Removes switches that are off, and the values of the others. */
-static bool check_parameters(struct http_request *r) {
-    struct http_target *t = &r->target;
-    size_t given = t->pair_count;
-
-    t->pair_count = 0;
-    for (size_t i = 0; i < given; i++) {
-        struct http_pair pair = t->pairs[i];
-        const struct http_parameter *p = sv_find_parameter(r->route, pair.name);
-
-        if (!p && r->route->ignores_unknown)
-            continue;
-        if (!p)
-            return sv_invalid(r, "unknown parameter '%s' for %s %s", pair.name, r->route->method, r->route->path);
-        if (!(p->flags & HTTP_MANY) && sv_parameter(r, pair.name))
-            return sv_invalid(r, "--%s is given twice", pair.name);
-        if (p->argument && p->argument[0] != '[' && !pair.value)
-            return sv_invalid(r, "--%s needs an argument", pair.name);
-        if (!p->argument && pair.value && is_one_of(pair.value, "false", "False", "0"))
-            continue;
-        if (!p->argument && pair.value && *pair.value && !is_one_of(pair.value, "true", "True", "1"))
-            return sv_invalid(r, "--%s: invalid value '%s'; use true, false", pair.name, pair.value);
-        if (!p->argument || (p->argument[0] == '[' && pair.value && *pair.value == '\0'))
-            pair.value = NULL;
-        t->pairs[t->pair_count++] = pair;
-    }
-    for (size_t i = 0; i < HTTP_TABLES_MAX && r->route->parameters[i]; i++)
-        for (const struct http_parameter *p = r->route->parameters[i]; p->name; p++)
-            if (p->flags & HTTP_REQUIRED && !sv_parameter(r, p->name))
-                return sv_invalid(r, "missing parameter %s=%s", p->name, p->argument);
-    return true;
-}
-
 /* ---- the request ---- */
 
 bool sv_is_own_origin(const struct http_request *r, const char *origin) {
@@ -183,7 +136,7 @@ static bool check_request(struct http_request *r, const char *store) {
     r->type = route->gives;
     if (route->gives && !route->negotiates && sv_negotiate(r, (const char *const[]){route->gives, NULL}) < 0)
         return false;
-    return check_parameters(r);
+    return sv_check_parameters(r);
 }
 
 bool sv_route(struct http_exchange *x) {

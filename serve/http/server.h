@@ -173,7 +173,11 @@ bool sv_route(struct http_exchange *x);
 
 /* Iterates over all routes; *at begins at 0. For all threads. */
 const struct http_route *sv_next_route(size_t *at);
-const struct http_parameter *sv_find_parameter(const struct http_route *route, const char *name);
+const struct es_option *sv_find_parameter(const struct http_route *route, const char *name);
+
+/* Checks the parameters against the route's rows. Removes switches that are off, and the values of the others. False: the answer
+ * is a problem. */
+bool sv_check_parameters(struct http_request *r);
 
 bool sv_is_own_origin(const struct http_request *r, const char *origin);
 bool sv_refuse_without_store(struct http_request *r); /* returns false */

@@ -191,9 +191,9 @@ static void appended(struct http_request *r) {
     a->lines = a->framer.frame.lines;
     if (receipt->count > 0)
         es_put_receipt(&r->out, receipt, a->lines);
-    if (!a->o.import.atomic)
+    if (!a->o.request.import.atomic)
         note_progress(r);
-    else if (r->names[0] && receipt->stream_count == 1 && !a->o.import.source.at)
+    else if (r->names[0] && receipt->stream_count == 1 && !a->o.request.import.source.at)
         set_tag(r, receipt);
     if (a->is_last) {
         finish(r);
@@ -211,7 +211,7 @@ static void append(struct http_request *r) {
     struct appending *a = r->state;
     unsigned own = (a->o.key ? ESDB_IDEMPOTENT : 0) | (sv_parameter(r, "check") ? HTTP_CHECK_ALL : 0);
 
-    sv_append(r, a->framer.frame.batch, a->framer.frame.flags | own, (int)a->o.timeout_ms, appended);
+    sv_append(r, a->framer.frame.batch, a->framer.frame.flags | own, (int)a->o.request.timeout_ms, appended);
 }
 
 static void submit(struct http_request *r, bool is_last) {
@@ -267,14 +267,14 @@ static void parse(struct http_request *r) {
         if (has_events && a->is_paused)
             submit(r, false);
         else
-            sv_read_part(r, (int)a->o.import.linger_ms, receive);
+            sv_read_part(r, (int)a->o.request.import.linger_ms, receive);
         break;
     case ES_FRAMER_FULL:
         submit(r, false);
         break;
     case ES_FRAMER_END:
     case ES_FRAMER_STOPPED:
-        if (state == ES_FRAMER_END ? has_events || a->events == 0 : has_events && !a->o.import.atomic)
+        if (state == ES_FRAMER_END ? has_events || a->events == 0 : has_events && !a->o.request.import.atomic)
             submit(r, true);
         else
             finish(r);
@@ -305,7 +305,7 @@ static bool prepare(struct http_request *r) {
     if (needs_store(r) && (!sv_check_match(r, &a->o.expected.match) || !sv_find_cause(r, &a->o)))
         return false;
     a->is_prepared = true;
-    if ((rc = es_framer_init(&a->framer, &a->o.import, &err)) != 0)
+    if ((rc = es_framer_init(&a->framer, &a->o.request.import, &err)) != 0)
         return sv_fail(r, rc, &err);
     a->framer.admit = admit;
     if (sv_parameter(r, "caused-by"))
@@ -323,7 +323,7 @@ static void add_input(struct http_request *r) {
     if (a->o.is_binary_cloudevent && !sv_structure_cloudevent(r))
         return;
     len = r->body.len;
-    if (a->o.import.form == ESDB_IMPORT_JSON)
+    if (a->o.request.import.form == ESDB_IMPORT_JSON)
         len = sv_unwrap(&a->array, r->body.chars, len);
     a->is_cut = len < r->body.len || (r->body_ended && !sv_is_unwrapped(&a->array));
     a->is_paused = len < ES_FRAME_BYTES;
@@ -339,7 +339,7 @@ static void add_input(struct http_request *r) {
 }
 
 static void receive(struct http_request *r) {
-    if (r->body.len > SMALL_BODY || needs_store(r) || !((struct appending *)r->state)->o.import.atomic)
+    if (r->body.len > SMALL_BODY || needs_store(r) || !((struct appending *)r->state)->o.request.import.atomic)
         sv_work(r, add_input);
     else
         add_input(r);
@@ -350,27 +350,27 @@ static void begin(struct http_request *r) {
 
     if (!sv_parse_append(r, &a->o))
         return;
-    a->o.import.tell = note_skipped;
-    a->o.import.context = r;
-    a->o.import.expectations = a->o.expected.list;
-    a->o.import.expectation_count = a->o.expected.count;
-    if (a->o.import.atomic) {
+    a->o.request.import.tell = note_skipped;
+    a->o.request.import.context = r;
+    a->o.request.import.expectations = a->o.expected.list;
+    a->o.request.import.expectation_count = a->o.expected.count;
+    if (a->o.request.import.atomic) {
         sv_read_body(r, receive);
         return;
     }
     r->type = HTTP_LINES;
     note_progress(r);
-    sv_read_part(r, (int)a->o.import.linger_ms, receive);
+    sv_read_part(r, (int)a->o.request.import.linger_ms, receive);
 }
 
 const struct http_route sv_append_routes[] = {
     {"POST", "/streams/{stream}", "appendToStream", "Append events to a stream", "esdb-append", begin,
-     .parameters = {sv_append_parameters},
+     .parameters = {HTTP_APPENDING},
      .headers = (const char *const[]){"If-Match", "If-None-Match", "Idempotency-Key", HTTP_SEEN,
                                       HTTP_CLOUDEVENT_HEADERS, NULL},
      .takes = HTTP_LINES, .gives = HTTP_JSON, .negotiates = true},
     {"POST", "/events", "appendEvents", "Append events that name their streams", "esdb-append", begin,
-     .parameters = {sv_append_parameters},
+     .parameters = {HTTP_APPENDING},
      .headers = (const char *const[]){"Idempotency-Key", HTTP_SEEN, HTTP_CLOUDEVENT_HEADERS, NULL}, .takes = HTTP_LINES,
      .gives = HTTP_JSON, .negotiates = true},
     {0},

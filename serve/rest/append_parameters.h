@@ -2,21 +2,23 @@
 #ifndef SV_REST_APPEND_PARAMETERS_H
 #define SV_REST_APPEND_PARAMETERS_H
 
-#include "libcore/base/json_object.h"
+#include "libcore/request/append_options.h"
 #include "serve/rest/expect.h"
 
-extern const struct http_parameter sv_append_parameters[];
+#define HTTP_APPENDING                                                                                          \
+    {es_append_frame_options, "expect idempotent source check atomic batch linger"},                            \
+        {es_append_input_options, "on-error"}, {es_append_frame_options, "timeout"},                            \
+        {es_append_input_options, "type metadata tag caused-by ignore-unknown lines raw content-type csv tsv"}, \
+        HTTP_ALL(es_append_event_options), {                                                                    \
+        es_append_input_options, "map"                                                                          \
+    }
 
 struct http_append_options {
-    struct esdb_import_options import; /* `atomic` unless the body is streamed; refers to the members below */
+    struct es_append_request request; /* its `import` is `atomic` unless the body is streamed */
     struct http_expected expected;
-    uint64_t timeout_ms;
     const char *key; /* Idempotency-Key; NULL: none */
     bool is_binary_cloudevent;
     bool lacks_cause; /* the event of caused-by is gone, so only a repeat can succeed */
-    struct es_buffer metadata;
-    struct esdb_import_map *maps; /* owned */
-    struct esdb_text *columns;    /* owned */
 };
 
 /* *o is zero before; release it even after a failure. False: the answer is a problem. */

@@ -19,17 +19,12 @@ static bool add(struct http_request *r, struct http_expected *x, struct esdb_tex
 }
 
 static bool add_parameter(struct http_request *r, struct http_expected *x, const char *value) {
-    const char *equals = strrchr(value, '='), *text = equals ? equals + 1 : value;
-    struct esdb_text stream = {equals ? value : NULL, equals ? (size_t)(equals - value) : 0};
+    struct esdb_import_expectation one;
     struct esdb_error err;
-    int64_t expected;
 
-    if (equals == value)
-        return sv_invalid(r, "--expect: '%s': the stream's name is empty", value);
     err.code = 0;
-    if (es_parse_expected(text, &expected, &err) != 0)
-        return sv_invalid(r, "--expect: %s", err.text);
-    return add(r, x, stream, expected);
+    return sv_check_value(r, "expect", es_parse_expectation(value, &one, &err), &err) &&
+           add(r, x, one.stream_id, one.expected);
 }
 
 static bool add_match(struct http_request *r, struct http_expected *x, const char *value) {

@@ -12,7 +12,7 @@
 
 struct follower {
     struct http_query query; /* from_position and limit advance */
-    struct http_from from;
+    struct es_from from;
     struct http_bookmark resumed; /* Last-Event-ID */
     bool resumes, is_sse, until_end;
     struct esdb_bookmark at; /* while it has no cursor */

@@ -1,11 +1,34 @@
 /* openapi.c: see openapi.h. */
 #include "serve/rest/openapi.h"
 
+#include <assert.h>
 #include <ctype.h>
 
 #include "serve/auth/rules.h"
 #include "serve/http/server.h"
 
+/* ---- schemas ---- */
+
+/* A type is that of JSON, the name of a schema below, or "" for any. */
+static void put_schema(struct es_buffer *b, const char *key, const char *type) {
+    es_put_object(b, key);
+    if (isupper(type[0]))
+        es_put_formatted(b, "$ref", "#/components/schemas/%s", type);
+    else if (type[0])
+        es_put_string(b, "type", type);
+    if (strcmp(type, "integer") == 0)
+        es_put_string(b, "format", "int64");
+    es_put_end(b);
+}
+
+static void put_array_schema(struct es_buffer *b, const char *type) {
+    es_put_object(b, "schema");
+    es_put_string(b, "type", "array");
+    put_schema(b, "items", type);
+    es_put_end(b);
+}
+
+/* The parts of the document that never change. */
 #define INTEGER "{\"type\":\"integer\",\"format\":\"int64\"}"
 #define STRING "{\"type\":\"string\"}"
 #define REF(name) "{\"$ref\":\"#/components/schemas/" name "\"}"
@@ -38,92 +61,143 @@ static const char components[] =
                    ",\"line\":" INTEGER ",\"byte\":" INTEGER ",\"events\":" INTEGER ",\"lines\":" INTEGER
                    ",\"outcome\":" STRING "}}}}";
 
-/* Separates the members of an object, or the elements of an array. */
-static void put_comma(struct es_buffer *b) {
-    if (b->len > 0 && b->at[b->len - 1] != '{' && b->at[b->len - 1] != '[')
-        es_buffer_add_string(b, ",");
+/* ---- parameters ---- */
+
+static const char *help_of(const struct es_option *o) {
+    return o->rest_help ? o->rest_help : o->help;
 }
 
-static void put_parameter(struct es_buffer *b, const struct http_parameter *p) {
-    bool is_number = p->argument && (strcmp(p->argument, "N") == 0 || strcmp(p->argument, "[SECONDS]") == 0);
+/* Calls fn for each query parameter of a route, in the order in which the route names them. */
+static void list_parameters(struct es_buffer *b, const struct http_route *route,
+                            void (*fn)(struct es_buffer *b, const struct es_option *o)) {
+    assert(!route->parameters[HTTP_TABLES_MAX - 1].table);
+    for (const struct http_parameters *list = route->parameters; list->table; list++) {
+        for (const struct es_option *o = list->table; !list->names && o->help; o++)
+            if (o->flags & ES_REST)
+                fn(b, o);
+        for (const char *at = list->names; at && *at; at += strspn(at, " ")) {
+            char name[32];
 
-    put_comma(b);
-    es_buffer_printf(b, "{\"name\":\"%s\",\"in\":\"query\",\"required\":%s,\"description\":", p->name,
-                     p->flags & HTTP_REQUIRED ? "true" : "false");
-    es_put_text(b, NULL, fmt_text(p->help));
-    es_buffer_printf(b, p->flags & HTTP_MANY ? ",\"schema\":{\"type\":\"array\",\"items\":%s}}" : ",\"schema\":%s}",
-                     !p->argument ? "{\"type\":\"boolean\"}"
-                     : is_number  ? INTEGER
-                                  : STRING);
+            at += snprintf(name, sizeof name, "%.*s", (int)strcspn(at, " "), at);
+            assert(sv_find_parameter(route, name));
+            fn(b, sv_find_parameter(route, name));
+        }
+    }
+}
+
+static void begin_parameter(struct es_buffer *b, struct esdb_text name, const char *place) {
+    es_put_object(b, NULL);
+    es_put_text(b, "name", name);
+    es_put_string(b, "in", place);
+}
+
+static void put_parameter(struct es_buffer *b, const struct es_option *o) {
+    const char *argument = es_rest_argument(o), *type = "boolean";
+
+    if (argument)
+        type = es_has_word("N [SECONDS]", argument) ? "integer" : "string";
+    begin_parameter(b, fmt_text(o->name), "query");
+    es_put_bool(b, "required", o->flags & ES_REQUIRED);
+    es_put_string(b, "description", help_of(o));
+    if (o->flags & ES_REPEATS)
+        put_array_schema(b, type);
+    else
+        put_schema(b, "schema", type);
+    es_put_end(b);
 }
 
 static void put_parameters(struct es_buffer *b, const struct http_route *route) {
-    es_buffer_add_string(b, ",\"parameters\":[");
+    es_put_array(b, "parameters");
     for (const char *name = route->path; (name = strchr(name, '{')) != NULL;) {
         name++;
-        put_comma(b);
-        es_buffer_printf(b, "{\"name\":\"%.*s\",\"in\":\"path\",\"required\":true,\"schema\":" STRING "}",
-                         (int)strcspn(name, "}"), name);
+        begin_parameter(b, (struct esdb_text){name, strcspn(name, "}")}, "path");
+        es_put_bool(b, "required", true);
+        put_schema(b, "schema", "string");
+        es_put_end(b);
     }
-    for (size_t i = 0; i < HTTP_TABLES_MAX && route->parameters[i]; i++)
-        for (const struct http_parameter *p = route->parameters[i]; p->name; p++)
-            put_parameter(b, p);
+    list_parameters(b, route, put_parameter);
     for (const char *const *name = route->headers; name && *name; name++) {
-        put_comma(b);
-        es_buffer_printf(b, "{\"name\":\"%s\",\"in\":\"header\",\"schema\":" STRING "}", *name);
+        begin_parameter(b, fmt_text(*name), "header");
+        put_schema(b, "schema", "string");
+        es_put_end(b);
     }
-    es_buffer_add_string(b, "]");
+    es_put_array_end(b);
 }
 
-static void put_content(struct es_buffer *b, const char *type) {
-    es_buffer_printf(b, "\"%s\":{\"schema\":%s}", type, strcmp(type, HTTP_JSON) == 0 ? "{}" : STRING);
+/* ---- operations ---- */
+
+/* A media type, or a header. */
+static void put_described(struct es_buffer *b, const char *name, const char *type) {
+    es_put_object(b, name);
+    put_schema(b, "schema", type);
+    es_put_end(b);
 }
 
-static void put_bodies(struct es_buffer *b, const struct http_route *route) {
-    bool appends = sv_route_action(route) == ESDB_STREAM_APPEND;
+static void put_content(struct es_buffer *b, const char *media_type) {
+    put_described(b, media_type, strcmp(media_type, HTTP_JSON) == 0 ? "" : "string");
+}
 
-    if (route->takes) {
-        es_buffer_add_string(b, ",\"requestBody\":{\"required\":true,\"content\":{");
-        if (appends)
-            es_buffer_add_string(b,
-                                 "\"" HTTP_JSON "\":{\"schema\":{\"type\":\"array\",\"items\":" REF("NewEvent") "}},");
-        put_content(b, route->takes);
-        es_buffer_add_string(b, "}}");
+static void put_json_array(struct es_buffer *b, const char *type) {
+    es_put_object(b, HTTP_JSON);
+    put_array_schema(b, type);
+    es_put_end(b);
+}
+
+static void put_request_body(struct es_buffer *b, const struct http_route *route) {
+    es_put_object(b, "requestBody");
+    es_put_bool(b, "required", true);
+    es_put_object(b, "content");
+    if (sv_route_action(route) == ESDB_STREAM_APPEND)
+        put_json_array(b, "NewEvent");
+    put_content(b, route->takes);
+    es_put_end(b);
+    es_put_end(b);
+}
+
+static void put_success(struct es_buffer *b, const struct http_route *route) {
+    es_put_object(b, "200");
+    es_put_string(b, "description", "Success");
+    if (route->exposes && !strchr(route->exposes, ',')) {
+        es_put_object(b, "headers");
+        put_described(b, route->exposes, "string");
+        es_put_end(b);
     }
-    es_buffer_add_string(b, ",\"responses\":{\"default\":{\"$ref\":\"#/components/responses/Problem\"},");
-    if (!route->gives) {
-        es_buffer_add_string(b, "\"204\":{\"description\":\"Done\"}}");
-        return;
-    }
-    es_buffer_add_string(b, "\"200\":{\"description\":\"Success\",");
-    if (route->exposes && !strchr(route->exposes, ','))
-        es_buffer_printf(b, "\"headers\":{\"%s\":{\"schema\":" STRING "}},", route->exposes);
-    es_buffer_add_string(b, "\"content\":{");
+    es_put_object(b, "content");
     if (route->negotiates && strcmp(route->gives, HTTP_LINES) == 0)
-        es_buffer_add_string(b, "\"" HTTP_JSON "\":{\"schema\":{\"type\":\"array\",\"items\":" REF("Event") "}},");
+        put_json_array(b, "Event");
     if (sv_find_parameter(route, "follow"))
-        es_buffer_add_string(b, "\"" HTTP_EVENT_STREAM "\":{\"schema\":" STRING "},");
-    if (appends)
-        es_buffer_add_string(b, "\"" HTTP_JSON "\":{\"schema\":" REF("Receipt") "}");
+        put_content(b, HTTP_EVENT_STREAM);
+    if (sv_route_action(route) == ESDB_STREAM_APPEND)
+        put_described(b, HTTP_JSON, "Receipt");
     else
         put_content(b, route->gives);
-    es_buffer_add_string(b, "}}}");
+    es_put_end(b);
+    es_put_end(b);
 }
 
 static void put_operation(struct es_buffer *b, const struct http_route *route) {
-    put_comma(b);
-    es_buffer_add_string(b, "\"");
-    for (const char *c = route->method; *c; c++)
-        es_buffer_printf(b, "%c", tolower(*c));
-    es_buffer_printf(b, "\":{\"operationId\":\"%s\",\"summary\":", route->id);
-    es_put_text(b, NULL, fmt_text(route->summary));
+    char method[8] = "";
+
+    for (size_t i = 0; route->method[i] && i < sizeof method - 1; i++)
+        method[i] = (char)tolower(route->method[i]);
+    es_put_object(b, method);
+    es_put_string(b, "operationId", route->id);
+    es_put_string(b, "summary", route->summary);
     if (route->is_public)
-        es_buffer_add_string(b, ",\"security\":[]");
+        es_put_json(b, "security", FMT_TEXT("[]"));
     else
-        es_buffer_printf(b, ",\"description\":\"A token must grant %s.\"", esdb_action_name(sv_route_action(route)));
+        es_put_formatted(b, "description", "A token must grant %s.", esdb_action_name(sv_route_action(route)));
     put_parameters(b, route);
-    put_bodies(b, route);
-    es_buffer_add_string(b, "}");
+    if (route->takes)
+        put_request_body(b, route);
+    es_put_object(b, "responses");
+    es_put_json(b, "default", FMT_TEXT("{\"$ref\":\"#/components/responses/Problem\"}"));
+    if (route->gives)
+        put_success(b, route);
+    else
+        es_put_json(b, "204", FMT_TEXT("{\"description\":\"Done\"}"));
+    es_put_end(b);
+    es_put_end(b);
 }
 
 /* Adds all operations of a path, if this route is the first that has it. */
@@ -136,14 +210,12 @@ static void put_path(struct es_buffer *b, const struct http_route *first) {
             continue;
         if (!is_open && route != first)
             return;
-        if (!is_open) {
-            put_comma(b);
-            es_buffer_printf(b, "\n\"%s\":{", route->path);
-        }
+        if (!is_open) /* each path has a line */
+            es_buffer_printf(b, "%s\n\"%s\":{", fmt_text_ends(es_buffer_text(b), "{") ? "" : ",", route->path);
         is_open = true;
         put_operation(b, route);
     }
-    es_buffer_add_string(b, "}");
+    es_put_end(b);
 }
 
 void sv_openapi(struct http_request *r) {
@@ -158,19 +230,21 @@ void sv_openapi(struct http_request *r) {
     es_buffer_printf(&r->out, "},\n%s}\n", components);
 }
 
+static void print_parameter(struct es_buffer *out, const struct es_option *o) {
+    const char *argument = es_rest_argument(o);
+    char left[64];
+
+    snprintf(left, sizeof left, "%s%s%s", o->name, argument ? "=" : "", argument ? argument : "");
+    es_buffer_printf(out, "    %-22s %s\n", left, help_of(o));
+}
+
 void sv_print_routes(struct es_buffer *out) {
     const struct http_route *route;
 
     for (size_t at = 0; (route = sv_next_route(&at)) != NULL;) {
         es_buffer_printf(out, "%s %s\n    %s (%s)\n", route->method, route->path, route->summary,
                          route->is_public ? "no token" : esdb_action_name(sv_route_action(route)));
-        for (size_t i = 0; i < HTTP_TABLES_MAX && route->parameters[i]; i++)
-            for (const struct http_parameter *p = route->parameters[i]; p->name; p++) {
-                char left[64];
-
-                snprintf(left, sizeof left, "%s%s%s", p->name, p->argument ? "=" : "", p->argument ? p->argument : "");
-                es_buffer_printf(out, "    %-22s %s\n", left, p->help);
-            }
+        list_parameters(out, route, print_parameter);
         es_buffer_add_string(out, "\n");
     }
 }

@@ -1,21 +1,31 @@
-/* query.h: the parameters that select events, as cmd/select/query_options.c has them for the tools. */
+/* query.h: the parameters that select events (libcore/request/selection.h). */
 #ifndef SV_REST_QUERY_H
 #define SV_REST_QUERY_H
 
+#include "libcore/request/tools.h"
+#include "libcore/request/value.h"
 #include "serve/http/request.h"
 
-extern const struct http_parameter sv_stream_parameters[]; /* stream, all, link ... */
-extern const struct http_parameter sv_filter_parameters[]; /* type, where, tag ... */
-extern const struct http_parameter sv_time_parameters[];   /* since, until, as-of, partition */
-extern const struct http_parameter sv_output_parameters[]; /* output, fields, jq ... */
-extern const struct http_parameter sv_fold_parameters[];   /* reduce, sum, init ... (tool_routes.c) */
+#define HTTP_STREAMS                                   \
+    HTTP_ALL(es_stream_operands), {                    \
+        es_selection_options, "all link literal regex" \
+    }
+#define HTTP_FILTERS HTTP_ALL(es_filter_options), HTTP_ALL(es_upcast_options)
+#define HTTP_TIMES                        \
+    HTTP_ALL(es_time_options), {          \
+        es_selection_options, "partition" \
+    }
+#define HTTP_FOLD                                                                  \
+    {es_fold_instead_options, "reduce sum count"},                                 \
+        {es_fold_how_options, "init deep no-finalize skip-invalid exit-status"}, { \
+        es_fold_instead_options, "jq-timeout"                                      \
+    }
 
 struct http_query {
     struct esdb_query q;
-    struct esdb_text *texts;  /* owned */
-    struct esdb_where *where; /* owned */
-    esdb_link *link;          /* owned; NULL: none */
-    uint64_t start;           /* of the link */
+    struct es_selection selection; /* which q refers to */
+    esdb_link *link;               /* owned; NULL: none */
+    uint64_t start;                /* of the link */
 };
 
 /* Makes a query of the filters, since, until, partition, and either `stream` (literal; may be NULL) or the parameters that name
@@ -25,13 +35,8 @@ bool sv_parse_query(struct http_request *r, const char *stream, struct http_quer
 bool sv_join_link(struct http_request *r, struct http_query *query);
 void sv_release_query(struct http_query *query);
 
-/* Where to begin: start, end, a position or a time. */
-struct http_from {
-    uint64_t position; /* ESDB_FROM_END: the end */
-    uint64_t epoch_us; /* if not 0, this time instead */
-};
 /* Leaves *out unchanged without the parameter `from`. False: the answer is a problem. */
-bool sv_parse_from(struct http_request *r, struct http_from *out);
+bool sv_parse_from(struct http_request *r, struct es_from *out);
 
 /* Returns whether the query is for exactly one stream, which it names without escapes: q->streams[0]. */
 bool sv_is_single(const struct esdb_query *q);

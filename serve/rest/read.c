@@ -12,32 +12,15 @@
 
 #define FIRST_ROOM (32u << 10) /* for a typical stream, without growing */
 
-static const struct http_parameter range_parameters[] = {
-    {"from", "POSITION", "from this position on; when following also start, end or a time", 0},
-    {"to", "POSITION", "up to this position, inclusive", 0},
-    {"versions", "A..B", "only these versions of each stream, inclusive; also A.., ..B, N", 0},
-    {"limit", "N", "at most N events", 0},
-    {"first", NULL, "the first event only", 0},
-    {"reverse", NULL, "newest first", 0},
-    {"count", NULL, "the number of events only", HTTP_BY_TOOL},
-    {"count-by", "KEYS", "count by type, stream, category, day, hour, month, year, or a path", HTTP_BY_TOOL},
-    {"sum", "PATH", "with count-by: also the sum of the numbers there", HTTP_BY_TOOL},
-    {"any", NULL, "no events; 404 if none matches", HTTP_BY_TOOL},
-    {"exit-status", NULL, "404 if nothing matched", HTTP_BY_TOOL},
-    {"explain", "[FORM]", "how the events were found, in the header Esdb-Message: text or json", HTTP_BY_TOOL},
-    {"consistent", NULL, "in a cluster: with everything that was committed anywhere before now", HTTP_BY_TOOL},
-    {"wait-for", "POSITION", "wait until the event at this position is here", HTTP_BY_TOOL},
-    {"timeout", "TIME", "how long to wait for these; default 5s", HTTP_BY_TOOL},
+static const struct es_option follow[] = {
+    {0, "follow", NULL, "go on with new events, as JSON lines; implied by Accept: text/event-stream", .flags = ES_REST},
     {0},
 };
 
-static const struct http_parameter follow_parameters[] = {
-    {"follow", NULL, "go on with new events, as JSON lines; implied by Accept: text/event-stream", 0},
-    {"lines", "N", "when following: begin with the last N matching events", 0},
-    {"until-end", NULL, "when following: stop where the store ended at the start", 0},
-    {"heartbeat", "[SECONDS]", "when following: a marker when all was sent, and every SECONDS (10) while idle", 0},
-    {0},
-};
+#define READING                                                                                                        \
+    HTTP_ALL(es_read_range_options), HTTP_ALL(es_read_result_options), HTTP_ALL(es_consistency_options), HTTP_FILTERS, \
+        HTTP_TIMES, HTTP_ALL(es_output_options), HTTP_ALL(follow), HTTP_ALL(es_tail_follow_options),                   \
+        HTTP_ALL(sv_seen_parameters)
 
 struct reading {
     struct http_query query;
@@ -52,7 +35,7 @@ static bool take_versions(struct http_request *r, struct esdb_query *q) {
     struct esdb_error err;
 
     err.code = 0;
-    return !value || es_parse_versions(value, q, &err) == 0 || sv_invalid(r, "--versions: %s", err.text);
+    return !value || sv_check_value(r, "versions", es_parse_versions(value, q, &err), &err);
 }
 
 bool sv_parse_range(struct http_request *r, struct esdb_query *q) {
@@ -244,8 +227,8 @@ static void begin(struct http_request *r) {
         sv_follow(r);
         return;
     }
-    for (const struct http_parameter *p = follow_parameters; p->name; p++)
-        if (sv_parameter(r, p->name)) {
+    for (const struct es_option *p = es_tail_follow_options; p->help; p++)
+        if (p->flags & ES_REST && sv_parameter(r, p->name)) {
             sv_invalid(r, "%s requires follow, or Accept: " HTTP_EVENT_STREAM, p->name);
             return;
         }
@@ -258,14 +241,10 @@ static void begin(struct http_request *r) {
 
 const struct http_route sv_read_routes[] = {
     {"GET", "/streams/{stream}", "readStream", "Read or follow a stream", "esdb-read --literal", begin,
-     .parameters = {range_parameters, sv_filter_parameters, sv_time_parameters, sv_output_parameters, follow_parameters,
-                    sv_seen_parameters},
-     .exposes = HTTP_SEEN, .headers = (const char *const[]){"If-None-Match", "Last-Event-ID", NULL},
-     .gives = HTTP_LINES, .negotiates = true},
+     .parameters = {READING}, .exposes = HTTP_SEEN,
+     .headers = (const char *const[]){"If-None-Match", "Last-Event-ID", NULL}, .gives = HTTP_LINES, .negotiates = true},
     {"GET", "/events", "readEvents", "Read or follow several streams, or all", "esdb-read", begin,
-     .parameters = {sv_stream_parameters, range_parameters, sv_filter_parameters, sv_time_parameters,
-                    sv_output_parameters, follow_parameters, sv_seen_parameters},
-     .exposes = HTTP_SEEN, .headers = (const char *const[]){"Last-Event-ID", NULL}, .gives = HTTP_LINES,
-     .negotiates = true},
+     .parameters = {HTTP_STREAMS, READING}, .exposes = HTTP_SEEN,
+     .headers = (const char *const[]){"Last-Event-ID", NULL}, .gives = HTTP_LINES, .negotiates = true},
     {0},
 };

@@ -14,8 +14,9 @@
 
 #define SEEN_MAX 6144 /* bytes of a header, which shares a buffer of 16 KiB with the request */
 
-const struct http_parameter sv_seen_parameters[] = {
-    {"seen", NULL, "describe what was read in the header Esdb-Seen, as a condition for an append", HTTP_NOT_FOR_TOOL},
+const struct es_option sv_seen_parameters[] = {
+    {0, "seen", NULL, "describe what was read in the header Esdb-Seen, as a condition for an append",
+     .flags = ES_REST | ES_NOT_FOR_TOOL},
     {0},
 };
 

@@ -6,7 +6,7 @@
 
 #define HTTP_SEEN_CONFLICT "what was read has changed; read again" /* without saying where */
 
-extern const struct http_parameter sv_seen_parameters[];
+extern const struct es_option sv_seen_parameters[];
 
 /* These run on a worker. False: the answer is a problem. */
 

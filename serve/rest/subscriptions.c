@@ -183,13 +183,6 @@ static void renew(struct http_request *r) {
 
 /* ---- creating ---- */
 
-static int find_start(esdb *db, const struct http_from *from, uint64_t *out, struct esdb_error *err) {
-    *out = from->position;
-    if (from->epoch_us != 0)
-        return esdb_position_at(db, from->epoch_us, out, err);
-    return from->position == ESDB_FROM_END ? esdb_end_position(db, out, err) : 0;
-}
-
 /* Makes an existing subscription what the request asks for. ESDB_END: it differs, and may not be changed. */
 static int adapt(struct http_request *r, esdb_subscription *s, const struct esdb_query *q, uint64_t start,
                  struct esdb_error *err) {
@@ -211,13 +204,13 @@ static int adapt(struct http_request *r, esdb_subscription *s, const struct esdb
     return rc == 0 && seeks ? esdb_subscription_seek(s, start, 0, err) : rc;
 }
 
-static void define(struct http_request *r, const struct esdb_query *q, const struct http_from *from, bool exists) {
+static void define(struct http_request *r, const struct esdb_query *q, const struct es_from *from, bool exists) {
     struct esdb_text name = fmt_text(r->names[0]);
     struct esdb_error err = {0};
     esdb_subscription *s = NULL;
     char warning[ES_LINK_WARNING_ROOM];
     uint64_t start;
-    int rc = find_start(r->db, from, &start, &err);
+    int rc = es_find_from(r->db, from, &start, &err);
 
     if (start < q->from_position) /* of a link */
         start = q->from_position;
@@ -237,7 +230,7 @@ static void define(struct http_request *r, const struct esdb_query *q, const str
 static void create(struct http_request *r) {
     const char *refused = sv_tool_parameter(r, "select");
     struct http_query query = {0};
-    struct http_from from = {0};
+    struct es_from from = {0};
     bool exists;
 
     if (refused)
@@ -255,82 +248,77 @@ static void change_by_tool(struct http_request *r) {
     sv_run_tool(r);
 }
 
-static const struct http_parameter starting[] = {
-    {"from", "WHERE", "where a new one begins: start (default), end, a position or a time", 0},
-    {"change", NULL, "replace the selector of an existing one, and with from its position", 0},
+static const struct es_option taking[] = {
+    {0, "limit", "N", "at most N events; default 100", .flags = ES_REST},
+    {0, "wait", "TIME", "how long to wait for the first one, up to 60s; default 0", .flags = ES_REST},
+    {0, "lease", "TIME", "events without an answer within this time count as refused; default 30s", .flags = ES_REST},
+    {0, "client", "NAME", "who takes them; default: a new name, returned in the header Esdb-Client", .flags = ES_REST},
     {0},
 };
-static const struct http_parameter taking[] = {
-    {"limit", "N", "at most N events; default 100", 0},
-    {"wait", "TIME", "how long to wait for the first one, up to 60s; default 0", 0},
-    {"lease", "TIME", "events without an answer within this time count as refused; default 30s", 0},
-    {"client", "NAME", "who takes them; default: a new name, returned in the header Esdb-Client", 0},
+static const struct es_option holder[] = {
+    {0, "client", "NAME", "who has taken the events", .flags = ES_REST | ES_REQUIRED}, {0}};
+static const struct es_option answered[] = {
+    {0, "position", "POSITION", "of an event, or several with commas", .flags = ES_REST | ES_REQUIRED | ES_REPEATS},
     {0},
 };
-static const struct http_parameter holder[] = {{"client", "NAME", "who has taken the events", HTTP_REQUIRED}, {0}};
-static const struct http_parameter answered[] = {
-    {"position", "POSITION", "of an event, or several with commas", HTTP_REQUIRED | HTTP_MANY},
+static const struct es_option why[] = {{0, "reason", "TEXT", "recorded when the event is parked", .flags = ES_REST},
+                                       {0}};
+static const struct es_option leasing[] = {
+    {0, "lease", "TIME", "from now; 0 gives the events back; default 30s", .flags = ES_REST}, {0}};
+static const struct es_option seeking[] = {
+    {0, "to", "WHERE", "start, end, pos:N or a time", .flags = ES_REST | ES_REQUIRED | ES_OPERAND},
     {0},
 };
-static const struct http_parameter why[] = {{"reason", "TEXT", "recorded when the event is parked", 0}, {0}};
-static const struct http_parameter leasing[] = {{"lease", "TIME", "from now; 0 gives the events back; default 30s", 0},
-                                                {0}};
-static const struct http_parameter nonempty[] = {{"exit-status", NULL, "404 if there is none", 0}, {0}};
-static const struct http_parameter lagging[] = {{"max", "N", "409 if one has more than N events to go", 0}, {0}};
-static const struct http_parameter forcing[] = {{"force", NULL, "even if another process holds it", 0}, {0}};
-static const struct http_parameter seeking[] = {
-    {"to", "WHERE", "start, end, pos:N or a time", HTTP_REQUIRED | HTTP_OPERAND},
+static const struct es_option last[] = {
+    {0, "position", "POSITION", "this event and all before it are done", .flags = ES_REST | ES_REQUIRED | ES_OPERAND},
     {0},
 };
-static const struct http_parameter last[] = {
-    {"position", "POSITION", "this event and all before it are done", HTTP_REQUIRED | HTTP_OPERAND},
-    {0},
-};
-static const struct http_parameter parked[] = {{"position", "POSITION", "of a parked event", HTTP_MANY | HTTP_OPERAND},
-                                               {0}};
-static const struct http_parameter every[] = {{"every", NULL, "all parked events", 0}, {0}};
-static const struct http_parameter anew[] = {{"change", NULL, "begin again, with other streams or another program", 0},
-                                             {0}};
+static const struct es_option parked[] = {
+    {0, "position", "POSITION", "of a parked event", .flags = ES_REST | ES_REPEATS | ES_OPERAND}, {0}};
 
 const struct http_route sv_subscription_routes[] = {
     {"PUT", "/subscriptions/{name}", "createSubscription", "Create a subscription, unless it exists", "define", create,
-     HTTP_HOLDER, .parameters = {sv_stream_parameters, sv_filter_parameters, starting}},
+     HTTP_HOLDER,
+     .parameters = {HTTP_STREAMS, HTTP_FILTERS, HTTP_ALL(es_sub_create_options), {es_tail_named_options, "change"}}},
     {"POST", "/subscriptions/{name}/take", "takeEvents", "Take events of a subscription", "consume", begin_taking,
-     .parameters = {taking}, .exposes = "Esdb-Client", .gives = HTTP_LINES, .negotiates = true},
+     .parameters = {HTTP_ALL(taking)}, .exposes = "Esdb-Client", .gives = HTTP_LINES, .negotiates = true},
     {"POST", "/subscriptions/{name}/ack", "acknowledgeEvents", "Acknowledge events, in any order", "consume", answer,
-     HTTP_HOLDER, .parameters = {holder, answered}},
+     HTTP_HOLDER, .parameters = {HTTP_ALL(holder), HTTP_ALL(answered)}},
     {"POST", "/subscriptions/{name}/refuse", "refuseEvents",
      "Have events delivered again later, and parked after five retries", "consume", answer, HTTP_HOLDER,
-     .parameters = {holder, answered, why}},
+     .parameters = {HTTP_ALL(holder), HTTP_ALL(answered), HTTP_ALL(why)}},
     {"POST", "/subscriptions/{name}/park", "parkEvents", "Park events", "consume", answer, HTTP_HOLDER,
-     .parameters = {holder, answered, why}},
+     .parameters = {HTTP_ALL(holder), HTTP_ALL(answered), HTTP_ALL(why)}},
     {"POST", "/subscriptions/{name}/lease", "renewLease", "Extend or end the lease of a client's events", "consume",
-     renew, HTTP_HOLDER, .parameters = {holder, leasing}},
+     renew, HTTP_HOLDER, .parameters = {HTTP_ALL(holder), HTTP_ALL(leasing)}},
 
     {"GET", "/subscriptions", "listSubscriptions", "List subscriptions", "esdb-sub list", sv_run_tool,
-     .parameters = {nonempty}, .gives = HTTP_LINES},
-    {"GET", "/lag", "getLags", "Get the lag of all subscriptions", "esdb-sub lag", sv_run_tool, .parameters = {lagging},
-     .gives = HTTP_LINES},
+     .parameters = {HTTP_ALL(es_sub_list_options)}, .gives = HTTP_LINES},
+    {"GET", "/lag", "getLags", "Get the lag of all subscriptions", "esdb-sub lag", sv_run_tool,
+     .parameters = {HTTP_ALL(es_sub_lag_options)}, .gives = HTTP_LINES},
     {"GET", "/subscriptions/{name}", "describeSubscription", "Describe a subscription", "esdb-sub info", sv_run_tool,
      .gives = HTTP_JSON},
     {"GET", "/subscriptions/{name}/lag", "getLag", "Get the lag of a subscription", "esdb-sub lag", sv_run_tool,
-     .parameters = {lagging}, .gives = HTTP_JSON},
+     .parameters = {HTTP_ALL(es_sub_lag_options)}, .gives = HTTP_JSON},
     {"DELETE", "/subscriptions/{name}", "removeSubscription", "Remove a subscription", "esdb-sub remove --json",
-     change_by_tool, HTTP_HOLDER, .parameters = {forcing}, .gives = HTTP_JSON},
+     change_by_tool, HTTP_HOLDER, .parameters = {HTTP_ALL(es_sub_change_options)}, .gives = HTTP_JSON},
     {"POST", "/subscriptions/{name}/seek", "seekSubscription", "Move a subscription", "esdb-sub seek --json",
-     change_by_tool, HTTP_HOLDER, .parameters = {seeking, forcing}, .gives = HTTP_JSON},
+     change_by_tool, HTTP_HOLDER, .parameters = {HTTP_ALL(seeking), HTTP_ALL(es_sub_change_options)},
+     .gives = HTTP_JSON},
     {"POST", "/subscriptions/{name}/checkpoint", "advanceSubscription", "Acknowledge all events up to a position",
-     "esdb-sub ack --json", change_by_tool, HTTP_HOLDER, .parameters = {last}, .gives = HTTP_JSON},
+     "esdb-sub ack --json", change_by_tool, HTTP_HOLDER, .parameters = {HTTP_ALL(last)}, .gives = HTTP_JSON},
     {"GET", "/subscriptions/{name}/parked", "listParked", "List parked events", "esdb-sub parked list", sv_run_tool,
-     .parameters = {parked, nonempty}, .gives = HTTP_LINES},
+     .parameters = {HTTP_ALL(parked), HTTP_ALL(es_sub_list_options)}, .gives = HTTP_LINES},
     {"GET", "/subscriptions/{name}/parked/show", "showParked", "List parked events with their content",
-     "esdb-sub parked show", sv_run_tool, .parameters = {parked, nonempty}, .gives = HTTP_LINES},
+     "esdb-sub parked show", sv_run_tool, .parameters = {HTTP_ALL(parked), HTTP_ALL(es_sub_list_options)},
+     .gives = HTTP_LINES},
     {"POST", "/subscriptions/{name}/parked/retry", "retryParked", "Have parked events delivered again",
-     "esdb-sub parked retry --json", sv_run_tool, .parameters = {parked, every}, .gives = HTTP_LINES},
+     "esdb-sub parked retry --json", sv_run_tool, .parameters = {HTTP_ALL(parked), HTTP_ALL(es_sub_parked_options)},
+     .gives = HTTP_LINES},
     {"POST", "/subscriptions/{name}/parked/drop", "dropParked", "Give up parked events", "esdb-sub parked drop --json",
-     sv_run_tool, .parameters = {parked, every}, .gives = HTTP_LINES},
+     sv_run_tool, .parameters = {HTTP_ALL(parked), HTTP_ALL(es_sub_parked_options)}, .gives = HTTP_LINES},
     {"POST", "/projections/{name}", "project", "Continue a projection and get its state",
      "esdb-fold --name=", sv_run_tool,
-     .parameters = {sv_stream_parameters, sv_filter_parameters, sv_fold_parameters, anew}, .gives = HTTP_JSON},
+     .parameters = {HTTP_STREAMS, HTTP_FILTERS, HTTP_FOLD, HTTP_ALL(es_fold_named_options)}, .gives = HTTP_JSON},
     {0},
 };

@@ -23,7 +23,7 @@ static void add_parameters(const struct http_request *r, bool operands, struct e
         const struct http_pair *p = &r->target.pairs[i];
         unsigned flags = sv_find_parameter(r->route, p->name)->flags;
 
-        if (!(flags & HTTP_OPERAND) == operands || flags & HTTP_NOT_FOR_TOOL)
+        if (!(flags & ES_OPERAND) == operands || flags & ES_NOT_FOR_TOOL)
             continue;
         if (operands)
             add_word(words, "", p->value, NULL);

@@ -176,27 +176,27 @@ static void find(struct http_request *r) {
     esdb_cursor_close(cursor);
 }
 
-static const struct http_parameter appending[] = {
-    {"address", "TEXT", "stands for the store in messages", HTTP_REQUIRED},
-    {"check", NULL, "check events against their schemas, even if these are not enforced", 0},
-    {"by-source", NULL, "identify CloudEvents by id and source", 0},
-    {"bookmark", "BOOKMARK", "after the last batch that was acknowledged to the client; 409 if the store has lost it",
-     0},
-    {"after", "POSITION", "instead, from earlier releases: of that batch's last event", 0},
-    {"after-time", "N", "its epoch_us", 0},
+static const struct es_option appending[] = {
+    {0, "address", "TEXT", "stands for the store in messages", .flags = ES_REST | ES_REQUIRED},
+    {0, "check", NULL, "check events against their schemas, even if these are not enforced", .flags = ES_REST},
+    {0, "by-source", NULL, "identify CloudEvents by id and source", .flags = ES_REST},
+    {0, "bookmark", "BOOKMARK",
+     "after the last batch that was acknowledged to the client; 409 if the store has lost it", .flags = ES_REST},
+    {0, "after", "POSITION", "instead, from earlier releases: of that batch's last event", .flags = ES_REST},
+    {0, "after-time", "N", "its epoch_us", .flags = ES_REST},
     {0},
 };
-static const struct http_parameter finding[] = {
-    {"id", "EVENT_ID", "of the event", HTTP_REQUIRED},
-    {"key", "KEY", "the member of its metadata", HTTP_REQUIRED},
-    {"consistent", NULL, "in a cluster: with everything that was committed anywhere before now", 0},
+static const struct es_option finding[] = {
+    {0, "id", "EVENT_ID", "of the event", .flags = ES_REST | ES_REQUIRED},
+    {0, "key", "KEY", "the member of its metadata", .flags = ES_REST | ES_REQUIRED},
+    {0, "consistent", NULL, "in a cluster: with everything that was committed anywhere before now", .flags = ES_REST},
     {0},
 };
 
 const struct http_route sv_batch_routes[] = {
     {"POST", "/tools/esdb-append/batch", NULL, "For the tools: append a frame", "esdb-append", decode, HTTP_WORKER,
-     .collects_body = true, .parameters = {appending}, .takes = SV_PACKETS_TYPE, .gives = SV_PACKETS_TYPE},
+     .collects_body = true, .parameters = {HTTP_ALL(appending)}, .takes = SV_PACKETS_TYPE, .gives = SV_PACKETS_TYPE},
     {"GET", "/tools/esdb-append/metadata", NULL, "For the tools: look up a cause or a source", "look-up", find,
-     HTTP_WORKER, .parameters = {finding}, .gives = HTTP_JSON},
+     HTTP_WORKER, .parameters = {HTTP_ALL(finding)}, .gives = HTTP_JSON},
     {0},
 };

@@ -223,15 +223,15 @@ static void receive_input(struct http_request *r) {
         take_input(r);
 }
 
-static const struct http_parameter addressing[] = {
-    {"run", "ID", "as the tool's response began", HTTP_REQUIRED},
-    {"to", "WHAT", "input, control or stop", HTTP_REQUIRED},
+static const struct es_option addressing[] = {
+    {0, "run", "ID", "as the tool's response began", .flags = ES_REST | ES_REQUIRED},
+    {0, "to", "WHAT", "input, control or stop", .flags = ES_REST | ES_REQUIRED},
     {0},
 };
 
 const struct http_route sv_run_routes[] = {
     {"POST", "/tools/input", NULL, "For the tools: send input to a tool that runs", "run", receive_input,
-     .collects_body = true, .parameters = {addressing}, .takes = SV_PACKETS_TYPE, .gives = SV_PACKETS_TYPE},
+     .collects_body = true, .parameters = {HTTP_ALL(addressing)}, .takes = SV_PACKETS_TYPE, .gives = SV_PACKETS_TYPE},
     {"POST", "/tools/{tool}", NULL, "For the tools: run one; the action depends on its arguments", "run", start,
      HTTP_WORKER, .collects_body = true, .takes = SV_PACKETS_TYPE, .gives = SV_PACKETS_TYPE},
     {0},
