@@ -44,7 +44,7 @@ static char *copy(const char *text) {
 }
 
 static char *with_home(const char *path) {
-    const char *home = strncmp(path, "~/", 2) == 0 ? getenv("HOME") : NULL;
+    const char *home = fmt_begins(path, "~/") ? getenv("HOME") : NULL;
     return home ? join(home, path + 1, "") : copy(path);
 }
 

@@ -70,7 +70,7 @@ bool cmd_key_is_section(const char *name) {
 /* ---- values ---- */
 
 bool cmd_is_absolute(const char *value) {
-    return value[0] == '/' || strncmp(value, "~/", 2) == 0;
+    return value[0] == '/' || fmt_begins(value, "~/");
 }
 
 bool cmd_key_accepts(const struct cmd_key *key, const char *value, char why[CMD_KEY_ROOM]) {
@@ -114,8 +114,7 @@ bool cmd_key_accepts(const struct cmd_key *key, const char *value, char why[CMD_
         use = "lz4[:1-12], zstd[:1-19], true or false";
         break;
     case CMD_KEY_ARCHIVE:
-        ok =
-            is_boolean || cmd_is_absolute(value) || strncmp(value, "exec:", 5) == 0 || strncmp(value, "file:/", 6) == 0;
+        ok = is_boolean || cmd_is_absolute(value) || fmt_begins(value, "exec:") || fmt_begins(value, "file:/");
         use = "true, false, a path that begins with / or ~/, or exec:COMMAND";
     }
     if (*value == '\0')
@@ -179,5 +178,5 @@ bool cmd_key_explain_unknown(const char *name, char out[CMD_KEY_ROOM]) {
     else
         snprintf(out, CMD_KEY_ROOM, "unknown key '%.80s'%s%s", name, g.siblings[0] ? "; use " : "", g.siblings);
     /* Not the keys of daemons outside their section: the file of a node, which has "listen", may be named config.yaml. */
-    return g.best && g.best != stores && (g.score < ELSEWHERE || strncmp(g.best, "defaults.", 9) == 0);
+    return g.best && g.best != stores && (g.score < ELSEWHERE || fmt_begins(g.best, "defaults."));
 }

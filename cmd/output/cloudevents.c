@@ -1,4 +1,4 @@
-/* cloudevents.c: see cloudevents.h. */
+/* cloudevents.c: see cloudevents.h. Each event passes here, straight into the output, so no JSON writer is used. */
 #include "cmd/output/cloudevents.h"
 
 #include <inttypes.h>
@@ -62,7 +62,7 @@ static struct esdb_text attribute_for(struct esdb_text key, struct esdb_text val
         return fmt_cloudevent_attribute_of(name);
     if (fmt_cloudevent_member(name).at)
         return none; /* it would be read back under the other name */
-    if (!fmt_cloudevent_is_name(name) || (name.len >= 4 && memcmp(name.at, "esdb", 4) == 0))
+    if (!fmt_cloudevent_is_name(name) || fmt_text_begins(name, "esdb"))
         return none;
     a = fmt_cloudevent_find(name);
     if (a == FMT_CE_SOURCE || a == FMT_CE_DATASCHEMA)
@@ -114,7 +114,7 @@ static void choose_extensions(struct esdb_text metadata, struct esdb_text event_
         struct esdb_text name = attribute_for(key, value);
 
         for (size_t i = 0; i < x->count && name.at; i++)
-            if (x->name[i].len == name.len && memcmp(x->name[i].at, name.at, name.len) == 0)
+            if (fmt_text_equal(x->name[i], name))
                 x->count = FMT_CLOUDEVENT_EXTENSIONS_MAX; /* duplicate name */
         if (x->count == FMT_CLOUDEVENT_EXTENSIONS_MAX) {
             *x = (struct extensions){0};
@@ -147,13 +147,12 @@ static void put_name(struct cmd_out *out, const char *name) {
 static void put_source(struct cmd_out *out, struct esdb_text stream_id) {
     static const char plain[] = "-._~";
     struct esdb_settings s = {0};
+    char id[37];
 
     esdb_get_settings(cmd_opened_store(), &s);
+    es_uuid_print(s.store_id, id);
     put_name(out, "source");
-    cmd_out_text(out, "\"" FMT_CLOUDEVENT_SCHEME);
-    for (int i = 0; i < 16; i++)
-        cmd_out_printf(out, "%s%02x", i == 4 || i == 6 || i == 8 || i == 10 ? "-" : "", s.store_id[i]);
-    cmd_out_text(out, "/");
+    cmd_out_printf(out, "\"" FMT_CLOUDEVENT_SCHEME "%s/", id);
     for (size_t i = 0; i < stream_id.len; i++) {
         char c = stream_id.at[i];
 

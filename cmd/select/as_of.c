@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "cmd/select/query_options.h"
+#include "libcore/base/pattern.h"
 #include "libcore/ops/reader_checks.h"
 
 static uint64_t as_of_end = UINT64_MAX; /* --as-of: the position after the newest event at that time */
@@ -29,10 +30,6 @@ int cmd_select_as_of(esdb *db, struct esdb_query *q) {
     return 0;
 }
 
-int cmd_check_past(esdb *db, const struct esdb_query *q) {
-    return cmd_check_past_archived(db, NULL, q);
-}
-
 int cmd_check_past_archived(esdb *db, struct esdb_archive *a, const struct esdb_query *q) {
     struct esdb_error err = {0};
     int rc = q->limit > 0 ? esdb_past_is_whole_archived(db, a, q, &err) : 0;
@@ -40,7 +37,7 @@ int cmd_check_past_archived(esdb *db, struct esdb_archive *a, const struct esdb_
     if (rc != 1)
         return rc < 0 ? cmd_report(rc, &err) : 0;
     cmd_message("--as-of: %s", err.text);
-    return 9;
+    return ES_EXIT_INCOMPLETE;
 }
 
 int cmd_report_failed_select(const struct esdb_explain *x) {
@@ -48,7 +45,7 @@ int cmd_report_failed_select(const struct esdb_explain *x) {
         return 0;
     cmd_message("--select: the expression failed on %" PRIu64 " event%s (first at position %" PRIu64 ": %s)", x->failed,
                 x->failed == 1 ? "" : "s", x->failed_position, x->failure);
-    return 8;
+    return ES_EXIT_INVALID;
 }
 
 int cmd_report_select(const esdb_cursor *cursor) {
@@ -58,25 +55,17 @@ int cmd_report_select(const esdb_cursor *cursor) {
     return cmd_report_failed_select(&x);
 }
 
-/* Returns true if `name` selects exactly one stream. Then *out is its name, without escaping backslashes. */
-static bool is_single(const struct esdb_query *q, struct esdb_text name, char *room, struct esdb_text *out) {
-    size_t len = 0;
-
-    *out = name;
+/* Returns whether the query's stream `i` is exactly one stream. Then *name is its name, without escapes, and is to be
+ * released. */
+static bool is_single(const struct esdb_query *q, size_t i, struct es_pattern *name) {
     if (q->flags & ESDB_REGEX)
         return false;
-    if (q->flags & ESDB_LITERAL ||
-        (!memchr(name.at, '*', name.len) && !memchr(name.at, '?', name.len) && !memchr(name.at, '\\', name.len)))
+    if (es_pattern_init(name, q->streams[i], q->flags & ESDB_LITERAL) != 0)
+        exit(cmd_report(-ENOMEM, NULL));
+    if (name->literal)
         return true;
-    for (size_t i = 0; i < name.len; i++) {
-        if (name.at[i] == '*' || name.at[i] == '?')
-            return false;
-        if (name.at[i] == '\\' && i + 1 < name.len)
-            i++;
-        room[len++] = name.at[i];
-    }
-    *out = (struct esdb_text){room, len};
-    return true;
+    es_pattern_release(name);
+    return false;
 }
 
 /* Returns ESDB_ENOTFOUND with the reason if the stream does not exist, or did not exist at --as-of. */
@@ -98,11 +87,11 @@ static int find_stream(esdb *db, struct esdb_text name, struct esdb_error *err) 
 
 /* Names the equivalent of a system stream of EventStoreDB. */
 static void suggest(struct esdb_text name) {
-    if (name.len == 4 && memcmp(name.at, "$all", 4) == 0)
+    if (fmt_text_is(name, "$all"))
         cmd_message("for all streams, use --all");
-    else if (name.len > 4 && memcmp(name.at, "$ce-", 4) == 0)
+    else if (name.len > 4 && fmt_text_begins(name, "$ce-"))
         cmd_message("for a category, use the pattern '%.*s-*'", (int)name.len - 4, name.at + 4);
-    else if (name.len > 4 && memcmp(name.at, "$et-", 4) == 0)
+    else if (name.len > 4 && fmt_text_begins(name, "$et-"))
         cmd_message("for an event type, use --all --type %.*s", (int)name.len - 4, name.at + 4);
 }
 
@@ -110,75 +99,73 @@ int cmd_check_streams(esdb *db, const struct esdb_query *q, const char *text) {
     int status = 0;
 
     for (size_t i = 0; i < q->stream_count; i++) {
-        char *room = cmd_alloc(q->streams[i].len + 1);
         struct esdb_error err = {0};
-        struct esdb_text name;
+        struct es_pattern single;
 
-        if (is_single(q, q->streams[i], room, &name)) {
-            int rc = find_stream(db, name, &err);
+        if (!is_single(q, i, &single))
+            continue;
 
-            if (rc == ESDB_ENOTFOUND) {
-                if (text)
-                    cmd_message("%.*s: %s", (int)name.len, name.at, text);
-                else
-                    cmd_message("%s", err.text);
-                suggest(name);
-                status = 4;
-            } else if (rc != 0 && status == 0) {
-                status = cmd_report(rc, &err);
-            }
+        struct esdb_text name = {single.text, single.len};
+        int rc = find_stream(db, name, &err);
+
+        if (rc == ESDB_ENOTFOUND) {
+            if (text)
+                cmd_message("%.*s: %s", (int)name.len, name.at, text);
+            else
+                cmd_message("%s", err.text);
+            suggest(name);
+            status = ES_EXIT_NOT_FOUND;
+        } else if (rc != 0 && status == 0) {
+            status = cmd_report(rc, &err);
         }
-        free(room);
+        es_pattern_release(&single);
     }
-    if (status == 4)
+    if (status == ES_EXIT_NOT_FOUND)
         cmd_warn_of_absent_link_stream(db, q);
     return status;
 }
 
-/* The named streams of a query, and whether archives of them were found. */
-struct archived {
-    const struct esdb_query *q;
-    bool *found; /* one flag per stream */
+/* The named streams of a query of which no archive was found yet. */
+struct missing {
+    struct es_pattern *names;
+    size_t count;
 };
 
 static int note_archived(void *context, const char *key, struct esdb_text stream, uint64_t from, uint64_t to) {
-    struct archived *a = context;
+    struct missing *m = context;
+    size_t kept = 0;
 
     (void)key;
     (void)from;
     (void)to;
-    for (size_t i = 0; i < a->q->stream_count; i++) {
-        char *room = cmd_alloc(a->q->streams[i].len + 1);
-        struct esdb_text name;
-
-        a->found[i] |= !is_single(a->q, a->q->streams[i], room, &name) ||
-                       (name.len == stream.len && memcmp(name.at, stream.at, name.len) == 0);
-        free(room);
-    }
+    for (size_t i = 0; i < m->count; i++)
+        if (es_pattern_matches(&m->names[i], stream))
+            es_pattern_release(&m->names[i]);
+        else
+            m->names[kept++] = m->names[i];
+    m->count = kept;
     return 0;
 }
 
 int cmd_check_archived(struct esdb_archive *place, const struct esdb_query *q) {
-    struct archived a = {q, cmd_alloc(q->stream_count + 1)};
+    struct missing m = {cmd_alloc((q->stream_count + 1) * sizeof *m.names), 0};
     struct esdb_error err = {0};
-    int status = 0, rc;
 
-    memset(a.found, 0, q->stream_count);
-    rc = esdb_archive_list(place, q, note_archived, &a, &err);
-    if (rc < 0)
-        status = cmd_report(rc, &err);
-    for (size_t i = 0; rc == 0 && i < q->stream_count; i++) {
-        char *room = cmd_alloc(q->streams[i].len + 1);
-        struct esdb_text name;
+    for (size_t i = 0; i < q->stream_count; i++)
+        if (is_single(q, i, &m.names[m.count]))
+            m.count++;
 
-        if (!a.found[i] && is_single(q, q->streams[i], room, &name)) {
-            cmd_message("%.*s: no archived events", (int)name.len, name.at);
-            status = 4;
-        }
-        free(room);
+    int rc = esdb_archive_list(place, q, note_archived, &m, &err);
+
+    for (size_t i = 0; i < m.count; i++) {
+        if (rc == 0)
+            cmd_message("%.*s: no archived events", (int)m.names[i].len, m.names[i].text);
+        es_pattern_release(&m.names[i]);
     }
-    free(a.found);
-    return status;
+    free(m.names);
+    if (rc < 0)
+        return cmd_report(rc, &err);
+    return rc == 0 && m.count > 0 ? ES_EXIT_NOT_FOUND : 0;
 }
 
 void cmd_warn_of_removals(esdb *db, const struct esdb_query *q) {

@@ -8,10 +8,8 @@
 int cmd_select_as_of(esdb *db, struct esdb_query *q);
 
 /* Call after the last event, with --as-of: returns 0, or 9 after a message if retention has removed events of that
- * time. */
-int cmd_check_past(esdb *db, const struct esdb_query *q);
-int cmd_check_past_archived(esdb *db, struct esdb_archive *a,
-                            const struct esdb_query *q); /* archived events do not count as removed; a may be NULL */
+ * time. Those in the archives `a`, which may be NULL, do not count as removed. */
+int cmd_check_past_archived(esdb *db, struct esdb_archive *a, const struct esdb_query *q);
 
 /* Returns 4 after the messages if nothing is archived of a stream that the query names. */
 int cmd_check_archived(struct esdb_archive *place, const struct esdb_query *q);

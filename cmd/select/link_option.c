@@ -81,7 +81,7 @@ void cmd_link_check_subscription(const char *name) {
     esdb_subscription_close(s);
 }
 
-void cmd_link_mind(void) {
+void cmd_link_watch(void) {
     struct esdb_error err = {0};
 
     if (stop_status != 0)

@@ -21,7 +21,7 @@ int cmd_link_admit(const char *reader, uint64_t read_us);
 void cmd_link_check_subscription(const char *name);
 
 /* es_link_watch_check() for the selected link: reports that, and sets cmd_stopped. The second function then returns the exit status. */
-void cmd_link_mind(void);
+void cmd_link_watch(void);
 int cmd_link_stop_status(void);
 
 /* Returns the position, or the start of the selected link if that is later. */

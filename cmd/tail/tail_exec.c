@@ -20,7 +20,7 @@ int cmd_tail_run_commands(struct tail *t, struct esdb_consumer *p, int *status) 
 
 static void mind_link(void *context, int *timeout_ms) {
     (void)context, (void)timeout_ms;
-    cmd_link_mind();
+    cmd_link_watch();
 }
 
 int cmd_tail_exec(esdb *db, struct tail *t, esdb_cursor *cursor) {

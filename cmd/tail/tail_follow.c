@@ -143,7 +143,7 @@ static bool wait_for_more(struct tail *t, esdb *db, esdb_cursor *cursor, uint64_
             t->status = 1;
             return false;
         }
-        cmd_link_mind();
+        cmd_link_watch();
         if (cmd_stopped)
             return false;
         rc = esdb_cursor_wait(cursor, SLICE_MS, err);

@@ -92,19 +92,21 @@ static void check_allowed(const char *tool, const struct run_request *q) {
 
     for (const struct http_pair *p = q->pairs; p < q->pairs + q->options; p++) {
         assert(*p->name && !p->name[strspn(p->name, "abcdefghijklmnopqrstuvwxyz-")]);
-        assert(!strstr(p->name, "file") && !strstr(p->name, "exec") && !has_word("store seen system", p->name, false));
-        assert(!p->value || !has_word("with-archive prometheus", p->name, false));
+        assert(!strstr(p->name, "file") && !strstr(p->name, "exec") && !es_has_word("store seen system", p->name));
+        assert(!p->value || !es_has_word("with-archive prometheus", p->name));
     }
     for (size_t i = 0; takes_streams && i < q->operands; i++)
         assert(is_granted(fmt_text(q->pairs[q->options + i].value)));
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
+    static const char *const tools[] = {"esdb-read",     "esdb-tail", "esdb-fold",  "esdb-stream",
+                                        "esdb-snapshot", "esdb-sub",  "esdb-trace", "esdb-stat"};
     struct http_request r = {0};
     struct run_request q = {0};
 
     if (size > 0 && !sv_run_request_parse((struct esdb_text){(const char *)data + 1, size - 1}, &q)) {
-        const char *tool = tools[data[0] % (sizeof tools / sizeof *tools)].tool;
+        const char *tool = tools[data[0] % (sizeof tools / sizeof *tools)];
 
         check_words(&q);
         r.target.pairs = q.pairs;
