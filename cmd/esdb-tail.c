@@ -9,8 +9,7 @@
 #include "libcore/request/tail_options.h"
 
 #define HEARTBEAT_MS 10000
-#define ACK_EVENTS 10000 /* a checkpoint costs as much as a few hundred events */
-#define ACK_MS 1000
+#define STOP_TIMEOUT_MS 10000
 #define MAX_QUEUE 1000
 #define LEASE_MIN_MS 1000 /* elections take half of it */
 #define LEASE_MAX_MS 3600000
@@ -47,12 +46,12 @@ static const struct cmd_tool tool = {
 
 /* Parses "500" as a number of events, and "500ms" or "2s" as a time. */
 static void take_ack_every(struct tail *t, const struct cmd_args *args) {
-    if (cmd_parse_number(args->value, &t->ack_every)) {
-        if (t->ack_every == 0)
+    if (cmd_parse_number(args->value, &t->o.consume.save_events)) {
+        if (t->o.consume.save_events == 0)
             cmd_usage_error("%s: must be at least 1", args->option);
         return;
     }
-    t->ack_every_ms = (int)cmd_milliseconds(args);
+    t->o.consume.save_ms = cmd_milliseconds(args);
 }
 
 static void take_heartbeat(struct tail *t, const struct cmd_args *args) {
@@ -66,19 +65,19 @@ static void take_heartbeat(struct tail *t, const struct cmd_args *args) {
 /* Handles an option of named subscriptions. Keeps the name of the first one for an error message. */
 static void take_named(struct tail *t, const struct cmd_args *args, int id, char named[32]) {
     if (id == OPT_NAME)
-        t->name = args->value;
+        t->name = t->o.consume.name = args->value;
     else if (!named[0])
         snprintf(named, 32, "%s", args->option);
-    t->change |= id == OPT_CHANGE;
-    t->wait |= id == OPT_WAIT;
+    t->o.consume.change |= id == OPT_CHANGE;
+    t->o.consume.wait |= id == OPT_WAIT;
     t->if_free |= id == OPT_IF_FREE;
-    t->group |= id == OPT_GROUP;
-    t->once |= id == OPT_ONCE;
+    t->o.consume.group |= id == OPT_GROUP;
+    t->o.consume.once |= id == OPT_ONCE;
     t->exit_status |= id == 'e';
     t->pull |= id == OPT_PULL;
     if (id == OPT_LEASE) {
-        t->lease_ms = cmd_milliseconds(args);
-        if (t->lease_ms < LEASE_MIN_MS || t->lease_ms > LEASE_MAX_MS)
+        t->o.consume.lease_ms = cmd_milliseconds(args);
+        if (t->o.consume.lease_ms < LEASE_MIN_MS || t->o.consume.lease_ms > LEASE_MAX_MS)
             cmd_usage_error("%s: '%s' is out of range (1s .. 1h)", args->option, args->value);
     }
     if (id == OPT_ACK_EVERY)
@@ -86,13 +85,13 @@ static void take_named(struct tail *t, const struct cmd_args *args, int id, char
     if (id == OPT_ACK)
         t->acks_by_stdin = cmd_choice(args, "auto, stdin") == 1;
     if (id == OPT_MAX_QUEUE) {
-        t->has_max_queue = true;
-        t->max_queue = cmd_number_in(args, 1, MAX_QUEUE_MAX);
+        t->o.has_queue_max = true;
+        t->o.queue.max = cmd_number_in(args, 1, MAX_QUEUE_MAX);
     }
     if (id == OPT_OVERFLOW)
-        t->overflow = (enum es_overflow)cmd_choice(args, "block, drop-oldest, drop-newest, error");
+        t->o.queue.overflow = (enum es_overflow)cmd_choice(args, "block, drop-oldest, drop-newest, error");
     if (id == OPT_WARN_AT)
-        t->warn_at = cmd_number_in(args, 1, MAX_QUEUE_MAX);
+        t->o.queue.warn_at = cmd_number_in(args, 1, MAX_QUEUE_MAX);
 }
 
 /* Rejects options that cannot be used with --name. */
@@ -103,15 +102,15 @@ static void check_named(const struct tail *t, bool has_lines) {
         cmd_usage_error("--until-end cannot be used with --name: --once does the same");
     if (t->heartbeat || t->cursor_file)
         cmd_usage_error("--heartbeat and --cursor-file cannot be used with --name");
-    if (t->exit_status && !t->once)
+    if (t->exit_status && !t->o.consume.once)
         cmd_usage_error("-e requires --once");
-    if (t->command.mode != ES_COMMAND_NONE && (t->acks_by_stdin || t->pull))
+    if (t->executes && (t->acks_by_stdin || t->pull))
         cmd_usage_error("with --exec the command acknowledges: --ack stdin and --pull cannot be used with it");
-    if (t->if_free && (t->wait || t->group))
+    if (t->if_free && (t->o.consume.wait || t->o.consume.group))
         cmd_usage_error("--if-free cannot be used with --wait or --group");
-    if (t->group && t->parts)
+    if (t->o.consume.group && t->o.consume.partitions)
         cmd_usage_error("--group and --partition are mutually exclusive");
-    if (t->parts > ESDB_GROUP_PARTS)
+    if (t->o.consume.partitions > ESDB_GROUP_PARTS)
         cmd_usage_error("--partition: a subscription has at most %u partitions", ESDB_GROUP_PARTS);
 }
 
@@ -145,19 +144,20 @@ static void parse(struct tail *t, struct cmd_args *args) {
     if (has_lines && t->has_from)
         cmd_usage_error("-n and --from are mutually exclusive");
     cmd_exec_options_end(t, args);
-    cmd_partition(&t->part, &t->parts);
-    t->selects = !t->name || cmd_selection_given(args->count);
-    if (t->selects)
+    cmd_partition(&t->o.consume.partition, &t->o.consume.partitions);
+    if (!t->name || cmd_selection_given(args->count)) {
         cmd_select(&t->q, args->operands, args->count);
-    else
+        t->o.consume.query = &t->q;
+    } else {
         t->q.since_us = cmd_since();
+    }
     if (t->name)
         check_named(t, has_lines);
     if (t->q.since_us > 0 && t->has_from)
         cmd_usage_error("--since and --from are mutually exclusive");
     if (t->q.since_us > 0 && !has_lines)
         t->from_last = false;
-    if (t->command.mode != ES_COMMAND_NONE && !t->name && t->from_last && !has_lines && isatty(STDERR_FILENO))
+    if (t->executes && !t->name && t->from_last && !has_lines && isatty(STDERR_FILENO))
         cmd_message("running the command for the last %llu events first; use -n 0 for new events only, or --name to "
                     "save progress",
                     (unsigned long long)t->last);
@@ -168,42 +168,33 @@ static void parse(struct tail *t, struct cmd_args *args) {
     }
     if (t->heartbeat && !cmd_output_is_json())
         cmd_usage_error("--heartbeat requires --output json without --fields");
-    if (t->command.mode != ES_COMMAND_NONE && t->cursor_file)
+    if (t->executes && t->cursor_file)
         cmd_usage_error("--cursor-file cannot be used with --exec: use --name to save the command's progress");
-    if (t->command.mode != ES_COMMAND_NONE && (t->heartbeat || cmd_output_given()))
+    if (t->executes && (t->heartbeat || cmd_output_given()))
         cmd_usage_error(
             "with --exec nothing is printed: --heartbeat, --output, --fields and -0 cannot be used with it");
 }
 
-/* A subscription does not store where its link starts, so it must not begin before that. */
-static int run_named(esdb *db, struct tail *t) {
-    struct esdb_error err = {0};
-    uint64_t position;
-    int rc;
-
-    cmd_link_check_subscription(t->name);
-    if (cmd_within_link(0) > 0) {
-        if ((rc = cmd_find_from(db, &t->from, &position, &err)) != 0)
-            return cmd_report(rc, &err);
-        t->from = (struct es_from){.position = position};
-    }
-    return cmd_tail_named(db, t);
+static void tell(void *context, const char *text) {
+    (void)context;
+    cmd_message("%s", text);
 }
 
 int main(int argc, char **argv) {
     struct tail t = {.last = 10,
                      .from_last = true,
-                     .lease_ms = ESDB_LEASE_MS,
-                     .ack_every = ACK_EVENTS,
-                     .ack_every_ms = ACK_MS,
-                     .max_queue = MAX_QUEUE};
+                     .o = {.command = {.batch = 1, .window = 1, .workers = 1, .stop_timeout_ms = STOP_TIMEOUT_MS},
+                           .queue.max = MAX_QUEUE,
+                           .backoff_max_ms = ES_BACKOFF_MAX_MS}};
     struct cmd_args args;
     int status;
     esdb *db = NULL;
 
     cmd_begin(&tool, &args, argc, argv);
     esdb_query_init(&t.q);
-    cmd_exec_options_init(&t);
+    esdb_consume_options_init(&t.o.consume);
+    t.o.consume.stop = &cmd_stopped;
+    t.o.consume.tell = tell;
     if (cmd_is_served())
         t.cursor_file = cmd_client_variable("CURSOR_FILE"); /* only for messages */
     parse(&t, &args);
@@ -212,12 +203,16 @@ int main(int argc, char **argv) {
     cmd_print_begin();
     if (!cmd_store_is_remote() && (status = cmd_open_store(t.name ? ESDB_APPEND : ESDB_READ, &db)) != 0)
         return cmd_finish(status);
+    t.db = db;
     if (db)
         cmd_watch_memory();
     cmd_catch_signals();
-    if (t.command.mode == ES_COMMAND_NONE)
+    if (!t.executes)
         cmd_watch_stdout();
-    status = !db ? cmd_tail_remote(&t) : t.name ? run_named(db, &t) : cmd_tail_follow(db, &t);
+    if (db)
+        status = t.name ? cmd_tail_named(db, &t) : cmd_tail_follow(db, &t);
+    else
+        status = cmd_tail_remote(&t);
     cmd_leave_store(db);
     return cmd_finish(status != 0 ? status : cmd_link_stop_status());
 }

@@ -4,14 +4,16 @@
 
 #include "cmd/common/cmd.h"
 #include "cmd/select/from_option.h"
-#include "libcore/consumer/commands.h"
+#include "libcore/ops/follower.h"
 
-/* The parsed command line. */
+/* The parsed command line, and how far following has come. */
 struct tail {
+    esdb *db; /* NULL: the store is at an address */
     struct esdb_query q;
     uint64_t last;  /* number of past events, if from_last */
     bool from_last; /* begin with the last events, not at `from` */
     struct es_from from;
+    bool has_from;
     bool until_end;
     bool heartbeat;
     uint64_t heartbeat_ms;
@@ -23,37 +25,24 @@ struct tail {
     bool has_failed_select;
     int status;
 
-    /* --exec */
-    struct es_command_options command;
-    uint32_t retries;
-    uint64_t backoff_ms, backoff_max_ms;
-    bool park_stream;
+    struct es_follower_options o; /* for a command, or a named subscription */
+    bool executes;
 
     /* a named subscription */
     const char *name; /* NULL: none */
-    bool selects;     /* streams or filters were given */
-    bool change, wait, if_free, once, exit_status, group;
-    uint32_t part, parts; /* --partition; 0: not given */
-    uint64_t lease_ms;
-    bool has_from;
-    uint64_t ack_every; /* events */
-    int ack_every_ms;
-    bool acks_by_stdin, pull;
-    bool has_max_queue;
-    uint64_t max_queue; /* limit for events that wait to be taken or, with acks_by_stdin, to be acknowledged */
-    enum es_overflow overflow;
-    uint64_t warn_at; /* 0: never */
+    bool if_free, exit_status, acks_by_stdin, pull;
+    bool is_stopping; /* the service manager was told that the process ends */
+    bool stands_by;   /* and that another process holds the subscription */
+    uint64_t printed; /* events not written out yet: at most --max-queue */
 };
 
 /* ---- the options of --exec (exec_options.c) ---- */
-
-void cmd_exec_options_init(struct tail *t);
 
 /* Handles an option of the group; false: it does not belong to it. */
 bool cmd_exec_option(struct tail *t, const struct cmd_args *args, int id);
 
 /* Call after the last option. Takes the command after "--" (args->count is then the number of the other operands), and
- * exits 2 if options cannot be combined. Without --exec and --exec-loop, the mode is ES_COMMAND_NONE, and other options
+ * exits 2 if options cannot be combined. Without --exec and --exec-loop, other options
  * of the group are an error. */
 void cmd_exec_options_end(struct tail *t, struct cmd_args *args);
 
@@ -74,11 +63,11 @@ int cmd_tail_cursor_write(const char *path, struct esdb_text text);
 
 /* In a served tool: tells the client where to continue if the connection is lost after the output so far. That is not
  * possible after an error, which the next run would not know of. */
-void cmd_tail_mark(esdb *db, esdb_cursor *cursor, uint64_t position, bool can_continue);
+void cmd_tail_send_bookmark(esdb *db, esdb_cursor *cursor, uint64_t position, bool can_continue);
 
-/* The same for a subscription, which continues at its checkpoint: the mark only lets the next run notice that the store has lost
+/* The same for a subscription, which continues at its checkpoint: the bookmark only lets the next run notice that the store has lost
  * events. Call before an event is delivered. */
-void cmd_tail_mark_history(esdb *db, uint64_t position);
+void cmd_tail_send_history(esdb *db, uint64_t position);
 
 /* ---- following ---- */
 
@@ -97,13 +86,19 @@ int cmd_tail_named(esdb *db, struct tail *t);
  * status. */
 int cmd_tail_exec(esdb *db, struct tail *t, esdb_cursor *cursor);
 
-/* As es_commands_run(); for a served tool, its client runs the commands. */
-int cmd_tail_run_commands(struct tail *t, struct esdb_consumer *p, int *status);
+/* As es_follower_run_commands(); for a served tool, its client runs the commands. */
+int cmd_tail_run_commands(struct tail *t, struct es_follower *f);
 
-/* Returns whether the user sees messages at once. */
-bool cmd_tail_is_watched(void);
+/* Follows the subscription with --ack stdin or --pull. Returns whether standard input has ended. */
+bool cmd_tail_read_answers(const struct tail *t, struct es_follower *f);
 
-/* For esdb_consume_options. */
-void cmd_tail_tell(void *context, const char *text);
+/* ---- the lease, in a replicated store (tail_lease.c) ---- */
+
+/* For es_consumer_hooks.keep_lease, with a struct tail. */
+int cmd_lease_keep(void *tail, const esdb_subscription *held, struct esdb_error *err);
+/* For es_command_options.stop_before. */
+uint64_t cmd_lease_until(void);
+/* Stops keeping the lease. Returns `status`, or 6 after a message if the lease was lost. */
+int cmd_lease_end(const struct tail *t, int status);
 
 #endif

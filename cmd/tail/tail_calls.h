@@ -13,23 +13,20 @@ enum cmd_call {
     CALL_ASK = 's',         /* answered by RUN_STATE */
     CALL_ANSWER = 'a',      /* worker, position, enum esdb_handled, exit status, reason, the end of standard error */
     CALL_RETRY_BATCH = 'b', /* worker, position, number of the batch */
-    CALL_QUIT = 'q',        /* the status of es_commands_run() */
+    CALL_QUIT = 'q',        /* the exit status of the commands */
 };
 
 /* RUN_EVENT: attempts, batch, fork (esdb_fork_of), then the members of struct esdb_event in their order.
  * RUN_STATE: 1 if it answers a call and 0 if it is news, enum cmd_call_state, the number of events parked, the
- * milliseconds after which taking is worth another try, es_pull_count_erasures(). */
+ * milliseconds after which taking is worth another try, es_follower_count_erasures(). */
 enum cmd_call_state { CALLS_GO_ON, CALLS_FINISHED, CALLS_STOP };
 
-/* In the served tool (tail_served.c): answers calls until the client quits. Results as for es_commands_run(). */
-int cmd_tail_answer_calls(struct tail *t, struct esdb_consumer *p, int *status);
+/* In the served tool (tail_served.c): answers calls until the client quits. Returns the status of its commands. */
+int cmd_tail_answer_calls(const struct tail *t, struct es_follower *f);
 
 /* In the client (tail_caller.c): runs commands until the served tool is finished. `take`: gets all packets that are not
  * about calls. Returns 0, or the result of cmd_run_next() if the run is over. */
 int cmd_tail_call(struct tail *t, struct cmd_run *run, void (*take)(void *context, const struct sv_packet *p),
                   void *context);
-
-/* Checks the command before anything is sent. Returns as es_commands_check(). */
-int cmd_tail_check_command(const struct tail *t);
 
 #endif

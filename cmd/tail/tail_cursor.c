@@ -17,18 +17,18 @@
 #include "cmd/process/served.h"
 #include "cmd/select/link_option.h"
 #include "cmd/tail/tail.h"
+#include "format/text/hex.h"
 
 static void put_store_id(const esdb *db, char out[33]) {
     struct esdb_settings settings;
 
     esdb_get_settings(db, &settings);
-    for (int i = 0; i < 16; i++)
-        snprintf(out + 2 * i, 3, "%02x", settings.store_id[i]);
+    fmt_hex_print(settings.store_id, sizeof settings.store_id, out);
 }
 
 /* Returns what follows the word in a line, or NULL. */
 static const char *value_of(const char *line, const char *word) {
-    return line && strncmp(line, word, strlen(word)) == 0 ? line + strlen(word) : NULL;
+    return line && fmt_begins(line, word) ? line + strlen(word) : NULL;
 }
 
 /* Returns 0, or an exit status after a message. */
@@ -44,7 +44,7 @@ static int parse(const esdb *db, const char *path, char *text, struct esdb_bookm
 
     if (!position && value_of(line, "esdb-cursor 1 ")) {
         cmd_message("%s: belongs to another store", path);
-        return 2;
+        return ES_EXIT_USAGE;
     }
     *b = (struct esdb_bookmark){0};
 
@@ -63,7 +63,7 @@ static int parse(const esdb *db, const char *path, char *text, struct esdb_bookm
     }
     if (!is_valid) {
         cmd_message("%s: is not a cursor file", path);
-        return 2;
+        return ES_EXIT_USAGE;
     }
     return cmd_link_admit(path, link_us);
 }
@@ -179,7 +179,7 @@ int cmd_tail_cursor_save(esdb *db, const char *path, const struct esdb_bookmark 
 }
 
 /* A position beyond the end, from --from, would be taken for one of another history. The command line finds it again. */
-void cmd_tail_mark(esdb *db, esdb_cursor *cursor, uint64_t position, bool can_continue) {
+void cmd_tail_send_bookmark(esdb *db, esdb_cursor *cursor, uint64_t position, bool can_continue) {
     char text[TAIL_CURSOR_ROOM];
     struct esdb_bookmark b;
     uint64_t end;
@@ -195,7 +195,7 @@ void cmd_tail_mark(esdb *db, esdb_cursor *cursor, uint64_t position, bool can_co
         cmd_served_send(RUN_BOOKMARK, describe(db, &b, text));
 }
 
-void cmd_tail_mark_history(esdb *db, uint64_t position) {
+void cmd_tail_send_history(esdb *db, uint64_t position) {
     static uint64_t end;
     char text[TAIL_CURSOR_ROOM];
 

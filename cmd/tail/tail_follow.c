@@ -7,10 +7,9 @@
 #include "cmd/select/link_option.h"
 #include "cmd/tail/tail.h"
 
-#define SAVE_EVENTS 10000     /* events between two updates of the cursor file */
-#define MARK_BYTES (1u << 20) /* of events between two marks, roughly; the client keeps them in memory */
-#define SLICE_MS 1000         /* maximum wait, in case a signal arrives between checking and waiting */
-#define NAP_MS 100            /* while catching up is postponed */
+#define SAVE_EVENTS 10000         /* events between two updates of the cursor file */
+#define BOOKMARK_BYTES (1u << 20) /* of events between two bookmarks, roughly; the client keeps them in memory */
+#define NAP_MS 100                /* while catching up is postponed */
 
 /* Keeps the cursor file before what could not be read. */
 static void get_stuck(struct tail *t, esdb *db, esdb_cursor *cursor, int rc) {
@@ -83,8 +82,12 @@ static int find_last(struct tail *t, esdb *db, uint64_t end, struct esdb_error *
 }
 
 static void print_heartbeat(const esdb_cursor *cursor) {
-    cmd_out_printf(cmd_stdout(), "{\"heartbeat\":true,\"position\":%llu,\"epoch_us\":%llu}\n",
-                   (unsigned long long)esdb_cursor_position(cursor), (unsigned long long)es_clock_us());
+    struct es_buffer *b = cmd_record();
+
+    es_put_bool(b, "heartbeat", true);
+    es_put_number(b, "position", esdb_cursor_position(cursor));
+    es_put_number(b, "epoch_us", es_clock_us());
+    cmd_print_record(b);
 }
 
 /* Saves the bookmark in the cursor file, after everything before it was written out. False: that failed. */
@@ -101,7 +104,7 @@ static bool keep_cursor(struct tail *t, esdb *db, esdb_cursor *cursor) {
     if (b.position == t->q.from_position && esdb_end_position(db, &end, NULL) == 0 && b.position > end)
         return true; /* --from is beyond the end, which the next run would take for a restored store */
     if (cmd_print_written() != 0 || cmd_tail_cursor_save(db, t->cursor_file, &b) != 0) {
-        t->status = 1;
+        t->status = ES_EXIT_SYSTEM;
         return false;
     }
     t->saved = b;
@@ -109,12 +112,12 @@ static bool keep_cursor(struct tail *t, esdb *db, esdb_cursor *cursor) {
     return true;
 }
 
-static void mark(const struct tail *t, esdb *db, esdb_cursor *cursor) {
-    cmd_tail_mark(db, cursor, esdb_cursor_position(cursor), t->status == 0 && !t->has_failed_select);
+static void send_bookmark(const struct tail *t, esdb *db, esdb_cursor *cursor) {
+    cmd_tail_send_bookmark(db, cursor, esdb_cursor_position(cursor), t->status == 0 && !t->has_failed_select);
 }
 
 /* Waits while it is far behind and memory pressure is critical. */
-static void mind_memory(esdb *db, const esdb_cursor *cursor) {
+static void wait_for_memory(esdb *db, const esdb_cursor *cursor) {
     static uint64_t next_ms;
 
     while (!cmd_stopped && esdb_memory_tend(db, esdb_cursor_position(cursor), &next_ms)) {
@@ -130,24 +133,24 @@ static bool wait_for_more(struct tail *t, esdb *db, esdb_cursor *cursor, uint64_
     int rc;
 
     cmd_print_flush(cmd_stdout());
-    mark(t, db, cursor);
+    send_bookmark(t, db, cursor);
     do {
         uint64_t now = es_monotonic_ms();
 
         if (t->heartbeat && now >= *next_heartbeat) {
             print_heartbeat(cursor);
-            mark(t, db, cursor);
+            send_bookmark(t, db, cursor);
             *next_heartbeat = now + t->heartbeat_ms;
         }
         if (cmd_out_flush(cmd_stdout()) != 0) {
-            t->status = 1;
+            t->status = ES_EXIT_SYSTEM;
             return false;
         }
         cmd_link_watch();
         if (cmd_stopped)
             return false;
-        rc = esdb_cursor_wait(cursor, SLICE_MS, err);
-        mind_memory(db, cursor);
+        rc = esdb_cursor_wait(cursor, ES_CONSUMER_SLICE_MS, err);
+        wait_for_memory(db, cursor);
     } while (rc == ESDB_END);
     return rc == 0 || (rc != ESDB_ENOTFOUND && go_on(t, db, cursor, rc, err));
 }
@@ -160,21 +163,21 @@ static void follow(struct tail *t, esdb *db, esdb_cursor *cursor) {
     struct esdb_event e;
     int rc;
 
-    mind_memory(db, cursor);
+    wait_for_memory(db, cursor);
     while (!cmd_stopped && !out->failed) {
         while ((rc = esdb_cursor_next(cursor, &e, &err)) == 0) {
             cmd_print_event(out, &e);
             if (cmd_stopped || out->failed)
                 break;
-            if ((bytes += e.data.len + e.metadata.len + 200) >= MARK_BYTES) {
-                mark(t, db, cursor);
+            if ((bytes += e.data.len + e.metadata.len + 200) >= BOOKMARK_BYTES) {
+                send_bookmark(t, db, cursor);
                 bytes = 0;
             }
             if (++printed % SAVE_EVENTS != 0)
                 continue;
             if (!keep_cursor(t, db, cursor))
                 return;
-            mind_memory(db, cursor);
+            wait_for_memory(db, cursor);
         }
         if (rc == 0)
             break;
@@ -241,7 +244,7 @@ int cmd_tail_follow(esdb *db, struct tail *t) {
         return status;
     if ((rc = find_range(t, db, &missing, &err)) != 0 || (rc = open_cursor(t, db, &cursor, &err)) != 0)
         return cmd_report(rc, &err);
-    if (t->command.mode == ES_COMMAND_NONE)
+    if (!t->executes)
         follow(t, db, cursor);
     else
         t->status = cmd_tail_exec(db, t, cursor);

@@ -1,16 +1,17 @@
 /* tail_remote.c: esdb-tail on a store at an address. See tail.h, and cmd/remote/README.md.
  *
  * When the connection is lost, the tool is started again, at any of the addresses. A subscription continues at its checkpoint,
- * unless the store lacks the events before its last mark.
- * Without a name, the served tool sends marks; output is held back until the next one, so that none is repeated. */
+ * unless the store lacks the events before its last bookmark.
+ * Without a name, the served tool sends bookmarks; output is held back until the next one, so that none is repeated. */
 #include <errno.h>
 #include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <unistd.h>
 
 #include "cmd/process/notify.h"
 #include "cmd/tail/tail_calls.h"
 
-#define SLICE_MS 1000
 #define FULL_MS 20    /* while the tool does not read its input */
 #define STOP_MS 10000 /* after a signal: how long the server may be silent */
 
@@ -20,7 +21,7 @@ struct following {
     struct cmd_attempts attempts;
     char cursor[TAIL_CURSOR_ROOM];
     bool has_cursor;
-    struct es_buffer held; /* packets since the last mark */
+    struct es_buffer held; /* packets since the last bookmark */
     bool is_established;   /* a run has begun to follow */
     bool can_continue, is_interrupted, is_stopping;
 
@@ -34,7 +35,7 @@ struct following {
 static void carry_out(struct following *f, const struct sv_packet *p) {
     cmd_run_show(&f->run, p);
     if (p->type == RUN_CURSOR && f->t->cursor_file && cmd_tail_cursor_write(f->t->cursor_file, p->text) != 0)
-        exit(cmd_finish(1));
+        exit(cmd_finish(ES_EXIT_SYSTEM));
 }
 
 static void release_held(struct following *f) {
@@ -50,11 +51,7 @@ static void establish(struct following *f) {
         cmd_message("continuing at %s", cmd_address()->text);
     f->is_interrupted = false;
     f->is_established = true;
-    f->attempts = (struct cmd_attempts){f->t->once || f->t->until_end ? CMD_RETRY_MS : UINT64_MAX, 0, 0};
-}
-
-static bool begins(struct esdb_text text, const char *prefix) {
-    return text.len >= strlen(prefix) && memcmp(text.at, prefix, strlen(prefix)) == 0;
+    f->attempts = (struct cmd_attempts){f->t->o.consume.once || f->t->until_end ? CMD_RETRY_MS : UINT64_MAX, 0, 0};
 }
 
 static void take_packet(void *context, const struct sv_packet *p) {
@@ -66,12 +63,12 @@ static void take_packet(void *context, const struct sv_packet *p) {
         f->can_continue = p->type == RUN_BOOKMARK;
         f->has_cursor = p->text.len > 0;
         snprintf(f->cursor, sizeof f->cursor, "%.*s", (int)p->text.len, p->text.at);
-    } else if (p->type == RUN_NOTIFY && begins(p->text, TAIL_FOLLOWING)) {
+    } else if (p->type == RUN_NOTIFY && fmt_text_begins(p->text, TAIL_FOLLOWING)) {
         establish(f);
         cmd_notify(TAIL_FOLLOWING);
-    } else if (p->type == RUN_NOTIFY && begins(p->text, TAIL_STANDING_BY)) {
+    } else if (p->type == RUN_NOTIFY && fmt_text_begins(p->text, TAIL_STANDING_BY)) {
         cmd_notify(TAIL_STANDING_BY);
-    } else if (!f->t->name && f->t->command.mode == ES_COMMAND_NONE) {
+    } else if (!f->t->name && !f->t->executes) {
         sv_packet_add(&f->held, p->type, p->text);
     } else {
         carry_out(f, p);
@@ -87,12 +84,12 @@ static int begin(struct following *f) {
     int rc;
 
     cmd_record_write(&request, f->is_established ? "change" : NULL);
-    if (f->is_established && t->name && !t->group && !t->if_free)
+    if (f->is_established && t->name && !t->o.consume.group && !t->if_free)
         cmd_add_option(&request, "wait", NULL);
     cmd_add_variable(&request, "CURSOR_FILE", t->cursor_file);
     cmd_add_variable(&request, "CURSOR", f->has_cursor ? f->cursor : NULL);
-    if (t->command.mode != ES_COMMAND_NONE)
-        cmd_add_variable(&request, "COMMAND", t->command.mode == ES_COMMAND_LOOP ? "exec-loop" : "exec");
+    if (t->executes)
+        cmd_add_variable(&request, "COMMAND", t->o.command.mode == ES_COMMAND_LOOP ? "exec-loop" : "exec");
     rc = cmd_run_begin(&f->run, cmd_buffer_text(&request));
     es_buffer_release(&request);
     f->held.len = 0;
@@ -116,8 +113,10 @@ static int pass_input(struct following *f, bool is_readable) {
 static int wait_for_more(struct following *f) {
     bool reads = f->passes_input && f->is_established && f->unsent.len == 0;
     struct pollfd fds[] = {{f->run.down.fd, POLLIN, 0}, {reads ? STDIN_FILENO : -1, POLLIN, 0}};
-    int rc, timeout_ms = cmd_stopped && !f->is_stopping ? 0 : f->unsent.len > 0 ? FULL_MS : SLICE_MS;
+    int rc, timeout_ms = f->unsent.len > 0 ? FULL_MS : ES_CONSUMER_SLICE_MS;
 
+    if (cmd_stopped && !f->is_stopping)
+        timeout_ms = 0;
     cmd_notify_alive(&timeout_ms);
     poll(fds, 2, timeout_ms);
     if ((rc = pass_input(f, fds[1].revents != 0)) != 0 || !cmd_stopped || f->is_stopping)
@@ -136,7 +135,7 @@ static int follow_once(struct following *f) {
     while (rc == 0) {
         if ((rc = cmd_run_next(&f->run, 0, &p)) == ESDB_PAUSED) {
             rc = wait_for_more(f);
-        } else if (rc == 0 && p.type == RUN_CALLS && f->t->command.mode != ES_COMMAND_NONE) {
+        } else if (rc == 0 && p.type == RUN_CALLS && f->t->executes) {
             rc = cmd_tail_call(f->t, &f->run, take_packet, f);
         } else if (rc == 0) {
             take_packet(f, &p);
@@ -154,7 +153,8 @@ static bool is_worth_another(const struct following *f, int rc) {
     if (!f->can_continue || (f->is_established && (f->t->acks_by_stdin || f->t->pull)))
         return false; /* what standard input says belongs to the run that is lost */
     if (rc == ESDB_END)
-        return cmd_run_may_move(&f->run, &f->attempts) || (f->is_interrupted && f->run.status == 6 && !f->t->if_free);
+        return cmd_run_may_move(&f->run, &f->attempts) ||
+               (f->is_interrupted && f->run.status == ES_EXIT_UNAVAILABLE && !f->t->if_free);
     return rc == ESDB_EUNAVAILABLE || rc == ESDB_EUNKNOWN || (rc == ESDB_EDENIED && f->run.id[0]);
 }
 
@@ -171,7 +171,7 @@ static int conclude(struct following *f, int rc) {
 int cmd_tail_remote(struct tail *t) {
     struct following f = {
         .t = t, .attempts = {CMD_RETRY_MS, 0, 0}, .can_continue = true, .passes_input = t->acks_by_stdin || t->pull};
-    int rc, status = t->command.mode != ES_COMMAND_NONE ? cmd_tail_check_command(t) : 0;
+    int rc, status = t->executes ? es_follower_check_command(&t->o) : 0;
 
     if (status != 0 ||
         (t->cursor_file && (status = cmd_tail_cursor_read(t->cursor_file, f.cursor, &f.has_cursor)) != 0))

@@ -9,21 +9,21 @@
 #define ONCE_MS 100           /* with --once nothing wakes the consumer, but others of its group may finish */
 
 struct serving {
-    struct tail *t;
-    struct esdb_consumer *p;
+    const struct tail *t;
+    struct es_follower *f;
     struct es_buffer record;
     enum cmd_call_state state;
-    bool is_armed, has_quit;
-    uint64_t marked;   /* the position of the last mark */
-    uint64_t erasures; /* as the client knows them */
-    int rc, status;
+    int news_fd;         /* becomes readable when there may be new events; -1: none is expected */
+    uint64_t bookmarked; /* the position of the last bookmark */
+    uint64_t erasures;   /* as the client knows them */
+    bool has_quit;
+    int status;
 };
 
-static void note(struct serving *s, int rc) {
-    if (rc < 0 && s->rc == 0)
-        s->rc = rc;
-    if (s->rc != 0 || cmd_stopped)
+static bool must_stop(struct serving *s) {
+    if (cmd_stopped || es_follower_state(s->f).failure != 0)
         s->state = CALLS_STOP;
+    return s->state == CALLS_STOP;
 }
 
 static void send_record(struct serving *s, char type) {
@@ -31,42 +31,24 @@ static void send_record(struct serving *s, char type) {
     s->record.len = 0;
 }
 
-/* Returns when the consumer next has something to do. */
-static int tend(struct serving *s) {
-    int timeout_ms = ES_CONSUMER_SLICE_MS;
-
-    note(s, s->rc == 0 ? es_pull_tend(s->p, &timeout_ms) : 0);
-    return timeout_ms;
-}
-
-static uint64_t count_erasures(struct serving *s) {
-    uint64_t count = s->erasures;
-
-    note(s, s->rc == 0 ? es_pull_count_erasures(s->p, &count) : 0);
-    return count;
-}
-
 static void send_state(struct serving *s, bool is_answer) {
-    struct esdb_consumer *p = s->p;
-    int again_ms = tend(s);
+    int again_ms = s->t->o.consume.once ? ONCE_MS : ES_CONSUMER_SLICE_MS;
+    int fd = es_follower_prepare_wait(s->f, is_answer, &again_ms);
 
-    s->erasures = count_erasures(s);
-    if (!p->at_end && !es_pull_is_full(p))
-        again_ms = 0; /* it is scanning a part of the log without matching events */
-    else if (p->c.o->once)
-        es_wait_at_most(&again_ms, ONCE_MS);
-    if (is_answer && p->at_end && !p->c.o->once && (p->waker || (p->waker = es_waker_start(p->c.db)))) {
-        es_waker_arm(p->waker, esdb_cursor_position(es_consumer_cursor(&p->c)));
-        s->is_armed = true;
-    }
-    if (!s->t->name && s->marked != es_pull_position(p)) {
-        s->marked = es_pull_position(p);
-        cmd_tail_mark(p->c.db, p->c.cursor, s->marked,
-                      p->c.passed_code == 0 && p->c.unselected == 0 && p->c.parked == 0);
+    if (fd >= 0)
+        s->news_fd = fd;
+    s->erasures = es_follower_count_erasures(s->f);
+
+    struct es_follower_state now = es_follower_state(s->f);
+
+    if (!s->t->name && s->bookmarked != now.position) {
+        s->bookmarked = now.position;
+        cmd_tail_send_bookmark(s->t->db, now.cursor, now.position,
+                               now.passed_code == 0 && now.unselected == 0 && now.parked == 0);
     }
     sv_record_add_number(&s->record, is_answer);
-    sv_record_add_number(&s->record, s->state);
-    sv_record_add_number(&s->record, p->c.parked);
+    sv_record_add_number(&s->record, must_stop(s) ? CALLS_STOP : s->state);
+    sv_record_add_number(&s->record, now.parked);
     sv_record_add_number(&s->record, (uint64_t)again_ms);
     sv_record_add_number(&s->record, s->erasures);
     send_record(s, RUN_STATE);
@@ -74,45 +56,39 @@ static void send_state(struct serving *s, bool is_answer) {
 
 /* ---- calls ---- */
 
-static int send_event(struct serving *s, const struct es_delivery *d, const struct esdb_event *e) {
+static void send_event(struct serving *s, const struct es_taken *taken) {
+    const struct esdb_event *e = &taken->event;
     const struct esdb_text texts[] = {e->stream_id,         e->event_type,           e->event_id, e->data, e->metadata,
                                       e->data_content_type, e->metadata_content_type};
-    uint64_t numbers[] = {d->attempts, d->batch, 0, e->position, e->version, e->epoch_us};
-    int rc = s->t->name ? esdb_fork_of(s->p->c.db, e->position, &numbers[2], &s->p->c.err) : 0;
+    const uint64_t numbers[] = {taken->attempts, taken->batch, taken->fork, e->position, e->version, e->epoch_us};
 
-    if (rc != 0)
-        return rc;
     if (s->t->name)
-        cmd_tail_mark_history(s->p->c.db, e->position);
+        cmd_tail_send_history(s->t->db, e->position);
     for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++)
         sv_record_add_number(&s->record, numbers[i]);
     for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
         sv_record_add_text(&s->record, texts[i]);
     sv_record_add_number(&s->record, e->binary);
     send_record(s, RUN_EVENT);
-    return 0;
 }
 
 static void take(struct serving *s, uint64_t worker, uint64_t most) {
-    bool is_batch = s->t->command.mode == ES_COMMAND_BATCH;
+    bool is_batch = s->t->o.command.mode == ES_COMMAND_BATCH;
     size_t bytes = 0, bytes_max = is_batch ? ES_INPUT_BYTES : TAKE_BYTES;
-    struct es_delivery *first = NULL, *d;
-    struct esdb_event e;
-    int rc = 0;
+    struct es_taken taken;
 
-    for (; most > 0 && bytes < bytes_max && worker > 0 && s->state == CALLS_GO_ON; most--) {
-        if ((rc = es_pull_take(s->p, worker, UINT64_MAX, is_batch ? first : NULL, &d, &e)) != 0 ||
-            (rc = send_event(s, d, &e)) != 0)
-            break;
-        first = first ? first : d;
-        bytes += e.data.len + e.metadata.len;
+    for (uint64_t i = 0; i < most && bytes < bytes_max; i++) {
+        if (!es_follower_take(s->f, worker, is_batch && i > 0, &taken)) {
+            if (es_follower_is_finished(s->f))
+                s->state = CALLS_FINISHED;
+            return;
+        }
+        send_event(s, &taken);
+        bytes += taken.event.data.len + taken.event.metadata.len;
     }
-    if (rc == ESDB_END && s->p->flight.count == 0 && (rc = es_pull_wait(s->p, 0)) == ESDB_END)
-        s->state = CALLS_FINISHED;
-    note(s, rc);
 }
 
-static void answer(struct serving *s, struct es_delivery *d, struct esdb_text rest) {
+static void answer(struct serving *s, uint64_t worker, uint64_t position, struct esdb_text rest) {
     uint64_t said = sv_record_number(&rest);
     struct es_failure why = {.exit_status = (int)(int64_t)sv_record_number(&rest)};
 
@@ -121,20 +97,17 @@ static void answer(struct serving *s, struct es_delivery *d, struct esdb_text re
     if (!why.reason.at)
         why.reason = fmt_text("");
     if (said <= ESDB_REFUSED)
-        note(s, es_pull_answer(s->p, d, (enum esdb_handled)said, &why));
+        es_follower_answer(s->f, worker, position, (enum esdb_handled)said, &why);
 }
 
 static void take_call(struct serving *s, char type, struct esdb_text rest) {
     uint64_t first = sv_record_number(&rest), second = sv_record_number(&rest);
-    struct es_delivery *d = NULL;
 
-    if ((type == CALL_ANSWER || type == CALL_RETRY_BATCH) && first > 0)
-        d = es_in_flight_find(&s->p->flight, first, second);
-    if (type == CALL_ANSWER && d)
-        answer(s, d, rest);
-    if (type == CALL_RETRY_BATCH && d)
-        es_pull_retry_batch(s->p, d, sv_record_number(&rest));
-    if (type == CALL_TAKE)
+    if (type == CALL_ANSWER)
+        answer(s, first, second, rest);
+    if (type == CALL_RETRY_BATCH)
+        es_follower_retry_batch(s->f, first, second, sv_record_number(&rest));
+    if (type == CALL_TAKE && first > 0 && s->state == CALLS_GO_ON)
         take(s, first, second);
     if (type == CALL_TAKE || type == CALL_ASK)
         send_state(s, true);
@@ -146,20 +119,21 @@ static void take_call(struct serving *s, char type, struct esdb_text rest) {
 
 /* Waits for a call. Tells the client when there may be new events, when one was erased, or when it has to stop. */
 static void wait_for_call(struct serving *s) {
-    struct pollfd fds[] = {{RUN_CONTROL_FD, POLLIN, 0}, {s->is_armed ? es_waker_fd(s->p->waker) : -1, POLLIN, 0}};
-    enum cmd_call_state told = s->state;
-    int timeout_ms = tend(s);
+    struct pollfd fds[] = {{RUN_CONTROL_FD, POLLIN, 0}, {s->news_fd, POLLIN, 0}};
+    bool was_told = s->state == CALLS_STOP;
+    int timeout_ms = ES_CONSUMER_SLICE_MS;
 
-    if (told == s->state)
+    es_follower_prepare_wait(s->f, false, &timeout_ms);
+    if (must_stop(s) == was_told)
         poll(fds, 2, timeout_ms > NAP_MS ? timeout_ms : NAP_MS);
-    note(s, 0);
-    s->is_armed &= fds[1].revents == 0;
-    if (count_erasures(s) != s->erasures || fds[1].revents != 0 || told != s->state)
+    if (fds[1].revents != 0)
+        s->news_fd = -1;
+    if (es_follower_count_erasures(s->f) != s->erasures || fds[1].revents != 0 || must_stop(s) != was_told)
         send_state(s, false);
 }
 
-int cmd_tail_answer_calls(struct tail *t, struct esdb_consumer *p, int *status) {
-    struct serving s = {.t = t, .p = p, .marked = UINT64_MAX};
+int cmd_tail_answer_calls(const struct tail *t, struct es_follower *f) {
+    struct serving s = {.t = t, .f = f, .news_fd = -1, .bookmarked = UINT64_MAX};
     struct sv_packet call;
 
     cmd_served_send(RUN_CALLS, fmt_text(""));
@@ -169,6 +143,5 @@ int cmd_tail_answer_calls(struct tail *t, struct esdb_consumer *p, int *status) 
         else
             wait_for_call(&s);
     es_buffer_release(&s.record);
-    *status = s.status;
-    return s.rc;
+    return s.status;
 }

@@ -7,12 +7,12 @@
  *
  * SIGCHLD is unblocked only in ppoll(). Its handler just records that some child exited; then waitpid() is called for
  * each of our children, because other children of this process must be left alone. */
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
@@ -62,25 +62,15 @@ int es_children_open(struct es_commands *s) {
     return 0;
 }
 
-static void close_fd(int *fd) {
-    if (*fd >= 0)
-        close(*fd);
-    *fd = -1;
-}
-
 void es_loop_disconnect(struct es_worker *w) {
-    close_fd(&w->to);
-    close_fd(&w->from);
+    es_close(&w->to);
+    es_close(&w->from);
 }
 
 /* ---- stderr ---- */
 
 static void keep_tail(struct es_worker *w, const char *at, size_t len) {
-    if (len >= ES_STDERR_TAIL) {
-        memcpy(w->tail, at + len - ES_STDERR_TAIL, ES_STDERR_TAIL);
-        w->tail_len = ES_STDERR_TAIL;
-        return;
-    }
+    assert(len <= ES_STDERR_TAIL);
     if (w->tail_len + len > ES_STDERR_TAIL) {
         size_t drop = w->tail_len + len - ES_STDERR_TAIL;
 
@@ -156,41 +146,21 @@ static int open_stderr(struct es_worker *w) {
     return 0;
 }
 
-static int write_all(int fd, const char *at, size_t len) {
-    while (len > 0) {
-        ssize_t n = write(fd, at, len);
-
-        if (n < 0 && errno != EINTR)
-            return errno;
-        if (n > 0) {
-            at += n;
-            len -= (size_t)n;
-        }
-    }
-    return 0;
-}
-
 /* Makes a descriptor from which the event lines can be read: a pipe if they fit, otherwise a file in memory. Neither
- * needs a writer while the child runs, and it does not matter whether the child reads. */
+ * needs a writer while the child runs, and it does not matter whether the child reads. Close *out after an error too. */
 static int make_stdin(const struct es_buffer *lines, int *out) {
-    int fds[2], rc;
+    int fds[2];
 
-    if (lines->len <= PIPE_FITS) {
-        if (pipe2(fds, O_CLOEXEC) != 0)
-            return errno;
-    } else {
-        if ((fds[1] = memfd_create("events", MFD_CLOEXEC)) < 0)
-            return errno;
-        fds[0] = -1;
+    if (lines->len > PIPE_FITS) {
+        *out = es_memory_file("events");
+        return *out < 0 ? -*out : -es_pwrite(*out, lines->at, lines->len, 0);
     }
-    rc = write_all(fds[1], (const char *)lines->at, lines->len);
-    if (fds[0] < 0 && lseek(fds[1], 0, SEEK_SET) == 0) {
-        fds[0] = fds[1];
-        fds[1] = -1;
-    }
-    close_fd(&fds[1]);
-    if (rc != 0)
-        close_fd(&fds[0]);
+    if (pipe2(fds, O_CLOEXEC) != 0)
+        return errno;
+
+    int rc = write(fds[1], lines->at, lines->len) < 0 ? errno : 0;
+
+    close(fds[1]);
     *out = fds[0];
     return rc;
 }
@@ -203,11 +173,11 @@ static int start_loop(struct es_commands *s, struct es_worker *w) {
         rc = errno;
     if (rc == 0)
         rc = es_command_spawn(s, w, (int[]){to[0], from[1], w->err[1]});
-    close_fd(&to[0]);
-    close_fd(&from[1]);
+    es_close(&to[0]);
+    es_close(&from[1]);
     if (rc != 0) {
-        close_fd(&to[1]);
-        close_fd(&from[0]);
+        es_close(&to[1]);
+        es_close(&from[0]);
         return rc;
     }
     fcntl(to[1], F_SETFL, O_NONBLOCK);
@@ -222,10 +192,9 @@ static int start_loop(struct es_commands *s, struct es_worker *w) {
 static int start_batch(struct es_commands *s, struct es_worker *w) {
     int in = -1, rc = make_stdin(&w->input, &in);
 
-    if (rc != 0)
-        return rc;
-    rc = es_command_spawn(s, w, (int[]){in, ES_FD_OURS, w->err[1]});
-    close(in);
+    if (rc == 0)
+        rc = es_command_spawn(s, w, (int[]){in, ES_FD_OURS, w->err[1]});
+    es_close(&in);
     return rc;
 }
 
@@ -236,10 +205,17 @@ static void attempt_failed(struct es_commands *s, struct es_worker *w, const cha
         es_worker_fail_all(s, w, reason, exit_status);
 }
 
+/* Stops all workers because of how a child ended, or did not start; its events were not handled. */
+static void stop_all(struct es_commands *s, struct es_worker *w, int status) {
+    es_commands_stop(s, status, 0);
+    es_worker_give_back(s, w, 0);
+}
+
 void es_child_start(struct es_commands *s, struct es_worker *w) {
     char why[sizeof w->why];
     int rc = open_stderr(w);
 
+    assert(w->pid == 0 && w->count > 0);
     w->end = ES_END_NOT;
     w->why[0] = '\0';
     w->tail_len = 0;
@@ -256,8 +232,7 @@ void es_child_start(struct es_commands *s, struct es_worker *w) {
         return;
     }
     es_command_say(s, "%s: %s", s->o->argv[0], strerror(rc));
-    es_commands_stop(s, es_spawn_exit_status(-rc), 0);
-    es_worker_give_back(s, w, 0);
+    stop_all(s, w, es_spawn_exit_status(-rc));
 }
 
 /* ---- ending ---- */
@@ -265,13 +240,14 @@ void es_child_start(struct es_commands *s, struct es_worker *w) {
 void es_child_end(struct es_commands *s, struct es_worker *w, enum es_command_end how, const char *why) {
     uint64_t now = es_monotonic_ms();
 
+    assert(w->pid > 0 && how != ES_END_NOT); /* with 0, kill() would reach our own process group */
     if (why && w->why[0] == '\0')
         snprintf(w->why, sizeof w->why, "%s", why);
     if (why)
         es_loop_disconnect(w);
     w->end = how;
     if (how == ES_END_INPUT) {
-        close_fd(&w->to);
+        es_close(&w->to);
         w->next_ms = now + (s->stopping ? (uint64_t)s->o->stop_timeout_ms : KILL_AFTER_MS);
         return;
     }
@@ -287,12 +263,6 @@ static bool output_is_closed(const struct es_commands *s) {
     return s->o->mode != ES_COMMAND_LOOP && poll(&p, 1, 0) == 1 && p.revents & POLLERR;
 }
 
-/* Stops all workers because of how a child ended; its events were not handled. */
-static void stop_all(struct es_commands *s, struct es_worker *w, int status) {
-    es_commands_stop(s, status, 0);
-    es_worker_give_back(s, w, 0);
-}
-
 /* Handles the exit of a child, whether it was told to end or not. */
 static void ended(struct es_commands *s, struct es_worker *w, int status) {
     int code = WIFEXITED(status) ? WEXITSTATUS(status) : -1, signal = WIFSIGNALED(status) ? WTERMSIG(status) : 0;
@@ -306,7 +276,7 @@ static void ended(struct es_commands *s, struct es_worker *w, int status) {
     es_loop_disconnect(w);
     if (code == STOP_STATUS && !told) {
         es_command_say(s, "%s: exit status 255: stopping", s->o->argv[0]);
-        stop_all(s, w, 124);
+        stop_all(s, w, ES_EXIT_COMMAND_STOPPED);
         return;
     }
     if (s->o->mode != ES_COMMAND_LOOP && code == 0 && !told) {
@@ -317,7 +287,7 @@ static void ended(struct es_commands *s, struct es_worker *w, int status) {
     if (!told && output_is_closed(s)) {
         if (s->status == 0)
             es_command_say(s, "standard output: %s", strerror(EPIPE));
-        stop_all(s, w, 1);
+        stop_all(s, w, ES_EXIT_SYSTEM);
         return;
     }
     if (w->why[0] != '\0')
@@ -345,6 +315,7 @@ static void reap(struct es_commands *s, struct es_worker *w) {
     if (waitpid(w->pid, &status, WNOHANG) == w->pid) {
         es_command_exited(s, w, status);
         ended(s, w, status);
+        assert(w->count == 0);
         w->pid = 0;
     }
 }
@@ -358,7 +329,7 @@ static uint64_t hint_at(const struct es_commands *s, const struct es_worker *w) 
 
 /* Returns when working children are told to end. */
 static uint64_t stop_at(const struct es_commands *s) {
-    uint64_t before = s->o->stop_before ? s->o->stop_before(s->t->c.context) : ES_NEVER;
+    uint64_t before = s->o->stop_before ? s->o->stop_before() : ES_NEVER;
 
     return before < s->stop_ms ? before : s->stop_ms;
 }
@@ -450,7 +421,7 @@ static void serve(struct es_commands *s, struct es_worker *w, bool ready) {
         reap(s, w);
 }
 
-bool es_children_poll(struct es_commands *s, uint64_t until_ms, int extra) {
+void es_children_poll(struct es_commands *s, uint64_t until_ms, int extra) {
     uint64_t until = s->wake_ms < until_ms ? s->wake_ms : until_ms;
     nfds_t count = gather_fds(s, &until);
     struct timespec t;
@@ -466,7 +437,6 @@ bool es_children_poll(struct es_commands *s, uint64_t until_ms, int extra) {
     for (uint32_t i = 0; i < s->o->workers; i++)
         if (due_ms(s, &s->worker[i]) != ES_NEVER && due_ms(s, &s->worker[i]) <= es_monotonic_ms())
             push_on(s, &s->worker[i]);
-    return n > 0 && extra >= 0 && s->fds[count].revents;
 }
 
 static bool any_child(const struct es_commands *s) {
@@ -486,8 +456,8 @@ void es_children_close(struct es_commands *s) {
     while (any_child(s))
         es_children_poll(s, es_monotonic_ms() + CLOSE_WAIT_MS, -1);
     for (uint32_t i = 0; i < s->o->workers; i++) {
-        close_fd(&s->worker[i].err[0]);
-        close_fd(&s->worker[i].err[1]);
+        es_close(&s->worker[i].err[0]);
+        es_close(&s->worker[i].err[1]);
         free(s->worker[i].given);
         es_buffer_release(&s->worker[i].input);
     }

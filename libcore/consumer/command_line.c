@@ -1,7 +1,6 @@
 /* command_line.c: arguments and environment of a child. They are never passed through a shell. */
-#include <assert.h>
 #include <errno.h>
-#include <stdio.h>
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/wait.h>
@@ -14,7 +13,7 @@
 
 extern char **environ;
 
-enum { VARIABLES_MAX = 12, VARIABLES_ROOM = 4096, VALUE_ROOM = ES_CORRELATION_MAX + 1 };
+enum { VARIABLES_MAX = 12, WORDS_ROOM = 4096 /* enough for the variables */ };
 
 enum field {
     POSITION,
@@ -61,52 +60,38 @@ int es_command_note(struct es_commands *s, struct es_worker *w, const struct esd
     if (len == 0 || memchr(w->correlation, '\0', len))
         memcpy(w->correlation, e->event_id.at, len = e->event_id.len);
     w->correlation[len] = '\0';
-    return s->t->c.o->name && !s->o->source ? esdb_fork_of(s->t->c.db, e->position, &w->fork, &s->t->c.err) : 0;
+    return s->t->c.o->name && !s->source ? esdb_fork_of(s->t->c.db, e->position, &w->fork, &s->t->c.err) : 0;
 }
 
-/* Writes the field's value to `out` (VALUE_ROOM). Returns its length. */
-static size_t value(const struct es_commands *s, enum field field, const struct es_worker *w, char *out) {
-    const struct es_delivery *e = field == SUBSCRIPTION ? NULL : w->given[w->first].event; /* a loop may have none */
-    const char *name = s->t->c.o->name ? s->t->c.o->name : "";
-    int n = 0;
+static int add_value(struct es_buffer *b, const struct es_commands *s, enum field field, const struct es_worker *w) {
+    const char *name = s->t->c.o->name;
+
+    if (field == SUBSCRIPTION) /* a loop may have no event */
+        return es_buffer_add_string(b, name);
+
+    const struct es_delivery *e = w->given[w->first].event;
 
     switch (field) {
     case POSITION:
-        n = snprintf(out, VALUE_ROOM, "%llu", (unsigned long long)e->position);
-        break;
+        return es_buffer_printf(b, "%" PRIu64, e->position);
     case VERSION:
-        n = snprintf(out, VALUE_ROOM, "%llu", (unsigned long long)e->version);
-        break;
+        return es_buffer_printf(b, "%" PRIu64, e->version);
     case EPOCH_US:
-        n = snprintf(out, VALUE_ROOM, "%llu", (unsigned long long)e->epoch_us);
-        break;
+        return es_buffer_printf(b, "%" PRIu64, e->epoch_us);
     case ATTEMPT:
-        n = snprintf(out, VALUE_ROOM, "%u", e->attempts);
-        break;
-    case STREAM_ID:
-        n = snprintf(out, VALUE_ROOM, "%.*s", (int)e->stream_id.len, e->stream_id.at);
-        break;
+        return es_buffer_printf(b, "%u", e->attempts);
+    case STREAM_ID: /* "%.*s" ends at a NUL, which a server might send */
+        return es_buffer_printf(b, "%.*s", (int)e->stream_id.len, e->stream_id.at);
     case EVENT_ID:
-        n = snprintf(out, VALUE_ROOM, "%.*s", (int)e->event_id.len, e->event_id.at);
-        break;
+        return es_buffer_printf(b, "%.*s", (int)e->event_id.len, e->event_id.at);
     case EVENT_TYPE:
-        n = snprintf(out, VALUE_ROOM, "%.*s", (int)e->event_type.len, e->event_type.at);
-        break;
+        return es_buffer_printf(b, "%.*s", (int)e->event_type.len, e->event_type.at);
     case CORRELATION_ID:
-        n = snprintf(out, VALUE_ROOM, "%s", w->correlation);
-        break;
-    case SUBSCRIPTION:
-        n = snprintf(out, VALUE_ROOM, "%s", name);
-        break;
-    case SOURCE:
-        n = w->fork ? snprintf(out, VALUE_ROOM, "%s@%llx:%llu", name, (unsigned long long)w->fork,
-                               (unsigned long long)e->position)
-                    : snprintf(out, VALUE_ROOM, "%s:%llu", name, (unsigned long long)e->position);
-        break;
-    case FIELDS:
-        break;
+        return es_buffer_add_string(b, w->correlation);
+    default: /* SOURCE */
+        return w->fork ? es_buffer_printf(b, "%s@%" PRIx64 ":%" PRIu64, name, w->fork, e->position)
+                       : es_buffer_printf(b, "%s:%" PRIu64, name, e->position);
     }
-    return n < 0 ? 0 : n < VALUE_ROOM ? (size_t)n : VALUE_ROOM - 1;
 }
 
 /* ---- placeholders ---- */
@@ -121,7 +106,7 @@ static enum field placeholder(const char *at, size_t *len, bool *unknown) {
         return FIELDS;
     *len = n + 2;
     for (int i = 0; i < FIELDS; i++)
-        if (strlen(fields[i].placeholder) == n && memcmp(fields[i].placeholder, at + 1, n) == 0)
+        if (fmt_text_is((struct esdb_text){at + 1, n}, fields[i].placeholder))
             return (enum field)i;
     *unknown = true;
     return FIELDS;
@@ -134,7 +119,6 @@ static int check_argument(struct es_commands *s, const char *text) {
         bool unknown;
         enum field field;
 
-        s->has_placeholders = true;
         if (at[1] == '{') {
             at++;
             continue;
@@ -144,97 +128,70 @@ static int check_argument(struct es_commands *s, const char *text) {
             es_command_say(
                 s, "%s: unknown placeholder %.*s; write {{ for a literal {; the event itself is on standard input",
                 text, (int)len, at);
-            return 2;
+            return ES_EXIT_USAGE;
         }
         if (field == FIELDS)
             continue;
         if ((field == SUBSCRIPTION || field == SOURCE) && !s->t->c.o->name) {
             es_command_say(s, "%s: %.*s needs --name", text, (int)len, at);
-            return 2;
+            return ES_EXIT_USAGE;
         }
         if (field != SUBSCRIPTION && s->o->mode != ES_COMMAND_EVENT) {
             es_command_say(s, "%s: %.*s cannot be used with --batch or --exec-loop", text, (int)len, at);
-            return 2;
+            return ES_EXIT_USAGE;
         }
     }
     return 0;
 }
 
-/* Returns the argument with its placeholders replaced; owned by the caller. NULL: out of memory. */
-static char *expand(const struct es_commands *s, const char *text, const struct es_worker *w) {
-    size_t used = 0, room = strlen(text) + VALUE_ROOM;
-    char *out = malloc(room), *grown;
-
-    while (out && *text) {
-        size_t len = 0;
-        bool unknown;
+/* Adds an argument with its placeholders replaced. */
+static void add_argument(struct es_commands *s, const char *text, const struct es_worker *w) {
+    while (*text) {
+        size_t len = 1 + strcspn(text + 1, "{");
+        bool unknown, is_escape = text[0] == '{' && text[1] == '{';
         enum field field = placeholder(text, &len, &unknown);
 
-        if (room - used < VALUE_ROOM + 1) {
-            if (!(grown = realloc(out, room *= 2))) {
-                free(out);
-                return NULL;
-            }
-            out = grown;
-        }
-        if (text[0] == '{' && text[1] == '{') {
-            out[used++] = '{';
-            text += 2;
-        } else if (field != FIELDS) {
-            used += value(s, field, w, out + used);
-            text += len;
-        } else {
-            out[used++] = *text++;
-        }
+        if (field != FIELDS)
+            add_value(&s->words, s, field, w);
+        else
+            es_buffer_add(&s->words, text, len);
+        text += is_escape ? 2 : len;
     }
-    if (out)
-        out[used] = '\0';
-    return out;
+    es_buffer_add(&s->words, "", 1);
 }
 
 /* ---- the command ---- */
 
-/* The command is looked up only once, so that a missing one is reported before any event is taken. */
-static int look_up(const char *name, char **out) {
-    char path[PATH_MAX];
-    int rc = es_find_program(name, path);
-
-    if (rc < 0)
-        return -rc;
-    *out = strdup(path);
-    return *out ? 0 : ENOMEM;
-}
-
 static bool is_ours(const char *entry) {
-    size_t len = strcspn(entry, "=");
+    struct esdb_text name = {entry, strcspn(entry, "=")};
 
     for (int i = 0; i < FIELDS; i++)
-        if (strlen(fields[i].variable) == len && memcmp(fields[i].variable, entry, len) == 0)
+        if (fmt_text_is(name, fields[i].variable))
             return true;
     for (int i = 0; i < BATCH_VARIABLES; i++)
-        if (strlen(batch_variables[i]) == len && memcmp(batch_variables[i], entry, len) == 0)
+        if (fmt_text_is(name, batch_variables[i]))
             return true;
-    return strlen(ES_PARENT_VARIABLE) == len && memcmp(ES_PARENT_VARIABLE, entry, len) == 0 && esdb_telemetry_is_on();
+    return fmt_text_is(name, ES_PARENT_VARIABLE) && esdb_telemetry_is_on();
 }
 
+/* The command is looked up only once, so that a missing one is reported before any event is taken. */
 int es_command_line_open(struct es_commands *s) {
-    size_t count = 0;
+    size_t arguments = 0, count = 0;
     int rc;
 
-    for (char *const *arg = s->o->argv; *arg; arg++)
-        if ((rc = check_argument(s, *arg)) != 0)
+    for (; s->o->argv[arguments]; arguments++)
+        if ((rc = check_argument(s, s->o->argv[arguments])) != 0)
             return rc;
     while (environ[count])
         count++;
-    rc = look_up(s->o->argv[0], &s->path);
-    if (rc == 0 && !(s->env = malloc((count + VARIABLES_MAX + 1) * sizeof *s->env)))
-        rc = ENOMEM;
-    if (rc != 0) {
-        es_command_say(s, "%s: %s", s->o->argv[0], strerror(rc));
-        if (rc == ENOENT && strchr(s->o->argv[0], ' '))
+    s->argv = calloc(arguments + 1, sizeof *s->argv);
+    s->env = calloc(count + VARIABLES_MAX + 1, sizeof *s->env);
+    rc = s->argv && s->env ? es_buffer_reserve(&s->words, WORDS_ROOM) : -ENOMEM;
+    if (rc != 0 || (rc = es_find_program(s->o->argv[0], s->path)) < 0) {
+        es_command_say(s, "%s: %s", s->o->argv[0], strerror(-rc));
+        if (rc == -ENOENT && strchr(s->o->argv[0], ' '))
             es_command_say(s, "the command is not run by a shell; use -- sh -c 'COMMAND'");
-        free(s->path);
-        return es_spawn_exit_status(-rc);
+        return es_spawn_exit_status(rc);
     }
     for (size_t i = 0; i < count; i++)
         if (!is_ours(environ[i]))
@@ -243,78 +200,55 @@ int es_command_line_open(struct es_commands *s) {
 }
 
 void es_command_line_close(struct es_commands *s) {
-    free(s->path);
+    es_buffer_release(&s->words);
+    free(s->argv);
     free(s->env);
 }
 
-/* ---- the environment ---- */
-
-struct variables {
-    char **env;
-    size_t count, used;
-    char room[VARIABLES_ROOM];
-};
-
-static void set(struct variables *v, const char *name, const char *text, size_t len) {
-    int n = snprintf(v->room + v->used, sizeof v->room - v->used, "%s=%.*s", name, (int)len, text);
-
-    v->env[v->count++] = v->room + v->used;
-    v->used += (size_t)n + 1;
-    assert(v->used <= sizeof v->room); /* names and ids have much lower limits */
+static bool is_set(const struct es_commands *s, enum field field) {
+    if ((field == SUBSCRIPTION || field == SOURCE) && !s->t->c.o->name)
+        return false;
+    return s->o->mode == ES_COMMAND_EVENT || field == SUBSCRIPTION ||
+           (field == ATTEMPT && s->o->mode == ES_COMMAND_BATCH);
 }
 
-static void set_number(struct variables *v, const char *name, uint64_t n) {
-    char digits[24];
+static void add_variables(struct es_commands *s, const struct es_worker *w) {
+    struct es_buffer *b = &s->words;
+    char parent[ES_SPAN_ID_ROOM];
 
-    set(v, name, digits, (size_t)snprintf(digits, sizeof digits, "%llu", (unsigned long long)n));
-}
-
-static void set_variables(const struct es_commands *s, const struct es_worker *w, struct variables *v) {
-    const struct es_given *given = w->given + w->first;
-    const char *name = s->t->c.o->name;
-    char text[VALUE_ROOM];
-
-    if (s->o->mode == ES_COMMAND_EVENT) {
-        for (int i = 0; i < FIELDS; i++)
-            if (name || (i != SUBSCRIPTION && i != SOURCE))
-                set(v, fields[i].variable, text, value(s, (enum field)i, w, text));
-    } else if (name) {
-        set(v, fields[SUBSCRIPTION].variable, name, strlen(name));
-    }
+    for (enum field i = 0; i < FIELDS; i++)
+        if (is_set(s, i)) {
+            es_buffer_printf(b, "%s=", fields[i].variable);
+            add_value(b, s, i, w);
+            es_buffer_add(b, "", 1);
+        }
     if (s->o->mode == ES_COMMAND_BATCH) {
-        set_number(v, batch_variables[0], w->count);
-        set_number(v, batch_variables[1], given[0].event->position);
-        set_number(v, batch_variables[2], given[w->count - 1].event->position);
-        set_number(v, fields[ATTEMPT].variable, given[0].event->attempts);
+        const struct es_given *given = w->given + w->first;
+        const uint64_t values[] = {w->count, given[0].event->position, given[w->count - 1].event->position};
+
+        for (int i = 0; i < BATCH_VARIABLES; i++)
+            es_buffer_printf(b, "%s=%" PRIu64 "%c", batch_variables[i], values[i], '\0');
     }
     if (w->span.id != 0) {
-        es_span_id_text(w->span.id, text);
-        set(v, ES_PARENT_VARIABLE, text, strlen(text));
+        es_span_id_text(w->span.id, parent);
+        es_buffer_printf(b, ES_PARENT_VARIABLE "=%s%c", parent, '\0');
     }
-    v->env[v->count] = NULL;
 }
 
-static void free_arguments(char **argv) {
-    for (char **arg = argv; arg && *arg; arg++)
-        free(*arg);
-    free(argv);
-}
+/* Fills `argv` and the rest of `env` for the worker's events. 0 or -ENOMEM. */
+static int make_words(struct es_commands *s, const struct es_worker *w) {
+    char **env = s->env + s->env_count;
 
-/* Returns all arguments with their placeholders replaced; owned by the caller. NULL: out of memory. */
-static char **expand_all(const struct es_commands *s, const struct es_worker *w) {
-    size_t count = 0;
-    char **argv;
-
-    while (s->o->argv[count])
-        count++;
-    if (!(argv = calloc(count + 1, sizeof *argv)))
-        return NULL;
-    for (size_t i = 0; i < count; i++)
-        if (!(argv[i] = expand(s, s->o->argv[i], w))) {
-            free_arguments(argv);
-            return NULL;
-        }
-    return argv;
+    es_buffer_clear(&s->words);
+    for (char *const *arg = s->o->argv; *arg; arg++)
+        add_argument(s, *arg, w);
+    add_variables(s, w);
+    if (es_buffer_check(&s->words) != 0)
+        return -ENOMEM;
+    for (size_t at = 0, i = 0; at < s->words.len; at += strlen(s->words.chars + at) + 1)
+        *(s->o->argv[i] ? &s->argv[i++] : env++) = s->words.chars + at;
+    *env = NULL;
+    return 0;
 }
 
 static void start_span(const struct es_commands *s, struct es_worker *w) {
@@ -329,24 +263,20 @@ static void start_span(const struct es_commands *s, struct es_worker *w) {
 }
 
 int es_command_spawn(struct es_commands *s, struct es_worker *w, const int fds[3]) {
-    struct variables v = {.env = s->env + s->env_count};
-    char **expanded = NULL;
-    int rc;
-
-    if (s->has_placeholders && !(expanded = expand_all(s, w)))
-        return ENOMEM;
-    start_span(s, w);
-    set_variables(s, w, &v);
     const struct es_spawn command = {.program = s->path,
-                                     .argv = expanded ? expanded : s->o->argv,
+                                     .argv = s->argv,
                                      .environment = s->env,
                                      .fds = fds,
                                      .fd_count = 3,
                                      .group = ES_OWN_GROUP,
                                      .ends_with_thread = true};
 
-    rc = es_spawn(&command, &w->pid);
-    free_arguments(expanded);
+    start_span(s, w);
+
+    int rc = make_words(s, w);
+
+    if (rc == 0)
+        rc = es_spawn(&command, &w->pid);
     return rc < 0 ? -esdb_span_end(&w->span, rc, NULL) : 0;
 }
 

@@ -19,7 +19,7 @@ bool es_loop_can_take(const struct es_commands *s, const struct es_worker *w, ui
 }
 
 void es_loop_send(struct es_commands *s, struct es_worker *w) {
-    es_commands_mind_erasures(s);
+    es_commands_check_erasures(s);
     while (w->sent < w->input.len && w->to >= 0) {
         ssize_t n = write(w->to, w->input.at + w->sent, w->input.len - w->sent);
 
@@ -46,14 +46,14 @@ static bool is_read(const struct es_worker *w) {
 }
 
 static void protocol_error(struct es_commands *s, struct es_worker *w, const char *at, size_t len) {
+    const char *what = "neither ok nor fail";
     char why[sizeof w->why];
 
     if (w->count == 0)
-        snprintf(why, sizeof why, "answered without an event: '%.*s'", (int)(len < 40 ? len : 40), at);
+        what = "without an event";
     else if (!is_read(w))
-        snprintf(why, sizeof why, "answered before the event was read: '%.*s'", (int)(len < 40 ? len : 40), at);
-    else
-        snprintf(why, sizeof why, "answered neither ok nor fail: '%.*s'", (int)(len < 40 ? len : 40), at);
+        what = "before the event was read";
+    snprintf(why, sizeof why, "answered %s: '%.*s'", what, (int)(len < 40 ? len : 40), at);
     es_command_say(s, "%s: %s", s->o->argv[0], why);
     es_child_end(s, w, ES_END_TERM, why);
 }
@@ -61,8 +61,8 @@ static void protocol_error(struct es_commands *s, struct es_worker *w, const cha
 /* Handles one answer, without its newline. */
 static void answer(struct es_commands *s, struct es_worker *w, const char *at, size_t len) {
     char reason[ES_REASON_MAX];
-    bool ok = len == 2 && memcmp(at, "ok", 2) == 0;
-    bool fail = len >= 4 && memcmp(at, "fail", 4) == 0 && (len == 4 || at[4] == ' ');
+    struct esdb_text line = {at, len};
+    bool ok = fmt_text_is(line, "ok"), fail = fmt_text_is(line, "fail") || fmt_text_begins(line, "fail ");
 
     if (w->count == 0 || !is_read(w) || !(ok || fail)) {
         protocol_error(s, w, at, len);

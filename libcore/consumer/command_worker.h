@@ -7,11 +7,13 @@
 #ifndef ES_CONSUMER_COMMAND_WORKER_H
 #define ES_CONSUMER_COMMAND_WORKER_H
 
+#include <limits.h>
 #include <poll.h>
 #include <signal.h>
 #include <sys/types.h>
 
 #include "libcore/base/buffer.h"
+#include "libcore/base/status.h"
 #include "libcore/consumer/commands.h"
 
 enum {
@@ -38,7 +40,7 @@ struct es_worker {
     pid_t pid;              /* 0: no child */
     struct es_given *given; /* in order, `count` from `first` on; owned */
     size_t first, count, room;
-    bool sated;                                         /* loop: no more events for it in this round */
+    bool is_filled;                                     /* loop: no more events for it in this round */
     struct es_buffer input;                             /* event lines */
     size_t sent;                                        /* loop: bytes of `input` that were written */
     uint64_t written;                                   /* loop: bytes written since the child's start */
@@ -65,7 +67,8 @@ struct es_worker {
 struct es_commands {
     struct esdb_consumer *t;
     const struct es_command_options *o;
-    int status, rc; /* why it stops */
+    const struct es_event_source *source; /* NULL: the consumer */
+    int status, rc;                       /* why it stops */
     bool stopping;
     bool has_hinted;          /* that a loop may not flush its answers */
     uint64_t stop_ms;         /* when children are told to end */
@@ -76,9 +79,9 @@ struct es_commands {
     struct es_worker *worker; /* o->workers; owned */
     struct pollfd *fds;       /* owned */
     /* starting children */
-    char *path; /* owned */
-    bool has_placeholders;
-    char **env; /* owned */
+    char path[PATH_MAX];
+    struct es_buffer words; /* the arguments of the next child, then its own variables, each with a NUL */
+    char **argv, **env;     /* owned; the first env_count variables are ours */
     size_t env_count;
     sigset_t poll_mask;
     struct sigaction old_child, old_pipe;
@@ -95,7 +98,7 @@ void es_worker_fail_all(struct es_commands *s, struct es_worker *w, const char *
 /* Gives back the worker's events from index `from` on, without counting an attempt. */
 void es_worker_give_back(struct es_commands *s, struct es_worker *w, size_t from);
 /* Call before lines are handed to a child. If an event was erased meanwhile, gives back all that no child has received. */
-void es_commands_mind_erasures(struct es_commands *s);
+void es_commands_check_erasures(struct es_commands *s);
 /* Starts no more events. status, rc: the reason; 0: a requested stop. */
 void es_commands_stop(struct es_commands *s, int status, int rc);
 
@@ -110,9 +113,8 @@ void es_children_close(struct es_commands *s); /* ends them first */
 void es_child_start(struct es_commands *s, struct es_worker *w);
 /* Tells a child to end. Unless `why` is NULL, its answers are ignored from now on. */
 void es_child_end(struct es_commands *s, struct es_worker *w, enum es_command_end how, const char *why);
-/* Waits for children, at most until `until_ms` (0: does not wait). extra: another descriptor to wait for, -1: none;
- * returns true if it was ready. */
-bool es_children_poll(struct es_commands *s, uint64_t until_ms, int extra);
+/* Waits for children, at most until `until_ms` (0: does not wait). extra: another descriptor to wait for, -1: none. */
+void es_children_poll(struct es_commands *s, uint64_t until_ms, int extra);
 
 /* ---- command_loop.c ---- */
 
@@ -125,7 +127,7 @@ void es_loop_disconnect(struct es_worker *w);
 
 /* ---- command_line.c ---- */
 
-/* Looks up the command and checks the placeholders. Returns 0, or an exit status after a message. */
+/* Looks up the command and checks the placeholders. Returns 0, or an exit status after a message; close it either way. */
 int es_command_line_open(struct es_commands *s);
 void es_command_line_close(struct es_commands *s);
 /* Notes what the environment says about the worker's single event, beyond its es_delivery. 0 or a code. */

@@ -1,4 +1,5 @@
 /* commands.c: gives events to workers, and handles the results. See commands.h. */
+#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -8,23 +9,26 @@
 
 enum {
     LOOK_AHEAD = 64, /* events per worker that may wait for earlier ones of their streams */
-    PATIENCE_MS = 1, /* time to wait for children before the store is watched, too, which fast ones do not need */
+    BRIEF_MS = 1,    /* time to wait for children before the store is watched, too, which fast ones do not need */
 };
 
 uint32_t es_command_lanes(const struct es_command_options *o) {
-    return o->any_order ? 0 : o->workers == 1 ? 1 : ES_LANES;
+    if (o->any_order)
+        return 0;
+    return o->workers == 1 ? 1 : ES_LANES;
 }
 
 static uint32_t most_at_once(const struct es_command_options *o) {
-    return o->mode == ES_COMMAND_LOOP ? o->window : o->mode == ES_COMMAND_BATCH ? o->batch : 1;
+    if (o->mode == ES_COMMAND_EVENT)
+        return 1;
+    return o->mode == ES_COMMAND_LOOP ? o->window : o->batch;
 }
 
 uint64_t es_command_in_flight(const struct es_command_options *o, uint64_t max_queue) {
-    uint64_t at_work = (uint64_t)most_at_once(o) * o->workers;
-    uint64_t useful = o->mode != ES_COMMAND_EVENT       ? 2 * at_work
-                      : o->workers == 1 || o->any_order ? o->workers
-                                                        : (uint64_t)LOOK_AHEAD * o->workers;
+    uint64_t at_work = (uint64_t)most_at_once(o) * o->workers, useful = 2 * at_work;
 
+    if (o->mode == ES_COMMAND_EVENT)
+        useful = es_command_lanes(o) > 1 ? LOOK_AHEAD * at_work : at_work;
     if (max_queue == 0 || max_queue >= useful)
         return useful;
     return max_queue > at_work ? max_queue : at_work;
@@ -43,15 +47,10 @@ static void give_back_unsent(struct es_commands *s, struct es_worker *w) {
     es_worker_give_back(s, w, seen);
 }
 
-void es_commands_mind_erasures(struct es_commands *s) {
-    const struct es_event_source *source = s->o->source;
-    uint64_t erasures;
-    int rc = 0;
+void es_commands_check_erasures(struct es_commands *s) {
+    uint64_t erasures = s->source ? s->source->erasures : 0;
+    int rc = s->source ? 0 : es_pull_count_erasures(s->t, &erasures);
 
-    if (source)
-        erasures = source->count_erasures(source->context);
-    else
-        rc = es_pull_count_erasures(s->t, &erasures);
     if (rc != 0)
         es_commands_stop(s, 0, rc);
     if (rc == 0 && erasures == s->erasures)
@@ -78,20 +77,39 @@ void es_commands_stop(struct es_commands *s, int status, int rc) {
 
 /* Removes the worker's first event and returns it. */
 static struct es_delivery *take_first(struct es_worker *w) {
+    assert(w->count > 0);
     w->count--;
     return w->given[w->first++].event;
 }
 
-static void answer(struct es_commands *s, struct es_delivery *d, enum esdb_handled said, const struct es_failure *why) {
-    const struct es_event_source *source = s->o->source;
-    uint64_t parked = s->t->c.parked;
-    int rc = source ? source->answer(source->context, d, said, why) : es_pull_answer(s->t, d, said, why);
+static uint64_t count_parked(const struct es_commands *s) {
+    return s->source ? s->source->parked : s->t->c.parked;
+}
 
+static void answer(struct es_commands *s, struct es_delivery *d, enum esdb_handled said, const struct es_failure *why) {
+    uint64_t parked = count_parked(s);
+    int rc = 0;
+
+    if (s->source) {
+        s->source->answer(s->source->context, d->client, d->position, said, why);
+        es_in_flight_remove(&s->t->flight, d);
+    } else {
+        rc = es_pull_answer(s->t, d, said, why);
+    }
     s->answers++;
     if (rc != 0)
         es_commands_stop(s, 0, rc);
-    if (s->o->park_stops && s->t->c.parked > parked)
-        es_commands_stop(s, 123, 0);
+    if (s->o->park_stops && count_parked(s) > parked)
+        es_commands_stop(s, ES_EXIT_EVENTS_FAILED, 0);
+}
+
+static void retry_batch(struct es_commands *s, struct es_delivery *d, uint64_t batch) {
+    if (s->source) {
+        s->source->retry_batch(s->source->context, d->client, d->position, batch);
+        es_in_flight_remove(&s->t->flight, d);
+    } else {
+        es_pull_retry_batch(s->t, d, batch);
+    }
 }
 
 void es_worker_succeed(struct es_commands *s, struct es_worker *w) {
@@ -99,7 +117,7 @@ void es_worker_succeed(struct es_commands *s, struct es_worker *w) {
 }
 
 void es_worker_fail(struct es_commands *s, struct es_worker *w, const char *reason, int exit_status) {
-    struct es_failure why = {{reason, strlen(reason)}, {w->tail, w->tail_len}, exit_status};
+    struct es_failure why = {fmt_text(reason), {w->tail, w->tail_len}, exit_status};
     bool told = w->end >= ES_END_TERM && w->why[0] == '\0'; /* because everything stops: not a failure */
 
     if (w->only_position == ES_MANY_EVENTS) /* it may speak of the others, and would outlive their erasure */
@@ -117,13 +135,11 @@ void es_worker_fail_all(struct es_commands *s, struct es_worker *w, const char *
     if (batch == 0)
         batch = ++s->batches;
     while (w->count > 0)
-        if (s->o->source)
-            s->o->source->retry_batch(s->o->source->context, take_first(w), batch);
-        else
-            es_pull_retry_batch(s->t, take_first(w), batch);
+        retry_batch(s, take_first(w), batch);
 }
 
 void es_worker_give_back(struct es_commands *s, struct es_worker *w, size_t from) {
+    assert(from <= w->count);
     for (size_t i = from; i < w->count; i++)
         answer(s, w->given[w->first + i].event, ESDB_STOP, NULL);
     w->count = from;
@@ -149,31 +165,41 @@ static int make_room(struct es_worker *w) {
     return 0;
 }
 
-static int take(struct es_commands *s, struct es_worker *w, struct es_delivery **d, struct esdb_event *e) {
-    const struct es_event_source *source = s->o->source;
+static int take(struct es_commands *s, struct es_worker *w, struct es_delivery **d, struct es_taken *taken) {
     bool joins = s->o->mode == ES_COMMAND_BATCH && w->count > 0;
 
-    if (source)
-        return source->take(source->context, w->client, joins ? 0 : most_at_once(s->o) - (uint32_t)w->count, d, e,
-                            &w->fork);
-    return es_pull_take(s->t, w->client, UINT64_MAX, joins ? w->given[w->first].event : NULL, d, e);
+    assert(w->count < most_at_once(s->o));
+    if (!s->source)
+        return es_pull_take(s->t, w->client, UINT64_MAX, joins ? w->given[w->first].event : NULL, d, &taken->event);
+
+    int rc = s->source->take(s->source->context, w->client, joins ? 0 : most_at_once(s->o) - (uint32_t)w->count, taken);
+
+    if (rc != 0)
+        return rc;
+    if (!(*d = es_in_flight_add(&s->t->flight, &taken->event, false)))
+        return -ENOMEM;
+    es_in_flight_give(&s->t->flight, *d, w->client, UINT64_MAX);
+    (*d)->attempts = taken->attempts;
+    (*d)->batch = taken->batch;
+    w->fork = taken->fork;
+    return 0;
 }
 
 /* Gives the worker another event. ESDB_END: none is available to it. */
 static int give(struct es_commands *s, struct es_worker *w) {
     uint64_t begin = w->written + w->input.len - w->sent;
     struct es_delivery *d;
-    struct esdb_event e;
+    struct es_taken taken;
     size_t len = 0;
     int rc = make_room(w);
 
     if (rc == 0)
-        rc = take(s, w, &d, &e);
+        rc = take(s, w, &d, &taken);
     if (rc != 0)
         return rc;
-    if ((rc = es_buffer_reserve(&w->input, esdb_event_json_room(&e) + 1)) == 0) {
-        len = esdb_event_json(&e, (char *)w->input.at + w->input.len);
-        rc = s->o->mode == ES_COMMAND_EVENT ? es_command_note(s, w, &e) : 0;
+    if ((rc = es_buffer_reserve(&w->input, esdb_event_json_room(&taken.event) + 1)) == 0) {
+        len = esdb_event_json(&taken.event, (char *)w->input.at + w->input.len);
+        rc = s->o->mode == ES_COMMAND_EVENT ? es_command_note(s, w, &taken.event) : 0;
     }
     if (rc != 0) {
         answer(s, d, ESDB_STOP, NULL);
@@ -202,7 +228,7 @@ static int fill_idle(struct es_commands *s) {
         while (rc == 0 && w->count < most_at_once(s->o) && w->input.len < ES_INPUT_BYTES)
             rc = give(s, w);
         if (w->count > 0)
-            es_commands_mind_erasures(s);
+            es_commands_check_erasures(s);
         if (w->count == 0)
             continue;
         es_child_start(s, w); /* even after an error: the events before it are delivered */
@@ -221,7 +247,7 @@ static struct es_worker *pick_loop(struct es_commands *s, uint64_t now) {
 
         if (w->pid == 0 && w->start_ms > now && w->start_ms < s->wake_ms)
             s->wake_ms = w->start_ms;
-        if (!w->sated && es_loop_can_take(s, w, now) && (!best || w->count < best->count))
+        if (!w->is_filled && es_loop_can_take(s, w, now) && (!best || w->count < best->count))
             best = w;
     }
     return best;
@@ -232,13 +258,13 @@ static int fill_loops(struct es_commands *s) {
     struct es_worker *w;
 
     for (uint32_t i = 0; i < s->o->workers; i++)
-        s->worker[i].sated = false;
+        s->worker[i].is_filled = false;
     while (!s->stopping && (w = pick_loop(s, now))) {
         int rc = give(s, w);
 
         if (rc < 0)
             return rc;
-        w->sated = rc == ESDB_END;
+        w->is_filled = rc == ESDB_END;
     }
     for (uint32_t i = 0; i < s->o->workers; i++) {
         w = &s->worker[i];
@@ -289,22 +315,23 @@ static void wait_for_answers(struct es_commands *s, int timeout_ms) {
         es_children_poll(s, 0, -1);
         return;
     }
-    if (!more || t->c.o->once || timeout_ms <= PATIENCE_MS) {
+    if (!more || t->c.o->once || timeout_ms <= BRIEF_MS) {
         es_children_poll(s, until, -1);
         return;
     }
-    es_children_poll(s, es_monotonic_ms() + PATIENCE_MS, -1);
+    es_children_poll(s, es_monotonic_ms() + BRIEF_MS, -1);
     if (s->answers != answers || es_consumer_stopped(&t->c))
         return;
-    if (!t->waker && !(t->waker = es_waker_start(t->c.db)))
-        return; /* without a waker, the caller polls */
-    es_waker_arm(t->waker, esdb_cursor_position(es_consumer_cursor(&t->c)));
-    es_children_poll(s, until, es_waker_fd(t->waker));
+
+    int fd = es_pull_watch(t);
+
+    if (fd >= 0) /* without it, the caller polls */
+        es_children_poll(s, until, fd);
 }
 
 static bool wait_for_source(struct es_commands *s) {
     int fd, timeout_ms = ES_CONSUMER_SLICE_MS;
-    int rc = s->o->source->tend(s->o->source->context, any_wants_more(s), &timeout_ms, &fd);
+    int rc = s->source->prepare_wait(s->source->context, any_wants_more(s), &timeout_ms, &fd);
 
     if (rc < 0)
         es_commands_stop(s, 0, rc);
@@ -321,10 +348,10 @@ static bool one_round(struct es_commands *s) {
     if (es_consumer_stopped(&s->t->c))
         es_commands_stop(s, 0, 0);
     fill(s);
-    if (s->o->source)
+    if (s->source)
         return wait_for_source(s);
     if (any_at_work(s)) {
-        if (s->rc == 0 && (rc = es_pull_tend(s->t, &timeout_ms)) != 0)
+        if (s->rc == 0 && (rc = es_pull_maintain(s->t, &timeout_ms)) != 0)
             es_commands_stop(s, 0, rc);
         wait_for_answers(s, timeout_ms);
         return true;
@@ -332,11 +359,8 @@ static bool one_round(struct es_commands *s) {
     if (s->stopping)
         return false;
     es_children_poll(s, 0, -1); /* handle output and exits of idle loops */
-    if (s->wake_ms != ES_NEVER) {
-        uint64_t now = es_monotonic_ms();
-
-        es_wait_at_most(&timeout_ms, s->wake_ms > now ? s->wake_ms - now : 0);
-    }
+    if (s->wake_ms != ES_NEVER)
+        es_wait_until(&timeout_ms, es_monotonic_ms(), s->wake_ms);
     rc = es_pull_wait(s->t, timeout_ms);
     if (rc < 0)
         es_commands_stop(s, 0, rc);
@@ -347,18 +371,17 @@ int es_commands_check(struct esdb_consumer *t, const struct es_command_options *
     struct es_commands s = {.t = t, .o = o};
     int status = es_command_line_open(&s);
 
-    if (status == 0)
-        es_command_line_close(&s);
+    es_command_line_close(&s);
     return status;
 }
 
-int es_commands_run(struct esdb_consumer *t, const struct es_command_options *o, int *status) {
-    struct es_commands s = {.t = t, .o = o};
-    int rc;
+int es_commands_run(struct esdb_consumer *t, const struct es_command_options *o, const struct es_event_source *source,
+                    int *status) {
+    struct es_commands s = {.t = t, .o = o, .source = source};
+    int rc = 0;
 
-    if ((*status = es_command_line_open(&s)) != 0)
-        return 0;
-    if ((rc = es_children_open(&s)) == 0) {
+    *status = es_command_line_open(&s);
+    if (*status == 0 && (rc = es_children_open(&s)) == 0) {
         while (one_round(&s))
             ;
         es_children_close(&s);

@@ -22,45 +22,6 @@
 
 #include "libcore/consumer/pull.h"
 
-enum es_command_mode {
-    ES_COMMAND_NONE,
-    ES_COMMAND_EVENT, /* one child per event */
-    ES_COMMAND_BATCH, /* one child per batch: a line per event on stdin, one status for all. After the last retry of a
-                         batch, each of its events gets one attempt alone, to find those that fail */
-    ES_COMMAND_LOOP,  /* a long-running child: reads event lines, answers "ok" or "fail [reason]", in order */
-};
-
-#define ES_INPUT_BYTES (64u << 20) /* maximum input of a worker, except for a single event */
-
-/* Stands in for a consumer that is in another process. The functions correspond to those of pull.h. */
-struct es_event_source {
-    void *context;
-    /* most: how many events the worker has room for; 0: only one that was fetched with its earlier ones. *fork: see
-     * esdb_fork_of(). */
-    int (*take)(void *context, uint64_t client, uint32_t most, struct es_delivery **out, struct esdb_event *e,
-                uint64_t *fork);
-    int (*answer)(void *context, struct es_delivery *d, enum esdb_handled said, const struct es_failure *why);
-    void (*retry_batch)(void *context, struct es_delivery *d, uint64_t batch);
-    /* *fd: becomes readable when there may be more events; -1: none. ESDB_END: finished. */
-    int (*tend)(void *context, bool wants_more, int *timeout_ms, int *fd);
-    uint64_t (*count_erasures)(void *context);
-};
-
-struct es_command_options {
-    enum es_command_mode mode;
-    uint32_t batch;      /* ES_COMMAND_BATCH: events per child at most, 1 .. 65536 */
-    uint32_t window;     /* ES_COMMAND_LOOP: unanswered events per child, 1 .. 65536 */
-    uint32_t workers;    /* concurrent children, 1 .. 128 */
-    bool any_order;      /* even within a stream */
-    bool park_stops;     /* stop when an event is parked: status 123 */
-    int timeout_ms;      /* limit of an attempt; 0: none */
-    int stop_timeout_ms; /* after a signal: time for children to finish, before SIGTERM and later SIGKILL */
-    char *const *argv;   /* the command, terminated by NULL; borrowed */
-    /* When children must be told to stop (es_monotonic_ms), called with c.context; may be NULL. */
-    uint64_t (*stop_before)(void *context);
-    const struct es_event_source *source; /* NULL: the consumer. Otherwise that has only options and `parked` */
-};
-
 /* The lanes and the limit of events in flight for these options. max_queue: --max-queue, 0: not given. */
 uint32_t es_command_lanes(const struct es_command_options *o);
 uint64_t es_command_in_flight(const struct es_command_options *o, uint64_t max_queue);
@@ -70,7 +31,10 @@ int es_commands_check(struct esdb_consumer *t, const struct es_command_options *
 
 /* Runs until c.o->stop is set or, with `once`, everything is done. 0 or a code of the consumer. *status: 0, or why it
  * stopped, after a message: 123 (park_stops), 124 (a child exited with 255), 126 and 127 (the command cannot be run, or
- * found), 2 (invalid placeholder in its arguments), 1 (the reader of our stdout is gone). */
-int es_commands_run(struct esdb_consumer *t, const struct es_command_options *o, int *status);
+ * found), 2 (invalid placeholder in its arguments), 1 (the reader of our stdout is gone).
+ *
+ * With a source, the events come from there, and `t` has only its options and an empty `flight`. */
+int es_commands_run(struct esdb_consumer *t, const struct es_command_options *o, const struct es_event_source *source,
+                    int *status);
 
 #endif

@@ -11,11 +11,10 @@
 #include "libcore/os/calls.h"
 
 enum {
-    SAVE_EVENTS = 10000,
+    SAVE_EVENTS = 10000, /* a checkpoint costs as much as a few hundred events */
     SAVE_MS = 1000,
     RETRIES = 5,
     BACKOFF_MS = 1000,
-    BACKOFF_MAX_MS = 60000,
 };
 
 void esdb_consume_options_init(struct esdb_consume_options *o) {
@@ -24,15 +23,6 @@ void esdb_consume_options_init(struct esdb_consume_options *o) {
                                        .save_ms = SAVE_MS,
                                        .retries = RETRIES,
                                        .backoff_ms = BACKOFF_MS};
-}
-
-/* Copies the cause of a failure to *err. */
-static int result(struct esdb_consumer *t, int rc, struct esdb_error *err) {
-    if (rc < 0 && err && err->code == 0 && t->c.err.code != 0)
-        *err = t->c.err;
-    t->c.err = (struct esdb_error){0};
-    t->c.failure = rc < 0 ? rc : t->c.failure;
-    return rc < 0 ? es_fail(err, rc, "%s", t->options.name) : rc;
 }
 
 static int open_lanes(esdb *db, const struct esdb_consume_options *o, uint32_t lanes, esdb_consumer **out,
@@ -44,9 +34,9 @@ static int open_lanes(esdb *db, const struct esdb_consume_options *o, uint32_t l
         return es_fail(err, -ENOMEM, "%s", o->name);
     t->options = *o;
     t->max = ESDB_TAKEN_MAX;
-    t->backoff_max_ms = BACKOFF_MAX_MS;
-    t->c = (struct es_consumer){.db = db, .o = &t->options, .context = t, .held = es_pull_keep_lease};
-    if ((rc = result(t, es_pull_open(t, lanes), err)) == 0) {
+    t->backoff_max_ms = ES_BACKOFF_MAX_MS;
+    t->c = (struct es_consumer){.db = db, .o = &t->options, .hooks = {.context = t, .keep_lease = es_pull_keep_lease}};
+    if ((rc = es_pull_result(t, es_pull_open(t, lanes), err)) == 0) {
         *out = t;
         return 0;
     }
@@ -68,7 +58,7 @@ int esdb_consumer_close(esdb_consumer *t, struct esdb_error *err) {
 
     if (!t)
         return 0;
-    rc = t->c.cursor ? result(t, es_consumer_save(&t->c, es_pull_position(t)), err) : 0;
+    rc = t->c.cursor ? es_pull_result(t, es_consumer_save(&t->c, es_pull_position(t)), err) : 0;
     es_close(&t->timer);
     es_close(&t->fd);
     es_pull_close(t);
@@ -98,25 +88,27 @@ static int arm(struct esdb_consumer *t, bool wanted) {
 
     if (t->fd < 0 || !t->c.cursor)
         return 0;
-    if ((rc = es_pull_tend(t, &timeout_ms)) != 0)
+    if ((rc = es_pull_maintain(t, &timeout_ms)) != 0)
         return rc;
     if (wanted && t->at_end)
-        es_waker_arm(t->waker, esdb_cursor_position(es_consumer_cursor(&t->c)));
+        es_pull_watch(t);
     else
         es_waker_rest(t->waker);
-    set_timer(t, wanted && !t->at_end && !es_pull_is_full(t) ? 0 : timeout_ms);
+    set_timer(t, wanted && es_pull_is_scanning(t) ? 0 : timeout_ms);
     return 0;
 }
 
 int esdb_consumer_fd(esdb_consumer *t, struct esdb_error *err) {
-    int rc;
-
     if (t->fd >= 0)
         return t->fd;
+
+    int rc = t->waker ? 0 : es_waker_start(t->c.db, &t->waker);
+
+    if (rc != 0)
+        return es_fail(err, rc, "%s", t->options.name);
     t->timer = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC | TFD_NONBLOCK);
     t->fd = epoll_create1(EPOLL_CLOEXEC);
-    if (t->timer >= 0 && t->fd >= 0 && (t->waker || (t->waker = es_waker_start(t->c.db))) &&
-        watch(t->fd, t->timer) == 0 && watch(t->fd, es_waker_fd(t->waker)) == 0) {
+    if (t->timer >= 0 && t->fd >= 0 && watch(t->fd, t->timer) == 0 && watch(t->fd, es_waker_fd(t->waker)) == 0) {
         set_timer(t, 0);
         return t->fd;
     }
@@ -138,22 +130,20 @@ int esdb_consumer_take(esdb_consumer *t, uint64_t client, uint64_t lease_ms, str
     rc = es_pull_take(t, client, lease_ms, NULL, &d, out);
     if (rc == ESDB_END && (armed = arm(t, true)) != 0)
         rc = armed;
-    return result(t, rc, err);
+    return es_pull_result(t, rc, err);
 }
 
 int esdb_consumer_answer(esdb_consumer *t, uint64_t client, uint64_t position, enum esdb_handled said,
                          const char *reason, struct esdb_error *err) {
     struct es_delivery *d = client ? es_in_flight_find(&t->flight, client, position) : NULL;
-    struct es_failure why = {.exit_status = -1};
+    struct es_failure why = {.reason = fmt_text(reason), .exit_status = -1};
 
     if (!d)
         return es_fail(err, ESDB_ENOTFOUND, "%s: client %llu does not have position %llu", t->options.name,
                        (unsigned long long)client, (unsigned long long)position);
-    if (reason)
-        why.reason = (struct esdb_text){reason, strlen(reason)};
     if (t->flight.waiting > 0 || es_pull_is_full(t))
         set_timer(t, 0); /* other clients may get more now */
-    return result(t, es_pull_answer(t, d, said, &why), err);
+    return es_pull_result(t, es_pull_answer(t, d, said, &why), err);
 }
 
 void esdb_consumer_lease(esdb_consumer *t, uint64_t client, uint64_t lease_ms) {
@@ -170,7 +160,7 @@ int esdb_consumer_wait(esdb_consumer *t, int timeout_ms, struct esdb_error *err)
 
     if (rc == 0)
         rc = arm(t, false);
-    return result(t, rc, err);
+    return es_pull_result(t, rc, err);
 }
 
 /* ---- passing events to a function ---- */
@@ -207,7 +197,7 @@ int esdb_consume(esdb *db, const struct esdb_consume_options *o, esdb_handler *h
         return rc;
     while (rc == 0 && !over)
         rc = give_one(t, handler, context, &over);
-    rc = result(t, rc, err);
+    rc = es_pull_result(t, rc, err);
     last = esdb_consumer_close(t, rc ? NULL : err);
     return rc ? rc : last;
 }

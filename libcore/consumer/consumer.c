@@ -1,12 +1,14 @@
 /* consumer.c: cursor and checkpoint of a subscription. See consumer.h. */
 #include "libcore/consumer/consumer.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "format/system_streams.h"
+#include "libcore/base/error.h"
 #include "libcore/log/moved.h"
 #include "libcore/observe/pressure_level.h"
 #include "libcore/os/calls.h"
@@ -40,6 +42,16 @@ void es_consumer_say(const struct es_consumer *c, const char *format, ...) {
     va_end(args);
 }
 
+int es_consumer_result(struct es_consumer *c, int rc, struct esdb_error *err) {
+    if (rc < 0)
+        c->failure = rc == ES_NOT_WRITTEN ? -EIO : rc;
+    if (c->err.code != 0) {
+        es_pass_on(err, rc, &c->err);
+        c->err = (struct esdb_error){0};
+    }
+    return rc;
+}
+
 /* ---- the cursor ---- */
 
 int es_consumer_take_selector(struct es_consumer *c, const struct esdb_subscription_info *info) {
@@ -69,7 +81,6 @@ int es_consumer_check_store(struct es_consumer *c) {
 
 /* The cursor may serve several checkpoints, so earlier removals are left to es_consumer_check_removals(). */
 int es_consumer_open_cursor(struct es_consumer *c, uint64_t from_position) {
-    struct esdb_text json = {c->selector, strlen(c->selector)};
     struct esdb_bookmark from = {.position = from_position, .checked = UINT64_MAX};
     esdb_selector *selector;
     esdb_cursor *cursor;
@@ -77,7 +88,7 @@ int es_consumer_open_cursor(struct es_consumer *c, uint64_t from_position) {
 
     if (c->o->once && c->until == 0)
         rc = esdb_end_position(c->db, &c->until, &c->err);
-    if (rc != 0 || (rc = esdb_selector_read(json, &selector, &c->err)) != 0)
+    if (rc != 0 || (rc = esdb_selector_read(fmt_text(c->selector), &selector, &c->err)) != 0)
         return rc;
 
     struct esdb_query q = *esdb_selector_query(selector);
@@ -102,14 +113,14 @@ int es_consumer_open_cursor(struct es_consumer *c, uint64_t from_position) {
 }
 
 /* A queue is never postponed: it would drop the events that wait. */
-static void mind_memory(struct es_consumer *c) {
+static void check_memory(struct es_consumer *c) {
     if (c->cursor && !c->is_served)
         c->postponed = esdb_memory_tend(c->db, c->queue ? UINT64_MAX : esdb_cursor_position(c->cursor), &c->memory_ms);
 }
 
 int es_consumer_next(struct es_consumer *c, struct esdb_event *e) {
     if (c->postponed || c->memory_ms == 0)
-        mind_memory(c);
+        check_memory(c);
     if (c->postponed) {
         es_sleep_ms(ES_PRESSURE_NAP_MS);
         return ESDB_PAUSED;
@@ -142,7 +153,7 @@ int es_consumer_look(struct es_consumer *c) {
 }
 
 int es_consumer_finished(struct es_consumer *c) {
-    return !c->o->once ? 0 : c->group ? es_group_finished(c) : 1;
+    return c->o->once && c->group ? es_group_finished(c) : c->o->once;
 }
 
 /* ---- the checkpoint ---- */
@@ -157,13 +168,6 @@ struct esdb_subscription_counts *es_consumer_counts(struct es_consumer *c, struc
     return c->group ? es_group_counts(c, stream_id) : &c->more;
 }
 
-void es_consumer_warned(struct es_consumer *c, uint32_t part) {
-    if (part)
-        es_group_warned(c, part);
-    else
-        c->more.warned++;
-}
-
 void es_consumer_settle(struct es_consumer *c, struct esdb_text stream_id, uint64_t position) {
     c->settled++;
     if (c->group)
@@ -173,7 +177,7 @@ void es_consumer_settle(struct es_consumer *c, struct esdb_text stream_id, uint6
 }
 
 int es_consumer_write_out(struct es_consumer *c) {
-    return c->write_out ? c->write_out(c->context) : 0;
+    return c->hooks.write_out ? c->hooks.write_out(c->hooks.context) : 0;
 }
 
 /* Saves the checkpoint without first writing out what was printed. */
@@ -181,6 +185,7 @@ static int write_checkpoint(struct es_consumer *c, uint64_t position) {
     bool full, lazy = c->unsaved == 0 && c->more.warned == 0;
     int rc;
 
+    assert(c->sub && !c->group);
     if (es_queue_dropped(c, &full))
         rc = es_queue_record(c, c->sub, 0, position, &c->more);
     else
@@ -206,7 +211,7 @@ int es_consumer_save_when_due(struct es_consumer *c, uint64_t position, int *tim
     bool full, dropped = es_queue_dropped(c, &full);
     int rc = es_consumer_check_store(c);
 
-    mind_memory(c);
+    check_memory(c);
     if (rc != 0 || !c->sub)
         return rc;
     if (c->group) {

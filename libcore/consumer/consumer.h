@@ -11,41 +11,20 @@
 #ifndef ES_CONSUMER_H
 #define ES_CONSUMER_H
 
-#include <string.h>
+#include "format/text/compare.h"
+#include "libcore/consumer/delivery.h"
 
-#include "libcore/esdb.h"
-
-#define ES_CONSUMER_SLICE_MS 1000  /* maximum wait, in case a signal arrives between checking and waiting */
 #define ES_CONSUMER_BUSY_MS 100    /* interval for scanning new events while none are taken from the queue */
 #define ES_CONSUMER_STEP_MAX 10000 /* events that are passed before the checkpoint is updated */
 
 #define ES_UNSELECTED 3 /* a result of es_consumer_next() */
-
-/* What to do if events arrive faster than they are taken. */
-struct es_queue_options {
-    enum es_overflow {
-        ES_OVERFLOW_BLOCK,
-        ES_OVERFLOW_DROP_OLDEST,
-        ES_OVERFLOW_DROP_NEWEST,
-        ES_OVERFLOW_ERROR
-    } overflow;
-    uint64_t max;     /* maximum number of waiting events */
-    uint64_t warn_at; /* 0: never */
-};
-
-/* Why the subscription cannot be followed as requested. */
-enum es_refusal { ES_NOT_REFUSED, ES_REFUSED_ABSENT, ES_REFUSED_SELECTOR, ES_REFUSED_PARTS, ES_REFUSED_HELD };
 
 struct es_consumer {
     /* Set by the caller before opening; everything else is zero. */
     esdb *db;
     const struct esdb_consume_options *o;
     struct es_queue_options queueing;
-    void *context;                   /* passed to the functions below, any of which may be NULL */
-    int (*write_out)(void *context); /* runs before a checkpoint is saved; an error prevents this, and is returned */
-    void (*stand_by)(void *context, int *timeout_ms); /* runs in each round while waiting for another holder */
-    int (*held)(void *context);                       /* runs once it is held or joined, to keep its lease */
-    void (*alive)(void *context, int *timeout_ms);    /* runs in each round (pull.h), as a sign of life */
+    struct es_consumer_hooks hooks;
 
     struct esdb_error err;
     enum es_refusal refusal;
@@ -79,23 +58,22 @@ struct es_consumer {
 
     struct esdb_span span; /* from opening to closing */
     int failure;           /* what has ended it, for the span; 0: nothing */
-    bool is_served;        /* the program polls it in a loop that must not sleep, and minds memory pressure itself */
+    bool is_served;        /* the program polls it in a loop that must not sleep, and heeds memory pressure itself */
     bool postponed;        /* it is far behind, and memory pressure is critical */
     uint64_t memory_ms;    /* for esdb_memory_tend() */
 };
 
 static inline struct esdb_text es_consumer_name(const struct es_consumer *c) {
-    return (struct esdb_text){c->o->name, strlen(c->o->name)};
+    return fmt_text(c->o->name);
 }
 
 static inline bool es_consumer_stopped(const struct es_consumer *c) {
     return c->o->stop && *c->o->stop;
 }
 
-/* Limits the timeout to `rest`. */
-static inline void es_wait_at_most(int *timeout_ms, uint64_t rest) {
-    if ((uint64_t)*timeout_ms > rest)
-        *timeout_ms = (int)rest;
+static inline void es_consumer_show_alive(const struct es_consumer *c, int *timeout_ms) {
+    if (c->hooks.alive)
+        c->hooks.alive(c->hooks.context, timeout_ms);
 }
 
 /* ---- opening (consumer_open.c) ---- */
@@ -143,7 +121,6 @@ int es_consumer_finished(struct es_consumer *c);
 void es_consumer_settle(struct es_consumer *c, struct esdb_text stream_id, uint64_t position);
 /* Returns the counters for events of this stream since the checkpoint; the caller increments them. */
 struct esdb_subscription_counts *es_consumer_counts(struct es_consumer *c, struct esdb_text stream_id);
-void es_consumer_warned(struct es_consumer *c, uint32_t part);
 
 /* Saves the checkpoint: everything before `position` is settled. A group uses its own positions. */
 int es_consumer_save(struct es_consumer *c, uint64_t position);
@@ -158,6 +135,12 @@ int es_consumer_write_out(struct es_consumer *c);
 /* Sends a message that is not an error to the program; the first function adds the subscription's name. */
 void es_consumer_tell(const struct es_consumer *c, const char *format, ...) __attribute__((format(printf, 2, 3)));
 void es_consumer_say(const struct es_consumer *c, const char *format, ...) __attribute__((format(printf, 2, 3)));
+
+/* For the functions that a program calls: returns rc, moves the cause of a failure to *err, and notes it for the span. */
+int es_consumer_result(struct es_consumer *c, int rc, struct esdb_error *err);
+
+/* Prints events until it is stopped or, with `once`, finished (consumer_print.c). Does not save the last checkpoint. */
+int es_consumer_print(struct es_consumer *c, const struct es_printer *p);
 
 /* ---- reports of the cursor (consumer_reports.c) ---- */
 
@@ -178,6 +161,8 @@ int es_consumer_read_again(struct es_consumer *c, uint64_t position, esdb_cursor
 int es_consumer_miss(struct es_consumer *c, struct esdb_text stream_id, uint64_t version);
 
 /* ---- parked events (consumer_parked.c) ---- */
+
+#define ES_RETRY_IS_GONE "cannot be delivered again: the event was deleted" /* why it stays parked */
 
 /* Parks an event, possibly one that was parked before. ESDB_END: it was erased, and is not parked. */
 int es_consumer_record_parked(struct es_consumer *c, const struct esdb_parked *p);
@@ -235,7 +220,7 @@ bool es_group_has(const struct es_consumer *c, struct esdb_text stream_id);
 /* Returns true once after each time that partitions must be released. Then call es_group_take_back() for the waiting
  * events, the newest first; if it returns true, the partition's next holder delivers the event. */
 bool es_group_leaves(struct es_consumer *c);
-bool es_group_take_back(void *consumer, struct esdb_text stream_id, uint64_t position);
+bool es_group_take_back(struct es_consumer *c, struct esdb_text stream_id, uint64_t position);
 /* Records that a parked event is delivered again. Its partition is not released before the event is settled. */
 void es_group_retry(struct es_consumer *c, struct esdb_text stream_id);
 

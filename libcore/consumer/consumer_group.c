@@ -11,6 +11,7 @@
  * One cursor reads all held partitions. If the checkpoint of a new partition is behind the cursor, the cursor is
  * reopened there, and the other partitions skip what they already had. If a process dies, the others can take its
  * partitions immediately. */
+#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -113,6 +114,8 @@ int es_group_next(struct es_consumer *c, struct esdb_event *e) {
         p = part_of(c, e->stream_id);
         if (!p->sub || p->leaving || e->position < p->from)
             continue;
+        assert(p->open_count < p->open_room);
+        assert(p->open_count == 0 || p->open[p->open_count - 1] < e->position);
         p->from = e->position + 1;
         p->open[p->open_count++] = e->position;
         if (make_room(p) != 0)
@@ -149,7 +152,7 @@ static uint64_t passed(const struct es_consumer *c, const struct part *p) {
     return position > p->from ? position : p->from;
 }
 
-static uint64_t watermark(const struct es_consumer *c, const struct part *p) {
+static uint64_t checkpoint_of(const struct es_consumer *c, const struct part *p) {
     uint64_t position = p->leaving ? p->limit : passed(c, p);
 
     if (p->open_count > 0 && p->open[0] < position)
@@ -168,10 +171,11 @@ static bool is_lost(int rc) {
 }
 
 static int save(struct es_consumer *c, struct part *p, unsigned flags) {
-    uint64_t position = watermark(c, p);
+    uint64_t position = checkpoint_of(c, p);
     bool dropped = es_queue_dropped_of(c, number_of(c, p)), lazy = p->unsaved == 0 && p->more.warned == 0;
     int rc;
 
+    assert(p->sub && position >= p->saved);
     if (position == p->saved && lazy && !dropped && p->more.delivered == 0 && p->more.retried == 0 &&
         p->more.parked == 0 && !p->sub->has_warned)
         return 0;
@@ -197,8 +201,8 @@ static int save(struct es_consumer *c, struct part *p, unsigned flags) {
 
 static bool is_due(const struct es_consumer *c, const struct part *p, uint64_t now, int *timeout_ms) {
     if (p->unsaved == 0)
-        return watermark(c, p) >= p->saved + (uint64_t)ES_CONSUMER_STEP_MAX * c->group->held;
-    if (watermark(c, p) == p->saved)
+        return checkpoint_of(c, p) >= p->saved + (uint64_t)ES_CONSUMER_STEP_MAX * c->group->held;
+    if (checkpoint_of(c, p) == p->saved)
         return false;
     if (p->unsaved >= c->o->save_events || now - p->since_ms >= c->o->save_ms)
         return true;
@@ -285,6 +289,7 @@ static int record_dropped(struct es_consumer *c, uint64_t now, int *timeout_ms) 
 /* ---- sharing ---- */
 
 static void give_back(struct es_consumer *c, struct part *p) {
+    assert(p->sub && c->group->held > 0);
     es_queue_forget(c, number_of(c, p));
     esdb_subscription_close(p->sub);
     free(p->open);
@@ -310,6 +315,7 @@ static int give_back_idle(struct es_consumer *c) {
 }
 
 static void leave(struct es_consumer *c, struct part *p) {
+    assert(p->sub && !p->leaving);
     c->group->leaves = p->leaving = true;
     p->limit = passed(c, p);
 }
@@ -324,8 +330,8 @@ bool es_group_leaves(struct es_consumer *c) {
 
 /* Takes back a waiting event, so that other processes need not wait for slow commands. No later event of the partition
  * may have been delivered, or it would be delivered twice. */
-bool es_group_take_back(void *named, struct esdb_text stream_id, uint64_t position) {
-    struct part *p = part_of(named, stream_id);
+bool es_group_take_back(struct es_consumer *c, struct esdb_text stream_id, uint64_t position) {
+    struct part *p = part_of(c, stream_id);
 
     if (!p->leaving || p->open_count == 0 || p->open[p->open_count - 1] != position || position < p->settled)
         return false;
@@ -334,7 +340,9 @@ bool es_group_take_back(void *named, struct esdb_text stream_id, uint64_t positi
     return true;
 }
 
-/* Takes a partition. 0; 1: another process holds it; 2: the subscription was changed; or an error code. */
+enum { TAKEN, HELD_ELSEWHERE, CHANGED };
+
+/* Takes a partition. Returns one of these, or an error code. */
 static int take(struct es_consumer *c, uint32_t i, uint64_t *lowest) {
     struct part *p = &c->group->part[i];
     struct esdb_subscription_info info = {0};
@@ -346,22 +354,21 @@ static int take(struct es_consumer *c, uint32_t i, uint64_t *lowest) {
         rc = esdb_subscription_info(p->sub, &info, &c->err);
     if (rc == 0)
         rc = make_room(p);
-    if (rc != 0 || info.selector.len != strlen(c->selector) ||
-        memcmp(info.selector.at, c->selector, info.selector.len) != 0) {
+    if (rc != 0 || !fmt_text_is(info.selector, c->selector)) {
         esdb_subscription_close(p->sub);
         free(p->open);
         *p = (struct part){0};
         if (rc != 0 && !is_lost(rc))
             return rc;
         c->err = (struct esdb_error){0};
-        return rc == ESDB_EUNAVAILABLE ? 1 : 2;
+        return rc == ESDB_EUNAVAILABLE ? HELD_ELSEWHERE : CHANGED;
     }
     p->from = p->saved = info.position;
     c->may_be_overtaken = true;
     if (info.position < *lowest)
         *lowest = info.position;
     c->group->held++;
-    return 0;
+    return TAKEN;
 }
 
 /* Reopens the cursor where the new partitions continue, if that is before its position. This refills the queue, because
@@ -393,30 +400,30 @@ static int share(struct es_consumer *c) {
             leave(c, &g->part[i]);
             stays--;
         }
-    for (uint32_t j = 0; rc >= 0 && rc < 2 && j < PARTS && stays < quota; j++) {
+    for (uint32_t j = 0; rc >= 0 && rc != CHANGED && j < PARTS && stays < quota; j++) {
         uint32_t i = (before * PARTS / members + j) % PARTS;
 
         if (g->part[i].sub)
             continue;
         rc = take(c, i, &lowest);
-        stays += rc == 0;
+        stays += rc == TAKEN;
     }
-    g->changed |= rc == 2;
+    g->changed |= rc == CHANGED;
     c->again |= lowest < UINT64_MAX; /* its previous holder may have parked events */
-    return rc < 0 ? rc : lowest < UINT64_MAX ? go_back(c, lowest) : 0;
+    if (rc < 0)
+        return rc;
+    return lowest < UINT64_MAX ? go_back(c, lowest) : 0;
 }
 
 /* Starts with the recorded state, after all partitions were released. */
 static int begin_again(struct es_consumer *c) {
     struct esdb_subscription_info info;
-    int rc = esdb_subscription_info(c->sub, &info, &c->err);
     uint64_t end;
+    int rc = esdb_subscription_info(c->sub, &info, &c->err);
 
-    if (rc == 0)
-        rc = esdb_end_position(c->db, &end, &c->err);
-    if (rc != 0)
-        return rc;
-    if ((rc = es_consumer_take_selector(c, &info)) != 0)
+    assert(c->group->held == 0);
+    if (rc != 0 || (rc = esdb_end_position(c->db, &end, &c->err)) != 0 ||
+        (rc = es_consumer_take_selector(c, &info)) != 0)
         return rc;
     c->group->changed = false;
     c->again = true;
@@ -452,8 +459,7 @@ int es_group_save_when_due(struct es_consumer *c, int *timeout_ms) {
 
     if (rc == 0 && (c->group->changed || now - c->group->look_ms >= LOOK_MS))
         rc = look_around(c);
-    if (*timeout_ms > LOOK_MS)
-        *timeout_ms = LOOK_MS;
+    es_wait_at_most(timeout_ms, LOOK_MS);
     return rc;
 }
 

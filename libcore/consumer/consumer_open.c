@@ -3,10 +3,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "libcore/base/error.h"
 #include "libcore/consumer/consumer.h"
-#include "libcore/files/handle.h"
 #include "libcore/observe/spans.h"
+#include "libcore/subscription/subscription.h"
 
 static int refuse(struct es_consumer *c, enum es_refusal why, int code, const char *text) {
     c->refusal = why;
@@ -49,7 +48,7 @@ static int compare(struct es_consumer *c, const struct esdb_subscription_info *i
         return 0;
     if ((rc = esdb_selector_write(c->o->query, &json, &c->err)) != 0)
         return rc;
-    *differ = strlen(json) != info->selector.len || memcmp(json, info->selector.at, info->selector.len) != 0;
+    *differ = !fmt_text_is(info->selector, json);
     free(json);
     return *differ && !c->o->change ? refuse(c, ES_REFUSED_SELECTOR, ESDB_EUSAGE, "exists with a different selector")
                                     : 0;
@@ -60,10 +59,10 @@ static int check_parts(struct es_consumer *c, const struct esdb_subscription_inf
     c->shared = c->o->group || (info->group && c->o->partitions == 0);
     if (c->shared ? info->group : info->parts == c->o->partitions && !info->group)
         return 0;
+    if (info->group)
+        return refuse(c, ES_REFUSED_PARTS, ESDB_EUSAGE, "is shared by a group");
     return refuse(c, ES_REFUSED_PARTS, ESDB_EUSAGE,
-                  info->group   ? "is shared by a group"
-                  : info->parts ? "has a different number of partitions"
-                                : "is not partitioned");
+                  info->parts ? "has a different number of partitions" : "is not partitioned");
 }
 
 /* Changes the subscription as requested. It must be held or, if it is partitioned, none of its partitions may be
@@ -95,8 +94,8 @@ int es_consumer_take(struct es_consumer *c, int (*take)(esdb_subscription *s, in
     while (rc == ESDB_EUNAVAILABLE && !es_consumer_stopped(c) && (c->o->wait || is_lapsing(c))) {
         int timeout_ms = ES_CONSUMER_SLICE_MS;
 
-        if (c->stand_by)
-            c->stand_by(c->context, &timeout_ms);
+        if (c->hooks.stand_by)
+            c->hooks.stand_by(c->hooks.context, &timeout_ms);
         c->err = (struct esdb_error){0};
         if ((rc = es_consumer_check_store(c)) != 0)
             return rc;
@@ -104,7 +103,9 @@ int es_consumer_take(struct es_consumer *c, int (*take)(esdb_subscription *s, in
     }
     if (es_consumer_stopped(c))
         return 0;
-    return rc == 0 && c->held ? c->held(c->context) : rc;
+    if (rc == 0 && c->sub->state.lease.ms > 0 && c->hooks.keep_lease)
+        rc = c->hooks.keep_lease(c->hooks.context, c->sub, &c->err);
+    return rc;
 }
 
 /* Returns whether taking the subscription failed because of its holder, and not because a cluster is unavailable. */

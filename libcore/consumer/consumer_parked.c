@@ -61,24 +61,11 @@ int es_consumer_retried(struct es_consumer *c, uint64_t position) {
     return 0;
 }
 
-/* Passes the event at a position to give(). ESDB_END: it was deleted. */
-static int give_event(struct es_consumer *c, uint64_t position, bool (*give)(void *context, const struct esdb_event *e),
-                      void *context, bool *given) {
-    struct esdb_event e;
-    esdb_cursor *cursor = NULL;
-    int rc = es_consumer_read_again(c, position, &cursor, &e);
-
-    if (rc == 0)
-        *given = give(context, &e);
-    esdb_cursor_close(cursor);
-    return rc;
-}
-
 /* Delivers a parked event again; `p` is its record. */
 static int give_one(struct es_consumer *c, struct esdb_parked *p,
                     bool (*give)(void *context, const struct esdb_event *e), void *context) {
-    static const char deleted[] = "cannot be delivered again: the event was deleted";
-    bool given = false;
+    esdb_cursor *cursor = NULL;
+    struct esdb_event e;
     uint64_t *retries;
     int rc;
 
@@ -86,11 +73,15 @@ static int give_one(struct es_consumer *c, struct esdb_parked *p,
         return 0;
     if (c->group)
         es_group_retry(c, p->stream_id);
-    rc = give_event(c, p->position, give, context, &given);
+    rc = es_consumer_read_again(c, p->position, &cursor, &e);
+
+    bool given = rc == 0 && give(context, &e);
+
+    esdb_cursor_close(cursor);
     if (c->group && !given)
         es_group_settle(c, p->stream_id, p->position, false);
     if (rc == ESDB_END) {
-        p->reason = (struct esdb_text){deleted, sizeof deleted - 1};
+        p->reason = FMT_TEXT(ES_RETRY_IS_GONE);
         rc = es_consumer_park(c, p);
         return rc == ESDB_END ? 0 : rc;
     }

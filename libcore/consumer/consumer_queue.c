@@ -9,6 +9,7 @@
  * When the queue is full, the scout stops (block), or the oldest or the newest position is dropped. Scanning late does
  * not change what is dropped, because nothing leaves the queue meanwhile. Events that existed before the tail started
  * are never dropped: they do not show that the reader is slow. Writers are not affected. */
+#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 
@@ -81,7 +82,10 @@ static void warn(struct es_consumer *c) {
     if (k->warn_at == 0 || k->warned || k->count < k->warn_at)
         return;
     k->warned = true;
-    es_consumer_warned(c, part_at(k, k->first));
+    if (c->group)
+        es_group_warned(c, k->part[k->first]);
+    else
+        c->more.warned++;
     es_consumer_tell(c, "warning: %llu events are waiting, from position %llu on", (unsigned long long)k->count,
                      (unsigned long long)k->ring[k->first]);
 }
@@ -104,11 +108,13 @@ static int overflowed(struct es_consumer *c) {
 static void drop(struct es_consumer *c, uint64_t position, uint32_t part) {
     struct es_consumer_queue *k = c->queue;
 
+    assert(k->dropped_count < DROPPED_MAX);
     if (part == 0 || es_group_wants(c, part, position))
         k->dropped[k->dropped_count++] = (struct dropped){position, (uint8_t)part};
 }
 
 static void leave_queue(struct es_consumer_queue *k) {
+    assert(k->count > 0);
     k->first = (k->first + 1) % k->room;
     k->count--;
 }
@@ -153,7 +159,7 @@ static int scout(struct es_consumer *c) {
         return es_consumer_check_removals(c);
     }
     if (rc == ESDB_ESELECT || rc == ESDB_EINVALID) {
-        e.stream_id = (struct esdb_text){why.stream_id, strlen(why.stream_id)};
+        e.stream_id = fmt_text(why.stream_id);
         e.position = why.offset;
         rc = 0;
     }

@@ -36,7 +36,7 @@ int es_consumer_check_checkpoint(struct es_consumer *c, esdb_subscription *sub, 
     esdb_selector *selector;
     struct esdb_query q;
     struct esdb_error report = {0};
-    int rc = esdb_selector_read((struct esdb_text){c->selector, strlen(c->selector)}, &selector, &c->err);
+    int rc = esdb_selector_read(fmt_text(c->selector), &selector, &c->err);
 
     if (rc != 0)
         return rc;
@@ -101,9 +101,8 @@ static void pass_report(struct es_consumer *c, const struct esdb_error *report) 
 }
 
 static bool is_for_others(const struct es_consumer *c, const struct esdb_error *report) {
-    struct esdb_text stream_id = {report->stream_id, strlen(report->stream_id)};
-
-    return c->group && !es_group_wants(c, esdb_partition(stream_id, ESDB_GROUP_PARTS), report->offset);
+    return c->group &&
+           !es_group_wants(c, esdb_partition(fmt_text(report->stream_id), ESDB_GROUP_PARTS), report->offset);
 }
 
 static int take_report(struct es_consumer *c, int rc) {
@@ -145,7 +144,7 @@ int es_consumer_pass_unselected(struct es_consumer *c, const struct esdb_event *
                             .stream_id = e->stream_id,
                             .event_type = e->event_type,
                             .event_id = e->event_id,
-                            .reason = {c->failed_select.text, strlen(c->failed_select.text)},
+                            .reason = fmt_text(c->failed_select.text),
                             .exit_status = -1};
 
     c->unselected++;

@@ -2,10 +2,11 @@
 #include "libcore/consumer/durable_answers.h"
 
 #include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
 
 #include "format/system_streams.h"
 #include "format/text/json_path.h"
-#include "libcore/base/json_put.h"
 #include "libcore/base/number.h"
 #include "libcore/consumer/pull.h"
 #include "libcore/query/one_event.h"
@@ -25,10 +26,6 @@ struct es_answers {
     char warnings[WARNINGS_SIZE]; /* lines that were not collected yet */
 };
 
-static struct esdb_text stream_of(const struct es_answers *a) {
-    return (struct esdb_text){a->stream, strlen(a->stream)};
-}
-
 static int order(const void *a, const void *b) {
     uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
 
@@ -38,14 +35,6 @@ static int order(const void *a, const void *b) {
 static bool was_settled(const struct es_answers *a, uint64_t position) {
     return position < a->until &&
            (a->open.len == 0 || !bsearch(&position, a->open.at, a->open.len / sizeof position, sizeof position, order));
-}
-
-/* Moves the cause of a failure from the consumer to *err. */
-static int result(struct es_answers *a, int rc, struct esdb_error *err) {
-    if (rc < 0 && err && err->code == 0 && a->t->c.err.code != 0)
-        *err = a->t->c.err;
-    a->t->c.err = (struct esdb_error){0};
-    return rc < 0 ? es_fail(err, rc, "%s", a->t->options.name) : rc;
 }
 
 /* ---- loading ---- */
@@ -73,13 +62,9 @@ static int check_since(const struct es_answers *a, uint64_t version, struct esdb
             state.kind == ES_SUB_CHANGED || state.kind == ES_SUB_SOUGHT)
             break;
     esdb_cursor_close(cursor);
-    return rc == 0 ? ESDB_END : rc == ESDB_END ? 0 : rc;
-}
-
-static bool get_number(struct esdb_text object, struct esdb_text key, uint64_t *out) {
-    struct esdb_text value;
-
-    return fmt_json_member(object, key, &value) && es_digits_parse(value, out);
+    if (rc == ESDB_END)
+        return 0;
+    return rc == 0 ? ESDB_END : rc;
 }
 
 /* ESDB_END: the record does not count. */
@@ -89,8 +74,8 @@ static int take_record(struct es_answers *a, struct esdb_text data, struct esdb_
     struct fmt_json_walk walk;
     int rc;
 
-    if (!get_number(data, FMT_TEXT("state"), &state) || !get_number(data, FMT_TEXT("until"), &until) ||
-        !fmt_json_member(data, FMT_TEXT("open"), &open) || until <= a->t->c.saved)
+    if (!es_json_number(data, "state", &state) || !es_json_number(data, "until", &until) ||
+        !fmt_json_find(data, "open", &open) || until <= a->t->c.saved)
         return ESDB_END;
     for (fmt_json_walk_init(&walk, open); fmt_json_element(&walk, &element);) {
         if (!es_digits_parse(element, &step) || __builtin_add_overflow(position, step, &position))
@@ -106,7 +91,7 @@ static int take_record(struct es_answers *a, struct esdb_text data, struct esdb_
 static int load(struct es_answers *a, struct esdb_error *err) {
     struct esdb_event e;
     esdb_cursor *cursor;
-    int rc = open_stream(a, stream_of(a), ESDB_REVERSE, 0, &cursor, err);
+    int rc = open_stream(a, fmt_text(a->stream), ESDB_REVERSE, 0, &cursor, err);
 
     if (rc != 0)
         return rc;
@@ -121,47 +106,46 @@ static int load(struct es_answers *a, struct esdb_error *err) {
 /* ---- saving ---- */
 
 /* Lists the events that are not settled: those in flight, then those of the loaded record that were not read yet. */
-static int encode(const struct es_answers *a, struct es_buffer *b) {
+static void encode(const struct es_answers *a, struct es_buffer *b) {
     uint64_t read = es_consumer_position(&a->t->c), last = 0;
     const uint64_t *open = (const void *)a->open.at;
-    const char *separator = "";
-    int rc = es_buffer_add_string(b, "{\"state\":") | es_splice_number(b, (uint64_t)a->t->c.sub->state.version) |
-             es_splice_member(b, "until", a->settled_end) | es_buffer_add_string(b, ",\"open\":[");
 
+    es_put_object(b, NULL);
+    es_put_number(b, "state", (uint64_t)a->t->c.sub->state.version);
+    es_put_number(b, "until", a->settled_end);
+    es_put_array(b, "open");
     for (const struct es_delivery *d = a->t->flight.oldest; d; d = d->newer)
         if (!d->parked && d->position < a->settled_end && !was_settled(a, d->position)) {
-            rc |= es_buffer_add_string(b, separator) | es_splice_number(b, d->position - last);
+            es_put_number(b, NULL, d->position - last);
             last = d->position;
-            separator = ",";
         }
     for (size_t i = 0; i < a->open.len / sizeof *open; i++)
         if (open[i] >= read) {
-            rc |= es_buffer_add_string(b, separator) | es_splice_number(b, open[i] - last);
+            es_put_number(b, NULL, open[i] - last);
             last = open[i];
-            separator = ",";
         }
-    return (rc | es_buffer_add_string(b, "]}")) != 0 ? -ENOMEM : 0;
+    es_put_array_end(b);
+    es_put_end(b);
 }
 
 /* Expects the subscription's version, so that a holder that was replaced writes nothing. */
 static int write_record(struct es_answers *a) {
     struct es_consumer *c = &a->t->c;
-    struct esdb_new_event e = {.stream_id = stream_of(a), .event_type = FMT_TEXT("$sub-answers"), .system = true};
     struct es_buffer data = {0};
     struct esdb_receipt receipt;
-    esdb_batch *b = NULL;
+    esdb_batch *b;
     int rc;
 
     c->err = (struct esdb_error){0};
-    if ((rc = es_consumer_look(c)) == 0 && (rc = encode(a, &data)) == 0 && (rc = esdb_batch_open(&b)) == 0) {
-        e.data = (struct esdb_text){(const char *)data.at, data.len};
-        if ((rc = esdb_batch_add(b, &e, &c->err)) == 0)
-            rc = esdb_batch_expect(b, fmt_text(c->sub->stream), c->sub->state.version, &c->err);
-    }
+    if ((rc = es_consumer_look(c)) != 0 || (rc = esdb_batch_open(&b)) != 0)
+        return rc;
+    encode(a, &data);
+    rc = es_system_add_next(b, fmt_text(a->stream), ESDB_ANY, "$sub-answers", &data, &c->err);
+    if (rc == 0)
+        rc = esdb_batch_expect(b, fmt_text(c->sub->stream), c->sub->state.version, &c->err);
     if (rc == 0)
         rc = esdb_append(c->db, b, ESDB_USE_RESERVE, &receipt, &c->err);
     esdb_batch_close(b);
-    es_buffer_release(&data);
     return rc;
 }
 
@@ -177,7 +161,7 @@ int es_answers_save(struct es_answers *a, struct esdb_error *err) {
         for (int i = 0; i < TRIES && rc == ESDB_ECONFLICT; i++)
             rc = write_record(a);
     a->is_dirty = rc != 0;
-    return result(a, rc == ESDB_ECONFLICT ? ESDB_EUNAVAILABLE : rc, err);
+    return es_pull_result(a->t, rc == ESDB_ECONFLICT ? ESDB_EUNAVAILABLE : rc, err);
 }
 
 /* ---- the consumer ---- */
@@ -219,7 +203,7 @@ int es_answers_close(struct es_answers *a, struct esdb_error *err) {
 
     if (!a)
         return 0;
-    rc = result(a, es_consumer_save(&a->t->c, es_pull_position(a->t)), err);
+    rc = es_pull_result(a->t, es_consumer_save(&a->t->c, es_pull_position(a->t)), err);
     a->is_dirty = es_pull_position(a->t) < a->settled_end;
     if (rc == 0)
         rc = es_answers_save(a, err);
@@ -245,11 +229,11 @@ static int take(struct es_answers *a, uint64_t client, uint64_t lease_ms, struct
     for (int i = 0; i < SKIPS_MAX; i++) {
         int rc = es_pull_take(a->t, client, lease_ms, NULL, &d, out);
 
-        if (rc == ESDB_END && !a->t->at_end && !es_pull_is_full(a->t))
+        if (rc == ESDB_END && es_pull_is_scanning(a->t))
             break;
         if (rc != 0 || d->parked || !was_settled(a, d->position) ||
             (rc = es_pull_answer(a->t, d, ESDB_HANDLED, NULL)) != 0)
-            return result(a, rc, err);
+            return es_pull_result(a->t, rc, err);
     }
     return ESDB_PAUSED;
 }

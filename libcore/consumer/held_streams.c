@@ -74,21 +74,18 @@ int es_held_load(struct es_held_streams *h, struct es_consumer *c) {
     if (rc != 0)
         return rc;
     es_held_release(h);
-    for (size_t i = 0; i < count && rc == 0; i++) {
+    for (size_t i = 0; i < count && rc >= 0; i++) {
         struct esdb_parked p;
         char *texts;
 
-        if (list[i].retry || (rc = esdb_parked_get(c->db, name, &list[i], &p, &texts, &c->err)) == ESDB_END) {
-            rc = 0;
-            continue;
-        }
+        rc = list[i].retry ? ESDB_END : esdb_parked_get(c->db, name, &list[i], &p, &texts, &c->err);
         if (rc == 0) {
             rc = es_held_add(h, p.stream_id, p.position);
             free(texts);
         }
     }
     free(list);
-    return rc;
+    return rc < 0 ? rc : 0;
 }
 
 static int compare_position(const void *key, const void *entry) {

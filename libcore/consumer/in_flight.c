@@ -1,5 +1,6 @@
 #include "libcore/consumer/in_flight.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -78,6 +79,7 @@ struct es_delivery *es_in_flight_add(struct es_in_flight *f, const struct esdb_e
 }
 
 void es_in_flight_remove(struct es_in_flight *f, struct es_delivery *d) {
+    assert(d->client ? f->lane[d->lane].taken > 0 : f->waiting > 0);
     if (d->client)
         f->lane[d->lane].taken--;
     else
@@ -125,6 +127,7 @@ void es_in_flight_lease(struct es_in_flight *f, struct es_delivery *d, uint64_t 
 }
 
 void es_in_flight_give(struct es_in_flight *f, struct es_delivery *d, uint64_t client, uint64_t lease_ms) {
+    assert(client != 0 && d->client == 0 && f->waiting > 0);
     d->client = f->lane[d->lane].client = client;
     d->attempts++;
     f->lane[d->lane].taken++;
@@ -133,6 +136,7 @@ void es_in_flight_give(struct es_in_flight *f, struct es_delivery *d, uint64_t c
 }
 
 void es_in_flight_return(struct es_in_flight *f, struct es_delivery *d, uint64_t not_before_ms) {
+    assert(d->client != 0 && f->lane[d->lane].taken > 0 && f->waiting < f->count);
     f->lane[d->lane].taken--;
     f->waiting++;
     d->client = 0;
@@ -172,7 +176,7 @@ struct es_delivery *es_in_flight_expired(struct es_in_flight *f, uint64_t now_ms
     return NULL;
 }
 
-uint64_t es_in_flight_watermark(const struct es_in_flight *f, uint64_t position) {
+uint64_t es_in_flight_checkpoint(const struct es_in_flight *f, uint64_t position) {
     const struct es_delivery *d = f->oldest;
 
     while (d && d->parked)

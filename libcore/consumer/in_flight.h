@@ -71,6 +71,6 @@ struct es_delivery *es_in_flight_find(const struct es_in_flight *f, uint64_t cli
 struct es_delivery *es_in_flight_expired(struct es_in_flight *f, uint64_t now_ms);
 
 /* The position before which everything is settled, given that everything before `position` was read. */
-uint64_t es_in_flight_watermark(const struct es_in_flight *f, uint64_t position);
+uint64_t es_in_flight_checkpoint(const struct es_in_flight *f, uint64_t position);
 
 #endif

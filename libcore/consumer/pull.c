@@ -1,8 +1,9 @@
 #include "libcore/consumer/pull.h"
 
+#include <assert.h>
 #include <errno.h>
-#include <string.h>
 
+#include "libcore/base/error.h"
 #include "libcore/os/calls.h"
 
 enum { AHEAD_MAX = 1000 /* events that wait because other clients hold events of their streams */ };
@@ -24,15 +25,19 @@ int es_pull_open(struct esdb_consumer *t, uint32_t lanes) {
 void es_pull_close(struct esdb_consumer *t) {
     es_waker_stop(t->waker);
     esdb_cursor_close(t->again);
-    esdb_subscription_close(t->lease);
+    esdb_subscription_close(t->lease.sub);
     es_consumer_close(&t->c);
     es_in_flight_release(&t->flight);
     es_held_release(&t->held);
     es_erasure_watch_release(&t->erasures);
 }
 
+int es_pull_result(struct esdb_consumer *t, int rc, struct esdb_error *err) {
+    return es_consumer_result(&t->c, rc, err) < 0 ? es_fail(err, rc, "%s", t->c.o->name) : rc;
+}
+
 uint64_t es_pull_position(const struct esdb_consumer *t) {
-    return es_in_flight_watermark(&t->flight, es_consumer_position(&t->c));
+    return es_in_flight_checkpoint(&t->flight, es_consumer_position(&t->c));
 }
 
 int es_pull_count_erasures(struct esdb_consumer *t, uint64_t *out) {
@@ -44,39 +49,24 @@ int es_pull_count_erasures(struct esdb_consumer *t, uint64_t *out) {
 
 /* ---- the lease of a replicated store ---- */
 
-/* Renews the lease after a third of its time. Failures are retried until four fifths have passed; after that, no event
- * may be delivered. */
-static int renew(struct esdb_consumer *t) {
-    uint64_t third = t->lease_ms / 3;
-    int rc;
+/* Failures are retried as long as the lease can be used. */
+static int renew(struct es_lease *l, struct esdb_error *err) {
+    if (!l->sub || es_boottime_ms() - l->began_ms < es_lease_renewal_ms(l))
+        return 0;
 
-    if (!t->lease || es_boottime_ms() - t->lease_began_ms < third)
-        return 0;
-    rc = esdb_subscription_renew(t->lease, t->epoch, third, &t->lease_began_ms, &t->c.err);
-    if (rc == 0)
-        return 0;
-    if (rc == ESDB_ECONFLICT)
-        return ESDB_EUNAVAILABLE;
-    if (rc == ESDB_ENOTFOUND || es_boottime_ms() - t->lease_began_ms >= t->lease_ms * 4 / 5)
-        return rc;
-    t->c.err = (struct esdb_error){0};
+    int rc = es_lease_renew(l, es_lease_renewal_ms(l), err);
+
+    if (es_lease_is_lost(rc) || es_boottime_ms() - l->began_ms >= es_lease_usable_ms(l))
+        return rc == ESDB_ECONFLICT ? ESDB_EUNAVAILABLE : rc;
+    *err = (struct esdb_error){0};
     return 0;
 }
 
-int es_pull_keep_lease(void *consumer) {
+int es_pull_keep_lease(void *consumer, const esdb_subscription *held, struct esdb_error *err) {
     struct esdb_consumer *t = consumer;
-    struct es_consumer *c = &t->c;
-    struct esdb_subscription_info info;
-    int rc = esdb_subscription_info(c->sub, &info, &c->err);
+    int rc = es_lease_open(&t->lease, t->c.db, held, err);
 
-    if (rc != 0 || info.lease_ms == 0)
-        return rc;
-    t->epoch = info.epoch;
-    t->lease_ms = info.lease_ms;
-    if ((rc = esdb_subscription_open(c->db, es_consumer_name(c), c->o->partition, &t->lease, &c->err)) != 0)
-        return rc;
-    esdb_subscription_set_lease(t->lease, t->lease_ms);
-    return renew(t);
+    return rc != 0 ? rc : renew(&t->lease, err);
 }
 
 /* ---- answers ---- */
@@ -124,6 +114,7 @@ int es_pull_answer(struct esdb_consumer *t, struct es_delivery *d, enum esdb_han
                    const struct es_failure *why) {
     int rc = 0;
 
+    assert(d->client != 0);
     if (said == ESDB_STOP || d->redo) {
         d->attempts--;
         if (!d->redo)
@@ -158,8 +149,7 @@ void es_pull_retry_batch(struct esdb_consumer *t, struct es_delivery *d, uint64_
 /* ---- periodic work ---- */
 
 static int take_back_expired(struct esdb_consumer *t, uint64_t now) {
-    static const char text[] = "the client did not answer in time";
-    struct es_failure why = {.reason = {text, sizeof text - 1}, .exit_status = -1};
+    struct es_failure why = {.reason = FMT_TEXT("the client did not answer in time"), .exit_status = -1};
     struct es_delivery *d;
     int rc = 0;
 
@@ -177,13 +167,12 @@ static void leave(struct esdb_consumer *t) {
     }
 }
 
-int es_pull_tend(struct esdb_consumer *t, int *timeout_ms) {
+int es_pull_maintain(struct esdb_consumer *t, int *timeout_ms) {
     uint64_t now = es_monotonic_ms();
     int rc;
 
-    if (t->c.alive)
-        t->c.alive(t->c.context, timeout_ms);
-    if ((rc = take_back_expired(t, now)) != 0 || (rc = renew(t)) != 0)
+    es_consumer_show_alive(&t->c, timeout_ms);
+    if ((rc = take_back_expired(t, now)) != 0 || (rc = renew(&t->lease, &t->c.err)) != 0)
         return rc;
     if (t->c.queue && !t->at_end) { /* scan new events while none are taken */
         es_consumer_more(&t->c);
@@ -201,13 +190,11 @@ int es_pull_tend(struct esdb_consumer *t, int *timeout_ms) {
         if (t->holds_streams && (rc = es_held_load(&t->held, &t->c)) != 0)
             return rc;
     }
-    t->tended_ms = now;
-    if (t->flight.lease_ms != UINT64_MAX)
-        es_wait_at_most(timeout_ms, t->flight.lease_ms > now ? t->flight.lease_ms - now : 0);
-    if (t->flight.due_ms != UINT64_MAX)
-        es_wait_at_most(timeout_ms, t->flight.due_ms > now ? t->flight.due_ms - now : 0);
-    if (t->lease)
-        es_wait_at_most(timeout_ms, t->lease_ms / 3);
+    t->maintained_ms = now;
+    es_wait_until(timeout_ms, now, t->flight.lease_ms);
+    es_wait_until(timeout_ms, now, t->flight.due_ms);
+    if (t->lease.sub)
+        es_wait_at_most(timeout_ms, es_lease_renewal_ms(&t->lease));
     return 0;
 }
 
@@ -217,6 +204,19 @@ bool es_pull_is_full(const struct esdb_consumer *t) {
     if (t->c.stuck.code == ESDB_EINVALID && t->flight.count > 0)
         return true;
     return t->flight.count >= t->max || t->flight.waiting >= AHEAD_MAX;
+}
+
+bool es_pull_is_scanning(const struct esdb_consumer *t) {
+    return !t->at_end && !es_pull_is_full(t);
+}
+
+int es_pull_watch(struct esdb_consumer *t) {
+    int rc = t->waker ? 0 : es_waker_start(t->c.db, &t->waker);
+
+    if (rc != 0)
+        return rc;
+    es_waker_arm(t->waker, esdb_cursor_position(es_consumer_cursor(&t->c)));
+    return es_waker_fd(t->waker);
 }
 
 static bool add_retry(void *context, const struct esdb_event *e) {
@@ -248,7 +248,7 @@ static int look_at_parked(struct esdb_consumer *t) {
 static int pass_unselected(struct esdb_consumer *t, const struct esdb_event *e) {
     if (t->holds_streams && t->c.sub && es_held_add(&t->held, e->stream_id, e->position) != 0)
         return -ENOMEM;
-    return es_monotonic_ms() - t->tended_ms < ES_CONSUMER_BUSY_MS ? 0 : ESDB_END;
+    return es_monotonic_ms() - t->maintained_ms < ES_CONSUMER_BUSY_MS ? 0 : ESDB_END;
 }
 
 /* Reads an event, which then waits: *fresh, *e. ESDB_END: none for now, or no room for it. */
@@ -281,13 +281,8 @@ static int read_one(struct esdb_consumer *t, struct es_delivery **fresh, struct 
 
 /* Settles an event without delivering it. reason: parks it for this reason; NULL: does not park it. */
 static int pass(struct esdb_consumer *t, struct es_delivery *d, const char *reason) {
-    struct es_failure why = {.exit_status = -1};
-    int rc = 0;
+    int rc = reason ? park(t, d, &(struct es_failure){.reason = fmt_text(reason), .exit_status = -1}) : 0;
 
-    if (reason) {
-        why.reason = (struct esdb_text){reason, strlen(reason)};
-        rc = park(t, d, &why);
-    }
     if (rc == 0)
         settle(t, d, false);
     return rc;
@@ -308,7 +303,7 @@ static int pass_held(struct esdb_consumer *t, struct es_delivery *d) {
 /* Settles a waiting event that is no longer visible. */
 static int pass_missing(struct esdb_consumer *t, struct es_delivery *d) {
     if (d->parked)
-        return pass(t, d, "cannot be delivered again: the event was deleted");
+        return pass(t, d, ES_RETRY_IS_GONE);
 
     int rc = es_consumer_miss(&t->c, d->stream_id, d->version);
 
@@ -337,8 +332,8 @@ int es_pull_take(struct esdb_consumer *t, uint64_t client, uint64_t lease_ms, co
 
     if (!t->c.cursor || es_consumer_stopped(&t->c))
         return ESDB_END;
-    if (now != t->tended_ms || t->c.unsaved >= t->c.o->save_events)
-        rc = es_pull_tend(t, &timeout_ms);
+    if (now != t->maintained_ms || t->c.unsaved >= t->c.o->save_events)
+        rc = es_pull_maintain(t, &timeout_ms);
     if (rc == 0 && t->at_end && !t->c.o->once && (rc = look_for_more(t, 0)) == ESDB_END)
         rc = 0;
     while (rc == 0) {
@@ -374,7 +369,7 @@ int es_pull_wait(struct esdb_consumer *t, int timeout_ms) {
 
     if (es_consumer_stopped(c))
         return ESDB_END;
-    if ((rc = es_pull_tend(t, &timeout_ms)) != 0)
+    if ((rc = es_pull_maintain(t, &timeout_ms)) != 0)
         return rc;
     if ((rc = es_pull_finished(t)) != 0)
         return rc < 0 ? rc : ESDB_END;

@@ -13,6 +13,7 @@
 #include "libcore/consumer/in_flight.h"
 #include "libcore/consumer/store_waker.h"
 #include "libcore/query/erasure_watch.h"
+#include "libcore/subscription/lease.h"
 
 struct esdb_consumer {
     struct es_consumer c; /* the caller sets the members that consumer.h names */
@@ -26,28 +27,23 @@ struct esdb_consumer {
     esdb_cursor *again; /* owned; the event that was read again last */
     bool at_end, look;  /* look: check for parked events to retry */
     struct es_erasure_watch erasures;
-    uint64_t tended_ms;       /* last es_pull_tend() */
-    esdb_subscription *lease; /* owned; renews the lease of a replicated store; or NULL */
-    uint64_t epoch, lease_ms, lease_began_ms;
+    uint64_t maintained_ms; /* last es_pull_maintain() */
+    struct es_lease lease;  /* for es_pull_keep_lease() */
     struct es_waker *waker; /* owned; NULL: not started */
 
-    /* For consume.c only. */
-    struct esdb_consume_options options;
-    int fd, timer; /* owned; -1: not requested */
-};
-
-/* Why an attempt failed. */
-struct es_failure {
-    struct esdb_text reason, stderr_tail;
-    int exit_status; /* -1: none */
+    struct esdb_consume_options options; /* for c.o */
+    int fd, timer;                       /* of esdb_consumer_fd(); owned; -1: not requested */
 };
 
 /* lanes: see in_flight.h. Must be closed after an error too. */
 int es_pull_open(struct esdb_consumer *t, uint32_t lanes);
 void es_pull_close(struct esdb_consumer *t); /* does not save the checkpoint */
 
-/* For c.held: renews the lease of a replicated store from es_pull_tend(). */
-int es_pull_keep_lease(void *consumer);
+/* For c.hooks.keep_lease: renews the lease of a replicated store from es_pull_maintain(). */
+int es_pull_keep_lease(void *consumer, const esdb_subscription *held, struct esdb_error *err);
+
+/* Like es_consumer_result(), and names the subscription if there is no other cause. */
+int es_pull_result(struct esdb_consumer *t, int rc, struct esdb_error *err);
 
 /* The next event for this client, valid until the next call. with: see es_in_flight_next(). ESDB_END: none for now.
  * ESDB_ECORRUPT: it cannot proceed past a damaged part of the log. ESDB_EINVALID: the next event cannot be upcast, and
@@ -75,9 +71,13 @@ uint64_t es_pull_back_off(const struct esdb_consumer *t, uint32_t attempts);
 int es_pull_wait(struct esdb_consumer *t, int timeout_ms);
 
 /* Does what is due: expired leases, retries, the checkpoint. Lowers *timeout_ms to the time until the next of them. */
-int es_pull_tend(struct esdb_consumer *t, int *timeout_ms);
+int es_pull_maintain(struct esdb_consumer *t, int *timeout_ms);
 /* True if events must be answered before more can be taken. */
 bool es_pull_is_full(const struct esdb_consumer *t);
+/* After ESDB_END: true if it is passing a part of the log without matching events, so that there is no reason to wait. */
+bool es_pull_is_scanning(const struct esdb_consumer *t);
+/* At the end of the log: returns a descriptor that becomes readable, once, when there is a new event; or a code. */
+int es_pull_watch(struct esdb_consumer *t);
 
 /* 1: with `once`, everything was answered; 0: not yet; or a code. */
 int es_pull_finished(struct esdb_consumer *t);

@@ -1,7 +1,5 @@
 /* store_waker.c: see store_waker.h. */
 #include <errno.h>
-#include <pthread.h>
-#include <signal.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <sys/eventfd.h>
@@ -9,6 +7,7 @@
 
 #include "libcore/consumer/store_waker.h"
 #include "libcore/os/calls.h"
+#include "libcore/os/thread.h"
 
 enum { SLICE_MS = 1000, AGAIN_MS = 10 };
 
@@ -74,36 +73,24 @@ static void *run(void *context) {
     return NULL;
 }
 
-struct es_waker *es_waker_start(const esdb *db) {
-    struct es_waker *w = calloc(1, sizeof *w);
-    sigset_t all, old;
-    int rc;
+int es_waker_start(const esdb *db, struct es_waker **out) {
+    struct es_waker *w = malloc(sizeof *w);
 
     if (!w)
-        return NULL;
-    if (esdb_open(esdb_path(db), ESDB_READ, &w->db, NULL) != 0)
-        goto err_after_alloc;
-    if ((w->fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) < 0)
-        goto err_after_open;
-    pthread_mutex_init(&w->mutex, NULL);
-    pthread_cond_init(&w->work, NULL);
-    sigfillset(&all);
-    pthread_sigmask(SIG_SETMASK, &all, &old); /* signals belong to the thread that delivers */
-    rc = pthread_create(&w->thread, NULL, run, w);
-    pthread_sigmask(SIG_SETMASK, &old, NULL);
-    if (rc == 0) {
-        pthread_detach(w->thread);
-        return w;
-    }
-    release(w);
-    errno = rc;
-    return NULL;
+        return -ENOMEM;
+    *w = (struct es_waker){.fd = -1, .mutex = PTHREAD_MUTEX_INITIALIZER, .work = PTHREAD_COND_INITIALIZER};
 
-err_after_open:
-    esdb_close(w->db);
-err_after_alloc:
-    free(w);
-    return NULL;
+    int rc = esdb_open(esdb_path(db), ESDB_READ, &w->db, NULL);
+
+    if (rc == 0 && (w->fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) < 0)
+        rc = -errno;
+    if (rc != 0 || (rc = es_thread_start(&w->thread, run, w)) != 0) {
+        release(w);
+        return rc;
+    }
+    pthread_detach(w->thread);
+    *out = w;
+    return 0;
 }
 
 void es_waker_rest(struct es_waker *w) {

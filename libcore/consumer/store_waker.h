@@ -7,8 +7,8 @@
 
 struct es_waker;
 
-struct es_waker *es_waker_start(const esdb *db); /* NULL: errno says why */
-void es_waker_stop(struct es_waker *w);          /* NULL is fine */
+int es_waker_start(const esdb *db, struct es_waker **out); /* 0 or a code */
+void es_waker_stop(struct es_waker *w);                    /* NULL is fine */
 /* Makes the descriptor readable, once, when there is an event at or after `position`. */
 void es_waker_arm(struct es_waker *w, uint64_t position);
 void es_waker_rest(struct es_waker *w); /* clears the descriptor */

@@ -33,21 +33,15 @@ static void record(void *transcript, const struct sv_packet *p) {
 
 /* Passes a packet on as for a worker that is waiting for events. */
 static void deliver(struct caller *c, struct sv_packet *p) {
-    struct es_delivery *d;
-    struct esdb_event e;
-    uint64_t numbers[3];
+    struct es_taken taken;
 
     take_packet(c, p);
-    if (!sv_packets_next(&c->ahead[c->asking], p))
+    if (!sv_packets_next(&c->ahead[c->asking], p) || !decode(p->text, &taken))
         return;
-    decode(p->text, numbers, &e);
-    if (!(d = keep(c, &e)))
-        return;
-    assert(d->event_id.len == e.event_id.len && memcmp(d->event_id.at, e.event_id.at, e.event_id.len) == 0);
-    sv_record_add_text(c->context, d->stream_id);
-    sv_record_add_text(c->context, e.data);
-    sv_record_add_text(c->context, e.metadata);
-    forget(d);
+    sv_record_add_text(c->context, taken.event.stream_id);
+    sv_record_add_text(c->context, taken.event.event_id);
+    sv_record_add_text(c->context, taken.event.data);
+    sv_record_add_text(c->context, taken.event.metadata);
 }
 
 /* Adds to the transcript what the client takes from the response, and how that ends. */

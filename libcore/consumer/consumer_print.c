@@ -1,0 +1,105 @@
+/* consumer_print.c: the loop for events that are processed once printed. The checkpoint advances after the lines before it
+ * were written out. Nothing is in flight, so that an event costs no allocation and no look at the clock. */
+#include "libcore/consumer/consumer.h"
+
+#define ATOMIC_WRITE 4096 /* bytes that a pipe accepts at once if it accepts any */
+#define CLOCK_EVENTS 64   /* between two checks of the clock */
+
+struct printing {
+    struct es_consumer *c;
+    const struct es_printer *p;
+    bool is_finished;
+};
+
+static int save_when_due(struct es_consumer *c, int *timeout_ms) {
+    es_consumer_show_alive(c, timeout_ms);
+    return es_consumer_save_when_due(c, es_consumer_position(c), timeout_ms);
+}
+
+/* Waits until the reader accepts output, and scans new events meanwhile. */
+static int wait_for_reader(struct es_consumer *c, const struct es_printer *p) {
+    int rc = 0, timeout_ms = ES_CONSUMER_BUSY_MS;
+
+    if (p->count_unwritten() < ATOMIC_WRITE && !es_queue_empty(c))
+        return 0;
+    while (rc == 0 && !es_consumer_stopped(c) && p->is_blocked(timeout_ms)) {
+        timeout_ms = ES_CONSUMER_BUSY_MS;
+        es_consumer_show_alive(c, &timeout_ms);
+        es_consumer_more(c);
+        if ((rc = es_queue_look(c)) == 0)
+            rc = es_consumer_record_dropped(c);
+    }
+    if (rc == 0 && !es_consumer_stopped(c) && (rc = es_consumer_write_out(c)) == 0)
+        c->written = es_consumer_position(c);
+    return rc;
+}
+
+static int print(struct es_consumer *c, const struct es_printer *p, const struct esdb_event *e) {
+    int timeout_ms = ES_CONSUMER_SLICE_MS, rc = p->print(c->hooks.context, e);
+
+    es_consumer_counts(c, e->stream_id)->delivered++;
+    es_consumer_settle(c, e->stream_id, e->position);
+    if (rc == 0 && (c->unsaved >= c->o->save_events || (c->group ? c->settled : c->unsaved) % CLOCK_EVENTS == 0))
+        rc = save_when_due(c, &timeout_ms);
+    return rc == 0 && c->queue ? wait_for_reader(c, p) : rc;
+}
+
+static bool print_retry(void *context, const struct esdb_event *e) {
+    const struct printing *s = context;
+
+    s->p->print(s->c->hooks.context, e); /* a failure shows when it is written out */
+    es_consumer_counts(s->c, e->stream_id)->retried++;
+    if (s->c->group) /* it is printed, so its partition can be released */
+        es_group_settle(s->c, e->stream_id, e->position, false);
+    return true;
+}
+
+/* Prints parked events that must be delivered again. */
+static int print_retries(struct printing *s) {
+    struct es_consumer *c = s->c;
+    int rc = es_consumer_give_retries(c, print_retry, s);
+
+    if (rc == 0 && c->retry_count > 0)
+        rc = es_consumer_write_out(c);
+    while (rc == 0 && c->retry_count > 0)
+        rc = es_consumer_retried(c, c->retries[0]);
+    return rc;
+}
+
+/* Handles the end of the available events. */
+static int idle(struct printing *s) {
+    struct es_consumer *c = s->c;
+    int rc, timeout_ms = ES_CONSUMER_SLICE_MS;
+
+    if ((rc = es_consumer_write_out(c)) != 0 || (rc = print_retries(s)) != 0 || es_consumer_stopped(c))
+        return rc;
+    rc = es_consumer_finished(c);
+    s->is_finished = rc > 0;
+    if (rc != 0 || (rc = save_when_due(c, &timeout_ms)) != 0 || es_consumer_again(c))
+        return rc;
+    if (c->o->once) {
+        es_consumer_nap(timeout_ms);
+        return 0;
+    }
+    if ((rc = esdb_cursor_wait(es_consumer_cursor(c), timeout_ms, &c->err)) != 0)
+        return rc;
+    es_consumer_more(c);
+    return c->unsaved == 0 ? es_consumer_look(c) : 0; /* the wake-up may come from a process that takes it over */
+}
+
+int es_consumer_print(struct es_consumer *c, const struct es_printer *p) {
+    struct printing s = {.c = c, .p = p};
+    struct esdb_event e;
+    int rc = 0;
+
+    while (rc >= 0 && !s.is_finished && !es_consumer_stopped(c)) {
+        rc = es_consumer_next(c, &e);
+        if (rc == 0)
+            rc = print(c, p, &e);
+        else if (rc == ESDB_END)
+            rc = idle(&s);
+        else if (rc > 0)
+            rc = save_when_due(c, &(int){0});
+    }
+    return rc < 0 ? rc : 0;
+}
