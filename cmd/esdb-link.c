@@ -5,6 +5,7 @@
 
 #include "cmd/common/cmd.h"
 #include "cmd/link/link_actions.h"
+#include "cmd/options/action.h"
 
 enum {
     OPT_JQ = 256,
@@ -123,17 +124,6 @@ static void take_option(struct link_request *r, const struct cmd_args *args, int
     r->with_stream |= id == OPT_WITH_STREAM;
 }
 
-static const struct action *find_action(const struct cmd_args *args) {
-    static const char all[] = "create, run, start, stop, list, info or delete";
-
-    if (args->count == 0)
-        cmd_usage_error("missing action; use %s", all);
-    for (size_t i = 0; i < sizeof actions / sizeof *actions; i++)
-        if (strcmp(args->operands[0], actions[i].name) == 0)
-            return &actions[i];
-    cmd_usage_error("unknown action '%s'; use %s", args->operands[0], all);
-}
-
 static const struct action *parse(struct link_request *r, struct cmd_args *args) {
     const struct action *a;
     unsigned given = 0;
@@ -143,7 +133,7 @@ static const struct action *parse(struct link_request *r, struct cmd_args *args)
         given |= BIT(id);
         take_option(r, args, id);
     }
-    a = find_action(args);
+    a = &actions[CMD_FIND_ACTION(args, actions)];
     r->names = args->operands + 1;
     r->count = args->count - 1;
     if (given & ~a->options || (a->run != cmd_link_create && (cmd_selection_given(0) || cmd_range_given())))

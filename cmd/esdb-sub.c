@@ -1,7 +1,8 @@
 /* esdb-sub: lists, inspects and manages durable subscriptions. */
-#include <stdio.h>
+#include <limits.h>
 #include <string.h>
 
+#include "cmd/options/action.h"
 #include "cmd/sub/sub.h"
 #include "libcore/request/sub_options.h"
 
@@ -43,49 +44,36 @@ static const struct cmd_tool tool = {
     .statuses = CMD_STATUS_SELECT | CMD_STATUS(3) | CMD_STATUS(9) | CMD_STATUS(10),
 };
 
-static const struct {
+static const struct action {
     const char *name;
-    int min, max;     /* number of operands after it; max 0: unlimited */
-    unsigned options; /* bit N: id OPT_JSON + N */
-} actions[SUB_ACTIONS] = {
+    int (*run)(esdb *db, const struct sub_request *r, char **operands, int count);
+    int min, max;      /* number of operands after it */
+    const char *needs; /* the first `min` of them */
+    unsigned options;  /* besides --json; bit N: id OPT_JSON + N */
+} actions[] = {
 #define O(id) (1u << ((id)-OPT_JSON))
-    [CREATE] = {"create", 1, 0, O(OPT_JSON) | O(OPT_FROM) | O(OPT_GROUP)},
-    [LIST] = {"list", 0, -1, O(OPT_JSON) | O(OPT_EXIT_STATUS)},
-    [INFO] = {"info", 1, 0, O(OPT_JSON)},
-    [LAG] = {"lag", 0, 0, O(OPT_JSON) | O(OPT_MAX)},
-    [ACK] = {"ack", 2, 2, O(OPT_JSON)},
-    [SEEK] = {"seek", 2, 2, O(OPT_JSON) | O(OPT_FORCE)},
-    [EXISTS] = {"exists", 1, 0, O(OPT_JSON)},
-    [REMOVE] = {"remove", 1, 0, O(OPT_JSON) | O(OPT_FORCE)},
-    [PARKED] = {"parked", 2, 0, O(OPT_JSON) | O(OPT_ALL_PARKED) | O(OPT_EXIT_STATUS)},
-    [CHECK] = {"check", 0, 0, O(OPT_JSON) | O(OPT_MAX) | O(OPT_WARN) | O(OPT_NAGIOS)},
+    [CREATE] = {"create", cmd_sub_create, 1, INT_MAX, "NAME", O(OPT_FROM) | O(OPT_GROUP)},
+    [LIST] = {"list", cmd_sub_show, 0, 0, NULL, O(OPT_EXIT_STATUS)},
+    [INFO] = {"info", cmd_sub_show, 1, INT_MAX, "NAME", 0},
+    [LAG] = {"lag", cmd_sub_show, 0, INT_MAX, NULL, O(OPT_MAX)},
+    [CHECK] = {"check", cmd_sub_show, 0, INT_MAX, NULL, O(OPT_MAX) | O(OPT_WARN) | O(OPT_NAGIOS)},
+    [EXISTS] = {"exists", cmd_sub_exists, 1, INT_MAX, "NAME", 0},
+    [ACK] = {"ack", cmd_sub_move, 2, 2, "NAME and POSITION", 0},
+    [SEEK] = {"seek", cmd_sub_move, 2, 2, "NAME and POSITION or TIME", O(OPT_FORCE)},
+    [REMOVE] = {"remove", cmd_sub_remove, 1, INT_MAX, "NAME", O(OPT_FORCE)},
+    [PARKED] = {"parked", cmd_sub_parked, 2, INT_MAX, "action (list, show, retry, drop) and NAME",
+                O(OPT_ALL_PARKED) | O(OPT_EXIT_STATUS)},
 };
 
-static enum sub_action find_action(const struct cmd_args *args) {
-    static const char all[] = "create, list, info, lag, check, exists, ack, seek, remove or parked";
+static void check(const struct sub_request *r, int count, unsigned given) {
+    const struct action *a = &actions[r->action];
 
-    if (args->count == 0)
-        cmd_usage_error("missing action; use %s", all);
-    for (int i = 0; i < SUB_ACTIONS; i++)
-        if (strcmp(args->operands[0], actions[i].name) == 0)
-            return (enum sub_action)i;
-    cmd_usage_error("unknown action '%s'; use %s", args->operands[0], all);
-}
-
-static void check(const struct sub_request *r, const struct cmd_args *args, unsigned given) {
-    int count = args->count - 1, max = actions[r->action].max;
-    const char *name = actions[r->action].name;
-
-    if (given & ~actions[r->action].options || (r->action != CREATE && (cmd_selection_given(0) || cmd_range_given())))
-        cmd_usage_error("%s does not take this option; see --help", name);
-    if (count < actions[r->action].min)
-        cmd_usage_error("%s: missing %s", name,
-                        r->action == PARKED ? "action (list, show, retry, drop) and NAME"
-                        : r->action == SEEK ? "NAME and POSITION or TIME"
-                        : r->action == ACK  ? "NAME and POSITION"
-                                            : "NAME");
-    if ((max > 0 && count > max) || (max < 0 && count > 0))
-        cmd_usage_error("%s: too many arguments", name);
+    if (given & ~(a->options | O(OPT_JSON)) || (r->action != CREATE && (cmd_selection_given(0) || cmd_range_given())))
+        cmd_usage_error("%s does not take this option; see --help", a->name);
+    if (count < a->min)
+        cmd_usage_error("%s: missing %s", a->name, a->needs);
+    if (count > a->max)
+        cmd_usage_error("%s: too many arguments", a->name);
     if (r->action == CHECK && r->has_warn && r->has_max && r->warn > r->max)
         cmd_usage_error("--warn is greater than --max");
 }
@@ -112,8 +100,8 @@ static void parse(struct sub_request *r, struct cmd_args *args) {
             r->warn = cmd_number(args);
         }
     }
-    r->action = find_action(args);
-    check(r, args, given);
+    r->action = (enum sub_action)CMD_FIND_ACTION(args, actions);
+    check(r, args->count - 1, given);
     if (r->action != CREATE)
         return;
     esdb_query_init(&r->query);
@@ -153,14 +141,7 @@ int main(int argc, char **argv) {
         return cmd_finish(r.nagios ? NAGIOS_UNKNOWN : status);
     if (!changes && r.action != EXISTS) /* the others print nothing unless --json is given */
         r.json = r.json || !cmd_stdout()->terminal;
-    if (r.action == PARKED)
-        status = cmd_sub_parked(db, &r, operands, count);
-    else if (r.action == EXISTS)
-        status = cmd_sub_exists(db, &r, operands, count);
-    else if (changes)
-        status = cmd_sub_change(db, &r, operands, count);
-    else
-        status = cmd_sub_show(db, &r, operands, count);
+    status = actions[r.action].run(db, &r, operands, count);
     cmd_leave_store(db);
     return cmd_finish(status);
 }

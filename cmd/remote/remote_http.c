@@ -17,6 +17,7 @@
 #include "format/text/json_path.h"
 #include "libcore/base/remote_wire.h"
 #include "libcore/files/helper.h"
+#include "libcore/os/calls.h"
 #include "libcore/os/spawn.h"
 
 #define IDENTIFY_MS (ES_HTTP_CONNECT_MS + 1000)
@@ -48,7 +49,7 @@ static bool member(struct esdb_text object, const char *key, char *out, size_t r
     size_t len;
 
     if (fmt_json_scan(object.at, object.len, &whole, &wrong) != FMT_JSON_OK || whole.kind != '{' || whole.has_space ||
-        !fmt_json_member((struct esdb_text){whole.at, whole.len}, fmt_text(key), &value))
+        !fmt_json_find((struct esdb_text){whole.at, whole.len}, key, &value))
         return false;
     if (*value.at == '"' && (len = fmt_json_decode(value, out, room - 1)) != SIZE_MAX)
         out[len] = '\0';
@@ -118,22 +119,13 @@ void cmd_connection_close(struct cmd_connection *c) {
 }
 
 /* A failure shows when the response is read. */
-static void send_all(const struct cmd_connection *c, const char *at, size_t len) {
-    for (ssize_t n; len > 0; at += n, len -= (size_t)n)
-        if ((n = send(c->fd, at, len, MSG_NOSIGNAL)) < 0) {
-            if (errno != EINTR)
-                return;
-            n = 0;
-        }
-}
-
 static void send_part(const struct cmd_connection *c, char type, struct esdb_text text) {
     char head[ES_PACKET_HEAD];
 
     es_packet_put_head(head, type, text.len);
     if (text.at) {
-        send_all(c, head, sizeof head);
-        send_all(c, text.at, text.len);
+        es_send_all(c->fd, head, sizeof head, UINT64_MAX);
+        es_send_all(c->fd, text.at, text.len, UINT64_MAX);
     }
 }
 
@@ -166,19 +158,14 @@ static int send_request(struct cmd_connection *c, const char *target, struct esd
 }
 
 /* A proxy cannot know how far the server came. */
-static int judge_status(const struct cmd_connection *c, struct esdb_error *err) {
-    int rc = cmd_remote_problem(sv_packets_rest(&c->body), err);
-
-    if (rc != 0)
-        return rc;
+static int code_of_status(const struct cmd_connection *c) {
+    if (c->status >= 500 && c->may_act)
+        return ESDB_EUNKNOWN;
     if (c->status >= 500 || c->status == 408 || c->status == 429)
-        return cmd_remote_fail(err, c->may_act && c->status >= 500 ? ESDB_EUNKNOWN : ESDB_EUNAVAILABLE,
-                               "HTTP status %u, from a proxy or another server than esdb-httpd", c->status);
-    return cmd_remote_fail(err,
-                           c->status == 401 || c->status == 403 ? ESDB_EDENIED
-                           : c->status == 413                   ? ESDB_EINVALID
-                                                                : ESDB_EUSAGE,
-                           "HTTP status %u, from a proxy or another server than esdb-httpd", c->status);
+        return ESDB_EUNAVAILABLE;
+    if (c->status == 401 || c->status == 403)
+        return ESDB_EDENIED;
+    return c->status == 413 ? ESDB_EINVALID : ESDB_EUSAGE;
 }
 
 static int take_packet(struct cmd_connection *c, const struct sv_packet *p, struct esdb_error *err) {
@@ -197,8 +184,11 @@ static int take_packet(struct cmd_connection *c, const struct sv_packet *p, stru
         return 0;
     }
     c->is_running = false;
+    if (c->status > 200 && cmd_remote_problem(sv_packets_rest(&c->body), err) != 0)
+        return err->code;
     if (c->status > 200)
-        return judge_status(c, err);
+        return cmd_remote_fail(err, code_of_status(c), "HTTP status %u, from a proxy or another server than esdb-httpd",
+                               c->status);
     if (p->type == ES_HTTP_COMPLETE)
         return ESDB_END;
     if (p->type == ES_HTTP_UNTRUSTED)

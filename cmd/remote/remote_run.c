@@ -41,7 +41,7 @@ static void describe_client(struct es_buffer *b) {
     const struct cmd_out *out = cmd_stdout();
     const char *format = cmd_config_value("defaults.output"), *timeout = cmd_config_value("defaults.timeout");
     char zone[PATH_MAX], offset[24], width[24];
-    time_t now = time(NULL);
+    time_t now = (time_t)(es_clock_us() / 1000000);
     struct tm tm = {0};
 
     localtime_r(&now, &tm);
@@ -182,7 +182,7 @@ void cmd_run_show(struct cmd_run *r, const struct sv_packet *p) {
     if (p->type == RUN_MESSAGE) {
         cmd_write_message(p->text.at, p->text.len);
     } else if (p->type == RUN_SEEN && cmd_seen_write(p->text) != 0) {
-        exit(cmd_finish(1));
+        exit(cmd_finish(ES_EXIT_SYSTEM));
     } else if (p->type == RUN_OUTPUT || p->type == RUN_OUTPUT_CONFIRMED) {
         if (!r->has_output && cmd_before_remote_output)
             cmd_before_remote_output();
@@ -195,7 +195,7 @@ void cmd_run_show(struct cmd_run *r, const struct sv_packet *p) {
 }
 
 bool cmd_run_may_move(const struct cmd_run *r, const struct cmd_attempts *a) {
-    return r->status == esdb_exit_status(ESDB_EUNAVAILABLE) && a->failures + 1 < cmd_address_count();
+    return r->status == ES_EXIT_UNAVAILABLE && a->failures + 1 < cmd_address_count();
 }
 
 /* ---- a tool that only prints ---- */
@@ -223,7 +223,7 @@ static int add_input(struct es_buffer *request) {
             cmd_message("standard input: %s", strerror(errno));
     sv_packet_add(request, RUN_INPUT, sv_packets_rest(&input));
     sv_packets_release(&input);
-    return n < 0;
+    return n < 0 ? ES_EXIT_SYSTEM : 0;
 }
 
 static int run_once(struct cmd_run *r, struct esdb_text request) {
@@ -242,11 +242,12 @@ static int run_once(struct cmd_run *r, struct esdb_text request) {
 static int report_loss(const struct cmd_run *r, int rc, bool changes) {
     if (rc != ESDB_EUNKNOWN)
         return cmd_report(rc, &r->err);
-    cmd_message("%s%s", r->err.text,
-                changes         ? "; whether the store was changed is unknown"
-                : r->has_output ? "; the output is incomplete"
-                                : "");
-    return esdb_exit_status(changes ? ESDB_EUNKNOWN : ESDB_EUNAVAILABLE);
+    if (changes) {
+        cmd_message("%s; whether the store was changed is unknown", r->err.text);
+        return ES_EXIT_UNKNOWN;
+    }
+    cmd_message("%s%s", r->err.text, r->has_output ? "; the output is incomplete" : "");
+    return ES_EXIT_UNAVAILABLE;
 }
 
 int cmd_run_remotely(bool changes) {

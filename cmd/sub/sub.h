@@ -5,7 +5,7 @@
 #include "cmd/common/cmd.h"
 #include "cmd/select/from_option.h"
 
-enum sub_action { LIST, INFO, LAG, ACK, SEEK, EXISTS, REMOVE, PARKED, CHECK, CREATE, SUB_ACTIONS };
+enum sub_action { CREATE, LIST, INFO, LAG, CHECK, EXISTS, ACK, SEEK, REMOVE, PARKED };
 
 enum { NAGIOS_OK, NAGIOS_WARNING, NAGIOS_CRITICAL, NAGIOS_UNKNOWN }; /* exit statuses with --nagios */
 
@@ -24,8 +24,9 @@ struct sub_request {
 int cmd_sub_show(esdb *db, const struct sub_request *r, char **names, int count);
 int cmd_sub_exists(esdb *db, const struct sub_request *r, char **names, int count);
 
-/* create, ack, seek, remove */
-int cmd_sub_change(esdb *db, const struct sub_request *r, char **operands, int count);
+int cmd_sub_create(esdb *db, const struct sub_request *r, char **operands, int count);
+int cmd_sub_move(esdb *db, const struct sub_request *r, char **operands, int count); /* ack, seek */
+int cmd_sub_remove(esdb *db, const struct sub_request *r, char **names, int count);
 
 /* parked list|show|retry|drop NAME [POSITION...] */
 int cmd_sub_parked(esdb *db, const struct sub_request *r, char **operands, int count);

@@ -1,6 +1,5 @@
 /* sub_change.c: esdb-sub create, ack, seek, remove and parked. */
 #include <stdlib.h>
-#include <string.h>
 
 #include "cmd/process/served.h"
 #include "cmd/select/as_of.h"
@@ -21,12 +20,14 @@ static void say(const struct sub_request *r, const char *name, const char *done,
     cmd_print_record(b);
 }
 
-static int create(esdb *db, const struct sub_request *r, const char *name) {
+int cmd_sub_create(esdb *db, const struct sub_request *r, char **operands, int count) {
+    const char *name = operands[0];
     struct esdb_error err = {0};
     esdb_subscription *s = NULL;
     uint64_t start;
     int rc = cmd_find_from(db, &r->from, &start, &err);
 
+    (void)count; /* the others are in the query */
     if (rc == 0)
         rc = esdb_subscription_create(db, fmt_text(name), &r->query, start,
                                       r->group ? ESDB_GROUP_PARTS : r->query.partitions, r->group, &s, &err);
@@ -38,17 +39,21 @@ static int create(esdb *db, const struct sub_request *r, const char *name) {
     return cmd_report(rc, &err);
 }
 
-static int remove_one(esdb *db, const struct sub_request *r, const char *name) {
-    struct esdb_error err = {0};
-    esdb_subscription *s = NULL;
-    int rc = esdb_subscription_open(db, fmt_text(name), 0, &s, &err);
+int cmd_sub_remove(esdb *db, const struct sub_request *r, char **names, int count) {
+    int status = 0;
 
-    if (rc == 0)
-        rc = esdb_subscription_remove(s, r->force ? ESDB_FORCE : 0, &err);
-    esdb_subscription_close(s);
-    if (rc == 0)
-        say(r, name, "remove", NULL, 0);
-    return cmd_report(rc, &err);
+    for (int i = 0; i < count; i++) {
+        struct esdb_error err = {0};
+        esdb_subscription *s = NULL;
+        int rc = esdb_subscription_open(db, fmt_text(names[i]), 0, &s, &err);
+
+        if (rc == 0 && (rc = esdb_subscription_remove(s, r->force ? ESDB_FORCE : 0, &err)) == 0)
+            say(r, names[i], "remove", NULL, 0);
+        esdb_subscription_close(s);
+        cmd_report(rc, &err);
+        status = status ? status : esdb_exit_status(rc);
+    }
+    return status;
 }
 
 static uint64_t parse_position(const char *text) {
@@ -59,8 +64,8 @@ static uint64_t parse_position(const char *text) {
     return position;
 }
 
-/* Carries out ack or seek. */
-static int move(esdb *db, const struct sub_request *r, const char *name, const char *where) {
+int cmd_sub_move(esdb *db, const struct sub_request *r, char **operands, int count) {
+    const char *name = operands[0], *where = operands[count - 1];
     bool acks = r->action == ACK;
     uint64_t position = acks ? parse_position(where) : 0;
     struct es_from from = acks ? (struct es_from){0} : cmd_parse_from("seek", where);
@@ -77,21 +82,6 @@ static int move(esdb *db, const struct sub_request *r, const char *name, const c
         say(r, name, acks ? "ack" : "seek", "checkpoint", info.position);
     esdb_subscription_close(s);
     return cmd_report(rc, &err);
-}
-
-int cmd_sub_change(esdb *db, const struct sub_request *r, char **operands, int count) {
-    int status = 0;
-
-    if (r->action == CREATE)
-        return create(db, r, operands[0]);
-    if (r->action != REMOVE)
-        return move(db, r, operands[0], operands[1]);
-    for (int i = 0; i < count; i++) {
-        int failed = remove_one(db, r, operands[i]);
-
-        status = status ? status : failed;
-    }
-    return status;
 }
 
 /* ---- parked ---- */

@@ -182,14 +182,11 @@ int es_consumer_write_out(struct es_consumer *c) {
 
 /* Saves the checkpoint without first writing out what was printed. */
 static int write_checkpoint(struct es_consumer *c, uint64_t position) {
-    bool full, lazy = c->unsaved == 0 && c->more.warned == 0;
-    int rc;
-
     assert(c->sub && !c->group);
-    if (es_queue_dropped(c, &full))
-        rc = es_queue_record(c, c->sub, 0, position, &c->more);
-    else
-        rc = esdb_subscription_save(c->sub, position, &c->more, lazy ? ESDB_SAVE_LAZY : 0, &c->err);
+
+    bool lazy = c->unsaved == 0 && c->more.warned == 0;
+    int rc = es_queue_save(c, c->sub, 0, position, &c->more, lazy ? ESDB_SAVE_LAZY : 0);
+
     if (rc != 0)
         return rc;
     c->saved = position > c->saved ? position : c->saved;

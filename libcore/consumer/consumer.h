@@ -190,9 +190,9 @@ int es_queue_look(struct es_consumer *c);
 bool es_queue_dropped(const struct es_consumer *c, bool *full);
 /* Likewise for one partition of a group; 0: no group. */
 bool es_queue_dropped_of(const struct es_consumer *c, uint32_t part);
-/* Records the dropped events together with the checkpoint. */
-int es_queue_record(struct es_consumer *c, esdb_subscription *sub, uint32_t part, uint64_t position,
-                    const struct esdb_subscription_counts *more);
+/* Like esdb_subscription_save(), together with the dropped events of the partition if there are any. */
+int es_queue_save(struct es_consumer *c, esdb_subscription *sub, uint32_t part, uint64_t position,
+                  const struct esdb_subscription_counts *more, unsigned flags);
 /* Forgets the dropped events of a partition, because another process delivers them. */
 void es_queue_forget(struct es_consumer *c, uint32_t part);
 
@@ -216,7 +216,6 @@ void es_group_warned(struct es_consumer *c, uint32_t part);
 /* Saves the positions up to `until`, without writing out what was printed: of all partitions, or of those with dropped
  * events. */
 int es_group_save_until(struct es_consumer *c, uint64_t until, bool all);
-bool es_group_has(const struct es_consumer *c, struct esdb_text stream_id);
 /* Returns true once after each time that partitions must be released. Then call es_group_take_back() for the waiting
  * events, the newest first; if it returns true, the partition's next holder delivers the event. */
 bool es_group_leaves(struct es_consumer *c);

@@ -52,12 +52,6 @@ static struct part *part_of(const struct es_consumer *c, struct esdb_text stream
     return &c->group->part[esdb_partition(stream_id, PARTS) - 1];
 }
 
-bool es_group_has(const struct es_consumer *c, struct esdb_text stream_id) {
-    const struct part *p = part_of(c, stream_id);
-
-    return p->sub && !p->leaving;
-}
-
 struct esdb_subscription_counts *es_group_counts(struct es_consumer *c, struct esdb_text stream_id) {
     return &part_of(c, stream_id)->more;
 }
@@ -181,10 +175,7 @@ static int save(struct es_consumer *c, struct part *p, unsigned flags) {
         return 0;
     if (!c->group->cap && (rc = es_consumer_write_out(c)) != 0)
         return rc;
-    if (dropped)
-        rc = es_queue_record(c, p->sub, number_of(c, p), position, &p->more);
-    else
-        rc = esdb_subscription_save(p->sub, position, &p->more, flags | (lazy ? ESDB_SAVE_LAZY : 0), &c->err);
+    rc = es_queue_save(c, p->sub, number_of(c, p), position, &p->more, flags | (lazy ? ESDB_SAVE_LAZY : 0));
     if (is_lost(rc)) {
         es_queue_forget(c, number_of(c, p));
         c->group->changed = true;

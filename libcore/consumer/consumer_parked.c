@@ -69,7 +69,7 @@ static int give_one(struct es_consumer *c, struct esdb_parked *p,
     uint64_t *retries;
     int rc;
 
-    if (c->group && !es_group_has(c, p->stream_id))
+    if (c->group && !es_group_wants(c, esdb_partition(p->stream_id, ESDB_GROUP_PARTS), UINT64_MAX))
         return 0;
     if (c->group)
         es_group_retry(c, p->stream_id);

@@ -278,10 +278,13 @@ void es_queue_forget(struct es_consumer *c, uint32_t part) {
     k->dropped_count = kept;
 }
 
-int es_queue_record(struct es_consumer *c, esdb_subscription *sub, uint32_t part, uint64_t position,
-                    const struct esdb_subscription_counts *more) {
+int es_queue_save(struct es_consumer *c, esdb_subscription *sub, uint32_t part, uint64_t position,
+                  const struct esdb_subscription_counts *more, unsigned flags) {
+    if (!es_queue_dropped_of(c, part))
+        return esdb_subscription_save(sub, position, more, flags, &c->err);
+
     struct es_consumer_queue *k = c->queue;
-    uint64_t *list = malloc(k->dropped_count * sizeof *list + 1);
+    uint64_t *list = malloc(k->dropped_count * sizeof *list);
     size_t count = 0;
     int rc;
 

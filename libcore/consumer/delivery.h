@@ -26,7 +26,7 @@ struct es_consumer_hooks {
     void *context;
     int (*write_out)(void *context); /* runs before a checkpoint is saved; an error prevents this, and is returned */
     void (*stand_by)(void *context, int *timeout_ms); /* runs in each round while waiting for another holder */
-    void (*alive)(void *context, int *timeout_ms);    /* runs in each round while delivering, as a sign of life */
+    void (*alive)(void *context, int *timeout_ms);    /* runs in each round while delivering, for a watchdog */
     /* Runs once the subscription is held or joined, if it has a lease to keep. */
     int (*keep_lease)(void *context, const esdb_subscription *held, struct esdb_error *err);
 };

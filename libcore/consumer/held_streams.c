@@ -94,7 +94,7 @@ static int compare_position(const void *key, const void *entry) {
     return (a > b) - (a < b);
 }
 
-/* An event that is marked for a retry holds its stream until it is in flight. */
+/* An event that is to be retried holds its stream until it is in flight. */
 static int keep_parked(struct es_held_streams *h, struct es_consumer *c) {
     struct esdb_parked_entry *list;
     size_t count, kept = 0;

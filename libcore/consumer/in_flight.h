@@ -62,7 +62,7 @@ void es_in_flight_give(struct es_in_flight *f, struct es_delivery *d, uint64_t c
 void es_in_flight_lease(struct es_in_flight *f, struct es_delivery *d, uint64_t lease_ms);
 /* The client returns the event, which waits again. */
 void es_in_flight_return(struct es_in_flight *f, struct es_delivery *d, uint64_t not_before_ms);
-/* Marks later events of its stream that the same client holds: they must be delivered again too. */
+/* Flags later events of its stream that the same client holds: they must be delivered again too. */
 void es_in_flight_redo_behind(struct es_in_flight *f, const struct es_delivery *d);
 
 /* The event at this position if the client holds it, or NULL. */

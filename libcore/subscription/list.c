@@ -108,22 +108,27 @@ static void keep_behind(const esdb_subscription *s, struct esdb_subscription_lag
     lag->epoch_us = s->state.saved_us;
 }
 
+struct member {
+    esdb_subscription *sub;
+    struct esdb_subscription_lag *lag;
+    uint64_t before; /* events that the cursor returned before its first one */
+};
+
 /* Subscriptions with the same selector, ascending by position, whose events are counted with a single cursor. */
 struct counted {
-    esdb_subscription **sub;
-    struct esdb_subscription_lag **lag;
-    const uint64_t *part_position; /* for a partitioned one as a whole, which is counted alone; otherwise NULL */
+    struct member *member;
     size_t count, begun;           /* begun: the cursor has reached the positions of this many */
     uint64_t events;               /* events returned by the cursor */
-    uint64_t *before;              /* number of these before the first one of each subscription; owned */
+    const uint64_t *part_position; /* for a partitioned one as a whole, which is counted alone; otherwise NULL */
 };
 
 /* An event matches: it is the first one for subscriptions that start after the previous event. */
 static void count_event(struct counted *c, const struct esdb_event *e) {
-    while (c->begun < c->count && (c->part_position || c->sub[c->begun]->state.position <= e->position)) {
-        c->before[c->begun] = c->events;
-        c->lag[c->begun]->position = e->position;
-        c->lag[c->begun++]->epoch_us = e->epoch_us;
+    while (c->begun < c->count && (c->part_position || c->member[c->begun].sub->state.position <= e->position)) {
+        struct member *m = &c->member[c->begun++];
+        m->before = c->events;
+        m->lag->position = e->position;
+        m->lag->epoch_us = e->epoch_us;
     }
     c->events++;
 }
@@ -131,7 +136,7 @@ static void count_event(struct counted *c, const struct esdb_event *e) {
 /* A report at which subscriptions stop ends the common count: each is then counted separately to see whether it is
  * affected. */
 static int count_with(struct counted *c, const struct esdb_query *q, uint64_t max, struct esdb_error *err) {
-    esdb *db = c->sub[0]->db;
+    esdb *db = c->member->sub->db;
     struct esdb_error why = {0};
     esdb_cursor *cursor;
     struct esdb_event e;
@@ -141,19 +146,19 @@ static int count_with(struct counted *c, const struct esdb_query *q, uint64_t ma
     while (rc == 0 && c->events < max) {
         rc = next_waiting(db, cursor, &e, &why);
         if (rc == 0 && c->part_position &&
-            e.position < c->part_position[esdb_partition(e.stream_id, c->sub[0]->record.parts) - 1])
+            e.position < c->part_position[esdb_partition(e.stream_id, c->member->sub->record.parts) - 1])
             continue;
         if (rc == 0)
             count_event(c, &e);
         if (!stops(&why))
             continue;
-        if (c->count == 1 && c->lag[0]->damage.code == 0)
-            c->lag[0]->damage = why;
+        if (c->count == 1 && c->member->lag->damage.code == 0)
+            c->member->lag->damage = why;
         rc = c->count == 1 ? 0 : why.code;
     }
     esdb_cursor_close(cursor);
     for (size_t i = 0; i < c->begun; i++)
-        c->lag[i]->events = c->events - c->before[i];
+        c->member[i].lag->events = c->events - c->member[i].before;
     return rc < 0 ? es_pass_on(err, rc, &why) : 0;
 }
 
@@ -172,8 +177,9 @@ static int load_parts(const esdb_subscription *s, uint64_t *position, uint64_t *
     return 0;
 }
 
-static int count_waiting(struct counted c, uint64_t max, struct esdb_error *err) {
-    const esdb_subscription *s = c.sub[0];
+static int count_waiting(struct member *member, size_t count, uint64_t max, struct esdb_error *err) {
+    struct counted c = {.member = member, .count = count};
+    const esdb_subscription *s = member->sub;
     uint64_t part_position[ES_SUB_PARTS_MAX];
     esdb_selector *selector;
     int rc = esdb_selector_read(es_sub_selector(s), &selector, err);
@@ -188,21 +194,19 @@ static int count_waiting(struct counted c, uint64_t max, struct esdb_error *err)
         c.part_position = part_position;
         rc = load_parts(s, part_position, &q.from_position, err);
     }
-    c.before = malloc(c.count * sizeof *c.before);
     if (rc == 0)
-        rc = c.before ? count_with(&c, &q, max, err) : es_fail(err, -ENOMEM, "%s", s->name);
-    free(c.before);
+        rc = count_with(&c, &q, max, err);
     esdb_selector_close(selector);
     return rc;
 }
 
 int esdb_subscription_lag(esdb_subscription *s, uint64_t max, struct esdb_subscription_lag *out,
                           struct esdb_error *err) {
-    struct esdb_subscription_lag lag = {0}, *at = &lag;
+    struct esdb_subscription_lag lag = {0};
     int rc = esdb_end_position(s->db, &lag.end_position, err);
     lag.position = lag.end_position;
     if (rc == 0)
-        rc = count_waiting((struct counted){.sub = &s, .lag = &at, .count = 1}, max, err);
+        rc = count_waiting(&(struct member){.sub = s, .lag = &lag}, 1, max, err);
     keep_behind(s, &lag);
     if (rc == 0)
         *out = lag;
@@ -210,11 +214,6 @@ int esdb_subscription_lag(esdb_subscription *s, uint64_t max, struct esdb_subscr
 }
 
 /* ---- lag of many ---- */
-
-struct member {
-    esdb_subscription *sub;
-    struct esdb_subscription_lag *lag;
-};
 
 /* Returns 0 if they have the same selector and partition. */
 static int compare_choices(const esdb_subscription *x, const esdb_subscription *y) {
@@ -231,45 +230,36 @@ static int compare_members(const void *a, const void *b) {
 }
 
 /* An error only affects subscriptions with the same selector. */
-static void count_choice(const struct counted *c) {
-    struct esdb_error why = {0};
-    int rc = count_waiting(*c, UINT64_MAX, &why);
-    for (size_t i = 0; rc < 0 && i < c->count; i++) {
-        uint64_t end = c->lag[i]->end_position;
-        why = (struct esdb_error){0};
-        if (esdb_subscription_lag(c->sub[i], UINT64_MAX, c->lag[i], &why) < 0)
-            *c->lag[i] = (struct esdb_subscription_lag){.position = end, .end_position = end, .damage = why};
+static void count_choice(struct member *member, size_t count) {
+    int rc = count_waiting(member, count, UINT64_MAX, NULL);
+    for (struct member *m = member; m < member + count; m++) {
+        struct esdb_error why = {0};
+        uint64_t end = m->lag->end_position;
+        if (rc < 0 && esdb_subscription_lag(m->sub, UINT64_MAX, m->lag, &why) < 0)
+            *m->lag = (struct esdb_subscription_lag){.position = end, .end_position = end, .damage = why};
+        keep_behind(m->sub, m->lag);
     }
-    for (size_t i = 0; i < c->count; i++)
-        keep_behind(c->sub[i], c->lag[i]);
 }
 
 int esdb_subscription_lags(esdb_subscription **s, size_t count, struct esdb_subscription_lag *out,
                            struct esdb_error *err) {
     uint64_t end = 0;
-    if (count == 0)
-        return 0;
-    struct member *member = malloc(count * sizeof *member);
-    esdb_subscription **sub = malloc(count * sizeof *sub);
-    struct esdb_subscription_lag **lag = malloc(count * sizeof *lag);
-    int rc = member && sub && lag ? esdb_end_position(s[0]->db, &end, err) : es_fail(err, -ENOMEM, "subscriptions");
-    for (size_t i = 0; rc == 0 && i < count; i++) {
+    int rc = count > 0 ? esdb_end_position(s[0]->db, &end, err) : 0;
+    if (rc < 0 || count == 0)
+        return rc;
+    struct member *m = malloc(count * sizeof *m);
+    if (!m)
+        return es_fail(err, -ENOMEM, "subscriptions");
+    for (size_t i = 0; i < count; i++) {
         out[i] = (struct esdb_subscription_lag){.position = end, .end_position = end};
-        member[i] = (struct member){s[i], &out[i]};
+        m[i] = (struct member){.sub = s[i], .lag = &out[i]};
     }
-    if (rc == 0)
-        qsort(member, count, sizeof *member, compare_members);
-    for (size_t i = 0; rc == 0 && i < count; i++) {
-        sub[i] = member[i].sub;
-        lag[i] = member[i].lag;
-    }
-    for (size_t i = 0, n; rc == 0 && i < count; i += n) {
-        for (n = 1; i + n < count && !es_sub_is_divided(sub[i]) && compare_choices(sub[i], sub[i + n]) == 0;)
+    qsort(m, count, sizeof *m, compare_members);
+    for (size_t i = 0, n; i < count; i += n) {
+        for (n = 1; i + n < count && !es_sub_is_divided(m[i].sub) && compare_choices(m[i].sub, m[i + n].sub) == 0;)
             n++;
-        count_choice(&(struct counted){.sub = sub + i, .lag = lag + i, .count = n});
+        count_choice(m + i, n);
     }
-    free(member);
-    free(sub);
-    free(lag);
-    return rc;
+    free(m);
+    return 0;
 }
