@@ -165,7 +165,7 @@ $(COMPILED)/obj/%.o: %.c $(COMPILED)/flags
 
 # Tools find their helpers beside themselves; programs that use the library elsewhere, where it was to be installed when it
 # was compiled (make PREFIX=... all install), or through $ESDB_LIBEXEC. Another PREFIX at installation compiles nothing anew.
-$(COMPILED)/obj/libcore/files/helper.o: CPPFLAGS_ALL += -DESDB_LIBEXECDIR='"$(LIBEXECDIR)"'
+$(COMPILED)/obj/libcore/base/helper.o: CPPFLAGS_ALL += -DESDB_LIBEXECDIR='"$(LIBEXECDIR)"'
 
 # The inner loops of sanitized tests are in format/: it stays optimized even if CFLAGS has -O0, to compile the rest faster.
 $(call obj,$(FORMAT_SRC)): private CFLAGS_ALL += $(if $(SANITIZE),-O1)

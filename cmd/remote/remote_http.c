@@ -15,8 +15,8 @@
 #include "cmd/remote/credentials.h"
 #include "format/text/json.h"
 #include "format/text/json_path.h"
+#include "libcore/base/helper.h"
 #include "libcore/base/remote_wire.h"
-#include "libcore/files/helper.h"
 #include "libcore/os/calls.h"
 #include "libcore/os/spawn.h"
 

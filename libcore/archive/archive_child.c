@@ -4,7 +4,7 @@
 #include <sys/wait.h>
 
 #include "libcore/base/buffer.h"
-#include "libcore/files/helper.h"
+#include "libcore/base/helper.h"
 #include "libcore/os/calls.h"
 #include "libcore/os/child.h"
 

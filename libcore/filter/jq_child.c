@@ -8,8 +8,8 @@
 
 #include "format/text/compare.h"
 #include "libcore/base/error.h"
+#include "libcore/base/helper.h"
 #include "libcore/base/status.h"
-#include "libcore/files/helper.h"
 #include "libcore/filter/jq_wire.h"
 #include "libcore/os/calls.h"
 #include "libcore/os/child.h"

@@ -1,8 +1,8 @@
 /* helper.h: where the helper executables are: in $ESDB_LIBEXEC when that is set, else in ../libexec/esdb beside the running
  * program's folder (an installation, or a build tree), else where this library was configured to be installed, else
  * where the packages install them. */
-#ifndef ES_FILES_HELPER_H
-#define ES_FILES_HELPER_H
+#ifndef ES_BASE_HELPER_H
+#define ES_BASE_HELPER_H
 
 #include "libcore/base/error.h"
 

@@ -1,4 +1,4 @@
-#include "libcore/files/helper.h"
+#include "libcore/base/helper.h"
 
 #include <stdio.h>
 #include <stdlib.h>
