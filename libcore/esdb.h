@@ -358,7 +358,7 @@ ESDB_API int esdb_stream_info(esdb *db, struct esdb_text stream_id, struct esdb_
 typedef struct esdb_stream_list esdb_stream_list;
 
 /* Lists the streams that match a pattern (at == NULL: all) in byte order of their names. flags: ESDB_WITH_SYSTEM,
- * ESDB_LITERAL. */
+ * ESDB_LITERAL, ESDB_REGEX. */
 ESDB_API int esdb_stream_list_open(esdb *db, struct esdb_text pattern, unsigned flags, esdb_stream_list **out,
                                    struct esdb_error *err);
 ESDB_API int esdb_stream_list_next(esdb_stream_list *l, struct esdb_stream_info *out, struct esdb_error *err);

@@ -4,7 +4,7 @@
 
 #include "format/checksum.h"
 #include "format/system_streams.h"
-#include "libcore/base/pattern.h"
+#include "libcore/filter/stream_filter.h"
 #include "libcore/index/active_streams.h"
 #include "libcore/index/directory.h"
 #include "libcore/index/point_read.h"
@@ -284,8 +284,8 @@ int esdb_stream_version_at(esdb *db, struct esdb_text stream_id, uint64_t end_po
 
 struct esdb_stream_list {
     esdb *db;
-    struct es_pattern pattern;
-    bool all, with_system;
+    struct es_stream_filter filter;
+    bool with_system;
     struct es_active_stream *fresh; /* sorted by name; owned */
     char *fresh_names;              /* owned */
     size_t fresh_count, next_fresh;
@@ -314,11 +314,10 @@ int esdb_stream_list_open(esdb *db, struct esdb_text pattern, unsigned flags, es
         return es_fail(err, -ENOMEM, "%s", db->path);
     l->db = db;
     db->borrowers++;
-    l->all = pattern.at == NULL;
-    l->with_system = flags & ESDB_WITH_SYSTEM || fmt_is_system(pattern);
-    int rc = l->all ? 0 : es_pattern_init(&l->pattern, pattern, flags & ESDB_LITERAL);
-    if (rc < 0)
-        es_fail(err, rc, "%s", db->path);
+    l->with_system = flags & ESDB_WITH_SYSTEM || (!(flags & ESDB_REGEX) && fmt_is_system(pattern));
+    struct esdb_query names = {.flags = ESDB_WITH_SYSTEM, .streams = &pattern, .stream_count = pattern.at != NULL};
+    names.flags |= pattern.at ? flags & (ESDB_LITERAL | ESDB_REGEX) : ESDB_ALL;
+    int rc = es_stream_filter_init(&l->filter, &names, err);
     if (rc == 0)
         rc = es_horizon(db, &vis, err);
     l->visible = vis;
@@ -346,7 +345,7 @@ void esdb_stream_list_close(esdb_stream_list *l) {
     l->db->borrowers--;
     es_directory_walk_close(l->walk);
     es_directory_close(l->directory);
-    es_pattern_release(&l->pattern);
+    es_stream_filter_release(&l->filter);
     es_tombstones_close(l->tombstones);
     free(l->fresh);
     free(l->fresh_names);
@@ -412,8 +411,7 @@ int esdb_stream_list_next(esdb_stream_list *l, struct esdb_stream_info *out, str
         if (rc != 0)
             return rc;
         bool system = fmt_is_system(out->stream_id);
-        if ((!system || l->with_system) && (l->all || es_pattern_matches(&l->pattern, out->stream_id)) &&
-            is_alive(l, out))
+        if ((!system || l->with_system) && es_stream_filter_wants(&l->filter, out->stream_id) && is_alive(l, out))
             return count_copies(l->db, l->tombstones, out, err);
     }
 }
