@@ -148,7 +148,9 @@ static void parse(struct cmd_stream_request *r, struct cmd_args *args) {
             continue;
         given[id] = args->option;
         r->json |= id == OPT_JSON;
-        r->flags |= id == OPT_SYSTEM ? ESDB_WITH_SYSTEM : id == OPT_LITERAL ? ESDB_LITERAL : 0;
+        r->flags |= id == OPT_SYSTEM ? ESDB_WITH_SYSTEM : 0;
+        r->flags |= id == OPT_LITERAL ? ESDB_LITERAL : 0;
+        r->flags |= id == OPT_REGEX ? ESDB_REGEX : 0;
         r->count |= id == OPT_COUNT;
         r->exit_status |= id == OPT_EXIT_STATUS;
         r->hard |= id == OPT_HARD;
@@ -177,6 +179,10 @@ static void parse(struct cmd_stream_request *r, struct cmd_args *args) {
     for (int i = 0; i <= OPT_BEFORE; i++)
         if (given[i])
             refuse_foreign(r->action, i, given[i]);
+    if (given[OPT_REGEX] && given[OPT_LITERAL])
+        cmd_usage_error("--regex and --literal are mutually exclusive");
+    if (given[OPT_REGEX] && args->count == 1)
+        cmd_usage_error("--regex needs a PATTERN: the expression");
     if (link)
         take_link(args, link);
     check(r, args, confirm);

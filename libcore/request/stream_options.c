@@ -5,6 +5,7 @@ const struct es_option es_stream_list_options[] = {
     {0, "system", NULL, "include system streams ($...)", .id = OPT_SYSTEM},
     {0, "literal", NULL, "take PATTERN literally: *, ? and \\ are ordinary characters", OPT_LITERAL, .flags = ES_REMOTE,
      .rest_help = "stream names are not patterns"},
+    {0, "regex", NULL, "stream names are POSIX extended regular expressions", OPT_REGEX, .flags = ES_REMOTE | ES_NEWER},
     {0, "count", NULL, "print the number of streams only", OPT_COUNT, .flags = ES_REMOTE,
      .rest_help = "the number of streams only"},
     {0, "exit-status", NULL, "exit with status 4 if nothing matched", OPT_EXIT_STATUS, .flags = ES_REMOTE,

@@ -8,6 +8,7 @@ enum {
     OPT_JSON = 256,
     OPT_SYSTEM,
     OPT_LITERAL,
+    OPT_REGEX,
     OPT_COUNT,
     OPT_EXIT_STATUS,
     OPT_AT,

@@ -200,6 +200,9 @@ same_as() {
     esdb-append -q -t B --no-data --event-id b --caused-by a x
     start_server
     same_as '/streams?stream=order-*' esdb-stream list 'order-*'
+    same_as '/streams?regex&stream=r-.$' esdb-stream list --regex 'r-.$'
+    assert_json .stream_id order-1
+    expect 400 GET '/streams?regex&stream=('
     same_as /streams/order-1/version esdb-stream version order-1
     same_as /state/order-1 esdb-fold order-1
     same_as '/state?per-stream&sum=.data.n&stream=order-*' esdb-fold --per-stream --sum .data.n 'order-*'

@@ -32,6 +32,29 @@ names() {
     assert_equal "$(names)" 'orders-1 orders-2 '
 }
 
+@test "with --regex, patterns are regular expressions, which match system streams only with --system" {
+    run esdb-stream list --regex '^orders-[2-9]$' 'b$' 2
+    assert_equal "$(names)" 'a*b orders-2 '
+    esdb-stream truncate --before 1 orders-1
+    run esdb-stream list --regex '$|meta' '^[$]'
+    assert_equal "$(names)" 'a*b orders-1 orders-2 '
+    run esdb-stream list --regex --system '^[$]meta'
+    assert_equal "$(names)" '$meta:orders-1 '
+}
+
+@test "--regex needs a valid expression, and is only for list" {
+    run_split esdb-stream list --regex '('
+    assert_failure 2
+    assert_output ''
+    run esdb-stream list --regex
+    assert_failure 2
+    assert_line 'esdb-stream: --regex needs a PATTERN: the expression'
+    run esdb-stream list --regex --literal a
+    assert_line 'esdb-stream: --regex and --literal are mutually exclusive'
+    run esdb-stream info --regex a
+    assert_line 'esdb-stream: --regex can only be used with list, not with info'
+}
+
 @test "--literal and \\ disable wildcards" {
     events 1 'axb' | esdb-append -q
     run esdb-stream list 'a*b'
