@@ -84,7 +84,7 @@ static int current_version(struct es_view *active, struct esdb_text name, struct
     return any_tombstones && !fmt_is_system(name) ? apply_tombstones(active, name, s, err) : 0;
 }
 
-/* Refuses user events that were not checked, while schemas are enforced: schema/schema_append.c. */
+/* Refuses user events that were not checked, while schemas are enforced: store/store_append.c. */
 static int require_check(struct es_view *active, const esdb_batch *b, struct esdb_error *err) {
     static const struct esdb_text name = {FMT_ENFORCED_STREAM, sizeof FMT_ENFORCED_STREAM - 1};
     const struct es_batch_stream *schemas = es_batch_schemas(b);

@@ -11,8 +11,8 @@
 #include "format/text/utf8.h"
 #include "libcore/base/error.h"
 #include "libcore/base/number.h"
+#include "libcore/observe/telemetry_sink.h"
 #include "libcore/os/calls.h"
-#include "libcore/os/telemetry_sink.h"
 
 #define TEXT_MAX 800u /* bytes of a string in a line, which is more than any name needs; the rest is cut off */
 #define WORD_MAX 255u /* the same for the operation, the program and the error */

@@ -1,4 +1,4 @@
-/* name_hashes.c: hashes of a stream's name. See esdb/subscriptions.h. */
+/* stream_hash.c: hashes of a stream's name. See esdb/subscriptions.h. */
 #include "format/checksum.h"
 #include "libcore/esdb.h"
 

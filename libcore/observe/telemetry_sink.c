@@ -1,6 +1,6 @@
 /* The first lines of a process are written at once, so a short-lived tool needs no thread. Later ones are collected, and
  * written by a timer thread or when the buffer is full: two system calls of their own would cost an append too much. */
-#include "libcore/os/telemetry_sink.h"
+#include "libcore/observe/telemetry_sink.h"
 
 #include <errno.h>
 #include <fcntl.h>

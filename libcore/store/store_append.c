@@ -1,4 +1,4 @@
-/* schema_append.c: esdb_append(), which enforces schemas.
+/* store_append.c: esdb_append(), which enforces schemas.
  *
  * While anything is enforced, the append lock's holder, or the leader of a cluster, answers a batch of user events with a
  * conflict on "$schemas" unless the batch expects the version of that stream. So the batch is checked here, outside the
