@@ -19,6 +19,7 @@
 #include "libcore/log/lock.h"
 #include "libcore/log/moved.h"
 #include "libcore/log/shared_head.h"
+#include "libcore/observe/spans.h"
 #include "libcore/os/calls.h"
 
 #define RESERVE_MAX (1u << 20) /* reserved for the store's own events, so that a full disk can be scavenged */
@@ -302,6 +303,28 @@ int es_append(esdb *db, esdb_batch *b, unsigned flags, struct esdb_receipt *out,
     return rc;
 }
 
+int es_append_in_span(es_appender *append, esdb *db, esdb_batch *b, unsigned flags, struct esdb_receipt *out,
+                      struct esdb_error *err) {
+    if (!esdb_telemetry_is_on())
+        return append(db, b, flags, out, err);
+    char stream[FMT_STREAM_NAME_MAX]; /* a copy: the names of the batch may move */
+    struct esdb_span span = {.op = "append", .store = db->path, .stream = {stream, 0}};
+    uint32_t count = esdb_batch_count(b);
+    size_t bytes = esdb_batch_size(b);
+    if (count > 0) {
+        struct esdb_text first = es_batch_name(b, es_batch_stream_at(b, es_batch_event_at(b, 0)->stream));
+        memcpy(stream, first.at, span.stream.len = first.len);
+    }
+    esdb_span_start(&span);
+    int rc = append(db, b, flags, out, err);
+    if (rc < 0)
+        return esdb_span_end(&span, rc, NULL);
+    return esdb_span_end(&span, 0,
+                         ESDB_FIELDS(ES_COUNT("events", out->existed ? 0 : count),
+                                     ES_COUNT("bytes", out->existed ? 0 : bytes),
+                                     ES_COUNT("position", out->last_position)));
+}
+
 int es_prepare_frame(esdb *db, esdb_batch *b, unsigned flags, const struct es_tail *tail, uint64_t term,
                      struct fmt_frame *f, struct esdb_receipt *out, struct esdb_error *err) {
     uint64_t clock_us = es_clock_us();
@@ -350,17 +373,4 @@ void esdb_write_ahead(esdb *db) {
         es_write_ahead(a->fd, a->written_ahead, m.end_offset - a->written_ahead);
         a->written_ahead = m.end_offset;
     }
-}
-
-int es_append_one(esdb *db, const struct esdb_new_event *e, unsigned flags, struct esdb_error *err) {
-    struct esdb_receipt receipt;
-    esdb_batch *b;
-    int rc = esdb_batch_open(&b);
-    if (rc < 0)
-        return es_fail(err, rc, "%s", db->path);
-    rc = esdb_batch_add(b, e, err);
-    if (rc == 0)
-        rc = esdb_append(db, b, flags, &receipt, err);
-    esdb_batch_close(b);
-    return rc;
 }

@@ -18,9 +18,14 @@ enum es_not_written {
     ES_MUST_ROLL = 2,   /* es_prepare_frame: the segment must end first */
 };
 
-/* esdb_append without checking events. ESDB_ECONFLICT on "$schemas": schemas are enforced, and the batch does not expect
- * their current version. */
-int es_append(esdb *db, esdb_batch *b, unsigned flags, struct esdb_receipt *out, struct esdb_error *err);
+/* esdb_append (store/store_append.c) without checking events. ESDB_ECONFLICT on "$schemas": schemas are enforced, and the
+ * batch does not expect their current version. */
+typedef int es_appender(esdb *db, esdb_batch *b, unsigned flags, struct esdb_receipt *out, struct esdb_error *err);
+es_appender es_append;
+
+/* Calls `append` within the span "append". */
+int es_append_in_span(es_appender *append, esdb *db, esdb_batch *b, unsigned flags, struct esdb_receipt *out,
+                      struct esdb_error *err);
 
 /* Writes the batch as a frame, like esdb_append without waiting; append lock held. 0: *tail is the new end of the log.
  * ES_NOTHING_NEW: *out is the receipt of events that existed already. Errors as for esdb_append. */
@@ -47,8 +52,5 @@ uint64_t es_next_term(const struct es_tail *tail);
 
 /* Returns the newest frame known to be durable, which a new frame records; 0 in a store that never syncs. */
 uint64_t es_known_synced(const esdb *db);
-
-/* Appends a single event, whatever the version of its stream. */
-int es_append_one(esdb *db, const struct esdb_new_event *e, unsigned flags, struct esdb_error *err);
 
 #endif

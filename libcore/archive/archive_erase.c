@@ -11,6 +11,7 @@
 #include "libcore/index/tombstones.h"
 #include "libcore/os/calls.h"
 #include "libcore/query/erased_event.h"
+#include "libcore/stream/delete.h"
 
 /* An event_id to erase; the list is sorted by id. */
 struct wanted {

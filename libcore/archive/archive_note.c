@@ -11,12 +11,12 @@
 #include "format/system_streams.h"
 #include "format/text/json_path.h"
 #include "format/text/utf8.h"
-#include "libcore/append/append.h"
 #include "libcore/archive/archive.h"
 #include "libcore/base/json_put.h"
 #include "libcore/base/number.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/query/erased_event.h"
+#include "libcore/store/store.h"
 #include "libcore/stream/origin.h"
 
 #define TYPE "$archive-place"

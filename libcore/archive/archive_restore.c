@@ -21,6 +21,7 @@
 #include "libcore/os/calls.h"
 #include "libcore/query/erased_event.h"
 #include "libcore/query/one_event.h"
+#include "libcore/stream/delete.h"
 #include "libcore/stream/origin.h"
 
 #define TRIES 10 /* attempts while other processes erase events of the stream */

@@ -16,6 +16,7 @@
 #include "libcore/index/stream_names.h"
 #include "libcore/log/read_horizon.h"
 #include "libcore/query/one_event.h"
+#include "libcore/store/store.h"
 #include "libcore/subscription/subscription.h"
 
 #define UNKNOWN UINT64_MAX

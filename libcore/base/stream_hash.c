@@ -14,3 +14,7 @@ void esdb_stream_hashes(struct esdb_text stream_id, struct esdb_hashes *out) {
                                 .xxh3 = fmt_checksum(stream_id.at, stream_id.len),
                                 .fnv1a = fnv1a(stream_id)};
 }
+
+uint32_t esdb_partition(struct esdb_text stream_id, uint32_t partitions) {
+    return partitions ? (uint32_t)(fmt_checksum(stream_id.at, stream_id.len) % partitions) + 1 : 0;
+}

@@ -7,6 +7,7 @@
 #include "libcore/index/tombstones.h"
 
 #define ES_LINK_ORIGIN_KEY "link_source" /* in the metadata of a copy */
+#define ES_PARKED_TYPE "$event-parked"   /* its data names the event */
 
 struct es_copy_source {
     char name[FMT_STREAM_NAME_MAX];

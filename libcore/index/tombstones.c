@@ -141,6 +141,14 @@ int es_tombstones_of(esdb *db, struct esdb_text stream, uint64_t end_position, s
     return rc == 0 ? es_tombstones_in_view(&active, stream, end, out, err) : rc;
 }
 
+bool es_tombstones_in_ranges(struct esdb_text erased, uint64_t version) {
+    uint64_t from, to;
+    while (erased.len > 0 && fmt_tombstone_next_erased(&erased, &from, &to))
+        if (version >= from && version <= to)
+            return true;
+    return false;
+}
+
 /* ---- all streams ---- */
 
 static const struct esdb_text prefix = {FMT_META_PREFIX, FMT_LEN(FMT_META_PREFIX)};

@@ -3,7 +3,6 @@
 #ifndef ES_LOG_QUARANTINE_H
 #define ES_LOG_QUARANTINE_H
 
-#include "format/event.h"
 #include "libcore/files/handle.h"
 #include "libcore/log/tail_scan.h"
 
@@ -18,11 +17,5 @@ int es_set_aside(esdb *db, const struct es_tail_scan *s, struct esdb_error *err)
 /* For readers that stop at an unfinished append: reports, once, if intact frames follow it. A power cut can cause that,
  * but so can damage to a copy that has no head page, and then those frames were acknowledged. */
 void es_notice_hidden_frames(esdb *db, const struct es_tail_scan *s);
-
-/* Erases events in quarantine too: overwrites those that `goes` selects. In a file with such an event, or with `text`,
- * also overwrites everything else but complete events and headers of frames. Adds the number of erased events to
- * *count. Needs no lock. */
-int es_quarantine_erase(esdb *db, bool (*goes)(void *context, const struct fmt_event *e), void *context,
-                        struct esdb_text text, uint64_t *count, struct esdb_error *err);
 
 #endif

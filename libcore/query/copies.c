@@ -122,7 +122,7 @@ static int read_all(esdb *db, struct esdb_text stream, struct es_buffer *all, st
     }
     struct esdb_query q = es_stream_query(streams, ESDB_WITH_SYSTEM | ES_WITH_HIDDEN);
     q.stream_count = 2;
-    int rc = esdb_cursor_open(db, &q, &c, err);
+    int rc = es_cursor_open(db, &q, NULL, &c, err);
     if (rc < 0)
         return rc;
     while ((rc = esdb_cursor_next(c, &e, err)) == 0)

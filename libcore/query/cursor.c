@@ -6,23 +6,15 @@
 
 #include "format/system_streams.h"
 #include "libcore/index/copy_source.h"
-#include "libcore/log/moved.h"
 #include "libcore/observe/spans.h"
 #include "libcore/os/calls.h"
 #include "libcore/query/cursor.h"
 #include "libcore/query/hidden.h"
+#include "libcore/query/one_event.h"
 #include "libcore/query/removals.h"
 
 #define STEP_MS 1000   /* calls limited by step_max also end after about this time */
 #define CLOCK_STEPS 64 /* events between two checks of the clock */
-
-void esdb_query_init(struct esdb_query *q) {
-    *q = (struct esdb_query){.to_position = UINT64_MAX,
-                             .to_version = UINT64_MAX,
-                             .limit = UINT64_MAX,
-                             .until_us = UINT64_MAX,
-                             .as_of = UINT64_MAX};
-}
 
 /* ---- opening ---- */
 
@@ -138,11 +130,11 @@ static int begin(struct esdb_cursor *c, struct esdb_error *err) {
 
 static int open_upcasting(struct esdb_cursor *c, const struct esdb_query *q, struct esdb_error *err) {
     struct esdb_query stored;
-    int rc = esdb_upcaster_open(c->db, q, &stored, &c->upcaster, err);
+    int rc = c->upcasting->open(c->db, q, &stored, &c->upcaster, err);
     if (rc < 0)
         return rc;
     stored.flags &= ~(unsigned)ESDB_UPCAST;
-    rc = esdb_cursor_open(c->db, &stored, &c->stored, err);
+    rc = es_cursor_open(c->db, &stored, NULL, &c->stored, err);
     if (rc == 0)
         c->erasures = c->stored->erasures;
     return rc;
@@ -174,11 +166,14 @@ static void end_span(struct esdb_cursor *c) {
     free((char *)c->span.stream.at);
 }
 
-int esdb_cursor_open(esdb *db, const struct esdb_query *q, esdb_cursor **out, struct esdb_error *err) {
+int es_cursor_open(esdb *db, const struct esdb_query *q, const struct es_upcasting *upcasting, esdb_cursor **out,
+                   struct esdb_error *err) {
+    assert(upcasting || !(q->flags & ESDB_UPCAST));
     struct esdb_cursor *c = calloc(1, sizeof *c);
     if (!c)
         return es_fail(err, -ENOMEM, "%s", db->path);
     *c = (struct esdb_cursor){.db = db,
+                              .upcasting = upcasting,
                               .state = SCAN,
                               .flags = q->flags,
                               .from_position = q->from_position,
@@ -205,34 +200,6 @@ int esdb_cursor_open(esdb *db, const struct esdb_query *q, esdb_cursor **out, st
     return 0;
 }
 
-int esdb_cursor_resume(esdb *db, const struct esdb_query *q, const struct esdb_bookmark *from, unsigned ignore,
-                       esdb_cursor **out, struct esdb_error *err) {
-    struct esdb_query rest = *q;
-    if (from && q->flags & ESDB_REVERSE)
-        return es_fail(err, ESDB_EUSAGE, "reading backwards cannot begin at a bookmark");
-    int rc = from ? es_check_directory(db, err) : 0;
-    if (rc == 0 && from)
-        rc = esdb_bookmark_check(db, from, err);
-    if (rc < 0)
-        return rc;
-    if (from && from->position > rest.from_position)
-        rest.from_position = from->position;
-    if (ignore & ESDB_IGNORE_REMOVALS)
-        rest.flags |= ES_MAY_SKIP;
-    if (!(ignore & ESDB_IGNORE_FAILED_SELECT))
-        rest.flags |= ES_REPORTS_SELECT;
-    rc = esdb_cursor_open(db, &rest, out, err);
-    if (rc < 0)
-        return rc;
-    struct es_cursor_removals *r = (*out)->stored ? &(*out)->stored->removals : &(*out)->removals;
-    uint64_t checked = from ? es_bookmark_checked(db, from) : UINT64_MAX;
-    r->resumes = true;
-    r->is_pending = checked < r->checked && !(ignore & ESDB_IGNORE_REMOVALS);
-    if (r->is_pending)
-        r->checked = checked;
-    return 0;
-}
-
 static void release_plan(struct esdb_cursor *c) {
     es_tombstones_close(c->tombstones);
     es_tombstones_close(c->present);
@@ -248,7 +215,8 @@ void esdb_cursor_close(esdb_cursor *c) {
     c->db->borrowers--;
     end_span(c);
     esdb_cursor_close(c->stored);
-    esdb_upcaster_close(c->upcaster);
+    if (c->upcaster)
+        c->upcasting->close(c->upcaster);
     es_erasure_watch_release(&c->erasures);
     es_select_release(&c->select);
     es_stream_filter_release(&c->streams);
@@ -477,7 +445,7 @@ int es_cursor_was_erased(esdb_cursor *c, const struct esdb_event *e, bool *gone,
 static int next_visible(struct esdb_cursor *c, struct esdb_event *out, struct esdb_error *err) {
     for (;;) {
         bool gone;
-        int rc = c->upcaster ? esdb_upcaster_read(c->upcaster, c->stored, out, err) : next_stored(c, out, err);
+        int rc = c->upcaster ? c->upcasting->read(c->upcaster, c->stored, out, err) : next_stored(c, out, err);
         if (rc != 0 || es_erasure_watch_is_quiet(&c->erasures, out))
             return rc;
         rc = es_cursor_was_erased(c, out, &gone, err);
@@ -510,7 +478,7 @@ unsigned es_cursor_flags_again(const esdb_cursor *c) {
 
 uint64_t esdb_cursor_position(const esdb_cursor *c) {
     if (c->upcaster)
-        return esdb_upcaster_position(c->upcaster, c->stored);
+        return c->upcasting->position(c->upcaster, c->stored);
     return es_select_waiting(&c->select) ? c->given_position + 1 : c->seen;
 }
 
@@ -548,7 +516,7 @@ void esdb_cursor_explain(const esdb_cursor *c, struct esdb_explain *out) {
     size_t count = 0;
     if (c->upcaster) {
         esdb_cursor_explain(c->stored, out);
-        esdb_upcaster_explain(c->upcaster, out);
+        c->upcasting->explain(c->upcaster, out);
         return;
     }
     *out = c->explain;

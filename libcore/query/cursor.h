@@ -1,4 +1,4 @@
-/* cursor.h: the structure of esdb_cursor, for cursor.c and cursor_wait.c. */
+/* cursor.h: the structure of esdb_cursor, for cursor.c, cursor_wait.c and store/store_read.c. */
 #ifndef ES_QUERY_CURSOR_H
 #define ES_QUERY_CURSOR_H
 
@@ -30,8 +30,19 @@ struct es_cursor_removals {
     uint64_t rewritten; /* segments that the cursor had met when it last looked */
 };
 
+/* The functions esdb_upcaster_*(). Schemas are read with cursors, so it is the caller who brings them. */
+struct es_upcasting {
+    int (*open)(esdb *db, const struct esdb_query *q, struct esdb_query *stored, esdb_upcaster **out,
+                struct esdb_error *err);
+    int (*read)(esdb_upcaster *u, esdb_cursor *c, struct esdb_event *out, struct esdb_error *err);
+    uint64_t (*position)(const esdb_upcaster *u, const esdb_cursor *c);
+    void (*explain)(const esdb_upcaster *u, struct esdb_explain *x);
+    void (*close)(esdb_upcaster *u);
+};
+
 struct esdb_cursor {
     esdb *db;
+    const struct es_upcasting *upcasting;
     esdb_upcaster *upcaster; /* ESDB_UPCAST: reads `stored`, which does all but `left` and `erasures`. Both owned */
     esdb_cursor *stored;
     enum es_cursor_state state;

@@ -11,6 +11,7 @@
 #include "format/tombstone_record.h"
 #include "libcore/base/number.h"
 #include "libcore/index/bookmark.h"
+#include "libcore/query/one_event.h"
 
 int es_open_streams(esdb *db, const struct esdb_text *names, size_t count, esdb_cursor **out, struct esdb_error *err) {
     struct esdb_query q;
@@ -18,7 +19,7 @@ int es_open_streams(esdb *db, const struct esdb_text *names, size_t count, esdb_
     q.flags = ESDB_WITH_SYSTEM | ESDB_LITERAL;
     q.streams = names;
     q.stream_count = count;
-    return esdb_cursor_open(db, &q, out, err);
+    return es_cursor_open(db, &q, NULL, out, err);
 }
 
 size_t es_erased_event_print(const struct es_erased_event *x, char out[ES_ERASED_EVENT_ROOM]) {

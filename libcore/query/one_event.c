@@ -18,7 +18,7 @@ static int read_newest(esdb *db, struct esdb_text stream, struct esdb_query *q, 
     q->streams = &stream;
     q->stream_count = 1;
     q->limit = 1;
-    int rc = esdb_cursor_open(db, q, cursor, err);
+    int rc = es_cursor_open(db, q, NULL, cursor, err);
     q->streams = NULL;
     q->stream_count = 0;
     if (rc < 0)
@@ -67,5 +67,5 @@ struct esdb_query es_erasures_query(uint64_t from_position) {
 
 int es_open_erasures(esdb *db, uint64_t from_position, esdb_cursor **out, struct esdb_error *err) {
     struct esdb_query q = es_erasures_query(from_position);
-    return esdb_cursor_open(db, &q, out, err);
+    return es_cursor_open(db, &q, NULL, out, err);
 }

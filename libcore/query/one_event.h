@@ -4,6 +4,11 @@
 
 #include "libcore/esdb.h"
 
+/* esdb_cursor_open() for this floor and that of schemas. upcasting (cursor.h): NULL unless q has ESDB_UPCAST. */
+struct es_upcasting;
+int es_cursor_open(esdb *db, const struct esdb_query *q, const struct es_upcasting *upcasting, esdb_cursor **out,
+                   struct esdb_error *err);
+
 /* Returns a query for the whole stream of exactly this name, which it borrows. */
 struct esdb_query es_stream_query(const struct esdb_text *stream, unsigned flags);
 

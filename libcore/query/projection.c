@@ -162,7 +162,7 @@ static int check_records(struct check *c, struct esdb_error *err) {
     q.type_count = sizeof kinds / sizeof *kinds;
     for (size_t i = 0; i < q.type_count; i++)
         types[i] = (struct esdb_text){fmt_tombstone_type(kinds[i]), strlen(fmt_tombstone_type(kinds[i]))};
-    int rc = esdb_cursor_open(c->db, &q, &cursor, err);
+    int rc = es_cursor_open(c->db, &q, NULL, &cursor, err);
     if (rc < 0)
         return rc;
     while (rc == 0 && c->found != ES_STALE_BY_ERASURE) {

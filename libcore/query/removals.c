@@ -10,6 +10,7 @@
 #include "format/tombstone_record.h"
 #include "libcore/base/number.h"
 #include "libcore/log/shared_head.h"
+#include "libcore/query/one_event.h"
 
 #define MEMBER(name) \
     { #name, offsetof(struct es_removal, name) }
@@ -67,7 +68,7 @@ int es_removals_each(esdb *db, struct es_stream_filter *streams, const struct es
     records.types = &type;
     records.from_position = from > q->from_position ? from : q->from_position; /* a record follows its events */
     records.to_position = to;
-    int rc = esdb_cursor_open(db, &records, &c, err);
+    int rc = es_cursor_open(db, &records, NULL, &c, err);
     if (rc < 0)
         return rc;
     while (rc == 0) {

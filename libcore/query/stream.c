@@ -2,7 +2,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "format/checksum.h"
 #include "format/system_streams.h"
 #include "libcore/filter/stream_filter.h"
 #include "libcore/index/active_streams.h"
@@ -13,10 +12,6 @@
 #include "libcore/query/one_event.h"
 
 /* ---- one stream ---- */
-
-uint32_t esdb_partition(struct esdb_text stream_id, uint32_t partitions) {
-    return partitions ? (uint32_t)(fmt_checksum(stream_id.at, stream_id.len) % partitions) + 1 : 0;
-}
 
 /* A stream and the segments that contain it. */
 struct whereabouts {
@@ -150,7 +145,7 @@ static int count_copies(esdb *db, const struct es_tombstones *tombstones, struct
         return 0;
     struct esdb_query q = es_stream_query(&s->stream_id, ESDB_WITH_SYSTEM);
     q.to_version = s->last_version;
-    int rc = esdb_cursor_open(db, &q, &c, err);
+    int rc = es_cursor_open(db, &q, NULL, &c, err);
     if (rc < 0)
         return rc;
     s->count = 0;

@@ -25,13 +25,14 @@
 #include "libcore/index/version_cache.h"
 #include "libcore/log/live_handle.h"
 #include "libcore/log/lock.h"
-#include "libcore/log/quarantine.h"
 #include "libcore/observe/pressure_level.h"
 #include "libcore/observe/spans.h"
 #include "libcore/os/calls.h"
 #include "libcore/os/memory_budget.h"
 #include "libcore/retention/compact_choice.h"
 #include "libcore/retention/erase.h"
+#include "libcore/store/store.h"
+#include "libcore/stream/delete.h"
 #include "libcore/subscription/subscription.h"
 
 /* ---- one segment ---- */

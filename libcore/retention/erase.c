@@ -14,6 +14,7 @@
 #include "libcore/index/tombstones.h"
 #include "libcore/query/one_event.h"
 #include "libcore/retention/erase_related.h"
+#include "libcore/stream/delete.h"
 
 /* ---- snapshots that an erasure removes ---- */
 

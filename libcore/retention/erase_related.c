@@ -11,6 +11,7 @@
 #include "libcore/query/erased_event.h"
 #include "libcore/query/one_event.h"
 #include "libcore/query/removals.h"
+#include "libcore/stream/delete.h"
 #include "libcore/stream/origin.h"
 
 struct walk {

@@ -7,13 +7,13 @@
 
 #include "format/limits.h"
 #include "format/system_streams.h"
-#include "libcore/append/append.h"
 #include "libcore/base/error.h"
 #include "libcore/base/number.h"
 #include "libcore/index/stream_names.h"
 #include "libcore/query/one_event.h"
 #include "libcore/retention/retention.h"
 #include "libcore/snapshot/snapshot.h"
+#include "libcore/store/store.h"
 #include "libcore/subscription/subscription.h"
 
 #define PREFIX_LEN (sizeof FMT_POLICY_PREFIX - 1)

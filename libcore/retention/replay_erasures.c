@@ -13,6 +13,7 @@
 #include "libcore/query/erased_event.h"
 #include "libcore/query/one_event.h"
 #include "libcore/retention/erase_related.h"
+#include "libcore/stream/delete.h"
 
 #define ERASED_TYPE "$event-erased"
 

@@ -11,6 +11,7 @@
 #include "libcore/query/hidden.h"
 #include "libcore/query/one_event.h"
 #include "libcore/query/removals.h"
+#include "libcore/stream/delete.h"
 
 #define PLACEHOLDER_TYPE "$erased"
 

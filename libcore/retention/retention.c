@@ -16,6 +16,7 @@
 #include "libcore/os/calls.h"
 #include "libcore/query/erased_event.h"
 #include "libcore/retention/compact_system_streams.h"
+#include "libcore/stream/delete.h"
 
 void esdb_retention_init(struct esdb_retention *r) {
     *r = (struct esdb_retention){.before_version = UINT64_MAX, .keep = UINT64_MAX};

@@ -7,7 +7,6 @@
  *   schema_jq.c        steps and checks in jq, and
  *   schema_command.c   checks by a command of this host
  *   large_numbers.c    integers that jq rounds
- *   store_append.c    appending only what passes
  *   upcaster.c         reading through all of that
  *
  * The newest event of "$schema:TYPE" is the whole schema. Every change also appends the lists of types and of enforced patterns to

@@ -6,6 +6,7 @@
 #include "format/system_streams.h"
 #include "format/text/utf8.h"
 #include "libcore/base/json_object.h"
+#include "libcore/append/append.h"
 #include "libcore/files/handle.h"
 #include "libcore/os/calls.h"
 #include "libcore/schema/schema.h"
@@ -139,7 +140,7 @@ static int attempt(esdb *db, struct change *c, bool *raced, struct esdb_error *e
     c->changed = esdb_batch_count(c->batch) > 0;
     if (rc < 0 || !c->changed)
         return rc;
-    rc = esdb_append(db, c->batch, 0, &receipt, err);
+    rc = es_append_in_span(es_append, db, c->batch, 0, &receipt, err);
     *raced = rc == ESDB_ECONFLICT;
     return rc;
 }

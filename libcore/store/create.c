@@ -10,7 +10,7 @@
 #include "libcore/files/raft_state.h"
 #include "libcore/log/lock.h"
 #include "libcore/os/calls.h"
-#include "libcore/store/open.h"
+#include "libcore/store/store.h"
 
 int es_check_settings(const struct esdb_settings *s, struct esdb_error *err) {
     if (s->segment_size != 0 && (s->segment_size < FMT_SEGMENT_SIZE_MIN || s->segment_size > FMT_SEGMENT_SIZE_MAX))

@@ -8,7 +8,7 @@
 #include "libcore/files/segment.h"
 #include "libcore/log/lock.h"
 #include "libcore/os/calls.h"
-#include "libcore/store/open.h"
+#include "libcore/store/store.h"
 
 /* Takes the incarnation from the segment's frames. Where it first changes, the store was restored from a backup. */
 static int learn_segment(esdb *db, uint64_t name, struct esdb_error *err) {

@@ -1,4 +1,4 @@
-#include "libcore/store/open.h"
+#include "libcore/store/store.h"
 
 #include <errno.h>
 #include <fcntl.h>

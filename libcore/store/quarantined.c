@@ -13,6 +13,7 @@
 #include "libcore/index/segment_view.h"
 #include "libcore/log/quarantine.h"
 #include "libcore/os/calls.h"
+#include "libcore/store/store.h"
 
 #define RESTORED_KEY "\nrestored_us: "
 

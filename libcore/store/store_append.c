@@ -4,12 +4,12 @@
  * conflict on "$schemas" unless the batch expects the version of that stream. So the batch is checked here, outside the
  * lock and never in the daemon, and a schema that changes meanwhile causes another check. A store without enforcement
  * never gets beyond the first attempt. */
-#include "format/limits.h"
 #include "format/system_streams.h"
 #include "libcore/append/append.h"
 #include "libcore/observe/spans.h"
 #include "libcore/os/calls.h"
 #include "libcore/schema/schema.h"
+#include "libcore/store/store.h"
 
 void esdb_set_checking(esdb *db, bool all) {
     db->checks_all = all;
@@ -28,7 +28,7 @@ static int load(esdb *db, bool behind, struct esdb_error *err) {
     return db->schemas ? esdb_schemas_refresh(db->schemas, err) : esdb_schemas_open(db, UINT64_MAX, &db->schemas, err);
 }
 
-/* The expectation vouches for this attempt only: the caller may add events to the batch and append it again. */
+/* The expectation holds for this attempt only: the caller may add events to the batch and append it again. */
 static int append_checked(esdb *db, esdb_batch *b, unsigned flags, struct esdb_receipt *out, struct esdb_error *err) {
     struct esdb_span span = {.op = "schema_check", .store = db->path};
     esdb_span_start(&span);
@@ -86,22 +86,18 @@ static int append(esdb *db, esdb_batch *b, unsigned flags, struct esdb_receipt *
 }
 
 int esdb_append(esdb *db, esdb_batch *b, unsigned flags, struct esdb_receipt *out, struct esdb_error *err) {
-    if (!esdb_telemetry_is_on())
-        return append(db, b, flags, out, err);
-    char stream[FMT_STREAM_NAME_MAX]; /* a copy: the names of the batch may move */
-    struct esdb_span span = {.op = "append", .store = db->path, .stream = {stream, 0}};
-    uint32_t count = esdb_batch_count(b);
-    size_t bytes = esdb_batch_size(b);
-    if (count > 0) {
-        struct esdb_text first = es_batch_name(b, es_batch_stream_at(b, es_batch_event_at(b, 0)->stream));
-        memcpy(stream, first.at, span.stream.len = first.len);
-    }
-    esdb_span_start(&span);
-    int rc = append(db, b, flags, out, err);
+    return es_append_in_span(append, db, b, flags, out, err);
+}
+
+int es_append_one(esdb *db, const struct esdb_new_event *e, unsigned flags, struct esdb_error *err) {
+    struct esdb_receipt receipt;
+    esdb_batch *b;
+    int rc = esdb_batch_open(&b);
     if (rc < 0)
-        return esdb_span_end(&span, rc, NULL);
-    return esdb_span_end(&span, 0,
-                         ESDB_FIELDS(ES_COUNT("events", out->existed ? 0 : count),
-                                     ES_COUNT("bytes", out->existed ? 0 : bytes),
-                                     ES_COUNT("position", out->last_position)));
+        return es_fail(err, rc, "%s", db->path);
+    rc = esdb_batch_add(b, e, err);
+    if (rc == 0)
+        rc = esdb_append(db, b, flags, &receipt, err);
+    esdb_batch_close(b);
+    return rc;
 }

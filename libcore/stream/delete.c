@@ -12,16 +12,14 @@
 #include "libcore/base/number.h"
 #include "libcore/index/copy_source.h"
 #include "libcore/index/tombstones.h"
-#include "libcore/log/quarantine.h"
 #include "libcore/os/calls.h"
 #include "libcore/query/erased_event.h"
 #include "libcore/query/hidden.h"
 #include "libcore/query/lookup.h"
 #include "libcore/query/removals.h"
+#include "libcore/store/store.h"
 #include "libcore/stream/delete.h"
 #include "libcore/stream/origin.h"
-#include "libcore/subscription/parked.h"
-#include "libcore/subscription/subscription.h"
 
 /* The requested change. */
 struct change {
@@ -74,14 +72,6 @@ static int look(const struct change *c, struct state *out, struct esdb_error *er
 
 static int refuse(const struct change *c, int code, const char *why, struct esdb_error *err) {
     return es_fail(err, code, "%.*s: %s", (int)c->stream.len, c->stream.at, why);
-}
-
-bool es_tombstones_in_ranges(struct esdb_text erased, uint64_t version) {
-    uint64_t from, to;
-    while (erased.len > 0 && fmt_tombstone_next_erased(&erased, &from, &to))
-        if (version >= from && version <= to)
-            return true;
-    return false;
 }
 
 /* Determines the contents of the event. Returns 1: nothing to do. */

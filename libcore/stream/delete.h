@@ -1,4 +1,4 @@
-/* delete.h: deletes, undeletes and truncates streams. */
+/* delete.h: deletes, undeletes and truncates streams, and erases events. */
 #ifndef ES_STREAM_DELETE_H
 #define ES_STREAM_DELETE_H
 
@@ -6,5 +6,29 @@
 
 /* esdb_stream_undelete() without its notices. */
 int es_stream_undelete(esdb *db, struct esdb_text stream_id, struct esdb_receipt *out, struct esdb_error *err);
+
+struct es_truncation {
+    struct esdb_text stream;
+    uint64_t from; /* the expected first visible version: if older ones are visible by now, nothing is truncated */
+    uint64_t before;
+    bool archived; /* the events were written to an archive */
+    bool passed;   /* result: nothing was truncated, for that reason or because the stream no longer exists */
+};
+
+/* Truncates streams, a thousand per frame. Errors as for esdb_stream_truncate: some streams may be done. */
+int es_streams_truncate(esdb *db, struct es_truncation *t, size_t count, struct esdb_error *err);
+
+/* Erases one version of a user's stream, even a truncated one, which may be in archives. epoch_us: time of that event,
+ * in case the log has no trace of it; 0: unknown. Writes nothing if it was erased already. Errors as for
+ * esdb_event_erase. */
+int es_version_erase(esdb *db, struct esdb_text stream, uint64_t version, uint64_t epoch_us, struct esdb_text reason,
+                     struct esdb_error *err);
+
+/* Like esdb_event_erase_from(), but leaves archives alone. Adds the number of events to *count; none is no error. */
+int es_id_erase(esdb *db, struct esdb_text event_id, struct esdb_text source, struct esdb_text reason, uint64_t *count,
+                struct esdb_error *err);
+
+/* Records that these names are closed, without storing the names, so that their "$meta:STREAM" may be removed. */
+int es_closed_note(esdb *db, const struct esdb_text *streams, size_t count, struct esdb_error *err);
 
 #endif

@@ -2,9 +2,7 @@
 #ifndef ES_SUBSCRIPTION_PARKED_H
 #define ES_SUBSCRIPTION_PARKED_H
 
-#include "libcore/esdb.h"
-
-#define ES_PARKED_TYPE "$event-parked"
+#include "libcore/index/copy_source.h"
 
 /* Like esdb_subscription_park(). ESDB_END: nothing was recorded, because the event was erased or permanently deleted,
  * or is a copy (copies.h) that is stale or no longer exists. */

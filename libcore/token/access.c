@@ -16,6 +16,7 @@
 #include "libcore/base/number.h"
 #include "libcore/log/read_horizon.h"
 #include "libcore/query/one_event.h"
+#include "libcore/store/store.h"
 #include "libcore/token/grant.h"
 #include "libcore/token/jwt.h"
 

@@ -7,7 +7,7 @@
 #include "libcore/base/error.h"
 #include "libcore/files/handle.h"
 #include "libcore/os/calls.h"
-#include "libcore/store/open.h"
+#include "libcore/store/store.h"
 #include "replicate/membership/roster.h"
 
 int rd_roster_load_as(const char *store, const char *name, struct rd_roster *out, struct esdb_error *err) {

@@ -12,7 +12,7 @@
 #include "libcore/os/calls.h"
 #include "libcore/replica/replica.h"
 #include "libcore/replica/segment_check.h"
-#include "libcore/store/open.h"
+#include "libcore/store/store.h"
 #include "replicate/storage/node_store.h"
 
 /* Frames before the committed one from which slow peers can catch up; 72 bytes each at startup. */

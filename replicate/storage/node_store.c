@@ -11,7 +11,7 @@
 #include "libcore/files/lost_settings.h"
 #include "libcore/os/calls.h"
 #include "libcore/replica/replica.h"
-#include "libcore/store/open.h"
+#include "libcore/store/store.h"
 
 int rd_store_look_at(const char *path, enum rd_store_state *out, uint64_t *incarnation, struct esdb_error *err) {
     struct es_settings s = {0};

@@ -12,7 +12,7 @@
 #include "libcore/files/raft_state.h"
 #include "libcore/files/settings.h"
 #include "libcore/replica/replica.h"
-#include "libcore/store/open.h"
+#include "libcore/store/store.h"
 
 static const char good[] = "format: 1\nfeatures_optional: 0x0\nfeatures_required: 0x0\n"
                            "store_id: 01234567-89ab-4def-8123-456789abcdef\nincarnation: 0x12\ncreated_us: 5\n"

@@ -1,8 +1,8 @@
-/* open.h: opening, creating and closing stores. This is a layer above the index, because closing a handle releases what
- * the index has attached to it. */
-#ifndef ES_STORE_OPEN_H
-#define ES_STORE_OPEN_H
+/* store.h: what the library uses of this folder besides esdb.h. */
+#ifndef ES_STORE_STORE_H
+#define ES_STORE_STORE_H
 
+#include "format/event.h"
 #include "libcore/files/handle.h"
 
 /* Creates a store as esdb_create does. state: the store belongs to a node from the beginning, with this incarnation;
@@ -13,6 +13,15 @@ int es_create(const char *path, const struct esdb_settings *settings, uint64_t i
 
 /* Opens a directory with a log but without settings. The append lock is not taken yet. */
 int es_open_bare(const char *path, const struct esdb_settings *settings, esdb **out, struct esdb_error *err);
+
+/* Appends a single event, whatever the version of its stream. */
+int es_append_one(esdb *db, const struct esdb_new_event *e, unsigned flags, struct esdb_error *err);
+
+/* Erases events in quarantine too: overwrites those that `goes` selects. In a file with such an event, or with `text`,
+ * also overwrites everything else but complete events and headers of frames. Adds the number of erased events to
+ * *count. Needs no lock. */
+int es_quarantine_erase(esdb *db, bool (*goes)(void *context, const struct fmt_event *e), void *context,
+                        struct esdb_text text, uint64_t *count, struct esdb_error *err);
 
 /* Steps shared by opening and creating. */
 esdb *es_new_handle(const char *path, unsigned flags); /* NULL: out of memory */
