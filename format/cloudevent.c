@@ -3,6 +3,8 @@
 
 #include <string.h>
 
+#include "format/text/digits.h"
+
 static const char *const names[FMT_CE_ATTRIBUTES] = {
     "specversion", "id",   "source",      "type",         "subject",          "time",        "datacontenttype",
     "dataschema",  "data", "data_base64", "esdbmetadata", "esdbmetadatatype", "esdbversion", "esdbposition",
@@ -28,35 +30,28 @@ enum fmt_cloudevent_attribute fmt_cloudevent_find(struct esdb_text name) {
 
 bool fmt_cloudevent_is_name(struct esdb_text name) {
     for (size_t i = 0; i < name.len; i++)
-        if (!(name.at[i] >= 'a' && name.at[i] <= 'z') && !(name.at[i] >= '0' && name.at[i] <= '9'))
+        if (!(name.at[i] >= 'a' && name.at[i] <= 'z') && !fmt_is_digit(name.at[i]))
             return false;
     return name.len > 0;
 }
 
 bool fmt_cloudevent_is_integer(struct esdb_text value) {
-    size_t sign = value.len > 0 && *value.at == '-';
-    int64_t n = 0;
-
-    if (value.len == sign || value.len > 11)
+    uint64_t n, most = INT32_MAX;
+    if (value.len > 11)
         return false;
-    for (size_t i = sign; i < value.len; i++) {
-        if (value.at[i] < '0' || value.at[i] > '9')
-            return false;
-        n = 10 * n + (value.at[i] - '0');
-    }
-    return n <= (int64_t)INT32_MAX + (int64_t)sign;
+    if (fmt_text_skip(&value, "-"))
+        most++;
+    return fmt_digits_take(&value, &n) && value.len == 0 && n <= most;
 }
 
 bool fmt_cloudevent_is_own(struct esdb_text source) {
-    const size_t len = strlen(FMT_CLOUDEVENT_SCHEME);
-
-    return source.len >= len && memcmp(source.at, FMT_CLOUDEVENT_SCHEME, len) == 0;
+    return fmt_text_begins(source, FMT_CLOUDEVENT_SCHEME);
 }
 
 static struct esdb_text other_name(struct esdb_text name, int from) {
     for (size_t i = 0; i < sizeof renamed / sizeof *renamed; i++)
         if (fmt_text_is(name, renamed[i][from]))
-            return (struct esdb_text){renamed[i][!from], strlen(renamed[i][!from])};
+            return fmt_text(renamed[i][!from]);
     return (struct esdb_text){NULL, 0};
 }
 

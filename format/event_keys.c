@@ -17,7 +17,7 @@ enum fmt_event_key fmt_event_key_of_member(struct esdb_text name) {
                    {{"causation_id", 12}, FMT_EVENT_KEY_CAUSATION},
                    {{"correlation_id", 14}, FMT_EVENT_KEY_CORRELATION}};
     for (size_t i = 0; i < sizeof members / sizeof *members; i++)
-        if (name.len == members[i].name.len && memcmp(name.at, members[i].name.at, name.len) == 0)
+        if (fmt_text_equal(name, members[i].name))
             return members[i].kind;
     return FMT_EVENT_KEY_NONE;
 }
@@ -33,7 +33,9 @@ static enum fmt_event_key kind_of(struct esdb_text key) {
     return fmt_event_key_of_member(body);
 }
 
-bool fmt_event_key_text(struct esdb_text value, char room[FMT_EVENT_KEY_BYTES_MAX], struct esdb_text *text) {
+/* Returns the text of a scalar JSON value: the decoded string, truncated to FMT_EVENT_KEY_BYTES_MAX bytes and written
+ * to `room` if it contains escapes, or the literal as written. False for arrays and objects. */
+static bool key_text(struct esdb_text value, char room[FMT_EVENT_KEY_BYTES_MAX], struct esdb_text *text) {
     if (value.len == 0 || *value.at == '{' || *value.at == '[')
         return false;
     if (*value.at != '"') {
@@ -69,7 +71,7 @@ void fmt_event_keys_begin(struct fmt_event_keys *k, const struct fmt_event *e) {
 static bool hash_value(enum fmt_event_key kind, struct esdb_text value, uint64_t *hash) {
     char room[FMT_EVENT_KEY_BYTES_MAX];
     struct esdb_text text;
-    if (!fmt_event_key_text(value, room, &text))
+    if (!key_text(value, room, &text))
         return false;
     *hash = fmt_event_key_hash(kind, text);
     return true;

@@ -35,8 +35,4 @@ struct fmt_event_keys {
 void fmt_event_keys_begin(struct fmt_event_keys *k, const struct fmt_event *e);
 bool fmt_event_keys_next(struct fmt_event_keys *k, uint64_t *hash);
 
-/* Returns the text of a scalar JSON value: the decoded string, truncated to FMT_EVENT_KEY_BYTES_MAX bytes and written
- * to `room` if it contains escapes, or the literal as written. False for arrays and objects. */
-bool fmt_event_key_text(struct esdb_text value, char room[FMT_EVENT_KEY_BYTES_MAX], struct esdb_text *text);
-
 #endif

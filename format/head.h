@@ -13,8 +13,8 @@
  *                                     264  u32  appenders: number of waiters for it (a hint)
  *                                     272  u64  round (word): newest frame covered by the latest sync, times 2, plus a
  *                                               parity bit that changes with each sync
- *                                     280  u64  tombstones_end (word): all events of $meta: streams are before this position;
- *                                               0: none exist. Invalid: unknown
+ *                                     280  u64  tombstones_end (word): all events of $meta: streams are before
+ *                                               this position; 0: none exist. Invalid: unknown
  *                                     288  u64  appender (word): inode of the lock file of the append lock
  *                                     296  u32  appender_pid: the process that holds it
  *                                     640  2 x 64  marks of committed, in a replicated store

@@ -2,45 +2,29 @@
 
 #include <string.h>
 
+#include "format/text/digits.h"
 #include "format/text/json_path.h"
 
 /* ---- writing ---- */
 
 static char *put(char *at, const char *text) {
-    size_t len = strlen(text);
-    memcpy(at, text, len);
-    return at + len;
-}
-
-static char *put_number(char *at, const char *text, uint64_t n) {
-    char digits[20];
-    size_t count = 0;
-    at = put(at, text);
-    do
-        digits[count++] = (char)('0' + n % 10);
-    while ((n /= 10) > 0);
-    while (count > 0)
-        *at++ = digits[--count];
-    return at;
+    return mempcpy(at, text, strlen(text));
 }
 
 size_t fmt_snapshot_encode(const struct fmt_snapshot *s, char *out) {
-    char *at = s->has_latest ? put_number(out, "{\"latest\":", s->latest) : put(out, "{\"latest\":null");
+    char *at = s->has_latest ? fmt_digits_print(out, "{\"latest\":", s->latest) : put(out, "{\"latest\":null");
     if (s->deletes) {
-        at = put_number(at, ",\"first\":", s->first);
-        at = put_number(at, ",\"last\":", s->last);
+        at = fmt_digits_print(at, ",\"first\":", s->first);
+        at = fmt_digits_print(at, ",\"last\":", s->last);
     } else {
-        at = put_number(at, ",\"version\":", s->version);
+        at = fmt_digits_print(at, ",\"version\":", s->version);
         if (s->from > 0)
-            at = put_number(at, ",\"from\":", s->from);
-        at = put_number(at, ",\"size\":", s->size);
+            at = fmt_digits_print(at, ",\"from\":", s->from);
+        at = fmt_digits_print(at, ",\"size\":", s->size);
         at = put(at, s->json ? ",\"state\":\"json\"" : ",\"state\":\"bytes\"");
         at = put(at, s->zstd ? ",\"compression\":\"zstd\"" : ",\"compression\":\"none\"");
-        if (s->metadata.at) {
-            at = put(at, ",\"metadata\":");
-            memcpy(at, s->metadata.at, s->metadata.len);
-            at += s->metadata.len;
-        }
+        if (s->metadata.at)
+            at = mempcpy(put(at, ",\"metadata\":"), s->metadata.at, s->metadata.len);
     }
     *at++ = '}';
     return (size_t)(at - out);
@@ -51,16 +35,8 @@ size_t fmt_snapshot_encode(const struct fmt_snapshot *s, char *out) {
 /* Parses a number below 2^63 in plain digits. */
 static bool get_number(struct esdb_text object, const char *key, uint64_t *out) {
     struct esdb_text value;
-    uint64_t n = 0;
-    if (!fmt_json_find(object, key, &value) || value.len == 0 || value.len > 19)
-        return false;
-    for (size_t i = 0; i < value.len; i++) {
-        if (value.at[i] < '0' || value.at[i] > '9')
-            return false;
-        n = n * 10 + (uint64_t)(value.at[i] - '0');
-    }
-    *out = n;
-    return n <= INT64_MAX;
+    return fmt_json_find(object, key, &value) && value.len <= 19 && fmt_digits_take(&value, out) && value.len == 0 &&
+           *out <= INT64_MAX;
 }
 
 static bool decode_saved(const struct fmt_event *e, struct fmt_snapshot *s) {

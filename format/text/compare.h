@@ -36,6 +36,14 @@ static inline bool fmt_text_begins(struct esdb_text text, const char *prefix) {
     return text.len >= strlen(prefix) && memcmp(text.at, prefix, strlen(prefix)) == 0;
 }
 
+/* Removes the prefix, if the text begins with it. */
+static inline bool fmt_text_skip(struct esdb_text *text, const char *prefix) {
+    if (!fmt_text_begins(*text, prefix))
+        return false;
+    *text = (struct esdb_text){text->at + strlen(prefix), text->len - strlen(prefix)};
+    return true;
+}
+
 static inline bool fmt_text_ends(struct esdb_text text, const char *suffix) {
     return text.len >= strlen(suffix) && memcmp(text.at + text.len - strlen(suffix), suffix, strlen(suffix)) == 0;
 }

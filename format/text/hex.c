@@ -10,6 +10,11 @@ void fmt_hex_print(const void *bytes, size_t len, char *out) {
     *out = '\0';
 }
 
+void fmt_hex_number(uint64_t n, char out[16]) {
+    for (int i = 15; i >= 0; i--, n >>= 4)
+        out[i] = "0123456789abcdef"[n & 15];
+}
+
 bool fmt_hex_parse(const char *digits, size_t len, void *out) {
     unsigned char *to = out;
     for (size_t i = 0; i < len; i++) {

@@ -135,7 +135,7 @@ static int hung_up(struct run *r, struct esdb_error *err) {
 
 static int converse(struct run *r, struct esdb_error *err) {
     struct es_tar_start start = {
-        ES_TAR_MAGIC, ES_TAR_VERSION, r->unpack, (uint32_t)es_process_id(), r->codec.kind == ESDB_LZ4, r->codec.level};
+        ES_TAR_MAGIC, ES_TAR_VERSION, r->unpack, (uint32_t)es_pid(), r->codec.kind == ESDB_LZ4, r->codec.level};
     uint64_t heard = es_monotonic_ms();
     bool more = true;
     int rc = 0;

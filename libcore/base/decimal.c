@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "format/text/compare.h"
+#include "libcore/base/number.h"
 
 #define PLAIN_DIGITS 40 /* longer ones are written with an exponent */
 
@@ -43,17 +44,6 @@ static bool read_digits(const char **at, const char *end, struct es_decimal *d) 
     return true;
 }
 
-static int64_t read_exponent(const char *p, const char *end) {
-    bool negative = p < end && *p == '-';
-    int64_t value = 0;
-    if (p < end && (*p == '-' || *p == '+'))
-        p++;
-    for (; p < end && fmt_is_digit(*p); p++)
-        if (value <= ES_DECIMAL_EXPONENT_MAX * 10)
-            value = value * 10 + (*p - '0');
-    return negative ? -value : value;
-}
-
 bool es_decimal_parse(struct esdb_text number, struct es_decimal *out) {
     const char *p = number.at, *end = number.at + number.len;
     struct es_decimal d = {0, 0};
@@ -76,7 +66,7 @@ bool es_decimal_parse(struct esdb_text number, struct es_decimal *out) {
         return true;
     }
     if (p < end) {
-        int64_t exponent = d.exponent + read_exponent(p + 1, end);
+        int64_t exponent = d.exponent + es_exponent_parse(p + 1, end);
         if (exponent < -ES_DECIMAL_EXPONENT_MAX || exponent > ES_DECIMAL_EXPONENT_MAX)
             return false;
         d.exponent = (int32_t)exponent;

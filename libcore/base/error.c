@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "libcore/base/status.h"
 #include "libcore/os/memory_budget.h"
 
 static void record(struct esdb_error *err, int code, const char *file, uint64_t offset, const char *format,
@@ -56,10 +57,13 @@ int es_fail_at(struct esdb_error *err, int code, const char *file, uint64_t offs
 }
 
 int es_fail_open(struct esdb_error *err, int code, const char *store, const char *file) {
-    const char *why = code == -ELOOP || code == -EXDEV ? "is a symbolic link"
-                      : code == -EMLINK                ? "has more than one hard link"
-                      : code == -EINVAL                ? "is not a regular file"
-                                                       : NULL;
+    const char *why = NULL;
+    if (code == -ELOOP || code == -EXDEV)
+        why = "is a symbolic link";
+    else if (code == -EMLINK)
+        why = "has more than one hard link";
+    else if (code == -EINVAL)
+        why = "is not a regular file";
     if (why)
         return es_fail_at(err, ESDB_EDENIED, file, 0, "%s/%s: %s, refused", store, file, why);
     return es_fail_at(err, code, file, 0, "%s/%s", store, file);
@@ -83,69 +87,41 @@ void es_notice(const char *format, ...) {
         notice(notice_context, text);
 }
 
+static const struct meaning {
+    int code;
+    enum es_status status;
+    const char *text; /* NULL: strerror() has it */
+} meanings[] = {
+    {0, ES_EXIT_OK, "done"},
+    {ESDB_END, ES_EXIT_SYSTEM, "no more"},
+    {ESDB_EUSAGE, ES_EXIT_USAGE, "wrong usage or configuration"},
+    {ESDB_ECONFLICT, ES_EXIT_CONFLICT, "conflict"},
+    {ESDB_ENOTFOUND, ES_EXIT_NOT_FOUND, "not found"},
+    {ESDB_ECORRUPT, ES_EXIT_DAMAGED, "damaged data"},
+    {ESDB_EUNAVAILABLE, ES_EXIT_UNAVAILABLE, "unavailable, nothing was written"},
+    {ESDB_EDENIED, ES_EXIT_DENIED, "denied"},
+    {ESDB_EINVALID, ES_EXIT_INVALID, "invalid input"},
+    {ESDB_EUNKNOWN, ES_EXIT_UNKNOWN, "outcome unknown"},
+    {ESDB_EPOISONED, ES_EXIT_SYSTEM, "store is poisoned by an earlier I/O error"},
+    {ESDB_EHISTORY, ES_EXIT_INCOMPLETE, "another history of the store"},
+    {ESDB_EINCOMPLETE, ES_EXIT_INCOMPLETE, "events that are needed were removed"},
+    {ESDB_ESELECT, ES_EXIT_INVALID, "the expression failed on an event"},
+    {-EACCES, ES_EXIT_DENIED, NULL},
+    {-EPERM, ES_EXIT_DENIED, NULL},
+};
+
+static struct meaning meaning_of(int code) {
+    for (size_t i = 0; i < sizeof meanings / sizeof *meanings; i++)
+        if (meanings[i].code == code)
+            return meanings[i];
+    return (struct meaning){code, ES_EXIT_SYSTEM, NULL};
+}
+
 const char *esdb_strerror(int code) {
-    switch (code) {
-    case 0:
-        return "done";
-    case ESDB_END:
-        return "no more";
-    case ESDB_EUSAGE:
-        return "wrong usage or configuration";
-    case ESDB_ECONFLICT:
-        return "conflict";
-    case ESDB_ENOTFOUND:
-        return "not found";
-    case ESDB_ECORRUPT:
-        return "damaged data";
-    case ESDB_EUNAVAILABLE:
-        return "unavailable, nothing was written";
-    case ESDB_EDENIED:
-        return "denied";
-    case ESDB_EINVALID:
-        return "invalid input";
-    case ESDB_EUNKNOWN:
-        return "outcome unknown";
-    case ESDB_EPOISONED:
-        return "store is poisoned by an earlier I/O error";
-    case ESDB_EHISTORY:
-        return "another history of the store";
-    case ESDB_EINCOMPLETE:
-        return "events that are needed were removed";
-    case ESDB_ESELECT:
-        return "the expression failed on an event";
-    default:
-        return strerror(-code);
-    }
+    const char *text = meaning_of(code).text;
+    return text ? text : strerror(-code);
 }
 
 int esdb_exit_status(int code) {
-    switch (code) {
-    case 0:
-        return 0;
-    case ESDB_EUSAGE:
-        return 2;
-    case ESDB_ECONFLICT:
-        return 3;
-    case ESDB_ENOTFOUND:
-        return 4;
-    case ESDB_ECORRUPT:
-        return 5;
-    case ESDB_EUNAVAILABLE:
-        return 6;
-    case ESDB_EDENIED:
-        return 7;
-    case ESDB_EINVALID:
-    case ESDB_ESELECT:
-        return 8;
-    case ESDB_EHISTORY:
-    case ESDB_EINCOMPLETE:
-        return 9;
-    case ESDB_EUNKNOWN:
-        return 10;
-    case -EACCES:
-    case -EPERM:
-        return 7;
-    default:
-        return 1;
-    }
+    return (int)meaning_of(code).status;
 }

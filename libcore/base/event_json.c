@@ -4,14 +4,16 @@
 #include <string.h>
 
 #include "format/text/base64.h"
+#include "format/text/compare.h"
 #include "format/text/json.h"
 #include "format/text/utf8.h"
 #include "libcore/base/error.h"
-#include "libcore/base/json_put.h"
+#include "libcore/base/json_writer.h"
 #include "libcore/base/number.h"
 
 #define FIXED_ROOM 256u /* all keys, quotes and digits */
 
+/* Every event that is printed passes here: so one check for room, and not json_writer.h. */
 #define PUT(literal) (memcpy(p, literal, sizeof(literal) - 1), p += sizeof(literal) - 1)
 
 static inline char *put_string(char *p, struct esdb_text text) {
@@ -19,8 +21,7 @@ static inline char *put_string(char *p, struct esdb_text text) {
 }
 
 static inline char *put_text(char *p, struct esdb_text text) {
-    memcpy(p, text.at, text.len);
-    return p + text.len;
+    return mempcpy(p, text.at, text.len);
 }
 
 size_t esdb_event_json_room(const struct esdb_event *e) {
@@ -102,31 +103,27 @@ void es_event_room_release(struct es_event_room *room) {
     es_buffer_release(&room->metadata);
 }
 
-static int put_base64(struct es_buffer *out, struct esdb_text bytes) {
-    int rc = es_buffer_reserve(out, fmt_base64_encoded_size(bytes.len) + 2);
-    if (rc < 0)
-        return rc;
-    out->at[out->len++] = '"';
-    out->len += fmt_base64_encode(bytes.at, bytes.len, (char *)out->at + out->len);
-    out->at[out->len++] = '"';
-    return 0;
-}
-
 static int quote(struct esdb_text *text, struct es_buffer *room) {
-    int rc = fmt_utf8_valid(text->at, text->len, NULL) ? es_splice_string(room, *text) : put_base64(room, *text);
-    if (rc == 0)
-        *text = (struct esdb_text){(const char *)room->at, room->len};
-    return rc;
+    if (fmt_utf8_valid(text->at, text->len, NULL)) {
+        es_put_text(room, NULL, *text);
+    } else if (es_buffer_reserve(room, fmt_base64_encoded_size(text->len) + 2) == 0) {
+        es_buffer_add_string(room, "\"");
+        room->len += fmt_base64_encode(text->at, text->len, room->chars + room->len);
+        es_buffer_add_string(room, "\"");
+    }
+    if (!room->failed)
+        *text = es_buffer_text(room);
+    return es_buffer_check(room);
 }
 
 int es_event_mend(struct esdb_event *e, struct es_event_room *room) {
-    static const char bytes[] = "application/octet-stream";
-    room->data.len = room->metadata.len = 0;
+    es_buffer_clear(&room->data);
+    es_buffer_clear(&room->metadata);
     int rc = e->binary ? 0 : es_json_take(&e->data, "data", &room->data, NULL);
     if (rc == ESDB_EINVALID) {
         e->binary = true;
         if (e->data_content_type.len == 0)
-            e->data_content_type = (struct esdb_text){bytes, sizeof bytes - 1};
+            e->data_content_type = FMT_TEXT("application/octet-stream");
     } else if (rc < 0) {
         return rc;
     }

@@ -5,6 +5,8 @@
 
 #include "format/bytes.h"
 #include "format/text/compare.h"
+#include "format/text/digits.h"
+#include "format/text/hex.h"
 #include "format/text/json_path.h"
 
 #define DIGITS_CERTAIN 15               /* DBL_DIG: so many survive the way into a double and back */
@@ -33,24 +35,17 @@ bool es_number_small(struct esdb_text text, int64_t *out) {
 }
 
 bool es_digits_parse(struct esdb_text digits, uint64_t *out) {
-    uint64_t n = 0;
-
-    for (size_t i = 0; i < digits.len; i++) {
-        char c = digits.at[i];
-
-        if (c < '0' || c > '9' || __builtin_mul_overflow(n, 10, &n) ||
-            __builtin_add_overflow(n, (uint64_t)(c - '0'), &n))
-            return false;
-    }
-    if (digits.len > 0)
-        *out = n;
-    return digits.len > 0;
+    uint64_t n;
+    if (!fmt_digits_take(&digits, &n) || digits.len > 0)
+        return false;
+    *out = n;
+    return true;
 }
 
 bool es_json_number(struct esdb_text object, const char *key, uint64_t *out) {
     struct esdb_text value;
-    bool found = object.at && fmt_json_member(object, (struct esdb_text){key, strlen(key)}, &value) &&
-                 es_digits_parse(value, out) && *out <= INT64_MAX;
+    bool found =
+        object.at && fmt_json_member(object, fmt_text(key), &value) && es_digits_parse(value, out) && *out <= INT64_MAX;
     if (!found)
         *out = 0;
     return found;
@@ -87,8 +82,7 @@ struct decimal {
     size_t count; /* of digits */
 };
 
-/* The exponent after an 'e'. */
-static int64_t read_exponent(const char *p, const char *end) {
+int64_t es_exponent_parse(const char *p, const char *end) {
     bool negative = p < end && *p == '-';
     int64_t value = 0;
 
@@ -129,7 +123,7 @@ static struct decimal take_apart(struct esdb_text text) {
         d.exponent = d.digits < point ? point - d.digits : point + 1 - d.digits;
     d.count = (size_t)(d.end - d.digits) - (point && point > d.digits && point < d.end);
     if (p < end)
-        d.exponent += read_exponent(p + 1, end);
+        d.exponent += es_exponent_parse(p + 1, end);
     return d;
 }
 
@@ -152,7 +146,9 @@ static int compare_magnitudes(const struct decimal *a, const struct decimal *b) 
 }
 
 static int sign(const struct decimal *d) {
-    return d->zero ? 0 : d->negative ? -1 : 1;
+    if (d->zero)
+        return 0;
+    return d->negative ? -1 : 1;
 }
 
 static int compare(const struct decimal *a, const struct decimal *b) {
@@ -215,14 +211,25 @@ bool es_number_certain(struct esdb_text a, struct esdb_text b) {
     return llabs((long long)(leading(&x, apart > 0) - leading(&y, apart < 0))) > 1000;
 }
 
+static const unsigned char uuid_groups[] = {4, 2, 2, 2, 6}; /* bytes */
+
 void es_uuid_print(const unsigned char id[16], char out[37]) {
-    static const char digits[] = "0123456789abcdef";
-    size_t n = 0;
-    for (int i = 0; i < 16; i++) {
-        if (i == 4 || i == 6 || i == 8 || i == 10)
-            out[n++] = '-';
-        out[n++] = digits[id[i] >> 4];
-        out[n++] = digits[id[i] & 15];
+    for (size_t i = 0; i < sizeof uuid_groups; id += uuid_groups[i++]) {
+        if (i > 0)
+            *out++ = '-';
+        fmt_hex_print(id, uuid_groups[i], out);
+        out += 2 * uuid_groups[i];
     }
-    out[n] = '\0';
+}
+
+bool es_uuid_parse(const char *text, unsigned char out[16]) {
+    unsigned char id[16], *at = id;
+    for (size_t i = 0; i < sizeof uuid_groups; at += uuid_groups[i++]) {
+        if ((i > 0 && *text++ != '-') || !fmt_hex_parse(text, uuid_groups[i], at))
+            return false;
+        text += 2 * uuid_groups[i];
+    }
+    if (*text == '\0')
+        memcpy(out, id, sizeof id);
+    return *text == '\0';
 }

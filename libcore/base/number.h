@@ -18,6 +18,9 @@ bool es_digits_parse(struct esdb_text digits, uint64_t *out);
 /* Reads a member of a JSON object that is an integer from 0 to 2^63 - 1. Otherwise returns false and sets *out to 0. */
 bool es_json_number(struct esdb_text object, const char *key, uint64_t *out);
 
+/* The exponent of a JSON number, from after its 'e' on; at most 10^17 in magnitude. */
+int64_t es_exponent_parse(const char *p, const char *end);
+
 /* Prints n and returns its end. Needs room for 20 bytes, whatever the number. */
 char *es_number_print(char *p, uint64_t n);
 
@@ -31,5 +34,6 @@ bool es_number_certain(struct esdb_text a, struct esdb_text b);
 
 /* 16 bytes <-> 8-4-4-4-12 hexadecimal digits. */
 void es_uuid_print(const unsigned char id[16], char out[37]);
+bool es_uuid_parse(const char *text, unsigned char out[16]);
 
 #endif

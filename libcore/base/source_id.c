@@ -40,13 +40,12 @@ int esdb_source_id(struct esdb_text name, uint64_t position, uint64_t number, ch
 /* A URI has no space: where the source ends is no question. */
 int esdb_cloudevent_id(struct esdb_text source, struct esdb_text id, char out[37], struct esdb_error *err) {
     struct es_buffer text = {0};
-    int rc = es_buffer_add(&text, source.at, source.len);
+    es_buffer_add_text(&text, source);
+    es_buffer_add_string(&text, " ");
+    es_buffer_add_text(&text, id);
+    int rc = es_buffer_check(&text);
     if (rc == 0)
-        rc = es_buffer_add(&text, " ", 1);
-    if (rc == 0)
-        rc = es_buffer_add(&text, id.at, id.len);
-    if (rc == 0)
-        put_uuid((const char *)text.at, text.len, out);
+        put_uuid(text.chars, text.len, out);
     es_buffer_release(&text);
     return rc < 0 ? es_fail(err, rc, "id") : 0;
 }

@@ -5,6 +5,7 @@
 #include <time.h>
 
 #include "format/text/compare.h"
+#include "format/text/digits.h"
 #include "libcore/base/error.h"
 
 #define SECOND 1000000ull
@@ -62,15 +63,10 @@ static bool take_last_word(struct scan *s, const char *word) {
 
 /* Digits, at least one. */
 static int take_integer(struct scan *s, uint64_t *out) {
-    const char *start = s->at;
-    uint64_t n = 0;
-
-    if (!next_is_digit(s))
-        return wrong(s, start, "expected a digit");
-    for (; next_is_digit(s); s->at++)
-        if (__builtin_mul_overflow(n, 10, &n) || __builtin_add_overflow(n, (uint64_t)(*s->at - '0'), &n))
-            return wrong(s, start, "the number is too large");
-    *out = n;
+    struct esdb_text rest = {s->at, (size_t)(s->end - s->at)};
+    if (!fmt_digits_take(&rest, out))
+        return wrong(s, s->at, "%s", next_is_digit(s) ? "the number is too large" : "expected a digit");
+    s->at = rest.at;
     return 0;
 }
 
@@ -326,7 +322,7 @@ static int take_unit(struct scan *s, uint64_t *us) {
         return 0;
     for (size_t i = 0; i < sizeof units / sizeof *units; i++) {
         *us = units[i].us;
-        if (strlen(units[i].name) == len && memcmp(units[i].name, start, len) == 0)
+        if (fmt_text_is((struct esdb_text){start, len}, units[i].name))
             return 0;
     }
     return wrong(s, start, "invalid unit of time '%.*s'; use us, ms, s, min, h, d, w, month or y",
@@ -411,13 +407,11 @@ int esdb_time_parse(struct esdb_text text, uint64_t now_us, uint64_t *epoch_us, 
             *epoch_us = seconds < 0 ? 0 : (uint64_t)seconds * SECOND;
             return 0;
         }
-    if (at_end(&s))
-        rc = wrong(&s, s.at, "expected a time, such as 2025-11-23, 2025-11-23T15:04:05Z, -2h or yesterday");
-    else if (take(&s, '@'))
+    if (take(&s, '@'))
         rc = parse_epoch(&s, &us);
-    else if (fmt_is_digit(*s.at))
+    else if (next_is_digit(&s))
         rc = parse_number(&s, &us);
-    else if (*s.at == '-' || *s.at == '+')
+    else if (!at_end(&s) && (*s.at == '-' || *s.at == '+'))
         rc = parse_relative(&s, &us);
     else if (!take_last_word(&s, "now"))
         rc = wrong(&s, s.at, "expected a time, such as 2025-11-23, 2025-11-23T15:04:05Z, -2h or yesterday");

@@ -17,30 +17,6 @@
 #define STORE_YAML "store.yaml"
 #define KEY_ROOM 64
 
-bool es_uuid_parse(const char *text, unsigned char out[16]) {
-    unsigned char id[16] = {0};
-    if (strlen(text) != 36)
-        return false;
-    for (int at = 0, digit = 0; at < 36; at++) {
-        char c = text[at];
-        if (at == 8 || at == 13 || at == 18 || at == 23) {
-            if (c != '-')
-                return false;
-            continue;
-        }
-        int v = c >= '0' && c <= '9'   ? c - '0'
-                : c >= 'a' && c <= 'f' ? c - 'a' + 10
-                : c >= 'A' && c <= 'F' ? c - 'A' + 10
-                                       : -1;
-        if (v < 0)
-            return false;
-        id[digit / 2] = (unsigned char)(id[digit / 2] << 4 | v);
-        digit++;
-    }
-    memcpy(out, id, sizeof id);
-    return true;
-}
-
 size_t es_settings_print(const struct es_settings *s, char *out, size_t room) {
     char id[37], restored[48] = "";
     es_uuid_print(s->user.store_id, id);

@@ -27,6 +27,4 @@ int es_settings_parse(const unsigned char *text, size_t len, const char *path, s
  * long. */
 size_t es_settings_print(const struct es_settings *s, char *out, size_t room);
 
-bool es_uuid_parse(const char *text, unsigned char out[16]);
-
 #endif

@@ -341,7 +341,7 @@ static int make_greeting(struct es_jq *jq, struct esdb_text program, struct esdb
                                 .mode = o->transform ? ES_JQ_TRANSFORM : ES_JQ_SELECT,
                                 .timeout_ms = o->timeout_ms,
                                 .timeout_more = o->timeout_ms / 5,
-                                .parent = (uint32_t)es_process_id(),
+                                .parent = (uint32_t)es_pid(),
                                 .memory_max = o->memory_max,
                                 .program_len = (uint32_t)program.len,
                                 .arguments_len = (uint32_t)arguments.len};

@@ -7,7 +7,7 @@
 #include "libcore/index/version_cache.h"
 #include "libcore/log/live_handle.h"
 #include "libcore/log/log_tail.h"
-#include "libcore/os/pressure_files.h"
+#include "libcore/os/memory_budget.h"
 
 /* Returns how far back the jump of a stream's n-th event (n > 0) goes: Myers' skew-binary rule. n is a sum of numbers
  * 2^k - 1, each as large as possible; the jump subtracts the smallest. */
@@ -296,8 +296,8 @@ static uint64_t power_of_two(uint64_t least, uint64_t need) {
 
 /* Returns the largest capacity that suits the control group. */
 static uint64_t capacity_max(void) {
-    uint64_t limit, held;
-    return es_cgroup_room(&limit, &held) ? power_of_two(FEW_EVENTS, limit / MEMORY_OF_EVENT / 2 + 1) : UINT64_MAX;
+    uint64_t limit = es_memory_limit();
+    return limit == UINT64_MAX ? limit : power_of_two(FEW_EVENTS, limit / MEMORY_OF_EVENT / 2 + 1);
 }
 
 bool es_live_outgrows_memory(uint64_t events, uint64_t more) {

@@ -1,14 +1,17 @@
 /* pressure_level.c: the level of memory pressure of this process. See esdb/pressure.h. */
 #include "libcore/observe/pressure_level.h"
 
+#include <errno.h>
 #include <pthread.h>
 #include <sys/wait.h>
+#include <unistd.h>
 
 #include "libcore/base/error.h"
 #include "libcore/observe/spans.h"
 #include "libcore/os/calls.h"
 #include "libcore/os/child.h"
 #include "libcore/os/pressure_files.h"
+#include "libcore/os/spawn.h"
 
 #define TURN_MS 5000u     /* for which postponed work runs */
 #define COMMAND_MS 60000u /* after which the command is killed */
@@ -20,12 +23,14 @@ static struct {
     struct esdb_memory now;
     uint64_t next_ms, changed_ms;
     enum esdb_memory_level commanded; /* the level that the command was last started for */
-    int command;                      /* its process; 0: none */
+    pid_t command;                    /* its process; 0: none */
     uint64_t command_ms;
 } watch;
 
 const char *esdb_memory_level_name(enum esdb_memory_level level) {
-    return level == ESDB_MEMORY_CRITICAL ? "critical" : level == ESDB_MEMORY_ELEVATED ? "elevated" : "normal";
+    if (level == ESDB_MEMORY_CRITICAL)
+        return "critical";
+    return level == ESDB_MEMORY_ELEVATED ? "elevated" : "normal";
 }
 
 void esdb_memory_settings_init(struct esdb_memory_settings *s) {
@@ -69,23 +74,43 @@ int esdb_memory_measure(const struct esdb_memory_settings *s, struct esdb_memory
 
 /* ---- the command: one at a time, so that the last one is for the current level ---- */
 
+/* Starts the command with these variables added, and its output on standard error. It may outlive the calling thread. */
+static int spawn(char variables[4][64], pid_t *pid) {
+    size_t inherited = 0;
+    while (environ && environ[inherited])
+        inherited++;
+    char **environment = calloc(inherited + 4 + 1, sizeof *environment);
+    if (!environment)
+        return -ENOMEM;
+    for (size_t i = 0; i < inherited + 4; i++) /* in a shell, the last one of a name holds */
+        environment[i] = i < inherited ? environ[i] : variables[i - inherited];
+    const struct es_spawn shell = {.program = "/bin/sh",
+                                   .argv = (char *[]){"sh", "-c", (char *)watch.settings.command, NULL},
+                                   .environment = environment,
+                                   .fds = (const int[]){ES_FD_NULL, STDERR_FILENO},
+                                   .fd_count = 2,
+                                   .group = ES_OWN_GROUP};
+    int rc = es_spawn(&shell, pid);
+    free(environment);
+    return rc;
+}
+
 static void start_command(uint64_t now_ms) {
     char text[4][64];
     snprintf(text[0], sizeof text[0], "ESDB_MEMORY_LEVEL=%s", esdb_memory_level_name(watch.now.level));
     snprintf(text[1], sizeof text[1], "ESDB_MEMORY_PREVIOUS=%s", esdb_memory_level_name(watch.commanded));
     snprintf(text[2], sizeof text[2], "ESDB_MEMORY_USED=%llu", (unsigned long long)watch.now.used);
     snprintf(text[3], sizeof text[3], "ESDB_MEMORY_LIMIT=%llu", (unsigned long long)watch.now.limit);
-    int pid = es_shell_start(watch.settings.command, (char *[]){text[0], text[1], text[2], text[3]}, 4);
-    if (pid < 0)
-        es_notice("warning: cannot start the memory pressure command: %s", strerror(-pid));
-    watch.command = pid < 0 ? 0 : pid;
+    int rc = spawn(text, &watch.command);
+    if (rc < 0)
+        es_notice("warning: cannot start the memory pressure command: %s", strerror(-rc));
     watch.command_ms = now_ms;
     watch.commanded = watch.now.level;
 }
 
-static void tend_command(uint64_t now_ms) {
-    int status;
-    if (watch.command && es_shell_ended(watch.command, &status)) {
+static void check_command(uint64_t now_ms) {
+    int status = 0; /* stays so if somebody else has collected it */
+    if (watch.command && waitpid(watch.command, &status, WNOHANG) != 0) {
         watch.command = 0;
         if (WIFSIGNALED(status))
             es_notice("warning: the memory pressure command was killed by signal %d", WTERMSIG(status));
@@ -127,7 +152,7 @@ static void look(uint64_t now_ms) {
         watch.changed_ms = now_ms;
         report(&m, before);
     }
-    tend_command(now_ms);
+    check_command(now_ms);
 }
 
 int esdb_memory_watch(const struct esdb_memory_settings *s, struct esdb_error *err) {

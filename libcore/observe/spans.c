@@ -7,6 +7,7 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 
+#include "format/text/hex.h"
 #include "format/text/json.h"
 #include "format/text/utf8.h"
 #include "libcore/base/error.h"
@@ -34,7 +35,8 @@ static _Thread_local uint64_t current; /* the innermost span of this thread; 0: 
 /* ---- lines ---- */
 
 /* Each of these functions prints at p and returns the end. Each append prints two lines, with caches that
- * the wait for the disk has left cold, so the members that all lines have are printed without checks for room. */
+ * the wait for the disk has left cold, so the members that all lines have are printed without checks for room,
+ * and not by json_writer.h. */
 
 #define PUT(p, literal) ((char *)memcpy(p, literal, sizeof(literal) - 1) + sizeof(literal) - 1)
 
@@ -62,8 +64,7 @@ static char *put_string(char *p, const char *text, size_t max) {
 }
 
 void es_span_id_text(uint64_t id, char out[ES_SPAN_ID_ROOM]) {
-    for (int i = 15; i >= 0; i--, id >>= 4)
-        out[i] = "0123456789abcdef"[id & 15];
+    fmt_hex_number(id, out);
     out[16] = '\0';
 }
 

@@ -14,6 +14,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "format/text/compare.h"
 #include "libcore/esdb.h"
 #include "libcore/os/calls.h"
 
@@ -347,14 +348,16 @@ bool es_telemetry_is_wanted(const char *destination) {
 }
 
 const char *es_telemetry_destination(void) {
-    return out.target == TO_STDERR ? "2" : out.target == TO_FILE && out.path[0] ? out.path : NULL;
+    if (out.target == TO_STDERR)
+        return "2";
+    return out.target == TO_FILE && out.path[0] ? out.path : NULL;
 }
 
 int es_telemetry_open(const char *destination) {
     static const char *const to_stderr[] = {"1", "2", "true", "yes", "on", "/dev/stderr", NULL};
-    out.target = strncmp(destination, "unix:", 5) == 0 ? TO_SOCKET
-                 : is_among(destination, to_stderr)    ? TO_STDERR
-                                                       : TO_FILE;
+    out.target = is_among(destination, to_stderr) ? TO_STDERR : TO_FILE;
+    if (fmt_begins(destination, "unix:"))
+        out.target = TO_SOCKET;
     const char *path = out.target == TO_SOCKET ? destination + 5 : destination;
     bool is_relative = out.target == TO_FILE && path[0] != '/' && getcwd(out.path, sizeof out.path);
     size_t len = is_relative ? strlen(out.path) : 0;

@@ -68,7 +68,7 @@ static int start(const char *script, const char *verb, const char *key, int in, 
 
 int es_run_command(const char *command, const char *verb, const char *key, int in, int out, int *status) {
     char *script;
-    pid_t pid, rc;
+    pid_t pid;
     if ((in >= 0 && lseek(in, 0, SEEK_SET) < 0) || (out >= 0 && lseek(out, 0, SEEK_SET) < 0))
         return -errno;
     if (asprintf(&script, "%s \"$@\"", command) < 0)
@@ -77,8 +77,5 @@ int es_run_command(const char *command, const char *verb, const char *key, int i
     free(script);
     if (failed < 0)
         return failed;
-    do
-        rc = waitpid(pid, status, 0);
-    while (rc < 0 && errno == EINTR);
-    return rc < 0 ? -errno : 0;
+    return TEMP_FAILURE_RETRY(waitpid(pid, status, 0)) < 0 ? -errno : 0;
 }

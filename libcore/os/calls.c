@@ -19,6 +19,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "format/text/hex.h"
+
 /* ---- the table ---- */
 
 static int sys_openat(int dir, const char *path, int flags, mode_t mode) {
@@ -69,13 +71,13 @@ struct es_os es_os = {
     .fstatfs = fstatfs,
 };
 
-static int result(int rc) {
-    return rc < 0 ? -errno : rc;
+static int result(long rc) {
+    return rc < 0 ? -errno : (int)rc;
 }
 
 /* ---- files ---- */
 
-static int open_patiently(int dir, const char *path, int flags, mode_t mode) {
+static int open_retrying(int dir, const char *path, int flags, mode_t mode) {
     int fd, tries = 0;
     do /* EAGAIN: somebody renamed things while the kernel looked (openat2(2)) */
         fd = es_os.openat(dir, path, flags | O_CLOEXEC | O_NOCTTY | O_NONBLOCK, mode);
@@ -84,7 +86,7 @@ static int open_patiently(int dir, const char *path, int flags, mode_t mode) {
 }
 
 int es_openat_stat(int dir, const char *path, int flags, mode_t mode, struct stat *out) {
-    int fd = open_patiently(dir, path, flags, mode);
+    int fd = open_retrying(dir, path, flags, mode);
     if (fd < 0)
         return fd;
     int rc = es_fstat(fd, out);
@@ -105,7 +107,7 @@ int es_openat(int dir, const char *path, int flags, mode_t mode) {
 }
 
 int es_opendirat(int dir, const char *path) {
-    return open_patiently(dir, path, O_RDONLY | O_DIRECTORY, 0);
+    return open_retrying(dir, path, O_RDONLY | O_DIRECTORY, 0);
 }
 
 int es_open_directory(const char *path) {
@@ -129,9 +131,7 @@ void es_close(int *fd) {
 ssize_t es_pread(int fd, void *buf, size_t len, uint64_t at) {
     size_t done = 0;
     while (done < len) {
-        ssize_t n = es_os.pread(fd, (char *)buf + done, len - done, (off_t)(at + done));
-        if (n < 0 && errno == EINTR)
-            continue;
+        ssize_t n = TEMP_FAILURE_RETRY(es_os.pread(fd, (char *)buf + done, len - done, (off_t)(at + done)));
         if (n < 0)
             return -errno;
         if (n == 0)
@@ -144,9 +144,7 @@ ssize_t es_pread(int fd, void *buf, size_t len, uint64_t at) {
 int es_pwrite(int fd, const void *buf, size_t len, uint64_t at) {
     size_t done = 0;
     while (done < len) {
-        ssize_t n = es_os.pwrite(fd, (const char *)buf + done, len - done, (off_t)(at + done));
-        if (n < 0 && errno == EINTR)
-            continue;
+        ssize_t n = TEMP_FAILURE_RETRY(es_os.pwrite(fd, (const char *)buf + done, len - done, (off_t)(at + done)));
         if (n < 0)
             return -errno;
         if (n == 0)
@@ -158,30 +156,18 @@ int es_pwrite(int fd, const void *buf, size_t len, uint64_t at) {
 
 /* An interrupted sync is simply asked again: EINTR is no report of an I/O error. */
 int es_fdatasync(int fd) {
-    int rc;
-    do
-        rc = result(es_os.fdatasync(fd));
-    while (rc == -EINTR);
-    return rc;
+    return result(TEMP_FAILURE_RETRY(es_os.fdatasync(fd)));
 }
 
 int es_fsync(int fd) {
-    int rc;
-    do
-        rc = result(es_os.fsync(fd));
-    while (rc == -EINTR);
-    return rc;
+    return result(TEMP_FAILURE_RETRY(es_os.fsync(fd)));
 }
 
 int es_ftruncate(int fd, uint64_t size) {
-    int rc;
-    do
-        rc = result(es_os.ftruncate(fd, (off_t)size));
-    while (rc == -EINTR);
-    return rc;
+    return result(TEMP_FAILURE_RETRY(es_os.ftruncate(fd, (off_t)size)));
 }
 
-static int write_zeros(int fd, uint64_t at, uint64_t end) {
+int es_write_zeros(int fd, uint64_t at, uint64_t end) {
     static const char zeros[64 << 10];
     while (at < end) {
         size_t len = end - at < sizeof zeros ? (size_t)(end - at) : sizeof zeros;
@@ -194,10 +180,7 @@ static int write_zeros(int fd, uint64_t at, uint64_t end) {
 }
 
 int es_fallocate(int fd, uint64_t at, uint64_t len) {
-    int rc;
-    do
-        rc = result(es_os.fallocate(fd, (off_t)at, (off_t)len));
-    while (rc == -EINTR);
+    int rc = result(TEMP_FAILURE_RETRY(es_os.fallocate(fd, (off_t)at, (off_t)len)));
     if (rc != -EOPNOTSUPP)
         return rc;
     struct stat st;
@@ -205,7 +188,7 @@ int es_fallocate(int fd, uint64_t at, uint64_t len) {
     if (rc < 0)
         return rc;
     uint64_t from = (uint64_t)st.st_size > at ? (uint64_t)st.st_size : at;
-    return write_zeros(fd, from, at + len);
+    return es_write_zeros(fd, from, at + len);
 }
 
 void es_write_in_place(int fd) {
@@ -429,7 +412,7 @@ static int list(int dir, const char *path, bool hidden, int (*fn)(void *context,
             if (e->d_name[0] != '.' || (hidden && strcmp(e->d_name, ".") != 0 && strcmp(e->d_name, "..") != 0))
                 rc = fn(context, e->d_name);
         }
-        n = rc == 0 ? result((int)getdents64(fd, few, sizeof few)) : 0; /* a network may give less than there is */
+        n = rc == 0 ? result(getdents64(fd, few, sizeof few)) : 0; /* a network may give less than there is */
         free(many);
         many = NULL;
     }
@@ -471,47 +454,17 @@ bool es_is_locked(int fd, uint64_t byte) {
     return fcntl(fd, F_OFD_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;
 }
 
-/* ---- clock, chance, identity ---- */
-
-static uint64_t clock_ns(clockid_t which) {
-    struct timespec t;
-    clock_gettime(which, &t);
-    return (uint64_t)t.tv_sec * 1000000000u + (uint64_t)t.tv_nsec;
-}
-
-uint64_t es_clock_us(void) {
-    return clock_ns(CLOCK_REALTIME) / 1000;
-}
-
-uint64_t es_monotonic_ms(void) {
-    return clock_ns(CLOCK_MONOTONIC) / 1000000;
-}
-
-uint64_t es_monotonic_us(void) {
-    return clock_ns(CLOCK_MONOTONIC) / 1000;
-}
-
-uint64_t es_boottime_ms(void) {
-    return clock_ns(CLOCK_BOOTTIME) / 1000000;
-}
+/* ---- chance, identity ---- */
 
 int es_random(void *buf, size_t len) {
     size_t done = 0;
     while (done < len) {
-        ssize_t n = getrandom((char *)buf + done, len - done, 0);
-        if (n < 0 && errno == EINTR)
-            continue;
+        ssize_t n = TEMP_FAILURE_RETRY(getrandom((char *)buf + done, len - done, 0));
         if (n < 0)
             return -errno;
         done += (size_t)n;
     }
     return 0;
-}
-
-static int hex_value(char c) {
-    if (c >= '0' && c <= '9')
-        return c - '0';
-    return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
 }
 
 int es_boot_id(unsigned char out[16]) {
@@ -524,7 +477,7 @@ int es_boot_id(unsigned char out[16]) {
     size_t digits = 0;
     memset(out, 0, 16);
     for (ssize_t i = 0; i < n && digits < 32; i++) {
-        int v = hex_value(text[i]);
+        int v = fmt_hex_digit(text[i]);
         if (v >= 0) {
             out[digits / 2] = (unsigned char)(out[digits / 2] << 4 | v);
             digits++;
@@ -566,9 +519,4 @@ int es_futex_wait(const _Atomic uint32_t *word, uint32_t value, uint32_t bits, i
 
 void es_futex_wake(_Atomic uint32_t *word, int waiters, uint32_t bits) {
     syscall(SYS_futex, word, FUTEX_WAKE_BITSET, waiters, NULL, NULL, bits);
-}
-
-void es_sleep_ms(int ms) {
-    struct timespec t = {ms / 1000, (long)(ms % 1000) * 1000000};
-    nanosleep(&t, NULL);
 }

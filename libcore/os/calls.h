@@ -1,5 +1,6 @@
-/* calls.h: every system call of libcore, in one replaceable table, so that tests can fail any of them. Functions return what
- * the system call returns, or -errno; EINTR is retried here where that is right. */
+/* calls.h: the system calls on files, memory and locks. Those that can lose or damage data go through one replaceable table, so
+ * that tests can fail any of them. Functions return what the system call returns, or -errno; EINTR is retried here where
+ * that is right. */
 #ifndef ES_OS_CALLS_H
 #define ES_OS_CALLS_H
 
@@ -45,6 +46,7 @@ void es_close(int *fd); /* closes and sets -1; -1 is fine */
 /* These retry after short transfers and EINTR. es_pread returns fewer bytes only at the end of the file. */
 ssize_t es_pread(int fd, void *buf, size_t len, uint64_t at);
 int es_pwrite(int fd, const void *buf, size_t len, uint64_t at);
+int es_write_zeros(int fd, uint64_t at, uint64_t end);
 
 int es_fdatasync(int fd);
 int es_fsync(int fd);

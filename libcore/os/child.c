@@ -83,9 +83,7 @@ int es_process_wait(struct es_process *p, int timeout_ms, int *status) {
         }
         if (rc == 0) {
             kill_it(p);
-            do
-                rc = waitpid(p->pid, status, 0);
-            while (rc < 0 && errno == EINTR);
+            rc = (pid_t)TEMP_FAILURE_RETRY(waitpid(p->pid, status, 0));
         }
     }
     int failed = rc < 0 ? -errno : 0;
@@ -120,18 +118,12 @@ ssize_t es_pipe_read(int fd, void *buf, size_t len) {
 
 ssize_t es_socket_send(int fd, const struct iovec *parts, int count) {
     struct msghdr m = {.msg_iov = (struct iovec *)(uintptr_t)parts, .msg_iovlen = (size_t)count};
-    ssize_t n;
-    do
-        n = sendmsg(fd, &m, MSG_NOSIGNAL | MSG_DONTWAIT);
-    while (n < 0 && errno == EINTR);
+    ssize_t n = TEMP_FAILURE_RETRY(sendmsg(fd, &m, MSG_NOSIGNAL | MSG_DONTWAIT));
     return n < 0 ? -errno : n;
 }
 
 ssize_t es_socket_receive(int fd, void *buf, size_t len) {
-    ssize_t n;
-    do
-        n = recv(fd, buf, len, MSG_DONTWAIT);
-    while (n < 0 && errno == EINTR);
+    ssize_t n = TEMP_FAILURE_RETRY(recv(fd, buf, len, MSG_DONTWAIT));
     return n < 0 ? -errno : n;
 }
 
@@ -148,10 +140,6 @@ int es_cores(void) {
         return 1;
     int n = CPU_COUNT(&set);
     return n > 0 ? n : 1;
-}
-
-pid_t es_process_id(void) {
-    return getpid();
 }
 
 bool es_path_exists(const char *path) {

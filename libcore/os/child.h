@@ -38,7 +38,6 @@ ssize_t es_socket_receive(int fd, void *buf, size_t len);
 int es_poll(struct pollfd *fds, unsigned count, int timeout_ms);
 
 int es_cores(void); /* that this process may use, at least 1 */
-pid_t es_process_id(void);
 bool es_can_execute(const char *path);
 
 /* The folder of the running program, as "/usr/bin". 0, or -errno (-ENAMETOOLONG when it does not fit). */

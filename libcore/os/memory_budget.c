@@ -52,6 +52,11 @@ bool es_memory_is_short(void) {
     return budget.is_near;
 }
 
+uint64_t es_memory_limit(void) {
+    uint64_t limit, held;
+    return es_cgroup_room(&limit, &held) ? limit : UINT64_MAX;
+}
+
 uint64_t es_address_space(void) {
     struct rlimit space;
     return getrlimit(RLIMIT_AS, &space) == 0 && space.rlim_cur != RLIM_INFINITY ? space.rlim_cur : UINT64_MAX;

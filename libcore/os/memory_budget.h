@@ -15,6 +15,9 @@ bool es_memory_grants(size_t more);
  * read ahead then, which only evicts what the next one needs. */
 bool es_memory_is_short(void);
 
+/* Returns what the control group with the least room allows, swap included; UINT64_MAX: there is no limit. */
+uint64_t es_memory_limit(void);
+
 /* Returns the address space that ulimit -v allows; UINT64_MAX: any. */
 uint64_t es_address_space(void);
 

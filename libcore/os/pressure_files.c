@@ -1,13 +1,8 @@
 #include "libcore/os/pressure_files.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
-#include <sys/wait.h>
-#include <time.h>
 #include <unistd.h>
-
-#include "libcore/os/spawn.h"
 
 #define TEXT_ROOM 8192                /* memory.stat has about 2 KiB */
 #define UNLIMITED (UINT64_C(1) << 62) /* version 1 writes "no limit" as a number above this */
@@ -214,12 +209,6 @@ bool es_pressure_read(const char *cgroup, struct esdb_memory *out) {
     return es_pressure_read_below("", cgroup, out);
 }
 
-uint64_t es_coarse_ms(void) {
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC_COARSE, &now);
-    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
-}
-
 /* ---- room for an allocation ---- */
 
 struct tightest {
@@ -254,38 +243,4 @@ bool es_cgroup_room(uint64_t *limit, uint64_t *held) {
     *limit = t.limit;
     *held = t.held;
     return true;
-}
-
-/* ---- the command ---- */
-
-/* The command may finish after the calling thread has ended. */
-static int spawn(char *const *argv, char *const *environment) {
-    const struct es_spawn shell = {.program = "/bin/sh",
-                                   .argv = argv,
-                                   .environment = environment,
-                                   .fds = (const int[]){ES_FD_NULL, STDERR_FILENO},
-                                   .fd_count = 2,
-                                   .group = ES_OWN_GROUP};
-    pid_t pid;
-    int rc = es_spawn(&shell, &pid);
-    return rc < 0 ? rc : pid;
-}
-
-int es_shell_start(const char *command, char *const *variables, size_t count) {
-    size_t inherited = 0;
-    while (environ && environ[inherited])
-        inherited++;
-    char **environment = calloc(inherited + count + 1, sizeof *environment);
-    if (!environment)
-        return -ENOMEM;
-    for (size_t i = 0; i < inherited + count; i++) /* in a shell, the last one of a name holds */
-        environment[i] = i < inherited ? environ[i] : variables[i - inherited];
-    int rc = spawn((char *[]){"sh", "-c", (char *)command, NULL}, environment);
-    free(environment);
-    return rc;
-}
-
-bool es_shell_ended(int pid, int *status) {
-    *status = 0;
-    return waitpid(pid, status, WNOHANG) != 0;
 }

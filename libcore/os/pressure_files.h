@@ -16,14 +16,4 @@ bool es_pressure_read_below(const char *root, const char *cgroup, struct esdb_me
  * Returns false if there is no limit. */
 bool es_cgroup_room(uint64_t *limit, uint64_t *held);
 
-/* A monotonic clock of low resolution, cheap enough to read for each event. */
-uint64_t es_coarse_ms(void);
-
-/* Starts "/bin/sh -c command" with these NAME=VALUE variables added to the environment, and with its output on standard
- * error. Returns its process id, which is also that of its process group, or -errno. */
-int es_shell_start(const char *command, char *const *variables, size_t count);
-
-/* Collects the process if it has ended. Returns whether it has; *status is its wait status, or 0 if that is unknown. */
-bool es_shell_ended(int pid, int *status);
-
 #endif

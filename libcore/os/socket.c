@@ -40,10 +40,17 @@ static int await(int fd, short events, uint64_t deadline) {
     }
 }
 
+/* After a call has failed: 0 if it is to be repeated, which this waits for, else -errno. */
+static int await_again(int fd, short events, uint64_t deadline) {
+    if (errno == EAGAIN)
+        return await(fd, events, deadline);
+    return errno == EINTR ? 0 : -errno;
+}
+
 int es_send_all(int fd, const void *at, size_t len, uint64_t deadline) {
     for (size_t done = 0; done < len;) {
         ssize_t n = send(fd, (const char *)at + done, len - done, MSG_NOSIGNAL);
-        int rc = n >= 0 ? 0 : errno == EAGAIN ? await(fd, POLLOUT, deadline) : errno == EINTR ? 0 : -errno;
+        int rc = n < 0 ? await_again(fd, POLLOUT, deadline) : 0;
         if (rc < 0)
             return rc;
         done += n > 0 ? (size_t)n : 0;
@@ -69,11 +76,9 @@ ssize_t es_receive_some(int fd, void *at, size_t room, uint64_t deadline) {
 int es_receive_all(int fd, void *at, size_t len, uint64_t deadline) {
     for (size_t done = 0; done < len;) {
         ssize_t n = recv(fd, (char *)at + done, len - done, 0);
-        int rc = n > 0             ? 0
-                 : n == 0          ? -EPIPE
-                 : errno == EAGAIN ? await(fd, POLLIN, deadline)
-                 : errno == EINTR  ? 0
-                                   : -errno;
+        if (n == 0)
+            return -EPIPE;
+        int rc = n < 0 ? await_again(fd, POLLIN, deadline) : 0;
         if (rc < 0)
             return rc;
         done += n > 0 ? (size_t)n : 0;

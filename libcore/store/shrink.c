@@ -5,7 +5,7 @@
 #include "libcore/index/directory.h"
 #include "libcore/index/version_cache.h"
 #include "libcore/observe/pressure_level.h"
-#include "libcore/os/pressure_files.h"
+#include "libcore/os/clock.h"
 
 #define FAR_BEHIND 10000u /* events; a follower that is nearer to the end reads pages that are in memory anyway */
 

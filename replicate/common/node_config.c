@@ -13,6 +13,7 @@
 
 #include "libcore/base/error.h"
 #include "libcore/base/yaml_reader.h"
+#include "libcore/base/number.h"
 #include "libcore/files/settings.h"
 #include "libcore/os/calls.h"
 #include "libcore/request/value.h"
