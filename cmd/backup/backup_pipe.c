@@ -12,6 +12,8 @@
 
 #include "cmd/backup/backup_actions.h"
 #include "cmd/backup/compressor.h"
+#include "libcore/base/status.h"
+#include "libcore/os/replace.h"
 
 /* Where the archive goes: standard output, or a file that gets its name once it is complete. */
 struct archive {
@@ -71,15 +73,6 @@ static const char *directory_of(const char *file, char path[PATH_MAX]) {
     const char *slash = strrchr(file, '/');
     snprintf(path, PATH_MAX, "%.*s", slash ? (int)(slash - file + 1) : 1, slash ? file : ".");
     return path;
-}
-
-static int sync_directory(const char *file) {
-    char path[PATH_MAX];
-    int fd = open(directory_of(file, path), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    int rc = fd < 0 || fsync(fd) < 0 ? -errno : 0;
-    if (fd >= 0)
-        close(fd);
-    return rc;
 }
 
 static int write_archive(esdb *db, struct archive *a, const char *name, struct esdb_backup_result *r) {
@@ -148,15 +141,15 @@ static int write_file(esdb *db, struct archive *a, const char *file, const char 
         return status;
     remove_on_signal(temporary);
     status = write_archive(db, a, name, r);
-    bool is_synced = status == 0 && fsync(a->fd) == 0;
-    unfinished = NULL;
-    bool done = status != 0 || (is_synced && rename(temporary, file) == 0 && sync_directory(file) == 0);
-    if (!done) {
-        cmd_message("%s: %s", file, strerror(errno));
+    int rc = -ECANCELED;
+    if (status == 0)
+        rc = fsync(a->fd) == 0 ? 0 : -errno;
+    unfinished = NULL; /* after the sync, which is long enough to be interrupted */
+    rc = es_replace(AT_FDCWD, a->fd, temporary, file, ES_SYNC_NAME, rc);
+    if (rc < 0 && status == 0) {
+        cmd_message("%s: %s", file, strerror(-rc));
         status = ES_EXIT_SYSTEM;
     }
-    if (status != 0)
-        unlink(temporary);
     close(a->fd);
     return status;
 }

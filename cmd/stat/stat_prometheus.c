@@ -10,24 +10,14 @@
 
 #include "cmd/stat/stat_sample.h"
 #include "libcore/base/prometheus.h"
+#include "libcore/os/replace.h"
 
 /* ---- the destination ---- */
-
-static int write_new(const char *path, const char *at, size_t len) {
-    FILE *f = fopen(path, "wxe");
-    int failure;
-
-    if (!f)
-        return errno;
-    failure = fwrite(at, 1, len, f) == len ? 0 : errno;
-    return fclose(f) != 0 && failure == 0 ? errno : failure;
-}
 
 /* The temporary name does not end in .prom, so that node_exporter never reads half a file. */
 static int replace_file(const char *path, const char *at, size_t len) {
     char temporary[PATH_MAX + 32];
     struct stat st;
-    int failure;
 
     if (lstat(path, &st) == 0 && !S_ISREG(st.st_mode)) {
         cmd_message("%s: not a regular file", path);
@@ -35,13 +25,11 @@ static int replace_file(const char *path, const char *at, size_t len) {
     }
     snprintf(temporary, sizeof temporary, "%s.%ld.tmp", path, (long)getpid());
     unlink(temporary); /* left by a process that had this id */
-    if ((failure = write_new(temporary, at, len)) == 0 && rename(temporary, path) != 0)
-        failure = errno;
-    if (failure == 0)
-        return 0;
-    unlink(temporary);
-    cmd_message("%s: %s", path, strerror(failure));
-    return esdb_exit_status(-failure);
+    int fd = open(temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666);
+    int rc = fd < 0 ? -errno : es_replace_by_text(fd, temporary, path, (struct esdb_text){at, len}, 0);
+    if (rc < 0)
+        cmd_message("%s: %s", path, strerror(-rc));
+    return esdb_exit_status(rc);
 }
 
 /* All samples have the label: node_exporter refuses equal samples in two files. */

@@ -18,6 +18,8 @@
 #include "cmd/select/link_option.h"
 #include "cmd/tail/tail.h"
 #include "format/text/hex.h"
+#include "libcore/base/status.h"
+#include "libcore/os/replace.h"
 
 static void put_store_id(const esdb *db, char out[33]) {
     struct esdb_settings settings;
@@ -124,22 +126,17 @@ int cmd_tail_cursor_load(esdb *db, const char *path, bool *found, struct esdb_bo
 int cmd_tail_cursor_write(const char *path, struct esdb_text text) {
     size_t size = strlen(path) + 8;
     char *temporary = cmd_alloc(size);
-    bool ok;
 
     snprintf(temporary, size, "%s.tmp", path);
 
     int fd = open_regular(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW);
 
     /* Without the sync, a power cut could leave an empty file. If it undoes the rename, events are only repeated. */
-    ok = fd >= 0 && write(fd, text.at, text.len) == (ssize_t)text.len && fdatasync(fd) == 0;
-    ok = (fd < 0 || close(fd) == 0) && ok && rename(temporary, path) == 0;
-    if (!ok) {
-        report_file(errno == ENXIO || errno == ELOOP ? temporary : path, errno);
-        if (fd >= 0)
-            unlink(temporary);
-    }
+    int rc = fd < 0 ? -errno : es_replace_by_text(fd, temporary, path, text, ES_SYNC_CONTENT);
+    if (rc < 0)
+        report_file(rc == -ENXIO || rc == -ELOOP ? temporary : path, -rc);
     free(temporary);
-    return ok ? 0 : 1;
+    return rc == 0 ? 0 : ES_EXIT_SYSTEM;
 }
 
 struct esdb_bookmark cmd_tail_bookmark(esdb *db, esdb_cursor *cursor, uint64_t position) {

@@ -178,13 +178,7 @@ static int write_index(esdb *db, struct es_segment *seg, struct esdb_error *err)
     if (seg->has_index && !seg->partial && seg->index.image.at) /* a reader has built it */
         return es_table_save(db->log, name, seg->index.image.at, seg->index.image.len, db->mode & 0444);
     int rc = es_table_writer_open(&w, db->log, name, db->mode & 0444);
-    if (rc < 0)
-        return rc;
-    rc = es_seal_segment(seg, UINT64_MAX, es_table_writer_block, &w, err);
-    if (rc == 0)
-        return es_table_writer_commit(&w);
-    es_table_writer_abort(&w);
-    return rc;
+    return rc < 0 ? rc : es_table_writer_end(&w, es_seal_segment(seg, UINT64_MAX, es_table_writer_block, &w, err));
 }
 
 int es_seal(esdb *db, uint64_t segment, struct esdb_error *err) {

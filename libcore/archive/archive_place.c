@@ -11,6 +11,7 @@
 #include "libcore/archive/archive.h"
 #include "libcore/os/archive_calls.h"
 #include "libcore/os/calls.h"
+#include "libcore/os/replace.h"
 
 #define COPY_SIZE (256u << 10)
 #define LIST_MAX (256u << 20) /* maximum size of a command's list */
@@ -300,13 +301,7 @@ static int put_file(const esdb *db, int folder, const char *name, int fd, uint64
         rc = es_fsync(file);
     es_drop_cache(file); /* so that reading it back reads the disk */
     es_close(&file);
-    if (rc == 0)
-        rc = es_renameat(folder, HALF, name);
-    if (rc < 0) {
-        es_unlinkat(folder, HALF);
-        return rc;
-    }
-    return es_fsync(folder);
+    return es_replace(folder, -1, HALF, name, ES_SYNC_NAME, rc);
 }
 
 int es_archive_put(esdb_archive *a, const char *key, int fd, uint64_t len, struct esdb_error *err) {

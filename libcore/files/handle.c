@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "libcore/os/calls.h"
+#include "libcore/os/replace.h"
 
 static void adopt(const esdb *db, int fd, mode_t mode) {
     struct stat st;
@@ -74,17 +75,18 @@ int es_create_durably(const esdb *db, int dir, const char *path, int (*fill)(voi
     if (fd < 0)
         return fd;
     es_adopt_file(db, fd);
-    int rc = fill(context, fd);
-    if (rc == 0)
-        rc = es_fsync(fd);
-    if (rc == 0)
-        rc = es_renameat(dir, temporary, path);
-    if (rc < 0)
-        es_unlinkat(dir, temporary);
+    int rc = es_replace(dir, fd, temporary, path, ES_SYNC_CONTENT | ES_SYNC_NAME, fill(context, fd));
     es_close(&fd);
-    if (rc < 0)
-        return rc;
-    return es_fsync(dir);
+    return rc;
+}
+
+static int fill_with_text(void *context, int fd) {
+    const struct esdb_text *text = context;
+    return es_pwrite(fd, text->at, text->len, 0);
+}
+
+int es_create_file(const esdb *db, int dir, const char *path, const void *bytes, size_t len) {
+    return es_create_durably(db, dir, path, fill_with_text, &(struct esdb_text){bytes, len});
 }
 
 int es_make_folder(const esdb *db, const char *name, int *out) {
@@ -133,13 +135,8 @@ const char *esdb_path(const esdb *db) {
     return db->path;
 }
 
-static int fill_settings(void *context, int fd) {
-    char text[1024];
-    size_t len = es_settings_print(context, text, sizeof text);
-    return es_pwrite(fd, text, len, 0);
-}
-
 int es_settings_create(esdb *db, struct esdb_error *err) {
-    int rc = es_create_durably(db, db->dir, "store.yaml", fill_settings, &db->settings);
+    char text[1024];
+    int rc = es_create_file(db, db->dir, "store.yaml", text, es_settings_print(&db->settings, text, sizeof text));
     return rc < 0 ? es_fail(err, rc, "%s", db->path) : 0;
 }

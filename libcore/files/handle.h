@@ -183,6 +183,7 @@ int es_remove_abandoned(int dir, const char *temporary);
 /* Creates path durably: temporary name in the same directory, written by `fill`, fsync, rename, fsync of the
  * directory. */
 int es_create_durably(const esdb *db, int dir, const char *path, int (*fill)(void *context, int fd), void *context);
+int es_create_file(const esdb *db, int dir, const char *path, const void *bytes, size_t len);
 
 /* File names such as "0000000000000001.log", relative to the log's folder, and paths for messages. */
 #define ES_NAME_SIZE 64

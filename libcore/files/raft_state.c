@@ -23,8 +23,7 @@ static void encode(const esdb *db, const struct es_raft_state *s, unsigned char 
     fmt_put32(slot + 8, 1);
     fmt_put32(slot + 12, (uint32_t)s->configuration_len);
     fmt_put64(slot + 16, s->number);
-    for (size_t i = 0; i < 16; i++)
-        slot[24 + i] = db->settings.user.store_id[i];
+    memcpy(slot + 24, db->settings.user.store_id, 16);
     fmt_put64(slot + 40, db->settings.incarnation);
     fmt_put64(slot + 48, s->node);
     fmt_put64(slot + 56, s->term);
@@ -39,11 +38,9 @@ static void encode(const esdb *db, const struct es_raft_state *s, unsigned char 
 static bool decode(const esdb *db, const unsigned char *slot, struct es_raft_state *out) {
     uint32_t len = fmt_get32(slot + 12);
     if (memcmp(slot, MAGIC, 8) != 0 || fmt_get32(slot + 8) != 1 || len > ES_RAFT_CONFIGURATION_MAX ||
-        fmt_get64(slot + CHECKED) != checksum(slot, len) || fmt_get64(slot + 40) != db->settings.incarnation)
+        fmt_get64(slot + CHECKED) != checksum(slot, len) || fmt_get64(slot + 40) != db->settings.incarnation ||
+        memcmp(slot + 24, db->settings.user.store_id, 16) != 0)
         return false;
-    for (size_t i = 0; i < 16; i++)
-        if (slot[24 + i] != db->settings.user.store_id[i])
-            return false;
     *out = (struct es_raft_state){.number = fmt_get64(slot + 16),
                                   .node = fmt_get64(slot + 48),
                                   .term = fmt_get64(slot + 56),
@@ -56,8 +53,11 @@ static bool decode(const esdb *db, const unsigned char *slot, struct es_raft_sta
     return true;
 }
 
-static int open_folder(const esdb *db) {
-    return es_opendirat(db->dir, "raft");
+static int open_state(const esdb *db, int flags) {
+    int folder = es_opendirat(db->dir, "raft");
+    int fd = folder < 0 ? folder : es_openat(folder, "state", flags, 0);
+    es_close(&folder);
+    return fd;
 }
 
 static int fail(const esdb *db, int code, struct esdb_error *err) {
@@ -66,8 +66,7 @@ static int fail(const esdb *db, int code, struct esdb_error *err) {
 
 int es_raft_state_load(const esdb *db, struct es_raft_state *out, struct esdb_error *err) {
     unsigned char bytes[2 * ES_RAFT_SLOT_SIZE] = {0};
-    int folder = open_folder(db), fd = folder < 0 ? folder : es_openat(folder, "state", O_RDONLY, 0);
-    es_close(&folder);
+    int fd = open_state(db, O_RDONLY);
     if (fd == -ENOENT)
         return es_fail(err, ESDB_ENOTFOUND, "%s/" STATE ": is missing", db->path);
     ssize_t n = fd < 0 ? fd : es_pread(fd, bytes, sizeof bytes, 0);
@@ -83,10 +82,6 @@ int es_raft_state_load(const esdb *db, struct es_raft_state *out, struct esdb_er
     return 0;
 }
 
-static int fill(void *context, int fd) {
-    return es_pwrite(fd, context, 2 * ES_RAFT_SLOT_SIZE, 0);
-}
-
 int es_raft_state_create(const esdb *db, struct es_raft_state *s, struct esdb_error *err) {
     unsigned char bytes[2 * ES_RAFT_SLOT_SIZE] = {0};
     int folder = -1;
@@ -95,7 +90,7 @@ int es_raft_state_create(const esdb *db, struct es_raft_state *s, struct esdb_er
     int rc = es_make_folder(db, "raft", &folder);
     if (rc < 0)
         return fail(db, rc, err);
-    rc = es_create_durably(db, folder, "state", fill, bytes);
+    rc = es_create_file(db, folder, "state", bytes, sizeof bytes);
     es_close(&folder);
     if (rc == 0)
         rc = es_fsync(db->dir);
@@ -105,8 +100,7 @@ int es_raft_state_create(const esdb *db, struct es_raft_state *s, struct esdb_er
 /* Writes and syncs the slot that belongs to s->number. */
 static int write_slot(const esdb *db, const struct es_raft_state *s, struct esdb_error *err) {
     unsigned char slot[ES_RAFT_SLOT_SIZE];
-    int folder = open_folder(db), fd = folder < 0 ? folder : es_openat(folder, "state", O_RDWR, 0);
-    es_close(&folder);
+    int fd = open_state(db, O_RDWR);
     if (fd < 0)
         return fail(db, fd, err);
     encode(db, s, slot);
@@ -123,7 +117,8 @@ int es_raft_state_save(const esdb *db, struct es_raft_state *s, struct esdb_erro
 }
 
 int es_raft_state_renew(const esdb *db, const struct es_raft_state *s, struct esdb_error *err) {
-    int folder = open_folder(db), rc = folder < 0 ? folder : es_fsync(folder);
+    int folder = es_opendirat(db->dir, "raft");
+    int rc = folder < 0 ? folder : es_fsync(folder);
     es_close(&folder);
     if (rc == 0)
         rc = es_fsync(db->dir);

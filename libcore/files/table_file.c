@@ -11,6 +11,7 @@
 
 #include "libcore/base/error.h"
 #include "libcore/os/calls.h"
+#include "libcore/os/replace.h"
 
 /* ---- reading ---- */
 
@@ -54,7 +55,6 @@ void es_table_adopt(struct es_table *out, struct es_buffer *image) {
     *out = (struct es_table){.image = *image};
     const char *wrong = fmt_table_open(&out->table, out->image.at, out->image.len);
     assert(!wrong);
-    (void)wrong;
     *image = (struct es_buffer){0};
     add_memory(out);
 }
@@ -110,9 +110,7 @@ int es_table_writer_open(struct es_table_writer *w, int dir, const char *name, m
     if (w->fd < 0)
         return w->fd;
     rc = give_to_owner(dir, w->fd, mode);
-    if (rc < 0)
-        es_table_writer_abort(w);
-    return rc;
+    return rc < 0 ? es_table_writer_end(w, rc) : 0;
 }
 
 static int flush(struct es_table_writer *w) {
@@ -134,35 +132,17 @@ int es_table_writer_block(void *context, uint32_t number, const unsigned char bl
     return es_buffer_add(&w->pending, block, FMT_BLOCK_SIZE);
 }
 
-int es_table_writer_commit(struct es_table_writer *w) {
-    int rc = flush(w);
-    if (rc == 0)
-        rc = es_renameat(w->dir, w->temporary, w->name);
-    if (rc < 0) {
-        es_table_writer_abort(w);
-        return rc;
-    }
+int es_table_writer_end(struct es_table_writer *w, int rc) {
+    rc = es_replace(w->dir, w->fd, w->temporary, w->name, 0, rc == 0 ? flush(w) : rc);
     es_close(&w->fd);
     es_buffer_release(&w->pending);
-    return 0;
-}
-
-void es_table_writer_abort(struct es_table_writer *w) {
-    es_close(&w->fd);
-    es_unlinkat(w->dir, w->temporary);
-    es_buffer_release(&w->pending);
+    return rc;
 }
 
 int es_table_save(int dir, const char *name, const unsigned char *bytes, size_t len, mode_t mode) {
     struct es_table_writer w;
     int rc = es_table_writer_open(&w, dir, name, mode);
-    if (rc < 0)
-        return rc;
-    rc = es_pwrite(w.fd, bytes, len, 0);
-    if (rc == 0)
-        return es_table_writer_commit(&w);
-    es_table_writer_abort(&w);
-    return rc;
+    return rc < 0 ? rc : es_table_writer_end(&w, es_pwrite(w.fd, bytes, len, 0));
 }
 
 int es_table_image_block(void *context, uint32_t number, const unsigned char block[FMT_BLOCK_SIZE]) {

@@ -70,8 +70,8 @@ struct es_table_writer {
 
 int es_table_writer_open(struct es_table_writer *w, int dir, const char *name, mode_t mode);
 int es_table_writer_block(void *w, uint32_t number, const unsigned char block[FMT_BLOCK_SIZE]); /* a fmt_block_sink */
-int es_table_writer_commit(struct es_table_writer *w); /* renames the file; closes w, also on failure */
-void es_table_writer_abort(struct es_table_writer *w); /* removes the temporary file; closes w */
+/* Closes w. Renames the file if rc, the result so far, is 0; removes it after any error, which is returned. */
+int es_table_writer_end(struct es_table_writer *w, int rc);
 
 /* A fmt_block_sink whose context is a struct es_buffer: builds the table in memory. */
 int es_table_image_block(void *image, uint32_t number, const unsigned char block[FMT_BLOCK_SIZE]);

@@ -220,10 +220,7 @@ static int merge_run(struct es_directory *d, size_t first_unit, mode_t mode, str
         rc = pass(m, put_streams, err);
     if (rc == 0)
         rc = fmt_table_end(&m->builder);
-    if (rc < 0)
-        es_table_writer_abort(&m->writer);
-    else
-        rc = es_table_writer_commit(&m->writer);
+    rc = es_table_writer_end(&m->writer, rc);
     es_fences_release(&m->fences);
 err_after_alloc:
     free(m);

@@ -7,6 +7,7 @@
 #include "libcore/log/shared_head.h"
 #include "libcore/os/calls.h"
 #include "libcore/os/memory_budget.h"
+#include "libcore/os/replace.h"
 
 #define CALLS_OF_EVENT 16u        /* approximate number of system calls per added event */
 #define CALLS_OF_PAGE 16u         /* the first store into a page costs at most as much as this number of calls */
@@ -208,9 +209,34 @@ static int write_buckets(struct es_live *l, uint64_t first_place, uint64_t count
     return 0;
 }
 
+static int write_empty(const esdb *db, int fd, uint64_t segment, uint64_t capacity, uint64_t key_capacity,
+                       struct es_live *l) {
+    struct stat st;
+    /* Allocate everything: on a full disk, a hole would raise SIGBUS. */
+    int rc = es_fallocate(fd, 0, fmt_live_size(capacity, key_capacity));
+    if (rc == 0)
+        rc = es_fstat(fd, &st);
+    if (rc < 0)
+        return rc;
+    struct fmt_live_header h = {.device = (uint64_t)st.st_dev,
+                                .inode = (uint64_t)st.st_ino,
+                                .segment = segment,
+                                .generation = es_head_generation(db),
+                                .capacity = capacity,
+                                .key_capacity = key_capacity};
+    memcpy(h.magic, FMT_LIVE_MAGIC, sizeof h.magic);
+    memcpy(h.boot_id, db->boot_id, sizeof h.boot_id);
+    h.check = fmt_live_header_check(&h);
+    *l = live_of(fd, true, &h);
+    l->now = (struct es_live_extent){.frames = segment - 1, .offset = db->active.header.header_len};
+    rc = write_buckets(l, 0, capacity);
+    if (rc == 0)
+        rc = write_buckets(l, ES_LIVE_KEY_PLACE, key_capacity);
+    return rc == 0 ? write_header(l, &h, &l->now, 0) : rc;
+}
+
 int es_live_create(esdb *db, uint64_t segment, uint64_t capacity, uint64_t key_capacity) {
     char name[ES_NAME_SIZE], temporary[ES_NAME_SIZE + 8];
-    struct stat st;
     uint64_t buckets = (capacity + key_capacity) * sizeof(uint64_t);
     if (buckets > BUCKETS_PAGED && !es_memory_grants(buckets))
         return -ENOMEM;
@@ -222,39 +248,15 @@ int es_live_create(esdb *db, uint64_t segment, uint64_t capacity, uint64_t key_c
         return fd;
     es_adopt_file(db, fd);
     es_write_in_place(fd);
-    /* Allocate everything: on a full disk, a hole would raise SIGBUS. */
-    int rc = es_fallocate(fd, 0, fmt_live_size(capacity, key_capacity));
-    if (rc == 0)
-        rc = es_fstat(fd, &st);
-    if (rc < 0)
-        goto err;
-    struct fmt_live_header h = {.device = (uint64_t)st.st_dev,
-                                .inode = (uint64_t)st.st_ino,
-                                .segment = segment,
-                                .generation = es_head_generation(db),
-                                .capacity = capacity,
-                                .key_capacity = key_capacity};
-    memcpy(h.magic, FMT_LIVE_MAGIC, sizeof h.magic);
-    memcpy(h.boot_id, db->boot_id, sizeof h.boot_id);
-    h.check = fmt_live_header_check(&h);
-    struct es_live l = live_of(fd, true, &h);
-    l.now = (struct es_live_extent){.frames = segment - 1, .offset = db->active.header.header_len};
-    rc = write_buckets(&l, 0, capacity);
-    if (rc == 0)
-        rc = write_buckets(&l, ES_LIVE_KEY_PLACE, key_capacity);
-    if (rc == 0)
-        rc = write_header(&l, &h, &l.now, 0);
-    if (rc == 0)
-        rc = es_renameat(db->log, temporary, name);
-    if (rc < 0)
-        goto err;
+    struct es_live l;
+    int rc = es_replace(db->log, fd, temporary, name, 0, write_empty(db, fd, segment, capacity, key_capacity, &l));
+    if (rc < 0) {
+        es_close(&fd);
+        return rc;
+    }
     if (es_live_serves(db, segment))
         es_live_retire(&db->live);
     es_live_close(db);
     db->live = l;
     return 0;
-err:
-    es_close(&fd);
-    es_unlinkat(db->log, temporary);
-    return rc;
 }

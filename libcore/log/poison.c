@@ -8,26 +8,15 @@
 #include "libcore/log/shared_head.h"
 #include "libcore/os/calls.h"
 
-struct poison_text {
-    const char *what;
-    int code;
-};
-
-static int fill_poison(void *context, int fd) {
-    const struct poison_text *p = context;
-    char text[512];
-    int n = snprintf(text, sizeof text, "%s: %s (at %llu us since 1970)\n", p->what, strerror(-p->code),
-                     (unsigned long long)es_clock_us());
-    return es_pwrite(fd, text, (size_t)n, 0);
-}
-
 int es_poison(esdb *db, const char *what, int code, struct esdb_error *err) {
-    struct poison_text p = {what, code};
+    char text[512];
     struct stat st;
     if (db->head) /* first, so that the error is recorded even if this process dies */
         es_word_set(&db->head->poisoned, 1);
+    int len = snprintf(text, sizeof text, "%s: %s (at %llu us since 1970)\n", what, strerror(-code),
+                       (unsigned long long)es_clock_us());
     if (es_fstatat(db->dir, "poison", &st) == -ENOENT)
-        es_create_durably(db, db->dir, "poison", fill_poison, &p); /* on a failing disk even this may fail */
+        es_create_file(db, db->dir, "poison", text, (size_t)len); /* on a failing disk even this may fail */
     es_head_wake(db);
     return es_fail(err, ESDB_EPOISONED, "%s: I/O error: %s: %s; appends are refused until esdb-verify --repair",
                    db->path, what, strerror(-code));

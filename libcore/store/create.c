@@ -1,7 +1,6 @@
 /* create.c: creates a store. store.yaml is written last, after everything else. FORMAT.md section 10. */
 #include <errno.h>
 #include <fcntl.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "format/limits.h"
@@ -10,6 +9,7 @@
 #include "libcore/files/raft_state.h"
 #include "libcore/log/lock.h"
 #include "libcore/os/calls.h"
+#include "libcore/os/replace.h"
 #include "libcore/store/store.h"
 
 int es_check_settings(const struct esdb_settings *s, struct esdb_error *err) {
@@ -74,26 +74,6 @@ static int create_files(esdb *db, struct es_raft_state *state, struct esdb_error
     return rc < 0 ? es_fail(err, rc, "%s", db->path) : es_settings_create(db, err);
 }
 
-static int sync_parent(const char *path) {
-    char *copy = strdup(path);
-    if (!copy)
-        return -ENOMEM;
-    size_t len = strlen(copy);
-    while (len > 1 && copy[len - 1] == '/')
-        copy[--len] = '\0';
-    char *slash = strrchr(copy, '/');
-    const char *parent = !slash ? "." : slash == copy ? "/" : copy;
-    if (slash && slash != copy)
-        *slash = '\0';
-    int fd = es_open_directory(parent);
-    free(copy);
-    if (fd < 0)
-        return fd == -EACCES ? 0 : fd; /* a parent directory that we may not read is not ours to sync */
-    int rc = es_fsync(fd);
-    es_close(&fd);
-    return rc;
-}
-
 /* Removes the files of a failed creation, unless the store exists all the same. Append lock held. */
 static void take_back(esdb *db) {
     char name[ES_NAME_SIZE];
@@ -135,9 +115,12 @@ static int create_in(esdb *db, bool made, struct es_raft_state *state, struct es
     if (made && rc < 0 && rc != -EEXIST)
         take_back(db);
     es_unlock_bare(db);
-    if (rc == 0 && (rc = sync_parent(db->path)) < 0)
-        es_fail(err, rc, "%s: syncing the parent directory", db->path);
-    return rc;
+    if (rc < 0)
+        return rc;
+    rc = es_sync_parent(db->path);
+    if (rc == 0 || rc == -EACCES) /* a parent directory that we may not read is not ours to sync */
+        return 0;
+    return es_fail(err, rc, "%s: syncing the parent directory", db->path);
 }
 
 int es_create(const char *path, const struct esdb_settings *settings, uint64_t incarnation, struct es_raft_state *state,

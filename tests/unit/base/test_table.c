@@ -298,12 +298,12 @@ static void files_are_replaced_whole(void **state) {
     for (uint32_t i = 1; i < image.len / FMT_BLOCK_SIZE; i++)
         assert_int_equal(es_table_writer_block(&w, i, image.at + (size_t)i * FMT_BLOCK_SIZE), 0);
     assert_int_equal(es_table_writer_block(&w, 0, image.at), 0);
-    assert_int_equal(es_table_writer_commit(&w), 0);
+    assert_int_equal(es_table_writer_end(&w, 0), 0);
     assert_int_equal(es_table_open(dir, "y", &t), 0);
     check_numbers(&t.table, 3000);
     es_table_close(&t);
     assert_int_equal(es_table_writer_open(&w, dir, "z", 0600), 0);
-    es_table_writer_abort(&w);
+    assert_int_equal(es_table_writer_end(&w, -EIO), -EIO);
     assert_int_equal(unlinkat(dir, "x", 0), 0);
     assert_int_equal(unlinkat(dir, "y", 0), 0);
     close(dir);

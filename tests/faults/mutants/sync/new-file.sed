@@ -1,4 +1,4 @@
 # what: a new file gets its name before its content is durable
 # file: libcore/files/handle.c
 # row: power-loss roll|init
-s/rc = es_fsync\(fd\);$/rc = 0;/
+s/ES_SYNC_CONTENT \| ES_SYNC_NAME/ES_SYNC_NAME/

@@ -1,4 +1,4 @@
 # what: the name of a new store is not made durable
 # file: libcore/store/create.c
 # row: power-loss init
-s/int rc = es_fsync\(fd\);/int rc = 0;/
+s/rc = es_sync_parent\(db->path\);/rc = 0;/
