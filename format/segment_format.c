@@ -209,6 +209,13 @@ size_t fmt_walk_resync(struct fmt_walk *w, size_t from, uint64_t min_index, stru
     return 0;
 }
 
+void fmt_walk_resume(struct fmt_walk *w, size_t offset, const struct fmt_frame *f) {
+    w->offset = offset;
+    w->index = f->index;
+    w->position = f->first_position;
+    w->prev_checksum = f->prev_checksum;
+}
+
 size_t fmt_walk_rest_end(struct fmt_walk *w) {
     size_t step, end = w->offset;
     for (size_t at = w->offset; at < w->size; at += step) {

@@ -108,4 +108,7 @@ void fmt_walk_pass(struct fmt_walk *w, const struct fmt_frame *f);
  * min_index. Returns its offset and sets *out, or returns 0 if there is none. */
 size_t fmt_walk_resync(struct fmt_walk *w, size_t from, uint64_t min_index, struct fmt_frame *out);
 
+/* Continues with the frame f at that offset, whatever the frames before it were. */
+void fmt_walk_resume(struct fmt_walk *w, size_t offset, const struct fmt_frame *f);
+
 #endif

@@ -241,8 +241,8 @@ static int append_together(esdb *db, esdb_batch *b, struct es_tail *tail, uint64
 }
 
 /* Appends in either way. Returns as es_append_locked. */
-static int append_somehow(esdb *db, esdb_batch *b, unsigned flags, struct es_tail *tail, uint64_t *generation,
-                          struct esdb_receipt *out, struct esdb_error *err) {
+static int append_either_way(esdb *db, esdb_batch *b, unsigned flags, struct es_tail *tail, uint64_t *generation,
+                             struct esdb_receipt *out, struct esdb_error *err) {
     bool asks = es_combine_wanted(db, b, flags);
     b->keeps = true; /* in case it is appended again */
     int rc = asks ? append_together(db, b, tail, generation, out, err) : ES_COMBINED_NOT;
@@ -282,7 +282,7 @@ int es_append(esdb *db, esdb_batch *b, unsigned flags, struct esdb_receipt *out,
     }
     r = (struct esdb_receipt){0};
     uint64_t generation = 0;
-    rc = append_somehow(db, b, flags, &tail, &generation, &r, err);
+    rc = append_either_way(db, b, flags, &tail, &generation, &r, err);
     if (rc == 0 && !(flags & ESDB_NO_WAIT))
         rc = await(db, r.frame_index, generation, err);
     if ((rc == ESDB_ECONFLICT && !(flags & ES_TRIES_AGAIN)) ||

@@ -7,6 +7,8 @@
 #include "format/bytes.h"
 #include "format/event.h"
 #include "format/frame.h"
+#include "format/system_streams.h"
+#include "format/text/hex.h"
 #include "libcore/base/error.h"
 
 #define REQUEST_HEAD 40u
@@ -16,8 +18,6 @@
 #define PIECE_SIZE 120u /* bytes of the conditions in one expectation */
 static_assert(PREFIX_LEN + 2 * PIECE_SIZE <= FMT_STREAM_NAME_MAX, "a piece must be a valid name");
 
-static const char hex_digits[] = "0123456789abcdef";
-
 size_t es_wire_size(const unsigned char head[ES_WIRE_HEAD], unsigned type) {
     uint32_t size = fmt_get32(head + 4);
     return fmt_get16(head) != type || fmt_get16(head + 2) != 0 || size < ES_WIRE_HEAD || size > ES_WIRE_SIZE_MAX ? 0
@@ -26,47 +26,46 @@ size_t es_wire_size(const unsigned char head[ES_WIRE_HEAD], unsigned type) {
 
 /* ---- writing ---- */
 
-static int add32(struct es_buffer *b, uint32_t v) {
+static void add32(struct es_buffer *b, uint32_t v) {
     unsigned char at[4];
     fmt_put32(at, v);
-    return es_buffer_add(b, at, sizeof at);
+    es_buffer_add(b, at, sizeof at);
 }
 
-static int add64(struct es_buffer *b, uint64_t v) {
+static void add64(struct es_buffer *b, uint64_t v) {
     unsigned char at[8];
     fmt_put64(at, v);
-    return es_buffer_add(b, at, sizeof at);
+    es_buffer_add(b, at, sizeof at);
 }
 
-static void put_head(unsigned char *at, unsigned type, size_t size, uint64_t number) {
-    fmt_put16(at, (uint16_t)type);
-    fmt_put16(at + 2, 0);
-    fmt_put32(at + 4, (uint32_t)size);
-    fmt_put64(at + 8, number);
+/* Completes the message that begins at `start`. */
+static int finish(struct es_buffer *out, size_t start, unsigned type, uint64_t number) {
+    if (out->failed)
+        return -ENOMEM;
+    fmt_put16(out->at + start, (uint16_t)type);
+    fmt_put32(out->at + start + 4, (uint32_t)(out->len - start));
+    fmt_put64(out->at + start + 8, number);
+    return 0;
 }
 
-static int add_expectation(struct es_buffer *out, struct esdb_text name, int64_t version) {
-    int rc = add64(out, (uint64_t)version);
-    if (rc == 0)
-        rc = add32(out, (uint32_t)name.len);
-    return rc == 0 ? es_buffer_add(out, name.at, name.len) : rc;
+static void add_name(struct es_buffer *out, uint64_t version, struct esdb_text name) {
+    add64(out, version);
+    add32(out, (uint32_t)name.len);
+    es_buffer_add_text(out, name);
 }
 
 static uint32_t pieces_of(const esdb_batch *b) {
     return b->seen.len > 0 ? (uint32_t)((8 + b->seen.len + PIECE_SIZE - 1) / PIECE_SIZE) : 0;
 }
 
-static int add_piece(struct es_buffer *out, const esdb_batch *b, size_t nth) {
-    char name[PREFIX_LEN + 2 * PIECE_SIZE] = ES_WIRE_SEEN_PREFIX;
+static void add_piece(struct es_buffer *out, const esdb_batch *b, size_t nth) {
+    char name[PREFIX_LEN + 2 * PIECE_SIZE + 1] = ES_WIRE_SEEN_PREFIX;
     unsigned char searched[8];
     size_t len = PREFIX_LEN;
     fmt_put64(searched, b->searched);
-    for (size_t at = nth * PIECE_SIZE; len < sizeof name && at < 8 + b->seen.len; at++) {
-        unsigned char byte = at < 8 ? searched[at] : b->seen.at[at - 8];
-        name[len++] = hex_digits[byte >> 4];
-        name[len++] = hex_digits[byte & 15];
-    }
-    return add_expectation(out, (struct esdb_text){name, len}, INT64_MAX);
+    for (size_t at = nth * PIECE_SIZE; len < sizeof name - 1 && at < 8 + b->seen.len; at++, len += 2)
+        fmt_hex_print(at < 8 ? &searched[at] : &b->seen.at[at - 8], 1, name + len);
+    add_name(out, INT64_MAX, (struct esdb_text){name, len});
 }
 
 int es_append_encode(const struct es_append_request *r, const esdb_batch *b, struct es_buffer *out) {
@@ -84,21 +83,18 @@ int es_append_encode(const struct es_append_request *r, const esdb_batch *b, str
     fmt_put32(head + 28, expectations);
     fmt_put32(head + 32, (uint32_t)records);
     fmt_put32(head + 36, times);
-    int rc = es_buffer_add(out, head, sizeof head);
-    if (rc == 0)
-        rc = es_buffer_add(out, b->frame.at + FMT_FRAME_HEADER_SIZE, records);
-    for (uint32_t i = 0; rc == 0 && times && i < count; i++)
-        rc = add64(out, es_batch_event_at(b, i)->epoch_us);
-    for (uint32_t i = 0; rc == 0 && i < es_batch_streams(b); i++) {
+    es_buffer_add(out, head, sizeof head);
+    es_buffer_add(out, b->frame.at + FMT_FRAME_HEADER_SIZE, records);
+    for (uint32_t i = 0; times && i < count; i++)
+        add64(out, es_batch_event_at(b, i)->epoch_us);
+    for (uint32_t i = 0; i < es_batch_streams(b); i++) {
         const struct es_batch_stream *s = es_batch_stream_at(b, i);
         if (s->expects)
-            rc = add_expectation(out, es_batch_name(b, s), s->expected);
+            add_name(out, (uint64_t)s->expected, es_batch_name(b, s));
     }
-    for (uint32_t i = 0; rc == 0 && i < pieces_of(b); i++)
-        rc = add_piece(out, b, i);
-    if (rc == 0)
-        put_head(out->at + start, ES_WIRE_APPEND, out->len - start, r->number);
-    return rc;
+    for (uint32_t i = 0; i < pieces_of(b); i++)
+        add_piece(out, b, i);
+    return finish(out, start, ES_WIRE_APPEND, r->number);
 }
 
 int es_answer_encode(uint64_t number, int code, const struct esdb_receipt *r, const struct esdb_error *err,
@@ -124,24 +120,14 @@ int es_answer_encode(uint64_t number, int code, const struct esdb_receipt *r, co
     fmt_put64(head + 72, (uint64_t)err->actual);
     fmt_put32(head + 80, (uint32_t)r->stream_count);
     fmt_put32(head + 84, (uint32_t)stream);
-    int rc = es_buffer_add(out, head, sizeof head);
-    if (rc == 0)
-        rc = es_buffer_add(out, err->text, text);
-    if (rc == 0)
-        rc = es_buffer_add(out, err->stream_id, stream);
-    for (size_t i = 0; rc == 0 && i < r->stream_count; i++) {
-        const struct esdb_receipt_stream *s = &r->streams[i];
-        rc = add64(out, s->first_version);
-        if (rc == 0)
-            rc = add64(out, s->last_version);
-        if (rc == 0)
-            rc = add32(out, (uint32_t)s->stream_id.len);
-        if (rc == 0)
-            rc = es_buffer_add(out, s->stream_id.at, s->stream_id.len);
+    es_buffer_add(out, head, sizeof head);
+    es_buffer_add(out, err->text, text);
+    es_buffer_add(out, err->stream_id, stream);
+    for (size_t i = 0; i < r->stream_count; i++) {
+        add64(out, r->streams[i].first_version);
+        add_name(out, r->streams[i].last_version, r->streams[i].stream_id);
     }
-    if (rc == 0)
-        put_head(out->at + start, ES_WIRE_ANSWER, out->len - start, number);
-    return rc;
+    return finish(out, start, ES_WIRE_ANSWER, number);
 }
 
 /* ---- reading ---- */
@@ -177,13 +163,13 @@ static int take_events(struct rest *records, const unsigned char *times, uint32_
                                                                  : fmt_event_decode(records->at, records->len, &e);
         if (wrong)
             return malformed(err, wrong);
-        struct esdb_new_event n = {.stream_id = text_of(e.stream_id, true),
-                                   .event_type = text_of(e.event_type, true),
-                                   .event_id = text_of(e.event_id, true),
+        struct esdb_new_event n = {.stream_id = e.stream_id,
+                                   .event_type = e.event_type,
+                                   .event_id = e.event_id,
                                    .data = text_of(e.data, e.flags & FMT_EVENT_HAS_DATA),
                                    .metadata = text_of(e.metadata, e.flags & FMT_EVENT_HAS_METADATA),
-                                   .data_content_type = text_of(e.data_content_type, true),
-                                   .metadata_content_type = text_of(e.metadata_content_type, true),
+                                   .data_content_type = e.data_content_type,
+                                   .metadata_content_type = e.metadata_content_type,
                                    .binary = e.flags & FMT_EVENT_BINARY,
                                    .system = true, /* checked by the sender */
                                    .epoch_us = times ? fmt_get64(times + 8 * (size_t)i) : 0};
@@ -196,16 +182,14 @@ static int take_events(struct rest *records, const unsigned char *times, uint32_
 }
 
 static bool is_piece(struct esdb_text name, int64_t version) {
-    return version == INT64_MAX && name.len > PREFIX_LEN && memcmp(name.at, ES_WIRE_SEEN_PREFIX, PREFIX_LEN) == 0;
+    return version == INT64_MAX && fmt_name_has_prefix(name, ES_WIRE_SEEN_PREFIX);
 }
 
 static int take_piece(struct esdb_text name, esdb_batch *b, struct esdb_error *err) {
     for (size_t at = PREFIX_LEN; at < name.len; at += 2) {
-        const char *high = memchr(hex_digits, name.at[at], 16);
-        const char *low = at + 1 < name.len ? memchr(hex_digits, name.at[at + 1], 16) : NULL;
-        if (!high || !low)
+        unsigned char byte;
+        if (at + 1 == name.len || !fmt_hex_parse(name.at + at, 1, &byte))
             return malformed(err, "its conditions");
-        unsigned char byte = (unsigned char)((high - hex_digits) << 4 | (low - hex_digits));
         if (es_buffer_add(&b->seen, &byte, 1) < 0)
             return es_fail(err, -ENOMEM, "a request");
     }
@@ -306,11 +290,9 @@ int es_answer_decode(const unsigned char *at, size_t len, esdb_batch *b, struct 
     struct rest rest = {at + ANSWER_HEAD, len - ANSWER_HEAD};
     size_t text_len = fmt_get32(at + 20), stream_len = fmt_get32(at + 84), streams = fmt_get32(at + 80);
     const unsigned char *text = take(&rest, text_len), *stream = text ? take(&rest, stream_len) : NULL;
-    if (!stream || text_len >= sizeof err->text || stream_len >= sizeof err->stream_id ||
-        take_streams(&rest, streams, b) < 0)
-        return es_fail(err, ESDB_EUNKNOWN, "%s", bad);
     int code = (int)(int32_t)fmt_get32(at + 16);
-    if (code > 0)
+    if (code > 0 || !stream || text_len >= sizeof err->text || stream_len >= sizeof err->stream_id ||
+        take_streams(&rest, streams, b) < 0)
         return es_fail(err, ESDB_EUNKNOWN, "%s", bad);
     if (code < 0) {
         if (err && err->code == 0) {

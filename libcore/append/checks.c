@@ -97,7 +97,7 @@ static int require_check(struct es_view *active, const esdb_batch *b, struct esd
     int rc = current_version(active, name, &enforced, false, err);
     if (rc < 0 || enforced.current % 2 != 0)
         return rc;
-    return es_fail_stream(err, ESDB_ECONFLICT, (struct esdb_text){FMT_SCHEMAS_STREAM, strlen(FMT_SCHEMAS_STREAM)},
+    return es_fail_stream(err, ESDB_ECONFLICT, FMT_TEXT(FMT_SCHEMAS_STREAM),
                           "schemas are enforced, and this program does not check events; upgrade it");
 }
 

@@ -6,7 +6,7 @@
 
 #include "format/text/json_path.h"
 #include "libcore/append/condition_search.h"
-#include "libcore/base/json_put.h"
+#include "libcore/base/json_writer.h"
 #include "libcore/base/number.h"
 #include "libcore/index/bookmark.h"
 
@@ -45,17 +45,14 @@ int es_condition_write(esdb *db, const struct esdb_query *q, uint64_t end_positi
         rc = esdb_selector_write(&wide, &selector, err);
     if (rc < 0)
         return rc;
-    bool failed = es_buffer_add_string(&b, "{\"end_position\":") || es_splice_number(&b, end_position) ||
-                  es_buffer_add_string(&b, ",\"history\":\"") || es_buffer_add_string(&b, end.history) ||
-                  es_buffer_add_string(&b, "\",\"selector\":") || es_buffer_add_string(&b, selector) ||
-                  es_buffer_add(&b, "}", 2);
+    es_put_object(&b, NULL);
+    es_put_number(&b, "end_position", end_position);
+    es_put_string(&b, "history", end.history);
+    es_put_json(&b, "selector", fmt_text(selector));
+    es_put_end(&b);
     free(selector);
-    if (failed) {
-        es_buffer_release(&b);
-        return es_fail(err, -ENOMEM, "a condition");
-    }
-    *out = (char *)b.at;
-    return 0;
+    *out = es_buffer_take(&b);
+    return *out ? 0 : es_fail(err, -ENOMEM, "a condition");
 }
 
 /* ---- reading ---- */
@@ -144,16 +141,12 @@ int esdb_batch_expect_seen(esdb_batch *b, struct esdb_text seen, struct esdb_err
 
 /* ---- checking ---- */
 
-static struct esdb_text conditions_of(const esdb_batch *b) {
-    return (struct esdb_text){(const char *)b->seen.at, b->seen.len};
-}
-
 static int check_history(void *db, const struct condition *c, struct esdb_error *err) {
     return esdb_bookmark_check(db, &c->end, err);
 }
 
 int es_conditions_check_history(esdb *db, const esdb_batch *b, struct esdb_error *err) {
-    return each(conditions_of(b), check_history, db, err);
+    return each(es_buffer_text(&b->seen), check_history, db, err);
 }
 
 struct step {
@@ -186,7 +179,7 @@ int es_conditions_search(esdb *db, esdb_batch *b, struct esdb_error *err) {
     if (rc < 0)
         return rc;
     struct step s = {.search = {.db = db, .segment = v.segment, .end_position = v.end_position, .left = UINT64_MAX}};
-    rc = each(conditions_of(b), search, &s, err);
+    rc = each(es_buffer_text(&b->seen), search, &s, err);
     if (rc == 0 || rc == ESDB_ECONFLICT)
         b->searched = rc == 0 ? v.end_position : s.search.found;
     return rc;
@@ -197,5 +190,5 @@ int es_conditions_check(esdb *db, esdb_batch *b, const struct fmt_mark *tail, st
         .search = {.db = db, .segment = tail->segment, .end_position = tail->end_position, .left = LOCKED_EVENTS_MAX},
         .searched = b->searched,
         .is_last = true};
-    return b->seen.len > 0 ? each(conditions_of(b), search, &s, err) : 0;
+    return b->seen.len > 0 ? each(es_buffer_text(&b->seen), search, &s, err) : 0;
 }

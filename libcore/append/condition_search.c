@@ -58,19 +58,14 @@ static bool is_selected(struct es_watched *w, const struct fmt_event *e) {
 /* Returns whether the event hides or shows events of a selected stream, which is *stream. If only a hash of the name is
  * left, it may have been any stream. */
 static bool changes_selected(struct es_watched *w, const struct fmt_event *e, struct esdb_text *stream) {
-    struct fmt_tombstone tombstones;
-    if (!fmt_is_meta(e->stream_id) || !fmt_tombstone_decode(e, &tombstones))
+    struct fmt_tombstone tombstone;
+    if (!fmt_is_meta(e->stream_id) || !fmt_tombstone_decode(e, &tombstone))
         return false;
     *stream = fmt_name_after(e->stream_id, FMT_META_PREFIX);
-    bool is_hash = e->stream_id.len == FMT_CLOSED_LEN &&
-                   memcmp(e->stream_id.at, FMT_CLOSED_PREFIX, sizeof FMT_CLOSED_PREFIX - 1) == 0;
+    bool is_hash = e->stream_id.len == FMT_CLOSED_LEN && fmt_text_begins(e->stream_id, FMT_CLOSED_PREFIX);
     bool hides_copies =
-        w->has_system && (tombstones.kind == FMT_TOMBSTONE_ERASED || tombstones.kind == FMT_TOMBSTONE_CLOSED);
+        w->has_system && (tombstone.kind == FMT_TOMBSTONE_ERASED || tombstone.kind == FMT_TOMBSTONE_CLOSED);
     return is_hash || hides_copies || es_stream_filter_wants(&w->streams, *stream);
-}
-
-static bool changes_schemas(const struct fmt_event *e) {
-    return fmt_text_is(e->stream_id, FMT_SCHEMAS_STREAM);
 }
 
 static int conflict(const struct fmt_event *e, struct esdb_text stream, uint64_t position, struct esdb_error *err) {
@@ -95,7 +90,7 @@ static int examine(struct walk *w, uint32_t ordinal, struct esdb_error *err) {
         return rc == ESDB_ENOTFOUND ? 0 : rc; /* removed */
     struct esdb_text stream = e.stream_id;
     if (!is_selected(w->watched, &e) && !changes_selected(w->watched, &e, &stream) &&
-        !(w->watched->upcasts && changes_schemas(&e)))
+        !(w->watched->upcasts && fmt_text_is(e.stream_id, FMT_SCHEMAS_STREAM)))
         return 0;
     s->found = w->view.seg->header.first_position + ordinal;
     return conflict(&e, stream, s->found, err);
@@ -141,11 +136,9 @@ static int search_view(struct walk *w, struct esdb_error *err) {
     for (size_t i = 0; rc == 0 && i < w->key_count; i++)
         rc = by_key(w, w->keys[i], err);
     if (rc == 0 && w->watched->upcasts)
-        rc = by_name(w, (struct esdb_text){FMT_SCHEMAS_STREAM, strlen(FMT_SCHEMAS_STREAM)}, err);
-    for (enum fmt_tombstone_kind kind = 0; rc == 0 && kind < FMT_TOMBSTONE_KINDS; kind++) {
-        const char *type = fmt_tombstone_type(kind);
-        rc = by_key(w, fmt_event_key_hash(FMT_EVENT_KEY_TYPE, (struct esdb_text){type, strlen(type)}), err);
-    }
+        rc = by_name(w, FMT_TEXT(FMT_SCHEMAS_STREAM), err);
+    for (enum fmt_tombstone_kind kind = 0; rc == 0 && kind < FMT_TOMBSTONE_KINDS; kind++)
+        rc = by_key(w, fmt_event_key_hash(FMT_EVENT_KEY_TYPE, fmt_text(fmt_tombstone_type(kind))), err);
     return rc;
 }
 
@@ -176,12 +169,11 @@ static int search_segment(struct walk *w, uint64_t name, uint64_t from, uint64_t
 static int search_older(struct walk *w, uint64_t from, uint64_t end, struct esdb_error *err) {
     uint64_t *names;
     size_t count;
-    int rc = es_segment_list(w->search->db, &names, &count, err);
+    int rc = es_segment_list_until(w->search->db, w->search->segment - 1, &names, &count, err);
     if (rc < 0)
         return rc;
     while (rc == 0 && end > from && count > 0)
-        if (names[--count] < w->search->segment)
-            rc = search_segment(w, names[count], from, &end, err);
+        rc = search_segment(w, names[--count], from, &end, err);
     free(names);
     return rc == 0 && end > from ? missing(w->search->db, end, err) : rc;
 }

@@ -14,8 +14,8 @@
 
 #define CONTENTIONS 4 /* contentions before joining, doubled after each try: most processes append an event or two */
 #define FRAMES 8      /* per combiner: requests that arrive during a write are synced with the rest */
-#define PATIENCE 20   /* milliseconds after which the combiner may have died */
-#define GRACE 200     /* milliseconds, plus the lock time-out, for a combiner that writes: "unknown" is a poor result */
+#define SLICE_MS 20   /* after which the combiner may have died */
+#define GRACE_MS 200  /* plus the lock time-out, for a combiner that writes: "unknown" is a poor result */
 
 struct es_requests {
     struct fmt_requests *shared;
@@ -161,7 +161,7 @@ static void leave_open(struct fmt_request *r) {
     answer(r, (struct fmt_answer){0});
 }
 
-/* Takes a request; append lock held. Marks it first, so that its writer can no longer withdraw it. */
+/* Takes a request; append lock held. Changes its state first, so that its writer can no longer withdraw it. */
 static bool take(esdb *db, struct taken *t) {
     uint32_t waits = FMT_REQUEST_WAITS;
     if (!atomic_compare_exchange_strong(&t->request->state, &waits, FMT_REQUEST_TAKEN))
@@ -180,7 +180,7 @@ static void confirm(const esdb *db, const struct taken *t, const struct fmt_mark
                                            .index = m->index,
                                            .segment = m->segment,
                                            .first_position = m->end_position - esdb_batch_count(b) + t->first,
-                                           .first_version = es_batch_version_at(b, t->first),
+                                           .first_version = es_batch_decode(b, t->first).version,
                                            .last_epoch_us = m->last_epoch_us});
 }
 
@@ -243,11 +243,13 @@ bool es_combine_wanted(const esdb *db, const esdb_batch *b, unsigned flags) {
 static void ask(esdb *db, const esdb_batch *b) {
     struct es_requests *q = db->requests;
     struct fmt_request *r = q->own;
-    r->len = (uint32_t)(b->frame.len - FMT_FRAME_HEADER_SIZE);
+    const unsigned char *records = b->frame.at + FMT_FRAME_HEADER_SIZE;
+    uint32_t len = (uint32_t)(b->frame.len - FMT_FRAME_HEADER_SIZE);
+    assert(len <= FMT_REQUEST_ROOM);
+    r->len = len;
     r->generation = es_head_generation(db);
-    memcpy(r->records, b->frame.at + FMT_FRAME_HEADER_SIZE, b->frame.len - FMT_FRAME_HEADER_SIZE);
-    q->check = r->check = fmt_request_check(r->generation, b->frame.at + FMT_FRAME_HEADER_SIZE,
-                                            (uint32_t)(b->frame.len - FMT_FRAME_HEADER_SIZE));
+    memcpy(r->records, records, len);
+    q->check = r->check = fmt_request_check(r->generation, records, len);
     r->state = FMT_REQUEST_WAITS;
     atomic_fetch_or(&q->shared->made, 1ull << (r - q->shared->request));
 }
@@ -267,7 +269,7 @@ static int withdraw(esdb *db, int rc, struct esdb_error *err) {
     uint32_t state = FMT_REQUEST_WAITS;
     if (atomic_compare_exchange_strong(&db->requests->own->state, &state, FMT_REQUEST_NONE))
         return rc;
-    uint64_t until = es_monotonic_ms() + GRACE + (uint64_t)db->lock_timeout_ms;
+    uint64_t until = es_monotonic_ms() + GRACE_MS + (uint64_t)db->lock_timeout_ms;
     while (!is_answered(db) && es_monotonic_ms() < until)
         es_sleep_ms(1);
     if (!is_answered(db)) {
@@ -291,8 +293,8 @@ static int await_answer(esdb *db, struct esdb_error *err) {
             if (rc < 0)
                 rc = withdraw(db, rc, err);
         } else if (!is_answered(db)) {
-            es_futex_wait(&db->head->wake, wake, es_round_for(db, FMT_WORD_MAX), PATIENCE);
-            late = es_monotonic_ms() - begin >= PATIENCE;
+            es_futex_wait(&db->head->wake, wake, es_round_for(db, FMT_WORD_MAX), SLICE_MS);
+            late = es_monotonic_ms() - begin >= SLICE_MS;
         }
     }
     return rc;

@@ -108,12 +108,9 @@ static int look_up(esdb *db, const struct fmt_mark *tail, struct lookup *l, stru
         rc = look_in(&v, l, err);
     if (rc < 0 || l->found)
         return rc;
-    struct es_directory *d;
     struct es_place *place = NULL;
     size_t count = 0;
-    rc = es_directory_get(db, tail->segment, &d, err);
-    if (rc == 0)
-        rc = es_directory_places(d, stream, &place, &count, err);
+    rc = es_sealed_places(db, tail->segment, stream, &place, &count, err);
     if (rc == ESDB_ENOTFOUND)
         rc = 0;
     while (rc == 0 && !l->found && count-- > 0) {
@@ -136,7 +133,6 @@ int es_find_remembered(esdb *db, const struct fmt_mark *end, const struct fmt_ev
 /* Ignores events of a deleted stream. Called if the batch expects no stream, and so begins a new one; for others they
  * count. */
 static int leave_deleted(esdb *db, const struct fmt_mark *tail, struct lookup *l, struct esdb_error *err) {
-    struct esdb_text stream = {l->wanted.stream_id.at, l->wanted.stream_id.len};
     struct es_stream_tombstones tombstones;
     struct es_view active;
     bool any = false;
@@ -145,7 +141,7 @@ static int leave_deleted(esdb *db, const struct fmt_mark *tail, struct lookup *l
         rc = es_tombstones_any(&active, &any, err);
     if (rc < 0 || !any)
         return rc;
-    rc = es_tombstones_in_view(&active, stream, UINT64_MAX, &tombstones, err);
+    rc = es_tombstones_in_view(&active, l->wanted.stream_id, UINT64_MAX, &tombstones, err);
     l->found = rc == 0 && !tombstones.closed && l->event.version >= tombstones.deleted_before;
     return rc;
 }
@@ -167,8 +163,7 @@ static int refuse_twins(const esdb_batch *b, bool anywhere, bool by_source, stru
         return es_fail(err, -ENOMEM, "batch");
     for (uint32_t i = 0; i < count; i++) {
         const struct es_batch_event *e = es_batch_event_at(b, i);
-        struct fmt_event event;
-        (void)fmt_event_decode(b->frame.at + e->offset, b->frame.len - e->offset, &event);
+        struct fmt_event event = es_batch_decode(b, i);
         hash[i] = fmt_fold(anywhere ? 0 : es_batch_stream_at(b, e->stream)->hash,
                            fmt_checksum(event.event_id.at, event.event_id.len));
         if (by_source)
@@ -226,10 +221,9 @@ int es_find_existing(esdb *db, esdb_batch *b, unsigned flags, const struct fmt_m
         es_batch_stream_at(b, i)->next = 0;
     }
     for (uint32_t i = 0; rc == 0 && i < count; i++) {
-        const struct es_batch_event *e = es_batch_event_at(b, i);
-        struct es_batch_stream *s = es_batch_stream_at(b, e->stream);
+        struct es_batch_stream *s = es_batch_stream_at(b, es_batch_event_at(b, i)->stream);
         struct lookup l = {.by_source = by_source, .lacks_cause = s->expects && s->expected == ES_REPEAT_ONLY};
-        (void)fmt_event_decode(b->frame.at + e->offset, b->frame.len - e->offset, &l.wanted);
+        l.wanted = es_batch_decode(b, i);
         rc = look_up(db, tail, &l, err);
         if (rc == 0 && l.found && begins_anew(s))
             rc = leave_deleted(db, tail, &l, err);
@@ -286,10 +280,7 @@ static int note_anywhere(struct search *s, uint32_t i, const struct lookup *l, s
 /* Looks up one id in one segment; the oldest event with this id counts. */
 static int look_for(struct search *s, struct es_view *v, uint32_t i, struct es_buffer *ordinals,
                     struct esdb_error *err) {
-    const struct es_batch_event *e = es_batch_event_at(s->batch, i);
-    struct lookup l = {0};
-    (void)fmt_event_decode(s->batch->frame.at + e->offset, s->batch->frame.len - e->offset, &l.wanted);
-    ordinals->len = 0;
+    struct lookup l = {.wanted = es_batch_decode(s->batch, i)};
     int rc = es_view_keys(v, fmt_event_key_hash(FMT_EVENT_KEY_ID, l.wanted.event_id), ordinals, err);
     for (size_t k = 0; rc == 0 && !s->found[i] && k < ordinals->len / sizeof(uint32_t); k++) {
         uint32_t ordinal;

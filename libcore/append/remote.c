@@ -128,7 +128,7 @@ static bool busy_again(esdb *db, uint64_t deadline, unsigned *pause_ms) {
 
 /* A leader that does not know conditions reports a conflict (append_wire.h), on which the caller would retry forever. */
 static int refuse_unchecked(const esdb *db, int rc, struct esdb_error *why) {
-    if (rc != ESDB_ECONFLICT || strncmp(why->stream_id, ES_WIRE_SEEN_PREFIX, strlen(ES_WIRE_SEEN_PREFIX)) != 0)
+    if (rc != ESDB_ECONFLICT || !fmt_begins(why->stream_id, ES_WIRE_SEEN_PREFIX))
         return rc;
     *why = (struct esdb_error){0};
     return es_fail(why, ESDB_EUSAGE,
@@ -179,11 +179,9 @@ static int ask_once(esdb *db, const char *question, uint64_t deadline, uint64_t 
     struct es_buffer request = {0};
     fmt_put16(head, ES_WIRE_QUESTION);
     fmt_put32(head + 4, (uint32_t)(sizeof head + len));
-    int rc = es_buffer_add(&request, head, sizeof head);
-    if (rc == 0)
-        rc = es_buffer_add(&request, question, len);
-    if (rc == 0)
-        rc = send_request(db, &request, deadline, true, err);
+    es_buffer_add(&request, head, sizeof head);
+    es_buffer_add(&request, question, len);
+    int rc = request.failed ? -ENOMEM : send_request(db, &request, deadline, true, err);
     es_buffer_release(&request);
     if (rc < 0)
         return rc;
@@ -236,13 +234,13 @@ int esdb_cluster_ask(esdb *db, const char *question, char **answer, struct esdb_
 
 int esdb_confirm(esdb *db, int timeout_ms, struct esdb_error *err) {
     char question[40], *answer;
-    int patience = db->lock_timeout_ms;
+    int usual_ms = db->lock_timeout_ms;
     if (!db->settings.replicated)
         return es_check_stands_alone(db, err);
     snprintf(question, sizeof question, "confirm %d", timeout_ms);
     db->lock_timeout_ms = timeout_ms;
     int rc = ask(db, question, GRACE_MS, &answer, err);
-    db->lock_timeout_ms = patience;
+    db->lock_timeout_ms = usual_ms;
     if (rc == 0)
         free(answer);
     return rc;

@@ -1,13 +1,12 @@
 /* removed_ids.c: see removed_ids.h. */
 #include "libcore/append/removed_ids.h"
 
-#include <inttypes.h>
-#include <stdio.h>
-
 #include "format/checksum.h"
 #include "format/system_streams.h"
 #include "format/text/json_path.h"
+#include "libcore/base/json_writer.h"
 #include "libcore/base/number.h"
+#include "libcore/batch/batch.h"
 #include "libcore/os/calls.h"
 
 #define REMOVED_TYPE "$id-removed"
@@ -26,7 +25,7 @@ bool es_id_is_derived(struct esdb_text id) {
         return false;
     for (size_t i = 0; i < id.len; i++) {
         bool is_dash = i == 8 || i == 13 || i == 18 || i == 23;
-        bool is_digit = (id.at[i] >= '0' && id.at[i] <= '9') || (id.at[i] >= 'a' && id.at[i] <= 'f');
+        bool is_digit = fmt_is_digit(id.at[i]) || (id.at[i] >= 'a' && id.at[i] <= 'f');
         if (is_dash ? id.at[i] != '-' : !is_digit)
             return false;
     }
@@ -48,23 +47,23 @@ static struct esdb_text fingerprint_of(const struct fmt_event *e) {
 
 int es_removed_id_add(esdb_batch *b, const struct fmt_event *e, uint64_t position, uint64_t clock_us,
                       struct esdb_error *err) {
-    char data[192], metadata[64];
+    struct es_buffer data = {0}, metadata = {0};
     struct esdb_text fingerprint = fingerprint_of(e);
-    int len = snprintf(data, sizeof data,
-                       "{\"stream\":%" PRIu64 ",\"position\":%" PRIu64 ",\"version\":%" PRIu64 ",\"epoch_us\":%" PRIu64
-                       ",\"until_us\":%" PRIu64 "}",
-                       hash_of(e->stream_id), position, e->version, e->epoch_us, clock_us + FMT_WEEK_US);
-    struct esdb_new_event record = {.stream_id = stream_name,
-                                    .event_type = {REMOVED_TYPE, FMT_LEN(REMOVED_TYPE)},
-                                    .event_id = e->event_id,
-                                    .data = {data, (size_t)len},
-                                    .system = true};
+    es_put_object(&data, NULL);
+    es_put_number(&data, "stream", hash_of(e->stream_id));
+    es_put_number(&data, "position", position);
+    es_put_number(&data, "version", e->version);
+    es_put_number(&data, "epoch_us", e->epoch_us);
+    es_put_number(&data, "until_us", clock_us + FMT_WEEK_US);
+    es_put_end(&data);
     if (fingerprint.at) {
-        len = snprintf(metadata, sizeof metadata, "{\"" ES_SOURCE_KEY "\":\"%.*s\"}", (int)fingerprint.len,
-                       fingerprint.at);
-        record.metadata = (struct esdb_text){metadata, (size_t)len};
+        es_put_object(&metadata, NULL);
+        es_put_text(&metadata, ES_SOURCE_KEY, fingerprint);
+        es_put_end(&metadata);
     }
-    return esdb_batch_add(b, &record, err);
+    const struct esdb_new_event record = {
+        .stream_id = stream_name, .event_type = FMT_TEXT(REMOVED_TYPE), .event_id = e->event_id, .system = true};
+    return es_batch_add_written(b, record, &data, &metadata, err);
 }
 
 int es_removed_ids_end(esdb_batch *b, struct esdb_error *err) {

@@ -1,7 +1,6 @@
 #include "libcore/append/roll.h"
 
 #include <errno.h>
-#include <stdlib.h>
 
 #include "libcore/append/append.h"
 #include "libcore/append/remote.h"
@@ -61,13 +60,6 @@ static bool is_needed(esdb *db, const struct es_segment *s) {
            (s->has_index && s->index.image.at && !es_has_index(db, s->name));
 }
 
-/* Closes segments that are not needed, so that a handle that closes one after the other does not keep them all. */
-static void rest(esdb *db) {
-    if (db->borrowers == 0)
-        es_directory_rest(db->directory);
-    es_segments_tidy(db, is_needed);
-}
-
 int es_next_segment(esdb *db, struct es_tail *tail, struct esdb_error *err) {
     struct fmt_mark *m = &tail->mark;
     int rc = es_lead(db, NULL, err);
@@ -83,8 +75,7 @@ int es_next_segment(esdb *db, struct es_tail *tail, struct esdb_error *err) {
                                .last_epoch_us = m->last_epoch_us,
                                .last_term = tail->term,
                                .created_us = es_clock_us()};
-    for (size_t i = 0; i < sizeof next.store_id; i++)
-        next.store_id[i] = db->settings.user.store_id[i];
+    memcpy(next.store_id, db->settings.user.store_id, sizeof next.store_id);
     struct esdb_error why = {0};
     rc = es_segment_create(db, &next, &why);
     if (rc < 0 && rc > ESDB_EUSAGE) /* a system call failed */
@@ -116,7 +107,7 @@ int es_roll(esdb *db, struct es_tail *tail, struct esdb_error *err) {
         return rc;
     rc = es_next_segment(db, tail, err);
     es_unlock_sync(db);
-    rest(db);
+    es_segments_rest(db, is_needed);
     return rc;
 }
 
@@ -256,18 +247,10 @@ void es_seal_rolled(esdb *db, uint64_t active) {
 /* Finds the newest segment; 0: there is none. */
 static int active_segment(esdb *db, uint64_t *out, struct esdb_error *err) {
     struct fmt_mark m;
-    uint64_t *names;
-    size_t count;
-    if (es_head_valid(db) && es_mark_find(db->head->appended_mark, es_head_appended(db), &m)) {
-        *out = m.segment;
-        return 0;
-    }
-    int rc = es_segment_list(db, &names, &count, err);
-    if (rc == 0 && count > 0)
-        *out = names[count - 1];
-    if (rc == 0)
-        free(names);
-    return rc;
+    if (!es_head_valid(db) || !es_mark_find(db->head->appended_mark, es_head_appended(db), &m))
+        return es_segment_newest(db, out, err);
+    *out = m.segment;
+    return 0;
 }
 
 int esdb_seal(esdb *db, struct esdb_error *err) {
@@ -280,7 +263,7 @@ int esdb_seal(esdb *db, struct esdb_error *err) {
     if (rc == 0 && active != 0)
         rc = seal_closed(db, active, true, err);
     db->sealed_until = active;
-    rest(db);
+    es_segments_rest(db, is_needed);
     es_unlock(db->lock, ES_LOCK_COMPACTION);
     return rc;
 }

@@ -1,5 +1,6 @@
 #include "libcore/batch/batch.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -150,12 +151,6 @@ static const char *wrong_name(struct esdb_text t, size_t max, char room[ES_WRONG
     return fmt_has_control(t.at, t.len) ? "holds a control character" : NULL;
 }
 
-static int check_stream(struct esdb_text stream_id, struct esdb_error *err) {
-    char room[ES_WRONG_ROOM];
-    const char *wrong = wrong_name(stream_id, FMT_STREAM_NAME_MAX, room);
-    return wrong ? es_fail(err, ESDB_EINVALID, "stream_id %s", wrong) : 0;
-}
-
 const char *es_event_wrong(const struct esdb_new_event *e, enum fmt_envelope_key *key, char room[ES_WRONG_ROOM]) {
     bool system = fmt_is_system(e->stream_id);
     *key = FMT_KEY_STREAM_ID;
@@ -194,7 +189,7 @@ int es_batch_find_stream(esdb_batch *b, struct esdb_text name, uint32_t *out) {
     uint64_t hash = fmt_checksum(name.at, name.len);
     for (uint32_t at = (uint32_t)hash; es_hash_index_next(&b->by_name, (uint32_t)hash, &at, out);) {
         const struct es_batch_stream *s = es_batch_stream_at(b, *out);
-        if (s->name_len == name.len && memcmp(b->names.at + s->name_at, name.at, name.len) == 0)
+        if (fmt_text_equal(es_batch_name(b, s), name))
             return 0;
     }
     struct es_batch_stream fresh = {.name_at = b->names.len,
@@ -215,30 +210,33 @@ int es_batch_find_stream(esdb_batch *b, struct esdb_text name, uint32_t *out) {
     return 0;
 }
 
+/* es_batch_find_stream for a name from the caller. */
+static int named_stream(esdb_batch *b, struct esdb_text stream_id, uint32_t *out, struct esdb_error *err) {
+    char room[ES_WRONG_ROOM];
+    const char *wrong = wrong_name(stream_id, FMT_STREAM_NAME_MAX, room);
+    if (wrong)
+        return es_fail(err, ESDB_EINVALID, "stream_id %s", wrong);
+    return es_batch_find_stream(b, stream_id, out) < 0 ? es_fail(err, -ENOMEM, "batch") : 0;
+}
+
 int esdb_batch_expect(esdb_batch *b, struct esdb_text stream_id, int64_t expected, struct esdb_error *err) {
     if (expected < 0 && expected != ESDB_ANY && expected != ESDB_NO_STREAM && expected != ESDB_EXISTS)
         return es_fail(err, ESDB_EUSAGE, "expected version %lld: must be any, no-stream, exists or a version",
                        (long long)expected);
-    int rc = check_stream(stream_id, err);
+    uint32_t i = 0;
+    int rc = named_stream(b, stream_id, &i, err);
     if (rc < 0)
         return rc;
-    uint32_t i;
-    rc = es_batch_find_stream(b, stream_id, &i);
-    if (rc < 0)
-        return es_fail(err, rc, "batch");
     es_batch_stream_at(b, i)->expected = expected;
     es_batch_stream_at(b, i)->expects = true;
     return 0;
 }
 
 int esdb_batch_begin(esdb_batch *b, struct esdb_text stream_id, uint64_t version, struct esdb_error *err) {
-    uint32_t i;
-    int rc = check_stream(stream_id, err);
+    uint32_t i = 0;
+    int rc = named_stream(b, stream_id, &i, err);
     if (rc < 0)
         return rc;
-    rc = es_batch_find_stream(b, stream_id, &i);
-    if (rc < 0)
-        return es_fail(err, rc, "batch");
     es_batch_stream_at(b, i)->begins = true;
     es_batch_stream_at(b, i)->begin = version;
     return 0;
@@ -297,6 +295,16 @@ int esdb_batch_add(esdb_batch *b, const struct esdb_new_event *e, struct esdb_er
     if (rc == 0)
         rc = es_batch_add_valid(b, &valid, err);
     es_event_room_release(&room);
+    return rc;
+}
+
+int es_batch_add_written(esdb_batch *b, struct esdb_new_event e, struct es_buffer *data, struct es_buffer *metadata,
+                         struct esdb_error *err) {
+    e.data = es_buffer_text(data);
+    e.metadata = metadata->len > 0 ? es_buffer_text(metadata) : fmt_text(NULL);
+    int rc = data->failed || metadata->failed ? es_fail(err, -ENOMEM, "batch") : esdb_batch_add(b, &e, err);
+    es_buffer_release(data);
+    es_buffer_release(metadata);
     return rc;
 }
 
@@ -364,9 +372,10 @@ bool es_batch_merge(esdb_batch *b, const esdb_batch *from) {
            es_batch_adopt(b, at) == 0;
 }
 
-uint64_t es_batch_version_at(const esdb_batch *b, uint32_t i) {
+struct fmt_event es_batch_decode(const esdb_batch *b, uint32_t i) {
     uint32_t offset = es_batch_event_at(b, i)->offset;
-    struct fmt_event e = {0};
-    (void)fmt_event_decode(b->frame.at + offset, b->frame.len - offset, &e);
-    return e.version;
+    struct fmt_event e;
+    const char *wrong = fmt_event_decode(b->frame.at + offset, b->frame.len - offset, &e);
+    assert(!wrong);
+    return e;
 }

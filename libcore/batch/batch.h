@@ -2,6 +2,7 @@
 #ifndef ES_BATCH_BATCH_H
 #define ES_BATCH_BATCH_H
 
+#include "format/event.h"
 #include "format/text/json.h"
 #include "libcore/base/buffer.h"
 #include "libcore/base/hash_index.h"
@@ -78,6 +79,10 @@ const char *es_event_wrong(const struct esdb_new_event *e, enum fmt_envelope_key
 /* Like esdb_batch_add(), for a caller that has just validated the JSON and removed its white space. */
 int es_batch_add_valid(esdb_batch *b, const struct esdb_new_event *e, struct esdb_error *err);
 
+/* Like esdb_batch_add(), with the data and metadata (empty: none) of json_writer.h. Checks and releases the buffers. */
+int es_batch_add_written(esdb_batch *b, struct esdb_new_event e, struct es_buffer *data, struct es_buffer *metadata,
+                         struct esdb_error *err);
+
 /* Returns whether the batch only appends events with new ids of its own to one stream: then no check can reject it. */
 bool es_batch_is_plain(const esdb_batch *b);
 
@@ -89,8 +94,8 @@ int es_batch_adopt(esdb_batch *b, size_t at);
  * own, or b is large enough. */
 bool es_batch_merge(esdb_batch *b, const esdb_batch *from);
 
-/* Returns the version that an event was given. */
-uint64_t es_batch_version_at(const esdb_batch *b, uint32_t i);
+/* Decodes an event. It has its version and time once the batch was written. */
+struct fmt_event es_batch_decode(const esdb_batch *b, uint32_t i);
 
 /* Removes the events whose element of `removed` is true. Their streams keep their expectations. */
 void es_batch_remove(esdb_batch *b, const bool *removed);

@@ -14,7 +14,7 @@ void es_active_close(esdb *db) {
 
 /* Decompresses a compressed segment into a memory file. An old head page can lead to one; it is closed, so it is only
  * read on the way to the next segment. */
-static int unpack_active(esdb *db, uint64_t name, struct esdb_error *err) {
+static int decompress_active(esdb *db, uint64_t name, struct esdb_error *err) {
     struct es_segment *s = NULL;
     unsigned char block[64 << 10];
     struct es_active a = {.fd = es_memory_file("segment")};
@@ -44,17 +44,13 @@ int es_active_open(esdb *db, uint64_t name, struct esdb_error *err) {
     int rc = es_segment_open_file(db, name, O_RDWR, &db->active.fd, &st, err);
     if (rc == 0)
         rc = es_segment_read_header(db, db->active.fd, name, &db->active.header, err);
+    if (rc == 0 && fmt_is_compressed(&db->active.header)) {
+        rc = decompress_active(db, name, err);
+        st.st_size = (off_t)db->active.allocated;
+    }
     if (rc < 0) {
         es_active_close(db);
         return rc;
-    }
-    if (fmt_is_compressed(&db->active.header)) {
-        rc = unpack_active(db, name, err);
-        if (rc < 0) {
-            es_active_close(db);
-            return rc;
-        }
-        st.st_size = (off_t)db->active.allocated;
     }
     es_no_readahead(db->active.fd); /* readahead past the tail would fill the cache with zeros, soon overwritten */
     db->active.name = name;

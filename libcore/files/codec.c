@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "format/text/compare.h"
 #include "libcore/base/error.h"
 #include "libcore/files/compress.h"
 
@@ -29,7 +30,7 @@ int es_codec_check(const struct esdb_codec *c, struct esdb_error *err) {
 int esdb_codec_parse(const char *text, struct esdb_codec *out, struct esdb_error *err) {
     size_t len = strcspn(text, ":");
     for (enum esdb_codec_kind kind = ESDB_ZSTD; kind <= ESDB_LZ4; kind++) {
-        if (strlen(codecs[kind].name) != len || memcmp(text, codecs[kind].name, len) != 0)
+        if (!fmt_text_is((struct esdb_text){text, len}, codecs[kind].name))
             continue;
         const char *digits = text + len + (text[len] == ':');
         unsigned long level = digits[strspn(digits, "0123456789")] == '\0' ? strtoul(digits, NULL, 10) : 0;

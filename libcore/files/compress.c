@@ -116,13 +116,10 @@ int es_compressor_end(struct es_compressor *p) {
     fmt_segment_encode(&p->header, header);
     fmt_put64(checksum,
               fmt_compressed_table_checksum(p->table.at, p->table.len, fmt_get64(header + sizeof header - 8)));
-    rc = es_buffer_add(&p->pending, p->table.at, p->table.len);
-    if (rc == 0)
-        rc = es_buffer_add(&p->pending, checksum, sizeof checksum);
-    if (rc == 0) {
-        p->written += p->table.len + sizeof checksum;
-        rc = flush(p);
-    }
+    es_buffer_add(&p->pending, p->table.at, p->table.len);
+    es_buffer_add(&p->pending, checksum, sizeof checksum);
+    p->written += p->table.len + sizeof checksum;
+    rc = p->pending.failed ? -ENOMEM : flush(p);
     return rc == 0 ? es_pwrite(p->fd, header, sizeof header, 0) : rc;
 }
 

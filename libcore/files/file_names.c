@@ -14,10 +14,13 @@ static const char *const top_files[] = {"store.yaml", ".store.yaml.tmp", "lock",
                                         "tables",     "backup.manifest", NULL};
 
 static bool matches(const char *pattern, const char *name) {
-    static const char digits[] = "0123456789abcdef";
     for (; *pattern; pattern++) {
-        size_t n = *pattern == '#' ? strspn(name, digits) : *pattern == '*' ? strspn(name, "0123456789abcdef-") : 1;
-        if (n == 0 || (*pattern == '#' && n != 16) || (*pattern != '#' && *pattern != '*' && *name != *pattern))
+        size_t n = *name == *pattern;
+        if (*pattern == '#')
+            n = strspn(name, "0123456789abcdef") == 16 ? 16 : 0;
+        else if (*pattern == '*')
+            n = strspn(name, "0123456789abcdef-");
+        if (n == 0)
             return false;
         name += n;
     }

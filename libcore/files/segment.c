@@ -2,25 +2,22 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "format/bytes.h"
+#include "format/text/hex.h"
 #include "libcore/files/block_cache.h"
 #include "libcore/os/calls.h"
 #include "libcore/os/memory_budget.h"
 
-static const char *suffix(enum es_name_kind kind) {
-    return kind == ES_NAME_LOG ? "log" : kind == ES_NAME_INDEX ? "idx" : "live";
-}
-
 /* Without printf, on which a process that opens some segments would spend a twentieth of its instructions. */
 void es_segment_name(uint64_t first_index, enum es_name_kind kind, char out[ES_NAME_SIZE]) {
-    for (int i = 15; i >= 0; i--, first_index >>= 4)
-        out[i] = "0123456789abcdef"[first_index & 15];
-    out[16] = '.';
-    memcpy(out + 17, suffix(kind), strlen(suffix(kind)) + 1);
+    static const char suffixes[][6] = {[ES_NAME_LOG] = ".log", [ES_NAME_INDEX] = ".idx", [ES_NAME_LIVE] = ".live"};
+    fmt_hex_number(first_index, out);
+    memcpy(out + 16, suffixes[kind], sizeof *suffixes);
 }
 
 void es_segment_path(uint64_t first_index, enum es_name_kind kind, char out[ES_NAME_SIZE]) {
@@ -31,44 +28,49 @@ void es_segment_path(uint64_t first_index, enum es_name_kind kind, char out[ES_N
 }
 
 bool es_index_parse(const char *digits, uint64_t *out) {
-    uint64_t v = 0;
-    for (int i = 0; i < 16; i++) {
-        char c = digits[i];
-        if (!((c >= '0' && c <= '9') || (c >= 'a' && c <= 'f')))
-            return false;
-        v = v << 4 | (uint64_t)(c <= '9' ? c - '0' : c - 'a' + 10);
-    }
-    *out = v;
+    unsigned char bytes[8];
+    if (strspn(digits, "0123456789abcdef") < 16 || !fmt_hex_parse(digits, sizeof bytes, bytes))
+        return false;
+    *out = __builtin_bswap64(fmt_get64(bytes));
     return true;
+}
+
+static void describe(struct esdb_error *err, int code, const esdb *db, uint64_t name, uint64_t offset, bool with_offset,
+                     const char *format, va_list args) {
+    char path[ES_NAME_SIZE], what[sizeof err->text];
+    es_segment_path(name, ES_NAME_LOG, path);
+    vsnprintf(what, sizeof what, format, args);
+    if (with_offset)
+        es_fail_at(err, code, path, offset, "%s/%s, offset %llu: %s", db->path, path, (unsigned long long)offset, what);
+    else
+        es_fail_at(err, code, path, offset, "%s/%s: %s", db->path, path, what);
+}
+
+int es_fail_segment(struct esdb_error *err, int code, const esdb *db, uint64_t name, uint64_t offset,
+                    const char *format, ...) {
+    va_list args;
+    va_start(args, format);
+    describe(err, code, db, name, offset, false, format, args);
+    va_end(args);
+    return code;
+}
+
+int es_fail_offset(struct esdb_error *err, int code, const esdb *db, uint64_t name, uint64_t offset, const char *format,
+                   ...) {
+    va_list args;
+    va_start(args, format);
+    describe(err, code, db, name, offset, true, format, args);
+    va_end(args);
+    return code;
 }
 
 /* ---- listing ---- */
 
-struct names {
-    uint64_t *at;
-    size_t count, room;
-};
-
-/* Parses 16 hexadecimal digits and ".log"; all other files in the folder are not segments. */
-static bool parse_name(const char *text, uint64_t *out) {
-    return strlen(text) == 20 && strcmp(text + 16, ".log") == 0 && es_index_parse(text, out) && *out != 0;
-}
-
-static int add_name(void *context, const char *text) {
-    struct names *n = context;
+/* A segment has 16 hexadecimal digits and ".log"; all other files in the folder are not segments. */
+static int add_name(void *names, const char *text) {
     uint64_t name;
-    if (!parse_name(text, &name))
-        return 0;
-    if (n->count == n->room) {
-        size_t room = n->room ? n->room * 2 : 64;
-        uint64_t *at = realloc(n->at, room * sizeof *at);
-        if (!at)
-            return -ENOMEM;
-        n->at = at;
-        n->room = room;
-    }
-    n->at[n->count++] = name;
-    return 0;
+    bool is_segment = es_index_parse(text, &name) && strcmp(text + 16, ".log") == 0 && name != 0;
+    return is_segment ? es_buffer_add(names, &name, sizeof name) : 0;
 }
 
 static int compare_names(const void *a, const void *b) {
@@ -77,23 +79,66 @@ static int compare_names(const void *a, const void *b) {
 }
 
 int es_segment_list(const esdb *db, uint64_t **out, size_t *count, struct esdb_error *err) {
-    struct names n = {0};
+    struct es_buffer n = {0};
     int rc = es_list_dir(db->dir, "log", add_name, &n);
     if (rc < 0) {
-        free(n.at);
+        es_buffer_release(&n);
         return es_fail(err, rc, "%s/log", db->path);
     }
-    if (n.count)
-        qsort(n.at, n.count, sizeof *n.at, compare_names);
-    *out = n.at;
-    *count = n.count;
+    *out = (uint64_t *)(void *)n.at;
+    *count = n.len / sizeof **out;
+    if (*count > 0)
+        qsort(*out, *count, sizeof **out, compare_names);
     return 0;
+}
+
+int es_segment_list_until(const esdb *db, uint64_t last, uint64_t **out, size_t *count, struct esdb_error *err) {
+    int rc = es_segment_list(db, out, count, err);
+    if (rc == 0)
+        *count = es_segments_before(*out, *count, last + 1);
+    return rc;
 }
 
 int es_segment_list_some(const esdb *db, uint64_t **out, size_t *count, struct esdb_error *err) {
     int rc = es_segment_list(db, out, count, err);
     return rc == 0 && *count == 0 ? es_fail_at(err, ESDB_ECORRUPT, "log", 0, "%s/log: contains no segment", db->path)
                                   : rc;
+}
+
+int es_segment_newest(const esdb *db, uint64_t *out, struct esdb_error *err) {
+    uint64_t *names;
+    size_t count;
+    int rc = es_segment_list(db, &names, &count, err);
+    if (rc < 0)
+        return rc;
+    *out = count > 0 ? names[count - 1] : 0;
+    free(names);
+    return 0;
+}
+
+size_t es_segments_before(const uint64_t *names, size_t count, uint64_t name) {
+    size_t low = 0, high = count;
+    while (low < high) {
+        size_t middle = low + (high - low) / 2;
+        if (names[middle] < name)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
+size_t es_segments_until(esdb *db, const uint64_t *names, size_t count, uint64_t position) {
+    size_t low = 0, high = count;
+    while (low < high) {
+        size_t middle = low + (high - low) / 2;
+        struct es_segment *s;
+        if (es_segment_open(db, names[middle], &s, NULL) < 0 || s->header.first_position <= position)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
 }
 
 /* ---- opening ---- */
@@ -118,12 +163,12 @@ int es_segment_open_file(const esdb *db, uint64_t name, int flags, int *out, str
         }
     }
     if (fd == -ENOENT)
-        return es_fail_at(err, ESDB_ECORRUPT, path, 0, "%s/%s: the segment is missing", db->path, path);
+        return es_fail_segment(err, ESDB_ECORRUPT, db, name, 0, "the segment is missing");
     if (fd < 0)
         return es_fail_open(err, fd, db->path, path);
     if ((uint64_t)st->st_size > FMT_SEGMENT_FILE_MAX) {
         es_close(&fd);
-        return es_fail_at(err, ESDB_ECORRUPT, path, 0, "%s/%s: exceeds the maximum segment size", db->path, path);
+        return es_fail_segment(err, ESDB_ECORRUPT, db, name, 0, "exceeds the maximum segment size");
     }
     *out = fd;
     return 0;
@@ -145,8 +190,8 @@ int es_segment_read_header(const esdb *db, int fd, uint64_t name, struct fmt_seg
     if (!wrong)
         return 0;
     bool damaged = n == (ssize_t)sizeof bytes && fmt_segment_header_damaged(bytes);
-    return es_fail_at(err, newer ? ESDB_EUSAGE : ESDB_ECORRUPT, path, 0, "%s/%s, offset 0: %s%s", db->path, path, wrong,
-                      damaged ? " (try esdb-verify --repair)" : "");
+    return es_fail_offset(err, newer ? ESDB_EUSAGE : ESDB_ECORRUPT, db, name, 0, "%s%s", wrong,
+                          damaged ? " (try esdb-verify --repair)" : "");
 }
 
 static void learn_file(struct es_segment *s, const struct stat *st) {
@@ -196,23 +241,13 @@ static int open_for_reading(const esdb *db, struct es_segment *s, struct esdb_er
     return rc;
 }
 
-/* Closes the file because enough are open; the mapping is sufficient. */
-static int close_file(esdb *db, struct es_segment *s, struct esdb_error *err) {
-    int rc = es_segment_map(db, s, err);
-    if (rc == 0)
-        es_close(&s->fd);
-    return rc;
-}
-
 /* Reopens the file of a segment whose descriptor was closed. */
 static int reopen(const esdb *db, const struct es_segment *s, int *fd, struct stat *st, struct esdb_error *err) {
-    char path[ES_NAME_SIZE];
     int rc = es_segment_open_file(db, s->name, O_RDONLY, fd, st, err);
     if (rc < 0 || (st->st_dev == s->device && st->st_ino == s->inode))
         return rc;
     es_close(fd);
-    es_segment_path(s->name, ES_NAME_LOG, path);
-    return es_fail_at(err, -ESTALE, path, 0, "%s/%s: the file was replaced", db->path, path);
+    return es_fail_segment(err, -ESTALE, db, s->name, 0, "the file was replaced");
 }
 
 int es_segment_descriptor(esdb *db, struct es_segment *s, struct esdb_error *err) {
@@ -256,15 +291,15 @@ int es_segment_open(esdb *db, uint64_t name, struct es_segment **out, struct esd
         return rc;
     }
     s->map_len = room_for(db, s->size);
-    if (!es_keeps_descriptor(s->fd, db->segment_files)) {
-        rc = close_file(db, s, err);
-        if (rc < 0) {
-            es_close(&s->fd);
-            free(s);
-            return rc;
-        }
-    } else {
+    if (es_keeps_descriptor(s->fd, db->segment_files)) {
         db->segment_files++;
+    } else { /* enough files are open; the mapping is sufficient */
+        rc = es_segment_map(db, s, err);
+        es_close(&s->fd);
+    }
+    if (rc < 0) {
+        free(s);
+        return rc;
     }
     struct es_segment **chain = chain_of(db, name);
     s->next = *chain;
@@ -288,11 +323,7 @@ static int map_file(struct es_segment *s) {
 static int map_compressed(esdb *db, struct es_segment *s) {
     struct es_block_memory *memory = es_block_memory_of(db);
     int rc = memory ? map_file(s) : -ENOMEM;
-    if (rc == 0)
-        rc = es_decompressed_open(&s->decompressed, &s->compressed, memory, false);
-    if (rc == 0)
-        s->map = s->decompressed.at;
-    return rc;
+    return rc == 0 ? es_decompressed_open(&s->decompressed, &s->compressed, memory, false) : rc;
 }
 
 int es_segment_map(esdb *db, struct es_segment *s, struct esdb_error *err) {
@@ -300,11 +331,9 @@ int es_segment_map(esdb *db, struct es_segment *s, struct esdb_error *err) {
     if (s->map)
         return 0;
     int rc = s->is_compressed ? map_compressed(db, s) : es_mmap(s->fd, s->map_len, false, &map);
-    if (rc == 0 && s->is_compressed)
-        return 0;
     if (rc < 0)
         return es_fail(err, rc, "%s: mapping a segment", db->path);
-    s->map = map;
+    s->map = s->is_compressed ? s->decompressed.at : map;
     return 0;
 }
 
@@ -375,6 +404,12 @@ ssize_t es_segment_read(esdb *db, struct es_segment *s, void *buf, size_t len, u
     return rc < 0 ? rc : (ssize_t)len;
 }
 
+bool es_segment_frame(esdb *db, struct es_segment *s, uint64_t offset, struct fmt_frame *out) {
+    unsigned char header[FMT_FRAME_HEADER_SIZE];
+    return es_segment_read(db, s, header, sizeof header, offset) == (ssize_t)sizeof header &&
+           !fmt_frame_decode(header, sizeof header, out);
+}
+
 void es_segment_covers(struct es_segment *s, uint64_t end, uint64_t end_position) {
     s->covered_position = end_position;
     if (s->size < end)
@@ -410,7 +445,7 @@ static int map_copy(const esdb *db, const struct es_segment *s, struct esdb_erro
     if (rc == 0)
         rc = es_map_again(fd, s->map, s->map_len);
     es_close(&fd);
-    return rc == -ESTALE ? 0 : rc < 0 ? es_fail(err, rc, "%s: mapping a segment", db->path) : 0;
+    return rc < 0 && rc != -ESTALE ? es_fail(err, rc, "%s: mapping a segment", db->path) : 0;
 }
 
 int es_segment_grow(esdb *db, struct es_segment *s, struct esdb_error *err) {

@@ -42,8 +42,25 @@ struct es_segment {
 /* Lists the names of all segments in ascending order; the caller frees *out. An empty log gives count 0. */
 int es_segment_list(const esdb *db, uint64_t **out, size_t *count, struct esdb_error *err);
 
-/* The same, but an empty log is ESDB_ECORRUPT. */
+/* The same without those after the segment `last`. */
+int es_segment_list_until(const esdb *db, uint64_t last, uint64_t **out, size_t *count, struct esdb_error *err);
+
+/* The same as es_segment_list, but an empty log is ESDB_ECORRUPT. */
 int es_segment_list_some(const esdb *db, uint64_t **out, size_t *count, struct esdb_error *err);
+
+/* Finds the name of the newest segment; 0: there is none. */
+int es_segment_newest(const esdb *db, uint64_t *out, struct esdb_error *err);
+
+/* Of ascending names: returns how many are lower than `name`; and how many begin at or before the position. A segment with
+ * a damaged header counts as beginning before it, so that it is read and reported. */
+size_t es_segments_before(const uint64_t *names, size_t count, uint64_t name);
+size_t es_segments_until(esdb *db, const uint64_t *names, size_t count, uint64_t position);
+
+/* Like es_fail_at() for a segment, whose path begins the text: "STORE/log/NAME: ...", or "STORE/log/NAME, offset N: ...". */
+int es_fail_segment(struct esdb_error *err, int code, const esdb *db, uint64_t name, uint64_t offset,
+                    const char *format, ...) __attribute__((format(printf, 6, 7)));
+int es_fail_offset(struct esdb_error *err, int code, const esdb *db, uint64_t name, uint64_t offset, const char *format,
+                   ...) __attribute__((format(printf, 6, 7)));
 
 /* Opens a segment and checks its header. *out is borrowed. ESDB_ECORRUPT: there is no such file, or its header is
  * damaged; ESDB_EDENIED: it is a link or not a regular file. */
@@ -79,6 +96,9 @@ size_t es_segment_forget(const struct es_segment *s, size_t from, size_t to);
 /* Reads bytes of the segment (of its content if it is compressed), usually without mapping it. Returns how many, or
  * -errno. */
 ssize_t es_segment_read(esdb *db, struct es_segment *s, void *buf, size_t len, uint64_t offset);
+
+/* Reads the header of the frame at the offset. False: there is no intact one. */
+bool es_segment_frame(esdb *db, struct es_segment *s, uint64_t offset, struct fmt_frame *out);
 
 /* Returns this handle's memory for compressed segments, which is allocated on first use; NULL: out of memory. */
 struct es_block_memory *es_block_memory_of(esdb *db);

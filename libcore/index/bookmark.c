@@ -4,12 +4,13 @@
  *
  * FRAME is the index of the frame that contains the event before the position. CHECKSUM is its checksum, which covers
  * the whole log up to there. Both are 0 at position 0. */
-#include <ctype.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "format/text/digits.h"
+#include "format/text/hex.h"
 #include "format/text/json_path.h"
 #include "libcore/base/number.h"
 #include "libcore/files/segment.h"
@@ -76,8 +77,7 @@ static int read_frame(esdb *db, struct es_segment *seg, uint64_t offset, uint64_
 static int open_around(esdb *db, const struct es_horizon *v, uint64_t segment, uint64_t position, struct es_view *out) {
     struct es_segment *seg;
     if (segment == 0 || segment > v->segment || es_segment_open(db, segment, &seg, NULL) < 0 ||
-        position < seg->header.first_position ||
-        es_view_open(db, segment, segment == v->segment ? v->end_position : UINT64_MAX, out, NULL) < 0)
+        position < seg->header.first_position || es_view_visible(db, v, segment, out, NULL) < 0)
         return ESDB_END;
     return position - seg->header.first_position < out->events ? 0 : ESDB_END;
 }
@@ -89,9 +89,7 @@ static int open_view(esdb *db, const struct es_horizon *v, uint64_t position, ui
     if (open_around(db, v, v->segment, position, out) == 0 || open_around(db, v, likely, position, out) == 0)
         return 0;
     int rc = find_segment(db, position, &seg, err);
-    if (rc < 0)
-        return rc;
-    return es_view_open(db, seg->name, seg->name == v->segment ? v->end_position : UINT64_MAX, out, err);
+    return rc < 0 ? rc : es_view_visible(db, v, seg->name, out, err);
 }
 
 static int find_frame(struct es_view *view, uint64_t position, struct es_frame_at *out, struct esdb_error *err) {
@@ -153,8 +151,8 @@ static char *put_hex(char *at, uint64_t n, int digits) {
 }
 
 void es_history_print(const esdb *db, const struct es_frame_at *at, char out[ESDB_HISTORY_SIZE]) {
-    for (int i = 0; i < 16; i++)
-        out = put_hex(out, db->settings.user.store_id[i], 2);
+    fmt_hex_print(db->settings.user.store_id, 16, out);
+    out += 32;
     *out++ = ':';
     out = put_hex(out, db->settings.incarnation, 1);
     *out++ = ':';
@@ -203,25 +201,20 @@ struct history {
     uint64_t incarnation, index, checksum;
 };
 
-/* Every follower over HTTP resumes at a bookmark after each append, so this does without scanf. */
-static bool take_hex(const char **text, int least, int most, uint64_t *out) {
-    int count = 0;
-    for (*out = 0; count < most && isxdigit((unsigned char)**text); count++, ++*text)
-        *out = *out << 4 | (uint64_t)(**text <= '9' ? **text - '0' : (**text | 0x20) - 'a' + 10);
-    return count >= least;
-}
-
+/* Takes a colon and 1 to 16 digits. Every follower over HTTP resumes at a bookmark after each append: so no scanf. */
 static bool take_field(const char **text, uint64_t *out) {
-    return *(*text)++ == ':' && take_hex(text, 1, 16, out);
+    int count = 0;
+    if (*(*text)++ != ':')
+        return false;
+    for (*out = 0; count < 16 && fmt_hex_digit(**text) >= 0; count++)
+        *out = *out << 4 | (uint64_t)fmt_hex_digit(*(*text)++);
+    return count > 0;
 }
 
 static bool parse(const char *text, struct history *h) {
-    uint64_t byte;
-    for (int i = 0; i < 16; i++) {
-        if (!take_hex(&text, 2, 2, &byte))
-            return false;
-        h->store_id[i] = (unsigned char)byte;
-    }
+    if (!fmt_hex_parse(text, sizeof h->store_id, h->store_id))
+        return false;
+    text += 2 * sizeof h->store_id;
     return take_field(&text, &h->incarnation) && take_field(&text, &h->index) && take_field(&text, &h->checksum) &&
            *text == '\0';
 }
@@ -294,29 +287,18 @@ size_t esdb_bookmark_print(const struct esdb_bookmark *b, char out[ESDB_BOOKMARK
     return (size_t)(at - out) + len;
 }
 
-/* Takes the digits at the beginning of the text. */
-static bool take_number(const char **text, uint64_t *out) {
-    struct esdb_text digits = {*text, strspn(*text, "0123456789")};
-    *text += digits.len;
-    return es_digits_parse(digits, out) && *out <= INT64_MAX;
-}
-
-static bool parse_bookmark(const char *text, struct esdb_bookmark *b) {
+static bool parse_bookmark(struct esdb_text text, struct esdb_bookmark *b) {
     struct history h;
-    if (!take_number(&text, &b->position))
+    if (!fmt_digits_take(&text, &b->position) || b->position > INT64_MAX)
         return false;
-    if (*text == '~') {
-        text++;
-        if (!take_number(&text, &b->checked))
-            return false;
-    }
-    if (*text != ':')
-        return *text == '\0';
-    text++;
-    if (strlen(text) >= sizeof b->history || !parse(text, &h))
+    if (fmt_text_skip(&text, "~") && (!fmt_digits_take(&text, &b->checked) || b->checked > INT64_MAX))
         return false;
-    memcpy(b->history, text, strlen(text) + 1);
-    return true;
+    if (!fmt_text_skip(&text, ":"))
+        return text.len == 0;
+    if (text.len >= sizeof b->history)
+        return false;
+    memcpy(b->history, text.at, text.len);
+    return parse(b->history, &h);
 }
 
 int esdb_bookmark_parse(struct esdb_text text, struct esdb_bookmark *out, struct esdb_error *err) {
@@ -324,7 +306,7 @@ int esdb_bookmark_parse(struct esdb_text text, struct esdb_bookmark *out, struct
     char word[ESDB_BOOKMARK_SIZE];
     int len = text.len < sizeof word ? (int)text.len : (int)sizeof word - 1;
     snprintf(word, sizeof word, "%.*s", len, text.at ? text.at : "");
-    if (strlen(word) != text.len || !parse_bookmark(word, &b))
+    if (strlen(word) != text.len || !parse_bookmark(text, &b))
         return es_fail(err, ESDB_EUSAGE, "'%s' is not a bookmark", word);
     *out = b;
     return 0;

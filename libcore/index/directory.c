@@ -6,6 +6,7 @@
 
 #include "format/bytes.h"
 #include "libcore/files/handle.h"
+#include "libcore/files/segment.h"
 #include "libcore/index/directory_units.h"
 #include "libcore/index/seal.h"
 #include "libcore/os/calls.h"
@@ -23,17 +24,10 @@ void es_table_name(const struct es_directory *d, const struct es_unit *u, char o
     snprintf(out, ES_TABLE_NAME_MAX, "%016" PRIx64 "-%016" PRIx64 ".tbl", d->sealed[u->from], d->sealed[u->to] - 1);
 }
 
-bool es_sealed_find(const struct es_directory *d, uint64_t name, size_t *out) {
-    size_t low = 0, high = d->sealed_count + 1;
-    while (low < high) {
-        size_t middle = low + (high - low) / 2;
-        if (d->sealed[middle] < name)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    *out = low;
-    return low <= d->sealed_count && d->sealed[low] == name;
+/* Finds the number of the segment with that name in sealed (sealed_count: it is `end`). False: there is none. */
+static bool find_sealed(const struct es_directory *d, uint64_t name, size_t *out) {
+    *out = es_segments_before(d->sealed, d->sealed_count + 1, name);
+    return *out <= d->sealed_count && d->sealed[*out] == name;
 }
 
 /* ---- choosing the units ---- */
@@ -47,8 +41,8 @@ static int note_table(void *context, const char *name) {
     struct listing *l = context;
     struct es_unit u = {.is_table = true};
     uint64_t first, last;
-    if (!es_table_name_parse(name, &first, &last) || last == UINT64_MAX || !es_sealed_find(l->d, first, &u.from) ||
-        !es_sealed_find(l->d, last + 1, &u.to) || u.from >= u.to)
+    if (!es_table_name_parse(name, &first, &last) || last == UINT64_MAX || !find_sealed(l->d, first, &u.from) ||
+        !find_sealed(l->d, last + 1, &u.to) || u.from >= u.to)
         return 0;
     return es_buffer_add(&l->found, &u, sizeof u);
 }
@@ -91,7 +85,8 @@ static int choose(struct es_directory *d, struct es_unit *found, size_t found_co
     return 0;
 }
 
-int es_directory_plan(struct es_directory *d, struct esdb_error *err) {
+/* Lists the tables and chooses units. Open tables stay in boxes. */
+static int plan(struct es_directory *d, struct esdb_error *err) {
     struct listing l = {.d = d};
     int rc = d->dir >= 0 && d->sealed_count > 0 ? es_list_dir(d->dir, ".", note_table, &l) : 0;
     if (rc == -ENOENT)
@@ -116,7 +111,7 @@ int es_directory_open(int tables_dir, const uint64_t *sealed, size_t sealed_coun
         if (sealed_count)
             memcpy(d->sealed, sealed, sealed_count * sizeof *sealed);
         d->sealed[sealed_count] = end;
-        rc = es_directory_plan(d, err);
+        rc = plan(d, err);
     }
     if (rc < 0) {
         es_directory_close(d);
@@ -150,14 +145,6 @@ void es_directory_rest(struct es_directory *d) {
     for (size_t i = 0; d && i < d->unit_count; i++)
         if (!d->unit[i].is_table)
             d->unit[i].table = NULL;
-}
-
-void es_directory_stat(const struct es_directory *d, struct es_directory_stat *out) {
-    *out = (struct es_directory_stat){.damaged = d->damaged};
-    for (size_t i = 0; i < d->unit_count; i++) {
-        out->tables += d->unit[i].is_table;
-        out->segments += !d->unit[i].is_table;
-    }
 }
 
 /* ---- opening and repairing a unit ---- */
@@ -236,7 +223,7 @@ int es_unit_mend(struct es_directory *d, size_t i, int code, struct esdb_error *
     if (u->is_table) {
         if (code == -ENOENT && d->plans < PLANS_MAX) { /* merged since the names were listed */
             d->plans++;
-            int rc = es_directory_plan(d, err);
+            int rc = plan(d, err);
             return rc < 0 ? rc : ES_PLAN_CHANGED;
         }
         d->damaged += code == ESDB_ECORRUPT;
@@ -303,10 +290,9 @@ static int ask(struct es_directory *d, size_t i, struct esdb_text stream, bool o
         return rc;
     const struct es_unit *u = &d->unit[i];
     const struct fmt_section *s = fmt_table_find(u->table, FMT_SECTION_STREAMS);
-    struct esdb_text key = {stream.at, stream.len};
     struct fmt_table_cursor c;
-    int found = s ? fmt_table_seek(&c, u->table, s, key) : -1;
-    if (found == 0 && fmt_text_compare(c.key, key) == 0)
+    int found = s ? fmt_table_seek(&c, u->table, s, stream) : -1;
+    if (found == 0 && fmt_text_equal(c.key, stream))
         rc = es_unit_places(d, u, c.value, only_last, out);
     else if (found < 0)
         rc = ESDB_ECORRUPT;
@@ -315,17 +301,22 @@ static int ask(struct es_directory *d, size_t i, struct esdb_text stream, bool o
 
 /* ---- lookups ---- */
 
-int es_directory_last(struct es_directory *d, struct esdb_text stream, struct es_place *out, struct esdb_error *err) {
-    struct es_buffer found = {0};
+/* Asks all units, the oldest first; or the newest first, until one has the stream. */
+static int look_up(struct es_directory *d, struct esdb_text stream, bool only_last, struct es_buffer *found,
+                   struct esdb_error *err) {
     int rc = ES_PLAN_CHANGED;
     while (rc == ES_PLAN_CHANGED) {
-        found.len = 0;
+        found->len = 0;
         rc = 0;
-        for (size_t i = d->unit_count; rc == 0 && found.len == 0 && i > 0; i--)
-            rc = ask(d, i - 1, stream, true, &found, err);
+        for (size_t i = 0; rc == 0 && i < d->unit_count && !(only_last && found->len > 0); i++)
+            rc = ask(d, only_last ? d->unit_count - 1 - i : i, stream, only_last, found, err);
     }
-    if (rc == 0 && found.len == 0)
-        rc = ESDB_ENOTFOUND;
+    return rc == 0 && found->len == 0 ? ESDB_ENOTFOUND : rc;
+}
+
+int es_directory_last(struct es_directory *d, struct esdb_text stream, struct es_place *out, struct esdb_error *err) {
+    struct es_buffer found = {0};
+    int rc = look_up(d, stream, true, &found, err);
     if (rc == 0)
         memcpy(out, found.at, sizeof *out);
     es_buffer_release(&found);
@@ -335,15 +326,7 @@ int es_directory_last(struct es_directory *d, struct esdb_text stream, struct es
 int es_directory_places(struct es_directory *d, struct esdb_text stream, struct es_place **out, size_t *count,
                         struct esdb_error *err) {
     struct es_buffer found = {0};
-    int rc = ES_PLAN_CHANGED;
-    while (rc == ES_PLAN_CHANGED) {
-        found.len = 0;
-        rc = 0;
-        for (size_t i = 0; rc == 0 && i < d->unit_count; i++)
-            rc = ask(d, i, stream, false, &found, err);
-    }
-    if (rc == 0 && found.len == 0)
-        rc = ESDB_ENOTFOUND;
+    int rc = look_up(d, stream, false, &found, err);
     if (rc < 0) {
         es_buffer_release(&found);
         return rc;

@@ -101,13 +101,6 @@ void es_directory_walk_close(struct es_directory_walk *w);
 int es_directory_merge(int tables_dir, const uint64_t *sealed, size_t sealed_count, uint64_t end,
                        const struct es_directory_source *src, mode_t mode, struct esdb_error *err);
 
-struct es_directory_stat {
-    size_t tables;   /* in use */
-    size_t segments; /* not covered by a table */
-    size_t damaged;  /* tables ignored so far because they were damaged */
-};
-void es_directory_stat(const struct es_directory *d, struct es_directory_stat *out);
-
 /* Reads the tables in use from end to end. Returns ESDB_ECORRUPT for the first damaged one, which is named in err and
  * stays in use. */
 int es_directory_verify(struct es_directory *d, struct esdb_error *err);

@@ -82,8 +82,10 @@ static int open_tables(struct es_directory *d, struct esdb_error *err) {
 static int check_unit(struct es_directory *d, size_t i, bool *good, struct esdb_error *err) {
     int rc = es_unit_open(d, i, NULL);
     *good = false;
+    if (rc == ESDB_ECORRUPT)
+        return 0;
     if (rc != 0)
-        return rc == ESDB_ECORRUPT ? 0 : rc < 0 ? es_fail(err, rc, "stream directory") : rc;
+        return rc < 0 ? es_fail(err, rc, "stream directory") : rc;
     const struct es_unit *u = &d->unit[i];
     uint64_t next = d->sealed[u->to], checksum;
     *good = u->table->header.last_index == next - 1 && !fmt_table_find(u->table, FMT_SECTION_DAMAGE);

@@ -37,11 +37,14 @@ static bool is_active(esdb *db, const struct es_segment *s) {
     return s->name == db->active.name;
 }
 
-static void rest(void *context) {
-    esdb *db = context;
+void es_segments_rest(esdb *db, bool (*is_needed)(esdb *db, const struct es_segment *s)) {
     if (db->borrowers == 0)
         es_directory_rest(db->directory);
-    es_segments_tidy(db, is_active);
+    es_segments_tidy(db, is_needed);
+}
+
+static void rest(void *db) {
+    es_segments_rest(db, is_active);
 }
 
 static struct es_directory_source source_of(esdb *db) {
@@ -49,22 +52,14 @@ static struct es_directory_source source_of(esdb *db) {
                                         rest, &db->block_cache};
 }
 
-/* Lists the segments before `active`. */
-static int sealed_before(esdb *db, uint64_t active, uint64_t **names, size_t *count, struct esdb_error *err) {
-    int rc = es_segment_list(db, names, count, err);
-    db->log_begins = rc == 0 && *count > 0 ? (*names)[0] : 0;
-    while (rc == 0 && *count > 0 && (*names)[*count - 1] >= active)
-        --*count;
-    return rc;
-}
-
 int es_directory_active(esdb *db, uint64_t active, struct es_directory **out, struct esdb_error *err) {
     uint64_t *names = NULL;
     size_t count = 0;
     struct es_directory_source source = source_of(db);
-    int rc = sealed_before(db, active, &names, &count, err);
+    int rc = es_segment_list(db, &names, &count, err);
+    db->log_begins = count > 0 ? names[0] : 0;
     if (rc == 0)
-        rc = es_directory_open(db->tables, names, count, active, &source, out, err);
+        rc = es_directory_open(db->tables, names, es_segments_before(names, count, active), active, &source, out, err);
     free(names);
     return rc;
 }
@@ -113,6 +108,13 @@ int es_directory_get(esdb *db, uint64_t active, struct es_directory **out, struc
     }
     *out = db->directory;
     return 0;
+}
+
+int es_sealed_places(esdb *db, uint64_t active, struct esdb_text stream, struct es_place **out, size_t *count,
+                     struct esdb_error *err) {
+    struct es_directory *d;
+    int rc = es_directory_get(db, active, &d, err);
+    return rc == 0 ? es_directory_places(d, stream, out, count, err) : rc;
 }
 
 void es_directory_tidy(esdb *db, uint64_t active) {

@@ -40,13 +40,6 @@ struct es_directory {
 bool es_table_name_parse(const char *name, uint64_t *first, uint64_t *last);
 void es_table_name(const struct es_directory *d, const struct es_unit *u, char out[ES_TABLE_NAME_MAX]);
 
-/* Finds the number of the segment with that name in sealed (sealed_count: it is `end`). Returns false if there is
- * none. */
-bool es_sealed_find(const struct es_directory *d, uint64_t name, size_t *out);
-
-/* Lists the tables and chooses units. Open tables stay in boxes. */
-int es_directory_plan(struct es_directory *d, struct esdb_error *err);
-
 /* Result of the next functions in addition to 0 and errors. */
 enum { ES_PLAN_CHANGED = 1 }; /* d->unit has changed: start again */
 

@@ -2,6 +2,7 @@
 
 #include <errno.h>
 
+#include "format/checksum.h"
 #include "format/event_keys.h"
 #include "libcore/index/live_internal.h"
 #include "libcore/index/version_cache.h"
@@ -66,10 +67,6 @@ static void collect_keys(struct addition *a) {
             a->key[a->key_count] = hash;
 }
 
-static struct esdb_text stream_of(const struct addition *a) {
-    return a->event.stream_id;
-}
-
 /* Finds the word of the chain that leads to the stream's newest entry. Returns as es_live_find_stream. */
 static int find_link(esdb *db, struct es_segment *seg, const struct addition *a, struct es_live_place *out) {
     struct es_live *l = &db->live;
@@ -79,7 +76,7 @@ static int find_link(esdb *db, struct es_segment *seg, const struct addition *a,
         return found->rc;
     }
     if (a->last == ES_LAST_UNKNOWN)
-        return es_live_find_stream(db, seg, stream_of(a), a->stream_hash, out);
+        return es_live_find_stream(db, seg, a->event.stream_id, a->stream_hash, out);
     struct es_live_place f = {.place = a->stream_hash & (l->capacity - 1)};
     for (uint64_t steps = 0; steps <= l->capacity; steps++) {
         uint32_t target;
@@ -88,10 +85,12 @@ static int find_link(esdb *db, struct es_segment *seg, const struct addition *a,
         f.ordinal = target - 1;
         if (target != 0 && !es_live_entry(db, f.ordinal, &f.entry))
             return ESDB_ECORRUPT;
-        if (target == a->last || target == 0) {
+        if (target == a->last) {
             *out = f;
-            return target == a->last ? (target ? 0 : ESDB_END) : ESDB_ECORRUPT;
+            return target ? 0 : ESDB_END;
         }
+        if (target == 0)
+            return ESDB_ECORRUPT;
         if (f.entry.stream_hash == (uint32_t)(a->stream_hash >> 32))
             return ESDB_ECORRUPT; /* possibly a newer event of the stream; with two entries, one would be hidden */
         f.place = l->capacity + f.ordinal;
@@ -207,8 +206,8 @@ static int see(esdb *db, const struct es_segment *seg, uint64_t end, struct addi
     *out = *next;
     if (fmt_event_decode(seg->map + next->offset, (size_t)(end - next->offset), &out->event))
         return ESDB_ECORRUPT;
-    out->stream_hash = es_live_stream_hash(stream_of(out));
-    out->cached = es_version_cache_find(db, out->stream_hash, stream_of(out));
+    out->stream_hash = fmt_checksum(out->event.stream_id.at, out->event.stream_id.len);
+    out->cached = es_version_cache_find(db, out->stream_hash, out->event.stream_id);
     out->last = out->cached ? out->cached->last : ES_LAST_UNKNOWN;
     collect_keys(out);
     prefetch(db, out);
@@ -238,14 +237,19 @@ static int replay_frame(esdb *db, struct es_segment *seg, const struct fmt_frame
     return pass_frame(db, first + f->count, &run, f, offset);
 }
 
+static uint64_t count_keys(struct fmt_event e) {
+    struct fmt_event_keys k;
+    uint64_t keys = 0, hash;
+    for (fmt_event_keys_begin(&k, &e); fmt_event_keys_next(&k, &hash);)
+        keys++;
+    return keys;
+}
+
 static uint64_t keys_of_frame(const struct es_segment *seg, const struct fmt_frame *f, uint64_t offset) {
-    uint64_t at = offset + f->header_len, end = offset + f->frame_len, keys = 0, hash;
+    uint64_t at = offset + f->header_len, end = offset + f->frame_len, keys = 0;
     struct fmt_event e;
     for (uint32_t i = 0; i < f->count && !fmt_event_decode(seg->map + at, (size_t)(end - at), &e); i++) {
-        struct fmt_event_keys k;
-        fmt_event_keys_begin(&k, &e);
-        while (fmt_event_keys_next(&k, &hash))
-            keys++;
+        keys += count_keys(e);
         at += e.event_len;
     }
     return keys;
@@ -333,7 +337,7 @@ static int copy_entry(esdb *db, struct es_segment *seg, struct es_live *old, uin
         .offset = (uint64_t)e.offset8 * 8, .ordinal = ordinal, .frame_event = e.frame_event, .last = e.prev};
     if (!es_live_read(seg, &e, &a.event))
         return ESDB_ECORRUPT;
-    a.stream_hash = es_live_stream_hash(stream_of(&a));
+    a.stream_hash = fmt_checksum(a.event.stream_id.at, a.event.stream_id.len);
     if ((uint32_t)(a.stream_hash >> 32) != e.stream_hash)
         return ESDB_ECORRUPT; /* the log has changed since it was indexed */
     collect_keys(&a);
@@ -424,32 +428,17 @@ int es_live_prepare(esdb *db, const struct es_tail *tail, uint32_t more_events, 
     if (rc == 0)
         return 0;
     es_live_close(db);
-    char path[ES_NAME_SIZE];
-    es_segment_path(segment, ES_NAME_LOG, path);
     if (rc == ESDB_ECORRUPT)
-        return es_fail_at(err, rc, path, at, "%s/%s, offset %llu: a frame is damaged; nothing was written", db->path,
-                          path, (unsigned long long)at);
+        return es_fail_offset(err, rc, db, segment, at, "a frame is damaged; nothing was written");
     return must ? es_fail(err, rc, "%s: growing the index; this frame was not written", db->path) : 0;
 }
 
 /* ---- a new frame, whose batch knows its streams ---- */
 
-static struct fmt_event event_of(const esdb_batch *b, uint32_t i) {
-    const struct es_batch_event *e = es_batch_event_at(b, i);
-    struct fmt_event event;
-    (void)fmt_event_decode(b->frame.at + e->offset, b->frame.len - e->offset, &event);
-    return event;
-}
-
 uint64_t es_live_keys_of(const esdb_batch *b) {
-    uint64_t keys = 0, hash;
-    for (uint32_t i = 0; i < esdb_batch_count(b); i++) {
-        struct fmt_event e = event_of(b, i);
-        struct fmt_event_keys k;
-        fmt_event_keys_begin(&k, &e);
-        while (fmt_event_keys_next(&k, &hash))
-            keys++;
-    }
+    uint64_t keys = 0;
+    for (uint32_t i = 0; i < esdb_batch_count(b); i++)
+        keys += count_keys(es_batch_decode(b, i));
     return keys;
 }
 
@@ -459,7 +448,7 @@ static int add_batch(esdb *db, struct es_segment *seg, esdb_batch *b, const stru
     for (uint32_t i = 0; i < f->count; i++) {
         const struct es_batch_event *e = es_batch_event_at(b, i);
         struct es_batch_stream *s = es_batch_stream_at(b, e->stream);
-        struct addition a = {.event = event_of(b, i),
+        struct addition a = {.event = es_batch_decode(b, i),
                              .offset = offset + e->offset,
                              .stream_hash = s->hash,
                              .ordinal = first + i,

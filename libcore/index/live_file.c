@@ -195,7 +195,7 @@ bool es_live_open(esdb *db, uint64_t segment, uint64_t events) {
            db->live.now.events >= events;
 }
 
-/* Marks every bucket as empty, because zeros count as damage. */
+/* Writes every bucket as empty, because zeros count as damage. */
 static int write_buckets(struct es_live *l, uint64_t first_place, uint64_t count) {
     uint64_t words[4096];
     for (uint64_t from = 0; from < count;) {

@@ -8,10 +8,6 @@ bool es_live_entry(esdb *db, uint32_t ordinal, struct fmt_live_entry *out) {
            out->check == fmt_live_entry_check(out, ordinal);
 }
 
-uint64_t es_live_stream_hash(struct esdb_text stream) {
-    return fmt_checksum(stream.at, stream.len);
-}
-
 bool es_live_read(const struct es_segment *seg, const struct fmt_live_entry *e, struct fmt_event *out) {
     uint64_t offset = (uint64_t)e->offset8 * 8;
     return offset < seg->size && !fmt_event_decode(seg->map + offset, (size_t)(seg->size - offset), out);
@@ -73,7 +69,7 @@ int es_live_last(esdb *db, struct es_segment *seg, struct esdb_text stream, uint
                  struct fmt_live_entry *entry) {
     struct es_live_place f;
     for (int tries = 0; tries < 3; tries++) { /* a chain may change while it is read: the entry moves to its front */
-        int rc = es_live_find_stream(db, seg, stream, es_live_stream_hash(stream), &f);
+        int rc = es_live_find_stream(db, seg, stream, fmt_checksum(stream.at, stream.len), &f);
         if (rc < 0)
             return rc;
         if (rc == 0)

@@ -18,9 +18,6 @@ bool es_live_current(esdb *db, uint64_t segment);
 /* Creates an empty index for this number of events and keys (powers of two), replacing an existing one. */
 int es_live_create(esdb *db, uint64_t segment, uint64_t capacity, uint64_t key_capacity);
 
-/* Closes an index that was replaced, and marks it as such for other processes that have it open. */
-void es_live_retire(struct es_live *l);
-
 /* Read and write bytes of the file. Appending or reading a few events accesses a few scattered places, and the first
  * access to a mapped page costs many times as much as a system call. So system calls are used until they have cost as
  * much as the mapping would have. They return false if the bytes could not be read; -errno. */
@@ -62,8 +59,6 @@ bool es_live_link(struct es_live *l, uint64_t place, uint32_t *target);
 int es_live_set_link(struct es_live *l, uint64_t place, uint32_t target);
 
 /* ---- live_find.c ---- */
-
-uint64_t es_live_stream_hash(struct esdb_text stream);
 
 static inline struct es_live_found *es_live_found(struct es_live *l, uint64_t hash) {
     return &l->found[hash % ES_LIVE_FOUND];

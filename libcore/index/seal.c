@@ -100,7 +100,7 @@ static int find_stream(struct collector *c, const struct fmt_event *e, uint32_t 
     uint32_t hash = (uint32_t)XXH3_64bits_withSeed(name.at, name.len, c->seed);
     for (uint32_t at = hash; es_hash_index_next(&c->by_name, hash, &at, out);) {
         struct stream *s = stream_at(c, *out);
-        if (s->name_len == name.len && memcmp(c->names.at + s->name_at, name.at, name.len) == 0) {
+        if (fmt_text_equal(name_of(c, s), name)) {
             s->count++;
             return 0;
         }
@@ -119,7 +119,7 @@ static int note_damage(struct collector *c, uint64_t offset, uint64_t first_posi
     return es_buffer_add(&c->damage, &d, sizeof d);
 }
 
-/* Marks all events before `position` that were not seen as unreadable or removed (`why`). */
+/* Records all events before `position` that were not seen as unreadable or removed (`why`). */
 static int fill_gap(struct collector *c, uint64_t position, uint32_t why) {
     size_t have = event_count(c), want = (size_t)(position - c->first_position);
     if (want <= have)
@@ -230,10 +230,7 @@ static int skip_damage(struct collector *c, struct fmt_walk *w, size_t from, boo
     }
     int rc = note_damage(c, w->offset, w->position, *found ? f.first_position - w->position : 0);
     if (rc == 0 && *found) {
-        w->offset = at;
-        w->index = f.index;
-        w->position = f.first_position;
-        w->prev_checksum = f.prev_checksum;
+        fmt_walk_resume(w, at, &f);
         w->last_epoch_us = f.last_epoch_us;
         w->term = f.term;
     }
@@ -437,23 +434,6 @@ static int write_table(struct collector *c, const struct fmt_table_header *h, fm
     if (rc == 0)
         rc = write_damage(c, &b);
     return rc == 0 ? fmt_table_end(&b) : rc;
-}
-
-int es_seal_build(const unsigned char *base, size_t size, struct es_buffer *image, struct esdb_error *err) {
-    struct fmt_segment s;
-    struct fmt_walk w;
-    bool newer;
-    const char *wrong = fmt_segment_decode(base, size, &s, &newer);
-    if (!wrong && size > FMT_SEGMENT_FILE_MAX)
-        wrong = "file is too large for a segment";
-    if (wrong)
-        return es_fail(err, ESDB_ECORRUPT, "%s", wrong);
-    fmt_walk_init(&w, &s, base, size);
-    *image = (struct es_buffer){0};
-    int rc = es_seal_walk(&s, &w, es_table_image_block, image, err);
-    if (rc < 0)
-        es_buffer_release(image);
-    return rc;
 }
 
 int es_seal_walk(const struct fmt_segment *s, struct fmt_walk *w, fmt_block_sink sink, void *context,

@@ -8,15 +8,10 @@
 #include "libcore/base/buffer.h"
 #include "libcore/base/error.h"
 
-/* Builds the table for the segment whose header and frames are the `size` bytes at base (which end exactly with the
- * last frame to cover). Unreadable parts are omitted and listed in the section DAMAGE: events in bad frames have offset
- * 0 and no posting; an event with valid lengths but a wrong checksum is indexed as it appears, so that its reader finds
- * the damage. *image is a whole table file, owned by the caller. ESDB_ECORRUPT: the segment header is damaged, or
- * positions are implausible; -ENOMEM. */
-int es_seal_build(const unsigned char *base, size_t size, struct es_buffer *image, struct esdb_error *err);
-
-/* The same for a walk that is before the first frame, and ends with the last one to cover. The blocks of
- * the table go to `sink`. */
+/* Builds the table of a segment from a walk that is before its first frame, and ends with the last one to cover. The
+ * blocks of the table go to `sink`. Unreadable parts are omitted and listed in the section DAMAGE: events in bad frames
+ * have offset 0 and no posting; an event with valid lengths but a wrong checksum is indexed as it appears, so that its
+ * reader finds the damage. Returns 0, -ENOMEM or the error of the sink. */
 int es_seal_walk(const struct fmt_segment *s, struct fmt_walk *w, fmt_block_sink sink, void *context,
                  struct esdb_error *err);
 

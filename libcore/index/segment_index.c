@@ -27,13 +27,12 @@ int es_stream_slot_decode(struct esdb_text value, struct es_stream_slot *out) {
 int es_index_stream(const struct fmt_table *t, struct esdb_text stream, struct es_stream_slot *out) {
     const struct fmt_section *s = fmt_table_find(t, FMT_SECTION_STREAMS);
     struct fmt_table_cursor c;
-    struct esdb_text key = {stream.at, stream.len};
     if (t->header.kind != FMT_TABLE_SEGMENT || !s)
         return ESDB_ECORRUPT;
-    int rc = fmt_table_seek(&c, t, s, key);
+    int rc = fmt_table_seek(&c, t, s, stream);
     if (rc < 0)
         return ESDB_ECORRUPT;
-    if (rc > 0 || fmt_text_compare(c.key, key) != 0)
+    if (rc > 0 || !fmt_text_equal(c.key, stream))
         return ESDB_ENOTFOUND;
     return es_stream_slot_decode(c.value, out);
 }

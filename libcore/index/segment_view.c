@@ -65,14 +65,9 @@ static int final(const struct es_view *v, int rc, struct esdb_error *err) {
     return rc == ESDB_ECORRUPT ? es_fail(err, rc, "%s: the index of a segment cannot be used", v->db->path) : rc;
 }
 
-/* Returns whether the live index that the view was opened with is no longer the open one. */
-static bool live_gone(const struct es_view *v) {
-    return v->live && !es_live_serves(v->db, v->seg->name);
-}
-
-/* Called at the beginning of every look-up. */
+/* Called at the beginning of every look-up: the live index that the view was opened with may no longer be the open one. */
 static int settle(struct es_view *v, struct esdb_error *err) {
-    return live_gone(v) ? leave_live(v, err) : 0;
+    return v->live && !es_live_serves(v->db, v->seg->name) ? leave_live(v, err) : 0;
 }
 
 static const struct fmt_table *table(const struct es_view *v) {
@@ -193,6 +188,23 @@ int es_view_ordinal(struct es_view *v, struct es_view_stream *s, uint64_t nth, u
     return rc;
 }
 
+int es_view_search(struct es_view *v, struct es_view_stream *s, uint64_t from, uint64_t to, uint64_t position,
+                   uint64_t *out, struct esdb_error *err) {
+    while (from < to) {
+        uint64_t middle = from + (to - from) / 2;
+        uint32_t ordinal;
+        int rc = es_view_ordinal(v, s, middle, &ordinal, err);
+        if (rc < 0)
+            return rc;
+        if (v->seg->header.first_position + ordinal < position)
+            from = middle + 1;
+        else
+            to = middle;
+    }
+    *out = from;
+    return 0;
+}
+
 static int offset_once(const struct es_view *v, uint32_t ordinal, uint64_t *offset) {
     if (!v->live)
         return es_index_offset(table(v), ordinal, offset);
@@ -249,11 +261,8 @@ const char *es_view_check(const struct es_view *v, const unsigned char *at, uint
 
 int es_view_wrong(const struct es_view *v, uint32_t ordinal, uint64_t offset, const char *wrong,
                   struct esdb_error *err) {
-    char path[ES_NAME_SIZE];
-    es_segment_path(v->seg->name, ES_NAME_LOG, path);
-    return es_fail_at(err, wrong == fmt_newer_event ? ESDB_EUSAGE : ESDB_ECORRUPT, path, offset,
-                      "%s/%s, offset %llu: position %llu: %s", v->db->path, path, (unsigned long long)offset,
-                      (unsigned long long)(v->seg->header.first_position + ordinal), wrong);
+    return es_fail_offset(err, wrong == fmt_newer_event ? ESDB_EUSAGE : ESDB_ECORRUPT, v->db, v->seg->name, offset,
+                          "position %llu: %s", (unsigned long long)(v->seg->header.first_position + ordinal), wrong);
 }
 
 int es_view_event_at(struct es_view *v, struct es_event_place place, struct fmt_event *out, struct esdb_error *err) {
@@ -351,18 +360,13 @@ int es_view_names(struct es_view *v, struct esdb_text prefix, struct es_buffer *
 
 int es_segment_is_whole(const esdb *db, const struct es_segment *s, struct esdb_error *err) {
     struct es_index_damage d;
-    char path[ES_NAME_SIZE];
     bool damaged = s->has_index && es_index_damage(&s->index.table, 0, &d) == 0 &&
                    s->header.first_position + d.first_event < s->index_end;
     bool is_short = s->has_index && s->partial && s->index.table.header.end_position < s->index_end;
-    if (!damaged && !is_short && !s->next_wrong)
-        return 0;
-    es_segment_path(s->name, ES_NAME_LOG, path);
-    if (!damaged)
-        return es_fail_at(err, ESDB_ECORRUPT, path, s->size, "%s/%s: %s", db->path, path,
-                          is_short ? "the segment ends too early" : s->next_wrong);
-    return es_fail_at(err, ESDB_ECORRUPT, path, d.offset, "%s/%s, offset %llu: damaged; events may be missing",
-                      db->path, path, (unsigned long long)d.offset);
+    if (damaged)
+        return es_fail_offset(err, ESDB_ECORRUPT, db, s->name, d.offset, "damaged; events may be missing");
+    const char *wrong = is_short ? "the segment ends too early" : s->next_wrong;
+    return wrong ? es_fail_segment(err, ESDB_ECORRUPT, db, s->name, s->size, "%s", wrong) : 0;
 }
 
 int es_index_is_whole(const esdb *db, struct esdb_error *err) {
@@ -382,8 +386,9 @@ int es_stream_version(struct es_view *active, struct esdb_text stream, uint64_t 
     struct es_window w = {.lone = true};
     struct fmt_event e;
     int rc = es_view_stream(active, stream, &s, err);
+    uint32_t place_in_live = rc == 0 ? s.newest.ordinal + 1 : 0;
     if (last)
-        *last = !active->live ? ES_LAST_UNKNOWN : rc == 0 ? s.newest.ordinal + 1 : 0;
+        *last = active->live ? place_in_live : ES_LAST_UNKNOWN;
     if (rc == 0)
         rc = es_view_read_at(active, s.newest, &w, &e, err);
     if (rc == 0)

@@ -5,7 +5,9 @@
 #define ES_INDEX_SEGMENT_VIEW_H
 
 #include "libcore/files/segment.h"
+#include "libcore/index/directory.h"
 #include "libcore/index/seal.h"
+#include "libcore/log/read_horizon.h"
 
 /* A segment as seen through its index, up to a number of events. Valid until the store is closed. */
 struct es_view {
@@ -18,6 +20,12 @@ struct es_view {
 
 /* Opens the view of a segment. end_position limits it (to what is visible); UINT64_MAX: all of a sealed segment. */
 int es_view_open(esdb *db, uint64_t segment, uint64_t end_position, struct es_view *out, struct esdb_error *err);
+
+/* The same for as much of a segment as is visible. */
+static inline int es_view_visible(esdb *db, const struct es_horizon *visible, uint64_t segment, struct es_view *out,
+                                  struct esdb_error *err) {
+    return es_view_open(db, segment, segment == visible->segment ? visible->end_position : UINT64_MAX, out, err);
+}
 
 /* A stream in a view, whose events are numbered nth = 0 .. count-1. It is looked up again if the view's index
  * changes. */
@@ -41,6 +49,10 @@ int es_view_places(struct es_view *v, struct es_view_stream *s, uint64_t from, u
 
 /* Finds the ordinal of event `nth` of the stream, which must exist. */
 int es_view_ordinal(struct es_view *v, struct es_view_stream *s, uint64_t nth, uint32_t *out, struct esdb_error *err);
+
+/* Finds the first of the events from..to-1 of the stream that is at or after a position; `to`: none. */
+int es_view_search(struct es_view *v, struct es_view_stream *s, uint64_t from, uint64_t to, uint64_t position,
+                   uint64_t *out, struct esdb_error *err);
 
 /* Finds the offset of an event's record in the segment; 0: it is unreadable; ES_OFFSET_REMOVED. */
 int es_view_offset(struct es_view *v, uint32_t ordinal, uint64_t *offset, struct esdb_error *err);
@@ -82,6 +94,13 @@ int es_directory_get(esdb *db, uint64_t active, struct es_directory **out, struc
 
 /* The same, but the caller owns *out, and closes it with es_directory_close. */
 int es_directory_active(esdb *db, uint64_t active, struct es_directory **out, struct esdb_error *err);
+
+/* es_directory_places() in that directory. */
+int es_sealed_places(esdb *db, uint64_t active, struct esdb_text stream, struct es_place **out, size_t *count,
+                     struct esdb_error *err);
+
+/* Closes the segments that are not needed, and lets the directory release their indexes; nothing if any may be borrowed. */
+void es_segments_rest(esdb *db, bool (*is_needed)(esdb *db, const struct es_segment *s));
 
 /* Performs the directory merges that are due; compaction lock held. After a failure, they are done later. */
 void es_directory_tidy(esdb *db, uint64_t active);

@@ -27,12 +27,10 @@ static int readable(struct es_view *v, uint64_t *ordinal, uint64_t *epoch_us, st
  * of removed events are not kept, but the clock at their append is. This does not decide about events that kept an
  * earlier time (esdb-append --preserve). */
 static bool is_surely_later(struct es_view *v, uint64_t ordinal, uint64_t time_us) {
-    unsigned char header[FMT_FRAME_HEADER_SIZE];
     struct fmt_frame f;
     uint64_t offset;
-    return es_view_frame(v, (uint32_t)ordinal, &offset, NULL) == 0 &&
-           es_segment_read(v->db, v->seg, header, sizeof header, offset) == (ssize_t)sizeof header &&
-           !fmt_frame_decode(header, sizeof header, &f) && f.clock_us >= time_us && f.last_epoch_us >= f.clock_us;
+    return es_view_frame(v, (uint32_t)ordinal, &offset, NULL) == 0 && es_segment_frame(v->db, v->seg, offset, &f) &&
+           f.clock_us >= time_us && f.last_epoch_us >= f.clock_us;
 }
 
 /* Finds the ordinal of the first event in the view at or after the time; v->events if there is none. Removed events
@@ -61,11 +59,9 @@ static int find_segment(esdb *db, uint64_t time_us, const struct es_horizon *vis
                         struct esdb_error *err) {
     uint64_t *names;
     size_t count;
-    int rc = es_segment_list(db, &names, &count, err);
+    int rc = es_segment_list_until(db, vis->segment, &names, &count, err);
     if (rc < 0)
         return rc;
-    while (count > 0 && names[count - 1] > vis->segment)
-        count--;
     size_t low = 0, high = count; /* segments before low begin before the time, those from high on do not */
     uint64_t found = 0;
     while (low < high) {
@@ -73,9 +69,7 @@ static int find_segment(esdb *db, uint64_t time_us, const struct es_horizon *vis
         struct es_segment *s = NULL;
         while (at < high && es_segment_get(db, names[at], &s, NULL) < 0)
             at++;
-        if (at == high)
-            high = middle;
-        else if (s->header.last_epoch_us < time_us) {
+        if (at < high && s->header.last_epoch_us < time_us) {
             found = names[at];
             low = at + 1;
         } else
@@ -100,7 +94,7 @@ int esdb_position_at(esdb *db, uint64_t epoch_us, uint64_t *out, struct esdb_err
     if (rc == 0)
         rc = find_segment(db, epoch_us, &vis, &name, err);
     if (rc == 0)
-        rc = es_view_open(db, name, name == vis.segment ? vis.end_position : UINT64_MAX, &v, err);
+        rc = es_view_visible(db, &vis, name, &v, err);
     if (rc == 0)
         rc = search_view(&v, epoch_us, &ordinal, err);
     if (rc == 0)

@@ -63,12 +63,6 @@ static int newest_in_places(esdb *db, const struct es_place *place, size_t count
     return rc;
 }
 
-static struct esdb_text meta_name(struct esdb_text stream, char room[FMT_STREAM_NAME_MAX]) {
-    memcpy(room, FMT_META_PREFIX, FMT_LEN(FMT_META_PREFIX));
-    memcpy(room + FMT_LEN(FMT_META_PREFIX), stream.at, stream.len);
-    return (struct esdb_text){room, FMT_LEN(FMT_META_PREFIX) + stream.len};
-}
-
 static bool has_no_tombstones(struct esdb_text stream) {
     return stream.len == 0 || (fmt_is_system(stream) && !fmt_is_link_stream(stream)) || stream.len > FMT_STREAM_ID_MAX;
 }
@@ -79,12 +73,9 @@ static int newest_of(struct es_view *active, struct esdb_text meta, uint64_t end
     int rc = newest_in(active, meta, end_position, tombstones, err);
     if (rc != ESDB_ENOTFOUND)
         return rc;
-    struct es_directory *d;
     struct es_place *place = NULL;
     size_t count = 0;
-    rc = es_directory_get(active->db, active->seg->name, &d, err);
-    if (rc == 0)
-        rc = es_directory_places(d, meta, &place, &count, err);
+    rc = es_sealed_places(active->db, active->seg->name, meta, &place, &count, err);
     if (rc == 0)
         rc = newest_in_places(active->db, place, count, meta, end_position, tombstones, err);
     free(place);
@@ -93,13 +84,13 @@ static int newest_of(struct es_view *active, struct esdb_text meta, uint64_t end
 
 int es_tombstones_in_view(struct es_view *active, struct esdb_text stream, uint64_t end_position,
                           struct es_stream_tombstones *out, struct esdb_error *err) {
-    char room[FMT_STREAM_NAME_MAX], closed[FMT_CLOSED_LEN];
+    char room[FMT_NAME_ROOM], closed[FMT_CLOSED_LEN];
     struct es_stream_tombstones tombstones = {.meta_version = -1}, forgotten = tombstones;
     if (has_no_tombstones(stream)) {
         *out = tombstones;
         return 0;
     }
-    int rc = newest_of(active, meta_name(stream, room), end_position, &tombstones, err);
+    int rc = newest_of(active, fmt_name_join(room, FMT_META_PREFIX, stream), end_position, &tombstones, err);
     if (rc == ESDB_ENOTFOUND) { /* this record may be all that is left of a closed stream */
         size_t len = fmt_tombstone_closed_name(stream, closed);
         rc = newest_of(active, (struct esdb_text){closed, len}, end_position, &forgotten, err);
@@ -117,13 +108,13 @@ int es_tombstones_in_view(struct es_view *active, struct esdb_text stream, uint6
 
 /* Finds what is visible, and where to search for such events: before *end. ESDB_END: there are none. */
 static int find_end(esdb *db, uint64_t end_position, struct es_horizon *vis, uint64_t *end, struct esdb_error *err) {
-    uint64_t tombstones;
+    uint64_t by_head;
     int rc = es_horizon(db, vis, err);
     if (rc < 0)
         return rc;
     *end = end_position < vis->end_position ? end_position : vis->end_position;
-    if (es_head_tombstones(db, vis->index, &tombstones) && tombstones < *end)
-        *end = tombstones;
+    if (es_head_tombstones(db, vis->index, &by_head) && by_head < *end)
+        *end = by_head;
     return *end == 0 ? ESDB_END : 0;
 }
 
@@ -147,6 +138,13 @@ bool es_tombstones_in_ranges(struct esdb_text erased, uint64_t version) {
         if (version >= from && version <= to)
             return true;
     return false;
+}
+
+int es_version_is_gone(esdb *db, struct esdb_text stream, uint64_t version, bool *out, struct esdb_error *err) {
+    struct es_stream_tombstones now;
+    int rc = es_tombstones_of(db, stream, UINT64_MAX, &now, err);
+    *out = rc == 0 && (now.closed || es_tombstones_in_ranges(now.erased, version));
+    return rc;
 }
 
 /* ---- all streams ---- */
@@ -233,7 +231,7 @@ static int grow(struct es_tombstones *l) {
     for (size_t i = 0; i < l->slots; i++) {
         const struct es_tombstones_entry *e = &l->slot[i];
         if (e->name_len)
-            *probe(&bigger, e->hash, (struct esdb_text){(const char *)l->names.at + e->name_at, e->name_len}) = *e;
+            *probe(&bigger, e->hash, es_tombstones_name(l, e)) = *e;
     }
     free(l->slot);
     *l = bigger;
@@ -304,8 +302,7 @@ static int keep(struct es_tombstones *l, struct esdb_text meta, int found,
 }
 
 static bool is_known(const struct es_tombstones *l, struct esdb_text meta) {
-    struct esdb_text stream = fmt_name_after(meta, FMT_META_PREFIX);
-    return es_tombstones_knows(l, stream);
+    return es_tombstones_knows(l, fmt_name_after(meta, FMT_META_PREFIX));
 }
 
 /* Collects the streams with an event in that segment, unless a newer event is known. */
@@ -359,15 +356,12 @@ static int gather_each(struct es_tombstones *l, esdb *db, const struct es_horizo
                        struct esdb_error *err) {
     uint64_t *names;
     size_t count;
-    int rc = es_segment_list(db, &names, &count, err);
+    int rc = es_segment_list_until(db, vis->segment, &names, &count, err);
     if (rc < 0)
         return rc;
     while (rc == 0 && count-- > 0) {
         struct es_view v;
-        if (names[count] > vis->segment)
-            continue;
-        rc = es_view_open(db, names[count], names[count] == vis->segment ? vis->end_position : UINT64_MAX, &v,
-                          &l->damage);
+        rc = es_view_visible(db, vis, names[count], &v, &l->damage);
         if (rc == 0)
             rc = gather_view(l, &v, end, &l->damage);
         if (rc == ESDB_ECORRUPT)

@@ -44,6 +44,9 @@ int es_tombstones_any(struct es_view *active, bool *any, struct esdb_error *err)
 /* Returns whether the version is in the ranges of es_stream_tombstones.erased. */
 bool es_tombstones_in_ranges(struct esdb_text erased, uint64_t version);
 
+/* Sets *out if the event was erased by now, or its stream permanently deleted. */
+int es_version_is_gone(esdb *db, struct esdb_text stream, uint64_t version, bool *out, struct esdb_error *err);
+
 /* ---- all streams ---- */
 
 struct es_version_range {
@@ -68,9 +71,12 @@ struct es_tombstones {
     struct esdb_error damage; /* the first damaged event or index found: hidden events may be visible */
 };
 
+static inline struct esdb_text es_tombstones_name(const struct es_tombstones *l, const struct es_tombstones_entry *e) {
+    return (struct esdb_text){l->names.chars + e->name_at, e->name_len};
+}
+
 /* Collects what is hidden by the events before end_position. Costs almost nothing if the store has no tombstones.
- * Damage is not an error: it is recorded in (*out)->damage. The append lock must not be held. The caller closes
- * *out. */
+ * Damage is not an error: it is recorded in (*out)->damage. The caller closes *out. */
 int es_tombstones_open(esdb *db, uint64_t end_position, struct es_tombstones **out, struct esdb_error *err);
 /* The same, but only these streams are sure to be known, so that the cost does not depend on the others. NULL: all. */
 int es_tombstones_open_some(esdb *db, const struct esdb_text *streams, size_t count, uint64_t end_position,

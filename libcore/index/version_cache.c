@@ -6,7 +6,7 @@
 #include "libcore/log/shared_head.h"
 #include "libcore/os/memory_budget.h"
 
-#define KNOWN_MAX 262144u /* streams; at most 32 MiB of slots */
+#define STREAMS_MAX 262144u /* streams; at most 32 MiB of slots */
 
 struct es_version_cache {
     struct es_cached_stream *slot;
@@ -144,7 +144,7 @@ static bool grow(struct es_version_cache *k) {
 /* `slot`: the stream's slot; NULL: unknown. */
 static bool keep(struct es_version_cache *k, const struct es_batch_stream *s, struct es_cached_stream *slot,
                  struct esdb_text name) {
-    if (!slot && k->used * 2 >= k->slots && (k->used >= KNOWN_MAX || !grow(k)))
+    if (!slot && k->used * 2 >= k->slots && (k->used >= STREAMS_MAX || !grow(k)))
         return false;
     if (!slot)
         slot = probe(k, s->hash, name);

@@ -10,7 +10,7 @@
 #include "libcore/os/calls.h"
 
 #define SLICE_MS 20 /* a leader may die: waiters check again after this long */
-#define PATIENCE 6  /* number of lock time-outs to wait: a disk may stall for long, and "unknown" is a poor result */
+#define TIMEOUTS 6  /* number of lock time-outs to wait: a disk may stall for long, and "unknown" is a poor result */
 
 /* Returns the mark of the `synced` watermark or, if that mark is lost, the beginning of the active segment: everything
  * before it is durable, because segments are synced before they are closed. */
@@ -87,7 +87,7 @@ static int unknown(esdb *db, const char *why, struct esdb_error *err) {
 }
 
 int es_commit(esdb *db, uint64_t index, uint64_t generation, struct esdb_error *err) {
-    uint64_t deadline = es_monotonic_ms() + (uint64_t)db->lock_timeout_ms * PATIENCE;
+    uint64_t deadline = es_monotonic_ms() + (uint64_t)db->lock_timeout_ms * TIMEOUTS;
     for (;;) {
         int rc = 0;
         if (!es_head_valid(db)) {
@@ -96,9 +96,8 @@ int es_commit(esdb *db, uint64_t index, uint64_t generation, struct esdb_error *
                 return rc;
         }
         uint32_t wake = db->head->wake;
-        if (es_head_poisoned(db)) {
+        if (es_head_poisoned(db))
             return es_check_poison(db, err);
-        }
         if (es_head_valid(db) && es_head_generation(db) != generation)
             return unknown(db, "the log was rebuilt", err);
         uint64_t synced = 0;

@@ -103,7 +103,7 @@ static int adopt_one(esdb *db, struct window *w, struct es_tail *t, bool *dirty,
 /* Moves the tail to the next segment if the last frame closed its segment and the next one exists already, because its
  * creator died or the head page is old. ESDB_END: it does not exist. */
 static int adopt_segment(esdb *db, struct es_tail *t, struct esdb_error *err) {
-    char name[ES_NAME_SIZE], path[ES_NAME_SIZE];
+    char name[ES_NAME_SIZE];
     struct stat st;
     uint64_t next = t->mark.index + 1;
     es_segment_name(next, ES_NAME_LOG, name);
@@ -112,9 +112,8 @@ static int adopt_segment(esdb *db, struct es_tail *t, struct esdb_error *err) {
     int rc = es_active_open(db, next, err);
     if (rc < 0)
         return rc;
-    es_segment_path(next, ES_NAME_LOG, path);
     if (db->active.header.prev_checksum != t->mark.checksum)
-        return es_fail_at(err, ESDB_ECORRUPT, path, 0, "%s/%s: does not continue the previous segment", db->path, path);
+        return es_fail_segment(err, ESDB_ECORRUPT, db, next, 0, "does not continue the previous segment");
     rc = es_fsync(db->log); /* whoever created it may have died before its name was durable */
     if (rc < 0)
         return es_write_failed(db, "syncing the log's directory", rc, err);
@@ -172,9 +171,8 @@ static int check_tail(esdb *db, struct window *w, struct es_tail *t, struct esdb
 
 static int load_mark(esdb *db, struct fmt_mark *m, struct esdb_error *err) {
     for (int tries = 0; tries < 2; tries++) {
-        if (es_head_valid(db) && es_head_poisoned(db)) {
+        if (es_head_valid(db) && es_head_poisoned(db))
             return es_check_poison(db, err);
-        }
         if (es_head_valid(db) && es_mark_find(db->head->appended_mark, es_head_appended(db), m))
             return 0;
         int rc = es_rebuild(db, err);

@@ -14,8 +14,8 @@
 #include "libcore/log/tail_scan.h"
 #include "libcore/os/calls.h"
 
-#define READER_PATIENCE_MS 100 /* readers never wait long for writers, which may be stopped */
-#define POLL_MS 10             /* interval for checking while other processes sync */
+#define READER_TIMEOUT_MS 100 /* readers never wait long for writers, which may be stopped */
+#define POLL_MS 10            /* interval for checking while other processes sync */
 
 static struct es_horizon up_to(const struct fmt_mark *m) {
     return (struct es_horizon){.index = m->index,
@@ -162,10 +162,10 @@ static int visible_by_walk(esdb *db, struct es_horizon *out, struct esdb_error *
 /* Makes the head page valid as an appender does, but without changing the log, which only appenders do. Waits only
  * briefly: readers can do without it. */
 static void revive(esdb *db) {
-    int patience_ms = db->lock_timeout_ms;
+    int timeout_ms = db->lock_timeout_ms;
     unsigned flags = db->flags;
     struct es_tail tail;
-    db->lock_timeout_ms = READER_PATIENCE_MS;
+    db->lock_timeout_ms = READER_TIMEOUT_MS;
     db->flags &= ~(unsigned)ESDB_APPEND; /* es_may_recover: this handle only reads for now */
     if (es_lock_bare(db, NULL) == 0) {
         es_head_look_again(db); /* an absent one is created once it can become valid */
@@ -176,19 +176,15 @@ static void revive(esdb *db) {
             es_commit(db, tail.mark.index, generation, NULL);
     }
     db->flags = flags;
-    db->lock_timeout_ms = patience_ms;
+    db->lock_timeout_ms = timeout_ms;
 }
 
 int es_horizon_is_whole(esdb *db, const struct es_horizon *v, struct esdb_error *err) {
     struct es_segment *lost;
     if (v->newer)
         return es_fail_newer(db, v->segment, v->newer_offset, v->newer, err);
-    if (v->damage) {
-        char path[ES_NAME_SIZE];
-        es_segment_path(v->segment, ES_NAME_LOG, path);
-        return es_fail_at(err, ESDB_ECORRUPT, path, v->damage_offset, "%s/%s, offset %llu: %s", db->path, path,
-                          (unsigned long long)v->damage_offset, v->damage);
-    }
+    if (v->damage)
+        return es_fail_offset(err, ESDB_ECORRUPT, db, v->segment, v->damage_offset, "%s", v->damage);
     int rc = v->lost_segment ? es_segment_get(db, v->lost_segment, &lost, err) : 0;
     return rc == 0 && v->lost_segment ? es_fail_unconnected(db, v->lost_segment, v->index, err) : rc;
 }

@@ -74,12 +74,10 @@ uint64_t es_known_committed(esdb *db, const struct es_segment *seg, uint64_t by_
     size_t count;
     if (es_raft_state_load(db, &state, NULL) == 0 && state.committed > committed)
         committed = state.committed;
-    if (by_frames == 0 &&
-        es_segment_list(db, &names, &count, NULL) == 0) { /* the segment may be new: check the previous one too */
+    /* The segment may be new: check the previous one too. */
+    if (by_frames == 0 && es_segment_list_until(db, seg->name - 1, &names, &count, NULL) == 0) {
         struct es_segment *before;
         struct es_tail_scan s;
-        while (count > 0 && names[count - 1] >= seg->name)
-            count--;
         if (count > 0 && es_segment_get_current(db, names[count - 1], &before, NULL) == 0) {
             es_scan_tail(before, db->settings.incarnation, &s);
             if (s.committed > committed)

@@ -211,26 +211,19 @@ int es_examine_tail(esdb *db, struct es_segment *seg, uint64_t *end_index, uint6
 }
 
 int es_fail_newer(const esdb *db, uint64_t segment, uint64_t offset, const char *what, struct esdb_error *err) {
-    char path[ES_NAME_SIZE];
-    es_segment_path(segment, ES_NAME_LOG, path);
-    return es_fail_at(err, ESDB_EUSAGE, path, offset, "%s/%s, offset %llu: %s", db->path, path,
-                      (unsigned long long)offset, what);
+    return es_fail_offset(err, ESDB_EUSAGE, db, segment, offset, "%s", what);
 }
 
 int es_fail_unconnected(const esdb *db, uint64_t segment, uint64_t last, struct esdb_error *err) {
-    char path[ES_NAME_SIZE];
-    es_segment_path(segment, ES_NAME_LOG, path);
+    static const char why[] = "was an older copy put over the store?";
+    unsigned long long first = segment;
     if (last + 1 == segment)
-        return es_fail_at(err, ESDB_ECORRUPT, path, 0,
-                          "%s/%s: does not continue the previous segment; was an older copy put over the store?",
-                          db->path, path);
+        return es_fail_segment(err, ESDB_ECORRUPT, db, segment, 0, "does not continue the previous segment; %s", why);
     if (last >= segment)
-        return es_fail_at(err, ESDB_ECORRUPT, path, 0,
-                          "%s/%s: the previous segment contains frame %llu too; was an older copy put over the store?",
-                          db->path, path, (unsigned long long)segment);
-    return es_fail_at(err, ESDB_ECORRUPT, path, 0,
-                      "%s/%s: frames %llu to %llu before it are missing; was an older copy put over the store?",
-                      db->path, path, (unsigned long long)last + 1, (unsigned long long)segment - 1);
+        return es_fail_segment(err, ESDB_ECORRUPT, db, segment, 0, "the previous segment contains frame %llu too; %s",
+                               first, why);
+    return es_fail_segment(err, ESDB_ECORRUPT, db, segment, 0, "frames %llu to %llu before it are missing; %s",
+                           (unsigned long long)last + 1, first - 1, why);
 }
 
 const char *es_what_is_lost(const struct es_tail_scan *s) {
@@ -242,17 +235,14 @@ const char *es_what_is_lost(const struct es_tail_scan *s) {
 }
 
 int es_fail_lost(const esdb *db, const struct es_tail_scan *s, struct esdb_error *err) {
-    char path[ES_NAME_SIZE];
-    uint64_t at = s->fault ? s->fault_offset : s->end.end_offset, proof = es_tail_proof(db, s);
+    uint64_t segment = s->end.segment, at = s->fault ? s->fault_offset : s->end.end_offset;
+    unsigned long long proof = es_tail_proof(db, s), intact = s->end.index;
     const char *what = es_what_is_lost(s);
-    es_segment_path(s->end.segment, ES_NAME_LOG, path);
     if (!s->fault && es_next_is_missing(db, s))
-        return es_fail_at(err, ESDB_ECORRUPT, path, at, "%s/%s: the segment after it is missing", db->path, path);
-    if (proof > s->end.index)
-        return es_fail_at(
-            err, ESDB_ECORRUPT, path, at,
-            "%s/%s, offset %llu: %s; frames up to %llu were durable, but only those up to %llu are intact", db->path,
-            path, (unsigned long long)at, what, (unsigned long long)proof, (unsigned long long)s->end.index);
-    return es_fail_at(err, ESDB_ECORRUPT, path, at, "%s/%s, offset %llu: %s; frame %llu is damaged", db->path, path,
-                      (unsigned long long)at, what, (unsigned long long)s->end.index + 1);
+        return es_fail_segment(err, ESDB_ECORRUPT, db, segment, at, "the segment after it is missing");
+    if (proof > intact)
+        return es_fail_offset(err, ESDB_ECORRUPT, db, segment, at,
+                              "%s; frames up to %llu were durable, but only those up to %llu are intact", what, proof,
+                              intact);
+    return es_fail_offset(err, ESDB_ECORRUPT, db, segment, at, "%s; frame %llu is damaged", what, intact + 1);
 }

@@ -23,7 +23,8 @@ struct es_tail_scan {
     bool unfinished;   /* the bytes after `end` look like an unfinished append, not like damage */
 };
 
-/* Walks the segment, as far as it is known to be in the file. incarnation: of the store. Append lock held. */
+/* Walks the segment, as far as it is known to be in the file. incarnation: of the store. The segment is closed, or
+ * the append lock is held. */
 void es_scan_tail(struct es_segment *seg, uint64_t incarnation, struct es_tail_scan *s);
 
 /* The same, beginning at the tail: m is after the newest known frame, which has this term. */

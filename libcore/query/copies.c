@@ -34,14 +34,10 @@ static struct fmt_event as_stored(const struct esdb_event *e) {
 /* ---- parked events ---- */
 
 static int source_is_gone(struct es_copies *c, const struct es_copy_source *o, bool *out, struct esdb_error *err) {
-    struct es_stream_tombstones tombstones;
-    if (c->tombstones) {
-        *out = es_copy_source_is_gone(c->tombstones, o);
-        return 0;
-    }
-    int rc = es_tombstones_of(c->db, es_copy_source_stream(o), UINT64_MAX, &tombstones, err);
-    *out = rc == 0 && (tombstones.closed || es_tombstones_in_ranges(tombstones.erased, o->version));
-    return rc;
+    if (!c->tombstones)
+        return es_version_is_gone(c->db, es_copy_source_stream(o), o->version, out, err);
+    *out = es_copy_source_is_gone(c->tombstones, o);
+    return 0;
 }
 
 /* While *o is a parked or skipped record, replaces it by the event that this names. ESDB_END: a record is gone. */
@@ -109,17 +105,11 @@ static int follow(struct es_buffer *all, const struct esdb_event *e) {
 }
 
 static int read_all(esdb *db, struct esdb_text stream, struct es_buffer *all, struct esdb_error *err) {
-    char names[2][FMT_STREAM_NAME_MAX];
-    static const struct esdb_text prefixes[2] = {{FMT_SNAPSHOT_PREFIX, FMT_LEN(FMT_SNAPSHOT_PREFIX)},
-                                                 {FMT_META_PREFIX, FMT_LEN(FMT_META_PREFIX)}};
-    struct esdb_text streams[2];
+    char names[2][FMT_NAME_ROOM];
+    const struct esdb_text streams[] = {fmt_name_join(names[0], FMT_SNAPSHOT_PREFIX, stream),
+                                        fmt_name_join(names[1], FMT_META_PREFIX, stream)};
     struct esdb_event e;
     esdb_cursor *c;
-    for (int i = 0; i < 2; i++) {
-        memcpy(names[i], prefixes[i].at, prefixes[i].len);
-        memcpy(names[i] + prefixes[i].len, stream.at, stream.len);
-        streams[i] = (struct esdb_text){names[i], prefixes[i].len + stream.len};
-    }
     struct esdb_query q = es_stream_query(streams, ESDB_WITH_SYSTEM | ES_WITH_HIDDEN);
     q.stream_count = 2;
     int rc = es_cursor_open(db, &q, NULL, &c, err);
@@ -244,7 +234,7 @@ int es_copies_expect_no_erasure(esdb_batch *b, esdb *db, uint64_t position, stru
     int rc = es_condition_write(db, &q, position, &condition, err);
     if (rc < 0)
         return rc;
-    rc = esdb_batch_expect_seen(b, (struct esdb_text){condition, strlen(condition)}, err);
+    rc = esdb_batch_expect_seen(b, fmt_text(condition), err);
     free(condition);
     return rc;
 }

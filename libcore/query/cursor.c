@@ -169,6 +169,7 @@ static void end_span(struct esdb_cursor *c) {
 int es_cursor_open(esdb *db, const struct esdb_query *q, const struct es_upcasting *upcasting, esdb_cursor **out,
                    struct esdb_error *err) {
     assert(upcasting || !(q->flags & ESDB_UPCAST));
+    uint64_t as_of_end = q->as_of < UINT64_MAX ? q->as_of + 1 : UINT64_MAX;
     struct esdb_cursor *c = calloc(1, sizeof *c);
     if (!c)
         return es_fail(err, -ENOMEM, "%s", db->path);
@@ -178,9 +179,7 @@ int es_cursor_open(esdb *db, const struct esdb_query *q, const struct es_upcasti
                               .flags = q->flags,
                               .from_position = q->from_position,
                               .to_position = q->as_of < q->to_position ? q->as_of : q->to_position,
-                              .tombstones_end = q->flags & ES_WITH_HIDDEN ? 0
-                                                : q->as_of < UINT64_MAX   ? q->as_of + 1
-                                                                          : UINT64_MAX,
+                              .tombstones_end = q->flags & ES_WITH_HIDDEN ? 0 : as_of_end,
                               .from_version = q->from_version,
                               .to_version = q->to_version,
                               .since_us = q->since_us,
@@ -392,9 +391,10 @@ static int next_candidate(void *context, struct esdb_event *out, enum es_verdict
         if (is_enough(c))
             return ESDB_PAUSED;
         int rc = step(c, &e, &position, err);
-        int removed = rc < 0 ? 0 : check_since_opening(c, rc == 0 && e.flags & FMT_EVENT_ERASED, err);
-        if (removed < 0)
-            rc = removed;
+        if (rc >= 0) {
+            int removed = check_since_opening(c, rc == 0 && e.flags & FMT_EVENT_ERASED, err);
+            rc = removed < 0 ? removed : rc;
+        }
         if (rc == ESDB_EINCOMPLETE)
             return pass_gap(c, err);
         if (rc == ESDB_END) {
@@ -436,7 +436,8 @@ static int next_stored(struct esdb_cursor *c, struct esdb_event *out, struct esd
     return rc;
 }
 
-int es_cursor_was_erased(esdb_cursor *c, const struct esdb_event *e, bool *gone, struct esdb_error *err) {
+/* Sets *gone if the event was erased or permanently deleted since the cursor began. */
+static int was_erased(esdb_cursor *c, const struct esdb_event *e, bool *gone, struct esdb_error *err) {
     *gone = false;
     return c->flags & ES_WITH_HIDDEN ? 0 : es_erasure_watch_ask(&c->erasures, e, gone, err);
 }
@@ -448,7 +449,7 @@ static int next_visible(struct esdb_cursor *c, struct esdb_event *out, struct es
         int rc = c->upcaster ? c->upcasting->read(c->upcaster, c->stored, out, err) : next_stored(c, out, err);
         if (rc != 0 || es_erasure_watch_is_quiet(&c->erasures, out))
             return rc;
-        rc = es_cursor_was_erased(c, out, &gone, err);
+        rc = was_erased(c, out, &gone, err);
         if (rc < 0 || !gone)
             return rc;
     }

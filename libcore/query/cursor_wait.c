@@ -20,6 +20,17 @@ static void await_head(esdb *db, int timeout_ms) {
     } while (!es_head_valid(db) && es_monotonic_ms() < until);
 }
 
+/* Sleeps for a slice, but not beyond the deadline. head: the page in which `wake` was read before the log. */
+static int sleep_slice(esdb *db, const struct fmt_head *head, uint32_t wake, uint64_t left_ms) {
+    bool valid = head && head == db->head && es_head_valid(db);
+    uint64_t most = valid ? WAIT_SLICE_MS : WALK_MS;
+    int slice = (int)(left_ms < most ? left_ms : most);
+    if (valid)
+        return es_futex_wait(&db->head->wake, wake, ES_WAKE_FOLLOWERS, slice);
+    await_head(db, slice);
+    return 0;
+}
+
 /* If the store was overwritten with an older copy, events that were read are missing, and new ones belong to another
  * history. */
 static int check_not_older(const esdb_cursor *c, const struct es_horizon *v, struct esdb_error *err) {
@@ -60,16 +71,8 @@ int esdb_cursor_wait(esdb_cursor *c, int timeout_ms, struct esdb_error *err) {
                 (sure && (rc = check_not_older(c, &v, err)) < 0))
                 return rc;
         }
-        bool valid = head && head == c->db->head && es_head_valid(c->db);
         uint64_t now = es_monotonic_ms();
-        if (now >= deadline)
-            return ESDB_END;
-        int slice = valid ? WAIT_SLICE_MS : WALK_MS;
-        if (deadline - now < (uint64_t)slice)
-            slice = (int)(deadline - now);
-        if (!valid)
-            await_head(c->db, slice);
-        else if (es_futex_wait(&c->db->head->wake, wake, ES_WAKE_FOLLOWERS, slice) == -EINTR)
+        if (now >= deadline || sleep_slice(c->db, head, wake, deadline - now) == -EINTR)
             return ESDB_END;
     }
 }
@@ -83,18 +86,11 @@ int esdb_wait_position(esdb *db, uint64_t position, int timeout_ms, struct esdb_
         int rc = es_horizon(db, &v, err);
         if (rc < 0 || v.end_position > position)
             return rc;
-        bool valid = head && head == db->head && es_head_valid(db);
         uint64_t now = es_monotonic_ms();
         if (now >= deadline)
             return es_fail(err, ESDB_EUNAVAILABLE, "%s: position %llu does not exist yet; the next one is %llu",
                            db->path, (unsigned long long)position, (unsigned long long)v.end_position);
-        int slice = valid ? WAIT_SLICE_MS : WALK_MS;
-        if (deadline - now < (uint64_t)slice)
-            slice = (int)(deadline - now);
-        if (valid)
-            es_futex_wait(&db->head->wake, wake, ES_WAKE_FOLLOWERS, slice);
-        else
-            await_head(db, slice);
+        sleep_slice(db, head, wake, deadline - now);
         if (es_time_to_look(db)) {
             es_head_look_again(db); /* the file may have been replaced */
             if ((rc = es_check_directory(db, err)) < 0)

@@ -2,40 +2,37 @@
 
 #include <errno.h>
 #include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "format/system_streams.h"
 #include "format/text/json_path.h"
 #include "format/tombstone_record.h"
+#include "libcore/base/json_writer.h"
 #include "libcore/base/number.h"
 #include "libcore/index/bookmark.h"
 #include "libcore/query/one_event.h"
 
 int es_open_streams(esdb *db, const struct esdb_text *names, size_t count, esdb_cursor **out, struct esdb_error *err) {
-    struct esdb_query q;
-    esdb_query_init(&q);
-    q.flags = ESDB_WITH_SYSTEM | ESDB_LITERAL;
-    q.streams = names;
+    struct esdb_query q = es_stream_query(names, ESDB_WITH_SYSTEM);
     q.stream_count = count;
     return es_cursor_open(db, &q, NULL, out, err);
 }
 
-size_t es_erased_event_print(const struct es_erased_event *x, char out[ES_ERASED_EVENT_ROOM]) {
-    int len = x->epoch_us ? snprintf(out, ES_ERASED_EVENT_ROOM, "{\"epoch_us\":%" PRIu64, x->epoch_us) : 0;
-    if (len && x->checksum)
-        len += snprintf(out + len, ES_ERASED_EVENT_ROOM - (size_t)len, ",\"checksum\":\"%016" PRIx64 "\"", x->checksum);
-    if (len)
-        out[len++] = '}';
-    return (size_t)len;
+void es_erased_event_put(const struct es_erased_event *x, struct es_buffer *out) {
+    if (x->epoch_us == 0)
+        return;
+    es_put_object(out, NULL);
+    es_put_number(out, "epoch_us", x->epoch_us);
+    if (x->checksum)
+        es_put_formatted(out, "checksum", "%016" PRIx64, x->checksum);
+    es_put_end(out);
 }
 
 bool es_erased_event_read(const struct esdb_event *e, struct es_erased_event *out) {
-    const char *type = fmt_tombstone_type(FMT_TOMBSTONE_ERASED);
     struct esdb_text value;
     *out = (struct es_erased_event){0};
-    if (e->event_type.len != strlen(type) || memcmp(e->event_type.at, type, e->event_type.len) != 0 || e->binary ||
+    if (!fmt_text_is(e->event_type, fmt_tombstone_type(FMT_TOMBSTONE_ERASED)) || e->binary ||
         !es_json_number(e->data, "version", &out->version))
         return false;
     (void)es_json_number(e->metadata, "epoch_us", &out->epoch_us);
@@ -59,13 +56,11 @@ bool es_erased_event_is(const struct es_erased_event *x, uint64_t epoch_us, uint
 }
 
 int es_erased_events(esdb *db, struct esdb_text stream, struct es_buffer *out, struct esdb_error *err) {
-    char name[FMT_STREAM_NAME_MAX];
-    struct esdb_text meta = {name, FMT_LEN(FMT_META_PREFIX) + stream.len};
+    char name[FMT_NAME_ROOM];
+    struct esdb_text meta = fmt_name_join(name, FMT_META_PREFIX, stream);
     struct es_erased_event x;
     struct esdb_event e;
     esdb_cursor *c;
-    memcpy(name, FMT_META_PREFIX, FMT_LEN(FMT_META_PREFIX));
-    memcpy(name + FMT_LEN(FMT_META_PREFIX), stream.at, stream.len);
     int rc = es_open_streams(db, &meta, 1, &c, err);
     if (rc < 0)
         return rc;

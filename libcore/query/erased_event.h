@@ -12,9 +12,8 @@ struct es_erased_event {
     uint64_t checksum; /* 0: the event had already left the log, or its time identifies it */
 };
 
-/* Prints the metadata of the "$event-erased". Returns its length; 0: only the version is known. */
-#define ES_ERASED_EVENT_ROOM 80u
-size_t es_erased_event_print(const struct es_erased_event *x, char out[ES_ERASED_EVENT_ROOM]);
+/* Writes the metadata of the "$event-erased"; nothing if only the version is known. */
+void es_erased_event_put(const struct es_erased_event *x, struct es_buffer *out);
 
 /* Returns false if the event is not an "$event-erased" with a version. */
 bool es_erased_event_read(const struct esdb_event *e, struct es_erased_event *out);

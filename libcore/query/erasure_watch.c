@@ -23,9 +23,9 @@ void es_erasure_watch_release(struct es_erasure_watch *w) {
 /* Returns a word that changes before an erasure becomes visible; never 0. Without a head page nothing is written. */
 static uint64_t stamp_of(struct es_erasure_watch *w) {
     const struct fmt_head *head = w->db->head;
-    uint64_t tombstones = head ? atomic_load(&head->tombstones_end) : 0;
-    if (tombstones != 0)
-        return tombstones;
+    uint64_t word = head ? atomic_load(&head->tombstones_end) : 0;
+    if (word != 0)
+        return word;
     if (es_monotonic_ms() >= w->look_ms) {
         w->look_ms = es_monotonic_ms() + LOOK_MS;
         es_head_look_again(w->db);
@@ -70,11 +70,7 @@ static int catch_up(struct es_erasure_watch *w, uint64_t stamp, struct esdb_erro
     struct es_horizon v;
     uint64_t tombstones_end = 0;
     bool is_known = es_head_tombstones(w->db, 0, &tombstones_end);
-    if (is_known && tombstones_end <= w->known_end) {
-        w->stamp = stamp;
-        return 0;
-    }
-    if (!is_known && !es_head_valid(w->db)) { /* a writer makes it valid first */
+    if (is_known ? tombstones_end <= w->known_end : !es_head_valid(w->db)) { /* a writer makes it valid first */
         w->stamp = stamp;
         return 0;
     }
@@ -92,13 +88,8 @@ static int catch_up(struct es_erasure_watch *w, uint64_t stamp, struct esdb_erro
 
 static int look_up(const struct es_erasure_watch *w, struct esdb_text stream, uint64_t version, bool *gone,
                    struct esdb_error *err) {
-    struct es_stream_tombstones tombstones;
     uint64_t bit = fmt_checksum(stream.at, stream.len) % ES_ERASURE_WATCH_BITS;
-    if (!(w->streams[bit / 8] & 1u << bit % 8))
-        return 0;
-    int rc = es_tombstones_of(w->db, stream, UINT64_MAX, &tombstones, err);
-    *gone = rc == 0 && (tombstones.closed || es_tombstones_in_ranges(tombstones.erased, version));
-    return rc;
+    return w->streams[bit / 8] & 1u << bit % 8 ? es_version_is_gone(w->db, stream, version, gone, err) : 0;
 }
 
 int es_erasure_watch_look(struct es_erasure_watch *w, struct esdb_error *err) {

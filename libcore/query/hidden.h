@@ -21,8 +21,4 @@ unsigned es_cursor_flags_again(const esdb_cursor *c);
  * the one at which the cursor began. */
 uint64_t es_cursor_checked(const esdb_cursor *c);
 
-/* Sets *gone if an event that the cursor has returned was erased or permanently deleted since. Takes a few nanoseconds
- * as long as nothing is deleted, truncated or erased. */
-int es_cursor_was_erased(esdb_cursor *c, const struct esdb_event *e, bool *gone, struct esdb_error *err);
-
 #endif

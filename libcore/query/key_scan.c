@@ -8,36 +8,11 @@
 
 /* ---- which segments ---- */
 
-static int first_position(esdb *db, uint64_t segment, uint64_t *out, struct esdb_error *err) {
-    struct es_segment *seg;
-    int rc = es_segment_open(db, segment, &seg, err);
-    if (rc == 0)
-        *out = seg->header.first_position;
-    return rc;
-}
-
-/* Returns the number of segments that begin at or before the position. Damaged ones count, since reading them reports
- * the damage. */
-static size_t segments_until(const struct es_key_scan *s, uint64_t position) {
-    size_t low = 0, high = s->count;
-    while (low < high) {
-        size_t middle = low + (high - low) / 2;
-        uint64_t first = 0;
-        if (first_position(s->db, s->names[middle], &first, NULL) < 0 || first <= position)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
-}
-
 /* Keeps only segments that may contain positions of the range. */
 static void choose_segments(struct es_key_scan *s) {
-    while (s->count > 0 && s->names[s->count - 1] > s->visible.segment)
-        s->count--;
     if (s->to_position < s->visible.end_position)
-        s->count = segments_until(s, s->to_position);
-    size_t skip = s->from_position > 0 ? segments_until(s, s->from_position) : 0;
+        s->count = es_segments_until(s->db, s->names, s->count, s->to_position);
+    size_t skip = s->from_position > 0 ? es_segments_until(s->db, s->names, s->count, s->from_position) : 0;
     if (skip > 1) {
         s->count -= skip - 1;
         memmove(s->names, s->names + skip - 1, s->count * sizeof *s->names);
@@ -57,7 +32,7 @@ int es_key_scan_init(struct es_key_scan *s, esdb *db, const uint64_t *hashes, si
     if (!s->hashes)
         return es_fail(err, -ENOMEM, "%s", db->path);
     memcpy(s->hashes, hashes, count * sizeof *hashes);
-    int rc = es_segment_list(db, &s->names, &s->count, err);
+    int rc = es_segment_list_until(db, visible->segment, &s->names, &s->count, err);
     if (rc == 0)
         choose_segments(s);
     else
@@ -117,7 +92,7 @@ static int find(struct es_key_scan *s, struct esdb_error *err) {
 static int open_segment(struct es_key_scan *s, struct esdb_error *err) {
     uint64_t name = s->names[s->reverse ? s->count - 1 - s->seen : s->seen];
     bool active = name == s->visible.segment, was_open = es_segment_is_open(s->db, name);
-    int rc = es_view_open(s->db, name, active ? s->visible.end_position : UINT64_MAX, &s->view, err);
+    int rc = es_view_visible(s->db, &s->visible, name, &s->view, err);
     s->opened = rc == 0 && !was_open && !active;
     if (rc == 0)
         rc = find(s, err);

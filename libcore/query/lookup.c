@@ -22,7 +22,7 @@ static bool member(const struct esdb_event *e, struct esdb_text key, struct esdb
     if (!e->metadata.at || !fmt_json_member(e->metadata, key, &value))
         return false;
     *out = value;
-    return (value.at[0] == '"' && value.len > 2) || value.at[0] == '-' || (value.at[0] >= '0' && value.at[0] <= '9');
+    return (value.at[0] == '"' && value.len > 2) || value.at[0] == '-' || fmt_is_digit(value.at[0]);
 }
 
 int es_lookup_cause(struct esdb_lookup *l, const struct esdb_event *e, struct esdb_text *out, struct esdb_error *err) {
@@ -53,21 +53,16 @@ bool esdb_event_names(const struct esdb_event *e, struct esdb_text key, struct e
 
 /* ---- opening ---- */
 
+static struct es_kept *kept_at(const struct esdb_lookup *l, uint32_t number) {
+    return ((struct es_kept **)(void *)l->kept.at)[number];
+}
+
 static int list_segments(struct esdb_lookup *l, struct esdb_error *err) {
-    uint64_t *names;
-    size_t count;
-    int rc = es_segment_list(l->db, &names, &count, err);
+    int rc = es_segment_list_until(l->db, l->visible.segment, &l->names, &l->count, err);
     if (rc < 0)
         return rc;
-    while (count > 0 && names[count - 1] > l->visible.segment)
-        count--;
-    l->segment = es_calloc(count + 1, sizeof *l->segment);
-    if (!l->segment)
-        rc = es_fail(err, -ENOMEM, "%s", l->db->path);
-    for (size_t i = 0; rc == 0 && i < count; i++)
-        l->segment[l->count++] = (struct es_lookup_segment){.name = names[i], .first_position = UINT64_MAX};
-    free(names);
-    return rc;
+    l->segment = es_calloc(l->count + 1, sizeof *l->segment);
+    return l->segment ? 0 : es_fail(err, -ENOMEM, "%s", l->db->path);
 }
 
 int esdb_lookup_open(esdb *db, unsigned flags, esdb_lookup **out, struct esdb_error *err) {
@@ -101,9 +96,11 @@ void esdb_lookup_close(esdb_lookup *l) {
     es_tombstones_close(l->tombstones);
     es_window_release(&l->window);
     es_buffer_release(&l->room);
-    for (size_t i = 0; i < l->kept_slots; i++)
-        free(l->kept[i]);
-    free(l->kept);
+    for (uint32_t i = 0; i < l->by_position.count; i++)
+        free(kept_at(l, i));
+    es_buffer_release(&l->kept);
+    es_hash_index_release(&l->by_position);
+    free(l->names);
     free(l->segment);
     free(l);
 }
@@ -117,25 +114,12 @@ bool esdb_lookup_is_whole(const esdb_lookup *l, struct esdb_error *err) {
 #define KEPT_SIZE_MAX (8u << 20)
 #define KEPT_EVENT_MAX (64u << 10)
 
-static size_t kept_slot(const struct esdb_lookup *l, uint64_t position) {
-    size_t i = (size_t)fmt_fold(0, position) & (l->kept_slots - 1);
-    while (l->kept[i] && l->kept[i]->event.position != position)
-        i = (i + 1) & (l->kept_slots - 1);
-    return i;
-}
-
-static bool grow_kept(struct esdb_lookup *l) {
-    struct esdb_lookup larger = {.kept_slots = l->kept_slots ? l->kept_slots * 2 : 64};
-    larger.kept = es_calloc(larger.kept_slots, sizeof(struct es_kept *));
-    if (!larger.kept)
-        return false;
-    for (size_t i = 0; i < l->kept_slots; i++)
-        if (l->kept[i])
-            larger.kept[kept_slot(&larger, l->kept[i]->event.position)] = l->kept[i];
-    free(l->kept);
-    l->kept = larger.kept;
-    l->kept_slots = larger.kept_slots;
-    return true;
+static const struct es_kept *find_kept(const struct esdb_lookup *l, uint64_t position) {
+    uint32_t number, hash = (uint32_t)fmt_fold(0, position);
+    for (uint32_t at = hash; es_hash_index_next(&l->by_position, hash, &at, &number);)
+        if (kept_at(l, number)->event.position == position)
+            return kept_at(l, number);
+    return NULL;
 }
 
 static void copy_text(struct esdb_text *t, char **to) {
@@ -151,11 +135,10 @@ static void keep(struct esdb_lookup *l, const struct esdb_event *e) {
     size_t len = e->stream_id.len + e->event_type.len + e->event_id.len + e->data.len + e->metadata.len +
                  e->data_content_type.len + e->metadata_content_type.len;
     size_t size = sizeof(struct es_kept) + len;
-    if (len > KEPT_EVENT_MAX || l->kept_size + size > KEPT_SIZE_MAX ||
-        (l->kept_count * 2 >= l->kept_slots && !grow_kept(l)))
+    if (len > KEPT_EVENT_MAX || l->kept_size + size > KEPT_SIZE_MAX || find_kept(l, e->position) ||
+        es_hash_index_reserve(&l->by_position) < 0 || es_buffer_reserve(&l->kept, sizeof(struct es_kept *)) < 0)
         return;
-    size_t slot = kept_slot(l, e->position);
-    struct es_kept *k = l->kept[slot] ? NULL : es_malloc(size);
+    struct es_kept *k = es_malloc(size);
     if (!k)
         return;
     char *to = k->bytes;
@@ -167,8 +150,8 @@ static void keep(struct esdb_lookup *l, const struct esdb_event *e) {
     copy_text(&k->event.metadata, &to);
     copy_text(&k->event.data_content_type, &to);
     copy_text(&k->event.metadata_content_type, &to);
-    l->kept[slot] = k;
-    l->kept_count++;
+    es_buffer_add(&l->kept, &k, sizeof k);
+    es_hash_index_add(&l->by_position, (uint32_t)fmt_fold(0, e->position), l->by_position.count);
     l->kept_size += size;
 }
 
@@ -185,28 +168,6 @@ static int note(struct esdb_lookup *l, int rc, const struct esdb_error *wrong, s
     return rc;
 }
 
-/* Returns the first position of a segment; 0 for one with a damaged header, so that it is searched and reported. */
-static uint64_t first_of(struct esdb_lookup *l, size_t i) {
-    struct es_lookup_segment *s = &l->segment[i];
-    struct es_segment *seg;
-    if (s->first_position == UINT64_MAX)
-        s->first_position = es_segment_open(l->db, s->name, &seg, NULL) == 0 ? seg->header.first_position : 0;
-    return s->first_position;
-}
-
-/* Returns the number of segments that begin at or before the position. */
-static size_t segments_until(struct esdb_lookup *l, uint64_t position) {
-    size_t low = 0, high = l->count;
-    while (low < high) {
-        size_t middle = low + (high - low) / 2;
-        if (first_of(l, middle) <= position)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
-}
-
 /* Opens the view of a segment; ESDB_ECORRUPT: unreadable, which was recorded. */
 static int view_of(struct esdb_lookup *l, size_t i, struct es_view **out, struct esdb_error *err) {
     struct es_lookup_segment *s = &l->segment[i];
@@ -214,8 +175,7 @@ static int view_of(struct esdb_lookup *l, size_t i, struct es_view **out, struct
     if (s->is_bad)
         return ESDB_ECORRUPT;
     if (!s->is_open) {
-        uint64_t end = s->name == l->visible.segment ? l->visible.end_position : UINT64_MAX;
-        int rc = es_view_open(l->db, s->name, end, &s->view, &wrong);
+        int rc = es_view_visible(l->db, &l->visible, l->names[i], &s->view, &wrong);
         s->is_bad = rc == ESDB_ECORRUPT;
         if (rc < 0)
             return note(l, rc, &wrong, err);
@@ -246,12 +206,12 @@ static int read_event(struct esdb_lookup *l, struct es_view *v, uint32_t ordinal
 
 int esdb_lookup_get(esdb_lookup *l, uint64_t position, struct esdb_event *out, struct esdb_error *err) {
     struct es_view *v;
-    const struct es_kept *kept = l->kept_slots ? l->kept[kept_slot(l, position)] : NULL;
+    const struct es_kept *kept = find_kept(l, position);
     if (kept) {
         *out = kept->event;
         return 0;
     }
-    size_t i = position < l->visible.end_position ? segments_until(l, position) : 0;
+    size_t i = position < l->visible.end_position ? es_segments_until(l->db, l->names, l->count, position) : 0;
     if (i == 0)
         return es_fail(err, ESDB_ENOTFOUND, "no event at position %llu", (unsigned long long)position);
     int rc = view_of(l, i - 1, &v, err);
@@ -271,8 +231,8 @@ void es_found_open(struct es_found *f, struct esdb_lookup *l, enum fmt_event_key
         return; /* no segment is left */
     l->window.lone = kind == FMT_EVENT_KEY_ID;
     f->hash = fmt_event_key_hash(kind, value);
-    f->high = to < l->visible.end_position ? segments_until(l, to) : l->count;
-    f->low = from > 0 ? segments_until(l, from) : 0;
+    f->high = to < l->visible.end_position ? es_segments_until(l->db, l->names, l->count, to) : l->count;
+    f->low = from > 0 ? es_segments_until(l->db, l->names, l->count, from) : 0;
     f->low -= f->low > 0;
 }
 

@@ -4,14 +4,13 @@
 #define ES_QUERY_LOOKUP_H
 
 #include "format/event_keys.h"
+#include "libcore/base/hash_index.h"
 #include "libcore/index/point_read.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/query/copies.h"
 
 struct es_lookup_segment {
-    uint64_t name;
-    uint64_t first_position; /* UINT64_MAX: not looked at yet */
-    bool is_open, is_bad;    /* view can be used; it cannot, which is noted */
+    bool is_open, is_bad; /* view can be used; it cannot, which is noted */
     struct es_view view;
 };
 
@@ -27,12 +26,14 @@ struct esdb_lookup {
     struct es_horizon visible;
     struct es_tombstones *tombstones;
     struct es_copies copies;
-    struct es_lookup_segment *segment; /* ascending; owned */
+    uint64_t *names;                   /* of the segments, ascending; owned */
+    struct es_lookup_segment *segment; /* one for each; owned */
     size_t count;
-    struct es_window window; /* where the last event lies */
-    struct es_buffer room;   /* text of the last cause, when it had escapes */
-    struct es_kept **kept;   /* a hash table with open addressing; owned, as what it points to */
-    size_t kept_slots, kept_count, kept_size;
+    struct es_window window;          /* where the last event lies */
+    struct es_buffer room;            /* text of the last cause, when it had escapes */
+    struct es_buffer kept;            /* struct es_kept *, owned */
+    struct es_hash_index by_position; /* kept */
+    size_t kept_size;
     struct esdb_error damage; /* the first damaged part that was met and left out; code 0: none */
 };
 

@@ -69,11 +69,9 @@ static int find_tombstones(struct es_stream_reader *r, struct esdb_text name, ui
 /* Returns all segments before the active one as places: any of them may contain the stream. */
 static int all_places(const struct es_stream_reader *r, struct es_place **out, size_t *count, struct esdb_error *err) {
     uint64_t *names;
-    int rc = es_segment_list(r->db, &names, count, err);
+    int rc = es_segment_list_until(r->db, r->visible.segment - 1, &names, count, err);
     if (rc < 0)
         return rc;
-    while (*count > 0 && names[*count - 1] >= r->visible.segment)
-        --*count;
     *out = es_calloc(*count + 1, sizeof **out);
     for (size_t i = 0; *out && i < *count; i++)
         (*out)[i].segment = names[i];
@@ -84,11 +82,8 @@ static int all_places(const struct es_stream_reader *r, struct es_place **out, s
 /* Finds the places before the active segment. If a damaged segment has no index, reading reports it, and the others are read. */
 static int find_places(const struct es_stream_reader *r, struct esdb_text name, struct es_place **out, size_t *count,
                        struct esdb_error *err) {
-    struct es_directory *d;
     struct esdb_error why = {0};
-    int rc = es_directory_get(r->db, r->visible.segment, &d, &why);
-    if (rc == 0)
-        rc = es_directory_places(d, name, out, count, &why);
+    int rc = es_sealed_places(r->db, r->visible.segment, name, out, count, &why);
     if (rc == ESDB_ECORRUPT)
         return all_places(r, out, count, err);
     return rc == ESDB_ENOTFOUND ? 0 : es_pass_on(err, rc, &why);
@@ -127,33 +122,14 @@ static int reader_init(struct es_stream_reader *r, struct esdb_text name, struct
     return 0;
 }
 
-/* Returns the number of the first event of the slot, from `low` on, at or after a position; r->to: none. */
-static int find_position(struct es_stream_reader *r, uint64_t low, uint64_t position, uint64_t *out,
-                         struct esdb_error *err) {
-    uint64_t first = r->view.seg->header.first_position, high = r->to;
-    while (low < high) {
-        uint64_t middle = low + (high - low) / 2;
-        uint32_t ordinal;
-        int rc = es_view_ordinal(&r->view, &r->slot, middle, &ordinal, err);
-        if (rc < 0)
-            return rc;
-        if (first + ordinal < position)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    *out = low;
-    return 0;
-}
-
 /* Limits the events to the wanted positions. */
 static int narrow(struct es_stream_reader *r, struct esdb_error *err) {
     uint64_t first = r->view.seg->header.first_position;
     int rc = 0;
     if (r->range.from_position > first)
-        rc = find_position(r, r->from, r->range.from_position, &r->from, err);
+        rc = es_view_search(&r->view, &r->slot, r->from, r->to, r->range.from_position, &r->from, err);
     if (rc == 0 && r->range.to_position < r->visible.end_position)
-        rc = find_position(r, r->from, r->range.to_position + 1, &r->to, err);
+        rc = es_view_search(&r->view, &r->slot, r->from, r->to, r->range.to_position + 1, &r->to, err);
     r->piece_from = r->piece_to = r->range.reverse ? r->to : r->from;
     return rc;
 }
@@ -216,11 +192,10 @@ static int next_place(struct es_stream_reader *r, struct esdb_error *err) {
         r->place++;
         if (outside(r, p))
             continue;
-        bool active = p->segment == r->visible.segment;
         ++*r->segments;
         forget(r, SMALL8);
         uint64_t first_version = p->first_version;
-        int rc = es_view_open(r->db, p->segment, active ? r->visible.end_position : UINT64_MAX, &r->view, err);
+        int rc = es_view_visible(r->db, &r->visible, p->segment, &r->view, err);
         if (rc == 0)
             rc = find_slot(r, p, err);
         if (rc == ESDB_ENOTFOUND)
@@ -296,8 +271,7 @@ static int read_next(struct es_stream_reader *r, struct esdb_error *err) {
             es_window_expect(&r->window, at, r->piece[then - r->piece_from]);
         r->position = r->view.seg->header.first_position + at.ordinal;
         int rc = es_view_read_at(&r->view, at, &r->window, &r->event, err);
-        if (rc == 0 &&
-            (r->event.stream_id.len != r->name_len || memcmp(r->event.stream_id.at, r->name, r->name_len) != 0))
+        if (rc == 0 && !fmt_text_equal(r->event.stream_id, (struct esdb_text){r->name, r->name_len}))
             rc = es_fail(err, ESDB_ECORRUPT, "%s: position %llu: the index refers to an event of another stream",
                          r->db->path, (unsigned long long)r->position);
         return rc;
@@ -319,17 +293,16 @@ static int check_not_truncated(const struct es_stream_reader *r, uint64_t versio
 static int reader_next(struct es_stream_reader *r, struct esdb_error *err) {
     uint64_t last = r->event.version;
     bool started = r->started, reverse = r->range.reverse;
-    int rc = read_next(r, err), removed = 0;
+    int rc = read_next(r, err);
     r->started = rc == 0;
     uint64_t wanted = reverse ? last - 1 : last + 1;
     bool ends_early = rc == ESDB_END && reverse && last > r->range.from_version && r->range.from_position == 0;
-    if (started && (ends_early || (rc == 0 && r->event.version != wanted)))
-        removed = check_not_truncated(r, wanted, err);
-    if (removed < 0) { /* the rest would be a stream with a gap */
-        r->started = r->open = false;
-        r->place = r->place_count;
-    }
-    return removed < 0 ? removed : rc;
+    bool has_gap = started && (ends_early || (rc == 0 && r->event.version != wanted));
+    if (!has_gap || check_not_truncated(r, wanted, err) == 0)
+        return rc;
+    r->started = r->open = false; /* the rest would be a stream with a gap */
+    r->place = r->place_count;
+    return ESDB_EINCOMPLETE;
 }
 
 /* ---- all streams ---- */

@@ -54,11 +54,8 @@ int es_one_event(esdb *db, struct esdb_text stream, int64_t version, esdb_cursor
 struct esdb_query es_erasures_query(uint64_t from_position) {
     static const struct esdb_text all = {FMT_META_PREFIX "*", FMT_LEN(FMT_META_PREFIX) + 1};
     static const struct esdb_text types[] = {{"$event-erased", 13}, {"$stream-closed", 14}};
-    struct esdb_query q;
-    esdb_query_init(&q);
-    q.flags = ESDB_WITH_SYSTEM;
-    q.streams = &all;
-    q.stream_count = 1;
+    struct esdb_query q = es_stream_query(&all, 0);
+    q.flags = ESDB_WITH_SYSTEM; /* a pattern */
     q.types = types;
     q.type_count = 2;
     q.from_position = from_position;

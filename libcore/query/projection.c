@@ -4,7 +4,7 @@
 
 #include "format/system_streams.h"
 #include "format/text/json_path.h"
-#include "libcore/base/json_put.h"
+#include "libcore/base/json_writer.h"
 #include "libcore/base/number.h"
 #include "libcore/filter/stream_filter.h"
 #include "libcore/index/copy_source.h"
@@ -80,16 +80,15 @@ int es_sources_read(struct es_sources *s, struct esdb_text data, const struct es
 }
 
 int es_sources_put(const struct es_sources *s, struct es_buffer *out) {
-    if (s->is_any)
-        return es_buffer_add_string(out, ",\"sources\":null");
-    int rc = es_buffer_add_string(out, ",\"sources\":[");
-    for (size_t at = 0; rc == 0 && at < s->names.len;) {
-        if (at > 0)
-            rc = es_buffer_add_string(out, ",");
-        if (rc == 0)
-            rc = es_splice_string(out, next_source(s, &at));
+    if (s->is_any) {
+        es_put_null(out, "sources");
+        return es_buffer_check(out);
     }
-    return rc == 0 ? es_buffer_add_string(out, "]") : rc;
+    es_put_array(out, "sources");
+    for (size_t at = 0; at < s->names.len;)
+        es_put_text(out, NULL, next_source(s, &at));
+    es_put_array_end(out);
+    return es_buffer_check(out);
 }
 
 /* ---- what has changed since ---- */
@@ -161,7 +160,7 @@ static int check_records(struct check *c, struct esdb_error *err) {
     q.types = types;
     q.type_count = sizeof kinds / sizeof *kinds;
     for (size_t i = 0; i < q.type_count; i++)
-        types[i] = (struct esdb_text){fmt_tombstone_type(kinds[i]), strlen(fmt_tombstone_type(kinds[i]))};
+        types[i] = fmt_text(fmt_tombstone_type(kinds[i]));
     int rc = es_cursor_open(c->db, &q, NULL, &cursor, err);
     if (rc < 0)
         return rc;
@@ -250,7 +249,7 @@ int es_projection_check_whole(esdb *db, const struct esdb_query *q, uint64_t sin
         const struct es_tombstones_entry *e = &tombstones->slot[i];
         if (!e->name_len || e->truncated_before <= e->deleted_before || e->first_version == UINT64_MAX)
             continue;
-        struct esdb_text stream = {(const char *)tombstones->names.at + e->name_at, e->name_len};
+        struct esdb_text stream = es_tombstones_name(tombstones, e);
         if (es_stream_filter_wants(&filter, stream))
             rc = check_stream_whole(db, stream, since, with_archive, err);
     }

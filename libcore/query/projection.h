@@ -20,7 +20,7 @@ struct es_sources {
 int es_sources_add(struct es_sources *s, const struct esdb_event *e);
 /* Adds those of a saved state, whose selector is q. */
 int es_sources_read(struct es_sources *s, struct esdb_text data, const struct esdb_query *q);
-/* Writes a comma and the member. */
+/* Writes the member "sources". */
 int es_sources_put(const struct es_sources *s, struct es_buffer *out);
 
 struct es_projection {

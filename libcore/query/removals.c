@@ -2,12 +2,12 @@
 
 #include <inttypes.h>
 #include <stddef.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "format/system_streams.h"
 #include "format/text/json_path.h"
 #include "format/tombstone_record.h"
+#include "libcore/base/json_writer.h"
 #include "libcore/base/number.h"
 #include "libcore/log/shared_head.h"
 #include "libcore/query/one_event.h"
@@ -21,26 +21,22 @@ static const struct {
 } members[] = {MEMBER(first_version), MEMBER(first_position), MEMBER(first_epoch_us), MEMBER(last_version),
                MEMBER(last_position), MEMBER(last_epoch_us),  MEMBER(archived)};
 
-size_t es_removal_print(const struct es_removal *r, char out[ES_REMOVAL_ROOM]) {
-    size_t len = 0;
+void es_removal_put(const struct es_removal *r, struct es_buffer *out) {
+    es_put_object(out, NULL);
     for (size_t i = 0; i < sizeof members / sizeof *members; i++) {
         uint64_t n;
         memcpy(&n, (const char *)r + members[i].at, sizeof n);
-        len +=
-            (size_t)snprintf(out + len, ES_REMOVAL_ROOM - len, "%c\"%s\":%" PRIu64, i ? ',' : '{', members[i].key, n);
+        es_put_number(out, members[i].key, n);
     }
-    out[len++] = '}';
-    return len;
+    es_put_end(out);
 }
 
 /* Returns false for truncations that were not made by retention, or by version 0.1. */
 static bool parse(const struct esdb_event *e, struct es_removal *out) {
     out->stream = fmt_name_after(e->stream_id, FMT_META_PREFIX);
     for (size_t i = 0; i < sizeof members / sizeof *members; i++) {
-        struct esdb_text key = {members[i].key, strlen(members[i].key)}, value;
         uint64_t n;
-        if (!e->metadata.at || !fmt_json_member(e->metadata, key, &value) || !es_digits_parse(value, &n) ||
-            n > INT64_MAX)
+        if (!es_json_number(e->metadata, members[i].key, &n))
             return false;
         memcpy((char *)out + members[i].at, &n, sizeof n);
     }
@@ -56,17 +52,12 @@ static bool overlaps(const struct es_removal *r, const struct esdb_query *q) {
 int es_removals_each(esdb *db, struct es_stream_filter *streams, const struct esdb_query *q, uint64_t from, uint64_t to,
                      int (*fn)(void *context, const struct es_removal *r, struct esdb_error *err), void *context,
                      struct esdb_error *err) {
-    static const struct esdb_text all = {FMT_META_PREFIX "*", FMT_LEN(FMT_META_PREFIX) + 1};
-    const char *name = fmt_tombstone_type(FMT_TOMBSTONE_TRUNCATED);
-    struct esdb_text type = {name, strlen(name)};
-    struct esdb_query records;
+    struct esdb_text type = fmt_text(fmt_tombstone_type(FMT_TOMBSTONE_TRUNCATED));
+    /* A record follows its events. */
+    struct esdb_query records = es_erasures_query(from > q->from_position ? from : q->from_position);
     esdb_cursor *c;
-    esdb_query_init(&records);
-    records.flags = ESDB_WITH_SYSTEM;
-    records.streams = &all;
-    records.stream_count = records.type_count = 1;
     records.types = &type;
-    records.from_position = from > q->from_position ? from : q->from_position; /* a record follows its events */
+    records.type_count = 1;
     records.to_position = to;
     int rc = es_cursor_open(db, &records, NULL, &c, err);
     if (rc < 0)
@@ -116,7 +107,7 @@ int es_removals_check(esdb *db, struct es_stream_filter *streams, const struct e
     int rc = es_removals_each(db, streams, q, from, end - 1, note_missed, &m, err);
     if (rc < 0 || !m.stream[0])
         return rc;
-    return es_fail_stream(err, ESDB_EINCOMPLETE, (struct esdb_text){m.stream, strlen(m.stream)},
+    return es_fail_stream(err, ESDB_EINCOMPLETE, fmt_text(m.stream),
                           "retention removed events up to version %" PRIu64 " before they were read%s", m.last_version,
                           m.has_others ? ", and events of other streams" : "");
 }

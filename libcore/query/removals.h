@@ -4,6 +4,7 @@
 #ifndef ES_QUERY_REMOVALS_H
 #define ES_QUERY_REMOVALS_H
 
+#include "libcore/base/buffer.h"
 #include "libcore/files/handle.h"
 #include "libcore/filter/stream_filter.h"
 
@@ -14,9 +15,8 @@ struct es_removal {
     uint64_t archived; /* 1 or 0 */
 };
 
-/* Prints the metadata. Returns its length. */
-#define ES_REMOVAL_ROOM 288u
-size_t es_removal_print(const struct es_removal *r, char out[ES_REMOVAL_ROOM]);
+/* Writes the metadata. */
+void es_removal_put(const struct es_removal *r, struct es_buffer *out);
 
 /* Calls fn for each removal that was recorded at positions from .. to, concerns a stream of `streams`, and overlaps the
  * positions, versions and times of q. Stops at the first result other than 0, and returns it. Skips damage. */

@@ -30,11 +30,9 @@ static size_t find_segment(esdb *db, const uint64_t *names, size_t count, uint64
     return low;
 }
 
-/* Starts the walk with the frame at its offset, without checking the chain to earlier frames. */
-static void trust(struct fmt_walk *w, const struct fmt_frame *f) {
-    w->index = f->index;
-    w->position = f->first_position;
-    w->prev_checksum = f->prev_checksum;
+/* Starts the walk with the frame at the offset, without checking the chain to earlier frames. */
+static void trust(struct fmt_walk *w, size_t offset, const struct fmt_frame *f) {
+    fmt_walk_resume(w, offset, f);
     w->last_epoch_us = 0;
     w->term = 0;
     w->rolled = false;
@@ -99,10 +97,9 @@ static int enter(struct es_scan *s, uint64_t name, struct esdb_error *err) {
 static int seek_frame(struct es_scan *s, uint64_t position, struct esdb_error *err) {
     struct es_view v;
     uint64_t offset, first = s->seg->header.first_position;
-    bool active = s->seg->name == s->visible.segment;
     if (position <= first)
         return 0;
-    int rc = es_view_open(s->db, s->seg->name, active ? s->visible.end_position : UINT64_MAX, &v, err);
+    int rc = es_view_visible(s->db, &s->visible, s->seg->name, &v, err);
     if (rc == 0)
         rc = es_view_frame(&v, (uint32_t)(position - first), &offset, err);
     if (rc == ESDB_ENOTFOUND)
@@ -116,25 +113,20 @@ static int seek_frame(struct es_scan *s, uint64_t position, struct esdb_error *e
 }
 
 static int damage(const struct es_scan *s, uint64_t offset, const char *what, struct esdb_error *err) {
-    char path[ES_NAME_SIZE];
-    es_segment_path(s->seg->name, ES_NAME_LOG, path);
-    return es_fail_at(err, ESDB_ECORRUPT, path, offset, "%s/%s, offset %llu: %s", s->db->path, path,
-                      (unsigned long long)offset, what);
+    return es_fail_offset(err, ESDB_ECORRUPT, s->db, s->seg->name, offset, "%s", what);
 }
 
 /* Returns the first segment after the visible ones if they do not lead to it, because the store was overwritten with an
  * older copy; 0: none. A segment that was created since does not count, because the frames before it exist. */
 static uint64_t unconnected(esdb *db, const struct es_horizon *v, const uint64_t *names, size_t count) {
     struct es_segment *seg;
-    unsigned char header[FMT_FRAME_HEADER_SIZE];
     struct fmt_frame f;
     uint64_t at = v->end_offset, index = v->index, next = 0;
     while (count > 0 && names[count - 1] > v->segment)
         next = names[--count];
     if (next == 0 || es_segment_open(db, v->segment, &seg, NULL) < 0 || seg->header.rewritten_us != 0)
         return 0;
-    while (index + 1 < next && es_segment_read(db, seg, header, sizeof header, at) == (ssize_t)sizeof header &&
-           !fmt_frame_decode(header, sizeof header, &f) && f.index == index + 1) {
+    while (index + 1 < next && es_segment_frame(db, seg, at, &f) && f.index == index + 1) {
         at += f.frame_len;
         index = f.index;
     }
@@ -185,32 +177,17 @@ int es_scan_init(struct es_scan *s, esdb *db, uint64_t position, const struct es
 
 /* ---- forwards ---- */
 
-/* Not damage, but this version cannot continue: stay here. */
-static int newer(const struct es_scan *s, uint64_t offset, const char *what, struct esdb_error *err) {
-    int rc = damage(s, offset, what, err);
-    if (err && err->code == rc)
-        err->code = ESDB_EUSAGE;
-    return ESDB_EUSAGE;
-}
-
 /* Returns the first listed name that is >= index; 0: none. */
-static uint64_t known_from(const struct es_scan *s, uint64_t index) {
-    size_t low = 0, high = s->count;
-    while (low < high) {
-        size_t middle = low + (high - low) / 2;
-        if (s->names[middle] < index)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low < s->count ? s->names[low] : 0;
+static uint64_t listed_from(const struct es_scan *s, uint64_t index) {
+    size_t first = es_segments_before(s->names, s->count, index);
+    return first < s->count ? s->names[first] : 0;
 }
 
 /* Finds the first segment whose name is >= index; 0: none. Lists the directory only if the known names are outdated. */
 static int segment_from(struct es_scan *s, uint64_t index, uint64_t *out, struct esdb_error *err) {
     char file[ES_NAME_SIZE];
     struct stat st;
-    *out = known_from(s, index);
+    *out = listed_from(s, index);
     if (*out != 0) {
         es_segment_name(*out, ES_NAME_LOG, file);
         if (es_fstatat(s->db->log, file, &st) == 0)
@@ -220,7 +197,7 @@ static int segment_from(struct es_scan *s, uint64_t index, uint64_t *out, struct
     s->names = NULL;
     s->count = 0;
     int rc = es_segment_list(s->db, &s->names, &s->count, err);
-    *out = rc == 0 ? known_from(s, index) : 0;
+    *out = rc == 0 ? listed_from(s, index) : 0;
     return rc;
 }
 
@@ -280,8 +257,7 @@ static int pass_damage(struct es_scan *s, struct esdb_error *err) {
     int rc = damage(s, s->walk.fault_offset, s->walk.fault, err);
     size_t at = fmt_walk_resync(&s->walk, s->walk.offset + 8, s->walk.index + 1, &f);
     if (at) {
-        s->walk.offset = at;
-        trust(&s->walk, &f);
+        trust(&s->walk, at, &f);
     } else {
         uint64_t name = 0;
         if (s->seg->name != s->visible.segment)
@@ -321,6 +297,23 @@ static int look_again(struct es_scan *s, struct esdb_error *err) {
     return rc == 0 ? set_size(s, err) : rc;
 }
 
+/* There is no frame at the walk. Returns 0 if there may be one now. */
+static int pass_end(struct es_scan *s, struct esdb_error *err) {
+    if (is_lost(s))
+        return pass_damage(s, err);
+    if (s->seg->name != s->visible.segment)
+        return next_segment(s, err);
+    if (s->visible.newer)
+        return es_fail_newer(s->db, s->seg->name, s->visible.newer_offset, s->visible.newer, err);
+    if (s->visible.damage && !s->told_damage)
+        s->told_damage = true;
+    else if (s->visible.lost_segment != s->told_lost) /* there is a later segment, but it is not visible */
+        s->told_lost = s->visible.lost_segment;
+    else
+        return look_again(s, err);
+    return es_horizon_is_whole(s->db, &s->visible, err);
+}
+
 /* Opens the next frame with events. */
 static int next_frame(struct es_scan *s, struct esdb_error *err) {
     while (s->reader.rc == 0) {
@@ -334,30 +327,12 @@ static int next_frame(struct es_scan *s, struct esdb_error *err) {
         fmt_walk_need(&s->walk, s->walk.offset, FMT_FRAME_HEADER_SIZE);
         if (s->joins && s->walk.offset < s->walk.size &&
             !fmt_frame_decode(s->walk.base + s->walk.offset, s->walk.size - s->walk.offset, &f)) {
-            trust(&s->walk, &f);
+            trust(&s->walk, s->walk.offset, &f);
             s->joins = false;
         }
         rc = fmt_walk_peek(&s->walk, &f);
-        if (rc == FMT_END && is_lost(s))
-            return pass_damage(s, err);
-        if (rc == FMT_END && s->seg->name != s->visible.segment) {
-            if ((rc = next_segment(s, err)) != 0)
-                return rc;
-            continue;
-        }
-        if (rc == FMT_END && s->visible.newer)
-            return newer(s, s->visible.newer_offset, s->visible.newer, err);
-        if (rc == FMT_END && s->visible.damage && !s->told_damage) {
-            s->told_damage = true;
-            return es_horizon_is_whole(s->db, &s->visible, err);
-        }
-        if (rc == FMT_END &&
-            s->visible.lost_segment != s->told_lost) { /* there is a later segment, but it is not visible */
-            s->told_lost = s->visible.lost_segment;
-            return es_horizon_is_whole(s->db, &s->visible, err);
-        }
         if (rc == FMT_END) {
-            if ((rc = look_again(s, err)) != 0)
+            if ((rc = pass_end(s, err)) != 0)
                 return rc;
             continue;
         }
@@ -366,7 +341,7 @@ static int next_frame(struct es_scan *s, struct esdb_error *err) {
         if (rc == FMT_OK)
             rc = fmt_walk_check(&s->walk, &f);
         if (rc == FMT_BAD && s->walk.newer)
-            return newer(s, s->walk.fault_offset, s->walk.fault, err);
+            return es_fail_newer(s->db, s->seg->name, s->walk.fault_offset, s->walk.fault, err);
         if (rc == FMT_BAD && !fmt_frame_has_events(&f))
             return pass_damage(s, err);
         if (fmt_frame_has_events(&f) && fmt_frame_find_events(&f, s->walk.base + s->walk.offset, &s->events))
@@ -418,10 +393,7 @@ int es_back_scan_init(struct es_back_scan *s, esdb *db, uint64_t to, const struc
         .db = db, .below = visible->end_position, .whole_from = visible->end_position, .visible = *visible};
     if (to < s->below)
         s->below = to + 1;
-    int rc = es_segment_list(db, &s->names, &s->left, err);
-    while (rc == 0 && s->left > 0 && s->names[s->left - 1] > visible->segment)
-        s->left--;
-    return rc;
+    return es_segment_list_until(db, visible->segment, &s->names, &s->left, err);
 }
 
 void es_back_scan_release(struct es_back_scan *s) {
@@ -441,7 +413,7 @@ static int tell_missing(struct es_back_scan *s, uint64_t from, struct esdb_error
 static int open_view(struct es_back_scan *s, struct esdb_error *err) {
     uint64_t name = s->names[s->left - 1];
     bool active = name == s->visible.segment, was_open = es_segment_is_open(s->db, name);
-    int rc = es_view_open(s->db, name, active ? s->visible.end_position : UINT64_MAX, &s->view, err);
+    int rc = es_view_visible(s->db, &s->visible, name, &s->view, err);
     s->opened = rc == 0 && !was_open && !active;
     if (rc < 0) {
         s->left--;

@@ -24,13 +24,10 @@ struct whereabouts {
 };
 
 static int find_places(struct whereabouts *w, struct esdb_error *err) {
-    struct es_directory *d;
     size_t count = 0;
     int rc = es_horizon(w->db, &w->visible, err);
     if (rc == 0)
-        rc = es_directory_get(w->db, w->visible.segment, &d, err);
-    if (rc == 0)
-        rc = es_directory_places(d, w->stream, &w->place, &count, err);
+        rc = es_sealed_places(w->db, w->visible.segment, w->stream, &w->place, &count, err);
     if (rc < 0 && rc != ESDB_ENOTFOUND)
         return rc;
     struct es_place *place = realloc(w->place, (count + 1) * sizeof *place);
@@ -44,8 +41,7 @@ static int find_places(struct whereabouts *w, struct esdb_error *err) {
 
 static int open_place(struct whereabouts *w, size_t i, struct es_view *v, struct es_view_stream *s,
                       struct esdb_error *err) {
-    bool active = i + 1 == w->count;
-    int rc = es_view_open(w->db, w->place[i].segment, active ? w->visible.end_position : UINT64_MAX, v, err);
+    int rc = es_view_visible(w->db, &w->visible, w->place[i].segment, v, err);
     return rc == 0 ? es_view_stream(v, w->stream, s, err) : rc;
 }
 
@@ -94,22 +90,14 @@ static int find_version(struct whereabouts *w, uint64_t version, struct fmt_even
 static int find_before(struct whereabouts *w, uint64_t end_position, struct fmt_event *e, struct esdb_error *err) {
     struct es_view v;
     struct es_view_stream s;
-    uint64_t position;
+    uint64_t position, before;
     int rc = ESDB_ENOTFOUND;
     for (size_t i = w->count; rc == ESDB_ENOTFOUND && i-- > 0;) {
         rc = open_place(w, i, &v, &s, err);
-        uint64_t low = 0, high = rc == 0 ? s.count : 0, first = rc == 0 ? v.seg->header.first_position : 0;
-        while (rc == 0 && low < high) { /* events before low are before the position, those from high on are not */
-            uint64_t middle = low + (high - low) / 2;
-            uint32_t ordinal;
-            rc = es_view_ordinal(&v, &s, middle, &ordinal, err);
-            if (rc == 0 && first + ordinal < end_position)
-                low = middle + 1;
-            else
-                high = middle;
-        }
         if (rc == 0)
-            rc = low > 0 ? nth_event(&v, &s, low - 1, e, &position, err) : ESDB_ENOTFOUND;
+            rc = es_view_search(&v, &s, 0, s.count, end_position, &before, err);
+        if (rc == 0)
+            rc = before > 0 ? nth_event(&v, &s, before - 1, e, &position, err) : ESDB_ENOTFOUND;
     }
     return rc;
 }
@@ -222,15 +210,12 @@ int es_stream_version_before(esdb *db, struct esdb_text stream_id, uint64_t end_
     int rc = find_places(&w, err);
     if (rc == 0)
         rc = find_before(&w, end_position, &e, err);
-    int whole = rc == ESDB_ENOTFOUND ? is_whole(&w, err) : 0;
-    free(w.place);
-    if (rc == ESDB_ENOTFOUND && whole == 0) {
-        *version = -1;
-        return 0;
-    }
     if (rc == 0)
         *version = (int64_t)e.version;
-    return whole < 0 ? whole : rc;
+    else if (rc == ESDB_ENOTFOUND && (rc = is_whole(&w, err)) == 0)
+        *version = -1;
+    free(w.place);
+    return rc;
 }
 
 int es_stream_trace(esdb *db, struct esdb_text stream_id, uint64_t version, struct es_event_trace *out,
@@ -248,20 +233,10 @@ int es_stream_trace(esdb *db, struct esdb_text stream_id, uint64_t version, stru
 
 int esdb_stream_version_at(esdb *db, struct esdb_text stream_id, uint64_t end_position, int64_t *version,
                            struct esdb_error *err) {
-    struct whereabouts w = {.db = db, .stream = stream_id};
     struct es_stream_tombstones tombstones;
-    struct fmt_event e;
-    int64_t last = -1;
-    int rc = find_places(&w, err);
-    if (rc == 0) {
-        rc = find_before(&w, end_position, &e, err);
-        int whole = rc == ESDB_ENOTFOUND ? is_whole(&w, err) : 0;
-        rc = whole < 0 ? whole : rc;
-    }
-    free(w.place);
+    int64_t last;
+    int rc = es_stream_version_before(db, stream_id, end_position, &last, err);
     if (rc == 0)
-        last = (int64_t)e.version;
-    if (rc == 0 || rc == ESDB_ENOTFOUND)
         rc = es_tombstones_of(db, stream_id, end_position, &tombstones, err);
     if (rc < 0)
         return rc;
@@ -353,9 +328,10 @@ static int take(struct esdb_stream_list *l, struct esdb_stream_info *out, char n
     const struct es_active_stream *f = l->next_fresh < l->fresh_count ? &l->fresh[l->next_fresh] : NULL;
     if (!f && !l->has_old)
         return ESDB_END;
-    struct esdb_text old = {l->old.stream_id.at, l->old.stream_id.len};
-    int order = !f ? -1 : !l->has_old ? 1 : fmt_text_compare(old, f->name);
-    struct esdb_text chosen = order <= 0 ? old : f->name;
+    int order = f ? 1 : -1;
+    if (f && l->has_old)
+        order = fmt_text_compare(l->old.stream_id, f->name);
+    struct esdb_text chosen = order <= 0 ? l->old.stream_id : f->name;
     memcpy(name, chosen.at, chosen.len);
     *out = (struct esdb_stream_info){.stream_id = {name, chosen.len}};
     if (order <= 0) {

@@ -48,7 +48,7 @@ static uint32_t find_text(const struct esdb_trace *t, struct esdb_text text, uin
     uint32_t n;
     for (uint32_t at = hash; es_hash_index_next(&t->by_text, hash, &at, &n);) {
         const struct es_trace_text *x = es_trace_text_at(t, n);
-        if (x->len == text.len && memcmp(x->at, text.at, text.len) == 0)
+        if (fmt_text_equal((struct esdb_text){x->at, x->len}, text))
             return n;
     }
     return ES_TRACE_NONE;

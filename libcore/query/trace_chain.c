@@ -26,14 +26,6 @@ static int find_cause(struct esdb_lookup *l, struct esdb_text id, uint64_t posit
     return rc;
 }
 
-/* Copies an id, since it must outlive its event. */
-static int copy_id(struct es_buffer *room, struct esdb_text *id) {
-    room->len = 0;
-    int rc = es_buffer_add(room, id->at, id->len);
-    id->at = (const char *)room->at;
-    return rc;
-}
-
 struct walk {
     struct esdb_lookup *lookup;
     struct es_trace_set seen;
@@ -44,8 +36,9 @@ struct walk {
     uint64_t event_max;
 };
 
-/* Adds an event to the chain. Returns 1 and *cause: it has one, and is new; 0: the chain ends here. */
-static int step(struct walk *w, const struct esdb_event *e, struct esdb_text *cause, struct esdb_error *err) {
+/* Adds an event to the chain. Returns 1, and its cause in w->id: it has one, and is new; 0: the chain ends here. */
+static int step(struct walk *w, const struct esdb_event *e, struct esdb_error *err) {
+    struct esdb_text cause;
     int rc = es_trace_set_add(&w->seen, e->position);
     if (rc == 0) {
         w->repeated = e->position;
@@ -57,25 +50,24 @@ static int step(struct walk *w, const struct esdb_event *e, struct esdb_text *ca
     if (rc > 0)
         rc = es_buffer_add(&w->positions, &e->position, sizeof e->position);
     if (rc == 0)
-        rc = es_lookup_cause(w->lookup, e, cause, err);
-    if (rc > 0 && copy_id(&w->id, cause) < 0)
+        rc = es_lookup_cause(w->lookup, e, &cause, err);
+    w->id.len = 0; /* a copy, since the id must outlive its event */
+    if (rc > 0 && es_buffer_add_text(&w->id, cause) < 0)
         rc = -ENOMEM;
     return rc < 0 ? es_fail(err, rc, "%s", esdb_path(w->lookup->db)) : rc;
 }
 
 static int climb(struct walk *w, struct esdb_text id, struct esdb_error *err) {
     struct esdb_event e;
-    struct esdb_text cause;
     int rc = find_first(w->lookup, id, false, 0, UINT64_MAX, &e, err);
     if (rc == ESDB_END)
         return w->lookup->damage.code ? 0 : es_fail(err, ESDB_ENOTFOUND, "no event has this id");
     while (rc == 0) {
         uint64_t position = e.position;
-        rc = step(w, &e, &cause, err);
+        rc = step(w, &e, err);
         if (rc != 1)
             return rc;
-        cause = (struct esdb_text){(const char *)w->id.at, w->id.len};
-        rc = find_cause(w->lookup, cause, position, &e, err);
+        rc = find_cause(w->lookup, es_buffer_text(&w->id), position, &e, err);
     }
     w->is_broken = rc == ESDB_END;
     return rc == ESDB_END ? 0 : rc;

@@ -47,45 +47,34 @@ static void close_kept(struct kept *k) {
     es_close(&k->fd);
 }
 
-struct names {
-    char (*at)[ES_NAME_SIZE];
-    size_t count;
-};
-
 static int by_name(const void *a, const void *b) {
     return strcmp(a, b);
 }
 
-static int add_name(void *context, const char *name) {
-    struct names *n = context;
-    if (strlen(name) >= ES_NAME_SIZE)
-        return 0;
-    void *more = realloc(n->at, (n->count + 1) * sizeof *n->at);
-    if (!more)
-        return -ENOMEM;
-    n->at = more;
-    snprintf(n->at[n->count++], ES_NAME_SIZE, "%s", name);
-    return 0;
+static int add_name(void *names, const char *name) {
+    char padded[ES_NAME_SIZE] = "";
+    bool fits = snprintf(padded, sizeof padded, "%s", name) < ES_NAME_SIZE;
+    return fits ? es_buffer_add(names, padded, sizeof padded) : 0;
 }
 
 /* Calls fn for each file, in the order of the log. */
 static int each_file(esdb *db, int flags, int (*fn)(void *context, struct kept *k), void *context,
                      struct esdb_error *err) {
-    struct names n = {0};
+    struct es_buffer names = {0};
     struct kept k;
     int dir = es_opendirat(db->dir, ES_QUARANTINE);
     if (dir == -ENOENT)
         return 0;
-    int rc = dir < 0 ? dir : es_list_dir(db->dir, ES_QUARANTINE, add_name, &n);
-    if (n.count)
-        qsort(n.at, n.count, sizeof *n.at, by_name);
-    for (size_t i = 0; rc == 0 && i < n.count; i++) {
-        rc = open_kept(db, dir, n.at[i], flags, &k);
+    int rc = dir < 0 ? dir : es_list_dir(db->dir, ES_QUARANTINE, add_name, &names);
+    if (names.len > 0)
+        qsort(names.at, names.len / ES_NAME_SIZE, ES_NAME_SIZE, by_name);
+    for (size_t at = 0; rc == 0 && at < names.len; at += ES_NAME_SIZE) {
+        rc = open_kept(db, dir, names.chars + at, flags, &k);
         if (rc == 0 && k.at)
             rc = fn(context, &k);
         close_kept(&k);
     }
-    free(n.at);
+    es_buffer_release(&names);
     es_close(&dir);
     return rc < 0 ? es_fail(err, rc, "%s/" ES_QUARANTINE, db->path) : rc;
 }
@@ -322,25 +311,17 @@ static int count_going(void *context, const struct kept *k, size_t offset, const
     return 0;
 }
 
-static int write_zeros(const struct kept *k, size_t from, size_t to) {
-    static const char zeros[4096];
-    int rc = 0;
-    for (; rc == 0 && from < to; from += sizeof zeros)
-        rc = es_pwrite(k->fd, zeros, to - from < sizeof zeros ? to - from : sizeof zeros, from);
-    return rc;
-}
-
 /* Headers of frames are kept: they contain no data of events, and locate the others. */
 static int blank(const struct kept *k, size_t from, size_t to) {
     struct fmt_frame f;
     int rc = 0;
     for (size_t at = from; rc == 0 && at + FMT_FRAME_HEADER_SIZE <= to; at += 8)
         if (fmt_get32(k->at + at) == FMT_FRAME_MAGIC && !fmt_frame_decode(k->at + at, k->size - at, &f)) {
-            rc = write_zeros(k, from, at);
+            rc = es_write_zeros(k->fd, from, at);
             from = at + FMT_FRAME_HEADER_SIZE;
             at = from - 8;
         }
-    return rc == 0 ? write_zeros(k, from, to) : rc;
+    return rc == 0 ? es_write_zeros(k->fd, from, to) : rc;
 }
 
 /* Keeps complete events unless they must be removed. */

@@ -70,14 +70,9 @@ int esdb_rebuild(esdb *db, struct esdb_error *err) {
     if (rc < 0)
         return rc;
     rc = es_check_poison(db, err);
-    if (rc < 0) {
-        es_unlock_append(db);
-        return rc;
-    }
-    rc = es_try_lock(db->lock, ES_LOCK_COMPACTION);
-    if (rc < 0)
+    if (rc == 0 && es_try_lock(db->lock, ES_LOCK_COMPACTION) < 0)
         rc = es_fail(err, ESDB_EUNAVAILABLE, "%s: another process is rebuilding or compacting", db->path);
-    else {
+    if (rc == 0) {
         rc = rebuild_all(db, err);
         es_unlock(db->lock, ES_LOCK_COMPACTION);
     }
@@ -89,22 +84,18 @@ int esdb_rebuild(esdb *db, struct esdb_error *err) {
 
 /* Drops the log from the page cache, so that it is read from the disk. */
 static int forget_cache(esdb *db, struct esdb_error *err) {
-    uint64_t *names;
-    size_t count;
-    int rc = es_segment_list(db, &names, &count, err);
-    if (rc < 0)
+    uint64_t newest;
+    int rc = es_segment_newest(db, &newest, err);
+    if (rc < 0 || newest == 0)
         return rc;
-    if (count) {
-        es_segments_close(db); /* mapped pages would stay in the cache */
-        rc = es_active_open(db, names[count - 1], err);
-    }
-    if (rc == 0 && count)
+    es_segments_close(db); /* mapped pages would stay in the cache */
+    rc = es_active_open(db, newest, err);
+    if (rc == 0)
         es_drop_cache(db->active.fd);
-    free(names);
     return rc;
 }
 
-/* Repairs the log and removes the poison mark. Append and sync lock held. */
+/* Repairs the log and removes the poison file. Append and sync lock held. */
 static int repair_locked(esdb *db, struct esdb_error *err) {
     struct es_repair repair = {es_head_valid(db)};
     int rc = es_repair_headers(db, err);

@@ -2,7 +2,7 @@
 #include <malloc.h>
 
 #include "libcore/files/segment.h"
-#include "libcore/index/directory.h"
+#include "libcore/index/segment_view.h"
 #include "libcore/index/version_cache.h"
 #include "libcore/observe/pressure_level.h"
 #include "libcore/os/clock.h"
@@ -17,9 +17,7 @@ static bool is_needed(esdb *db, const struct es_segment *s) {
 void esdb_shrink(esdb *db) {
     bool any_compressed = false;
     es_version_cache_release(db);
-    if (db->borrowers == 0)
-        es_directory_rest(db->directory);
-    es_segments_tidy(db, is_needed);
+    es_segments_rest(db, is_needed);
     for (size_t i = 0; i < ES_SEGMENT_CHAINS; i++)
         for (const struct es_segment *s = db->segments[i]; s; s = s->next) {
             any_compressed |= s->is_compressed;

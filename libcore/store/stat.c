@@ -1,6 +1,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "format/text/compare.h"
 #include "libcore/files/segment.h"
 #include "libcore/index/segment_view.h"
 #include "libcore/log/recover.h"
@@ -19,8 +20,7 @@ static uint64_t allocated(int dir, const char *name) {
 
 static int tally_log(void *context, const char *name) {
     struct tally *t = context;
-    size_t len = strlen(name);
-    if (len > 4 && strcmp(name + len - 4, ".log") == 0) {
+    if (fmt_text_ends(fmt_text(name), ".log")) {
         t->out->segments++;
         t->out->log_size += allocated(t->dir, name);
     } else
@@ -41,12 +41,12 @@ static int first_epoch(esdb *db, const struct es_horizon *v, uint64_t *out, stru
     struct es_view view;
     struct fmt_event e;
     int rc = es_segment_list(db, &names, &count, err);
-    if (rc < 0 || v->end_position == 0)
-        return rc < 0 ? rc : (free(names), 0);
-    rc = es_view_open(db, names[0], names[0] == v->segment ? v->end_position : UINT64_MAX, &view, err);
-    free(names);
-    if (rc == 0 && es_view_event(&view, 0, &e, NULL) == 0)
+    if (rc < 0)
+        return rc;
+    if (v->end_position > 0 && (rc = es_view_visible(db, v, names[0], &view, err)) == 0 &&
+        es_view_event(&view, 0, &e, NULL) == 0)
         *out = e.epoch_us;
+    free(names);
     return rc;
 }
 

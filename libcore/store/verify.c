@@ -118,8 +118,8 @@ static int note_beginning(struct check *c, const struct fmt_event *e) {
     uint64_t *next;
     if (!fmt_is_meta(e->stream_id) || !fmt_tombstone_decode(e, &l) || l.truncated_before == 0)
         return 0;
-    const char *name = e->stream_id.at + FMT_LEN(FMT_META_PREFIX);
-    if (slot_of(&c->versions, fmt_checksum(name, e->stream_id.len - FMT_LEN(FMT_META_PREFIX)), &next) < 0)
+    struct esdb_text name = fmt_name_after(e->stream_id, FMT_META_PREFIX);
+    if (slot_of(&c->versions, fmt_checksum(name.at, name.len), &next) < 0)
         return -ENOMEM;
     if (*next == 0)
         *next = l.truncated_before;
@@ -211,11 +211,6 @@ static int check_events(struct check *c, const char *path, const struct fmt_fram
     return rc;
 }
 
-static int fail_newer(struct check *c, const char *path) {
-    return es_fail_at(c->err, ESDB_EUSAGE, path, c->walk.fault_offset, "%s/%s, offset %llu: %s", c->db->path, path,
-                      (unsigned long long)c->walk.fault_offset, c->walk.fault);
-}
-
 /* Returns whether the bytes at the walk are an unfinished append: they follow the last intact frame of the active
  * segment, and nothing proves that they were ever durable. */
 static bool is_unfinished(const struct check *c) {
@@ -233,18 +228,16 @@ static int find_unfinished(struct check *c, const char *path) {
 static int check_bad(struct check *c, const char *path) {
     struct fmt_frame f;
     if (c->walk.newer)
-        return fail_newer(c, path);
+        return es_fail_newer(c->db, c->seg->name, c->walk.fault_offset, c->walk.fault, c->err);
     if (is_unfinished(c))
         return find_unfinished(c, path);
     size_t at = fmt_walk_resync(&c->walk, c->walk.offset + 8, c->walk.index + 1, &f);
     int rc = find(c, ESDB_FINDING_DAMAGE, path, c->walk.fault_offset, "frame %llu: %s",
                   (unsigned long long)c->walk.index, c->walk.fault);
-    c->walk.offset = at ? at : c->walk.size;
-    if (at) {
-        c->walk.index = f.index;
-        c->walk.position = f.first_position;
-        c->walk.prev_checksum = f.prev_checksum;
-    } else if (c->active && c->proof >= c->walk.index) /* everything lost was reported */
+    c->walk.offset = c->walk.size;
+    if (at)
+        fmt_walk_resume(&c->walk, at, &f);
+    else if (c->active && c->proof >= c->walk.index) /* everything lost was reported */
         c->walk.index = c->proof + 1;
     return rc;
 }
@@ -255,7 +248,7 @@ static int check_frame(struct check *c, const char *path, const struct fmt_frame
     struct fmt_frame_events events = {.at = f->header_len};
     bool good = fmt_walk_check(&c->walk, f) == FMT_OK;
     if (!good && c->walk.newer)
-        return fail_newer(c, path);
+        return es_fail_newer(c->db, c->seg->name, c->walk.fault_offset, c->walk.fault, c->err);
     if (!good && is_unfinished(c))
         return find_unfinished(c, path);
     if (fmt_frame_has_events(f) && fmt_frame_find_events(f, c->walk.base + at, &events))
@@ -306,10 +299,7 @@ static int check_end(struct check *c, const char *path, bool *more) {
     if (behind && !is_unfinished(c)) {
         int rc = find(c, ESDB_FINDING_DAMAGE, path, from, "frame %llu: zeros followed by other data",
                       (unsigned long long)c->walk.index);
-        c->walk.offset = behind;
-        c->walk.index = f.index;
-        c->walk.position = f.first_position;
-        c->walk.prev_checksum = f.prev_checksum;
+        fmt_walk_resume(&c->walk, behind, &f);
         *more = true;
         return rc;
     }
@@ -453,10 +443,11 @@ static int check_index(struct check *c, uint64_t name) {
         es_fail(c->err, rc, "%s", path);
     if (rc == 0 && !wrong && x.differs)
         wrong = "does not match the log";
-    rc = rc == 0 && wrong      ? find(c, ESDB_FINDING_DERIVED, path, (uint64_t)bad * FMT_BLOCK_SIZE,
-                                      "%s (run esdb-verify --rebuild)", wrong)
-         : rc == ESDB_ECORRUPT ? 0
-                               : rc;
+    if (rc == 0 && wrong)
+        rc = find(c, ESDB_FINDING_DERIVED, path, (uint64_t)bad * FMT_BLOCK_SIZE, "%s (run esdb-verify --rebuild)",
+                  wrong);
+    else if (rc == ESDB_ECORRUPT)
+        rc = 0;
     es_table_close(&t);
     return rc;
 }

@@ -1,14 +1,13 @@
 /* delete.c: deletes, undeletes and truncates streams. Each change is an event in "$meta:STREAM", based on the visible
  * state and written only if that is still current under the append lock. */
 #include <errno.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "format/system_streams.h"
 #include "format/text/json_path.h"
 #include "libcore/append/append.h"
 #include "libcore/append/roll.h"
-#include "libcore/base/json_put.h"
+#include "libcore/base/json_writer.h"
 #include "libcore/base/number.h"
 #include "libcore/index/copy_source.h"
 #include "libcore/index/tombstones.h"
@@ -101,8 +100,7 @@ static int decide(const struct change *c, const struct state *s, struct fmt_tomb
         return refuse(c, ESDB_ENOTFOUND, "was undeleted", err);
     if (!c->by_retention && c->before > out->archived_from)
         out->archived_from = c->before;
-    if (c->before <=
-        s->tombstones.truncated_before) /* events truncated by retention may still be visible in archives */
+    if (c->before <= s->tombstones.truncated_before) /* what retention truncated may still be visible in archives */
         return out->archived_from == s->tombstones.archived_from;
     out->truncated_before = c->before;
     if (c->before > (uint64_t)s->last + 1)
@@ -118,62 +116,55 @@ static bool is_exact(const struct change *c) {
     return c->kind == FMT_TOMBSTONE_DELETED && (c->expected == ESDB_ANY || c->expected == ESDB_EXISTS);
 }
 
-static int put_range(struct es_buffer *b, uint64_t from, uint64_t to) {
-    char text[48];
-    int len = snprintf(text, sizeof text, "%s[%llu,%llu]", b->len ? "," : "", (unsigned long long)from,
-                       (unsigned long long)to);
-    return es_buffer_add(b, text, (size_t)len);
+static void put_range(struct es_buffer *b, uint64_t from, uint64_t to) {
+    es_put_array(b, NULL);
+    es_put_number(b, NULL, from);
+    es_put_number(b, NULL, to);
+    es_put_array_end(b);
 }
 
 /* Adds a version to the ranges and merges adjacent ones. Truncated versions are kept, since they may be archived. */
-static int put_erased(struct es_buffer *b, struct esdb_text erased, uint64_t more) {
+static void put_erased(struct es_buffer *b, struct esdb_text erased, uint64_t more) {
     uint64_t from = 0, to = 0, open_from = more, open_to = more;
     bool pending = more != UINT64_MAX;
-    int rc = 0;
-    while (rc == 0 && erased.len > 0 && fmt_tombstone_next_erased(&erased, &from, &to)) {
+    while (erased.len > 0 && fmt_tombstone_next_erased(&erased, &from, &to)) {
         if (pending && to + 1 == open_from) {
             open_from = from;
         } else if (pending && from == open_to + 1) {
             open_to = to;
         } else {
             if (pending && from > open_to) {
-                rc = put_range(b, open_from, open_to);
+                put_range(b, open_from, open_to);
                 pending = false;
             }
-            if (rc == 0)
-                rc = put_range(b, from, to);
+            put_range(b, from, to);
         }
     }
-    return rc == 0 && pending ? put_range(b, open_from, open_to) : rc;
+    if (pending)
+        put_range(b, open_from, open_to);
 }
 
 /* Writes the event's data: the state and, for an erasure, the erased version and the reason. */
-static int put_data(const struct change *c, const struct fmt_tombstone *l, struct es_buffer *out) {
+static void put_data(const struct change *c, struct fmt_tombstone l, struct es_buffer *out) {
     struct es_buffer erased = {0};
-    struct fmt_tombstone tombstones = *l;
-    char text[64];
-    int rc = put_erased(&erased, l->erased, c->kind == FMT_TOMBSTONE_ERASED ? c->before : UINT64_MAX);
-    tombstones.erased = (struct esdb_text){(const char *)erased.at, erased.len};
-    if (rc == 0)
-        rc = es_buffer_reserve(out, FMT_TOMBSTONE_ROOM + erased.len);
-    if (rc == 0)
-        out->len = fmt_tombstone_encode(&tombstones, (char *)out->at);
+    put_erased(&erased, l.erased, c->kind == FMT_TOMBSTONE_ERASED ? c->before : UINT64_MAX);
+    l.erased = es_buffer_text(&erased);
+    out->failed = erased.failed;
+    if (es_buffer_reserve(out, FMT_TOMBSTONE_ROOM + erased.len) == 0)
+        out->len = fmt_tombstone_encode(&l, out->chars) - 1; /* without the brace */
     es_buffer_release(&erased);
-    if (rc < 0 || c->kind != FMT_TOMBSTONE_ERASED)
-        return rc;
-    out->len--; /* the brace */
-    int len = snprintf(text, sizeof text, ",\"version\":%llu", (unsigned long long)c->before);
-    rc = es_buffer_add(out, text, (size_t)len);
-    if (rc == 0 && c->reason.len && (rc = es_buffer_add_string(out, ",\"reason\":")) == 0)
-        rc = es_splice_string(out, c->reason);
-    return rc == 0 ? es_buffer_add(out, "}", 1) : rc;
+    if (c->kind == FMT_TOMBSTONE_ERASED)
+        es_put_number(out, "version", c->before);
+    if (c->reason.len > 0)
+        es_put_text(out, "reason", c->reason);
+    es_put_end(out);
 }
 
-/* Prints where the events are that retention truncates; see removals.h. Returns the length; 0: they are already gone. */
-static size_t print_removal(const struct change *c, const struct state *s, char out[ES_REMOVAL_ROOM]) {
+/* Writes where the events are that retention truncates (removals.h); nothing if they are already gone. */
+static void put_removal(const struct change *c, const struct state *s, struct es_buffer *out) {
     struct es_event_trace first, last;
     if (es_stream_trace(c->db, c->stream, c->before - 1, &last, NULL) < 0)
-        return 0;
+        return;
     if (es_stream_trace(c->db, c->stream, s->tombstones.truncated_before, &first, NULL) < 0)
         first = (struct es_event_trace){0};
     const struct es_removal r = {.first_version = s->tombstones.truncated_before,
@@ -183,36 +174,28 @@ static size_t print_removal(const struct change *c, const struct state *s, char 
                                  .last_position = last.position,
                                  .last_epoch_us = last.epoch_us,
                                  .archived = c->archived};
-    return es_removal_print(&r, out);
+    es_removal_put(&r, out);
 }
 
 static int add(const struct change *c, const struct state *s, const struct fmt_tombstone *l, esdb_batch *b,
                struct esdb_error *err) {
-    char name[FMT_STREAM_NAME_MAX], event[ES_ERASED_EVENT_ROOM + ES_REMOVAL_ROOM];
-    struct es_buffer data = {0};
-    const char *type = fmt_tombstone_type(l->kind);
-    struct esdb_text meta = {name, FMT_LEN(FMT_META_PREFIX) + c->stream.len};
-    memcpy(name, FMT_META_PREFIX, FMT_LEN(FMT_META_PREFIX));
-    memcpy(name + FMT_LEN(FMT_META_PREFIX), c->stream.at, c->stream.len);
-    struct esdb_new_event e = {.stream_id = meta, .event_type = {type, strlen(type)}, .system = true};
-    if (put_data(c, l, &data) < 0) {
-        es_buffer_release(&data);
-        return es_fail(err, -ENOMEM, "%s", c->db->path);
-    }
-    e.data = (struct esdb_text){(const char *)data.at, data.len};
-    size_t event_len = l->kind == FMT_TOMBSTONE_ERASED ? es_erased_event_print(&s->event, event)
-                       : c->by_retention               ? print_removal(c, s, event)
-                                                       : 0;
-    if (event_len)
-        e.metadata = (struct esdb_text){event, event_len};
+    char name[FMT_NAME_ROOM];
+    struct es_buffer data = {0}, metadata = {0};
+    struct esdb_text meta = fmt_name_join(name, FMT_META_PREFIX, c->stream);
     int rc = esdb_batch_expect(b, meta, s->tombstones.meta_version, err); /* first, so that a conflict names it */
     if (rc == 0 && is_exact(c))
         rc = esdb_batch_expect(b, c->stream, s->last, err);
     else if (rc == 0 && c->expected != ESDB_ANY)
         rc = esdb_batch_expect(b, c->stream, c->expected, err);
-    if (rc == 0)
-        rc = esdb_batch_add(b, &e, err);
-    es_buffer_release(&data);
+    if (rc < 0)
+        return rc;
+    put_data(c, *l, &data);
+    if (l->kind == FMT_TOMBSTONE_ERASED)
+        es_erased_event_put(&s->event, &metadata);
+    else if (c->by_retention)
+        put_removal(c, s, &metadata);
+    struct esdb_new_event e = {.stream_id = meta, .event_type = fmt_text(fmt_tombstone_type(l->kind)), .system = true};
+    rc = es_batch_add_written(b, e, &data, &metadata, err);
     return rc == 0 && l->kind == FMT_TOMBSTONE_ERASED ? es_origins_erase(c->db, c->stream, c->before, b, err) : rc;
 }
 
@@ -232,7 +215,7 @@ static int carry_out(const struct change *c, esdb_batch *b, struct esdb_receipt 
         if ((rc = add(c, &s, &l, b, err)) < 0)
             break;
         rc = esdb_append(c->db, b, flags, out, &why);
-        bool is_meta = fmt_is_meta((struct esdb_text){why.stream_id, strlen(why.stream_id)});
+        bool is_meta = fmt_is_meta(fmt_text(why.stream_id));
         if (rc != ESDB_ECONFLICT || (!is_meta && !is_exact(c))) {
             es_pass_on(err, rc, &why);
             break;
@@ -388,14 +371,13 @@ struct named {
 
 static bool is_from(struct esdb_text metadata, struct esdb_text source) {
     struct esdb_event e = {.metadata = metadata};
-    return !source.at || esdb_event_names(&e, (struct esdb_text){"source", 6}, source);
+    return !source.at || esdb_event_names(&e, FMT_TEXT("source"), source);
 }
 
 /* Finds the user's event to erase for one that has the id: itself, or the source of a link's copy or skipped event, of
  * which the log may have nothing else. */
 static bool find_target(const struct esdb_event *e, struct es_copy_source *out) {
-    static const char skips[] = FMT_LINK_SKIPS_PREFIX;
-    if (e->stream_id.len >= sizeof skips && memcmp(e->stream_id.at, skips, sizeof skips - 1) == 0)
+    if (fmt_name_has_prefix(e->stream_id, FMT_LINK_SKIPS_PREFIX))
         return es_copy_source_read(e->data, out);
     if (fmt_is_system(e->stream_id) || e->stream_id.len > sizeof out->name)
         return es_copy_source_of(e->stream_id, e->metadata, out);
@@ -507,7 +489,7 @@ int es_closed_note(esdb *db, const struct esdb_text *streams, size_t count, stru
     for (size_t i = 0; rc == 0 && i < count; i++) {
         char name[FMT_CLOSED_LEN], data[FMT_TOMBSTONE_ROOM];
         size_t len = fmt_tombstone_closed_name(streams[i], name);
-        struct esdb_new_event e = {.stream_id = {name, len}, .event_type = {type, strlen(type)}, .system = true};
+        struct esdb_new_event e = {.stream_id = {name, len}, .event_type = fmt_text(type), .system = true};
         e.data = (struct esdb_text){data, fmt_tombstone_encode(&closed, data)};
         rc = esdb_batch_add(b, &e, err);
         if (rc == 0 && (i + 1 == count || esdb_batch_count(b) == DECISIONS_MAX)) {

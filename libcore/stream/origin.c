@@ -1,12 +1,12 @@
 #include "libcore/stream/origin.h"
 
 #include <errno.h>
-#include <inttypes.h>
-#include <stdio.h>
 
 #include "format/checksum.h"
 #include "format/system_streams.h"
+#include "libcore/base/json_writer.h"
 #include "libcore/base/number.h"
+#include "libcore/batch/batch.h"
 #include "libcore/query/erased_event.h"
 
 static const struct esdb_text origins_stream = {FMT_ORIGINS_STREAM, 8};
@@ -30,18 +30,20 @@ void es_origin_narrow(struct es_origin *o, uint64_t version) {
 }
 
 int es_origin_add(esdb_batch *b, const struct es_origin *o, uint64_t epoch_us, struct esdb_error *err) {
-    char data[256];
-    const char *type = o->into ? "$restored" : "$origin-erased";
-    int len = snprintf(data, sizeof data,
-                       "{\"origin\":%" PRIu64 ",\"into\":%" PRIu64 ",\"from\":%" PRIu64 ",\"to\":%" PRIu64
-                       ",\"first_epoch_us\":%" PRIu64 ",\"last_epoch_us\":%" PRIu64 "}",
-                       o->origin, o->into, o->from, o->to, o->first_epoch_us, o->last_epoch_us);
+    struct es_buffer data = {0};
+    es_put_object(&data, NULL);
+    es_put_number(&data, "origin", o->origin);
+    es_put_number(&data, "into", o->into);
+    es_put_number(&data, "from", o->from);
+    es_put_number(&data, "to", o->to);
+    es_put_number(&data, "first_epoch_us", o->first_epoch_us);
+    es_put_number(&data, "last_epoch_us", o->last_epoch_us);
+    es_put_end(&data);
     const struct esdb_new_event e = {.stream_id = origins_stream,
-                                     .event_type = {type, strlen(type)},
-                                     .data = {data, (size_t)len},
+                                     .event_type = fmt_text(o->into ? "$restored" : "$origin-erased"),
                                      .system = true,
                                      .epoch_us = epoch_us};
-    return esdb_batch_add(b, &e, err);
+    return es_batch_add_written(b, e, &data, &(struct es_buffer){0}, err);
 }
 
 static bool decode(const struct esdb_event *e, struct es_origin *o) {

@@ -88,7 +88,7 @@ static struct request *prepare_together(struct request *first, struct rep_entry 
     uint32_t done = 0;
     for (struct request *q = first; q != end; q = q->next) {
         done += esdb_batch_count(q->batch);
-        es_batch_stream_at(q->batch, 0)->next = es_batch_version_at(b, done - 1) + 1;
+        es_batch_stream_at(q->batch, 0)->next = es_batch_decode(b, done - 1).version + 1;
         q->behind = esdb_batch_count(b) - done;
     }
     return end;

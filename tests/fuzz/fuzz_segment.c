@@ -10,6 +10,7 @@
 #include "format/event.h"
 #include "format/segment_format.h"
 #include "libcore/index/seal.h"
+#include "tests/unit/index_image.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -78,7 +79,7 @@ static void walk(const struct fmt_segment *s, const unsigned char *base, size_t 
 
 static void index_it(const unsigned char *base, size_t size) {
     struct es_buffer image = {0};
-    if (es_seal_build(base, size, &image, NULL) == 0) {
+    if (index_image(base, size, &image, NULL) == 0) {
         struct fmt_table t;
         struct es_stream_slot slot;
         uint32_t bad;

@@ -18,7 +18,9 @@
 
 #include "libcore/files/table_file.h"
 #include "libcore/index/directory.h"
+#include "libcore/index/directory_units.h"
 #include "libcore/index/seal.h"
+#include "tests/unit/index_image.h"
 #include "tests/unit/make_segment.h"
 #include "tests/unit/this_run.h"
 
@@ -122,7 +124,7 @@ static void add_segment(struct world *w, size_t events) {
         test_segment_frame(&s);
     for (int i = 0; i < 2; i++) {
         struct es_buffer image = {0};
-        assert_int_equal(es_seal_build(s.bytes.at, s.bytes.len, &image, NULL), 0);
+        assert_int_equal(index_image(s.bytes.at, s.bytes.len, &image, NULL), 0);
         es_table_adopt(i ? &w->spare[n] : &w->index[n], &image);
     }
     for (size_t stream = 0; stream < STREAMS; stream++) {
@@ -269,10 +271,24 @@ static bool check_all(struct world *w, bool may_fail) {
     return right;
 }
 
-static struct es_directory_stat stat_of(struct world *w) {
-    struct es_directory_stat st;
+struct directory_stat {
+    size_t tables;   /* in use */
+    size_t segments; /* not covered by a table */
+    size_t damaged;  /* tables ignored so far because they were damaged */
+};
+
+static void directory_stat(const struct es_directory *d, struct directory_stat *out) {
+    *out = (struct directory_stat){.damaged = d->damaged};
+    for (size_t i = 0; i < d->unit_count; i++) {
+        out->tables += d->unit[i].is_table;
+        out->segments += !d->unit[i].is_table;
+    }
+}
+
+static struct directory_stat stat_of(struct world *w) {
+    struct directory_stat st;
     struct es_directory *d = directory_open(w);
-    es_directory_stat(d, &st);
+    directory_stat(d, &st);
     es_directory_close(d);
     return st;
 }
@@ -299,7 +315,7 @@ static void merges_in_powers_of_eight(void **state) {
         add_segment(w, draw(6));
         merge(w);
         size_t digits = i % 8 + i / 8 % 8 + i / 64 % 8 + i / 512;
-        struct es_directory_stat st = stat_of(w);
+        struct directory_stat st = stat_of(w);
         assert_int_equal(st.tables + st.segments, digits);
         assert_int_equal(each_file(w, NULL), digits - i % 8);
         if (i % 61 == 0 || i == 512)
@@ -322,7 +338,7 @@ static void all_at_once_is_the_same_as_step_by_step(void **state) {
     for (size_t i = 0; i < 150; i++)
         add_segment(w, draw(6));
     merge(w);
-    struct es_directory_stat st = stat_of(w);
+    struct directory_stat st = stat_of(w);
     assert_int_equal(st.tables, 2 + 2);
     assert_int_equal(st.segments, 6);
     assert_true(check_all(w, false));
@@ -468,9 +484,9 @@ static void a_table_of_another_log_is_not_believed(void **state) {
     merge(w);
     w->prev_checksum[8] ^= 1; /* as if the log had been rewritten from here on */
     struct es_directory *d = directory_open(w);
-    struct es_directory_stat st;
+    struct directory_stat st;
     assert_true(check_stream(w, d, 0, false));
-    es_directory_stat(d, &st);
+    directory_stat(d, &st);
     assert_int_equal(st.tables, 0);
     assert_int_equal(st.damaged, 1);
     es_directory_close(d);
@@ -568,8 +584,8 @@ static void a_table_merged_away_under_a_reader_is_replaced(void **state) {
     w->end = w->sealed[63];
     for (size_t i = 0; i < STREAMS; i++)
         assert_true(check_stream(w, d, i, false));
-    struct es_directory_stat st;
-    es_directory_stat(d, &st);
+    struct directory_stat st;
+    directory_stat(d, &st);
     assert_int_equal(st.damaged, 0);
     es_directory_close(d);
     es_table_close(&w->index[63]);
@@ -593,12 +609,12 @@ static void damaged_segments_are_not_merged(void **state) {
     assert_null(fmt_segment_decode(s.bytes.at, s.bytes.len, &h, &newer));
     h.first_index = w->sealed[3];
     fmt_segment_encode(&h, s.bytes.at);
-    assert_int_equal(es_seal_build(s.bytes.at, s.bytes.len, &image, NULL), 0);
+    assert_int_equal(index_image(s.bytes.at, s.bytes.len, &image, NULL), 0);
     es_table_close(&w->index[3]);
     es_table_adopt(&w->index[3], &image);
     assert_non_null(fmt_table_find(&w->index[3].table, FMT_SECTION_DAMAGE));
     merge(w);
-    struct es_directory_stat st = stat_of(w);
+    struct directory_stat st = stat_of(w);
     assert_int_equal(st.tables, 1);
     assert_int_equal(st.segments, 4);
     test_segment_release(&s);

@@ -16,6 +16,7 @@
 #include "format/event_keys.h"
 #include "libcore/files/table_file.h"
 #include "libcore/index/seal.h"
+#include "tests/unit/index_image.h"
 #include "tests/unit/make_segment.h"
 #include "tests/unit/this_run.h"
 
@@ -35,7 +36,7 @@ static struct esdb_text text_of(const char *t) {
 static void index_of(const struct test_segment *s, struct es_table *out) {
     struct es_buffer image = {0};
     uint32_t bad;
-    assert_int_equal(es_seal_build(s->bytes.at, s->bytes.len, &image, NULL), 0);
+    assert_int_equal(index_image(s->bytes.at, s->bytes.len, &image, NULL), 0);
     es_table_adopt(out, &image);
     assert_null(fmt_table_verify(&out->table, &bad));
 }
@@ -236,7 +237,7 @@ static bool check_damaged(const struct test_segment *s, const struct fmt_table *
     struct fmt_table t;
     struct es_index_damage d;
     uint32_t bad;
-    if (es_seal_build(s->bytes.at, s->bytes.len, &image, NULL) != 0) {
+    if (index_image(s->bytes.at, s->bytes.len, &image, NULL) != 0) {
         assert_true(from < FMT_SEGMENT_HEADER_SIZE);
         return true;
     }
@@ -323,7 +324,7 @@ static void hostile_segments_do_no_harm(void **state) {
         unsigned char *exact = malloc(size + 1);
         assert_non_null(exact);
         memcpy(exact, copy, size);
-        if (es_seal_build(exact, size, &image, NULL) == 0) {
+        if (index_image(exact, size, &image, NULL) == 0) {
             struct fmt_table t;
             uint32_t bad;
             built++;
@@ -348,7 +349,7 @@ static void positions_that_run_away_cost_no_memory(void **state) {
     test_segment_event(&s, "a", 0, "x", NULL);
     test_segment_frame(&s);
     test_segment_hole(&s, 3, 1ull << 40);
-    assert_int_equal(es_seal_build(s.bytes.at, s.bytes.len, &image, NULL), 0);
+    assert_int_equal(index_image(s.bytes.at, s.bytes.len, &image, NULL), 0);
     assert_null(fmt_table_open(&t, image.at, image.len));
     assert_true(image.len < 100000);
     assert_int_equal(es_index_damage(&t, 0, &d), 0);
