@@ -31,6 +31,7 @@
 /* Sets the version, time and checksum of every event, and the frame's header. */
 static void seal_frame(esdb *db, esdb_batch *b, const struct es_tail *t, uint64_t term, uint64_t clock_us,
                        struct fmt_frame *f) {
+    assert(esdb_batch_count(b) > 0);
     const struct fmt_mark *tail = &t->mark;
     uint64_t epoch_us = tail->last_epoch_us, fold = 0;
     for (uint32_t i = 0; i < esdb_batch_count(b); i++) {
@@ -72,6 +73,8 @@ uint64_t es_known_synced(const esdb *db) {
 
 int es_write_frame(esdb *db, const unsigned char *bytes, const struct fmt_frame *f, esdb_batch *b, struct es_tail *tail,
                    struct esdb_error *err) {
+    assert(db->holds_append);
+    assert(f->index == tail->mark.index + 1 && f->first_position == tail->mark.end_position);
     struct fmt_mark *m = &tail->mark;
     int rc = es_check_active(db, err);
     if (rc < 0)
@@ -140,6 +143,7 @@ static int roll(esdb *db, esdb_batch *b, unsigned flags, struct es_tail *tail, b
 
 int es_append_locked(esdb *db, esdb_batch *b, unsigned flags, struct es_tail *tail, struct esdb_receipt *out,
                      struct esdb_error *err) {
+    assert(db->holds_append);
     bool import;
     uint64_t clock_us = es_clock_us();
     int rc = es_tail_load(db, tail, err);
@@ -327,6 +331,7 @@ int es_append_in_span(es_appender *append, esdb *db, esdb_batch *b, unsigned fla
 
 int es_prepare_frame(esdb *db, esdb_batch *b, unsigned flags, const struct es_tail *tail, uint64_t term,
                      struct fmt_frame *f, struct esdb_receipt *out, struct esdb_error *err) {
+    assert(db->holds_append);
     uint64_t clock_us = es_clock_us();
     bool rolls = es_must_roll(db, tail, b);
     int rc = prepare_index(db, b, flags, tail, rolls, err);

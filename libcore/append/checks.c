@@ -152,6 +152,8 @@ static int check_times(const esdb_batch *b, uint64_t last_epoch_us, uint64_t clo
 int es_append_check(esdb *db, esdb_batch *b, unsigned flags, const struct fmt_mark *tail,
                     const struct fmt_mark *indexed, uint64_t clock_us, struct esdb_receipt *out,
                     struct esdb_error *err) {
+    assert(db->holds_append);
+    assert(indexed->index <= tail->index);
     int rc = 0;
     if (flags & ESDB_IDEMPOTENT_ANYWHERE)
         rc = es_find_anywhere(db, b, tail, out, err);

@@ -186,6 +186,7 @@ int es_conditions_search(esdb *db, esdb_batch *b, struct esdb_error *err) {
 }
 
 int es_conditions_check(esdb *db, esdb_batch *b, const struct fmt_mark *tail, struct esdb_error *err) {
+    assert(db->holds_append);
     struct step s = {
         .search = {.db = db, .segment = tail->segment, .end_position = tail->end_position, .left = LOCKED_EVENTS_MAX},
         .searched = b->searched,

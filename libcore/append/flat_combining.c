@@ -33,6 +33,7 @@ static uint64_t lock_of(const struct es_requests *q, const struct fmt_request *r
 /* Claims a free request; append lock held, so no process is combining. Its contents were left by a writer that died.
  * Returns whether the request is ours now. */
 static bool claim(esdb *db, const struct es_requests *q, struct fmt_request *r) {
+    assert(db->holds_append);
     if (es_try_lock(db->lock, lock_of(q, r)) != 0)
         return false;
     memset(r->records, 0, sizeof r->records);
@@ -42,6 +43,7 @@ static bool claim(esdb *db, const struct es_requests *q, struct fmt_request *r) 
 
 /* Maps the file of requests; append lock held. NULL: impossible, or the file is of another version. */
 static struct fmt_requests *map_file(esdb *db) {
+    assert(db->holds_append);
     static const char fresh[8];
     struct stat st;
     void *map = NULL;
@@ -67,6 +69,7 @@ static struct fmt_requests *map_file(esdb *db) {
 }
 
 void es_combine_join(esdb *db) {
+    assert(db->holds_append);
     db->contentions += db->head && db->head->appenders != 0;
     if (db->requests || db->contentions < (unsigned)CONTENTIONS << db->join_tries)
         return;
@@ -163,6 +166,7 @@ static void leave_open(struct fmt_request *r) {
 
 /* Takes a request; append lock held. Changes its state first, so that its writer can no longer withdraw it. */
 static bool take(esdb *db, struct taken *t) {
+    assert(db->holds_append);
     uint32_t waits = FMT_REQUEST_WAITS;
     if (!atomic_compare_exchange_strong(&t->request->state, &waits, FMT_REQUEST_TAKEN))
         return false;
@@ -174,6 +178,7 @@ static bool take(esdb *db, struct taken *t) {
 
 /* Answers that the request was written, in the frame that ends at *m. */
 static void confirm(const esdb *db, const struct taken *t, const struct fmt_mark *m) {
+    assert(t->first < esdb_batch_count(db->requests->batch));
     const esdb_batch *b = db->requests->batch;
     answer(t->request, (struct fmt_answer){.request = t->check,
                                            .generation = es_head_generation(db),
@@ -186,6 +191,7 @@ static void confirm(const esdb *db, const struct taken *t, const struct fmt_mark
 
 /* Writes all requests as one frame; append lock held. */
 static void combine(esdb *db) {
+    assert(db->holds_append && db->requests);
     struct es_requests *q = db->requests;
     struct taken taken[FMT_REQUESTS];
     uint32_t count = 0;
@@ -266,6 +272,7 @@ int es_combine_unknown(const esdb *db, struct esdb_error *err) {
 
 /* Withdraws the own request, because the append lock was not available. Returns 0 if it was answered after all. */
 static int withdraw(esdb *db, int rc, struct esdb_error *err) {
+    assert(!db->holds_append);
     uint32_t state = FMT_REQUEST_WAITS;
     if (atomic_compare_exchange_strong(&db->requests->own->state, &state, FMT_REQUEST_NONE))
         return rc;
@@ -301,6 +308,7 @@ static int await_answer(esdb *db, struct esdb_error *err) {
 }
 
 int es_combine(esdb *db, const esdb_batch *b, struct fmt_answer *out, struct esdb_error *err) {
+    assert(db->requests && !db->holds_append);
     es_head_look_again(db);
     if (!db->head || es_check_place(db, NULL) < 0) /* another process may still have the old place open */
         return ES_COMBINED_NOT;

@@ -213,6 +213,7 @@ static int only_some(uint32_t found, uint32_t count, struct esdb_error *err) {
 
 int es_find_existing(esdb *db, esdb_batch *b, unsigned flags, const struct fmt_mark *tail, struct esdb_receipt *out,
                      struct esdb_error *err) {
+    assert(db->holds_append);
     uint32_t count = esdb_batch_count(b), found = 0;
     bool by_source = flags & ESDB_BY_SOURCE;
     int rc = refuse_twins(b, false, by_source, err);
@@ -355,6 +356,7 @@ static void end_search(struct search *s) {
 
 int es_find_anywhere(esdb *db, esdb_batch *b, const struct fmt_mark *tail, struct esdb_receipt *out,
                      struct esdb_error *err) {
+    assert(db->holds_append);
     struct search s = {.db = db, .batch = b, .count = esdb_batch_count(b), .out = out};
     int rc = refuse_twins(b, true, false, err);
     if (rc < 0 || s.count == 0)

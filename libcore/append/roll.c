@@ -61,6 +61,8 @@ static bool is_needed(esdb *db, const struct es_segment *s) {
 }
 
 int es_next_segment(esdb *db, struct es_tail *tail, struct esdb_error *err) {
+    assert(db->holds_append && db->holds_sync);
+    assert(tail->rolled);
     struct fmt_mark *m = &tail->mark;
     int rc = es_lead(db, NULL, err);
     if (rc < 0)
@@ -97,6 +99,7 @@ int es_next_segment(esdb *db, struct es_tail *tail, struct esdb_error *err) {
 }
 
 int es_roll(esdb *db, struct es_tail *tail, struct esdb_error *err) {
+    assert(db->holds_append);
     const struct fmt_mark *m = &tail->mark; /* es_segment_create checks a next segment that exists already */
     int rc = es_check_last_segment(db, tail->rolled ? m->index + 1 : m->segment, m->index, err);
     if (rc == 0 && !tail->rolled)

@@ -106,6 +106,7 @@ static int fill_segment(void *context, int fd) {
 }
 
 int es_segment_create(esdb *db, const struct fmt_segment *header, struct esdb_error *err) {
+    assert(db->holds_append);
     char file[ES_NAME_SIZE], path[ES_NAME_SIZE];
     es_segment_name(header->first_index, ES_NAME_LOG, file);
     es_segment_path(header->first_index, ES_NAME_LOG, path);

@@ -136,6 +136,7 @@ const char *esdb_path(const esdb *db) {
 }
 
 int es_settings_create(esdb *db, struct esdb_error *err) {
+    assert(db->holds_append);
     char text[1024];
     int rc = es_create_file(db, db->dir, "store.yaml", text, es_settings_print(&db->settings, text, sizeof text));
     return rc < 0 ? es_fail(err, rc, "%s", db->path) : 0;

@@ -92,10 +92,11 @@ struct esdb {
     char *path; /* as given */
     unsigned flags;
     int lock_timeout_ms;
-    int dir, log, tables;          /* directories; tables may be -1 for readers */
-    int lock;                      /* -1: this handle cannot write */
-    bool holds_append, holds_sync; /* locks of this handle, kept by log/lock.c; for assertions */
-    dev_t device;                  /* of the directory */
+    int dir, log, tables;  /* directories; tables may be -1 for readers */
+    int lock;              /* -1: this handle cannot write */
+    unsigned holds_append; /* how often this handle has taken the append lock and not released it: log/lock.h */
+    bool holds_sync;
+    dev_t device; /* of the directory */
     ino_t inode;
     bool copies_up; /* read-only handle: the first writer may copy the files that are mapped here (es_copies_up) */
     struct es_lock_path place; /* of the lock file: moved.h */

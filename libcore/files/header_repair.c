@@ -126,6 +126,7 @@ static int repair_header(esdb *db, struct damaged *d, struct esdb_error *err) {
 }
 
 int es_repair_headers(esdb *db, struct esdb_error *err) {
+    assert(db->holds_append && db->holds_sync && db->borrowers == 0);
     uint64_t *names;
     size_t count;
     int rc = es_segment_list(db, &names, &count, err);

@@ -184,6 +184,7 @@ static int open_table(struct es_directory *d, struct es_unit *u) {
 }
 
 int es_unit_open(struct es_directory *d, size_t i, struct esdb_error *err) {
+    assert(i < d->unit_count);
     struct es_unit *u = &d->unit[i];
     if (u->table)
         return 0;
@@ -203,6 +204,7 @@ int es_unit_open(struct es_directory *d, size_t i, struct esdb_error *err) {
 
 /* Replaces table i with the segments that it covers. */
 static int expand(struct es_directory *d, size_t i, struct esdb_error *err) {
+    assert(d->unit[i].is_table && d->unit[i].from < d->unit[i].to);
     struct es_unit old = d->unit[i];
     size_t more = old.to - old.from - 1;
     struct es_unit *unit = realloc(d->unit, (d->unit_count + more) * sizeof *unit);
@@ -217,6 +219,7 @@ static int expand(struct es_directory *d, size_t i, struct esdb_error *err) {
 }
 
 int es_unit_mend(struct es_directory *d, size_t i, int code, struct esdb_error *err) {
+    assert(i < d->unit_count && code < 0);
     struct es_unit *u = &d->unit[i];
     if (code == -ENOMEM)
         return es_fail(err, code, "stream directory");

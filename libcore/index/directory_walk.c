@@ -1,3 +1,4 @@
+#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 
@@ -156,6 +157,7 @@ static int mend(struct es_directory_walk *w, const struct source *s, int code, s
 /* Collects the places of the smallest key from all sources that contain it, and advances them. ES_PLAN_CHANGED: restart
  * and collect again. */
 static int collect(struct es_directory_walk *w, struct esdb_error *err) {
+    assert(w->started && w->heap_len > 0);
     struct source *s = &w->source[w->heap[0]];
     struct esdb_text key = {w->key, s->cursor.key.len};
     w->key_len = key.len;

@@ -403,6 +403,7 @@ static int fill(esdb *db, struct es_segment *seg, const struct fmt_mark *tail, u
 
 int es_live_prepare(esdb *db, const struct es_tail *tail, uint32_t more_events, uint64_t more_keys, bool must,
                     struct esdb_error *err) {
+    assert(db->holds_append);
     uint64_t segment = tail->mark.segment;
     uint64_t need = tail->mark.end_position - db->active.header.first_position + more_events;
     struct es_segment *seg;
@@ -464,6 +465,7 @@ static int add_batch(esdb *db, struct es_segment *seg, esdb_batch *b, const stru
 }
 
 bool es_live_add(esdb *db, esdb_batch *b, const struct fmt_frame *f, uint64_t offset) {
+    assert(db->holds_append && f->count == esdb_batch_count(b));
     struct es_segment *seg;
     if (!es_live_serves(db, db->active.name))
         return false;

@@ -137,6 +137,7 @@ static int write_header(const struct es_live *l, struct fmt_live_header *h, cons
 }
 
 int es_live_pass(struct es_live *l, const struct es_live_extent *now) {
+    assert(l->writable);
     struct fmt_live_header h;
     l->now = *now;
     return write_header(l, &h, now, WORDS_AT);
@@ -236,6 +237,7 @@ static int write_empty(const esdb *db, int fd, uint64_t segment, uint64_t capaci
 }
 
 int es_live_create(esdb *db, uint64_t segment, uint64_t capacity, uint64_t key_capacity) {
+    assert(db->holds_append);
     char name[ES_NAME_SIZE], temporary[ES_NAME_SIZE + 8];
     uint64_t buckets = (capacity + key_capacity) * sizeof(uint64_t);
     if (buckets > BUCKETS_PAGED && !es_memory_grants(buckets))

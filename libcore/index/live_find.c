@@ -59,6 +59,7 @@ static int find_stream(esdb *db, struct es_segment *seg, struct esdb_text stream
 
 int es_live_find_stream(esdb *db, struct es_segment *seg, struct esdb_text stream, uint64_t hash,
                         struct es_live_place *out) {
+    assert(!db->live.ours || db->holds_append);
     int rc = find_stream(db, seg, stream, hash, out);
     if (rc >= 0 && db->live.ours)
         *es_live_found(&db->live, hash) = (struct es_live_found){hash, rc, *out};

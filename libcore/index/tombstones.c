@@ -454,6 +454,7 @@ static int stop_at_first(void *context, const struct es_directory_stream *s) {
 }
 
 int es_tombstones_any(struct es_view *active, bool *any, struct esdb_error *err) {
+    assert(active->db->holds_append);
     esdb *db = active->db;
     uint64_t end;
     if (es_head_tombstones(db, 0, &end)) {

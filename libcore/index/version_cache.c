@@ -60,11 +60,13 @@ void es_version_cache_places_at(esdb *db, uint64_t frames) {
 }
 
 void es_version_cache_places_pass(esdb *db, uint64_t frames) {
+    assert(db->holds_append);
     if (db->version_cache)
         db->version_cache->indexed = frames;
 }
 
 bool es_version_cache_holds(esdb *db, const struct fmt_mark *tail) {
+    assert(db->holds_append);
     struct es_version_cache *k = db->version_cache;
     if (!k || !k->holds)
         return false;
@@ -77,6 +79,7 @@ bool es_version_cache_holds(esdb *db, const struct fmt_mark *tail) {
 }
 
 void es_version_cache_start(esdb *db, const struct fmt_mark *tail) {
+    assert(db->holds_append);
     if (!db->version_cache && !(db->version_cache = calloc(1, sizeof *db->version_cache)))
         return;
     struct es_version_cache *k = db->version_cache;
@@ -165,6 +168,7 @@ static bool keep(struct es_version_cache *k, const struct es_batch_stream *s, st
 }
 
 void es_version_cache_keep(esdb *db, const esdb_batch *b, const struct fmt_mark *tail) {
+    assert(db->holds_append);
     struct es_version_cache *k = db->version_cache;
     if (!k || !k->holds)
         return;
@@ -172,6 +176,7 @@ void es_version_cache_keep(esdb *db, const esdb_batch *b, const struct fmt_mark 
         forget(k);
         return;
     }
+    assert(k->index < tail->index);
     enter_segment(k, tail->segment);
     const struct es_cached_stream *slots = k->slot; /* slots found earlier are valid until the table grows */
     for (uint32_t i = 0; i < es_batch_streams(b); i++) {

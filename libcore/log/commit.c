@@ -27,6 +27,7 @@ static struct fmt_mark synced_mark(const esdb *db, const struct fmt_mark *append
 }
 
 int es_lead(esdb *db, uint32_t *round, struct esdb_error *err) {
+    assert(db->holds_sync);
     struct fmt_mark to;
     uint64_t in_progress = 0;
     int rc = es_head_refresh(db, err); /* never lead with a replaced head page: other processes sync with the new one */
@@ -87,6 +88,7 @@ static int unknown(esdb *db, const char *why, struct esdb_error *err) {
 }
 
 int es_commit(esdb *db, uint64_t index, uint64_t generation, struct esdb_error *err) {
+    assert(!db->holds_sync);
     uint64_t deadline = es_monotonic_ms() + (uint64_t)db->lock_timeout_ms * TIMEOUTS;
     for (;;) {
         int rc = 0;

@@ -83,12 +83,13 @@ static int look_around(esdb *db, struct esdb_error *err) {
 }
 
 int es_lock_append_unless(esdb *db, bool (*moot)(const esdb *db), struct esdb_error *err) {
+    assert(!db->holds_sync);
     struct fmt_head *h = db->head;
     int rc = wait_for(db, ES_LOCK_APPEND, h ? &h->appender_wake : NULL, h ? &h->appenders : NULL,
                       "the append lock is busy", moot, err);
     if (rc < 0)
         return rc;
-    db->holds_append = true;
+    db->holds_append++;
     return look_around(db, err);
 }
 
@@ -97,23 +98,32 @@ int es_lock_append(esdb *db, struct esdb_error *err) {
 }
 
 int es_lock_bare(esdb *db, struct esdb_error *err) {
+    assert(!db->holds_sync);
     int rc = wait_for(db, ES_LOCK_APPEND, NULL, NULL, "the append lock is busy", NULL, err);
-    db->holds_append = rc == 0;
+    if (rc == 0)
+        db->holds_append++;
     return rc;
 }
 
 bool es_try_lock_bare(esdb *db) {
-    db->holds_append = es_try_lock(db->lock, ES_LOCK_APPEND) == 0;
-    return db->holds_append;
+    if (es_try_lock(db->lock, ES_LOCK_APPEND) != 0)
+        return false;
+    db->holds_append++;
+    return true;
 }
 
 void es_unlock_bare(esdb *db) {
-    db->holds_append = false;
+    assert(db->holds_append == 1);
+    db->holds_append = 0;
     es_unlock(db->lock, ES_LOCK_APPEND);
 }
 
 void es_unlock_append(esdb *db) {
     es_live_share(db);
+    if (db->holds_append > 1) {
+        db->holds_append--;
+        return;
+    }
     es_end_appending(db);
     es_unlock_bare(db);
     struct fmt_head *h = db->head;
@@ -124,12 +134,14 @@ void es_unlock_append(esdb *db) {
 }
 
 int es_try_lock_sync(esdb *db) {
+    assert(!db->holds_sync);
     int rc = es_try_lock(db->lock, ES_LOCK_SYNC);
     db->holds_sync = rc == 0;
     return rc;
 }
 
 int es_lock_sync(esdb *db, struct esdb_error *err) {
+    assert(!db->holds_sync);
     int rc = wait_for(db, ES_LOCK_SYNC, db->head ? &db->head->wake : NULL, NULL, "the sync lock is busy", NULL, err);
     db->holds_sync = rc == 0;
     return rc;
@@ -143,6 +155,7 @@ int es_lock_compaction(esdb *db, struct esdb_error *err) {
 }
 
 void es_unlock_sync_quietly(esdb *db) {
+    assert(db->holds_sync);
     db->holds_sync = false;
     es_unlock(db->lock, ES_LOCK_SYNC);
 }

@@ -1,6 +1,7 @@
 /* lock.h: the append lock and the sync lock. Lock order: append, then sync.
  *
- * db->holds_append and db->holds_sync tell what a handle holds. A function that needs a lock asserts it. */
+ * db->holds_append and db->holds_sync tell what a handle holds. A function that needs a lock asserts it.
+ * The append lock nests, because a reader takes it to mend the head page, and the daemon reads while it holds the lock. */
 #ifndef ES_LOG_LOCK_H
 #define ES_LOG_LOCK_H
 

@@ -18,6 +18,7 @@
 #define LOOK_BEHIND_MS 1000u
 
 int es_zero_rest(esdb *db, uint64_t from) {
+    assert(db->holds_append);
     static const unsigned char zeros[64 << 10];
     unsigned char block[sizeof zeros];
     for (uint64_t at = from;; at += sizeof block) {
@@ -33,6 +34,7 @@ int es_zero_rest(esdb *db, uint64_t from) {
 }
 
 void es_tail_pass(struct es_tail *t, const struct fmt_frame *f) {
+    assert(f->index == t->mark.index + 1 && f->prev_checksum == t->mark.checksum);
     struct fmt_mark *m = &t->mark;
     *m = (struct fmt_mark){.index = f->index,
                            .segment = m->segment,
@@ -203,6 +205,7 @@ static int clear_rest(esdb *db, const struct es_tail *t, struct esdb_error *err)
 }
 
 int es_tail_load(esdb *db, struct es_tail *tail, struct esdb_error *err) {
+    assert(db->holds_append);
     struct es_tail t = {0};
     struct window w;
     w.at = w.len = 0;

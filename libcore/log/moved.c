@@ -160,6 +160,7 @@ static bool other_appends(const esdb *db) {
 }
 
 int es_begin_appending(esdb *db, struct esdb_error *err) {
+    assert(db->holds_append && db->head);
     struct fmt_head *h = db->head;
     uint64_t seen;
     do {

@@ -49,6 +49,7 @@ static void choose_name(int dir, const struct fmt_mark *end, char name[ES_NAME_S
 }
 
 int es_set_aside(esdb *db, const struct es_tail_scan *s, struct esdb_error *err) {
+    assert(db->holds_append && es_may_recover(db));
     const struct fmt_mark *end = &s->end;
     struct content c = {db, s, s->fault ? s->fault : "zeros followed by other data"};
     char name[ES_NAME_SIZE];

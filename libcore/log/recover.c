@@ -25,6 +25,7 @@ static int open_last_segment(esdb *db, struct es_segment **seg, struct esdb_erro
 }
 
 int es_rewrite(esdb *db, const struct fmt_mark *from, uint64_t upto, struct esdb_error *err) {
+    assert(db->holds_sync && es_may_recover(db));
     struct es_buffer b = {0};
     struct fmt_mark m = *from;
     int rc = 0;
@@ -163,6 +164,7 @@ static int rebuild_from(esdb *db, struct es_segment *seg, const struct es_tail_s
 }
 
 int es_rebuild(esdb *db, struct esdb_error *err) {
+    assert(db->holds_append);
     int rc = es_check_poison(db, err);
     if (rc == 0)
         rc = es_lock_sync(db, err);
@@ -182,6 +184,7 @@ static bool may_set_aside(const esdb *db, const struct es_repair *repair, const 
 }
 
 int es_renew(esdb *db, const struct es_repair *repair, struct esdb_error *err) {
+    assert(db->holds_append && db->holds_sync);
     struct es_segment *seg;
     struct es_tail_scan s;
     int rc = open_last_segment(db, &seg, err);

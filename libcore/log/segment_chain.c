@@ -112,6 +112,7 @@ static int check_pair(esdb *db, uint64_t name, uint64_t next, bool copied, struc
 }
 
 int es_check_chain(esdb *db, struct esdb_error *err) {
+    assert(db->holds_append);
     uint64_t *names;
     size_t count;
     int rc = es_segment_list(db, &names, &count, err);

@@ -90,6 +90,7 @@ static int create(esdb *db) {
 }
 
 int es_head_refresh(esdb *db, struct esdb_error *err) {
+    assert(db->holds_append || db->holds_sync);
     if (same_file(db)) {
         adopt_boot_id(db);
         lock_boot_byte(db);
@@ -201,10 +202,12 @@ bool es_head_tombstones(const esdb *db, uint64_t index, uint64_t *end) {
 }
 
 void es_head_set_tombstones(esdb *db, uint64_t end) {
+    assert(db->holds_append);
     es_word_set(&db->head->tombstones_end, end);
 }
 
 void es_head_forget_tombstones(esdb *db) {
+    assert(db->holds_append);
     atomic_store(&db->head->tombstones_end, 0);
 }
 
@@ -232,18 +235,22 @@ static void publish(struct fmt_mark mark[2], _Atomic uint64_t *word, const struc
 }
 
 void es_publish_appended(esdb *db, const struct fmt_mark *m) {
+    assert(db->holds_append);
     publish(db->head->appended_mark, &db->head->appended, m);
 }
 
 void es_publish_synced(esdb *db, const struct fmt_mark *m) {
+    assert(db->holds_sync);
     publish(db->head->synced_mark, &db->head->synced, m);
 }
 
 void es_publish_committed(esdb *db, const struct fmt_mark *m) {
+    assert(db->holds_append);
     publish(db->head->committed_mark, &db->head->committed, m);
 }
 
 int es_head_lower(esdb *db, const struct fmt_mark *m) {
+    assert(db->holds_append && db->holds_sync);
     es_head_invalidate(db);
     es_publish_appended(db, m);
     if (es_head_synced(db) > m->index) /* it may already be lower */
@@ -274,6 +281,7 @@ void es_head_wake_round(esdb *db, uint32_t bit) {
 }
 
 uint32_t es_round_begin(esdb *db, uint64_t index) {
+    assert(db->holds_sync);
     uint64_t parity = (value_or_zero(&db->head->round) & 1) ^ 1;
     es_word_set(&db->head->round, (index << 1 | parity) & FMT_WORD_MAX);
     return parity ? ES_WAKE_ODD : ES_WAKE_EVEN;
@@ -286,11 +294,14 @@ uint32_t es_round_for(const esdb *db, uint64_t index) {
 }
 
 void es_head_invalidate(esdb *db) {
+    assert(db->holds_append);
     atomic_store(&db->head->generation, 0);
 }
 
 int es_head_renew(esdb *db, const struct fmt_mark *appended, uint64_t committed, bool poisoned,
                   struct esdb_error *err) {
+    assert(db->holds_append && db->holds_sync);
+    assert(committed == FMT_COMMITTED_IS_SYNCED || committed <= appended->index);
     struct fmt_head *h = db->head;
     uint64_t chance;
     int rc = es_random(&chance, sizeof chance);

@@ -11,7 +11,7 @@
 int es_head_open(esdb *db, struct esdb_error *err);
 void es_head_close(esdb *db);
 
-/* Append lock held: makes sure that the head file exists, has the right size and is the one mapped here. */
+/* Append or sync lock held: makes sure that the head file exists, has the right size and is the one mapped here. */
 int es_head_refresh(esdb *db, struct esdb_error *err);
 
 /* For readers: maps the head page again if the file in the directory was replaced. */
@@ -60,7 +60,8 @@ void es_head_forget_tombstones(esdb *db);
 /* Finds the mark that belongs to `index`, if one of the two does. */
 bool es_mark_find(const struct fmt_mark mark[2], uint64_t index, struct fmt_mark *out);
 
-/* Publishes a watermark: its mark first, then its word. */
+/* Publishes a watermark: its mark first, then its word. committed <= appended and synced <= appended; but any process may
+ * have damaged the page, so only values of our own are asserted. The sync lock guards synced, the append lock the others. */
 void es_publish_appended(esdb *db, const struct fmt_mark *m);
 void es_publish_synced(esdb *db, const struct fmt_mark *m);
 void es_publish_committed(esdb *db, const struct fmt_mark *m); /* replicated stores only */
@@ -91,8 +92,8 @@ void es_head_wake(esdb *db);
  * appender that leads the next. */
 void es_head_wake_round(esdb *db, uint32_t bit);
 
-/* For a rebuild: makes the head page invalid for all processes; es_head_renew makes it valid again. Append and sync
- * lock held. */
+/* For a rebuild: makes the head page invalid for all processes; es_head_renew makes it valid again. Append lock held,
+ * and the sync lock too for es_head_renew. */
 void es_head_invalidate(esdb *db);
 /* committed: the frame up to which a replicated store is visible, else FMT_COMMITTED_IS_SYNCED. */
 int es_head_renew(esdb *db, const struct fmt_mark *appended, uint64_t committed, bool poisoned, struct esdb_error *err);

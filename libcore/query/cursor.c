@@ -16,6 +16,16 @@
 #define STEP_MS 1000   /* calls limited by step_max also end after about this time */
 #define CLOCK_STEPS 64 /* events between two checks of the clock */
 
+/* The transitions of cursor.h. */
+static void enter(struct esdb_cursor *c, enum es_cursor_state next) {
+    assert(next != (c->flags & ESDB_REVERSE ? SCAN : BACK));
+    if (next == PLAN)
+        assert(c->state == DONE && c->removals.resumes);
+    else if (next != DONE)
+        assert(c->state == PLAN || (next == SCAN && (c->state == MERGE || c->state == KEYS)));
+    c->state = next;
+}
+
 /* ---- opening ---- */
 
 /* Times limit positions. Events later than the newest one are checked when they arrive: see `beyond`. */
@@ -33,7 +43,7 @@ static int bound_by_time(struct esdb_cursor *c, const struct es_horizon *v, stru
         if (rc < 0)
             return rc;
         if (position == 0)
-            c->state = DONE;
+            enter(c, DONE);
         else if (position - 1 < c->to_position)
             c->to_position = position - 1;
     }
@@ -51,7 +61,7 @@ static int open_tombstones(struct esdb_cursor *c, const struct es_horizon *v, st
 static int open_merge(struct esdb_cursor *c, const struct es_horizon *v, const struct esdb_text *names, size_t count,
                       struct esdb_error *err) {
     c->explain.path = "streams";
-    c->state = MERGE;
+    enter(c, MERGE);
     c->scan.visible = *v; /* where the scan continues */
     struct es_stream_range range = {.from_version = c->from_version,
                                     .to_version = c->to_version,
@@ -70,7 +80,7 @@ static int open_merge(struct esdb_cursor *c, const struct es_horizon *v, const s
 static int open_keys(struct esdb_cursor *c, const struct es_horizon *v, const uint64_t *hashes, size_t count,
                      struct esdb_error *err) {
     c->explain.path = "keys";
-    c->state = KEYS;
+    enter(c, KEYS);
     c->scan.visible = *v;
     return es_key_scan_init(&c->keys, c->db, hashes, count, c->flags & ESDB_REVERSE, c->from_position, c->to_position,
                             v, err);
@@ -79,11 +89,11 @@ static int open_keys(struct esdb_cursor *c, const struct es_horizon *v, const ui
 static int open_scan(struct esdb_cursor *c, const struct es_horizon *v, struct esdb_error *err) {
     if (c->flags & ESDB_REVERSE) {
         c->explain.path = "backward scan";
-        c->state = BACK;
+        enter(c, BACK);
         return es_back_scan_init(&c->back, c->db, c->to_position, v, err);
     }
     c->explain.path = "scan";
-    c->state = SCAN;
+    enter(c, SCAN);
     return es_scan_init(&c->scan, c->db, c->from_position, v, err);
 }
 
@@ -175,7 +185,7 @@ int es_cursor_open(esdb *db, const struct esdb_query *q, const struct es_upcasti
         return es_fail(err, -ENOMEM, "%s", db->path);
     *c = (struct esdb_cursor){.db = db,
                               .upcasting = upcasting,
-                              .state = SCAN,
+                              .state = PLAN,
                               .flags = q->flags,
                               .from_position = q->from_position,
                               .to_position = q->as_of < q->to_position ? q->as_of : q->to_position,
@@ -275,9 +285,10 @@ static int check_since_opening(struct esdb_cursor *c, bool is_emptied, struct es
 static int pass_gap(struct esdb_cursor *c, struct esdb_error *err) {
     struct esdb_error why = {0};
     struct es_horizon v;
-    c->state = DONE;
+    enter(c, DONE);
     if (!c->removals.resumes || c->flags & ESDB_REVERSE)
         return ESDB_EINCOMPLETE;
+    enter(c, PLAN);
     release_plan(c);
     c->tombstones = c->present = NULL;
     c->merge = (struct es_merge){0};
@@ -292,7 +303,7 @@ static int pass_gap(struct esdb_cursor *c, struct esdb_error *err) {
         c->removals.rewritten = 0;
         return ESDB_EINCOMPLETE;
     }
-    c->state = DONE;
+    enter(c, DONE);
     if (err)
         *err = why;
     return rc;
@@ -310,9 +321,11 @@ static int step(struct esdb_cursor *c, struct fmt_event *e, uint64_t *position, 
         return es_scan_next(&c->scan, e, position, err);
     case BACK:
         return es_back_scan_next(&c->back, e, position, err);
+    case PLAN:
     case DONE:
         break;
     }
+    assert(c->state == DONE);
     return ESDB_END;
 }
 
@@ -339,13 +352,13 @@ static int at_end(struct esdb_cursor *c, struct esdb_error *err) {
     if ((c->state == MERGE || c->state == KEYS) && !(c->flags & ESDB_REVERSE)) {
         struct es_horizon v = c->scan.visible;
         int rc = c->tombstones ? 0 : open_named_tombstones(c, v.end_position, err);
-        c->state = SCAN;
+        enter(c, SCAN);
         return rc < 0 ? rc : es_scan_init(&c->scan, c->db, v.end_position, &v, err);
     }
     if (c->state == SCAN)
         pass_until(c, c->scan.visible.end_position);
     else
-        c->state = DONE;
+        enter(c, DONE);
     return ESDB_END;
 }
 
@@ -407,7 +420,7 @@ static int next_candidate(void *context, struct esdb_event *out, enum es_verdict
         if (beyond(c, &e, position)) {
             if (!(c->flags & ESDB_REVERSE) && position > c->to_position)
                 pass_until(c, position);
-            c->state = DONE;
+            enter(c, DONE);
             return ESDB_END;
         }
         c->explain.events_read++;
@@ -458,7 +471,7 @@ static int next_visible(struct esdb_cursor *c, struct esdb_event *out, struct es
 int esdb_cursor_next(esdb_cursor *c, struct esdb_event *out, struct esdb_error *err) {
     int rc = c->removals.is_pending ? check_since_bookmark(c, err) : 0;
     if (rc == 0 && c->left == 0) {
-        c->state = DONE;
+        enter(c, DONE);
         return ESDB_END;
     }
     c->stepped = c->late_ms = 0;

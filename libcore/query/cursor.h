@@ -14,12 +14,15 @@
 
 /* A cursor is in one of these states:
  *
- *   MERGE (streams by name) --\
- *                              (forwards, history read)----> SCAN ---> SCAN, as long as the log grows
- *   KEYS (events by key) -----/
- *   MERGE, KEYS (backwards), BACK ------> DONE
- *   any ----(limit or range reached)---> DONE */
-enum es_cursor_state { MERGE, KEYS, SCAN, BACK, DONE };
+ *   PLAN -> MERGE (streams by name) --\
+ *                                      (forwards, history read)--> SCAN, as long as the log grows
+ *   PLAN -> KEYS (events by key) -----/
+ *   PLAN -> SCAN (forwards), BACK (backwards)
+ *   MERGE, KEYS (backwards), BACK ----> DONE
+ *   any --(limit or range reached)----> DONE --(resumes after a gap)--> PLAN
+ *
+ * A cursor that upcasts has no plan of its own. */
+enum es_cursor_state { PLAN, MERGE, KEYS, SCAN, BACK, DONE };
 
 /* What a cursor knows of retention. Positions are those of the records of removals (removals.h). */
 struct es_cursor_removals {

@@ -90,6 +90,7 @@ static int find(struct es_key_scan *s, struct esdb_error *err) {
 
 /* Returns ESDB_ECORRUPT once for a segment whose index lacks damaged parts. */
 static int open_segment(struct es_key_scan *s, struct esdb_error *err) {
+    assert(!s->open && s->seen < s->count);
     uint64_t name = s->names[s->reverse ? s->count - 1 - s->seen : s->seen];
     bool active = name == s->visible.segment, was_open = es_segment_is_open(s->db, name);
     int rc = es_view_visible(s->db, &s->visible, name, &s->view, err);

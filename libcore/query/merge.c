@@ -340,6 +340,7 @@ static void sift_up(struct es_merge *m, size_t at) {
 
 /* Advances the first reader and restores the heap. */
 static int advance_first(struct es_merge *m, struct esdb_error *err) {
+    assert(m->count > 0 && m->stale == 0);
     int rc = reader_next(&m->reader[0], err);
     if (rc == ESDB_END) {
         swap(m, 0, --m->count);
@@ -382,6 +383,7 @@ void es_merge_release(struct es_merge *m) {
 
 /* reader[count .. count + stale - 1] have no event yet: reads the first event of each and adds it to the heap. */
 static int start(struct es_merge *m, struct esdb_error *err) {
+    assert(m->count + m->stale <= m->room);
     while (m->stale > 0) {
         size_t at = m->count;
         int rc = reader_next(&m->reader[at], err);

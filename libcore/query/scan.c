@@ -411,6 +411,7 @@ static int tell_missing(struct es_back_scan *s, uint64_t from, struct esdb_error
 }
 
 static int open_view(struct es_back_scan *s, struct esdb_error *err) {
+    assert(!s->open && s->left > 0);
     uint64_t name = s->names[s->left - 1];
     bool active = name == s->visible.segment, was_open = es_segment_is_open(s->db, name);
     int rc = es_view_visible(s->db, &s->visible, name, &s->view, err);

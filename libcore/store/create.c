@@ -59,6 +59,7 @@ static int clear_log(const esdb *db, struct esdb_error *err) {
 
 /* Creates all files, store.yaml last; append lock held, no store.yaml yet. Uses what a dead creator left. */
 static int create_files(esdb *db, struct es_raft_state *state, struct esdb_error *err) {
+    assert(db->holds_append);
     int rc = es_make_folder(db, "log", &db->log);
     if (rc == 0)
         rc = es_make_folder(db, "tables", &db->tables);
@@ -76,6 +77,7 @@ static int create_files(esdb *db, struct es_raft_state *state, struct esdb_error
 
 /* Removes the files of a failed creation, unless the store exists all the same. Append lock held. */
 static void take_back(esdb *db) {
+    assert(db->holds_append);
     char name[ES_NAME_SIZE];
     struct stat st;
     if (es_fstatat(db->dir, "store.yaml", &st) == 0)

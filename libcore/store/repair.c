@@ -32,6 +32,7 @@ static int remove_table(void *context, const char *name) {
 
 /* Removes all derived files and builds them again. Append and compaction lock held. */
 static int rebuild_all(esdb *db, struct esdb_error *err) {
+    assert(db->holds_append);
     uint64_t *names;
     size_t count;
     int rc = es_list_dir(db->dir, "log", remove_index, &db->log);
@@ -97,6 +98,7 @@ static int forget_cache(esdb *db, struct esdb_error *err) {
 
 /* Repairs the log and removes the poison file. Append and sync lock held. */
 static int repair_locked(esdb *db, struct esdb_error *err) {
+    assert(db->holds_append && db->holds_sync);
     struct es_repair repair = {es_head_valid(db)};
     int rc = es_repair_headers(db, err);
     if (rc == 0)

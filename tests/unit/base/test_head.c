@@ -173,8 +173,11 @@ static void locks_exclude_handles_and_processes(void **state) {
     assert_int_equal(es_try_lock_sync(other), 0);
     assert_int_equal(es_try_lock_sync(s.db), -EAGAIN);
     es_unlock_append(s.db);
-    assert_int_equal(es_lock_append(other, NULL), 0);
     es_unlock_sync(other);
+    assert_int_equal(es_lock_append(other, NULL), 0);
+    assert_int_equal(es_lock_append(other, NULL), 0);
+    es_unlock_append(other); /* it nests */
+    assert_int_equal(es_try_lock_bare(s.db), false);
     es_unlock_append(other);
     assert_int_equal(es_try_lock_sync(s.db), 0);
     es_unlock_sync(s.db);
