@@ -110,7 +110,7 @@ static void start_command(uint64_t now_ms) {
 
 static void check_command(uint64_t now_ms) {
     int status = 0; /* stays so if somebody else has collected it */
-    if (watch.command && waitpid(watch.command, &status, WNOHANG) != 0) {
+    if (watch.command && es_command_ended(watch.command, &status)) {
         watch.command = 0;
         if (WIFSIGNALED(status))
             es_notice("warning: the memory pressure command was killed by signal %d", WTERMSIG(status));

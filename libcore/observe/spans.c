@@ -12,8 +12,8 @@
 #include "format/text/utf8.h"
 #include "libcore/base/error.h"
 #include "libcore/base/number.h"
-#include "libcore/observe/telemetry_sink.h"
 #include "libcore/os/calls.h"
+#include "libcore/os/telemetry_sink.h"
 
 #define TEXT_MAX 800u /* bytes of a string in a line, which is more than any name needs; the rest is cut off */
 #define WORD_MAX 255u /* the same for the operation, the program and the error */
@@ -217,6 +217,10 @@ static void initialize(void) {
     state = ON;
     if (rc < 0)
         es_notice("warning: ESDB_TRACE: %s: %s", destination, strerror(-rc));
+}
+
+void esdb_telemetry_flush(void) {
+    es_telemetry_flush();
 }
 
 bool esdb_telemetry_is_on(void) {

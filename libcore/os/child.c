@@ -101,6 +101,10 @@ void es_process_release(struct es_process *p) {
     }
 }
 
+bool es_command_ended(pid_t pid, int *status) {
+    return waitpid(pid, status, WNOHANG) != 0;
+}
+
 void es_command_kill(pid_t pid) {
     kill(-pid, SIGKILL);
 }

@@ -18,7 +18,8 @@ struct es_process {
  * keeps descriptor 2, so that a loader can complain. -ENOENT: there is no such program. */
 int es_process_start(const char *path, struct es_process *out);
 
-void es_command_kill(pid_t pid); /* with its whole process group */
+bool es_command_ended(pid_t pid, int *status); /* collects it; does not wait */
+void es_command_kill(pid_t pid);               /* with its whole process group */
 bool es_path_exists(const char *path);
 
 int es_pipe(int fds[2]);                             /* close-on-exec; 0 or -errno */

@@ -1,4 +1,5 @@
 /* The live index against a plain array, with every byte of its file flipped, and with several handles. */
+#include "format/checksum.h"
 #include "tests/unit/store_fixture.h"
 
 #include <errno.h>
@@ -439,8 +440,8 @@ static void imports_of_several_handles_go_on_where_others_caught_up(void **state
 /* A name that falls into the same bucket of any index that a small segment has. */
 static const char *neighbour_of(const char *stream) {
     static char name[16];
-    uint64_t mask = 4095, hash = es_live_stream_hash(test_text(stream));
-    for (uint32_t i = 0; i == 0 || ((es_live_stream_hash(test_text(name)) ^ hash) & mask) != 0; i++)
+    uint64_t mask = 4095, hash = fmt_checksum(stream, strlen(stream));
+    for (uint32_t i = 0; i == 0 || ((fmt_checksum(name, strlen(name)) ^ hash) & mask) != 0; i++)
         snprintf(name, sizeof name, "n%u", i);
     return name;
 }

@@ -1,7 +1,7 @@
 /* telemetry_sink.h: the destination of telemetry lines. Writing never waits for a reader, fails or raises a signal: lines
  * that cannot be written are kept in a buffer of fixed size, and dropped when that is full. Thread-safe. */
-#ifndef ES_OBSERVE_TELEMETRY_SINK_H
-#define ES_OBSERVE_TELEMETRY_SINK_H
+#ifndef ES_OS_TELEMETRY_SINK_H
+#define ES_OS_TELEMETRY_SINK_H
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -21,6 +21,8 @@ const char *es_telemetry_destination(void);
 
 /* Leaves errno unchanged. */
 void es_telemetry_write(const char *line, size_t len);
+
+void es_telemetry_flush(void); /* writes what is buffered */
 
 /* Returns how many lines this process has dropped so far. */
 uint64_t es_telemetry_dropped(void);

@@ -1,6 +1,6 @@
 /* The first lines of a process are written at once, so a short-lived tool needs no thread. Later ones are collected, and
  * written by a timer thread or when the buffer is full: two system calls of their own would cost an append too much. */
-#include "libcore/observe/telemetry_sink.h"
+#include "libcore/os/telemetry_sink.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -15,7 +15,6 @@
 #include <unistd.h>
 
 #include "format/text/compare.h"
-#include "libcore/esdb.h"
 #include "libcore/os/calls.h"
 
 #define DIRECT_LINES 16u
@@ -292,7 +291,7 @@ static bool lock_briefly(void) {
     return pthread_mutex_timedlock(&lock, &due) == 0;
 }
 
-void esdb_telemetry_flush(void) {
+void es_telemetry_flush(void) {
     if (!lock_briefly())
         return;
     flush(&out.channel);
