@@ -71,7 +71,7 @@ EVENT
 }
 
 @test "random metadata round-trips" {
-    seed=${SEED:-$RANDOM}
+    seed=${SEED:-${RUN_SEED:-$RANDOM}}
     echo "SEED=$seed"
     awk -v seed="$seed" 'BEGIN {
         srand(seed)

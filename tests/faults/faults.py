@@ -1,10 +1,12 @@
 """Helpers shared by the Python rows. A row creates a Row, records counts and failures, and calls finish; lib.bash is
 the shell equivalent.
 
-Environment: BUILD (build), BOUNDED (run only the CI subset), SCALE (100: size as a percentage of that)."""
+Environment: BUILD (build), BOUNDED (run only the CI subset), SCALE (100: size as a percentage of that), RUN_SEED
+(seeds the module random)."""
 
 import atexit
 import os
+import random
 import shutil
 import signal
 import subprocess
@@ -21,6 +23,7 @@ SCALE = int(os.environ.get('SCALE') or 100)
 SHM = '/dev/shm' if os.access('/dev/shm', os.W_OK) else tempfile.gettempdir()
 
 sys.dont_write_bytecode = True
+random.seed(os.environ.get('RUN_SEED') or None)
 os.environ.pop('ESDB_STORE', None)
 signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
 

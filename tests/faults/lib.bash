@@ -1,8 +1,8 @@
 # lib.bash: helpers shared by the rows, which source it. A row is named after its script.
 #
 # Environment: BUILD (build), BOUNDED=1 (run only the CI subset), SCALE (100: size as a percentage of a normal
-# bounded run), ONLY (a regular expression that selects parts of a row). A row calls `finish` last, which prints its
-# name and counts on one line.
+# bounded run), ONLY (a regular expression that selects parts of a row), RUN_SEED (seeds $RANDOM).
+# A row calls `finish` last, which prints its name and counts on one line.
 # shellcheck shell=bash disable=SC2034 # the rows use the variables
 set -u
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
@@ -19,6 +19,7 @@ scale=${SCALE:-100}
 sample=1
 [ -z "$bounded" ] || [ -n "${ONLY:-}" ] || sample=$(((100 + scale - 1) / scale))
 row=$(basename "$0")
+[ -z "${RUN_SEED:-}" ] || RANDOM=$RUN_SEED
 unset ESDB_STORE ESDB_TRACE ESDB_TRACE_PARENT
 export ESDB_CONFIG=/dev/null ESDB_CONFIG_SYSTEM=/nonexistent/esdb/config.yaml ESDB_MEMORY_WATCH=no
 export LC_ALL=C.UTF-8 TZ=UTC

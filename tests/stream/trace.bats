@@ -572,7 +572,7 @@ esdb-trace: try 'esdb-trace --help'"
 }
 
 @test "random graphs: every answer is that of a brute-force reference" {
-    seed=${SEED:-$RANDOM$RANDOM}
+    seed=${SEED:-${RUN_SEED:-$RANDOM$RANDOM}}
     echo "# SEED=$seed" >&3
     for round in 1 2 3 4; do
         new_store "random-$round" --segment-size 64K
