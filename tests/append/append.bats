@@ -124,7 +124,7 @@ esdb-append: 5000 events written, up to line 5000; continue with line 5001"
 }
 
 @test "an event that comes in pieces is one event" {
-    (printf '{"event_'; sleep 0.1; printf 'type":"A"'; sleep 0.1; printf '}{"event_type":'; sleep 0.1; printf '"B"}') |
+    (printf '{"event_'; pause 0.1; printf 'type":"A"'; pause 0.1; printf '}{"event_type":'; pause 0.1; printf '"B"}') |
         esdb-append --linger 20 s >receipts
     run esdb-read s --fields event_type
     assert_output '{"event_type":"A"}
@@ -440,7 +440,8 @@ cut_off() {
     pid=$!
     exec 7>pipe
     printf '{"event_type":"A"}\n{"event_type":"A"}\n{"event' >&7
-    sleep 1
+    wait_for 60 was_read pipe
+    wait_for 60 is_quiet "$pid"
     kill -"$1" "$pid"
     wait "$pid" || status=$?
     exec 7>&-
@@ -546,7 +547,7 @@ import() {
     assert_equal "$(esdb-read s --count)" 2000
     # the beginning may come in pieces
     printf 'a\n' | esdb-append -q --resume y --lines -t L t
-    { printf a; sleep 0.1; printf '\nb\n'; } | esdb-append -q --resume y --lines -t L t
+    { printf a; pause 0; printf '\nb\n'; } | esdb-append -q --resume y --lines -t L t
     run esdb-append -q --resume y --lines -t L t < <(printf 'b\nb\nc\n')
     assert_failure 9
     seq 2001 2100 >>in
@@ -643,7 +644,7 @@ import() {
     events 1 first | esdb-append -q
     "${inside[@]}" esdb-tail --all --from start >seen 3>&- &
     local follower=$! writers=() k
-    slowly() { events 20 "$1" | while read -r line; do echo "$line"; sleep 0.02; done; }
+    slowly() { events 20 "$1" | while read -r line; do echo "$line"; pause 0.02; done; }
     for k in 1 2; do
         slowly "host-$k" | esdb-append -q --batch 1 3>&- & writers+=($!)
         slowly "container-$k" | "${inside[@]}" esdb-append -q --batch 1 3>&- & writers+=($!)

@@ -15,8 +15,9 @@ esdb-append: try 'esdb-append --help'"
 }
 
 @test "an event from arguments: JSON scalars keep their type, the rest is text" {
-    run_split esdb-append -t Paid -d total=12.50 -d big=123456789012345678901 -d late=true -d by=null -d zip=01234 -d note= \
-        -d 'list=[1]' -d 'a "b"=x=y' --text room=12 order-1 < <(sleep 20) # which is not waited for
+    mkfifo never
+    run_split unless_it_hangs esdb-append -t Paid -d total=12.50 -d big=123456789012345678901 -d late=true -d by=null -d zip=01234 -d note= \
+        -d 'list=[1]' -d 'a "b"=x=y' --text room=12 order-1 <>never # which is not waited for
     assert_success
     assert_equal "$(jq -c '[.count, .stream_id, .last_version]' <<<"$output")" '[1,"order-1",0]'
     run esdb-read order-1 --fields event_type,data

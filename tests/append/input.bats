@@ -134,7 +134,7 @@ esdb-append: nothing was written'
 
 @test "a byte order mark before an event is ignored, also in concatenated files" {
     printf '\xef\xbb\xbf{"event_type":"A"}\r\n\xef\xbb\xbf\n\xef\xbb\xbf{"event_type":"B"}\r\n\xef\xbb\xbf' | esdb-append -q s
-    (printf '\xef'; sleep 0.2; printf '\xbb\xbf{"event_type":"C"}') | esdb-append -q s
+    (printf '\xef'; pause 0.05; printf '\xbb\xbf{"event_type":"C"}') | esdb-append -q s
     printf '\xef\xbb\xbf{"a":1}' | esdb-append -q --raw --content-type application/json -t D s
     assert_equal "$(esdb-read s | jq -r .event_type | paste -sd' ')" 'A B C D'
 }

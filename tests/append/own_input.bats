@@ -93,7 +93,7 @@ esdb-append: 1 event written, up to line 1; continue with line 2"
 
 @test "--csv: a number ends with its field; the name of the only column may be a value" {
     printf 'a,b\n"12\n",x\n13\r,"14\t"\n' | esdb-append -q --csv -t Row s
-    (printf 'sep=;\n' && sleep 0.1 && printf 'a;b\n1;2\n') | esdb-append -q --csv -t Row s
+    (printf 'sep=;\n' && pause 0.1 && printf 'a;b\n1;2\n') | esdb-append -q --csv -t Row s
     printf 'word\nhello\nword\n' | esdb-append -q --csv -t Row s
     run esdb-read s --fields data
     assert_output '{"data":{"a":"12\n","b":"x"}}
@@ -164,7 +164,7 @@ esdb-append: [0-9]+ events written, up to line ([0-9]+); continue with line"
     exec 7>&-
     wait "$pid"
     # Frames that an option asks for stay whole over pauses.
-    (for i in {1..4}; do echo '{"event_type":"A"}'; sleep 0.02; done) | esdb-append --batch 4 --linger 10s s >receipts
+    (for i in {1..4}; do echo '{"event_type":"A"}'; pause 0.02; done) | esdb-append --batch 4 --linger 1h s >receipts
     assert_equal "$(jq -c .count receipts)" 4
 }
 

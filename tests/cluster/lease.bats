@@ -68,7 +68,7 @@ held() {
     assert_failure 6
     first=$tail
     tail_on b on_b --wait
-    sleep 3 # longer than a lease: it is renewed
+    outlast 3 "$tail" # longer than a lease: it is renewed
     assert [ ! -s on_b ]
     kill -0 "$first"
     append c 2
@@ -154,7 +154,7 @@ held() {
     wait_for 30 held b
     esdb-tail -S b --name work --lease 2s --wait >on_b 3>&- 4>&- &
     tails+=("$!")
-    sleep 3 # longer than a lease
+    outlast 3 "$!" # longer than a lease
     assert [ ! -s on_b ]
     append b 2
     wait_for 30 grep -q e2 on_a
@@ -175,7 +175,7 @@ held() {
     tail_on a pipe &
     exec 5<pipe
     wait_for 30 held b
-    sleep 3
+    sleep 3 # sleep: a lease that is not renewed has run out by the clock
     run esdb-tail -S b --name work --lease 2s
     assert_failure 6
     exec 5<&-

@@ -14,13 +14,13 @@ teardown() {
 # ends NODE STATUS: its daemon exits by itself.
 ends() {
     local status=0
-    wait_for 30 has_ended "$1"
+    wait_for 30 node_has_ended "$1"
     wait "${node_pid[$1]}" || status=$?
     unset "node_pid[$1]"
     assert_equal "$status" "$2"
 }
 
-has_ended() {
+node_has_ended() {
     ! kill -0 "${node_pid[$1]}" 2>/dev/null
 }
 

@@ -112,7 +112,7 @@ while True:
         all[-1].connect(sys.argv[1])
     except BlockingIOError:
         all.pop().close()
-        time.sleep(0.01)
+        time.sleep(0.01)  # sleep: until it tries again
 '
 
 @test "more clients than the daemon serves wait for their turn; when their time is up, nothing was written" {

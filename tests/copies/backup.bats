@@ -323,9 +323,9 @@ active() {
 @test "restoring to a time gives the events of that time" {
     new_store
     echo '{"event_type":"One"}' | esdb-append -q a
-    sleep 0.02
+    sleep 0.02 # sleep: the clock moves on
     now=$(date +%s%6N)
-    sleep 0.02
+    sleep 0.02 # sleep: the clock moves on
     echo '{"event_type":"Two"}' | esdb-append -q a
     esdb-backup -q bk
     esdb-backup restore -q --to "$now" bk thence

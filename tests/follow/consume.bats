@@ -96,7 +96,7 @@ lines_are() { [ "$(lines_of "$1")" -eq "$2" ]; }
     seq 1 3000 | awk '{ printf "{\"event_type\":\"T\",\"event_id\":\"%d\"}\n", $1 }' | esdb-append -q s
     for i in 1 2 3 4 5 6; do
         consume work >>out 3>&- &
-        sleep "0.0$i"
+        sleep "0.0$i" # sleep: the moment of the kill is the input
         kill -9 "$!"
         wait "$!" || true
     done
@@ -107,10 +107,13 @@ lines_are() { [ "$(lines_of "$1")" -eq "$2" ]; }
 @test "two share the events of a group" {
     put T {1..200}
     consume work group >out.1 3>&- &
+    local first=$!
     wait_for 10 lines_are out.1 200
     consume work group >out.2 3>&- &
     wait_for 60 eval '[ "$(esdb-sub info work | jq .members)" = 2 ]'
-    sleep 1.5 # members look at each other twice a second
+    # Members look at each other twice a second: one gives partitions up, then the other takes them.
+    outlast 0.6 "$first" "$!"
+    outlast 0.6 "$first" "$!"
     put T {201..400}
     wait_for 20 eval '[ "$(cat out.1 out.2 | wc -l)" -ge 400 ]'
     assert_equal "$(cat out.1 out.2 | sort -u | wc -l)" 400

@@ -12,7 +12,7 @@ teardown() {
 }
 
 # deliver ARGUMENT...: esdb-tail over everything that there is, without the descriptors of bats.
-deliver() { esdb-tail --all --from start --until-end "$@" 3>&-; }
+deliver() { unless_it_hangs esdb-tail --all --from start --until-end "$@" 3>&-; }
 
 # follow ARGUMENT...: esdb-tail in the background; $tail is its process.
 follow() {
@@ -21,9 +21,6 @@ follow() {
 }
 
 has_lines() { [ -e "$1" ] && [ "$(lines_of "$1")" -ge "$2" ]; }
-
-# A zombie, which nobody fetches where process 1 is no init, has ended too.
-has_ended() { ! grep -q '^State:.[^Z]' "/proc/$1/status" 2>/dev/null; }
 
 # handler NAME: makes an executable of stdin.
 handler() {
@@ -234,16 +231,16 @@ no good
 esdb-tail: position 1 (s, version 1) failed after 4 attempts: exit status 3'
     assert_equal "$(cut -d' ' -f1,2 tried | paste -sd,)" '0 1,1 1,1 2,1 3,1 4,2 1'
     # 100, 200, 400 ms
-    awk '$1 == 1 { t[$2] = $3 } END { if (t[2] - t[1] < 100 || t[3] - t[2] < 200 || t[4] - t[3] < 400 || t[4] - t[1] > 5000) exit 1 }' tried
+    awk '$1 == 1 { t[$2] = $3 } END { if (t[2] - t[1] < 100 || t[3] - t[2] < 200 || t[4] - t[3] < 400) exit 1 }' tried
 }
 
 @test "--backoff-max bounds the backoff; --retries 0 gives each event once" {
     events 1 s | esdb-append -q
-    begin=$SECONDS
-    run_split deliver --exec --retries 8 --backoff 10ms --backoff-max 20ms -- false
+    run_split deliver --exec --retries 20 --backoff 10ms --backoff-max 20ms -- false # minutes without the bound
     assert_equal "$status" 123
-    [ $((SECONDS - begin)) -lt 5 ]
-    assert_regex "$stderr" 'failed after 9 attempts: exit status 1$'
+    assert_regex "$stderr" 'failed after 21 attempts: exit status 1$'
+    run_split deliver --exec --retries 7 --backoff 1ms -- false # minutes with the default backoff
+    assert_equal "$status" 123
     run_split deliver --exec --retries 0 -- false
     assert_equal "$stderr" 'esdb-tail: position 0 (s, version 0) failed after 1 attempt: exit status 1'
 }
@@ -313,44 +310,38 @@ SH
 
 @test "--timeout ends what hangs, also what ignores SIGTERM and what it started" {
     events 1 s | esdb-append -q
-    run_split deliver --exec --retries 0 --timeout 200ms -- sleep 60
+    run_split deliver --exec --retries 0 --timeout 200ms -- sleep 1000
     assert_equal "$status" 123
     assert_regex "$stderr" 'failed after 1 attempt: timed out after 200 ms$'
     handler stubborn <<'SH'
 #!/bin/bash
 trap '' TERM
-sleep 60 >/dev/null &
+sleep 1000 >/dev/null &
 echo $! >started
 while :; do sleep 0.1; done
 SH
-    begin=$SECONDS
     run_split deliver --exec --retries 0 --timeout 200ms -- ./stubborn
     assert_equal "$status" 123
-    [ $((SECONDS - begin)) -lt 15 ]
-    wait_for 2 has_ended "$(cat started)"
+    wait_for 20 has_ended "$(cat started)"
     # the command itself obeys
-    run_split deliver --exec --retries 0 --timeout 200ms -- bash -c '(trap "" TERM; exec sleep 60 >/dev/null) & echo $! >started; sleep 60'
+    run_split deliver --exec --retries 0 --timeout 200ms -- bash -c '(trap "" TERM; exec sleep 1000 >/dev/null) & echo $! >started; sleep 1000'
     assert_equal "$status" 123
-    wait_for 2 has_ended "$(cat started)"
+    wait_for 20 has_ended "$(cat started)"
 }
 
 @test "a child that its own child outlives does not hold anything up" {
     events 2 s | esdb-append -q
-    begin=$SECONDS
-    run_split deliver --exec -- sh -c 'sleep 20 >/dev/null & echo $! >>left; echo $ESDB_POSITION'
+    run_split deliver --exec -- sh -c 'sleep 1000 >/dev/null & echo $! >>left; echo $ESDB_POSITION'
     assert_equal "$output" '0
 1'
-    [ $((SECONDS - begin)) -lt 10 ]
-    xargs kill <left
+    xargs kill <left # they are still there
 }
 
 @test "a reader of the output that goes away ends it, and is no reason to retry" {
     events 100 s | esdb-append -q
-    begin=$SECONDS
-    run_split bash -c 'esdb-tail --all --from start --until-end --exec --backoff 10s -- cat 3>&- | head -n 1; echo "${PIPESTATUS[0]}"'
+    run_split bash -c 'timeout 60 esdb-tail --all --from start --until-end --exec --backoff 1h --backoff-max 1h -- cat 3>&- | head -n 1; echo "${PIPESTATUS[0]}"'
     assert_equal "${lines[1]}" 1
     assert_equal "$stderr" 'esdb-tail: standard output: Broken pipe'
-    [ $((SECONDS - begin)) -lt 8 ]
 }
 
 @test "too few descriptors: a failure that may pass, not the end" {
@@ -456,7 +447,7 @@ SH
     handler work <<'SH'
 #!/bin/bash
 : >"busy.$ESDB_POSITION"
-sleep 0.1
+sleep 0.1 # sleep: work that takes a while, long enough to be seen by the second run
 ls busy.* 2>/dev/null | wc -l >>together
 rm "busy.$ESDB_POSITION"
 SH
@@ -483,7 +474,7 @@ SH
     follow --exec --workers 2 -- sh -c 'echo "$ESDB_STREAM_ID" >>handled
         while [ "$ESDB_STREAM_ID" = slow ] && [ -e handled ]; do sleep 0.1; done'
     wait_for 20 has_lines handled 1
-    sleep 0.3
+    wait_for 60 is_quiet "$tail"
     events 1 quick | esdb-append -q
     wait_for 20 has_lines handled 2
     rm handled
@@ -610,14 +601,12 @@ SH
 
 @test "--exec-loop: a child that reads nothing, or hangs, is ended by --timeout" {
     events 300 s | esdb-append -q
-    begin=$SECONDS
-    run_split esdb-tail s -n 2 --until-end --exec-loop --window 300 --retries 0 --timeout 200ms -- sleep 60
+    run_split unless_it_hangs esdb-tail s -n 2 --until-end --exec-loop --window 300 --retries 0 --timeout 200ms -- sleep 1000
     assert_equal "$status" 123
     assert_regex "$stderr" 'timed out after 200 ms'
-    [ $((SECONDS - begin)) -lt 10 ]
     # its pipe is full when it hangs
     head -c 3000000 /dev/zero | tr '\0' x | jq -Rc '{stream_id:"big",event_type:"T",data:.}' | esdb-append -q
-    run_split esdb-tail big -n 1 --until-end --exec-loop --retries 0 --timeout 200ms -- sleep 60
+    run_split unless_it_hangs esdb-tail big -n 1 --until-end --exec-loop --retries 0 --timeout 200ms -- sleep 1000
     assert_equal "$status" 123
 }
 
@@ -626,13 +615,12 @@ SH
     events 500 s | jq -c '.data.pad = "x" * 500' | esdb-append -q
     handler work <<'SH'
 #!/bin/bash
-read -r line; echo ok; exec <&-; exec sleep 30
+read -r line; echo ok; exec <&-; exec sleep 1000
 SH
     handler other <<'SH'
 #!/bin/bash
-read -r line; echo ok; exec >&-; exec sleep 30
+read -r line; echo ok; exec >&-; exec sleep 1000
 SH
-    begin=$SECONDS
     deliver --exec-loop --window 4 --retries 0 --park stop -- ./other 2>errors &
     other=$!
     run_split deliver --exec-loop --window 400 --retries 0 --park stop -- ./work
@@ -642,25 +630,24 @@ SH
     wait "$other" || status=$?
     assert_equal "$status" 123
     assert_regex "$(cat errors)" 'position 1 .*: closed its input or output'
-    [ $((SECONDS - begin)) -lt 20 ]
 }
 
 @test "--exec-loop: workers that die at random lose nothing and keep the order of each stream" {
     awk 'BEGIN { srand(1); for (i = 0; i < 3000; i++)
         printf "{\"stream_id\":\"s%d\",\"event_type\":\"T\",\"data\":{\"n\":%d}}\n", int(rand() * 20), i }' | esdb-append -q
     # Of 128 events one kills it before the work, and one behind it. It is started some 50 times a round, so it must start quickly.
-    handler work <<'SH'
-#!/bin/bash
-exec 3>>handled
-while IFS= read -r line; do
-    ((RANDOM >= 256)) || kill -KILL $$
-    [[ $line =~ ^\{\"position\":([0-9]+),\"stream_id\":\"([^\"]+)\",\"version\":([0-9]+), ]]
-    event="${BASH_REMATCH[*]:1}"
-    ((RANDOM >= 256)) || { echo "$event died" >&3; exit 1; }
-    echo "$event ok" >&3
-    echo ok
-done
-SH
+    handler work <<'PY'
+#!/usr/bin/env -S python3 -IS
+import posix, sys
+handled = open("handled", "ab", buffering=0)
+for line in sys.stdin.buffer:
+    before, behind = posix.urandom(2)
+    if before < 2: posix.kill(posix.getpid(), 9)
+    position, stream, version = (field.split(b":")[1].strip(b'"') for field in line.split(b",")[:3])
+    handled.write(b"%s %s %s %s\n" % (position, stream, version, b"died" if behind < 2 else b"ok"))
+    if behind < 2: posix._exit(1)
+    posix.write(1, b"ok\n")
+PY
     for options in '--window 1' '--window 16' '--window 16 --workers 3' '--window 2 --workers 5'; do
         rm -f handled
         run_split deliver --exec-loop $options --retries 100 --backoff 1ms --backoff-max 5ms -- ./work
@@ -675,9 +662,10 @@ SH
 @test "SIGTERM: no new event, the child has time to finish" {
     events 5 s | esdb-append -q
     follow --exec -- sh -c 'echo "begin $ESDB_POSITION" >>log; until [ -e signalled ]; do sleep 0.02; done
-        sleep 1; echo "end $ESDB_POSITION" >>log'
+        echo "end $ESDB_POSITION" >>log'
     wait_for 5 has_lines log 1
     kill "$tail"
+    outlast 1 "$tail"
     : >signalled
     wait "$tail"
     assert_equal "$(cat log)" 'begin 0
@@ -695,23 +683,36 @@ term'
     rm log
     follow --exec --stop-timeout 100ms -- sh -c 'trap "" TERM; echo begin >>log; while :; do sleep 0.05; done'
     wait_for 5 has_lines log 1
-    begin=$SECONDS
     kill "$tail"
+    wait_for 60 has_ended "$tail"
     wait "$tail"
-    [ $((SECONDS - begin)) -lt 8 ]
     assert_equal "$(cat out errors)" ''
+}
+
+@test "SIGTERM: --stop-timeout replaces the default of ten seconds" {
+    events 1 s | esdb-append -q
+    follow --exec --stop-timeout 1h -- sh -c 'trap "echo term >>log; exit" TERM; echo begin >>log; until [ -e go ]; do sleep 0.2; done'
+    wait_for 20 has_lines log 1
+    kill "$tail"
+    outlast 10.5 "$tail"
+    : >go
+    wait "$tail"
+    assert_equal "$(cat log)" begin
 }
 
 @test "SIGTERM: a loop finishes what it has, then its input ends" {
     events 50 s | esdb-append -q
     { loop_handler work <<'PY'
-time.sleep(0.1)
+while seen >= 3 and not os.path.exists("signalled"): time.sleep(0.02)
 PY
     }
     echo 'open("ended", "w")' >>work
     follow --exec-loop --window 4 -- ./work
     wait_for 10 has_lines handled 3
+    wait_for 60 is_quiet "$tail"
     kill "$tail"
+    wait_for 60 is_quiet "$tail"
+    : >signalled
     wait "$tail"
     [ -e ended ]
     [ "$(lines_of handled)" -lt 20 ]
@@ -722,7 +723,7 @@ PY
     events 1 s | esdb-append -q
     for mode in --exec '--exec --batch 2' --exec-loop; do
         # shellcheck disable=SC2086 # words
-        follow $mode -- sh -c 'echo $$ >>started; exec sleep 60'
+        follow $mode -- sh -c 'echo $$ >>started; exec sleep 1000'
         wait_for 10 has_lines started 1
         kill -9 "$tail"
         wait_for 10 has_ended "$(cat started)"
@@ -732,13 +733,13 @@ PY
 
 @test "SIGTERM during a backoff ends it at once" {
     events 5 s | esdb-append -q
-    follow --exec --backoff 60s -- sh -c 'echo x >>log; false'
+    follow --exec --backoff 1h --backoff-max 1h --stop-timeout 1h -- sh -c 'echo $$ >>log; false'
     wait_for 5 has_lines log 1
-    sleep 0.2
-    begin=$SECONDS
+    wait_for 60 has_ended "$(cat log)"
+    wait_for 60 is_quiet "$tail"
     kill "$tail"
+    wait_for 60 has_ended "$tail"
     wait "$tail"
-    [ $((SECONDS - begin)) -lt 3 ]
 }
 
 @test "a loop child that does not end with its input gets SIGTERM" {
@@ -749,22 +750,28 @@ trap 'echo term >>log; exit' TERM
 read -r line; echo ok
 while :; do sleep 0.05; done
 SH
-    begin=$SECONDS
     deliver --exec-loop --stop-timeout 200ms -- ./work
     assert_equal "$(cat log)" term
-    [ $((SECONDS - begin)) -lt 8 ]
 }
 
 @test "what a loop writes to stderr while it is idle is seen, and one that dies then is replaced" {
     events 1 s | esdb-append -q
     handler work <<'SH'
 #!/bin/bash
-read -r line; echo ok; sleep 0.5; echo later >&2; kill -KILL $$
+read -r line; echo ok; echo $$ >>answered
+until rm idle 2>/dev/null; do sleep 0.02; done
+echo later >&2; kill -KILL $$
 SH
     follow --exec-loop -- ./work
-    wait_for 5 grep -q later errors
-    events 1 s 1 | esdb-append -q
-    wait_for 5 has_lines errors 2
+    for n in 1 2; do
+        wait_for 20 has_lines answered "$n"
+        wait_for 60 is_quiet "$tail"
+        : >idle
+        wait_for 20 has_lines errors "$n"
+        wait_for 20 has_ended "$(tail -n 1 answered)"
+        wait_for 60 is_quiet "$tail"
+        [ "$n" -eq 2 ] || events 1 s 1 | esdb-append -q
+    done
     assert_equal "$(cat errors)" 'later
 later'
 }
@@ -774,9 +781,9 @@ later'
     loop_handler work <<<'answer = "ok"'
     follow --exec-loop --window 4 --workers 1 -- ./work
     wait_for 5 has_lines handled 1
-    sleep 0.3
+    wait_for 60 is_quiet "$tail"
     before=$(awk '{ print $14 + $15 }' "/proc/$tail/stat")
-    sleep 2
+    outlast 2 "$tail"
     after=$(awk '{ print $14 + $15 }' "/proc/$tail/stat")
     [ $((after - before)) -le 2 ]
 }

@@ -28,7 +28,8 @@ member() {
 info() { esdb-sub info g | jq "$1"; }
 is() { test "$(info "$1")" "-$2" "$3"; }
 shared_by() { is .members eq "$1" && is .parts_held eq 64; }
-settle() { wait_for 10 shared_by "$1" && sleep 1.2; }
+# settle N: members look at each other twice a second: some give partitions up, then others take them.
+settle() { wait_for 10 shared_by "$1" && outlast 0.55 "${pid[@]}" && outlast 0.55 "${pid[@]}" && wait_for 10 shared_by "$1"; }
 done_all() { wait_for 60 is .lag eq 0; } # a loaded machine starts few commands a second
 
 # Every number of 1 .. $1 is in the outputs; per stream ascending within each output.
@@ -89,13 +90,13 @@ END
     chmod +x handle
     put 1 300
     member 1 --all --exec --workers 2 -- ./handle
-    sleep 0.7
+    sleep 0.7 # sleep: the moments of coming and going are the input
     member 2 --exec --workers 2 -- ./handle
     put 301 500
-    sleep 0.8
+    sleep 0.8 # sleep: another such moment
     kill "${pid[1]}"
     member 3 --exec --workers 2 -- ./handle
-    sleep 0.8
+    sleep 0.8 # sleep: another such moment
     kill "${pid[2]}"
     done_all
     kill "${pid[3]}"
@@ -111,7 +112,7 @@ END
     for n in 1 2; do
         : >"out.$n"
         esdb-tail --name g --group --all --once --exec --workers 4 -- \
-            sh -c "echo \$ESDB_STREAM_ID \$ESDB_VERSION >>out.$n; sleep 0.2" 3>&- &
+            sh -c "echo \$ESDB_STREAM_ID \$ESDB_VERSION >>out.$n; sleep 0.2" 3>&- & # sleep: slow commands are the input
         pid[$n]=$!
         wait_for 20 lines_are "out.$n" 1
     done
@@ -123,8 +124,9 @@ END
 }
 
 @test "the checkpoint of a part reaches the end although the parts of one that died were far behind" {
+    # sleep: slow commands are the input.
     member 1 --all --ack-every 1s --exec -- sh -c 'echo >>out.1; [ ! -e late ] || sleep 0.1'
-    member 2 --exec -- sleep 100
+    member 2 --exec -- sleep 1000
     settle 2
     put 1 100
     wait_for 10 lines_are out.1 30
@@ -248,6 +250,7 @@ END
 
 # once N SECONDS: a member with --once whose command takes so long for each event.
 once() {
+    # sleep: slow commands are the input.
     esdb-tail --name g --group --all --once --ack-every 50ms --exec -- sh -c "echo \$ESDB_POSITION >>out.$1; sleep $2" \
         2>>"errors.$1" 3>&- &
     pid[$1]=$!

@@ -34,13 +34,14 @@ count_of() { grep -c "$1" heard || true; }
 
 @test "ready, alive, stopping" {
     listen "$PWD/notify"
+    local begin_us=${EPOCHREALTIME/./}
     WATCHDOG_USEC=300000 esdb-tail --name a s >out 3>&- &
-    local tail=$!
+    local tail=$! count
     wait_for 20 hears READY=1
     esdb-sub info a | jq -e .held
-    sleep 1
-    wait_for 20 alive 5 # ten in a second: each 100 ms
-    [ "$(count_of WATCHDOG=1)" -le 40 ]
+    wait_for 20 alive 10
+    count=$(count_of WATCHDOG=1)
+    [ $((${EPOCHREALTIME/./} - begin_us)) -ge $(((count - 2) * 90000)) ] # at most one each 100 ms
     run hears STOPPING=1
     assert_failure
     kill "$tail"
@@ -55,7 +56,7 @@ count_of() { grep -c "$1" heard || true; }
     esdb-tail --name a s >out 3>&- &
     local tail=$!
     wait_for 20 hears READY=1
-    sleep 1.2
+    outlast 1.2 "$tail"
     kill "$tail"
     wait "$tail"
     wait_for 20 hears STOPPING=1
@@ -66,7 +67,9 @@ count_of() { grep -c "$1" heard || true; }
     listen "$PWD/notify"
     WATCHDOG_USEC=100000 WATCHDOG_PID=1 esdb-tail --name a s >out 3>&- &
     wait_for 20 hears READY=1
-    sleep 0.4
+    outlast 0.4 "$!"
+    kill "$!"
+    wait_for 20 hears STOPPING=1
     assert_equal "$(count_of WATCHDOG)" 0
 }
 
@@ -102,16 +105,15 @@ count_of() { grep -c "$1" heard || true; }
     wait_for 20 hears WATCHDOG=1
 }
 
-@test "alive while a slow program looks at events of which none matches" {
+@test "alive while a slow program looks at events that do not match" {
     listen "$PWD/notify"
-    events 20000 s | esdb-append -q
-    WATCHDOG_USEC=3000000 esdb-tail --name a s --select '[range(3000)] | length == 0' >out 3>&- &
+    events 200000 s | esdb-append -q
+    WATCHDOG_USEC=300000 esdb-tail --name a s --select-timeout 1h \
+        --select '([range(500)] | length == 0) or .data.n == 199999' >out 3>&- &
     local tail=$!
     wait_for 20 hears READY=1
-    sleep 8
-    run esdb-sub info a
-    [ "$(jq .lag <<<"$output")" -gt 0 ] || skip 'this machine is too fast'
-    [ "$(count_of WATCHDOG=1)" -ge 3 ]
+    wait_for 60 alive $(($(count_of WATCHDOG=1) + 3))
+    assert [ ! -s out ] # it has not reached the last event, the only one that matches
     kill "$tail"
 }
 

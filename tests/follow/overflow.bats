@@ -52,11 +52,11 @@ dropped_positions() { esdb-read --system "\$sub:a" -t '$sub-dropped' --jq '.data
 @test "block: nothing is lost, memory does not grow, and writers do not wait" {
     slow --overflow block --warn-at 100
     flood 5000
-    sleep 0.3
+    outlast 0.3 "$tail"
     local kb
     kb=$(awk '/VmRSS/ { print $2 }' "/proc/$tail/status")
     flood 5000 5000
-    sleep 0.3
+    outlast 0.3 "$tail"
     [ "$(awk '/VmRSS/ { print $2 }' "/proc/$tail/status")" -lt $((kb + 16384)) ] # segments are mapped
     take_all 10000
     assert_equal "$(lines_of out)" 10000
@@ -116,7 +116,7 @@ dropped_positions() { esdb-read --system "\$sub:a" -t '$sub-dropped' --jq '.data
 
 @test "a slow command: --exec" {
     esdb-tail --name a --max-queue 5 --ack-every 50ms --overflow drop-oldest --warn-at 3 --exec -- \
-        sh -c 'sleep 0.2; echo "$ESDB_POSITION"' >out 2>errors 3>&- &
+        sh -c 'sleep 0.2; echo "$ESDB_POSITION"' >out 2>errors 3>&- & # sleep: a slow command is the input
     tail=$!
     wait_for 5 is_held
     wait_for 60 is_idle "$tail"
@@ -220,11 +220,11 @@ slow_member() {
     local n pids=()
     for n in 1 2 3; do
         esdb-tail --name g --group --all --max-queue 3 --overflow drop-oldest --ack-every 50ms --exec -- \
-            sh -c 'echo "$ESDB_POSITION"; sleep 0.01' >"out.$n" 2>>errors 3>&- &
+            sh -c 'echo "$ESDB_POSITION"; sleep 0.01' >"out.$n" 2>>errors 3>&- & # sleep: slow commands are the input
         pids+=($!)
         wait_for 20 esdb-sub exists g
         spread $((n * 300 - 299)) $((n * 300 - 100))
-        sleep 0.7
+        outlast 0.55 "${pids[@]}" # they look at each other twice a second
         spread $((n * 300 - 99)) $((n * 300))
     done
     kill "${pids[0]}"

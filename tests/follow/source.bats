@@ -209,16 +209,19 @@ SH
 jq -c '{event_type: "Mailed", data: {to: .data.n}, stream_id: "mails"}' | esdb-append -q --source "$ESDB_SOURCE"
 SH
     chmod +x answer
+    local sessions=''
     for round in $(seq 12); do
         setsid esdb-tail --name mailer 'order-*' --wait --ack-every 1 --once --exec --workers 4 --backoff 10ms -- ./answer 2>/dev/null 3>&- &
         tail=$!
-        sleep "0.$((RANDOM % 15 + 5))"
+        sessions+=,$tail
+        sleep "0.$((RANDOM % 15 + 5))" # sleep: the moment of the kill is the input
         kill -9 "$tail" 2>/dev/null || true
         wait "$tail" 2>/dev/null || true
     done
     run esdb-tail --name mailer 'order-*' --wait --once --exec --workers 4 --backoff 10ms -- ./answer 3>&-
     assert_success
-    sleep 0.3 # orphans of killed tails may still write, if only what is there
+    orphans_have_ended() { ! ps -o stat= -s "${sessions#,}" | grep -q -v ^Z; }
+    wait_for 60 orphans_have_ended # they may still write, if only what is there
     assert_equal "$(esdb-read mails --output data | jq .to | sort -n | paste -sd' ')" "$(seq 60 | paste -sd' ')"
 }
 

@@ -243,15 +243,6 @@ made() { esdb-tail --name "$@" --once >/dev/null; }
     assert_equal "$(jq -c 'select(.name == "high") | .lag' <<<"$output")" "$alone"
 }
 
-# least SO_FAR COMMAND...: the smaller one of that and the microseconds that it takes.
-least() {
-    local so_far=$1 begin=${EPOCHREALTIME/./} took
-    shift
-    "$@" >/dev/null
-    took=$((${EPOCHREALTIME/./} - begin))
-    echo $((took < so_far ? took : so_far))
-}
-
 @test "the lag of a thousand is counted in one pass; an idle follower uses no processor time" {
     skip_if_variant
     events 1000 s | esdb-append -q
@@ -259,20 +250,18 @@ least() {
     esdb-read '$sub:first' -n 1 | jq -c 'range(1000) as $i | {stream_id: "$sub:n\($i)", event_type, data}' |
         esdb-append --preserve --system -q
     assert_equal "$(esdb-sub list | lines_of)" 1001
-    # Against that of one, in the same moment: some ten times as long; 300 times when each reads the log for itself.
-    local one=1000000000 all=1000000000 _
-    for _ in 1 2 3 4 5; do
-        one=$(least "$one" esdb-sub lag first)
-        all=$(least "$all" esdb-sub lag)
-    done
-    echo "one: $one us, all: $all us"
-    [ "$all" -le $((one * 60)) ]
+    ESDB_TRACE=$PWD/trace.jsonl esdb-sub lag >/dev/null
+    local examined
+    examined=$(jq -s 'map(.examined // 0) | add' trace.jsonl)
+    assert [ "$examined" -ge 1 ]
+    assert [ "$examined" -le 10000 ] # a million when each reads the log for itself
     esdb-tail --name first >/dev/null &
     local tail=$!
-    sleep 0.5
+    wait_for 60 is_idle "$tail"
+    outlast 0.5 "$tail"
     local before after
     before=$(awk '{print $14 + $15}' "/proc/$tail/stat")
-    sleep 2
+    outlast 2 "$tail"
     after=$(awk '{print $14 + $15}' "/proc/$tail/stat")
     [ $((after - before)) -le 1 ]
 }

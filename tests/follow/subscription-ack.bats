@@ -24,6 +24,13 @@ coprocess() {
     exec 6>answers
 }
 
+# answered: $tail has dealt with all that was written to descriptor 6, and with the timers that this has started.
+answered() {
+    wait_for 60 was_read /proc/self/fd/6
+    # shellcheck disable=SC2046 # process ids
+    outlast 0.2 "$tail" $(pgrep -P "$tail")
+}
+
 @test "--ack stdin: what is not acknowledged comes again" {
     events 5 s | esdb-append -q
     coprocess s
@@ -31,7 +38,7 @@ coprocess() {
     printf '0\nack 1\n' >&6
     wait_for 5 eval '[ "$(checkpoint a)" = 2 ]'
     printf '3\n' >&6
-    sleep 0.2
+    answered
     assert_equal "$(checkpoint a)" 2
     kill -9 "$tail"
     wait "$tail" || true
@@ -77,11 +84,11 @@ coprocess() {
     events 100 s | esdb-append -q
     coprocess s --max-queue 7
     wait_for 5 lines_are out 7
-    sleep 0.2
+    answered
     assert_equal "$(lines_of out)" 7
     printf '0\n1\n' >&6
     wait_for 5 lines_are out 9
-    sleep 0.2
+    answered
     assert_equal "$(lines_of out)" 9
 }
 
@@ -131,11 +138,12 @@ coprocess() {
     esdb-tail --name a s --pull <demands >out &
     local tail=$!
     exec 6>demands
-    sleep 0.3
+    wait_for 60 is_idle "$tail"
+    answered
     assert_equal "$(lines_of out)" 0
     echo 'demand 3' >&6
     wait_for 5 lines_are out 3
-    sleep 0.2
+    answered
     assert_equal "$(lines_of out)" 3
     echo 'demand 2' >&6
     wait_for 5 lines_are out 5
@@ -231,13 +239,12 @@ a a:1 a a:1'
         esdb-tail --name a --once --ack-every 5 --exec-loop -- \
             bash -c 'while read -r line; do line=${line#*\"position\":}; echo "${line%%,*}" >>seen; echo ok; done' 2>/dev/null &
         local tail=$!
-        sleep "0.$((RANDOM % 2))$((RANDOM % 10))"
+        sleep "0.$((RANDOM % 2))$((RANDOM % 10))" # sleep: the moment of the kill is the input
         kill -9 "$tail" 2>/dev/null || true
         wait "$tail" 2>/dev/null || true
         kills=$((kills + 1))
         [ "$kills" -lt 300 ]
     done
-    sleep 0.3
     assert_equal "$(sort -n seen | uniq | lines_of)" 200
 }
 
@@ -268,13 +275,26 @@ a a:1 a a:1'
     events 3000 s | esdb-append -q
     : >out
     : >demanded
-    { wait_for 20 lines_are out 1; echo 7; wait_for 20 lines_are out 2; echo 2999; sleep 2; } |
-        timeout 20 esdb-tail --name a s --once --ack stdin --max-queue 10 \
-            --jq 'select(.data.n == 7 or .data.n == 2999) | .position' >out 2>&1
+    coprocess s --once --max-queue 10 --jq 'select(.data.n == 7 or .data.n == 2999) | .position'
+    wait_for 20 lines_are out 1
+    echo 7 >&6
+    wait_for 20 lines_are out 2
+    echo 2999 >&6
+    wait_for 60 has_ended "$tail"
+    wait "$tail"
+    assert_equal "$(<errors)" ''
     assert_equal "$(<out)" $'7\n2999'
     assert_equal "$(esdb-sub info a | jq -c '[.lag, .delivered]')" '[0,3000]'
-    { echo demand 2; wait_for 20 lines_are demanded 2; sleep 2; } | # time for a third one, which must not come
-        timeout 20 esdb-tail --name b s --pull --max-queue 10 --jq 'select(.data.n % 1000 == 0) | .data.n' >demanded 2>&1
+    mkfifo demands
+    esdb-tail --name b s --pull --max-queue 10 --jq 'select(.data.n % 1000 == 0) | .data.n' <demands >demanded 2>&1 6>&- &
+    tail=$!
+    exec 6>demands
+    echo demand 2 >&6
+    wait_for 20 lines_are demanded 2
+    answered # a third one must not come
+    exec 6>&-
+    wait_for 60 has_ended "$tail"
+    wait "$tail"
     assert_equal "$(<demanded)" $'0\n1000'
 }
 
@@ -288,6 +308,7 @@ three_parked() {
 
 @test "parked retry --every: one run with --once gives all of them again, in every way" {
     local name
+    none_parked() { [ -z "$(esdb-sub parked list "$name")" ]; }
     for name in exec loop print pull ack group; do
         three_parked "$name"
         esdb-sub parked retry "$name" --every
@@ -295,8 +316,10 @@ three_parked() {
         exec | group) esdb-tail --name "$name" --once --exec -- echo '{position}' >out ;;
         loop) esdb-tail --name "$name" --once --exec-loop -- sh -c 'while read -r line; do echo "$line" >>out2; echo ok; done' && mv out2 out ;;
         print) esdb-tail --name "$name" --once >out ;;
-        pull) (echo demand 10; sleep 1) | esdb-tail --name "$name" --once --pull >out ;;
-        ack) (sleep 0.5; printf '%s\n' 2 3 4; sleep 1) | esdb-tail --name "$name" --once --ack stdin --max-queue 3 >out ;;
+        pull) : >out && (echo demand 10; wait_for 20 lines_are out 3; wait_for 20 none_parked) |
+            esdb-tail --name "$name" --once --pull >out ;;
+        ack) : >out && (wait_for 20 lines_are out 3; printf '%s\n' 2 3 4; wait_for 20 none_parked) |
+            esdb-tail --name "$name" --once --ack stdin --max-queue 3 >out ;;
         esac
         assert_equal "$name: $(lines_of out) $(esdb-sub parked list "$name" | lines_of)" "$name: 3 0"
     done

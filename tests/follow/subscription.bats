@@ -219,7 +219,7 @@ esdb-tail: given:    {"streams":["s"],"types":["Odd"]}'
     local line
     events 200 s >lines
     (while read -r line; do esdb-append -q <<<"$line"; done <lines) &
-    sleep 0.2
+    wait_for 60 esdb-stream exists s
     follow --name race s
     wait_for 60 has_lines 200
     stop
@@ -242,12 +242,13 @@ esdb-tail: given:    {"streams":["s"],"types":["Odd"]}'
 @test "system events cause no checkpoint: two subscriptions do not keep each other going" {
     events 3 s | esdb-append -q
     follow --name a --all --ack-every 10ms
+    local first=$tail
     follow --name b --all --system --ack-every 10ms
     wait_for 60 eval '[ "$(checkpoint a)" -ge 3 ] && [ "$(checkpoint b)" -ge 3 ]'
-    sleep 0.5
+    outlast 0.5 "$first" "$tail"
     local before
     before=$(esdb-stat --json | jq .end_position)
-    sleep 1.5
+    outlast 1.5 "$first" "$tail"
     assert_equal "$(esdb-stat --json | jq .end_position)" "$before"
     for _ in 1 2 3; do esdb-tail --name c s --once >/dev/null; done
     assert_equal "$(record c | cut -d ' ' -f 1 | paste -sd' ')" '$sub-created $sub-checkpoint'
@@ -269,7 +270,7 @@ esdb-tail: given:    {"streams":["s"],"types":["Odd"]}'
 
 @test "--from start, end, a position, a time; later it counts with --change only" {
     events 5 s | esdb-append -q
-    sleep 0.01
+    sleep 0.01 # sleep: the clock moves on
     local now
     now=$(date +%s.%6N)
     events 5 s 5 | esdb-append -q
@@ -380,7 +381,7 @@ held_back() {
     jq=$(pgrep -x esdb-jq -P "$tail")
     kill -STOP "$jq"
     events 5 "$1" 1 | esdb-append -q
-    sleep 2
+    outlast 2 "$tail"
     kill -9 "$tail"
     wait "$tail" || true
     kill -9 "$jq" || true

@@ -175,10 +175,11 @@ esdb-tail: try 'esdb-tail --help'"
         env --default-signal=INT esdb-tail --all >out 2>errors &
         tail=$!
         wait_for 60 is_idle "$tail"
-        begin=$(date +%s%N)
+        wait_for 60 is_quiet "$tail"
         kill -$signal "$tail"
+        wait_for 60 is_quiet "$tail"
+        has_ended "$tail" # it has not gone back to sleep
         wait "$tail"
-        [ $((($(date +%s%N) - begin) / 1000000)) -lt 500 ]
         assert_equal "$(cat out errors)" ''
     done
 }
@@ -187,7 +188,7 @@ esdb-tail: try 'esdb-tail --help'"
     events 20000 s | esdb-append -q
     mkfifo pipe
     # shellcheck disable=SC2217 # it holds the pipe open and reads nothing
-    sleep 100 <pipe &
+    sleep 1000 <pipe &
     esdb-tail --all --from start >pipe &
     tail=$!
     wait_for 60 is_idle "$tail"
@@ -197,12 +198,19 @@ esdb-tail: try 'esdb-tail --help'"
 
 @test "a reader that goes away ends it at once, also while it is idle" {
     events 1 s | esdb-append -q
-    begin=$(date +%s%N)
-    run bash -c 'esdb-tail --all | head -1 >/dev/null; echo ${PIPESTATUS[0]}'
+    run bash -c 'timeout 60 esdb-tail --all | head -1 >/dev/null; echo ${PIPESTATUS[0]}'
     assert_output 141
-    run bash -c 'esdb-tail --all -n 0 | sleep 0.2; echo ${PIPESTATUS[0]}'
-    assert_output 141
-    [ $((($(date +%s%N) - begin) / 1000000)) -lt 2000 ]
+    mkfifo pipe
+    esdb-tail --all -n 0 >pipe 3>&- &
+    tail=$!
+    exec 5<pipe
+    wait_for 60 is_idle "$tail"
+    exec 5<&-
+    outlast 1 "$tail" # the longest that it sleeps
+    has_ended "$tail"
+    status=0
+    wait "$tail" || status=$?
+    assert_equal "$status" 141
 }
 
 @test "events are printed without delay, not when a buffer is full" {

@@ -40,10 +40,6 @@ in_background() {
     CLIENTS+=($!)
 }
 
-has_ended() {
-    ! kill -0 "$1" 2>/dev/null
-}
-
 @test "copies that a link made through an earlier link leave by no way" {
     link feed 'secret-*' --jq .
     link down --link feed --jq .

@@ -134,7 +134,7 @@ class Cluster:
         wanted = {n.name: 'voter' for n in nodes}
         for node in nodes:
             def agrees(node=node):
-                time.sleep(0.05)
+                time.sleep(0.05)  # sleep: between two looks
                 return {m['name']: m['role'] for m in node.status().get('members', [])} == wanted
             if not wait_for(PATIENCE, agrees):
                 raise Stuck(f'the voters do not become {" ".join(wanted)}: {node.status()}; {node.log()[-400:]}')

@@ -27,7 +27,7 @@ def wait_for(seconds, what):
         value = what()
         if value or time.monotonic() >= end:
             return value
-        time.sleep(0.02)
+        time.sleep(0.02)  # sleep: between two looks
 
 
 class Node:

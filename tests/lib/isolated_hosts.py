@@ -39,7 +39,7 @@ def wait_for(seconds, what):
     """The first true value of what(), or its last one when time is up."""
     end = time.monotonic() + seconds
     while not (value := what()) and time.monotonic() < end:
-        time.sleep(0.1)
+        time.sleep(0.1)  # sleep: between two looks
     return value
 
 

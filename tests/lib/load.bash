@@ -105,12 +105,54 @@ assert_message() {
 
 # wait_for SECONDS COMMAND…: waits until COMMAND succeeds.
 wait_for() {
-    local end=$((SECONDS + $1))
+    local _end=$((SECONDS + $1)) _ms=5
     shift
     until "$@"; do
-        [ "$SECONDS" -lt "$end" ] || { echo "gave up waiting for: $*" >&2; return 1; }
-        sleep 0.02
+        [ "$SECONDS" -lt "$_end" ] || { echo "gave up waiting for: $*" >&2; return 1; }
+        # sleep: longer each time, since asking takes the processor from what is waited for.
+        sleep "${_ms}e-3"
+        _ms=$((_ms < 100 ? _ms * 3 / 2 : 150))
     done
+}
+
+# unless_it_hangs COMMAND…: runs COMMAND, and ends it after a minute, with status 124. To show that it does not wait for
+# something, let that take an hour.
+unless_it_hangs() {
+    timeout --foreground --kill-after 15 60 "$@"
+}
+
+# has_ended PROCESS: a zombie, which nobody collects where process 1 is no init, has ended too.
+has_ended() {
+    ! grep -q '^State:.[^Z]' "/proc/$1/status" 2>/dev/null
+}
+
+# is_quiet PROCESS…: they have done all that they can do for now: each thread has ended, or sleeps and does not wake up between two
+# looks. A signal, a write to a pipe or an append wakes its receiver before it returns, so they have dealt with those too.
+is_quiet() {
+    local pid files=() first
+    for pid; do files+=("/proc/$pid/task/"*/status); done
+    first=$(grep -hsE '^State|ctxt_switches' "${files[@]}" || true)
+    [[ $first != *State:?[!SZ]* && $first == "$(grep -hsE '^State|ctxt_switches' "${files[@]}" || true)" ]]
+}
+
+# outlast SECONDS PROCESS…: waits until they have served every timer that was due within so many seconds, however busy the machine is.
+outlast() {
+    wait_for 60 is_quiet "${@:2}" || return
+    # sleep: the timers run out.
+    sleep "$1"
+    wait_for 60 is_quiet "${@:2}"
+}
+
+# was_read PIPE: it is empty. It must have a writer.
+was_read() {
+    ! read -r -t 0 <"$1"
+}
+
+# pause SECONDS: for a slow writer. The reader of standard output has read everything, and then gets nothing for so long.
+pause() {
+    wait_for 60 was_read /proc/self/fd/1 || return
+    # sleep: the pause is the input.
+    sleep "$1"
 }
 
 # is_idle PROCESS: it is a tool by now, catches SIGTERM, and sleeps. A follower without a jq program then knows where it begins.

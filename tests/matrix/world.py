@@ -34,7 +34,7 @@ def wait_for(what):
     while not what():
         if time.monotonic() > end:
             return False
-        time.sleep(nap)
+        time.sleep(nap)  # sleep: between two looks
         nap = min(nap * 1.3, 0.25)
     return True
 

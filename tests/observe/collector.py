@@ -12,7 +12,7 @@ if kind == "stream":
     listener.listen()
 os.rename(path + ".new", path)
 while not os.path.exists(path + ".go"):
-    time.sleep(0.02)
+    time.sleep(0.02)  # sleep: between two looks
 selector = selectors.DefaultSelector()
 selector.register(listener, selectors.EVENT_READ)
 while True:

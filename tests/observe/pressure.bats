@@ -23,11 +23,6 @@ is_critical() {
     grep -qs 'memory pressure is critical' "$@"
 }
 
-# Gives work that wrongly goes on the time to show it.
-linger() {
-    sleep 0.5
-}
-
 @test "esdb-stat --memory: levels, versions of control groups, stalls and settings" {
     level() { esdb-stat --memory=group --json | jq -r .level; }
     fake_cgroup 69
@@ -122,7 +117,7 @@ esdb-tail: memory pressure is elevated: 66 of 100 MiB used, stalled 0% of the ti
     for name in plain named exec link scavenge; do wait_for 60 is_critical "$name.err"; done
     esdb-append -q -t Fresh --no-data fresh
     assert_equal "$(esdb-tail fresh --until-end --fields event_type 2>/dev/null)" '{"event_type":"Fresh"}'
-    linger
+    outlast 0.5 "${started[@]}" # work that wrongly goes on has shown by then
     assert_equal "$(cat ./*.out | wc -c)" 0
     assert_equal "$(esdb-read --all --system -t Even -t Odd --count)" 12001
     run ! traced scavenge.jsonl '.op == "compact" and .event == "end"'
@@ -187,7 +182,7 @@ esdb-tail: memory pressure is elevated: 66 of 100 MiB used, stalled 0% of the ti
     rm c.log
     start_node c
     wait_for 60 grep -q following c.log
-    sleep 2 # a node that wrongly serves it would show by then
+    outlast 2 "${node_pid[@]}" # a node that wrongly serves it has shown by then
     run ! grep fetching c.log
     kill_node b
     wait_for 60 esdb-append -q -S a -t Needed --no-data --idempotent --event-id needed s

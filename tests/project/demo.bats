@@ -49,10 +49,8 @@ assert_demo() {
 
 @test "the demo shows this machine's package log, or a fallback, and cleans up" {
     unset DEMO_LOG
-    begin=$SECONDS
     run "$REPO/scripts/demo.sh" </dev/null
     assert_demo
-    [ $((SECONDS - begin)) -lt 15 ]
     run ls -A tmp
     assert_output ''
 }

@@ -45,8 +45,14 @@ too_big() {
 # helper_of PID: the process id of its helper, once there is one.
 helper_of() {
     wait_for 5 sh -c "pgrep -x esdb-jq -P $1 >/dev/null"
-    sleep 0.3 # past its start
-    pgrep -x esdb-jq -P "$1"
+    local helper
+    helper=$(pgrep -x esdb-jq -P "$1")
+    wait_for 60 is_past_its_start "$1" "$helper" && echo "$helper"
+}
+
+# is_past_its_start PID HELPER: both wait for input, or the helper has worked for longer than it takes to compile.
+is_past_its_start() {
+    is_quiet "$1" "$2" || awk '{ exit $14 + $15 < 20 }' "/proc/$2/stat"
 }
 
 # ---- escapes: files ----

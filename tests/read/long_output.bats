@@ -15,7 +15,7 @@ setup() {
 
 # Copies its input, and lets the pipe fill up once the thread has started.
 pausing() {
-    head -c 600000 && sleep 0.3 && cat
+    head -c 600000 && sleep 0.3 && cat # sleep: a slow reader is the input
 }
 
 @test "all bytes arrive in order: in a file, appended to a file, in a pipe, and to a slow reader" {

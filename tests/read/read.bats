@@ -307,7 +307,7 @@ COMMANDS
 
 @test "many events through a slow pipe: nothing is lost" {
     events 50000 s | esdb-append -q
-    run bash -c 'esdb-read --all | (sleep 0.2; wc -l)'
+    run bash -c 'esdb-read --all | (read -r; sleep 0.2; echo $(($(wc -l) + 1)))' # sleep: a slow reader is the input
     assert_output 50000
     run bash -c 'esdb-read --all | head -1 | wc -l; echo ${PIPESTATUS[0]}'
     assert_line --index 0 1

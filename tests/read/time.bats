@@ -124,10 +124,11 @@ positions() { esdb-read "$@" | jq .position | paste -sd' '; }
     assert_equal "$(esdb-tail s --since 2025-01-08 --until-end -n 1 | jq .position)" '9'
     run_split esdb-tail s --since 2025-01-08 --from 3
     assert_equal "$status" 2
-    timeout --foreground 10 esdb-tail s --since +1s >out & tail=$! # one signal only: LeakSanitizer hangs when its helper gets one
+    timeout --foreground 60 esdb-tail s --since +30min >out & tail=$! # one signal only: LeakSanitizer hangs when its helper gets one
+    follows() { is_idle "$(pgrep -P "$tail")" 2>/dev/null; }
+    wait_for 60 follows
     esdb-append -q s <<<'{"event_type":"TooEarly"}'
-    sleep 1.2
-    esdb-append -q s <<<'{"event_type":"Late"}'
+    esdb-append -q --preserve s <<<"{\"event_type\":\"Late\",\"epoch_us\":$((EPOCHSECONDS + 3600))000000}"
     wait_for 5 grep -q Late out
     kill $tail
     assert_equal "$(jq -r .event_type out)" 'Late'

@@ -181,7 +181,7 @@ is_caught_up() {
 @test "a reader may pause for longer than the server's time-out" {
     seq -f '%01000g' 30000 | esdb-append -q --lines -t A s
     start_server --timeout 1s
-    assert_equal "$(esdb-read -S "$URL" s | { sleep 3; lines_of; })" 30000
+    assert_equal "$(esdb-read -S "$URL" s | { read -r; sleep 3; lines_of; })" 29999 # sleep: a slow reader is the input
 }
 
 @test "a proxy that refuses connections is named as a possible cause" {

@@ -95,19 +95,19 @@ nothing_half() {
 @test "a scavenge waits while another process changes the archives, then fails" {
     events 6 a | esdb-append -q
     scavenge --before-version 1 a
-    flock store/archive sleep 1 &
-    sleep 0.2
-    scavenge --before-version 2 a # waits
-    wait
-    flock store/archive sleep 20 3>&- &
-    holder=$!
-    sleep 0.2
+    exec 7<store/archive
+    flock 7
+    esdb-scavenge --archive --no-require-snapshot -q --before-version 2 a 3>&- 7<&- &
+    waits() { readlink "/proc/$!/fd/"* | grep -q '/archive$' && grep -q '^State:.S' "/proc/$!/status"; }
+    wait_for 60 waits
+    flock -u 7
+    wait "$!"
+    flock 7
     for try in "--before-version 3 a" "--erase $(esdb-read a --limit 1 | jq -r .event_id)"; do
         run_split esdb-scavenge --archive --no-require-snapshot -q $try
         assert_message 6 "esdb-scavenge: $PWD/store/archive: another process is changing these archives"
     done
-    kill "$holder"
-    wait "$holder" || true
+    exec 7<&-
     assert_equal "$(esdb-read a | versions)" '2 3 4 5 '
 }
 

@@ -244,13 +244,15 @@ largest_packed() {
 @test "readers and named tails that run through a compression miss nothing and see no error" {
     filled
     # shellcheck disable=SC2094 # the reader is slower than what is done to the files
-    { esdb-read --all --system 2>read.err | (sleep 0.5 && cat) >seen; } &
+    { esdb-read --all --system 2>read.err | (dd bs=1 count=1 status=none && wait_for 60 test -e compressed && cat) >seen; } &
     local reader=$!
+    wait_for 60 test -s seen
     timeout 30 esdb-tail --name mail --all --from start >tailed 2>tail.err &
     tail_pid=$!
     for n in 1 2 3 4; do
         events 600 "b-$n" | esdb-append -q --batch 20
         esdb-scavenge --compress -q
+        : >compressed
         esdb-read --all >/dev/null 2>>read.err
     done
     wait "$reader"

@@ -554,7 +554,9 @@ PYTHON
     done
     end() { [ "$(wc -l <tailed)" -ge 270 ]; }
     wait_for 20 end
-    sleep 0.3
+    whole_ends() { [ "$(grep -c '"stream_id":"c"' whole)" -ge 90 ]; }
+    wait_for 20 whole_ends
+    wait_for 60 is_quiet "$tail" "$whole"
     kill $tail $whole
     wait || true
     assert_equal "$(cat tail.err whole.err read.err)" ''

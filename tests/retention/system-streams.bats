@@ -229,7 +229,7 @@ bytes_of_log() {
     esdb-stream set --max-age 1d '$parked:*'
     esdb-scavenge -q
     assert_equal "$(own_versions '$parked:n')" '0 1 2 3 4 '
-    sleep 1.1
+    sleep 1.1 # sleep: the events become older than a second
     esdb-stream set --max-age 1s '$parked:*'
     esdb-scavenge -q
     assert_equal "$(own_versions '$parked:n')" '4 '

@@ -234,13 +234,13 @@ now_us() {
 
 @test "version --at prints the version at that time, or -1 if there was none" {
     start=$(now_us)
-    sleep 0.01
+    sleep 0.01 # sleep: the clock moves on
     more 2 a
     later=$(now_us)
-    sleep 0.01
+    sleep 0.01 # sleep: the clock moves on
     esdb-stream delete a
     deleted=$(now_us)
-    sleep 0.01
+    sleep 0.01 # sleep: the clock moves on
     more 1 a
     run esdb-stream version a --at 0
     assert_success
@@ -258,7 +258,7 @@ now_us() {
 
 @test "version --at after old events were removed is not -1, and time is still searched" {
     start=$(now_us)
-    sleep 0.01
+    sleep 0.01 # sleep: the clock moves on
     more 5 a
     esdb-stream truncate --before 8 a
     assert_equal "$(esdb-stream version a --at "$start")" 4
@@ -347,7 +347,7 @@ now_us() {
     for _ in 1 2 3 4 5 6; do
         wait_for 5 esdb-stream exists busy
         esdb-stream delete busy
-        sleep 0.02
+        sleep 0.02 # sleep: the moments of the deletions are the input
     done
     wait
     gone=$(esdb-read '$meta:busy' -r -n 1 --output data | jq .deleted_before)
@@ -390,7 +390,7 @@ now_us() {
 }
 
 @test "visible events of a random store match the independent decoder" {
-    seed=${SEED:-$RANDOM}
+    seed=${SEED:-${RUN_SEED:-$RANDOM}}
     echo "SEED=$seed"
     new_store random --segment-size 64K
     awk -v seed="$seed" 'BEGIN {

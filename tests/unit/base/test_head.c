@@ -139,25 +139,28 @@ static void a_lock_held_too_long_is_told_and_readers_go_on(void **state) {
     test_add(s.batch, "a", "t", NULL, "2");
     uint64_t begin = es_monotonic_ms();
     assert_code(esdb_append(s.db, s.batch, 0, &r, &err), ESDB_EUNAVAILABLE, &err);
-    assert_in_range(es_monotonic_ms() - begin, 90, 1000);
+    assert_true(es_monotonic_ms() - begin >= 90);
+    assert_non_null(strstr(err.text, " 100 ms"));
     assert_non_null(strstr(err.text, "the append lock is busy"));
     assert_non_null(strstr(err.text, "nothing was written"));
-    begin = es_monotonic_ms();
+    long sleeps = test_count_sleeps();
     esdb *reader = test_open(s.path, ESDB_READ);
     assert_int_equal(esdb_end_position(reader, &end, NULL), 0);
     assert_int_equal(end, 1);
+    assert_true(test_count_sleeps() - sleeps < 20); /* waiting for the lock takes a hundred and more */
+    esdb_set_lock_timeout(reader, TEST_HOUR_MS);
+    test_must_not_hang();
     struct fmt_head *h = test_head_map(&s); /* head is lost as well: proven frames are shown immediately */
     memset(h, 0, sizeof *h);
     test_head_unmap(h);
     assert_int_equal(esdb_end_position(reader, &end, NULL), 0);
     assert_true(end <= 1);
-    assert_true(es_monotonic_ms() - begin < 1000);
     esdb_close(reader);
     kill(pid, SIGKILL);
     waitpid(pid, NULL, 0);
-    begin = es_monotonic_ms();
+    esdb_set_lock_timeout(s.db, TEST_HOUR_MS);
     assert_int_equal(test_append(&s, "a", "2"), 1);
-    assert_true(es_monotonic_ms() - begin < 1000);
+    test_did_not_hang();
     test_store_close(&s);
 }
 

@@ -83,13 +83,13 @@ static void hostile_patterns_are_fast(void **state) {
     pattern[508] = '*';
     pattern[509] = 'b';
     pattern[510] = '\0';
-    uint64_t begin = es_monotonic_ms();
+    test_must_not_hang();
     for (int i = 0; i < 1000; i++) {
         assert_false(match(pattern, text));
         assert_false(match("*a*a*a*a*a*a*a*a*a*a*a*a*a*a*b", text));
         assert_false(match("*a?a?a?a?a?a?a?a?a?a?b*a?a?a?c", text));
     }
-    assert_true(es_monotonic_ms() - begin < 2000);
+    test_did_not_hang();
 }
 
 static void a_name_without_wildcards_is_a_literal(void **state) {

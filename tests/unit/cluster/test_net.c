@@ -42,7 +42,7 @@ int getaddrinfo(const char *host, const char *port, const struct addrinfo *hints
     if (strcmp(host, "none.example") == 0)
         return EAI_NONAME;
     if (strcmp(host, "never.example") == 0) {
-        sleep(30);
+        sleep(3600);
         return EAI_AGAIN;
     }
     if (strcmp(host, "two.example") != 0)
@@ -360,9 +360,9 @@ static void test_no_answer(void **state) {
     open_node(0);
     open_node(1);
     assert_true(run_until(&node[1].ups, 1));
-    uint64_t began = uv_hrtime();
+    test_must_not_hang();
     end(2);
-    assert_true(uv_hrtime() - began < UINT64_C(5000000000));
+    test_did_not_hang();
 }
 
 int main(void) {

@@ -487,6 +487,7 @@ static void a_segment_cut_short_is_damage(void **state) {
 
 struct waiter {
     esdb *db;
+    _Atomic pid_t thread_id;
     int rc;
 };
 
@@ -495,11 +496,12 @@ static void *wait_for_one(void *context) {
     struct esdb_query q = query_all(0);
     struct esdb_event e;
     esdb_cursor *c;
+    w->thread_id = gettid();
     w->rc = esdb_cursor_open(w->db, &q, &c, NULL);
     if (w->rc < 0)
         return NULL;
     while ((w->rc = esdb_cursor_next(c, &e, NULL)) == ESDB_END)
-        if ((w->rc = esdb_cursor_wait(c, 5000, NULL)) != 0)
+        if ((w->rc = esdb_cursor_wait(c, TEST_HOUR_MS, NULL)) != 0)
             break;
     esdb_cursor_close(c);
     return NULL;
@@ -509,22 +511,24 @@ static void whoever_waits_is_woken(void **state) {
     (void)state;
     enum { WAITERS = 4 };
     struct test_store s;
-    struct waiter w[WAITERS];
+    struct waiter w[WAITERS] = {0};
     pthread_t thread[WAITERS];
     test_store_open(&s, TEST_SMALL_SEGMENT);
     for (int i = 0; i < WAITERS; i++) {
         w[i].db = test_open(s.path, i % 2 ? ESDB_READ : ESDB_EXAMINE);
         assert_int_equal(pthread_create(&thread[i], NULL, wait_for_one, &w[i]), 0);
+        while (w[i].thread_id == 0)
+            sched_yield();
+        test_await_sleep(w[i].thread_id);
     }
-    usleep(50000);
-    uint64_t begin = es_monotonic_ms();
+    test_must_not_hang();
     test_append(&s, "a", "1");
     for (int i = 0; i < WAITERS; i++) {
         pthread_join(thread[i], NULL);
         assert_int_equal(w[i].rc, 0);
         esdb_close(w[i].db);
     }
-    assert_true(es_monotonic_ms() - begin < 1500);
+    test_did_not_hang();
     test_store_close(&s);
 }
 

@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <pthread.h>
+#include <sched.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -185,7 +186,7 @@ static void results_stay_until_the_next_ones(void **state) {
     for (unsigned i = 0; i < ES_JQ_IN_FLIGHT; i++)
         send(jq, "\"other\"\n", 1);
     struct timespec t = {0, 50000000};
-    nanosleep(&t, NULL);
+    nanosleep(&t, NULL); /* sleep: a slow caller is the input */
     struct es_buffer none = {0};
     es_jq_send(jq, &none, 0, NULL);
     check_text(r.output, "\"first\"\n");
@@ -265,7 +266,10 @@ static void signals_of_the_process_interrupt_nothing(void **state) {
     sigaction(SIGALRM, &old, NULL);
 }
 
+static char opener[32]; /* the directory of that thread in /proc */
+
 static void *open_elsewhere(void *jq) {
+    snprintf(opener, sizeof opener, "/proc/self/task/%d", (int)gettid());
     *(struct es_jq **)jq = open_jq(".", NULL);
     return NULL;
 }
@@ -276,7 +280,8 @@ static void the_thread_that_opened_it_may_end(void **state) {
     pthread_t thread;
     assert_int_equal(pthread_create(&thread, NULL, open_elsewhere, &jq), 0);
     assert_int_equal(pthread_join(thread, NULL), 0);
-    nanosleep(&(struct timespec){.tv_nsec = 100000000}, NULL);
+    while (access(opener, F_OK) == 0) /* the kernel tells its children before this goes */
+        sched_yield();
     send(jq, "1\n", 1);
     assert_int_equal(receive(jq).verdict[0], ES_JQ_YES);
     es_jq_close(jq);

@@ -342,9 +342,10 @@ static void who_is_answered_waits_for_no_lock(void **state) {
     begin_to_combine(&c, &s, shared, answer_and_go_on);
     esdb_batch_clear(s.batch);
     test_add(s.batch, "a", "t", NULL, "{}");
-    uint64_t begin = es_monotonic_ms();
+    esdb_set_lock_timeout(s.db, TEST_HOUR_MS);
+    test_must_not_hang();
     assert_done(esdb_append(s.db, s.batch, 0, &receipt, &err), &err);
-    assert_true(es_monotonic_ms() - begin < (uint64_t)s.db->lock_timeout_ms);
+    test_did_not_hang();
     assert_int_equal(receipt.first_position, 1);
     stop_combining(&c);
     assert_int_equal(events(s.db), 2);

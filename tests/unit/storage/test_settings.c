@@ -260,7 +260,9 @@ static void a_creator_waits_for_another(void **state) {
         close(fd); /* the lock is the open file's, which the parent has too */
         _exit(esdb_create(path, &settings, NULL) == 0 ? 0 : 1);
     }
-    usleep(300000); /* longer than the interval at which a waiter rechecks */
+    test_await_sleep(child);
+    usleep(300000); /* sleep: longer than the interval at which a waiter rechecks */
+    test_await_sleep(child);
     close(fd);
     assert_int_equal(waitpid(child, &status, 0), child);
     assert_true(WIFEXITED(status) && WEXITSTATUS(status) == 0);
