@@ -12,6 +12,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "libcore/os/clock.h"
+
 /* What is asked for. */
 struct bench_plan {
     const char *store;  /* path; for floors: the folder of the files */
@@ -63,8 +65,6 @@ void *cmd_bench_shared(size_t size); /* zeroed memory that child processes share
 /* The latency that `share` (0 .. 1) of the operations stay within; nanoseconds. */
 uint64_t cmd_bench_percentile(const struct bench_result *r, double share);
 void cmd_bench_sort(uint64_t *at, uint64_t count);
-
-uint64_t cmd_bench_clock_ns(void); /* monotonic, the same in all processes */
 
 /* ---- bench_load.c, bench_floor.c: each returns 0 and fills *out, or an exit status ---- */
 

@@ -67,7 +67,7 @@ static int floor_run(struct bench_process *p, void *state) {
     struct end *end = p->shared;
     int status = 0;
     for (uint64_t i = 0; i < p->count && status == 0; i++) {
-        uint64_t begin = cmd_bench_clock_ns();
+        uint64_t begin = es_monotonic_ns();
         if (!plan->locked) {
             status = write_record(f, i * plan->size, plan->size);
         } else {
@@ -77,7 +77,7 @@ static int floor_run(struct bench_process *p, void *state) {
             end->at += plan->size;
             lock(f->fd, F_UNLCK);
         }
-        p->latency[i] = cmd_bench_clock_ns() - begin;
+        p->latency[i] = es_monotonic_ns() - begin;
         p->events++;
     }
     return status;

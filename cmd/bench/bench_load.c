@@ -75,11 +75,11 @@ static int append_run(struct bench_process *p, void *state) {
         struct esdb_receipt receipt;
         uint64_t first = (p->first + i) * plan->batch;
         uint64_t count = plan->events - first < plan->batch ? plan->events - first : plan->batch;
-        uint64_t begin = cmd_bench_clock_ns();
+        uint64_t begin = es_monotonic_ns();
         int rc = append_events(state, plan, first, count, 0, &receipt, &err);
         if (rc != 0)
             return cmd_report(rc, &err);
-        p->latency[i] = cmd_bench_clock_ns() - begin;
+        p->latency[i] = es_monotonic_ns() - begin;
         p->events += count;
     }
     return 0;
@@ -155,7 +155,7 @@ static int read_run(struct bench_process *p, void *state) {
         struct esdb_event e;
         struct esdb_query q;
         esdb_cursor *cursor;
-        uint64_t begin = cmd_bench_clock_ns();
+        uint64_t begin = es_monotonic_ns();
         esdb_query_init(&q);
         q.flags = ESDB_ALL;
         if (p->plan->read_kind == READ_STREAM && r->stream_count > 0) {
@@ -172,7 +172,7 @@ static int read_run(struct bench_process *p, void *state) {
         esdb_cursor_close(cursor);
         if (rc != ESDB_END)
             return cmd_report(rc, &err);
-        p->latency[i] = cmd_bench_clock_ns() - begin;
+        p->latency[i] = es_monotonic_ns() - begin;
     }
     return 0;
 }
@@ -233,7 +233,7 @@ static int tail_write(struct bench_process *p, struct writer *w) {
             return cmd_report(rc, &err);
         uint64_t at = receipt.first_position - times->base;
         if (at < plan->events)
-            times->at[at] = cmd_bench_clock_ns();
+            times->at[at] = es_monotonic_ns();
         p->events++;
     }
     return 0;
@@ -248,7 +248,7 @@ static int tail_follow(struct bench_process *p, esdb_cursor *cursor) {
         struct esdb_event e;
         int rc = esdb_cursor_next(cursor, &e, &err);
         if (rc == 0 && e.position - times->base < plan->events) {
-            seen[e.position - times->base] = cmd_bench_clock_ns();
+            seen[e.position - times->base] = es_monotonic_ns();
             count++;
         } else if (rc == ESDB_END) {
             rc = esdb_cursor_wait(cursor, 200, &err);

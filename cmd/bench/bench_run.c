@@ -12,12 +12,6 @@
 
 #include "cmd/common/cmd.h"
 
-uint64_t cmd_bench_clock_ns(void) {
-    struct timespec t;
-    clock_gettime(CLOCK_MONOTONIC, &t);
-    return (uint64_t)t.tv_sec * 1000000000u + (uint64_t)t.tv_nsec;
-}
-
 void *cmd_bench_shared(size_t size) {
     void *at = mmap(NULL, size ? size : 1, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
     if (at == MAP_FAILED) {
@@ -65,7 +59,7 @@ static void child(struct bench_process *p, const struct bench_work *work, struct
         ;
     if (status == 0)
         status = work->run(p, state);
-    board->end_ns[p->number] = cmd_bench_clock_ns();
+    board->end_ns[p->number] = es_monotonic_ns();
     board->events[p->number] = p->events;
     esdb_telemetry_flush();
     _exit(status);
@@ -124,7 +118,7 @@ static unsigned start_all(const struct bench_plan *plan, const struct bench_work
     char byte;
     for (ssize_t got = 1, waiting = started; waiting > 0 && got != 0 && !cmd_stopped; waiting -= got > 0)
         got = read(ready[0], &byte, 1);
-    board->begin_ns = cmd_bench_clock_ns();
+    board->begin_ns = es_monotonic_ns();
     close(start[1]);
     close(start[0]);
     close(ready[0]);

@@ -20,6 +20,10 @@ uint64_t es_monotonic_us(void) {
     return clock_ns(CLOCK_MONOTONIC) / 1000;
 }
 
+uint64_t es_monotonic_ns(void) {
+    return clock_ns(CLOCK_MONOTONIC);
+}
+
 uint64_t es_boottime_ms(void) {
     return clock_ns(CLOCK_BOOTTIME) / 1000000;
 }
