@@ -5,7 +5,9 @@
 #include <string.h>
 #include <time.h>
 
-#include "libcore/os/calls.h"
+#include "format/text/compare.h"
+#include "libcore/base/number.h"
+#include "libcore/os/clock.h"
 
 #define AHEAD_US 86400000000u            /* tolerance, since clocks differ and some programs write local time as UTC */
 #define NUMBER_LEAST_US 631152000000000u /* 1990: 20251123 is a date, not a number of seconds */
@@ -38,17 +40,22 @@ static bool take_number(struct esdb_text text, uint64_t *epoch_us) {
     size_t digits = 0, len;
     uint64_t n = 0;
 
-    while (digits < text.len && text.at[digits] >= '0' && text.at[digits] <= '9')
+    while (digits < text.len && fmt_is_digit(text.at[digits]))
         digits++;
     len = digits;
     if (digits < text.len && text.at[digits] == '.')
-        for (len++; len < text.len && text.at[len] >= '0' && text.at[len] <= '9';)
+        for (len++; len < text.len && fmt_is_digit(text.at[len]);)
             len++;
     if (digits == 0 || len < text.len)
         return false;
-    /* Eleven digits of seconds are the year 5138, of milliseconds 1973. */
-    for (size_t i = 0, unit = digits <= 11 ? 6 : digits <= 14 ? 3 : 0; i < digits + unit && digits < 20; i++)
-        n = n * 10 + (uint64_t)(i < digits ? text.at[i] - '0' : i + 1 < text.len ? text.at[i + 1] - '0' : 0);
+    size_t decimals = 0; /* that make microseconds */
+
+    if (digits <= 14) /* Eleven digits of seconds are the year 5138, of milliseconds 1973. */
+        decimals = digits <= 11 ? 6 : 3;
+    if (digits < 20)
+        es_digits_parse((struct esdb_text){text.at, digits}, &n);
+    for (size_t i = digits + 1; i <= digits + decimals; i++)
+        n = n * 10 + (uint64_t)(i < text.len ? text.at[i] - '0' : 0);
     *epoch_us = digits > 17 ? n / 1000 : n;
     return true;
 }

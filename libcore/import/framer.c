@@ -4,11 +4,14 @@
 #include <stdio.h>
 
 #include "format/limits.h"
+#include "format/system_streams.h"
 #include "format/text/compare.h"
 #include "libcore/append/idempotent.h"
 #include "libcore/base/error.h"
 #include "libcore/base/json_writer.h"
+#include "libcore/base/number.h"
 #include "libcore/batch/batch.h"
+#include "libcore/import/ingest_inside.h"
 #include "libcore/os/clock.h"
 
 #define STREAMS_SHOWN 100 /* in a receipt */
@@ -141,18 +144,40 @@ static bool check_time(struct es_framer *f, const struct esdb_new_event *e) {
     return false;
 }
 
+/* Checks that system streams remain valid in a copy of a store. They refer to versions and positions, which change if events
+ * are missing in the input (truncated, deleted or erased ones), or if the copy had other events before. An event without a
+ * position does not come from another store. */
+static bool check_copy(struct es_framer *f, const struct esdb_new_event *e) {
+    const struct fmt_json_value *v = &f->ingest.envelope.key[FMT_KEY_POSITION];
+    uint64_t position;
+    char why[256];
+
+    if (es_digits_parse((struct esdb_text){v->at, v->len}, &position)) {
+        f->has_moved |= position != f->next_position;
+        if (f->has_moved && fmt_system_stream_has(e->stream_id, FMT_HOLDS_POSITIONS)) {
+            snprintf(why, sizeof why,
+                     "%llu is %llu in the copy, and %.*s%s would refer to different events there; esdb-backup copies a "
+                     "whole store",
+                     (unsigned long long)position, (unsigned long long)f->next_position,
+                     e->stream_id.len < 60 ? (int)e->stream_id.len : 60, e->stream_id.at,
+                     e->stream_id.len < 60 ? "" : "...");
+            es_ingest_refuse_key(&f->ingest, FMT_KEY_POSITION, why);
+            return false;
+        }
+    }
+    f->next_position++;
+    return true;
+}
+
 /* Adds an event to the frame. *code: of the import if it stops at this event. */
 static enum es_ingest_result add_event(struct es_framer *f, const struct esdb_new_event *e, int *code) {
     struct es_frame *frame = &f->frame;
-    char why[256];
     int rc;
 
     if (f->unnamed && check_only(f, e->stream_id) != 0)
         return ES_INGEST_FAILED;
-    if (f->o->system && !es_copied_store_check(&f->copied, &f->ingest, e, why)) {
-        es_ingest_refuse_key(&f->ingest, FMT_KEY_POSITION, why);
+    if (f->o->system && !check_copy(f, e))
         return ES_INGEST_BAD;
-    }
     if (!check_time(f, e)) {
         *code = ESDB_ECONFLICT;
         return ES_INGEST_BAD;
@@ -240,9 +265,8 @@ enum es_framer_state es_framer_fill(struct es_framer *f, bool paused) {
 }
 
 enum es_framer_state es_framer_stop(struct es_framer *f, const char *why) {
-    f->ingest.bad.at = f->ingest.in.end;
-    f->ingest.bad.syntax = f->ingest.bad.final = true;
-    snprintf(f->ingest.bad.text, sizeof f->ingest.bad.text, "%s", why);
+    es_ingest_bad_syntax(&f->ingest, f->ingest.in.at + f->ingest.in.end, why);
+    f->ingest.bad.final = true;
     take_bad(f, ESDB_EINVALID);
     return ES_FRAMER_STOPPED;
 }

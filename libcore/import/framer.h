@@ -9,7 +9,7 @@
 #ifndef ES_IMPORT_FRAMER_H
 #define ES_IMPORT_FRAMER_H
 
-#include "libcore/import/copied_store.h"
+#include "libcore/import/ingest.h"
 #include "libcore/import/rejected.h"
 
 #define ES_FRAME_BYTES (1u << 20) /* a frame that has reached this size is full */
@@ -31,16 +31,17 @@ struct es_framer {
     bool has_cloudevents, lacks_cause;
     bool has_stopped; /* at an invalid event */
     bool has_warned;  /* about a line that is stored differently than expected */
+    bool has_moved;   /* an event has a different position than in the store that it is copied from */
     struct esdb_error err;
     const struct esdb_import_expectation *unnamed; /* applies to the input's only stream; NULL: none */
     struct es_buffer only;                         /* that stream, once it is known */
 
     /* The driver may set these after es_framer_init(). */
     bool skips_bad;
-    bool warns; /* through o->tell */
-    struct es_copied_store copied;
-    uint64_t newest_us; /* newest time in the store and in the events so far, as far as it is known */
-    bool is_stores;     /* newest_us is from the store, not from this input */
+    bool warns;             /* through o->tell */
+    uint64_t next_position; /* with the option `system`: of the next event; at first, the end of the store */
+    uint64_t newest_us;     /* newest time in the store and in the events so far, as far as it is known */
+    bool is_stores;         /* newest_us is from the store, not from this input */
     /* Sees each event first, with o->context, and may change it. ES_INGEST_BAD: after es_ingest_refuse(). */
     enum es_ingest_result (*admit)(void *context, struct esdb_new_event *e);
 

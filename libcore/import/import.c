@@ -258,7 +258,7 @@ static int look_at_store(struct esdb_import *i, esdb *db, struct esdb_error *err
     if (es_import_keeps_times(&i->o))
         f->is_stores = es_newest_time(db, &f->newest_us);
     if (i->o.system)
-        (void)esdb_end_position(db, &f->copied.next, NULL); /* the append reports errors */
+        (void)esdb_end_position(db, &f->next_position, NULL); /* the append reports errors */
     return 0;
 }
 

@@ -30,10 +30,9 @@ enum es_ingest_result es_ingest_bad(struct es_ingest *g, const char *at, const c
     return ES_INGEST_BAD;
 }
 
-enum es_ingest_result es_ingest_bad_syntax(struct es_ingest *g, const char *at, const char *format, const char *what) {
-    g->bad.at = (size_t)(at - g->in.at);
+enum es_ingest_result es_ingest_bad_syntax(struct es_ingest *g, const char *at, const char *what) {
+    es_ingest_bad(g, at, "%s", what);
     g->bad.syntax = true;
-    snprintf(g->bad.text, sizeof g->bad.text, format, what);
     return ES_INGEST_BAD;
 }
 
@@ -53,7 +52,7 @@ void es_ingest_release(struct es_ingest *g) {
     es_buffer_release(&g->room);
     es_buffer_release(&g->own);
     es_rows_release(&g->rows);
-    es_members_release(&g->members);
+    es_pool_release(&g->members.memory);
 }
 
 struct esdb_text es_ingest_merge_members(struct es_ingest *g, struct esdb_text object) {
@@ -100,9 +99,10 @@ static const char *take_time(struct es_ingest *g, const struct fmt_json_value *v
     struct esdb_text text;
     const char *wrong;
 
-    if (v->kind == '"')
-        return (wrong = take_text(g, v, &text)) || es_event_time(text, out, g->wrong_time) ? wrong : g->wrong_time;
-
+    if (v->kind == '"') {
+        wrong = take_text(g, v, &text);
+        return wrong || es_event_time(text, out, g->wrong_time) ? wrong : g->wrong_time;
+    }
     if (v->kind != '0')
         return "must be a positive integer, or a time in ISO 8601";
     return es_digits_parse((struct esdb_text){v->at, v->len}, out) && *out > 0 ? NULL : "must be a positive integer";
@@ -157,17 +157,17 @@ static const char *take_data(struct es_ingest *g, struct esdb_new_event *e, enum
     } else {
         if (k[FMT_KEY_DATA].at)
             return "and data are mutually exclusive";
-        if (equal(e->data_content_type, json_type) && !g->is_cloudevent)
+        if (fmt_text_equal(e->data_content_type, json_type) && !g->is_cloudevent)
             return "cannot have data_content_type application/json; use data";
         if ((wrong = take_base64(g, &k[*key], &e->data)))
             return wrong;
-        e->binary = !equal(e->data_content_type, json_type);
+        e->binary = !fmt_text_equal(e->data_content_type, json_type);
         if (!e->binary && (wrong = take_json_bytes(g, &e->data)))
             return wrong;
         if (e->data_content_type.len == 0)
             e->data_content_type = binary_type;
     }
-    if (equal(e->data_content_type, json_type))
+    if (fmt_text_equal(e->data_content_type, json_type))
         e->data_content_type = (struct esdb_text){NULL, 0};
     return NULL;
 }
@@ -184,7 +184,7 @@ static const char *take_names(struct es_ingest *g, struct esdb_new_event *e, enu
         return wrong;
     if (!e->stream_id.at)
         return "is missing, and no STREAM was given";
-    if (g->o->stream_id.at && !equal(e->stream_id, g->o->stream_id))
+    if (g->o->stream_id.at && !fmt_text_equal(e->stream_id, g->o->stream_id))
         return "is not the STREAM that was given";
     *key = FMT_KEY_EVENT_TYPE;
     if (!k[*key].at)
@@ -199,32 +199,12 @@ static const char *take_names(struct es_ingest *g, struct esdb_new_event *e, enu
     *key = FMT_KEY_METADATA_CONTENT_TYPE;
     if (k[*key].at && (wrong = take_text(g, &k[*key], &e->metadata_content_type)))
         return wrong;
-    if (equal(e->metadata_content_type, json_type))
+    if (fmt_text_equal(e->metadata_content_type, json_type))
         e->metadata_content_type = (struct esdb_text){NULL, 0};
     *key = FMT_KEY_EPOCH_US;
     if (g->o->preserve && k[*key].at)
         return take_time(g, &k[*key], &e->epoch_us);
     return NULL;
-}
-
-/* Returns the name that a key has in the input. */
-static const char *key_name(const struct es_ingest *g, enum fmt_envelope_key key) {
-    if (!g->is_cloudevent)
-        return fmt_envelope_key_name(key);
-    switch (key) {
-    case FMT_KEY_EVENT_ID:
-        return "id";
-    case FMT_KEY_EVENT_TYPE:
-        return "type";
-    case FMT_KEY_STREAM_ID:
-        return "subject";
-    case FMT_KEY_DATA_CONTENT_TYPE:
-        return "datacontenttype";
-    case FMT_KEY_METADATA_CONTENT_TYPE:
-        return "esdbmetadatatype";
-    default:
-        return fmt_envelope_key_name(key);
-    }
 }
 
 /* Returns where a key's value is in the input. The value of a converted event is elsewhere, so returns the start of the
@@ -235,10 +215,16 @@ static const char *key_place(const struct es_ingest *g, enum fmt_envelope_key ke
     return v->key[key].at && !g->is_cloudevent && !g->is_mapped ? v->key[key].at : v->whole.at;
 }
 
+static enum es_ingest_result bad_key(struct es_ingest *g, enum fmt_envelope_key key, const char *wrong) {
+    if (g->is_cloudevent)
+        return es_ingest_bad(g, key_place(g, key), "CloudEvent: %s %s", es_cloudevent_name_of(key), wrong);
+    return es_ingest_bad(g, key_place(g, key), "%s %s", fmt_envelope_key_name(key), wrong);
+}
+
 /* Converts the object, which has unknown keys, if it is a CloudEvent, and sets is_cloudevent. */
 static enum es_ingest_result try_cloudevent(struct es_ingest *g) {
     struct fmt_json_value whole = {g->envelope.whole.at, g->envelope.whole.len, '{', true};
-    struct es_cloudevent c;
+    struct es_converted c;
     struct esdb_text object;
     char *room;
 
@@ -249,7 +235,7 @@ static enum es_ingest_result try_cloudevent(struct es_ingest *g) {
         return ES_INGEST_FAILED;
     object.at = es_ingest_room_end(g);
     object.len = es_ingest_keep(g, fmt_json_strip(&whole, es_ingest_room_end(g))).len;
-    if (!es_cloudevent_is(object))
+    if (!fmt_json_get(object, "specversion").at)
         return ES_INGEST_EVENT;
     room = es_ingest_room_end(g);
     es_ingest_keep(g, ES_CLOUDEVENT_ROOM(whole.len));
@@ -274,8 +260,7 @@ static enum es_ingest_result take_keys(struct es_ingest *g, struct esdb_new_even
         wrong = take_metadata(g, &v->key[key], &e->metadata);
     }
     if (wrong)
-        return es_ingest_bad(g, key_place(g, key), "%s%s %s", g->is_cloudevent ? "CloudEvent: " : "", key_name(g, key),
-                             wrong);
+        return bad_key(g, key, wrong);
     if (g->is_mapped || (g->is_cloudevent && g->o->preserve))
         e->epoch_us = g->translated_us;
     if (!g->o->system && e->epoch_us != 0 &&
@@ -287,7 +272,7 @@ static enum es_ingest_result take_keys(struct es_ingest *g, struct esdb_new_even
 
 enum es_ingest_result es_ingest_take_mapped(struct es_ingest *g, struct esdb_text object, struct esdb_new_event *e) {
     size_t room = es_mapping_room(g->o, object.len);
-    struct es_mapped m;
+    struct es_converted m;
     char *at;
 
     if (es_buffer_reserve(&g->room, 3 * room + g->members.size) != 0) /* names may be unescaped */
@@ -316,8 +301,7 @@ static enum es_ingest_result take_envelope(struct es_ingest *g, struct esdb_new_
         g->room.len = 0;
         if (es_buffer_reserve(&g->own, whole.len) != 0)
             return ES_INGEST_FAILED;
-        return es_ingest_take_mapped(
-            g, (struct esdb_text){(char *)g->own.at, fmt_json_strip(&whole, (char *)g->own.at)}, e);
+        return es_ingest_take_mapped(g, (struct esdb_text){g->own.chars, fmt_json_strip(&whole, g->own.chars)}, e);
     }
     if (v->unknown && (answer = try_cloudevent(g)) != ES_INGEST_EVENT)
         return answer;
@@ -350,11 +334,13 @@ static enum es_ingest_result bad_json(struct es_ingest *g, const char *at, const
     if (len > 0 && len < FMT_BOM_LEN && !in->eof && memcmp(in->at + begin, FMT_BOM, len) == 0)
         return ES_INGEST_MORE;
     if (len > 0 && in->at[begin] == '[')
-        return es_ingest_bad_syntax(g, at, "%s",
-                                    "expected a sequence of events, found an array; jq -c '.[]' converts it");
-    if (len > 0 && in->at[begin] != '{' && es_input_place(in, begin).line == 1 && g->o->form == ESDB_IMPORT_JSON)
-        return es_ingest_bad_syntax(g, at, "invalid JSON: %s; for other input, use --lines or --csv", what);
-    return es_ingest_bad_syntax(g, at, "invalid JSON: %s", what);
+        return es_ingest_bad_syntax(g, at, "expected a sequence of events, found an array; jq -c '.[]' converts it");
+    bool is_other =
+        len > 0 && in->at[begin] != '{' && es_input_place(in, begin).line == 1 && g->o->form == ESDB_IMPORT_JSON;
+
+    es_ingest_bad(g, at, "invalid JSON: %s%s", what, is_other ? "; for other input, use --lines or --csv" : "");
+    g->bad.syntax = true;
+    return ES_INGEST_BAD;
 }
 
 static enum es_ingest_result next_json(struct es_ingest *g, struct esdb_new_event *e, bool paused) {
@@ -367,7 +353,7 @@ static enum es_ingest_result next_json(struct es_ingest *g, struct esdb_new_even
      * never before a brace arrives that could end it. */
     if (g->scanned > 0 && !in->eof &&
         ((len < 2 * g->scanned && !paused) || !memchr(at + g->scanned, '}', len - g->scanned)))
-        return len > EVENT_TEXT_MAX ? es_ingest_bad_syntax(g, at, "%s", "event larger than 16 MiB") : ES_INGEST_MORE;
+        return len > EVENT_TEXT_MAX ? es_ingest_bad_syntax(g, at, "event larger than 16 MiB") : ES_INGEST_MORE;
     switch (fmt_envelope_scan(at, len, in->eof, &consumed, &g->envelope, &err)) {
     case FMT_JSON_OK:
         g->scanned = 0;
@@ -381,12 +367,11 @@ static enum es_ingest_result next_json(struct es_ingest *g, struct esdb_new_even
     case FMT_JSON_MORE:
         in->begin += consumed;
         g->scanned = len - consumed;
-        return g->scanned > EVENT_TEXT_MAX
-                   ? es_ingest_bad_syntax(g, in->at + in->begin, "%s", "event larger than 16 MiB")
-                   : ES_INGEST_MORE;
+        return g->scanned > EVENT_TEXT_MAX ? es_ingest_bad_syntax(g, in->at + in->begin, "event larger than 16 MiB")
+                                           : ES_INGEST_MORE;
     default:
         g->scanned = 0;
-        return es_input_pass_marks(in) ? next_json(g, e, paused) : bad_json(g, at + err.offset, err.what);
+        return es_input_skip_boms(in) ? next_json(g, e, paused) : bad_json(g, at + err.offset, err.what);
     }
 }
 
@@ -438,14 +423,10 @@ void es_ingest_refuse(struct es_ingest *g, const char *text) {
 }
 
 void es_ingest_refuse_key(struct es_ingest *g, enum fmt_envelope_key key, const char *wrong) {
-    const char *event = g->in.at + g->event_at, *value = g->envelope.key[key].at;
-
-    if (!value || g->is_mapped) /* the value comes from an option, or from elsewhere in the object */
-        es_ingest_bad(g, event, "%s %s", fmt_envelope_key_name(key), wrong);
-    else if (g->is_cloudevent)
-        es_ingest_bad(g, event, "CloudEvent: %s %s", key_name(g, key), wrong);
-    else
-        es_ingest_bad(g, value, "%s %s", fmt_envelope_key_name(key), wrong);
+    if (g->envelope.key[key].at)
+        bad_key(g, key, wrong);
+    else /* the value comes from an option */
+        es_ingest_bad(g, g->in.at + g->event_at, "%s %s", fmt_envelope_key_name(key), wrong);
 }
 
 struct es_reached es_ingest_reached(struct es_ingest *g, bool before_last) {

@@ -15,7 +15,9 @@ static void take_text_or_bytes(struct es_ingest *g, const char *at, size_t len, 
     size_t n = 1;
 
     e->binary = !(is_text || g->o->form == ESDB_IMPORT_LINES) || !fmt_utf8_valid(at, len, NULL);
-    e->data_content_type = g->o->content_type.at ? g->o->content_type : e->binary ? binary_type : text_type;
+    e->data_content_type = g->o->content_type;
+    if (!e->data_content_type.at)
+        e->data_content_type = e->binary ? binary_type : text_type;
     if (e->binary) {
         e->data = (struct esdb_text){at, len};
         return;
@@ -27,7 +29,7 @@ static void take_text_or_bytes(struct es_ingest *g, const char *at, size_t len, 
 }
 
 static enum es_ingest_result take_bytes(struct es_ingest *g, const char *at, size_t len, struct esdb_new_event *e) {
-    bool is_json = equal(g->o->content_type, json_type);
+    bool is_json = fmt_text_equal(g->o->content_type, json_type);
 
     *e = (struct esdb_new_event){.stream_id = g->o->stream_id, .event_type = g->o->event_type};
     g->event_at = (size_t)(at - g->in.at);
@@ -38,15 +40,15 @@ static enum es_ingest_result take_bytes(struct es_ingest *g, const char *at, siz
     if (!es_ingest_make_room(g, (is_json ? len : 6 * len) + 2 + g->members.size))
         return ES_INGEST_FAILED;
     if (is_json) {
-        size_t mark = fmt_bom(at, len);
+        size_t bom = fmt_bom(at, len);
         const char *encoding = fmt_wide_encoding(at, len);
         struct fmt_json_error err;
         struct fmt_json_value v;
 
         if (encoding)
             return es_ingest_bad_encoding(g, at, encoding);
-        if (fmt_json_scan(at + mark, len - mark, &v, &err) != FMT_JSON_OK)
-            return es_ingest_bad(g, at + mark + err.offset, "invalid JSON: %s", err.what);
+        if (fmt_json_scan(at + bom, len - bom, &v, &err) != FMT_JSON_OK)
+            return es_ingest_bad(g, at + bom + err.offset, "invalid JSON: %s", err.what);
         e->data = es_ingest_take_json(g, &v);
     } else {
         take_text_or_bytes(g, at, len, e);
@@ -58,11 +60,11 @@ static enum es_ingest_result take_bytes(struct es_ingest *g, const char *at, siz
 
 /* Returns the text of a line, without a byte order mark and without the CR of a CRLF. */
 static struct esdb_text text_of_line(const char *at, size_t len, bool has_newline) {
-    size_t mark = fmt_bom(at, len);
+    size_t bom = fmt_bom(at, len);
 
-    if (has_newline && len > mark && at[len - 1] == '\r')
+    if (has_newline && len > bom && at[len - 1] == '\r')
         len--;
-    return (struct esdb_text){at + mark, len - mark};
+    return (struct esdb_text){at + bom, len - bom};
 }
 
 enum es_ingest_result es_ingest_next_line(struct es_ingest *g, struct esdb_new_event *e) {
@@ -76,8 +78,7 @@ enum es_ingest_result es_ingest_next_line(struct es_ingest *g, struct esdb_new_e
 
         if (!newline && !in->eof) {
             g->scanned = len;
-            return len > FMT_EVENT_SIZE_MAX ? es_ingest_bad_syntax(g, at, "%s", "line larger than 16 MiB")
-                                            : ES_INGEST_MORE;
+            return len > FMT_EVENT_SIZE_MAX ? es_ingest_bad_syntax(g, at, "line larger than 16 MiB") : ES_INGEST_MORE;
         }
         g->scanned = 0;
         if (len == 0)
@@ -86,7 +87,7 @@ enum es_ingest_result es_ingest_next_line(struct es_ingest *g, struct esdb_new_e
             return es_ingest_bad_encoding(g, at, encoding);
         in->begin = newline ? (size_t)(newline + 1 - in->at) : in->end;
         line = text_of_line(at, newline ? (size_t)(newline - at) : len, newline != NULL);
-        if (!equal(g->o->content_type, json_type) || fmt_space(line.at, line.len) < line.len)
+        if (!fmt_text_equal(g->o->content_type, json_type) || fmt_space(line.at, line.len) < line.len)
             return take_bytes(g, line.at, line.len, e);
     }
 }

@@ -3,6 +3,7 @@
 #define ES_IMPORT_INGEST_INSIDE_H
 
 #include "format/limits.h"
+#include "format/text/compare.h"
 #include "libcore/import/ingest.h"
 
 /* Maximum length of an event's text, including white space: base64 data is a third longer than the event may be. */
@@ -12,10 +13,6 @@ static const struct esdb_text json_type = {"application/json", 16};
 static const struct esdb_text text_type = {"text/plain", 10};
 static const struct esdb_text binary_type = {"application/octet-stream", 24};
 
-static inline bool equal(struct esdb_text a, struct esdb_text b) {
-    return a.len == b.len && (a.len == 0 || memcmp(a.at, b.at, a.len) == 0);
-}
-
 /* ---- room for changed texts: one event needs at most `size` bytes in total ---- */
 
 static inline bool es_ingest_make_room(struct es_ingest *g, size_t size) {
@@ -24,7 +21,7 @@ static inline bool es_ingest_make_room(struct es_ingest *g, size_t size) {
 }
 
 static inline char *es_ingest_room_end(struct es_ingest *g) {
-    return (char *)g->room.at + g->room.len;
+    return g->room.chars + g->room.len;
 }
 
 /* Keeps the `len` bytes at es_ingest_room_end(). */
@@ -37,11 +34,10 @@ static inline struct esdb_text es_ingest_keep(struct es_ingest *g, size_t len) {
 
 /* ---- ingest.c ---- */
 
-/* Reports what is wrong at a place in the input. With bad_syntax, `format` takes `what`, and the rest of the line is
- * lost. */
+/* Reports what is wrong at a place in the input. With the last two, the rest of the line is lost. */
 enum es_ingest_result es_ingest_bad(struct es_ingest *g, const char *at, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
-enum es_ingest_result es_ingest_bad_syntax(struct es_ingest *g, const char *at, const char *format, const char *what);
+enum es_ingest_result es_ingest_bad_syntax(struct es_ingest *g, const char *at, const char *what);
 enum es_ingest_result es_ingest_bad_encoding(struct es_ingest *g, const char *at, const char *encoding);
 
 /* Adds the members that the object lacks. `object` is the last text kept, or absent. */

@@ -23,7 +23,7 @@ static enum es_ingest_result refuse(struct es_ingest *g, size_t begin) {
     const char *at = g->in.at + begin + g->rows.wrong_at;
 
     if (g->rows.is_broken)
-        return es_ingest_bad_syntax(g, at, "%s", g->rows.wrong);
+        return es_ingest_bad_syntax(g, at, g->rows.wrong);
     return es_ingest_bad(g, at, "%s", g->rows.wrong);
 }
 
@@ -58,11 +58,11 @@ enum es_ingest_result es_ingest_next_row(struct es_ingest *g, struct esdb_new_ev
         g->is_cloudevent = false;
         g->is_mapped = true;
         g->room.len = 0;
-        return es_ingest_take_mapped(g, (struct esdb_text){(char *)g->rows.object.at, g->rows.object.len}, e);
+        return es_ingest_take_mapped(g, es_buffer_text(&g->rows.object), e);
     case ES_ROWS_MORE:
         return in->end - in->begin <= EVENT_TEXT_MAX
                    ? ES_INGEST_MORE
-                   : es_ingest_bad_syntax(g, in->at + in->begin, "%s",
+                   : es_ingest_bad_syntax(g, in->at + in->begin,
                                           "row larger than 16 MiB; a closing quote may be missing");
     case ES_ROWS_END:
         return ES_INGEST_END;

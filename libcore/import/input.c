@@ -128,7 +128,7 @@ int es_input_add(struct es_input *in, const char *bytes, size_t len) {
     return 0;
 }
 
-bool es_input_pass_marks(struct es_input *in) {
+bool es_input_skip_boms(struct es_input *in) {
     size_t begin = in->begin + fmt_space(in->at + in->begin, in->end - in->begin), i = begin;
 
     while (fmt_bom(in->at + i, in->end - i) > 0) {

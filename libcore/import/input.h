@@ -37,7 +37,7 @@ int es_input_add(struct es_input *in, const char *bytes, size_t len);
 
 /* Consumes the UTF-8 byte order marks that come next, with the white space around them: at the start, and where files
  * were concatenated. Returns false, and consumes nothing, if there is none. */
-bool es_input_pass_marks(struct es_input *in);
+bool es_input_skip_boms(struct es_input *in);
 
 /* Returns the line of at[index], in constant time per byte of input. No earlier place can be asked for afterwards. */
 uint64_t es_input_advance(struct es_input *in, size_t index);

@@ -1,16 +1,12 @@
 /* mapping.c: see mapping.h. */
 #include "libcore/import/mapping.h"
 
-#include <stdarg.h>
-#include <stdio.h>
-#include <string.h>
-
 #include "format/text/json_path.h"
 #include "libcore/base/error.h"
 #include "libcore/filter/path.h"
 #include "libcore/import/event_time.h"
 
-#define MAPS_MAX 64u /* the bits of es_mapped.used */
+#define MAPS_MAX 64u /* the bits of es_converted.used */
 #define METADATA "metadata."
 #define METADATA_LEN (sizeof METADATA - 1)
 
@@ -24,22 +20,10 @@ static bool is_metadata(const struct esdb_import_map *map) {
 }
 
 static enum fmt_envelope_key target_of(const struct esdb_import_map *map) {
-    for (size_t i = 0; i < TARGETS; i++) {
-        const char *name = fmt_envelope_key_name(targets[i]);
-
-        if (strlen(name) == map->key.len && memcmp(name, map->key.at, map->key.len) == 0)
+    for (size_t i = 0; i < TARGETS; i++)
+        if (fmt_text_is(map->key, fmt_envelope_key_name(targets[i])))
             return targets[i];
-    }
     return is_metadata(map) ? FMT_KEY_METADATA : FMT_ENVELOPE_KEYS;
-}
-
-__attribute__((format(printf, 2, 3))) static bool wrong(struct es_mapped *m, const char *format, ...) {
-    va_list args;
-
-    va_start(args, format);
-    vsnprintf(m->wrong, sizeof m->wrong, format, args);
-    va_end(args);
-    return false;
 }
 
 /* ---- paths: .name.name; a name with other characters can be quoted ---- */
@@ -148,7 +132,7 @@ int es_mapping_check(const struct esdb_import_options *o, struct esdb_error *err
                            "--map: '%.*s' must be a path like .kind or .\"a name\", or a template like host-{.host}",
                            (int)map->from.len, map->from.at);
         for (size_t k = 0; k < i; k++)
-            if (o->maps[k].key.len == map->key.len && memcmp(o->maps[k].key.at, map->key.at, map->key.len) == 0)
+            if (fmt_text_equal(o->maps[k].key, map->key))
                 return es_fail(err, ESDB_EUSAGE, "--map: %.*s is given twice", (int)map->key.len, map->key.at);
     }
     return 0;
@@ -198,15 +182,8 @@ size_t es_mapping_room(const struct esdb_import_options *o, size_t len) {
 
 /* ---- an event ---- */
 
-static struct fmt_json_value to_value(struct esdb_text text) {
-    bool is_number = *text.at == '-' || (*text.at >= '0' && *text.at <= '9');
-
-    return (struct fmt_json_value){text.at, text.len, is_number ? '0' : *text.at, false};
-}
-
 static char *put(char *p, struct esdb_text text) {
-    memcpy(p, text.at, text.len);
-    return p + text.len;
+    return mempcpy(p, text.at, text.len);
 }
 
 /* Appends a string without its quotes; a number, true and false as written. False: an object or array. */
@@ -217,10 +194,15 @@ static bool put_scalar(char **p, struct esdb_text value) {
     return true;
 }
 
+static bool refuse_path(struct es_converted *out, const struct esdb_import_map *map, struct esdb_text path,
+                        const char *what) {
+    return es_wrong(out, "%.*s %s, which %.*s needs", (int)path.len, path.at, what, (int)map->key.len, map->key.at);
+}
+
 /* Evaluates a map: gives a JSON string or, for a path in the metadata, the unchanged value. at == NULL: the path leads
  * nowhere. */
-static bool take_value(const struct esdb_import_map *map, struct esdb_text object, char **room, struct es_mapped *out,
-                       struct esdb_text *value) {
+static bool take_value(const struct esdb_import_map *map, struct esdb_text object, char **room,
+                       struct es_converted *out, struct esdb_text *value) {
     struct esdb_text text = map->from, piece, found, member;
     char *start = *room, *p = start;
     bool is_path;
@@ -234,17 +216,14 @@ static bool take_value(const struct esdb_import_map *map, struct esdb_text objec
     }
     *p++ = '"';
     if (is_moved(map) && !put_scalar(&p, found))
-        return wrong(out, "%.*s is not a string or a number, which %.*s needs", (int)text.len, text.at,
-                     (int)map->key.len, map->key.at);
+        return refuse_path(out, map, text, "is not a string or a number");
     while (!is_moved(map) && next_piece(&text, &piece, &is_path)) {
         if (!is_path)
             p += fmt_json_escape(piece.at, piece.len, p);
         else if (!find(object, piece, &found, &member))
-            return wrong(out, "%.*s is missing, which %.*s needs", (int)piece.len, piece.at, (int)map->key.len,
-                         map->key.at);
+            return refuse_path(out, map, piece, "is missing");
         else if (!put_scalar(&p, found))
-            return wrong(out, "%.*s is not a string or a number, which %.*s needs", (int)piece.len, piece.at,
-                         (int)map->key.len, map->key.at);
+            return refuse_path(out, map, piece, "is not a string or a number");
     }
     *p++ = '"';
     *value = (struct esdb_text){start, (size_t)(p - start)};
@@ -252,7 +231,7 @@ static bool take_value(const struct esdb_import_map *map, struct esdb_text objec
     return true;
 }
 
-static bool take_time(const struct esdb_import_map *map, struct esdb_text value, char *room, struct es_mapped *out) {
+static bool take_time(const struct esdb_import_map *map, struct esdb_text value, char *room, struct es_converted *out) {
     struct esdb_text text = {room, fmt_json_decode(value, room, value.len)};
     int shown = (int)(text.len < 60 ? text.len : 60);
     char what[ES_EVENT_TIME_ROOM];
@@ -261,9 +240,9 @@ static bool take_time(const struct esdb_import_map *map, struct esdb_text value,
     if (es_event_time_loose(text, &out->epoch_us, what, &lacks))
         return true;
     if (lacks && is_moved(map))
-        return wrong(out, "the time %.*s has no time zone: --map epoch_us='{%.*s}%s' takes it as UTC", shown, text.at,
-                     (int)map->from.len, map->from.at, lacks);
-    return wrong(out, "the time %.*s %s", shown, text.at, what);
+        return es_wrong(out, "the time %.*s has no time zone: --map epoch_us='{%.*s}%s' takes it as UTC", shown,
+                        text.at, (int)map->from.len, map->from.at, lacks);
+    return es_wrong(out, "the time %.*s %s", shown, text.at, what);
 }
 
 /* Removes the member that a path leads to. */
@@ -285,7 +264,7 @@ static void cut(struct esdb_text *object, struct esdb_text path) {
 
 /* Writes the metadata object. */
 static char *take_metadata(const struct esdb_import_options *o, struct esdb_text *values, char *room,
-                           struct es_mapped *out) {
+                           struct es_converted *out) {
     char *p = room;
 
     for (size_t i = 0; i < o->map_count; i++) {
@@ -303,7 +282,7 @@ static char *take_metadata(const struct esdb_import_options *o, struct esdb_text
     }
     if (p > room) {
         *p++ = '}';
-        out->key[FMT_KEY_METADATA] = to_value((struct esdb_text){room, (size_t)(p - room)});
+        es_converted_set(out, FMT_KEY_METADATA, (struct esdb_text){room, (size_t)(p - room)});
     }
     return p;
 }
@@ -314,30 +293,31 @@ static bool is_required(const struct esdb_import_options *o, enum fmt_envelope_k
     return key == FMT_KEY_EPOCH_US || key == FMT_KEY_STREAM_ID || (key == FMT_KEY_EVENT_TYPE && !o->event_type.at);
 }
 
-bool es_mapping_take(const struct esdb_import_options *o, struct esdb_text object, char *room, struct es_mapped *out) {
+bool es_mapping_take(const struct esdb_import_options *o, struct esdb_text object, char *room,
+                     struct es_converted *out) {
     struct esdb_text data, values[MAPS_MAX];
 
-    *out = (struct es_mapped){.epoch_us = 0};
+    *out = (struct es_converted){.epoch_us = 0};
     for (size_t i = 0; i < o->map_count; i++) {
         enum fmt_envelope_key key = target_of(&o->maps[i]);
 
         if (!take_value(&o->maps[i], object, &room, out, &values[i]))
             return false;
         if (!values[i].at && is_required(o, key))
-            return wrong(out, "%.*s is missing, which %s needs%s", (int)o->maps[i].from.len, o->maps[i].from.at,
-                         fmt_envelope_key_name(key), key == FMT_KEY_EVENT_TYPE ? "; -t TYPE gives a default" : "");
+            return es_wrong(out, "%.*s is missing, which %s needs%s", (int)o->maps[i].from.len, o->maps[i].from.at,
+                            fmt_envelope_key_name(key), key == FMT_KEY_EVENT_TYPE ? "; -t TYPE gives a default" : "");
         if (values[i].at)
             out->used |= (uint64_t)1 << i;
         if (key == FMT_KEY_EPOCH_US && !take_time(&o->maps[i], values[i], room, out))
             return false;
         if (key != FMT_KEY_METADATA && key != FMT_KEY_EPOCH_US && values[i].at)
-            out->key[key] = to_value(values[i]);
+            es_converted_set(out, key, values[i]);
     }
     room = take_metadata(o, values, room, out);
     data = (struct esdb_text){room, (size_t)(put(room, object) - room)};
     for (size_t i = 0; i < o->map_count; i++)
         if (is_moved(&o->maps[i]))
             cut(&data, o->maps[i].from);
-    out->key[FMT_KEY_DATA] = to_value(data);
+    es_converted_set(out, FMT_KEY_DATA, data);
     return true;
 }

@@ -3,15 +3,7 @@
 #ifndef ES_IMPORT_MAPPING_H
 #define ES_IMPORT_MAPPING_H
 
-#include "format/text/json.h"
-#include "libcore/esdb.h"
-
-struct es_mapped {
-    struct fmt_json_value key[FMT_ENVELOPE_KEYS]; /* the keys of an esdb event */
-    uint64_t epoch_us;                            /* 0: no time */
-    uint64_t used;                                /* bit N: map N has a value */
-    char wrong[300];
-};
+#include "libcore/import/converted.h"
 
 /* Checks the maps. 0 or ESDB_EUSAGE. */
 int es_mapping_check(const struct esdb_import_options *o, struct esdb_error *err);
@@ -31,6 +23,7 @@ size_t es_mapping_room(const struct esdb_import_options *o, size_t len);
 
 /* Converts an object, which is valid JSON without white space. The values of out->key point into it or into `room`.
  * False: see out->wrong. */
-bool es_mapping_take(const struct esdb_import_options *o, struct esdb_text object, char *room, struct es_mapped *out);
+bool es_mapping_take(const struct esdb_import_options *o, struct esdb_text object, char *room,
+                     struct es_converted *out);
 
 #endif

@@ -2,7 +2,6 @@
 #include "libcore/import/metadata_members.h"
 
 #include <errno.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "format/text/json.h"
@@ -25,11 +24,11 @@ int es_members_init(struct es_members *m, struct esdb_text object, struct esdb_e
     *m = (struct es_members){.size = 2};
     if (!object.at)
         return 0;
-    if (!(m->at = calloc(fmt_json_count(object) + 1, sizeof *m->at)))
+    if (!(m->at = es_pool_alloc(&m->memory, fmt_json_count(object) * sizeof *m->at)))
         return es_fail(err, -ENOMEM, "metadata");
     fmt_json_walk_init(&w, object);
     while (fmt_json_next_member(&w, &key, &value)) {
-        char *text = malloc(key.len);
+        char *text = es_pool_alloc(&m->memory, key.len);
 
         if (!text)
             return es_fail(err, -ENOMEM, "metadata");
@@ -43,13 +42,6 @@ int es_members_init(struct es_members *m, struct esdb_text object, struct esdb_e
         m->size += (size_t)(value.at + value.len - key.at) + 1;
     }
     return 0;
-}
-
-void es_members_release(struct es_members *m) {
-    while (m->count > 0)
-        free((char *)m->at[--m->count].key.at);
-    free(m->at);
-    m->at = NULL;
 }
 
 void es_members_set_rule(struct es_members *m, const char *key, enum es_member_rule rule) {

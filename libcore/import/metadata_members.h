@@ -2,6 +2,7 @@
 #ifndef ES_IMPORT_METADATA_MEMBERS_H
 #define ES_IMPORT_METADATA_MEMBERS_H
 
+#include "libcore/base/pool.h"
 #include "libcore/esdb.h"
 
 /* What happens if an event has a member with the same key. */
@@ -13,14 +14,15 @@ enum es_member_rule {
 };
 
 struct es_member {
-    struct esdb_text key;   /* as text; owned */
+    struct esdb_text key;   /* as text */
     struct esdb_text json;  /* "key":value; in the object that they come from */
     struct esdb_text value; /* the end of that */
     enum es_member_rule rule;
 };
 
 struct es_members {
-    struct es_member *at; /* owned */
+    struct es_pool memory;
+    struct es_member *at;
     size_t count;
     size_t size; /* how much longer the metadata may become */
 };
@@ -29,9 +31,8 @@ struct es_members {
 int es_members_check(struct esdb_text object, struct esdb_error *err);
 
 /* Finds the members of such an object, which is borrowed. An array of tags joins; all others are defaults. 0 or
- * -ENOMEM; release it either way. */
+ * -ENOMEM; release m->memory either way. */
 int es_members_init(struct es_members *m, struct esdb_text object, struct esdb_error *err);
-void es_members_release(struct es_members *m);
 
 /* Changes the rule of the member with this key, if there is one. */
 void es_members_set_rule(struct es_members *m, const char *key, enum es_member_rule rule);

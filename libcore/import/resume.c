@@ -1,29 +1,19 @@
 /* resume.c: see resume.h. */
 #include "libcore/import/resume.h"
 
-#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "format/system_streams.h"
 #include "format/text/json_path.h"
 #include "libcore/base/error.h"
+#include "libcore/base/json_writer.h"
 #include "libcore/base/number.h"
 #include "libcore/import/mapping.h"
 #include "libcore/query/one_event.h"
 
 #define SUM_MASK 0xffffu /* detects nearly every other input, but cannot confirm a guess of erased content */
 #define TRIES 5          /* more conflicts come from another run that is active */
-
-static struct esdb_text stream_of(const struct es_resume *r) {
-    return (struct esdb_text){r->stream, strlen(r->stream)};
-}
-
-static bool take_number(const struct esdb_event *e, const char *key, uint64_t *out) {
-    struct esdb_text value;
-
-    return fmt_json_member(e->data, (struct esdb_text){key, strlen(key)}, &value) && es_digits_parse(value, out);
-}
 
 /* The stream, or what names it, and the form, which says what an event is. Defaults for types and metadata may change
  * between runs. The name itself is not recorded: it must not outlive a permanent deletion. */
@@ -39,20 +29,20 @@ static int read_newest(esdb *db, struct es_resume *r, struct esdb_error *err) {
     struct esdb_event e;
     esdb_cursor *cursor;
     uint64_t target;
-    int rc = es_one_event(db, stream_of(r), -1, &cursor, &e, err);
+    int rc = es_one_event(db, fmt_text(r->stream), -1, &cursor, &e, err);
 
     if (rc != 0)
         return rc == ESDB_END ? 0 : rc;
     r->version = (int64_t)e.version;
-    r->has_sum = take_number(&e, "sum", &r->sum);
+    r->has_sum = es_json_number(e.data, "sum", &r->sum);
     if (fmt_text_is(e.event_type, FMT_RECORD_LOST))
         rc = es_fail(err, ESDB_EINCOMPLETE,
                      "%s: its progress was lost when the store was restored; see which events are there, and import "
                      "the rest under another name",
                      r->stream);
-    else if (!take_number(&e, "bytes", &r->bytes))
+    else if (!es_json_number(e.data, "bytes", &r->bytes))
         rc = es_fail(err, ESDB_EINVALID, "%s: the newest event is not a progress record", r->stream);
-    else if (take_number(&e, "target", &target) && target != r->target)
+    else if (es_json_number(e.data, "target", &target) && target != r->target)
         rc = es_fail(err, ESDB_EHISTORY,
                      "--resume %s: that import has another STREAM, --map stream_id or form of input; use a new NAME",
                      r->stream + strlen(FMT_IMPORT_PREFIX));
@@ -69,7 +59,7 @@ static int check_newest(esdb *db, const struct es_resume *r, struct esdb_error *
 
     if (rc != 0)
         return es_fail(err, rc, "%s", r->stream);
-    if ((rc = esdb_batch_expect(b, stream_of(r), r->version, err)) == 0)
+    if ((rc = esdb_batch_expect(b, fmt_text(r->stream), r->version, err)) == 0)
         rc = esdb_append(db, b, 0, &receipt, err);
     esdb_batch_close(b);
     return rc;
@@ -86,9 +76,7 @@ int es_resume_load(esdb *db, const struct esdb_import_options *o, struct es_resu
         if ((rc = read_newest(db, r, &first)) == 0)
             rc = check_newest(db, r, &first);
     } while (rc == ESDB_ECONFLICT && ++tries < TRIES);
-    if (rc != 0 && err && err->code == 0)
-        *err = first;
-    return rc;
+    return es_pass_on(err, rc, &first);
 }
 
 bool es_resume_is_other(const struct es_resume *r, uint64_t sum) {
@@ -97,15 +85,21 @@ bool es_resume_is_other(const struct es_resume *r, uint64_t sum) {
 
 int es_resume_add(const struct es_resume *r, esdb_batch *b, struct es_reached reached, uint64_t epoch_us,
                   struct esdb_error *err) {
-    char data[128];
-    int len = snprintf(data, sizeof data,
-                       "{\"bytes\":%" PRIu64 ",\"lines\":%" PRIu64 ",\"sum\":%" PRIu64 ",\"target\":%" PRIu64 "}",
-                       reached.bytes, reached.lines, reached.sum & SUM_MASK, r->target);
-    struct esdb_new_event e = {.stream_id = stream_of(r),
-                               .event_type = {"$imported", 9},
-                               .data = {data, (size_t)len},
+    struct es_buffer data = {0};
+
+    es_put_object(&data, NULL);
+    es_put_number(&data, "bytes", reached.bytes);
+    es_put_number(&data, "lines", reached.lines);
+    es_put_number(&data, "sum", reached.sum & SUM_MASK);
+    es_put_number(&data, "target", r->target);
+    es_put_end(&data);
+    struct esdb_new_event e = {.stream_id = fmt_text(r->stream),
+                               .event_type = FMT_TEXT("$imported"),
+                               .data = es_buffer_text(&data),
                                .epoch_us = epoch_us,
                                .system = true};
+    int rc = data.failed ? es_fail(err, -ENOMEM, "%s", r->stream) : esdb_batch_add(b, &e, err);
 
-    return esdb_batch_add(b, &e, err);
+    es_buffer_release(&data);
+    return rc;
 }

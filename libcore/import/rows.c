@@ -139,7 +139,7 @@ static struct esdb_text trimmed(struct esdb_text text) {
     return text;
 }
 
-/* Writes a JSON string; the caller has reserved the room. */
+/* Writes a JSON string; the caller has reserved the room. Not with json_writer.h: each field passes here. */
 static char *put_string(char *p, const struct field *f) {
     const char *at = f->text.at, *end = at + f->text.len, *quote;
 
@@ -169,7 +169,9 @@ static char find_separator(const struct esdb_import_options *o, struct esdb_text
     }
     if (o->form == ESDB_IMPORT_TSV)
         return tabs > 0 || commas + semicolons == 0 ? '\t' : '\0';
-    return commas > 0 ? ',' : semicolons > 0 ? ';' : tabs > 0 ? '\t' : ',';
+    if (commas > 0 || semicolons + tabs == 0)
+        return ',';
+    return semicolons > 0 ? ';' : '\t';
 }
 
 /* Returns the length of a line "sep=;" before the header, which is meant for Excel; 0: none. */
@@ -197,7 +199,7 @@ static bool is_column(void *context, struct esdb_text name) {
     return find_column(context, name) != NULL;
 }
 
-/* Checks that the columns that the options name exist, and marks those of --text. */
+/* Checks that the columns that the options name exist, and flags those of --text. */
 static enum es_rows_result check_columns(struct es_rows *r) {
     struct esdb_text path = es_mapping_unknown_column(r->o, is_column, r);
 
@@ -276,16 +278,22 @@ static bool is_scalar(struct esdb_text text) {
            fmt_json_scan(text.at, text.len, &v, &err) == FMT_JSON_OK && v.len == text.len; /* no line break after it */
 }
 
+/* Returns the length of a space at the start of the text that may separate thousands; 0: none. */
+static size_t thousands_space(struct esdb_text rest) {
+    if (rest.len == 4 && *rest.at == ' ')
+        return 1;
+    if (rest.len > 2 && fmt_text_begins(rest, "\xc2\xa0"))
+        return 2;
+    return rest.len > 3 && fmt_text_begins(rest, "\xe2\x80\xaf") ? 3 : 0;
+}
+
 /* Returns whether the text is a number like 12,50, 1,200 or 1 200, whose separator is ambiguous. */
 static bool has_separator(struct esdb_text text) {
     bool found = false;
 
     for (size_t i = 0; i < text.len; i++) {
         const char *at = text.at + i;
-        size_t rest = text.len - i, space = rest == 4 && *at == ' '                          ? 1
-                                            : rest > 2 && memcmp(at, "\xc2\xa0", 2) == 0     ? 2
-                                            : rest > 3 && memcmp(at, "\xe2\x80\xaf", 3) == 0 ? 3
-                                                                                             : 0;
+        size_t space = thousands_space((struct esdb_text){at, text.len - i});
 
         if (space == 0 && !strchr("0123456789.,-", *at))
             return false;
@@ -315,7 +323,7 @@ static void watch(struct es_rows *r, struct es_column *c, struct esdb_text text,
 
 /* Adds a field to the object. False: it has a value, but its column has no name. */
 static bool put_field(struct es_rows *r, struct es_column *c, const struct field *f) {
-    char *p = (char *)r->object.at + r->object.len;
+    char *p = r->object.chars + r->object.len;
     struct esdb_text bare = trimmed(f->text);
     bool is_json = !c->is_text && !f->has_quotes && is_scalar(bare);
 
@@ -323,15 +331,12 @@ static bool put_field(struct es_rows *r, struct es_column *c, const struct field
         return f->text.len == 0;
     if (p[-1] != '{')
         *p++ = ',';
-    memcpy(p, c->key, c->len);
-    p += c->len;
-    if (is_json) {
-        memcpy(p, bare.at, bare.len);
-        p += bare.len;
-    } else {
+    p = mempcpy(p, c->key, c->len);
+    if (is_json)
+        p = mempcpy(p, bare.at, bare.len);
+    else
         p = put_string(p, &(struct field){.text = r->is_spaced ? bare : f->text, .has_quotes = f->has_quotes});
-    }
-    r->object.len = (size_t)(p - (char *)r->object.at);
+    r->object.len = (size_t)(p - r->object.chars);
     if (!c->is_text && !(is_json && *bare.at >= 'a')) /* true, false and null count as neither */
         watch(r, c, bare, is_json);
     return true;
