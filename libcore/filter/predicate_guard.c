@@ -102,59 +102,32 @@ static bool is_rest_of_chain(const char *p, const char *end, bool may_have_or) {
     return p && depth == 0;
 }
 
-/* Collects operands after `first` while they are separated by `word` and have a native form. Sets *rest to the first
- * one that does not; NULL: none. */
-static struct es_node *take_chain(struct es_parser *s, struct es_node *first, enum es_node_kind kind, const char *word,
-                                  struct es_node *(*part)(struct es_parser *s), const char **rest) {
-    struct es_node *chain = es_parser_new_node(s, kind), **last = &first->next;
-
-    *rest = NULL;
-    if (!chain)
-        return NULL;
-    chain->child = first;
-    while (s->rc == 0 && es_parser_is_name(s, word)) {
-        es_parser_next(s);
-        *rest = s->token.at;
-        *last = part(s);
-        if (s->rc != 0) {
-            *last = NULL;
-            return chain;
-        }
-        last = &(*last)->next;
-    }
-    *rest = NULL;
-    return chain;
-}
-
 /* Parses the chain before the part that is left to jq. NULL: none. */
 static struct es_node *parse_guard(struct es_parser *s, bool *is_or, const char **rest) {
-    struct es_node *first;
+    struct es_node *first = es_parse_comparison(s);
 
-    es_parser_next(s);
-    first = es_parse_comparison(s);
     if (s->rc != 0)
         return NULL;
     *is_or = false;
     if (es_parser_is_name(s, "and")) {
-        first = take_chain(s, first, ES_NODE_AND, "and", es_parse_comparison, rest);
+        first = es_parse_chain(s, ES_NODE_AND, first, rest);
         if (!first || *rest)
             return first;
     }
     if (!es_parser_is_name(s, "or"))
         return NULL;
     *is_or = true;
-    first = take_chain(s, first, ES_NODE_OR, "or", es_parse_and, rest);
+    first = es_parse_chain(s, ES_NODE_OR, first, rest);
     return *rest ? first : NULL;
 }
 
 int es_predicate_compile_guard(struct esdb_text expr, struct es_predicate **out, bool *decides_yes) {
     struct es_predicate *p = calloc(1, sizeof *p);
     const char *rest;
-    int rc = p ? es_predicate_init(p, expr) : -ENOMEM;
+    struct es_parser s;
+    int rc = p ? es_parser_init(&s, p, expr, NULL) : -ENOMEM;
 
     if (rc == 0) {
-        struct es_parser s = {.lexer = {p->texts, p->texts, p->texts + expr.len, p->texts + expr.len}, .p = p};
-
         p->root = parse_guard(&s, decides_yes, &rest);
         /* The parser may overwrite operators in its copy, so the rest is examined in the original. */
         if (!p->root || !is_rest_of_chain(expr.at + (rest - p->texts), expr.at + expr.len, *decides_yes))

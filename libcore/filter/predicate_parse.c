@@ -169,33 +169,46 @@ struct es_node *es_parse_comparison(struct es_parser *s) {
     return n;
 }
 
-/* One or more of `part`, separated by a word. */
-static struct es_node *parse_chain(struct es_parser *s, enum es_node_kind kind, const char *word,
-                                   struct es_node *(*part)(struct es_parser *s)) {
-    struct es_node *first = part(s), *chain = NULL, **last;
+static const char *word_of(enum es_node_kind kind) {
+    return kind == ES_NODE_AND ? "and" : "or";
+}
 
-    if (s->rc != 0 || !es_parser_is_name(s, word))
-        return first;
-    chain = es_parser_new_node(s, kind);
+static struct es_node *parse_operands(struct es_parser *s, enum es_node_kind kind);
+
+static struct es_node *parse_part(struct es_parser *s, enum es_node_kind kind) {
+    return kind == ES_NODE_AND ? es_parse_comparison(s) : parse_operands(s, ES_NODE_AND);
+}
+
+struct es_node *es_parse_chain(struct es_parser *s, enum es_node_kind kind, struct es_node *first, const char **rest) {
+    struct es_node *chain = es_parser_new_node(s, kind);
+
+    *rest = NULL;
     if (!chain)
         return NULL;
     chain->child = first;
-    last = &first->next;
-    while (s->rc == 0 && es_parser_is_name(s, word)) {
+    for (struct es_node *last = first; es_parser_is_name(s, word_of(kind)); last = last->next) {
         es_parser_next(s);
-        *last = part(s);
-        if (*last)
-            last = &(*last)->next;
+
+        const char *at = s->token.at;
+        struct es_node *part = parse_part(s, kind);
+
+        if (s->rc != 0) {
+            *rest = at;
+            break;
+        }
+        last->next = part;
     }
-    return s->rc == 0 ? chain : NULL;
+    return chain;
 }
 
-struct es_node *es_parse_and(struct es_parser *s) {
-    return parse_chain(s, ES_NODE_AND, "and", es_parse_comparison);
-}
+/* One operand of `and` or `or`, or a chain of them. */
+static struct es_node *parse_operands(struct es_parser *s, enum es_node_kind kind) {
+    struct es_node *n = parse_part(s, kind);
+    const char *rest;
 
-static struct es_node *parse_or(struct es_parser *s) {
-    return parse_chain(s, ES_NODE_OR, "or", es_parse_and);
+    if (s->rc == 0 && es_parser_is_name(s, word_of(kind)))
+        n = es_parse_chain(s, kind, n, &rest);
+    return s->rc == 0 ? n : NULL;
 }
 
 static struct es_node *parse_pipe_level(struct es_parser *s, bool alternatives_only) {
@@ -203,7 +216,7 @@ static struct es_node *parse_pipe_level(struct es_parser *s, bool alternatives_o
 
     if (++s->levels > LEVELS_MAX)
         return es_parser_leave_to_jq(s);
-    left = parse_or(s);
+    left = parse_operands(s, ES_NODE_OR);
     if (s->rc == 0 && s->token.kind == ES_TOKEN_ALTERNATIVE) {
         es_parser_next(s);
         left = pair(s, ES_NODE_ALTERNATIVE, left, parse_pipe_level(s, true));
@@ -220,7 +233,7 @@ struct es_node *es_parse_pipe(struct es_parser *s) {
     return parse_pipe_level(s, false);
 }
 
-int es_predicate_init(struct es_predicate *p, struct esdb_text expr) {
+int es_parser_init(struct es_parser *s, struct es_predicate *p, struct esdb_text expr, struct esdb_error *err) {
     if (expr.len == 0 || expr.len > EXPRESSION_MAX || !fmt_utf8_valid(expr.at, expr.len, NULL))
         return ESDB_END;
     p->texts = malloc(2 * expr.len);
@@ -229,18 +242,18 @@ int es_predicate_init(struct es_predicate *p, struct esdb_text expr) {
     if (!p->texts || !p->nodes)
         return -ENOMEM;
     memcpy(p->texts, expr.at, expr.len);
+    *s =
+        (struct es_parser){.lexer = {p->texts, p->texts, p->texts + expr.len, p->texts + expr.len}, .p = p, .err = err};
+    es_parser_next(s);
     return 0;
 }
 
 int es_predicate_parse(struct esdb_text expr, struct es_predicate *p, struct esdb_error *err) {
-    int rc = es_predicate_init(p, expr);
+    struct es_parser s;
+    int rc = es_parser_init(&s, p, expr, err);
 
     if (rc != 0)
         return rc;
-
-    struct es_parser s = {.lexer = {p->texts, p->texts, p->texts + expr.len, p->texts + expr.len}, .p = p, .err = err};
-
-    es_parser_next(&s);
     if (s.token.kind == ES_TOKEN_END)
         return ESDB_END;
     p->root = es_parse_pipe(&s);

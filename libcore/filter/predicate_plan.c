@@ -151,13 +151,8 @@ static void plan(struct planner *s, struct es_node *n, enum input input) {
     case ES_NODE_EMPTY:
         n->fails |= ES_FAILS;
         break;
-    case ES_NODE_HAS:
-        if (input != IS_EVENT)
-            n->fails |= ES_FAILS;
-        s->walks++;
-        break;
-    default: /* functions of strings */
-        if (input != IS_STRING)
+    default: /* has(), and functions of strings */
+        if (input != (n->kind == ES_NODE_HAS ? IS_EVENT : IS_STRING))
             n->fails |= ES_FAILS;
         s->walks++;
         break;
