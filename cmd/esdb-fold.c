@@ -56,12 +56,11 @@ static void take_kind(struct cmd_fold_request *r, const struct cmd_args *args, e
 }
 
 static void take_flag(struct cmd_fold_request *r, int id) {
-    r->options.flags |= id == OPT_DEEP           ? ESDB_FOLD_DEEP
-                        : id == OPT_NO_FINALIZE  ? ESDB_FOLD_KEEP_TAGS
-                        : id == OPT_SKIP_INVALID ? ESDB_FOLD_SKIP_INVALID
-                        : id == OPT_PER_STREAM   ? ESDB_FOLD_PER_STREAM
-                        : id == OPT_NO_SNAPSHOT  ? ESDB_FOLD_NO_SNAPSHOTS
-                                                 : 0;
+    r->options.flags |= id == OPT_DEEP ? ESDB_FOLD_DEEP : 0;
+    r->options.flags |= id == OPT_NO_FINALIZE ? ESDB_FOLD_KEEP_TAGS : 0;
+    r->options.flags |= id == OPT_SKIP_INVALID ? ESDB_FOLD_SKIP_INVALID : 0;
+    r->options.flags |= id == OPT_PER_STREAM ? ESDB_FOLD_PER_STREAM : 0;
+    r->options.flags |= id == OPT_NO_SNAPSHOT ? ESDB_FOLD_NO_SNAPSHOTS : 0;
     r->query.flags |= id == OPT_RIGHT ? ESDB_REVERSE : 0;
     r->change |= id == OPT_CHANGE;
     r->merge |= id == OPT_MERGE;

@@ -4,7 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "cmd/common/cmd.h"
@@ -16,7 +15,6 @@
 #include "cmd/select/consistency.h"
 #include "cmd/select/link_option.h"
 #include "cmd/select/seen_option.h"
-#include "format/text/json.h"
 #include "libcore/request/read_options.h"
 
 static const struct cmd_tool tool = {
@@ -77,16 +75,9 @@ struct answer {
     uint64_t count, begin_us;
 };
 
-static uint64_t clock_us(void) {
-    struct timespec t;
-
-    clock_gettime(CLOCK_MONOTONIC, &t);
-    return (uint64_t)t.tv_sec * 1000000 + (uint64_t)t.tv_nsec / 1000;
-}
-
 static void parse_explain(const struct cmd_args *args, struct answer *a) {
     a->explain = args->value && cmd_choice(args, "text, json") == 1 ? EXPLAIN_JSON : EXPLAIN;
-    a->begin_us = clock_us();
+    a->begin_us = es_monotonic_us();
 }
 
 static void check_count_by(struct answer *a) {
@@ -160,24 +151,31 @@ static void parse(struct esdb_query *q, struct answer *a, struct cmd_args *args)
 }
 
 static void explain_json(const struct esdb_explain *x, uint64_t us) {
-    char visible[4 * sizeof x->failure], failure[6 * sizeof visible];
+    char visible[4 * sizeof x->failure];
     size_t len = cmd_make_visible(x->failure, strlen(x->failure), "", visible); /* stderr may be a terminal */
+    struct es_buffer *b = cmd_record();
 
-    len = fmt_json_escape(visible, len, failure);
-
-    fprintf(stderr,
-            "{\"path\":\"%s\",\"key\":\"%s\",\"select\":\"%s\",\"segments\":%" PRIu64 ",\"segments_read\":%" PRIu64
-            ",\"segments_skipped\":%" PRIu64 ",\"events_read\":%" PRIu64 ",\"events\":%" PRIu64 ",\"asked_jq\":%" PRIu64
-            ",\"failed\":%" PRIu64,
-            x->path, x->key, x->select, x->segments, x->segments_read, x->segments - x->segments_read, x->events_read,
-            x->events, x->asked_jq, x->failed);
-    if (x->failed > 0)
-        fprintf(stderr, ",\"failed_position\":%" PRIu64 ",\"failure\":\"%.*s\"", x->failed_position, (int)len, failure);
-    fprintf(stderr, ",\"milliseconds\":%.3f}\n", (double)us / 1000);
+    es_put_string(b, "path", x->path);
+    es_put_string(b, "key", x->key);
+    es_put_string(b, "select", x->select);
+    es_put_number(b, "segments", x->segments);
+    es_put_number(b, "segments_read", x->segments_read);
+    es_put_number(b, "segments_skipped", x->segments - x->segments_read);
+    es_put_number(b, "events_read", x->events_read);
+    es_put_number(b, "events", x->events);
+    es_put_number(b, "asked_jq", x->asked_jq);
+    es_put_number(b, "failed", x->failed);
+    if (x->failed > 0) {
+        es_put_number(b, "failed_position", x->failed_position);
+        es_put_text(b, "failure", (struct esdb_text){visible, len});
+    }
+    es_put_fraction(b, "milliseconds", (double)us / 1000, 3);
+    es_put_end(b);
+    fprintf(stderr, "%.*s\n", (int)b->len, cmd_buffer_text(b).at);
 }
 
 static void explain(const struct answer *a, const esdb_cursor *cursor) {
-    uint64_t us = clock_us() - a->begin_us;
+    uint64_t us = es_monotonic_us() - a->begin_us;
     struct esdb_explain x;
 
     esdb_cursor_explain(cursor, &x);
@@ -245,14 +243,14 @@ static int open_merged(esdb *db, const struct esdb_query *q, struct answer *a, e
     return rc == 0 ? esdb_archive_cursor_merge(a->archive, &then, stored, out, err) : rc;
 }
 
-/* Returns 8 after a message if --select failed on events. */
+/* Returns ES_EXIT_INVALID after a message if --select failed on events. */
 static int report_select(const esdb_cursor *stored, const esdb_archive_cursor *merged) {
     struct esdb_explain x = {0};
     int status = cmd_report_select(stored);
 
     if (merged)
         esdb_archive_cursor_explain(merged, &x);
-    return cmd_report_failed_select(&x) ? 8 : status;
+    return cmd_report_failed_select(&x) ? ES_EXIT_INVALID : status;
 }
 
 static int read_events(esdb *db, struct esdb_query *q, struct answer *a) {
@@ -291,7 +289,7 @@ static int read_events(esdb *db, struct esdb_query *q, struct answer *a) {
         err = (struct esdb_error){0};
     }
     cmd_progress_end(&a->progress);
-    if (a->tally && (status == 0 || status == 5 || (status == 9 && merged)) &&
+    if (a->tally && (status == 0 || status == ES_EXIT_DAMAGED || (status == ES_EXIT_INCOMPLETE && merged)) &&
         (failed = cmd_count_by_print(a->tally)) != 0)
         status = failed;
     if (a->count_only)
@@ -328,14 +326,15 @@ int main(int argc, char **argv) {
     past = cmd_check_past_archived(db, a.archive, &q);
     esdb_archive_close(a.archive);
     /* An event of the only stream proves that it exists. After damage, the check would only repeat it. */
-    if (status != 5 && past == 0 && !a.any && !cmd_link_selected() && (a.count == 0 || q.stream_count > 1)) {
+    if (status != ES_EXIT_DAMAGED && past == 0 && !a.any && !cmd_link_selected() &&
+        (a.count == 0 || q.stream_count > 1)) {
         cmd_out_flush(cmd_stdout());
         missing = cmd_check_streams(db, &q, NULL);
     }
     if (status == 0)
         status = past ? past : missing;
     if (status == 0 && (a.exit_status || a.any) && a.count == 0)
-        status = 4;
+        status = ES_EXIT_NOT_FOUND;
     cmd_leave_store(db);
     return cmd_finish(cmd_seen_end(status));
 }

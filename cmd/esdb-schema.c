@@ -2,6 +2,7 @@
 #include <limits.h>
 #include <string.h>
 
+#include "cmd/options/action.h"
 #include "cmd/schema/schema_options.h"
 
 enum {
@@ -89,9 +90,10 @@ static int register_schema(esdb *db, const struct cmd_schema_request *r) {
 
     if (rc < 0 || r->quiet)
         return cmd_report(rc, &err);
-    cmd_out_text(cmd_stdout(), "{\"event_type\":");
-    cmd_out_json(cmd_stdout(), r->def.event_type);
-    cmd_out_printf(cmd_stdout(), ",\"version\":%u,\"changed\":%s}\n", r->def.version, changed ? "true" : "false");
+    struct es_buffer *b = cmd_schema_record(&r->def);
+
+    es_put_bool(b, "changed", changed);
+    cmd_print_record(b);
     return 0;
 }
 
@@ -125,17 +127,6 @@ static const struct action {
     {"unregister", 1, 1, 0, NULL, unregister_schema},
     {"enforce", 0, 1, BIT(OPT_OFF), cmd_schema_list_enforced, enforce},
 };
-
-static const struct action *find_action(const struct cmd_args *args) {
-    static const char all[] = "register, list, get, version, check, upcast, test, unregister or enforce";
-
-    if (args->count == 0)
-        cmd_usage_error("missing action; use %s", all);
-    for (size_t i = 0; i < sizeof actions / sizeof *actions; i++)
-        if (strcmp(args->operands[0], actions[i].name) == 0)
-            return &actions[i];
-    cmd_usage_error("unknown action '%s'; use %s", args->operands[0], all);
-}
 
 static void take(struct cmd_schema_request *r, const struct cmd_args *args, int id) {
     switch (id) {
@@ -193,7 +184,7 @@ static const struct action *parse(struct cmd_schema_request *r, struct cmd_args 
         given |= BIT(id);
         take(r, args, id);
     }
-    a = find_action(args);
+    a = &actions[CMD_FIND_ACTION(args, actions)];
     refuse_options(a, given, definition_options);
     refuse_options(a, given, other_options);
     r->operands = args->operands + 1;
@@ -219,7 +210,7 @@ static int read_schemas(esdb *db, const struct action *a, const struct cmd_schem
 
     if (status == 0 && q->limit == 0) {
         cmd_message("--as-of: the store was still empty");
-        return 4;
+        return ES_EXIT_NOT_FOUND;
     }
     if (status != 0 || (status = cmd_report(esdb_schemas_open(db, q->as_of, &s, &err), &err)) != 0)
         return status;

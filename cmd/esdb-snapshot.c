@@ -3,8 +3,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cmd/options/action.h"
 #include "cmd/snapshot/snapshot_actions.h"
+#include "format/text/utf8.h"
+#include "libcore/base/json_object.h"
 #include "libcore/request/snapshot_options.h"
+#include "libcore/request/value.h"
 
 static const struct cmd_tool tool = {
     .name = "esdb-snapshot",
@@ -63,17 +67,6 @@ static unsigned actions_of(int option) {
     }
 }
 
-static enum cmd_snapshot_action find_action(const struct cmd_args *args) {
-    static const char all[] = "save, load, list, exists, delete or prune";
-
-    if (args->count == 0)
-        cmd_usage_error("missing action; use %s", all);
-    for (int i = 0; i < SNAPSHOT_ACTIONS; i++)
-        if (strcmp(args->operands[0], actions[i]) == 0)
-            return (enum cmd_snapshot_action)i;
-    cmd_usage_error("unknown action '%s'; use %s", args->operands[0], all);
-}
-
 /* Rejects options of other actions. */
 static void refuse_foreign(enum cmd_snapshot_action action, int option, const char *name) {
     char owners[64] = "";
@@ -89,15 +82,17 @@ static void refuse_foreign(enum cmd_snapshot_action action, int option, const ch
 }
 
 static void add_metadata(struct cmd_snapshot_request *r, const struct cmd_args *args) {
-    const char *equals = strchr(args->value, '=');
+    struct esdb_error err = {0};
+    struct esdb_text key, value;
 
-    if (!equals || equals == args->value)
-        cmd_usage_error("%s: '%s' must be KEY=VALUE", args->option, args->value);
-    for (size_t i = 0; i < r->metadata_count; i++)
-        if (strncmp(r->metadata[i], args->value, (size_t)(equals - args->value) + 1) == 0)
-            cmd_usage_error("%s: duplicate key '%.*s'", args->option, (int)(equals - args->value), args->value);
-    r->metadata = cmd_grow(r->metadata, (r->metadata_count + 1) * sizeof *r->metadata);
-    r->metadata[r->metadata_count++] = args->value;
+    if (es_parse_pair(args->value, &key, &value, &err) != 0)
+        cmd_usage_error("%s: %s", args->option, err.text);
+    if (!fmt_utf8_valid(args->value, strlen(args->value), NULL)) {
+        cmd_message("%s: '%s' is not valid UTF-8", args->option, args->value);
+        exit(cmd_finish(ES_EXIT_INVALID));
+    }
+    if (!es_object_add_text(&r->metadata, key, value))
+        cmd_usage_error("%s: duplicate key '%.*s'", args->option, (int)key.len, key.at);
 }
 
 static void take(struct cmd_snapshot_request *r, const struct cmd_args *args, int id) {
@@ -163,7 +158,7 @@ static void parse(struct cmd_snapshot_request *r, struct cmd_args *args) {
             given[id] = copy_of(args->option);
         take(r, args, id);
     }
-    r->action = find_action(args);
+    r->action = (enum cmd_snapshot_action)CMD_FIND_ACTION(args, actions);
     for (int i = 0; i < OPT_END; i++) {
         if (given[i])
             refuse_foreign(r->action, i, given[i]);
@@ -174,7 +169,7 @@ static void parse(struct cmd_snapshot_request *r, struct cmd_args *args) {
 }
 
 /* Resolves --as-of once the store is open. */
-static int choose_time(esdb *db, struct cmd_snapshot_request *r) {
+static int choose_time(esdb *db, struct cmd_snapshot_request *r, bool changes) {
     struct esdb_query q;
     int status;
 
@@ -183,8 +178,7 @@ static int choose_time(esdb *db, struct cmd_snapshot_request *r) {
     status = cmd_select_as_of(db, &q);
     r->as_of = q.as_of;
     r->nothing_yet = q.limit == 0;
-    if (status == 0 && (r->as_of < UINT64_MAX || r->nothing_yet) &&
-        (r->action == SAVE || r->action == DELETE || r->action == PRUNE))
+    if (status == 0 && (r->as_of < UINT64_MAX || r->nothing_yet) && changes)
         cmd_usage_error("--as-of can only be used with load, list and exists, not with %s", actions[r->action]);
     return status;
 }
@@ -199,7 +193,8 @@ int main(int argc, char **argv) {
     cmd_begin(&tool, &args, argc, argv);
     parse(&r, &args);
     changes = r.action == SAVE || r.action == DELETE || r.action == PRUNE;
-    if ((status = cmd_open_store(changes ? ESDB_APPEND : ESDB_READ, &db)) != 0 || (status = choose_time(db, &r)) != 0)
+    if ((status = cmd_open_store(changes ? ESDB_APPEND : ESDB_READ, &db)) != 0 ||
+        (status = choose_time(db, &r, changes)) != 0)
         return cmd_finish(status);
     switch (r.action) {
     case SAVE:
@@ -215,7 +210,7 @@ int main(int argc, char **argv) {
     default:
         status = cmd_snapshot_load(db, &r);
     }
-    free(r.metadata);
+    es_buffer_release(&r.metadata);
     cmd_leave_store(db);
     return cmd_finish(status);
 }

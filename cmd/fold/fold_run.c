@@ -17,21 +17,20 @@
 /* ---- printing ---- */
 
 static void print_result(const struct cmd_fold_request *r, const struct esdb_fold_result *result) {
-    struct cmd_out *out = cmd_stdout();
-
-    if (r->options.flags & ESDB_FOLD_PER_STREAM) {
-        cmd_out_text(out, "{\"stream_id\":");
-        cmd_out_json(out, result->stream_id);
-        cmd_out_printf(out, ",\"version\":%" PRId64 ",\"events\":%" PRIu64, result->version, result->events);
-        if (result->snapshot_version >= 0)
-            cmd_out_printf(out, ",\"snapshot_version\":%" PRId64, result->snapshot_version);
-        cmd_out_text(out, ",\"state\":");
-        cmd_out_stored_json(out, result->state);
-        cmd_out_text(out, "}\n");
+    if (!(r->options.flags & ESDB_FOLD_PER_STREAM)) {
+        cmd_out_stored_json(cmd_stdout(), result->state);
+        cmd_out_text(cmd_stdout(), "\n");
         return;
     }
-    cmd_out_stored_json(out, result->state);
-    cmd_out_text(out, "\n");
+    struct es_buffer *b = cmd_record();
+
+    es_put_text(b, "stream_id", result->stream_id);
+    es_put_signed(b, "version", result->version);
+    es_put_number(b, "events", result->events);
+    if (result->snapshot_version >= 0)
+        es_put_signed(b, "snapshot_version", result->snapshot_version);
+    es_put_json(b, "state", result->state);
+    cmd_print_record(b);
 }
 
 static int report_skipped(const esdb_fold *fold) {
@@ -43,10 +42,17 @@ static int report_skipped(const esdb_fold *fold) {
     cmd_out_flush(cmd_stdout());
     cmd_message("%" PRIu64 " event%s left out (first: %s)", skipped.count, skipped.count == 1 ? " was" : "s were",
                 skipped.text);
-    return 8;
+    return ES_EXIT_INVALID;
 }
 
 /* ---- events ---- */
+
+/* For a state that lacks its first events. */
+static const char *other_remedy(const struct cmd_fold_request *r) {
+    if (r->options.flags & ESDB_FOLD_ALL_EVENTS)
+        return "snapshots need the grant snapshot/read; ";
+    return r->archive ? "" : "--with-archive includes archives; ";
+}
 
 static int print_states(esdb *db, const struct cmd_fold_request *r, esdb_fold *fold) {
     struct esdb_error err = {0};
@@ -57,10 +63,7 @@ static int print_states(esdb *db, const struct cmd_fold_request *r, esdb_fold *f
     while (((rc = esdb_fold_next(fold, &result, &err)) == 0 || rc == ESDB_EINCOMPLETE) && !cmd_stdout()->failed) {
         if (rc == ESDB_EINCOMPLETE) {
             cmd_out_flush(cmd_stdout());
-            cmd_message("%s (%s--no-snapshot folds the remaining events)", err.text,
-                        r->options.flags & ESDB_FOLD_ALL_EVENTS ? "snapshots need the grant snapshot/read; "
-                        : r->archive                            ? ""
-                                                                : "--with-archive includes archives; ");
+            cmd_message("%s (%s--no-snapshot folds the remaining events)", err.text, other_remedy(r));
             status = esdb_exit_status(rc);
             err = (struct esdb_error){0};
             continue;
@@ -74,7 +77,7 @@ static int print_states(esdb *db, const struct cmd_fold_request *r, esdb_fold *f
         cmd_out_flush(cmd_stdout());
         return cmd_report(rc, &err);
     }
-    return status ? status : r->exit_status && folded == 0 ? 4 : 0;
+    return status == 0 && r->exit_status && folded == 0 ? ES_EXIT_NOT_FOUND : status;
 }
 
 struct esdb_text cmd_fold_json(const struct cmd_args *args) {
@@ -132,7 +135,7 @@ static int check_past(esdb *db, const struct cmd_fold_request *r, const esdb_fol
     if (rc != 1)
         return cmd_report(rc, &err);
     cmd_message("--as-of: %s", err.text);
-    return esdb_exit_status(ESDB_EINCOMPLETE);
+    return ES_EXIT_INCOMPLETE;
 }
 
 int cmd_fold_events(esdb *db, struct cmd_fold_request *r) {
@@ -153,7 +156,7 @@ int cmd_fold_events(esdb *db, struct cmd_fold_request *r) {
     if (r->archive)
         esdb_fold_use_archive(fold, r->archive, cmd_as_of_time(&as_of_us) ? as_of_us : UINT64_MAX);
     rc = fold_all(db, r, fold, &err);
-    status = rc != 0 ? cmd_report(rc, &err) : 0;
+    status = cmd_report(rc, &err);
     if (rc == ESDB_EINCOMPLETE && r->name)
         cmd_message("--with-archive includes archived events; --change starts over from the remaining ones");
     else if (rc == ESDB_EUSAGE && r->name && err.stream_id[0])
@@ -168,9 +171,11 @@ int cmd_fold_events(esdb *db, struct cmd_fold_request *r) {
     /* A single missing stream has no state. */
     status = missing && !(r->options.flags & ESDB_FOLD_PER_STREAM) ? missing : print_states(db, r, fold);
     skipped = report_skipped(fold);
-    past = status == 0 || status == 4 ? check_past(db, r, fold) : 0;
+    past = status == 0 || status == ES_EXIT_NOT_FOUND ? check_past(db, r, fold) : 0;
     esdb_fold_close(fold);
-    return past ? past : status ? status : missing ? missing : skipped;
+    if (past || status)
+        return past ? past : status;
+    return missing ? missing : skipped;
 }
 
 /* ---- states ---- */
@@ -191,20 +196,20 @@ static int fold_line(const struct cmd_fold_request *r, esdb_fold *fold, struct e
     struct esdb_error err = {0};
     esdb_fold *own = NULL;
     const char *encoding = fmt_wide_encoding(line.at, line.len);
-    size_t mark = fmt_bom(line.at, line.len);
+    size_t bom = fmt_bom(line.at, line.len);
     int status = 0, rc;
 
     if (encoding) {
         cmd_message("line %" PRIu64 ": " FMT_WIDE_TEXT, number, encoding, encoding);
-        return 8;
+        return ES_EXIT_INVALID;
     }
     rc = fold ? 0 : esdb_fold_open(&r->options, &own, &err);
     if (rc == 0)
-        rc = esdb_fold_add(fold ? fold : own, (struct esdb_text){line.at + mark, line.len - mark}, &err);
+        rc = esdb_fold_add(fold ? fold : own, (struct esdb_text){line.at + bom, line.len - bom}, &err);
     if (rc == ESDB_EINVALID) {
         cmd_out_flush(cmd_stdout());
         cmd_message("line %" PRIu64 ": %s", number, err.text);
-        status = 8;
+        status = ES_EXIT_INVALID;
     } else if (rc != 0) {
         status = cmd_report(rc, &err);
     } else if (own) {
@@ -231,7 +236,7 @@ int cmd_fold_states(const struct cmd_fold_request *r) {
             status = fold_line(r, fold, (struct esdb_text){line, (size_t)len}, number);
     if (status == 0 && ferror(stdin)) {
         cmd_message("standard input: %s", strerror(errno));
-        status = 1;
+        status = ES_EXIT_SYSTEM;
     }
     if (status == 0 && fold)
         status = print_one(r, fold);

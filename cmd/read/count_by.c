@@ -25,7 +25,7 @@ static void print_row(struct cmd_out *out, const struct esdb_tally_group *g) {
     char count[20];
     int n = 1;
 
-    texts[0] = (struct esdb_text){count, cmd_put_number(count, g->count)};
+    texts[0] = (struct esdb_text){count, (size_t)(es_number_print(count, g->count) - count)};
     if (g->sum.at) {
         columns[n] = (struct cmd_table_column){.title = "sum", .is_number = true};
         texts[n++] = g->sum;

@@ -21,7 +21,7 @@ int cmd_event_file_open(struct cmd_event_file *f, const char *path) {
     if (f->fd >= 0)
         return 0;
     cmd_message("%s: %s", path, strerror(errno));
-    return 2;
+    return ES_EXIT_USAGE;
 }
 
 void cmd_event_file_close(struct cmd_event_file *f) {
@@ -51,7 +51,7 @@ int cmd_event_file_read(struct cmd_event_file *f) {
             is_ready(f->fd, -1);
         } else if (n < 0 && errno != EINTR) {
             cmd_message("%s: %s", f->name, strerror(errno));
-            return 1;
+            return ES_EXIT_SYSTEM;
         }
         f->ended = n == 0;
         f->end += n > 0 ? (size_t)n : 0;

@@ -21,6 +21,7 @@ int cmd_schema_version(esdb_schemas *s, const struct cmd_schema_request *r);
 int cmd_schema_list_enforced(esdb_schemas *s, const struct cmd_schema_request *r);
 int cmd_schema_test_stored(esdb_schemas *s, const struct cmd_schema_request *r);
 int cmd_schema_test(const struct esdb_schema *def, bool quiet);
+struct es_buffer *cmd_schema_record(const struct esdb_schema *def); /* cmd_record(), with the type and version */
 
 /* schema_filter.c */
 int cmd_schema_check(esdb_schemas *s, const struct cmd_schema_request *r);

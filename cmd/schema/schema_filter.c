@@ -7,6 +7,7 @@
 #include "cmd/common/cmd.h"
 #include "cmd/schema/event_file.h"
 #include "cmd/schema/schema_actions.h"
+#include "libcore/base/json_object.h"
 
 #define BATCH 1024u
 
@@ -33,49 +34,32 @@ static void report(struct filter *f, uint64_t line, struct esdb_text type, const
     f->invalid++;
 }
 
-static void print_key(struct cmd_out *out, const char **before, enum fmt_envelope_key key) {
-    cmd_out_printf(out, "%s\"%s\":", *before, fmt_envelope_key_name(key));
-    *before = ",";
+static void put_given(struct es_buffer *b, const struct fmt_envelope *input, enum fmt_envelope_key key) {
+    if (input->key[key].at)
+        es_put_json(b, fmt_envelope_key_name(key), (struct esdb_text){input->key[key].at, input->key[key].len});
 }
 
 /* Prints the members in the order of esdb-read, but no place or identity that the input did not have. */
-static void print_event(struct cmd_out *out, const struct fmt_envelope *input, const struct esdb_event *e) {
-    static const enum fmt_envelope_key order[] = {FMT_KEY_POSITION, FMT_KEY_STREAM_ID,  FMT_KEY_VERSION,
-                                                  FMT_KEY_EVENT_ID, FMT_KEY_EVENT_TYPE, FMT_KEY_EPOCH_US};
-    const char *before = "{";
+static void print_event(const struct fmt_envelope *input, const struct esdb_event *e) {
+    struct es_buffer *b = cmd_record();
 
-    for (size_t i = 0; i < sizeof order / sizeof *order; i++) {
-        const struct fmt_json_value *v = &input->key[order[i]];
-
-        if (order[i] == FMT_KEY_EVENT_TYPE) {
-            print_key(out, &before, order[i]);
-            cmd_out_json(out, e->event_type);
-        } else if (v->at) {
-            print_key(out, &before, order[i]);
-            cmd_out_stored_json(out, (struct esdb_text){v->at, v->len});
-        }
-    }
-    if (e->data.at && e->binary) {
-        cmd_out_text(out, ",\"data_base64\":\"");
-        cmd_out_base64(out, e->data);
-        cmd_out_text(out, "\"");
-    } else if (e->data.at) {
-        print_key(out, &before, FMT_KEY_DATA);
-        cmd_out_stored_json(out, e->data);
-    }
-    if (e->metadata.at) {
-        print_key(out, &before, FMT_KEY_METADATA);
-        cmd_out_stored_json(out, e->metadata);
-    }
-    if (e->data_content_type.len > 0) {
-        print_key(out, &before, FMT_KEY_DATA_CONTENT_TYPE);
-        cmd_out_json(out, e->data_content_type);
-    }
-    if (e->metadata_content_type.len > 0) {
-        print_key(out, &before, FMT_KEY_METADATA_CONTENT_TYPE);
-        cmd_out_json(out, e->metadata_content_type);
-    }
-    cmd_out_text(out, "}\n");
+    put_given(b, input, FMT_KEY_POSITION);
+    put_given(b, input, FMT_KEY_STREAM_ID);
+    put_given(b, input, FMT_KEY_VERSION);
+    put_given(b, input, FMT_KEY_EVENT_ID);
+    es_put_text(b, "event_type", e->event_type);
+    put_given(b, input, FMT_KEY_EPOCH_US);
+    if (e->data.at && e->binary)
+        es_put_base64(b, "data_base64", e->data);
+    else if (e->data.at)
+        es_put_json(b, "data", e->data);
+    if (e->metadata.at)
+        es_put_json(b, "metadata", e->metadata);
+    if (e->data_content_type.len > 0)
+        es_put_text(b, "data_content_type", e->data_content_type);
+    if (e->metadata_content_type.len > 0)
+        es_put_text(b, "metadata_content_type", e->metadata_content_type);
+    cmd_print_record(b);
 }
 
 /* Processes and empties the batch. The input may be a pipe that lives longer than a schema. */
@@ -90,7 +74,7 @@ static int flush(struct filter *f) {
         if (rc == 0 && f->failures[i])
             report(f, f->input[i].line, f->events[i].event_type, f->failures[i]);
         else if (rc == 0 && f->upcast)
-            print_event(cmd_stdout(), &f->input[i].envelope, &f->events[i]);
+            print_event(&f->input[i].envelope, &f->events[i]);
         else if (rc == 0 && esdb_schemas_find(f->schemas, f->events[i].event_type))
             f->valid++;
         else if (rc == 0)
@@ -151,11 +135,16 @@ static int filter_files(esdb_schemas *s, const struct cmd_schema_request *r, boo
         status = filter_file(f);
         cmd_event_file_close(&f->file);
     }
-    if (status == 0 && !upcast && !r->quiet)
-        cmd_out_printf(cmd_stdout(), "{\"valid\":%" PRIu64 ",\"invalid\":%" PRIu64 ",\"without_schema\":%" PRIu64 "}\n",
-                       f->valid, f->invalid, f->without_schema);
+    if (status == 0 && !upcast && !r->quiet) {
+        struct es_buffer *b = cmd_record();
+
+        es_put_number(b, "valid", f->valid);
+        es_put_number(b, "invalid", f->invalid);
+        es_put_number(b, "without_schema", f->without_schema);
+        cmd_print_record(b);
+    }
     if (status == 0 && f->invalid > 0)
-        status = 8;
+        status = ES_EXIT_INVALID;
     free(f);
     return status;
 }

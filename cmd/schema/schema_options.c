@@ -65,7 +65,7 @@ static int read_examples(struct cmd_event_file *f) {
             add_example(found.whole);
         } else {
             cmd_message("%s: line %" PRIu64 ": %s", f->name, line, rc == FMT_JSON_OK ? "too many examples" : what);
-            status = 8;
+            status = ES_EXIT_INVALID;
         }
     }
     return status;

@@ -4,57 +4,48 @@
 
 #include "cmd/output/text_table.h"
 #include "cmd/schema/schema_actions.h"
+#include "libcore/base/json_object.h"
 
 /* Returns 0, or an exit status after a message if there is no schema or its record is not valid. */
 static int usable(const struct esdb_schema *def, const char *asked) {
     if (!def) {
         cmd_message("%s: no such schema", asked);
-        return 4;
+        return ES_EXIT_NOT_FOUND;
     }
     if (def->version == 0) {
         cmd_message("%.*s: the record at position %" PRIu64 " is not a valid schema; register it again",
                     (int)def->event_type.len, def->event_type.at, def->position);
-        return 5;
+        return ES_EXIT_DAMAGED;
     }
     return 0;
 }
 
-static void print_array(const char *key, const struct esdb_text *texts, size_t count,
-                        void (*print)(struct cmd_out *, struct esdb_text)) {
-    struct cmd_out *out = cmd_stdout();
+struct es_buffer *cmd_schema_record(const struct esdb_schema *def) {
+    struct es_buffer *b = cmd_record();
 
-    cmd_out_printf(out, ",\"%s\":[", key);
-    for (size_t i = 0; i < count; i++) {
-        cmd_out_text(out, i > 0 ? "," : "");
-        print(out, texts[i]);
-    }
-    cmd_out_text(out, "]");
-}
-
-static void print_optional(const char *key, struct esdb_text text) {
-    if (!text.at)
-        return;
-    cmd_out_printf(cmd_stdout(), ",\"%s\":", key);
-    cmd_out_json(cmd_stdout(), text);
+    es_put_text(b, "event_type", def->event_type);
+    es_put_number(b, "version", def->version);
+    return b;
 }
 
 /* whole: with programs and examples. */
 static void print_json(const esdb_schemas *s, const struct esdb_schema *def, bool whole) {
-    struct cmd_out *out = cmd_stdout();
+    struct es_buffer *b = cmd_schema_record(def);
 
-    cmd_out_text(out, "{\"event_type\":");
-    cmd_out_json(out, def->event_type);
-    cmd_out_printf(out, ",\"version\":%u,\"checked\":%s,\"enforced\":%s", def->version,
-                   def->check.at || def->check_with.at ? "true" : "false",
-                   esdb_schemas_is_enforced(s, def->event_type) ? "true" : "false");
-    print_array("former_types", def->former_types, def->former_type_count, cmd_out_json);
-    print_optional("check_with", def->check_with);
+    es_put_bool(b, "checked", def->check.at || def->check_with.at);
+    es_put_bool(b, "enforced", esdb_schemas_is_enforced(s, def->event_type));
+    es_put_texts(b, "former_types", def->former_types, def->former_type_count);
+    if (def->check_with.at)
+        es_put_text(b, "check_with", def->check_with);
+    if (whole && def->check.at)
+        es_put_text(b, "check", def->check);
     if (whole) {
-        print_optional("check", def->check);
-        print_array("steps", def->steps, def->version - 1, cmd_out_json);
-        print_array("examples", def->examples, def->example_count, cmd_out_json);
+        es_put_texts(b, "steps", def->steps, def->version - 1);
+        es_put_texts(b, "examples", def->examples, def->example_count);
     }
-    cmd_out_printf(out, ",\"position\":%" PRIu64 ",\"epoch_us\":%" PRIu64 "}\n", def->position, def->epoch_us);
+    es_put_number(b, "position", def->position);
+    es_put_number(b, "epoch_us", def->epoch_us);
+    cmd_print_record(b);
 }
 
 static void print_row(const esdb_schemas *s, const struct esdb_schema *def) {
@@ -106,7 +97,7 @@ static int print_program(const struct esdb_schema *def, const struct cmd_schema_
         program = def->steps[r->step - 1];
     if (!program.at) {
         cmd_message("%s: the schema has no such program", r->operands[0]);
-        return 4;
+        return ES_EXIT_NOT_FOUND;
     }
     for (size_t from = 0, to = 0; from < program.len; from = ++to) { /* by lines: a terminal would get \x0a */
         while (to < program.len && program.at[to] != '\n')
@@ -150,16 +141,16 @@ int cmd_schema_list_enforced(esdb_schemas *s, const struct cmd_schema_request *r
 }
 
 int cmd_schema_test(const struct esdb_schema *def, bool quiet) {
-    struct cmd_out *out = cmd_stdout();
     struct esdb_error err = {0};
     int rc = esdb_schema_test(def, &err);
 
     if (rc < 0 || quiet)
         return cmd_report(rc, &err);
-    cmd_out_text(out, "{\"event_type\":");
-    cmd_out_json(out, def->event_type);
-    cmd_out_printf(out, ",\"version\":%u,\"examples_passed\":%zu}\n", def->version, def->example_count);
-    return cmd_out_flush(out);
+    struct es_buffer *b = cmd_schema_record(def);
+
+    es_put_number(b, "examples_passed", def->example_count);
+    cmd_print_record(b);
+    return cmd_out_flush(cmd_stdout());
 }
 
 int cmd_schema_test_stored(esdb_schemas *s, const struct cmd_schema_request *r) {

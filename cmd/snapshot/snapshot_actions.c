@@ -11,6 +11,7 @@
 #include "format/limits.h"
 #include "format/text/encoding.h"
 #include "format/text/json.h"
+#include "libcore/base/json_object.h"
 
 /* ---- saving ---- */
 
@@ -33,7 +34,7 @@ static int read_state(char **out, size_t *len) {
     *out = at;
     if (n < 0) {
         cmd_message("standard input: %s", strerror(errno));
-        return 1;
+        return ES_EXIT_SYSTEM;
     }
     return 0;
 }
@@ -57,19 +58,19 @@ static int take_state(const struct cmd_snapshot_request *r, char *at, size_t len
 
     if (len > FMT_SNAPSHOT_STATE_MAX) {
         cmd_message("the state is larger than %u MiB: nothing was saved", FMT_SNAPSHOT_STATE_MAX >> 20);
-        return 8;
+        return ES_EXIT_INVALID;
     }
     s->state = (struct esdb_text){at, len};
     if (r->raw)
         return 0;
     if (encoding && (memchr(at, '{', 4) || memchr(at, '[', 4))) {
         cmd_message("standard input: " FMT_WIDE_TEXT " (--raw saves it as it is)", encoding, encoding);
-        return 8;
+        return ES_EXIT_INVALID;
     }
     blank += fmt_space(at + blank, len - blank);
     if (blank == len) {
         cmd_message("no state on standard input; nothing was saved (--raw saves an empty one)");
-        return 8;
+        return ES_EXIT_INVALID;
     }
     if (fmt_json_scan(at + blank, len - blank, &value, &wrong) == FMT_JSON_OK) {
         char *stripped = cmd_grow(NULL, value.len);
@@ -82,42 +83,19 @@ static int take_state(const struct cmd_snapshot_request *r, char *at, size_t len
         return 0;
     place_of(at, blank + wrong.offset, &line, &byte);
     cmd_message("line %" PRIu64 ", byte %" PRIu64 ": %s (--raw saves the state as bytes)", line, byte, wrong.what);
-    return 8;
-}
-
-/* {"KEY":"VALUE",...}, or nothing. */
-static struct esdb_text make_metadata(const struct cmd_snapshot_request *r) {
-    size_t room = 2, len = 0;
-    char *at;
-
-    if (r->metadata_count == 0)
-        return (struct esdb_text){NULL, 0};
-    for (size_t i = 0; i < r->metadata_count; i++)
-        room += 6 * strlen(r->metadata[i]) + 8;
-    at = cmd_grow(NULL, room);
-    for (size_t i = 0; i < r->metadata_count; i++) {
-        const char *value = strchr(r->metadata[i], '=') + 1;
-
-        at[len++] = i == 0 ? '{' : ',';
-        at[len++] = '"';
-        len += fmt_json_escape(r->metadata[i], (size_t)(value - 1 - r->metadata[i]), at + len);
-        memcpy(at + len, "\":\"", 3);
-        len += 3;
-        len += fmt_json_escape(value, strlen(value), at + len);
-        at[len++] = '"';
-    }
-    at[len++] = '}';
-    return (struct esdb_text){at, len};
+    return ES_EXIT_INVALID;
 }
 
 static void print_receipt(const struct cmd_snapshot_request *r, const struct esdb_new_snapshot *s,
                           const struct esdb_receipt *receipt) {
-    struct cmd_out *out = cmd_stdout();
+    struct es_buffer *b = cmd_record();
 
-    cmd_out_text(out, "{\"stream_id\":");
-    cmd_out_json(out, r->stream);
-    cmd_out_printf(out, ",\"version\":%" PRIu64 ",\"position\":%" PRIu64 ",\"epoch_us\":%" PRIu64 ",\"size\":%zu}\n",
-                   s->version, receipt->first_position, receipt->epoch_us, s->state.len);
+    es_put_text(b, "stream_id", r->stream);
+    es_put_number(b, "version", s->version);
+    es_put_number(b, "position", receipt->first_position);
+    es_put_number(b, "epoch_us", receipt->epoch_us);
+    es_put_number(b, "size", s->state.len);
+    cmd_print_record(b);
 }
 
 /* Checks --history. *end: the end of the store when the state's events were read, as far as it is known. */
@@ -133,24 +111,25 @@ static int check_history(esdb *db, const char *history, uint64_t *end, struct es
 }
 
 int cmd_snapshot_save(esdb *db, const struct cmd_snapshot_request *r) {
-    struct esdb_new_snapshot s = {.version = r->version};
+    struct esdb_new_snapshot s = {.version = r->version, .metadata = es_buffer_text(&r->metadata)};
     struct esdb_receipt receipt;
     struct esdb_error err = {0};
     char *input = NULL;
     uint64_t begin;
     size_t len = 0;
-    int rc = check_history(db, r->history, &begin, &err),
-        status = rc < 0 ? cmd_report(rc, &err) : read_state(&input, &len);
+    int rc = r->metadata.failed ? -ENOMEM : check_history(db, r->history, &begin, &err);
+
+    if (rc < 0)
+        return cmd_report(rc, &err);
+    int status = read_state(&input, &len);
 
     if (status == 0)
         status = take_state(r, input, len, &s);
     if (status == 0) {
-        s.metadata = make_metadata(r);
         rc = esdb_snapshot_save_of(db, r->stream, &s, begin, &receipt, &err);
-        status = rc != 0 ? cmd_report(rc, &err) : 0;
+        status = cmd_report(rc, &err);
         if (rc == 0 && !r->quiet)
             print_receipt(r, &s, &receipt);
-        free((void *)s.metadata.at);
     }
     if (s.state.at != input)
         free((void *)s.state.at);
@@ -160,51 +139,43 @@ int cmd_snapshot_save(esdb *db, const struct cmd_snapshot_request *r) {
 
 /* ---- loading ---- */
 
-static void print_members(struct cmd_out *out, const struct esdb_snapshot *s) {
-    cmd_out_printf(out,
-                   "\"version\":%" PRIu64 ",\"epoch_us\":%" PRIu64 ",\"position\":%" PRIu64 ",\"size\":%" PRIu64
-                   ",\"stored_size\":%" PRIu64 ",\"form\":\"%s\"",
-                   s->version, s->epoch_us, s->position, s->size, s->stored_size, s->json ? "json" : "bytes");
-    if (s->metadata.at) {
-        cmd_out_text(out, ",\"metadata\":");
-        cmd_out_stored_json(out, s->metadata);
-    }
+static void put_members(struct es_buffer *b, const struct esdb_snapshot *s) {
+    es_put_number(b, "version", s->version);
+    es_put_number(b, "epoch_us", s->epoch_us);
+    es_put_number(b, "position", s->position);
+    es_put_number(b, "size", s->size);
+    es_put_number(b, "stored_size", s->stored_size);
+    es_put_string(b, "form", s->json ? "json" : "bytes");
+    if (s->metadata.at)
+        es_put_json(b, "metadata", s->metadata);
 }
 
-/* Prints the history of the store up to the snapshot, for save --history. */
-static void print_history(esdb *db, const struct esdb_snapshot *s) {
+/* "history" is that of the store up to the snapshot, for save --history. */
+static void print_whole(esdb *db, struct esdb_text stream, const struct esdb_snapshot *s) {
+    struct es_buffer *b = cmd_record();
     char text[ESDB_BOOKMARK_SIZE];
-    struct esdb_bookmark b;
+    struct esdb_bookmark after;
 
-    if (esdb_bookmark_make(db, s->position + 1, &b, NULL) != 0)
-        return;
-    esdb_bookmark_print(&b, text);
-    cmd_out_printf(cmd_stdout(), ",\"history\":\"%s\"", text);
+    es_put_text(b, "stream_id", stream);
+    put_members(b, s);
+    if (esdb_bookmark_make(db, s->position + 1, &after, NULL) == 0)
+        es_put_text(b, "history", (struct esdb_text){text, esdb_bookmark_print(&after, text)});
+    if (s->json)
+        es_put_json(b, "state", s->state);
+    else
+        es_put_base64(b, "state_base64", s->state);
+    cmd_print_record(b);
 }
 
-static void print_loaded(esdb *db, const struct cmd_snapshot_request *r, const struct esdb_snapshot *s) {
-    struct cmd_out *out = cmd_stdout();
-
-    if (r->json) {
-        cmd_out_text(out, "{\"stream_id\":");
-        cmd_out_json(out, r->stream);
-        cmd_out_text(out, ",");
-        print_members(out, s);
-        print_history(db, s);
-        cmd_out_text(out, s->json ? ",\"state\":" : ",\"state_base64\":\"");
-    }
-    if (s->json)
+static void print_state(struct cmd_out *out, const struct esdb_snapshot *s) {
+    if (s->json) {
         cmd_out_stored_json(out, s->state);
-    else if (r->json)
-        cmd_out_base64(out, s->state);
-    else if (out->terminal)
-        cmd_out_plain(out, s->state);
-    else
-        cmd_out_add(out, s->state.at, s->state.len);
-    if (r->json)
-        cmd_out_text(out, s->json ? "}\n" : "\"}\n");
-    else if (s->json)
         cmd_out_text(out, "\n");
+    } else if (out->terminal) {
+        cmd_out_plain(out, s->state);
+    } else {
+        cmd_out_add(out, s->state.at, s->state.len);
+    }
 }
 
 int cmd_snapshot_load(esdb *db, const struct cmd_snapshot_request *r) {
@@ -219,15 +190,17 @@ int cmd_snapshot_load(esdb *db, const struct cmd_snapshot_request *r) {
         q.max_version = r->upto;
     rc = r->nothing_yet ? ESDB_ENOTFOUND : esdb_snapshot_load(db, r->stream, &q, &s, &err);
     if (rc == ESDB_ENOTFOUND && r->action == EXISTS)
-        return 4;
+        return ES_EXIT_NOT_FOUND;
     if (r->nothing_yet) {
         cmd_message("%s: no snapshot at that time", r->stream.at);
-        return 4;
+        return ES_EXIT_NOT_FOUND;
     }
     if (rc != 0)
         return cmd_report(rc, &err);
-    if (r->action == LOAD)
-        print_loaded(db, r, &s);
+    if (r->action == LOAD && r->json)
+        print_whole(db, r->stream, &s);
+    else if (r->action == LOAD)
+        print_state(cmd_stdout(), &s);
     esdb_snapshot_release(&s);
     return 0;
 }
@@ -256,7 +229,7 @@ int cmd_snapshot_list(esdb *db, const struct cmd_snapshot_request *r) {
 
     if (rc == 0 && count == 0 && (rc = esdb_stream_info(db, r->stream, &info, NULL)) == ESDB_ENOTFOUND) {
         cmd_message("%s: no such stream", r->stream.at);
-        return 4;
+        return ES_EXIT_NOT_FOUND;
     }
     if (rc != 0)
         return cmd_report(rc, &err);
@@ -271,9 +244,10 @@ int cmd_snapshot_list(esdb *db, const struct cmd_snapshot_request *r) {
             print_row(out, &list[i]);
             continue;
         }
-        cmd_out_text(out, "{");
-        print_members(out, &list[i]);
-        cmd_out_text(out, "}\n");
+        struct es_buffer *b = cmd_record();
+
+        put_members(b, &list[i]);
+        cmd_print_record(b);
     }
     esdb_snapshots_free(list, count);
     return 0;
@@ -293,9 +267,11 @@ int cmd_snapshot_remove(esdb *db, const struct cmd_snapshot_request *r) {
     if (rc != 0)
         return cmd_report(rc, &err);
     if (!r->quiet) {
-        cmd_out_text(cmd_stdout(), "{\"stream_id\":");
-        cmd_out_json(cmd_stdout(), r->stream);
-        cmd_out_printf(cmd_stdout(), ",\"deleted\":%zu}\n", count);
+        struct es_buffer *b = cmd_record();
+
+        es_put_text(b, "stream_id", r->stream);
+        es_put_number(b, "deleted", count);
+        cmd_print_record(b);
     }
     return 0;
 }

@@ -16,9 +16,8 @@ struct cmd_snapshot_request {
     const char *history; /* of save: "POSITION:MARK"; NULL: none */
     uint64_t at, upto, keep;
     uint64_t as_of;
-    bool nothing_yet;      /* --as-of is before the first event */
-    const char **metadata; /* KEY=VALUE; owned */
-    size_t metadata_count;
+    bool nothing_yet;          /* --as-of is before the first event */
+    struct es_buffer metadata; /* json_object.h */
 };
 
 int cmd_snapshot_save(esdb *db, const struct cmd_snapshot_request *r);

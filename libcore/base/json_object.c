@@ -1,5 +1,6 @@
 #include "libcore/base/json_object.h"
 
+#include "format/text/base64.h"
 #include "format/text/json_path.h"
 
 /* Begins a container, or removes its closing bracket. */
@@ -34,6 +35,13 @@ void es_array_add_text(struct es_buffer *array, struct esdb_text text) {
     reopen(array, "[");
     es_put_text(array, NULL, text);
     es_put_array_end(array);
+}
+
+void es_put_base64(struct es_buffer *b, const char *key, struct esdb_text bytes) {
+    es_put_json(b, key, FMT_TEXT("\""));
+    if (es_buffer_reserve(b, fmt_base64_encoded_size(bytes.len)) == 0)
+        b->len += fmt_base64_encode(bytes.at, bytes.len, b->chars + b->len);
+    es_buffer_add_string(b, "\"");
 }
 
 void es_put_texts(struct es_buffer *b, const char *key, const struct esdb_text *texts, size_t count) {

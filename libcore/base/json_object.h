@@ -12,7 +12,8 @@ bool es_object_add_text(struct es_buffer *object, struct esdb_text key, struct e
 
 void es_array_add_text(struct es_buffer *array, struct esdb_text text);
 
-/* As the functions of json_writer.h, for an array of strings. */
+/* As the functions of json_writer.h, for bytes as a string in base 64, and for an array of strings. */
+void es_put_base64(struct es_buffer *b, const char *key, struct esdb_text bytes);
 void es_put_texts(struct es_buffer *b, const char *key, const struct esdb_text *texts, size_t count);
 
 /* Gives metadata without a correlation_id that of the cause or, if there is none, the id of the cause. */
