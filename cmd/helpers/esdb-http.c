@@ -13,6 +13,7 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
+#include "cmd/helpers/socket.h"
 #include "libcore/base/remote_wire.h"
 
 #define BUFFER_SIZE (256L << 10)
@@ -25,12 +26,6 @@ struct request {
 };
 
 /* ---- the tool ---- */
-
-static void take(char *at, size_t len) {
-    for (ssize_t n; len > 0; at += n, len -= (size_t)n)
-        if ((n = read(STDIN_FILENO, at, len)) <= 0)
-            _exit(0);
-}
 
 static void put(char type, const char *at, size_t len) {
     char head[ES_PACKET_HEAD];
@@ -55,13 +50,13 @@ static void put(char type, const char *at, size_t len) {
 static void take_request(struct request *r) {
     char head[ES_PACKET_HEAD];
 
-    for (take(head, sizeof head); (unsigned char)head[0] < ES_HTTP_SEND; take(head, sizeof head)) {
+    for (socket_get(head, sizeof head); (unsigned char)head[0] < ES_HTTP_SEND; socket_get(head, sizeof head)) {
         size_t len = es_packet_len(head);
         char **part = &r->part[(unsigned char)head[0]];
 
         if (*part || !(*part = calloc(1, len + 1)))
             _exit(1);
-        take(*part, len);
+        socket_get(*part, len);
         if (head[0] == ES_HTTP_BODY)
             r->body_len = len;
     }

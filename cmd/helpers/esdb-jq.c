@@ -12,7 +12,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/socket.h>
 #include <sys/time.h>
 #include <time.h>
 #include <unistd.h>
@@ -89,6 +88,12 @@ static void reply(uint32_t kind) {
     socket_put(output.at, answer.output_len);
 }
 
+static void refuse(uint32_t kind) {
+    answer = (struct es_jq_answer){0};
+    reply(kind);
+    _exit(0);
+}
+
 /* ---- messages ---- */
 
 /* Stores a message as one line, truncated at a character boundary. */
@@ -103,14 +108,16 @@ static void set_text(const char *at, size_t len) {
             text[i] = ' ';
 }
 
+static void set_string(const char *message) {
+    set_text(message, strlen(message));
+}
+
 /* Consumes the argument of error(): a string is the message, anything else is shown as JSON. */
 static void set_message(jv message) {
-    static const char no_input[] = "No more inputs"; /* 1.6 says "break" */
-
     if (jv_get_kind(message) != JV_KIND_STRING)
         message = jv_dump_string(message, 0);
     if (strcmp(jv_string_value(message), "break") == 0)
-        set_text(no_input, strlen(no_input));
+        set_string("No more inputs"); /* as versions after 1.6 say */
     else
         set_text(jv_string_value(message), (size_t)jv_string_length_bytes(jv_copy(message)));
     jv_free(message);
@@ -172,7 +179,7 @@ static bool failed(jv last) {
     if (jq_halted(jq)) {
         jv_free(last);
         if (answer.failed == 0)
-            set_text("halt is not available here", strlen("halt is not available here"));
+            set_string("halt is not available here");
         return true;
     }
     if (!jv_invalid_has_msg(jv_copy(last))) {
@@ -212,10 +219,8 @@ static unsigned char transform_one(jv value, uint32_t *count) {
         size_t len = (size_t)jv_string_length_bytes(jv_copy(line));
 
         if (len + 1 > ES_JQ_OUTPUT_MAX - output.len) {
-            answer = (struct es_jq_answer){0};
             text_len = 0;
-            reply(ES_JQ_TOO_LARGE);
-            _exit(0);
+            refuse(ES_JQ_TOO_LARGE);
         }
         char *at = reserve(&output, len + 1);
         memcpy(at, jv_string_value(line), len);
@@ -288,12 +293,6 @@ static void serve(void) {
 
 /* ---- starting ---- */
 
-static void refuse(uint32_t kind) {
-    answer = (struct es_jq_answer){0};
-    reply(kind);
-    _exit(0);
-}
-
 static jv next_input(jq_state *state, void *unused) {
     (void)state;
     (void)unused;
@@ -320,33 +319,28 @@ static void compile(const char *program, const char *arguments) {
     jq_set_input_cb(jq, next_input, NULL);
     jq_set_attr(jq, jv_string("JQ_LIBRARY_PATH"), jv_array());
     if (jv_get_kind(named) != JV_KIND_OBJECT) {
-        set_text("the arguments are no JSON object", strlen("the arguments are no JSON object"));
+        set_string("the arguments are no JSON object");
         refuse(ES_JQ_REFUSED);
     }
     if (strlen(program) != start.program_len) {
-        set_text("the program holds a NUL character", strlen("the program holds a NUL character"));
+        set_string("the program holds a NUL character");
         refuse(ES_JQ_REFUSED);
     }
     if (!jq_compile_args(jq, program, named)) {
         if (text_len == 0)
-            set_text("it does not compile", strlen("it does not compile"));
+            set_string("it does not compile");
         refuse(ES_JQ_REFUSED);
     }
     text_len = 0; /* warnings */
 }
 
 int main(void) {
-    static const char by_hand[] = "esdb-jq: a part of esdb's tools, not to be started by hand\n";
     struct sigaction timer = {.sa_handler = on_timer};
     char *zone[] = {getenv("TZ") ? getenv("TZ") - strlen("TZ=") : NULL, NULL};
     char *program, *arguments;
     const char *what;
-    int kind;
 
-    if (getsockopt(0, SOL_SOCKET, SO_TYPE, &kind, &(socklen_t){sizeof kind}) != 0) {
-        ssize_t n = write(2, by_hand, sizeof by_hand - 1);
-        return n < 0 ? 1 : 2;
-    }
+    socket_check("esdb-jq");
     if (!sandbox_begin())
         return ES_JQ_EXIT_PROTOCOL;
     socket_get(&start, sizeof start);

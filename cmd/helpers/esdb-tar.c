@@ -12,7 +12,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/socket.h>
 #include <sys/time.h>
 #include <unistd.h>
 
@@ -229,15 +228,10 @@ static void unpack(void) {
 /* ---- starting ---- */
 
 int main(void) {
-    static const char by_hand[] = "esdb-tar: a part of esdb's tools, not to be started by hand\n";
     struct itimerval limit = {.it_value = {.tv_sec = ES_TAR_SECONDS}};
     struct sigaction timer = {.sa_handler = on_timer};
-    int kind;
 
-    if (getsockopt(0, SOL_SOCKET, SO_TYPE, &kind, &(socklen_t){sizeof kind}) != 0) {
-        ssize_t n = write(2, by_hand, sizeof by_hand - 1);
-        return n < 0 ? 1 : 2;
-    }
+    socket_check("esdb-tar");
     if (!sandbox_begin())
         return ES_TAR_EXIT_PROTOCOL;
     socket_get(&start, sizeof start);

@@ -1,7 +1,16 @@
 #include "cmd/helpers/socket.h"
 
 #include <errno.h>
+#include <stdio.h>
+#include <sys/socket.h>
 #include <unistd.h>
+
+void socket_check(const char *name) {
+    int kind;
+
+    if (getsockopt(0, SOL_SOCKET, SO_TYPE, &kind, &(socklen_t){sizeof kind}) != 0)
+        _exit(dprintf(2, "%s: a part of esdb's tools, not to be started by hand\n", name) < 0 ? 1 : 2);
+}
 
 void socket_get(void *to, size_t len) {
     for (size_t done = 0; done < len;) {

@@ -4,6 +4,9 @@
 
 #include <stddef.h>
 
+/* Exits 2 after a message unless descriptor 0 is a socket: a person has started the helper. */
+void socket_check(const char *name);
+
 /* Transfer exactly len bytes. If the parent has closed its end, the work is done: they exit with status 0. */
 void socket_get(void *to, size_t len);
 void socket_put(const void *from, size_t len);
