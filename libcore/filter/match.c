@@ -25,20 +25,12 @@ enum match_kind {
     MATCH_PREFIX,
 };
 
-struct node {
+struct es_match {
     enum match_kind kind;
     enum es_field field;     /* a field of the event, for its children */
     struct esdb_text key;    /* a key of an object, not escaped */
     struct es_value operand; /* a string, not escaped */
-    struct node *child, *next;
-};
-
-struct es_match {
-    struct node *root;
-    struct node *nodes;
-    size_t node_count;
-    char *json; /* the pattern without white space */
-    char *texts, *room;
+    struct es_match *child, *next;
 };
 
 /* ---- comparing ---- */
@@ -133,7 +125,7 @@ static bool value_equal(const struct es_value *v, const struct es_value *operand
     return v->kind < ES_NUMBER || json_equal(operand->text, v->text);
 }
 
-static bool in_order(const struct node *n, const struct es_value *v) {
+static bool in_order(const struct es_match *n, const struct es_value *v) {
     int order;
 
     if (v->kind != n->operand.kind)
@@ -151,7 +143,7 @@ static bool in_order(const struct node *n, const struct es_value *v) {
     }
 }
 
-static bool has_prefix(const struct node *n, const struct es_value *v) {
+static bool has_prefix(const struct es_match *n, const struct es_value *v) {
     struct esdb_text prefix = n->operand.text;
 
     if (v->kind != ES_STRING)
@@ -163,30 +155,30 @@ static bool has_prefix(const struct node *n, const struct es_value *v) {
 
 /* ---- matching ---- */
 
-static bool holds(const struct node *n, const struct es_value *v);
+static bool holds(const struct es_match *n, const struct es_value *v);
 
 /* Returns whether a node has operators, and only of these two kinds. */
-static bool has_only(const struct node *n, enum match_kind a, enum match_kind b) {
+static bool has_only(const struct es_match *n, enum match_kind a, enum match_kind b) {
     if (n->kind != MATCH_OPERATORS)
         return false;
-    for (const struct node *op = n->child; op; op = op->next)
+    for (const struct es_match *op = n->child; op; op = op->next)
         if (op->kind != a && op->kind != b)
             return false;
     return true;
 }
 
 /* Like holds(), for a member or field that may be absent (NULL). */
-static bool holds_for(const struct node *n, const struct es_value *v) {
+static bool holds_for(const struct es_match *n, const struct es_value *v) {
     return v ? holds(n, v) : has_only(n, MATCH_NE, MATCH_NOT_EXISTS);
 }
 
-static bool object_holds(const struct node *n, const struct es_value *v) {
+static bool object_holds(const struct es_match *n, const struct es_value *v) {
     struct esdb_text found;
     struct es_value value;
 
     if (v->kind != ES_OBJECT)
         return false;
-    for (const struct node *part = n->child; part; part = part->next) {
+    for (const struct es_match *part = n->child; part; part = part->next) {
         bool is_there = fmt_json_member(v->text, part->key, &found);
 
         if (is_there)
@@ -197,10 +189,10 @@ static bool object_holds(const struct node *n, const struct es_value *v) {
     return true;
 }
 
-static bool array_holds(const struct node *n, const struct es_value *v) {
+static bool array_holds(const struct es_match *n, const struct es_value *v) {
     if (v->kind != ES_ARRAY)
         return false;
-    for (const struct node *part = n->child; part; part = part->next) {
+    for (const struct es_match *part = n->child; part; part = part->next) {
         struct fmt_json_walk w;
         struct esdb_text found;
         bool any = false;
@@ -218,8 +210,8 @@ static bool array_holds(const struct node *n, const struct es_value *v) {
     return true;
 }
 
-static bool holds(const struct node *n, const struct es_value *v) {
-    const struct node *part = n->child;
+static bool holds(const struct es_match *n, const struct es_value *v) {
+    const struct es_match *part = n->child;
 
     switch (n->kind) {
     case MATCH_OBJECT:
@@ -249,8 +241,8 @@ static bool holds(const struct node *n, const struct es_value *v) {
     }
 }
 
-bool es_match_eval(const struct es_match *m, const struct esdb_event *e) {
-    for (const struct node *part = m->root->child; part; part = part->next) {
+bool es_match_eval(const struct es_match *root, const struct esdb_event *e) {
+    for (const struct es_match *part = root->child; part; part = part->next) {
         struct es_value value = {0};
         bool is_there = es_value_of_field(e, part->field, &value);
 
@@ -263,31 +255,32 @@ bool es_match_eval(const struct es_match *m, const struct esdb_event *e) {
 /* ---- compiling ---- */
 
 struct compiler {
-    struct es_match *m;
+    struct es_match *nodes; /* the next free one */
+    char *room;             /* for decoded strings */
     struct esdb_error *err;
     struct esdb_text key; /* the innermost one, for messages */
 };
 
 #define QUOTED(text) (int)((text).len < 64 ? (text).len : 64), (text).at
 
-static int compile(struct compiler *c, struct esdb_text json, struct node **out);
+static int compile(struct compiler *c, struct esdb_text json, struct es_match **out);
 
-static struct node *new_node(struct compiler *c, enum match_kind kind) {
-    struct node *n = &c->m->nodes[c->m->node_count++];
+static struct es_match *new_node(struct compiler *c, enum match_kind kind) {
+    struct es_match *n = c->nodes++;
 
-    *n = (struct node){.kind = kind};
+    *n = (struct es_match){.kind = kind};
     return n;
 }
 
 /* Decodes a string, in memory that lives as long as the match. */
 static struct esdb_text decode(struct compiler *c, struct esdb_text string) {
-    struct esdb_text out = {c->m->room, fmt_json_decode(string, c->m->room, string.len)};
+    struct esdb_text out = {c->room, fmt_json_decode(string, c->room, string.len)};
 
-    c->m->room += out.len;
+    c->room += out.len;
     return out;
 }
 
-static void set_operand(struct compiler *c, struct esdb_text json, struct node *n) {
+static void set_operand(struct compiler *c, struct esdb_text json, struct es_match *n) {
     es_value_of_json(json, &n->operand);
     if (n->operand.kind == ES_STRING) {
         n->operand.text = decode(c, json);
@@ -315,7 +308,7 @@ static const struct {
     {"$prefix", MATCH_PREFIX, KIND(ES_STRING), "a string"},
 };
 
-static int compile_operator(struct compiler *c, struct esdb_text key, struct esdb_text value, struct node **out) {
+static int compile_operator(struct compiler *c, struct esdb_text key, struct esdb_text value, struct es_match **out) {
     struct esdb_text name = fmt_json_body(key), found;
     size_t i = 0, count = sizeof operators / sizeof *operators;
     struct fmt_json_walk w;
@@ -328,7 +321,7 @@ static int compile_operator(struct compiler *c, struct esdb_text key, struct esd
                        "or $prefix",
                        QUOTED(name), QUOTED(c->key));
 
-    struct node *n = *out = new_node(c, operators[i].kind), **last = &n->child;
+    struct es_match *n = *out = new_node(c, operators[i].kind), **last = &n->child;
 
     set_operand(c, value, n);
     if (!(operators[i].operands & KIND(n->operand.kind)))
@@ -369,7 +362,7 @@ static int has_operators(struct compiler *c, struct esdb_text object, bool *out)
     return 0;
 }
 
-static int compile_object(struct compiler *c, struct esdb_text json, struct node **out) {
+static int compile_object(struct compiler *c, struct esdb_text json, struct es_match **out) {
     struct fmt_json_walk w;
     struct esdb_text key, value, outer = c->key;
     bool is_operators;
@@ -378,7 +371,7 @@ static int compile_object(struct compiler *c, struct esdb_text json, struct node
     if (rc < 0)
         return rc;
 
-    struct node **last = &(*out = new_node(c, is_operators ? MATCH_OPERATORS : MATCH_OBJECT))->child;
+    struct es_match **last = &(*out = new_node(c, is_operators ? MATCH_OPERATORS : MATCH_OBJECT))->child;
 
     fmt_json_walk_init(&w, json);
     while (fmt_json_next_member(&w, &key, &value)) {
@@ -397,10 +390,10 @@ static int compile_object(struct compiler *c, struct esdb_text json, struct node
     return 0;
 }
 
-static int compile_array(struct compiler *c, struct esdb_text json, struct node **out) {
+static int compile_array(struct compiler *c, struct esdb_text json, struct es_match **out) {
     struct fmt_json_walk w;
     struct esdb_text value;
-    struct node **last = &(*out = new_node(c, MATCH_ARRAY))->child;
+    struct es_match **last = &(*out = new_node(c, MATCH_ARRAY))->child;
 
     fmt_json_walk_init(&w, json);
     while (fmt_json_element(&w, &value)) {
@@ -413,7 +406,7 @@ static int compile_array(struct compiler *c, struct esdb_text json, struct node 
     return 0;
 }
 
-static int compile(struct compiler *c, struct esdb_text json, struct node **out) {
+static int compile(struct compiler *c, struct esdb_text json, struct es_match **out) {
     if (json.at[0] == '{')
         return compile_object(c, json, out);
     if (json.at[0] == '[')
@@ -424,14 +417,12 @@ static int compile(struct compiler *c, struct esdb_text json, struct node **out)
 }
 
 /* The keys at the top level of the pattern are fields of the event. */
-static int compile_fields(struct compiler *c) {
-    struct node *root = c->m->root;
-
+static int compile_fields(struct compiler *c, struct es_match *root) {
     if (root->kind != MATCH_OBJECT)
         return es_fail(
             c->err, ESDB_EUSAGE,
             "match: must be an object with fields of the event, such as {\"data\":{\"total\":{\"$gt\":100}}}");
-    for (struct node *part = root->child; part; part = part->next) {
+    for (struct es_match *part = root->child; part; part = part->next) {
         part->field = es_field_by_name(part->key);
         if (part->field == ES_FIELDS)
             return es_fail(c->err, ESDB_EUSAGE, "match: events have no field '%.*s'", QUOTED(part->key));
@@ -441,45 +432,31 @@ static int compile_fields(struct compiler *c) {
     return 0;
 }
 
-static int make(struct compiler *c, struct esdb_text json) {
+static int make(struct es_predicate *p, struct esdb_text json, struct esdb_error *err) {
+    struct compiler c = {.err = err, .key = {"", 0}};
     struct fmt_json_value v;
     struct fmt_json_error why;
-    struct es_match *m = c->m;
     size_t len, count = 2;
 
     if (fmt_json_scan(json.at, json.len, &v, &why) != FMT_JSON_OK)
-        return es_fail(c->err, ESDB_EUSAGE, "match: %s, byte %zu of the JSON", why.what, why.offset + 1);
-    m->json = malloc(v.len);
-    m->texts = m->room = malloc(2 * v.len); /* a string may be decoded both as a key and as an operand */
-    if (!m->json || !m->texts)
+        return es_fail(err, ESDB_EUSAGE, "match: %s, byte %zu of the JSON", why.what, why.offset + 1);
+    /* The pattern, and its strings, which may be decoded both as a key and as an operand. */
+    if (!(p->texts = es_pool_alloc(&p->memory, 3 * v.len)))
         return -ENOMEM;
-    len = fmt_json_strip(&v, m->json);
+    len = fmt_json_strip(&v, p->texts);
+    c.room = p->texts + len;
     for (size_t i = 0; i < len; i++) /* at most one node per value, and each is followed by one of these */
-        count += m->json[i] == ',' || m->json[i] == '}' || m->json[i] == ']';
-    m->nodes = calloc(count, sizeof *m->nodes);
-    if (!m->nodes)
+        count += p->texts[i] == ',' || p->texts[i] == '}' || p->texts[i] == ']';
+    if (!(c.nodes = es_pool_alloc(&p->memory, count * sizeof *c.nodes)))
         return -ENOMEM;
 
-    int rc = compile(c, (struct esdb_text){m->json, len}, &m->root);
+    int rc = compile(&c, (struct esdb_text){p->texts, len}, &p->match);
 
-    return rc < 0 ? rc : compile_fields(c);
+    return rc < 0 ? rc : compile_fields(&c, p->match);
 }
 
 int es_match_compile(struct esdb_text json, struct es_predicate **out, struct esdb_error *err) {
     struct es_predicate *p = calloc(1, sizeof *p);
-    struct compiler c = {.m = p ? calloc(1, sizeof *c.m) : NULL, .err = err, .key = {"", 0}};
-    int rc = c.m ? make(&c, json) : -ENOMEM;
 
-    if (p)
-        p->match = c.m;
-    return es_predicate_finish(p, rc, out);
-}
-
-void es_match_close(struct es_match *m) {
-    if (!m)
-        return;
-    free(m->nodes);
-    free(m->texts);
-    free(m->json);
-    free(m);
+    return es_predicate_finish(p, p ? make(p, json, err) : -ENOMEM, out);
 }

@@ -379,10 +379,7 @@ int es_predicate_compile(struct esdb_text expr, struct es_predicate **out, struc
 }
 
 void es_predicate_close(struct es_predicate *p) {
-    if (!p)
-        return;
-    es_match_close(p->match);
-    free(p->nodes);
-    free(p->texts);
+    if (p)
+        es_pool_release(&p->memory);
     free(p);
 }

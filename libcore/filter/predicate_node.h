@@ -2,6 +2,7 @@
 #ifndef ES_FILTER_PREDICATE_NODE_H
 #define ES_FILTER_PREDICATE_NODE_H
 
+#include "libcore/base/pool.h"
 #include "libcore/filter/predicate.h"
 #include "libcore/filter/predicate_value.h"
 
@@ -60,10 +61,11 @@ struct es_node {
     struct es_value value;
 };
 
-struct es_match;
+struct es_match; /* a node of match.c */
 
 struct es_predicate {
-    struct es_match *match; /* --match; NULL: --select */
+    struct es_pool memory;  /* of all that follows */
+    struct es_match *match; /* the root of --match; NULL: --select */
     struct es_node *root;   /* --select */
     struct es_node *nodes;  /* all of them */
     size_t node_count, node_room;
@@ -82,7 +84,6 @@ int es_predicate_plan(struct es_predicate *p);
 int es_predicate_finish(struct es_predicate *p, int rc, struct es_predicate **out);
 
 /* match.c */
-bool es_match_eval(const struct es_match *m, const struct esdb_event *e);
-void es_match_close(struct es_match *m); /* NULL is allowed */
+bool es_match_eval(const struct es_match *root, const struct esdb_event *e);
 
 #endif

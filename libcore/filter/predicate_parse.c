@@ -11,7 +11,6 @@
  * Everything else is left to jq (ESDB_END). A syntax error is reported only if jq is certain to report one, too:
  * everything before it was understood, and no such token is possible there. */
 #include <errno.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "format/text/utf8.h"
@@ -236,9 +235,9 @@ struct es_node *es_parse_pipe(struct es_parser *s) {
 int es_parser_init(struct es_parser *s, struct es_predicate *p, struct esdb_text expr, struct esdb_error *err) {
     if (expr.len == 0 || expr.len > EXPRESSION_MAX || !fmt_utf8_valid(expr.at, expr.len, NULL))
         return ESDB_END;
-    p->texts = malloc(2 * expr.len);
+    p->texts = es_pool_alloc(&p->memory, 2 * expr.len);
     p->node_room = expr.len + 1;
-    p->nodes = calloc(p->node_room, sizeof *p->nodes);
+    p->nodes = es_pool_alloc(&p->memory, p->node_room * sizeof *p->nodes);
     if (!p->texts || !p->nodes)
         return -ENOMEM;
     memcpy(p->texts, expr.at, expr.len);

@@ -9,13 +9,11 @@
 #include "libcore/base/error.h"
 #include "libcore/base/json_writer.h"
 #include "libcore/base/number.h"
+#include "libcore/base/pool.h"
 
 struct esdb_selector {
     struct esdb_query query;
-    struct esdb_text *texts; /* for all lists; owned */
-    struct esdb_where *where;
-    char *bytes; /* bytes they refer to; owned */
-    size_t text_count, where_count, byte_count;
+    struct es_pool memory; /* of its lists and texts */
 };
 
 static const struct {
@@ -115,66 +113,51 @@ static int foreign(struct esdb_text what, struct esdb_error *err) {
                    (int)(what.len < 80 ? what.len : 80), what.at);
 }
 
-static bool take_text(struct esdb_selector *s, struct esdb_text string, struct esdb_text *out) {
-    if (string.len < 2 || string.at[0] != '"')
-        return false;
-    char *at = s->bytes + s->byte_count;
-    size_t len = fmt_json_decode(string, at, string.len);
-    s->byte_count += len;
-    *out = (struct esdb_text){at, len};
-    return true;
+/* These return 0, -ENOMEM, or ESDB_EINVALID. */
+
+static int take_list(struct esdb_selector *s, struct esdb_text value, const struct esdb_text **list, size_t *count) {
+    int rc = es_pool_strings(&s->memory, value, list, count);
+    return rc == 0 && *count == 0 ? ESDB_EINVALID : rc;
 }
 
-/* There is room for everything counted before. */
-static bool take_list(struct esdb_selector *s, struct esdb_text value, const struct esdb_text **list, size_t *count) {
-    struct fmt_json_walk w;
+static int take_wheres(struct esdb_selector *s, struct esdb_text value) {
+    size_t count = fmt_json_count(value), len;
+    struct esdb_where *where = es_pool_alloc(&s->memory, count * sizeof *where);
+    const struct esdb_text *pair;
     struct esdb_text element;
-    *list = s->texts + s->text_count;
-    *count = 0;
+    struct fmt_json_walk w;
+    if (!where)
+        return -ENOMEM;
+    s->query.where = where;
+    s->query.where_count = count;
     fmt_json_walk_init(&w, value);
-    while (fmt_json_element(&w, &element)) {
-        if (!take_text(s, element, &s->texts[s->text_count]))
-            return false;
-        s->text_count++;
-        ++*count;
+    for (size_t i = 0; i < count; i++) {
+        int rc = fmt_json_element(&w, &element) ? es_pool_strings(&s->memory, element, &pair, &len) : ESDB_EINVALID;
+        if (rc < 0 || len < 2)
+            return rc < 0 ? rc : ESDB_EINVALID;
+        where[i] = (struct esdb_where){pair[0], pair[1]};
     }
-    return *count > 0 && value.at[0] == '[';
+    return count > 0 ? 0 : ESDB_EINVALID;
 }
 
-static bool take_wheres(struct esdb_selector *s, struct esdb_text value) {
-    struct fmt_json_walk w, pair;
-    struct esdb_text element, key, text;
-    fmt_json_walk_init(&w, value);
-    while (fmt_json_element(&w, &element)) {
-        struct esdb_where *where = &s->where[s->where_count++];
-        fmt_json_walk_init(&pair, element);
-        if (!fmt_json_element(&pair, &key) || !fmt_json_element(&pair, &text) || !take_text(s, key, &where->key) ||
-            !take_text(s, text, &where->value))
-            return false;
-    }
-    s->query.where = s->where;
-    s->query.where_count = s->where_count;
-    return s->where_count > 0;
-}
-
-static bool take_number(struct esdb_text value, uint32_t *out) {
+static int take_number(struct esdb_text value, uint32_t *out) {
     uint64_t n;
     if (!es_digits_parse(value, &n) || n > UINT32_MAX)
-        return false;
+        return ESDB_EINVALID;
     *out = (uint32_t)n;
-    return true;
+    return 0;
 }
 
 static bool is_key(struct esdb_text key, const char *name) {
     return fmt_json_string_equal(key, fmt_text(name));
 }
 
-static bool take_member(struct esdb_selector *s, struct esdb_text key, struct esdb_text value) {
+static int take_member(struct esdb_selector *s, struct esdb_text key, struct esdb_text value) {
     struct esdb_query *q = &s->query;
     for (int i = 0; i < FLAGS; i++)
         if (is_key(key, flags[i].key)) {
             q->flags |= flags[i].flag;
-            return fmt_text_is(value, "true");
+            return fmt_text_is(value, "true") ? 0 : ESDB_EINVALID;
         }
     if (is_key(key, "streams"))
         return take_list(s, value, &q->streams, &q->stream_count);
@@ -187,40 +170,29 @@ static bool take_member(struct esdb_selector *s, struct esdb_text key, struct es
     if (is_key(key, "tags"))
         return take_list(s, value, &q->tags, &q->tag_count);
     if (is_key(key, "select"))
-        return take_text(s, value, &q->select);
+        return es_pool_string(&s->memory, value, &q->select);
     if (is_key(key, "select_timeout_ms"))
         return take_number(value, &q->select_timeout_ms);
     if (!is_key(key, "match"))
-        return false;
-    memcpy(s->bytes + s->byte_count, value.at, value.len);
-    q->match = (struct esdb_text){s->bytes + s->byte_count, value.len};
-    s->byte_count += value.len;
-    return true;
+        return ESDB_EINVALID;
+    q->match = value;
+    return es_pool_keep(&s->memory, &q->match);
 }
 
 int esdb_selector_read(struct esdb_text json, struct esdb_selector **out, struct esdb_error *err) {
-    struct esdb_text key, value;
+    struct esdb_text key = json, value;
     struct fmt_json_walk w;
     struct esdb_selector *s = calloc(1, sizeof *s);
-    size_t most = json.len / 2 + 1; /* an element has at least two bytes */
-    if (s) {
-        s->bytes = malloc(json.len + 1);
-        s->texts = calloc(most, sizeof *s->texts);
-        s->where = calloc(most, sizeof *s->where);
-    }
-    if (!s || !s->bytes || !s->texts || !s->where) {
-        esdb_selector_close(s);
+    if (!s)
         return es_fail(err, -ENOMEM, "selector");
-    }
     esdb_query_init(&s->query);
     fmt_json_walk_init(&w, json);
-    int rc = json.len >= 2 && json.at[0] == '{' ? 0 : foreign(json, err);
+    int rc = json.len >= 2 && json.at[0] == '{' ? 0 : ESDB_EINVALID;
     while (rc == 0 && fmt_json_next_member(&w, &key, &value))
-        if (!take_member(s, key, value))
-            rc = foreign(key, err);
+        rc = take_member(s, key, value);
     if (rc < 0) {
         esdb_selector_close(s);
-        return rc;
+        return rc == ESDB_EINVALID ? foreign(key, err) : es_fail(err, rc, "selector");
     }
     *out = s;
     return 0;
@@ -231,10 +203,7 @@ const struct esdb_query *esdb_selector_query(const struct esdb_selector *s) {
 }
 
 void esdb_selector_close(struct esdb_selector *s) {
-    if (!s)
-        return;
-    free(s->bytes);
-    free(s->texts);
-    free(s->where);
+    if (s)
+        es_pool_release(&s->memory);
     free(s);
 }

@@ -28,18 +28,15 @@ int es_members_init(struct es_members *m, struct esdb_text object, struct esdb_e
         return es_fail(err, -ENOMEM, "metadata");
     fmt_json_walk_init(&w, object);
     while (fmt_json_next_member(&w, &key, &value)) {
-        char *text = es_pool_alloc(&m->memory, key.len);
-
-        if (!text)
-            return es_fail(err, -ENOMEM, "metadata");
         struct es_member *member = &m->at[m->count++];
 
-        *member = (struct es_member){.key = {text, fmt_json_decode(key, text, key.len)},
-                                     .json = {key.at, (size_t)(value.at + value.len - key.at)},
-                                     .value = value};
+        member->json = (struct esdb_text){key.at, (size_t)(value.at + value.len - key.at)};
+        member->value = value;
+        if (es_pool_string(&m->memory, key, &member->key) != 0)
+            return es_fail(err, -ENOMEM, "metadata");
         if (fmt_text_is(member->key, "tags") && *value.at == '[')
             member->rule = ES_MEMBER_JOINS;
-        m->size += (size_t)(value.at + value.len - key.at) + 1;
+        m->size += member->json.len + 1;
     }
     return 0;
 }

@@ -67,9 +67,8 @@ int es_schema_validate(const struct esdb_schema *def, struct esdb_error *err);
 /* Adds the data of a "$schema-registered" event. 0 or -ENOMEM. */
 int es_schema_encode(const struct esdb_schema *def, struct es_buffer *out);
 
-/* Decode that, and an array of strings, into the pool; def->event_type must be set. 0, -ENOMEM, or ESDB_EINVALID: not of that form. */
+/* Decodes that into the pool; def->event_type must be set. 0, -ENOMEM, or ESDB_EINVALID: not of that form. */
 int es_schema_decode(struct esdb_text data, struct es_pool *pool, struct esdb_schema *def);
-int es_strings_decode(struct esdb_text array, struct es_pool *pool, const struct esdb_text **out, size_t *count);
 
 /* Returns whether the type is the current or a former name. */
 bool es_schema_has_name(const struct esdb_schema *def, struct esdb_text type);

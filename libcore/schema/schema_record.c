@@ -104,52 +104,21 @@ int es_schema_encode(const struct esdb_schema *def, struct es_buffer *out) {
 
 /* ---- decoding ---- */
 
-/* An absent string stays absent. */
-static int decode_string(struct esdb_text json, struct es_pool *pool, struct esdb_text *out) {
-    if (!json.at)
-        return 0;
-    if (json.len < 2 || json.at[0] != '"')
-        return ESDB_EINVALID;
-    char *text = es_pool_alloc(pool, json.len);
-    if (!text)
-        return -ENOMEM;
-    *out = (struct esdb_text){text, fmt_json_decode(json, text, json.len)};
-    return out->len <= json.len ? 0 : ESDB_EINVALID;
-}
-
-int es_strings_decode(struct esdb_text array, struct es_pool *pool, const struct esdb_text **out, size_t *count) {
-    struct fmt_json_walk w;
-    struct esdb_text element;
-    if (array.len == 0 || array.at[0] != '[')
-        return ESDB_EINVALID;
-    size_t room = fmt_json_count(array), n = 0;
-    struct esdb_text *strings = es_pool_alloc(pool, room * sizeof *strings);
-    int rc = strings ? 0 : -ENOMEM;
-    fmt_json_walk_init(&w, array);
-    while (rc == 0 && n < room && fmt_json_element(&w, &element))
-        rc = decode_string(element, pool, &strings[n++]);
-    if (rc < 0)
-        return rc;
-    *out = strings;
-    *count = n;
-    return 0;
-}
-
 int es_schema_decode(struct esdb_text data, struct es_pool *pool, struct esdb_schema *def) {
     struct esdb_schema d = *def;
     uint64_t version;
     size_t steps;
     if (!data.at || !es_digits_parse(fmt_json_get(data, "version"), &version))
         return ESDB_EINVALID;
-    int rc = es_strings_decode(fmt_json_get(data, "steps"), pool, &d.steps, &steps);
+    int rc = es_pool_strings(pool, fmt_json_get(data, "steps"), &d.steps, &steps);
     if (rc == 0)
-        rc = es_strings_decode(fmt_json_get(data, "former_types"), pool, &d.former_types, &d.former_type_count);
+        rc = es_pool_strings(pool, fmt_json_get(data, "former_types"), &d.former_types, &d.former_type_count);
     if (rc == 0)
-        rc = es_strings_decode(fmt_json_get(data, "examples"), pool, &d.examples, &d.example_count);
+        rc = es_pool_strings(pool, fmt_json_get(data, "examples"), &d.examples, &d.example_count);
     if (rc == 0)
-        rc = decode_string(fmt_json_get(data, "check"), pool, &d.check);
+        rc = es_pool_string(pool, fmt_json_get(data, "check"), &d.check);
     if (rc == 0)
-        rc = decode_string(fmt_json_get(data, "check_with"), pool, &d.check_with);
+        rc = es_pool_string(pool, fmt_json_get(data, "check_with"), &d.check_with);
     if (rc < 0)
         return rc;
     d.version = (uint32_t)version;

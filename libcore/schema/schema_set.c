@@ -83,9 +83,9 @@ static int take_lists(esdb_schemas *s, const struct esdb_event *e) {
     static const struct esdb_text everything = {"*", 1};
     int rc = ESDB_EINVALID;
     if (!e->binary)
-        rc = es_strings_decode(fmt_json_get(e->data, "enforced"), &s->memory, &s->enforced, &s->enforced_count);
+        rc = es_pool_strings(&s->memory, fmt_json_get(e->data, "enforced"), &s->enforced, &s->enforced_count);
     if (rc == 0)
-        rc = es_strings_decode(fmt_json_get(e->data, "types"), &s->memory, &s->types, &s->type_count);
+        rc = es_pool_strings(&s->memory, fmt_json_get(e->data, "types"), &s->types, &s->type_count);
     if (rc != ESDB_EINVALID)
         return rc;
     s->enforced = &everything;
