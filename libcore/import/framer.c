@@ -8,13 +8,10 @@
 #include "format/text/compare.h"
 #include "libcore/append/idempotent.h"
 #include "libcore/base/error.h"
-#include "libcore/base/json_writer.h"
 #include "libcore/base/number.h"
 #include "libcore/batch/batch.h"
 #include "libcore/import/ingest_inside.h"
 #include "libcore/os/clock.h"
-
-#define STREAMS_SHOWN 100 /* in a receipt */
 
 static_assert(ES_FRAME_BYTES + FMT_EVENT_SIZE_MAX < FMT_FRAME_SIZE_MAX, "any event fits into a frame that is not full");
 
@@ -279,70 +276,4 @@ struct es_reached es_framer_end_frame(struct es_framer *f) {
     if (f->o->idempotent)
         f->frame.flags |= f->has_cloudevents ? ESDB_IDEMPOTENT | ESDB_BY_SOURCE : ESDB_IDEMPOTENT;
     return reached;
-}
-
-/* ---- appending ---- */
-
-static struct esdb_import_expectation *expectation_at(const struct es_framer *f, size_t i) {
-    struct esdb_import_expectation *all = (void *)f->expectations.at;
-
-    return i < f->expectations.len / sizeof *all ? &all[i] : NULL;
-}
-
-int es_framer_demand(const struct es_framer *f, struct es_frame *frame, struct esdb_error *err) {
-    const struct esdb_import_expectation *x;
-    int rc = 0;
-
-    for (size_t i = 0; rc == 0 && (x = expectation_at(f, i)); i++)
-        rc = esdb_batch_expect(frame->batch, x->stream_id, x->expected, err);
-    return rc;
-}
-
-bool es_framer_reject(struct es_framer *f, esdb *db, const struct es_remote_store *remote, struct es_frame *frame) {
-    bool again = es_rejected_remove(&f->rejected, db, remote, f->o, frame->batch, &frame->event_lines);
-
-    if (f->rejected.line > 0)
-        frame->lines = f->rejected.line - 1;
-    return again;
-}
-
-void es_framer_chain(struct es_framer *f, const struct esdb_receipt *r) {
-    struct esdb_import_expectation *x;
-
-    for (size_t i = 0; (x = expectation_at(f, i)); i++)
-        for (size_t k = 0; k < r->stream_count && x->expected != ESDB_ANY; k++)
-            if (fmt_text_equal(r->streams[k].stream_id, x->stream_id))
-                x->expected = (int64_t)r->streams[k].last_version;
-}
-
-static void put_stream(struct es_buffer *b, const struct esdb_receipt_stream *s) {
-    es_put_text(b, "stream_id", s->stream_id);
-    es_put_number(b, "first_version", s->first_version);
-    es_put_number(b, "last_version", s->last_version);
-}
-
-void es_put_receipt(struct es_buffer *b, const struct esdb_receipt *r, uint64_t lines) {
-    es_put_object(b, NULL);
-    if (r->frame_index != 0)
-        es_put_number(b, "frame", r->frame_index);
-    es_put_number(b, "first_position", r->first_position);
-    es_put_number(b, "last_position", r->last_position);
-    es_put_number(b, "count", r->count);
-    es_put_number(b, "lines", lines);
-    if (r->stream_count == 1)
-        put_stream(b, r->streams);
-    else
-        es_put_number(b, "stream_count", r->stream_count);
-    if (r->stream_count > 1 && r->stream_count <= STREAMS_SHOWN) {
-        es_put_array(b, "streams");
-        for (size_t i = 0; i < r->stream_count; i++) {
-            es_put_object(b, NULL);
-            put_stream(b, &r->streams[i]);
-            es_put_end(b);
-        }
-        es_put_array_end(b);
-    }
-    if (r->existed)
-        es_put_bool(b, "existed", true);
-    es_buffer_add_string(b, "}\n");
 }

@@ -10,7 +10,7 @@
 #define ES_IMPORT_FRAMER_H
 
 #include "libcore/import/ingest.h"
-#include "libcore/import/rejected.h"
+#include "libcore/import/remote_store.h"
 
 #define ES_FRAME_BYTES (1u << 20) /* a frame that has reached this size is full */
 
@@ -19,6 +19,13 @@ struct es_frame {
     struct es_buffer event_lines; /* u64: the line of each of its events */
     uint64_t lines;               /* of the input that are done once it is written */
     unsigned flags;               /* for esdb_append() */
+};
+
+/* Events that fail their schemas, which are checked when a frame is appended, long after they were parsed. */
+struct es_rejected {
+    uint64_t skipped;      /* events that were removed and reported */
+    uint64_t line;         /* of the event that ends the import; 0: none */
+    struct esdb_error err; /* about that event */
 };
 
 struct es_framer {
@@ -85,7 +92,11 @@ struct es_reached es_framer_end_frame(struct es_framer *f);
 /* Adds the expectations to a frame. */
 int es_framer_demand(const struct es_framer *f, struct es_frame *frame, struct esdb_error *err);
 
-/* As es_rejected_remove(). If f->rejected.line is set afterwards, the import ends with this frame. */
+/* After ESDB_EINVALID: lists the events of the batch that fail their schemas. */
+void es_rejected_each(esdb *db, const esdb_batch *b, es_rejected_fn fn, void *context);
+
+/* With skip_bad, removes these events from the frame. Otherwise records the first one, which ends the import, and, if the
+ * options allow writing a part of the frame, removes it and all later ones. Returns whether to append the frame again. */
 bool es_framer_reject(struct es_framer *f, esdb *db, const struct es_remote_store *remote, struct es_frame *frame);
 
 /* Makes the next frame expect the versions that this one wrote. */

@@ -28,35 +28,27 @@ static enum fmt_envelope_key target_of(const struct esdb_import_map *map) {
 
 /* ---- paths: .name.name; a name with other characters can be quoted ---- */
 
-/* Returns the next name of a path, and advances the path. False: none, or invalid. */
-static bool next_name(struct esdb_text *path, struct esdb_text *name) {
-    struct es_path_step step;
-    bool found = es_path_next(path, ES_PATH_NAMES, &step);
-
-    *name = step.name;
-    return found;
-}
-
 /* Returns whether an unquoted name looks like part of a jq expression. */
 static bool is_jq(struct esdb_text name) {
     return memchr(name.at, '|', name.len) || memchr(name.at, '[', name.len) || memmem(name.at, name.len, "//", 2);
 }
 
 static bool path_is_valid(struct esdb_text path) {
-    struct esdb_text name;
+    struct es_path_step step;
 
     while (path.len > 0)
-        if (!next_name(&path, &name) || (name.at[-1] != '"' && is_jq(name)))
+        if (!es_path_next(&path, ES_PATH_NAMES, &step) || (step.name.at[-1] != '"' && is_jq(step.name)))
             return false;
     return true;
 }
 
 /* Finds the member that a path leads to, from its key to the end of its value. null counts as absent. */
 static bool find(struct esdb_text object, struct esdb_text path, struct esdb_text *value, struct esdb_text *member) {
-    struct esdb_text name, key, v;
+    struct es_path_step step;
+    struct esdb_text key, v;
     bool found = false;
 
-    while (next_name(&path, &name)) {
+    while (es_path_next(&path, ES_PATH_NAMES, &step)) {
         struct fmt_json_walk w;
 
         found = false;
@@ -64,7 +56,7 @@ static bool find(struct esdb_text object, struct esdb_text path, struct esdb_tex
             return false;
         fmt_json_walk_init(&w, object);
         while (fmt_json_next_member(&w, &key, &v))
-            if (fmt_json_string_equal(key, name)) {
+            if (fmt_json_string_equal(key, step.name)) {
                 found = true;
                 *value = v;
                 *member = (struct esdb_text){key.at, (size_t)(v.at + v.len - key.at)};
@@ -155,12 +147,13 @@ static bool next_path(const struct esdb_import_map *map, struct esdb_text *from,
 struct esdb_text es_mapping_unknown_column(const struct esdb_import_options *o,
                                            bool (*is_column)(void *context, struct esdb_text name), void *context) {
     for (size_t i = 0; i < o->map_count; i++) {
-        struct esdb_text from = o->maps[i].from, path, name;
+        struct esdb_text from = o->maps[i].from, path;
 
         while (next_path(&o->maps[i], &from, &path)) {
             struct esdb_text rest = path;
+            struct es_path_step step;
 
-            if (!next_name(&rest, &name) || rest.len > 0 || !is_column(context, name))
+            if (!es_path_next(&rest, ES_PATH_NAMES, &step) || rest.len > 0 || !is_column(context, step.name))
                 return path;
         }
     }
