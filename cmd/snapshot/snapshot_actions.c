@@ -16,25 +16,18 @@
 /* ---- saving ---- */
 
 /* Reads standard input until its end, or until it exceeds the limit. Returns an exit status. */
-static int read_state(char **out, size_t *len) {
-    size_t room = 64u << 10;
-    char *at = cmd_grow(NULL, room);
-    ssize_t n = 0;
-
+static int read_state(struct es_buffer *input) {
     if (isatty(0))
         cmd_message("reading the state from the terminal; press Ctrl-D to end");
-    *len = 0;
-    do {
-        if (*len == room)
-            at = cmd_grow(at, room *= 2);
-        n = read(0, at + *len, room - *len);
-        if (n > 0)
-            *len += (size_t)n;
-    } while ((n > 0 && *len <= FMT_SNAPSHOT_STATE_MAX) || (n < 0 && errno == EINTR));
-    *out = at;
-    if (n < 0) {
-        cmd_message("standard input: %s", strerror(errno));
-        return ES_EXIT_SYSTEM;
+    for (ssize_t n = 1; n != 0 && input->len <= FMT_SNAPSHOT_STATE_MAX;) {
+        if (es_buffer_reserve(input, 64u << 10) != 0)
+            return cmd_report(-ENOMEM, &(struct esdb_error){0});
+        n = read(0, input->at + input->len, input->room - input->len);
+        if (n < 0 && errno != EINTR) {
+            cmd_message("standard input: %s", strerror(errno));
+            return ES_EXIT_SYSTEM;
+        }
+        input->len += n > 0 ? (size_t)n : 0;
     }
     return 0;
 }
@@ -114,26 +107,25 @@ int cmd_snapshot_save(esdb *db, const struct cmd_snapshot_request *r) {
     struct esdb_new_snapshot s = {.version = r->version, .metadata = es_buffer_text(&r->metadata)};
     struct esdb_receipt receipt;
     struct esdb_error err = {0};
-    char *input = NULL;
+    struct es_buffer input = {0};
     uint64_t begin;
-    size_t len = 0;
     int rc = r->metadata.failed ? -ENOMEM : check_history(db, r->history, &begin, &err);
 
     if (rc < 0)
         return cmd_report(rc, &err);
-    int status = read_state(&input, &len);
+    int status = read_state(&input);
 
     if (status == 0)
-        status = take_state(r, input, len, &s);
+        status = take_state(r, input.chars, input.len, &s);
     if (status == 0) {
         rc = esdb_snapshot_save_of(db, r->stream, &s, begin, &receipt, &err);
         status = cmd_report(rc, &err);
         if (rc == 0 && !r->quiet)
             print_receipt(r, &s, &receipt);
     }
-    if (s.state.at != input)
+    if (s.state.at != input.chars)
         free((void *)s.state.at);
-    free(input);
+    es_buffer_release(&input);
     return status;
 }
 

@@ -13,7 +13,7 @@ struct cmd_snapshot_request {
     bool raw, json, quiet;
     bool has_at, has_upto, has_keep, has_version;
     uint64_t version;    /* of save */
-    const char *history; /* of save: "POSITION:MARK"; NULL: none */
+    const char *history; /* of save: a bookmark; NULL: none */
     uint64_t at, upto, keep;
     uint64_t as_of;
     bool nothing_yet;          /* --as-of is before the first event */

@@ -14,19 +14,6 @@
 
 /* ---- opening ---- */
 
-static int copy(struct esdb_text from, struct esdb_text *to) {
-    if (!from.at)
-        return 0;
-    char *at = es_malloc(from.len + 1);
-    if (!at)
-        return -ENOMEM;
-    memcpy(at, from.at, from.len);
-    at[from.len] = '\0';
-    to->at = at;
-    to->len = from.len;
-    return 0;
-}
-
 static void release_state(const esdb_fold *f, struct es_fold_state *s) {
     if (f->kind == ESDB_FOLD_TAGGED)
         es_tagged_release(&s->tagged);
@@ -51,20 +38,15 @@ static int take_init(esdb_fold *f, struct esdb_text init, struct esdb_error *err
         return es_fail(err, ESDB_EUSAGE, "the initial state: byte %zu: %s", wrong.offset + 1, wrong.what);
     if (f->kind == ESDB_FOLD_TAGGED && value.kind != '{')
         return es_fail(err, ESDB_EUSAGE, "the initial state is not an object");
-    if (copy((struct esdb_text){value.at, value.len}, &f->init) < 0)
+    if (es_buffer_reserve(&f->given_init, value.len) < 0)
         return es_fail(err, -ENOMEM, "fold");
-    f->init.len = fmt_json_strip(&value, (char *)(uintptr_t)f->init.at);
+    f->given_init.len = fmt_json_strip(&value, f->given_init.chars);
+    f->init = es_buffer_text(&f->given_init);
     struct es_fold_state probe = {0};
     struct es_tagged_why why;
     int rc = es_fold_begin_with(f, &probe, f->init, &why);
     release_state(f, &probe);
     return rc == 0 ? 0 : es_fail(err, rc == ESDB_EINVALID ? ESDB_EUSAGE : rc, "the initial state: %s", why.text);
-}
-
-int es_fold_set_init(esdb_fold *f, struct esdb_text state, struct esdb_error *err) {
-    free((void *)(uintptr_t)f->init.at);
-    f->init = (struct esdb_text){NULL, 0};
-    return copy(state, &f->init) < 0 ? es_fail(err, -ENOMEM, "fold") : 0;
 }
 
 static int open_kind(esdb_fold *f, struct esdb_error *err) {
@@ -93,11 +75,10 @@ int esdb_fold_open(const struct esdb_fold_options *o, esdb_fold **out, struct es
     f->flags = o->flags;
     f->timeout_ms = o->timeout_ms;
     f->timeout_option = o->timeout_option;
-    int rc = copy(o->program, &f->program);
-    if (rc < 0)
-        es_fail(err, rc, "fold");
-    if (rc == 0)
-        rc = take_init(f, o->init, err);
+    es_buffer_add_text(&f->program_text, o->program);
+    es_buffer_add(&f->program_text, "", 1); /* so that an empty program is not absent */
+    f->program = (struct esdb_text){f->program_text.chars, o->program.len};
+    int rc = f->program_text.failed ? es_fail(err, -ENOMEM, "fold") : take_init(f, o->init, err);
     if (rc == 0)
         rc = open_kind(f, err);
     if (rc < 0) {
@@ -130,8 +111,9 @@ void esdb_fold_close(esdb_fold *f) {
     es_buffer_release(&f->window_events);
     es_buffer_release(&f->names);
     es_buffer_release(&f->text);
-    free((void *)(uintptr_t)f->program.at);
-    free((void *)(uintptr_t)f->init.at);
+    es_buffer_release(&f->program_text);
+    es_buffer_release(&f->given_init);
+    es_buffer_release(&f->saved_state);
     free(f);
 }
 

@@ -69,7 +69,8 @@ struct es_fold_copies {
 struct esdb_fold {
     enum esdb_fold_kind kind;
     unsigned flags;
-    struct esdb_text program, init; /* owned */
+    struct esdb_text program, init; /* point into the next ones; a projection continues with its saved state */
+    struct es_buffer program_text, given_init, saved_state;
     uint32_t timeout_ms;
     const char *timeout_option;
     void (*progress)(void *context, uint64_t done, uint64_t total); /* may be NULL */
@@ -113,9 +114,6 @@ int es_fold_begin_with(esdb_fold *f, struct es_fold_state *s, struct esdb_text j
 /* Prints the signature of the fold that snapshots and projections record. Returns it. */
 #define ES_FOLD_SIGNATURE_ROOM 64u
 struct esdb_text es_fold_signature(const esdb_fold *f, char out[ES_FOLD_SIGNATURE_ROOM]);
-
-/* Replaces the initial state with stored JSON. */
-int es_fold_set_init(esdb_fold *f, struct esdb_text state, struct esdb_error *err);
 
 /* Folds one event into the state, or queues it for jq. */
 int es_fold_event(esdb_fold *f, uint32_t state, const struct esdb_event *e, struct esdb_error *err);

@@ -128,7 +128,11 @@ static int take_state(struct named *n, const struct esdb_event *e, struct esdb_e
         return 0;
     }
     n->is_kept = true;
-    return es_fold_set_init(n->fold, state, err);
+    es_buffer_clear(&n->fold->saved_state);
+    if (es_buffer_add_text(&n->fold->saved_state, state) < 0)
+        return es_fail(err, -ENOMEM, "fold");
+    n->fold->init = es_buffer_text(&n->fold->saved_state);
+    return 0;
 }
 
 static int load(struct named *n, bool anew, struct esdb_error *err) {
@@ -290,14 +294,13 @@ static int go_on(struct named *n, struct esdb_error *err) {
     return rc == 0 ? esdb_subscription_save(n->sub, f->end, &counts, ESDB_SAVE_LAZY, err) : rc;
 }
 
-/* init, flags: those that the fold was opened with. */
-static int try_run(const struct named *held, bool anew, struct esdb_text init, unsigned flags, struct esdb_error *err) {
+/* flags: those that the fold was opened with. */
+static int try_run(const struct named *held, bool anew, unsigned flags, struct esdb_error *err) {
     struct named n = *held;
     es_fold_clear(n.fold);
     n.fold->flags = flags;
-    int rc = es_fold_set_init(n.fold, init, err);
-    if (rc == 0)
-        rc = load(&n, anew, err);
+    n.fold->init = es_buffer_text(&n.fold->given_init);
+    int rc = load(&n, anew, err);
     if (rc == 0)
         rc = go_on(&n, err);
     es_buffer_release(&n.made.sources.names);
@@ -305,14 +308,10 @@ static int try_run(const struct named *held, bool anew, struct esdb_text init, u
 }
 
 static int run(const struct named *n, bool anew, struct esdb_error *err) {
-    esdb_fold *f = n->fold;
-    struct esdb_text init = f->init; /* owned: a saved state takes its place */
-    unsigned flags = f->flags;
+    unsigned flags = n->fold->flags;
     int rc = FOLD_AGAIN;
-    f->init = (struct esdb_text){0};
     for (int i = 0; rc > 0 && i < FOLD_TRIES; i++)
-        rc = try_run(n, anew, init, flags, err);
-    free((void *)(uintptr_t)init.at);
+        rc = try_run(n, anew, flags, err);
     return rc > 0 ? es_fail_stream(err, ESDB_EUNAVAILABLE, n->name, "events are being erased; try again") : rc;
 }
 

@@ -238,20 +238,18 @@ static int not_savable(struct esdb_error *err) {
 
 static int read_all(esdb_fold *f, esdb *db, const struct esdb_query *q, struct es_stream_filter *filter,
                     const struct esdb_text *names, size_t count, struct esdb_error *err) {
-    struct esdb_query rest;
     bool of_one = names && count == 1 && !fmt_is_system(names[0]), per_stream = f->flags & ESDB_FOLD_PER_STREAM;
     bool makes_state = f->kind == ESDB_FOLD_TAGGED || f->kind == ESDB_FOLD_REDUCE;
     bool needs_all = makes_state && (per_stream || of_one) && es_query_takes_all(q);
     bool resumable = needs_all && !(q->flags & (ESDB_REVERSE | ESDB_UPCAST)); /* a snapshot names no schemas */
-    struct esdb_query now;
     int rc = esdb_end_position(db, &f->begun, err);
     if (rc < 0)
         return rc;
-    now = *q; /* for a consistent view of snapshots, deletions and events */
+    struct esdb_query now = *q; /* for a consistent view of snapshots, deletions and events */
     if (f->begun > 0 && now.as_of >= f->begun)
         now.as_of = f->begun - 1;
     f->end = now.as_of < UINT64_MAX ? now.as_of + 1 : UINT64_MAX;
-    rest = now;
+    struct esdb_query rest = now;
     f->one = !per_stream;
     f->savable = resumable && !f->init.at;
     if (f->flags & ESDB_FOLD_WILL_SAVE && !f->savable)

@@ -62,16 +62,17 @@ static bool is_large_integer(struct esdb_text n) {
     return value >= LARGE || value <= -LARGE;
 }
 
-static int note(struct esdb_text json, struct es_buffer *list) {
+static void note(struct esdb_text json, struct es_buffer *list) {
     for (struct esdb_text n; es_json_next_number(&json, &n);)
-        if (is_large_integer(n) && (es_buffer_add(list, n.at, n.len) || es_buffer_add(list, ",", 1)))
-            return -ENOMEM;
-    return 0;
+        if (is_large_integer(n))
+            es_buffer_printf(list, "%.*s,", (int)n.len, n.at);
 }
 
 int es_large_numbers_note(const struct esdb_event *e, struct es_buffer *list) {
-    int rc = e->binary ? 0 : note(e->data, list);
-    return rc < 0 ? rc : note(e->metadata, list);
+    if (!e->binary)
+        note(e->data, list);
+    note(e->metadata, list);
+    return es_buffer_check(list);
 }
 
 /* ---- putting them back ---- */
@@ -84,9 +85,7 @@ static int by_value(const void *a, const void *b) {
 static int by_text(const void *a, const void *b) {
     const struct number *x = a, *y = b;
     int order = by_value(a, b);
-    if (order == 0 && x->text.len != y->text.len)
-        order = x->text.len < y->text.len ? -1 : 1;
-    return order ? order : memcmp(x->text.at, y->text.at, x->text.len);
+    return order ? order : fmt_text_compare(x->text, y->text);
 }
 
 /* Fills `numbers` in order and without repetitions, and returns their count. */
@@ -118,7 +117,7 @@ static bool are_kept(struct number *numbers, size_t count, struct esdb_text json
 static int replace(const struct number *numbers, size_t count, struct esdb_text *json, struct es_buffer *room) {
     struct esdb_text rest = *json;
     const char *copied = json->at;
-    room->len = 0;
+    es_buffer_clear(room);
     for (struct number n = {0}; es_json_next_number(&rest, &n.text);) {
         n.value = value_of(n.text);
         const struct number *found = bsearch(&n, numbers, count, sizeof n, by_value);
@@ -127,15 +126,13 @@ static int replace(const struct number *numbers, size_t count, struct esdb_text 
         if ((found > numbers && by_value(found - 1, &n) == 0) ||
             (found + 1 < numbers + count && by_value(found + 1, &n) == 0))
             return ESDB_EINVALID;
-        if (es_buffer_add(room, copied, (size_t)(n.text.at - copied)) ||
-            es_buffer_add(room, found->text.at, found->text.len))
-            return -ENOMEM;
+        es_buffer_add(room, copied, (size_t)(n.text.at - copied));
+        es_buffer_add_text(room, found->text);
         copied = rest.at;
     }
-    if (es_buffer_add(room, copied, (size_t)(json->at + json->len - copied)))
-        return -ENOMEM;
+    es_buffer_add(room, copied, (size_t)(json->at + json->len - copied));
     *json = es_buffer_text(room);
-    return 0;
+    return es_buffer_check(room);
 }
 
 int es_large_numbers_restore(struct esdb_text list, struct esdb_text *json, struct es_buffer *room) {

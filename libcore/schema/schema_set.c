@@ -11,7 +11,9 @@
 
 static int by_name(const void *a, const void *b) {
     const struct esdb_text *x = a, *y = b;
-    return x->len != y->len ? (x->len < y->len ? -1 : 1) : memcmp(x->at, y->at, x->len);
+    if (x->len != y->len)
+        return x->len < y->len ? -1 : 1;
+    return memcmp(x->at, y->at, x->len);
 }
 
 int es_schemas_index(esdb_schemas *s) {
