@@ -85,14 +85,14 @@ static const struct action {
     unsigned open_flags, options;
     int min, max; /* number of operands */
 } actions[] = {
-    {"create", cmd_link_create, ESDB_APPEND, BIT(OPT_JQ) | BIT(OPT_JQ_FILE) | BIT(OPT_JQ_TIMEOUT) | BIT(OPT_FROM), 1,
-     INT_MAX},
-    {"run", cmd_link_run, ESDB_APPEND, BIT(OPT_ONCE) | BIT(OPT_LEASE), 0, INT_MAX},
-    {"start", cmd_link_start, ESDB_APPEND, 0, 1, INT_MAX},
-    {"stop", cmd_link_stop, ESDB_APPEND, 0, 1, INT_MAX},
-    {"list", cmd_link_list, ESDB_READ, BIT(OPT_JSON), 0, 0},
-    {"info", cmd_link_info, ESDB_READ, BIT(OPT_JSON) | BIT(OPT_SKIPPED), 1, INT_MAX},
-    {"delete", cmd_link_delete, ESDB_APPEND, BIT(OPT_WITH_STREAM), 1, INT_MAX},
+    [LINK_CREATE] = {"create", cmd_link_create, ESDB_APPEND,
+                     BIT(OPT_JQ) | BIT(OPT_JQ_FILE) | BIT(OPT_JQ_TIMEOUT) | BIT(OPT_FROM), 1, INT_MAX},
+    [LINK_RUN] = {"run", cmd_link_run, ESDB_APPEND, BIT(OPT_ONCE) | BIT(OPT_LEASE), 0, INT_MAX},
+    [LINK_START] = {"start", cmd_link_change, ESDB_APPEND, 0, 1, INT_MAX},
+    [LINK_STOP] = {"stop", cmd_link_change, ESDB_APPEND, 0, 1, INT_MAX},
+    [LINK_LIST] = {"list", cmd_link_list, ESDB_READ, BIT(OPT_JSON), 0, 0},
+    [LINK_INFO] = {"info", cmd_link_info, ESDB_READ, BIT(OPT_JSON) | BIT(OPT_SKIPPED), 1, INT_MAX},
+    [LINK_DELETE] = {"delete", cmd_link_change, ESDB_APPEND, BIT(OPT_WITH_STREAM), 1, INT_MAX},
 };
 
 static char *program_file; /* its contents */
@@ -133,10 +133,11 @@ static const struct action *parse(struct link_request *r, struct cmd_args *args)
         given |= BIT(id);
         take_option(r, args, id);
     }
-    a = &actions[CMD_FIND_ACTION(args, actions)];
+    r->action = (enum link_action)CMD_FIND_ACTION(args, actions);
+    a = &actions[r->action];
     r->names = args->operands + 1;
     r->count = args->count - 1;
-    if (given & ~a->options || (a->run != cmd_link_create && (cmd_selection_given(0) || cmd_range_given())))
+    if (given & ~a->options || (r->action != LINK_CREATE && (cmd_selection_given(0) || cmd_range_given())))
         cmd_usage_error("%s does not take this option; see --help", a->name);
     if (r->count < a->min)
         cmd_usage_error("%s: missing NAME", a->name);
@@ -145,7 +146,7 @@ static const struct action *parse(struct link_request *r, struct cmd_args *args)
     if (r->timeout_ms > 0 && !r->program)
         cmd_usage_error("--jq-timeout needs --jq or --jq-file");
     esdb_query_init(&r->selection);
-    if (a->run == cmd_link_create)
+    if (r->action == LINK_CREATE)
         cmd_select(&r->selection, r->names + 1, r->count - 1);
     return a;
 }

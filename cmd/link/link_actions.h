@@ -7,6 +7,7 @@
 
 /* The parsed command line. */
 struct link_request {
+    enum link_action { LINK_CREATE, LINK_RUN, LINK_START, LINK_STOP, LINK_LIST, LINK_INFO, LINK_DELETE } action;
     char **names;
     int count;
     struct esdb_query selection;
@@ -18,9 +19,7 @@ struct link_request {
 
 /* link_edit.c */
 int cmd_link_create(esdb *db, const struct link_request *r);
-int cmd_link_start(esdb *db, const struct link_request *r);
-int cmd_link_stop(esdb *db, const struct link_request *r);
-int cmd_link_delete(esdb *db, const struct link_request *r);
+int cmd_link_change(esdb *db, const struct link_request *r); /* start, stop, delete */
 
 /* link_run.c */
 int cmd_link_run(esdb *db, const struct link_request *r);

@@ -14,35 +14,20 @@ int cmd_link_create(esdb *db, const struct link_request *r) {
     return cmd_report(rc, &err);
 }
 
-static int change_each(esdb *db, const struct link_request *r,
-                       int (*change)(esdb *db, struct esdb_text name, struct esdb_error *err)) {
+static int change(esdb *db, const struct link_request *r, struct esdb_text name, struct esdb_error *err) {
+    if (r->action == LINK_DELETE)
+        return esdb_link_delete(db, name, r->with_stream, err);
+    return r->action == LINK_START ? esdb_link_start(db, name, err) : esdb_link_stop(db, name, err);
+}
+
+int cmd_link_change(esdb *db, const struct link_request *r) {
     int status = 0;
 
     for (int i = 0; i < r->count; i++) {
         struct esdb_error err = {0};
-        int one = cmd_report(change(db, fmt_text(r->names[i]), &err), &err);
+        int one = cmd_report(change(db, r, fmt_text(r->names[i]), &err), &err);
 
         status = status ? status : one;
     }
     return status;
-}
-
-int cmd_link_start(esdb *db, const struct link_request *r) {
-    return change_each(db, r, esdb_link_start);
-}
-
-int cmd_link_stop(esdb *db, const struct link_request *r) {
-    return change_each(db, r, esdb_link_stop);
-}
-
-static int delete_alone(esdb *db, struct esdb_text name, struct esdb_error *err) {
-    return esdb_link_delete(db, name, false, err);
-}
-
-static int delete_with_stream(esdb *db, struct esdb_text name, struct esdb_error *err) {
-    return esdb_link_delete(db, name, true, err);
-}
-
-int cmd_link_delete(esdb *db, const struct link_request *r) {
-    return change_each(db, r, r->with_stream ? delete_with_stream : delete_alone);
 }

@@ -165,39 +165,33 @@ int esdb_consumer_wait(esdb_consumer *t, int timeout_ms, struct esdb_error *err)
 
 /* ---- passing events to a function ---- */
 
-/* Passes an event to the handler, or waits if there is none. *over: finished. */
-static int give_one(struct esdb_consumer *t, esdb_handler *handler, void *context, bool *over) {
+/* Passes an event to the handler, or waits if there is none. ESDB_END: finished. */
+static int give_one(struct esdb_consumer *t, esdb_handler *handler, void *context) {
     char reason[ESDB_REASON_SIZE] = "";
-    struct es_failure why = {.exit_status = -1};
     struct es_delivery *d;
-    enum esdb_handled said;
     struct esdb_event e;
     int rc = es_pull_take(t, 1, UINT64_MAX, NULL, &d, &e);
 
-    if (rc == ESDB_END) {
-        rc = es_pull_wait(t, ES_CONSUMER_SLICE_MS);
-        *over = rc == ESDB_END;
-        return *over ? 0 : rc;
-    }
     if (rc != 0)
-        return rc;
-    said = handler(context, &e, reason);
-    *over = said == ESDB_STOP;
-    why.reason = (struct esdb_text){reason, strnlen(reason, sizeof reason)};
-    return es_pull_answer(t, d, said, &why);
+        return rc == ESDB_END ? es_pull_wait(t, ES_CONSUMER_SLICE_MS) : rc;
+
+    enum esdb_handled said = handler(context, &e, reason);
+    struct es_failure why = {.reason = {reason, strnlen(reason, sizeof reason)}, .exit_status = -1};
+
+    rc = es_pull_answer(t, d, said, &why);
+    return rc == 0 && said == ESDB_STOP ? ESDB_END : rc;
 }
 
 int esdb_consume(esdb *db, const struct esdb_consume_options *o, esdb_handler *handler, void *context,
                  struct esdb_error *err) {
     struct esdb_consumer *t;
-    bool over = false;
     int rc = open_lanes(db, o, 1, &t, err), last;
 
     if (rc != 0)
         return rc;
-    while (rc == 0 && !over)
-        rc = give_one(t, handler, context, &over);
-    rc = es_pull_result(t, rc, err);
+    while (rc == 0)
+        rc = give_one(t, handler, context);
+    rc = es_pull_result(t, rc == ESDB_END ? 0 : rc, err);
     last = esdb_consumer_close(t, rc ? NULL : err);
     return rc ? rc : last;
 }

@@ -63,14 +63,11 @@ int es_token_check_copies(esdb *db, const esdb_token *t, struct esdb_text stream
 
 /* Finds a position at or before the creation of a subscription. Its record cannot tell: that is repeated now and then. */
 static int find_creation(esdb *db, struct esdb_text name, uint64_t *position, struct esdb_error *err) {
-    struct esdb_subscription_info info;
     esdb_subscription *s;
     int rc = esdb_subscription_open(db, name, 0, &s, err);
     if (rc < 0)
         return rc;
-    rc = esdb_subscription_info(s, &info, err);
-    if (rc == 0)
-        rc = esdb_position_at(db, info.created_us, position, err);
+    rc = esdb_position_at(db, s->record.created_us, position, err);
     esdb_subscription_close(s);
     return rc;
 }

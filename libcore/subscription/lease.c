@@ -107,7 +107,7 @@ int esdb_subscription_renew(esdb_subscription *s, uint64_t epoch, uint64_t after
     int rc = es_sub_find_node(s, err);
     for (int i = 0; rc == 0 && i < ES_SUB_CONFLICTS_MAX; i++) {
         uint64_t now = es_boottime_ms();
-        rc = es_sub_reload(s, err);
+        rc = esdb_subscription_look(s, err);
         if (rc < 0)
             return rc;
         if (!is_ours(s, epoch))
@@ -155,7 +155,7 @@ void es_sub_lease_release(esdb_subscription *s) {
     s->db->lock_timeout_ms = timeout_ms < RELEASE_MS ? timeout_ms : RELEASE_MS;
     s->leases = false;
     for (int i = 0; i < 3 && rc == ES_SUB_OVERTAKEN; i++) {
-        rc = es_sub_reload(s, NULL) == 0 && is_ours(s, epoch) ? write_lease(s, ES_SUB_RELEASED, 0, NULL) : 0;
+        rc = esdb_subscription_look(s, NULL) == 0 && is_ours(s, epoch) ? write_lease(s, ES_SUB_RELEASED, 0, NULL) : 0;
         if (rc == ES_SUB_OVERTAKEN && es_sub_catch_up(s, NULL) < 0)
             rc = 0;
     }

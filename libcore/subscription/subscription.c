@@ -97,8 +97,8 @@ static int load_record(esdb_subscription *s, uint64_t version, struct esdb_error
     return 0;
 }
 
-static int missing(const esdb_subscription *s, struct esdb_error *err) {
-    return es_fail(err, ESDB_ENOTFOUND, "%s: no such subscription", s->name);
+static bool exists(const struct es_sub_state *whole) {
+    return whole->version >= 0 && whole->kind != ES_SUB_REMOVED;
 }
 
 /* Reads the record that *state refers to. Compaction may remove it once a newer state repeats the selector; then reads
@@ -109,7 +109,7 @@ static int load_record_of(esdb_subscription *s, struct es_sub_state *state, stru
         uint64_t record = state->record;
         int rc = load_record(s, record, &why);
         if (rc == ESDB_ECORRUPT && es_sub_load_state(s, 0, state, NULL) == 0 && state->record != record &&
-            state->version >= 0 && state->kind != ES_SUB_REMOVED)
+            exists(state))
             continue;
         return es_pass_on(err, rc, &why);
     }
@@ -120,8 +120,8 @@ static int load_whole(esdb_subscription *s, struct esdb_error *err) {
     int rc = es_sub_load(s, err);
     if (rc < 0)
         return rc;
-    if (s->state.version < 0 || s->state.kind == ES_SUB_REMOVED)
-        return missing(s, err);
+    if (!exists(&s->state))
+        return es_fail(err, ESDB_ENOTFOUND, "%s: no such subscription", s->name);
     return load_record_of(s, &s->state, err);
 }
 
@@ -218,7 +218,7 @@ static int lost(const esdb_subscription *s, const struct es_sub_state *now, stru
                    (unsigned long long)now->pid, now->host);
 }
 
-int es_sub_reload(esdb_subscription *s, struct esdb_error *err) {
+int esdb_subscription_look(esdb_subscription *s, struct esdb_error *err) {
     struct es_sub_state now;
     int rc = es_sub_load_state(s, s->part, &now, err);
     /* In a replicated store, events that this node has written may not have arrived here yet. */
@@ -237,15 +237,11 @@ int es_sub_reload(esdb_subscription *s, struct esdb_error *err) {
 static int load_held(esdb_subscription *s, struct esdb_error *err) {
     struct es_sub_state whole;
     int rc = es_sub_load_state(s, 0, &whole, err);
-    if (rc == 0 && (whole.version < 0 || whole.kind == ES_SUB_REMOVED))
+    if (rc == 0 && !exists(&whole))
         rc = es_fail(err, ESDB_ENOTFOUND, "%s: was removed", s->name);
     if (rc == 0)
         rc = load_record_of(s, &whole, err);
     return rc < 0 ? rc : es_sub_load(s, err);
-}
-
-int esdb_subscription_look(esdb_subscription *s, struct esdb_error *err) {
-    return es_sub_reload(s, err);
 }
 
 static int occupied(esdb_subscription *s, struct esdb_error *err) {
@@ -395,7 +391,7 @@ int esdb_subscription_ack(esdb_subscription *s, uint64_t position, struct esdb_e
     uint64_t end;
     int rc = esdb_end_position(s->db, &end, err);
     if (rc == 0)
-        rc = es_sub_reload(s, err);
+        rc = esdb_subscription_look(s, err);
     if (rc == 0)
         rc = es_sub_check_owner(s, err);
     if (rc < 0)
@@ -436,7 +432,7 @@ static int intrude(esdb_subscription *s, struct es_sub_change *c, struct esdb_er
         holds_parts = rc == 0;
     }
     if (rc == ESDB_EUNAVAILABLE && forces)
-        rc = es_sub_reload(s, err);
+        rc = esdb_subscription_look(s, err);
     else
         es_pass_on(err, rc, &why);
     if (rc == 0 && c->kind != ES_SUB_REMOVED)
@@ -515,7 +511,7 @@ static int create(esdb *db, struct esdb_text name, const struct esdb_query *q, c
     if (rc < 0)
         return rc;
     rc = es_sub_load(s, err);
-    if (rc == 0 && s->state.version >= 0 && s->state.kind != ES_SUB_REMOVED)
+    if (rc == 0 && exists(&s->state))
         rc = es_fail(err, ESDB_ECONFLICT, "%s: subscription already exists", s->name);
     s->record = *record;
     s->record.created_us = es_clock_us();

@@ -152,8 +152,6 @@ int es_sub_create_projection(esdb *db, struct esdb_text name, const struct esdb_
 int es_sub_load(esdb_subscription *s, struct esdb_error *err);
 /* Likewise that of one of its parts, or of the whole (0). */
 int es_sub_load_state(const esdb_subscription *s, uint32_t part, struct es_sub_state *out, struct esdb_error *err);
-/* Reloads after another process has written, and checks that the claim still holds. ESDB_EUNAVAILABLE, ESDB_ENOTFOUND. */
-int es_sub_reload(esdb_subscription *s, struct esdb_error *err);
 
 /* The name of the stream of a part, or of the whole (0), in `room`. */
 struct esdb_text es_sub_stream(const esdb_subscription *s, uint32_t part, char room[FMT_STREAM_NAME_MAX + 1]);
