@@ -194,7 +194,7 @@ int es_view_search(struct es_view *v, struct es_view_stream *s, uint64_t from, u
         uint64_t middle = from + (to - from) / 2;
         uint32_t ordinal;
         int rc = es_view_ordinal(v, s, middle, &ordinal, err);
-        if (rc < 0)
+        if (rc != 0)
             return rc;
         if (v->seg->header.first_position + ordinal < position)
             from = middle + 1;
