@@ -243,7 +243,8 @@ void es_seal_rolled(esdb *db, uint64_t active) {
         es_version_cache_release(db);
         seal_closed(db, active, false, NULL);
     }
-    es_unlock(db->lock, ES_LOCK_COMPACTION);
+    if (!db->holds_compaction) /* a compaction appends, too, and must keep its lock */
+        es_unlock(db->lock, ES_LOCK_COMPACTION);
     db->sealed_until = active;
 }
 

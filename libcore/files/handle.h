@@ -95,7 +95,7 @@ struct esdb {
     int dir, log, tables;  /* directories; tables may be -1 for readers */
     int lock;              /* -1: this handle cannot write */
     unsigned holds_append; /* how often this handle has taken the append lock and not released it: log/lock.h */
-    bool holds_sync;
+    bool holds_sync, holds_compaction;
     dev_t device; /* of the directory */
     ino_t inode;
     bool copies_up; /* read-only handle: the first writer may copy the files that are mapped here (es_copies_up) */

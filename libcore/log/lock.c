@@ -151,7 +151,14 @@ int es_lock_compaction(esdb *db, struct esdb_error *err) {
     int rc = wait_for(db, ES_LOCK_COMPACTION, NULL, NULL, "the compaction lock is busy", NULL, err);
     if (rc == 0 && (rc = es_check_place(db, err)) < 0)
         es_unlock(db->lock, ES_LOCK_COMPACTION);
+    db->holds_compaction = rc == 0;
     return rc;
+}
+
+void es_unlock_compaction(esdb *db) {
+    assert(db->holds_compaction);
+    db->holds_compaction = false;
+    es_unlock(db->lock, ES_LOCK_COMPACTION);
 }
 
 void es_unlock_sync_quietly(esdb *db) {

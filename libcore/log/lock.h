@@ -1,6 +1,6 @@
 /* lock.h: the append lock and the sync lock. Lock order: append, then sync.
  *
- * db->holds_append and db->holds_sync tell what a handle holds. A function that needs a lock asserts it.
+ * db->holds_append, holds_sync and holds_compaction tell what a handle holds. A function that needs a lock asserts it.
  * The append lock nests, because a reader takes it to mend the head page, and the daemon reads while it holds the lock. */
 #ifndef ES_LOG_LOCK_H
 #define ES_LOG_LOCK_H
@@ -27,8 +27,9 @@ int es_try_lock_sync(esdb *db);
 /* Waits for the sync lock as es_lock_append does. */
 int es_lock_sync(esdb *db, struct esdb_error *err);
 
-/* Waits for the compaction lock, which must be taken before the others. Released with es_unlock. */
+/* Waits for the compaction lock, which must be taken before the others. */
 int es_lock_compaction(esdb *db, struct esdb_error *err);
+void es_unlock_compaction(esdb *db);
 
 /* Releases the sync lock, then wakes all processes that wait for a watermark. */
 void es_unlock_sync(esdb *db);

@@ -370,7 +370,7 @@ static int compact_log(esdb *db, enum es_rewrite_form form, const struct esdb_co
     db->borrowers++;
     rc = compact_twice(&c, err);
     db->borrowers--;
-    es_unlock(db->lock, ES_LOCK_COMPACTION);
+    es_unlock_compaction(db);
     es_superseded_release(&c.superseded);
     es_window_release(&c.window);
     return esdb_span_end(&span, rc, ESDB_FIELDS(ES_COUNT("segments", out->segments), ES_COUNT("events", out->events)));

@@ -37,7 +37,7 @@ int es_leaving_ids_flush(struct es_leaving_ids *l, struct esdb_error *err) {
     int rc = 0;
     if (l->batch && esdb_batch_count(l->batch) > 0) {
         rc = es_removed_ids_end(l->batch, err);
-        if (rc == 0) /* sealing would take the compaction lock, and release it */
+        if (rc == 0) /* sealing would index the segment that is being replaced */
             rc = esdb_append(l->db, l->batch, ESDB_USE_RESERVE | ESDB_NO_SEAL, &receipt, err);
     }
     es_leaving_ids_release(l);

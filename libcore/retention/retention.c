@@ -393,7 +393,7 @@ static bool make_room(esdb *db) {
         }
         free(names);
     }
-    es_unlock(db->lock, ES_LOCK_COMPACTION);
+    es_unlock_compaction(db);
     return removed > 0;
 }
 
