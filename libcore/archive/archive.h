@@ -3,11 +3,12 @@
  *
  *   archive_place.c      stores archives in a directory or through a command
  *   archive_file.c       writes events to a file and reads them back; checks everything that can be checked
+ *   archive_child.c      runs the helper that packs and unpacks such a file
  *   archive_line.c       parses a line into an event
  *   archive_manifest.c   prints and parses manifests
  *   archive_owner.c      decides whose an archive is
- *   archive_note.c       records in the store where archives are kept
- *   archive_outdated.c   records which of these places an erasure has yet to reach
+ *   archive_note.c       writes and reads what the store records about archives and their places
+ *   archive_outdated.c   decides which of these places an erasure has yet to reach
  *   archive_cut.c        archives what scavenging removes
  *   archive_erase.c      removes erased events and permanently deleted streams
  *   archive_list.c       lists archives
@@ -20,9 +21,8 @@
 
 #include "format/archive_key.h"
 #include "format/checksum.h"
-#include "libcore/base/buffer.h"
-#include "libcore/base/error.h"
-#include "libcore/esdb.h"
+#include "format/text/compare.h"
+#include "libcore/base/json_writer.h"
 #include "libcore/files/handle.h"
 
 #define ES_ARCHIVE_EVENTS "events.jsonl"
@@ -46,18 +46,23 @@ struct esdb_archive {
     void *context;
 };
 
+/* The stream of a manifest or an entry. */
+#define ES_ARCHIVE_STREAM(x) ((struct esdb_text){(x)->stream, (x)->stream_len})
+
 /* ---- unnamed temporary files ---- */
 
 struct es_scratch {
     int fd; /* -1: not created yet */
     uint64_t len;
-    struct es_buffer tail; /* last bytes, not written yet */
+    struct es_buffer tail;       /* last bytes, not written yet */
+    struct es_buffer line, room; /* of the event that was read last */
 };
 #define ES_SCRATCH_NONE \
     { .fd = -1 }
 int es_scratch_add(struct es_scratch *s, const void *bytes, size_t len, struct esdb_error *err);
 int es_scratch_flush(struct es_scratch *s, struct esdb_error *err); /* call before es_pread of s->fd */
-int es_scratch_cut(struct es_scratch *s, uint64_t len, struct esdb_error *err);
+/* Reads the event of a line that was added and flushed. It is valid until the next call. */
+int es_scratch_event(struct es_scratch *s, uint64_t at, uint32_t len, struct esdb_event *out, struct esdb_error *err);
 void es_scratch_release(struct es_scratch *s);
 
 /* ---- storage ---- */
@@ -76,7 +81,7 @@ int es_archive_remove(esdb_archive *a, const char *key, struct esdb_error *err);
 int es_archive_reach_own(esdb *db, esdb_archive **opened, struct esdb_error *err);
 /* Creates the folder if it does not exist. */
 int es_archive_make(esdb_archive *a, struct esdb_error *err);
-/* Calls fn for every key, in no particular order; skips names that are not keys. */
+/* Calls fn for every name, in no particular order. Not all of them need be keys. */
 int es_archive_keys(esdb_archive *a, int (*fn)(void *context, const char *key), void *context, struct esdb_error *err);
 
 /* ---- manifests ---- */
@@ -156,15 +161,13 @@ int es_archive_may_change(const esdb_archive *a, const char *key, enum es_archiv
  * deleted and can still be undeleted, because truncating the stream removes these, too. */
 int es_archive_cut(esdb_archive *a, struct esdb_text stream, uint64_t from, uint64_t before, struct esdb_error *err);
 
+/* ---- what the store records in "$archives" (archive_note.c) ---- */
+
 /* Records in the store that archives are kept in this place. Called before the first one is written. */
 int es_archive_note(esdb_archive *a, struct esdb_error *err);
 
 /* Returns a place in the form in which it is recorded; the caller frees it. NULL: out of memory. */
-char *es_archive_spelt(const char *where);
-
-/* Like esdb_archive_places(), with the position at which each place was recorded. */
-typedef int (*es_archive_place_fn)(void *context, const char *where, uint64_t position);
-int es_archive_places(esdb *db, es_archive_place_fn fn, void *context, struct esdb_error *err);
+char *es_archive_canonical(const char *where);
 
 /* Returns whether the store has recorded this place. */
 bool es_archive_is_noted(const esdb_archive *a);
@@ -174,8 +177,28 @@ struct es_archive_deletion {
     uint64_t stream; /* from es_origin_name() */
     uint64_t from, to;
 };
-/* Appends all that the store has recorded to *out. */
-int es_archive_deletions(esdb *db, struct es_buffer *out, struct esdb_error *err);
+
+struct es_archive_place {
+    char *where;       /* owned */
+    uint64_t position; /* of its record */
+    uint64_t examined; /* it holds nothing that was erased before this position */
+};
+
+struct es_archive_notes {
+    struct es_buffer places;    /* struct es_archive_place */
+    struct es_buffer deletions; /* struct es_archive_deletion */
+    uint64_t outdated;          /* erasures before this position must reach the places */
+};
+
+/* Reads all records. After a failure, *out has those before it. The caller releases *out in any case. */
+int es_archive_notes_load(esdb *db, struct es_archive_notes *out, struct esdb_error *err);
+void es_archive_notes_release(struct es_archive_notes *n);
+
+/* Returns NULL after the last one. */
+struct es_archive_place *es_archive_place_at(const struct es_archive_notes *n, size_t nth);
+
+/* Records a position: as `examined` of that place, or as `outdated` if where is NULL. */
+int es_archive_note_position(esdb *db, const char *where, uint64_t before, struct esdb_error *err);
 
 /* ---- places that erasures have yet to reach (archive_outdated.c) ---- */
 
@@ -202,11 +225,13 @@ struct es_archive_entry {
     size_t stream_len;
     uint64_t from, to;
 };
-/* Lists the keys of all owners for which `wants` returns true (NULL: all), by stream and version. The caller frees
- * *out. */
-int es_archive_entries(esdb_archive *a, bool (*wants)(void *context, struct esdb_text stream), void *context,
-                       struct es_archive_entry **out, size_t *count, struct esdb_error *err);
-/* A `wants` whose context is a struct es_stream_filter. */
-bool es_archive_wants_stream(void *filter, struct esdb_text stream);
+/* ESDB_EINVALID: not a key. */
+int es_archive_entry_parse(const char *key, struct es_archive_entry *out, struct esdb_error *err);
+
+struct es_stream_filter;
+
+/* Lists the keys of all owners for the streams of a filter (NULL: all), by stream and version. The caller frees *out. */
+int es_archive_entries(esdb_archive *a, struct es_stream_filter *streams, struct es_archive_entry **out, size_t *count,
+                       struct esdb_error *err);
 
 #endif

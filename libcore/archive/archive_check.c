@@ -13,7 +13,7 @@ struct check {
     bool listed;
     struct es_archive_entry *entries; /* owned; by stream and version */
     size_t count;
-    struct es_buffer deletions; /* struct es_archive_deletion */
+    struct es_archive_notes notes;
 };
 
 /* Returns the index of the first entry of the stream, or of the one that would follow it. */
@@ -21,8 +21,7 @@ static size_t first_entry(const struct check *c, struct esdb_text stream) {
     size_t low = 0, high = c->count;
     while (low < high) {
         size_t middle = low + (high - low) / 2;
-        const struct es_archive_entry *e = &c->entries[middle];
-        if (fmt_text_compare((struct esdb_text){e->stream, e->stream_len}, stream) < 0)
+        if (fmt_text_compare(ES_ARCHIVE_STREAM(&c->entries[middle]), stream) < 0)
             low = middle + 1;
         else
             high = middle;
@@ -44,7 +43,7 @@ static bool find_gap(const struct check *c, struct esdb_text stream, struct esdb
     *first = skip_erased(erased, *first);
     for (size_t i = first_entry(c, stream); i < c->count && *first <= *last; i++) {
         const struct es_archive_entry *e = &c->entries[i];
-        if (e->stream_len != stream.len || memcmp(e->stream, stream.at, stream.len) != 0 || e->from > *last)
+        if (!fmt_text_equal(ES_ARCHIVE_STREAM(e), stream) || e->from > *last)
             break;
         if (e->to < *first || es_archive_is_foreign(c->a, e->key))
             continue;
@@ -59,8 +58,8 @@ static bool find_gap(const struct check *c, struct esdb_text stream, struct esdb
 /* Like find_gap(), but skips archives that were deleted on purpose. */
 static bool find_missing(const struct check *c, struct esdb_text stream, struct esdb_text erased, uint64_t *first,
                          uint64_t *last) {
-    const struct es_archive_deletion *d = (const struct es_archive_deletion *)(const void *)c->deletions.at;
-    const size_t count = c->deletions.len / sizeof *d;
+    const struct es_archive_deletion *d = (const struct es_archive_deletion *)(const void *)c->notes.deletions.at;
+    const size_t count = c->notes.deletions.len / sizeof *d;
     const uint64_t name = es_origin_name(c->a->db->settings.user.store_id, stream), end = *last;
     while (find_gap(c, stream, erased, first, last)) {
         size_t i = 0;
@@ -83,9 +82,9 @@ static int check_removal(void *context, const struct es_removal *r, struct esdb_
     struct es_stream_tombstones then, now;
     if (!r->archived)
         return 0;
-    int rc = c->listed ? 0 : es_archive_entries(c->a, NULL, NULL, &c->entries, &c->count, err);
+    int rc = c->listed ? 0 : es_archive_entries(c->a, NULL, &c->entries, &c->count, err);
     if (rc == 0 && !c->listed)
-        rc = es_archive_deletions(c->a->db, &c->deletions, err);
+        rc = es_archive_notes_load(c->a->db, &c->notes, err);
     c->listed = true;
     if (rc == 0)
         rc = es_tombstones_of(c->a->db, r->stream, c->q->as_of < UINT64_MAX ? c->q->as_of + 1 : UINT64_MAX, &then, err);
@@ -113,6 +112,6 @@ int esdb_archive_is_whole(esdb_archive *a, const struct esdb_query *q, struct es
     rc = es_removals_each(a->db, &streams, q, 0, q->as_of < end ? q->as_of : end - 1, check_removal, &c, err);
     es_stream_filter_release(&streams);
     free(c.entries);
-    es_buffer_release(&c.deletions);
+    es_archive_notes_release(&c.notes);
     return rc == ESDB_EINCOMPLETE ? 1 : rc;
 }

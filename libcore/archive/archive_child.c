@@ -1,5 +1,6 @@
 #include "libcore/archive/archive_child.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <sys/wait.h>
 
@@ -9,20 +10,19 @@
 #include "libcore/os/child.h"
 
 #define HELPER "esdb-tar"
+#define INVALID "the helper " HELPER " sent an invalid message"
 #define SILENCE_MS 60000 /* maximum time without activity of the helper */
 #define ENDING_MS 1000
 
 struct run {
     const char *name;
     bool unpack;
-    struct esdb_codec codec;
     const struct es_tar_ends *ends;
     struct es_process process;
     /* what is being sent */
     struct es_tar_message out;
-    const void *out_bytes;
-    size_t sent;
-    bool greeted, has_out, all_sent, deaf; /* deaf: the helper reads no more, but may still send a message */
+    struct iovec unsent[2]; /* of the start, or of `out` and its bytes */
+    bool has_ended_input;   /* all was sent, or the helper reads no more; it may still send a message */
     /* what is being received */
     struct es_buffer in;
     bool ready, ended;
@@ -32,52 +32,46 @@ static int refused(struct run *r, int code, const char *what, struct esdb_error 
     return es_fail(err, code, "%s: %s", r->name, what);
 }
 
+/* When unpacking, the file is to blame. */
+static int failure_code(const struct run *r) {
+    return r->unpack ? ESDB_ECORRUPT : ESDB_EUNAVAILABLE;
+}
+
 /* Sends as much as the socket accepts. */
-static int push(struct run *r, const struct es_tar_start *start, struct esdb_error *err) {
-    while (!r->all_sent && !r->deaf) {
-        struct iovec parts[2];
-        if (r->greeted && !r->has_out) {
-            int rc = r->ends->next(r->ends->context, &r->out, &r->out_bytes, err);
+static int push(struct run *r, struct esdb_error *err) {
+    struct iovec *parts = r->unsent;
+    while (!r->has_ended_input) {
+        if (parts[0].iov_len + parts[1].iov_len == 0) {
+            const void *bytes = NULL;
+            int rc = r->ends->next(r->ends->context, &r->out, &bytes, err);
             if (rc < 0)
                 return rc;
-            r->has_out = true;
-            r->sent = 0;
+            assert(r->out.len <= ES_TAR_DATA_MAX);
+            parts[0] = (struct iovec){&r->out, sizeof r->out};
+            parts[1] = (struct iovec){(void *)(uintptr_t)bytes, r->out.len};
         }
-        size_t head = r->greeted ? sizeof r->out : sizeof *start, len = r->greeted ? r->out.len : 0;
-        const char *at = r->greeted ? (const char *)&r->out : (const char *)start;
-        size_t in_head = r->sent < head ? r->sent : head;
-        parts[0] = (struct iovec){(char *)(uintptr_t)at + in_head, head - in_head};
-        parts[1] = (struct iovec){(char *)(uintptr_t)r->out_bytes + (r->sent - in_head), len - (r->sent - in_head)};
-        ssize_t n = es_socket_send(r->process.fd, parts, len > 0 ? 2 : 1);
+        ssize_t n = es_socket_send(r->process.fd, parts, parts[1].iov_len > 0 ? 2 : 1);
         if (n == -EAGAIN)
             return 0;
-        if (n < 0) {
-            r->deaf = true;
-            return 0;
+        for (int i = 0; n > 0 && i < 2; i++) {
+            size_t step = (size_t)n < parts[i].iov_len ? (size_t)n : parts[i].iov_len;
+            parts[i] = (struct iovec){(char *)parts[i].iov_base + step, parts[i].iov_len - step};
+            n -= (ssize_t)step;
         }
-        r->sent += (size_t)n;
-        if (r->sent < head + len)
-            continue;
-        r->all_sent = r->greeted && r->out.kind == ES_TAR_END;
-        r->greeted = true;
-        r->has_out = false;
+        r->has_ended_input = n < 0 || (r->out.kind == ES_TAR_END && parts[0].iov_len == 0);
     }
     return 0;
 }
 
 /* Handles one complete message. */
 static int take(struct run *r, const struct es_tar_message *m, const unsigned char *bytes, struct esdb_error *err) {
-    char text[ES_TAR_TEXT_MAX + 1];
-    if (m->kind == ES_TAR_FAILED) {
-        size_t len = m->len < ES_TAR_TEXT_MAX ? m->len : ES_TAR_TEXT_MAX;
-        memcpy(text, bytes, len);
-        text[len] = '\0';
-        return refused(r, !r->ready ? ESDB_EUSAGE : r->unpack ? ESDB_ECORRUPT : ESDB_EUNAVAILABLE, text, err);
-    }
+    if (m->kind == ES_TAR_FAILED)
+        return es_fail(err, r->ready ? failure_code(r) : ESDB_EUSAGE, "%s: %.*s", r->name,
+                       (int)(m->len < ES_TAR_TEXT_MAX ? m->len : ES_TAR_TEXT_MAX), (const char *)bytes);
     bool first = !r->ready;
     r->ready = true;
     if (first != (m->kind == ES_TAR_READY) || r->ended)
-        return refused(r, ESDB_EDENIED, "the helper " HELPER " sent an invalid message", err);
+        return refused(r, ESDB_EDENIED, INVALID, err);
     if (first)
         return 0;
     r->ended = m->kind == ES_TAR_END;
@@ -85,7 +79,7 @@ static int take(struct run *r, const struct es_tar_message *m, const unsigned ch
         return 0;
     if (m->kind == ES_TAR_DATA || (m->kind == ES_TAR_MEMBER && r->unpack && m->len == sizeof(struct es_tar_member)))
         return r->ends->take(r->ends->context, m->kind, bytes, m->len, err);
-    return refused(r, ESDB_EDENIED, "the helper " HELPER " sent an invalid message", err);
+    return refused(r, ESDB_EDENIED, INVALID, err);
 }
 
 /* Receives available data. *more is false if the helper closed the connection. */
@@ -105,7 +99,7 @@ static int pull(struct run *r, bool *more, struct esdb_error *err) {
     while (rc == 0 && r->in.len - at >= sizeof m) {
         memcpy(&m, r->in.at + at, sizeof m);
         if (m.len > ES_TAR_DATA_MAX)
-            return refused(r, ESDB_EDENIED, "the helper " HELPER " sent an invalid message", err);
+            return refused(r, ESDB_EDENIED, INVALID, err);
         if (r->in.len - at < sizeof m + m.len)
             break;
         rc = take(r, &m, r->in.at + at + sizeof m, err);
@@ -125,26 +119,23 @@ static int hung_up(struct run *r, struct esdb_error *err) {
         return refused(r, ESDB_EUSAGE, "the helper " HELPER " cannot be started: is libarchive installed?", err);
     if (rc == 0 && WIFEXITED(status) && WEXITSTATUS(status) == ES_TAR_EXIT_PROTOCOL)
         return refused(r, ESDB_EUSAGE, "the helper " HELPER " is from a different release", err);
-    int code = r->unpack ? ESDB_ECORRUPT : ESDB_EUNAVAILABLE;
     if (rc == 0 && WIFEXITED(status) && WEXITSTATUS(status) == ES_TAR_EXIT_TIMEOUT)
-        return refused(r, code, "takes more than 300 s of processor time", err);
+        return refused(r, failure_code(r), "takes more than 300 s of processor time", err);
     if (rc == 0 && WIFSIGNALED(status) && WTERMSIG(status) != 9 && WTERMSIG(status) != 15)
-        return refused(r, code, "libarchive crashed or made a forbidden system call", err);
+        return refused(r, failure_code(r), "libarchive crashed or made a forbidden system call", err);
     return refused(r, ESDB_EUNAVAILABLE, "the helper " HELPER " was killed", err);
 }
 
 static int converse(struct run *r, struct esdb_error *err) {
-    struct es_tar_start start = {
-        ES_TAR_MAGIC, ES_TAR_VERSION, r->unpack, (uint32_t)es_pid(), r->codec.kind == ESDB_LZ4, r->codec.level};
     uint64_t heard = es_monotonic_ms();
     bool more = true;
     int rc = 0;
     while (rc == 0 && more && !r->ended) {
-        rc = push(r, &start, err);
+        rc = push(r, err);
         if (rc < 0)
             break;
         struct pollfd p = {.fd = r->process.fd, .events = POLLIN};
-        if (!r->all_sent && !r->deaf)
+        if (!r->has_ended_input)
             p.events |= POLLOUT;
         int n = es_poll(&p, 1, 1000);
         if (n < 0 && n != -EINTR)
@@ -161,7 +152,13 @@ static int converse(struct run *r, struct esdb_error *err) {
 
 int es_tar_run(const struct esdb_codec *codec, const char *name, const struct es_tar_ends *ends,
                struct esdb_error *err) {
-    struct run r = {.name = name, .unpack = !codec, .codec = codec ? *codec : (struct esdb_codec){0}, .ends = ends};
+    struct es_tar_start start = {ES_TAR_MAGIC,
+                                 ES_TAR_VERSION,
+                                 .unpack = !codec,
+                                 .parent = (uint32_t)es_pid(),
+                                 .lz4 = codec && codec->kind == ESDB_LZ4,
+                                 .level = codec ? codec->level : 0};
+    struct run r = {.name = name, .unpack = !codec, .ends = ends, .unsent = {{&start, sizeof start}}};
     char path[4096];
     int rc = es_find_helper(HELPER, "archives need", path, sizeof path, err);
     if (rc < 0)

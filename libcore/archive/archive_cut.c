@@ -16,43 +16,39 @@ static int next_event(esdb_cursor *c, struct esdb_text erased, struct esdb_event
     return rc;
 }
 
-/* Fills a draft from the cursor. *e is the next event while *has is true; *has becomes false at the end. */
-static int fill(struct es_archive_draft *d, esdb_cursor *c, struct esdb_text erased, struct esdb_event *e, bool *has,
-                struct esdb_error *err) {
-    int rc = 0;
-    while (*has && rc == 0 && d->manifest.size < ES_ARCHIVE_SIZE) {
-        rc = es_draft_add(d, e, err);
-        if (rc == 0)
-            rc = next_event(c, erased, e, err);
-        *has = rc == 0;
+static int save(esdb_archive *a, struct es_archive_draft *d, struct esdb_error *err) {
+    struct es_archive_manifest *m = &d->manifest;
+    char key[FMT_ARCHIVE_KEY_ROOM];
+    int rc = esdb_fork_of(a->db, m->last_position, &m->incarnation, err);
+    m->has_incarnation = true;
+    if (rc == 0)
+        rc = es_draft_save(d, a, NULL, err);
+    if (rc == 0 && a->saved) {
+        fmt_archive_key(ES_ARCHIVE_STREAM(m), m->from, m->to, key);
+        a->saved(a->context, ES_ARCHIVE_STREAM(m), key);
     }
-    return rc == ESDB_END ? 0 : rc;
+    return rc;
 }
 
+/* Writes the events of the cursor to as many archives as their size requires. */
 static int cut(esdb_archive *a, struct esdb_text stream, esdb_cursor *c, struct esdb_text erased,
                struct esdb_error *err) {
     struct esdb_event e;
     int rc = next_event(c, erased, &e, err);
-    bool has = rc == 0;
-    rc = rc == ESDB_END ? 0 : rc;
-    while (rc == 0 && has) {
+    while (rc == 0) {
         struct es_archive_draft d;
         rc = es_draft_begin(&d, a->db, stream, err);
-        if (rc == 0)
-            rc = fill(&d, c, erased, &e, &has, err);
-        if (rc == 0)
-            rc = esdb_fork_of(a->db, d.manifest.last_position, &d.manifest.incarnation, err);
-        d.manifest.has_incarnation = true;
-        if (rc == 0)
-            rc = es_draft_save(&d, a, NULL, err);
-        if (rc == 0 && a->saved) {
-            char key[FMT_ARCHIVE_KEY_ROOM];
-            fmt_archive_key(stream, d.manifest.from, d.manifest.to, key);
-            a->saved(a->context, stream, key);
+        while (rc == 0 && d.manifest.size < ES_ARCHIVE_SIZE) {
+            rc = es_draft_add(&d, &e, err);
+            if (rc == 0)
+                rc = next_event(c, erased, &e, err);
         }
+        int saved = rc < 0 ? rc : save(a, &d, err);
         es_draft_release(&d);
+        if (saved < 0)
+            return saved;
     }
-    return rc;
+    return rc == ESDB_END ? 0 : rc;
 }
 
 /* Archives a range of versions. With ES_WITH_HIDDEN in flags, `erased` lists the versions to skip. */
@@ -60,6 +56,7 @@ static int cut_range(esdb_archive *a, struct esdb_text stream, uint64_t from, ui
                      struct esdb_text erased, struct esdb_error *err) {
     struct esdb_query q = es_stream_query(&stream, flags);
     esdb_cursor *c;
+    assert(from < before);
     q.from_version = from;
     q.to_version = before - 1;
     q.limit = before - from;
@@ -81,8 +78,7 @@ static int cut_deleted(esdb_archive *a, struct esdb_text stream, uint64_t from, 
         return rc;
     if (es_buffer_add(&erased, tombstones.erased.at, tombstones.erased.len) < 0)
         return es_fail(err, -ENOMEM, "an archive");
-    rc = cut_range(a, stream, tombstones.truncated_before, from, ES_WITH_HIDDEN,
-                   (struct esdb_text){(const char *)erased.at, erased.len}, err);
+    rc = cut_range(a, stream, tombstones.truncated_before, from, ES_WITH_HIDDEN, es_buffer_text(&erased), err);
     es_buffer_release(&erased);
     return rc;
 }

@@ -1,15 +1,11 @@
 /* archive_erase.c: removes erased events and permanently deleted streams from the archives of one location. */
 #include <errno.h>
-#include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 
-#include "format/system_streams.h"
 #include "format/text/utf8.h"
 #include "libcore/archive/archive.h"
-#include "libcore/base/json_put.h"
 #include "libcore/index/tombstones.h"
-#include "libcore/os/calls.h"
+#include "libcore/os/clock.h"
 #include "libcore/query/erased_event.h"
 #include "libcore/stream/delete.h"
 
@@ -32,7 +28,6 @@ struct erasing {
     struct es_buffer recorded; /* without ids: the erasures to apply, struct es_erased_event */
     struct esdb_text source, reason;
     struct es_archive_draft draft;
-    struct es_buffer notes;  /* for the manifest */
     struct es_buffer events; /* struct found */
 };
 
@@ -51,7 +46,7 @@ static const struct wanted *wanted(const struct erasing *x, const struct esdb_ev
     for (size_t i = 0; i < x->recorded.len / sizeof *r; i++)
         if (r[i].version == e->version && r[i].epoch_us == e->epoch_us)
             return x->ids;
-    if (x->source.at && !esdb_event_names(e, (struct esdb_text){"source", 6}, x->source))
+    if (x->source.at && !esdb_event_names(e, FMT_TEXT("source"), x->source))
         return NULL;
     return bsearch(&key, x->ids, x->id_count, sizeof key, by_id);
 }
@@ -66,22 +61,26 @@ static int look(void *context, const struct esdb_event *e, struct esdb_text line
     return es_buffer_add(&x->events, &f, sizeof f) < 0 ? es_fail(err, -ENOMEM, "an archive") : 0;
 }
 
-static int note(struct erasing *x, uint64_t version) {
-    char text[96];
-    int len = snprintf(text, sizeof text, "%s{\"version\":%" PRIu64 ",\"epoch_us\":%" PRIu64, x->notes.len ? "," : "",
-                       version, es_clock_us());
-    int rc = es_buffer_add(&x->notes, text, (size_t)len);
-    if (rc == 0 && x->reason.len > 0 && (rc = es_buffer_add_string(&x->notes, ",\"reason\":")) == 0)
-        rc = es_splice_string(&x->notes, x->reason);
-    return rc == 0 ? es_buffer_add(&x->notes, "}", 1) : rc;
-}
-
 static int keep(void *context, const struct esdb_event *e, struct esdb_text line, struct esdb_error *err) {
     struct erasing *x = context;
     (void)line;
-    if (!wanted(x, e))
-        return es_draft_add(&x->draft, e, err);
-    return note(x, e->version) < 0 ? es_fail(err, -ENOMEM, "an archive") : 0;
+    return wanted(x, e) ? 0 : es_draft_add(&x->draft, e, err);
+}
+
+/* Lists the erased events in a manifest, after those that the old one lists. */
+static int list_erased(const struct erasing *x, const struct es_buffer *before, struct es_buffer *out) {
+    size_t count;
+    const struct found *f = found(x, &count);
+    es_buffer_add_text(out, es_buffer_text(before));
+    for (size_t i = 0; i < count; i++) {
+        es_put_object(out, NULL);
+        es_put_number(out, "version", f[i].version);
+        es_put_number(out, "epoch_us", es_clock_us());
+        if (x->reason.len > 0)
+            es_put_text(out, "reason", x->reason);
+        es_put_end(out);
+    }
+    return es_buffer_check(out);
 }
 
 /* Returns whether the event at a position is known to be of the same incarnation as the last one of its archive. */
@@ -96,15 +95,12 @@ static bool keeps_incarnation(const esdb *db, const struct es_archive_manifest *
 static int rewrite(struct erasing *x, const struct es_archive_entry *entry, struct esdb_error *err) {
     struct es_archive_manifest was;
     struct es_archive_manifest *m = &x->draft.manifest;
-    x->notes.len = 0;
-    int rc = es_draft_begin(&x->draft, x->a->db, (struct esdb_text){entry->stream, entry->stream_len}, err);
+    int rc = es_draft_begin(&x->draft, x->a->db, ES_ARCHIVE_STREAM(entry), err);
     if (rc == 0) {
         rc = es_archive_load(x->a, entry->key, keep, x, &was, err);
         m->has_incarnation = keeps_incarnation(x->a->db, &was, m->last_position);
         m->incarnation = was.incarnation;
-        if (rc == 0 && (es_buffer_add(&m->erased, was.erased.at, was.erased.len) < 0 ||
-                        es_buffer_add(&m->erased, ",", was.erased.len > 0) < 0 ||
-                        es_buffer_add(&m->erased, x->notes.at, x->notes.len) < 0))
+        if (rc == 0 && list_erased(x, &was.erased, &m->erased) < 0)
             rc = es_fail(err, -ENOMEM, "an archive");
         es_archive_manifest_release(&was);
     }
@@ -120,7 +116,7 @@ static int rewrite(struct erasing *x, const struct es_archive_entry *entry, stru
  * of this one, do not restore them. */
 static int decide(struct erasing *x, const struct es_archive_entry *entry, struct esdb_error *err) {
     esdb *db = x->a->db;
-    struct esdb_text stream = {entry->stream, entry->stream_len};
+    struct esdb_text stream = ES_ARCHIVE_STREAM(entry);
     struct es_stream_tombstones tombstones;
     int rc = es_tombstones_of(db, stream, UINT64_MAX, &tombstones, err);
     size_t count;
@@ -162,7 +158,7 @@ static int erase_in_all(struct erasing *x, void (*failed)(void *context, const c
                         void *context, struct esdb_error *err) {
     struct es_archive_entry *list = NULL;
     size_t n = 0;
-    int first = 0, rc = es_archive_entries(x->a, NULL, NULL, &list, &n, err);
+    int first = 0, rc = es_archive_entries(x->a, NULL, &list, &n, err);
     for (size_t i = 0; rc == 0 && i < n; i++) {
         struct esdb_error why = {0};
         int one = erase_in(x, &list[i], &why);
@@ -192,7 +188,6 @@ int esdb_archive_erase_all(esdb_archive *a, const struct esdb_text *event_ids, s
     qsort(x.ids, id_count, sizeof *x.ids, by_id);
     int rc = erase_in_all(&x, failed, context, err);
     free(x.ids);
-    es_buffer_release(&x.notes);
     es_buffer_release(&x.events);
     return rc;
 }
@@ -209,9 +204,7 @@ static bool is_closed(const struct es_tombstones *l, struct esdb_text stream) {
     struct es_stream_tombstones tombstones;
     char name[FMT_CLOSED_LEN];
     es_tombstones_find(l, stream, &tombstones);
-    size_t len = fmt_tombstone_closed_name(stream, name);
-    return tombstones.closed ||
-           es_tombstones_knows(l, (struct esdb_text){name + FMT_LEN(FMT_META_PREFIX), len - FMT_LEN(FMT_META_PREFIX)});
+    return tombstones.closed || es_tombstones_knows(l, es_tombstones_hashed(stream, name));
 }
 
 /* Deletes an archive if it belongs to this store. *gone: it does. */
@@ -228,7 +221,7 @@ static int forget_one(esdb_archive *a, const char *key, bool *gone, struct esdb_
 /* Completes erasures that did not reach an archive: they were interrupted, or made on another node. */
 static int erase_recorded(esdb_archive *a, const struct es_tombstones *tombstones, const struct es_archive_entry *entry,
                           struct esdb_error *err) {
-    const struct esdb_text stream = {entry->stream, entry->stream_len};
+    const struct esdb_text stream = ES_ARCHIVE_STREAM(entry);
     uint64_t erased = 0;
     struct erasing x = {.a = a, .ids = &(struct wanted){.count = &erased}};
     size_t count;
@@ -239,7 +232,6 @@ static int erase_recorded(esdb_archive *a, const struct es_tombstones *tombstone
     if (rc == 0 && overlaps)
         rc = erase_in(&x, entry, err);
     es_buffer_release(&x.recorded);
-    es_buffer_release(&x.notes);
     es_buffer_release(&x.events);
     return rc;
 }
@@ -254,19 +246,15 @@ int esdb_archive_forget(esdb_archive *a, uint64_t *count, struct esdb_error *err
     if (rc == 0)
         rc = es_tombstones_open(a->db, UINT64_MAX, &tombstones, err);
     if (rc == 0 && es_tombstones_have_erasures(tombstones))
-        rc = es_archive_entries(a, NULL, NULL, &list, &n, err);
+        rc = es_archive_entries(a, NULL, &list, &n, err);
     for (size_t i = 0; rc == 0 && i < n; i++) { /* an unreadable archive does not prevent deleting the others */
         struct esdb_error why = {0};
         bool gone = false;
-        int one = is_closed(tombstones, (struct esdb_text){list[i].stream, list[i].stream_len})
-                      ? forget_one(a, list[i].key, &gone, &why)
-                      : erase_recorded(a, tombstones, &list[i], &why);
+        int one = is_closed(tombstones, ES_ARCHIVE_STREAM(&list[i])) ? forget_one(a, list[i].key, &gone, &why)
+                                                                     : erase_recorded(a, tombstones, &list[i], &why);
         *count += gone && one == 0;
-        if (one < 0 && first == 0) {
-            first = one;
-            if (err)
-                *err = why;
-        }
+        if (first == 0)
+            first = es_pass_on(err, one, &why);
     }
     free(list);
     if (rc == 0 && first == 0)

@@ -1,7 +1,9 @@
 /* archive_file.c: writes events to archive files and reads them back: see archive.h. */
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 
+#include "format/text/hex.h"
 #include "libcore/archive/archive.h"
 #include "libcore/archive/archive_child.h"
 #include "libcore/base/event_json.h"
@@ -37,30 +39,42 @@ int es_scratch_add(struct es_scratch *s, const void *bytes, size_t len, struct e
     return s->tail.len >= TAIL_SIZE ? es_scratch_flush(s, err) : 0;
 }
 
-int es_scratch_cut(struct es_scratch *s, uint64_t len, struct esdb_error *err) {
-    int rc = es_scratch_flush(s, err);
-    if (rc == 0)
-        s->len = len;
-    return rc;
+int es_scratch_event(struct es_scratch *s, uint64_t at, uint32_t len, struct esdb_event *out, struct esdb_error *err) {
+    assert(s->tail.len == 0 && at + len <= s->len);
+    if (es_buffer_reserve(&s->line, len) < 0)
+        return es_fail(err, -ENOMEM, "an archive");
+    ssize_t n = es_pread(s->fd, s->line.at, len, at);
+    const char *wrong =
+        n == (ssize_t)len ? es_archive_line((struct esdb_text){s->line.chars, len}, &s->room, out) : "truncated";
+    return wrong ? es_fail(err, n < 0 ? (int)n : -EIO, "a temporary file: %s", wrong) : 0;
 }
 
 void es_scratch_release(struct es_scratch *s) {
     es_close(&s->fd);
     es_buffer_release(&s->tail);
+    es_buffer_release(&s->line);
+    es_buffer_release(&s->room);
     s->len = 0;
 }
 
 /* ---- drafts ---- */
 
 static void put_digest(XXH3_state_t *hash, char out[33]) {
-    static const char digits[] = "0123456789abcdef";
     XXH128_canonical_t digest;
     XXH128_canonicalFromHash(&digest, XXH3_128bits_digest(hash));
-    for (int i = 0; i < 16; i++) {
-        out[2 * i] = digits[digest.digest[i] >> 4];
-        out[2 * i + 1] = digits[digest.digest[i] & 15];
+    fmt_hex_print(digest.digest, sizeof digest.digest, out);
+}
+
+/* Extends the ranges of a manifest by the next event. */
+static void count_event(struct es_archive_manifest *m, const struct esdb_event *e) {
+    if (m->count++ == 0) {
+        m->from = e->version;
+        m->first_position = e->position;
+        m->first_epoch_us = e->epoch_us;
     }
-    out[32] = '\0';
+    m->to = e->version;
+    m->last_position = e->position;
+    m->last_epoch_us = e->epoch_us;
 }
 
 int es_draft_begin(struct es_archive_draft *d, const esdb *db, struct esdb_text stream, struct esdb_error *err) {
@@ -86,14 +100,7 @@ int es_draft_add(struct es_archive_draft *d, const struct esdb_event *e, struct 
     es_event_room_release(&room);
     if (rc < 0)
         return es_fail(err, -ENOMEM, "an archive");
-    if (m->count++ == 0) {
-        m->from = e->version;
-        m->first_position = e->position;
-        m->first_epoch_us = e->epoch_us;
-    }
-    m->to = e->version;
-    m->last_position = e->position;
-    m->last_epoch_us = e->epoch_us;
+    count_event(m, e);
     m->size += d->line.len;
     XXH3_128bits_update(d->hash, d->line.at, d->line.len);
     return es_scratch_add(&d->lines, d->line.at, d->line.len, err);
@@ -116,7 +123,7 @@ struct packing {
     unsigned char *chunk; /* owned */
     enum { MANIFEST, MANIFEST_DATA, EVENTS, EVENTS_DATA, ENDED } step;
     uint64_t at; /* offset in the lines */
-    struct es_scratch packed;
+    struct es_scratch tar;
 };
 
 static void announce(struct packing *p, const char *name, uint64_t size) {
@@ -126,6 +133,7 @@ static void announce(struct packing *p, const char *name, uint64_t size) {
 
 static int next_part(void *context, struct es_tar_message *m, const void **bytes, struct esdb_error *err) {
     struct packing *p = context;
+    assert(p->at <= p->draft->lines.len && (p->step < ENDED || p->at == p->draft->lines.len));
     uint64_t left = p->draft->lines.len - p->at;
     *m = (struct es_tar_message){ES_TAR_MEMBER, sizeof p->member};
     *bytes = &p->member;
@@ -147,7 +155,8 @@ static int next_part(void *context, struct es_tar_message *m, const void **bytes
         if (n != (ssize_t)m->len)
             return scratch_failed(n < 0 ? (int)n : -EIO, err);
         p->at += m->len;
-        p->step -= left > m->len;
+        if (left > m->len)
+            return 0;
         break;
     case ENDED:
         *m = (struct es_tar_message){ES_TAR_END, 0};
@@ -160,12 +169,11 @@ static int next_part(void *context, struct es_tar_message *m, const void **bytes
 static int take_packed(void *context, uint32_t kind, const void *bytes, size_t len, struct esdb_error *err) {
     struct packing *p = context;
     (void)kind;
-    return es_scratch_add(&p->packed, bytes, len, err);
+    return es_scratch_add(&p->tar, bytes, len, err);
 }
 
 static int pack(struct packing *p, const struct esdb_codec *codec, const char *key, struct esdb_error *err) {
     struct es_tar_ends ends = {next_part, take_packed, p};
-    put_digest(p->draft->hash, p->draft->manifest.digest);
     int rc = es_scratch_flush(&p->draft->lines, err);
     p->chunk = rc == 0 ? malloc(CHUNK_SIZE) : NULL;
     if (rc == 0 && (!p->chunk || es_archive_manifest_print(&p->draft->manifest, &p->manifest) < 0))
@@ -174,7 +182,7 @@ static int pack(struct packing *p, const struct esdb_codec *codec, const char *k
         rc = es_fail(err, ESDB_EUSAGE, "%s: too many erased events for its manifest", key);
     if (rc == 0)
         rc = es_tar_run(codec, key, &ends, err);
-    return rc == 0 ? es_scratch_flush(&p->packed, err) : rc;
+    return rc == 0 ? es_scratch_flush(&p->tar, err) : rc;
 }
 
 static bool is_equal(const struct es_archive_manifest *a, const struct es_archive_manifest *b) {
@@ -203,14 +211,14 @@ static int compare(esdb_archive *a, const char *key, const struct es_archive_man
 }
 
 /* Returns whether the existing file is only the beginning of the new one, as an interrupted command may leave it. */
-static bool is_begun(esdb_archive *a, const char *key, const struct es_scratch *packed) {
+static bool is_begun(esdb_archive *a, const char *key, const struct es_scratch *tar) {
     unsigned char *bytes = malloc(2 * CHUNK_SIZE);
     int fd = -1, rc = bytes ? es_archive_get(a, key, &fd, NULL) : -ENOMEM;
     uint64_t at = 0;
     ssize_t n = 1;
     while (rc == 0 && n > 0) {
         n = es_pread(fd, bytes, CHUNK_SIZE, at);
-        if (n < 0 || (n > 0 && (es_pread(packed->fd, bytes + CHUNK_SIZE, (size_t)n, at) != n ||
+        if (n < 0 || (n > 0 && (es_pread(tar->fd, bytes + CHUNK_SIZE, (size_t)n, at) != n ||
                                 memcmp(bytes, bytes + CHUNK_SIZE, (size_t)n) != 0)))
             rc = 1;
         at += n > 0 ? (uint64_t)n : 0;
@@ -226,14 +234,14 @@ static int pack_and_put(struct packing *p, esdb_archive *a, const char *key, boo
     struct esdb_error why = {0};
     bool same;
     int rc = pack(p, &a->codec, key, err);
-    if (rc == 0 && damaged && !is_begun(a, key, &p->packed))
+    if (rc == 0 && damaged && !is_begun(a, key, &p->tar))
         return es_fail(
             err, ESDB_ECORRUPT,
             "%s/%s: is damaged, and may contain events that exist nowhere else; move it away, or archive to another "
             "place",
             a->where, key);
     if (rc == 0)
-        rc = es_archive_put(a, key, p->packed.fd, p->packed.len, err);
+        rc = es_archive_put(a, key, p->tar.fd, p->tar.len, err);
     if (rc < 0)
         return rc;
     rc = compare(a, key, &p->draft->manifest, &same, &why);
@@ -244,18 +252,19 @@ static int pack_and_put(struct packing *p, esdb_archive *a, const char *key, boo
 
 int es_draft_save(struct es_archive_draft *d, esdb_archive *a, const char *instead, struct esdb_error *err) {
     char key[FMT_ARCHIVE_KEY_ROOM];
-    struct packing p = {.draft = d, .packed = ES_SCRATCH_NONE};
+    struct packing p = {.draft = d, .tar = ES_SCRATCH_NONE};
     struct es_archive_manifest *m = &d->manifest;
     struct esdb_error why = {0};
     bool same = false;
-    fmt_archive_key((struct esdb_text){m->stream, m->stream_len}, m->from, m->to, key);
+    assert(m->count > 0 && m->size == d->lines.len);
+    fmt_archive_key(ES_ARCHIVE_STREAM(m), m->from, m->to, key);
     put_digest(d->hash, m->digest);
     int rc = instead && strcmp(instead, key) == 0 ? ESDB_ENOTFOUND : compare(a, key, m, &same, &why);
     if (rc == ESDB_ENOTFOUND || rc == ESDB_ECORRUPT)
         rc = pack_and_put(&p, a, key, rc == ESDB_ECORRUPT && !same, err);
     else
         es_pass_on(err, rc, &why);
-    es_scratch_release(&p.packed);
+    es_scratch_release(&p.tar);
     es_buffer_release(&p.manifest);
     free(p.chunk);
     return rc;
@@ -315,8 +324,8 @@ static int on_member(struct unpacking *u, const struct es_tar_member *member, st
 /* Checks the complete manifest against the key, whose stream and range are in u->m. */
 static int on_manifest(struct unpacking *u, struct esdb_error *err) {
     struct es_archive_manifest said = {0}, *key = u->m;
-    const char *wrong = es_archive_manifest_parse((struct esdb_text){(const char *)u->text.at, u->text.len}, &said);
-    if (!wrong && (said.stream_len != key->stream_len || memcmp(said.stream, key->stream, key->stream_len) != 0))
+    const char *wrong = es_archive_manifest_parse(es_buffer_text(&u->text), &said);
+    if (!wrong && !fmt_text_equal(ES_ARCHIVE_STREAM(&said), ES_ARCHIVE_STREAM(key)))
         wrong = "its stream does not match its name";
     if (!wrong && (said.from != key->from || said.to != key->to))
         wrong = "its versions do not match its name";
@@ -333,7 +342,7 @@ static int on_line(struct unpacking *u, struct esdb_text line, struct esdb_error
     struct es_archive_manifest *s = &u->seen;
     struct esdb_event e;
     const char *wrong = es_archive_line(line, &u->room, &e);
-    if (!wrong && (e.stream_id.len != u->m->stream_len || memcmp(e.stream_id.at, u->m->stream, e.stream_id.len) != 0))
+    if (!wrong && !fmt_text_equal(e.stream_id, ES_ARCHIVE_STREAM(u->m)))
         wrong = "an event belongs to another stream";
     if (!wrong && s->count > 0 &&
         (e.version <= s->to || e.position <= s->last_position || e.epoch_us < s->last_epoch_us))
@@ -342,14 +351,7 @@ static int on_line(struct unpacking *u, struct esdb_text line, struct esdb_error
         wrong = "an event is outside the versions in its name";
     if (wrong)
         return bad(u, wrong, err);
-    if (s->count++ == 0) {
-        s->from = e.version;
-        s->first_position = e.position;
-        s->first_epoch_us = e.epoch_us;
-    }
-    s->to = e.version;
-    s->last_position = e.position;
-    s->last_epoch_us = e.epoch_us;
+    count_event(s, &e);
     return u->take ? u->take(u->context, &e, line, err) : 0;
 }
 
@@ -362,7 +364,7 @@ static int on_events(struct unpacking *u, const char *at, size_t len, struct esd
         if (u->text.len > 0) {
             if (es_buffer_add(&u->text, at, line.len) < 0)
                 return es_fail(err, -ENOMEM, "%s", u->name);
-            line = (struct esdb_text){(const char *)u->text.at, u->text.len};
+            line = es_buffer_text(&u->text);
         }
         rc = on_line(u, line, err);
         u->text.len = 0;
@@ -432,18 +434,16 @@ int es_archive_load(esdb_archive *a, const char *key, es_archive_take fn, void *
     struct unpacking u = {.take = fn, .context = context, .m = m, .fd = -1};
     char *name;
     *m = (struct es_archive_manifest){0};
-    if (!fmt_archive_key_parse((struct esdb_text){key, strlen(key)}, m->stream, &m->stream_len, &m->from, &m->to))
+    if (!fmt_archive_key_parse(fmt_text(key), m->stream, &m->stream_len, &m->from, &m->to))
         return es_fail(err, ESDB_EINVALID, "%.300s: invalid archive key", key);
-    int rc = es_archive_get(a, key, &u.fd, err);
-    if (rc < 0)
-        return rc;
-    if (asprintf(&name, "%s/%s", a->where, key) < 0) {
-        es_close(&u.fd);
+    if (asprintf(&name, "%s/%s", a->where, key) < 0)
         return es_fail(err, -ENOMEM, "%s", key);
-    }
     u.name = name;
-    rc = unpack(&u, err);
-    es_close(&u.fd);
+    int rc = es_archive_get(a, key, &u.fd, err);
+    if (rc == 0) {
+        rc = unpack(&u, err);
+        es_close(&u.fd);
+    }
     free(name);
     return rc;
 }

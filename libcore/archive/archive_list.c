@@ -31,37 +31,29 @@ int esdb_archive_key_parse(struct esdb_text key, char stream_id[256], uint64_t *
 
 struct listing {
     struct es_buffer entries;
-    bool (*wants)(void *context, struct esdb_text stream);
-    void *context;
+    struct es_stream_filter *streams;
 };
-
-static bool parse_entry(const char *key, struct es_archive_entry *e) {
-    if (!fmt_archive_key_parse((struct esdb_text){key, strlen(key)}, e->stream, &e->stream_len, &e->from, &e->to))
-        return false;
-    memcpy(e->key, key, strlen(key) + 1);
-    return true;
-}
 
 static int add_entry(void *context, const char *key) {
     struct listing *l = context;
     struct es_archive_entry e = {0};
-    if (!parse_entry(key, &e) || (l->wants && !l->wants(l->context, (struct esdb_text){e.stream, e.stream_len})))
+    if (es_archive_entry_parse(key, &e, NULL) < 0 ||
+        (l->streams && !es_stream_filter_wants(l->streams, ES_ARCHIVE_STREAM(&e))))
         return 0;
     return es_buffer_add(&l->entries, &e, sizeof e);
 }
 
 static int by_stream_and_version(const void *a, const void *b) {
     const struct es_archive_entry *x = a, *y = b;
-    int order =
-        fmt_text_compare((struct esdb_text){x->stream, x->stream_len}, (struct esdb_text){y->stream, y->stream_len});
+    int order = fmt_text_compare(ES_ARCHIVE_STREAM(x), ES_ARCHIVE_STREAM(y));
     if (order == 0)
         order = (x->from > y->from) - (x->from < y->from);
     return order ? order : (x->to > y->to) - (x->to < y->to);
 }
 
-int es_archive_entries(esdb_archive *a, bool (*wants)(void *context, struct esdb_text stream), void *context,
-                       struct es_archive_entry **out, size_t *count, struct esdb_error *err) {
-    struct listing l = {.wants = wants, .context = context};
+int es_archive_entries(esdb_archive *a, struct es_stream_filter *streams, struct es_archive_entry **out, size_t *count,
+                       struct esdb_error *err) {
+    struct listing l = {.streams = streams};
     int rc = es_archive_keys(a, add_entry, &l, err);
     if (rc < 0) {
         es_buffer_release(&l.entries);
@@ -74,10 +66,6 @@ int es_archive_entries(esdb_archive *a, bool (*wants)(void *context, struct esdb
     return 0;
 }
 
-bool es_archive_wants_stream(void *filter, struct esdb_text stream) {
-    return es_stream_filter_wants(filter, stream);
-}
-
 /* A location that the store does not archive to is visited for the archives of others, in order to restore them. */
 static bool hides_others(const esdb_archive *a) {
     return es_archive_is_in_store(a) || es_archive_is_noted(a);
@@ -87,8 +75,7 @@ static bool hides_others(const esdb_archive *a) {
  * has removed. */
 static bool is_listed(esdb_archive *a, const struct es_archive_entry *e) {
     struct es_stream_tombstones tombstones;
-    if (a->command &&
-        es_tombstones_of(a->db, (struct esdb_text){e->stream, e->stream_len}, UINT64_MAX, &tombstones, NULL) == 0 &&
+    if (a->command && es_tombstones_of(a->db, ES_ARCHIVE_STREAM(e), UINT64_MAX, &tombstones, NULL) == 0 &&
         e->to < tombstones.truncated_before)
         return true;
     return !es_archive_is_foreign(a, e->key);
@@ -97,7 +84,7 @@ static bool is_listed(esdb_archive *a, const struct es_archive_entry *e) {
 int esdb_archive_exists(esdb_archive *a, const char *key, struct esdb_error *err) {
     struct es_archive_entry e = {0};
     int rc = es_archive_find(a, key, err);
-    if (rc == 0 && parse_entry(key, &e) && hides_others(a) && !is_listed(a, &e))
+    if (rc == 0 && es_archive_entry_parse(key, &e, NULL) == 0 && hides_others(a) && !is_listed(a, &e))
         return es_fail(err, ESDB_ENOTFOUND, "%s/%s: belongs to another store", a->where, key);
     return rc;
 }
@@ -109,17 +96,14 @@ int esdb_archive_list(esdb_archive *a, const struct esdb_query *q,
     struct es_archive_entry *list = NULL;
     size_t count = 0;
     int rc = q ? es_stream_filter_init(&filter, q, err) : 0;
-    if (rc < 0)
-        return rc;
-    rc = es_archive_entries(a, q ? es_archive_wants_stream : NULL, &filter, &list, &count, err);
+    if (rc == 0)
+        rc = es_archive_entries(a, q ? &filter : NULL, &list, &count, err);
     const bool only_own = count > 0 && hides_others(a);
     for (size_t i = 0; rc == 0 && i < count; i++)
         if (!only_own || is_listed(a, &list[i]))
-            rc = fn(context, list[i].key, (struct esdb_text){list[i].stream, list[i].stream_len}, list[i].from,
-                    list[i].to);
+            rc = fn(context, list[i].key, ES_ARCHIVE_STREAM(&list[i]), list[i].from, list[i].to);
     free(list);
-    if (q)
-        es_stream_filter_release(&filter);
+    es_stream_filter_release(&filter);
     return rc;
 }
 

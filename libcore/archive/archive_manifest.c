@@ -4,7 +4,6 @@
 #include "format/text/json.h"
 #include "format/text/json_path.h"
 #include "libcore/archive/archive.h"
-#include "libcore/base/buffer.h"
 #include "libcore/base/number.h"
 
 void es_archive_manifest_release(struct es_archive_manifest *m) {
@@ -12,39 +11,38 @@ void es_archive_manifest_release(struct es_archive_manifest *m) {
 }
 
 bool es_archive_has_erased(const struct es_archive_manifest *m, uint64_t version) {
-    char text[48];
+    char text[48]; /* how its entry begins; quotes inside a reason are escaped */
     int len = snprintf(text, sizeof text, "{\"version\":%" PRIu64 ",", version);
     return m->erased.len > 0 && memmem(m->erased.at, m->erased.len, text, (size_t)len);
 }
 
 int es_archive_manifest_print(const struct es_archive_manifest *m, struct es_buffer *out) {
-    char id[37];
-    es_uuid_print(m->store_id, id);
-    int rc = es_buffer_printf(out, "{\"archive\":1,\"stream_id\":\"");
-    if (rc == 0)
-        rc = es_buffer_reserve(out, 6 * m->stream_len);
-    if (rc < 0)
-        return rc;
-    out->len += fmt_json_escape(m->stream, m->stream_len, (char *)out->at + out->len);
-    rc = es_buffer_printf(out, "\",\"from\":%" PRIu64 ",\"to\":%" PRIu64 ",\"count\":%" PRIu64, m->from, m->to,
-                          m->count);
-    if (rc == 0)
-        rc = es_buffer_printf(out, ",\"first_position\":%" PRIu64 ",\"last_position\":%" PRIu64, m->first_position,
-                              m->last_position);
-    if (rc == 0)
-        rc = es_buffer_printf(out, ",\"first_epoch_us\":%" PRIu64 ",\"last_epoch_us\":%" PRIu64, m->first_epoch_us,
-                              m->last_epoch_us);
-    if (rc == 0)
-        rc = es_buffer_printf(out, ",\"store_id\":\"%s\"", id);
-    if (rc == 0 && m->has_incarnation)
-        rc = es_buffer_printf(out, ",\"incarnation\":%" PRIu64, m->incarnation);
-    if (rc == 0)
-        rc = es_buffer_printf(out, ",\"files\":[{\"name\":\"" ES_ARCHIVE_EVENTS "\",\"size\":%" PRIu64, m->size);
-    if (rc == 0)
-        rc = es_buffer_printf(out, ",\"xxh128\":\"%s\"}],\"erased\":[", m->digest);
-    if (rc == 0)
-        rc = es_buffer_add(out, m->erased.at, m->erased.len);
-    return rc == 0 ? es_buffer_printf(out, "]}\n") : rc;
+    es_put_object(out, NULL);
+    es_put_number(out, "archive", 1);
+    es_put_text(out, "stream_id", ES_ARCHIVE_STREAM(m));
+    es_put_number(out, "from", m->from);
+    es_put_number(out, "to", m->to);
+    es_put_number(out, "count", m->count);
+    es_put_number(out, "first_position", m->first_position);
+    es_put_number(out, "last_position", m->last_position);
+    es_put_number(out, "first_epoch_us", m->first_epoch_us);
+    es_put_number(out, "last_epoch_us", m->last_epoch_us);
+    es_put_uuid(out, "store_id", m->store_id);
+    if (m->has_incarnation)
+        es_put_number(out, "incarnation", m->incarnation);
+    es_put_array(out, "files");
+    es_put_object(out, NULL);
+    es_put_string(out, "name", ES_ARCHIVE_EVENTS);
+    es_put_number(out, "size", m->size);
+    es_put_string(out, "xxh128", m->digest);
+    es_put_end(out);
+    es_put_array_end(out);
+    es_put_array(out, "erased");
+    es_buffer_add_text(out, es_buffer_text(&m->erased));
+    es_put_array_end(out);
+    es_put_end(out);
+    es_buffer_add_string(out, "\n");
+    return es_buffer_check(out);
 }
 
 /* ---- reading ---- */
@@ -109,7 +107,7 @@ const char *es_archive_manifest_parse(struct esdb_text text, struct es_archive_m
     const char *bad = take((struct esdb_text){v.at, v.len}, out);
     if (!bad && es_archive_manifest_print(out, &again) < 0)
         bad = "out of memory";
-    if (!bad && (again.len != text.len || memcmp(again.at, text.at, text.len) != 0))
+    if (!bad && !fmt_text_equal(es_buffer_text(&again), text))
         bad = "its manifest is not in canonical form";
     es_buffer_release(&again);
     return bad;

@@ -1,8 +1,8 @@
 /* archive_note.c: records in the store where archives are kept, so that erasing can name the places that it does not
  * reach. Each place is one event in the system stream "$archives", whose id is derived from the place; the store's own
  * folder is not recorded. A recorded place is never opened or executed for that reason alone: otherwise, anyone who can
- * write to the store could make other users run commands. The same stream records which archives were
- * deleted on purpose. */
+ * write to the store could make other users run commands. The same stream records which archives were deleted on
+ * purpose, and which places erasures have reached (archive_outdated.c). */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -11,111 +11,179 @@
 #include "format/system_streams.h"
 #include "format/text/json_path.h"
 #include "format/text/utf8.h"
+#include "libcore/append/roll.h"
 #include "libcore/archive/archive.h"
-#include "libcore/base/json_put.h"
 #include "libcore/base/number.h"
 #include "libcore/index/tombstones.h"
-#include "libcore/query/erased_event.h"
-#include "libcore/store/store.h"
+#include "libcore/query/one_event.h"
 #include "libcore/stream/origin.h"
 
-#define TYPE "$archive-place"
+#define PLACE "$archive-place"
 #define DELETED "$archive-deleted"
+#define OUTDATED "$archives-outdated"
+#define EXAMINED "$archive-examined"
+#define HASH_ROOM 17
 
-char *es_archive_spelt(const char *where) {
-    char *path = strncmp(where, "exec:", 5) == 0 ? NULL : realpath(where, NULL);
+char *es_archive_canonical(const char *where) {
+    char *path = fmt_begins(where, "exec:") ? NULL : realpath(where, NULL);
     return path ? path : strdup(where);
 }
 
-/* Returns the store's own folder as es_archive_spelt() does. */
+/* Returns the store's own folder as es_archive_canonical() does. */
 static char *own_place(const esdb *db) {
     char *folder, *path;
     if (asprintf(&folder, "%s/archive", db->path) < 0)
         return NULL;
-    path = es_archive_spelt(folder);
+    path = es_archive_canonical(folder);
     free(folder);
     return path;
 }
 
-static int append_note(esdb *db, const char *place, struct esdb_error *err) {
-    struct es_buffer data = {0};
-    char id[32];
-    size_t len = strlen(place);
-    snprintf(id, sizeof id, "place-%016llx", (unsigned long long)fmt_checksum(place, len));
-    int rc = 0;
-    if (es_buffer_add_string(&data, "{\"where\":") < 0 || es_splice_string(&data, (struct esdb_text){place, len}) < 0 ||
-        es_buffer_add_string(&data, "}") < 0)
-        rc = es_fail(err, -ENOMEM, "%s", db->path);
-    struct esdb_new_event e = {.stream_id = {FMT_ARCHIVES_STREAM, sizeof FMT_ARCHIVES_STREAM - 1},
-                               .event_type = {TYPE, sizeof TYPE - 1},
-                               .event_id = {id, strlen(id)},
-                               .data = {(const char *)data.at, data.len},
-                               .system = true};
+static const char *hash_of(const char *place, char out[HASH_ROOM]) {
+    snprintf(out, HASH_ROOM, "%016" PRIx64, (uint64_t)fmt_checksum(place, strlen(place)));
+    return out;
+}
+
+/* ---- writing ---- */
+
+/* Ends the object in `data`, appends it, and releases it. With an id, it is written only once. */
+static int append(esdb *db, const char *type, const char *id, struct es_buffer *data, struct esdb_receipt *out,
+                  struct esdb_error *err) {
+    esdb_batch *b = NULL;
+    es_put_end(data);
+    const struct esdb_new_event e = {.stream_id = FMT_TEXT(FMT_ARCHIVES_STREAM),
+                                     .event_type = fmt_text(type),
+                                     .event_id = fmt_text(id),
+                                     .data = es_buffer_text(data),
+                                     .system = true};
+    int rc =
+        data->failed || esdb_batch_open(&b) < 0 ? es_fail(err, -ENOMEM, "%s", db->path) : esdb_batch_add(b, &e, err);
     if (rc == 0)
-        rc = es_append_one(db, &e, ESDB_IDEMPOTENT | ESDB_USE_RESERVE, err);
-    es_buffer_release(&data);
+        rc = esdb_append(db, b, ESDB_USE_RESERVE | (id ? ESDB_IDEMPOTENT : 0), out, err);
+    esdb_batch_close(b);
+    es_buffer_release(data);
+    return rc;
+}
+
+static int append_place(esdb *db, const char *place, struct esdb_error *err) {
+    struct es_buffer data = {0};
+    struct esdb_receipt receipt;
+    char id[FMT_LEN("place-") + HASH_ROOM] = "place-";
+    hash_of(place, id + FMT_LEN("place-"));
+    es_put_object(&data, NULL);
+    es_put_string(&data, "where", place);
+    return append(db, PLACE, id, &data, &receipt, err);
+}
+
+int es_archive_note_position(esdb *db, const char *where, uint64_t before, struct esdb_error *err) {
+    struct es_buffer data = {0};
+    struct esdb_receipt receipt = {0};
+    char hash[HASH_ROOM];
+    es_put_object(&data, NULL);
+    if (where)
+        es_put_string(&data, "place", hash_of(where, hash));
+    es_put_number(&data, "before", before);
+    int rc = append(db, where ? EXAMINED : OUTDATED, NULL, &data, &receipt, err);
+    if (rc == 0 && db->settings.replicated) /* the next check must see it */
+        rc = es_await_visible(db, receipt.frame_index, err);
     return rc;
 }
 
 int es_archive_note(esdb_archive *a, struct esdb_error *err) {
-    size_t bad;
     int rc = es_archive_make(a, err);
     if (rc < 0)
         return rc;
-    char *own = own_place(a->db), *place = es_archive_spelt(a->where);
+    char *own = own_place(a->db), *place = es_archive_canonical(a->where);
     if (!own || !place)
         rc = es_fail(err, -ENOMEM, "%s", a->where);
-    else if (strcmp(own, place) != 0 && fmt_utf8_valid(place, strlen(place), &bad))
-        rc = append_note(a->db, place, err);
+    else if (strcmp(own, place) != 0 && fmt_utf8_valid(place, strlen(place), NULL))
+        rc = append_place(a->db, place, err);
     free(own);
     free(place);
     return rc;
 }
 
-int es_archive_places(esdb *db, es_archive_place_fn fn, void *context, struct esdb_error *err) {
-    struct esdb_text stream = {FMT_ARCHIVES_STREAM, sizeof FMT_ARCHIVES_STREAM - 1};
-    struct esdb_event e;
-    esdb_cursor *c;
-    int rc = es_open_streams(db, &stream, 1, &c, err);
-    if (rc < 0)
-        return rc;
-    while ((rc = esdb_cursor_next(c, &e, err)) == 0) {
-        struct esdb_text value;
-        if (!fmt_json_find(e.data, "where", &value))
-            continue;
-        char *place = calloc(1, value.len + 1);
-        if (!place) {
-            rc = es_fail(err, -ENOMEM, "%s", db->path);
-            break;
-        }
-        fmt_json_decode(value, place, value.len);
-        rc = place[0] ? fn(context, place, e.position) : 0;
-        free(place);
-        if (rc < 0)
-            break;
-    }
-    esdb_cursor_close(c);
-    return rc == ESDB_END ? 0 : rc;
+/* ---- reading ---- */
+
+struct es_archive_place *es_archive_place_at(const struct es_archive_notes *n, size_t nth) {
+    struct es_archive_place *places = (struct es_archive_place *)(void *)n->places.at;
+    return nth < n->places.len / sizeof *places ? &places[nth] : NULL;
 }
 
-struct naming {
-    char *except; /* owned */
-    int (*fn)(void *context, const char *where);
-    void *context;
-};
+static int take_place(struct es_archive_notes *n, struct esdb_text where, uint64_t position) {
+    const struct es_archive_place p = {.where = calloc(1, where.len + 1), .position = position};
+    if (!p.where)
+        return -ENOMEM;
+    fmt_json_decode(where, p.where, where.len);
+    if (!p.where[0] || es_buffer_add(&n->places, &p, sizeof p) < 0)
+        free(p.where);
+    return es_buffer_check(&n->places);
+}
 
-static int name_place(void *context, const char *where, uint64_t position) {
-    const struct naming *n = context;
-    (void)position;
-    return strcmp(where, n->except) == 0 ? 0 : n->fn(n->context, where);
+static void take_examined(struct es_archive_notes *n, struct esdb_text named, uint64_t before) {
+    struct es_archive_place *p;
+    char hash[HASH_ROOM];
+    for (size_t i = 0; named.at && (p = es_archive_place_at(n, i)); i++)
+        if (before > p->examined && fmt_json_string_equal(named, fmt_text(hash_of(p->where, hash))))
+            p->examined = before;
+}
+
+/* Returns 0 or -ENOMEM. */
+static int take_record(struct es_archive_notes *n, const struct esdb_event *e) {
+    const struct esdb_text data = e->binary ? (struct esdb_text){0} : e->data;
+    struct es_archive_deletion d;
+    struct esdb_text value;
+    uint64_t before;
+    if (fmt_json_find(data, "where", &value))
+        return take_place(n, value, e->position);
+    if (es_json_number(data, "from", &d.from) && es_json_number(data, "to", &d.to) &&
+        fmt_json_find(data, "stream", &value) && value.len == 18 && value.at[0] == '"') {
+        d.stream = strtoull(value.at + 1, NULL, 16);
+        return es_buffer_add(&n->deletions, &d, sizeof d);
+    }
+    (void)es_json_number(data, "before", &before);
+    if (fmt_text_is(e->event_type, EXAMINED))
+        take_examined(n, fmt_json_get(data, "place"), before);
+    else if (fmt_text_is(e->event_type, OUTDATED) && before > n->outdated)
+        n->outdated = before;
+    return 0;
+}
+
+int es_archive_notes_load(esdb *db, struct es_archive_notes *out, struct esdb_error *err) {
+    const struct esdb_query q = es_stream_query(&FMT_TEXT(FMT_ARCHIVES_STREAM), ESDB_WITH_SYSTEM);
+    struct esdb_event e;
+    esdb_cursor *c;
+    *out = (struct es_archive_notes){0};
+    int rc = esdb_cursor_open(db, &q, &c, err);
+    if (rc < 0)
+        return rc;
+    while (rc == 0 && (rc = esdb_cursor_next(c, &e, err)) == 0)
+        rc = take_record(out, &e);
+    esdb_cursor_close(c);
+    return rc == ESDB_END ? 0 : es_fail(err, rc, "%s", db->path);
+}
+
+void es_archive_notes_release(struct es_archive_notes *n) {
+    for (size_t i = 0; es_archive_place_at(n, i); i++)
+        free(es_archive_place_at(n, i)->where);
+    es_buffer_release(&n->places);
+    es_buffer_release(&n->deletions);
 }
 
 int esdb_archive_places(esdb *db, const char *except, int (*fn)(void *context, const char *where), void *context,
                         struct esdb_error *err) {
-    struct naming n = {es_archive_spelt(except ? except : ""), fn, context};
-    int rc = n.except ? es_archive_places(db, name_place, &n, err) : es_fail(err, -ENOMEM, "%s", db->path);
-    free(n.except);
-    return rc;
+    struct es_archive_notes notes;
+    struct esdb_error why = {0};
+    char *omitted = es_archive_canonical(except ? except : "");
+    if (!omitted)
+        return es_fail(err, -ENOMEM, "%s", db->path);
+    int loaded = es_archive_notes_load(db, &notes, &why), rc = 0;
+    for (size_t i = 0; rc >= 0 && es_archive_place_at(&notes, i); i++)
+        if (strcmp(es_archive_place_at(&notes, i)->where, omitted) != 0)
+            rc = fn(context, es_archive_place_at(&notes, i)->where);
+    es_archive_notes_release(&notes);
+    free(omitted);
+    return rc < 0 ? rc : es_pass_on(err, loaded, &why);
 }
 
 static int match_place(void *context, const char *where) {
@@ -123,7 +191,7 @@ static int match_place(void *context, const char *where) {
 }
 
 bool es_archive_is_noted(const esdb_archive *a) {
-    char *place = a->own ? NULL : es_archive_spelt(a->where);
+    char *place = a->own ? NULL : es_archive_canonical(a->where);
     bool noted = place && esdb_archive_places(a->db, NULL, match_place, place, NULL) == -EEXIST;
     free(place);
     return noted;
@@ -131,15 +199,14 @@ bool es_archive_is_noted(const esdb_archive *a) {
 
 /* ---- deleted archives ---- */
 
-static void append_deletion(esdb *db, const struct es_archive_deletion *d) {
-    char data[96];
-    int len = snprintf(data, sizeof data, "{\"stream\":\"%016" PRIx64 "\",\"from\":%" PRIu64 ",\"to\":%" PRIu64 "}",
-                       d->stream, d->from, d->to);
-    const struct esdb_new_event e = {.stream_id = {FMT_ARCHIVES_STREAM, sizeof FMT_ARCHIVES_STREAM - 1},
-                                     .event_type = {DELETED, sizeof DELETED - 1},
-                                     .data = {data, (size_t)len},
-                                     .system = true};
-    (void)es_append_one(db, &e, ESDB_USE_RESERVE, NULL);
+static void append_deletion(esdb *db, const struct es_archive_entry *e) {
+    struct es_buffer data = {0};
+    struct esdb_receipt receipt;
+    es_put_object(&data, NULL);
+    es_put_formatted(&data, "stream", "%016" PRIx64, es_origin_name(db->settings.user.store_id, ES_ARCHIVE_STREAM(e)));
+    es_put_number(&data, "from", e->from);
+    es_put_number(&data, "to", e->to);
+    (void)append(db, DELETED, NULL, &data, &receipt, NULL);
 }
 
 /* A damaged archive may be deleted, unless it is known to be another store's. */
@@ -156,43 +223,20 @@ static int check_owner(esdb_archive *a, const char *key, struct esdb_error *err)
 
 /* Deleting needs no write access to the store. Without it, readers later report the archive as missing. */
 int esdb_archive_delete(esdb_archive *a, const char *key, struct esdb_error *err) {
-    char name[FMT_STREAM_NAME_MAX];
-    struct esdb_text stream = {name, 0};
-    struct es_archive_deletion d;
+    struct es_archive_entry e;
     struct es_stream_tombstones tombstones;
     esdb *db = a->db;
     int rc = check_owner(a, key, err);
     if (rc == 0)
         rc = es_archive_remove(a, key, err);
-    if (rc < 0 || !fmt_archive_key_parse((struct esdb_text){key, strlen(key)}, name, &stream.len, &d.from, &d.to) ||
-        es_tombstones_of(db, stream, UINT64_MAX, &tombstones, NULL) < 0 || tombstones.closed ||
-        tombstones.truncated_before <= d.from)
+    if (rc < 0 || es_archive_entry_parse(key, &e, NULL) < 0 ||
+        es_tombstones_of(db, ES_ARCHIVE_STREAM(&e), UINT64_MAX, &tombstones, NULL) < 0 || tombstones.closed ||
+        tombstones.truncated_before <= e.from)
         return rc;
-    d.stream = es_origin_name(db->settings.user.store_id, stream);
     if (db->flags & ESDB_APPEND || esdb_open(a->db->path, ESDB_APPEND, &db, NULL) == 0) {
-        append_deletion(db, &d);
+        append_deletion(db, &e);
         if (db != a->db)
             esdb_close(db);
     }
     return 0;
-}
-
-int es_archive_deletions(esdb *db, struct es_buffer *out, struct esdb_error *err) {
-    struct esdb_text stream = {FMT_ARCHIVES_STREAM, sizeof FMT_ARCHIVES_STREAM - 1}, hash;
-    struct es_archive_deletion d;
-    struct esdb_event e;
-    esdb_cursor *c;
-    int rc = es_open_streams(db, &stream, 1, &c, err);
-    if (rc < 0)
-        return rc;
-    while (rc == 0 && (rc = esdb_cursor_next(c, &e, err)) == 0) {
-        if (e.binary || !es_json_number(e.data, "from", &d.from) || !es_json_number(e.data, "to", &d.to) ||
-            !fmt_json_find(e.data, "stream", &hash) || hash.len != 18 || hash.at[0] != '"')
-            continue;
-        d.stream = strtoull(hash.at + 1, NULL, 16);
-        if (es_buffer_add(out, &d, sizeof d) < 0)
-            rc = es_fail(err, -ENOMEM, "%s", db->path);
-    }
-    esdb_cursor_close(c);
-    return rc == ESDB_END ? 0 : rc;
 }

@@ -32,7 +32,7 @@ static bool diverges(esdb *db, const struct es_archive_manifest *m) {
     return at.frame.incarnation != m->incarnation;
 }
 
-/* Returns whether the store surely never had the stream. */
+/* Returns whether the store certainly never had the stream. */
 static bool never_had(esdb *db, struct esdb_text stream) {
     struct es_stream_tombstones tombstones;
     char closed[FMT_CLOSED_LEN];
@@ -63,9 +63,9 @@ static struct verdict *find_verdict(const esdb_archive *a, const char *key) {
 
 static void remember(esdb_archive *a, const char *key, bool foreign) {
     const struct verdict v = {fmt_checksum(key, strlen(key)), foreign};
-    struct verdict *known = find_verdict(a, key);
-    if (known)
-        *known = v;
+    struct verdict *cached = find_verdict(a, key);
+    if (cached)
+        *cached = v;
     else
         (void)es_buffer_add(&a->verdicts, &v, sizeof v);
 }
@@ -92,7 +92,7 @@ int es_archive_load_own(esdb_archive *a, const char *key, es_archive_take fn, vo
     struct own_events o = {a->db, m, fn, context};
     struct esdb_error why = {0};
     int rc = es_archive_load(a, key, take_own, &o, m, &why);
-    if (rc == ESDB_ECORRUPT && es_archive_is_noted(a) && never_had(a->db, (struct esdb_text){m->stream, m->stream_len}))
+    if (rc == ESDB_ECORRUPT && es_archive_is_noted(a) && never_had(a->db, ES_ARCHIVE_STREAM(m)))
         *owner = ES_ARCHIVE_OF_OTHER_STORE;
     else if (rc < 0 && (fn || rc != -ECANCELED))
         return es_pass_on(err, rc, &why);
@@ -112,10 +112,10 @@ int es_archive_owner_of(esdb_archive *a, const char *key, enum es_archive_owner 
 }
 
 bool es_archive_is_foreign(esdb_archive *a, const char *key) {
-    const struct verdict *known = find_verdict(a, key);
+    const struct verdict *cached = find_verdict(a, key);
     enum es_archive_owner owner;
-    if (known)
-        return known->foreign;
+    if (cached)
+        return cached->foreign;
     return es_archive_owner_of(a, key, &owner, NULL) == 0 && owner == ES_ARCHIVE_OF_OTHER_STORE;
 }
 

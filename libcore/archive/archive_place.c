@@ -13,7 +13,6 @@
 #include "libcore/os/calls.h"
 #include "libcore/os/replace.h"
 
-#define COPY_SIZE (256u << 10)
 #define LIST_MAX (256u << 20) /* maximum size of a command's list */
 #define EXEC "exec:"
 #define OWN_FOLDER "archive" /* in the store */
@@ -55,10 +54,14 @@ static int make_named(const esdb_archive *a) {
     for (size_t len = strlen(path); len > 1 && path[len - 1] == '/'; len--)
         path[len - 1] = '\0';
     name = strrchr(path, '/');
-    if (name)
+    if (name) {
         *name++ = '\0';
-    parent = es_open_directory(!name ? "." : *path ? path : "/");
-    int fd = parent < 0 ? parent : make_folder(a->db, parent, name ? name : path);
+        parent = es_open_directory(*path ? path : "/");
+    } else {
+        name = path;
+        parent = es_open_directory(".");
+    }
+    int fd = parent < 0 ? parent : make_folder(a->db, parent, name);
     es_close(&parent);
     free(path);
     return fd;
@@ -104,7 +107,7 @@ static int open_place(esdb_archive *a, bool make, struct esdb_error *err) {
                        "%s: is another user's symbolic link; name the directory: --archive=DIRECTORY", a->where);
     if (a->dir >= 0 && is_of_a_store(a))
         return es_fail(err, ESDB_EUSAGE, "%s: is a directory of a store and cannot hold archives", a->where);
-    int rc = a->dir < 0 ? a->dir : a->writable ? lock_place(a) : 0;
+    int rc = a->dir >= 0 && a->writable ? lock_place(a) : a->dir;
     if (rc == -EAGAIN)
         return es_fail(err, ESDB_EUNAVAILABLE, "%s: another process is changing these archives", a->where);
     return rc < 0 ? es_fail(err, rc, "%s", a->where) : 0;
@@ -113,7 +116,7 @@ static int open_place(esdb_archive *a, bool make, struct esdb_error *err) {
 int esdb_archive_open(esdb *db, const char *where, unsigned flags, esdb_archive **out, struct esdb_error *err) {
     if (where && (!*where || strcmp(where, EXEC) == 0))
         return es_fail(err, ESDB_EUSAGE, "the archive location is empty");
-    if (where && strncmp(where, EXEC, strlen(EXEC)) != 0 && strstr(where, "://"))
+    if (where && !fmt_begins(where, EXEC) && strstr(where, "://"))
         return es_fail(err, ESDB_EUSAGE,
                        "%s: unsupported archive location; use a directory, or exec:CMD with a tool such as rclone",
                        where);
@@ -126,7 +129,7 @@ int esdb_archive_open(esdb *db, const char *where, unsigned flags, esdb_archive 
     a->own = !where;
     a->dir = -1;
     a->writable = flags & ESDB_APPEND;
-    if (strncmp(a->where, EXEC, strlen(EXEC)) == 0)
+    if (fmt_begins(a->where, EXEC))
         a->command = a->where + strlen(EXEC);
     int rc = a->command ? 0 : open_place(a, false, err);
     if (rc == 0 && where && !a->command && a->dir < 0 && !a->writable)
@@ -221,14 +224,17 @@ static int run_into_scratch(esdb_archive *a, const char *verb, const char *key, 
 
 /* ---- single archives ---- */
 
-/* Checks that the text is a valid key; nothing else is ever used as a path. */
+int es_archive_entry_parse(const char *key, struct es_archive_entry *out, struct esdb_error *err) {
+    if (!fmt_archive_key_parse(fmt_text(key), out->stream, &out->stream_len, &out->from, &out->to))
+        return es_fail(err, ESDB_EINVALID, "%.300s: invalid archive key", key);
+    memcpy(out->key, key, strlen(key) + 1);
+    return 0;
+}
+
+/* Nothing but a valid key is ever used as a path. */
 static int check_key(const char *key, struct esdb_error *err) {
-    char stream[FMT_STREAM_NAME_MAX];
-    uint64_t from, to;
-    size_t len;
-    if (fmt_archive_key_parse((struct esdb_text){key, strlen(key)}, stream, &len, &from, &to))
-        return 0;
-    return es_fail(err, ESDB_EINVALID, "%.300s: invalid archive key", key);
+    struct es_archive_entry e;
+    return es_archive_entry_parse(key, &e, err);
 }
 
 int es_archive_get(esdb_archive *a, const char *key, int *fd, struct esdb_error *err) {
@@ -274,19 +280,6 @@ static int open_key_folder(const esdb_archive *a, const char *key, bool make, co
     return dir;
 }
 
-static int copy(int from, int to, uint64_t len) {
-    unsigned char *buf = malloc(COPY_SIZE);
-    uint64_t at = 0;
-    int rc = buf ? 0 : -ENOMEM;
-    while (rc == 0 && at < len) {
-        ssize_t n = es_pread(from, buf, len - at < COPY_SIZE ? (size_t)(len - at) : COPY_SIZE, at);
-        rc = n < 0 ? (int)n : n == 0 ? -EIO : es_pwrite(to, buf, (size_t)n, at);
-        at += n > 0 ? (uint64_t)n : 0;
-    }
-    free(buf);
-    return rc;
-}
-
 /* Writes a file into an open folder. */
 static int put_file(const esdb *db, int folder, const char *name, int fd, uint64_t len) {
     int rc = es_unlinkat(folder, HALF); /* left by an interrupted process */
@@ -296,7 +289,7 @@ static int put_file(const esdb *db, int folder, const char *name, int fd, uint64
     if (file < 0)
         return file;
     es_adopt_file(db, file);
-    rc = copy(fd, file, len);
+    rc = es_copy_bytes(fd, file, len);
     if (rc == 0)
         rc = es_fsync(file);
     es_drop_cache(file); /* so that reading it back reads the disk */
@@ -340,7 +333,7 @@ int es_archive_remove(esdb_archive *a, const char *key, struct esdb_error *err) 
     if (rc < 0)
         return rc;
     if (a->command) {
-        rc = run(a, "exists", key, -1, -1, 1, err);
+        rc = es_archive_find(a, key, err);
         return rc == 0 ? run(a, "delete", key, -1, -1, -1, err) : rc;
     }
     int folder = open_key_folder(a, key, false, &name);
@@ -365,15 +358,11 @@ struct walk {
     char path[FMT_ARCHIVE_KEY_ROOM + 256];
 };
 
-static int give(struct walk *w, const char *key) {
-    return check_key(key, NULL) == 0 ? w->fn(w->context, key) : 0;
-}
-
 static int on_file(void *context, const char *name) {
     struct walk *w = context;
     char key[sizeof w->path + 256];
     int n = snprintf(key, sizeof key, "%s/%s", w->path, name);
-    return n > 0 && (size_t)n < sizeof key ? give(w, key) : 0;
+    return n > 0 && (size_t)n < sizeof key ? w->fn(w->context, key) : 0;
 }
 
 /* Removes an incomplete file, which may contain erased events. Only one process may change archives at a time, so the
@@ -414,7 +403,7 @@ static int list_command(struct walk *w, struct esdb_error *err) {
     text[len] = '\0';
     for (char *at = text, *end; rc == 0 && (end = memchr(at, '\n', (size_t)(text + len - at))); at = end + 1) {
         *end = '\0';
-        rc = give(w, at);
+        rc = w->fn(w->context, at);
     }
     free(text);
     return rc < 0 ? es_fail(err, rc, "%s", w->a->where) : 0;

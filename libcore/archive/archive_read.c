@@ -9,7 +9,6 @@
 #include "libcore/filter/jq_filter.h"
 #include "libcore/filter/stream_filter.h"
 #include "libcore/index/tombstones.h"
-#include "libcore/os/calls.h"
 #include "libcore/query/cursor.h"
 #include "libcore/query/erasure_watch.h"
 #include "libcore/query/hidden.h"
@@ -36,19 +35,17 @@ struct esdb_archive_cursor {
     struct es_stream_filter streams;
     struct es_filter filter;
     struct es_select select;
-    struct es_erasure_watch erasures; /* since opening */
-    struct es_stream_tombstones
-        tombstones;         /* of the stream whose archive is being read; used to skip events that were erased since */
-    uint64_t first_version; /* of that stream: older events were already hidden at as_of */
-    struct es_buffer origins; /* of the store */
-    uint64_t origin;          /* name of that stream in them */
-    bool never_cut;           /* the archive being read contains events that this store has not removed */
+    struct es_erasure_watch erasures;       /* since opening */
+    struct es_stream_tombstones tombstones; /* of the stream whose archive is being read */
+    uint64_t first_version;                 /* of that stream: older events were already hidden at as_of */
+    struct es_buffer origins;               /* of the store */
+    uint64_t origin;                        /* name of that stream in them */
+    bool never_cut;                         /* the archive being read contains events that this store has not removed */
     char other[WHERE_ROOM + FMT_ARCHIVE_KEY_ROOM]; /* the first archive with events of another history; "": none */
     struct es_scratch lines;
     struct es_buffer places; /* struct place */
     size_t next;
     uint64_t left;
-    struct es_buffer line, room; /* of the last event returned */
 
     /* Of a merge. */
     esdb_cursor *stored;    /* borrowed; NULL: no merge */
@@ -114,14 +111,14 @@ static void leave_out_others(esdb_archive_cursor *c, const esdb_archive *a, cons
 static int gather(esdb_archive_cursor *c, esdb_archive *a, struct esdb_error *err) {
     struct es_archive_entry *list = NULL;
     size_t count = 0;
-    int rc = es_archive_entries(a, es_archive_wants_stream, &c->streams, &list, &count, err);
+    int rc = es_archive_entries(a, &c->streams, &list, &count, err);
     for (size_t i = 0; rc == 0 && i < count; i++) {
         struct es_archive_manifest m;
         size_t places = c->places.len;
         enum es_archive_owner owner;
         if (list[i].to < c->q.from_version || list[i].from > c->q.to_version)
             continue;
-        rc = load_tombstones(c, a->db, (struct esdb_text){list[i].stream, list[i].stream_len}, err);
+        rc = load_tombstones(c, a->db, ES_ARCHIVE_STREAM(&list[i]), err);
         if (rc < 0)
             break;
         c->never_cut = false;
@@ -140,13 +137,10 @@ static int gather_all(esdb_archive_cursor *c, esdb_archive *a, struct esdb_error
     for (int tries = 1;; tries++) {
         struct esdb_error why = {0};
         int rc = gather(c, a, &why);
-        if (rc == ESDB_ENOTFOUND && tries < TRIES) {
-            c->places.len = 0;
-            rc = es_scratch_cut(&c->lines, 0, &why);
-            if (rc == 0)
-                continue;
-        }
-        return es_pass_on(err, rc, &why);
+        if (rc != ESDB_ENOTFOUND || tries == TRIES)
+            return es_pass_on(err, rc, &why);
+        c->places.len = 0;
+        es_scratch_release(&c->lines);
     }
 }
 
@@ -182,19 +176,11 @@ int esdb_archive_cursor_open(esdb_archive *a, const struct esdb_query *q, esdb_a
     c->lines = (struct es_scratch)ES_SCRATCH_NONE;
     c->left = q->limit;
     int rc = es_stream_filter_init(&c->streams, q, err);
-    if (rc < 0) {
-        free(c);
-        return rc;
-    }
-    rc = es_filter_init(&c->filter, q, err);
-    if (rc < 0) {
-        es_stream_filter_release(&c->streams);
-        free(c);
-        return rc;
-    }
+    if (rc == 0)
+        rc = es_filter_init(&c->filter, q, err);
     es_select_init(&c->select, &c->filter, q->select_timeout_ms);
-    if (c->filter.program.at)
-        rc = c->filter.asks_always ? es_select_start(&c->select, err) : 0;
+    if (rc == 0 && c->filter.program.at && c->filter.asks_always)
+        rc = es_select_start(&c->select, err);
     if (rc == 0)
         rc = esdb_end_position(a->db, &end, err);
     es_erasure_watch_init(&c->erasures, a->db, end);
@@ -221,8 +207,6 @@ void esdb_archive_cursor_close(esdb_archive_cursor *c) {
     es_scratch_release(&c->lines);
     es_buffer_release(&c->origins);
     es_buffer_release(&c->places);
-    es_buffer_release(&c->line);
-    es_buffer_release(&c->room);
     free(c);
 }
 
@@ -233,15 +217,9 @@ static int next_candidate(void *context, struct esdb_event *out, enum es_verdict
     if (c->next == count)
         return ESDB_END;
     const struct place *p = (const struct place *)(const void *)c->places.at + i;
-    c->line.len = 0;
-    if (es_buffer_reserve(&c->line, p->len) < 0)
-        return es_fail(err, -ENOMEM, "archives");
-    ssize_t n = es_pread(c->lines.fd, c->line.at, p->len, p->at);
-    const char *wrong = n == (ssize_t)p->len
-                            ? es_archive_line((struct esdb_text){(const char *)c->line.at, p->len}, &c->room, out)
-                            : "truncated";
-    if (wrong)
-        return es_fail(err, n < 0 ? (int)n : -EIO, "a temporary file: %s", wrong);
+    int rc = es_scratch_event(&c->lines, p->at, p->len, out, err);
+    if (rc < 0)
+        return rc;
     *verdict = p->ask ? ES_VERDICT_ASK : ES_VERDICT_YES;
     c->next++;
     return 0;
@@ -291,6 +269,7 @@ static int fetch(esdb_archive_cursor *c, struct source *s, struct esdb_error *er
 
 /* Chooses the source whose event comes first; the log if both have it. */
 static struct source *choose(esdb_archive_cursor *c) {
+    assert(c->log.state != TO_FETCH && c->archives.state != TO_FETCH);
     if (c->log.state == ENDED)
         return &c->archives;
     if (c->archives.state == ENDED || c->log.event.position == c->archives.event.position)
@@ -330,6 +309,7 @@ static int end_merge(esdb_archive_cursor *c, struct esdb_error *err) {
 
 /* Counts an event against the limit. Nothing beyond the last one was asked for. */
 static void count_event(esdb_archive_cursor *c, uint64_t position) {
+    assert(c->left > 0);
     if (--c->left > 0)
         return;
     if (is_reverse(c))

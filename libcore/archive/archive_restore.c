@@ -1,7 +1,7 @@
 /* archive_restore.c: appends the events of an archive to a log again, with their original versions.
  *
  * Versions of a stream have no gaps in a log. Events that were erased from the archive are replaced by events without
- * content, and "$meta:STREAM" marks them as erased in the same frame. If the stream begins at a version above 0,
+ * content, and "$meta:STREAM" records them as erased in the same frame. If the stream begins at a version above 0,
  * "$meta:STREAM" likewise records it as truncated up to there.
  *
  * Events that the store has erased, and streams that it has permanently deleted, are not restored from an older
@@ -9,7 +9,6 @@
  * their originals for that purpose (origin.h). */
 #include <errno.h>
 #include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "format/system_streams.h"
@@ -18,7 +17,6 @@
 #include "libcore/index/segment_view.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/log/read_horizon.h"
-#include "libcore/os/calls.h"
 #include "libcore/query/erased_event.h"
 #include "libcore/query/one_event.h"
 #include "libcore/stream/delete.h"
@@ -27,14 +25,12 @@
 #define TRIES 10 /* attempts while other processes erase events of the stream */
 #define FRAME_BYTES (4u << 20)
 #define FRAME_EVENTS 1000u
-#define GAP_MAX 100000u       /* maximum number of missing events in a frame; archives made by esdb have fewer */
-#define ERASED_TYPE "$erased" /* type of an event that replaces a missing one */
+#define GAP_MAX 100000u /* maximum number of missing events in a frame; archives made by esdb have fewer */
 
 /* A line in the scratch file. */
 struct place {
     uint64_t version, at, epoch_us;
     uint32_t len;
-    bool marked; /* an event with this version was erased: this one, or another one in another history */
     bool erased; /* this event was erased since */
 };
 
@@ -47,17 +43,16 @@ struct restoring {
     struct es_buffer places;
     struct es_archive_manifest m;
     bool own;            /* the archive is of this store: */
-    int64_t source_meta; /* then es_stream_tombstones.meta_version of its stream when erased events were marked */
+    int64_t source_meta; /* then es_stream_tombstones.meta_version of its stream when erased events were flagged */
     int64_t last;        /* newest version of the stream in the store; -1: it never existed */
     struct es_stream_tombstones tombstones;
     struct es_buffer erased; /* ranges, including those of the store */
-    struct es_buffer line, room;
     esdb_batch *batch;
     struct esdb_archive_restored done;
 };
 
-static const struct place *place_at(const struct restoring *r, size_t i) {
-    return (const struct place *)(const void *)r->places.at + i;
+static struct place *place_at(const struct restoring *r, size_t i) {
+    return (struct place *)(void *)r->places.at + i;
 }
 
 static size_t place_count(const struct restoring *r) {
@@ -66,22 +61,15 @@ static size_t place_count(const struct restoring *r) {
 
 static int take(void *context, const struct esdb_event *e, struct esdb_text line, struct esdb_error *err) {
     struct restoring *r = context;
-    struct place p = {e->version, r->lines.len, e->epoch_us, (uint32_t)line.len, false, false};
+    struct place p = {e->version, r->lines.len, e->epoch_us, (uint32_t)line.len, false};
     if (es_buffer_add(&r->places, &p, sizeof p) < 0)
         return es_fail(err, -ENOMEM, "an archive");
     return es_scratch_add(&r->lines, line.at, line.len, err);
 }
 
 static int read_event(struct restoring *r, size_t i, struct esdb_event *out, struct esdb_error *err) {
-    const struct place *p = place_at(r, i);
-    r->line.len = 0;
-    if (es_buffer_reserve(&r->line, p->len) < 0)
-        return es_fail(err, -ENOMEM, "an archive");
-    ssize_t n = es_pread(r->lines.fd, r->line.at, p->len, p->at);
-    const char *wrong = n == (ssize_t)p->len
-                            ? es_archive_line((struct esdb_text){(const char *)r->line.at, p->len}, &r->room, out)
-                            : "truncated";
-    return wrong ? es_fail(err, n < 0 ? (int)n : -EIO, "a temporary file: %s", wrong) : 0;
+    assert(i < place_count(r));
+    return es_scratch_event(&r->lines, place_at(r, i)->at, place_at(r, i)->len, out, err);
 }
 
 /* ---- events erased since ---- */
@@ -99,11 +87,11 @@ static bool is_spared(const struct place *p, const struct es_buffer *events, boo
     return known || !own;
 }
 
-/* Marks the events of which `by` has erased a copy. */
-static int mark_erased_copies(struct restoring *r, esdb *by, struct esdb_error *err) {
+/* Flags the events of which `by` has erased a copy. */
+static int flag_erased_copies(struct restoring *r, esdb *by, struct esdb_error *err) {
     struct es_buffer origins = {0};
-    struct place *p = (struct place *)(void *)r->places.at;
-    uint64_t name = es_origin_name(r->m.store_id, (struct esdb_text){r->m.stream, r->m.stream_len});
+    struct place *p = place_at(r, 0);
+    uint64_t name = es_origin_name(r->m.store_id, ES_ARCHIVE_STREAM(&r->m));
     int rc = es_origins_load(by, &origins, err);
     for (size_t i = 0; rc == 0 && i < place_count(r); i++)
         p[i].erased |= es_origin_is_erased(&origins, name, p[i].version, p[i].epoch_us);
@@ -111,26 +99,35 @@ static int mark_erased_copies(struct restoring *r, esdb *by, struct esdb_error *
     return rc;
 }
 
-/* Marks the events that `by` has erased. */
-static int mark_erased(struct restoring *r, esdb *by, struct esdb_error *err) {
+/* Flags the events with a version in `ranges`, unless `by` has erased another event of that version. */
+static int flag_erased_versions(struct restoring *r, esdb *by, struct esdb_text ranges, struct esdb_error *err) {
+    struct es_buffer events = {0}, erased = {0}; /* a copy: reading may remap the log */
+    int rc = es_buffer_add_text(&erased, ranges) < 0 ? es_fail(err, -ENOMEM, "an archive") : 0;
+    if (rc == 0)
+        rc = es_erased_events(by, ES_ARCHIVE_STREAM(&r->m), &events, err);
+    for (size_t i = 0; rc == 0 && i < place_count(r); i++) {
+        struct place *p = place_at(r, i);
+        if (es_tombstones_in_ranges(es_buffer_text(&erased), p->version) &&
+            !is_spared(p, &events, es_archive_is_of(by, &r->m)))
+            p->erased = true;
+    }
+    es_buffer_release(&events);
+    es_buffer_release(&erased);
+    return rc;
+}
+
+/* Flags the events that `by` has erased. */
+static int flag_erased(struct restoring *r, esdb *by, struct esdb_error *err) {
     struct es_stream_tombstones tombstones;
-    struct place *p = (struct place *)(void *)r->places.at;
-    struct esdb_text source = {r->m.stream, r->m.stream_len};
+    struct esdb_text source = ES_ARCHIVE_STREAM(&r->m);
     bool own = es_archive_is_of(by, &r->m);
-    int rc = mark_erased_copies(r, by, err);
+    int rc = flag_erased_copies(r, by, err);
     if (rc == 0)
         rc = es_tombstones_of(by, source, UINT64_MAX, &tombstones, err);
     if (rc == 0 && own && tombstones.closed)
         return es_fail_stream(err, ESDB_ECONFLICT, source, "was permanently deleted; its events cannot be restored");
-    struct es_buffer events = {0};
-    bool any = rc == 0 && tombstones.erased.len > 0;
-    for (size_t i = 0; any && i < place_count(r); i++)
-        p[i].marked = es_tombstones_in_ranges(tombstones.erased, p[i].version);
-    if (any)
-        rc = es_erased_events(by, source, &events, err);
-    for (size_t i = 0; rc == 0 && any && i < place_count(r); i++)
-        p[i].erased |= p[i].marked && !is_spared(&p[i], &events, own);
-    es_buffer_release(&events);
+    if (rc == 0 && tombstones.erased.len > 0)
+        rc = flag_erased_versions(r, by, tombstones.erased, err);
     if (rc == 0 && own && by == r->db) {
         r->own = true;
         r->source_meta = tombstones.meta_version;
@@ -138,16 +135,16 @@ static int mark_erased(struct restoring *r, esdb *by, struct esdb_error *err) {
     return rc;
 }
 
-/* Marks the events erased by the store itself and by another one, all of whose erasures must be readable. */
-static int mark_all_erased(struct restoring *r, esdb *erasures, struct esdb_error *err) {
+/* Flags the events erased by the store itself and by another one, all of whose erasures must be readable. */
+static int flag_all_erased(struct restoring *r, esdb *erasures, struct esdb_error *err) {
     struct es_horizon all;
-    int rc = mark_erased(r, r->db, err);
+    int rc = flag_erased(r, r->db, err);
     if (rc < 0 || !erasures)
         return rc;
     if (!es_archive_is_of(erasures, &r->m))
         return es_fail(err, ESDB_EUSAGE, "%s: is not the store that wrote the archive", erasures->path);
     rc = es_horizon_all(erasures, &all, err);
-    return rc == 0 ? mark_erased(r, erasures, err) : rc;
+    return rc == 0 ? flag_erased(r, erasures, err) : rc;
 }
 
 /* ---- checking the order ---- */
@@ -166,9 +163,9 @@ static int look(struct restoring *r, struct esdb_error *err) {
     if (rc != 0 && rc != ESDB_ENOTFOUND)
         return rc;
     rc = es_tombstones_in_view(&active, r->stream, vis.end_position, &r->tombstones, err);
-    return rc == 0 && es_buffer_add(&r->erased, r->tombstones.erased.at, r->tombstones.erased.len) < 0
-               ? es_fail(err, -ENOMEM, "%s", r->db->path)
-               : rc;
+    if (rc == 0 && es_buffer_add_text(&r->erased, r->tombstones.erased) < 0)
+        return es_fail(err, -ENOMEM, "%s", r->db->path);
+    return rc;
 }
 
 static bool same_text(struct esdb_text a, struct esdb_text b) {
@@ -211,9 +208,7 @@ static int is_restored(struct restoring *r, size_t i, bool *out, struct esdb_err
 
 /* Erases events that were restored before they were erased. *changed: there were some. */
 static int erase_restored(struct restoring *r, bool *changed, struct esdb_error *err) {
-    const struct esdb_text erased = {
-        (const char *)r->erased.at,
-        r->erased.len}; /* r->tombstones.erased points into the log, which may be remapped */
+    const struct esdb_text erased = es_buffer_text(&r->erased); /* not r->tombstones.erased: the log may be remapped */
     int rc = 0;
     for (size_t i = 0; rc == 0 && i < place_count(r) && (int64_t)place_at(r, i)->version <= r->last; i++) {
         uint64_t version = place_at(r, i)->version;
@@ -222,7 +217,7 @@ static int erase_restored(struct restoring *r, bool *changed, struct esdb_error 
             !es_tombstones_in_ranges(erased, version))
             rc = is_restored(r, i, &there, err);
         if (rc == 0 && there)
-            rc = es_version_erase(r->db, r->stream, version, 0, (struct esdb_text){"restored", 8}, err);
+            rc = es_version_erase(r->db, r->stream, version, 0, FMT_TEXT("restored"), err);
         *changed |= there;
     }
     return rc;
@@ -268,7 +263,7 @@ static int compare(struct restoring *r, size_t *next, struct esdb_error *err) {
 static int check_history(struct restoring *r, struct esdb_error *err) {
     struct es_buffer origins = {0};
     struct es_event_trace last;
-    if (!r->own || !fmt_text_equal(r->stream, (struct esdb_text){r->m.stream, r->m.stream_len}))
+    if (!r->own || !fmt_text_equal(r->stream, ES_ARCHIVE_STREAM(&r->m)))
         return 0;
     int rc = es_stream_trace(r->db, r->stream, (uint64_t)r->last, &last, err);
     if (rc < 0 || last.epoch_us <= r->m.first_epoch_us)
@@ -281,11 +276,6 @@ static int check_history(struct restoring *r, struct esdb_error *err) {
     return rc;
 }
 
-static bool is_source(void *context, struct esdb_text stream) {
-    const struct restoring *r = context;
-    return fmt_text_equal(stream, (struct esdb_text){r->m.stream, r->m.stream_len});
-}
-
 /* Returns whether all versions between the stream's last one and the archive were erased from it, or from the archive
  * before it. */
 static bool gap_was_erased(struct restoring *r) {
@@ -293,9 +283,10 @@ static bool gap_was_erased(struct restoring *r) {
     struct es_archive_entry *list = NULL;
     size_t count = 0;
     uint64_t version = (uint64_t)r->last + 1;
-    (void)es_archive_entries(r->archives, is_source, r, &list, &count, NULL);
+    (void)es_archive_entries(r->archives, NULL, &list, &count, NULL);
     for (size_t i = 0; i < count && before.count == 0; i++)
-        if (list[i].to == (uint64_t)r->last && es_archive_load(r->archives, list[i].key, NULL, NULL, &before, NULL) < 0)
+        if (fmt_text_equal(ES_ARCHIVE_STREAM(&list[i]), ES_ARCHIVE_STREAM(&r->m)) && list[i].to == (uint64_t)r->last &&
+            es_archive_load(r->archives, list[i].key, NULL, NULL, &before, NULL) < 0)
             before.erased.len = 0;
     if (memcmp(before.store_id, r->m.store_id, sizeof before.store_id) != 0)
         before.erased.len = 0;
@@ -322,51 +313,32 @@ static int check_order(struct restoring *r, size_t *next, struct esdb_error *err
 /* ---- writing ---- */
 
 static int add_range(struct restoring *r, uint64_t from, uint64_t to) {
-    char text[64];
-    int len = snprintf(text, sizeof text, "%s[%" PRIu64 ",%" PRIu64 "]", r->erased.len ? "," : "", from, to);
-    return es_buffer_add(&r->erased, text, (size_t)len);
+    es_put_array(&r->erased, NULL);
+    es_put_number(&r->erased, NULL, from);
+    es_put_number(&r->erased, NULL, to);
+    es_put_array_end(&r->erased);
+    return es_buffer_check(&r->erased);
+}
+
+static int expect_meta(struct restoring *r, struct esdb_text stream, int64_t version, struct esdb_error *err) {
+    char name[FMT_NAME_ROOM];
+    return esdb_batch_expect(r->batch, fmt_name_join(name, FMT_META_PREFIX, stream), version, err);
 }
 
 /* Adds the event of "$meta:STREAM" that applies from this frame on. */
 static int add_tombstones(struct restoring *r, uint64_t epoch_us, struct esdb_error *err) {
-    char name[FMT_STREAM_NAME_MAX];
-    struct fmt_tombstone tombstones = {.kind = r->erased.len ? FMT_TOMBSTONE_ERASED : FMT_TOMBSTONE_TRUNCATED,
-                                       .deleted_before = r->tombstones.deleted_before,
-                                       .truncated_before = r->tombstones.truncated_before,
-                                       .erased = {(const char *)r->erased.at, r->erased.len},
-                                       .archived_from = r->tombstones.archived_from};
-    const char *type = fmt_tombstone_type(tombstones.kind);
-    struct esdb_text meta = {name, FMT_LEN(FMT_META_PREFIX) + r->stream.len};
-    struct es_buffer data = {0};
-    memcpy(name, FMT_META_PREFIX, FMT_LEN(FMT_META_PREFIX));
-    memcpy(name + FMT_LEN(FMT_META_PREFIX), r->stream.at, r->stream.len);
-    if (es_buffer_reserve(&data, FMT_TOMBSTONE_ROOM + r->erased.len) < 0)
-        return es_fail(err, -ENOMEM, "%s", r->db->path);
-    data.len = fmt_tombstone_encode(&tombstones, (char *)data.at);
-    struct esdb_new_event e = {.stream_id = meta,
-                               .event_type = {type, strlen(type)},
-                               .data = {(const char *)data.at, data.len},
-                               .system = true,
-                               .epoch_us = epoch_us};
-    int rc = esdb_batch_expect(r->batch, meta, r->tombstones.meta_version, err);
-    if (rc == 0)
-        rc = esdb_batch_add(r->batch, &e, err);
-    r->tombstones.meta_version++;
-    es_buffer_release(&data);
-    return rc;
+    const enum fmt_tombstone_kind kind = r->erased.len ? FMT_TOMBSTONE_ERASED : FMT_TOMBSTONE_TRUNCATED;
+    int rc = expect_meta(r, r->stream, r->tombstones.meta_version++, err);
+    r->tombstones.erased = es_buffer_text(&r->erased);
+    return rc == 0 ? es_tombstone_add(r->batch, r->stream, kind, &r->tombstones, epoch_us, err) : rc;
 }
 
 /* Makes the append fail with a conflict if events were erased since they were checked. */
 static int expect_source(struct restoring *r, bool has_tombstones, struct esdb_error *err) {
-    char name[FMT_STREAM_NAME_MAX];
-    struct esdb_text source = {r->m.stream, r->m.stream_len};
-    bool same = fmt_text_equal(source, r->stream);
+    bool same = fmt_text_equal(ES_ARCHIVE_STREAM(&r->m), r->stream);
     if (!r->own || (same && has_tombstones)) /* add_tombstones already does this */
         return 0;
-    memcpy(name, FMT_META_PREFIX, FMT_LEN(FMT_META_PREFIX));
-    memcpy(name + FMT_LEN(FMT_META_PREFIX), source.at, source.len);
-    return esdb_batch_expect(r->batch, (struct esdb_text){name, FMT_LEN(FMT_META_PREFIX) + source.len},
-                             same ? r->tombstones.meta_version : r->source_meta, err);
+    return expect_meta(r, ES_ARCHIVE_STREAM(&r->m), same ? r->tombstones.meta_version : r->source_meta, err);
 }
 
 static int add_event(struct restoring *r, const struct esdb_event *e, struct esdb_error *err) {
@@ -384,18 +356,9 @@ static int add_event(struct restoring *r, const struct esdb_event *e, struct esd
 }
 
 static int add_blank(struct restoring *r, uint64_t epoch_us, struct esdb_error *err) {
-    struct esdb_new_event n = {.stream_id = r->stream,
-                               .event_type = {ERASED_TYPE, sizeof ERASED_TYPE - 1},
-                               .epoch_us = r->new_times ? 0 : epoch_us};
+    struct esdb_new_event n = {
+        .stream_id = r->stream, .event_type = FMT_TEXT(ES_PLACEHOLDER_TYPE), .epoch_us = r->new_times ? 0 : epoch_us};
     return esdb_batch_add(r->batch, &n, err);
-}
-
-/* Adds events without content for the versions before `e` that the archive lacks. */
-static int add_gap(struct restoring *r, uint64_t from, const struct esdb_event *e, struct esdb_error *err) {
-    int rc = 0;
-    for (uint64_t v = from; rc == 0 && v < e->version; v++)
-        rc = add_blank(r, e->epoch_us, err);
-    return rc;
 }
 
 /* Finds the end of a frame that begins with event `next`, when the stream continues at `version`. Records gaps as
@@ -410,11 +373,13 @@ static int measure(struct restoring *r, size_t next, uint64_t version, size_t *e
             return es_fail(err, ESDB_EUSAGE,
                            "%.*s: more than %u events are missing in the archive before version %" PRIu64,
                            (int)r->stream.len, r->stream.at, GAP_MAX, p->version);
-        if (p->version + p->erased > version && add_range(r, version, p->version - !p->erased) < 0)
+        uint64_t kept = p->erased ? p->version + 1 : p->version; /* the versions before it are replaced */
+        if (kept > version && add_range(r, version, kept - 1) < 0)
             return es_fail(err, -ENOMEM, "%s", r->db->path);
         size += p->len;
         version = p->version + 1;
     }
+    assert(i > next); /* each frame makes progress */
     *end = i;
     return 0;
 }
@@ -424,8 +389,8 @@ static int add_events(struct restoring *r, size_t next, size_t end, uint64_t ver
     int rc = 0;
     for (; rc == 0 && next < end; next++, version = e.version + 1) {
         rc = read_event(r, next, &e, err);
-        if (rc == 0 && e.version > version)
-            rc = add_gap(r, version, &e, err);
+        for (; rc == 0 && version < e.version; version++) /* those that the archive lacks */
+            rc = add_blank(r, e.epoch_us, err);
         if (rc == 0)
             rc = place_at(r, next)->erased ? add_blank(r, e.epoch_us, err) : add_event(r, &e, err);
     }
@@ -434,7 +399,7 @@ static int add_events(struct restoring *r, size_t next, size_t end, uint64_t ver
 
 /* Links the events next .. end - 1 to their originals, unless their stream and times already do. */
 static int add_origin(struct restoring *r, size_t next, size_t end, struct esdb_error *err) {
-    const struct esdb_text source = {r->m.stream, r->m.stream_len};
+    const struct esdb_text source = ES_ARCHIVE_STREAM(&r->m);
     const struct place *first = place_at(r, next), *last = place_at(r, end - 1);
     const struct es_origin o = {.origin = es_origin_name(r->m.store_id, source),
                                 .into = es_origin_name(r->db->settings.user.store_id, r->stream),
@@ -509,7 +474,7 @@ static int check_target(const esdb *db, struct esdb_text stream, struct esdb_err
 static int put_back(struct restoring *r, esdb *erasures, struct esdb_error *err) {
     bool changed = false;
     size_t next = 0;
-    int rc = mark_all_erased(r, erasures, err);
+    int rc = flag_all_erased(r, erasures, err);
     if (rc == 0)
         rc = look(r, err);
     if (rc == 0)
@@ -522,14 +487,12 @@ static int put_back(struct restoring *r, esdb *erasures, struct esdb_error *err)
 }
 
 /* Retries if events were erased meanwhile. */
-static int put_back_surely(struct restoring *r, esdb *erasures, struct esdb_error *err) {
+static int put_back_retrying(struct restoring *r, esdb *erasures, struct esdb_error *err) {
     for (int tries = 1;; tries++) {
         struct esdb_error why = {0};
         int rc = put_back(r, erasures, &why);
-        if (rc == ESDB_ECONFLICT && tries < TRIES &&
-            fmt_is_meta((struct esdb_text){why.stream_id, strlen(why.stream_id)}))
-            continue;
-        return es_pass_on(err, rc, &why);
+        if (rc != ESDB_ECONFLICT || tries == TRIES || !fmt_is_meta(fmt_text(why.stream_id)))
+            return es_pass_on(err, rc, &why);
     }
 }
 
@@ -541,11 +504,11 @@ int esdb_archive_restore(esdb_archive *a, const char *key, esdb *to, struct esdb
         rc = es_archive_load(a, key, take, &r, &r.m, err);
     if (rc == 0)
         rc = es_scratch_flush(&r.lines, err);
-    r.stream = stream_id.len > 0 ? stream_id : (struct esdb_text){r.m.stream, r.m.stream_len};
+    r.stream = stream_id.len > 0 ? stream_id : ES_ARCHIVE_STREAM(&r.m);
     if (rc == 0)
         rc = check_target(to, r.stream, err);
     if (rc == 0)
-        rc = put_back_surely(&r, erasures, err);
+        rc = put_back_retrying(&r, erasures, err);
     r.done.from = r.m.from;
     r.done.to = r.m.to;
     if (rc == 0)
@@ -554,7 +517,5 @@ int esdb_archive_restore(esdb_archive *a, const char *key, esdb *to, struct esdb
     es_scratch_release(&r.lines);
     es_buffer_release(&r.places);
     es_buffer_release(&r.erased);
-    es_buffer_release(&r.line);
-    es_buffer_release(&r.room);
     return rc;
 }

@@ -6,19 +6,17 @@
  *                       store, and then read and checked. Each backup also rereads some of the kept ones, in rotation,
  *                       and takes damaged ones from the store again
  *   last segment        always copied up to the committed end, because a file with two names must never be written to
- *   store.yaml          marks the directory as a backup
+ *   store.yaml          says that the directory is a backup
  *   backup.manifest     written last
  *
  * Everything is written to a new directory, which then replaces the target atomically (new_directory.h). */
 #include <errno.h>
 #include <fcntl.h>
-#include <stdlib.h>
 #include <string.h>
 
-#include "libcore/backup/backup_files.h"
+#include "libcore/backup/backup_source.h"
 #include "libcore/files/file_names.h"
 #include "libcore/files/new_directory.h"
-#include "libcore/log/read_horizon.h"
 #include "libcore/log/tail_scan.h"
 #include "libcore/os/calls.h"
 
@@ -29,19 +27,12 @@
 
 struct backup {
     esdb *db;
-    const struct esdb_backup_options *o;
-    struct esdb_backup_result r;
-    struct es_horizon visible;
-    struct es_backup_start start;
-    uint64_t *names; /* segments up to the visible end; owned */
-    size_t count;
+    struct es_backup_source from;
     struct es_new_directory place;
     int log, tables;  /* folders in it */
     int old, old_log; /* the earlier backup; -1: none */
-    struct es_backup_manifest was, is;
+    struct es_backup_manifest was;
     size_t reread, rereads; /* segments of the earlier backup to reread: the first, and how many */
-    struct es_log_end end;
-    uint64_t total;
     struct esdb_error *err;
 };
 
@@ -85,24 +76,11 @@ static int refuse_unknown_segment(void *context, const char *name) {
     return es_fail(b->err, ESDB_ECONFLICT, "%s/log/%s: is not in the manifest of that backup", b->place.path, name);
 }
 
-static bool has_segment(const struct backup *b, uint64_t name) {
-    for (size_t i = 0; i < b->count; i++)
-        if (b->names[i] == name)
-            return true;
-    return false;
-}
-
-/* Finds where the log before a segment ends. Leaves no sealed segment open, because there may be any number of them. */
+/* The last segment stays open, so that its file is still there if compaction replaces it. */
 static int end_before(struct backup *b, uint64_t name, struct es_log_end *out) {
     struct es_segment *seg;
-    bool stays = name == b->visible.segment || es_segment_is_open(b->db, name);
-    int rc = es_segment_open(b->db, name, &seg, b->err);
-    if (rc < 0)
-        return rc;
-    *out = es_log_end_of(&seg->header);
-    if (!stays)
-        es_segment_close(b->db, name);
-    return 0;
+    int rc = name == b->from.visible.segment ? es_segment_open(b->db, name, &seg, b->err) : 0;
+    return rc == 0 ? es_log_end_before(b->db, name, out, b->err) : rc;
 }
 
 /* Checks that every frame of the earlier backup is in this log. The checksum chain covers all frames before the
@@ -114,11 +92,12 @@ static int check_history(struct backup *b) {
     struct es_segment *seg;
     if (memcmp(b->was.store_id, b->db->settings.user.store_id, sizeof b->was.store_id) != 0)
         return fail(b, ESDB_ECONFLICT, "is a backup of another store");
-    if (b->was.end_index > b->visible.index)
+    if (b->was.end_index > b->from.visible.index)
         return fail(b, ESDB_ECONFLICT, "is ahead of the store, so it is a backup of another history");
     for (size_t i = 0; i < n; i++) {
         const struct es_backup_segment *s = es_manifest_segment(&b->was, i);
-        if (!has_segment(b, s->name))
+        size_t nth = es_segments_before(b->from.names, b->from.count, s->name);
+        if (nth == b->from.count || b->from.names[nth] != s->name)
             return fail(b, ESDB_ECONFLICT, other);
         struct es_log_end before;
         int rc = end_before(b, s->name, &before);
@@ -127,9 +106,7 @@ static int check_history(struct backup *b) {
         if (i > 0 && before.checksum != es_manifest_segment(&b->was, i - 1)->checksum)
             return fail(b, ESDB_ECONFLICT, other);
     }
-    int rc = es_segment_get(b->db, es_manifest_segment(&b->was, n - 1)->name, &seg, b->err);
-    if (rc == 0)
-        rc = es_segment_grow(b->db, seg, b->err);
+    int rc = es_segment_get_current(b->db, es_manifest_segment(&b->was, n - 1)->name, &seg, b->err);
     if (rc < 0)
         return rc;
     struct fmt_mark m = es_mark_after(seg, b->was.end_index);
@@ -150,7 +127,7 @@ static void choose_reread(struct backup *b) {
     while (b->rereads < n && (bytes < REREAD_MIN || bytes < total / REREAD_SHARE)) {
         const struct es_backup_segment *s = es_manifest_segment(&b->was, (b->reread + b->rereads++) % n);
         bytes += s->size;
-        b->is.checked = s->name;
+        b->from.manifest.checked = s->name;
     }
 }
 
@@ -160,7 +137,7 @@ static int look_at_place(struct backup *b) {
         return 0;
     if (b->old < 0)
         return b->old;
-    b->r.incremental = true;
+    b->from.r.incremental = true;
     int rc = es_manifest_load(b->old, b->place.path, &b->was, b->err);
     if (rc == 0 && es_manifest_count(&b->was) == 0)
         rc = fail(b, ESDB_ECORRUPT, "the manifest lists no segments");
@@ -178,12 +155,6 @@ static int look_at_place(struct backup *b) {
 }
 
 /* ---- segments ---- */
-
-static int add_segment(struct backup *b, const struct es_backup_segment *s) {
-    if (b->o->progress)
-        b->o->progress(b->o->context, b->r.bytes, b->total);
-    return es_buffer_add(&b->is.segments, s, sizeof *s);
-}
 
 /* Returns whether a file of the earlier backup matches its manifest. Reads it only if its turn has come, or if it was
  * modified since: a program that writes to the store's file also changes a hard link to it. */
@@ -211,35 +182,35 @@ static int keep_segment(struct backup *b, const char *file, uint64_t name, const
     int rc = es_take_file(b->db, b->old_log, file, b->log, false, &how);
     if (rc < 0)
         return rc == -ENOENT ? 0 : fail(b, rc, file);
-    b->end = *next;
-    b->r.kept++;
-    b->r.segments++;
-    b->r.bytes += s->size;
-    rc = add_segment(b, s);
+    b->from.end = *next;
+    b->from.r.kept++;
+    b->from.r.segments++;
+    b->from.r.bytes += s->size;
+    rc = es_backup_add(&b->from, s);
     return rc < 0 ? fail(b, rc, file) : 1;
 }
 
 static int take_segment(struct backup *b, const char *file, uint64_t name) {
     for (int tries = 1;; tries++) {
         struct stat before, after;
-        struct es_log_end end = b->end;
+        struct es_log_end end = b->from.end;
         struct es_backup_segment s = {0};
         struct esdb_error why = {0};
         enum es_taken how = ES_COPIED;
         int rc = es_fstatat(b->db->log, file, &before);
         if (rc == 0)
-            rc = es_take_file(b->db, b->db->log, file, b->log, b->o->copy, &how);
+            rc = es_take_file(b->db, b->db->log, file, b->log, b->from.o->copy, &how);
         if (rc < 0)
             es_fail(&why, rc, "%s/log/%s", b->db->path, file);
         if (rc == 0)
-            rc = es_check_segment_file(b->log, b->db->path, b->db->settings.user.store_id, name, &b->start, &end, &s,
-                                       &why);
+            rc = es_check_segment_file(b->log, b->db->path, b->db->settings.user.store_id, name, &b->from.start, &end,
+                                       &s, &why);
         bool same = es_fstatat(b->db->log, file, &after) == 0 && after.st_ino == before.st_ino;
         if (rc == 0 && same) {
             s.inode = (uint64_t)before.st_ino;
-            b->end = end;
-            es_count_segment(&b->r, how, s.size);
-            return add_segment(b, &s);
+            b->from.end = end;
+            es_count_segment(&b->from.r, how, s.size);
+            return es_backup_add(&b->from, &s);
         }
         es_unlinkat(b->log, file);
         if (tries == TRIES || (rc < 0 && same))
@@ -262,11 +233,11 @@ static int take_sealed(struct backup *b, uint64_t name, uint64_t next_name) {
         rc = take_segment(b, file, name);
         if (rc < 0)
             return es_fail(b->err, rc, "%s/log/%s", b->place.path, file);
-        if (b->end.index != end.index || b->end.checksum != end.checksum)
+        if (b->from.end.index != end.index || b->from.end.checksum != end.checksum)
             return es_fail_at(b->err, ESDB_ECORRUPT, file, 0, "%s/log/%s: the next segment does not continue it",
                               b->db->path, file);
     }
-    es_take_index(b->db, b->db->log, name, b->log, b->o->copy);
+    es_take_index(b->db, b->db->log, name, b->log, b->from.o->copy);
     return 0;
 }
 
@@ -276,11 +247,11 @@ static int take_last(struct backup *b) {
     struct es_segment *seg;
     struct es_backup_segment s;
     int fd = -1;
-    es_segment_name(b->visible.segment, ES_NAME_LOG, file);
-    int rc = es_segment_open(b->db, b->visible.segment, &seg, b->err);
+    es_segment_name(b->from.visible.segment, ES_NAME_LOG, file);
+    int rc = es_segment_open(b->db, b->from.visible.segment, &seg, b->err);
     if (rc < 0)
         return rc;
-    rc = es_copy_segment(b->db, seg, b->visible.end_offset, b->log, file, &fd, b->err);
+    rc = es_copy_segment(b->db, seg, b->from.visible.end_offset, b->log, file, &fd, b->err);
     if (rc == 0)
         rc = es_set_mode(fd, b->db->mode & 0444);
     if (rc == 0)
@@ -288,16 +259,16 @@ static int take_last(struct backup *b) {
     es_close(&fd);
     if (rc < 0)
         return fail(b, rc, file);
-    rc = es_check_segment_file(b->log, b->db->path, b->db->settings.user.store_id, b->visible.segment, &b->start,
-                               &b->end, &s, b->err);
+    rc = es_check_segment_file(b->log, b->db->path, b->db->settings.user.store_id, b->from.visible.segment,
+                               &b->from.start, &b->from.end, &s, b->err);
     if (rc < 0)
         return rc;
-    if (b->end.index != b->visible.index)
-        return es_fail_at(b->err, ESDB_ECORRUPT, file, b->visible.end_offset, "%s/log/%s: ends before frame %llu",
-                          b->db->path, file, (unsigned long long)b->visible.index);
+    if (b->from.end.index != b->from.visible.index)
+        return es_fail_at(b->err, ESDB_ECORRUPT, file, b->from.visible.end_offset, "%s/log/%s: ends before frame %llu",
+                          b->db->path, file, (unsigned long long)b->from.visible.index);
     s.inode = (uint64_t)seg->inode;
-    es_count_segment(&b->r, ES_COPIED, s.size);
-    rc = add_segment(b, &s);
+    es_count_segment(&b->from.r, ES_COPIED, s.size);
+    rc = es_backup_add(&b->from, &s);
     return rc < 0 ? fail(b, rc, file) : 0;
 }
 
@@ -306,21 +277,9 @@ static int take_last(struct backup *b) {
 static int write_manifest(struct backup *b) {
     char text[1024];
     struct es_buffer manifest = {0};
-    struct es_settings settings = b->db->settings;
-    settings.backup = true;
-    settings.replicated = false;
-    size_t len = es_settings_print(&settings, text, sizeof text);
-    int rc = es_write_file(b->db, b->place.dir, "store.yaml", text, len);
-    struct es_backup_manifest *m = &b->is;
-    memcpy(m->store_id, settings.user.store_id, sizeof m->store_id);
-    m->incarnation = settings.incarnation;
-    m->made_us = es_clock_us();
-    m->end_index = b->end.index;
-    m->end_position = b->end.position;
-    m->end_checksum = b->end.checksum;
-    m->last_epoch_us = b->end.last_epoch_us;
+    int rc = es_write_file(b->db, b->place.dir, "store.yaml", text, es_backup_settings(&b->from, text, sizeof text));
     if (rc == 0)
-        rc = es_manifest_print(m, &manifest);
+        rc = es_backup_manifest(&b->from, &manifest);
     if (rc == 0)
         rc = es_write_file(b->db, b->place.dir, ES_BACKUP_MANIFEST, manifest.at, manifest.len);
     es_buffer_release(&manifest);
@@ -331,13 +290,13 @@ static int fill(struct backup *b) {
     b->log = es_new_directory_folder(&b->place, "log");
     b->tables = b->log < 0 ? b->log : es_new_directory_folder(&b->place, "tables");
     int rc = b->tables < 0 ? fail(b, b->tables, "creating directories") : 0;
-    for (size_t i = 0; rc == 0 && i + 1 < b->count; i++)
-        rc = take_sealed(b, b->names[i], b->names[i + 1]);
+    for (size_t i = 0; rc == 0 && i + 1 < b->from.count; i++)
+        rc = take_sealed(b, b->from.names[i], b->from.names[i + 1]);
     if (rc == 0)
         rc = take_last(b);
     if (rc < 0)
         return rc;
-    es_take_tables(b->db, b->tables, b->visible.segment, b->o->copy);
+    es_take_tables(b->db, b->tables, b->from.visible.segment, b->from.o->copy);
     rc = write_manifest(b);
     int folders[] = {b->log, b->tables, b->place.dir};
     for (size_t i = 0; rc == 0 && i < 3; i++) {
@@ -348,58 +307,29 @@ static int fill(struct backup *b) {
     return rc < 0 ? fail(b, rc, "writing the backup") : 0;
 }
 
-/* Lists the segments that contain visible events. */
-static int list_segments(struct backup *b) {
-    int rc = es_segment_list(b->db, &b->names, &b->count, b->err);
-    if (rc < 0)
-        return rc;
-    while (b->count > 0 && b->names[b->count - 1] > b->visible.segment)
-        b->count--;
-    if (b->count == 0 || b->names[b->count - 1] != b->visible.segment)
-        return es_fail_at(b->err, ESDB_ECORRUPT, "log", 0, "%s/log: a segment is missing", b->db->path);
-    for (size_t i = 0; i < b->count; i++) {
-        char file[ES_NAME_SIZE];
-        struct stat st;
-        es_segment_name(b->names[i], ES_NAME_LOG, file);
-        if (i + 1 < b->count && es_fstatat(b->db->log, file, &st) == 0)
-            b->total += (uint64_t)st.st_size;
-    }
-    b->total += b->visible.end_offset;
-    return 0;
-}
-
 static int attempt(esdb *db, const char *target, const struct esdb_backup_options *o, struct esdb_backup_result *out,
                    bool *overtaken, struct esdb_error *err) {
-    struct backup b = {.db = db, .o = o, .err = err, .log = -1, .tables = -1, .old = -1, .old_log = -1};
-    b.start.clock_us = es_clock_us();
-    int rc = es_horizon_all(db, &b.visible, err);
-    b.start.index = b.visible.index;
-    if (rc == 0)
-        rc = list_segments(&b);
+    struct backup b = {.db = db, .err = err, .log = -1, .tables = -1, .old = -1, .old_log = -1};
+    int rc = es_backup_begin(&b.from, db, o, err);
     if (rc == 0) {
         rc = es_new_directory_begin(&b.place, target, db->uid, es_is_store_file, err);
         if (rc == 0)
             rc = look_at_place(&b);
-        if (rc == 0)
-            *overtaken = (rc = fill(&b)) == ESDB_EUNAVAILABLE;
+        if (rc == 0) {
+            rc = fill(&b);
+            *overtaken = rc == ESDB_EUNAVAILABLE;
+        }
         es_close(&b.tables);
         es_close(&b.log);
         es_close(&b.old_log);
         if (rc == 0)
-            rc = es_new_directory_commit(&b.place, b.r.incremental, err);
+            rc = es_new_directory_commit(&b.place, b.from.r.incremental, err);
         if (rc < 0)
             es_new_directory_abort(&b.place);
     }
     es_close(&b.old);
-    free(b.names);
     es_manifest_release(&b.was);
-    es_manifest_release(&b.is);
-    if (rc < 0)
-        return rc;
-    b.r.end_position = b.end.position;
-    b.r.last_epoch_us = b.end.last_epoch_us;
-    *out = b.r;
-    return 0;
+    return es_backup_finish(&b.from, rc, out);
 }
 
 int esdb_backup(esdb *db, const char *target, const struct esdb_backup_options *o, struct esdb_backup_result *out,
@@ -408,8 +338,7 @@ int esdb_backup(esdb *db, const char *target, const struct esdb_backup_options *
         struct esdb_error why = {0};
         bool overtaken = false;
         int rc = attempt(db, target, o, out, &overtaken, &why);
-        if (overtaken && attempts < ATTEMPTS)
-            continue;
-        return es_pass_on(err, rc, &why);
+        if (!overtaken || attempts == ATTEMPTS)
+            return es_pass_on(err, rc, &why);
     }
 }

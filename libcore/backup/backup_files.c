@@ -3,7 +3,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "format/checksum.h"
@@ -13,24 +12,6 @@
 #define COPY_BYTES (1u << 20)
 
 /* ---- linking and copying ---- */
-
-static int copy_bytes(int from, int to, uint64_t size) {
-    unsigned char *block = malloc(COPY_BYTES);
-    int rc = block ? 0 : -ENOMEM;
-    for (uint64_t at = 0; rc == 0 && at < size;) {
-        size_t want = size - at < COPY_BYTES ? (size_t)(size - at) : COPY_BYTES;
-        ssize_t n = es_pread(from, block, want, at);
-        if (n < 0)
-            rc = (int)n;
-        else if ((size_t)n < want)
-            rc = -EIO; /* the file was truncated meanwhile */
-        else
-            rc = es_pwrite(to, block, want, at);
-        at += want;
-    }
-    free(block);
-    return rc;
-}
 
 static int make_file(const esdb *db, int dir, const char *name) {
     int fd = es_openat(dir, name, O_RDWR | O_CREAT | O_EXCL, 0600);
@@ -55,7 +36,7 @@ int es_take_file(const esdb *db, int from, const char *name, int to, bool copy, 
         rc = copy ? -EOPNOTSUPP : es_clone(source, fd);
         if (rc < 0) {
             *how = ES_COPIED;
-            rc = copy_bytes(source, fd, (uint64_t)st.st_size);
+            rc = es_copy_bytes(source, fd, (uint64_t)st.st_size);
         }
         if (rc == 0)
             rc = es_set_mode(fd, db->mode & 0444);
@@ -93,9 +74,11 @@ int es_copy_segment(esdb *db, struct es_segment *seg, uint64_t size, int to, con
     int fd = make_file(db, to, name);
     if (fd < 0)
         return fd;
-    int rc = seg->is_compressed ? copy_content(db, seg, fd, size)
-             : from < 0         ? copy_mapped(seg, fd, size)
-                                : copy_bytes(from, fd, size);
+    int rc;
+    if (seg->is_compressed)
+        rc = copy_content(db, seg, fd, size);
+    else
+        rc = from < 0 ? copy_mapped(seg, fd, size) : es_copy_bytes(from, fd, size);
     if (rc < 0) {
         es_close(&fd);
         es_unlinkat(to, name);
@@ -157,6 +140,17 @@ static int damaged(const char *path, uint64_t offset, const char *what, bool new
 
 struct es_log_end es_log_end_of(const struct fmt_segment *next) {
     return (struct es_log_end){next->first_index - 1, next->first_position, next->prev_checksum, next->last_epoch_us};
+}
+
+int es_log_end_before(esdb *db, uint64_t name, struct es_log_end *out, struct esdb_error *err) {
+    struct es_segment *s;
+    bool was_open = es_segment_is_open(db, name);
+    int rc = es_segment_open(db, name, &s, err);
+    if (rc == 0)
+        *out = es_log_end_of(&s->header);
+    if (!was_open)
+        es_segment_close(db, name);
+    return rc;
 }
 
 int es_check_segment(const struct fmt_segment *header, struct fmt_walk *w, uint64_t name,

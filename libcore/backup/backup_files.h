@@ -52,6 +52,9 @@ int es_check_segment_file(int log, const char *path, const unsigned char store_i
 /* Returns the end of the log before the segment with this header. */
 struct es_log_end es_log_end_of(const struct fmt_segment *next);
 
+/* The same by its name. Leaves no further segment open, because there may be any number of them. */
+int es_log_end_before(esdb *db, uint64_t name, struct es_log_end *out, struct esdb_error *err);
+
 /* Returns the header of a barrier frame that continues the log. */
 struct fmt_frame es_next_frame(const struct es_log_end *end, uint64_t term, uint64_t incarnation, uint64_t clock_us);
 

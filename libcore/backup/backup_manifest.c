@@ -1,5 +1,4 @@
 #include "libcore/backup/backup_manifest.h"
-#include "libcore/base/number.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -9,30 +8,39 @@
 #include <string.h>
 
 #include "format/checksum.h"
-#include "libcore/base/buffer.h"
+#include "format/text/compare.h"
+#include "libcore/base/number.h"
 #include "libcore/os/calls.h"
 
 #define SIZE_MAX_MANIFEST (64u << 20) /* half a million segments: 64 TiB of log */
 #define LINE_MAX_MANIFEST 160
-#define KEYS 10
-#define NEEDED 0x1ffu /* bits of the mandatory keys: all but the last one */
 
 static const char no_memory[] = "no memory";
 static const char newer[] = "was written by a newer version of esdb-backup";
 
+/* The lines with a number, in the order in which they are written. */
+#define NUMBER(name, is_hex) \
+    { #name, offsetof(struct es_backup_manifest, name), is_hex }
+static const struct {
+    const char *key;
+    size_t offset;
+    bool is_hex;
+} numbers[] = {
+    NUMBER(incarnation, true),    NUMBER(made_us, false),     NUMBER(end_index, false), NUMBER(end_position, false),
+    NUMBER(last_epoch_us, false), NUMBER(end_checksum, true), NUMBER(checked, true),
+};
+
+/* Numbers of the bits for the lines that were seen. All are mandatory but "checked". */
+enum { CHECKED = sizeof numbers / sizeof *numbers - 1, VERSION, STORE_ID, SEGMENT, KEYS };
+
+static int by_name(const void *name, const void *segment) {
+    const uint64_t a = *(const uint64_t *)name, b = ((const struct es_backup_segment *)segment)->name;
+    return (a > b) - (a < b);
+}
+
 struct es_backup_segment *es_manifest_find(const struct es_backup_manifest *m, uint64_t name) {
-    size_t low = 0, high = es_manifest_count(m);
-    while (low < high) {
-        size_t middle = low + (high - low) / 2;
-        struct es_backup_segment *s = es_manifest_segment(m, middle);
-        if (s->name == name)
-            return s;
-        if (s->name < name)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return NULL;
+    size_t count = es_manifest_count(m);
+    return count ? bsearch(&name, m->segments.at, count, sizeof(struct es_backup_segment), by_name) : NULL;
 }
 
 void es_manifest_release(struct es_backup_manifest *m) {
@@ -44,24 +52,21 @@ void es_manifest_release(struct es_backup_manifest *m) {
 int es_manifest_print(const struct es_backup_manifest *m, struct es_buffer *out) {
     char id[37];
     es_uuid_print(m->store_id, id);
-    int rc = es_buffer_printf(
-        out, "# A backup of an esdb store. Made by esdb-backup; do not edit.\nbackup: 1\nstore_id: %s\n", id);
-    if (rc == 0)
-        rc = es_buffer_printf(out, "incarnation: 0x%" PRIx64 "\nmade_us: %" PRIu64 "\n", m->incarnation, m->made_us);
-    if (rc == 0)
-        rc =
-            es_buffer_printf(out, "end_index: %" PRIu64 "\nend_position: %" PRIu64 "\n", m->end_index, m->end_position);
-    if (rc == 0)
-        rc = es_buffer_printf(out, "last_epoch_us: %" PRIu64 "\nend_checksum: 0x%" PRIx64 "\n", m->last_epoch_us,
-                              m->end_checksum);
-    if (rc == 0)
-        rc = es_buffer_printf(out, "checked: 0x%" PRIx64 "\n", m->checked);
-    for (size_t i = 0; rc == 0 && i < es_manifest_count(m); i++) {
-        const struct es_backup_segment *s = es_manifest_segment(m, i);
-        rc = es_buffer_printf(out, "segment: %016" PRIx64 " %" PRIu64 " %016" PRIx64 " %016" PRIx64 " %" PRIu64 "\n",
-                              s->name, s->size, s->digest, s->checksum, s->inode);
+    es_buffer_printf(out, "# A backup of an esdb store. Made by esdb-backup; do not edit.\nbackup: 1\nstore_id: %s\n",
+                     id);
+    for (size_t i = 0; i <= CHECKED; i++) {
+        uint64_t n;
+        memcpy(&n, (const char *)m + numbers[i].offset, sizeof n);
+        es_buffer_printf(out, numbers[i].is_hex ? "%s: 0x%" PRIx64 "\n" : "%s: %" PRIu64 "\n", numbers[i].key, n);
     }
-    return rc == 0 ? es_buffer_printf(out, "digest: %016" PRIx64 "\n", fmt_checksum(out->at, out->len)) : rc;
+    for (size_t i = 0; i < es_manifest_count(m); i++) {
+        const struct es_backup_segment *s = es_manifest_segment(m, i);
+        es_buffer_printf(out, "segment: %016" PRIx64 " %" PRIu64 " %016" PRIx64 " %016" PRIx64 " %" PRIu64 "\n",
+                         s->name, s->size, s->digest, s->checksum, s->inode);
+    }
+    if (!out->failed)
+        es_buffer_printf(out, "digest: %016" PRIx64 "\n", fmt_checksum(out->at, out->len));
+    return es_buffer_check(out);
 }
 
 /* ---- reading ---- */
@@ -80,42 +85,42 @@ static const char *parse_segment(const char *value, struct es_backup_manifest *m
     return es_buffer_add(&m->segments, &s, sizeof s) < 0 ? no_memory : NULL;
 }
 
+static const char *parse_number(const char *value, void *out) {
+    char *end;
+    errno = 0;
+    const uint64_t n = strtoull(value, &end, 0);
+    memcpy(out, &n, sizeof n);
+    return !fmt_is_digit(value[0]) || errno || *end ? "invalid number" : NULL;
+}
+
 static const char *parse_line(const char *line, struct es_backup_manifest *m, unsigned *seen) {
-    static const char *const keys[KEYS] = {"backup",       "store_id",      "incarnation",  "made_us", "end_index",
-                                           "end_position", "last_epoch_us", "end_checksum", "segment", "checked"};
-    uint64_t version = 1, *const fields[] = {&version,
-                                             NULL,
-                                             &m->incarnation,
-                                             &m->made_us,
-                                             &m->end_index,
-                                             &m->end_position,
-                                             &m->last_epoch_us,
-                                             &m->end_checksum,
-                                             NULL,
-                                             &m->checked};
     const char *value = strstr(line, ": ");
-    size_t key = 0;
     if (line[0] == '#')
         return NULL;
     if (!value)
         return "invalid line";
-    while (key < KEYS &&
-           (strlen(keys[key]) != (size_t)(value - line) || strncmp(keys[key], line, strlen(keys[key])) != 0))
-        key++;
+    const struct esdb_text key = {line, (size_t)(value - line)};
     value += 2;
-    if (key == KEYS)
-        return NULL; /* from a later version, and can be ignored */
-    *seen |= 1u << key;
-    if (key == 8)
-        return parse_segment(value, m);
-    if (key == 1)
+    if (fmt_text_is(key, "backup")) {
+        uint64_t version;
+        const char *wrong = parse_number(value, &version);
+        *seen |= 1u << VERSION;
+        return !wrong && version != 1 ? newer : wrong;
+    }
+    if (fmt_text_is(key, "store_id")) {
+        *seen |= 1u << STORE_ID;
         return es_uuid_parse(value, m->store_id) ? NULL : "invalid store id";
-    char *end;
-    errno = 0;
-    *fields[key] = strtoull(value, &end, 0);
-    if (value[0] < '0' || value[0] > '9' || errno || *end)
-        return "invalid number";
-    return version != 1 ? newer : NULL;
+    }
+    if (fmt_text_is(key, "segment")) {
+        *seen |= 1u << SEGMENT;
+        return parse_segment(value, m);
+    }
+    for (size_t i = 0; i <= CHECKED; i++)
+        if (fmt_text_is(key, numbers[i].key)) {
+            *seen |= 1u << i;
+            return parse_number(value, (char *)m + numbers[i].offset);
+        }
+    return NULL; /* from a later version, and can be ignored */
 }
 
 const char *es_manifest_parse(const char *text, size_t len, struct es_backup_manifest *out) {
@@ -123,7 +128,7 @@ const char *es_manifest_parse(const char *text, size_t len, struct es_backup_man
     char line[LINE_MAX_MANIFEST];
     struct es_backup_manifest m = {0};
     const char *wrong = NULL;
-    unsigned seen = 0;
+    unsigned seen = 1u << CHECKED;
     uint64_t digest = 0;
     bool whole = false;
     for (size_t at = 0; at < len && !wrong && !whole;) {
@@ -135,14 +140,16 @@ const char *es_manifest_parse(const char *text, size_t len, struct es_backup_man
         }
         memcpy(line, text + at, n);
         line[n] = '\0';
-        if (strncmp(line, last, sizeof last - 1) == 0)
-            whole = sscanf(line + sizeof last - 1, "%16" SCNx64, &digest) == 1 && digest == fmt_checksum(text, at) &&
-                    at + n + 1 == len;
-        if (!whole)
-            wrong = strncmp(line, last, sizeof last - 1) == 0 ? "checksum mismatch" : parse_line(line, &m, &seen);
+        if (!fmt_begins(line, last))
+            wrong = parse_line(line, &m, &seen);
+        else if (sscanf(line + strlen(last), "%16" SCNx64, &digest) == 1 && digest == fmt_checksum(text, at) &&
+                 at + n + 1 == len)
+            whole = true;
+        else
+            wrong = "checksum mismatch";
         at += n + 1;
     }
-    if (!wrong && (!whole || (seen & NEEDED) != NEEDED))
+    if (!wrong && (!whole || seen != (1u << KEYS) - 1))
         wrong = "is incomplete";
     if (wrong)
         es_manifest_release(&m);

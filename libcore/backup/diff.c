@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "libcore/backup/backup_files.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/log/read_horizon.h"
 #include "libcore/query/scan.h"
@@ -61,17 +62,6 @@ static int same_segment(struct diff *d, uint64_t name, bool *same) {
     return rc;
 }
 
-static int first_position_of(esdb *db, uint64_t name, uint64_t *out, struct esdb_error *err) {
-    struct es_segment *s;
-    bool was_open = es_segment_is_open(db, name);
-    int rc = es_segment_open(db, name, &s, err);
-    if (rc == 0)
-        *out = s->header.first_position;
-    if (!was_open)
-        es_segment_close(db, name);
-    return rc;
-}
-
 /* Skips the closed segments that are equal in both logs. */
 static int compare_segments(struct diff *d) {
     uint64_t *names[2] = {NULL, NULL};
@@ -81,17 +71,18 @@ static int compare_segments(struct diff *d) {
         rc = es_segment_list(d->db[1], &names[1], &count[1], d->err);
     bool same = true;
     for (size_t i = 0; rc == 0 && same && i + 1 < count[0] && i + 1 < count[1]; i++) {
-        uint64_t name = names[0][i], next = names[0][i + 1], first[2];
+        uint64_t name = names[0][i], next = names[0][i + 1];
+        struct es_log_end end[2] = {0};
         if (name != names[1][i] || next != names[1][i + 1] || next > d->visible[0].segment ||
             next > d->visible[1].segment)
             break;
         rc = same_segment(d, name, &same);
         for (int k = 0; rc == 0 && same && k < 2; k++)
-            rc = first_position_of(d->db[k], next, &first[k], d->err);
-        if (rc < 0 || !same || first[0] != first[1])
+            rc = es_log_end_before(d->db[k], next, &end[k], d->err);
+        if (rc < 0 || !same || end[0].position != end[1].position)
             break;
         d->r.same_segments++;
-        d->position = first[0];
+        d->position = end[0].position;
     }
     free(names[0]);
     free(names[1]);
@@ -102,17 +93,25 @@ static int compare_segments(struct diff *d) {
 
 /* Returns NULL, or the name of the first field that differs. */
 static const char *compare_events(const struct fmt_event *a, const struct fmt_event *b) {
-    unsigned flags = a->flags ^ b->flags;
-    return !fmt_text_equal(a->stream_id, b->stream_id)                                      ? "stream_id"
-           : a->version != b->version                                                       ? "version"
-           : !fmt_text_equal(a->event_id, b->event_id)                                      ? "event_id"
-           : !fmt_text_equal(a->event_type, b->event_type)                                  ? "event_type"
-           : a->epoch_us != b->epoch_us                                                     ? "epoch_us"
-           : flags & ~(unsigned)FMT_EVENT_HAS_METADATA || !fmt_text_equal(a->data, b->data) ? "data"
-           : flags || !fmt_text_equal(a->metadata, b->metadata)                             ? "metadata"
-           : !fmt_text_equal(a->data_content_type, b->data_content_type)                    ? "data_content_type"
-           : !fmt_text_equal(a->metadata_content_type, b->metadata_content_type)            ? "metadata_content_type"
-                                                                                            : NULL;
+    const unsigned flags = a->flags ^ b->flags;
+    const struct {
+        const char *name;
+        bool is_equal;
+    } fields[] = {
+        {"stream_id", fmt_text_equal(a->stream_id, b->stream_id)},
+        {"version", a->version == b->version},
+        {"event_id", fmt_text_equal(a->event_id, b->event_id)},
+        {"event_type", fmt_text_equal(a->event_type, b->event_type)},
+        {"epoch_us", a->epoch_us == b->epoch_us},
+        {"data", !(flags & ~(unsigned)FMT_EVENT_HAS_METADATA) && fmt_text_equal(a->data, b->data)},
+        {"metadata", !flags && fmt_text_equal(a->metadata, b->metadata)},
+        {"data_content_type", fmt_text_equal(a->data_content_type, b->data_content_type)},
+        {"metadata_content_type", fmt_text_equal(a->metadata_content_type, b->metadata_content_type)},
+    };
+    for (size_t i = 0; i < sizeof fields / sizeof *fields; i++)
+        if (!fields[i].is_equal)
+            return fields[i].name;
+    return NULL;
 }
 
 static int step(struct diff *d, int i, struct side *s) {
@@ -124,22 +123,31 @@ static int step(struct diff *d, int i, struct side *s) {
     return rc;
 }
 
-static void note(struct diff *d, uint64_t position, const char *what) {
-    if (d->r.what)
-        return;
-    d->r.first = position;
-    d->r.what = what;
-}
-
 /* Returns whether both sides hide the event, so that it does not matter if one has removed it. */
 static bool is_hidden(const struct diff *d, const struct fmt_event *e) {
-    struct esdb_text stream = {e->stream_id.at, e->stream_id.len};
-    return es_tombstones_hides(d->tombstones[0], stream, e->version) &&
-           es_tombstones_hides(d->tombstones[1], stream, e->version);
+    return es_tombstones_hides(d->tombstones[0], e->stream_id, e->version) &&
+           es_tombstones_hides(d->tombstones[1], e->stream_id, e->version);
+}
+
+/* Counts the event at the lower position of the two sides. */
+static void count_event(struct diff *d, const struct side s[2]) {
+    static const char *const missing[] = {"missing in B", "missing in A"};
+    const int first = s[0].position > s[1].position;
+    const bool in_both = s[0].position == s[1].position;
+    const bool is_removed = !in_both || (s[0].event.flags | s[1].event.flags) & FMT_EVENT_ERASED;
+    const char *what = in_both ? compare_events(&s[0].event, &s[1].event) : missing[first];
+    if (!what || (is_removed && is_hidden(d, &s[first].event))) {
+        d->r.equal++;
+        return;
+    }
+    ++*(in_both ? &d->r.different : &d->r.only[first]);
+    if (!d->r.what) {
+        d->r.first = s[first].position;
+        d->r.what = what;
+    }
 }
 
 static int compare_all_events(struct diff *d) {
-    static const char *const missing[] = {"missing in B", "missing in A"};
     struct side s[2] = {{.position = 0}, {.position = 0}};
     uint64_t total = d->visible[0].end_position > d->visible[1].end_position ? d->visible[0].end_position
                                                                              : d->visible[1].end_position;
@@ -151,15 +159,7 @@ static int compare_all_events(struct diff *d) {
     }
     for (uint64_t n = 1; rc == 0 && (s[0].position & s[1].position) != UINT64_MAX; n++) {
         uint64_t a = s[0].position, b = s[1].position;
-        const char *what;
-        bool erased = a == b && (s[0].event.flags | s[1].event.flags) & FMT_EVENT_ERASED;
-        if ((a != b || erased) && is_hidden(d, &s[a > b].event))
-            what = NULL;
-        else
-            what = a == b ? compare_events(&s[0].event, &s[1].event) : missing[a > b];
-        *(what == NULL ? &d->r.equal : a == b ? &d->r.different : &d->r.only[a > b]) += 1;
-        if (what)
-            note(d, a < b ? a : b, what);
+        count_event(d, s);
         if (a <= b)
             rc = step(d, 0, &s[0]);
         if (rc == 0 && b <= a)

@@ -1,33 +1,28 @@
 /* lost_records.c: see lost_records.h. */
 #include "libcore/backup/lost_records.h"
 
-#include <errno.h>
-#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "format/system_streams.h"
 #include "format/text/json_path.h"
-#include "libcore/append/append.h"
-#include "libcore/base/buffer.h"
-#include "libcore/base/json_put.h"
 #include "libcore/base/number.h"
 #include "libcore/index/segment_view.h"
 #include "libcore/index/stream_names.h"
+#include "libcore/link/link.h"
 #include "libcore/log/read_horizon.h"
 #include "libcore/query/one_event.h"
-#include "libcore/store/store.h"
+#include "libcore/stream/ds_record.h"
 #include "libcore/subscription/subscription.h"
 
 #define UNKNOWN UINT64_MAX
 
-struct mending {
+struct check {
     esdb *from, *to;
     const struct es_log_end *end;
     bool salvaged;
     const struct esdb_verify_options *o;
-    uint64_t removed_end;  /* no event of `to` from this position on was removed; UNKNOWN: not looked for yet */
-    struct es_buffer data; /* of the event that is being written */
+    uint64_t removed_end; /* no event of `to` from this position on was removed; UNKNOWN: not looked for yet */
     struct esdb_error *err;
 };
 
@@ -43,7 +38,7 @@ struct loss {
 /* ---- finding losses ---- */
 
 /* Sets *out to the position after the segment's last frame that lacks events, if it has one. */
-static int find_removed_in(struct mending *m, uint64_t name, uint64_t *out) {
+static int find_removed_in(struct check *m, uint64_t name, uint64_t *out) {
     struct es_segment *seg;
     struct fmt_walk w;
     struct fmt_frame f;
@@ -59,7 +54,7 @@ static int find_removed_in(struct mending *m, uint64_t name, uint64_t *out) {
     return 0;
 }
 
-static int find_removed(struct mending *m) {
+static int find_removed(struct check *m) {
     uint64_t *names;
     size_t count;
     if (m->removed_end != UNKNOWN)
@@ -75,7 +70,7 @@ static int find_removed(struct mending *m) {
 }
 
 /* The version after the newest one that the new store has is missing from the backup, and may have had an earlier position. */
-static int is_lost_by_restore(struct mending *m, const struct loss *l, bool *out) {
+static int is_lost_by_restore(struct check *m, const struct loss *l, bool *out) {
     struct es_event_trace trace;
     struct esdb_error why = {0};
     uint64_t after_kept = 0;
@@ -99,7 +94,7 @@ static int is_lost_by_restore(struct mending *m, const struct loss *l, bool *out
 
 /* An older record fits a salvaged log, since later frames with bookkeeping were left out whole. So does none, if the
  * damaged one was the first. Asks only the indexes, as far as they work. */
-static bool is_lost_by_damage(const struct mending *m, const struct loss *l) {
+static bool is_lost_by_damage(const struct check *m, const struct loss *l) {
     struct es_horizon visible;
     struct es_view active;
     uint64_t last = 0;
@@ -113,74 +108,65 @@ static bool is_lost_by_damage(const struct mending *m, const struct loss *l) {
 
 /* ---- writing records ---- */
 
-/* Appends an event with m->data, unless `failed` says that there was no memory for that. */
-static int append(struct mending *m, struct esdb_text stream, struct esdb_text type, bool failed) {
-    const struct esdb_new_event e = {
-        .stream_id = stream, .event_type = type, .data = {(const char *)m->data.at, m->data.len}, .system = true};
-    int rc = failed ? es_fail(m->err, -ENOMEM, "%s", m->to->path) : es_append_one(m->to, &e, 0, m->err);
-    m->data.len = 0;
-    return rc;
-}
-
-static int mark_lost(struct mending *m, struct esdb_text stream, struct esdb_text later) {
-    bool failed = es_buffer_add_string(&m->data, "{");
+static int record_loss(struct check *m, struct esdb_text stream, struct esdb_text later) {
+    struct es_buffer data = {0};
+    es_put_object(&data, NULL);
     if (later.len > 0)
-        failed |= es_buffer_add_string(&m->data, "\"later\":") || es_buffer_add(&m->data, later.at, later.len);
-    failed |= es_buffer_add_string(&m->data, "}") != 0;
-    return append(m, stream, FMT_TEXT(FMT_RECORD_LOST), failed);
+        es_put_json(&data, "later", later);
+    return es_append_record(m->to, stream, FMT_TEXT(FMT_RECORD_LOST), &data, 0, m->err);
 }
 
 static bool is_listed(struct esdb_text key, const char *const *list) {
     for (; *list; list++)
-        if (fmt_json_string_equal(key, (struct esdb_text){*list, strlen(*list)}))
+        if (fmt_json_string_equal(key, fmt_text(*list)))
             return true;
     return false;
 }
 
-/* Ends the object that has begun in m->data with the members of another one. Returns whether that failed. */
-static bool end_with_members(struct mending *m, struct esdb_text object, const char *const *except) {
+/* Adds the members of an object, as they are written there. */
+static void put_members(struct es_buffer *b, struct esdb_text object, const char *const *except) {
     struct esdb_text key, value;
     struct fmt_json_walk w;
-    bool failed = false;
     fmt_json_walk_init(&w, object);
-    while (!failed && fmt_json_next_member(&w, &key, &value))
+    while (fmt_json_next_member(&w, &key, &value))
         if (!is_listed(key, except))
-            failed = es_buffer_add_string(&m->data, ",") || es_buffer_add(&m->data, key.at, key.len) ||
-                     es_buffer_add_string(&m->data, ":") || es_buffer_add(&m->data, value.at, value.len);
-    return failed || es_buffer_add_string(&m->data, "}");
+            es_put_json(b, NULL, (struct esdb_text){key.at, (size_t)(value.at + value.len - key.at)});
 }
 
-static bool existed_then(const struct mending *m, const struct esdb_event *definition) {
+static bool existed_then(const struct check *m, const struct esdb_event *definition) {
     uint64_t created_us;
     return es_json_number(definition->data, "created_us", &created_us) && created_us <= m->end->last_epoch_us;
 }
 
 /* Its answers name versions of "$sub:NAME", which begin again. */
-static int void_answers(struct mending *m, struct esdb_text name) {
+static int void_answers(struct check *m, struct esdb_text name) {
     char room[FMT_NAME_ROOM];
     struct esdb_text answers = fmt_name_join(room, FMT_SUB_ACKS_PREFIX, name);
     int64_t version = -1;
     int rc = answers.at ? es_stream_version_before(m->to, answers, UINT64_MAX, &version, m->err) : 0;
-    return rc == 0 && version >= 0 ? mark_lost(m, answers, (struct esdb_text){0}) : rc;
+    return rc == 0 && version >= 0 ? record_loss(m, answers, (struct esdb_text){0}) : rc;
 }
 
-static int begin_again(struct mending *m, struct loss *l, const struct esdb_event *record, uint64_t later_position) {
+static int begin_again(struct check *m, struct loss *l, const struct esdb_event *record, uint64_t later_position) {
     static const char *const state[] = {"position", "epoch",    "record",  "holder", "lease",
                                         "counts",   "saved_us", "dropped", NULL};
-    const char *type = es_sub_type(ES_SUB_CREATED);
+    struct es_buffer data = {0};
     uint64_t start;
     if (!existed_then(m, record) || !es_json_number(record->data, "start", &start))
         return 0;
     if (later_position < start) /* it was moved back, perhaps before the restored position */
         start = later_position;
-    bool failed = es_buffer_printf(&m->data, "{\"position\":%" PRIu64 ",\"epoch\":0,\"record\":0", start) ||
-                  end_with_members(m, record->data, state);
-    int rc = append(m, l->stream, (struct esdb_text){type, strlen(type)}, failed);
+    es_put_object(&data, NULL);
+    es_put_number(&data, "position", start);
+    es_put_number(&data, "epoch", 0);
+    es_put_number(&data, "record", 0);
+    put_members(&data, record->data, state);
+    int rc = es_append_record(m->to, l->stream, fmt_text(es_sub_type(ES_SUB_CREATED)), &data, 0, m->err);
     l->outcome = "the subscription begins again at its start; move it with esdb-sub seek";
     return rc == 0 ? void_answers(m, fmt_system_stream_owner(l->row, l->stream)) : rc;
 }
 
-static int define_subscription(struct mending *m, struct loss *l) {
+static int define_subscription(struct check *m, struct loss *l) {
     struct es_sub_state state;
     struct esdb_event record;
     esdb_cursor *cursor;
@@ -193,31 +179,39 @@ static int define_subscription(struct mending *m, struct loss *l) {
     return rc;
 }
 
-static int define_link(struct mending *m, struct loss *l) {
+static int define_link(struct check *m, struct loss *l) {
+    struct es_link_record record;
+    struct es_buffer data = {0};
     l->outcome = "if there was such a link, delete it with its stream, and create it again";
-    if (fmt_text_is(l->later.event_type, "$link-deleted") || !existed_then(m, &l->later))
+    (void)es_link_decode_record(&l->later, &record);
+    if (record.kind == ES_LINK_DELETED || !existed_then(m, &l->later))
         return 0;
     l->outcome = "the link is started or stopped as in the backup";
-    return append(m, l->stream, l->later.event_type, es_buffer_add(&m->data, l->later.data.at, l->later.data.len));
+    es_put_object(&data, NULL);
+    put_members(&data, l->later.data, (const char *const[]){NULL});
+    return es_append_record(m->to, l->stream, l->later.event_type, &data, 0, m->err);
 }
 
 /* The later settings apply if the new store has a message that belongs to them. */
-static int define_durable_stream(struct mending *m, struct loss *l) {
+static int define_durable_stream(struct check *m, struct loss *l) {
     static const char *const state[] = {"first", "closed", "seq", NULL};
     uint64_t first;
     int64_t version;
     l->outcome = "if there was such a stream, it has the default settings";
-    if (!fmt_text_is(l->later.event_type, "$ds-state") || !es_json_number(l->later.data, "first", &first))
+    if (!fmt_text_is(l->later.event_type, ES_DS_STATE) || !es_json_number(l->later.data, "first", &first))
         return 0;
     int rc = es_stream_version_before(m->to, fmt_system_stream_owner(l->row, l->stream), UINT64_MAX, &version, m->err);
     if (rc < 0 || version < 0 || (uint64_t)version < first)
         return rc;
     l->outcome = "the stream has the settings of the backup, but is open and has no Stream-Seq";
-    bool failed = es_buffer_printf(&m->data, "{\"first\":%" PRIu64, first) || end_with_members(m, l->later.data, state);
-    return append(m, l->stream, l->later.event_type, failed);
+    struct es_buffer data = {0};
+    es_put_object(&data, NULL);
+    es_put_number(&data, "first", first);
+    put_members(&data, l->later.data, state);
+    return es_append_record(m->to, l->stream, l->later.event_type, &data, 0, m->err);
 }
 
-static int mend(struct mending *m, struct loss *l) {
+static int replace(struct check *m, struct loss *l) {
     if (l->kept < 0 && fmt_name_has_prefix(l->stream, FMT_SUB_PREFIX))
         return define_subscription(m, l);
     if (l->kept < 0 && fmt_name_has_prefix(l->stream, FMT_LINK_DEFINITION_PREFIX))
@@ -237,19 +231,19 @@ static int mend(struct mending *m, struct loss *l) {
     else
         l->outcome = "its writer cannot continue, since it would repeat events";
     const struct esdb_text none = {0};
-    return mark_lost(m, l->stream, l->later.binary ? none : l->later.data);
+    return record_loss(m, l->stream, l->later.binary ? none : l->later.data);
 }
 
 /* ---- all streams ---- */
 
-static int report(const struct mending *m, const struct loss *l) {
+static int report(const struct check *m, const struct loss *l) {
     struct esdb_finding f = {.kind = ESDB_FINDING_NOTE};
     const char *cause = m->salvaged ? "its newest record is lost" : "its record of that time may have been scavenged";
     snprintf(f.text, sizeof f.text, "%.*s: %s: %s", (int)l->stream.len, l->stream.at, cause, l->outcome);
     return m->o->finding ? m->o->finding(m->o->context, &f) : 0;
 }
 
-static int check_stream(struct mending *m, struct esdb_text stream) {
+static int check_stream(struct check *m, struct esdb_text stream) {
     struct loss l = {.stream = stream, .row = fmt_system_stream_of(stream)};
     esdb_cursor *cursor = NULL;
     bool is_lost = false;
@@ -266,14 +260,14 @@ static int check_stream(struct mending *m, struct esdb_text stream) {
         cursor = NULL;
         l.later = (struct esdb_event){0};
     }
-    rc = mend(m, &l);
+    rc = replace(m, &l);
     esdb_cursor_close(cursor);
     return rc == 0 ? report(m, &l) : rc;
 }
 
-int es_lost_records_mend(esdb *from, esdb *to, const struct es_log_end *end, bool salvaged,
-                         const struct esdb_verify_options *o, struct esdb_error *err) {
-    struct mending m = {from, to, end, salvaged, o, .removed_end = UNKNOWN, .err = err};
+int es_lost_records_replace(esdb *from, esdb *to, const struct es_log_end *end, bool salvaged,
+                            const struct esdb_verify_options *o, struct esdb_error *err) {
+    struct check m = {from, to, end, salvaged, o, .removed_end = UNKNOWN, .err = err};
     struct esdb_text *names;
     size_t count;
     int rc = es_stream_names(from, FMT_TEXT(FMT_SYSTEM_PREFIX), &names, &count, salvaged ? NULL : err);
@@ -282,6 +276,5 @@ int es_lost_records_mend(esdb *from, esdb *to, const struct es_log_end *end, boo
     for (size_t i = 0; rc == 0 && i < count; i++)
         rc = check_stream(&m, names[i]);
     free(names);
-    es_buffer_release(&m.data);
     return rc;
 }

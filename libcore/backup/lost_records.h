@@ -15,7 +15,7 @@
 
 /* `to` is a new store with the log of `from` up to `end`; `salvaged`: with what is intact of it. Reports each loss to
  * o->finding, as a note. */
-int es_lost_records_mend(esdb *from, esdb *to, const struct es_log_end *end, bool salvaged,
-                         const struct esdb_verify_options *o, struct esdb_error *err);
+int es_lost_records_replace(esdb *from, esdb *to, const struct es_log_end *end, bool salvaged,
+                            const struct esdb_verify_options *o, struct esdb_error *err);
 
 #endif

@@ -13,7 +13,6 @@
  * needs of the rest of the backup (lost_records.h, replay_erasures.h). Everything is written to a new directory, which
  * then replaces the target atomically (new_directory.h). */
 #include <errno.h>
-#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -77,11 +76,9 @@ static int find_stop(struct restore *x) {
 
 /* Finds the segment with the last wanted event: if the store is cut, the newest one that begins before `stop`. */
 static int find_last(struct restore *x) {
-    int rc = es_segment_list(x->from, &x->names, &x->count, x->err);
+    int rc = es_segment_list_until(x->from, x->visible.segment, &x->names, &x->count, x->err);
     if (rc < 0)
         return rc;
-    while (x->count > 0 && x->names[x->count - 1] > x->visible.segment)
-        x->count--;
     if (x->count == 0)
         return es_fail_at(x->err, ESDB_ECORRUPT, "log", 0, "%s/log: a segment is missing", x->from->path);
     x->last = x->count - 1;
@@ -122,19 +119,17 @@ static int cut_frame(struct restore *x, const unsigned char *bytes, struct fmt_f
         f.last_epoch_us = e.epoch_us;
         at += e.event_len;
     }
-    size_t payload = at - f.header_len;
-    const unsigned char *from = bytes + f.header_len;
+    const struct esdb_text payload = {(const char *)bytes + f.header_len, at - f.header_len};
     f.flags = 0;
     f.count = keep;
-    f.frame_len = (uint32_t)(FMT_FRAME_HEADER_SIZE + payload);
+    f.frame_len = (uint32_t)(FMT_FRAME_HEADER_SIZE + payload.len);
     f.incarnation = x->settings.incarnation;
     f.payload_checksum = chain;
     fmt_frame_encode(&f, header);
-    int rc = es_buffer_add(out, header, sizeof header);
-    if (rc == 0)
-        rc = es_buffer_add(out, from, payload);
+    es_buffer_add(out, header, sizeof header);
+    es_buffer_add_text(out, payload);
     x->end = (struct es_log_end){f.index, x->stop, f.checksum, f.last_epoch_us};
-    return rc < 0 ? fail(x, rc, "the last frame") : 0;
+    return out->failed ? fail(x, -ENOMEM, "the last frame") : 0;
 }
 
 /* Adds the frame that closes a segment with a hole. */
@@ -224,9 +219,8 @@ static int restore_last(struct restore *x) {
     struct es_segment *seg;
     struct cut cut = {0};
     uint64_t begins = x->end.checksum;
-    int rc = es_segment_get(x->from, x->names[x->last], &seg, x->err);
-    if (rc == 0)
-        rc = es_segment_grow(x->from, seg, x->err);
+    assert(x->last < x->count && x->stop <= x->visible.end_position);
+    int rc = es_segment_get_current(x->from, x->names[x->last], &seg, x->err);
     if (rc == 0 && seg->header.prev_checksum != begins)
         rc = fail(x, ESDB_ECORRUPT, "the segments of the backup are not consecutive");
     if (rc == 0)
@@ -306,7 +300,7 @@ static int tell_lost(void *context, const struct esdb_finding *f) {
     return 0;
 }
 
-static int mend_records(struct restore *x) {
+static int replace_lost_records(struct restore *x) {
     const struct esdb_verify_options told = {.finding = tell_lost, .context = x};
     esdb *db;
     if (!x->cuts && !x->salvage)
@@ -314,7 +308,7 @@ static int mend_records(struct restore *x) {
     int rc = esdb_open(x->place.temporary, ESDB_APPEND, &db, x->err);
     if (rc < 0)
         return rc;
-    rc = es_lost_records_mend(x->from, db, &x->end, x->salvage != NULL, x->salvage ? x->salvage : &told, x->err);
+    rc = es_lost_records_replace(x->from, db, &x->end, x->salvage != NULL, x->salvage ? x->salvage : &told, x->err);
     esdb_close(db);
     return rc;
 }
@@ -380,7 +374,7 @@ static int fill(struct restore *x) {
         return fail(x, rc, "writing the store");
     rc = open_once(x);
     if (rc == 0)
-        rc = mend_records(x);
+        rc = replace_lost_records(x);
     if (rc == 0)
         rc = erase_again(x);
     if (rc == 0 && (rc = es_fsync(x->log)) < 0)

@@ -96,7 +96,7 @@ static struct esdb_text name_of(const struct salvage *s, uint32_t number) {
 static struct stream *find_stream(struct salvage *s, struct esdb_text name) {
     uint32_t n, hash = (uint32_t)fmt_checksum(name.at, name.len);
     for (uint32_t at = hash; es_hash_index_next(&s->by_name, hash, &at, &n);)
-        if (name_of(s, n).len == name.len && memcmp(name_of(s, n).at, name.at, name.len) == 0)
+        if (fmt_text_equal(name_of(s, n), name))
             return &ITEMS(s->streams, struct stream)[n];
     const struct stream stream = {.name_at = s->names.len, .name_len = name.len};
     n = (uint32_t)COUNT(s->streams, struct stream);
@@ -186,6 +186,7 @@ static int on_gap(struct salvage *s, uint64_t offset) {
     struct pass *p = &s->pass;
     const struct loss loss = {p->segment, offset, p->position, UNKNOWN, UINT32_MAX};
     bool first = !p->in_loss;
+    assert(p->in_loss || !p->in_gap);
     if (p->in_gap)
         return 0;
     p->in_gap = p->in_loss = true;
@@ -198,12 +199,9 @@ static int on_gap(struct salvage *s, uint64_t offset) {
 }
 
 static int mixed(const struct salvage *s, uint64_t offset) {
-    char file[ES_NAME_SIZE];
-    es_segment_path(s->pass.segment, ES_NAME_LOG, file);
-    return es_fail_at(s->err, ESDB_ECORRUPT, file, offset,
-                      "%s/%s, offset %" PRIu64 ": belongs to a different history than the preceding frames; move the "
-                      "segments of one of the histories away",
-                      s->from->path, file, offset);
+    return es_fail_offset(s->err, ESDB_ECORRUPT, s->from, s->pass.segment, offset,
+                          "belongs to a different history than the preceding frames; move the segments of one of the "
+                          "histories away");
 }
 
 /* Called where the position is known again. Ends the current loss. */
@@ -438,10 +436,12 @@ static int place(struct salvage *s, struct versions *need) {
 
 static int by_gap(const void *a, const void *b) {
     const struct versions *x = a, *y = b;
-    return x->gap != y->gap ? (x->gap > y->gap) - (x->gap < y->gap) : (x->from > y->from) - (x->from < y->from);
+    int order = (x->gap > y->gap) - (x->gap < y->gap);
+    return order ? order : (x->from > y->from) - (x->from < y->from);
 }
 
 static int place_all(struct salvage *s) {
+    assert(s->knows_streams && !s->writer); /* between the passes */
     int rc = note_indexed(s);
     for (size_t i = 0; rc == 0 && i < COUNT(s->streams, struct stream); i++) {
         const struct stream *stream = &ITEMS(s->streams, struct stream)[i];

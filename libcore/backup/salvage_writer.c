@@ -17,6 +17,7 @@ static int begin_segment(struct es_salvage_writer *w) {
 
 static int write_segment(struct es_salvage_writer *w, bool sealed) {
     char file[ES_NAME_SIZE];
+    assert(w->segment.len >= FMT_SEGMENT_HEADER_SIZE && w->count == 0); /* no frame is unfinished */
     es_segment_name(w->name, ES_NAME_LOG, file);
     int rc = es_write_file(w->like, w->log, file, w->segment.at, w->segment.len);
     if (rc == 0 && sealed) {

@@ -75,6 +75,11 @@ static inline struct esdb_text es_tombstones_name(const struct es_tombstones *l,
     return (struct esdb_text){l->names.chars + e->name_at, e->name_len};
 }
 
+/* Returns "$closed:HASH", the name under which a permanently deleted stream is known once its own is forgotten. */
+static inline struct esdb_text es_tombstones_hashed(struct esdb_text stream, char room[FMT_CLOSED_LEN]) {
+    return fmt_name_after((struct esdb_text){room, fmt_tombstone_closed_name(stream, room)}, FMT_META_PREFIX);
+}
+
 /* Collects what is hidden by the events before end_position. Costs almost nothing if the store has no tombstones.
  * Damage is not an error: it is recorded in (*out)->damage. The caller closes *out. */
 int es_tombstones_open(esdb *db, uint64_t end_position, struct es_tombstones **out, struct esdb_error *err);

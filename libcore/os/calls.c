@@ -155,6 +155,22 @@ int es_pwrite(int fd, const void *buf, size_t len, uint64_t at) {
 }
 
 /* An interrupted sync is simply asked again: EINTR is no report of an I/O error. */
+int es_copy_bytes(int from, int to, uint64_t size) {
+    enum { STEP = 1 << 20 };
+    unsigned char *block = malloc(STEP);
+    int rc = block ? 0 : -ENOMEM;
+    for (uint64_t at = 0; rc == 0 && at < size; at += STEP) {
+        size_t want = size - at < STEP ? (size_t)(size - at) : STEP;
+        ssize_t n = es_pread(from, block, want, at);
+        if (n < 0)
+            rc = (int)n;
+        else
+            rc = (size_t)n < want ? -EIO : es_pwrite(to, block, want, at);
+    }
+    free(block);
+    return rc;
+}
+
 int es_fdatasync(int fd) {
     return result(TEMP_FAILURE_RETRY(es_os.fdatasync(fd)));
 }

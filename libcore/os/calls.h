@@ -47,6 +47,8 @@ void es_close(int *fd); /* closes and sets -1; -1 is fine */
 ssize_t es_pread(int fd, void *buf, size_t len, uint64_t at);
 int es_pwrite(int fd, const void *buf, size_t len, uint64_t at);
 int es_write_zeros(int fd, uint64_t at, uint64_t end);
+/* Copies the first `size` bytes of a file. -EIO: it is shorter. */
+int es_copy_bytes(int from, int to, uint64_t size);
 
 int es_fdatasync(int fd);
 int es_fsync(int fd);

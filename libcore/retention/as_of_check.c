@@ -105,8 +105,8 @@ static uint64_t not_erased(const struct past *p, struct esdb_text stream, uint64
 static bool is_archived(const struct past *p, struct esdb_text stream, uint64_t from, uint64_t before) {
     for (size_t i = 0; i < p->archived_count && from < before; i++) {
         const struct es_archive_entry *a = &p->archived[i];
-        if (a->stream_len == stream.len && memcmp(a->stream, stream.at, stream.len) == 0 && a->from <= from &&
-            a->to >= from && !es_archive_is_foreign(p->place, a->key))
+        if (fmt_text_equal(ES_ARCHIVE_STREAM(a), stream) && a->from <= from && a->to >= from &&
+            !es_archive_is_foreign(p->place, a->key))
             from = not_erased(p, stream, a->to + 1);
     }
     return from >= before;
@@ -144,11 +144,7 @@ static bool forgotten_wanted(const struct past *p, struct esdb_text closed) {
     char name[FMT_CLOSED_LEN];
     for (size_t i = 0; i < p->filter.stream_count; i++) {
         const struct es_pattern *w = &p->filter.streams[i];
-        if (!w->literal)
-            return true;
-        fmt_tombstone_closed_name((struct esdb_text){w->text, w->len}, name);
-        if (closed.len == sizeof name - FMT_LEN(FMT_META_PREFIX) &&
-            memcmp(name + FMT_LEN(FMT_META_PREFIX), closed.at, closed.len) == 0)
+        if (!w->literal || fmt_text_equal(es_tombstones_hashed((struct esdb_text){w->text, w->len}, name), closed))
             return true;
     }
     return p->filter.stream_count == 0;
@@ -171,7 +167,7 @@ static int look(const struct past *p, struct esdb_error *err) {
     int rc = 0;
     for (size_t i = 0; rc == 0 && i < p->now->slots; i++) {
         const struct es_tombstones_entry *e = &p->now->slot[i];
-        struct esdb_text stream = {(const char *)p->now->names.at + e->name_at, e->name_len};
+        struct esdb_text stream = es_tombstones_name(p->now, e);
         bool lacks = false;
         if (!e->name_len)
             continue;
@@ -204,7 +200,7 @@ static int is_whole(esdb *db, esdb_archive *a, const esdb_fold *fold, const stru
     if (rc == 0)
         rc = es_tombstones_open(db, q->as_of + 1, &p.then, err);
     if (rc == 0 && a)
-        rc = es_archive_entries(a, NULL, NULL, &p.archived, &p.archived_count, err);
+        rc = es_archive_entries(a, NULL, &p.archived, &p.archived_count, err);
     if (rc == 0)
         rc = look(&p, err);
     free(p.archived);

@@ -29,36 +29,14 @@
 #include "libcore/observe/spans.h"
 #include "libcore/os/calls.h"
 #include "libcore/os/memory_budget.h"
-#include "libcore/retention/compact_choice.h"
+#include "libcore/retention/compact_segment.h"
 #include "libcore/retention/erase.h"
+#include "libcore/retention/retention.h"
 #include "libcore/store/store.h"
 #include "libcore/stream/delete.h"
 #include "libcore/subscription/subscription.h"
 
 /* ---- one segment ---- */
-
-static int rewrite(struct es_compaction *c, uint64_t name, uint64_t next, bool nothing_new, struct esdb_error *err) {
-    struct es_rewrite r = {.db = c->db,
-                           .name = name,
-                           .next = next,
-                           .fate = es_compaction_fate,
-                           .context = c,
-                           .decision_index = c->visible.index,
-                           .form = c->form,
-                           .codec = c->codec,
-                           .nothing_new = nothing_new};
-    int rc = es_rewrite_segment(&r, err);
-    if (rc < 0 || r.kept)
-        return rc;
-    es_window_release(&c->window); /* it may contain bytes of the old file */
-    c->out->segments++;
-    c->out->compressed += r.compressed;
-    c->out->decompressed += r.decompressed;
-    c->out->events += r.events;
-    c->out->bytes_before += r.bytes_before;
-    c->out->bytes += r.bytes;
-    return 0;
-}
 
 /* Sets *out if a segment that keeps all its events must be compressed or decompressed. */
 static int form_changes(struct es_compaction *c, uint64_t name, bool *out, struct esdb_error *err) {
@@ -73,22 +51,13 @@ static int form_changes(struct es_compaction *c, uint64_t name, bool *out, struc
 }
 
 /* Rewrites a segment. If the disk is full, deletes its old index, which becomes useless anyway, and tries again. */
-static int rewrite_somehow(struct es_compaction *c, uint64_t name, uint64_t next, bool nothing_new,
-                           struct esdb_error *err) {
-    struct esdb_error why = {0};
-    char index[ES_NAME_SIZE];
-    int rc = rewrite(c, name, next, nothing_new, &why);
-    if (rc == -ENOSPC) {
-        es_segment_name(name, ES_NAME_INDEX, index);
-        es_segment_drop(c->db, name);
-        if (es_unlinkat(c->db->log, index) == 0) {
-            why = (struct esdb_error){0};
-            rc = rewrite(c, name, next, nothing_new, &why);
-        }
-    }
-    if (rc < 0)
-        *err = why;
-    return rc;
+static int rewrite_making_room(struct es_compaction *c, uint64_t name, uint64_t next, bool nothing_new,
+                               struct esdb_error *err) {
+    int rc = es_rewrite_segment(c, name, next, nothing_new, err);
+    if (rc != -ENOSPC || !es_index_delete(c->db, name))
+        return rc;
+    *err = (struct esdb_error){0};
+    return es_rewrite_segment(c, name, next, nothing_new, err);
 }
 
 /* ---- indexes and tables ---- */
@@ -141,6 +110,7 @@ static int note_stale(void *context, const char *name) {
 static int renew_derived(struct es_compaction *c, const uint64_t *names, size_t count, struct esdb_error *err) {
     uint64_t *rewritten = calloc(count + 1, sizeof *rewritten);
     struct tables ts = {.c = c, .names = names, .rewritten = rewritten, .count = count};
+    assert(c->db->holds_compaction);
     int rc = rewritten ? 0 : es_fail(err, -ENOMEM, "%s", c->db->path);
     for (size_t i = 0; rc == 0 && i < count; i++) {
         rc = renew_index(c, names[i], &rewritten[i], err);
@@ -209,6 +179,7 @@ static int look(struct es_compaction *c, bool may_roll, struct esdb_error *err) 
     }
     if (rc < 0)
         return es_pass_on(err, rc, &why);
+    assert(may_roll && c->db->holds_compaction);
     c->rolled = c->visible.segment;
     es_live_close(c->db);
     (void)es_seal(c->db, c->rolled, NULL); /* or else its index is built in memory */
@@ -237,36 +208,45 @@ static int leave_rewritten(struct es_compaction *c, uint64_t name, struct esdb_e
     return load_tombstones(c, err);
 }
 
+/* Rewrites a sealed segment if there is a reason to, and then sets *rewritten. *why is empty at first. */
+static int compact_segment(struct es_compaction *c, uint64_t name, uint64_t next, bool *rewritten,
+                           struct esdb_error *why) {
+    bool changes = name == c->rolled && !c->forgets, other_form = false;
+    es_pressure_wait();
+    int rc = changes ? 0 : es_compaction_changes(c, name, &changes, why);
+    if (rc == 0 && !changes)
+        rc = form_changes(c, name, &other_form, why);
+    if (rc < 0 || (!changes && !other_form))
+        return rc;
+    *why = (struct esdb_error){0};
+    rc = rewrite_making_room(c, name, next, !changes, why);
+    *rewritten = rc == 0;
+    return rc;
+}
+
+/* Segments for which there was no space are tried again as long as others free some. */
 static int each(struct es_compaction *c, const uint64_t *names, size_t count, struct esdb_error *err) {
-    bool *done = calloc(count + 1, sizeof *done), progress = true;
-    uint64_t damaged = 0, no_space;
+    bool *done = calloc(count + 1, sizeof *done), again = true;
+    uint64_t damaged = 0;
     int rc = done ? 0 : es_fail(err, -ENOMEM, "%s", c->db->path);
-    while (rc == 0 && progress) {
-        progress = false;
-        no_space = 0;
+    while (rc == 0 && again) {
+        uint64_t no_space = 0, rewrites = 0;
         for (size_t i = 0; rc == 0 && i < count; i++) {
             struct esdb_error why = {0};
-            bool changes = false, other_form = false;
+            bool rewritten = false;
             if (done[i])
                 continue;
-            es_pressure_wait();
-            changes = names[i] == c->rolled && !c->forgets;
-            if (!changes)
-                rc = es_compaction_changes(c, names[i], &changes, &why);
-            if (rc == 0 && !changes)
-                rc = form_changes(c, names[i], &other_form, &why);
-            if (rc == 0 && (changes || other_form))
-                rc = rewrite_somehow(c, names[i], i + 1 < count ? names[i + 1] : c->visible.segment, !changes, &why);
-            int failed = rc == 0 && (changes || other_form) ? leave_rewritten(c, names[i], err) : 0;
+            rc = compact_segment(c, names[i], i + 1 < count ? names[i + 1] : c->visible.segment, &rewritten, &why);
             no_space += rc == -ENOSPC || rc == -EDQUOT;
             damaged += rc == ESDB_ECORRUPT;
+            rewrites += rewritten;
             done[i] = rc == 0 || rc == ESDB_ECORRUPT;
-            progress |= rc == 0 && (changes || other_form);
-            rc = c->forgets ? rc : note_problem(c, rc, &why);
-            es_pass_on(err, rc, &why);
-            rc = failed < 0 ? failed : rc;
+            if (rewritten)
+                rc = leave_rewritten(c, names[i], err);
+            else
+                rc = es_pass_on(err, c->forgets ? rc : note_problem(c, rc, &why), &why);
         }
-        progress = progress && no_space > 0;
+        again = rewrites > 0 && no_space > 0;
         c->out->left = damaged + no_space;
     }
     free(done);
@@ -278,7 +258,7 @@ static int closed_names(const struct es_compaction *c, struct es_buffer *out) {
     int rc = 0;
     for (size_t i = 0; rc == 0 && i < c->tombstones->slots; i++) {
         const struct es_tombstones_entry *e = &c->tombstones->slot[i];
-        struct esdb_text name = {(const char *)c->tombstones->names.at + e->name_at, e->name_len};
+        struct esdb_text name = es_tombstones_name(c->tombstones, e);
         if (e->name_len && e->first_version == UINT64_MAX && !fmt_is_system(name))
             rc = es_buffer_add(out, &name, sizeof name);
     }
@@ -306,9 +286,8 @@ static int forget_closed(struct es_compaction *c, const uint64_t *names, size_t 
 /* Returns whether the event was erased or belongs to a permanently deleted stream. */
 static bool is_gone(void *context, const struct fmt_event *e) {
     const struct es_tombstones *tombstones = context;
-    struct esdb_text stream = {e->stream_id.at, e->stream_id.len};
-    return es_tombstones_first(tombstones, stream) == UINT64_MAX ||
-           es_tombstones_erased(tombstones, stream, e->version) || es_tombstones_hides_copy(tombstones, e);
+    return es_tombstones_first(tombstones, e->stream_id) == UINT64_MAX ||
+           es_tombstones_erased(tombstones, e->stream_id, e->version) || es_tombstones_hides_copy(tombstones, e);
 }
 
 /* Releases what decided the fate of events; look() finds it again. */
@@ -323,9 +302,7 @@ static int compact(struct es_compaction *c, struct esdb_error *err) {
     size_t count = 0;
     int rc = look(c, true, err);
     if (rc == 0)
-        rc = es_segment_list(c->db, &names, &count, err);
-    while (rc == 0 && count > 0 && names[count - 1] >= c->visible.segment)
-        count--;
+        rc = es_segment_list_until(c->db, c->visible.segment - 1, &names, &count, err);
     if (rc == 0)
         es_list_all(c->db->dir, "log", remove_left_over, c);
     if (rc == 0)
@@ -362,6 +339,7 @@ static int compact_log(esdb *db, enum es_rewrite_form form, const struct esdb_co
     struct es_compaction c = {.db = db, .form = form, .codec = codec, .out = out};
     struct esdb_span span = {.op = "compact", .store = db->path};
     esdb_span_start(&span);
+    assert(!db->holds_append && !db->holds_sync); /* the order of locks */
     int rc = es_lock_compaction(db, err);
     if (rc < 0)
         return esdb_span_end(&span, rc, NULL);

@@ -1,7 +1,6 @@
 #include "libcore/retention/compact_choice.h"
 
 #include "format/system_streams.h"
-#include "libcore/retention/compact_frames.h"
 
 #define ROLL_SIZE_MIN (64u << 10) /* close the active segment for truncated events only from this size on, */
 #define ROLL_SHARE 4u             /* and only if at least 1/ROLL_SHARE of its events can go */
@@ -41,8 +40,7 @@ static int system_fate(struct es_compaction *c, const struct fmt_event *e) {
 }
 
 /* Removes only what cannot become visible again: a deleted stream can be undeleted. */
-int es_compaction_fate(void *context, const struct fmt_event *e) {
-    struct es_compaction *c = context;
+int es_compaction_fate(struct es_compaction *c, const struct fmt_event *e) {
     struct es_stream_tombstones tombstones;
     bool newest = false;
     es_tombstones_find(c->tombstones, e->stream_id, &tombstones);
@@ -52,22 +50,31 @@ int es_compaction_fate(void *context, const struct fmt_event *e) {
         return system_fate(c, e);
     if (e->version >= tombstones.truncated_before)
         return es_tombstones_erased(c->tombstones, e->stream_id, e->version) ? ES_BLANK : ES_KEEP;
-    int rc =
-        e->version + 1 < tombstones.truncated_before ? 0 : is_newest(c, e->stream_id, e->version, &newest, &c->problem);
-    return rc < 0 ? rc : newest ? ES_BLANK : ES_REMOVE;
+    if (e->version + 1 < tombstones.truncated_before)
+        return ES_REMOVE;
+    int rc = is_newest(c, e->stream_id, e->version, &newest, &c->problem);
+    if (rc < 0)
+        return rc;
+    return newest ? ES_BLANK : ES_REMOVE; /* the next version follows from it */
+}
+
+/* Reads event `nth` of a stream in a sealed segment. ESDB_END: the index or the event is damaged, which rewriting
+ * reports. */
+static int read_nth(struct es_compaction *c, struct es_view *v, const struct es_stream_slot *s, uint32_t nth,
+                    struct fmt_event *out, struct esdb_error *err) {
+    struct es_event_place place;
+    if (es_index_posting(&v->seg->index.table, s->first_posting + nth, &place) != 0)
+        return ESDB_END;
+    int rc = es_view_read_at(v, place, &c->window, out, err);
+    return rc == ESDB_ECORRUPT ? ESDB_END : rc;
 }
 
 static int is_blank(struct es_compaction *c, struct es_view *v, const struct es_stream_slot *s, uint64_t version,
                     bool *out, struct esdb_error *err) {
     struct fmt_event e;
-    struct es_event_place place;
-    uint32_t nth = (uint32_t)(version - s->first_version);
-    *out = false;
-    if (es_index_posting(&v->seg->index.table, s->first_posting + nth, &place) != 0)
-        return 0;
-    int rc = es_view_read_at(v, place, &c->window, &e, err);
+    int rc = read_nth(c, v, s, (uint32_t)(version - s->first_version), &e, err);
     *out = rc == 0 && e.flags & FMT_EVENT_ERASED;
-    return rc == ESDB_ECORRUPT ? 0 : rc; /* rewriting reports the damage */
+    return rc == ESDB_END ? 0 : rc;
 }
 
 /* Sets *out if the segment contains erased events that were not removed yet. */
@@ -95,14 +102,11 @@ static int copies_change(struct es_compaction *c, struct es_view *v, struct esdb
         return 0;
     for (uint32_t nth = 0; rc == 0 && !*out && nth < s->count; nth++) {
         struct fmt_event e;
-        struct es_event_place place;
-        if (es_index_posting(&v->seg->index.table, s->first_posting + nth, &place) != 0)
-            return 0;
-        rc = es_view_read_at(v, place, &c->window, &e, err);
+        rc = read_nth(c, v, s, nth, &e, err);
         if (rc == 0)
             rc = es_copy_is_stale(&c->copies, &e, out, err);
     }
-    return rc == ESDB_ECORRUPT ? 0 : rc; /* rewriting reports the damage */
+    return rc == ESDB_END || rc == ESDB_ECORRUPT ? 0 : rc;
 }
 
 /* Sets *out if the segment contains obsolete events of a system stream. */
@@ -157,37 +161,24 @@ int es_compaction_changes(struct es_compaction *c, uint64_t name, bool *out, str
     for (; rc == 0 && step == 0 && !*out; step = fmt_table_next(&at)) {
         struct es_stream_slot slot;
         if (es_stream_slot_decode(at.value, &slot) < 0)
-            step = -1;
+            *out = true;
         else
             rc = stream_changes(c, &v, at.key, &slot, out, err);
-        if (step < 0)
-            break;
     }
     *out |= step < 0; /* damaged index: rewriting reads the segment itself */
     return rc;
 }
 
 /* Checks one stream in the active segment: sets *must if an event was erased, adds the truncated ones to *hidden. */
-static int active_stream(struct es_compaction *c, const struct es_tombstones_entry *e, bool *must, uint64_t *hidden,
-                         struct esdb_error *err) {
-    struct esdb_text name = {(const char *)c->tombstones->names.at + e->name_at, e->name_len};
-    struct es_view_stream s;
-    struct fmt_event first = {0};
-    uint32_t ordinal;
+static int active_stream(struct es_compaction *c, struct esdb_text name, uint64_t truncated_before, bool *must,
+                         uint64_t *hidden, struct esdb_error *err) {
+    uint64_t first;
     size_t ranges;
-    int rc = es_view_stream(&c->active, name, &s, err);
-    if (rc == 0)
-        rc = es_view_ordinal(&c->active, &s, 0, &ordinal, err);
-    if (rc == 0)
-        rc = es_view_event(&c->active, ordinal, &first, err);
-    if (rc < 0)
-        return rc == ESDB_ENOTFOUND ? 0 : rc;
-    if (first.version < e->truncated_before)
-        *hidden += e->truncated_before - first.version < s.count ? e->truncated_before - first.version : s.count;
+    int rc = es_view_count_before(&c->active, name, truncated_before, hidden, &first, err);
     const struct es_version_range *r = es_tombstones_ranges(c->tombstones, name, &ranges);
-    for (size_t k = 0; k < ranges; k++)
-        *must |= r[k].to >= first.version; /* the segment has all events of the stream from `first` on */
-    return 0;
+    for (size_t k = 0; first != UINT64_MAX && k < ranges; k++)
+        *must |= r[k].to >= first; /* the segment has all events of the stream from `first` on */
+    return rc;
 }
 
 /* Sets *must if the active segment contains copies of erased events. */
@@ -220,11 +211,11 @@ int es_compaction_must_roll(struct es_compaction *c, bool *out, struct esdb_erro
     *out = false;
     for (size_t i = 0; rc == 0 && !*out && i < c->tombstones->slots; i++) {
         const struct es_tombstones_entry *e = &c->tombstones->slot[i];
-        const char *name = (const char *)c->tombstones->names.at + e->name_at;
-        if (e->name_len && e->first_version == UINT64_MAX && !fmt_is_system((struct esdb_text){name, e->name_len}))
+        const struct esdb_text name = es_tombstones_name(c->tombstones, e);
+        if (e->name_len && e->first_version == UINT64_MAX && !fmt_is_system(name))
             *out = true; /* at least its $meta: stream exists, which contains its name */
         else if (e->name_len && (e->truncated_before > 0 || e->erased > 0))
-            rc = active_stream(c, e, out, &hidden, err);
+            rc = active_stream(c, name, e->truncated_before, out, &hidden, err);
     }
     if (rc == 0 && !*out)
         rc = active_copies(c, out, err);

@@ -6,8 +6,10 @@
 #include "libcore/index/segment_view.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/query/copies.h"
-#include "libcore/retention/compact_segment.h"
 #include "libcore/retention/compact_system_streams.h"
+
+enum es_fate { ES_KEEP, ES_BLANK /* keep only stream, version and time */, ES_REMOVE };
+enum es_rewrite_form { ES_AS_IT_WAS, ES_COMPRESSED, ES_PLAIN };
 
 /* State of one compaction. */
 struct es_compaction {
@@ -18,7 +20,7 @@ struct es_compaction {
     uint64_t rolled; /* the segment that was closed for this compaction, so it must be rewritten; 0: none */
     bool unrolled;   /* the disk was too full to close the active segment */
     enum es_rewrite_form form;
-    const struct esdb_codec *codec; /* as in struct es_rewrite */
+    const struct esdb_codec *codec; /* for ES_COMPRESSED; NULL: that of the segment, or else zstd */
     bool forgets;                   /* final pass: also remove the $meta: streams of permanently deleted streams */
     struct es_superseded superseded;
     struct es_copies copies;
@@ -27,8 +29,8 @@ struct es_compaction {
     struct esdb_error problem; /* first error that left a segment unchanged */
 };
 
-/* Implements es_frame_compactor.fate; the context is the compaction. */
-int es_compaction_fate(void *context, const struct fmt_event *e);
+/* Returns an enum es_fate, or an error. */
+int es_compaction_fate(struct es_compaction *c, const struct fmt_event *e);
 
 /* Sets *out if compaction would change a sealed segment. */
 int es_compaction_changes(struct es_compaction *c, uint64_t name, bool *out, struct esdb_error *err);

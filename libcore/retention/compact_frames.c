@@ -2,11 +2,7 @@
 
 #include "format/bytes.h"
 #include "format/checksum.h"
-
-static int damaged(const struct es_frame_compactor *t, struct esdb_error *err) {
-    return es_fail_at(err, ESDB_ECORRUPT, "", t->w.fault_offset, "offset %llu: %s",
-                      (unsigned long long)t->w.fault_offset, t->w.fault);
-}
+#include "libcore/os/clock.h"
 
 /* ---- runs of frames without events ---- */
 
@@ -19,7 +15,7 @@ static struct fmt_hole hole_of(const struct es_frame_compactor *t, const struct 
                          .last_epoch_us = f->last_epoch_us};
     if (fmt_frame_is_hole(f))
         fmt_hole_decode(t->w.base + t->w.offset + f->header_len, &h);
-    h.decision_index = t->decision_index;
+    h.decision_index = t->c->visible.index;
     return h;
 }
 
@@ -40,20 +36,21 @@ static int put_hole(struct es_frame_compactor *t) {
 
 /* Writes the current run. A single hole or barrier is copied unchanged, so that compacting again changes nothing. */
 static int end_run(struct es_frame_compactor *t) {
-    struct es_thin_run r = t->run;
-    int rc = 0;
-    if (r.frames > 0 && !r.removed && r.holes <= 1) /* the walk has advanced since */
-        fmt_walk_need(&t->w, r.from, r.to - r.from);
-    if (r.frames > 0)
-        rc = r.removed || r.holes > 1 ? put_hole(t) : t->put(t->context, t->w.base + r.from, r.to - r.from);
+    const struct es_thin_run r = t->run;
     t->run.frames = 0;
-    return rc;
+    if (r.frames == 0)
+        return 0;
+    if (r.removed || r.holes > 1)
+        return put_hole(t);
+    fmt_walk_need(&t->w, r.from, r.to - r.from); /* the walk has advanced since */
+    return t->put(t->context, t->w.base + r.from, r.to - r.from);
 }
 
 static void add_to_run(struct es_frame_compactor *t, const struct fmt_frame *f) {
     struct es_thin_run *r = &t->run;
     if (r->frames == 0)
         *r = (struct es_thin_run){.first = *f, .from = t->w.offset};
+    assert(r->frames == 0 || r->to == t->w.offset); /* a run has no gaps */
     r->frames++;
     r->holes += f->kind == FMT_FRAME_HOLE;
     r->removed |= fmt_frame_has_events(f);
@@ -91,16 +88,6 @@ static uint32_t count_runs(const struct es_frame_compactor *t, const struct fmt_
     return runs;
 }
 
-/* Reserves space for header, hole and runs of the new frame; the events follow. */
-static int begin_frame(struct es_frame_compactor *t, uint32_t runs) {
-    size_t head = FMT_FRAME_HEADER_SIZE + fmt_thinned_head_size(runs);
-    t->frame.len = 0;
-    int rc = es_buffer_reserve(&t->frame, head);
-    if (rc == 0)
-        t->frame.len = head;
-    return rc;
-}
-
 /* Adds the remaining events, and the runs with their original ordinals. */
 static int add_events(struct es_frame_compactor *t, const struct fmt_frame *f, const struct fmt_frame_events *events) {
     const unsigned char *frame = t->w.base + t->w.offset;
@@ -129,10 +116,15 @@ static int add_events(struct es_frame_compactor *t, const struct fmt_frame *f, c
 static int put_thinned(struct es_frame_compactor *t, const struct fmt_frame *f, const struct fmt_frame_events *events,
                        uint32_t kept) {
     uint32_t runs = count_runs(t, f, events);
-    int rc = begin_frame(t, runs);
-    size_t first = t->frame.len;
-    if (rc == 0)
-        rc = add_events(t, f, events);
+    size_t first = FMT_FRAME_HEADER_SIZE + fmt_thinned_head_size(runs); /* header, hole and runs precede the events */
+    assert(0 < runs && runs <= kept && kept <= f->count);
+    assert(t->run.frames == 0); /* frames stay in order */
+    t->frame.len = 0;
+    int rc = es_buffer_reserve(&t->frame, first);
+    if (rc < 0)
+        return rc;
+    t->frame.len = first;
+    rc = add_events(t, f, events);
     if (rc < 0)
         return rc;
     struct fmt_hole h = hole_of(t, f);
@@ -160,9 +152,10 @@ static int ask(struct es_frame_compactor *t, const struct fmt_frame *f, const st
     for (uint32_t i = 0; rc >= 0 && i < f->count; i++) {
         struct fmt_event e;
         (void)fmt_event_decode(frame + at, f->frame_len - at, &e);
-        rc = t->fate(t->context, &e);
+        rc = es_compaction_fate(t->c, &e);
         if (rc < 0)
             return rc;
+        assert(rc == ES_KEEP || rc == ES_BLANK || rc == ES_REMOVE);
         if (rc == ES_BLANK && e.flags & FMT_EVENT_ERASED)
             rc = ES_KEEP;
         t->fates.at[i] = (unsigned char)rc;
@@ -171,7 +164,7 @@ static int ask(struct es_frame_compactor *t, const struct fmt_frame *f, const st
         t->events += rc != ES_KEEP;
         at += e.event_len;
         if (rc != ES_KEEP)
-            rc = t->leaves(t->context, &e, f->first_position + fmt_frame_ordinal(events, i), f->clock_us);
+            rc = es_leaving_ids_add(&t->ids, &e, f->first_position + fmt_frame_ordinal(events, i), f->clock_us);
     }
     return rc < 0 ? rc : 0;
 }
@@ -184,14 +177,13 @@ static int take_frame(struct es_frame_compactor *t, const struct fmt_frame *f) {
     uint32_t kept = 0;
     bool whole = true;
     int rc = 0;
+    bool is_empty = f->kind == FMT_FRAME_HOLE || f->kind == FMT_FRAME_BARRIER;
     if (fmt_frame_has_events(f)) {
         (void)fmt_frame_find_events(f, frame, &events);
         rc = ask(t, f, &events, &kept, &whole);
-        if (rc == 0 && kept == 0) {
-            add_to_run(t, f);
-            return 0;
-        }
-    } else if (f->kind == FMT_FRAME_HOLE || f->kind == FMT_FRAME_BARRIER) {
+        is_empty = rc == 0 && kept == 0;
+    }
+    if (is_empty) {
         add_to_run(t, f);
         return 0;
     }
@@ -202,21 +194,15 @@ static int take_frame(struct es_frame_compactor *t, const struct fmt_frame *f) {
     return rc;
 }
 
-int es_thin(struct es_frame_compactor *t, const unsigned char *base, size_t size, struct esdb_error *err) {
-    struct fmt_segment header;
+int es_thin(struct es_frame_compactor *t, struct es_segment_file *old, uint64_t next, struct esdb_error *err) {
+    struct fmt_segment header = old->header;
     struct fmt_frame f;
     unsigned char bytes[FMT_SEGMENT_HEADER_SIZE];
-    bool newer;
-    if (t->need)
-        base = t->need(t->need_context, 0, FMT_SEGMENT_HEADER_SIZE);
-    const char *wrong = fmt_segment_decode(base, size, &header, &newer);
-    if (wrong)
-        return es_fail(err, ESDB_ECORRUPT, "%s", wrong);
-    fmt_walk_init(&t->w, &header, base, size);
-    t->w.need = t->need;
-    t->w.context = t->need_context;
+    size_t forgotten = 0;
+    uint64_t now = es_clock_us();
+    es_segment_file_walk(old, &t->w);
     header.header_len = FMT_SEGMENT_HEADER_SIZE;
-    header.rewritten_us = t->rewritten_us;
+    header.rewritten_us = now > header.rewritten_us ? now : header.rewritten_us + 1;
     fmt_segment_encode(&header, bytes);
     int rc = t->put(t->context, bytes, sizeof bytes), step = FMT_OK;
     while (rc == 0 && (step = fmt_walk_peek(&t->w, &f)) == FMT_OK) {
@@ -225,12 +211,11 @@ int es_thin(struct es_frame_compactor *t, const unsigned char *base, size_t size
         rc = take_frame(t, &f);
         fmt_walk_pass(&t->w, &f);
         bool needs_run = t->run.frames > 0 && !t->run.removed; /* its bytes may still be copied */
-        if (rc == 0 && t->passed)
-            t->passed(t->context, needs_run ? t->run.from : t->w.offset);
+        es_segment_file_passed(old, &forgotten, needs_run ? t->run.from : t->w.offset);
     }
     if (rc == 0 && step == FMT_BAD)
-        return damaged(t, err);
-    if (rc == 0 && ((t->next_index && t->w.index != t->next_index) || !fmt_walk_rest_is_zero(&t->w)))
+        return es_fail_at(err, ESDB_ECORRUPT, "", t->w.fault_offset, "offset %zu: %s", t->w.fault_offset, t->w.fault);
+    if (rc == 0 && (t->w.index != next || !fmt_walk_rest_is_zero(&t->w)))
         return es_fail_at(err, ESDB_ECORRUPT, "", t->w.offset, "offset %zu: frames are missing or unreadable",
                           t->w.offset);
     if (rc == 0)
@@ -239,6 +224,7 @@ int es_thin(struct es_frame_compactor *t, const unsigned char *base, size_t size
 }
 
 void es_thin_release(struct es_frame_compactor *t) {
+    es_leaving_ids_release(&t->ids);
     es_buffer_release(&t->fates);
     es_buffer_release(&t->frame);
 }

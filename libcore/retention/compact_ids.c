@@ -18,8 +18,8 @@ static int begin(struct es_leaving_ids *l, struct esdb_error *err) {
     return rc < 0 ? es_fail(err, rc, "%s", l->db->path) : 0;
 }
 
-int es_leaving_ids_add(struct es_leaving_ids *l, const struct fmt_event *e, uint64_t position, uint64_t clock_us,
-                       struct esdb_error *err) {
+int es_leaving_ids_add(struct es_leaving_ids *l, const struct fmt_event *e, uint64_t position, uint64_t clock_us) {
+    struct esdb_error *err = &l->failure;
     bool remembered = false;
     if (!es_removed_id_is_needed(e, clock_us))
         return 0;
@@ -29,16 +29,16 @@ int es_leaving_ids_add(struct es_leaving_ids *l, const struct fmt_event *e, uint
     if (rc < 0 || remembered)
         return rc;
     rc = es_removed_id_add(l->batch, e, position, clock_us, err);
-    return rc == 0 && esdb_batch_count(l->batch) == FRAME_RECORDS ? es_leaving_ids_flush(l, err) : rc;
+    return rc == 0 && esdb_batch_count(l->batch) == FRAME_RECORDS ? es_leaving_ids_flush(l) : rc;
 }
 
-int es_leaving_ids_flush(struct es_leaving_ids *l, struct esdb_error *err) {
+int es_leaving_ids_flush(struct es_leaving_ids *l) {
     struct esdb_receipt receipt;
     int rc = 0;
     if (l->batch && esdb_batch_count(l->batch) > 0) {
-        rc = es_removed_ids_end(l->batch, err);
+        rc = es_removed_ids_end(l->batch, &l->failure);
         if (rc == 0) /* sealing would index the segment that is being replaced */
-            rc = esdb_append(l->db, l->batch, ESDB_USE_RESERVE | ESDB_NO_SEAL, &receipt, err);
+            rc = esdb_append(l->db, l->batch, ESDB_USE_RESERVE | ESDB_NO_SEAL, &receipt, &l->failure);
     }
     es_leaving_ids_release(l);
     return rc;

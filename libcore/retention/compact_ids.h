@@ -10,16 +10,16 @@
 /* Zero-initialized, except for db. */
 struct es_leaving_ids {
     esdb *db;
-    esdb_batch *batch;       /* records that were not appended yet; owned */
-    struct fmt_mark visible; /* the end of the log when the batch was opened */
+    esdb_batch *batch;         /* records that were not appended yet; owned */
+    struct fmt_mark visible;   /* the end of the log when the batch was opened */
+    struct esdb_error failure; /* why records could not be appended */
 };
 
 /* Call for each event that goes. Errors as for esdb_append. */
-int es_leaving_ids_add(struct es_leaving_ids *l, const struct fmt_event *e, uint64_t position, uint64_t clock_us,
-                       struct esdb_error *err);
+int es_leaving_ids_add(struct es_leaving_ids *l, const struct fmt_event *e, uint64_t position, uint64_t clock_us);
 
 /* Appends the remaining records. Errors as for esdb_append. */
-int es_leaving_ids_flush(struct es_leaving_ids *l, struct esdb_error *err);
+int es_leaving_ids_flush(struct es_leaving_ids *l);
 
 void es_leaving_ids_release(struct es_leaving_ids *l);
 

@@ -7,22 +7,21 @@
 #include "libcore/files/compressed_segment.h"
 #include "libcore/os/calls.h"
 #include "libcore/retention/compact_frames.h"
-#include "libcore/retention/compact_ids.h"
 
 #define WRITE_SIZE (1u << 20)
 
 struct rewriting {
-    struct es_rewrite *r;
+    struct es_compaction *c;
+    uint64_t next; /* the segment after it */
+    bool nothing_new;
+    bool kept; /* the segment is left unchanged */
     struct es_frame_compactor thinner;
     struct es_segment_file old;
-    size_t forgotten;
     int fd; /* the new file */
     bool compresses;
     struct es_compressor compressor;
     struct es_buffer pending; /* output that was not written yet, if not compressing */
     uint64_t written;
-    struct es_leaving_ids ids;
-    struct esdb_error unrecorded; /* why those could not be appended */
     struct esdb_error *err;
 };
 
@@ -45,25 +44,11 @@ static int put(void *context, const unsigned char *bytes, size_t len) {
 }
 
 static int end(struct rewriting *x) {
-    int rc = x->compresses ? es_compressor_end(&x->compressor) : flush(x);
-    if (x->compresses)
-        x->written = x->compressor.written;
+    if (!x->compresses)
+        return flush(x);
+    int rc = es_compressor_end(&x->compressor);
+    x->written = x->compressor.written;
     return rc;
-}
-
-static int fate_in(void *context, const struct fmt_event *e) {
-    struct rewriting *x = context;
-    return x->r->fate(x->r->context, e);
-}
-
-static int leaves(void *context, const struct fmt_event *e, uint64_t position, uint64_t clock_us) {
-    struct rewriting *x = context;
-    return es_leaving_ids_add(&x->ids, e, position, clock_us, &x->unrecorded);
-}
-
-static void passed(void *context, size_t offset) {
-    struct rewriting *x = context;
-    es_segment_file_passed(&x->old, &x->forgotten, offset);
 }
 
 /* Verifies the new file: all frames must be valid and end in the same state as the old ones. NULL, or what is wrong. */
@@ -107,24 +92,25 @@ static int check(struct rewriting *x) {
 static int fill(void *context, int fd) {
     struct rewriting *x = context;
     x->fd = x->compressor.fd = fd;
-    int rc = es_thin(&x->thinner, x->old.base, x->old.size, x->err);
+    int rc = es_thin(&x->thinner, &x->old, x->next, x->err);
     if (rc == 0)
-        rc = es_leaving_ids_flush(&x->ids, &x->unrecorded);
+        rc = es_leaving_ids_flush(&x->thinner.ids);
     if (rc == 0)
         rc = end(x);
-    if (rc == 0 && x->r->nothing_new && x->compresses && !es_is_worth_compressing(x->old.size, x->written)) {
-        x->r->kept = true;
+    if (rc == 0 && x->nothing_new && x->compresses && !es_is_worth_compressing(x->old.size, x->written)) {
+        x->kept = true;
         return -ECANCELED;
     }
     if (rc == 0)
-        rc = es_set_mode(fd, x->r->db->mode & 0444);
+        rc = es_set_mode(fd, x->c->db->mode & 0444);
+    assert(rc < 0 || !x->thinner.ids.batch); /* the ids are recorded before the rename */
     return rc == 0 ? check(x) : rc;
 }
 
 static int open_old(struct rewriting *x, const char *file) {
     struct stat st;
     const char *wrong = NULL;
-    int fd = es_openat_stat(x->r->db->log, file, O_RDONLY, 0, &st);
+    int fd = es_openat_stat(x->c->db->log, file, O_RDONLY, 0, &st);
     if (fd < 0)
         return fd;
     int rc = es_segment_file_open(fd, (uint64_t)st.st_size, &x->old, &wrong);
@@ -133,53 +119,49 @@ static int open_old(struct rewriting *x, const char *file) {
 }
 
 static int run(struct rewriting *x, const char *file) {
-    struct es_rewrite *r = x->r;
+    struct es_compaction *c = x->c;
     int rc = open_old(x, file);
     if (rc < 0)
         return rc;
     bool was_compressed = x->old.memory != NULL;
-    uint64_t now = es_clock_us(), before = x->old.header.rewritten_us;
-    x->compresses = r->form == ES_AS_IT_WAS ? was_compressed : r->form == ES_COMPRESSED;
-    bool same_codec = was_compressed && es_codec_fits(&x->old.compressed.header, r->codec);
+    x->compresses = c->form == ES_AS_IT_WAS ? was_compressed : c->form == ES_COMPRESSED;
+    bool same_codec = was_compressed && es_codec_fits(&x->old.compressed.header, c->codec);
     if (same_codec)
         x->compressor.encoder.codec = es_codec_of(&x->old.compressed.header);
-    else if (r->codec)
-        x->compressor.encoder.codec = *r->codec;
-    x->thinner = (struct es_frame_compactor){.fate = fate_in,
-                                             .leaves = leaves,
-                                             .put = put,
-                                             .passed = passed,
-                                             .context = x,
-                                             .need = was_compressed ? es_decompressed_need : NULL,
-                                             .need_context = &x->old.decompressed,
-                                             .decision_index = r->decision_index,
-                                             .next_index = r->next,
-                                             .rewritten_us = now > before ? now : before + 1};
-    rc = es_create_durably(r->db, r->db->log, file, fill, x);
-    r->events = x->thinner.events;
-    r->bytes_before = x->old.map_len;
-    r->bytes = x->written;
-    r->compressed = x->compresses && !same_codec;
-    r->decompressed = was_compressed && !x->compresses;
+    else if (c->codec)
+        x->compressor.encoder.codec = *c->codec;
+    x->thinner = (struct es_frame_compactor){.c = c, .put = put, .context = x, .ids.db = c->db};
+    rc = es_create_durably(c->db, c->db->log, file, fill, x);
+    if (rc == 0) {
+        es_window_release(&c->window); /* it may contain bytes of the old file */
+        c->out->segments++;
+        c->out->compressed += x->compresses && !same_codec;
+        c->out->decompressed += was_compressed && !x->compresses;
+        c->out->events += x->thinner.events;
+        c->out->bytes_before += x->old.map_len;
+        c->out->bytes += x->written;
+    }
     es_thin_release(&x->thinner);
-    es_leaving_ids_release(&x->ids);
     es_compressor_release(&x->compressor);
     es_buffer_release(&x->pending);
     es_segment_file_close(&x->old);
-    return r->kept ? 0 : rc;
+    return x->kept ? 0 : rc;
 }
 
-int es_rewrite_segment(struct es_rewrite *r, struct esdb_error *err) {
+int es_rewrite_segment(struct es_compaction *c, uint64_t name, uint64_t next, bool nothing_new,
+                       struct esdb_error *err) {
     struct esdb_error why = {0};
-    struct rewriting x = {.r = r, .fd = -1, .ids.db = r->db, .err = &why};
+    struct rewriting x = {.c = c, .nothing_new = nothing_new, .fd = -1, .next = next, .err = &why};
     char file[ES_NAME_SIZE], path[ES_NAME_SIZE];
-    es_segment_name(r->name, ES_NAME_LOG, file);
-    es_segment_path(r->name, ES_NAME_LOG, path);
+    es_segment_name(name, ES_NAME_LOG, file);
+    es_segment_path(name, ES_NAME_LOG, path);
+    assert(c->db->holds_compaction);
+    assert(name < next && next <= c->visible.segment); /* only sealed segments */
     int rc = run(&x, file);
-    if (rc < 0 && x.unrecorded.code != 0)
-        return es_fail_at(err, rc, path, 0, "%s/%s: recording the ids of its removed events: %s", r->db->path, path,
-                          x.unrecorded.text);
+    if (rc < 0 && x.thinner.ids.failure.code != 0)
+        return es_fail_segment(err, rc, c->db, name, 0, "recording the ids of its removed events: %s",
+                               x.thinner.ids.failure.text);
     if (rc < 0 && why.code != 0)
-        return es_fail_at(err, rc, path, why.offset, "%s/%s, %s", r->db->path, path, why.text);
-    return rc < 0 ? es_fail_at(err, rc, path, 0, "%s/%s: compacting it", r->db->path, path) : 0;
+        return es_fail_at(err, rc, path, why.offset, "%s/%s, %s", c->db->path, path, why.text);
+    return rc < 0 ? es_fail_segment(err, rc, c->db, name, 0, "compacting it") : 0;
 }

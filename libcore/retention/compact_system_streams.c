@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "format/system_streams.h"
-#include "libcore/fold/fold.h"
-#include "libcore/os/calls.h"
+#include "libcore/link/link.h"
+#include "libcore/os/clock.h"
 #include "libcore/query/one_event.h"
 #include "libcore/retention/retention.h"
 #include "libcore/snapshot/snapshot.h"
@@ -14,9 +14,8 @@
 /* Returns whether the row has events to remove, and its streams are not listed with a shorter prefix already. */
 static bool is_listed(const struct fmt_system_stream *row) {
     const struct fmt_system_stream *other;
-    struct esdb_text prefix = {row->prefix, strlen(row->prefix)};
     for (size_t i = 0; (other = fmt_system_stream_at(i)) != NULL; i++)
-        if (other->keeps != FMT_KEEPS_ALL && fmt_name_has_prefix(prefix, other->prefix))
+        if (other->keeps != FMT_KEEPS_ALL && fmt_name_has_prefix(fmt_text(row->prefix), other->prefix))
             return false;
     return row->keeps != FMT_KEEPS_ALL;
 }
@@ -25,7 +24,7 @@ bool es_superseded_prefix(size_t nth, struct esdb_text *out) {
     const struct fmt_system_stream *row;
     for (size_t i = 0; (row = fmt_system_stream_at(i)) != NULL; i++)
         if (is_listed(row) && nth-- == 0) {
-            *out = (struct esdb_text){row->prefix, strlen(row->prefix)};
+            *out = fmt_text(row->prefix);
             return true;
         }
     return false;
@@ -44,6 +43,7 @@ static int newest_before(esdb *db, struct esdb_text stream, uint64_t end_positio
 static int is_owner_gone(esdb *db, const struct fmt_system_stream *row, struct esdb_text stream, uint64_t end_position,
                          bool *out, struct esdb_error *err) {
     char room[FMT_NAME_ROOM];
+    struct es_link_record link;
     struct esdb_event e;
     esdb_cursor *c;
     bool of_link = row->owner == FMT_OWNER_LINK;
@@ -54,7 +54,9 @@ static int is_owner_gone(esdb *db, const struct fmt_system_stream *row, struct e
     int rc = owner.at ? newest_before(db, owner, end_position, &c, &e, err) : ESDB_END;
     if (rc != 0)
         return rc == ESDB_END ? 0 : rc;
-    *out = fmt_text_is(e.event_type, of_link ? "$link-deleted" : "$sub-removed");
+    if (of_link)
+        (void)es_link_decode_record(&e, &link);
+    *out = of_link ? link.kind == ES_LINK_DELETED : fmt_text_is(e.event_type, es_sub_type(ES_SUB_REMOVED));
     esdb_cursor_close(c);
     return 0;
 }
@@ -98,25 +100,14 @@ static const struct esdb_policy *policy_of(const struct es_superseded *s, struct
 static int by_policy(struct es_superseded *s, esdb *db, struct esdb_text stream, uint64_t end_position,
                      uint64_t *before, struct esdb_error *err) {
     const struct esdb_policy *p = policy_of(s, stream);
-    uint64_t position = 0;
-    int64_t last, older = -1;
-    if (!p)
-        return 0;
-    int rc = es_stream_version_before(db, stream, end_position, &last, err);
-    if (rc == 0 && p->max_age_us && p->max_age_us < s->now_us) {
-        rc = esdb_position_at(db, s->now_us - p->max_age_us, &position, err);
-        if (rc == 0)
-            rc = es_stream_version_before(db, stream, position, &older, err);
-    }
+    int64_t last = -1;
+    int rc = p ? es_stream_version_before(db, stream, end_position, &last, err) : 0;
     if (rc < 0 || last < 0)
         return rc;
-    if (older >= 0)
-        *before = (uint64_t)older + 1;
-    if (p->max_count && (uint64_t)last + 1 > p->max_count && (uint64_t)last + 1 - p->max_count > *before)
-        *before = (uint64_t)last + 1 - p->max_count;
+    rc = es_policy_cut(db, p, stream, (uint64_t)last + 1, s->now_us, before, err);
     if (*before > (uint64_t)last)
         *before = (uint64_t)last;
-    return 0;
+    return rc;
 }
 
 /* Keeps the snapshot of the highest version of `stream`, because events that it covers may have been removed
@@ -167,11 +158,10 @@ static int find(struct es_superseded *s, esdb *db, struct esdb_text stream, uint
         return without_owner(s, db, row, stream, end_position, before, err);
     if (fmt_is_kept_by_newest(row))
         return by_newest(s, db, stream, row->keeps, end_position, before, err);
-    if (!s->loaded)
+    if (!s->policies) {
         rc = esdb_policies(db, &s->policies, &s->policy_count, err);
-    if (rc == 0 && !s->loaded)
         s->now_us = es_clock_us();
-    s->loaded |= rc == 0;
+    }
     if (rc == 0)
         rc = by_policy(s, db, stream, end_position, before, err);
     if (rc == 0 && row->keeps == FMT_KEEPS_BY_POLICY_AND_LATEST && *before > 0)
@@ -183,7 +173,7 @@ int es_superseded_before(struct es_superseded *s, esdb *db, struct esdb_text str
                          uint64_t *before, struct esdb_error *err) {
     struct esdb_error why = {0};
     *before = s->before;
-    if (s->len == stream.len && memcmp(s->name, stream.at, stream.len) == 0)
+    if (fmt_text_equal((struct esdb_text){s->name, s->len}, stream))
         return 0;
     *before = 0;
     s->empties_last = false;
@@ -202,9 +192,8 @@ int es_superseded_before(struct es_superseded *s, esdb *db, struct esdb_text str
     return 0;
 }
 
-/* Adds the number of events of one stream below `before` to *count. */
-static int count_in(struct es_view *v, struct esdb_text stream, uint64_t before, uint64_t *count,
-                    struct esdb_error *err) {
+int es_view_count_before(struct es_view *v, struct esdb_text stream, uint64_t before, uint64_t *count,
+                         uint64_t *first_version, struct esdb_error *err) {
     struct es_view_stream s;
     struct fmt_event first;
     uint32_t ordinal;
@@ -213,6 +202,7 @@ static int count_in(struct es_view *v, struct esdb_text stream, uint64_t before,
         rc = es_view_ordinal(v, &s, 0, &ordinal, err);
     if (rc == 0)
         rc = es_view_event(v, ordinal, &first, err);
+    *first_version = rc == 0 ? first.version : UINT64_MAX;
     if (rc == 0 && first.version < before)
         *count += before - first.version < s.count ? before - first.version : s.count;
     return rc == ESDB_ENOTFOUND ? 0 : rc;
@@ -227,10 +217,10 @@ int es_superseded_count(struct es_superseded *s, struct es_view *v, uint64_t end
         rc = es_view_names(v, prefix, &names, err);
         for (size_t at = 0; rc == 0 && at < names.len; at += 1u + names.at[at]) {
             struct esdb_text name = {(const char *)names.at + at + 1, names.at[at]};
-            uint64_t before;
+            uint64_t before, first;
             rc = es_superseded_before(s, v->db, name, end_position, &before, err);
             if (rc == 0 && before > 0)
-                rc = count_in(v, name, before, count, err);
+                rc = es_view_count_before(v, name, before, count, &first, err);
         }
         es_buffer_release(&names);
     }

@@ -11,9 +11,8 @@
 
 /* Zero-initialized. Caches the result for the last stream. */
 struct es_superseded {
-    bool restated; /* treat subscriptions as es_subs_restate would leave them: set by the caller */
-    bool loaded;
-    struct esdb_policy *policies; /* owned */
+    bool restated;                /* treat subscriptions as es_subs_restate would leave them: set by the caller */
+    struct esdb_policy *policies; /* owned; NULL: not loaded yet */
     size_t policy_count;
     uint64_t now_us;
     char name[FMT_STREAM_NAME_MAX];
@@ -29,6 +28,11 @@ int es_superseded_before(struct es_superseded *s, esdb *db, struct esdb_text str
 
 /* Returns the nth name prefix of such streams; false: there is none. */
 bool es_superseded_prefix(size_t nth, struct esdb_text *out);
+
+/* Adds the number of a stream's events in a segment that are below `before` to *count. *first_version: of the stream
+ * there; UINT64_MAX: it has no event there. */
+int es_view_count_before(struct es_view *v, struct esdb_text stream, uint64_t before, uint64_t *count,
+                         uint64_t *first_version, struct esdb_error *err);
 
 /* Adds the number of obsolete events in a segment to *count, considering events before end_position. */
 int es_superseded_count(struct es_superseded *s, struct es_view *v, uint64_t end_position, uint64_t *count,

@@ -14,17 +14,13 @@
 static int list_sealed(esdb *db, uint64_t **names, size_t *count, struct esdb_error *err) {
     struct es_horizon visible;
     int rc = es_horizon(db, &visible, err);
-    if (rc == 0)
-        rc = es_segment_list(db, names, count, err);
-    while (rc == 0 && *count > 0 && (*names)[*count - 1] >= visible.segment)
-        --*count;
-    return rc;
+    return rc == 0 ? es_segment_list_until(db, visible.segment - 1, names, count, err) : rc;
 }
 
 int esdb_codec_usage(esdb *db, enum esdb_codec_kind kind, struct esdb_compression *out, struct esdb_error *err) {
     struct esdb_compression sum = {0};
-    uint64_t *names;
-    size_t count;
+    uint64_t *names = NULL;
+    size_t count = 0;
     int rc = list_sealed(db, &names, &count, err);
     if (rc < 0)
         return rc;

@@ -1,65 +1,53 @@
 /* Plans as JSON: esdb_plan_write writes a plan for review, esdb_plan_read reads it back to apply it later. */
 #include <errno.h>
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "format/limits.h"
 #include "format/system_streams.h"
+#include "format/text/hex.h"
 #include "format/text/json.h"
 #include "format/text/json_path.h"
-#include "libcore/base/buffer.h"
-#include "libcore/base/json_put.h"
+#include "libcore/base/json_writer.h"
 #include "libcore/base/number.h"
 #include "libcore/index/bookmark.h"
 #include "libcore/retention/retention.h"
 
-static void id_text(const unsigned char id[16], char out[33]) {
-    for (int i = 0; i < 16; i++)
-        snprintf(out + 2 * i, 3, "%02x", id[i]);
-}
-
-static int put_cut(struct es_buffer *b, const struct esdb_cut *c, bool first) {
-    int rc = es_buffer_printf(b, "%s\n  {\"stream_id\":", first ? "" : ",");
-    if (rc == 0)
-        rc = es_splice_string(b, c->stream_id);
-    if (rc == 0)
-        rc = es_buffer_printf(b, ",\"from\":%llu,\"to\":%llu,\"count\":%llu,\"bytes\":%llu}",
-                              (unsigned long long)c->from, (unsigned long long)c->before - 1,
-                              (unsigned long long)(c->before - c->from), (unsigned long long)c->bytes);
-    return rc;
+static void put_cut(struct es_buffer *b, const struct esdb_cut *c) {
+    es_put_object(b, NULL);
+    es_put_text(b, "stream_id", c->stream_id);
+    es_put_number(b, "from", c->from);
+    es_put_number(b, "to", c->before - 1);
+    es_put_number(b, "count", c->before - c->from);
+    es_put_number(b, "bytes", c->bytes);
+    es_put_end(b);
 }
 
 int esdb_plan_write(const esdb_plan *p, char **json, struct esdb_error *err) {
     struct es_buffer b = {0};
-    char id[33];
-    bool first = true;
-    size_t count;
-    const struct esdb_cut *c = esdb_plan_cuts(p, &count), *end = c + count;
-    id_text(p->store_id, id);
-    int rc = es_buffer_printf(&b, "{");
-    if (rc == 0 && p->made.history[0])
-        rc = es_buffer_printf(&b, "\"position\":%llu,\"history\":\"%s\",", (unsigned long long)p->made.position,
-                              p->made.history);
-    if (rc == 0)
-        rc = es_buffer_printf(
-            &b, "\"store_id\":\"%s\",\"require_snapshot\":%s,\"ignore_subscriptions\":%s,\"by_policy\":%s,\"cuts\":[",
-            id, p->r.without_snapshot ? "false" : "true", p->r.ignore_subscriptions ? "true" : "false",
-            p->by_policy && !p->r.require_snapshot ? "true" : "false");
-    for (; rc == 0 && c < end; c++) {
-        if (c->before == c->from)
+    size_t count, listed = 0;
+    const struct esdb_cut *cuts = esdb_plan_cuts(p, &count);
+    es_put_object(&b, NULL);
+    if (p->made.history[0]) {
+        es_put_number(&b, "position", p->made.position);
+        es_put_string(&b, "history", p->made.history);
+    }
+    es_put_hex(&b, "store_id", p->store_id, sizeof p->store_id);
+    es_put_bool(&b, "require_snapshot", !p->r.without_snapshot);
+    es_put_bool(&b, "ignore_subscriptions", p->r.ignore_subscriptions);
+    es_put_bool(&b, "by_policy", p->by_policy && !p->r.require_snapshot);
+    es_put_array(&b, "cuts");
+    for (size_t i = 0; i < count; i++) {
+        if (cuts[i].before == cuts[i].from)
             continue;
-        rc = put_cut(&b, c, first);
-        first = false;
+        es_buffer_add_string(&b, listed++ ? ",\n  " : "\n  "); /* a line for each, for the reviewer */
+        put_cut(&b, &cuts[i]);
     }
-    if (rc == 0)
-        rc = es_buffer_printf(&b, "]}");
-    if (rc == 0)
-        rc = es_buffer_add(&b, "", 1);
-    if (rc < 0) {
-        es_buffer_release(&b);
-        return es_fail(err, rc, "a plan");
-    }
-    *json = (char *)b.at;
+    es_put_array_end(&b);
+    es_put_end(&b);
+    char *text = es_buffer_take(&b);
+    if (!text)
+        return es_fail(err, -ENOMEM, "a plan");
+    *json = text;
     return 0;
 }
 
@@ -88,7 +76,7 @@ static int take_cut(struct esdb_plan *p, struct esdb_text value, struct esdb_err
 }
 
 /* Rejects plans of another history, in which the versions belong to other events. Plans of older releases have no
- * history mark. */
+ * bookmark. */
 static int check_history(esdb *db, struct esdb_text all, struct esdb_error *err) {
     struct esdb_bookmark b = {0};
     struct esdb_text text;
@@ -104,7 +92,7 @@ static int take_plan(struct esdb_plan *p, struct esdb_text all, struct esdb_erro
     struct fmt_json_walk w;
     char own[33];
     bool require;
-    id_text(p->store_id, own);
+    fmt_hex_print(p->store_id, sizeof p->store_id, own);
     if (!fmt_json_find(all, "store_id", &id) || !fmt_json_find(all, "cuts", &cuts) || cuts.at[0] != '[' ||
         !take_bool(all, "require_snapshot", &require) ||
         !take_bool(all, "ignore_subscriptions", &p->r.ignore_subscriptions))

@@ -1,114 +1,116 @@
 /* Retention policies limit the number and age of a stream's events. They are stored in "$meta:$policy:PATTERN"; the
  * newest event applies. */
 #include <errno.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "format/limits.h"
 #include "format/system_streams.h"
-#include "libcore/base/error.h"
 #include "libcore/base/number.h"
+#include "libcore/index/segment_view.h"
 #include "libcore/index/stream_names.h"
 #include "libcore/query/one_event.h"
 #include "libcore/retention/retention.h"
-#include "libcore/snapshot/snapshot.h"
-#include "libcore/store/store.h"
-#include "libcore/subscription/subscription.h"
+#include "libcore/subscription/system_events.h"
 
-#define PREFIX_LEN (sizeof FMT_POLICY_PREFIX - 1)
 #define TYPE "$stream-policy"
 #define FOR_LOGS "for_logs" /* absent from policies of older versions, which always require a snapshot */
 
 int esdb_policy_set(esdb *db, const struct esdb_policy *p, struct esdb_error *err) {
-    char name[FMT_STREAM_NAME_MAX], data[128];
+    char name[FMT_NAME_ROOM];
+    struct es_buffer data = {0};
     if (p->pattern.len == 0 || p->pattern.len > FMT_STREAM_ID_MAX)
         return es_fail(err, ESDB_EINVALID, "a pattern must have 1 to %u bytes", FMT_STREAM_ID_MAX);
     const struct fmt_system_stream *row = fmt_system_stream_of(p->pattern);
     if (fmt_is_system(p->pattern) && !(row && fmt_is_kept_by_policy(row)))
         return es_fail(err, ESDB_EUSAGE, "%.*s: is a system stream", (int)p->pattern.len, p->pattern.at);
-    memcpy(name, FMT_POLICY_PREFIX, PREFIX_LEN);
-    memcpy(name + PREFIX_LEN, p->pattern.at, p->pattern.len);
-    int len = snprintf(data, sizeof data, "{\"max_age_us\":%llu,\"max_count\":%llu,\"" FOR_LOGS "\":1}",
-                       (unsigned long long)p->max_age_us, (unsigned long long)p->max_count);
-    struct esdb_new_event e = {.stream_id = {name, PREFIX_LEN + p->pattern.len},
-                               .event_type = {TYPE, sizeof TYPE - 1},
-                               .data = {data, (size_t)len},
-                               .system = true};
-    return es_append_one(db, &e, ESDB_USE_RESERVE, err);
+    es_put_object(&data, NULL);
+    es_put_number(&data, "max_age_us", p->max_age_us);
+    es_put_number(&data, "max_count", p->max_count);
+    es_put_number(&data, FOR_LOGS, 1);
+    return es_append_record(db, fmt_name_join(name, FMT_POLICY_PREFIX, p->pattern), FMT_TEXT(TYPE), &data,
+                            ESDB_USE_RESERVE, err);
 }
 
 /* ---- reading ---- */
 
-/* Reads the newest policy of that stream, if it sets a limit. */
-static int read_one(esdb *db, struct esdb_text stream, struct es_buffer *list, struct es_buffer *names,
-                    struct es_buffer *for_logs, struct esdb_error *err) {
+/* Reads the limits of the newest policy in that stream; they stay 0 if there is none. */
+static int read_limits(esdb *db, struct esdb_text stream, struct esdb_policy *p, uint64_t *for_logs,
+                       struct esdb_error *err) {
     struct esdb_query q;
     esdb_cursor *c;
     struct esdb_event e;
-    struct esdb_text type = {TYPE, sizeof TYPE - 1};
     esdb_query_init(&q);
-    q.types = &type;
+    q.types = &FMT_TEXT(TYPE);
     q.type_count = 1;
     int rc = es_newest_event(db, stream, &q, &c, &e, err);
     if (rc != 0)
         return rc == ESDB_END ? 0 : rc;
-    struct esdb_policy p = {.pattern = {NULL, stream.len - PREFIX_LEN}};
     struct esdb_text data = e.binary ? (struct esdb_text){NULL, 0} : e.data;
-    uint64_t flag;
-    (void)es_json_number(data, "max_age_us", &p.max_age_us);
-    (void)es_json_number(data, "max_count", &p.max_count);
-    (void)es_json_number(data, FOR_LOGS, &flag);
+    (void)es_json_number(data, "max_age_us", &p->max_age_us);
+    (void)es_json_number(data, "max_count", &p->max_count);
+    (void)es_json_number(data, FOR_LOGS, for_logs);
     esdb_cursor_close(c);
-    if (p.max_age_us || p.max_count) {
-        rc = es_buffer_add(list, &p, sizeof p);
-        if (rc == 0)
-            rc = es_buffer_add(names, stream.at + PREFIX_LEN, p.pattern.len);
-        if (rc == 0 && for_logs)
-            rc = es_buffer_add(for_logs, &(unsigned char){flag != 0}, 1);
-    }
-    return rc;
-}
-
-static int read_all(esdb *db, struct es_buffer *list, struct es_buffer *names, struct es_buffer *for_logs,
-                    struct esdb_error *err) {
-    struct esdb_text *streams;
-    size_t count;
-    int rc = es_stream_names(db, (struct esdb_text){FMT_POLICY_PREFIX, PREFIX_LEN}, &streams, &count, err);
-    if (rc < 0)
-        return rc;
-    for (size_t i = 0; rc == 0 && i < count; i++)
-        if (streams[i].len > PREFIX_LEN)
-            rc = read_one(db, streams[i], list, names, for_logs, err);
-    free(streams);
-    return rc;
+    return 0;
 }
 
 int esdb_policies(esdb *db, struct esdb_policy **out, size_t *count, struct esdb_error *err) {
     return es_policies(db, out, count, NULL, err);
 }
 
+/* The patterns follow the array in one allocation. */
 int es_policies(esdb *db, struct esdb_policy **out, size_t *count, struct es_buffer *for_logs, struct esdb_error *err) {
-    struct es_buffer list = {0}, names = {0};
-    int rc = read_all(db, &list, &names, for_logs, err);
-    size_t n = list.len / sizeof **out;
-    struct esdb_policy *all = rc == 0 ? malloc(list.len + names.len + 1) : NULL;
-    if (rc == 0 && !all)
-        rc = -ENOMEM;
-    if (rc == 0) {
-        char *text = (char *)(all + n);
-        if (n > 0) {
-            memcpy(all, list.at, list.len);
-            memcpy(text, names.at, names.len);
-        }
-        for (size_t i = 0; i < n; text += all[i++].pattern.len)
-            all[i].pattern.at = text;
-        *out = all;
-        *count = n;
+    struct esdb_text *streams;
+    size_t stream_count, n = 0;
+    int rc = es_stream_names(db, FMT_TEXT(FMT_POLICY_PREFIX), &streams, &stream_count, err);
+    if (rc < 0)
+        return es_fail(err, rc, "policies");
+    size_t size = stream_count * sizeof **out + 1;
+    for (size_t i = 0; i < stream_count; i++)
+        size += streams[i].len;
+    struct esdb_policy *all = malloc(size);
+    char *text = all ? (char *)(all + stream_count) : NULL;
+    rc = all ? 0 : -ENOMEM;
+    for (size_t i = 0; rc == 0 && i < stream_count; i++) {
+        struct esdb_policy p = {.pattern = fmt_name_after(streams[i], FMT_POLICY_PREFIX)};
+        uint64_t flag = 0;
+        rc = p.pattern.len > 0 ? read_limits(db, streams[i], &p, &flag, err) : 0;
+        if (!p.max_age_us && !p.max_count)
+            continue;
+        p.pattern.at = memcpy(text, p.pattern.at, p.pattern.len);
+        text += p.pattern.len;
+        all[n++] = p;
+        if (for_logs)
+            rc = es_buffer_add(for_logs, &(unsigned char){flag != 0}, 1);
     }
-    es_buffer_release(&list);
-    es_buffer_release(&names);
-    return rc < 0 ? es_fail(err, rc, "policies") : 0;
+    free(streams);
+    if (rc < 0) {
+        free(all);
+        return es_fail(err, rc, "policies");
+    }
+    *out = all;
+    *count = n;
+    return 0;
+}
+
+/* ---- applying ---- */
+
+int es_policy_cut(esdb *db, const struct esdb_policy *p, struct esdb_text stream, uint64_t next, uint64_t now_us,
+                  uint64_t *before, struct esdb_error *err) {
+    uint64_t position;
+    int64_t too_old = -1;
+    int rc = 0;
+    if (p->max_age_us && p->max_age_us < now_us) {
+        rc = esdb_position_at(db, now_us - p->max_age_us, &position, err);
+        if (rc == 0)
+            rc = es_stream_version_before(db, stream, position, &too_old, err);
+    }
+    *before = rc == 0 ? (uint64_t)(too_old + 1) : 0;
+    if (p->max_count && next > p->max_count && next - p->max_count > *before)
+        *before = next - p->max_count;
+    if (*before > next)
+        *before = next;
+    return rc;
 }
 
 /* Returns how specific a matching pattern is: the exact name ranks first, then the most characters that are not

@@ -15,7 +15,7 @@
 #include "libcore/retention/erase_related.h"
 #include "libcore/stream/delete.h"
 
-#define ERASED_TYPE "$event-erased"
+#define REASON FMT_TEXT("restored")
 
 struct taking {
     esdb *from, *to;
@@ -70,7 +70,7 @@ static int erase(struct taking *t, struct esdb_text stream, uint64_t version, ui
         return rc;
     t->count += version >= tombstones.first_version;
     t->changed = true;
-    return es_version_erase(t->to, stream, version, epoch_us, (struct esdb_text){"restored", 8}, t->err);
+    return es_version_erase(t->to, stream, version, epoch_us, REASON, t->err);
 }
 
 static int take_erasure(struct taking *t, struct esdb_text stream, const struct esdb_event *decision) {
@@ -123,26 +123,19 @@ static int close_stream(struct taking *t, struct esdb_text stream) {
     return es_pass_on(t->err, rc, &why);
 }
 
-static int load_names(struct taking *t) {
-    return t->names ? 0 : es_stream_names(t->to, (struct esdb_text){"", 0}, &t->names, &t->name_count, t->err);
-}
-
 /* Deletes a stream of which only a hash of the name is known. `closed`: "$closed:HASH". */
 static int close_hashed(struct taking *t, struct esdb_text closed) {
     char name[FMT_CLOSED_LEN];
-    int rc = load_names(t);
-    for (size_t i = 0; rc == 0 && i < t->name_count; i++) {
-        fmt_tombstone_closed_name(t->names[i], name);
-        if (!fmt_is_system(t->names[i]) && closed.len == sizeof name - FMT_LEN(FMT_META_PREFIX) &&
-            memcmp(closed.at, name + FMT_LEN(FMT_META_PREFIX), closed.len) == 0)
+    int rc = t->names ? 0 : es_stream_names(t->to, FMT_TEXT(""), &t->names, &t->name_count, t->err);
+    for (size_t i = 0; rc == 0 && i < t->name_count; i++)
+        if (!fmt_is_system(t->names[i]) && fmt_text_equal(es_tombstones_hashed(t->names[i], name), closed))
             return close_stream(t, t->names[i]);
-    }
     return rc;
 }
 
 static int take(struct taking *t, const struct esdb_event *e) {
     struct esdb_text stream = fmt_name_after(e->stream_id, FMT_META_PREFIX);
-    if (e->event_type.len == sizeof ERASED_TYPE - 1 && memcmp(e->event_type.at, ERASED_TYPE, e->event_type.len) == 0)
+    if (fmt_text_is(e->event_type, fmt_tombstone_type(FMT_TOMBSTONE_ERASED)))
         return take_erasure(t, stream, e);
     return fmt_is_system(stream) ? close_hashed(t, stream) : close_stream(t, stream);
 }
@@ -164,7 +157,7 @@ int es_erasures_take(esdb *from, esdb *to, uint64_t *count, bool *changed, struc
         rc = take(&t, &e);
     esdb_cursor_close(c);
     if (rc == ESDB_END)
-        rc = es_related_erase(from, to, (struct esdb_text){"restored", 8}, &t.count, &t.changed, err);
+        rc = es_related_erase(from, to, REASON, &t.count, &t.changed, err);
     free(t.names);
     *count += t.count;
     *changed |= t.changed;

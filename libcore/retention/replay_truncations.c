@@ -11,23 +11,8 @@
 #include "libcore/query/hidden.h"
 #include "libcore/query/one_event.h"
 #include "libcore/query/removals.h"
+#include "libcore/retention/retention.h"
 #include "libcore/stream/delete.h"
-
-#define PLACEHOLDER_TYPE "$erased"
-
-/* Finds the oldest version of the stream that is still in the log; *out is unchanged if there is none. */
-static int oldest(esdb *db, struct esdb_text stream, uint64_t *out, struct esdb_error *err) {
-    struct esdb_query q = es_stream_query(&stream, ES_WITH_HIDDEN);
-    struct esdb_event e;
-    esdb_cursor *c;
-    int rc = esdb_cursor_open(db, &q, &c, err);
-    if (rc < 0)
-        return rc;
-    if ((rc = esdb_cursor_next(c, &e, err)) == 0)
-        *out = e.version;
-    esdb_cursor_close(c);
-    return rc < 0 ? rc : 0;
-}
 
 /* Adds a struct es_truncation to *list if visible versions below `before` are missing from the start of the stream. */
 static int find_gap(esdb *db, struct esdb_text stream, uint64_t before, struct es_buffer *list,
@@ -40,8 +25,9 @@ static int find_gap(esdb *db, struct esdb_text stream, uint64_t before, struct e
         return rc;
     if (es_stream_trace(db, stream, tombstones.first_version, &trace, NULL) == 0)
         return 0;
-    if ((rc = oldest(db, stream, &first, err)) < 0 || first <= tombstones.first_version)
-        return rc;
+    rc = es_oldest_version(db, stream, ES_WITH_HIDDEN, &first, err);
+    if (rc != 0 || first <= tombstones.first_version)
+        return rc < 0 ? rc : 0;
     struct es_truncation t = {
         .stream = stream, .from = tombstones.first_version, .before = first < before ? first : before};
     return es_buffer_add(list, &t, sizeof t) < 0 ? es_fail(err, -ENOMEM, "%s", db->path) : 0;
@@ -54,35 +40,10 @@ struct removed {
     uint64_t last_version;
 };
 
-/* Adds the event of "$meta:STREAM" that lets the stream begin at `version`: FORMAT.md, I8. */
-static int add_beginning(esdb_batch *b, struct esdb_text stream, const struct es_stream_tombstones *tombstones,
-                         uint64_t version, struct esdb_error *err) {
-    char name[FMT_NAME_ROOM];
-    struct es_buffer data = {0};
-    const char *type = fmt_tombstone_type(FMT_TOMBSTONE_TRUNCATED);
-    const struct fmt_tombstone t = {.kind = FMT_TOMBSTONE_TRUNCATED,
-                                    .deleted_before = tombstones->deleted_before,
-                                    .truncated_before = version,
-                                    .erased = tombstones->erased,
-                                    .archived_from = tombstones->archived_from};
-    if (es_buffer_reserve(&data, FMT_TOMBSTONE_ROOM + t.erased.len) < 0)
-        return es_fail(err, -ENOMEM, "a truncation");
-    data.len = fmt_tombstone_encode(&t, (char *)data.at);
-    const struct esdb_new_event e = {.stream_id = fmt_name_join(name, FMT_META_PREFIX, stream),
-                                     .event_type = {type, strlen(type)},
-                                     .data = {(const char *)data.at, data.len},
-                                     .system = true};
-    int rc = esdb_batch_begin(b, stream, version, err);
-    if (rc == 0)
-        rc = esdb_batch_add(b, &e, err);
-    es_buffer_release(&data);
-    return rc;
-}
-
 /* Begins a stream with a placeholder of at least this version, and truncates that. To erase it instead would take
  * away the copies of the event that it stands for. */
 static int begin_after(esdb *db, struct esdb_text stream, uint64_t version, struct esdb_error *err) {
-    const struct esdb_new_event placeholder = {.stream_id = stream, .event_type = FMT_TEXT(PLACEHOLDER_TYPE)};
+    const struct esdb_new_event placeholder = {.stream_id = stream, .event_type = FMT_TEXT(ES_PLACEHOLDER_TYPE)};
     struct es_stream_tombstones tombstones;
     struct esdb_receipt receipt;
     esdb_batch *b;
@@ -94,8 +55,11 @@ static int begin_after(esdb *db, struct esdb_text stream, uint64_t version, stru
     if ((rc = esdb_batch_open(&b)) < 0)
         return es_fail(err, rc, "%s", db->path);
     rc = esdb_batch_expect(b, stream, ESDB_NO_STREAM, err);
+    tombstones.truncated_before = version; /* lets the stream begin there: FORMAT.md, I8 */
     if (rc == 0 && version > 0)
-        rc = add_beginning(b, stream, &tombstones, version, err);
+        rc = esdb_batch_begin(b, stream, version, err);
+    if (rc == 0 && version > 0)
+        rc = es_tombstone_add(b, stream, FMT_TOMBSTONE_TRUNCATED, &tombstones, 0, err);
     if (rc == 0)
         rc = esdb_batch_add(b, &placeholder, err);
     if (rc == 0)
@@ -127,7 +91,7 @@ static int begin_removed_streams(esdb *from, esdb *to, uint64_t end, struct esdb
     rc = es_removals_each(from, &all, &q, 0, UINT64_MAX, add_removed, &list, err);
     const struct removed *removed = (const struct removed *)(const void *)list.at;
     for (size_t i = list.len / sizeof *removed; rc == 0 && i > 0; i--) { /* the highest version comes last */
-        struct esdb_text stream = {removed[i - 1].stream, strlen(removed[i - 1].stream)};
+        struct esdb_text stream = fmt_text(removed[i - 1].stream);
         int64_t last;
         rc = es_stream_version_before(to, stream, UINT64_MAX, &last, err);
         if (rc == 0 && last < 0)
@@ -144,7 +108,7 @@ int es_truncations_take(esdb *from, esdb *to, uint64_t end, struct esdb_error *e
     int rc = es_tombstones_open(from, UINT64_MAX, &tombstones, err);
     for (size_t i = 0; rc == 0 && i < tombstones->slots; i++) {
         const struct es_tombstones_entry *e = &tombstones->slot[i];
-        struct esdb_text stream = {(const char *)tombstones->names.at + e->name_at, e->name_len};
+        struct esdb_text stream = es_tombstones_name(tombstones, e);
         if (e->name_len && e->truncated_before > 0 && !fmt_is_system(stream))
             rc = find_gap(to, stream, e->truncated_before, &list, err);
     }

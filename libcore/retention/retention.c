@@ -14,12 +14,33 @@
 #include "libcore/log/lock.h"
 #include "libcore/observe/spans.h"
 #include "libcore/os/calls.h"
-#include "libcore/query/erased_event.h"
+#include "libcore/query/one_event.h"
 #include "libcore/retention/compact_system_streams.h"
 #include "libcore/stream/delete.h"
 
 void esdb_retention_init(struct esdb_retention *r) {
     *r = (struct esdb_retention){.before_version = UINT64_MAX, .keep = UINT64_MAX};
+}
+
+int es_oldest_version(esdb *db, struct esdb_text stream, unsigned flags, uint64_t *out, struct esdb_error *err) {
+    struct esdb_query q = es_stream_query(&stream, flags);
+    struct esdb_event e;
+    esdb_cursor *c;
+    int rc = esdb_cursor_open(db, &q, &c, err);
+    if (rc < 0)
+        return rc;
+    rc = esdb_cursor_next(c, &e, err);
+    *out = rc == 0 ? e.version : 0;
+    esdb_cursor_close(c);
+    return rc;
+}
+
+bool es_index_delete(esdb *db, uint64_t segment) {
+    char index[ES_NAME_SIZE];
+    assert(db->holds_compaction);
+    es_segment_name(segment, ES_NAME_INDEX, index);
+    es_segment_drop(db, segment);
+    return es_unlinkat(db->log, index) == 0;
 }
 
 /* ---- how far a stream can be truncated ---- */
@@ -68,26 +89,20 @@ static int by_rules(struct maker *m, const struct esdb_stream_info *s, uint64_t 
 /* Applies the stream's policy: an event can go if it exceeds either limit. */
 static int by_policy(struct maker *m, const struct esdb_stream_info *s, uint64_t *before, struct esdb_error *err) {
     const struct esdb_policy *p = es_policy_of(m->policies, m->policy_count, s->stream_id);
-    uint64_t next = s->last_version + 1, by_age = 0, position;
-    int rc = 0;
     *before = 0;
-    if (!p)
-        return 0;
-    if (p->max_age_us && p->max_age_us < m->now_us) {
-        rc = esdb_position_at(m->db, m->now_us - p->max_age_us, &position, err);
-        if (rc == 0)
-            rc = first_from(m, s->stream_id, position, &by_age, err);
-    }
-    if (p->max_count)
-        *before = next > p->max_count ? next - p->max_count : 0;
-    *before = at_most(*before > by_age ? *before : by_age, next);
-    return rc;
+    return p ? es_policy_cut(m->db, p, s->stream_id, s->last_version + 1, m->now_us, before, err) : 0;
 }
 
 /* Returns whether a policy may remove events of the stream if it never had a snapshot, as is usual for logs. */
 static bool may_be_log(const struct maker *m, struct esdb_text stream) {
     const struct esdb_policy *p = es_policy_of(m->policies, m->policy_count, stream);
     return p && m->for_logs.at[p - m->policies] && !m->r->require_snapshot;
+}
+
+/* Lets a cut end before a version. If that is not after its start, it is empty. */
+static void lower(struct esdb_cut *cut, uint64_t before) {
+    assert(before <= cut->wanted);
+    cut->before = before > cut->from ? before : cut->from;
 }
 
 /* Keeps events that no snapshot covers, so that no state is lost. */
@@ -98,7 +113,7 @@ static int hold_for_snapshot(struct maker *m, struct esdb_cut *cut, struct esdb_
         return 0;
     int rc = es_newest_snapshot(m->db, cut->stream_id, &snapshot, &ever, err);
     if (rc == 0 && (uint64_t)(snapshot + 1) < cut->before && (ever || !may_be_log(m, cut->stream_id))) {
-        cut->before = (uint64_t)(snapshot + 1);
+        lower(cut, (uint64_t)(snapshot + 1));
         cut->held = ESDB_HELD_BY_SNAPSHOT;
     }
     return rc;
@@ -113,13 +128,11 @@ static int hold_back(struct maker *m, struct esdb_cut *cut, struct esdb_error *e
         uint64_t first = 0;
         rc = first_from(m, cut->stream_id, position, &first, err);
         if (rc == 0 && first < cut->before) {
-            cut->before = first;
+            lower(cut, first);
             cut->held = ESDB_HELD_BY_SUBSCRIPTION;
             cut->holder = holder;
         }
     }
-    if (cut->before < cut->from)
-        cut->before = cut->from;
     return rc;
 }
 
@@ -156,16 +169,10 @@ void es_plan_complete(struct esdb_plan *p) {
     }
 }
 
-static int prepare(struct maker *m, struct esdb_error *err) {
-    const struct esdb_retention *r = m->r;
-    int rc = 0;
-    m->now_us = es_clock_us();
-    m->by_policy = r->before_us == 0 && r->before_version == UINT64_MAX && r->keep == UINT64_MAX;
-    if (m->by_policy)
-        rc = es_policies(m->db, &m->policies, &m->policy_count, &m->for_logs, err);
-    if (rc == 0 && r->before_us)
-        rc = esdb_position_at(m->db, r->before_us, &m->before_position, err);
-    return rc == 0 && !r->ignore_subscriptions ? es_holds_load(m->db, &m->holds, err) : rc;
+/* Loads what decides besides the rules: policies, and what subscriptions hold. */
+static int load(struct maker *m, struct esdb_error *err) {
+    int rc = m->by_policy ? es_policies(m->db, &m->policies, &m->policy_count, &m->for_logs, err) : 0;
+    return rc == 0 && !m->r->ignore_subscriptions ? es_holds_load(m->db, &m->holds, err) : rc;
 }
 
 static void release(struct maker *m) {
@@ -176,12 +183,9 @@ static void release(struct maker *m) {
 
 /* Patterns such as "*" do not match system streams. */
 static bool matches(const struct esdb_retention *r, struct esdb_text stream) {
-    bool own = fmt_is_system(stream);
+    bool (*match)(struct esdb_text, struct esdb_text) = r->flags & ESDB_LITERAL ? fmt_text_equal : esdb_pattern_match;
     for (size_t i = 0; i < r->stream_count; i++)
-        if (own && (!fmt_is_system(r->streams[i])))
-            continue;
-        else if (r->flags & ESDB_LITERAL ? fmt_text_equal(r->streams[i], stream)
-                                         : esdb_pattern_match(r->streams[i], stream))
+        if ((!fmt_is_system(stream) || fmt_is_system(r->streams[i])) && match(r->streams[i], stream))
             return true;
     return r->stream_count == 0;
 }
@@ -212,26 +216,13 @@ static int plan_all(struct maker *m, struct esdb_error *err) {
     return rc == ESDB_END ? 0 : rc;
 }
 
-/* Finds the oldest remaining version of a system stream. ESDB_END: none. */
-static int oldest(const struct maker *m, struct esdb_text stream, uint64_t *out, struct esdb_error *err) {
-    esdb_cursor *c;
-    struct esdb_event e;
-    int rc = es_open_streams(m->db, &stream, 1, &c, err);
-    if (rc < 0)
-        return rc;
-    rc = esdb_cursor_next(c, &e, err);
-    *out = rc == 0 ? e.version : 0;
-    esdb_cursor_close(c);
-    return rc;
-}
-
 static int plan_own(struct maker *m, struct es_superseded *s, struct esdb_text stream, uint64_t end,
                     struct esdb_error *err) {
     struct esdb_cut cut = {.stream_id = stream};
     int rc = es_superseded_before(s, m->db, stream, end, &cut.before, err);
     if (rc < 0 || cut.before == 0)
         return rc;
-    rc = oldest(m, stream, &cut.from, err);
+    rc = es_oldest_version(m->db, stream, ESDB_WITH_SYSTEM, &cut.from, err);
     if (rc != 0 || cut.from >= cut.before)
         return rc == ESDB_END ? 0 : rc;
     cut.wanted = cut.before;
@@ -271,13 +262,16 @@ esdb_plan *es_plan_new(esdb *db) {
 
 int esdb_plan_make(esdb *db, const struct esdb_retention *r, esdb_plan **out, struct esdb_error *err) {
     esdb_plan *p = es_plan_new(db);
-    struct maker m = {.db = db, .r = r, .plan = p};
+    struct maker m = {.db = db, .r = r, .plan = p, .now_us = es_clock_us()};
     if (!p)
         return es_fail(err, -ENOMEM, "%s", db->path);
     p->r = *r;
     p->r.streams = NULL;
     p->r.stream_count = 0;
-    int rc = prepare(&m, err);
+    m.by_policy = p->by_policy = r->before_us == 0 && r->before_version == UINT64_MAX && r->keep == UINT64_MAX;
+    int rc = r->before_us ? esdb_position_at(db, r->before_us, &m.before_position, err) : 0;
+    if (rc == 0)
+        rc = load(&m, err);
     if (rc == 0 && r->with_own && (m.by_policy || r->stream_count > 0))
         rc = plan_all_own(&m, err);
     if (rc == 0)
@@ -291,7 +285,6 @@ int esdb_plan_make(esdb *db, const struct esdb_retention *r, esdb_plan **out, st
         esdb_plan_close(p);
         return rc;
     }
-    p->by_policy = m.by_policy;
     *out = p;
     return 0;
 }
@@ -340,9 +333,7 @@ static int look_again(struct maker *m, struct esdb_cut *cut, struct esdb_error *
         return 0;
     }
     cut->from = s.first_version;
-    cut->before = at_most(cut->wanted, s.last_version + 1);
-    if (cut->before < cut->from)
-        cut->before = cut->from;
+    lower(cut, at_most(cut->wanted, s.last_version + 1));
     return hold_back(m, cut, err);
 }
 
@@ -367,15 +358,6 @@ static int archive_all(esdb_plan *p, struct esdb_error *err) {
     return rc;
 }
 
-/* Empties the cuts that were skipped because the stream was deleted or undeleted concurrently. */
-static void show_passed(esdb_plan *p, const struct es_truncation *t) {
-    for (size_t i = 0; i < count_of(p); i++) {
-        struct esdb_cut *cut = &cuts_of(p)[i];
-        if (cut->before > cut->from && (t++)->passed)
-            cut->before = cut->from;
-    }
-}
-
 /* On a full disk: deletes the indexes of closed segments, which compaction rebuilds. Returns true if any was
  * deleted. */
 static bool make_room(esdb *db) {
@@ -385,57 +367,54 @@ static bool make_room(esdb *db) {
         return false;
     db->indexed_until = 0;
     if (es_segment_list(db, &names, &count, NULL) == 0) {
-        for (size_t i = 0; i + 1 < count; i++) {
-            char index[ES_NAME_SIZE];
-            es_segment_name(names[i], ES_NAME_INDEX, index);
-            es_segment_drop(db, names[i]);
-            removed += es_unlinkat(db->log, index) == 0;
-        }
+        for (size_t i = 0; i + 1 < count; i++)
+            removed += es_index_delete(db, names[i]);
         free(names);
     }
     es_unlock_compaction(db);
     return removed > 0;
 }
 
-int esdb_plan_apply(esdb *db, esdb_plan *p, struct esdb_error *err) {
-    struct maker m = {.db = db, .r = &p->r, .plan = p, .by_policy = p->by_policy};
-    struct es_truncation *t = calloc(count_of(p) + 1, sizeof *t);
+/* Records the cuts. Empties those that were skipped because the stream was deleted or undeleted concurrently. */
+static int truncate_all(esdb *db, esdb_plan *p, struct es_truncation *t, uint64_t *events, struct esdb_error *err) {
+    struct esdb_error why = {0};
     size_t count = 0;
-    uint64_t events = 0;
-    struct esdb_span span = {.op = "scavenge", .store = db->path};
-    esdb_span_start(&span);
-    int rc = t ? 0 : es_fail(err, -ENOMEM, "%s", db->path);
-    if (rc == 0 && p->by_policy)
-        rc = es_policies(db, &m.policies, &m.policy_count, &m.for_logs, err);
-    if (rc == 0 && !p->r.ignore_subscriptions)
-        rc = es_holds_load(db, &m.holds, err);
-    for (size_t i = 0; rc == 0 && i < count_of(p); i++)
-        rc = look_again(&m, &cuts_of(p)[i], err);
-    if (rc == 0)
-        rc = archive_all(p, err);
-    for (size_t i = 0; rc == 0 && i < count_of(p); i++) {
-        struct esdb_cut *cut = &cuts_of(p)[i];
-        if (p->archive) /* archiving can take hours, in which a snapshot may be deleted */
-            rc = hold_for_snapshot(&m, cut, err);
-        if (cut->before < cut->from)
-            cut->before = cut->from;
+    for (size_t i = 0; i < count_of(p); i++) {
+        const struct esdb_cut *cut = &cuts_of(p)[i];
+        assert(cut->before == cut->from || (cut->from < cut->before && cut->before <= cut->wanted));
         if (cut->before > cut->from)
             t[count++] = (struct es_truncation){
                 .stream = cut->stream_id, .from = cut->from, .before = cut->before, .archived = p->archive != NULL};
     }
-    if (rc == 0) {
-        struct esdb_error why = {0};
+    int rc = es_streams_truncate(db, t, count, &why);
+    if (rc == -ENOSPC && make_room(db)) {
+        why = (struct esdb_error){0};
         rc = es_streams_truncate(db, t, count, &why);
-        if (rc == -ENOSPC && make_room(db)) {
-            why = (struct esdb_error){0};
-            rc = es_streams_truncate(db, t, count, &why);
-        }
-        es_pass_on(err, rc, &why);
     }
-    if (rc == 0)
-        show_passed(p, t);
+    for (size_t i = 0; rc == 0 && i < count_of(p); i++) {
+        struct esdb_cut *cut = &cuts_of(p)[i];
+        if (cut->before > cut->from && (t++)->passed)
+            cut->before = cut->from;
+        *events += cut->before - cut->from;
+    }
+    return es_pass_on(err, rc, &why);
+}
+
+int esdb_plan_apply(esdb *db, esdb_plan *p, struct esdb_error *err) {
+    struct maker m = {.db = db, .r = &p->r, .plan = p, .by_policy = p->by_policy};
+    struct es_truncation *t = calloc(count_of(p) + 1, sizeof *t);
+    uint64_t events = 0;
+    struct esdb_span span = {.op = "scavenge", .store = db->path};
+    esdb_span_start(&span);
+    int rc = t ? load(&m, err) : es_fail(err, -ENOMEM, "%s", db->path);
     for (size_t i = 0; rc == 0 && i < count_of(p); i++)
-        events += cuts_of(p)[i].before - cuts_of(p)[i].from;
+        rc = look_again(&m, &cuts_of(p)[i], err);
+    if (rc == 0)
+        rc = archive_all(p, err);
+    for (size_t i = 0; rc == 0 && p->archive && i < count_of(p); i++) /* that can take hours: a snapshot may be gone */
+        rc = hold_for_snapshot(&m, &cuts_of(p)[i], err);
+    if (rc == 0)
+        rc = truncate_all(db, p, t, &events, err);
     free(t);
     es_holds_release(&p->holds);
     p->holds = m.holds;

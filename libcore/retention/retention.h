@@ -50,6 +50,14 @@ esdb_plan *es_plan_new(esdb *db);
 int es_plan_add(esdb_plan *p, const struct esdb_cut *cut);
 void es_plan_complete(esdb_plan *p);
 
+/* ---- for compaction and restoring too ---- */
+
+/* Finds the oldest version of a stream that a query with these flags gives. ESDB_END: none. */
+int es_oldest_version(esdb *db, struct esdb_text stream, unsigned flags, uint64_t *out, struct esdb_error *err);
+
+/* On a full disk: deletes the index of a sealed segment, which compaction rebuilds. Returns whether there was one. */
+bool es_index_delete(esdb *db, uint64_t segment);
+
 /* ---- policies (policy.c) ---- */
 
 /* Like esdb_policies(). Also appends a byte per policy to *for_logs (may be NULL): 1 if the policy applies to streams
@@ -58,6 +66,12 @@ int es_policies(esdb *db, struct esdb_policy **out, size_t *count, struct es_buf
 
 /* Returns the policy that applies to a stream; NULL: none. */
 const struct esdb_policy *es_policy_of(const struct esdb_policy *list, size_t count, struct esdb_text stream);
+
+/* Finds the first version that exceeds neither limit of a policy, in a stream whose next version is `next`. */
+int es_policy_cut(esdb *db, const struct esdb_policy *p, struct esdb_text stream, uint64_t next, uint64_t now_us,
+                  uint64_t *before, struct esdb_error *err);
+
+/* ---- cut_sizes.c ---- */
 
 /* Sets the bytes of each cut. No two are of the same stream. */
 int es_cuts_measure(esdb *db, struct esdb_cut *cuts, size_t count, struct esdb_error *err);

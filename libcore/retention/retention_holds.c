@@ -1,5 +1,4 @@
 /* What retention must keep: events that no snapshot covers, and events that a subscription has not processed yet. */
-#include <assert.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -9,20 +8,14 @@
 #include "format/text/json_path.h"
 #include "libcore/base/number.h"
 #include "libcore/index/stream_names.h"
-#include "libcore/index/tombstones.h"
+#include "libcore/link/link.h"
 #include "libcore/query/one_event.h"
 #include "libcore/retention/retention.h"
 #include "libcore/snapshot/snapshot.h"
+#include "libcore/subscription/subscription.h"
 
 #define TRIES 5
-
-static bool number(struct esdb_text value, uint64_t *out) {
-    uint64_t n;
-    bool valid = es_digits_parse(value, &n) && n <= INT64_MAX;
-    if (valid)
-        *out = n;
-    return valid;
-}
+#define PATTERN_MAX 1024 /* four times the longest name; a longer pattern counts as unclear */
 
 /* ---- snapshots ---- */
 
@@ -48,69 +41,74 @@ int es_newest_snapshot(esdb *db, struct esdb_text stream, int64_t *version, bool
  * The newest event of "$sub:NAME" contains the position and, as `record`, the version of the event with the selector. A
  * subscription with N partitions has its positions in "$subpart:K/N:NAME", or else starts at `start`. */
 
-static int add_text(struct es_buffer *b, struct esdb_text t, size_t *at) {
-    *at = b->len;
-    return es_buffer_add(b, t.at, t.len);
+/* The texts and the list of holds are checked once, by es_holds_load(). */
+static void add_hold(struct es_holds *h, const struct es_hold *hold) {
+    es_buffer_add(&h->hold, hold, sizeof *hold);
+}
+
+/* Begins a hold in the name of a subscription or link. */
+static struct es_hold hold_of(struct es_holds *h, const char *prefix, struct esdb_text name) {
+    struct es_hold hold = {.name_at = h->text.len, .name_len = strlen(prefix) + name.len};
+    es_buffer_add_string(&h->text, prefix);
+    es_buffer_add_text(&h->text, name);
+    return hold;
+}
+
+static void add_stream(struct es_holds *h, struct es_hold *hold, struct esdb_text pattern) {
+    const uint32_t len = (uint32_t)pattern.len;
+    es_buffer_add(&h->text, &len, sizeof len);
+    es_buffer_add_text(&h->text, pattern);
+    hold->stream_count++;
 }
 
 /* Adds the stream names of a selector. Any other restriction of streams, or an unclear one, counts as all streams. */
-static int add_streams(struct es_holds *h, struct es_hold *hold, struct esdb_text selector) {
-    struct esdb_text s = {selector.at, selector.len};
-    struct esdb_text list = fmt_json_get(s, "streams"), name;
+static void add_streams(struct es_holds *h, struct es_hold *hold, struct esdb_text selector) {
+    struct esdb_text list = fmt_json_get(selector, "streams"), name;
     struct fmt_json_walk w;
+    char pattern[PATTERN_MAX];
     hold->streams_at = h->text.len;
-    hold->literal = fmt_json_get(s, "literal").len > 0;
-    hold->all = !list.at || fmt_json_get(s, "regex").len > 0;
+    hold->literal = fmt_json_get(selector, "literal").len > 0;
+    hold->all = !list.at || fmt_json_get(selector, "regex").len > 0;
     fmt_json_walk_init(&w, list);
     while (!hold->all && fmt_json_element(&w, &name)) {
-        uint32_t len = 0;
-        size_t at = h->text.len;
-        int rc = es_buffer_reserve(&h->text, name.len + sizeof len);
-        if (rc < 0)
-            return rc;
-        size_t decoded = fmt_json_decode(name, (char *)h->text.at + at + sizeof len, name.len);
-        if (decoded == SIZE_MAX) {
-            hold->all = true;
-            break;
-        }
-        len = (uint32_t)decoded;
-        memcpy(h->text.at + at, &len, sizeof len);
-        h->text.len += sizeof len + len;
-        hold->stream_count++;
+        size_t len = fmt_json_decode(name, pattern, sizeof pattern);
+        hold->all = len == SIZE_MAX;
+        if (!hold->all)
+            add_stream(h, hold, (struct esdb_text){pattern, len});
     }
-    return 0;
 }
 
-/* Finds the position of one partition: from its newest event, or else `start`. */
-static int part_position(esdb *db, struct esdb_text sub, uint32_t part, uint32_t parts, uint64_t start, uint64_t *out,
-                         struct esdb_error *err) {
+/* Adds a partition, at the position of its newest event, or else at `start`. */
+static int add_part(esdb *db, struct es_holds *h, struct es_hold hold, struct esdb_text sub, uint64_t start,
+                    struct esdb_error *err) {
     char name[FMT_STREAM_NAME_MAX + 64];
+    struct es_sub_state state;
     esdb_cursor *cursor;
     struct esdb_event e;
-    int len = snprintf(name, sizeof name, FMT_SUB_PART_PREFIX "%u/%u:%.*s", part, parts, (int)sub.len, sub.at);
-    *out = start;
-    int rc = es_one_event(db, (struct esdb_text){name, (size_t)len}, -1, &cursor, &e, err);
-    if (rc != 0)
-        return rc < 0 ? rc : 0;
-    if (!number(fmt_json_get(e.data, "position"), out))
-        *out = start;
-    esdb_cursor_close(cursor);
-    return 0;
+    snprintf(name, sizeof name, FMT_SUB_PART_PREFIX "%u/%u:%.*s", hold.part, hold.parts, (int)sub.len, sub.at);
+    int rc = es_one_event(db, fmt_text(name), -1, &cursor, &e, err);
+    bool has_state = rc == 0 && es_sub_decode(&e, &state) && state.kind != ES_SUB_REMOVED; /* names are reused */
+    if (rc == 0)
+        esdb_cursor_close(cursor);
+    hold.position = has_state ? state.position : start;
+    add_hold(h, &hold);
+    return rc < 0 ? rc : 0;
 }
 
-static int add_parts(esdb *db, struct es_holds *h, struct es_hold *hold, struct esdb_text sub, struct esdb_text record,
-                     struct esdb_error *err) {
-    uint64_t parts = 0, start = 0;
+/* Adds what the record of a subscription selects. One that is not understood selects everything. */
+static int add_record(esdb *db, struct es_holds *h, struct es_hold hold, struct esdb_text sub,
+                      const struct esdb_event *e, struct esdb_error *err) {
+    struct es_sub_record record = {0};
+    if (es_sub_decode_record(e, &record) == -ENOMEM)
+        return -ENOMEM;
+    add_streams(h, &hold, (struct esdb_text){record.selector, record.selector_len});
+    free(record.selector);
+    hold.parts = record.parts;
+    if (hold.parts == 0)
+        add_hold(h, &hold);
     int rc = 0;
-    if (!number(fmt_json_get(record, "partitions"), &parts) && !number(fmt_json_get(record, "group"), &parts))
-        return es_buffer_add(&h->hold, hold, sizeof *hold);
-    (void)number(fmt_json_get(record, "start"), &start);
-    hold->parts = (uint32_t)parts;
-    for (hold->part = 1; rc == 0 && hold->part <= parts; hold->part++) {
-        rc = part_position(db, sub, hold->part, hold->parts, start, &hold->position, err);
-        if (rc == 0)
-            rc = es_buffer_add(&h->hold, hold, sizeof *hold);
-    }
+    for (hold.part = 1; rc == 0 && hold.part <= hold.parts; hold.part++)
+        rc = add_part(db, h, hold, sub, record.start, err);
     return rc;
 }
 
@@ -122,27 +120,20 @@ static int add_parked(esdb *db, struct es_holds *h, struct es_hold hold, struct 
     int rc = esdb_parked_get(db, sub, entry, &p, &texts, err);
     if (rc != 0)
         return rc == ESDB_END ? 0 : rc;
-    uint32_t len = (uint32_t)p.stream_id.len;
     hold.position = entry->position;
     hold.streams_at = h->text.len;
-    hold.stream_count = 1;
     hold.literal = true;
-    rc = es_buffer_add(&h->text, &len, sizeof len);
-    if (rc == 0)
-        rc = es_buffer_add(&h->text, p.stream_id.at, len);
-    if (rc == 0)
-        rc = es_buffer_add(&h->hold, &hold, sizeof hold);
+    add_stream(h, &hold, p.stream_id);
+    add_hold(h, &hold);
     free(texts);
-    return rc;
+    return 0;
 }
 
 static int add_all_parked(esdb *db, struct es_holds *h, const struct es_hold *hold, struct esdb_text sub,
                           struct esdb_error *err) {
-    struct esdb_parked_entry *list;
-    size_t count;
+    struct esdb_parked_entry *list = NULL;
+    size_t count = 0;
     int rc = esdb_parked_list(db, sub, &list, &count, err);
-    if (rc < 0)
-        return rc;
     for (size_t i = 0; rc == 0 && i < count; i++)
         rc = add_parked(db, h, *hold, sub, &list[i], err);
     free(list);
@@ -153,31 +144,28 @@ static int add_all_parked(esdb *db, struct es_holds *h, const struct es_hold *ho
  * false. */
 static int add_subscription(esdb *db, struct es_holds *h, struct esdb_text stream, const struct esdb_event *e,
                             bool anyway, struct esdb_error *err) {
-    struct esdb_text sub = {stream.at + sizeof FMT_SUB_PREFIX - 1, stream.len - (sizeof FMT_SUB_PREFIX - 1)};
-    struct es_hold hold = {.name_len = sub.len};
-    uint64_t record = 0;
+    const struct esdb_text sub = fmt_name_after(stream, FMT_SUB_PREFIX);
+    struct es_sub_state state = {0};
     esdb_cursor *cursor;
     struct esdb_event r;
-    if (fmt_text_is(e->event_type, "$sub-removed") || !number(fmt_json_get(e->data, "position"), &hold.position))
-        return 0;
-    if (!number(fmt_json_get(e->data, "record"), &record))
-        record = e->version;
-    int rc = add_text(&h->text, sub, &hold.name_at);
-    if (rc == 0)
-        rc = add_all_parked(db, h, &hold, sub, err);
-    if (rc == 0)
-        rc = es_one_event(db, stream, (int64_t)record, &cursor, &r, err);
-    if (rc == ESDB_END && !anyway)
-        return rc;
-    if (rc == ESDB_END) { /* the selected streams are no longer known */
-        hold.all = true;
-        return es_buffer_add(&h->hold, &hold, sizeof hold);
+    if (!es_sub_decode(e, &state)) { /* perhaps of a newer version, whose subscription needs its events all the same */
+        if (!es_json_number(e->data, "position", &state.position))
+            return 0;
+        if (!es_json_number(e->data, "record", &state.record))
+            state.record = e->version;
     }
-    if (rc < 0)
-        return rc;
-    rc = add_streams(h, &hold, fmt_json_get(r.data, "selector"));
+    if (state.kind == ES_SUB_REMOVED)
+        return 0;
+    struct es_hold hold = hold_of(h, "", sub);
+    hold.position = state.position;
+    int rc = add_all_parked(db, h, &hold, sub, err);
     if (rc == 0)
-        rc = add_parts(db, h, &hold, sub, r.data, err);
+        rc = es_one_event(db, stream, (int64_t)state.record, &cursor, &r, err);
+    if (rc == ESDB_END && anyway) /* the selected streams are no longer known */
+        return add_record(db, h, hold, sub, &(struct esdb_event){0}, err);
+    if (rc != 0)
+        return rc;
+    rc = add_record(db, h, hold, sub, &r, err);
     esdb_cursor_close(cursor);
     return rc;
 }
@@ -202,36 +190,35 @@ static int load_one(esdb *db, struct es_holds *h, struct esdb_text stream, struc
  *
  * A link with a program holds events like a subscription with the name of its stream, even while it is stopped. */
 
-static int link_position(esdb *db, struct esdb_text link, uint64_t *out, struct esdb_error *err) {
-    char name[FMT_STREAM_NAME_MAX + 64];
+static int add_link(esdb *db, struct es_holds *h, struct esdb_text link, struct esdb_text selector,
+                    struct esdb_error *err) {
+    char room[FMT_NAME_ROOM];
+    const struct esdb_text state = fmt_name_join(room, FMT_LINK_STATE_PREFIX, link);
+    struct es_hold hold = hold_of(h, FMT_LINK_PREFIX, link);
+    struct es_link_checkpoint checkpoint;
     esdb_cursor *cursor;
     struct esdb_event e;
-    int len = snprintf(name, sizeof name, FMT_LINK_STATE_PREFIX "%.*s", (int)link.len, link.at);
-    int rc = es_one_event(db, (struct esdb_text){name, (size_t)len}, -1, &cursor, &e, err);
-    if (rc != 0)
-        return rc < 0 ? rc : 0;
-    (void)number(fmt_json_get(e.data, "position"), out);
-    esdb_cursor_close(cursor);
-    return 0;
+    int rc = state.at ? es_one_event(db, state, -1, &cursor, &e, err) : ESDB_END;
+    if (rc == 0) {
+        (void)es_link_decode_checkpoint(&e, &checkpoint);
+        hold.position = checkpoint.position;
+        esdb_cursor_close(cursor);
+    }
+    add_streams(h, &hold, selector);
+    add_hold(h, &hold);
+    return rc < 0 ? rc : 0;
 }
 
 static int load_link(esdb *db, struct es_holds *h, struct esdb_text stream, struct esdb_error *err) {
-    struct esdb_text link = {stream.at + sizeof FMT_LINK_DEFINITION_PREFIX - 1,
-                             stream.len - (sizeof FMT_LINK_DEFINITION_PREFIX - 1)};
-    struct es_hold hold = {.name_at = h->text.len, .name_len = sizeof FMT_LINK_PREFIX - 1 + link.len};
+    struct es_link_record record;
     esdb_cursor *cursor;
     struct esdb_event e;
     int rc = es_one_event(db, stream, -1, &cursor, &e, err);
     if (rc != 0)
         return rc < 0 ? rc : 0;
-    if (!fmt_text_is(e.event_type, "$link-deleted") && fmt_json_get(e.data, "program").at) {
-        bool failed = es_buffer_add(&h->text, FMT_LINK_PREFIX, sizeof FMT_LINK_PREFIX - 1) ||
-                      es_buffer_add(&h->text, link.at, link.len) ||
-                      add_streams(h, &hold, fmt_json_get(e.data, "selector"));
-        rc = failed ? -ENOMEM : link_position(db, link, &hold.position, err);
-        if (rc == 0)
-            rc = es_buffer_add(&h->hold, &hold, sizeof hold);
-    }
+    (void)es_link_decode_record(&e, &record); /* one of a newer version holds events too */
+    if (record.kind != ES_LINK_DELETED && record.program.at)
+        rc = add_link(db, h, fmt_name_after(stream, FMT_LINK_DEFINITION_PREFIX), record.selector, err);
     esdb_cursor_close(cursor);
     return rc;
 }
@@ -240,7 +227,7 @@ static int load_all(esdb *db, struct es_holds *h, const struct fmt_system_stream
     struct esdb_text *streams;
     size_t count;
     assert(row->owner == FMT_OWNER_SUBSCRIPTION || row->owner == FMT_OWNER_LINK);
-    int rc = es_stream_names(db, (struct esdb_text){row->prefix, strlen(row->prefix)}, &streams, &count, err);
+    int rc = es_stream_names(db, fmt_text(row->prefix), &streams, &count, err);
     if (rc < 0)
         return rc;
     for (size_t i = 0; rc == 0 && i < count; i++) {
@@ -259,6 +246,8 @@ int es_holds_load(esdb *db, struct es_holds *out, struct esdb_error *err) {
     for (size_t i = 0; rc == 0 && (row = fmt_system_stream_at(i)) != NULL; i++)
         if (row->flags & FMT_HOLDS_BACK)
             rc = load_all(db, out, row, err);
+    if (rc == 0 && (out->hold.failed || out->text.failed))
+        rc = -ENOMEM;
     return rc == -ENOMEM ? es_fail(err, rc, "subscriptions and links") : rc;
 }
 

@@ -5,8 +5,8 @@
 
 #include "format/system_streams.h"
 #include "format/text/utf8.h"
-#include "libcore/base/json_object.h"
 #include "libcore/append/append.h"
+#include "libcore/base/json_object.h"
 #include "libcore/files/handle.h"
 #include "libcore/os/calls.h"
 #include "libcore/schema/schema.h"

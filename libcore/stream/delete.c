@@ -1,6 +1,7 @@
 /* delete.c: deletes, undeletes and truncates streams. Each change is an event in "$meta:STREAM", based on the visible
  * state and written only if that is still current under the append lock. */
 #include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "format/system_streams.h"
@@ -498,5 +499,24 @@ int es_closed_note(esdb *db, const struct esdb_text *streams, size_t count, stru
         }
     }
     esdb_batch_close(b);
+    return rc;
+}
+
+/* ---- for those who restore streams ---- */
+
+int es_tombstone_add(esdb_batch *b, struct esdb_text stream, enum fmt_tombstone_kind kind,
+                     const struct es_stream_tombstones *state, uint64_t epoch_us, struct esdb_error *err) {
+    const struct fmt_tombstone t = {kind, state->deleted_before, state->truncated_before, state->erased,
+                                    state->archived_from};
+    char name[FMT_NAME_ROOM], *data = malloc(FMT_TOMBSTONE_ROOM + t.erased.len);
+    if (!data)
+        return es_fail(err, -ENOMEM, "%.*s", (int)stream.len, stream.at);
+    const struct esdb_new_event e = {.stream_id = fmt_name_join(name, FMT_META_PREFIX, stream),
+                                     .event_type = fmt_text(fmt_tombstone_type(kind)),
+                                     .data = {data, fmt_tombstone_encode(&t, data)},
+                                     .system = true,
+                                     .epoch_us = epoch_us};
+    int rc = esdb_batch_add(b, &e, err);
+    free(data);
     return rc;
 }

@@ -3,6 +3,7 @@
 #define ES_STREAM_DELETE_H
 
 #include "libcore/esdb.h"
+#include "libcore/index/tombstones.h"
 
 /* esdb_stream_undelete() without its notices. */
 int es_stream_undelete(esdb *db, struct esdb_text stream_id, struct esdb_receipt *out, struct esdb_error *err);
@@ -30,5 +31,12 @@ int es_id_erase(esdb *db, struct esdb_text event_id, struct esdb_text source, st
 
 /* Records that these names are closed, without storing the names, so that their "$meta:STREAM" may be removed. */
 int es_closed_note(esdb *db, const struct esdb_text *streams, size_t count, struct esdb_error *err);
+
+/* The type of an event without content that keeps the versions of a restored stream consecutive. */
+#define ES_PLACEHOLDER_TYPE "$erased"
+
+/* Adds the event of "$meta:STREAM" that records this state to a batch. epoch_us 0: now. */
+int es_tombstone_add(esdb_batch *b, struct esdb_text stream, enum fmt_tombstone_kind kind,
+                     const struct es_stream_tombstones *state, uint64_t epoch_us, struct esdb_error *err);
 
 #endif

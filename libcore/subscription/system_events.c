@@ -1,6 +1,8 @@
 #include "libcore/subscription/system_events.h"
 
 #include "format/text/compare.h"
+#include "libcore/files/handle.h"
+#include "libcore/store/store.h"
 
 int es_system_add(esdb_batch *b, struct esdb_text stream, const char *type, struct esdb_text data,
                   struct esdb_error *err) {
@@ -17,6 +19,16 @@ int es_system_add_next(esdb_batch *b, struct esdb_text stream, int64_t expected,
         rc = es_system_add(b, stream, type, es_buffer_text(data), err);
     es_buffer_release(data);
     return rc == -ENOMEM ? es_fail(err, rc, "%.*s", (int)stream.len, stream.at) : rc;
+}
+
+int es_append_record(esdb *db, struct esdb_text stream, struct esdb_text type, struct es_buffer *data, unsigned flags,
+                     struct esdb_error *err) {
+    es_put_end(data);
+    const struct esdb_new_event e = {
+        .stream_id = stream, .event_type = type, .data = es_buffer_text(data), .system = true};
+    int rc = data->failed ? es_fail(err, -ENOMEM, "%s", db->path) : es_append_one(db, &e, flags, err);
+    es_buffer_release(data);
+    return rc;
 }
 
 int es_system_append(esdb *db, esdb_batch *b, unsigned flags, struct esdb_receipt *out, struct esdb_error *err) {

@@ -18,6 +18,10 @@ int es_system_add(esdb_batch *b, struct esdb_text stream, const char *type, stru
 int es_system_add_next(esdb_batch *b, struct esdb_text stream, int64_t expected, const char *type,
                        struct es_buffer *data, struct esdb_error *err);
 
+/* Appends a record that expects nothing. Ends the object that has begun in `data`, checks it, and releases it. */
+int es_append_record(esdb *db, struct esdb_text stream, struct esdb_text type, struct es_buffer *data, unsigned flags,
+                     struct esdb_error *err);
+
 /* Like esdb_append(), but a conflict is ES_SUB_OVERTAKEN, and leaves *err alone. */
 int es_system_append(esdb *db, esdb_batch *b, unsigned flags, struct esdb_receipt *out, struct esdb_error *err);
 

@@ -9,14 +9,11 @@
 #include "format/system_streams.h"
 #include "format/text/json_path.h"
 #include "format/text/utf8.h"
-#include "libcore/append/append.h"
-#include "libcore/base/error.h"
 #include "libcore/base/hash_index.h"
-#include "libcore/base/json_put.h"
 #include "libcore/base/number.h"
 #include "libcore/log/read_horizon.h"
 #include "libcore/query/one_event.h"
-#include "libcore/store/store.h"
+#include "libcore/subscription/system_events.h"
 #include "libcore/token/grant.h"
 #include "libcore/token/jwt.h"
 
@@ -40,10 +37,6 @@ struct esdb_access {
     struct es_buffer subjects; /* struct subject */
     struct es_hash_index by_id;
 };
-
-static struct esdb_text text_of(const char *text) {
-    return (struct esdb_text){text, strlen(text)};
-}
 
 /* ---- the table ---- */
 
@@ -99,17 +92,15 @@ static void unload(esdb_access *a) {
 /* Decodes a member of the data; "" if it is not a string that fits. */
 static void read_string(const struct esdb_event *e, const char *key, char *out, size_t room) {
     struct esdb_text value;
-    bool found = e->data.at && !e->binary && fmt_json_member(e->data, text_of(key), &value) && value.at[0] == '"';
+    bool found = e->data.at && !e->binary && fmt_json_find(e->data, key, &value) && value.at[0] == '"';
     size_t len = found ? fmt_json_decode(value, out, room - 1) : 0;
     out[len == SIZE_MAX ? 0 : len] = '\0';
 }
 
 /* Returns a member of the data; 0 if it is not a number of seconds. */
 static uint64_t read_seconds(const struct esdb_event *e, const char *key) {
-    struct esdb_text value;
     uint64_t n;
-    return fmt_json_member(e->data, text_of(key), &value) && es_digits_parse(value, &n) && n <= ES_TOKEN_TIME_MAX ? n
-                                                                                                                  : 0;
+    return es_json_number(e->data, key, &n) && n <= ES_TOKEN_TIME_MAX ? n : 0;
 }
 
 static int apply(esdb_access *a, const struct esdb_event *e) {
@@ -140,7 +131,7 @@ static int refresh(esdb_access *a, struct esdb_error *err) {
     if (rc == 0 && a->cursor && visible.end_position == a->end_position)
         return 0;
     if (rc == 0 && !a->cursor) {
-        const struct esdb_text stream = text_of(FMT_TOKENS_STREAM);
+        const struct esdb_text stream = fmt_text(FMT_TOKENS_STREAM);
         struct esdb_query q = es_stream_query(&stream, ESDB_WITH_SYSTEM);
         rc = esdb_cursor_open(a->db, &q, &a->cursor, err);
     }
@@ -155,13 +146,11 @@ static int refresh(esdb_access *a, struct esdb_error *err) {
 }
 
 int esdb_access_open(esdb *db, esdb_access **out, struct esdb_error *err) {
-    struct esdb_settings settings;
     esdb_access *a = calloc(1, sizeof *a);
     if (!a)
         return es_fail(err, -ENOMEM, "%s", esdb_path(db));
     a->db = db;
-    esdb_get_settings(db, &settings);
-    es_store_uri(settings.store_id, a->store);
+    es_store_uri(db->settings.user.store_id, a->store);
     *out = a;
     return 0;
 }
@@ -241,28 +230,20 @@ int esdb_token_verify(esdb_access *a, struct esdb_text text, uint64_t now, esdb_
 
 /* ---- writing records ---- */
 
-static int put_record(struct es_buffer *b, const char *store, const char *id, const struct esdb_access_entry *e) {
-    bool failed = es_buffer_add_string(b, "{\"id\":") || es_splice_string(b, text_of(id)) ||
-                  es_buffer_add_string(b, ",\"store\":") || es_splice_string(b, text_of(store)) ||
-                  (e->max_ttl && es_splice_member(b, "max_ttl", e->max_ttl)) ||
-                  (e->expires && es_splice_member(b, "expires", e->expires)) ||
-                  (e->reason && (es_buffer_add_string(b, ",\"reason\":") || es_splice_string(b, text_of(e->reason)))) ||
-                  es_buffer_add_string(b, "}");
-    return failed ? -ENOMEM : 0;
-}
-
 /* Needs no expected version: a revocation wins in whichever order it meets other records. */
 static int append_record(esdb_access *a, const char *type, const char *id, const struct esdb_access_entry *details,
                          struct esdb_error *err) {
     struct es_buffer data = {0};
-    int rc = put_record(&data, a->store, id, details);
-    const struct esdb_new_event e = {.stream_id = text_of(FMT_TOKENS_STREAM),
-                                     .event_type = text_of(type),
-                                     .data = {(const char *)data.at, data.len},
-                                     .system = true};
-    if (rc == 0)
-        rc = es_append_one(a->db, &e, ESDB_USE_RESERVE, err);
-    es_buffer_release(&data);
+    es_put_object(&data, NULL);
+    es_put_string(&data, "id", id);
+    es_put_string(&data, "store", a->store);
+    if (details->max_ttl)
+        es_put_number(&data, "max_ttl", details->max_ttl);
+    if (details->expires)
+        es_put_number(&data, "expires", details->expires);
+    if (details->reason)
+        es_put_string(&data, "reason", details->reason);
+    int rc = es_append_record(a->db, FMT_TEXT(FMT_TOKENS_STREAM), fmt_text(type), &data, ESDB_USE_RESERVE, err);
     return rc < 0 ? es_fail(err, rc, "%s", esdb_path(a->db)) : 0;
 }
 

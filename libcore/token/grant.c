@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "format/system_streams.h"
+#include "format/text/compare.h"
 #include "format/text/utf8.h"
 #include "libcore/base/error.h"
 #include "libcore/base/number.h"
@@ -35,10 +36,6 @@ const char *esdb_action_name(enum esdb_action action) {
     return (size_t)action < ACTIONS ? actions[action].name : NULL;
 }
 
-static bool begins(const char *text, const char *prefix) {
-    return strncmp(text, prefix, strlen(prefix)) == 0;
-}
-
 /* ---- stores ---- */
 
 void es_store_uri(const unsigned char store_id[16], char out[ES_STORE_URI_LEN + 1]) {
@@ -46,33 +43,24 @@ void es_store_uri(const unsigned char store_id[16], char out[ES_STORE_URI_LEN + 
     es_uuid_print(store_id, out + SCHEME_LEN);
 }
 
-/* Parses the UUID at the beginning of text. */
+/* Parses the UUID at the beginning of text. Only lower case is accepted, because resources are compared as text. */
 static bool read_uuid(const char *text, unsigned char out[16]) {
-    static const char digits[] = "0123456789abcdef";
-    memset(out, 0, 16);
-    for (size_t i = 0; i < 32; i++, text++) {
-        if ((i == 8 || i == 12 || i == 16 || i == 20) && *text++ != '-')
-            return false;
-        const char *digit = memchr(digits, *text, 16);
-        if (!digit)
-            return false;
-        out[i / 2] = (unsigned char)(out[i / 2] << 4 | (digit - digits));
-    }
-    return true;
+    char uuid[37];
+    if (strspn(text, "0123456789abcdef-") < sizeof uuid - 1)
+        return false;
+    memcpy(uuid, text, sizeof uuid - 1);
+    uuid[sizeof uuid - 1] = '\0';
+    return es_uuid_parse(uuid, out);
 }
 
 bool es_has_store_uri(const char *text) {
     unsigned char id[16];
-    return begins(text, SCHEME) && read_uuid(text + SCHEME_LEN, id);
+    return fmt_begins(text, SCHEME) && read_uuid(text + SCHEME_LEN, id);
 }
 
 bool esdb_store_id_parse(const char *text, unsigned char out[16]) {
-    unsigned char id[16];
-    text += begins(text, SCHEME) ? SCHEME_LEN : 0;
-    if (strlen(text) != ES_STORE_URI_LEN - SCHEME_LEN || !read_uuid(text, id))
-        return false;
-    memcpy(out, id, sizeof id);
-    return true;
+    text += fmt_begins(text, SCHEME) ? SCHEME_LEN : 0;
+    return strlen(text) == ES_STORE_URI_LEN - SCHEME_LEN && read_uuid(text, out);
 }
 
 /* ---- syntax ---- */
@@ -190,7 +178,7 @@ static bool can_apply(const char *action, const char *path) {
         const char *kind = actions[i].kind;
         bool named = i != ESDB_STORE_READ;
         if (includes(action, actions[i].name) &&
-            (strcmp(path, "*") == 0 || (begins(path, kind) && named == (path[strlen(kind)] != 0))))
+            (strcmp(path, "*") == 0 || (fmt_begins(path, kind) && named == (path[strlen(kind)] != 0))))
             return true;
     }
     return false;
@@ -199,11 +187,11 @@ static bool can_apply(const char *action, const char *path) {
 static int print_resource(const struct esdb_grant *g, const char *kind, const char *store, char out[ES_RESOURCE_SIZE]) {
     const char *name = g->resource;
     bool all = strcmp(name, "*") == 0;
-    if (begins(name, SCHEME))
+    if (fmt_begins(name, SCHEME))
         return snprintf(out, ES_RESOURCE_SIZE, "%s", name);
     if (strcmp(kind, STORE) == 0)
         return snprintf(out, ES_RESOURCE_SIZE, "%s/%s", store, all ? STORE : name);
-    if (begins(name, STREAMS) || begins(name, SUBSCRIPTIONS) || (all && strcmp(g->action, "*") == 0))
+    if (fmt_begins(name, STREAMS) || fmt_begins(name, SUBSCRIPTIONS) || (all && strcmp(g->action, "*") == 0))
         kind = "";
     return snprintf(out, ES_RESOURCE_SIZE, "%s/%s%s", store, kind, name);
 }
@@ -223,7 +211,7 @@ int es_grant_resolve(const struct esdb_grant *g, const char *store, char out[ES_
     const char *path = out + ES_STORE_URI_LEN + 1;
     if (!wrong && !can_apply(g->action, path))
         wrong = "the action does not apply to this resource";
-    if (!wrong && (begins(path, STREAMS FMT_SYSTEM_PREFIX) || begins(path, SUBSCRIPTIONS FMT_SYSTEM_PREFIX)))
+    if (!wrong && (fmt_begins(path, STREAMS FMT_SYSTEM_PREFIX) || fmt_begins(path, SUBSCRIPTIONS FMT_SYSTEM_PREFIX)))
         wrong = "system streams cannot be granted";
     return wrong ? es_fail(err, ESDB_EUSAGE, "%.40s=%.300s: %s", g->action, g->resource, wrong) : 0;
 }

@@ -3,10 +3,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "format/text/compare.h"
 #include "format/text/json.h"
 #include "libcore/base/error.h"
-#include "libcore/base/json_put.h"
-#include "libcore/os/calls.h"
+#include "libcore/base/json_writer.h"
+#include "libcore/os/clock.h"
 #include "libcore/token/grant.h"
 #include "libcore/token/jwt.h"
 #include "libcore/token/key_file.h"
@@ -125,57 +126,63 @@ static int choose_claims(struct draft *d, const esdb_key *k) {
     return rc == 0 ? choose_times(d) : rc;
 }
 
-/* ---- encoding. These functions return whether memory ran out ---- */
+/* ---- encoding ---- */
 
-static bool put_string(struct es_buffer *b, const char *before, const char *text) {
-    return es_buffer_add_string(b, before) || es_splice_string(b, (struct esdb_text){text, strlen(text)});
-}
-
-static bool put_facts(struct es_buffer *b, const struct fmt_json_value *facts) {
-    if (es_buffer_add_string(b, ",\"fct\":") || es_buffer_reserve(b, facts->len))
-        return true;
-    b->len += fmt_json_strip(facts, (char *)b->at + b->len);
-    return false;
-}
-
-static bool put_claims(struct es_buffer *b, const struct draft *d, const char *issuer) {
+static void put_claims(struct es_buffer *b, const struct draft *d, const char *issuer) {
     unsigned char random[12];
     char nonce[sodium_base64_ENCODED_LEN(sizeof random, BASE64URL)];
     randombytes_buf(random, sizeof random);
-    sodium_bin2base64(nonce, sizeof nonce, random, sizeof random, BASE64URL);
-    bool failed = put_string(b, "{\"iss\":", issuer) ||
-                  put_string(b, ",\"aud\":", d->request->delegate_to ? d->request->delegate_to : d->store) ||
-                  es_splice_member(b, "nbf", d->not_before) || es_splice_member(b, "exp", d->expires) ||
-                  es_splice_member(b, "iat", d->now) || put_string(b, ",\"nnc\":", nonce);
-    for (size_t i = 0; !failed && i < d->grant_count; i++)
-        failed = put_string(b, i == 0 ? ",\"att\":[{\"can\":" : "},{\"can\":", d->grants[i].action) ||
-                 put_string(b, ",\"with\":", d->grants[i].resource);
-    return failed || es_buffer_add_string(b, "}]") || (d->facts.at && put_facts(b, &d->facts)) ||
-           es_buffer_add_string(b, ",\"prf\":[") || (d->proof && put_string(b, "", d->proof->id)) ||
-           es_buffer_add_string(b, "]}");
+    es_put_object(b, NULL);
+    es_put_string(b, "iss", issuer);
+    es_put_string(b, "aud", d->request->delegate_to ? d->request->delegate_to : d->store);
+    es_put_number(b, "nbf", d->not_before);
+    es_put_number(b, "exp", d->expires);
+    es_put_number(b, "iat", d->now);
+    es_put_string(b, "nnc", sodium_bin2base64(nonce, sizeof nonce, random, sizeof random, BASE64URL));
+    es_put_array(b, "att");
+    for (size_t i = 0; i < d->grant_count; i++) {
+        es_put_object(b, NULL);
+        es_put_string(b, "can", d->grants[i].action);
+        es_put_string(b, "with", d->grants[i].resource);
+        es_put_end(b);
+    }
+    es_put_array_end(b);
+    if (d->facts.at) {
+        es_put_key(b, FMT_TEXT("fct"));
+        if (es_buffer_reserve(b, d->facts.len) == 0)
+            b->len += fmt_json_strip(&d->facts, b->chars + b->len);
+    }
+    es_put_array(b, "prf");
+    if (d->proof)
+        es_put_string(b, NULL, d->proof->id);
+    es_put_array_end(b);
+    es_put_end(b);
 }
 
-static bool put_base64url(struct es_buffer *b, const char *before, const void *bytes, size_t len) {
+static void put_base64url(struct es_buffer *b, const char *before, const void *bytes, size_t len) {
     size_t room = sodium_base64_encoded_len(len, BASE64URL);
-    if (es_buffer_add_string(b, before) || es_buffer_reserve(b, room))
-        return true;
-    b->len += strlen(sodium_bin2base64((char *)b->at + b->len, room, bytes, len, BASE64URL));
-    return false;
+    es_buffer_add_string(b, before);
+    if (es_buffer_reserve(b, room) == 0)
+        b->len += strlen(sodium_bin2base64(b->chars + b->len, room, bytes, len, BASE64URL));
 }
 
-static bool put_token(struct es_buffer *b, const struct draft *d, const esdb_key *k) {
-    static const char separator[] = {ES_TOKEN_SEPARATOR, '\0'};
+/* Adds a NUL. Returns 0 or -ENOMEM. */
+static int put_token(struct es_buffer *b, const struct draft *d, const esdb_key *k) {
     unsigned char signature[crypto_sign_BYTES];
     struct es_buffer claims = {0};
-    bool failed = put_claims(&claims, d, k->did) || put_base64url(b, "", HEADER, strlen(HEADER)) ||
-                  put_base64url(b, ".", claims.at, claims.len);
+    put_claims(&claims, d, k->did);
+    put_base64url(b, "", HEADER, strlen(HEADER));
+    put_base64url(b, ".", claims.at, claims.len);
+    bool failed = claims.failed || b->failed;
     es_buffer_release(&claims);
     if (failed)
-        return true;
+        return -ENOMEM;
     crypto_sign_detached(signature, NULL, b->at, b->len, k->secret);
-    return put_base64url(b, ".", signature, sizeof signature) ||
-           (k->delegation && (es_buffer_add_string(b, separator) || es_buffer_add_string(b, k->delegation->text))) ||
-           es_buffer_add(b, "", 1);
+    put_base64url(b, ".", signature, sizeof signature);
+    if (k->delegation)
+        es_buffer_printf(b, "%c%s", ES_TOKEN_SEPARATOR, k->delegation->text);
+    es_buffer_add(b, "", 1);
+    return es_buffer_check(b);
 }
 
 int esdb_token_issue(const esdb_key *k, const struct esdb_token_request *r, uint64_t now, char **out, uint64_t *expires,
@@ -184,7 +191,7 @@ int esdb_token_issue(const esdb_key *k, const struct esdb_token_request *r, uint
         .request = r, .proof = k->delegation ? &k->delegation->jwt[0].link : NULL, .now = now, .err = err};
     struct es_buffer text = {0};
     int rc = choose_claims(&d, k);
-    if (rc == 0 && put_token(&text, &d, k))
+    if (rc == 0 && put_token(&text, &d, k) < 0)
         rc = es_fail(err, -ENOMEM, "token");
     if (rc == 0 && text.len - 1 > ESDB_TOKEN_SIZE_MAX)
         rc = es_fail(err, ESDB_EUSAGE, "the token would have %zu bytes with its proofs; the limit is %d", text.len - 1,

@@ -56,7 +56,7 @@ static bool decode_object(struct esdb_text part, char *memory, struct esdb_text 
 }
 
 static bool is_string(struct esdb_text value, const char *text) {
-    return value.at && value.at[0] == '"' && fmt_json_string_equal(value, (struct esdb_text){text, strlen(text)});
+    return value.at && value.at[0] == '"' && fmt_json_string_equal(value, fmt_text(text));
 }
 
 /* Decodes a string and adds a NUL. False: it is missing or not a string, does not fit, or contains a NUL. */

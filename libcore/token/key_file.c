@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "format/text/base64.h"
+#include "format/text/compare.h"
 #include "libcore/base/error.h"
 #include "libcore/os/calls.h"
 #include "libcore/token/jwt.h"
@@ -103,7 +104,7 @@ static int open_file(const char *path, struct stat *st) {
 
 /* The name is not repeated if it is a key or a token that was passed by mistake: messages end up in logs. */
 static int fail_open(const char *path, int rc, struct esdb_error *err) {
-    if (strstr(path, LABEL) || strncmp(path, "MC4CAQAw", 8) == 0 || strncmp(path, "eyJ", 3) == 0)
+    if (strstr(path, LABEL) || fmt_begins(path, "MC4CAQAw") || fmt_begins(path, "eyJ"))
         return es_fail(err, ESDB_EUSAGE, "expected the name of a key file, not its contents");
     if (rc == -ENOENT)
         return es_fail(err, ESDB_EUSAGE, "%s: no such key file (create one with esdb-token keygen)", path);
@@ -117,7 +118,7 @@ static const char *parse_key(esdb_key *k, const char *text) {
     unsigned char der[DER_SIZE];
     size_t len;
     text += strspn(text, SPACE);
-    if (strncmp(text, BEGIN, strlen(BEGIN)) != 0)
+    if (!fmt_begins(text, BEGIN))
         return NULL;
     text += strlen(BEGIN);
     text += strspn(text, SPACE);
@@ -130,7 +131,7 @@ static const char *parse_key(esdb_key *k, const char *text) {
         return NULL;
     text += DER_TEXT_LEN;
     text += strspn(text, SPACE);
-    return strncmp(text, END, strlen(END)) == 0 ? text + strlen(END) : NULL;
+    return fmt_begins(text, END) ? text + strlen(END) : NULL;
 }
 
 static struct esdb_text last_word(const char *text) {

@@ -1,0 +1,62 @@
+#include "libcore/backup/backup_source.h"
+
+#include <stdlib.h>
+
+#include "libcore/os/calls.h"
+
+int es_backup_begin(struct es_backup_source *s, esdb *db, const struct esdb_backup_options *o, struct esdb_error *err) {
+    *s = (struct es_backup_source){.db = db, .o = o, .start.clock_us = es_clock_us()};
+    int rc = es_horizon_all(db, &s->visible, err);
+    if (rc == 0)
+        rc = es_segment_list_until(db, s->visible.segment, &s->names, &s->count, err);
+    if (rc < 0)
+        return rc;
+    if (s->count == 0 || s->names[s->count - 1] != s->visible.segment)
+        return es_fail_at(err, ESDB_ECORRUPT, "log", 0, "%s/log: a segment is missing", db->path);
+    s->start.index = s->visible.index;
+    s->total = s->visible.end_offset;
+    for (size_t i = 0; i + 1 < s->count; i++) {
+        char file[ES_NAME_SIZE];
+        struct stat st;
+        es_segment_name(s->names[i], ES_NAME_LOG, file);
+        if (es_fstatat(db->log, file, &st) == 0)
+            s->total += (uint64_t)st.st_size;
+    }
+    return 0;
+}
+
+int es_backup_add(struct es_backup_source *s, const struct es_backup_segment *segment) {
+    assert(es_manifest_count(&s->manifest) < s->count && segment->name == s->names[es_manifest_count(&s->manifest)]);
+    assert(segment->checksum == s->end.checksum);
+    if (s->o->progress)
+        s->o->progress(s->o->context, s->r.bytes, s->total);
+    return es_buffer_add(&s->manifest.segments, segment, sizeof *segment);
+}
+
+size_t es_backup_settings(const struct es_backup_source *s, char *text, size_t room) {
+    struct es_settings settings = s->db->settings;
+    settings.backup = true;
+    settings.replicated = false;
+    return es_settings_print(&settings, text, room);
+}
+
+int es_backup_manifest(struct es_backup_source *s, struct es_buffer *out) {
+    struct es_backup_manifest *m = &s->manifest;
+    assert(es_manifest_count(m) == s->count && s->end.index == s->visible.index);
+    memcpy(m->store_id, s->db->settings.user.store_id, sizeof m->store_id);
+    m->incarnation = s->db->settings.incarnation;
+    m->made_us = es_clock_us();
+    m->end_index = s->end.index;
+    m->end_position = s->r.end_position = s->end.position;
+    m->end_checksum = s->end.checksum;
+    m->last_epoch_us = s->r.last_epoch_us = s->end.last_epoch_us;
+    return es_manifest_print(m, out);
+}
+
+int es_backup_finish(struct es_backup_source *s, int rc, struct esdb_backup_result *out) {
+    free(s->names);
+    es_manifest_release(&s->manifest);
+    if (rc >= 0)
+        *out = s->r;
+    return rc;
+}

@@ -1,0 +1,38 @@
+/* backup_source.h: what a backup has whether it goes to a directory or to a tar stream: the part of the store that it
+ * takes, its store.yaml and its manifest. */
+#ifndef ES_BACKUP_SOURCE_H
+#define ES_BACKUP_SOURCE_H
+
+#include "libcore/backup/backup_files.h"
+#include "libcore/log/read_horizon.h"
+
+struct es_backup_source {
+    esdb *db;
+    const struct esdb_backup_options *o;
+    struct es_horizon visible; /* the backup ends there, even if events are appended meanwhile */
+    struct es_backup_start start;
+    uint64_t *names; /* segments up to the visible end; owned */
+    size_t count;
+    uint64_t total; /* their bytes */
+    /* of the segments that were taken so far */
+    struct es_log_end end;
+    struct es_backup_manifest manifest;
+    struct esdb_backup_result r;
+};
+
+/* Call es_backup_finish() in any case. */
+int es_backup_begin(struct es_backup_source *s, esdb *db, const struct esdb_backup_options *o, struct esdb_error *err);
+
+/* Lists a segment that was taken and counted in the manifest, and reports progress. 0 or -ENOMEM. */
+int es_backup_add(struct es_backup_source *s, const struct es_backup_segment *segment);
+
+/* Prints store.yaml. Returns its length. */
+size_t es_backup_settings(const struct es_backup_source *s, char *text, size_t room);
+
+/* After the last segment: completes and prints the manifest. 0 or -ENOMEM. */
+int es_backup_manifest(struct es_backup_source *s, struct es_buffer *out);
+
+/* Releases s, and sets *out unless rc is an error. Returns rc. */
+int es_backup_finish(struct es_backup_source *s, int rc, struct esdb_backup_result *out);
+
+#endif
