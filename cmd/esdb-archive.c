@@ -87,15 +87,9 @@ static void check(struct cmd_archive_request *r, struct cmd_args *args) {
     r->action = (enum cmd_archive_action)CMD_FIND_ACTION(args, actions);
     int count = args->count - 1;
     const char *name = actions[r->action];
-    if (r->action != READ && (r->foreign || cmd_output_given()))
-        cmd_usage_error("%s can only be used with read, not with %s", r->foreign ? r->foreign : "an output option",
-                        name);
-    if (r->action != RESTORE && (r->into || r->new_times || r->erasures))
-        cmd_usage_error("%s can only be used with restore, not with %s",
-                        r->into        ? "--into"
-                        : r->new_times ? "--new-times"
-                                       : "--erasures",
-                        name);
+    cmd_check_action_options(groups, name);
+    if (r->action != READ && cmd_output_given())
+        cmd_usage_error("an output option can only be used with read, not with %s", name);
     if (r->quiet && r->action != VERIFY && r->action != RESTORE && r->action != DELETE)
         cmd_usage_error("-q can only be used with verify, restore and delete, not with %s", name);
     if (r->json && (r->action == READ || r->action == EXISTS || r->action == DELETE))
@@ -115,8 +109,6 @@ static void check(struct cmd_archive_request *r, struct cmd_args *args) {
 }
 
 static void take_read_option(struct cmd_archive_request *r, const struct cmd_args *args, int id) {
-    if (id != 'q' && id != OPT_JSON && id != OPT_ARCHIVE && id != OPT_INTO && id != OPT_NEW_TIMES && id != OPT_ERASURES)
-        r->foreign = args->option;
     if (id == OPT_FROM)
         r->q.from_position = cmd_position(args);
     else if (id == OPT_TO)

@@ -4,6 +4,7 @@
 
 #include "cmd/backup/backup_actions.h"
 #include "cmd/common/cmd.h"
+#include "cmd/options/action.h"
 
 enum { OPT_COPY = 256, OPT_NAME, OPT_VERIFY, OPT_JSON, OPT_TO, OPT_ERASURES, OPT_SALVAGE, OPT_COMPRESS };
 
@@ -66,8 +67,7 @@ struct request {
 };
 
 static void show_progress(void *context, uint64_t done, uint64_t total) {
-    struct request *r = context;
-    cmd_progress_update(&r->progress, done, total, true);
+    cmd_progress_update(context, done, total, true);
 }
 
 static int finish(struct request *q, int rc, const struct esdb_backup_result *r, const struct esdb_error *err) {
@@ -80,7 +80,7 @@ static int finish(struct request *q, int rc, const struct esdb_backup_result *r,
 }
 
 static int back_up(struct request *q, const char *target) {
-    struct esdb_backup_options o = {.copy = q->copy, .progress = show_progress, .context = q};
+    struct esdb_backup_options o = {.copy = q->copy, .progress = show_progress, .context = &q->progress};
     struct esdb_backup_result r = {0};
     struct esdb_error err = {0};
     esdb *db;
@@ -233,16 +233,13 @@ static void parse(struct request *q, struct cmd_args *args) {
 
 /* Rejects invalid combinations of options and operands. */
 static void check(const struct request *q, const struct cmd_args *args) {
+    static const char *const not_for_restore[] = {"tar", "name", "verify", "store"};
     if (q->restore && args->count != 3)
         cmd_usage_error("restore: expected BACKUP and TARGET");
-    if (q->restore && (q->tar || q->name || q->verify))
-        cmd_usage_error("%s cannot be used with restore", q->tar ? "--tar" : q->name ? "--name" : "--verify");
-    if (q->restore && cmd_store_given())
-        cmd_usage_error("--store cannot be used with restore");
-    if ((q->has_to || q->to.erasures || q->salvage) && !q->restore)
-        cmd_usage_error("%s can only be used with restore", q->has_to    ? "--to"
-                                                            : q->salvage ? "--salvage"
-                                                                         : "--erasures");
+    for (size_t i = 0; q->restore && i < sizeof not_for_restore / sizeof *not_for_restore; i++)
+        if (cmd_was_given(not_for_restore[i]))
+            cmd_usage_error("--%s cannot be used with restore", not_for_restore[i]);
+    cmd_check_action_options(groups, q->restore ? "restore" : NULL);
     if (q->salvage && (q->has_to || q->copy))
         cmd_usage_error("--salvage cannot be used with --to or --copy");
     if (q->verify && (q->tar || q->name || q->copy || cmd_store_given()))

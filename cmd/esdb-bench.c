@@ -28,7 +28,6 @@ enum {
     OPT_KIND,
     OPT_DIR,
     OPT_JSON,
-    OPT_END,
 };
 
 static const struct es_option load_options[] = {
@@ -94,7 +93,6 @@ struct request {
     struct bench_plan plan;
     const char *kind, *dir;
     bool json;
-    const char *given[OPT_END]; /* the option as typed, by id */
 };
 
 /* ---- the command line ---- */
@@ -108,7 +106,6 @@ static uint64_t number_in(const struct cmd_args *args, uint64_t n, uint64_t min,
 static void parse_option(struct request *r, const struct cmd_args *args, int id) {
     enum { PROCESSES_MAX = 500 };
     struct bench_plan *plan = &r->plan;
-    r->given[id] = args->option;
     switch (id) {
     case 'w':
     case OPT_READERS:
@@ -148,19 +145,17 @@ static void parse_option(struct request *r, const struct cmd_args *args, int id)
 
 /* Options without effect on the action are rejected rather than ignored. */
 static void check_options(const struct request *r) {
-    static const struct {
-        int id, actions;
-    } meaning[] = {{'w', 1 << APPEND | 1 << TAIL | 1 << FLOOR},
-                   {OPT_BATCH, 1 << APPEND},
-                   {OPT_STREAMS, 1 << APPEND | 1 << READ | 1 << TAIL},
-                   {OPT_READERS, 1 << READ},
-                   {OPT_READS, 1 << READ},
-                   {OPT_FOLLOWERS, 1 << TAIL},
-                   {OPT_INTERVAL, 1 << TAIL},
-                   {OPT_KIND, 1 << READ | 1 << FLOOR}};
-    for (size_t i = 0; i < sizeof meaning / sizeof meaning[0]; i++)
-        if (r->given[meaning[i].id] && !(meaning[i].actions & 1 << r->action))
-            cmd_usage_error("%s cannot be used with %s", r->given[meaning[i].id], actions[r->action].name);
+    static const char *const uses[][2] = {{"writers", "append tail floor"},
+                                          {"batch", "append"},
+                                          {"streams", "append read tail"},
+                                          {"readers", "read"},
+                                          {"reads", "read"},
+                                          {"followers", "tail"},
+                                          {"interval", "tail"},
+                                          {"kind", "read floor"}};
+    for (size_t i = 0; i < sizeof uses / sizeof *uses; i++)
+        if (cmd_was_given(uses[i][0]) && !es_has_word(uses[i][1], actions[r->action].name))
+            cmd_usage_error("--%s cannot be used with %s", uses[i][0], actions[r->action].name);
     if (cmd_store_given() && (r->dir || r->action == FLOOR))
         cmd_usage_error("-S cannot be used %s", r->dir ? "together with --dir" : "for floor");
 }

@@ -1,5 +1,4 @@
 /* esdb-stream: lists, describes, deletes and truncates streams. */
-#include <stdio.h>
 #include <string.h>
 
 #include "cmd/common/cmd.h"
@@ -68,43 +67,6 @@ static const struct {
     [HASH] = {"hash", 1, 0},
 };
 
-/* The actions that accept an option, one bit each. */
-static unsigned actions_of(int option) {
-    switch (option) {
-    case OPT_JSON:
-        return 1u << LIST | 1u << INFO | 1u << HASH;
-    case OPT_LINK:
-        return 1u << INFO | 1u << VERSION | 1u << EXISTS;
-    case OPT_AT:
-        return 1u << VERSION;
-    case 'e':
-    case OPT_HARD:
-    case OPT_CONFIRM:
-        return 1u << DELETE;
-    case OPT_BEFORE:
-        return 1u << TRUNCATE;
-    case OPT_MAX_AGE:
-    case OPT_MAX_COUNT:
-    case OPT_UPDATE:
-        return 1u << SET;
-    default:
-        return 1u << LIST;
-    }
-}
-
-/* Rejects options of other actions. */
-static void refuse_foreign(enum cmd_stream_action action, int option, const char *name) {
-    char owners[64] = "";
-    unsigned its = actions_of(option);
-    size_t len = 0;
-    if (its & 1u << action)
-        return;
-    for (int i = 0; i < STREAM_ACTIONS; i++)
-        if (its & 1u << i)
-            len += (size_t)snprintf(owners + len, sizeof owners - len, "%s%s", len ? " and " : "", actions[i].name);
-    cmd_usage_error("%s can only be used with %s, not with %s", name, owners, actions[action].name);
-}
-
 /* Checks for options and operands that the action requires. */
 static void check(const struct cmd_stream_request *r, const struct cmd_args *args, const char *confirm) {
     int count = args->count - 1;
@@ -112,10 +74,8 @@ static void check(const struct cmd_stream_request *r, const struct cmd_args *arg
     if (count < actions[r->action].min)
         cmd_usage_error(count == 1 ? "%s: missing N, the number of partitions" : "%s: missing STREAM", name);
     if (actions[r->action].max && count > actions[r->action].max)
-        cmd_usage_error(r->action == SET         ? "%s: only one PATTERN is allowed"
-                        : r->action == PARTITION ? "%s: only one STREAM and one N are allowed"
-                                                 : "%s: only one STREAM is allowed",
-                        name);
+        cmd_usage_error(r->action == PARTITION ? "%s: only one %s and one N are allowed" : "%s: only one %s is allowed",
+                        name, r->action == SET ? "PATTERN" : "STREAM");
     if (r->action == TRUNCATE && !r->has_before)
         cmd_usage_error("truncate: missing --before VERSION");
     if (r->action == SET && (r->has_max_age || r->has_max_count) != (count > 0))
@@ -140,13 +100,12 @@ static void take_link(struct cmd_args *args, const char *name) {
 }
 
 static void parse(struct cmd_stream_request *r, struct cmd_args *args) {
-    const char *given[OPT_BEFORE + 1] = {NULL}, *confirm = NULL, *link = NULL;
+    const char *confirm = NULL, *link = NULL;
     int id;
     r->expected = ESDB_ANY;
     while ((id = cmd_next_option(args)) != 0) {
         if (cmd_consistency_option(id, args))
             continue;
-        given[id] = args->option;
         r->json |= id == OPT_JSON;
         r->flags |= id == OPT_SYSTEM ? ESDB_WITH_SYSTEM : 0;
         r->flags |= id == OPT_LITERAL ? ESDB_LITERAL : 0;
@@ -176,12 +135,10 @@ static void parse(struct cmd_stream_request *r, struct cmd_args *args) {
     }
     r->action = (enum cmd_stream_action)CMD_FIND_ACTION(args, actions);
     cmd_consistency_check();
-    for (int i = 0; i <= OPT_BEFORE; i++)
-        if (given[i])
-            refuse_foreign(r->action, i, given[i]);
-    if (given[OPT_REGEX] && given[OPT_LITERAL])
+    cmd_check_action_options(tool.groups, actions[r->action].name);
+    if (r->flags & ESDB_REGEX && r->flags & ESDB_LITERAL)
         cmd_usage_error("--regex and --literal are mutually exclusive");
-    if (given[OPT_REGEX] && args->count == 1)
+    if (r->flags & ESDB_REGEX && args->count == 1)
         cmd_usage_error("--regex needs a PATTERN: the expression");
     if (link)
         take_link(args, link);

@@ -11,7 +11,6 @@ struct cmd_archive_request {
     enum cmd_archive_action action;
     const char *archive, *into, *erasures;
     bool new_times, quiet, json, count_only, exit_status;
-    const char *foreign; /* an option of read that was given */
     struct esdb_query q;
 };
 

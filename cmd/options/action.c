@@ -18,3 +18,16 @@ size_t cmd_find_action(const struct cmd_args *args, const void *table, size_t co
         cmd_usage_error("missing action; use %.*s", (int)names.len, names.chars);
     cmd_usage_error("unknown action '%s'; use %.*s", args->operands[0], (int)names.len, names.chars);
 }
+
+void cmd_check_action_options(const struct es_option_group *groups, const char *action) {
+    static const char prefix[] = "Options for ";
+
+    for (; groups->title; groups++) {
+        if (!fmt_begins(groups->title, prefix) || (action && es_has_word(groups->title + strlen(prefix), action)))
+            continue;
+        for (const struct es_option *o = groups->options; o->name; o++)
+            if (cmd_was_given(o->name))
+                cmd_usage_error("--%s can only be used with %s%s%s", o->name, groups->title + strlen(prefix),
+                                action ? ", not with " : "", action ? action : "");
+    }
+}
