@@ -1,10 +1,10 @@
 /* esdb-init: creates a store. */
 #include <errno.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "cmd/common/cmd.h"
 #include "cmd/options/config_options.h"
+#include "format/bytes.h"
 #include "format/limits.h"
 
 enum {
@@ -51,28 +51,8 @@ static const struct cmd_tool tool = {
 };
 
 static void parse_uuid(const struct cmd_args *args, unsigned char out[16]) {
-    static const char digits[] = "0123456789abcdef";
-    const char *s = args->value;
-    bool ok = strlen(s) == 36;
-
-    for (int i = 0, nibble = 0; ok && i < 36; i++) {
-        bool is_dash = i == 8 || i == 13 || i == 18 || i == 23;
-        const char *digit = s[i] == '\0' ? NULL : strchr(digits, s[i] >= 'A' && s[i] <= 'F' ? s[i] | 0x20 : s[i]);
-
-        if (is_dash ? s[i] != '-' : !digit) {
-            ok = false;
-        } else if (!is_dash) {
-            out[nibble / 2] = (unsigned char)(out[nibble / 2] << 4 | (digit - digits));
-            nibble++;
-        }
-    }
-    for (int i = 0; ok; i++) {
-        if (i == 16)
-            ok = false;
-        else if (out[i] != 0)
-            return;
-    }
-    cmd_usage_error("%s: '%s' is not a UUID", args->option, s);
+    if (!es_uuid_parse(args->value, out) || fmt_all_zero(out, 16)) /* zeros ask for a random id */
+        cmd_usage_error("%s: '%s' is not a UUID", args->option, args->value);
 }
 
 static void parse_option(const struct cmd_args *args, int id, struct esdb_settings *s) {
@@ -93,7 +73,6 @@ static void parse_option(const struct cmd_args *args, int id, struct esdb_settin
         s->durability = *args->value == 'n' ? ESDB_NOT_DURABLE : ESDB_DURABLE;
         break;
     default:
-        memset(s->store_id, 0, sizeof s->store_id);
         parse_uuid(args, s->store_id);
     }
 }

@@ -1,6 +1,5 @@
 /* esdb-trace: follows causation: causation_id, correlation_id and actor_id in the metadata. */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "cmd/common/cmd.h"

@@ -1,7 +1,6 @@
 /* esdb-verify: verifies every byte of a store, repairs it after an I/O error, and rebuilds derived files. */
 #include <inttypes.h>
 #include <stdio.h>
-#include <string.h>
 
 #include "cmd/common/verify_output.h"
 
@@ -106,16 +105,22 @@ static int verify(struct cmd_verification *job, bool quiet) {
     return esdb_exit_status(rc);
 }
 
-static int restore_quarantined(void) {
-    struct esdb_error err = {0};
+static int restore_quarantined(esdb *db, struct esdb_error *err) {
     uint64_t restored, left_out;
+    int rc = esdb_quarantine_restore(db, &restored, &left_out, err);
+    if (rc == 0)
+        cmd_message("%" PRIu64 " event%s restored, %" PRIu64 " left out", restored, plural(restored), left_out);
+    return rc;
+}
+
+/* Opens the store for one change. */
+static int change(int (*fn)(esdb *db, struct esdb_error *err)) {
+    struct esdb_error err = {0};
     esdb *db;
     int status = cmd_open_store(ESDB_APPEND, &db);
     if (status != 0)
         return status;
-    status = cmd_report(esdb_quarantine_restore(db, &restored, &left_out, &err), &err);
-    if (status == 0)
-        cmd_message("%" PRIu64 " event%s restored, %" PRIu64 " left out", restored, plural(restored), left_out);
+    status = cmd_report(fn(db, &err), &err);
     esdb_close(db);
     return status;
 }
@@ -125,17 +130,6 @@ static int repair(void) {
     const char *path;
     int status = cmd_store_path(&path);
     return status ? status : cmd_report(esdb_repair(path, &err), &err);
-}
-
-static int rebuild(void) {
-    struct esdb_error err = {0};
-    esdb *db;
-    int status = cmd_open_store(ESDB_APPEND, &db);
-    if (status != 0)
-        return status;
-    status = cmd_report(esdb_rebuild(db, &err), &err);
-    esdb_close(db);
-    return status;
 }
 
 int main(int argc, char **argv) {
@@ -161,9 +155,9 @@ int main(int argc, char **argv) {
     if (want_repair)
         status = repair();
     if (status == 0 && want_rebuild)
-        status = rebuild();
+        status = change(esdb_rebuild);
     if (status == 0 && want_restore)
-        status = restore_quarantined();
+        status = change(restore_quarantined);
     if (status == 0)
         status = verify(&job, quiet);
     return cmd_finish(status);

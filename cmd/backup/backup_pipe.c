@@ -13,11 +13,13 @@
 #include "cmd/backup/backup_actions.h"
 #include "cmd/backup/compressor.h"
 #include "libcore/base/status.h"
+#include "libcore/os/calls.h"
 #include "libcore/os/replace.h"
 
 /* Where the archive goes: standard output, or a file that gets its name once it is complete. */
 struct archive {
     int fd;                         /* -1: standard output */
+    uint64_t size;                  /* of the file so far */
     const struct esdb_codec *codec; /* NULL: not compressed */
     struct cmd_compressor compressor;
     struct cmd_progress progress;
@@ -25,21 +27,12 @@ struct archive {
 
 static int put(void *context, const void *bytes, size_t len) {
     struct archive *a = context;
-    const char *at = bytes;
     if (a->fd < 0) {
-        cmd_out_add(cmd_stdout(), at, len);
+        cmd_out_add(cmd_stdout(), bytes, len);
         return cmd_stdout()->failed ? -EIO : 0;
     }
-    while (len > 0) {
-        ssize_t n = write(a->fd, at, len);
-        if (n < 0 && errno == EINTR)
-            continue;
-        if (n < 0)
-            return -errno;
-        at += n;
-        len -= (size_t)n;
-    }
-    return 0;
+    a->size += len;
+    return es_pwrite(a->fd, bytes, len, a->size - len);
 }
 
 static int put_compressed(void *context, const void *bytes, size_t len) {

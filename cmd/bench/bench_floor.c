@@ -4,7 +4,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -13,11 +12,6 @@
 struct file {
     int fd;
     char *record;
-};
-
-/* Shared: where the next record goes, when all write to one file. Changed under the lock only. */
-struct end {
-    uint64_t at;
 };
 
 static int fail(const char *what, const char *path) {
@@ -64,7 +58,7 @@ static int write_record(const struct file *f, uint64_t at, uint64_t size) {
 static int floor_run(struct bench_process *p, void *state) {
     const struct bench_plan *plan = p->plan;
     const struct file *f = state;
-    struct end *end = p->shared;
+    uint64_t *end = p->shared; /* of the file that all write to; changed under the lock only */
     int status = 0;
     for (uint64_t i = 0; i < p->count && status == 0; i++) {
         uint64_t begin = es_monotonic_ns();
@@ -73,8 +67,8 @@ static int floor_run(struct bench_process *p, void *state) {
         } else {
             if (lock(f->fd, F_WRLCK) != 0)
                 return fail("lock", "floor");
-            status = write_record(f, end->at, plan->size);
-            end->at += plan->size;
+            status = write_record(f, *end, plan->size);
+            *end += plan->size;
             lock(f->fd, F_UNLCK);
         }
         p->latency[i] = es_monotonic_ns() - begin;
@@ -85,6 +79,5 @@ static int floor_run(struct bench_process *p, void *state) {
 
 int cmd_bench_floor(const struct bench_plan *plan, struct bench_result *out) {
     static const struct bench_work work = {floor_prepare, floor_run};
-    struct end *end = cmd_bench_shared(sizeof *end);
-    return cmd_bench_run(plan, &work, plan->processes, plan->events, end, out);
+    return cmd_bench_run(plan, &work, plan->processes, plan->events, cmd_bench_shared(sizeof(uint64_t)), out);
 }

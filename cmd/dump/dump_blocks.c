@@ -1,7 +1,6 @@
 /* The blocks of compressed segments: their location and contents, then the uncompressed segment. */
 #include <lz4.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <zstd.h>
 

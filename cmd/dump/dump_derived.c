@@ -2,7 +2,6 @@
 #include "cmd/dump/dump.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "cmd/dump/dump_fields.h"

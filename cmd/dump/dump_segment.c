@@ -302,7 +302,7 @@ static uint64_t index_of_name(const char *file) {
 }
 
 /* Reconstructs a damaged header from the end of the previous segment, or else from the first frame. */
-static struct fmt_segment make_up(const struct dump *d) {
+static struct fmt_segment reconstruct(const struct dump *d) {
     struct fmt_segment s = {.header_len = FMT_SEGMENT_HEADER_SIZE, .first_index = index_of_name(d->file)};
     struct fmt_frame f;
     if (d->chained) {
@@ -333,7 +333,7 @@ static bool begin(struct dump *d, struct fmt_segment *s) {
         return false;
     }
     if (wrong) {
-        *s = make_up(d);
+        *s = reconstruct(d);
         cmd_dump_damage(d, 0, d->size < FMT_SEGMENT_HEADER_SIZE ? d->size : FMT_SEGMENT_HEADER_SIZE, wrong);
         return d->size > FMT_SEGMENT_HEADER_SIZE;
     }

@@ -1,9 +1,6 @@
 /* Table files: indexes of sealed segments, and the stream directory. */
 #include "cmd/dump/dump.h"
 
-#include <stdio.h>
-#include <string.h>
-
 #include "cmd/dump/dump_fields.h"
 #include "format/bytes.h"
 #include "format/checksum.h"

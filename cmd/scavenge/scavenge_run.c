@@ -13,23 +13,17 @@
 /* Reads a whole file, or stdin. Exits 1 after a message if that fails. */
 static struct esdb_text read_file(const char *name) {
     int fd = strcmp(name, "-") == 0 ? 0 : open(name, O_RDONLY | O_CLOEXEC);
-    char *at = NULL;
-    size_t len = 0, room = 0;
+    struct es_buffer b = {0};
     ssize_t n = fd < 0 ? -1 : 1;
-    while (n > 0) {
-        if (len == room)
-            at = cmd_grow(at, room = room ? room * 2 : 1u << 16);
-        n = read(fd, at + len, room - len);
-        if (n > 0)
-            len += (size_t)n;
-    }
-    if (n < 0) {
-        cmd_message("%s: %s", name, strerror(errno));
+    while (n > 0 && es_buffer_reserve(&b, 1u << 16) == 0 && (n = read(fd, b.at + b.len, b.room - b.len)) > 0)
+        b.len += (size_t)n;
+    if (n != 0) {
+        cmd_message("%s: %s", name, strerror(b.failed ? ENOMEM : errno));
         exit(ES_EXIT_SYSTEM);
     }
     if (fd > 0)
         close(fd);
-    return (struct esdb_text){at, len};
+    return es_buffer_text(&b);
 }
 
 static int make_plan(esdb *db, const struct cmd_scavenge_request *q, esdb_plan **out, struct esdb_error *err) {

@@ -107,12 +107,14 @@ static bool is_allowed(const esdb_token *t, enum esdb_action action, const char 
     bool on_subscription = after(esdb_action_name(action), "subscription/");
     const char *path = after(resource, esdb_token_link(t, 0)->audience), *name;
 
-    if (after(resource, "esdb://") && !(path && *path++ == '/'))
+    if (fmt_begins(resource, "esdb://") && !(path && *path++ == '/'))
         return false;
+    if (!path)
+        path = resource;
     if (action == ESDB_STORE_READ)
-        name = strcmp(path ? path : resource, "store") == 0 || strcmp(resource, "*") == 0 ? "" : NULL;
-    else if (path || after(resource, "stream/") || after(resource, "subscription/"))
-        name = after(path ? path : resource, on_subscription ? "subscription/" : "stream/");
+        name = strcmp(path, "store") == 0 || strcmp(resource, "*") == 0 ? "" : NULL;
+    else if (path != resource || fmt_begins(path, "stream/") || fmt_begins(path, "subscription/"))
+        name = after(path, on_subscription ? "subscription/" : "stream/");
     else
         name = resource;
     return name && esdb_token_allows_pattern(t, action, fmt_text(name));
