@@ -8,7 +8,11 @@ static void put_time(struct cmd_out *out, const char *label, uint64_t epoch_us) 
 
 static void put_info(struct cmd_out *out, const struct esdb_stream_info *s, bool json) {
     if (json) {
-        struct es_buffer *b = cmd_stream_record(s);
+        struct es_buffer *b = cmd_record();
+        es_put_text(b, "stream_id", s->stream_id);
+        es_put_number(b, "count", s->count);
+        es_put_number(b, "first_version", s->first_version);
+        es_put_number(b, "last_version", s->last_version);
         es_put_number(b, "first_position", s->first_position);
         es_put_number(b, "last_position", s->last_position);
         es_put_number(b, "first_epoch_us", s->first_epoch_us);

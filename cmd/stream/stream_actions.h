@@ -47,7 +47,4 @@ int cmd_stream_policy(esdb *db, const struct cmd_stream_request *r, const char *
 /* hash: needs no store. */
 int cmd_stream_hash(const struct cmd_stream_request *r, char **streams, int count);
 
-/* Begins the record of a stream, as cmd_record() does. */
-struct es_buffer *cmd_stream_record(const struct esdb_stream_info *s);
-
 #endif

@@ -10,23 +10,23 @@ struct source {
     bool ended;
 };
 
-struct es_buffer *cmd_stream_record(const struct esdb_stream_info *s) {
-    struct es_buffer *b = cmd_record();
-    es_put_text(b, "stream_id", s->stream_id);
-    es_put_number(b, "count", s->count);
-    es_put_number(b, "first_version", s->first_version);
-    es_put_number(b, "last_version", s->last_version);
-    return b;
-}
-
+/* Each of millions of streams passes here, so its JSON does not go through the writer. */
 static void put_stream(struct cmd_out *out, const struct esdb_stream_info *s, bool json) {
-    if (json) {
-        cmd_print_record(cmd_stream_record(s));
+    if (!json) {
+        cmd_out_printf(out, "%10" PRIu64 " %10" PRIu64 " %10" PRIu64 "  ", s->count, s->first_version, s->last_version);
+        cmd_out_plain(out, s->stream_id);
+        cmd_out_add(out, "\n", 1);
         return;
     }
-    cmd_out_printf(out, "%10" PRIu64 " %10" PRIu64 " %10" PRIu64 "  ", s->count, s->first_version, s->last_version);
-    cmd_out_plain(out, s->stream_id);
-    cmd_out_add(out, "\n", 1);
+    cmd_out_text(out, "{\"stream_id\":");
+    cmd_out_json(out, s->stream_id);
+    cmd_out_text(out, ",\"count\":");
+    cmd_out_number(out, s->count);
+    cmd_out_text(out, ",\"first_version\":");
+    cmd_out_number(out, s->first_version);
+    cmd_out_text(out, ",\"last_version\":");
+    cmd_out_number(out, s->last_version);
+    cmd_out_text(out, "}\n");
 }
 
 static int advance(struct source *s, struct esdb_error *err) {
