@@ -223,6 +223,27 @@ system() {
     assert_equal "$(versions a)" '9 '
 }
 
+@test "a partition keeps events from its start, whatever a removed subscription of that name had processed" {
+    events 10 a | esdb-append -q
+    printf '%s\n' '{"stream_id":"$subpart:1/1:m","event_type":"$sub-removed","data":{"position":8,"epoch":1,"record":0}}' \
+        '{"stream_id":"$sub:m","event_type":"$sub-created","data":{"position":0,"epoch":0,"record":0,"selector":{"all":true},"start":2,"partitions":1,"created_us":1}}' |
+        system
+    run scavenge --keep 1 a
+    assert_failure 9
+    assert_equal "$(versions a)" '2 3 4 5 6 7 8 9 '
+}
+
+@test "compaction keeps its lock until its last rewrite, although it appends" {
+    fill 300 a b
+    esdb-stream delete --hard --confirm b b
+    ASAN_OPTIONS=$ASAN_OPTIONS:detect_leaks=0 strace -o calls -e trace=fcntl,renameat,renameat2 \
+        esdb-scavenge -q --no-require-snapshot --keep 1 a
+    # L and U: the compaction lock is taken and released. R: a segment is replaced.
+    steps=$(sed -nE 's/.*F_WRLCK.*l_start=2,.*/L/p; s/.*F_UNLCK.*l_start=2,.*/U/p; s/^rename.*\.log".*/R/p' calls | tr -d '\n')
+    assert_regex "$steps" 'R'
+    refute_regex "$steps" 'UR'
+}
+
 @test "a removed subscription keeps nothing; a partitioned one keeps events for its slowest partition" {
     events 10 a | esdb-append -q
     printf '%s\n' '{"stream_id":"$sub:m","event_type":"$sub-created","data":{"position":0,"epoch":0,"record":0,"selector":{"all":true},"start":2,"partitions":1,"created_us":1}}' |
