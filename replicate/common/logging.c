@@ -6,7 +6,8 @@
 #include <string.h>
 #include <time.h>
 
-#include "format/text/json.h"
+#include "libcore/base/json_writer.h"
+#include "libcore/os/clock.h"
 #include "replicate/node/daemon_internal.h"
 
 #define TEXT_ROOM 600
@@ -18,16 +19,20 @@ static struct {
 } notices;
 
 static void say_json(void (*put)(const char *line), const char *node, const char *text) {
-    char time[32], quoted[6 * TEXT_ROOM], line[sizeof quoted + RD_NAME_MAX + 128];
-    struct timespec now;
+    struct es_buffer line = {0};
+    uint64_t now_ms = es_clock_us() / 1000;
+    time_t seconds = (time_t)(now_ms / 1000);
+    char time[32];
     struct tm tm;
-    clock_gettime(CLOCK_REALTIME, &now);
-    gmtime_r(&now.tv_sec, &tm);
-    strftime(time, sizeof time, "%Y-%m-%dT%H:%M:%S", &tm);
-    quoted[fmt_json_escape(text, strnlen(text, TEXT_ROOM - 1), quoted)] = '\0';
-    snprintf(line, sizeof line, "{\"time\":\"%s.%03ldZ\",\"node\":\"%s\",\"message\":\"%s\"}", time,
-             now.tv_nsec / 1000000, node, quoted);
-    put(line);
+    strftime(time, sizeof time, "%Y-%m-%dT%H:%M:%S", gmtime_r(&seconds, &tm));
+    es_put_object(&line, NULL);
+    es_put_formatted(&line, "time", "%s.%03uZ", time, (unsigned)(now_ms % 1000));
+    es_put_string(&line, "node", node);
+    es_put_text(&line, "message", (struct esdb_text){text, strnlen(text, TEXT_ROOM - 1)});
+    es_put_end(&line);
+    es_buffer_add(&line, "", 1);
+    put(es_buffer_check(&line) == 0 ? line.chars : text);
+    es_buffer_release(&line);
 }
 
 void rd_say(struct rd_daemon *d, const char *format, ...) {

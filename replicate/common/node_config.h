@@ -2,12 +2,14 @@
 #ifndef RD_COMMON_NODE_CONFIG_H
 #define RD_COMMON_NODE_CONFIG_H
 
+#include <sodium.h>
 #include <sys/socket.h>
 
-#include "replicate/net/handshake.h"
+#include "libcore/esdb.h"
 #include "replicate/raft/message.h"
 
 #define RD_CONFIG_SIZE_MAX (64u << 10)
+#define RD_KEY_SIZE 32u    /* Ed25519 public key, X25519 key */
 #define RD_NAME_MAX 63u    /* a domain name label; used as the address in the membership (REP_ADDRESS_MAX) */
 #define RD_HOST_MAX 255u   /* RFC 1035 */
 #define RD_PATH_SIZE 1024u /* of a file named in the configuration, including the NUL */
@@ -87,6 +89,18 @@ const char *rd_address_print(const struct rd_address *a, char out[RD_ADDRESS_TEX
 bool rd_address_equal(const struct rd_address *a, const struct rd_address *b);
 
 /* ---- node_key.c ---- */
+
+/* The identity of a node. rd_identity_release wipes the secret key. */
+struct rd_identity {
+    unsigned char public_key[crypto_sign_PUBLICKEYBYTES];
+    unsigned char secret_key[crypto_sign_SECRETKEYBYTES];
+};
+void rd_identity_release(struct rd_identity *id);
+
+/* Allocates an identity for a long-lived process, in memory that is excluded from core dumps and swap. NULL: out of
+ * memory. */
+struct rd_identity *rd_identity_new(void);
+void rd_identity_free(struct rd_identity *id); /* wipes the key; NULL is allowed */
 
 #define RD_KEY_TEXT_SIZE sodium_base64_ENCODED_LEN(RD_KEY_SIZE, sodium_base64_VARIANT_ORIGINAL)
 void rd_key_print(const unsigned char key[RD_KEY_SIZE], char out[RD_KEY_TEXT_SIZE]);

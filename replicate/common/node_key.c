@@ -8,6 +8,18 @@
 #include "libcore/base/error.h"
 #include "replicate/common/node_config.h"
 
+void rd_identity_release(struct rd_identity *id) {
+    sodium_memzero(id, sizeof *id);
+}
+
+struct rd_identity *rd_identity_new(void) {
+    return sodium_malloc(sizeof(struct rd_identity));
+}
+
+void rd_identity_free(struct rd_identity *id) {
+    sodium_free(id);
+}
+
 void rd_key_print(const unsigned char key[RD_KEY_SIZE], char out[RD_KEY_TEXT_SIZE]) {
     sodium_bin2base64(out, RD_KEY_TEXT_SIZE, key, RD_KEY_SIZE, sodium_base64_VARIANT_ORIGINAL);
 }

@@ -1,7 +1,6 @@
 #include "replicate/discovery/discovery.h"
 
 #include <errno.h>
-#include <netdb.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,6 +11,7 @@
 #include "replicate/discovery/announcement.h"
 #include "replicate/discovery/discovery_search.h"
 #include "replicate/discovery/founding.h"
+#include "replicate/net/resolve.h"
 
 #define MEMBER_MS (2 * RD_ANNOUNCE_SETTLED_MS)
 #define QUIET_MS 60000u /* between log lines about one kind of trouble */
@@ -72,14 +72,6 @@ static bool to_socket_address(const struct rd_address *a, struct sockaddr_storag
            uv_ip6_addr(a->host, a->port, (struct sockaddr_in6 *)out) == 0;
 }
 
-static struct rd_address host_of(const struct sockaddr *a) {
-    struct rd_address out = {.host = "?"};
-    uv_ip_name(a, out.host, sizeof out.host);
-    if (strncmp(out.host, "::ffff:", 7) == 0 && strchr(out.host, '.'))
-        memmove(out.host, out.host + 7, strlen(out.host + 7) + 1);
-    return out;
-}
-
 static bool is_wildcard(const char *host) {
     return strcmp(host, "0.0.0.0") == 0 || strcmp(host, "::") == 0;
 }
@@ -88,7 +80,7 @@ static bool is_wildcard(const char *host) {
 
 /* Returns a socket connected to the target, or -errno. Its source address is one on which this node listens. */
 static int connect_to(const struct rd_discovery *y, const struct sockaddr_storage *target) {
-    const struct rd_address own = host_of((const struct sockaddr *)&y->local);
+    const struct rd_address own = rd_host_of((const struct sockaddr *)&y->local);
     struct sockaddr_storage source;
     if (target->ss_family == AF_INET6 && y->local.ss_family == AF_INET)
         return -EAFNOSUPPORT;
@@ -116,7 +108,7 @@ static void announce(struct rd_discovery *y, const struct sockaddr_storage *targ
     int fd = connect_to(y, target);
     if (fd >= 0 && getsockname(fd, (struct sockaddr *)&source, &len) == 0) {
         if (!a.address.host[0]) {
-            a.address = host_of((struct sockaddr *)&source);
+            a.address = rd_host_of((struct sockaddr *)&source);
             a.address.port = d->config->listen.port;
         }
         randombytes_buf(&a.nonce, sizeof a.nonce);
@@ -140,7 +132,7 @@ static bool announce_at(struct rd_discovery *y, const struct rd_address *address
 /* The network may come up after the daemon, so joining the group is tried until it succeeds. */
 static void join_group(struct rd_discovery *y) {
     const struct rd_address *group = &y->d->config->discovery.multicast;
-    const struct rd_address own = host_of((const struct sockaddr *)&y->local);
+    const struct rd_address own = rd_host_of((const struct sockaddr *)&y->local);
     const char *interface = y->local.ss_family == AF_INET ? own.host : NULL;
     int rc = y->in_group ? 0 : uv_udp_set_membership(&y->group, group->host, interface, UV_JOIN_GROUP);
     y->in_group = rc == 0;
@@ -258,10 +250,8 @@ static bool is_of_another_cluster(const struct rd_daemon *d, const struct rd_ann
 static bool is_name_taken(const struct rd_daemon *d, const char *name) {
     const struct rd_record *record = rd_roster_find(&d->roster, name);
     size_t peer = rd_book_find(&d->book, name);
-    for (size_t i = 0; i < d->config->peer_count; i++)
-        if (strcmp(d->config->peers[i].name, name) == 0)
-            return true;
-    return (record && record->joined) || (peer < d->book.count && (peer == d->book.self || rd_net_is_up(d->net, peer)));
+    return rd_is_configured(d, name) || (record && record->joined) || peer == d->book.self ||
+           rd_net_is_up(d->net, peer);
 }
 
 static void admit(struct rd_discovery *y, const struct rd_announcement *a, const char *address) {
@@ -322,7 +312,7 @@ static void received(uv_udp_t *socket, ssize_t n, const uv_buf_t *buf, const str
     (void)flags;
     if (n < 0 || !from)
         return;
-    const struct rd_address sender = host_of(from);
+    const struct rd_address sender = rd_host_of(from);
     if (!rd_announcement_decode(y->in, (size_t)n, &y->secret, &a)) {
         y->counts.strangers++;
         complain(y, NO_SECRET, "ignoring a datagram from %s, which has another secret or store_id", sender.host);
@@ -362,18 +352,15 @@ struct rd_discovery_counts rd_discovery_counts(const struct rd_discovery *y) {
 /* ---- starting and stopping ---- */
 
 static int listen_at(struct rd_discovery *y, uv_udp_t *socket, const struct rd_address *a, unsigned flags) {
-    const struct addrinfo hints = {.ai_socktype = SOCK_DGRAM, .ai_flags = AI_PASSIVE | AI_NUMERICSERV};
     struct addrinfo *found;
-    char port[8];
-    snprintf(port, sizeof port, "%u", a->port);
-    int rc = getaddrinfo(a->host, port, &hints, &found);
+    int rc = rd_resolve(a, SOCK_DGRAM, AI_PASSIVE, &found);
     if (rc != 0)
         return es_fail(y->d->err, ESDB_EUSAGE, "discovery: %s: %s", a->host, gai_strerror(rc));
     rc = uv_udp_bind(socket, found->ai_addr, flags);
     freeaddrinfo(found);
     if (rc == 0)
         rc = uv_udp_recv_start(socket, allocate, received);
-    return rc < 0 ? es_fail(y->d->err, rc, "discovery: UDP port %s of %s", port, a->host) : 0;
+    return rc < 0 ? es_fail(y->d->err, rc, "discovery: UDP port %u of %s", a->port, a->host) : 0;
 }
 
 int rd_discovery_open(struct rd_daemon *d) {

@@ -27,11 +27,8 @@ static void add_target(struct rd_targets *t, const struct addrinfo *a) {
 }
 
 static void add_host(struct rd_targets *t, const struct rd_address *host, bool required) {
-    const struct addrinfo hints = {.ai_socktype = SOCK_DGRAM, .ai_flags = AI_NUMERICSERV};
     struct addrinfo *found;
-    char port[8];
-    snprintf(port, sizeof port, "%u", host->port);
-    int status = getaddrinfo(host->host, port, &hints, &found);
+    int status = rd_resolve(host, SOCK_DGRAM, 0, &found);
     if (status != 0 && required && !t->failure[0])
         snprintf(t->failure, sizeof t->failure, "%s: %s", host->host, gai_strerror(status));
     if (status != 0)

@@ -21,7 +21,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "format/bytes.h"
 #include "format/head.h"
 #include "libcore/base/error.h"
 #include "replicate/common/name_list.h"
@@ -74,8 +73,7 @@ static void send_statement(struct rd_founding *f) {
     struct rd_daemon *d = f->d;
     unsigned char head[RD_FOUNDING_HEAD] = {0};
     const struct rep_bytes parts[] = {{head, sizeof head}, {(const unsigned char *)f->list, strlen(f->list)}};
-    fmt_put16(head, RD_FOUNDING);
-    fmt_put32(head + 4, (uint32_t)(sizeof head + parts[1].len));
+    rd_put_head(head, RD_FOUNDING, sizeof head + parts[1].len, 0);
     memcpy(head + 16, f->self->nonce, NONCE_SIZE);
     memcpy(head + 32, f->self->agreed, PROPOSAL_SIZE);
     for (size_t peer = 0; peer < d->book.count; peer++)
@@ -84,20 +82,19 @@ static void send_statement(struct rd_founding *f) {
     f->sent_at = rd_now(d);
 }
 
-bool rd_founding_take(struct rd_founding *f, size_t peer, const unsigned char *bytes, size_t len, const char **why) {
-    *why = "sent an invalid statement about founding";
-    if (len <= RD_FOUNDING_HEAD || len - RD_FOUNDING_HEAD >= RD_FOUNDERS_TEXT_SIZE)
-        return false;
-    size_t i = f ? find(f, f->d->book.nodes[peer].name) : 0;
+const char *rd_founding_take(struct rd_founding *f, const struct rd_message *in) {
+    if (in->len <= RD_FOUNDING_HEAD || in->len - RD_FOUNDING_HEAD >= RD_FOUNDERS_TEXT_SIZE)
+        return "sent an invalid statement about founding";
+    size_t i = f ? find(f, f->d->book.nodes[in->peer].name) : 0;
     if (!f || i == f->count || &f->founders[i] == f->self)
-        return true;
+        return NULL;
     struct founder *sender = &f->founders[i];
     sender->heard = true;
-    memcpy(sender->nonce, bytes + 16, NONCE_SIZE);
-    memcpy(sender->agreed, bytes + 32, PROPOSAL_SIZE);
-    snprintf(sender->list, sizeof sender->list, "%.*s", (int)(len - RD_FOUNDING_HEAD),
-             (const char *)bytes + RD_FOUNDING_HEAD);
-    return true;
+    memcpy(sender->nonce, in->bytes + 16, NONCE_SIZE);
+    memcpy(sender->agreed, in->bytes + 32, PROPOSAL_SIZE);
+    snprintf(sender->list, sizeof sender->list, "%.*s", (int)(in->len - RD_FOUNDING_HEAD),
+             (const char *)in->bytes + RD_FOUNDING_HEAD);
+    return NULL;
 }
 
 /* Returns why there is no usable statement of a founder, or NULL. */
@@ -137,7 +134,7 @@ static int agree(struct rd_founding *f, const unsigned char proposal[PROPOSAL_SI
         const struct rd_record record = rd_contacts_record(d, rd_book_find(&d->book, f->founders[i].name));
         rd_roster_set(&agreement, &record);
     }
-    int rc = rd_roster_save_as(d->options->store, AGREEMENT, &agreement, d->err);
+    int rc = rd_roster_save(d->options->store, AGREEMENT, &agreement, d->err);
     if (rc < 0)
         return rc;
     memcpy(f->self->agreed, proposal, PROPOSAL_SIZE);
@@ -308,19 +305,18 @@ static int resume(struct rd_founding *f, const struct rd_roster *agreement, enum
 /* Only the first node can have a store with the incarnation that it proposed, and no frame in it. */
 static int finish_bootstrap(struct rd_daemon *d) {
     struct rd_log *log;
-    struct rd_log_about about;
     int rc = rd_log_open(d->options->store, d->config->store_id, &log, d->err);
     if (rc < 0)
         return rc;
-    rd_log_about(log, &about);
+    uint64_t last = rd_log_about(log).last;
     rd_log_close(log);
-    return about.last > 0 ? 0 : rd_log_bootstrap(d->options->store, d->config->store_id, d->config->node, 0, d->err);
+    return last > 0 ? 0 : rd_log_bootstrap(d->options->store, d->config->store_id, d->config->node, 0, d->err);
 }
 
 int rd_founding_open(struct rd_daemon *d, enum rd_store_state state) {
     struct rd_roster agreement;
     struct esdb_error err = {0};
-    int rc = d->roster.finalized ? ESDB_ENOTFOUND : rd_roster_load_as(d->options->store, AGREEMENT, &agreement, &err);
+    int rc = d->roster.finalized ? ESDB_ENOTFOUND : rd_roster_load(d->options->store, AGREEMENT, &agreement, &err);
     bool agreed = rc == 0;
     if (!agreed && rc != ESDB_ENOTFOUND)
         return es_fail(d->err, ESDB_ECORRUPT, "%s", err.text);

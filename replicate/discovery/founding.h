@@ -5,10 +5,10 @@
 
 #include "replicate/node/daemon_internal.h"
 
-/*   16 16  the sender's nonce
+/* RD_FOUNDING:
+ *   16 16  the sender's nonce
  *   32 32  the proposal to which it has agreed; zeros: none
  *   64     the names that it expects, sorted and separated by commas */
-#define RD_FOUNDING 54u
 #define RD_FOUNDING_HEAD 64u
 #define RD_FOUNDERS_TEXT_SIZE (REP_SERVERS_MAX * (RD_NAME_MAX + 1))
 
@@ -16,7 +16,7 @@
  * cluster that is not formed yet. Completes a founding that was interrupted. The functions below accept NULL. */
 int rd_founding_open(struct rd_daemon *d, enum rd_store_state state);
 void rd_founding_tick(struct rd_founding *f);
-bool rd_founding_take(struct rd_founding *f, size_t peer, const unsigned char *bytes, size_t len, const char **why);
+const char *rd_founding_take(struct rd_founding *f, const struct rd_message *in);
 /* Returns whether a node must wait until the cluster is formed, since it is not a founder. */
 bool rd_founding_excludes(const struct rd_founding *f, const char *name);
 /* Returns for whom this node waits, and why; NULL: it is not founding a cluster. */

@@ -145,7 +145,7 @@ static void ask(struct rd_fetch *f) {
     rd_ask_manifest_encode(
         &(struct rd_ask_manifest){.number = ++f->number, .first = have + 1, .upto = f->upto, .checksum = f->checksum},
         m);
-    rd_net_send(d->net, f->peer, &(struct rep_bytes){m, sizeof m}, 1);
+    rd_net_send_bytes(d->net, f->peer, m, sizeof m);
 }
 
 static void try_another(struct rd_fetch *f) {
@@ -365,7 +365,7 @@ static void ask_chunks(struct rd_fetch *f) {
         uint64_t left = f->size - f->asked;
         uint32_t len = left < RD_CHUNK_BYTES ? (uint32_t)left : RD_CHUNK_BYTES;
         rd_ask_chunk_encode(&(struct rd_ask_chunk){f->number, f->outline[f->at].first_index, f->asked, len}, m);
-        if (!rd_net_send(d->net, f->peer, &(struct rep_bytes){m, sizeof m}, 1))
+        if (!rd_net_send_bytes(d->net, f->peer, m, sizeof m))
             return;
         f->asked += len;
     }
@@ -428,23 +428,22 @@ static void go_on(struct rd_fetch *f) {
     tell_progress(f);
 }
 
-static bool take_chunk(struct rd_fetch *f, const struct rd_chunk *p) {
+static void take_chunk(struct rd_fetch *f, const struct rd_chunk *p) {
     if (f->state != FETCHING || !f->begun_segment || p->number != f->number ||
         p->segment != f->outline[f->at].first_index || p->offset != f->came || p->offset + p->len > f->asked)
-        return true; /* late, or not what was requested */
+        return; /* late, or not what was requested */
     f->heard = rd_now(f->d);
     if (p->len == 0) {
         try_another(f);
-        return true;
+        return;
     }
     if ((!f->inbox && !(f->inbox = malloc(WINDOW))) || (!f->outbox && !(f->outbox = malloc(WINDOW))))
-        return true;
+        return;
     memcpy(f->inbox + f->inbox_len, p->at, p->len);
     f->inbox_len += p->len;
     f->came += p->len;
     f->bytes += p->len;
     go_on(f);
-    return true;
 }
 
 /* ---- manifests ---- */
@@ -469,7 +468,7 @@ static bool begin_manifest(struct rd_fetch *f) {
     return f->at < f->count && f->outline[f->at].first_index == segment;
 }
 
-static void took_manifest(struct rd_fetch *f, const struct rd_manifest *m) {
+static void take_manifest(struct rd_fetch *f, const struct rd_manifest *m) {
     struct rd_daemon *d = f->d;
     if (f->state != ASKING || m->number != f->number || m->upto != f->upto || working(f))
         return;
@@ -507,19 +506,18 @@ static void took_manifest(struct rd_fetch *f, const struct rd_manifest *m) {
     go_on(f);
 }
 
-bool rd_fetch_take(struct rd_fetch *f, size_t peer, const unsigned char *bytes, size_t len, unsigned type,
-                   const char **why) {
+const char *rd_fetch_take(struct rd_fetch *f, const struct rd_message *in) {
     struct rd_manifest m;
     struct rd_chunk p;
-    *why = type == RD_MANIFEST ? rd_manifest_decode(bytes, len, &m) : rd_chunk_decode(bytes, len, &p);
-    if (*why)
-        return false;
-    if (peer != f->peer)
-        return true;
-    if (type == RD_CHUNK)
-        return take_chunk(f, &p);
-    took_manifest(f, &m);
-    return true;
+    bool is_chunk = in->type == RD_CHUNK;
+    const char *why = is_chunk ? rd_chunk_decode(in->bytes, in->len, &p) : rd_manifest_decode(in->bytes, in->len, &m);
+    if (why || in->peer != f->peer)
+        return why;
+    if (is_chunk)
+        take_chunk(f, &p);
+    else
+        take_manifest(f, &m);
+    return NULL;
 }
 
 /* ---- what the driver asks for ---- */

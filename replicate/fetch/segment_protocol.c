@@ -1,8 +1,6 @@
 #include "replicate/fetch/segment_protocol.h"
 
-#include "format/bytes.h"
-
-/* After the common head (u16 type, u16 zero, u32 size, u64 number):
+/* After the common head (wire.h):
  *    ASK_MANIFEST  16 u64 first     24 u64 upto      32 u64 checksum
  *    MANIFEST      16 u64 upto      24 u32 count     28 u32 zero       32 outlines, 48 bytes each:
  *                   0 u64 first_index   8 u64 first_position  16 u64 prev_checksum
@@ -23,13 +21,6 @@ size_t rd_segment_message_size_max(unsigned type) {
     return 0;
 }
 
-static void put_head(unsigned char *out, unsigned type, size_t size, uint64_t number) {
-    fmt_put16(out, (uint16_t)type);
-    fmt_put16(out + 2, 0);
-    fmt_put32(out + 4, (uint32_t)size);
-    fmt_put64(out + 8, number);
-}
-
 static const char *check_head(const unsigned char *at, size_t len, unsigned type, size_t min, size_t max) {
     if (len < min || len > max || len < REP_MESSAGE_HEAD || fmt_get16(at) != type || fmt_get32(at + 4) != len)
         return "sent a message of invalid size";
@@ -37,7 +28,7 @@ static const char *check_head(const unsigned char *at, size_t len, unsigned type
 }
 
 void rd_ask_manifest_encode(const struct rd_ask_manifest *m, unsigned char out[RD_ASK_SIZE]) {
-    put_head(out, RD_ASK_MANIFEST, RD_ASK_SIZE, m->number);
+    rd_put_head(out, RD_ASK_MANIFEST, RD_ASK_SIZE, m->number);
     fmt_put64(out + 16, m->first);
     fmt_put64(out + 24, m->upto);
     fmt_put64(out + 32, m->checksum);
@@ -52,7 +43,7 @@ const char *rd_ask_manifest_decode(const unsigned char *at, size_t len, struct r
 }
 
 void rd_manifest_head(const struct rd_manifest *m, unsigned char out[RD_MANIFEST_HEAD]) {
-    put_head(out, RD_MANIFEST, RD_MANIFEST_HEAD + (size_t)m->count * RD_OUTLINE_SIZE, m->number);
+    rd_put_head(out, RD_MANIFEST, RD_MANIFEST_HEAD + (size_t)m->count * RD_OUTLINE_SIZE, m->number);
     fmt_put64(out + 16, m->upto);
     fmt_put32(out + 24, m->count);
     fmt_put32(out + 28, 0);
@@ -98,7 +89,7 @@ const char *rd_manifest_decode(const unsigned char *at, size_t len, struct rd_ma
 }
 
 void rd_ask_chunk_encode(const struct rd_ask_chunk *m, unsigned char out[RD_ASK_SIZE]) {
-    put_head(out, RD_ASK_CHUNK, RD_ASK_SIZE, m->number);
+    rd_put_head(out, RD_ASK_CHUNK, RD_ASK_SIZE, m->number);
     fmt_put64(out + 16, m->segment);
     fmt_put64(out + 24, m->offset);
     fmt_put32(out + 32, m->len);
@@ -120,7 +111,7 @@ const char *rd_ask_chunk_decode(const unsigned char *at, size_t len, struct rd_a
 }
 
 void rd_chunk_head(const struct rd_chunk *m, unsigned char out[RD_CHUNK_HEAD]) {
-    put_head(out, RD_CHUNK, RD_CHUNK_HEAD + (size_t)m->len, m->number);
+    rd_put_head(out, RD_CHUNK, RD_CHUNK_HEAD + (size_t)m->len, m->number);
     fmt_put64(out + 16, m->segment);
     fmt_put64(out + 24, m->offset);
     fmt_put32(out + 32, m->len);

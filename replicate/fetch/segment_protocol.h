@@ -4,18 +4,9 @@
 #define RD_FETCH_SEGMENT_PROTOCOL_H
 
 #include "libcore/replica/segment_check.h"
-#include "replicate/raft/message.h"
+#include "replicate/net/wire.h"
 
-/* Message types in addition to those of daemon_internal.h; never renumbered. */
-enum rd_segment_message_type {
-    RD_ASK_MANIFEST = 64,
-    RD_MANIFEST = 65,
-    RD_ASK_CHUNK = 66,
-    RD_CHUNK = 67,
-};
-
-#define RD_CHUNK_BYTES \
-    (256u << 10) /* maximum size of a chunk, which bounds the delay of other messages on the same connection */
+#define RD_CHUNK_BYTES (256u << 10) /* at most, which bounds the delay of other messages on the same connection */
 #define RD_CHUNK_HEAD 40u
 #define RD_ASK_SIZE 40u
 #define RD_MANIFEST_HEAD 32u

@@ -167,25 +167,24 @@ static void next_question(struct rd_segment_server *g) {
 
 /* ---- requests ---- */
 
-bool rd_segment_server_take(struct rd_segment_server *g, size_t peer, const unsigned char *bytes, size_t len,
-                            unsigned type, const char **why) {
-    struct question q = {.peer = peer, .manifest = type == RD_ASK_MANIFEST};
-    *why = q.manifest ? rd_ask_manifest_decode(bytes, len, &q.ask_manifest)
-                      : rd_ask_chunk_decode(bytes, len, &q.ask_chunk);
-    if (*why)
-        return false;
+const char *rd_segment_server_take(struct rd_segment_server *g, const struct rd_message *in) {
+    struct question q = {.peer = in->peer, .manifest = in->type == RD_ASK_MANIFEST};
+    const char *why = q.manifest ? rd_ask_manifest_decode(in->bytes, in->len, &q.ask_manifest)
+                                 : rd_ask_chunk_decode(in->bytes, in->len, &q.ask_chunk);
+    if (why)
+        return why;
     size_t of_peer = 0;
     for (size_t i = 0; i < g->count; i++)
-        of_peer += g->asked[(g->first + i) % ASKED_MAX].peer == peer;
+        of_peer += g->asked[(g->first + i) % ASKED_MAX].peer == in->peer;
     if (g->count == ASKED_MAX || of_peer >= ASKED_PEER_MAX)
-        return true;                                                       /* it will repeat the request */
+        return NULL;                                                       /* it will repeat the request */
     if (q.manifest && q.ask_manifest.upto > rep_committed(g->d->driver)) { /* uncommitted frames are not served */
         unsigned char head[RD_MANIFEST_HEAD];
         rd_manifest_head(&(struct rd_manifest){.number = q.ask_manifest.number, .upto = q.ask_manifest.upto}, head);
-        rd_net_send(g->d->net, peer, &(struct rep_bytes){head, sizeof head}, 1);
-        return true;
+        rd_net_send_bytes(g->d->net, in->peer, head, sizeof head);
+        return NULL;
     }
     g->asked[(g->first + g->count++) % ASKED_MAX] = q;
     next_question(g);
-    return true;
+    return NULL;
 }

@@ -15,10 +15,9 @@ int rd_health_open(struct rd_daemon *d, struct rd_health **out);
 void rd_health_close(struct rd_health *h); /* after the event loop has ended; NULL is allowed */
 void rd_health_tick(struct rd_health *h);
 
-size_t rd_health_size_max(unsigned type); /* 0: another type */
 /* Returns whether a message is a probe or answers one. A node without a store takes these, too. */
-bool rd_health_is_message(const unsigned char *bytes);
-bool rd_health_take(struct rd_health *h, size_t peer, const unsigned char *bytes, size_t len, const char **why);
+bool rd_health_is_message(const struct rd_message *in);
+const char *rd_health_take(struct rd_health *h, const struct rd_message *in);
 
 bool rd_survey_is_question(const char *question);
 /* Handles a request of a local client. The answer is passed to rd_client_text unless the client is forgotten first. */
@@ -51,6 +50,8 @@ enum rd_condition {
     RD_OTHER_INCARNATION,
 };
 
+#define RD_PROBE_SIZE 24u
+#define RD_REPORT_HEAD 64u
 #define RD_REPORT_ERROR_SIZE 192u
 
 struct rd_report {

@@ -1,8 +1,6 @@
 /* metrics.c: serves this node's metrics for Prometheus (text format 0.0.4) and its health for orchestrators, over
  * HTTP/1.0. */
 #include <errno.h>
-#include <netdb.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -12,6 +10,7 @@
 #include "replicate/discovery/discovery.h"
 #include "replicate/discovery/founding.h"
 #include "replicate/health/health.h"
+#include "replicate/net/resolve.h"
 
 #define REQUEST_MAX 4096u /* requests of scrapers are shorter */
 #define SCRAPERS_MAX 64u
@@ -273,9 +272,8 @@ static int listen_on(struct rd_metrics *m, const struct addrinfo *found) {
 }
 
 int rd_metrics_open(struct rd_daemon *d, struct rd_metrics **out, struct esdb_error *err) {
-    const struct rd_address *a = &d->config->metrics;
-    struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICSERV}, *found;
-    char port[8];
+    const struct rd_address *a = &d->config->metrics, loopback = {"127.0.0.1", a->port};
+    struct addrinfo *found;
     if (!a->host[0])
         return 0;
     struct rd_metrics *m = calloc(1, sizeof *m);
@@ -283,14 +281,13 @@ int rd_metrics_open(struct rd_daemon *d, struct rd_metrics **out, struct esdb_er
         return es_fail(err, -ENOMEM, "metrics");
     m->d = d;
     *out = m;
-    snprintf(port, sizeof port, "%u", a->port);
     /* localhost must work without a name service, too */
-    int rc = getaddrinfo(strcmp(a->host, "localhost") == 0 ? "127.0.0.1" : a->host, port, &hints, &found);
+    int rc = rd_resolve(strcmp(a->host, "localhost") == 0 ? &loopback : a, SOCK_STREAM, 0, &found);
     if (rc != 0)
         return es_fail(err, ESDB_EUSAGE, "metrics: %s: %s", a->host, gai_strerror(rc));
     rc = listen_on(m, found);
     freeaddrinfo(found);
-    return rc < 0 ? es_fail(err, rc, "metrics: %s:%s", a->host, port) : 0;
+    return rc < 0 ? es_fail(err, rc, "metrics: %s:%u", a->host, a->port) : 0;
 }
 
 void rd_metrics_tick(struct rd_metrics *m) {

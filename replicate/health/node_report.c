@@ -46,8 +46,7 @@ enum rd_condition rd_own_condition(const struct rd_health *h) {
 
 /* Returns a report without a frame. */
 static struct rd_report describe(const struct rd_daemon *d, enum rd_condition condition) {
-    struct rd_log_about about;
-    rd_log_about(d->log, &about);
+    const struct rd_log_about about = rd_log_about(d->log);
     return (struct rd_report){.condition = condition,
                               .leads = rep_leader(d->driver) == d->raft_id,
                               .incarnation = about.incarnation,

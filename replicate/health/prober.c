@@ -11,13 +11,9 @@
  * disk. */
 #include <string.h>
 
-#include "format/bytes.h"
 #include "replicate/fetch/segment_protocol.h"
 #include "replicate/health/health.h"
 
-enum { RD_PROBE = 40, RD_REPORT = 41 };
-#define PROBE_SIZE 24u
-#define REPORT_HEAD 64u
 #define LEADS 1u
 
 #define OURS (UINT64_C(1) << 63) /* set in the numbers of probes, unlike in those of reads and fetches */
@@ -65,30 +61,28 @@ static void take_report(struct rd_health *h, size_t peer, uint64_t number, const
 /* Returns the incarnation for which a peer is being refused; 0: none. */
 static uint64_t other_incarnation(const struct rd_daemon *d, size_t peer) {
     const struct rd_peer *p = &d->peers[peer];
-    struct rd_log_about own;
-    rd_log_about(d->log, &own);
+    const struct rd_log_about own = rd_log_about(d->log);
     if (p->incarnation == d->roster.supersedes && p->version >= RD_VERSION_MEMBERS) /* it stops when it learns that */
         return 0;
     return p->incarnation != own.incarnation && rd_now(d) - p->heard < REFUSED_MS ? p->incarnation : 0;
 }
 
 static bool send_probe(struct rd_daemon *d, const struct rd_probe *p) {
-    unsigned char m[PROBE_SIZE] = {0};
+    unsigned char m[RD_PROBE_SIZE] = {0};
     if (rd_net_version(d->net, p->peer) < RD_VERSION_MEMBERS)
-        return rd_send_number(d, p->peer, RD_ASK_COMMITTED, p->number);
-    fmt_put16(m, RD_PROBE);
-    fmt_put32(m + 4, sizeof m);
-    fmt_put64(m + 8, p->number);
+        return rd_net_send_number(d->net, p->peer, RD_ASK_COMMITTED, p->number);
+    rd_put_head(m, RD_PROBE, sizeof m, p->number);
     fmt_put64(m + 16, p->index);
-    return rd_net_send(d->net, p->peer, &(struct rep_bytes){m, sizeof m}, 1);
+    return rd_net_send_bytes(d->net, p->peer, m, sizeof m);
 }
 
 /* Sends or repeats a probe that has no answer yet, and notes what is known so far. */
 static void keep_asking(struct rd_daemon *d, struct rd_probe *p) {
     p->report.incarnation = other_incarnation(d, p->peer);
-    p->report.condition = p->report.incarnation           ? RD_OTHER_INCARNATION
-                          : rd_net_is_up(d->net, p->peer) ? RD_SILENT
-                                                          : RD_UNREACHABLE;
+    if (p->report.incarnation)
+        p->report.condition = RD_OTHER_INCARNATION;
+    else
+        p->report.condition = rd_net_is_up(d->net, p->peer) ? RD_SILENT : RD_UNREACHABLE;
     if (p->report.condition == RD_SILENT && rd_now(d) >= p->send_at && send_probe(d, p))
         p->send_at = rd_now(d) + RESEND_MS;
 }
@@ -146,7 +140,7 @@ static void take_committed(struct rd_health *h, struct rd_probe *p, const unsign
     p->report.index = index;
     p->report.checksum = f.checksum;
     rd_ask_manifest_encode(&(struct rd_ask_manifest){p->number, index, index, f.checksum}, m);
-    rd_net_send(d->net, p->peer, &(struct rep_bytes){m, sizeof m}, 1);
+    rd_net_send_bytes(d->net, p->peer, m, sizeof m);
 }
 
 static void take_manifest(struct rd_health *h, struct rd_probe *p, bool has_frame) {
@@ -159,17 +153,17 @@ static void take_manifest(struct rd_health *h, struct rd_probe *p, bool has_fram
     finish(h, p);
 }
 
-static const char *take_older(struct rd_health *h, size_t peer, const unsigned char *bytes, size_t len) {
-    struct rd_probe *p = find(h, peer, fmt_get64(bytes + 8));
+static const char *take_older(struct rd_health *h, const struct rd_message *in) {
+    struct rd_probe *p = find(h, in->peer, in->number);
     struct rd_manifest m;
-    if (fmt_get16(bytes) == RD_COMMITTED) {
-        if (len != RD_COMMITTED_SIZE)
+    if (in->type == RD_COMMITTED) {
+        if (in->len != RD_COMMITTED_SIZE)
             return "sent an invalid answer";
         if (p && !is_answered(p))
-            take_committed(h, p, bytes);
+            take_committed(h, p, in->bytes);
         return NULL;
     }
-    const char *why = rd_manifest_decode(bytes, len, &m);
+    const char *why = rd_manifest_decode(in->bytes, in->len, &m);
     if (!why && p && p->report.older)
         take_manifest(h, p, m.count > 0);
     return why;
@@ -178,7 +172,7 @@ static const char *take_older(struct rd_health *h, size_t peer, const unsigned c
 /* ---- messages ---- */
 
 void rd_probe_answer(struct rd_health *h, size_t peer, uint64_t number, const struct rd_report *r) {
-    unsigned char m[REPORT_HEAD] = {0};
+    unsigned char m[RD_REPORT_HEAD] = {0};
     const struct rep_bytes parts[] = {{m, sizeof m}, {(const unsigned char *)r->error, strlen(r->error)}};
     if (peer == h->d->book.self) {
         take_report(h, peer, number, r);
@@ -186,9 +180,7 @@ void rd_probe_answer(struct rd_health *h, size_t peer, uint64_t number, const st
     }
     if (rd_net_version(h->d->net, peer) < RD_VERSION_MEMBERS) /* it may have been downgraded since it asked */
         return;
-    fmt_put16(m, RD_REPORT);
-    fmt_put32(m + 4, (uint32_t)(parts[0].len + parts[1].len));
-    fmt_put64(m + 8, number);
+    rd_put_head(m, RD_REPORT, parts[0].len + parts[1].len, number);
     fmt_put32(m + 16, r->condition);
     fmt_put32(m + 20, r->leads ? LEADS : 0);
     fmt_put64(m + 24, r->incarnation);
@@ -200,7 +192,7 @@ void rd_probe_answer(struct rd_health *h, size_t peer, uint64_t number, const st
 }
 
 static bool decode_report(const unsigned char *at, size_t len, struct rd_report *out) {
-    if (len < REPORT_HEAD || len - REPORT_HEAD >= sizeof out->error || fmt_get32(at + 16) > RD_STALLED ||
+    if (len < RD_REPORT_HEAD || len - RD_REPORT_HEAD >= sizeof out->error || fmt_get32(at + 16) > RD_STALLED ||
         fmt_get32(at + 20) > LEADS)
         return false;
     *out = (struct rd_report){.condition = (enum rd_condition)fmt_get32(at + 16),
@@ -210,30 +202,25 @@ static bool decode_report(const unsigned char *at, size_t len, struct rd_report 
                               .committed = fmt_get64(at + 40),
                               .index = fmt_get64(at + 48),
                               .checksum = fmt_get64(at + 56)};
-    memcpy(out->error, at + REPORT_HEAD, len - REPORT_HEAD);
+    memcpy(out->error, at + RD_REPORT_HEAD, len - RD_REPORT_HEAD);
     return true;
 }
 
-size_t rd_health_size_max(unsigned type) {
-    return type == RD_PROBE ? PROBE_SIZE : type == RD_REPORT ? REPORT_HEAD + RD_REPORT_ERROR_SIZE - 1 : 0;
+bool rd_health_is_message(const struct rd_message *in) {
+    if (in->type == RD_COMMITTED || in->type == RD_MANIFEST)
+        return in->number & OURS;
+    return in->type == RD_PROBE || in->type == RD_REPORT;
 }
 
-bool rd_health_is_message(const unsigned char *bytes) {
-    unsigned type = fmt_get16(bytes);
-    return rd_health_size_max(type) || ((type == RD_COMMITTED || type == RD_MANIFEST) && fmt_get64(bytes + 8) & OURS);
-}
-
-bool rd_health_take(struct rd_health *h, size_t peer, const unsigned char *bytes, size_t len, const char **why) {
+const char *rd_health_take(struct rd_health *h, const struct rd_message *in) {
     struct rd_report r;
-    unsigned type = fmt_get16(bytes);
-    *why = NULL;
-    if (type == RD_PROBE && len == PROBE_SIZE)
-        rd_report_request(h, peer, fmt_get64(bytes + 8), fmt_get64(bytes + 16));
-    else if (type == RD_REPORT && decode_report(bytes, len, &r))
-        take_report(h, peer, fmt_get64(bytes + 8), &r);
-    else if (type == RD_PROBE || type == RD_REPORT)
-        *why = "sent an invalid probe or report";
+    if (in->type != RD_PROBE && in->type != RD_REPORT)
+        return take_older(h, in);
+    if (in->type == RD_PROBE && in->len == RD_PROBE_SIZE)
+        rd_report_request(h, in->peer, in->number, fmt_get64(in->bytes + 16));
+    else if (in->type == RD_REPORT && decode_report(in->bytes, in->len, &r))
+        take_report(h, in->peer, in->number, &r);
     else
-        *why = take_older(h, peer, bytes, len);
-    return *why == NULL;
+        return "sent an invalid probe or report";
+    return NULL;
 }

@@ -1,8 +1,7 @@
 /* status.c: status of this node and its cluster, for local tools. */
-#include <stdio.h>
+#include <inttypes.h>
 #include <string.h>
 
-#include "libcore/base/buffer.h"
 #include "libcore/os/calls.h"
 #include "replicate/health/health.h"
 #include "replicate/node/daemon_internal.h"
@@ -11,120 +10,145 @@ static const char *role_of(const struct rd_daemon *d) {
     return d->leads ? "leader" : d->leader ? "follower" : "candidate";
 }
 
-/* Puts the address of a peer, if it has one. */
-static void put_address(const struct rd_daemon *d, size_t peer, const char *before, const char *after,
-                        struct es_buffer *out) {
-    char text[RD_ADDRESS_TEXT_SIZE];
-    if (peer < d->book.count)
-        es_buffer_printf(out, "%s%s%s", before, rd_address_print(&d->book.nodes[peer].address, text), after);
+/* What this node knows about a member. Only the leader knows the progress of the others. */
+struct member {
+    size_t peer;
+    bool self, connected, has_progress;
+    unsigned long long match, lag, lag_bytes;
+};
+
+static struct member examine(const struct rd_daemon *d, const struct rep_server *s) {
+    struct member out = {.peer = rd_member_peer(d, s->id), .self = s->id == d->raft_id};
+    uint64_t match = 0;
+    out.connected = out.self || rd_net_is_up(d->net, out.peer);
+    out.has_progress = d->leads && !out.self && rep_match(d->driver, s->id, &match);
+    out.match = match;
+    out.lag = rep_next_index(d->driver) - 1 - match;
+    out.lag_bytes = out.has_progress ? rd_log_behind(d->log, match) : 0;
+    return out;
 }
 
-static void put_member(const struct rd_daemon *d, const struct rep_server *s, bool json, struct es_buffer *out) {
-    uint64_t last = rep_next_index(d->driver) - 1;
-    size_t peer = rd_member_peer(d, s->id);
-    bool self = s->id == d->raft_id, known = d->leads && !self;
-    uint64_t match = self ? last : 0;
-    if (known)
-        known = rep_match(d->driver, s->id, &match);
-    bool up = self || (peer < d->book.count && rd_net_is_up(d->net, peer));
-    const char *role = s->role == REP_VOTER ? "voter" : rd_is_replica(d, s->address) ? "replica" : "standby";
-    if (json) {
-        es_buffer_printf(out, "{\"name\":\"%s\",\"raft_id\":\"%016llx\",\"role\":\"%s\",\"self\":%s,\"connected\":%s",
-                         s->address, (unsigned long long)s->id, role, self ? "true" : "false", up ? "true" : "false");
-        if (known)
-            es_buffer_printf(out, ",\"match\":%llu,\"lag\":%llu,\"lag_bytes\":%llu,\"queued_bytes\":%zu",
-                             (unsigned long long)match, (unsigned long long)(last - match),
-                             (unsigned long long)rd_log_behind(d->log, match),
-                             peer < d->book.count ? rd_net_queued(d->net, peer) : 0);
-        put_address(d, peer, ",\"address\":\"", "\"", out);
-        es_buffer_printf(out, "}");
-        return;
+/* It is configured and should be a member, but is none. */
+static bool is_absent(const struct rd_daemon *d, size_t peer) {
+    return !rd_member_named(d, d->book.nodes[peer].name) && !rd_is_removed(d, d->book.nodes[peer].name);
+}
+
+/* ---- as JSON ---- */
+
+static void put_member(const struct rd_daemon *d, const struct rep_server *s, struct es_buffer *out) {
+    const struct member it = examine(d, s);
+    char address[RD_ADDRESS_TEXT_SIZE];
+    es_put_object(out, NULL);
+    es_put_string(out, "name", s->address);
+    es_put_formatted(out, "raft_id", "%016llx", (unsigned long long)s->id);
+    es_put_string(out, "role", rd_member_role(d, s));
+    es_put_bool(out, "self", it.self);
+    es_put_bool(out, "connected", it.connected);
+    if (it.has_progress) {
+        es_put_number(out, "match", it.match);
+        es_put_number(out, "lag", it.lag);
+        es_put_number(out, "lag_bytes", it.lag_bytes);
+        es_put_number(out, "queued_bytes", it.connected ? rd_net_queued(d->net, it.peer) : 0);
     }
-    es_buffer_printf(out, "%-16s %-8s %-12s", s->address, self && rd_was_removed(d) ? "removed" : role,
-                     self ? "this node"
-                     : up ? "connected"
-                          : "unreachable");
-    if (known && match == 0 && !up) /* it has not answered this leader yet */
+    if (it.peer < d->book.count)
+        es_put_string(out, "address", rd_address_print(&d->book.nodes[it.peer].address, address));
+    es_put_end(out);
+}
+
+static void put_status(const struct rd_daemon *d, struct es_buffer *out) {
+    const struct rep_server *s;
+    size_t count = rep_members(d->driver, &s);
+    struct rd_diagnosis why = {""};
+    es_put_object(out, NULL);
+    es_put_string(out, "node", d->config->node);
+    es_put_string(out, "role", role_of(d));
+    es_put_string(out, "leader", rd_leader_name(d, ""));
+    es_put_number(out, "term", rep_term(d->driver));
+    es_put_number(out, "commit", rep_committed(d->driver));
+    es_put_number(out, "last", rep_next_index(d->driver) - 1);
+    es_put_bool(out, "healthy", !rd_is_unhealthy(d, &why));
+    es_put_string(out, "trouble", why.text);
+    es_put_array(out, "members");
+    for (size_t i = 0; i < count; i++)
+        put_member(d, &s[i], out);
+    es_put_array_end(out);
+    es_put_array(out, "not_joined");
+    for (size_t i = 0; i < d->book.count; i++)
+        if (is_absent(d, i))
+            es_put_string(out, NULL, d->book.nodes[i].name);
+    es_put_array_end(out);
+    es_put_array(out, "invited");
+    for (size_t i = 0; i < d->roster.count; i++)
+        if (rd_record_is_invited(&d->roster.records[i], es_clock_us()))
+            es_put_string(out, NULL, d->roster.records[i].name);
+    es_put_array_end(out);
+    es_put_bool(out, "finalized", d->roster.finalized);
+    es_put_end(out);
+    es_buffer_add_string(out, "\n");
+}
+
+static void put_leader(const struct rd_daemon *d, struct es_buffer *out) {
+    es_put_object(out, NULL);
+    es_put_number(out, "term", rep_term(d->driver));
+    es_put_string(out, "leader", rd_leader_name(d, ""));
+    es_put_end(out);
+    es_buffer_add_string(out, "\n");
+}
+
+/* ---- for people ---- */
+
+#define COLUMNS "%-16s %-8s %-12s"
+
+static void print_member(const struct rd_daemon *d, const struct rep_server *s, struct es_buffer *out) {
+    const struct member it = examine(d, s);
+    const char *connection = it.connected ? "connected" : "unreachable";
+    char address[RD_ADDRESS_TEXT_SIZE];
+    es_buffer_printf(out, COLUMNS, s->address, it.self && rd_was_removed(d) ? "removed" : rd_member_role(d, s),
+                     it.self ? "this node" : connection);
+    if (it.has_progress && it.match == 0 && !it.connected) /* it has not answered this leader yet */
         es_buffer_printf(out, " progress unknown");
-    else if (known)
-        es_buffer_printf(out, " match %llu, lag %llu (%llu bytes)", (unsigned long long)match,
-                         (unsigned long long)(last - match), (unsigned long long)rd_log_behind(d->log, match));
-    put_address(d, peer, " at ", "", out);
+    else if (it.has_progress)
+        es_buffer_printf(out, " match %llu, lag %llu (%llu bytes)", it.match, it.lag, it.lag_bytes);
+    if (it.peer < d->book.count)
+        es_buffer_printf(out, " at %s", rd_address_print(&d->book.nodes[it.peer].address, address));
 }
 
-/* Lists the configured nodes that should be members but are not. */
-static void put_absent(const struct rd_daemon *d, bool json, struct es_buffer *out) {
-    size_t count = 0;
-    for (size_t i = 0; i < d->book.count; i++) {
-        const char *name = d->book.nodes[i].name;
-        if (rd_member_named(d, name) || rd_is_removed(d, name))
-            continue;
-        if (json) {
-            es_buffer_printf(out, "%s\"%s\"", count++ ? "," : "", name);
-            continue;
-        }
-        es_buffer_printf(out, "%-16s %-8s %-12s", name, "-", "not joined");
-        put_address(d, i, " at ", "\n", out);
-    }
-}
-
-static void put_invited(const struct rd_daemon *d, bool json, struct es_buffer *out) {
-    uint64_t now = es_clock_us();
-    size_t count = 0;
-    for (size_t i = 0; i < d->roster.count; i++) {
-        const struct rd_record *r = &d->roster.records[i];
-        if (!rd_record_is_invited(r, now))
-            continue;
-        if (json)
-            es_buffer_printf(out, "%s\"%s\"", count++ ? "," : "", r->name);
-        else
-            es_buffer_printf(out, "%-16s %-8s %-12s for another %llu min%s%s\n", r->name, "-", "invited",
-                             (unsigned long long)((r->expires_us - now) / 60000000),
-                             r->replaces[0] ? ", to replace " : "", r->replaces);
-    }
-}
-
-static void put_members(const struct rd_daemon *d, bool json, const char *between, struct es_buffer *out) {
+/* Prints a line for each member, or an empty one. */
+static void print_members(const struct rd_daemon *d, bool json, struct es_buffer *out) {
     const struct rep_server *s;
     size_t count = rep_members(d->driver, &s);
     for (size_t i = 0; i < count; i++) {
-        if (i > 0)
-            es_buffer_printf(out, "%s", between);
-        put_member(d, &s[i], json, out);
+        es_buffer_add_string(out, i > 0 ? "\n" : "");
+        (json ? put_member : print_member)(d, &s[i], out);
     }
+    es_buffer_add_string(out, "\n");
 }
 
-static void put_status(const struct rd_daemon *d, bool json, struct es_buffer *out) {
+static void print_status(const struct rd_daemon *d, struct es_buffer *out) {
     struct rd_diagnosis why = {""};
     bool wrong = rd_is_unhealthy(d, &why);
-    const char *leader = d->leader ? rd_member_name(d, d->leader) : "";
-    unsigned long long term = rep_term(d->driver), commit = rep_committed(d->driver),
-                       last = rep_next_index(d->driver) - 1;
-    if (json) {
-        es_buffer_printf(
-            out, "{\"node\":\"%s\",\"role\":\"%s\",\"leader\":\"%s\",\"term\":%llu,\"commit\":%llu,\"last\":%llu,",
-            d->config->node, role_of(d), leader, term, commit, last);
-        es_buffer_printf(out, "\"healthy\":%s,\"trouble\":\"%s\",\"members\":[", wrong ? "false" : "true", why.text);
-        put_members(d, true, ",", out);
-        es_buffer_printf(out, "],\"not_joined\":[");
-        put_absent(d, true, out);
-        es_buffer_printf(out, "],\"invited\":[");
-        put_invited(d, true, out);
-        es_buffer_printf(out, "],\"finalized\":%s}\n", d->roster.finalized ? "true" : "false");
-        return;
-    }
-    es_buffer_printf(out, "node %s: %s, leader %s, term %llu, commit %llu, last %llu\n", d->config->node,
-                     rd_was_removed(d) && !d->leads ? "removed" : role_of(d), d->leader ? leader : "none", term, commit,
-                     last);
+    char address[RD_ADDRESS_TEXT_SIZE];
+    uint64_t now = es_clock_us();
+    es_buffer_printf(out, "node %s: %s, leader %s, term %" PRIu64 ", commit %" PRIu64 ", last %" PRIu64 "\n",
+                     d->config->node, rd_was_removed(d) && !d->leads ? "removed" : role_of(d),
+                     rd_leader_name(d, "none"), rep_term(d->driver), rep_committed(d->driver),
+                     rep_next_index(d->driver) - 1);
     es_buffer_printf(out, "%s%s\n", wrong ? "not healthy: " : "healthy", why.text);
-    put_members(d, false, "\n", out);
-    es_buffer_printf(out, "\n");
-    put_absent(d, false, out);
-    put_invited(d, false, out);
+    print_members(d, false, out);
+    for (size_t i = 0; i < d->book.count; i++)
+        if (is_absent(d, i))
+            es_buffer_printf(out, COLUMNS " at %s\n", d->book.nodes[i].name, "-", "not joined",
+                             rd_address_print(&d->book.nodes[i].address, address));
+    for (const struct rd_record *r = d->roster.records; r < d->roster.records + d->roster.count; r++)
+        if (rd_record_is_invited(r, now))
+            es_buffer_printf(out, COLUMNS " for another %" PRIu64 " min%s%s\n", r->name, "-", "invited",
+                             (r->expires_us - now) / 60000000, r->replaces[0] ? ", to replace " : "", r->replaces);
     if (d->cluster.formed && !d->roster.finalized)
         es_buffer_printf(
             out, "the upgrade is not finalized; once every node runs this version, run esdb-cluster finalize\n");
 }
+
+/* ---- questions ---- */
 
 static int transfer(struct rd_daemon *d, const char *name, struct es_buffer *out) {
     const struct rep_server *s = rd_member_named(d, name);
@@ -143,18 +167,18 @@ static int transfer(struct rd_daemon *d, const char *name, struct es_buffer *out
         return 0;
     }
     size_t peer = rd_member_peer(d, s->id);
-    if (d->leads && (peer == d->book.count || !rd_net_is_up(d->net, peer))) {
+    if (d->leads && (!rd_net_is_up(d->net, peer))) {
         es_buffer_printf(out, "cannot transfer leadership: %s cannot be reached", name);
         return ESDB_EUNAVAILABLE;
     }
     size_t leader = rd_member_peer(d, d->leader);
-    if (!d->leads && leader < d->book.count && rd_net_is_up(d->net, leader) &&
+    if (!d->leads && rd_net_is_up(d->net, leader) &&
         rd_net_version(d->net, leader) < RD_VERSION_MEMBERS) { /* it would close the connection */
         es_buffer_printf(out, "the leader, %s, runs an earlier version; run this command there",
                          d->book.nodes[leader].name);
         return ESDB_EUNAVAILABLE;
     }
-    if (d->leads ? rd_transfer(d, s->id) == 0 : rd_send_number(d, leader, RD_TRANSFER, s->id))
+    if (d->leads ? rd_transfer(d, s->id) == 0 : rd_net_send_number(d->net, leader, RD_TRANSFER, s->id))
         return 0;
     es_buffer_printf(out, "cannot transfer leadership now: %s",
                      d->leads ? "a change is in progress" : "the leader cannot be reached");
@@ -182,28 +206,23 @@ static int answer_ready(const struct rd_daemon *d, struct es_buffer *out) {
 
 int rd_status_answer(struct rd_daemon *d, const char *question, struct es_buffer *out) {
     rd_cluster_events_read(d); /* the client may have appended one a moment ago */
-    if (strcmp(question, "status") == 0 || strcmp(question, "status json") == 0) {
-        put_status(d, question[6] != '\0', out);
-        return 0;
-    }
-    if (strcmp(question, "members") == 0 || strcmp(question, "members json") == 0) {
-        put_members(d, question[7] != '\0', "\n", out);
-        es_buffer_printf(out, "\n");
-        return 0;
-    }
-    if (strcmp(question, "leader") == 0 || strcmp(question, "leader json") == 0) {
-        es_buffer_printf(out, question[6] ? "{\"term\":%llu,\"leader\":\"%s\"}\n" : "term %llu leader %s\n",
-                         (unsigned long long)rep_term(d->driver),
-                         d->leader     ? rd_member_name(d, d->leader)
-                         : question[6] ? ""
-                                       : "none");
-        return 0;
-    }
     if (strcmp(question, "health") == 0)
         return answer_health(d, out);
     if (strcmp(question, "ready") == 0)
         return answer_ready(d, out);
-    if (strncmp(question, "transfer ", 9) == 0)
+    if (fmt_begins(question, "transfer "))
         return transfer(d, question + 9, out);
-    return rd_proposal_answer(d, question, out);
+    if (strcmp(question, "status") == 0)
+        print_status(d, out);
+    else if (strcmp(question, "status json") == 0)
+        put_status(d, out);
+    else if (strcmp(question, "members") == 0 || strcmp(question, "members json") == 0)
+        print_members(d, strcmp(question, "members") != 0, out);
+    else if (strcmp(question, "leader") == 0)
+        es_buffer_printf(out, "term %" PRIu64 " leader %s\n", rep_term(d->driver), rd_leader_name(d, "none"));
+    else if (strcmp(question, "leader json") == 0)
+        put_leader(d, out);
+    else
+        return rd_proposal_answer(d, question, out);
+    return 0;
 }

@@ -47,8 +47,8 @@ static void add_head(const struct rd_daemon *d, struct answer *a) {
     for (size_t i = rep_members(d->driver, &s); i > 0; i--)
         voters += s[i - 1].role == REP_VOTER;
     rd_is_unhealthy(d, &why);
-    snprintf(line, sizeof line, "%s %s %" PRIu64 " %zu %s", d->config->node,
-             d->leader ? rd_member_name(d, d->leader) : "-", rep_term(d->driver), voters, why.text);
+    snprintf(line, sizeof line, "%s %s %" PRIu64 " %zu %s", d->config->node, rd_leader_name(d, "-"),
+             rep_term(d->driver), voters, why.text);
     add_line(a, line);
 }
 
@@ -56,7 +56,7 @@ static const char *membership(const struct rd_daemon *d, const char *name) {
     const struct rep_server *s = rd_member_named(d, name);
     if (!s)
         return rd_is_removed(d, name) ? "removed" : "none";
-    return s->role == REP_VOTER ? "voter" : rd_is_replica(d, name) ? "replica" : "standby";
+    return rd_member_role(d, s);
 }
 
 static void add_node(const struct rd_health *h, size_t peer, const struct rd_report *r, struct answer *a) {

@@ -161,18 +161,20 @@ bool rd_cluster_events_known(struct rd_daemon *d) {
 
 /* ---- writing ---- */
 
-/* id_prefix: of an event that is written once per incarnation, or NULL. */
-static void record(struct rd_daemon *d, const char *type, const char *id_prefix, const char *data, int64_t expected) {
+/* id_prefix: of an event that is written once per incarnation, or NULL. Releases the data. */
+static void record(struct rd_daemon *d, const char *type, const char *id_prefix, struct es_buffer *data,
+                   int64_t expected) {
     char id[ID_SIZE];
-    if (rd_now(d) < d->cluster.writing_until)
-        return;
     const struct esdb_new_event e = {.stream_id = stream,
-                                     .event_type = {type, strlen(type)},
+                                     .event_type = fmt_text(type),
                                      .event_id = id_prefix ? unique_id(d, id_prefix, id) : (struct esdb_text){0},
-                                     .data = {data, data ? strlen(data) : 0},
+                                     .data = es_buffer_text(data),
                                      .system = true};
-    d->cluster.writing_until = rd_now(d) + WRITING_MS;
-    rd_requests_add_own(d->requests, &e, expected, WRITING_MS);
+    if (rd_now(d) >= d->cluster.writing_until && es_buffer_check(data) == 0) {
+        d->cluster.writing_until = rd_now(d) + WRITING_MS;
+        rd_requests_add_own(d->requests, &e, expected, WRITING_MS);
+    }
+    es_buffer_release(data);
 }
 
 static int64_t last_version(const struct rd_daemon *d) {
@@ -180,20 +182,18 @@ static int64_t last_version(const struct rd_daemon *d) {
 }
 
 static void record_roster(struct rd_daemon *d, const char *type, const char *id_prefix) {
-    struct rd_document data = {0};
+    struct es_buffer data = {0};
     struct rd_roster roster;
     rd_contacts_full_roster(d, &roster);
-    rd_document_put(&data, "{");
     rd_roster_put_event(&roster, &data);
-    rd_document_put(&data, "}");
-    record(d, type, id_prefix, data.at, last_version(d));
+    record(d, type, id_prefix, &data, last_version(d));
 }
 
 void rd_cluster_events_record_formed(struct rd_daemon *d) {
     for (size_t i = 0; i < d->book.count; i++) {
         if (i == d->book.self || rd_is_removed(d, d->book.nodes[i].name) || d->peers[i].version >= RD_VERSION_MEMBERS)
             continue;
-        record(d, "ClusterFormed", "formed", NULL, ESDB_ANY);
+        record(d, "ClusterFormed", "formed", &(struct es_buffer){0}, ESDB_ANY);
         return;
     }
     record_roster(d, "ClusterFormed", "formed");
@@ -204,34 +204,28 @@ void rd_cluster_events_record_recovery(struct rd_daemon *d) {
 }
 
 void rd_cluster_events_record_fork(struct rd_daemon *d) {
-    char data[64];
+    struct es_buffer data = {0};
     uint64_t position;
     if (d->cluster.fork_recorded || d->cluster.read_at == 0 || !d->roster.finalized || !rd_log_fork(d->log, &position))
         return;
-    snprintf(data, sizeof data, "{\"position\":%llu}", (unsigned long long)position);
-    record(d, "HistoryRestored", "restored", data, ESDB_ANY);
+    es_put_object(&data, NULL);
+    es_put_number(&data, "position", position);
+    es_put_end(&data);
+    record(d, "HistoryRestored", "restored", &data, ESDB_ANY);
 }
 
 void rd_cluster_events_record_join(struct rd_daemon *d, const struct rd_record *joined) {
-    struct rd_document data = {0};
-    rd_document_put(&data, "{");
+    struct es_buffer data = {0};
     rd_roster_put_change(&d->roster, joined, 1, &data);
-    rd_document_put(&data, "}");
-    record(d, "NodeJoined", NULL, data.at, last_version(d));
+    record(d, "NodeJoined", NULL, &data, last_version(d));
 }
 
-static void record_name(struct rd_daemon *d, const char *type, const char *name) {
-    char data[RD_NAME_MAX + 16];
-    snprintf(data, sizeof data, "{\"name\":\"%s\"}", name);
-    record(d, type, NULL, data, last_version(d));
-}
-
-void rd_cluster_events_record_removal(struct rd_daemon *d, const char *name) {
-    record_name(d, "NodeRemoved", name);
-}
-
-void rd_cluster_events_record_return(struct rd_daemon *d) {
-    record_name(d, "NodeAdded", d->config->node);
+void rd_cluster_events_record_name(struct rd_daemon *d, const char *type, const char *name) {
+    struct es_buffer data = {0};
+    es_put_object(&data, NULL);
+    es_put_string(&data, "name", name);
+    es_put_end(&data);
+    record(d, type, NULL, &data, last_version(d));
 }
 
 void rd_cluster_events_close(struct rd_daemon *d) {

@@ -9,7 +9,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "format/bytes.h"
 #include "libcore/base/error.h"
 #include "libcore/os/calls.h"
 #include "replicate/node/daemon_internal.h"
@@ -71,7 +70,9 @@ void rd_contacts_admit_record(struct rd_daemon *d, const struct rd_record *recor
 }
 
 void rd_own_address(const struct rd_config *c, struct rd_address *out) {
-    *out = c->advertise.host[0] ? c->advertise : c->self < c->peer_count ? c->peers[c->self].address : c->listen;
+    *out = c->self < c->peer_count ? c->peers[c->self].address : c->listen;
+    if (c->advertise.host[0])
+        *out = c->advertise;
     if (strcmp(out->host, "0.0.0.0") == 0 || strcmp(out->host, "::") == 0)
         es_host_name(out->host, sizeof out->host);
 }
@@ -187,7 +188,7 @@ void rd_contacts_save(struct rd_daemon *d) {
     struct esdb_error err = {0};
     struct rd_roster roster;
     rd_contacts_roster(d, &roster);
-    int rc = d->roster.finalized ? rd_roster_save(d->options->store, &roster, &err) : 0;
+    int rc = d->roster.finalized ? rd_roster_save(d->options->store, RD_BOOK_FILE, &roster, &err) : 0;
     if (rc == 0)
         rc = rd_discovered_save(d, &err);
     bool failed = rc < 0;
@@ -203,19 +204,21 @@ void rd_contacts_tick(struct rd_daemon *d) {
 
 void rd_contacts_send(struct rd_daemon *d, size_t peer) {
     unsigned char head[REP_MESSAGE_HEAD] = {0};
-    struct rd_document text = {0};
+    struct es_buffer text = {0};
     struct rd_roster roster;
     if (!d->roster.finalized || rd_net_version(d->net, peer) < RD_VERSION_MEMBERS)
         return;
     rd_contacts_roster(d, &roster);
-    rd_document_put(&text, "{%s%s", d->config->advertise.host[0] ? "\"advertised\":true," : "",
-                    rd_has_left(d, d->book.nodes[peer].name) ? "\"receiver_left\":true," : "");
+    es_put_object(&text, NULL);
+    if (d->config->advertise.host[0])
+        es_put_bool(&text, "advertised", true);
+    if (rd_has_left(d, d->book.nodes[peer].name))
+        es_put_bool(&text, "receiver_left", true);
     rd_roster_put(&roster, &text);
-    rd_document_put(&text, "}");
-    fmt_put16(head, RD_BOOK);
-    fmt_put32(head + 4, (uint32_t)(sizeof head + text.len));
-    const struct rep_bytes parts[] = {{head, sizeof head}, {(const unsigned char *)text.at, text.len}};
-    rd_net_send(d->net, peer, parts, 2);
+    rd_put_head(head, RD_BOOK, sizeof head + text.len, 0);
+    if (es_buffer_check(&text) == 0)
+        rd_net_send(d->net, peer, (struct rep_bytes[]){{head, sizeof head}, {text.at, text.len}}, 2);
+    es_buffer_release(&text);
 }
 
 void rd_contacts_changed(struct rd_daemon *d) {
@@ -286,19 +289,18 @@ static void note_departure(struct rd_daemon *d, uint64_t version) {
     d->left_in = version;
 }
 
-bool rd_contacts_take(struct rd_daemon *d, size_t peer, const unsigned char *bytes, size_t len, const char **why) {
-    struct rd_document text;
+const char *rd_contacts_take(struct rd_daemon *d, const struct rd_message *in) {
+    const struct esdb_text text = {(const char *)in->bytes + REP_MESSAGE_HEAD, in->len - REP_MESSAGE_HEAD};
+    char room[RD_ROSTER_TEXT_MAX];
     struct rd_roster theirs;
-    *why = "sent an invalid address book";
-    if (!rd_document_read((struct esdb_text){(const char *)bytes + REP_MESSAGE_HEAD, len - REP_MESSAGE_HEAD}, &text))
-        return false;
-    const struct esdb_text object = {text.at, text.len};
+    const struct esdb_text object = rd_json_object(text, room);
     if (!rd_roster_parse(object, &theirs))
-        return false;
+        return "sent an invalid address book";
     if (d->log && theirs.supersedes == d->roster.incarnation) {
-        rd_roster_save(d->options->store, &theirs, NULL); /* so that it is refused at once when it starts again */
+        rd_roster_save(d->options->store, RD_BOOK_FILE, &theirs,
+                       NULL); /* so that it is refused at once when it starts again */
         rd_daemon_stop(d, rd_fail_superseded(d, &theirs));
-        return true;
+        return NULL;
     }
     if (is_newer(d, &theirs)) {
         d->roster = theirs;
@@ -306,9 +308,9 @@ bool rd_contacts_take(struct rd_daemon *d, size_t peer, const unsigned char *byt
         rd_contacts_changed(d);
     }
     if (theirs.incarnation != d->roster.incarnation)
-        return true;
-    take_addresses(d, peer, &theirs, rd_json_is_true(object, "advertised"));
+        return NULL;
+    take_addresses(d, in->peer, &theirs, rd_json_is_true(object, "advertised"));
     if (rd_json_is_true(object, "receiver_left"))
         note_departure(d, theirs.version);
-    return true;
+    return NULL;
 }

@@ -14,10 +14,7 @@
 
 static bool is_only_in_memory(const struct rd_daemon *d, const char *name) {
     const struct rd_record *record = rd_roster_find(&d->roster, name);
-    for (size_t i = 0; i < d->config->peer_count; i++)
-        if (strcmp(d->config->peers[i].name, name) == 0)
-            return false;
-    return !record || !record->has_key;
+    return !rd_is_configured(d, name) && (!record || !record->has_key);
 }
 
 int rd_discovered_save(const struct rd_daemon *d, struct esdb_error *err) {
@@ -32,7 +29,7 @@ int rd_discovered_save(const struct rd_daemon *d, struct esdb_error *err) {
             rd_roster_set(&members, &record);
     }
     if (members.count > 0)
-        return rd_roster_save_as(d->options->store, FILE_NAME, &members, err);
+        return rd_roster_save(d->options->store, FILE_NAME, &members, err);
     snprintf(path, sizeof path, "%s/raft/" FILE_NAME, d->options->store);
     if (unlink(path) != 0 && errno != ENOENT)
         return es_fail(err, -errno, "%s", path);
@@ -45,7 +42,7 @@ void rd_discovered_load(struct rd_daemon *d) {
     struct rd_roster members;
     if (!d->config->join_secret_file[0])
         return;
-    int rc = rd_roster_load_as(d->options->store, FILE_NAME, &members, &err);
+    int rc = rd_roster_load(d->options->store, FILE_NAME, &members, &err);
     if (rc < 0 && rc != ESDB_ENOTFOUND)
         rd_say(d, "%s; ignoring it", err.text);
     if (rc < 0 || members.incarnation != d->roster.incarnation)

@@ -7,33 +7,34 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "libcore/base/number.h"
 #include "libcore/os/calls.h"
 #include "replicate/node/daemon_internal.h"
 
 void rd_invitations_issue(const struct rd_daemon *d, struct rd_record *record, uint64_t lifetime_ms,
-                          struct rd_document *file) {
-    char store_id[37], secret[RD_KEY_TEXT_SIZE];
+                          struct es_buffer *file) {
+    char secret[RD_KEY_TEXT_SIZE];
     unsigned char seed[crypto_sign_SEEDBYTES];
     struct rd_identity guest;
     struct rd_roster roster;
-    es_uuid_print(d->config->store_id, store_id);
-    rd_document_put(file, "{\"esdb_invitation\":1,\"node\":\"%s\",\"store_id\":\"%s\",", record->name, store_id);
+    es_put_object(file, NULL);
+    es_put_number(file, "esdb_invitation", 1);
+    es_put_string(file, "node", record->name);
+    es_put_uuid(file, "store_id", d->config->store_id);
     if (lifetime_ms > 0) {
         randombytes_buf(seed, sizeof seed);
         crypto_sign_seed_keypair(guest.public_key, guest.secret_key, seed);
         rd_key_print(seed, secret);
-        rd_document_put(file, "\"secret_key\":\"%s\",", secret);
+        es_put_string(file, "secret_key", secret);
         record->invitation = RD_INVITATION_OPEN;
         record->expires_us = es_clock_us() + lifetime_ms * 1000;
         memcpy(record->invitation_key, guest.public_key, RD_KEY_SIZE);
         rd_identity_release(&guest);
     }
-    rd_document_put(file, "\"election_timeout_ms\":%llu,\"heartbeat_ms\":%llu,",
-                    (unsigned long long)d->config->election_timeout_ms, (unsigned long long)d->config->heartbeat_ms);
+    es_put_number(file, "election_timeout_ms", d->config->election_timeout_ms);
+    es_put_number(file, "heartbeat_ms", d->config->heartbeat_ms);
     rd_contacts_roster(d, &roster);
     rd_roster_put(&roster, file);
-    rd_document_put(file, "}\n");
+    es_buffer_add_string(file, "\n");
 }
 
 static const struct rd_record *find_invitation(const struct rd_roster *roster, const unsigned char key[RD_KEY_SIZE]) {
@@ -73,21 +74,21 @@ static bool parse_arguments(const char *arguments, struct rd_record *joiner) {
 }
 
 int rd_invitations_redeem(struct rd_daemon *d, const unsigned char key[RD_KEY_SIZE], const char *host,
-                          const char *arguments, struct rd_document *reply) {
+                          const char *arguments, struct es_buffer *reply) {
     struct rd_diagnosis why = {"it has no store yet"};
     if (d->log)
         rd_cluster_events_read(d);
     const struct rd_record *invited = find_invitation(&d->roster, key);
     struct rd_record joiner = invited ? *invited : (struct rd_record){0};
     if (!invited || !parse_arguments(arguments, &joiner)) {
-        rd_document_put(reply, "it does not know this invitation");
+        es_buffer_printf(reply, "it does not know this invitation");
         return ESDB_EUNAVAILABLE;
     }
     const char *wrong = objection(d, invited, &joiner);
     if (wrong) {
         rd_say(d, "refused a node at %s that tried to join: the invitation for %s %s", host, joiner.name, wrong);
-        rd_document_put(reply, "the invitation for %s %s; run esdb-cluster %s%s %s on a member for a new one",
-                        joiner.name, wrong, joiner.replaces[0] ? "replace " : "invite", joiner.replaces, joiner.name);
+        es_buffer_printf(reply, "the invitation for %s %s; run esdb-cluster %s%s %s on a member for a new one",
+                         joiner.name, wrong, joiner.replaces[0] ? "replace " : "invite", joiner.replaces, joiner.name);
         return ESDB_EDENIED;
     }
     if (invited->invitation == RD_INVITATION_USED)
@@ -99,15 +100,14 @@ int rd_invitations_redeem(struct rd_daemon *d, const unsigned char key[RD_KEY_SI
         rd_cluster_events_record_join(d, &joiner);
         rd_explain(d, &why);
     }
-    rd_document_put(reply, "%s", why.text);
+    es_buffer_printf(reply, "%s", why.text);
     return ESDB_EUNAVAILABLE;
 }
 
-int rd_invitations_welcome(const struct rd_daemon *d, struct rd_document *reply) {
+int rd_invitations_welcome(const struct rd_daemon *d, struct es_buffer *reply) {
     struct rd_roster roster;
     rd_contacts_roster(d, &roster);
-    rd_document_put(reply, "{");
+    es_put_object(reply, NULL);
     rd_roster_put(&roster, reply);
-    rd_document_put(reply, "}");
     return 0;
 }

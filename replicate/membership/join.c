@@ -36,19 +36,18 @@ static bool parse(struct esdb_text object, struct rd_invitation *out) {
 }
 
 int rd_invitation_load(const char *file, struct rd_invitation *out, struct esdb_error *err) {
-    struct rd_document text, object;
+    char text[RD_ROSTER_TEXT_MAX], room[RD_ROSTER_TEXT_MAX];
     bool piped = strcmp(file, "-") == 0;
     const char *name = piped ? "standard input" : file;
     int fd = piped ? STDIN_FILENO : open(file, O_RDONLY | O_CLOEXEC);
-    ssize_t n = fd < 0 ? -errno : rd_read_all(fd, text.at, sizeof text.at);
+    ssize_t n = fd < 0 ? -errno : rd_read_all(fd, text, sizeof text);
     struct stat st;
     mode_t mode = n >= 0 && es_fstat(fd, &st) == 0 && S_ISREG(st.st_mode) ? st.st_mode : 0;
     if (!piped)
         es_close(&fd);
     if (n < 0)
         return es_fail(err, ESDB_EUSAGE, "%s: %s", file, strerror((int)-n));
-    if (!rd_document_read((struct esdb_text){text.at, (size_t)n}, &object) ||
-        !parse((struct esdb_text){object.at, object.len}, out))
+    if (!parse(rd_json_object((struct esdb_text){text, (size_t)n}, room), out))
         return es_fail(err, ESDB_EUSAGE, "%s: not an invitation; create one with esdb-cluster invite NAME on a member",
                        name);
     if (mode & S_IWOTH)
@@ -63,46 +62,49 @@ int rd_invitation_load(const char *file, struct rd_invitation *out, struct esdb_
 /* ---- the configuration ---- */
 
 /* Puts text for a single-quoted YAML scalar. */
-static void put_quoted(struct rd_document *out, const char *text, size_t len) {
+static void put_quoted(struct es_buffer *out, const char *text, size_t len) {
     for (size_t i = 0; i < len; i++)
-        rd_document_put(out, text[i] == '\'' ? "%c'" : "%c", text[i]);
+        es_buffer_printf(out, text[i] == '\'' ? "%c'" : "%c", text[i]);
 }
 
 /* The key file is named like the configuration. A relative store is made absolute, since it is relative to the working
  * directory. */
-static int put_paths(const char *file, const char *store, const char *node, struct rd_document *out) {
+static int put_paths(const char *file, const char *store, const char *node, struct es_buffer *out) {
     char directory[RD_PATH_SIZE];
     const char *slash = strrchr(file, '/'), *base = slash ? slash + 1 : file, *dot = strrchr(base, '.');
-    rd_document_put(out, "store: '");
+    es_buffer_printf(out, "store: '");
     if (store && store[0] != '/') {
         if (!getcwd(directory, sizeof directory))
             return -errno;
         put_quoted(out, directory, strlen(directory));
-        rd_document_put(out, "/");
+        es_buffer_printf(out, "/");
     }
     put_quoted(out, store ? store : node, strlen(store ? store : node));
-    rd_document_put(out, "'\nkey_file: '");
+    es_buffer_printf(out, "'\nkey_file: '");
     put_quoted(out, base, dot && strcmp(dot, ".yaml") == 0 ? (size_t)(dot - base) : strlen(base));
-    rd_document_put(out, ".key'\n");
+    es_buffer_printf(out, ".key'\n");
     return 0;
 }
 
 int rd_invitation_configure(const struct rd_invitation *invitation, const char *file, const char *store,
                             const char *listen, struct esdb_error *err) {
-    struct rd_document text = {0};
+    struct es_buffer text = {0};
     struct rd_config parsed;
     char store_id[37];
     es_uuid_print(invitation->store_id, store_id);
-    rd_document_put(&text, "node: '%s'\nstore_id: %s\n", invitation->node, store_id);
+    es_buffer_printf(&text, "node: '%s'\nstore_id: %s\n", invitation->node, store_id);
     int rc = put_paths(file, store, invitation->node, &text);
-    rd_document_put(&text, "listen: '%s'\nelection_timeout: %llums\nheartbeat: %llums\n", listen,
-                    (unsigned long long)invitation->election_timeout_ms, (unsigned long long)invitation->heartbeat_ms);
+    es_buffer_printf(&text, "listen: '%s'\nelection_timeout: %llums\nheartbeat: %llums\n", listen,
+                     (unsigned long long)invitation->election_timeout_ms, (unsigned long long)invitation->heartbeat_ms);
     if (rc == 0)
-        rc = rd_config_parse(file, text.at, text.len, &parsed, err);
+        rc = es_buffer_check(&text);
+    if (rc == 0)
+        rc = rd_config_parse(file, text.chars, text.len, &parsed, err);
     if (rc == 0) /* so that the command can be repeated with another address */
         rc = rd_net_check_listen(&parsed.listen, err);
     if (rc == 0)
-        rc = rd_create_file(file, text.at, text.len, 0644);
+        rc = rd_create_file(file, text.chars, text.len, 0644);
+    es_buffer_release(&text);
     return rc < 0 ? es_fail(err, rc, "%s", file) : 0;
 }
 
@@ -131,7 +133,7 @@ struct round {
 static int ask_members(const struct rd_invitation *invitation, const struct rd_identity *self, const char *request,
                        struct round *round, struct rd_roster *out, struct esdb_error *err) {
     struct rd_reply reply;
-    struct rd_document object;
+    char room[RD_ROSTER_TEXT_MAX];
     size_t len = 0;
     for (size_t i = 0; i < invitation->roster.count; i++) {
         const struct rd_record *member = &invitation->roster.records[i];
@@ -141,16 +143,15 @@ static int ask_members(const struct rd_invitation *invitation, const struct rd_i
         int rc = rd_call(&invitation->guest, invitation->store_id, member->public_key, &member->address, request,
                          CALL_MS, &reply);
         if (rc == ESDB_EDENIED)
-            return es_fail(err, rc, "%s", reply.text.at);
+            return es_fail(err, rc, "%s", reply.text);
         round->reached = round->reached || reply.reached;
         if (rc == 0)
             rc = rd_call(self, invitation->store_id, member->public_key, &member->address, "roster", CALL_MS, &reply);
-        if (rc == 0 && rd_document_read((struct esdb_text){reply.text.at, reply.text.len}, &object) &&
-            rd_roster_parse((struct esdb_text){object.at, object.len}, out))
+        if (rc == 0 && rd_roster_parse(rd_json_object(fmt_text(reply.text), room), out))
             return 0;
         if (len < sizeof round->causes)
             len += (size_t)snprintf(round->causes + len, sizeof round->causes - len, "%s%s at %s: %s", len ? "; " : "",
-                                    member->name, rd_address_print(&member->address, address), reply.text.at);
+                                    member->name, rd_address_print(&member->address, address), reply.text);
     }
     return ESDB_EUNAVAILABLE;
 }

@@ -121,7 +121,7 @@ static bool replace(struct rd_daemon *d, const struct rep_server *s, const char 
     if (s->role != REP_VOTER && !rd_is_replica(d, s->address) && old && rd_member_responds(d, old))
         return false;
     if (rd_quorum_holds(d, old_name, &q))
-        rd_cluster_events_record_removal(d, old_name);
+        rd_cluster_events_record_name(d, "NodeRemoved", old_name);
     return true;
 }
 
@@ -174,7 +174,7 @@ void rd_members_change(struct rd_daemon *d) {
         return;
     }
     if (d->cluster.inherits_removal && !d->cluster.formed && !d->roster.finalized) { /* it was bootstrapped since */
-        rd_cluster_events_record_return(d);
+        rd_cluster_events_record_name(d, "NodeAdded", d->config->node);
         return;
     }
     /* before any change, since the next leader must know */

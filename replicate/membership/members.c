@@ -7,7 +7,6 @@
  * disk that lost synced data. It cannot detect that, but the leader can, and reports it when they connect. */
 #include <string.h>
 
-#include "format/bytes.h"
 #include "libcore/base/error.h"
 #include "replicate/common/name_list.h"
 #include "replicate/node/daemon_internal.h"
@@ -35,6 +34,10 @@ const char *rd_member_name(const struct rd_daemon *d, uint64_t raft_id) {
     return peer < d->book.count ? d->book.nodes[peer].name : "?";
 }
 
+const char *rd_leader_name(const struct rd_daemon *d, const char *none) {
+    return d->leader ? rd_member_name(d, d->leader) : none;
+}
+
 /* An introduction:
  *     8  u64  the sender's raft id; 0: it has no store yet
  *    16  u64  its incarnation; 0 likewise
@@ -45,15 +48,10 @@ const char *rd_member_name(const struct rd_daemon *d, uint64_t raft_id) {
 
 void rd_members_introduce(struct rd_daemon *d, size_t peer) {
     unsigned char m[RD_INTRODUCTION_SIZE] = {0};
-    struct rd_log_about about = {0};
     if (!rd_net_is_up(d->net, peer))
         return;
-    if (d->log)
-        rd_log_about(d->log, &about);
-    fmt_put16(m, RD_INTRODUCTION);
-    fmt_put32(m + 4, sizeof m);
-    fmt_put64(m + 8, d->raft_id);
-    fmt_put64(m + 16, about.incarnation);
+    rd_put_head(m, RD_INTRODUCTION, sizeof m, d->raft_id);
+    fmt_put64(m + 16, rd_log_about(d->log).incarnation);
     uint64_t match = 0;
     d->peers[peer].told_removed = rd_is_removed(d, d->book.nodes[peer].name);
     if (d->peers[peer].told_removed)
@@ -63,7 +61,7 @@ void rd_members_introduce(struct rd_daemon *d, size_t peer) {
         fmt_put64(m + 32, match);
         fmt_put64(m + 40, d->term);
     }
-    rd_net_send(d->net, peer, &(struct rep_bytes){m, sizeof m}, 1);
+    rd_net_send_bytes(d->net, peer, m, sizeof m);
 }
 
 /* Frames that this node has confirmed to the leader of its current or a later term can only be missing for one reason. */
@@ -87,48 +85,34 @@ static bool is_id_of_another(const struct rd_daemon *d, size_t peer, uint64_t id
 }
 
 /* The introduction of a node that is no longer trusted is only kept, for esdb-cluster check and in case it is added again. */
-bool rd_members_introduced(struct rd_daemon *d, size_t peer, const unsigned char *bytes, size_t len, const char **why) {
-    struct rd_log_about about = {0};
-    uint64_t id = fmt_get64(bytes + 8), incarnation = len == RD_INTRODUCTION_SIZE ? fmt_get64(bytes + 16) : 0;
+const char *rd_members_introduced(struct rd_daemon *d, const struct rd_message *in) {
+    const struct rd_log_about own = rd_log_about(d->log);
+    size_t peer = in->peer;
+    struct rd_peer *p = &d->peers[peer];
+    uint64_t id = in->number, incarnation = in->len == RD_INTRODUCTION_SIZE ? fmt_get64(in->bytes + 16) : 0;
     unsigned version = rd_net_caller(d->net, peer).version;
-    bool trusted = rd_is_trusted(d, peer);
-    if (d->log)
-        rd_log_about(d->log, &about);
-    *why = "sent an invalid introduction";
-    if (len != RD_INTRODUCTION_SIZE || (id == 0) != (incarnation == 0))
-        return false;
-    if (trusted && has_lost(d, peer, bytes, about.last))
-        return true;
-    *why = "has the raft id of another node, because its store is a copy (replace it with esdb-raftd --rejoin)";
+    bool trusted = rd_is_trusted(d, peer), is_new = p->raft_id != id && id != 0;
+    struct rd_diagnosis lost;
+    if (in->len != RD_INTRODUCTION_SIZE || (id == 0) != (incarnation == 0))
+        return "sent an invalid introduction";
+    if (trusted && has_lost(d, peer, in->bytes, own.last))
+        return NULL;
     if (id != 0 && is_id_of_another(d, peer, id))
-        return false;
-    *why = "runs an earlier version, but the upgrade was finalized (install this version of esdb-raftd there)";
+        return "has the raft id of another node, because its store is a copy (replace it with esdb-raftd --rejoin)";
     if (d->roster.finalized && version < RD_VERSION_MEMBERS)
-        return false;
-    if (incarnation != 0 && (d->log ? incarnation != about.incarnation : incarnation == d->roster.supersedes)) {
-        d->peers[peer] = (struct rd_peer){.incarnation = incarnation,
-                                          .heard = rd_now(d),
-                                          .version = version,
-                                          .told_removed = d->peers[peer].told_removed};
-        *why = "has a different incarnation of this store, because it was bootstrapped, restored or recovered "
+        return "runs an earlier version, but the upgrade was finalized (install this version of esdb-raftd there)";
+    *p = (struct rd_peer){
+        .incarnation = incarnation, .heard = rd_now(d), .version = version, .told_removed = p->told_removed};
+    if (incarnation != 0 && (d->log ? incarnation != own.incarnation : incarnation == d->roster.supersedes))
+        return "has a different incarnation of this store, because it was bootstrapped, restored or recovered "
                "separately (run esdb-raftd --rejoin on the nodes whose data you want to discard)";
-        return false;
-    }
-    struct rd_diagnosis lost = {""};
-    bool is_new = d->peers[peer].raft_id != id && id != 0;
+    p->raft_id = id;
+    p->reports_removal = trusted && fmt_get64(in->bytes + 40) == YOU_WERE_REMOVED;
     if (is_new)
         rd_say(d, "%s connected, raft id %016llx", d->book.nodes[peer].name, (unsigned long long)id);
-    d->peers[peer] = (struct rd_peer){.raft_id = id,
-                                      .incarnation = incarnation,
-                                      .heard = rd_now(d),
-                                      .version = version,
-                                      .told_removed = d->peers[peer].told_removed,
-                                      .reports_removal = trusted && fmt_get64(bytes + 40) == YOU_WERE_REMOVED};
     if (is_new && rd_has_lost_vote(d, peer) && rd_votes_are_lost(d, &lost))
         rd_say(d, "%s", lost.text);
-    if (trusted && !d->log && incarnation != 0)
-        rd_daemon_join(d, incarnation);
-    return true;
+    return NULL;
 }
 
 const struct rep_server *rd_member_named(const struct rd_daemon *d, const char *name) {
@@ -150,6 +134,19 @@ bool rd_is_replica(const struct rd_daemon *d, const char *name) {
     return record && record->replica;
 }
 
+const char *rd_member_role(const struct rd_daemon *d, const struct rep_server *s) {
+    if (s->role == REP_VOTER)
+        return "voter";
+    return rd_is_replica(d, s->address) ? "replica" : "standby";
+}
+
+bool rd_is_configured(const struct rd_daemon *d, const char *name) {
+    for (size_t i = 0; i < d->config->peer_count; i++)
+        if (strcmp(d->config->peers[i].name, name) == 0)
+            return true;
+    return false;
+}
+
 bool rd_has_left(const struct rd_daemon *d, const char *name) {
     return rd_is_removed(d, name) && !rd_member_named(d, name);
 }
@@ -166,7 +163,7 @@ bool rd_peer_is_silent(const struct rd_daemon *d, size_t peer) {
 bool rd_peer_responds(const struct rd_daemon *d, size_t peer) {
     if (peer == d->book.self)
         return true;
-    if (peer == d->book.count || !rd_net_is_up(d->net, peer) || d->peers[peer].raft_id == 0)
+    if (!rd_net_is_up(d->net, peer) || d->peers[peer].raft_id == 0)
         return false;
     if (!d->leads && rd_net_version(d->net, peer) < RD_VERSION_MEMBERS) /* it only talks to the leader */
         return true;

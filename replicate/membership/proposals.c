@@ -22,23 +22,22 @@
 #define WORDS_MAX 5u
 
 struct answer {
-    struct rd_document event, text;
+    struct es_buffer event, text;
 };
 
 __attribute__((format(printf, 3, 4))) static int refuse(struct answer *a, int code, const char *format, ...) {
     va_list args;
+    es_buffer_clear(&a->text);
     va_start(args, format);
-    vsnprintf(a->text.at, sizeof a->text.at, format, args);
+    es_buffer_vprintf(&a->text, format, args);
     va_end(args);
-    a->text.len = strlen(a->text.at);
     return code;
 }
 
 static void propose(const struct rd_daemon *d, const char *type, const struct rd_record *records, size_t count,
                     struct answer *a) {
-    rd_document_put(&a->event, "%lld %s {", (long long)d->roster.version - 1, type);
+    es_buffer_printf(&a->event, "%lld %s ", (long long)d->roster.version - 1, type);
     rd_roster_put_change(&d->roster, records, count, &a->event);
-    rd_document_put(&a->event, "}");
 }
 
 /* ---- checks ---- */
@@ -107,13 +106,9 @@ static int describe(const struct rd_daemon *d, const char *name, struct answer *
         return refuse_unknown(a, name);
     if (s && s->id == d->raft_id && d->left_in != 0 && d->left_in == d->roster.version)
         s = NULL;
-    rd_document_put(&a->text, "%s%s",
-                    !s                       ? "no member"
-                    : s->role == REP_VOTER   ? "voter"
-                    : rd_is_replica(d, name) ? "replica"
-                                             : "standby",
-                    s && s->id == d->raft_id && rd_was_removed(d) ? " as far as it knows itself (ask another node)"
-                                                                  : "");
+    es_buffer_add_string(&a->text, s ? rd_member_role(d, s) : "no member");
+    if (s && s->id == d->raft_id && rd_was_removed(d))
+        es_buffer_add_string(&a->text, " as far as it knows itself (ask another node)");
     return 0;
 }
 
@@ -277,16 +272,27 @@ static int answer_proposal(struct rd_daemon *d, const char *arguments, struct an
     return n == 1 && strcmp(word[0], "finalize") == 0 ? finalize(d, a) : refuse_request(a);
 }
 
+static int answer(struct rd_daemon *d, const char *question, struct answer *a) {
+    if (fmt_begins(question, "node "))
+        return describe(d, question + 5, a);
+    if (fmt_begins(question, "leave "))
+        return check_removal(d, question + 6, a);
+    if (!fmt_begins(question, "propose "))
+        return refuse_request(a);
+    int rc = answer_proposal(d, question + 8, a);
+    es_buffer_add_string(&a->event, "\n");
+    return rc;
+}
+
 int rd_proposal_answer(struct rd_daemon *d, const char *question, struct es_buffer *out) {
     struct answer a = {0};
-    bool proposal = strncmp(question, "propose ", 8) == 0;
-    int rc = proposal                              ? answer_proposal(d, question + 8, &a)
-             : strncmp(question, "node ", 5) == 0  ? describe(d, question + 5, &a)
-             : strncmp(question, "leave ", 6) == 0 ? check_removal(d, question + 6, &a)
-                                                   : refuse_request(&a);
-    rd_document_put(&a.event, "\n");
-    int added = rc == 0 && proposal ? es_buffer_add(out, a.event.at, a.event.len) : 0;
-    if (added == 0)
-        added = es_buffer_add(out, a.text.at, a.text.len);
-    return added < 0 ? added : rc;
+    int rc = answer(d, question, &a);
+    if (es_buffer_check(&a.event) != 0 || es_buffer_check(&a.text) != 0)
+        rc = -ENOMEM;
+    if (rc == 0)
+        es_buffer_add_text(out, es_buffer_text(&a.event));
+    es_buffer_add_text(out, es_buffer_text(&a.text));
+    es_buffer_release(&a.event);
+    es_buffer_release(&a.text);
+    return rc;
 }

@@ -1,6 +1,5 @@
 #include "replicate/membership/roster.h"
 
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -72,75 +71,81 @@ void rd_roster_set_removed(struct rd_roster *r, const char *name, bool removed) 
             r->records[i].replaces[0] = '\0';
 }
 
-/* ---- writing; names, hosts and keys need no escapes ---- */
+/* ---- writing ---- */
 
-void rd_document_put(struct rd_document *out, const char *format, ...) {
-    size_t room = sizeof out->at - out->len;
-    va_list args;
-    va_start(args, format);
-    int n = vsnprintf(out->at + out->len, room, format, args);
-    va_end(args);
-    out->len += n < 0 ? 0 : (size_t)n < room ? (size_t)n : room - 1;
+static void put_key(struct es_buffer *out, const char *name, const unsigned char key[RD_KEY_SIZE]) {
+    char text[RD_KEY_TEXT_SIZE];
+    rd_key_print(key, text);
+    es_put_string(out, name, text);
 }
 
-static void put_record(const struct rd_record *record, struct rd_document *out) {
-    char key[RD_KEY_TEXT_SIZE], address[RD_ADDRESS_TEXT_SIZE];
-    rd_document_put(out, "{\"name\":\"%s\"", record->name);
+static void put_record(const struct rd_record *record, struct es_buffer *out) {
+    char address[RD_ADDRESS_TEXT_SIZE];
+    es_put_object(out, NULL);
+    es_put_string(out, "name", record->name);
     if (record->has_key) {
-        rd_key_print(record->public_key, key);
-        rd_document_put(out, ",\"public_key\":\"%s\",\"address\":\"%s\"", key,
-                        rd_address_print(&record->address, address));
+        put_key(out, "public_key", record->public_key);
+        es_put_string(out, "address", rd_address_print(&record->address, address));
     }
-    rd_document_put(out, "%s%s%s", record->removed ? ",\"removed\":true" : "",
-                    record->replica ? ",\"replica\":true" : "", record->joined ? ",\"joined\":true" : "");
+    if (record->removed)
+        es_put_bool(out, "removed", true);
+    if (record->replica)
+        es_put_bool(out, "replica", true);
+    if (record->joined)
+        es_put_bool(out, "joined", true);
     if (record->replaces[0])
-        rd_document_put(out, ",\"replaces\":\"%s\"", record->replaces);
+        es_put_string(out, "replaces", record->replaces);
     if (record->invitation != RD_NOT_INVITED) {
-        rd_key_print(record->invitation_key, key);
-        rd_document_put(out, ",\"invitation\":\"%s\",\"invitation_key\":\"%s\",\"expires_us\":%llu",
-                        invitation_states[record->invitation], key, (unsigned long long)record->expires_us);
+        es_put_string(out, "invitation", invitation_states[record->invitation]);
+        put_key(out, "invitation_key", record->invitation_key);
+        es_put_number(out, "expires_us", record->expires_us);
     }
-    rd_document_put(out, "}");
+    es_put_end(out);
 }
 
-static void put_records(const struct rd_record *records, size_t count, struct rd_document *out) {
-    rd_document_put(out, "\"nodes\":[");
-    for (size_t i = 0; i < count; i++) {
-        rd_document_put(out, "%s", i ? "," : "");
+static void end_with_records(const struct rd_roster *r, const struct rd_record *records, size_t count,
+                             struct es_buffer *out) {
+    es_put_formatted(out, "incarnation", "%llx", (unsigned long long)r->incarnation);
+    es_put_array(out, "nodes");
+    for (size_t i = 0; i < count; i++)
         put_record(&records[i], out);
+    es_put_array_end(out);
+    es_put_end(out);
+}
+
+static void end_with_all(const struct rd_roster *r, struct es_buffer *out) {
+    if (r->supersedes) {
+        es_put_formatted(out, "supersedes", "%llx", (unsigned long long)r->supersedes);
+        es_put_string(out, "recovered_by", r->recovered_by);
     }
-    rd_document_put(out, "]");
+    end_with_records(r, r->records, r->count, out);
 }
 
 void rd_roster_put_change(const struct rd_roster *r, const struct rd_record *records, size_t count,
-                          struct rd_document *out) {
-    rd_document_put(out, "\"incarnation\":\"%llx\",", (unsigned long long)r->incarnation);
-    put_records(records, count, out);
+                          struct es_buffer *out) {
+    es_put_object(out, NULL);
+    end_with_records(r, records, count, out);
 }
 
-void rd_roster_put_event(const struct rd_roster *r, struct rd_document *out) {
-    if (r->supersedes)
-        rd_document_put(out, "\"supersedes\":\"%llx\",\"recovered_by\":\"%s\",", (unsigned long long)r->supersedes,
-                        r->recovered_by);
-    rd_roster_put_change(r, r->records, r->count, out);
+void rd_roster_put_event(const struct rd_roster *r, struct es_buffer *out) {
+    es_put_object(out, NULL);
+    end_with_all(r, out);
 }
 
-void rd_roster_put(const struct rd_roster *r, struct rd_document *out) {
-    rd_document_put(out, "\"version\":%llu,", (unsigned long long)r->version);
-    rd_roster_put_event(r, out);
+void rd_roster_put(const struct rd_roster *r, struct es_buffer *out) {
+    es_put_number(out, "version", r->version);
+    end_with_all(r, out);
 }
 
 /* ---- reading ---- */
 
-bool rd_document_read(struct esdb_text text, struct rd_document *out) {
+struct esdb_text rd_json_object(struct esdb_text text, char room[RD_ROSTER_TEXT_MAX]) {
     struct fmt_json_value value;
     struct fmt_json_error err;
-    if (text.len == 0 || text.len >= sizeof out->at || fmt_json_scan(text.at, text.len, &value, &err) != FMT_JSON_OK ||
-        value.kind != '{')
-        return false;
-    out->len = fmt_json_strip(&value, out->at);
-    out->at[out->len] = '\0';
-    return true;
+    if (text.len == 0 || text.len >= RD_ROSTER_TEXT_MAX ||
+        fmt_json_scan(text.at, text.len, &value, &err) != FMT_JSON_OK || value.kind != '{')
+        return FMT_TEXT("{}");
+    return (struct esdb_text){room, fmt_json_strip(&value, room)};
 }
 
 bool rd_json_string(struct esdb_text object, const char *key, char *out, size_t room) {

@@ -12,10 +12,12 @@
 #ifndef RD_MEMBERSHIP_ROSTER_H
 #define RD_MEMBERSHIP_ROSTER_H
 
+#include "format/text/compare.h"
+#include "libcore/base/json_writer.h"
 #include "replicate/common/node_config.h"
+#include "replicate/net/wire.h"
 
-#define RD_ROSTER_MAX 80u              /* 16 members and 64 former ones; the oldest of those are forgotten */
-#define RD_ROSTER_TEXT_MAX (64u << 10) /* a record takes less than 700 bytes */
+#define RD_ROSTER_MAX 80u /* 16 members and 64 former ones; the oldest of those are forgotten */
 
 enum rd_invitation_state { RD_NOT_INVITED, RD_INVITATION_OPEN, RD_INVITATION_USED, RD_INVITATION_REVOKED };
 
@@ -43,13 +45,6 @@ struct rd_roster {
     size_t count;
 };
 
-/* A JSON document under construction, NUL-terminated. What does not fit is cut off. */
-struct rd_document {
-    size_t len;
-    char at[RD_ROSTER_TEXT_MAX];
-};
-__attribute__((format(printf, 2, 3))) void rd_document_put(struct rd_document *out, const char *format, ...);
-
 const struct rd_record *rd_roster_find(const struct rd_roster *r, const char *name); /* NULL: none */
 /* Returns a copy of the record, or an empty one with that name. */
 struct rd_record rd_roster_record(const struct rd_roster *r, const char *name);
@@ -61,14 +56,15 @@ void rd_roster_set(struct rd_roster *r, const struct rd_record *record);
 /* Applies NodeRemoved or NodeAdded. */
 void rd_roster_set_removed(struct rd_roster *r, const char *name, bool removed);
 
-/* Put members of the JSON object, without its braces: all of them, or those of an event. */
-void rd_roster_put(const struct rd_roster *r, struct rd_document *out);
+/* Adds all members of the roster's JSON form to an object that the caller has begun, and ends it. */
+void rd_roster_put(const struct rd_roster *r, struct es_buffer *out);
+/* Put the data of an event: with these records, or with all. */
 void rd_roster_put_change(const struct rd_roster *r, const struct rd_record *records, size_t count,
-                          struct rd_document *out);
-void rd_roster_put_event(const struct rd_roster *r, struct rd_document *out);
+                          struct es_buffer *out);
+void rd_roster_put_event(const struct rd_roster *r, struct es_buffer *out);
 
-/* Checks that `text` is a JSON object, and copies it without white space for the functions below. */
-bool rd_document_read(struct esdb_text text, struct rd_document *out);
+/* Returns a copy of a JSON object without white space, for the functions below; "{}" if `text` is anything else. */
+struct esdb_text rd_json_object(struct esdb_text text, char room[RD_ROSTER_TEXT_MAX]);
 /* Return false if the member is missing, of another type, or too long. */
 bool rd_json_string(struct esdb_text object, const char *key, char *out, size_t room);
 bool rd_json_number(struct esdb_text object, const char *key, uint64_t *out);
@@ -81,13 +77,12 @@ void rd_roster_apply_removals(struct rd_roster *r, struct esdb_text data);
 /* Reads a whole roster. False: invalid; *out is undefined. */
 bool rd_roster_parse(struct esdb_text object, struct rd_roster *out);
 
-/* ---- roster_file.c: raft/book ---- */
+/* ---- roster_file.c: a roster as the file raft/NAME ---- */
+
+#define RD_BOOK_FILE "book"
 
 /* ESDB_ENOTFOUND: there is none. ESDB_EINVALID: it is damaged. *out is undefined after an error. */
-int rd_roster_load(const char *store, struct rd_roster *out, struct esdb_error *err);
-int rd_roster_save(const char *store, const struct rd_roster *r, struct esdb_error *err);
-/* The same for another file in raft/. */
-int rd_roster_load_as(const char *store, const char *name, struct rd_roster *out, struct esdb_error *err);
-int rd_roster_save_as(const char *store, const char *name, const struct rd_roster *r, struct esdb_error *err);
+int rd_roster_load(const char *store, const char *name, struct rd_roster *out, struct esdb_error *err);
+int rd_roster_save(const char *store, const char *name, const struct rd_roster *r, struct esdb_error *err);
 
 #endif

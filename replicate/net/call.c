@@ -1,14 +1,13 @@
 #include "replicate/net/call.h"
 
 #include <errno.h>
-#include <netdb.h>
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
 
-#include "format/bytes.h"
 #include "libcore/os/calls.h"
 #include "replicate/net/inbox.h"
+#include "replicate/net/resolve.h"
 
 struct call {
     int fd;
@@ -43,11 +42,10 @@ static int shake_hands(struct call *c) {
 }
 
 static int send_request(struct call *c, const char *request) {
-    unsigned char plain[REP_MESSAGE_HEAD + RD_CALL_MAX] = {0},
-                                           record[sizeof plain + RD_RECORD_HEADER + RD_RECORD_OVERHEAD];
+    unsigned char plain[REP_MESSAGE_HEAD + RD_CALL_MAX] = {0};
+    unsigned char record[sizeof plain + RD_RECORD_HEADER + RD_RECORD_OVERHEAD];
     size_t len = REP_MESSAGE_HEAD + strnlen(request, RD_CALL_MAX);
-    fmt_put16(plain, RD_CALL);
-    fmt_put32(plain + 4, (uint32_t)len);
+    rd_put_head(plain, RD_CALL, len, 0);
     memcpy(plain + REP_MESSAGE_HEAD, request, len - REP_MESSAGE_HEAD);
     return es_send_all(c->fd, record, rd_channel_seal(&c->handshake.channel, plain, len, true, record), c->deadline);
 }
@@ -57,24 +55,25 @@ static size_t size_max(void *context, unsigned type) {
     return type == RD_REPLY ? RD_REPLY_HEAD + RD_ROSTER_TEXT_MAX : 0;
 }
 
-static int receive_reply(struct call *c, int *code, struct rd_document *text) {
+static int receive_reply(struct call *c, int *code, struct rd_reply *out) {
     unsigned char plain[RD_RECORD_DATA_MAX], bytes[4096];
     struct rd_inbox in = {.plain = plain};
     int rc = 0;
     while (rc == 0) {
         ssize_t n = es_receive_some(c->fd, bytes, sizeof bytes, c->deadline);
         const unsigned char *at = bytes;
-        size_t len = n > 0 ? (size_t)n : 0;
-        rc = n < 0    ? (int)n
-             : n == 0 ? -ECONNRESET
-                      : rd_inbox_take(&in, &c->handshake.channel, &at, &len, size_max, NULL, NULL);
+        size_t len = (size_t)n;
+        if (n > 0)
+            rc = rd_inbox_take(&in, &c->handshake.channel, &at, &len, size_max, NULL, NULL);
+        else
+            rc = n == 0 ? -ECONNRESET : (int)n;
     }
     if (rc > 0 && in.message.len < RD_REPLY_HEAD)
         rc = -EPROTO;
     if (rc > 0) {
         *code = (int)(int32_t)fmt_get32(in.message.at + REP_MESSAGE_HEAD);
-        rd_document_put(text, "%.*s", (int)(in.message.len - RD_REPLY_HEAD),
-                        (const char *)in.message.at + RD_REPLY_HEAD);
+        snprintf(out->text, sizeof out->text, "%.*s", (int)(in.message.len - RD_REPLY_HEAD),
+                 (const char *)in.message.at + RD_REPLY_HEAD);
     }
     rd_inbox_release(&in);
     return rc < 0 ? rc : 0;
@@ -91,19 +90,16 @@ static const char *converse(struct call *c, const char *request, int *code, stru
         return "it runs an earlier version";
     rc = send_request(c, request);
     if (rc == 0)
-        rc = receive_reply(c, code, &out->text);
+        rc = receive_reply(c, code, out);
     return rc < 0 ? "no answer" : NULL;
 }
 
 int rd_call(const struct rd_identity *self, const unsigned char store_id[16], const unsigned char key[RD_KEY_SIZE],
             const struct rd_address *address, const char *request, uint64_t timeout_ms, struct rd_reply *out) {
-    const struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICSERV};
     struct addrinfo *found = NULL;
-    char port[8];
     int code = ESDB_EUNAVAILABLE;
     *out = (struct rd_reply){0};
-    snprintf(port, sizeof port, "%u", address->port);
-    const char *why = gai_strerror(getaddrinfo(address->host, port, &hints, &found));
+    const char *why = gai_strerror(rd_resolve(address, SOCK_STREAM, 0, &found));
     for (const struct addrinfo *a = found; a && !out->reached; a = a->ai_next) {
         struct call c = {.deadline = es_monotonic_ms() + timeout_ms};
         rd_handshake_start(&c.handshake, self, store_id, key);
@@ -115,6 +111,6 @@ int rd_call(const struct rd_identity *self, const unsigned char store_id[16], co
     if (found)
         freeaddrinfo(found);
     if (why)
-        rd_document_put(&out->text, "%s", why);
+        snprintf(out->text, sizeof out->text, "%s", why);
     return code;
 }

@@ -3,17 +3,16 @@
 #ifndef RD_NET_CALL_H
 #define RD_NET_CALL_H
 
-#include "replicate/membership/roster.h"
+#include "replicate/net/handshake.h"
+#include "replicate/net/wire.h"
 
-#define RD_CALL 52u  /* 16 the request, as text */
-#define RD_REPLY 53u /* 16 i32 code; 20 text */
 #define RD_CALL_MAX 1024u
 #define RD_REPLY_HEAD 20u
 
 struct rd_reply {
     bool accepted; /* something at the address has accepted the connection */
     bool reached;  /* the node has proved who it is, even if it did not reply */
-    struct rd_document text;
+    char text[RD_ROSTER_TEXT_MAX];
 };
 
 /* Calls the node with `key` at `address`. Returns the code of its reply, or ESDB_EUNAVAILABLE if there is none within

@@ -19,18 +19,6 @@ int rd_crypto_begin(struct esdb_error *err) {
     return sodium_init() < 0 ? es_fail(err, ESDB_EUNAVAILABLE, "no random numbers available") : 0;
 }
 
-void rd_identity_release(struct rd_identity *id) {
-    sodium_memzero(id, sizeof *id);
-}
-
-struct rd_identity *rd_identity_new(void) {
-    return sodium_malloc(sizeof(struct rd_identity));
-}
-
-void rd_identity_free(struct rd_identity *id) {
-    sodium_free(id);
-}
-
 /* ---- the transcript ---- */
 
 /* transcript = hash(context, transcript, bytes). The terminating NUL delimits the context. */

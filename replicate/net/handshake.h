@@ -14,11 +14,8 @@
 #ifndef RD_NET_HANDSHAKE_H
 #define RD_NET_HANDSHAKE_H
 
-#include <sodium.h>
+#include "replicate/common/node_config.h"
 
-#include "libcore/esdb.h"
-
-#define RD_KEY_SIZE 32u /* Ed25519 public key, X25519 key */
 #define RD_VERSION_MIN 1u
 #define RD_VERSION_MEMBERS 2u /* adds the address book, calls and probes of health */
 #define RD_VERSION_MAX 2u
@@ -39,18 +36,6 @@
 #define RD_RECORD_OVERHEAD crypto_secretstream_xchacha20poly1305_ABYTES
 #define RD_RECORD_HEADER 4u
 #define RD_RECORD_DATA_MAX (64u << 10) /* bounds the memory of a connection before it is authenticated */
-
-/* The identity of a node. rd_identity_release wipes the secret key. */
-struct rd_identity {
-    unsigned char public_key[crypto_sign_PUBLICKEYBYTES];
-    unsigned char secret_key[crypto_sign_SECRETKEYBYTES];
-};
-void rd_identity_release(struct rd_identity *id);
-
-/* Allocates an identity for a long-lived process, in memory that is excluded from core dumps and swap. NULL: out of
- * memory. */
-struct rd_identity *rd_identity_new(void);
-void rd_identity_free(struct rd_identity *id); /* wipes the key; NULL is allowed */
 
 /* Both directions of an authenticated connection. */
 struct rd_channel {

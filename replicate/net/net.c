@@ -7,7 +7,6 @@
 #include <string.h>
 #include <sys/socket.h>
 
-#include "format/bytes.h"
 #include "libcore/base/error.h"
 #include "libcore/os/calls.h"
 #include "replicate/net/call.h"
@@ -36,12 +35,12 @@ static void log_rejection(struct connection *c, const char *why) {
     if (uv_now(net->loop) < net->quiet_until)
         return;
     net->quiet_until = uv_now(net->loop) + QUIET_MS;
-    rd_net_log(net, "rejected a connection from %s, which %s (%llu rejected so far)", c->from, why,
+    rd_net_log(net, "rejected a connection from %s, which %s (%llu rejected so far)", c->from.host, why,
                (unsigned long long)(net->counts.handshakes_failed + net->counts.refused));
 }
 
 static const char *peer_name(const struct connection *c) {
-    return c->peer < c->net->book->count ? c->net->book->nodes[c->peer].name : c->from;
+    return c->peer < c->net->book->count ? c->net->book->nodes[c->peer].name : c->from.host;
 }
 
 /* ---- closing ---- */
@@ -177,7 +176,17 @@ static bool send_message(struct connection *c, const struct rep_bytes *parts, si
 }
 
 bool rd_net_send(struct rd_net *net, size_t peer, const struct rep_bytes *parts, size_t count) {
-    return net->out[peer].up && send_message(net->out[peer].connection, parts, count);
+    return rd_net_is_up(net, peer) && send_message(net->out[peer].connection, parts, count);
+}
+
+bool rd_net_send_bytes(struct rd_net *net, size_t peer, const unsigned char *bytes, size_t len) {
+    return rd_net_send(net, peer, &(struct rep_bytes){bytes, len}, 1);
+}
+
+bool rd_net_send_number(struct rd_net *net, size_t peer, enum rd_message_type type, uint64_t number) {
+    unsigned char head[REP_MESSAGE_HEAD];
+    rd_put_head(head, type, sizeof head, number);
+    return rd_net_send_bytes(net, peer, head, sizeof head);
 }
 
 /* ---- input ---- */
@@ -193,17 +202,26 @@ static size_t size_max(void *context, unsigned type) {
 static bool answer_call(struct connection *c) {
     char request[RD_CALL_MAX + 1] = {0};
     unsigned char head[RD_REPLY_HEAD] = {0};
-    struct rd_document reply = {0};
+    struct es_buffer reply = {0};
     if (c->called)
         return false;
     c->called = true;
     memcpy(request, c->in.message.at + REP_MESSAGE_HEAD, c->in.message.len - REP_MESSAGE_HEAD);
-    int code = c->net->events.call(c->net->events.context, c->handshake.peer, c->from, request, &reply);
-    fmt_put16(head, RD_REPLY);
-    fmt_put32(head + 4, (uint32_t)(sizeof head + reply.len));
+    int code = c->net->events.call(c->net->events.context, c->handshake.peer, c->from.host, request, &reply);
+    rd_put_head(head, RD_REPLY, sizeof head + reply.len, 0);
     fmt_put32(head + REP_MESSAGE_HEAD, (uint32_t)code);
-    const struct rep_bytes parts[] = {{head, sizeof head}, {(const unsigned char *)reply.at, reply.len}};
-    return c->closing || send_message(c, parts, 2);
+    const struct rep_bytes parts[] = {{head, sizeof head}, {reply.at, reply.len}};
+    bool answered = c->closing || (es_buffer_check(&reply) == 0 && send_message(c, parts, 2));
+    es_buffer_release(&reply);
+    return answered;
+}
+
+static const char *take_message(struct connection *c) {
+    const unsigned char *bytes = c->in.message.at;
+    const struct rd_message m = {c->peer, fmt_get16(bytes), fmt_get64(bytes + 8), bytes, c->in.message.len};
+    if (m.type == RD_CALL)
+        return answer_call(c) ? NULL : "sent an invalid message";
+    return c->net->events.message(c->net->events.context, &m);
 }
 
 /* False: close the connection. */
@@ -212,10 +230,8 @@ static bool take_messages(struct connection *c, const unsigned char *at, size_t 
     struct esdb_error err = {0};
     int rc;
     while ((rc = rd_inbox_take(&c->in, &c->handshake.channel, &at, &len, size_max, c, &err)) > 0) {
-        const char *why = "sent an invalid message";
-        if (fmt_get16(c->in.message.at) == RD_CALL
-                ? !answer_call(c)
-                : !net->events.message(net->events.context, c->peer, c->in.message.at, c->in.message.len, &why)) {
+        const char *why = take_message(c);
+        if (why) {
             rd_net_log(net, "%s: closed the connection: it %s", peer_name(c), why);
             return false;
         }
@@ -249,8 +265,8 @@ static void replace_connection(struct connection *earlier, const struct connecti
     o->replacements = now - o->replaced_at < DUPLICATE_MS ? o->replacements + 1 : 1;
     o->replaced_at = now;
     if (o->replacements == DUPLICATE_COUNT)
-        rd_net_log(c->net, "%s seems to be running twice, at %s and at %s; stop the copy", peer_name(c), earlier->from,
-                   c->from);
+        rd_net_log(c->net, "%s seems to be running twice, at %s and at %s; stop the copy", peer_name(c),
+                   earlier->from.host, c->from.host);
     rd_connection_close(earlier);
 }
 
@@ -362,16 +378,6 @@ static void tune(struct connection *c) {
     setsockopt(fd, SOL_SOCKET, SO_LINGER, &none, sizeof none);
 }
 
-static void name_address(const struct sockaddr_storage *a, char *out, size_t room) {
-    char ip[48] = "?";
-    if (a->ss_family == AF_INET6)
-        uv_ip6_name((const struct sockaddr_in6 *)a, ip, sizeof ip);
-    else if (a->ss_family == AF_INET)
-        uv_ip4_name((const struct sockaddr_in *)a, ip, sizeof ip);
-    bool mapped = strncmp(ip, "::ffff:", 7) == 0 && strchr(ip, '.');
-    snprintf(out, room, "%s", mapped ? ip + 7 : ip);
-}
-
 static void accept_one(uv_stream_t *listener, int status) {
     struct rd_net *net = listener->data;
     struct connection *c = status < 0 ? NULL : rd_connection_new(net, true);
@@ -384,7 +390,7 @@ static void accept_one(uv_stream_t *listener, int status) {
         return;
     }
     uv_tcp_getpeername(&c->tcp, (struct sockaddr *)&address, &len);
-    name_address(&address, c->from, sizeof c->from);
+    c->from = rd_host_of((struct sockaddr *)&address);
     if (net->counts.connections > net->config->connections_max) {
         net->counts.refused++;
         /* unauthenticated clients must not lock out peers for longer than the handshake timeout */
@@ -407,10 +413,7 @@ void rd_connection_start(struct connection *c) {
 /* ---- starting and stopping ---- */
 
 static int resolve_listen(const struct rd_address *a, struct addrinfo **out, struct esdb_error *err) {
-    const struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_PASSIVE | AI_NUMERICSERV};
-    char port[8];
-    snprintf(port, sizeof port, "%u", a->port);
-    int rc = getaddrinfo(a->host, port, &hints, out);
+    int rc = rd_resolve(a, SOCK_STREAM, AI_PASSIVE, out);
     return rc == 0 ? 0
                    : es_fail(err, ESDB_EUSAGE, "listen: %s: %s; set listen to an address of this host", a->host,
                              gai_strerror(rc));
@@ -482,7 +485,7 @@ int rd_net_open(uv_loop_t *loop, const struct rd_config *config, const struct rd
 }
 
 bool rd_net_is_up(const struct rd_net *net, size_t peer) {
-    return net->out[peer].up;
+    return peer < net->book->count && net->out[peer].up;
 }
 
 unsigned rd_net_version(const struct rd_net *net, size_t peer) {
@@ -496,7 +499,7 @@ const struct rd_address *rd_net_address(const struct rd_net *net, size_t peer) {
 struct rd_caller rd_net_caller(const struct rd_net *net, size_t peer) {
     for (const struct connection *c = net->connections; c; c = c->next)
         if (c->incoming && c->peer == peer && !c->closing)
-            return (struct rd_caller){c->from, c->handshake.version};
+            return (struct rd_caller){c->from.host, c->handshake.version};
     return (struct rd_caller){"", 0};
 }
 

@@ -11,8 +11,10 @@
 
 #include <uv.h>
 
-#include "replicate/membership/roster.h"
+#include "libcore/base/buffer.h"
 #include "replicate/net/book.h"
+#include "replicate/net/handshake.h"
+#include "replicate/net/wire.h"
 
 struct rd_net;
 
@@ -20,9 +22,7 @@ struct rd_net_events {
     void *context;
     /* Returns the maximum size of a message type; 0: unknown type. Called before memory is allocated. */
     size_t (*size_max)(void *context, unsigned type);
-    /* Receives a complete message of peers[peer]; the bytes are valid during the call. False: close the connection and
-     * log `why`. */
-    bool (*message)(void *context, size_t peer, const unsigned char *bytes, size_t len, const char **why);
+    const char *(*message)(void *context, const struct rd_message *m);
     /* The connection to peers[peer] was established or lost. */
     void (*up)(void *context, size_t peer);
     void (*down)(void *context, size_t peer);
@@ -30,7 +30,7 @@ struct rd_net_events {
     void (*log)(void *context, const char *text);
     /* Answers a call (call.h) that the holder of `key`, a node or a guest, has made from `host`. Returns its code. */
     int (*call)(void *context, const unsigned char key[RD_KEY_SIZE], const char *host, const char *request,
-                struct rd_document *reply);
+                struct es_buffer *reply);
 };
 
 /* Listens on config->listen and starts connecting to the peers. Config, book and identity are borrowed until the net
@@ -47,11 +47,13 @@ void rd_net_refresh(struct rd_net *net);
 /* Tries an address of the book at once, unless the peer is connected. */
 void rd_net_call_now(struct rd_net *net, size_t peer, const struct rd_address *address);
 
-/* Sends the concatenated parts, which are copied, as one message. False: not connected, or too much data is queued for
- * this peer. */
+/* Sends the concatenated parts, which are copied, as one message. False: no such peer, not connected, or too much data
+ * is queued for it. */
 bool rd_net_send(struct rd_net *net, size_t peer, const struct rep_bytes *parts, size_t count);
+bool rd_net_send_bytes(struct rd_net *net, size_t peer, const unsigned char *bytes, size_t len);
+bool rd_net_send_number(struct rd_net *net, size_t peer, enum rd_message_type type, uint64_t number); /* only a head */
 
-bool rd_net_is_up(const struct rd_net *net, size_t peer);
+bool rd_net_is_up(const struct rd_net *net, size_t peer); /* false for book->count, which means no peer */
 /* Returns whether two processes with the peer's key keep replacing each other's connection. */
 bool rd_net_is_duplicate(const struct rd_net *net, size_t peer);
 unsigned rd_net_version(const struct rd_net *net, size_t peer);                 /* of the protocol; 0: not connected */

@@ -66,7 +66,7 @@ static void call_peer(uv_timer_t *timer) {
         return;
     }
     o->address = *rd_node_address(&o->net->book->nodes[o->peer], o->attempt++);
-    if (rd_lookup_start(o->address.host, o->address.port, &o->net->found, &o->lookup) < 0)
+    if (rd_lookup_start(&o->address, &o->net->found, &o->lookup) < 0)
         rd_net_retry_later(o);
 }
 

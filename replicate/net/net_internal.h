@@ -20,8 +20,8 @@ struct connection {
     struct rd_handshake handshake;
     uv_connect_t connecting;
     struct rd_inbox in;
-    char from[64];   /* address of the client, for messages */
-    const char *why; /* why it failed before the end of the handshake; static, or in why_text */
+    struct rd_address from; /* the client, for messages */
+    const char *why;        /* why it failed before the end of the handshake; static, or in why_text */
     char why_text[200];
     struct connection *next;
 };

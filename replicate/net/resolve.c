@@ -6,10 +6,25 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "replicate/common/node_config.h"
+#include "format/text/compare.h"
+
+int rd_resolve(const struct rd_address *a, int type, int flags, struct addrinfo **out) {
+    const struct addrinfo hints = {.ai_socktype = type, .ai_flags = flags | AI_NUMERICSERV};
+    char port[8];
+    snprintf(port, sizeof port, "%u", a->port);
+    return getaddrinfo(a->host, port, &hints, out);
+}
+
+struct rd_address rd_host_of(const struct sockaddr *a) {
+    struct rd_address out = {.host = "?"};
+    uv_ip_name(a, out.host, sizeof out.host);
+    if (fmt_begins(out.host, "::ffff:") && strchr(out.host, '.'))
+        memmove(out.host, out.host + 7, strlen(out.host + 7) + 1);
+    return out;
+}
 
 struct rd_lookup {
-    char host[RD_HOST_MAX + 1], port[8];
+    struct rd_address address;
     uv_async_t *wake; /* NULL: abandoned, to be freed by the thread */
     bool done;
     int status;
@@ -27,9 +42,8 @@ static void forget(struct rd_lookup *l) {
 
 static void *ask(void *context) {
     struct rd_lookup *l = context;
-    const struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICSERV};
     struct addrinfo *found = NULL;
-    int status = getaddrinfo(l->host, l->port, &hints, &found);
+    int status = rd_resolve(&l->address, SOCK_STREAM, 0, &found);
     pthread_mutex_lock(&mutex);
     l->status = status;
     l->found = status == 0 ? found : NULL;
@@ -57,12 +71,11 @@ int rd_start_detached(void *(*run)(void *), void *context) {
     return -rc;
 }
 
-int rd_lookup_start(const char *host, uint16_t port, uv_async_t *wake, struct rd_lookup **out) {
+int rd_lookup_start(const struct rd_address *a, uv_async_t *wake, struct rd_lookup **out) {
     struct rd_lookup *l = calloc(1, sizeof *l);
     if (!l)
         return -ENOMEM;
-    snprintf(l->host, sizeof l->host, "%s", host);
-    snprintf(l->port, sizeof l->port, "%u", port);
+    l->address = *a;
     l->wake = wake;
     int rc = rd_start_detached(ask, l);
     if (rc < 0)

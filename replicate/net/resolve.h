@@ -7,11 +7,19 @@
 #include <stdbool.h>
 #include <uv.h>
 
+#include "replicate/common/node_config.h"
+
+/* getaddrinfo() in this thread, for a socket of that type. Returns 0 or an EAI_ code. */
+int rd_resolve(const struct rd_address *a, int type, int flags, struct addrinfo **out);
+
+/* Returns the numeric host, or "?", with port 0. An IPv4 address that is mapped to IPv6 is shown as IPv4. */
+struct rd_address rd_host_of(const struct sockaddr *a);
+
 struct rd_lookup;
 
 /* Looks up the addresses of a TCP port. `wake` is signalled when rd_lookup_take can return the result. Returns 0 or
  * -errno. */
-int rd_lookup_start(const char *host, uint16_t port, uv_async_t *wake, struct rd_lookup **out);
+int rd_lookup_start(const struct rd_address *a, uv_async_t *wake, struct rd_lookup **out);
 
 /* True: the look-up has finished and was freed. *status: 0 or an EAI_ code; *found is the caller's (freeaddrinfo), or
  * NULL. */

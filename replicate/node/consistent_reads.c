@@ -13,7 +13,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "format/bytes.h"
 #include "replicate/node/daemon_internal.h"
 
 #define AGAIN_MS 250        /* messages may get lost */
@@ -83,12 +82,10 @@ static void tell_peer(struct rd_daemon *d, const struct read *q, int code, uint6
     unsigned char m[RD_COMMITTED_SIZE] = {0};
     if (d->peers[q->peer].raft_id != q->origin)
         return;
-    fmt_put16(m, RD_COMMITTED);
-    fmt_put32(m + 4, sizeof m);
-    fmt_put64(m + 8, q->client_number);
+    rd_put_head(m, RD_COMMITTED, sizeof m, q->client_number);
     fmt_put64(m + 16, index);
     fmt_put32(m + 24, (uint32_t)code);
-    rd_net_send(d->net, q->peer, &(struct rep_bytes){m, sizeof m}, 1);
+    rd_net_send_bytes(d->net, q->peer, m, sizeof m);
 }
 
 static void tell_client(struct rd_daemon *d, const struct read *q, int code) {
@@ -122,31 +119,28 @@ void rd_reads_forget(struct rd_reads *r, void *client) {
     }
 }
 
-bool rd_reads_take(struct rd_reads *r, size_t peer, const unsigned char *bytes, size_t len, const char **why) {
-    uint64_t number = fmt_get64(bytes + 8);
-    if (fmt_get16(bytes) == RD_ASK_COMMITTED) {
-        struct read refused = {.peer = peer, .origin = r->d->peers[peer].raft_id, .client_number = number};
-        struct read *q = r->d->ready ? add(r, number, PEER_PATIENCE) : NULL;
+const char *rd_reads_take(struct rd_reads *r, const struct rd_message *in) {
+    if (in->type == RD_ASK_COMMITTED) {
+        struct read refused = {.peer = in->peer, .origin = r->d->peers[in->peer].raft_id, .client_number = in->number};
+        struct read *q = r->d->ready ? add(r, in->number, PEER_PATIENCE) : NULL;
         if (!q) {
             tell_peer(r->d, &refused, RD_ENOTLEADER, 0);
-            return true;
+            return NULL;
         }
-        q->peer = peer;
+        q->peer = in->peer;
         q->origin = refused.origin;
-        return true;
+        return NULL;
     }
-    if (len != RD_COMMITTED_SIZE || fmt_get32(bytes + 28) != 0) {
-        *why = "sent an invalid answer";
-        return false;
-    }
+    if (in->len != RD_COMMITTED_SIZE || fmt_get32(in->bytes + 28) != 0)
+        return "sent an invalid answer";
     for (struct read *q = r->first; q; q = q->next) {
-        if (q->state != FORWARDED || q->number != number || q->peer != peer)
+        if (q->state != FORWARDED || q->number != in->number || q->peer != in->peer)
             continue;
-        q->state = fmt_get32(bytes + 24) == 0 ? WAITING : ASKING;
-        q->index = fmt_get64(bytes + 16);
+        q->state = fmt_get32(in->bytes + 24) == 0 ? WAITING : ASKING;
+        q->index = fmt_get64(in->bytes + 16);
     }
     rd_reads_committed(r);
-    return true;
+    return NULL;
 }
 
 void rd_reads_probed(struct rd_reads *r, uint64_t number, int result, uint64_t index) {
@@ -241,7 +235,7 @@ static void ask_majority(struct rd_reads *r) {
 static void forward(struct rd_reads *r, struct read *q) {
     struct rd_daemon *d = r->d;
     size_t leader = rd_member_peer(d, d->leader);
-    if (!rd_send_number(d, leader, RD_ASK_COMMITTED, ++r->number))
+    if (!rd_net_send_number(d->net, leader, RD_ASK_COMMITTED, ++r->number))
         return;
     q->state = FORWARDED;
     q->peer = leader;

@@ -101,7 +101,7 @@ static void notify_manager(const struct rd_daemon *d) {
                  d->ready ? "" : ", not ready yet");
     else
         snprintf(text, sizeof text, "STATUS=%s %s in term %llu", d->leader ? "following" : "no",
-                 d->leader ? rd_member_name(d, d->leader) : "leader", (unsigned long long)d->term);
+                 rd_leader_name(d, "leader"), (unsigned long long)d->term);
     d->options->notify(text);
 }
 

@@ -2,29 +2,11 @@
 #ifndef RD_NODE_DAEMON_INTERNAL_H
 #define RD_NODE_DAEMON_INTERNAL_H
 
-#include "libcore/base/buffer.h"
+#include "replicate/membership/roster.h"
 #include "replicate/net/net.h"
 #include "replicate/node/daemon.h"
 #include "replicate/storage/node_log.h"
 #include "replicate/storage/node_store.h"
-
-/* Message types in addition to those of message.h and libcore/append/append_wire.h; never renumbered. WIRE.md section
- * 5. */
-enum rd_message_type {
-    RD_INTRODUCTION = 32, /* members.c has the layout */
-    RD_FORWARD = 33,      /* 16 u64 term; 24 u64 deadline; 32 u64 arrival time; 40 the request as read from esdb.sock */
-    RD_CLOCK = 34,        /* header only: the leader's clock in milliseconds */
-    RD_ASK_COMMITTED = 35, /* header only: requests the commit index, confirmed by a majority after the request */
-    RD_COMMITTED = 36,     /* the request's number; 16 u64 index; 24 i32 0 or RD_ENOTLEADER; 28 u32 zero */
-    RD_TRANSFER = 37,      /* header only: the raft id to which the leader should transfer leadership */
-    RD_BOOK = 38,          /* 16 the sender's roster, with the addresses that it knows: roster.h */
-};
-#define RD_INTRODUCTION_SIZE 48u
-#define RD_FORWARD_HEAD 40u
-#define RD_COMMITTED_SIZE 32u
-
-/* Result code of the leader in addition to those of esdb.h: not the leader, nothing was written. */
-#define RD_ENOTLEADER (-20100)
 
 struct rd_clients;
 struct rd_diagnosis;
@@ -157,7 +139,7 @@ void rd_daemon_join(struct rd_daemon *d, uint64_t incarnation);
 /* Makes this node the only voter of a new incarnation that continues its log. Replaces the roster. */
 int rd_recover(struct rd_daemon *d);
 bool rd_recovery_is_unfinished(const struct rd_daemon *d); /* after rd_log_start */
-int rd_recovery_describe_log(const struct rd_daemon *d, size_t caller, struct rd_document *reply); /* the call "log" */
+int rd_recovery_describe_log(const struct rd_daemon *d, size_t caller, struct es_buffer *reply); /* the call "log" */
 /* Fails if a peer says that no majority would remain without this node's store. */
 int rd_recovery_check_rejoin(struct rd_daemon *d);
 
@@ -182,7 +164,7 @@ void rd_contacts_changed(struct rd_daemon *d);        /* the roster has: updates
 void rd_contacts_follow_members(struct rd_daemon *d); /* raft's membership has changed */
 void rd_contacts_connected(struct rd_daemon *d, size_t peer);
 void rd_contacts_send(struct rd_daemon *d, size_t peer);
-bool rd_contacts_take(struct rd_daemon *d, size_t peer, const unsigned char *bytes, size_t len, const char **why);
+const char *rd_contacts_take(struct rd_daemon *d, const struct rd_message *in);
 void rd_contacts_save(struct rd_daemon *d);
 void rd_contacts_tick(struct rd_daemon *d);
 /* Returns the roster with the book's addresses; full: also with its keys, and with nodes that only it has. */
@@ -203,13 +185,11 @@ void rd_discovered_load(struct rd_daemon *d); /* into the book, after the config
  * are merged. Any later message to the same peer flushes them first. */
 int rd_outgoing_add(struct rd_daemon *d, const struct rep_action *a);
 int rd_outgoing_flush(struct rd_daemon *d);
-/* Sends a message that consists of a header. False: the peer is not connected, or its queue is full. */
-bool rd_send_number(struct rd_daemon *d, size_t peer, enum rd_message_type type, uint64_t number);
 
 /* ---- leader_clock.c ---- */
 
 void rd_clock_broadcast(struct rd_daemon *d);
-bool rd_clock_take(struct rd_daemon *d, size_t peer, const unsigned char *bytes, size_t len, const char **why);
+const char *rd_clock_take(struct rd_daemon *d, const struct rd_message *in);
 /* Returns a lower bound for the peer's clock at local time `at`. */
 uint64_t rd_clock_at(const struct rd_peer *p, uint64_t at);
 
@@ -218,11 +198,14 @@ uint64_t rd_clock_at(const struct rd_peer *p, uint64_t at);
 /* Returns the peer with that raft id, or book.count. */
 size_t rd_member_peer(const struct rd_daemon *d, uint64_t raft_id);
 const char *rd_member_name(const struct rd_daemon *d, uint64_t raft_id); /* "?" if unknown */
+const char *rd_leader_name(const struct rd_daemon *d, const char *none);
 void rd_members_introduce(struct rd_daemon *d, size_t peer);
-bool rd_members_introduced(struct rd_daemon *d, size_t peer, const unsigned char *bytes, size_t len, const char **why);
+const char *rd_members_introduced(struct rd_daemon *d, const struct rd_message *in);
 bool rd_is_removed(const struct rd_daemon *d, const char *name);
 bool rd_is_replica(const struct rd_daemon *d, const char *name);
-bool rd_has_left(const struct rd_daemon *d, const char *name);  /* it was removed, from raft's membership too */
+const char *rd_member_role(const struct rd_daemon *d, const struct rep_server *s); /* "voter", "replica", "standby" */
+bool rd_is_configured(const struct rd_daemon *d, const char *name); /* it is among the peers of the configuration */
+bool rd_has_left(const struct rd_daemon *d, const char *name);      /* it was removed, from raft's membership too */
 bool rd_is_trusted(const struct rd_daemon *d, size_t peer);     /* false: it has left, and the upgrade is finalized */
 bool rd_peer_is_silent(const struct rd_daemon *d, size_t peer); /* it has sent nothing in the last second */
 /* Return whether a node is connected and not silent. This node responds. */
@@ -276,8 +259,7 @@ void rd_cluster_events_record_formed(struct rd_daemon *d);
 void rd_cluster_events_record_fork(struct rd_daemon *d); /* if the store was restored, and that is not recorded */
 void rd_cluster_events_record_recovery(struct rd_daemon *d);
 void rd_cluster_events_record_join(struct rd_daemon *d, const struct rd_record *record);
-void rd_cluster_events_record_removal(struct rd_daemon *d, const char *name);
-void rd_cluster_events_record_return(struct rd_daemon *d); /* of this node */
+void rd_cluster_events_record_name(struct rd_daemon *d, const char *type, const char *name);
 void rd_cluster_events_close(struct rd_daemon *d);
 
 /* ---- proposals.c ---- */
@@ -290,12 +272,12 @@ int rd_proposal_answer(struct rd_daemon *d, const char *question, struct es_buff
 /* Gives the record a new invitation, and puts the file for the invited node. Lifetime 0: the node is a member already,
  * and the file only tells it who the others are. */
 void rd_invitations_issue(const struct rd_daemon *d, struct rd_record *record, uint64_t lifetime_ms,
-                          struct rd_document *file);
+                          struct es_buffer *file);
 /* Answers the call "join PUBLIC_KEY ADDRESS". */
 int rd_invitations_redeem(struct rd_daemon *d, const unsigned char key[RD_KEY_SIZE], const char *host,
-                          const char *arguments, struct rd_document *reply);
+                          const char *arguments, struct es_buffer *reply);
 /* Answers the call "roster". */
-int rd_invitations_welcome(const struct rd_daemon *d, struct rd_document *reply);
+int rd_invitations_welcome(const struct rd_daemon *d, struct es_buffer *reply);
 
 /* ---- disk_space.c ---- */
 
@@ -325,7 +307,8 @@ void rd_requests_forget(struct rd_requests *r, void *client);
 /* Appends an event of this node itself, idempotently, through the current leader. It may get lost. */
 void rd_requests_add_own(struct rd_requests *r, const struct esdb_new_event *e, int64_t expected, uint32_t timeout_ms);
 /* Handles messages of a peer: a forwarded request, or the answer to a request of this node. */
-bool rd_requests_take(struct rd_requests *r, size_t peer, const unsigned char *bytes, size_t len, const char **why);
+const char *rd_requests_take(struct rd_requests *r, const struct rd_message *in);
+void rd_requests_take_answer(struct rd_requests *r, const struct rd_message *in);
 void rd_requests_answered(struct rd_requests *r, void *token, enum rep_answer answer);
 void rd_requests_committed(struct rd_requests *r);
 void rd_requests_role(struct rd_requests *r);              /* role or leader changed */
@@ -353,7 +336,7 @@ void rd_reads_close(struct rd_reads *r); /* NULL is allowed */
 void rd_reads_add(struct rd_reads *r, void *client, uint64_t number, uint64_t timeout_ms);
 void rd_reads_forget(struct rd_reads *r, void *client);
 /* RD_ASK_COMMITTED, RD_COMMITTED. */
-bool rd_reads_take(struct rd_reads *r, size_t peer, const unsigned char *bytes, size_t len, const char **why);
+const char *rd_reads_take(struct rd_reads *r, const struct rd_message *in);
 void rd_reads_probed(struct rd_reads *r, uint64_t number, int result, uint64_t index); /* REP_ACT_PROBED */
 void rd_reads_committed(struct rd_reads *r);
 void rd_reads_role(struct rd_reads *r);
@@ -372,8 +355,7 @@ int rd_fetch_install(struct rd_fetch *f, uint64_t index, struct esdb_error *err)
 void rd_fetch_tick(struct rd_fetch *f);
 void rd_fetch_down(struct rd_fetch *f, size_t peer); /* the connection to it was lost */
 /* A manifest or a chunk. */
-bool rd_fetch_take(struct rd_fetch *f, size_t peer, const unsigned char *bytes, size_t len, unsigned type,
-                   const char **why);
+const char *rd_fetch_take(struct rd_fetch *f, const struct rd_message *in);
 
 /* ---- segment_server.c: serving segments to peers ---- */
 
@@ -381,8 +363,7 @@ int rd_segment_server_open(struct rd_daemon *d, struct rd_segment_server **out);
 void rd_segment_server_close(struct rd_segment_server *g); /* closes its handles; NULL is allowed */
 void rd_segment_server_free(struct rd_segment_server *g);  /* after the event loop has ended */
 /* Handles a request for a manifest or a chunk. */
-bool rd_segment_server_take(struct rd_segment_server *g, size_t peer, const unsigned char *bytes, size_t len,
-                            unsigned type, const char **why);
+const char *rd_segment_server_take(struct rd_segment_server *g, const struct rd_message *in);
 
 /* ---- diagnosis.c ---- */
 

@@ -1,6 +1,5 @@
 /* leader_clock.c: the leader's clock as known to its followers. Deadlines of forwarded requests refer to it. The leader
  * broadcasts it continuously; the last value received plus the time since then never exceeds the actual clock. */
-#include "format/bytes.h"
 #include "replicate/node/daemon_internal.h"
 
 #define FOLLOWER_MS 250u /* followers send theirs, too, so that every node knows who is responding */
@@ -12,16 +11,15 @@ void rd_clock_broadcast(struct rd_daemon *d) {
     d->clock_sent = now;
     for (size_t i = 0; i < d->book.count; i++)
         if (d->leads || rd_net_version(d->net, i) >= RD_VERSION_MEMBERS)
-            rd_send_number(d, i, RD_CLOCK, now);
+            rd_net_send_number(d->net, i, RD_CLOCK, now);
 }
 
-bool rd_clock_take(struct rd_daemon *d, size_t peer, const unsigned char *bytes, size_t len, const char **why) {
-    *why = "sent an invalid clock";
-    if (len != REP_MESSAGE_HEAD || fmt_get64(bytes + 8) == 0)
-        return false;
-    d->peers[peer].clock = fmt_get64(bytes + 8);
-    d->peers[peer].clock_heard = rd_now(d);
-    return true;
+const char *rd_clock_take(struct rd_daemon *d, const struct rd_message *in) {
+    if (in->len != REP_MESSAGE_HEAD || in->number == 0)
+        return "sent an invalid clock";
+    d->peers[in->peer].clock = in->number;
+    d->peers[in->peer].clock_heard = rd_now(d);
+    return NULL;
 }
 
 uint64_t rd_clock_at(const struct rd_peer *p, uint64_t at) {

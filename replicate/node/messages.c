@@ -1,7 +1,5 @@
 /* messages.c: passes what arrives from peers to the part of the daemon that handles it. */
-#include <string.h>
-
-#include "format/bytes.h"
+#include "format/text/compare.h"
 #include "libcore/append/append_wire.h"
 #include "replicate/discovery/founding.h"
 #include "replicate/fetch/segment_protocol.h"
@@ -9,75 +7,92 @@
 #include "replicate/node/daemon_internal.h"
 
 static size_t size_max(void *context, unsigned type) {
+    static const size_t sizes[] = {
+        [ES_WIRE_ANSWER] = ES_WIRE_SIZE_MAX,
+        [RD_INTRODUCTION] = RD_INTRODUCTION_SIZE,
+        [RD_FORWARD] = RD_FORWARD_HEAD + ES_WIRE_SIZE_MAX,
+        [RD_CLOCK] = REP_MESSAGE_HEAD,
+        [RD_ASK_COMMITTED] = REP_MESSAGE_HEAD,
+        [RD_COMMITTED] = RD_COMMITTED_SIZE,
+        [RD_TRANSFER] = REP_MESSAGE_HEAD,
+        [RD_BOOK] = REP_MESSAGE_HEAD + RD_ROSTER_TEXT_MAX,
+        [RD_PROBE] = RD_PROBE_SIZE,
+        [RD_REPORT] = RD_REPORT_HEAD + RD_REPORT_ERROR_SIZE - 1,
+        [RD_FOUNDING] = RD_FOUNDING_HEAD + RD_FOUNDERS_TEXT_SIZE,
+    };
     (void)context;
-    if (type == RD_INTRODUCTION)
-        return RD_INTRODUCTION_SIZE;
-    if (rd_health_size_max(type))
-        return rd_health_size_max(type);
-    if (type == RD_BOOK)
-        return REP_MESSAGE_HEAD + RD_ROSTER_TEXT_MAX;
-    if (type == RD_FOUNDING)
-        return RD_FOUNDING_HEAD + RD_FOUNDERS_TEXT_SIZE;
-    if (type == RD_COMMITTED)
-        return RD_COMMITTED_SIZE;
-    if (type == RD_CLOCK || type == RD_ASK_COMMITTED || type == RD_TRANSFER)
-        return REP_MESSAGE_HEAD;
-    if (type == RD_FORWARD || type == ES_WIRE_ANSWER)
-        return ES_WIRE_SIZE_MAX + (type == RD_FORWARD ? RD_FORWARD_HEAD : 0);
-    return rd_segment_message_size_max(type) ? rd_segment_message_size_max(type) : rep_message_size_max(type);
+    if (type < sizeof sizes / sizeof *sizes && sizes[type])
+        return sizes[type];
+    return type >= RD_ASK_MANIFEST ? rd_segment_message_size_max(type) : rep_message_size_max(type);
 }
 
-static bool took_message(void *context, size_t peer, const unsigned char *bytes, size_t len, const char **why) {
-    struct rd_daemon *d = context;
-    unsigned type = fmt_get16(bytes);
-    if (d->stopping)
-        return true;
-    if (type == RD_INTRODUCTION)
-        return rd_members_introduced(d, peer, bytes, len, why);
-    if (rd_health_is_message(bytes)) /* even of a removed node, which may lead a cluster of its own */
-        return rd_health_take(d->health, peer, bytes, len, why);
-    if (!rd_is_trusted(d, peer))
-        return true;
-    if (type == RD_BOOK)
-        return rd_contacts_take(d, peer, bytes, len, why);
-    if (type == RD_FOUNDING)
-        return rd_founding_take(d->founding, peer, bytes, len, why);
-    if (!d->log)
-        return true;
-    if (d->peers[peer].raft_id == 0) {
-        *why = "sent a message before it introduced itself";
-        return false;
-    }
-    d->peers[peer].heard = rd_now(d);
-    if (type == RD_CLOCK)
-        return rd_clock_take(d, peer, bytes, len, why);
-    if (type == RD_TRANSFER) {
-        rd_transfer(d, fmt_get64(bytes + 8));
-        return true;
-    }
-    if (type == RD_FORWARD || type == ES_WIRE_ANSWER)
-        return rd_requests_take(d->requests, peer, bytes, len, why);
-    if (type == RD_ASK_COMMITTED || type == RD_COMMITTED)
-        return rd_reads_take(d->reads, peer, bytes, len, why);
-    if (type == RD_ASK_MANIFEST || type == RD_ASK_CHUNK)
-        return rd_segment_server_take(d->segment_server, peer, bytes, len, type, why);
-    if (type == RD_MANIFEST || type == RD_CHUNK)
-        return rd_fetch_take(d->fetch, peer, bytes, len, type, why);
-    struct rep_message m;
-    *why = rep_message_decode(bytes, len, &m);
-    if (*why)
-        return false;
+/* A node without a store joins the first trusted peer that has one. */
+static const char *take_introduction(struct rd_daemon *d, const struct rd_message *in) {
+    const char *why = rd_members_introduced(d, in);
+    if (!why && !d->log && rd_is_trusted(d, in->peer) && d->peers[in->peer].incarnation != 0)
+        rd_daemon_join(d, d->peers[in->peer].incarnation);
+    return why;
+}
+
+static const char *take_consensus(struct rd_daemon *d, const struct rd_message *in) {
     const struct rep_disk disk = rd_disk(d);
-    int rc = rep_receive_to(d->driver, rd_now(d), d->peers[peer].raft_id, &m, &disk);
+    struct rep_message m;
+    const char *why = rep_message_decode(in->bytes, in->len, &m);
+    if (why)
+        return why;
+    int rc = rep_receive_to(d->driver, rd_now(d), d->peers[in->peer].raft_id, &m, &disk);
     if (d->stopping)
-        return true;
-    if (rc == REP_EREFUSED) {
-        *why = rep_error(d->driver);
-        rd_daemon_act(d, 0);
-        return false;
+        return NULL;
+    rd_daemon_act(d, rc == REP_EREFUSED ? 0 : rc);
+    return rc == REP_EREFUSED ? rep_error(d->driver) : NULL;
+}
+
+/* This node has a store, and the peer is trusted and has introduced itself. */
+static const char *take_from_member(struct rd_daemon *d, const struct rd_message *in) {
+    switch (in->type) {
+    case RD_CLOCK:
+        return rd_clock_take(d, in);
+    case RD_TRANSFER:
+        rd_transfer(d, in->number);
+        return NULL;
+    case RD_FORWARD:
+        return rd_requests_take(d->requests, in);
+    case ES_WIRE_ANSWER:
+        rd_requests_take_answer(d->requests, in);
+        return NULL;
+    case RD_ASK_COMMITTED:
+    case RD_COMMITTED:
+        return rd_reads_take(d->reads, in);
+    case RD_ASK_MANIFEST:
+    case RD_ASK_CHUNK:
+        return rd_segment_server_take(d->segment_server, in);
+    case RD_MANIFEST:
+    case RD_CHUNK:
+        return rd_fetch_take(d->fetch, in);
     }
-    rd_daemon_act(d, rc);
-    return true;
+    return take_consensus(d, in);
+}
+
+static const char *take_message(void *context, const struct rd_message *in) {
+    struct rd_daemon *d = context;
+    if (d->stopping)
+        return NULL;
+    if (in->type == RD_INTRODUCTION)
+        return take_introduction(d, in);
+    if (rd_health_is_message(in)) /* even of a removed node, which may lead a cluster of its own */
+        return rd_health_take(d->health, in);
+    if (!rd_is_trusted(d, in->peer))
+        return NULL;
+    if (in->type == RD_BOOK)
+        return rd_contacts_take(d, in);
+    if (in->type == RD_FOUNDING)
+        return rd_founding_take(d->founding, in);
+    if (!d->log)
+        return NULL;
+    if (d->peers[in->peer].raft_id == 0)
+        return "sent a message before it introduced itself";
+    d->peers[in->peer].heard = rd_now(d);
+    return take_from_member(d, in);
 }
 
 static void peer_up(void *context, size_t peer) {
@@ -98,20 +113,20 @@ static void net_says(void *context, const char *text) {
     rd_say(context, "%s", text);
 }
 
-static int took_call(void *context, const unsigned char key[RD_KEY_SIZE], const char *host, const char *request,
-                     struct rd_document *reply) {
+static int take_call(void *context, const unsigned char key[RD_KEY_SIZE], const char *host, const char *request,
+                     struct es_buffer *reply) {
     struct rd_daemon *d = context;
-    if (strncmp(request, "join ", 5) == 0)
+    if (fmt_begins(request, "join "))
         return rd_invitations_redeem(d, key, host, request + 5, reply);
     size_t caller = rd_book_find_key(&d->book, key);
     if (strcmp(request, "log") == 0 && caller < d->book.count)
         return rd_recovery_describe_log(d, caller, reply);
     if (strcmp(request, "roster") == 0 && caller < d->book.count && !rd_is_removed(d, d->book.nodes[caller].name))
         return rd_invitations_welcome(d, reply);
-    rd_document_put(reply, "unknown request");
+    es_buffer_printf(reply, "unknown request");
     return ESDB_EUSAGE;
 }
 
 struct rd_net_events rd_net_events(struct rd_daemon *d) {
-    return (struct rd_net_events){d, size_max, took_message, peer_up, peer_down, net_says, took_call};
+    return (struct rd_net_events){d, size_max, take_message, peer_up, peer_down, net_says, take_call};
 }

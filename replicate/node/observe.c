@@ -21,7 +21,7 @@ void rd_observe_role(const struct rd_daemon *d) {
     if (d->leads && !d->ready) /* it is reported once it accepts appends */
         return;
     esdb_telemetry_note(&election, ESDB_FIELDS(ES_WORD("role", role), ES_COUNT("term", d->term),
-                                               ES_WORD("leader", d->leader ? rd_member_name(d, d->leader) : "")));
+                                               ES_WORD("leader", rd_leader_name(d, ""))));
 }
 
 static void observe_health(const struct rd_daemon *d) {

@@ -1,29 +1,26 @@
 /* outgoing.c: sends consensus messages to peers. */
-#include "format/bytes.h"
 #include "replicate/node/daemon_internal.h"
 
 #define APPEND_BYTES (1u << 20) /* size of the frames in one message, unless a single frame is larger */
-#define QUEUED_BYTES \
-    (8u << 20) /* limit of queued data for a slow peer; the rest is dropped, and the driver requests it again */
+#define QUEUED_BYTES (8u << 20) /* for a slow peer; the rest is dropped, and the driver requests it again */
 
-static int send_encoded(struct rd_daemon *d, size_t peer, const struct rep_message *m) {
+static void send_encoded(struct rd_daemon *d, size_t peer, const struct rep_message *m) {
     struct rep_encoded e;
     if (!rep_message_encode(m, &e))
-        return 0;
+        return;
     const struct rep_bytes parts[] = {{e.head, e.head_len}, e.body};
     rd_net_send(d->net, peer, parts, 2);
-    return 0;
 }
 
 /* Tells a peer to fetch segments, because it lacks frames that were compacted here. */
-static int send_install(struct rd_daemon *d, size_t peer) {
+static void send_install(struct rd_daemon *d, size_t peer) {
     struct rep_message m[2];
     if (!rep_instead_of_compacted(d->driver, rd_log_compacted(d->log), m)) {
         rd_log_repeat_sealed(d->log);
-        return 0;
+        return;
     }
-    int rc = send_encoded(d, peer, &m[0]);
-    return rc < 0 ? rc : send_encoded(d, peer, &m[1]);
+    send_encoded(d, peer, &m[0]);
+    send_encoded(d, peer, &m[1]);
 }
 
 /* Reads the frames of an append when it is sent, in as many messages as they need. */
@@ -36,8 +33,10 @@ static int flush_peer(struct rd_daemon *d, size_t peer) {
     o->any = false;
     if (!rd_net_is_up(d->net, peer) || d->peers[peer].raft_id != o->peer)
         return 0;
-    if (m.append.prev_index < rd_log_compacted(d->log))
-        return send_install(d, peer);
+    if (m.append.prev_index < rd_log_compacted(d->log)) {
+        send_install(d, peer);
+        return 0;
+    }
     if (!rep_outgoing(d->driver, &m))
         return 0;
     do {
@@ -49,10 +48,9 @@ static int flush_peer(struct rd_daemon *d, size_t peer) {
         m.append.frames = (struct rep_frames){0};
         int rc =
             left == 0 ? 0 : rd_log_read(d->log, m.append.prev_index + 1, left, APPEND_BYTES, &m.append.frames, d->err);
-        if (rc == 0)
-            rc = send_encoded(d, peer, &m);
         if (rc < 0)
             return rc;
+        send_encoded(d, peer, &m);
         sent = m.append.frames.count;
         m.append.prev_index += sent;
         left -= sent;
@@ -70,7 +68,7 @@ static bool continues(const struct rd_outgoing *o, const struct rep_action *a) {
 
 int rd_outgoing_add(struct rd_daemon *d, const struct rep_action *a) {
     size_t peer = rd_member_peer(d, a->peer);
-    if (peer == d->book.count || !rd_net_is_up(d->net, peer) || d->peers[peer].raft_id != a->peer)
+    if (!rd_net_is_up(d->net, peer) || d->peers[peer].raft_id != a->peer)
         return 0;
     struct rd_outgoing *o = &d->outgoing[peer];
     bool append = a->message->type == REP_APPEND;
@@ -80,9 +78,12 @@ int rd_outgoing_add(struct rd_daemon *d, const struct rep_action *a) {
         return 0;
     }
     int rc = flush_peer(d, peer);
-    if (rc < 0 || !append)
-        return rc < 0 ? rc : send_encoded(d, peer, a->message);
-    *o = (struct rd_outgoing){.any = true, .peer = a->peer, .append = *a->message};
+    if (rc < 0)
+        return rc;
+    if (append)
+        *o = (struct rd_outgoing){.any = true, .peer = a->peer, .append = *a->message};
+    else
+        send_encoded(d, peer, a->message);
     return 0;
 }
 
@@ -91,12 +92,4 @@ int rd_outgoing_flush(struct rd_daemon *d) {
     for (size_t i = 0; rc == 0 && i < d->book.count; i++)
         rc = flush_peer(d, i);
     return rc;
-}
-
-bool rd_send_number(struct rd_daemon *d, size_t peer, enum rd_message_type type, uint64_t number) {
-    unsigned char m[REP_MESSAGE_HEAD] = {0};
-    fmt_put16(m, (uint16_t)type);
-    fmt_put32(m + 4, sizeof m);
-    fmt_put64(m + 8, number);
-    return peer < d->book.count && rd_net_send(d->net, peer, &(struct rep_bytes){m, sizeof m}, 1);
 }

@@ -23,23 +23,25 @@ struct log_end {
 };
 
 static struct log_end own_end(const struct rd_daemon *d) {
-    struct rd_log_about about = {0};
+    const struct rd_log_about about = rd_log_about(d->log);
     struct rep_frame last = {0};
-    if (d->log) {
-        rd_log_about(d->log, &about);
+    if (d->log)
         rd_log_look(d->log, about.last, &last);
-    }
     return (struct log_end){.incarnation = about.incarnation, .term = last.term, .index = about.last};
 }
 
-int rd_recovery_describe_log(const struct rd_daemon *d, size_t caller, struct rd_document *reply) {
+int rd_recovery_describe_log(const struct rd_daemon *d, size_t caller, struct es_buffer *reply) {
     const struct log_end end = own_end(d);
     bool has_leader = d->leader != 0 && rd_peer_responds(d, rd_member_peer(d, d->leader));
     bool needs_caller =
         d->left_in == 0 && rd_majority_has_stores(d, d->book.count) && !rd_majority_has_stores(d, caller);
-    rd_document_put(reply, "{\"incarnation\":%llu,\"term\":%llu,\"index\":%llu,\"has_leader\":%s,\"needs_caller\":%s}",
-                    (unsigned long long)end.incarnation, (unsigned long long)end.term, (unsigned long long)end.index,
-                    has_leader ? "true" : "false", needs_caller ? "true" : "false");
+    es_put_object(reply, NULL);
+    es_put_number(reply, "incarnation", end.incarnation);
+    es_put_number(reply, "term", end.term);
+    es_put_number(reply, "index", end.index);
+    es_put_bool(reply, "has_leader", has_leader);
+    es_put_bool(reply, "needs_caller", needs_caller);
+    es_put_end(reply);
     return 0;
 }
 
@@ -121,11 +123,9 @@ static int check_discovered(struct rd_daemon *d) {
     return rc;
 }
 
-static bool parse_end(const struct rd_document *reply, struct log_end *out) {
-    struct rd_document text;
-    if (!rd_document_read((struct esdb_text){reply->at, reply->len}, &text))
-        return false;
-    const struct esdb_text object = {text.at, text.len};
+static bool parse_end(const char *reply, struct log_end *out) {
+    char room[RD_ROSTER_TEXT_MAX];
+    const struct esdb_text object = rd_json_object(fmt_text(reply), room);
     out->has_leader = rd_json_is_true(object, "has_leader");
     out->needs_caller = rd_json_is_true(object, "needs_caller");
     return rd_json_number(object, "incarnation", &out->incarnation) && rd_json_number(object, "term", &out->term) &&
@@ -136,11 +136,11 @@ static int check_survivor(struct rd_daemon *d, const struct rd_node *node) {
     const struct log_end own = own_end(d);
     struct log_end end;
     struct rd_reply reply;
-    if (ask(d, node, &reply) < 0 || !parse_end(&reply.text, &end))
+    if (ask(d, node, &reply) < 0 || !parse_end(reply.text, &end))
         return es_fail(d->err, ESDB_EUNAVAILABLE,
                        "cannot compare logs with %s: %.100s. Start this version of esdb-raftd there, or add it to "
                        "--without if it is lost too",
-                       node->name, reply.text.at);
+                       node->name, reply.text);
     if (end.incarnation != 0 && end.incarnation != own.incarnation)
         return es_fail(d->err, ESDB_EUSAGE,
                        "%s already has another incarnation of this store; to follow it, run esdb-raftd --rejoin here",
@@ -225,7 +225,7 @@ int rd_recovery_check_rejoin(struct rd_daemon *d) {
         const struct rd_node *node = &d->book.nodes[i];
         struct log_end end;
         struct rd_reply reply;
-        if (i == d->book.self || ask(d, node, &reply) < 0 || !parse_end(&reply.text, &end) ||
+        if (i == d->book.self || ask(d, node, &reply) < 0 || !parse_end(reply.text, &end) ||
             end.incarnation != incarnation || !end.needs_caller)
             continue;
         rc = es_fail(d->err, ESDB_EUNAVAILABLE,
@@ -258,7 +258,7 @@ static int supersede(struct rd_daemon *d) {
     memcpy(roster.recovered_by, d->config->node, sizeof roster.recovered_by);
     int rc = rd_store_new_incarnation(&roster.incarnation, d->err);
     if (rc == 0)
-        rc = rd_roster_save(d->options->store, &roster, d->err);
+        rc = rd_roster_save(d->options->store, RD_BOOK_FILE, &roster, d->err);
     d->roster = roster;
     return rc;
 }
@@ -274,8 +274,7 @@ static int decide(struct rd_daemon *d) {
 }
 
 static void explain(struct rd_daemon *d) {
-    struct rd_log_about about;
-    rd_log_about(d->log, &about);
+    const struct rd_log_about about = rd_log_about(d->log);
     rd_say(d,
            "recovering without %s. The whole log is kept, up to frame %llu; %llu of these frames were not known to be "
            "committed, and may hold appends that were never acknowledged. Acknowledged events that only the lost "
@@ -287,8 +286,7 @@ static void explain(struct rd_daemon *d) {
 
 bool rd_recovery_is_unfinished(const struct rd_daemon *d) {
     struct rep_server s[REP_SERVERS_MAX];
-    struct rd_log_about about;
-    rd_log_about(d->log, &about);
+    const struct rd_log_about about = rd_log_about(d->log);
     return strcmp(d->roster.recovered_by, d->config->node) == 0 && d->roster.version == 0 &&
            d->roster.incarnation == about.incarnation && (rd_log_members(d->log, s) != 1 || s[0].id != about.raft_id);
 }

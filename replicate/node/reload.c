@@ -34,17 +34,10 @@ static void keep_fixed(struct rd_daemon *d, struct rd_config *fresh) {
     }
 }
 
-static bool lists(const struct rd_config *c, const char *name) {
-    for (size_t i = 0; i < c->peer_count; i++)
-        if (strcmp(c->peers[i].name, name) == 0)
-            return true;
-    return false;
-}
-
 static void release_unlisted(struct rd_daemon *d) {
     for (size_t i = 0; i < d->book.count; i++) {
         struct rd_node *node = &d->book.nodes[i];
-        if (!node->configured || lists(d->config, node->name))
+        if (!node->configured || rd_is_configured(d, node->name))
             continue;
         node->configured = false;
         if (!rd_is_removed(d, node->name))

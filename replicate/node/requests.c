@@ -28,7 +28,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "format/bytes.h"
 #include "format/system_streams.h"
 #include "libcore/append/append_wire.h"
 #include "libcore/base/error.h"
@@ -114,7 +113,7 @@ static void deliver(struct request *q, const unsigned char *bytes, size_t len) {
     if (q->local && q->client)
         rd_client_answer(q->client, bytes, len);
     else if (!q->local && d->peers[q->peer].raft_id == q->origin)
-        rd_net_send(d->net, q->peer, &(struct rep_bytes){bytes, len}, 1);
+        rd_net_send_bytes(d->net, q->peer, bytes, len);
     drop(q);
 }
 
@@ -224,7 +223,7 @@ static bool forward(struct request *q) {
     size_t leader = rd_member_peer(d, d->leader);
     uint64_t now = rd_now(d);
     unsigned char head[RD_FORWARD_HEAD] = {0};
-    if (leader == d->book.count || !rd_net_is_up(d->net, leader) || q->deadline <= now)
+    if (!rd_net_is_up(d->net, leader) || q->deadline <= now)
         return false;
     const struct rd_peer *p = &d->peers[leader];
     if (p->clock == 0) /* it will send its clock in a moment */
@@ -233,9 +232,7 @@ static bool forward(struct request *q) {
     q->number = ++q->all->number; /* the answer to an earlier copy does not apply to this one */
     fmt_put64(q->bytes.at + 8, q->number);
     fmt_put32(q->bytes.at + 16, q->flags | (q->repeated ? ESDB_IDEMPOTENT : 0));
-    fmt_put16(head, RD_FORWARD);
-    fmt_put32(head + 4, (uint32_t)(sizeof head + q->bytes.len));
-    fmt_put64(head + 8, q->number);
+    rd_put_head(head, RD_FORWARD, sizeof head + q->bytes.len, q->number);
     fmt_put64(head + 16, d->term);
     fmt_put64(head + 24, rd_clock_at(p, q->deadline) - margin);
     fmt_put64(head + 32, rd_clock_at(p, q->began));
@@ -346,24 +343,22 @@ void rd_requests_forget(struct rd_requests *r, void *client) {
             q->client = NULL; /* a request already sent to a leader continues, since it may have been written */
 }
 
-static bool take_request(struct rd_requests *r, size_t peer, const unsigned char *bytes, size_t len, const char **why) {
+const char *rd_requests_take(struct rd_requests *r, const struct rd_message *in) {
     struct esdb_error err = {0};
     int code;
-    struct request *q = len < RD_FORWARD_HEAD + ES_WIRE_HEAD
-                            ? NULL
-                            : new_request(r, bytes + RD_FORWARD_HEAD, len - RD_FORWARD_HEAD, true, &code, &err);
-    if (!q) {
-        *why = "sent an invalid request";
-        return false;
-    }
-    q->peer = peer;
-    q->origin = r->d->peers[peer].raft_id;
-    q->term = fmt_get64(bytes + 16);
-    q->deadline = fmt_get64(bytes + 24);
-    q->began = fmt_get64(bytes + 32);
+    struct request *q = NULL;
+    if (in->len >= RD_FORWARD_HEAD + ES_WIRE_HEAD)
+        q = new_request(r, in->bytes + RD_FORWARD_HEAD, in->len - RD_FORWARD_HEAD, true, &code, &err);
+    if (!q)
+        return "sent an invalid request";
+    q->peer = in->peer;
+    q->origin = r->d->peers[in->peer].raft_id;
+    q->term = fmt_get64(in->bytes + 16);
+    q->deadline = fmt_get64(in->bytes + 24);
+    q->began = fmt_get64(in->bytes + 32);
     if (!r->d->ready || rd_request_is_late(q))
         rd_request_refuse(q, RD_ENOTLEADER, "not the leader");
-    return true;
+    return NULL;
 }
 
 /* The leader has committed the frame, but readers on this node do not see it until this node has, too. A node that
@@ -381,38 +376,25 @@ static void answer_when_published(struct request *q, const struct esdb_receipt *
     rd_daemon_act(d, rep_learn_commit(d->driver, rd_now(d), q->term, index));
 }
 
-static bool take_answer(struct rd_requests *r, const unsigned char *bytes, size_t len) {
-    uint64_t number = fmt_get64(bytes + 8);
+void rd_requests_take_answer(struct rd_requests *r, const struct rd_message *in) {
     struct request *q = r->first;
-    while (q && !(q->number == number && q->state == FORWARDED))
+    while (q && !(q->number == in->number && q->state == FORWARDED))
         q = q->next;
     if (!q) /* timed out, or repeated */
-        return true;
+        return;
     struct esdb_receipt receipt;
     struct esdb_error err = {0};
-    int code = es_answer_decode(bytes, len, q->batch, &receipt, &err);
-    if (code == RD_ENOTLEADER) {
-        q->state = QUEUED;
-        return true;
-    }
-    if (code < 0 && code != ESDB_ECONFLICT &&
-        q->repeated) { /* this copy was not written, but an earlier one may have been */
-        time_is_up(q);
-        return true;
-    }
+    int code = es_answer_decode(in->bytes, in->len, q->batch, &receipt, &err);
     if (code == 0 && q->repeated && !(q->flags & BY_ID))
         receipt.existed = false;
     if (code == 0)
         answer_when_published(q, &receipt);
+    else if (code == RD_ENOTLEADER)
+        q->state = QUEUED;
+    else if (code < 0 && code != ESDB_ECONFLICT && q->repeated)
+        time_is_up(q); /* this copy was not written, but an earlier one may have been */
     else
         rd_request_answer(q, code, NULL, &err);
-    return true;
-}
-
-bool rd_requests_take(struct rd_requests *r, size_t peer, const unsigned char *bytes, size_t len, const char **why) {
-    if (fmt_get16(bytes) == RD_FORWARD)
-        return take_request(r, peer, bytes, len, why);
-    return take_answer(r, bytes, len);
 }
 
 void rd_requests_tick(struct rd_requests *r) {

@@ -16,8 +16,7 @@ const char *rd_own_command(const struct rd_daemon *d, char out[RD_COMMAND_SIZE])
 
 static int begin_driver(struct rd_daemon *d) {
     struct rep_start start;
-    struct rd_log_about about;
-    rd_log_about(d->log, &about);
+    const struct rd_log_about about = rd_log_about(d->log);
     d->raft_id = about.raft_id;
     const struct rep_options o = {.id = d->raft_id,
                                   .address = d->config->node,
@@ -126,7 +125,7 @@ int rd_startup_wait(struct rd_daemon *d) {
 /* The book is a cache of what the log and the peers know. */
 static int load_roster(struct rd_daemon *d) {
     struct esdb_error err = {0};
-    int rc = rd_roster_load(d->options->store, &d->roster, &err);
+    int rc = rd_roster_load(d->options->store, RD_BOOK_FILE, &d->roster, &err);
     if (rc < 0)
         d->roster = (struct rd_roster){0};
     if (rc == ESDB_EINVALID)
@@ -205,7 +204,7 @@ int rd_startup_prepare(struct rd_daemon *d, enum rd_store_state *state) {
         rc = join(d, incarnation);
     if (rc == 0 && d->roster.finalized && (o->invitation || o->rejoin) &&
         (rc = rd_store_prepare(o->store, d->err)) == 0)
-        rc = rd_roster_save(o->store, &d->roster, d->err);
+        rc = rd_roster_save(o->store, RD_BOOK_FILE, &d->roster, d->err);
     if (rc == 0)
         rc = check_own_key(d);
     if (rc == 0)

@@ -104,9 +104,10 @@ void rd_log_close(struct rd_log *l) {
     free(l);
 }
 
-void rd_log_about(const struct rd_log *l, struct rd_log_about *out) {
-    const struct es_raft_state *s = es_replica_state(l->replica);
-    *out = (struct rd_log_about){.raft_id = s->node,
+struct rd_log_about rd_log_about(const struct rd_log *l) {
+    if (!l)
+        return (struct rd_log_about){0};
+    return (struct rd_log_about){.raft_id = es_replica_state(l->replica)->node,
                                  .incarnation = es_replica_db(l->replica)->settings.incarnation,
                                  .last = es_replica_last(l->replica),
                                  .committed = es_replica_committed(l->replica)};

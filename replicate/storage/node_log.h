@@ -28,8 +28,8 @@ int rd_log_detach(struct rd_log *l, struct esdb_error *err);
 /* Opens a replicated store for exclusive writing by this process. ESDB_EUSAGE: it is another store; ESDB_EUNAVAILABLE:
  * another daemon has it open. */
 int rd_log_open(const char *path, const unsigned char store_id[16], struct rd_log **out, struct esdb_error *err);
-void rd_log_close(struct rd_log *l); /* NULL is allowed */
-void rd_log_about(const struct rd_log *l, struct rd_log_about *out);
+void rd_log_close(struct rd_log *l);                      /* NULL is allowed */
+struct rd_log_about rd_log_about(const struct rd_log *l); /* all zero for NULL */
 
 /* Returns whether the store descends from a restored backup, and restored_position (FORMAT.md, store.yaml). */
 bool rd_log_fork(const struct rd_log *l, uint64_t *position);

@@ -56,15 +56,13 @@ static size_t size_max(void *context, unsigned type) {
     return type == TYPE ? SIZE_MAX_HERE : 0;
 }
 
-static bool message(void *context, size_t peer, const unsigned char *bytes, size_t len, const char **why) {
+static const char *message(void *context, const struct rd_message *m) {
     struct node *n = context;
-    (void)peer;
     n->messages++;
-    n->last_len = len;
-    for (size_t i = REP_MESSAGE_HEAD; i < len; i++)
-        n->sum += bytes[i];
-    *why = "was refused by the test";
-    return !n->refuse;
+    n->last_len = m->len;
+    for (size_t i = REP_MESSAGE_HEAD; i < m->len; i++)
+        n->sum += m->bytes[i];
+    return n->refuse ? "was refused by the test" : NULL;
 }
 
 static void up(void *context, size_t peer) {

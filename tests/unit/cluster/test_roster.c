@@ -10,14 +10,13 @@
 #include <cmocka.h>
 
 static struct rd_roster roster, parsed;
-static struct rd_document text, again;
+static struct es_buffer text, again;
 
-static struct esdb_text print(const struct rd_roster *r, struct rd_document *out) {
-    out->len = 0;
-    rd_document_put(out, "{");
+static struct esdb_text print(const struct rd_roster *r, struct es_buffer *out) {
+    es_buffer_clear(out);
+    es_put_object(out, NULL);
     rd_roster_put(r, out);
-    rd_document_put(out, "}");
-    return (struct esdb_text){out->at, out->len};
+    return es_buffer_text(out);
 }
 
 /* Every field is set, and as long as it can be. */
@@ -49,10 +48,10 @@ static void test_full_roster_keeps_members_and_fits(void **state) {
         const struct rd_record r = largest(n, false);
         assert_int_equal(rd_roster_find(&roster, r.name) != NULL, n < REP_SERVERS_MAX || n >= 200 - 64);
     }
-    assert_true(rd_document_read(print(&roster, &text), &again));
+    static char room[RD_ROSTER_TEXT_MAX];
+    assert_true(rd_roster_parse(rd_json_object(print(&roster, &text), room), &parsed));
     assert_true(text.len + 1000 < RD_ROSTER_TEXT_MAX); /* an invitation adds a few members */
-    assert_true(rd_roster_parse((struct esdb_text){again.at, again.len}, &parsed));
-    assert_string_equal(print(&parsed, &again).at, text.at);
+    assert_true(fmt_text_equal(print(&parsed, &again), es_buffer_text(&text)));
 }
 
 static void test_invalid_event_changes_nothing(void **state) {
