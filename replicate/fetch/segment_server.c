@@ -6,8 +6,8 @@
 
 #include "libcore/base/error.h"
 #include "replicate/fetch/segment_protocol.h"
+#include "replicate/health/observe.h"
 #include "replicate/node/daemon_internal.h"
-#include "replicate/node/observe.h"
 
 #define ASKED_MAX 64u      /* queued requests of all peers */
 #define ASKED_PEER_MAX 20u /* of one peer, which has RD_WINDOW requests in flight */

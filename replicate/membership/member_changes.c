@@ -12,8 +12,8 @@
 #include <string.h>
 
 #include "replicate/common/name_list.h"
+#include "replicate/health/observe.h"
 #include "replicate/node/daemon_internal.h"
-#include "replicate/node/observe.h"
 
 /* ---- quorums ---- */
 

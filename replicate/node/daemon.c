@@ -6,12 +6,12 @@
 #include <stdlib.h>
 
 #include "libcore/base/error.h"
-#include "replicate/common/logging.h"
 #include "replicate/discovery/discovery.h"
 #include "replicate/discovery/founding.h"
 #include "replicate/health/health.h"
+#include "replicate/health/observe.h"
+#include "replicate/host/logging.h"
 #include "replicate/node/daemon_internal.h"
-#include "replicate/node/observe.h"
 
 #define HOUSEKEEPING_MS 50
 #define LEAVE_MS 2000  /* how long a leader that shuts down waits for a successor */

@@ -3,7 +3,7 @@
 
 #include "format/frame.h"
 #include "libcore/batch/batch.h"
-#include "replicate/node/request.h"
+#include "replicate/requests/request.h"
 
 /* The answer is decided, but must wait until the frames it depends on are committed. */
 static void wait_for(struct request *q, int code, const struct esdb_receipt *receipt, const struct esdb_error *err,

@@ -1,5 +1,5 @@
 /* logging.c: see logging.h. */
-#include "replicate/common/logging.h"
+#include "replicate/host/logging.h"
 
 #include <stdarg.h>
 #include <stdio.h>

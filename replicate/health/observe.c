@@ -1,4 +1,4 @@
-#include "replicate/node/observe.h"
+#include "replicate/health/observe.h"
 
 #include "libcore/observe/spans.h"
 #include "replicate/node/daemon_internal.h"

@@ -31,7 +31,7 @@
 #include "format/system_streams.h"
 #include "libcore/append/append_wire.h"
 #include "libcore/base/error.h"
-#include "replicate/node/request.h"
+#include "replicate/requests/request.h"
 
 #define FORWARD_MARGIN_MS 100
 #define TIMEOUT_MAX_MS 3600000u
