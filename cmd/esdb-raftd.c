@@ -10,7 +10,6 @@
 #include "cmd/process/notify.h"
 #include "replicate/discovery/announcement.h"
 #include "replicate/membership/invitation.h"
-#include "replicate/net/handshake.h"
 #include "replicate/node/daemon.h"
 
 #define LISTEN "0.0.0.0:7411"

@@ -90,6 +90,9 @@ bool rd_address_equal(const struct rd_address *a, const struct rd_address *b);
 
 /* ---- node_key.c ---- */
 
+/* To be called once per process, before any use of keys. ESDB_EUNAVAILABLE: no random numbers. */
+int rd_crypto_begin(struct esdb_error *err);
+
 /* The identity of a node. rd_identity_release wipes the secret key. */
 struct rd_identity {
     unsigned char public_key[crypto_sign_PUBLICKEYBYTES];

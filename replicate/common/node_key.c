@@ -8,6 +8,10 @@
 #include "libcore/base/error.h"
 #include "replicate/common/node_config.h"
 
+int rd_crypto_begin(struct esdb_error *err) {
+    return sodium_init() < 0 ? es_fail(err, ESDB_EUNAVAILABLE, "no random numbers available") : 0;
+}
+
 void rd_identity_release(struct rd_identity *id) {
     sodium_memzero(id, sizeof *id);
 }

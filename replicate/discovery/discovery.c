@@ -10,7 +10,6 @@
 #include "libcore/os/calls.h"
 #include "replicate/discovery/announcement.h"
 #include "replicate/discovery/discovery_search.h"
-#include "replicate/discovery/founding.h"
 #include "replicate/net/resolve.h"
 
 #define MEMBER_MS (2 * RD_ANNOUNCE_SETTLED_MS)
@@ -29,10 +28,11 @@ enum trouble {
 };
 
 struct rd_discovery {
-    struct rd_daemon *d;
+    struct rd_host *host;
+    struct rd_members *members;
+    const struct rd_founding *founding; /* may be NULL */
     struct rd_secret secret;
     uv_udp_t direct, group;
-    int handles;
     struct sockaddr_storage local; /* of `direct` */
     bool in_group;
     struct rd_search *search; /* NULL: none is running */
@@ -51,13 +51,13 @@ __attribute__((format(printf, 3, 4))) static void complain(struct rd_discovery *
                                                            const char *format, ...) {
     char text[600];
     va_list args;
-    if (rd_now(y->d) < y->quiet_until[trouble])
+    if (es_monotonic_ms() < y->quiet_until[trouble])
         return;
-    y->quiet_until[trouble] = rd_now(y->d) + QUIET_MS;
+    y->quiet_until[trouble] = es_monotonic_ms() + QUIET_MS;
     va_start(args, format);
     vsnprintf(text, sizeof text, format, args);
     va_end(args);
-    rd_say(y->d, "discovery: %s", text);
+    rd_say(y->host, "discovery: %s", text);
 }
 
 /* ---- socket addresses ---- */
@@ -98,10 +98,10 @@ static int connect_to(const struct rd_discovery *y, const struct sockaddr_storag
 
 /* Failures are not reported: the next round repeats the announcement. */
 static void announce(struct rd_discovery *y, const struct sockaddr_storage *target) {
-    const struct rd_daemon *d = y->d;
-    const struct rd_node *self = &d->book.nodes[d->book.self];
-    struct rd_announcement a = {
-        .time_us = es_clock_us(), .incarnation = d->log ? d->roster.incarnation : 0, .address = d->config->advertise};
+    const struct rd_node *self = &y->members->book.nodes[y->members->book.self];
+    struct rd_announcement a = {.time_us = es_clock_us(),
+                                .incarnation = y->host->log ? y->members->roster.incarnation : 0,
+                                .address = y->host->config->advertise};
     unsigned char bytes[RD_ANNOUNCEMENT_MAX];
     struct sockaddr_storage source;
     socklen_t len = sizeof source;
@@ -109,7 +109,7 @@ static void announce(struct rd_discovery *y, const struct sockaddr_storage *targ
     if (fd >= 0 && getsockname(fd, (struct sockaddr *)&source, &len) == 0) {
         if (!a.address.host[0]) {
             a.address = rd_host_of((struct sockaddr *)&source);
-            a.address.port = d->config->listen.port;
+            a.address.port = y->host->config->listen.port;
         }
         randombytes_buf(&a.nonce, sizeof a.nonce);
         memcpy(a.name, self->name, sizeof a.name);
@@ -131,7 +131,7 @@ static bool announce_at(struct rd_discovery *y, const struct rd_address *address
 
 /* The network may come up after the daemon, so joining the group is tried until it succeeds. */
 static void join_group(struct rd_discovery *y) {
-    const struct rd_address *group = &y->d->config->discovery.multicast;
+    const struct rd_address *group = &y->host->config->discovery.multicast;
     const struct rd_address own = rd_host_of((const struct sockaddr *)&y->local);
     const char *interface = y->local.ss_family == AF_INET ? own.host : NULL;
     int rc = y->in_group ? 0 : uv_udp_set_membership(&y->group, group->host, interface, UV_JOIN_GROUP);
@@ -143,14 +143,14 @@ static void join_group(struct rd_discovery *y) {
 
 /* A backup may have been restored together with the configuration of the cluster that it came from. The node on which
  * that happened is the oldest member. It addresses only its own members, and answers nodes that announce themselves. */
-static bool only_answers(const struct rd_daemon *d) {
+static bool only_answers(const struct rd_members *m) {
     const struct rep_server *s;
-    return d->driver && rd_is_restored(d) && rep_members(d->driver, &s) > 0 && s[0].id == d->raft_id;
+    return m->host->driver && rd_is_restored(m) && rep_members(m->host->driver, &s) > 0 && s[0].id == m->host->raft_id;
 }
 
 /* Adds the names that must be looked up to the query. */
 static void announce_as_configured(struct rd_discovery *y, struct rd_search_query *query) {
-    const struct rd_discovery_config *c = &y->d->config->discovery;
+    const struct rd_discovery_config *c = &y->host->config->discovery;
     memcpy(query->service.host, c->dns, sizeof query->service.host);
     if (c->multicast.host[0])
         announce_at(y, &c->multicast);
@@ -162,19 +162,19 @@ static void announce_as_configured(struct rd_discovery *y, struct rd_search_quer
 
 /* A member that is not connected in both directions may not know where this node is, so it is a target too. */
 static void run_round(struct rd_discovery *y) {
-    const struct rd_daemon *d = y->d;
-    struct rd_search_query query = {.service.port = d->config->listen.port};
-    bool seeking = !d->log || d->leader == 0;
-    if (d->config->discovery.multicast.host[0])
+    const struct rd_members *m = y->members;
+    struct rd_search_query query = {.service.port = y->host->config->listen.port};
+    bool seeking = !y->host->log || y->host->leader == 0;
+    if (y->host->config->discovery.multicast.host[0])
         join_group(y);
-    if (!only_answers(d))
+    if (!only_answers(m))
         announce_as_configured(y, &query);
     for (size_t i = 0; i < y->targets.count; i++)
         announce(y, &y->targets.at[i]);
-    for (size_t i = 0; i < d->book.count; i++) {
-        const struct rd_node *node = &d->book.nodes[i];
-        if (i == d->book.self || node->removed || node->passive ||
-            (rd_net_is_up(d->net, i) && rd_net_caller(d->net, i).version != 0))
+    for (size_t i = 0; i < m->book.count; i++) {
+        const struct rd_node *node = &m->book.nodes[i];
+        if (i == m->book.self || node->removed || node->passive ||
+            (rd_net_is_up(m->net, i) && rd_net_caller(m->net, i).version != 0))
             continue;
         seeking = true;
         if (!announce_at(y, &node->address))
@@ -184,7 +184,7 @@ static void run_round(struct rd_discovery *y) {
         y->targets.count = 0;
     else if (!y->search)
         y->search = rd_search_start(&query);
-    y->next_round = rd_now(d) + (seeking ? RD_ANNOUNCE_SEEKING_MS : RD_ANNOUNCE_SETTLED_MS);
+    y->next_round = es_monotonic_ms() + (seeking ? RD_ANNOUNCE_SEEKING_MS : RD_ANNOUNCE_SETTLED_MS);
 }
 
 static bool is_target(const struct rd_targets *t, const struct sockaddr_storage *a) {
@@ -213,7 +213,7 @@ void rd_discovery_tick(struct rd_discovery *y) {
     if (!y)
         return;
     take_search(y);
-    if (rd_now(y->d) >= y->next_round)
+    if (es_monotonic_ms() >= y->next_round)
         run_round(y);
 }
 
@@ -221,84 +221,84 @@ void rd_discovery_tick(struct rd_discovery *y) {
 
 /* The net tries old addresses in turn, and each may take until the handshake times out. */
 static void take_hint(struct rd_discovery *y, size_t peer, const struct rd_address *address) {
-    struct rd_daemon *d = y->d;
-    rd_contacts_hint(d, peer, address);
-    if (rd_net_is_up(d->net, peer) || rd_address_equal(rd_net_address(d->net, peer), address) ||
-        rd_now(d) - y->called_at[peer] < d->config->handshake_timeout_ms)
+    rd_contacts_hint(y->members, peer, address);
+    if (rd_net_is_up(y->members->net, peer) || rd_address_equal(rd_net_address(y->members->net, peer), address) ||
+        es_monotonic_ms() - y->called_at[peer] < y->host->config->handshake_timeout_ms)
         return;
-    y->called_at[peer] = rd_now(d);
-    rd_net_call_now(d->net, peer, address);
+    y->called_at[peer] = es_monotonic_ms();
+    rd_net_call_now(y->members->net, peer, address);
 }
 
 /* sender: where its datagram came from, for a node that advertises a host name. */
 static void answer(struct rd_discovery *y, size_t peer, const struct rd_announcement *a, struct rd_address sender) {
-    if (rd_net_caller(y->d->net, peer).version != 0 || rd_now(y->d) - y->answered_at[peer] < RD_ANNOUNCE_SEEKING_MS / 2)
+    if (rd_net_caller(y->members->net, peer).version != 0 ||
+        es_monotonic_ms() - y->answered_at[peer] < RD_ANNOUNCE_SEEKING_MS / 2)
         return;
-    y->answered_at[peer] = rd_now(y->d);
+    y->answered_at[peer] = es_monotonic_ms();
     sender.port = a->address.port;
     if (!announce_at(y, &a->address))
         announce_at(y, &sender);
 }
 
 /* A node from before a recovery is called, so that it stops. */
-static bool is_of_another_cluster(const struct rd_daemon *d, const struct rd_announcement *a, bool known) {
-    return d->log && a->incarnation != 0 && a->incarnation != d->roster.incarnation &&
-           !(known && a->incarnation == d->roster.supersedes);
+static bool is_of_another_cluster(const struct rd_members *m, const struct rd_announcement *a, bool known) {
+    return m->host->log && a->incarnation != 0 && a->incarnation != m->roster.incarnation &&
+           !(known && a->incarnation == m->roster.supersedes);
 }
 
 /* A key from the configuration or from an invitation is never replaced, nor that of a node that is running. */
-static bool is_name_taken(const struct rd_daemon *d, const char *name) {
-    const struct rd_record *record = rd_roster_find(&d->roster, name);
-    size_t peer = rd_book_find(&d->book, name);
-    return rd_is_configured(d, name) || (record && record->joined) || peer == d->book.self ||
-           rd_net_is_up(d->net, peer);
+static bool is_name_taken(const struct rd_members *m, const char *name) {
+    const struct rd_record *record = rd_roster_find(&m->roster, name);
+    size_t peer = rd_book_find(&m->book, name);
+    return rd_is_configured(m, name) || (record && record->joined) || peer == m->book.self ||
+           rd_net_is_up(m->net, peer);
 }
 
 static void admit(struct rd_discovery *y, const struct rd_announcement *a, const char *address) {
-    struct rd_daemon *d = y->d;
+    struct rd_members *m = y->members;
     struct rd_peer_config peer = {.address = a->address};
-    bool known = rd_book_find(&d->book, a->name) < d->book.count;
+    bool known = rd_book_find(&m->book, a->name) < m->book.count;
     memcpy(peer.name, a->name, sizeof peer.name);
     memcpy(peer.public_key, a->public_key, RD_KEY_SIZE);
-    rd_contacts_admit(d, &peer);
-    if (rd_book_find_key(&d->book, a->public_key) == d->book.count) {
+    rd_contacts_admit(m, &peer);
+    if (rd_book_find_key(&m->book, a->public_key) == m->book.count) {
         complain(y, UNKNOWN_KEY, "no room for %s at %s: a cluster has at most %u nodes", a->name, address,
                  (unsigned)REP_SERVERS_MAX);
         return;
     }
-    if (rd_member_named(d, a->name))
-        rd_contacts_save(d);
-    rd_say(d, "discovery: found %s at %s%s", a->name, address, known ? ", with a new key" : "");
+    if (rd_member_named(m, a->name))
+        rd_contacts_save(m);
+    rd_say(y->host, "discovery: found %s at %s%s", a->name, address, known ? ", with a new key" : "");
     announce_at(y, &a->address);
 }
 
 /* False: it is from a stranger. */
 static bool take_announcement(struct rd_discovery *y, const struct rd_announcement *a,
                               const struct rd_address *sender) {
-    struct rd_daemon *d = y->d;
+    struct rd_members *m = y->members;
     char address[RD_ADDRESS_TEXT_SIZE];
-    size_t peer = rd_book_find_key(&d->book, a->public_key);
+    size_t peer = rd_book_find_key(&m->book, a->public_key);
     rd_address_print(&a->address, address);
     if (a->incarnation != 0) {
         memcpy(y->member, a->name, sizeof y->member);
-        y->member_until = rd_now(d) + MEMBER_MS;
+        y->member_until = es_monotonic_ms() + MEMBER_MS;
     }
-    if (is_of_another_cluster(d, a, peer < d->book.count)) {
+    if (is_of_another_cluster(m, a, peer < m->book.count)) {
         complain(y, OTHER_CLUSTER,
                  "ignoring %s at %s, which has a different incarnation of this store; give each cluster its own secret",
                  a->name, address);
-    } else if (peer < d->book.count) {
+    } else if (peer < m->book.count) {
         take_hint(y, peer, &a->address);
-        if (only_answers(d))
+        if (only_answers(m))
             answer(y, peer, a, *sender);
         return true;
-    } else if (!d->config->join_secret_file[0]) {
+    } else if (!y->host->config->join_secret_file[0]) {
         complain(y, UNKNOWN_KEY, "ignoring %s at %s, whose key is unknown here; to add it, run esdb-cluster invite %s",
                  a->name, address, a->name);
-    } else if (is_name_taken(d, a->name)) {
+    } else if (is_name_taken(m, a->name)) {
         complain(y, NAME_TAKEN, "ignoring %s at %s: a node with another key has that name", a->name, address);
     } else {
-        if (a->incarnation != 0 || !rd_founding_excludes(d->founding, a->name))
+        if (a->incarnation != 0 || !rd_founding_excludes(y->founding, a->name))
             admit(y, a, address);
         return true;
     }
@@ -318,7 +318,7 @@ static void received(uv_udp_t *socket, ssize_t n, const uv_buf_t *buf, const str
         complain(y, NO_SECRET, "ignoring a datagram from %s, which has another secret or store_id", sender.host);
         return;
     }
-    if (memcmp(a.public_key, y->d->options->self->public_key, RD_KEY_SIZE) == 0)
+    if (memcmp(a.public_key, y->host->options->self->public_key, RD_KEY_SIZE) == 0)
         return;
     enum rd_freshness freshness = rd_nonces_check(&y->nonces, &a, es_clock_us());
     if (freshness == RD_UNTIMELY)
@@ -342,7 +342,7 @@ static void allocate(uv_handle_t *h, size_t suggested, uv_buf_t *buf) {
 }
 
 const char *rd_discovery_member(const struct rd_discovery *y) {
-    return y && rd_now(y->d) < y->member_until ? y->member : NULL;
+    return y && es_monotonic_ms() < y->member_until ? y->member : NULL;
 }
 
 struct rd_discovery_counts rd_discovery_counts(const struct rd_discovery *y) {
@@ -355,28 +355,29 @@ static int listen_at(struct rd_discovery *y, uv_udp_t *socket, const struct rd_a
     struct addrinfo *found;
     int rc = rd_resolve(a, SOCK_DGRAM, AI_PASSIVE, &found);
     if (rc != 0)
-        return es_fail(y->d->err, ESDB_EUSAGE, "discovery: %s: %s", a->host, gai_strerror(rc));
+        return es_fail(y->host->err, ESDB_EUSAGE, "discovery: %s: %s", a->host, gai_strerror(rc));
     rc = uv_udp_bind(socket, found->ai_addr, flags);
     freeaddrinfo(found);
     if (rc == 0)
         rc = uv_udp_recv_start(socket, allocate, received);
-    return rc < 0 ? es_fail(y->d->err, rc, "discovery: UDP port %u of %s", a->port, a->host) : 0;
+    return rc < 0 ? es_fail(y->host->err, rc, "discovery: UDP port %u of %s", a->port, a->host) : 0;
 }
 
-int rd_discovery_open(struct rd_daemon *d) {
-    const struct rd_config *c = d->config;
+int rd_discovery_open(struct rd_members *m, const struct rd_founding *founding, struct rd_discovery **out) {
+    const struct rd_config *c = m->config;
     if (!rd_config_secret_file(c))
         return 0;
-    struct rd_discovery *y = d->discovery = calloc(1, sizeof *y);
+    struct rd_discovery *y = *out = calloc(1, sizeof *y);
     if (!y)
-        return es_fail(d->err, -ENOMEM, "discovery");
+        return es_fail(m->host->err, -ENOMEM, "discovery");
     int len = sizeof y->local;
-    y->d = d;
-    uv_udp_init(&d->loop, &y->direct);
-    uv_udp_init(&d->loop, &y->group);
+    y->host = m->host;
+    y->members = m;
+    uv_udp_init(&m->host->loop, &y->direct);
+    uv_udp_init(&m->host->loop, &y->group);
     y->direct.data = y->group.data = y;
-    y->handles = 2;
-    int rc = rd_secret_load(rd_config_secret_file(c), c->store_id, &y->secret, d->err);
+    y->founding = founding;
+    int rc = rd_secret_load(rd_config_secret_file(c), c->store_id, &y->secret, m->host->err);
     if (rc == 0)
         rc = listen_at(y, &y->direct, &c->listen, 0);
     if (rc == 0)
@@ -386,19 +387,12 @@ int rd_discovery_open(struct rd_daemon *d) {
     return rc;
 }
 
-static void closed(uv_handle_t *h) {
-    struct rd_discovery *y = h->data;
-    if (--y->handles > 0)
-        return;
-    y->d->discovery = NULL;
-    rd_search_drop(y->search);
-    sodium_memzero(&y->secret, sizeof y->secret);
-    free(y);
-}
-
 void rd_discovery_close(struct rd_discovery *y) {
     if (!y)
         return;
-    uv_close((uv_handle_t *)&y->direct, closed);
-    uv_close((uv_handle_t *)&y->group, closed);
+    uv_close((uv_handle_t *)&y->direct, NULL);
+    uv_close((uv_handle_t *)&y->group, NULL);
+    rd_search_drop(y->search);
+    y->search = NULL;
+    sodium_memzero(&y->secret, sizeof y->secret);
 }

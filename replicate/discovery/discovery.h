@@ -6,7 +6,7 @@
 #ifndef RD_DISCOVERY_H
 #define RD_DISCOVERY_H
 
-#include "replicate/node/daemon_internal.h"
+#include "replicate/discovery/founding.h"
 
 struct rd_discovery_counts {
     uint64_t accepted;
@@ -14,12 +14,14 @@ struct rd_discovery_counts {
     uint64_t replays;   /* seen before, or too far from this host's clock */
 };
 
-/* Sets d->discovery, even after an error, unless the configuration has none. The functions below accept NULL, except for the counts. */
-int rd_discovery_open(struct rd_daemon *d);
+struct rd_discovery;
+
+/* Sets *out, even after an error, unless the configuration has none. The functions below accept NULL, except for the counts. */
+int rd_discovery_open(struct rd_members *m, const struct rd_founding *founding, struct rd_discovery **out);
 void rd_discovery_tick(struct rd_discovery *y);
 /* Returns a node that has announced a store in the last few seconds; NULL: none. */
 const char *rd_discovery_member(const struct rd_discovery *y);
 struct rd_discovery_counts rd_discovery_counts(const struct rd_discovery *y);
-void rd_discovery_close(struct rd_discovery *y); /* the event loop frees it */
+void rd_discovery_close(struct rd_discovery *y); /* free() it after the event loop has ended */
 
 #endif

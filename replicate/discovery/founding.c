@@ -24,9 +24,9 @@
 #include "format/head.h"
 #include "libcore/base/error.h"
 #include "replicate/common/name_list.h"
-#include "replicate/discovery/discovery.h"
 
 #define AGREEMENT "founding" /* in raft/: a roster of the founders, with the proposed incarnation */
+#define FOUNDED 1            /* a result: this node has created the store */
 #define NONCE_SIZE 16u
 #define PROPOSAL_SIZE 32u
 #define REPEAT_MS 250u   /* between statements */
@@ -41,7 +41,8 @@ struct founder {
 };
 
 struct rd_founding {
-    struct rd_daemon *d;
+    struct rd_host *host;
+    struct rd_members *members;
     struct founder founders[REP_SERVERS_MAX]; /* sorted by name */
     size_t count;
     struct founder *self; /* NULL: this node only joins */
@@ -59,8 +60,8 @@ static size_t find(const struct rd_founding *f, const char *name) {
 }
 
 /* An address book proves that this node has belonged to a cluster, even if it has no store. */
-static bool is_empty(const struct rd_daemon *d) {
-    return !d->log && d->roster.incarnation == 0;
+static bool is_empty(const struct rd_members *m) {
+    return !m->host->log && m->roster.incarnation == 0;
 }
 
 static uint64_t incarnation_of(const unsigned char proposal[PROPOSAL_SIZE]) {
@@ -70,22 +71,21 @@ static uint64_t incarnation_of(const unsigned char proposal[PROPOSAL_SIZE]) {
 /* ---- the protocol ---- */
 
 static void send_statement(struct rd_founding *f) {
-    struct rd_daemon *d = f->d;
     unsigned char head[RD_FOUNDING_HEAD] = {0};
     const struct rep_bytes parts[] = {{head, sizeof head}, {(const unsigned char *)f->list, strlen(f->list)}};
     rd_put_head(head, RD_FOUNDING, sizeof head + parts[1].len, 0);
     memcpy(head + 16, f->self->nonce, NONCE_SIZE);
     memcpy(head + 32, f->self->agreed, PROPOSAL_SIZE);
-    for (size_t peer = 0; peer < d->book.count; peer++)
-        if (rd_net_version(d->net, peer) >= RD_VERSION_MEMBERS)
-            rd_net_send(d->net, peer, parts, 2);
-    f->sent_at = rd_now(d);
+    for (size_t peer = 0; peer < f->members->book.count; peer++)
+        if (rd_net_version(f->members->net, peer) >= RD_VERSION_MEMBERS)
+            rd_net_send(f->members->net, peer, parts, 2);
+    f->sent_at = es_monotonic_ms();
 }
 
 const char *rd_founding_take(struct rd_founding *f, const struct rd_message *in) {
     if (in->len <= RD_FOUNDING_HEAD || in->len - RD_FOUNDING_HEAD >= RD_FOUNDERS_TEXT_SIZE)
         return "sent an invalid statement about founding";
-    size_t i = f ? find(f, f->d->book.nodes[in->peer].name) : 0;
+    size_t i = f ? find(f, f->members->book.nodes[in->peer].name) : 0;
     if (!f || i == f->count || &f->founders[i] == f->self)
         return NULL;
     struct founder *sender = &f->founders[i];
@@ -99,12 +99,12 @@ const char *rd_founding_take(struct rd_founding *f, const struct rd_message *in)
 
 /* Returns why there is no usable statement of a founder, or NULL. */
 static const char *obstacle(const struct rd_founding *f, const struct founder *other) {
-    size_t peer = rd_book_find(&f->d->book, other->name);
+    size_t peer = rd_book_find(&f->members->book, other->name);
     if (other == f->self)
         return NULL;
-    if (peer == f->d->book.count)
+    if (peer == f->members->book.count)
         return "not found yet";
-    if (!rd_net_is_up(f->d->net, peer))
+    if (!rd_net_is_up(f->members->net, peer))
         return "not connected";
     if (!other->heard)
         return "connected, but does not expect this node";
@@ -113,7 +113,7 @@ static const char *obstacle(const struct rd_founding *f, const struct founder *o
 
 /* False: a statement is missing. */
 static bool propose(const struct rd_founding *f, unsigned char out[PROPOSAL_SIZE]) {
-    const struct rd_book *book = &f->d->book;
+    const struct rd_book *book = &f->members->book;
     crypto_generichash_state hash;
     crypto_generichash_init(&hash, NULL, 0, PROPOSAL_SIZE);
     crypto_generichash_update(&hash, (const unsigned char *)f->list, strlen(f->list));
@@ -128,13 +128,13 @@ static bool propose(const struct rd_founding *f, unsigned char out[PROPOSAL_SIZE
 }
 
 static int agree(struct rd_founding *f, const unsigned char proposal[PROPOSAL_SIZE]) {
-    struct rd_daemon *d = f->d;
     struct rd_roster agreement = {.incarnation = incarnation_of(proposal)};
     for (size_t i = 0; i < f->count; i++) {
-        const struct rd_record record = rd_contacts_record(d, rd_book_find(&d->book, f->founders[i].name));
+        const struct rd_record record =
+            rd_contacts_record(f->members, rd_book_find(&f->members->book, f->founders[i].name));
         rd_roster_set(&agreement, &record);
     }
-    int rc = rd_roster_save(d->options->store, AGREEMENT, &agreement, d->err);
+    int rc = rd_roster_save(f->host->store, AGREEMENT, &agreement, f->host->err);
     if (rc < 0)
         return rc;
     memcpy(f->self->agreed, proposal, PROPOSAL_SIZE);
@@ -148,21 +148,21 @@ static bool agrees(const struct rd_founding *f, const struct founder *other) {
 
 /* The store is a replicated one from the start, so that no client can append to it in between. */
 static int found(struct rd_founding *f) {
-    struct rd_daemon *d = f->d;
+    struct rd_host *host = f->host;
     uint64_t incarnation = incarnation_of(f->self->agreed);
-    rd_say(d, "founding the cluster of %s, incarnation %llx", f->list, (unsigned long long)incarnation);
-    d->roster = (struct rd_roster){.incarnation = incarnation};
-    int rc = rd_store_create(d->options->store, d->config->store_id, incarnation, d->err);
+    rd_say(host, "founding the cluster of %s, incarnation %llx", f->list, (unsigned long long)incarnation);
+    f->members->roster = (struct rd_roster){.incarnation = incarnation};
+    int rc = rd_store_create(host->store, host->config->store_id, incarnation, host->err);
     if (rc == 0)
-        rc = rd_log_bootstrap(d->options->store, d->config->store_id, d->config->node, incarnation, d->err);
-    return rc == 0 ? rd_startup_open_log(d) : rc;
+        rc = rd_log_bootstrap(host->store, host->config->store_id, host->config->node, incarnation, host->err);
+    return rc < 0 ? rc : FOUNDED;
 }
 
-static int advance(struct rd_founding *f) {
+static int advance(struct rd_founding *f, const char *member) {
     unsigned char proposal[PROPOSAL_SIZE];
-    if (rd_now(f->d) - f->sent_at >= REPEAT_MS)
+    if (es_monotonic_ms() - f->sent_at >= REPEAT_MS)
         send_statement(f);
-    if (rd_discovery_member(f->d->discovery) || !propose(f, proposal))
+    if (member || !propose(f, proposal))
         return 0;
     if (memcmp(proposal, f->self->agreed, PROPOSAL_SIZE) != 0)
         return agree(f, proposal);
@@ -178,7 +178,9 @@ static int advance(struct rd_founding *f) {
 static bool list_awaited(struct rd_founding *f, bool disagreeing) {
     size_t len = 0;
     for (const struct founder *n = f->founders; n < f->founders + f->count && len < sizeof f->state; n++) {
-        const char *why = !disagreeing ? obstacle(f, n) : agrees(f, n) ? NULL : "has not reached all the others yet";
+        const char *why = obstacle(f, n);
+        if (disagreeing && !agrees(f, n))
+            why = "has not reached all the others yet";
         if (why)
             len += (size_t)snprintf(f->state + len, sizeof f->state - len, "%s %s (%s)",
                                     len ? "," : "founding: waiting for", n->name, why);
@@ -186,11 +188,10 @@ static bool list_awaited(struct rd_founding *f, bool disagreeing) {
     return len > 0;
 }
 
-static void describe(struct rd_founding *f) {
-    const char *member = rd_discovery_member(f->d->discovery);
+static void describe(struct rd_founding *f, const char *member) {
     if (member)
         snprintf(f->state, sizeof f->state, "founding: waiting for %s, which has the store, to send it", member);
-    else if (!is_empty(f->d))
+    else if (!is_empty(f->members))
         snprintf(f->state, sizeof f->state, "founding: waiting for a member of this node's cluster to send the store");
     else if (!f->self)
         snprintf(f->state, sizeof f->state, "founding: waiting for %s to found the cluster; this node joins it then",
@@ -200,42 +201,44 @@ static void describe(struct rd_founding *f) {
                  f->founders[0].name);
 }
 
-static void report(struct rd_founding *f) {
+static void report(struct rd_founding *f, const char *member) {
     char status[sizeof f->state + sizeof "STATUS="];
-    uint64_t now = rd_now(f->d);
-    describe(f);
+    uint64_t now = es_monotonic_ms();
+    describe(f, member);
     if (f->logged[0] && now - f->logged_at < (strcmp(f->state, f->logged) == 0 ? REMIND_MS : SETTLE_MS))
         return;
     memcpy(f->logged, f->state, sizeof f->logged);
     f->logged_at = now;
-    rd_say(f->d, "%s", f->state);
+    rd_say(f->host, "%s", f->state);
     snprintf(status, sizeof status, "STATUS=%s", f->state);
-    f->d->options->notify(status);
+    f->host->options->notify(status);
 }
 
 const char *rd_founding_state(const struct rd_founding *f) {
-    return f && !f->d->log && f->state[0] ? f->state : NULL;
+    return f && !f->host->log && f->state[0] ? f->state : NULL;
 }
 
 bool rd_founding_excludes(const struct rd_founding *f, const char *name) {
-    return f && !f->d->roster.finalized && !f->d->cluster.formed && find(f, name) == f->count;
+    return f && !rd_is_formed(f->members) && find(f, name) == f->count;
 }
 
-void rd_founding_tick(struct rd_founding *f) {
+bool rd_founding_tick(struct rd_founding *f, const char *member) {
     char path[4096];
     if (!f || f->over)
-        return;
-    struct rd_daemon *d = f->d;
-    int rc = f->self && is_empty(d) ? advance(f) : 0;
+        return false;
+    int rc = f->self && is_empty(f->members) ? advance(f, member) : 0;
+    if (rc == FOUNDED)
+        return true;
     if (rc < 0) {
-        rd_daemon_stop(d, rc);
-    } else if (!d->log) {
-        report(f);
-    } else if (d->roster.finalized && d->save_book_at == 0) { /* raft/book has taken over */
+        rd_stop(f->host, rc);
+    } else if (!f->host->log) {
+        report(f, member);
+    } else if (f->members->roster.finalized && f->members->save_book_at == 0) { /* raft/book has taken over */
         f->over = true;
-        snprintf(path, sizeof path, "%s/raft/" AGREEMENT, d->options->store);
+        snprintf(path, sizeof path, "%s/raft/" AGREEMENT, f->host->store);
         unlink(path);
     }
+    return false;
 }
 
 /* ---- starting ---- */
@@ -248,28 +251,28 @@ static void finish_list(struct rd_founding *f) {
     qsort(f->founders, f->count, sizeof *f->founders, by_name);
     for (size_t i = 0; i < f->count; i++)
         rd_name_list_add(f->list, sizeof f->list, ",", f->founders[i].name);
-    size_t self = find(f, f->d->config->node);
+    size_t self = find(f, f->host->config->node);
     f->self = self < f->count ? &f->founders[self] : NULL;
     if (f->self)
         randombytes_buf(f->self->nonce, NONCE_SIZE);
 }
 
 static int read_names(struct rd_founding *f, const char *names) {
-    const struct rd_daemon *d = f->d;
+    const struct rd_host *host = f->host;
     for (char name[RD_LISTED_NAME_SIZE]; rd_name_list_next(&names, name);) {
         if (!rd_is_name(name))
-            return es_fail(d->err, ESDB_EUSAGE, "--expect: invalid node name '%s'; separate names by commas", name);
+            return es_fail(host->err, ESDB_EUSAGE, "--expect: invalid node name '%s'; separate names by commas", name);
         if (find(f, name) < f->count)
-            return es_fail(d->err, ESDB_EUSAGE, "--expect: %s is named twice", name);
+            return es_fail(host->err, ESDB_EUSAGE, "--expect: %s is named twice", name);
         if (f->count == REP_SERVERS_MAX)
-            return es_fail(d->err, ESDB_EUSAGE, "--expect: more than %u nodes", (unsigned)REP_SERVERS_MAX);
-        if (!names && f->count == 0 && !name[strspn(name, "0123456789")] && strcmp(name, d->config->node) != 0)
-            return es_fail(d->err, ESDB_EUSAGE, "--expect: name the nodes, as in a,b,c; a number is not enough");
-        if (!d->config->join_secret_file[0] && d->roster.incarnation == 0 &&
-            rd_book_find(&d->book, name) == d->book.count)
-            return es_fail(d->err, ESDB_EUSAGE,
+            return es_fail(host->err, ESDB_EUSAGE, "--expect: more than %u nodes", (unsigned)REP_SERVERS_MAX);
+        if (!names && f->count == 0 && !name[strspn(name, "0123456789")] && strcmp(name, host->config->node) != 0)
+            return es_fail(host->err, ESDB_EUSAGE, "--expect: name the nodes, as in a,b,c; a number is not enough");
+        if (!host->config->join_secret_file[0] && f->members->roster.incarnation == 0 &&
+            rd_book_find(&f->members->book, name) == f->members->book.count)
+            return es_fail(host->err, ESDB_EUSAGE,
                            "--expect: the key of %s is unknown; add it to peers in %s, or set join_secret_file", name,
-                           d->options->config_file);
+                           host->options->config_file);
         memcpy(f->founders[f->count++].name, name, strlen(name) + 1);
     }
     return 0;
@@ -284,49 +287,49 @@ static bool has_same_names(const struct rd_founding *f, const struct rd_roster *
 
 /* Takes over the founders, so that the cluster is not formed without one that has not been heard from since. */
 static int resume(struct rd_founding *f, const struct rd_roster *agreement, enum rd_store_state state) {
-    struct rd_daemon *d = f->d;
     bool changed = f->count > 0 && !has_same_names(f, agreement);
     f->count = 0;
     for (size_t i = 0; i < agreement->count && i < REP_SERVERS_MAX; i++) {
         const struct rd_record *r = &agreement->records[i];
         memcpy(f->founders[f->count++].name, r->name, sizeof r->name);
-        if (rd_book_find(&d->book, r->name) == d->book.count)
-            rd_contacts_admit_record(d, r);
+        if (rd_book_find(&f->members->book, r->name) == f->members->book.count)
+            rd_contacts_admit_record(f->members, r);
     }
     finish_list(f);
     if (!changed || state != RD_STORE_NONE)
         return 0;
-    return es_fail(d->err, ESDB_EUSAGE,
+    return es_fail(f->host->err, ESDB_EUSAGE,
                    "%s: this node has agreed to found a cluster of %s, which may exist by now; start it with that "
                    "--expect. To start over, stop all of those nodes and remove their stores",
-                   d->options->store, f->list);
+                   f->host->store, f->list);
 }
 
 /* Only the first node can have a store with the incarnation that it proposed, and no frame in it. */
-static int finish_bootstrap(struct rd_daemon *d) {
+static int finish_bootstrap(struct rd_host *host) {
     struct rd_log *log;
-    int rc = rd_log_open(d->options->store, d->config->store_id, &log, d->err);
+    int rc = rd_log_open(host->store, host->config->store_id, &log, host->err);
     if (rc < 0)
         return rc;
     uint64_t last = rd_log_about(log).last;
     rd_log_close(log);
-    return last > 0 ? 0 : rd_log_bootstrap(d->options->store, d->config->store_id, d->config->node, 0, d->err);
+    return last > 0 ? 0 : rd_log_bootstrap(host->store, host->config->store_id, host->config->node, 0, host->err);
 }
 
-int rd_founding_open(struct rd_daemon *d, enum rd_store_state state) {
+int rd_founding_open(struct rd_members *m, enum rd_store_state state, struct rd_founding **out) {
     struct rd_roster agreement;
     struct esdb_error err = {0};
-    int rc = d->roster.finalized ? ESDB_ENOTFOUND : rd_roster_load(d->options->store, AGREEMENT, &agreement, &err);
+    int rc = m->roster.finalized ? ESDB_ENOTFOUND : rd_roster_load(m->host->store, AGREEMENT, &agreement, &err);
     bool agreed = rc == 0;
     if (!agreed && rc != ESDB_ENOTFOUND)
-        return es_fail(d->err, ESDB_ECORRUPT, "%s", err.text);
-    if (!agreed && !d->options->expect)
+        return es_fail(m->host->err, ESDB_ECORRUPT, "%s", err.text);
+    if (!agreed && !m->host->options->expect)
         return 0;
-    struct rd_founding *f = d->founding = calloc(1, sizeof *f);
+    struct rd_founding *f = *out = calloc(1, sizeof *f);
     if (!f)
-        return es_fail(d->err, -ENOMEM, "founding");
-    f->d = d;
-    if (d->options->expect && (rc = read_names(f, d->options->expect)) < 0)
+        return es_fail(m->host->err, -ENOMEM, "founding");
+    f->host = m->host;
+    f->members = m;
+    if (m->host->options->expect && (rc = read_names(f, m->host->options->expect)) < 0)
         return rc;
     if (!agreed) {
         finish_list(f);
@@ -334,6 +337,6 @@ int rd_founding_open(struct rd_daemon *d, enum rd_store_state state) {
     }
     rc = resume(f, &agreement, state);
     bool founder =
-        f->self == f->founders && state == RD_STORE_REPLICATED && d->roster.incarnation == agreement.incarnation;
-    return rc == 0 && founder ? finish_bootstrap(d) : rc;
+        f->self == f->founders && state == RD_STORE_REPLICATED && m->roster.incarnation == agreement.incarnation;
+    return rc == 0 && founder ? finish_bootstrap(m->host) : rc;
 }

@@ -14,12 +14,11 @@
 
 #include "libcore/base/error.h"
 #include "libcore/os/calls.h"
-#include "replicate/fetch/segment_protocol.h"
-#include "replicate/node/daemon_internal.h"
+#include "replicate/fetch/fetch.h"
 
-#define PATIENCE_MS 3000u /* without any answer from a peer */
-#define REST_MS 500u      /* after all peers were asked without success */
-#define FULL_MS 1000u     /* retry interval while the disk is full */
+#define TIMEOUT_MS 3000u /* without any answer from a peer */
+#define REST_MS 500u     /* after all peers were asked without success */
+#define FULL_MS 1000u    /* retry interval while the disk is full */
 #define TELL_MS 5000u
 #define WAIT_MS 1000u                       /* initially, for a connection to a node that is not the leader */
 #define WRITE_BYTES (512u << 10)            /* written at a time, which bounds the delay of an append's fdatasync */
@@ -28,7 +27,8 @@
 enum state { IDLE, ASKING, FETCHING, DONE };
 
 struct rd_fetch {
-    struct rd_daemon *d;
+    struct rd_host *host;
+    struct rd_members *members;
     enum state state;
     struct rep_install want; /* the latest request of the leader; only numbers and checksum */
     uint64_t upto, checksum; /* target of the current fetch */
@@ -66,11 +66,12 @@ struct rd_fetch {
 
 static void go_on(struct rd_fetch *f);
 
-int rd_fetch_open(struct rd_daemon *d, struct rd_fetch **out) {
+int rd_fetch_open(struct rd_members *m, struct rd_fetch **out) {
     struct rd_fetch *f = calloc(1, sizeof *f);
     if (!f)
         return -ENOMEM;
-    f->d = d;
+    f->host = m->host;
+    f->members = m;
     f->folder = f->fd = f->checked_fd = -1;
     f->writer.data = f->checker.data = f;
     *out = f;
@@ -92,21 +93,20 @@ void rd_fetch_free(struct rd_fetch *f) {
 
 /* ---- choosing a peer ---- */
 
-static bool usable(const struct rd_daemon *d, size_t peer) {
-    return peer < d->book.count && peer != d->book.self && rd_net_is_up(d->net, peer) && d->peers[peer].raft_id != 0;
+static bool usable(const struct rd_members *m, size_t peer) {
+    return peer < m->book.count && peer != m->book.self && rd_net_is_up(m->net, peer) && m->peers[peer].raft_id != 0;
 }
 
 /* Chooses the next peer, preferring those that do not lead. False: none is available. */
 static bool choose(struct rd_fetch *f) {
-    const struct rd_daemon *d = f->d;
-    size_t leader = rd_member_peer(d, d->leader), n = d->book.count, usables = 0;
+    size_t leader = rd_member_peer(f->members, f->host->leader), n = f->members->book.count, usables = 0;
     size_t order[REP_SERVERS_MAX];
     for (size_t i = 0; i < n; i++)
-        if (usable(d, i) && i != leader)
+        if (usable(f->members, i) && i != leader)
             order[usables++] = i;
-    if (usable(d, leader))
+    if (usable(f->members, leader))
         order[usables++] = leader;
-    if (usables == 0 || (usables == 1 && order[0] == leader && n > 2 && rd_now(d) < f->wait_until))
+    if (usables == 0 || (usables == 1 && order[0] == leader && n > 2 && es_monotonic_ms() < f->wait_until))
         return false;
     f->peer = order[f->tried % usables];
     return true;
@@ -125,9 +125,8 @@ static void close_segment(struct rd_fetch *f) {
 
 /* Starts to fetch what the leader has requested, keeping verified parts. */
 static void ask(struct rd_fetch *f) {
-    struct rd_daemon *d = f->d;
     unsigned char m[RD_ASK_SIZE];
-    uint64_t now = rd_now(d);
+    uint64_t now = es_monotonic_ms();
     if (now < f->rest_until || working(f))
         return;
     if (!choose(f)) {
@@ -139,13 +138,13 @@ static void ask(struct rd_fetch *f) {
     f->upto = f->want.last_index;
     f->checksum = f->want.last_checksum;
     f->heard = now;
-    if (f->part_count && f->part[f->part_count - 1].end.index <= rep_committed(d->driver))
+    if (f->part_count && f->part[f->part_count - 1].end.index <= rep_committed(f->host->driver))
         f->part_count = 0; /* the log has caught up in another way */
-    uint64_t have = f->part_count ? f->part[f->part_count - 1].end.index : rep_committed(d->driver);
+    uint64_t have = f->part_count ? f->part[f->part_count - 1].end.index : rep_committed(f->host->driver);
     rd_ask_manifest_encode(
         &(struct rd_ask_manifest){.number = ++f->number, .first = have + 1, .upto = f->upto, .checksum = f->checksum},
         m);
-    rd_net_send_bytes(d->net, f->peer, m, sizeof m);
+    rd_net_send_bytes(f->members->net, f->peer, m, sizeof m);
 }
 
 static void try_another(struct rd_fetch *f) {
@@ -156,17 +155,17 @@ static void try_another(struct rd_fetch *f) {
     f->number++; /* ignore late answers */
     close_segment(f);
     f->state = ASKING;
-    if (f->tried % f->d->book.count == 0)
-        f->rest_until = rd_now(f->d) + REST_MS;
+    if (f->tried % f->members->book.count == 0)
+        f->rest_until = es_monotonic_ms() + REST_MS;
     ask(f);
 }
 
 /* Pauses until there may be space again. */
 static void rest(struct rd_fetch *f) {
     if (!f->full)
-        rd_say(f->d, "disk full: fetching will resume when there is space");
+        rd_say(f->host, "disk full: fetching will resume when there is space");
     f->full = true;
-    f->rest_until = rd_now(f->d) + FULL_MS;
+    f->rest_until = es_monotonic_ms() + FULL_MS;
 }
 
 /* There is no space for the fetched data, which will be requested again. */
@@ -191,7 +190,7 @@ static void write_work(uv_work_t *work) {
             f->code = es_write_through(f->fd, f->outbox_at + at, len);
     }
     if (f->code < 0)
-        es_fail(&f->err, f->code, "%s: writing fetched data", f->d->options->store);
+        es_fail(&f->err, f->code, "%s: writing fetched data", f->host->store);
 }
 
 /* True: the disk failed, and the node stops. Data that could not be written may still be readable after a restart, and
@@ -200,18 +199,15 @@ static bool disk_failed(struct rd_fetch *f, const struct es_outline *segment, in
     if (code >= 0 || code == ESDB_ECORRUPT || rd_is_full(code))
         return false;
     es_part_remove(f->folder, segment->first_index);
-    if (!f->d->stopping)
-        *f->d->err = *why;
-    rd_daemon_stop(f->d, code);
+    rd_stop_with(f->host, code, why);
     return true;
 }
 
 static void write_done(uv_work_t *work, int status) {
     struct rd_fetch *f = work->data;
-    struct rd_daemon *d = f->d;
     (void)status;
     f->writing = false;
-    if (disk_failed(f, &f->outline[f->at], f->code, &f->err) || d->stopping)
+    if (disk_failed(f, &f->outline[f->at], f->code, &f->err) || f->host->stopping)
         return;
     if (rd_is_full(f->code)) {
         no_space(f);
@@ -234,15 +230,15 @@ static void write_on(struct rd_fetch *f) {
     f->outbox_at = f->written;
     f->inbox = swap;
     f->inbox_len = 0;
-    f->writing = uv_queue_work(&f->d->loop, &f->writer, write_work, write_done) == 0;
+    f->writing = uv_queue_work(&f->host->loop, &f->writer, write_work, write_done) == 0;
 }
 
 static void check_work(uv_work_t *work) {
     struct rd_fetch *f = work->data;
     const struct es_outline *segment = &f->outline[f->at - 1];
     f->checked_err = (struct esdb_error){0};
-    f->checked_code = es_part_check(rd_log_db(f->d->log), f->checked_fd, segment->first_index, segment->size, &f->begin,
-                                    &f->checked, &f->checked_err);
+    f->checked_code = es_part_check(rd_log_db(f->host->log), f->checked_fd, segment->first_index, segment->size,
+                                    &f->begin, &f->checked, &f->checked_err);
 }
 
 static struct es_part_begin after(const struct es_part *p) {
@@ -271,39 +267,37 @@ static bool fits(struct rd_fetch *f) {
     const struct fmt_mark *end = &f->checked.end;
     if (f->at < f->count || (end->index == f->upto && end->checksum == f->checksum))
         return true;
-    rd_say(f->d, "%s sent frames that differ from the leader's", f->d->book.nodes[f->peer].name);
+    rd_say(f->host, "%s sent frames that differ from the leader's", f->members->book.nodes[f->peer].name);
     return false;
 }
 
 /* The rest of the segment at the end of the log is invalid on every node: they have compacted that segment, so their
  * bytes do not continue the local ones. */
 static bool was_compacted(struct rd_fetch *f) {
-    struct rd_daemon *d = f->d;
     size_t usables = 0;
-    for (size_t i = 0; i < d->book.count; i++)
-        usables += usable(d, i);
+    for (size_t i = 0; i < f->members->book.count; i++)
+        usables += usable(f->members, i);
     if (f->checked_code != ESDB_ECORRUPT || f->begin.base == 0 || f->tried + 1 < usables)
         return false;
-    rd_daemon_stop(d, es_fail(d->err, ESDB_EUNAVAILABLE,
-                              "%s: the missing part of segment %016llx was compacted on the other nodes (esdb-raftd "
-                              "--rejoin fetches everything)",
-                              d->options->store, (unsigned long long)f->outline[f->at - 1].first_index));
+    rd_stop(f->host, es_fail(f->host->err, ESDB_EUNAVAILABLE,
+                             "%s: the missing part of segment %016llx was compacted on the other nodes (esdb-raftd "
+                             "--rejoin fetches everything)",
+                             f->host->store, (unsigned long long)f->outline[f->at - 1].first_index));
     return true;
 }
 
 static void check_done(uv_work_t *work, int status) {
     struct rd_fetch *f = work->data;
-    struct rd_daemon *d = f->d;
     (void)status;
     f->checking = false;
-    f->heard = rd_now(d); /* there may have been no request in the meantime */
+    f->heard = es_monotonic_ms(); /* there may have been no request in the meantime */
     es_close(&f->checked_fd);
-    if (disk_failed(f, &f->outline[f->at - 1], f->checked_code, &f->checked_err) || d->stopping)
+    if (disk_failed(f, &f->outline[f->at - 1], f->checked_code, &f->checked_err) || f->host->stopping)
         return;
     if (rd_is_full(f->checked_code)) /* some file systems report this only now, and have lost the written data */
         rest(f);
     else if (f->checked_code < 0)
-        rd_say(d, "%s sent damaged data: %s", d->book.nodes[f->peer].name, f->checked_err.text);
+        rd_say(f->host, "%s sent damaged data: %s", f->members->book.nodes[f->peer].name, f->checked_err.text);
     if (f->checked_code < 0 || !fits(f)) {
         es_part_remove(f->folder, f->outline[f->at - 1].first_index);
         if (!was_compacted(f))
@@ -311,7 +305,7 @@ static void check_done(uv_work_t *work, int status) {
         return;
     }
     if (!keep_part(f)) {
-        rd_daemon_stop(d, es_fail(d->err, -ENOMEM, "%s: out of memory for fetched data", d->options->store));
+        rd_stop(f->host, es_fail(f->host->err, -ENOMEM, "%s: out of memory for fetched data", f->host->store));
         return;
     }
     f->begin = after(&f->checked);
@@ -331,7 +325,7 @@ static bool check_on(struct rd_fetch *f) {
     f->begun_segment = false;
     f->base = 0;
     f->at++;
-    f->checking = uv_queue_work(&f->d->loop, &f->checker, check_work, check_done) == 0;
+    f->checking = uv_queue_work(&f->host->loop, &f->checker, check_work, check_done) == 0;
     return f->checking;
 }
 
@@ -339,18 +333,16 @@ static bool check_on(struct rd_fetch *f) {
 
 /* False: not now, or the node stops. */
 static bool begin_segment(struct rd_fetch *f) {
-    struct rd_daemon *d = f->d;
     uint64_t have = 0, segment = f->outline[f->at].first_index;
     struct esdb_error err = {0};
     f->size = f->outline[f->at].size;
-    int rc = es_part_open(rd_log_db(d->log), f->folder, segment, f->base, &f->fd, &have, &err);
+    int rc = es_part_open(rd_log_db(f->host->log), f->folder, segment, f->base, &f->fd, &have, &err);
     if (rd_is_full(rc)) {
         no_space(f);
         return false;
     }
     if (rc < 0) {
-        *d->err = err;
-        rd_daemon_stop(d, rc);
+        rd_stop_with(f->host, rc, &err);
         return false;
     }
     f->asked = f->came = f->written = have < f->size ? have : f->size;
@@ -359,13 +351,12 @@ static bool begin_segment(struct rd_fetch *f) {
 }
 
 static void ask_chunks(struct rd_fetch *f) {
-    struct rd_daemon *d = f->d;
     while (f->asked < f->size && f->asked - f->written + RD_CHUNK_BYTES <= WINDOW) {
         unsigned char m[RD_ASK_SIZE];
         uint64_t left = f->size - f->asked;
         uint32_t len = left < RD_CHUNK_BYTES ? (uint32_t)left : RD_CHUNK_BYTES;
         rd_ask_chunk_encode(&(struct rd_ask_chunk){f->number, f->outline[f->at].first_index, f->asked, len}, m);
-        if (!rd_net_send_bytes(d->net, f->peer, m, sizeof m))
+        if (!rd_net_send_bytes(f->members->net, f->peer, m, sizeof m))
             return;
         f->asked += len;
     }
@@ -382,10 +373,9 @@ static uint64_t copied(const struct rd_fetch *f) {
 }
 
 static void finished(struct rd_fetch *f) {
-    struct rd_daemon *d = f->d;
     f->rest_until = 0;
-    if (!rd_has_space(d, copied(f))) {
-        f->heard = rd_now(d);
+    if (!rd_has_space(f->host, copied(f))) {
+        f->heard = es_monotonic_ms();
         f->rest_until = f->heard + FULL_MS;
         return;
     }
@@ -398,21 +388,21 @@ static void finished(struct rd_fetch *f) {
         return;
     }
     f->state = DONE;
-    rd_say(d, "fetched %llu KB, up to frame %llu", (unsigned long long)(f->bytes >> 10), (unsigned long long)f->upto);
-    rd_daemon_act(d, rep_fetched(d->driver, rd_now(d), f->upto));
+    rd_say(f->host, "fetched %llu KB, up to frame %llu", (unsigned long long)(f->bytes >> 10),
+           (unsigned long long)f->upto);
+    rd_act(f->host, rep_fetched(f->host->driver, es_monotonic_ms(), f->upto));
 }
 
 static void tell_progress(struct rd_fetch *f) {
-    struct rd_daemon *d = f->d;
-    if (rd_now(d) < f->told + TELL_MS)
+    if (es_monotonic_ms() < f->told + TELL_MS)
         return;
-    f->told = rd_now(d);
-    rd_say(d, "fetching from %s: segment %zu of %zu, %llu KB so far", d->book.nodes[f->peer].name, f->at + 1, f->count,
-           (unsigned long long)(f->bytes >> 10));
+    f->told = es_monotonic_ms();
+    rd_say(f->host, "fetching from %s: segment %zu of %zu, %llu KB so far", f->members->book.nodes[f->peer].name,
+           f->at + 1, f->count, (unsigned long long)(f->bytes >> 10));
 }
 
 static void go_on(struct rd_fetch *f) {
-    if (f->state != FETCHING || f->d->stopping)
+    if (f->state != FETCHING || f->host->stopping)
         return;
     do {
         if (!f->begun_segment && f->at == f->count) {
@@ -432,7 +422,7 @@ static void take_chunk(struct rd_fetch *f, const struct rd_chunk *p) {
     if (f->state != FETCHING || !f->begun_segment || p->number != f->number ||
         p->segment != f->outline[f->at].first_index || p->offset != f->came || p->offset + p->len > f->asked)
         return; /* late, or not what was requested */
-    f->heard = rd_now(f->d);
+    f->heard = es_monotonic_ms();
     if (p->len == 0) {
         try_another(f);
         return;
@@ -458,7 +448,7 @@ static bool begin_manifest(struct rd_fetch *f) {
         f->begin = after(&f->part[f->part_count - 1]);
         segment = f->begin.index + 1;
     } else {
-        rd_log_lacks(f->d->log, &segment, &f->begin);
+        rd_log_lacks(f->host->log, &segment, &f->begin);
     }
     if (segment == 0)
         segment = 1;
@@ -469,7 +459,6 @@ static bool begin_manifest(struct rd_fetch *f) {
 }
 
 static void take_manifest(struct rd_fetch *f, const struct rd_manifest *m) {
-    struct rd_daemon *d = f->d;
     if (f->state != ASKING || m->number != f->number || m->upto != f->upto || working(f))
         return;
     free(f->outline);
@@ -479,14 +468,13 @@ static void take_manifest(struct rd_fetch *f, const struct rd_manifest *m) {
         rd_outline_decode(m, i, &f->outline[i]);
     struct esdb_error err = {0};
     if (f->folder < 0)
-        f->folder = es_part_folder(rd_log_db(d->log), &err);
+        f->folder = es_part_folder(rd_log_db(f->host->log), &err);
     if (rd_is_full(f->folder)) {
         no_space(f);
         return;
     }
     if (f->folder < 0) {
-        *d->err = err;
-        rd_daemon_stop(d, f->folder);
+        rd_stop_with(f->host, f->folder, &err);
         return;
     }
     if (!begin_manifest(f)) {
@@ -497,10 +485,10 @@ static void take_manifest(struct rd_fetch *f, const struct rd_manifest *m) {
     for (size_t i = f->at; i < f->count; i++)
         bytes += f->outline[i].size;
     if (!f->full)
-        rd_say(d, "too far behind: fetching %zu segments, at most %llu KB, from %s", f->count - f->at,
-               (unsigned long long)((bytes - f->begin.base) >> 10), d->book.nodes[f->peer].name);
-    f->told = rd_now(d);
-    f->heard = rd_now(d);
+        rd_say(f->host, "too far behind: fetching %zu segments, at most %llu KB, from %s", f->count - f->at,
+               (unsigned long long)((bytes - f->begin.base) >> 10), f->members->book.nodes[f->peer].name);
+    f->told = es_monotonic_ms();
+    f->heard = es_monotonic_ms();
     f->base = f->begin.base;
     f->state = FETCHING;
     go_on(f);
@@ -528,7 +516,7 @@ void rd_fetch_want(struct rd_fetch *f, const struct rep_install *install) {
     f->want.configuration = NULL;
     if (f->state == IDLE || (f->state == DONE && new)) {
         f->tried = 0;
-        f->wait_until = rd_now(f->d) + WAIT_MS; /* prefer a follower: load on the leader delays appends */
+        f->wait_until = es_monotonic_ms() + WAIT_MS; /* prefer a follower: load on the leader delays appends */
         f->bytes = f->state == IDLE ? 0 : f->bytes;
         f->state = ASKING;
         ask(f);
@@ -538,7 +526,7 @@ void rd_fetch_want(struct rd_fetch *f, const struct rep_install *install) {
 
 /* Another leader may still have had the missing frames. What was fetched, now or in an earlier run, is then useless. */
 static void clean_up(struct rd_fetch *f) {
-    uint64_t committed = rep_committed(f->d->driver), before = f->committed;
+    uint64_t committed = rep_committed(f->host->driver), before = f->committed;
     bool needless = f->state == IDLE ? !f->clean && before != 0 && committed > before : committed >= f->want.last_index;
     f->committed = committed;
     if (!needless || working(f))
@@ -551,24 +539,24 @@ static void clean_up(struct rd_fetch *f) {
     f->rest_until = 0;
     f->state = IDLE;
     f->clean = true;
-    es_part_remove_all(rd_log_db(f->d->log));
+    es_part_remove_all(rd_log_db(f->host->log));
 }
 
 void rd_fetch_tick(struct rd_fetch *f) {
     clean_up(f);
     if (f->state == DONE && f->tell) {
         f->tell = false;
-        rd_daemon_act(f->d, rep_fetched(f->d->driver, rd_now(f->d), f->upto));
+        rd_act(f->host, rep_fetched(f->host->driver, es_monotonic_ms(), f->upto));
     }
     if (f->state == IDLE || f->state == DONE || working(f))
         return;
-    if (f->rest_until && rd_now(f->d) >= f->rest_until && (f->state == ASKING || f->at == f->count)) {
+    if (f->rest_until && es_monotonic_ms() >= f->rest_until && (f->state == ASKING || f->at == f->count)) {
         f->rest_until = 0;
         if (f->state == ASKING)
             ask(f);
         else
             go_on(f);
-    } else if (rd_now(f->d) >= f->heard + PATIENCE_MS && rd_now(f->d) >= f->rest_until)
+    } else if (es_monotonic_ms() >= f->heard + TIMEOUT_MS && es_monotonic_ms() >= f->rest_until)
         try_another(f);
 }
 
@@ -578,18 +566,16 @@ void rd_fetch_down(struct rd_fetch *f, size_t peer) {
 }
 
 int rd_fetch_install(struct rd_fetch *f, uint64_t index, struct esdb_error *err) {
-    struct rd_daemon *d = f->d;
     if (f->state != DONE || f->part_count == 0 || f->part[f->part_count - 1].end.index != index)
-        return es_fail(err, ESDB_ECORRUPT, "%s: frame %llu was not fetched", d->options->store,
-                       (unsigned long long)index);
-    uint64_t began = rd_now(d);
+        return es_fail(err, ESDB_ECORRUPT, "%s: frame %llu was not fetched", f->host->store, (unsigned long long)index);
+    uint64_t began = es_monotonic_ms();
     es_close(&f->folder);
-    int rc = rd_log_install(d->log, f->part, f->part_count, err);
+    int rc = rd_log_install(f->host->log, f->part, f->part_count, err);
     if (rc == 0) /* now, while no quorum depends on this node */
-        rc = rd_log_index(d->log, err);
+        rc = rd_log_index(f->host->log, err);
     if (rc == 0)
-        rd_say(d, "installed fetched frames up to %llu in %llu ms", (unsigned long long)index,
-               (unsigned long long)(rd_now(d) - began));
+        rd_say(f->host, "installed fetched frames up to %llu in %llu ms", (unsigned long long)index,
+               (unsigned long long)(es_monotonic_ms() - began));
     f->part_count = 0;
     f->state = IDLE;
     return rc;

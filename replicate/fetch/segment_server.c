@@ -5,9 +5,7 @@
 #include <string.h>
 
 #include "libcore/base/error.h"
-#include "replicate/fetch/segment_protocol.h"
-#include "replicate/health/observe.h"
-#include "replicate/node/daemon_internal.h"
+#include "replicate/fetch/fetch.h"
 
 #define ASKED_MAX 64u      /* queued requests of all peers */
 #define ASKED_PEER_MAX 20u /* of one peer, which has RD_WINDOW requests in flight */
@@ -23,7 +21,8 @@ struct question {
 };
 
 struct rd_segment_server {
-    struct rd_daemon *d;
+    struct rd_host *host;
+    struct rd_members *members;
     esdb *db; /* of the thread */
     struct question asked[ASKED_MAX];
     size_t first, count;
@@ -42,12 +41,13 @@ struct rd_segment_server {
 
 static void next_question(struct rd_segment_server *g);
 
-int rd_segment_server_open(struct rd_daemon *d, struct rd_segment_server **out) {
+int rd_segment_server_open(struct rd_members *m, struct rd_segment_server **out) {
     struct rd_segment_server *g = calloc(1, sizeof *g);
     if (!g)
         return -ENOMEM;
-    g->d = d;
-    uv_timer_init(&d->loop, &g->later);
+    g->host = m->host;
+    g->members = m;
+    uv_timer_init(&m->host->loop, &g->later);
     g->later.data = g->work.data = g;
     *out = g;
     return 0;
@@ -79,7 +79,7 @@ static void send_manifest(struct rd_segment_server *g) {
         rd_outline_encode(&g->outline[i], outlines + (size_t)i * RD_OUTLINE_SIZE);
     rd_manifest_head(&m, head);
     const struct rep_bytes parts[] = {{head, sizeof head}, {outlines, (size_t)m.count * RD_OUTLINE_SIZE}};
-    rd_net_send(g->d->net, g->now.peer, parts, 2);
+    rd_net_send(g->members->net, g->now.peer, parts, 2);
     free(outlines);
     free(g->outline);
     g->outline = NULL;
@@ -91,7 +91,7 @@ static void send_chunk(struct rd_segment_server *g) {
         .number = a->number, .segment = a->segment, .offset = a->offset, .len = g->got > 0 ? (uint32_t)g->got : 0};
     unsigned char head[RD_CHUNK_HEAD];
     rd_chunk_head(&m, head);
-    rd_net_send(g->d->net, g->now.peer, (const struct rep_bytes[]){{head, sizeof head}, {g->bytes, m.len}}, 2);
+    rd_net_send(g->members->net, g->now.peer, (const struct rep_bytes[]){{head, sizeof head}, {g->bytes, m.len}}, 2);
 }
 
 /* ---- in the thread ---- */
@@ -100,7 +100,7 @@ static void read_work(uv_work_t *work) {
     struct rd_segment_server *g = work->data;
     const struct question *q = &g->now;
     g->err = (struct esdb_error){0};
-    int rc = g->db ? 0 : esdb_open(g->d->options->store, ESDB_READ, &g->db, &g->err);
+    int rc = g->db ? 0 : esdb_open(g->host->store, ESDB_READ, &g->db, &g->err);
     if (rc == 0 && q->manifest)
         rc = es_outline(g->db, q->ask_manifest.first, q->ask_manifest.upto, q->ask_manifest.checksum, &g->outline,
                         &g->outline_count, &g->err);
@@ -111,13 +111,13 @@ static void read_work(uv_work_t *work) {
 
 static void read_done(uv_work_t *work, int status) {
     struct rd_segment_server *g = work->data;
-    struct rd_daemon *d = g->d;
     (void)status;
     g->working = false;
-    if (d->stopping)
+    if (g->host->stopping)
         return;
     if (g->got < 0 && g->got != ESDB_ENOTFOUND)
-        rd_say(d, "cannot send missing segments to %s: %s", d->book.nodes[g->now.peer].name, g->err.text);
+        rd_say(g->host, "cannot send missing segments to %s: %s", g->members->book.nodes[g->now.peer].name,
+               g->err.text);
     if (g->now.manifest)
         send_manifest(g);
     else
@@ -139,15 +139,14 @@ static void idle(uv_timer_t *timer) {
 }
 
 static void next_question(struct rd_segment_server *g) {
-    struct rd_daemon *d = g->d;
     uint64_t now = uv_hrtime() / 1000, burst = BURST_MS * 1000;
-    if (g->working || d->stopping)
+    if (g->working || g->host->stopping)
         return;
     if (g->count == 0) {
         uv_timer_start(&g->later, idle, IDLE_MS, 0);
         return;
     }
-    if (rd_others_must_wait(d)) { /* the peer asks another node meanwhile */
+    if (rd_others_must_wait(g->members)) { /* the peer asks another node meanwhile */
         uv_timer_start(&g->later, later, 100, 0);
         return;
     }
@@ -161,8 +160,8 @@ static void next_question(struct rd_segment_server *g) {
     if (g->free_at_us + LATE_MS * 1000 < now)
         g->free_at_us = now - LATE_MS * 1000;
     if (!g->now.manifest)
-        g->free_at_us += (uint64_t)g->now.ask_chunk.len * 1000000 / d->config->fetch_rate_bytes;
-    g->working = uv_queue_work(&d->loop, &g->work, read_work, read_done) == 0;
+        g->free_at_us += (uint64_t)g->now.ask_chunk.len * 1000000 / g->host->config->fetch_rate_bytes;
+    g->working = uv_queue_work(&g->host->loop, &g->work, read_work, read_done) == 0;
 }
 
 /* ---- requests ---- */
@@ -177,11 +176,11 @@ const char *rd_segment_server_take(struct rd_segment_server *g, const struct rd_
     for (size_t i = 0; i < g->count; i++)
         of_peer += g->asked[(g->first + i) % ASKED_MAX].peer == in->peer;
     if (g->count == ASKED_MAX || of_peer >= ASKED_PEER_MAX)
-        return NULL;                                                       /* it will repeat the request */
-    if (q.manifest && q.ask_manifest.upto > rep_committed(g->d->driver)) { /* uncommitted frames are not served */
+        return NULL;                                                          /* it will repeat the request */
+    if (q.manifest && q.ask_manifest.upto > rep_committed(g->host->driver)) { /* uncommitted frames are not served */
         unsigned char head[RD_MANIFEST_HEAD];
         rd_manifest_head(&(struct rd_manifest){.number = q.ask_manifest.number, .upto = q.ask_manifest.upto}, head);
-        rd_net_send_bytes(g->d->net, in->peer, head, sizeof head);
+        rd_net_send_bytes(g->members->net, in->peer, head, sizeof head);
         return NULL;
     }
     g->asked[(g->first + g->count++) % ASKED_MAX] = q;

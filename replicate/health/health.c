@@ -8,9 +8,7 @@
  * States are only reported. Neither elections nor the membership depend on them. */
 #include "replicate/health/health.h"
 
-#include <errno.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #define LAG_MS 1000u /* a node that is behind by less than this keeps up */
@@ -20,34 +18,21 @@ const char *rd_state_word(enum rd_state s) {
     return words[s];
 }
 
-int rd_health_open(struct rd_daemon *d, struct rd_health **out) {
-    *out = calloc(1, sizeof **out);
-    if (!*out)
-        return -ENOMEM;
-    (*out)->d = d;
-    return 0;
-}
-
-void rd_health_close(struct rd_health *h) {
-    free(h); /* surveys have ended with their clients */
-}
-
 /* ---- lag ---- */
 
 uint64_t rd_health_settled(const struct rd_health *h) {
-    return h->sampled_at ? h->samples[0] : rep_committed(h->d->driver);
+    return h->sampled_at ? h->samples[0] : rep_committed(h->host->driver);
 }
 
 bool rd_health_is_behind(const struct rd_health *h) {
-    const struct rd_daemon *d = h->d;
-    if (d->ready || (h->goal != 0 && rep_committed(d->driver) >= h->goal))
+    if (h->host->ready || (h->goal != 0 && rep_committed(h->host->driver) >= h->goal))
         return false;
-    return !h->caught_up || (h->goal != 0 && rd_now(d) - h->goal_at >= LAG_MS);
+    return !h->caught_up || (h->goal != 0 && es_monotonic_ms() - h->goal_at >= LAG_MS);
 }
 
 static void track_progress(struct rd_health *h) {
-    uint64_t committed = rep_committed(h->d->driver), now = rd_now(h->d);
-    if (h->d->ready || (h->goal != 0 && committed >= h->goal)) {
+    uint64_t committed = rep_committed(h->host->driver), now = es_monotonic_ms();
+    if (h->host->ready || (h->goal != 0 && committed >= h->goal)) {
         h->caught_up = true;
         h->goal = 0;
     }
@@ -63,7 +48,9 @@ static void track_progress(struct rd_health *h) {
 static enum rd_state next_state(const struct rd_node_health *n, uint64_t failures_max) {
     if (n->failures == 0)
         return n->report.condition == RD_OK ? RD_HEALTHY : RD_SUSPECT;
-    return n->failures >= failures_max ? RD_FAILED : n->state == RD_UNKNOWN ? RD_UNKNOWN : RD_SUSPECT;
+    if (n->failures >= failures_max)
+        return RD_FAILED;
+    return n->state == RD_UNKNOWN ? RD_UNKNOWN : RD_SUSPECT;
 }
 
 void rd_health_note(struct rd_health *h, size_t peer, const struct rd_report *r) {
@@ -72,17 +59,17 @@ void rd_health_note(struct rd_health *h, size_t peer, const struct rd_report *r)
         return;
     n->report = *r;
     n->failures = r->condition >= RD_NO_STORE ? n->failures + 1 : 0;
-    n->state = next_state(n, h->d->config->health_failures);
-    if (n->state == RD_HEALTHY && rd_net_is_duplicate(h->d->net, peer))
+    n->state = next_state(n, h->host->config->health_failures);
+    if (n->state == RD_HEALTHY && rd_net_is_duplicate(h->members->net, peer))
         n->state = RD_SUSPECT;
     if (r->leads && h->goal == 0) {
         h->goal = r->committed;
-        h->goal_at = rd_now(h->d);
+        h->goal_at = es_monotonic_ms();
     }
     if (n->state == RD_FAILED && !n->has_failed)
-        rd_say(h->d, "%s has failed: it %s; see esdb-cluster check", n->name, rd_condition_text(r->condition));
+        rd_say(h->host, "%s has failed: it %s; see esdb-cluster check", n->name, rd_condition_text(r->condition));
     else if (n->state == RD_HEALTHY && n->has_failed)
-        rd_say(h->d, "%s has recovered", n->name);
+        rd_say(h->host, "%s has recovered", n->name);
     n->has_failed = n->state == RD_FAILED || (n->has_failed && n->state != RD_HEALTHY);
 }
 
@@ -91,48 +78,105 @@ static void probed(struct rd_probe *p) {
 }
 
 static bool is_due(const struct rd_health *h, size_t peer) {
-    const struct rd_daemon *d = h->d;
     const struct rd_node_health *n = &h->nodes[peer];
-    if (n->probed_at == 0 || rd_now(d) - n->probed_at >= d->config->health_interval_ms)
+    if (n->probed_at == 0 || es_monotonic_ms() - n->probed_at >= h->host->config->health_interval_ms)
         return true;
-    if (peer == d->book.self && n->report.condition < RD_REMOVED && rd_was_removed(d))
+    if (peer == h->members->book.self && n->report.condition < RD_REMOVED && rd_was_removed(h->members))
         return true;
     /* a node that has just started needs the leader's report to know when it has caught up */
-    return !h->caught_up && h->goal == 0 && d->leader != 0 && !d->leads && peer == rd_member_peer(d, d->leader);
+    return !h->caught_up && h->goal == 0 && h->host->leader != 0 && !h->host->leads &&
+           peer == rd_member_peer(h->members, h->host->leader);
 }
 
 static void keep_probing(struct rd_health *h, size_t peer) {
-    struct rd_daemon *d = h->d;
     struct rd_node_health *n = &h->nodes[peer];
-    const char *name = d->book.nodes[peer].name;
-    if (peer != d->book.self && rd_is_removed(d, name))
+    const char *name = h->members->book.nodes[peer].name;
+    if (peer != h->members->book.self && rd_is_removed(h->members, name))
         name = "";
     if (strcmp(n->name, name) != 0) {
         rd_probe_cancel(h, &n->probe);
         *n = (struct rd_node_health){.report.condition = RD_UNREACHABLE,
-                                     .probe = {.peer = peer, .patient = true, .done = probed, .context = h}};
+                                     .probe = {.peer = peer, .waits = true, .done = probed, .context = h}};
         snprintf(n->name, sizeof n->name, "%s", name);
     }
     if (!name[0] || n->probe.number != 0 || !is_due(h, peer))
         return;
-    n->probed_at = rd_now(d);
-    rd_probe_start(h, &n->probe, d->config->health_timeout_ms);
+    n->probed_at = es_monotonic_ms();
+    rd_probe_start(h, &n->probe, h->host->config->health_timeout_ms);
 }
 
 void rd_health_tick(struct rd_health *h) {
     track_progress(h);
     rd_probes_tick(h);
-    for (size_t i = 0; i < h->d->book.count; i++)
+    for (size_t i = 0; i < h->members->book.count; i++)
         keep_probing(h, i);
 }
 
 bool rd_health_is_ready(const struct rd_health *h, const char **why) {
-    const struct rd_node_health *self = &h->nodes[h->d->book.self];
+    const struct rd_node_health *self = &h->nodes[h->members->book.self];
     enum rd_condition c = rd_own_condition(h);
     if (c == RD_DISK_FULL) /* it still serves reads */
         c = rd_health_is_behind(h) ? RD_CATCHING_UP : RD_OK;
     if (c == RD_OK && self->state == RD_FAILED)
         c = self->report.condition;
-    *why = h->d->leaving ? "is shutting down" : rd_condition_text(c);
-    return c == RD_OK && !h->d->leaving;
+    *why = h->host->leaving ? "is shutting down" : rd_condition_text(c);
+    return c == RD_OK && !h->host->leaving;
+}
+
+/* ---- the whole cluster, as far as this node knows ---- */
+
+static bool runs_twice(const struct rd_members *m, size_t peer) {
+    return rd_net_is_duplicate(m->net, peer) && !rd_is_removed(m, m->book.nodes[peer].name);
+}
+
+static bool has_wrong_identity(const struct rd_members *m, const struct rep_server *s, struct rd_diagnosis *out) {
+    size_t at = rd_member_peer(m, s->id);
+    if (at == m->book.count || s->id == m->host->raft_id || m->peers[at].raft_id == s->id)
+        return false;
+    if (m->peers[at].raft_id == 0)
+        return rd_diagnose(out, "a node cannot be reached: %s", s->address);
+    return rd_diagnose(out, "a node came back without its store, and is being replaced: %s", s->address);
+}
+
+/* Only the leader knows the progress of the others. */
+static bool is_behind(const struct rd_health *h, const struct rep_server *s, struct rd_diagnosis *out) {
+    uint64_t match = 0;
+    size_t at = rd_member_peer(h->members, s->id);
+    if (!h->host->leads || s->id == h->host->raft_id)
+        return false;
+    if (at < h->members->book.count && rd_peer_is_silent(h->members, at))
+        return rd_diagnose(out, "a node is not responding: %s", s->address);
+    if (!rep_match(h->host->driver, s->id, &match) || match < rd_health_settled(h))
+        return rd_diagnose(out, "a node lags behind: %s", s->address);
+    return false;
+}
+
+bool rd_is_unhealthy(const struct rd_health *h, struct rd_diagnosis *out) {
+    const struct rd_members *m = h->members;
+    const struct rep_server *s;
+    size_t count = rep_members(h->host->driver, &s);
+    char names[RD_NAMES_SIZE];
+    if (rd_is_isolated(m, out))
+        return true;
+    if (rd_members_missing(m, names))
+        return rd_diagnose(out, "not every configured node is a voter: %s", names);
+    if (rd_members_list(m, runs_twice, ", ", names))
+        return rd_diagnose(out, "a node seems to be running twice: %s", names);
+    if (rd_members_list(m, rd_is_unreachable, ", ", names))
+        return rd_diagnose(out, "a node cannot be reached: %s", names);
+    if (rd_members_are_changing(m, out))
+        return true;
+    if (rd_disk_is_full(h->host))
+        return rd_diagnose(out, "this node's disk is full");
+    for (size_t i = 0; i < count; i++)
+        if (!rd_is_replica(m, s[i].address) && has_wrong_identity(m, &s[i], out))
+            return true;
+    if (h->host->leads && !h->host->ready)
+        return rd_diagnose(out, "the leader is not ready yet");
+    if (rd_health_is_behind(h))
+        return rd_diagnose(out, "this node lags behind");
+    for (size_t i = 0; i < count; i++)
+        if (!rd_is_replica(m, s[i].address) && is_behind(h, &s[i], out))
+            return true;
+    return false;
 }

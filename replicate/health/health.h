@@ -3,16 +3,19 @@
  *   prober.c       sends a probe and collects its answers; has the layout of the messages
  *   node_report.c  answers probes: first from the event loop, then again after a thread has read the store
  *   health.c       probes every node periodically, and keeps its state
- *   survey.c       probes on behalf of esdb-cluster, which compares the reports */
+ *   survey.c       probes on behalf of esdb-cluster, which compares the reports
+ *   status.c       answers its other questions
+ *   observe.c      telemetry */
 #ifndef RD_HEALTH_H
 #define RD_HEALTH_H
 
-#include "replicate/node/daemon_internal.h"
+#include "replicate/host/clients.h"
+#include "replicate/membership/members.h"
 
 /* ---- for the rest of the daemon ---- */
 
-int rd_health_open(struct rd_daemon *d, struct rd_health **out);
-void rd_health_close(struct rd_health *h); /* after the event loop has ended; NULL is allowed */
+struct rd_health;
+
 void rd_health_tick(struct rd_health *h);
 
 /* Returns whether a message is a probe or answers one. A node without a store takes these, too. */
@@ -21,14 +24,22 @@ const char *rd_health_take(struct rd_health *h, const struct rd_message *in);
 
 bool rd_survey_is_question(const char *question);
 /* Handles a request of a local client. The answer is passed to rd_client_text unless the client is forgotten first. */
-void rd_survey_add(struct rd_health *h, void *client, uint64_t number, const char *question);
-void rd_survey_forget(struct rd_health *h, void *client);
+void rd_survey_add(struct rd_health *h, struct rd_client *client, const char *question);
+void rd_survey_forget(struct rd_health *h, struct rd_client *client);
 
 /* Returns what was committed here one to two seconds ago. A node that has this much does not count as lagging. */
 uint64_t rd_health_settled(const struct rd_health *h);
 /* Returns whether this node lacks frames that another one had committed a second ago, or has not caught up with a
  * leader since it started. */
 bool rd_health_is_behind(const struct rd_health *h);
+
+/* False: appends are possible and every configured node takes part, as far as this node knows. */
+bool rd_is_unhealthy(const struct rd_health *h, struct rd_diagnosis *out);
+/* Adds the answer, as text, to out. Returns 0, or a code with the reason in the text. */
+int rd_status_answer(struct rd_health *h, const char *question, struct es_buffer *out);
+
+void rd_observe_role(const struct rd_members *m); /* reports the node's role, after it has changed */
+void rd_observe_tick(struct rd_health *h);        /* reports changes of its health, and shrinks its caches */
 
 /* ---- reports ---- */
 
@@ -74,7 +85,7 @@ struct rd_probe {
     /* set by the owner */
     size_t peer;    /* may be this node */
     uint64_t index; /* of the frame to report; 0: the newest committed one */
-    bool patient;   /* wait for a connection */
+    bool waits;     /* for a connection */
     void (*done)(struct rd_probe *p);
     void *context;
     /* the result */
@@ -130,8 +141,10 @@ struct rd_node_health {
 
 struct rd_survey;
 
+/* The owner sets the first two; the rest starts zeroed. Surveys end with their clients, so there is nothing to release. */
 struct rd_health {
-    struct rd_daemon *d;
+    struct rd_host *host;
+    struct rd_members *members;
     struct rd_node_health nodes[REP_SERVERS_MAX]; /* in the order of the address book */
     struct rd_probe *probes;                      /* in progress */
     uint64_t number;                              /* of the latest probe */
@@ -140,6 +153,8 @@ struct rd_health {
     uint64_t samples[2], sampled_at; /* of the committed index, older one first */
     uint64_t goal, goal_at;          /* what a leader has reported as committed, and when; goal 0: reached */
     bool caught_up;                  /* at least once */
+    bool knows_health, was_healthy;  /* as last reported to telemetry */
+    uint64_t memory_ms;              /* when the caches were last checked */
 };
 
 /* Updates the state of a node with the result of a probe. */

@@ -32,26 +32,25 @@ const char *rd_condition_text(enum rd_condition c) {
 }
 
 enum rd_condition rd_own_condition(const struct rd_health *h) {
-    const struct rd_daemon *d = h->d;
-    if (!d->driver)
+    if (!h->host->driver)
         return RD_NO_STORE;
-    if (rd_was_removed(d))
+    if (rd_was_removed(h->members))
         return RD_REMOVED;
-    if (d->leader == 0 || (d->leads && !d->ready))
+    if (h->host->leader == 0 || (h->host->leads && !h->host->ready))
         return RD_NO_LEADER;
-    if (rd_disk_is_full(d))
+    if (rd_disk_is_full(h->host))
         return RD_DISK_FULL;
     return rd_health_is_behind(h) ? RD_CATCHING_UP : RD_OK;
 }
 
 /* Returns a report without a frame. */
-static struct rd_report describe(const struct rd_daemon *d, enum rd_condition condition) {
-    const struct rd_log_about about = rd_log_about(d->log);
+static struct rd_report describe(const struct rd_host *host, enum rd_condition condition) {
+    const struct rd_log_about about = rd_log_about(host->log);
     return (struct rd_report){.condition = condition,
-                              .leads = rep_leader(d->driver) == d->raft_id,
+                              .leads = rep_leader(host->driver) == host->raft_id,
                               .incarnation = about.incarnation,
-                              .term = rep_term(d->driver),
-                              .committed = rep_committed(d->driver)};
+                              .term = rep_term(host->driver),
+                              .committed = rep_committed(host->driver)};
 }
 
 /* ---- in the thread ---- */
@@ -100,7 +99,7 @@ static void read_work(uv_work_t *work) {
     struct rd_reporter *r = &h->reporter;
     esdb *db;
     r->err = (struct esdb_error){0};
-    r->code = esdb_open(h->d->options->store, ESDB_READ, &db, &r->err);
+    r->code = esdb_open(h->host->store, ESDB_READ, &db, &r->err);
     if (r->code < 0)
         return;
     r->code = r->index ? read_checksum(db, r) : read_newest_event(db, &r->err);
@@ -113,7 +112,7 @@ static void read_next(struct rd_health *h);
 
 static void answer_first(struct rd_health *h) {
     struct rd_reporter *r = &h->reporter;
-    struct rd_report report = describe(h->d, r->code < 0 ? RD_UNREADABLE : rd_own_condition(h));
+    struct rd_report report = describe(h->host, r->code < 0 ? RD_UNREADABLE : rd_own_condition(h));
     struct rep_frame f;
     size_t at = r->first;
     if (r->code < 0) {
@@ -122,7 +121,7 @@ static void answer_first(struct rd_health *h) {
     } else if (r->queue[at].index != 0) {
         report.index = r->index;
         report.checksum = r->checksum;
-    } else if (rd_log_look(h->d->log, report.committed, &f)) {
+    } else if (rd_log_look(h->host->log, report.committed, &f)) {
         report.index = f.index;
         report.checksum = f.checksum;
     }
@@ -135,7 +134,7 @@ static void read_done(uv_work_t *work, int status) {
     struct rd_health *h = work->data;
     (void)status;
     h->reporter.working = false;
-    if (h->d->stopping)
+    if (h->host->stopping)
         return;
     answer_first(h);
     read_next(h);
@@ -146,19 +145,19 @@ static void read_next(struct rd_health *h) {
     if (r->working || r->count == 0)
         return;
     r->index = r->queue[r->first].index;
-    if (r->index > rep_committed(h->d->driver)) /* an uncommitted frame may differ between healthy nodes */
+    if (r->index > rep_committed(h->host->driver)) /* an uncommitted frame may differ between healthy nodes */
         r->index = 0;
     r->checksum = 0;
     r->work.data = h;
-    r->working = uv_queue_work(&h->d->loop, &r->work, read_work, read_done) == 0;
+    r->working = uv_queue_work(&h->host->loop, &r->work, read_work, read_done) == 0;
 }
 
 void rd_report_request(struct rd_health *h, size_t peer, uint64_t number, uint64_t index) {
     struct rd_reporter *r = &h->reporter;
     const struct rd_report first =
-        h->d->driver ? describe(h->d, RD_STALLED) : (struct rd_report){.condition = RD_NO_STORE};
+        h->host->driver ? describe(h->host, RD_STALLED) : (struct rd_report){.condition = RD_NO_STORE};
     rd_probe_answer(h, peer, number, &first);
-    if (!h->d->driver || r->count == RD_REPORTS_MAX)
+    if (!h->host->driver || r->count == RD_REPORTS_MAX)
         return;
     size_t at = (r->first + r->count++) % RD_REPORTS_MAX;
     r->queue[at].peer = peer;

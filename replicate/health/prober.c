@@ -59,57 +59,57 @@ static void take_report(struct rd_health *h, size_t peer, uint64_t number, const
 /* ---- asking ---- */
 
 /* Returns the incarnation for which a peer is being refused; 0: none. */
-static uint64_t other_incarnation(const struct rd_daemon *d, size_t peer) {
-    const struct rd_peer *p = &d->peers[peer];
-    const struct rd_log_about own = rd_log_about(d->log);
-    if (p->incarnation == d->roster.supersedes && p->version >= RD_VERSION_MEMBERS) /* it stops when it learns that */
+static uint64_t other_incarnation(const struct rd_members *m, size_t peer) {
+    const struct rd_peer *p = &m->peers[peer];
+    const struct rd_log_about own = rd_log_about(m->host->log);
+    if (p->incarnation == m->roster.supersedes && p->version >= RD_VERSION_MEMBERS) /* it stops when it learns that */
         return 0;
-    return p->incarnation != own.incarnation && rd_now(d) - p->heard < REFUSED_MS ? p->incarnation : 0;
+    return p->incarnation != own.incarnation && es_monotonic_ms() - p->heard < REFUSED_MS ? p->incarnation : 0;
 }
 
-static bool send_probe(struct rd_daemon *d, const struct rd_probe *p) {
-    unsigned char m[RD_PROBE_SIZE] = {0};
-    if (rd_net_version(d->net, p->peer) < RD_VERSION_MEMBERS)
-        return rd_net_send_number(d->net, p->peer, RD_ASK_COMMITTED, p->number);
-    rd_put_head(m, RD_PROBE, sizeof m, p->number);
-    fmt_put64(m + 16, p->index);
-    return rd_net_send_bytes(d->net, p->peer, m, sizeof m);
+static bool send_probe(struct rd_members *m, const struct rd_probe *p) {
+    unsigned char out[RD_PROBE_SIZE] = {0};
+    if (rd_net_version(m->net, p->peer) < RD_VERSION_MEMBERS)
+        return rd_net_send_number(m->net, p->peer, RD_ASK_COMMITTED, p->number);
+    rd_put_head(out, RD_PROBE, sizeof out, p->number);
+    fmt_put64(out + 16, p->index);
+    return rd_net_send_bytes(m->net, p->peer, out, sizeof out);
 }
 
 /* Sends or repeats a probe that has no answer yet, and notes what is known so far. */
-static void keep_asking(struct rd_daemon *d, struct rd_probe *p) {
-    p->report.incarnation = other_incarnation(d, p->peer);
+static void keep_asking(struct rd_members *m, struct rd_probe *p) {
+    p->report.incarnation = other_incarnation(m, p->peer);
     if (p->report.incarnation)
         p->report.condition = RD_OTHER_INCARNATION;
     else
-        p->report.condition = rd_net_is_up(d->net, p->peer) ? RD_SILENT : RD_UNREACHABLE;
-    if (p->report.condition == RD_SILENT && rd_now(d) >= p->send_at && send_probe(d, p))
-        p->send_at = rd_now(d) + RESEND_MS;
+        p->report.condition = rd_net_is_up(m->net, p->peer) ? RD_SILENT : RD_UNREACHABLE;
+    if (p->report.condition == RD_SILENT && es_monotonic_ms() >= p->send_at && send_probe(m, p))
+        p->send_at = es_monotonic_ms() + RESEND_MS;
 }
 
 void rd_probe_start(struct rd_health *h, struct rd_probe *p, uint64_t timeout_ms) {
     p->number = OURS | ++h->number;
-    p->deadline = rd_now(h->d) + timeout_ms;
+    p->deadline = es_monotonic_ms() + timeout_ms;
     p->send_at = 0;
     p->report = (struct rd_report){0};
     p->next = h->probes;
     h->probes = p;
-    if (p->peer == h->d->book.self)
+    if (p->peer == h->members->book.self)
         rd_report_request(h, p->peer, p->number, p->index);
     else
-        keep_asking(h->d, p);
+        keep_asking(h->members, p);
 }
 
-static bool is_over(const struct rd_daemon *d, const struct rd_probe *p) {
-    return rd_now(d) >= p->deadline || (!p->patient && p->report.condition > RD_SILENT);
+static bool is_over(const struct rd_probe *p) {
+    return es_monotonic_ms() >= p->deadline || (!p->waits && p->report.condition > RD_SILENT);
 }
 
 void rd_probes_tick(struct rd_health *h) {
     for (struct rd_probe *p = h->probes; p; p = p->next)
         if (!is_answered(p))
-            keep_asking(h->d, p);
+            keep_asking(h->members, p);
     for (struct rd_probe *p = h->probes; p;) {
-        if (!is_over(h->d, p)) {
+        if (!is_over(p)) {
             p = p->next;
             continue;
         }
@@ -122,25 +122,24 @@ void rd_probes_tick(struct rd_health *h) {
 
 /* Its event loop has answered: asks whether it has a frame that is committed here. */
 static void take_committed(struct rd_health *h, struct rd_probe *p, const unsigned char *bytes) {
-    struct rd_daemon *d = h->d;
     struct rep_frame f;
-    unsigned char m[RD_ASK_SIZE];
+    unsigned char out[RD_ASK_SIZE];
     uint64_t index = p->index ? p->index : rd_health_settled(h);
     bool leads = fmt_get32(bytes + 24) == 0;
     p->report = (struct rd_report){.condition = RD_OK,
                                    .older = true,
                                    .leads = leads,
-                                   .incarnation = d->peers[p->peer].incarnation,
+                                   .incarnation = h->members->peers[p->peer].incarnation,
                                    .committed = leads ? fmt_get64(bytes + 16) : 0};
-    if (index > rep_committed(d->driver) || !rd_log_look(d->log, index, &f)) {
+    if (index > rep_committed(h->host->driver) || !rd_log_look(h->host->log, index, &f)) {
         finish(h, p);
         return;
     }
     p->report.condition = RD_STALLED;
     p->report.index = index;
     p->report.checksum = f.checksum;
-    rd_ask_manifest_encode(&(struct rd_ask_manifest){p->number, index, index, f.checksum}, m);
-    rd_net_send_bytes(d->net, p->peer, m, sizeof m);
+    rd_ask_manifest_encode(&(struct rd_ask_manifest){p->number, index, index, f.checksum}, out);
+    rd_net_send_bytes(h->members->net, p->peer, out, sizeof out);
 }
 
 static void take_manifest(struct rd_health *h, struct rd_probe *p, bool has_frame) {
@@ -174,11 +173,11 @@ static const char *take_older(struct rd_health *h, const struct rd_message *in) 
 void rd_probe_answer(struct rd_health *h, size_t peer, uint64_t number, const struct rd_report *r) {
     unsigned char m[RD_REPORT_HEAD] = {0};
     const struct rep_bytes parts[] = {{m, sizeof m}, {(const unsigned char *)r->error, strlen(r->error)}};
-    if (peer == h->d->book.self) {
+    if (peer == h->members->book.self) {
         take_report(h, peer, number, r);
         return;
     }
-    if (rd_net_version(h->d->net, peer) < RD_VERSION_MEMBERS) /* it may have been downgraded since it asked */
+    if (rd_net_version(h->members->net, peer) < RD_VERSION_MEMBERS) /* it may have been downgraded since it asked */
         return;
     rd_put_head(m, RD_REPORT, parts[0].len + parts[1].len, number);
     fmt_put32(m + 16, r->condition);
@@ -188,7 +187,7 @@ void rd_probe_answer(struct rd_health *h, size_t peer, uint64_t number, const st
     fmt_put64(m + 40, r->committed);
     fmt_put64(m + 48, r->index);
     fmt_put64(m + 56, r->checksum);
-    rd_net_send(h->d->net, peer, parts, 2);
+    rd_net_send(h->members->net, peer, parts, 2);
 }
 
 static bool decode_report(const unsigned char *at, size_t len, struct rd_report *out) {

@@ -3,7 +3,7 @@
  * node without even that does not stand for election. Any other error stops the node. */
 #include <errno.h>
 
-#include "replicate/node/daemon_internal.h"
+#include "replicate/host/host.h"
 
 #define RESERVED (8u << 10)          /* a barrier and a membership */
 #define RESERVED_CLIENTS (64u << 10) /* what clients leave free for operations that free space (ESDB_USE_RESERVE) */
@@ -14,56 +14,56 @@ bool rd_is_full(int code) {
 }
 
 /* Updates the state. The disk is no longer full once there is space for what last did not fit, not just for less. */
-static void note(struct rd_daemon *d, bool full, size_t len) {
+static void note(struct rd_host *host, bool full, size_t len) {
     if (full)
-        d->lacks = len;
-    else if (!d->full || rd_log_reserve(d->log, d->lacks, NULL) != 0)
+        host->lacks = len;
+    else if (!host->full || rd_log_reserve(host->log, host->lacks, NULL) != 0)
         return;
-    if (full != d->full)
-        rd_say(d, full ? "disk full: accepting no more frames until there is space" : "disk space is available again");
-    d->full = full;
+    if (full != host->full)
+        rd_say(host,
+               full ? "disk full: accepting no more frames until there is space" : "disk space is available again");
+    host->full = full;
 }
 
-bool rd_has_space(struct rd_daemon *d, size_t len) {
+bool rd_has_space(struct rd_host *host, size_t len) {
     struct esdb_error err = {0};
-    int rc = rd_log_reserve(d->log, len + RESERVED, &err);
+    int rc = rd_log_reserve(host->log, len + RESERVED, &err);
     if (rc == 0 || rd_is_full(rc)) {
-        note(d, rc != 0, len + RESERVED);
+        note(host, rc != 0, len + RESERVED);
         return rc == 0;
     }
-    *d->err = err;
-    rd_daemon_stop(d, rc);
+    rd_stop_with(host, rc, &err);
     return false;
 }
 
-void rd_note_refusal(struct rd_daemon *d, bool refused) {
-    if (refused != (d->refused_at != 0))
-        rd_say(d, refused ? "disk full: refusing appends until there is space" : "accepting appends again");
-    d->refused_at = refused ? rd_now(d) : 0;
+void rd_note_refusal(struct rd_host *host, bool refused) {
+    if (refused != (host->refused_at != 0))
+        rd_say(host, refused ? "disk full: refusing appends until there is space" : "accepting appends again");
+    host->refused_at = refused ? es_monotonic_ms() : 0;
 }
 
-bool rd_disk_is_full(const struct rd_daemon *d) {
-    return d->full || (d->leads && d->refused_at != 0 && rd_now(d) - d->refused_at < REFUSED_MS);
+bool rd_disk_is_full(const struct rd_host *host) {
+    return host->full || (host->leads && host->refused_at != 0 && es_monotonic_ms() - host->refused_at < REFUSED_MS);
 }
 
-bool rd_has_space_for_client(struct rd_daemon *d, size_t len, unsigned flags) {
-    return rd_has_space(d, len + (flags & ESDB_USE_RESERVE ? 0 : RESERVED_CLIENTS));
+bool rd_has_space_for_client(struct rd_host *host, size_t len, unsigned flags) {
+    return rd_has_space(host, len + (flags & ESDB_USE_RESERVE ? 0 : RESERVED_CLIENTS));
 }
 
-bool rd_has_space_to_spare(struct rd_daemon *d, size_t len) {
-    return !d->full && rd_log_reserve(d->log, len + RESERVED + RESERVED_CLIENTS, NULL) == 0;
+bool rd_has_space_to_spare(struct rd_host *host, size_t len) {
+    return !host->full && rd_log_reserve(host->log, len + RESERVED + RESERVED_CLIENTS, NULL) == 0;
 }
 
-static bool has_space(void *daemon, size_t len) {
-    return rd_has_space(daemon, len);
+static bool has_space(void *host, size_t len) {
+    return rd_has_space(host, len);
 }
 
-static bool act(void *daemon) {
-    struct rd_daemon *d = daemon;
-    rd_daemon_act(d, 0);
-    return !d->stopping;
+static bool act(void *context) {
+    struct rd_host *host = context;
+    rd_act(host, 0);
+    return !host->stopping;
 }
 
-struct rep_disk rd_disk(struct rd_daemon *d) {
-    return (struct rep_disk){d, has_space, act};
+struct rep_disk rd_disk(struct rd_host *host) {
+    return (struct rep_disk){host, has_space, act};
 }

@@ -1,6 +1,4 @@
-/* logging.c: see logging.h. */
-#include "replicate/host/logging.h"
-
+/* logging.c: the daemon's log, as plain lines or JSON. */
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -8,7 +6,7 @@
 
 #include "libcore/base/json_writer.h"
 #include "libcore/os/clock.h"
-#include "replicate/node/daemon_internal.h"
+#include "replicate/host/host.h"
 
 #define TEXT_ROOM 600
 
@@ -35,16 +33,16 @@ static void say_json(void (*put)(const char *line), const char *node, const char
     es_buffer_release(&line);
 }
 
-void rd_say(struct rd_daemon *d, const char *format, ...) {
+void rd_say(struct rd_host *host, const char *format, ...) {
     char text[TEXT_ROOM];
     va_list args;
     va_start(args, format);
     vsnprintf(text, sizeof text, format, args);
     va_end(args);
-    if (d->options->json)
-        say_json(d->options->log, d->config->node, text);
+    if (host->options->json)
+        say_json(host->options->log, host->config->node, text);
     else
-        d->options->log(text);
+        host->options->log(text);
 }
 
 static void say_notice(void *unused, const char *text) {

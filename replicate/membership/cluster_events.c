@@ -25,7 +25,7 @@
 #include "format/system_streams.h"
 #include "format/text/compare.h"
 #include "libcore/index/bookmark.h"
-#include "replicate/node/daemon_internal.h"
+#include "replicate/membership/members.h"
 
 #define EVERY_MS 200u
 #define WRITING_MS 1000u
@@ -47,19 +47,19 @@ static bool name_of(const struct esdb_event *e, char out[RD_NAME_MAX + 1]) {
 }
 
 /* Returns the id of an event that is written once per incarnation. */
-static struct esdb_text unique_id(const struct rd_daemon *d, const char *prefix, char out[ID_SIZE]) {
-    int n = snprintf(out, ID_SIZE, "%s-%016llx", prefix, (unsigned long long)d->roster.incarnation);
+static struct esdb_text unique_id(const struct rd_members *m, const char *prefix, char out[ID_SIZE]) {
+    int n = snprintf(out, ID_SIZE, "%s-%016llx", prefix, (unsigned long long)m->roster.incarnation);
     return (struct esdb_text){out, (size_t)n};
 }
 
 /* False: store.yaml could not be written; the event is read again later. */
-static bool take_fork(struct rd_daemon *d, const struct esdb_event *e) {
+static bool take_fork(struct rd_members *m, const struct esdb_event *e) {
     char data[64] = {0};
     memcpy(data, e->data.at, e->data.len < sizeof data ? e->data.len : sizeof data - 1);
     const char *colon = strchr(data, ':');
-    if (colon && rd_log_set_fork(d->log, strtoull(colon + 1, NULL, 10), NULL) < 0)
+    if (colon && rd_log_set_fork(m->host->log, strtoull(colon + 1, NULL, 10), NULL) < 0)
         return false;
-    d->cluster.fork_recorded = true;
+    m->cluster.fork_recorded = true;
     return true;
 }
 
@@ -73,48 +73,48 @@ static bool apply(struct rd_roster *roster, const struct esdb_event *e) {
 }
 
 /* Applies an event of an earlier incarnation. A finalized roster has all that these events say. */
-static bool inherit(struct rd_daemon *d, const struct esdb_event *e) {
+static bool inherit(struct rd_members *m, const struct esdb_event *e) {
     char name[RD_NAME_MAX + 1];
-    if (d->roster.finalized || e->binary)
+    if (m->roster.finalized || e->binary)
         return false;
     if (name_of(e, name))
-        apply(&d->roster, e);
+        apply(&m->roster, e);
     else
-        rd_roster_apply_removals(&d->roster, e->data);
-    d->cluster.inherits_removal = rd_is_removed(d, d->config->node);
+        rd_roster_apply_removals(&m->roster, e->data);
+    m->cluster.inherits_removal = rd_is_removed(m, m->config->node);
     return true;
 }
 
 /* False: the event must be read again later. */
-static bool take_event(struct rd_daemon *d, const struct esdb_event *e, bool *changed) {
-    struct rd_cluster_events *w = &d->cluster;
+static bool take_event(struct rd_members *m, const struct esdb_event *e, bool *changed) {
+    struct rd_cluster_events *w = &m->cluster;
     struct es_frame_at at;
     char id[ID_SIZE];
-    if (fmt_text_equal(e->event_id, unique_id(d, "restored", id)) && !take_fork(d, e))
+    if (fmt_text_equal(e->event_id, unique_id(m, "restored", id)) && !take_fork(m, e))
         return false;
-    w->formed = w->formed || fmt_text_equal(e->event_id, unique_id(d, "formed", id));
-    w->recovery_recorded = w->recovery_recorded || fmt_text_equal(e->event_id, unique_id(d, "recovered", id));
-    if (e->version >= d->roster.version) { /* otherwise a peer's roster included it */
+    w->formed = w->formed || fmt_text_equal(e->event_id, unique_id(m, "formed", id));
+    w->recovery_recorded = w->recovery_recorded || fmt_text_equal(e->event_id, unique_id(m, "recovered", id));
+    if (e->version >= m->roster.version) { /* otherwise a peer's roster included it */
         if (es_frame_at(w->db, e->position, &at, NULL) < 0)
             return false;
-        if (at.frame.incarnation == d->roster.incarnation ? apply(&d->roster, e) : inherit(d, e))
+        if (at.frame.incarnation == m->roster.incarnation ? apply(&m->roster, e) : inherit(m, e))
             *changed = true;
-        w->inherits_removal = w->inherits_removal && rd_is_removed(d, d->config->node);
-        d->roster.version = e->version + 1;
+        w->inherits_removal = w->inherits_removal && rd_is_removed(m, m->config->node);
+        m->roster.version = e->version + 1;
     }
     w->version = e->version + 1;
     w->writing_until = 0;
     return true;
 }
 
-bool rd_cluster_events_read(struct rd_daemon *d) {
-    struct rd_cluster_events *w = &d->cluster;
+bool rd_cluster_events_read(struct rd_members *m) {
+    struct rd_cluster_events *w = &m->cluster;
     struct esdb_query q;
     esdb_cursor *c;
     struct esdb_event e;
     bool changed = false;
     /* closed segments without an index would be read completely, which delays everything else */
-    if (d->sealing || (!w->db && esdb_open(d->options->store, ESDB_READ, &w->db, NULL) < 0))
+    if (m->host->sealing || (!w->db && esdb_open(m->host->store, ESDB_READ, &w->db, NULL) < 0))
         return false;
     esdb_query_init(&q);
     q.streams = &stream;
@@ -123,112 +123,113 @@ bool rd_cluster_events_read(struct rd_daemon *d) {
     if (esdb_cursor_open(w->db, &q, &c, NULL) < 0)
         return false;
     int rc;
-    while ((rc = esdb_cursor_next(c, &e, NULL)) == 0 && take_event(d, &e, &changed))
+    while ((rc = esdb_cursor_next(c, &e, NULL)) == 0 && take_event(m, &e, &changed))
         continue;
     esdb_cursor_close(c);
-    if (changed && d->net)
-        rd_contacts_changed(d);
+    if (changed && m->net)
+        rd_contacts_changed(m);
     return rc == ESDB_END;
 }
 
-void rd_cluster_events_rewind(struct rd_daemon *d) {
-    struct rd_cluster_events *w = &d->cluster;
-    if (w->version > d->roster.version) {
-        w->version = d->roster.version;
+void rd_cluster_events_rewind(struct rd_members *m) {
+    struct rd_cluster_events *w = &m->cluster;
+    if (w->version > m->roster.version) {
+        w->version = m->roster.version;
         w->committed = 0;
     }
     w->writing_until = 0;
 }
 
-bool rd_cluster_events_known(struct rd_daemon *d) {
-    struct rd_cluster_events *w = &d->cluster;
-    uint64_t committed = rep_committed(d->driver), now = rd_now(d);
-    if (d->ready && w->term != d->term &&
-        w->least_term != d->term) { /* events accepted by earlier leaders must be visible */
-        w->least_term = d->term;
-        w->least = rep_next_index(d->driver) - 1;
+bool rd_cluster_events_known(struct rd_members *m) {
+    struct rd_cluster_events *w = &m->cluster;
+    uint64_t committed = rep_committed(m->host->driver), now = es_monotonic_ms();
+    bool is_new_leader = m->host->ready && w->term != m->host->term;
+    if (is_new_leader && w->least_term != m->host->term) { /* events accepted by earlier leaders must be visible */
+        w->least_term = m->host->term;
+        w->least = rep_next_index(m->host->driver) - 1;
     }
     bool due = w->committed != committed && (now - w->read_at >= EVERY_MS || now < w->writing_until);
-    bool first = d->ready && w->term != d->term && committed >= w->least;
-    if ((due || first) && rd_cluster_events_read(d)) {
+    bool first = is_new_leader && committed >= w->least;
+    if ((due || first) && rd_cluster_events_read(m)) {
         w->committed = committed;
         w->read_at = now;
         if (first)
-            w->term = d->term;
+            w->term = m->host->term;
     }
-    return w->term == d->term;
+    return w->term == m->host->term;
 }
 
 /* ---- writing ---- */
 
 /* id_prefix: of an event that is written once per incarnation, or NULL. Releases the data. */
-static void record(struct rd_daemon *d, const char *type, const char *id_prefix, struct es_buffer *data,
+static void record(struct rd_members *m, const char *type, const char *id_prefix, struct es_buffer *data,
                    int64_t expected) {
     char id[ID_SIZE];
     const struct esdb_new_event e = {.stream_id = stream,
                                      .event_type = fmt_text(type),
-                                     .event_id = id_prefix ? unique_id(d, id_prefix, id) : (struct esdb_text){0},
+                                     .event_id = id_prefix ? unique_id(m, id_prefix, id) : (struct esdb_text){0},
                                      .data = es_buffer_text(data),
                                      .system = true};
-    if (rd_now(d) >= d->cluster.writing_until && es_buffer_check(data) == 0) {
-        d->cluster.writing_until = rd_now(d) + WRITING_MS;
-        rd_requests_add_own(d->requests, &e, expected, WRITING_MS);
+    if (es_monotonic_ms() >= m->cluster.writing_until && es_buffer_check(data) == 0) {
+        m->cluster.writing_until = es_monotonic_ms() + WRITING_MS;
+        m->append(m->append_to, &e, expected, WRITING_MS);
     }
     es_buffer_release(data);
 }
 
-static int64_t last_version(const struct rd_daemon *d) {
-    return (int64_t)d->roster.version - 1; /* ESDB_NO_STREAM if there is none */
+static int64_t last_version(const struct rd_members *m) {
+    return (int64_t)m->roster.version - 1; /* ESDB_NO_STREAM if there is none */
 }
 
-static void record_roster(struct rd_daemon *d, const char *type, const char *id_prefix) {
+static void record_roster(struct rd_members *m, const char *type, const char *id_prefix) {
     struct es_buffer data = {0};
     struct rd_roster roster;
-    rd_contacts_full_roster(d, &roster);
+    rd_contacts_full_roster(m, &roster);
     rd_roster_put_event(&roster, &data);
-    record(d, type, id_prefix, &data, last_version(d));
+    record(m, type, id_prefix, &data, last_version(m));
 }
 
-void rd_cluster_events_record_formed(struct rd_daemon *d) {
-    for (size_t i = 0; i < d->book.count; i++) {
-        if (i == d->book.self || rd_is_removed(d, d->book.nodes[i].name) || d->peers[i].version >= RD_VERSION_MEMBERS)
+void rd_cluster_events_record_formed(struct rd_members *m) {
+    for (size_t i = 0; i < m->book.count; i++) {
+        if (i == m->book.self || rd_is_removed(m, m->book.nodes[i].name) || m->peers[i].version >= RD_VERSION_MEMBERS)
             continue;
-        record(d, "ClusterFormed", "formed", &(struct es_buffer){0}, ESDB_ANY);
+        record(m, "ClusterFormed", "formed", &(struct es_buffer){0}, ESDB_ANY);
         return;
     }
-    record_roster(d, "ClusterFormed", "formed");
+    record_roster(m, "ClusterFormed", "formed");
 }
 
-void rd_cluster_events_record_recovery(struct rd_daemon *d) {
-    record_roster(d, "ClusterRecovered", "recovered");
+void rd_cluster_events_record_recovery(struct rd_members *m) {
+    record_roster(m, "ClusterRecovered", "recovered");
 }
 
-void rd_cluster_events_record_fork(struct rd_daemon *d) {
+void rd_cluster_events_record_fork(struct rd_members *m) {
     struct es_buffer data = {0};
     uint64_t position;
-    if (d->cluster.fork_recorded || d->cluster.read_at == 0 || !d->roster.finalized || !rd_log_fork(d->log, &position))
+    if (m->cluster.fork_recorded || m->cluster.read_at == 0 || !m->roster.finalized ||
+        !rd_log_fork(m->host->log, &position))
         return;
     es_put_object(&data, NULL);
     es_put_number(&data, "position", position);
     es_put_end(&data);
-    record(d, "HistoryRestored", "restored", &data, ESDB_ANY);
+    record(m, "HistoryRestored", "restored", &data, ESDB_ANY);
 }
 
-void rd_cluster_events_record_join(struct rd_daemon *d, const struct rd_record *joined) {
+void rd_cluster_events_record_join(struct rd_members *m, const struct rd_record *joined) {
     struct es_buffer data = {0};
-    rd_roster_put_change(&d->roster, joined, 1, &data);
-    record(d, "NodeJoined", NULL, &data, last_version(d));
+    rd_roster_put_change(&m->roster, joined, 1, &data);
+    record(m, "NodeJoined", NULL, &data, last_version(m));
 }
 
-void rd_cluster_events_record_name(struct rd_daemon *d, const char *type, const char *name) {
+void rd_cluster_events_record_name(struct rd_members *m, const char *type, const char *name) {
     struct es_buffer data = {0};
     es_put_object(&data, NULL);
     es_put_string(&data, "name", name);
     es_put_end(&data);
-    record(d, type, NULL, &data, last_version(d));
+    record(m, type, NULL, &data, last_version(m));
 }
 
-void rd_cluster_events_close(struct rd_daemon *d) {
-    esdb_close(d->cluster.db);
-    d->cluster.db = NULL;
+void rd_cluster_events_close(struct rd_members *m) {
+    esdb_close(m->cluster.db);
+    m->cluster.db = NULL;
 }

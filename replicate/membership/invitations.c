@@ -8,9 +8,9 @@
 #include <string.h>
 
 #include "libcore/os/calls.h"
-#include "replicate/node/daemon_internal.h"
+#include "replicate/membership/members.h"
 
-void rd_invitations_issue(const struct rd_daemon *d, struct rd_record *record, uint64_t lifetime_ms,
+void rd_invitations_issue(const struct rd_members *m, struct rd_record *record, uint64_t lifetime_ms,
                           struct es_buffer *file) {
     char secret[RD_KEY_TEXT_SIZE];
     unsigned char seed[crypto_sign_SEEDBYTES];
@@ -19,7 +19,7 @@ void rd_invitations_issue(const struct rd_daemon *d, struct rd_record *record, u
     es_put_object(file, NULL);
     es_put_number(file, "esdb_invitation", 1);
     es_put_string(file, "node", record->name);
-    es_put_uuid(file, "store_id", d->config->store_id);
+    es_put_uuid(file, "store_id", m->config->store_id);
     if (lifetime_ms > 0) {
         randombytes_buf(seed, sizeof seed);
         crypto_sign_seed_keypair(guest.public_key, guest.secret_key, seed);
@@ -30,9 +30,9 @@ void rd_invitations_issue(const struct rd_daemon *d, struct rd_record *record, u
         memcpy(record->invitation_key, guest.public_key, RD_KEY_SIZE);
         rd_identity_release(&guest);
     }
-    es_put_number(file, "election_timeout_ms", d->config->election_timeout_ms);
-    es_put_number(file, "heartbeat_ms", d->config->heartbeat_ms);
-    rd_contacts_roster(d, &roster);
+    es_put_number(file, "election_timeout_ms", m->config->election_timeout_ms);
+    es_put_number(file, "heartbeat_ms", m->config->heartbeat_ms);
+    rd_contacts_roster(m, &roster);
     rd_roster_put(&roster, file);
     es_buffer_add_string(file, "\n");
 }
@@ -45,13 +45,13 @@ static const struct rd_record *find_invitation(const struct rd_roster *roster, c
     return NULL;
 }
 
-static bool is_key_of_another(const struct rd_daemon *d, const struct rd_record *joiner) {
-    size_t peer = rd_book_find_key(&d->book, joiner->public_key);
-    return peer < d->book.count && strcmp(d->book.nodes[peer].name, joiner->name) != 0;
+static bool is_key_of_another(const struct rd_members *m, const struct rd_record *joiner) {
+    size_t peer = rd_book_find_key(&m->book, joiner->public_key);
+    return peer < m->book.count && strcmp(m->book.nodes[peer].name, joiner->name) != 0;
 }
 
 /* Returns why the joiner must be refused, or NULL. */
-static const char *objection(const struct rd_daemon *d, const struct rd_record *invited,
+static const char *objection(const struct rd_members *m, const struct rd_record *invited,
                              const struct rd_record *joiner) {
     if (invited->invitation == RD_INVITATION_USED && invited->removed)
         return "was used by a node that has been removed since";
@@ -63,7 +63,7 @@ static const char *objection(const struct rd_daemon *d, const struct rd_record *
         return "was revoked";
     if (!rd_record_is_invited(invited, es_clock_us()))
         return "has expired";
-    return is_key_of_another(d, joiner) ? "cannot be used with the key of another node (remove this key file)" : NULL;
+    return is_key_of_another(m, joiner) ? "cannot be used with the key of another node (remove this key file)" : NULL;
 }
 
 static bool parse_arguments(const char *arguments, struct rd_record *joiner) {
@@ -73,20 +73,20 @@ static bool parse_arguments(const char *arguments, struct rd_record *joiner) {
     return space && rd_key_parse(key, joiner->public_key) && rd_address_parse(space + 1, &joiner->address);
 }
 
-int rd_invitations_redeem(struct rd_daemon *d, const unsigned char key[RD_KEY_SIZE], const char *host,
+int rd_invitations_redeem(struct rd_members *m, const unsigned char key[RD_KEY_SIZE], const char *host,
                           const char *arguments, struct es_buffer *reply) {
     struct rd_diagnosis why = {"it has no store yet"};
-    if (d->log)
-        rd_cluster_events_read(d);
-    const struct rd_record *invited = find_invitation(&d->roster, key);
+    if (m->host->log)
+        rd_cluster_events_read(m);
+    const struct rd_record *invited = find_invitation(&m->roster, key);
     struct rd_record joiner = invited ? *invited : (struct rd_record){0};
     if (!invited || !parse_arguments(arguments, &joiner)) {
         es_buffer_printf(reply, "it does not know this invitation");
         return ESDB_EUNAVAILABLE;
     }
-    const char *wrong = objection(d, invited, &joiner);
+    const char *wrong = objection(m, invited, &joiner);
     if (wrong) {
-        rd_say(d, "refused a node at %s that tried to join: the invitation for %s %s", host, joiner.name, wrong);
+        rd_say(m->host, "refused a node at %s that tried to join: the invitation for %s %s", host, joiner.name, wrong);
         es_buffer_printf(reply, "the invitation for %s %s; run esdb-cluster %s%s %s on a member for a new one",
                          joiner.name, wrong, joiner.replaces[0] ? "replace " : "invite", joiner.replaces, joiner.name);
         return ESDB_EDENIED;
@@ -96,17 +96,17 @@ int rd_invitations_redeem(struct rd_daemon *d, const unsigned char key[RD_KEY_SI
     joiner.invitation = RD_INVITATION_USED;
     joiner.has_key = joiner.joined = true;
     joiner.removed = false;
-    if (d->log) {
-        rd_cluster_events_record_join(d, &joiner);
-        rd_explain(d, &why);
+    if (m->host->log) {
+        rd_cluster_events_record_join(m, &joiner);
+        rd_explain(m, &why);
     }
     es_buffer_printf(reply, "%s", why.text);
     return ESDB_EUNAVAILABLE;
 }
 
-int rd_invitations_welcome(const struct rd_daemon *d, struct es_buffer *reply) {
+int rd_invitations_welcome(const struct rd_members *m, struct es_buffer *reply) {
     struct rd_roster roster;
-    rd_contacts_roster(d, &roster);
+    rd_contacts_roster(m, &roster);
     es_put_object(reply, NULL);
     rd_roster_put(&roster, reply);
     return 0;

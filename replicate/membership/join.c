@@ -15,7 +15,7 @@
 #include "replicate/net/net.h"
 
 #define CALL_MS 2000u
-#define PATIENCE_MS 30000u /* for an election, and for members that have not seen the invitation yet */
+#define TIMEOUT_MS 30000u  /* for an election, and for members that have not seen the invitation yet */
 #define REJECTIONS_MAX 60u /* rounds in which every member is down or rejects the key */
 #define AGAIN_MS 50
 
@@ -175,7 +175,7 @@ int rd_invitation_redeem(const struct rd_invitation *invitation, const struct rd
         int rc = ask_members(invitation, self, request, &round, out, err);
         if (rc != ESDB_EUNAVAILABLE)
             return rc;
-        if (es_monotonic_ms() - began >= PATIENCE_MS || (!round.reached && rounds == REJECTIONS_MAX))
+        if (es_monotonic_ms() - began >= TIMEOUT_MS || (!round.reached && rounds == REJECTIONS_MAX))
             return es_fail(err, rc,
                            "no member accepted the invitation (%s). Check esdb-cluster status on a member and try "
                            "again; if a newer invitation for %s was issued, use that one",

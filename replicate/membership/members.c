@@ -9,33 +9,33 @@
 
 #include "libcore/base/error.h"
 #include "replicate/common/name_list.h"
-#include "replicate/node/daemon_internal.h"
+#include "replicate/membership/members.h"
 
 #define SILENT_MS 1000u /* a node that has sent nothing for this long is not responding, */
 #define SILENT_BEATS 4u /* unless heartbeats are rarer than that */
 
-size_t rd_member_peer(const struct rd_daemon *d, uint64_t raft_id) {
+size_t rd_member_peer(const struct rd_members *m, uint64_t raft_id) {
     const struct rep_server *s;
-    size_t count = d->driver ? rep_members(d->driver, &s) : 0;
+    size_t count = m->host->driver ? rep_members(m->host->driver, &s) : 0;
     for (size_t i = 0; i < count; i++)
-        for (size_t k = 0; s[i].id == raft_id && k < d->book.count; k++)
-            if (strcmp(d->book.nodes[k].name, s[i].address) == 0)
+        for (size_t k = 0; s[i].id == raft_id && k < m->book.count; k++)
+            if (strcmp(m->book.nodes[k].name, s[i].address) == 0)
                 return k;
-    for (size_t k = 0; k < d->book.count; k++) /* not a member, or not known here yet */
-        if (d->peers[k].raft_id == raft_id)
+    for (size_t k = 0; k < m->book.count; k++) /* not a member, or not known here yet */
+        if (m->peers[k].raft_id == raft_id)
             return k;
-    return d->book.count;
+    return m->book.count;
 }
 
-const char *rd_member_name(const struct rd_daemon *d, uint64_t raft_id) {
-    size_t peer = rd_member_peer(d, raft_id);
-    if (raft_id == d->raft_id)
-        return d->config->node;
-    return peer < d->book.count ? d->book.nodes[peer].name : "?";
+const char *rd_member_name(const struct rd_members *m, uint64_t raft_id) {
+    size_t peer = rd_member_peer(m, raft_id);
+    if (raft_id == m->host->raft_id)
+        return m->config->node;
+    return peer < m->book.count ? m->book.nodes[peer].name : "?";
 }
 
-const char *rd_leader_name(const struct rd_daemon *d, const char *none) {
-    return d->leader ? rd_member_name(d, d->leader) : none;
+const char *rd_leader_name(const struct rd_members *m, const char *none) {
+    return m->host->leader ? rd_member_name(m, m->host->leader) : none;
 }
 
 /* An introduction:
@@ -46,204 +46,215 @@ const char *rd_leader_name(const struct rd_daemon *d, const char *none) {
  *    40  u64  the term of that leader; otherwise 0, or YOU_WERE_REMOVED, which version 0.1 ignores */
 #define YOU_WERE_REMOVED UINT64_MAX
 
-void rd_members_introduce(struct rd_daemon *d, size_t peer) {
-    unsigned char m[RD_INTRODUCTION_SIZE] = {0};
-    if (!rd_net_is_up(d->net, peer))
+void rd_members_introduce(struct rd_members *m, size_t peer) {
+    unsigned char out[RD_INTRODUCTION_SIZE] = {0};
+    if (!rd_net_is_up(m->net, peer))
         return;
-    rd_put_head(m, RD_INTRODUCTION, sizeof m, d->raft_id);
-    fmt_put64(m + 16, rd_log_about(d->log).incarnation);
+    rd_put_head(out, RD_INTRODUCTION, sizeof out, m->host->raft_id);
+    fmt_put64(out + 16, rd_log_about(m->host->log).incarnation);
     uint64_t match = 0;
-    d->peers[peer].told_removed = rd_is_removed(d, d->book.nodes[peer].name);
-    if (d->peers[peer].told_removed)
-        fmt_put64(m + 40, YOU_WERE_REMOVED);
-    else if (d->leads && rep_match(d->driver, d->peers[peer].raft_id, &match) && match > 0) {
-        fmt_put64(m + 24, d->peers[peer].raft_id);
-        fmt_put64(m + 32, match);
-        fmt_put64(m + 40, d->term);
+    m->peers[peer].told_removed = rd_is_removed(m, m->book.nodes[peer].name);
+    if (m->peers[peer].told_removed)
+        fmt_put64(out + 40, YOU_WERE_REMOVED);
+    else if (m->host->leads && rep_match(m->host->driver, m->peers[peer].raft_id, &match) && match > 0) {
+        fmt_put64(out + 24, m->peers[peer].raft_id);
+        fmt_put64(out + 32, match);
+        fmt_put64(out + 40, m->host->term);
     }
-    rd_net_send_bytes(d->net, peer, m, sizeof m);
+    rd_net_send_bytes(m->net, peer, out, sizeof out);
 }
 
 /* Frames that this node has confirmed to the leader of its current or a later term can only be missing for one reason. */
-static bool has_lost(struct rd_daemon *d, size_t peer, const unsigned char *introduction, uint64_t last) {
+static bool has_lost(struct rd_members *m, size_t peer, const unsigned char *introduction, uint64_t last) {
     uint64_t id = fmt_get64(introduction + 24), confirmed = fmt_get64(introduction + 32);
-    if (!d->log || id != d->raft_id || confirmed <= last || fmt_get64(introduction + 40) < rep_term(d->driver))
+    if (!m->host->log || id != m->host->raft_id || confirmed <= last ||
+        fmt_get64(introduction + 40) < rep_term(m->host->driver))
         return false;
-    rd_daemon_stop(d, es_fail(d->err, ESDB_ECORRUPT,
-                              "%s: this node confirmed frames up to %llu to %s, but has only those up to %llu: this is "
-                              "an older copy of its store, or its disk has lost synced data",
-                              d->options->store, (unsigned long long)confirmed, d->book.nodes[peer].name,
-                              (unsigned long long)last));
+    rd_stop(m->host,
+            es_fail(m->host->err, ESDB_ECORRUPT,
+                    "%s: this node confirmed frames up to %llu to %s, but has only those up to %llu: this is "
+                    "an older copy of its store, or its disk has lost synced data",
+                    m->host->store, (unsigned long long)confirmed, m->book.nodes[peer].name, (unsigned long long)last));
     return true;
 }
 
-static bool is_id_of_another(const struct rd_daemon *d, size_t peer, uint64_t id) {
-    for (size_t i = 0; i < d->book.count; i++)
-        if (i != peer && d->peers[i].raft_id == id && rd_is_trusted(d, i))
+static bool is_id_of_another(const struct rd_members *m, size_t peer, uint64_t id) {
+    for (size_t i = 0; i < m->book.count; i++)
+        if (i != peer && m->peers[i].raft_id == id && rd_is_trusted(m, i))
             return true;
-    return id == d->raft_id;
+    return id == m->host->raft_id;
 }
 
 /* The introduction of a node that is no longer trusted is only kept, for esdb-cluster check and in case it is added again. */
-const char *rd_members_introduced(struct rd_daemon *d, const struct rd_message *in) {
-    const struct rd_log_about own = rd_log_about(d->log);
+const char *rd_members_introduced(struct rd_members *m, const struct rd_message *in) {
+    const struct rd_log_about own = rd_log_about(m->host->log);
     size_t peer = in->peer;
-    struct rd_peer *p = &d->peers[peer];
+    struct rd_peer *p = &m->peers[peer];
     uint64_t id = in->number, incarnation = in->len == RD_INTRODUCTION_SIZE ? fmt_get64(in->bytes + 16) : 0;
-    unsigned version = rd_net_caller(d->net, peer).version;
-    bool trusted = rd_is_trusted(d, peer), is_new = p->raft_id != id && id != 0;
+    unsigned version = rd_net_caller(m->net, peer).version;
+    bool trusted = rd_is_trusted(m, peer), is_new = p->raft_id != id && id != 0;
     struct rd_diagnosis lost;
     if (in->len != RD_INTRODUCTION_SIZE || (id == 0) != (incarnation == 0))
         return "sent an invalid introduction";
-    if (trusted && has_lost(d, peer, in->bytes, own.last))
+    if (trusted && has_lost(m, peer, in->bytes, own.last))
         return NULL;
-    if (id != 0 && is_id_of_another(d, peer, id))
+    if (id != 0 && is_id_of_another(m, peer, id))
         return "has the raft id of another node, because its store is a copy (replace it with esdb-raftd --rejoin)";
-    if (d->roster.finalized && version < RD_VERSION_MEMBERS)
+    if (m->roster.finalized && version < RD_VERSION_MEMBERS)
         return "runs an earlier version, but the upgrade was finalized (install this version of esdb-raftd there)";
     *p = (struct rd_peer){
-        .incarnation = incarnation, .heard = rd_now(d), .version = version, .told_removed = p->told_removed};
-    if (incarnation != 0 && (d->log ? incarnation != own.incarnation : incarnation == d->roster.supersedes))
+        .incarnation = incarnation, .heard = es_monotonic_ms(), .version = version, .told_removed = p->told_removed};
+    if (incarnation != 0 && (m->host->log ? incarnation != own.incarnation : incarnation == m->roster.supersedes))
         return "has a different incarnation of this store, because it was bootstrapped, restored or recovered "
                "separately (run esdb-raftd --rejoin on the nodes whose data you want to discard)";
     p->raft_id = id;
     p->reports_removal = trusted && fmt_get64(in->bytes + 40) == YOU_WERE_REMOVED;
     if (is_new)
-        rd_say(d, "%s connected, raft id %016llx", d->book.nodes[peer].name, (unsigned long long)id);
-    if (is_new && rd_has_lost_vote(d, peer) && rd_votes_are_lost(d, &lost))
-        rd_say(d, "%s", lost.text);
+        rd_say(m->host, "%s connected, raft id %016llx", m->book.nodes[peer].name, (unsigned long long)id);
+    if (is_new && rd_has_lost_vote(m, peer) && rd_votes_are_lost(m, &lost))
+        rd_say(m->host, "%s", lost.text);
     return NULL;
 }
 
-const struct rep_server *rd_member_named(const struct rd_daemon *d, const char *name) {
+const struct rep_server *rd_member_named(const struct rd_members *m, const char *name) {
     const struct rep_server *s;
-    size_t count = d->driver ? rep_members(d->driver, &s) : 0;
+    size_t count = m->host->driver ? rep_members(m->host->driver, &s) : 0;
     for (size_t i = 0; i < count; i++)
         if (strcmp(s[i].address, name) == 0)
             return &s[i];
     return NULL;
 }
 
-bool rd_is_removed(const struct rd_daemon *d, const char *name) {
-    const struct rd_record *record = rd_roster_find(&d->roster, name);
+bool rd_is_removed(const struct rd_members *m, const char *name) {
+    const struct rd_record *record = rd_roster_find(&m->roster, name);
     return record && record->removed;
 }
 
-bool rd_is_replica(const struct rd_daemon *d, const char *name) {
-    const struct rd_record *record = rd_roster_find(&d->roster, name);
+bool rd_is_replica(const struct rd_members *m, const char *name) {
+    const struct rd_record *record = rd_roster_find(&m->roster, name);
     return record && record->replica;
 }
 
-const char *rd_member_role(const struct rd_daemon *d, const struct rep_server *s) {
+const char *rd_member_role(const struct rd_members *m, const struct rep_server *s) {
     if (s->role == REP_VOTER)
         return "voter";
-    return rd_is_replica(d, s->address) ? "replica" : "standby";
+    return rd_is_replica(m, s->address) ? "replica" : "standby";
 }
 
-bool rd_is_configured(const struct rd_daemon *d, const char *name) {
-    for (size_t i = 0; i < d->config->peer_count; i++)
-        if (strcmp(d->config->peers[i].name, name) == 0)
+bool rd_is_configured(const struct rd_members *m, const char *name) {
+    for (size_t i = 0; i < m->config->peer_count; i++)
+        if (strcmp(m->config->peers[i].name, name) == 0)
             return true;
     return false;
 }
 
-bool rd_has_left(const struct rd_daemon *d, const char *name) {
-    return rd_is_removed(d, name) && !rd_member_named(d, name);
+bool rd_has_left(const struct rd_members *m, const char *name) {
+    return rd_is_removed(m, name) && !rd_member_named(m, name);
 }
 
-bool rd_is_trusted(const struct rd_daemon *d, size_t peer) {
-    return !d->roster.finalized || !rd_has_left(d, d->book.nodes[peer].name);
+bool rd_is_trusted(const struct rd_members *m, size_t peer) {
+    return !m->roster.finalized || !rd_has_left(m, m->book.nodes[peer].name);
 }
 
-bool rd_peer_is_silent(const struct rd_daemon *d, size_t peer) {
-    uint64_t beats = SILENT_BEATS * d->config->heartbeat_ms;
-    return rd_now(d) - d->peers[peer].heard > (beats > SILENT_MS ? beats : SILENT_MS);
+bool rd_peer_is_silent(const struct rd_members *m, size_t peer) {
+    uint64_t beats = SILENT_BEATS * m->config->heartbeat_ms;
+    return es_monotonic_ms() - m->peers[peer].heard > (beats > SILENT_MS ? beats : SILENT_MS);
 }
 
-bool rd_peer_responds(const struct rd_daemon *d, size_t peer) {
-    if (peer == d->book.self)
+bool rd_peer_responds(const struct rd_members *m, size_t peer) {
+    if (peer == m->book.self)
         return true;
-    if (!rd_net_is_up(d->net, peer) || d->peers[peer].raft_id == 0)
+    if (!rd_net_is_up(m->net, peer) || m->peers[peer].raft_id == 0)
         return false;
-    if (!d->leads && rd_net_version(d->net, peer) < RD_VERSION_MEMBERS) /* it only talks to the leader */
+    if (!m->host->leads && rd_net_version(m->net, peer) < RD_VERSION_MEMBERS) /* it only talks to the leader */
         return true;
-    return !rd_peer_is_silent(d, peer);
+    return !rd_peer_is_silent(m, peer);
 }
 
-bool rd_member_responds(const struct rd_daemon *d, const struct rep_server *s) {
-    size_t peer = rd_member_peer(d, s->id);
-    return s->id == d->raft_id || (rd_peer_responds(d, peer) && d->peers[peer].raft_id == s->id);
+bool rd_member_responds(const struct rd_members *m, const struct rep_server *s) {
+    size_t peer = rd_member_peer(m, s->id);
+    return s->id == m->host->raft_id || (rd_peer_responds(m, peer) && m->peers[peer].raft_id == s->id);
 }
 
-bool rd_has_lost_vote(const struct rd_daemon *d, size_t peer) {
-    const struct rep_server *s = peer < d->book.count ? rd_member_named(d, d->book.nodes[peer].name) : NULL;
+bool rd_has_lost_vote(const struct rd_members *m, size_t peer) {
+    const struct rep_server *s = peer < m->book.count ? rd_member_named(m, m->book.nodes[peer].name) : NULL;
     if (!s || s->role != REP_VOTER)
         return false;
-    uint64_t id = peer == d->book.self ? d->raft_id : d->peers[peer].raft_id;
+    uint64_t id = peer == m->book.self ? m->host->raft_id : m->peers[peer].raft_id;
     return id != 0 && id != s->id;
 }
 
-bool rd_majority_has_stores(const struct rd_daemon *d, size_t besides) {
+bool rd_majority_has_stores(const struct rd_members *m, size_t besides) {
     const struct rep_server *s;
-    size_t count = d->driver ? rep_members(d->driver, &s) : 0, voters = 0, lost = 0;
+    size_t count = m->host->driver ? rep_members(m->host->driver, &s) : 0, voters = 0, lost = 0;
     for (size_t i = 0; i < count; i++) {
-        size_t peer = rd_book_find(&d->book, s[i].address);
+        size_t peer = rd_book_find(&m->book, s[i].address);
         voters += s[i].role == REP_VOTER;
-        lost += s[i].role == REP_VOTER && peer < d->book.count && (peer == besides || rd_has_lost_vote(d, peer));
+        lost += s[i].role == REP_VOTER && peer < m->book.count && (peer == besides || rd_has_lost_vote(m, peer));
     }
     return lost == 0 || voters - lost > voters / 2;
 }
 
-bool rd_was_removed(const struct rd_daemon *d) {
-    bool removed = rd_is_removed(d, d->config->node);
-    for (size_t i = 0; i < d->book.count; i++) /* a node that was offline has not received the event */
-        removed = removed || (d->peers[i].reports_removal && (d->leader == 0 || d->leader == d->peers[i].raft_id));
+bool rd_was_removed(const struct rd_members *m) {
+    bool removed = rd_is_removed(m, m->config->node);
+    for (size_t i = 0; i < m->book.count; i++) /* a node that was offline has not received the event */
+        removed = removed ||
+                  (m->peers[i].reports_removal && (m->host->leader == 0 || m->host->leader == m->peers[i].raft_id));
     return removed;
 }
 
-int rd_members_check_self(struct rd_daemon *d) {
-    size_t owner = rd_member_peer(d, d->raft_id);
-    if (owner == d->book.count || owner == d->book.self)
+int rd_members_check_self(struct rd_members *m) {
+    size_t owner = rd_member_peer(m, m->host->raft_id);
+    if (owner == m->book.count || owner == m->book.self)
         return 0;
-    return es_fail(d->err, ESDB_EUSAGE,
+    return es_fail(m->host->err, ESDB_EUSAGE,
                    "%s: this is the store of node %s, or a copy of it, but this node is %s; put %s's own store here, "
                    "or fetch a new one with esdb-raftd --rejoin",
-                   d->options->store, d->book.nodes[owner].name, d->config->node, d->config->node);
+                   m->host->store, m->book.nodes[owner].name, m->config->node, m->config->node);
 }
 
-int rd_transfer(struct rd_daemon *d, uint64_t raft_id) {
-    int rc = rep_transfer(d->driver, rd_now(d), raft_id);
-    rd_daemon_act(d, rc == REP_EREFUSED || rc == REP_ENOTLEADER || rc == REP_EBUSY ? 0 : rc);
+int rd_transfer(struct rd_members *m, uint64_t raft_id) {
+    int rc = rep_transfer(m->host->driver, es_monotonic_ms(), raft_id);
+    rd_act(m->host, rc == REP_EREFUSED || rc == REP_ENOTLEADER || rc == REP_EBUSY ? 0 : rc);
     return rc;
 }
 
-size_t rd_members_wanted(const struct rd_daemon *d) {
+size_t rd_members_wanted(const struct rd_members *m) {
     size_t nodes = 0;
-    for (size_t i = 0; i < d->book.count; i++)
-        nodes += !rd_is_removed(d, d->book.nodes[i].name);
+    for (size_t i = 0; i < m->book.count; i++)
+        nodes += !rd_is_removed(m, m->book.nodes[i].name);
     return nodes;
 }
 
-/* Returns the first configured node from *at on that should be a voter but is not; NULL: none. */
-static const char *next_missing(const struct rd_daemon *d, size_t *at) {
-    while (*at < d->book.count) {
-        const char *name = d->book.nodes[(*at)++].name;
-        const struct rep_server *s = rd_member_named(d, name);
-        if ((!s || (s->role != REP_VOTER && !rd_is_replica(d, name))) && !rd_is_removed(d, name))
-            return name;
-    }
-    return NULL;
-}
-
-bool rd_members_joined(const struct rd_daemon *d) {
-    size_t at = 0;
-    return d->cluster.formed || d->roster.finalized || !next_missing(d, &at);
-}
-
-void rd_members_missing(const struct rd_daemon *d, char out[RD_NAMES_SIZE]) {
-    const char *name;
-    size_t at = 0;
+bool rd_members_list(const struct rd_members *m, bool (*matches)(const struct rd_members *, size_t),
+                     const char *between, char out[RD_NAMES_SIZE]) {
     out[0] = '\0';
-    while ((name = next_missing(d, &at)) != NULL)
-        rd_name_list_add(out, RD_NAMES_SIZE, ", ", name);
+    for (size_t i = 0; i < m->book.count; i++)
+        if (matches(m, i))
+            rd_name_list_add(out, RD_NAMES_SIZE, between, m->book.nodes[i].name);
+    return out[0] != '\0';
+}
+
+/* It should be a voter, but is not. */
+static bool is_missing(const struct rd_members *m, size_t peer) {
+    const char *name = m->book.nodes[peer].name;
+    const struct rep_server *s = rd_member_named(m, name);
+    return (!s || (s->role != REP_VOTER && !rd_is_replica(m, name))) && !rd_is_removed(m, name);
+}
+
+bool rd_members_missing(const struct rd_members *m, char out[RD_NAMES_SIZE]) {
+    return rd_members_list(m, is_missing, ", ", out);
+}
+
+bool rd_is_formed(const struct rd_members *m) {
+    return m->cluster.formed || m->roster.finalized;
+}
+
+bool rd_members_joined(const struct rd_members *m) {
+    char names[RD_NAMES_SIZE];
+    return rd_is_formed(m) || !rd_members_missing(m, names);
+}
+
+bool rd_others_must_wait(const struct rd_members *m) {
+    return rd_is_committing(m->host) && rd_is_formed(m) && esdb_memory_defers();
 }

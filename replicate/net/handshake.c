@@ -15,10 +15,6 @@ static const char answer_context[] = "esdb wire 1: answer";
 static const char proof_context[] = "esdb wire 1: proof";
 static const char keys_context[] = "esdb wire 1: keys";
 
-int rd_crypto_begin(struct esdb_error *err) {
-    return sodium_init() < 0 ? es_fail(err, ESDB_EUNAVAILABLE, "no random numbers available") : 0;
-}
-
 /* ---- the transcript ---- */
 
 /* transcript = hash(context, transcript, bytes). The terminating NUL delimits the context. */

@@ -74,9 +74,6 @@ struct rd_handshake {
     unsigned char to_key[32], from_key[32];
 };
 
-/* To be called once per process, before anything else here. ESDB_EUNAVAILABLE: no random numbers. */
-int rd_crypto_begin(struct esdb_error *err);
-
 /* Initiates a connection to the node with the identity `peer` in the store `store_id`. Output: HELLO. */
 void rd_handshake_start(struct rd_handshake *h, const struct rd_identity *self, const unsigned char store_id[16],
                         const unsigned char peer[RD_KEY_SIZE]);

@@ -1,66 +1,102 @@
-/* daemon.h: the engine of esdb-raftd: a libuv event loop around the driver.
- *
- *   daemon.c            the event loop: actions of the driver, syncs in a thread, timers, shutdown
- *   startup.c           --bootstrap, --rejoin and --join, and the start of consensus; recovery.c: --recover
- *   node_config.c       the configuration file; node_key.c: keys; reload.c: SIGHUP
- *   node_log.c          the store as the driver's log; node_store.c creates, identifies and replaces it
- *   name_list.c         lists of names in options and messages
- *   logging.c           the daemon's own log
- *   disk_space.c        handling a full disk
- *
- *   clients.c           the socket for local tools
- *   requests.c          appends in progress, here or forwarded to the leader; dedup.c and leader_clock.c keep a late
- *                       copy from being written twice
- *   submit.c            the leader's part of them
- *   consistent_reads.c  linearizable reads
- *   status.c            answers for esdb-cluster; diagnosis.c names what is wrong
- *   health.c            probes of the nodes; health.h lists its parts
- *   metrics.c           metrics for Prometheus, and /health
- *
- *   cluster_events.c    cluster-wide facts, stored in the stream $cluster; roster.c: the members according to them
- *   proposals.c         checks changes for esdb-cluster, and composes their events
- *   invitations.c       issues and redeems invitations; join.c is the side of the new node
- *   contacts.c          fills the address book (book.c) from roster, configuration and peers; roster_file.c saves it
- *   discovered.c        saves the members that neither roster nor configuration has
- *   founding.c          --expect: empty nodes agree to found a cluster
- *   discovery.c         finds nodes by announcements (announcement.c), sent to what discovery_search.c looks up
- *   sightings.c         the addresses that discovery would find, for --recover
- *   members.c           introductions, and who is who
- *   member_changes.c    the leader's steps from raft's membership towards the roster
- *   segment_client.c    fetches missing segments from segment_server.c on a peer, using segment_protocol.c
- *
- *   messages.c          dispatches messages from peers
- *   call.c              a single request to a node, made before the event loop runs
- *   net.c               connections between nodes (../WIRE.md): net_connect.c (retries), resolve.c (asynchronous DNS), dial.c (choice of
- *                       address), handshake.c (authentication, encryption), inbox.c (reassembly of messages)
- *   outgoing.c          merges and sends consensus messages */
+/* daemon.h: the engine of esdb-raftd: a libuv event loop around the driver. It owns the parts (../README.md), and passes
+ * each of them the driver's actions, the ticks of the clock (daemon.c), and what peers and clients send (messages.c). */
 #ifndef RD_NODE_DAEMON_H
 #define RD_NODE_DAEMON_H
 
-#include "replicate/common/node_config.h"
-
-struct rd_invitation;
-
-struct rd_daemon_options {
-    const struct rd_config *config;
-    const char *config_file; /* read again on SIGHUP */
-    const struct rd_identity *self;
-    const char *store;
-    bool rejoin;    /* move the store aside and fetch everything from the other nodes, as a new node */
-    bool bootstrap; /* become the first voter, of a new store or of an standalone one */
-    const struct rd_invitation *invitation; /* --join; NULL: none */
-    const char *without;                    /* --recover: the lost nodes, separated by commas; NULL: no recovery */
-    const char *expect;                     /* --expect: the founders, separated by commas; NULL: none */
-    bool json;                              /* log as JSON lines */
-    /* Receives a line of the log, without newline. */
-    void (*log)(const char *line);
-    /* Notifies the service manager, as with sd_notify(3), of state changes and, several times per second, that the
-     * daemon is alive. */
-    void (*notify)(const char *state);
-    void (*alive)(void);
-};
+#include "replicate/discovery/discovery.h"
+#include "replicate/fetch/fetch.h"
+#include "replicate/health/health.h"
+#include "replicate/requests/requests.h"
 
 /* Runs until a signal (SIGTERM, SIGINT) or an error. */
 int rd_daemon_run(const struct rd_daemon_options *o, struct esdb_error *err);
+
+/* ---- the rest is for the files of this folder ---- */
+
+/* Frames to send to a peer at the end of this iteration of the event loop. */
+struct rd_outgoing {
+    bool any;
+    uint64_t peer;             /* its raft id */
+    struct rep_message append; /* frames.count is their number; they are read when they are sent */
+};
+
+struct rd_daemon {
+    struct rd_host host;
+    struct rd_members members;
+    struct rd_requests requests;
+    struct rd_reads reads;
+    struct rd_health health;
+    struct rd_fetch *fetch;
+    struct rd_segment_server *segment_server;
+    struct rd_clients *clients; /* may be NULL, like the next three */
+    struct rd_metrics *metrics;
+    struct rd_discovery *discovery;
+    struct rd_founding *founding;
+    struct rd_outgoing outgoing[REP_SERVERS_MAX];
+
+    struct rd_config settings;         /* what host.config refers to */
+    char old_store[RD_PATH_SIZE + 32]; /* where --rejoin has moved the store; "": nowhere */
+    uv_timer_t tick, housekeeping;
+    uv_signal_t terminate, interrupt, hangup;
+    uv_prepare_t before_sleep;
+    uint64_t leave_deadline;
+    bool members_changed; /* by the current event of the driver */
+    bool installed;       /* rep_installed must be called */
+    struct {
+        uint64_t elections, frames, bytes;
+    } counted; /* since startup */
+
+    /* the threads */
+    uv_work_t sync, seal;
+    bool syncing, dirty; /* there are writes after the start of the last sync */
+    uint64_t epoch, sync_epoch, synced_upto;
+    int sync_code;
+    struct esdb_error sync_error;
+    uv_thread_t scrub;
+    bool scrubs;
+    _Atomic bool scrub_stop, scrub_done;
+    int scrub_code;
+    struct esdb_error scrub_error;
+};
+
+/* Starts verifying the whole log in the background. */
+void rd_daemon_scrub(struct rd_daemon *d);
+
+/* ---- startup.c ---- */
+
+/* Does what the options ask for before the node connects to its peers, and fills the book. */
+int rd_startup_prepare(struct rd_daemon *d, enum rd_store_state *state);
+int rd_startup_open_log(struct rd_daemon *d);
+int rd_startup_wait(struct rd_daemon *d); /* for rd_daemon_join */
+/* This node has no store yet, and a peer has sent its incarnation: creates the store and joins. */
+void rd_daemon_join(struct rd_daemon *d, uint64_t incarnation);
+
+/* ---- recovery.c ---- */
+
+/* Makes this node the only voter of a new incarnation that continues its log. Replaces the roster. */
+int rd_recover(struct rd_members *m);
+bool rd_recovery_is_unfinished(const struct rd_members *m); /* after rd_log_start */
+int rd_recovery_describe_log(const struct rd_members *m, size_t caller, struct es_buffer *reply); /* the call "log" */
+/* Fails if a peer says that no majority would remain without this node's store. */
+int rd_recovery_check_rejoin(struct rd_members *m);
+
+/* ---- reload.c, messages.c ---- */
+
+void rd_reload(struct rd_daemon *d);
+struct rd_net_events rd_net_events(struct rd_daemon *d);
+struct rd_client_events rd_client_events(struct rd_daemon *d);
+
+/* ---- outgoing.c ---- */
+
+/* Sends a message requested by REP_ACT_SEND. Appends are delayed until the end of the iteration, and consecutive ones
+ * are merged. Any later message to the same peer flushes them first. */
+int rd_outgoing_add(struct rd_daemon *d, const struct rep_action *a);
+int rd_outgoing_flush(struct rd_daemon *d);
+
+/* ---- metrics.c ---- */
+
+int rd_metrics_open(struct rd_daemon *d, struct rd_metrics **out, struct esdb_error *err);
+void rd_metrics_tick(struct rd_metrics *m);
+void rd_metrics_close(struct rd_metrics *m); /* free() it after the event loop has ended. NULL is allowed */
 
 #endif

@@ -1,10 +1,12 @@
-/* messages.c: passes what arrives from peers to the part of the daemon that handles it. */
-#include "format/text/compare.h"
+/* messages.c: passes what arrives from peers and local clients to the part of the daemon that handles it. */
+#include <stdlib.h>
+
 #include "libcore/append/append_wire.h"
-#include "replicate/discovery/founding.h"
-#include "replicate/fetch/segment_protocol.h"
-#include "replicate/health/health.h"
-#include "replicate/node/daemon_internal.h"
+#include "replicate/node/daemon.h"
+
+#define CONFIRM_MAX_MS 3600000u
+
+/* ---- peers ---- */
 
 static size_t size_max(void *context, unsigned type) {
     static const size_t sizes[] = {
@@ -28,41 +30,41 @@ static size_t size_max(void *context, unsigned type) {
 
 /* A node without a store joins the first trusted peer that has one. */
 static const char *take_introduction(struct rd_daemon *d, const struct rd_message *in) {
-    const char *why = rd_members_introduced(d, in);
-    if (!why && !d->log && rd_is_trusted(d, in->peer) && d->peers[in->peer].incarnation != 0)
-        rd_daemon_join(d, d->peers[in->peer].incarnation);
+    const char *why = rd_members_introduced(&d->members, in);
+    if (!why && !d->host.log && rd_is_trusted(&d->members, in->peer) && d->members.peers[in->peer].incarnation != 0)
+        rd_daemon_join(d, d->members.peers[in->peer].incarnation);
     return why;
 }
 
 static const char *take_consensus(struct rd_daemon *d, const struct rd_message *in) {
-    const struct rep_disk disk = rd_disk(d);
+    const struct rep_disk disk = rd_disk(&d->host);
     struct rep_message m;
     const char *why = rep_message_decode(in->bytes, in->len, &m);
     if (why)
         return why;
-    int rc = rep_receive_to(d->driver, rd_now(d), d->peers[in->peer].raft_id, &m, &disk);
-    if (d->stopping)
+    int rc = rep_receive_to(d->host.driver, es_monotonic_ms(), d->members.peers[in->peer].raft_id, &m, &disk);
+    if (d->host.stopping)
         return NULL;
-    rd_daemon_act(d, rc == REP_EREFUSED ? 0 : rc);
-    return rc == REP_EREFUSED ? rep_error(d->driver) : NULL;
+    rd_act(&d->host, rc == REP_EREFUSED ? 0 : rc);
+    return rc == REP_EREFUSED ? rep_error(d->host.driver) : NULL;
 }
 
 /* This node has a store, and the peer is trusted and has introduced itself. */
 static const char *take_from_member(struct rd_daemon *d, const struct rd_message *in) {
     switch (in->type) {
     case RD_CLOCK:
-        return rd_clock_take(d, in);
+        return rd_clock_take(&d->members, in);
     case RD_TRANSFER:
-        rd_transfer(d, in->number);
+        rd_transfer(&d->members, in->number);
         return NULL;
     case RD_FORWARD:
-        return rd_requests_take(d->requests, in);
+        return rd_requests_take(&d->requests, in);
     case ES_WIRE_ANSWER:
-        rd_requests_take_answer(d->requests, in);
+        rd_requests_take_answer(&d->requests, in);
         return NULL;
     case RD_ASK_COMMITTED:
     case RD_COMMITTED:
-        return rd_reads_take(d->reads, in);
+        return rd_reads_take(&d->reads, in);
     case RD_ASK_MANIFEST:
     case RD_ASK_CHUNK:
         return rd_segment_server_take(d->segment_server, in);
@@ -75,58 +77,93 @@ static const char *take_from_member(struct rd_daemon *d, const struct rd_message
 
 static const char *take_message(void *context, const struct rd_message *in) {
     struct rd_daemon *d = context;
-    if (d->stopping)
+    if (d->host.stopping)
         return NULL;
     if (in->type == RD_INTRODUCTION)
         return take_introduction(d, in);
     if (rd_health_is_message(in)) /* even of a removed node, which may lead a cluster of its own */
-        return rd_health_take(d->health, in);
-    if (!rd_is_trusted(d, in->peer))
+        return rd_health_take(&d->health, in);
+    if (!rd_is_trusted(&d->members, in->peer))
         return NULL;
     if (in->type == RD_BOOK)
-        return rd_contacts_take(d, in);
+        return rd_contacts_take(&d->members, in);
     if (in->type == RD_FOUNDING)
         return rd_founding_take(d->founding, in);
-    if (!d->log)
+    if (!d->host.log)
         return NULL;
-    if (d->peers[in->peer].raft_id == 0)
+    if (d->members.peers[in->peer].raft_id == 0)
         return "sent a message before it introduced itself";
-    d->peers[in->peer].heard = rd_now(d);
+    d->members.peers[in->peer].heard = es_monotonic_ms();
     return take_from_member(d, in);
 }
 
 static void peer_up(void *context, size_t peer) {
-    rd_contacts_connected(context, peer);
-    rd_members_introduce(context, peer);
+    struct rd_daemon *d = context;
+    rd_contacts_connected(&d->members, peer);
+    rd_members_introduce(&d->members, peer);
 }
 
 static void peer_down(void *context, size_t peer) {
     struct rd_daemon *d = context;
-    rd_say(d, "lost the connection to %s", d->book.nodes[peer].name);
-    d->peers[peer].reports_removal = false;
-    rd_requests_down(d->requests, peer);
-    rd_reads_down(d->reads, peer);
+    rd_say(&d->host, "lost the connection to %s", d->members.book.nodes[peer].name);
+    d->members.peers[peer].reports_removal = false;
+    rd_requests_down(&d->requests, peer);
+    rd_reads_down(&d->reads, peer);
     rd_fetch_down(d->fetch, peer);
 }
 
 static void net_says(void *context, const char *text) {
-    rd_say(context, "%s", text);
+    struct rd_daemon *d = context;
+    rd_say(&d->host, "%s", text);
 }
 
 static int take_call(void *context, const unsigned char key[RD_KEY_SIZE], const char *host, const char *request,
                      struct es_buffer *reply) {
     struct rd_daemon *d = context;
     if (fmt_begins(request, "join "))
-        return rd_invitations_redeem(d, key, host, request + 5, reply);
-    size_t caller = rd_book_find_key(&d->book, key);
-    if (strcmp(request, "log") == 0 && caller < d->book.count)
-        return rd_recovery_describe_log(d, caller, reply);
-    if (strcmp(request, "roster") == 0 && caller < d->book.count && !rd_is_removed(d, d->book.nodes[caller].name))
-        return rd_invitations_welcome(d, reply);
+        return rd_invitations_redeem(&d->members, key, host, request + 5, reply);
+    size_t caller = rd_book_find_key(&d->members.book, key);
+    if (strcmp(request, "log") == 0 && caller < d->members.book.count)
+        return rd_recovery_describe_log(&d->members, caller, reply);
+    if (strcmp(request, "roster") == 0 && caller < d->members.book.count &&
+        !rd_is_removed(&d->members, d->members.book.nodes[caller].name))
+        return rd_invitations_welcome(&d->members, reply);
     es_buffer_printf(reply, "unknown request");
     return ESDB_EUSAGE;
 }
 
 struct rd_net_events rd_net_events(struct rd_daemon *d) {
     return (struct rd_net_events){d, size_max, take_message, peer_up, peer_down, net_says, take_call};
+}
+
+/* ---- local clients ---- */
+
+static void take_append(void *context, struct rd_client *client, const unsigned char *bytes, size_t len) {
+    struct rd_daemon *d = context;
+    rd_requests_add(&d->requests, client, bytes, len);
+}
+
+static void take_question(void *context, struct rd_client *client, const char *question) {
+    struct rd_daemon *d = context;
+    if (fmt_begins(question, "confirm ")) {
+        uint64_t ms = strtoull(question + 8, NULL, 10);
+        rd_reads_add(&d->reads, client, ms < CONFIRM_MAX_MS ? ms : CONFIRM_MAX_MS);
+    } else if (rd_survey_is_question(question)) {
+        rd_survey_add(&d->health, client, question);
+    } else {
+        struct es_buffer answer = {0};
+        int code = rd_status_answer(&d->health, question, &answer);
+        rd_client_reply(client, code, &answer);
+    }
+}
+
+static void forget_client(void *context, struct rd_client *client) {
+    struct rd_daemon *d = context;
+    rd_requests_forget(&d->requests, client);
+    rd_reads_forget(&d->reads, client);
+    rd_survey_forget(&d->health, client);
+}
+
+struct rd_client_events rd_client_events(struct rd_daemon *d) {
+    return (struct rd_client_events){d, take_append, take_question, forget_client};
 }

@@ -7,15 +7,13 @@
 #include "format/text/compare.h"
 #include "libcore/base/error.h"
 #include "libcore/base/prometheus.h"
-#include "replicate/discovery/discovery.h"
-#include "replicate/discovery/founding.h"
-#include "replicate/health/health.h"
 #include "replicate/net/resolve.h"
+#include "replicate/node/daemon.h"
 
 #define REQUEST_MAX 4096u /* requests of scrapers are shorter */
 #define SCRAPERS_MAX 64u
 #define LISTENERS_MAX 8u /* addresses of the host name */
-#define PATIENCE_MS 5000u
+#define TIMEOUT_MS 5000u
 
 struct scraper {
     struct rd_metrics *all;
@@ -56,31 +54,31 @@ static void close_scraper(struct scraper *s) {
 
 /* ---- metrics ---- */
 
-static void put_peers(const struct rd_daemon *d, struct es_metrics *m) {
+static void put_peers(const struct rd_members *m, struct es_metrics *out) {
     const struct rep_server *s;
-    size_t count = rep_members(d->driver, &s);
-    uint64_t last = rep_next_index(d->driver) - 1, match;
-    es_metrics_begin(m, "raft_voter", "Members: 1 has a vote, 0 is catching up.");
+    size_t count = rep_members(m->host->driver, &s);
+    uint64_t last = rep_next_index(m->host->driver) - 1, match;
+    es_metrics_begin(out, "raft_voter", "Members: 1 has a vote, 0 is catching up.");
     for (size_t i = 0; i < count; i++)
-        es_metrics_sample(m, "peer", fmt_text(s[i].address), s[i].role == REP_VOTER);
-    es_metrics_begin(m, "raft_peer_connected", "Whether the peer is connected.");
-    for (size_t i = 0; i < d->book.count; i++)
-        if (i != d->book.self)
-            es_metrics_sample(m, "peer", fmt_text(d->book.nodes[i].name), rd_net_is_up(d->net, i));
-    if (!d->leads)
+        es_metrics_sample(out, "peer", fmt_text(s[i].address), s[i].role == REP_VOTER);
+    es_metrics_begin(out, "raft_peer_connected", "Whether the peer is connected.");
+    for (size_t i = 0; i < m->book.count; i++)
+        if (i != m->book.self)
+            es_metrics_sample(out, "peer", fmt_text(m->book.nodes[i].name), rd_net_is_up(m->net, i));
+    if (!m->host->leads)
         return;
-    es_metrics_begin(m, "raft_match_index", "Newest frame confirmed by the peer; reported by the leader.");
+    es_metrics_begin(out, "raft_match_index", "Newest frame confirmed by the peer; reported by the leader.");
     for (size_t i = 0; i < count; i++)
-        if (s[i].id != d->raft_id && rep_match(d->driver, s[i].id, &match))
-            es_metrics_sample(m, "peer", fmt_text(s[i].address), match);
-    es_metrics_begin(m, "raft_lag_frames", "Frames not yet confirmed by the peer; reported by the leader.");
+        if (s[i].id != m->host->raft_id && rep_match(m->host->driver, s[i].id, &match))
+            es_metrics_sample(out, "peer", fmt_text(s[i].address), match);
+    es_metrics_begin(out, "raft_lag_frames", "Frames not yet confirmed by the peer; reported by the leader.");
     for (size_t i = 0; i < count; i++)
-        if (s[i].id != d->raft_id && rep_match(d->driver, s[i].id, &match))
-            es_metrics_sample(m, "peer", fmt_text(s[i].address), last - match);
-    es_metrics_begin(m, "raft_queued_bytes", "Bytes waiting to be sent to the peer.");
-    for (size_t i = 0; i < d->book.count; i++)
-        if (i != d->book.self)
-            es_metrics_sample(m, "peer", fmt_text(d->book.nodes[i].name), rd_net_queued(d->net, i));
+        if (s[i].id != m->host->raft_id && rep_match(m->host->driver, s[i].id, &match))
+            es_metrics_sample(out, "peer", fmt_text(s[i].address), last - match);
+    es_metrics_begin(out, "raft_queued_bytes", "Bytes waiting to be sent to the peer.");
+    for (size_t i = 0; i < m->book.count; i++)
+        if (i != m->book.self)
+            es_metrics_sample(out, "peer", fmt_text(m->book.nodes[i].name), rd_net_queued(m->net, i));
 }
 
 static void put_states(const struct rd_health *h, struct es_metrics *m) {
@@ -105,43 +103,44 @@ static void put_discovery(const struct rd_discovery *y, struct es_metrics *m) {
     es_metrics_put(m, "discovery_replays_total", "Announcements that were repeated or out of date.", counts.replays);
 }
 
-static void put_role(const struct rd_daemon *d, struct es_buffer *out) {
-    struct es_metrics m = {.out = out, .common = {"node", fmt_text(d->config->node)}};
+static void put_role(const struct rd_host *host, struct es_buffer *out) {
+    struct es_metrics m = {.out = out, .common = {"node", fmt_text(host->config->node)}};
     es_metrics_begin(&m, "raft_role", "Role of the node.");
-    es_metrics_sample(&m, "role", FMT_TEXT("leader"), d->leads);
-    es_metrics_sample(&m, "role", FMT_TEXT("follower"), !d->leads && d->leader != 0);
-    es_metrics_sample(&m, "role", FMT_TEXT("candidate"), d->leader == 0);
+    es_metrics_sample(&m, "role", FMT_TEXT("leader"), host->leads);
+    es_metrics_sample(&m, "role", FMT_TEXT("follower"), !host->leads && host->leader != 0);
+    es_metrics_sample(&m, "role", FMT_TEXT("candidate"), host->leader == 0);
 }
 
 static void put_metrics(const struct rd_daemon *d, struct es_buffer *out) {
     struct es_metrics m = {.out = out};
     struct esdb_memory memory;
     const char *why;
-    es_metrics_put(&m, "raft_up", "Whether the node participates (1) or waits for a store (0).", d->driver != NULL);
-    es_metrics_put(&m, "raft_ready", "Whether /health/ready succeeds.", rd_health_is_ready(d->health, &why));
+    es_metrics_put(&m, "raft_up", "Whether the node participates (1) or waits for a store (0).",
+                   d->host.driver != NULL);
+    es_metrics_put(&m, "raft_ready", "Whether /health/ready succeeds.", rd_health_is_ready(&d->health, &why));
     if (d->discovery)
         put_discovery(d->discovery, &m);
-    if (!d->driver)
+    if (!d->host.driver)
         return;
-    put_role(d, out);
-    es_metrics_put(&m, "raft_term", "Current term.", rep_term(d->driver));
+    put_role(&d->host, out);
+    es_metrics_put(&m, "raft_term", "Current term.", rep_term(d->host.driver));
     es_metrics_put(&m, "raft_committed_index", "Newest frame that is committed and durable on this node.",
-                   rep_committed(d->driver));
-    es_metrics_put(&m, "raft_last_index", "Newest frame in this node's log.", rep_next_index(d->driver) - 1);
-    es_metrics_put(&m, "raft_disk_full", "Whether the disk is full.", rd_disk_is_full(d));
+                   rep_committed(d->host.driver));
+    es_metrics_put(&m, "raft_last_index", "Newest frame in this node's log.", rep_next_index(d->host.driver) - 1);
+    es_metrics_put(&m, "raft_disk_full", "Whether the disk is full.", rd_disk_is_full(&d->host));
     es_metrics_put(&m, "raft_elections_total", "Number of times this node became leader.", d->counted.elections);
-    es_metrics_put(&m, "requests_waiting", "Appends not yet answered.", rd_requests_count(d->requests));
-    es_metrics_put(&m, "appends_total", "Appends answered with a receipt by this node.", d->counted.appends);
-    es_metrics_put(&m, "appended_events_total", "Events in these appends.", d->counted.events);
-    es_metrics_put(&m, "refusals_total", "Appends answered with an error by this node.", d->counted.refusals);
+    es_metrics_put(&m, "requests_waiting", "Appends not yet answered.", d->requests.count);
+    es_metrics_put(&m, "appends_total", "Appends answered with a receipt by this node.", d->requests.appends);
+    es_metrics_put(&m, "appended_events_total", "Events in these appends.", d->requests.events);
+    es_metrics_put(&m, "refusals_total", "Appends answered with an error by this node.", d->requests.refusals);
     es_metrics_put(&m, "written_frames_total", "Frames written to this node's log.", d->counted.frames);
     es_metrics_put(&m, "written_bytes_total", "Bytes of these frames received from clients or the leader.",
                    d->counted.bytes);
     esdb_memory_level(&memory);
     es_metrics_put(&m, "memory_pressure_level", "Memory pressure: 0 normal, 1 elevated, 2 critical.", memory.level);
     es_metrics_put(&m, "memory_pressure_changes_total", "Changes of that level.", memory.changes);
-    put_peers(d, &m);
-    put_states(d->health, &m);
+    put_peers(&d->members, &m);
+    put_states(&d->health, &m);
 }
 
 /* ---- HTTP ---- */
@@ -167,7 +166,7 @@ static const char *put_body(const struct rd_daemon *d, const char *target, struc
     } else if (!asks_for(target, "/health/ready") && !asks_for(target, "/health")) {
         es_buffer_printf(out, "only GET /metrics, /health/live and /health/ready\n");
         return "404 Not Found";
-    } else if (rd_health_is_ready(d->health, &why)) {
+    } else if (rd_health_is_ready(&d->health, &why)) {
         es_buffer_printf(out, "ready\n");
     } else {
         es_buffer_printf(out, "not ready: this node %s\n", why);
@@ -231,8 +230,8 @@ static void accept_scraper(uv_stream_t *listener, int status) {
     if (!s)
         return;
     s->all = m;
-    s->since = rd_now(m->d);
-    uv_tcp_init(&m->d->loop, &s->tcp);
+    s->since = es_monotonic_ms();
+    uv_tcp_init(&m->d->host.loop, &s->tcp);
     s->tcp.data = s;
     s->next = m->first;
     m->first = s;
@@ -259,7 +258,7 @@ static int listen_on(struct rd_metrics *m, const struct addrinfo *found) {
         if (is_repeated(found, a))
             continue;
         uv_tcp_t *listener = &m->listeners[m->listener_count++];
-        uv_tcp_init(&m->d->loop, listener);
+        uv_tcp_init(&m->d->host.loop, listener);
         listener->data = m;
         rc = uv_tcp_bind(listener, a->ai_addr, 0);
         if (rc == 0)
@@ -272,7 +271,7 @@ static int listen_on(struct rd_metrics *m, const struct addrinfo *found) {
 }
 
 int rd_metrics_open(struct rd_daemon *d, struct rd_metrics **out, struct esdb_error *err) {
-    const struct rd_address *a = &d->config->metrics, loopback = {"127.0.0.1", a->port};
+    const struct rd_address *a = &d->host.config->metrics, loopback = {"127.0.0.1", a->port};
     struct addrinfo *found;
     if (!a->host[0])
         return 0;
@@ -292,7 +291,7 @@ int rd_metrics_open(struct rd_daemon *d, struct rd_metrics **out, struct esdb_er
 
 void rd_metrics_tick(struct rd_metrics *m) {
     for (struct scraper *s = m ? m->first : NULL; s; s = s->next)
-        if (rd_now(m->d) - s->since > PATIENCE_MS)
+        if (es_monotonic_ms() - s->since > TIMEOUT_MS)
             close_scraper(s);
 }
 

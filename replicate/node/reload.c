@@ -2,7 +2,7 @@
 #include <stddef.h>
 #include <string.h>
 
-#include "replicate/node/daemon_internal.h"
+#include "replicate/node/daemon.h"
 
 #define FIELD(name, member) \
     { name, offsetof(struct rd_config, member), sizeof((struct rd_config *)0)->member }
@@ -24,24 +24,26 @@ static const struct {
     FIELD("limits.clients", clients_max),
 };
 
-static void keep_fixed(struct rd_daemon *d, struct rd_config *fresh) {
+static void keep_fixed(struct rd_host *host, struct rd_config *fresh) {
     for (size_t i = 0; i < sizeof fixed / sizeof *fixed; i++) {
         char *to = (char *)fresh + fixed[i].at;
-        const char *from = (const char *)d->config + fixed[i].at;
+        const char *from = (const char *)host->config + fixed[i].at;
         if (memcmp(to, from, fixed[i].size) != 0)
-            rd_say(d, "%s: %s has changed; restart esdb-raftd to apply it", d->options->config_file, fixed[i].name);
+            rd_say(host, "%s: %s has changed; restart esdb-raftd to apply it", host->options->config_file,
+                   fixed[i].name);
         memcpy(to, from, fixed[i].size);
     }
 }
 
-static void release_unlisted(struct rd_daemon *d) {
-    for (size_t i = 0; i < d->book.count; i++) {
-        struct rd_node *node = &d->book.nodes[i];
-        if (!node->configured || rd_is_configured(d, node->name))
+static void release_unlisted(struct rd_members *m) {
+    for (size_t i = 0; i < m->book.count; i++) {
+        struct rd_node *node = &m->book.nodes[i];
+        if (!node->configured || rd_is_configured(m, node->name))
             continue;
         node->configured = false;
-        if (!rd_is_removed(d, node->name))
-            rd_say(d, "%s is no longer in the configuration, but stays a member until you run esdb-cluster remove %s",
+        if (!rd_is_removed(m, node->name))
+            rd_say(m->host,
+                   "%s is no longer in the configuration, but stays a member until you run esdb-cluster remove %s",
                    node->name, node->name);
     }
 }
@@ -49,20 +51,20 @@ static void release_unlisted(struct rd_daemon *d) {
 void rd_reload(struct rd_daemon *d) {
     struct esdb_error err = {0};
     struct rd_config fresh;
-    int rc = rd_config_load(d->options->config_file, &fresh, &err);
-    if (rc == 0 && strcmp(fresh.node, d->config->node) != 0) {
-        rd_say(d, "%s: node has changed; keeping the previous configuration", d->options->config_file);
+    int rc = rd_config_load(d->host.options->config_file, &fresh, &err);
+    if (rc == 0 && strcmp(fresh.node, d->host.config->node) != 0) {
+        rd_say(&d->host, "%s: node has changed; keeping the previous configuration", d->host.options->config_file);
         return;
     }
-    if (rc < 0 || rd_config_check_key(&fresh, d->options->self->public_key, &err) < 0) {
-        rd_say(d, "%s; keeping the previous configuration", err.text);
+    if (rc < 0 || rd_config_check_key(&fresh, d->host.options->self->public_key, &err) < 0) {
+        rd_say(&d->host, "%s; keeping the previous configuration", err.text);
         return;
     }
-    keep_fixed(d, &fresh);
+    keep_fixed(&d->host, &fresh);
     d->settings = fresh;
     if (!fresh.join_secret_file[0]) /* which admits nodes without an entry */
-        release_unlisted(d);
-    rd_contacts_configure(d);
-    rd_contacts_changed(d);
-    rd_say(d, "reloaded %s", d->options->config_file);
+        release_unlisted(&d->members);
+    rd_contacts_configure(&d->members);
+    rd_contacts_changed(&d->members);
+    rd_say(&d->host, "reloaded %s", d->host.options->config_file);
 }

@@ -237,6 +237,8 @@ bool rep_ready(const struct rep_driver *d);
 /* Returns the newest membership, committed or not, borrowed until the next event, and its size. */
 size_t rep_members(const struct rep_driver *d, const struct rep_server **out);
 
+size_t rep_voters(const struct rep_server *servers, size_t count); /* Returns how many of them vote. */
+
 /* On the leader: the newest frame confirmed by a peer. False: unknown. */
 bool rep_match(const struct rep_driver *d, uint64_t id, uint64_t *index);
 

@@ -58,12 +58,16 @@ size_t rep_configuration_decode(const unsigned char *bytes, size_t len, struct r
     return (size_t)count;
 }
 
-bool rep_configuration_check(const unsigned char *bytes, size_t len) {
-    struct rep_server servers[REP_SERVERS_MAX];
-    size_t count = rep_configuration_decode(bytes, len, servers), voters = 0;
+size_t rep_voters(const struct rep_server *servers, size_t count) {
+    size_t voters = 0;
     for (size_t i = 0; i < count; i++)
         voters += servers[i].role == REP_VOTER;
-    return voters > 0;
+    return voters;
+}
+
+bool rep_configuration_check(const unsigned char *bytes, size_t len) {
+    struct rep_server servers[REP_SERVERS_MAX];
+    return rep_voters(servers, rep_configuration_decode(bytes, len, servers)) > 0;
 }
 
 void rep_members_load(struct rep_driver *d) {
@@ -88,11 +92,8 @@ const struct rep_server *rep_member(const struct rep_driver *d, uint64_t id) {
 }
 
 bool rep_is_sole_voter(const struct rep_driver *d) {
-    size_t voters = 0;
     const struct rep_server *self = rep_member(d, d->options.id);
-    for (size_t i = 0; i < d->member_count; i++)
-        voters += d->members[i].role == REP_VOTER;
-    return voters == 1 && self && self->role == REP_VOTER;
+    return rep_voters(d->members, d->member_count) == 1 && self && self->role == REP_VOTER;
 }
 
 /* ---- changes ---- */
@@ -182,18 +183,16 @@ int rep_change_promote(struct rep_driver *d, uint64_t id) {
 
 int rep_change_remove(struct rep_driver *d, uint64_t id) {
     struct rep_server servers[REP_SERVERS_MAX];
-    size_t count = 0, voters = 0;
+    size_t count = 0;
     int rc = change_possible(d);
     if (rc != 0)
         return rc;
     if (!rep_member(d, id))
         return rep_refuse(d, "server %llu is not a member", (unsigned long long)id);
     for (size_t i = 0; i < d->member_count; i++)
-        if (d->members[i].id != id) {
+        if (d->members[i].id != id)
             servers[count++] = d->members[i];
-            voters += d->members[i].role == REP_VOTER;
-        }
-    if (voters == 0)
+    if (rep_voters(servers, count) == 0)
         return rep_refuse(d, "server %llu is the last voter", (unsigned long long)id);
     return change(d, servers, count);
 }

@@ -9,45 +9,29 @@
  *
  * Nothing is written, so requests can be repeated at any time. They then get a new number, since the answer to an
  * earlier request is no proof for a later one. */
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "replicate/node/daemon_internal.h"
+#include "replicate/requests/requests.h"
 
-#define AGAIN_MS 250        /* messages may get lost */
-#define PROBES_AT_ONCE 8u   /* requests that arrive in the meantime share the next probe */
-#define READS_MAX 4096u     /* of all clients and peers */
-#define PEER_PATIENCE 10000 /* ms: the client has timed out by then */
+#define AGAIN_MS 250          /* messages may get lost */
+#define PROBES_AT_ONCE 8u     /* requests that arrive in the meantime share the next probe */
+#define READS_MAX 4096u       /* of all clients and peers */
+#define PEER_TIMEOUT_MS 10000 /* the client has timed out by then */
 
 enum state { ASKING, PROBING, FORWARDED, WAITING };
 
 struct read {
     struct read *next;
     enum state state;
-    void *client;    /* NULL: from a peer */
-    size_t peer;     /* the peer; for a forwarded request, the leader */
-    uint64_t origin; /* raft id of the peer that asked */
-    uint64_t client_number,
-        number; /* number of the request at its origin, and ours: of the driver (PROBING) or the message (FORWARDED) */
+    struct rd_client *client; /* NULL: from a peer */
+    size_t peer;              /* the peer; for a forwarded request, the leader */
+    uint64_t origin;          /* raft id of the peer that asked */
+    uint64_t peer_number;     /* of the request at that peer */
+    uint64_t number;          /* ours: of the driver (PROBING) or the message (FORWARDED) */
     uint64_t deadline, asked_at;
     uint64_t index; /* WAITING */
 };
-
-struct rd_reads {
-    struct rd_daemon *d;
-    struct read *first;
-    size_t count;
-    uint64_t number;
-};
-
-int rd_reads_open(struct rd_daemon *d, struct rd_reads **out) {
-    *out = calloc(1, sizeof **out);
-    if (!*out)
-        return -ENOMEM;
-    (*out)->d = d;
-    return 0;
-}
 
 static void drop(struct rd_reads *r, struct read **at) {
     struct read *q = *at;
@@ -56,18 +40,17 @@ static void drop(struct rd_reads *r, struct read **at) {
     free(q);
 }
 
-void rd_reads_close(struct rd_reads *r) {
-    while (r && r->first)
+void rd_reads_release(struct rd_reads *r) {
+    while (r->first)
         drop(r, &r->first);
-    free(r);
 }
 
 static struct read *add(struct rd_reads *r, uint64_t number, uint64_t timeout_ms) {
     struct read *q = r->count < READS_MAX ? calloc(1, sizeof *q) : NULL;
     if (!q)
         return NULL;
-    q->client_number = number;
-    q->deadline = rd_now(r->d) + timeout_ms;
+    q->peer_number = number;
+    q->deadline = es_monotonic_ms() + timeout_ms;
     struct read **last = &r->first;
     while (*last)
         last = &(*last)->next;
@@ -78,39 +61,39 @@ static struct read *add(struct rd_reads *r, uint64_t number, uint64_t timeout_ms
 
 /* ---- answers ---- */
 
-static void tell_peer(struct rd_daemon *d, const struct read *q, int code, uint64_t index) {
-    unsigned char m[RD_COMMITTED_SIZE] = {0};
-    if (d->peers[q->peer].raft_id != q->origin)
+static void tell_peer(struct rd_members *m, const struct read *q, int code, uint64_t index) {
+    unsigned char out[RD_COMMITTED_SIZE] = {0};
+    if (m->peers[q->peer].raft_id != q->origin)
         return;
-    rd_put_head(m, RD_COMMITTED, sizeof m, q->client_number);
-    fmt_put64(m + 16, index);
-    fmt_put32(m + 24, (uint32_t)code);
-    rd_net_send_bytes(d->net, q->peer, m, sizeof m);
+    rd_put_head(out, RD_COMMITTED, sizeof out, q->peer_number);
+    fmt_put64(out + 16, index);
+    fmt_put32(out + 24, (uint32_t)code);
+    rd_net_send_bytes(m->net, q->peer, out, sizeof out);
 }
 
-static void tell_client(struct rd_daemon *d, const struct read *q, int code) {
+static void tell_client(struct rd_members *m, const struct read *q, int code) {
     struct rd_diagnosis why;
     char text[400];
-    rd_explain(d, &why);
+    rd_explain(m, &why);
     if (code == 0)
         snprintf(text, sizeof text, "%llu\n", (unsigned long long)q->index);
     else
         snprintf(text, sizeof text, "%s: no majority confirmed in time that this node is up to date: %s",
-                 d->options->store, q->state == WAITING ? "committed events have not arrived yet" : why.text);
-    rd_client_text(q->client, q->client_number, code, text);
+                 m->host->store, q->state == WAITING ? "committed events have not arrived yet" : why.text);
+    rd_client_text(q->client, code, text);
 }
 
 /* ---- new and closed requests ---- */
 
-void rd_reads_add(struct rd_reads *r, void *client, uint64_t number, uint64_t timeout_ms) {
-    struct read *q = add(r, number, timeout_ms);
+void rd_reads_add(struct rd_reads *r, struct rd_client *client, uint64_t timeout_ms) {
+    struct read *q = add(r, 0, timeout_ms);
     if (q)
         q->client = client;
     else
-        rd_client_text(client, number, ESDB_EUNAVAILABLE, "too many reads are waiting for a majority");
+        rd_client_text(client, ESDB_EUNAVAILABLE, "too many reads are waiting for a majority");
 }
 
-void rd_reads_forget(struct rd_reads *r, void *client) {
+void rd_reads_forget(struct rd_reads *r, struct rd_client *client) {
     for (struct read **at = &r->first; *at;) {
         if ((*at)->client == client)
             drop(r, at);
@@ -121,10 +104,11 @@ void rd_reads_forget(struct rd_reads *r, void *client) {
 
 const char *rd_reads_take(struct rd_reads *r, const struct rd_message *in) {
     if (in->type == RD_ASK_COMMITTED) {
-        struct read refused = {.peer = in->peer, .origin = r->d->peers[in->peer].raft_id, .client_number = in->number};
-        struct read *q = r->d->ready ? add(r, in->number, PEER_PATIENCE) : NULL;
+        struct read refused = {
+            .peer = in->peer, .origin = r->members->peers[in->peer].raft_id, .peer_number = in->number};
+        struct read *q = r->host->ready ? add(r, in->number, PEER_TIMEOUT_MS) : NULL;
         if (!q) {
-            tell_peer(r->d, &refused, RD_ENOTLEADER, 0);
+            tell_peer(r->members, &refused, RD_ENOTLEADER, 0);
             return NULL;
         }
         q->peer = in->peer;
@@ -156,29 +140,29 @@ void rd_reads_probed(struct rd_reads *r, uint64_t number, int result, uint64_t i
             at = &q->next;
             continue;
         }
-        tell_peer(r->d, q, result == 0 ? 0 : RD_ENOTLEADER, index);
+        tell_peer(r->members, q, result == 0 ? 0 : RD_ENOTLEADER, index);
         drop(r, at);
     }
     rd_reads_committed(r);
 }
 
 void rd_reads_committed(struct rd_reads *r) {
-    uint64_t committed = rep_committed(r->d->driver);
+    uint64_t committed = rep_committed(r->host->driver);
     for (struct read **at = &r->first; *at;) {
         struct read *q = *at;
         if (q->state != WAITING || q->index > committed) {
             at = &q->next;
             continue;
         }
-        tell_client(r->d, q, 0);
+        tell_client(r->members, q, 0);
         drop(r, at);
     }
 }
 
 void rd_reads_role(struct rd_reads *r) {
-    size_t leader = rd_member_peer(r->d, r->d->leader);
+    size_t leader = rd_member_peer(r->members, r->host->leader);
     for (struct read *q = r->first; q; q = q->next)
-        if (q->state == FORWARDED && (r->d->leads || q->peer != leader))
+        if (q->state == FORWARDED && (r->host->leads || q->peer != leader))
             q->state = ASKING;
 }
 
@@ -189,7 +173,7 @@ void rd_reads_down(struct rd_reads *r, size_t peer) {
 }
 
 void rd_reads_tick(struct rd_reads *r) {
-    uint64_t now = rd_now(r->d);
+    uint64_t now = es_monotonic_ms();
     for (struct read **at = &r->first; *at;) {
         struct read *q = *at;
         if ((q->state == PROBING || q->state == FORWARDED) && now - q->asked_at >= AGAIN_MS)
@@ -199,7 +183,7 @@ void rd_reads_tick(struct rd_reads *r) {
             continue;
         }
         if (q->client)
-            tell_client(r->d, q, ESDB_EUNAVAILABLE);
+            tell_client(r->members, q, ESDB_EUNAVAILABLE);
         drop(r, at);
     }
 }
@@ -208,7 +192,6 @@ void rd_reads_tick(struct rd_reads *r) {
 
 /* All waiting requests share one probe. */
 static void ask_majority(struct rd_reads *r) {
-    struct rd_daemon *d = r->d;
     uint64_t number = 0, newest = 0;
     unsigned under_way = 0;
     bool any = false;
@@ -221,33 +204,31 @@ static void ask_majority(struct rd_reads *r) {
     }
     if (!any || under_way >= PROBES_AT_ONCE)
         return;
-    int rc = rep_confirm(d->driver, rd_now(d), &number);
+    int rc = rep_confirm(r->host->driver, es_monotonic_ms(), &number);
     for (struct read *q = r->first; q && rc == 0; q = q->next) {
         if (q->state != ASKING)
             continue;
         q->state = PROBING;
         q->number = number;
-        q->asked_at = rd_now(d);
+        q->asked_at = es_monotonic_ms();
     }
-    rd_daemon_act(d, rc == REP_EBUSY || rc == REP_ENOTLEADER ? 0 : rc);
+    rd_act(r->host, rc == REP_EBUSY || rc == REP_ENOTLEADER ? 0 : rc);
 }
 
 static void forward(struct rd_reads *r, struct read *q) {
-    struct rd_daemon *d = r->d;
-    size_t leader = rd_member_peer(d, d->leader);
-    if (!rd_net_send_number(d->net, leader, RD_ASK_COMMITTED, ++r->number))
+    size_t leader = rd_member_peer(r->members, r->host->leader);
+    if (!rd_net_send_number(r->members->net, leader, RD_ASK_COMMITTED, ++r->number))
         return;
     q->state = FORWARDED;
     q->peer = leader;
     q->number = r->number;
-    q->asked_at = rd_now(d);
+    q->asked_at = es_monotonic_ms();
 }
 
 void rd_reads_pump(struct rd_reads *r) {
-    struct rd_daemon *d = r->d;
-    if (d->ready)
+    if (r->host->ready)
         ask_majority(r);
-    else if (!d->leads && d->leader != 0)
+    else if (!r->host->leads && r->host->leader != 0)
         for (struct read *q = r->first; q; q = q->next)
             if (q->state == ASKING && q->client)
                 forward(r, q);

@@ -1,24 +1,24 @@
 /* leader_clock.c: the leader's clock as known to its followers. Deadlines of forwarded requests refer to it. The leader
  * broadcasts it continuously; the last value received plus the time since then never exceeds the actual clock. */
-#include "replicate/node/daemon_internal.h"
+#include "replicate/requests/request.h"
 
 #define FOLLOWER_MS 250u /* followers send theirs, too, so that every node knows who is responding */
 
-void rd_clock_broadcast(struct rd_daemon *d) {
-    uint64_t now = rd_now(d);
-    if (!d->leads && now - d->clock_sent < FOLLOWER_MS)
+void rd_clock_broadcast(struct rd_requests *r) {
+    uint64_t now = es_monotonic_ms();
+    if (!r->host->leads && now - r->clock_sent < FOLLOWER_MS)
         return;
-    d->clock_sent = now;
-    for (size_t i = 0; i < d->book.count; i++)
-        if (d->leads || rd_net_version(d->net, i) >= RD_VERSION_MEMBERS)
-            rd_net_send_number(d->net, i, RD_CLOCK, now);
+    r->clock_sent = now;
+    for (size_t i = 0; i < r->members->book.count; i++)
+        if (r->host->leads || rd_net_version(r->members->net, i) >= RD_VERSION_MEMBERS)
+            rd_net_send_number(r->members->net, i, RD_CLOCK, now);
 }
 
-const char *rd_clock_take(struct rd_daemon *d, const struct rd_message *in) {
+const char *rd_clock_take(struct rd_members *m, const struct rd_message *in) {
     if (in->len != REP_MESSAGE_HEAD || in->number == 0)
         return "sent an invalid clock";
-    d->peers[in->peer].clock = in->number;
-    d->peers[in->peer].clock_heard = rd_now(d);
+    m->peers[in->peer].clock = in->number;
+    m->peers[in->peer].clock_heard = es_monotonic_ms();
     return NULL;
 }
 

@@ -1,8 +1,8 @@
 /* request.h: an append in progress; shared by requests.c, which describes its states, and submit.c. */
-#ifndef RD_NODE_REQUEST_H
-#define RD_NODE_REQUEST_H
+#ifndef RD_REQUESTS_REQUEST_H
+#define RD_REQUESTS_REQUEST_H
 
-#include "replicate/node/daemon_internal.h"
+#include "replicate/requests/requests.h"
 
 #define BY_ID ((unsigned)ESDB_IDEMPOTENT | (unsigned)ESDB_IDEMPOTENT_ANYWHERE)
 
@@ -12,7 +12,7 @@ struct request {
     struct request *next;
     struct rd_requests *all;
     enum state state;
-    void *client;                   /* for a local client; NULL: the client has gone, or it is from a peer */
+    struct rd_client *client;       /* for a local client; NULL: the client has gone, or it is from a peer */
     bool local, own;                /* own: from this node itself, without a client */
     size_t peer;                    /* the peer; for a forwarded request, its leader */
     uint64_t origin;                /* raft id of the sending peer; a node with another id would not know the request */
@@ -33,18 +33,6 @@ struct request {
     uint64_t rests; /* answer when this is committed */
 };
 
-struct rd_requests {
-    struct rd_daemon *d;
-    struct rd_dedup *dedup;
-    esdb_batch *together; /* the events of requests that share a frame */
-    struct request *first, **last;
-    size_t count;
-    uint64_t number;
-    uint64_t overdue; /* a frame that was not published in time; receipts do not wait again until it is */
-    unsigned walking; /* the list is being walked: finished requests stay in it until then */
-    bool any_gone;
-};
-
 void rd_request_answer(struct request *q, int code, const struct esdb_receipt *receipt, const struct esdb_error *err);
 __attribute__((format(printf, 3, 4))) void rd_request_refuse(struct request *q, int code, const char *format, ...);
 
@@ -57,5 +45,18 @@ bool rd_request_is_late(const struct request *q);
 
 /* Submits the request, and perhaps those after it. False: not now; it stays queued, and so do those after it. */
 bool rd_request_submit(struct request *q);
+
+/* ---- dedup.c ---- */
+
+/* Records the event ids of a batch that is about to be written, after they were looked up. */
+void rd_dedup_note(struct rd_dedup *r, const struct esdb_batch *b, uint64_t now);
+/* Returns whether one of its ids may have been recorded at or after that time. */
+bool rd_dedup_since(struct rd_dedup *r, const struct esdb_batch *b, uint64_t began);
+
+/* ---- leader_clock.c ---- */
+
+void rd_clock_broadcast(struct rd_requests *r);
+/* Returns a lower bound for the peer's clock at local time `at`. */
+uint64_t rd_clock_at(const struct rd_peer *p, uint64_t at);
 
 #endif

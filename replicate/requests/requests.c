@@ -37,15 +37,11 @@
 #define TIMEOUT_MAX_MS 3600000u
 #define PUBLISH_MS 5000u /* how long a receipt waits for this node to catch up */
 
-int rd_requests_open(struct rd_daemon *d, struct rd_requests **out) {
-    struct rd_requests *r = calloc(1, sizeof *r);
-    if (!r)
-        return -ENOMEM;
-    r->d = d;
+int rd_requests_init(struct rd_requests *r, struct rd_members *m) {
+    r->host = m->host;
+    r->members = m;
     r->last = &r->first;
-    *out = r;
-    r->dedup = rd_dedup_open();
-    return r->dedup ? esdb_batch_open(&r->together) : -ENOMEM;
+    return esdb_batch_open(&r->together);
 }
 
 static void free_request(struct request *q) {
@@ -55,21 +51,13 @@ static void free_request(struct request *q) {
     free(q);
 }
 
-void rd_requests_close(struct rd_requests *r) {
-    if (!r)
-        return;
+void rd_requests_release(struct rd_requests *r) {
     while (r->first) {
         struct request *q = r->first;
         r->first = q->next;
         free_request(q);
     }
-    rd_dedup_close(r->dedup);
     esdb_batch_close(r->together);
-    free(r);
-}
-
-size_t rd_requests_count(const struct rd_requests *r) {
-    return r->count;
 }
 
 /* Walks along the list are enclosed in walk() and walked(), since a step may finish other requests. */
@@ -109,21 +97,20 @@ static void drop(struct request *q) {
 /* ---- answers ---- */
 
 static void deliver(struct request *q, const unsigned char *bytes, size_t len) {
-    struct rd_daemon *d = q->all->d;
     if (q->local && q->client)
         rd_client_answer(q->client, bytes, len);
-    else if (!q->local && d->peers[q->peer].raft_id == q->origin)
-        rd_net_send_bytes(d->net, q->peer, bytes, len);
+    else if (!q->local && q->all->members->peers[q->peer].raft_id == q->origin)
+        rd_net_send_bytes(q->all->members->net, q->peer, bytes, len);
     drop(q);
 }
 
 static void count(const struct request *q, int code, uint32_t events) {
-    struct rd_daemon *d = q->all->d;
+    struct rd_requests *r = q->all;
     if (q->own)
         return;
-    d->counted.appends += code == 0;
-    d->counted.events += code == 0 ? events : 0;
-    d->counted.refusals += code < 0;
+    r->appends += code == 0;
+    r->events += code == 0 ? events : 0;
+    r->refusals += code < 0;
 }
 
 void rd_request_answer(struct request *q, int code, const struct esdb_receipt *receipt, const struct esdb_error *err) {
@@ -131,7 +118,7 @@ void rd_request_answer(struct request *q, int code, const struct esdb_receipt *r
     struct rd_requests *r = q->all;
     count(q, code, receipt ? receipt->count : 0);
     if (es_answer_encode(q->client_number, code, receipt, err, &out) < 0)
-        rd_daemon_stop(r->d, es_fail(r->d->err, -ENOMEM, "an answer"));
+        rd_stop(r->host, es_fail(r->host->err, -ENOMEM, "an answer"));
     else
         deliver(q, out.at, out.len);
     es_buffer_release(&out);
@@ -153,7 +140,8 @@ static void deliver_kept(struct request *q) {
 }
 
 static void time_is_up(struct request *q) {
-    const struct rd_daemon *d = q->all->d;
+    const struct rd_host *host = q->all->host;
+    const struct rd_members *m = q->all->members;
     struct rd_diagnosis why;
     char names[RD_NAMES_SIZE];
     if (q->state == PUBLISHING) { /* it is committed, so it has succeeded */
@@ -161,22 +149,20 @@ static void time_is_up(struct request *q) {
         deliver_kept(q);
         return;
     }
-    rd_explain(d, &why);
-    if (d->ready && !rd_members_joined(d)) {
-        rd_members_missing(d, names);
+    rd_explain(m, &why);
+    if (host->ready && !rd_is_formed(m) && rd_members_missing(m, names))
         rd_diagnose(&why,
                     "appends are waiting for configured nodes that have not joined yet: %s (start them, or run "
                     "esdb-cluster remove NODE)",
                     names);
-    }
     if (q->repeated || q->state == SUBMITTED || q->state == FORWARDED)
         rd_request_refuse(
             q, ESDB_EUNKNOWN,
             "%s: not confirmed in time by a majority, so it is unknown whether the event was stored (a retry with the "
             "same event_id and --idempotent is safe)",
-            q->all->d->options->store);
+            host->store);
     else
-        rd_request_refuse(q, ESDB_EUNAVAILABLE, "%s: %s; nothing was written", q->all->d->options->store, why.text);
+        rd_request_refuse(q, ESDB_EUNAVAILABLE, "%s: %s; nothing was written", host->store, why.text);
 }
 
 bool rd_request_keep_answer(struct request *q, int code, const struct esdb_receipt *receipt,
@@ -192,7 +178,7 @@ static void settle(struct request *q, enum rep_answer result) {
     if (result == REP_WRITTEN) {
         struct esdb_receipt receipt;
         struct esdb_error err = {0};
-        int rc = rd_log_receipt(q->all->d->log, q->batch, q->index, q->behind, &receipt, &err);
+        int rc = rd_log_receipt(q->all->host->log, q->batch, q->index, q->behind, &receipt, &err);
         rd_request_answer(q, rc < 0 ? ESDB_EUNKNOWN : 0, &receipt, &err);
     } else if (q->local)
         q->state = QUEUED; /* another entry was committed there: this one was not written and never will be */
@@ -208,7 +194,7 @@ void rd_requests_answered(struct rd_requests *r, void *token, enum rep_answer re
 }
 
 void rd_requests_committed(struct rd_requests *r) {
-    uint64_t committed = rep_committed(r->d->driver);
+    uint64_t committed = rep_committed(r->host->driver);
     for (struct request *q = walk(r); q; q = q->next)
         if ((q->state == WAITING || q->state == PUBLISHING) && q->rests <= committed)
             deliver_kept(q);
@@ -219,13 +205,14 @@ void rd_requests_committed(struct rd_requests *r) {
 
 /* False: the leader cannot be reached now. */
 static bool forward(struct request *q) {
-    struct rd_daemon *d = q->all->d;
-    size_t leader = rd_member_peer(d, d->leader);
-    uint64_t now = rd_now(d);
+    struct rd_host *host = q->all->host;
+    struct rd_members *m = q->all->members;
+    size_t leader = rd_member_peer(m, host->leader);
+    uint64_t now = es_monotonic_ms();
     unsigned char head[RD_FORWARD_HEAD] = {0};
-    if (!rd_net_is_up(d->net, leader) || q->deadline <= now)
+    if (!rd_net_is_up(m->net, leader) || q->deadline <= now)
         return false;
-    const struct rd_peer *p = &d->peers[leader];
+    const struct rd_peer *p = &m->peers[leader];
     if (p->clock == 0) /* it will send its clock in a moment */
         return false;
     uint64_t left = q->deadline - now, margin = left > 2 * FORWARD_MARGIN_MS ? FORWARD_MARGIN_MS : 1;
@@ -233,15 +220,15 @@ static bool forward(struct request *q) {
     fmt_put64(q->bytes.at + 8, q->number);
     fmt_put32(q->bytes.at + 16, q->flags | (q->repeated ? ESDB_IDEMPOTENT : 0));
     rd_put_head(head, RD_FORWARD, sizeof head + q->bytes.len, q->number);
-    fmt_put64(head + 16, d->term);
+    fmt_put64(head + 16, host->term);
     fmt_put64(head + 24, rd_clock_at(p, q->deadline) - margin);
     fmt_put64(head + 32, rd_clock_at(p, q->began));
     const struct rep_bytes parts[] = {{head, sizeof head}, {q->bytes.at, q->bytes.len}};
-    if (!rd_net_send(d->net, leader, parts, 2))
+    if (!rd_net_send(m->net, leader, parts, 2))
         return false;
     q->state = FORWARDED;
     q->peer = leader;
-    q->term = d->term;
+    q->term = host->term;
     return true;
 }
 
@@ -258,12 +245,12 @@ void rd_requests_down(struct rd_requests *r, size_t peer) {
 }
 
 void rd_requests_role(struct rd_requests *r) {
-    size_t leader = rd_member_peer(r->d, r->d->leader);
-    rd_clock_broadcast(r->d);
+    size_t leader = rd_member_peer(r->members, r->host->leader);
+    rd_clock_broadcast(r);
     for (struct request *q = r->first; q; q = q->next) {
-        if (q->state == FORWARDED && r->d->leader != 0 && q->peer != leader)
+        if (q->state == FORWARDED && r->host->leader != 0 && q->peer != leader)
             again(q);
-        else if (q->state == WAITING && !r->d->leads) /* the frames it depends on may have been truncated */
+        else if (q->state == WAITING && !r->host->leads) /* the frames it depends on may have been truncated */
             q->state = QUEUED;
     }
 }
@@ -294,7 +281,7 @@ static struct request *new_request(struct rd_requests *r, const unsigned char *b
     q->number = ++r->number;
     q->flags = head.flags;
     q->ends_segment = head.ends_segment;
-    q->began = rd_now(r->d);
+    q->began = es_monotonic_ms();
     q->deadline = q->began + (head.timeout_ms < TIMEOUT_MAX_MS ? head.timeout_ms : TIMEOUT_MAX_MS);
     *r->last = q;
     r->last = &q->next;
@@ -302,7 +289,7 @@ static struct request *new_request(struct rd_requests *r, const unsigned char *b
     return q;
 }
 
-void rd_requests_add(struct rd_requests *r, void *client, const unsigned char *bytes, size_t len) {
+void rd_requests_add(struct rd_requests *r, struct rd_client *client, const unsigned char *bytes, size_t len) {
     struct esdb_error err = {0};
     int code;
     struct request *q = new_request(r, bytes, len, false, &code, &err);
@@ -311,17 +298,14 @@ void rd_requests_add(struct rd_requests *r, void *client, const unsigned char *b
         q->client = client;
         return;
     }
-    struct es_buffer out = {0};
     err.code = code;
-    if (es_answer_encode(fmt_get64(bytes + 8), code, NULL, &err, &out) == 0)
-        rd_client_answer(client, out.at, out.len);
-    es_buffer_release(&out);
+    rd_client_refuse(client, &err);
 }
 
-void rd_requests_add_own(struct rd_requests *r, const struct esdb_new_event *e, int64_t expected, uint32_t timeout_ms) {
+void rd_requests_add_own(void *requests, const struct esdb_new_event *e, int64_t expected, uint32_t timeout_ms) {
     const struct es_append_request head = {.flags = ESDB_IDEMPOTENT | ESDB_USE_RESERVE, .timeout_ms = timeout_ms};
     struct es_buffer bytes = {0};
-    struct esdb_error err;
+    struct esdb_error err = {0};
     esdb_batch *b = NULL;
     int rc = esdb_batch_open(&b);
     if (rc == 0)
@@ -330,14 +314,14 @@ void rd_requests_add_own(struct rd_requests *r, const struct esdb_new_event *e, 
         rc = esdb_batch_expect(b, e->stream_id, expected, &err);
     if (rc == 0)
         rc = es_append_encode(&head, b, &bytes);
-    struct request *q = rc == 0 ? new_request(r, bytes.at, bytes.len, false, &rc, &err) : NULL;
+    struct request *q = rc == 0 ? new_request(requests, bytes.at, bytes.len, false, &rc, &err) : NULL;
     if (q)
         q->local = q->own = true;
     es_buffer_release(&bytes);
     esdb_batch_close(b);
 }
 
-void rd_requests_forget(struct rd_requests *r, void *client) {
+void rd_requests_forget(struct rd_requests *r, struct rd_client *client) {
     for (struct request *q = r->first; q; q = q->next)
         if (q->local && q->client == client)
             q->client = NULL; /* a request already sent to a leader continues, since it may have been written */
@@ -352,11 +336,11 @@ const char *rd_requests_take(struct rd_requests *r, const struct rd_message *in)
     if (!q)
         return "sent an invalid request";
     q->peer = in->peer;
-    q->origin = r->d->peers[in->peer].raft_id;
+    q->origin = r->members->peers[in->peer].raft_id;
     q->term = fmt_get64(in->bytes + 16);
     q->deadline = fmt_get64(in->bytes + 24);
     q->began = fmt_get64(in->bytes + 32);
-    if (!r->d->ready || rd_request_is_late(q))
+    if (!r->host->ready || rd_request_is_late(q))
         rd_request_refuse(q, RD_ENOTLEADER, "not the leader");
     return NULL;
 }
@@ -364,16 +348,16 @@ const char *rd_requests_take(struct rd_requests *r, const struct rd_message *in)
 /* The leader has committed the frame, but readers on this node do not see it until this node has, too. A node that
  * cannot catch up soon answers at once. */
 static void answer_when_published(struct request *q, const struct esdb_receipt *receipt) {
-    struct rd_daemon *d = q->all->d;
-    uint64_t index = receipt->frame_index, latest = rd_now(d) + PUBLISH_MS;
-    bool behind = d->full || rep_committed(d->driver) < q->all->overdue;
-    if (behind || rep_committed(d->driver) >= index || !rd_request_keep_answer(q, 0, receipt, NULL, index)) {
+    struct rd_host *host = q->all->host;
+    uint64_t index = receipt->frame_index, latest = es_monotonic_ms() + PUBLISH_MS;
+    bool behind = host->full || rep_committed(host->driver) < q->all->overdue;
+    if (behind || rep_committed(host->driver) >= index || !rd_request_keep_answer(q, 0, receipt, NULL, index)) {
         rd_request_answer(q, 0, receipt, NULL);
         return;
     }
     q->state = PUBLISHING;
     q->deadline = q->deadline < latest ? q->deadline : latest;
-    rd_daemon_act(d, rep_learn_commit(d->driver, rd_now(d), q->term, index));
+    rd_act(host, rep_learn_commit(host->driver, es_monotonic_ms(), q->term, index));
 }
 
 void rd_requests_take_answer(struct rd_requests *r, const struct rd_message *in) {
@@ -398,10 +382,10 @@ void rd_requests_take_answer(struct rd_requests *r, const struct rd_message *in)
 }
 
 void rd_requests_tick(struct rd_requests *r) {
-    uint64_t now = rd_now(r->d);
-    rd_clock_broadcast(r->d);
+    uint64_t now = es_monotonic_ms();
+    rd_clock_broadcast(r);
     for (struct request *q = walk(r); q; q = q->next)
-        if (q->state != GONE && (q->deadline <= now || (q->state == PUBLISHING && r->d->full)))
+        if (q->state != GONE && (q->deadline <= now || (q->state == PUBLISHING && r->host->full)))
             time_is_up(q);
     walked(r);
 }
@@ -409,27 +393,23 @@ void rd_requests_tick(struct rd_requests *r) {
 /* Before all configured nodes have joined, only changes to the set of nodes are accepted. */
 static bool may_write(const struct request *q) {
     const esdb_batch *b = q->batch;
-    if (rd_members_joined(q->all->d))
+    if (rd_members_joined(q->all->members))
         return true;
-    if (es_batch_streams(b) != 1)
-        return false;
-    struct esdb_text name = es_batch_name(b, es_batch_stream_at(b, 0));
-    return name.len == sizeof FMT_CLUSTER_STREAM - 1 && memcmp(name.at, FMT_CLUSTER_STREAM, name.len) == 0;
+    return es_batch_streams(b) == 1 && fmt_text_is(es_batch_name(b, es_batch_stream_at(b, 0)), FMT_CLUSTER_STREAM);
 }
 
 void rd_requests_pump(struct rd_requests *r) {
-    struct rd_daemon *d = r->d;
     bool go_on = true;
-    for (struct request *q = walk(r); q && go_on && !d->stopping; q = q->next) {
+    for (struct request *q = walk(r); q && go_on && !r->host->stopping; q = q->next) {
         if (q->state != QUEUED)
             continue;
         if (q->local && !q->client && !q->own)
             drop(q);
-        else if (d->ready)
+        else if (r->host->ready)
             go_on = !may_write(q) || rd_request_submit(q);
         else if (!q->local)
             rd_request_refuse(q, RD_ENOTLEADER, "not the leader");
-        else if (d->leader != 0 && !d->leads && !rd_was_removed(d))
+        else if (r->host->leader != 0 && !r->host->leads && !rd_was_removed(r->members))
             go_on = forward(q);
     }
     walked(r);

@@ -8,37 +8,61 @@
 /* The answer is decided, but must wait until the frames it depends on are committed. */
 static void wait_for(struct request *q, int code, const struct esdb_receipt *receipt, const struct esdb_error *err,
                      uint64_t rests) {
-    if (rep_committed(q->all->d->driver) >= rests)
+    if (rep_committed(q->all->host->driver) >= rests)
         rd_request_answer(q, code, receipt, err);
     else if (rd_request_keep_answer(q, code, receipt, err, rests)) /* otherwise it stays queued for another attempt */
         q->state = WAITING;
 }
 
 static bool refuse_for_space(struct request *q) {
-    if (q->all->d->stopping)
+    if (q->all->host->stopping)
         return false;
     rd_request_refuse(q, -ENOSPC,
                       "%s: cannot allocate space for the log on the leader, %s; the frame was not written: %s",
-                      q->all->d->options->store, q->all->d->config->node, esdb_strerror(-ENOSPC));
+                      q->all->host->store, q->all->host->config->node, esdb_strerror(-ENOSPC));
     return true;
+}
+
+/* flags: FMT_FRAME_ROLLS ends the segment. False: not now. */
+static bool put_barrier(struct rd_host *host, uint8_t flags) {
+    const struct rep_entry barrier = {.index = rep_next_index(host->driver),
+                                      .term = rep_term(host->driver),
+                                      .kind = FMT_FRAME_BARRIER,
+                                      .flags = flags};
+    int rc = rep_submit(host->driver, es_monotonic_ms(), &barrier, 1, NULL);
+    rd_act(host, rc == REP_EBUSY || rc == REP_ENOTLEADER ? 0 : rc);
+    return rc == 0 && !host->stopping;
+}
+
+/* Begins the next segment if a large one has ended. False: an append with these flags must wait for its index.
+ *
+ * To number events, a leader needs the index of the segment that it has just closed. Building that of a large one takes
+ * longer than followers wait for a heartbeat, so it must not happen in the event loop. The leader begins the next segment
+ * with a barrier, whose commit starts the sealing thread, and appends wait for that. */
+static bool begin_segment(struct rd_host *host, unsigned flags) {
+    if (!rd_log_ends_large_segment(host->log))
+        return !rd_log_lacks_large_index(host->log, host->sealing);
+    if (!rd_has_space_for_client(host, FMT_FRAME_HEADER_SIZE, flags)) /* the append will be refused */
+        return !host->stopping;
+    put_barrier(host, 0);
+    return false;
 }
 
 /* Ends the segment and starts the next one, so that every node can remove what was erased from it. False: not now. */
 static bool end_segment(struct request *q) {
-    struct rd_daemon *d = q->all->d;
+    struct rd_host *host = q->all->host;
     struct esdb_receipt receipt = {0};
-    if (!rd_has_space_for_client(d, 2 * FMT_FRAME_HEADER_SIZE, q->flags))
+    if (!rd_has_space_for_client(host, 2 * FMT_FRAME_HEADER_SIZE, q->flags))
         return refuse_for_space(q);
-    if (!rd_put_barrier(d, FMT_FRAME_ROLLS) || !rd_put_barrier(d, 0))
+    if (!put_barrier(host, FMT_FRAME_ROLLS) || !put_barrier(host, 0))
         return false;
-    receipt.frame_index = rep_next_index(d->driver) - 1;
+    receipt.frame_index = rep_next_index(host->driver) - 1;
     wait_for(q, 0, &receipt, NULL, receipt.frame_index);
     return true;
 }
 
 bool rd_request_is_late(const struct request *q) {
-    const struct rd_daemon *d = q->all->d;
-    return !q->local && (q->term != rep_term(d->driver) || rd_now(d) >= q->deadline);
+    return !q->local && (q->term != rep_term(q->all->host->driver) || es_monotonic_ms() >= q->deadline);
 }
 
 /* Returns whether the error concerns this node's disk rather than the request, so that another leader may succeed. */
@@ -48,29 +72,28 @@ static bool is_own_damage(int code) {
 
 /* Submits the frame of the requests from `first` up to `end`. */
 static bool submit_frame(struct request *first, const struct request *end, const struct rep_entry *entry) {
-    struct rd_daemon *d = first->all->d;
     for (struct request *q = first; q != end; q = q->next) {
         q->index = entry->index;
         q->token = first->number;
         q->state = SUBMITTED; /* before submitting, since the result may arrive immediately */
     }
-    int rc = rep_submit(d->driver, rd_now(d), entry, 1, (void *)(uintptr_t)first->token);
+    int rc = rep_submit(first->all->host->driver, es_monotonic_ms(), entry, 1, (void *)(uintptr_t)first->token);
     bool is_refused = rc == REP_EBUSY || rc == REP_ENOTLEADER;
     for (struct request *q = first; is_refused && q != end; q = q->next)
         q->state = QUEUED;
-    rd_daemon_act(d, is_refused ? 0 : rc);
+    rd_act(first->all->host, is_refused ? 0 : rc);
     return rc == 0;
 }
 
 static bool may_share(const struct request *q) {
     return q && q->state == QUEUED && q->flags == 0 && !q->alone && !q->repeated && (q->client || !q->local) &&
-           !rd_request_is_late(q) && !rd_dedup_since(q->all->dedup, q->batch, q->began);
+           !rd_request_is_late(q) && !rd_dedup_since(&q->all->dedup, q->batch, q->began);
 }
 
 /* Prepares one frame for the requests from `first` on that need no checks. Returns the request after them. That is `first`
  * if anything is wrong: alone, each learns whether this concerns it. */
 static struct request *prepare_together(struct request *first, struct rep_entry *entry) {
-    struct rd_daemon *d = first->all->d;
+    struct rd_host *host = first->all->host;
     esdb_batch *b = first->all->together;
     struct request *end = first;
     struct esdb_receipt receipt;
@@ -78,13 +101,13 @@ static struct request *prepare_together(struct request *first, struct rep_entry 
     esdb_batch_clear(b);
     while (may_share(end) && es_batch_merge(b, end->batch))
         end = end->next;
-    if (end == first || rd_log_prepare(d->log, b, 0, rep_term(d->driver), entry, &receipt, &rests, NULL) != 0 ||
-        !rd_has_space_to_spare(d, entry->frame_len)) {
+    if (end == first || rd_log_prepare(host->log, b, 0, rep_term(host->driver), entry, &receipt, &rests, NULL) != 0 ||
+        !rd_has_space_to_spare(host, entry->frame_len)) {
         for (struct request *q = first; q != end; q = q->next)
             q->alone = true;
         return first;
     }
-    rd_note_refusal(d, false);
+    rd_note_refusal(host, false);
     uint32_t done = 0;
     for (struct request *q = first; q != end; q = q->next) {
         done += esdb_batch_count(q->batch);
@@ -95,25 +118,24 @@ static struct request *prepare_together(struct request *first, struct rep_entry 
 }
 
 static bool submit_alone(struct request *q) {
-    struct rd_daemon *d = q->all->d;
+    struct rd_host *host = q->all->host;
     struct rep_entry entry;
     struct esdb_error err = {0};
     struct esdb_receipt receipt = {0};
     uint64_t rests = 0;
     unsigned flags = q->flags;
-    if (!(flags & BY_ID) && (q->repeated || rd_dedup_since(q->all->dedup, q->batch, q->began)))
+    if (!(flags & BY_ID) && (q->repeated || rd_dedup_since(&q->all->dedup, q->batch, q->began)))
         flags |= ESDB_IDEMPOTENT;
-    int rc = rd_log_prepare(d->log, q->batch, flags, rep_term(d->driver), &entry, &receipt, &rests, &err);
+    int rc = rd_log_prepare(host->log, q->batch, flags, rep_term(host->driver), &entry, &receipt, &rests, &err);
     if (rc == RD_LOG_ROLL) {
-        if (!rd_has_space_for_client(d, FMT_FRAME_HEADER_SIZE, flags))
+        if (!rd_has_space_for_client(host, FMT_FRAME_HEADER_SIZE, flags))
             return refuse_for_space(q);
-        return rd_put_barrier(d, FMT_FRAME_ROLLS) && rd_request_submit(q);
+        return put_barrier(host, FMT_FRAME_ROLLS) && rd_request_submit(q);
     }
     if (rc == 0 || rd_is_full(rc))
-        rd_note_refusal(d, rc != 0);
+        rd_note_refusal(host, rc != 0);
     if (is_own_damage(rc)) {
-        *d->err = err;
-        rd_daemon_stop(d, rc);
+        rd_stop_with(host, rc, &err);
         return false;
     }
     if (rc != 0) {
@@ -122,16 +144,15 @@ static bool submit_alone(struct request *q) {
         wait_for(q, rc == ESDB_END ? 0 : rc, &receipt, &err, rests);
         return true;
     }
-    if (!rd_has_space_for_client(d, entry.frame_len, flags))
+    if (!rd_has_space_for_client(host, entry.frame_len, flags))
         return refuse_for_space(q);
     if (flags & BY_ID)
-        rd_dedup_note(q->all->dedup, q->batch, rd_now(d));
+        rd_dedup_note(&q->all->dedup, q->batch, es_monotonic_ms());
     q->behind = 0;
     return submit_frame(q, q->next, &entry);
 }
 
 bool rd_request_submit(struct request *q) {
-    struct rd_daemon *d = q->all->d;
     struct rep_entry entry;
     if (rd_request_is_late(q)) {
         rd_request_refuse(q, RD_ENOTLEADER, "too late");
@@ -139,7 +160,7 @@ bool rd_request_submit(struct request *q) {
     }
     if (q->ends_segment)
         return end_segment(q);
-    if (!rd_begin_segment(d, q->flags))
+    if (!begin_segment(q->all->host, q->flags))
         return false;
     struct request *end = q->next ? prepare_together(q, &entry) : q;
     return end != q ? submit_frame(q, end, &entry) : submit_alone(q);

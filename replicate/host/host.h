@@ -1,0 +1,107 @@
+/* host.h: what every part of the daemon stands on: its options, the event loop, the log, and the driver of consensus.
+ * The parts above read all of it. They call their owner only through rd_act and rd_stop. */
+#ifndef RD_HOST_H
+#define RD_HOST_H
+
+#include <assert.h>
+#include <uv.h>
+
+#include "libcore/os/clock.h"
+#include "replicate/common/node_config.h"
+#include "replicate/storage/node_log.h"
+#include "replicate/storage/node_store.h"
+
+struct rd_invitation;
+
+struct rd_daemon_options {
+    const struct rd_config *config;
+    const char *config_file; /* read again on SIGHUP */
+    const struct rd_identity *self;
+    const char *store;
+    bool rejoin;    /* move the store aside and fetch everything from the other nodes, as a new node */
+    bool bootstrap; /* become the first voter, of a new store or of an standalone one */
+    const struct rd_invitation *invitation; /* --join; NULL: none */
+    const char *without;                    /* --recover: the lost nodes, separated by commas; NULL: no recovery */
+    const char *expect;                     /* --expect: the founders, separated by commas; NULL: none */
+    bool json;                              /* log as JSON lines */
+    /* Receives a line of the log, without newline. */
+    void (*log)(const char *line);
+    /* Notifies the service manager, as with sd_notify(3), of state changes and, several times per second, that the
+     * daemon is alive. */
+    void (*notify)(const char *state);
+    void (*alive)(void);
+};
+
+struct rd_host {
+    const struct rd_daemon_options *options;
+    const struct rd_config *config; /* SIGHUP changes what it refers to */
+    const char *store;
+    uv_loop_t loop;
+    struct rd_log *log; /* NULL, like the driver, while this node has no store */
+    struct rep_driver *driver;
+    uint64_t raft_id;
+    bool sealing; /* a thread is indexing closed segments */
+
+    /* as last reported by the driver */
+    uint64_t term, leader;
+    bool leads, ready;
+    uint64_t progress, progress_at; /* the committed index when last checked, and when it last kept up */
+
+    /* disk_space.c */
+    bool full;           /* the disk, when last checked */
+    size_t lacks;        /* bytes that there was no space for */
+    uint64_t refused_at; /* when the latest append of a client could not be indexed for lack of space; 0: it could */
+
+    bool leaving; /* it leads, and waits for a successor before it stops */
+    bool stopping;
+    int code;               /* why it is stopping */
+    struct esdb_error *err; /* the first cause */
+
+    void *owner;
+    void (*act)(void *owner, int rc);
+    void (*close)(void *owner); /* closes all handles, so that the event loop ends */
+};
+
+/* Carries out the driver's actions, which must follow each event; `rc` is the result of the event. */
+void rd_act(struct rd_host *host, int rc);
+
+/* Stop the daemon with a code. The cause is in host->err already, or is `why`. */
+void rd_stop(struct rd_host *host, int code);
+void rd_stop_with(struct rd_host *host, int code, const struct esdb_error *why);
+
+const char *rd_own_role(const struct rd_host *host); /* "leader", "follower" or "candidate" */
+
+/* Returns out: the command that starts this node, for advice. Without -c, --join would set up another node in the
+ * working directory. */
+#define RD_COMMAND_SIZE (2 * RD_PATH_SIZE + 32u)
+const char *rd_own_command(const struct rd_host *host, char out[RD_COMMAND_SIZE]);
+
+/* Returns whether commits keep up with the log, going by periodic calls of rd_note_progress. */
+bool rd_is_committing(const struct rd_host *host);
+void rd_note_progress(struct rd_host *host);
+
+/* ---- logging.c ---- */
+
+__attribute__((format(printf, 2, 3))) void rd_say(struct rd_host *host, const char *format, ...);
+/* If the log is in JSON, makes the library's notices part of it. Call before any thread is started. */
+void rd_say_notices(const struct rd_daemon_options *o);
+
+/* ---- disk_space.c ---- */
+
+/* Returns whether this error code means that the disk or the user's quota is full. */
+bool rd_is_full(int code);
+/* Returns whether there is space for `len` bytes of frames and for everything that raft must be able to write. False:
+ * the disk is full, or an error has stopped the daemon. */
+bool rd_has_space(struct rd_host *host, size_t len);
+/* Records whether a leader had space for more than the frame of an append. */
+void rd_note_refusal(struct rd_host *host, bool refused);
+/* Returns whether the disk is known to be full. */
+bool rd_disk_is_full(const struct rd_host *host);
+/* rd_has_space for a client's frame, with the flags of its append. */
+bool rd_has_space_for_client(struct rd_host *host, size_t len, unsigned flags);
+/* The same, but a lack of space is not taken as the state of the disk. */
+bool rd_has_space_to_spare(struct rd_host *host, size_t len);
+/* The callbacks with which the driver checks for space. */
+struct rep_disk rd_disk(struct rd_host *host);
+
+#endif
