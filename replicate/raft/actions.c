@@ -1,6 +1,5 @@
 /* actions.c: the queue of actions that an event produces, and the memory they refer to until the next event. */
 #include <stdlib.h>
-#include <string.h>
 
 #include "replicate/raft/driver_internal.h"
 
@@ -37,13 +36,6 @@ void *rep_memory(struct rep_driver *d, size_t len) {
     c->next = d->actions.memory;
     d->actions.memory = c;
     return c->bytes;
-}
-
-void *rep_copy(struct rep_driver *d, const void *from, size_t len) {
-    void *to = rep_memory(d, len);
-    if (to && len)
-        memcpy(to, from, len);
-    return to;
 }
 
 void rep_actions_clear(struct rep_actions *a) {

@@ -2,6 +2,7 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <inttypes.h>
 #include <limits.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -21,6 +22,14 @@ int rep_refuse(struct rep_driver *d, const char *format, ...) {
     vsnprintf(d->error, sizeof d->error, format, args);
     va_end(args);
     return REP_EREFUSED;
+}
+
+int rep_stop_diverged(struct rep_driver *d, uint64_t index, uint64_t term) {
+    return rep_stop(d, ESDB_ECORRUPT, "frame %" PRIu64 " of term %" PRIu64 " differs from the leader's", index, term);
+}
+
+int rep_stop_two_leaders(struct rep_driver *d, uint64_t peer, uint64_t term) {
+    return rep_stop(d, ESDB_ECORRUPT, "server %" PRIu64 " also claims to lead term %" PRIu64, peer, term);
 }
 
 const char *rep_error(const struct rep_driver *d) {
@@ -236,9 +245,8 @@ int rep_settle(struct rep_driver *d) {
         d->members_changed = false;
         check(d);
     }
-    if (d->actions.failed && !d->stopped) {
+    if (d->actions.failed)
         rep_stop(d, -ENOMEM, "raft: out of memory");
-    }
     return d->stopped ? REP_ESTOPPED : 0;
 }
 
@@ -269,7 +277,7 @@ int rep_start(struct rep_driver *d, uint64_t now, const struct rep_start *s) {
     struct rep_server servers[REP_SERVERS_MAX];
     uint64_t term = s->term, vote = s->vote, last = s->first + s->past_count - 1;
     const unsigned char *newest = s->configuration;
-    size_t newest_len = s->configuration_len, voters = 0;
+    size_t newest_len = s->configuration_len;
     bool votes = false;
     if (d->started || !can_start(s))
         return rep_refuse(d, "invalid state on disk");
@@ -286,10 +294,8 @@ int rep_start(struct rep_driver *d, uint64_t now, const struct rep_start *s) {
         newest_len = p->payload_len;
     }
     size_t count = newest ? rep_configuration_decode(newest, newest_len, servers) : 0;
-    for (size_t i = 0; i < count; i++) {
-        voters += servers[i].role == REP_VOTER;
+    for (size_t i = 0; i < count; i++)
         votes = votes || (servers[i].id == d->options.id && servers[i].role == REP_VOTER);
-    }
     if (s->past_count == 0 && s->committed == 0 && term == 0)
         vote = 0;
     d->now = now;
@@ -304,8 +310,8 @@ int rep_start(struct rep_driver *d, uint64_t now, const struct rep_start *s) {
         memcpy(d->snapshot_configuration, s->configuration, s->configuration_len);
         d->snapshot_configuration_len = s->configuration_len;
     }
-    if (voters == 1 &&
-        votes) { /* a node that elects itself in its current term must not have written in that term before */
+    /* a node that elects itself in its current term must not have written in that term before */
+    if (votes && rep_voters(servers, count) == 1) {
         term++;
         vote = d->options.id;
         struct rep_action *a = rep_act(d, REP_ACT_SAVE);
@@ -369,9 +375,9 @@ int rep_submit(struct rep_driver *d, uint64_t now, const struct rep_entry *entri
     if (!rep_begin(d, now))
         return REP_ESTOPPED;
     if (!rep_ready(d))
-        return rep_settle(d) ? REP_ESTOPPED : REP_ENOTLEADER;
+        return rep_end(d, REP_ENOTLEADER);
     if (count == 0 || d->pending_count == REP_PENDING_MAX || d->last + count > d->committed + REP_UNCOMMITTED_MAX)
-        return rep_settle(d) ? REP_ESTOPPED : REP_EBUSY;
+        return rep_end(d, REP_EBUSY);
     rep_look(d, d->last, &tail);
     uint64_t checksum = tail.checksum;
     for (size_t i = 0; i < count; i++) {
@@ -394,27 +400,14 @@ int rep_submit(struct rep_driver *d, uint64_t now, const struct rep_entry *entri
         size_t at = (d->pending_first + d->pending_count++) % REP_PENDING_MAX;
         d->pending[at] = (struct rep_pending){.index = d->last, .term = term, .token = token};
     }
-    int settled = rep_settle(d);
-    return settled ? settled : rc == 0 ? 0 : rc == RAFT_NOTLEADER ? REP_ENOTLEADER : REP_EBUSY;
+    if (rc != 0)
+        rc = rc == RAFT_NOTLEADER ? REP_ENOTLEADER : REP_EBUSY;
+    return rep_end(d, rc);
 }
-
-/* ---- membership, leadership ---- */
 
 int rep_end(struct rep_driver *d, int rc) {
     int settled = rep_settle(d);
     return settled ? settled : rc;
-}
-
-int rep_add(struct rep_driver *d, uint64_t now, uint64_t id, const char *address) {
-    return rep_begin(d, now) ? rep_end(d, rep_change_add(d, id, address)) : REP_ESTOPPED;
-}
-
-int rep_promote(struct rep_driver *d, uint64_t now, uint64_t id) {
-    return rep_begin(d, now) ? rep_end(d, rep_change_promote(d, id)) : REP_ESTOPPED;
-}
-
-int rep_remove(struct rep_driver *d, uint64_t now, uint64_t id) {
-    return rep_begin(d, now) ? rep_end(d, rep_change_remove(d, id)) : REP_ESTOPPED;
 }
 
 int rep_transfer(struct rep_driver *d, uint64_t now, uint64_t id) {
@@ -454,8 +447,7 @@ static int decode_frames(struct rep_driver *d, const struct rep_message *m, stru
         if (wrong)
             return rep_refuse(d, "frame %llu of an append: %s", (unsigned long long)(a->prev_index + 1 + i), wrong);
         if (rep_look(d, f.index, &own) && own.term == f.term && own.checksum != f.checksum)
-            return rep_stop(d, ESDB_ECORRUPT, "frame %llu of term %llu differs from the leader's",
-                            (unsigned long long)f.index, (unsigned long long)f.term);
+            return rep_stop_diverged(d, f.index, f.term);
         entries[i] = (struct rep_entry){.index = f.index,
                                         .term = f.term,
                                         .kind = f.kind,
@@ -488,11 +480,9 @@ static int receive_append(struct rep_driver *d, uint64_t peer, const struct rep_
         a->frames.count > REP_APPEND_FRAMES_MAX || (a->frames.count == 0 && a->frames.len != 0))
         return rep_refuse(d, "invalid append");
     if (leads(d) && m->term == rep_term(d))
-        return rep_stop(d, ESDB_ECORRUPT, "server %llu also claims to lead term %llu", (unsigned long long)peer,
-                        (unsigned long long)m->term);
+        return rep_stop_two_leaders(d, peer, m->term);
     if (rep_look(d, a->prev_index, &own) && own.term == a->prev_term && own.checksum != a->prev_checksum)
-        return rep_stop(d, ESDB_ECORRUPT, "frame %llu of term %llu differs from the leader's",
-                        (unsigned long long)a->prev_index, (unsigned long long)a->prev_term);
+        return rep_stop_diverged(d, a->prev_index, a->prev_term);
     int rc = decode_frames(d, m, &entries);
     if (rc != 0 || d->stopped || !entries)
         return rc;

@@ -129,8 +129,7 @@ struct rep_action {
     uint64_t epoch;                  /* APPEND, ADOPT: to be passed to rep_persisted */
     const struct rep_entry *entries; /* APPEND */
     size_t entry_count;
-    uint64_t peer; /* SEND; INSTALL: the leader */
-    const char *address;
+    uint64_t peer;                     /* SEND; INSTALL: the leader */
     const struct rep_message *message; /* SEND, INSTALL */
     void *token;                       /* ANSWER */
     enum rep_answer answer;

@@ -1,14 +1,6 @@
-/* driver_internal.h: interfaces between the parts of the driver.
+/* driver_internal.h: interfaces between the parts of the driver, which driver.h lists.
  *
- *   actions.c     the list of actions for the host, and the memory they refer to
- *   raft_adapter.c  all calls of raft_step, and its rules of ownership
- *   install.c     catching up from far behind, by fetching segments
- *   membership.c  configurations: encoding, validation, changes
- *   probe.c       confirming leadership, for linearizable reads
- *   full_disk.c   receiving entries while the disk may be full
- *   driver.c      events, submissions, and the consequences of a step
- *
- * Invariants, asserted after each event (rep_check):
+ * Invariants, asserted after each event (check in driver.c):
  *   D1  stored <= synced, stored <= last, committed <= synced <= last
  *   D2  committed never decreases, and nothing at or below it is ever cut
  *   D3  at most one persisted report per step, strictly increasing, never while installing */
@@ -94,7 +86,6 @@ struct rep_action *rep_act(struct rep_driver *d, enum rep_action_type type);
 
 /* Returns zeroed memory that is valid until the next event; NULL: sets actions.failed. */
 void *rep_memory(struct rep_driver *d, size_t len);
-void *rep_copy(struct rep_driver *d, const void *from, size_t len);
 void rep_actions_clear(struct rep_actions *a);
 void rep_actions_release(struct rep_actions *a);
 
@@ -127,15 +118,11 @@ __attribute__((format(printf, 3, 4))) int rep_stop(struct rep_driver *d, int cod
 
 /* ---- membership.c ---- */
 
+size_t rep_servers_of(const struct raft_configuration *c, struct rep_server out[REP_SERVERS_MAX]); /* borrows names */
 /* Updates d->members from raft's current membership. */
 void rep_members_load(struct rep_driver *d);
 bool rep_is_sole_voter(const struct rep_driver *d);
 const struct rep_server *rep_member(const struct rep_driver *d, uint64_t id);
-
-/* One change each, like rep_add, rep_promote and rep_remove, within an event. */
-int rep_change_add(struct rep_driver *d, uint64_t id, const char *address);
-int rep_change_promote(struct rep_driver *d, uint64_t id);
-int rep_change_remove(struct rep_driver *d, uint64_t id);
 
 /* Promotes a server that has caught up. */
 int rep_promote_due(struct rep_driver *d);
@@ -150,6 +137,15 @@ int rep_settle(struct rep_driver *d);
 
 /* Like rep_settle, for an event with its own result rc. */
 int rep_end(struct rep_driver *d, int rc);
+
+/* The log as it will be after the pending actions. */
+bool rep_look(const struct rep_driver *d, uint64_t index, struct rep_frame *out);
+
+__attribute__((format(printf, 2, 3))) int rep_refuse(struct rep_driver *d, const char *format, ...);
+
+/* Stop the node because a peer's message contradicts what Raft guarantees. */
+int rep_stop_diverged(struct rep_driver *d, uint64_t index, uint64_t term);
+int rep_stop_two_leaders(struct rep_driver *d, uint64_t peer, uint64_t term);
 
 static inline bool leads(const struct rep_driver *d) {
     return d->raft.state == RAFT_LEADER;
@@ -166,12 +162,5 @@ void rep_drop_probes(struct rep_driver *d);
 /* ---- install.c ---- */
 
 int rep_receive_install(struct rep_driver *d, uint64_t peer, const struct rep_message *m);
-
-/* ---- driver.c ---- */
-
-/* The log as it will be after the pending actions. */
-bool rep_look(const struct rep_driver *d, uint64_t index, struct rep_frame *out);
-
-__attribute__((format(printf, 2, 3))) int rep_refuse(struct rep_driver *d, const char *format, ...);
 
 #endif

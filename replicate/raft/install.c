@@ -74,12 +74,10 @@ int rep_receive_install(struct rep_driver *d, uint64_t peer, const struct rep_me
     if (!possible(m))
         return rep_refuse(d, "invalid installation");
     if (rep_leader(d) == d->options.id && m->term == rep_term(d))
-        return rep_stop(d, ESDB_ECORRUPT, "server %llu also claims to lead term %llu", (unsigned long long)peer,
-                        (unsigned long long)m->term);
+        return rep_stop_two_leaders(d, peer, m->term);
     bool there = rep_look(d, i->last_index, &f) && f.term == i->last_term;
     if (there && f.checksum != i->last_checksum)
-        return rep_stop(d, ESDB_ECORRUPT, "frame %llu of term %llu differs from the leader's",
-                        (unsigned long long)i->last_index, (unsigned long long)i->last_term);
+        return rep_stop_diverged(d, i->last_index, i->last_term);
     if (there && !d->installing)
         rep_step_install(d, peer, m, true, &begins);
     if (there || d->installing || m->term < rep_term(d) || i->last_index <= d->committed)

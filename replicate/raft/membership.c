@@ -70,13 +70,17 @@ bool rep_configuration_check(const unsigned char *bytes, size_t len) {
     return rep_voters(servers, rep_configuration_decode(bytes, len, servers)) > 0;
 }
 
+size_t rep_servers_of(const struct raft_configuration *c, struct rep_server out[REP_SERVERS_MAX]) {
+    size_t count = c->n < REP_SERVERS_MAX ? c->n : REP_SERVERS_MAX;
+    for (size_t i = 0; i < count; i++)
+        out[i] = (struct rep_server){.id = c->servers[i].id,
+                                     .address = c->servers[i].address,
+                                     .role = c->servers[i].role == RAFT_VOTER ? REP_VOTER : REP_STANDBY};
+    return count;
+}
+
 void rep_members_load(struct rep_driver *d) {
-    const struct raft_configuration *c = &d->raft.configuration;
-    d->member_count = c->n < REP_SERVERS_MAX ? c->n : REP_SERVERS_MAX;
-    for (size_t i = 0; i < d->member_count; i++)
-        d->members[i] = (struct rep_server){.id = c->servers[i].id,
-                                            .address = c->servers[i].address,
-                                            .role = c->servers[i].role == RAFT_VOTER ? REP_VOTER : REP_STANDBY};
+    d->member_count = rep_servers_of(&d->raft.configuration, d->members);
 }
 
 size_t rep_members(const struct rep_driver *d, const struct rep_server **out) {
@@ -114,7 +118,9 @@ static int change(struct rep_driver *d, const struct rep_server *servers, size_t
                             .payload = bytes,
                             .payload_len = len};
     int rc = rep_step_submit(d, e, 1);
-    return rc == 0 ? 0 : rc == RAFT_CANTCHANGE ? REP_EBUSY : rep_refuse(d, "%s", raft_strerror(rc));
+    if (rc == 0)
+        return 0;
+    return rc == RAFT_CANTCHANGE ? REP_EBUSY : rep_refuse(d, "%s", raft_strerror(rc));
 }
 
 static int change_possible(struct rep_driver *d) {
@@ -152,7 +158,7 @@ int rep_promote_due(struct rep_driver *d) {
 }
 
 /* Keep the order: raft carries its state of peers over by index. */
-int rep_change_add(struct rep_driver *d, uint64_t id, const char *address) {
+static int change_add(struct rep_driver *d, uint64_t id, const char *address) {
     struct rep_server servers[REP_SERVERS_MAX];
     int rc = change_possible(d);
     if (rc != 0)
@@ -164,7 +170,7 @@ int rep_change_add(struct rep_driver *d, uint64_t id, const char *address) {
     return change(d, servers, d->member_count + 1);
 }
 
-int rep_change_promote(struct rep_driver *d, uint64_t id) {
+static int change_promote(struct rep_driver *d, uint64_t id) {
     int rc = change_possible(d);
     if (rc != 0)
         return rc;
@@ -181,7 +187,7 @@ int rep_change_promote(struct rep_driver *d, uint64_t id) {
     return rep_step_catch_up(d, id);
 }
 
-int rep_change_remove(struct rep_driver *d, uint64_t id) {
+static int change_remove(struct rep_driver *d, uint64_t id) {
     struct rep_server servers[REP_SERVERS_MAX];
     size_t count = 0;
     int rc = change_possible(d);
@@ -195,4 +201,16 @@ int rep_change_remove(struct rep_driver *d, uint64_t id) {
     if (rep_voters(servers, count) == 0)
         return rep_refuse(d, "server %llu is the last voter", (unsigned long long)id);
     return change(d, servers, count);
+}
+
+int rep_add(struct rep_driver *d, uint64_t now, uint64_t id, const char *address) {
+    return rep_begin(d, now) ? rep_end(d, change_add(d, id, address)) : REP_ESTOPPED;
+}
+
+int rep_promote(struct rep_driver *d, uint64_t now, uint64_t id) {
+    return rep_begin(d, now) ? rep_end(d, change_promote(d, id)) : REP_ESTOPPED;
+}
+
+int rep_remove(struct rep_driver *d, uint64_t now, uint64_t id) {
+    return rep_begin(d, now) ? rep_end(d, change_remove(d, id)) : REP_ESTOPPED;
 }

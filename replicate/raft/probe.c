@@ -48,10 +48,8 @@ int rep_confirm(struct rep_driver *d, uint64_t now, uint64_t *number) {
     for (size_t i = 0; m && i < d->member_count; i++) {
         if (d->members[i].role != REP_VOTER || d->members[i].id == d->options.id)
             continue;
-        const char *address = rep_copy(d, d->members[i].address, strlen(d->members[i].address) + 1);
         struct rep_action *a = rep_act(d, REP_ACT_SEND);
         a->peer = d->members[i].id;
-        a->address = address;
         a->message = m;
     }
     count_probe(d, d->probe_count - 1); /* this node may be the only voter */
@@ -68,7 +66,6 @@ int rep_receive_probe(struct rep_driver *d, uint64_t peer, const struct rep_mess
         .probe_result = {.number = m->probe.number, .follows = rep_term(d) == m->term && m->term != 0}};
     struct rep_action *a = rep_act(d, REP_ACT_SEND);
     a->peer = peer;
-    a->address = "?";
     a->message = answer;
     return 0;
 }

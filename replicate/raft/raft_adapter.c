@@ -12,6 +12,7 @@
  *
  * Later revisions that also report version 0.22.1 have different ownership rules. Run the tests under ASan before
  * linking another build. */
+#include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -166,10 +167,8 @@ static void handle_messages(struct rep_driver *d, const struct raft_update *u, c
             return;
         if (m->server_id == d->options.id || !translate(d, m, src, copy))
             continue;
-        const char *address = rep_copy(d, m->server_address, strlen(m->server_address) + 1);
         struct rep_action *a = rep_act(d, REP_ACT_SEND);
         a->peer = m->server_id;
-        a->address = address;
         a->message = copy;
     }
 }
@@ -201,7 +200,7 @@ static int step(struct rep_driver *d, struct raft_event *e, const struct source 
         return 0;
     int rc = raft_step(&d->raft, e, u);
     if (rc == RAFT_NOMEM)
-        rep_stop(d, -12 /* ENOMEM */, "raft: out of memory");
+        rep_stop(d, -ENOMEM, "raft: out of memory");
     else if (rc == RAFT_SHUTDOWN)
         rep_stop(d, ESDB_ECORRUPT, "the leader's log conflicts with frames committed here");
     else if (rc != 0)
@@ -209,6 +208,23 @@ static int step(struct rep_driver *d, struct raft_event *e, const struct source 
     else
         handle(d, u, src);
     return 0;
+}
+
+/* A step that brings no entries, and whose update the caller does not need. */
+static int step_alone(struct rep_driver *d, struct raft_event *e) {
+    struct raft_update u;
+    return step(d, e, NULL, &u);
+}
+
+/* libraft requires the sender's address, for its answers. */
+static int step_receive(struct rep_driver *d, uint64_t peer, struct raft_message *message, const struct source *src,
+                        struct raft_update *u) {
+    const struct rep_server *s = rep_member(d, peer);
+    char address[REP_ADDRESS_MAX + 1]; /* the membership's copy may be freed during this step */
+    snprintf(address, sizeof address, "%s", s ? s->address : "?");
+    message->server_id = peer;
+    message->server_address = address;
+    return step(d, &(struct raft_event){.type = RAFT_RECEIVE, .receive = {.message = message}}, src, u);
 }
 
 /* ---- configurations ---- */
@@ -235,7 +251,9 @@ static int bytes_to_raft(const unsigned char *bytes, size_t len, struct raft_con
 /* ---- starting ---- */
 
 static enum raft_entry_type type_of(uint8_t kind) {
-    return kind == FMT_FRAME_CONFIGURATION ? RAFT_CHANGE : kind == FMT_FRAME_BARRIER ? RAFT_BARRIER : RAFT_COMMAND;
+    if (kind == FMT_FRAME_CONFIGURATION)
+        return RAFT_CHANGE;
+    return kind == FMT_FRAME_BARRIER ? RAFT_BARRIER : RAFT_COMMAND;
 }
 
 /* Allocates the single batch for an array of entries. */
@@ -254,7 +272,7 @@ int rep_step_start(struct rep_driver *d, const struct rep_start *s, uint64_t ter
         if (!entries || !batch) {
             raft_free(entries);
             raft_free(batch);
-            return rep_stop(d, -12, "raft: out of memory");
+            return rep_stop(d, -ENOMEM, "raft: out of memory");
         }
         for (size_t i = 0; i < s->past_count; i++)
             entries[i] = (struct raft_entry){.term = s->past[i].term,
@@ -287,7 +305,7 @@ int rep_step_start(struct rep_driver *d, const struct rep_start *s, uint64_t ter
     e.time = d->now;
     int rc = raft_step(&d->raft, &e, &u);
     if (rc != 0) /* libraft 0.22.1 has freed entries and batches */
-        return rep_stop(d, rc == RAFT_NOMEM ? -12 : ESDB_ECORRUPT, "cannot start consensus: %s", raft_strerror(rc));
+        return rep_stop(d, rc == RAFT_NOMEM ? -ENOMEM : ESDB_ECORRUPT, "cannot start consensus: %s", raft_strerror(rc));
     raft_free(batch);
     raft_free(entries);
     handle(d, &u, NULL);
@@ -298,38 +316,29 @@ int rep_step_start(struct rep_driver *d, const struct rep_start *s, uint64_t ter
 
 int rep_step_timeout(struct rep_driver *d) {
     struct raft_event e = {.type = RAFT_TIMEOUT};
-    struct raft_update u;
-    return step(d, &e, NULL, &u);
+    return step_alone(d, &e);
 }
 
 int rep_step_persisted(struct rep_driver *d, uint64_t index) {
     struct raft_event e = {.type = RAFT_PERSISTED_ENTRIES, .persisted_entries = {.index = index}};
-    struct raft_update u;
     if (index <= d->stored || index > d->last || d->raft.snapshot.installing || d->raft.state == RAFT_CANDIDATE)
         return 0;
     d->stored = index;
-    return step(d, &e, NULL, &u);
+    return step_alone(d, &e);
 }
 
 int rep_step_configuration(struct rep_driver *d, uint64_t index) {
     struct raft_event e = {.type = RAFT_CONFIGURATION, .configuration = {.index = index}};
-    struct raft_update u;
     if (to_raft(d->members, d->member_count, &e.configuration.conf) != 0)
-        return rep_stop(d, -12, "raft: out of memory");
-    return step(d, &e, NULL, &u);
+        return rep_stop(d, -ENOMEM, "raft: out of memory");
+    return step_alone(d, &e);
 }
 
 int rep_step_snapshot(struct rep_driver *d, uint64_t index, unsigned keep) {
     struct raft_event e = {.type = RAFT_SNAPSHOT, .snapshot = {.trailing = keep}};
     struct rep_frame last = {0};
-    struct raft_update u;
     struct rep_server servers[REP_SERVERS_MAX];
-    const struct raft_configuration *c = &d->raft.configuration_committed;
-    size_t count = c->n < REP_SERVERS_MAX ? c->n : REP_SERVERS_MAX;
-    for (size_t i = 0; i < count; i++)
-        servers[i] = (struct rep_server){.id = c->servers[i].id,
-                                         .address = c->servers[i].address,
-                                         .role = c->servers[i].role == RAFT_VOTER ? REP_VOTER : REP_STANDBY};
+    size_t count = rep_servers_of(&d->raft.configuration_committed, servers);
     e.snapshot.metadata.index = index;
     e.snapshot.metadata.configuration_index = d->raft.configuration_committed_index;
     d->snapshot = index;
@@ -338,20 +347,18 @@ int rep_step_snapshot(struct rep_driver *d, uint64_t index, unsigned keep) {
     d->snapshot_configuration_index = d->raft.configuration_committed_index;
     d->snapshot_configuration_len = rep_configuration_encode(servers, count, d->snapshot_configuration);
     if (to_raft(servers, count, &e.snapshot.metadata.configuration) != 0)
-        return rep_stop(d, -12, "raft: out of memory");
-    return step(d, &e, NULL, &u);
+        return rep_stop(d, -ENOMEM, "raft: out of memory");
+    return step_alone(d, &e);
 }
 
 int rep_step_transfer(struct rep_driver *d, uint64_t id) {
     struct raft_event e = {.type = RAFT_TRANSFER, .transfer = {.server_id = id}};
-    struct raft_update u;
-    return step(d, &e, NULL, &u);
+    return step_alone(d, &e);
 }
 
 int rep_step_catch_up(struct rep_driver *d, uint64_t id) {
     struct raft_event e = {.type = RAFT_CATCH_UP, .catch_up = {.server_id = id}};
-    struct raft_update u;
-    return step(d, &e, NULL, &u);
+    return step_alone(d, &e);
 }
 
 /* ---- entries ---- */
@@ -387,26 +394,15 @@ int rep_step_submit(struct rep_driver *d, const struct rep_entry *entries, size_
     return rc;
 }
 
-/* Returns the address for libraft's answers, which it requires. */
-static const char *address_of(const struct rep_driver *d, uint64_t peer) {
-    const struct rep_server *s = rep_member(d, peer);
-    return s ? s->address : "?";
-}
-
 int rep_step_append(struct rep_driver *d, uint64_t peer, const struct rep_message *m, uint64_t prev_index,
                     uint64_t prev_term, const struct rep_entry *entries, size_t count) {
     if (m->term >= d->raft.current_term)
         d->heard = d->now;
-    struct raft_message message = {.type = RAFT_APPEND_ENTRIES, .server_id = peer};
+    struct raft_message message = {.type = RAFT_APPEND_ENTRIES};
     struct raft_append_entries *a = &message.append_entries;
-    struct raft_event e = {.type = RAFT_RECEIVE, .receive = {.message = &message}};
     struct raft_update u;
     struct raft_entry *r = NULL;
     void *batch = NULL;
-    char address[REP_ADDRESS_MAX + 1];
-    snprintf(address, sizeof address, "%s",
-             address_of(d, peer)); /* the membership's copy may be freed during this step */
-    message.server_address = address;
     if (count && !(r = entries_to_raft(d, entries, count, &batch)))
         return RAFT_NOMEM;
     *a = (struct raft_append_entries){.term = m->term,
@@ -419,7 +415,7 @@ int rep_step_append(struct rep_driver *d, uint64_t peer, const struct rep_messag
                                       .n_entries = (unsigned)count};
     struct source src = {
         .entries = entries, .count = count, .stale_term_of = m->term < d->raft.current_term ? peer : 0};
-    int rc = step(d, &e, &src, &u);
+    int rc = step_receive(d, peer, &message, &src, &u);
     if (u.flags & RAFT_UPDATE_ENTRIES)
         raft_free(batch);
     return rc;
@@ -428,22 +424,18 @@ int rep_step_append(struct rep_driver *d, uint64_t peer, const struct rep_messag
 /* ---- installing ---- */
 
 int rep_step_install(struct rep_driver *d, uint64_t peer, const struct rep_message *m, bool has, bool *begins) {
-    struct raft_message message = {.type = RAFT_INSTALL_SNAPSHOT, .server_id = peer};
+    struct raft_message message = {.type = RAFT_INSTALL_SNAPSHOT};
     struct raft_install_snapshot *a = &message.install_snapshot;
-    struct raft_event e = {.type = RAFT_RECEIVE, .receive = {.message = &message}};
     struct raft_update u;
-    char address[REP_ADDRESS_MAX + 1];
-    snprintf(address, sizeof address, "%s", address_of(d, peer));
-    message.server_address = address;
     *a = (struct raft_install_snapshot){.term = m->term,
                                         .last_index = m->install.last_index,
                                         .last_term = m->install.last_term,
                                         .conf_index = m->install.configuration_index};
     raft_configuration_init(&a->conf);
     if (!has && bytes_to_raft(m->install.configuration, m->install.configuration_len, &a->conf) != 0)
-        return rep_stop(d, -12, "raft: out of memory");
+        return rep_stop(d, -ENOMEM, "raft: out of memory");
     struct source src = {.stale_term_of = m->term < d->raft.current_term ? peer : 0};
-    int rc = step(d, &e, &src, &u);
+    int rc = step_receive(d, peer, &message, &src, &u);
     *begins = rc == 0 && (u.flags & RAFT_UPDATE_SNAPSHOT);
     /* ownership returns to us, and libraft gets another copy when the installation is done; otherwise libraft has freed
      * it */
@@ -455,25 +447,19 @@ int rep_step_install(struct rep_driver *d, uint64_t peer, const struct rep_messa
 int rep_step_installed(struct rep_driver *d) {
     struct raft_event e = {.type = RAFT_PERSISTED_SNAPSHOT, .persisted_snapshot = {.last = true}};
     struct raft_snapshot_metadata *m = &e.persisted_snapshot.metadata;
-    struct raft_update u;
     m->index = d->install.last_index;
     m->term = d->install.last_term;
     m->configuration_index = d->install.configuration_index;
     if (bytes_to_raft(d->install_configuration, d->install.configuration_len, &m->configuration) != 0)
-        return rep_stop(d, -12, "raft: out of memory");
-    return step(d, &e, NULL, &u);
+        return rep_stop(d, -ENOMEM, "raft: out of memory");
+    return step_alone(d, &e);
 }
 
 /* ---- other messages ---- */
 
 static int receive(struct rep_driver *d, uint64_t peer, struct raft_message *message) {
-    struct raft_event e = {.type = RAFT_RECEIVE, .receive = {.message = message}};
     struct raft_update u;
-    char address[REP_ADDRESS_MAX + 1];
-    snprintf(address, sizeof address, "%s", address_of(d, peer));
-    message->server_id = peer;
-    message->server_address = address;
-    return step(d, &e, NULL, &u);
+    return step_receive(d, peer, message, NULL, &u);
 }
 
 int rep_step_append_result(struct rep_driver *d, uint64_t peer, const struct rep_message *m) {
