@@ -20,7 +20,7 @@
 #include "libcore/log/tail_scan.h"
 #include "libcore/os/calls.h"
 
-#define LOCK_PATIENCE 500 /* ms: a reader that rebuilds the head page holds the lock briefly */
+#define LOCK_TIMEOUT_MS 500 /* a reader that rebuilds the head page holds the lock briefly */
 
 /* ---- finding frames ---- */
 
@@ -95,6 +95,7 @@ static int take(struct es_replica *r, struct es_segment *seg, struct fmt_walk *w
                                      .rolls = w->rolled};
     r->reading.segment = seg;
     r->reading.walk = *w;
+    r->reading.frame = *out;
     if (fmt_frame_is_hole(f) && out->mark.index > r->compacted)
         r->compacted = out->mark.index;
     return 0;
@@ -141,8 +142,8 @@ int es_replica_walk(struct es_replica *r, uint64_t first, es_replica_walk_fn *fn
         if (rc == 0)
             es_segment_forget(seg, 0, (size_t)seg->size); /* a long walk would fill memory */
         if (rc != 0)
-            return rc == ESDB_ENOTFOUND ? es_fail(err, ESDB_ECORRUPT, "%s: frame %llu is missing", r->db->path,
-                                                  (unsigned long long)index)
+            return rc == ESDB_ENOTFOUND ? es_fail(err, ESDB_ECORRUPT, "%s: frame %llu is missing, or damaged",
+                                                  r->db->path, (unsigned long long)index)
                                         : rc;
     }
     return 0;
@@ -168,27 +169,20 @@ static int check_frame(const struct es_replica *r, struct es_segment *seg, const
                  : 0;
 }
 
+struct checking {
+    const struct es_replica *r;
+    struct esdb_error *err;
+};
+
+static int check_next(void *context, const struct fmt_frame *f, const unsigned char *payload, size_t len) {
+    const struct checking *c = context;
+    (void)payload;
+    (void)len;
+    return check_frame(c->r, c->r->reading.segment, &c->r->reading.frame.mark, f->frame_len, c->err);
+}
+
 int es_replica_check(struct es_replica *r, uint64_t first, struct esdb_error *err) {
-    for (uint64_t index = first; index <= r->tail.mark.index;) {
-        struct es_segment *seg;
-        struct es_replica_frame found;
-        struct fmt_walk w;
-        struct fmt_frame f;
-        int rc = walk_to(r, index, &seg, &w, err);
-        while (rc == 0 && index <= r->tail.mark.index && (rc = take(r, seg, &w, &found, &f)) == 0) {
-            rc = check_frame(r, seg, &found.mark, f.frame_len, err);
-            index = w.index;
-            if (w.rolled)
-                break;
-        }
-        if (rc == 0)
-            es_segment_forget(seg, 0, (size_t)seg->size);
-        if (rc != 0)
-            return rc == ESDB_ENOTFOUND ? es_fail(err, ESDB_ECORRUPT, "%s: frame %llu is missing, or damaged",
-                                                  r->db->path, (unsigned long long)index)
-                                        : rc;
-    }
-    return 0;
+    return es_replica_walk(r, first, check_next, &(struct checking){r, err}, err);
 }
 
 /* ---- opening ---- */
@@ -197,16 +191,8 @@ static int fill_ring(void *context, const struct fmt_frame *f, const unsigned ch
     struct es_replica *r = context;
     (void)payload;
     (void)len;
-    const struct fmt_walk *w = &r->reading.walk;
-    struct es_replica_frame *slot = &r->ring[(w->index - 1) % ES_REPLICA_RING];
-    *slot = (struct es_replica_frame){.term = w->term, .kind = f->kind, .rolls = f->flags & FMT_FRAME_ROLLS};
-    slot->mark = (struct fmt_mark){.index = w->index - 1,
-                                   .segment = r->reading.segment->name,
-                                   .frame_offset = w->offset - f->frame_len,
-                                   .end_offset = w->offset,
-                                   .end_position = w->position,
-                                   .last_epoch_us = w->last_epoch_us,
-                                   .checksum = w->prev_checksum};
+    struct es_replica_frame *slot = &r->ring[r->reading.frame.mark.index % ES_REPLICA_RING];
+    *slot = r->reading.frame;
     if (f->committed_index > r->committed)
         r->committed = f->committed_index;
     if (slot->mark.segment <= r->compacted && slot->mark.index > r->committed)
@@ -264,18 +250,14 @@ static int load(struct es_replica *r, struct esdb_error *err) {
 
 int es_replica_open(const char *path, struct es_replica **out, struct esdb_error *err) {
     struct es_replica *r = calloc(1, sizeof *r);
-    if (r)
-        r->ring = calloc(ES_REPLICA_RING, sizeof *r->ring);
-    if (!r || !r->ring) {
-        free(r);
+    if (!r)
         return es_fail(err, -ENOMEM, "%s", path);
-    }
     int rc = esdb_open(path, ESDB_APPEND, &r->db, err);
     if (rc < 0)
         goto err_closed;
     if (!r->db->settings.replicated)
         rc = es_fail(err, ESDB_ENOTFOUND, "%s: is not a replicated store", path);
-    esdb_set_lock_timeout(r->db, LOCK_PATIENCE);
+    esdb_set_lock_timeout(r->db, LOCK_TIMEOUT_MS);
     if (rc == 0)
         rc = es_lock_append(r->db, err);
     if (rc < 0)
@@ -291,7 +273,6 @@ err_locked:
 err_open:
     esdb_close(r->db);
 err_closed:
-    free(r->ring);
     free(r);
     return rc;
 }
@@ -301,7 +282,6 @@ void es_replica_close(struct es_replica *r) {
         return;
     es_unlock_append(r->db);
     esdb_close(r->db);
-    free(r->ring);
     free(r);
 }
 

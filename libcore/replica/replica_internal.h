@@ -11,15 +11,16 @@ struct es_replica {
     struct es_tail tail;
     struct es_raft_state state;
     uint64_t committed;
-    uint64_t compacted;            /* see es_replica_compacted */
-    struct es_replica_frame *ring; /* frame i at i % RING */
-    uint64_t ring_first;           /* older frames are not in the ring */
-    esdb_batch *prepared;          /* its frame is written next; NULL: none */
-    _Atomic uint64_t cuts;         /* number of truncations, for syncers: their open file may be gone */
+    uint64_t compacted;    /* see es_replica_compacted */
+    uint64_t ring_first;   /* older frames are not in the ring */
+    esdb_batch *prepared;  /* its frame is written next; NULL: none */
+    _Atomic uint64_t cuts; /* number of truncations, for syncers: their open file may be gone */
     struct {
         struct es_segment *segment;
         struct fmt_walk walk;
-    } reading; /* the last frame that was found outside the ring */
+        struct es_replica_frame frame;
+    } reading;                                     /* the last frame that was found outside the ring */
+    struct es_replica_frame ring[ES_REPLICA_RING]; /* frame i at i % RING */
 };
 
 /* The ring keeps term and checksum of a frame even after compaction, but its offsets are then only a hint. */

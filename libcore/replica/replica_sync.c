@@ -64,12 +64,6 @@ int es_replica_sync(struct es_replica_syncer *s, uint64_t *upto, struct esdb_err
 
 /* ---- converting a store ---- */
 
-static int fill_settings(void *context, int fd) {
-    char text[1024];
-    size_t len = es_settings_print(context, text, sizeof text);
-    return es_pwrite(fd, text, len, 0);
-}
-
 int es_replica_convert(const char *path, uint64_t incarnation, struct es_raft_state *state, struct esdb_error *err) {
     esdb *db;
     struct es_tail tail;
@@ -81,13 +75,12 @@ int es_replica_convert(const char *path, uint64_t incarnation, struct es_raft_st
         rc = es_tail_load(db, &tail, err);
         if (rc == 0 && incarnation == 0)
             rc = ESDB_EUSAGE;
-        struct es_settings s = db->settings;
-        s.incarnation = db->settings.incarnation = incarnation; /* raft/state first: without it, no vote */
-        s.replicated = true;
+        db->settings.incarnation = incarnation;
         if (rc == 0)
-            rc = es_raft_state_create(db, state, err);
-        if (rc == 0 && (rc = es_create_durably(db, db->dir, "store.yaml", fill_settings, &s)) < 0)
-            es_fail(err, rc, "%s/store.yaml", db->path);
+            rc = es_raft_state_create(db, state, err); /* first: without it, no vote */
+        db->settings.replicated = true;
+        if (rc == 0)
+            rc = es_settings_create(db, err);
         es_unlock_append(db);
     }
     esdb_close(db);

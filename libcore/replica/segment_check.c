@@ -83,32 +83,21 @@ int es_outline(esdb *db, uint64_t first, uint64_t upto, uint64_t checksum, struc
     return 0;
 }
 
-/* Reads the content of a compressed segment, which is sent uncompressed. Damage is reported here, because the other
- * node would only see zeros. */
-static ssize_t read_compressed(esdb *db, struct es_segment *seg, void *buf, size_t len, uint64_t offset,
-                               struct esdb_error *err) {
-    ssize_t n = es_segment_read(db, seg, buf, len, offset);
-    return n < 0 ? es_fail(err, (int)n, "%s: reading segment %016llx", db->path, (unsigned long long)seg->name) : n;
-}
-
+/* A compressed segment is sent decompressed. Its damage is reported here, because the other node would only see zeros. */
 ssize_t es_outline_read(esdb *db, uint64_t segment, uint64_t offset, void *buf, size_t len, struct esdb_error *err) {
     struct es_segment *seg;
-    int rc = es_segment_open(db, segment, &seg, err);
-    if (rc < 0)
-        return rc;
-    if (seg->is_compressed)
-        return read_compressed(db, seg, buf, len, offset, err);
-    int fd = es_segment_descriptor(db, seg, err);
-    if (fd == -ESTALE) { /* compacted meanwhile: read the new file */
-        es_segments_close(db);
-        rc = es_segment_open(db, segment, &seg, err);
-        if (rc == 0 && seg->is_compressed)
-            return read_compressed(db, seg, buf, len, offset, err);
-        fd = rc < 0 ? rc : es_segment_descriptor(db, seg, err);
+    int fd = -ESTALE;
+    for (int attempt = 0; attempt < 2 && fd == -ESTALE; attempt++) {
+        if (attempt > 0) /* compacted meanwhile: read the new file */
+            es_segments_close(db);
+        int rc = es_segment_open(db, segment, &seg, err);
+        if (rc < 0)
+            return rc;
+        fd = seg->is_compressed ? 0 : es_segment_descriptor(db, seg, err);
     }
     if (fd < 0)
         return fd;
-    ssize_t n = es_pread(fd, buf, len, offset);
+    ssize_t n = seg->is_compressed ? es_segment_read(db, seg, buf, len, offset) : es_pread(fd, buf, len, offset);
     return n < 0 ? es_fail(err, (int)n, "%s: reading segment %016llx", db->path, (unsigned long long)segment) : n;
 }
 
@@ -200,7 +189,9 @@ static const char *check_frames(struct fmt_walk *w, struct es_part *p, size_t *a
     }
     if (rc == FMT_BAD)
         return w->fault;
-    return w->offset != w->size && !w->rolled ? "ends too early" : *at == 0 ? "has no frame" : NULL;
+    if (w->offset != w->size && !w->rolled)
+        return "ends too early";
+    return *at == 0 ? "has no frame" : NULL;
 }
 
 int es_part_check(const esdb *db, int fd, uint64_t segment, uint64_t size, const struct es_part_begin *begin,

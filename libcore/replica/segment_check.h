@@ -40,6 +40,15 @@ struct es_part_begin {
     uint64_t index, position, checksum, last_epoch_us, term; /* of the frame before */
 };
 
+/* Returns where a whole segment begins that follows the frame of *m, which is of that term. */
+static inline struct es_part_begin es_part_after(const struct fmt_mark *m, uint64_t term) {
+    return (struct es_part_begin){.index = m->index,
+                                  .position = m->end_position,
+                                  .checksum = m->checksum,
+                                  .last_epoch_us = m->last_epoch_us,
+                                  .term = term};
+}
+
 /* Creates fetch/ and returns its descriptor, which the caller closes, or a negative code. */
 int es_part_folder(const esdb *db, struct esdb_error *err);
 

@@ -19,7 +19,7 @@
 #include "libcore/replica/replica_internal.h"
 #include "libcore/replica/segment_check.h"
 
-#define LOCK_PATIENCE_MS 60000 /* a sync of this node may be in progress */
+#define LOCK_TIMEOUT_MS 60000 /* a sync of this node may be in progress */
 
 void es_replica_lacks(struct es_replica *r, uint64_t *segment, struct es_part_begin *out) {
     struct es_replica_frame f = {0};
@@ -27,12 +27,8 @@ void es_replica_lacks(struct es_replica *r, uint64_t *segment, struct es_part_be
     *segment = 0;
     if (r->committed == 0 || !es_replica_look(r, r->committed, &f))
         return;
-    *out = (struct es_part_begin){.base = f.mark.end_offset,
-                                  .index = f.mark.index,
-                                  .position = f.mark.end_position,
-                                  .checksum = f.mark.checksum,
-                                  .last_epoch_us = f.mark.last_epoch_us,
-                                  .term = f.term};
+    *out = es_part_after(&f.mark, f.term);
+    out->base = f.mark.end_offset;
     *segment = f.mark.segment;
     if (f.rolls) { /* the next segment is needed completely */
         *segment = r->committed + 1;
@@ -194,8 +190,9 @@ static int adopt_part(struct es_replica *r, int folder, const struct es_part *p,
 
 int es_replica_adopt(struct es_replica *r, const struct es_part *parts, size_t count, struct esdb_error *err) {
     uint64_t decision = 0;
-    int folder = es_part_folder(r->db, err), rc = folder < 0 ? folder : 0, patience = r->db->lock_timeout_ms;
-    esdb_set_lock_timeout(r->db, LOCK_PATIENCE_MS);
+    int folder = es_part_folder(r->db, err), timeout_before = r->db->lock_timeout_ms;
+    int rc = folder < 0 ? folder : 0;
+    esdb_set_lock_timeout(r->db, LOCK_TIMEOUT_MS);
     for (size_t i = 0; rc == 0 && i < count; i++) {
         const struct es_part *p = &parts[i];
         bool whole = follows(r, p);
@@ -213,7 +210,7 @@ int es_replica_adopt(struct es_replica *r, const struct es_part *parts, size_t c
         if (rc == 0)
             rc = es_replica_save(r, err);
     }
-    esdb_set_lock_timeout(r->db, patience);
+    esdb_set_lock_timeout(r->db, timeout_before);
     es_close(&folder);
     if (rc == 0)
         es_part_remove_all(r->db);

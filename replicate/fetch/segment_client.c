@@ -117,6 +117,11 @@ static bool working(const struct rd_fetch *f) {
     return f->writing || f->checking;
 }
 
+static const struct es_part *last_part(const struct rd_fetch *f) {
+    assert(f->part_count > 0);
+    return &f->part[f->part_count - 1];
+}
+
 static void close_segment(struct rd_fetch *f) {
     es_close(&f->fd);
     f->begun_segment = false;
@@ -138,9 +143,9 @@ static void ask(struct rd_fetch *f) {
     f->upto = f->want.last_index;
     f->checksum = f->want.last_checksum;
     f->heard = now;
-    if (f->part_count && f->part[f->part_count - 1].end.index <= rep_committed(f->host->driver))
+    if (f->part_count && last_part(f)->end.index <= rep_committed(f->host->driver))
         f->part_count = 0; /* the log has caught up in another way */
-    uint64_t have = f->part_count ? f->part[f->part_count - 1].end.index : rep_committed(f->host->driver);
+    uint64_t have = f->part_count ? last_part(f)->end.index : rep_committed(f->host->driver);
     rd_ask_manifest_encode(
         &(struct rd_ask_manifest){.number = ++f->number, .first = have + 1, .upto = f->upto, .checksum = f->checksum},
         m);
@@ -241,14 +246,6 @@ static void check_work(uv_work_t *work) {
                                     &f->begin, &f->checked, &f->checked_err);
 }
 
-static struct es_part_begin after(const struct es_part *p) {
-    return (struct es_part_begin){.index = p->end.index,
-                                  .position = p->end.end_position,
-                                  .checksum = p->end.checksum,
-                                  .last_epoch_us = p->end.last_epoch_us,
-                                  .term = p->term};
-}
-
 static bool keep_part(struct rd_fetch *f) {
     if (f->part_count == f->part_capacity) {
         size_t room = f->part_capacity ? f->part_capacity * 2 : 64;
@@ -308,7 +305,7 @@ static void check_done(uv_work_t *work, int status) {
         rd_stop(f->host, es_fail(f->host->err, -ENOMEM, "%s: out of memory for fetched data", f->host->store));
         return;
     }
-    f->begin = after(&f->checked);
+    f->begin = es_part_after(&f->checked.end, f->checked.term);
     f->tried = 0;
     if (f->change)
         try_another(f);
@@ -442,10 +439,10 @@ static void take_chunk(struct rd_fetch *f, const struct rd_chunk *p) {
  * manifest does not include it. */
 static bool begin_manifest(struct rd_fetch *f) {
     uint64_t segment = 0;
-    if (f->part_count > 0 && !f->part[f->part_count - 1].rolls)
+    if (f->part_count > 0 && !last_part(f)->rolls)
         f->part_count--; /* its segment has grown since then: fetch it as a whole */
     if (f->part_count > 0) {
-        f->begin = after(&f->part[f->part_count - 1]);
+        f->begin = es_part_after(&last_part(f)->end, last_part(f)->term);
         segment = f->begin.index + 1;
     } else {
         rd_log_lacks(f->host->log, &segment, &f->begin);
@@ -566,7 +563,7 @@ void rd_fetch_down(struct rd_fetch *f, size_t peer) {
 }
 
 int rd_fetch_install(struct rd_fetch *f, uint64_t index, struct esdb_error *err) {
-    if (f->state != DONE || f->part_count == 0 || f->part[f->part_count - 1].end.index != index)
+    if (f->state != DONE || f->part_count == 0 || last_part(f)->end.index != index)
         return es_fail(err, ESDB_ECORRUPT, "%s: frame %llu was not fetched", f->host->store, (unsigned long long)index);
     uint64_t began = es_monotonic_ms();
     es_close(&f->folder);
