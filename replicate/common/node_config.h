@@ -109,6 +109,9 @@ void rd_identity_free(struct rd_identity *id); /* wipes the key; NULL is allowed
 void rd_key_print(const unsigned char key[RD_KEY_SIZE], char out[RD_KEY_TEXT_SIZE]);
 bool rd_key_parse(const char *text, unsigned char out[RD_KEY_SIZE]);
 
+/* rd_read_all of a file. ESDB_EDENIED: it is not a regular one, or has one of the `forbidden` permissions. */
+ssize_t rd_read_secret(const char *file, mode_t forbidden, char *at, size_t room);
+
 /* Generates an identity and writes its secret key to `file`, which must not exist, durably and with mode 0600. */
 int rd_key_create(const char *file, struct rd_identity *out, struct esdb_error *err);
 

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "libcore/base/error.h"
+#include "libcore/os/calls.h"
 #include "replicate/common/node_config.h"
 
 int rd_crypto_begin(struct esdb_error *err) {
@@ -31,9 +32,8 @@ void rd_key_print(const unsigned char key[RD_KEY_SIZE], char out[RD_KEY_TEXT_SIZ
 bool rd_key_parse(const char *text, unsigned char out[RD_KEY_SIZE]) {
     size_t n = 0;
     const char *end = NULL;
-    return sodium_base642bin(out, RD_KEY_SIZE, text, strlen(text), NULL, &n, &end, sodium_base64_VARIANT_ORIGINAL) ==
-               0 &&
-           n == RD_KEY_SIZE && *end == '\0';
+    int rc = sodium_base642bin(out, RD_KEY_SIZE, text, strlen(text), NULL, &n, &end, sodium_base64_VARIANT_ORIGINAL);
+    return rc == 0 && n == RD_KEY_SIZE && *end == '\0';
 }
 
 /* ---- the key file: a header line, then the 32 bytes of the seed in base64 ---- */
@@ -58,32 +58,37 @@ int rd_key_create(const char *file, struct rd_identity *out, struct esdb_error *
     return rc < 0 ? es_fail(err, rc, "%s", file) : 0;
 }
 
+ssize_t rd_read_secret(const char *file, mode_t forbidden, char *at, size_t room) {
+    struct stat st;
+    int fd = open(file, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    ssize_t n = fd < 0 ? -errno : es_fstat(fd, &st);
+    if (n == 0)
+        n = S_ISREG(st.st_mode) && !(st.st_mode & forbidden) ? rd_read_all(fd, at, room) : ESDB_EDENIED;
+    es_close(&fd);
+    return n;
+}
+
+static bool parse_key_file(char text[KEY_FILE_SIZE], unsigned char seed[crypto_sign_SEEDBYTES]) {
+    if (memcmp(text, key_title, sizeof key_title - 1) != 0 || text[KEY_FILE_SIZE - 1] != '\n')
+        return false;
+    text[KEY_FILE_SIZE - 1] = '\0';
+    return rd_key_parse(text + sizeof key_title - 1, seed);
+}
+
 int rd_key_load(const char *file, struct rd_identity *out, struct esdb_error *err) {
     char text[KEY_FILE_SIZE];
     unsigned char seed[crypto_sign_SEEDBYTES];
-    struct stat st;
-    int fd = open(file, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
-    if (fd < 0 && errno == ENOENT)
-        return es_fail(err, ESDB_EUSAGE, "%s: no such key (create one with esdb-raftd --keygen)", file);
-    if (fd < 0)
-        return es_fail(err, -errno, "%s", file);
-    int rc = fstat(fd, &st) < 0 ? es_fail(err, -errno, "%s", file) : 0;
-    if (rc == 0 && (!S_ISREG(st.st_mode) || (st.st_mode & 077)))
-        rc = es_fail(err, ESDB_EDENIED, "%s: a secret key must be a file that only its owner may read (chmod 600)",
-                     file);
-    ssize_t n = rc == 0 ? rd_read_all(fd, text, sizeof text) : 0;
-    close(fd);
-    if (rc == 0 && n < 0)
-        rc = es_fail(err, (int)n, "%s", file);
-    bool good = rc == 0 && n == (ssize_t)sizeof text && memcmp(text, key_title, sizeof key_title - 1) == 0 &&
-                text[sizeof text - 1] == '\n';
-    if (good) {
-        text[sizeof text - 1] = '\0';
-        good = rd_key_parse(text + sizeof key_title - 1, seed);
-    }
+    ssize_t n = rd_read_secret(file, S_IRWXG | S_IRWXO, text, sizeof text);
+    bool good = n == (ssize_t)sizeof text && parse_key_file(text, seed);
     if (good)
         crypto_sign_seed_keypair(out->public_key, out->secret_key, seed);
     sodium_memzero(text, sizeof text);
     sodium_memzero(seed, sizeof seed);
-    return rc < 0 || good ? rc : es_fail(err, ESDB_EUSAGE, "%s: not a secret key from esdb-raftd --keygen", file);
+    if (n == -ENOENT)
+        return es_fail(err, ESDB_EUSAGE, "%s: no such key (create one with esdb-raftd --keygen)", file);
+    if (n == ESDB_EDENIED)
+        return es_fail(err, (int)n, "%s: a secret key must be a file that only its owner may read (chmod 600)", file);
+    if (n < 0)
+        return es_fail(err, (int)n, "%s", file);
+    return good ? 0 : es_fail(err, ESDB_EUSAGE, "%s: not a secret key from esdb-raftd --keygen", file);
 }

@@ -1,14 +1,12 @@
 #include "replicate/discovery/announcement.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 
 #include "format/bytes.h"
 #include "libcore/base/error.h"
-#include "libcore/os/calls.h"
 
 #define SECRET_MIN 16
 #define SECRET_MAX 1024
@@ -19,17 +17,13 @@ static const char magic[] = "ESDBHERE";
 /* The group may read the file, since that is how Kubernetes gives a pod access to a secret. */
 int rd_secret_load(const char *file, const unsigned char store_id[16], struct rd_secret *out, struct esdb_error *err) {
     char text[SECRET_MAX];
-    struct stat st;
-    int fd = open(file, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
-    if (fd < 0 && errno == ENOENT)
-        return es_fail(err, ESDB_EUSAGE, "%s: no such secret (copy it from another node)", file);
-    int rc = fd < 0 ? -errno : es_fstat(fd, &st);
-    bool exposed = rc == 0 && (!S_ISREG(st.st_mode) || (st.st_mode & S_IRWXO));
-    ssize_t n = rc < 0 || exposed ? rc : rd_read_all(fd, text, sizeof text);
-    es_close(&fd);
+    ssize_t n = rd_read_secret(file, S_IRWXO, text, sizeof text);
+    int rc = 0;
     while (n > 0 && n <= SECRET_MAX && (text[n - 1] == '\n' || text[n - 1] == '\r'))
         n--;
-    if (exposed)
+    if (n == -ENOENT)
+        rc = es_fail(err, ESDB_EUSAGE, "%s: no such secret (copy it from another node)", file);
+    else if (n == ESDB_EDENIED)
         rc = es_fail(err, ESDB_EDENIED, "%s: a secret must be a file that other users cannot access (chmod 600)", file);
     else if (n < 0)
         rc = es_fail(err, (int)n, "%s", file);

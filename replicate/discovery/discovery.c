@@ -72,10 +72,6 @@ static bool to_socket_address(const struct rd_address *a, struct sockaddr_storag
            uv_ip6_addr(a->host, a->port, (struct sockaddr_in6 *)out) == 0;
 }
 
-static bool is_wildcard(const char *host) {
-    return strcmp(host, "0.0.0.0") == 0 || strcmp(host, "::") == 0;
-}
-
 /* ---- sending ---- */
 
 /* Returns a socket connected to the target, or -errno. Its source address is one on which this node listens. */
@@ -87,7 +83,7 @@ static int connect_to(const struct rd_discovery *y, const struct sockaddr_storag
     int fd = socket(target->ss_family, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (fd < 0)
         return -errno;
-    bool bound = is_wildcard(own.host) || /* binding also chooses the interface for multicast */
+    bool bound = rd_is_wildcard(&own) || /* binding also chooses the interface for multicast */
                  (to_socket_address(&own, &source) && bind(fd, (struct sockaddr *)&source, size_of(&source)) == 0);
     if (bound && connect(fd, (const struct sockaddr *)target, size_of(target)) == 0)
         return fd;
@@ -256,11 +252,8 @@ static bool is_name_taken(const struct rd_members *m, const char *name) {
 
 static void admit(struct rd_discovery *y, const struct rd_announcement *a, const char *address) {
     struct rd_members *m = y->members;
-    struct rd_peer_config peer = {.address = a->address};
     bool known = rd_book_find(&m->book, a->name) < m->book.count;
-    memcpy(peer.name, a->name, sizeof peer.name);
-    memcpy(peer.public_key, a->public_key, RD_KEY_SIZE);
-    rd_contacts_admit(m, &peer);
+    rd_contacts_admit(m, a->name, a->public_key, &a->address);
     if (rd_book_find_key(&m->book, a->public_key) == m->book.count) {
         complain(y, UNKNOWN_KEY, "no room for %s at %s: a cluster has at most %u nodes", a->name, address,
                  (unsigned)REP_SERVERS_MAX);

@@ -293,7 +293,7 @@ static int resume(struct rd_founding *f, const struct rd_roster *agreement, enum
         const struct rd_record *r = &agreement->records[i];
         memcpy(f->founders[f->count++].name, r->name, sizeof r->name);
         if (rd_book_find(&f->members->book, r->name) == f->members->book.count)
-            rd_contacts_admit_record(f->members, r);
+            rd_contacts_admit(f->members, r->name, r->public_key, &r->address);
     }
     finish_list(f);
     if (!changed || state != RD_STORE_NONE)

@@ -12,6 +12,7 @@
 #include "libcore/base/error.h"
 #include "libcore/os/calls.h"
 #include "replicate/membership/members.h"
+#include "replicate/net/resolve.h"
 
 #define SAVE_AGAIN_MS 5000u
 
@@ -46,41 +47,35 @@ static size_t enter(struct rd_members *m, const char *name, const unsigned char 
 }
 
 /* False: the node has since joined with another key, so the configuration describes its predecessor. */
-static bool is_current(const struct rd_members *m, const struct rd_peer_config *p) {
-    const struct rd_record *record = rd_roster_find(&m->roster, p->name);
-    return !record || !record->joined || memcmp(record->public_key, p->public_key, RD_KEY_SIZE) == 0;
+static bool is_current(const struct rd_members *m, const char *name, const unsigned char key[RD_KEY_SIZE]) {
+    const struct rd_record *record = rd_roster_find(&m->roster, name);
+    return !record || !record->joined || memcmp(record->public_key, key, RD_KEY_SIZE) == 0;
 }
 
-void rd_contacts_admit(struct rd_members *m, const struct rd_peer_config *p) {
-    size_t i = is_current(m, p) ? enter(m, p->name, p->public_key, &p->address) : m->book.count;
+void rd_contacts_admit(struct rd_members *m, const char *name, const unsigned char key[RD_KEY_SIZE],
+                       const struct rd_address *address) {
+    size_t i = is_current(m, name, key) ? enter(m, name, key, address) : m->book.count;
     if (i == m->book.count || i == m->book.self)
         return;
     m->book.nodes[i].configured = true;
-    m->book.nodes[i].removed = rd_is_removed(m, p->name);
-    rd_node_prefer_address(&m->book.nodes[i], &p->address);
+    m->book.nodes[i].removed = rd_is_removed(m, name);
+    rd_node_prefer_address(&m->book.nodes[i], address);
     if (m->net)
         rd_net_refresh(m->net);
-}
-
-void rd_contacts_admit_record(struct rd_members *m, const struct rd_record *record) {
-    struct rd_peer_config peer = {.address = record->address};
-    memcpy(peer.name, record->name, sizeof peer.name);
-    memcpy(peer.public_key, record->public_key, RD_KEY_SIZE);
-    rd_contacts_admit(m, &peer);
 }
 
 void rd_own_address(const struct rd_config *c, struct rd_address *out) {
     *out = c->self < c->peer_count ? c->peers[c->self].address : c->listen;
     if (c->advertise.host[0])
         *out = c->advertise;
-    if (strcmp(out->host, "0.0.0.0") == 0 || strcmp(out->host, "::") == 0)
+    if (rd_is_wildcard(out))
         es_host_name(out->host, sizeof out->host);
 }
 
 void rd_contacts_configure(struct rd_members *m) {
     rd_own_address(m->config, &m->book.nodes[m->book.self].address);
-    for (size_t i = 0; i < m->config->peer_count; i++)
-        rd_contacts_admit(m, &m->config->peers[i]);
+    for (const struct rd_peer_config *p = m->config->peers; p < m->config->peers + m->config->peer_count; p++)
+        rd_contacts_admit(m, p->name, p->public_key, &p->address);
 }
 
 static void enter_record(struct rd_members *m, const struct rd_record *record) {
@@ -115,7 +110,7 @@ void rd_contacts_open(struct rd_members *m) {
     const struct rd_config *c = m->config;
     m->book.self = REP_SERVERS_MAX;
     for (size_t i = 0; i < c->self; i++) /* entries have the order of the configuration */
-        rd_contacts_admit(m, &c->peers[i]);
+        rd_contacts_admit(m, c->peers[i].name, c->peers[i].public_key, &c->peers[i].address);
     m->book.self = m->book.count++;
     struct rd_node *self = &m->book.nodes[m->book.self];
     memcpy(self->name, c->node, sizeof self->name);

@@ -47,7 +47,7 @@ void rd_discovered_load(struct rd_members *m) {
         rd_say(m->host, "%s; ignoring it", err.text);
     if (rc < 0 || members.incarnation != m->roster.incarnation)
         return;
-    for (size_t i = 0; i < members.count; i++)
-        if (rd_book_find(&m->book, members.records[i].name) == m->book.count)
-            rd_contacts_admit_record(m, &members.records[i]);
+    for (const struct rd_record *r = members.records; r < members.records + members.count; r++)
+        if (rd_book_find(&m->book, r->name) == m->book.count)
+            rd_contacts_admit(m, r->name, r->public_key, &r->address);
 }

@@ -28,11 +28,11 @@ static bool parse(struct esdb_text object, struct rd_invitation *out) {
     out->has_secret = rd_json_string(object, "secret_key", text, sizeof text);
     bool good = !out->has_secret || rd_key_parse(text, seed);
     crypto_sign_seed_keypair(out->guest.public_key, out->guest.secret_key, seed);
-    return good && rd_json_number(object, "esdb_invitation", &format) && format == 1 &&
+    return good && es_json_number(object, "esdb_invitation", &format) && format == 1 &&
            rd_json_string(object, "node", out->node, sizeof out->node) && rd_is_name(out->node) &&
            rd_json_string(object, "store_id", text, sizeof text) && es_uuid_parse(text, out->store_id) &&
-           rd_json_number(object, "election_timeout_ms", &out->election_timeout_ms) &&
-           rd_json_number(object, "heartbeat_ms", &out->heartbeat_ms) && rd_roster_parse(object, &out->roster);
+           es_json_number(object, "election_timeout_ms", &out->election_timeout_ms) &&
+           es_json_number(object, "heartbeat_ms", &out->heartbeat_ms) && rd_roster_parse(object, &out->roster);
 }
 
 int rd_invitation_load(const char *file, struct rd_invitation *out, struct esdb_error *err) {

@@ -75,8 +75,8 @@ bool rd_is_restored(const struct rd_members *m); /* the cluster was formed from 
 void rd_contacts_open(struct rd_members *m);
 void rd_contacts_configure(struct rd_members *m); /* enters the configured nodes */
 /* Enters a node that this host trusts. The leader makes it a member when it connects. */
-void rd_contacts_admit(struct rd_members *m, const struct rd_peer_config *p);
-void rd_contacts_admit_record(struct rd_members *m, const struct rd_record *record);
+void rd_contacts_admit(struct rd_members *m, const char *name, const unsigned char key[RD_KEY_SIZE],
+                       const struct rd_address *address);
 /* Adds an address at which a peer may be found. */
 void rd_contacts_hint(struct rd_members *m, size_t peer, const struct rd_address *address);
 void rd_contacts_changed(struct rd_members *m);        /* the roster has: updates, saves and sends the book */

@@ -156,10 +156,6 @@ bool rd_json_string(struct esdb_text object, const char *key, char *out, size_t 
     return true;
 }
 
-bool rd_json_number(struct esdb_text object, const char *key, uint64_t *out) {
-    return es_digits_parse(fmt_json_get(object, key), out);
-}
-
 bool rd_json_is_true(struct esdb_text object, const char *key) {
     struct esdb_text value;
     return fmt_json_find(object, key, &value) && value.at[0] == 't';
@@ -187,7 +183,7 @@ static bool read_invitation(struct esdb_text object, struct rd_record *out) {
         if (strcmp(state, invitation_states[s]) == 0)
             out->invitation = s;
     return read_key(object, "invitation_key", out->invitation_key) &&
-           rd_json_number(object, "expires_us", &out->expires_us);
+           es_json_number(object, "expires_us", &out->expires_us);
 }
 
 static bool read_record(struct esdb_text object, struct rd_record *out) {
@@ -250,5 +246,5 @@ void rd_roster_apply_removals(struct rd_roster *r, struct esdb_text data) {
 
 bool rd_roster_parse(struct esdb_text object, struct rd_roster *out) {
     *out = (struct rd_roster){.incarnation = read_incarnation(object, "incarnation")};
-    return out->incarnation != 0 && rd_json_number(object, "version", &out->version) && rd_roster_apply(out, object);
+    return out->incarnation != 0 && es_json_number(object, "version", &out->version) && rd_roster_apply(out, object);
 }

@@ -67,7 +67,6 @@ void rd_roster_put_event(const struct rd_roster *r, struct es_buffer *out);
 struct esdb_text rd_json_object(struct esdb_text text, char room[RD_ROSTER_TEXT_MAX]);
 /* Return false if the member is missing, of another type, or too long. */
 bool rd_json_string(struct esdb_text object, const char *key, char *out, size_t room);
-bool rd_json_number(struct esdb_text object, const char *key, uint64_t *out);
 bool rd_json_is_true(struct esdb_text object, const char *key);
 
 /* Applies the data of an event. False: it lists no nodes, is invalid, or is of another incarnation; nothing was changed. */

@@ -48,7 +48,7 @@ static int take_record(struct rd_inbox *in, struct rd_channel *channel, const un
 /* Completes the pending record as far as possible. Returns its size if it is complete, otherwise 0. */
 static int complete_record(struct rd_inbox *in, const unsigned char **at, size_t *len, struct esdb_error *err) {
     size_t want = in->record.len < RD_RECORD_HEADER ? RD_RECORD_HEADER : rd_record_size(in->record.at);
-    while (in->record.len<want && * len> 0) {
+    while (*len != 0 && in->record.len < want) {
         size_t n = want - in->record.len < *len ? want - in->record.len : *len;
         if (es_buffer_add(&in->record, *at, n) < 0)
             return -ENOMEM;

@@ -23,6 +23,10 @@ struct rd_address rd_host_of(const struct sockaddr *a) {
     return out;
 }
 
+bool rd_is_wildcard(const struct rd_address *a) {
+    return strcmp(a->host, "0.0.0.0") == 0 || strcmp(a->host, "::") == 0;
+}
+
 struct rd_lookup {
     struct rd_address address;
     uv_async_t *wake; /* NULL: abandoned, to be freed by the thread */

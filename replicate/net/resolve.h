@@ -15,6 +15,8 @@ int rd_resolve(const struct rd_address *a, int type, int flags, struct addrinfo 
 /* Returns the numeric host, or "?", with port 0. An IPv4 address that is mapped to IPv6 is shown as IPv4. */
 struct rd_address rd_host_of(const struct sockaddr *a);
 
+bool rd_is_wildcard(const struct rd_address *a);
+
 struct rd_lookup;
 
 /* Looks up the addresses of a TCP port. `wake` is signalled when rd_lookup_take can return the result. Returns 0 or

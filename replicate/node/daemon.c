@@ -6,10 +6,12 @@
 #include <stdlib.h>
 
 #include "libcore/base/error.h"
+#include "libcore/replica/replica.h"
 
 #define HOUSEKEEPING_MS 50
-#define LEAVE_MS 2000  /* how long a leader that shuts down waits for a successor */
-#define STUCK_MS 10000 /* how long replaced segments stay open for a follower that makes no progress */
+#define SCRUB_RATE (64u << 20) /* bytes per second: barely noticeable, and 1 TB in less than five hours */
+#define LEAVE_MS 2000          /* how long a leader that shuts down waits for a successor */
+#define STUCK_MS 10000         /* how long replaced segments stay open for a follower that makes no progress */
 
 /* ---- shutdown ---- */
 
@@ -72,35 +74,34 @@ static void begin_sync(struct rd_daemon *d) {
 
 /* ---- actions of the driver ---- */
 
-static void notify_manager(const struct rd_members *m) {
-    char text[160];
-    if (m->host->leads)
-        snprintf(text, sizeof text, "STATUS=leader in term %llu%s", (unsigned long long)m->host->term,
-                 m->host->ready ? "" : ", not ready yet");
+static void announce_role(struct rd_daemon *d) {
+    struct rd_host *host = &d->host;
+    unsigned long long term = host->term;
+    char status[160];
+    if (host->leads)
+        snprintf(status, sizeof status, "STATUS=leader in term %llu%s", term, host->ready ? "" : ", not ready yet");
     else
-        snprintf(text, sizeof text, "STATUS=%s %s in term %llu", m->host->leader ? "following" : "no",
-                 rd_leader_name(m, "leader"), (unsigned long long)m->host->term);
-    m->host->options->notify(text);
+        snprintf(status, sizeof status, "STATUS=%s %s in term %llu", host->leader ? "following" : "no",
+                 rd_leader_name(&d->members, "leader"), term);
+    if (host->leader == 0)
+        rd_say(host, "no known leader in term %llu", term);
+    else if (!host->leads || host->ready)
+        rd_say(host, "%s", status + FMT_LEN("STATUS="));
+    d->counted.elections += host->ready;
+    rd_observe_role(&d->members);
+    if (!host->stopping)
+        host->options->notify(status);
 }
 
 static void new_role(struct rd_daemon *d, const struct rep_action *a) {
-    bool changed = a->leader != d->host.leader || a->term != d->host.term || a->ready != d->host.ready;
-    d->host.term = a->term;
-    d->host.leader = a->leader;
-    d->host.leads = a->leads;
-    d->host.ready = a->ready;
-    d->counted.elections += changed && a->leads && a->ready;
-    if (changed && a->leads && a->ready)
-        rd_say(&d->host, "leader in term %llu", (unsigned long long)a->term);
-    else if (changed && !a->leads && a->leader != 0)
-        rd_say(&d->host, "following %s in term %llu", rd_member_name(&d->members, a->leader),
-               (unsigned long long)a->term);
-    else if (changed && a->leader == 0)
-        rd_say(&d->host, "no known leader in term %llu", (unsigned long long)a->term);
+    struct rd_host *host = &d->host;
+    bool changed = a->leader != host->leader || a->term != host->term || a->ready != host->ready;
+    host->term = a->term;
+    host->leader = a->leader;
+    host->leads = a->leads;
+    host->ready = a->ready;
     if (changed)
-        rd_observe_role(&d->members);
-    if (changed && !d->host.stopping)
-        notify_manager(&d->members);
+        announce_role(d);
     rd_requests_role(&d->requests);
     rd_reads_role(&d->reads);
 }
@@ -213,7 +214,7 @@ static void seal_done(uv_work_t *work, int status) {
 
 static void scrub_work(void *context) {
     struct rd_daemon *d = context;
-    d->scrub_code = rd_log_scrub(d->host.store, &d->scrub_stop, &d->scrub_error);
+    d->scrub_code = es_scrub(d->host.store, SCRUB_RATE, &d->scrub_stop, &d->scrub_error);
     d->scrub_done = true;
 }
 

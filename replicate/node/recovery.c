@@ -9,6 +9,7 @@
 
 #include "format/system_streams.h"
 #include "libcore/base/error.h"
+#include "libcore/base/number.h"
 #include "replicate/common/name_list.h"
 #include "replicate/discovery/sightings.h"
 #include "replicate/net/call.h"
@@ -128,8 +129,8 @@ static bool parse_end(const char *reply, struct log_end *out) {
     const struct esdb_text object = rd_json_object(fmt_text(reply), room);
     out->has_leader = rd_json_is_true(object, "has_leader");
     out->needs_caller = rd_json_is_true(object, "needs_caller");
-    return rd_json_number(object, "incarnation", &out->incarnation) && rd_json_number(object, "term", &out->term) &&
-           rd_json_number(object, "index", &out->index);
+    return es_json_number(object, "incarnation", &out->incarnation) && es_json_number(object, "term", &out->term) &&
+           es_json_number(object, "index", &out->index);
 }
 
 static int check_survivor(struct rd_members *m, const struct rd_node *node) {

@@ -30,8 +30,7 @@ struct membership {
 struct rd_log {
     struct es_replica *replica;
     struct es_replica_syncer *syncer;
-    struct rep_past *past; /* result of rd_log_start; freed by the next call of any function */
-    size_t past_count, past_capacity;
+    struct es_buffer past;     /* struct rep_past: the result of rd_log_start */
     struct es_buffer payloads; /* in past */
     struct es_buffer pending;  /* struct membership, by index */
     struct es_buffer read;
@@ -85,17 +84,11 @@ int rd_log_open(const char *path, const unsigned char store_id[16], struct rd_lo
     return 0;
 }
 
-static void forget_past(struct rd_log *l) {
-    free(l->past);
-    l->past = NULL;
-    l->past_count = l->past_capacity = 0;
-    es_buffer_release(&l->payloads);
-}
-
 void rd_log_close(struct rd_log *l) {
     if (!l)
         return;
-    forget_past(l);
+    es_buffer_release(&l->past);
+    es_buffer_release(&l->payloads);
     es_buffer_release(&l->pending);
     es_buffer_release(&l->read);
     esdb_close(l->sealer);
@@ -240,6 +233,13 @@ static bool settle(struct rd_log *l, uint64_t committed) {
     return true;
 }
 
+static uint64_t file_size(const esdb *db, uint64_t segment) {
+    char name[ES_NAME_SIZE];
+    struct stat st;
+    es_segment_name(segment, ES_NAME_LOG, name);
+    return es_fstatat(db->log, name, &st) == 0 ? (uint64_t)st.st_size : 0;
+}
+
 /* Finds the first frame for the driver to remember: about `trail` bytes of segments before the committed frame. */
 static uint64_t trail_first(struct rd_log *l, uint64_t committed, uint64_t trail) {
     esdb *db = es_replica_db(l->replica);
@@ -250,15 +250,16 @@ static uint64_t trail_first(struct rd_log *l, uint64_t committed, uint64_t trail
     while (count > 0 && names[count - 1] > committed)
         count--;
     for (size_t i = count; i > 0 && names[i - 1] > first; i--) {
-        char name[ES_NAME_SIZE];
-        struct stat st;
-        es_segment_name(names[i - 1], ES_NAME_LOG, name);
-        bytes += es_fstatat(db->log, name, &st) == 0 ? (uint64_t)st.st_size : 0;
+        bytes += file_size(db, names[i - 1]);
         if (bytes >= trail)
             first = names[i - 1];
     }
     free(names);
     return first;
+}
+
+static size_t past_count(const struct rd_log *l) {
+    return l->past.len / sizeof(struct rep_past);
 }
 
 static int add_past(void *context, const struct fmt_frame *f, const unsigned char *payload, size_t len) {
@@ -270,44 +271,34 @@ static int add_past(void *context, const struct fmt_frame *f, const unsigned cha
     }
     if (f->index < l->past_first)
         return 0;
-    if (fmt_frame_is_hole(f) || f->index != l->past_first + l->past_count) { /* start after the compacted part */
+    if (fmt_frame_is_hole(f) || f->index != l->past_first + past_count(l)) { /* start after the compacted part */
         l->past_first = fmt_frame_is_hole(f) ? f->index + 1 : f->index;
-        l->past_count = 0;
-        l->payloads.len = 0;
+        l->past.len = l->payloads.len = 0;
     }
     if (fmt_frame_is_hole(f))
         return 0;
-    if (l->past_count == l->past_capacity) {
-        size_t room = l->past_capacity ? l->past_capacity * 2 : 1024;
-        struct rep_past *more = realloc(l->past, room * sizeof *more);
-        if (!more)
-            return -ENOMEM;
-        l->past = more;
-        l->past_capacity = room;
-    }
-    bool membership = f->kind == FMT_FRAME_CONFIGURATION;
-    l->past[l->past_count++] = (struct rep_past){.term = f->term, .kind = f->kind, .payload_len = membership ? len : 0};
-    return membership ? es_buffer_add(&l->payloads, payload, len) : 0;
+    const struct rep_past past = {.term = f->term, .kind = f->kind, .payload_len = len};
+    int rc = es_buffer_add(&l->past, &past, sizeof past);
+    return rc < 0 ? rc : es_buffer_add(&l->payloads, payload, len);
 }
 
 /* Fills past, and pending with memberships missing in raft/state. */
 static int walk_past(struct rd_log *l, uint64_t first, struct esdb_error *err) {
     const struct es_raft_state *s = es_replica_state(l->replica);
     uint64_t known = s->committed + 1;
-    forget_past(l);
-    l->pending.len = 0;
+    l->past.len = l->payloads.len = l->pending.len = 0;
     l->past_first = first;
     int rc = es_replica_walk(l->replica, known < first ? known : first, add_past, l, err);
     if (rc < 0)
         return es_fail(err, rc, "the log's trail");
-    if (l->past_count == 0) /* the log is empty, or ends with a hole */
+    if (past_count(l) == 0) /* the log is empty, or ends with a hole */
         l->past_first = es_replica_last(l->replica) + 1;
-    size_t at = 0;
-    for (size_t i = 0; i < l->past_count; i++) {
-        if (l->past[i].kind != FMT_FRAME_CONFIGURATION)
+    struct rep_past *past = (struct rep_past *)(void *)l->past.at;
+    for (size_t i = 0, at = 0; i < past_count(l); i++) {
+        if (past[i].kind != FMT_FRAME_CONFIGURATION)
             continue;
-        l->past[i].payload = l->payloads.at + at;
-        at += l->past[i].payload_len;
+        past[i].payload = l->payloads.at + at;
+        at += past[i].payload_len;
     }
     return 0;
 }
@@ -334,8 +325,8 @@ int rd_log_start(struct rd_log *l, uint64_t trail, struct rep_start *out, struct
                               .configuration = s->configuration,
                               .configuration_len = s->configuration_len,
                               .first = l->past_first,
-                              .past = l->past,
-                              .past_count = l->past_count};
+                              .past = (const struct rep_past *)(void *)l->past.at,
+                              .past_count = past_count(l)};
     return 0;
 }
 
@@ -390,12 +381,6 @@ esdb *rd_log_db(const struct rd_log *l) {
     return es_replica_db(l->replica);
 }
 
-#define SCRUB_RATE (64u << 20) /* bytes per second: barely noticeable, and 1 TB in less than five hours */
-
-int rd_log_scrub(const char *path, const _Atomic bool *stop, struct esdb_error *err) {
-    return es_scrub(path, SCRUB_RATE, stop, err);
-}
-
 bool rd_log_look(void *log, uint64_t index, struct rep_frame *out) {
     struct rd_log *l = log;
     struct es_replica_frame f;
@@ -417,10 +402,7 @@ uint64_t rd_log_behind(struct rd_log *l, uint64_t index) {
     while (count > 0 && names[count - 1] > end.mark.segment)
         count--;
     for (size_t i = count; i > 0; i--) {
-        char name[ES_NAME_SIZE];
-        struct stat st;
-        es_segment_name(names[i - 1], ES_NAME_LOG, name);
-        bytes += i == count ? end.mark.end_offset : es_fstatat(db->log, name, &st) == 0 ? (uint64_t)st.st_size : 0;
+        bytes += i == count ? end.mark.end_offset : file_size(db, names[i - 1]);
         if (names[i - 1] <= index) /* it contains that frame */
             break;
     }

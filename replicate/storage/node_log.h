@@ -75,9 +75,6 @@ void rd_log_lacks(struct rd_log *l, uint64_t *segment, struct es_part_begin *out
 int rd_log_install(struct rd_log *l, const struct es_part *parts, size_t count, struct esdb_error *err);
 esdb *rd_log_db(const struct rd_log *l);
 
-/* Runs in another thread: reads the whole log slowly, until *stop is set. ESDB_ECORRUPT: the text names the place. */
-int rd_log_scrub(const char *path, const _Atomic bool *stop, struct esdb_error *err);
-
 /* Runs in another thread, one call at a time: syncs everything written, up to *upto. */
 int rd_log_sync(struct rd_log *l, uint64_t *upto, struct esdb_error *err);
 
