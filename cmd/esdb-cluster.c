@@ -115,10 +115,9 @@ static const char *action_names(unsigned with, const char *conjunction) {
         if ((actions[i].options & with) != with)
             continue;
         left--;
-        len += (size_t)snprintf(list + len, sizeof list - len, "%s%s", actions[i].name,
-                                left > 1    ? ", "
-                                : left == 1 ? conjunction
-                                            : "");
+        const char *separator = left > 1 ? ", " : conjunction;
+
+        len += (size_t)snprintf(list + len, sizeof list - len, "%s%s", actions[i].name, left > 0 ? separator : "");
     }
     return list;
 }

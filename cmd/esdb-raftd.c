@@ -36,8 +36,8 @@ static const struct es_option options[] = {
      .flags = ES_NEWER},
     {0, "join", "FILE", "join with an invitation from esdb-cluster invite; creates configuration and key", OPT_JOIN,
      .flags = ES_NEWER},
-    {0, "listen", "HOST:PORT", "with --join: the address for a new configuration; default " LISTEN,
-     OPT_LISTEN, .flags = ES_NEWER},
+    {0, "listen", "HOST:PORT", "with --join: the address for a new configuration; default " LISTEN, OPT_LISTEN,
+     .flags = ES_NEWER},
     {0, "rejoin", NULL, "start over: set the store aside and fetch everything from the other nodes", .id = OPT_REJOIN},
     {0, "recover", NULL, "continue with this node's log after the majority is lost for good", OPT_RECOVER,
      .flags = ES_NEWER},
@@ -88,26 +88,22 @@ static void alive(void) {
     cmd_notify_alive(&timeout_ms);
 }
 
-static int keygen(const char *file) {
-    struct rd_identity id;
-    struct esdb_error err = {0};
-    char text[RD_KEY_TEXT_SIZE];
-    int rc = rd_key_create(file, &id, &err);
-
-    if (rc < 0)
-        return cmd_report(rc, &err);
-    rd_key_print(id.public_key, text);
-    rd_identity_release(&id);
-    cmd_out_printf(cmd_stdout(), "%s\n", text);
-    return 0;
-}
-
-static int check_only(const struct rd_identity *id) {
+static int print_key(const struct rd_identity *id) {
     char text[RD_KEY_TEXT_SIZE];
 
     rd_key_print(id->public_key, text);
     cmd_out_printf(cmd_stdout(), "%s\n", text);
     return 0;
+}
+
+static int keygen(const char *file) {
+    struct rd_identity id;
+    struct esdb_error err = {0};
+    int rc = rd_key_create(file, &id, &err);
+    int status = rc < 0 ? cmd_report(rc, &err) : print_key(&id);
+
+    rd_identity_release(&id);
+    return status;
 }
 
 /* What the options request. */
@@ -145,7 +141,7 @@ static int check_invited(const struct request *r, const struct rd_invitation *in
         cmd_message("%s: already exists, with another address than --listen; change listen there", r->file);
     else
         return 0;
-    return 2;
+    return ES_EXIT_USAGE;
 }
 
 /* Loads configuration and key. With an invitation, creates them if they are missing. Returns an exit status. */
@@ -159,10 +155,10 @@ static int load(const struct request *r, const struct rd_invitation *invitation,
         status = check_invited(r, invitation, config);
     if (status != 0)
         return status;
-    if (rc == 0)
-        rc = (invitation || (config->join_secret_file[0] && !r->check)) && !exists(config->key_file)
-                 ? rd_key_create(config->key_file, id, &err)
-                 : rd_key_load(config->key_file, id, &err);
+    if (rc == 0 && (invitation || (config->join_secret_file[0] && !r->check)) && !exists(config->key_file))
+        rc = rd_key_create(config->key_file, id, &err);
+    else if (rc == 0)
+        rc = rd_key_load(config->key_file, id, &err);
     if (rc == 0)
         rc = rd_config_check_key(config, id->public_key, &err);
     if (rc == 0 && r->check && rd_config_secret_file(config))
@@ -188,7 +184,7 @@ static int run(const struct request *r, const struct rd_invitation *invitation, 
     int status = load(r, invitation, &config, id);
 
     if (status != 0 || r->check)
-        return status ? status : check_only(id);
+        return status ? status : print_key(id);
     if (!cmd_store_given() && config.store[0])
         cmd_set_store(config.store);
     status = cmd_store_path(&o.store);
@@ -214,7 +210,7 @@ static int run_with_key(struct request r) {
 
     if (!id) {
         cmd_message("cannot allocate secure memory for the key");
-        return 1;
+        return ES_EXIT_SYSTEM;
     }
     int status = run(&r, r.invitation ? &invitation : NULL, id);
 

@@ -27,7 +27,15 @@ struct cmd_out *cmd_cluster_alert_begin(const struct cluster_request *r) {
     if (input.fd >= 0)
         return &input;
     cmd_message("cannot create the input of %s: %s", r->command[0], strerror(errno));
-    exit(1);
+    exit(ES_EXIT_SYSTEM);
+}
+
+void cmd_cluster_print_record(struct cmd_out *out, struct es_buffer *record) {
+    es_put_end(record);
+    if (es_buffer_check(record) != 0)
+        exit(cmd_report(-ENOMEM, NULL));
+    cmd_out_stored_json(out, es_buffer_text(record));
+    cmd_out_text(out, "\n");
 }
 
 /* Returns 0 or -errno. */

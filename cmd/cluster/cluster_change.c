@@ -7,7 +7,9 @@
 #include <unistd.h>
 
 #include "cmd/cluster/cluster_actions.h"
+#include "cmd/cluster/cluster_view.h"
 #include "format/system_streams.h"
+#include "format/text/json_path.h"
 
 #define TRANSFER_AGAIN_MS 1000u
 #define AGAIN_MS 50
@@ -27,9 +29,9 @@ static int ask_node(esdb *db, const char *what, const char *node, char **answer,
 }
 
 static bool is_leader(esdb *db, const char *node) {
-    char *answer = NULL, ending[300];
-    snprintf(ending, sizeof ending, "\"leader\":\"%s\"}", node);
-    bool leads = esdb_cluster_ask(db, "leader json", &answer, NULL) == 0 && strstr(answer, ending);
+    char *answer = NULL;
+    bool leads = esdb_cluster_ask(db, "leader json", &answer, NULL) == 0 &&
+                 fmt_json_string_equal(fmt_json_get(fmt_text(answer), "leader"), fmt_text(node));
 
     free(answer);
     return leads;
@@ -59,7 +61,7 @@ int cmd_cluster_transfer(esdb *db, const struct cluster_request *r) {
                 cmd_message(
                     "timed out: %s is not the leader yet; see esdb-cluster status, or run this command on the leader",
                     node);
-                return 6;
+                return ES_EXIT_UNAVAILABLE;
             }
         }
     }
@@ -87,17 +89,15 @@ static int wait_member(esdb *db, const char *node, bool add, uint64_t timeout_ms
         if (done)
             return 0;
         if (es_monotonic_ms() >= end)
-            return rc < 0 ? cmd_report(rc, &err) : 6;
+            return rc < 0 ? cmd_report(rc, &err) : ES_EXIT_UNAVAILABLE;
         poll(NULL, 0, AGAIN_MS);
     }
 }
 
 /* Changes are requested with an event, which is replicated to all nodes and carried out by the leader. */
-static int append(esdb *db, const char *type, const char *data, int64_t expected, struct esdb_error *err) {
-    const struct esdb_new_event e = {.stream_id = fmt_text(FMT_CLUSTER_STREAM),
-                                     .event_type = fmt_text(type),
-                                     .data = fmt_text(data),
-                                     .system = true};
+static int append(esdb *db, const char *type, struct esdb_text data, int64_t expected, struct esdb_error *err) {
+    const struct esdb_new_event e = {
+        .stream_id = fmt_text(FMT_CLUSTER_STREAM), .event_type = fmt_text(type), .data = data, .system = true};
     struct esdb_receipt receipt;
     esdb_batch *batch = NULL;
     int rc = esdb_batch_open(&batch);
@@ -113,11 +113,10 @@ static int append(esdb *db, const char *type, const char *data, int64_t expected
 }
 
 static int change(esdb *db, bool add, const struct cluster_request *r) {
-    static const char format[] = "{\"name\":\"%s\"}";
     const char *node = r->operands[0];
     uint64_t end = es_monotonic_ms() + r->timeout_ms;
     struct esdb_error err = {0};
-    char *answer, data[sizeof format + 256];
+    char *answer;
     int rc;
 
     while ((rc = ask_node(db, add ? "node" : "leave", node, &answer, &err)) == ESDB_EUNAVAILABLE &&
@@ -128,8 +127,12 @@ static int change(esdb *db, bool add, const struct cluster_request *r) {
     if (rc < 0)
         return cmd_report(rc, &err);
     free(answer);
-    snprintf(data, sizeof data, format, node);
-    rc = append(db, add ? "NodeAdded" : "NodeRemoved", data, ESDB_ANY, &err);
+    struct es_buffer *data = cmd_record();
+
+    es_put_string(data, "name", node);
+    es_put_end(data);
+    if ((rc = es_buffer_check(data)) == 0)
+        rc = append(db, add ? "NodeAdded" : "NodeRemoved", es_buffer_text(data), ESDB_ANY, &err);
     if (rc < 0)
         return cmd_report(rc, &err);
     return r->wait ? wait_member(db, node, add, r->timeout_ms) : 0;
@@ -158,7 +161,7 @@ static void make_output_private(void) {
 static int carry_out(esdb *db, char *proposal, struct esdb_error *err) {
     char *output = proposal, *event = strsep(&output, "\n");
     const char *expected = strsep(&event, " "), *type = strsep(&event, " ");
-    int rc = event ? append(db, type, event, strtoll(expected, NULL, 10), err) : 0;
+    int rc = event ? append(db, type, fmt_text(event), strtoll(expected, NULL, 10), err) : 0;
 
     if (rc < 0 || !output || !output[0])
         return rc;
@@ -167,17 +170,9 @@ static int carry_out(esdb *db, char *proposal, struct esdb_error *err) {
     return 0;
 }
 
-static bool answers(esdb *db, const char *question, int code) {
-    char *answer = NULL;
-    int rc = esdb_cluster_ask(db, question, &answer, NULL);
-
-    free(answer);
-    return rc == code;
-}
-
 /* Returns whether the daemon is of version 0.1, which knows neither probes nor proposals. */
 static bool is_older(esdb *db) {
-    return answers(db, "nodes", ESDB_EUSAGE) && answers(db, "leader", 0);
+    return cmd_cluster_try(db, "nodes", NULL) == ESDB_EUSAGE && cmd_cluster_try(db, "leader", NULL) == 0;
 }
 
 static int propose(esdb *db, const char *question, uint64_t timeout_ms) {
@@ -195,12 +190,12 @@ static int propose(esdb *db, const char *question, uint64_t timeout_ms) {
             continue;
         if (rc == ESDB_EUSAGE && is_older(db)) {
             cmd_message("the running esdb-raftd is too old for this; upgrade and restart it on every node first");
-            return 2;
+            return ES_EXIT_USAGE;
         }
         if (rc != ESDB_ECONFLICT)
             return cmd_report(rc, &err);
         cmd_message("timed out: this node has not received the latest changes; try again, or run this on the leader");
-        return 6;
+        return ES_EXIT_UNAVAILABLE;
     }
 }
 

@@ -1,5 +1,6 @@
 /* cluster_check.c: esdb-cluster check. */
 #include <inttypes.h>
+#include <limits.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -9,7 +10,7 @@
 #include "cmd/cluster/cluster_alert.h"
 #include "cmd/cluster/cluster_examine.h"
 
-#define PATIENCE_MS 1000u /* an election, a reconnection or a lag that is over by then is not reported */
+#define SETTLE_MS 1000u /* an election, a reconnection or a lag that is over by then is not reported */
 #define AGAIN_MS 100
 #define WATCH_MS 2000
 
@@ -18,9 +19,11 @@ static const struct {
     int status;
     enum cmd_color color;
 } verdicts[] = {
-    [CLUSTER_HEALTHY] = {"healthy", 0, CMD_GOOD},        [CLUSTER_DEGRADED] = {"degraded", 9, CMD_WARN},
-    [CLUSTER_NO_QUORUM] = {"no_quorum", 6, CMD_BAD},     [CLUSTER_UNKNOWN] = {"unknown", 6, CMD_BAD},
-    [CLUSTER_SPLIT_BRAIN] = {"split_brain", 5, CMD_BAD},
+    [CLUSTER_HEALTHY] = {"healthy", 0, CMD_GOOD},
+    [CLUSTER_DEGRADED] = {"degraded", ES_EXIT_INCOMPLETE, CMD_WARN},
+    [CLUSTER_NO_QUORUM] = {"no_quorum", ES_EXIT_UNAVAILABLE, CMD_BAD},
+    [CLUSTER_UNKNOWN] = {"unknown", ES_EXIT_UNAVAILABLE, CMD_BAD},
+    [CLUSTER_SPLIT_BRAIN] = {"split_brain", ES_EXIT_DAMAGED, CMD_BAD},
 };
 
 #define KEEP_ONE \
@@ -85,57 +88,58 @@ static void put_text(struct cmd_out *out, const struct cluster_examination *e) {
     }
 }
 
-static void put_finding(struct cmd_out *out, const struct cluster_finding *f) {
+static void put_finding(struct es_buffer *out, const struct cluster_finding *f) {
     char advice[CLUSTER_TEXT_SIZE];
 
-    cmd_out_printf(out, "{\"kind\":\"%s\",\"nodes\":[", f->kind);
-    if (f->node)
-        cmd_out_printf(out, "\"%s\"", f->node);
-    if (f->other)
-        cmd_out_printf(out, ",\"%s\"", f->other);
-    cmd_out_text(out, "]");
-    if (f->frame)
-        cmd_out_printf(out, ",\"frame\":%" PRIu64, f->frame);
-    cmd_out_text(out, ",\"problem\":");
-    cmd_out_json(out, fmt_text(f->problem));
     get_advice(f, advice);
-    cmd_out_printf(out, ",\"advice\":\"%s\"}", advice);
+    es_put_object(out, NULL);
+    es_put_string(out, "kind", f->kind);
+    es_put_array(out, "nodes");
+    if (f->node)
+        es_put_string(out, NULL, f->node);
+    if (f->other)
+        es_put_string(out, NULL, f->other);
+    es_put_array_end(out);
+    if (f->frame)
+        es_put_number(out, "frame", f->frame);
+    es_put_string(out, "problem", f->problem);
+    es_put_string(out, "advice", advice);
+    es_put_end(out);
 }
 
 static void put_json(struct cmd_out *out, const struct cluster_examination *e) {
-    cmd_out_printf(out,
-                   "{\"verdict\":\"%s\",\"node\":\"%s\",\"leader\":\"%s\",\"term\":%" PRIu64 ",\"commit\":%" PRIu64
-                   ",\"findings\":[",
-                   verdicts[e->verdict].word, e->view.node, e->view.leader, e->view.term, e->committed);
-    for (size_t i = 0; i < e->count; i++) {
-        cmd_out_text(out, i ? "," : "");
-        put_finding(out, &e->findings[i]);
-    }
-    cmd_out_text(out, "],\"nodes\":[");
+    struct es_buffer *record = cmd_record();
+
+    es_put_string(record, "verdict", verdicts[e->verdict].word);
+    es_put_string(record, "node", e->view.node);
+    es_put_string(record, "leader", e->view.leader);
+    es_put_number(record, "term", e->view.term);
+    es_put_number(record, "commit", e->committed);
+    es_put_array(record, "findings");
+    for (size_t i = 0; i < e->count; i++)
+        put_finding(record, &e->findings[i]);
+    es_put_array_end(record);
+    es_put_array(record, "nodes");
     for (size_t i = 0; i < e->view.count; i++) {
-        cmd_out_text(out, i ? ",{" : "{");
-        cmd_cluster_put_node(out, &e->view.nodes[i]);
-        cmd_out_text(out, "}");
+        es_put_object(record, NULL);
+        cmd_cluster_put_node(record, &e->view.nodes[i]);
+        es_put_end(record);
     }
-    cmd_out_text(out, "]}\n");
+    es_put_array_end(record);
+    cmd_cluster_print_record(out, record);
 }
 
 /* A daemon that waits for its peers has created only this directory. */
 static bool is_awaited(const char *path) {
-    size_t room = strlen(path) + sizeof "/raft";
-    char *raft = cmd_alloc(room);
+    char raft[PATH_MAX];
 
-    snprintf(raft, room, "%s/raft", path);
-    bool exists = access(raft, F_OK) == 0;
-
-    free(raft);
-    return exists;
+    return snprintf(raft, sizeof raft, "%s/raft", path) < PATH_MAX && access(raft, F_OK) == 0;
 }
 
-static int examine_patiently(esdb *db, struct cluster_examination *e, struct esdb_error *err) {
+static int examine_until_settled(esdb *db, struct cluster_examination *e, struct esdb_error *err) {
     int rc;
 
-    e->until = es_monotonic_ms() + (e->timeout_ms < PATIENCE_MS ? e->timeout_ms : PATIENCE_MS);
+    e->until = es_monotonic_ms() + (e->timeout_ms < SETTLE_MS ? e->timeout_ms : SETTLE_MS);
     while ((rc = cmd_cluster_examine(db, e, err)) == 0 && es_monotonic_ms() + AGAIN_MS < e->until &&
            (e->verdict == CLUSTER_DEGRADED || e->verdict == CLUSTER_NO_QUORUM))
         poll(NULL, 0, AGAIN_MS);
@@ -158,7 +162,7 @@ static int examine(const char *path, bool existed, struct cluster_examination *e
         return 0;
     }
     if (rc == 0) {
-        rc = examine_patiently(db, e, &err);
+        rc = examine_until_settled(db, e, &err);
         esdb_close(db);
     }
     if (rc != ESDB_EUNAVAILABLE)

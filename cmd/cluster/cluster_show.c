@@ -29,9 +29,10 @@ int cmd_cluster_members(esdb *db, const struct cluster_request *r) {
 
 static void put_health(struct cmd_out *out, const struct cluster_node *n) {
     bool healthy = strcmp(n->state, "healthy") == 0;
+    enum cmd_color trouble = strcmp(n->state, "failed") == 0 ? CMD_BAD : CMD_WARN;
 
     cmd_out_printf(out, "%-16s ", n->name);
-    cmd_out_color(out, healthy ? CMD_GOOD : strcmp(n->state, "failed") == 0 ? CMD_BAD : CMD_WARN);
+    cmd_out_color(out, healthy ? CMD_GOOD : trouble);
     cmd_out_printf(out, "%-8s", n->state);
     cmd_out_color(out, CMD_PLAIN);
     cmd_out_text(out, " ");
@@ -45,24 +46,27 @@ static void put_health(struct cmd_out *out, const struct cluster_node *n) {
     cmd_out_text(out, "\n");
 }
 
+static void put_json(const struct cluster_node *n) {
+    struct es_buffer *record = cmd_record();
+
+    cmd_cluster_put_node(record, n);
+    cmd_print_record(record);
+}
+
 int cmd_cluster_health(esdb *db, const struct cluster_request *r) {
     struct esdb_error err = {0};
     struct cluster_view v;
-    struct cmd_out *out = cmd_stdout();
     int rc = cmd_cluster_view(db, &v, &err), status = 0;
 
     if (rc < 0)
         return cmd_report(rc, &err);
     for (const struct cluster_node *n = v.nodes; n < v.nodes + v.count; n++) {
         if (strcmp(n->state, "healthy") != 0)
-            status = 9;
-        if (!r->json) {
-            put_health(out, n);
-            continue;
-        }
-        cmd_out_text(out, "{");
-        cmd_cluster_put_node(out, n);
-        cmd_out_text(out, "}\n");
+            status = ES_EXIT_INCOMPLETE;
+        if (r->json)
+            put_json(n);
+        else
+            put_health(cmd_stdout(), n);
     }
     return status;
 }

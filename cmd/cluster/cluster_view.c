@@ -50,15 +50,21 @@ int cmd_cluster_fail(struct esdb_error *err, int code, const char *text) {
     return code;
 }
 
+int cmd_cluster_try(esdb *db, const char *question, struct esdb_error *err) {
+    char *answer = NULL;
+    int rc = esdb_cluster_ask(db, question, &answer, err);
+
+    free(answer);
+    return rc;
+}
+
 static int ask(esdb *db, const char *question, struct cluster_view *out, struct esdb_error *err) {
     char *answer;
     int rc = esdb_cluster_ask(db, question, &answer, err);
 
-    if (rc == ESDB_EUSAGE && esdb_cluster_ask(db, "leader", &answer, NULL) == 0) {
-        free(answer);
+    if (rc == ESDB_EUSAGE && cmd_cluster_try(db, "leader", NULL) == 0)
         return cmd_cluster_fail(err, rc,
                                 "the running esdb-raftd is too old to probe; upgrade it, or ask on another node");
-    }
     if (rc < 0)
         return rc;
     if (!parse(answer, out))
@@ -93,12 +99,16 @@ int cmd_cluster_probe(esdb *db, uint64_t timeout_ms, const char *name, uint64_t 
     return rc;
 }
 
-void cmd_cluster_put_node(struct cmd_out *out, const struct cluster_node *n) {
-    cmd_out_printf(out, "\"node\":\"%s\",\"state\":\"%s\",\"condition\":\"%s\",\"problem\":", n->name, n->state,
-                   n->condition);
-    cmd_out_json(out, fmt_text(cmd_cluster_is(n, "ok") ? "" : n->problem));
-    cmd_out_printf(out, ",\"failures\":%" PRIu64 ",\"membership\":\"%s\"", n->failures, n->membership);
-    if (cmd_cluster_answers(n))
-        cmd_out_printf(out, ",\"leads\":%s,\"commit\":%" PRIu64 ",\"older_version\":%s", n->leads ? "true" : "false",
-                       n->committed, n->older ? "true" : "false");
+void cmd_cluster_put_node(struct es_buffer *out, const struct cluster_node *n) {
+    es_put_string(out, "node", n->name);
+    es_put_string(out, "state", n->state);
+    es_put_string(out, "condition", n->condition);
+    es_put_string(out, "problem", cmd_cluster_is(n, "ok") ? "" : n->problem);
+    es_put_number(out, "failures", n->failures);
+    es_put_string(out, "membership", n->membership);
+    if (!cmd_cluster_answers(n))
+        return;
+    es_put_bool(out, "leads", n->leads);
+    es_put_number(out, "commit", n->committed);
+    es_put_bool(out, "older_version", n->older);
 }

@@ -35,6 +35,9 @@ struct cluster_view {
 
 /* Each returns a code. ESDB_EUSAGE: the store is not replicated, or its daemon is too old to probe. */
 
+/* Returns the code with which the daemon answers a question. */
+int cmd_cluster_try(esdb *db, const char *question, struct esdb_error *err);
+
 /* Returns the results of the periodic probes. */
 int cmd_cluster_view(esdb *db, struct cluster_view *out, struct esdb_error *err);
 /* Probes all nodes now. */
@@ -64,7 +67,7 @@ static inline bool cmd_cluster_answers(const struct cluster_node *n) {
     return n->incarnation != 0 && !cmd_cluster_is(n, "other_incarnation");
 }
 
-/* Prints the members of a node's JSON object, without braces. */
-void cmd_cluster_put_node(struct cmd_out *out, const struct cluster_node *n);
+/* Adds the members that describe a node to a JSON object. */
+void cmd_cluster_put_node(struct es_buffer *out, const struct cluster_node *n);
 
 #endif

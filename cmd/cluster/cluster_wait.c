@@ -24,17 +24,6 @@ static int ask_older(esdb *db, struct esdb_error *err) {
     return rc;
 }
 
-/* Waits for the daemon only briefly: --rejoin may have put another store in the place of the one that is open. */
-static int find_daemon(esdb *db, struct esdb_error *err) {
-    char *answer = NULL;
-
-    esdb_set_lock_timeout(db, ROUND_MS);
-    int rc = esdb_cluster_ask(db, "leader", &answer, err);
-
-    free(answer);
-    return rc;
-}
-
 /* Returns 0 if the cluster is healthy. */
 static int ask_health(const char *path, uint64_t left_ms, struct esdb_error *err) {
     static struct cluster_examination e = {.scope = CLUSTER_VOTERS};
@@ -48,7 +37,8 @@ static int ask_health(const char *path, uint64_t left_ms, struct esdb_error *err
     }
     if (rc < 0)
         return rc;
-    if ((rc = find_daemon(db, err)) < 0) {
+    esdb_set_lock_timeout(db, ROUND_MS); /* briefly: --rejoin may have put another store in the place of this one */
+    if ((rc = cmd_cluster_try(db, "leader", err)) < 0) {
         esdb_close(db);
         return rc;
     }

@@ -20,7 +20,8 @@ static int watch_leader(esdb *db, const struct cluster_request *r, struct watche
     struct esdb_error err = {0};
     char *answer = NULL;
     int rc = esdb_cluster_ask(db, r->json ? "leader json" : "leader", &answer, &err), status = 0;
-    const char *now = rc == 0 ? answer : r->json ? "{\"daemon\":false}\n" : "no daemon\n";
+    const char *no_daemon = r->json ? "{\"daemon\":false}\n" : "no daemon\n";
+    const char *now = rc == 0 ? answer : no_daemon;
 
     if (rc < 0 && rc != ESDB_EUNAVAILABLE)
         return cmd_report(rc, &err);
@@ -39,13 +40,16 @@ static int report(const struct cluster_request *r, const struct cluster_node *n,
     bool explains = !cmd_cluster_is(n, "ok") && strcmp(n->state, "removed") != 0;
 
     if (r->json) {
-        cmd_out_text(out, "{");
-        cmd_cluster_put_node(out, n);
-        cmd_out_printf(out, ",\"previous\":\"%s\"}\n", previous);
+        struct es_buffer *record = cmd_record();
+
+        cmd_cluster_put_node(record, n);
+        es_put_string(record, "previous", previous);
+        cmd_cluster_print_record(out, record);
     } else {
         bool recovered = strcmp(n->state, "healthy") == 0 && previous[0] && strcmp(previous, "unknown") != 0;
 
-        cmd_out_printf(out, "node %s %s%s", n->name, n->state, explains ? ": " : recovered ? " again" : "");
+        cmd_out_printf(out, "node %s %s%s%s", n->name, n->state, explains ? ": " : "",
+                       recovered && !explains ? " again" : "");
         cmd_out_plain(out, fmt_text(explains ? n->problem : ""));
         cmd_out_text(out, "\n");
     }
