@@ -447,9 +447,10 @@ static int remove_segments(struct es_replica *r, uint64_t after, struct esdb_err
     return rc < 0 ? es_write_failed(r->db, "removing uncommitted segments", rc, err) : 0;
 }
 
-/* Truncates the log after *m; append and sync lock held. The end, followed by zeros, is durable before anything is
+/* Truncates the log after *m; append lock held. The end, followed by zeros, is durable before anything is
  * written after it. */
 static int cut_to(struct es_replica *r, const struct fmt_mark *m, struct esdb_error *err) {
+    assert(r->db->holds_sync);
     esdb *db = r->db;
     int rc = es_head_lower(db, m); /* first: an old head page must not prove frames that are being removed */
     if (rc < 0)

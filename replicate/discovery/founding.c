@@ -128,6 +128,7 @@ static bool propose(const struct rd_founding *f, unsigned char out[PROPOSAL_SIZE
 }
 
 static int agree(struct rd_founding *f, const unsigned char proposal[PROPOSAL_SIZE]) {
+    assert(f->self && is_empty(f->members));
     struct rd_roster agreement = {.incarnation = incarnation_of(proposal)};
     for (size_t i = 0; i < f->count; i++) {
         const struct rd_record record =
@@ -148,6 +149,7 @@ static bool agrees(const struct rd_founding *f, const struct founder *other) {
 
 /* The store is a replicated one from the start, so that no client can append to it in between. */
 static int found(struct rd_founding *f) {
+    assert(f->self == f->founders && is_empty(f->members)); /* only the first creates a store */
     struct rd_host *host = f->host;
     uint64_t incarnation = incarnation_of(f->self->agreed);
     rd_say(host, "founding the cluster of %s, incarnation %llx", f->list, (unsigned long long)incarnation);

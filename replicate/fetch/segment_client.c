@@ -123,6 +123,7 @@ static const struct es_part *last_part(const struct rd_fetch *f) {
 }
 
 static void close_segment(struct rd_fetch *f) {
+    assert(!f->writing);
     es_close(&f->fd);
     f->begun_segment = false;
     f->inbox_len = 0;
@@ -211,6 +212,7 @@ static bool disk_failed(struct rd_fetch *f, const struct es_outline *segment, in
 static void write_done(uv_work_t *work, int status) {
     struct rd_fetch *f = work->data;
     (void)status;
+    assert(f->writing && f->begun_segment);
     f->writing = false;
     if (disk_failed(f, &f->outline[f->at], f->code, &f->err) || f->host->stopping)
         return;
@@ -286,6 +288,7 @@ static bool was_compacted(struct rd_fetch *f) {
 static void check_done(uv_work_t *work, int status) {
     struct rd_fetch *f = work->data;
     (void)status;
+    assert(f->checking && f->at > 0 && f->at <= f->count);
     f->checking = false;
     f->heard = es_monotonic_ms(); /* there may have been no request in the meantime */
     es_close(&f->checked_fd);
@@ -330,6 +333,7 @@ static bool check_on(struct rd_fetch *f) {
 
 /* False: not now, or the node stops. */
 static bool begin_segment(struct rd_fetch *f) {
+    assert(!f->writing && f->at < f->count);
     uint64_t have = 0, segment = f->outline[f->at].first_index;
     struct esdb_error err = {0};
     f->size = f->outline[f->at].size;
@@ -348,6 +352,8 @@ static bool begin_segment(struct rd_fetch *f) {
 }
 
 static void ask_chunks(struct rd_fetch *f) {
+    assert(f->state == FETCHING && f->begun_segment && f->fd >= 0);
+    assert(f->written <= f->came && f->came <= f->asked && f->asked <= f->size && f->asked - f->written <= WINDOW);
     while (f->asked < f->size && f->asked - f->written + RD_CHUNK_BYTES <= WINDOW) {
         unsigned char m[RD_ASK_SIZE];
         uint64_t left = f->size - f->asked;
@@ -370,6 +376,7 @@ static uint64_t copied(const struct rd_fetch *f) {
 }
 
 static void finished(struct rd_fetch *f) {
+    assert(f->state == FETCHING && !working(f));
     f->rest_until = 0;
     if (!rd_has_space(f->host, copied(f))) {
         f->heard = es_monotonic_ms();

@@ -48,6 +48,7 @@ static void sync_work(uv_work_t *work) {
 static void sync_done(uv_work_t *work, int status) {
     struct rd_daemon *d = work->data;
     (void)status;
+    assert(d->syncing && d->sync_epoch <= d->epoch);
     d->syncing = false;
     if (d->host.stopping)
         return;
@@ -96,6 +97,7 @@ static void announce_role(struct rd_daemon *d) {
 static void new_role(struct rd_daemon *d, const struct rep_action *a) {
     struct rd_host *host = &d->host;
     bool changed = a->leader != host->leader || a->term != host->term || a->ready != host->ready;
+    assert(a->term >= host->term && (a->leads || !a->ready));
     host->term = a->term;
     host->leader = a->leader;
     host->leads = a->leads;
@@ -115,6 +117,7 @@ static int act(struct rd_daemon *d, const struct rep_action *a) {
         rd_say(&d->host, "truncating uncommitted entries from frame %llu", (unsigned long long)a->index);
         return rd_log_cut(d->host.log, a->index, d->host.err);
     case REP_ACT_APPEND:
+        assert(a->epoch >= d->epoch);
         rc = rd_log_append(d->host.log, a->entries, a->entry_count, d->host.err);
         d->epoch = a->epoch;
         d->dirty = true;
@@ -144,6 +147,7 @@ static int act(struct rd_daemon *d, const struct rep_action *a) {
         rd_fetch_want(d->fetch, &a->message->install);
         return 0;
     case REP_ACT_ADOPT:
+        assert(a->epoch > d->epoch);
         d->epoch = a->epoch;
         d->installed = true;
         return rd_fetch_install(d->fetch, a->index, d->host.err);

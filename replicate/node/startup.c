@@ -36,6 +36,7 @@ static int begin_driver(struct rd_members *m) {
 }
 
 int rd_startup_open_log(struct rd_daemon *d) {
+    assert(!d->host.log && !d->host.driver);
     const struct rd_client_events events = rd_client_events(d);
     int rc = rd_log_open(d->host.store, d->host.config->store_id, &d->host.log, d->host.err);
     if (rc == 0)

@@ -1,6 +1,5 @@
 #include "replicate/raft/driver.h"
 
-#include <assert.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <limits.h>
@@ -222,7 +221,7 @@ static void complete_snapshot(struct rep_driver *d) {
 
 static void check(const struct rep_driver *d) {
     assert(d->stored <= d->synced && d->synced <= d->last && d->committed <= d->synced);
-    assert(d->pending_count <= REP_PENDING_MAX);
+    assert(d->pending_count <= REP_PENDING_MAX && d->probe_count <= REP_PROBES_MAX);
 }
 
 int rep_settle(struct rep_driver *d) {

@@ -7,6 +7,7 @@
 #ifndef REP_RAFT_DRIVER_INTERNAL_H
 #define REP_RAFT_DRIVER_INTERNAL_H
 
+#include <assert.h>
 #include <raft.h>
 
 #include "replicate/raft/driver.h"

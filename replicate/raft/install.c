@@ -53,6 +53,7 @@ int rep_installed(struct rep_driver *d, uint64_t now) {
 
 /* Keep the frames that this node already has: they were acknowledged, and a majority may depend on them. */
 static void adopt(struct rep_driver *d) {
+    assert(d->fetched && !d->installing && d->install.last_index > d->committed);
     d->epoch++;
     d->last = d->synced = d->stored = d->committed;
     d->installing = true;

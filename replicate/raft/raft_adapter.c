@@ -320,6 +320,7 @@ int rep_step_timeout(struct rep_driver *d) {
 }
 
 int rep_step_persisted(struct rep_driver *d, uint64_t index) {
+    assert(index <= d->synced);
     struct raft_event e = {.type = RAFT_PERSISTED_ENTRIES, .persisted_entries = {.index = index}};
     if (index <= d->stored || index > d->last || d->raft.snapshot.installing || d->raft.state == RAFT_CANDIDATE)
         return 0;
@@ -335,6 +336,7 @@ int rep_step_configuration(struct rep_driver *d, uint64_t index) {
 }
 
 int rep_step_snapshot(struct rep_driver *d, uint64_t index, unsigned keep) {
+    assert(index > d->snapshot && index <= d->committed && !d->raft.snapshot.installing);
     struct raft_event e = {.type = RAFT_SNAPSHOT, .snapshot = {.trailing = keep}};
     struct rep_frame last = {0};
     struct rep_server servers[REP_SERVERS_MAX];
@@ -357,6 +359,7 @@ int rep_step_transfer(struct rep_driver *d, uint64_t id) {
 }
 
 int rep_step_catch_up(struct rep_driver *d, uint64_t id) {
+    assert(leads(d) && rep_member(d, id));
     struct raft_event e = {.type = RAFT_CATCH_UP, .catch_up = {.server_id = id}};
     return step_alone(d, &e);
 }
@@ -380,6 +383,7 @@ static struct raft_entry *entries_to_raft(struct rep_driver *d, const struct rep
 }
 
 int rep_step_submit(struct rep_driver *d, const struct rep_entry *entries, size_t count) {
+    assert(leads(d) && count > 0 && entries[0].index == d->last + 1);
     struct raft_event e = {.type = RAFT_SUBMIT};
     struct raft_update u;
     void *batch;

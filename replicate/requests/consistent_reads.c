@@ -72,6 +72,7 @@ static void tell_peer(struct rd_members *m, const struct read *q, int code, uint
 }
 
 static void tell_client(struct rd_members *m, const struct read *q, int code) {
+    assert(q->client && (code != 0 || q->state == WAITING));
     struct rd_diagnosis why;
     char text[400];
     rd_explain(m, &why);

@@ -33,6 +33,8 @@ struct request {
     uint64_t rests; /* answer when this is committed */
 };
 
+void rd_request_enter(struct request *q, enum state state);
+
 void rd_request_answer(struct request *q, int code, const struct esdb_receipt *receipt, const struct esdb_error *err);
 __attribute__((format(printf, 3, 4))) void rd_request_refuse(struct request *q, int code, const char *format, ...);
 

@@ -44,6 +44,16 @@ int rd_requests_init(struct rd_requests *r, struct rd_members *m) {
     return esdb_batch_open(&r->together);
 }
 
+/* Any request may end; the other transitions are those of the diagram above. */
+void rd_request_enter(struct request *q, enum state state) {
+    assert(q->state != GONE);
+    assert(state != QUEUED || q->state == SUBMITTED || q->state == FORWARDED || q->state == WAITING);
+    assert((state != SUBMITTED && state != FORWARDED && state != WAITING) || q->state == QUEUED);
+    assert(state != PUBLISHING || q->state == FORWARDED);
+    assert(state != FORWARDED || q->local); /* only the node that has the client repeats a request */
+    q->state = state;
+}
+
 static void free_request(struct request *q) {
     esdb_batch_close(q->batch);
     es_buffer_release(&q->bytes);
@@ -67,6 +77,7 @@ static struct request *walk(struct rd_requests *r) {
 }
 
 static void walked(struct rd_requests *r) {
+    assert(r->walking > 0);
     if (--r->walking > 0 || !r->any_gone)
         return;
     r->any_gone = false;
@@ -87,7 +98,7 @@ static void walked(struct rd_requests *r) {
 static void drop(struct request *q) {
     struct rd_requests *r = q->all;
     walk(r);
-    q->state = GONE;
+    rd_request_enter(q, GONE);
     q->client = NULL;
     r->any_gone = true;
     r->count--;
@@ -135,6 +146,7 @@ void rd_request_refuse(struct request *q, int code, const char *format, ...) {
 
 /* Delivers the answer that was kept while WAITING or PUBLISHING. */
 static void deliver_kept(struct request *q) {
+    assert(q->state == WAITING || q->state == PUBLISHING);
     count(q, q->code, q->events);
     deliver(q, q->answer.at, q->answer.len);
 }
@@ -181,7 +193,7 @@ static void settle(struct request *q, enum rep_answer result) {
         int rc = rd_log_receipt(q->all->host->log, q->batch, q->index, q->behind, &receipt, &err);
         rd_request_answer(q, rc < 0 ? ESDB_EUNKNOWN : 0, &receipt, &err);
     } else if (q->local)
-        q->state = QUEUED; /* another entry was committed there: this one was not written and never will be */
+        rd_request_enter(q, QUEUED); /* another entry was committed there: this one was not written and never will be */
     else
         rd_request_refuse(q, RD_ENOTLEADER, "not the leader");
 }
@@ -226,7 +238,7 @@ static bool forward(struct request *q) {
     const struct rep_bytes parts[] = {{head, sizeof head}, {q->bytes.at, q->bytes.len}};
     if (!rd_net_send(m->net, leader, parts, 2))
         return false;
-    q->state = FORWARDED;
+    rd_request_enter(q, FORWARDED);
     q->peer = leader;
     q->term = host->term;
     return true;
@@ -234,7 +246,7 @@ static bool forward(struct request *q) {
 
 /* Repeats requests that a former leader may or may not have written. */
 static void again(struct request *q) {
-    q->state = QUEUED;
+    rd_request_enter(q, QUEUED);
     q->repeated = true;
 }
 
@@ -251,7 +263,7 @@ void rd_requests_role(struct rd_requests *r) {
         if (q->state == FORWARDED && r->host->leader != 0 && q->peer != leader)
             again(q);
         else if (q->state == WAITING && !r->host->leads) /* the frames it depends on may have been truncated */
-            q->state = QUEUED;
+            rd_request_enter(q, QUEUED);
     }
 }
 
@@ -355,7 +367,7 @@ static void answer_when_published(struct request *q, const struct esdb_receipt *
         rd_request_answer(q, 0, receipt, NULL);
         return;
     }
-    q->state = PUBLISHING;
+    rd_request_enter(q, PUBLISHING);
     q->deadline = q->deadline < latest ? q->deadline : latest;
     rd_act(host, rep_learn_commit(host->driver, es_monotonic_ms(), q->term, index));
 }
@@ -374,7 +386,7 @@ void rd_requests_take_answer(struct rd_requests *r, const struct rd_message *in)
     if (code == 0)
         answer_when_published(q, &receipt);
     else if (code == RD_ENOTLEADER)
-        q->state = QUEUED;
+        rd_request_enter(q, QUEUED);
     else if (code < 0 && code != ESDB_ECONFLICT && q->repeated)
         time_is_up(q); /* this copy was not written, but an earlier one may have been */
     else

@@ -11,7 +11,7 @@ static void wait_for(struct request *q, int code, const struct esdb_receipt *rec
     if (rep_committed(q->all->host->driver) >= rests)
         rd_request_answer(q, code, receipt, err);
     else if (rd_request_keep_answer(q, code, receipt, err, rests)) /* otherwise it stays queued for another attempt */
-        q->state = WAITING;
+        rd_request_enter(q, WAITING);
 }
 
 static bool refuse_for_space(struct request *q) {
@@ -75,12 +75,12 @@ static bool submit_frame(struct request *first, const struct request *end, const
     for (struct request *q = first; q != end; q = q->next) {
         q->index = entry->index;
         q->token = first->number;
-        q->state = SUBMITTED; /* before submitting, since the result may arrive immediately */
+        rd_request_enter(q, SUBMITTED); /* before submitting, since the result may arrive immediately */
     }
     int rc = rep_submit(first->all->host->driver, es_monotonic_ms(), entry, 1, (void *)(uintptr_t)first->token);
     bool is_refused = rc == REP_EBUSY || rc == REP_ENOTLEADER;
     for (struct request *q = first; is_refused && q != end; q = q->next)
-        q->state = QUEUED;
+        rd_request_enter(q, QUEUED);
     rd_act(first->all->host, is_refused ? 0 : rc);
     return rc == 0;
 }
@@ -153,6 +153,7 @@ static bool submit_alone(struct request *q) {
 }
 
 bool rd_request_submit(struct request *q) {
+    assert(q->state == QUEUED && q->all->walking > 0); /* an answer must not free it */
     struct rep_entry entry;
     if (rd_request_is_late(q)) {
         rd_request_refuse(q, RD_ENOTLEADER, "too late");
