@@ -10,7 +10,6 @@
  * retries periodically. Fetched data is kept until the log has caught up in another way. */
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "libcore/base/error.h"
 #include "libcore/os/calls.h"

@@ -2,9 +2,7 @@
  * own, and all peers together get at most `limits.fetch_rate` bytes per second, to leave resources for appends.
  * Requests beyond a peer's limit are ignored, and the peer repeats them. */
 #include <stdlib.h>
-#include <string.h>
 
-#include "libcore/base/error.h"
 #include "replicate/fetch/fetch.h"
 
 #define ASKED_MAX 64u      /* queued requests of all peers */

@@ -4,7 +4,6 @@
  * restarts would need the votes of members whose keys and addresses it has forgotten. */
 #include <errno.h>
 #include <stdio.h>
-#include <string.h>
 #include <unistd.h>
 
 #include "libcore/base/error.h"

@@ -1,5 +1,4 @@
 /* startup.c: brings the store into the state that the options ask for, and starts consensus on it. */
-#include <stdio.h>
 #include <string.h>
 
 #include "libcore/base/error.h"

@@ -26,7 +26,6 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "format/system_streams.h"
 #include "libcore/append/append_wire.h"
