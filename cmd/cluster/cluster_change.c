@@ -175,7 +175,13 @@ static bool is_older(esdb *db) {
     return cmd_cluster_try(db, "nodes", NULL) == ESDB_EUSAGE && cmd_cluster_try(db, "leader", NULL) == 0;
 }
 
-static int propose(esdb *db, const char *question, uint64_t timeout_ms) {
+__attribute__((format(printf, 3, 4))) static int propose(esdb *db, uint64_t timeout_ms, const char *format, ...) {
+    char question[QUESTION_SIZE];
+    va_list args;
+
+    va_start(args, format);
+    vsnprintf(question, sizeof question, format, args);
+    va_end(args);
     for (uint64_t end = es_monotonic_ms() + timeout_ms;; poll(NULL, 0, AGAIN_MS)) {
         struct esdb_error err = {0};
         char *proposal = NULL;
@@ -207,28 +213,19 @@ static const char *name(const char *operand) {
 }
 
 int cmd_cluster_invite(esdb *db, const struct cluster_request *r) {
-    char question[QUESTION_SIZE];
-
-    snprintf(question, sizeof question, "propose invite %s %s %llu", name(r->operands[0]),
-             r->replica ? "replica" : "voter", (unsigned long long)r->expires_ms);
-    return propose(db, question, r->timeout_ms);
+    return propose(db, r->timeout_ms, "propose invite %s %s %llu", name(r->operands[0]),
+                   r->replica ? "replica" : "voter", (unsigned long long)r->expires_ms);
 }
 
 int cmd_cluster_replace(esdb *db, const struct cluster_request *r) {
-    char question[QUESTION_SIZE];
-
-    snprintf(question, sizeof question, "propose replace %s %s %llu", name(r->operands[0]), name(r->operands[1]),
-             (unsigned long long)r->expires_ms);
-    return propose(db, question, r->timeout_ms);
+    return propose(db, r->timeout_ms, "propose replace %s %s %llu", name(r->operands[0]), name(r->operands[1]),
+                   (unsigned long long)r->expires_ms);
 }
 
 int cmd_cluster_revoke(esdb *db, const struct cluster_request *r) {
-    char question[QUESTION_SIZE];
-
-    snprintf(question, sizeof question, "propose revoke %s", name(r->operands[0]));
-    return propose(db, question, r->timeout_ms);
+    return propose(db, r->timeout_ms, "propose revoke %s", name(r->operands[0]));
 }
 
 int cmd_cluster_finalize(esdb *db, const struct cluster_request *r) {
-    return propose(db, "propose finalize", r->timeout_ms);
+    return propose(db, r->timeout_ms, "propose finalize");
 }

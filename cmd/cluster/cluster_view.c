@@ -5,6 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "libcore/base/error.h"
+
 #define GRACE_MS 1000 /* for the daemon to say that its time is up */
 
 /* Copies the rest of a line after a space. */
@@ -42,14 +44,6 @@ static bool parse(const char *text, struct cluster_view *v) {
     return v->count > 0;
 }
 
-int cmd_cluster_fail(struct esdb_error *err, int code, const char *text) {
-    if (err) {
-        *err = (struct esdb_error){.code = code};
-        snprintf(err->text, sizeof err->text, "%s", text);
-    }
-    return code;
-}
-
 int cmd_cluster_try(esdb *db, const char *question, struct esdb_error *err) {
     char *answer = NULL;
     int rc = esdb_cluster_ask(db, question, &answer, err);
@@ -60,15 +54,15 @@ int cmd_cluster_try(esdb *db, const char *question, struct esdb_error *err) {
 
 static int ask(esdb *db, const char *question, struct cluster_view *out, struct esdb_error *err) {
     char *answer;
-    int rc = esdb_cluster_ask(db, question, &answer, err);
+    struct esdb_error why = {0};
+    int rc = esdb_cluster_ask(db, question, &answer, &why);
 
     if (rc == ESDB_EUSAGE && cmd_cluster_try(db, "leader", NULL) == 0)
-        return cmd_cluster_fail(err, rc,
-                                "the running esdb-raftd is too old to probe; upgrade it, or ask on another node");
+        return es_fail(err, rc, "the running esdb-raftd is too old to probe; upgrade it, or ask on another node");
     if (rc < 0)
-        return rc;
+        return es_pass_on(err, rc, &why);
     if (!parse(answer, out))
-        rc = cmd_cluster_fail(err, ESDB_EUNAVAILABLE, "invalid answer from esdb-raftd");
+        rc = es_fail(err, ESDB_EUNAVAILABLE, "invalid answer from esdb-raftd");
     free(answer);
     return rc;
 }

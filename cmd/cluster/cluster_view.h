@@ -47,9 +47,6 @@ int cmd_cluster_survey(esdb *db, uint64_t timeout_ms, struct cluster_view *out, 
 int cmd_cluster_probe(esdb *db, uint64_t timeout_ms, const char *name, uint64_t index, struct cluster_node *out,
                       struct esdb_error *err);
 
-/* Replaces the error, and returns the code. */
-int cmd_cluster_fail(struct esdb_error *err, int code, const char *text);
-
 /* NULL: none. */
 static inline const struct cluster_node *cmd_cluster_node(const struct cluster_view *v, const char *name) {
     for (size_t i = 0; i < v->count; i++)

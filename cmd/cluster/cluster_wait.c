@@ -1,12 +1,12 @@
 /* cluster_wait.c: esdb-cluster wait. */
 #include <poll.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "cmd/cluster/cluster_actions.h"
 #include "cmd/cluster/cluster_examine.h"
+#include "libcore/base/error.h"
 
 #define ROUND_MS 1000u /* for the nodes to answer and to catch up, before everything is asked again */
 #define AGAIN_MS 50
@@ -19,7 +19,7 @@ static int ask_older(esdb *db, struct esdb_error *err) {
     if (rc < 0)
         return rc;
     if (!strstr(answer, "\"healthy\":true"))
-        rc = cmd_cluster_fail(err, ESDB_EUNAVAILABLE, "the cluster is not healthy; see esdb-cluster status");
+        rc = es_fail(err, ESDB_EUNAVAILABLE, "the cluster is not healthy; see esdb-cluster status");
     free(answer);
     return rc;
 }
@@ -31,9 +31,8 @@ static int ask_health(const char *path, uint64_t left_ms, struct esdb_error *err
     int rc = esdb_open(path, ESDB_READ, &db, err);
 
     if (rc == ESDB_EUSAGE && access(path, F_OK) != 0) { /* esdb-init, which the error suggests, would be wrong */
-        *err = (struct esdb_error){.code = rc};
-        snprintf(err->text, sizeof err->text, "%s: no such store; see the log of the esdb-raftd that should create it",
-                 path);
+        *err = (struct esdb_error){0};
+        es_fail(err, rc, "%s: no such store; see the log of the esdb-raftd that should create it", path);
     }
     if (rc < 0)
         return rc;
@@ -51,7 +50,7 @@ static int ask_health(const char *path, uint64_t left_ms, struct esdb_error *err
     } else if (rc == 0 && e.count > 0) {
         bool diagnosed = e.view.trouble[0] && e.verdict != CLUSTER_SPLIT_BRAIN;
 
-        rc = cmd_cluster_fail(err, ESDB_EUNAVAILABLE, diagnosed ? e.view.trouble : e.findings[0].problem);
+        rc = es_fail(err, ESDB_EUNAVAILABLE, "%s", diagnosed ? e.view.trouble : e.findings[0].problem);
     }
     esdb_close(db);
     return rc;

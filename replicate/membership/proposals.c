@@ -73,16 +73,14 @@ static int check_formed(const struct rd_members *m, struct answer *a) {
                   names[0] ? " and waits for " : "", names);
 }
 
-static int check_finalized(const struct rd_members *m, struct answer *a) {
+static int check_invitable(const struct rd_members *m, const char *name, struct answer *a) {
+    size_t nodes = rd_members_wanted(m);
     int rc = check_formed(m, a);
-    if (rc == 0 && !m->roster.finalized)
+    if (rc < 0)
+        return rc;
+    if (!m->roster.finalized)
         return refuse(a, ESDB_EUSAGE,
                       "the upgrade is not finalized; once every node runs this version, run esdb-cluster finalize");
-    return rc;
-}
-
-static int check_new_name(const struct rd_members *m, const char *name, struct answer *a) {
-    size_t nodes = rd_members_wanted(m);
     if (!rd_is_name(name))
         return refuse(a, ESDB_EUSAGE,
                       "%s: a name must be 1 to 63 letters, digits, '.', '_' or '-', and not start with '.' or '-'",
@@ -144,21 +142,12 @@ static int check_removal(const struct rd_members *m, const char *name, struct an
 
 /* ---- proposals ---- */
 
-/* A member that has missed so many changes that it knows no other member may be needed for the majority. */
-static int invite_without_leader(const struct rd_members *m, const char *name, struct answer *a) {
-    struct rd_record record = rd_roster_record(&m->roster, name);
-    rd_invitations_issue(m, &record, 0, &a->text);
-    return 0;
-}
-
 static int invite(const struct rd_members *m, const char *name, bool replica, uint64_t lifetime_ms, struct answer *a) {
     struct rd_record record = rd_roster_record(&m->roster, name);
     struct rd_quorum q;
     size_t peer = rd_book_find(&m->book, name);
     bool member = rd_record_is_member(&record);
-    int rc = check_finalized(m, a);
-    if (rc == 0)
-        rc = check_new_name(m, name, a);
+    int rc = check_invitable(m, name, a);
     if (rc < 0)
         return rc;
     if (member && rd_peer_responds(m, peer))
@@ -168,8 +157,11 @@ static int invite(const struct rd_members *m, const char *name, bool replica, ui
     if (member && replica && !record.replica)
         return refuse(a, ESDB_EUSAGE, "%s is a voter; to make it a replica, run esdb-cluster remove %s first", name,
                       name);
-    if (member && m->host->leader == 0 && !rd_quorum_holds(m, NULL, &q))
-        return invite_without_leader(m, name, a);
+    /* A member that has missed so many changes that it knows no other member may be needed for the majority. */
+    if (member && m->host->leader == 0 && !rd_quorum_holds(m, NULL, &q)) {
+        rd_invitations_issue(m, &record, 0, &a->text);
+        return 0;
+    }
     if (!member) {
         record.replica = replica;
         record.replaces[0] = '\0';
@@ -184,9 +176,7 @@ static int replace(const struct rd_members *m, const char *old, const char *name
     struct rd_record record = rd_roster_record(&m->roster, name);
     const struct rep_server *s = rd_member_named(m, name);
     bool member = rd_record_is_member(&record);
-    int rc = check_finalized(m, a);
-    if (rc == 0)
-        rc = check_new_name(m, name, a);
+    int rc = check_invitable(m, name, a);
     if (rc < 0)
         return rc;
     if (!is_known(m, old))

@@ -45,9 +45,7 @@ int rep_driver_open(const struct rep_options *options, const struct rep_log *log
         d->options.election_ms = ELECTION_MS;
     if (d->options.heartbeat_ms == 0)
         d->options.heartbeat_ms = HEARTBEAT_MS;
-    d->address = strdup(options->address);
-    if (!d->address || raft_init(&d->raft, NULL, NULL, options->id, options->address) != 0) {
-        free(d->address);
+    if (raft_init(&d->raft, NULL, NULL, options->id, options->address) != 0) {
         free(d);
         return -ENOMEM;
     }
@@ -70,7 +68,6 @@ void rep_driver_close(struct rep_driver *d) {
         return;
     raft_close(&d->raft, NULL);
     rep_actions_release(&d->actions);
-    free(d->address);
     free(d);
 }
 

@@ -40,7 +40,6 @@ struct rep_probe_state {
 struct rep_driver {
     struct raft raft;
     struct rep_options options;
-    char *address;
     struct rep_log log;
     uint64_t now, heard; /* last contact with the leader of the current term */
     struct rep_actions actions;

@@ -27,7 +27,7 @@ struct request {
     struct es_buffer bytes;  /* the request, for forwarding */
     uint64_t index, token;   /* SUBMITTED: index of its frame, and number of the first request in it */
     uint32_t behind;         /* events of other requests that follow its own in that frame */
-    struct es_buffer answer; /* WAITING, PUBLISHING */
+    struct es_buffer answer; /* kept while WAITING or PUBLISHING */
     int code;                /* of that answer */
     uint32_t events;
     uint64_t rests; /* answer when this is committed */

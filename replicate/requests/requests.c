@@ -80,18 +80,15 @@ static void walked(struct rd_requests *r) {
     if (--r->walking > 0 || !r->any_gone)
         return;
     r->any_gone = false;
-    for (struct request **at = &r->first; *at;) {
-        struct request *q = *at;
+    for (r->last = &r->first; *r->last;) {
+        struct request *q = *r->last;
         if (q->state != GONE) {
-            at = &q->next;
+            r->last = &q->next;
             continue;
         }
-        *at = q->next;
+        *r->last = q->next;
         free_request(q);
     }
-    r->last = &r->first;
-    while (*r->last)
-        r->last = &(*r->last)->next;
 }
 
 static void drop(struct request *q) {
@@ -106,32 +103,35 @@ static void drop(struct request *q) {
 
 /* ---- answers ---- */
 
-static void deliver(struct request *q, const unsigned char *bytes, size_t len) {
+bool rd_request_keep_answer(struct request *q, int code, const struct esdb_receipt *receipt,
+                            const struct esdb_error *err, uint64_t rests) {
+    es_buffer_clear(&q->answer);
+    q->rests = rests;
+    q->code = code;
+    q->events = receipt ? receipt->count : 0;
+    return es_answer_encode(q->client_number, code, receipt, err, &q->answer) == 0;
+}
+
+/* Sends the answer that was kept, and ends the request. */
+static void deliver(struct request *q) {
+    struct rd_requests *r = q->all;
+    if (!q->own && q->code == 0) {
+        r->appends++;
+        r->events += q->events;
+    }
+    r->refusals += !q->own && q->code < 0;
     if (q->local && q->client)
-        rd_client_answer(q->client, bytes, len);
-    else if (!q->local && q->all->members->peers[q->peer].raft_id == q->origin)
-        rd_net_send_bytes(q->all->members->net, q->peer, bytes, len);
+        rd_client_answer(q->client, q->answer.at, q->answer.len);
+    else if (!q->local && r->members->peers[q->peer].raft_id == q->origin)
+        rd_net_send_bytes(r->members->net, q->peer, q->answer.at, q->answer.len);
     drop(q);
 }
 
-static void count(const struct request *q, int code, uint32_t events) {
-    struct rd_requests *r = q->all;
-    if (q->own)
-        return;
-    r->appends += code == 0;
-    r->events += code == 0 ? events : 0;
-    r->refusals += code < 0;
-}
-
 void rd_request_answer(struct request *q, int code, const struct esdb_receipt *receipt, const struct esdb_error *err) {
-    struct es_buffer out = {0};
-    struct rd_requests *r = q->all;
-    count(q, code, receipt ? receipt->count : 0);
-    if (es_answer_encode(q->client_number, code, receipt, err, &out) < 0)
-        rd_stop(r->host, es_fail(r->host->err, -ENOMEM, "an answer"));
+    if (rd_request_keep_answer(q, code, receipt, err, 0))
+        deliver(q);
     else
-        deliver(q, out.at, out.len);
-    es_buffer_release(&out);
+        rd_stop(q->all->host, es_fail(q->all->host->err, -ENOMEM, "an answer"));
 }
 
 void rd_request_refuse(struct request *q, int code, const char *format, ...) {
@@ -143,13 +143,6 @@ void rd_request_refuse(struct request *q, int code, const char *format, ...) {
     rd_request_answer(q, code, NULL, &err);
 }
 
-/* Delivers the answer that was kept while WAITING or PUBLISHING. */
-static void deliver_kept(struct request *q) {
-    assert(q->state == WAITING || q->state == PUBLISHING);
-    count(q, q->code, q->events);
-    deliver(q, q->answer.at, q->answer.len);
-}
-
 static void time_is_up(struct request *q) {
     const struct rd_host *host = q->all->host;
     const struct rd_members *m = q->all->members;
@@ -157,7 +150,7 @@ static void time_is_up(struct request *q) {
     char names[RD_NAMES_SIZE];
     if (q->state == PUBLISHING) { /* it is committed, so it has succeeded */
         q->all->overdue = q->rests;
-        deliver_kept(q);
+        deliver(q);
         return;
     }
     rd_explain(m, &why);
@@ -174,15 +167,6 @@ static void time_is_up(struct request *q) {
             host->store);
     else
         rd_request_refuse(q, ESDB_EUNAVAILABLE, "%s: %s; nothing was written", host->store, why.text);
-}
-
-bool rd_request_keep_answer(struct request *q, int code, const struct esdb_receipt *receipt,
-                            const struct esdb_error *err, uint64_t rests) {
-    q->answer.len = 0;
-    q->rests = rests;
-    q->code = code;
-    q->events = receipt ? receipt->count : 0;
-    return es_answer_encode(q->client_number, code, receipt, err, &q->answer) == 0;
 }
 
 static void settle(struct request *q, enum rep_answer result) {
@@ -208,7 +192,7 @@ void rd_requests_committed(struct rd_requests *r) {
     uint64_t committed = rep_committed(r->host->driver);
     for (struct request *q = walk(r); q; q = q->next)
         if ((q->state == WAITING || q->state == PUBLISHING) && q->rests <= committed)
-            deliver_kept(q);
+            deliver(q);
     walked(r);
 }
 
