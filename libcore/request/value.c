@@ -166,7 +166,7 @@ int es_parse_partition(const char *text, struct esdb_query *q, struct esdb_error
 }
 
 int es_parse_expected(const char *text, int64_t *out, struct esdb_error *err) {
-    uint64_t n;
+    uint64_t n = 0;
 
     if (strcmp(text, "any") == 0 || strcmp(text, "-2") == 0)
         *out = ESDB_ANY;
