@@ -4,7 +4,6 @@
 #include <assert.h>
 #include <sodium.h>
 
-#include "libcore/base/json_put.h"
 #include "libcore/token/grant.h"
 #include "libcore/token/jwt.h"
 
