@@ -4,6 +4,7 @@
 #include <assert.h>
 #include <sodium.h>
 
+#include "libcore/base/buffer.h"
 #include "libcore/token/grant.h"
 #include "libcore/token/jwt.h"
 
