@@ -130,22 +130,17 @@ static const char *bearer_of(const struct http_request *r) {
     return value && strncasecmp(value, "Bearer ", 7) == 0 ? value + 7 + strspn(value + 7, " ") : NULL;
 }
 
-static bool refuse_token(struct http_request *r, int rc, const struct esdb_error *err) {
-    return rc == ESDB_EDENIED ? sv_problem(r, 401, ES_EXIT_DENIED, "%s", err->text) : sv_fail(r, rc, err);
+static bool check_verdict(struct http_request *r, int rc, const struct esdb_error *err) {
+    return rc == ESDB_EDENIED ? sv_problem(r, 401, ES_EXIT_DENIED, "%s", err->text) : rc == 0 || sv_fail(r, rc, err);
 }
 
 static bool is_still_admitted(struct http_request *r) {
-    struct http_exchange *x = sv_exchange(r);
-    struct esdb_error err = {0};
-    esdb_access *access;
-    int rc;
-
-    if (!x->grants)
+    if (!sv_token(r))
         return true;
-    if (!(access = sv_access_of(x)))
-        return false;
-    rc = esdb_token_check(access, x->grants->token, es_clock_us() / 1000000, &err);
-    return rc == 0 || refuse_token(r, rc, &err);
+    esdb_access *access = sv_access_of(sv_exchange(r));
+    struct esdb_error *err = sv_error();
+
+    return access && check_verdict(r, esdb_token_check(access, sv_token(r), es_clock_us() / 1000000, err), err);
 }
 
 static bool have_same_grants(const esdb_token *a, const esdb_token *b) {
@@ -188,16 +183,12 @@ static void admit_with_token(struct http_request *r) {
 static void verify(struct http_request *r) {
     struct http_exchange *x = sv_exchange(r);
     esdb_access *access = sv_access_of(x);
-    struct esdb_error err = {0};
+    struct esdb_error *err = sv_error();
+    uint64_t now_s = es_clock_us() / 1000000;
     esdb_token *token;
-    int rc;
 
-    if (!access)
+    if (!access || !check_verdict(r, esdb_token_verify(access, fmt_text(bearer_of(r)), now_s, &token, err), err))
         return;
-    if ((rc = esdb_token_verify(access, fmt_text(bearer_of(r)), es_clock_us() / 1000000, &token, &err)) != 0) {
-        refuse_token(r, rc, &err);
-        return;
-    }
     x->grants = sv_alloc(sizeof *x->grants);
     *x->grants = (struct http_grants){token, r->store, 1};
     sv_on_loop(r, admit_with_token);

@@ -74,20 +74,11 @@ static struct noted_link *link_at(const struct http_sources *s, size_t i) {
 
 /* ---- noting names ---- */
 
-static bool look_at_log(struct http_request *r, uint64_t *end, int64_t *link_creations) {
-    struct esdb_error err = {0};
-    int rc = esdb_end_position(r->db, end, &err);
-
-    if (rc == 0 && link_creations)
-        rc = esdb_stream_version_at(r->db, fmt_text(FMT_LINK_CREATIONS_STREAM), *end, link_creations, &err);
-    return rc == 0 || sv_fail(r, rc, &err);
-}
-
 /* Comes before a name is looked up, so that no later change is missed. */
 static bool watch(struct http_request *r) {
     struct http_sources s = {0};
 
-    if (!sources_of(r) && look_at_log(r, &s.checked_end, &s.link_creations))
+    if (!sources_of(r) && sv_find_end(r, &s.checked_end, FMT_LINK_CREATIONS_STREAM, &s.link_creations))
         sv_exchange(r)->sources = memcpy(sv_alloc(sizeof s), &s, sizeof s);
     return sources_of(r) != NULL;
 }
@@ -134,22 +125,21 @@ static struct es_copy_range *rest_of(struct http_request *r, const char *link, c
 static bool allow_copies(const struct walk *w, const char *link, struct esdb_text stream, uint64_t covered) {
     struct http_request *r = w->r;
     struct es_copy_range range = w->reach;
-    struct esdb_error err = {0};
     int rc = ESDB_END;
 
     if (w->projection)
-        rc = es_projection_first_version(r->db, fmt_text(w->projection), stream, &range.begin, &err);
+        rc = es_projection_first_version(r->db, fmt_text(w->projection), stream, &range.begin, sv_error());
     if (rc < 0)
-        return sv_fail(r, rc, &err);
+        return sv_ok(r, rc);
     if (rc == 0)
         range.which = ES_COPIES_EVER;
     if (range.end > covered)
         range.end = covered;
     rc = es_token_check_copies(r->db, sv_token(r), stream, range.end == UINT64_MAX ? rest_of(r, link, &range) : &range,
-                               &err);
+                               sv_error());
     if (rc == ESDB_EDENIED)
         return sv_deny(r, "%s: the token does not cover the copies that an earlier link has made", link);
-    return rc == 0 || sv_fail(r, rc, &err);
+    return sv_ok(r, rc);
 }
 
 /* ---- links ---- */
@@ -267,15 +257,6 @@ static bool allow_version(struct http_request *r, struct esdb_text stream, uint6
 
 /* ---- subscriptions ---- */
 
-static bool watch_subscription(struct http_request *r) {
-    if (sv_is_owner(r))
-        return true;
-    if (!watch(r))
-        return false;
-    sources_of(r)->subscription = r->names[0];
-    return true;
-}
-
 void sv_unwatch_subscription(const struct http_request *r) {
     if (sources_of(r))
         sources_of(r)->subscription = NULL;
@@ -366,19 +347,21 @@ bool sv_allow_listed_parked(struct http_request *r, struct es_buffer *list) {
 }
 
 bool sv_allow_selector(struct http_request *r, bool *exists) {
-    struct esdb_error err = {0};
     esdb_selector *selector;
-    bool is_allowed;
-    int rc;
 
-    if (!watch_subscription(r))
-        return false;
-    rc = sv_read_selector(r->db, r->names[0], &selector, &err);
+    if (!sv_is_owner(r)) {
+        if (!watch(r))
+            return false;
+        sources_of(r)->subscription = r->names[0];
+    }
+    int rc = sv_read_selector(r->db, r->names[0], &selector, sv_error());
+
     if (exists)
         *exists = rc != ESDB_ENOTFOUND;
     if (rc != 0)
-        return (exists && !*exists) || sv_fail(r, rc, &err);
-    is_allowed = allow_selected(r, esdb_selector_query(selector));
+        return (exists && !*exists) || sv_ok(r, rc);
+    bool is_allowed = allow_selected(r, esdb_selector_query(selector));
+
     esdb_selector_close(selector);
     return is_allowed;
 }
@@ -418,7 +401,7 @@ bool sv_check_sources(struct http_request *r) {
     int64_t link_creations = s->link_creations;
     uint64_t end;
 
-    if (!look_at_log(r, &end, link_count(s) > 0 ? &link_creations : NULL))
+    if (!sv_find_end(r, &end, link_count(s) > 0 ? FMT_LINK_CREATIONS_STREAM : NULL, &link_creations))
         return false;
     if (end == s->checked_end)
         return true;

@@ -103,20 +103,15 @@ static bool add_messages(struct http_request *r) {
 /* Fills the batch with the changes to w->stream and w->producer. False: the answer is a problem. */
 static bool fill_batch(struct http_request *r, bool with_record) {
     struct writer *w = r->state;
-    struct esdb_error err = {0};
-    int rc = 0;
 
     if (w->batch)
         esdb_batch_clear(w->batch);
-    else
-        rc = esdb_batch_open(&w->batch);
-    if (rc == 0)
-        rc = sv_ds_expect(w->batch, &w->stream, &err);
-    if (rc == 0 && with_record)
-        rc = sv_ds_add_record(w->batch, &w->stream, &err);
-    if (rc == 0 && w->producer_id)
-        rc = sv_ds_add_producer(w->batch, &w->stream, &w->producer, &err);
-    return rc == 0 ? add_messages(r) : sv_fail(r, rc, &err);
+    else if (esdb_batch_open(&w->batch) != 0)
+        return sv_fail(r, -ENOMEM, NULL);
+    return sv_ok(r, sv_ds_expect(w->batch, &w->stream, sv_error())) &&
+           (!with_record || sv_ok(r, sv_ds_add_record(w->batch, &w->stream, sv_error()))) &&
+           (!w->producer_id || sv_ok(r, sv_ds_add_producer(w->batch, &w->stream, &w->producer, sv_error()))) &&
+           add_messages(r);
 }
 
 /* ---- appending ---- */
@@ -134,9 +129,8 @@ static void try_again(struct http_request *r) {
  * the stream ends, so it is loaded again. */
 static void settle(struct http_request *r) {
     struct writer *w = r->state;
-    struct esdb_error err = {0};
     struct ds_stream now;
-    int rc = esdb_wait_position(r->db, w->last_position, HTTP_LOCK_MS, &err);
+    int rc = esdb_wait_position(r->db, w->last_position, HTTP_LOCK_MS, NULL);
 
     if (!w->has_messages && sv_ds_has_events(&w->stream)) {
         if (rc != 0) {
@@ -382,15 +376,13 @@ static bool check_seq(struct http_request *r) {
 
 static bool load_for_append(struct http_request *r) {
     struct writer *w = r->state;
-    struct esdb_error err = {0};
-    int rc;
 
     if (!sv_confirm(r) || !sv_ds_load(r, &w->stream))
         return false;
     if (!w->stream.exists)
         return sv_ds_not_found(r);
-    rc = w->producer_id ? sv_ds_load_producer(r->db, &w->stream, w->producer_id, &w->producer, &err) : 0;
-    return rc == 0 || sv_fail(r, rc, &err);
+    return !w->producer_id ||
+           sv_ok(r, sv_ds_load_producer(r->db, &w->stream, w->producer_id, &w->producer, sv_error()));
 }
 
 static void decide_append(struct http_request *r) {

@@ -198,3 +198,19 @@ bool sv_fail(struct http_request *r, int code, const struct esdb_error *err) {
     }
     return sv_problem(r, status, exit_status, "%s", has_cause ? err->text : esdb_strerror(code));
 }
+
+static _Thread_local struct esdb_error error;
+
+struct esdb_error *sv_error(void) {
+    error.code = 0;
+    error.text[0] = error.stream_id[0] = '\0';
+    return &error;
+}
+
+bool sv_ok(struct http_request *r, int rc) {
+    return rc == 0 || sv_fail(r, rc, &error);
+}
+
+bool sv_check_value(struct http_request *r, const char *name, int rc) {
+    return rc == ESDB_EUSAGE ? sv_invalid(r, "--%s: %s", name, error.text) : rc == ESDB_END || sv_ok(r, rc);
+}

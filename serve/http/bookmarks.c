@@ -97,11 +97,3 @@ bool sv_parse_tag(const char *text, struct http_bookmark *out) {
         rest += 1 + strspn(rest + 1, "0123456789abcdef");
     return rest && strcmp(rest, quote) == 0;
 }
-
-int sv_check_tag(esdb *db, const char *stream, const struct http_bookmark *m, struct esdb_error *err) {
-    if (m->form == HTTP_BARE_NUMBER)
-        return 0;
-    if (m->form == HTTP_RELEASED)
-        return sv_check_released_tag(db, stream, m->number, &m->released);
-    return m->stream == sv_name_hash(stream) ? esdb_bookmark_check(db, &m->bookmark, err) : ESDB_EHISTORY;
-}

@@ -37,7 +37,4 @@ void sv_print_tag(char out[HTTP_BOOKMARK_ROOM], const char *stream, uint64_t ver
 /* The quotes are optional. Accepts weak tags, too: proxies that compress make them of strong ones. */
 bool sv_parse_tag(const char *text, struct http_bookmark *out);
 
-/* ESDB_EHISTORY: the tag is not of this stream in this history. Its version is left to the expectation of an append. */
-int sv_check_tag(esdb *db, const char *stream, const struct http_bookmark *m, struct esdb_error *err);
-
 #endif

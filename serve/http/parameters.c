@@ -82,38 +82,24 @@ const char *sv_parameter(const struct http_request *r, const char *name) {
     return sv_next_parameter(r, name, &at);
 }
 
-bool sv_check_value(struct http_request *r, const char *name, int rc, const struct esdb_error *err) {
-    if (rc == ESDB_EUSAGE)
-        return sv_invalid(r, "--%s: %s", name, err->text);
-    return rc == 0 || sv_fail(r, rc, err);
-}
-
 bool sv_number(struct http_request *r, const char *name, uint64_t min, uint64_t max, uint64_t *out) {
     const char *value = sv_parameter(r, name);
-    struct esdb_error err;
 
-    err.code = 0;
-    return !value || sv_check_value(r, name, es_parse_number_in(value, min, max, out, &err), &err);
+    return !value || sv_check_value(r, name, es_parse_number_in(value, min, max, out, sv_error()));
 }
 
 bool sv_position(struct http_request *r, const char *name, uint64_t *out) {
     const char *value = sv_parameter(r, name);
-    struct esdb_error err;
 
-    err.code = 0;
-    return !value || sv_check_value(r, name, es_parse_position(value, out, &err), &err);
+    return !value || sv_check_value(r, name, es_parse_position(value, out, sv_error()));
 }
 
 bool sv_milliseconds(struct http_request *r, const char *name, uint64_t max, uint64_t *out) {
     const char *value = sv_parameter(r, name);
-    struct esdb_error err;
 
-    err.code = 0;
-    if (!value)
-        return true;
-    if (!sv_check_value(r, name, es_parse_duration(value, out, &err), &err))
+    if (value && !sv_check_value(r, name, es_parse_duration(value, out, sv_error())))
         return false;
-    return *out <= max || sv_invalid(r, "--%s: at most %" PRIu64 "s", name, max / 1000);
+    return !value || *out <= max || sv_invalid(r, "--%s: at most %" PRIu64 "s", name, max / 1000);
 }
 
 /* ---- headers ---- */

@@ -150,9 +150,6 @@ const char *sv_parameter(const struct http_request *r, const char *name);
 /* Iterates over the values of a repeated parameter; *at begins at 0. */
 const char *sv_next_parameter(const struct http_request *r, const char *name, size_t *at);
 
-/* Returns true if rc is 0. Otherwise the answer is a problem, with the text of a parser (libcore/request/value.h). */
-bool sv_check_value(struct http_request *r, const char *name, int rc, const struct esdb_error *err);
-
 /* These leave *out unchanged if the parameter is absent. False: it is invalid, and the answer is a problem. */
 bool sv_number(struct http_request *r, const char *name, uint64_t min, uint64_t max, uint64_t *out);
 bool sv_position(struct http_request *r, const char *name, uint64_t *out);
@@ -209,6 +206,9 @@ bool sv_check_place(struct http_request *r);
 /* On a worker: in a cluster, waits until this node has all that was committed before. False: the answer is a problem. */
 bool sv_confirm(struct http_request *r);
 
+/* On a worker: finds the end of the log and, unless `stream` is NULL, its version there. False: the answer is a problem. */
+bool sv_find_end(struct http_request *r, uint64_t *end, const char *stream, int64_t *version);
+
 /* For a request that would begin to follow. False: memory is short, and the answer is a problem. */
 bool sv_admit_follower(struct http_request *r);
 
@@ -256,6 +256,13 @@ bool sv_problem(struct http_request *r, unsigned status, int exit_status, const 
 
 /* The same for an error of the library. */
 bool sv_fail(struct http_request *r, int code, const struct esdb_error *err);
+
+/* For a call whose failure ends the request: sv_ok(r, esdb_end_position(r->db, &end, sv_error())). sv_error() empties and returns
+ * the error of this thread, which the other two report unless rc is 0. The last is for a parser of libcore/request/, and accepts
+ * ESDB_END. */
+struct esdb_error *sv_error(void);
+bool sv_ok(struct http_request *r, int rc);
+bool sv_check_value(struct http_request *r, const char *name, int rc);
 
 /* Returns the HTTP status for an exit status. */
 unsigned sv_status_of(int exit_status);

@@ -141,11 +141,8 @@ unsigned sv_view(const struct http_request *r) {
 }
 
 esdb_access *sv_access_of(struct http_exchange *x) {
-    struct esdb_error err = {0};
-    int rc = x->handle->access ? 0 : esdb_access_open(x->handle->db, &x->handle->access, &err);
-
-    if (rc != 0)
-        sv_fail(&x->r, rc, &err);
+    if (!x->handle->access)
+        sv_ok(&x->r, esdb_access_open(x->handle->db, &x->handle->access, sv_error()));
     return x->handle->access;
 }
 
@@ -157,10 +154,12 @@ void *sv_handle_notes(struct http_exchange *x, size_t size) {
 }
 
 bool sv_confirm(struct http_request *r) {
-    struct esdb_error err = {0};
-    int rc = esdb_confirm(r->db, HTTP_LOCK_MS, &err);
+    return sv_ok(r, esdb_confirm(r->db, HTTP_LOCK_MS, sv_error()));
+}
 
-    return rc == 0 || sv_fail(r, rc, &err);
+bool sv_find_end(struct http_request *r, uint64_t *end, const char *stream, int64_t *version) {
+    return sv_ok(r, esdb_end_position(r->db, end, sv_error())) &&
+           (!stream || sv_ok(r, esdb_stream_version_at(r->db, fmt_text(stream), *end, version, sv_error())));
 }
 
 void sv_pin(struct http_request *r) {
@@ -184,13 +183,9 @@ void sv_unpin(struct http_request *r) {
 
 bool sv_open_cursor(struct http_request *r, const struct esdb_query *q, const struct esdb_bookmark *from,
                     unsigned flags) {
-    struct esdb_error err = {0};
-
     assert(!r->cursor);
-    int rc = esdb_cursor_resume(r->db, q, from, flags, &r->cursor, &err);
-
-    if (rc != 0)
-        return sv_fail(r, rc, &err);
+    if (!sv_ok(r, esdb_cursor_resume(r->db, q, from, flags, &r->cursor, sv_error())))
+        return false;
     sv_pin(r);
     return true;
 }
@@ -262,21 +257,13 @@ static bool have_tokens_changed(const struct http_appended *a) {
 
 /* False: the answer is a problem. */
 static bool catch_up_with_tokens(struct http_exchange *x) {
-    struct esdb_error err = {0};
-    uint64_t end;
     int64_t before = x->handle->tokens_version;
+    uint64_t end;
 
-    if (!sv_confirm(&x->r))
+    if (!sv_confirm(&x->r) || !sv_find_end(&x->r, &end, FMT_TOKENS_STREAM, &x->handle->tokens_version))
         return false;
-    int rc = esdb_end_position(x->r.db, &end, &err);
-
-    if (rc == 0)
-        rc = esdb_stream_version_at(x->r.db, fmt_text(FMT_TOKENS_STREAM), end, &x->handle->tokens_version, &err);
-    if (rc != 0)
-        return sv_fail(&x->r, rc, &err);
-    if (x->handle->tokens_version == before)
-        return sv_unavailable(&x->r, "trust and revocations are being changed; nothing was written");
-    return true;
+    return x->handle->tokens_version != before ||
+           sv_unavailable(&x->r, "trust and revocations are being changed; nothing was written");
 }
 
 /* Appends without waiting for the disk. False: it was not attempted, and the answer is a problem. */

@@ -217,17 +217,12 @@ static void append(struct http_request *r) {
 static void submit(struct http_request *r, bool is_last) {
     struct appending *a = r->state;
     struct es_framer *f = &a->framer;
-    struct esdb_error err;
-    int rc;
 
-    err.code = 0;
     a->is_last = is_last;
     es_framer_end_frame(f);
     if (f->unnamed && !f->only.at)
         sv_invalid(r, "no events in the body: --expect needs a STREAM");
-    else if ((rc = es_framer_demand(f, &f->frame, &err)) != 0)
-        sv_fail(r, rc, &err);
-    else
+    else if (sv_ok(r, es_framer_demand(f, &f->frame, sv_error())))
         append(r);
 }
 
@@ -298,15 +293,12 @@ static bool needs_store(const struct http_request *r) {
 
 static bool prepare(struct http_request *r) {
     struct appending *a = r->state;
-    struct esdb_error err;
-    int rc;
 
-    err.code = 0;
     if (needs_store(r) && (!sv_check_match(r, &a->o.expected.match) || !sv_find_cause(r, &a->o)))
         return false;
     a->is_prepared = true;
-    if ((rc = es_framer_init(&a->framer, &a->o.request.import, &err)) != 0)
-        return sv_fail(r, rc, &err);
+    if (!sv_ok(r, es_framer_init(&a->framer, &a->o.request.import, sv_error())))
+        return false;
     a->framer.admit = admit;
     if (sv_parameter(r, "caused-by"))
         es_framer_require_cause(&a->framer, a->o.lacks_cause);

@@ -54,14 +54,11 @@ bool sv_find_cause(struct http_request *r, struct http_append_options *o) {
 /* ---- the other parameters ---- */
 
 static bool take(struct http_request *r, const struct http_pair *p, struct es_append_request *a) {
-    int id = sv_find_parameter(r->route, p->name)->id, rc;
-    struct esdb_error err;
+    int id = sv_find_parameter(r->route, p->name)->id;
 
     if (id == OPT_MAP && fmt_begins(p->value, "epoch_us="))
         return sv_problem(r, 403, ES_EXIT_DENIED, "--map epoch_us: the times of events cannot be set over HTTP");
-    err.code = 0;
-    rc = es_append_take(a, id, p->value, &err);
-    if (rc != ESDB_END && !sv_check_value(r, p->name, rc, &err))
+    if (!sv_check_value(r, p->name, es_append_take(a, id, p->value, sv_error())))
         return false;
     if (a->timeout_ms > HTTP_WAIT_MAX_MS || a->import.linger_ms > HTTP_WAIT_MAX_MS)
         return sv_invalid(r, "--%s: at most %ds", p->name, HTTP_WAIT_MAX_MS / 1000);
@@ -117,8 +114,6 @@ static bool choose_frames(struct http_request *r, struct http_append_options *o)
 
 bool sv_parse_append(struct http_request *r, struct http_append_options *o) {
     struct es_append_request *a = &o->request;
-    struct esdb_error err;
-    int rc;
 
     esdb_import_options_init(&a->import);
     a->import.stream_id = fmt_text(r->names[0]);
@@ -126,10 +121,10 @@ bool sv_parse_append(struct http_request *r, struct http_append_options *o) {
     for (size_t i = 0; i < r->target.pair_count; i++)
         if (!take(r, &r->target.pairs[i], a))
             return false;
-    err.code = 0;
-    if ((rc = es_append_finish(a, &err)) != 0)
-        return sv_fail(r, rc, &err);
-    return take_key(r, o) && choose_frames(r, o) && take_binary_cloudevent(r, o) &&
-           sv_parse_expected(r, &o->expected) &&
-           (esdb_import_options_check(&a->import, &err) == 0 || sv_invalid(r, "%s", err.text));
+    if (!sv_ok(r, es_append_finish(a, sv_error())) || !take_key(r, o) || !choose_frames(r, o) ||
+        !take_binary_cloudevent(r, o) || !sv_parse_expected(r, &o->expected))
+        return false;
+    struct esdb_error *err = sv_error();
+
+    return esdb_import_options_check(&a->import, err) == 0 || sv_invalid(r, "%s", err->text);
 }

@@ -18,15 +18,6 @@ static bool add(struct http_request *r, struct http_expected *x, struct esdb_tex
     return true;
 }
 
-static bool add_parameter(struct http_request *r, struct http_expected *x, const char *value) {
-    struct esdb_import_expectation one;
-    struct esdb_error err;
-
-    err.code = 0;
-    return sv_check_value(r, "expect", es_parse_expectation(value, &one, &err), &err) &&
-           add(r, x, one.stream_id, one.expected);
-}
-
 static bool add_match(struct http_request *r, struct http_expected *x, const char *value) {
     if (strcmp(value, "*") == 0)
         return add(r, x, fmt_text(NULL), ESDB_EXISTS);
@@ -37,23 +28,30 @@ static bool add_match(struct http_request *r, struct http_expected *x, const cha
 
 bool sv_parse_expected(struct http_request *r, struct http_expected *out) {
     const char *match = sv_header(r, "If-Match"), *none = sv_header(r, "If-None-Match"), *value;
+    struct esdb_import_expectation one;
 
     if (none && strcmp(none, "*") != 0)
         return sv_invalid(r, "If-None-Match must be *");
     if ((match && !add_match(r, out, match)) || (none && !add(r, out, fmt_text(NULL), ESDB_NO_STREAM)))
         return false;
     for (size_t at = 0; (value = sv_next_parameter(r, "expect", &at)) != NULL;)
-        if (!add_parameter(r, out, value))
+        if (!sv_check_value(r, "expect", es_parse_expectation(value, &one, sv_error())) ||
+            !add(r, out, one.stream_id, one.expected))
             return false;
     return true;
 }
 
-bool sv_check_match(struct http_request *r, const struct http_bookmark *match) {
-    struct esdb_error err = {0};
-    int rc = sv_check_tag(r->db, r->names[0], match, &err);
+bool sv_check_match(struct http_request *r, const struct http_bookmark *m) {
+    int rc = ESDB_EHISTORY;
 
+    if (m->form == HTTP_BARE_NUMBER)
+        return true;
+    if (m->form == HTTP_RELEASED)
+        rc = sv_check_released_tag(r->db, r->names[0], m->number, &m->released);
+    else if (m->stream == sv_name_hash(r->names[0]))
+        rc = esdb_bookmark_check(r->db, &m->bookmark, sv_error());
     if (rc == ESDB_EHISTORY)
         return sv_problem(r, 412, ES_EXIT_CONFLICT, "%s: If-Match is of another store, or another history of this one",
                           r->names[0]);
-    return rc == 0 || sv_fail(r, rc, &err);
+    return sv_ok(r, rc);
 }

@@ -15,7 +15,8 @@ struct http_expected {
  * problem. */
 bool sv_parse_expected(struct http_request *r, struct http_expected *out);
 
-/* On a worker, unless it is a bare number: checks that it is of this stream and history. False: the answer is a problem. */
-bool sv_check_match(struct http_request *r, const struct http_bookmark *match);
+/* On a worker, unless it is a bare number: checks that it is of this stream and history. Its version is left to the
+ * expectation of an append. False: the answer is a problem. */
+bool sv_check_match(struct http_request *r, const struct http_bookmark *m);
 
 #endif

@@ -176,20 +176,18 @@ static void send_events(struct http_request *r) {
 /* The cursor would wait for a position that this node of a cluster lacks, and then not know its history. */
 static bool check_last_id(struct http_request *r, uint64_t end) {
     const struct http_bookmark *m = &((struct follower *)r->state)->resumed;
-    struct esdb_error err = {0};
-    int rc = m->number > end ? esdb_bookmark_check(r->db, &m->bookmark, &err) : 0;
 
-    if (rc == 0 && m->number > end && m->form != HTTP_BARE_NUMBER)
+    if (m->number > end && !sv_ok(r, esdb_bookmark_check(r->db, &m->bookmark, sv_error())))
+        return false;
+    if (m->number > end && m->form != HTTP_BARE_NUMBER)
         return sv_unavailable(r, "this node has not reached position %" PRIu64 " yet", m->number);
-    if (rc != 0)
-        return sv_fail(r, rc, &err);
-    if (m->form == HTTP_RELEASED)
-        rc = sv_check_released_id(r->db, m->number, &m->released, &err);
+    int rc = m->form == HTTP_RELEASED ? sv_check_released_id(r->db, m->number, &m->released, sv_error()) : 0;
+
     if (rc == ESDB_EHISTORY)
         return sv_problem(r, 409, esdb_exit_status(rc),
                           "Last-Event-ID: position %" PRIu64 " is of another store, or another history of this one",
                           m->number);
-    return rc == 0 || sv_fail(r, rc, &err);
+    return sv_ok(r, rc);
 }
 
 /* Finds out which link is followed, if any. False: the answer is a problem. */
@@ -230,20 +228,17 @@ static void start_sending(struct http_request *r) {
 /* Moves from_position back over the last matching events. */
 static void search_back(struct http_request *r) {
     struct follower *f = r->state;
-    struct esdb_error err = {0};
     struct esdb_event e;
     int rc = 0;
 
-    for (int n = 0; n < HTTP_STEP_EVENTS && (rc = esdb_cursor_next(r->cursor, &e, &err)) == 0; n++)
+    for (int n = 0; n < HTTP_STEP_EVENTS && (rc = esdb_cursor_next(r->cursor, &e, sv_error())) == 0; n++)
         f->query.q.from_position = e.position;
     if (rc == 0 || rc == ESDB_PAUSED) {
         sv_work(r, search_back);
         return;
     }
     sv_unpin(r);
-    if (rc < 0)
-        sv_fail(r, rc, &err);
-    else
+    if (rc > 0 || sv_ok(r, rc))
         start_sending(r);
 }
 
@@ -264,15 +259,10 @@ static void begin_search(struct http_request *r, uint64_t end) {
 static void find_start(struct http_request *r) {
     struct follower *f = r->state;
     struct esdb_query *q = &f->query.q;
-    struct esdb_error err = {0};
-    uint64_t end = 0;
-    int rc = esdb_end_position(r->db, &end, &err);
+    uint64_t end;
 
-    if (rc != 0) {
-        sv_fail(r, rc, &err);
-        return;
-    }
-    if (!take_link(r) || (f->resumes && !check_last_id(r, end)) || (f->until_end && !sv_check_streams(r, q)))
+    if (!sv_find_end(r, &end, NULL, NULL) || !take_link(r) || (f->resumes && !check_last_id(r, end)) ||
+        (f->until_end && !sv_check_streams(r, q)))
         return;
     if (f->until_end && end == 0)
         q->limit = 0;
@@ -280,15 +270,13 @@ static void find_start(struct http_request *r) {
         q->to_position = end - 1;
     if (f->resumes)
         q->from_position = f->resumed.number;
-    else if (f->from.epoch_us != 0)
-        rc = esdb_position_at(r->db, f->from.epoch_us, &q->from_position, &err);
-    else
-        q->from_position = f->from.position == ESDB_FROM_END ? end : f->from.position;
+    else if (f->from.position == ESDB_FROM_END)
+        q->from_position = end;
+    else if (!sv_ok(r, es_find_from(r->db, &f->from, &q->from_position, sv_error())))
+        return;
     if (q->from_position < f->query.start)
         q->from_position = f->query.start;
-    if (rc != 0)
-        sv_fail(r, rc, &err);
-    else if (!f->resumes && f->lines != UINT64_MAX && end > 0)
+    if (!f->resumes && f->lines != UINT64_MAX && end > 0)
         begin_search(r, end);
     else
         start_sending(r);

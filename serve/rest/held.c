@@ -64,9 +64,7 @@ void sv_release_held(const struct http_request *r) {
 
 /* The selector is read again once it is held, since it cannot change unnoticed from then on. */
 static bool take_hold(struct http_request *r, struct held **link) {
-    struct esdb_error err = {0};
     struct held *h;
-    int rc;
 
     if (!sv_allow_selector(r, NULL))
         return false;
@@ -74,13 +72,10 @@ static bool take_hold(struct http_request *r, struct held **link) {
     memcpy(h->name, r->names[0], strlen(r->names[0]));
     h->store = r->store;
     h->view = sv_view(r);
-    if ((rc = esdb_open(r->store->path, ESDB_APPEND, &h->db, &err)) != 0 ||
-        (rc = es_answers_open(h->db, h->name, &h->answers, &err)) != 0 ||
-        (rc = sv_read_selector(r->db, h->name, &h->selector, &err)) != 0) {
-        release(link);
-        return sv_fail(r, rc, &err);
-    }
-    if (!sv_check_place(r) || !sv_list_parked(r, &h->parked)) {
+    if (!sv_ok(r, esdb_open(r->store->path, ESDB_APPEND, &h->db, sv_error())) ||
+        !sv_ok(r, es_answers_open(h->db, h->name, &h->answers, sv_error())) ||
+        !sv_ok(r, sv_read_selector(r->db, h->name, &h->selector, sv_error())) || !sv_check_place(r) ||
+        !sv_list_parked(r, &h->parked)) {
         release(link);
         return false;
     }

@@ -9,47 +9,39 @@
  * `select` is only stored here, or run by the helper. */
 static bool take(struct http_request *r, const struct http_pair *p, struct es_selection *s) {
     const struct es_option *o = sv_find_parameter(r->route, p->name);
-    struct esdb_error err;
-    int rc;
 
     if (o->flags & ES_BY_TOOL && o->id != ES_OPT_SELECT)
         return true;
-    err.code = 0;
-    rc = es_selection_take(s, o->id, p->value, &err);
-    return rc == ESDB_END || sv_check_value(r, p->name, rc, &err);
+    return sv_check_value(r, p->name, es_selection_take(s, o->id, p->value, sv_error()));
 }
 
 bool sv_parse_query(struct http_request *r, const char *stream, struct http_query *out) {
     struct es_selection *s = &out->selection;
-    struct esdb_error err;
 
-    err.code = 0;
     *s = (struct es_selection)ES_SELECTION_INIT;
     esdb_query_init(&out->q);
-    if (stream && !sv_check_value(r, "stream", es_selection_take(s, ES_OPT_STREAM, stream, &err), &err))
+    if (stream && !sv_check_value(r, "stream", es_selection_take(s, ES_OPT_STREAM, stream, sv_error())))
         return false;
     if (stream)
         s->q.flags = ESDB_LITERAL;
     for (size_t i = 0; i < r->target.pair_count; i++)
         if (!take(r, &r->target.pairs[i], s))
             return false;
-    return es_selection_finish(s, &out->q, &err) == 0 || sv_invalid(r, "%s", err.text);
+    return sv_ok(r, es_selection_finish(s, &out->q, sv_error()));
 }
 
 bool sv_join_link(struct http_request *r, struct http_query *query) {
     const char *name = sv_parameter(r, "link");
     struct esdb_error err = {0};
     struct esdb_query own;
-    int rc;
 
     if (!name)
         return true;
-    if (!sv_allow_named(r, ESDB_STREAM_READ))
+    if (!sv_allow_named(r, ESDB_STREAM_READ) ||
+        !sv_ok(r, esdb_link_open(r->db, fmt_text(name), &query->link, sv_error())))
         return false;
-    rc = esdb_link_open(r->db, fmt_text(name), &query->link, &err);
-    if (rc != 0)
-        return sv_fail(r, rc, &err);
-    rc = esdb_link_narrow(query->link, &query->q, &err);
+    int rc = esdb_link_narrow(query->link, &query->q, &err);
+
     if (rc == ESDB_EUSAGE)
         return sv_invalid(r, "--link %s", err.text);
     if (rc != 0)
@@ -66,9 +58,8 @@ void sv_release_query(struct http_query *query) {
 
 bool sv_parse_from(struct http_request *r, struct es_from *out) {
     const char *text = sv_parameter(r, "from");
-    struct esdb_error err = {0};
 
-    return !text || sv_check_value(r, "from", es_parse_from(text, out, &err), &err);
+    return !text || sv_check_value(r, "from", es_parse_from(text, out, sv_error()));
 }
 
 bool sv_is_single(const struct esdb_query *q) {

@@ -30,22 +30,17 @@ struct reading {
 
 /* ---- parameters ---- */
 
-static bool take_versions(struct http_request *r, struct esdb_query *q) {
-    const char *value = sv_parameter(r, "versions");
-    struct esdb_error err;
-
-    err.code = 0;
-    return !value || sv_check_value(r, "versions", es_parse_versions(value, q, &err), &err);
-}
-
 bool sv_parse_range(struct http_request *r, struct esdb_query *q) {
+    const char *versions = sv_parameter(r, "versions");
+
     if (sv_parameter(r, "first")) {
         if (sv_parameter(r, "limit"))
             return sv_invalid(r, "--first and -n are mutually exclusive");
         q->limit = 1;
     }
     q->step_max = HTTP_STEP_EVENTS;
-    return sv_position(r, "to", &q->to_position) && take_versions(r, q) &&
+    return sv_position(r, "to", &q->to_position) &&
+           (!versions || sv_check_value(r, "versions", es_parse_versions(versions, q, sv_error()))) &&
            sv_number(r, "limit", 0, UINT64_MAX, &q->limit);
 }
 
@@ -120,12 +115,11 @@ static bool set_tag(struct http_request *r, const struct esdb_stream_info *info)
 static bool describe(struct http_request *r, struct reading *g) {
     struct esdb_query *q = &g->query.q;
     char version[24];
-    struct esdb_error err = {0};
     struct esdb_stream_info info;
-    int rc = esdb_stream_info(r->db, q->streams[0], &info, &err);
+    int rc = esdb_stream_info(r->db, q->streams[0], &info, sv_error());
 
     if (rc != 0) /* of a damaged stream, the cursor still returns what it can */
-        return rc == ESDB_ECORRUPT || sv_fail(r, rc, &err);
+        return rc == ESDB_ECORRUPT || sv_ok(r, rc);
     if (q->to_version > info.last_version)
         q->to_version = info.last_version;
     g->end_version = q->flags & ESDB_REVERSE ? 0 : q->to_version + 1;

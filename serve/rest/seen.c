@@ -29,17 +29,15 @@ static void translate(char *text, size_t len, const char from[2], const char to[
 /* ---- reading ---- */
 
 bool sv_put_seen(struct http_request *r, const struct esdb_query *q) {
-    struct esdb_error err = {0};
     char encoded[SEEN_MAX + 1], *text;
     size_t len;
-    int rc;
 
     if (!sv_parameter(r, "seen"))
         return true;
     if (q->flags & ESDB_REGEX || sv_parameter(r, "regex") || sv_parameter(r, "as-of"))
         return sv_invalid(r, "seen cannot be used with as-of or a regular expression");
-    if ((rc = esdb_seen(r->db, q, &text, &err)) != 0)
-        return sv_fail(r, rc, &err);
+    if (!sv_ok(r, esdb_seen(r->db, q, &text, sv_error())))
+        return false;
     len = fmt_base64_encoded_size(strlen(text)) > SEEN_MAX ? 0 : fmt_base64_encode(text, strlen(text), encoded);
     free(text);
     if (len == 0)
@@ -101,7 +99,6 @@ static bool allow_condition(struct http_request *r, struct esdb_text condition, 
 
 bool sv_expect_conditions(struct http_request *r, esdb_batch *b, struct esdb_text text, bool *names_system) {
     char *compact = sv_alloc(text.len + 1);
-    struct esdb_error err = {0};
     bool is_valid = true;
 
     for (size_t at = 0, used; is_valid && at < text.len; at += used) {
@@ -116,8 +113,7 @@ bool sv_expect_conditions(struct http_request *r, esdb_batch *b, struct esdb_tex
         struct fmt_json_value value = {object.whole.at, object.whole.len, '{', true};
         struct esdb_text one = {compact, fmt_json_strip(&value, compact)};
 
-        is_valid = allow_condition(r, one, names_system) &&
-                   ((rc = esdb_batch_expect_seen(b, one, &err)) == 0 || sv_fail(r, rc, &err));
+        is_valid = allow_condition(r, one, names_system) && sv_ok(r, esdb_batch_expect_seen(b, one, sv_error()));
     }
     free(compact);
     return is_valid;

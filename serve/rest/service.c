@@ -71,14 +71,10 @@ static void identify(struct http_request *r) {
 static void measure_store(struct http_request *r) {
     const struct es_buffer *server = r->state;
     struct es_metrics m = {.out = &r->out};
-    struct esdb_error err = {0};
     struct esdb_stat s;
-    int rc = esdb_stat(r->db, &s, &err);
 
-    if (rc != 0) {
-        sv_fail(r, rc, &err);
+    if (!sv_ok(r, esdb_stat(r->db, &s, sv_error())))
         return;
-    }
     es_metrics_put(&m, "end_position", "The position of the next event.", s.end_position);
     es_metrics_put(&m, "last_event_timestamp_seconds", "The time of the newest event.", s.last_epoch_us / 1000000);
     es_metrics_put(&m, "log_bytes", "Disk space of the log.", s.log_size);

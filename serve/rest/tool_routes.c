@@ -24,13 +24,10 @@ static bool check_deletion(struct http_request *r, const struct http_expected *x
 /* Not by the tool, which could neither check an ETag nor report both versions of a conflict. */
 static void delete_stream(struct http_request *r) {
     struct http_expected x = {0};
-    struct esdb_error err = {0};
-    int rc;
 
-    if (sv_parse_expected(r, &x) && check_deletion(r, &x) &&
-        (rc = esdb_stream_delete(r->db, fmt_text(r->names[0]), x.count > 0 ? x.list->expected : ESDB_ANY,
-                                 sv_parameter(r, "hard"), NULL, &err)) != 0)
-        sv_fail(r, rc, &err);
+    if (sv_parse_expected(r, &x) && check_deletion(r, &x))
+        sv_ok(r, esdb_stream_delete(r->db, fmt_text(r->names[0]), x.count > 0 ? x.list->expected : ESDB_ANY,
+                                    sv_parameter(r, "hard"), NULL, sv_error()));
     free(x.list);
 }
 

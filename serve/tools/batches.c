@@ -67,9 +67,9 @@ static void answer(struct http_request *r) {
     es_buffer_release(&wire);
 }
 
-static bool refuse_history(struct http_request *r, int rc, uint64_t position, const struct esdb_error *err) {
+static bool check_event(struct http_request *r, int rc, uint64_t position) {
     if (rc != ESDB_EHISTORY)
-        return sv_fail(r, rc, err);
+        return sv_ok(r, rc);
     return sv_problem(r, 409, esdb_exit_status(rc),
                       "the event that was written at position %" PRIu64
                       " is missing; the store may have been restored from an older copy",
@@ -80,21 +80,14 @@ static bool refuse_history(struct http_request *r, int rc, uint64_t position, co
 static bool check_history(struct http_request *r) {
     const char *text = sv_parameter(r, "bookmark");
     uint64_t position = 0, epoch_us = 0;
-    struct esdb_error err = {0};
     struct esdb_bookmark b;
-    int rc = 0;
 
     if (!sv_number(r, "after", 0, INT64_MAX, &position) || !sv_number(r, "after-time", 1, INT64_MAX, &epoch_us))
         return false;
-    if (epoch_us != 0)
-        rc = sv_check_released_receipt(r->db, position, epoch_us, &err);
-    if (rc != 0 || !text)
-        return rc == 0 || refuse_history(r, rc, position, &err);
-    rc = esdb_bookmark_parse(fmt_text(text), &b, &err);
-    if (rc != 0)
-        return sv_fail(r, rc, &err);
-    rc = esdb_bookmark_check(r->db, &b, &err);
-    return rc == 0 || refuse_history(r, rc, b.position > 0 ? b.position - 1 : 0, &err);
+    if (epoch_us != 0 && !check_event(r, sv_check_released_receipt(r->db, position, epoch_us, sv_error()), position))
+        return false;
+    return !text || (sv_ok(r, esdb_bookmark_parse(fmt_text(text), &b, sv_error())) &&
+                     check_event(r, esdb_bookmark_check(r->db, &b, sv_error()), b.position > 0 ? b.position - 1 : 0));
 }
 
 /* The conditions are added again, one by one, because decoding has not examined them. */
@@ -123,15 +116,13 @@ static bool allow_batch(struct http_request *r, struct submission *s) {
 static void decode(struct http_request *r) {
     struct submission *s = sv_new_state(r, sizeof *s, release);
     struct es_append_request request;
-    struct esdb_error err = {0};
+    struct esdb_error *err = sv_error();
     int rc = esdb_batch_open(&s->batch);
 
     if (rc == 0)
-        rc = es_append_decode(r->body.at, r->body.len, &request, s->batch, &err);
+        rc = es_append_decode(r->body.at, r->body.len, &request, s->batch, err);
     es_buffer_release(&r->body);
-    if (rc != 0)
-        sv_fail(r, rc, &err);
-    else if (allow_batch(r, s) && check_history(r))
+    if (sv_ok(r, rc) && allow_batch(r, s) && check_history(r))
         sv_append(r, s->batch,
                   (request.flags & (ESDB_IDEMPOTENT | ESDB_IDEMPOTENT_ANYWHERE)) |
                       (sv_parameter(r, "by-source") ? ESDB_BY_SOURCE : 0) |

@@ -1,4 +1,4 @@
 # what: a token is not checked again when data leaves
 # file: serve/auth/access.c
 # row: matrix whole
-s/^    rc = esdb_token_check\(access, x->grants->token, .*$/    rc = 0;/
+s/esdb_token_check\(access, sv_token\(r\), es_clock_us\(\) \/ 1000000, err\)/0/
