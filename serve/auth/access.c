@@ -130,6 +130,15 @@ static const char *bearer_of(const struct http_request *r) {
     return value && strncasecmp(value, "Bearer ", 7) == 0 ? value + 7 + strspn(value + 7, " ") : NULL;
 }
 
+/* Returns the trusted issuers and revocations of r->db. NULL: the answer is a problem. */
+static esdb_access *access_of(struct http_request *r) {
+    struct http_handle *h = sv_exchange(r)->handle;
+
+    if (!h->access)
+        sv_ok(r, esdb_access_open(h->db, &h->access, sv_error()));
+    return h->access;
+}
+
 static bool check_verdict(struct http_request *r, int rc, const struct esdb_error *err) {
     return rc == ESDB_EDENIED ? sv_problem(r, 401, ES_EXIT_DENIED, "%s", err->text) : rc == 0 || sv_fail(r, rc, err);
 }
@@ -137,7 +146,7 @@ static bool check_verdict(struct http_request *r, int rc, const struct esdb_erro
 static bool is_still_admitted(struct http_request *r) {
     if (!sv_token(r))
         return true;
-    esdb_access *access = sv_access_of(sv_exchange(r));
+    esdb_access *access = access_of(r);
     struct esdb_error *err = sv_error();
 
     return access && check_verdict(r, esdb_token_check(access, sv_token(r), es_clock_us() / 1000000, err), err);
@@ -182,7 +191,7 @@ static void admit_with_token(struct http_request *r) {
 
 static void verify(struct http_request *r) {
     struct http_exchange *x = sv_exchange(r);
-    esdb_access *access = sv_access_of(x);
+    esdb_access *access = access_of(r);
     struct esdb_error *err = sv_error();
     uint64_t now_s = es_clock_us() / 1000000;
     esdb_token *token;

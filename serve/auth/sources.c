@@ -22,7 +22,7 @@ struct http_sources {
 
 /* How far the copies of some links were found readable with some tokens. It belongs to one handle of a store. */
 #define SCANS_KEPT 8
-struct scans {
+struct http_scans {
     struct scan {
         char token[ESDB_TOKEN_ID_SIZE], link[ESDB_LINK_NAME_MAX + 1];
         struct es_copy_range asked, rest;
@@ -106,15 +106,17 @@ static struct noted_link *note(struct http_request *r, const struct esdb_link_in
 
 /* Returns what is left to check of a range without an end. */
 static struct es_copy_range *rest_of(struct http_request *r, const char *link, const struct es_copy_range *range) {
-    struct scans *scans = sv_handle_notes(sv_exchange(r), sizeof *scans);
+    struct http_handle *h = sv_exchange(r)->handle;
     const char *token = esdb_token_link(sv_token(r), 0)->id;
     struct scan *scan;
 
-    for (scan = scans->kept; scan < scans->kept + SCANS_KEPT; scan++)
+    if (!h->scans)
+        h->scans = sv_alloc(sizeof *h->scans);
+    for (scan = h->scans->kept; scan < h->scans->kept + SCANS_KEPT; scan++)
         if (strcmp(scan->token, token) == 0 && strcmp(scan->link, link) == 0 && scan->asked.begin == range->begin &&
             scan->asked.which == range->which)
             return &scan->rest;
-    scan = &scans->kept[scans->oldest++ % SCANS_KEPT];
+    scan = &h->scans->kept[h->scans->oldest++ % SCANS_KEPT];
     snprintf(scan->token, sizeof scan->token, "%s", token);
     snprintf(scan->link, sizeof scan->link, "%s", link);
     scan->asked = scan->rest = *range;

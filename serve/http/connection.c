@@ -21,7 +21,7 @@
 
 LIST_HEAD(http_peers, http_peer);
 static struct http_peers peers;
-static bool has_resumed;
+bool sv_has_resumed;
 
 /* ---- suspending ---- */
 
@@ -37,14 +37,7 @@ void sv_resume(struct http_exchange *x) {
         return;
     MHD_resume_connection(x->connection);
     x->is_suspended = false;
-    has_resumed = true;
-}
-
-bool sv_has_resumed(void) {
-    bool has = has_resumed;
-
-    has_resumed = false;
-    return has;
+    sv_has_resumed = true;
 }
 
 /* ---- answers ---- */
@@ -89,7 +82,7 @@ static void add_headers(const struct http_exchange *x) {
     MHD_add_response_header(x->response, "X-Content-Type-Options", "nosniff");
     if (!has_caching && strcmp(x->method, "POST") != 0)
         MHD_add_response_header(x->response, "Cache-Control", "no-cache");
-    if (sv_is_stopping())
+    if (sv_is_stopping)
         MHD_add_response_header(x->response, "Connection", "close");
 }
 
@@ -179,21 +172,14 @@ static enum MHD_Result copy_header(void *context, enum MHD_ValueKind kind, const
     return MHD_YES;
 }
 
-/* Returns the announced size of the body; UINT64_MAX: unknown. */
-static uint64_t body_size(const struct http_exchange *x) {
-    const char *length = sv_header(&x->r, "Content-Length");
-    uint64_t size = 0;
+/* False: a proxy might see the end of the body elsewhere than this server does (RFC 9112, section 6.3). */
+static bool take_body_size(struct http_exchange *x) {
+    const char *length = sv_header(&x->r, "Content-Length"), *coding = sv_header(&x->r, "Transfer-Encoding");
 
-    return sv_header(&x->r, "Transfer-Encoding") || (length && !es_digits_parse(fmt_text(length), &size)) ? UINT64_MAX
-                                                                                                          : size;
-}
-
-/* A proxy might see the end of such a body elsewhere than this server does (RFC 9112, section 6.3). */
-static bool is_ambiguous(const struct http_exchange *x) {
-    const char *coding = sv_header(&x->r, "Transfer-Encoding");
-
-    return coding ? strcasecmp(coding, "chunked") != 0 || sv_header(&x->r, "Content-Length")
-                  : body_size(x) == UINT64_MAX;
+    x->body_size = length || coding ? UINT64_MAX : 0;
+    if (coding)
+        return strcasecmp(coding, "chunked") == 0 && !length;
+    return !length || (es_digits_parse(fmt_text(length), &x->body_size) && x->body_size != UINT64_MAX);
 }
 
 static const char *static_method(const char *method) {
@@ -209,11 +195,11 @@ static void begin(struct http_exchange *x, const char *method) {
     x->peer->idle_ms = 0;
     x->method = static_method(method);
     MHD_get_connection_values(x->connection, MHD_HEADER_KIND, copy_header, x);
-    if (is_ambiguous(x)) {
+    if (!take_body_size(x)) {
         sv_set_header(&x->r, "Connection", "close");
         sv_invalid(&x->r, "a body needs either one Content-Length, or Transfer-Encoding: chunked");
     } else if (sv_check_buffer(&x->r, &x->request_headers) && sv_route(x)) {
-        if (!x->r.route->takes && body_size(x) > 0)
+        if (!x->r.route->takes && x->body_size > 0)
             sv_invalid(&x->r, "%s %s takes no body; parameters belong in the URL", method, x->r.route->path);
         else
             sv_guard->admit(&x->r);
@@ -223,10 +209,10 @@ static void begin(struct http_exchange *x, const char *method) {
 
 /* Returning without an answer makes libmicrohttpd read the body, after "100 Continue" if the client waits for that. */
 static enum MHD_Result after_headers(struct http_exchange *x) {
-    if (x->state != HTTP_READING && body_size(x) > 0) {
+    if (x->state != HTTP_READING && x->body_size > 0) {
         if (!x->response)
             return suspend(x);
-        if (body_size(x) > DRAIN_MAX || sv_header(&x->r, "Expect"))
+        if (x->body_size > DRAIN_MAX || sv_header(&x->r, "Expect"))
             return queue_response(x);
     }
     x->is_past_headers = true;

@@ -88,7 +88,7 @@ int sv_reload_tls(void) {
 int sv_run_daemons(void) {
     int wait_ms = IDLE_MS;
 
-    sv_has_resumed();
+    sv_has_resumed = false;
     for (struct daemon **link = &daemons, *d; (d = *link) != NULL;) {
         MHD_UNSIGNED_LONG_LONG ms;
 
@@ -102,7 +102,7 @@ int sv_run_daemons(void) {
             link = &d->next;
         }
     }
-    return sv_has_resumed() ? 0 : wait_ms;
+    return sv_has_resumed ? 0 : wait_ms;
 }
 
 void sv_stop_listening(void) {

@@ -79,7 +79,7 @@ static int open_tcp(const char *name) {
 
     if (!colon || colon == name || (size_t)(colon - name) >= sizeof host ||
         !es_digits_parse(fmt_text(colon + 1), &port) || port > 65535)
-        return refuse(name, "invalid address; use ADDRESS:PORT, [IPV6]:PORT or unix:PATH", 2);
+        return refuse(name, "invalid address; use ADDRESS:PORT, [IPV6]:PORT or unix:PATH", ES_EXIT_USAGE);
     snprintf(host, sizeof host, "%.*s", (int)(colon - name) - 2 * (int)brackets, name + brackets);
     if ((rc = getaddrinfo(host, colon + 1, &hints, &found)) != 0)
         return refuse(name, gai_strerror(rc), ES_EXIT_USAGE);
@@ -100,7 +100,7 @@ static int serve_on(int fd, struct es_buffer *addresses) {
 
     if (getsockname(fd, address, &len) != 0 ||
         getsockopt(fd, SOL_SOCKET, SO_ACCEPTCONN, &is_listening, &flag_len) != 0 || !is_listening)
-        return -refuse("$LISTEN_FDS", "not a listening socket; use ListenStream= and Accept=no", 2);
+        return -refuse("$LISTEN_FDS", "not a listening socket; use ListenStream= and Accept=no", ES_EXIT_USAGE);
     if (needs_tls(address))
         return -refuse("$LISTEN_FDS", NEEDS_TLS, ES_EXIT_USAGE);
     fcntl(fd, F_SETFD, FD_CLOEXEC);

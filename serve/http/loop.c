@@ -181,6 +181,5 @@ int sv_run(const struct http_options *options, const struct http_guard *guard) {
     sv_remove_sockets();
     sv_stop_workers();
     sv_close_stores();
-    sv_release_timers();
     return status;
 }

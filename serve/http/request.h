@@ -212,9 +212,6 @@ bool sv_find_end(struct http_request *r, uint64_t *end, const char *stream, int6
 /* For a request that would begin to follow. False: memory is short, and the answer is a problem. */
 bool sv_admit_follower(struct http_request *r);
 
-/* On a worker: returns a number that is the same for two requests if their stores are the same directory. */
-unsigned sv_view(const struct http_request *r);
-
 /* ---- answers ---- */
 
 /* Adds a response header. The value is copied. Cache-Control is no-cache unless it is set. */

@@ -67,6 +67,8 @@ struct http_pool *sv_writers_of(struct http_served *s);
 void sv_notice_replacement(struct http_served *s); /* of the directory */
 void sv_notice_changes(struct http_served *s);     /* that, or new settings */
 int sv_open_store(struct http_served *s, esdb **out, struct esdb_error *err);
+/* ESDB_EUSAGE: the store is not replicated, or its daemon does not know the question. */
+int sv_ask_daemon(esdb *db, const char *question, int timeout_ms);
 
 /* ---- exchanges: a request with the server's own members ---- */
 
@@ -80,6 +82,17 @@ struct http_peer {
     LIST_ENTRY(http_peer) link;
 };
 
+/* An open store. It is closed when its worker has replaced it and no request is pinned to it any more. */
+struct http_handle {
+    esdb *db;
+    struct http_worker *worker;
+    unsigned generation, view, users;
+    int64_t tokens_version; /* of FMT_TOKENS_STREAM, as far as its appends have noticed */
+    /* The guard's, and owned; NULL: not needed yet. */
+    esdb_access *access;
+    struct http_scans *scans;
+};
+
 struct http_exchange {
     struct http_request r; /* first, so that one converts to the other */
 
@@ -88,6 +101,7 @@ struct http_exchange {
     void *target_room;
     const char *method;
     struct es_buffer request_headers; /* name, NUL, value, NUL, ... */
+    uint64_t body_size;               /* as announced; UINT64_MAX: unknown */
     uint64_t began_ms;
 
     /* These belong to whoever runs a step. */
@@ -153,7 +167,7 @@ size_t sv_send(struct http_exchange *x, char *out, size_t room);         /* take
 void sv_abandon(struct http_exchange *x);                                /* the client is gone */
 void sv_closed(struct http_exchange *x);                                 /* libmicrohttpd is done with it */
 void sv_wind_down(bool by_force); /* ends waiting; by force: abandons all exchanges */
-bool sv_is_stopping(void);
+extern bool sv_is_stopping;
 
 /* For /metrics. */
 struct http_counts {
@@ -186,7 +200,7 @@ bool sv_refuse_without_store(struct http_request *r); /* returns false */
 
 /* Starts a daemon that takes over a listening socket. cert, key: PEM, which must outlive it; NULL: no TLS. */
 struct MHD_Daemon *sv_new_daemon(int fd, const char *cert, const char *key);
-bool sv_has_resumed(void);                /* since the last call: the daemons must run again */
+extern bool sv_has_resumed;               /* a connection: the daemons must run again */
 void sv_close_idle(uint64_t now_ms);      /* closes connections that take too long to send a request */
 void sv_respond(struct http_exchange *x); /* status and headers are final */
 void sv_resume(struct http_exchange *x);
@@ -224,10 +238,6 @@ struct http_pool *sv_start_pool(unsigned threads, unsigned jobs_at_once); /* NUL
 void sv_stop_pool(struct http_pool *p);
 int sv_start_workers(void);
 void sv_stop_workers(void);
-/* On a worker: returns the trusted issuers and revocations of r->db. NULL: the answer is a problem. */
-esdb_access *sv_access_of(struct http_exchange *x);
-/* On a worker: returns the guard's own memory that belongs to r->db, which is zero at first. */
-void *sv_handle_notes(struct http_exchange *x, size_t size);
 bool sv_is_on_worker(void); /* for all threads */
 void sv_submit(struct http_exchange *x);
 void sv_collect(void); /* proceeds with the exchanges whose steps have returned */
@@ -246,6 +256,5 @@ void sv_end_waiting(struct http_exchange *x);     /* removes its timer, too */
 void sv_wake_due(void);
 int sv_next_timer(void); /* in milliseconds; at most 1000 */
 void sv_stop_watch(struct http_watch *w);
-void sv_release_timers(void);
 
 #endif

@@ -16,10 +16,10 @@
 #define BODY_SMALL (64u << 10)                 /* is accepted even then */
 
 struct http_counts sv_counts;
+bool sv_is_stopping;
 
 static struct http_exchanges exchanges;
 static size_t bodies_size;
-static bool is_stopping;
 
 /* ---- what a step can ask for ---- */
 
@@ -33,13 +33,7 @@ static struct http_exchange *set_next(struct http_request *r, int kind, http_ste
 }
 
 void sv_read_body(struct http_request *r, http_step *then) {
-    const char *length = sv_header(r, "Content-Length");
-    uint64_t size;
-
-    if (length && es_digits_parse(fmt_text(length), &size) && size > HTTP_BODY_MAX)
-        sv_problem(r, 413, ES_EXIT_INVALID, "the body is larger than %u MiB", HTTP_BODY_MAX >> 20);
-    else
-        set_next(r, HTTP_BODY, then);
+    set_next(r, HTTP_BODY, then);
 }
 
 void sv_read_part(struct http_request *r, int linger_ms, http_step *then) {
@@ -158,7 +152,7 @@ static void submit(struct http_exchange *x) {
         x->renewed = NULL;
     }
     x->state = HTTP_AWAY;
-    x->r.stopping = is_stopping;
+    x->r.stopping = sv_is_stopping;
     sv_submit(x);
 }
 
@@ -210,12 +204,8 @@ void sv_closed(struct http_exchange *x) {
     sv_abandon(x);
 }
 
-bool sv_is_stopping(void) {
-    return is_stopping;
-}
-
 void sv_wind_down(bool by_force) {
-    is_stopping = true;
+    sv_is_stopping = true;
     for (struct http_exchange *x = LIST_FIRST(&exchanges), *next; x; x = next) {
         next = LIST_NEXT(x, all);
         if (by_force)
@@ -247,8 +237,9 @@ static void deliver_body(struct http_exchange *x) {
 
 static void check_body(struct http_exchange *x) {
     bool in_parts = x->next.kind == HTTP_PART;
+    uint64_t size = in_parts || x->body_size == UINT64_MAX ? x->incoming.len : x->body_size;
 
-    if (x->incoming.len > HTTP_BODY_MAX) {
+    if (size > HTTP_BODY_MAX) {
         sv_problem(&x->r, 413, ES_EXIT_INVALID, "the body is larger than %u MiB", HTTP_BODY_MAX >> 20);
     } else if (x->is_received || (in_parts && x->incoming.len >= BODY_PART_SIZE)) {
         deliver_body(x);
@@ -321,7 +312,7 @@ static void begin_waiting(struct http_exchange *x) {
         sv_watch_fd(x->next.fd, x);
     if (x->r.out.len == 0)
         es_buffer_release(&x->r.out);
-    if (is_stopping && !x->r.stopping)
+    if (sv_is_stopping && !x->r.stopping)
         sv_wake(x, true);
     else if (x->next.position != UINT64_MAX && !sv_wait_for_events(x))
         sv_wake(x, false);

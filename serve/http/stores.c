@@ -62,15 +62,19 @@ void sv_notice_changes(struct http_served *s) {
     s->settings_inode = st.st_ino;
 }
 
-static bool is_replicated(esdb *db) {
+int sv_ask_daemon(esdb *db, const char *question, int timeout_ms) {
     char *answer = NULL;
     int rc;
 
-    esdb_set_lock_timeout(db, 0);
-    rc = esdb_cluster_ask(db, "leader", &answer, NULL);
+    esdb_set_lock_timeout(db, timeout_ms);
+    rc = esdb_cluster_ask(db, question, &answer, NULL);
     esdb_set_lock_timeout(db, HTTP_LOCK_MS);
     free(answer);
-    return rc != ESDB_EUSAGE;
+    return rc;
+}
+
+static bool is_replicated(esdb *db) {
+    return sv_ask_daemon(db, "leader", 0) != ESDB_EUSAGE;
 }
 
 int sv_open_store(struct http_served *s, esdb **out, struct esdb_error *err) {

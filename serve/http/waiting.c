@@ -54,10 +54,6 @@ void sv_set_timer(struct http_exchange *x, uint64_t due_ms) {
     sift(x, heap_count);
 }
 
-void sv_release_timers(void) {
-    free(heap);
-}
-
 /* ---- the thread ---- */
 
 uint32_t sv_bucket(struct esdb_text stream) {

@@ -15,16 +15,6 @@
 #define TASK_MS 250
 #define IMPORT_EVENTS 64 /* the library defers indexing from this size of a frame on */
 
-/* An open store. It is closed when its worker has replaced it and no request is pinned to it any more. */
-struct http_handle {
-    esdb *db;
-    esdb_access *access; /* NULL: not needed yet */
-    struct http_worker *worker;
-    unsigned generation, view, users;
-    int64_t tokens_version; /* of FMT_TOKENS_STREAM, as far as its appends have noticed */
-    void *notes;            /* owned; see sv_handle_notes() */
-};
-
 struct queue {
     struct http_exchange *first, *last;
 };
@@ -76,7 +66,7 @@ static void drop_handle(struct http_handle *h) {
         return;
     esdb_access_close(h->access);
     esdb_close(h->db);
-    free(h->notes);
+    free(h->scans);
     free(h);
 }
 
@@ -134,23 +124,6 @@ bool sv_check_place(struct http_request *r) {
 
     sv_notice_replacement(sv_served(x));
     return x->view == sv_served(x)->replacements || refuse_replaced(x);
-}
-
-unsigned sv_view(const struct http_request *r) {
-    return sv_exchange(r)->view;
-}
-
-esdb_access *sv_access_of(struct http_exchange *x) {
-    if (!x->handle->access)
-        sv_ok(&x->r, esdb_access_open(x->handle->db, &x->handle->access, sv_error()));
-    return x->handle->access;
-}
-
-void *sv_handle_notes(struct http_exchange *x, size_t size) {
-    assert(x->handle->worker == self);
-    if (!x->handle->notes)
-        x->handle->notes = sv_alloc(size);
-    return x->handle->notes;
 }
 
 bool sv_confirm(struct http_request *r) {

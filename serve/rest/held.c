@@ -10,7 +10,7 @@
 struct held {
     struct held *next;
     const struct http_store *store;
-    unsigned view; /* see sv_view() */
+    unsigned view; /* of the request that has taken it */
     esdb *db;      /* its own, which outlives those of the worker */
     struct es_answers *answers;
     esdb_selector *selector;
@@ -71,7 +71,7 @@ static bool take_hold(struct http_request *r, struct held **link) {
     *link = h = sv_alloc(sizeof *h + strlen(r->names[0]) + 1);
     memcpy(h->name, r->names[0], strlen(r->names[0]));
     h->store = r->store;
-    h->view = sv_view(r);
+    h->view = sv_exchange(r)->view;
     if (!sv_ok(r, esdb_open(r->store->path, ESDB_APPEND, &h->db, sv_error())) ||
         !sv_ok(r, es_answers_open(h->db, h->name, &h->answers, sv_error())) ||
         !sv_ok(r, sv_read_selector(r->db, h->name, &h->selector, sv_error())) || !sv_check_place(r) ||
@@ -86,7 +86,7 @@ static bool take_hold(struct http_request *r, struct held **link) {
 struct es_answers *sv_hold(struct http_request *r) {
     struct held **link = find(r), *h;
 
-    if (*link && (*link)->view != sv_view(r)) {
+    if (*link && (*link)->view != sv_exchange(r)->view) {
         release(link);
         link = find(r);
     }

@@ -9,18 +9,6 @@
 
 /* ---- health ---- */
 
-/* ESDB_EUSAGE: the store is not replicated, or its daemon does not know the question. */
-static int ask_daemon(struct http_request *r, const char *question) {
-    char *answer = NULL;
-    int rc;
-
-    esdb_set_lock_timeout(r->db, HEALTH_MS);
-    rc = esdb_cluster_ask(r->db, question, &answer, NULL);
-    esdb_set_lock_timeout(r->db, HTTP_LOCK_MS);
-    free(answer);
-    return rc;
-}
-
 /* Anyone may ask, so the answer does not say more than what is wrong. */
 static void check_store(struct http_request *r, const char *question, const char *problem) {
     struct esdb_stat stat;
@@ -30,9 +18,9 @@ static void check_store(struct http_request *r, const char *question, const char
         sv_unavailable(r, "the store cannot be used; esdb-stat says why");
         return;
     }
-    rc = ask_daemon(r, question);
+    rc = sv_ask_daemon(r->db, question, HEALTH_MS);
     if (rc == ESDB_EUSAGE) /* every version of the daemon answers this one */
-        rc = ask_daemon(r, "health");
+        rc = sv_ask_daemon(r->db, "health", HEALTH_MS);
     if (rc != 0 && rc != ESDB_EUSAGE)
         sv_unavailable(r, "%s; esdb-cluster status says why", problem);
     else
@@ -48,7 +36,7 @@ static void check_cluster(struct http_request *r) {
 }
 
 static void health(struct http_request *r) {
-    if (sv_is_stopping())
+    if (sv_is_stopping)
         sv_unavailable(r, "the server is shutting down");
     else if (r->store)
         sv_work(r, check_node);
