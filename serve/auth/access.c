@@ -245,4 +245,4 @@ static void admit(struct http_request *r) {
     }
 }
 
-const struct http_guard sv_token_guard = {admit, is_still_admitted, sv_check_sources, drop_grants, sv_free_sources};
+const struct http_guard sv_token_guard = {admit, is_still_admitted, sv_check_sources, drop_grants};

@@ -61,23 +61,12 @@ static const struct rule {
 
 /* ---- finding the rule ---- */
 
-static bool is_among(const char *list, struct esdb_text word) {
-    for (const char *at = list; *at; at += strspn(at, " ")) {
-        struct esdb_text entry = {at, strcspn(at, " ")};
-
-        if (fmt_text_equal(entry, word))
-            return true;
-        at += entry.len;
-    }
-    return false;
-}
-
-static const struct rule *find_rule(const struct esdb_text words[3], bool has_name, bool has_policy) {
+static const struct rule *find_rule(const char *const words[3], bool has_name, bool has_policy) {
     for (const struct rule *rule = rules; rule < rules + sizeof rules / sizeof *rules; rule++) {
         bool fits = rule->condition == ALWAYS || (rule->condition == WITH_NAME ? has_name : !has_policy);
 
         for (size_t i = 0; fits && i < 3 && rule->words[i]; i++)
-            fits = is_among(rule->words[i], words[i]);
+            fits = words[i] && es_has_word(rule->words[i], words[i]);
         if (fits)
             return rule;
     }
@@ -85,15 +74,13 @@ static const struct rule *find_rule(const struct esdb_text words[3], bool has_na
 }
 
 static const struct rule *rule_of(const struct http_route *route) {
-    struct esdb_text words[3];
-    const char *at = route->tool;
+    char line[64] = "", *rest = line;
+    const char *words[3];
 
-    for (size_t i = 0; i < 3; i++) {
-        words[i] = (struct esdb_text){at, strcspn(at, " ")};
-        at += words[i].len;
-        at += *at == ' ';
-    }
-    const struct rule *rule = find_rule(words, fmt_text_is(words[1], "--name="), strchr(route->path, '{'));
+    memccpy(line, route->tool, '\0', sizeof line - 1);
+    for (size_t i = 0; i < 3; i++)
+        words[i] = strsep(&rest, " ");
+    const struct rule *rule = find_rule(words, strstr(route->tool, "--name="), strchr(route->path, '{'));
 
     assert(rule);
     return rule;
@@ -236,13 +223,12 @@ static const char *take_name(struct http_request *r, const struct rule *rule) {
 }
 
 bool sv_allow_tool(struct http_request *r, const char *tool) {
-    struct esdb_text words[3] = {fmt_text(tool)};
+    const char *words[3] = {tool};
     size_t at = 0;
 
     for (size_t i = 1; i < 3; i++)
-        words[i] = fmt_text(sv_next_parameter(r, "stream", &at));
-    bool has_policy =
-        words[2].at || sv_parameter(r, "max-age") || sv_parameter(r, "max-count") || sv_parameter(r, "link");
+        words[i] = sv_next_parameter(r, "stream", &at);
+    bool has_policy = words[2] || sv_parameter(r, "max-age") || sv_parameter(r, "max-count") || sv_parameter(r, "link");
     const struct rule *rule = find_rule(words, sv_parameter(r, "name"), has_policy);
 
     if (!rule || rule->resource == BODY || rule->resource == COMMAND)

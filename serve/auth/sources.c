@@ -12,12 +12,23 @@
 #define LINK_DEPTH_MAX 16 /* of links that select links */
 #define CREATED_ANEW "%s: the link was created anew while it was read"
 
-/* The names that an answer depends on. */
+struct noted_link {
+    char name[ESDB_LINK_NAME_MAX + 1];
+    uint64_t created_us; /* tells it from other links of this name */
+    uint64_t earlier_copies;
+    bool is_read;               /* by the request, and not only by another link */
+    bool needs_every_copy;      /* its new copies are checked one by one */
+    struct es_copy_range reach; /* these two as in the walk that has found it */
+    const char *projection;
+};
+
+/* The names that an answer depends on. It moves when a link is added. */
 struct http_sources {
-    struct es_buffer links;   /* owned; of struct noted_link */
     const char *subscription; /* NULL: none */
     uint64_t checked_end;     /* what the log says before this position was checked */
     int64_t link_creations;   /* the version of FMT_LINK_CREATIONS_STREAM then */
+    size_t link_count;
+    struct noted_link links[];
 };
 
 /* How far the copies of some links were found readable with some tokens. It belongs to one handle of a store. */
@@ -28,16 +39,6 @@ struct http_scans {
         struct es_copy_range asked, rest;
     } kept[SCANS_KEPT];
     unsigned oldest;
-};
-
-struct noted_link {
-    char name[ESDB_LINK_NAME_MAX + 1];
-    uint64_t created_us; /* tells it from other links of this name */
-    uint64_t earlier_copies;
-    bool is_read;               /* by the request, and not only by another link */
-    bool needs_every_copy;      /* its new copies are checked one by one */
-    struct es_copy_range reach; /* these two as in the walk that has found it */
-    const char *projection;
 };
 
 /* A walk from the streams of a query, through links, to the streams of users. */
@@ -58,20 +59,6 @@ static struct http_sources *sources_of(const struct http_request *r) {
     return sv_exchange(r)->sources;
 }
 
-void sv_free_sources(struct http_sources *s) {
-    if (s)
-        es_buffer_release(&s->links);
-    free(s);
-}
-
-static size_t link_count(const struct http_sources *s) {
-    return s ? s->links.len / sizeof(struct noted_link) : 0;
-}
-
-static struct noted_link *link_at(const struct http_sources *s, size_t i) {
-    return (struct noted_link *)(void *)s->links.at + i;
-}
-
 /* ---- noting names ---- */
 
 /* Comes before a name is looked up, so that no later change is missed. */
@@ -90,16 +77,18 @@ static struct noted_link *note(struct http_request *r, const struct esdb_link_in
     struct noted_link link = {.created_us = info->created_us};
 
     memcpy(link.name, info->name.at, info->name.len);
-    for (size_t i = 0; i < link_count(s); i++) {
-        if (strcmp(link_at(s, i)->name, link.name) != 0)
+    for (size_t i = 0; i < s->link_count; i++) {
+        if (strcmp(s->links[i].name, link.name) != 0)
             continue;
-        if (link_at(s, i)->created_us == link.created_us)
-            return link_at(s, i);
+        if (s->links[i].created_us == link.created_us)
+            return &s->links[i];
         sv_unavailable(r, CREATED_ANEW, link.name);
         return NULL;
     }
-    es_buffer_add(&s->links, &link, sizeof link);
-    return sv_check_buffer(r, &s->links) ? link_at(s, link_count(s) - 1) : NULL;
+    s = sv_grow(s, sizeof *s + (s->link_count + 1) * sizeof link);
+    sv_exchange(r)->sources = s;
+    s->links[s->link_count] = link;
+    return &s->links[s->link_count++];
 }
 
 /* ---- copies ---- */
@@ -386,10 +375,8 @@ static bool check_selectors(struct http_request *r) {
 }
 
 static bool check_links(struct http_request *r, bool any_is_new) {
-    const struct http_sources *s = sources_of(r);
-
-    for (size_t i = 0; i < link_count(s); i++) {
-        struct noted_link link = *link_at(s, i); /* the list may move */
+    for (size_t i = 0; i < sources_of(r)->link_count; i++) {
+        struct noted_link link = sources_of(r)->links[i];
         struct walk w = {r, ESDB_STREAM_READ, .reach = link.reach, .projection = link.projection};
 
         if (link.is_read && (any_is_new || link.needs_every_copy) && !allow_link(&w, fmt_text(link.name)))
@@ -399,26 +386,26 @@ static bool check_links(struct http_request *r, bool any_is_new) {
 }
 
 bool sv_check_sources(struct http_request *r) {
-    struct http_sources *s = sources_of(r);
-    int64_t link_creations = s->link_creations;
+    const struct http_sources before = *sources_of(r);
+    int64_t link_creations = before.link_creations;
     uint64_t end;
 
-    if (!sv_find_end(r, &end, link_count(s) > 0 ? FMT_LINK_CREATIONS_STREAM : NULL, &link_creations))
+    if (!sv_find_end(r, &end, before.link_count > 0 ? FMT_LINK_CREATIONS_STREAM : NULL, &link_creations))
         return false;
-    if (end == s->checked_end)
+    if (end == before.checked_end)
         return true;
-    if ((s->subscription && !check_selectors(r)) || !check_links(r, link_creations != s->link_creations))
+    if ((before.subscription && !check_selectors(r)) || !check_links(r, link_creations != before.link_creations))
         return false;
-    s->checked_end = end;
-    s->link_creations = link_creations;
+    sources_of(r)->checked_end = end;
+    sources_of(r)->link_creations = link_creations;
     return true;
 }
 
 int sv_check_copy(const struct http_request *r, const struct esdb_event *e, struct esdb_error *err) {
     const struct http_sources *s = sources_of(r);
 
-    for (size_t i = 0; i < link_count(s) && fmt_is_link_stream(e->stream_id); i++) {
-        const struct noted_link *link = link_at(s, i);
+    for (size_t i = 0; s && i < s->link_count && fmt_is_link_stream(e->stream_id); i++) {
+        const struct noted_link *link = &s->links[i];
 
         if (e->version < link->earlier_copies &&
             fmt_text_is(fmt_name_after(e->stream_id, FMT_LINK_PREFIX), link->name)) {

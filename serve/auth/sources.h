@@ -34,7 +34,4 @@ bool sv_check_sources(struct http_request *r);
  * ESDB_EUNAVAILABLE for those. */
 int sv_check_copy(const struct http_request *r, const struct esdb_event *e, struct esdb_error *err);
 
-struct http_sources;
-void sv_free_sources(struct http_sources *s); /* on any thread; takes NULL */
-
 #endif

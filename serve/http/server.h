@@ -19,15 +19,13 @@
 #define HTTP_STORES_MAX 1024
 
 struct http_grants;
-struct http_sources;
 
 /* All that this folder knows of access control (auth/). False: the answer is a problem. */
 struct http_guard {
     http_step *admit;                                  /* the first step: refuses, or leads to sv_begin_route() */
     bool (*is_still_admitted)(struct http_request *r); /* on a worker: before each step, and before its output leaves */
     bool (*check_sources)(struct http_request *r); /* on a worker: before the output leaves, if there are `sources` */
-    void (*drop_grants)(struct http_grants *g);    /* these two take NULL */
-    void (*free_sources)(struct http_sources *s);
+    void (*drop_grants)(struct http_grants *g);    /* takes NULL */
 };
 
 /* Constant once the server runs; for all threads. */
@@ -122,7 +120,7 @@ struct http_exchange {
     struct http_handle *handle, *pinned;
     unsigned view;                /* the `replacements` of its store when it got its first handle; 0: it has had none */
     struct http_grants *grants;   /* NULL: no token */
-    struct http_sources *sources; /* the names that the answer depends on; NULL: none */
+    struct http_sources *sources; /* owned; the names that the answer depends on; NULL: none */
     uint64_t sent_ms;             /* see sv_keep_alive(); 0: it has not been called */
     uint64_t expires_ms;          /* of the token; 0: never */
     uint64_t due_ms;              /* of the timer, or the deadline of an append */

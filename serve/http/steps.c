@@ -131,7 +131,7 @@ static void destroy(struct http_exchange *x) {
 
     assert(x->state == HTTP_ENDED && !x->connection && !x->pinned && x->timer == 0 && !x->is_listed);
     release_state(&x->r);
-    sv_guard->free_sources(x->sources);
+    free(x->sources);
     free(x->r.state);
     sv_guard->drop_grants(x->grants);
     sv_guard->drop_grants(x->renewed);
