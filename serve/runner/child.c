@@ -1,6 +1,7 @@
 /* child.c: see child.h. */
 #include "serve/runner/child.h"
 
+#include <argz.h>
 #include <assert.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -48,7 +49,7 @@ void sv_end_child(struct http_request *r) {
     sv_packets_release(&c->output);
     es_buffer_release(&c->words);
     es_buffer_release(&c->variables);
-    sv_end_turn(&c->turn);
+    sv_end_turn(c);
 }
 
 /* ---- starting ---- */
@@ -74,22 +75,11 @@ static void restrict_tool(const struct http_request *r, struct http_child *c) {
     c->variables = all;
 }
 
-/* Returns pointers to the words, followed by those of `more`, which may be NULL. */
-static char **list_of(const struct es_buffer *words, char *const *more) {
-    size_t count = 0, own = 0;
-    char **list;
+/* Returns pointers to the words, and a NULL. */
+static char **list_of(const struct es_buffer *words) {
+    char **list = sv_alloc((argz_count(words->chars, words->len) + 1) * sizeof *list);
 
-    for (size_t at = 0; at < words->len; at++)
-        own += words->chars[at] == '\0';
-    while (more && more[count])
-        count++;
-    list = sv_alloc((own + count + 1) * sizeof *list);
-    for (size_t i = 0, at = 0; i < own; i++) {
-        list[i] = words->chars + at;
-        at += strlen(list[i]) + 1;
-    }
-    for (size_t i = 0; i < count; i++)
-        list[own + i] = more[i];
+    argz_extract(words->chars, words->len, list);
     return list;
 }
 
@@ -99,7 +89,7 @@ static int spawn(struct http_child *c, const int fds[4]) {
 
     if (readlink("/proc/self/exe", path, PATH_MAX) < 0)
         return errno;
-    char **argv = list_of(&c->words, NULL), **env = list_of(&c->variables, environ);
+    char **argv = list_of(&c->words), **env = list_of(&c->variables);
     const struct es_spawn tool = {
         .program = path, .argv = argv, .environment = env, .fds = fds, .fd_count = 4, .group = ES_OWN_GROUP};
     pid_t pid;
@@ -141,8 +131,10 @@ bool sv_start_child(struct http_request *r, struct esdb_text input, bool has_con
     struct http_child *c = r->state;
     int in = -1, out = -1, control = -1;
 
-    assert(c->turn.holder && c->pid == 0);
+    assert(c->turn && c->pid == 0);
     restrict_tool(r, c);
+    for (char **variable = environ; *variable; variable++)
+        es_buffer_add(&c->variables, *variable, strlen(*variable) + 1);
     if (!sv_check_buffer(r, &c->words) || !sv_check_buffer(r, &c->variables))
         return false;
     sv_pin(r); /* so that sv_end_child(), which waits for the process, does not run on the event loop */

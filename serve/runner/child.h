@@ -6,7 +6,7 @@
 #ifndef SV_RUNNER_CHILD_H
 #define SV_RUNNER_CHILD_H
 
-#include "serve/runner/limits.h"
+#include "serve/http/request.h"
 #include "serve/wire/run_protocol.h"
 
 /* How the output becomes an answer. Both run on a worker. */
@@ -24,7 +24,7 @@ struct http_child {
     struct esdb_text tool;
     const char *stream;                /* the one that it reads; NULL: those in the parameters */
     struct es_buffer words, variables; /* its command line, and more environment; each ends with a NUL */
-    struct http_turn turn;
+    char **turn;                       /* see sv_take_turn(); NULL: none */
 
     struct sv_packets output;
     pid_t pid;                     /* 0: none */
@@ -48,5 +48,19 @@ void sv_await_child(struct http_request *r);
 void sv_end_child(struct http_request *r);
 
 void sv_close_fd(int *fd); /* unless it is -1, which it is afterwards */
+
+/* ---- limits.c: what a client may demand. For all threads. ---- */
+
+/* Checks the parameters that decide how long a jq program may run, or that report on streams beyond those that are named.
+ * False: the answer is a problem. */
+bool sv_allow_demands(struct http_request *r);
+
+/* The two kinds of tools have separate limits, because those for addresses may run for months. */
+enum http_tool_kind { HTTP_FOR_ROUTE, HTTP_FOR_ADDRESS };
+
+/* Gets the right to run the request's child. A client with a token gets another turn only while it has fewer than are free, so it
+ * cannot lock out the others. False: there is none for it now; if `refuses` is set, the answer is a problem. */
+bool sv_take_turn(struct http_request *r, enum http_tool_kind kind, bool refuses);
+void sv_end_turn(struct http_child *c);
 
 #endif

@@ -1,11 +1,10 @@
-/* limits.c: see limits.h. */
-#include "serve/runner/limits.h"
-
+/* limits.c: what a client may demand of the tools that the server runs for it. See child.h. */
 #include <pthread.h>
 
 #include "libcore/request/value.h"
 #include "serve/auth/access.h"
 #include "serve/http/server.h"
+#include "serve/runner/child.h"
 
 #define JQ_TIMEOUT_MAX_MS 10000
 #define ROUTE_TURNS 64
@@ -38,7 +37,7 @@ bool sv_allow_demands(struct http_request *r) {
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 static char *route_holders[ROUTE_TURNS], *address_holders[ADDRESS_TURNS]; /* owned; NULL: free */
 
-bool sv_take_turn(struct http_request *r, enum http_tool_kind kind, bool refuses, struct http_turn *out) {
+bool sv_take_turn(struct http_request *r, enum http_tool_kind kind, bool refuses) {
     char **holders = kind == HTTP_FOR_ROUTE ? route_holders : address_holders, **vacant = NULL;
     char *client = sv_authority(r);
     unsigned turns = kind == HTTP_FOR_ROUTE ? ROUTE_TURNS : ADDRESS_TURNS, own = 0, left = 0;
@@ -56,7 +55,7 @@ bool sv_take_turn(struct http_request *r, enum http_tool_kind kind, bool refuses
     }
     if (vacant && own < left) {
         *vacant = client;
-        out->holder = vacant;
+        ((struct http_child *)r->state)->turn = vacant;
         client = NULL;
         sv_counts.tools++;
     }
@@ -68,13 +67,13 @@ bool sv_take_turn(struct http_request *r, enum http_tool_kind kind, bool refuses
                      : sv_unavailable(r, "the server is already running this client's share of %u tools", own);
 }
 
-void sv_end_turn(struct http_turn *t) {
-    if (!t->holder)
+void sv_end_turn(struct http_child *c) {
+    if (!c->turn)
         return;
     pthread_mutex_lock(&mutex);
-    free(*t->holder);
-    *t->holder = NULL;
+    free(*c->turn);
+    *c->turn = NULL;
     pthread_mutex_unlock(&mutex);
-    t->holder = NULL;
+    c->turn = NULL;
     sv_counts.tools--;
 }

@@ -112,7 +112,7 @@ static void start(struct http_request *r) {
 
     if (!sv_check_place(r))
         return;
-    if (!sv_take_turn(r, HTTP_FOR_ROUTE, is_late, &c->turn)) {
+    if (!sv_take_turn(r, HTTP_FOR_ROUTE, is_late)) {
         if (!is_late)
             sv_await(r, fmt_text(NULL), UINT64_MAX, TURN_MS, start);
         return;

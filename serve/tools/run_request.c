@@ -1,7 +1,8 @@
 /* run_request.c: see run_request.h. */
 #include "serve/tools/run_request.h"
 
-#include "serve/http/request.h"
+#include "libcore/request/tools.h"
+#include "serve/auth/rules.h"
 
 #define WORDS_MAX 4096
 #define TOO_MANY "more than 4096 arguments"
@@ -23,7 +24,7 @@ static void take_words(struct run_request *q, struct esdb_text rest, char type) 
 
         if (p.type != type)
             continue;
-        add_word(&q->words, type == RUN_OPTION ? "--" : "", p.text);
+        add_word(q->words, type == RUN_OPTION ? "--" : "", p.text);
         add_word(&q->texts, "", p.text);
         if (type == RUN_OPERAND) {
             q->pairs[q->options + q->operands++] = (struct http_pair){"stream", copy};
@@ -43,7 +44,7 @@ static bool take_variable(struct run_request *q, struct esdb_text text) {
         len++;
     if (len == text.len || text.at[len] != '=' || fmt_text_begins(text, "PARKED_END="))
         return false;
-    add_word(&q->variables, RUN_VARIABLE_PREFIX, text);
+    add_word(q->variables, RUN_VARIABLE_PREFIX, text);
     q->confirms |= fmt_text_begins(text, "CONFIRM=");
     return true;
 }
@@ -67,14 +68,50 @@ const char *sv_run_request_parse(struct esdb_text body, struct run_request *q) {
         return "out of memory";
     q->pairs = sv_alloc((count + 1) * sizeof *q->pairs);
     take_words(q, body, RUN_OPTION);
-    add_word(&q->words, "--", fmt_text(""));
+    add_word(q->words, "--", fmt_text(""));
     take_words(q, body, RUN_OPERAND);
     return NULL;
 }
 
 void sv_run_request_release(struct run_request *q) {
-    es_buffer_release(&q->words);
-    es_buffer_release(&q->variables);
     es_buffer_release(&q->texts);
     free(q->pairs);
+}
+
+static bool refuse_option(struct http_request *r, const char *name) {
+    static const struct {
+        const char *name, *why;
+    } reasons[] = {
+        {"system", "system streams contain data of all streams and commands of the server's host, so no grant covers "
+                   "them; use esdb-sub, esdb-snapshot and esdb-stream, or the directory"},
+        {"with-archive", "WHERE would name a file or a command of the server's host; omit it to read the store's own "
+                         "archives, or use the directory"},
+        {"prometheus", "it cannot name a file; redirect the output"},
+    };
+    const char *why = "the server does not offer it";
+
+    for (size_t i = 0; i < sizeof reasons / sizeof *reasons; i++)
+        if (strcmp(name, reasons[i].name) == 0)
+            why = reasons[i].why;
+    return sv_invalid(r, "--%.100s cannot be used with an address: %s", name, why);
+}
+
+/* An option is refused unless its row says that it may be used by address (libcore/request/option.h). */
+bool sv_allow_run(struct http_request *r, const char *tool, const struct run_request *q) {
+    const struct es_option_group *options = es_served_tool(tool);
+    size_t names = 0, links = 0;
+
+    if (!options)
+        return sv_problem(r, 404, ES_EXIT_USAGE, "%s cannot be used with an address", tool);
+    for (const struct http_pair *p = q->pairs; p < q->pairs + q->options; p++) {
+        if (!es_allows_by_address(options, p->name, p->value != NULL))
+            return refuse_option(r, p->name);
+        names += strcmp(p->name, "name") == 0;
+        links += strcmp(p->name, "link") == 0;
+    }
+    if (names > 1 || links > 1) /* the tool would take the last one, and the checks the first */
+        return sv_invalid(r, "--%s is given twice", names > 1 ? "name" : "link");
+    r->target.pairs = q->pairs;
+    r->target.pair_count = q->options + q->operands;
+    return sv_allow_tool(r, tool);
 }

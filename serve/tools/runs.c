@@ -13,7 +13,6 @@
 #include "serve/auth/sources.h"
 #include "serve/http/server.h"
 #include "serve/runner/child.h"
-#include "serve/tools/run_access.h"
 #include "serve/tools/run_request.h"
 
 struct run {
@@ -119,18 +118,16 @@ static void begin_relaying(struct http_request *r) {
 /* ---- starting ---- */
 
 /* Messages name the store by its absolute path, which the tool can replace without touching other words. */
-static void make_command(struct run *run) {
+static void begin_command(struct run *run) {
     struct http_child *c = &run->child;
     const char *path = run->r->store->path;
     char *here = path[0] == '/' ? NULL : getcwd(NULL, 0);
 
     es_buffer_printf(&c->words, "%s%c--store=%s%s%s%c", c->tool.at, '\0', here ? here : "", here ? "/" : "", path,
                      '\0');
-    es_buffer_add_text(&c->words, es_buffer_text(&run->request.words));
     free(here);
     sv_add_variable(&c->variables, "SERVED", "1");
-    es_buffer_add_text(&c->variables, es_buffer_text(&run->request.variables));
-    sv_add_variable(&c->variables, "ADDRESS", HTTP_HIDDEN_PATH); /* unless the client has given one */
+    run->request = (struct run_request){.words = &c->words, .variables = &c->variables};
 }
 
 static void list(struct run *run) {
@@ -148,17 +145,15 @@ static bool admit(struct http_request *r, struct run *run) {
     struct run_request *q = &run->request;
     const char *wrong = sv_run_request_parse(es_buffer_text(&r->body), q);
 
-    if (!sv_check_buffer(r, &q->texts) || !sv_check_buffer(r, &q->words) || !sv_check_buffer(r, &q->variables))
+    if (!sv_check_buffer(r, &q->texts))
         return false;
     if (wrong)
         return sv_invalid(r, "%s", wrong);
-    r->target.pairs = q->pairs;
-    r->target.pair_count = q->options;
     /* esdb-sub lists the parked events as of the checks, so these must not be made on a node that is behind. */
     if (q->confirms && runs_tool(run, "esdb-sub") && !sv_confirm(r))
         return false;
-    return sv_allow_run(r, run->child.tool.at, q->operands) && sv_allow_demands(r) && sv_check_place(r) &&
-           sv_take_turn(r, HTTP_FOR_ADDRESS, true, &run->child.turn);
+    return sv_allow_run(r, run->child.tool.at, q) && sv_allow_demands(r) && sv_check_place(r) &&
+           sv_take_turn(r, HTTP_FOR_ADDRESS, true);
 }
 
 static void start(struct http_request *r) {
@@ -167,9 +162,10 @@ static void start(struct http_request *r) {
 
     run->r = r;
     run->child.tool = fmt_text(r->names[0]);
+    begin_command(run);
     if (!admit(r, run))
         return;
-    make_command(run);
+    sv_add_variable(&run->child.variables, "ADDRESS", HTTP_HIDDEN_PATH); /* unless the client has given one */
     if (!sv_start_child(r, run->request.input, true))
         return;
     list(run);

@@ -5,7 +5,6 @@
 
 #include "serve/auth/rules.c"
 #include "serve/http/parameters.c"
-#include "serve/tools/run_access.c"
 #include "serve/tools/run_request.c"
 #include "serve/wire/packets.c"
 #include "tests/fuzz/tool_memory.h"
@@ -68,7 +67,7 @@ static const char *next_word(const char *word) {
 
 /* The tool gets exactly the words that the checks see, and only variables that are meant for it. */
 static void check_words(const struct run_request *q) {
-    const char *word = q->words.chars;
+    const char *word = q->words->chars;
 
     for (size_t i = 0; i < q->options; i++, word = next_word(word)) {
         const struct http_pair *p = &q->pairs[i];
@@ -81,9 +80,9 @@ static void check_words(const struct run_request *q) {
     word = next_word(word);
     for (size_t i = 0; i < q->operands; i++, word = next_word(word))
         assert(strcmp(word, q->pairs[q->options + i].value) == 0);
-    assert(word == q->words.chars + q->words.len);
-    for (size_t at = 0; at < q->variables.len; at += strlen(q->variables.chars + at) + 1)
-        assert(strncmp(q->variables.chars + at, RUN_VARIABLE_PREFIX, strlen(RUN_VARIABLE_PREFIX)) == 0);
+    assert(word == q->words->chars + q->words->len);
+    for (size_t at = 0; at < q->variables->len; at += strlen(q->variables->chars + at) + 1)
+        assert(strncmp(q->variables->chars + at, RUN_VARIABLE_PREFIX, strlen(RUN_VARIABLE_PREFIX)) == 0);
 }
 
 /* No option names a file, a command or system streams, and a tool that takes only streams gets none without a grant. */
@@ -103,16 +102,15 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     static const char *const tools[] = {"esdb-read",     "esdb-tail", "esdb-fold",  "esdb-stream",
                                         "esdb-snapshot", "esdb-sub",  "esdb-trace", "esdb-stat"};
     struct http_request r = {0};
-    struct run_request q = {0};
+    struct es_buffer words = {0}, variables = {0};
+    struct run_request q = {.words = &words, .variables = &variables};
 
     if (size > 0 && !sv_run_request_parse((struct esdb_text){(const char *)data + 1, size - 1}, &q)) {
         const char *tool = tools[data[0] % (sizeof tools / sizeof *tools)];
 
         check_words(&q);
-        r.target.pairs = q.pairs;
-        r.target.pair_count = q.options;
         grants = problems = 0;
-        if (sv_allow_run(&r, tool, q.operands)) {
+        if (sv_allow_run(&r, tool, &q)) {
             assert(grants > 0 && problems == 0);
             check_allowed(tool, &q);
         } else {
@@ -120,5 +118,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         }
     }
     sv_run_request_release(&q);
+    es_buffer_release(&words);
+    es_buffer_release(&variables);
     return 0;
 }
