@@ -35,16 +35,9 @@ struct writer {
     uint64_t began_ms;
     struct ds_stream stream;
     struct ds_producer producer;
-    esdb_batch *batch;
     bool has_messages;      /* in the batch */
     uint64_t last_position; /* of the receipt */
 };
-
-static void release(struct http_request *r) {
-    struct writer *w = r->state;
-
-    esdb_batch_close(w->batch);
-}
 
 /* ---- the batch ---- */
 
@@ -77,7 +70,7 @@ static bool add_messages(struct http_request *r) {
     struct esdb_new_event e = {.stream_id = fmt_text(s->name),
                                .event_type = fmt_text(DS_EVENT_TYPE),
                                .binary = sv_ds_kind(s->settings.type) != DS_JSON};
-    uint32_t records = esdb_batch_count(w->batch);
+    uint32_t records = esdb_batch_count(r->batch);
     struct esdb_error err = {0};
     struct fmt_json_walk walk;
     int rc = 0;
@@ -90,13 +83,13 @@ static bool add_messages(struct http_request *r) {
     e.data = es_buffer_text(&r->body);
     e.data_content_type = fmt_text(e.binary ? s->settings.type : NULL);
     if (e.binary || e.data.at[0] != '[')
-        rc = es_batch_add_valid(w->batch, &e, &err);
+        rc = es_batch_add_valid(r->batch, &e, &err);
     else
         for (fmt_json_walk_init(&walk, e.data); rc == 0 && fmt_json_element(&walk, &e.data);)
-            rc = es_batch_add_valid(w->batch, &e, &err);
+            rc = es_batch_add_valid(r->batch, &e, &err);
     if (rc == ESDB_EINVALID || rc == ESDB_EUSAGE) /* names are valid, so it is a size */
         return sv_problem(r, 413, ES_EXIT_INVALID, "%s", err.text);
-    w->has_messages = esdb_batch_count(w->batch) > records;
+    w->has_messages = esdb_batch_count(r->batch) > records;
     return rc == 0 || sv_fail(r, rc, &err);
 }
 
@@ -104,13 +97,13 @@ static bool add_messages(struct http_request *r) {
 static bool fill_batch(struct http_request *r, bool with_record) {
     struct writer *w = r->state;
 
-    if (w->batch)
-        esdb_batch_clear(w->batch);
-    else if (esdb_batch_open(&w->batch) != 0)
+    if (r->batch)
+        esdb_batch_clear(r->batch);
+    else if (esdb_batch_open(&r->batch) != 0)
         return sv_fail(r, -ENOMEM, NULL);
-    return sv_ok(r, sv_ds_expect(w->batch, &w->stream, sv_error())) &&
-           (!with_record || sv_ok(r, sv_ds_add_record(w->batch, &w->stream, sv_error()))) &&
-           (!w->producer_id || sv_ok(r, sv_ds_add_producer(w->batch, &w->stream, &w->producer, sv_error()))) &&
+    return sv_ok(r, sv_ds_expect(r->batch, &w->stream, sv_error())) &&
+           (!with_record || sv_ok(r, sv_ds_add_record(r->batch, &w->stream, sv_error()))) &&
+           (!w->producer_id || sv_ok(r, sv_ds_add_producer(r->batch, &w->stream, &w->producer, sv_error()))) &&
            add_messages(r);
 }
 
@@ -177,7 +170,7 @@ static void receive(struct http_request *r) {
 }
 
 static struct writer *begin(struct http_request *r, http_step *decide, http_step *answer) {
-    struct writer *w = sv_new_state(r, sizeof *w, release);
+    struct writer *w = sv_new_state(r, sizeof *w, NULL);
     const char *type = sv_header(r, "Content-Type"), *closed = sv_header(r, "Stream-Closed");
 
     w->decide = decide;
@@ -252,7 +245,7 @@ static void decide_create(struct http_request *r) {
     s->settings = w->wanted;
     s->generation.created = (uint64_t)(s->record + 2);
     if (fill_batch(r, true))
-        sv_append(r, w->batch, 0, HTTP_LOCK_MS, appended);
+        sv_append(r, r->batch, 0, HTTP_LOCK_MS, appended);
 }
 
 /* A lifetime is a deletion, so it needs that grant. */
@@ -408,7 +401,7 @@ static void decide_append(struct http_request *r) {
     if (r->body.len > 0 && !w->has_messages)
         sv_problem(r, 400, ES_EXIT_INVALID, "the array is empty");
     else
-        sv_append(r, w->batch, 0, HTTP_LOCK_MS, appended);
+        sv_append(r, r->batch, 0, HTTP_LOCK_MS, appended);
 }
 
 static bool parse_producer(struct http_request *r, struct writer *w) {

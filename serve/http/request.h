@@ -126,10 +126,12 @@ struct http_request {
     bool is_array;            /* for sv_list_event() */
     uint64_t listed;          /* the number of its events */
 
-    uint64_t parked_end; /* sv_allow_parked() has checked what was parked before this position */
+    uint64_t parked_end;  /* sv_allow_parked() has checked what was parked before this position */
+    bool has_seen_system; /* a condition of its append selects a system stream; see sv_screen_appended() */
 
     /* The route's own. */
     bool has_bookmark; /* all further steps resume from one, and so notice another history themselves */
+    esdb_batch *batch; /* is closed with the request; NULL: none */
     void *state;       /* see sv_new_state() */
 };
 

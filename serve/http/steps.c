@@ -133,6 +133,7 @@ static void destroy(struct http_exchange *x) {
     release_state(&x->r);
     free(x->sources);
     free(x->r.state);
+    esdb_batch_close(x->r.batch);
     sv_guard->drop_grants(x->grants);
     sv_guard->drop_grants(x->renewed);
     uncount_body(x);

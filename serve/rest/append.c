@@ -22,7 +22,6 @@ struct appending {
     struct es_framer framer;
     struct http_array array;
     bool is_prepared;
-    bool has_seen_system;      /* see sv_expect_seen() */
     bool is_paused;            /* the client has paused, so what has arrived is appended */
     bool is_cut;               /* the array is invalid after the input that was added */
     bool is_last;              /* the batch is the last one */
@@ -142,17 +141,6 @@ static void finish(struct http_request *r) {
 static void parse(struct http_request *r);
 static void append(struct http_request *r);
 
-/* False: the events that were found belong to another request, and the answer is a problem. */
-static bool check_existing(struct http_request *r) {
-    const struct appending *a = r->state;
-    const struct esdb_receipt *receipt = &r->appended->receipt;
-
-    for (size_t i = 0; i < receipt->stream_count; i++)
-        if (!sv_may(r, ESDB_STREAM_APPEND, receipt->streams[i].stream_id))
-            return sv_conflict(r, "--source: events with these ids exist in another stream");
-    return !a->o.key || !had_more(r) || sv_conflict(r, "Idempotency-Key was used with other events");
-}
-
 /* Returns whether schemas have rejected events. Then the request has ended, or the others are appended. */
 static bool take_rejected(struct http_request *r) {
     struct appending *a = r->state;
@@ -166,26 +154,28 @@ static bool take_rejected(struct http_request *r) {
     return again || ends;
 }
 
+/* False: the answer is a problem. */
+static bool check_appended(struct http_request *r) {
+    const struct appending *a = r->state;
+    const struct http_appended *result = r->appended;
+
+    if (a->o.lacks_cause && (result->rc == ESDB_ECONFLICT || a->framer.found == 0))
+        return sv_refuse_missing_cause(r);
+    if (!sv_screen_appended(r))
+        return false;
+    if (result->rc == ESDB_ECONFLICT && strcmp(result->err.stream_id, ESDB_SEEN_STREAM) == 0)
+        return sv_problem(r, 412, ES_EXIT_CONFLICT, "%s", result->err.text);
+    if (result->rc != 0)
+        return sv_fail(r, result->rc, &result->err);
+    return !result->receipt.existed || !a->o.key || !had_more(r) ||
+           sv_conflict(r, "Idempotency-Key was used with other events");
+}
+
 static void appended(struct http_request *r) {
     const struct esdb_receipt *receipt = &r->appended->receipt;
     struct appending *a = r->state;
 
-    if (r->appended->rc == ESDB_EINVALID && take_rejected(r))
-        return;
-    if (a->o.lacks_cause && (r->appended->rc == ESDB_ECONFLICT || a->framer.found == 0)) {
-        sv_refuse_missing_cause(r);
-        return;
-    }
-    if (r->appended->rc == ESDB_ECONFLICT && strcmp(r->appended->err.stream_id, ESDB_SEEN_STREAM) == 0) {
-        sv_problem(r, 412, ES_EXIT_CONFLICT, "%s",
-                   a->has_seen_system && *sv_client(r) ? HTTP_SEEN_CONFLICT : r->appended->err.text);
-        return;
-    }
-    if (r->appended->rc != 0) {
-        sv_fail(r, r->appended->rc, &r->appended->err);
-        return;
-    }
-    if (receipt->existed && !check_existing(r))
+    if ((r->appended->rc == ESDB_EINVALID && take_rejected(r)) || !check_appended(r))
         return;
     a->events += receipt->count;
     a->lines = a->framer.frame.lines;
@@ -302,7 +292,7 @@ static bool prepare(struct http_request *r) {
     a->framer.admit = admit;
     if (sv_parameter(r, "caused-by"))
         es_framer_require_cause(&a->framer, a->o.lacks_cause);
-    return sv_expect_seen(r, a->framer.frame.batch, &a->has_seen_system);
+    return sv_expect_seen(r, a->framer.frame.batch);
 }
 
 static void add_input(struct http_request *r) {

@@ -75,7 +75,7 @@ static bool decode(struct esdb_text value, struct es_buffer *out) {
            out->chars[0] == '{';
 }
 
-static bool allow_condition(struct http_request *r, struct esdb_text condition, bool *names_system) {
+static bool allow_condition(struct http_request *r, struct esdb_text condition) {
     struct esdb_error err = {0};
     const struct esdb_query *q;
     esdb_selector *selector;
@@ -92,12 +92,12 @@ static bool allow_condition(struct http_request *r, struct esdb_text condition, 
     else
         is_allowed = sv_allow_query(r, ESDB_STREAM_READ, q);
     for (size_t i = 0; i < q->stream_count; i++)
-        *names_system |= fmt_is_system(q->streams[i]);
+        r->has_seen_system |= fmt_is_system(q->streams[i]);
     esdb_selector_close(selector);
     return is_allowed;
 }
 
-bool sv_expect_conditions(struct http_request *r, esdb_batch *b, struct esdb_text text, bool *names_system) {
+bool sv_expect_conditions(struct http_request *r, esdb_batch *b, struct esdb_text text) {
     char *compact = sv_alloc(text.len + 1);
     bool is_valid = true;
 
@@ -113,13 +113,13 @@ bool sv_expect_conditions(struct http_request *r, esdb_batch *b, struct esdb_tex
         struct fmt_json_value value = {object.whole.at, object.whole.len, '{', true};
         struct esdb_text one = {compact, fmt_json_strip(&value, compact)};
 
-        is_valid = allow_condition(r, one, names_system) && sv_ok(r, esdb_batch_expect_seen(b, one, sv_error()));
+        is_valid = allow_condition(r, one) && sv_ok(r, esdb_batch_expect_seen(b, one, sv_error()));
     }
     free(compact);
     return is_valid;
 }
 
-bool sv_expect_seen(struct http_request *r, esdb_batch *b, bool *names_system) {
+bool sv_expect_seen(struct http_request *r, esdb_batch *b) {
     const char *at = sv_header(r, HTTP_SEEN);
     struct es_buffer json = {0};
     bool is_valid = true;
@@ -133,9 +133,20 @@ bool sv_expect_seen(struct http_request *r, esdb_batch *b, bool *names_system) {
             is_valid = sv_check_buffer(r, &json) &&
                        sv_invalid(r, HTTP_SEEN ": not the header of a read with the parameter seen");
         else
-            is_valid = sv_expect_conditions(r, b, es_buffer_text(&json), names_system);
+            is_valid = sv_expect_conditions(r, b, es_buffer_text(&json));
         at = *end == ',' ? end + 1 : NULL;
     }
     es_buffer_release(&json);
     return is_valid;
+}
+
+bool sv_screen_appended(struct http_request *r) {
+    struct http_appended *a = r->appended;
+
+    if (a->rc == ESDB_ECONFLICT && r->has_seen_system && sv_token(r) && strcmp(a->err.stream_id, ESDB_SEEN_STREAM) == 0)
+        snprintf(a->err.text, sizeof a->err.text, "what was read has changed; read again");
+    for (size_t i = 0; a->rc == 0 && a->receipt.existed && i < a->receipt.stream_count; i++)
+        if (!sv_may(r, ESDB_STREAM_APPEND, a->receipt.streams[i].stream_id))
+            return sv_conflict(r, "--source: events with these ids exist in another stream");
+    return true;
 }

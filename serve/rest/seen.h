@@ -4,8 +4,6 @@
 
 #include "serve/http/request.h"
 
-#define HTTP_SEEN_CONFLICT "what was read has changed; read again" /* without saying where */
-
 extern const struct es_option sv_seen_parameters[];
 
 /* These run on a worker. False: the answer is a problem. */
@@ -16,11 +14,13 @@ bool sv_put_seen(struct http_request *r, const struct esdb_query *q);
 /* Likewise for the request's own query, and then runs the route's tool. May be used as `begin`. */
 void sv_see_and_run(struct http_request *r);
 
-/* Adds the conditions in the request's header to a batch. *names_system: one of them selects a system stream, so the
- * message of a conflict may name a stream that the client must not know. */
-bool sv_expect_seen(struct http_request *r, esdb_batch *b, bool *names_system);
+/* Adds the conditions in the request's header to a batch. */
+bool sv_expect_seen(struct http_request *r, esdb_batch *b);
 
 /* Likewise for conditions as esdb_seen() writes them, one after the other. */
-bool sv_expect_conditions(struct http_request *r, esdb_batch *b, struct esdb_text text, bool *names_system);
+bool sv_expect_conditions(struct http_request *r, esdb_batch *b, struct esdb_text text);
+
+/* Keeps r->appended from telling of streams that the client must not know. */
+bool sv_screen_appended(struct http_request *r);
 
 #endif

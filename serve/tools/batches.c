@@ -10,20 +10,7 @@
 #include "serve/rest/seen.h"
 #include "serve/wire/run_protocol.h"
 
-#define TIMEOUT_MAX_MS HTTP_WAIT_MAX_MS
-
-struct submission {
-    esdb_batch *batch;
-    bool has_seen_system; /* see sv_expect_seen() */
-};
-
 /* ---- appending ---- */
-
-static void release(struct http_request *r) {
-    struct submission *s = r->state;
-
-    esdb_batch_close(s->batch);
-}
 
 static int add_invalid(void *context, uint32_t index, const struct esdb_error *why) {
     struct es_buffer record = {0};
@@ -43,22 +30,15 @@ static void add_bookmark(struct http_request *r, uint64_t position) {
 }
 
 static void answer(struct http_request *r) {
-    const struct submission *s = r->state;
     struct http_appended *a = r->appended;
     struct es_buffer wire = {0};
 
-    for (size_t i = 0; a->rc == 0 && i < a->receipt.stream_count; i++)
-        if (a->receipt.existed && !sv_may(r, ESDB_STREAM_APPEND, a->receipt.streams[i].stream_id)) {
-            sv_conflict(r, "--source: events with these ids exist in another stream");
-            return;
-        }
+    if (!sv_screen_appended(r))
+        return;
     if (a->rc == 0 && a->receipt.count > 0)
         add_bookmark(r, a->receipt.last_position + 1);
     if (a->rc == ESDB_EINVALID)
-        es_rejected_each(r->db, s->batch, add_invalid, &r->out);
-    if (a->rc == ESDB_ECONFLICT && s->has_seen_system && *sv_client(r) &&
-        strcmp(a->err.stream_id, ESDB_SEEN_STREAM) == 0)
-        snprintf(a->err.text, sizeof a->err.text, HTTP_SEEN_CONFLICT);
+        es_rejected_each(r->db, r->batch, add_invalid, &r->out);
     sv_replace_path(a->err.text, sizeof a->err.text, r->store->path, sv_parameter(r, "address"));
     if (es_answer_encode(0, a->rc, &a->receipt, &a->err, &wire) == 0)
         sv_packet_add(&r->out, BATCH_ANSWER, es_buffer_text(&wire));
@@ -91,8 +71,7 @@ static bool check_history(struct http_request *r) {
 }
 
 /* The conditions are added again, one by one, because decoding has not examined them. */
-static bool allow_batch(struct http_request *r, struct submission *s) {
-    esdb_batch *b = s->batch;
+static bool allow_batch(struct http_request *r, esdb_batch *b) {
     struct es_buffer seen = b->seen;
     bool is_allowed = true;
 
@@ -108,26 +87,25 @@ static bool allow_batch(struct http_request *r, struct submission *s) {
     for (uint32_t i = 0; is_allowed && i < esdb_batch_count(b); i++)
         if (es_batch_event_at(b, i)->epoch_us != 0)
             is_allowed = sv_deny(r, "the times of events cannot be set over HTTP");
-    is_allowed = is_allowed && sv_expect_conditions(r, b, es_buffer_text(&seen), &s->has_seen_system);
+    is_allowed = is_allowed && sv_expect_conditions(r, b, es_buffer_text(&seen));
     es_buffer_release(&seen);
     return is_allowed;
 }
 
 static void decode(struct http_request *r) {
-    struct submission *s = sv_new_state(r, sizeof *s, release);
     struct es_append_request request;
     struct esdb_error *err = sv_error();
-    int rc = esdb_batch_open(&s->batch);
+    int rc = esdb_batch_open(&r->batch);
 
     if (rc == 0)
-        rc = es_append_decode(r->body.at, r->body.len, &request, s->batch, err);
+        rc = es_append_decode(r->body.at, r->body.len, &request, r->batch, err);
     es_buffer_release(&r->body);
-    if (sv_ok(r, rc) && allow_batch(r, s) && check_history(r))
-        sv_append(r, s->batch,
+    if (sv_ok(r, rc) && allow_batch(r, r->batch) && check_history(r))
+        sv_append(r, r->batch,
                   (request.flags & (ESDB_IDEMPOTENT | ESDB_IDEMPOTENT_ANYWHERE)) |
                       (sv_parameter(r, "by-source") ? ESDB_BY_SOURCE : 0) |
                       (sv_parameter(r, "check") ? HTTP_CHECK_ALL : 0),
-                  request.timeout_ms < TIMEOUT_MAX_MS ? (int)request.timeout_ms : TIMEOUT_MAX_MS, answer);
+                  request.timeout_ms < HTTP_WAIT_MAX_MS ? (int)request.timeout_ms : HTTP_WAIT_MAX_MS, answer);
 }
 
 /* ---- looking up a cause or a source ---- */
