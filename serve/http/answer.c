@@ -3,6 +3,7 @@
 #include <stdarg.h>
 
 #include "format/text/base64.h"
+#include "libcore/base/event_json.h"
 #include "serve/http/server.h"
 #include "serve/wire/run_protocol.h"
 
@@ -26,11 +27,6 @@ void sv_print_header(struct http_request *r, const char *name, const char *forma
     es_buffer_add(headers, "", 1);
 }
 
-void sv_add_event(struct es_buffer *b, const struct esdb_event *e) {
-    if (es_buffer_reserve(b, esdb_event_json_room(e)) == 0)
-        b->len += esdb_event_json(e, b->chars + b->len);
-}
-
 bool sv_set_tag(struct http_request *r, const char *tag) {
     const char *known = sv_header(r, "If-None-Match");
 
@@ -41,9 +37,8 @@ bool sv_set_tag(struct http_request *r, const char *tag) {
 void sv_list_event(struct http_request *r, const struct esdb_event *e) {
     if (r->is_array)
         es_buffer_add(&r->out, r->listed > 0 ? ",\n" : "[\n", 2);
-    sv_add_event(&r->out, e);
-    if (!r->is_array)
-        es_buffer_add(&r->out, "\n", 1);
+    if (es_event_json(e, &r->out) == 0 && r->is_array)
+        r->out.len--; /* the comma comes before the newline */
     r->listed++;
 }
 

@@ -59,8 +59,9 @@ struct http_parameters {
     const struct es_option *table; /* NULL ends the list */
     const char *names;             /* of the rows that are meant, separated by spaces; NULL: all */
 };
-#define HTTP_ALL(table) \
-    { table, NULL }
+#define HTTP_SOME(table, names) \
+    { table, names }
+#define HTTP_ALL(table) HTTP_SOME(table, NULL)
 #define HTTP_TABLES_MAX 14 /* including the end */
 
 struct http_route {
@@ -230,9 +231,6 @@ void sv_end_list(struct http_request *r);
 
 /* At the end of each step of a streamed answer: adds `filler` if nothing was sent for a while. Returns when that is due next. */
 uint64_t sv_keep_alive(struct http_request *r, struct esdb_text filler, uint64_t interval_ms);
-
-/* Adds an event as esdb-read prints it, without a newline. */
-void sv_add_event(struct es_buffer *b, const struct esdb_event *e);
 
 /* Adds bytes in base64, between two `quote`. */
 void sv_add_base64(struct es_buffer *b, struct esdb_text bytes, const char *quote);

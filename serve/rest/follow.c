@@ -23,12 +23,6 @@ struct follower {
     uint64_t next_heartbeat_ms;
 };
 
-static void release(struct http_request *r) {
-    struct follower *f = r->state;
-
-    sv_release_query(&f->query);
-}
-
 /* ---- sending ---- */
 
 static void put_id(struct http_request *r) {
@@ -42,17 +36,6 @@ static void put_id(struct http_request *r) {
     if (f->id_suffix[0])
         es_buffer_add_string(&r->out, f->id_suffix);
     es_buffer_add_string(&r->out, "\n");
-}
-
-static void put_event(struct http_request *r, const struct esdb_event *e) {
-    const struct follower *f = r->state;
-
-    if (f->is_sse) {
-        put_id(r);
-        es_buffer_add_string(&r->out, "data: ");
-    }
-    sv_add_event(&r->out, e);
-    es_buffer_add_string(&r->out, f->is_sse ? "\n\n" : "\n");
 }
 
 static void put_heartbeat(struct http_request *r) {
@@ -97,24 +80,18 @@ static void wait_for_more(struct http_request *r) {
     sv_await(r, sv_is_single(q) ? q->streams[0] : fmt_text(NULL), q->from_position, (int)(due_ms - now), send_events);
 }
 
-/* A position after the end of the store has no history yet, so the earlier bookmark remains in force. */
-static void keep_place(struct follower *f, esdb_cursor *cursor) {
-    struct esdb_bookmark b;
-
-    esdb_cursor_bookmark(cursor, &b);
-    f->query.q.from_position = b.position;
-    f->at.checked = b.checked;
-    if (b.history[0])
-        f->at = b;
-}
-
 /* At the current end of the log. */
 static void caught_up(struct http_request *r) {
     struct follower *f = r->state;
     struct esdb_error err = {0};
+    struct esdb_bookmark b;
     int rc;
 
-    keep_place(f, r->cursor);
+    esdb_cursor_bookmark(r->cursor, &b);
+    f->query.q.from_position = b.position;
+    f->at.checked = b.checked;
+    if (b.history[0]) /* a position after the end of the store has none yet, so the earlier bookmark remains in force */
+        f->at = b;
     rc = f->until_end ? ESDB_ENOTFOUND : esdb_cursor_wait(r->cursor, 0, &err);
     sv_unpin(r);
     if (rc >= 0)
@@ -154,7 +131,13 @@ static void send_events(struct http_request *r) {
     if (!r->cursor && !sv_open_cursor(r, q, &f->at, 0))
         return;
     while (!r->stopping && r->out.len < HTTP_PART_SIZE && (rc = esdb_cursor_next(r->cursor, &e, &err)) == 0) {
-        put_event(r, &e);
+        if (f->is_sse) {
+            put_id(r);
+            es_buffer_add_string(&r->out, "data: ");
+        }
+        sv_list_event(r, &e);
+        if (f->is_sse)
+            es_buffer_add_string(&r->out, "\n");
         q->limit -= q->limit != UINT64_MAX;
     }
     if (rc < 0) {
@@ -306,7 +289,7 @@ static bool parse(struct http_request *r, struct follower *f) {
 }
 
 void sv_follow(struct http_request *r) {
-    struct follower *f = sv_new_state(r, sizeof *f, release);
+    struct follower *f = sv_new_state(r, sizeof *f, sv_release_reader);
 
     f->is_sse = strcmp(r->type, HTTP_EVENT_STREAM) == 0;
     if (parse(r, f) && sv_admit_follower(r))

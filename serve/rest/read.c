@@ -137,10 +137,8 @@ static bool describe(struct http_request *r, struct reading *g) {
 
 /* ---- reading ---- */
 
-static void release(struct http_request *r) {
-    struct reading *g = r->state;
-
-    sv_release_query(&g->query);
+void sv_release_reader(struct http_request *r) {
+    sv_release_query(r->state);
 }
 
 static void finish(struct http_request *r, int rc, const struct esdb_error *err) {
@@ -194,7 +192,7 @@ static void open_cursor(struct http_request *r) {
 }
 
 static void read_here(struct http_request *r) {
-    struct reading *g = sv_new_state(r, sizeof *g, release);
+    struct reading *g = sv_new_state(r, sizeof *g, sv_release_reader);
     struct esdb_query *q = &g->query.q;
 
     if (!sv_parse_query(r, r->names[0], &g->query) || !sv_parse_range(r, q) ||

@@ -16,6 +16,9 @@ bool sv_check_streams(struct http_request *r, const struct esdb_query *q);
  * that the client has missed them. False: the answer is a problem. */
 bool sv_warn_of_removals(struct http_request *r, const struct esdb_query *q);
 
+/* For a state that begins with a struct http_query. */
+void sv_release_reader(struct http_request *r);
+
 /* The first step of following; r->type says in which form. */
 void sv_follow(struct http_request *r);
 
