@@ -233,8 +233,8 @@ static void put_data(struct es_buffer *b, const struct ds_stream *s, struct esdb
         es_buffer_add_string(b, "data:");
         sv_add_base64(b, chunk, "");
         es_buffer_add_string(b, "\n");
-    } else if (es_buffer_reserve(b, sv_ds_lines_room(chunk)) == 0) {
-        b->len += sv_ds_put_lines(chunk, b->chars + b->len);
+    } else {
+        sv_ds_put_lines(b, chunk);
     }
     es_buffer_add_string(b, "\n");
 }
@@ -350,6 +350,9 @@ static bool parse(struct http_request *r, struct reader *d) {
 void sv_ds_begin_read(struct http_request *r) {
     struct reader *d = sv_new_state(r, sizeof *d, NULL);
 
+    sv_set_header(r, "Content-Disposition", "attachment");
+    if (!sv_ds_admit(r))
+        return;
     if (r->is_head)
         sv_work(r, describe);
     else if (parse(r, d) && (d->mode == CATCH_UP || sv_admit_follower(r)))

@@ -3,11 +3,13 @@
 
 #include "format/system_streams.h"
 #include "format/text/json_path.h"
+#include "format/text/utf8.h"
 #include "format/tombstone_record.h"
 #include "libcore/query/one_event.h"
 #include "serve/http/bookmarks.h"
 #include "serve/http/server.h"
 
+#define RESERVED "__ds"        /* for the protocol's subscriptions */
 #define PROLONG_TIMEOUT_MS 250 /* a read does not wait longer for a store that cannot be written */
 
 /* Reads are recorded only four times in a TTL. To make up for that, a stream lives a quarter of its TTL longer. */
@@ -329,6 +331,33 @@ int sv_ds_wait_ms(const struct ds_stream *s, int max_ms) {
 }
 
 /* ---- requests ---- */
+
+/* Headers that must not be ignored: a request that changes a stream is refused unless its route takes them. */
+static const char *const binding_headers[] = {"Stream-Forked-From",
+                                              "Stream-Fork-Offset",
+                                              "Stream-Fork-Sub-Offset",
+                                              "Stream-TTL",
+                                              "Stream-Expires-At",
+                                              "Stream-Seq",
+                                              "Producer-Id",
+                                              "Producer-Epoch",
+                                              "Producer-Seq",
+                                              "Idempotency-Key",
+                                              NULL};
+
+bool sv_ds_admit(struct http_request *r) {
+    const char *name = r->names[0];
+
+    /* Clients choose content types and contents, so a browser must not run, show or embed what it gets from here. */
+    sv_set_header(r, "Content-Security-Policy", "sandbox; default-src 'none'");
+    sv_set_header(r, "Cross-Origin-Resource-Policy", "same-origin");
+    if (strlen(name) > FMT_STREAM_ID_MAX || fmt_has_control(name, strlen(name)))
+        return sv_problem(r, 400, ES_EXIT_INVALID, "a stream's name has at most %u bytes, and no control characters",
+                          FMT_STREAM_ID_MAX);
+    if (fmt_text_is((struct esdb_text){name, strcspn(name, "/")}, RESERVED))
+        return sv_invalid(r, "the subscriptions of Durable Streams are not supported; see /subscriptions");
+    return strcmp(r->route->method, "GET") == 0 || sv_check_headers(r, binding_headers);
+}
 
 bool sv_ds_load(struct http_request *r, struct ds_stream *out) {
     uint64_t deadline_ms = es_monotonic_ms() + HTTP_LOCK_MS;

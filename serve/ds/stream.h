@@ -90,6 +90,7 @@ bool sv_ds_not_found(struct http_request *r); /* returns false */
 
 /* ---- the first steps of requests ---- */
 
+bool sv_ds_admit(struct http_request *r); /* each begins with this. False: the answer is a problem */
 void sv_ds_begin_read(struct http_request *r);
 void sv_ds_begin_create(struct http_request *r);
 void sv_ds_begin_append(struct http_request *r);

@@ -141,24 +141,17 @@ static bool ends_line(char c) {
     return c == '\n' || c == '\r';
 }
 
-size_t sv_ds_lines_room(struct esdb_text text) {
-    size_t lines = 1;
-
-    for (size_t i = 0; i < text.len; i++)
-        lines += ends_line(text.at[i]);
-    return text.len + lines * (sizeof "data: \n" - 1);
-}
-
-size_t sv_ds_put_lines(struct esdb_text text, char *out) {
-    char *at = out;
-
+void sv_ds_put_lines(struct es_buffer *b, struct esdb_text text) {
     for (size_t i = 0; i <= text.len; i++) {
+        size_t begin = i;
+
         /* The receiver drops one space after the colon. */
-        at = mempcpy(at, "data: ", i < text.len && text.at[i] == ' ' ? 6 : 5);
+        es_buffer_add(b, "data: ", i < text.len && text.at[i] == ' ' ? 6 : 5);
         while (i < text.len && !ends_line(text.at[i]))
-            *at++ = text.at[i++];
-        *at++ = '\n';
-        i += i + 1 < text.len && text.at[i] == '\r' && text.at[i + 1] == '\n';
+            i++;
+        es_buffer_add(b, text.at + begin, i - begin);
+        es_buffer_add(b, "\n", 1);
+        if (i + 1 < text.len && text.at[i] == '\r' && text.at[i + 1] == '\n')
+            i++;
     }
-    return (size_t)(at - out);
 }

@@ -3,6 +3,7 @@
 #define SV_DS_SYNTAX_H
 
 #include "format/limits.h"
+#include "libcore/base/buffer.h"
 #include "libcore/esdb.h"
 
 #define DS_NUMBER_MAX ((UINT64_C(1) << 53) - 1) /* exact in JavaScript */
@@ -45,8 +46,7 @@ enum ds_kind sv_ds_kind(const char *type);
 
 /* ---- server-sent events ---- */
 
-/* Writes text as "data:" lines, so that nothing in it can end the event. CR and CRLF arrive as LF. Returns the length. */
-size_t sv_ds_put_lines(struct esdb_text text, char *out);
-size_t sv_ds_lines_room(struct esdb_text text);
+/* Writes text as "data:" lines, so that nothing in it can end the event. CR and CRLF arrive as LF. */
+void sv_ds_put_lines(struct es_buffer *b, struct esdb_text text);
 
 #endif

@@ -29,7 +29,7 @@ struct writer {
     const char *seq;              /* NULL: none */
     const char *producer_id;      /* NULL: none */
     uint64_t epoch, number;       /* of the producer */
-    bool is_tls, is_stripped;     /* is_stripped: the body is valid JSON without white space */
+    bool is_tls;
 
     http_step *decide, *answer;
     uint64_t began_ms;
@@ -42,14 +42,11 @@ struct writer {
 /* ---- the batch ---- */
 
 static bool strip_json(struct http_request *r) {
-    struct writer *w = r->state;
     struct es_buffer stripped = {0};
     struct fmt_json_value value;
     struct fmt_json_error err;
     size_t line, column;
 
-    if (w->is_stripped)
-        return true;
     if (fmt_json_scan(r->body.chars, r->body.len, &value, &err) != FMT_JSON_OK) {
         fmt_utf8_place(r->body.chars, err.offset, &line, &column);
         return sv_problem(r, 400, ES_EXIT_INVALID, "line %zu, column %zu: invalid JSON: %s", line, column, err.what);
@@ -59,7 +56,6 @@ static bool strip_json(struct http_request *r) {
     stripped.len = fmt_json_strip(&value, stripped.chars);
     es_buffer_release(&r->body);
     r->body = stripped;
-    w->is_stripped = true;
     return true;
 }
 
@@ -268,7 +264,7 @@ void sv_ds_begin_create(struct http_request *r) {
     w->is_tls = sv_exchange(r)->peer->is_tls;
     if (!sv_header(r, "Content-Type"))
         sv_ds_parse_type("application/octet-stream", w->wanted.type);
-    if ((w->wanted.type[0] || refuse_type(r)) && parse_lifetime(r, &w->wanted))
+    if (sv_ds_admit(r) && (w->wanted.type[0] || refuse_type(r)) && parse_lifetime(r, &w->wanted))
         sv_read_body(r, receive);
 }
 
@@ -426,7 +422,7 @@ static bool parse_seq(struct http_request *r, struct writer *w) {
 void sv_ds_begin_append(struct http_request *r) {
     struct writer *w = begin(r, decide_append, answer_appended);
 
-    if (parse_producer(r, w) && parse_seq(r, w))
+    if (sv_ds_admit(r) && parse_producer(r, w) && parse_seq(r, w))
         sv_read_body(r, receive);
 }
 
@@ -449,5 +445,6 @@ static void decide_delete(struct http_request *r) {
 
 void sv_ds_begin_delete(struct http_request *r) {
     begin(r, decide_delete, NULL);
-    receive(r);
+    if (sv_ds_admit(r))
+        receive(r);
 }

@@ -88,11 +88,13 @@ static void try_ds_values(const char *text) {
 
 /* A receiver of server-sent events sees only data lines, and in them the text with LF for each line break. */
 static void try_ds_lines(struct esdb_text text) {
-    char *lines = malloc(sv_ds_lines_room(text));
-    size_t len, from = 0;
+    struct es_buffer b = {0};
 
-    assert(lines);
-    len = sv_ds_put_lines(text, lines);
+    sv_ds_put_lines(&b, text);
+    char *lines = b.chars;
+    size_t len = b.len, from = 0;
+
+    assert(!b.failed);
     assert(!memchr(lines, '\r', len) && lines[len - 1] == '\n');
     for (const char *at = lines, *end; at < lines + len; at = end + 1) {
         end = memchr(at, '\n', (size_t)(lines + len - at));
