@@ -14,20 +14,17 @@ static const struct es_option read_parameters[] = {
     {0},
 };
 
-static const char *const read_headers[] = {"If-None-Match", NULL};
-static const char *const create_headers[] = {"Stream-TTL", "Stream-Expires-At", "Stream-Closed", NULL};
-static const char *const append_headers[] = {"Stream-Seq",     "Stream-Closed", "Producer-Id",
-                                             "Producer-Epoch", "Producer-Seq",  NULL};
-
 /* The protocol has its own specification, so the routes are not in /openapi.json. Its clients may send unknown
  * parameters. */
 const struct http_route sv_ds_routes[] = {
     {"GET", PATH, NULL, "Durable Streams: read or follow a stream", "esdb-read", sv_ds_begin_read,
-     .parameters = {HTTP_ALL(read_parameters)}, .ignores_unknown = true, .headers = read_headers, .exposes = EXPOSED},
+     .parameters = {HTTP_ALL(read_parameters)}, .ignores_unknown = true, .headers = "If-None-Match",
+     .exposes = EXPOSED},
     {"PUT", PATH, NULL, "Durable Streams: create a stream", "esdb-append", sv_ds_begin_create, .ignores_unknown = true,
-     .headers = create_headers, .exposes = EXPOSED, .takes = "*/*"},
+     .headers = "Stream-TTL, Stream-Expires-At, Stream-Closed", .exposes = EXPOSED, .takes = "*/*"},
     {"POST", PATH, NULL, "Durable Streams: append to a stream, or close it", "esdb-append", sv_ds_begin_append,
-     .ignores_unknown = true, .headers = append_headers, .exposes = EXPOSED, .takes = "*/*"},
+     .ignores_unknown = true, .headers = "Stream-Seq, Stream-Closed, Producer-Id, Producer-Epoch, Producer-Seq",
+     .exposes = EXPOSED, .takes = "*/*"},
     {"DELETE", PATH, NULL, "Durable Streams: delete a stream", "esdb-stream delete", sv_ds_begin_delete,
      .ignores_unknown = true},
     {0},

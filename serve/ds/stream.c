@@ -333,17 +333,9 @@ int sv_ds_wait_ms(const struct ds_stream *s, int max_ms) {
 /* ---- requests ---- */
 
 /* Headers that must not be ignored: a request that changes a stream is refused unless its route takes them. */
-static const char *const binding_headers[] = {"Stream-Forked-From",
-                                              "Stream-Fork-Offset",
-                                              "Stream-Fork-Sub-Offset",
-                                              "Stream-TTL",
-                                              "Stream-Expires-At",
-                                              "Stream-Seq",
-                                              "Producer-Id",
-                                              "Producer-Epoch",
-                                              "Producer-Seq",
-                                              "Idempotency-Key",
-                                              NULL};
+static const char binding_headers[] =
+    "Stream-Forked-From, Stream-Fork-Offset, Stream-Fork-Sub-Offset, Stream-TTL, "
+    "Stream-Expires-At, Stream-Seq, Producer-Id, Producer-Epoch, Producer-Seq, Idempotency-Key";
 
 bool sv_ds_admit(struct http_request *r) {
     const char *name = r->names[0];

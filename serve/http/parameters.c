@@ -21,10 +21,6 @@ const struct es_option *sv_find_parameter(const struct http_route *route, const 
     return NULL;
 }
 
-static bool is_one_of(const char *value, const char *a, const char *b, const char *c) {
-    return strcmp(value, a) == 0 || strcmp(value, b) == 0 || strcmp(value, c) == 0;
-}
-
 static bool check_required(struct http_request *r) {
     for (const struct http_parameters *list = r->route->parameters; list->table; list++)
         for (const struct es_option *o = list->table; o->help; o++)
@@ -53,9 +49,9 @@ bool sv_check_parameters(struct http_request *r) {
             return sv_invalid(r, "--%s is given twice", pair.name);
         if (argument && argument[0] != '[' && !pair.value)
             return sv_invalid(r, "--%s needs an argument", pair.name);
-        if (!argument && pair.value && is_one_of(pair.value, "false", "False", "0"))
+        if (!argument && pair.value && es_has_word("false False 0", pair.value))
             continue;
-        if (!argument && pair.value && *pair.value && !is_one_of(pair.value, "true", "True", "1"))
+        if (!argument && pair.value && *pair.value && !es_has_word("true True 1", pair.value))
             return sv_invalid(r, "--%s: invalid value '%s'; use true, false", pair.name, pair.value);
         if (!argument || (argument[0] == '[' && pair.value && *pair.value == '\0'))
             pair.value = NULL;
@@ -125,16 +121,10 @@ const char *sv_header(const struct http_request *r, const char *name) {
     return NULL;
 }
 
-static bool is_listed(const char *const *list, const char *name) {
-    while (list && *list && strcmp(*list, name) != 0)
-        list++;
-    return list && *list;
-}
-
-bool sv_check_headers(struct http_request *r, const char *const *names) {
-    for (const char *const *name = names; *name; name++)
-        if (!is_listed(r->route->headers, *name) && sv_header(r, *name))
-            return sv_invalid(r, "%s is not supported with %s %s", *name, r->route->method, r->route->path);
+bool sv_check_headers(struct http_request *r, const char *names) {
+    for (char name[HTTP_WORD_ROOM]; sv_take_word(&names, name);)
+        if (sv_header(r, name) && !es_has_word(r->route->headers, name))
+            return sv_invalid(r, "%s is not supported with %s %s", name, r->route->method, r->route->path);
     return true;
 }
 

@@ -79,9 +79,9 @@ struct http_route {
         is_public; /* for anyone, without `tool`. On the event loop, r->store may be NULL, and then only `begin` may run */
     struct http_parameters parameters[HTTP_TABLES_MAX]; /* all others are refused ... */
     bool ignores_unknown;                               /* ... unless this is set */
-    /* The request headers that it evaluates, ending with NULL; may be NULL. Unless it is a GET, other conditions are refused. */
-    const char *const *headers;
-    const char *exposes; /* names of response headers for CORS, separated by commas. May be NULL */
+    /* Names of headers, separated by commas; may be NULL. */
+    const char *headers; /* of the request, which it evaluates. Unless it is a GET, other conditions are refused */
+    const char *exposes; /* of the response, for CORS */
     const char *takes;   /* media type of the body; NULL: a body is refused */
     const char *gives;   /* default of r->type. Unless `negotiates` is set, the client must accept it */
     bool negotiates;
@@ -164,9 +164,8 @@ const char *sv_header(const struct http_request *r, const char *name);
 /* Iterates over the request headers: returns a name and sets its value. *at begins at 0. */
 const char *sv_next_header(const struct http_request *r, size_t *at, const char **value);
 
-/* Refuses the request if it has one of these headers, which end with NULL, and its route does not list that. False: the answer is
- * a problem. */
-bool sv_check_headers(struct http_request *r, const char *const *names);
+/* Refuses the request if it has one of these headers, and its route does not list that. False: the answer is a problem. */
+bool sv_check_headers(struct http_request *r, const char *names);
 
 /* Returns the index of the media type that the client prefers among `types`, which end with NULL. -1: it accepts none,
  * and the answer is a problem. */

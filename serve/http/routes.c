@@ -54,8 +54,8 @@ static bool list_methods(struct http_exchange *x, char **segments, size_t count)
         if (!fits(route->path, segments, count, NULL))
             continue;
         es_buffer_printf(&methods, "%s, %s", route->method, strcmp(route->method, "GET") == 0 ? "HEAD, " : "");
-        for (const char *const *name = route->headers; name && *name; name++)
-            es_buffer_printf(&headers, ", %s", *name);
+        if (route->headers)
+            es_buffer_printf(&headers, ", %s", route->headers);
     }
     if (methods.failed || headers.failed) {
         x->r.out.failed = true;
@@ -118,9 +118,6 @@ bool sv_refuse_without_store(struct http_request *r) {
     return sv_problem(r, 404, ES_EXIT_USAGE, "this server has several stores: the path must begin with /stores/NAME");
 }
 
-/* A change must not be carried out regardless of these (RFC 9110, section 13.1). */
-static const char *const conditions[] = {"If-Match", "If-None-Match", HTTP_SEEN, NULL};
-
 static bool check_request(struct http_request *r, const char *store) {
     const struct http_route *route = r->route;
     const char *encoding = sv_header(r, "Content-Encoding");
@@ -131,7 +128,8 @@ static bool check_request(struct http_request *r, const char *store) {
         return sv_refuse_without_store(r);
     if (encoding && strcmp(encoding, "identity") != 0)
         return sv_problem(r, 415, ES_EXIT_INVALID, "Content-Encoding is not supported");
-    if (strcmp(route->method, "GET") != 0 && !sv_check_headers(r, conditions))
+    /* A change must not be carried out regardless of these (RFC 9110, section 13.1). */
+    if (strcmp(route->method, "GET") != 0 && !sv_check_headers(r, "If-Match, If-None-Match, " HTTP_SEEN))
         return false;
     r->type = route->gives;
     if (route->gives && !route->negotiates && sv_negotiate(r, (const char *const[]){route->gives, NULL}) < 0)

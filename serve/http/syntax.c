@@ -1,6 +1,7 @@
 /* syntax.c: see syntax.h. */
 #include "serve/http/syntax.h"
 
+#include <assert.h>
 #include <strings.h>
 
 #include "format/text/compare.h"
@@ -156,6 +157,18 @@ const char *sv_parse_digits(const char *text, int base, uint64_t *out) {
         *out = *out * (uint64_t)base + (uint64_t)value;
     }
     return p > text ? p : NULL;
+}
+
+bool sv_take_word(const char **list, char out[HTTP_WORD_ROOM]) {
+    size_t len = *list ? strcspn(*list, ", ") : 0;
+
+    assert(len < HTTP_WORD_ROOM);
+    out[len] = '\0';
+    if (len == 0)
+        return false;
+    memcpy(out, *list, len);
+    *list += len + strspn(*list + len, ", ");
+    return true;
 }
 
 /* ---- arrays ---- */

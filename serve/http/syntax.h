@@ -44,6 +44,10 @@ bool sv_is_local_host(const char *host);
 /* Parses at least one digit, up to INT64_MAX. Returns what follows, or NULL. */
 const char *sv_parse_digits(const char *text, int base, uint64_t *out);
 
+/* Takes the first word of one of the server's own lists, separated by spaces or commas. False: it is empty or NULL. */
+#define HTTP_WORD_ROOM 32
+bool sv_take_word(const char **list, char out[HTTP_WORD_ROOM]);
+
 /* FNV-1a, continued from `hash`. */
 #define HTTP_HASH_START UINT64_C(0xcbf29ce484222325)
 static inline uint64_t sv_hash(uint64_t hash, const void *bytes, size_t len) {

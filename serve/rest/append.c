@@ -348,12 +348,10 @@ static void begin(struct http_request *r) {
 const struct http_route sv_append_routes[] = {
     {"POST", "/streams/{stream}", "appendToStream", "Append events to a stream", "esdb-append", begin,
      .parameters = {HTTP_APPENDING},
-     .headers = (const char *const[]){"If-Match", "If-None-Match", "Idempotency-Key", HTTP_SEEN,
-                                      HTTP_CLOUDEVENT_HEADERS, NULL},
+     .headers = "If-Match, If-None-Match, Idempotency-Key, " HTTP_SEEN ", " HTTP_CLOUDEVENT_HEADERS,
      .takes = HTTP_LINES, .gives = HTTP_JSON, .negotiates = true},
     {"POST", "/events", "appendEvents", "Append events that name their streams", "esdb-append", begin,
-     .parameters = {HTTP_APPENDING},
-     .headers = (const char *const[]){"Idempotency-Key", HTTP_SEEN, HTTP_CLOUDEVENT_HEADERS, NULL}, .takes = HTTP_LINES,
-     .gives = HTTP_JSON, .negotiates = true},
+     .parameters = {HTTP_APPENDING}, .headers = "Idempotency-Key, " HTTP_SEEN ", " HTTP_CLOUDEVENT_HEADERS,
+     .takes = HTTP_LINES, .gives = HTTP_JSON, .negotiates = true},
     {0},
 };

@@ -6,7 +6,7 @@
 #include "serve/http/request.h"
 
 /* For the table of a route. */
-#define HTTP_CLOUDEVENT_HEADERS "ce-specversion", "ce-id", "ce-source", "ce-type", "ce-subject", "ce-time"
+#define HTTP_CLOUDEVENT_HEADERS "ce-specversion, ce-id, ce-source, ce-type, ce-subject, ce-time"
 
 bool sv_is_binary_cloudevent(const struct http_request *r);
 

@@ -70,15 +70,14 @@ static const char *help_of(const struct es_option *o) {
 /* Calls fn for each query parameter of a route, in the order in which the route names them. */
 static void list_parameters(struct es_buffer *b, const struct http_route *route,
                             void (*fn)(struct es_buffer *b, const struct es_option *o)) {
+    char name[HTTP_WORD_ROOM];
+
     assert(!route->parameters[HTTP_TABLES_MAX - 1].table);
     for (const struct http_parameters *list = route->parameters; list->table; list++) {
         for (const struct es_option *o = list->table; !list->names && o->help; o++)
             if (o->flags & ES_REST)
                 fn(b, o);
-        for (const char *at = list->names; at && *at; at += strspn(at, " ")) {
-            char name[32];
-
-            at += snprintf(name, sizeof name, "%.*s", (int)strcspn(at, " "), at);
+        for (const char *rest = list->names; sv_take_word(&rest, name);) {
             assert(sv_find_parameter(route, name));
             fn(b, sv_find_parameter(route, name));
         }
@@ -107,6 +106,8 @@ static void put_parameter(struct es_buffer *b, const struct es_option *o) {
 }
 
 static void put_parameters(struct es_buffer *b, const struct http_route *route) {
+    char header[HTTP_WORD_ROOM];
+
     es_put_array(b, "parameters");
     for (const char *name = route->path; (name = strchr(name, '{')) != NULL;) {
         name++;
@@ -116,8 +117,8 @@ static void put_parameters(struct es_buffer *b, const struct http_route *route) 
         es_put_end(b);
     }
     list_parameters(b, route, put_parameter);
-    for (const char *const *name = route->headers; name && *name; name++) {
-        begin_parameter(b, fmt_text(*name), "header");
+    for (const char *rest = route->headers; sv_take_word(&rest, header);) {
+        begin_parameter(b, fmt_text(header), "header");
         put_schema(b, "schema", "string");
         es_put_end(b);
     }

@@ -233,10 +233,10 @@ static void begin(struct http_request *r) {
 
 const struct http_route sv_read_routes[] = {
     {"GET", "/streams/{stream}", "readStream", "Read or follow a stream", "esdb-read --literal", begin,
-     .parameters = {READING}, .exposes = HTTP_SEEN,
-     .headers = (const char *const[]){"If-None-Match", "Last-Event-ID", NULL}, .gives = HTTP_LINES, .negotiates = true},
+     .parameters = {READING}, .exposes = HTTP_SEEN, .headers = "If-None-Match, Last-Event-ID", .gives = HTTP_LINES,
+     .negotiates = true},
     {"GET", "/events", "readEvents", "Read or follow several streams, or all", "esdb-read", begin,
-     .parameters = {HTTP_STREAMS, READING}, .exposes = HTTP_SEEN,
-     .headers = (const char *const[]){"Last-Event-ID", NULL}, .gives = HTTP_LINES, .negotiates = true},
+     .parameters = {HTTP_STREAMS, READING}, .exposes = HTTP_SEEN, .headers = "Last-Event-ID", .gives = HTTP_LINES,
+     .negotiates = true},
     {0},
 };

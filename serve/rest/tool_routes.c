@@ -33,12 +33,10 @@ static void delete_stream(struct http_request *r) {
 
 /* ---- states and snapshots ---- */
 
-#define FOLDING                                                                                        \
-    HTTP_FOLD, {es_fold_instead_options, "stats"}, {es_fold_how_options, "right per-stream absent"}, { \
-        es_fold_snapshot_options, "upto no-snapshot"                                                   \
-    }
-#define SAVING \
-    { es_fold_snapshot_options, "save-snapshot" }
+#define FOLDING                                                                                                        \
+    HTTP_FOLD, HTTP_SOME(es_fold_instead_options, "stats"), HTTP_SOME(es_fold_how_options, "right per-stream absent"), \
+        HTTP_SOME(es_fold_snapshot_options, "upto no-snapshot")
+#define SAVING HTTP_SOME(es_fold_snapshot_options, "save-snapshot")
 
 static void fold(struct http_request *r) {
     if (sv_parameter(r, "per-stream") && !r->names[0])
@@ -78,8 +76,7 @@ const struct http_route sv_tool_routes[] = {
      sv_run_tool, .parameters = {HTTP_ALL(es_stream_version_options), HTTP_ALL(es_consistency_options)},
      .gives = HTTP_JSON},
     {"DELETE", "/streams/{stream}", "deleteStream", "Delete a stream", "esdb-stream delete", delete_stream, HTTP_WORKER,
-     .parameters = {HTTP_ALL(es_stream_delete_options)},
-     .headers = (const char *const[]){"If-Match", "If-None-Match", NULL}},
+     .parameters = {HTTP_ALL(es_stream_delete_options)}, .headers = "If-Match, If-None-Match"},
     {"POST", "/streams/{stream}/undelete", "undeleteStream", "Undo the deletion of a stream", "esdb-stream undelete",
      .begin = sv_run_tool},
     {"POST", "/streams/{stream}/truncate", "truncateStream", "Hide the older events of a stream permanently",

@@ -34,15 +34,11 @@ static void add_parameters(const struct http_request *r, bool operands, struct e
 
 /* A word of the route that ends in '=' takes the first name. */
 static void make_words(const struct http_request *r, struct es_buffer *words) {
+    char word[HTTP_WORD_ROOM];
     size_t name = 0;
 
-    for (const char *at = r->route->tool; *at; at += strspn(at, " ")) {
-        size_t len = strcspn(at, " ");
-
-        es_buffer_add(words, at, len);
-        at += len;
-        add_word(words, "", at[-1] == '=' ? r->names[name++] : "", NULL);
-    }
+    for (const char *rest = r->route->tool; sv_take_word(&rest, word);)
+        add_word(words, word, fmt_text_ends(fmt_text(word), "=") ? r->names[name++] : "", NULL);
     add_word(words, "--", "store", r->store->path);
     if (!r->names[0] && sv_find_parameter(r->route, "literal") && sv_find_parameter(r->route, "all") &&
         !sv_parameter(r, "stream") && !sv_parameter(r, "link"))
