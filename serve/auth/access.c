@@ -12,8 +12,6 @@
 #include "serve/auth/sources.h"
 #include "serve/http/server.h"
 
-#define NAMES_MAX 256 /* streams that one request may name */
-
 /* A verified token, shared by a connection and its requests. */
 struct http_grants {
     esdb_token *token;
@@ -81,27 +79,6 @@ bool sv_allow_pattern(struct http_request *r, enum esdb_action action, struct es
         return sv_refuse_system(r, pattern);
     return !sv_token(r) || esdb_token_allows_pattern(sv_token(r), action, pattern) ||
            sv_deny(r, "the token does not allow %s on %.*s", esdb_action_name(action), (int)pattern.len, pattern.at);
-}
-
-bool sv_allow_named(struct http_request *r, enum esdb_action action) {
-    struct esdb_text streams[NAMES_MAX];
-    struct esdb_query q = {.streams = streams};
-    const char *name, *link = sv_parameter(r, "link");
-
-    q.flags = (sv_parameter(r, "all") ? ESDB_ALL : 0) | (sv_parameter(r, "regex") ? ESDB_REGEX : 0) |
-              (sv_parameter(r, "literal") ? ESDB_LITERAL : 0);
-    if (q.flags & ESDB_REGEX && q.flags & ESDB_LITERAL)
-        return sv_invalid(r, "--regex and --literal are mutually exclusive");
-    if (link && (q.flags || sv_parameter(r, "stream")))
-        return sv_invalid(r, "--link cannot be used with a STREAM, --all, --system, --literal or --regex");
-    if (link && r->db && action == ESDB_STREAM_READ)
-        return sv_allow_link(r, fmt_text(link));
-    for (size_t at = 0; (name = sv_next_parameter(r, "stream", &at)) != NULL;) {
-        if (q.stream_count == NAMES_MAX)
-            return sv_invalid(r, "more than %d streams; use a pattern", NAMES_MAX);
-        streams[q.stream_count++] = fmt_text(name);
-    }
-    return sv_allow_query(r, action, &q);
 }
 
 bool sv_may_all(const struct http_request *r, enum esdb_action action) {

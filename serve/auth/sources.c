@@ -9,6 +9,7 @@
 #include "libcore/link/provenance.h"
 #include "serve/http/server.h"
 
+#define NAMES_MAX 256     /* streams that one request may name */
 #define LINK_DEPTH_MAX 16 /* of links that select links */
 #define CREATED_ANEW "%s: the link was created anew while it was read"
 
@@ -233,10 +234,26 @@ bool sv_allow_query(struct http_request *r, enum esdb_action action, const struc
     return allow_streams(&w, q);
 }
 
-bool sv_allow_link(struct http_request *r, struct esdb_text name) {
-    struct walk w = begin_walk(r, ESDB_STREAM_READ);
+bool sv_allow_named(struct http_request *r, enum esdb_action action) {
+    struct esdb_text streams[NAMES_MAX];
+    struct esdb_query q = {.streams = streams};
+    struct walk w = begin_walk(r, action);
+    const char *name, *link = sv_parameter(r, "link");
 
-    return allow_link(&w, name);
+    q.flags = (sv_parameter(r, "all") ? ESDB_ALL : 0) | (sv_parameter(r, "regex") ? ESDB_REGEX : 0) |
+              (sv_parameter(r, "literal") ? ESDB_LITERAL : 0);
+    if (q.flags & ESDB_REGEX && q.flags & ESDB_LITERAL)
+        return sv_invalid(r, "--regex and --literal are mutually exclusive");
+    if (link && (q.flags || sv_parameter(r, "stream")))
+        return sv_invalid(r, "--link cannot be used with a STREAM, --all, --system, --literal or --regex");
+    if (link && r->db && action == ESDB_STREAM_READ)
+        return allow_link(&w, fmt_text(link));
+    for (size_t at = 0; (name = sv_next_parameter(r, "stream", &at)) != NULL;) {
+        if (q.stream_count == NAMES_MAX)
+            return sv_invalid(r, "more than %d streams; use a pattern", NAMES_MAX);
+        streams[q.stream_count++] = fmt_text(name);
+    }
+    return allow_streams(&w, &q);
 }
 
 /* For a record that tells of the event with this version. */

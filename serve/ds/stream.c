@@ -323,10 +323,10 @@ void sv_ds_prolong(esdb *db, const struct ds_stream *s) {
 
 int sv_ds_wait_ms(const struct ds_stream *s, int max_ms) {
     uint64_t now = es_clock_us(), expires_us = s->settings.expires_us;
-    uint64_t us = s->settings.ttl_s != ES_DS_NEVER ? SLACK_US(s->settings.ttl_s)
-                  : expires_us > now               ? expires_us - now
-                                                   : 0;
+    uint64_t us = expires_us > now ? expires_us - now : 0;
 
+    if (s->settings.ttl_s != ES_DS_NEVER)
+        us = SLACK_US(s->settings.ttl_s);
     return us / 1000 < (uint64_t)max_ms ? (int)(us / 1000) + 1 : max_ms;
 }
 

@@ -126,10 +126,6 @@ static enum MHD_Result queue_response(struct http_exchange *x) {
 
 /* ---- requests ---- */
 
-static struct http_peer *peer_of(struct MHD_Connection *connection) {
-    return MHD_get_connection_info(connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context;
-}
-
 /* The only place where the target is still as the client sent it. */
 static void *on_target(void *context, const char *target, struct MHD_Connection *connection) {
     struct http_exchange *x = sv_new(target ? target : "");
@@ -141,7 +137,7 @@ static void *on_target(void *context, const char *target, struct MHD_Connection 
     if (query)
         query[1] = '\0';
     x->connection = connection;
-    x->peer = peer_of(connection);
+    x->peer = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context;
     x->peer->exchange = x;
     return x;
 }

@@ -70,12 +70,6 @@ static void announce(struct http_watch *w, uint64_t end) {
         sv_wake_loop();
 }
 
-static void announce_all(struct http_watch *w, uint64_t end) {
-    for (size_t i = 0; i < HTTP_ANY_STREAM; i++)
-        w->newest[i] = end;
-    announce(w, end);
-}
-
 /* Returns 0 when the server ends or the store must be reopened. */
 static int follow(struct http_watch *w, esdb *db, unsigned generation, struct esdb_error *err) {
     struct esdb_query q;
@@ -87,7 +81,9 @@ static int follow(struct http_watch *w, esdb *db, unsigned generation, struct es
     q.flags = ESDB_ALL | ESDB_WITH_SYSTEM;
     if ((rc = esdb_end_position(db, &q.from_position, err)) != 0 || (rc = esdb_cursor_open(db, &q, &cursor, err)) != 0)
         return rc;
-    announce_all(w, q.from_position);
+    for (size_t i = 0; i < HTTP_ANY_STREAM; i++)
+        w->newest[i] = q.from_position;
+    announce(w, q.from_position);
     while (rc >= 0 && !w->is_closing && generation == w->store->generation) {
         for (int n = 0; n < STEP_EVENTS && (rc = esdb_cursor_next(cursor, &e, err)) == 0; n++)
             atomic_store_explicit(&w->newest[sv_bucket(e.stream_id)], e.position + 1, memory_order_relaxed);

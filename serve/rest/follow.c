@@ -65,6 +65,16 @@ static void fail(struct http_request *r, int rc, const struct esdb_error *err) {
         sv_fail(r, rc, err);
 }
 
+/* Returns the only stream of a query, if it is named without escapes. Otherwise the text is absent. */
+static struct esdb_text only_stream(const struct esdb_query *q) {
+    if (q->stream_count != 1 || q->flags & ESDB_REGEX)
+        return fmt_text(NULL);
+    for (size_t i = 0; i < q->streams[0].len && !(q->flags & ESDB_LITERAL); i++)
+        if (strchr("*?\\", q->streams[0].at[i]))
+            return fmt_text(NULL);
+    return q->streams[0];
+}
+
 static void send_events(struct http_request *r);
 
 static void wait_for_more(struct http_request *r) {
@@ -77,7 +87,7 @@ static void wait_for_more(struct http_request *r) {
     due_ms = keep_alive(r);
     if (f->heartbeat_ms > 0 && f->next_heartbeat_ms < due_ms)
         due_ms = f->next_heartbeat_ms;
-    sv_await(r, sv_is_single(q) ? q->streams[0] : fmt_text(NULL), q->from_position, (int)(due_ms - now), send_events);
+    sv_await(r, only_stream(q), q->from_position, (int)(due_ms - now), send_events);
 }
 
 /* At the current end of the log. */

@@ -62,15 +62,6 @@ bool sv_parse_from(struct http_request *r, struct es_from *out) {
     return !text || sv_check_value(r, "from", es_parse_from(text, out, sv_error()));
 }
 
-bool sv_is_single(const struct esdb_query *q) {
-    if (q->stream_count != 1 || q->flags & ESDB_REGEX)
-        return false;
-    for (size_t i = 0; i < q->streams[0].len && !(q->flags & ESDB_LITERAL); i++)
-        if (strchr("*?\\", q->streams[0].at[i]))
-            return false;
-    return true;
-}
-
 const char *sv_tool_parameter(const struct http_request *r, const char *except) {
     for (size_t i = 0; i < r->target.pair_count; i++) {
         const char *name = r->target.pairs[i].name;

@@ -31,9 +31,6 @@ void sv_release_query(struct http_query *query);
 /* Leaves *out unchanged without the parameter `from`. False: the answer is a problem. */
 bool sv_parse_from(struct http_request *r, struct es_from *out);
 
-/* Returns whether the query is for exactly one stream, which it names without escapes: q->streams[0]. */
-bool sv_is_single(const struct esdb_query *q);
-
 /* Returns the first parameter that only the tool can handle, or NULL. */
 const char *sv_tool_parameter(const struct http_request *r, const char *except);
 

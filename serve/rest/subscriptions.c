@@ -51,15 +51,6 @@ static int take_some(struct http_request *r, struct es_answers *a, struct esdb_e
     return rc;
 }
 
-/* Returns whether there are any. They are told only once, so the request must not go on waiting. */
-static bool pass_on_warnings(struct http_request *r, struct es_answers *a) {
-    if (es_answers_warnings(a)[0] == '\0')
-        return false;
-    sv_warn(r, es_answers_warnings(a));
-    es_answers_clear_warnings(a);
-    return true;
-}
-
 static void take(struct http_request *r) {
     const struct taking *t = r->state;
     struct es_answers *a = sv_hold(r);
@@ -73,13 +64,16 @@ static void take(struct http_request *r) {
         rc = take_some(r, a, &err);
     now = es_monotonic_ms();
 
-    bool has_news = pass_on_warnings(r, a) || r->listed > 0;
+    bool warns = es_answers_warnings(a)[0] != '\0'; /* they are told only once, so the request must not go on waiting */
 
+    if (warns)
+        sv_warn(r, es_answers_warnings(a));
+    es_answers_clear_warnings(a);
     if (rc < 0 && (rc != ESDB_ECORRUPT || r->listed == 0)) /* damage is reported to the next request */
         fail(r, rc, &err);
     else if (r->listed == 0 && rc == ESDB_PAUSED) /* an empty answer says that nothing waits */
         go_to_holder(r);
-    else if (!has_news && now < t->deadline_ms && !r->stopping)
+    else if (!warns && r->listed == 0 && now < t->deadline_ms && !r->stopping)
         sv_await(r, fmt_text(NULL), end, t->deadline_ms - now < LOOK_MS ? (int)(t->deadline_ms - now) : LOOK_MS,
                  go_to_holder);
     else
