@@ -239,7 +239,7 @@ int esdb_import_options_check(const struct esdb_import_options *o, struct esdb_e
 
 static void release(struct esdb_import *i) {
     es_framer_release(&i->framer);
-    es_source_event_release(&i->source);
+    es_buffer_release(&i->source.metadata);
     free(i);
 }
 

@@ -39,7 +39,9 @@ enum es_ingest_result es_ingest_bad_syntax(struct es_ingest *g, const char *at, 
 /* ---- opening and closing ---- */
 
 int es_ingest_init(struct es_ingest *g, const struct esdb_import_options *o, struct esdb_error *err) {
-    *g = (struct es_ingest){.o = o, .needs_object = true, .rows.o = o};
+    bool is_rows = o->form == ESDB_IMPORT_CSV || o->form == ESDB_IMPORT_TSV;
+
+    *g = (struct es_ingest){.o = o, .needs_object = true, .is_mapped = o->map_count > 0 || is_rows};
     int rc = es_members_init(&g->members, o->metadata, err);
 
     if (o->source_event_id.len > 0)
@@ -178,18 +180,16 @@ static const char *take_names(struct es_ingest *g, struct esdb_new_event *e, enu
     const char *wrong;
 
     *key = FMT_KEY_STREAM_ID;
-    if (!k[*key].at)
-        e->stream_id = g->o->stream_id;
-    else if ((wrong = take_text(g, &k[*key], &e->stream_id)))
+    e->stream_id = g->o->stream_id;
+    if (k[*key].at && (wrong = take_text(g, &k[*key], &e->stream_id)))
         return wrong;
     if (!e->stream_id.at)
         return "is missing, and no STREAM was given";
     if (g->o->stream_id.at && !fmt_text_equal(e->stream_id, g->o->stream_id))
         return "is not the STREAM that was given";
     *key = FMT_KEY_EVENT_TYPE;
-    if (!k[*key].at)
-        e->event_type = g->o->event_type;
-    else if ((wrong = take_text(g, &k[*key], &e->event_type)))
+    e->event_type = g->o->event_type;
+    if (k[*key].at && (wrong = take_text(g, &k[*key], &e->event_type)))
         return wrong;
     if (!e->event_type.at)
         return "is missing, and no -t TYPE was given";
@@ -222,7 +222,7 @@ static enum es_ingest_result bad_key(struct es_ingest *g, enum fmt_envelope_key 
 }
 
 /* Converts the object, which has unknown keys, if it is a CloudEvent, and sets is_cloudevent. */
-static enum es_ingest_result try_cloudevent(struct es_ingest *g) {
+static enum es_ingest_result try_cloudevent(struct es_ingest *g, struct esdb_new_event *e) {
     struct fmt_json_value whole = {g->envelope.whole.at, g->envelope.whole.len, '{', true};
     struct es_converted c;
     struct esdb_text object;
@@ -233,8 +233,7 @@ static enum es_ingest_result try_cloudevent(struct es_ingest *g) {
     /* For the text without white space, its conversion, and what take_envelope() needs for each of the two. */
     if (!es_ingest_make_room(g, 4 * whole.len + 2 * ES_CLOUDEVENT_ROOM(whole.len) + g->members.size))
         return ES_INGEST_FAILED;
-    object.at = es_ingest_room_end(g);
-    object.len = es_ingest_keep(g, fmt_json_strip(&whole, es_ingest_room_end(g))).len;
+    object = es_ingest_take_json(g, &whole);
     if (!fmt_json_get(object, "specversion").at)
         return ES_INGEST_EVENT;
     room = es_ingest_room_end(g);
@@ -242,7 +241,7 @@ static enum es_ingest_result try_cloudevent(struct es_ingest *g) {
     if (!es_cloudevent_take(object, g->o->stream_id.at, g->o->ignore_unknown, room, &c))
         return c.no_memory ? ES_INGEST_FAILED : es_ingest_bad(g, whole.at, "CloudEvent: %s", c.wrong);
     g->is_cloudevent = true;
-    g->translated_us = c.epoch_us;
+    e->epoch_us = g->o->preserve ? c.epoch_us : 0;
     memcpy(g->envelope.key, c.key, sizeof g->envelope.key);
     return ES_INGEST_EVENT;
 }
@@ -261,8 +260,6 @@ static enum es_ingest_result take_keys(struct es_ingest *g, struct esdb_new_even
     }
     if (wrong)
         return bad_key(g, key, wrong);
-    if (g->is_mapped || (g->is_cloudevent && g->o->preserve))
-        e->epoch_us = g->translated_us;
     if (!g->o->system && e->epoch_us != 0 &&
         es_event_time_is_ahead(e->epoch_us)) /* a copy of a store keeps its times */
         return es_ingest_bad(g, key_place(g, FMT_KEY_EPOCH_US), "%s " ES_EVENT_TIME_AHEAD,
@@ -275,13 +272,13 @@ enum es_ingest_result es_ingest_take_mapped(struct es_ingest *g, struct esdb_tex
     struct es_converted m;
     char *at;
 
-    if (es_buffer_reserve(&g->room, 3 * room + g->members.size) != 0) /* names may be unescaped */
+    if (!es_ingest_make_room(g, 3 * room + g->members.size)) /* names may be unescaped */
         return ES_INGEST_FAILED;
     at = es_ingest_room_end(g);
     es_ingest_keep(g, room);
     if (!es_mapping_take(g->o, object, at, &m))
         return es_ingest_bad(g, g->in.at + g->event_at, "%s", m.wrong);
-    g->translated_us = m.epoch_us;
+    *e = (struct esdb_new_event){.epoch_us = m.epoch_us};
     g->used_maps |= m.used;
     g->has_mapped = true;
     memcpy(g->envelope.key, m.key, sizeof g->envelope.key);
@@ -292,18 +289,16 @@ static enum es_ingest_result take_envelope(struct es_ingest *g, struct esdb_new_
     const struct fmt_envelope *v = &g->envelope;
     enum es_ingest_result answer = ES_INGEST_EVENT;
 
-    *e = (struct esdb_new_event){.system = g->o->system};
-    g->is_cloudevent = false;
-    g->is_mapped = g->o->map_count > 0;
     if (g->is_mapped) {
         struct fmt_json_value whole = {v->whole.at, v->whole.len, '{', true};
 
-        g->room.len = 0;
         if (es_buffer_reserve(&g->own, whole.len) != 0)
             return ES_INGEST_FAILED;
         return es_ingest_take_mapped(g, (struct esdb_text){g->own.chars, fmt_json_strip(&whole, g->own.chars)}, e);
     }
-    if (v->unknown && (answer = try_cloudevent(g)) != ES_INGEST_EVENT)
+    *e = (struct esdb_new_event){.system = g->o->system};
+    g->is_cloudevent = false;
+    if (v->unknown && (answer = try_cloudevent(g, e)) != ES_INGEST_EVENT)
         return answer;
     if (v->unknown && !g->is_cloudevent && !g->o->ignore_unknown)
         return es_ingest_bad(

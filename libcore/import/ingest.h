@@ -28,14 +28,13 @@ struct es_ingest {
     size_t scanned;  /* bytes after in.begin that were found incomplete */
     struct fmt_envelope envelope;
     bool is_cloudevent; /* envelope was converted from a CloudEvent */
-    bool is_mapped;     /* likewise, from an object of any shape */
+    bool is_mapped;     /* all are converted from objects of any shape, or from rows */
     bool has_mapped;    /* any object so far */
     uint64_t used_maps; /* bit N: map N has found its member in one of them */
     struct es_rows rows;
-    struct es_buffer own;   /* that object without white space */
-    uint64_t translated_us; /* time of a converted event; 0: none */
-    uint64_t number;        /* number of events so far */
-    char id[37];            /* derived from the source */
+    struct es_buffer own; /* that object without white space */
+    uint64_t number;      /* number of events so far */
+    char id[37];          /* derived from the source */
     char wrong_time[ES_EVENT_TIME_ROOM];
     size_t event_at;       /* index of the event in in.at */
     struct es_buffer room; /* texts that had to be changed before storing */

@@ -33,8 +33,6 @@ static enum es_ingest_result take_bytes(struct es_ingest *g, const char *at, siz
 
     *e = (struct esdb_new_event){.stream_id = g->o->stream_id, .event_type = g->o->event_type};
     g->event_at = (size_t)(at - g->in.at);
-    g->envelope = (struct fmt_envelope){0};
-    g->is_cloudevent = g->is_mapped = false;
     if (len > FMT_EVENT_SIZE_MAX)
         return es_ingest_bad(g, at, "event larger than 16 MiB");
     if (!es_ingest_make_room(g, (is_json ? len : 6 * len) + 2 + g->members.size))

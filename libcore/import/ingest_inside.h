@@ -53,6 +53,6 @@ enum es_ingest_result es_ingest_take_mapped(struct es_ingest *g, struct esdb_tex
 
 enum es_ingest_result es_ingest_next_line(struct es_ingest *g, struct esdb_new_event *e); /* ingest_data.c */
 enum es_ingest_result es_ingest_next_raw(struct es_ingest *g, struct esdb_new_event *e);
-enum es_ingest_result es_ingest_next_row(struct es_ingest *g, struct esdb_new_event *e); /* ingest_rows.c */
+enum es_ingest_result es_ingest_next_row(struct es_ingest *g, struct esdb_new_event *e); /* rows.c */
 
 #endif

@@ -78,16 +78,6 @@ bool es_input_drop_partial_line(struct es_input *in) {
     return in->end < end;
 }
 
-static bool resize(struct es_input *in, size_t size) {
-    char *at = es_realloc(in->at, size);
-
-    if (!at)
-        return false;
-    in->at = at;
-    in->size = size;
-    return true;
-}
-
 char *es_input_room(struct es_input *in, size_t *len) {
     size_t wanted = in->size == 0 ? INPUT_FIRST : in->size;
 
@@ -100,8 +90,14 @@ char *es_input_room(struct es_input *in, size_t *len) {
     }
     if (in->size < INPUT_SIZE ? in->base + in->end >= INPUT_FIRST / 2 : in->size - in->end < INPUT_LEAST)
         wanted = in->size < INPUT_SIZE ? INPUT_SIZE : 2 * in->size;
-    if (wanted > in->size && !resize(in, wanted))
-        return NULL;
+    if (wanted > in->size) {
+        char *at = es_realloc(in->at, wanted);
+
+        if (!at)
+            return NULL;
+        in->at = at;
+        in->size = wanted;
+    }
     *len = in->size - in->end;
     return in->at + in->end;
 }

@@ -1,4 +1,4 @@
-/* rows.c: see rows.h. */
+/* rows.c: see rows.h. The functions for a part of a row return ES_INGEST_EVENT if that part is complete and valid. */
 #include "libcore/import/rows.h"
 
 #include <stdarg.h>
@@ -10,13 +10,14 @@
 #include "format/text/json.h"
 #include "format/text/json_path.h"
 #include "format/text/utf8.h"
+#include "libcore/import/ingest_inside.h"
 #include "libcore/import/mapping.h"
 
 #define COLUMNS_MAX 10000u /* a file with more is not a table */
 
 /* The current place in the rows. */
 struct place {
-    const char *start, *at, *end;
+    const char *at, *end;
     bool eof;
 };
 
@@ -39,28 +40,14 @@ void es_rows_release(struct es_rows *r) {
     es_buffer_release(&r->object);
 }
 
-__attribute__((format(printf, 3, 4))) static enum es_rows_result bad(struct es_rows *r, size_t at, const char *format,
-                                                                     ...) {
-    va_list args;
-
-    r->wrong_at = at;
-    r->is_broken = false;
-    va_start(args, format);
-    vsnprintf(r->wrong, sizeof r->wrong, format, args);
-    va_end(args);
-    return ES_ROWS_BAD;
-}
-
-static enum es_rows_result broken(struct es_rows *r, size_t at, const char *text) {
-    bad(r, at, "%s", text);
-    r->is_broken = true;
-    return ES_ROWS_BAD;
+static struct place unread(const struct es_input *in) {
+    return (struct place){in->at + in->begin, in->at + in->end, in->eof};
 }
 
 /* ---- fields ---- */
 
 /* Parses the end of a quoted field: a separator, or the end of the row or input. */
-static enum es_rows_result end_field(struct es_rows *r, struct place *p, struct field *f, size_t begin) {
+static enum es_ingest_result end_field(struct es_ingest *g, struct place *p, struct field *f, const char *quote) {
     const char *at = p->at;
 
     while (at < p->end && *at == ' ')
@@ -68,16 +55,17 @@ static enum es_rows_result end_field(struct es_rows *r, struct place *p, struct 
     if (at < p->end && *at == '\r')
         at++;
     if (at == p->end && !p->eof)
-        return ES_ROWS_MORE;
+        return ES_INGEST_MORE;
     f->is_last = at == p->end || *at == '\n';
-    if (!f->is_last && *at != r->separator)
-        return broken(r, begin, "unexpected text after a closing quote; a quote inside a field must be doubled (\"\")");
+    if (!f->is_last && *at != g->rows.separator)
+        return es_ingest_bad_syntax(
+            g, quote, "unexpected text after a closing quote; a quote inside a field must be doubled (\"\")");
     p->at = at < p->end ? at + 1 : at;
-    return ES_ROWS_ROW;
+    return ES_INGEST_EVENT;
 }
 
 /* Parses a quoted field; `at` is the opening quote. */
-static enum es_rows_result quoted_field(struct es_rows *r, struct place *p, const char *at, struct field *f) {
+static enum es_ingest_result quoted_field(struct es_ingest *g, struct place *p, const char *at, struct field *f) {
     const char *close = at + 1;
 
     f->has_quotes = false;
@@ -86,41 +74,41 @@ static enum es_rows_result quoted_field(struct es_rows *r, struct place *p, cons
         close += 2;
     }
     if (!close || (close + 1 == p->end && !p->eof))
-        return p->eof ? broken(r, (size_t)(at - p->start), "unterminated quoted field") : ES_ROWS_MORE;
+        return p->eof ? es_ingest_bad_syntax(g, at, "unterminated quoted field") : ES_INGEST_MORE;
     f->text = (struct esdb_text){at + 1, (size_t)(close - at - 1)};
     p->at = close + 1;
-    return end_field(r, p, f, (size_t)(at - p->start));
+    return end_field(g, p, f, at);
 }
 
 /* Most programs write TSV without quoting, so its quotes count only if they enclose a whole field within one line. */
-static bool take_quoted_in_line(struct es_rows *r, struct place *p, const char *at, struct field *f) {
+static bool take_quoted_in_line(struct es_ingest *g, struct place *p, const char *at, struct field *f) {
     const char *newline = memchr(at, '\n', (size_t)(p->end - at));
-    struct place line = {p->start, p->at, newline ? newline + 1 : p->end, true};
+    struct place line = {p->at, newline ? newline + 1 : p->end, true};
 
-    if (quoted_field(r, &line, at, f) != ES_ROWS_ROW)
+    if (quoted_field(g, &line, at, f) != ES_INGEST_EVENT)
         return false;
     p->at = line.at;
     return true;
 }
 
-static enum es_rows_result next_field(struct es_rows *r, struct place *p, struct field *f) {
+static enum es_ingest_result next_field(struct es_ingest *g, struct place *p, struct field *f) {
     const char *at = p->at, *stop;
     size_t len;
 
     while (at < p->end && *at == ' ')
         at++;
     if (at < p->end && *at == '"') {
-        if (r->o->form != ESDB_IMPORT_TSV)
-            return quoted_field(r, p, at, f);
+        if (g->o->form != ESDB_IMPORT_TSV)
+            return quoted_field(g, p, at, f);
         if (!p->eof && !memchr(at, '\n', (size_t)(p->end - at)))
-            return ES_ROWS_MORE;
-        if (take_quoted_in_line(r, p, at, f))
-            return ES_ROWS_ROW;
+            return ES_INGEST_MORE;
+        if (take_quoted_in_line(g, p, at, f))
+            return ES_INGEST_EVENT;
     }
-    for (stop = p->at; stop < p->end && *stop != r->separator && *stop != '\n'; stop++)
+    for (stop = p->at; stop < p->end && *stop != g->rows.separator && *stop != '\n'; stop++)
         ;
     if (stop == p->end && !p->eof)
-        return ES_ROWS_MORE;
+        return ES_INGEST_MORE;
     f->has_quotes = false;
     f->is_last = stop == p->end || *stop == '\n';
     len = (size_t)(stop - p->at);
@@ -128,7 +116,7 @@ static enum es_rows_result next_field(struct es_rows *r, struct place *p, struct
         len--;
     f->text = (struct esdb_text){p->at, len};
     p->at = stop < p->end ? stop + 1 : stop;
-    return ES_ROWS_ROW;
+    return ES_INGEST_EVENT;
 }
 
 static struct esdb_text trimmed(struct esdb_text text) {
@@ -184,10 +172,6 @@ static size_t sep_line(struct esdb_text text) {
     return len <= text.len && text.at[len - 1] == '\n' ? len : 0;
 }
 
-static bool is_named(const struct es_column *c, struct esdb_text name) {
-    return c->key && c->len == name.len && memcmp(c->key, name.at, name.len) == 0;
-}
-
 static struct es_column *find_column(const struct es_rows *r, struct esdb_text name) {
     for (struct es_column *c = r->columns; c < r->columns + r->count; c++)
         if (c->key && fmt_json_string_equal((struct esdb_text){c->key, c->len - 1}, name))
@@ -200,72 +184,96 @@ static bool is_column(void *context, struct esdb_text name) {
 }
 
 /* Checks that the columns that the options name exist, and flags those of --text. */
-static enum es_rows_result check_columns(struct es_rows *r) {
-    struct esdb_text path = es_mapping_unknown_column(r->o, is_column, r);
+static enum es_ingest_result check_columns(struct es_ingest *g) {
+    struct esdb_text path = es_mapping_unknown_column(g->o, is_column, &g->rows);
+    const char *header = g->in.at + g->in.begin;
 
     if (path.at)
-        return bad(r, 0, "--map %.*s: the header has no such column", (int)path.len, path.at);
-    for (size_t i = 0; i < r->o->text_column_count; i++) {
-        struct esdb_text name = r->o->text_columns[i];
-        struct es_column *c = find_column(r, name);
+        return es_ingest_bad(g, header, "--map %.*s: the header has no such column", (int)path.len, path.at);
+    for (size_t i = 0; i < g->o->text_column_count; i++) {
+        struct esdb_text name = g->o->text_columns[i];
+        struct es_column *c = find_column(&g->rows, name);
 
         if (!c)
-            return bad(r, 0, "--text %.*s: the header has no such column", (int)name.len, name.at);
+            return es_ingest_bad(g, header, "--text %.*s: the header has no such column", (int)name.len, name.at);
         c->is_text = true;
     }
-    return ES_ROWS_ROW;
+    return ES_INGEST_EVENT;
 }
 
-static enum es_rows_result add_column(struct es_rows *r, struct field *f, size_t at) {
+static enum es_ingest_result add_column(struct es_ingest *g, struct field *f, const char *at) {
+    struct es_rows *r = &g->rows;
     struct es_column *c = realloc(r->columns, (r->count + 1) * sizeof *c);
 
     if (!c)
-        return ES_ROWS_FAILED;
+        return ES_INGEST_FAILED;
     r->columns = c;
     c += r->count++;
     *c = (struct es_column){.key = NULL};
     f->text = trimmed(f->text);
     if (f->text.len == 0)
-        return ES_ROWS_ROW;
+        return ES_INGEST_EVENT;
     if (!(c->key = malloc(6 * f->text.len + 3)))
-        return ES_ROWS_FAILED;
+        return ES_INGEST_FAILED;
     c->len = (size_t)(put_string(c->key, f) - c->key);
     c->key[c->len++] = ':';
     for (size_t i = 0; i + 1 < r->count; i++)
-        if (is_named(&r->columns[i], (struct esdb_text){c->key, c->len}))
-            return bad(r, at, "the header names column %.*s twice", (int)c->len - 1, c->key);
-    return r->count > COLUMNS_MAX ? bad(r, at, "the header has more than %u columns", COLUMNS_MAX) : ES_ROWS_ROW;
+        if (r->columns[i].len == c->len && memcmp(r->columns[i].key, c->key, c->len) == 0)
+            return es_ingest_bad(g, at, "the header names column %.*s twice", (int)c->len - 1, c->key);
+    return r->count > COLUMNS_MAX ? es_ingest_bad(g, at, "the header has more than %u columns", COLUMNS_MAX)
+                                  : ES_INGEST_EVENT;
 }
 
 /* Parses the header, and advances p->at. */
-static enum es_rows_result take_header(struct es_rows *r, struct place *p) {
+static enum es_ingest_result take_header(struct es_ingest *g, struct place *p) {
+    struct es_rows *r = &g->rows;
     size_t sep = sep_line((struct esdb_text){p->at, (size_t)(p->end - p->at)}), len = (size_t)(p->end - p->at) - sep;
     const char *newline = memchr(p->at + sep, '\n', len);
     struct field f = {.is_last = false};
-    enum es_rows_result answer = ES_ROWS_ROW;
+    enum es_ingest_result answer = ES_INGEST_EVENT;
 
     if (!newline && !p->eof)
-        return ES_ROWS_MORE;
+        return ES_INGEST_MORE;
     r->separator = sep > 0 ? p->at[4] : '\0';
     p->at += sep;
     if (!fmt_utf8_valid(p->at, newline ? (size_t)(newline - p->at) : len, NULL))
-        return bad(r, (size_t)(p->at - p->start),
-                   "the header is not UTF-8: iconv -f WINDOWS-1252 -t UTF-8 may convert the file");
+        return es_ingest_bad(g, p->at, "the header is not UTF-8: iconv -f WINDOWS-1252 -t UTF-8 may convert the file");
     if (r->separator == '\0')
-        r->separator = find_separator(r->o, (struct esdb_text){p->at, len});
+        r->separator = find_separator(g->o, (struct esdb_text){p->at, len});
     if (r->separator == '\0')
-        return bad(r, (size_t)(p->at - p->start), "the header is not separated by tabs; use --csv");
-    while (answer == ES_ROWS_ROW && !f.is_last) {
-        size_t at = (size_t)(p->at - p->start);
+        return es_ingest_bad(g, p->at, "the header is not separated by tabs; use --csv");
+    while (answer == ES_INGEST_EVENT && !f.is_last) {
+        const char *at = p->at;
 
-        if ((answer = next_field(r, p, &f)) != ES_ROWS_ROW)
+        if ((answer = next_field(g, p, &f)) != ES_INGEST_EVENT)
             break;
         if (!newline && memchr(f.text.at, '\r', f.text.len))
-            return bad(r, at, "the header does not end with a line feed: tr '\\r' '\\n' converts its line endings");
+            return es_ingest_bad(g, at,
+                                 "the header does not end with a line feed: tr '\\r' '\\n' converts its line endings");
         r->is_spaced |= r->count > 0 && f.text.len > 0 && *f.text.at == ' ';
-        answer = add_column(r, &f, at);
+        answer = add_column(g, &f, at);
     }
-    return answer == ES_ROWS_ROW ? check_columns(r) : answer;
+    return answer == ES_INGEST_EVENT ? check_columns(g) : answer;
+}
+
+static enum es_ingest_result read_header(struct es_ingest *g) {
+    struct place p = unread(&g->in);
+    enum es_ingest_result answer;
+
+    if (p.at == p.end)
+        return p.eof ? ES_INGEST_END : ES_INGEST_MORE;
+    p.at += fmt_bom(p.at, (size_t)(p.end - p.at));
+    if ((answer = take_header(g, &p)) == ES_INGEST_EVENT)
+        g->in.begin = (size_t)(p.at - g->in.at);
+    else
+        forget_header(&g->rows);
+    return answer;
+}
+
+bool es_ingest_header(struct es_ingest *g) {
+    bool has_header = g->o->form == ESDB_IMPORT_CSV || g->o->form == ESDB_IMPORT_TSV;
+
+    return !has_header || g->rows.separator || read_header(g) != ES_INGEST_MORE;
 }
 
 /* ---- rows ---- */
@@ -356,80 +364,93 @@ struct outline {
     const char *end;
 };
 
-static enum es_rows_result look_ahead(struct es_rows *r, struct place p, struct outline *o) {
+static enum es_ingest_result look_ahead(struct es_ingest *g, struct place p, struct outline *o) {
+    const struct es_rows *r = &g->rows;
     struct field f = {.is_last = false};
-    enum es_rows_result answer;
+    enum es_ingest_result answer;
     size_t names = 0;
 
     *o = (struct outline){.is_empty = true};
     for (; !f.is_last; o->fields++) {
-        if ((answer = next_field(r, &p, &f)) != ES_ROWS_ROW)
+        if ((answer = next_field(g, &p, &f)) != ES_INGEST_EVENT)
             return answer;
         names += o->fields < r->count && is_name(&r->columns[o->fields], &f);
         o->is_empty &= trimmed(f.text).len == 0;
     }
     o->is_empty |= names > 1 && names == r->count && o->fields == r->count; /* a single name may be a value */
     o->end = p.at;
-    return ES_ROWS_ROW;
+    return ES_INGEST_EVENT;
 }
 
-static enum es_rows_result take_row(struct es_rows *r, struct place p, const struct outline *o) {
-    size_t begin = (size_t)(p.at - p.start), len = (size_t)(o->end - p.at), size = 2;
+static enum es_ingest_result take_row(struct es_ingest *g, struct place p, const struct outline *o) {
+    struct es_rows *r = &g->rows;
+    size_t len = (size_t)(o->end - p.at), size = 2;
     struct field f = {.is_last = false};
 
     if (o->fields != r->count)
-        return bad(r, begin, "%zu field%s, but the header has %zu column%s", o->fields, o->fields == 1 ? "" : "s",
-                   r->count, r->count == 1 ? "" : "s");
+        return es_ingest_bad(g, p.at, "%zu field%s, but the header has %zu column%s", o->fields,
+                             o->fields == 1 ? "" : "s", r->count, r->count == 1 ? "" : "s");
     if (!fmt_utf8_valid(p.at, len, NULL))
-        return bad(r, begin, "the row is not UTF-8: iconv -f WINDOWS-1252 -t UTF-8 may convert the file");
+        return es_ingest_bad(g, p.at, "the row is not UTF-8: iconv -f WINDOWS-1252 -t UTF-8 may convert the file");
     for (size_t i = 0; i < r->count; i++)
         size += r->columns[i].len + 3;
     r->object.len = 0;
     if (es_buffer_reserve(&r->object, size + 6 * len) != 0)
-        return ES_ROWS_FAILED;
+        return ES_INGEST_FAILED;
     r->object.at[r->object.len++] = '{';
     for (size_t i = 0; i < r->count; i++) {
-        size_t at = (size_t)(p.at - p.start);
+        const char *at = p.at;
 
-        next_field(r, &p, &f);
+        next_field(g, &p, &f);
         if (!put_field(r, &r->columns[i], &f))
-            return bad(r, at, "column %zu has a value here, but no name in the header", i + 1);
+            return es_ingest_bad(g, at, "column %zu has a value here, but no name in the header", i + 1);
     }
     r->object.at[r->object.len++] = '}';
-    return ES_ROWS_ROW;
+    return ES_INGEST_EVENT;
 }
 
-enum es_rows_result es_rows_header(struct es_rows *r, struct esdb_text text, bool eof, size_t *consumed) {
-    struct place p = {text.at, text.at + fmt_bom(text.at, text.len), text.at + text.len, eof};
-    enum es_rows_result answer;
+/* Advances *p to the next row that is not empty, and consumes what is before it. */
+static enum es_ingest_result find_row(struct es_ingest *g, struct place *p, struct outline *o) {
+    for (;; p->at = o->end) {
+        enum es_ingest_result answer;
 
-    if (text.len == 0)
-        return eof ? ES_ROWS_END : ES_ROWS_MORE;
-    if ((answer = take_header(r, &p)) != ES_ROWS_ROW)
-        forget_header(r);
-    else
-        *consumed = (size_t)(p.at - p.start);
-    return answer;
-}
-
-enum es_rows_result es_rows_next(struct es_rows *r, struct esdb_text text, bool eof, size_t *consumed, size_t *row_at) {
-    struct place p = {text.at, text.at, text.at + text.len, eof};
-    enum es_rows_result answer;
-    struct outline o;
-
-    r->warning[0] = '\0';
-    for (;;) {
-        *consumed = (size_t)(p.at - p.start);
-        p.at += fmt_bom(p.at, (size_t)(p.end - p.at));
-        if (p.at == p.end)
-            return eof ? ES_ROWS_END : ES_ROWS_MORE;
-        if ((answer = look_ahead(r, p, &o)) != ES_ROWS_ROW)
+        g->in.begin = (size_t)(p->at - g->in.at);
+        p->at += fmt_bom(p->at, (size_t)(p->end - p->at));
+        if (p->at == p->end)
+            return p->eof ? ES_INGEST_END : ES_INGEST_MORE;
+        if ((answer = look_ahead(g, *p, o)) != ES_INGEST_EVENT || !o->is_empty)
             return answer;
-        if (!o.is_empty)
-            break;
-        p.at = o.end;
     }
-    *row_at = (size_t)(p.at - p.start);
-    *consumed = (size_t)(o.end - p.start);
-    return take_row(r, p, &o);
+}
+
+static enum es_ingest_result next_row(struct es_ingest *g, struct esdb_new_event *e) {
+    struct es_input *in = &g->in;
+    struct place p = unread(in);
+    struct outline o;
+    enum es_ingest_result answer = find_row(g, &p, &o);
+
+    if (answer == ES_INGEST_MORE && in->end - in->begin > EVENT_TEXT_MAX)
+        return es_ingest_bad_syntax(g, in->at + in->begin, "row larger than 16 MiB; a closing quote may be missing");
+    if (answer != ES_INGEST_EVENT)
+        return answer;
+    g->event_at = (size_t)(p.at - in->at);
+    in->begin = (size_t)(o.end - in->at);
+    g->rows.warning[0] = '\0';
+    if ((answer = take_row(g, p, &o)) != ES_INGEST_EVENT)
+        return answer;
+    g->envelope = (struct fmt_envelope){.whole = {p.at, (size_t)(o.end - p.at)}};
+    return es_ingest_take_mapped(g, es_buffer_text(&g->rows.object), e);
+}
+
+enum es_ingest_result es_ingest_next_row(struct es_ingest *g, struct esdb_new_event *e) {
+    const char *at = g->in.at + g->in.begin, *encoding;
+    enum es_ingest_result answer;
+
+    if (g->rows.separator)
+        return next_row(g, e);
+    encoding = fmt_wide_encoding(at, g->in.end - g->in.begin);
+    answer = encoding ? es_ingest_bad_encoding(g, at, encoding) : read_header(g);
+    g->event_at = g->in.begin;
+    g->bad.final = answer == ES_INGEST_BAD; /* without the header, no row can be parsed */
+    return answer == ES_INGEST_EVENT ? next_row(g, e) : answer;
 }

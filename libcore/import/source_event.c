@@ -129,7 +129,3 @@ int es_source_event_init(struct es_source_event *s, esdb *db, const struct es_re
         return es_fail(err, -ENOMEM, "metadata");
     return choose_name(s, db, remote, o, err);
 }
-
-void es_source_event_release(struct es_source_event *s) {
-    es_buffer_release(&s->metadata);
-}

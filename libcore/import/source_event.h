@@ -19,9 +19,8 @@ struct es_source_event {
 };
 
 /* If the options name a source event, completes o->metadata and may replace o->source; both then point into *s. 0 or a
- * code; release it either way. */
+ * code; release s->metadata either way. */
 int es_source_event_init(struct es_source_event *s, esdb *db, const struct es_remote_store *remote,
                          struct esdb_import_options *o, struct esdb_error *err);
-void es_source_event_release(struct es_source_event *s);
 
 #endif
