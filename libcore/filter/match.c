@@ -15,11 +15,8 @@ enum match_kind {
     MATCH_OPERATORS, /* every child matches */
     MATCH_EQ,
     MATCH_NE,
-    MATCH_GT,
-    MATCH_GTE,
-    MATCH_LT,
-    MATCH_LTE,
-    MATCH_IN, /* one of the children, all MATCH_EQ, matches */
+    MATCH_ORDER, /* is of the operand's type, and in one of the `orders` to it */
+    MATCH_IN,    /* one of the children, all MATCH_EQ, matches */
     MATCH_EXISTS,
     MATCH_NOT_EXISTS,
     MATCH_PREFIX,
@@ -27,6 +24,7 @@ enum match_kind {
 
 struct es_match {
     enum match_kind kind;
+    unsigned orders;         /* ES_COMPARE_... */
     enum es_field field;     /* a field of the event, for its children */
     struct esdb_text key;    /* a key of an object, not escaped */
     struct es_value operand; /* a string, not escaped */
@@ -126,21 +124,7 @@ static bool value_equal(const struct es_value *v, const struct es_value *operand
 }
 
 static bool in_order(const struct es_match *n, const struct es_value *v) {
-    int order;
-
-    if (v->kind != n->operand.kind)
-        return false;
-    order = scalar_order(v, &n->operand);
-    switch (n->kind) {
-    case MATCH_GT:
-        return order > 0;
-    case MATCH_GTE:
-        return order >= 0;
-    case MATCH_LT:
-        return order < 0;
-    default:
-        return order <= 0;
-    }
+    return v->kind == n->operand.kind && (n->orders >> es_order_of(scalar_order(v, &n->operand)) & 1);
 }
 
 static bool has_prefix(const struct es_match *n, const struct es_value *v) {
@@ -296,16 +280,17 @@ static const struct {
     enum match_kind kind;
     unsigned operands; /* KIND() of each that it takes */
     const char *wants;
+    unsigned orders;
 } operators[] = {
-    {"$eq", MATCH_EQ, ~0u, NULL},
-    {"$ne", MATCH_NE, ~0u, NULL},
-    {"$gt", MATCH_GT, ORDERED, "a number or a string"},
-    {"$gte", MATCH_GTE, ORDERED, "a number or a string"},
-    {"$lt", MATCH_LT, ORDERED, "a number or a string"},
-    {"$lte", MATCH_LTE, ORDERED, "a number or a string"},
-    {"$in", MATCH_IN, KIND(ES_ARRAY), "an array"},
-    {"$exists", MATCH_EXISTS, KIND(ES_TRUE) | KIND(ES_FALSE), "true or false"},
-    {"$prefix", MATCH_PREFIX, KIND(ES_STRING), "a string"},
+    {"$eq", MATCH_EQ, ~0u, NULL, 0},
+    {"$ne", MATCH_NE, ~0u, NULL, 0},
+    {"$gt", MATCH_ORDER, ORDERED, "a number or a string", ES_COMPARE_GT},
+    {"$gte", MATCH_ORDER, ORDERED, "a number or a string", ES_COMPARE_GE},
+    {"$lt", MATCH_ORDER, ORDERED, "a number or a string", ES_COMPARE_LT},
+    {"$lte", MATCH_ORDER, ORDERED, "a number or a string", ES_COMPARE_LE},
+    {"$in", MATCH_IN, KIND(ES_ARRAY), "an array", 0},
+    {"$exists", MATCH_EXISTS, KIND(ES_TRUE) | KIND(ES_FALSE), "true or false", 0},
+    {"$prefix", MATCH_PREFIX, KIND(ES_STRING), "a string", 0},
 };
 
 static int compile_operator(struct compiler *c, struct esdb_text key, struct esdb_text value, struct es_match **out) {
@@ -323,6 +308,7 @@ static int compile_operator(struct compiler *c, struct esdb_text key, struct esd
 
     struct es_match *n = *out = new_node(c, operators[i].kind), **last = &n->child;
 
+    n->orders = operators[i].orders;
     set_operand(c, value, n);
     if (!(operators[i].operands & KIND(n->operand.kind)))
         return es_fail(c->err, ESDB_EUSAGE, "match: %s in \"%.*s\" takes %s", operators[i].name, QUOTED(c->key),
@@ -441,16 +427,17 @@ static int make(struct es_predicate *p, struct esdb_text json, struct esdb_error
     if (fmt_json_scan(json.at, json.len, &v, &why) != FMT_JSON_OK)
         return es_fail(err, ESDB_EUSAGE, "match: %s, byte %zu of the JSON", why.what, why.offset + 1);
     /* The pattern, and its strings, which may be decoded both as a key and as an operand. */
-    if (!(p->texts = es_pool_alloc(&p->memory, 3 * v.len)))
+    char *text = es_pool_alloc(&p->memory, 3 * v.len);
+    if (!text)
         return -ENOMEM;
-    len = fmt_json_strip(&v, p->texts);
-    c.room = p->texts + len;
+    len = fmt_json_strip(&v, text);
+    c.room = text + len;
     for (size_t i = 0; i < len; i++) /* at most one node per value, and each is followed by one of these */
-        count += p->texts[i] == ',' || p->texts[i] == '}' || p->texts[i] == ']';
+        count += text[i] == ',' || text[i] == '}' || text[i] == ']';
     if (!(c.nodes = es_pool_alloc(&p->memory, count * sizeof *c.nodes)))
         return -ENOMEM;
 
-    int rc = compile(&c, (struct esdb_text){p->texts, len}, &p->match);
+    int rc = compile(&c, (struct esdb_text){text, len}, &p->match);
 
     return rc < 0 ? rc : compile_fields(&c, p->match);
 }

@@ -2,6 +2,7 @@
 
 #include "libcore/base/error.h"
 #include "libcore/base/number.h"
+#include "libcore/filter/predicate_lexer.h"
 
 #define INDEX_DIGITS_MAX 9u
 
@@ -21,17 +22,13 @@ static size_t span_to(struct esdb_text text, char sign) {
     return found ? (size_t)(found - text.at) : text.len;
 }
 
-static bool is_name(char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || fmt_is_digit(c) || c == '_' || (unsigned char)c >= 0x80;
-}
-
 static bool take_name(struct esdb_text *path, enum es_path_syntax syntax, struct esdb_text *out) {
     if (take_sign(path, '"')) {
         *out = take(path, span_to(*path, '"'));
         return take_sign(path, '"') && (syntax == ES_PATH_JQ ? !memchr(out->at, '\\', out->len) : out->len > 0);
     }
     size_t len = syntax == ES_PATH_NAMES ? span_to(*path, '.') : 0;
-    while (len < path->len && is_name(path->at[len]))
+    while (len < path->len && (es_is_name(path->at[len]) || (unsigned char)path->at[len] >= 0x80))
         len++;
     *out = take(path, len);
     return len > 0 && (syntax == ES_PATH_NAMES || !fmt_is_digit(*out->at));

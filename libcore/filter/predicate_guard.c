@@ -10,10 +10,6 @@
 
 #include "libcore/filter/predicate_parser.h"
 
-static bool is_word(char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || fmt_is_digit(c) || c == '_';
-}
-
 /* Returns one past the string that begins at p; NULL: it is not terminated, or contains an expression. */
 static const char *skip_string(const char *p, const char *end) {
     for (p++; p < end && *p != '"'; p++)
@@ -45,8 +41,8 @@ static const char *skip_plain(const char *p, const char *end, bool may_have_or) 
             q++;
         return end - q > 1 && *q == '.' && fmt_is_digit(q[1]) ? q + 2 : q;
     }
-    if (is_word(*p)) {
-        while (q < end && is_word(*q))
+    if (es_is_name(*p)) {
+        while (q < end && es_is_name(*q))
             q++;
         return is_harmless((struct esdb_text){p, (size_t)(q - p)}, may_have_or) ? q : NULL;
     }
@@ -54,7 +50,7 @@ static const char *skip_plain(const char *p, const char *end, bool may_have_or) 
     case '.': /* a name after a dot is not a keyword */
         if (next == '.' || fmt_is_digit(next))
             return NULL;
-        for (q++; q < end && is_word(*q); q++)
+        for (q++; q < end && es_is_name(*q); q++)
             ;
         return q;
     case '=':
@@ -111,7 +107,7 @@ static struct es_node *parse_guard(struct es_parser *s, bool *is_or, const char 
     *is_or = false;
     if (es_parser_is_name(s, "and")) {
         first = es_parse_chain(s, ES_NODE_AND, first, rest);
-        if (!first || *rest)
+        if (*rest)
             return first;
     }
     if (!es_parser_is_name(s, "or"))
@@ -130,7 +126,7 @@ int es_predicate_compile_guard(struct esdb_text expr, struct es_predicate **out,
     if (rc == 0) {
         p->root = parse_guard(&s, decides_yes, &rest);
         /* The parser may overwrite operators in its copy, so the rest is examined in the original. */
-        if (!p->root || !is_rest_of_chain(expr.at + (rest - p->texts), expr.at + expr.len, *decides_yes))
+        if (!p->root || !is_rest_of_chain(expr.at + (rest - s.lexer.start), expr.at + expr.len, *decides_yes))
             rc = ESDB_END;
     }
     return es_predicate_finish(p, rc, out);

@@ -8,11 +8,7 @@
 #include "libcore/base/error.h"
 
 static bool is_name_start(char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '_';
-}
-
-static bool is_name(char c) {
-    return is_name_start(c) || fmt_is_digit(c);
+    return es_is_name(c) && !fmt_is_digit(c);
 }
 
 static char peek(const struct es_lexer *l, size_t ahead) {
@@ -24,7 +20,7 @@ static void take_name(struct es_lexer *l, size_t from, struct es_token *out) {
     const char *p = l->at + from;
 
     out->text.at = p;
-    while (p < l->end && is_name(*p))
+    while (p < l->end && es_is_name(*p))
         p++;
     out->text.len = (size_t)(p - out->text.at);
     l->at = p;
@@ -59,7 +55,7 @@ static void take_number(struct es_lexer *l, struct es_token *out) {
         if (p == q)
             return;
     }
-    if (p < l->end && (is_name(*p) || *p == '.'))
+    if (p < l->end && (es_is_name(*p) || *p == '.'))
         return;
     out->kind = ES_TOKEN_NUMBER;
     out->text = (struct esdb_text){start, (size_t)(p - start)};

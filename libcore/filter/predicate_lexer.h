@@ -3,6 +3,7 @@
 #define ES_FILTER_PREDICATE_LEXER_H
 
 #include "format/event.h"
+#include "format/text/compare.h"
 #include "libcore/esdb.h"
 
 enum es_token_kind {
@@ -47,6 +48,11 @@ struct es_lexer {
     const char *start, *at, *end;
     char *room; /* for the text of strings; never longer than the expression */
 };
+
+/* Returns whether a name may contain the character. */
+static inline bool es_is_name(char c) {
+    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || fmt_is_digit(c) || c == '_';
+}
 
 /* Reads the next token. After ES_TOKEN_OTHER, further tokens are meaningless. */
 void es_lexer_next(struct es_lexer *l, struct es_token *out);

@@ -67,9 +67,6 @@ struct es_predicate {
     struct es_pool memory;  /* of all that follows */
     struct es_match *match; /* the root of --match; NULL: --select */
     struct es_node *root;   /* --select */
-    struct es_node *nodes;  /* all of them */
-    size_t node_count, node_room;
-    char *texts; /* of the literals */
 };
 
 /* Parses an expression into an empty predicate. Returns as es_predicate_compile; release partial results with

@@ -10,6 +10,7 @@
  *
  * Everything else is left to jq (ESDB_END). A syntax error is reported only if jq is certain to report one, too:
  * everything before it was understood, and no such token is possible there. */
+#include <assert.h>
 #include <errno.h>
 #include <string.h>
 
@@ -37,15 +38,17 @@ void es_parser_next(struct es_parser *s) {
     es_lexer_next(&s->lexer, &s->token);
 }
 
-struct es_node *es_parser_new_node(struct es_parser *s, enum es_node_kind kind) {
-    struct es_predicate *p = s->p;
+bool es_parser_take(struct es_parser *s, enum es_token_kind kind) {
+    if (s->token.kind != kind)
+        return false;
+    es_parser_next(s);
+    return true;
+}
 
-    if (p->node_count == p->node_room)
-        return es_parser_leave_to_jq(s); /* impossible, since each node corresponds to at least one character */
-
-    struct es_node *n = &p->nodes[p->node_count++];
-
-    *n = (struct es_node){.kind = kind};
+struct es_node *es_parser_new_node(struct es_parser *s, enum es_node_kind kind, struct es_node *child) {
+    struct es_node *n = s->free_node++;
+    assert(n < s->nodes_end); /* each node stands for a character of its own */
+    *n = (struct es_node){.kind = kind, .child = child};
     return n;
 }
 
@@ -146,13 +149,10 @@ static struct es_node *parse_operand(struct es_parser *s) {
 }
 
 static struct es_node *pair(struct es_parser *s, enum es_node_kind kind, struct es_node *left, struct es_node *right) {
-    struct es_node *n = s->rc == 0 ? es_parser_new_node(s, kind) : NULL;
-
-    if (n) {
-        n->child = left;
-        left->next = right;
-    }
-    return n;
+    if (s->rc != 0)
+        return NULL;
+    left->next = right;
+    return es_parser_new_node(s, kind, left);
 }
 
 struct es_node *es_parse_comparison(struct es_parser *s) {
@@ -179,12 +179,8 @@ static struct es_node *parse_part(struct es_parser *s, enum es_node_kind kind) {
 }
 
 struct es_node *es_parse_chain(struct es_parser *s, enum es_node_kind kind, struct es_node *first, const char **rest) {
-    struct es_node *chain = es_parser_new_node(s, kind);
-
+    struct es_node *chain = es_parser_new_node(s, kind, first);
     *rest = NULL;
-    if (!chain)
-        return NULL;
-    chain->child = first;
     for (struct es_node *last = first; es_parser_is_name(s, word_of(kind)); last = last->next) {
         es_parser_next(s);
 
@@ -211,21 +207,15 @@ static struct es_node *parse_operands(struct es_parser *s, enum es_node_kind kin
 }
 
 static struct es_node *parse_pipe_level(struct es_parser *s, bool alternatives_only) {
-    struct es_node *left = NULL;
-
     if (++s->levels > LEVELS_MAX)
         return es_parser_leave_to_jq(s);
-    left = parse_operands(s, ES_NODE_OR);
-    if (s->rc == 0 && s->token.kind == ES_TOKEN_ALTERNATIVE) {
-        es_parser_next(s);
+    struct es_node *left = parse_operands(s, ES_NODE_OR);
+    if (s->rc == 0 && es_parser_take(s, ES_TOKEN_ALTERNATIVE))
         left = pair(s, ES_NODE_ALTERNATIVE, left, parse_pipe_level(s, true));
-    }
-    if (s->rc == 0 && s->token.kind == ES_TOKEN_PIPE && !alternatives_only) {
-        es_parser_next(s);
+    if (s->rc == 0 && !alternatives_only && es_parser_take(s, ES_TOKEN_PIPE))
         left = pair(s, ES_NODE_PIPE, left, parse_pipe_level(s, false));
-    }
     s->levels--;
-    return s->rc == 0 ? left : NULL;
+    return left;
 }
 
 struct es_node *es_parse_pipe(struct es_parser *s) {
@@ -235,14 +225,13 @@ struct es_node *es_parse_pipe(struct es_parser *s) {
 int es_parser_init(struct es_parser *s, struct es_predicate *p, struct esdb_text expr, struct esdb_error *err) {
     if (expr.len == 0 || expr.len > EXPRESSION_MAX || !fmt_utf8_valid(expr.at, expr.len, NULL))
         return ESDB_END;
-    p->texts = es_pool_alloc(&p->memory, 2 * expr.len);
-    p->node_room = expr.len + 1;
-    p->nodes = es_pool_alloc(&p->memory, p->node_room * sizeof *p->nodes);
-    if (!p->texts || !p->nodes)
+    char *copy = es_pool_alloc(&p->memory, 2 * expr.len); /* and room for decoded strings */
+    struct es_node *nodes = es_pool_alloc(&p->memory, (expr.len + 1) * sizeof *nodes);
+    if (!copy || !nodes)
         return -ENOMEM;
-    memcpy(p->texts, expr.at, expr.len);
-    *s =
-        (struct es_parser){.lexer = {p->texts, p->texts, p->texts + expr.len, p->texts + expr.len}, .p = p, .err = err};
+    char *end = mempcpy(copy, expr.at, expr.len);
+    *s = (struct es_parser){
+        .lexer = {copy, copy, end, end}, .free_node = nodes, .nodes_end = nodes + expr.len + 1, .err = err};
     es_parser_next(s);
     return 0;
 }

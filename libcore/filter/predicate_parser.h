@@ -9,13 +9,13 @@
 struct es_parser {
     struct es_lexer lexer;
     struct es_token token; /* the next token */
-    struct es_predicate *p;
+    struct es_node *free_node, *nodes_end;
     struct esdb_error *err;
     int rc; /* if not 0, parsing has ended */
     int levels;
 };
 
-/* Allocates memory for an expression in an empty predicate, copies it to the first expr.len bytes of p->texts, and
+/* Allocates memory for an expression in an empty predicate, copies it there, and
  * reads the first token. Returns 0, -ENOMEM, or ESDB_END: too long, or not UTF-8. Release p with es_predicate_close. */
 int es_parser_init(struct es_parser *s, struct es_predicate *p, struct esdb_text expr, struct esdb_error *err);
 
@@ -26,7 +26,8 @@ struct es_node *es_parser_fail(struct es_parser *s, const char *at, const char *
 struct es_node *es_parser_leave_to_jq(struct es_parser *s);
 
 void es_parser_next(struct es_parser *s);
-struct es_node *es_parser_new_node(struct es_parser *s, enum es_node_kind kind);
+bool es_parser_take(struct es_parser *s, enum es_token_kind kind); /* the same, if the next token is of this kind */
+struct es_node *es_parser_new_node(struct es_parser *s, enum es_node_kind kind, struct es_node *child); /* never NULL */
 
 /* Returns whether the next token is this word. */
 bool es_parser_is_name(const struct es_parser *s, const char *name);

@@ -16,9 +16,10 @@ struct planner {
 
 static void plan(struct planner *s, struct es_node *n, enum input input);
 
-static void take_in(struct es_node *n, const struct es_node *part) {
+/* Plans a child, whose cost and failures are also those of n. */
+static void plan_part(struct planner *s, struct es_node *n, struct es_node *part, enum input input) {
+    plan(s, part, input);
     unsigned cost = (unsigned)n->cost + part->cost;
-
     n->fails |= part->fails;
     n->cost = cost < 255 ? (unsigned char)cost : 255;
 }
@@ -39,8 +40,8 @@ static enum input kind_of(const struct es_node *n, enum input input) {
 static void plan_member(struct planner *s, struct es_node *n, enum input input) {
     struct es_node *of = n->child;
 
-    plan(s, of, input);
-    if (kind_of(of, input) == IS_EVENT && of->kind == ES_NODE_DOT) {
+    plan_part(s, n, of, input);
+    if (input == IS_EVENT && of->kind == ES_NODE_DOT) {
         enum es_field field = es_field_by_name(n->value.text);
 
         if (field == ES_FIELDS) { /* events have no such field */
@@ -52,7 +53,6 @@ static void plan_member(struct planner *s, struct es_node *n, enum input input) 
         }
         return;
     }
-    take_in(n, of);
     n->cost += n->cost < 255;
     s->walks++;
     if (of->kind == ES_NODE_FIELD && of->field == ES_FIELD_DATA && !n->optional)
@@ -89,13 +89,12 @@ static void plan_chain(struct planner *s, struct es_node *n, enum input input) {
     int count = 0;
 
     for (struct es_node *part = n->child; part; part = part->next) {
-        plan(s, part, input);
         part->fails_before = n->fails;
-        part->early = part->cost < dearest && !(n->fails & ES_FAILS) && !(part->fails & ES_FAILS) && count < 64;
+        plan_part(s, n, part, input);
+        part->early = part->cost < dearest && !(n->fails & ES_FAILS) && count < 64;
         if (part->cost > dearest)
             dearest = part->cost;
         n->value.small |= part->early; /* always has output */
-        take_in(n, part);
         count++;
     }
 }
@@ -112,17 +111,14 @@ static void plan(struct planner *s, struct es_node *n, enum input input) {
         plan_member(s, n, input);
         break;
     case ES_NODE_INDEX:
-        plan(s, n->child, input);
-        take_in(n, n->child);
+        plan_part(s, n, n->child, input);
         n->cost += n->cost < 255;
         n->fails |= ES_FAILS;
         s->walks++;
         break;
     case ES_NODE_PIPE:
-        plan(s, n->child, input);
-        plan(s, n->child->next, kind_of(n->child, input));
-        take_in(n, n->child);
-        take_in(n, n->child->next);
+        plan_part(s, n, n->child, input);
+        plan_part(s, n, n->child->next, kind_of(n->child, input));
         break;
     case ES_NODE_AND:
     case ES_NODE_OR:
@@ -130,22 +126,17 @@ static void plan(struct planner *s, struct es_node *n, enum input input) {
         break;
     case ES_NODE_COMPARE:
     case ES_NODE_ALTERNATIVE:
-        plan(s, n->child, input);
-        plan(s, n->child->next, input);
-        take_in(n, n->child);
-        take_in(n, n->child->next);
+        plan_part(s, n, n->child, input);
+        plan_part(s, n, n->child->next, input);
         s->walks += n->kind == ES_NODE_COMPARE && n->child->next->kind != ES_NODE_LITERAL;
         if (n->kind == ES_NODE_COMPARE)
             plan_compare(n);
         break;
     case ES_NODE_SELECT:
-        plan(s, n->child, input);
-        take_in(n, n->child);
+        plan_part(s, n, n->child, input);
         n->fails |= ES_FAILS; /* may have no output */
         break;
     case ES_NODE_IN:
-        for (struct es_node *part = n->child; part; part = part->next)
-            plan(s, part, input);
         s->walks++;
         break;
     case ES_NODE_EMPTY:

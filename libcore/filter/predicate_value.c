@@ -77,9 +77,7 @@ bool es_value_of_field(const struct esdb_event *e, enum es_field f, struct es_va
     case ES_FIELD_DATA_BASE64:
         if (!e->data.at || !e->binary)
             break;
-        out->kind = ES_STRING;
-        out->stored = false;
-        out->text = (struct esdb_text){NULL, 0};
+        *out = (struct es_value){.kind = ES_STRING};
         return true;
     default:
         break;
@@ -122,12 +120,6 @@ void es_value_of_json(struct esdb_text json, struct es_value *out) {
 
 /* ---- order ---- */
 
-static enum es_order order_of(int comparison) {
-    if (comparison == 0)
-        return ES_EQUAL;
-    return comparison < 0 ? ES_LESS : ES_GREATER;
-}
-
 static enum es_order reverse(enum es_order o) {
     return o == ES_LESS ? ES_GREATER : o == ES_GREATER ? ES_LESS : o;
 }
@@ -166,7 +158,7 @@ static bool fraction_order(struct esdb_text fraction, int64_t integer, enum es_o
         return false;
     if (negative)
         digits = -digits;
-    *out = order_of((digits > other) - (digits < other));
+    *out = es_order_of((digits > other) - (digits < other));
     return true;
 }
 
@@ -174,7 +166,7 @@ static enum es_order number_order(const struct es_value *a, const struct es_valu
     enum es_order o;
 
     if (a->small && b->small)
-        return order_of((a->integer > b->integer) - (a->integer < b->integer));
+        return es_order_of((a->integer > b->integer) - (a->integer < b->integer));
     if (b->small && a->text.at && fraction_order(a->text, b->integer, &o))
         return o;
     if (a->small && b->text.at && fraction_order(b->text, a->integer, &o))
@@ -183,7 +175,7 @@ static enum es_order number_order(const struct es_value *a, const struct es_valu
     char room_a[ES_NUMBER_ROOM], room_b[ES_NUMBER_ROOM];
     struct esdb_text x = es_value_number_text(a, room_a), y = es_value_number_text(b, room_b);
 
-    return es_number_certain(x, y) ? order_of(es_number_compare(x, y)) : ES_ORDER_UNSURE;
+    return es_number_certain(x, y) ? es_order_of(es_number_compare(x, y)) : ES_ORDER_UNSURE;
 }
 
 static bool has_escape(struct esdb_text t) {
@@ -194,7 +186,7 @@ static enum es_order string_order(const struct es_value *a, const struct es_valu
     if (a->text.at == NULL || b->text.at == NULL)
         return ES_ORDER_UNSURE;
     if (!a->stored && !b->stored)
-        return order_of(fmt_text_compare(a->text, b->text));
+        return es_order_of(fmt_text_compare(a->text, b->text));
     if (!a->stored)
         return reverse(string_order(b, a));
 
@@ -202,11 +194,11 @@ static enum es_order string_order(const struct es_value *a, const struct es_valu
     bool is_escaped = has_escape(body), is_other_escaped = b->stored && has_escape(other);
 
     if (!is_escaped && !is_other_escaped)
-        return order_of(fmt_text_compare(body, other));
+        return es_order_of(fmt_text_compare(body, other));
     if ((is_escaped && fmt_json_has_lone_surrogate(a->text)) ||
         (is_other_escaped && fmt_json_has_lone_surrogate(b->text)))
         return ES_ORDER_UNSURE;
-    return order_of(b->stored ? fmt_json_string_order(a->text, b->text) : fmt_json_string_compare(a->text, other));
+    return es_order_of(b->stored ? fmt_json_string_order(a->text, b->text) : fmt_json_string_compare(a->text, other));
 }
 
 static enum es_order order_at(const struct es_value *a, const struct es_value *b, int levels);
@@ -224,7 +216,7 @@ static enum es_order array_order(struct esdb_text a, struct esdb_text b, int lev
         struct es_value v, z;
 
         if (!has_x || !has_y)
-            return order_of(has_x - has_y);
+            return es_order_of(has_x - has_y);
         es_value_of_json(x, &v);
         es_value_of_json(y, &z);
 
@@ -255,7 +247,7 @@ static enum es_order order_at(const struct es_value *a, const struct es_value *b
         return array_order(a->text, b->text, levels);
     default: /* objects are compared by their sorted keys first, which is left to jq */
         if (is_empty_object(a) || is_empty_object(b))
-            return order_of(is_empty_object(b) - is_empty_object(a));
+            return es_order_of(is_empty_object(b) - is_empty_object(a));
         return ES_ORDER_UNSURE;
     }
 }

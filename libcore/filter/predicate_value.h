@@ -55,6 +55,13 @@ void es_value_of_json(struct esdb_text json, struct es_value *out);
 
 enum es_order { ES_LESS, ES_EQUAL, ES_GREATER, ES_ORDER_UNSURE };
 
+/* Converts a result like that of memcmp(). */
+static inline enum es_order es_order_of(int comparison) {
+    if (comparison == 0)
+        return ES_EQUAL;
+    return comparison < 0 ? ES_LESS : ES_GREATER;
+}
+
 /* Compares two values in jq's order (not ES_EMPTY, not ES_UNSURE). */
 enum es_order es_value_order(const struct es_value *a, const struct es_value *b);
 

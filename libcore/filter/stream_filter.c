@@ -40,10 +40,9 @@ static int compile(struct es_stream_filter *f, struct esdb_error *err) {
         return es_fail(err, -ENOMEM, "streams");
     if (es_random(&f->seed, sizeof f->seed) < 0)
         f->seed = es_clock_us();
-    locale_t before = f->utf8 ? uselocale(f->utf8) : (locale_t)0;
+    locale_t before = uselocale(f->utf8);
     int rc = compile_each(f, err);
-    if (f->utf8)
-        uselocale(before);
+    uselocale(before);
     return rc;
 }
 
@@ -91,12 +90,11 @@ static bool regex_matches(const struct es_stream_filter *f, struct esdb_text str
         return false;
     memcpy(name, stream.at, stream.len);
     name[stream.len] = '\0';
-    locale_t before = f->utf8 ? uselocale(f->utf8) : (locale_t)0;
+    locale_t before = uselocale(f->utf8);
     bool found = false;
     for (size_t i = 0; !found && i < f->regex_count; i++)
         found = regexec(&f->regexes[i], name, 0, NULL, 0) == 0;
-    if (f->utf8)
-        uselocale(before);
+    uselocale(before);
     return found;
 }
 
