@@ -4,12 +4,13 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <zstd.h>
+#include <zstd_errors.h>
 
 #include "format/system_streams.h"
 #include "format/text/json.h"
 #include "libcore/observe/spans.h"
 #include "libcore/query/one_event.h"
-#include "libcore/snapshot/snapshot_codec.h"
 
 int es_snapshot_check_name(struct esdb_text stream, struct esdb_error *err) {
     if (fmt_is_system(stream))
@@ -125,6 +126,15 @@ static bool is_json(const char *at, size_t len) {
     return fmt_json_scan(at, len, &value, &wrong) == FMT_JSON_OK && value.len == len && !value.has_space;
 }
 
+int es_snapshot_decompress(struct esdb_text bytes, char *out, size_t size) {
+    if (ZSTD_getFrameContentSize(bytes.at, bytes.len) != size)
+        return ESDB_ECORRUPT;
+    size_t len = ZSTD_decompress(out, size, bytes.at, bytes.len);
+    if (ZSTD_isError(len) && ZSTD_getErrorCode(len) == ZSTD_error_memory_allocation)
+        return -ENOMEM;
+    return len == size ? 0 : ESDB_ECORRUPT;
+}
+
 static int decompress(const struct es_snapshot_walk *w, struct esdb_snapshot *s, struct esdb_error *err) {
     if (s->size > FMT_SNAPSHOT_STATE_MAX)
         return corrupt(w, s->version, err);
@@ -147,11 +157,6 @@ static int decompress(const struct es_snapshot_walk *w, struct esdb_snapshot *s,
     return 0;
 }
 
-/* Older events cannot contain a better one. */
-static bool is_best(const struct es_snapshot_walk *w, const struct esdb_snapshot_query *q, uint64_t version) {
-    return version == q->max_version || (w->has_latest && version >= w->latest);
-}
-
 static int find(struct es_snapshot_walk *w, const struct esdb_snapshot_query *q,
                 bool (*accept)(void *context, struct esdb_text metadata), void *context, struct esdb_snapshot *best,
                 bool *zstd, struct esdb_error *err) {
@@ -159,18 +164,17 @@ static int find(struct es_snapshot_walk *w, const struct esdb_snapshot_query *q,
     struct fmt_snapshot s;
     int rc;
     while ((rc = es_snapshot_walk_next(w, &e, &s, err)) == 0) {
-        struct esdb_text metadata = {s.metadata.at, s.metadata.len};
         struct esdb_snapshot found;
         if (s.version < q->min_version || s.version > q->max_version || (best->memory && s.version <= best->version) ||
-            (accept && !accept(context, metadata)))
+            (accept && !accept(context, s.metadata)))
             continue;
         if (keep(&e, &s, !q->no_state, &found) < 0)
             return es_fail(err, -ENOMEM, "%s", esdb_path(w->db));
         esdb_snapshot_release(best);
         *best = found;
         *zstd = s.zstd;
-        if (is_best(w, q, s.version))
-            return 0;
+        if (s.version == q->max_version || (w->has_latest && s.version >= w->latest))
+            return 0; /* older events cannot contain a better one */
     }
     return rc == ESDB_END ? 0 : rc;
 }
@@ -247,10 +251,8 @@ static int gather(struct es_snapshot_walk *w, struct es_buffer *all, struct esdb
     struct fmt_snapshot s;
     int rc;
     while ((rc = es_snapshot_walk_next(w, &e, &s, err)) == 0) {
-        struct esdb_snapshot found;
-        if (keep(&e, &s, false, &found) < 0)
-            return es_fail(err, -ENOMEM, "%s", esdb_path(w->db));
-        if (es_buffer_add(all, &found, sizeof found) < 0) {
+        struct esdb_snapshot found = {0};
+        if (keep(&e, &s, false, &found) < 0 || es_buffer_add(all, &found, sizeof found) < 0) {
             esdb_snapshot_release(&found);
             return es_fail(err, -ENOMEM, "%s", esdb_path(w->db));
         }

@@ -41,6 +41,9 @@ int es_snapshot_find(esdb *db, struct esdb_text stream, const struct esdb_snapsh
 int es_snapshot_save(esdb *db, struct esdb_text stream, const struct esdb_new_snapshot *s, uint64_t as_of_end,
                      uint64_t read_end, struct esdb_receipt *out, struct esdb_error *err);
 
+/* Fills `out`, which has room for size bytes. 0, -ENOMEM, ESDB_ECORRUPT: that is not what the bytes hold. */
+int es_snapshot_decompress(struct esdb_text bytes, char *out, size_t size);
+
 /* ESDB_EUSAGE, ESDB_EINVALID: not the name of a stream that has snapshots. */
 int es_snapshot_check_name(struct esdb_text stream, struct esdb_error *err);
 

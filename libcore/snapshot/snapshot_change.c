@@ -3,6 +3,7 @@
  * stream. */
 #include <errno.h>
 #include <string.h>
+#include <zstd.h>
 
 #include "format/checksum.h"
 #include "format/system_streams.h"
@@ -10,7 +11,9 @@
 #include "libcore/observe/spans.h"
 #include "libcore/os/calls.h"
 #include "libcore/snapshot/snapshot.h"
-#include "libcore/snapshot/snapshot_codec.h"
+
+#define ZSTD_LEVEL 3
+#define WORTH_COMPRESSING 256u /* for smaller states, the overhead of zstd exceeds its benefit */
 
 static int fail(struct esdb_text stream, int code, const char *why, struct esdb_error *err) {
     return es_fail(err, code, "%.*s: %s", (int)stream.len, stream.at, why);
@@ -31,11 +34,12 @@ static struct removals removals_of(const struct es_stream_tombstones *tombstones
 /* Appends the event. Returns ESDB_ECONFLICT, without setting *err, after a concurrent change or if `removals` is outdated
  * (NULL: not checked). */
 static int write_event(esdb *db, struct esdb_text stream, const struct fmt_snapshot *s, struct esdb_text data,
-                       int64_t stream_version, const struct removals *removals, esdb_batch *b, struct esdb_receipt *out,
+                       int64_t stream_version, const struct removals *removals, struct esdb_receipt *out,
                        struct esdb_error *err) {
     char name[FMT_NAME_ROOM], meta[FMT_NAME_ROOM];
     struct esdb_error why = {0};
     struct es_buffer metadata = {0};
+    esdb_batch *b = NULL;
     struct esdb_new_event e = {.stream_id = fmt_name_join(name, FMT_SNAPSHOT_PREFIX, stream),
                                .event_type = fmt_text(s->deletes ? FMT_SNAPSHOT_DELETED : FMT_SNAPSHOT_SAVED),
                                .data = data,
@@ -43,19 +47,20 @@ static int write_event(esdb *db, struct esdb_text stream, const struct fmt_snaps
                                .system = true};
     if (e.binary)
         e.data_content_type = fmt_text(s->zstd ? "application/zstd" : "application/octet-stream");
-    if (es_buffer_reserve(&metadata, FMT_SNAPSHOT_ROOM + s->metadata.len) < 0)
-        return es_fail(err, -ENOMEM, "%s", esdb_path(db));
+    if (es_buffer_reserve(&metadata, FMT_SNAPSHOT_ROOM + s->metadata.len) < 0 || esdb_batch_open(&b) < 0) {
+        es_buffer_release(&metadata);
+        return es_fail(err, -ENOMEM, "%s", db->path);
+    }
     e.metadata = (struct esdb_text){metadata.chars, fmt_snapshot_encode(s, metadata.chars)};
-    esdb_batch_clear(b);
-    int rc = esdb_batch_expect(b, e.stream_id, stream_version, err);
+    int rc = esdb_batch_expect(b, e.stream_id, stream_version, &why);
     if (rc == 0 && removals)
-        rc = esdb_batch_expect(b, fmt_name_join(meta, FMT_META_PREFIX, stream), removals->meta_version, err);
+        rc = esdb_batch_expect(b, fmt_name_join(meta, FMT_META_PREFIX, stream), removals->meta_version, &why);
     if (rc == 0)
-        rc = esdb_batch_add(b, &e, err);
+        rc = esdb_batch_add(b, &e, &why);
     es_buffer_release(&metadata);
-    if (rc < 0)
-        return rc;
-    rc = esdb_append(db, b, s->deletes ? ESDB_USE_RESERVE : 0, out, &why);
+    if (rc == 0)
+        rc = esdb_append(db, b, s->deletes ? ESDB_USE_RESERVE : 0, out, &why);
+    esdb_batch_close(b);
     return rc == ESDB_ECONFLICT ? rc : es_pass_on(err, rc, &why);
 }
 
@@ -121,7 +126,7 @@ static int out_of_time(struct esdb_text stream, uint64_t deadline, struct esdb_e
 }
 
 static int save(esdb *db, struct esdb_text stream, struct fmt_snapshot *s, const struct removals *then,
-                struct esdb_text data, esdb_batch *b, struct esdb_receipt *out, struct esdb_error *err) {
+                struct esdb_text data, struct esdb_receipt *out, struct esdb_error *err) {
     uint64_t deadline = es_monotonic_ms() + (uint64_t)db->lock_timeout_ms;
     int rc;
     do {
@@ -137,7 +142,7 @@ static int save(esdb *db, struct esdb_text stream, struct fmt_snapshot *s, const
         s->from = now.deleted_before;
         s->has_latest = true;
         s->latest = w.has_latest && w.latest > s->version ? w.latest : s->version;
-        rc = write_event(db, stream, s, data, w.stream_version, &now, b, out, err);
+        rc = write_event(db, stream, s, data, w.stream_version, &now, out, err);
     } while (rc == ESDB_ECONFLICT && (rc = out_of_time(stream, deadline, err)) == 0);
     return rc;
 }
@@ -148,6 +153,19 @@ static int check_sizes(struct esdb_text stream, const struct esdb_new_snapshot *
     if (s->state.len > FMT_SNAPSHOT_STATE_MAX)
         return es_fail(err, ESDB_EINVALID, "%.*s: the state has %zu bytes, the maximum is %u MiB", (int)stream.len,
                        stream.at, s->state.len, FMT_SNAPSHOT_STATE_MAX >> 20);
+    return 0;
+}
+
+/* Leaves `out` empty unless that makes the state at least an eighth smaller. 0 or -ENOMEM. */
+static int compress(struct esdb_text state, struct es_buffer *out) {
+    if (state.len < WORTH_COMPRESSING)
+        return 0;
+    if (es_buffer_reserve(out, ZSTD_compressBound(state.len)) < 0)
+        return -ENOMEM;
+    size_t len = ZSTD_compress(out->at, out->room, state.at, state.len, ZSTD_LEVEL);
+    if (ZSTD_isError(len)) /* cannot fail for lack of room, only of memory */
+        return -ENOMEM;
+    out->len = len <= state.len - state.len / 8 ? len : 0;
     return 0;
 }
 
@@ -172,8 +190,6 @@ static int encode_and_save(esdb *db, struct esdb_text stream_id, const struct es
     struct es_stream_tombstones tombstones, shown;
     struct es_buffer compressed = {0};
     struct esdb_receipt r = {0};
-    esdb_batch *b = NULL;
-    bool zstd = false;
     int rc = db->flags & ESDB_APPEND ? es_snapshot_check_name(stream_id, err)
                                      : es_fail(err, ESDB_EUSAGE, "%s: was not opened for appending", db->path);
     if (rc == 0)
@@ -184,25 +200,21 @@ static int encode_and_save(esdb *db, struct esdb_text stream_id, const struct es
         return rc;
     struct removals then = removals_of(&tombstones);
     then.deleted_before = shown.deleted_before;
-    rc = es_snapshot_compress(s->state, &compressed, &zstd);
-    if (rc == 0)
-        rc = esdb_batch_open(&b);
-    if (rc < 0)
-        es_fail(err, rc, "%s", db->path);
+    if (compress(s->state, &compressed) < 0)
+        rc = es_fail(err, -ENOMEM, "%s", db->path);
     struct fmt_snapshot f = {.version = s->version,
                              .size = s->state.len,
                              .json = s->json,
-                             .zstd = zstd,
-                             .metadata = {s->metadata.at, s->metadata.len}};
-    struct esdb_text data = zstd ? es_buffer_text(&compressed) : s->state;
+                             .zstd = compressed.len > 0,
+                             .metadata = s->metadata};
+    struct esdb_text data = f.zstd ? es_buffer_text(&compressed) : s->state;
     if (rc == 0 && !data.at)
         data.at = "";
     if (rc == 0 && data.len + s->metadata.len + 2 * FMT_EVENT_HEADER_SIZE + 1024 > FMT_EVENT_SIZE_MAX)
         rc = too_large(stream_id, s->state.len, data.len, err);
     if (rc == 0)
-        rc = save(db, stream_id, &f, &then, data, b, &r, err);
+        rc = save(db, stream_id, &f, &then, data, &r, err);
     es_buffer_release(&compressed);
-    esdb_batch_close(b);
     r.streams = NULL;
     r.stream_count = 0;
     if (rc == 0 && out)
@@ -255,8 +267,8 @@ static size_t split(const struct esdb_snapshot *list, size_t count, struct fmt_s
 }
 
 /* keep > 0: deletes all but that many; otherwise first .. last. A single attempt. */
-static int delete_once(esdb *db, struct esdb_text stream, uint64_t first, uint64_t last, uint64_t keep, esdb_batch *b,
-                       size_t *gone, struct esdb_error *err) {
+static int delete_once(esdb *db, struct esdb_text stream, uint64_t first, uint64_t last, uint64_t keep, size_t *gone,
+                       struct esdb_error *err) {
     struct es_snapshot_walk w;
     struct esdb_snapshot *list = NULL;
     struct esdb_receipt r;
@@ -274,23 +286,19 @@ static int delete_once(esdb *db, struct esdb_text stream, uint64_t first, uint64
     esdb_snapshots_free(list, count);
     if (*gone == 0)
         return nothing ? 0 : ESDB_ENOTFOUND;
-    return write_event(db, stream, &s, (struct esdb_text){NULL, 0}, w.stream_version, NULL, b, &r, err);
+    return write_event(db, stream, &s, (struct esdb_text){NULL, 0}, w.stream_version, NULL, &r, err);
 }
 
 static int delete_all(esdb *db, struct esdb_text stream, uint64_t first, uint64_t last, uint64_t keep, size_t *count,
                       struct esdb_error *err) {
     uint64_t deadline = es_monotonic_ms() + (uint64_t)db->lock_timeout_ms;
     size_t gone = 0;
-    esdb_batch *b;
+    int rc;
     if (!(db->flags & ESDB_APPEND))
         return es_fail(err, ESDB_EUSAGE, "%s: was not opened for appending", db->path);
-    int rc = esdb_batch_open(&b);
-    if (rc < 0)
-        return es_fail(err, rc, "%s", db->path);
-    while ((rc = delete_once(db, stream, first, last, keep, b, &gone, err)) == ESDB_ECONFLICT)
+    while ((rc = delete_once(db, stream, first, last, keep, &gone, err)) == ESDB_ECONFLICT)
         if ((rc = out_of_time(stream, deadline, err)) < 0)
             break;
-    esdb_batch_close(b);
     if (rc == 0 && count)
         *count = gone;
     return rc;

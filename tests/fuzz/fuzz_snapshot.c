@@ -7,7 +7,7 @@
 #include "format/snapshot_record.h"
 #include "format/text/json.h"
 #include "libcore/esdb.h"
-#include "libcore/snapshot/snapshot_codec.h"
+#include "libcore/snapshot/snapshot.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
