@@ -73,8 +73,7 @@ int esdb_fold_open(const struct esdb_fold_options *o, esdb_fold **out, struct es
         return es_fail(err, -ENOMEM, "fold");
     f->kind = o->kind;
     f->flags = o->flags;
-    f->timeout_ms = o->timeout_ms;
-    f->timeout_option = o->timeout_option;
+    f->jq.options = (struct es_jq_options){.timeout_ms = o->timeout_ms, .timeout_option = o->timeout_option};
     es_buffer_add_text(&f->program_text, o->program);
     es_buffer_add(&f->program_text, "", 1); /* so that an empty program is not absent */
     f->program = (struct esdb_text){f->program_text.chars, o->program.len};
@@ -101,7 +100,7 @@ void esdb_fold_close(esdb_fold *f) {
     if (!f)
         return;
     es_fold_clear(f);
-    free(f->state);
+    es_buffer_release(&f->states);
     free(f->order);
     es_keys_release(&f->keys);
     es_tagged_release(&f->patch);
@@ -125,14 +124,10 @@ struct esdb_text es_fold_name(const esdb_fold *f, const struct es_fold_state *s)
 
 static int new_state(esdb_fold *f, struct esdb_text stream) {
     struct es_tagged_why why;
-    if (f->count == f->room) {
-        size_t room = f->room ? f->room * 2 : 4;
-        struct es_fold_state *at = es_realloc(f->state, room * sizeof *at);
-        if (!at)
-            return -ENOMEM;
-        f->state = at;
-        f->room = room;
-    }
+    f->states.len = f->count * sizeof *f->state;
+    if (es_buffer_reserve(&f->states, sizeof *f->state) < 0)
+        return -ENOMEM;
+    f->state = (struct es_fold_state *)(void *)f->states.at;
     struct es_fold_state *s = &f->state[f->count];
     *s = (struct es_fold_state){
         .name_at = f->names.len, .name_len = (uint32_t)stream.len, .version = -1, .snapshot_version = -1};
@@ -309,13 +304,10 @@ int esdb_fold_add(esdb_fold *f, struct esdb_text state, struct esdb_error *err) 
     if (fmt_json_scan(state.at, state.len, &value, &wrong) != FMT_JSON_OK)
         return es_fail(err, ESDB_EINVALID, "byte %zu: %s", wrong.offset + 1, wrong.what);
     char *stripped = es_malloc(value.len + 1);
+    int rc = -ENOMEM;
     f->one = true;
-    uint32_t s = stripped ? es_fold_state_of(f, (struct esdb_text){"", 0}) : UINT32_MAX;
-    int rc = s == UINT32_MAX ? -ENOMEM : 0;
-    if (rc == 0) {
-        struct esdb_text text = {stripped, fmt_json_strip(&value, stripped)};
-        rc = add_tagged(f, &f->state[s], text, &why);
-    }
+    if (stripped && es_fold_state_of(f, FMT_TEXT("")) != UINT32_MAX)
+        rc = add_tagged(f, f->state, (struct esdb_text){stripped, fmt_json_strip(&value, stripped)}, &why);
     free(stripped);
     if (rc == ESDB_EINVALID)
         return es_fail(err, rc, "%s", value.kind == '{' ? why.text : "the state is not an object");

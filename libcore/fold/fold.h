@@ -71,8 +71,6 @@ struct esdb_fold {
     unsigned flags;
     struct esdb_text program, init; /* point into the next ones; a projection continues with its saved state */
     struct es_buffer program_text, given_init, saved_state;
-    uint32_t timeout_ms;
-    const char *timeout_option;
     void (*progress)(void *context, uint64_t done, uint64_t total); /* may be NULL */
     void *context;
     struct es_keys keys;
@@ -83,8 +81,9 @@ struct esdb_fold {
     struct es_buffer window, window_events; /* reducing: the events that wait, and their JSON; see fold_reduce.c */
     struct es_fold_archive archive;
     struct es_fold_copies copies;
-    struct es_fold_state *state; /* owned */
-    size_t count, room;
+    struct es_buffer states;
+    struct es_fold_state *state; /* the contents of that */
+    size_t count;
     struct es_hash_index by_name;
     struct es_buffer names;
     bool one;        /* a single state for all events: state[0] */

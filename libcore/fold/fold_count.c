@@ -14,7 +14,6 @@ struct note {
 
 int es_fold_count_open(esdb_fold *f, struct esdb_error *err) {
     f->jq.program = f->program;
-    f->jq.options = (struct es_jq_options){.timeout_ms = f->timeout_ms, .timeout_option = f->timeout_option};
     int rc = es_predicate_compile(f->program, &f->predicate, err);
     return rc == ESDB_END ? es_jq_queue_start(&f->jq, err) : rc;
 }

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "format/text/encoding.h"
 #include "libcore/base/event_json.h"
 #include "libcore/base/json_writer.h"
 #include "libcore/base/number.h"
@@ -99,7 +100,8 @@ static int wrap(struct esdb_text program, struct es_buffer *out) {
  * parentheses. */
 static int compile_alone(const esdb_fold *f, struct esdb_error *err) {
     static const char names[] = "{\"event\":null,\"state\":null}";
-    struct es_jq_options o = {.timeout_ms = f->timeout_ms, .arguments = {names, sizeof names - 1}, .helpers = 1};
+    struct es_jq_options o = {
+        .timeout_ms = f->jq.options.timeout_ms, .arguments = {names, sizeof names - 1}, .helpers = 1};
     struct es_jq *alone;
     int rc = es_jq_open(f->program, &o, &alone, err);
     if (rc == 0)
@@ -117,25 +119,17 @@ static bool may_reach_out(struct esdb_text program) {
     return lowest < 0;
 }
 
-static bool is_blank(struct esdb_text program) {
-    size_t i = 0;
-    while (i < program.len && strchr(" \t\r\n", program.at[i]) && program.at[i])
-        i++;
-    return i == program.len;
-}
-
 int es_fold_reduce_open(esdb_fold *f, struct esdb_error *err) {
     struct es_buffer program = {0};
     struct esdb_error why = {0};
-    if (is_blank(f->program))
+    if (fmt_space(f->program.at, f->program.len) == f->program.len)
         return es_fail(err, ESDB_EUSAGE, "the program is empty");
     int rc = may_reach_out(f->program) ? compile_alone(f, err) : 0;
     if (rc < 0)
         return rc;
     rc = wrap(f->program, &program);
     f->jq.program = es_buffer_text(&program); /* without retries, jq is not started again */
-    f->jq.options =
-        (struct es_jq_options){.transform = true, .timeout_ms = f->timeout_ms, .timeout_option = f->timeout_option};
+    f->jq.options.transform = true;
     rc = rc < 0 ? es_fail(&why, rc, "fold") : es_jq_queue_start(&f->jq, &why);
     es_buffer_release(&program);
     if (rc == ESDB_EUSAGE)

@@ -168,21 +168,16 @@ static int assign(struct es_tagged_entry *a, const struct es_tagged_entry *b) {
 }
 
 static int copy_object(struct es_tagged_entry *a, const struct es_tagged *from) {
-    struct es_tagged *copy = calloc(1, sizeof *copy);
-    if (!copy)
-        return -ENOMEM;
-    copy->whole = from->whole;
-    for (uint32_t i = 0; i < from->count; i++) {
-        struct es_tagged_entry *e = es_tagged_new_entry(copy, from->at[i].key);
-        if (!e || assign(e, &from->at[i]) < 0) {
-            es_tagged_release(copy);
-            free(copy);
-            return -ENOMEM;
-        }
-    }
     es_tagged_drop_value(a, false);
+    if (!(a->object = calloc(1, sizeof *a->object)))
+        return -ENOMEM;
     a->tag = ES_TAG_OBJECT;
-    a->object = copy;
+    a->object->whole = from->whole;
+    for (uint32_t i = 0; i < from->count; i++) {
+        struct es_tagged_entry *e = es_tagged_new_entry(a->object, from->at[i].key);
+        if (!e || assign(e, &from->at[i]) < 0)
+            return -ENOMEM;
+    }
     return 0;
 }
 

@@ -12,30 +12,11 @@
 
 /* ---- keys ---- */
 
-/* Normalises a key by decoding its escapes and encoding it again. A key with a lone surrogate has no other
- * representation and is unchanged. False: out of memory. */
-static bool one_spelling(struct esdb_text body, char **room, struct esdb_text *out) {
-    struct esdb_text quoted = {body.at - 1, body.len + 2};
-    char *text = malloc(7 * body.len + 1);
-    *room = text;
-    *out = body;
-    if (!text)
-        return false;
-    if (fmt_json_has_lone_surrogate(quoted))
-        return true;
-    size_t len = fmt_json_decode(quoted, text, body.len);
-    out->at = text + body.len;
-    out->len = fmt_json_escape(text, len, text + body.len);
-    return true;
-}
-
 static uint32_t number_of(struct es_keys *k, struct esdb_text body) {
     uint32_t n, hash = (uint32_t)fmt_checksum(body.at, body.len);
-    for (uint32_t at = hash; es_hash_index_next(&k->by_text, hash, &at, &n);) {
-        struct esdb_text text = es_key_text(k, n);
-        if (fmt_text_equal(text, body))
+    for (uint32_t at = hash; es_hash_index_next(&k->by_text, hash, &at, &n);)
+        if (fmt_text_equal(es_key_text(k, n), body))
             return n;
-    }
     struct es_key key = {k->text.len, (uint32_t)body.len};
     if (es_buffer_reserve(&k->text, body.len + 1) < 0) /* at least one byte, even for an empty name */
         return ES_KEY_NONE;
@@ -47,13 +28,21 @@ static uint32_t number_of(struct es_keys *k, struct esdb_text body) {
     return n;
 }
 
+/* Normalises a key by decoding its escapes and encoding it again. A key with a lone surrogate has no other
+ * representation and is unchanged. */
 uint32_t es_key_number(struct es_keys *k, struct esdb_text body) {
-    char *room;
-    struct esdb_text text;
     if (body.len == 0 || !memchr(body.at, '\\', body.len))
         return number_of(k, body);
-    uint32_t key = one_spelling(body, &room, &text) ? number_of(k, text) : ES_KEY_NONE;
-    free(room);
+    struct esdb_text quoted = {body.at - 1, body.len + 2};
+    if (fmt_json_has_lone_surrogate(quoted))
+        return number_of(k, body);
+    char *decoded = malloc(7 * body.len + 1);
+    if (!decoded)
+        return ES_KEY_NONE;
+    char *escaped = decoded + body.len;
+    size_t len = fmt_json_escape(decoded, fmt_json_decode(quoted, decoded, body.len), escaped);
+    uint32_t key = number_of(k, (struct esdb_text){escaped, len});
+    free(decoded);
     return key;
 }
 
@@ -136,20 +125,12 @@ static int refuse(struct parser *p, struct esdb_text key, const char *what) {
 static int parse_members(struct parser *p, struct esdb_text object, bool literal, struct es_tagged *out);
 
 static int parse_object(struct parser *p, struct esdb_text object, bool whole, struct es_tagged_entry *e) {
-    struct es_tagged *t = calloc(1, sizeof *t);
-    if (!t)
+    if (!(e->object = calloc(1, sizeof *e->object)))
         return -ENOMEM;
-    t->borrowed = true;
-    int rc = parse_members(p, object, whole, t);
-    if (rc < 0) {
-        es_tagged_release(t);
-        free(t);
-        return rc;
-    }
-    t->whole = whole;
     e->tag = ES_TAG_OBJECT;
-    e->object = t;
-    return 0;
+    e->object->borrowed = true;
+    e->object->whole = whole;
+    return parse_members(p, object, whole, e->object);
 }
 
 static int parse_sum(struct parser *p, struct esdb_text key, struct esdb_text value, struct es_tagged_entry *e) {
@@ -168,11 +149,7 @@ static int parse_sum(struct parser *p, struct esdb_text key, struct esdb_text va
     }
     e->tag = ES_TAG_SUM;
     e->is_decimal = true;
-    if (!es_decimal_parse(value, &e->number)) {
-        e->tag = ES_TAG_PLAIN;
-        return refuse(p, key, "$sum of a number with more than 38 digits");
-    }
-    return 0;
+    return es_decimal_parse(value, &e->number) ? 0 : refuse(p, key, "$sum of a number with more than 38 digits");
 }
 
 /* literal: inside {"$overwrite": ...}. */
@@ -216,13 +193,9 @@ static int parse_members(struct parser *p, struct esdb_text object, bool literal
         if (number == ES_KEY_NONE)
             return -ENOMEM;
         uint32_t earlier = es_tagged_find(out, number);
-        struct es_tagged_entry *e;
-        if (earlier == ES_KEY_NONE) {
-            e = es_tagged_new_entry(out, number);
-        } else { /* the last of several members with the same name wins, as everywhere */
-            e = &out->at[earlier];
-            es_tagged_drop_value(e, true);
-        }
+        if (earlier != ES_KEY_NONE) /* the last of several members with the same name wins, as everywhere */
+            es_tagged_drop_value(&out->at[earlier], true);
+        struct es_tagged_entry *e = earlier == ES_KEY_NONE ? es_tagged_new_entry(out, number) : &out->at[earlier];
         int rc = e ? parse_value(p, key, value, literal, e) : -ENOMEM;
         if (rc < 0)
             return rc;

@@ -38,12 +38,12 @@ struct esdb_tally {
     struct part part[KEYS_MAX];
     size_t parts;
     struct es_path sum;
-    struct esdb_text sum_text;
-    bool has_sum;
+    struct esdb_text sum_text;        /* at == NULL: there is no sum */
     char sum_digits[ES_DECIMAL_ROOM]; /* of the last result */
     struct es_buffer key, keys, line;
-    struct group *group; /* owned */
-    size_t count, room, next;
+    struct es_buffer groups;
+    struct group *group; /* the contents of that */
+    size_t count, next;
     struct es_hash_index by_key;
     struct esdb_text names[KEYS_MAX], values[KEYS_MAX];
 };
@@ -124,12 +124,10 @@ int esdb_tally_open(struct esdb_text keys, struct esdb_text sum, esdb_tally **ou
         return es_fail(err, -ENOMEM, "tally");
     }
     memcpy(t->program, keys.at, keys.len);
-    t->has_sum = sum.at != NULL;
-    if (t->has_sum)
-        memcpy(t->program + keys.len, sum.at, sum.len);
+    if (sum.at)
+        t->sum_text = (struct esdb_text){memcpy(t->program + keys.len, sum.at, sum.len), sum.len};
     int rc = add_parts(t, (struct esdb_text){t->program, keys.len}, err);
-    t->sum_text = (struct esdb_text){t->program + keys.len, sum.len};
-    if (rc == 0 && t->has_sum)
+    if (rc == 0 && t->sum_text.at)
         rc = es_path_parse(t->sum_text, &t->sum, err);
     if (rc < 0) {
         esdb_tally_close(t);
@@ -145,7 +143,7 @@ void esdb_tally_close(esdb_tally *t) {
     es_buffer_release(&t->key);
     es_buffer_release(&t->keys);
     es_buffer_release(&t->line);
-    free(t->group);
+    es_buffer_release(&t->groups);
     es_hash_index_release(&t->by_key);
     free(t->program);
     free(t);
@@ -231,16 +229,6 @@ static int make_key(esdb_tally *t, const struct esdb_event *e) {
     return rc;
 }
 
-static int grow(esdb_tally *t) {
-    size_t room = t->room ? t->room * 2 : 512;
-    struct group *group = es_realloc(t->group, room * sizeof *group);
-    if (!group)
-        return -ENOMEM;
-    t->group = group;
-    t->room = room;
-    return 0;
-}
-
 /* Finds or adds the group of the current key. */
 static int find_group(esdb_tally *t, uint32_t *n, struct esdb_error *err) {
     uint32_t hash = (uint32_t)fmt_checksum(t->key.at, t->key.len);
@@ -251,12 +239,13 @@ static int find_group(esdb_tally *t, uint32_t *n, struct esdb_error *err) {
     if (t->keys.len + t->key.len + (t->count + 1) * sizeof(struct group) > SIZE_MAX_BYTES)
         return es_fail(err, ESDB_EUSAGE, "too many different keys: %zu take %u MiB; use a coarser key or fewer events",
                        t->count, SIZE_MAX_BYTES >> 20);
-    if ((t->count == t->room && grow(t) < 0) || es_hash_index_reserve(&t->by_key) < 0 ||
-        es_buffer_add(&t->keys, t->key.at, t->key.len) < 0)
+    struct group g = {.at = t->keys.len, .len = (uint32_t)t->key.len};
+    if (es_hash_index_reserve(&t->by_key) < 0 || es_buffer_add(&t->keys, t->key.at, t->key.len) < 0 ||
+        es_buffer_add(&t->groups, &g, sizeof g) < 0)
         return es_fail(err, -ENOMEM, "tally");
+    t->group = (struct group *)(void *)t->groups.at;
     *n = (uint32_t)t->count++;
     es_hash_index_add(&t->by_key, hash, *n);
-    t->group[*n] = (struct group){.at = t->keys.len - t->key.len, .len = (uint32_t)t->key.len};
     return 0;
 }
 
@@ -278,7 +267,7 @@ int esdb_tally_add(esdb_tally *t, const struct esdb_event *e, struct esdb_error 
         return rc;
     struct group *g = &t->group[n];
     g->count++;
-    if (t->has_sum && es_path_sum(&t->sum, t->sum_text, e, &g->sum, &why) < 0 && !is_empty_string(&t->sum, e))
+    if (t->sum_text.at && es_path_sum(&t->sum, t->sum_text, e, &g->sum, &why) < 0 && !is_empty_string(&t->sum, e))
         return es_fail_stream(err, ESDB_EINVALID, e->stream_id, "version %llu: %s", (unsigned long long)e->version,
                               why.text);
     return 0;
@@ -336,7 +325,7 @@ static int put_line(esdb_tally *t, const struct group *g, struct esdb_text sum) 
             es_put_json(&t->line, t->part[i].name, t->values[i]);
     }
     es_put_number(&t->line, "count", g->count);
-    if (t->has_sum)
+    if (t->sum_text.at)
         es_put_json(&t->line, "sum", sum);
     es_buffer_add_string(&t->line, "}\n");
     return es_buffer_check(&t->line);
@@ -352,7 +341,7 @@ int esdb_tally_next(esdb_tally *t, struct esdb_tally_group *out, struct esdb_err
         return ESDB_END;
     const struct group *g = &t->group[t->next];
     struct esdb_text sum = {0};
-    if (t->has_sum)
+    if (t->sum_text.at)
         sum = (struct esdb_text){t->sum_digits, es_decimal_print(&g->sum, t->sum_digits)};
     if (put_line(t, g, sum) < 0)
         return es_fail(err, -ENOMEM, "tally");
