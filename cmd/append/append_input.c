@@ -14,7 +14,6 @@
 #include "cmd/append/append_remote.h"
 #include "cmd/append/coprocess.h"
 #include "cmd/append/decompress.h"
-#include "cmd/append/seen_files.h"
 #include "cmd/common/cmd.h"
 #include "libcore/ops/importing.h"
 
@@ -38,10 +37,8 @@ struct run {
     int status;  /* exit status of reading */
 };
 
-static bool has_input(void) {
-    struct pollfd p = {STDIN_FILENO, POLLIN, 0};
-
-    return poll(&p, 1, 0) != 0;
+static bool has_input(int timeout_ms) {
+    return poll(&(struct pollfd){STDIN_FILENO, POLLIN, 0}, 1, timeout_ms) > 0;
 }
 
 static void print_now(struct esdb_text lines) {
@@ -76,7 +73,7 @@ static void summarize(const struct run *r, const struct esdb_import_result *resu
 static void print_receipts(void *context, struct esdb_text lines) {
     struct run *r = context;
 
-    atomic_store(&r->is_awaited, !has_input());
+    atomic_store(&r->is_awaited, !has_input(0));
     if (cmd_stdout()->terminal) {
         keep_for_person(r, lines);
         return;
@@ -93,14 +90,13 @@ static void tell(void *context, const char *text) {
 
 /* Waits for input. False: a signal came, or the import has failed. */
 static bool wait_for_input(struct run *r) {
-    struct pollfd p = {STDIN_FILENO, POLLIN, 0};
-    int n = r->is_file || cmd_input_ready(&r->input) ? 1 : poll(&p, 1, 0);
+    bool is_ready = r->is_file || cmd_input_ready(&r->input) || has_input(0);
 
-    while (n <= 0 && !cmd_stopped) {
+    while (!is_ready && !cmd_stopped) {
         int wait_ms;
 
         if (r->a->prompt && (atomic_load(&r->is_awaited) || r->is_one_line)) {
-            if ((n = poll(&p, 1, TOGETHER_MS)) > 0)
+            if (has_input(TOGETHER_MS))
                 break;
             if ((atomic_load(&r->is_awaited) || cmd_is_coprocess()) && esdb_import_flush(r->import) != 0)
                 return false;
@@ -108,7 +104,7 @@ static bool wait_for_input(struct run *r) {
         }
         if (esdb_import_pause(r->import, &wait_ms) != 0)
             return false;
-        n = poll(&p, 1, wait_ms < 0 || wait_ms > SLICE_MS ? SLICE_MS : wait_ms);
+        is_ready = has_input(wait_ms < 0 || wait_ms > SLICE_MS ? SLICE_MS : wait_ms);
     }
     return !cmd_stopped;
 }
@@ -265,6 +261,28 @@ static void catch_signals(void) {
         sigaction(SIGINT, &was, NULL);
 }
 
+/* Adds the conditions in a file of --seen. Call it at the end of the input: in a pipeline, the reader writes the file
+ * just before it exits. If the file is unusable, sets err; the import then fails. */
+static void expect_seen(esdb_import *import, const char *path, struct esdb_error *err) {
+    struct esdb_error why = {0};
+    char *text = cmd_grow(NULL, ESDB_SEEN_MAX + 1);
+    FILE *f = fopen(path, "re");
+    size_t len = f ? fread(text, 1, ESDB_SEEN_MAX + 1, f) : 0;
+    const char *wrong = len == 0 ? "is empty; the read that writes it has failed or has not finished" : why.text;
+
+    if (!f || ferror(f)) {
+        wrong = strerror(errno);
+        len = 0;
+    }
+    if (esdb_import_expect_seen(import, (struct esdb_text){text, len}, &why) != 0) {
+        err->code = why.code;
+        snprintf(err->text, sizeof err->text, "--seen: %.200s: %.290s", path, wrong);
+    }
+    if (f)
+        fclose(f);
+    free(text);
+}
+
 int cmd_append(struct cmd_append *a, esdb *db) {
     struct run r = {.a = a, .input.plain = a->import.form == ESDB_IMPORT_RAW, .begin_ms = es_monotonic_ms()};
     struct esdb_import_options options = a->import;
@@ -294,7 +312,7 @@ int cmd_append(struct cmd_append *a, esdb *db) {
     }
     cmd_input_release(&r.input);
     for (size_t i = 0; i < a->seen_count; i++)
-        cmd_expect_seen(r.import, a->seen[i], &err);
+        expect_seen(r.import, a->seen[i], &err);
     rc = esdb_import_close(r.import, &result, &err);
     cmd_progress_end(&r.progress);
     summarize(&r, &result);
