@@ -6,6 +6,7 @@
 
 #include "format/text/json.h"
 #include "format/text/json_path.h"
+#include "format/text/utf8.h"
 #include "libcore/base/error.h"
 #include "libcore/base/json_writer.h"
 #include "libcore/base/number.h"
@@ -88,12 +89,31 @@ static void put_selector(struct es_buffer *b, const struct esdb_query *q, const 
     es_put_end(b);
 }
 
+static bool are_utf8(const struct esdb_text *texts, size_t count) {
+    for (size_t i = 0; i < count; i++)
+        if (texts[i].len > 0 && !fmt_utf8_valid(texts[i].at, texts[i].len, NULL))
+            return false;
+    return true;
+}
+
+/* The JSON writer replaces bytes that are not UTF-8, which would record another filter than the one that was given. */
+static bool is_utf8(const struct esdb_query *q) {
+    for (size_t i = 0; i < q->where_count; i++)
+        if (!are_utf8(&q->where[i].key, 1) || !are_utf8(&q->where[i].value, 1))
+            return false;
+    return are_utf8(q->streams, q->stream_count) && are_utf8(q->types, q->type_count) &&
+           are_utf8(q->ids, q->id_count) && are_utf8(q->tags, q->tag_count) &&
+           (!q->select.at || are_utf8(&q->select, 1));
+}
+
 int esdb_selector_write(const struct esdb_query *q, char **json, struct esdb_error *err) {
     struct es_buffer b = {0};
     struct fmt_json_value value = {0};
     struct fmt_json_error wrong;
     if (q->match.at && fmt_json_scan(q->match.at, q->match.len, &value, &wrong) != FMT_JSON_OK)
         return es_fail(err, ESDB_EUSAGE, "match: byte %zu: %s", wrong.offset, wrong.what);
+    if (!is_utf8(q))
+        return es_fail(err, ESDB_EUSAGE, "cannot record the filters: invalid UTF-8");
     put_selector(&b, q, &value);
     if (!b.failed && fmt_json_scan(b.chars, b.len, &value, &wrong) != FMT_JSON_OK) {
         es_buffer_release(&b);

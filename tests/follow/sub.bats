@@ -469,3 +469,13 @@ ESDB UNKNOWN - 0 subscriptions, greatest lag 0, 0 parked | lag=0;; parked=0'
     esdb-sub create again new
     run -4 esdb-sub parked list again --exit-status
 }
+
+@test "a filter that is not UTF-8 is refused, not recorded as another one" {
+    local bad=$'a\xffb' filter
+    for filter in "--type=$bad" "--id=$bad" "--tag=$bad" "--where=k=$bad" "--where=$bad=v" "--select=\"$bad\""; do
+        run_split esdb-sub create bad --all "$filter"
+        assert_equal "$status $stderr" '2 esdb-sub: cannot record the filters: invalid UTF-8'
+    done
+    run_split esdb-sub create bad "$bad"
+    assert_equal "$status $stderr" '2 esdb-sub: cannot record the filters: invalid UTF-8'
+}
