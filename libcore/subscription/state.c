@@ -166,7 +166,9 @@ int es_sub_decode_record(const struct esdb_event *e, struct es_sub_record *out) 
     r.group = es_json_number(data, "group", &parts);
     if (!r.group)
         (void)es_json_number(data, "partitions", &parts);
-    r.parts = (uint32_t)(parts < UINT32_MAX ? parts : UINT32_MAX);
+    if (parts > ES_SUB_PARTS_MAX)
+        return -EINVAL;
+    r.parts = (uint32_t)parts;
     struct esdb_text projection = fmt_json_get(data, "projection");
     if (projection.at)
         r.owner = fmt_text_is(projection, "true") ? ES_SUB_OWNER_PROJECTION : ES_SUB_OWNER_CONSUMER;

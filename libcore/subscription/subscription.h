@@ -139,7 +139,8 @@ const char *es_sub_type(enum es_sub_kind kind);
 /* False: not an event of a subscription. */
 bool es_sub_decode(const struct esdb_event *e, struct es_sub_state *out);
 
-/* Decodes a created or changed event. 0, -EINVAL (another kind) or -ENOMEM. On success, the caller owns out->selector. */
+/* Decodes a created or changed event. 0, -EINVAL (another kind, or too many partitions) or -ENOMEM. On success, the
+ * caller owns out->selector. */
 int es_sub_decode_record(const struct esdb_event *e, struct es_sub_record *out);
 
 /* ---- subscription.c ---- */

@@ -170,6 +170,20 @@ static void a_state_comes_back_as_it_was(void **state) {
     }
 }
 
+static void a_record_with_too_many_partitions_is_refused(void **state) {
+    (void)state;
+    static const char *const bad[] = {
+        "{\"selector\":{},\"start\":0,\"created_us\":1,\"partitions\":65}",
+        "{\"selector\":{},\"start\":0,\"created_us\":1,\"group\":65}",
+        "{\"selector\":{},\"start\":0,\"created_us\":1,\"partitions\":4294967297}",
+    };
+    struct es_sub_record record;
+    for (size_t i = 0; i < COUNT(bad); i++) {
+        struct esdb_event e = {.event_type = test_text("$sub-created"), .data = test_text(bad[i])};
+        assert_int_equal(es_sub_decode_record(&e, &record), -EINVAL);
+    }
+}
+
 static void nonsense_is_no_state(void **state) {
     (void)state;
     static const char *const bad[] = {
@@ -426,6 +440,7 @@ int main(void) {
         cmocka_unit_test(what_is_written_can_be_read_and_written_again),
         cmocka_unit_test(what_nobody_knows_is_refused),
         cmocka_unit_test(a_state_comes_back_as_it_was),
+        cmocka_unit_test(a_record_with_too_many_partitions_is_refused),
         cmocka_unit_test(nonsense_is_no_state),
         cmocka_unit_test(parked_events_are_those_of_a_plain_list),
         cmocka_unit_test(the_lag_of_many_is_what_is_counted_by_hand),
