@@ -175,15 +175,14 @@ static int start_loop(struct es_commands *s, struct es_worker *w) {
         rc = es_command_spawn(s, w, (int[]){to[0], from[1], w->err[1]});
     es_close(&to[0]);
     es_close(&from[1]);
-    if (rc != 0) {
-        es_close(&to[1]);
-        es_close(&from[0]);
-        return rc;
-    }
-    fcntl(to[1], F_SETFL, O_NONBLOCK);
-    fcntl(from[0], F_SETFL, O_NONBLOCK);
     w->to = to[1];
     w->from = from[0];
+    if (rc != 0) {
+        es_loop_disconnect(w);
+        return rc;
+    }
+    fcntl(w->to, F_SETFL, O_NONBLOCK);
+    fcntl(w->from, F_SETFL, O_NONBLOCK);
     w->reply_len = 0;
     w->answered = false;
     return 0;
@@ -372,10 +371,16 @@ static void push_on(struct es_commands *s, struct es_worker *w) {
 static struct timespec *wait_time(struct timespec *t, uint64_t until) {
     uint64_t now = es_monotonic_ms(), ms = until > now ? until - now : 0;
 
-    if (until == ES_NEVER)
-        return NULL;
     *t = (struct timespec){(time_t)(ms / 1000), (long)(ms % 1000) * 1000000};
-    return t;
+    return until == ES_NEVER ? NULL : t;
+}
+
+/* Adds a descriptor to the poll, unless it is -1. Returns its entry, or NULL. */
+static struct pollfd *add_fd(struct es_commands *s, nfds_t *count, int fd, short events) {
+    if (fd < 0)
+        return NULL;
+    s->fds[*count] = (struct pollfd){fd, events, 0};
+    return &s->fds[(*count)++];
 }
 
 /* Collects the descriptors of the children in s->fds. Each worker remembers its entries, because serving one worker may
@@ -389,33 +394,23 @@ static nfds_t gather_fds(struct es_commands *s, uint64_t *until) {
 
         if (due < *until)
             *until = due;
-        w->in_poll = w->from_in_poll = w->to_in_poll = NULL;
-        if (w->pid == 0)
-            continue;
-        s->fds[n] = (struct pollfd){w->err[0], POLLIN, 0};
-        w->in_poll = &s->fds[n++];
-        if (w->from >= 0) {
-            s->fds[n] = (struct pollfd){w->from, POLLIN, 0};
-            w->from_in_poll = &s->fds[n++];
-        }
-        if (w->to >= 0 && w->input.len > w->sent) {
-            s->fds[n] = (struct pollfd){w->to, POLLOUT, 0};
-            w->to_in_poll = &s->fds[n++];
-        }
+        w->in_poll = add_fd(s, &n, w->pid != 0 ? w->err[0] : -1, POLLIN);
+        w->from_in_poll = add_fd(s, &n, w->from, POLLIN);
+        w->to_in_poll = add_fd(s, &n, w->input.len > w->sent ? w->to : -1, POLLOUT);
     }
     return n;
 }
 
-static void serve(struct es_commands *s, struct es_worker *w, bool ready) {
+static void serve(struct es_commands *s, struct es_worker *w) {
     bool look = somebody_ended;
 
-    if (ready && w->in_poll && w->in_poll->revents)
+    if (w->in_poll && w->in_poll->revents)
         look |= read_stderr(s, w, (size_t)ERR_ROUNDS * ES_STDERR_TAIL);
-    if (ready && w->from_in_poll && w->from_in_poll->revents && w->from >= 0) {
+    if (w->from_in_poll && w->from_in_poll->revents && w->from >= 0) {
         es_loop_read(s, w);
         look |= w->from < 0;
     }
-    if (ready && w->to_in_poll && w->to_in_poll->revents && w->to >= 0 && w->input.len > w->sent)
+    if (w->to_in_poll && w->to_in_poll->revents && w->to >= 0 && w->input.len > w->sent)
         es_loop_send(s, w);
     if (look)
         reap(s, w);
@@ -427,12 +422,11 @@ void es_children_poll(struct es_commands *s, uint64_t until_ms, int extra) {
     struct timespec t;
     int n;
 
-    if (extra >= 0)
-        s->fds[count] = (struct pollfd){extra, POLLIN, 0};
-    n = ppoll(s->fds, count + (extra >= 0), wait_time(&t, until), &s->poll_mask);
+    add_fd(s, &count, extra, POLLIN);
+    n = ppoll(s->fds, count, wait_time(&t, until), &s->poll_mask);
     for (uint32_t i = 0; i < s->o->workers && (n > 0 || somebody_ended); i++)
         if (s->worker[i].pid != 0)
-            serve(s, &s->worker[i], n > 0);
+            serve(s, &s->worker[i]);
     somebody_ended = 0;
     for (uint32_t i = 0; i < s->o->workers; i++)
         if (due_ms(s, &s->worker[i]) != ES_NEVER && due_ms(s, &s->worker[i]) <= es_monotonic_ms())

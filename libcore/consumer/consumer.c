@@ -148,10 +148,6 @@ bool es_consumer_again(struct es_consumer *c) {
     return again;
 }
 
-int es_consumer_look(struct es_consumer *c) {
-    return esdb_subscription_look(c->sub, &c->err);
-}
-
 int es_consumer_finished(struct es_consumer *c) {
     return c->o->once && c->group ? es_group_finished(c) : c->o->once;
 }
@@ -162,10 +158,6 @@ int es_consumer_finished(struct es_consumer *c) {
 static bool is_own(struct esdb_text stream_id) {
     return fmt_name_has_prefix(stream_id, FMT_SUB_PREFIX) || fmt_name_has_prefix(stream_id, FMT_SUB_PART_PREFIX) ||
            fmt_name_has_prefix(stream_id, FMT_SUB_ACKS_PREFIX);
-}
-
-struct esdb_subscription_counts *es_consumer_counts(struct es_consumer *c, struct esdb_text stream_id) {
-    return c->group ? es_group_counts(c, stream_id) : &c->more;
 }
 
 void es_consumer_settle(struct es_consumer *c, struct esdb_text stream_id, uint64_t position) {

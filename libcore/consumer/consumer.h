@@ -111,8 +111,6 @@ void es_consumer_nap(int timeout_ms);
 /* Returns true once after partitions were taken or the cursor was reopened: there may be more events, and more parked
  * ones. */
 bool es_consumer_again(struct es_consumer *c);
-/* Checks, after other processes have appended events, whether the subscription was taken away. */
-int es_consumer_look(struct es_consumer *c);
 /* Call when nothing is left to read or in flight. Returns 1 if everything is finished (`once`), otherwise 0. A group is
  * finished when its members have settled everything before `until`. */
 int es_consumer_finished(struct es_consumer *c);
@@ -170,7 +168,6 @@ int es_consumer_record_parked(struct es_consumer *c, const struct esdb_parked *p
 int es_consumer_park(struct es_consumer *c, const struct esdb_parked *p);
 /* Records that a parked event was delivered again and is settled. */
 int es_consumer_retried(struct es_consumer *c, uint64_t position);
-bool es_consumer_is_retry(const struct es_consumer *c, uint64_t position);
 /* Calls give() for each parked event that must be delivered again and is not in flight. An event that no longer exists
  * stays parked. ESDB_PAUSED: give() returned false for lack of space; call again. */
 int es_consumer_give_retries(struct es_consumer *c, bool (*give)(void *context, const struct esdb_event *e),
@@ -202,7 +199,6 @@ int es_group_open(struct es_consumer *c);
 void es_group_close(struct es_consumer *c);
 int es_group_next(struct es_consumer *c, struct esdb_event *e);
 void es_group_settle(struct es_consumer *c, struct esdb_text stream_id, uint64_t position, bool counts);
-struct esdb_subscription_counts *es_group_counts(struct es_consumer *c, struct esdb_text stream_id);
 int es_group_save(struct es_consumer *c);
 /* Also takes and releases partitions. */
 int es_group_save_when_due(struct es_consumer *c, int *timeout_ms);

@@ -52,8 +52,8 @@ static struct part *part_of(const struct es_consumer *c, struct esdb_text stream
     return &c->group->part[esdb_partition(stream_id, PARTS) - 1];
 }
 
-struct esdb_subscription_counts *es_group_counts(struct es_consumer *c, struct esdb_text stream_id) {
-    return &part_of(c, stream_id)->more;
+struct esdb_subscription_counts *es_consumer_counts(struct es_consumer *c, struct esdb_text stream_id) {
+    return c->group ? &part_of(c, stream_id)->more : &c->more;
 }
 
 bool es_group_wants(const struct es_consumer *c, uint32_t part, uint64_t position) {
@@ -224,9 +224,7 @@ static int save_some(struct es_consumer *c, bool all, int *timeout_ms) {
 }
 
 int es_group_save(struct es_consumer *c) {
-    int timeout_ms = 0;
-
-    return save_some(c, true, &timeout_ms);
+    return save_some(c, true, NULL);
 }
 
 int es_group_check_removals(struct es_consumer *c) {
@@ -296,19 +294,27 @@ static int give_back_idle(struct es_consumer *c) {
     for (int i = 0; i < PARTS && rc == 0; i++) {
         struct part *p = &c->group->part[i];
 
-        if (!p->sub || !p->leaving || p->open_count > 0 || p->retrying > 0)
-            continue;
-        rc = save(c, p, 0);
-        if (rc == 0)
+        if (p->leaving && p->open_count == 0 && p->retrying == 0 && (rc = save(c, p, 0)) == 0)
             give_back(c, p);
     }
     return rc;
 }
 
-static void leave(struct es_consumer *c, struct part *p) {
-    assert(p->sub && !p->leaving);
-    c->group->leaves = p->leaving = true;
-    p->limit = passed(c, p);
+/* Lets the highest partitions leave, so that at most `quota` stay. Returns how many stay. */
+static uint32_t leave_beyond(struct es_consumer *c, uint32_t quota) {
+    uint32_t stays = 0;
+
+    for (struct part *p = c->group->part; p < c->group->part + PARTS; p++) {
+        if (!p->sub || p->leaving)
+            continue;
+        if (stays < quota) {
+            stays++;
+            continue;
+        }
+        c->group->leaves = p->leaving = true;
+        p->limit = passed(c, p);
+    }
+    return stays;
 }
 
 bool es_group_leaves(struct es_consumer *c) {
@@ -366,31 +372,25 @@ static int take(struct es_consumer *c, uint32_t i, uint64_t *lowest) {
  * it lacks the events that the scout has passed. */
 static int go_back(struct es_consumer *c, uint64_t lowest) {
     uint64_t position = c->cursor ? es_consumer_position(c) : UINT64_MAX;
-    int timeout_ms = ES_CONSUMER_SLICE_MS, rc;
+    int rc;
 
     if (c->cursor && lowest >= esdb_cursor_position(es_consumer_cursor(c)))
         return 0;
     c->again = true;
     c->recorded_ms = 0; /* record immediately */
-    rc = record_dropped(c, es_monotonic_ms(), &timeout_ms);
+    rc = record_dropped(c, es_monotonic_ms(), &(int){0});
     return rc ? rc : es_consumer_open_cursor(c, lowest < position ? lowest : position);
 }
 
 static int share(struct es_consumer *c) {
     struct es_consumer_group *g = c->group;
-    uint32_t members, before, quota, stays = 0;
+    uint32_t members, before, quota, stays;
     uint64_t lowest = UINT64_MAX;
     int rc = 0;
 
     esdb_subscription_members(c->sub, &members, &before);
     quota = PARTS / members + (before < PARTS % members);
-    for (int i = 0; i < PARTS; i++)
-        stays += g->part[i].sub && !g->part[i].leaving;
-    for (int i = PARTS - 1; i >= 0 && stays > quota; i--)
-        if (g->part[i].sub && !g->part[i].leaving) {
-            leave(c, &g->part[i]);
-            stays--;
-        }
+    stays = leave_beyond(c, quota);
     for (uint32_t j = 0; rc >= 0 && rc != CHANGED && j < PARTS && stays < quota; j++) {
         uint32_t i = (before * PARTS / members + j) % PARTS;
 
@@ -424,16 +424,15 @@ static int begin_again(struct es_consumer *c) {
 /* Checks twice a second what the other members do. */
 static int look_around(struct es_consumer *c) {
     struct es_consumer_group *g = c->group;
-    int rc = es_consumer_look(c);
+    int rc = esdb_subscription_look(c->sub, &c->err);
 
     g->look_ms = es_monotonic_ms();
     if (rc == 0 && esdb_subscription_version(c->sub) != g->version) {
         g->version = esdb_subscription_version(c->sub);
         g->changed = true;
     }
-    for (int i = 0; g->changed && i < PARTS; i++)
-        if (g->part[i].sub && !g->part[i].leaving)
-            leave(c, &g->part[i]);
+    if (g->changed)
+        leave_beyond(c, 0);
     if (rc == 0)
         rc = give_back_idle(c);
     if (rc == 0 && g->changed && g->held == 0)
@@ -447,7 +446,6 @@ int es_group_save_when_due(struct es_consumer *c, int *timeout_ms) {
 
     if (rc == 0)
         rc = save_some(c, false, timeout_ms);
-
     if (rc == 0 && (c->group->changed || now - c->group->look_ms >= LOOK_MS))
         rc = look_around(c);
     es_wait_at_most(timeout_ms, LOOK_MS);

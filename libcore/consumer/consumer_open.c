@@ -43,9 +43,6 @@ static int compare(struct es_consumer *c, const struct esdb_subscription_info *i
     char *json;
     int rc;
 
-    *differ = false;
-    if (!c->o->query)
-        return 0;
     if ((rc = esdb_selector_write(c->o->query, &json, &c->err)) != 0)
         return rc;
     *differ = !fmt_text_is(info->selector, json);
@@ -126,15 +123,6 @@ static int hold(struct es_consumer *c) {
     return esdb_subscription_claim(c->sub, &c->err);
 }
 
-/* Switches to the requested partition, if there is one. */
-static int take_part(struct es_consumer *c) {
-    if (c->o->partitions == 0)
-        return 0;
-    esdb_subscription_close(c->sub);
-    c->sub = NULL;
-    return esdb_subscription_open(c->db, es_consumer_name(c), c->o->partition, &c->sub, &c->err);
-}
-
 static int begin(struct es_consumer *c) {
     struct esdb_subscription_info info;
     bool differ = false, divided;
@@ -146,15 +134,18 @@ static int begin(struct es_consumer *c) {
     }
     if (rc == 0)
         rc = esdb_subscription_info(c->sub, &info, &c->err);
-    if (rc == 0)
+    if (rc == 0 && c->o->query)
         rc = compare(c, &info, &differ);
     if (rc == 0)
         rc = check_parts(c, &info);
     divided = c->shared || c->o->partitions;
     if (rc == 0 && divided)
         rc = change(c, differ);
-    if (rc == 0)
-        rc = take_part(c);
+    if (rc == 0 && c->o->partitions > 0) { /* from the whole to the partition */
+        esdb_subscription_close(c->sub);
+        c->sub = NULL;
+        rc = esdb_subscription_open(c->db, es_consumer_name(c), c->o->partition, &c->sub, &c->err);
+    }
     if (rc == 0 && !c->shared)
         rc = hold(c);
     if (rc == 0 && !divided && !es_consumer_stopped(c))

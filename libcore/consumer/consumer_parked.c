@@ -5,7 +5,7 @@
 #include "libcore/consumer/consumer.h"
 #include "libcore/subscription/parked.h"
 
-bool es_consumer_is_retry(const struct es_consumer *c, uint64_t position) {
+static bool is_retry(const struct es_consumer *c, uint64_t position) {
     for (size_t i = 0; i < c->retry_count; i++)
         if (c->retries[i] == position)
             return true;
@@ -109,7 +109,7 @@ int es_consumer_give_retries(struct es_consumer *c, bool (*give)(void *context, 
         struct esdb_parked p;
         char *texts;
 
-        if (!list[i].retry || es_consumer_is_retry(c, list[i].position))
+        if (!list[i].retry || is_retry(c, list[i].position))
             continue;
         if ((rc = esdb_parked_get(c->db, name, &list[i], &p, &texts, &c->err)) == 0) {
             rc = give_one(c, &p, give, context);

@@ -84,7 +84,8 @@ static int idle(struct printing *s) {
     if ((rc = esdb_cursor_wait(es_consumer_cursor(c), timeout_ms, &c->err)) != 0)
         return rc;
     es_consumer_more(c);
-    return c->unsaved == 0 ? es_consumer_look(c) : 0; /* the wake-up may come from a process that takes it over */
+    /* The wake-up may come from a process that takes it over. */
+    return c->unsaved == 0 ? esdb_subscription_look(c->sub, &c->err) : 0;
 }
 
 int es_consumer_print(struct es_consumer *c, const struct es_printer *p) {

@@ -25,10 +25,8 @@ struct dropped {
 };
 
 struct es_consumer_queue {
-    enum es_overflow overflow;
-    uint64_t max, warn_at;
     uint64_t *ring; /* positions, ascending; capacity: `room`; owned */
-    uint8_t *part;  /* in a group: partition of each position; owned; NULL: no group */
+    uint8_t *part;  /* the partition of each, as in struct dropped; owned */
     uint64_t room, first, count;
     esdb_cursor *scout; /* owned */
     uint64_t history;   /* earlier events are not dropped */
@@ -47,11 +45,8 @@ int es_queue_open(struct es_consumer *c, const struct esdb_query *q) {
         return 0;
     if (!(c->queue = k = calloc(1, sizeof *k)))
         return -ENOMEM;
-    k->overflow = o->overflow;
-    k->max = o->max;
-    k->warn_at = o->warn_at;
-    k->room = k->warn_at > k->max ? k->warn_at : k->max;
-    if (!(k->ring = calloc(k->room, sizeof *k->ring)) || (c->group && !(k->part = calloc(k->room, 1))))
+    k->room = o->overflow == ES_OVERFLOW_BLOCK && o->warn_at > o->max ? o->warn_at : o->max;
+    if (!(k->ring = calloc(k->room, sizeof *k->ring)) || !(k->part = calloc(k->room, 1)))
         return -ENOMEM;
     if ((rc = esdb_end_position(c->db, &k->history, &c->err)) == 0)
         rc = esdb_cursor_resume(c->db, q, NULL, 0, &k->scout, &c->err);
@@ -70,16 +65,13 @@ void es_queue_close(struct es_consumer *c) {
 
 /* ---- the scout ---- */
 
-static uint32_t part_at(const struct es_consumer_queue *k, uint64_t i) {
-    return k->part ? k->part[i] : 0;
-}
-
 static void warn(struct es_consumer *c) {
     struct es_consumer_queue *k = c->queue;
+    uint64_t warn_at = c->queueing.warn_at;
 
-    if (k->warned && k->count <= k->warn_at / 2)
+    if (k->warned && k->count <= warn_at / 2)
         k->warned = false;
-    if (k->warn_at == 0 || k->warned || k->count < k->warn_at)
+    if (warn_at == 0 || k->warned || k->count < warn_at)
         return;
     k->warned = true;
     if (c->group)
@@ -91,17 +83,11 @@ static void warn(struct es_consumer *c) {
 }
 
 /* Returns whether the scout may continue, because there is room or room may be made. */
-static bool may_look(const struct es_consumer_queue *k) {
-    if (k->at_end || k->failed)
-        return false;
-    if (k->overflow == ES_OVERFLOW_BLOCK)
-        return k->count < k->room;
-    return (k->count < k->max || k->ring[k->first] >= k->history) && k->dropped_count < DROPPED_MAX;
-}
+static bool may_look(const struct es_consumer *c) {
+    const struct es_consumer_queue *k = c->queue;
+    bool may_drop = c->queueing.overflow != ES_OVERFLOW_BLOCK && k->ring[k->first] >= k->history;
 
-static int overflowed(struct es_consumer *c) {
-    return es_fail(&c->err, ESDB_EINCOMPLETE, "%s: more than %llu events are waiting; progress was saved", c->o->name,
-                   (unsigned long long)c->queue->max);
+    return !k->at_end && !k->failed && k->dropped_count < DROPPED_MAX && (k->count < k->room || may_drop);
 }
 
 /* Drops an event, unless another process has taken over its partition and delivers it. */
@@ -122,24 +108,25 @@ static void leave_queue(struct es_consumer_queue *k) {
 /* Adds the event that the scout has found. */
 static int take_in(struct es_consumer *c, uint64_t position, uint32_t part) {
     struct es_consumer_queue *k = c->queue;
-    uint64_t most = k->overflow == ES_OVERFLOW_BLOCK ? k->room : k->max, last;
 
-    if (k->count == most && k->overflow == ES_OVERFLOW_ERROR)
-        return overflowed(c);
-    if (k->count == most && k->overflow == ES_OVERFLOW_DROP_NEWEST) {
+    if (k->count == k->room && c->queueing.overflow == ES_OVERFLOW_ERROR)
+        return es_fail(&c->err, ESDB_EINCOMPLETE, "%s: more than %llu events are waiting; progress was saved",
+                       c->o->name, (unsigned long long)c->queueing.max);
+    if (k->count == k->room && c->queueing.overflow == ES_OVERFLOW_DROP_NEWEST) {
         drop(c, position, part);
         return 0;
     }
-    if (k->count == most) {
-        drop(c, k->ring[k->first], part_at(k, k->first));
-        if (k->part)
-            es_group_pass(c, part_at(k, k->first), k->ring[k->first]);
+    if (k->count == k->room) {
+        drop(c, k->ring[k->first], k->part[k->first]);
+        if (c->group)
+            es_group_pass(c, k->part[k->first], k->ring[k->first]);
         leave_queue(k);
     }
-    last = (k->first + k->count++) % k->room;
+
+    uint64_t last = (k->first + k->count++) % k->room;
+
     k->ring[last] = position;
-    if (k->part)
-        k->part[last] = (uint8_t)part;
+    k->part[last] = (uint8_t)part;
     return 0;
 }
 
@@ -177,7 +164,7 @@ int es_queue_look(struct es_consumer *c) {
     struct es_consumer_queue *k = c->queue;
     int rc = es_consumer_check_removals(c);
 
-    for (uint64_t i = 0; k && rc == 0 && i < STEP_MAX && may_look(k) && !es_consumer_stopped(c); i++)
+    for (uint64_t i = 0; k && rc == 0 && i < STEP_MAX && may_look(c) && !es_consumer_stopped(c); i++)
         rc = scout(c);
     if (k)
         warn(c);
@@ -297,7 +284,8 @@ int es_queue_save(struct es_consumer *c, esdb_subscription *sub, uint32_t part, 
     rc = esdb_subscription_drop(sub, position, list, count, more, &c->err);
     if (rc == 0) {
         es_consumer_tell(c, "%zu events between positions %llu and %llu dropped: more than %llu waited", count,
-                         (unsigned long long)list[0], (unsigned long long)list[count - 1], (unsigned long long)k->max);
+                         (unsigned long long)list[0], (unsigned long long)list[count - 1],
+                         (unsigned long long)c->queueing.max);
         es_queue_forget(c, part);
     }
     free(list);

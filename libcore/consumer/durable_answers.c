@@ -137,7 +137,7 @@ static int write_record(struct es_answers *a) {
     int rc;
 
     c->err = (struct esdb_error){0};
-    if ((rc = es_consumer_look(c)) != 0 || (rc = esdb_batch_open(&b)) != 0)
+    if ((rc = esdb_subscription_look(c->sub, &c->err)) != 0 || (rc = esdb_batch_open(&b)) != 0)
         return rc;
     encode(a, &data);
     rc = es_system_add_next(b, fmt_text(a->stream), ESDB_ANY, "$sub-answers", &data, &c->err);
@@ -184,6 +184,7 @@ int es_answers_open(esdb *db, const char *name, struct es_answers **out, struct 
         return es_fail(err, -ENOMEM, "%s", name);
     esdb_consume_options_init(&o);
     o.name = name;
+    o.tell_context = a;
     snprintf(a->stream, sizeof a->stream, FMT_SUB_ACKS_PREFIX "%s", name);
     if ((rc = esdb_consumer_open(db, &o, &a->t, err)) == 0 && a->t->c.shared)
         rc = es_fail(err, ESDB_EUSAGE, "%s: is shared by a group", name);
@@ -241,7 +242,6 @@ static int take(struct es_answers *a, uint64_t client, uint64_t lease_ms, struct
 int es_answers_take(struct es_answers *a, uint64_t client, uint64_t lease_ms, struct esdb_event *out,
                     struct esdb_error *err) {
     a->t->options.tell = keep_warning; /* only here: a client knows what it has parked */
-    a->t->options.tell_context = a;
 
     int rc = take(a, client, lease_ms, out, err);
 

@@ -236,7 +236,7 @@ static int look_at_parked(struct esdb_consumer *t) {
     t->look &= t->c.sub != NULL;
     if (!t->look)
         return ESDB_END;
-    if ((rc = es_consumer_look(&t->c)) == 0)
+    if ((rc = esdb_subscription_look(t->c.sub, &t->c.err)) == 0)
         rc = es_consumer_give_retries(&t->c, add_retry, t);
     if (rc < 0)
         return rc;
