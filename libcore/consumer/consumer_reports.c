@@ -55,7 +55,8 @@ int es_consumer_check_checkpoint(struct es_consumer *c, esdb_subscription *sub, 
         return rc;
     if (report.code != 0)
         es_consumer_tell(c, "warning: %s", report.text);
-    es_sub_note_checked(sub, b.checked, report.code != 0);
+    sub->checked = b.checked;
+    sub->has_warned |= report.code != 0;
     return 0;
 }
 

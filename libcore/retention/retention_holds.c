@@ -101,7 +101,7 @@ static int add_record(esdb *db, struct es_holds *h, struct es_hold hold, struct 
     struct es_sub_record record = {0};
     if (es_sub_decode_record(e, &record) == -ENOMEM)
         return -ENOMEM;
-    add_streams(h, &hold, (struct esdb_text){record.selector, record.selector_len});
+    add_streams(h, &hold, fmt_text(record.selector));
     free(record.selector);
     hold.parts = record.parts;
     if (hold.parts == 0)

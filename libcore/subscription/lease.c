@@ -92,14 +92,13 @@ static bool is_ours(const esdb_subscription *s, uint64_t epoch) {
 /* Like write_state for the same state, except for the lease. */
 static int write_lease(esdb_subscription *s, enum es_sub_kind kind, uint64_t began_ms, struct esdb_error *err) {
     struct es_sub_state next = s->state;
-    struct es_sub_record record;
     next.kind = kind;
     es_sub_lease_follow_up(s, &next);
     next.lease.renewed = (uint64_t)(s->state.version + 1);
     next.lease.began_ms = began_ms;
     if (kind == ES_SUB_RELEASED)
         next.lease.ms = 0;
-    return es_sub_write_state(s, &next, es_sub_wanted_again(s, &record), NULL, err);
+    return es_sub_write_state(s, &next, es_sub_wanted_again(s), NULL, err);
 }
 
 int esdb_subscription_renew(esdb_subscription *s, uint64_t epoch, uint64_t after_ms, uint64_t *began_ms,

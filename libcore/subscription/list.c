@@ -10,39 +10,29 @@
 
 static const struct esdb_text prefix = {FMT_SUB_PREFIX, FMT_LEN(FMT_SUB_PREFIX)};
 
-/* Keeps existing subscriptions, and removes the prefix from their names. */
-static int sift(esdb *db, struct esdb_text *names, size_t *count, struct esdb_error *err) {
-    size_t kept = 0;
-    for (size_t i = 0; i < *count; i++) {
-        struct es_sub_state state;
-        struct esdb_event e;
-        esdb_cursor *cursor;
-        int rc = es_one_event(db, names[i], -1, &cursor, &e, err);
-        if (rc == ESDB_END)
-            continue; /* not visible yet */
-        if (rc < 0)
-            return rc;
-        if (!es_sub_decode(&e, &state) || state.kind != ES_SUB_REMOVED)
-            names[kept++] = (struct esdb_text){names[i].at + prefix.len, names[i].len - prefix.len};
-        esdb_cursor_close(cursor);
-    }
-    *count = kept;
-    return 0;
-}
-
 int esdb_subscription_names(esdb *db, struct esdb_text **names, size_t *count, struct esdb_error *err) {
     struct esdb_text *list;
-    size_t n;
+    size_t n, kept = 0;
     int rc = es_stream_names(db, prefix, &list, &n, err);
     if (rc < 0)
         return rc;
-    rc = sift(db, list, &n, err);
-    if (rc < 0) {
-        free(list);
-        return rc;
+    for (size_t i = 0; i < n; i++) {
+        struct es_sub_state state;
+        struct esdb_event e;
+        esdb_cursor *cursor;
+        rc = es_one_event(db, list[i], -1, &cursor, &e, err);
+        if (rc == ESDB_END)
+            continue; /* not visible yet */
+        if (rc < 0) {
+            free(list);
+            return rc;
+        }
+        if (!es_sub_decode(&e, &state) || state.kind != ES_SUB_REMOVED)
+            list[kept++] = (struct esdb_text){list[i].at + prefix.len, list[i].len - prefix.len};
+        esdb_cursor_close(cursor);
     }
     *names = list;
-    *count = n;
+    *count = kept;
     return 0;
 }
 
@@ -182,7 +172,7 @@ static int count_waiting(struct member *member, size_t count, uint64_t max, stru
     const esdb_subscription *s = member->sub;
     uint64_t part_position[ES_SUB_PARTS_MAX];
     esdb_selector *selector;
-    int rc = esdb_selector_read(es_sub_selector(s), &selector, err);
+    int rc = esdb_selector_read(fmt_text(s->record.selector), &selector, err);
     if (rc < 0)
         return rc;
     struct esdb_query q = *esdb_selector_query(selector);
@@ -217,7 +207,7 @@ int esdb_subscription_lag(esdb_subscription *s, uint64_t max, struct esdb_subscr
 
 /* Returns 0 if they have the same selector and partition. */
 static int compare_choices(const esdb_subscription *x, const esdb_subscription *y) {
-    int order = fmt_text_compare(es_sub_selector(x), es_sub_selector(y));
+    int order = fmt_text_compare(fmt_text(x->record.selector), fmt_text(y->record.selector));
     if (order == 0)
         order = (x->record.parts > y->record.parts) - (x->record.parts < y->record.parts);
     return order ? order : (x->part > y->part) - (x->part < y->part);

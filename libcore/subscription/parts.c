@@ -122,7 +122,6 @@ static int lease_whole(esdb_subscription *s, int timeout_ms, struct esdb_error *
     if (rc < 0 || !s->node)
         return rc;
     while ((rc = es_sub_lease_wait(s, deadline, err)) == 0) {
-        struct es_sub_record record;
         struct es_sub_state next = s->state;
         next.kind = ES_SUB_RENEWED;
         if (next.lease.node != s->node || next.lease.ms == 0) {
@@ -132,7 +131,7 @@ static int lease_whole(esdb_subscription *s, int timeout_ms, struct esdb_error *
         s->leases = s->held = true;
         es_sub_lease_follow_up(s, &next);
         s->leases = s->held = false;
-        rc = es_sub_write_state(s, &next, es_sub_wanted_again(s, &record), NULL, err);
+        rc = es_sub_write_state(s, &next, es_sub_wanted_again(s), NULL, err);
         if (rc != ES_SUB_OVERTAKEN)
             return rc < 0 ? rc : es_sub_catch_up(s, err);
         if ((rc = es_sub_catch_up(s, err)) < 0 || (rc = es_sub_load(s, err)) < 0)

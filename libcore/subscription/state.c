@@ -56,7 +56,7 @@ static void put_counts(struct es_buffer *b, const struct esdb_subscription_count
 }
 
 static void put_record(struct es_buffer *b, const struct es_sub_record *r) {
-    es_put_json(b, "selector", (struct esdb_text){r->selector, r->selector_len});
+    es_put_json(b, "selector", fmt_text(r->selector));
     es_put_number(b, "start", r->start);
     if (r->parts)
         es_put_number(b, r->group ? "group" : "partitions", r->parts);
@@ -173,7 +173,6 @@ int es_sub_decode_record(const struct esdb_event *e, struct es_sub_record *out) 
     if (projection.at)
         r.owner = fmt_text_is(projection, "true") ? ES_SUB_OWNER_PROJECTION : ES_SUB_OWNER_CONSUMER;
     (void)es_json_number(data, "made_since", &r.made_since);
-    r.selector_len = selector.len;
     r.selector = strndup(selector.at, selector.len);
     if (!r.selector)
         return -ENOMEM;

@@ -115,14 +115,12 @@ static int load_record_of(esdb_subscription *s, struct es_sub_state *state, stru
     }
 }
 
-/* Reads state and record of the whole. */
-static int load_whole(esdb_subscription *s, struct esdb_error *err) {
-    int rc = es_sub_load(s, err);
+/* Reads state and record of the whole. `absent`: what to say if there is none. */
+static int load_whole(esdb_subscription *s, struct es_sub_state *state, const char *absent, struct esdb_error *err) {
+    int rc = es_sub_load_state(s, 0, state, err);
     if (rc < 0)
         return rc;
-    if (!exists(&s->state))
-        return es_fail(err, ESDB_ENOTFOUND, "%s: no such subscription", s->name);
-    return load_record_of(s, &s->state, err);
+    return exists(state) ? load_record_of(s, state, err) : es_fail(err, ESDB_ENOTFOUND, "%s: %s", s->name, absent);
 }
 
 static int open_bare(esdb *db, struct esdb_text name, esdb_subscription **out, struct esdb_error *err) {
@@ -134,7 +132,6 @@ static int open_bare(esdb *db, struct esdb_text name, esdb_subscription **out, s
         return es_fail(err, -ENOMEM, "subscription");
     s->db = db;
     memcpy(s->name, name.at, name.len);
-    s->name_len = name.len;
     s->lease_ms = ESDB_LEASE_MS;
     es_sub_stream(s, 0, s->stream);
     *out = s;
@@ -147,7 +144,7 @@ int esdb_subscription_open(esdb *db, struct esdb_text name, uint32_t part, esdb_
     int rc = open_bare(db, name, &s, err);
     if (rc < 0)
         return rc;
-    rc = load_whole(s, err);
+    rc = load_whole(s, &s->state, "no such subscription", err);
     if (rc == 0 && part > s->record.parts)
         rc = es_fail(err, ESDB_EUSAGE, "%s: has %u partitions, not %u", s->name, s->record.parts, part);
     if (rc == 0 && part) {
@@ -183,7 +180,7 @@ int esdb_subscription_info(esdb_subscription *s, struct esdb_subscription_info *
     (void)es_sub_find_node(s, NULL); /* a reader without write access may not get this information */
     uint64_t left = es_sub_lease_guess(s, &s->state);
     *out = (struct esdb_subscription_info){.name = es_sub_name(s),
-                                           .selector = es_sub_selector(s),
+                                           .selector = fmt_text(s->record.selector),
                                            .start = s->record.start,
                                            .position = s->state.position,
                                            .epoch = s->state.epoch,
@@ -233,17 +230,6 @@ int esdb_subscription_look(esdb_subscription *s, struct esdb_error *err) {
     return s->part ? 0 : load_record_of(s, &s->state, err);
 }
 
-/* Reads what other processes have done before it was held. */
-static int load_held(esdb_subscription *s, struct esdb_error *err) {
-    struct es_sub_state whole;
-    int rc = es_sub_load_state(s, 0, &whole, err);
-    if (rc == 0 && !exists(&whole))
-        rc = es_fail(err, ESDB_ENOTFOUND, "%s: was removed", s->name);
-    if (rc == 0)
-        rc = load_record_of(s, &whole, err);
-    return rc < 0 ? rc : es_sub_load(s, err);
-}
-
 static int occupied(esdb_subscription *s, struct esdb_error *err) {
     int rc = es_sub_load(s, err); /* its holder has claimed it since */
     if (rc < 0)
@@ -279,8 +265,10 @@ static int hold_here(esdb_subscription *s, uint64_t deadline, struct esdb_error 
     if (rc < 0)
         return es_fail(err, rc, "%s/lock", s->db->path);
     rc = settle(s->db, err);
+    if (rc == 0) /* what other processes have done before it was held */
+        rc = load_whole(s, &(struct es_sub_state){0}, "was removed", err);
     if (rc == 0)
-        rc = load_held(s, err);
+        rc = es_sub_load(s, err);
     if (rc == 0)
         rc = es_sub_find_node(s, err);
     if (rc == 0)
@@ -482,10 +470,7 @@ static int try_query(esdb *db, const struct esdb_query *q, struct es_sub_record 
     if (rc < 0)
         return rc;
     esdb_cursor_close(cursor);
-    rc = esdb_selector_write(q, &record->selector, err);
-    if (rc == 0)
-        record->selector_len = strlen(record->selector);
-    return rc;
+    return esdb_selector_write(q, &record->selector, err);
 }
 
 int esdb_subscription_change(esdb_subscription *s, const struct esdb_query *q, unsigned flags, struct esdb_error *err) {

@@ -75,16 +75,14 @@ struct es_sub_record {
     enum es_sub_owner owner;
     uint64_t made_since; /* of a projection: its state has nothing of what was truncated before this position */
     char *selector;      /* JSON; owned; NULL: not read yet */
-    size_t selector_len;
 };
 
 struct esdb_subscription {
     esdb *db;
     char name[FMT_STREAM_ID_MAX + 1];
     char stream[FMT_STREAM_NAME_MAX + 1]; /* where its states are */
-    size_t name_len;
-    uint32_t part;   /* 0: whole */
-    uint32_t member; /* its lock byte; 0: not a member of a group */
+    uint32_t part;                        /* 0: whole */
+    uint32_t member;                      /* its lock byte; 0: not a member of a group */
     struct es_sub_state state;
     struct es_sub_record record;
     uint64_t looked_until; /* no user's event lies between state.position and this */
@@ -117,11 +115,7 @@ struct es_sub_change {
 };
 
 static inline struct esdb_text es_sub_name(const esdb_subscription *s) {
-    return (struct esdb_text){s->name, s->name_len};
-}
-
-static inline struct esdb_text es_sub_selector(const esdb_subscription *s) {
-    return (struct esdb_text){s->record.selector, s->record.selector_len};
+    return fmt_text(s->name);
 }
 
 /* Returns whether the handle is that of a partitioned subscription as a whole. */
@@ -176,10 +170,10 @@ int es_sub_restate(esdb_subscription *s, struct esdb_error *err);
 void es_subs_restate(esdb *db);
 /* Writes one event that follows the known state; `record`: to be repeated in it. It and `change` may be NULL.
  * ES_SUB_OVERTAKEN: the state is not changed. */
-int es_sub_write_state(esdb_subscription *s, struct es_sub_state *next, struct es_sub_record *record,
+int es_sub_write_state(esdb_subscription *s, struct es_sub_state *next, const struct es_sub_record *record,
                        const struct es_sub_change *change, struct esdb_error *err);
 /* Returns the record if it is due to be repeated, which lets compaction remove earlier events (compact_system_streams.h); otherwise NULL. */
-struct es_sub_record *es_sub_wanted_again(const esdb_subscription *s, struct es_sub_record *record);
+const struct es_sub_record *es_sub_wanted_again(const esdb_subscription *s);
 
 /* Returns the default state for the next event. A holder's first event is its claim. */
 struct es_sub_state es_sub_follow_up(const esdb_subscription *s, enum es_sub_kind kind);
@@ -189,10 +183,9 @@ void es_sub_put_claim(struct es_sub_state *next);
 void es_sub_apply(const struct es_sub_change *c, struct es_sub_state *next);
 void es_sub_add_counts(struct esdb_subscription_counts *sum, const struct esdb_subscription_counts *more);
 
-/* The checkpoint is a bookmark, which needs no history. The holder notes up to where it has looked for removals, and
- * whether it has warned of one; the next state records that. */
+/* The checkpoint is a bookmark, which needs no history. Returns up to where the holder has looked for removals. It
+ * notes that in `checked` and `has_warned`, which the next state records. */
 uint64_t es_sub_checked(const esdb_subscription *s);
-void es_sub_note_checked(esdb_subscription *s, uint64_t checked, bool has_warned);
 
 /* Applies the change. ESDB_EUNAVAILABLE: too many conflicts, or the subscription was taken over. */
 int es_sub_carry_out(esdb_subscription *s, const struct es_sub_change *c, struct esdb_error *err);

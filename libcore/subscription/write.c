@@ -5,7 +5,7 @@
 #include "libcore/os/calls.h"
 #include "libcore/subscription/subscription.h"
 
-int es_sub_write_state(esdb_subscription *s, struct es_sub_state *next, struct es_sub_record *record,
+int es_sub_write_state(esdb_subscription *s, struct es_sub_state *next, const struct es_sub_record *record,
                        const struct es_sub_change *change, struct esdb_error *err) {
     uint64_t version = (uint64_t)(s->state.version + 1);
     struct es_buffer data = {0};
@@ -16,8 +16,6 @@ int es_sub_write_state(esdb_subscription *s, struct es_sub_state *next, struct e
     if (rc < 0)
         return es_fail(err, rc, "%s", s->name);
     esdb_batch_clear(s->batch);
-    if (record)
-        record->version = version;
     next->record = record ? version : s->record.version;
     es_sub_encode(&data, next, record, change);
     rc = es_system_add_next(s->batch, fmt_text(s->stream), s->state.version, es_sub_type(next->kind), &data, err);
@@ -31,34 +29,24 @@ int es_sub_write_state(esdb_subscription *s, struct es_sub_state *next, struct e
     next->version = (int64_t)version;
     next->saved_us = receipt.epoch_us;
     s->state = *next;
+    s->record.version = next->record;
     return 0;
 }
 
 int es_sub_restate(esdb_subscription *s, struct esdb_error *err) {
     struct es_sub_state next = s->state;
-    struct es_sub_record record = s->record;
     if (next.kind == ES_SUB_DROPPED) /* do not repeat the positions */
         next.kind = ES_SUB_CHECKPOINT;
-    int rc = es_sub_write_state(s, &next, &record, &(struct es_sub_change){.restates = true}, err);
-    if (rc == 0)
-        s->record.version = record.version;
-    return rc;
+    return es_sub_write_state(s, &next, &s->record, &(struct es_sub_change){.restates = true}, err);
 }
 
-struct es_sub_record *es_sub_wanted_again(const esdb_subscription *s, struct es_sub_record *record) {
-    bool due =
-        s->part == 0 && s->record.selector && s->state.version + 1 >= (int64_t)s->record.version + ES_SUB_RESTATE;
-    *record = s->record;
-    return due ? record : NULL;
+const struct es_sub_record *es_sub_wanted_again(const esdb_subscription *s) {
+    bool due = s->part == 0 && s->state.version + 1 >= (int64_t)s->record.version + ES_SUB_RESTATE;
+    return due ? &s->record : NULL;
 }
 
 uint64_t es_sub_checked(const esdb_subscription *s) {
     return s->checked > s->state.checked ? s->checked : s->state.checked;
-}
-
-void es_sub_note_checked(esdb_subscription *s, uint64_t checked, bool has_warned) {
-    s->checked = checked;
-    s->has_warned |= has_warned;
 }
 
 void es_sub_put_claim(struct es_sub_state *next) {
@@ -98,26 +86,20 @@ void es_sub_apply(const struct es_sub_change *c, struct es_sub_state *next) {
 /* Its partitions have the holders, and only they go forwards. */
 static int try_divided(esdb_subscription *s, const struct es_sub_change *c, struct esdb_error *err) {
     struct es_sub_state next = es_sub_follow_up(s, c->kind);
-    struct es_sub_record record = c->record ? *c->record : s->record;
     es_sub_apply(c, &next);
     if (!c->moves)
         next.position = s->state.position;
     next.epoch += c->deposes;
     next.host[0] = '\0';
-    return es_sub_write_state(s, &next, c->record ? &record : NULL, c, err);
+    return es_sub_write_state(s, &next, c->record, c, err);
 }
 
 static int try_change(esdb_subscription *s, const struct es_sub_change *c, struct esdb_error *err) {
     struct es_sub_state next = es_sub_follow_up(s, c->kind);
-    struct es_sub_record record, *again = es_sub_wanted_again(s, &record);
     bool claims = s->held && !s->claimed;
     int rc = claims ? es_sub_lease_wait(s, 0, err) : 0; /* another process may have written in between */
     if (rc < 0)
         return rc;
-    if (c->record) {
-        record = *c->record;
-        again = &record;
-    }
     es_sub_apply(c, &next);
     if (c->deposes) {
         next.epoch += !claims;
@@ -125,15 +107,13 @@ static int try_change(esdb_subscription *s, const struct es_sub_change *c, struc
     }
     if (c->more)
         es_sub_add_counts(&next.counts, c->more);
-    rc = es_sub_write_state(s, &next, again, c, err);
+    rc = es_sub_write_state(s, &next, c->record ? c->record : es_sub_wanted_again(s), c, err);
     s->leased = s->leases && rc >= 0;
     if (rc != 0)
         return rc;
     s->claimed |= s->held;
     s->checked = 0;
     s->has_warned = false;
-    if (again && !c->record)
-        s->record.version = record.version;
     return 0;
 }
 

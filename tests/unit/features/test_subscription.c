@@ -152,7 +152,6 @@ static void a_state_comes_back_as_it_was(void **state) {
         struct es_sub_record read;
         struct es_buffer data = {0};
         memset(s.host, 'h', sizeof s.host - 1); /* the longest */
-        record.selector_len = 2;
         struct es_sub_change drop = {.kind = ES_SUB_DROPPED, .dropped = (const uint64_t[]){1, 2}, .dropped_count = 2};
         es_sub_encode(&data, &s, &record, &drop);
         assert_int_equal(es_buffer_check(&data), 0);
