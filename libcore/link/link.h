@@ -53,6 +53,7 @@ struct esdb_link {
     char *texts;                     /* of the record; owned */
     esdb_selector *selector;         /* owned; NULL: the link does not exist */
     struct es_buffer wheres, select; /* of esdb_link_narrow() */
+    uint64_t removals; /* how often its copier has found that retention had removed events before they were read */
 };
 
 static inline bool es_link_exists(const esdb_link *l) {

@@ -20,12 +20,6 @@
 #define SPEED_MS 1000u        /* the speed is measured over this time */
 #define OUTDATED 1            /* result: something was erased, so the events that were read must be read again */
 
-/* The note of an event in jq is its id, type, origin, schema version and large numbers, followed by this. */
-struct pending {
-    uint64_t position, epoch_us;
-    size_t id_len, type_len, origin_len, version_len, numbers_len;
-};
-
 struct es_link_copier {
     esdb_link *link;
     struct es_link_watch *watch;
@@ -33,7 +27,6 @@ struct es_link_copier {
     struct es_jq_queue jq; /* each batch ends with an entry without a line, at the position of the cursor after it */
     struct es_buffer program, scratch;
     struct esdb_error bad; /* code != 0: reading pauses at a report of the cursor, at position `offset` */
-    bool was_overtaken;    /* see es_link_copier_was_overtaken() */
     uint64_t erasures;     /* of the watch, when the oldest unsaved event was read */
 
     esdb_batch *frame;              /* owned */
@@ -96,32 +89,33 @@ static bool is_due(const struct es_link_copier *c) {
 
 /* ---- the answers of jq ---- */
 
+/* The note of an event in jq is the texts of its es_link_source, followed by that structure, of which the lengths count. */
 static void put_note(struct es_buffer *b, const struct esdb_event *e) {
-    struct esdb_text version = es_link_schema_version(e->metadata);
-    struct pending p = {e->position, e->epoch_us, e->event_id.len, e->event_type.len, 0, version.len, 0};
-    es_buffer_add_text(b, e->event_id);
-    es_buffer_add_text(b, e->event_type);
+    struct es_link_source s = {.position = e->position,
+                               .epoch_us = e->epoch_us,
+                               .event_id = e->event_id,
+                               .event_type = e->event_type,
+                               .schema_version = es_link_schema_version(e->metadata)};
+    es_buffer_add_text(b, s.event_id);
+    es_buffer_add_text(b, s.event_type);
+    es_buffer_add_text(b, s.schema_version);
     size_t begin = b->len;
     es_link_put_origin(b, e);
-    p.origin_len = b->len - begin;
-    es_buffer_add_text(b, version);
-    begin = b->len;
+    s.origin.len = b->len - begin;
     es_large_numbers_note(e, b);
-    p.numbers_len = b->len - begin;
-    es_buffer_add(b, &p, sizeof p);
+    s.large_numbers.len = b->len - begin - s.origin.len;
+    es_buffer_add(b, &s, sizeof s);
 }
 
 static struct es_link_source source_of(struct esdb_text note) {
-    struct pending p;
-    memcpy(&p, note.at + note.len - sizeof p, sizeof p);
-    const char *origin = note.at + p.id_len + p.type_len, *version = origin + p.origin_len;
-    return (struct es_link_source){.position = p.position,
-                                   .epoch_us = p.epoch_us,
-                                   .event_id = {note.at, p.id_len},
-                                   .event_type = {note.at + p.id_len, p.type_len},
-                                   .origin = {origin, p.origin_len},
-                                   .schema_version = {version, p.version_len},
-                                   .large_numbers = {version + p.version_len, p.numbers_len}};
+    struct es_link_source s;
+    memcpy(&s, note.at + note.len - sizeof s, sizeof s);
+    s.event_id.at = note.at;
+    s.event_type.at = s.event_id.at + s.event_id.len;
+    s.schema_version.at = s.event_type.at + s.event_type.len;
+    s.origin.at = s.schema_version.at + s.schema_version.len;
+    s.large_numbers.at = s.origin.at + s.origin.len;
+    return s;
 }
 
 /* Records the outcome for one event. */
@@ -195,7 +189,7 @@ static int skip_removed(struct es_link_copier *c, struct esdb_error *err) {
     c->bad.code = 0;
     c->next.next_skip++;
     c->next.checked = es_cursor_checked(c->cursor);
-    c->was_overtaken = true;
+    c->link->removals++;
     return 0;
 }
 
@@ -290,12 +284,6 @@ int es_link_copier_step(struct es_link_copier *c, struct esdb_error *err) {
 
 uint64_t es_link_copier_position(const struct es_link_copier *c) {
     return c->next.position;
-}
-
-bool es_link_copier_was_overtaken(struct es_link_copier *c) {
-    bool was = c->was_overtaken;
-    c->was_overtaken = false;
-    return was;
 }
 
 /* ---- beginning and end ---- */

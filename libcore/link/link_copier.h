@@ -25,9 +25,6 @@ int es_link_copier_step(struct es_link_copier *c, struct esdb_error *err);
 /* Returns the position before which everything was processed. */
 uint64_t es_link_copier_position(const struct es_link_copier *c);
 
-/* Returns whether retention has removed events before they were read, since the last call. */
-bool es_link_copier_was_overtaken(struct es_link_copier *c);
-
 /* Saves the progress that was not due yet, and gives up the lease. */
 int es_link_copier_finish(struct es_link_copier *c, struct esdb_error *err);
 

@@ -103,7 +103,7 @@ static bool is_postponed(struct runner *r, struct slot *s) {
 
 static int step(struct runner *r, struct slot *s, struct esdb_error *err) {
     const struct es_link_checkpoint *c = &s->link->checkpoint;
-    uint64_t copies = c->next_copy, skips = c->next_skip;
+    uint64_t copies = c->next_copy, skips = c->next_skip, removals = s->link->removals;
     struct esdb_span span = {.op = "link", .store = r->db->path, .name = fmt_text(s->name)};
     uint64_t end;
     if (esdb_telemetry_is_on() && esdb_end_position(r->db, &end, NULL) == 0 && es_link_copier_position(s->copier) < end)
@@ -111,7 +111,7 @@ static int step(struct runner *r, struct slot *s, struct esdb_error *err) {
     int rc = es_link_copier_step(s->copier, err);
     r->copied += c->next_copy - copies;
     s->skips += c->next_skip - skips;
-    s->was_overtaken |= es_link_copier_was_overtaken(s->copier);
+    s->was_overtaken |= s->link->removals > removals;
     if (span.id == 0 && (rc < 0 || c->next_copy != copies || c->next_skip != skips))
         esdb_span_start(&span);
     return esdb_span_end(
