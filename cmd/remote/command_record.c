@@ -21,12 +21,6 @@ void cmd_add_option(struct es_buffer *request, const char *name, const char *val
     add_pair(request, RUN_OPTION, fmt_text(name), value);
 }
 
-const char *cmd_record_action(void) {
-    const struct cmd_args *args = cmd_command_line()->args;
-
-    return args->count > 0 ? args->operands[0] : "";
-}
-
 void cmd_record_write(struct es_buffer *request, const char *without) {
     const struct cmd_command_line *line = cmd_command_line();
 

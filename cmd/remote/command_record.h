@@ -5,8 +5,6 @@
 #include "cmd/process/process.h"
 #include "serve/wire/run_protocol.h"
 
-const char *cmd_record_action(void); /* the first operand, or "" */
-
 /* Adds the options and operands as packets, except for the option `without` (may be NULL). */
 void cmd_record_write(struct es_buffer *request, const char *without);
 

@@ -9,12 +9,6 @@
 #define REREAD_S 5 /* another process may replace the token in its file */
 #define TOKEN_CHARACTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_.~"
 
-static struct cmd_credentials current;
-
-const struct cmd_credentials *cmd_credentials(void) {
-    return &current;
-}
-
 bool cmd_credentials_need_id(void) {
     return !cmd_config_store_file("ESDB_TOKEN_FILE") && cmd_config_store_file("ESDB_KEY_FILE");
 }
@@ -38,23 +32,23 @@ static int read_token(const char *path, char **out, struct esdb_error *err) {
     return 0;
 }
 
-int cmd_credentials_refresh(const unsigned char store_id[16], struct esdb_error *err) {
+int cmd_credentials_refresh(struct cmd_credentials *current, const unsigned char store_id[16], struct esdb_error *err) {
     const char *token_file = cmd_config_store_file("ESDB_TOKEN_FILE");
     uint64_t now = es_clock_us() / 1000000, expires = now + 2 * REREAD_S;
     char *token;
     int rc;
 
-    if (now < current.renew_s || (!token_file && !cmd_credentials_need_id()))
+    if (now < current->renew_s || (!token_file && !cmd_credentials_need_id()))
         return 0;
     *err = (struct esdb_error){0};
     rc = token_file
              ? read_token(token_file, &token, err)
              : esdb_token_for_store(cmd_config_store_file("ESDB_KEY_FILE"), store_id, NULL, 0, &token, &expires, err);
     if (rc != 0)
-        return token_file && current.token ? 0 : rc; /* a pipe can be read only once, and a file may be half written */
-    current.generation += !current.token || strcmp(current.token, token) != 0;
-    current.renew_s = expires > now + 2 ? now + (expires - now) / 2 : now + 1;
-    free(current.token);
-    current.token = token;
+        return token_file && current->token ? 0 : rc; /* a pipe can be read only once, and a file may be half written */
+    current->generation += !current->token || strcmp(current->token, token) != 0;
+    current->renew_s = expires > now + 2 ? now + (expires - now) / 2 : now + 1;
+    free(current->token);
+    current->token = token;
     return 0;
 }

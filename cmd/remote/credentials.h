@@ -4,18 +4,17 @@
 
 #include "cmd/process/process.h"
 
+/* All zero at first. */
 struct cmd_credentials {
     char *token;         /* NULL: none */
     unsigned generation; /* counts the tokens so far */
     uint64_t renew_s;    /* since 1970 */
 };
 
-const struct cmd_credentials *cmd_credentials(void);
-
 /* Returns whether the next function needs the store's id. */
 bool cmd_credentials_need_id(void);
 
 /* Gets a token if there is none yet, or a new one is due. 0 or a code; replaces *err. */
-int cmd_credentials_refresh(const unsigned char store_id[16], struct esdb_error *err);
+int cmd_credentials_refresh(struct cmd_credentials *current, const unsigned char store_id[16], struct esdb_error *err);
 
 #endif

@@ -228,6 +228,7 @@ static int finish(struct cmd_connection *c, int rc, struct esdb_error *err) {
 /* ---- identity and token ---- */
 
 static unsigned char store_id[16];
+static struct cmd_credentials credentials;
 
 /* A token names the store's id, and several addresses must be those of one store. */
 static int identify(struct cmd_connection *c, struct esdb_error *err) {
@@ -254,8 +255,8 @@ static int identify(struct cmd_connection *c, struct esdb_error *err) {
 unsigned cmd_token_generation(void) {
     struct esdb_error err;
 
-    cmd_credentials_refresh(store_id, &err); /* the next request reports a failure */
-    return cmd_credentials()->generation;
+    cmd_credentials_refresh(&credentials, store_id, &err); /* the next request reports a failure */
+    return credentials.generation;
 }
 
 int cmd_request_begin(struct cmd_connection *c, const char *target, struct esdb_text body, uint64_t silence_ms,
@@ -263,8 +264,8 @@ int cmd_request_begin(struct cmd_connection *c, const char *target, struct esdb_
     int rc = identify(c, err);
 
     if (rc == 0)
-        rc = cmd_credentials_refresh(store_id, err);
-    return rc != 0 ? rc : send_request(c, target, body, cmd_credentials()->token, silence_ms, err);
+        rc = cmd_credentials_refresh(&credentials, store_id, err);
+    return rc != 0 ? rc : send_request(c, target, body, credentials.token, silence_ms, err);
 }
 
 int cmd_request(struct cmd_connection *c, const char *target, struct esdb_text body, uint64_t silence_ms,

@@ -212,7 +212,9 @@ bool cmd_can_run_remotely(void) {
 
 /* Only the state of a snapshot comes from standard input. Returns 0, or an exit status after a message. */
 static int add_input(struct es_buffer *request) {
-    bool saves = strcmp(cmd_tool_name(), "esdb-snapshot") == 0 && strcmp(cmd_record_action(), "save") == 0;
+    const struct cmd_args *args = cmd_command_line()->args;
+    bool saves =
+        strcmp(cmd_tool_name(), "esdb-snapshot") == 0 && args->count > 0 && strcmp(args->operands[0], "save") == 0;
     struct sv_packets input = {0};
     ssize_t n = saves;
 

@@ -82,12 +82,8 @@ int cmd_tail_remote(struct tail *t);
 int cmd_tail_follow(esdb *db, struct tail *t);
 int cmd_tail_named(esdb *db, struct tail *t);
 
-/* Passes the events of the cursor to the command. Progress is not saved, and failures are reported. Returns an exit
- * status. */
-int cmd_tail_exec(esdb *db, struct tail *t, esdb_cursor *cursor);
-
-/* As es_follower_run_commands(); for a served tool, its client runs the commands. */
-int cmd_tail_run_commands(struct tail *t, struct es_follower *f);
+/* As es_follower_run_commands(); for a served tool, its client runs the commands (tail_served.c). */
+int cmd_tail_run_commands(const struct tail *t, struct es_follower *f);
 
 /* Follows the subscription with --ack stdin or --pull. Returns whether standard input has ended. */
 bool cmd_tail_read_answers(const struct tail *t, struct es_follower *f);

@@ -1,5 +1,5 @@
-/* tail_calls.h: esdb-tail --exec on a store at an address. The served tool is the consumer: it decides on order, retries,
- * parking and checkpoints. The client runs the commands, and calls it through its control pipe.
+/* tail_calls.h: esdb-tail --exec on a store at an address. The served tool (tail_served.c) is the consumer: it decides
+ * on order, retries, parking and checkpoints. The client runs the commands, and calls it through its control pipe.
  *
  * Each call is a packet with a record. Only CALL_TAKE and CALL_ASK are answered, so outcomes travel with the next of them. */
 #ifndef CMD_TAIL_CALLS_H
@@ -20,9 +20,6 @@ enum cmd_call {
  * RUN_STATE: 1 if it answers a call and 0 if it is news, enum cmd_call_state, the number of events parked, the
  * milliseconds after which taking is worth another try, es_follower_count_erasures(). */
 enum cmd_call_state { CALLS_GO_ON, CALLS_FINISHED, CALLS_STOP };
-
-/* In the served tool (tail_served.c): answers calls until the client quits. Returns the status of its commands. */
-int cmd_tail_answer_calls(const struct tail *t, struct es_follower *f);
 
 /* In the client (tail_caller.c): runs commands until the served tool is finished. `take`: gets all packets that are not
  * about calls. Returns 0, or the result of cmd_run_next() if the run is over. */

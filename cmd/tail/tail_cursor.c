@@ -84,7 +84,7 @@ static int open_regular(const char *path, int flags) {
 
 static int report_file(const char *path, int error) {
     cmd_message("%s: %s", path, error == ENXIO ? "is not a regular file" : strerror(error));
-    return 1;
+    return ES_EXIT_SYSTEM;
 }
 
 int cmd_tail_cursor_read(const char *path, char text[TAIL_CURSOR_ROOM], bool *found) {

@@ -22,21 +22,16 @@ static void get_stuck(struct tail *t, esdb *db, esdb_cursor *cursor, int rc) {
     cmd_message("%s: not advanced past %s", t->cursor_file, rc == ESDB_EINVALID ? "that event" : "the damage");
 }
 
-/* Failures of --select are summed up at the end. A follower may never get there, so it names the first one at once. */
-static void tell_failed_select(struct tail *t, const struct esdb_error *err) {
-    if (!t->has_failed_select && !t->until_end)
-        cmd_message("%s", err->text);
-    t->has_failed_select = true;
-}
-
 /* Handles a report or an error of the cursor. Returns true if reading continues after it. */
 static bool go_on(struct tail *t, esdb *db, esdb_cursor *cursor, int rc, struct esdb_error *err) {
     if (rc != ESDB_ESELECT || !t->has_failed_select) {
         cmd_print_flush(cmd_stdout());
         cmd_out_flush(cmd_stdout());
     }
-    if (rc == ESDB_ESELECT) {
-        tell_failed_select(t, err);
+    if (rc == ESDB_ESELECT) { /* summed up at the end; a follower may never get there, so it names the first at once */
+        if (!t->has_failed_select && !t->until_end)
+            cmd_message("%s", err->text);
+        t->has_failed_select = true;
     } else if (rc == ESDB_EINCOMPLETE && t->has_cursor) {
         cmd_message("%s: %s", t->cursor_file ? t->cursor_file : cmd_store_label(db), err->text);
         t->status = t->status != 0 ? t->status : esdb_exit_status(rc);
@@ -199,6 +194,34 @@ static void follow(struct tail *t, esdb *db, esdb_cursor *cursor) {
     keep_cursor(t, db, cursor);
 }
 
+static void check_link(void *context, int *timeout_ms) {
+    (void)context, (void)timeout_ms;
+    cmd_link_watch();
+}
+
+/* Passes the events to the command. Progress is not saved, and failures are reported. Returns an exit status. */
+static int execute(struct tail *t, esdb *db, esdb_cursor *cursor) {
+    t->o.cursor = cursor;
+    t->o.consume.once = t->until_end;
+    t->o.consume.save_events = UINT64_MAX;
+    t->o.hooks.alive = check_link;
+
+    struct es_follower *f = es_follower_open(db, &t->o);
+
+    if (!f)
+        return cmd_report(-ENOMEM, NULL);
+
+    int status = es_follower_state(f).failure == 0 ? cmd_tail_run_commands(t, f) : 0;
+    struct es_follower_state end = es_follower_state(f);
+
+    if (status == 0)
+        status = cmd_report(end.failure, end.err);
+    if (status == 0)
+        status = end.parked > 0 ? ES_EXIT_EVENTS_FAILED : esdb_exit_status(end.passed_code);
+    es_follower_close(f);
+    return status;
+}
+
 /* Sets the range of the query: its beginning and, with --until-end, its end. 0 or a code. *missing: the exit status if
  * a stream does not exist. */
 static int find_range(struct tail *t, esdb *db, int *missing, struct esdb_error *err) {
@@ -228,12 +251,6 @@ static int find_range(struct tail *t, esdb *db, int *missing, struct esdb_error 
     return 0;
 }
 
-static int open_cursor(struct tail *t, esdb *db, esdb_cursor **out, struct esdb_error *err) {
-    if (!t->has_cursor && t->has_from && t->from.is_position)
-        cmd_warn_of_removals(db, &t->q);
-    return esdb_cursor_resume(db, &t->q, t->has_cursor ? &t->saved : NULL, 0, out, err);
-}
-
 int cmd_tail_follow(esdb *db, struct tail *t) {
     struct esdb_error err = {0};
     esdb_cursor *cursor;
@@ -242,12 +259,16 @@ int cmd_tail_follow(esdb *db, struct tail *t) {
     if ((t->cursor_file || cmd_is_served()) &&
         (status = cmd_tail_cursor_load(db, t->cursor_file, &t->has_cursor, &t->saved)) != 0)
         return status;
-    if ((rc = find_range(t, db, &missing, &err)) != 0 || (rc = open_cursor(t, db, &cursor, &err)) != 0)
+    if ((rc = find_range(t, db, &missing, &err)) != 0)
+        return cmd_report(rc, &err);
+    if (!t->has_cursor && t->has_from && t->from.is_position)
+        cmd_warn_of_removals(db, &t->q);
+    if ((rc = esdb_cursor_resume(db, &t->q, t->has_cursor ? &t->saved : NULL, 0, &cursor, &err)) != 0)
         return cmd_report(rc, &err);
     if (!t->executes)
         follow(t, db, cursor);
     else
-        t->status = cmd_tail_exec(db, t, cursor);
+        t->status = execute(t, db, cursor);
     status = cmd_report_select(cursor);
     if (t->status == 0)
         t->status = status;

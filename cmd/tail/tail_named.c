@@ -66,10 +66,9 @@ static bool is_blocked(int timeout_ms) {
 
 static void print_all(struct es_follower *f) {
     es_follower_print(f, &(struct es_printer){print, count_unwritten, is_blocked});
-    if (esdb_exit_status(es_follower_state(f).failure) ==
-        ES_EXIT_INCOMPLETE) { /* the reader is too slow for the rest */
+    if (esdb_exit_status(es_follower_state(f).failure) == ES_EXIT_INCOMPLETE) {
         cmd_print_flush(cmd_stdout());
-        cmd_stdout()->len = 0;
+        cmd_stdout()->len = 0; /* the reader is too slow for the rest */
     }
 }
 

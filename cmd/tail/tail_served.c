@@ -132,10 +132,12 @@ static void wait_for_call(struct serving *s) {
         send_state(s, false);
 }
 
-int cmd_tail_answer_calls(const struct tail *t, struct es_follower *f) {
+int cmd_tail_run_commands(const struct tail *t, struct es_follower *f) {
     struct serving s = {.t = t, .f = f, .news_fd = -1, .bookmarked = UINT64_MAX};
     struct sv_packet call;
 
+    if (!cmd_is_served())
+        return es_follower_run_commands(f);
     cmd_served_send(RUN_CALLS, fmt_text(""));
     while (!s.has_quit)
         if (cmd_served_receive(&call, false))
