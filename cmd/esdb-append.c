@@ -72,21 +72,20 @@ struct parsed {
     struct es_append_request request;
     struct esdb_import_expectation *expectations; /* owned */
     struct cmd_event_options event;
-    bool create, check;
 };
 
-static void parse_expect(struct parsed *p, const struct cmd_args *args) {
+static void parse_expect(struct parsed *p, const struct cmd_given *g) {
     struct esdb_import_options *o = &p->request.import;
     struct esdb_import_expectation x;
     struct esdb_error err = {0};
 
-    cmd_check_argument(args, es_parse_expectation(args->value, &x, &err), &err);
+    cmd_check_argument(g, es_parse_expectation(g->value, &x, &err), &err);
     for (size_t i = 0; i < o->expectation_count; i++) {
         if (!fmt_text_equal(p->expectations[i].stream_id, x.stream_id))
             continue;
         if (!x.stream_id.at)
-            cmd_usage_error("%s without STREAM= is given twice", args->option);
-        cmd_usage_error("%s: %.*s is given twice", args->option, (int)x.stream_id.len, x.stream_id.at);
+            cmd_usage_error("%s without STREAM= is given twice", g->option);
+        cmd_usage_error("%s: %.*s is given twice", g->option, (int)x.stream_id.len, x.stream_id.at);
     }
     p->expectations = cmd_grow(p->expectations, (o->expectation_count + 1) * sizeof *p->expectations);
     p->expectations[o->expectation_count++] = x;
@@ -105,28 +104,16 @@ static void find_source_event(struct esdb_import_options *o) {
     o->correlation_id = fmt_text(getenv("ESDB_CORRELATION_ID"));
 }
 
-static void parse_option(struct parsed *p, const struct cmd_args *args, int id) {
-    struct esdb_import_options *o = &p->request.import;
+static void parse_option(struct parsed *p, const struct cmd_given *g) {
     struct esdb_error err = {0};
-    int rc = es_append_take(&p->request, id, args->value, &err);
+    int rc = es_append_take(&p->request, g->row->id, g->value, &err);
 
     if (rc != ESDB_END)
-        cmd_check_argument(args, rc, &err);
-    if (id == OPT_TIMEOUT && p->request.timeout_ms > 3600000)
-        cmd_usage_error("%s: at most 1 hour", args->option);
-    o->preserve |= id == OPT_PRESERVE;
-    o->system |= id == OPT_SYSTEM;
-    p->create |= id == OPT_CREATE;
-    p->check |= id == OPT_CHECK;
-    p->append.quiet |= id == 'q';
-    if (id == 'e') {
-        parse_expect(p, args);
-    } else if (id == OPT_RESUME) {
-        o->resume = args->value;
-    } else if (id == OPT_SEEN) {
-        p->append.seen = cmd_grow(p->append.seen, (p->append.seen_count + 1) * sizeof *p->append.seen);
-        p->append.seen[p->append.seen_count++] = args->value;
-    }
+        cmd_check_argument(g, rc, &err);
+    if (g->row->id == OPT_TIMEOUT && p->request.timeout_ms > 3600000)
+        cmd_usage_error("%s: at most 1 hour", g->option);
+    if (g->row->id == 'e')
+        parse_expect(p, g);
 }
 
 /* Checks the options of an event from arguments, which replaces the input. */
@@ -181,11 +168,18 @@ static void check(struct parsed *p) {
 
 static void parse(struct parsed *p, struct cmd_args *args) {
     struct esdb_import_options *o = &p->request.import;
-    int id;
 
-    while ((id = cmd_next_option(args)) != 0)
-        if (!cmd_event_option(&p->event, args, id))
-            parse_option(p, args, id);
+    for (const struct cmd_given *g = cmd_command_line()->given; g; g = g->next)
+        if (!cmd_event_option(&p->event, g))
+            parse_option(p, g);
+    for (const struct cmd_given *g = cmd_first("seen"); g; g = cmd_next(g)) {
+        p->append.seen = cmd_grow(p->append.seen, (p->append.seen_count + 1) * sizeof *p->append.seen);
+        p->append.seen[p->append.seen_count++] = g->value;
+    }
+    o->preserve = cmd_has("preserve");
+    o->system = cmd_has("system");
+    o->resume = cmd_text("resume");
+    p->append.quiet = cmd_has("quiet");
     if (args->count > 1)
         cmd_usage_error(access(args->operands[args->count - 1], R_OK) == 0
                             ? "too many arguments; to import a file, redirect it: esdb-append STREAM <FILE"
@@ -219,14 +213,14 @@ static int open_store(const struct parsed *p, esdb **out) {
 
     *out = NULL;
     if (cmd_store_is_remote()) {
-        if (p->create)
+        if (cmd_has("create"))
             cmd_usage_error("--create cannot be used with an address: a server creates no stores");
-        cmd_remote_store_open(p->request.has_timeout ? p->request.timeout_ms : CMD_RETRY_MS, p->check);
+        cmd_remote_store_open(p->request.has_timeout ? p->request.timeout_ms : CMD_RETRY_MS, cmd_has("check"));
         return 0;
     }
-    if ((status = open_directory(p->create, out)) != 0)
+    if ((status = open_directory(cmd_has("create"), out)) != 0)
         return status;
-    esdb_set_checking(*out, p->check);
+    esdb_set_checking(*out, cmd_has("check"));
     if (p->request.has_timeout)
         esdb_set_lock_timeout(*out, (int)p->request.timeout_ms);
     return 0;

@@ -5,39 +5,26 @@
 #include "cmd/select/archive_option.h"
 #include "format/system_streams.h"
 
-enum {
-    OPT_FROM = 256,
-    OPT_TO,
-    OPT_VERSIONS,
-    OPT_COUNT,
-    OPT_EXIT_STATUS,
-    OPT_ARCHIVE,
-    OPT_INTO,
-    OPT_NEW_TIMES,
-    OPT_ERASURES,
-    OPT_JSON
-};
-
 static const struct es_option options[] = {
-    {0, "archive", "WHERE", "a directory, exec:CMD or file:URL; default: STORE/archive", .id = OPT_ARCHIVE},
-    {'q', "quiet", NULL, "verify, restore, delete: print nothing", .id = 'q'},
-    {0, "json", NULL, "print JSON objects, one per line, even on a terminal", .id = OPT_JSON},
+    {0, "archive", "WHERE", .help = "a directory, exec:CMD or file:URL; default: STORE/archive"},
+    {'q', "quiet", NULL, "verify, restore, delete: print nothing", .actions = "verify, restore and delete"},
+    {0, "json", NULL, .help = "print JSON objects, one per line, even on a terminal"},
     {0},
 };
 static const struct es_option restore_options[] = {
-    {0, "into", "STREAM", "restore into this stream instead of the original one", .id = OPT_INTO},
-    {0, "new-times", NULL, "use the current time; required if the store has newer events", .id = OPT_NEW_TIMES},
-    {0, "erasures", "STORE", "skip events that STORE, the archives' own store, has erased", .id = OPT_ERASURES},
+    {0, "into", "STREAM", "restore into this stream instead of the original one", .actions = "restore"},
+    {0, "new-times", NULL, "use the current time; required if the store has newer events", .actions = "restore"},
+    {0, "erasures", "STORE", "skip events that STORE, the archives' own store, has erased", .actions = "restore"},
     {0},
 };
 static const struct es_option read_options[] = {
-    {0, "from", "POSITION", "from this position on", .id = OPT_FROM},
-    {0, "to", "POSITION", "up to this position, inclusive", .id = OPT_TO},
-    {0, "versions", "A..B", "only these versions of each stream, inclusive; A.., ..B, N", .id = OPT_VERSIONS},
-    {'n', "limit", "N", "print at most N events", .id = 'n'},
-    {'r', "reverse", NULL, "newest first", .id = 'r'},
-    {0, "count", NULL, "print the number of events only", .id = OPT_COUNT},
-    {0, "exit-status", NULL, "exit with status 4 if nothing matched", .id = OPT_EXIT_STATUS},
+    {0, "from", "POSITION", "from this position on", .actions = "read"},
+    {0, "to", "POSITION", "up to this position, inclusive", .actions = "read"},
+    {0, "versions", "A..B", "only these versions of each stream, inclusive; A.., ..B, N", .actions = "read"},
+    {'n', "limit", "N", "print at most N events", .actions = "read"},
+    {'r', "reverse", NULL, "newest first", .actions = "read"},
+    {0, "count", NULL, "print the number of events only", .actions = "read"},
+    {0, "exit-status", NULL, "exit with status 4 if nothing matched", .actions = "read"},
     {0},
 };
 static const struct es_option_group groups[] = {{"Options", options},
@@ -87,19 +74,15 @@ static void check(struct cmd_archive_request *r, struct cmd_args *args) {
     r->action = (enum cmd_archive_action)CMD_FIND_ACTION(args, actions);
     int count = args->count - 1;
     const char *name = actions[r->action];
-    cmd_check_action_options(groups, name);
+    cmd_check_action_options(name);
     if (r->action != READ && cmd_output_given())
         cmd_usage_error("an output option can only be used with read, not with %s", name);
-    if (r->quiet && r->action != VERIFY && r->action != RESTORE && r->action != DELETE)
-        cmd_usage_error("-q can only be used with verify, restore and delete, not with %s", name);
     if (r->json && (r->action == READ || r->action == EXISTS || r->action == DELETE))
         cmd_usage_error("--json cannot be used with %s", name);
     if (r->action > VERIFY && count == 0)
         cmd_usage_error("%s: missing KEY", name);
     if (r->action > READ && cmd_selection_given(0))
         cmd_usage_error("%s takes KEYs and cannot be used with filters", name);
-    if (r->q.from_position > r->q.to_position)
-        cmd_usage_error("--from is after --to");
     if (r->count_only && cmd_output_given())
         cmd_usage_error("--count cannot be used with --output, --fields, --jq or -0");
     if (r->into && (r->into[0] == '\0' || fmt_is_system(fmt_text(r->into))))
@@ -108,46 +91,25 @@ static void check(struct cmd_archive_request *r, struct cmd_args *args) {
         cmd_select(&r->q, args->operands + 1, count);
 }
 
-static void take_read_option(struct cmd_archive_request *r, const struct cmd_args *args, int id) {
-    if (id == OPT_FROM)
-        r->q.from_position = cmd_position(args);
-    else if (id == OPT_TO)
-        r->q.to_position = cmd_position(args);
-    else if (id == OPT_VERSIONS)
-        cmd_versions(args, &r->q);
-    else if (id == 'n')
-        r->q.limit = cmd_number(args);
-    r->q.flags |= id == 'r' ? ESDB_REVERSE : 0;
-    r->count_only |= id == OPT_COUNT;
-    r->exit_status |= id == OPT_EXIT_STATUS;
-}
-
-static void parse(struct cmd_archive_request *r, struct cmd_args *args) {
-    int id;
-    esdb_query_init(&r->q);
-    while ((id = cmd_next_option(args)) != 0) {
-        take_read_option(r, args, id);
-        r->quiet |= id == 'q';
-        r->json |= id == OPT_JSON;
-        r->new_times |= id == OPT_NEW_TIMES;
-        if (id == OPT_ARCHIVE)
-            r->archive = cmd_archive_where(args);
-        else if (id == OPT_INTO)
-            r->into = args->value;
-        else if (id == OPT_ERASURES)
-            r->erasures = args->value;
-    }
-    check(r, args);
-}
-
 int main(int argc, char **argv) {
-    struct cmd_archive_request r = {0};
     struct cmd_args args;
     esdb_archive *a;
     esdb *db;
 
     cmd_begin(&tool, &args, argc, argv);
-    parse(&r, &args);
+    struct cmd_archive_request r = {
+        .archive = cmd_archive_where("archive"),
+        .into = cmd_text("into"),
+        .erasures = cmd_text("erasures"),
+        .new_times = cmd_has("new-times"),
+        .quiet = cmd_has("quiet"),
+        .json = cmd_has("json"),
+        .count_only = cmd_has("count"),
+        .exit_status = cmd_has("exit-status"),
+    };
+    esdb_query_init(&r.q);
+    cmd_take_ranges(&r.q);
+    check(&r, &args);
     r.json = r.json || !cmd_stdout()->terminal;
     if (r.action == PARSE_KEY)
         return cmd_finish(cmd_archive_parse_keys(&r, args.operands + 1, args.count - 1));

@@ -4,25 +4,22 @@
 
 #include "cmd/backup/backup_actions.h"
 #include "cmd/common/cmd.h"
-#include "cmd/options/action.h"
-
-enum { OPT_COPY = 256, OPT_NAME, OPT_VERIFY, OPT_JSON, OPT_TO, OPT_ERASURES, OPT_SALVAGE, OPT_COMPRESS };
 
 static const struct es_option options[] = {
-    {0, "copy", NULL, "copy all files instead of using hard links or reflinks", .id = OPT_COPY},
-    {'o', "tar", "FILE", "write a tar archive instead; - is standard output", .id = 'o'},
-    {0, "name", "NAME", "with --tar: the directory in the archive (default: that of the store)", .id = OPT_NAME},
+    {0, "copy", NULL, .help = "copy all files instead of using hard links or reflinks"},
+    {'o', "tar", "FILE", .help = "write a tar archive instead; - is standard output"},
+    {0, "name", "NAME", .help = "with --tar: the directory in the archive (default: that of the store)"},
     {0, "compress", "[CODEC]", "with --tar: compress it with zstd (default) or lz4, optionally with :LEVEL",
-     OPT_COMPRESS, .flags = ES_NEWER},
-    {0, "verify", NULL, "check a backup against its manifest", .id = OPT_VERIFY},
-    {'q', "quiet", NULL, "print no summary", .id = 'q'},
-    {0, "json", NULL, "print the summary as a JSON object", .id = OPT_JSON},
+     .flags = ES_NEWER},
+    {0, "verify", NULL, .help = "check a backup against its manifest"},
+    {'q', "quiet", NULL, .help = "print no summary"},
+    {0, "json", NULL, .help = "print the summary as a JSON object"},
     {0},
 };
 static const struct es_option restore_options[] = {
-    {0, "to", "WHEN", "restore up to a TIME, or up to the event at pos:N; default: everything", .id = OPT_TO},
-    {0, "erasures", "STORE", "reapply the erasures and revocations that STORE has recorded since", .id = OPT_ERASURES},
-    {0, "salvage", NULL, "recover the intact events of a damaged backup or store", OPT_SALVAGE, .flags = ES_NEWER},
+    {0, "to", "WHEN", .help = "restore up to a TIME, or up to the event at pos:N; default: everything"},
+    {0, "erasures", "STORE", .help = "reapply the erasures and revocations that STORE has recorded since"},
+    {0, "salvage", NULL, "recover the intact events of a damaged backup or store", .flags = ES_NEWER},
     {0},
 };
 static const struct es_option_group groups[] = {
@@ -59,7 +56,7 @@ static const struct cmd_tool tool = {
 
 /* The parsed command line. */
 struct request {
-    bool copy, verify, quiet, json, restore, has_to, salvage, compress, has_codec;
+    bool copy, verify, quiet, json, restore, has_to, salvage, compress;
     struct esdb_codec codec;
     const char *tar, *name;
     struct esdb_restore_options to;
@@ -167,24 +164,18 @@ static int salvage(struct request *q, const char *damaged, const char *target) {
     return status == 0 && losses > 0 ? ES_EXIT_INCOMPLETE : status;
 }
 
-static void parse_to(struct request *q, const struct cmd_args *args) {
-    q->has_to = true;
+static void parse_to(struct request *q, const struct cmd_given *g) {
+    struct esdb_error err = {0};
+    bool is_position;
     uint64_t value;
 
-    if (!cmd_position_or_time(args, &value))
+    cmd_check_argument(g, es_parse_position_or_time(g->value, &is_position, &value, &err), &err);
+    if (!is_position)
         q->to.until_us = value;
     else if (value == UINT64_MAX)
-        cmd_usage_error("%s: invalid value '%s'; use TIME, pos:POSITION", args->option, args->value);
+        cmd_usage_error("%s: invalid value '%s'; use TIME, pos:POSITION", g->option, g->value);
     else
         q->to.to_position = value;
-}
-
-static void parse_codec(struct request *q, const struct cmd_args *args) {
-    const char *next = cmd_operand_after_option(args);
-    if (next && esdb_codec_parse(next, &q->codec, NULL) == 0)
-        cmd_usage_error("--compress: write --compress=%s", next);
-    q->codec = cmd_codec(args);
-    q->has_codec = args->value != NULL;
 }
 
 /* A bare --compress takes the codec from the file's suffix. Warns if the suffix promises another content. */
@@ -194,7 +185,7 @@ static void apply_suffix(struct request *q) {
     enum esdb_codec_kind kind = is_lz4 ? ESDB_LZ4 : ESDB_ZSTD;
     if (!is_lz4 && !(suffix && strcmp(suffix, ".zst") == 0))
         return;
-    if (!q->has_codec)
+    if (!cmd_text("compress"))
         q->codec.kind = kind;
     if (!q->compress || q->codec.kind != kind)
         cmd_message("warning: %s will not be compressed as its name says; use --compress=%s", q->tar,
@@ -207,27 +198,24 @@ static void check_not_a_file(const char *backup) {
         cmd_usage_error("%s: not a directory; extract a tar archive first, with tar -xf", backup);
 }
 
-static void parse(struct request *q, struct cmd_args *args) {
-    int id;
+static void parse(struct request *q, const struct cmd_args *args) {
+    q->copy = cmd_has("copy");
+    q->salvage = cmd_has("salvage");
+    q->verify = cmd_has("verify");
+    q->quiet = cmd_has("quiet");
+    q->json = cmd_has("json");
+    q->tar = cmd_text("tar");
+    q->name = cmd_text("name");
+    q->compress = cmd_has("compress");
+    for (const struct cmd_given *g = cmd_first("compress"); g; g = cmd_next(g))
+        if (g->operand_after && esdb_codec_parse(g->operand_after, &q->codec, NULL) == 0)
+            cmd_usage_error("--compress: write --compress=%s", g->operand_after);
+    q->codec = cmd_codec("compress");
     q->to = (struct esdb_restore_options){.to_position = UINT64_MAX, .until_us = UINT64_MAX};
-    while ((id = cmd_next_option(args)) != 0) {
-        q->copy |= id == OPT_COPY;
-        q->salvage |= id == OPT_SALVAGE;
-        q->verify |= id == OPT_VERIFY;
-        q->quiet |= id == 'q';
-        q->json |= id == OPT_JSON;
-        q->compress |= id == OPT_COMPRESS;
-        if (id == 'o')
-            q->tar = args->value;
-        else if (id == OPT_NAME)
-            q->name = args->value;
-        else if (id == OPT_COMPRESS)
-            parse_codec(q, args);
-        else if (id == OPT_TO)
-            parse_to(q, args);
-        else if (id == OPT_ERASURES)
-            q->to.erasures = args->value;
-    }
+    q->to.erasures = cmd_text("erasures");
+    q->has_to = cmd_has("to");
+    for (const struct cmd_given *g = cmd_first("to"); g; g = cmd_next(g))
+        parse_to(q, g);
     q->restore = args->count > 0 && strcmp(args->operands[0], "restore") == 0;
 }
 
@@ -239,7 +227,8 @@ static void check(const struct request *q, const struct cmd_args *args) {
     for (size_t i = 0; q->restore && i < sizeof not_for_restore / sizeof *not_for_restore; i++)
         if (cmd_was_given(not_for_restore[i]))
             cmd_usage_error("--%s cannot be used with restore", not_for_restore[i]);
-    cmd_check_action_options(groups, q->restore ? "restore" : NULL);
+    if (!q->restore && cmd_first_of(restore_options))
+        cmd_usage_error("%s can only be used with restore", cmd_first_of(restore_options)->option);
     if (q->salvage && (q->has_to || q->copy))
         cmd_usage_error("--salvage cannot be used with --to or --copy");
     if (q->verify && (q->tar || q->name || q->copy || cmd_store_given()))
@@ -250,8 +239,7 @@ static void check(const struct request *q, const struct cmd_args *args) {
         cmd_usage_error("--tar and TARGET are mutually exclusive");
     if (q->tar && q->copy)
         cmd_usage_error("--copy cannot be used with --tar");
-    if (q->name && !q->tar)
-        cmd_usage_error("--name requires --tar");
+    cmd_require("name", "tar");
     if (q->compress && !q->tar)
         cmd_usage_error("--compress requires --tar; a directory has the segments as they are in the store");
     if (!q->tar && args->count == 0)

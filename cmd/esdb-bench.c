@@ -16,37 +16,24 @@
 #include "format/limits.h"
 
 enum action { APPEND, READ, TAIL, FLOOR };
-enum {
-    OPT_EVENTS = 256,
-    OPT_SIZE,
-    OPT_BATCH,
-    OPT_STREAMS,
-    OPT_READERS,
-    OPT_READS,
-    OPT_FOLLOWERS,
-    OPT_INTERVAL,
-    OPT_KIND,
-    OPT_DIR,
-    OPT_JSON,
-};
-
 static const struct es_option load_options[] = {
-    {'w', "writers", "N", "append, tail, floor: number of writing processes; default 1", .id = 'w'},
-    {0, "events", "N", "total number of events; default 10000 (read 100000, tail 1000)", .id = OPT_EVENTS},
-    {0, "size", "BYTES", "size of an event's data, or of a record for floor; default 250", .id = OPT_SIZE},
-    {0, "batch", "N", "append: events per append; default 1", .id = OPT_BATCH},
-    {0, "streams", "N", "append, read, tail: number of streams; default 100", .id = OPT_STREAMS},
-    {0, "readers", "N", "read: number of reading processes; default 1", .id = OPT_READERS},
-    {0, "reads", "N", "read: number of reads; default 10000 streams, or one scan per reader", .id = OPT_READS},
-    {0, "followers", "N", "tail: number of following processes; default 1", .id = OPT_FOLLOWERS},
-    {0, "interval", "TIME", "tail: pause before each append; default 1ms", .id = OPT_INTERVAL},
+    {'w', "writers", "N", "append, tail, floor: number of writing processes; default 1",
+     .actions = "append tail floor"},
+    {0, "events", "N", .help = "total number of events; default 10000 (read 100000, tail 1000)"},
+    {0, "size", "BYTES", .help = "size of an event's data, or of a record for floor; default 250"},
+    {0, "batch", "N", "append: events per append; default 1", .actions = "append"},
+    {0, "streams", "N", "append, read, tail: number of streams; default 100", .actions = "append read tail"},
+    {0, "readers", "N", "read: number of reading processes; default 1", .actions = "read"},
+    {0, "reads", "N", "read: number of reads; default 10000 streams, or one scan per reader", .actions = "read"},
+    {0, "followers", "N", "tail: number of following processes; default 1", .actions = "tail"},
+    {0, "interval", "TIME", "tail: pause before each append; default 1ms", .actions = "tail"},
     {0, "kind", "KIND", "read: scan (default) or stream; floor: write-sync (default) or lock-write-sync",
-     .id = OPT_KIND},
+     .actions = "read floor"},
     {0},
 };
 static const struct es_option other_options[] = {
-    {0, "dir", "DIR", "directory for the temporary store; default $TMPDIR, else /tmp", .id = OPT_DIR},
-    {0, "json", NULL, "print a JSON object; latencies in microseconds", .id = OPT_JSON},
+    {0, "dir", "DIR", .help = "directory for the temporary store; default $TMPDIR, else /tmp"},
+    {0, "json", NULL, .help = "print a JSON object; latencies in microseconds"},
     {0},
 };
 static const struct es_option_group groups[] = {
@@ -91,73 +78,42 @@ static const struct {
 struct request {
     enum action action;
     struct bench_plan plan;
-    const char *kind, *dir;
-    bool json;
+    const char *kind;
 };
 
 /* ---- the command line ---- */
 
-static uint64_t number_in(const struct cmd_args *args, uint64_t n, uint64_t min, uint64_t max) {
-    if (n < min || n > max)
-        cmd_usage_error("%s: %s is out of range: %" PRIu64 " .. %" PRIu64, args->option, args->value, min, max);
+static uint64_t value_in(const char *name, cmd_parser *parser, uint64_t min, uint64_t max, uint64_t otherwise) {
+    uint64_t n = otherwise;
+    for (const struct cmd_given *g = cmd_first(name); g; g = cmd_next(g)) {
+        n = cmd_value_of(g, parser);
+        if (n < min || n > max)
+            cmd_usage_error("%s: %s is out of range: %" PRIu64 " .. %" PRIu64, g->option, g->value, min, max);
+    }
     return n;
 }
 
-static void parse_option(struct request *r, const struct cmd_args *args, int id) {
+static void parse(struct request *r, const struct cmd_args *args) {
     enum { PROCESSES_MAX = 500 };
     struct bench_plan *plan = &r->plan;
-    switch (id) {
-    case 'w':
-    case OPT_READERS:
-        plan->processes = (unsigned)number_in(args, cmd_number(args), 1, PROCESSES_MAX);
-        break;
-    case OPT_FOLLOWERS:
-        plan->followers = (unsigned)number_in(args, cmd_number(args), 1, PROCESSES_MAX);
-        break;
-    case OPT_EVENTS:
-        plan->events = number_in(args, cmd_number(args), 1, UINT32_MAX);
-        break;
-    case OPT_READS:
-        plan->reads = number_in(args, cmd_number(args), 1, UINT32_MAX);
-        break;
-    case OPT_SIZE:
-        plan->size = number_in(args, cmd_size(args), 2, FMT_EVENT_SIZE_MAX - 1024);
-        break;
-    case OPT_BATCH:
-        plan->batch = number_in(args, cmd_number(args), 1, FMT_FRAME_EVENTS_MAX);
-        break;
-    case OPT_STREAMS:
-        plan->streams = number_in(args, cmd_number(args), 1, UINT32_MAX);
-        break;
-    case OPT_INTERVAL:
-        plan->interval_us = number_in(args, cmd_milliseconds(args), 0, 60000) * 1000;
-        break;
-    case OPT_KIND:
-        r->kind = args->value;
-        break;
-    case OPT_DIR:
-        r->dir = args->value;
-        break;
-    default:
-        r->json = true;
-    }
-}
-
-/* Options without effect on the action are rejected rather than ignored. */
-static void check_options(const struct request *r) {
-    static const char *const uses[][2] = {{"writers", "append tail floor"},
-                                          {"batch", "append"},
-                                          {"streams", "append read tail"},
-                                          {"readers", "read"},
-                                          {"reads", "read"},
-                                          {"followers", "tail"},
-                                          {"interval", "tail"},
-                                          {"kind", "read floor"}};
-    for (size_t i = 0; i < sizeof uses / sizeof *uses; i++)
-        if (cmd_was_given(uses[i][0]) && !es_has_word(uses[i][1], actions[r->action].name))
-            cmd_usage_error("--%s cannot be used with %s", uses[i][0], actions[r->action].name);
-    if (cmd_store_given() && (r->dir || r->action == FLOOR))
-        cmd_usage_error("-S cannot be used %s", r->dir ? "together with --dir" : "for floor");
+    if (args->count > 1)
+        cmd_usage_error("unexpected operand '%s'", args->operands[1]);
+    r->action = (enum action)CMD_FIND_ACTION(args, actions);
+    const struct cmd_given *foreign = cmd_foreign_option(actions[r->action].name);
+    if (foreign)
+        cmd_usage_error("%s cannot be used with %s", foreign->option, actions[r->action].name);
+    plan->processes =
+        (unsigned)value_in(r->action == READ ? "readers" : "writers", es_parse_number, 1, PROCESSES_MAX, 1);
+    plan->followers = (unsigned)value_in("followers", es_parse_number, 1, PROCESSES_MAX, 1);
+    plan->events = value_in("events", es_parse_number, 1, UINT32_MAX, actions[r->action].events);
+    plan->reads = value_in("reads", es_parse_number, 1, UINT32_MAX, 0);
+    plan->size = value_in("size", es_parse_size, 2, FMT_EVENT_SIZE_MAX - 1024, 250);
+    plan->batch = value_in("batch", es_parse_number, 1, FMT_FRAME_EVENTS_MAX, 1);
+    plan->streams = value_in("streams", es_parse_number, 1, UINT32_MAX, 100);
+    plan->interval_us = value_in("interval", es_parse_duration, 0, 60000, 1) * 1000;
+    r->kind = cmd_text("kind");
+    if (cmd_store_given() && (cmd_has("dir") || r->action == FLOOR))
+        cmd_usage_error("-S cannot be used %s", cmd_has("dir") ? "together with --dir" : "for floor");
 }
 
 static void set_kind(struct request *r) {
@@ -277,7 +233,7 @@ static void put_table(const struct request *r, const struct bench_result *result
 static int run_in_folder(struct request *r, struct bench_result *result) {
     struct esdb_error err = {0};
     char folder[PATH_MAX], store[PATH_MAX + sizeof "/store"];
-    if (!make_folder(r->dir, folder))
+    if (!make_folder(cmd_text("dir"), folder))
         return ES_EXIT_SYSTEM;
     snprintf(store, sizeof store, "%s/store", folder);
     r->plan.store = r->action == FLOOR ? folder : store;
@@ -293,20 +249,12 @@ static int run_in_folder(struct request *r, struct bench_result *result) {
 
 int main(int argc, char **argv) {
     struct cmd_args args;
-    struct request r = {
-        .plan = {.processes = 1, .followers = 1, .size = 250, .batch = 1, .streams = 100, .interval_us = 1000}};
+    struct request r = {0};
     struct bench_result result = {0};
-    int id, status;
+    int status;
 
     cmd_begin(&tool, &args, argc, argv);
-    while ((id = cmd_next_option(&args)) != 0)
-        parse_option(&r, &args, id);
-    if (args.count > 1)
-        cmd_usage_error("unexpected operand '%s'", args.operands[1]);
-    r.action = (enum action)CMD_FIND_ACTION(&args, actions);
-    check_options(&r);
-    if (r.plan.events == 0)
-        r.plan.events = actions[r.action].events;
+    parse(&r, &args);
     set_kind(&r);
     cmd_catch_signals();
     if (cmd_store_given()) {
@@ -316,7 +264,7 @@ int main(int argc, char **argv) {
     } else {
         status = run_in_folder(&r, &result);
     }
-    if (status == 0 && r.json)
+    if (status == 0 && cmd_has("json"))
         put_json(&r, &result);
     else if (status == 0)
         put_table(&r, &result);

@@ -3,35 +3,24 @@
 #include <string.h>
 
 #include "cmd/cluster/cluster_actions.h"
+#include "cmd/options/action.h"
 
 #define EXPIRES_MAX_MS (UINT64_C(30) * 24 * 3600000)
 
-enum {
-    OPT_JSON = 256,
-    OPT_HEALTHY,
-    OPT_WAIT,
-    OPT_TIMEOUT,
-    OPT_REPLICA,
-    OPT_EXPIRES,
-    OPT_DEEP,
-    OPT_WATCH,
-    OPT_NODES,
-    OPT_EXEC
-};
-
 static const struct es_option options[] = {
-    {0, "json", NULL, "status, members, health, check, watch: print JSON objects, one per line", .id = OPT_JSON},
-    {0, "healthy", NULL, "wait: until every configured node is a voter and up to date", .id = OPT_HEALTHY},
-    {0, "deep", NULL, "check: find the first frame in which logs differ", OPT_DEEP, .flags = ES_NEWER},
-    {0, "watch", NULL, "check: repeat it, and print each change", OPT_WATCH, .flags = ES_NEWER},
-    {0, "nodes", NULL, "watch: also print changes in the state of each node", OPT_NODES, .flags = ES_NEWER},
-    {0, "exec", NULL, "watch, check --watch: run the COMMAND after -- for each change, with JSON on stdin", OPT_EXEC,
-     .flags = ES_NEWER},
-    {0, "wait", NULL, "add, remove: wait until it is done", .id = OPT_WAIT},
-    {0, "replica", NULL, "invite: the node gets all events, but never votes", OPT_REPLICA, .flags = ES_NEWER},
-    {0, "expires", "TIME", "invite, replace: how long the invitation is valid; default 1h", OPT_EXPIRES,
-     .flags = ES_NEWER},
-    {0, "timeout", "TIME", "how long to wait for the operation, or for the daemon; default 5s", .id = OPT_TIMEOUT},
+    {0, "json", NULL, "status, members, health, check, watch: print JSON objects, one per line",
+     .actions = "status, members, health, check and watch"},
+    {0, "healthy", NULL, "wait: until every configured node is a voter and up to date", .actions = "wait"},
+    {0, "deep", NULL, "check: find the first frame in which logs differ", .flags = ES_NEWER, .actions = "check"},
+    {0, "watch", NULL, "check: repeat it, and print each change", .flags = ES_NEWER, .actions = "check"},
+    {0, "nodes", NULL, "watch: also print changes in the state of each node", .flags = ES_NEWER, .actions = "watch"},
+    {0, "exec", NULL, "watch, check --watch: run the COMMAND after -- for each change, with JSON on stdin",
+     .flags = ES_NEWER, .actions = "check and watch"},
+    {0, "wait", NULL, "add, remove: wait until it is done", .actions = "add and remove"},
+    {0, "replica", NULL, "invite: the node gets all events, but never votes", .flags = ES_NEWER, .actions = "invite"},
+    {0, "expires", "TIME", "invite, replace: how long the invitation is valid; default 1h", .flags = ES_NEWER,
+     .actions = "invite and replace"},
+    {0, "timeout", "TIME", .help = "how long to wait for the operation, or for the daemon; default 5s"},
     {0},
 };
 static const struct es_option_group groups[] = {{"Options", options}, ES_GROUP_STORE, ES_GROUP_COLOR, {NULL, NULL}};
@@ -75,7 +64,6 @@ static const struct cmd_tool tool = {
                 CMD_STATUS(9) | CMD_STATUS(10) | CMD_STATUS(126) | CMD_STATUS(127),
 };
 
-#define O(id) (1u << ((id)-OPT_JSON))
 #define OPENS_STORE_ITSELF (-1)
 
 static const struct action {
@@ -84,67 +72,33 @@ static const struct action {
     int mode;             /* in which the store is opened for it */
     int count;            /* of operands after it */
     const char *operands; /* their names */
-    unsigned options;     /* that it takes besides --timeout */
-    unsigned required;    /* of those */
 } actions[] = {
-    {"status", cmd_cluster_status, ESDB_READ, 0, NULL, O(OPT_JSON), 0},
-    {"members", cmd_cluster_members, ESDB_READ, 0, NULL, O(OPT_JSON), 0},
-    {"health", cmd_cluster_health, ESDB_READ, 0, NULL, O(OPT_JSON), 0},
-    {"check", cmd_cluster_check, OPENS_STORE_ITSELF, 0, NULL, O(OPT_JSON) | O(OPT_DEEP) | O(OPT_WATCH) | O(OPT_EXEC),
-     0},
-    {"watch", cmd_cluster_watch, OPENS_STORE_ITSELF, 0, NULL, O(OPT_JSON) | O(OPT_NODES) | O(OPT_EXEC), 0},
-    {"wait", cmd_cluster_wait, OPENS_STORE_ITSELF, 0, NULL, O(OPT_HEALTHY), O(OPT_HEALTHY)},
-    {"transfer", cmd_cluster_transfer, ESDB_READ, 1, "NODE", 0, 0},
-    {"add", cmd_cluster_add, ESDB_APPEND, 1, "NODE", O(OPT_WAIT), 0},
-    {"remove", cmd_cluster_remove, ESDB_APPEND, 1, "NODE", O(OPT_WAIT), 0},
-    {"invite", cmd_cluster_invite, ESDB_APPEND, 1, "NODE", O(OPT_REPLICA) | O(OPT_EXPIRES), 0},
-    {"replace", cmd_cluster_replace, ESDB_APPEND, 2, "OLD and NEW", O(OPT_EXPIRES), 0},
-    {"revoke", cmd_cluster_revoke, ESDB_APPEND, 1, "NODE", 0, 0},
-    {"finalize", cmd_cluster_finalize, ESDB_APPEND, 0, NULL, 0, 0},
+    {"status", cmd_cluster_status, ESDB_READ, 0, NULL},
+    {"members", cmd_cluster_members, ESDB_READ, 0, NULL},
+    {"health", cmd_cluster_health, ESDB_READ, 0, NULL},
+    {"check", cmd_cluster_check, OPENS_STORE_ITSELF, 0, NULL},
+    {"watch", cmd_cluster_watch, OPENS_STORE_ITSELF, 0, NULL},
+    {"wait", cmd_cluster_wait, OPENS_STORE_ITSELF, 0, NULL},
+    {"transfer", cmd_cluster_transfer, ESDB_READ, 1, "NODE"},
+    {"add", cmd_cluster_add, ESDB_APPEND, 1, "NODE"},
+    {"remove", cmd_cluster_remove, ESDB_APPEND, 1, "NODE"},
+    {"invite", cmd_cluster_invite, ESDB_APPEND, 1, "NODE"},
+    {"replace", cmd_cluster_replace, ESDB_APPEND, 2, "OLD and NEW"},
+    {"revoke", cmd_cluster_revoke, ESDB_APPEND, 1, "NODE"},
+    {"finalize", cmd_cluster_finalize, ESDB_APPEND, 0, NULL},
 };
-#define ACTIONS (sizeof actions / sizeof *actions)
 
-/* Returns the names of the actions that take all of these options, as a list. Valid until the next call. */
-static const char *action_names(unsigned with, const char *conjunction) {
-    static char list[256];
-    size_t left = 0, len = 0;
+static void check_usage(const struct action *a, const struct cmd_args *args) {
+    const struct cmd_given *foreign = cmd_foreign_option(a->name);
 
-    for (size_t i = 0; i < ACTIONS; i++)
-        left += (actions[i].options & with) == with;
-    for (size_t i = 0; i < ACTIONS && len < sizeof list; i++) {
-        if ((actions[i].options & with) != with)
-            continue;
-        left--;
-        const char *separator = left > 1 ? ", " : conjunction;
-
-        len += (size_t)snprintf(list + len, sizeof list - len, "%s%s", actions[i].name, left > 0 ? separator : "");
-    }
-    return list;
-}
-
-static const struct action *find_action(const struct cmd_args *args) {
-    if (args->count == 0)
-        cmd_usage_error("missing action; use %s", action_names(0, " or "));
-    for (size_t i = 0; i < ACTIONS; i++)
-        if (strcmp(args->operands[0], actions[i].name) == 0)
-            return &actions[i];
-    cmd_usage_error("unknown action '%s'; use %s (to create a cluster, see esdb-raftd(8))", args->operands[0],
-                    action_names(0, " or "));
-}
-
-static void check_usage(const struct action *a, const struct cmd_args *args, unsigned given) {
     if (args->count - 1 < a->count)
         cmd_usage_error("%s: missing %s", a->name, a->operands);
     if (args->count - 1 > a->count)
         cmd_usage_error(a->count ? "%s: too many operands" : "%s takes no operands", a->name);
-    for (const struct es_option *o = options; o->name; o++) {
-        unsigned bit = O(o->id);
-
-        if (given & bit & ~(a->options | O(OPT_TIMEOUT)))
-            cmd_usage_error("--%s can only be used with %s", o->name, action_names(bit, " and "));
-        if (a->required & bit & ~given)
-            cmd_usage_error("%s: requires --%s", a->name, o->name);
-    }
+    if (foreign)
+        cmd_usage_error("%s can only be used with %s", foreign->option, foreign->row->actions);
+    if (a->run == cmd_cluster_wait && !cmd_has("healthy"))
+        cmd_usage_error("wait: requires --healthy");
 }
 
 /* The operands after "--" are the command, which gets every change as JSON. */
@@ -157,26 +111,20 @@ static void take_command(struct cluster_request *r, struct cmd_args *args) {
 }
 
 static const struct action *parse(struct cluster_request *r, struct cmd_args *args) {
-    unsigned given = 0;
-
-    for (int id; (id = cmd_next_option(args)) != 0;) {
-        given |= O(id);
-        r->json |= id == OPT_JSON;
-        r->wait |= id == OPT_WAIT;
-        r->replica |= id == OPT_REPLICA;
-        if (id == OPT_EXPIRES && ((r->expires_ms = cmd_milliseconds(args)) == 0 || r->expires_ms > EXPIRES_MAX_MS))
-            cmd_usage_error("%s: must be between 1ms and 30d", args->option);
-        r->deep |= id == OPT_DEEP;
-        r->watch |= id == OPT_WATCH;
-        r->nodes |= id == OPT_NODES;
-        if (id == OPT_TIMEOUT && (r->timeout_ms = cmd_milliseconds(args)) > 3600000)
-            cmd_usage_error("%s: must not exceed 1h", args->option);
-    }
-    if (given & O(OPT_EXEC))
+    r->json = cmd_has("json");
+    r->wait = cmd_has("wait");
+    r->replica = cmd_has("replica");
+    r->deep = cmd_has("deep");
+    r->watch = cmd_has("watch");
+    r->nodes = cmd_has("nodes");
+    r->expires_ms = cmd_milliseconds_in("expires", 1, EXPIRES_MAX_MS, 3600000, "must be between 1ms and 30d");
+    r->timeout_ms = cmd_milliseconds_in("timeout", 0, 3600000, 5000, "must not exceed 1h");
+    if (cmd_has("exec"))
         take_command(r, args);
-    const struct action *a = find_action(args);
+    const struct action *a = &actions[cmd_find_action(args, actions, sizeof actions / sizeof *actions, sizeof *actions,
+                                                      " (to create a cluster, see esdb-raftd(8))")];
 
-    check_usage(a, args, given);
+    check_usage(a, args);
     if (r->command && a->run == cmd_cluster_check && !r->watch)
         cmd_usage_error("check: --exec requires --watch");
     r->operands = args->operands + 1;
@@ -184,7 +132,7 @@ static const struct action *parse(struct cluster_request *r, struct cmd_args *ar
 }
 
 int main(int argc, char **argv) {
-    struct cluster_request r = {.timeout_ms = 5000, .expires_ms = 3600000};
+    struct cluster_request r = {0};
     struct cmd_args args;
     esdb *db;
 

@@ -11,11 +11,9 @@
 #include "cmd/config/config.h"
 #include "cmd/options/memory_settings.h"
 
-enum { OPT_JSON = 256 };
-
 static const struct es_option options[] = {
-    {'a', "all", NULL, "include values that are overridden", .id = 'a'},
-    {0, "json", NULL, "print JSON objects, one per line, even on a terminal", .id = OPT_JSON},
+    {'a', "all", NULL, .help = "include values that are overridden"},
+    {0, "json", NULL, .help = "print JSON objects, one per line, even on a terminal"},
     {0},
 };
 static const struct es_option_group groups[] = {{"Options for show", options}, {0}};
@@ -230,15 +228,11 @@ static int check(void) {
 }
 
 int main(int argc, char **argv) {
-    struct request q = {0};
     struct cmd_args args;
 
-    cmd_begin(&tool, &args, argc, argv);
-    cmd_ignore_configured_options();
-    for (int id; (id = cmd_next_option(&args)) != 0;) {
-        q.all |= id == 'a';
-        q.json |= id == OPT_JSON;
-    }
+    cmd_prepare(&tool);
+    cmd_parse(&tool, &args, argc, argv);
+    struct request q = {.all = cmd_has("all"), .json = cmd_has("json")};
     const char *action = args.count > 0 ? args.operands[0] : "show";
     if (!es_has_word("show get check", action))
         cmd_usage_error("unknown action '%s'; use show, get or check", action);

@@ -3,11 +3,9 @@
 
 #include "cmd/common/cmd.h"
 
-enum { OPT_JSON = 256 };
-
 static const struct es_option options[] = {
-    {'q', "quiet", NULL, "print nothing, only set the exit status", .id = 'q'},
-    {0, "json", NULL, "print a JSON object", .id = OPT_JSON},
+    {'q', "quiet", NULL, .help = "print nothing, only set the exit status"},
+    {0, "json", NULL, .help = "print a JSON object"},
     {0},
 };
 static const struct es_option_group groups[] = {{"Options", options}, ES_GROUP_COLOR, {0}};
@@ -77,15 +75,9 @@ int main(int argc, char **argv) {
     struct esdb_error err = {0};
     struct cmd_progress progress;
     struct cmd_args args;
-    bool quiet = false, json = false;
     esdb *a = NULL, *b = NULL;
-    int id;
 
     cmd_begin(&tool, &args, argc, argv);
-    while ((id = cmd_next_option(&args)) != 0) {
-        quiet = quiet || id == 'q';
-        json = json || id == OPT_JSON;
-    }
     if (args.count != 2)
         cmd_usage_error("missing stores A and B");
     int status = open_one(args.operands[0], &a);
@@ -96,8 +88,8 @@ int main(int argc, char **argv) {
         int rc = esdb_diff(a, b, show_progress, &progress, &r, &err);
         cmd_progress_end(&progress);
         status = cmd_report(rc, &err);
-        if (rc == 0 && !quiet)
-            (json ? put_json : put_text)(&r);
+        if (rc == 0 && !cmd_has("quiet"))
+            (cmd_has("json") ? put_json : put_text)(&r);
         if (rc == 0 && !r.same)
             status = ES_EXIT_INCOMPLETE;
     }

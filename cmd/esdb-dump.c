@@ -17,13 +17,11 @@
 #include "format/segment_format.h"
 #include "format/table_format.h"
 
-enum { OPT_JSON = 256 };
-
 static const struct es_option options[] = {
-    {'v', "events", NULL, "also print a line for each event, index entry or key", .id = 'v'},
-    {'b', "bytes", "A..B", "explain the bytes from offset A to B field by field (0x for hexadecimal)", .id = 'b'},
-    {'a', "all", NULL, "with a store: also print head, indexes and tables", .id = 'a'},
-    {0, "json", NULL, "print JSON objects, one per line, with all details", .id = OPT_JSON},
+    {'v', "events", NULL, .help = "also print a line for each event, index entry or key"},
+    {'b', "bytes", "A..B", .help = "explain the bytes from offset A to B field by field (0x for hexadecimal)"},
+    {'a', "all", NULL, .help = "with a store: also print head, indexes and tables"},
+    {0, "json", NULL, .help = "print JSON objects, one per line, with all details"},
     {0},
 };
 static const struct es_option_group groups[] = {{"Options", options}, ES_GROUP_STORE, ES_GROUP_COLOR, {0}};
@@ -253,7 +251,7 @@ static int dump_folder(struct dump *d, const char *store, const char *folder, in
     return count;
 }
 
-static void dump_store(struct dump *d, const char *store, bool all) {
+static void dump_store(struct dump *d, const char *store) {
     d->chained = false;
     errno = 0;
     int count = dump_folder(d, store, "log", is_segment);
@@ -264,7 +262,7 @@ static void dump_store(struct dump *d, const char *store, bool all) {
             fail(store, errno);
         return;
     }
-    if (all) {
+    if (cmd_has("all")) {
         char *head = join(store, strlen(store), "head");
         if (access(head, F_OK) == 0)
             dump_file(d, head, "head");
@@ -300,10 +298,10 @@ static void parse_bytes(struct dump *d, const char *text) {
         cmd_usage_error("--bytes: the range '%s' ends before it begins", text);
 }
 
-static void dump_operand(struct dump *d, const char *operand, bool all) {
+static void dump_operand(struct dump *d, const char *operand) {
     struct stat st;
     if (stat(operand, &st) == 0 && S_ISDIR(st.st_mode)) {
-        dump_store(d, operand, all);
+        dump_store(d, operand);
         return;
     }
     const char *store;
@@ -322,35 +320,21 @@ static void dump_operand(struct dump *d, const char *operand, bool all) {
 int main(int argc, char **argv) {
     struct cmd_args args;
     struct dump d = {.to = UINT64_MAX};
-    bool all = false;
-    int id;
 
     cmd_begin(&tool, &args, argc, argv);
-    while ((id = cmd_next_option(&args)) != 0) {
-        switch (id) {
-        case 'v':
-            d.events = true;
-            break;
-        case 'b':
-            parse_bytes(&d, args.value);
-            break;
-        case 'a':
-            all = true;
-            break;
-        case OPT_JSON:
-            d.json = true;
-            break;
-        }
-    }
+    for (const struct cmd_given *g = cmd_first("bytes"); g; g = cmd_next(g))
+        parse_bytes(&d, g->value);
+    d.events = cmd_has("events");
+    d.json = cmd_has("json");
     d.out = cmd_stdout();
     for (int i = 0; i < args.count; i++)
-        dump_operand(&d, args.operands[i], all);
+        dump_operand(&d, args.operands[i]);
     if (args.count == 0) {
         const char *store;
         int status = cmd_store_path(&store);
         if (status != 0)
             return cmd_finish(status);
-        dump_store(&d, store, all);
+        dump_store(&d, store);
     }
     free(d.dir);
     if (d.newer)

@@ -5,7 +5,7 @@
 #include "cmd/fold/fold_run.h"
 #include "cmd/select/archive_option.h"
 #include "cmd/select/seen_option.h"
-#include "libcore/request/fold_options.h"
+#include "libcore/request/tools.h"
 
 static const struct cmd_tool tool = {
     .name = "esdb-fold",
@@ -46,82 +46,47 @@ static const struct cmd_tool tool = {
 };
 
 /* Takes a program, path or expression. Only one of these options is allowed, once. */
-static void take_kind(struct cmd_fold_request *r, const struct cmd_args *args, enum esdb_fold_kind kind) {
-    if (r->has_kind)
-        cmd_usage_error(
-            "--reduce, --reduce-file, --sum, --count and --stats are mutually exclusive and cannot be repeated");
-    r->has_kind = true;
-    r->options.kind = kind;
-    r->options.program = fmt_text(args->value);
+static void take_kind(struct cmd_fold_request *r, const char *name, enum esdb_fold_kind kind) {
+    for (const struct cmd_given *g = cmd_first(name); g; g = cmd_next(g)) {
+        if (r->has_kind)
+            cmd_usage_error(
+                "--reduce, --reduce-file, --sum, --count and --stats are mutually exclusive and cannot be repeated");
+        r->has_kind = true;
+        r->options.kind = kind;
+        r->options.program = fmt_text(g->value);
+    }
 }
 
-static void take_flag(struct cmd_fold_request *r, int id) {
-    r->options.flags |= id == OPT_DEEP ? ESDB_FOLD_DEEP : 0;
-    r->options.flags |= id == OPT_NO_FINALIZE ? ESDB_FOLD_KEEP_TAGS : 0;
-    r->options.flags |= id == OPT_SKIP_INVALID ? ESDB_FOLD_SKIP_INVALID : 0;
-    r->options.flags |= id == OPT_PER_STREAM ? ESDB_FOLD_PER_STREAM : 0;
-    r->options.flags |= id == OPT_NO_SNAPSHOT ? ESDB_FOLD_NO_SNAPSHOTS : 0;
-    r->query.flags |= id == OPT_RIGHT ? ESDB_REVERSE : 0;
-    r->change |= id == OPT_CHANGE;
-    r->merge |= id == OPT_MERGE;
-    r->finalize_only |= id == OPT_FINALIZE_ONLY;
-    r->exit_status |= id == OPT_EXIT_STATUS;
-}
-
-static void take(struct cmd_fold_request *r, const struct cmd_args *args, int id) {
-    switch (id) {
-    case OPT_INIT:
-        if (r->options.init.at)
-            cmd_usage_error("--init is given twice");
-        r->options.init = fmt_text(args->value);
-        break;
-    case OPT_REDUCE:
-        take_kind(r, args, ESDB_FOLD_REDUCE);
-        break;
-    case OPT_REDUCE_FILE:
-        take_kind(r, args, ESDB_FOLD_REDUCE);
-        r->options.program = fmt_text(cmd_read_program(args)); /* valid as long as the process */
-        break;
-    case OPT_ABSENT:
-        r->absent = cmd_fold_json(args);
-        break;
-    case OPT_WITH_ARCHIVE:
-        r->with_archive = true;
-        r->where = cmd_archive_where(args);
-        break;
-    case OPT_NAME:
-        r->name = args->value;
-        break;
-    case OPT_SEEN:
-        cmd_seen_option(args);
-        r->records_seen = true;
-        break;
-    case OPT_SUM:
-        take_kind(r, args, ESDB_FOLD_SUM);
-        break;
-    case OPT_COUNT:
-        take_kind(r, args, ESDB_FOLD_COUNT);
-        break;
-    case OPT_STATS:
-        take_kind(r, args, ESDB_FOLD_STATS);
-        break;
-    case OPT_JQ_TIMEOUT:
-        r->options.timeout_ms = (uint32_t)cmd_milliseconds(args);
-        if (r->options.timeout_ms == 0 || r->options.timeout_ms > 86400000)
-            cmd_usage_error("%s: from 1ms to 24h", args->option);
-        break;
-    case OPT_UPTO:
-        r->has_upto = true;
-        r->query.to_version = cmd_number(args);
-        break;
-    case OPT_SAVE:
+static void take_options(struct cmd_fold_request *r) {
+    take_kind(r, "reduce", ESDB_FOLD_REDUCE);
+    take_kind(r, "reduce-file", ESDB_FOLD_REDUCE);
+    take_kind(r, "sum", ESDB_FOLD_SUM);
+    take_kind(r, "count", ESDB_FOLD_COUNT);
+    take_kind(r, "stats", ESDB_FOLD_STATS);
+    if (cmd_has("reduce-file"))
+        r->options.program = fmt_text(cmd_read_program(cmd_first("reduce-file")));
+    r->options.init = fmt_text(cmd_text("init"));
+    r->options.timeout_ms = (uint32_t)cmd_milliseconds_in("jq-timeout", 1, 86400000, 0, "from 1ms to 24h");
+    r->options.flags = cmd_flag("deep", ESDB_FOLD_DEEP) | cmd_flag("no-finalize", ESDB_FOLD_KEEP_TAGS) |
+                       cmd_flag("skip-invalid", ESDB_FOLD_SKIP_INVALID) | cmd_flag("per-stream", ESDB_FOLD_PER_STREAM) |
+                       cmd_flag("no-snapshot", ESDB_FOLD_NO_SNAPSHOTS) | cmd_flag("save-snapshot", ESDB_FOLD_WILL_SAVE);
+    r->query.flags |= cmd_flag("right", ESDB_REVERSE);
+    r->query.to_version = cmd_number("upto", r->query.to_version);
+    r->has_upto = cmd_has("upto");
+    r->name = cmd_text("name");
+    r->change = cmd_has("change");
+    r->merge = cmd_has("merge");
+    r->finalize_only = cmd_has("finalize-only");
+    r->exit_status = cmd_has("exit-status");
+    r->records_seen = cmd_has("seen");
+    r->with_archive = cmd_has("with-archive");
+    r->where = cmd_archive_where("with-archive");
+    for (const struct cmd_given *g = cmd_first("absent"); g; g = cmd_next(g))
+        r->absent = cmd_fold_json(g);
+    for (const struct cmd_given *g = cmd_first("save-snapshot"); g; g = cmd_next(g)) {
         r->save_every = 1;
-        if (args->value && (!cmd_parse_number(args->value, &r->save_every) || r->save_every == 0))
-            cmd_usage_error("%s: '%s' is not a number of events", args->option, args->value);
-        r->options.flags |= ESDB_FOLD_WILL_SAVE;
-        break;
-    default:
-        take_flag(r, id);
+        if (g->value && (!cmd_parse_number(g->value, &r->save_every) || r->save_every == 0))
+            cmd_usage_error("%s: '%s' is not a number of events", g->option, g->value);
     }
 }
 
@@ -138,15 +103,12 @@ static void check(const struct cmd_fold_request *r) {
         cmd_usage_error("--init, --right, --save-snapshot and --no-snapshot only apply to tagged values and --reduce");
     if (r->options.timeout_ms && kind != ESDB_FOLD_REDUCE && kind != ESDB_FOLD_COUNT)
         cmd_usage_error("--jq-timeout requires --reduce or --count");
-    if (r->options.init.at && r->save_every)
-        cmd_usage_error("--init and --save-snapshot are mutually exclusive");
-    if (reverse && r->save_every)
-        cmd_usage_error("--right and --save-snapshot are mutually exclusive");
+    cmd_refuse_both("init", "save-snapshot");
+    cmd_refuse_both("right", "save-snapshot");
 }
 
 static void check_named(const struct cmd_fold_request *r) {
-    if (!r->name && r->change)
-        cmd_usage_error("--change requires --name");
+    cmd_require("change", "name");
     if (!r->name)
         return;
     if (r->options.flags & ESDB_FOLD_PER_STREAM)
@@ -161,8 +123,7 @@ static void check_named(const struct cmd_fold_request *r) {
 static void check_input(const struct cmd_fold_request *r, int operands) {
     const char *name = r->merge ? "--merge" : "--finalize-only";
 
-    if (r->merge && r->finalize_only)
-        cmd_usage_error("--merge and --finalize-only are mutually exclusive");
+    cmd_refuse_both("merge", "finalize-only");
     if (operands > 0 || r->query.flags || r->name || r->absent.at || r->has_upto || r->save_every || r->has_kind ||
         r->exit_status || r->with_archive || r->records_seen ||
         r->options.flags & ~(unsigned)(ESDB_FOLD_DEEP | ESDB_FOLD_KEEP_TAGS))
@@ -186,12 +147,11 @@ int main(int argc, char **argv) {
     static struct cmd_fold_request r = {.options = {.timeout_option = "--jq-timeout"}}; /* owns texts until the exit */
     struct cmd_args args;
     esdb *db;
-    int id, status;
+    int status;
 
     cmd_begin(&tool, &args, argc, argv);
     esdb_query_init(&r.query);
-    while ((id = cmd_next_option(&args)) != 0)
-        take(&r, &args, id);
+    take_options(&r);
     if (r.merge || r.finalize_only) {
         check_input(&r, args.count);
         return cmd_finish(cmd_fold_states(&r));

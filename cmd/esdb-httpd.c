@@ -9,41 +9,25 @@
 #include "cmd/process/notify.h"
 #include "serve/serve.h"
 
-enum {
-    OPT_LISTEN = 256,
-    OPT_TLS_CERT,
-    OPT_TLS_KEY,
-    OPT_ORIGIN,
-    OPT_READ_ONLY,
-    OPT_NO_TLS,
-    OPT_NO_TOKEN,
-    OPT_CONNECTIONS,
-    OPT_TIMEOUT,
-    OPT_ROUTES,
-    OPT_STORES,
-};
-
 #define CONNECTIONS 20000
 #define TIMEOUT_MS 60000
 
 static const struct es_option listen_options[] = {
-    {0, "listen", "ADDRESS", "ADDRESS:PORT (port 0: any) or unix:PATH; repeatable; default 127.0.0.1:7480",
-     .id = OPT_LISTEN},
-    {0, "stores", NULL, "serve the stores of config.yaml, each under /stores/NAME/", .id = OPT_STORES},
-    {0, "tls-cert", "FILE", "serve HTTPS with this certificate chain, in PEM", .id = OPT_TLS_CERT},
-    {0, "tls-key", "FILE", "its private key, in PEM", .id = OPT_TLS_KEY},
-    {0, "max-connections", "N", "for each address; further clients wait; default 20000", .id = OPT_CONNECTIONS},
-    {0, "timeout", "TIME", "close connections that neither send nor receive for this long; default 60s",
-     .id = OPT_TIMEOUT},
-    {'v', "verbose", NULL, "print a line for each request on standard error", .id = 'v'},
-    {0, "routes", NULL, "print all routes with their parameters, and exit", .id = OPT_ROUTES},
+    {0, "listen", "ADDRESS", .help = "ADDRESS:PORT (port 0: any) or unix:PATH; repeatable; default 127.0.0.1:7480"},
+    {0, "stores", NULL, .help = "serve the stores of config.yaml, each under /stores/NAME/"},
+    {0, "tls-cert", "FILE", .help = "serve HTTPS with this certificate chain, in PEM"},
+    {0, "tls-key", "FILE", .help = "its private key, in PEM"},
+    {0, "max-connections", "N", .help = "for each address; further clients wait; default 20000"},
+    {0, "timeout", "TIME", .help = "close connections that neither send nor receive for this long; default 60s"},
+    {'v', "verbose", NULL, .help = "print a line for each request on standard error"},
+    {0, "routes", NULL, .help = "print all routes with their parameters, and exit"},
     {0},
 };
 static const struct es_option access_options[] = {
-    {0, "allow-origin", "ORIGIN", "let pages of this origin call the server (CORS); repeatable", .id = OPT_ORIGIN},
-    {0, "read-only", NULL, "refuse everything that would change a store", .id = OPT_READ_ONLY},
-    {0, "insecure-no-tls", NULL, "serve other hosts without TLS, as behind a proxy", .id = OPT_NO_TLS},
-    {0, "insecure-no-token", NULL, "let anyone who can connect do everything", .id = OPT_NO_TOKEN},
+    {0, "allow-origin", "ORIGIN", .help = "let pages of this origin call the server (CORS); repeatable"},
+    {0, "read-only", NULL, .help = "refuse everything that would change a store"},
+    {0, "insecure-no-tls", NULL, .help = "serve other hosts without TLS, as behind a proxy"},
+    {0, "insecure-no-token", NULL, .help = "let anyone who can connect do everything"},
     {0},
 };
 static const struct es_option_group groups[] = {
@@ -68,41 +52,40 @@ static const struct cmd_tool tool = {
     .statuses = CMD_STATUS(0) | CMD_STATUS(1) | CMD_STATUS(2) | CMD_STATUS(5) | CMD_STATUS(6) | CMD_STATUS(7),
 };
 
-static void add(const struct cmd_args *args, const char **list, size_t *count, size_t max) {
+static void add(const struct cmd_given *g, const char **list, size_t *count, size_t max) {
     if (*count == max)
-        cmd_usage_error("%s: at most %zu times", args->option, max);
-    list[(*count)++] = args->value;
+        cmd_usage_error("%s: at most %zu times", g->option, max);
+    list[(*count)++] = g->value;
 }
 
-static void take_origin(struct http_options *o, const struct cmd_args *args) {
-    const char *host = strstr(args->value, "://");
+static void take_origin(struct http_options *o, const struct cmd_given *g) {
+    const char *host = strstr(g->value, "://");
 
-    if (!host || host == args->value || host[3] == '\0' || strpbrk(host + 3, "/* "))
-        cmd_usage_error("%s: '%s' must be SCHEME://HOST[:PORT], as in https://shop.example", args->option, args->value);
-    add(args, o->origins, &o->origin_count, HTTP_ORIGINS_MAX);
+    if (!host || host == g->value || host[3] == '\0' || strpbrk(host + 3, "/* "))
+        cmd_usage_error("%s: '%s' must be SCHEME://HOST[:PORT], as in https://shop.example", g->option, g->value);
+    add(g, o->origins, &o->origin_count, HTTP_ORIGINS_MAX);
 }
 
-static void take(struct http_options *o, const struct cmd_args *args, int id) {
-    o->read_only |= id == OPT_READ_ONLY;
-    o->without_tls |= id == OPT_NO_TLS;
-    o->without_token |= id == OPT_NO_TOKEN;
-    o->verbose |= id == 'v';
-    if (id == OPT_LISTEN)
-        add(args, o->listen, &o->listen_count, HTTP_LISTEN_MAX);
-    else if (id == OPT_STORES)
-        o->list_stores = cmd_config_stores;
-    else if (id == OPT_ORIGIN)
-        take_origin(o, args);
-    else if (id == OPT_TLS_CERT)
-        o->tls_cert = args->value;
-    else if (id == OPT_TLS_KEY)
-        o->tls_key = args->value;
-    else if (id == OPT_CONNECTIONS && (cmd_number(args) < 1 || cmd_number(args) > 1000000))
-        cmd_usage_error("%s: %s is outside of 1 .. 1000000", args->option, args->value);
-    else if (id == OPT_CONNECTIONS)
-        o->connections_max = (unsigned)cmd_number(args);
-    else if (id == OPT_TIMEOUT && (o->timeout_ms = (unsigned)cmd_milliseconds(args)) < 1000)
-        cmd_usage_error("%s: at least 1s", args->option);
+static void take_options(struct http_options *o) {
+    o->read_only = cmd_has("read-only");
+    o->without_tls = cmd_has("insecure-no-tls");
+    o->without_token = cmd_has("insecure-no-token");
+    o->verbose = cmd_has("verbose");
+    o->list_stores = cmd_has("stores") ? cmd_config_stores : NULL;
+    o->tls_cert = cmd_text("tls-cert");
+    o->tls_key = cmd_text("tls-key");
+    o->timeout_ms = (unsigned)cmd_milliseconds_in("timeout", 1000, INT32_MAX, TIMEOUT_MS, "at least 1s");
+    for (const struct cmd_given *g = cmd_first("listen"); g; g = cmd_next(g))
+        add(g, o->listen, &o->listen_count, HTTP_LISTEN_MAX);
+    for (const struct cmd_given *g = cmd_first("allow-origin"); g; g = cmd_next(g))
+        take_origin(o, g);
+    for (const struct cmd_given *g = cmd_first("max-connections"); g; g = cmd_next(g)) {
+        uint64_t n = cmd_value_of(g, es_parse_number);
+
+        if (n < 1 || n > 1000000)
+            cmd_usage_error("%s: %s is outside of 1 .. 1000000", g->option, g->value);
+        o->connections_max = (unsigned)n;
+    }
 }
 
 static void out_of_memory(void) {
@@ -126,21 +109,20 @@ static int print_routes(void) {
 
 int main(int argc, char **argv) {
     struct http_options o = {.connections_max = CONNECTIONS,
-                             .timeout_ms = TIMEOUT_MS,
                              .message = cmd_message,
                              .out_of_memory = out_of_memory,
                              .announce = announce,
                              .notify = cmd_notify,
                              .notify_alive = cmd_notify_alive};
     struct cmd_args args;
-    int id, status;
+    int status;
 
-    cmd_begin(&tool, &args, argc, argv);
-    while ((id = cmd_next_option(&args)) != 0) {
-        if (id == OPT_ROUTES)
-            return cmd_finish(print_routes());
-        take(&o, &args, id);
-    }
+    cmd_prepare(&tool);
+    cmd_parse(&tool, &args, argc, argv);
+    if (cmd_has("routes"))
+        return cmd_finish(print_routes());
+    cmd_add_configured_options();
+    take_options(&o);
     if (args.count > 0)
         cmd_usage_error("unexpected argument '%s'; name the store with -S", args.operands[0]);
     if (!o.tls_cert != !o.tls_key)

@@ -7,39 +7,27 @@
 #include "cmd/link/link_actions.h"
 #include "cmd/options/action.h"
 
-enum {
-    OPT_JQ = 256,
-    OPT_JQ_FILE,
-    OPT_JQ_TIMEOUT,
-    OPT_FROM,
-    OPT_ONCE,
-    OPT_LEASE,
-    OPT_JSON,
-    OPT_SKIPPED,
-    OPT_WITH_STREAM
-};
-#define BIT(id) (1u << ((id)-OPT_JQ))
 #define DAY_MS 86400000u
 
 static const struct es_option create_options[] = {
-    {0, "jq", "PROGRAM", "copy the event that this jq program makes of each selected event", .id = OPT_JQ},
-    {0, "jq-file", "FILE", "the same, with the program in this file", .id = OPT_JQ_FILE},
-    {0, "jq-timeout", "TIME", "processor time for a batch of events, as 500ms, 2s; default 1s", .id = OPT_JQ_TIMEOUT},
-    {0, "from", "WHERE", "begin at start (the default), end, pos:N or a TIME", .id = OPT_FROM},
+    {0, "jq", "PROGRAM", "copy the event that this jq program makes of each selected event", .actions = "create"},
+    {0, "jq-file", "FILE", "the same, with the program in this file", .actions = "create"},
+    {0, "jq-timeout", "TIME", "processor time for a batch of events, as 500ms, 2s; default 1s", .actions = "create"},
+    {0, "from", "WHERE", "begin at start (the default), end, pos:N or a TIME", .actions = "create"},
     {0},
 };
 static const struct es_option run_options[] = {
-    {0, "once", NULL, "process the events that exist now, then exit", .id = OPT_ONCE},
-    {0, "lease", "TIME", "in a cluster, how long other nodes wait for a silent runner; default 15s", .id = OPT_LEASE},
+    {0, "once", NULL, "process the events that exist now, then exit", .actions = "run"},
+    {0, "lease", "TIME", "in a cluster, how long other nodes wait for a silent runner; default 15s", .actions = "run"},
     {0},
 };
 static const struct es_option show_options[] = {
-    {0, "json", NULL, "print JSON lines, at a terminal too", .id = OPT_JSON},
-    {0, "skipped", NULL, "info: list the skipped events with their reasons, as JSON lines", .id = OPT_SKIPPED},
+    {0, "json", NULL, "print JSON lines, at a terminal too", .actions = "list info"},
+    {0, "skipped", NULL, "info: list the skipped events with their reasons, as JSON lines", .actions = "info"},
     {0},
 };
 static const struct es_option delete_options[] = {
-    {0, "with-stream", NULL, "delete the link's copies too", .id = OPT_WITH_STREAM},
+    {0, "with-stream", NULL, "delete the link's copies too", .actions = "delete"},
     {0},
 };
 static const struct es_option_group groups[] = {{"Options of create", create_options},
@@ -82,62 +70,43 @@ static const struct cmd_tool tool = {
 static const struct action {
     const char *name;
     int (*run)(esdb *db, const struct link_request *r);
-    unsigned open_flags, options;
+    unsigned open_flags;
     int min, max; /* number of operands */
 } actions[] = {
-    [LINK_CREATE] = {"create", cmd_link_create, ESDB_APPEND,
-                     BIT(OPT_JQ) | BIT(OPT_JQ_FILE) | BIT(OPT_JQ_TIMEOUT) | BIT(OPT_FROM), 1, INT_MAX},
-    [LINK_RUN] = {"run", cmd_link_run, ESDB_APPEND, BIT(OPT_ONCE) | BIT(OPT_LEASE), 0, INT_MAX},
-    [LINK_START] = {"start", cmd_link_change, ESDB_APPEND, 0, 1, INT_MAX},
-    [LINK_STOP] = {"stop", cmd_link_change, ESDB_APPEND, 0, 1, INT_MAX},
-    [LINK_LIST] = {"list", cmd_link_list, ESDB_READ, BIT(OPT_JSON), 0, 0},
-    [LINK_INFO] = {"info", cmd_link_info, ESDB_READ, BIT(OPT_JSON) | BIT(OPT_SKIPPED), 1, INT_MAX},
-    [LINK_DELETE] = {"delete", cmd_link_change, ESDB_APPEND, BIT(OPT_WITH_STREAM), 1, INT_MAX},
+    [LINK_CREATE] = {"create", cmd_link_create, ESDB_APPEND, 1, INT_MAX},
+    [LINK_RUN] = {"run", cmd_link_run, ESDB_APPEND, 0, INT_MAX},
+    [LINK_START] = {"start", cmd_link_change, ESDB_APPEND, 1, INT_MAX},
+    [LINK_STOP] = {"stop", cmd_link_change, ESDB_APPEND, 1, INT_MAX},
+    [LINK_LIST] = {"list", cmd_link_list, ESDB_READ, 0, 0},
+    [LINK_INFO] = {"info", cmd_link_info, ESDB_READ, 1, INT_MAX},
+    [LINK_DELETE] = {"delete", cmd_link_change, ESDB_APPEND, 1, INT_MAX},
 };
 
-static char *program_file; /* its contents */
-
-static uint64_t duration(const struct cmd_args *args, uint64_t min_ms) {
-    uint64_t ms = cmd_milliseconds(args);
-
-    if (ms < min_ms || ms > DAY_MS)
-        cmd_usage_error("%s: from %ums to 24h", args->option, (unsigned)min_ms);
-    return ms;
-}
-
-static void take_option(struct link_request *r, const struct cmd_args *args, int id) {
-    if ((id == OPT_JQ || id == OPT_JQ_FILE) && r->program)
+static void take_program(struct link_request *r, const char *program) {
+    if (r->program)
         cmd_usage_error("a link has one program; give --jq or --jq-file once");
-    if (id == OPT_JQ)
-        r->program = args->value;
-    else if (id == OPT_JQ_FILE)
-        r->program = program_file = cmd_read_program(args);
-    else if (id == OPT_JQ_TIMEOUT)
-        r->timeout_ms = duration(args, 1);
-    else if (id == OPT_LEASE)
-        r->lease_ms = duration(args, 500);
-    else if (id == OPT_FROM)
-        r->from = cmd_parse_from(args->option, args->value);
-    r->once |= id == OPT_ONCE;
-    r->json |= id == OPT_JSON;
-    r->skipped |= id == OPT_SKIPPED;
-    r->with_stream |= id == OPT_WITH_STREAM;
+    r->program = program;
 }
 
 static const struct action *parse(struct link_request *r, struct cmd_args *args) {
     const struct action *a;
-    unsigned given = 0;
-    int id;
 
-    while ((id = cmd_next_option(args)) != 0) {
-        given |= BIT(id);
-        take_option(r, args, id);
-    }
+    for (const struct cmd_given *g = cmd_first("jq"); g; g = cmd_next(g))
+        take_program(r, g->value);
+    for (struct cmd_given *g = cmd_first("jq-file"); g; g = cmd_next(g))
+        take_program(r, cmd_read_program(g));
+    r->timeout_ms = cmd_milliseconds_in("jq-timeout", 1, DAY_MS, 0, "from 1ms to 24h");
+    r->lease_ms = cmd_milliseconds_in("lease", 500, DAY_MS, 0, "from 500ms to 24h");
+    r->from = cmd_from("from");
+    r->once = cmd_has("once");
+    r->json = cmd_has("json");
+    r->skipped = cmd_has("skipped");
+    r->with_stream = cmd_has("with-stream");
     r->action = (enum link_action)CMD_FIND_ACTION(args, actions);
     a = &actions[r->action];
     r->names = args->operands + 1;
     r->count = args->count - 1;
-    if (given & ~a->options || (r->action != LINK_CREATE && (cmd_selection_given(0) || cmd_range_given())))
+    if (cmd_foreign_option(a->name) || (r->action != LINK_CREATE && (cmd_selection_given(0) || cmd_range_given())))
         cmd_usage_error("%s does not take this option; see --help", a->name);
     if (r->count < a->min)
         cmd_usage_error("%s: missing NAME", a->name);
@@ -165,6 +134,5 @@ int main(int argc, char **argv) {
         status = a->run(db, &r);
         cmd_leave_store(db);
     }
-    free(program_file);
     return cmd_finish(status);
 }

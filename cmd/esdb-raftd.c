@@ -14,37 +14,19 @@
 
 #define LISTEN "0.0.0.0:7411"
 
-enum {
-    OPT_CONFIG = 256,
-    OPT_CHECK,
-    OPT_KEYGEN,
-    OPT_BOOTSTRAP,
-    OPT_REJOIN,
-    OPT_LOG,
-    OPT_JOIN,
-    OPT_LISTEN,
-    OPT_RECOVER,
-    OPT_WITHOUT,
-    OPT_EXPECT
-};
-
 static const struct es_option options[] = {
-    {'c', "config", "FILE", "the node's configuration in YAML (required, except with --join)", .id = OPT_CONFIG},
-    {0, "bootstrap", NULL, "bootstrap the store: this node becomes the first voter (on one node, once)",
-     .id = OPT_BOOTSTRAP},
-    {0, "expect", "NODES", "found a cluster once all these nodes (a,b,c) are empty and agree", OPT_EXPECT,
+    {'c', "config", "FILE", .help = "the node's configuration in YAML (required, except with --join)"},
+    {0, "bootstrap", NULL, .help = "bootstrap the store: this node becomes the first voter (on one node, once)"},
+    {0, "expect", "NODES", "found a cluster once all these nodes (a,b,c) are empty and agree", .flags = ES_NEWER},
+    {0, "join", "FILE", "join with an invitation from esdb-cluster invite; creates configuration and key",
      .flags = ES_NEWER},
-    {0, "join", "FILE", "join with an invitation from esdb-cluster invite; creates configuration and key", OPT_JOIN,
-     .flags = ES_NEWER},
-    {0, "listen", "HOST:PORT", "with --join: the address for a new configuration; default " LISTEN, OPT_LISTEN,
-     .flags = ES_NEWER},
-    {0, "rejoin", NULL, "start over: set the store aside and fetch everything from the other nodes", .id = OPT_REJOIN},
-    {0, "recover", NULL, "continue with this node's log after the majority is lost for good", OPT_RECOVER,
-     .flags = ES_NEWER},
-    {0, "without", "NODES", "with --recover: the lost nodes, separated by commas", OPT_WITHOUT, .flags = ES_NEWER},
-    {0, "log", "FORM", "format of messages on stderr: plain (default) or json", .id = OPT_LOG},
-    {0, "check-config", NULL, "check configuration and key, print the node's public key, and exit", .id = OPT_CHECK},
-    {0, "keygen", "FILE", "create a secret key in FILE (mode 0600), print its public key, and exit", .id = OPT_KEYGEN},
+    {0, "listen", "HOST:PORT", "with --join: the address for a new configuration; default " LISTEN, .flags = ES_NEWER},
+    {0, "rejoin", NULL, .help = "start over: set the store aside and fetch everything from the other nodes"},
+    {0, "recover", NULL, "continue with this node's log after the majority is lost for good", .flags = ES_NEWER},
+    {0, "without", "NODES", "with --recover: the lost nodes, separated by commas", .flags = ES_NEWER},
+    {0, "log", "FORM", .help = "format of messages on stderr: plain (default) or json"},
+    {0, "check-config", NULL, .help = "check configuration and key, print the node's public key, and exit"},
+    {0, "keygen", "FILE", .help = "create a secret key in FILE (mode 0600), print its public key, and exit"},
     {0},
 };
 static const struct es_option_group groups[] = {{"Options", options}, ES_GROUP_STORE, {NULL, NULL}};
@@ -240,41 +222,29 @@ static void check_usage(const struct request *r) {
         cmd_usage_error("--listen: invalid address '%s'; use HOST:PORT or [IPV6]:PORT", r->listen);
 }
 
-static void take_option(struct request *r, int id, const char *value) {
-    if (id == OPT_CONFIG)
-        r->file = value;
-    else if (id == OPT_KEYGEN)
-        r->new_key = value;
-    else if (id == OPT_JOIN)
-        r->invitation = value;
-    else if (id == OPT_LISTEN)
-        r->listen = value;
-    else if (id == OPT_WITHOUT)
-        r->without = value;
-    else if (id == OPT_EXPECT)
-        r->expect = value;
-    else if (id == OPT_CHECK)
-        r->check = true;
-    else if (id == OPT_BOOTSTRAP)
-        r->bootstrap = true;
-    else if (id == OPT_REJOIN)
-        r->rejoin = true;
-    else if (id == OPT_RECOVER)
-        r->recover = true;
-    else if (strcmp(value, "json") == 0)
-        json = true;
-    else if (strcmp(value, "plain") != 0)
-        cmd_usage_error("--log: invalid value '%s'; use plain or json", value);
-}
-
 int main(int argc, char **argv) {
     struct cmd_args args;
-    struct request r = {0};
     struct esdb_error err = {0};
 
     cmd_begin(&tool, &args, argc, argv);
-    for (int id; (id = cmd_next_option(&args)) != 0;)
-        take_option(&r, id, args.value);
+    struct request r = {
+        .file = cmd_text("config"),
+        .new_key = cmd_text("keygen"),
+        .invitation = cmd_text("join"),
+        .listen = cmd_text("listen"),
+        .without = cmd_text("without"),
+        .expect = cmd_text("expect"),
+        .check = cmd_has("check-config"),
+        .bootstrap = cmd_has("bootstrap"),
+        .rejoin = cmd_has("rejoin"),
+        .recover = cmd_has("recover"),
+    };
+    for (const struct cmd_given *g = cmd_first("log"); g; g = cmd_next(g)) {
+        if (strcmp(g->value, "json") == 0)
+            json = true;
+        else if (strcmp(g->value, "plain") != 0)
+            cmd_usage_error("--log: invalid value '%s'; use plain or json", g->value);
+    }
     if (args.count > 0)
         cmd_usage_error("unexpected operand '%s'", args.operands[0]);
     check_usage(&r);

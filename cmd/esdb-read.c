@@ -15,7 +15,7 @@
 #include "cmd/select/consistency.h"
 #include "cmd/select/link_option.h"
 #include "cmd/select/seen_option.h"
-#include "libcore/request/read_options.h"
+#include "libcore/request/tools.h"
 
 static const struct cmd_tool tool = {
     .name = "esdb-read",
@@ -63,87 +63,56 @@ static const struct cmd_tool tool = {
 /* What to do with the events. */
 struct answer {
     bool count_only, any, exit_status;
-    bool has_from, has_limit, first;
     bool with_archive, no_pager;
     const char *where;     /* of archives; NULL: the folder of the store */
     esdb_archive *archive; /* NULL: none */
-    const char *count_by, *sum;
-    esdb_tally *tally; /* --count-by; owned */
+    esdb_tally *tally;     /* --count-by; owned */
     struct cmd_progress progress;
     uint64_t end; /* of the store, for the progress; 0: none is shown */
-    enum { SILENT, EXPLAIN, EXPLAIN_JSON } explain;
+    bool explains, explains_in_json;
     uint64_t count, begin_us;
 };
 
-static void parse_explain(const struct cmd_args *args, struct answer *a) {
-    a->explain = args->value && cmd_choice(args, "text, json") == 1 ? EXPLAIN_JSON : EXPLAIN;
-    a->begin_us = es_monotonic_us();
-}
-
 static void check_count_by(struct answer *a) {
-    if (a->sum && !a->count_by)
+    const char *keys = cmd_text("count-by"), *sum = cmd_text("sum");
+
+    if (sum && !keys)
         cmd_usage_error("--sum needs --count-by; for a single total, use esdb-fold --sum");
-    if (!a->count_by)
+    if (!keys)
         return;
     if (a->any || a->count_only)
         cmd_usage_error("--count-by cannot be used with --count or --any");
     if (!cmd_output_is_json())
         cmd_usage_error("--count-by prints groups: --output, --fields and --jq cannot be used with it");
-    a->tally = cmd_count_by_begin(a->count_by, a->sum);
+    a->tally = cmd_count_by_begin(keys, sum);
 }
 
 static void parse(struct esdb_query *q, struct answer *a, struct cmd_args *args) {
-    bool is_short_r = false;
-    int id;
+    const struct cmd_given *reverse = cmd_last("reverse");
+    bool first = cmd_has("first"), has_limit = cmd_has("limit");
 
-    while ((id = cmd_next_option(args)) != 0) {
-        if (cmd_consistency_option(id, args))
-            continue;
-        a->has_limit |= id == 'n';
-        a->has_from |= id == OPT_FROM;
-        a->first |= id == OPT_FIRST;
-        a->count_only |= id == OPT_COUNT;
-        a->any |= id == OPT_ANY;
-        a->with_archive |= id == OPT_WITH_ARCHIVE;
-        a->exit_status |= id == OPT_EXIT_STATUS;
-        a->no_pager |= id == OPT_NO_PAGER;
-        q->flags |= id == 'r' ? ESDB_REVERSE : 0;
-        is_short_r |= id == 'r' && strcmp(args->option, "-r") == 0;
-        if ((id == OPT_COUNT_BY && a->count_by) || (id == OPT_SUM && a->sum))
-            cmd_usage_error("%s is given twice", args->option);
-        if (id == OPT_COUNT_BY)
-            a->count_by = args->value;
-        else if (id == OPT_SUM)
-            a->sum = args->value;
-        else if (id == OPT_SEEN)
-            cmd_seen_option(args);
-        else if (id == OPT_FROM)
-            q->from_position = cmd_position(args);
-        else if (id == OPT_TO)
-            q->to_position = cmd_position(args);
-        else if (id == OPT_VERSIONS)
-            cmd_versions(args, q);
-        else if (id == 'n')
-            q->limit = cmd_number(args);
-        else if (id == OPT_EXPLAIN)
-            parse_explain(args, a);
-        else if (id == OPT_WITH_ARCHIVE)
-            a->where = cmd_archive_where(args);
-    }
-    if (is_short_r && cmd_transform_wanted() && isatty(STDERR_FILENO))
+    a->count_only = cmd_has("count");
+    a->any = cmd_has("any");
+    a->exit_status = cmd_has("exit-status");
+    a->no_pager = cmd_has("no-pager");
+    a->with_archive = cmd_has("with-archive");
+    a->where = cmd_archive_where("with-archive");
+    a->explains = cmd_has("explain");
+    a->explains_in_json = cmd_choice("explain", "text, json") == 1;
+    a->begin_us = a->explains ? es_monotonic_us() : 0;
+    if (reverse && strcmp(reverse->option, "-r") == 0 && cmd_transform_wanted() && isatty(STDERR_FILENO))
         cmd_message("-r is --reverse, newest first; jq's -r is -R here: strings without quotes");
-    cmd_consistency_check();
-    if (q->from_position > q->to_position)
-        cmd_usage_error("--from is after --to");
-    if (a->first && a->has_limit)
+    cmd_consistency_options();
+    cmd_take_ranges(q);
+    if (first && has_limit)
         cmd_usage_error("--first and -n are mutually exclusive");
-    if (a->any && (a->count_only || a->first || a->has_limit))
+    if (a->any && (a->count_only || first || has_limit))
         cmd_usage_error("--any cannot be used with --count, --first or -n");
     if ((a->any || a->count_only) && cmd_output_given())
         cmd_usage_error("%s prints no events: --output, --fields, --jq and -0 cannot be used with it",
                         a->any ? "--any" : "--count");
     check_count_by(a);
-    if (a->first || a->any)
+    if (first || a->any)
         q->limit = 1;
     cmd_select(q, args->operands, args->count);
     if (a->with_archive && q->flags & ESDB_UPCAST)
@@ -181,7 +150,7 @@ static void explain(const struct answer *a, const esdb_cursor *cursor) {
     esdb_cursor_explain(cursor, &x);
     cmd_print_flush(cmd_stdout());
     cmd_out_flush(cmd_stdout());
-    if (a->explain == EXPLAIN_JSON) {
+    if (a->explains_in_json) {
         explain_json(&x, us);
         return;
     }
@@ -263,7 +232,7 @@ static int read_events(esdb *db, struct esdb_query *q, struct answer *a) {
 
     out->writes_behind = true;
     begin_progress(db, q, a);
-    if (a->has_from && !a->with_archive && q->as_of == UINT64_MAX) /* those two have stricter checks */
+    if (cmd_has("from") && !a->with_archive && q->as_of == UINT64_MAX) /* those two have stricter checks */
         cmd_warn_of_removals(db, q);
     rc = esdb_cursor_resume(db, q, NULL, ESDB_IGNORE_FAILED_SELECT, &stored, &err); /* report_select() sums them up */
     if (rc == 0 && a->with_archive)
@@ -294,7 +263,7 @@ static int read_events(esdb *db, struct esdb_query *q, struct answer *a) {
         status = failed;
     if (a->count_only)
         cmd_out_printf(out, "%" PRIu64 "\n", a->count);
-    if (a->explain != SILENT)
+    if (a->explains)
         explain(a, stored);
     failed = report_select(stored, merged);
     esdb_archive_cursor_close(merged);

@@ -10,58 +10,38 @@
 #include "cmd/select/archive_option.h"
 #include "format/system_streams.h"
 
-enum {
-    OPT_BEFORE = 256,
-    OPT_BEFORE_VERSION,
-    OPT_KEEP,
-    OPT_REQUIRE_SNAPSHOT,
-    OPT_NO_REQUIRE_SNAPSHOT,
-    OPT_IGNORE_SUBSCRIPTIONS,
-    OPT_PLAN,
-    OPT_APPLY,
-    OPT_NO_COMPACT,
-    OPT_LITERAL,
-    OPT_JSON,
-    OPT_ERASE,
-    OPT_REASON,
-    OPT_SOURCE,
-    OPT_ARCHIVE,
-    OPT_COMPRESS,
-    OPT_DECOMPRESS,
-};
+enum { OPT_REQUIRE_SNAPSHOT = 256, OPT_NO_REQUIRE_SNAPSHOT };
 
 static const struct es_option rules[] = {
-    {0, "before", "TIME", "events older than this: 2025-11-23, -90d, @SECONDS", .id = OPT_BEFORE},
-    {0, "before-version", "N", "versions 0 to N - 1", .id = OPT_BEFORE_VERSION},
-    {0, "keep", "N", "all but the last N events of each stream", .id = OPT_KEEP},
+    {0, "before", "TIME", .help = "events older than this: 2025-11-23, -90d, @SECONDS"},
+    {0, "before-version", "N", .help = "versions 0 to N - 1"},
+    {0, "keep", "N", .help = "all but the last N events of each stream"},
     {0, "require-snapshot", NULL, "only events covered by a snapshot; the default, except for policies on logs",
      .id = OPT_REQUIRE_SNAPSHOT},
     {0, "no-require-snapshot", NULL, "include events that no snapshot covers", .id = OPT_NO_REQUIRE_SNAPSHOT},
-    {0, "ignore-subscriptions", NULL, "include events that a subscription has not processed yet",
-     .id = OPT_IGNORE_SUBSCRIPTIONS},
-    {'a', "all", NULL, "all streams except system streams", .id = 'a'},
-    {0, "literal", NULL, "take PATTERN literally: *, ? and \\ are ordinary characters", .id = OPT_LITERAL},
+    {0, "ignore-subscriptions", NULL, .help = "include events that a subscription has not processed yet"},
+    {'a', "all", NULL, .help = "all streams except system streams"},
+    {0, "literal", NULL, .help = "take PATTERN literally: *, ? and \\ are ordinary characters"},
     {0},
 };
 static const struct es_option erasing[] = {
-    {0, "erase", "EVENT_ID", "erase the events with this id; repeatable", .id = OPT_ERASE},
-    {0, "source", "URI", "with --erase: only CloudEvents of this source", OPT_SOURCE, .flags = ES_NEWER},
-    {0, "reason", "TEXT", "with --erase: the reason to record", .id = OPT_REASON},
+    {0, "erase", "EVENT_ID", .help = "erase the events with this id; repeatable"},
+    {0, "source", "URI", "with --erase: only CloudEvents of this source", .flags = ES_NEWER},
+    {0, "reason", "TEXT", .help = "with --erase: the reason to record"},
     {0},
 };
 static const struct es_option steps[] = {
-    {'n', "dry-run", NULL, "only show what would be removed; with --compress, what each codec would save", .id = 'n'},
-    {0, "plan", NULL, "only print a plan for --apply", .id = OPT_PLAN},
-    {0, "apply", "FILE", "apply a plan; - is standard input", .id = OPT_APPLY},
-    {0, "archive", "[WHERE]", "archive events first: to a directory, exec:CMD or file:URL; default: STORE/archive",
-     .id = OPT_ARCHIVE},
+    {'n', "dry-run", NULL, .help = "only show what would be removed; with --compress, what each codec would save"},
+    {0, "plan", NULL, .help = "only print a plan for --apply"},
+    {0, "apply", "FILE", .help = "apply a plan; - is standard input"},
+    {0, "archive", "[WHERE]",
+     .help = "archive events first: to a directory, exec:CMD or file:URL; default: STORE/archive"},
     {0, "compress", "[CODEC]",
-     "also compress sealed segments and new archives: zstd (default) or lz4, optionally with :LEVEL",
-     .id = OPT_COMPRESS},
-    {0, "decompress", NULL, "also decompress compressed segments", .id = OPT_DECOMPRESS},
-    {0, "no-compact", NULL, "only hide the events; a later run reclaims the space", .id = OPT_NO_COMPACT},
-    {'q', "quiet", NULL, "print nothing", .id = 'q'},
-    {0, "json", NULL, "print JSON objects, one per line, even on a terminal", .id = OPT_JSON},
+     .help = "also compress sealed segments and new archives: zstd (default) or lz4, optionally with :LEVEL"},
+    {0, "decompress", NULL, .help = "also decompress compressed segments"},
+    {0, "no-compact", NULL, .help = "only hide the events; a later run reclaims the space"},
+    {'q', "quiet", NULL, .help = "print nothing"},
+    {0, "json", NULL, .help = "print JSON objects, one per line, even on a terminal"},
     {0},
 };
 static const struct es_option_group groups[] = {{"Rules (an event is removed only if it matches all of them)", rules},
@@ -106,70 +86,47 @@ static const struct cmd_tool tool = {
     .statuses = CMD_STATUS_READ | CMD_STATUS(3) | CMD_STATUS(8) | CMD_STATUS(9) | CMD_STATUS(10),
 };
 
-static void take(struct cmd_scavenge_request *q, const struct cmd_args *args, int id) {
-    switch (id) {
-    case OPT_BEFORE:
-        q->r.before_us = cmd_first_time(args);
-        q->has_rule = true;
-        break;
-    case OPT_BEFORE_VERSION:
-        q->r.before_version = cmd_number(args);
-        q->has_rule = true;
-        break;
-    case OPT_KEEP:
-        q->r.keep = cmd_number(args);
-        q->has_rule = true;
-        break;
-    case OPT_REQUIRE_SNAPSHOT:
-    case OPT_NO_REQUIRE_SNAPSHOT:
-        q->r.without_snapshot = id == OPT_NO_REQUIRE_SNAPSHOT;
-        q->r.require_snapshot = id == OPT_REQUIRE_SNAPSHOT;
-        break;
-    case OPT_IGNORE_SUBSCRIPTIONS:
-        q->r.ignore_subscriptions = true;
-        break;
-    case OPT_LITERAL:
-        q->r.flags |= ESDB_LITERAL;
-        break;
-    case OPT_PLAN:
-        q->plan = true;
-        break;
-    case OPT_APPLY:
-        q->apply = args->value;
-        break;
-    case OPT_ERASE:
+static void take_rules(struct cmd_scavenge_request *q) {
+    esdb_retention_init(&q->r);
+    q->r.before_us = cmd_value("before", es_parse_time, q->r.before_us);
+    if (cmd_has("before") && q->r.before_us == 0) /* 0 means no such rule; no event is older than 1 */
+        q->r.before_us = 1;
+    q->r.before_version = cmd_number("before-version", q->r.before_version);
+    q->r.keep = cmd_number("keep", q->r.keep);
+    q->has_rule = cmd_has("before") || cmd_has("before-version") || cmd_has("keep");
+    q->r.ignore_subscriptions = cmd_has("ignore-subscriptions");
+    q->r.flags |= cmd_flag("literal", ESDB_LITERAL);
+    q->all = cmd_has("all");
+    for (const struct cmd_given *g = cmd_command_line()->given; g; g = g->next) /* the last of the two counts */
+        if (g->row->id == OPT_REQUIRE_SNAPSHOT || g->row->id == OPT_NO_REQUIRE_SNAPSHOT) {
+            q->r.require_snapshot = g->row->id == OPT_REQUIRE_SNAPSHOT;
+            q->r.without_snapshot = !q->r.require_snapshot;
+        }
+}
+
+static void take_steps(struct cmd_scavenge_request *q) {
+    for (const struct cmd_given *g = cmd_first("erase"); g; g = cmd_next(g)) {
         q->ids = cmd_grow(q->ids, (q->id_count + 1) * sizeof *q->ids);
-        q->ids[q->id_count++] = args->value;
-        break;
-    case OPT_SOURCE:
-        q->source = args->value;
-        break;
-    case OPT_REASON:
-        q->reason = args->value;
-        break;
-    case OPT_ARCHIVE:
-        q->archive = true;
-        q->where = cmd_archive_where(args);
-        q->after_archive = cmd_operand_after_option(args);
-        break;
-    case OPT_COMPRESS:
-        q->compress = true;
-        q->has_codec = args->value != NULL;
-        q->codec = cmd_codec(args);
-        q->after_compress = cmd_operand_after_option(args);
-        break;
-    case OPT_DECOMPRESS:
-        q->decompress = true;
-        break;
-    case OPT_NO_COMPACT:
-        q->no_compact = true;
-        break;
-    default:
-        q->all |= id == 'a';
-        q->dry_run |= id == 'n';
-        q->quiet |= id == 'q';
-        q->json |= id == OPT_JSON;
+        q->ids[q->id_count++] = g->value;
     }
+    q->source = cmd_text("source");
+    q->reason = cmd_text("reason");
+    q->dry_run = cmd_has("dry-run");
+    q->plan = cmd_has("plan");
+    q->apply = cmd_text("apply");
+    q->archive = cmd_has("archive");
+    q->where = cmd_archive_where("archive");
+    q->after_archive = q->archive ? cmd_last("archive")->operand_after : NULL;
+    q->compress = cmd_has("compress");
+    q->has_codec = cmd_text("compress") != NULL;
+    if (q->compress) {
+        q->codec = cmd_codec("compress");
+        q->after_compress = cmd_last("compress")->operand_after;
+    }
+    q->decompress = cmd_has("decompress");
+    q->no_compact = cmd_has("no-compact");
+    q->quiet = cmd_has("quiet");
+    q->json = cmd_has("json") || !cmd_stdout()->terminal;
 }
 
 /* Rejects rules for system streams: only events that newer ones have made obsolete are removed from them. */
@@ -198,18 +155,15 @@ static void check(const struct cmd_scavenge_request *q, char *const *operands, i
         cmd_usage_error("--apply cannot be combined with rules or patterns");
     if (q->id_count > 0 && (patterns > 0 || q->all || q->has_rule || q->plan || q->dry_run || q->apply))
         cmd_usage_error("--erase cannot be combined with other rules");
-    if (q->reason && q->id_count == 0)
-        cmd_usage_error("--reason requires --erase");
-    if (q->source && q->id_count == 0)
-        cmd_usage_error("--source requires --erase");
+    cmd_require("reason", "erase");
+    cmd_require("source", "erase");
     if (patterns > 0 && q->all)
         cmd_usage_error("--all and a PATTERN are mutually exclusive");
     if (q->has_rule && patterns == 0 && !q->all)
         cmd_usage_error("no streams given; name them or use --all");
     for (int i = 0; i < patterns; i++)
         check_own(q, operands[i]);
-    if (q->plan && q->dry_run)
-        cmd_usage_error("--plan and --dry-run are mutually exclusive");
+    cmd_refuse_both("plan", "dry-run");
     if ((q->plan || q->dry_run) && q->archive)
         cmd_usage_error("--archive has no effect with --plan or --dry-run; use it with --apply");
     if ((q->plan || q->dry_run) && q->no_compact)
@@ -251,12 +205,10 @@ int main(int argc, char **argv) {
     struct cmd_args args;
     struct cmd_scavenge_request q = {0};
     esdb *db;
-    int id;
 
     cmd_begin(&tool, &args, argc, argv);
-    esdb_retention_init(&q.r);
-    while ((id = cmd_next_option(&args)) != 0)
-        take(&q, &args, id);
+    take_rules(&q);
+    take_steps(&q);
     check(&q, args.operands, args.count);
     archive_if_in_doubt(&q);
     struct esdb_text *names = cmd_alloc((size_t)(args.count + 1) * sizeof *names);
@@ -266,7 +218,6 @@ int main(int argc, char **argv) {
     q.r.stream_count = (size_t)args.count;
     q.r.with_bytes = q.dry_run || q.plan;
     q.r.with_own = q.dry_run;
-    q.json = q.json || !cmd_stdout()->terminal;
     cmd_watch_memory();
     int status = cmd_open_store(q.dry_run || q.plan ? ESDB_READ : ESDB_APPEND, &db);
     if (status == 0) {

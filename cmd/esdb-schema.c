@@ -5,41 +5,28 @@
 #include "cmd/options/action.h"
 #include "cmd/schema/schema_options.h"
 
-enum {
-    OPT_VERSION_N = 256,
-    OPT_STEP,
-    OPT_RENAMED_FROM,
-    OPT_CHECK,
-    OPT_CHECK_WITH,
-    OPT_EXAMPLE,
-    OPT_REPLACE,
-    OPT_PROGRAM,
-    OPT_OFF,
-    OPT_JSON,
-    OPT_TYPE,
-    OPT_QUIET,
-};
-#define BIT(option) (1u << ((option)-OPT_VERSION_N))
-#define DEFINITION (BIT(OPT_REPLACE) - 1)
-
 static const struct es_option definition_options[] = {
-    {0, "version", "N", "the current version of the type", .id = OPT_VERSION_N},
+    {0, "version", "N", "the current version of the type", .flags = ES_ONCE, .actions = "register test"},
     {0, "step", "FROM=FILE", "jq program that turns an event of version FROM into the next; one for each",
-     .id = OPT_STEP},
-    {0, "renamed-from", "TYPE", "an earlier name of the type; repeatable", .id = OPT_RENAMED_FROM},
-    {0, "check", "FILE", "jq program that yields true for a valid event of the current version", .id = OPT_CHECK},
-    {0, "check-with", "NAME", "check with the command esdb/checks/NAME in ~/.config or /etc", .id = OPT_CHECK_WITH},
+     .actions = "register test"},
+    {0, "renamed-from", "TYPE", "an earlier name of the type; repeatable", .actions = "register test"},
+    {0, "check", "FILE", "jq program that yields true for a valid event of the current version", .flags = ES_ONCE,
+     .actions = "register test"},
+    {0, "check-with", "NAME", "check with the command esdb/checks/NAME in ~/.config or /etc", .flags = ES_ONCE,
+     .actions = "register test"},
     {0, "example", "FILE", "events of any version that must pass the steps and the check; repeatable",
-     .id = OPT_EXAMPLE},
+     .actions = "register test"},
     {0},
 };
 static const struct es_option other_options[] = {
-    {0, "replace", NULL, "with register: replace another definition of the same version", .id = OPT_REPLACE},
-    {0, "program", "WHICH", "with get: print only a jq program: the number of a step, or check", .id = OPT_PROGRAM},
-    {0, "off", NULL, "with enforce: remove the type or pattern from the enforced ones", .id = OPT_OFF},
-    {0, "json", NULL, "with list: JSON even on a terminal", .id = OPT_JSON},
-    {'t', "type", "TYPE", "with check and upcast: the type of events that have none", .id = OPT_TYPE},
-    {'q', "quiet", NULL, "with register, check and test: print only errors", .id = OPT_QUIET},
+    {0, "replace", NULL, "with register: replace another definition of the same version", .actions = "register"},
+    {0, "program", "WHICH", "with get: print only a jq program: the number of a step, or check", .flags = ES_ONCE,
+     .actions = "get"},
+    {0, "off", NULL, "with enforce: remove the type or pattern from the enforced ones", .actions = "enforce"},
+    {0, "json", NULL, "with list: JSON even on a terminal", .actions = "list"},
+    {'t', "type", "TYPE", "with check and upcast: the type of events that have none", .flags = ES_ONCE,
+     .actions = "check upcast"},
+    {'q', "quiet", NULL, "with register, check and test: print only errors", .actions = "register check test"},
     {0},
 };
 static const struct es_option_group groups[] = {
@@ -112,84 +99,63 @@ static int enforce(esdb *db, const struct cmd_schema_request *r) {
 /* An action that has both functions changes the store if it has an operand. */
 static const struct action {
     const char *name;
-    int least, most;  /* operands */
-    unsigned options; /* BIT() of each that it accepts */
+    int least, most; /* operands */
     int (*read)(esdb_schemas *s, const struct cmd_schema_request *r);
     int (*change)(esdb *db, const struct cmd_schema_request *r);
 } actions[] = {
-    {"register", 1, 1, DEFINITION | BIT(OPT_REPLACE) | BIT(OPT_QUIET), NULL, register_schema},
-    {"list", 0, 1, BIT(OPT_JSON), cmd_schema_list, NULL},
-    {"get", 1, 1, BIT(OPT_PROGRAM), cmd_schema_get, NULL},
-    {"version", 1, 1, 0, cmd_schema_version, NULL},
-    {"check", 0, INT_MAX, BIT(OPT_TYPE) | BIT(OPT_QUIET), cmd_schema_check, NULL},
-    {"upcast", 0, INT_MAX, BIT(OPT_TYPE), cmd_schema_upcast, NULL},
-    {"test", 0, INT_MAX, DEFINITION | BIT(OPT_QUIET), cmd_schema_test_stored, NULL},
-    {"unregister", 1, 1, 0, NULL, unregister_schema},
-    {"enforce", 0, 1, BIT(OPT_OFF), cmd_schema_list_enforced, enforce},
+    {"register", 1, 1, NULL, register_schema},
+    {"list", 0, 1, cmd_schema_list, NULL},
+    {"get", 1, 1, cmd_schema_get, NULL},
+    {"version", 1, 1, cmd_schema_version, NULL},
+    {"check", 0, INT_MAX, cmd_schema_check, NULL},
+    {"upcast", 0, INT_MAX, cmd_schema_upcast, NULL},
+    {"test", 0, INT_MAX, cmd_schema_test_stored, NULL},
+    {"unregister", 1, 1, NULL, unregister_schema},
+    {"enforce", 0, 1, cmd_schema_list_enforced, enforce},
 };
 
-static void take(struct cmd_schema_request *r, const struct cmd_args *args, int id) {
-    switch (id) {
-    case OPT_VERSION_N:
-        if (cmd_number(args) < 1 || cmd_number(args) > ESDB_SCHEMA_VERSION_MAX)
-            cmd_usage_error("%s: must be from 1 to %u", args->option, ESDB_SCHEMA_VERSION_MAX);
-        r->def.version = (uint32_t)cmd_number(args);
-        break;
-    case OPT_STEP:
-        cmd_schema_add_step(&r->def, args);
-        break;
-    case OPT_RENAMED_FROM:
-        cmd_schema_add_former_type(&r->def, args);
-        break;
-    case OPT_CHECK:
-        cmd_schema_add_check(&r->def, args);
-        break;
-    case OPT_CHECK_WITH:
-        r->def.check_with = fmt_text(args->value);
-        break;
-    case OPT_EXAMPLE:
-        cmd_schema_add_examples(&r->def, args);
-        break;
-    case OPT_PROGRAM:
-        r->get_check = strcmp(args->value, "check") == 0;
-        if (!r->get_check && (!cmd_parse_number(args->value, &r->step) || r->step == 0))
-            cmd_usage_error("%s: must be the number of a step, or check", args->option);
-        break;
-    case OPT_TYPE:
-        r->type = fmt_text(args->value);
-        break;
-    default:
-        r->replace |= id == OPT_REPLACE;
-        r->off |= id == OPT_OFF;
-        r->json |= id == OPT_JSON;
-        r->quiet |= id == OPT_QUIET;
-    }
+static void take_definition(struct esdb_schema *def) {
+    uint64_t version = cmd_number("version", 0);
+
+    if (cmd_has("version") && (version < 1 || version > ESDB_SCHEMA_VERSION_MAX))
+        cmd_usage_error("--version: must be from 1 to %u", ESDB_SCHEMA_VERSION_MAX);
+    def->version = (uint32_t)version;
+    def->check_with = fmt_text(cmd_text("check-with"));
+    if (cmd_has("check"))
+        cmd_schema_add_check(def, cmd_first("check"));
+    for (const struct cmd_given *g = cmd_first("step"); g; g = cmd_next(g))
+        cmd_schema_add_step(def, g);
+    for (const struct cmd_given *g = cmd_first("renamed-from"); g; g = cmd_next(g))
+        cmd_schema_add_former_type(def, g);
+    for (const struct cmd_given *g = cmd_first("example"); g; g = cmd_next(g))
+        cmd_schema_add_examples(def, g);
 }
 
-static void refuse_options(const struct action *a, unsigned given, const struct es_option *options) {
-    for (const struct es_option *o = options; o->name; o++)
-        if (given & ~a->options & BIT(o->id))
-            cmd_usage_error("--%s cannot be used with %s", o->name, a->name);
+static void take_options(struct cmd_schema_request *r) {
+    const char *program = cmd_text("program");
+
+    take_definition(&r->def);
+    r->get_check = program && strcmp(program, "check") == 0;
+    if (program && !r->get_check && (!cmd_parse_number(program, &r->step) || r->step == 0))
+        cmd_usage_error("--program: must be the number of a step, or check");
+    r->type = fmt_text(cmd_text("type"));
+    r->replace = cmd_has("replace");
+    r->off = cmd_has("off");
+    r->json = cmd_has("json");
+    r->quiet = cmd_has("quiet");
 }
 
 static const struct action *parse(struct cmd_schema_request *r, struct cmd_args *args) {
-    const unsigned repeatable = BIT(OPT_STEP) | BIT(OPT_RENAMED_FROM) | BIT(OPT_EXAMPLE);
-    const struct action *a;
-    unsigned given = 0;
-    int id;
+    take_options(r);
 
-    while ((id = cmd_next_option(args)) != 0) {
-        if (args->value && given & ~repeatable & BIT(id))
-            cmd_usage_error("%s is given twice", args->option);
-        given |= BIT(id);
-        take(r, args, id);
-    }
-    a = &actions[CMD_FIND_ACTION(args, actions)];
-    refuse_options(a, given, definition_options);
-    refuse_options(a, given, other_options);
+    const struct action *a = &actions[CMD_FIND_ACTION(args, actions)];
+    const struct cmd_given *foreign = cmd_foreign_option(a->name);
+
+    if (foreign)
+        cmd_usage_error("--%s cannot be used with %s", foreign->row->name, a->name);
     r->operands = args->operands + 1;
     r->count = args->count - 1;
-    bool defines = given & DEFINITION || a->change == register_schema;
+    bool defines = cmd_first_of(definition_options) || a->change == register_schema;
     if (r->count == 0 && (a->least > 0 || defines || r->off))
         cmd_usage_error("%s: missing TYPE", a->name);
     if (r->count > (defines ? 1 : a->most))

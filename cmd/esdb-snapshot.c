@@ -7,7 +7,7 @@
 #include "cmd/snapshot/snapshot_actions.h"
 #include "format/text/utf8.h"
 #include "libcore/base/json_object.h"
-#include "libcore/request/snapshot_options.h"
+#include "libcore/request/tools.h"
 #include "libcore/request/value.h"
 
 static const struct cmd_tool tool = {
@@ -46,84 +46,17 @@ static const char *const actions[SNAPSHOT_ACTIONS] = {
     [SAVE] = "save", [LOAD] = "load", [LIST] = "list", [EXISTS] = "exists", [DELETE] = "delete", [PRUNE] = "prune",
 };
 
-/* The actions that accept an option, one bit each. */
-static unsigned actions_of(int option) {
-    switch (option) {
-    case OPT_VERSION_N:
-    case OPT_RAW:
-    case OPT_HISTORY:
-    case 'm':
-        return 1u << SAVE;
-    case OPT_AT:
-        return 1u << LOAD | 1u << EXISTS | 1u << DELETE;
-    case OPT_UPTO:
-        return 1u << LOAD | 1u << EXISTS;
-    case OPT_JSON:
-        return 1u << LOAD | 1u << LIST;
-    case OPT_KEEP:
-        return 1u << PRUNE;
-    default:
-        return 1u << SAVE | 1u << DELETE | 1u << PRUNE;
-    }
-}
-
-/* Rejects options of other actions. */
-static void refuse_foreign(enum cmd_snapshot_action action, int option, const char *name) {
-    char owners[64] = "";
-    unsigned its = actions_of(option);
-    size_t len = 0;
-
-    if (its & 1u << action)
-        return;
-    for (int i = 0; i < SNAPSHOT_ACTIONS; i++)
-        if (its & 1u << i)
-            len += (size_t)snprintf(owners + len, sizeof owners - len, "%s%s", len ? " and " : "", actions[i]);
-    cmd_usage_error("%s can only be used with %s, not with %s", name, owners, actions[action]);
-}
-
-static void add_metadata(struct cmd_snapshot_request *r, const struct cmd_args *args) {
+static void add_metadata(struct cmd_snapshot_request *r, const struct cmd_given *g) {
     struct esdb_error err = {0};
     struct esdb_text key, value;
 
-    if (es_parse_pair(args->value, &key, &value, &err) != 0)
-        cmd_usage_error("%s: %s", args->option, err.text);
-    if (!fmt_utf8_valid(args->value, strlen(args->value), NULL)) {
-        cmd_message("%s: '%s' is not valid UTF-8", args->option, args->value);
+    cmd_check_argument(g, es_parse_pair(g->value, &key, &value, &err), &err);
+    if (!fmt_utf8_valid(g->value, strlen(g->value), NULL)) {
+        cmd_message("%s: '%s' is not valid UTF-8", g->option, g->value);
         exit(cmd_finish(ES_EXIT_INVALID));
     }
     if (!es_object_add_text(&r->metadata, key, value))
-        cmd_usage_error("%s: duplicate key '%.*s'", args->option, (int)key.len, key.at);
-}
-
-static void take(struct cmd_snapshot_request *r, const struct cmd_args *args, int id) {
-    switch (id) {
-    case OPT_VERSION_N:
-        r->has_version = true;
-        r->version = cmd_number(args);
-        break;
-    case OPT_AT:
-        r->has_at = true;
-        r->at = cmd_number(args);
-        break;
-    case OPT_UPTO:
-        r->has_upto = true;
-        r->upto = cmd_number(args);
-        break;
-    case OPT_KEEP:
-        r->has_keep = true;
-        r->keep = cmd_number(args);
-        break;
-    case OPT_HISTORY:
-        r->history = args->value;
-        break;
-    case 'm':
-        add_metadata(r, args);
-        break;
-    default:
-        r->raw |= id == OPT_RAW;
-        r->json |= id == OPT_JSON;
-        r->quiet |= id == 'q';
-    }
+        cmd_usage_error("%s: duplicate key '%.*s'", g->option, (int)key.len, key.at);
 }
 
 static void check(const struct cmd_snapshot_request *r, const struct cmd_args *args) {
@@ -133,37 +66,30 @@ static void check(const struct cmd_snapshot_request *r, const struct cmd_args *a
         cmd_usage_error("%s: missing STREAM", name);
     if (args->count > 2)
         cmd_usage_error("%s: only one STREAM is allowed", name);
-    if (r->action == SAVE && !r->has_version)
+    if (r->action == SAVE && !cmd_has("version"))
         cmd_usage_error("save: missing --version N");
-    if (r->action == PRUNE && !r->has_keep)
+    if (r->action == PRUNE && !cmd_has("keep"))
         cmd_usage_error("prune: missing --keep N");
-    if (r->has_keep && r->keep == 0)
+    if (cmd_has("keep") && r->keep == 0)
         cmd_usage_error("--keep: must be at least 1 (use delete to remove all)");
-    if (r->has_at && r->has_upto)
-        cmd_usage_error("--at and --upto are mutually exclusive");
-}
-
-static char *copy_of(const char *text) {
-    size_t size = strlen(text) + 1;
-
-    return memcpy(cmd_grow(NULL, size), text, size);
+    cmd_refuse_both("at", "upto");
 }
 
 static void parse(struct cmd_snapshot_request *r, struct cmd_args *args) {
-    char *given[OPT_END] = {NULL};
-    int id;
-
-    while ((id = cmd_next_option(args)) != 0) {
-        if (!given[id]) /* the name in args is only valid during this option */
-            given[id] = copy_of(args->option);
-        take(r, args, id);
-    }
+    r->version = cmd_number("version", 0);
+    r->has_at = cmd_has("at");
+    r->at = cmd_number("at", 0);
+    r->has_upto = cmd_has("upto");
+    r->upto = cmd_number("upto", 0);
+    r->keep = cmd_number("keep", 0);
+    r->history = cmd_text("history");
+    r->raw = cmd_has("raw");
+    r->json = cmd_has("json");
+    r->quiet = cmd_has("quiet");
+    for (const struct cmd_given *g = cmd_first("metadata"); g; g = cmd_next(g))
+        add_metadata(r, g);
     r->action = (enum cmd_snapshot_action)CMD_FIND_ACTION(args, actions);
-    for (int i = 0; i < OPT_END; i++) {
-        if (given[i])
-            refuse_foreign(r->action, i, given[i]);
-        free(given[i]);
-    }
+    cmd_check_action_options(actions[r->action]);
     check(r, args);
     r->stream = fmt_text(args->operands[1]);
 }

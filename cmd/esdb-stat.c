@@ -5,7 +5,7 @@
 #include "cmd/common/cmd.h"
 #include "cmd/options/memory_settings.h"
 #include "cmd/stat/stat_sample.h"
-#include "libcore/request/stat_options.h"
+#include "libcore/request/tools.h"
 
 #define INTERVAL_MS 2000
 #define INTERVAL_MIN_MS 100
@@ -36,27 +36,28 @@ struct request {
     const char *bare;     /* --watch or --prometheus, if it was given without an argument and the store follows it */
 };
 
-static void take(struct request *r, const struct cmd_args *args, int id) {
-    if (args->value && *args->value == '\0')
-        cmd_usage_error("%s: the argument is empty", args->option);
-    r->json |= id == OPT_JSON;
-    r->prometheus |= id == OPT_PROMETHEUS;
-    r->memory |= id == OPT_MEMORY;
-    if ((id == OPT_WATCH || id == OPT_PROMETHEUS) && cmd_operand_after_option(args))
-        r->bare = id == OPT_WATCH ? "--watch" : "--prometheus";
-    if (id == OPT_PROMETHEUS)
-        r->file = args->value && strcmp(args->value, "-") != 0 ? args->value : NULL;
-    else if (id == OPT_MEMORY)
-        r->cgroup = args->value;
-    else if (id == 'n')
-        r->limit = cmd_number_in(args, 1, UINT64_MAX);
-    else if (id == OPT_WATCH && (r->interval_ms = args->value ? cmd_milliseconds(args) : INTERVAL_MS) < INTERVAL_MIN_MS)
-        cmd_usage_error("%s: at least 100ms; seconds are written as 5s", args->option);
+static void take_options(struct request *r) {
+    for (const struct cmd_given *g = cmd_command_line()->given; g; g = g->next) {
+        if (g->value && *g->value == '\0')
+            cmd_usage_error("%s: the argument is empty", g->option);
+        if (g->operand_after && es_has_word("watch prometheus", g->row->name))
+            r->bare = g->option;
+    }
+    r->json = cmd_has("json");
+    r->prometheus = cmd_has("prometheus");
+    r->file = cmd_text("prometheus");
+    if (r->file && strcmp(r->file, "-") == 0)
+        r->file = NULL;
+    r->memory = cmd_has("memory");
+    r->cgroup = cmd_text("memory");
+    r->limit = cmd_number_in("limit", 1, UINT64_MAX, 0);
+    if (cmd_has("watch"))
+        r->interval_ms = cmd_milliseconds_in("watch", INTERVAL_MIN_MS, INT32_MAX, INTERVAL_MS,
+                                             "at least 100ms; seconds are written as 5s");
 }
 
 static void check(const struct request *r, const struct cmd_args *args) {
-    if (r->json && r->prometheus)
-        cmd_usage_error("--json and --prometheus are mutually exclusive");
+    cmd_refuse_both("json", "prometheus");
     if (r->limit && !r->interval_ms)
         cmd_usage_error("-n requires --watch");
     if (r->interval_ms && r->prometheus && !r->file)
@@ -136,11 +137,9 @@ static int watch(const struct request *r) {
 int main(int argc, char **argv) {
     struct request r = {0};
     struct cmd_args args;
-    int id;
 
     cmd_begin(&tool, &args, argc, argv);
-    while ((id = cmd_next_option(&args)) != 0)
-        take(&r, &args, id);
+    take_options(&r);
     check(&r, &args);
     if (args.count == 1)
         cmd_set_store(args.operands[0]);

@@ -6,7 +6,7 @@
 #include "cmd/select/consistency.h"
 #include "cmd/select/link_option.h"
 #include "cmd/stream/stream_actions.h"
-#include "libcore/request/stream_options.h"
+#include "libcore/request/tools.h"
 
 static const struct cmd_tool tool = {
     .name = "esdb-stream",
@@ -82,8 +82,7 @@ static void check(const struct cmd_stream_request *r, const struct cmd_args *arg
         cmd_usage_error(count > 0 ? "set: missing --max-age or --max-count" : "set: missing PATTERN");
     if (r->hard && !confirm)
         cmd_usage_error("--hard is permanent and requires --confirm=%s", stream);
-    if (confirm && !r->hard)
-        cmd_usage_error("--confirm requires --hard");
+    cmd_require("confirm", "hard");
     if (confirm && strcmp(confirm, stream) != 0)
         cmd_usage_error("--confirm=%s does not match STREAM %s: nothing was deleted", confirm, stream);
 }
@@ -100,49 +99,33 @@ static void take_link(struct cmd_args *args, const char *name) {
 }
 
 static void parse(struct cmd_stream_request *r, struct cmd_args *args) {
-    const char *confirm = NULL, *link = NULL;
-    int id;
+    struct esdb_error err = {0};
+    r->json = cmd_has("json");
+    r->flags = cmd_flag("system", ESDB_WITH_SYSTEM) | cmd_flag("literal", ESDB_LITERAL) | cmd_flag("regex", ESDB_REGEX);
+    r->count = cmd_has("count");
+    r->exit_status = cmd_has("exit-status");
+    r->hard = cmd_has("hard");
+    r->update = cmd_has("update");
+    r->has_at = cmd_has("at");
+    r->at_us = cmd_value("at", es_parse_time, 0);
+    r->has_before = cmd_has("before");
+    r->before = cmd_number("before", 0);
+    r->has_max_age = cmd_has("max-age");
+    r->max_age_us = cmd_age("max-age");
+    r->has_max_count = cmd_has("max-count");
+    r->max_count = cmd_number("max-count", 0);
     r->expected = ESDB_ANY;
-    while ((id = cmd_next_option(args)) != 0) {
-        if (cmd_consistency_option(id, args))
-            continue;
-        r->json |= id == OPT_JSON;
-        r->flags |= id == OPT_SYSTEM ? ESDB_WITH_SYSTEM : 0;
-        r->flags |= id == OPT_LITERAL ? ESDB_LITERAL : 0;
-        r->flags |= id == OPT_REGEX ? ESDB_REGEX : 0;
-        r->count |= id == OPT_COUNT;
-        r->exit_status |= id == OPT_EXIT_STATUS;
-        r->hard |= id == OPT_HARD;
-        r->update |= id == OPT_UPDATE;
-        if (id == OPT_AT) {
-            r->has_at = true;
-            r->at_us = cmd_time(args);
-        } else if (id == OPT_BEFORE) {
-            r->has_before = true;
-            r->before = cmd_number(args);
-        } else if (id == OPT_MAX_AGE) {
-            r->has_max_age = true;
-            r->max_age_us = cmd_age(args);
-        } else if (id == OPT_MAX_COUNT) {
-            r->has_max_count = true;
-            r->max_count = cmd_number(args);
-        } else if (id == OPT_CONFIRM)
-            confirm = args->value;
-        else if (id == OPT_LINK)
-            link = args->value;
-        else if (id == 'e')
-            r->expected = cmd_expected(args);
-    }
+    for (const struct cmd_given *g = cmd_first("expect"); g; g = cmd_next(g))
+        cmd_check_argument(g, es_parse_expected(g->value, &r->expected, &err), &err);
     r->action = (enum cmd_stream_action)CMD_FIND_ACTION(args, actions);
-    cmd_consistency_check();
-    cmd_check_action_options(tool.groups, actions[r->action].name);
-    if (r->flags & ESDB_REGEX && r->flags & ESDB_LITERAL)
-        cmd_usage_error("--regex and --literal are mutually exclusive");
+    cmd_consistency_options();
+    cmd_check_action_options(actions[r->action].name);
+    cmd_refuse_both("regex", "literal");
     if (r->flags & ESDB_REGEX && args->count == 1)
         cmd_usage_error("--regex needs a PATTERN: the expression");
-    if (link)
-        take_link(args, link);
-    check(r, args, confirm);
+    if (cmd_has("link"))
+        take_link(args, cmd_text("link"));
+    check(r, args, cmd_text("confirm"));
 }
 
 /* Does not need a store. */

@@ -4,7 +4,7 @@
 
 #include "cmd/options/action.h"
 #include "cmd/sub/sub.h"
-#include "libcore/request/sub_options.h"
+#include "libcore/request/tools.h"
 
 static const struct cmd_tool tool = {
     .name = "esdb-sub",
@@ -49,26 +49,23 @@ static const struct action {
     int (*run)(esdb *db, const struct sub_request *r, char **operands, int count);
     int min, max;      /* number of operands after it */
     const char *needs; /* the first `min` of them */
-    unsigned options;  /* besides --json; bit N: id OPT_JSON + N */
 } actions[] = {
-#define O(id) (1u << ((id)-OPT_JSON))
-    [CREATE] = {"create", cmd_sub_create, 1, INT_MAX, "NAME", O(OPT_FROM) | O(OPT_GROUP)},
-    [LIST] = {"list", cmd_sub_show, 0, 0, NULL, O(OPT_EXIT_STATUS)},
-    [INFO] = {"info", cmd_sub_show, 1, INT_MAX, "NAME", 0},
-    [LAG] = {"lag", cmd_sub_show, 0, INT_MAX, NULL, O(OPT_MAX)},
-    [CHECK] = {"check", cmd_sub_show, 0, INT_MAX, NULL, O(OPT_MAX) | O(OPT_WARN) | O(OPT_NAGIOS)},
-    [EXISTS] = {"exists", cmd_sub_exists, 1, INT_MAX, "NAME", 0},
-    [ACK] = {"ack", cmd_sub_move, 2, 2, "NAME and POSITION", 0},
-    [SEEK] = {"seek", cmd_sub_move, 2, 2, "NAME and POSITION or TIME", O(OPT_FORCE)},
-    [REMOVE] = {"remove", cmd_sub_remove, 1, INT_MAX, "NAME", O(OPT_FORCE)},
-    [PARKED] = {"parked", cmd_sub_parked, 2, INT_MAX, "action (list, show, retry, drop) and NAME",
-                O(OPT_ALL_PARKED) | O(OPT_EXIT_STATUS)},
+    [CREATE] = {"create", cmd_sub_create, 1, INT_MAX, "NAME"},
+    [LIST] = {"list", cmd_sub_show, 0, 0, NULL},
+    [INFO] = {"info", cmd_sub_show, 1, INT_MAX, "NAME"},
+    [LAG] = {"lag", cmd_sub_show, 0, INT_MAX, NULL},
+    [CHECK] = {"check", cmd_sub_show, 0, INT_MAX, NULL},
+    [EXISTS] = {"exists", cmd_sub_exists, 1, INT_MAX, "NAME"},
+    [ACK] = {"ack", cmd_sub_move, 2, 2, "NAME and POSITION"},
+    [SEEK] = {"seek", cmd_sub_move, 2, 2, "NAME and POSITION or TIME"},
+    [REMOVE] = {"remove", cmd_sub_remove, 1, INT_MAX, "NAME"},
+    [PARKED] = {"parked", cmd_sub_parked, 2, INT_MAX, "action (list, show, retry, drop) and NAME"},
 };
 
-static void check(const struct sub_request *r, int count, unsigned given) {
+static void check(const struct sub_request *r, int count) {
     const struct action *a = &actions[r->action];
 
-    if (given & ~(a->options | O(OPT_JSON)) || (r->action != CREATE && (cmd_selection_given(0) || cmd_range_given())))
+    if (cmd_foreign_option(a->name) || (r->action != CREATE && (cmd_selection_given(0) || cmd_range_given())))
         cmd_usage_error("%s does not take this option; see --help", a->name);
     if (count < a->min)
         cmd_usage_error("%s: missing %s", a->name, a->needs);
@@ -79,34 +76,24 @@ static void check(const struct sub_request *r, int count, unsigned given) {
 }
 
 static void parse(struct sub_request *r, struct cmd_args *args) {
-    unsigned given = 0;
-    int id;
-
-    while ((id = cmd_next_option(args)) != 0) {
-        given |= O(id);
-        r->json |= id == OPT_JSON;
-        r->force |= id == OPT_FORCE;
-        r->all |= id == OPT_ALL_PARKED;
-        r->nagios |= id == OPT_NAGIOS;
-        r->exit_status |= id == OPT_EXIT_STATUS;
-        r->group |= id == OPT_GROUP;
-        if (id == OPT_FROM) {
-            r->from = cmd_parse_from(args->option, args->value);
-        } else if (id == OPT_MAX) {
-            r->has_max = true;
-            r->max = cmd_number(args);
-        } else if (id == OPT_WARN) {
-            r->has_warn = true;
-            r->warn = cmd_number(args);
-        }
-    }
+    r->json = cmd_has("json");
+    r->force = cmd_has("force");
+    r->all = cmd_has("every");
+    r->nagios = cmd_has("nagios");
+    r->exit_status = cmd_has("exit-status");
+    r->group = cmd_has("group");
+    r->from = cmd_from("from");
+    r->has_max = cmd_has("max");
+    r->max = cmd_number("max", 0);
+    r->has_warn = cmd_has("warn");
+    r->warn = cmd_number("warn", 0);
     r->action = (enum sub_action)CMD_FIND_ACTION(args, actions);
-    check(r, args->count - 1, given);
+    check(r, args->count - 1);
     if (r->action != CREATE)
         return;
     esdb_query_init(&r->query);
     cmd_select(&r->query, args->operands + 2, args->count - 2);
-    if (r->group && r->query.partitions > 0)
+    if (r->group && r->query.partitions > 0) /* which may be those of a link */
         cmd_usage_error("--group and --partition are mutually exclusive");
 }
 

@@ -6,7 +6,7 @@
 #include "cmd/process/served.h"
 #include "cmd/select/link_option.h"
 #include "cmd/tail/tail.h"
-#include "libcore/request/tail_options.h"
+#include "libcore/request/tools.h"
 
 #define HEARTBEAT_MS 10000
 #define STOP_TIMEOUT_MS 10000
@@ -45,53 +45,49 @@ static const struct cmd_tool tool = {
 };
 
 /* Parses "500" as a number of events, and "500ms" or "2s" as a time. */
-static void take_ack_every(struct tail *t, const struct cmd_args *args) {
-    if (cmd_parse_number(args->value, &t->o.consume.save_events)) {
+static void take_ack_every(struct tail *t, const struct cmd_given *g) {
+    if (cmd_parse_number(g->value, &t->o.consume.save_events)) {
         if (t->o.consume.save_events == 0)
-            cmd_usage_error("%s: must be at least 1", args->option);
+            cmd_usage_error("%s: must be at least 1", g->option);
         return;
     }
-    t->o.consume.save_ms = cmd_milliseconds(args);
+    t->o.consume.save_ms = cmd_value_of(g, es_parse_duration);
 }
 
-static void take_heartbeat(struct tail *t, const struct cmd_args *args) {
+static void take_heartbeat(struct tail *t, const struct cmd_given *g) {
     t->heartbeat = true;
-    if (args->value &&
-        (!cmd_parse_number(args->value, &t->heartbeat_ms) || t->heartbeat_ms == 0 || t->heartbeat_ms > 86400))
-        cmd_usage_error("%s: '%s' is not a number of seconds (1 .. 86400)", args->option, args->value);
-    t->heartbeat_ms = args->value ? t->heartbeat_ms * 1000 : HEARTBEAT_MS;
+    if (g->value && (!cmd_parse_number(g->value, &t->heartbeat_ms) || t->heartbeat_ms == 0 || t->heartbeat_ms > 86400))
+        cmd_usage_error("%s: '%s' is not a number of seconds (1 .. 86400)", g->option, g->value);
+    t->heartbeat_ms = g->value ? t->heartbeat_ms * 1000 : HEARTBEAT_MS;
 }
 
-/* Handles an option of named subscriptions. Keeps the name of the first one for an error message. */
-static void take_named(struct tail *t, const struct cmd_args *args, int id, char named[32]) {
-    if (id == OPT_NAME)
-        t->name = t->o.consume.name = args->value;
-    else if (!named[0])
-        snprintf(named, 32, "%s", args->option);
-    t->o.consume.change |= id == OPT_CHANGE;
-    t->o.consume.wait |= id == OPT_WAIT;
-    t->if_free |= id == OPT_IF_FREE;
-    t->o.consume.group |= id == OPT_GROUP;
-    t->o.consume.once |= id == OPT_ONCE;
-    t->exit_status |= id == 'e';
-    t->pull |= id == OPT_PULL;
-    if (id == OPT_LEASE) {
-        t->o.consume.lease_ms = cmd_milliseconds(args);
+static void take_named_options(struct tail *t) {
+    const struct cmd_given *first = cmd_first_of(es_tail_named_options);
+
+    if (!first)
+        return;
+    t->name = t->o.consume.name = cmd_text("name");
+    t->o.consume.change = cmd_has("change");
+    t->o.consume.wait = cmd_has("wait");
+    t->o.consume.group = cmd_has("group");
+    t->o.consume.once = cmd_has("once");
+    t->if_free = cmd_has("if-free");
+    t->exit_status = cmd_has("exit-status");
+    t->pull = cmd_has("pull");
+    t->acks_by_stdin = cmd_choice("ack", "auto, stdin") == 1;
+    t->o.has_queue_max = cmd_has("max-queue");
+    t->o.queue.max = cmd_number_in("max-queue", 1, MAX_QUEUE_MAX, t->o.queue.max);
+    t->o.queue.overflow = (enum es_overflow)cmd_choice("overflow", "block, drop-oldest, drop-newest, error");
+    t->o.queue.warn_at = cmd_number_in("warn-at", 1, MAX_QUEUE_MAX, 0);
+    for (const struct cmd_given *g = cmd_first("lease"); g; g = cmd_next(g)) {
+        t->o.consume.lease_ms = cmd_value_of(g, es_parse_duration);
         if (t->o.consume.lease_ms < LEASE_MIN_MS || t->o.consume.lease_ms > LEASE_MAX_MS)
-            cmd_usage_error("%s: '%s' is out of range (1s .. 1h)", args->option, args->value);
+            cmd_usage_error("%s: '%s' is out of range (1s .. 1h)", g->option, g->value);
     }
-    if (id == OPT_ACK_EVERY)
-        take_ack_every(t, args);
-    if (id == OPT_ACK)
-        t->acks_by_stdin = cmd_choice(args, "auto, stdin") == 1;
-    if (id == OPT_MAX_QUEUE) {
-        t->o.has_queue_max = true;
-        t->o.queue.max = cmd_number_in(args, 1, MAX_QUEUE_MAX);
-    }
-    if (id == OPT_OVERFLOW)
-        t->o.queue.overflow = (enum es_overflow)cmd_choice(args, "block, drop-oldest, drop-newest, error");
-    if (id == OPT_WARN_AT)
-        t->o.queue.warn_at = cmd_number_in(args, 1, MAX_QUEUE_MAX);
+    for (const struct cmd_given *g = cmd_first("ack-every"); g; g = cmd_next(g))
+        take_ack_every(t, g);
+    if (!t->name)
+        cmd_usage_error("%s requires --name", first->option);
 }
 
 /* Rejects options that cannot be used with --name. */
@@ -108,53 +104,38 @@ static void check_named(const struct tail *t, bool has_lines) {
         cmd_usage_error("with --exec the command acknowledges: --ack stdin and --pull cannot be used with it");
     if (t->if_free && (t->o.consume.wait || t->o.consume.group))
         cmd_usage_error("--if-free cannot be used with --wait or --group");
-    if (t->o.consume.group && t->o.consume.partitions)
-        cmd_usage_error("--group and --partition are mutually exclusive");
+    cmd_refuse_both("group", "partition");
     if (t->o.consume.partitions > ESDB_GROUP_PARTS)
         cmd_usage_error("--partition: a subscription has at most %u partitions", ESDB_GROUP_PARTS);
 }
 
 static void parse(struct tail *t, struct cmd_args *args) {
-    bool has_lines = false;
-    char named[32] = "";
-    int id;
+    bool has_lines = cmd_has("lines");
 
-    while ((id = cmd_next_option(args)) != 0) {
-        if (id == 'n') {
-            t->last = cmd_number(args);
-            has_lines = true;
-        } else if (id == 'f') {
-            continue;
-        } else if (id == OPT_FROM) {
-            t->from = cmd_parse_from(args->option, args->value);
-            t->has_from = true;
-            t->from_last = false;
-        } else if (id == OPT_UNTIL_END) {
-            t->until_end = true;
-        } else if (id == OPT_CURSOR_FILE) {
-            t->cursor_file = args->value;
-        } else if (id == OPT_HEARTBEAT) {
-            take_heartbeat(t, args);
-        } else if (!cmd_exec_option(t, args, id)) {
-            take_named(t, args, id, named);
-        }
-    }
-    if (named[0] && !t->name)
-        cmd_usage_error("%s requires --name", named);
+    t->last = cmd_number("lines", 10);
+    t->from = cmd_from("from");
+    t->has_from = cmd_has("from");
+    t->from_last = !t->has_from;
+    t->until_end = cmd_has("until-end");
+    if (cmd_has("cursor-file"))
+        t->cursor_file = cmd_text("cursor-file");
+    for (const struct cmd_given *g = cmd_first("heartbeat"); g; g = cmd_next(g))
+        take_heartbeat(t, g);
+    take_named_options(t);
     if (has_lines && t->has_from)
         cmd_usage_error("-n and --from are mutually exclusive");
-    cmd_exec_options_end(t, args);
-    cmd_partition(&t->o.consume.partition, &t->o.consume.partitions);
+    cmd_exec_options(t, args);
+    t->o.consume.partition = cmd_selection()->partition;
+    t->o.consume.partitions = cmd_selection()->partitions;
     if (!t->name || cmd_selection_given(args->count)) {
         cmd_select(&t->q, args->operands, args->count);
         t->o.consume.query = &t->q;
     } else {
-        t->q.since_us = cmd_since();
+        t->q.since_us = cmd_selection()->since_us;
     }
     if (t->name)
         check_named(t, has_lines);
-    if (t->q.since_us > 0 && t->has_from)
-        cmd_usage_error("--since and --from are mutually exclusive");
+    cmd_refuse_both("since", "from");
     if (t->q.since_us > 0 && !has_lines)
         t->from_last = false;
     if (t->executes && !t->name && t->from_last && !has_lines && isatty(STDERR_FILENO))
@@ -181,9 +162,7 @@ static void tell(void *context, const char *text) {
 }
 
 int main(int argc, char **argv) {
-    struct tail t = {.last = 10,
-                     .from_last = true,
-                     .o = {.command = {.batch = 1, .window = 1, .workers = 1, .stop_timeout_ms = STOP_TIMEOUT_MS},
+    struct tail t = {.o = {.command = {.batch = 1, .window = 1, .workers = 1, .stop_timeout_ms = STOP_TIMEOUT_MS},
                            .queue.max = MAX_QUEUE,
                            .backoff_max_ms = ES_BACKOFF_MAX_MS}};
     struct cmd_args args;

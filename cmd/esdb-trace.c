@@ -5,7 +5,7 @@
 #include "cmd/common/cmd.h"
 #include "cmd/options/action.h"
 #include "cmd/trace/trace_run.h"
-#include "libcore/request/trace_options.h"
+#include "libcore/request/tools.h"
 
 static const struct cmd_tool tool = {
     .name = "esdb-trace",
@@ -51,41 +51,31 @@ static const struct cmd_tool tool = {
     .statuses = CMD_STATUS_SELECT | CMD_STATUS(9),
 };
 
-enum allowed { EVENTS = 1, ALL = 2, BY = 4, MAX = 8, JSON = 16 };
-
 static const struct command {
     const char *name;
     int (*run)(struct cmd_trace_request *r, char **ids);
     enum cmd_trace_view view;
-    unsigned allowed; /* enum allowed */
     int ids;
 } commands[] = {
-    {"effects", cmd_trace_effects, CMD_TRACE_EVENTS, EVENTS | ALL | MAX, 1},
-    {"cause", cmd_trace_causes, CMD_TRACE_DIRECT, EVENTS | MAX, 1},
-    {"chain", cmd_trace_chain, CMD_TRACE_EVENTS, EVENTS | MAX, 1},
-    {"ancestors", cmd_trace_causes, CMD_TRACE_EVENTS, EVENTS | MAX, 1},
-    {"path", cmd_trace_path, CMD_TRACE_EVENTS, EVENTS | MAX, 2},
-    {"correlated", cmd_trace_keyed, CMD_TRACE_EVENTS, EVENTS, 1},
-    {"actor", cmd_trace_keyed, CMD_TRACE_ACTOR, EVENTS, 1},
-    {"graph", cmd_trace_graph, CMD_TRACE_JSON, BY | MAX, 1},
-    {"dot", cmd_trace_graph, CMD_TRACE_DOT, BY | MAX, 1},
-    {"tree", cmd_trace_graph, CMD_TRACE_TREE, BY | MAX, 1},
-    {"stats", cmd_trace_graph, CMD_TRACE_STATS, BY | MAX | JSON, 1},
-    {"topo", cmd_trace_graph, CMD_TRACE_TOPO, EVENTS | BY | MAX, 1},
-    {"roots", cmd_trace_graph, CMD_TRACE_ROOTS, EVENTS | BY | MAX, 1},
-    {"leaves", cmd_trace_graph, CMD_TRACE_LEAVES, EVENTS | BY | MAX, 1},
+    {"effects", cmd_trace_effects, CMD_TRACE_EVENTS, 1}, {"cause", cmd_trace_causes, CMD_TRACE_DIRECT, 1},
+    {"chain", cmd_trace_chain, CMD_TRACE_EVENTS, 1},     {"ancestors", cmd_trace_causes, CMD_TRACE_EVENTS, 1},
+    {"path", cmd_trace_path, CMD_TRACE_EVENTS, 2},       {"correlated", cmd_trace_keyed, CMD_TRACE_EVENTS, 1},
+    {"actor", cmd_trace_keyed, CMD_TRACE_ACTOR, 1},      {"graph", cmd_trace_graph, CMD_TRACE_JSON, 1},
+    {"dot", cmd_trace_graph, CMD_TRACE_DOT, 1},          {"tree", cmd_trace_graph, CMD_TRACE_TREE, 1},
+    {"stats", cmd_trace_graph, CMD_TRACE_STATS, 1},      {"topo", cmd_trace_graph, CMD_TRACE_TOPO, 1},
+    {"roots", cmd_trace_graph, CMD_TRACE_ROOTS, 1},      {"leaves", cmd_trace_graph, CMD_TRACE_LEAVES, 1},
 };
 
-/* Rejects options of other commands. `used` holds the name of an option for each bit of enum allowed. */
-static void check(const struct command *c, const struct cmd_args *args, char (*used)[16]) {
-    unsigned allowed = c->allowed | (cmd_output_is_own() ? MAX : 0); /* spans are collected in memory */
+static void check(const struct command *c, const struct cmd_args *args) {
+    const struct cmd_given *foreign = cmd_foreign_option(c->name);
 
     if (cmd_output_is_own() && cmd_output_is_shaped())
         cmd_usage_error("--output otlp cannot be combined with --fields, --jq or -0");
-    for (unsigned bit = 0; bit < 5; bit++)
-        if (*used[bit] && !(allowed & 1u << bit))
-            cmd_usage_error("%s: invalid option %s", c->name, used[bit]);
-    if (cmd_output_given() && !(c->allowed & EVENTS))
+    if (!foreign && c->run == cmd_trace_keyed && !cmd_output_is_own()) /* these collect only spans in memory */
+        foreign = cmd_first("max");
+    if (foreign)
+        cmd_usage_error("%s: invalid option %s", c->name, foreign->option);
+    if (cmd_output_given() && !es_has_word(ES_TRACE_EVENT_ACTIONS, c->name))
         cmd_usage_error("%s: prints no events: cannot use --output, --fields, --jq or -0", c->name);
     if (args->count - 1 < c->ids)
         cmd_usage_error(c->ids == 2 ? "%s: requires two IDs" : "%s: missing ID", c->name);
@@ -96,41 +86,17 @@ static void check(const struct command *c, const struct cmd_args *args, char (*u
             cmd_usage_error("%s: empty ID", c->name);
 }
 
-static int take_by(const struct cmd_args *args) {
-    if (strcmp(args->value, "event") == 0)
-        return CMD_TRACE_BY_EVENT;
-    if (strcmp(args->value, "correlation") == 0)
-        return CMD_TRACE_BY_CORRELATION;
-    cmd_usage_error("%s: invalid type '%s'; use event or correlation", args->option, args->value);
-}
-
-/* The kind of commands an option applies to: the number of a bit in enum allowed; -1: all. */
-static int take_option(struct cmd_trace_request *r, const struct cmd_args *args, int id) {
-    switch (id) {
-    case OPT_ALL:
-        r->all = true;
-        return 1;
-    case OPT_BY:
-        r->by = take_by(args);
-        return 2;
-    case OPT_MAX:
-        r->max = cmd_number(args);
-        return 3;
-    case OPT_JSON:
-        r->json = true;
-        return 4;
-    case OPT_SYSTEM:
-        r->flags |= ESDB_WITH_SYSTEM;
-        return -1;
-    case 'n':
-        r->limit = cmd_number(args);
-        return 0;
-    case 'r':
-        r->flags |= ESDB_REVERSE;
-        return 0;
-    default:
-        r->exit_status = true;
-        return 0;
+static void take_options(struct cmd_trace_request *r) {
+    r->all = cmd_has("all");
+    r->json = cmd_has("json");
+    r->exit_status = cmd_has("exit-status");
+    r->flags = cmd_flag("system", ESDB_WITH_SYSTEM) | cmd_flag("reverse", ESDB_REVERSE);
+    r->max = cmd_number("max", 1000000);
+    r->limit = cmd_number("limit", UINT64_MAX);
+    for (const struct cmd_given *g = cmd_first("by"); g; g = cmd_next(g)) {
+        if (!es_has_word("event correlation", g->value))
+            cmd_usage_error("%s: invalid type '%s'; use event or correlation", g->option, g->value);
+        r->by = strcmp(g->value, "event") == 0 ? CMD_TRACE_BY_EVENT : CMD_TRACE_BY_CORRELATION;
     }
 }
 
@@ -149,25 +115,19 @@ static int run_as_spans(const struct command *c, struct cmd_trace_request *r, ch
 }
 
 int main(int argc, char **argv) {
-    struct cmd_trace_request r = {.limit = UINT64_MAX, .max = 1000000};
-    char used[5][16] = {""};
+    struct cmd_trace_request r = {0};
     const struct command *c;
     struct esdb_error err = {0};
     struct cmd_args args;
-    int id, status;
+    int status;
 
-    cmd_begin(&tool, &args, argc, argv);
     cmd_output_allow("otlp");
-    while ((id = cmd_next_option(&args)) != 0) {
-        int bit = take_option(&r, &args, id);
-
-        if (bit >= 0)
-            snprintf(used[bit], sizeof used[bit], "%s", args.option);
-    }
+    cmd_begin(&tool, &args, argc, argv);
+    take_options(&r);
     c = &commands[CMD_FIND_ACTION(&args, commands)];
     r.view = c->view;
-    check(c, &args, used);
-    if (c->run == cmd_trace_effects && *used[3] && !r.all && !cmd_output_is_own())
+    check(c, &args);
+    if (c->run == cmd_trace_effects && cmd_has("max") && !r.all && !cmd_output_is_own())
         cmd_usage_error("effects: --max requires --all");
     cmd_print_begin();
     if ((status = cmd_open_store(ESDB_READ, &r.db)) != 0)

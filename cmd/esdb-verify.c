@@ -4,14 +4,12 @@
 
 #include "cmd/common/verify_output.h"
 
-enum { OPT_JSON = 256, OPT_REPAIR, OPT_REBUILD, OPT_RESTORE };
-
 static const struct es_option options[] = {
-    {0, "repair", NULL, "allow appends again after an I/O error; restore damaged segment headers", .id = OPT_REPAIR},
-    {0, "rebuild", NULL, "rebuild head, indexes and tables from the log", .id = OPT_REBUILD},
-    {0, "restore-quarantined", NULL, "append complete events from quarantine/ again", .id = OPT_RESTORE},
-    {'q', "quiet", NULL, "print findings only, without a summary", .id = 'q'},
-    {0, "json", NULL, "print one JSON object per line", .id = OPT_JSON},
+    {0, "repair", NULL, .help = "allow appends again after an I/O error; restore damaged segment headers"},
+    {0, "rebuild", NULL, .help = "rebuild head, indexes and tables from the log"},
+    {0, "restore-quarantined", NULL, .help = "append complete events from quarantine/ again"},
+    {'q', "quiet", NULL, .help = "print findings only, without a summary"},
+    {0, "json", NULL, .help = "print one JSON object per line"},
     {0},
 };
 static const struct es_option_group groups[] = {{"Options", options}, ES_GROUP_STORE, ES_GROUP_COLOR, {0}};
@@ -135,30 +133,23 @@ static int repair(void) {
 int main(int argc, char **argv) {
     struct cmd_verification job = {0};
     struct cmd_args args;
-    bool quiet = false, want_repair = false, want_rebuild = false, want_restore = false;
-    int id, status = 0;
+    int status = 0;
 
     cmd_begin(&tool, &args, argc, argv);
-    while ((id = cmd_next_option(&args)) != 0) {
-        job.json = job.json || id == OPT_JSON;
-        quiet = quiet || id == 'q';
-        want_repair = want_repair || id == OPT_REPAIR;
-        want_rebuild = want_rebuild || id == OPT_REBUILD;
-        want_restore = want_restore || id == OPT_RESTORE;
-    }
+    job.json = cmd_has("json");
     if (args.count > 1)
         cmd_usage_error("only one STORE is allowed");
     if (args.count == 1 && cmd_store_given())
         cmd_usage_error("the store is given both with -S and as an operand");
     if (args.count == 1)
         cmd_set_store(args.operands[0]);
-    if (want_repair)
+    if (cmd_has("repair"))
         status = repair();
-    if (status == 0 && want_rebuild)
+    if (status == 0 && cmd_has("rebuild"))
         status = change(esdb_rebuild);
-    if (status == 0 && want_restore)
+    if (status == 0 && cmd_has("restore-quarantined"))
         status = change(restore_quarantined);
     if (status == 0)
-        status = verify(&job, quiet);
+        status = verify(&job, cmd_has("quiet"));
     return cmd_finish(status);
 }

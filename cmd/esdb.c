@@ -150,7 +150,7 @@ static int list_tools(void) {
 int main(int argc, char **argv) {
     struct cmd_args args;
 
-    cmd_begin(&tool, &args, argc, argv);
+    cmd_prepare(&tool);
     if (argc == 2 && strcmp(argv[1], "version") == 0) {
         cmd_out_printf(cmd_stdout(), "esdb %s\n", ESDB_VERSION);
         return cmd_finish(0);
@@ -165,8 +165,8 @@ int main(int argc, char **argv) {
     }
     if (argc > 3 && strcmp(argv[1], "help") == 0)
         cmd_usage_error("help: only one TOOL is allowed");
-    while (cmd_next_option(&args) != 0)
-        ;
+    cmd_parse(&tool, &args, argc, argv);
+    cmd_add_configured_options();
     if (args.count == 0 && argc > 1)
         cmd_usage_error("missing TOOL");
     if (args.count == 0) {

@@ -14,20 +14,20 @@ void cmd_event_options_release(struct cmd_event_options *e) {
     es_buffer_release(&e->event);
 }
 
-static const char *check_text(const struct cmd_args *args) {
+static const char *check_text(const struct cmd_given *g) {
     struct esdb_error err = {0};
 
-    cmd_check_argument(args, es_parse_text(args->value, &err), &err);
-    return args->value;
+    cmd_check_argument(g, es_parse_text(g->value, &err), &err);
+    return g->value;
 }
 
-static const char *check_json(const struct cmd_args *args) {
+static const char *check_json(const struct cmd_given *g) {
     struct fmt_json_error err;
     struct fmt_json_value v;
 
-    if (fmt_json_scan(check_text(args), strlen(args->value), &v, &err) != FMT_JSON_OK)
-        cmd_usage_error("%s: byte %zu: invalid JSON: %s", args->option, err.offset + 1, err.what);
-    return args->value;
+    if (fmt_json_scan(check_text(g), strlen(g->value), &v, &err) != FMT_JSON_OK)
+        cmd_usage_error("%s: byte %zu: invalid JSON: %s", g->option, err.offset + 1, err.what);
+    return g->value;
 }
 
 /* Returns whether the text is a JSON number, true, false or null. */
@@ -38,33 +38,35 @@ static bool is_scalar(struct esdb_text text) {
     return fmt_json_scan(text.at, text.len, &v, &err) == FMT_JSON_OK && v.len == text.len && !strchr("{[\"", v.kind);
 }
 
-/* Adds the KEY=VALUE of the current option as a string; `typed`: a scalar keeps its type. */
-static void add_pair(struct es_buffer *object, const struct cmd_args *args, bool typed) {
+/* Adds the KEY=VALUE of an option as a string; `typed`: a scalar keeps its type. */
+static void add_pair(struct es_buffer *object, const struct cmd_given *g, bool typed) {
     struct esdb_error err = {0};
     struct esdb_text key, value;
 
-    if (typed && *args->value == '{')
-        cmd_usage_error("%s takes KEY=VALUE; use --data-json for JSON", args->option);
-    cmd_check_argument(args, es_parse_pair(args->value, &key, &value, &err), &err);
-    check_text(args);
+    if (typed && *g->value == '{')
+        cmd_usage_error("%s takes KEY=VALUE; use --data-json for JSON", g->option);
+    cmd_check_argument(g, es_parse_pair(g->value, &key, &value, &err), &err);
+    check_text(g);
     if (!(typed && is_scalar(value) ? es_object_add_json(object, key, value) : es_object_add_text(object, key, value)))
-        cmd_usage_error("%s: '%s' repeats a key", args->option, args->value);
+        cmd_usage_error("%s: '%s' repeats a key", g->option, g->value);
 }
 
-bool cmd_event_option(struct cmd_event_options *e, const struct cmd_args *args, int id) {
-    if (id == 'd' || (id == OPT_TEXT && strchr(args->value, '='))) {
-        add_pair(&e->data, args, id == 'd');
+bool cmd_event_option(struct cmd_event_options *e, const struct cmd_given *g) {
+    int id = g->row->id;
+
+    if (id == 'd' || (id == OPT_TEXT && strchr(g->value, '='))) {
+        add_pair(&e->data, g, id == 'd');
         e->given = "-d";
     } else if (id == OPT_DATA_JSON) {
-        e->data_json = check_json(args);
+        e->data_json = check_json(g);
         e->given = "--data-json";
     } else if (id == OPT_NO_DATA) {
         e->no_data = true;
         e->given = "--no-data";
     } else if (id == OPT_EVENT_ID) {
-        e->event_id = check_text(args);
+        e->event_id = check_text(g);
     } else if (id == OPT_CAUSED_BY) {
-        e->caused_by = check_text(args);
+        e->caused_by = check_text(g);
     } else {
         return false;
     }

@@ -16,8 +16,8 @@ struct cmd_event_options {
 
 void cmd_event_options_release(struct cmd_event_options *e);
 
-/* Handles the current option, and returns true, if it is one of these. Exits 2 if it is invalid. */
-bool cmd_event_option(struct cmd_event_options *e, const struct cmd_args *args, int id);
+/* Handles an option, and returns true, if it is one of these. Exits 2 if it is invalid. */
+bool cmd_event_option(struct cmd_event_options *e, const struct cmd_given *g);
 
 /* Call after the last option. Exits 2 if options contradict each other. Builds the event. */
 void cmd_event_options_check(struct cmd_event_options *e);

@@ -1,21 +1,15 @@
 /*
- * cmd.h: what the tools share. A main parses with cmd_next_option(), calls libcore, and ends with cmd_finish().
+ * cmd.h: what the tools share. A main calls cmd_begin(), asks for its options (cmd/options/arguments.h), calls libcore, and ends with cmd_finish().
  *
- *   static const struct es_option options[] = {{'n', "limit", "N", "print at most N events", .id = 'n'}, {0}};
+ *   static const struct es_option options[] = {{'n', "limit", "N", .help = "print at most N events"}, {0}};
  *   static const struct es_option_group groups[] = {{"Options", options}, ES_GROUP_STORE, ES_GROUP_COLOR, {0}};
  *   static const struct cmd_tool tool = {.name = "esdb-x", ..., .groups = groups, .statuses = CMD_STATUS_READ};
  *
  *   int main(int argc, char **argv) {
  *       struct cmd_args args;
- *       int id;
  *
  *       cmd_begin(&tool, &args, argc, argv);
- *       while ((id = cmd_next_option(&args)) != 0)
- *           switch (id) {
- *           case 'n':
- *               limit = cmd_number(&args);
- *               break;
- *           }
+ *       limit = cmd_number("limit", UINT64_MAX);
  *       for (int i = 0; i < args.count; i++)
  *           ... args.operands[i] ...
  *       status = cmd_open_store(ESDB_READ, &db);
@@ -58,13 +52,17 @@ struct cmd_tool {
     unsigned newer_groups; /* bit N: all options of groups[N] count as ES_NEWER */
 };
 
-/* Prepares the process and its command line. `tool`, `args` and `argv` must remain valid. */
+/* Prepares the process, parses the command line, and adds the configured options. Options and operands may be mixed; "--" ends
+ * the options. Handles -h, --help, --version and the shared groups itself; exits 2 on an unknown option. `tool`, `args` and
+ * `argv` must remain valid. */
 void cmd_begin(const struct cmd_tool *tool, struct cmd_args *args, int argc, char **argv);
 
-/* Returns the next option's id; 0 after the last one, when operands and count are set. Options and operands may be
- * mixed; "--" ends the options. Handles -h, --help, --version and the shared groups itself; exits 2 on an unknown
- * option. */
-int cmd_next_option(struct cmd_args *args);
+/* Its first two steps, for a tool that has work which an invalid configuration must not prevent. */
+void cmd_prepare(const struct cmd_tool *tool);
+void cmd_parse(const struct cmd_tool *tool, struct cmd_args *args, int argc, char **argv);
+
+/* Prints what -h or --help asks for, and exits. */
+void cmd_help(const struct cmd_tool *tool, const struct cmd_given *g) __attribute__((noreturn));
 
 /* Opens the store of store.h. Returns 0, or an exit status after a message. The caller owns *out. If the store is at an
  * address, the server does the rest of the tool's work, and this exits or fails: cmd_run_remotely(). */

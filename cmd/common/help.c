@@ -1,8 +1,8 @@
-/* help.c: see help.h. */
-#include "cmd/common/help.h"
-
+/* help.c: -h, --help and --help=options (for pages and completions). */
 #include <stdio.h>
 #include <stdlib.h>
+
+#include "cmd/common/cmd.h"
 
 #define HELP_WIDTH 80u
 #define HELP_COLUMN 31u /* where the description of an option begins */
@@ -168,14 +168,14 @@ static void print_option_lines(struct cmd_out *out) {
     }
 }
 
-void cmd_help(const struct cmd_tool *tool, const struct cmd_args *args) {
+void cmd_help(const struct cmd_tool *tool, const struct cmd_given *g) {
     struct cmd_out *out = cmd_stdout();
 
-    if (args->value && strcmp(args->value, "options") != 0)
-        cmd_usage_error("--help=%s: only --help=options is known", args->value);
-    if (args->value)
+    if (g->value && strcmp(g->value, "options") != 0)
+        cmd_usage_error("--help=%s: only --help=options is known", g->value);
+    if (g->value)
         print_option_lines(out);
-    else if (strcmp(args->option, "-h") == 0)
+    else if (strcmp(g->option, "-h") == 0)
         print_short_help(out, tool);
     else
         print_long_help(out, tool);

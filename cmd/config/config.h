@@ -18,7 +18,7 @@ struct cmd_config {
     bool is_named; /* by $ESDB_CONFIG */
 };
 
-/* Valid until the process exits. It may have problems: cmd_next_option() reports them. */
+/* Valid until the process exits. It may have problems: cmd_begin() reports them. */
 const struct cmd_config *cmd_config(void);
 
 /* Returns the first usable source that sets a key, or NULL. */

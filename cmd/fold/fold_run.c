@@ -80,13 +80,13 @@ static int print_states(esdb *db, const struct cmd_fold_request *r, esdb_fold *f
     return status == 0 && r->exit_status && folded == 0 ? ES_EXIT_NOT_FOUND : status;
 }
 
-struct esdb_text cmd_fold_json(const struct cmd_args *args) {
+struct esdb_text cmd_fold_json(const struct cmd_given *g) {
     struct fmt_json_value value;
     struct fmt_json_error wrong;
     char *text;
 
-    if (fmt_json_scan(args->value, strlen(args->value), &value, &wrong) != FMT_JSON_OK)
-        cmd_usage_error("%s: byte %zu: %s", args->option, wrong.offset + 1, wrong.what);
+    if (fmt_json_scan(g->value, strlen(g->value), &value, &wrong) != FMT_JSON_OK)
+        cmd_usage_error("%s: byte %zu: %s", g->option, wrong.offset + 1, wrong.what);
     text = cmd_alloc(value.len + 1);
     return (struct esdb_text){text, fmt_json_strip(&value, text)};
 }

@@ -19,7 +19,7 @@ struct cmd_fold_request {
 };
 
 /* The argument of the current option, which must be JSON, without white space; as long as the process. Exits 2. */
-struct esdb_text cmd_fold_json(const struct cmd_args *args);
+struct esdb_text cmd_fold_json(const struct cmd_given *g);
 
 int cmd_fold_events(esdb *db, struct cmd_fold_request *r);
 

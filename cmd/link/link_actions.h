@@ -3,7 +3,7 @@
 #define CMD_LINK_ACTIONS_H
 
 #include "cmd/common/cmd.h"
-#include "cmd/select/from_option.h"
+#include "cmd/select/link_option.h"
 
 /* The parsed command line. */
 struct link_request {

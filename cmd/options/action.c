@@ -1,6 +1,7 @@
 #include "cmd/options/action.h"
 
-size_t cmd_find_action(const struct cmd_args *args, const void *table, size_t count, size_t row_size) {
+size_t cmd_find_action(const struct cmd_args *args, const void *table, size_t count, size_t row_size,
+                       const char *hint) {
     struct es_buffer names = {0};
 
     for (size_t i = 0; i < count; i++) {
@@ -16,18 +17,20 @@ size_t cmd_find_action(const struct cmd_args *args, const void *table, size_t co
     }
     if (args->count == 0)
         cmd_usage_error("missing action; use %.*s", (int)names.len, names.chars);
-    cmd_usage_error("unknown action '%s'; use %.*s", args->operands[0], (int)names.len, names.chars);
+    cmd_usage_error("unknown action '%s'; use %.*s%s", args->operands[0], (int)names.len, names.chars, hint);
 }
 
-void cmd_check_action_options(const struct es_option_group *groups, const char *action) {
-    static const char prefix[] = "Options for ";
+const struct cmd_given *cmd_foreign_option(const char *action) {
+    const struct cmd_given *g = cmd_command_line()->given;
 
-    for (; groups->title; groups++) {
-        if (!fmt_begins(groups->title, prefix) || (action && es_has_word(groups->title + strlen(prefix), action)))
-            continue;
-        for (const struct es_option *o = groups->options; o->name; o++)
-            if (cmd_was_given(o->name))
-                cmd_usage_error("--%s can only be used with %s%s%s", o->name, groups->title + strlen(prefix),
-                                action ? ", not with " : "", action ? action : "");
-    }
+    while (g && (!g->row->actions || es_has_word(g->row->actions, action)))
+        g = g->next;
+    return g;
+}
+
+void cmd_check_action_options(const char *action) {
+    const struct cmd_given *g = cmd_foreign_option(action);
+
+    if (g)
+        cmd_usage_error("%s can only be used with %s, not with %s", g->option, g->row->actions, action);
 }

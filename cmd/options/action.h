@@ -2,15 +2,17 @@
 #ifndef CMD_OPTIONS_ACTION_H
 #define CMD_OPTIONS_ACTION_H
 
-#include "cmd/options/parser.h"
+#include "cmd/options/arguments.h"
 
 /* Returns the index of the action in an array of names, or of structures that begin with a name. Exits 2, listing the
- * names, if it is missing or unknown. */
-#define CMD_FIND_ACTION(args, table) cmd_find_action(args, table, sizeof(table) / sizeof *(table), sizeof *(table))
-size_t cmd_find_action(const struct cmd_args *args, const void *table, size_t count, size_t row_size);
+ * names, if it is missing or unknown; `hint` follows the latter. */
+#define CMD_FIND_ACTION(args, table) cmd_find_action(args, table, sizeof(table) / sizeof *(table), sizeof *(table), "")
+size_t cmd_find_action(const struct cmd_args *args, const void *table, size_t count, size_t row_size, const char *hint);
 
-/* Exits 2 if the command line has an option of a group "Options for A, B and C", and the action is none of these. NULL: the
- * tool's default action, which has no name. */
-void cmd_check_action_options(const struct es_option_group *groups, const char *action);
+/* Returns the first option that is given although its row names other actions, or NULL. */
+const struct cmd_given *cmd_foreign_option(const char *action);
+
+/* Exits 2 if there is one, naming its actions. */
+void cmd_check_action_options(const char *action);
 
 #endif

@@ -8,20 +8,6 @@
 
 #include "cmd/config/config.h"
 
-static bool is_ignored;
-static struct {
-    const struct cmd_key *key; /* NULL: not begun */
-    size_t entry;              /* of its source: the next to look at */
-} at;
-
-void cmd_ignore_configured_options(void) {
-    is_ignored = true;
-}
-
-bool cmd_option_is_configured(void) {
-    return at.key && at.key->name;
-}
-
 /* A file that only names stores matters only when a name is looked up. One that cannot be read may have settings that
  * protect events, such as retention.archive and read_only; esdb 0.1 ran without it, so only the server refuses. */
 static void report_error(const struct cmd_config_source *s, bool is_named) {
@@ -32,16 +18,6 @@ static void report_error(const struct cmd_config_source *s, bool is_named) {
         cmd_usage_error("%s", error);
     if (error && s->is_unreadable && es_has_word("esdb-scavenge esdb-httpd", cmd_tool_name()))
         cmd_message("warning: %s; the file is ignored", error);
-}
-
-static void begin(void) {
-    const struct cmd_config *c = cmd_config();
-    for (size_t i = 0; i < c->count; i++)
-        report_error(&c->sources[i], c->is_named);
-    const char *store = cmd_config_value("defaults.store");
-    if (store)
-        setenv("ESDB_STORE", store, 0);
-    at.key = cmd_keys;
 }
 
 static bool is_excluded(const char *unless) {
@@ -66,33 +42,29 @@ static const struct es_option *option_of(const struct cmd_key *key) {
     return cmd_was_given(name) || is_excluded(key->unless) ? NULL : cmd_find_option(name);
 }
 
-/* False: the value is "false", which is the same as no option. */
-static bool take(struct cmd_args *args, const struct cmd_config_source *s, const struct cmd_config_entry *e) {
-    static char place[PATH_MAX + CMD_KEY_ROOM];
+static void add(const struct cmd_config_source *s, const struct cmd_config_entry *e) {
+    const struct es_option *option = option_of(e->key);
+    char place[PATH_MAX + CMD_KEY_ROOM];
     enum cmd_key_kind kind = e->key->kind;
     bool is_switch = kind == CMD_KEY_BOOLEAN || kind == CMD_KEY_CODEC || kind == CMD_KEY_ARCHIVE;
+    if (!option || (is_switch && cmd_is_false(e->value))) /* "false" is the same as no option */
+        return;
     if (e->variable)
         snprintf(place, sizeof place, "%s", e->variable);
     else
         snprintf(place, sizeof place, "%s: line %zu: %s", s->path, e->line, e->key->name);
-    args->option = place;
-    args->value = is_switch && cmd_is_true(e->value) ? NULL : e->value;
-    return !(is_switch && cmd_is_false(e->value));
+    cmd_give(option, place, is_switch && cmd_is_true(e->value) ? NULL : e->value)->is_configured = true;
 }
 
-const struct es_option *cmd_configured_option(struct cmd_args *args) {
-    if (is_ignored)
-        return NULL;
-    if (!at.key)
-        begin();
-    for (; at.key->name; at.key++, at.entry = 0) {
-        const struct cmd_config_source *s = cmd_config_source_of(at.key);
-        const struct es_option *option = s ? option_of(at.key) : NULL;
-        while (option && at.entry < s->entry_count) {
-            const struct cmd_config_entry *e = &s->entries[at.entry++];
-            if (e->key == at.key && take(args, s, e))
-                return option;
-        }
-    }
-    return NULL;
+void cmd_add_configured_options(void) {
+    const struct cmd_config *c = cmd_config();
+    for (size_t i = 0; i < c->count; i++)
+        report_error(&c->sources[i], c->is_named);
+    const char *store = cmd_config_value("defaults.store");
+    if (store)
+        setenv("ESDB_STORE", store, 0);
+    for (const struct cmd_config_source *s = c->sources; s < c->sources + c->count; s++)
+        for (size_t i = 0; i < s->entry_count; i++)
+            if (s->entries[i].key && cmd_config_source_of(s->entries[i].key) == s)
+                add(s, &s->entries[i]);
 }

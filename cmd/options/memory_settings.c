@@ -4,30 +4,24 @@
 #include "cmd/config/config.h"
 #include "cmd/options/arguments.h"
 
-/* Returns the setting as if it were an option, so that it is parsed like one. value NULL: not set. */
-static struct cmd_args setting(const struct cmd_config_source *from, const char *key) {
-    return (struct cmd_args){.option = key, .value = cmd_config_value_in(from, key)};
-}
+/* A source only keeps values that its keys accept. */
+static uint64_t setting(const struct cmd_config_source *from, const char *key, cmd_parser *parser, uint64_t otherwise) {
+    const char *value = cmd_config_value_in(from, key);
+    uint64_t n;
 
-static void take_percent(const struct cmd_config_source *from, const char *key, unsigned *out) {
-    struct cmd_args a = setting(from, key);
-
-    if (a.value)
-        *out = (unsigned)cmd_number_in(&a, 0, 100);
+    return value && parser(value, &n, NULL) == 0 ? n : otherwise;
 }
 
 /* Returns whether watching is on. */
 static bool take_settings(const struct cmd_config_source *from, struct esdb_memory_settings *s) {
-    struct cmd_args wait = setting(from, "memory.wait");
     const char *watch = cmd_config_value_in(from, "memory.watch");
 
     esdb_memory_settings_init(s);
-    take_percent(from, "memory.elevated", &s->elevated);
-    take_percent(from, "memory.critical", &s->critical);
-    take_percent(from, "memory.hysteresis", &s->hysteresis);
-    take_percent(from, "memory.stall", &s->stall);
-    if (wait.value)
-        s->wait_ms = cmd_milliseconds(&wait);
+    s->elevated = (unsigned)setting(from, "memory.elevated", es_parse_number, s->elevated);
+    s->critical = (unsigned)setting(from, "memory.critical", es_parse_number, s->critical);
+    s->hysteresis = (unsigned)setting(from, "memory.hysteresis", es_parse_number, s->hysteresis);
+    s->stall = (unsigned)setting(from, "memory.stall", es_parse_number, s->stall);
+    s->wait_ms = setting(from, "memory.wait", es_parse_duration, s->wait_ms);
     s->cgroup = cmd_config_value_in(from, "memory.cgroup");
     s->command = cmd_config_value_in(from, "memory.command");
     return !(watch && cmd_is_false(watch));

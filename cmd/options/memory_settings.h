@@ -4,7 +4,7 @@
 
 #include "cmd/process/process.h"
 
-/* Fills in *s; its strings stay valid. Exits 2, naming the setting, if one is malformed. */
+/* Fills in *s; its strings stay valid. */
 void cmd_memory_settings(struct esdb_memory_settings *s);
 
 /* Returns the error that cmd_watch_memory() would meet with the settings of one source, or of all if it is NULL. */

@@ -20,10 +20,10 @@ const struct es_option cmd_help_options[] = {
 /* The groups of the tool in one list, and the tables that getopt_long needs. */
 static struct {
     const struct es_option *option[OPTIONS_MAX + 1];
+    char initials[OPTIONS_MAX + 1]; /* of their names, because a tool looks up most of them when it starts */
     bool is_newer[OPTIONS_MAX];
     int count;
-    int operands;   /* found so far: moved to the beginning of argv, in order */
-    bool has_ended; /* the command line */
+    int operands; /* found so far: moved to the beginning of argv, in order */
     struct option longs[OPTIONS_MAX + 1];
     char shorts[2 * OPTIONS_MAX + 4];
 } table;
@@ -37,9 +37,9 @@ const struct es_option *const *cmd_all_options(void) {
 }
 
 const struct es_option *cmd_find_option(const char *name) {
-    for (int i = 0; i < table.count; i++)
-        if (table.option[i]->name && strcmp(table.option[i]->name, name) == 0)
-            return table.option[i];
+    for (const char *at = table.initials; (at = strchr(at, name[0])) != NULL; at++)
+        if (strcmp(table.option[at - table.initials]->name, name) == 0)
+            return table.option[at - table.initials];
     return NULL;
 }
 
@@ -49,6 +49,7 @@ static void add_options(const struct es_option *o, bool is_newer) {
             continue; /* the tool has its own --version N, see asks_for_version(), or a --json that does more */
         assert(table.count < OPTIONS_MAX);
         table.is_newer[table.count] = is_newer || o->flags & ES_NEWER;
+        table.initials[table.count] = o->name ? o->name[0] : '-';
         table.option[table.count++] = o;
     }
 }
@@ -96,30 +97,21 @@ const struct cmd_command_line *cmd_command_line(void) {
 }
 
 bool cmd_was_given(const char *name) {
-    for (size_t i = 0; i < line.count; i++)
-        if (strcmp(line.given[i].option->name, name) == 0)
+    for (const struct cmd_given *g = line.given; g; g = g->next)
+        if (!g->is_configured && strcmp(g->row->name, name) == 0)
             return true;
     return false;
 }
 
-void cmd_give_file_text(const char *text) {
-    struct cmd_given *last = &line.given[line.count - 1];
+struct cmd_given *cmd_give(const struct es_option *row, const char *option, const char *value) {
+    static struct cmd_given **end = &line.given;
+    size_t size = strlen(option) + 1;
+    struct cmd_given *g = cmd_alloc(sizeof *g + size);
 
-    if (fmt_text_ends(fmt_text(last->option->name), "-file"))
-        *last = (struct cmd_given){last->option, text, true};
-}
-
-static void remember(const struct cmd_args *args, const struct es_option *o) {
-    if (o->flags & ES_ONCE && cmd_was_given(o->name))
-        cmd_usage_error("%s is given twice", args->option);
-    line.given = cmd_grow(line.given, (line.count + 1) * sizeof *line.given);
-    line.given[line.count++] = (struct cmd_given){o, args->value, false};
-}
-
-const char *cmd_operand_after_option(const struct cmd_args *args) {
-    bool follows = !args->value && !table.has_ended && optind < args->argc && args->argv[optind][0] != '-';
-
-    return follows ? args->argv[optind] : NULL;
+    *g = (struct cmd_given){.row = row, .option = memcpy(g + 1, option, size), .value = value};
+    *end = g;
+    end = &g->next;
+    return g;
 }
 
 /* ---- parsing ---- */
@@ -240,19 +232,17 @@ static bool asks_for_version(const struct cmd_args *args, int answer) {
 }
 
 static void end_options(struct cmd_args *args) {
-    table.has_ended = true;
     args->behind = args->argc - optind;
     args->operands = args->argv + optind - table.operands;
     args->count = table.operands + args->behind;
     memmove(args->operands, args->argv + 1, (size_t)table.operands * sizeof *args->operands);
 }
 
-const struct es_option *cmd_parse_option(struct cmd_args *args) {
+struct cmd_given *cmd_parse_option(struct cmd_args *args) {
+    static struct cmd_given unnamed;
     static char name[64];
     int answer;
 
-    if (table.has_ended)
-        return NULL;
     do {
         take_bare_number(args);
         expand(args);
@@ -265,7 +255,7 @@ const struct es_option *cmd_parse_option(struct cmd_args *args) {
         return NULL;
     }
     if (asks_for_version(args, answer))
-        return &cmd_help_options[2];
+        return cmd_give(&cmd_help_options[2], "--version", NULL);
     if (answer == '?' || answer == ':')
         refuse(args, answer);
 
@@ -275,9 +265,16 @@ const struct es_option *cmd_parse_option(struct cmd_args *args) {
         snprintf(name, sizeof name, "--%s", o->name);
     else
         snprintf(name, sizeof name, "-%c", answer);
-    args->option = name;
-    args->value = optarg;
-    if (o->name)
-        remember(args, o);
-    return o;
+    if (!o->name) {
+        unnamed = (struct cmd_given){.row = o, .option = name};
+        return &unnamed;
+    }
+    if (o->flags & ES_ONCE && cmd_was_given(o->name))
+        cmd_usage_error("%s is given twice", name);
+
+    struct cmd_given *g = cmd_give(o, name, optarg);
+
+    if (!optarg && optind < args->argc && args->argv[optind][0] != '-')
+        g->operand_after = args->argv[optind];
+    return g;
 }

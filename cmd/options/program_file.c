@@ -4,7 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cmd/options/parser.h"
+#include "cmd/options/arguments.h"
 #include "format/text/encoding.h"
 #include "format/text/utf8.h"
 
@@ -23,8 +23,8 @@ static size_t clean(char *text, size_t len) {
     return n;
 }
 
-char *cmd_read_program(const struct cmd_args *args) {
-    int fd = open(args->value, O_RDONLY | O_CLOEXEC);
+char *cmd_read_program(struct cmd_given *g) {
+    int fd = open(g->value, O_RDONLY | O_CLOEXEC);
     char *text = cmd_alloc(PROGRAM_MAX + 2);
     const char *encoding;
     size_t len = 0, bad, line, column;
@@ -36,22 +36,24 @@ char *cmd_read_program(const struct cmd_args *args) {
         else if (errno == EINTR)
             n = 0;
     if (n < 0)
-        cmd_usage_error("%s: %s: %s", args->option, args->value, strerror(errno));
+        cmd_usage_error("%s: %s: %s", g->option, g->value, strerror(errno));
     close(fd);
     if (len > PROGRAM_MAX)
-        cmd_usage_error("%s: %s: is larger than %u KiB", args->option, args->value, PROGRAM_MAX >> 10);
+        cmd_usage_error("%s: %s: is larger than %u KiB", g->option, g->value, PROGRAM_MAX >> 10);
     if ((encoding = fmt_wide_encoding(text, len)))
-        cmd_usage_error("%s: %s: is " FMT_WIDE_TEXT, args->option, args->value, encoding, encoding);
+        cmd_usage_error("%s: %s: is " FMT_WIDE_TEXT, g->option, g->value, encoding, encoding);
     if (memchr(text, '\0', len))
-        cmd_usage_error("%s: %s: contains a NUL byte", args->option, args->value);
+        cmd_usage_error("%s: %s: contains a NUL byte", g->option, g->value);
     if (!fmt_utf8_valid(text, len, &bad)) {
         fmt_utf8_place(text, bad, &line, &column);
-        cmd_usage_error("%s: %s: is not UTF-8 (line %zu, column %zu)", args->option, args->value, line, column);
+        cmd_usage_error("%s: %s: is not UTF-8 (line %zu, column %zu)", g->option, g->value, line, column);
     }
     len = clean(text, len);
     if (text[strspn(text, " \t\r\n")] == '\0')
-        cmd_usage_error("%s: %s: is empty", args->option, args->value);
+        cmd_usage_error("%s: %s: is empty", g->option, g->value);
     text = cmd_grow(text, len + 1);
-    cmd_give_file_text(text);
+    g->is_file_text = fmt_text_ends(fmt_text(g->row->name), "-file");
+    if (g->is_file_text)
+        g->value = text;
     return text;
 }

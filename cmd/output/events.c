@@ -99,20 +99,20 @@ static void unknown_field(const char *option, const char *name, size_t len) {
     cmd_usage_error("%s: there is no field '%.*s'", option, (int)len, name);
 }
 
-static void take_fields(const struct cmd_args *args) {
+static void take_fields(const struct cmd_given *g) {
     bool used[FIELDS] = {false};
 
     field_count = 0;
-    for (const char *at = args->value;; at++) {
+    for (const char *at = g->value;; at++) {
         size_t len = strcspn(at, ",");
         int f = 0;
 
         while (f < FIELDS && !fmt_text_is((struct esdb_text){at, len}, field_names[f]))
             f++;
         if (f == FIELDS)
-            unknown_field(args->option, at, len);
+            unknown_field(g->option, at, len);
         if (used[f])
-            cmd_usage_error("%s: %s appears twice", args->option, field_names[f]);
+            cmd_usage_error("%s: %s appears twice", g->option, field_names[f]);
         used[f] = true;
         fields[field_count++] = (enum field)f;
         at += len;
@@ -126,12 +126,12 @@ static void check_fields(void) {
         cmd_usage_error("--fields requires --output json or table");
 }
 
-static void take_format(const struct cmd_args *args) {
+static void take_format(const struct cmd_given *g) {
     char choices[64];
 
     snprintf(choices, sizeof choices, FORMATS "%s%s", own_format ? ", " : "", own_format ? own_format : "");
 
-    int chosen = cmd_choice(args, choices);
+    int chosen = cmd_choice_of(g, choices);
 
     is_own = chosen > CLOUDEVENTS;
     if (is_own)
@@ -140,33 +140,33 @@ static void take_format(const struct cmd_args *args) {
     check_fields();
 }
 
-bool cmd_output_option(const struct cmd_args *args, int id) {
-    switch (id) {
+void cmd_output_option(struct cmd_given *g) {
+    switch (g->row->id) {
     case ES_OPT_COLOR:
-        cmd_color_option(args);
-        return true;
+        cmd_color_option(g);
+        return;
     case ES_OPT_RAW_OUTPUT:
         raw_strings = true;
-        return true;
+        return;
     case ES_OPT_JSON:
         is_own = false;
         format = JSON;
         break;
     case ES_OPT_OUTPUT:
-        take_format(args);
+        take_format(g);
         break;
     case ES_OPT_FIELDS:
-        take_fields(args);
+        take_fields(g);
         check_fields();
         break;
     case ES_OPT_NULL:
         terminator = '\0';
         break;
     default:
-        return cmd_transform_option(args, id);
+        cmd_transform_option(g);
+        return;
     }
     output_given = true;
-    return true;
 }
 
 /* ---- JSON lines ---- */

@@ -4,8 +4,8 @@
 
 #include "cmd/output/out.h"
 
-/* Handles an option of the output group. False: the id does not belong to it. */
-bool cmd_output_option(const struct cmd_args *args, int id);
+/* Takes an option if it is of the output group. */
+void cmd_output_option(struct cmd_given *g);
 
 /* Lets --output accept one more format, which the tool prints itself. Call before the options are parsed. */
 void cmd_output_allow(const char *name);

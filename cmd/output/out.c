@@ -35,8 +35,8 @@ static char buffers[2][OUT_ROOM]; /* not on the heap: only the pages that are us
 
 static enum { AUTO, ALWAYS, NEVER, NOT_GIVEN } color_when = NOT_GIVEN;
 
-void cmd_color_option(const struct cmd_args *args) {
-    color_when = cmd_choice(args, "auto, always, never");
+void cmd_color_option(const struct cmd_given *g) {
+    color_when = cmd_choice_of(g, "auto, always, never");
 }
 
 static bool want_color(bool terminal) {

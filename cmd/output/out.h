@@ -46,7 +46,7 @@ void cmd_out_plain(struct cmd_out *out, struct esdb_text text);
 
 enum cmd_color { CMD_PLAIN, CMD_KEY, CMD_DIM, CMD_GOOD, CMD_WARN, CMD_BAD };
 /* Takes the argument of --color. Exits 2 if it is invalid. */
-void cmd_color_option(const struct cmd_args *args);
+void cmd_color_option(const struct cmd_given *g);
 /* Starts a colour, or ends it (CMD_PLAIN). Does nothing if the output has no colours. */
 void cmd_out_color(struct cmd_out *out, enum cmd_color color);
 

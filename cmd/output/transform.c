@@ -13,19 +13,13 @@ static int status; /* exit status of the tool, because of the program */
 static void (*on_nothing)(void *context, uint64_t position);
 static void *on_nothing_context;
 
-bool cmd_transform_option(const struct cmd_args *args, int id) {
-    if (id == ES_OPT_JQ || id == ES_OPT_JQ_FILE) {
-        if (program)
-            cmd_usage_error("--jq and --jq-file are mutually exclusive");
-        program = id == ES_OPT_JQ_FILE ? cmd_read_program(args) : args->value;
-        return true;
-    }
-    if (id != ES_OPT_JQ_TIMEOUT)
-        return false;
-    timeout_ms = cmd_milliseconds(args);
-    if (timeout_ms == 0 || timeout_ms > 86400000)
-        cmd_usage_error("%s: from 1ms to 24h", args->option);
-    return true;
+void cmd_transform_option(struct cmd_given *g) {
+    if (g->row->id == ES_OPT_JQ_TIMEOUT)
+        timeout_ms = cmd_milliseconds_in("jq-timeout", 1, 86400000, 0, "from 1ms to 24h");
+    if (g->row->id != ES_OPT_JQ && g->row->id != ES_OPT_JQ_FILE)
+        return;
+    cmd_refuse_both("jq", "jq-file");
+    program = g->row->id == ES_OPT_JQ_FILE ? cmd_read_program(g) : g->value;
 }
 
 bool cmd_transform_wanted(void) {

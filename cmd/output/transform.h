@@ -4,7 +4,7 @@
 
 #include "cmd/output/events.h"
 
-bool cmd_transform_option(const struct cmd_args *args, int id);
+void cmd_transform_option(struct cmd_given *g);
 
 /* With --jq, events are passed to cmd_transform_event(), and the program's output to cmd_print_lines(). */
 void cmd_transform_event(struct cmd_out *out, const struct esdb_event *e);

@@ -2,23 +2,21 @@
  * name my\x2dshop and the path -srv-shop escaped. */
 #include "cmd/process/unit_instance.h"
 
-#include <ctype.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#define INSTANCE_MAX 255 /* systemd's limit for the name of a unit */
+#include "format/text/compare.h"
+#include "format/text/hex.h"
 
-static bool is_escape(const char *at) {
-    return at[0] == '\\' && at[1] == 'x' && isxdigit((unsigned char)at[2]) && isxdigit((unsigned char)at[3]);
-}
+#define INSTANCE_MAX 255 /* systemd's limit for the name of a unit */
 
 static void unescape(const char *at, char *out) {
     while (*at) {
-        if (is_escape(at)) {
-            *out++ = (char)strtoul((char[]){at[2], at[3], '\0'}, NULL, 16);
+        if (fmt_begins(at, "\\x") && fmt_hex_parse(at + 2, 1, out)) {
+            out++;
             at += 4;
         } else {
             *out++ = *at == '-' ? '/' : *at;

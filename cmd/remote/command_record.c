@@ -24,13 +24,12 @@ void cmd_add_option(struct es_buffer *request, const char *name, const char *val
 void cmd_record_write(struct es_buffer *request, const char *without) {
     const struct cmd_command_line *line = cmd_command_line();
 
-    for (size_t i = 0; i < line->count; i++) {
-        const struct cmd_given *given = &line->given[i];
-        struct esdb_text name = fmt_text(given->option->name);
+    for (const struct cmd_given *given = line->given; given && !given->is_configured; given = given->next) {
+        struct esdb_text name = fmt_text(given->row->name);
 
         if (given->is_file_text)
             name.len -= FMT_LEN("-file");
-        if (!(given->option->flags & ES_ON_CLIENT) && !(without && fmt_text_is(name, without)))
+        if (!(given->row->flags & ES_ON_CLIENT) && !(without && fmt_text_is(name, without)))
             add_pair(request, RUN_OPTION, name, given->value);
     }
     for (int i = 0; i < line->args->count; i++) {

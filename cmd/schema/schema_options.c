@@ -15,32 +15,32 @@ static struct esdb_text steps[ESDB_SCHEMA_VERSION_MAX], *former_types, *examples
 static size_t example_count;
 static char *check;
 
-void cmd_schema_add_step(struct esdb_schema *def, const struct cmd_args *args) {
-    struct cmd_args file = *args;
-    const char *equals = strchr(args->value, '=');
+void cmd_schema_add_step(struct esdb_schema *def, const struct cmd_given *g) {
+    struct cmd_given file = *g;
+    const char *equals = strchr(g->value, '=');
     char digits[8] = "";
     uint64_t from;
 
-    if (equals && (size_t)(equals - args->value) < sizeof digits)
-        memcpy(digits, args->value, (size_t)(equals - args->value));
+    if (equals && (size_t)(equals - g->value) < sizeof digits)
+        memcpy(digits, g->value, (size_t)(equals - g->value));
     if (!equals || !cmd_parse_number(digits, &from) || from < 1 || from >= ESDB_SCHEMA_VERSION_MAX)
-        cmd_usage_error("%s: '%s' must be FROM=FILE, where FROM is a version from 1 to %u", args->option, args->value,
+        cmd_usage_error("%s: '%s' must be FROM=FILE, where FROM is a version from 1 to %u", g->option, g->value,
                         ESDB_SCHEMA_VERSION_MAX - 1);
     if (steps[from - 1].at)
-        cmd_usage_error("%s: step %" PRIu64 " is given twice", args->option, from);
+        cmd_usage_error("%s: step %" PRIu64 " is given twice", g->option, from);
     file.value = equals + 1;
     steps[from - 1] = fmt_text(cmd_read_program(&file));
     def->steps = steps;
 }
 
-void cmd_schema_add_check(struct esdb_schema *def, const struct cmd_args *args) {
-    check = cmd_read_program(args);
+void cmd_schema_add_check(struct esdb_schema *def, struct cmd_given *g) {
+    check = cmd_read_program(g);
     def->check = fmt_text(check);
 }
 
-void cmd_schema_add_former_type(struct esdb_schema *def, const struct cmd_args *args) {
+void cmd_schema_add_former_type(struct esdb_schema *def, const struct cmd_given *g) {
     def->former_types = former_types = cmd_grow(former_types, (def->former_type_count + 1) * sizeof *former_types);
-    former_types[def->former_type_count++] = fmt_text(args->value);
+    former_types[def->former_type_count++] = fmt_text(g->value);
 }
 
 /* Without white space, so that formatting a file does not change the definition. */
@@ -71,9 +71,9 @@ static int read_examples(struct cmd_event_file *f) {
     return status;
 }
 
-void cmd_schema_add_examples(struct esdb_schema *def, const struct cmd_args *args) {
+void cmd_schema_add_examples(struct esdb_schema *def, const struct cmd_given *g) {
     struct cmd_event_file f;
-    int status = cmd_event_file_open(&f, args->value);
+    int status = cmd_event_file_open(&f, g->value);
 
     if (status == 0) {
         status = read_examples(&f);
@@ -82,7 +82,7 @@ void cmd_schema_add_examples(struct esdb_schema *def, const struct cmd_args *arg
     if (status != 0)
         exit(cmd_finish(status));
     if (example_count == def->example_count)
-        cmd_usage_error("%s: %s: contains no events", args->option, args->value);
+        cmd_usage_error("%s: %s: contains no events", g->option, g->value);
     def->examples = examples;
     def->example_count = example_count;
 }

@@ -7,8 +7,8 @@
 #include "format/text/hex.h"
 
 /* Converts a file: URL (RFC 8089) to an absolute path on this host, and decodes %XX. */
-const char *cmd_archive_where(const struct cmd_args *args) {
-    char *at = (char *)args->value, *out = at; /* an argument, which may be changed */
+static const char *where_of(const struct cmd_given *g) {
+    char *at = (char *)g->value, *out = at; /* an argument, which may be changed */
     if (!at || strncasecmp(at, "file:", 5) != 0)
         return at;
     const char *from = at + 5;
@@ -17,17 +17,24 @@ const char *cmd_archive_where(const struct cmd_args *args) {
     else if (strncmp(from, "///", 3) == 0)
         from += 2;
     if (from[0] != '/' || from[1] == '/')
-        cmd_usage_error("%s: '%s' is not a local directory, such as file:/srv/archives", args->option, at);
+        cmd_usage_error("%s: '%s' is not a local directory, such as file:/srv/archives", g->option, at);
     for (; *from; out++) {
         *out = *from++;
         if (*out != '%')
             continue;
         if (!fmt_hex_parse(from, 1, out) || *out == '\0')
-            cmd_usage_error("%s: a '%%' in a file: URL is followed by two hexadecimal digits", args->option);
+            cmd_usage_error("%s: a '%%' in a file: URL is followed by two hexadecimal digits", g->option);
         from += 2;
     }
     *out = '\0';
     return at;
+}
+
+const char *cmd_archive_where(const char *option) {
+    const char *where = NULL;
+    for (const struct cmd_given *g = cmd_first(option); g; g = cmd_next(g))
+        where = where_of(g);
+    return where;
 }
 
 int cmd_archive_open(esdb *db, const char *where, unsigned flags, esdb_archive **out) {

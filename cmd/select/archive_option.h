@@ -5,9 +5,9 @@
 #include "cmd/options/arguments.h"
 
 /* Returns the place of archives that an option names: a folder, exec:CMD, or file:/FOLDER, which is converted to the
- * folder in the same memory. Exits 2 after a message if such a URL is invalid or names another host. Returns NULL for
- * NULL. */
-const char *cmd_archive_where(const struct cmd_args *args);
+ * folder in the same memory. Exits 2 after a message if such a URL is invalid or names another host. Returns NULL if it
+ * names none. */
+const char *cmd_archive_where(const char *option);
 
 /* Opens the place of archives; where NULL: the default one. Returns 0, or an exit status after a message. */
 int cmd_archive_open(esdb *db, const char *where, unsigned flags, esdb_archive **out);

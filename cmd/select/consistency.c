@@ -1,35 +1,22 @@
 #include "cmd/select/consistency.h"
 
-#include "cmd/options/config_options.h"
-#include "libcore/request/common_options.h"
-
 #define TIMEOUT_MS 5000
 #define TIMEOUT_MAX_MS 3600000
 
 static struct {
-    bool consistent, has_position, has_timeout;
+    bool consistent, has_position;
     uint64_t position, timeout_ms;
-} fresh = {.timeout_ms = TIMEOUT_MS};
+} fresh;
 
-bool cmd_consistency_option(int id, const struct cmd_args *args) {
-    if (id == ES_OPT_CONSISTENT)
-        fresh.consistent = true;
-    else if (id == ES_OPT_WAIT_FOR) {
-        if (!cmd_parse_position(args->value, &fresh.position))
-            cmd_usage_error("%s: '%s' is not pos:N, N a position", args->option, args->value);
+void cmd_consistency_options(void) {
+    fresh.consistent = cmd_has("consistent");
+    for (const struct cmd_given *g = cmd_first("wait-for"); g; g = cmd_next(g)) {
+        if (!cmd_parse_position(g->value, &fresh.position))
+            cmd_usage_error("%s: '%s' is not pos:N, N a position", g->option, g->value);
         fresh.has_position = true;
-    } else if (id == ES_OPT_FRESH_TIMEOUT) {
-        fresh.has_timeout = !cmd_option_is_configured();
-        fresh.timeout_ms = cmd_milliseconds(args);
-        if (fresh.timeout_ms > TIMEOUT_MAX_MS)
-            cmd_usage_error("%s: at most 1 hour", args->option);
-    } else
-        return false;
-    return true;
-}
-
-void cmd_consistency_check(void) {
-    if (fresh.has_timeout && !fresh.consistent && !fresh.has_position)
+    }
+    fresh.timeout_ms = cmd_milliseconds_in("timeout", 0, TIMEOUT_MAX_MS, TIMEOUT_MS, "at most 1 hour");
+    if (cmd_was_given("timeout") && !fresh.consistent && !fresh.has_position)
         cmd_usage_error("--timeout requires --consistent or --wait-for");
 }
 

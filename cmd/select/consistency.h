@@ -4,12 +4,10 @@
 
 #include "cmd/options/arguments.h"
 
-/* Handles the current option if it belongs to the group. Exits 2 if its argument is invalid. */
-bool cmd_consistency_option(int id, const struct cmd_args *args);
+/* Takes these options. Exits 2 if they are invalid. */
+void cmd_consistency_options(void);
 
-/* cmd_consistency_check(): call after the options. cmd_consistency_wait(): call when the store is open; waits as requested, and
- * returns 0, or an exit status after a message. */
-void cmd_consistency_check(void);
+/* Call when the store is open: waits as requested. Returns 0, or an exit status after a message. */
 int cmd_consistency_wait(esdb *db);
 
 #endif

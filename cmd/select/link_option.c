@@ -8,6 +8,7 @@
 #include "cmd/options/store.h"
 #include "cmd/output/out.h"
 #include "libcore/ops/reader_checks.h"
+#include "libcore/request/selection.h"
 
 /* They last as long as the process. The store has a handle of its own, because tools choose their events before they open it. */
 static esdb *db;
@@ -97,6 +98,14 @@ int cmd_link_stop_status(void) {
 
 uint64_t cmd_within_link(uint64_t position) {
     return position > start ? position : start;
+}
+
+int cmd_find_from(esdb *store, const struct es_from *from, uint64_t *position, struct esdb_error *err) {
+    int rc = es_find_from(store, from, position, err);
+
+    if (rc == 0)
+        *position = cmd_within_link(*position);
+    return rc;
 }
 
 char *cmd_link_stream(const char *name) {

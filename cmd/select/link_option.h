@@ -2,7 +2,7 @@
 #ifndef CMD_SELECT_LINK_OPTION_H
 #define CMD_SELECT_LINK_OPTION_H
 
-#include "cmd/process/process.h"
+#include "cmd/options/arguments.h"
 
 /* Gives q, which has no streams, those of the link. A link without a program also adds its filters and its start.
  * Exits if the link cannot be loaded, or its filters cannot be combined with those of q. The texts are valid until
@@ -26,6 +26,9 @@ int cmd_link_stop_status(void);
 
 /* Returns the position, or the start of the selected link if that is later. */
 uint64_t cmd_within_link(uint64_t position);
+
+/* es_find_from(), but not before the start of the selected link. */
+int cmd_find_from(esdb *store, const struct es_from *from, uint64_t *position, struct esdb_error *err);
 
 /* Returns the name of the stream of a link with a program. Exits as above, and with 2 if it has no program. */
 char *cmd_link_stream(const char *name);

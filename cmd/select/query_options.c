@@ -11,25 +11,36 @@
 
 static struct es_selection chosen = ES_SELECTION_INIT; /* for as long as the process runs */
 
-bool cmd_selection_option(const struct cmd_args *args, int id) {
+void cmd_selection_option(struct cmd_given *g) {
     struct esdb_error err = {0};
-    const char *value = args->value;
+    int id = g->row->id;
 
-    if ((id == ES_OPT_SELECT || id == ES_OPT_SELECT_FILE) && chosen.q.select.at)
-        cmd_usage_error("--select and --select-file are mutually exclusive");
+    if (id == ES_OPT_SELECT || id == ES_OPT_SELECT_FILE)
+        cmd_refuse_both("select", "select-file");
     if (id == ES_OPT_SELECT_FILE) {
         id = ES_OPT_SELECT;
-        value = cmd_read_program(args);
+        cmd_read_program(g);
     }
 
-    int rc = es_selection_take(&chosen, id, value, &err);
+    int rc = es_selection_take(&chosen, id, g->value, &err);
 
-    if (rc == ESDB_END)
-        return false;
-    cmd_check_argument(args, rc, &err);
-    if (id == ES_OPT_SINCE) /* so that cmd_since() tells whether it was given */
-        chosen.q.since_us = chosen.q.since_us > 0 ? chosen.q.since_us : 1;
-    return true;
+    if (rc != ESDB_END)
+        cmd_check_argument(g, rc, &err);
+    if (id == ES_OPT_SINCE && chosen.q.since_us == 0) /* 0 means that it was not given; no event is older than 1 */
+        chosen.q.since_us = 1;
+}
+
+void cmd_take_ranges(struct esdb_query *q) {
+    struct esdb_error err = {0};
+
+    q->from_position = cmd_value("from", es_parse_position, q->from_position);
+    q->to_position = cmd_value("to", es_parse_position, q->to_position);
+    q->limit = cmd_number("limit", q->limit);
+    q->flags |= cmd_flag("reverse", ESDB_REVERSE);
+    for (const struct cmd_given *g = cmd_first("versions"); g; g = cmd_next(g))
+        cmd_check_argument(g, es_parse_versions(g->value, q, &err), &err);
+    if (q->from_position > q->to_position)
+        cmd_usage_error("--from is after --to");
 }
 
 /* Exits 2 on what only a command line refuses: a request to the server selects all streams by default. */
@@ -81,13 +92,8 @@ bool cmd_range_given(void) {
            q->partitions > 0;
 }
 
-void cmd_partition(uint32_t *k, uint32_t *n) {
-    *k = chosen.q.partition;
-    *n = chosen.q.partitions;
-}
-
-uint64_t cmd_since(void) {
-    return chosen.q.since_us;
+const struct esdb_query *cmd_selection(void) {
+    return &chosen.q;
 }
 
 bool cmd_as_of_time(uint64_t *epoch_us) {

@@ -5,8 +5,11 @@
 #include "cmd/options/arguments.h"
 #include "libcore/request/selection.h"
 
-/* Handles an option of these groups. False: the id does not belong to them. */
-bool cmd_selection_option(const struct cmd_args *args, int id);
+/* Takes an option if it is of these groups. */
+void cmd_selection_option(struct cmd_given *g);
+
+/* Takes --from, --to, --versions, --limit and --reverse. Exits 2 if they are invalid. */
+void cmd_take_ranges(struct esdb_query *q);
 
 /* Completes `q` with the options of these groups and the streams named as operands. Exits 2 if neither STREAM nor --all
  * nor --id was given, or if options contradict each other. The texts are valid until cmd_finish(). */
@@ -15,8 +18,7 @@ void cmd_select(struct esdb_query *q, char *const *streams, int count);
 /* Returns whether any events were selected, for tools that do not require it; `count` streams were named. */
 bool cmd_selection_given(int count);
 bool cmd_range_given(void);                   /* --since, --until, --as-of or --partition */
-uint64_t cmd_since(void);                     /* --since; 0: not given */
-void cmd_partition(uint32_t *k, uint32_t *n); /* --partition K/N; 0: not given */
+const struct esdb_query *cmd_selection(void); /* what these options say, even without cmd_select() */
 
 /* Returns true if --as-of TIME was given. */
 bool cmd_as_of_time(uint64_t *epoch_us);

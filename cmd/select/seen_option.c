@@ -15,18 +15,15 @@ static const char *path;
 static int fd = -1;
 static char *condition; /* owned */
 
-void cmd_seen_option(const struct cmd_args *args) {
-    if (*args->value == '\0' || strcmp(args->value, "-") == 0)
-        cmd_usage_error("%s needs the name of a file", args->option);
-    path = args->value;
-}
-
 static int report(void) {
     cmd_message("--seen: %s: %s", path, strerror(errno));
     return ES_EXIT_SYSTEM;
 }
 
 void cmd_seen_clear(void) {
+    path = cmd_text("seen");
+    if (path && (*path == '\0' || strcmp(path, "-") == 0))
+        cmd_usage_error("--seen needs the name of a file");
     if (path && (fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOCTTY, 0666)) < 0)
         exit(report());
 }

@@ -4,11 +4,8 @@
 
 #include "cmd/options/arguments.h"
 
-/* Takes the current option. Exits 2 if it names no file. */
-void cmd_seen_option(const struct cmd_args *args);
-
-/* Call after the options. Empties the file, so that a failed read leaves no older condition behind. Exits 1 if that is
- * impossible. */
+/* Call after the other options were checked. Empties the file, so that a failed read leaves no older condition behind. Exits 1 if
+ * that is impossible, and 2 if the option names no file. */
 void cmd_seen_clear(void);
 
 /* Call just before reading. Returns 0, or an exit status after a message. */

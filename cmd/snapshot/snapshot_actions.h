@@ -11,7 +11,7 @@ struct cmd_snapshot_request {
     enum cmd_snapshot_action action;
     struct esdb_text stream;
     bool raw, json, quiet;
-    bool has_at, has_upto, has_keep, has_version;
+    bool has_at, has_upto;
     uint64_t version;    /* of save */
     const char *history; /* of save: a bookmark; NULL: none */
     uint64_t at, upto, keep;

@@ -3,7 +3,7 @@
 #define CMD_SUB_H
 
 #include "cmd/common/cmd.h"
-#include "cmd/select/from_option.h"
+#include "cmd/select/link_option.h"
 
 enum sub_action { CREATE, LIST, INFO, LAG, CHECK, EXISTS, ACK, SEEK, REMOVE, PARKED };
 

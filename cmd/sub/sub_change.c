@@ -64,11 +64,20 @@ static uint64_t parse_position(const char *text) {
     return position;
 }
 
+static struct es_from parse_seek(const char *text) {
+    struct esdb_error err = {0};
+    struct es_from from;
+
+    if (es_parse_from(text, &from, &err) != 0)
+        cmd_usage_error("seek: %s", err.text);
+    return from;
+}
+
 int cmd_sub_move(esdb *db, const struct sub_request *r, char **operands, int count) {
     const char *name = operands[0], *where = operands[count - 1];
     bool acks = r->action == ACK;
     uint64_t position = acks ? parse_position(where) : 0;
-    struct es_from from = acks ? (struct es_from){0} : cmd_parse_from("seek", where);
+    struct es_from from = acks ? (struct es_from){0} : parse_seek(where);
     struct esdb_subscription_info info;
     struct esdb_error err = {0};
     esdb_subscription *s = NULL;

@@ -3,7 +3,7 @@
 #define CMD_TAIL_H
 
 #include "cmd/common/cmd.h"
-#include "cmd/select/from_option.h"
+#include "cmd/select/link_option.h"
 #include "libcore/ops/follower.h"
 
 /* The parsed command line, and how far following has come. */
@@ -38,13 +38,9 @@ struct tail {
 
 /* ---- the options of --exec (exec_options.c) ---- */
 
-/* Handles an option of the group; false: it does not belong to it. */
-bool cmd_exec_option(struct tail *t, const struct cmd_args *args, int id);
-
-/* Call after the last option. Takes the command after "--" (args->count is then the number of the other operands), and
- * exits 2 if options cannot be combined. Without --exec and --exec-loop, other options
- * of the group are an error. */
-void cmd_exec_options_end(struct tail *t, struct cmd_args *args);
+/* Takes them, and the command after "--" (args->count is then the number of the other operands). Exits 2 if they cannot be
+ * combined, or lack --exec and --exec-loop. */
+void cmd_exec_options(struct tail *t, struct cmd_args *args);
 
 /* ---- --cursor-file (tail_cursor.c). Functions return 0, or an exit status after a message ---- */
 

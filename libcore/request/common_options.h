@@ -4,11 +4,7 @@
 
 #include "libcore/request/option.h"
 
-/* cmd_next_option() returns the first three, for cmd_consistency_option(), and handles the others itself. */
 enum {
-    ES_OPT_CONSISTENT = 900,
-    ES_OPT_WAIT_FOR,
-    ES_OPT_FRESH_TIMEOUT,
     ES_OPT_STORE = 2000,
     ES_OPT_COLOR,
     ES_OPT_OUTPUT,

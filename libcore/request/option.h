@@ -25,15 +25,16 @@ enum es_option_flags {
     ES_NOT_FOR_TOOL = 1 << 10, /* only the server evaluates it */
 };
 
-/* A table ends with {0}. */
+/* A table ends with {0}. A row that ends with its help names that member (.help =), or the compiler misses the others. */
 struct es_option {
     char short_name;      /* 0: none */
     const char *name;     /* NULL: none */
     const char *argument; /* "N": required; "[SECONDS]": optional, only as --name=SECONDS; NULL: a switch */
     const char *help;     /* one line, begins in lower case, no full stop */
-    int id;               /* for the code that handles it. Of a tool's own: its short name, or 256 .. 899 */
+    int id;               /* for shared code that takes options one by one; 0: the tool asks for it by name */
     unsigned flags;
     const char *rest_help, *rest_argument; /* as a parameter; NULL: the same */
+    const char *actions;                   /* of its tool that take it, as a message lists them; NULL: all */
 };
 
 static inline const char *es_rest_argument(const struct es_option *o) {

@@ -1,27 +1,29 @@
 /* snapshot_options.c: the options of esdb-snapshot. */
-#include "libcore/request/snapshot_options.h"
+#include "libcore/request/tools.h"
 
 const struct es_option es_snapshot_save_options[] = {
-    {0, "version", "N", "version of the last event included in the state", OPT_VERSION_N,
-     .flags = ES_REMOTE | ES_REQUIRED},
-    {'m', "metadata", "KEY=VALUE", "metadata to save with it, shown by list; repeatable", 'm',
-     .flags = ES_REMOTE | ES_REPEATS, .rest_help = "metadata to save with it"},
-    {0, "raw", NULL, "save the bytes unchanged, even if they are JSON", OPT_RAW, .flags = ES_REMOTE},
-    {0, "history", "MARK", "exit 9 unless the store has the history that load --json reported", OPT_HISTORY,
-     .flags = ES_BY_ADDRESS | ES_NEWER},
+    {0, "version", "N", "version of the last event included in the state", .flags = ES_REMOTE | ES_REQUIRED,
+     .actions = "save"},
+    {'m', "metadata", "KEY=VALUE", "metadata to save with it, shown by list; repeatable",
+     .flags = ES_REMOTE | ES_REPEATS, .rest_help = "metadata to save with it", .actions = "save"},
+    {0, "raw", NULL, "save the bytes unchanged, even if they are JSON", .flags = ES_REMOTE, .actions = "save"},
+    {0, "history", "MARK", "exit 9 unless the store has the history that load --json reported",
+     .flags = ES_BY_ADDRESS | ES_NEWER, .actions = "save"},
     {0},
 };
 
 const struct es_option es_snapshot_choice_options[] = {
-    {0, "at", "VERSION", "the snapshot of exactly this version", OPT_AT, .flags = ES_REMOTE, .rest_argument = "N"},
-    {0, "upto", "VERSION", "with load and exists: the latest snapshot up to this version", OPT_UPTO, .flags = ES_REMOTE,
-     .rest_help = "the latest snapshot up to this version", .rest_argument = "N"},
+    {0, "at", "VERSION", "the snapshot of exactly this version", .flags = ES_REMOTE, .rest_argument = "N",
+     .actions = "load and exists and delete"},
+    {0, "upto", "VERSION", "with load and exists: the latest snapshot up to this version", .flags = ES_REMOTE,
+     .rest_help = "the latest snapshot up to this version", .rest_argument = "N", .actions = "load and exists"},
     {0, "json", NULL,
-     "with load: print version, time, metadata and state as an object; with list: JSON even on a terminal", OPT_JSON,
-     .flags = ES_REMOTE, .rest_help = "an object with version, time, metadata and state"},
-    {0, "keep", "N", "with prune: number of snapshots to keep", OPT_KEEP, .flags = ES_REMOTE | ES_REQUIRED,
-     .rest_help = "number of snapshots to keep"},
-    {'q', "quiet", NULL, "with save, delete and prune: do not print a receipt", 'q', .flags = ES_BY_ADDRESS},
+     "with load: print version, time, metadata and state as an object; with list: JSON even on a terminal",
+     .flags = ES_REMOTE, .rest_help = "an object with version, time, metadata and state", .actions = "load and list"},
+    {0, "keep", "N", "with prune: number of snapshots to keep", .flags = ES_REMOTE | ES_REQUIRED,
+     .rest_help = "number of snapshots to keep", .actions = "prune"},
+    {'q', "quiet", NULL, "with save, delete and prune: do not print a receipt", .flags = ES_BY_ADDRESS,
+     .actions = "save and delete and prune"},
     {0},
 };
 

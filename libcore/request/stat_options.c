@@ -1,16 +1,15 @@
 /* stat_options.c: the options of esdb-stat. */
-#include "libcore/request/stat_options.h"
+#include "libcore/request/tools.h"
 
 static const struct es_option options[] = {
-    {0, "json", NULL, "one JSON object, sizes in bytes, times in microseconds since 1970", OPT_JSON,
-     .flags = ES_BY_ADDRESS},
-    {0, "watch", "[TIME]", "print a line at this interval, with the lag of subscriptions; default 2s", OPT_WATCH,
+    {0, "json", NULL, "one JSON object, sizes in bytes, times in microseconds since 1970", .flags = ES_BY_ADDRESS},
+    {0, "watch", "[TIME]", "print a line at this interval, with the lag of subscriptions; default 2s",
      .flags = ES_BY_ADDRESS | ES_NEWER},
-    {'n', "limit", "N", "with --watch: end after N times", 'n', .flags = ES_BY_ADDRESS | ES_NEWER},
-    {0, "prometheus", "[FILE]", "print metrics for Prometheus, or replace FILE with them atomically", OPT_PROMETHEUS,
+    {'n', "limit", "N", "with --watch: end after N times", .flags = ES_BY_ADDRESS | ES_NEWER},
+    {0, "prometheus", "[FILE]", "print metrics for Prometheus, or replace FILE with them atomically",
      .flags = ES_BARE_BY_ADDRESS | ES_NEWER},
     {0, "memory", "[CGROUP]", "show memory pressure instead; of this process, or a control group's directory",
-     OPT_MEMORY, .flags = ES_NEWER},
+     .flags = ES_NEWER},
     {0},
 };
 

@@ -1,56 +1,59 @@
 /* stream_options.c: the options of esdb-stream. */
-#include "libcore/request/stream_options.h"
+#include "libcore/request/tools.h"
 
 const struct es_option es_stream_list_options[] = {
-    {0, "system", NULL, "include system streams ($...)", .id = OPT_SYSTEM},
-    {0, "literal", NULL, "take PATTERN literally: *, ? and \\ are ordinary characters", OPT_LITERAL, .flags = ES_REMOTE,
-     .rest_help = "stream names are not patterns"},
-    {0, "regex", NULL, "stream names are POSIX extended regular expressions", OPT_REGEX, .flags = ES_REMOTE | ES_NEWER},
-    {0, "count", NULL, "print the number of streams only", OPT_COUNT, .flags = ES_REMOTE,
-     .rest_help = "the number of streams only"},
-    {0, "exit-status", NULL, "exit with status 4 if nothing matched", OPT_EXIT_STATUS, .flags = ES_REMOTE,
-     .rest_help = "404 if nothing matched"},
+    {0, "system", NULL, "include system streams ($...)", .actions = "list"},
+    {0, "literal", NULL, "take PATTERN literally: *, ? and \\ are ordinary characters", .flags = ES_REMOTE,
+     .rest_help = "stream names are not patterns", .actions = "list"},
+    {0, "regex", NULL, "stream names are POSIX extended regular expressions", .flags = ES_REMOTE | ES_NEWER,
+     .actions = "list"},
+    {0, "count", NULL, "print the number of streams only", .flags = ES_REMOTE,
+     .rest_help = "the number of streams only", .actions = "list"},
+    {0, "exit-status", NULL, "exit with status 4 if nothing matched", .flags = ES_REMOTE,
+     .rest_help = "404 if nothing matched", .actions = "list"},
     {0},
 };
 
 static const struct es_option options[] = {
-    {0, "json", NULL, "print JSON objects, one per line, even on a terminal", OPT_JSON, .flags = ES_BY_ADDRESS},
+    {0, "json", NULL, "print JSON objects, one per line, even on a terminal", .flags = ES_BY_ADDRESS,
+     .actions = "list and info and hash"},
     {0},
 };
 
 static const struct es_option link_options[] = {
-    {0, "link", "NAME", "instead of STREAM: the stream of this link (esdb-link)", OPT_LINK,
-     .flags = ES_BY_ADDRESS | ES_NEWER},
+    {0, "link", "NAME", "instead of STREAM: the stream of this link (esdb-link)", .flags = ES_BY_ADDRESS | ES_NEWER,
+     .actions = "info and version and exists"},
     {0},
 };
 
 const struct es_option es_stream_version_options[] = {
-    {0, "at", "TIME", "print the version at that time; -1: the stream did not exist", OPT_AT, .flags = ES_REMOTE,
-     .rest_help = "the version at that time; -1: no stream"},
+    {0, "at", "TIME", "print the version at that time; -1: the stream did not exist", .flags = ES_REMOTE,
+     .rest_help = "the version at that time; -1: no stream", .actions = "version"},
     {0},
 };
 
 const struct es_option es_stream_delete_options[] = {
-    {'e', "expect", "VERSION", "delete only if the stream is at this version: N, exists or any", 'e',
-     .flags = ES_REMOTE, .rest_help = "only if the stream is at this version: N, exists or any"},
-    {0, "hard", NULL, "delete permanently: the name cannot be reused", OPT_HARD, .flags = ES_REMOTE,
-     .rest_help = "permanently: the name cannot be reused"},
-    {0, "confirm", "STREAM", "with --hard: repeat the name of the stream", OPT_CONFIRM, .flags = ES_REMOTE,
-     .rest_help = "with hard: the name of the stream again"},
+    {'e', "expect", "VERSION", "delete only if the stream is at this version: N, exists or any", .flags = ES_REMOTE,
+     .rest_help = "only if the stream is at this version: N, exists or any", .actions = "delete"},
+    {0, "hard", NULL, "delete permanently: the name cannot be reused", .flags = ES_REMOTE,
+     .rest_help = "permanently: the name cannot be reused", .actions = "delete"},
+    {0, "confirm", "STREAM", "with --hard: repeat the name of the stream", .flags = ES_REMOTE,
+     .rest_help = "with hard: the name of the stream again", .actions = "delete"},
     {0},
 };
 
 const struct es_option es_stream_truncate_options[] = {
-    {0, "before", "VERSION", "the first version to keep", OPT_BEFORE, .flags = ES_REMOTE | ES_REQUIRED,
-     .rest_argument = "N"},
+    {0, "before", "VERSION", "the first version to keep", .flags = ES_REMOTE | ES_REQUIRED, .rest_argument = "N",
+     .actions = "truncate"},
     {0},
 };
 
 const struct es_option es_stream_set_options[] = {
-    {0, "max-age", "AGE", "older events may be removed: 90d, 12h; 0: no limit", OPT_MAX_AGE, .flags = ES_REMOTE},
-    {0, "max-count", "N", "all but the newest N events may be removed; 0: no limit", OPT_MAX_COUNT, .flags = ES_REMOTE},
-    {0, "update", NULL, "keep the limit that is not given, instead of dropping it", OPT_UPDATE, .flags = ES_REMOTE,
-     .rest_help = "keep the limit that is not given"},
+    {0, "max-age", "AGE", "older events may be removed: 90d, 12h; 0: no limit", .flags = ES_REMOTE, .actions = "set"},
+    {0, "max-count", "N", "all but the newest N events may be removed; 0: no limit", .flags = ES_REMOTE,
+     .actions = "set"},
+    {0, "update", NULL, "keep the limit that is not given, instead of dropping it", .flags = ES_REMOTE,
+     .rest_help = "keep the limit that is not given", .actions = "set"},
     {0},
 };
 

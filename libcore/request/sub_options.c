@@ -1,42 +1,43 @@
 /* sub_options.c: the options of esdb-sub. */
-#include "libcore/request/sub_options.h"
+#include "libcore/request/tools.h"
 
 static const struct es_option options[] = {
-    {0, "json", NULL, "print JSON objects, even on a terminal and for actions that are otherwise silent", OPT_JSON,
+    {0, "json", NULL, "print JSON objects, even on a terminal and for actions that are otherwise silent",
      .flags = ES_BY_ADDRESS},
     {0},
 };
 
 const struct es_option es_sub_create_options[] = {
-    {0, "from", "WHERE", "begin at start (default), end, a POSITION or a TIME", OPT_FROM, .flags = ES_REMOTE,
-     .rest_help = "where a new one begins: start (default), end, a position or a time"},
-    {0, "group", NULL, "let several processes share it, with esdb-tail --group", OPT_GROUP, .flags = ES_BY_ADDRESS},
+    {0, "from", "WHERE", "begin at start (default), end, a POSITION or a TIME", .flags = ES_REMOTE,
+     .rest_help = "where a new one begins: start (default), end, a position or a time", .actions = "create"},
+    {0, "group", NULL, "let several processes share it, with esdb-tail --group", .flags = ES_BY_ADDRESS,
+     .actions = "create"},
     {0},
 };
 
 const struct es_option es_sub_list_options[] = {
-    {0, "exit-status", NULL, "exit with status 4 if the list is empty", OPT_EXIT_STATUS, .flags = ES_REMOTE,
-     .rest_help = "404 if there is none"},
+    {0, "exit-status", NULL, "exit with status 4 if the list is empty", .flags = ES_REMOTE,
+     .rest_help = "404 if there is none", .actions = "list parked"},
     {0},
 };
 
 const struct es_option es_sub_lag_options[] = {
-    {0, "max", "N", "exit with status 9 (--nagios: 2) if a lag exceeds N events", OPT_MAX, .flags = ES_REMOTE,
-     .rest_help = "409 if one has more than N events to go"},
-    {0, "warn", "N", "with check: warn if a lag exceeds N events", OPT_WARN, .flags = ES_BY_ADDRESS},
-    {0, "nagios", NULL, "with check: act as a Nagios plugin", OPT_NAGIOS, .flags = ES_BY_ADDRESS},
+    {0, "max", "N", "exit with status 9 (--nagios: 2) if a lag exceeds N events", .flags = ES_REMOTE,
+     .rest_help = "409 if one has more than N events to go", .actions = "lag check"},
+    {0, "warn", "N", "with check: warn if a lag exceeds N events", .flags = ES_BY_ADDRESS, .actions = "check"},
+    {0, "nagios", NULL, "with check: act as a Nagios plugin", .flags = ES_BY_ADDRESS, .actions = "check"},
     {0},
 };
 
 const struct es_option es_sub_change_options[] = {
-    {0, "force", NULL, "even if a process holds the subscription; that process then exits", OPT_FORCE,
-     .flags = ES_REMOTE, .rest_help = "even if another process holds it"},
+    {0, "force", NULL, "even if a process holds the subscription; that process then exits", .flags = ES_REMOTE,
+     .rest_help = "even if another process holds it", .actions = "seek remove"},
     {0},
 };
 
 const struct es_option es_sub_parked_options[] = {
-    {0, "every", NULL, "all parked events, instead of a list of positions", OPT_ALL_PARKED, .flags = ES_REMOTE,
-     .rest_help = "all parked events"},
+    {0, "every", NULL, "all parked events, instead of a list of positions", .flags = ES_REMOTE,
+     .rest_help = "all parked events", .actions = "parked"},
     {0},
 };
 

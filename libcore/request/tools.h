@@ -29,6 +29,8 @@ extern const struct es_option es_sub_create_options[], es_sub_list_options[], es
 
 extern const struct es_option_group es_trace_groups[];
 extern const struct es_option es_trace_graph_options[], es_trace_list_options[];
+#define ES_TRACE_EVENT_ACTIONS \
+    "effects cause chain ancestors path correlated actor topo roots leaves" /* print events */
 
 extern const struct es_option_group es_stat_groups[];
 

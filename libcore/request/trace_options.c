@@ -1,22 +1,23 @@
 /* trace_options.c: the options of esdb-trace. */
-#include "libcore/request/trace_options.h"
+#include "libcore/request/tools.h"
 
 const struct es_option es_trace_graph_options[] = {
-    {0, "all", NULL, "effects: include indirect effects", OPT_ALL, .flags = ES_REMOTE,
-     .rest_help = "include indirect effects"},
-    {0, "by", "WHAT", "type of ID: event or correlation; default: event if one exists", OPT_BY, .flags = ES_REMOTE,
-     .rest_help = "the kind of id: event or correlation"},
-    {0, "json", NULL, "stats: one JSON object", OPT_JSON, .flags = ES_BY_ADDRESS},
-    {0, "max", "N", "fail if more than N events are linked; default 1000000", OPT_MAX, .flags = ES_REMOTE},
-    {0, "system", NULL, "include events of system streams ($...)", .id = OPT_SYSTEM},
+    {0, "all", NULL, "effects: include indirect effects", .flags = ES_REMOTE, .rest_help = "include indirect effects",
+     .actions = "effects"},
+    {0, "by", "WHAT", "type of ID: event or correlation; default: event if one exists", .flags = ES_REMOTE,
+     .rest_help = "the kind of id: event or correlation", .actions = "graph dot tree stats topo roots leaves"},
+    {0, "json", NULL, "stats: one JSON object", .flags = ES_BY_ADDRESS, .actions = "stats"},
+    {0, "max", "N", "fail if more than N events are linked; default 1000000", .flags = ES_REMOTE},
+    {0, "system", NULL, .help = "include events of system streams ($...)"},
     {0},
 };
 
 const struct es_option es_trace_list_options[] = {
-    {'n', "limit", "N", "print at most N events", 'n', .flags = ES_REMOTE, .rest_help = "at most N events"},
-    {'r', "reverse", NULL, "reverse the order", 'r', .flags = ES_REMOTE},
-    {0, "exit-status", NULL, "exit with status 4 if no event was printed", OPT_EXIT_STATUS, .flags = ES_REMOTE,
-     .rest_help = "404 if there is no event"},
+    {'n', "limit", "N", "print at most N events", .flags = ES_REMOTE, .rest_help = "at most N events",
+     .actions = ES_TRACE_EVENT_ACTIONS},
+    {'r', "reverse", NULL, "reverse the order", .flags = ES_REMOTE, .actions = ES_TRACE_EVENT_ACTIONS},
+    {0, "exit-status", NULL, "exit with status 4 if no event was printed", .flags = ES_REMOTE,
+     .rest_help = "404 if there is no event", .actions = ES_TRACE_EVENT_ACTIONS},
     {0},
 };
 

@@ -60,12 +60,14 @@ load ../lib/pages
 }
 
 @test "an option or status missing from a page is detected" {
-    mkdir copy
+    mkdir -p copy/cmd
     cp -R "$REPO/scripts" "$REPO/man" "$REPO/completions" copy/
+    sed 's/cmd_has("any")/cmd_has("none")/' "$REPO/cmd/esdb-read.c" >copy/cmd/esdb-read.c
     sed -i '/^\.It Fl -literal$/d; s/^\.It 4$/.It 9/' copy/man/esdb-read.1
     run env BUILD="$BUILD_DIR" copy/scripts/check-options esdb-read
     assert_failure 1
     assert_line 'man/esdb-read.1: --literal is missing'
+    assert_line 'cmd/esdb-read.c: asks for --none, which the tool does not have'
     assert_line 'man/esdb-read.1: exit status: 4 is missing'
     assert_line 'man/esdb-read.1: exit status: 9 is not an option or status of the tool'
 }
