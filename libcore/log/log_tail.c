@@ -68,6 +68,18 @@ static ssize_t look(esdb *db, struct window *w, uint64_t offset, size_t want, co
     return (ssize_t)(have < want ? have : want);
 }
 
+/* Reads the frame at `offset`, whose header was decoded before, and sets *wrong as fmt_frame_check does. That header still
+ * counts, so another frame that was copied there meanwhile fails the check. Returns 0 or -ENOMEM. */
+static int read_and_check(const esdb *db, const struct fmt_frame *f, uint64_t offset, const char **wrong, size_t *bad) {
+    unsigned char *bytes = malloc(f->frame_len);
+    if (!bytes)
+        return -ENOMEM;
+    bool is_there = es_pread(db->active.fd, bytes, f->frame_len, offset) == (ssize_t)f->frame_len;
+    *wrong = is_there ? fmt_frame_check(f, bytes, bad) : "truncated frame";
+    free(bytes);
+    return 0;
+}
+
 /* Reads the frame after the tail and, if it is complete and continues the chain, advances the tail past it. ESDB_END:
  * there is no such frame; *dirty is set if the bytes there are not all zeros. */
 static int adopt_one(esdb *db, struct window *w, struct es_tail *t, bool *dirty, struct esdb_error *err) {
@@ -83,16 +95,9 @@ static int adopt_one(esdb *db, struct window *w, struct es_tail *t, bool *dirty,
         return es_fail_newer(db, m->segment, m->end_offset, wrong, err);
     if (wrong || f.index != m->index + 1 || f.prev_checksum != m->checksum)
         return ESDB_END;
-    unsigned char *bytes = malloc(f.frame_len);
-    if (!bytes)
-        return es_fail(err, -ENOMEM, "%s", db->path);
     size_t bad = 0;
-    wrong = es_pread(db->active.fd, bytes, f.frame_len, m->end_offset) == (ssize_t)f.frame_len
-                ? fmt_frame_decode(bytes, f.frame_len, &f)
-                : "truncated frame";
-    if (!wrong)
-        wrong = fmt_frame_check(&f, bytes, &bad);
-    free(bytes);
+    if (read_and_check(db, &f, m->end_offset, &wrong, &bad) < 0)
+        return es_fail(err, -ENOMEM, "%s", db->path);
     if (wrong == fmt_newer_event)
         return es_fail_newer(db, m->segment, m->end_offset + bad, wrong, err);
     if (wrong)
@@ -156,12 +161,10 @@ static int check_tail(esdb *db, struct window *w, struct es_tail *t, struct esdb
     if (whole && db->checked_index != m->index && f.frame_len <= w->len)
         whole = !fmt_frame_check(&f, header, &bad); /* the window begins with this frame */
     else if (whole && db->checked_index != m->index) {
-        unsigned char *bytes = malloc(f.frame_len);
-        if (!bytes)
+        const char *wrong = NULL;
+        if (read_and_check(db, &f, m->frame_offset, &wrong, &bad) < 0)
             return es_fail(err, -ENOMEM, "%s", db->path);
-        whole = es_pread(db->active.fd, bytes, f.frame_len, m->frame_offset) == (ssize_t)f.frame_len &&
-                !fmt_frame_check(&f, bytes, &bad);
-        free(bytes);
+        whole = !wrong;
     }
     if (!whole)
         return es_poison(db, "the last frame of the log is no longer intact", -EIO, err);

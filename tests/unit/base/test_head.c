@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "libcore/log/lock.h"
+#include "libcore/log/log_tail.h"
 #include "libcore/log/read_horizon.h"
 #include "libcore/log/shared_head.h"
 
@@ -266,6 +267,33 @@ static void a_writer_that_overtakes_a_walk_is_no_damage(void **state) {
     test_store_close(&busy.s);
 }
 
+static struct fmt_mark exchanged;
+
+/* Gives the frame before, which has the same length, to whoever reads that frame as a whole. */
+static ssize_t read_another_frame(int fd, void *buf, size_t len, off_t at) {
+    bool is_it = (uint64_t)at == exchanged.frame_offset && len == exchanged.end_offset - exchanged.frame_offset;
+    return busy.pread(fd, buf, len, is_it ? at - (off_t)len : at);
+}
+
+static void a_frame_that_is_exchanged_while_it_is_read_is_not_adopted(void **state) {
+    (void)state;
+    struct es_tail tail;
+    struct esdb_error err = {0};
+    test_store_open(&busy.s, TEST_SMALL_SEGMENT);
+    append_and_pause();
+    struct fmt_head published;
+    memcpy(&published, busy.published, sizeof published);
+    assert_true(es_mark_find(published.appended_mark, 2, &exchanged));
+    busy.pread = es_os.pread;
+    es_os.pread = read_another_frame;
+    int rc = es_tail_load(busy.s.db, &tail, &err);
+    es_os.pread = busy.pread;
+    assert_done(rc, &err);
+    assert_int_equal(tail.mark.index, 1);
+    es_unlock_append(busy.s.db);
+    test_store_close(&busy.s);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(head_tells_what_is_appended_and_synced),
@@ -275,6 +303,7 @@ int main(void) {
         cmocka_unit_test(locks_exclude_handles_and_processes),
         cmocka_unit_test(a_head_of_another_size_is_put_right),
         cmocka_unit_test(a_writer_that_overtakes_a_walk_is_no_damage),
+        cmocka_unit_test(a_frame_that_is_exchanged_while_it_is_read_is_not_adopted),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
