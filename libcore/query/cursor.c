@@ -352,8 +352,10 @@ static int at_end(struct esdb_cursor *c, struct esdb_error *err) {
     if ((c->state == MERGE || c->state == KEYS) && !(c->flags & ESDB_REVERSE)) {
         struct es_horizon v = c->scan.visible;
         int rc = c->tombstones ? 0 : open_named_tombstones(c, v.end_position, err);
+        if (rc < 0)
+            return rc;
         enter(c, SCAN);
-        return rc < 0 ? rc : es_scan_init(&c->scan, c->db, v.end_position, &v, err);
+        return es_scan_init(&c->scan, c->db, v.end_position, &v, err);
     }
     if (c->state == SCAN)
         pass_until(c, c->scan.visible.end_position);
