@@ -7,6 +7,7 @@
 #include "format/system_streams.h"
 #include "libcore/archive/archive.h"
 #include "libcore/index/tombstones.h"
+#include "libcore/query/one_event.h"
 
 /* Raises *end to the position after the newest permanent deletion. */
 static int find_closings(esdb *db, const struct es_tombstones *tombstones, uint64_t *end, struct esdb_error *err) {

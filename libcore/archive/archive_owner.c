@@ -7,6 +7,7 @@
 #include "libcore/index/bookmark.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/log/read_horizon.h"
+#include "libcore/query/one_event.h"
 
 bool es_archive_is_of(const esdb *db, const struct es_archive_manifest *m) {
     return memcmp(m->store_id, db->settings.user.store_id, sizeof m->store_id) == 0;

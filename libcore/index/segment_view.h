@@ -111,19 +111,6 @@ void es_directory_tidy(esdb *db, uint64_t active);
 int es_stream_version(struct es_view *active, struct esdb_text stream, uint64_t *version, uint32_t *last,
                       struct esdb_error *err);
 
-/* Finds the version of the stream's newest event before a position, deleted or not; -1: there is none. */
-int es_stream_version_before(esdb *db, struct esdb_text stream_id, uint64_t end_position, int64_t *version,
-                             struct esdb_error *err);
-
-/* What the log contains about an event, hidden or not. */
-struct es_event_trace {
-    uint64_t position, epoch_us;
-    uint64_t checksum; /* covers a random salt, so that no other event has it; 0: only the event's place is left */
-};
-/* Finds the trace of a version. ESDB_ENOTFOUND: there is none. */
-int es_stream_trace(esdb *db, struct esdb_text stream_id, uint64_t version, struct es_event_trace *out,
-                    struct esdb_error *err);
-
 /* Converts a stored event to the form in which callers get it. *out borrows from the same bytes. */
 static inline void es_event_show(const struct fmt_event *e, uint64_t position, struct esdb_event *out) {
     *out = (struct esdb_event){.position = position,

@@ -7,6 +7,7 @@
 #include "libcore/filter/stream_filter.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/link/link.h"
+#include "libcore/query/one_event.h"
 
 /* ---- cycles ---- */
 

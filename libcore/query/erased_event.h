@@ -5,6 +5,7 @@
 
 #include "libcore/base/buffer.h"
 #include "libcore/index/segment_view.h"
+#include "libcore/query/one_event.h"
 
 struct es_erased_event {
     uint64_t version;

@@ -1,4 +1,4 @@
-/* one_event.h: reading one stream, or one of its events, with a cursor. */
+/* one_event.h: reading one stream, or one of its events. */
 #ifndef ES_QUERY_ONE_EVENT_H
 #define ES_QUERY_ONE_EVENT_H
 
@@ -28,5 +28,20 @@ int es_stored_event(esdb *db, struct esdb_text stream, uint64_t version, esdb_cu
 /* Return a query for the erasures and permanent deletions of all streams from a position on, or a cursor over them. */
 struct esdb_query es_erasures_query(uint64_t from_position);
 int es_open_erasures(esdb *db, uint64_t from_position, esdb_cursor **out, struct esdb_error *err);
+
+/* ---- stream.c ---- */
+
+/* Finds the version of the stream's newest event before a position, deleted or not; -1: there is none. */
+int es_stream_version_before(esdb *db, struct esdb_text stream_id, uint64_t end_position, int64_t *version,
+                             struct esdb_error *err);
+
+/* What the log contains about an event, hidden or not. */
+struct es_event_trace {
+    uint64_t position, epoch_us;
+    uint64_t checksum; /* covers a random salt, so that no other event has it; 0: only the event's place is left */
+};
+/* Finds the trace of a version. ESDB_ENOTFOUND: there is none. */
+int es_stream_trace(esdb *db, struct esdb_text stream_id, uint64_t version, struct es_event_trace *out,
+                    struct esdb_error *err);
 
 #endif
