@@ -88,7 +88,8 @@ struct saved {
 };
 
 /* Processes the next event of "$snapshot:STREAM" or "$meta:STREAM". */
-static int follow(struct es_buffer *all, const struct esdb_event *e) {
+static int follow(void *context, const struct esdb_event *e) {
+    struct es_buffer *all = context;
     struct saved *s = (struct saved *)(void *)all->at;
     struct fmt_event f = as_stored(e);
     struct fmt_snapshot snapshot;
@@ -104,43 +105,27 @@ static int follow(struct es_buffer *all, const struct esdb_event *e) {
     return es_buffer_add(all, &(struct saved){e->version, snapshot.version, false}, sizeof *s);
 }
 
-static int read_all(esdb *db, struct esdb_text stream, struct es_buffer *all, struct esdb_error *err) {
+/* Fills *out (struct saved) with the snapshots that were saved before an erasure and cover the erased version. */
+static int find_stale_snapshots(esdb *db, struct esdb_text stream, struct es_buffer *out, struct esdb_error *err) {
     char names[2][FMT_NAME_ROOM];
     const struct esdb_text streams[] = {fmt_name_join(names[0], FMT_SNAPSHOT_PREFIX, stream),
                                         fmt_name_join(names[1], FMT_META_PREFIX, stream)};
-    struct esdb_event e;
-    esdb_cursor *c;
     struct esdb_query q = es_stream_query(streams, ESDB_WITH_SYSTEM | ES_WITH_HIDDEN);
     q.stream_count = 2;
-    int rc = es_cursor_open(db, &q, NULL, &c, err);
-    if (rc < 0)
-        return rc;
-    while ((rc = esdb_cursor_next(c, &e, err)) == 0)
-        if ((rc = follow(all, &e)) < 0) {
-            es_fail(err, rc, "%s", db->path);
-            break;
-        }
-    esdb_cursor_close(c);
-    return rc == ESDB_END ? 0 : rc;
-}
-
-/* Finds the snapshots that were saved before an erasure and cover the erased version. Appends their versions in
- * "$snapshot:STREAM" to *out. */
-static int find_stale_snapshots(esdb *db, struct esdb_text stream, struct es_buffer *out, struct esdb_error *err) {
-    struct es_buffer all = {0};
-    int rc = read_all(db, stream, &all, err);
-    const struct saved *s = (const struct saved *)(const void *)all.at;
-    for (size_t i = 0; rc == 0 && i < all.len / sizeof *s; i++)
-        if (s[i].stale && es_buffer_add(out, &s[i].version, sizeof s[i].version) < 0)
-            rc = es_fail(err, -ENOMEM, "%s", db->path);
-    es_buffer_release(&all);
+    int rc = es_each_event(db, &q, follow, out, err);
+    struct saved *s = (struct saved *)(void *)out->at;
+    size_t kept = 0;
+    for (size_t i = 0; i < out->len / sizeof *s; i++)
+        if (s[i].stale)
+            s[kept++] = s[i];
+    out->len = kept * sizeof *s;
     return rc;
 }
 
-static bool is_in(const struct es_buffer *versions, uint64_t version) {
-    const uint64_t *v = (const uint64_t *)(const void *)versions->at;
-    for (size_t i = 0; i < versions->len / sizeof *v; i++)
-        if (v[i] == version)
+static bool is_in(const struct es_buffer *snapshots, uint64_t version) {
+    const struct saved *s = (const struct saved *)(const void *)snapshots->at;
+    for (size_t i = 0; i < snapshots->len / sizeof *s; i++)
+        if (s[i].version == version)
             return true;
     return false;
 }

@@ -13,12 +13,6 @@
 #include "libcore/index/bookmark.h"
 #include "libcore/query/one_event.h"
 
-int es_open_streams(esdb *db, const struct esdb_text *names, size_t count, esdb_cursor **out, struct esdb_error *err) {
-    struct esdb_query q = es_stream_query(names, ESDB_WITH_SYSTEM);
-    q.stream_count = count;
-    return es_cursor_open(db, &q, NULL, out, err);
-}
-
 void es_erased_event_put(const struct es_erased_event *x, struct es_buffer *out) {
     if (x->epoch_us == 0)
         return;
@@ -55,20 +49,14 @@ bool es_erased_event_is(const struct es_erased_event *x, uint64_t epoch_us, uint
     return (!x->epoch_us || x->epoch_us == epoch_us) && (!x->checksum || !checksum || x->checksum == checksum);
 }
 
+static int add_erasure(void *out, const struct esdb_event *e) {
+    struct es_erased_event x;
+    return es_erased_event_read(e, &x) ? es_buffer_add(out, &x, sizeof x) : 0;
+}
+
 int es_erased_events(esdb *db, struct esdb_text stream, struct es_buffer *out, struct esdb_error *err) {
     char name[FMT_NAME_ROOM];
     struct esdb_text meta = fmt_name_join(name, FMT_META_PREFIX, stream);
-    struct es_erased_event x;
-    struct esdb_event e;
-    esdb_cursor *c;
-    int rc = es_open_streams(db, &meta, 1, &c, err);
-    if (rc < 0)
-        return rc;
-    while ((rc = esdb_cursor_next(c, &e, err)) == 0)
-        if (es_erased_event_read(&e, &x) && es_buffer_add(out, &x, sizeof x) < 0) {
-            rc = es_fail(err, -ENOMEM, "%s", db->path);
-            break;
-        }
-    esdb_cursor_close(c);
-    return rc == ESDB_END ? 0 : rc;
+    struct esdb_query q = es_stream_query(&meta, ESDB_WITH_SYSTEM);
+    return es_each_event(db, &q, add_erasure, out, err);
 }

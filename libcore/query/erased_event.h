@@ -30,7 +30,4 @@ bool es_erased_event_is(const struct es_erased_event *x, uint64_t epoch_us, uint
 /* Appends the erasures in "$meta:STREAM" to *out (struct es_erased_event), oldest first. */
 int es_erased_events(esdb *db, struct esdb_text stream, struct es_buffer *out, struct esdb_error *err);
 
-/* Opens a cursor over the named streams, which may be system streams. */
-int es_open_streams(esdb *db, const struct esdb_text *names, size_t count, esdb_cursor **out, struct esdb_error *err);
-
 #endif

@@ -1,6 +1,7 @@
 #include "libcore/query/one_event.h"
 
 #include "format/system_streams.h"
+#include "libcore/base/error.h"
 #include "libcore/query/hidden.h"
 
 struct esdb_query es_stream_query(const struct esdb_text *stream, unsigned flags) {
@@ -10,6 +11,17 @@ struct esdb_query es_stream_query(const struct esdb_text *stream, unsigned flags
     q.streams = stream;
     q.stream_count = 1;
     return q;
+}
+
+int es_each_event(esdb *db, const struct esdb_query *q, int (*fn)(void *context, const struct esdb_event *e),
+                  void *context, struct esdb_error *err) {
+    struct esdb_event e;
+    esdb_cursor *c = NULL;
+    int rc = es_cursor_open(db, q, NULL, &c, err);
+    while (rc == 0 && (rc = esdb_cursor_next(c, &e, err)) == 0)
+        rc = fn(context, &e);
+    esdb_cursor_close(c);
+    return rc < 0 ? es_fail(err, rc, "%s", esdb_path(db)) : 0;
 }
 
 static int read_newest(esdb *db, struct esdb_text stream, struct esdb_query *q, unsigned flags, esdb_cursor **cursor,

@@ -12,6 +12,10 @@ int es_cursor_open(esdb *db, const struct esdb_query *q, const struct es_upcasti
 /* Returns a query for the whole stream of exactly this name, which it borrows. */
 struct esdb_query es_stream_query(const struct esdb_text *stream, unsigned flags);
 
+/* Calls fn for each event of a query without ESDB_UPCAST, until it returns ESDB_END or an error, which is returned. */
+int es_each_event(esdb *db, const struct esdb_query *q, int (*fn)(void *context, const struct esdb_event *e),
+                  void *context, struct esdb_error *err);
+
 /* Reads the newest event of a stream, or the given version if it is >= 0. Returns 0, ESDB_END if there is
  * none, or an error. On success the caller must close *cursor, into which *out points. */
 int es_one_event(esdb *db, struct esdb_text stream, int64_t version, esdb_cursor **cursor, struct esdb_event *out,

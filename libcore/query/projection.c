@@ -98,6 +98,7 @@ struct check {
     const struct es_projection *p;
     struct es_stream_filter streams;
     enum es_stale found;
+    struct esdb_error *err;
 };
 
 static void note(struct check *c, enum es_stale cause) {
@@ -137,17 +138,18 @@ static int check_undeletion(struct check *c, struct esdb_text stream, uint64_t p
     return 0;
 }
 
-static int check_record(struct check *c, const struct esdb_event *e, struct esdb_error *err) {
+static int check_record(void *context, const struct esdb_event *e) {
+    struct check *c = context;
     struct esdb_text stream = fmt_name_after(e->stream_id, FMT_META_PREFIX);
     if (fmt_text_is(e->event_type, fmt_tombstone_type(FMT_TOMBSTONE_ERASED)) ||
         fmt_text_is(e->event_type, fmt_tombstone_type(FMT_TOMBSTONE_CLOSED))) {
         check_erasure(c, stream, e);
-        return 0;
+        return c->found == ES_STALE_BY_ERASURE ? ESDB_END : 0;
     }
     if (c->found >= ES_STALE_BY_UNDELETION || !es_stream_filter_wants(&c->streams, stream))
         return 0;
-    int rc = check_undeletion(c, stream, c->p->position, err);
-    return rc == 0 && c->p->passed > c->p->position ? check_undeletion(c, stream, c->p->passed, err) : rc;
+    int rc = check_undeletion(c, stream, c->p->position, c->err);
+    return rc == 0 && c->p->passed > c->p->position ? check_undeletion(c, stream, c->p->passed, c->err) : rc;
 }
 
 static int check_records(struct check *c, struct esdb_error *err) {
@@ -155,22 +157,11 @@ static int check_records(struct check *c, struct esdb_error *err) {
                                                     FMT_TOMBSTONE_ERASED};
     struct esdb_text types[sizeof kinds / sizeof *kinds];
     struct esdb_query q = es_erasures_query(c->p->position);
-    struct esdb_event e;
-    esdb_cursor *cursor;
     q.types = types;
     q.type_count = sizeof kinds / sizeof *kinds;
     for (size_t i = 0; i < q.type_count; i++)
         types[i] = fmt_text(fmt_tombstone_type(kinds[i]));
-    int rc = es_cursor_open(c->db, &q, NULL, &cursor, err);
-    if (rc < 0)
-        return rc;
-    while (rc == 0 && c->found != ES_STALE_BY_ERASURE) {
-        rc = esdb_cursor_next(cursor, &e, err);
-        if (rc == 0)
-            rc = check_record(c, &e, err);
-    }
-    esdb_cursor_close(cursor);
-    return rc == ESDB_END ? 0 : rc;
+    return es_each_event(c->db, &q, check_record, c, err);
 }
 
 static int check_schemas(struct check *c, struct esdb_error *err) {
@@ -185,7 +176,7 @@ static int check_schemas(struct check *c, struct esdb_error *err) {
 }
 
 int es_projection_check(esdb *db, const struct es_projection *p, enum es_stale *out, struct esdb_error *err) {
-    struct check c = {.db = db, .p = p};
+    struct check c = {.db = db, .p = p, .err = err};
     int rc = es_stream_filter_init(&c.streams, p->query, err);
     if (rc < 0)
         return rc;

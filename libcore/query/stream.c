@@ -123,24 +123,22 @@ static void leave_out(struct esdb_stream_info *s, uint64_t from, uint64_t to) {
         s->count -= to + 1 - from;
 }
 
+static int count_event(void *count, const struct esdb_event *e) {
+    (void)e;
+    ++*(uint64_t *)count;
+    return 0;
+}
+
 /* Corrects the count of a link's stream. Its copies vanish with their sources, of which its own "$meta:" stream knows
  * nothing, so in a store with erasures they have to be read. */
 static int count_copies(esdb *db, const struct es_tombstones *tombstones, struct esdb_stream_info *s,
                         struct esdb_error *err) {
-    struct esdb_event e;
-    esdb_cursor *c;
     if (!fmt_is_link_stream(s->stream_id) || !es_tombstones_have_erasures(tombstones))
         return 0;
     struct esdb_query q = es_stream_query(&s->stream_id, ESDB_WITH_SYSTEM);
     q.to_version = s->last_version;
-    int rc = es_cursor_open(db, &q, NULL, &c, err);
-    if (rc < 0)
-        return rc;
     s->count = 0;
-    while ((rc = esdb_cursor_next(c, &e, err)) == 0)
-        s->count++;
-    esdb_cursor_close(c);
-    return rc == ESDB_END ? 0 : rc;
+    return es_each_event(db, &q, count_event, &s->count, err);
 }
 
 static int describe_link(const struct whereabouts *w, struct esdb_stream_info *s, struct esdb_error *err) {

@@ -46,26 +46,19 @@ int es_origin_add(esdb_batch *b, const struct es_origin *o, uint64_t epoch_us, s
     return es_batch_add_written(b, e, &data, &(struct es_buffer){0}, err);
 }
 
-static bool decode(const struct esdb_event *e, struct es_origin *o) {
-    o->epoch_us = e->epoch_us;
-    return !e->binary && es_json_number(e->data, "origin", &o->origin) && es_json_number(e->data, "into", &o->into) &&
-           es_json_number(e->data, "from", &o->from) && es_json_number(e->data, "to", &o->to) &&
-           es_json_number(e->data, "first_epoch_us", &o->first_epoch_us) &&
-           es_json_number(e->data, "last_epoch_us", &o->last_epoch_us);
+static int add_record(void *out, const struct esdb_event *e) {
+    struct es_origin o = {.epoch_us = e->epoch_us};
+    bool is_valid = !e->binary && es_json_number(e->data, "origin", &o.origin) &&
+                    es_json_number(e->data, "into", &o.into) && es_json_number(e->data, "from", &o.from) &&
+                    es_json_number(e->data, "to", &o.to) &&
+                    es_json_number(e->data, "first_epoch_us", &o.first_epoch_us) &&
+                    es_json_number(e->data, "last_epoch_us", &o.last_epoch_us);
+    return is_valid ? es_buffer_add(out, &o, sizeof o) : 0;
 }
 
 int es_origins_load(esdb *db, struct es_buffer *out, struct esdb_error *err) {
-    struct es_origin o;
-    struct esdb_event e;
-    esdb_cursor *c;
-    int rc = es_open_streams(db, &origins_stream, 1, &c, err);
-    if (rc < 0)
-        return rc;
-    while (rc == 0 && (rc = esdb_cursor_next(c, &e, err)) == 0)
-        if (decode(&e, &o) && es_buffer_add(out, &o, sizeof o) < 0)
-            rc = es_fail(err, -ENOMEM, "%s", db->path);
-    esdb_cursor_close(c);
-    return rc == ESDB_END ? 0 : rc;
+    struct esdb_query q = es_stream_query(&origins_stream, ESDB_WITH_SYSTEM);
+    return es_each_event(db, &q, add_record, out, err);
 }
 
 int es_origins_erase(esdb *db, struct esdb_text stream, uint64_t version, esdb_batch *b, struct esdb_error *err) {
